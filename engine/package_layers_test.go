@@ -24,9 +24,9 @@ import (
 var unlisted = map[string]string{
 	"transcript": "", "record/recordtest": "record", "commitlog/logtest": "commitlog", "topic/topictest": "topic", "consumer/offsettest": "consumer",
 	"group/grouptest": "sim", "controller/controllertest": "controller", "replica/replicatest": "sim", "server/servertest": "server",
-	"kafkatest": "server", "streamtest": "stream", "mutate": "", "internal/offered": "cmd/logbook", "internal/release": "",
-	"internal/manual": "", "internal/offered/list": "", "chaos": "cmd/logbook",
-	"internal/firstlayout": "controller", "internal/stored": "stream", "internal/systemd": "",
+	"kafkatest": "server", "streamtest": "stream", "mutate": "", "internal/apicompat": "cmd/logbook", "internal/release": "",
+	"internal/docgen": "", "internal/apicompat/list": "", "chaos": "cmd/logbook",
+	"internal/legacydata": "controller", "internal/datacompat": "stream", "internal/systemd": "",
 	"internal/testmode": "", "internal/pipenet": "", "examples": "", "deploy/packages": "", "internal/brokerbench": "vfs",
 	"internal/playground/build": "internal/playground",
 }
@@ -35,7 +35,7 @@ var unlisted = map[string]string{
 var mayUseModules = []string{
 	"record/compression", "controller/quorum", "kafka", "kafkaclient", "opener", "check", "sim", "transcript", "web", "lab", "lab/measure",
 	"lab/stage", "lab/film", "cmd/logbook", "chaos", "replica/replicatest", "group/grouptest", "streamtest", "kafkatest",
-	"internal/loader", "workbench", "examples", "internal/brokerbench", "internal/playground",
+	"internal/fileimport", "workbench", "examples", "internal/brokerbench", "internal/playground",
 }
 
 // layers reads the engine's packages from the list in package_layers.go, from the bottom up. The root

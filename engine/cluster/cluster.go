@@ -12,7 +12,7 @@ import (
 
 	"logbook/engine/commitlog"
 	"logbook/engine/controller"
-	"logbook/engine/internal/firstlayout"
+	"logbook/engine/internal/legacydata"
 	"logbook/engine/metadata"
 	"logbook/engine/node"
 	"logbook/engine/record"
@@ -73,7 +73,7 @@ func Open(dir string, opt Options) (*Cluster, error) {
 	if opt.Log.FS == nil {
 		opt.Log.FS = vfs.OS
 	}
-	if err := firstlayout.Migrate(firstlayout.Directory{Path: dir, Log: opt.Log}); err != nil {
+	if err := legacydata.Migrate(legacydata.Directory{Path: dir, Log: opt.Log}); err != nil {
 		return nil, err
 	}
 	l, err := controller.OpenLedger(filepath.Join(dir, metadata.LogName), opt.Log, opt.Choose)

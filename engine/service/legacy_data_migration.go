@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"logbook/engine/controller"
-	"logbook/engine/internal/firstlayout"
+	"logbook/engine/internal/legacydata"
 	"logbook/engine/internal/schedule"
 	"logbook/engine/metadata"
 	"logbook/engine/replica"
@@ -21,7 +21,7 @@ import (
 
 // adoption is the pending migration of a legacy directory's topics into the metadata log.
 type adoption struct {
-	*firstlayout.Inventory
+	*legacydata.Inventory
 	s       *Service
 	problem string // the last error logged, to avoid repeating it
 }
@@ -40,14 +40,14 @@ func (s *Service) migrate() error {
 			return err
 		}
 	}
-	if err := firstlayout.Migrate(d); err != nil {
+	if err := legacydata.Migrate(d); err != nil {
 		return err
 	}
 	return s.checkMetadataPresent(nil)
 }
 
-func (c *Config) firstLayout() firstlayout.Directory {
-	d := firstlayout.Directory{Path: c.Data, ID: c.ID, Brokers: c.Brokers, Log: c.Log}
+func (c *Config) firstLayout() legacydata.Directory {
+	d := legacydata.Directory{Path: c.Data, ID: c.ID, Brokers: c.Brokers, Log: c.Log}
 	if c.kind.ByCommand || c.kind.Journal {
 		d.Controller = c.Brokers[0]
 	}
@@ -87,7 +87,7 @@ func (a *adoption) adoptNext() {
 
 // adoptTopic asks each replica of a legacy topic where its log ends, chooses the leaders, and submits the topic to the
 // controller.
-func (a *adoption) adoptTopic(t firstlayout.Topic, done func(error)) {
+func (a *adoption) adoptTopic(t legacydata.Topic, done func(error)) {
 	parts := map[BrokerID][]Partition{}
 	for p, replicas := range t.Replicas {
 		for _, id := range replicas {

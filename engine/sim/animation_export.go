@@ -6,11 +6,11 @@ import (
 	"slices"
 	"strings"
 
-	"logbook/engine/internal/player"
+	"logbook/engine/internal/animation"
 )
 
 // Page returns a self-contained HTML page that plays the recorded run as an animation.
-func (f Film) Page() string { return player.FilmPage(f.Title, f.compact()) }
+func (f Film) Page() string { return animation.FilmPage(f.Title, f.compact()) }
 
 // compact is a smaller encoding of a recorded run, for embedding in a web page. Each message is a row of numbers, and
 // repeated strings are stored once.

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"logbook/engine/internal/browse"
-	"logbook/engine/internal/loader"
+	"logbook/engine/internal/fileimport"
 	"logbook/engine/record"
 	"logbook/engine/stream"
 	"logbook/engine/topic"
@@ -84,13 +84,13 @@ type loadJob struct {
 	opt      LoadOptions
 	progress *progressLine
 	file     *io.SectionReader // limited to the file's initial size, so that validation and loading see the same rows if the file grows
-	limits   loader.Limits
+	limits   fileimport.Limits
 	total    int64
 	result   LoadResult
 }
 
 var formatByExtension = map[string]string{
-	".csv": loader.CSV, ".tsv": loader.CSV, ".json": loader.Documents, ".jsonl": loader.JSONLines, ".ndjson": loader.JSONLines,
+	".csv": fileimport.CSV, ".tsv": fileimport.CSV, ".json": fileimport.Documents, ".jsonl": fileimport.JSONLines, ".ndjson": fileimport.JSONLines,
 }
 
 func (j *loadJob) run(ctx context.Context, path string) error {
@@ -130,7 +130,7 @@ func (j *loadJob) prepare(ctx context.Context, client *stream.Client) (*stream.T
 		return nil, err
 	}
 	now, hasFuture := time.Now(), false
-	j.limits = loader.NewLimits(settings, func() time.Time { return now })
+	j.limits = fileimport.NewLimits(settings, func() time.Time { return now })
 	err = j.readFile(ctx, func(r record.Record) error {
 		hasFuture = hasFuture || r.Timestamp.After(now)
 		if j.total++; j.total%progressRecords == 0 && j.opt.Progress == nil {
@@ -179,7 +179,7 @@ func (j *loadJob) findTopic(ctx context.Context, client *stream.Client) (*stream
 func (j *loadJob) readFile(ctx context.Context, visit func(record.Record) error) error {
 	o := j.opt
 	j.result.Notes = nil
-	rows, err := loader.NewReader(io.NewSectionReader(j.file.Outer()), loader.Options{
+	rows, err := fileimport.NewReader(io.NewSectionReader(j.file.Outer()), fileimport.Options{
 		Format: o.Format, Key: o.Key, Time: o.Time, TimeFormat: o.TimeFormat, Location: o.Location,
 		Delimiter: o.Delimiter, HeaderLine: o.HeaderLine, Columns: o.Columns, Numbers: o.Numbers,
 		Note: func(note string) { j.result.Notes = append(j.result.Notes, note) },

@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 
 	"logbook/engine/internal/browse"
-	"logbook/engine/internal/loader"
+	"logbook/engine/internal/fileimport"
 	"logbook/engine/internal/schedule"
 	"logbook/engine/record"
 	"logbook/engine/stream"
@@ -37,7 +37,7 @@ func newBatcher(target *stream.TopicHandle, batchBytes int, report func(stored i
 func (b *batcher) add(ctx context.Context, r record.Record) error {
 	p := b.turns.Choose(b.target.Name(), b.target.Partitioner(), r.Key, len(b.queues))
 	b.queues[p] = append(b.queues[p], r)
-	if b.buffered += r.Size() + loader.BatchOverhead; b.buffered >= bufferBytes {
+	if b.buffered += r.Size() + fileimport.BatchOverhead; b.buffered >= bufferBytes {
 		return b.flush(ctx)
 	}
 	return nil
@@ -65,7 +65,7 @@ func (b *batcher) flush(ctx context.Context) error {
 func (b *batcher) countBatch(queue []record.Record) int {
 	size := 0
 	for i, r := range queue {
-		if size += r.Size() + loader.BatchOverhead; size > b.batchBytes {
+		if size += r.Size() + fileimport.BatchOverhead; size > b.batchBytes {
 			return max(1, i)
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	"unicode/utf8"
 
 	"logbook/engine/internal/browse"
-	"logbook/engine/internal/loader"
+	"logbook/engine/internal/fileimport"
 	"logbook/engine/record"
 	"logbook/engine/stream"
 )
@@ -147,7 +147,7 @@ func splitValue(value []byte) (names []string, cells map[string]cell) {
 		return nil, nil
 	}
 	cells = map[string]cell{}
-	for field, raw := range loader.Fields(compact.Bytes()) {
+	for field, raw := range fileimport.Fields(compact.Bytes()) {
 		name := textCell(string(field)).text
 		if slices.Contains(recordColumns, name) {
 			name = "value." + name
@@ -155,7 +155,7 @@ func splitValue(value []byte) (names []string, cells map[string]cell) {
 		if _, repeated := cells[name]; repeated {
 			return nil, nil
 		}
-		c := textCell(string(loader.Text(raw)))
+		c := textCell(string(fileimport.Text(raw)))
 		if raw[0] == 'n' {
 			c = bytesCell(nil)
 		} else if raw[0] == '-' || '0' <= raw[0] && raw[0] <= '9' {

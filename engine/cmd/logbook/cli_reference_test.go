@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"logbook/engine/internal/manual"
+	"logbook/engine/internal/docgen"
 )
 
 func flagTable(fs *pflag.FlagSet) string {
@@ -41,7 +41,7 @@ func flagTable(fs *pflag.FlagSet) string {
 	if len(rows) == 0 {
 		return ""
 	}
-	return manual.Table([]string{"flag", "default", "description"}, rows)
+	return docgen.Table([]string{"flag", "default", "description"}, rows)
 }
 
 func writeCommandReference(w io.Writer, c *cobra.Command) {
@@ -65,7 +65,7 @@ func TestManualCLIReference(t *testing.T) {
 		t.Setenv(name, "") // environment variables would change the flag defaults shown in the help
 	}
 	root := rootCommand()
-	manual.Block(t, "command.md", "global", flagTable(root.PersistentFlags()))
+	docgen.Block(t, "command.md", "global", flagTable(root.PersistentFlags()))
 	var b strings.Builder
 	var walk func(c *cobra.Command)
 	walk = func(c *cobra.Command) {
@@ -80,12 +80,12 @@ func TestManualCLIReference(t *testing.T) {
 		}
 	}
 	walk(root)
-	manual.Block(t, "command.md", "commands", regexp.MustCompile(`\n{3,}`).ReplaceAllString(b.String(), "\n\n"))
+	docgen.Block(t, "command.md", "commands", regexp.MustCompile(`\n{3,}`).ReplaceAllString(b.String(), "\n\n"))
 }
 
 // Every command line in the manual, including inline code and the --help examples, uses existing commands and flags.
 func TestManualNamesExistingCommands(t *testing.T) {
-	pages, err := filepath.Glob(filepath.Join(manual.Dir(), "*.md"))
+	pages, err := filepath.Glob(filepath.Join(docgen.Dir(), "*.md"))
 	require.NoError(t, err)
 	found := 0
 	for _, page := range pages {

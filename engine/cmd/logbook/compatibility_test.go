@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/pflag"
 	"github.com/stretchr/testify/require"
 
-	"logbook/engine/internal/offered"
+	"logbook/engine/internal/apicompat"
 )
 
 func TestOfferedCommandsAndFlags(t *testing.T) {
@@ -32,7 +32,7 @@ func TestOfferedCommandsAndFlags(t *testing.T) {
 		}
 	}
 	walk("logbook", rootCommand())
-	offered.Hold(t, "commands", now)
+	apicompat.Hold(t, "commands", now)
 }
 
 // The --json fields and exit codes of earlier releases must not change, because scripts depend on them.
@@ -56,14 +56,14 @@ func TestOfferedJSONAndExitCodes(t *testing.T) {
 		}
 		require.Zero(t, code, "%s: %s", args, errOut)
 		for line := range strings.Lines(out) {
-			fields, err := offered.Fields([]byte(line), ".leads")
+			fields, err := apicompat.Fields([]byte(line), ".leads")
 			require.NoError(t, err, "%s: %s", args, line)
 			for _, f := range fields {
 				now = append(now, strings.Fields(args)[0]+" "+strings.Fields(args)[1]+" "+f)
 			}
 		}
 	}
-	offered.Hold(t, "json", now)
+	apicompat.Hold(t, "json", now)
 
 	now = nil
 	for what, args := range map[string]string{
@@ -74,5 +74,5 @@ func TestOfferedJSONAndExitCodes(t *testing.T) {
 		_, _, code := run(t, "", append([]string{"--broker", b.address}, strings.Fields(args)...)...) // args may override --broker
 		now = append(now, fmt.Sprintf("%s: %d", what, code))
 	}
-	offered.Hold(t, "exit-codes", now)
+	apicompat.Hold(t, "exit-codes", now)
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
-	"logbook/engine/internal/manual"
+	"logbook/engine/internal/docgen"
 	"logbook/engine/internal/testmode"
 	"logbook/engine/internal/tlsfiles"
 )
@@ -53,15 +53,15 @@ func TestDocumentedExamples(t *testing.T) {
 	}
 }
 
-func readExamples(t *testing.T, page string) []manual.Example {
-	data, err := os.ReadFile(filepath.Join(manual.Dir(), page))
+func readExamples(t *testing.T, page string) []docgen.Example {
+	data, err := os.ReadFile(filepath.Join(docgen.Dir(), page))
 	require.NoError(t, err)
-	examples, err := manual.ParseExamples(string(data))
+	examples, err := docgen.ParseExamples(string(data))
 	require.NoError(t, err, page)
 	return examples
 }
 
-func (s *exampleSession) runBlock(e manual.Example, directive string) {
+func (s *exampleSession) runBlock(e docgen.Example, directive string) {
 	switch {
 	case e.Kind == "go":
 		want, ok := strings.CutPrefix(directive, "prints ")

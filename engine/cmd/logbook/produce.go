@@ -18,7 +18,7 @@ import (
 
 	"logbook/engine/client"
 	"logbook/engine/internal/browse"
-	"logbook/engine/internal/loader"
+	"logbook/engine/internal/fileimport"
 	"logbook/engine/record"
 	"logbook/engine/replica"
 	"logbook/engine/stream"
@@ -38,7 +38,7 @@ type produceCmd struct {
 	raw       bool
 	topics    []string
 	encoding  encoding
-	load      loader.Options
+	load      fileimport.Options
 	zone      string
 
 	settings topic.Settings // effective settings of the target topic

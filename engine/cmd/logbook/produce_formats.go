@@ -15,10 +15,10 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"logbook/engine/internal/loader"
+	"logbook/engine/internal/fileimport"
 )
 
-// loaderFlags maps the field names of loader.Options to command-line flags, so that error messages name the flag.
+// loaderFlags maps the field names of fileimport.Options to command-line flags, so that error messages name the flag.
 var loaderFlags = map[string]string{
 	"Format": "--format", "Key": "--key-field", "Time": "--time-field", "TimeFormat": "--time-format", "Location": "--time-zone",
 	"Delimiter": "--delimiter", "HeaderLine": "--header-line", "Columns": "--columns", "Numbers": "--numbers",
@@ -36,7 +36,7 @@ func (p *produceCmd) addFormatFlags(f *pflag.FlagSet) {
 	f.StringVar(&p.load.Numbers, "numbers", "", "how CSV numbers are written: point (1.5) or comma (1,5); text stores every field as a string")
 }
 
-func (p *produceCmd) usesLoader() bool { return slices.Contains(loader.Formats, p.format) }
+func (p *produceCmd) usesLoader() bool { return slices.Contains(fileimport.Formats, p.format) }
 
 // parseFormatFlags validates --format, and rejects flags that do not apply to the chosen input format.
 func (p *produceCmd) parseFormatFlags(f *pflag.FlagSet) (err error) {
@@ -65,20 +65,20 @@ func (p *produceCmd) parseFormatFlags(f *pflag.FlagSet) (err error) {
 	return p.load.Validate()
 }
 
-// loaderSource reads records from CSV, JSON documents, JSON Lines or a whole file, using package loader.
+// loaderSource reads records from CSV, JSON documents, JSON Lines or a whole file, using package fileimport.
 type loaderSource struct {
-	rows   *loader.Reader
-	limits loader.Limits
+	rows   *fileimport.Reader
+	limits fileimport.Limits
 }
 
 func (p *produceCmd) openLoader(in io.Reader, note func(string)) source {
 	opt := p.load
 	opt.Note = note
-	rows, err := loader.NewReader(in, opt)
+	rows, err := fileimport.NewReader(in, opt)
 	if err != nil {
 		return errorSource{err}
 	}
-	return &loaderSource{rows: rows, limits: loader.NewLimits(p.settings, time.Now)}
+	return &loaderSource{rows: rows, limits: fileimport.NewLimits(p.settings, time.Now)}
 }
 
 func (s *loaderSource) next() input {

@@ -16,13 +16,13 @@ import (
 	utf "golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
 
-	"logbook/engine/internal/loader"
+	"logbook/engine/internal/fileimport"
 	"logbook/engine/record"
 	"logbook/engine/wire"
 )
 
 // maxLine is the size limit for one line or JSON document.
-const maxLine = loader.MaxBytes
+const maxLine = fileimport.MaxBytes
 
 // defaultRecordLimit is the limit on a record's key, value and headers if the topic does not set max.message.bytes.
 const defaultRecordLimit = 1 << 20
@@ -58,7 +58,7 @@ func (p *produceCmd) openSource(in io.Reader, warn func(note string)) source {
 	if p.raw {
 		return &lineSource{p: p, in: b, warn: warn}
 	}
-	if kind := loader.BinaryKind(b); kind != "" {
+	if kind := fileimport.BinaryKind(b); kind != "" {
 		return errorSource{
 			fmt.Errorf("line 1: the input is a %s file, not text; convert it to text, send it whole with --format file, or split it at each LF with --raw", kind),
 		}

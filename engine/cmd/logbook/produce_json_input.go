@@ -4,19 +4,19 @@ import (
 	"fmt"
 	"io"
 
-	"logbook/engine/internal/loader"
+	"logbook/engine/internal/fileimport"
 	"logbook/engine/internal/quantity"
 )
 
 // jsonSource reads --format json, in which each JSON document describes a record's key, value and headers.
 type jsonSource struct {
-	scanner *loader.JSONScanner
+	scanner *fileimport.JSONScanner
 	warn    func(note string)
 	warned  bool // the warning about timestamps in seconds has been printed
 }
 
 func newJSONSource(in io.Reader, warn func(note string)) *jsonSource {
-	return &jsonSource{scanner: loader.NewJSONScanner(in), warn: warn}
+	return &jsonSource{scanner: fileimport.NewJSONScanner(in), warn: warn}
 }
 
 func (s *jsonSource) next() input {

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"logbook/engine/internal/player"
+	"logbook/engine/internal/animation"
 )
 
 // Server handles the requests of the playground's web page. The zero value is ready to use.
@@ -23,15 +23,15 @@ type request struct {
 }
 
 type response struct {
-	Error    string           `json:"error,omitempty"`
-	Reset    bool             `json:"reset"` // tells the page to discard the history that it has received so far
-	Added    player.Recording `json:"added"`
-	Scenario string           `json:"scenario"`
-	Safe     bool             `json:"safe"`
-	Guide    []Step           `json:"guide,omitempty"`
-	Moves    int              `json:"moves"`
-	Link     string           `json:"link,omitempty"`
-	Test     string           `json:"test,omitempty"`
+	Error    string              `json:"error,omitempty"`
+	Reset    bool                `json:"reset"` // tells the page to discard the history that it has received so far
+	Added    animation.Recording `json:"added"`
+	Scenario string              `json:"scenario"`
+	Safe     bool                `json:"safe"`
+	Guide    []Step              `json:"guide,omitempty"`
+	Moves    int                 `json:"moves"`
+	Link     string              `json:"link,omitempty"`
+	Test     string              `json:"test,omitempty"`
 }
 
 // Handle takes a JSON request and returns a JSON response.
@@ -46,7 +46,7 @@ func (v *Server) Handle(text string) string {
 			v.frames, v.messages, v.events = 0, 0, 0
 		}
 		r := s.Recording
-		out.Added = player.Recording{Frames: r.Frames[v.frames:], Messages: r.Messages[v.messages:], Events: r.Events[v.events:], End: r.End}
+		out.Added = animation.Recording{Frames: r.Frames[v.frames:], Messages: r.Messages[v.messages:], Events: r.Events[v.events:], End: r.End}
 		v.frames, v.messages, v.events = len(r.Frames), len(r.Messages), len(r.Events)
 		out.Scenario, out.Safe, out.Guide, out.Moves = s.Scenario.Name, s.safe, s.guide, s.moves
 	}

@@ -13,7 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"logbook/engine/internal/player"
+	"logbook/engine/internal/animation"
 	"logbook/engine/sim"
 )
 
@@ -52,7 +52,7 @@ func TestBrowser(t *testing.T) {
 	dir := t.TempDir()
 	for name, content := range map[string]string{
 		"playground.html": string(data), "links.json": string(linksJSON), "film.html": film.Page(), "embedded.html": embedded,
-		"recording.html": player.FilmPage("<b>title</b>", start(t, "acks-1", false).Recording),
+		"recording.html": animation.FilmPage("<b>title</b>", start(t, "acks-1", false).Recording),
 	} {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(content), 0o644))
 	}

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"logbook/engine/internal/player"
+	"logbook/engine/internal/animation"
 	"logbook/engine/lab/stage"
 	"logbook/engine/metadata"
 	"logbook/engine/replica"
@@ -27,7 +27,7 @@ const (
 // before they are changed, because earlier snapshots share them.
 func (s *Session) sample(reread bool) {
 	s.sampleMessages()
-	frame := player.Frame{Settings: s.sampleSettings()}
+	frame := animation.Frame{Settings: s.sampleSettings()}
 	s.unsynced = s.unsynced || frame.Settings[flushMessages] == neverFlush
 	active := int(s.stage.Active())
 	for i := range s.brokers {
@@ -120,15 +120,15 @@ func (s *Session) sampleBroker(id int, reread bool) {
 
 func (s *Session) sampleLog(id int) {
 	b, broker := &s.brokers[id-1], stage.BrokerID(id)
-	var log []player.Record
+	var log []animation.Record
 	if values := s.stage.Held(broker, partition); len(values) > 0 {
 		// The playground writes one record per batch, so the i-th batch holds the i-th record.
 		batches := s.stage.Sums(broker, partition)
 		for i, value := range values {
-			log = append(log, player.Record{Value: value, Epoch: batches[i].LeaderEpoch})
+			log = append(log, animation.Record{Value: value, Epoch: batches[i].LeaderEpoch})
 		}
 	}
-	var removed []player.Record
+	var removed []animation.Record
 	var names []string
 	for _, r := range slices.Concat(b.Removed, b.Log) {
 		if offsetOf(log, r.Value) >= 0 {

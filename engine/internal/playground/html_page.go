@@ -3,7 +3,7 @@ package playground
 import (
 	_ "embed"
 
-	"logbook/engine/internal/player"
+	"logbook/engine/internal/animation"
 )
 
 var (
@@ -17,6 +17,6 @@ var (
 
 // Page returns the playground as one HTML file, given Go's wasm_exec.js and the gzipped WebAssembly module.
 func Page(runtime string, module []byte) string {
-	constants := player.Constant("scenarios", scenarios) + player.Constant("workerSource", runtime+workerScript) + player.Constant("packedModule", module)
-	return player.Page("Logbook playground", panelHTML, constants+appScript)
+	constants := animation.Constant("scenarios", scenarios) + animation.Constant("workerSource", runtime+workerScript) + animation.Constant("packedModule", module)
+	return animation.Page("Logbook playground", panelHTML, constants+appScript)
 }

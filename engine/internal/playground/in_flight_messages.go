@@ -12,7 +12,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"logbook/engine/controller"
-	"logbook/engine/internal/player"
+	"logbook/engine/internal/animation"
 	"logbook/engine/lab/stage"
 	"logbook/engine/record"
 	"logbook/engine/replica"
@@ -23,7 +23,7 @@ import (
 // empty are not drawn.
 type flight struct {
 	message *stage.Message
-	shown   player.Message
+	shown   animation.Message
 }
 
 func (s *Session) sampleMessages() {
@@ -67,8 +67,8 @@ func (s *Session) messageAction(verb string, id int) (string, error) {
 
 // describeMessage returns the display data for an inter-broker message. Only replication, Raft and ISR change messages
 // are displayed. Other messages, such as heartbeats, are hidden.
-func (s *Session) describeMessage(m *stage.Message) player.Message {
-	shown := player.Message{From: int(m.From), To: int(m.To)}
+func (s *Session) describeMessage(m *stage.Message) animation.Message {
+	shown := animation.Message{From: int(m.From), To: int(m.To)}
 	var fields map[string]any
 	switch body := m.Body.(type) {
 	case service.ReplicaMessage:

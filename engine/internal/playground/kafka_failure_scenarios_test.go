@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"logbook/engine/internal/player"
+	"logbook/engine/internal/animation"
 )
 
 func start(t *testing.T, name string, safe bool) *Session {
@@ -19,7 +19,7 @@ func start(t *testing.T, name string, safe bool) *Session {
 }
 
 // summarize returns each replica's log, with a star on the leader: "ab* ab a".
-func summarize(f player.Frame) string {
+func summarize(f animation.Frame) string {
 	var logs []string
 	for i, b := range f.Brokers {
 		log := ""

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"logbook/engine/internal/player"
+	"logbook/engine/internal/animation"
 	"logbook/engine/lab/stage"
 	"logbook/engine/replica"
 	"logbook/engine/service"
@@ -23,7 +23,7 @@ const (
 
 // write tracks a produce request. The producer never retries.
 type write struct {
-	player.Write
+	animation.Write
 	broker            int
 	response          *stage.Write
 	failed, committed bool
@@ -31,7 +31,7 @@ type write struct {
 }
 
 func (s *Session) produce(broker int, acks string) {
-	w := &write{Write: player.Write{Value: string(valueNames[len(s.writes)]), Acks: acks}, broker: broker, epoch: s.brokers[broker-1].Epoch}
+	w := &write{Write: animation.Write{Value: string(valueNames[len(s.writes)]), Acks: acks}, broker: broker, epoch: s.brokers[broker-1].Epoch}
 	mode := stage.AcksLeader
 	if acks == "all" {
 		mode = stage.AcksAll

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"logbook/engine/internal/player"
+	"logbook/engine/internal/animation"
 	"logbook/engine/lab/stage"
 )
 
@@ -34,7 +34,7 @@ var errTooLong = fmt.Errorf("a run is limited to %d s of virtual time; rewind or
 
 // Session is one run of a scenario.
 type Session struct {
-	Recording player.Recording
+	Recording animation.Recording
 	Scenario  *Scenario
 
 	safe    bool
@@ -47,7 +47,7 @@ type Session struct {
 	guide   []Step // the steps of the scripted replay; nil once the user makes a move of their own
 	changes []*stage.Change
 
-	brokers  []player.Broker
+	brokers  []animation.Broker
 	epoch    int32 // the highest leader epoch so far
 	leader   int   // the broker that leads in the highest leader epoch so far
 	unclean  int32 // the leader epoch of the last unclean election
@@ -76,7 +76,7 @@ func newSession(scenario *Scenario, safe bool) *Session {
 	s.stage.CreateTopic(partition.Topic, 1, scenario.replicas)
 	s.stage.Advance(warmUp * time.Millisecond)
 	s.origin = s.stage.Now()
-	s.brokers = make([]player.Broker, scenario.brokers)
+	s.brokers = make([]animation.Broker, scenario.brokers)
 	s.sample(true)
 	return s
 }
@@ -147,7 +147,7 @@ func (s *Session) branch(at float64) (*Session, error) {
 }
 
 func (s *Session) logEvent(kind, format string, args ...any) {
-	s.Recording.Events = append(s.Recording.Events, player.Event{At: s.Recording.End, Kind: kind, Text: fmt.Sprintf(format, args...)})
+	s.Recording.Events = append(s.Recording.Events, animation.Event{At: s.Recording.End, Kind: kind, Text: fmt.Sprintf(format, args...)})
 }
 
 // Violations returns the explanation of each guarantee that the run broke.
@@ -160,9 +160,9 @@ func (s *Session) Violations() (texts []string) {
 	return texts
 }
 
-func (s *Session) lastFrame() player.Frame { return s.Recording.Frames[len(s.Recording.Frames)-1] }
+func (s *Session) lastFrame() animation.Frame { return s.Recording.Frames[len(s.Recording.Frames)-1] }
 
 // offsetOf returns the position of a value in a log, or -1.
-func offsetOf(log []player.Record, value string) int {
-	return slices.IndexFunc(log, func(r player.Record) bool { return r.Value == value })
+func offsetOf(log []animation.Record, value string) int {
+	return slices.IndexFunc(log, func(r animation.Record) bool { return r.Value == value })
 }

@@ -7,7 +7,7 @@ import (
 	"html"
 	"strings"
 
-	"logbook/engine/internal/player"
+	"logbook/engine/internal/animation"
 	"logbook/engine/lab"
 	"logbook/engine/sim"
 )
@@ -37,14 +37,14 @@ func Show(s sim.Schedule) {
 		}
 		f.Messages = kept
 	}
-	var events []player.Event
+	var events []animation.Event
 	for _, e := range f.Events {
-		events = append(events, player.Event{At: float64(e.At) / 1000, Text: e.Text})
+		events = append(events, animation.Event{At: float64(e.At) / 1000, Text: e.Text})
 	}
 	showPage(f.Title, f.Page(), events)
 }
 
-func showPage(title, page string, events []player.Event) {
+func showPage(title, page string, events []animation.Event) {
 	text := formatEvents(events)
 	page = strings.NewReplacer("&", "&amp;", "'", "&#39;").Replace(page)
 	lab.ShowHTML(fmt.Sprintf(`<iframe title="%s" srcdoc='%s' onload='%s' `+
@@ -53,7 +53,7 @@ func showPage(title, page string, events []player.Event) {
 		html.EscapeString(title), page, grow, height, html.EscapeString(text)), text)
 }
 
-func formatEvents(events []player.Event) string {
+func formatEvents(events []animation.Event) string {
 	var b strings.Builder
 	for _, e := range events {
 		fmt.Fprintf(&b, "%7.3f s  %s\n", e.At/1000, e.Text)

@@ -1,7 +1,7 @@
 package film
 
 import (
-	"logbook/engine/internal/player"
+	"logbook/engine/internal/animation"
 	"logbook/engine/internal/playground"
 	"logbook/engine/lab"
 )
@@ -20,7 +20,7 @@ func showScript(title, script string) {
 	if err := s.Play(script); err != nil {
 		panic(err)
 	}
-	showPage(title, player.FilmPage(title, s.Recording), s.Recording.Events)
+	showPage(title, animation.FilmPage(title, s.Recording), s.Recording.Events)
 }
 
 // SlowFollower shows broker 3 delaying a write, then dropping out of the ISR when it stops responding, and rejoining.

@@ -20,7 +20,7 @@ import (
 	"logbook/engine/cluster"
 	"logbook/engine/commitlog"
 	"logbook/engine/consumer"
-	"logbook/engine/internal/stored"
+	"logbook/engine/internal/datacompat"
 	"logbook/engine/producer"
 	"logbook/engine/record"
 	"logbook/engine/replica"
@@ -98,7 +98,7 @@ func logs(dir string) {
 		must(l.AdvanceLogStart(20))
 		out, err := os.Create(filepath.Join(dir, name+".txt"))
 		must(err)
-		must(stored.Records(out, name, l.StartOffset(), l.EndOffset(), l.Records(l.StartOffset())))
+		must(datacompat.Records(out, name, l.StartOffset(), l.EndOffset(), l.Records(l.StartOffset())))
 		must(errors.Join(out.Close(), l.Close()))
 	}
 }
@@ -166,7 +166,7 @@ func embedded(ctx context.Context, dir string, out io.Writer) {
 		for p := range t.Partitions() {
 			l, err := t.Partition(p)
 			must(err)
-			must(stored.Records(out, fmt.Sprintf("%s/%d", name, p), l.StartOffset(), l.EndOffset(), l.Records(l.StartOffset())))
+			must(datacompat.Records(out, fmt.Sprintf("%s/%d", name, p), l.StartOffset(), l.EndOffset(), l.Records(l.StartOffset())))
 		}
 	}
 	for _, id := range [][2]string{{"dashboard", "latest"}, {"readers", "flights"}} {
@@ -199,7 +199,7 @@ func local(ctx context.Context, dir string, out io.Writer) {
 		id := cluster.Partition{Topic: "flights", ID: p}
 		s, err := c.Status(id)
 		must(err)
-		must(stored.Records(out, fmt.Sprint("flights/", p), 0, s.HighWatermark, c.Records(id, 0)))
+		must(datacompat.Records(out, fmt.Sprint("flights/", p), 0, s.HighWatermark, c.Records(id, 0)))
 	}
 	must(c.Close())
 }
@@ -266,7 +266,7 @@ func brokers(ctx context.Context, dir string, out io.Writer, n int, controller s
 		for i, p := range t.Partitions {
 			l, err := all[p.Leader].Node().Log(cluster.Partition{Topic: t.Name, ID: i})
 			must(err)
-			must(stored.Records(out, fmt.Sprintf("%s/%d", t.Name, i), l.StartOffset(), l.EndOffset(), l.Records(l.StartOffset())))
+			must(datacompat.Records(out, fmt.Sprintf("%s/%d", t.Name, i), l.StartOffset(), l.EndOffset(), l.Records(l.StartOffset())))
 		}
 	}
 	groups, err := c.Groups(ctx)

@@ -19,7 +19,7 @@ import (
 	"logbook/engine/client"
 	"logbook/engine/commitlog"
 	"logbook/engine/controller"
-	"logbook/engine/internal/stored"
+	"logbook/engine/internal/datacompat"
 	"logbook/engine/metadata"
 	"logbook/engine/record"
 	"logbook/engine/replica"
@@ -91,7 +91,7 @@ func logs(dir string) {
 		must(l.AdvanceLogStart(20))
 		out, err := os.Create(filepath.Join(dir, name+".txt"))
 		must(err)
-		must(stored.Records(out, name, l.StartOffset(), l.EndOffset(), l.Records(l.StartOffset())))
+		must(datacompat.Records(out, name, l.StartOffset(), l.EndOffset(), l.Records(l.StartOffset())))
 		must(errors.Join(out.Close(), l.Close()))
 	}
 }
@@ -134,7 +134,7 @@ func brokers(ctx context.Context, dir, kind string, n int) {
 	})
 	write(ctx, c.Stream(), filepath.Join(dir, kind+".txt"), func(out io.Writer) {
 		notes(ctx, w, n)
-		stored.Broker(out, s)
+		datacompat.Broker(out, s)
 	})
 }
 
@@ -229,7 +229,7 @@ func write(ctx context.Context, c *stream.Client, contents string, more func(io.
 	out, err := os.Create(contents)
 	must(err)
 	more(out)
-	must(stored.Log(ctx, out, c))
+	must(datacompat.Log(ctx, out, c))
 	must(out.Close())
 	os.Exit(0)
 }

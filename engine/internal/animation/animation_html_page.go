@@ -1,0 +1,48 @@
+// Package animation renders a cluster's history as an animation in a self-contained web page. Both the interactive
+// playground and the replays of simulator runs use it.
+package animation
+
+import (
+	"embed"
+	"encoding/json"
+	"html"
+	"strings"
+)
+
+//go:embed page.html style.css view.js timeline.js film.js
+var assets embed.FS
+
+func asset(name string) string {
+	data, err := assets.ReadFile(name)
+	if err != nil {
+		panic(err) // unreachable: callers name only embedded files
+	}
+	return string(data)
+}
+
+// Page returns the player's HTML page. script is the JavaScript that supplies the recording, and panel is the HTML of
+// any controls that the script adds.
+func Page(title, panel, script string) string {
+	return strings.NewReplacer(
+		"{{title}}", html.EscapeString(title),
+		"{{style}}", asset("style.css"),
+		"{{panel}}", panel,
+		"{{script}}", asset("view.js")+asset("timeline.js")+script,
+	).Replace(asset("page.html"))
+}
+
+// FilmPage returns an HTML page that replays a finished run. Its second argument is the run's data: a Recording, or
+// the simulator's equivalent (sim.Film).
+func FilmPage(title string, film any) string {
+	return Page(title, "", Constant("film", film)+asset("film.js"))
+}
+
+// Constant returns JavaScript that declares a constant with the given name and value. The result is safe inside an
+// HTML script element, because json.Marshal escapes "<".
+func Constant(name string, value any) string {
+	data, err := json.Marshal(value)
+	if err != nil {
+		panic(err) // marshaling cannot fail, because callers pass only numbers and strings
+	}
+	return "const " + name + " = " + string(data) + ";\n"
+}

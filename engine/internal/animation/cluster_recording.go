@@ -1,0 +1,73 @@
+package animation
+
+// Recording is the history of one partition, which the web page plays as an animation. Its slices are append-only and
+// ordered by simulated time, in milliseconds. Keep it in sync with the TypeScript declarations in types.d.ts.
+type Recording struct {
+	Frames   []Frame   `json:"frames"`
+	Messages []Message `json:"messages"`
+	Events   []Event   `json:"events"`
+	End      float64   `json:"end"`
+}
+
+// Frame is one frame of the animation: a snapshot of the cluster that is valid until the next frame's timestamp.
+type Frame struct {
+	At       float64           `json:"at"`
+	Leader   int               `json:"leader"` // broker ID of the leader in the newest leader epoch, or 0 if that broker is down
+	Brokers  []Broker          `json:"brokers"`
+	Writes   []Write           `json:"writes,omitempty"`
+	Consumed []string          `json:"consumed,omitempty"`
+	Settings map[string]string `json:"settings,omitempty"`
+}
+
+// Broker is one broker's state in an animation frame: its log, and its own view of the partition's leader and ISR.
+type Broker struct {
+	Down          string   `json:"down,omitempty"`   // how the broker was stopped; empty while it is running
+	Faults        []string `json:"faults,omitempty"` // such as "isolated" and "slow"
+	Controller    bool     `json:"controller,omitempty"`
+	Replica       bool     `json:"replica"`
+	Role          string   `json:"role"`
+	Leader        int      `json:"leader"`
+	Epoch         int32    `json:"epoch"`
+	ISR           []int    `json:"isr,omitempty"`
+	Eligible      []int    `json:"eligible,omitempty"`
+	HighWatermark int      `json:"hw"`
+	Log           []Record `json:"log,omitempty"`
+	Unsynced      int      `json:"unsynced,omitempty"` // how many records at the end of Log are not fsynced
+	Removed       []Record `json:"removed,omitempty"`  // records that were truncated or lost from Log, and not fetched again
+}
+
+// Record is a record in a replica's log.
+type Record struct {
+	Value string `json:"value"`
+	Epoch int32  `json:"epoch"`
+	Cause string `json:"cause,omitempty"` // for a removed record, the reason, such as "truncated"
+}
+
+// Write is a produce request and its current state, such as pending, committed or lost.
+type Write struct {
+	Value        string `json:"value"`
+	Acks         string `json:"acks"`
+	State        string `json:"state"`
+	Acknowledged bool   `json:"acknowledged"`
+}
+
+// Message is a message between brokers, with its send and arrival times. When its state changes, the recording gets a
+// new entry with the same ID, which supersedes this one.
+type Message struct {
+	ID     int     `json:"id"`
+	At     float64 `json:"at"`
+	Until  float64 `json:"until"`
+	From   int     `json:"from"`
+	To     int     `json:"to"`
+	Class  string  `json:"class"` // the category, which selects how the message is drawn: "records", "fetch", "controller" or "idle"
+	Text   string  `json:"text"`
+	Fields string  `json:"fields"`         // the message's contents, as a JSON object
+	Fate   string  `json:"fate,omitempty"` // "held" or "dropped" if the network did not deliver the message normally
+}
+
+// Event is a line of the event log.
+type Event struct {
+	At   float64 `json:"at"`
+	Kind string  `json:"kind"` // selects the color; "violation" and "solved" are also shown as banners
+	Text string  `json:"text"`
+}

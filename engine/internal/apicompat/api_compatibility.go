@@ -1,0 +1,67 @@
+// Package apicompat checks backward compatibility against a snapshot of each release's public surface: the Go API,
+// commands and flags, settings, HTTP responses, metrics, both protocols and the Python client. Names may be added but
+// never removed. testdata has a directory per release, with the names that it added and an archive of its Go API (see
+// ./list). The directory is written once, at release time:
+//
+//	go test ./engine/internal/apicompat ./engine/cmd/logbook -run Offered -release 1.2
+package apicompat
+
+import (
+	"flag"
+	"maps"
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+	"testing"
+)
+
+var release = flag.String("release", "", "record the current public surface as this release, for example 1.2")
+
+// Dir returns the folder of this package's testdata.
+func Dir() string {
+	_, file, _, _ := runtime.Caller(0)
+	return filepath.Join(filepath.Dir(file), "testdata")
+}
+
+// Hold is the backward compatibility check: it fails the test if currentNames lacks a name that an earlier release
+// provided. Each release's names are read from testdata/RELEASE/fileName. With the -release flag, it also saves the
+// new names.
+func Hold(t *testing.T, fileName string, currentNames []string) {
+	t.Helper()
+	names, err := filepath.Glob(filepath.Join(Dir(), "*", fileName))
+	if err != nil || len(names) == 0 {
+		t.Fatalf("no release in testdata has a snapshot file named %s: %v", fileName, err)
+	}
+	there := map[string]bool{}
+	for _, line := range currentNames {
+		there[line] = true
+	}
+	added := maps.Clone(there)
+	for _, name := range names {
+		if filepath.Base(filepath.Dir(name)) == *release {
+			continue
+		}
+		data, err := os.ReadFile(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for line := range strings.Lines(string(data)) {
+			if line = strings.TrimSpace(line); !there[line] {
+				t.Errorf("release %s provided %q; removing it breaks compatibility", filepath.Base(filepath.Dir(name)), line)
+			}
+			delete(added, line)
+		}
+	}
+	if *release == "" || len(added) == 0 {
+		return
+	}
+	name := filepath.Join(Dir(), *release, fileName)
+	if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(name, []byte(strings.Join(slices.Sorted(maps.Keys(added)), "\n")+"\n"), 0o644); err != nil {
+		t.Fatal(err)
+	}
+}

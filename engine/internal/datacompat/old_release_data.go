@@ -1,0 +1,55 @@
+package datacompat
+
+import (
+	"archive/tar"
+	"bytes"
+	"compress/gzip"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"time"
+)
+
+// File is a file or directory in an archive of test data that an earlier version wrote.
+type File struct {
+	Name    string // path relative to the archive's root, with the operating system's separators
+	Mode    fs.FileMode
+	Written time.Time
+	Size    int64
+	Data    []byte // the file's content, without trailing zero bytes
+}
+
+// Golden returns the files of a test archive in testdata/stored. An archive holds data directories written by an
+// earlier release, each with a text file that lists its expected contents.
+func Golden(archive string) ([]File, error) {
+	f, err := os.Open(archive)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	z, err := gzip.NewReader(f)
+	if err != nil {
+		return nil, fmt.Errorf("decompressing test archive %s: %w", archive, err)
+	}
+	var all []File
+	for r := tar.NewReader(z); ; {
+		h, err := r.Next()
+		if errors.Is(err, io.EOF) {
+			return all, nil
+		}
+		if err != nil {
+			return nil, fmt.Errorf("reading test archive %s: %w", archive, err)
+		}
+		data := make([]byte, h.Size)
+		if _, err := io.ReadFull(r, data); err != nil {
+			return nil, fmt.Errorf("reading a file in test archive %s: %w", archive, err)
+		}
+		all = append(all, File{
+			Name: filepath.Clean(filepath.FromSlash(h.Name)), Mode: h.FileInfo().Mode(), Written: h.ModTime, Size: h.Size,
+			Data: bytes.TrimRight(data, "\x00"),
+		})
+	}
+}

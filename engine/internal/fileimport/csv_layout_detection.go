@@ -1,0 +1,151 @@
+package fileimport
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/csv"
+	"fmt"
+	"io"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// sampleLines is how many lines are examined to find the delimiter and the header.
+const sampleLines = 100
+
+// readSample reads the first lines of the input.
+func readSample(in *bufio.Reader, lines int) ([]byte, error) {
+	var sample []byte
+	for lines > 0 && len(sample) < 16*bufferSize {
+		part, err := in.ReadSlice('\n')
+		sample = append(sample, part...)
+		switch err {
+		case nil:
+			lines--
+		case bufio.ErrBufferFull:
+		case io.EOF:
+			return sample, nil
+		default:
+			return nil, fmt.Errorf("line %d: %w", bytes.Count(sample, []byte("\n"))+1, err)
+		}
+	}
+	return sample, nil
+}
+
+// csvLayout is a candidate delimiter and header line for a CSV file, with counts of how well they fit its first lines.
+type csvLayout struct {
+	delimiter rune
+	firstLine int  // line number of the header, or of the data if there is no header
+	skipped   bool // lines above firstLine, such as a title, were skipped
+	padded    bool // a space follows each delimiter of the header
+	width     int
+	matching  int // rows with as many columns as the header, including the header
+	others    int // rows below the header with a different number of columns
+}
+
+type sampleRow struct {
+	cells      []string
+	line       int
+	afterBlank bool
+}
+
+// sepLine matches a first line such as "sep=;", with which Excel declares a CSV file's delimiter.
+var sepLine = regexp.MustCompile(`^"?(?i:sep)=([^"\r\n])"?[,;\t]*\r?(\n|$)`)
+
+// detectLayout picks the delimiter that gives the most rows with the same number of columns as the header.
+func detectLayout(sample []byte, opt *Options) (csvLayout, error) {
+	delimiters, start := ",;\t|", max(1, opt.HeaderLine)
+	if m := sepLine.FindSubmatch(sample); m != nil {
+		delimiters, start = string(m[1]), max(2, start)
+	}
+	if opt.Delimiter != "" {
+		delimiters = opt.Delimiter
+	}
+	explicit := opt.HeaderLine > 0 || len(opt.Columns) > 0
+	var best csvLayout
+	for _, delimiter := range delimiters {
+		rows := parseSample(sample, delimiter, start)
+		header := 0
+		if !explicit {
+			header = findHeader(rows)
+		}
+		if header == len(rows) {
+			continue
+		}
+		l := measureLayout(rows, header, delimiter)
+		if l.width < 2 || l.skipped && l.matching <= max(1, l.others) {
+			continue // reject this delimiter: it only occurs inside the text of a single-column file
+		}
+		if l.matching > best.matching || l.matching == best.matching && l.width > best.width {
+			best = l
+		}
+	}
+	if best.width > 0 {
+		return best, nil
+	}
+	best = csvLayout{delimiter: []rune(delimiters)[0], firstLine: start}
+	if rows := parseSample(sample, best.delimiter, start); !explicit && len(rows) > 1 && rows[1].afterBlank {
+		return best, fmt.Errorf("line %d: cannot tell whether this is a title or the CSV header row; set %s", rows[0].line, opt.name("HeaderLine"))
+	}
+	return best, nil
+}
+
+func measureLayout(rows []sampleRow, header int, delimiter rune) csvLayout {
+	cells := rows[header].cells
+	l := csvLayout{delimiter: delimiter, firstLine: rows[header].line, skipped: header > 0, width: len(cells)}
+	l.padded = delimiter != '\t' && !slices.ContainsFunc(cells[1:], func(s string) bool { return !strings.HasPrefix(s, " ") })
+	for _, row := range rows[header:] {
+		if len(row.cells) >= l.width && countFilled(row.cells[l.width:]) == 0 {
+			l.matching++
+		} else {
+			l.others++
+		}
+	}
+	return l
+}
+
+// parseSample returns the sample's non-blank rows, beginning at line number start. It tolerates bad quoting, which
+// csvReader reports later.
+func parseSample(sample []byte, delimiter rune, start int) (rows []sampleRow) {
+	for line := 1; line < start && len(sample) > 0; line++ {
+		_, sample, _ = bytes.Cut(sample, []byte("\n"))
+	}
+	r := csv.NewReader(bytes.NewReader(sample))
+	r.Comma, r.FieldsPerRecord, r.LazyQuotes = delimiter, -1, true
+	for next := 1; ; {
+		cells, err := r.Read()
+		if err != nil {
+			return rows
+		}
+		if line, _ := r.FieldPos(0); countFilled(cells) > 0 {
+			rows = append(rows, sampleRow{cells: cells, line: start - 1 + line, afterBlank: line > next})
+			next = line + 1 + strings.Count(strings.Join(cells, ""), "\n")
+		}
+	}
+}
+
+// findHeader returns the index of the header row, skipping any title rows above it. A title row has text only in its
+// first cell. Two-cell rows such as "Exported,2024-01-31" are also skipped if a blank line and a wider row follow
+// them.
+func findHeader(rows []sampleRow) int {
+	wide := slices.IndexFunc(rows, func(r sampleRow) bool { return countFilled(r.cells) > 2 })
+	if wide > 0 && wide <= len(rows)-wide && rows[wide].afterBlank {
+		return wide
+	}
+	for i, row := range rows {
+		if countFilled(row.cells[1:]) > 0 {
+			return i
+		}
+	}
+	return len(rows)
+}
+
+func countFilled(cells []string) (n int) {
+	for _, cell := range cells {
+		if strings.TrimSpace(cell) != "" {
+			n++
+		}
+	}
+	return n
+}

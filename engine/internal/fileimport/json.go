@@ -1,0 +1,178 @@
+package fileimport
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"unicode/utf8"
+)
+
+// JSONScanner splits its input into JSON documents, and top-level arrays into their elements.
+type JSONScanner struct {
+	in         *lineCounter
+	decoder    *json.Decoder
+	keepArrays bool
+	inArray    bool
+	arrays     int // top-level arrays opened so far
+}
+
+// NewJSONScanner returns a scanner that reads from in.
+func NewJSONScanner(in io.Reader) *JSONScanner {
+	c := &lineCounter{in: in, line: 1}
+	return &JSONScanner{in: c, decoder: json.NewDecoder(c)}
+}
+
+// Next returns the next JSON document, unmodified, as the row's record value. It returns io.EOF at the end of the
+// input.
+func (s *JSONScanner) Next() (Row, error) {
+	for {
+		from := s.decoder.InputOffset()
+		s.in.limit = from + MaxBytes
+		more := s.decoder.More() // calling More also advances the decoder past white space
+		at := s.decoder.InputOffset()
+		line := s.in.lineAt(at)
+		if rest := s.in.text; len(rest) == 0 || bytes.ContainsAny(rest[:1], " \t\r\n") {
+			switch {
+			case s.in.err != io.EOF:
+				return Row{}, fmt.Errorf("line %d: %w", line, s.in.err)
+			case s.inArray:
+				return Row{}, fmt.Errorf("line %d: the array has no closing ]", line)
+			}
+			return Row{}, io.EOF
+		}
+		if !more && s.inArray || !s.inArray && !s.keepArrays && s.in.text[0] == '[' {
+			if _, err := s.decoder.Token(); err != nil {
+				return Row{}, s.locateError(err)
+			}
+			if s.inArray = !s.inArray; s.inArray {
+				s.arrays++
+			}
+			continue
+		}
+		var text json.RawMessage
+		if err := s.decoder.Decode(&text); err != nil {
+			return Row{}, s.locateError(err)
+		}
+		end := s.decoder.InputOffset()
+		row := Row{Line: s.in.lineAt(end - int64(len(text))), Size: int(end - from)}
+		row.Record.Value = text
+		return row, nil
+	}
+}
+
+func (s *JSONScanner) locateError(err error) error {
+	at := s.decoder.InputOffset()
+	line := s.in.lineAt(at)
+	switch {
+	case s.in.err != nil && s.in.err != io.EOF:
+		err = s.in.err
+	case errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, io.EOF):
+		err = errors.New("the JSON document has no end; look for a missing closing quote, brace or bracket")
+	default:
+		var text json.RawMessage
+		if e, ok := errors.AsType[*json.SyntaxError](json.Unmarshal(s.in.text, &text)); ok && e.Error() == err.Error() {
+			// Locate the error with the offset from json.Unmarshal, because json.Decoder's offset does not count white space.
+			line = s.in.lineAt(at + e.Offset - 1)
+		}
+		err = fmt.Errorf("the input is not JSON: %w", err)
+	}
+	return fmt.Errorf("line %d: %w", line, err)
+}
+
+// jsonReader reads each JSON document as one record value, with insignificant white space removed.
+type jsonReader struct {
+	scanner *JSONScanner
+	opt     *Options
+	count   int64
+	first   []byte
+}
+
+func newJSONReader(in io.Reader, opt *Options) *jsonReader {
+	r := &jsonReader{scanner: NewJSONScanner(in), opt: opt}
+	r.scanner.keepArrays = opt.Format == JSONLines
+	return r
+}
+
+func (r *jsonReader) next() (Row, error) {
+	row, err := r.scanner.Next()
+	if err == io.EOF && r.count == 1 && r.scanner.arrays == 0 {
+		r.noteWrappedArray()
+	}
+	if err != nil {
+		return row, err
+	}
+	value := row.Record.Value
+	if !utf8.Valid(value) {
+		return row, fmt.Errorf("line %d: %w", row.Line, errNotUTF8)
+	}
+	if r.scanner.arrays > 1 && value[0] != '{' {
+		return row, fmt.Errorf("line %d: found a second top-level array; to store each array as one record, set %s to jsonl", row.Line, r.opt.name("Format"))
+	}
+	row.Record.Value = compact(value)
+	if r.count++; r.count == 1 {
+		r.first = row.Record.Value
+	}
+	return row, nil
+}
+
+// compact removes the white space from valid JSON in place. json.Compact would validate it a second time.
+func compact(data []byte) []byte {
+	out := data[:0]
+	for at := 0; at < len(data); at++ {
+		if c := data[at]; c == '"' {
+			end := skipString(data, at)
+			out, at = append(out, data[at:end+1]...), end
+		} else if c > ' ' {
+			out = append(out, c)
+		}
+	}
+	return out
+}
+
+// noteWrappedArray warns if the whole input became one record that contains an array of objects. The user probably
+// wanted a record per element.
+func (r *jsonReader) noteWrappedArray() {
+	if bytes.HasPrefix(r.first, []byte("[{")) {
+		r.opt.notef("the input is one array and becomes one record; for a record per element, set %s to documents", r.opt.name("Format"))
+	}
+	for name, value := range Fields(r.first) {
+		if bytes.HasPrefix(value, []byte("[{")) {
+			r.opt.notef("the input is one document and becomes one record; for a record per element of %q, extract that array first, for example with jq", name)
+			return
+		}
+	}
+}
+
+// lineCounter wraps a reader to map byte offsets to line numbers. It also enforces the size limit of a document.
+type lineCounter struct {
+	in    io.Reader
+	err   error
+	limit int64  // input offset beyond which the current document exceeds the size limit
+	text  []byte // input that has been read but whose lines are not counted yet
+	from  int64
+	line  int64 // line number of the first byte in the text field
+}
+
+func (c *lineCounter) Read(b []byte) (int, error) {
+	room := c.limit - c.from - int64(len(c.text))
+	if room <= 0 {
+		c.err = fmt.Errorf("the JSON document has more than %d bytes, the limit for one record", MaxBytes)
+		return 0, c.err
+	}
+	n, err := c.in.Read(b[:min(int64(len(b)), room)])
+	c.text = append(c.text, b[:n]...)
+	if err != nil {
+		c.err = err
+	}
+	return n, err
+}
+
+// lineAt returns the line number at a byte offset in the input. The offset must not decrease between calls.
+func (c *lineCounter) lineAt(offset int64) int64 {
+	n := min(max(0, int(offset-c.from)), len(c.text))
+	c.line += int64(bytes.Count(c.text[:n], []byte("\n")))
+	c.text, c.from = c.text[n:], c.from+int64(n)
+	return c.line
+}

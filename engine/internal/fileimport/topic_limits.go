@@ -1,0 +1,65 @@
+package fileimport
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"strings"
+	"time"
+
+	"logbook/engine/record"
+	"logbook/engine/topic"
+)
+
+// BatchOverhead is an upper bound on the framing of a batch with one record and no headers.
+const BatchOverhead = 80
+
+// Limits predicts which records a topic would reject or delete, so that a file can be checked before any of it is sent.
+type Limits struct {
+	MaxBatchBytes int
+
+	now                         func() time.Time
+	needsKey                    bool
+	maxAge, maxAhead, retention int64 // in milliseconds
+}
+
+// NewLimits returns the limits of a topic with these settings.
+func NewLimits(settings topic.Settings, now func() time.Time) Limits {
+	l := Limits{MaxBatchBytes: 1 << 20, now: now, needsKey: settings.Compacts(), retention: math.MaxInt64}
+	if n, ok := settings.Number("max.message.bytes"); ok {
+		l.MaxBatchBytes = int(n)
+	}
+	limit := func(name string) int64 {
+		if ms, ok := settings.Number(name); ok && ms >= 0 && settings["message.timestamp.type"] != "LogAppendTime" {
+			return ms
+		}
+		return math.MaxInt64
+	}
+	l.maxAge, l.maxAhead = limit("message.timestamp.before.max.ms"), limit("message.timestamp.after.max.ms")
+	if !l.needsKey || strings.Contains(settings["cleanup.policy"], "delete") {
+		l.retention = limit("retention.ms")
+	}
+	return l
+}
+
+// Check returns an error if the topic would reject r, or if r is already past the topic's retention.
+func (l *Limits) Check(r record.Record) error {
+	switch age := l.now().UnixMilli() - r.Timestamp.UnixMilli(); {
+	case r.Size()+BatchOverhead > l.MaxBatchBytes:
+		return fmt.Errorf("the record has %d bytes, but the topic's limit is %d with batch overhead; raise its max.message.bytes", r.Size(), l.MaxBatchBytes)
+	case l.needsKey && r.Key == nil:
+		return errors.New("the record has no key, which a compacted topic requires")
+	case r.Timestamp.IsZero():
+		return nil
+	case age > l.retention:
+		return fmt.Errorf("timestamp %s is older than the topic's retention, so the record would be deleted; set retention.ms=-1 on the topic",
+			formatUTC(r.Timestamp))
+	case age > l.maxAge:
+		return fmt.Errorf("timestamp %s is too old for the topic; raise its message.timestamp.before.max.ms", formatUTC(r.Timestamp))
+	case -age > l.maxAhead:
+		return fmt.Errorf("timestamp %s is too far in the future for the topic; raise its message.timestamp.after.max.ms", formatUTC(r.Timestamp))
+	}
+	return nil
+}
+
+func formatUTC(t time.Time) string { return t.UTC().Format(time.RFC3339) }
