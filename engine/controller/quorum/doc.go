@@ -13,7 +13,7 @@
 //
 // Each entry of the metadata log holds records that turn one metadata.Image into the next. The active controller
 // pipelines proposals by building each on the image that its pending entries will produce. The rules for leaders and
-// ISRs are in controller/partition_rules.go.
+// ISRs are in controller/leader_and_isr_changes.go.
 //
 // # Fencing and leases
 //

@@ -6,9 +6,9 @@
 // and talks to other brokers. It has no clock, goroutines or sockets of its own; Config and Host provide them.
 //
 //	partition_loading.go  loading and unloading the partitions of __groups
-//	storage.go            the record formats of __groups
+//	group_log_persistence.go            the record formats of __groups
 //	compaction.go         snapshots that keep __groups small
-//	logbook_groups.go     Logbook's own (native) group protocol
+//	native_protocol_groups.go     Logbook's own (native) group protocol
 //	classic_groups.go     Kafka's classic group protocol
 //	consumer_groups.go    the KIP-848 consumer protocol
 //	share_groups.go       share groups (KIP-932)

@@ -4,7 +4,7 @@ package main
 // named in its claim field must then fail.
 var lessonBugs = []mutant{
 	{claim: "TestP01_OurBatchMatchesTheEnginesByteForByte", change: change{"lesson-no-zigzag", "writes record lengths without zigzag encoding",
-		"record/v2_records.go", "binary.AppendVarint(dst, int64(size))", "binary.AppendUvarint(dst, uint64(size))"}},
+		"record/format_v2_records.go", "binary.AppendVarint(dst, int64(size))", "binary.AppendUvarint(dst, uint64(size))"}},
 	{claim: "TestP02_TheIndexIsRebuiltFromTheLog", change: change{"lesson-index-required", "does not rebuild a missing index", "commitlog/tail_recovery.go",
 		"x, err := l.loadIndex(s, s.allocated)", "x, err := l.loadIndex(s, s.allocated)\n\tif err != nil && s.allocated > 0 {\n\t\treturn err\n\t}"}},
 	{claim: "TestP04_ASegmentExpiresWithItsNewestRecord", change: change{"lesson-oldest-expires", "expires a segment by its oldest record",
