@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"logbook/engine/metadata"
 	"logbook/engine/replica"
 )
 
@@ -107,4 +108,75 @@ func pickAcrossRacks(brokers []replica.BrokerID, startIndex, n int, rack func(re
 		}
 	}
 	return ids
+}
+
+// PlaceAlive assigns replicas to a range of new partitions, [from, to), and keeps fenced brokers out of the ISR and
+// leadership. Placement is rack-aware by default; explicitReplicas overrides it.
+//
+// Errors: *BrokerError, *NoEligibleReplicaError.
+func PlaceAlive(
+	image *metadata.Image, brokers []replica.BrokerID, name string, from, to, replication int, explicitReplicas Replicas,
+) ([]replica.Assignment, error) {
+	// Skip brokers that have never registered, because they may turn out to be dedicated controllers.
+	brokers = slices.DeleteFunc(slices.Clone(brokers), func(id replica.BrokerID) bool {
+		r, _ := image.Broker(id)
+		return r.Life == 0 || !r.Role.Stores()
+	})
+	rack := func(id replica.BrokerID) string {
+		r, _ := image.Broker(id)
+		return r.Rack
+	}
+	placed, err := explicitReplicas.place(brokers, from, to, replication, rack)
+	if err != nil {
+		return nil, err
+	}
+	if explicitReplicas == nil {
+		avoidOfflinePlacement(image, placed, interleaveRacks(brokers, rack), rack)
+	}
+	for i := range placed {
+		a := &placed[i]
+		a.ISR = slices.DeleteFunc(a.ISR, func(id replica.BrokerID) bool { return !image.Usable(id) })
+		if a.Leader = nextLeader(image, *a, replica.None); a.Leader == replica.None {
+			return nil, &NoEligibleReplicaError{Partition: Partition{Topic: name, ID: from + i}}
+		}
+	}
+	return placed, nil
+}
+
+// avoidOfflinePlacement picks new replicas for each partition that was placed only on fenced brokers, so that it can
+// have a leader. It spreads these partitions round-robin over the unfenced brokers.
+func avoidOfflinePlacement(image *metadata.Image, placed []replica.Assignment, brokers []replica.BrokerID, rack func(replica.BrokerID) string) {
+	if !slices.ContainsFunc(brokers, image.Usable) {
+		return
+	}
+	next := 0
+	for i := range placed {
+		if slices.ContainsFunc(placed[i].Replicas, image.Usable) {
+			continue
+		}
+		for !image.Usable(brokers[next%len(brokers)]) {
+			next++
+		}
+		placed[i] = initialAssignment(pickAcrossRacks(brokers, next, len(placed[i].Replicas), rack))
+		next++
+	}
+}
+
+// ReplicasByBroker groups new partitions by the brokers that must create their replicas. It returns the sorted broker
+// ids and each broker's partition numbers. assignments[i] belongs to partition firstPartition+i, and the brokersOf
+// function selects the brokers from an assignment.
+func ReplicasByBroker(
+	firstPartition int, assignments []replica.Assignment, brokersOf func(replica.Assignment) []replica.BrokerID,
+) (brokers []replica.BrokerID, parts map[replica.BrokerID][]int) {
+	parts = map[replica.BrokerID][]int{}
+	for i, a := range assignments {
+		for _, b := range brokersOf(a) {
+			if parts[b] == nil {
+				brokers = append(brokers, b)
+			}
+			parts[b] = append(parts[b], firstPartition+i)
+		}
+	}
+	slices.Sort(brokers)
+	return brokers, parts
 }

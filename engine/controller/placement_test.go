@@ -1,12 +1,14 @@
 package controller_test
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"logbook/engine/controller"
+	"logbook/engine/metadata"
 	"logbook/engine/replica"
 )
 
@@ -45,5 +47,45 @@ func TestPlaceInRacks(t *testing.T) {
 		for _, id := range ids {
 			assert.Equal(t, 12, leads[id], "%s: broker %d", name, id)
 		}
+	}
+}
+
+// Automatic placement gives every partition a leader as long as one broker is unfenced.
+func TestPlacementWithFencedBrokers(t *testing.T) {
+	type ids = []replica.BrokerID
+	for name, c := range map[string]struct {
+		fenced         ids
+		replication    int
+		explicit, want controller.Replicas // want is nil if placement must fail
+	}{
+		"none fenced":         {nil, 1, nil, controller.Replicas{{1}, {2}, {3}, {4}}},
+		"the only replica":    {ids{1, 3}, 1, nil, controller.Replicas{{2}, {2}, {4}, {4}}},
+		"one of two replicas": {ids{2}, 2, nil, controller.Replicas{{1, 2}, {2, 3}, {3, 4}, {4, 1}}},
+		"both replicas":       {ids{1, 2}, 2, nil, controller.Replicas{{3, 4}, {2, 3}, {3, 4}, {4, 1}}},
+		"all brokers but one": {ids{1, 2, 3}, 2, nil, controller.Replicas{{4, 1}, {4, 1}, {3, 4}, {4, 1}}},
+		"all brokers":         {ids{1, 2, 3, 4}, 1, nil, nil},
+		"explicit assignment": {ids{2}, 1, controller.Replicas{{1}, {2}, {3}, {4}}, nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			image := fourBrokers(t, 1, 2, 3)
+			for _, id := range image.Brokers() {
+				next, err := image.Apply(metadata.Record{Broker: &metadata.BrokerRecord{ID: id, Life: 1, Fenced: slices.Contains(c.fenced, id)}})
+				require.NoError(t, err)
+				image = next
+			}
+			placed, err := controller.PlaceAlive(image, image.Brokers(), "orders", 0, 4, c.replication, c.explicit)
+			if c.want == nil {
+				require.ErrorAs(t, err, new(*controller.NoEligibleReplicaError))
+				return
+			}
+			require.NoError(t, err)
+			var got controller.Replicas
+			for _, a := range placed {
+				got = append(got, a.Replicas)
+				assert.Contains(t, a.ISR, a.Leader)
+				assert.NotContains(t, c.fenced, a.Leader)
+			}
+			assert.Equal(t, c.want, got)
+		})
 	}
 }
