@@ -16,6 +16,7 @@ package engine
 //	internal/defaults     default values shared by several packages
 //	internal/offsets      the types of committed offsets, which package consumer re-exports
 //	internal/tlsfiles     loads certificates and keys
+//	internal/clusterurl   parses logbook:// and kafka:// addresses
 //	buffer                a pool of large buffers
 //	workers               a goroutine pool
 //	pace                  a byte rate limiter
@@ -43,7 +44,7 @@ package engine
 //	kafka                 the Kafka protocol, for unmodified clients
 //	stream                producers, consumers and consumer groups, over any transport
 //	internal/browse       ranges of records and the lag of groups, over any transport
-//	internal/fileimport       CSV, JSON and JSON Lines files as records
+//	internal/fileimport   CSV, JSON and JSON Lines files as records
 //	(this one)            the embedded API, starting at Open
 //	client                the transport to Logbook brokers: discovery, redirects and retries
 //	kafkaclient           a Kafka cluster as a transport
@@ -56,7 +57,7 @@ package engine
 //	internal/takeover     replaces an Apache Kafka broker, using its server.properties and data directory
 //	web                   the web UI, HTTP API and metrics
 //	check                 checks client histories against the log's guarantees
-//	internal/animation       the web view of a recorded run
+//	internal/animation    the web view of a recorded run
 //	sim                   the deterministic simulator
 //	lab                   pictures and scratch directories for the lessons
 //	lab/measure           load generators, charts and flame graphs, for the performance lesson

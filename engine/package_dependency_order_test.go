@@ -33,9 +33,9 @@ var unlisted = map[string]string{
 
 // mayUseModules lists the packages that may use more than the standard library.
 var mayUseModules = []string{
-	"record/compression", "controller/quorum", "kafka", "kafkaclient", "opener", "check", "sim", "transcript", "web", "lab", "lab/measure",
+	"record/compression", "controller/quorum", "kafka", "kafkaclient", "check", "sim", "transcript", "web", "lab", "lab/measure",
 	"lab/stage", "lab/film", "cmd/logbook", "chaos", "replica/replicatest", "group/grouptest", "streamtest", "kafkatest",
-	"internal/fileimport", "workbench", "examples", "internal/brokerbench", "internal/playground",
+	"internal/fileimport", "workbench", "examples", "internal/brokerbench", "internal/playground", "internal/clusterurl",
 }
 
 // layers reads the engine's packages from the list in package_dependency_order.go, from the bottom up. The root

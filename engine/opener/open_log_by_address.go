@@ -3,24 +3,18 @@
 package opener
 
 import (
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
 	"net/url"
 	"os"
-	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/twmb/franz-go/pkg/sasl"
-	"github.com/twmb/franz-go/pkg/sasl/plain"
-	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"logbook/engine"
 	"logbook/engine/client"
 	"logbook/engine/foreign"
-	"logbook/engine/internal/tlsfiles"
+	"logbook/engine/internal/clusterurl"
 	"logbook/engine/kafkaclient"
 	"logbook/engine/stream"
 )
@@ -130,18 +124,18 @@ func OpenWith(where string, opt engine.Options) (*Log, error) {
 	if k := Kind(scheme); k != Brokers && k != Kafka {
 		return nil, fmt.Errorf("opener: unknown scheme %s://; use a directory, logbook://, kafka://, pystream:// or kafka-lite://", scheme)
 	}
-	a, err := parseAddress(where)
+	a, err := clusterurl.Parse(where)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("opener: %w", err)
 	}
 	if Kind(scheme) == Brokers {
-		s, err := client.Dial(client.Options{Brokers: a.hosts, User: a.user, Token: a.password, TLS: a.tls})
+		s, err := client.Dial(client.Options{Brokers: a.Hosts, User: a.User, Token: a.Password, TLS: a.TLS})
 		if err != nil {
 			return nil, err
 		}
 		return &Log{Client: s.Client, kind: Brokers, close: s.Close}, nil
 	}
-	k, err := kafkaclient.Dial(kafkaclient.Options{Brokers: a.hosts, TLS: a.tls, SASL: a.sasl})
+	k, err := kafkaclient.Dial(kafkaclient.Options{Brokers: a.Hosts, TLS: a.TLS, SASL: a.SASL})
 	if err != nil {
 		return nil, err
 	}
@@ -197,99 +191,4 @@ func OpenForeign(kind foreign.Kind, dir string, opt foreign.Options) (*Log, erro
 	}
 	c := stream.New(d)
 	return &Log{Client: c, kind: Foreign, close: func() error { return errors.Join(c.Close(), d.Close()) }, tails: d.Tails()}, nil
-}
-
-// address is a parsed cluster URL.
-type address struct {
-	hosts          []string
-	user, password string
-	tls            *tls.Config
-	sasl           sasl.Mechanism
-}
-
-// cutHosts separates the host list from the rest of an address, which it returns as a URL with a placeholder host.
-// url.Parse accepts only a single host.
-func cutHosts(where string) (hosts, rest string) {
-	scheme, authority, _ := strings.Cut(where, "://")
-	suffix := ""
-	if i := strings.IndexAny(authority, "/?#"); i >= 0 {
-		authority, suffix = authority[:i], authority[i:]
-	}
-	start := strings.LastIndexByte(authority, '@') + 1
-	return authority[start:], scheme + "://" + authority[:start] + "hosts" + suffix
-}
-
-// errNotURL deliberately omits the address, which may contain a password.
-var errNotURL = errors.New("opener: the address is not a valid URL; write it like kafka://user:password@host:9092,host:9093?tls=true, " +
-	"and percent-encode special characters in the password")
-
-// parseHosts parses a comma-separated list of host:port.
-func parseHosts(list string) ([]string, error) {
-	var hosts []string
-	for host := range strings.SplitSeq(list, ",") {
-		u, err := url.Parse("//" + strings.TrimSpace(host))
-		if err != nil {
-			return nil, errNotURL
-		}
-		if _, port, err := net.SplitHostPort(u.Host); err != nil || port == "" {
-			return nil, fmt.Errorf("opener: %q is not host:port; write each broker like localhost:9092", u.Host)
-		}
-		hosts = append(hosts, u.Host)
-	}
-	return hosts, nil
-}
-
-func parseAddress(where string) (a address, err error) {
-	hosts, rest := cutHosts(where)
-	u, err := url.Parse(rest)
-	if err != nil || strings.Contains(u.Path+u.Fragment, "@") {
-		return a, errNotURL
-	}
-	if a.hosts, err = parseHosts(hosts); err != nil {
-		return a, err
-	}
-	if u.Path != "" && u.Path != "/" || u.Fragment != "" {
-		return a, fmt.Errorf("opener: unexpected %q after the hosts; only ?name=value settings may follow them", u.Path+u.Fragment)
-	}
-	a.user = u.User.Username()
-	a.password, _ = u.User.Password()
-	known := []string{"tls", "ca", "cert", "key"}
-	if u.Scheme == string(Kafka) {
-		known = append(known, "sasl")
-	}
-	q, err := url.ParseQuery(u.RawQuery) // unlike ParseQuery, u.Query would silently drop a malformed parameter, such as tls
-	if err != nil {
-		return a, errNotURL
-	}
-	for name, values := range q {
-		if len(values) > 1 {
-			return a, fmt.Errorf("opener: the address parameter %s is given %d times; give it once", name, len(values))
-		}
-		if !slices.Contains(known, name) {
-			return a, fmt.Errorf("opener: unknown setting %q for %s://; supported settings: %s", name, u.Scheme, strings.Join(known, ", "))
-		}
-	}
-	switch use := q.Get("tls"); {
-	case use == "true" || use == "" && q.Get("ca")+q.Get("cert")+q.Get("key") != "":
-		if a.tls, err = tlsfiles.Client(q.Get("ca")); err == nil {
-			err = tlsfiles.WithCertificate(a.tls, q.Get("cert"), q.Get("key"))
-		}
-		if err != nil {
-			return a, err
-		}
-	case use != "" && use != "false":
-		return a, fmt.Errorf("opener: invalid address parameter tls=%s; it must be true or false", use)
-	}
-	switch mechanism := q.Get("sasl"); {
-	case u.Scheme != string(Kafka) || mechanism == "" && a.user == "":
-	case mechanism == "plain" || mechanism == "":
-		a.sasl = plain.Auth{User: a.user, Pass: a.password}.AsMechanism()
-	case mechanism == "scram-sha-256":
-		a.sasl = scram.Auth{User: a.user, Pass: a.password}.AsSha256Mechanism()
-	case mechanism == "scram-sha-512":
-		a.sasl = scram.Auth{User: a.user, Pass: a.password}.AsSha512Mechanism()
-	default:
-		return a, fmt.Errorf("opener: invalid address parameter sasl=%s; it must be plain, scram-sha-256 or scram-sha-512", mechanism)
-	}
-	return a, nil
 }

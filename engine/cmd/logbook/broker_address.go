@@ -17,11 +17,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
-	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"logbook/engine"
 	"logbook/engine/client"
-	"logbook/engine/internal/tlsfiles"
+	"logbook/engine/internal/clusterurl"
 	"logbook/engine/kafkaclient"
 	"logbook/engine/opener"
 	"logbook/engine/wire"
@@ -109,32 +108,14 @@ func (o *globalFlags) kafkaOptions() (opt kafkaclient.Options, err error) {
 	if err != nil {
 		return opt, err
 	}
-	log, err := opener.Open(u.String()) // validates the address and its parameters without connecting
-	if err != nil {
-		return opt, err
-	}
-	defer log.Close()
-	opt.Brokers = strings.Split(u.Host, ",")
-	q := u.Query()
-	password, _ := u.User.Password()
-	opt.SASL = saslMechanism(q.Get("sasl"), u.User.Username(), password)
-	if q.Get("tls") == "true" || q.Get("tls") == "" && q.Get("ca")+q.Get("cert")+q.Get("key") != "" {
-		if opt.TLS, err = tlsfiles.Client(q.Get("ca")); err == nil {
-			err = tlsfiles.WithCertificate(opt.TLS, q.Get("cert"), q.Get("key"))
-		}
-	}
-	return opt, err
+	a, err := clusterurl.Parse(u.String())
+	return kafkaclient.Options{Brokers: a.Hosts, TLS: a.TLS, SASL: a.SASL}, err
 }
 
-// saslMechanism returns the named SASL mechanism, PLAIN by default. It returns nil if there are no credentials.
-func saslMechanism(name, user, password string) sasl.Mechanism {
-	switch {
-	case name+user+password == "":
+// saslPlain returns the SASL/PLAIN mechanism for the given credentials, or nil if both are empty.
+func saslPlain(user, password string) sasl.Mechanism {
+	if user+password == "" {
 		return nil
-	case name == "scram-sha-256":
-		return scram.Auth{User: user, Pass: password}.AsSha256Mechanism()
-	case name == "scram-sha-512":
-		return scram.Auth{User: user, Pass: password}.AsSha512Mechanism()
 	}
 	return plain.Auth{User: cmp.Or(user, "token"), Pass: password}.AsMechanism()
 }

@@ -41,7 +41,7 @@ func (d *doctor) checkKafkaListeners(ctx context.Context, from string, listeners
 	if len(listeners) == 0 {
 		d.recordStep("Kafka listener", from, "none is reported, so none was checked; to check one, use --broker kafka://host:port", nil)
 	}
-	options := franzSecurity(d.tls, saslMechanism("", normalizeUser(d.o.user), d.o.token))
+	options := franzSecurity(d.tls, saslPlain(normalizeUser(d.o.user), d.o.token))
 	for _, l := range listeners {
 		d.checkKafkaListener(ctx, from, int32(l.Broker), l.Address, &l.Cluster, options)
 	}
