@@ -12,7 +12,7 @@ type Places struct {
 	onLimit func() // called when the limit causes a connection to be rejected or evicted
 
 	mu         sync.Mutex
-	reserved   int    // number of extra slots beyond the limit, for brokers and one admin client
+	reserved   int    // extra connections allowed beyond the limit, so that other brokers and one admin client can still connect
 	operator   *Place // the admin connection that was admitted beyond the limit, or nil
 	all        map[*Place]bool
 	perAddress map[string]int // connection count by client address
@@ -52,9 +52,9 @@ type Place struct {
 // Enter acquires a slot for a connection from the given address, or returns nil if none is available. The evict
 // callback must close the connection without blocking.
 //
-// At the connection limit, Enter evicts another connection to make room. In order of priority, it prefers one that is
-// idle, comes from the address with the most connections, never sent a request, and has been idle longest. A busy
-// connection is evicted only if its address holds more than half of the slots.
+// At the connection limit, Enter evicts another connection to make room, preferably an idle one. Among those, it
+// prefers the address with the most connections, then a connection that never sent a request, then the longest idle. A
+// busy connection is evicted only if its address holds more than half of the slots.
 func (p *Places) Enter(address string, evict func()) *Place {
 	p.mu.Lock()
 	var victim *Place
@@ -90,8 +90,9 @@ func (p *Places) pickVictim() *Place {
 	return victim
 }
 
-// canEvict reports whether q's connection may be evicted. An idle client connection always may be, and a busy one only
-// if its address holds more than half of the slots. Brokers and the reserved admin connection are never evicted.
+// canEvict reports whether connection q may be closed to make room for a new one. Inter-broker connections and the
+// reserved admin connection are exempt. A connection with a request in flight is also exempt, unless its client
+// address uses more than half of the connection limit.
 func (p *Places) canEvict(q *Place) bool {
 	return !q.pinned && q != p.operator && (q.inFlight == 0 || 2*p.perAddress[q.address] > p.limit)
 }
@@ -130,7 +131,8 @@ func (p *Places) Taken() int {
 	return len(p.all)
 }
 
-// Spare reports whether the connection occupies a reserved slot while the broker is over its connection limit.
+// Spare reports whether the connection uses one of the spare slots beyond the connection limit, which are meant for
+// brokers and an admin client. It returns false once the connection count is back within the limit.
 func (q *Place) Spare() bool {
 	q.places.mu.Lock()
 	defer q.places.mu.Unlock()

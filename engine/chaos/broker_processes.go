@@ -28,7 +28,7 @@ type cluster struct {
 	logs        *os.File
 	disks       []*disk        // each broker's tmpfs mount; nil unless the run injects disk-full faults
 	faultCounts map[string]int // number of injected faults of each kind
-	problems    []error        // violations detected while a fault was active
+	problems    []error        // test failures found while injecting faults, such as stalled replication
 }
 
 func newCluster(program string, o options) (*cluster, error) {
@@ -112,7 +112,7 @@ func (t *cluster) start() error {
 			}
 			cmd.Args = append(cmd.Args, "--roles", role)
 		}
-		cmd.Env = append(os.Environ(), "LOGBOOK_MAINTAIN_EVERY=1s") // compact every second, so that compaction also runs while a broker is down
+		cmd.Env = append(os.Environ(), "LOGBOOK_MAINTAIN_EVERY=1s") // run log compaction every second, so that it overlaps with the injected faults
 		cmd.Stderr = t.logs
 		if err := cmd.Start(); err != nil {
 			return err

@@ -15,9 +15,9 @@ import (
 	"logbook/engine/vfs"
 )
 
-// indexEntry maps a frame's base offset to its file position.
+// indexEntry maps the base offset of a frame (a stored record batch) to its position in the segment file.
 type indexEntry struct {
-	base         int64 // base offset of the frame
+	base         int64 // base offset of the record batch
 	position     int64 // byte position in the segment
 	maxTimestamp int64 // max timestamp of all earlier frames in Unix nanoseconds, or MinInt64
 }
@@ -31,11 +31,11 @@ type indexEntry struct {
 //	covered     uint64  number of segment bytes indexed
 //	maxTime     int64   max timestamp in those bytes
 //	next        uint64  next offset after those bytes
-//	firstTime   int64   cappedTime after the first frame
-//	cappedTime  int64   maxTime, with future timestamps capped at the time of indexing
+//	firstTime   int64   timestamp of the first batch, capped at the time of indexing
+//	cappedTime  int64   max timestamp, capped in the same way
 //	count       uint32
 //	entries     count times {offset - base uint32, position uint32, maxTimestamp int64}
-//	txnEvents   until the CRC: {producer ID uint64, offset<<2 | kind uint64}
+//	txnEvents   transaction boundaries up to the CRC, each {producer ID uint64, offset<<2 | kind uint64}
 //	crc         uint32  CRC-32C of all preceding bytes
 //
 // The file is a cache. If it is missing, stale or corrupt, it is rebuilt from the segment.
@@ -48,16 +48,18 @@ type index struct {
 	maxTime  int64 // max timestamp in Unix nanoseconds, or MinInt64 if empty
 	interval int64 // bytes between entries
 
-	// cappedTime is the segment's max timestamp, where a timestamp in the future counts as the time at which it was
-	// indexed.
+	// cappedTime is the segment's max timestamp for time-based retention. Each batch's timestamp is capped at the current
+	// time when the batch is indexed, so that a future timestamp cannot delay the segment's deletion.
 	cappedTime int64
-	firstTime  int64 // the first frame's timestamp, or its indexing time if that is earlier; used as the segment's creation time
-	now        func() time.Time
-	clock      int64 // most recent reading of the clock, in Unix nanoseconds
+	// firstTime is the timestamp from which the segment's age is measured for segment.ms. It comes from the first batch,
+	// and is capped so that it is not in the future.
+	firstTime int64
+	now       func() time.Time
+	clock     int64 // most recent reading of the clock, in Unix nanoseconds
 
 	txnEvents []txnEvent     // transaction boundaries, in offset order
 	openTxns  map[int64]bool // producers with an open transaction in this segment; built lazily
-	legacy    bool           // loaded from a version 2 index file, which does not list transaction boundaries
+	legacy    bool           // true if loaded from the older index file format, which does not list transaction boundaries
 }
 
 func newIndex(log uint64, base, interval int64, now func() time.Time) *index {
@@ -76,7 +78,7 @@ func (x *index) add(base, next int64, size int, timestamp int64) {
 	x.next = next
 	x.maxTime = max(x.maxTime, timestamp)
 	if timestamp > x.cappedTime {
-		if timestamp > x.clock { // read the clock only if the timestamp might be in the future
+		if timestamp > x.clock { // x.clock caches the current time; refresh it before treating the timestamp as a future one
 			x.clock = x.now().UnixNano()
 		}
 		x.cappedTime = max(x.cappedTime, min(timestamp, x.clock))
@@ -94,8 +96,8 @@ func (x *index) addFrame(f *record.Frame, size int) {
 	}
 }
 
-// positionBefore binary-searches the index and returns the byte position of the last entry for which isPast returns
-// false, or 0 if there is none. isPast must be monotonic, as for sort.Search.
+// positionBefore returns the byte position of the last index entry that is not past a search target, or 0 if there is
+// none. isPast reports whether an entry is past the target, and must be monotonic, as for sort.Search.
 func (x *index) positionBefore(isPast func(indexEntry) bool) int64 {
 	i := sort.Search(len(x.entries), func(i int) bool { return isPast(x.entries[i]) })
 	if i == 0 {
@@ -125,7 +127,7 @@ func (x *index) entryFor(offset int64) indexEntry {
 	return x.entries[i-1]
 }
 
-// findPosition returns the segment byte position of the last indexed frame that starts at or before position.
+// findPosition rounds a byte position in the segment down to the nearest batch that has an index entry.
 func (x *index) findPosition(position int64) int64 {
 	return x.positionBefore(func(e indexEntry) bool { return e.position > position })
 }
@@ -198,7 +200,7 @@ func decodeIndex(b []byte, log uint64, base, size, interval int64, now func() ti
 		return nil, fmt.Errorf("the segment index size does not match its entry count %d", n)
 	}
 	if x.log != log || x.base != base || x.covered > size || x.covered < 0 || x.next < base {
-		return nil, fmt.Errorf("index does not match this log or segment (base offset %d, covers %d bytes)", x.base, x.covered)
+		return nil, fmt.Errorf("the index file is stale or belongs to another segment: it describes %d bytes from base offset %d", x.covered, x.base)
 	}
 	x.entries = make([]indexEntry, n)
 	for i := range x.entries {

@@ -12,8 +12,8 @@ import (
 )
 
 // A follower truncates records that its leader does not have. After a split brain, some of them may have been
-// acknowledged, so they are first saved to a backup file for the operator. The file holds raw frames and is never read
-// automatically.
+// acknowledged, so the follower first saves them to a backup file. The file holds the raw record batches for an
+// operator to inspect. The broker never restores them by itself.
 
 const (
 	backupPrefix = "cut-"
@@ -24,8 +24,8 @@ const (
 	maxBackupBytes = 256 << 20
 )
 
-// KeepAside durably backs up the frames from the given offset to the log end, before Truncate or Reset removes them.
-// It returns the path of the backup file, or "" if there is nothing to save.
+// KeepAside copies records that are about to be truncated to a durable backup file, from the given offset to the log
+// end. Call it before Truncate or Reset. It returns the file's path, or "" if there is nothing to save.
 //
 // Errors: any error from Reader.Next, and I/O errors.
 func (l *Log) KeepAside(from int64) (string, error) {
@@ -72,7 +72,7 @@ func listBackups(fsys vfs.FS, dir string) ([]string, error) {
 	}), nil
 }
 
-// Aside is a truncation backup written by KeepAside.
+// Aside is a backup file of records that were set aside before the log was truncated. See Log.KeepAside.
 type Aside struct {
 	File    string
 	Frames  []record.Frame
@@ -80,7 +80,7 @@ type Aside struct {
 	Records int
 }
 
-// Asides reads a log's truncation backups, oldest first.
+// Asides reads the backup files in dir, oldest first. Each holds records that were set aside before a log truncation.
 func Asides(fsys vfs.FS, dir string, format record.Format) ([]Aside, error) {
 	fsys = orOS(fsys)
 	names, err := listBackups(fsys, dir)

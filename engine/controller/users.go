@@ -30,7 +30,8 @@ func (*UnknownUserError) Fault() (failure.Code, fault.Number) {
 	return failure.BadRequest, fault.ResourceNotFound
 }
 
-// Records returns the metadata records for the change. Image.Apply validates the name and credentials.
+// Records returns the metadata log records that carry out the change. The user name and credentials are validated
+// later, when the records are applied to the metadata image.
 //
 // Errors: *UnknownUserError.
 func (c UserChange) Records(image *metadata.Image) ([]metadata.Record, error) {

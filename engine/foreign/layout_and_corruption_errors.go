@@ -14,7 +14,7 @@ func (e *LayoutError) Error() string { return fmt.Sprintf("foreign: %s: %s", e.P
 type DamagedError struct {
 	File     string
 	Position int64
-	Offset   int64 // expected offset of the record
+	Offset   int64 // the offset that the corrupt record should have had
 	Err      error
 }
 

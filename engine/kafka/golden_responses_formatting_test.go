@@ -119,7 +119,7 @@ func (s *scriptClient) isUnrelated(v reflect.Value) bool {
 	if v.Kind() != reflect.Struct || !clusterWideLists.MatchString(v.Type().Name()) {
 		return false
 	}
-	// An element with an error code names a resource that this test script requested, so it is never unrelated.
+	// Keep entries that have an error code. The broker returns errors only for names that this test asked about.
 	if code := v.FieldByName("ErrorCode"); code.IsValid() && code.Int() != 0 {
 		return false
 	}

@@ -49,8 +49,10 @@ func recordBytes(resp kmsg.Response) (n int) {
 }
 
 // recordsPlaceholder stands in for the record batches while a response is encoded, so that the encoder does not copy
-// them. The placeholder is unlikely to occur elsewhere in a response, because it is not a valid topic name or a
-// realistic offset. A client that deliberately sends it as a name corrupts only its own response.
+// them. The encoded bytes are then searched for the placeholder, and the batches are sent in its place.
+//
+// A false match is unlikely, because the text is not a valid topic name or a realistic offset. A client that forces
+// one corrupts only its own response.
 var recordsPlaceholder = []byte("the log's records")
 
 // encodeResponse encodes a response as a list of buffers. It also returns the total size of the record batches in the
@@ -121,8 +123,8 @@ func rawTCPConn(nc net.Conn) (raw syscall.RawConn, isLoopback bool) {
 	return raw, isLoopback
 }
 
-// writeBuffer writes one buffer of a response, using sendfile for large record batches. Loopback clients get a normal
-// write, which is faster for them because the data is then already in the CPU cache.
+// writeBuffer writes one buffer of a response. It uses sendfile for large record batches, except on loopback
+// connections. There a normal write is faster, because it leaves the data in the CPU cache for the client to read.
 func (c *conn) writeBuffer(w *bufio.Writer, b []byte, borrowed []service.Fetched) error {
 	if c.raw != nil && !c.local && len(b) >= minSendfileBytes {
 		for i := range borrowed {

@@ -245,7 +245,8 @@ func (s *shareResponseBuilder) partition(p sharePartition) *kmsg.ShareFetchRespo
 	return &t.Partitions[len(t.Partitions)-1]
 }
 
-// addLeaderHint returns the leader of a partition that this broker does not lead, and adds its address to the reply.
+// addLeaderHint redirects the client after a leadership error (KIP-951). It adds the current leader's address to the
+// response, and returns that leader's ID and epoch. Both are -1 if there is no redirect.
 func (s *shareResponseBuilder) addLeaderHint(code int16, p service.Partition) (id, epoch int32) {
 	to, epoch, ok := s.c.leaderHint(code, p)
 	if !ok {

@@ -23,13 +23,15 @@ type startOffsets struct {
 	offsets map[string]int64 // keyed by partition, as in "flights-0"; nil until loaded
 }
 
-// Name and maximum size of the Logbook file that holds a log's start offset.
+// Logbook stores each partition's log start offset in a checkpoint file. These are its name and its size limit in
+// bytes.
 const (
 	checkpointFile = "checkpoint"
 	maxCheckpoint  = 1 << 30
 )
 
-// updateFromCheckpoint copies the log start offset from a Logbook checkpoint.
+// updateFromCheckpoint reads a partition's log start offset from Logbook's JSON checkpoint, and stores it in Kafka's
+// log-start-offset-checkpoint file.
 func (s *startOffsets) updateFromCheckpoint(topic string, partition int, checkpoint []byte) error {
 	var log struct {
 		Start int64 `json:"log_start_offset"`

@@ -30,7 +30,7 @@ type Directory struct {
 	// Unknown lists, by topic, the settings that Logbook does not support, as NAME=VALUE.
 	Unknown map[string][]string
 
-	id    topic.ID // directory.id, or zero if absent
+	id    topic.ID // the directory.id UUID from meta.properties, or zero if absent; it has the same format as a topic ID
 	kraft *kraftMetadata
 }
 
@@ -43,7 +43,8 @@ type Topic struct {
 	ID         topic.ID // zero if unknown
 	Settings   topic.Settings
 	Partitions []Partition // the partitions in this directory, sorted by ID
-	// Decided is the partition count according to the metadata log, or 0 if unknown.
+	// Decided is the number of partitions that the controller decided the topic has, as recorded in the KRaft metadata
+	// log. This directory may hold fewer. It is 0 if unknown.
 	Decided int
 }
 
@@ -65,8 +66,8 @@ type Partition struct {
 	ID    int
 	Dir   string
 	Start int64 // checkpointed log start offset, or 0 if the log starts with its first segment
-	// Synced is Kafka's recovery point: all records below this offset were fsynced, so a log that ends before it has lost
-	// data.
+	// Synced is the offset below which all records were fsynced, which Kafka calls the recovery point. A log that ends
+	// before this offset has lost data.
 	Synced int64
 }
 
@@ -141,7 +142,7 @@ func Is(dir string) bool {
 // Errors: *LayoutError, *commitlog.CorruptionError if the metadata log is corrupt.
 func Read(dir string) (*Directory, error) { return ReadAll(dir) }
 
-// ReadAll is Read for a broker whose partitions and metadata are spread over several log.dirs.
+// ReadAll loads the topic metadata from all data directories (log.dirs) of one Kafka broker.
 //
 // Errors: any error from Read; a *LayoutError if the directories belong to different brokers.
 func ReadAll(dir string, more ...string) (*Directory, error) {

@@ -24,13 +24,13 @@ type partitionCopy struct {
 	from, to         stream.Transport
 	p                stream.Partition
 	compacts         bool // the source topic is compacted, so its offsets may have gaps anywhere
-	stamped          bool // the target topic had message.timestamp.type=LogAppendTime when the copy started
-	ignoreTimestamps bool // records are compared without their timestamps
+	stamped          bool // true if the target topic overwrites timestamps (LogAppendTime), as of the start of the copy
+	ignoreTimestamps bool // ignore timestamps when checking which source records the target already has
 
 	// These fields describe the records that earlier runs of the copy wrote to the target.
 	initialEnd int64 // the target's end offset before this run
-	matched    bool  // source and target have at least one record in common
-	archive    bool  // the target has old records that the source has since deleted
+	matched    bool  // true if an earlier run's records were found in both the source and the target
+	archive    bool  // true if the target acts as an archive: it holds old records that the source has deleted
 
 	next            int64 // the source offset to continue from
 	goal            int64 // the source offset at which the copy is complete: the source's high watermark
@@ -43,8 +43,8 @@ type partitionCopy struct {
 	bytes, maxBytes int
 	codec           record.Compression
 
-	expiry  int64 // the timestamp in ms below which the target's retention may delete records
-	expired int64 // number of copied records older than expiry
+	expiry  int64 // retention cutoff in Unix ms: the current time minus the target topic's retention.ms
+	expired int64 // number of copied records that are already older than the target topic's retention.ms
 }
 
 // offsetPair maps a source offset to the equivalent target offset.
@@ -144,7 +144,7 @@ func (c *partitionCopy) flush(ctx context.Context) error {
 		return fmt.Errorf("the target rejected the %d-byte batch from source offset %d: %w; raise the topic's max.message.bytes in source and target",
 			c.bytes, c.batch[0].Offset, err)
 	case hasCode(err, failure.NotEnough):
-		return fmt.Errorf("%w; start the target's missing brokers, or lower the topic's min.insync.replicas there", err)
+		return fmt.Errorf("writing to the target cluster: %w; start its offline brokers, or lower the target topic's min.insync.replicas", err)
 	case err != nil:
 		return err
 	}

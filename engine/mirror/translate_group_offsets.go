@@ -108,13 +108,17 @@ func (o groupOffsets) storeGroup(ctx context.Context, name string, to *stream.Cl
 	return out, to.SetOffsets(ctx, name, set)
 }
 
-// translate maps a source offset to a target offset by counting the records before it. If source records were deleted
-// after being copied, the result may be too low, but never too high.
+// translate converts a committed offset in the source partition to the equivalent offset in the target. If the source
+// has deleted records since they were copied, the result may be too low. It is never too high, so a consumer may
+// reread records but does not skip any.
 func (c *partitionCopy) translate(ctx context.Context, offset int64) (int64, error) {
-	pairs := append(slices.Clip(c.pairs), offsetPair{c.next, c.targetEnd}) // also map the source's current position to the target's end offset
+	// Each pair is a known mapping from a source offset to a target offset. Add one for the point that the copy has
+	// reached.
+	pairs := append(slices.Clip(c.pairs), offsetPair{c.next, c.targetEnd})
 	i := sort.Search(len(pairs), func(i int) bool { return pairs[i].source > offset })
 	at := int64(0)
-	// Compute a lower bound for the target offset by counting back from the next known (source, target) offset pair.
+	// Get a lower bound from the next known mapping. For example, if source offset 100 maps to target offset 80, then
+	// source offset 95 maps to at least 75.
 	if i < len(pairs) {
 		at = max(0, pairs[i].target-(pairs[i].source-offset))
 	}

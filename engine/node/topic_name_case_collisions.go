@@ -15,16 +15,18 @@ import (
 	"logbook/engine/vfs"
 )
 
-// topicDirs detects topic name collisions on a case-insensitive file system, where "Pay" and "pay" are one directory.
-// A directory normally belongs to the topic with exactly the same spelling. However, an earlier release could create
-// the topic "pay" in a leftover directory named "Pay". Such a topic owns that directory until the topic is deleted.
+// topicDirs keeps two topics, such as "Pay" and "pay", from sharing one directory on a case-insensitive file system. A
+// directory normally belongs to the topic whose name matches it exactly.
 type topicDirs struct {
 	fs   vfs.FS
 	root string
 
 	mu        sync.Mutex
 	spellings map[string]string // topic name to on-disk name, for directories known to exist
-	borrowers map[string]string // directory name to the topic stored in it, where the two differ in case
+	// borrowers maps a directory name to the topic that uses it under a different spelling, such as "Pay" to "pay". Older
+	// releases could create a topic in such a leftover directory. The topic keeps the directory until the topic is
+	// deleted.
+	borrowers map[string]string
 }
 
 func newTopicDirs(fsys vfs.FS, root string) *topicDirs {
@@ -45,8 +47,8 @@ func (t *topicDirs) nameOnDisk(name string) (string, error) {
 	if variant == name {
 		variant = strings.ToLower(name)
 	}
-	// If the name also resolves in another case, the file system may be case-insensitive. List the directories to find
-	// the real spelling.
+	// If both "pay" and "PAY" appear to exist, they may be one directory on a case-insensitive file system. List the
+	// parent directory to find the real spelling.
 	if variant != name && t.mayExist(filepath.Join(t.root, variant)) {
 		all, err := t.fs.ReadDir(t.root)
 		if err != nil {
@@ -78,8 +80,8 @@ func (t *topicDirs) owner(name string) (string, error) {
 
 // create creates a topic's directory. It fails if the name collides with another topic's.
 func (t *topicDirs) create(name string) error {
-	// On a case-insensitive file system, reject a case variant of an internal topic's name, even before that topic
-	// exists.
+	// Reject a name such as "__Groups" if the file system ignores case, because it would take the directory of the
+	// internal topic "__groups". Looking up the topics directory in upper case shows whether case is ignored.
 	if lower := strings.ToLower(name); lower != name && topic.Reserved(lower) && t.mayExist(filepath.Join(filepath.Dir(t.root), strings.ToUpper(TopicsDir))) {
 		return t.conflictError(name, lower)
 	}
@@ -108,7 +110,7 @@ func (t *topicDirs) checkOwner(name string) error {
 func (t *topicDirs) adopt(name string, topicExists func(name string) bool) {
 	dir, err := t.nameOnDisk(name)
 	if err != nil || dir == name || topicExists(dir) {
-		return // checkOwner repeats the directory lookup and reports any error
+		return // a lookup error can be ignored here, because the later ownership check (checkOwner) reports it
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()

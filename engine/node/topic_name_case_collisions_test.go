@@ -14,7 +14,8 @@ import (
 
 var upper, lower = node.Partition{Topic: "Pay"}, node.Partition{Topic: "pay"}
 
-// withPay returns a node, with no replica open, whose case-insensitive disk has one record in the directory Pay.
+// withPay returns a node on a case-insensitive disk that already holds a topic named "Pay" with one record. The node
+// has not opened that topic's log.
 func withPay(t *testing.T) (*node.Node, *vfs.Mem) {
 	disk := vfs.NewMem()
 	disk.FoldCase = true

@@ -18,8 +18,8 @@ import (
 	"logbook/engine/vfs"
 )
 
-// UndecidedDataError reports a data directory that contains topics although its metadata log is missing or empty.
-// Starting anyway would hide their records.
+// UndecidedDataError reports topic data on disk that no controller decision accounts for, because the metadata log is
+// missing or empty. The broker refuses to start, since clients could not see those topics.
 type UndecidedDataError struct {
 	Dir    string
 	Topics []string
@@ -44,13 +44,13 @@ var (
 // from starting empty and mixing its files with that system's files.
 func checkForeign(fsys vfs.FS, dir string) error {
 	refuse := func(system, kind, also string) error {
-		return fmt.Errorf("service: %s is a data directory of %s; copy it with `logbook import %s`%s, or choose another directory; nothing was changed",
+		return fmt.Errorf("service: %s belongs to another system (%s); copy it with `logbook import %s`%s, or choose another directory; nothing was changed",
 			dir, system, kind, also)
 	}
 	names, err := fsys.ReadDir(dir)
 	switch {
 	case err != nil || slices.Contains(names, metadata.LogName):
-		return nil // accept a Logbook directory; an unreadable directory fails later, when the broker opens it
+		return nil // the directory is Logbook's own, or is unreadable, which the broker reports when it opens the directory
 	case slices.Contains(names, "meta.properties"):
 		return refuse("Apache Kafka", "kafka", ", or serve it with `logbook serve --kafka-properties`")
 	case slices.Contains(names, "cluster.meta") && slices.ContainsFunc(names, pyStreamBroker.MatchString):
@@ -79,7 +79,7 @@ func checkForeign(fsys vfs.FS, dir string) error {
 func (s *Service) checkMetadataPresent(image *metadata.Image) error {
 	fsys, dir := s.cfg.Log.FS, s.cfg.Data
 	if s.adoption != nil {
-		return nil // a directory in the legacy format gets its metadata log during migration
+		return nil // the directory is being upgraded from an old layout, and the upgrade will create its metadata log
 	}
 	if image == nil {
 		_, err := fsys.ReadDir(filepath.Join(dir, metadata.LogName))
@@ -87,7 +87,7 @@ func (s *Service) checkMetadataPresent(image *metadata.Image) error {
 			return err
 		}
 	} else if len(image.Topics()) > 0 || len(image.Brokers()) > 0 {
-		return nil // any metadata passes the check; extra topic directories can be left by a crash during topic creation
+		return nil // metadata is present; it need not list every topic directory, since a crash during topic creation can leave extras
 	}
 	topics, err := s.topicDirs()
 	if err != nil {

@@ -107,7 +107,7 @@ func TestFullDiskCausesFailover(t *testing.T) {
 	assert.Equal(t, []string{"a", "c"}, slices.Compact(b.read(flights)), "the rejected record must not appear")
 }
 
-// Without automatic failover, a broker with a full disk resumes accepting writes once space is available.
+// A single broker rejects writes while its disk is full, and accepts them again once space is available.
 func TestFullDiskRecoversWithoutRestart(t *testing.T) {
 	b := start(t, 1, nil)
 	b.createTopic("flights", 1, 1)

@@ -54,10 +54,10 @@ type Client struct {
 	closed    bool
 	resources map[resource]bool // open producers and members
 
-	leaving sync.WaitGroup // tracks the leave requests sent in the background after a failed JoinGroup
+	leaving sync.WaitGroup // tracks background LeaveGroup requests, which clean up after a failed JoinGroup
 }
 
-// resource is a producer or member that Client.Close must close.
+// resource is a producer or a consumer group member. It is closed when its Client is closed.
 type resource interface{ Close() error }
 
 // New returns a client over a transport. The caller closes the transport, after the client.
@@ -149,7 +149,8 @@ func (c *Client) CreateTopic(ctx context.Context, name string, partitions int, p
 	return c.Create(ctx, t)
 }
 
-// Create is CreateTopic with a replication factor and settings. Durations and sizes may have units, as in "7d" or "1GiB".
+// Create creates the topic that t describes, including its replication factor and settings. Settings for durations and
+// sizes may have units, as in "7d" or "1GiB".
 func (c *Client) Create(ctx context.Context, t Topic) (*TopicHandle, error) {
 	if c.isClosed() {
 		return nil, ErrClosed
@@ -177,8 +178,8 @@ func (c *Client) OpenTopic(ctx context.Context, name string, partitions int, p t
 
 type openingKey struct{}
 
-// IsOpening reports whether a request comes from OpenTopic checking whether its topic exists. A Transport should then
-// report an unknown topic immediately, instead of retrying in case its metadata is stale.
+// IsOpening reports whether ctx belongs to the lookup that Client.OpenTopic makes before it creates a topic. A missing
+// topic is expected in that lookup, so a Transport should return the unknown topic error without retrying.
 func IsOpening(ctx context.Context) bool { return ctx.Value(openingKey{}) != nil }
 
 // Topic returns a handle for an existing topic.
@@ -278,9 +279,10 @@ func (c *Client) listOffsets(ctx context.Context, ps []Partition, where Where) (
 	return out, nil
 }
 
-// TopicHandle writes to a topic, and reads its records and offsets. It is safe for concurrent use. While records are
-// routed through it, it refreshes the topic's metadata every five seconds, so it notices added partitions and a
-// recreated topic.
+// TopicHandle writes to a topic, and reads its records and offsets. It is safe for concurrent use.
+//
+// When it chooses a record's partition, it reloads topic metadata that is more than five seconds old. It therefore
+// notices when partitions are added or the topic is recreated.
 type TopicHandle struct {
 	c     *Client
 	name  string
@@ -292,7 +294,9 @@ type topicState struct {
 	Topic
 	partitioner topic.Partitioner
 	loaded      time.Time
-	changes     int64 // value of Client.topicChanges when the snapshot was loaded
+	// changes is the number of topic changes that the client had made when this snapshot was loaded. If the client makes
+	// another, the snapshot is stale.
+	changes int64
 }
 
 const (
@@ -409,7 +413,7 @@ func (t *TopicHandle) Records(ctx context.Context, partition int, startOffset in
 			}
 			if end == 0 {
 				if end = f.HighWatermark; end <= startOffset {
-					end = math.MaxInt64 // the high watermark gives no end to stop at, so read until a fetch is empty
+					end = math.MaxInt64 // the reported high watermark is not past the start offset, so stop at the first empty fetch instead
 				}
 			}
 			for _, r := range f.Records {

@@ -9,13 +9,14 @@ import (
 // Flusher makes many files of one file system durable in a single operation, such as syncfs(2). On a journaling file
 // system that costs one journal commit, while even concurrent fsyncs cost one each.
 type Flusher = interface {
-	// Flush is equivalent to calling Sync on each file, provided that all their unsynced writes happened after the
-	// flusher was opened. It may also write and wait for unrelated dirty data on the same disk. After an error, call Sync
-	// on each file to find out which ones failed.
+	// Flush makes the files durable, as if by calling Sync on each. The guarantee holds only if the files have no
+	// unsynced writes from before the Flusher was opened. Flush may also write other files' dirty pages on the same disk.
+	// After an error, call Sync on each file to find out which ones failed.
 	Flush(files []File) error
-	// Waits reports whether Flush also waits for unrelated dirty data, which makes its latency unpredictable.
+	// Waits reports whether Flush also waits for other files' dirty pages to be written, as syncfs(2) does. That makes
+	// its latency unpredictable.
 	Waits() bool
-	// Names reports whether Flush also makes directory entries durable.
+	// Names reports whether Flush makes file names (directory entries) durable as well as file contents.
 	Names() bool
 	io.Closer
 }

@@ -52,19 +52,19 @@ func summarize(name string, g wire.DescribeGroupReply) groupSummary {
 		}
 	}
 	if s.Members > 0 && len(s.Topics) == 0 {
-		// Report the lag as unknown. Either the group has no assigned partitions yet, or its coordinator is an older version
-		// that lists only partitions with committed offsets.
+		// The group has members but reports no partitions, so its lag is unknown (-1). This happens before the first
+		// assignment, or before the first offset commit if the coordinator runs an older release.
 		s.Lag = -1
 	}
 	return s
 }
 
-// groupSummaries lists the consumer groups that the caller may see. Groups beyond the limit have only a name, without
-// state or lag.
+// groupSummaries lists the consumer groups that the caller may see. It fetches state and lag for at most limit groups,
+// and returns only the names of the rest.
 func (a *api) groupSummaries(ctx context.Context, limit int, who service.Caller) []groupSummary {
 	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
 	defer cancel()
-	names, _ := groupNames(ctx, a.b) // after a timeout, no groups are listed
+	names, _ := groupNames(ctx, a.b) // ignore the error: if the lookup times out, the page shows an empty list
 	names = slices.DeleteFunc(names, func(name string) bool {
 		return !a.b.Service().May(who, metadata.Describe, metadata.GroupResource, name)
 	})
@@ -112,8 +112,8 @@ func (a *api) group(ctx context.Context, c *client.Client, q *groupQuery) (group
 		return groupDetail{}, err
 	}
 	g, err := c.Group(ctx, q.Name)
-	// With ACLs, describe the group again and filter the result on this broker. Rules can depend on the HTTP client's IP
-	// address, which only this broker knows.
+	// If ACLs are enabled, repeat the lookup as the HTTP caller, so that host-based ACLs filter the result by the
+	// caller's IP address. The request above did not come from that address.
 	if err == nil && a.b.Service().Guarded() {
 		g, err = describeGroup(ctx, a.b, q.Name)
 	}

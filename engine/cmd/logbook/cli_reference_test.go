@@ -97,7 +97,7 @@ func TestManualNamesExistingCommands(t *testing.T) {
 			words := strings.Fields(m[1])
 			found++
 			root := rootCommand()
-			rejectUnknownHelp(root) // called here for its side effect of adding the help and completion commands
+			rejectUnknownHelp(root) // this call also registers the "help" and "completion" commands, so that Find can resolve them
 			c, rest, err := root.Find(words)
 			if !assert.NoError(t, err, "%s: logbook %s", filepath.Base(page), m[1]) {
 				continue

@@ -77,11 +77,11 @@ func (s *simCmd) loadSchedule(a []string) (sim.Schedule, error) {
 	}
 	text, err := decodeText(data)
 	if err != nil {
-		return sim.Schedule{}, fmt.Errorf("%s: %w", a[0], err)
+		return sim.Schedule{}, fmt.Errorf("reading fault schedule file %s: %w", a[0], err)
 	}
 	out, err := sim.DecodeSchedule([]byte(text))
 	if err != nil {
-		return out, fmt.Errorf("%s: %w", a[0], err)
+		return out, fmt.Errorf("loading file %s: %w", a[0], err)
 	}
 	return out, nil
 }

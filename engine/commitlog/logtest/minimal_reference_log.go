@@ -15,20 +15,22 @@ import (
 	"logbook/engine/vfs"
 )
 
-// Naive is a minimal log: one file of format 2 batches and an in-memory offset table. The zero value is correct; each
-// field replaces or disables one safety mechanism.
+// Naive is a deliberately simple log for showing durability bugs. It stores Kafka v2 record batches in a single file.
+// With no fields set, the log is crash-safe. Set a field to disable or replace one safeguard, such as fsync.
 type Naive struct {
-	// Recover is called with the file's bytes when the log is opened and returns how many
-	// of them to keep; nil keeps the valid prefix.
+	// Recover decides where to truncate the log file when it is opened. It receives the file's content and returns the
+	// number of bytes to keep. If Recover is nil, the file is truncated at the first invalid batch.
 	Recover   func(file []byte) (keep int)
 	NoSync    bool // acknowledge without fsync
 	NoDirSync bool // skip the directory fsync after creating the file
 	NoPoison  bool // keep accepting appends after a failed write or fsync
 }
 
-// TestRecovery checks a tail recovery function. Given a format 2 log file that may have a torn tail, recover must return
-// the length of the longest prefix of valid frames with consecutive offsets from 0. TestRecovery tries handcrafted
-// tails, then runs TestLog on a Naive log that uses recover.
+// TestRecovery checks a function that finds where to truncate a log file after a crash. The file holds Kafka v2 record
+// batches and may end in a torn write. The function must return the number of bytes before the first batch that is
+// corrupt or out of sequence. Offsets start at 0.
+//
+// TestRecovery tries the function on handcrafted files, and then runs the TestLog suite on a minimal log that uses it.
 func TestRecovery(recover func(file []byte) (keep int)) error {
 	if recover != nil {
 		if err := checkTails(recover); err != nil {
@@ -73,15 +75,15 @@ func checkTails(recover func(file []byte) (keep int)) error {
 				if keep > len(valid) {
 					problem = "includes bytes that are not part of the log"
 				}
-				return fmt.Errorf("the file has %d valid records in batches of %d, followed by %s: keeping %d of its %d bytes %s",
-					n*batchSize, batchSize, tail.name, keep, len(file), problem)
+				return fmt.Errorf("wrong truncation point: recovery kept %d of %d bytes, which %s (the file has %d valid records in batches of %d, then %s)",
+					keep, len(file), problem, n*batchSize, batchSize, tail.name)
 			}
 		}
 	}
 	return nil
 }
 
-// Open opens the log in a directory. It is an Opener.
+// Open opens or creates the log in dir. The method can be passed to TestLog.
 func (n Naive) Open(fsys vfs.FS, dir string) (Log, error) {
 	if err := fsys.MkdirAll(dir); err != nil {
 		return nil, err
@@ -105,7 +107,7 @@ type naiveLog struct {
 	Naive
 	file   vfs.File
 	size   int64
-	frames []span // indexed by offset
+	frames []span // frames[i] is the file location of the batch that contains offset i
 	failed error
 }
 
@@ -122,8 +124,7 @@ func validPrefixLen(file []byte) (keep int) {
 	}
 }
 
-// load recovers the file and indexes its frames. It rewrites the bytes it keeps, because a failed fsync marks pages clean
-// and a later fsync flushes them only if they are written again.
+// load truncates any torn write at the end of the file and indexes the remaining batches.
 func (l *naiveLog) load() error {
 	size, err := l.file.Size()
 	if err != nil {
@@ -142,7 +143,7 @@ func (l *naiveLog) load() error {
 	}
 	frames, err := record.ParseAll(record.V2, data[:keep])
 	if err != nil {
-		return fmt.Errorf("recovery kept an invalid frame: %w", err)
+		return fmt.Errorf("recovery kept a corrupt record batch that it should have truncated: %w", err)
 	}
 	for _, f := range frames {
 		l.indexFrame(f.NextOffset()-f.BaseOffset, len(f.Bytes))
@@ -150,6 +151,8 @@ func (l *naiveLog) load() error {
 	if err := l.file.Truncate(int64(keep)); err != nil {
 		return err
 	}
+	// Rewrite the data so that the fsync below flushes it. An earlier failed fsync may have marked its pages clean
+	// without storing them.
 	if _, err := l.file.WriteAt(data[:keep], 0); err != nil {
 		return err
 	}

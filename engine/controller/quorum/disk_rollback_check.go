@@ -27,8 +27,8 @@ func (s raftPosition) later(o raftPosition) raftPosition {
 	return s
 }
 
-// peerHistory holds the highest Raft term and index that a peer has reported, separately for before and since its last
-// restart.
+// peerHistory records how far a peer's Raft state has advanced, so that the peer can detect lost state after a
+// restart. It keeps the highest term and index from the peer's current run, and the highest from its earlier runs.
 type peerHistory struct {
 	brokerEpoch     uint64
 	current, before raftPosition
@@ -96,8 +96,8 @@ func (c *Controller) startRollbackCheck() {
 	}
 }
 
-// tickRollbackCheck runs the timers of the startup check for a disk restored from backup. It queries the peers that
-// have not responded again, and ends the check at its deadline.
+// tickRollbackCheck drives the startup check for lost Raft state. It resends the query to each peer that has not
+// responded, and ends the check at its deadline.
 func (c *Controller) tickRollbackCheck() {
 	r := c.rollbackCheck
 	if r == nil {
@@ -125,8 +125,9 @@ func (c *Controller) handleRecall(from replica.BrokerID, q controller.Recall) {
 	}
 }
 
-// handleRecalled handles a peer's report of the Raft term and index that this member had reached before its restart.
-// If the stored Raft state is older than that, the disk was rolled back, and the member stops.
+// handleRecalled handles a peer's reply to the startup check for lost Raft state. The reply holds the term and index
+// that the peer recalls this controller reaching. If the local Raft log is behind them, the disk was rolled back, and
+// this controller stops.
 func (c *Controller) handleRecalled(from replica.BrokerID, q controller.Recalled) {
 	r := c.rollbackCheck
 	if r == nil || c.fatalErr != nil || q.Cluster != c.self.Cluster || q.Member != c.self.Member {

@@ -75,7 +75,8 @@ func setTopicConfig(ctx context.Context, admin *kadm.Client, topic, name string,
 	return responses[0].Err
 }
 
-// fill produces n records. It flushes at fixed intervals, so that every broker under test stores the same batches.
+// fill produces n records to a topic. It flushes the producer after a fixed number of records, so that batch sizes do
+// not depend on the speed of the broker being benchmarked.
 func (t target) fill(ctx context.Context, topic string, n int, newRecord func(i int) *kgo.Record) error {
 	const flushEvery = 9000
 	c, err := t.connect(kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ManualFlushing())

@@ -1,5 +1,5 @@
-// Package browse reads ranges of records and the lag of groups over any transport, for package workbench and the
-// logbook command.
+// Package browse reads ranges of records and consumer group lag from a local data directory, Logbook or Kafka. It is
+// shared by the logbook command and package workbench.
 package browse
 
 import (
@@ -27,7 +27,7 @@ func Bounds(ctx context.Context, t stream.Transport, p stream.Partition) (r Rang
 		r.End, err = t.Offset(ctx, p, stream.Latest, time.Time{})
 	}
 	if err != nil {
-		return r, fmt.Errorf("%v: %w", p, err)
+		return r, fmt.Errorf("looking up the offsets of partition %v: %w", p, err)
 	}
 	return r, nil
 }
@@ -43,7 +43,7 @@ func (r Range) Records(ctx context.Context, t stream.Transport) iter.Seq2[record
 				continue
 			}
 			if err != nil {
-				yield(record.Record{}, fmt.Errorf("%v: %w", r.Partition, err))
+				yield(record.Record{}, fmt.Errorf("fetching from partition %v: %w", r.Partition, err))
 				return
 			}
 			for _, rec := range f.Records {

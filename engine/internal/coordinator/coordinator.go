@@ -5,18 +5,18 @@
 // The state machines are in packages group, share and transaction. This package persists their output, sends responses
 // and talks to other brokers. It has no clock, goroutines or sockets of its own; Config and Host provide them.
 //
-//	partition_loading.go  loading and unloading the partitions of __groups
-//	group_log_persistence.go            the record formats of __groups
-//	compaction.go         snapshots that keep __groups small
-//	native_protocol_groups.go     Logbook's own (native) group protocol
-//	classic_groups.go     Kafka's classic group protocol
-//	consumer_groups.go    the KIP-848 consumer protocol
-//	share_groups.go       share groups (KIP-932)
-//	offsets.go            committed offsets
-//	transactions.go       transaction state changes (KIP-98)
-//	txn_markers.go        transaction markers and transactional offset commits
-//	txn_epochs.go         per-transaction producer epochs (KIP-890)
-//	peer_messages.go      inter-broker messages
+//	partition_loading.go       loading and unloading the partitions of __groups
+//	group_log_persistence.go   the record formats of __groups
+//	compaction.go              snapshots that keep __groups small
+//	native_protocol_groups.go  Logbook's own (native) group protocol
+//	classic_groups.go          Kafka's classic group protocol
+//	consumer_groups.go         the KIP-848 consumer protocol
+//	share_groups.go            share groups (KIP-932)
+//	offsets.go                 committed offsets
+//	transactions.go            transaction state changes (KIP-98)
+//	txn_markers.go             transaction markers and transactional offset commits
+//	txn_epochs.go              per-transaction producer epochs (KIP-890)
+//	peer_messages.go           inter-broker messages
 package coordinator
 
 import (
@@ -51,7 +51,7 @@ type Config struct {
 	Consumers             group.ConsumerOptions
 	InitialRebalanceDelay time.Duration
 	WriteTimeout          time.Duration // maximum wait for a change to be replicated
-	Format                record.Format // on-disk record format; nil selects version 2, the only one that supports transactions
+	Format                record.Format // on-disk record format; nil selects Kafka's v2 record batches, which transactions require
 	NewGroup              func(name string, counts map[string]int) group.Machine
 	RestoreGroup          func(snapshot []byte, counts map[string]int, now time.Time) (group.Machine, error)
 
@@ -70,8 +70,8 @@ type Host interface {
 	// HasLegacyPeer reports whether any broker is known to run an older release without per-transaction producer epochs
 	// (KIP-890).
 	HasLegacyPeer() bool
-	// Leased returns an error if this broker's leadership lease has expired, in which case another broker may already
-	// lead p.
+	// Leased checks that this broker still holds its lease, the time-limited right to act as the leader of p. An error
+	// means that the lease has expired and that another broker may have been elected.
 	Leased(p Partition) error
 	// Closed reports whether the broker is closed. The coordinator then stops scheduling timers.
 	Closed() bool
@@ -79,8 +79,9 @@ type Host interface {
 	Run(f func()) bool
 	// Work calls f in the background, or synchronously if the broker is closed.
 	Work(f func())
-	// Fail and AsError convert an error to a *failure.Error. Both return nil for nil.
+	// Fail converts err to a *failure.Error, which carries an error code for the client. It returns nil if err is nil.
 	Fail(err error) error
+	// AsError converts err to a *failure.Error and returns it as that concrete type. It returns nil if err is nil.
 	AsError(err error) *failure.Error
 	// MakeTopic creates an internal topic.
 	MakeTopic(spec controller.TopicSpec, done func(error))
@@ -98,7 +99,7 @@ type Host interface {
 
 // Progress holds a partition's offsets as reported by one broker.
 type Progress struct {
-	Leads                                       bool // the broker answered, and leads the partition
+	Leads                                       bool // true if the queried broker responded and is the partition's leader
 	LogStartOffset, LogEndOffset, HighWatermark int64
 }
 
@@ -107,16 +108,16 @@ type Progress struct {
 //
 // Invariants:
 //
-//   - A shard holds the groups and transactions of one partition of GroupsTopic.
+//   - State is divided into shards. A shard holds the groups and transactions of one partition of __groups.
 //   - A shard is accessed only on its own event loop. shardSet.mu guards only the set
 //     of shards, and is never held during a callback.
-//   - A shard lives for one leader epoch, and its appends are conditional on that epoch.
+//   - A shard lives for one leader epoch, and its appends fail if the epoch has changed.
 //   - A shard serves no request until every record that it loaded is below the high watermark.
 //   - A change that must survive failover is acknowledged only after the ISR has replicated it. Memory may be ahead of
 //     the log until then, so a failed write closes the shard, and the next request reloads it.
 //   - Offset fetches, and transaction requests that change nothing, confirm leadership before they succeed.
 //   - Markers are sent only after the decision to commit or abort is durable, and the transaction completes only after
-//     every participant that still exists has stored its marker.
+//     each of its partitions and groups that still exists has stored its marker.
 type Coordinator struct {
 	cfg    Config
 	host   Host
@@ -141,8 +142,8 @@ func (s *Coordinator) after(d time.Duration, f func()) *schedule.Timer {
 	return s.timers.Set(s.now().Add(d), f)
 }
 
-// Duties holds the methods that only the coordinator's own broker calls. They are on a separate type because every
-// exported method of Coordinator is public API.
+// Duties holds the hooks through which a broker drives its coordinator, such as periodic maintenance. They are not
+// methods of Coordinator, to keep them out of the public API.
 type Duties struct{ s *Coordinator }
 
 // Assigned notifies the coordinator of a new leader, epoch or ISR for a partition of GroupsTopic.
@@ -151,13 +152,15 @@ func (d Duties) Assigned(p Partition, a replica.Assignment) { d.s.shards.onAssig
 // TopicsDeleted schedules the removal of the committed offsets of deleted topics.
 func (d Duties) TopicsDeleted() { d.s.schedulePurge() }
 
-// Attend loads this broker's groups and transactions without waiting for a request. The broker calls it periodically.
+// Attend is a periodic task that loads the state of all groups and transactions that this broker coordinates.
+// Otherwise the state would load only on request, and an abandoned transaction might never time out after a failover.
 func (d Duties) Attend() { d.s.shards.loadAll() }
 
 // ExpireOffsets removes committed offsets that are past offsets.retention.minutes. It is called at intervals.
 func (d Duties) ExpireOffsets() { d.s.expireOffsets() }
 
-// SharedState reads or writes a share partition's state at the group's coordinator.
+// SharedState asks a share group's coordinator to read or write the group's delivery state for one partition
+// (KIP-932).
 func (d Duties) SharedState(q ShareStateRequest, done func(ShareStateResponse, error)) {
 	d.s.requestShareState(q, done)
 }

@@ -206,7 +206,7 @@ func (a *txnUpdate) run() {
 		return
 	}
 	if a.retried && x.current.Producer != a.next.Producer {
-		a.fail(transaction.ErrBusy) // do not retry: a newer producer has bumped the epoch, and the retry would fence it
+		a.fail(transaction.ErrBusy) // a newer producer took over the transactional ID while this request waited, and must not be fenced
 		return
 	}
 	a.next, a.err = a.step(x.current)
@@ -284,7 +284,7 @@ func (s *Coordinator) AddToTransaction(id string, p Producer, partitions []Parti
 	}
 	for _, name := range groups {
 		if err := CheckGroup(name); err != nil {
-			done(s.host.Fail(err)) // the transaction's marker could never be delivered to a group with an invalid name
+			done(s.host.Fail(err)) // reject an invalid group name now, or the transaction could never complete
 			return
 		}
 	}
@@ -305,9 +305,10 @@ func (s *Coordinator) EndTransaction(id string, p Producer, commit bool, done fu
 		func(_ transaction.Transaction, err error) { done(err) })
 }
 
-// FinishTransaction is like EndTransaction, but also waits briefly for the markers, so that the caller can read the outcome.
+// FinishTransaction commits or aborts a transaction, and then waits briefly for its markers to be written. As a
+// result, read_committed consumers can normally see the committed records as soon as done is called.
 //
-// It fails with the same errors as EndTransaction.
+// Errors: NotCoordinator, BadRequest, Unavailable, or any error from transaction.Transaction.End.
 func (s *Coordinator) FinishTransaction(id string, p Producer, commit bool, done func(error)) {
 	s.EndTransaction(id, p, commit, func(err error) {
 		if err != nil {
@@ -389,8 +390,8 @@ func (s *Coordinator) Transactions(done func(map[string]transaction.Transaction)
 	g.Arrived(finish)
 }
 
-// JoinTransaction allows a transactional batch to be appended to a partition that this broker leads, after verifying
-// that the partition is part of the producer's open transaction.
+// JoinTransaction prepares partition p, which this broker leads, to accept a producer's transactional batch. It
+// verifies with the transaction coordinator that the producer has added p to its open transaction.
 //
 // Errors: node.ErrNoTransaction, *node.ProducerFencedError, NotLeader, Unavailable, or any error from
 // transaction.Transaction.Covers.
@@ -410,8 +411,8 @@ func (s *Coordinator) JoinTransaction(id string, b commitlog.ProducerBatch, p Pa
 	})
 }
 
-// handleCheck verifies that a producer's open transaction includes a partition or group, and passes the transaction's
-// sequence number to the callback.
+// handleCheck verifies that a producer has added a partition or consumer group to its open transaction. The callback
+// receives a number that distinguishes this transaction from the producer's earlier ones.
 func (s *Coordinator) handleCheck(q TransactionCheck, done func(int64, error)) {
 	if add := q.Add; add != nil {
 		q.Add = nil
@@ -448,7 +449,7 @@ var transactionErrors = []struct {
 	{transaction.ErrState, "state", "transaction: there is no transaction under way to which that applies"},
 }
 
-// checkResponse builds the response to a TransactionCheck.
+// checkResponse builds the reply to a broker that asked whether a partition or group is part of an open transaction.
 func (s *Coordinator) checkResponse(id uint64, number int64, err error) TransactionChecked {
 	r := TransactionChecked{ID: id, Number: number}
 	r.Code, r.Err = s.encodeError(err)

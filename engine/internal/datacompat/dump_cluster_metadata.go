@@ -12,7 +12,8 @@ import (
 	"logbook/engine/transaction"
 )
 
-// Broker writes a text dump of a cluster's users, ACLs, quotas, and broker and group settings to w.
+// Broker dumps the cluster metadata that broker s holds, as text: users, ACLs, quotas, broker configs and group
+// configs.
 func Broker(w io.Writer, s *service.Service) {
 	image := s.Image()
 	for _, name := range image.Users() {

@@ -1,8 +1,9 @@
-// Package playground lets a user break a cluster of real brokers in a web page.
+// Package playground is an interactive web page on which a user injects faults into a simulated cluster. The cluster
+// runs the real broker code.
 //
-// A [Session] applies the user's actions to a simulated cluster (stage.Stage) and records its state for display. The
-// simulation is deterministic, so shared links, rewinding and generated tests all work by replaying the list of
-// actions. In the browser, a [Server] runs in a web worker as WebAssembly, and app.js sends it requests.
+// A [Session] applies the user's actions to the cluster and records its state for display. The simulation is
+// deterministic, so replaying the actions reproduces a run. That is how a run is rewound, shared as a link or exported
+// as a test. In the browser, a [Server] runs in a web worker as WebAssembly, and app.js sends it requests.
 package playground
 
 import (
@@ -16,11 +17,13 @@ import (
 
 // Times are in virtual milliseconds.
 const (
-	tick      = 5 // milliseconds between cluster snapshots; shorter than the network latency, so every message is seen in flight
+	// tick is the interval between snapshots of the simulated cluster. It is shorter than the network latency, so that
+	// every message in transit appears in at least one snapshot.
+	tick      = 5
 	latency   = 10
 	slowDelay = 80
-	// actionOffset is a small delay, in milliseconds, added to the recorded effects of a user's action. It gives the
-	// states before and after the action different timestamps.
+	// actionOffset is added to the timestamp of the snapshot taken right after a user's action, in milliseconds. Without
+	// it, the snapshots before and after the action would have the same timestamp.
 	actionOffset = 0.25
 
 	maxDuration = 180_000
@@ -32,7 +35,7 @@ var partition = stage.Partition{Topic: "flights"}
 
 var errTooLong = fmt.Errorf("a run is limited to %d s of virtual time; rewind or reset it", maxDuration/1000)
 
-// Session is one run of a scenario.
+// Session is one run of a simulated cluster in the playground, with the user's actions and the recorded results.
 type Session struct {
 	Recording animation.Recording
 	Scenario  *Scenario
@@ -44,14 +47,14 @@ type Session struct {
 	now     int
 	actions []action
 	moves   int    // the number of actions applied so far, not counting waits
-	guide   []Step // the steps of the scripted replay; nil once the user makes a move of their own
+	guide   []Step // the steps of the scenario's guided tour; nil once the user takes an action
 	changes []*stage.Change
 
 	brokers  []animation.Broker
 	epoch    int32 // the highest leader epoch so far
 	leader   int   // the broker that leads in the highest leader epoch so far
 	unclean  int32 // the leader epoch of the last unclean election
-	unsynced bool  // true if the topic has ever been set to acknowledge writes before fsync
+	unsynced bool  // true if per-write fsync was ever turned off (with flush.messages) in this session
 	flights  []*flight
 	lastText map[[2]int]string // the label of the last replication message, by sender and receiver
 
@@ -63,7 +66,9 @@ type Session struct {
 }
 
 func newSession(scenario *Scenario, safe bool) *Session {
-	safe = safe && scenario.Safe.Label != "" // use the safe configuration only if the scenario has one
+	// A scenario may offer a "safe" configuration that prevents the failure it demonstrates. Ignore the flag if it has
+	// none.
+	safe = safe && scenario.Safe.Label != ""
 	s := &Session{Scenario: scenario, safe: safe, rule: scenario.Unsafe, leader: 1, lastText: map[[2]int]string{}}
 	if safe {
 		s.rule = scenario.Safe
@@ -84,7 +89,8 @@ func newSession(scenario *Scenario, safe bool) *Session {
 // warmUp is how many milliseconds the cluster runs before recording starts, so that followers are already fetching.
 const warmUp = 200
 
-// Start opens the named scenario in its safe or unsafe configuration, and plays its script if it has one.
+// Start begins a session of the named scenario and runs its scripted actions, if any. If safe is true, the cluster
+// uses the configuration that prevents the scenario's failure.
 func Start(name string, safe bool) (*Session, error) {
 	scenario, err := findScenario(name)
 	if err != nil {
@@ -94,7 +100,7 @@ func Start(name string, safe bool) (*Session, error) {
 	var guide []Step
 	for _, step := range scenario.steps {
 		if err := s.Play(step.script); err != nil {
-			return nil, fmt.Errorf("playing the script of scenario %s: %w", name, err)
+			return nil, fmt.Errorf("running the scripted actions of playground scenario %s: %w", name, err)
 		}
 		if safe && step.safeText != "" {
 			step.Text = step.safeText
@@ -124,7 +130,7 @@ func (s *Session) advance(ms int) error {
 		s.Recording.End = float64(s.now)
 		s.sample(false)
 	}
-	// Calling Watch again discards the messages recorded so far, which keeps memory use bounded.
+	// Restart the simulator's message trace, so that old messages do not accumulate in memory.
 	s.stage.Watch()
 	return nil
 }

@@ -34,7 +34,8 @@ func playRandomly(t *testing.T, seed uint64, safeOnly bool) *Session {
 			name := pick(slices.Sorted(maps.Keys(settingValues))...)
 			move = "set:" + name + ":" + pick(settingValues[name]...)
 		case n == 4 && len(s.flights) > 0:
-			// The error is ignored: picking a message that was already dropped just gives an empty action.
+			// Hold, release or drop a random in-flight message. If it was already dropped, the call fails and this step does
+			// nothing.
 			move, _ = s.messageAction(pick("hold", "hold", "release", "drop"), s.flights[rng.IntN(len(s.flights))].shown.ID)
 		}
 		require.NoError(t, s.Play(move+" wait:"+pick("0", "5", "20", "200", "900")), "seed %d", seed)

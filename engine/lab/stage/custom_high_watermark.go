@@ -5,9 +5,10 @@ import (
 	"logbook/engine/service"
 )
 
-// ShowBelow returns a variant of the replication protocol in which a learner's watermarkFn computes the high watermark
-// that consumers see. The function receives the log end offset of each ISR member as the leader knows it, or 0 if the
-// leader does not know it yet.
+// ShowBelow lets a tutorial exercise supply its own high watermark calculation. With the returned broker
+// configuration, a leader shows consumers only the records below the offset that watermarkFn returns.
+//
+// watermarkFn receives the log end offset of each ISR member, or 0 where the leader does not know it yet.
 func ShowBelow(watermarkFn func(ends []int64) int64) service.Design {
 	return service.Design{Machine: func(cfg replica.Config, log replica.Log, highWatermark int64) replica.Machine {
 		return &customWatermark{Machine: replica.New(cfg, log, highWatermark), rule: watermarkFn, shown: highWatermark}
@@ -21,7 +22,8 @@ type customWatermark struct {
 	shown int64 // the last high watermark returned, which never decreases
 }
 
-// HighWatermark implements replica.Machine.
+// HighWatermark returns the high watermark. A leader computes it by applying the custom function to the ISR's log end
+// offsets.
 func (r *customWatermark) HighWatermark() int64 {
 	s := r.Status()
 	if s.Role != replica.Leader {

@@ -18,8 +18,8 @@ func TestLowerFlushIntervalAppliesToNextWrite(t *testing.T) {
 	require.Equal(t, []string{"a", "b"}, s.Fsynced(1, flights))
 }
 
-// Records that were acknowledged before fsync stay safe from one broker's power failure after the topic returns to
-// fsyncing every write.
+// Records are written without fsync (flush.messages=1000), and then the topic changes to flush.messages=1. Those
+// earlier records must survive when the last ISR member loses power.
 func TestLastISRMemberLosesPowerAfterDeferredFsyncEnds(t *testing.T) {
 	s := openFiveBrokers(t, topic.Settings{"flush.messages": "1000"})
 	produceAcksAll(t, s, "a", "b")

@@ -9,9 +9,9 @@ import (
 	"logbook/engine/topic"
 )
 
-// TestPartitioner checks that a partitioner maps any key, including the empty one, to a partition from 0 to n-1, that it
-// is deterministic within this process, that it does not modify the key, and that every partition gets between a
-// quarter of its fair share of keys and twice that share.
+// TestPartitioner checks that a partitioner is correct and balanced. It must map every key, even an empty one, to a
+// valid partition without modifying the key. Repeated calls must give the same result. Each partition must receive
+// between 25% and 200% of the average number of keys.
 func TestPartitioner(r topic.Partitioner) error {
 	if r.Name() == "" {
 		return fmt.Errorf("the partitioner's Name is empty")
@@ -50,7 +50,8 @@ func TestPartitioner(r topic.Partitioner) error {
 func checkBalance(r topic.Partitioner, load []int, total int, kind string) error {
 	for p, got := range load {
 		if got > 2*total/len(load) || got < total/len(load)/4 {
-			return fmt.Errorf("%s is unbalanced: it sends %d of %d %s to partition %d (all partitions: %v)", r.Name(), got, total, kind, p, load)
+			return fmt.Errorf("partitioner %s is unbalanced: it sends %d of %d %s to partition %d, want about %d (keys per partition: %v)",
+				r.Name(), got, total, kind, p, total/len(load), load)
 		}
 	}
 	return nil

@@ -25,8 +25,8 @@ func TestPartitionerConformance(t *testing.T) {
 		"once to":        func(_ []byte, n int) int { turn++; return turn % n },
 		"keys to":        func(_ []byte, n int) int { return 0 },
 		"changes":        func(key []byte, n int) int { clear(key); return topic.FNV1a.Partition([]byte{byte(len(key))}, n) },
-		// This faulty partitioner spreads short keys unevenly, because it ranks the partitions by a CRC, which mixes the
-		// key's bits poorly.
+		// This partitioner uses a weak hash (a CRC), so it spreads short keys unevenly. The map key is a fragment of the
+		// expected error message.
 		"letters to": func(key []byte, n int) int {
 			best, score := 0, uint64(0)
 			for p := range n {

@@ -108,7 +108,7 @@ func write(file string) error {
 	return os.WriteFile(file, packed.Bytes(), 0o644)
 }
 
-// writer generates the snapshot file for one package.
+// writer generates a Go file that compiles only while one package's exported API stays compatible.
 type writer struct {
 	pkg     *types.Package
 	imports map[string]string // package names, keyed by import path
@@ -169,7 +169,7 @@ func (w *writer) scope() {
 
 func (w *writer) typeName(self string, o *types.TypeName) {
 	if named, ok := types.Unalias(o.Type()).(*types.Named); ok && named.TypeParams().Len() > 0 {
-		return // skip generic types; the signatures of the functions that use them are checked instead
+		return // skip generic types, because the generated code cannot declare a variable without type arguments
 	}
 	w.line("{ var v %s; _ = v", self)
 	switch u := o.Type().Underlying().(type) {
