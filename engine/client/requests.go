@@ -14,13 +14,13 @@ import (
 // AnyPartition makes Produce choose the partition from the first record's key.
 const AnyPartition = -1
 
-// CreateTopic creates a topic. If the request was retried after a lost response, a TopicExists error notes that the
-// first attempt may have created the topic.
+// CreateTopic creates a topic. If a response is lost, the automatic retry can fail with TopicExists. The error then
+// says that the first attempt may have created the topic.
 //
 // Brokers can be fenced for a moment after startup or a stall, which leaves a new partition without a leader.
 // CreateTopic retries in that case, but fails immediately if all of a partition's brokers may be down.
 //
-// Errors: wire.TopicExists, BadRequest (the name, the counts or the partitioner), NoEligible (brokers are down),
+// Errors: wire.TopicExists, BadRequest (invalid name, counts or partitioner), NoEligible (brokers are down),
 // Unavailable (not enough brokers, or no controller), and those listed on the Client type.
 func (c *Client) CreateTopic(ctx context.Context, t wire.CreateTopic) (wire.Topic, error) {
 	lost, a := false, c.anyBroker()
@@ -210,7 +210,7 @@ func (c *Client) Cluster(ctx context.Context) (wire.ClusterReply, error) {
 
 // Storage returns a broker's disk usage and replica sizes.
 //
-// Errors: wire.BadRequest (there is no such broker, or it runs version 1.0), and those listed on the Client type.
+// Errors: wire.BadRequest (there is no such broker, or it runs Logbook 1.0), and those listed on the Client type.
 func (c *Client) Storage(ctx context.Context, id wire.BrokerID) (wire.BrokerStorage, error) {
 	r, err := retry[wire.ClusterReply](ctx, c, c.broker(id), "describe_cluster", wire.DescribeCluster{Storage: true}, 0)
 	if err != nil {
@@ -224,8 +224,8 @@ func (c *Client) Storage(ctx context.Context, id wire.BrokerID) (wire.BrokerStor
 	return *r.Storage, nil
 }
 
-// Reassign starts moving a partition to the given brokers, preferred leader first. Cluster reports the progress. With
-// no brokers, Reassign cancels the reassignment in progress.
+// Reassign starts moving a partition to the given brokers, preferred leader first. If no brokers are given, it
+// cancels the reassignment in progress. Call Client.Cluster to check on progress.
 //
 // Errors: wire.BadRequest (invalid brokers, or no reassignment to cancel), UnknownTopic,
 // UnknownPartition, Unavailable, and those listed on the Client type.
@@ -297,10 +297,11 @@ func (c *Client) SetQuota(ctx context.Context, q wire.Quota) error {
 	return err
 }
 
-// Failover elects a new leader for a partition whose leader is down.
+// Failover elects a new leader for a partition whose leader is down. It is for clusters configured for manual
+// failover.
 //
-// Errors: wire.LeaderAvailable, NoEligible, BadRequest (the controller elects leaders automatically),
-// UnknownTopic, UnknownPartition, Unavailable, and those listed on the Client type.
+// Errors: wire.LeaderAvailable (the leader is up), NoEligible (no replica can lead), BadRequest (failover is automatic
+// in this cluster), UnknownTopic, UnknownPartition, Unavailable, and those listed on the Client type.
 func (c *Client) Failover(ctx context.Context, name string, partition int) (wire.FailoverReply, error) {
 	return retry[wire.FailoverReply](ctx, c, c.anyBroker(), "failover", wire.PartitionRequest{Topic: name, Partition: partition}, 30*time.Second)
 }

@@ -45,7 +45,7 @@ func TestTopicChangeWithLostResponse(t *testing.T) {
 	}
 }
 
-// OpenTopic creates a missing topic without first waiting for metadata propagation.
+// If the first metadata lookup does not find the topic, OpenTopic creates it at once instead of retrying the lookup.
 func TestOpenTopicDoesNotRetryTheLookup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		lookups := 0

@@ -20,11 +20,11 @@ type rewriter struct {
 	index    *index
 	kept     []record.Record
 	removed  int     // records removed
-	obsolete int64   // size of the dropped empty batches that had been kept only for a producer's sequence number
+	obsolete int64   // bytes freed by removing empty batches whose producer sequence numbers are no longer needed
 	purged   int64   // offset after the last tombstone or marker that was removed; 0 if none was
 	markers  []int64 // offsets of the removed markers
 
-	empty      bool // the removed offsets emptyFrom to emptyTo still have to be written as one empty batch
+	empty      bool // true if an empty batch must still be written to fill the offset gap left by removed batches
 	emptyFrom  int64
 	emptyTo    int64
 	emptyEpoch int32
@@ -113,9 +113,8 @@ func (w *rewriter) filterFrame(f record.Frame) error {
 	return w.encodeKept(f)
 }
 
-// dropBatch replaces a batch that has no records left. A producer's latest batches keep their headers, so that a
-// replica that rebuilds producer state from the log expects the right sequence number. The retained header is not
-// transactional.
+// dropBatch handles a batch whose records were all compacted away. If it is one of its producer's latest batches, an
+// empty, non-transactional batch is kept so that replicas can still recover the producer's sequence number.
 func (w *rewriter) dropBatch(f record.Frame) error {
 	if w.producers.contains(f.ProducerID, f.BaseOffset) {
 		if err := w.flushFiller(); err != nil {
@@ -181,8 +180,8 @@ func (w *rewriter) writeRecords(records []record.Record, enc record.Encoding) er
 	return w.writeFrame(frame, f)
 }
 
-// extendFiller adds the offsets of the removed batch f to the next empty batch to be written. One empty batch stands
-// in for a whole run of removed batches.
+// extendFiller extends the pending filler batch to cover the removed batch f. A filler is an empty batch that spans
+// the offsets of consecutive removed batches, so that the log has no offset gaps.
 func (w *rewriter) extendFiller(f record.Frame) error {
 	if w.empty && (w.emptyEpoch != f.LeaderEpoch || f.LastOffset-w.emptyFrom > math.MaxInt32) {
 		if err := w.flushFiller(); err != nil {

@@ -63,8 +63,8 @@ func compactRipe(t *testing.T, l *commitlog.Log) commitlog.Compacted {
 	return done
 }
 
-// Each iteration modifies the log at a different point of a compaction: during a segment read or the fsync of a
-// temporary file. This would deadlock if compaction held writeMu at that point.
+// The log can be modified while it is being compacted. Each iteration makes the change from inside a different read or
+// fsync of the compaction, so the test deadlocks if compaction holds the log's write lock there.
 func TestLogChangesDuringCompaction(t *testing.T) {
 	for name, change := range map[string]func(*commitlog.Log) error{
 		"append":   func(*commitlog.Log) error { return nil },
@@ -189,8 +189,8 @@ func TestCleanLogIsNotReadAfterRestart(t *testing.T) {
 	assert.Positive(t, compactRipe(t, l).Removed, "offsets that were truncated are no longer clean")
 }
 
-// Log.Aborted still lists a transaction after the compaction that removes its records. The next compaction removes the
-// abort marker, and Log.Aborted then no longer lists it.
+// The log reports an aborted transaction for as long as its abort marker exists. The first compaction removes only the
+// records, and the second removes the marker.
 func TestAbortedTransactionIsForgottenWithItsMarker(t *testing.T) {
 	l := open(t, "log", commitlog.Options{FS: vfs.NewMem(), SegmentBytes: 320})
 	appendTransactional(t, l, 1, keyed("k", "aborted"))

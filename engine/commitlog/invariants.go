@@ -15,8 +15,8 @@ func (l *Log) assertInvariants(next *view) {
 func (v *view) validate(prev *view) error {
 	last := len(v.segments) - 1
 	if v.first > v.start || v.start > v.end || v.segments[last].base > v.end {
-		return fmt.Errorf("the log's offsets are out of order: first batch at %d, log start offset %d, active segment at %d, log end offset %d",
-			v.first, v.start, v.segments[last].base, v.end)
+		return fmt.Errorf("inconsistent log offsets: want first batch (%d) <= log start (%d) <= log end (%d), and active segment base (%d) <= log end",
+			v.first, v.start, v.end, v.segments[last].base)
 	}
 	if prev != nil && prev.truncations == v.truncations && (v.start < prev.start || v.end < prev.end) {
 		return fmt.Errorf("the log's offset range moved back from [%d, %d) to [%d, %d) without a truncation", prev.start, prev.end, v.start, v.end)

@@ -23,16 +23,16 @@ type scanner struct {
 	it     record.Iterator // iterates over the most recently returned frame
 	window int             // bytes to read at a time; 0 selects the default, scanWindow
 
-	// copyMapped is an optional callback that copies data from an mmap of the file, which costs half as much as a read
-	// system call. It is nil for broker fetches, because mapped pages would inflate the broker's RSS.
+	// copyMapped, if set, copies data from an mmap of the file, at half the cost of a read system call. Fetch requests do
+	// not use it, because mapped pages would inflate the broker's resident memory.
 	copyMapped func([]byte)
-	copyDst    []byte // buffer that the copyMapped callback copies the mmapped bytes into
+	copyDst    []byte // destination buffer for a copy from the mmapped file
 
-	// zeroCopy makes the scanner parse frames directly from an mmap of the file, once its first buffered read is used up;
-	// see mmap_scan.go.
+	// zeroCopy makes the scanner parse record batches in place from an mmap of the file. The first chunk of data is still
+	// read into a buffer.
 	zeroCopy bool
 	loan     vfs.Loan
-	savedBuf []byte // the scanner's own buffer, saved while buf points into the mapping
+	savedBuf []byte // holds the heap buffer for reuse while the scanner reads directly from an mmap
 }
 
 // enableMappedReads makes the scanner copy from an mmap when the data is in the page cache.
@@ -71,7 +71,7 @@ func (s *scanner) next() (*record.Frame, error) {
 		}
 		need, size := s.format.FrameSize(window)
 		if need > len(window) && int64(need) > s.limit-s.pos {
-			need = int(min(s.limit-s.pos, 64)) // the frame is truncated; read its header for a precise error
+			need = int(min(s.limit-s.pos, 64)) // the batch is cut off, so read just its header in order to report what is wrong
 		}
 		if need > len(window) && (size == nil || size == record.ErrIncomplete) {
 			if err := s.fill(need); err != nil {

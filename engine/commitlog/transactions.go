@@ -60,7 +60,8 @@ func txnEventOf(f *record.Frame) *txnEvent {
 	return t
 }
 
-// addTxnEvent indexes t if it is a marker or the first batch of its transaction in this segment.
+// addTxnEvent records a transaction boundary in the segment's index. Only markers and each transaction's first batch
+// in the segment are recorded.
 func (x *index) addTxnEvent(t txnEvent) {
 	if x.openTxns == nil {
 		x.openTxns = map[int64]bool{}
@@ -112,7 +113,7 @@ func (s *txnState) applyEvent(t txnEvent) {
 	}
 }
 
-// trackTransactions applies newly written frames to the transaction state. l.writeMu must be held.
+// trackTransactions updates the open and aborted transactions from newly written batches. l.writeMu must be held.
 func (l *Log) trackTransactions(frames []frameRef) {
 	for i := range frames {
 		if frames[i].txn == nil {
@@ -322,7 +323,8 @@ func (c *compaction) loadOutcomes() error {
 	return nil
 }
 
-// outcomeOf returns the transaction that f belongs to, or nil.
+// outcomeOf returns the state (committed, aborted or open) of the transaction that contains batch f, or nil if there
+// is no such transaction.
 func (c *compaction) outcomeOf(f record.Frame) *txnOutcome {
 	all := c.transactions[f.ProducerID]
 	i := sort.Search(len(all), func(i int) bool { return all[i].isOpen() || all[i].Last >= f.BaseOffset })

@@ -231,7 +231,7 @@ func TestClientMarkersAreRejected(t *testing.T) {
 	assert.Equal(t, "attributes", fe.Field)
 }
 
-// Transaction state survives a repair.
+// Transaction state is still correct after repairing a log that has lost its checkpoint file.
 func TestTransactionsAfterARepair(t *testing.T) {
 	m := vfs.NewMem()
 	l := open(t, "log", commitlog.Options{FS: m, SegmentBytes: 400})

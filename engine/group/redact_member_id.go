@@ -2,8 +2,8 @@ package group
 
 import "strings"
 
-// Shown redacts a member id for display, by dropping half of the random suffix after its last hyphen. The full id acts
-// as a credential: any client that knows it can remove the member.
+// Shown returns a member id in a form that is safe to show, with half of its random suffix removed. The full id must
+// stay secret, because any client that knows it can remove the member from the group.
 func Shown(id string) string {
 	tail := strings.LastIndexByte(id, '-') + 1
 	return id[:len(id)-(len(id)-tail)/2] + "…"

@@ -22,9 +22,9 @@ func (c *conn) logChange(action string, details any, err error) {
 	c.f.audit.Changed(audit.Caller(c.caller), action, details, err)
 }
 
-// logOffsetReset writes an audit log line for an offset commit by a client that is not a group member. Such a commit
-// may be an offset reset or a routine commit by a consumer with manually assigned partitions, so it is logged at most
-// once a minute per connection and group.
+// logOffsetReset audits a possible offset reset, that is, an offset commit from outside the group. Consumers with
+// manually assigned partitions send such commits routinely, so logging is limited to once a minute per connection and
+// group.
 func (c *conn) logOffsetReset(group string, offsets map[service.Partition]service.NotedOffset) {
 	if len(offsets) == 0 || !c.f.resets.allow(c.net.RemoteAddr().String()+" "+group) {
 		return

@@ -31,7 +31,8 @@ func (t *transport) Topics(ctx context.Context, names ...string) ([]stream.Topic
 	})
 }
 
-// metadata describes topics, without their settings. It always queries the broker, so the result is never cached.
+// metadata describes topics by sending a Metadata request, bypassing any cache. The result does not include topic
+// configs.
 func (t *transport) metadata(ctx context.Context, broker kmsg.Requestor, names []string) ([]stream.Topic, error) {
 	q := kmsg.NewPtrMetadataRequest()
 	for _, name := range names {

@@ -23,7 +23,7 @@ type Topic struct {
 	Replication int                  // replication factor of partition 0, also used for added partitions
 	Partitions  []replica.Assignment // indexed by partition number
 	Settings    topic.Settings       // explicit settings, in canonical form
-	Acting      []string             // the flush settings (flush.messages, flush.ms) that a user has activated
+	Acting      []string             // which of flush.messages and flush.ms are in effect; each applies only once a user has set it
 	Typed       topic.Settings       // setting values as the user wrote them, where that differs from the normalized form
 	Version     int64
 	// Epoch is the initial leader epoch of the partitions. It exceeds the epochs of any deleted topic with this name, so
@@ -39,11 +39,11 @@ type Topic struct {
 // Apply maintains these invariants:
 //   - Nothing reachable from a published image is modified. Images share unchanged values, so Diff can compare
 //     pointers.
-//   - brokers is sorted and excludes removed brokers. A broker's epoch never decreases.
-//   - Every topic has at least one partition. Every assignment passes Validate and has replicas only on members of
-//     brokers. (The Reckoned method bypasses this check.)
-//   - A name is in at most one of topics and deleted. A deletion has a higher version than the topic, and a recreated
-//     topic a higher version than its tombstone.
+//   - The broker list is sorted and excludes removed brokers. A broker's epoch never decreases.
+//   - Every topic has at least one partition. Every assignment is valid and has replicas only on known brokers.
+//     (Image.Reckoned, which overrides leaders and ISRs, skips this check.)
+//   - A topic is either live or deleted, never both.
+//   - A topic's version increases when it is deleted, and again when it is recreated.
 type Image struct {
 	brokers       []replica.BrokerID                // ascending
 	registrations map[replica.BrokerID]BrokerRecord // each broker's registration details, if any; includes removed brokers
@@ -71,7 +71,7 @@ func (i *Image) Broker(id replica.BrokerID) (BrokerRecord, bool) {
 	return BrokerRecord{ID: id}, true
 }
 
-// Stores reports whether id is a member with the broker role, and so can host replicas.
+// Stores reports whether a node can store replicas: it must belong to the cluster and not be a dedicated controller.
 func (i *Image) Stores(id replica.BrokerID) bool {
 	r, known := i.Broker(id)
 	return known && r.Role.Stores()
@@ -103,11 +103,11 @@ func (i *Image) Topics() []string { return slices.Sorted(maps.Keys(i.topics)) }
 // Topic returns the named topic, or nil.
 func (i *Image) Topic(name string) *Topic { return i.topics[name] }
 
-// Deleted returns a deleted topic's tombstone. It returns nil if the topic was never deleted, was recreated, or its
-// tombstone was pruned (see Predecessor).
+// Deleted returns a deleted topic's tombstone. It returns nil if the topic was never deleted or has been recreated, or
+// if the tombstone has been pruned.
 func (i *Image) Deleted(name string) *TopicRecord { return i.deleted[name] }
 
-// Lost reports whether any topic was deleted or replaced since an earlier image.
+// Lost reports whether any topic has been deleted since the earlier image, even if it was then recreated.
 func (i *Image) Lost(earlier *Image) bool { return i.lastRemoval != earlier.lastRemoval }
 
 // AllDeleted returns the names of topics that were deleted, sorted.
@@ -278,7 +278,8 @@ func (i *Image) applyRecord(r Record, copied map[string]bool, own *copiedMaps) e
 	return nil
 }
 
-// setCopyOnWrite stores a value with copy-on-write: it clones the map on the first write of an Apply call.
+// setCopyOnWrite sets a key in a map that may be shared with older images. Unless *own is already true, it first
+// clones the map and sets *own.
 func setCopyOnWrite[K comparable, V any](m *map[K]V, own *bool, key K, v V) {
 	if !*own {
 		*m, *own = maps.Clone(*m), true
@@ -303,7 +304,7 @@ func (i *Image) applyTopic(r TopicRecord, copied map[string]bool, own *copiedMap
 	old, tombstone := i.topics[r.Name], i.deleted[r.Name]
 	if r.Deleted {
 		if old != nil && r.Version <= old.Version {
-			return fmt.Errorf("stale topic deletion: version %d is not above the topic's version %d", r.Version, old.Version)
+			return fmt.Errorf("stale topic deletion: the record's version %d must be greater than the topic's current version %d", r.Version, old.Version)
 		}
 		delete(i.topics, r.Name)
 		delete(copied, r.Name)
@@ -312,7 +313,7 @@ func (i *Image) applyTopic(r TopicRecord, copied map[string]bool, own *copiedMap
 		return nil
 	}
 	if tombstone != nil && r.Version <= tombstone.Version {
-		return fmt.Errorf("stale topic creation: version %d is not above version %d, at which the topic was deleted", r.Version, tombstone.Version)
+		return fmt.Errorf("stale topic creation: the new topic's version %d must be greater than the deleted topic's version %d", r.Version, tombstone.Version)
 	}
 	if err := r.Settings.Check(); err != nil {
 		return err
@@ -332,7 +333,7 @@ func (i *Image) applyTopic(r TopicRecord, copied map[string]bool, own *copiedMap
 		i.lastRemoval = &r
 	}
 	if tombstone != nil {
-		// Delete the tombstone. setCopyOnWrite first clones the map, which older images still share.
+		// Remove the tombstone. Older images share the map, so write a placeholder to force a copy before deleting the key.
 		setCopyOnWrite(&i.deleted, &own.deleted, r.Name, nil)
 		delete(i.deleted, r.Name)
 	}
@@ -340,9 +341,8 @@ func (i *Image) applyTopic(r TopicRecord, copied map[string]bool, own *copiedMap
 	return nil
 }
 
-// Supersedes reports whether r replaces another record for the same topic name. The higher version wins. Under the
-// gossip-based controller, two brokers can produce the same version; winsTie then picks the same winner on every
-// broker.
+// Supersedes reports whether r replaces another record for the same topic name. The higher version wins. Ties can
+// occur when metadata spreads by gossip instead of Raft, and every broker breaks them in the same way.
 func (r *TopicRecord) Supersedes(old *TopicRecord) bool {
 	if v, was := max(r.Version, 1), max(old.Version, 1); v != was {
 		return v > was
@@ -372,7 +372,7 @@ func (i *Image) validateTopic(t *Topic) error {
 			return fmt.Errorf("partition %d: invalid assignment: %w", p, err)
 		}
 		if a.Version < 1 {
-			return fmt.Errorf("partition %d: invalid version %d of the assignment: must be at least 1", p, a.Version)
+			return fmt.Errorf("partition %d: invalid assignment version %d: must be at least 1", p, a.Version)
 		}
 		for _, id := range a.Replicas {
 			if _, known := slices.BinarySearch(i.brokers, id); !known {
@@ -458,8 +458,9 @@ func (t *Topic) Record() *TopicRecord {
 	}
 }
 
-// Reckoned returns a copy of the image with the given leaders and ISRs, without validating them. It is used when
-// brokers elect leaders locally, without consensus (controller.FirstAlive). Unknown partitions are ignored.
+// Reckoned returns a copy of the image with the given leaders and ISRs. It is for clusters without a central
+// controller, where each broker computes ("reckons") the leaders itself. The changes are not validated, and unknown
+// partitions are ignored.
 func (i *Image) Reckoned(changes iter.Seq2[topic.Partition, replica.Assignment]) *Image {
 	next := &Image{
 		brokers: i.brokers, registrations: i.registrations, topics: maps.Clone(i.topics), deleted: i.deleted, users: i.users,

@@ -14,16 +14,16 @@ import (
 
 // An append passes through four stages:
 //
-//	queued     in replicaDriver.queued; canceling it has no side effects
-//	in flight  in replicaDriver.inFlight, submitted to the log's group commit (submitAppend)
-//	stored     in the local log; the state machine waits for the followers (completeAppends)
-//	answered   by the callback registered with addWaiter
+//	queued     waiting to be submitted to the log; canceling it has no side effects
+//	in flight  submitted to the log, which writes and fsyncs several appends together
+//	stored     in the local log, waiting for the followers to replicate it
+//	answered   the caller's callback has received the result
 //
 // One goroutine at a time drives a partition's appends (drainAppends). While it waits for the disk, new appends bypass
 // the queue and go straight to the log, so that they share the next fsync.
 //
 // roleMu is read-locked from submission to completion, so that the replica's role cannot change in between. mu guards
-// the lists and is not held while waiting for the commit.
+// the queued and in-flight lists, and is not held while waiting for the disk.
 
 // pendingAppend tracks one append from the time it is queued until its callback has run.
 type pendingAppend struct {
@@ -38,7 +38,7 @@ type pendingAppend struct {
 	abandoned bool  // the caller no longer waits
 	id        uint64
 
-	txnNumber  int64 // serial number of the transaction that this commit or abort marker ends; see End.Number
+	txnNumber  int64 // for a commit or abort marker, the transaction's serial number; used to detect duplicate markers
 	idempotent bool  // the batch has a producer ID
 	producer   commitlog.ProducerBatch
 	duplicate  bool           // a retry of a batch that is stored or in flight
@@ -96,8 +96,8 @@ func (n *Node) append(p Partition, a *pendingAppend) (cancel func()) {
 // ErrAbandoned means that the caller canceled the write before anything was stored.
 var ErrAbandoned = fault.New(failure.Unavailable, 0, "node: the write was canceled before it was stored")
 
-// AppendAndWait appends and waits for the outcome. When ctx ends first, the error names the replicas that lack
-// the write.
+// AppendAndWait appends a batch and waits until acks is satisfied or the append fails. If ctx is done during
+// replication, the error lists the replicas that do not have the batch yet.
 func (n *Node) AppendAndWait(ctx context.Context, p Partition, acks replica.Acks, b *commitlog.Batch) (commitlog.Appended, error) {
 	type outcome struct {
 		at  commitlog.Appended
@@ -114,7 +114,7 @@ func (n *Node) AppendAndWait(ctx context.Context, p Partition, acks replica.Acks
 	cancel()
 	o := <-result
 	if o.err != nil {
-		o.err = fmt.Errorf("%w: %w", ctx.Err(), o.err)
+		o.err = fmt.Errorf("stopped waiting for the append to be acknowledged: %w: %w", ctx.Err(), o.err)
 	}
 	return o.at, o.err
 }
@@ -141,9 +141,8 @@ func (d *replicaDriver) drainAppends() {
 	}
 }
 
-// commitAppends submits appends to the log and completes them as they are committed. Appends that arrive meanwhile are
-// submitted directly and join the next group commit, unless a role change is waiting. It returns when none are in
-// flight.
+// commitAppends writes appends to the local log, and returns when none is left in flight. While it waits for the disk,
+// new appends may go straight to the log to share the next fsync, unless a leadership change is pending.
 func (d *replicaDriver) commitAppends(appends []*pendingAppend) {
 	d.roleMu.RLock()
 	d.mu.Lock()
@@ -297,7 +296,8 @@ func (d *replicaDriver) checkWrite(acks replica.Acks) error {
 	return d.machine.CheckWrite(acks)
 }
 
-// checkAppend is like checkWrite but also checks for cancellation and the leader epoch. d.mu must be held.
+// checkAppend returns an error if the replica cannot accept the append, the caller has canceled it, or its leader
+// epoch is not the current one. d.mu must be held.
 func (d *replicaDriver) checkAppend(a *pendingAppend) error {
 	if err := d.checkWrite(a.acks); err != nil {
 		return err

@@ -73,8 +73,8 @@ func (d *replicaDriver) canRetryOpen() bool {
 	return transient && d.stopErr == nil
 }
 
-// replaceDriver replaces a stopped driver with a new one and opens its log. It returns nil if the node was closed, or
-// the replica removed or recreated, in the meantime.
+// replaceDriver restarts a stopped replica by creating a new replicaDriver for it and reopening its log. It returns
+// nil if the node has since been closed, or if the replica has been removed or recreated.
 func (n *Node) replaceDriver(old *replicaDriver) *replicaDriver {
 	fresh := n.newDriver(old.partition)
 	fresh.mu.Lock() // makes a concurrent removal of the replica wait until the log is open

@@ -26,7 +26,8 @@ func openSingleNode(t *testing.T, disk *vfs.Mem) *node.Node {
 	return n
 }
 
-// Scrub detects a corrupt replica, and Remake quarantines its files and creates an empty log.
+// A checksum scan detects a corrupt replica. Recreating the replica then quarantines its files and starts an empty
+// log.
 func TestCorruptReplicaIsQuarantinedAndRecreated(t *testing.T) {
 	disk := vfs.NewMem()
 	n := openSingleNode(t, disk)
@@ -105,8 +106,8 @@ func withPoisonedLeader(t *testing.T) *pair {
 	return w
 }
 
-// requireReopens checks that node 1 keeps trying to reopen its log until clearFault is called, and then leads again
-// without a new assignment.
+// requireReopens checks that node 1 keeps trying to reopen its log while a disk fault lasts. It then clears the fault,
+// and checks that the node accepts writes again without help from the controller.
 func (w *pair) requireReopens(clearFault func()) {
 	for range 3 {
 		w.tickAfter(5 * time.Second)

@@ -16,12 +16,11 @@ type Assignment struct {
 	// Eligible lists the eligible leader replicas (ELR, KIP-966): those that left the ISR as it fell below
 	// min.insync.replicas. The high watermark is frozen while there are any, so they keep every record below it.
 	Eligible []BrokerID `json:"eligible,omitempty"`
-	// Target and Origin are the new and old replica sets during a reassignment, when Replicas is their union.
+	// During a reassignment, Target is the new replica set, Origin is the old one, and Replicas contains both.
 	Target []BrokerID `json:"target,omitempty"`
 	Origin []BrokerID `json:"origin,omitempty"`
-	// Restarted lists replicas that were electable but may since have lost records. The usual cause is a broker restart,
-	// if the topic has ever acknowledged writes before fsync. The controller compares the replicas' logs before it elects
-	// one.
+	// Restarted lists former leader candidates that may have lost records, usually because their broker restarted with
+	// acknowledged writes not yet fsynced. The controller compares their logs before electing one of them.
 	Restarted []BrokerID `json:"restarted,omitempty"`
 	// UncleanEpoch is the leader epoch that began with the last unclean election, or 0 if there was none.
 	UncleanEpoch int32 `json:"unclean_epoch,omitempty"`
@@ -38,7 +37,8 @@ func (a Assignment) Clone() Assignment {
 // hasEligibleLeaders reports whether a replica outside the ISR may be elected.
 func (a Assignment) hasEligibleLeaders() bool { return len(a.Eligible)+len(a.Restarted) > 0 }
 
-// Wanted returns the replication factor, or the target replication factor during a reassignment.
+// Wanted returns how many replicas the partition should have. During a reassignment, that is the size of the target
+// replica set.
 func (a Assignment) Wanted() int {
 	if a.Target != nil {
 		return len(a.Target)
@@ -46,8 +46,9 @@ func (a Assignment) Wanted() int {
 	return len(a.Replicas)
 }
 
-// Countable returns the replica count that caps min.insync.replicas. During a reassignment it is the smaller of the
-// old and new counts, so that replicas that are still catching up do not block writes.
+// Countable returns the number of replicas to use as an upper limit for min.insync.replicas. During a reassignment it
+// is the smaller of the old and new replication factors, so that writes do not have to wait for new replicas to catch
+// up.
 func (a Assignment) Countable() int {
 	if a.Target != nil {
 		return min(len(a.Target), len(a.Origin))
@@ -90,36 +91,40 @@ func (a Assignment) Validate() error {
 // Config configures a Replica. A zero duration disables the corresponding timeout.
 type Config struct {
 	ID BrokerID
-	// Explicit selects manual recovery mode. Followers then catch up and rejoin the ISR only when CatchUp or Recover is
-	// called, and report a divergent log instead of truncating it.
+	// Explicit turns off automatic follower recovery. A follower then catches up and rejoins the ISR only on an explicit
+	// call to CatchUp or Recover. If its log has diverged, it reports that instead of truncating automatically.
 	Explicit bool
 	// MinInSync is min.insync.replicas, capped at the replica count. It does not apply to acks=1 writes. The default is
 	// 1.
 	MinInSync int
-	// MinISR, if set, replaces MinInSync. It returns the current minimum for a partition with the given number of replicas.
+	// MinISR, if set, returns the current min.insync.replicas for a partition with the given number of replicas. It
+	// overrides the static MinInSync field.
 	MinISR func(replicas int) int
 	// LagTimeout is how long a follower may stay behind before the leader proposes its removal from the ISR
-	// (replica.lag.time.max.ms). It is ignored if Explicit is set.
+	// (replica.lag.time.max.ms). It is ignored if automatic follower recovery is turned off (Config.Explicit).
 	LagTimeout time.Duration
-	// UnreachableTimeout is like LagTimeout for a disconnected follower, and is typically shorter. If zero, only
-	// LagTimeout applies.
+	// UnreachableTimeout is how long a follower may stay disconnected before the leader proposes its removal from the
+	// ISR. It is typically shorter than LagTimeout (replica.lag.time.max.ms). If zero, only LagTimeout applies.
 	UnreachableTimeout time.Duration
 	// WriteTimeout limits how long a write waits for replication.
 	WriteTimeout time.Duration
-	// Heartbeat limits how long the leader holds a fetch while there are no new records (replica.fetch.wait.max.ms).
+	// Heartbeat is how long the leader holds a fetch while there are no new records (replica.fetch.wait.max.ms). The
+	// empty response then serves as a heartbeat.
 	Heartbeat time.Duration
-	// Retry is the backoff after a rejected fetch or ISR proposal. A follower's request also times out after Heartbeat
-	// plus Retry.
+	// Retry is the backoff after a rejected fetch or ISR change. It is also how long a follower waits for a response
+	// beyond the maximum fetch wait before it retries.
 	Retry time.Duration
 	// MaxBytes limits the record data in a fetch response. The default is 1 MiB.
 	MaxBytes int
-	// MaxDigests limits the number of digests in a message. The default is 4096.
+	// MaxDigests limits the number of hashes per message when a follower compares its log with the leader's. The default
+	// is 4096.
 	MaxDigests int
 	// Pace, if set, throttles a follower outside the ISR. It receives the number of bytes just fetched and returns the
 	// earliest time for the next fetch.
 	Pace func(now time.Time, bytes int) time.Time
-	// FirstSeq seeds the request sequence numbers. It must exceed every number used before a restart, because old
-	// messages may still arrive. The current time in nanoseconds is suitable.
+	// FirstSeq is the starting value for request sequence numbers, which match responses to requests. It must exceed
+	// every number used before a restart, because old responses may still arrive. The current time in nanoseconds is
+	// suitable.
 	FirstSeq uint64
 }
 
@@ -135,12 +140,12 @@ const (
 
 // Replica is the replication state machine for one partition on one broker.
 //
-// It maintains the invariants listed on Machine, and these:
-//   - The leader field is set if and only if the role is Starting or Leader.
+// It implements the Machine interface. In addition to that interface's invariants, it maintains these:
+//   - The leader field is set if and only if the replica is the leader or is becoming the leader.
 //   - The follower field is set if and only if the role is Follower.
 //   - The assignment's version only increases.
 //
-// Test binaries check the role and log invariants after each input; see assertInvariants.
+// In tests, the role and log invariants are checked after every event.
 type Replica struct {
 	cfg        Config
 	log        Log
@@ -152,7 +157,7 @@ type Replica struct {
 	seq        uint64
 	out        []Effect
 	now        time.Time
-	// readAt is when a consumer last waited on this follower, or zero if none has.
+	// readAt is when a consumer fetching from this follower last waited for new records, or zero if none has.
 	readAt time.Time
 }
 
@@ -213,7 +218,8 @@ func (r *Replica) Assign(now time.Time, a Assignment) []Effect {
 	return r.takeEffects()
 }
 
-// leaveRole ends the current role and fails its pending writes and any running CatchUp or Recover.
+// leaveRole makes the replica stop being a leader or follower. A leader's pending writes fail, as does a follower's
+// running catch-up or recovery command.
 func (r *Replica) leaveRole() {
 	if r.leader != nil {
 		for _, w := range r.leader.writes {
@@ -245,9 +251,9 @@ func (r *Replica) enterRole() {
 // error if the operation failed.
 func (r *Replica) Logged(now time.Time, log Log, err error) []Effect {
 	r.beginInput(now)
-	// Keep the high watermark between the log start and end offsets. Truncation removes whole batches, so the log may end
-	// lower than requested. Raising the high watermark to the start is safe, because retention deletes only committed
-	// records.
+	// Clamp the high watermark to the log's new offset range. Truncation removes whole batches, so it can leave the log
+	// end below the high watermark. Raising the high watermark to the log start is safe, because retention deletes only
+	// committed records.
 	r.log, r.hw = log, min(r.hw, log.LogEndOffset)
 	r.raiseHighWatermark(log.LogStartOffset)
 	switch {
@@ -309,7 +315,8 @@ func (r *Replica) Unreachable(now time.Time, peer BrokerID, why string) []Effect
 	return r.takeEffects()
 }
 
-// Gone reports that peer is shutting down, so that it can leave the ISR without waiting for UnreachableTimeout.
+// Gone tells the replica that peer is shutting down. A leader can then remove peer from the ISR without waiting for a
+// timeout.
 func (r *Replica) Gone(now time.Time, peer BrokerID) []Effect {
 	r.beginInput(now)
 	if r.leader != nil {
@@ -352,8 +359,8 @@ func (r *Replica) HighWatermark() int64 { return r.hw }
 // consumers may have seen a higher high watermark from the previous leader (KIP-207).
 func (r *Replica) Settled() bool { return r.role == Leader && r.hw >= r.leader.epochStart }
 
-// Follows reports whether consumers may read from a follower: it is in the ISR, and connected to its leader. Its high
-// watermark may be lower than the leader's (KIP-392).
+// Follows reports whether this replica is an in-sync follower that is connected to its leader. Consumers may fetch
+// from such a follower (KIP-392), although its high watermark may lag the leader's.
 func (r *Replica) Follows() bool {
 	return r.follower != nil && r.follower.phase != paused && slices.Contains(r.assignment.ISR, r.cfg.ID)
 }
@@ -374,8 +381,8 @@ type Status struct {
 	Problem error
 	// Followers is the progress of each follower. It is set only on a leader.
 	Followers map[BrokerID]Progress
-	// Counting is the maximal ISR, which bounds the high watermark: the ISR plus any proposed additions. It is set only
-	// on a leader.
+	// Counting lists the replicas that count toward the high watermark: the ISR plus any proposed additions (Kafka's
+	// "maximal ISR"). It is set only on a leader.
 	Counting []BrokerID
 }
 

@@ -233,7 +233,7 @@ var handlers = map[string]handler{
 		r := wire.ListQuotasReply{Quotas: []wire.Quota{}}
 		for _, quota := range s.b.service.Image().Quotas() {
 			if quota.Entity.Address != nil {
-				continue // skip per-IP quotas, because the response has no field for a connection rate
+				continue // skip per-IP connection quotas, because this response can only describe byte-rate quotas
 			}
 			r.Quotas = append(r.Quotas, wire.Quota{
 				User: quota.Entity.User, Client: quota.Entity.Client,

@@ -36,12 +36,12 @@ type BrokerID = replica.BrokerID
 //
 //   - After Open, the controller state machine and the fields grouped with it are accessed only on the controller's
 //     event loop (s.control).
-//   - A published metadata snapshot is immutable. Each controller step publishes one before executing its effects, so replicas
+//   - A published metadata snapshot is immutable. The controller publishes each change before acting on it, so replicas
 //     and completion callbacks never see metadata older than the change that triggered them.
 //   - Replicas are created and removed through one FIFO queue, so a deleted topic's files are removed before a new
 //     topic with the same name gets its own.
-//   - If the controller grants leases, every produce, fetch and coordinator request checks the lease. Fetches and
-//     writes that only the leader acknowledges check it after their I/O, because it may have expired in the meantime.
+//   - If the controller grants leadership leases, every produce, fetch and coordinator request checks the lease.
+//     Fetches and leader-acknowledged writes do so after their I/O, because the lease may have expired meanwhile.
 //   - Once s.closed is set, no background work starts. Close waits for running work and fails pending requests.
 //
 // Lock order: s.maintenance is held while calling the replica manager (s.node), so it precedes all replica and log locks.
@@ -59,7 +59,8 @@ type Service struct {
 	timers     schedule.Timers
 	calls      peerCalls
 	roundRobin topic.Turns
-	// adoption is the pending migration of a legacy data directory, or nil.
+	// adoption holds the topics of an old-format data directory that are waiting to be migrated into the metadata log. It
+	// is nil if no migration is needed.
 	adoption *adoption
 
 	control       schedule.Serial // the controller's event loop; serializes access to the fields in this block
@@ -101,7 +102,7 @@ type view struct {
 	applied uint64
 	problem string // why this broker does not take part in the cluster; empty if it does
 	left    bool   // the controlled shutdown is complete
-	// retired is set when the broker is shutting down and fenced, so that its replicas stop fetching.
+	// retired is true once this broker has been fenced during a controlled shutdown. Its followers then stop fetching.
 	retired bool
 }
 
@@ -181,7 +182,7 @@ func (s *Service) openController(dir string, opt commitlog.Options) (err error) 
 	}
 	if corrupt := fault.Is[*commitlog.CorruptionError](err) || fault.Is[*metadata.DamageError](err); corrupt && cfg.kind.Journal && len(cfg.Brokers) > 1 {
 		return fmt.Errorf("cannot open the metadata log: %w; if the other brokers are healthy and hold replicas of every partition, "+
-			"move %s away instead and restart: the broker copies everything from them", err, cfg.Data)
+			"move the data directory %s away instead and restart: this broker then replicates everything from them", err, cfg.Data)
 	}
 	if err != nil {
 		return err
@@ -198,7 +199,8 @@ func (s *Service) openController(dir string, opt commitlog.Options) (err error) 
 	return nil
 }
 
-// logPosition returns the last epoch and log end offset of the local replica, and whether the replica is usable.
+// logPosition returns the last leader epoch and the log end offset of the local replica. The boolean is false if the
+// replica cannot be used, for example after a disk error.
 func (s *Service) logPosition(p Partition) (controller.Standing, bool) {
 	r := s.node.Report(p)
 	transient := fault.Is[*commitlog.PoisonedError](r.Err) || fault.Is[*node.OpenReplicaError](r.Err) || errors.Is(r.Err, node.ErrClosed)
@@ -214,11 +216,11 @@ func (s *Service) Now() time.Time { return s.now() }
 // Image returns this broker's current snapshot of the cluster metadata.
 func (s *Service) Image() *metadata.Image { return s.view.Load().image }
 
-// Controller returns the controller type.
+// Controller returns the name of the controller implementation in use, such as "quorum" for the Raft-based one.
 func (s *Service) Controller() string { return s.cfg.Controller }
 
-// ControllerID returns the ID of the active controller. It returns 0 if that is unknown, or if the controller type
-// lets every broker accept admin requests.
+// ControllerID returns the ID of the active controller. It returns 0 if that is unknown, or if the cluster runs
+// without a central controller, in which case any broker accepts admin requests.
 func (s *Service) ControllerID() BrokerID { return s.view.Load().controllerID }
 
 // Start starts the controller and the periodic tasks. Config.Send must be usable by then.
@@ -269,8 +271,8 @@ func (s *Service) after(d time.Duration, f func()) *schedule.Timer {
 	return s.timers.Set(s.now().Add(d), f)
 }
 
-// afterUnlessClosed schedules f after a delay. It does nothing once the service is closed. Periodic tasks must
-// reschedule themselves with it, because Close fires timers until none is left.
+// afterUnlessClosed schedules f after a delay, unless the service is closed. Periodic tasks must use it. Close runs
+// all pending timers, so a task that always rescheduled itself would keep Close from returning.
 func (s *Service) afterUnlessClosed(d time.Duration, f func()) {
 	if !s.isClosed() {
 		s.after(d, f)
@@ -292,8 +294,8 @@ func (s *Service) runAsync(f func()) bool {
 	return true
 }
 
-// runInline runs blocking work on the caller's goroutine, or on the custom executor (Config.Go) if there is one. It
-// reports false, without running f, if the service is closed.
+// runInline runs f, which may block, on the caller's goroutine. As an exception, if a custom executor is configured, f
+// is handed to that executor. If the service is closed, runInline skips f and returns false.
 func (s *Service) runInline(f func()) bool {
 	if s.cfg.Go != nil {
 		return s.runAsync(f)
@@ -316,7 +318,8 @@ func (s *Service) isClosed() bool {
 	return s.closed
 }
 
-// runAlways is like runAsync, but runs f synchronously if the service is closed, so that its request completes with an error.
+// runAlways runs f in the background, or on the caller's goroutine if the service is closed. Use it for work that must
+// answer a request, even if only with an error.
 func (s *Service) runAlways(f func()) {
 	if !s.runAsync(f) {
 		f()
@@ -367,8 +370,8 @@ func (s *Service) publishView() {
 	}
 }
 
-// updateMembers returns the IDs of the cluster's brokers. It also reports the addresses of brokers added at run time
-// to the network layer, through the Config.Meet callback.
+// updateMembers tells the network layer the addresses of brokers that were added to the running cluster. It returns
+// the IDs of all brokers.
 func (s *Service) updateMembers(image *metadata.Image) []BrokerID {
 	all := image.Members(s.cfg.Brokers)
 	for _, id := range all {
@@ -382,8 +385,8 @@ func (s *Service) updateMembers(image *metadata.Image) []BrokerID {
 // isAlive reports whether the controller considers a broker alive. It runs on the controller's event loop.
 func (s *Service) isAlive(id BrokerID) bool { return id == s.cfg.ID || s.controller.Alive(id) }
 
-// viewUnchanged reports whether a new metadata snapshot would equal the published one. It asks the controller which
-// brokers are alive, because the new snapshot does not list them yet.
+// viewUnchanged reports whether the new metadata snapshot v equals the old one. Broker liveness is read directly from
+// the controller, because v.alive is not filled in yet.
 func (s *Service) viewUnchanged(old, v *view) bool {
 	return old.image == v.image && old.left == v.left && old.controllerID == v.controllerID &&
 		old.applied == v.applied && old.problem == v.problem && old.retired == v.retired &&

@@ -21,7 +21,7 @@ type (
 		Partition Partition
 		Message   replica.Message
 	}
-	// ControllerMessage is a message between two brokers' controllers.
+	// ControllerMessage carries a message of the controller protocol, such as a Raft vote, between two brokers.
 	ControllerMessage struct{ Message controller.Message }
 
 	// Introduce announces the sender's listeners and capabilities on a new connection.
@@ -217,7 +217,8 @@ func (s *Service) receiveController(from BrokerID, m controller.Message) {
 	}
 }
 
-// maxDigests limits the number of batch digests in one response.
+// maxDigests limits the number of record batch hashes in one response. The controller uses the hashes to compare
+// replicas' logs.
 const maxDigests = 4096
 
 // peerCalls tracks in-flight requests to other brokers.

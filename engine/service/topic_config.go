@@ -55,7 +55,8 @@ func (s *Service) resolveConfig(image *metadata.Image, t *metadata.Topic) *topic
 	return topicconfig.Resolve(in)
 }
 
-// internalSegmentBytes keeps the segments of __groups small, because disk space is only freed a segment at a time.
+// internalSegmentBytes is the segment size of __groups, the equivalent of __consumer_offsets. It is small because disk
+// space is only freed a whole segment at a time.
 const internalSegmentBytes = 16 << 20
 
 // startupSettings returns the topic defaults that the broker was started with.
@@ -79,8 +80,8 @@ func (c *Config) startupSettings() topic.Settings {
 // builtinConfig is the configuration of a topic when nothing is set at any level.
 var builtinConfig = topicconfig.Resolve(topicconfig.Input{})
 
-// forcedSettings returns the flush.* values that the broker's log options impose on every topic, overriding the
-// topic's own values.
+// forcedSettings returns the values of flush.messages and flush.ms that topics cannot override, if any. The broker's
+// fsync mode or record format can force these values.
 func (c *Config) forcedSettings() topic.Settings {
 	switch {
 	case c.Log.Sync == commitlog.SyncInterval:
@@ -105,13 +106,14 @@ func (s *Service) EffectiveSettings(name string) ([]topic.EffectiveSetting, erro
 	return s.EffectiveSettingsOf(topics[0]), nil
 }
 
-// EffectiveSettingsOf is like EffectiveSettings, but the topic does not have to exist yet.
+// EffectiveSettingsOf returns the settings that this broker would enforce for a topic, including defaults. The topic
+// does not have to exist yet.
 func (s *Service) EffectiveSettingsOf(t *metadata.Topic) []topic.EffectiveSetting {
 	return s.resolveConfig(s.Image(), t).Settings()
 }
 
-// TopicDefault returns the value that a setting has without any topic override or dynamic broker setting. The second
-// result is true if the value comes from the broker's startup configuration, and false if it is the built-in default.
+// TopicDefault returns the default of a topic setting, ignoring dynamic broker settings. started is true if the broker
+// was started with this value (a static broker config), and false if it is the built-in default.
 func (s *Service) TopicDefault(d topic.Setting) (value string, started bool) {
 	if v, ok := s.cfg.startupSettings()[d.Name]; ok {
 		return v, true

@@ -65,7 +65,8 @@ func (p settingProbe) accepts(size int, skew time.Duration) bool {
 	return err == nil
 }
 
-// keepsOldRecord writes one key repeatedly, and reports whether the first value survives maintenance an hour later.
+// keepsOldRecord writes one key three times, runs retention and compaction an hour later, and reports whether the
+// first value is still in the log.
 func (p settingProbe) keepsOldRecord() bool {
 	first := fmt.Sprint("first at ", p.now.Unix())
 	for _, v := range []string{first, "second", "third"} {
@@ -89,7 +90,7 @@ func TestDisplayedSettingsAreEnforcedAtEveryLevel(t *testing.T) {
 	keeps := settingProbe.keepsOldRecord
 	oneCompactedSegment := topic.Settings{"cleanup.policy": "compact", "segment.bytes": "1000000"}
 	for _, c := range []struct {
-		name, yes, no string // the setting's name, a value that makes the probe succeed, and one that makes it fail
+		name, yes, no string // name is the setting; the test case's check must return true with the value yes, and false with the value no
 		with          topic.Settings
 		probe         func(settingProbe) bool
 	}{
@@ -181,8 +182,8 @@ func TestWritesAndClusterStatusAgreeOnMinISR(t *testing.T) {
 	}
 }
 
-// By default, timestamps far in the future are rejected for Kafka clients but accepted for Logbook clients. The
-// topic's reported configuration mentions this difference.
+// The default of message.timestamp.after.max.ms applies only to Kafka clients, not to clients of Logbook's own
+// protocol. The setting's description says so. An explicitly set limit applies to all clients.
 func TestDefaultTimestampLimitAppliesOnlyToKafkaClients(t *testing.T) {
 	const name = "message.timestamp.after.max.ms"
 	b := start(t, 1, nil)

@@ -10,9 +10,9 @@ import (
 	"logbook/engine/service"
 )
 
-// startOpenTransaction starts three brokers and opens a transaction on the topic "flights". Broker 1 is both the
-// transaction coordinator and the topic's only replica. A test can therefore block replication of the commit decision
-// while broker 1 can still write the commit marker.
+// startOpenTransaction starts three brokers and opens a transaction on the topic "flights". Broker 1 is the
+// transaction coordinator and holds the topic's only replica, so it can write markers even when a test blocks
+// replication of the transaction log.
 func startOpenTransaction(t *testing.T) (*brokers, service.Producer) {
 	b := start(t, 3, func(c *service.Config) {
 		c.LagTimeout, c.UnreachableTimeout = time.Hour, time.Hour // keep unreachable followers in the ISR

@@ -29,7 +29,7 @@ func codeOf(t *testing.T, err error) failure.Code {
 // Invalid options and arguments are rejected with an error code and the offending value.
 func TestInvalidArguments(t *testing.T) {
 	ctx := t.Context()
-	c := openBrokers(t) // use networked brokers, because the wire protocol limits timeouts to whole milliseconds
+	c := openBrokers(t) // use real brokers, to check that sub-millisecond timeouts, which requests cannot encode, are rejected
 	h, err := c.OpenTopic(ctx, "flights", 1, nil)
 	require.NoError(t, err)
 	_, err = h.Append(ctx, record.Record{Value: []byte("a")})
@@ -284,7 +284,7 @@ func TestReadersOfRecreatedTopic(t *testing.T) {
 	require.NoError(t, r.Commit(ctx))
 	var read []stream.Delivered
 	for len(read) == 0 && ctx.Err() == nil {
-		read, err = m.Fetch(ctx, 10) // may briefly report an unknown topic
+		read, err = m.Fetch(ctx, 10) // retry on errors, because the recreated topic may briefly be reported as unknown
 	}
 	require.NoError(t, err)
 	assert.Equal(t, "new", string(read[0].Value))

@@ -20,19 +20,19 @@ func (p Partition) Compare(q Partition) int {
 	return cmp.Or(cmp.Compare(p.Topic, q.Topic), cmp.Compare(p.ID, q.ID))
 }
 
-// Turns assigns records without a key to partitions round-robin, starting at partition 0 for each topic. The zero
-// value is ready to use and safe for concurrent use.
+// Turns is a round-robin partitioner for records without a key: a topic's partitions take turns, starting at 0. The
+// zero value is ready to use and safe for concurrent use.
 //
-// To bound memory, a topic's counter may be evicted after 10,000 other topics have been used. After the first
-// eviction, new counters start at a pseudo-random partition, so that partition 0 does not get extra records.
+// It keeps one counter per topic. To bound memory, a counter may be evicted after 10,000 other topics have been used.
+// Once evictions begin, new counters start at a pseudo-random partition, to avoid overloading partition 0.
 type Turns struct {
 	mu            sync.Mutex
 	recent, older map[string]uint64 // two generations of per-topic round-robin counters; the older map is dropped when the recent one is full
 	evicted       bool
-	starts        rand.PCG // picks a new counter's first partition; unseeded, to keep simulations deterministic
+	starts        rand.PCG // picks the partition at which a topic's round-robin starts; the seed is fixed, so runs are reproducible
 }
 
-// maxRecentTopics is the number of topics whose round-robin counters fit in the map Turns.recent.
+// maxRecentTopics is how many recently used topics are guaranteed to keep their round-robin counters.
 const maxRecentTopics = 10_000
 
 // Take returns a topic's next partition in round-robin order, given its partition count n. It returns 0 if n is not

@@ -21,7 +21,8 @@ import (
 	"logbook/engine/stream"
 )
 
-// Log is an open log, such as an *opener.Log, an *engine.Engine or a *stream.Client.
+// Log gives access to topics, in a local data directory or on a cluster. *opener.Log, *engine.Engine and
+// *stream.Client implement it.
 type Log interface {
 	Transport() stream.Transport
 }

@@ -36,8 +36,8 @@ func openMemory(t *testing.T) *engine.Engine {
 	return e
 }
 
-// listAddresses returns an address for each kind of backend. It includes Apache Kafka if the test runs under
-// kafkaclient/apache/with-kafka.
+// listAddresses returns the addresses to test against: a local directory, and a broker over both Logbook's and Kafka's
+// protocol. It adds an Apache Kafka cluster if LOGBOOK_TEST_KAFKA is set.
 func listAddresses(t testing.TB) map[string]string {
 	c := kafkatest.Start(t, kafkatest.Options{Brokers: 1})
 	all := map[string]string{"directory": t.TempDir(), "logbook": "logbook://" + c.Server(1).Address(), "kafka": "kafka://" + c.Bootstrap()}

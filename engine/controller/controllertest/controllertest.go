@@ -116,9 +116,9 @@ func (l *partitionModel) failover(choose controller.Choice) error {
 	}
 	asked := l.assignment.Clone()
 	chosen := choose(asked, slices.Clone(reports))
-	describe := fmt.Sprintf("given reports %+v and ISR %v, the election policy chose broker %d", reports, l.assignment.ISR, chosen)
+	input := fmt.Sprintf("given reports %+v and ISR %v", reports, l.assignment.ISR)
 	if again := choose(l.assignment.Clone(), slices.Clone(reports)); again != chosen {
-		return fmt.Errorf("the election policy is not deterministic: %s, but it chose broker %d when asked again with the same input", describe, again)
+		return fmt.Errorf("nondeterministic election policy: it chose broker %d, then broker %d when asked again with the same input (%s)", chosen, again, input)
 	}
 	want := controller.Longest(l.assignment.Clone(), slices.Clone(reports))
 	i := slices.IndexFunc(reports, func(r controller.Report) bool { return r.Broker == chosen })
@@ -126,18 +126,18 @@ func (l *partitionModel) failover(choose controller.Choice) error {
 	case chosen == replica.None && want == replica.None:
 		return nil
 	case chosen == replica.None:
-		return fmt.Errorf("no replica leads after the election: %s (none), although broker %d is in the ISR and reachable", describe, want)
+		return fmt.Errorf("no replica leads after the election, although broker %d is in the ISR and reachable (%s)", want, input)
 	case i < 0:
-		return fmt.Errorf("invalid leader: %s, which is not one of the partition's followers", describe)
+		return fmt.Errorf("invalid leader: the election chose broker %d, which is not one of the partition's followers (%s)", chosen, input)
 	case reports[i].Err != nil:
-		return fmt.Errorf("invalid leader: %s, which is unreachable", describe)
+		return fmt.Errorf("invalid leader: the election chose broker %d, which is unreachable (%s)", chosen, input)
 	}
 	if log := l.logs[chosen]; len(log) < len(l.acknowledged) || !slices.Equal(log[:len(l.acknowledged)], l.acknowledged) {
-		return fmt.Errorf("%s: acknowledged records are lost: the new leader's first %d records should be %v, but its log is %v",
-			describe, len(l.acknowledged), l.acknowledged, log)
+		return fmt.Errorf("acknowledged records are lost: the log of the new leader, broker %d, should start with records %v, but holds %v (%s)",
+			chosen, l.acknowledged, log, input)
 	}
 	if !slices.Contains(l.assignment.ISR, chosen) {
-		return fmt.Errorf("wrong leader: %s, which is not in the ISR", describe)
+		return fmt.Errorf("wrong leader: the election chose broker %d, which is not in the ISR (%s)", chosen, input)
 	}
 	l.assignment.Leader = chosen
 	l.assignment.LeaderEpoch++

@@ -64,7 +64,7 @@ func TestWrongChoicesAreCaught(t *testing.T) {
 	}
 }
 
-// raftVote is Raft's rule (Ongaro and Ousterhout, 2014, section 5.4.1).
+// raftVote reports whether Raft would grant the candidate a vote (Ongaro and Ousterhout, 2014, section 5.4.1).
 func raftVote(b controllertest.Ballot) bool {
 	free := b.CandidateTerm > b.Term || b.CandidateTerm == b.Term && (b.VotedFor == replica.None || b.VotedFor == b.Candidate)
 	upToDate := b.CandidateLastTerm > b.LastTerm || b.CandidateLastTerm == b.LastTerm && b.CandidateLastIndex >= b.LastIndex

@@ -135,7 +135,7 @@ func (h *hostedGroup) handleRequest(r group.Request, reply groupReply) {
 	}
 	if counts != nil {
 		h.applyOutput(h.machine.SetCounts(h.sh.s.now(), counts))
-		if h.busy { // the group is persisting its new partition counts, so queue the request to run next
+		if h.busy { // the group is writing its state to the log, so handle this request as soon as that finishes
 			h.queue = slices.Insert(h.queue, 0, queuedOp{run: func() { h.step(r, reply) }, fail: func(err error) { reply(group.Reply{Err: err}) }})
 			return
 		}
@@ -166,8 +166,8 @@ func (h *hostedGroup) step(r group.Request, reply groupReply) {
 	h.withLogEnds(r.Offsets, func(ends map[Partition]int64) { h.stepAt(r, ends, reply) })
 }
 
-// withLogEnds fetches the log end offset of each partition whose committed offset would decrease, and passes them to
-// f. They are needed to validate the commit: an offset may decrease if the log was truncated below it.
+// withLogEnds asks remote leaders for the log end offsets needed to validate an offset commit, and passes them to f.
+// It asks only about partitions whose committed offset would move backward, which is allowed after a log truncation.
 func (h *hostedGroup) withLogEnds(offsets map[Partition]int64, f func(ends map[Partition]int64)) {
 	leaders := map[BrokerID][]Partition{}
 	for p, offset := range offsets {
@@ -240,7 +240,7 @@ func (h *hostedGroup) applyOutput(out group.Output) {
 	}
 	h.storing = storing
 	h.writeRecords(records, func(err error) {
-		// Reply only on success. A failed write unloads the group, which fails its waiting requests.
+		// On failure there is nothing to send here: the coordinator unloads the group and fails all its pending requests.
 		if h.storing = nil; err == nil {
 			maps.Copy(h.committed, storing)
 			h.sendReplies(out)
@@ -334,8 +334,8 @@ func (s *Coordinator) SetOffsets(name string, offsets map[Partition]int64, allow
 	})
 }
 
-// nativeMembers returns the partitions assigned to each member that uses Logbook's own protocol. It returns nil if the
-// group's state machine does not expose assignments.
+// nativeMembers returns each member's assigned partitions, for a group that uses Logbook's own protocol. It returns
+// nil if the group implementation does not report assignments.
 func (h *hostedGroup) nativeMembers() map[string][]Partition {
 	if g, ok := h.machine.(interface {
 		Assignment() map[string][]Partition
@@ -410,7 +410,7 @@ func (s *Coordinator) ListGroups(done func([]string, error)) {
 	s.shards.listNames(done)
 }
 
-// LocalGroups is like ListGroups but skips groups that cannot be loaded.
+// LocalGroups lists the groups that this broker coordinates, skipping any that cannot be loaded.
 func (s *Coordinator) LocalGroups(done func([]string)) {
 	s.shards.listNames(func(names []string, _ error) { done(names) })
 }

@@ -9,7 +9,7 @@ import (
 // commits instead of several per log. Each caller still blocks until its own file is durable.
 type syncBatcher struct {
 	flusher Flusher
-	active  atomic.Int32 // fsyncs are batched while this is positive; Journal.Begin increments it and End decrements it
+	active  atomic.Int32 // number of callers that currently want fsyncs batched; 0 turns batching off
 
 	mu      sync.Mutex
 	next    *flushRound // the upcoming flush, which new callers join
@@ -29,7 +29,7 @@ func (j *Journal) Begin() { j.batcher.active.Add(1) }
 // End undoes one call to Begin. Fsyncs are coalesced until every Begin has had its End.
 func (j *Journal) End() { j.batcher.active.Add(-1) }
 
-// SyncDir implements FS.
+// SyncDir makes a directory's entries durable, sharing a flush with concurrent callers when possible.
 func (j *Journal) SyncDir(dir string) error {
 	if t := &j.batcher; t.active.Load() > 0 && t.flusher.Names() && t.joinRound(nil) == nil {
 		return nil
@@ -37,7 +37,7 @@ func (j *Journal) SyncDir(dir string) error {
 	return j.FS.SyncDir(dir)
 }
 
-// MkdirAll implements FS.
+// MkdirAll durably creates a directory and any missing parents.
 func (j *Journal) MkdirAll(dir string) error {
 	if m, ok := j.FS.(dirCreator); ok {
 		return m.MkdirAllWith(dir, j.SyncDir)
@@ -45,7 +45,7 @@ func (j *Journal) MkdirAll(dir string) error {
 	return j.FS.MkdirAll(dir)
 }
 
-// dirCreator is a file system whose MkdirAll accepts a custom directory sync.
+// dirCreator is a file system that can create directories using a caller-supplied function to fsync them.
 type dirCreator interface {
 	MkdirAllWith(dir string, syncDir func(string) error) error
 }

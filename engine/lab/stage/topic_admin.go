@@ -109,8 +109,8 @@ func (s *Stage) Configure(topic, setting, value string) *Change {
 	return c
 }
 
-// Failover requests a new leader for a partition whose leader has failed, and waits for the result. It is for the
-// "manual" controller type, which never elects leaders by itself.
+// Failover requests a new leader for a partition whose leader has failed, and waits for the result. Use it when the
+// cluster is configured for manual failover instead of automatic leader election.
 func (s *Stage) Failover(p service.Partition) error {
 	done, err := false, error(nil)
 	s.adminService().Failover(p, func(_ controller.FailoverResult, e error) { done, err = true, e })
@@ -118,7 +118,8 @@ func (s *Stage) Failover(p service.Partition) error {
 	return err
 }
 
-// leaderStatus returns the state of a partition according to the running leader with the highest leader epoch.
+// leaderStatus returns a partition's state as its leader sees it. If several running brokers claim to be the leader,
+// the highest leader epoch wins.
 func (s *Stage) leaderStatus(p service.Partition) (best struct {
 	Leader   BrokerID
 	Replicas []BrokerID
@@ -140,7 +141,8 @@ func (s *Stage) leaderStatus(p service.Partition) (best struct {
 	return best
 }
 
-// Leader returns the running leader of a partition with the highest leader epoch, or 0 if there is none.
+// Leader returns a partition's leader, or 0 if there is none. If several running brokers claim to be the leader, the
+// highest leader epoch wins.
 func (s *Stage) Leader(p service.Partition) BrokerID { return s.leaderStatus(p).Leader }
 
 // ISR returns a partition's in-sync replicas according to its leader.
