@@ -178,8 +178,8 @@ func TestRenamingTheModule(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "Привет мир", "log book")
 	copyProject(t, dir)
-	// Check that "make clean" handles the space in the project's path. An unquoted path would be cut at the space and
-	// would delete this sibling directory.
+	// The project directory is named "log book". If "make clean" failed to quote that path, it would delete the sibling
+	// directory "log".
 	neighbour := filepath.Join(filepath.Dir(dir), "log")
 	require.NoError(t, os.MkdirAll(filepath.Join(dir, ".build", "bin"), 0o700))
 	require.NoError(t, os.MkdirAll(neighbour, 0o700))

@@ -216,12 +216,13 @@ func sendRequest[R any](ctx context.Context, c *Client, a destination, address, 
 // destination holds the callbacks that choose the broker for a request and update that choice after a redirect.
 type destination struct {
 	address  func(ctx context.Context) (string, error)
-	redirect func(address string) // records a redirect; "" invalidates the cached address
-	// failedOver, if set, asks the other brokers whether the broker at address was replaced, and caches the replacement.
+	redirect func(address string) // caches the broker address to use next; "" forces a new lookup
+	// failedOver, if set, reports whether the partition leader or group coordinator has moved away from address. It asks
+	// the other brokers, and caches the new address.
 	failedOver   func(ctx context.Context, address string) bool
 	responseLost *bool // optional; set to true when a request got no response and so may have been applied
-	// awaitsUnfencing is optional. It reports whether the fenced brokers are running and will soon be unfenced. If so,
-	// the client retries a request that failed for lack of an eligible leader (wire.NoEligible).
+	// awaitsUnfencing, if set, decides whether to retry after a "no eligible leader" error. It returns true if enough
+	// brokers are running, so that the request can succeed once the controller unfences them.
 	awaitsUnfencing func(ctx context.Context) bool
 }
 
@@ -251,11 +252,11 @@ func retry[R any](ctx context.Context, c *Client, a destination, kind string, re
 			return none, ErrClosed
 		case ctx.Err() != nil:
 			err = cmp.Or(lastErr, err)
-			return none, fmt.Errorf("%s: %w (last attempt: %w)", kind, ctx.Err(), err)
+			return none, fmt.Errorf("%s request did not complete: %w (last attempt: %w)", kind, ctx.Err(), err)
 		case !retriable:
 			return none, err
 		case time.Now().Add(pause).After(deadline):
-			return none, fmt.Errorf("%s: timed out after %v; last attempt: %w", kind, c.opt.Patience, err)
+			return none, fmt.Errorf("%s request timed out after %v; last attempt: %w", kind, c.opt.Patience, err)
 		}
 		if redirected {
 			// Follow the first redirect immediately. Back off before further redirects, because they may form a loop.

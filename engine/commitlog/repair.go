@@ -15,8 +15,8 @@ import (
 
 // Repair is a plan to salvage a corrupt log. PlanRepair creates it and Apply executes it.
 //
-// Intact frames are kept and corrupt records are lost. In format 2, an empty batch replaces them so that later records
-// keep their offsets. Formats 0 and 1 have no checksum to locate the next frame, so the log is truncated at the
+// In Kafka's batch format (record.V2), corrupt batches are replaced with empty ones, so later records survive at their
+// offsets. The older formats have no checksums to tell where valid data resumes, so the log is truncated at the
 // corruption. The original of each changed file is kept as NAME.damaged.
 type Repair struct {
 	Dir    string
@@ -47,11 +47,13 @@ type segmentRewrite struct {
 	pieces []piece
 }
 
-// quarantineSuffix marks the files that Repair and PutAside have quarantined.
+// quarantineSuffix is added to the file names of a corrupt log's original files, which are kept for inspection.
 const quarantineSuffix = ".damaged"
 
-// PlanRepair scans a log and returns its problems and a repair plan. It changes nothing and takes no lock. format may
-// be nil unless log.meta is lost and the log has format 0 or 1, which cannot be detected.
+// PlanRepair scans a log and returns its problems and a repair plan. It changes nothing and takes no lock.
+//
+// format is the log's record format, and can usually be nil. It is needed only for a record.V0 or record.V1 log that
+// has lost its log.meta file, because those formats cannot be recognized from the data.
 //
 // Errors: *NotALogError, and I/O errors.
 func PlanRepair(fsys vfs.FS, dir string, format record.Format) (*Repair, error) {
@@ -82,7 +84,8 @@ func PlanRepair(fsys vfs.FS, dir string, format record.Format) (*Repair, error) 
 			return nil, fmt.Errorf("commitlog: cannot repair %s: it has both corrupt files and an interrupted truncation or reset; "+
 				"restore it from a replica or a backup", dir)
 		}
-		// No repair is needed, because the next Open completes the interrupted truncation or reset.
+		// A log truncation or reset was interrupted, but nothing is corrupt. The next Open finishes that operation, so
+		// return an empty repair plan.
 		r.Start, r.End = r.cp.Start, m.next
 		return r, nil
 	}
@@ -162,8 +165,11 @@ func (r *Repair) planCheckpoint(l *Log) (known bool, err error) {
 	return known, nil
 }
 
-// planAdopted detects a log that Apache Kafka wrote, and marks its rebuilt metadata files as allowing offset gaps. If
-// log.meta is lost, it recognizes such a log by Kafka's own files, or by a format 2 checkpoint that allows gaps.
+// planAdopted handles a log that was taken over from Apache Kafka. Such a log may have offset gaps, so any rebuilt
+// metadata file must allow them.
+//
+// The log.meta file records whether a log came from Kafka. If that file is lost, the log is assumed to be from Kafka
+// if its directory has Kafka-specific files or its checkpoint allows gaps.
 func (r *Repair) planAdopted(checkpointKnown bool) error {
 	if r.meta != nil && r.Format == record.V2 {
 		names, err := r.fs.ReadDir(r.Dir)
@@ -197,8 +203,8 @@ func (r *Repair) planMark(l *Log, bases []int64) (syncMark, error) {
 	return m, err
 }
 
-// planSegments scans the segments and plans their rewrites, the new checkpoint and the new sync mark (last fsynced
-// position).
+// planSegments scans the segments and plans how to rewrite the corrupt ones. It also computes the repaired log's
+// checkpoint and last fsynced position.
 func (r *Repair) planSegments(l *Log, bases []int64, known bool, m syncMark) error {
 	if known {
 		for len(bases) > 0 && bases[0] < r.cp.First {
@@ -253,8 +259,8 @@ func (r *Repair) planSegments(l *Log, bases []int64, known bool, m syncMark) err
 	return nil
 }
 
-// planEmpty handles a log with no segments left. It takes the log end offset from the sync mark (last fsynced
-// position) or the checkpoint.
+// planEmpty plans the repair of a log that has lost all its segments. The log restarts empty at its last known end
+// offset, so that no offset is reused.
 func (r *Repair) planEmpty(m syncMark, known bool) error {
 	end := max(m.next, r.cp.Start)
 	for _, s := range r.cp.Segments {

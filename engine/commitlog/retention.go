@@ -15,16 +15,16 @@ type Retention struct {
 	Age time.Duration
 	// Bytes deletes the oldest segments as long as at least this many bytes remain.
 	Bytes int64
-	// Below protects records at or above this offset from deletion. A replica passes its high watermark.
+	// Below restricts deletion to records below this offset. A replica sets it to its high watermark.
 	Below int64
 }
 
-// Retain deletes the oldest closed segments as r allows and returns their number. It never deletes the active segment,
-// which preserves the log end offset. Readers in a deleted segment get *OffsetOutOfRangeError. Retain also works on a
-// log that rejects appends because the disk is full.
+// Retain applies the retention limits in r: it deletes the oldest segments and returns how many it deleted. It always
+// keeps the active segment, to preserve the log end offset. Readers in a deleted segment get *OffsetOutOfRangeError.
+// Retain works even if the log rejects appends because the disk is full.
 //
-// Errors: ErrClosed, *PoisonedError, or *CorruptionError if the age of a corrupt segment without an index cannot be
-// determined. That segment and all later ones are kept.
+// Errors: ErrClosed, *PoisonedError (an earlier write failed), or *CorruptionError (a segment is corrupt and has no
+// index, so its age is unknown). Deletion stops before such a segment.
 func (l *Log) Retain(r Retention) (int, error) {
 	if r.Age < 0 || r.Bytes < 0 {
 		return 0, fmt.Errorf("commitlog: retention %+v has a negative limit; use 0 for no limit", r)
@@ -36,8 +36,8 @@ func (l *Log) Retain(r Retention) (int, error) {
 		return 0, unusable
 	}
 	n, err := l.countExpired(r)
-	// Never delete the segment that readers see as active. A failed append may have closed that segment without telling
-	// them.
+	// A failed append may have rolled a new segment that readers cannot see yet. Keep the last segment that they can see,
+	// because they still treat it as the active one.
 	if unusable != nil {
 		seen := l.view.Load().segments
 		n = min(n, slices.Index(l.segments, seen[len(seen)-1]))
@@ -90,8 +90,8 @@ func (l *Log) countExpired(r Retention) (int, error) {
 
 // isOlderThan reports whether the newest record of segments[0] predates deadline.
 //
-// Future timestamps must not block retention, so such a record is dated by when the broker indexed it. If the broker's
-// own clock was ahead at that time, the segment takes its age from the next segment with a past timestamp.
+// A record with a future timestamp must not block retention, so the broker's clock at indexing time is used instead.
+// If even that time is in the future (the clock was wrong), the first later segment with a past timestamp decides.
 func (l *Log) isOlderThan(segments []*segment, age time.Duration, deadline int64) (bool, error) {
 	if age == 0 {
 		return false, nil
@@ -99,8 +99,8 @@ func (l *Log) isOlderThan(segments []*segment, age time.Duration, deadline int64
 	now := l.opt.Now().UnixNano()
 	for k, s := range segments {
 		var newest, size int64
-		// Only a closed segment needs its size, to load its index from disk. The active segment's index is already in
-		// memory.
+		// withIndex needs the segment size only to load an index from disk. The last (active) segment's index is always in
+		// memory, so its size can stay 0.
 		if k < len(segments)-1 {
 			size = s.size
 		}

@@ -210,7 +210,7 @@ func TestCompactionKeepsTheLastRecordOfEachKey(t *testing.T) {
 		check(true)
 		r, err := l.NewReader(0)
 		require.NoError(t, err)
-		// The batches must still be contiguous, because format 2 covers the offsets that compaction removed with empty
+		// Check that there are no offset gaps between batches. Unlike in Kafka, compaction fills such gaps with empty
 		// batches.
 		for next := int64(0); ; {
 			f, err := r.Next()

@@ -11,12 +11,14 @@ import (
 
 // change is a metadata change that is waiting to be written to the metadata log.
 type change struct {
-	build      func(*metadata.Image) ([]metadata.Record, error)
-	records    []metadata.Record
-	next       *metadata.Image
-	rejected   error // why the change was rejected; reported once earlier changes are persisted
-	done       func(error)
-	replicated bool // fetched from the controller, so it takes effect even if this broker fails to store it
+	build    func(*metadata.Image) ([]metadata.Record, error)
+	records  []metadata.Record
+	next     *metadata.Image
+	rejected error // why the change was rejected; reported once earlier changes are persisted
+	done     func(error)
+	// replicated is true if this broker fetched the change from the controller. The controller has already stored such a
+	// change, so it is applied even if the local disk write fails.
+	replicated bool
 }
 
 // enqueueChange queues a metadata change. Its records are built later, so that they take all earlier changes into
@@ -40,7 +42,8 @@ func (m *Manual) persistQueued() {
 		m.prepareChange(c, m.image)
 		persist := c.records
 		if c.rejected == nil && c.replicated {
-			// Write everything that the metadata on disk lacks, including the records of earlier writes that failed.
+			// Write the full difference between the metadata on disk and the new image. This also makes up for earlier writes
+			// that failed.
 			persist = m.stored.Diff(c.next)
 		}
 		if c.rejected == nil && len(persist) > 0 {
@@ -70,8 +73,8 @@ func (m *Manual) prepareChange(c *change, image *metadata.Image) {
 	}
 }
 
-// batchChanges implements group commit. Given the records of the first queued change, it appends those of the changes
-// queued behind it, so that all are stored in one write.
+// batchChanges combines queued metadata changes into one disk write. It takes the records of the first change, and
+// returns them followed by the records of later changes.
 func (m *Manual) batchChanges(records []metadata.Record) []metadata.Record {
 	all := slices.Clip(records)
 	for _, c := range m.changes[1:] {
@@ -85,10 +88,10 @@ func (m *Manual) batchChanges(records []metadata.Record) []metadata.Record {
 	return all
 }
 
-// Persisted implements Machine. It applies the batch of metadata changes that has just become durable.
+// Persisted is called when a write of metadata changes has finished. On success, it applies the changes.
 //
-// If the write failed, every change in the batch gets the write error. This error replaces any validation error,
-// because each change was validated on the assumption that the earlier ones would succeed.
+// If the write failed, every change in the batch fails with err. That includes changes that were rejected as invalid,
+// because they were validated against earlier changes that have now failed.
 func (m *Manual) Persisted(now time.Time, err error) []Effect {
 	m.beginInput(now)
 	stored := m.changes[:m.storing]
@@ -138,5 +141,6 @@ func (m *Manual) applyChange(c *change) {
 	}
 }
 
-// maxTail is the number of recent records kept for incremental metadata fetches.
+// maxTail is the number of recent metadata records kept in memory, so that other brokers can fetch only what they
+// lack.
 const maxTail = 20_000

@@ -25,7 +25,7 @@ type conn struct {
 	slot     *admission.Place
 	in       *bufio.Reader
 	out      *responseQueue
-	inFlight *admission.Memory // bytes of in-flight requests; see maxInFlightBytes
+	inFlight *admission.Memory // limits the total bytes of this connection's in-flight requests
 	clientID string            // from the most recent request header
 
 	caller         service.Caller            // authenticated principal
@@ -174,7 +174,9 @@ func parseHeader(b []byte) (header, error) {
 	if n > 0 {
 		h.client, b = string(b[:n]), b[n:]
 	}
-	if k, known := apis[kmsg.Key(h.key)]; known && h.version <= k.max { // the header of an unsupported API or version is not parsed further
+	// Skip the header's tagged fields, if any. Only for a supported API and version is it known whether the header has
+	// them.
+	if k, known := apis[kmsg.Key(h.key)]; known && h.version <= k.max {
 		req := kmsg.RequestForKey(h.key)
 		req.SetVersion(h.version)
 		if req.IsFlexible() {
@@ -252,7 +254,8 @@ func (c *conn) dispatch(h header, held int64) error {
 		x := c.newProduceRequest(c.chargeQuota(metadata.ProducerByteRate, float64(h.stream.remaining)), produced)
 		err := h.stream.appendBatches(x, h.version)
 		if s.held = h.stream.held; err != nil {
-			// A partly read request never completes, so undo its count here.
+			// The Produce request was counted as pending, but its completion callback will never run. Decrement the count here
+			// instead.
 			c.f.pendingProduces.Add(-1)
 			return end(err)
 		}

@@ -124,8 +124,8 @@ func (c *conn) autoCreate(name string, may bool) (*metadata.Topic, int16) {
 	if code := c.authorizeCreate(name); code != 0 {
 		return nil, code
 	}
-	// The audit callback gets a copy of the client's identity, because it can run after this request has returned. As in
-	// Kafka, the topic is created in the background while the client retries.
+	// Copy the client's identity for the audit log now, because the topic is created in the background, possibly after
+	// this request has returned.
 	caller := audit.Caller(c.caller)
 	c.f.svc.AutoCreateTopic(name, c.f.cfg.Partitions, func(err error) {
 		if err == nil {

@@ -12,11 +12,11 @@ import (
 	"logbook/engine/stream"
 )
 
-// session reads partitions with franz-go's consumer, which sends one fetch per broker and prefetches.
+// session speeds up sequential reads by using franz-go's consumer, which sends one fetch per broker and prefetches.
 //
-// Each partition is first read with a plain transport.Fetch, and the consumer continues from there. After a seek, an
-// error or a wait without records, the session falls back to transport.Fetch, so that errors and recreated topics are
-// detected in one place.
+// The first read of a partition bypasses the consumer and sends a single Fetch request (transport.Fetch). So does the
+// read after a seek, an error or an empty poll. That way, only transport.Fetch has to detect errors and recreated
+// topics.
 type session struct {
 	t      *transport
 	client *kgo.Client
@@ -37,7 +37,7 @@ type session struct {
 
 // cursor holds the position and the prefetched records of one partition that is being read sequentially.
 type cursor struct {
-	owner   context.Context // only Fetch calls made with this context may use the cursor
+	owner   context.Context // context of the Fetch call that opened this cursor; later calls must pass the same one to use it
 	ctx     context.Context
 	cancel  context.CancelFunc
 	topicID [16]byte
@@ -50,8 +50,8 @@ type cursor struct {
 // until the long poll in flight has returned.
 const sessionFetchWait = 50 * time.Millisecond
 
-// A session holds one fetch response per partition in memory. To bound the total, it divides prefetchBytes among its
-// partitions, within these per-partition limits.
+// These constants bound the memory for prefetched records. Each partition's fetch size is an equal share of
+// prefetchBytes, clamped between minPartitionBytes and maxPartitionBytes.
 const (
 	prefetchBytes     = 48 << 20
 	minPartitionBytes = 16 << 10
@@ -176,8 +176,8 @@ func (s *session) run(ctx context.Context) {
 	}
 }
 
-// takeNewCursors returns the cursors whose partitions must be added to the franz-go consumer. It also stores the
-// function that cancels the next poll, which is called when another cursor is opened.
+// takeNewCursors returns the read positions (cursors) of the partitions that the franz-go consumer has yet to start
+// fetching. It also saves interrupt, so that opening another cursor can cut the next poll short.
 func (s *session) takeNewCursors(interrupt context.CancelFunc) map[stream.Partition]*cursor {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -234,8 +234,8 @@ func (s *session) cancelTopic(name string) {
 	}
 }
 
-// dispatch passes each partition's polled records to the Fetch call for that partition. It blocks until the
-// application fetches them.
+// dispatch hands the records that franz-go returned for a topic to the application, one partition at a time. It blocks
+// until the application calls Fetch for that partition.
 func (s *session) dispatch(ctx context.Context, t kgo.FetchTopic) {
 	for _, batch := range t.Partitions {
 		switch c := s.active[stream.Partition{Topic: t.Topic, ID: int(batch.Partition)}]; {
@@ -273,5 +273,6 @@ func addRecord(out *stream.Fetched, r *kgo.Record) {
 	out.Records = append(out.Records, one)
 }
 
-// hasWrappedTimestamp detects a timestamp that overflowed when franz-go converted it from milliseconds to nanoseconds.
+// hasWrappedTimestamp reports whether r's timestamp overflowed when franz-go converted it to nanoseconds. Kafka
+// timestamps are whole milliseconds, so a fractional millisecond reveals the overflow.
 func hasWrappedTimestamp(r *kgo.Record) bool { return r.Timestamp.Nanosecond()%1e6 != 0 }

@@ -77,8 +77,8 @@ func TestTopicRecreatedByAnotherClient(t *testing.T) {
 	require.NoError(t, m.Commit(ctx))
 }
 
-// BenchmarkIdlePartitions joins a group and reads 400 MB from one of 12 partitions, with a Member and with plain
-// franz-go in turn. Both use the same fetch wait, fetch size and isolation level.
+// BenchmarkIdlePartitions compares Logbook's group consumer with a plain franz-go consumer. Each reads 400 MB from one
+// partition while the other 11 are idle, with the same fetch wait, fetch size and isolation level.
 func BenchmarkIdlePartitions(b *testing.B) {
 	const records, size = 400_000, 1000
 	ctx, address, name := b.Context(), brokerAddress(b), rand.Text()
@@ -147,7 +147,9 @@ func TestSessionClose(t *testing.T) {
 		require.Len(t, f.Records, 1)
 		_, err = s.Fetch(t.Context(), stream.Fetch{Partition: stream.Partition{Topic: "t", ID: 1}})
 		require.NoError(t, err)
-		time.Sleep(time.Duration(round) * time.Millisecond / 2) // vary the timing of Close relative to franz-go adding partition 1
+		// franz-go is now adding partition 1 in the background. Vary the delay, so that Close races with it differently in
+		// each round.
+		time.Sleep(time.Duration(round) * time.Millisecond / 2)
 		if round == rounds-1 {
 			for _, kind := range []string{"ApiVersions", "Metadata", "Fetch"} {
 				c.DelayRequests(kafkatest.Requests{Type: kind, Count: -1}, time.Hour)

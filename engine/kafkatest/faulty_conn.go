@@ -118,8 +118,8 @@ func (c *faultyConn) applyFault(f fault, r request, frame []byte) ([]byte, error
 		if !r.hasResponse() { // Kafka reports a failed Produce with acks=0 by disconnecting
 			return nil, io.EOF
 		}
-		// The broker must not apply the request, so send it a harmless ApiVersions request instead, and replace its response
-		// with the error. Going through the broker keeps the connection's responses in order.
+		// Fail the request without letting the broker execute it. The broker gets a harmless ApiVersions request instead,
+		// and the client gets the error in place of the ApiVersions response. This keeps the responses in order.
 		c.edits.Store(r.correlationID, responseEdit{replacement: r.errorResponse(f.code)})
 		return kmsg.NewRequestFormatter().AppendRequest(nil, kmsg.NewPtrApiVersionsRequest(), r.correlationID), nil
 	case delayRequest:
@@ -148,8 +148,8 @@ func (c *faultyConn) Write(p []byte) (int, error) {
 			continue
 		}
 		size := 4 + int(binary.BigEndian.Uint32(c.header))
-		// Once the header is complete, look up the fault for this response. A raw SASL token can be shorter than a full
-		// header.
+		// Once the response header is buffered, look up the fault to inject. The min handles raw SASL tokens, which have no
+		// Kafka header and can be shorter than one.
 		if len(c.header) == min(size, responseHeaderSize) {
 			edit, c.discard = c.takeEdit(c.header)
 			out, c.unwritten, c.header = append(out, edit.replacement), size-len(c.header), nil
@@ -165,8 +165,8 @@ func (c *faultyConn) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// takeEdit returns and removes the pending edit for the response with this header. If there is none, it returns an
-// edit that leaves the response unchanged.
+// takeEdit looks up how to alter a response, by the correlation ID in its header, and removes that entry. If there is
+// no entry, the returned edit leaves the response unchanged.
 func (c *faultyConn) takeEdit(header []byte) (edit responseEdit, found bool) {
 	if len(header) == responseHeaderSize {
 		if edit, ok := c.edits.LoadAndDelete(int32(binary.BigEndian.Uint32(header[4:]))); ok {

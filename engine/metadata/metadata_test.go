@@ -151,7 +151,7 @@ func TestStoreIsCompacted(t *testing.T) {
 	assert.Less(t, total, int64(5<<20), "of the 10 MB that were written")
 }
 
-// A log of plain metadata records cannot be opened as a log of Raft state, or vice versa.
+// The Raft and non-Raft controllers store metadata in different formats. Each must refuse to open the other's log.
 func TestOtherControllersLogs(t *testing.T) {
 	opt := commitlog.Options{FS: vfs.NewMem()}
 	s, _, err := metadata.OpenStore("keyed", opt)

@@ -1,6 +1,7 @@
 package main
 
-// coordinatorBugs are bugs in the coordinator and in topic configuration. The tests of package service catch them.
+// coordinatorBugs are the bugs that mutation testing injects into the coordinator and topic configuration code. The
+// tests of package service must catch them.
 var coordinatorBugs = []change{
 	{"stale-init-fences-retry", "lets a waiting InitProducerId fence its own retry", "internal/coordinator/transactions.go",
 		"a.retried && x.current.Producer != a.next.Producer", "false"},

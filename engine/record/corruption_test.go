@@ -32,7 +32,8 @@ func TestEveryTruncationIsDetected(t *testing.T) {
 	}
 }
 
-// Format 2 detects every flipped bit outside the base offset and leader epoch, which the log validates instead.
+// Parsing a Kafka v2 batch detects every flipped bit, except in the base offset and leader epoch. The CRC does not
+// cover those two fields, so the log validates them separately.
 func TestFormat2DetectsEveryBitFlip(t *testing.T) {
 	for _, g := range golden {
 		if g.format != record.V2 {
@@ -56,18 +57,19 @@ func TestFormat2DetectsEveryBitFlip(t *testing.T) {
 	}
 }
 
-// Formats 0 and 1 have no checksum. This test pins the number of bit flips that they miss, so that their decoders do
-// not get weaker.
+// Logbook's record formats V0 and V1 have no checksum, so some bit flips go undetected. This test pins how many, so
+// that the decoders' validation does not get weaker.
 func TestFlipsThatFormats0And1Miss(t *testing.T) {
 	for _, c := range []struct {
 		file         string
 		format       record.Format
 		missed, bits int
 	}{
-		// Format 0 misses a flip in 167 of this frame's 232 bits: 40 payload bits, 64 timestamp bits and 63 offset bits.
+		// Of the 232 possible single-bit flips, 167 go undetected: 40 in the payload, 64 in the timestamp and 63 in the
+		// offset.
 		{"v0-hello.hex", record.V0, 167, 232},
-		// Format 1 misses a flip in 174 of this frame's 240 bits: 48 key and value bits, 63 offset bits and 63 timestamp
-		// bits.
+		// Of the 240 possible single-bit flips, 174 go undetected: 48 in the key and value, 63 in the offset and 63 in the
+		// timestamp.
 		{"v1-keyed.hex", record.V1, 174, 240},
 	} {
 		frames, err := record.ParseAll(c.format, readHex(t, c.file))

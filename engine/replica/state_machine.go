@@ -7,9 +7,9 @@ import "time"
 //
 // Every implementation must maintain these invariants:
 //   - The high watermark is at most the log end offset. It decreases only when a follower truncates or resets its log.
-//   - A leader moves the high watermark past a record only when every cleanly electable replica has that record.
+//   - A leader moves the high watermark past a record only when every replica that could win a clean election has it.
 //     (Deleting records may also raise it to the log start offset.)
-//   - A leader only appends to its log. The effects Copy, Truncate and Reset are for followers.
+//   - A leader only appends to its log. Only followers copy records, truncate or reset their logs.
 //   - If two logs have the same leader epoch at an offset, they match up to that offset, apart from deleted records.
 //   - A leader bases each ISR proposal on the current assignment.
 //   - A leader keeps waiting for an ISR member until the controller confirms that member's removal.
@@ -23,23 +23,27 @@ type Machine interface {
 	Tick(now time.Time) []Effect
 	Next() time.Time
 
-	// The caller reports the results of disk operations, log comparisons and ISR proposals with these methods.
+	// Logged reports that a disk operation requested by the replica has finished. log is the log's new state.
 	Logged(now time.Time, log Log, err error) []Effect
+	// Compared reports how far this replica's log matches the leader's.
 	Compared(now time.Time, same int64, differs bool, err error) []Effect
+	// Rejected tells a leader that its request to change the ISR failed.
 	Rejected(now time.Time, version int64, why string, unsure bool) []Effect
 
-	// These methods handle produce requests and retention on a leader.
+	// CheckWrite returns an error if the replica cannot accept a produce request now.
 	CheckWrite(acks Acks) error
 	Appended(now time.Time, writes ...Write) []Effect
 	Abandon(now time.Time, id uint64) []Effect
 	Trimmed(now time.Time, start, first int64) []Effect
 	GiveUpWrites(now time.Time) []Effect
 
-	// Readers tells a follower that a consumer is waiting for its high watermark to advance.
+	// Readers notifies a follower that it has readers: consumers that fetch from it are waiting for new records. The
+	// follower then asks the leader to send high watermark updates without delay.
 	Readers(now time.Time) []Effect
 
-	// An administrator's catch-up and recovery commands call these methods.
+	// CatchUp makes a follower compare its log with the leader's and fetch the missing records, at an operator's request.
 	CatchUp(now time.Time, id uint64) []Effect
+	// Recover brings a follower back into the ISR at an operator's request, truncating any divergent records.
 	Recover(now time.Time, id uint64) []Effect
 
 	// These methods report the replica's state without changing it.

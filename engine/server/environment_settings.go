@@ -63,7 +63,7 @@ type Settings struct {
 	Data           string                      // LOGBOOK_DATA: data directory
 	Role           metadata.Role               // LOGBOOK_ROLES: broker, controller, or both
 	Rack           string                      // LOGBOOK_RACK: rack ID
-	Controller     string                      // LOGBOOK_CONTROLLER: quorum, manual or first-alive; see Config.Controller
+	Controller     string                      // LOGBOOK_CONTROLLER: controller implementation, such as "quorum" (Raft); see Config.Controller
 	Peers          map[replica.BrokerID]string // LOGBOOK_PEERS: 1=host:port,2=host:port; this broker may be among them
 	BrokerPort     int                         // LOGBOOK_BROKER_PORT: port for Logbook's own protocol; 0 picks a free port
 	Advertise      string                      // LOGBOOK_ADVERTISE: advertised host:port; defaults to the listen address
@@ -535,7 +535,7 @@ var settings = []setting{
 	},
 }
 
-// Descriptions of valid values that several settings share.
+// These phrases tell the user what a port or address setting accepts.
 const (
 	validPort       = "a port from 0 (any free port) to 65535"
 	validPortOrOff  = validPort + ", or off"
@@ -669,7 +669,9 @@ func LoadSettings(lookup func(string) (string, bool)) (Settings, error) {
 			problems = append(problems, &SettingError{Variable: v.variable, Value: value, Want: v.want})
 		}
 		if value != "" && v.variable == "LOGBOOK_RETENTION_AGE" {
-			delete(s.newCluster, "log.retention.ms") // LOGBOOK_RETENTION_AGE overrides the 7-day retention that LOGBOOK_DEFAULTS=kafka sets
+			// LOGBOOK_DEFAULTS=kafka sets log.retention.ms to 7 days. Remove that default, so that the user's
+			// LOGBOOK_RETENTION_AGE takes effect.
+			delete(s.newCluster, "log.retention.ms")
 		}
 	}
 	if len(problems) > 0 {

@@ -28,7 +28,8 @@ func TestCountersOfBothProtocols(t *testing.T) {
 	for name, c := range map[string]*stream.Client{"ours": ours.Client, "kafkas": kafkas.Client} {
 		h, err := c.CreateTopic(t.Context(), name, 1, nil)
 		require.NoError(t, err)
-		// franz-go may split several records into two batches, so the Kafka client appends one at a time.
+		// The test needs an exact batch count. franz-go may split an append into several batches, so give it one record per
+		// append. Logbook's own client gets two.
 		perAppend := map[string]int{"ours": 2, "kafkas": 1}[name]
 		for batch := range slices.Chunk(slices.Repeat([]record.Record{{Value: make([]byte, 1000)}}, 6), perAppend) {
 			_, err := h.AppendTo(t.Context(), 0, batch...)

@@ -26,11 +26,14 @@ type Config struct {
 	Data string // data directory
 	// Brokers lists the IDs of all brokers, including this one. Nil means a single broker.
 	Brokers []replica.BrokerID
-	// Controller is "quorum" (metadata is replicated with Raft; the program must import package quorum), "manual" (the
-	// broker with the lowest ID stores the metadata, and an operator triggers failover) or "first-alive" (each broker
-	// elects leaders locally). The default is manual for one broker and quorum otherwise.
+	// Controller selects the controller implementation. The default is "manual" for one broker and "quorum" otherwise.
+	//
+	// With "quorum", metadata is replicated with Raft, as in KRaft; the program must import package quorum.
+	// With "manual", the broker with the lowest ID stores the metadata, and an operator triggers failover.
+	// With "first-alive", there is no central controller, and each broker picks partition leaders on its own.
 	Controller string
-	// Role makes this process a broker, a controller or both. It requires the quorum controller.
+	// Role makes this process a broker, a controller or both, like Kafka's process.roles. It can be set only with the
+	// Raft-based ("quorum") controller.
 	Role metadata.Role
 	// Rack is the broker's rack ID, used for replica placement and follower fetching.
 	Rack string
@@ -39,8 +42,9 @@ type Config struct {
 	// MinInSync is the default min.insync.replicas, capped at each partition's replica count. Zero means 2 with three or
 	// more brokers, otherwise 1.
 	MinInSync int
-	// SuperUsers bypass ACLs, which are enforced only if the list is not empty. OpenWithoutRules allows access to resources that have no ACL.
-	SuperUsers       []string
+	// SuperUsers lists the users that bypass ACLs. ACLs are enforced only if the list is not empty.
+	SuperUsers []string
+	// OpenWithoutRules allows access to resources that have no ACL, like Kafka's allow.everyone.if.no.acl.found.
 	OpenWithoutRules bool
 	// GroupPartitions is the partition count with which GroupsTopic is created. The default is 8.
 	GroupPartitions int
@@ -98,7 +102,7 @@ type Config struct {
 	Dir           string        // Deprecated: Use Data.
 	GatherMembers time.Duration // Deprecated: Use InitialRebalanceDelay.
 
-	kind controller.Kind // the controller implementation that the Controller field names
+	kind controller.Kind // controller implementation, resolved from Config.Controller
 }
 
 // Design holds optional replacements for the replication, group and leader election logic, for experiments. The zero

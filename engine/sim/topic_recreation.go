@@ -44,8 +44,8 @@ func (a *topicRecreator) activeController() *broker {
 	return nil
 }
 
-// step sends one request of the delete-and-create cycle. On success the cycle continues, and on failure it starts
-// over. ignoredCode is an error to treat as success, such as TopicExists after a retried create.
+// step sends one request of the topic's delete-and-create cycle, and calls next if it succeeds. An error restarts the
+// cycle, unless its code is ignoredCode (for example, TopicExists after a retried create).
 func (a *topicRecreator) step(to func() *broker, fn func(s *service.Service, reply func(error, ...func())), ignoredCode service.Code, next func()) {
 	a.client.retry(to, fn, func(err error) {
 		if e, ok := errors.AsType[*service.Error](err); err != nil && (!ok || e.Code != ignoredCode) {

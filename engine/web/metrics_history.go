@@ -85,8 +85,8 @@ func (h *history) lag(group string) curve {
 	return out
 }
 
-// rate returns the combined records or bytes per second produced to the topics. It undercounts intervals in which
-// retention or truncation shrank a log.
+// rate returns the topics' combined produce rate over time, in records or bytes per second. The rate is derived from
+// log growth, so it is too low for intervals in which retention or truncation shrank a log.
 func (h *history) rate(of string, topics ...string) curve {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -142,15 +142,16 @@ func (a *api) runSampler(ctx context.Context) {
 	}
 }
 
-// logExtent is the size of a topic or partition. Both fields are -1 if it is unknown.
+// logExtent holds the end offset and byte size of a topic or partition. Both are -1 if unknown.
 type logExtent struct {
 	end   int64 // log end offset, summed over partitions
 	bytes int64 // size of one replica
 }
 
-// topicExtents returns each topic's total end offset and size in bytes. It reads local in-sync replicas where
-// possible, and asks the leaders for the rest. It uses log end offsets, because a high watermark jumps forward after a
-// restart, which the charts would show as a burst of traffic.
+// topicExtents returns each topic's log end offset and byte size, summed over its partitions. It reads local in-sync
+// replicas where possible, and asks the leaders for the rest.
+//
+// The high watermark is not used, because its jump after a restart would look like a burst of traffic in the charts.
 func (a *api) topicExtents(ctx context.Context) map[string]logExtent {
 	m, err := a.b.Metadata()
 	if err != nil {

@@ -238,8 +238,8 @@ func parsePosition(s string) (quantity.Place, error) {
 	return p, nil
 }
 
-// maxCountedRecords is the largest N for which the position "-N" counts back N records, which requires reading them.
-// A larger N counts back offsets instead.
+// maxCountedRecords limits the cost of a query for the last N records. Offsets can have gaps, so finding exactly N
+// records requires reading them. For N above this limit, the scan simply starts at the end offset minus N.
 const maxCountedRecords = 10_000
 
 // resolveOffset converts a position that the user gave, such as "earliest" or a time, to an offset in a partition with

@@ -50,7 +50,8 @@ func findSegment(path string, offset int64) (commitlog.SegmentInfo, record.Forma
 	}
 	log, err := commitlog.Inspect(nil, path)
 	if err != nil {
-		return commitlog.SegmentInfo{}, nil, fmt.Errorf("%w; name a .log file or a partition directory, such as DATA/topics/TOPIC/partition-000000", err)
+		return commitlog.SegmentInfo{}, nil, fmt.Errorf("cannot list segments: %w; name a .log file or a partition directory, "+
+			"such as DATA/topics/TOPIC/partition-000000", err)
 	}
 	for i, s := range log.Segments {
 		if i == len(log.Segments)-1 || offset < log.Segments[i+1].Base {

@@ -32,9 +32,11 @@ func findProfile(args []string) (name string, fromFlag bool) {
 	return name, fromFlag
 }
 
-// loadProfile copies the variables of a profile (settings file) into the environment. A name with a slash is a file
-// path. Any other name means logbook/NAME.env in the user's config directory. Non-empty environment variables keep
-// their values, and a note is printed for each if the profile was chosen with --profile.
+// loadProfile sets environment variables from a profile (settings file). name is a file path if it contains a slash,
+// and otherwise refers to logbook/NAME.env in the user's config directory.
+//
+// A variable that already has a value overrides the profile. If fromFlag is true (the user passed --profile), each
+// such override is reported to notes.
 func loadProfile(name string, fromFlag bool, notes io.Writer) (loaded loadedProfile, _ error) {
 	switch {
 	case fromFlag && trimBlanks(name) == "":
@@ -44,7 +46,7 @@ func loadProfile(name string, fromFlag bool, notes io.Writer) (loaded loadedProf
 	}
 	path, err := expandHome(name)
 	if err != nil {
-		return loaded, usageError{fmt.Errorf("profile %q: %w", name, err)}
+		return loaded, usageError{fmt.Errorf("cannot locate profile %q: %w", name, err)}
 	}
 	if !strings.ContainsRune(filepath.ToSlash(name), '/') {
 		dir, err := os.UserConfigDir()
@@ -66,12 +68,12 @@ func loadProfile(name string, fromFlag bool, notes io.Writer) (loaded loadedProf
 	}
 	variables, err := parseProfile(data)
 	if err != nil {
-		return loaded, usageError{fmt.Errorf("%s: %w", path, err)}
+		return loaded, usageError{fmt.Errorf("cannot parse profile %s: %w", path, err)}
 	}
 	loaded = loadedProfile{path: path, settings: len(variables)}
 	for _, v := range variables {
 		if err := checkAssignment(v); err != nil {
-			return loaded, usageError{fmt.Errorf("%s: line %d: %w", path, v.line, err)}
+			return loaded, usageError{fmt.Errorf("invalid profile %s: line %d: %w", path, v.line, err)}
 		}
 		switch set := os.Getenv(v.name); {
 		case set == "":
@@ -88,7 +90,8 @@ func loadProfile(name string, fromFlag bool, notes io.Writer) (loaded loadedProf
 	return loaded, nil
 }
 
-// loadedProfile describes the settings file that was loaded. It is stored in the command's context under profileKey.
+// loadedProfile holds the path of the loaded settings file and the number of settings in it. It is passed to commands
+// through their context.
 type loadedProfile struct {
 	path     string
 	settings int

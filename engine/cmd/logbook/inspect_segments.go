@@ -48,7 +48,7 @@ flights-0. --frames shows every field of each frame (record batch).`,
 				return usageError{fmt.Errorf("--count is %d; it must be at least 1", limit)}
 			}
 			if fromOffset > 0 && fromOffset >= in.End {
-				return fmt.Errorf("--from is %d, but the log ends before offset %d", fromOffset, in.End)
+				return fmt.Errorf("--from %d is out of range: the log ends before offset %d", fromOffset, in.End)
 			}
 			if frames {
 				return inspectFrames(o, cmd.OutOrStdout(), in, fromOffset, limit)

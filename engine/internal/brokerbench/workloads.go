@@ -16,7 +16,8 @@ type workload struct {
 // measurement runs a workload once and returns one value for each of its table rows.
 type measurement func(context.Context, trial) ([]float64, error)
 
-// topicSettings holds the topic configuration for each product. A workload skips the products that have no entry.
+// topicSettings maps each broker implementation under test, such as Logbook or Apache Kafka, to the topic configs to
+// use with it. A workload skips implementations that have no entry.
 type topicSettings map[string]map[string]string
 
 var (

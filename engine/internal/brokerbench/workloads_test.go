@@ -14,7 +14,7 @@ import (
 	"logbook/engine/internal/testmode"
 )
 
-// Every workload runs to completion, at a small size, on Logbook and on the baseline broker.
+// Run a small version of every benchmark workload, against Logbook and against the minimal broker used as a baseline.
 func TestWorkloads(t *testing.T) {
 	testmode.SkipUnlessExhaustive(t, "it writes hundreds of megabytes")
 	t.Setenv("LOGBOOK_HEALTH_EVERY", "2s") // so that a busy test machine does not get a broker fenced

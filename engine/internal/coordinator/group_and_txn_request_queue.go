@@ -5,14 +5,15 @@ import (
 	"logbook/engine/record"
 )
 
-// opQueue runs operations in order, pausing while one of them waits for its write to be replicated.
+// opQueue runs the requests of one group or transactional ID in order. It pauses while a request waits for its log
+// write to be replicated.
 type opQueue struct {
 	sh    *shard
 	queue []queuedOp
 	busy  bool // the queue is paused
 }
 
-// queuedOp is an entry of an opQueue.
+// queuedOp is a coordinator operation that is waiting for its turn to run.
 type queuedOp struct {
 	run    func()
 	fail   func(error)
@@ -34,8 +35,8 @@ func (q *opQueue) runQueued() {
 	}
 }
 
-// persist appends records, pauses the queue until they are replicated, and calls done. If the write fails, memory may
-// be ahead of the log, so it unloads this partition of __groups.
+// persist appends records to the coordinator's log, pauses the queue until they are replicated, and calls done. A
+// failed write unloads the partition's coordinator state, which may no longer match the log.
 func (q *opQueue) persist(records []record.Record, done func(error)) {
 	q.busy = true
 	q.sh.append(records, func(_ int64, err error) {

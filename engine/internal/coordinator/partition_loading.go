@@ -41,8 +41,8 @@ func CheckGroup(name string) error {
 	return nil
 }
 
-// checkGroupOrEmpty is like CheckGroup but allows the empty name. Java clients up to 2.1 use it for offsets if an
-// application assigns partitions manually and sets no group ID.
+// checkGroupOrEmpty validates a group name, which may be empty. Java clients up to 2.1 commit offsets under the empty
+// name if the application assigns partitions manually and sets no group ID.
 func checkGroupOrEmpty(name string) error {
 	if name == "" {
 		return nil
@@ -50,7 +50,8 @@ func checkGroupOrEmpty(name string) error {
 	return CheckGroup(name)
 }
 
-// shardSet holds the coordinator state (a shard) of each loaded partition of __groups that this broker leads.
+// shardSet holds this broker's coordinator shards. A shard is the in-memory state of one partition of __groups (the
+// equivalent of __consumer_offsets) that this broker leads.
 type shardSet struct {
 	s *Coordinator
 
@@ -88,7 +89,7 @@ func (c *shardSet) close(err error) {
 	}
 }
 
-// remove drops the closed state of a __groups partition, so that the next request reloads it from the log.
+// remove forgets a closed coordinator shard, so that the next request reloads its partition from the log.
 func (c *shardSet) remove(sh *shard) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -103,7 +104,8 @@ func (c *shardSet) withGroupShard(name string, f func(*shard, error)) {
 	c.withNamed(name, CheckGroup, f)
 }
 
-// withOffsetsShard is like withGroupShard but allows the empty group name.
+// withOffsetsShard calls f with the coordinator shard that holds a group's committed offsets. The group name may be
+// empty, because old Kafka clients commit offsets without a group ID.
 func (c *shardSet) withOffsetsShard(name string, f func(*shard, error)) {
 	c.withNamed(name, checkGroupOrEmpty, f)
 }
@@ -146,7 +148,8 @@ func (c *shardSet) withShard(p Partition, f func(*shard, error)) {
 	sh.loop.Do(func() { sh.whenLoaded(f) })
 }
 
-// notCoordinator returns NotCoordinator if another broker leads p, and Unavailable otherwise.
+// notCoordinator returns the error for a request that this broker cannot serve as coordinator. The code is
+// NotCoordinator if another broker leads the __groups partition p, and Unavailable otherwise.
 func (c *shardSet) notCoordinator(p Partition, err error) error {
 	a, ok := c.s.host.Image().Assignment(p)
 	if !ok {
@@ -161,7 +164,8 @@ func (c *shardSet) notCoordinator(p Partition, err error) error {
 	return &failure.Error{Code: failure.NotCoordinator, Leader: int32(a.Leader), LeaderEpoch: a.LeaderEpoch, Message: "another broker coordinates the group"}
 }
 
-// findCoordinator returns the coordinator for a name, creating GroupsTopic if necessary.
+// findCoordinator looks up the broker that coordinates a group or transactional ID, and passes it to done. It creates
+// the internal __groups topic if necessary.
 func (c *shardSet) findCoordinator(name string, check func(string) error, done func(BrokerID, error)) {
 	if err := check(name); err != nil {
 		done(replica.None, c.s.host.Fail(err))
@@ -236,16 +240,18 @@ type shard struct {
 	epoch int32
 	loop  schedule.Serial
 
-	loaded       bool
-	closeErr     error // why this partition was unloaded; nil while it is in use
-	waiting      []func(*shard, error)
-	loadTimer    *schedule.Timer
-	groups       map[string]*hostedGroup
-	producers    map[string]*txnEntry    // by transactional id
-	completed    map[groupProducer]int64 // sequence number of the last completed transaction; used to reject delayed messages
+	loaded    bool
+	closeErr  error // why this partition was unloaded; nil while it is in use
+	waiting   []func(*shard, error)
+	loadTimer *schedule.Timer
+	groups    map[string]*hostedGroup
+	producers map[string]*txnEntry // by transactional id
+	// completed holds the serial number of the last completed transaction for each group and producer. It is used to
+	// reject offset commits and markers that arrive after their transaction has ended.
+	completed    map[groupProducer]int64
 	compacting   bool
-	size         logSize // size of the last snapshot plus all records appended after it
-	live         logSize // size of the most recently computed snapshot
+	size         logSize // size of the log: the last snapshot written plus all later records
+	live         logSize // latest estimate of the log's size after compaction
 	evicting     int     // number of evicted transactional IDs whose tombstones are still being written
 	nextEviction time.Time
 	leaderCheck  leaderCheck
@@ -268,8 +274,8 @@ func (sh *shard) whenLoaded(f func(*shard, error)) {
 	}
 }
 
-// close unloads this partition of __groups and fails all pending requests. Its in-memory state may include changes
-// that the log lacks, so it must serve no further requests.
+// close unloads the coordinator state of this __groups partition, and fails all pending and later requests with err.
+// The state must not be used again, because it may include changes that never reached the log.
 func (sh *shard) close(err error) {
 	if sh.closeErr != nil {
 		return

@@ -27,11 +27,11 @@ func (s *Coordinator) EndTransactionAndBump(id string, p Producer, commit bool, 
 	})
 }
 
-// FinishTransactionAndBump is like EndTransactionAndBump, but also waits briefly for the transaction markers to be
-// written.
+// FinishTransactionAndBump commits or aborts a transaction, bumps the producer epoch (KIP-890), and waits briefly for
+// the transaction markers to be written.
 //
-// During a rolling upgrade it does not bump the epoch, and the caller must get its next epoch from BeginProducer. With
-// a bumped epoch, a coordinator on an older release would reject a retry of this request as fenced.
+// During a rolling upgrade it skips the bump, because a retry could reach an older coordinator, which would reject the
+// pre-bump epoch as fenced. The caller must then get a new epoch from BeginProducer.
 func (s *Coordinator) FinishTransactionAndBump(id string, p Producer, commit bool, done func(next Producer, err error)) {
 	if s.host.HasLegacyPeer() {
 		s.FinishTransaction(id, p, commit, func(err error) { done(p, err) })
@@ -46,9 +46,8 @@ func (s *Coordinator) FinishTransactionAndBump(id string, p Producer, commit boo
 	})
 }
 
-// EnlistPartition adds a partition to the producer's transaction, and allows the producer to append to it (KIP-890).
-// otherPartitions lists the remaining partitions of the produce request. Those that this broker leads are added too,
-// so that the coordinator writes its state only once.
+// EnlistPartition adds partition p to the producer's transaction, and lets the producer append to p (KIP-890). To save
+// coordinator writes, the same call also adds the produce request's other partitions that this broker leads.
 //
 // It can fail with any error of AddToTransaction or JoinTransaction.
 func (s *Coordinator) EnlistPartition(id string, producer Producer, p Partition, otherPartitions iter.Seq[Partition], done func(error)) {
@@ -69,14 +68,14 @@ func (s *Coordinator) EnlistPartition(id string, producer Producer, p Partition,
 		}
 		s.verifyParticipant(TransactionCheck{Transactional: id, Producer: producer, Partition: &p, Add: add}, func(number int64, err error) {
 			if err == nil {
-				// Allow appends only to partition p, because a coordinator on an older release ignores the other partitions in the
-				// request.
+				// During a rolling upgrade, assume that only p was added to the transaction. An older coordinator ignores the
+				// other partitions in the request.
 				if s.host.HasLegacyPeer() {
 					add = &participants{Partitions: []Partition{p}}
 				}
 				for _, added := range add.Partitions {
-					// Allow the producer to append to each added partition. Only an error for partition p is returned here; the
-					// others fail when their own batches are processed.
+					// Let the producer append to this partition. Report a failure only for p, the partition that the caller is
+					// writing to. Every other partition is checked again when its own batch is processed.
 					if failed := s.node.AdmitNewEpoch(added, leaderEpochs[added], producer.ID, producer.Epoch, number); added == p {
 						err = failed
 					}

@@ -39,8 +39,8 @@ func summarize(f animation.Frame) string {
 	return strings.Join(logs, " ")
 }
 
-// Each replay of a known Kafka failure leaves the expected records on every replica after every step, so that the
-// explanations on the page stay true.
+// The playground's web page explains known Kafka failure scenarios step by step. Check every replica's log after each
+// step, so that those explanations stay true.
 func TestIncidents(t *testing.T) {
 	want := map[string]struct{ unsafe, safe, violation string }{
 		"acks-1": {

@@ -142,9 +142,8 @@ func (s *Session) checkDivergence() {
 	}
 }
 
-// consume runs the simulated consumer, which fetches whenever the leader epoch or the high watermark changes. To
-// handle log truncation simply, it always reads from the start of the log and skips the records that it has already
-// seen.
+// consume makes the simulated consumer fetch, if the leader epoch or the high watermark has changed. The consumer
+// always rereads the log from the start and skips records that it has seen, so truncation needs no special handling.
 func (s *Session) consume() {
 	position := [2]int{int(s.epoch), s.brokers[s.leader-1].HighWatermark}
 	if position == s.readAt {

@@ -51,7 +51,7 @@ type event struct {
 	do  func()
 }
 
-// HealthEvery and FailAfter configure failure detection. They give a broker session timeout of 500 ms.
+// Brokers send a heartbeat every HealthEvery. The broker session timeout is FailAfter-1 such intervals, or 500 ms.
 const (
 	HealthEvery = 100 * time.Millisecond
 	FailAfter   = 6
