@@ -155,9 +155,9 @@ func TestRelieveEvictsStalledConnections(t *testing.T) {
 	assert.False(t, places.Relieve())
 	assert.Equal(t, []string{"large", "small"}, ended)
 
-	// Once the active connection has released its memory, only the two connections created below compete for eviction.
-	// Each of them holds as much memory as it has received.
+	// Release this connection's memory, so that it cannot be evicted in the next step.
 	moving.Hold(admission.Out, 0)
+	// Of two connections that stall while sending a request, the one that has sent more bytes is evicted.
 	slow, fast := enter("slow"), enter("fast")
 	slow.Hold(admission.In, 1)
 	fast.Hold(admission.In, 1)
@@ -171,7 +171,7 @@ func TestRelieveEvictsStalledConnections(t *testing.T) {
 	assert.False(t, places.Relieve())
 	assert.Equal(t, []string{"large", "small", "slow"}, ended)
 
-	// While a request waits for memory, the budget calls its reclaim callback, which can free memory for that request.
+	// When a request has to wait for memory, the pool calls a callback that can free some.
 	pool := admission.NewMemory(100)
 	pool.Relief(func() { pool.Give(60) })
 	require.NoError(t, pool.Take(t.Context(), 60, 0))

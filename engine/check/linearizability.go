@@ -69,7 +69,7 @@ func (h *History) addOperation(client int, op operation, from, to time.Duration)
 	h.operations = append(h.operations, porcupine.Operation{ClientId: client, Input: op, Call: int64(from), Return: int64(to)})
 }
 
-// Called notes in the history that a writer started to produce the given value.
+// Called records the start of a produce call: the writer, the value and the time.
 func (h *History) Called(writer int, value string, at time.Duration) {
 	h.called[value] = call{writer, at}
 }
@@ -156,9 +156,10 @@ func (h *History) Linearize(finalLog map[int64]string) {
 			h.addOperation(c.writer, operation{opAppend, value, offset}, c.at, math.MaxInt64)
 		}
 	}
-	at := map[int64]string{} // one value per offset is enough, because two appends at the same offset fail the check anyway
+	at := map[int64]string{} // the value appended at each offset
 	for _, o := range h.operations {
 		if op := o.Input.(operation); op.kind == opAppend {
+			// Overwriting an entry is harmless: two appends at the same offset fail the linearizability check anyway.
 			at[op.offset] = op.value
 		}
 	}

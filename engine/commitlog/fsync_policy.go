@@ -45,9 +45,8 @@ func (l *Log) syncRound(group *commitGroup, flushed bool) error {
 	return nil
 }
 
-// syncActive fsyncs the active segment and records the new fsynced position. If flushed is true, a flush shared by
-// several logs has already made the segment durable, so it skips the fsync and may record the position later (see
-// markInterval). l.writeMu must be held.
+// syncActive fsyncs the active segment and, when due, checkpoints the fsynced position. Pass flushed=true to skip the
+// fsync if the segment is already durable. l.writeMu must be held.
 func (l *Log) syncActive(flushed bool) error {
 	s := l.active
 	if err := l.sync.background.wait(); err != nil {
@@ -74,13 +73,16 @@ func (l *Log) syncActive(flushed bool) error {
 	return l.fsyncMarkIfNeeded()
 }
 
-// markInterval limits how often a log saves its last fsynced position when several logs share each flush: once in this
-// many flushes. Saving it every time would double the number of dirty files. An outdated position loses no data,
-// because recovery keeps later frames whose checksums are valid. The cost is that recovery cannot tell if the disk has
-// lost those later frames.
+// markInterval is the number of flushes between checkpoints of a log's fsynced position (like Kafka's recovery point).
+// It applies when several logs are flushed together, where checkpointing every time would double the number of dirty
+// files.
+//
+// A stale checkpoint loses no data, because recovery keeps the valid batches after it. However, if the disk loses those
+// batches, recovery cannot detect the loss.
 const markInterval = 16
 
-// writeMark records the end of the active segment as the last fsynced position. The segment must already be durable.
+// writeMark checkpoints the end of the active segment as the last fsynced position. The caller must have fsynced the
+// segment.
 func (l *Log) writeMark(clean, durable bool) error {
 	s := l.active
 	l.sync.roundsSinceMark = 0

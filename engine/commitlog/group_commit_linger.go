@@ -9,7 +9,7 @@ import (
 type lingerState struct {
 	queued     int           // number of appends waiting for the next group commit
 	bytes      int           // total size of the queued appends
-	expected   int           // number of queued appends to wait for, assuming that the last commit's writers all append again
+	expected   int           // number of queued appends at which the next group commit stops waiting
 	ready      chan struct{} // closed when enough appends are queued; nil unless a group commit is waiting for them
 	roundStart time.Time     // start of the current group commit
 	avgRound   time.Duration // moving average of the duration of a group commit
@@ -19,14 +19,13 @@ type lingerState struct {
 // longer than the fsync that waiting might save.
 const maxLingerBytes = 256 << 10
 
-// maxYields is the number of consecutive Gosched calls without a new append after which waitForWriters sleeps instead.
+// maxYields limits busy-waiting for more appends. After this many runtime.Gosched calls in a row without a new append,
+// the group commit sleeps instead.
 const maxYields = 16
 
-// waitForWriters delays a group commit until the writers of the previous commit have appended again. Without the
-// delay, writers split into two alternating groups, and each fsync covers only half of them.
-//
-// It waits by calling runtime.Gosched, and then by sleeping for at most a quarter of the average commit duration. The
-// sleep is for writers queued on other processors, which Gosched does not run. A single writer never waits.
+// waitForWriters briefly delays a group commit, so that the writers released by the previous commit can join it.
+// Otherwise writers would split into two alternating groups, and each fsync would cover only half of them. A lone
+// writer is never delayed.
 func (c *Committer) waitForWriters() {
 	idle, last := 0, 0
 	for idle <= maxYields {
@@ -41,6 +40,8 @@ func (c *Committer) waitForWriters() {
 		}
 		runtime.Gosched()
 	}
+	// Gosched does not run goroutines that are queued on other processors, so sleep briefly to give those writers time to
+	// append.
 	c.mu.Lock()
 	timeout := min(c.avgRound/4, maxSleep)
 	if c.isReady() || timeout < minSleep {
@@ -77,8 +78,7 @@ func (g *lingerState) addAppend(bytes int) {
 	}
 }
 
-// recordDequeued subtracts the appends that a group commit has just taken from one log from the committer's queue
-// totals. They include any appends that arrived after collectLogs returned.
+// recordDequeued reduces the counts of queued appends and bytes after a group commit takes appends from a log's queue.
 func (c *Committer) recordDequeued(appends, bytes int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -89,8 +89,8 @@ func (c *Committer) recordDequeued(appends, bytes int) {
 	}
 }
 
-// recordCommitted adds the appends just committed to the number that the next group commit waits for, because their
-// writers will probably append again. It also updates the average commit duration.
+// recordCommitted updates the average commit duration and the number of appends that the next group commit waits for.
+// It assumes that each writer in this commit will append again.
 func (c *Committer) recordCommitted(appends int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

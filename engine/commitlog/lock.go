@@ -18,10 +18,11 @@ import (
 // LockName is the name of the lock file in a log's directory.
 const LockName = "lock"
 
-// maxGuardPath limits the size of a lock file.
+// maxGuardPath is the maximum length in bytes of the path stored in a log's lock file. That path points to a lock
+// shared by many logs.
 const maxGuardPath = 4096
 
-// acquireLock takes exclusive ownership of the log. names lists the files in its directory.
+// acquireLock takes exclusive ownership of the log. The names argument lists the files in the log's directory.
 func (l *Log) acquireLock(names []string) error {
 	var created vfs.File // set if this call creates the lock file
 	if !slices.Contains(names, LockName) {
@@ -59,17 +60,16 @@ func (l *Log) acquireLock(names []string) error {
 		return errors.Join(err, own.Close())
 	}
 	l.lock = lockPair{own, guard}
-	// The broker that last used this log may have crashed while some appends were durable only in its write-ahead
-	// journal, so replay the journal.
+	// If the broker crashed, its latest appends may exist only in the journal, a write-ahead log shared by its
+	// partitions. Replay the journal to restore them to the segment files.
 	if err := vfs.ReplayDamagedJournal(l.fs, filepath.Join(l.dir, filepath.Dir(named), ".."), JournalDamaged(l.fs, l.opt.Logger)); err != nil {
 		return fmt.Errorf("commitlog: replaying the broker's write-ahead journal: %w", err)
 	}
 	return nil
 }
 
-// useGuard makes the log rely on the shared lock in Options.Guard, which the caller must already hold. It stores that
-// lock's path in the log's own lock file. The argument is the log's lock file if the caller has just created it, or
-// nil.
+// useGuard records in the log's lock file that the log is protected by the guard, a single file lock shared by many
+// logs. The caller must already hold the guard. If created is non-nil, it is the log's newly created lock file.
 func (l *Log) useGuard(created vfs.File) error {
 	guard, err := filepath.Rel(l.dir, l.opt.Guard)
 	if err != nil {
@@ -108,9 +108,8 @@ func (l *Log) readGuardPath() (string, error) {
 	return string(data), nil
 }
 
-// writeGuardPath stores the path of the shared lock (Options.Guard) in the log's lock file. It fsyncs the file,
-// because crash recovery locates the broker's write-ahead journal from this path. The second argument is the log's
-// lock file if the caller has just created it, or nil.
+// writeGuardPath writes the path of the guard (a file lock shared by many logs) to this log's lock file. If created is
+// non-nil, it is that lock file, already open and empty.
 func (l *Log) writeGuardPath(guard string, created vfs.File) error {
 	f := created
 	var err error
@@ -125,6 +124,7 @@ func (l *Log) writeGuardPath(guard string, created vfs.File) error {
 		_, err = f.WriteAt([]byte(guard), 0)
 	}
 	if err == nil {
+		// The path must be durable, because crash recovery uses it to find the broker's data directory.
 		err = f.Sync()
 	}
 	if err != nil {
@@ -133,7 +133,7 @@ func (l *Log) writeGuardPath(guard string, created vfs.File) error {
 	return nil
 }
 
-// lockPair holds a log's own file lock and the lock that it shares with other logs (Options.Guard).
+// lockPair releases two file locks together: a log's own lock and the lock that it shares with other logs.
 type lockPair [2]io.Closer
 
 func (b lockPair) Close() error { return errors.Join(b[0].Close(), b[1].Close()) }

@@ -47,7 +47,8 @@ func TestGuardLocksItsLogs(t *testing.T) {
 	_ = guard.Close()
 }
 
-// If the shared lock file (Options.Guard) no longer exists, the log falls back to its own lock file.
+// A log can rely on a guard, a lock file shared with other logs. If the guard file is missing, the log uses its own
+// lock file instead.
 func TestALogWithoutItsGuard(t *testing.T) {
 	disk := vfs.NewMem()
 	require.NoError(t, disk.MkdirAll("data/all"))

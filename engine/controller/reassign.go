@@ -43,8 +43,8 @@ func ReassignPartition(image *metadata.Image, p Partition, target []replica.Brok
 		}
 	}
 	a.Target, a.Origin = target, origin
-	// If this request replaces a reassignment in progress, replicas that only the earlier one needed are removed from the
-	// replica list and the ISR.
+	// The replica list becomes the target replicas plus the original ones. This drops any other replica that an earlier,
+	// unfinished reassignment was adding.
 	return setReplicas(image, p, a, both, "only replicas that are being added are in the ISR; wait for the reassignment to finish")
 }
 
@@ -79,7 +79,7 @@ func setReplicas(image *metadata.Image, p Partition, a replica.Assignment, repli
 	next.Restarted = slices.DeleteFunc(next.Restarted, func(id replica.BrokerID) bool { return !slices.Contains(replicas, id) })
 	if next.Leader != replica.None && !slices.Contains(replicas, next.Leader) {
 		stay := next
-		// Hide the eligible replicas (KIP-966) from nextLeader, so that it picks an ISR member.
+		// The new leader must come from the ISR, so leave the eligible leader replicas (KIP-966) out of this election.
 		stay.Eligible = nil
 		next.Leader = nextLeader(image, stay, replica.None)
 	}
@@ -118,14 +118,14 @@ func Moving(image *metadata.Image) bool {
 	return false
 }
 
-// Reassign implements Machine. It always fails with ErrNoReassignment.
+// Reassign always fails with ErrNoReassignment, because this controller does not support partition reassignment.
 func (m *Manual) Reassign(now time.Time, id uint64, _ Partition, _ []replica.BrokerID) []Effect {
 	m.beginInput(now)
 	m.emit(Done{ID: id, Err: ErrNoReassignment})
 	return m.takeEffects()
 }
 
-// Reassign implements Machine. It always fails with ErrNoReassignment, because this controller computes replica
+// Reassign always fails with ErrNoReassignment. This controller cannot move replicas, because it computes their
 // placement from a hash of the topic name.
 func (c *FirstAlive) Reassign(now time.Time, id uint64, _ Partition, _ []replica.BrokerID) []Effect {
 	c.beginInput(now)

@@ -103,8 +103,8 @@ func TestRetargetReassignment(t *testing.T) {
 	assert.Equal(t, []replica.BrokerID{2, 1, 3}, a.Replicas)
 }
 
-// A reassignment can change the replication factor. Replicas that are still catching up do not raise the effective
-// min.insync.replicas, and a topic reports the replication factor of its partition 0.
+// A reassignment can change the replication factor. The cap on min.insync.replicas (the replica count) must not rise
+// until the reassignment finishes.
 func TestChangeReplicationFactor(t *testing.T) {
 	image := fourBrokers(t, 1, 2, 3)
 	for _, to := range [][]replica.BrokerID{{2}, {2, 1, 3, 4}, {3, 4}} {

@@ -16,7 +16,7 @@ import (
 	"logbook/engine/record"
 )
 
-// log is a read-only partition written by one of the Kafka-like systems PyStream and kafka-lite.
+// log is a read-only partition log in the file format of a third-party message broker.
 type log struct {
 	format record.Format
 	files  []*segment
@@ -82,7 +82,7 @@ func (l *log) scan(f *segment, last bool) error {
 		switch {
 		case err != nil || len(l.files) > 1 && first != l.end:
 			return &DamagedError{File: f.name, Offset: l.end,
-				Err: fmt.Errorf("the base offset in the file name does not continue the previous segment, which ends at offset %d", l.end)}
+				Err: fmt.Errorf("the segment's file name must have base offset %d, where the previous segment ends", l.end)}
 		case len(l.files) == 1:
 			l.end, f.first = first, first // the log starts at its oldest segment, because retention may have deleted earlier ones
 		}

@@ -155,8 +155,8 @@ func TestClassicGroupRebalancesAndCommits(t *testing.T) {
 			c.PollFetches(ctx).EachRecord(func(r *kgo.Record) { mine[k]++; got[string(r.Value)] = true })
 			cancel()
 		}
-		// While the second member has received nothing, the group is still rebalancing, so the first member's record count
-		// is reset.
+		// Count only records consumed after the rebalance: reset the first member's count until the second member has
+		// received a record.
 		if i > 10 && mine[0] > 0 && mine[1] == 0 {
 			mine[0] = 0
 		}

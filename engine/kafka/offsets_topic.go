@@ -11,7 +11,8 @@ import (
 // Lag monitors read committed offsets from __consumer_offsets. Logbook stores them in its own format and converts them
 // on fetch. Each record keeps its log offset. Group membership and transaction records are omitted.
 
-// storedName converts the topic name that Kafka clients use to the stored name.
+// storedName maps __consumer_offsets to __groups, the topic in which Logbook stores offsets. Other names are
+// unchanged.
 func storedName(name string) string {
 	if name == service.OffsetsTopic {
 		return service.GroupsTopic

@@ -203,8 +203,9 @@ func (k *Keeper) Groups() (out []string) {
 	return out
 }
 
-// Changes returns the offsets that a group committed through Kafka since Logbook last served the directory. They
-// supersede logbookOffsets, the group's offsets in Logbook. A deleted offset is returned as -1.
+// Changes returns the offsets that a group committed while Apache Kafka, rather than Logbook, last ran on this data
+// directory. The caller passes the offsets that Logbook has for the group, and should update them with the result. A
+// deleted offset is returned as -1.
 func (k *Keeper) Changes(group string, logbookOffsets map[node.Partition]int64) map[node.Partition]Commit {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -226,8 +227,8 @@ func (k *Keeper) Changes(group string, logbookOffsets map[node.Partition]int64) 
 	return out
 }
 
-// commitRefreshAge is how often Logbook rewrites an unchanged offset commit in __consumer_offsets. The new timestamp
-// keeps Kafka from expiring the offset (after seven days) when it serves the directory again.
+// commitRefreshAge is the age at which Logbook rewrites an unchanged offset commit with a new timestamp. Otherwise,
+// after a switch back to Apache Kafka, Kafka would expire the commits that are over seven days old.
 const commitRefreshAge = 24 * time.Hour
 
 // SaveCommitted writes the given groups' offsets to __consumer_offsets. Each group's map must hold all of its offsets.
@@ -267,8 +268,8 @@ func (k *Keeper) SaveCommitted(groups map[string]map[node.Partition]Commit, now 
 				changed = append(changed, commitRecord{group: name, p: p, storedOffset: storedOffset{deleted: true}})
 			}
 		}
-		// Rewrite all of the group's offsets and delete its group metadata record. For a group without that record, Kafka
-		// measures offset expiry from each commit's timestamp.
+		// Keep Kafka from expiring the group's offsets: rewrite them all with new timestamps. Also delete the group metadata
+		// record, because Kafka would otherwise base expiry on that record instead of the commit timestamps.
 		if old || g.hasMetadata && len(changed) > 0 {
 			members[to] = append(members[to], name)
 			changed = append(slices.DeleteFunc(changed, func(c commitRecord) bool { return !c.deleted }), all...)
@@ -283,7 +284,8 @@ func (k *Keeper) SaveCommitted(groups map[string]map[node.Partition]Commit, now 
 	return nil
 }
 
-// writeCommits appends group metadata tombstones, followed by offset commits, to a partition of __consumer_offsets.
+// writeCommits appends offset commits to a partition of __consumer_offsets. It first writes a group metadata tombstone
+// for each group listed in memberless.
 func (k *Keeper) writeCommits(to int, memberless []string, commits []commitRecord, now time.Time) error {
 	var records []record.Record
 	for _, name := range memberless {

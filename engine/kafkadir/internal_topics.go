@@ -21,20 +21,20 @@ import (
 	"logbook/engine/vfs"
 )
 
-// Keeper writes Logbook's topic, offset and transaction changes back to Kafka's internal topics, so that Kafka can
-// resume on the directory. It is safe for concurrent use.
+// Keeper keeps Kafka's internal topics up to date while Logbook runs on a Kafka data directory, so that the user can
+// switch back to Kafka. It records topic, offset and transaction changes. It is safe for concurrent use.
 type Keeper struct {
 	dir    *Directory
 	files  *FS
 	broker replica.BrokerID
 	logger *slog.Logger
 
-	writeBackMarker string // path of the file whose presence shows that Logbook has saved its topics in Kafka's metadata log
+	writeBackMarker string // path of a marker file, created once Logbook has written its topics to Kafka's metadata log
 
 	mu         sync.Mutex
 	saved      *metadata.Image
 	groups     map[string]*groupState
-	staleUntil time.Time // when Logbook last stored an offset commit; older commits in __consumer_offsets are not imported
+	staleUntil time.Time // Kafka's offset commits up to this time are stale and must not overwrite Logbook's offsets
 	logs       map[partitionPath]*commitlog.Log
 	// unfinished holds the transactions that Kafka left incomplete, by transactional ID.
 	unfinished map[string]transaction.Transaction
@@ -64,7 +64,8 @@ func (k *Keeper) append(name string, partition int, records []record.Record) err
 	return nil
 }
 
-// openLog opens a partition of a Kafka internal topic, at Kafka's last leader epoch.
+// openLog opens a partition of a Kafka internal topic for writing. New batches get the last leader epoch that Kafka
+// used.
 func (k *Keeper) openLog(p partitionPath) (*commitlog.Log, error) {
 	if l := k.logs[p]; l != nil {
 		return l, nil

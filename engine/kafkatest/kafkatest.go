@@ -33,7 +33,7 @@ import (
 // Options configure a test cluster. The zero value starts one broker.
 type Options struct {
 	Brokers    int    // defaults to 1
-	Controller string // controller type; the default depends on the number of brokers
+	Controller string // controller type (see server.Config.Controller); the default is a Raft quorum if there are several brokers
 	// Partitions is the partition count of automatically created topics. The default is 1.
 	Partitions int
 	// NoAutoCreate disables automatic topic creation.

@@ -9,9 +9,9 @@ import (
 	"logbook/engine/stream"
 )
 
-// resume finds the source offset at which an earlier run of the copy stopped. It searches the source for the target's
-// last records by content, because deletions in the source make the offsets differ. Target offsets have no gaps, so
-// the result is at least the target's end offset.
+// resume finds the source offset from which to continue an earlier copy. A record's source offset can be higher than
+// its target offset, because records deleted before the copy leave no gaps in the target. So resume takes the last
+// copied records and searches the source for the same content.
 func (c *partitionCopy) resume(ctx context.Context) error {
 	first, err := c.to.Offset(ctx, c.p, stream.Earliest, noTime)
 	if err != nil {
@@ -69,12 +69,12 @@ func (c *partitionCopy) findResumePoint(ctx context.Context, targetStart, source
 	return nil
 }
 
-// compareWindow is how many records before and after the resume point are read to check that source and target have
-// the same offsets.
+// compareWindow is how many records on each side of the resume point are read when comparing the source with the
+// target.
 const compareWindow = 100
 
-// sameOffsets reports whether the target's last records have the same offsets in the source. At least one matching
-// record must have unique content, because a run of identical records would also match at the wrong offsets.
+// sameOffsets reports whether the last copied records have the same offsets in the source and the target. It returns
+// false if none of those records is unique, because duplicates could match by coincidence.
 func (c *partitionCopy) sameOffsets(ctx context.Context, start, first, end int64) (bool, error) {
 	if c.targetEnd-1 < start || c.targetEnd > end {
 		return false, nil
@@ -140,8 +140,7 @@ func (c *partitionCopy) align(ctx context.Context, tail, start, end int64) error
 		}
 		targetOffsets[d] = offset
 	}
-	// Records are matched by their own hash combined with the previous record's hash, which this variable holds. It is
-	// zero for the first record, which has no known predecessor and is matched by its own hash alone.
+	// The previous record's hash, or zero at the start of a scan. It helps to tell records with identical content apart.
 	var before digest
 	none := before
 	if _, err := scan(ctx, c.to, c.p, tail, c.targetEnd, func(r record.Record) error {
@@ -179,7 +178,8 @@ func (c *partitionCopy) align(ctx context.Context, tail, start, end int64) error
 		case target == ambiguous:
 			target = last + 1
 		}
-		// Matches must occur in target offset order. Ignore any other match: it is a new record that repeats old content.
+		// Records were copied in order, so a real match lies between the previous match and the end of the target log. Any
+		// other match is a different record with the same content.
 		if target <= last || target >= c.targetEnd {
 			return nil
 		}
@@ -192,13 +192,13 @@ func (c *partitionCopy) align(ctx context.Context, tail, start, end int64) error
 		return err
 	}
 	switch {
-	case last < 0 && !sawAmbiguous && oldest >= c.targetEnd: // the source has deleted every copied record
+	case last < 0 && !sawAmbiguous && oldest >= c.targetEnd: // no match, because all the records copied earlier are gone from the source
 		c.next = oldest
 	case end < c.targetEnd:
 		return &ConflictError{Partition: c.p, Offset: end, Reason: "the target is longer than the source"}
 	case last < 0 && sawAmbiguous && below < c.targetEnd:
-		// The resume point cannot be determined. Matching by content failed because the records are identical, and matching
-		// by offset failed because the source has deleted records.
+		// There is no way to tell which source record was copied last. The candidates have identical content, and deletions
+		// in the source mean that offsets cannot be compared either.
 		return &ConflictError{
 			Partition: c.p, Offset: c.targetEnd - 1,
 			Reason: "the last records are identical, so the resume point is ambiguous; delete the topic in the target and copy it again",

@@ -9,8 +9,8 @@ import (
 // noDeadline is the heapIndex of a replica that has no timer in the deadline heap.
 const noDeadline = -1
 
-// deadlines is a min-heap of the times at which replicas need a tick. A postponed deadline stays in the heap and is
-// rechecked when it fires.
+// deadlines is a min-heap of the replicas' next timer deadlines. Postponing a deadline does not update the heap: the
+// timer fires early, and the deadline is checked again then.
 type deadlines struct {
 	mu   sync.Mutex
 	heap deadlineHeap

@@ -16,14 +16,14 @@ const (
 	Lead Kind = "lead"
 	// Fetch requests records from the follower's log end offset, and acknowledges all earlier ones.
 	Fetch Kind = "fetch"
-	// Frames is the fetch response: zero or more record batches and the high watermark.
+	// Frames is the fetch response. It carries zero or more frames (encoded record batches) and the high watermark.
 	Frames Kind = "frames"
 	// Diverging tells the follower that its log diverges from the leader's, and where to truncate.
 	Diverging Kind = "diverging"
 	// Refused rejects a request; see Reason.
 	Refused Kind = "refused"
-	// AskDigests requests the hashes of the leader's batches, to compare logs by content. The response has the kind
-	// Digests.
+	// AskDigests asks the leader for the hashes of its batches, so that a follower can compare the two logs by content.
+	// The leader replies with a Digests message.
 	AskDigests Kind = "ask-sums"
 	Digests    Kind = "sums"
 )
@@ -36,19 +36,18 @@ type Message struct {
 	LeaderEpoch int32    `json:"epoch"`         // the sender's current leader epoch
 	Seq         uint64   `json:"seq,omitempty"` // request sequence number, echoed by the response
 
-	// Offset depends on the kind of message:
-	//   - fetch request: the follower's log end offset
-	//   - fetch response, or a message about batch hashes: the first offset covered
-	//   - OutOfRange or InsideBatch rejection: the offset from which a follower with an empty log should fetch
+	// Offset depends on the kind of message. In a fetch request, it is the follower's log end offset. If the message
+	// carries batches, or carries or requests their hashes, it is the offset of the first batch. If the leader rejects a
+	// fetch offset as invalid, it is where a follower with an empty log should start fetching.
 	Offset int64 `json:"offset"`
 	// LastEpoch is, in a fetch request, the leader epoch of the follower's last record, or -1. In a Diverging response,
 	// it is the leader's latest epoch that does not exceed the follower's.
 	LastEpoch int32  `json:"last_epoch,omitempty"`
-	CatchUp   bool   `json:"catch_up,omitempty"` // the fetch request is part of a manual catch-up or recovery
+	CatchUp   bool   `json:"catch_up,omitempty"` // true if the follower is fetching because an admin told it to catch up with the leader
 	Verified  bool   `json:"verified,omitempty"` // the fetching follower has compared its whole log with the leader's
 	Failed    string `json:"failed,omitempty"`   // in a fetch request, the follower's disk error, if any
-	// Readers is set in a Fetch if consumers read from the follower. The leader then responds as soon as its high
-	// watermark exceeds the follower's HighWatermark.
+	// Readers is true in a fetch request if the follower serves consumers (KIP-392). The leader then responds as soon as
+	// it has a newer high watermark, even without new records.
 	Readers bool `json:"readers,omitempty"`
 
 	// NextOffset is the offset after the last batch in a fetch response. A follower can also set it in a fetch request,
@@ -56,7 +55,7 @@ type Message struct {
 	NextOffset     int64                   `json:"next,omitempty"`
 	FrameEpoch     int32                   `json:"frame_epoch,omitempty"`    // fetch response: leader epoch of all the batches
 	Frames         []byte                  `json:"frames,omitempty"`         // fetch response: the batches in their on-disk encoding
-	HighWatermark  int64                   `json:"high_watermark,omitempty"` // set in fetch responses, and in requests of followers that serve consumers
+	HighWatermark  int64                   `json:"high_watermark,omitempty"` // the sender's high watermark; a follower sends it only if it serves consumers
 	EpochEnd       int64                   `json:"epoch_end,omitempty"`      // if the logs diverge, the leader's end offset for LastEpoch
 	LogStartOffset int64                   `json:"start,omitempty"`          // in a response, the leader's log start offset
 	LogEndOffset   int64                   `json:"end,omitempty"`            // in a response, the leader's log end offset
@@ -85,22 +84,25 @@ const (
 type Effect interface{ effect() }
 
 type (
-	// StartEpoch records a new leader epoch in the log. The caller reports the result with Machine.Logged.
+	// StartEpoch asks the caller to record a new leader epoch in the log, and then to call Replica.Logged with the
+	// result.
 	StartEpoch struct{ Epoch int32 }
-	// Copy appends the leader's batches to the log. The caller reports the result with Machine.Logged.
+	// Copy asks the caller to append batches fetched from the leader to the local log, and then to call Replica.Logged
+	// with the result.
 	Copy struct {
 		Frames []byte
 		Epoch  int32
 	}
-	// Truncate asks the caller to remove the records at and above an offset, and to report the result with
-	// Machine.Logged.
+	// Truncate asks the caller to remove the records at and above an offset, and then to call Replica.Logged with the
+	// result.
 	Truncate struct{ To int64 }
-	// Reset asks the caller to empty the log and restart it at an offset, and to report the result with Machine.Logged.
+	// Reset asks the caller to empty the log and restart it at an offset, and then to call Replica.Logged with the
+	// result.
 	Reset struct{ To int64 }
-	// Advance asks the caller to raise the log start offset, and to report the result with Machine.Logged.
+	// Advance asks the caller to raise the log start offset, and then to call Replica.Logged with the result.
 	Advance struct{ To int64 }
-	// Compare asks the caller to check the hashes of the leader's batches against the local log, and to report the result
-	// with Machine.Compared.
+	// Compare asks the caller to check the hashes of the leader's batches against the local log, and then to call
+	// Replica.Compared with the result.
 	Compare struct {
 		From    int64
 		Digests []commitlog.FrameDigest
@@ -119,7 +121,8 @@ type (
 		Message Message
 		Max     int
 	}
-	// Propose asks the controller to change the ISR. The caller reports the result with Machine.Assign or Machine.Rejected.
+	// Propose asks the controller to change the ISR, like Kafka's AlterPartition request. Call Replica.Assign if the
+	// change succeeds, or Replica.Rejected if it fails.
 	Propose struct{ Assignment Assignment }
 	// Done reports the result of a write.
 	Done struct {

@@ -10,13 +10,14 @@ import (
 type Acks int
 
 const (
-	// AllInSync acknowledges once every in-sync replica has the record and the ISR has at least Config.MinInSync members.
-	// If a replica fails, the write fails with a *ReplicationError instead of waiting for the ISR to shrink.
+	// AllInSync is a fail-fast variant of Kafka's acks=all. It acknowledges once every in-sync replica has the record and
+	// min.insync.replicas is met. If a replica fails, the write fails with a *ReplicationError instead of waiting for the
+	// ISR to shrink.
 	AllInSync Acks = iota
 	// OnLeader acknowledges once the leader has stored the record, like Kafka's acks=1. A failover may lose it.
 	OnLeader
-	// Quorum is Kafka's acks=all: it acknowledges once the high watermark passes the record and the ISR has at least
-	// Config.MinInSync members. If a replica fails, the write waits for it to leave the ISR.
+	// Quorum is Kafka's acks=all, not a majority vote. It acknowledges once the high watermark passes the record and
+	// min.insync.replicas is met. If a replica fails, the write waits for the ISR to shrink.
 	Quorum
 )
 
@@ -73,7 +74,9 @@ func (r *Replica) minISR() int {
 	return min(r.cfg.MinInSync, r.assignment.Countable())
 }
 
-// Appended tells the leader that writes are stored in its log. Each result is reported by a Done effect, now or later.
+// Appended tells the leader that writes are stored in its log. The leader emits a Done value for each write once the
+// write is acknowledged or fails.
+//
 // Pass all writes of a group commit in one call, so that followers also receive and fsync them together.
 func (r *Replica) Appended(now time.Time, writes ...Write) []Effect {
 	r.beginInput(now)
@@ -111,8 +114,8 @@ func (r *Replica) writeResult(w *Write, held int64) (done bool, err error) {
 	case Quorum:
 		safe := r.hw
 		if r.assignment.hasEligibleLeaders() {
-			// The ISR is below min.insync.replicas, so the high watermark is frozen. Instead of waiting for it, fail the write
-			// as soon as the remaining ISR members have stored it.
+			// The high watermark cannot advance while the ISR is below min.insync.replicas. Wait only until the ISR members
+			// hold the write; the min ISR check below then fails it.
 			safe = held
 		}
 		if safe < w.NextOffset {
@@ -143,8 +146,8 @@ func (r *Replica) checkMinISR(stored bool) error {
 	return nil
 }
 
-// followersMissing returns the in-sync followers that do not have w, with a reason for each, and whether any may still fetch
-// it.
+// followersMissing returns the in-sync followers that have not replicated the write, with a reason for each. The
+// waiting result is true if at least one of them may still replicate it.
 func (r *Replica) followersMissing(w *Write) (failed map[BrokerID]string, waiting bool) {
 	failed = map[BrokerID]string{}
 	for _, id := range r.maximalISR() {
@@ -199,7 +202,8 @@ func (r *Replica) GiveUpWrites(now time.Time) []Effect {
 	return r.takeEffects()
 }
 
-// Abandon stops waiting for a write. If followers lack it, the write fails with a *ReplicationError.
+// Abandon times out a pending write immediately. The write fails with a *ReplicationError if an in-sync follower has
+// not replicated it yet.
 func (r *Replica) Abandon(now time.Time, id uint64) []Effect {
 	r.beginInput(now)
 	if r.leader == nil {

@@ -21,7 +21,7 @@ type groups = coordinator.Coordinator
 // GroupsTopic holds the groups' states and committed offsets, as Kafka's __consumer_offsets does.
 const GroupsTopic = coordinator.GroupsTopic
 
-// OffsetsTopic is the name of GroupsTopic in the Kafka protocol.
+// OffsetsTopic is "__consumer_offsets", the name under which Kafka clients see Logbook's internal __groups topic.
 const OffsetsTopic = coordinator.OffsetsTopic
 
 type (
@@ -39,7 +39,7 @@ type (
 	ConsumerGroup = coordinator.ConsumerGroup
 	// ShareGroup describes a share group.
 	ShareGroup = coordinator.ShareGroup
-	// NotedOffset is a committed offset with its metadata.
+	// NotedOffset is a committed offset with its metadata, like Kafka's OffsetAndMetadata.
 	NotedOffset = coordinator.NotedOffset
 	// CommitNote is the metadata of a committed offset.
 	CommitNote = coordinator.CommitNote
@@ -101,9 +101,9 @@ func (s *Service) EndInPartition(p Partition, end node.End, done func(error)) {
 // transactionVersion is the level of Kafka's transaction.version feature that this broker implements.
 const transactionVersion = 2
 
-// SupportsTransactionEpochs reports whether every broker is known to support per-transaction epochs (KIP-890). All
-// brokers must support them, because a KIP-890 client expects each partition leader to add its partition to the
-// transaction.
+// SupportsTransactionEpochs reports whether every broker is known to support transaction version 2 (KIP-890), which
+// bumps the producer epoch for each transaction. Every broker must support it, because clients then skip
+// AddPartitionsToTxn and rely on the partition leaders instead.
 func (s *Service) SupportsTransactionEpochs() bool {
 	return !slices.ContainsFunc(s.Brokers(), func(b BrokerStatus) bool {
 		version, known := s.transactionVersions.Load(b.ID)

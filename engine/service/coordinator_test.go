@@ -233,8 +233,8 @@ func TestLowerCommitAfterLogShrinks(t *testing.T) {
 	}
 }
 
-// InitProducerId blocks while the producer's open transaction is being aborted. If the client retries during that
-// wait, the original request must not bump the epoch again and fence the retry.
+// A client may retry InitProducerId while its first request is still waiting for a transaction to abort. When the
+// first request resumes, it must not bump the epoch, because that would fence the client.
 func TestWaitingInitDoesNotFenceItsRetry(t *testing.T) {
 	b := start(t, 1, nil)
 	b.createTopic("flights", 1, 1)

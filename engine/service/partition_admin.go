@@ -24,7 +24,8 @@ func (s *Service) Reassign(p Partition, to []BrokerID, done func(error)) {
 
 // CatchUp compares this broker's replica with the leader's log, and copies the missing records.
 //
-// Errors: NotLeader (there is no replica here), Diverged, Damaged (corrupt log), Unavailable.
+// Errors: NotLeader (this broker has no replica of p), Diverged (the logs conflict), Damaged (corrupt log),
+// Unavailable.
 func (s *Service) CatchUp(p Partition, done func(error)) {
 	s.runAlways(func() { s.node.CatchUp(p, func(err error) { done(s.wrapError(err)) }) })
 }

@@ -57,8 +57,8 @@ func (s *Service) maintainPartition(p Partition, set *topicconfig.Config) error 
 		return nil
 	}
 	var problems []error
-	// Collect the errors of the steps below. Skip PoisonedError, which only repeats an earlier write failure and can come
-	// from thousands of logs on one bad disk.
+	// note collects the errors of the steps below. It ignores PoisonedError (the log is unusable after an earlier write
+	// failure), which one bad disk could produce for thousands of logs.
 	note := func(err error) {
 		if !fault.Is[*commitlog.PoisonedError](err) {
 			problems = append(problems, err)

@@ -52,8 +52,8 @@ type sharePartition struct {
 	timer    *schedule.Timer
 }
 
-// withPartition loads a share group's state for a partition, if necessary, and runs f on that state's event loop. With
-// fresh set to true, cached state that is not in use is reloaded first.
+// withPartition runs f on a share partition's event loop, loading the share partition first if necessary. If fresh is
+// true, an idle share partition is reloaded even if it is cached.
 func (c *shareManager) withPartition(name string, p Partition, fresh bool, f func(*sharePartition, error)) {
 	key := shareKey{name, p}
 	c.mu.Lock()
@@ -315,7 +315,7 @@ func (v *sharePartition) writeState() {
 	}
 	v.storing = true
 	v.saving, v.unsaved = v.unsaved, nil
-	next := max(v.version+1, v.s.now().UnixNano()) // derive the state's version from the clock, so that a recreated group never reuses one
+	next := max(v.version+1, v.s.now().UnixNano()) // use the clock, so that version numbers do not repeat if the group is deleted and recreated
 	state := NotedOffset{Offset: v.state.Start(), Note: CommitNote{LeaderEpoch: -1, Version: next, Deliveries: string(text)}}
 	v.callCoordinator(ShareStateRequest{Group: v.group, Partition: v.p, Was: v.version, Next: &state}, v.completeSave, func(ShareStateResponse) {
 		v.version, v.storing = next, false

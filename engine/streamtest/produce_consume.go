@@ -369,8 +369,8 @@ func (s *suite) partitionOrder(t *testing.T) {
 	require.Equal(t, 500, i)
 }
 
-// offsetReset checks each Reset policy, for consumers and members, when the committed offset is below the log start
-// offset. The default policy must report an error instead of skipping records.
+// offsetReset checks each offset reset policy when the committed offset is below the log start offset. It covers
+// standalone consumers and group members. The default policy must report an error instead of skipping records.
 func (s *suite) offsetReset(t *testing.T) {
 	for _, policy := range []stream.Reset{stream.ResetError, stream.ResetToEarliest, stream.ResetToLatest} {
 		t.Run(fmt.Sprint("reset ", int(policy)), func(t *testing.T) {

@@ -25,7 +25,8 @@ import (
 type LoadOptions struct {
 	// Key and Time name the fields that hold each record's key and timestamp. "user.id" names a nested field.
 	Key, Time string
-	// TimeFormat is a layout for time.Parse, or s, ms, us or ns since 1970. By default, unambiguous forms are detected.
+	// TimeFormat is a time.Parse layout, or the unit of a Unix timestamp: "s", "ms", "us" or "ns". By default, the format
+	// is detected if it is unambiguous.
 	TimeFormat string
 	// Location is the time zone for timestamps that do not specify one. The default is UTC.
 	Location *time.Location

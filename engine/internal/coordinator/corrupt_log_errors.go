@@ -7,9 +7,9 @@ import (
 	"logbook/engine/internal/fault"
 )
 
-// onLoadError returns the error to send to clients when partition p of __groups fails to load. If the log is corrupt
-// and another in-sync replica can take over, the error is retriable. If this is the only in-sync replica, the
-// corruption error is returned and also saved for loadError.
+// onLoadError returns the error to send to clients when the coordinator cannot load partition p. Log corruption
+// becomes a retriable error if another in-sync replica can take over. Otherwise the corruption error is returned as
+// is, and remembered for later requests.
 func (c *shardSet) onLoadError(p Partition, inSync int, err error) error {
 	if e, ok := errors.AsType[*failure.Error](err); !ok || e.Code != failure.Damaged {
 		return err

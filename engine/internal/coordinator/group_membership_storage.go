@@ -21,7 +21,7 @@ type membership struct {
 // membershipQueue orders the membership requests of the Kafka group protocols.
 type membershipQueue struct {
 	opQueue
-	classic json.RawMessage // last persisted snapshot of the group.Classic, or nil
+	classic json.RawMessage // last persisted state of a classic-protocol group, or nil
 }
 
 // noProducer is a sentinel that is never a valid producer ID.
@@ -30,9 +30,10 @@ const noProducer = -1
 // maxMembership limits the bytes of a stored membership.
 const maxMembership = 8 << 20
 
-// membershipRecord returns the record that stores a group's members. Older brokers must be able to skip this record,
-// so it is encoded as a tombstone for the pending offsets of a nonexistent producer. A tombstone has no value, so the
-// members are stored in the key.
+// membershipRecord returns the record that stores a group's members.
+//
+// Older brokers do not know this record type, so it is disguised as one that has no effect on them: a tombstone for a
+// transactional offset commit by producer ID -1. A tombstone has no value, so the members go in the key.
 func membershipRecord(name string, m membership) record.Record {
 	none := int64(noProducer)
 	key, err := json.Marshal(recordKey{Group: name, Producer: &none, Members: &m})

@@ -12,12 +12,12 @@ import (
 )
 
 const (
-	// maxTransactional limits the transactional ids in one partition of GroupsTopic.
+	// maxTransactional is the maximum number of transactional ids per coordinator partition.
 	maxTransactional = 100_000
-	// minIdle is how long a transactional id must be idle before it can be evicted. At the limit on ids, the coordinator
-	// evicts up to evictionBatch of them, oldest first. This keeps an application that uses a new id for every run from
-	// locking out new producers.
-	minIdle       = time.Hour
+	// minIdle is how long a transactional id must be unused before it can be evicted to make room for new ids. Without
+	// eviction, an application that never reuses its ids could fill the coordinator and lock out new producers.
+	minIdle = time.Hour
+	// evictionBatch is the maximum number of idle transactional ids evicted at a time, oldest first.
 	evictionBatch = 1000
 )
 

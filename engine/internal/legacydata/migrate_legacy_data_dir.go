@@ -1,19 +1,19 @@
-// Package legacydata migrates data directories from layout 1, the oldest on-disk layout, to the current layout, in place.
+// Package legacydata migrates data directories in place from Logbook's original on-disk layout (layout 1) to the current one.
 //
 // Partition logs are the same in both layouts. The other files map as follows:
 //
-//	layout 1                content                            current
-//	topics/NAME/topic.meta  an embedded log's topics           __cluster_metadata/
-//	cluster.meta            manual controller's metadata       __cluster_metadata/
-//	topics.meta             first-alive controller's metadata  __cluster_metadata/
-//	offsets/                an embedded log's offset commits   topics/__groups/
-//	groups/                 an embedded log's group members    dropped
+//	layout 1                content                                current
+//	topics/NAME/topic.meta  topics (in-process use)                __cluster_metadata/
+//	cluster.meta            cluster metadata (manual failover)     __cluster_metadata/
+//	topics.meta             cluster metadata (automatic failover)  __cluster_metadata/
+//	offsets/                committed offsets (in-process use)     topics/__groups/
+//	groups/                 group members (in-process use)         dropped
 //
 // All metadata records are appended atomically, and the old files are removed only afterwards. After a crash, the
 // migration either restarts or only has to remove the old files.
 //
 // Migrate converts one directory on its own. With a controller quorum, the topics must be committed through the quorum
-// instead; Inventory lists them.
+// instead; call Inventory to list those topics.
 package legacydata
 
 import (
@@ -33,14 +33,14 @@ import (
 // Directory describes a data directory that may need migration.
 type Directory struct {
 	Path    string
-	ID      replica.BrokerID   // broker ID; None for an in-process cluster with one subdirectory per broker
+	ID      replica.BrokerID   // the broker that owns the directory, or None if it holds the data of a whole in-process cluster
 	Brokers []replica.BrokerID // all brokers in the cluster, ascending
 	// Controller is the broker that stores the cluster metadata, or None if each broker stores its own.
 	Controller replica.BrokerID
 	Log        commitlog.Options // options for opening logs; Log.FS must be set
 }
 
-// File and directory names in the old layout (layout 1).
+// File and directory names in the old on-disk layout.
 const (
 	topicsDir          = "topics"
 	topicFile          = "topic.meta"
@@ -95,15 +95,15 @@ func (d *Directory) selectReader(names []string) (func() (*clusterMetadata, erro
 	case has(metadata.LogName) || d.Controller == replica.None || d.Controller == d.ID || !d.hasOldFileFormats():
 		return nil, nil
 	}
-	// In the old layout, only the controller has a metadata file. On other brokers, create an empty topics.meta as a
-	// marker, so that an interrupted migration is still detected after the other old files have been rewritten.
+	// This broker needs migration but has no old metadata file, because it is not the controller. Create one with no
+	// topics. If the migration is interrupted, the next startup finds that file and resumes.
 	if err := vfs.WriteFileAtomic(d.Log.FS, filepath.Join(d.Path, firstAliveFile), []byte(`{"version":1,"topics":[]}`+"\n")); err != nil {
 		return nil, fmt.Errorf("upgrading the on-disk layout: marking the data directory for migration: %w", err)
 	}
 	return d.readFirstAlive, nil
 }
 
-// Error means that a data directory cannot be migrated from the old layout. Its data is unchanged.
+// Error reports that a data directory cannot be migrated from the old layout. The data in the directory is unchanged.
 type Error struct {
 	File string // the file or directory that caused the error
 	Err  error
@@ -143,7 +143,8 @@ func (d *Directory) checkLogs(found *clusterMetadata) error {
 			}
 			dir := d.partitionDir(t.name, p)
 			if _, err := d.Log.FS.ReadDir(dir); err != nil {
-				// If replica placement is computed from the broker list, a missing log suggests that the list has changed.
+				// The partition's log is missing. If its replicas were computed from the configured broker list, that list has
+				// probably changed, so stop the migration.
 				if found.derivedPlacement {
 					return &Error{
 						File: dir, Err: fmt.Errorf("a partition's log is missing (%w); "+

@@ -70,7 +70,8 @@ func checkContents(t *testing.T, m *vfs.Mem, dir, contents string) error {
 	return nil
 }
 
-// migrateAndDump migrates dir and dumps its metadata and logs. It is about 100 times faster than checkContents.
+// migrateAndDump migrates dir and returns its metadata and records as text. It reads the logs directly, which is about
+// 100 times faster than starting the engine.
 func migrateAndDump(m *vfs.Mem, dir string) (string, error) {
 	if err := migrate(m, dir); err != nil {
 		return "", err

@@ -27,7 +27,7 @@ type clusterMetadata struct {
 	brokers          []replica.BrokerID
 	topics           []topicMetadata // sorted by name
 	hasOffsetsLog    bool            // committed offsets are in a separate log that must be migrated
-	derivedPlacement bool            // replica placement is derived from the broker list
+	derivedPlacement bool            // true if replica assignments were not stored and had to be computed from the broker list
 }
 
 type topicMetadata struct {
@@ -155,7 +155,8 @@ func (d *Directory) readFirstAlive() (*clusterMetadata, error) {
 	out := &clusterMetadata{brokers: d.Brokers, derivedPlacement: true}
 	for _, t := range known.Topics {
 		if t.Partitions < 1 || t.Partitions > topic.MaxPartitions || t.Replication < 1 {
-			return nil, &Error{File: file, Err: fmt.Errorf("topic %q is invalid: %d partitions, replication factor %d", t.Name, t.Partitions, t.Replication)}
+			return nil, &Error{File: file, Err: fmt.Errorf("topic %q: partition count %d or replication factor %d is out of range",
+				t.Name, t.Partitions, t.Replication)}
 		}
 		next := topicMetadata{name: t.Name, partitioner: t.Router, replication: min(t.Replication, len(d.Brokers))}
 		for p := range t.Partitions {
@@ -178,8 +179,8 @@ func initialAssignment(replicas []replica.BrokerID) replica.Assignment {
 	return a
 }
 
-// readEmbedded reads the topics of an embedded (in-process) engine from their topic.meta files. It skips an empty
-// topic without topic.meta, whose creation was interrupted.
+// readEmbedded reads the topic.meta files of a directory that Logbook wrote as an embedded library. A topic with no
+// topic.meta and no records was never fully created, so it is skipped.
 func (d *Directory) readEmbedded() (*clusterMetadata, error) {
 	out := &clusterMetadata{brokers: d.Brokers, hasOffsetsLog: true}
 	root := filepath.Join(d.Path, topicsDir)
@@ -207,9 +208,10 @@ func (d *Directory) readEmbedded() (*clusterMetadata, error) {
 			continue
 		case err != nil:
 		case t.Version != 1 || t.Name != name || t.Partitions < 1 || t.Partitions > topic.MaxPartitions:
-			err = fmt.Errorf("invalid topic metadata: name %q, version %d, %d partitions", t.Name, t.Version, t.Partitions)
+			err = fmt.Errorf("invalid topic metadata: name %q (want %q), version %d (want 1), %d partitions (want 1 to %d)",
+				t.Name, name, t.Version, t.Partitions, topic.MaxPartitions)
 		case topic.Reserved(name):
-			err = errors.New("the topic name is now reserved; use the release that created the data directory to copy the topic to another name")
+			err = errors.New("the topic name is reserved in this release; before upgrading, use the old release to copy the topic to another name")
 		}
 		if err != nil {
 			return nil, &Error{File: file, Err: err}
@@ -246,8 +248,8 @@ func (d *Directory) validate(file string, s *clusterMetadata) error {
 	return nil
 }
 
-// hasOldFileFormats reports whether the high watermark or index files have the formats of the old directory layout.
-// This identifies the layout on brokers that have no metadata file.
+// hasOldFileFormats reports whether the high watermark file or the index files are in their old formats. On a broker
+// with no metadata file, this is the only sign that the directory needs migration.
 func (d *Directory) hasOldFileFormats() bool {
 	fsys := d.Log.FS
 	if data, err := vfs.ReadFile(fsys, filepath.Join(d.Path, highWatermarksFile), maxFileBytes); err == nil {

@@ -109,8 +109,9 @@ func (a action) String() string {
 	return fmt.Sprintf("%s:%d", a.verb, a.broker)
 }
 
-// Play runs a script of space-separated actions. The word ACKS in the script is replaced by the session's acks
-// setting. Scripts can also use "await:FROM:TO:KIND:INDEX" to wait until that message is in flight.
+// Play runs a script of space-separated actions, such as "kill:1 wait:500". The placeholder ACKS is replaced by the
+// session's acks setting. The action "await:FROM:TO:KIND:INDEX" waits until a matching inter-broker message is in
+// flight.
 func (s *Session) Play(script string) error {
 	var actions []action
 	total := s.now
@@ -170,13 +171,13 @@ func (s *Session) apply(a action) error {
 func (s *Session) checkAllowed(a action) error {
 	switch {
 	case s.moves >= maxMoves:
-		return fmt.Errorf("a run is limited to %d moves; rewind or reset it", maxMoves)
+		return fmt.Errorf("a simulation run is limited to %d moves; rewind or reset it", maxMoves)
 	case s.Scenario.Moves > 0 && !s.solved && s.moves >= s.Scenario.Moves:
-		return fmt.Errorf("all of the challenge's %d moves are used; let the simulation continue, rewind it or reset it", s.Scenario.Moves)
+		return fmt.Errorf("this challenge allows only %d moves (user actions), and all moves are used; resume, rewind or reset the simulation", s.Scenario.Moves)
 	case s.Scenario.Moves > 0 && !s.solved && a.verb == "wipe":
-		return errors.New("wiping a disk is not allowed in a challenge")
+		return errors.New("wiping a broker's disk is not allowed by the rules of this playground challenge")
 	case a.verb == "produce" && len(s.writes) == len(valueNames):
-		return fmt.Errorf("a run is limited to %d writes; rewind or reset it", len(valueNames))
+		return fmt.Errorf("a simulation run is limited to %d writes; rewind or reset it", len(valueNames))
 	case a.to != 0 && a.n >= len(s.candidates(a)):
 		return fmt.Errorf("no %.40q message is in flight from broker %d to broker %d at %d ms", a.name, a.broker, a.to, s.now)
 	}

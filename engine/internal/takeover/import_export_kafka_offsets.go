@@ -99,7 +99,7 @@ func writeBack(ctx context.Context, s *service.Service, k *kafkadir.Keeper) erro
 	all := make(chan []service.ClassicGroup, 1)
 	s.ClassicGroups(func(groups []service.ClassicGroup) { all <- groups })
 	names := map[string]bool{}
-	// Start with the groups in __consumer_offsets, so that a group deleted in Logbook has its offsets deleted there too.
+	// Include every group found in __consumer_offsets. If Logbook has since deleted one, its offsets need tombstones.
 	for _, name := range k.Groups() {
 		names[name] = true
 	}
@@ -127,10 +127,12 @@ func writeBack(ctx context.Context, s *service.Service, k *kafkadir.Keeper) erro
 	return k.SaveCommitted(groups, time.Now())
 }
 
-// These constants pace the periodic saving of Logbook's state to Kafka's internal topics. The pause between saves is
-// the last save's duration multiplied by writeBackIdleFactor, with writeBackInterval as the minimum.
+// Logbook periodically writes its state back to Kafka's internal topics.
 const (
-	writeBackInterval   = time.Second
+	// writeBackInterval is the minimum pause between saves to Kafka's internal topics.
+	writeBackInterval = time.Second
+	// writeBackIdleFactor limits the time spent saving: after a save, the loop idles at least this many times as long as
+	// the save took.
 	writeBackIdleFactor = 20
 )
 
