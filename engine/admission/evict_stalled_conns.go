@@ -74,8 +74,8 @@ func (p *Places) Relieve() bool {
 // Reader wraps r so that reads count as progress of the incoming transfer.
 func (q *Place) Reader(r io.Reader) io.Reader { return progressTracker{q: q, r: r} }
 
-// Writer wraps w so that writes count as progress of the outgoing transfer. It writes in chunks, because a blocked
-// write does not report partial progress.
+// Writer wraps w to record each write as progress, so that the connection is not evicted as stalled. It splits large
+// writes into chunks, because progress is visible only when a write returns.
 func (q *Place) Writer(w io.Writer) io.Writer { return progressTracker{q: q, w: w} }
 
 type progressTracker struct {

@@ -3,7 +3,7 @@
 //
 //	go run ./engine/chaos --for 10m --brokers 5
 //
-// The workloads are an idempotent franz-go producer, a Logbook group consumer, exactly-once copies over both
+// The workloads are an idempotent franz-go producer, a Logbook group consumer, exactly-once topic copiers for the Kafka and Logbook
 // protocols, and a transactional producer on a compacted topic whose replicas must all serve the committed values.
 // librdkafka takes part if kcat is installed; --python and --java add Logbook's Python clients and Apache Kafka's Java
 // clients.
@@ -12,7 +12,8 @@
 // slow links, and full disks (as root on Linux). The upgrade subcommand runs a rolling upgrade and downgrade under
 // load.
 //
-// The exit code is 1 if a guarantee is violated. A fault run ends by printing a table row for lesson 17.
+// The exit code is 1 if a guarantee is violated. A fault injection run ends by printing its results as a table row
+// for use in the tutorial (lesson 17).
 package main
 
 import (
@@ -73,9 +74,11 @@ func main() {
 }
 
 func run(ctx context.Context, o options) error {
-	if o.brokers < 1 || o.brokers > 9 || o.controllers < 0 || o.controllers >= o.brokers {
-		return fmt.Errorf("invalid cluster size: --brokers is %d and must be 1 to 9; --deciding (dedicated controllers) is %d and must be 0 to --brokers minus 1",
-			o.brokers, o.controllers)
+	if o.brokers < 1 || o.brokers > 9 {
+		return fmt.Errorf("--brokers is %d; it must be between 1 and 9", o.brokers)
+	}
+	if o.controllers < 0 || o.controllers >= o.brokers {
+		return fmt.Errorf("the number of dedicated controllers (--deciding) is %d; it must be between 0 and %d", o.controllers, o.brokers-1)
 	}
 	for _, kind := range o.faults {
 		if !slices.Contains(faultKinds, kind) {

@@ -1,18 +1,24 @@
 package commitlog
 
-// An fsync of newly allocated blocks must also commit the allocation, which is about a third of the cost for a few
-// kilobytes. A log with small fsynced appends therefore allocates blocks in bulk by writing zeros ahead of its end.
-// The content does not change, since that space already reads as zeros.
+// An fsync is slower when the write needed new disk blocks, because the file system must also persist the allocation.
+// For a write of a few kilobytes, that takes about a third of the time. A log with small fsynced appends therefore
+// allocates many blocks at once, by writing zeros past its last record. The file's content does not change, since that
+// space already reads as zeros.
 const (
-	maxPrezeroGroup = 32 << 10  // largest commit that gets faster when zeros are written ahead of it
-	minPrezeroBytes = 16 << 10  // smallest worthwhile write of zeros
-	maxPrezeroBytes = 256 << 10 // largest write of zeros; also capped at a quarter of the segment's size, because there may be thousands of logs
+	// maxPrezeroGroup is the size in bytes above which a group commit skips preallocation, because only small writes
+	// benefit from it.
+	maxPrezeroGroup = 32 << 10
+	// minPrezeroBytes is the smallest amount of disk space that is worth preallocating.
+	minPrezeroBytes = 16 << 10
+	// maxPrezeroBytes is the most disk space to preallocate at once. A log also preallocates at most a quarter of its
+	// active segment's size, so that thousands of small logs do not waste space.
+	maxPrezeroBytes = 256 << 10
 )
 
 var prezeroBuf [maxPrezeroBytes]byte
 
-// prezero allocates disk blocks in advance by writing zeros at the log end, if the appends in group would not fit in
-// the blocks allocated so far. l.writeMu must be held.
+// prezero preallocates disk blocks by writing zeros past the last record. It does nothing if the pending appends fit
+// in the blocks already allocated. l.writeMu must be held.
 func (l *Log) prezero(group *commitGroup) {
 	s, n := l.active, int64(group.bytes)
 	zeros := min(maxPrezeroBytes, s.size/4)

@@ -13,12 +13,12 @@ import (
 	"logbook/engine/vfs"
 )
 
-// FileStore keeps one JSON file per consumer and partition. The layout is that of PyStream, a Python log whose data
-// Logbook can import:
+// FileStore stores committed offsets in one JSON file per consumer and partition:
 //
 //	root/analytics-worker/orders/partition-000000.offset   {"version":1,"offset":123}
 //
-// A commit replaces the file atomically.
+// A commit replaces the file atomically. The layout is compatible with the Python event log whose data Logbook can
+// import (PyStream).
 type FileStore struct {
 	fs     vfs.FS
 	root   string
@@ -82,11 +82,11 @@ func (s *FileStore) Commit(p OffsetKey, offset int64) error {
 	}
 	file := s.file(p)
 	if err := s.fs.MkdirAll(filepath.Dir(file)); err != nil {
-		return fmt.Errorf("consumer: committing %s: %w", p, err)
+		return fmt.Errorf("consumer: creating the offset directory for %s: %w", p, err)
 	}
 	if err := vfs.WriteFileAtomic(s.fs, file, encodeOffset(offset)); err != nil {
 		s.synced.Delete(file)
-		return fmt.Errorf("consumer: committing %s: %w", p, err)
+		return fmt.Errorf("consumer: writing the committed offset of %s: %w", p, err)
 	}
 	return nil
 }

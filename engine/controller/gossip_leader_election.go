@@ -9,23 +9,23 @@ import (
 	"logbook/engine/replica"
 )
 
-// Reckoning is the leader election algorithm of the FirstAlive controller. Each broker computes
-// leaders from the leadership claims in its peers' heartbeats, without consensus.
+// Reckoning holds one broker's leader election state for the gossip-based controller (FirstAlive). There is no
+// consensus. Each broker's heartbeats claim the partitions that it leads, with their leader epochs and ISRs, and every
+// broker applies the same rules:
 //
 //   - Replicas are derived from the topic name and the broker list, so all brokers agree on them.
-//   - A leader claims a partition with an epoch and an ISR. The claim with the most supporters wins, then the one with
-//     the higher epoch. An ISR member supports a claim unless it has moved on to a later epoch, which defeats the
-//     stale claim of a paused leader.
-//   - If no live broker claims a partition, the live replica with the newest log takes it. Members of the last ISR
-//     come first; ties are broken by last epoch, log end offset and replica order. A replica with a corrupt, missing
-//     or unwritable log never leads.
-//   - A broker is presumed alive until it misses several consecutive heartbeats. Presuming it dead would make every
-//     broker lead everything at startup; AssumeDead demonstrates that bug.
+//   - If several brokers claim a partition, the one that the most ISR members still follow wins, then the one with the
+//     higher epoch. A leader that resumes after a pause loses, because its followers have moved to a later epoch.
+//   - If no live broker claims a partition, a live replica takes over, preferably one from the last ISR. Candidates
+//     are ranked by last epoch, log end offset and replica order. A replica with a corrupt, missing or unwritable log
+//     never leads.
+//   - A broker is presumed alive until it misses several consecutive heartbeats. Otherwise, every broker would elect
+//     itself at startup.
 //
 // A network partition can cause split brain. When it heals, one leader steps down and loses its unreplicated records,
 // even acknowledged ones. Brokers never share an epoch, so the divergence is detectable.
 //
-// Reckoning has no I/O, goroutines or clock. In a broker, FirstAlive passes it the heartbeats.
+// Reckoning has no I/O, goroutines or clock. The caller delivers the heartbeats.
 type Reckoning struct {
 	id  replica.BrokerID
 	opt ReckoningOptions
@@ -44,7 +44,7 @@ type Reckoning struct {
 	changes   []Decide    // leader and ISR changes that the Changes method has not returned yet
 }
 
-// ReckoningOptions configures a Reckoning. The zero value is usable.
+// ReckoningOptions configures failure detection for gossip-based leader election. The zero value is usable.
 type ReckoningOptions struct {
 	// FailAfter is the number of consecutive missed heartbeats after which a broker is considered dead. The default is 3.
 	FailAfter int
@@ -56,7 +56,8 @@ type ReckoningOptions struct {
 // MaxEpoch is the maximum leader epoch.
 const MaxEpoch = 1 << 30
 
-// NewReckoning returns the election state of broker id. brokers is the fixed list of all brokers.
+// NewReckoning returns the initial leader election state for the broker with the given id. The brokers argument lists
+// the whole cluster, whose membership is fixed.
 func NewReckoning(id replica.BrokerID, brokers []replica.BrokerID, opt ReckoningOptions) (*Reckoning, error) {
 	sorted := slices.Sorted(slices.Values(brokers))
 	if !slices.Contains(sorted, id) || len(slices.Compact(slices.Clone(sorted))) != len(sorted) || sorted[0] <= replica.None {
@@ -101,7 +102,8 @@ func (c *Reckoning) AddTopic(name string, partitions, replication int, epochs ma
 		p := Partition{Topic: name, ID: i}
 		replicas := AssignReplicas(name, i, replication, c.brokers)
 		if a := c.parts[p]; a != nil {
-			// Replace the known replica list, because a peer may have created the topic with another replication factor.
+			// The partition already exists. Update its replica list, because another broker may have created the same topic
+			// with a different replication factor.
 			a.Replicas = replicas
 			continue
 		}
@@ -136,7 +138,7 @@ func (c *Reckoning) Assignment(p Partition) (replica.Assignment, bool) {
 	return a.Clone(), true
 }
 
-// Changes returns the assignments that changed since the last call.
+// Changes returns the leader and ISR changes made since the last call.
 func (c *Reckoning) Changes() []Decide {
 	out := c.changes
 	c.changes = nil
@@ -154,8 +156,8 @@ func (c *Reckoning) Claims() []LeadershipClaim {
 	return out
 }
 
-// Stands records the last leader epoch, log end offset and health of each replica on a broker, which may be the local
-// one.
+// Stands records where each of a broker's replicas stands: its last leader epoch, log end offset and health. Elections
+// use these to rank candidates. The broker may be this one or a peer.
 func (c *Reckoning) Stands(broker replica.BrokerID, standings []Standing) {
 	if c.positions[broker] == nil {
 		return
@@ -178,8 +180,8 @@ func (c *Reckoning) Stands(broker replica.BrokerID, standings []Standing) {
 	}
 }
 
-// dropFromISR removes a broker with a failed log from p's ISR if this broker leads p, so that writes do not wait for it. It
-// rejoins once it fetches again.
+// dropFromISR removes a follower whose log has failed from p's ISR, so that writes do not wait for it. The follower
+// can rejoin once it fetches again. The call has no effect except on p's leader.
 func (c *Reckoning) dropFromISR(broker replica.BrokerID, p Partition) {
 	a := c.parts[p]
 	if a.Leader != c.id || !slices.Contains(a.ISR, broker) {
@@ -198,7 +200,8 @@ func (c *Reckoning) isUnusable(id replica.BrokerID, p Partition) bool {
 	return c.positions[id][p].Unusable
 }
 
-// Heard handles a heartbeat: peer is alive, and leads exactly the partitions that it claims.
+// Heard handles a heartbeat from peer. It marks the peer as alive, replaces the list of partitions that the peer
+// claims to lead, and reruns the elections.
 func (c *Reckoning) Heard(peer replica.BrokerID, claims []LeadershipClaim) {
 	if peer == c.id || c.claims[peer] == nil {
 		return
@@ -228,7 +231,7 @@ func (c *Reckoning) Failed(peer replica.BrokerID) {
 	c.electAll()
 }
 
-// Answered resets peer's count of missed heartbeats, without changing which partitions it is known to lead.
+// Answered records that peer replied to a heartbeat. It only resets the peer's count of missed heartbeats.
 func (c *Reckoning) Answered(peer replica.BrokerID) { c.fails[peer] = 0 }
 
 // electAll computes the leader of each partition.
@@ -248,7 +251,7 @@ func (c *Reckoning) electLeader(p Partition, a *replica.Assignment) {
 	switch {
 	case next.Leader != c.id:
 		delete(mine, p)
-		// This broker is not the leader, so it replaces its own view of the ISR with the one that the leader announces.
+		// Discard the local copy of the ISR. A follower takes the ISR from the leader's heartbeats.
 		next.ISR = nil
 		if next.Leader != replica.None {
 			next.ISR = slices.Clone(c.claims[next.Leader][p].ISR)
@@ -262,8 +265,8 @@ func (c *Reckoning) electLeader(p Partition, a *replica.Assignment) {
 	default:
 		next.ISR = c.liveBrokers(a.ISR) // remove dead replicas from the ISR; the leader adds them back once they have caught up
 		if next.LeaderEpoch < c.maxEpoch[p] {
-			// Another broker has led in a higher epoch and stepped down. Move to an epoch above that one, so that peers accept
-			// this broker as leader.
+			// This broker won the election, but another broker has already used a higher leader epoch. Start a new epoch above
+			// that one, or peers would reject this leader as stale.
 			if !c.claimLeadership(p, &next) {
 				delete(mine, p)
 				next.Leader, next.LeaderEpoch, next.ISR = replica.None, 0, nil
@@ -289,7 +292,8 @@ func (c *Reckoning) claimLeadership(p Partition, next *replica.Assignment) bool 
 	return true
 }
 
-// recordClaim remembers a partition's latest leadership claim, so that its ISR is known after that leader fails.
+// recordClaim saves the latest epoch and ISR that a partition's leader has announced. If the leader fails, the next
+// election prefers members of that ISR.
 func (c *Reckoning) recordClaim(claim LeadershipClaim) {
 	if claim.LeaderEpoch >= c.lastClaim[claim.Partition].LeaderEpoch && len(claim.ISR) > 0 {
 		claim.ISR = slices.Clone(claim.ISR)
@@ -328,8 +332,8 @@ func (c *Reckoning) winningClaim(p Partition, a *replica.Assignment) (leader rep
 	return leader, epoch
 }
 
-// countSupporters returns how many members of the given leader's ISR still follow it. A member that has moved to a
-// later leader epoch does not count.
+// countSupporters returns how many ISR members still follow a broker that claims to lead p. A member that has moved to
+// a later leader epoch does not count.
 func (c *Reckoning) countSupporters(p Partition, leader replica.BrokerID, claim LeadershipClaim) int {
 	n := 0
 	for _, id := range claim.ISR {
@@ -340,17 +344,17 @@ func (c *Reckoning) countSupporters(p Partition, leader replica.BrokerID, claim 
 	return n
 }
 
-// bestCandidate returns the live replica with the most up-to-date log, breaking ties by replica order. Membership of
-// the last ISR counts for more than log length, because peers do not refresh their reported log end offsets while the
-// partition has a leader.
+// bestCandidate picks a new leader for p from the live replicas. It prefers members of the last known ISR, then the
+// most up-to-date log, then replica order. The ISR comes first because the known log end offsets may be stale: peers
+// refresh them only while the partition has no leader.
 func (c *Reckoning) bestCandidate(p Partition, replicas []replica.BrokerID) replica.BrokerID {
 	inSync := slices.DeleteFunc(slices.Clone(replicas), func(id replica.BrokerID) bool { return !slices.Contains(c.lastClaim[p].ISR, id) })
 	if best := c.newestOf(p, inSync); best != replica.None {
 		return best
 	}
 	if slices.ContainsFunc(inSync, func(id replica.BrokerID) bool { return c.alive[id] && c.positions[id][p].Passing }) {
-		// Elect no leader yet. Wait for the ISR member to recover from its transient disk error, because it has the
-		// acknowledged records.
+		// No ISR member can lead right now, but at least one has only a transient disk error. Wait for it to recover,
+		// because an unclean election could lose acknowledged records.
 		return replica.None
 	}
 	return c.newestOf(p, replicas)
@@ -384,8 +388,9 @@ func (c *Reckoning) liveBrokers(ids []replica.BrokerID) []replica.BrokerID {
 	return slices.DeleteFunc(slices.Clone(ids), func(id replica.BrokerID) bool { return !c.alive[id] || c.leaving[id] })
 }
 
-// NextEpoch returns the leader epoch in which this broker would lead p next, or false if that exceeds MaxEpoch. It is
-// above every epoch seen. Epochs are divided round-robin among the brokers, so two brokers never use the same one.
+// NextEpoch returns the leader epoch to use if this broker becomes p's leader, or false if it would exceed MaxEpoch.
+// The result is higher than every epoch seen for p. No two brokers use the same epoch: with three brokers, the first
+// uses 1, 4, 7, the second 2, 5, 8, and so on.
 func (c *Reckoning) NextEpoch(p Partition) (int32, bool) {
 	n := int64(len(c.brokers))
 	i, _ := slices.BinarySearch(c.brokers, c.id)
@@ -409,8 +414,9 @@ func (c *Reckoning) Propose(p Partition, a replica.Assignment) error {
 	}
 	next := now.Clone()
 	if next.ISR = c.liveBrokers(a.ISR); slices.Equal(next.ISR, now.ISR) {
-		// Reject a proposal that leaves the ISR unchanged. If it were accepted, the leader would repeat it in a tight loop.
-		return &BrokerError{fmt.Sprintf("the proposed ISR %v changes nothing, because its only live members are %v", a.ISR, next.ISR)}
+		// Without the brokers that are dead or shutting down, the proposed ISR equals the current one. Return an error, or
+		// the leader would repeat the proposal in a tight loop.
+		return &BrokerError{fmt.Sprintf("cannot change the ISR to %v: of those brokers, only the current members %v are available", a.ISR, next.ISR)}
 	}
 	c.setAssignment(p, now, next)
 	return nil

@@ -96,7 +96,8 @@ func TestStaleClaimLoses(t *testing.T) {
 			c.Heard(3, nil)
 		}
 		a, _ := c.Assignment(p0)
-		// Only brokers 1 and 3 received the simulated heartbeat that announces broker 2 as the leader.
+		// Skip broker 2. The test fakes its leadership by sending heartbeats to the other brokers, so broker 2 itself does
+		// not know that it leads.
 		if id == 2 {
 			continue
 		}

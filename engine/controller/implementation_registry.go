@@ -15,19 +15,25 @@ import (
 
 // Kind describes a controller implementation and its capabilities.
 type Kind struct {
-	Name      string // value of LOGBOOK_CONTROLLER
-	ByCommand bool   // an administrator must trigger each failover
-	Agrees    bool   // all brokers apply the same metadata log
-	Mends     bool   // corrupt replicas are rebuilt automatically
-	Journal   bool   // the controller stores its own record format, such as Raft state; see metadata.OpenJournal
-	Roles     bool   // supports separate broker and controller roles
+	Name string // value of LOGBOOK_CONTROLLER
+	// ByCommand is true if failover is not automatic and needs an administrator's command.
+	ByCommand bool
+	// Agrees is true if all brokers agree on the cluster metadata, because they apply the same metadata log.
+	Agrees bool
+	// Mends is true if the controller repairs corrupt replicas automatically.
+	Mends bool
+	// Journal is true if the controller persists a log in its own format, such as a Raft log, instead of plain metadata
+	// records.
+	Journal bool
+	// Roles is true if a process can run as only a broker or only a controller, as with Kafka's process.roles.
+	Roles bool
 
 	// Open returns one broker's controller. It fails if the configuration or the stored state is invalid.
 	Open func(Config, Stored) (Machine, error)
 }
 
-// Stored is the state that a controller loads from disk at startup: either a metadata image or, if Kind.Journal is
-// set, records in the controller's own format, such as Raft state.
+// Stored is the state that a controller loads from disk at startup. A controller with its own log format, such as a
+// Raft log, receives the raw records in Journal. Any other receives a metadata image.
 type Stored struct {
 	Image   *metadata.Image
 	Journal []record.Record
@@ -45,8 +51,8 @@ func Kinds() []Kind { return kinds }
 // the Raft dependency out of programs that do not import package quorum.
 func Register(k Kind) { kinds = append(kinds, k) }
 
-// KindByName returns the named implementation, or a *KindError. An empty name selects manual for a single broker and
-// quorum otherwise.
+// KindByName returns the named controller implementation, or a *KindError. An empty name selects the default: "manual"
+// (no automatic failover) for a single broker, and "quorum" (Raft) for several.
 func KindByName(name string, brokers int) (Kind, error) {
 	if name == "" {
 		name = "quorum"
@@ -95,14 +101,18 @@ type Config struct {
 	RequestTimeout time.Duration // timeout for requests to other controllers
 	ProbeTimeout   time.Duration // how long an election waits for a replica to report its log end offset
 
-	Choose       Choice // picks the new leader when an administrator requests a failover; default Longest
-	FirstVersion int64  // metadata offset to count from; must be higher at each start, so pass the Unix time in nanoseconds
-	// Standing returns the last leader epoch and log end offset of the local replica. ok is false if the log is missing or
-	// unusable. It is called only after Start.
+	// Choose picks the new leader when an administrator requests a failover. The default picks the in-sync replica with
+	// the longest log.
+	Choose Choice
+	// FirstVersion is the initial value of the counter that numbers the controller's metadata updates. The counter must
+	// keep increasing across restarts, so pass the Unix time in nanoseconds.
+	FirstVersion int64
+	// Standing reports where the local replica's log stands: its last leader epoch and log end offset. ok is false if the
+	// log is missing or unusable. The controller does not call it before starting.
 	Standing func(Partition) (s Standing, ok bool)
 
-	// Usable reports whether the local replica's log exists and is healthy. It is an optional, faster alternative to the
-	// Config.Standing callback.
+	// Usable reports whether the local replica's log exists and is healthy. It is optional, and makes health checks
+	// cheaper by not looking up the log's epoch and end offset.
 	Usable func(Partition) bool
 
 	// MinInSync is the default min.insync.replicas, which the quorum controller uses to track eligible leaders. Zero
@@ -112,8 +122,8 @@ type Config struct {
 	Random io.Reader // source for ids and election timeouts
 	// SnapshotAfter is the number of Raft entries between snapshots. The default is 1000.
 	SnapshotAfter int
-	// Amend, if set, rewrites each assignment before the quorum controller commits it. Simulations use it to try other
-	// election rules; it can void the durability guarantees.
+	// Amend, if set, can alter a partition's new leader and ISR before the Raft-based controller commits them.
+	// Simulations use it to try other election rules. Such rules can lose acknowledged records.
 	Amend func(replica.Assignment) replica.Assignment
 }
 

@@ -11,8 +11,8 @@ import (
 	"logbook/engine/replica"
 )
 
-// Ledger is a standalone controller with a blocking API, for in-process clusters (package cluster). It wraps the
-// Manual state machine and its metadata log, and is safe for concurrent use.
+// Ledger is a controller for clusters whose brokers all run in one process. It stores its decisions in a metadata log,
+// and fails over a partition only on request. Its methods block until they finish, and are safe for concurrent use.
 type Ledger struct {
 	store *metadata.Store
 	image atomic.Pointer[metadata.Image]
@@ -24,7 +24,8 @@ type Ledger struct {
 	done     map[uint64]Done
 }
 
-// OpenLedger opens or creates the metadata log in dir. choose is the election policy; nil means Longest.
+// OpenLedger returns an in-process controller, opening or creating its metadata log in dir. The choose function picks
+// the new leader in a failover. If it is nil, the in-sync replica with the longest log wins.
 //
 // Errors: *metadata.DamageError, *commitlog.LockedError.
 func OpenLedger(dir string, opt commitlog.Options, choose Choice) (*Ledger, error) {
@@ -40,7 +41,8 @@ func OpenLedger(dir string, opt commitlog.Options, choose Choice) (*Ledger, erro
 // Image returns the current metadata.
 func (l *Ledger) Image() *metadata.Image { return l.image.Load() }
 
-// Watch registers f to be called with each newly committed assignment. f must not call the Ledger.
+// Watch registers f to be called with each newly committed partition assignment. To avoid deadlock, f must not call
+// back into the controller.
 func (l *Ledger) Watch(f func(Partition, replica.Assignment)) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -75,7 +77,7 @@ func (l *Ledger) performEffects(ctx context.Context, effects []Effect, probe Pro
 	}
 }
 
-// probeBroker answers a controller's request to a broker without using the network, by inspecting that broker's log
+// probeBroker stands in for a controller-to-broker RPC. It builds the broker's response by reading the broker's log
 // directly.
 func probeBroker(ctx context.Context, probe Prober, e Send) Message {
 	switch q := e.Message.(type) {
@@ -94,7 +96,8 @@ func probeBroker(ctx context.Context, probe Prober, e Send) Message {
 		}
 		return reply
 	case CreateReplicas:
-		// Report success immediately, because an in-process cluster creates the replicas before it calls CreateTopic.
+		// There is nothing to do: an in-process cluster creates a topic's replicas before it tells the controller about the
+		// topic.
 		return ReplicasCreated{ID: q.ID}
 	}
 	return nil
@@ -132,7 +135,7 @@ func (l *Ledger) CreateTopic(spec TopicSpec) error {
 	return l.runCommand(context.Background(), nil, func(id uint64) []Effect { return l.machine.CreateTopic(time.Time{}, id, spec) }).Err
 }
 
-// Failover replaces a partition's failed leader; see Manual.Failover.
+// Failover elects a new leader for a partition whose leader has failed. It uses probe to inspect the replicas' logs.
 func (l *Ledger) Failover(ctx context.Context, p Partition, probe Prober) (FailoverResult, error) {
 	d := l.runCommand(ctx, probe, func(id uint64) []Effect { return l.machine.Failover(time.Time{}, id, p) })
 	return d.Failover, d.Err

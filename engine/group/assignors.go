@@ -31,8 +31,8 @@ var (
 	RoundRobin Assignor = roundRobin{}
 	// Range gives each member a contiguous range of each topic's partitions.
 	Range Assignor = rangeAssignor{}
-	// CooperativeSticky moves as few partitions as balance allows. A Group that uses it revokes a partition in one
-	// generation and reassigns it in the next (KIP-429).
+	// CooperativeSticky balances the assignment while moving as few partitions as possible. A partition that moves is
+	// revoked in one rebalance and reassigned in the next (KIP-429).
 	CooperativeSticky Assignor = sticky{}
 )
 
@@ -49,8 +49,8 @@ func AssignorByName(name string) (Assignor, error) {
 	return nil, &UnknownAssignorError{Name: name}
 }
 
-// subscriptions indexes each member's topics. Adjacent members with equal subscriptions share one set, because
-// hundreds of members may subscribe to thousands of topics.
+// subscriptions holds the set of topics that each member subscribes to. To save memory in large groups, a member
+// reuses the previous member's set if their topics are the same.
 type subscriptions struct {
 	members []Subscriber
 	topics  []map[string]bool // topics[i] is the set of topics that member i subscribes to
@@ -192,8 +192,8 @@ func (s *stickyState) assignToLeastLoaded(p Partition) {
 }
 
 // balanceOnce moves one partition from its owner to a subscriber that owns at least two fewer partitions. It returns
-// false if no such move exists. It prefers to move from the most to the least loaded member, which minimizes moves.
-// Each move lowers the sum of squared loads, so repeated calls terminate.
+// false if there is no such move. To minimize the number of moves, it tries the most and least loaded members first.
+// Every move makes the assignment strictly more even, so repeated calls terminate.
 func (s *stickyState) balanceOnce() bool {
 	most, fewest := 0, 0
 	for i, has := range s.held {

@@ -79,7 +79,8 @@ func parseSubscription(data []byte) (s subscription, ok bool) {
 }
 
 // sameTopics reports whether two encoded subscriptions name the same topics. It ignores other fields, such as owned
-// partitions, which change with every rebalance. It also returns true if the metadata cannot be decoded.
+// partitions, which change with every rebalance. If either subscription cannot be decoded, it assumes that the topics
+// are the same.
 func sameTopics(a, b []byte) bool {
 	x, known := parseSubscription(a)
 	y, ok := parseSubscription(b)

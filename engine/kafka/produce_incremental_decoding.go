@@ -14,7 +14,8 @@ import (
 // batch is appended while the next is read, and its buffer is reused afterwards. If the client disconnects in the
 // middle, the batches already received stay in the log, just as if the acknowledgement had been lost.
 
-// streamingThreshold is the size from which a Produce request is streamed.
+// streamingThreshold is the minimum size in bytes of a Produce request that is decoded as it arrives, instead of being
+// buffered whole.
 const streamingThreshold = 2 << 20
 
 // shouldStream reports whether the next request, of n bytes, is a large Produce request of a supported version from an
@@ -101,7 +102,8 @@ func (c *conn) releaseBatch(records []byte, stored bool) {
 	c.inFlight.Give(min(n, maxInFlightBytes))
 }
 
-// ensureRemaining reports whether the request has n more bytes. If not, it fails the stream.
+// ensureRemaining reports whether the request has at least n unread bytes. If not, it sets p.err, which stops
+// decoding.
 func (p *produceStream) ensureRemaining(n int64) bool {
 	if p.err == nil && n > p.remaining {
 		p.err = kbin.ErrNotEnoughData
@@ -168,7 +170,7 @@ func (p *produceStream) readString() *string {
 
 // readArrayLen reads the length of an array and reserves memory for its entries.
 func (p *produceStream) readArrayLen() int64 {
-	const minEntryBytes = 6 // smallest encoding of an entry
+	const minEntryBytes = 6 // minimum encoded size of an array element (a topic or partition)
 	n := max(0, p.readLength(func() int64 { return int64(p.readInt32()) }))
 	if !p.ensureRemaining(n * minEntryBytes) {
 		return 0

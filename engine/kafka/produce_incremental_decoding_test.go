@@ -147,7 +147,7 @@ func TestBrokenLargeProduceRequests(t *testing.T) {
 		request := kmsg.NewRequestFormatter(kmsg.FormatterClientID("c"+strconv.Itoa(i))).AppendRequest(nil, withVersion(q, version), 1)
 		if i%2 == 0 {
 			request = request[:rng.IntN(len(request))]
-		} else { // corrupt the length and partition fields before a batch
+		} else { // corrupt one byte, either near the start of the request or just before a batch
 			at := 4 + rng.IntN(40)
 			if i%4 == 1 {
 				at = bytes.Index(request, q.Topics[0].Partitions[rng.IntN(6)].Records) - 1 - rng.IntN(8)

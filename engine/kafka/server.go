@@ -40,12 +40,13 @@ type Config struct {
 	TLS                  *tls.Config // nil: no TLS
 	ExternalTLS          *tls.Config // for the external listener; if nil, Config.TLS is used
 
-	// AutoCreate creates topics when clients first use them. Partitions is the default partition count; 0 means 1.
+	// AutoCreate creates topics when clients first use them.
 	AutoCreate bool
+	// Partitions is the default partition count of a new topic. Zero means 1.
 	Partitions int
 
 	MaxConnections int               // default 4096
-	Crowded        func()            // optional; called when the connection limit rejects or evicts a connection
+	Crowded        func()            // optional; called when a connection is rejected or evicted because of MaxConnections
 	MaxRequest     int64             // maximum request size in bytes; default 100 MiB
 	Memory         *admission.Memory // budget for in-flight requests and responses; default 256 MiB
 	IdleTimeout    time.Duration     // default 10 min
@@ -55,7 +56,7 @@ type Config struct {
 	RequestTimeout time.Duration // Deprecated: Use TransferTimeout.
 }
 
-// Front is the Kafka protocol server of a broker.
+// Front is a broker's Kafka front end: the server that handles Kafka protocol connections.
 type Front struct {
 	cfg         Config
 	svc         *service.Service

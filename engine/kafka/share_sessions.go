@@ -125,9 +125,10 @@ func (s *shareSessions) moveToBack(x *shareSession, served map[sharePartition]bo
 	})
 }
 
-// closeShareSessions closes the share sessions that this connection opened. A member that has since opened a session
-// on another connection may have missed this connection's last ShareFetch response, so the records in that response
-// are released for redelivery.
+// closeShareSessions closes the share sessions that this connection opened, and releases their acquired records.
+//
+// If the consumer has already reconnected, its new session stays open. Only the records in this connection's last
+// ShareFetch response are then released, because that response may have been lost.
 func (c *conn) closeShareSessions() {
 	s := &c.f.shares
 	s.mu.Lock()

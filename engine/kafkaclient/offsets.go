@@ -67,7 +67,8 @@ func (t *transport) SetOffsets(ctx context.Context, name string, offsets map[str
 	if name == "" { // an empty name is the only group name that Kafka considers invalid
 		return badRequest("the group's name is empty")
 	}
-	// Only a reset may lower a committed offset. Kafka does not enforce this, so the client does.
+	// The stream API lets a committed offset move backward only in an explicit offset reset. Kafka brokers have no such
+	// rule, so check it here.
 	if !reset {
 		was, err := t.Committed(ctx, name)
 		if err != nil {
@@ -123,7 +124,8 @@ func (t *transport) committed(ctx context.Context, name string) (map[stream.Part
 	return out, nil
 }
 
-// handleCoordinatorError converts an error from offsetsClient, and discards the client after a network error.
+// handleCoordinatorError converts the error of a group coordinator request to a Logbook error. After a network error
+// it also discards the client c, so that the next request looks up the coordinator again.
 func (t *transport) handleCoordinatorError(c *kgo.Client, err error) error {
 	if _, known := errors.AsType[*kerr.Error](err); !known {
 		t.dropOffsetsClient(c)
@@ -134,9 +136,11 @@ func (t *transport) handleCoordinatorError(c *kgo.Client, err error) error {
 	return convertError(err)
 }
 
-// Decided returns the group's stable committed offsets, retrying while a transactional commit is pending. The
-// OffsetFetch request lists the partitions explicitly. Without the list, Kafka would omit a partition whose only
-// commit is still pending.
+// Decided returns the group's committed offsets once every transaction that updates them is decided (committed or
+// aborted).
+//
+// It names each partition in the OffsetFetch request. A request for all partitions would skip a partition whose first
+// offset commit is still in an open transaction.
 func (t *transport) Decided(ctx context.Context, name string, ps []stream.Partition) (map[stream.Partition]int64, error) {
 	if len(ps) == 0 {
 		return map[stream.Partition]int64{}, nil
@@ -175,8 +179,9 @@ func (t *transport) Decided(ctx context.Context, name string, ps []stream.Partit
 	})
 }
 
-// offsetsClient returns a separate franz-go client for OffsetFetch and DescribeGroups. The transport replaces this
-// client after a network error, because franz-go would keep sending these requests to the unreachable coordinator.
+// offsetsClient returns the franz-go client reserved for OffsetFetch and DescribeGroups. It is separate so that it can
+// be replaced after a network error. Otherwise, franz-go would keep sending these requests to the unreachable
+// coordinator.
 func (t *transport) offsetsClient() (*kgo.Client, error) {
 	return t.lazyClient(&t.offsets)
 }

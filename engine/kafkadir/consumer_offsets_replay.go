@@ -17,8 +17,10 @@ type offsetReplay struct {
 }
 
 // readCommits replays a partition of __consumer_offsets into the groups map. The last record of each key wins, and a
-// tombstone deletes the offset. A transactional offset commit takes effect at its commit marker. The committing map
-// lists the producers in PrepareCommit, whose offsets take effect even if the marker is missing.
+// tombstone deletes the offset.
+//
+// Offsets written in a transaction take effect at the commit marker. If the log ends before the marker, they take
+// effect only if committing[producerID] is true, which means that the transaction is in PrepareCommit.
 func readCommits(from Partition, groups map[string]*groupState, committing map[int64]bool) error {
 	l, err := from.Open()
 	if _, empty := errors.AsType[*commitlog.NotALogError](err); empty {

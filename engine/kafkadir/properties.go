@@ -42,7 +42,7 @@ func Properties(file string) (map[string]string, error) {
 			value, err = unescape(value)
 		}
 		if err != nil {
-			return nil, fmt.Errorf("%s: line %d: %w", file, first, err)
+			return nil, fmt.Errorf("cannot parse properties file %s, line %d: %w", file, first, err)
 		}
 		out[name] = strings.TrimSpace(value)
 	}

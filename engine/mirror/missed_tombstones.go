@@ -11,16 +11,16 @@ import (
 	"logbook/engine/record"
 )
 
-// missedDeletions tracks keys that were deleted in the source but still exist in the target. This happens when
-// compaction removes a tombstone before the next run of the copy sees it. The copy writes a new tombstone for each
-// such key, so that restoring from the target does not bring the key back.
+// missedDeletions tracks keys that were deleted in the source but still exist in the target. This happens when a
+// tombstone is written and compacted away between two mirror runs. The mirror writes a replacement tombstone to the
+// target for each such key.
 //
-// Resuming and offset translation require every target record to have its own source offset. Each new tombstone
-// therefore takes the place of a source offset that compaction left empty.
+// Each target record must map to a distinct source offset, so that the mirror can resume and translate consumer
+// offsets. A replacement tombstone has no source record, so it borrows the offset of a record that compaction removed.
 type missedDeletions struct {
 	keys  map[string]int64 // maps each key to the offset of its last record in the target
 	order []string         // the keys that still need a tombstone, most recently written first
-	gap   int64            // the first source offset without a corresponding target record
+	gap   int64            // the next unused source offset, which a replacement tombstone can take
 }
 
 // findMissedDeletions finds the keys that have a value in the target and no record in the source.
@@ -49,16 +49,16 @@ func (c *partitionCopy) findMissedDeletions(ctx context.Context) error {
 		return err
 	}
 	c.deletions.keys, c.deletions.gap = keys, max(c.deletions.gap, c.targetEnd)
-	// Queue the tombstones only if source and target have a record or key in common. This protects an unrelated target
-	// topic from having all its keys deleted.
+	// If source and target have no record or key in common, the target may be an unrelated topic. Queue no tombstones in
+	// that case, because they would delete all its keys.
 	if c.matched || len(keys) < live {
 		c.deletions.order = slices.SortedFunc(maps.Keys(keys), func(a, b string) int { return cmp.Compare(keys[b], keys[a]) })
 	}
 	return nil
 }
 
-// observe is called for each record that is about to be copied. It marks the record's source offset as used, and
-// cancels any pending tombstone for its key.
+// observe must be called for each record written to the target. It marks the record's source offset as used, and
+// removes the record's key from the set of keys to delete.
 func (d *missedDeletions) observe(r record.Record) {
 	d.gap = max(d.gap, r.Offset+1)
 	if r.Key != nil {
@@ -66,9 +66,10 @@ func (d *missedDeletions) observe(r record.Record) {
 	}
 }
 
-// replayDeletions writes tombstones to the target for keys that no longer exist in the source. It writes at most one
-// for each source offset below gapEnd that compaction left empty, so that target offsets never get ahead of source
-// offsets.
+// replayDeletions writes tombstones to the target for keys that no longer exist in the source.
+//
+// The tombstones fill a gap that compaction left in the source's offsets, ending at gapEnd. A gap of three offsets
+// allows at most three tombstones, so target offsets never get ahead of source offsets.
 func (c *partitionCopy) replayDeletions(ctx context.Context, gapEnd int64) error {
 	for d := &c.deletions; d.gap < gapEnd && len(d.order) > 0; d.order = d.order[1:] {
 		if _, missed := d.keys[d.order[0]]; !missed {
@@ -84,5 +85,5 @@ func (c *partitionCopy) replayDeletions(ctx context.Context, gapEnd int64) error
 }
 
 func staleKeysError(keys int) error {
-	return fmt.Errorf("the target has %d keys that were deleted in the source; %s", keys, startOverAdvice)
+	return fmt.Errorf("the target topic still has %d keys that were deleted in the source; %s", keys, startOverAdvice)
 }

@@ -17,8 +17,8 @@ import (
 	"logbook/engine/vfs"
 )
 
-// For any mix of writes, deletions and compactions between runs of a copy, the target ends up with the same keys as
-// the source, and a consumer that resumes at a translated offset skips no record.
+// The test mirrors a compacted topic repeatedly, with random writes, deletions and compactions in between. The target
+// must end up with the same keys as the source. A consumer that switches to the target must not skip a record.
 func TestRepeatedCopiesOfACompactedTopic(t *testing.T) {
 	for seed := range uint64(8) {
 		synctest.Test(t, func(t *testing.T) {

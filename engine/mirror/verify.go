@@ -55,7 +55,7 @@ func verifyTopic(ctx context.Context, from, to *stream.Client, name string) (par
 		return 0, false, fmt.Errorf("the topic has %d partitions in the source and %d in the target; run the copy again", source.Partitions(), target.Partitions())
 	}
 	config, err := from.TopicConfig(ctx, name)
-	// Tolerate a missing DescribeConfigs permission. The source's retention is then assumed to be unlimited.
+	// If the client is not authorized to read the source topic's config, continue and assume unlimited retention.
 	if err != nil && !hasCode(err, failure.Unauthorized) {
 		return 0, false, err
 	}
@@ -100,7 +100,8 @@ func verifyPartition(ctx context.Context, from, to stream.Transport, p stream.Pa
 			return err
 		}
 	}
-	return fmt.Errorf("the source's %d records differ from the target's %d records; %s; otherwise, %s", source.Records, target.Records, copyAgain, startOverAdvice)
+	return fmt.Errorf("the partition's contents differ between the source (%d records) and the target (%d records); %s; otherwise, %s",
+		source.Records, target.Records, copyAgain, startOverAdvice)
 }
 
 const copyAgain = "if the source was written to meanwhile, stop its producers and run the copy again"
@@ -111,10 +112,10 @@ func missingRecordsError(ctx context.Context, to stream.Transport, p stream.Part
 		return err
 	}
 	if start > 0 {
-		return fmt.Errorf("the target has %d of %d records that the source has, because it deleted those below offset %d; check the target's retention; %s",
+		return fmt.Errorf("the target has %d of %d records expected: records below offset %d were deleted from the target, so check its retention settings; %s",
 			got, want, start, startOverAdvice)
 	}
-	return fmt.Errorf("the target has %d of %d records; %s", got, want, copyAgain)
+	return fmt.Errorf("the target has %d of %d records from the source, so the copy is incomplete; %s", got, want, copyAgain)
 }
 
 // verifyKeys compares the latest record of each key in both partitions.
@@ -131,7 +132,7 @@ func verifyKeys(ctx context.Context, from, to stream.Transport, p stream.Partiti
 	maps.DeleteFunc(source, func(key, value digest) bool { return target[key] == value })
 	switch {
 	case len(source) > 0:
-		return fmt.Errorf("for %d of the source's %d keys, the target lacks the latest record; %s; otherwise, %s",
+		return fmt.Errorf("the target is missing the latest value for %d of the source's %d keys; %s; otherwise, %s",
 			len(source), keys, copyAgain, startOverAdvice)
 	case len(target) > keys:
 		return staleKeysError(len(target) - keys)

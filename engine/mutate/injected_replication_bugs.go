@@ -1,7 +1,7 @@
 package main
 
-// replicationBugs are the bugs to inject into replication, failover and consumer groups. The simulator must be able to
-// find each.
+// replicationBugs are deliberate bugs for mutation testing of replication, failover and consumer groups. The cluster
+// simulator must be able to detect each of them.
 var replicationBugs = []change{
 	{"truncate-to-watermark", "truncates a new follower to its high watermark, as before KIP-101", "replica/replica.go",
 		"\t\tr.follower = &followerState{}\n\t\tr.startFetching()",

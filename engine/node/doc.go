@@ -5,13 +5,13 @@
 // A node owns these files in the data directory:
 //
 //	high-watermarks                   high watermark checkpoint
-//	appends-{0,1}.journal             shared journal; see vfs.Journal
+//	appends-{0,1}.journal             write-ahead log that lets partitions share fsyncs; see vfs.Journal
 //	topics/flights/partition-000000/  a partition's log; see package commitlog
 //
 // # Concurrency
 //
-// Each replica has an inbox for state machine events and a queue of appends. Adding to an empty one starts a goroutine
-// (Options.Go) that runs until it is empty again, so an idle replica has no goroutine and a slow one does not delay
+// Each replica has a queue of state machine events and a queue of appends. Adding to an empty queue starts a goroutine
+// (Options.Go) that runs until the queue is drained. An idle replica thus has no goroutine, and a slow one does not delay
 // the others.
 //
 // Append, Assign, Deliver and Tick only queue work. Reads, maintenance, and creating or removing replicas do their

@@ -7,23 +7,26 @@ import (
 
 // This file makes a follower copy the whole log again after a long absence.
 //
-// Compaction removes tombstones and transaction markers after delete.retention.ms. A follower that missed them and
-// resumed at its log end would keep deleted keys and open transactions forever. When a follower fetches such a range
-// (commitlog.Chunk.Purged), the leader therefore responds as if the offset were out of range. Followers of every
-// release then discard their log and start over.
+// Compaction removes tombstones and transaction markers after delete.retention.ms. A follower that never fetched them
+// would keep deleted keys and open transactions forever. So if a fetch covers offsets where such records may have been
+// removed, the leader responds that the offset is out of range. That makes the follower discard its log and start
+// over, even if it runs an older release.
 //
-// A follower that is already copying the whole log from this leader gets the range normally. In-sync followers are not
-// affected, since compaction stays below the high watermark.
+// The leader makes an exception for a follower that is already copying the whole log from it. In-sync followers are
+// not affected, since compaction stays below the high watermark.
 
 // resyncState tracks, within one leader epoch, whether a follower is copying the whole log from this leader.
 type resyncState struct {
-	seq    uint64 // sequence number of the follower's latest fetch
-	empty  bool   // the follower's log was empty at its latest fetch
-	full   bool   // the follower is copying the whole log from the start
-	purges int64  // value of Log.Purges when the copy began, to detect later removals of tombstones or transaction markers
+	seq   uint64 // sequence number of the follower's latest fetch
+	empty bool   // the follower's log was empty at its latest fetch
+	full  bool   // the follower is copying the whole log from the start
+	// purges is how many times compaction had removed tombstones or transaction markers when the follower began copying.
+	// If the log's count has grown since, the follower may have missed some.
+	purges int64
 }
 
-// recordFetch records a follower's fetch before the state machine handles it. d.mu must be held.
+// recordFetch updates a follower's resync state from its fetch request. It runs before the request is served. d.mu
+// must be held.
 func (d *replicaDriver) recordFetch(m replica.Message) {
 	c := d.resyncs[m.From]
 	if m.Kind != replica.Fetch || m.LeaderEpoch != d.machine.LeaderEpoch() || m.Seq <= c.seq {
@@ -37,8 +40,8 @@ func (d *replicaDriver) recordFetch(m replica.Message) {
 	d.resyncs[m.From] = c
 }
 
-// readForFollower reads the frames for a fetch response. resync means that the follower must discard its log and start
-// over.
+// readForFollower reads the record batches for a fetch response. resync is true if the follower must discard its log
+// and start over.
 func (d *replicaDriver) readForFollower(reply replica.Message, maxBytes int) (chunk commitlog.Chunk, resync bool, err error) {
 	d.mu.Lock()
 	c := d.resyncs[reply.To]

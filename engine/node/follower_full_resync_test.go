@@ -111,8 +111,8 @@ func TestFollowerResumesInsideCompactedRange(t *testing.T) {
 }
 
 func TestFollowerThatMissedDeletionsIsCopiedAgain(t *testing.T) {
-	// forget deletes the file in which the leader records its compaction progress. That simulates a log compacted by an
-	// earlier release or another replica.
+	// forget makes the leader forget that its log was compacted, by deleting the cleaner checkpoint file. The file is
+	// also absent if an older release or another replica did the compaction.
 	forget := func(w *pair) {
 		require.NoError(w.t, w.disks[1].Remove(w.nodes[1].Dir(p)+"/cleaned"))
 		w.restart(1)

@@ -6,10 +6,10 @@ import (
 	"logbook/engine/vfs"
 )
 
-// bulkSync limits how many replicas open, close or start an epoch concurrently, and batches their fsyncs. A broker may
-// do this for ten thousand partitions at once.
+// bulkSync batches the fsyncs of replica operations and limits how many of them run concurrently. The operations are
+// opening a log, closing it and starting a leader epoch, which a broker may do for ten thousand partitions at once.
 type bulkSync struct {
-	journal *vfs.Journal  // nil if fsyncs cannot be batched
+	journal *vfs.Journal  // write-ahead log that lets many files share one fsync; nil if unavailable
 	slots   chan struct{} // semaphore; each operation needs a few file descriptors
 	count   *atomic.Int32
 }

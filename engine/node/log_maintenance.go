@@ -22,8 +22,8 @@ func (n *Node) DeleteRecords(p Partition, below int64) (int64, error) {
 // advanceLogStart raises the log start offset. It first snapshots the producer state, which could not be rebuilt once
 // the segments are deleted.
 func advanceLogStart(l *commitlog.Log, to int64) error {
-	// Continue even if the snapshot fails, so that a corrupt segment can still be deleted. The state of that segment's
-	// producers is then lost.
+	// Ignore a failed snapshot, or a corrupt segment could never be deleted. In that case, the producer state in the
+	// deleted segments is lost.
 	_ = l.SnapshotProducers()
 	return l.AdvanceLogStart(to)
 }
@@ -32,8 +32,8 @@ func advanceLogStart(l *commitlog.Log, to int64) error {
 // start offset through replication.
 func (n *Node) Retain(p Partition, r commitlog.Retention) error {
 	_, err := n.trimLog(p, func(l *commitlog.Log, hw int64) error {
-		// Nothing may be deleted while the high watermark is 0. Return early, because Retain treats r.Below == 0 as no
-		// limit.
+		// With a high watermark of 0, no record is committed, so nothing may be deleted. Do not pass 0 to the log as the
+		// deletion limit, because there it means "unlimited".
 		if hw == 0 {
 			return nil
 		}
@@ -61,7 +61,7 @@ func (n *Node) Roll(p Partition, age time.Duration) error {
 func (n *Node) SnapshotProducers(p Partition) error {
 	d, err := n.lookupUsable(p)
 	if err != nil {
-		return nil // the replica is offline, and Node.Report already tells the controller so
+		return nil // skip an offline replica; its failure is reported to the controller separately
 	}
 	return d.checkCorruption(d.log.SnapshotProducers())
 }
@@ -78,7 +78,8 @@ func (n *Node) Compact(p Partition, tombstoneAge, age time.Duration) error {
 	stable, err := d.log.StableOffset(d.hw.Load())
 	if err == nil {
 		if d.hasFollowerBelow(stable) {
-			// Keep all tombstones while a connected follower lags. If it missed one, it would have to copy the whole log again.
+			// Keep all tombstones while a connected follower lags, because a follower that misses a tombstone must copy the
+			// whole log again.
 			tombstoneAge = math.MaxInt64
 		}
 		_, err = d.log.CompactRipe(tombstoneAge, age, stable)
@@ -104,14 +105,13 @@ func (n *Node) trimLog(p Partition, deleteFn func(l *commitlog.Log, hw int64) er
 	return start, err
 }
 
-// CatchUp makes a follower's replica catch up with its leader; see replica.CatchUp. done is
-// called, once, with the outcome.
+// CatchUp makes a follower fetch until it reaches the leader's log end offset. It calls done once with the outcome.
 //
 // Errors: any error from replica.CatchUp, *NoReplicaError, *MissingReplicaError, *CorruptReplicaError, ErrClosed.
 func (n *Node) CatchUp(p Partition, done func(error)) { n.runCommand(p, replica.Machine.CatchUp, done) }
 
-// Recover brings a follower back into the ISR; see replica.Recover. If its directory is missing, the log is recreated
-// and copied from the leader.
+// Recover makes a follower truncate any divergent records, catch up with the leader and rejoin the ISR. If the
+// partition directory is missing, the follower starts from an empty log.
 func (n *Node) Recover(p Partition, done func(error)) {
 	d, err := n.lookupDriver(p)
 	if err != nil {
@@ -157,7 +157,8 @@ func (n *Node) runCommand(p Partition, start func(replica.Machine, time.Time, ui
 	})
 }
 
-// CommandAndWait calls CatchUp or Recover and waits for the outcome.
+// CommandAndWait starts an asynchronous replica operation and blocks until it finishes or ctx is done. Pass
+// (*Node).CatchUp or (*Node).Recover as command.
 func (n *Node) CommandAndWait(ctx context.Context, p Partition, command func(*Node, Partition, func(error))) error {
 	result := make(chan error, 1)
 	command(n, p, func(err error) { result <- err })

@@ -74,15 +74,15 @@ func (n *Node) removeTopic(name string) error {
 	case err != nil:
 		return err
 	case slices.ContainsFunc(names, func(file string) bool { return !strings.HasPrefix(file, ".") }):
-		// Keep the directory, because it still holds more than hidden files such as .DS_Store.
+		// The topic directory is not empty yet, so keep it. Hidden files such as .DS_Store do not count.
 		return n.fs.SyncDir(dir)
 	}
 	defer n.dirs.forget(name)
 	return removeDir(n.fs, dir)
 }
 
-// removeDriver stops a replica, fails its pending calls with cause and closes its log. The caller must also remove its
-// checkpointed high watermark, which would be wrong for a later replica.
+// removeDriver stops the local replica of p, fails its pending calls with cause and closes its log. The caller must
+// also remove p from the high watermark checkpoint, so that a recreated replica does not inherit the old value.
 //
 // Errors: ErrClosed.
 func (n *Node) removeDriver(p Partition, cause error, closeLog func(*commitlog.Log) error) error {
@@ -105,8 +105,8 @@ func (n *Node) removeDriver(p Partition, cause error, closeLog func(*commitlog.L
 }
 
 // RemoveLeftovers deletes the files left by an interrupted topic deletion. It keeps intact logs that never held a
-// record, because they may have just been created for a new topic of the same name. On a case-insensitive file system,
-// it also keeps a directory that belongs to another topic.
+// record, because they may belong to a new topic of the same name. It does nothing if the directory belongs to another
+// topic, as with "Orders" and "orders" on a case-insensitive file system.
 func (n *Node) RemoveLeftovers(name string) error {
 	dir := filepath.Join(n.opt.Dir, TopicsDir, name)
 	if owner, err := n.dirs.owner(name); err != nil || owner != name || !n.dirs.mayExist(dir) {
@@ -145,8 +145,8 @@ func removeDir(fsys vfs.FS, dir string) error {
 	return fsys.SyncDir(filepath.Dir(dir))
 }
 
-// removeFiles recursively removes dir without an fsync. That includes files from other programs, such as thumbnail
-// folders, which would block recreating the topic.
+// removeFiles recursively removes dir without an fsync. It also removes files that other programs put there, because
+// any leftover would prevent the topic from being recreated.
 func removeFiles(fsys vfs.FS, dir string) error {
 	names, err := fsys.ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) {

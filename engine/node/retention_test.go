@@ -91,7 +91,8 @@ func TestFollowerOfALogThatStartsInsideABatch(t *testing.T) {
 	}
 	w.open(1)
 	w.assign(2, 4, 2)
-	// Recover copies the log. Ignore its result, because the fake controller never lets a replica rejoin the ISR.
+	// Make node 1 copy the leader's log. Ignore the result: Recover also tries to rejoin the ISR, which this test's fake
+	// controller never allows.
 	w.nodes[1].Recover(p, func(error) {})
 	w.run()
 	require.Equal(t, "67", w.localValues(1))

@@ -21,7 +21,7 @@ const (
 	markerCommit = 1
 )
 
-// AppendFrame encodes the marker as a batch of format 2 onto dst.
+// AppendFrame encodes the marker as a Kafka control batch (message format v2) and appends it to dst.
 func (m Marker) AppendFrame(dst []byte, at time.Time) ([]byte, error) {
 	kind := uint16(markerAbort)
 	if m.Commit {

@@ -103,7 +103,7 @@ func (s *Service) whenApplied(index uint64, deadline time.Time, fn func()) {
 	s.after(applyPoll, func() { s.whenApplied(index, deadline, fn) })
 }
 
-// applyPoll is the polling interval of whenApplied.
+// applyPoll is how often a broker checks whether it has applied a metadata change that it is waiting for.
 const applyPoll = 2 * time.Millisecond
 
 // handleCommandRequest runs a command that another broker forwarded.
@@ -123,7 +123,8 @@ func (s *Service) handleCommandRequest(from BrokerID, q CommandRequest) {
 	})
 }
 
-// toError reconstructs the error of a forwarded command. The wrapped error has the original type, but none of its field values.
+// toError converts the controller's error response back into a Go error. errors.As finds the original error type in
+// the result, but that type's fields are zero.
 func (r CommandResponse) toError() error {
 	e := &Error{Code: r.Code, Message: r.Err, Leader: r.Leader, Offset: r.Offset}
 	for _, k := range commandErrors {
@@ -134,8 +135,8 @@ func (r CommandResponse) toError() error {
 	return e
 }
 
-// commandError names an error type that the controller can return for a forwarded command. The forwarding broker
-// rebuilds the error from that name, so that its client gets the right Kafka error code.
+// commandError maps a Go error type to the name that represents it in a controller's response. A broker that forwarded
+// a command uses the name to rebuild the error, so that its client gets the right Kafka error code.
 type commandError struct {
 	name string
 	is   func(error) bool

@@ -15,7 +15,8 @@ import (
 	"logbook/engine/transaction"
 )
 
-// produceEnlisted writes one record for the transactional id "p" as a KIP-890 client does.
+// produceEnlisted adds a partition to the transaction and then writes one record to it, as a Produce request does
+// under KIP-890. The transactional ID is always "p".
 func (b *brokers) produceEnlisted(by service.Producer, p service.Partition, sequence int32, others ...service.Partition) error {
 	s := b.all[b.leader(1, p)]
 	if err := b.awaitErr("an enlistment", func(done func(error)) { s.EnlistPartition("p", by, p, slices.Values(others), done) }); err != nil {

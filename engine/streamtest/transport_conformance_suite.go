@@ -1,5 +1,5 @@
-// Package streamtest (public API) helps programs that implement stream.Transport: it is the conformance suite that the embedded,
-// Logbook-protocol and Kafka-protocol transports all pass.
+// Package streamtest (public API) is a conformance test suite for implementations of stream.Transport. The built-in
+// transports (embedded, Logbook protocol and Kafka protocol) all pass it.
 package streamtest
 
 import (
@@ -10,12 +10,13 @@ import (
 
 // Traits lists optional transport features. A transport must reject requests for a feature that it lacks.
 type Traits struct {
-	// Partitioners means that a topic can specify its partitioner. Kafka has no such setting, so its transport accepts
-	// only murmur2.
+	// Partitioners is true if the partitioner can be configured per topic. Kafka has no such topic config, so the Kafka
+	// transport accepts only murmur2.
 	Partitioners bool
 	// ShortSessions means that session timeouts below six seconds, Kafka's default minimum, are allowed.
 	ShortSessions bool
-	// SeenAtOnce means that a transaction is visible as soon as its commit returns. On Kafka there is a short delay.
+	// SeenAtOnce is true if consumers can read a transaction's records as soon as the commit call returns. On Kafka there
+	// is a short delay.
 	SeenAtOnce bool
 }
 

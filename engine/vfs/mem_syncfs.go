@@ -18,8 +18,8 @@ func (m *Mem) OpenFlusher(dir string) (Flusher, error) {
 	return &memFlusher{fs: m, dir: dir}, nil
 }
 
-// Flush syncs all files. An injected fault hits the first file: its unsynced writes are dropped and its next Sync
-// returns the error.
+// Flush syncs the given files. If a test has injected an error, Flush fails without syncing any of them. The first
+// file then loses its unsynced writes, and its next Sync returns the same error.
 func (f *memFlusher) Flush(files []File) error {
 	return f.fs.mutate(OpSync, f.dir, 0, func(injected error) error {
 		for _, file := range files {

@@ -67,8 +67,8 @@ var (
 	leads = desc("leader", "1 if this broker leads the partition.", "topic", "partition")
 )
 
-// Describe implements prometheus.Collector. It sends only one description, because the set of metrics varies with the
-// topics.
+// Describe implements prometheus.Collector. The set of metrics varies with the topics, so it describes only the
+// connection count, which is always present.
 func (collector) Describe(ch chan<- *prometheus.Desc) { ch <- connections }
 
 // collectCluster emits the equivalents of Kafka's controller metrics.

@@ -60,8 +60,9 @@ func withSecurityHeaders(next http.Handler, s server.Settings) http.Handler {
 // apiPath is the path prefix of the API.
 const apiPath = "/api/v1/"
 
-// withCSRFProtection rejects cross-site API requests, which could exploit a browser's cached credentials or network
-// position. Non-browser clients send no Origin and pass. It also enforces read-only mode.
+// withCSRFProtection rejects cross-site API requests, so that a malicious page cannot use a visitor's browser to reach
+// the broker. Non-browser clients are unaffected, because they send no Origin header. If readOnly is set, it also
+// rejects API writes.
 func withCSRFProtection(next http.Handler, readOnly bool) http.Handler {
 	protection := http.NewCrossOriginProtection()
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -21,9 +21,11 @@ var ErrConnClosed = errors.New("wire: connection closed")
 type Dialer struct {
 	Hello Hello
 	TLS   *tls.Config // nil: no TLS
-	// Silent skips the hello handshake. Only requests that need no authentication can then be sent.
+	// Silent makes the client connect without sending the initial handshake request. The connection can then carry only
+	// requests that need no authentication.
 	Silent bool
-	// MaxFrame limits the response size. The default, eight times DefaultMaxFrame, fits the largest allowed batch in any encoding.
+	// MaxFrame is the maximum response size in bytes. Zero means 8 * DefaultMaxFrame, which is enough for the largest
+	// allowed record batch.
 	MaxFrame int
 	// Dial, if set, replaces net.Dialer.DialContext.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
@@ -168,8 +170,8 @@ func (c *Conn) Probe(ctx context.Context) error {
 		c.probed = nil
 	}()
 	asked := time.Now()
-	// Wait for any write in progress. That write has its own deadline, so the probe does not need to detect a stall in
-	// it.
+	// Wait for any write in progress before sending the probe. A stuck write closes the connection by itself when its
+	// deadline, if any, expires.
 	for !c.writeMu.TryLock() {
 		select {
 		case <-ctx.Done():
@@ -205,7 +207,7 @@ func (c *Conn) Probe(ctx context.Context) error {
 	return nil
 }
 
-// probePollInterval is how often Probe retries the write lock.
+// probePollInterval is how long a liveness check waits between attempts to take the connection's write lock.
 const probePollInterval = 50 * time.Millisecond
 
 func (c *Conn) fail(err error) {
@@ -241,9 +243,10 @@ func (c *Conn) Call(ctx context.Context, kind string, request, reply any) error 
 	return c.call(ctx, kind, request, reply)
 }
 
-// call sends a request and waits for the response. Its variadic bytes are appended after the JSON. The handshake uses
-// them to send a newline, which makes an HTTP server that was dialed by mistake respond instead of waiting for more
-// input.
+// call sends a request and waits for the response.
+//
+// Any bytes in the last parameter are appended to the request's JSON. The handshake appends a newline in case the
+// address belongs to an HTTP server, which would otherwise wait for the end of the line instead of responding.
 func (c *Conn) call(ctx context.Context, kind string, request, reply any, after ...byte) error {
 	answer, id, err := c.registerCall()
 	if err != nil {

@@ -31,8 +31,8 @@ func (p *Pool) Go(f func()) {
 	next <- f
 }
 
-// Here registers a task that the caller runs on its own goroutine. Pool.Close waits until the caller calls the
-// returned function.
+// Here registers a task that runs here, on the calling goroutine, so that Close waits for it too. Call done when the
+// task finishes.
 func (p *Pool) Here() (done func()) {
 	p.wg.Add(1)
 	return p.wg.Done

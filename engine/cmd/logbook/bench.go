@@ -70,8 +70,8 @@ and Logbook brokers in LOGBOOK_BROKERS are asked for their Kafka listeners.`,
 			}
 			b.size, b.protocol = int(min(valueBytes, math.MaxInt32)), strings.ToLower(b.protocol)
 			if b.writers < 1 || b.batch < 1 || b.size < stampBytes || b.duration <= 0 || b.partitions < 1 || !(b.rate >= 0) || math.IsInf(b.rate, 0) || b.warmUp < 0 {
-				return usageError{fmt.Errorf("--writers, --batch, --partitions and --for must be positive, --size at least %d, and --rate and --warm-up not negative",
-					stampBytes)}
+				return usageError{fmt.Errorf("--writers, --batch, --partitions and --for must be positive; --size must be at least %d bytes; "+
+					"--rate and --warm-up must not be negative", stampBytes)}
 			}
 			if b.size > maxRecordBytes {
 				return usageError{fmt.Errorf("--size is %d; the maximum is %d bytes", valueBytes, maxRecordBytes)}
@@ -174,8 +174,8 @@ func (b *benchCmd) run(ctx context.Context, o *globalFlags, out, errOut io.Write
 	}
 	_ = bar.Finish()
 	for i := range results[1:] {
-		// Compute the ratio only if the first measurement completed a batch. Dividing by zero gives infinity, which JSON
-		// cannot encode.
+		// Express each throughput relative to the network baseline in results[0]. Skip this if the baseline is zero, because
+		// JSON cannot encode infinity.
 		if results[0].PerSecond > 0 {
 			results[i+1].OfRelay = results[i+1].PerSecond / results[0].PerSecond
 		}

@@ -35,8 +35,8 @@ func TestBenchUsesAddressAndCredentials(t *testing.T) {
 	}
 }
 
-// The Kafka benchmark must use the requested acks level. The test detects the level by delaying InitProducerId,
-// because the client sends that request only with acks=all.
+// The Kafka benchmark must honor --acks. Idempotence requires acks=all, so the test checks that the client sends no
+// InitProducerId request with --acks 1.
 func TestBenchKafkaAcks(t *testing.T) {
 	t.Parallel()
 	c := kafkatest.Start(t, kafkatest.Options{})

@@ -155,7 +155,7 @@ func describeInvalidValue(invalid *pflag.InvalidValueError) error {
 		return fmt.Errorf("--%s is empty%s", f.Name, emptyValueHint)
 	}
 	if _, ok := errors.AsType[*strconv.NumError](invalid); !ok {
-		return fmt.Errorf("--%s is %q: %w", f.Name, typed, errors.Unwrap(invalid))
+		return fmt.Errorf("--%s has the invalid value %q: %w", f.Name, typed, errors.Unwrap(invalid))
 	}
 	want := "an integer"
 	switch f.Value.Type() {

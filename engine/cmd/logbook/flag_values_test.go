@@ -175,7 +175,7 @@ func TestOversizedRecordStoresNothing(t *testing.T) {
 	}
 	_, _, err := run("", "topic", "create", "recent", "--set", "message.timestamp.before.max.ms=1d")
 	require.NoError(t, err)
-	// These timestamps are valid input for the CLI, so the rejection must come from the broker.
+	// The CLI accepts these timestamps, but the broker rejects them as older than the topic's one-day limit.
 	_, _, err = run("{\"ts\":1}\n{\"ts\":2}\n", "produce", "recent", "--format", "json")
 	assert.ErrorContains(t, err, "not stored: line 1 to 2")
 	assert.NotContains(t, err.Error(), "the other lines")

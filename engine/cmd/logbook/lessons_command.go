@@ -58,7 +58,8 @@ const lessonsProgram = "tutorials/track/cmd/lessons"
 func runLessons(cmd *cobra.Command, dir string, json bool, args ...string) error {
 	failed := exitFailed
 	if len(args) > 0 && args[0] == "judge" {
-		failed = exitUsage // when grading, exit code 1 means a wrong solution, so other failures exit with 2
+		// "logbook lessons judge" reserves exit code 1 for a wrong exercise solution, so any other failure exits with 2.
+		failed = exitUsage
 	}
 	root, err := findCheckout(dir)
 	if err != nil {
@@ -84,9 +85,11 @@ func runLessons(cmd *cobra.Command, dir string, json bool, args ...string) error
 	case !ok:
 		return err
 	case output.Len() == 0:
-		// The lessons program failed without an error message, which means that its standard output was closed.
+		// The subprocess normally explains a failure on stderr. Treat a silent failure as a broken stdout pipe, as in
+		// "logbook lessons | head".
 		return syscall.EPIPE
 	}
+	// Pass on the subprocess's own error message and exit code.
 	return &hintedError{errors.New(strings.TrimSpace(output.String())), ended.ExitCode(), ""}
 }
 

@@ -12,9 +12,11 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The CLI builds the lessons program from the checkout, wherever the binary is installed.
+// "logbook lessons" builds and runs the tutorial tool from a source checkout, even if the logbook binary is installed
+// elsewhere.
 func TestLessonsCommand(t *testing.T) {
-	// Copy the checkout, so that the result does not depend on the user's exercise solutions in the "mine" directory.
+	// Use a temporary copy of the tutorials, so that exercises solved in the developer's checkout do not affect the
+	// result.
 	project := t.TempDir()
 	require.NoError(t, os.CopyFS(filepath.Join(project, "tutorials"), os.DirFS("../../../tutorials")))
 	module, err := os.ReadFile("../../../go.mod")
@@ -35,8 +37,8 @@ func TestLessonsCommand(t *testing.T) {
 	assert.Contains(t, errOut, "adds nothing to your system")
 }
 
-// The logbook-lessons launcher accepts its directory and flags in any order, and rejects arguments that it would
-// ignore.
+// The Python command logbook-lessons accepts its directory argument and flags in any order. It reports unused
+// arguments as errors.
 func TestLessonsLauncherArguments(t *testing.T) {
 	python, err := exec.LookPath("python3")
 	if err != nil {

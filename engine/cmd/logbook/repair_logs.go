@@ -114,8 +114,8 @@ func findLogDirs(dir string) ([]string, error) {
 	return dirs, err
 }
 
-// applyRepair repairs a log. It refuses to leave a gap in the metadata log, because replaying that log could then
-// produce the wrong leaders.
+// applyRepair repairs a log. It refuses a repair that would drop records from the cluster metadata log, because the
+// remaining records could name the wrong partition leaders.
 func applyRepair(r *commitlog.Repair) error {
 	if len(r.Lost) > 0 && filepath.Base(r.Dir) == metadata.LogName {
 		return fmt.Errorf("%s: metadata records %d to %d are corrupt and cannot be skipped; "+

@@ -21,8 +21,8 @@ func flagName(variable string) string {
 	return strings.ReplaceAll(strings.ToLower(strings.TrimPrefix(variable, "LOGBOOK_")), "_", "-")
 }
 
-// expandBooleanFlags rewrites a boolean setting without a value, such as --web-read-only, to --web-read-only=true.
-// The settings cannot be pflag booleans, because those would reject the form "--web-read-only false".
+// expandBooleanFlags rewrites a bare boolean flag such as --web-read-only to --web-read-only=true. These flags are
+// declared as strings, because a pflag boolean does not accept a separate value, as in "--web-read-only false".
 func expandBooleanFlags(root *cobra.Command, args []string) []string {
 	if cmd, _, err := root.Find(args); err != nil || cmd.Name() != "serve" {
 		return args
@@ -134,7 +134,7 @@ func loadSettings(flags *pflag.FlagSet) (server.Settings, error) {
 		if slices.Contains(fileVariables, variable) {
 			path, err := expandHome(value)
 			if err != nil {
-				problems = append(problems, fmt.Errorf("%s: %w", variable, err))
+				problems = append(problems, fmt.Errorf("invalid value for %s: %w", variable, err))
 			}
 			value = path
 		}

@@ -12,8 +12,8 @@ import (
 	"logbook/engine/topic"
 )
 
-// Record keys in the journal, the on-disk log of Raft state. On replay, the last identity record and the last hard
-// state record win, and a Raft entry replaces all entries from its index onward.
+// These keys identify the record types in the on-disk Raft log. On replay, a record with keyIdentity or keyState
+// replaces the previous one with that key. A Raft entry replaces all entries from its index onward.
 const (
 	keyIdentity = "identity"
 	keyState    = "state"
@@ -21,15 +21,18 @@ const (
 	keySnapshot = "snapshot"
 )
 
-// identity is a member's persistent Raft id, broker epoch and cluster membership.
+// identity is what a broker stores about itself in the Raft log: its Raft node ID, its broker epoch and the cluster
+// that it belongs to.
 type identity struct {
 	Member  uint64   `json:"member"`
-	Life    uint64   `json:"life"`             // the latest broker epoch
+	Life    uint64   `json:"life"`             // broker epoch, which increases with each restart
 	Cluster topic.ID `json:"cluster,omitzero"` // zero until the broker joins a cluster
 	Voters  []uint64 `json:"voters,omitempty"` // the initial voters
 	// Learners are the initial non-voting members.
 	Learners []uint64 `json:"learners,omitempty"`
-	Forming  bool     `json:"forming,omitempty"` // this broker generated the cluster id, and waits for all others to confirm it
+	// Forming is true while this broker is forming a new cluster: it has generated the cluster ID and is waiting for all
+	// other brokers to confirm it.
+	Forming bool `json:"forming,omitempty"`
 }
 
 // formed reports whether the member belongs to a cluster, and may vote in it.
@@ -126,7 +129,7 @@ func (s *journalState) applyRecord(r record.Record) error {
 			return err
 		}
 		s.snapshot = raftpb.Snapshot{Data: snap.Image, Metadata: raftpb.SnapshotMetadata{Index: snap.Index, Term: snap.Term, ConfState: snap.Conf}}
-		// The snapshot replaces all Raft entries loaded so far. Entries newer than the snapshot are stored after it.
+		// Discard the entries loaded so far. Any that the snapshot does not cover appear again later in the file.
 		s.entries = nil
 		return nil
 	}
@@ -188,11 +191,11 @@ func (m *storage) entriesAfter(after uint64) ([]raftpb.Entry, error) {
 	return m.Entries(after+1, last+1, 1<<62)
 }
 
-// encodeImage encodes an image as snapshot data.
+// encodeImage serializes the cluster metadata for a Raft snapshot.
 func encodeImage(image *metadata.Image) []byte {
 	data, err := json.Marshal(image.Records())
 	if err != nil {
-		panic(fmt.Sprintf("quorum: encoding an image: %v", err)) // records always marshal
+		panic(fmt.Sprintf("quorum: encoding the metadata snapshot: %v", err)) // unreachable: metadata records always encode as JSON
 	}
 	return data
 }

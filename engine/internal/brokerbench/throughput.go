@@ -99,7 +99,8 @@ func consume(consumers int) measurement {
 					return 0, err
 				}
 				defer c.Close()
-				defer c.RemoveConsumePartitions(map[string][]int32{topic: {0}}) // otherwise a pending partition assignment races with Close
+				// Unassign the partition before closing the client, so that Close does not race with an assignment in progress.
+				defer c.RemoveConsumePartitions(map[string][]int32{topic: {0}})
 				return readRepeatedly(c, deadline, func() (kgo.Fetches, error) { return c.PollFetches(ctx), nil })
 			})
 			return err

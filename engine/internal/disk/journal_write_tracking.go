@@ -5,15 +5,17 @@ import (
 	"slices"
 )
 
-// journalFile is an open file whose writes the Journal tracks.
+// journalFile wraps an open file and tracks its unsynced writes, so that they can be copied to the shared write-ahead
+// journal.
 type journalFile struct {
 	File
 	journal *Journal
 	tracked *trackedFile
 }
 
-// revokeIfJournaled must be called before modifying the file at or after the byte position pos. It cancels the file's
-// journal entries if replaying them could undo the change.
+// revokeIfJournaled must be called before writing or truncating the file at byte position pos. If the write-ahead
+// journal holds data from pos onward, crash recovery would restore that old data. To prevent this, it fsyncs the file
+// and invalidates the file's journal entries.
 func (f *journalFile) revokeIfJournaled(pos int64) error {
 	t := f.tracked
 	t.mu.Lock()
@@ -66,14 +68,16 @@ func (t *trackedFile) markClean() {
 	}
 }
 
-// errTooLarge tells Flush to sync the data files directly instead of copying their writes to the journal.
+// errTooLarge means that the unsynced writes do not fit in one record of the write-ahead journal. The caller then
+// syncs the data files directly.
 var errTooLarge = errors.New("the write is too large for the write-ahead journal")
 
-// unlinkCheckInterval is the number of flushes between checks that a file has not been unlinked.
+// unlinkCheckInterval is how often, counted in flushes, to check whether an open file has been deleted.
 const unlinkCheckInterval = 16
 
-// appendDirtyRange adds the file's unsynced bytes, if any, to the journal record being built. It returns the extended
-// record and the position in the file at which those bytes end, or errTooLarge if the record would exceed maxBytes.
+// appendDirtyRange appends the file's unsynced bytes, if any, to a record for the write-ahead journal. It returns the
+// extended record and the file position where those bytes end. It fails with errTooLarge if the record would exceed
+// maxBytes.
 func (f *journalFile) appendDirtyRange(record []byte, maxBytes int) (_ []byte, to int64, err error) {
 	t := f.tracked
 	t.mu.Lock()
@@ -88,7 +92,8 @@ func (f *journalFile) appendDirtyRange(record []byte, maxBytes int) (_ []byte, t
 	t.flushes++
 	switch stateOf(f.File, t.flushes%unlinkCheckInterval == 1) {
 	case Removed:
-		return record, 0, errors.ErrUnsupported // make the caller fall back to Sync, which reports that the file was deleted
+		// The file was deleted. ErrUnsupported makes the caller sync the file directly, which then reports the deletion.
+		return record, 0, errors.ErrUnsupported
 	case Durable:
 		t.markClean()
 		t.needsCheckpoint = false
@@ -118,7 +123,8 @@ func (f *journalFile) Truncate(size int64) error {
 	defer t.mu.Unlock()
 	t.writes++
 	if t.to > size {
-		// Shrink the dirty range and drop its in-memory copy. Flush then reads the remaining bytes from the file.
+		// Clip the range of unsynced bytes to the new file size, and discard the cached copy of them. The next flush reads
+		// them from the file instead.
 		t.from, t.to, t.data = min(t.from, size), size, nil
 	}
 	return nil
@@ -154,5 +160,5 @@ func (f *journalFile) View(from, to int64, fn func([]byte)) bool {
 	return View(f.File, from, to, fn)
 }
 
-// Section implements SectionOpener.
+// Section returns a byte range of the underlying file for sendfile.
 func (f *journalFile) Section(at, size int64) *Section { return OpenSection(f.File, at, size) }

@@ -19,8 +19,8 @@ import (
 	"logbook/engine/service"
 )
 
-// flight pairs an in-flight message of the simulated network with its display data. Messages whose display Class is
-// empty are not drawn.
+// flight is a message in transit on the simulated network, together with the data used to animate it. The message is
+// hidden if shown.Class is empty.
 type flight struct {
 	message *stage.Message
 	shown   animation.Message
@@ -52,8 +52,8 @@ func (s *Session) sampleMessages() {
 	s.flights = slices.DeleteFunc(s.flights, func(f *flight) bool { return !slices.Contains(current, f.message) })
 }
 
-// messageAction returns the script action that holds, releases or drops the message with the given ID in the
-// recording.
+// messageAction builds the playground script command that holds, releases or drops an in-flight message, as selected
+// by verb. The id identifies the message in the animation.
 func (s *Session) messageAction(verb string, id int) (string, error) {
 	for _, f := range s.flights {
 		if m := f.message; f.shown.ID == id && !m.Dropped {
