@@ -35,8 +35,8 @@ const backgroundTopic, backgroundGroup = "background", "background"
 
 func backgroundName(i int) string { return fmt.Sprintf("background-%d", i) }
 
-// start creates the background topics, commits offsets for the idle consumer groups, and starts the one group that
-// consumes.
+// start creates the background topics, commits offsets for the idle consumer groups, and starts the consumers of the
+// active group.
 func (c *backgroundLoad) start(ctx context.Context, t *cluster) error {
 	k, err := kgo.NewClient(kgo.SeedBrokers(t.addresses(1)...), kgo.MetadataMinAge(100*time.Millisecond), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	if err != nil {
@@ -95,7 +95,7 @@ func (c *backgroundLoad) committed(i int) kadm.Offsets {
 	return o
 }
 
-// eachGroup calls fn with the index of each idle consumer group, several at a time.
+// eachGroup calls fn concurrently for each idle consumer group, passing the group's index.
 func (c *backgroundLoad) eachGroup(fn func(i int) error) error {
 	return schedule.Each(c.groups, 16, fn)
 }
@@ -114,7 +114,7 @@ func (c *backgroundLoad) verify(ctx context.Context) error {
 		}
 		c.committed(i).Each(func(o kadm.Offset) {
 			if f, ok := found.Lookup(o.Topic, o.Partition); !ok || f.At != o.At {
-				err = fmt.Errorf("%s committed offset %d, but the broker returns %d", backgroundName(i), o.At, f.At)
+				err = fmt.Errorf("group %s committed offset %d, but OffsetFetch returns %d", backgroundName(i), o.At, f.At)
 			}
 		})
 		return err
@@ -136,7 +136,7 @@ func (c *backgroundLoad) verify(ctx context.Context) error {
 	fmt.Printf("background load of %d topics, %d groups and %d members: the members read %d of %d partitions\n",
 		c.topics, c.groups, c.members, count(), c.members+1)
 	if count() <= c.members {
-		failed = errors.Join(failed, fmt.Errorf("the members of %s read only %d of %d partitions", backgroundGroup, count(), c.members+1))
+		failed = errors.Join(failed, fmt.Errorf("consumer group %s read only %d of %d partitions before the timeout", backgroundGroup, count(), c.members+1))
 	}
 	return failed
 }

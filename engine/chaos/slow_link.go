@@ -16,7 +16,8 @@ func (t *cluster) slowDown(i int) string {
 	t.proxy.slow.Store(int32(i + 1))
 	defer t.proxy.slow.Store(0)
 	what := fmt.Sprintf("broker %d is behind a delay of %s", i+1, slowDelay)
-	time.Sleep(4 * slowDelay) // wait until leadership has moved off the slow broker and its earlier fetches have completed
+	// Let the delay take effect: leadership moves to other brokers, and fetches that were already in flight complete.
+	time.Sleep(4 * slowDelay)
 	c, err := client.New(client.Options{Brokers: t.addresses(0)})
 	if err != nil {
 		t.problems = append(t.problems, err)
@@ -45,6 +46,7 @@ func (t *cluster) slowDown(i int) string {
 			return what
 		}
 	}
-	t.problems = append(t.problems, fmt.Errorf("replication stalled: %s, and its log stayed at offset %d for %s", what, first, recoveryTimeout))
+	t.problems = append(t.problems,
+		fmt.Errorf("broker %d stopped replicating with a network delay of %s: its log end offset stayed at %d for %s", i+1, slowDelay, first, recoveryTimeout))
 	return what
 }

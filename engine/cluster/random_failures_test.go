@@ -30,8 +30,9 @@ var (
 	seed  = flag.Uint64("seed", 1, "first seed")
 )
 
-// TestRandomHistories runs random sends, stops, starts, failovers, recoveries, catch-ups, disk faults and power
-// failures on 3 to 5 brokers, and compares the cluster with a model after every step. A failing history is minimized.
+// TestRandomHistories runs random sequences of writes, restarts, failovers, replica recoveries, disk faults and power
+// failures on 3 to 5 brokers. After every step, the in-sync replicas must match the leader and hold all acknowledged
+// records. A failing sequence is minimized.
 //
 //	go test -tags exhaustive -run TestRandomHistories ./engine/cluster -seeds 10000
 //	go test -tags exhaustive -run TestRandomHistories ./engine/cluster -seeds 1 -seed 4711
@@ -264,7 +265,8 @@ func (h *history) failover(ctx context.Context) error {
 	return nil
 }
 
-// check compares the cluster with the model.
+// check verifies that each running in-sync replica has all acknowledged records, and that its log is a prefix of the
+// leader's.
 func (h *history) check() error {
 	a, err := h.Assignment(flights0)
 	if err != nil {

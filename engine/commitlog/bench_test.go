@@ -144,8 +144,8 @@ func (g *rawGroup) write(f *os.File, frame []byte) (err error) {
 	return err
 }
 
-// Measures 64 writers spread over 1, 4, 16 and 64 logs that share group commits, with and without a shared write-ahead
-// journal.
+// Measures group commit across logs: 64 writers append to 1, 4, 16 or 64 logs. Each case runs with and without a
+// write-ahead log that all the logs share.
 func BenchmarkSharedCommitter(b *testing.B) {
 	for _, journal := range []bool{false, true} {
 		for _, n := range []int{1, 4, 16, 64} {
@@ -288,7 +288,8 @@ func checksumSegments(b *testing.B, dir string, size int64) {
 	}
 }
 
-// Random reads among a million records. The baseline is one pread; the log must also verify the record's whole batch.
+// Measures reading one random record out of a million, against a single pread as the baseline. Unlike the baseline,
+// the log also verifies the checksum of the record's batch.
 func BenchmarkPointRead(b *testing.B) {
 	const n = 1_000_000
 	for _, size := range []int{1, 1000} {

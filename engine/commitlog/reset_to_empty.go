@@ -6,11 +6,10 @@ import (
 )
 
 // Reset deletes all records and leader epochs and sets the log start and end offsets to offset. A follower uses it
-// when the leader no longer has the records that it needs next.
+// after falling behind the leader's log start offset. Reset is crash-safe, and blocks appends while it runs.
 //
-// Like Truncate, it is crash-safe and blocks appends.
-//
-// Errors: *OffsetOutOfRangeError (negative offset), ErrClosed, *PoisonedError. An I/O error poisons the log.
+// Errors: *OffsetOutOfRangeError (negative offset), ErrClosed, *PoisonedError. After an I/O error, the log rejects
+// writes until it is reopened.
 func (l *Log) Reset(offset int64) error {
 	l.writeMu.Lock()
 	defer l.writeMu.Unlock()
@@ -48,7 +47,7 @@ func (l *Log) reset(to int64) error {
 	l.truncations++
 	l.invalidateTransactions()
 	l.producers.reset(producerTable{})
-	// Switch readers to the empty log before deleting files, so that they do not report the missing segments as
+	// Switch readers to the empty log first. A reader still using the old segments would mistake the cleanup below for
 	// corruption.
 	l.publishView()
 	l.epochs.Store(&[]EpochStart{})
@@ -59,15 +58,14 @@ func (l *Log) reset(to int64) error {
 	return l.writeCheckpoint(nil)
 }
 
-// resetFiles removes every segment and creates an empty one at baseOffset. The checkpoint already records the reset,
-// so it is safe to repeat after a crash.
+// resetFiles removes every segment and creates an empty one at baseOffset. The caller must first record the reset in
+// the checkpoint file, so that recovery can run resetFiles again after a crash.
 func (l *Log) resetFiles(baseOffset int64) (*segment, error) {
 	bases, err := l.listSegments()
 	if err != nil {
 		return nil, err
 	}
-	// Move the sync mark (last fsynced position) first, so that it never covers deleted data. The new segment is created
-	// last, because an old one may have the same name.
+	// Update the recorded fsync position before deleting the segments, so that it never refers to deleted data.
 	if err := l.sync.mark.write(syncMark{segment: baseOffset, next: baseOffset, unsyncedTail: l.allowsUnsyncedTail()}, true); err != nil {
 		return nil, err
 	}
@@ -82,6 +80,7 @@ func (l *Log) resetFiles(baseOffset int64) (*segment, error) {
 	if err := l.fs.SyncDir(l.dir); err != nil {
 		return nil, err
 	}
+	// Create the new segment last, because an old one may have had the same file name.
 	return l.createSegment(baseOffset)
 }
 

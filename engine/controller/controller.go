@@ -1,16 +1,18 @@
 // Package controller (teaching API) elects partition leaders and manages cluster metadata.
 //
-// Each broker runs a controller, a state machine without I/O, clocks or goroutines. Its inputs are messages, ticks,
-// ISR proposals, commands and storage results; its outputs are effects, which the calling code (the driver) performs
-// in order.
+// Each broker runs a controller, which is a state machine without I/O, clocks or goroutines. The broker passes it
+// messages, timer ticks, ISR proposals, admin commands and the results of disk writes. The controller returns effects:
+// actions, such as sending a message, that the broker must perform in order.
 //
-// The controller's main output is a partition's replica.Assignment: leader, leader epoch, replicas and ISR. Every
-// change increases the assignment's version, and every election its leader epoch. A leader may propose an ISR change,
-// which takes effect only when the controller commits it.
+// The controller decides each partition's leader, leader epoch, replicas and ISR (a replica.Assignment). Every change
+// increases the assignment's version, and every election increases the leader epoch. A leader may propose an ISR
+// change, which takes effect only when the controller commits it.
 //
-// There are three implementations. With Manual, one broker owns the metadata log and failover is a
-// command. With FirstAlive, each broker elects leaders locally, without consensus. Package quorum
-// replicates the metadata log with Raft, like Kafka's KRaft.
+// There are three implementations:
+//
+//   - Package quorum replicates the metadata log with Raft, like Kafka's KRaft.
+//   - Manual keeps the metadata log on one broker, and an administrator triggers each failover.
+//   - FirstAlive lets each broker elect leaders on its own, without consensus.
 package controller
 
 import (
@@ -51,8 +53,8 @@ type Machine interface {
 	CreateTopic(now time.Time, id uint64, spec TopicSpec) []Effect
 	ChangeTopic(now time.Time, id uint64, change TopicChange) []Effect
 	Failover(now time.Time, id uint64, p Partition) []Effect
-	// Change calls the given function with the latest metadata image and commits the records that it returns. It suits
-	// changes that need no preparation on the brokers, such as setting a password.
+	// Change makes a generic metadata change. It calls make with the latest metadata image and commits the returned
+	// records. Use it when brokers need not create anything first, for example to set a password.
 	Change(now time.Time, id uint64, make func(*metadata.Image) ([]metadata.Record, error)) []Effect
 	// Reassign starts a partition reassignment, or cancels the current one if the replica list is empty. The command
 	// completes (with a Done effect) as soon as the reassignment has started.
@@ -61,14 +63,15 @@ type Machine interface {
 	// follows when the change is applied.
 	ChangeMember(now time.Time, id uint64, change MemberChange) []Effect
 
-	// Leave starts a controlled shutdown, which moves leadership to other brokers if elections are automatic. Left
-	// reports whether it is complete.
+	// Leave starts a controlled shutdown of this broker. A controller that elects leaders automatically moves the
+	// broker's leaderships elsewhere.
 	Leave(now time.Time) []Effect
+	// Left reports whether this broker's controlled shutdown is complete.
 	Left() bool
 
-	// The broker calls Persisted when a metadata write has finished, and ReplicasMade when it has created the requested
-	// replica logs.
+	// Persisted tells the controller that the metadata write it requested has finished.
 	Persisted(now time.Time, err error) []Effect
+	// ReplicasMade tells the controller that the broker has finished creating the requested partition logs.
 	ReplicasMade(now time.Time, id uint64, err error) []Effect
 
 	// Image returns this broker's view of the cluster metadata.
@@ -91,9 +94,9 @@ type TopicSpec struct {
 	Replication int
 	Partitioner string
 	Settings    topic.Settings
-	Replicas    Replicas // explicit replica assignment; overrides Replication
-	// Copied is true if Settings were copied from another cluster. flush.messages and flush.ms are then stored but
-	// ignored, so that a migration cannot weaken durability.
+	Replicas    Replicas // explicit replica assignment; overrides the replication factor
+	// Copied is true if the topic's settings were copied from another cluster. In that case flush.messages and flush.ms
+	// are stored but not applied. Logbook fsyncs every write by default, so applying them could weaken durability.
 	Copied bool
 }
 
@@ -101,21 +104,23 @@ type TopicSpec struct {
 type Effect interface{ effect() }
 
 type (
-	// Send delivers a message, possibly to this broker itself.
+	// Send asks the broker to send a message. The recipient may be the broker itself.
 	Send struct {
 		To      replica.BrokerID
 		Message Message
 	}
-	// Persist asks the broker to store records atomically and then call Machine.Persisted. At most one write is
-	// outstanding.
+	// Persist asks the broker to write metadata records to disk atomically, and to call the controller's Persisted method
+	// when done. At most one write is in flight.
 	Persist struct {
 		Records []metadata.Record
-		// Journal is used instead of Records by a controller that stores its own record format, such as Raft state. The
-		// records are appended to the metadata log, or replace its contents if Whole is true.
+		// Journal holds records that the controller has already encoded, such as Raft state. It is an alternative to the
+		// Records field.
 		Journal []record.Record
-		Whole   bool
+		// Whole is true if the encoded records (Journal) replace the whole metadata log instead of being appended to it.
+		Whole bool
 	}
-	// Decide passes a partition's new leader and ISR to the local replica, opening the replica first if necessary.
+	// Decide tells the local replica of a partition which leader and ISR the controller has decided on, like Kafka's
+	// LeaderAndIsr request. The broker opens the replica first if necessary.
 	Decide struct {
 		Partition  Partition
 		Assignment replica.Assignment
@@ -128,28 +133,27 @@ type (
 		Unsure    bool
 	}
 	// MakeReplicas asks the broker to create the local logs of new partitions, before the partitions are committed to the
-	// metadata log. The broker reports the result with Machine.ReplicasMade.
-	//
-	// Version is the version of the topic's metadata that adds these partitions, or 0 if unknown. The broker uses it when
-	// it already has the partitions:
-	//
-	//   - Partitions of an older version belong to a deleted topic. The broker waits for their removal.
-	//   - Partitions of the same version come from a concurrent request. The broker reports a BusyError.
+	// metadata log. The broker reports the result by calling the controller's ReplicasMade method.
 	MakeReplicas struct {
 		ID         uint64
 		Topic      string
 		Partitions []int
-		Version    int64
+		// Version is the topic's metadata version once these partitions are added, or 0 if unknown. If the logs already
+		// exist, the broker compares versions to learn why:
+		//
+		//   - Logs with an older version are left over from a deleted topic, so the broker waits for their removal.
+		//   - Logs with the same version were created by a concurrent request, so the broker reports a BusyError.
+		Version int64
 	}
-	// RemoveReplicas deletes local replicas, and must complete before any later MakeReplicas. Moved is true for a
-	// reassignment and false for a topic deletion.
+	// RemoveReplicas asks the broker to delete local replicas. The deletion must finish before the broker carries out any
+	// later request to create replicas.
 	RemoveReplicas struct {
 		Topic      string
 		Partitions []int
-		Moved      bool
+		Moved      bool // true if the partitions were reassigned to other brokers, false if the topic was deleted
 	}
-	// Remake asks the broker to replace a corrupt or missing replica with an empty one, which then replicates from the
-	// leader. The old files are quarantined. The controller requests this only if the leader has all committed records.
+	// Remake asks the broker to rebuild a corrupt or missing replica: move the old files aside, create an empty log, and
+	// replicate from the leader. The controller requests this only if the leader has all committed records.
 	Remake struct {
 		Partition  Partition
 		Assignment replica.Assignment
@@ -157,7 +161,8 @@ type (
 	// Lease lets the broker act as a partition leader until the given time. After that, the controller may elect other
 	// leaders. A broker that has never received a Lease may lead indefinitely.
 	Lease struct{ Until time.Time }
-	// Silent tells the local broker that a peer is unresponsive, so that it can fail requests to that peer early.
+	// Silent tells the local broker that a peer has stopped responding. The broker can then fail its requests to that
+	// peer without waiting for a timeout.
 	Silent struct {
 		Peer replica.BrokerID
 		Why  string
@@ -201,7 +206,8 @@ type Report struct {
 	Err                          error // why the replica cannot lead: it is unreachable or corrupt
 }
 
-// Prober gives the in-process controller (Ledger) synchronous access to the replicas' logs during a failover.
+// Prober lets a controller inspect the replicas' logs during a failover. Its calls block, and it is used when the
+// whole cluster runs in one process.
 type Prober interface {
 	Report(ctx context.Context, p Partition, id replica.BrokerID) Report
 	// FrameDigests returns the hashes of up to n record batches in a replica's log, starting at the given offset.

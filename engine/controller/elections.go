@@ -18,7 +18,7 @@ type Election struct {
 	Unclean bool `json:"unclean,omitempty"`
 }
 
-// Records returns the metadata records for the election.
+// Records elects a leader and returns the metadata records that put the result into effect.
 //
 // Errors: *UnknownPartitionError, *LeaderStillAvailableError (no election is needed), *PreferredLeaderError,
 // *NoEligibleReplicaError.

@@ -210,7 +210,8 @@ func ruleOf(x kmsg.CreateACLsRequestCreation) metadata.Rule {
 			Deny: x.PermissionType == kmsg.ACLPermissionTypeDeny,
 		},
 	}
-	// An invalid pattern type or permission type clears the rule's resource kind, so that validation rejects the rule.
+	// A Rule cannot represent an invalid pattern type or permission type. Mark the rule as invalid by clearing r.Kind, so
+	// that validation rejects it later.
 	if x.ResourcePatternType != kmsg.ACLResourcePatternTypeLiteral && !r.Prefix || x.PermissionType != kmsg.ACLPermissionTypeAllow && !r.Deny {
 		r.Kind = ""
 	}

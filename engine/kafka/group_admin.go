@@ -98,8 +98,7 @@ func (c *conn) handleListGroups(q *kmsg.ListGroupsRequest) *kmsg.ListGroupsRespo
 		}
 		r.Groups = append(r.Groups, rg)
 	}
-	// The list is incomplete while any of this coordinator's groups are not loaded, so the response also carries an
-	// error.
+	// If the coordinator has not loaded all its groups, set an error code to tell the client that the list is incomplete.
 	if err := c.f.svc.GroupsReady(); err != nil {
 		r.ErrorCode = coordinatorErrorCode(err)
 	}

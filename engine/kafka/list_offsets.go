@@ -25,11 +25,10 @@ func (c *conn) handleListOffsets(q *kmsg.ListOffsetsRequest) *kmsg.ListOffsetsRe
 		for _, p := range t.Partitions {
 			named[p.Partition]++
 		}
-		// A partition that the request lists more than once gets a single INVALID_REQUEST result. Its count is then set to
-		// 0, which skips its remaining entries.
+		// A partition that the request lists more than once gets a single INVALID_REQUEST result.
 		for _, p := range t.Partitions {
 			if named[p.Partition] == 0 {
-				continue
+				continue // a duplicate of a partition that was already rejected
 			}
 			rp := kmsg.NewListOffsetsResponseTopicPartition()
 			rp.Partition, rp.Offset, rp.Timestamp, rp.LeaderEpoch = p.Partition, -1, -1, -1

@@ -21,7 +21,7 @@ type produceRequest struct {
 	c     *conn
 	reply func(kmsg.Response, error)
 	q     *kmsg.ProduceRequest // has no Topics if the request is large and decoded incrementally
-	body  []byte               // buffer that holds all batches; nil if the request is decoded incrementally
+	body  []byte               // the raw request; nil for a large request that is decoded while it is being read
 
 	mu sync.Mutex
 	r  *kmsg.ProduceResponse
@@ -62,7 +62,7 @@ func (c *conn) handleProduce(q *kmsg.ProduceRequest, body []byte, throttleMillis
 // produceTopic is a topic of a Produce request.
 type produceTopic struct {
 	name  string
-	index int   // index in the response
+	index int   // position of this topic in the response's topic list
 	err   error // if not nil, every batch for this topic fails with this error
 }
 

@@ -91,8 +91,8 @@ func TestConcurrentRandomRequests(t *testing.T) {
 	defer cancel()
 	var mu sync.Mutex
 	successful, refused := map[string]int{}, map[string]map[string]int{} // successes by request type, and failures by request type and error
-	// finished reports whether the clients can stop: either the minimum run time has passed and every request type has
-	// succeeded once, or the test has timed out.
+	// finished reports whether the clients can stop. They run for at least five seconds, and then until every request
+	// type has succeeded once or the test times out.
 	finished := func() bool {
 		mu.Lock()
 		defer mu.Unlock()

@@ -5,11 +5,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// JoinGroup and SyncGroup requests can be as large as Produce requests, because applications store their own state in
-// subscriptions and assignments. Decoding does not copy those bytes, so the memory estimate is based on the number of
-// array entries.
+// This file estimates the memory needed to decode a request. JoinGroup and SyncGroup requests can be very large,
+// because applications embed their own state in subscriptions and assignments. Decoding does not copy that state, so
+// the estimate counts array entries instead of bytes.
 
-// mayBeLarge reports whether requests with this API key may exceed maxSmallRequest.
+// mayBeLarge reports whether requests with this API key are exempt from the size limit for ordinary requests.
 func mayBeLarge(key int16) bool {
 	k := kmsg.Key(key)
 	return k == kmsg.Produce || k == kmsg.JoinGroup || k == kmsg.SyncGroup

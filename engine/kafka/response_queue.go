@@ -81,8 +81,8 @@ func (r *responseQueue) write(s *pendingResponse) error {
 	return r.failed
 }
 
-// writeAsync marks a response as ready and never blocks. With inline set, it tries a non-blocking write before
-// starting a goroutine.
+// writeAsync marks a response as ready and sends it without blocking the caller. If inline is true, it first tries a
+// non-blocking write on the calling goroutine. A new goroutine writes whatever remains.
 func (r *responseQueue) writeAsync(s *pendingResponse, inline bool) {
 	if !r.markComplete(s) {
 		return
@@ -120,8 +120,8 @@ func (r *responseQueue) writeLoop() {
 	}
 }
 
-// send writes one response, and flushes if it is the last one that is ready. queuedBytes is the total size of the
-// unwritten responses.
+// send writes one response to the connection, and flushes if last is true. queuedBytes is the total size of the
+// connection's unsent responses, for memory accounting.
 func (r *responseQueue) send(s *pendingResponse, queuedBytes int64, last bool) error {
 	if s.frame != nil {
 		r.c.slot.Hold(admission.Out, queuedBytes)

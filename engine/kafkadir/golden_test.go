@@ -33,8 +33,8 @@ import (
 
 var update = flag.Bool("update", false, "update the golden files")
 
-// unpack extracts the test fixture: a data directory written by Apache Kafka 4.3.1, without index files.
-// TestFilesMatchApacheKafka produced its contents.
+// unpack extracts the test fixture and returns its path. The fixture is a data directory that Apache Kafka 4.3.1 wrote
+// during a run of TestFilesMatchApacheKafka, minus the index files.
 func unpack(t *testing.T) string {
 	dir := t.TempDir()
 	f, err := os.Open("testdata/kafka-4.3.1.tar.gz")
@@ -99,7 +99,8 @@ func TestImportKeepsCompression(t *testing.T) {
 	}
 }
 
-// A broker's log.dirs are read together as one directory. Reading only one of them reports the missing partitions.
+// A Kafka broker's data can be read when it is spread over several log.dirs. If a directory is left out, the error
+// names a missing partition.
 func TestSeveralDirectoriesOfOneBroker(t *testing.T) {
 	whole, first, second := unpack(t), unpack(t), t.TempDir()
 	meta, err := os.ReadFile(filepath.Join(first, "meta.properties"))
@@ -141,7 +142,8 @@ func TestSeveralDirectoriesOfOneBroker(t *testing.T) {
 	require.ErrorIs(t, err, kafkadir.ErrNotAlone)
 }
 
-// A Logbook broker serves a Kafka directory across a restart, and writes only plain record batches to it.
+// Logbook can run directly on a data directory written by Apache Kafka. Produced records survive a restart, and a new
+// partition's directory holds no Logbook-specific files.
 func TestServeKafkaDirectory(t *testing.T) {
 	dir, data := unpack(t), filepath.Join(t.TempDir(), "data")
 	count := 0

@@ -13,9 +13,9 @@ import (
 	"logbook/engine/commitlog"
 )
 
-// ShowLog shows the segments of the log in dir with their offsets and sizes, the position up to which the log is
-// fsynced, and any torn tail. It only reads files, so the log may be open or corrupt. Given the data directory of an
-// engine or a broker, it shows each partition of the user's topics.
+// ShowLog displays the segments of the log in dir: their offsets and sizes, how much is fsynced, and any partly
+// written data at the end. It only reads files, so the log may be open or corrupt. If dir is a whole data directory,
+// ShowLog displays every partition except those of the internal offsets topic.
 func ShowLog(dir string) {
 	logs, _ := fs.Glob(os.DirFS(dir), "topics/*/*/log.meta")
 	for _, meta := range logs {
@@ -88,7 +88,7 @@ const (
 	barLeft       = 14
 	barWidth      = 452
 	picWidth      = barLeft + barWidth + 14
-	maxFrameBoxes = 40 // a segment with more record batches than this is drawn as a single box
+	maxFrameBoxes = 40 // most record batches drawn individually per segment; above this, the segment is one box
 )
 
 // logSVG draws each segment as a bar proportional to its size, with a box per frame (record batch), a line at the last

@@ -25,8 +25,8 @@ func TestFrameReader(read func(r io.Reader, limit int) ([]byte, error)) error {
 	} {
 		for i, want := range []string{"hi", "", "0123456789"} {
 			if body, err := read(c.r, frameLimit); err != nil || string(body) != want {
-				return fmt.Errorf("the frame reader fails on input %q (delivered %s, size limit %d): call %d returns %q and %s for a valid %d-byte frame",
-					frames, c.delivery, frameLimit, i+1, body, describeError(err), len(want))
+				return fmt.Errorf("the frame reader fails on a valid %d-byte frame: call %d returns %q and %s, want %q (input %q, delivered %s, size limit %d)",
+					len(want), i+1, body, describeError(err), want, frames, c.delivery, frameLimit)
 			}
 		}
 		if _, err := read(c.r, frameLimit); !errors.Is(err, io.EOF) {
@@ -44,8 +44,8 @@ func TestFrameReader(read func(r io.Reader, limit int) ([]byte, error)) error {
 
 func checkFrameLimit(read func(io.Reader, int) ([]byte, error)) error {
 	const body = "hello world"
-	// Test a 64 MiB length prefix before a 4 GiB one. A faulty solution that allocates the whole length then fails on the
-	// smaller case, before it can exhaust memory.
+	// Try oversized length prefixes in ascending order: 11 bytes, 64 MiB, 4 GiB. A reader that allocates before checking
+	// the length is caught at 64 MiB, so it never gets to allocate 4 GiB.
 	for _, length := range []string{"\x00\x00\x00\x0b", "\x04\x00\x00\x00", "\xff\xff\xff\xff"} {
 		r := strings.NewReader(length + body)
 		var err error
@@ -54,7 +54,7 @@ func checkFrameLimit(read func(io.Reader, int) ([]byte, error)) error {
 				length, frameLimit, n>>20)
 		}
 		if err == nil || r.Len() != len(body) {
-			return fmt.Errorf("the frame's length prefix (hex % x) is over the limit of %d bytes, but your function reads %d more bytes and returns %s",
+			return fmt.Errorf("your function must fail right after a length prefix (hex % x) over the %d-byte limit, but it reads %d more bytes and returns %s",
 				length, frameLimit, len(body)-r.Len(), describeError(err))
 		}
 	}

@@ -24,8 +24,8 @@ import (
 	"logbook/engine/wire"
 )
 
-// Identical records are each copied once. If retention has deleted the first ones, the resume point is ambiguous and
-// Copy fails.
+// A resumed Copy neither skips nor repeats records, even if they are all identical. But if the source's oldest records
+// were deleted before the first copy, Copy cannot tell where it left off and must fail.
 func TestIdenticalRecords(t *testing.T) {
 	t.Parallel()
 	for _, start := range []int64{0, 3} {
@@ -54,7 +54,8 @@ func TestIdenticalRecords(t *testing.T) {
 	}
 }
 
-// With runs of identical records, a copy finds its resume point by comparing the neighboring records.
+// Copy resumes at the right offset when the topic has long sequences of identical records, as long as the sequences
+// differ from each other.
 func TestRunsOfTheSameRecord(t *testing.T) {
 	t.Parallel()
 	src, dst := directory(t), directory(t)
@@ -224,7 +225,8 @@ func TestVerifyAfterDeletion(t *testing.T) {
 	}
 }
 
-// Copying a LogAppendTime topic preserves the timestamps, and restores the setting afterwards.
+// Copying a LogAppendTime topic preserves the original record timestamps, and the target topic still ends up with
+// message.timestamp.type=LogAppendTime.
 func TestTimestampsArePreserved(t *testing.T) {
 	t.Parallel()
 	src := directory(t)

@@ -2,10 +2,10 @@
 // first: those of the changed package, then those of its dependents or the simulator.
 //
 //	go run ./engine/mutate             # try every bug
-//	go run ./engine/mutate no-poison   # try only the named bugs
+//	go run ./engine/mutate NAME...     # try only the named bugs
 //	go run ./engine/mutate -simulator  # use only the simulator for replication and transaction bugs (slow)
 //
-// It changes no source file: the go tool compiles each bug from an overlay.
+// Source files are never modified: each bug is compiled in with the go tool's -overlay flag.
 package main
 
 import (
@@ -85,7 +85,7 @@ func (m mutant) mutatedSource() (string, []byte, error) {
 	return path, bytes.Replace(data, []byte(m.old), []byte(m.new), 1), nil
 }
 
-// seedLine matches a violation reported by the simulator.
+// seedLine matches the line of test output in which the simulator reports a failing seed or a violated invariant.
 var seedLine = regexp.MustCompile(`(?m)(\S+ \S+, seed \d+: .*|violates the invariant [^:]*)`)
 
 var failureLine = regexp.MustCompile(`(?m)^\s*--- FAIL: (\S+)|^panic: (.*)`)
@@ -125,7 +125,8 @@ func (m mutant) run() (string, error) {
 // storagePackages lists the packages whose tests can catch an injected storage bug, lowest layer first.
 var storagePackages = []string{"internal/disk", "vfs", "commitlog", "commitlog/logtest", "node", "group", "internal/coordinator", "service", "kafka"}
 
-// testedByService lists the packages for which the tests of package service are tried before the slower simulator.
+// testedByService lists the packages that the tests in engine/service also cover. For a bug injected into one of them,
+// those tests run before the slower simulator.
 var testedByService = []string{"internal/coordinator", "node", "transaction"}
 
 // testArguments returns the arguments of each "go test" command that may catch the mutant, cheapest first.
@@ -152,7 +153,7 @@ func (m mutant) testArguments() (stages [][]string) {
 	if m.seeds > 0 {
 		return append(stages, []string{"-tags", "exhaustive", "./engine/sim", "-run", "^" + m.test + "$", "-seeds", fmt.Sprint(m.seeds)})
 	}
-	// Run the tests that crash at every disk operation early, because they are the quickest to find a missing fsync.
+	// Run the crash recovery tests second, because they are the quickest to find a missing fsync.
 	stages = slices.Insert(stages, 1, []string{"-tags", "exhaustive", "./engine/" + own, "-run", "Crash|EveryFailing"})
 	for _, p := range packages {
 		stages = append(stages, []string{"-tags", "exhaustive", "./engine/" + p})

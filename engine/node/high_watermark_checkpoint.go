@@ -11,9 +11,9 @@ import (
 	"logbook/engine/vfs"
 )
 
-// The file high-watermarks checkpoints each replica's high watermark, so that a restarted leader can serve committed
-// records before its followers reconnect. The values may lag but are never ahead. Losing the file delays reads and
-// loses no records.
+// Each replica's high watermark is checkpointed to a file, so that a restarted leader can serve committed records
+// before its followers reconnect. A saved value may be lower than the true high watermark, but never higher. Losing
+// the file delays reads but loses no records.
 
 const checkpointName = "high-watermarks"
 
@@ -75,8 +75,8 @@ func (c *highWatermarkCheckpoint) remove(all ...Partition) error {
 	return c.write()
 }
 
-// lower durably caps a partition's checkpointed high watermark at the given offset. Call it before truncating the log,
-// because the offsets will be reused.
+// lower reduces a partition's checkpointed high watermark to at most the given offset, and writes the file. Call it
+// before truncating the log. Otherwise, after a restart, new records at the truncated offsets would appear committed.
 func (c *highWatermarkCheckpoint) lower(p Partition, to int64) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -87,8 +87,8 @@ func (c *highWatermarkCheckpoint) lower(p Partition, to int64) error {
 	return c.write()
 }
 
-// clamp limits a high watermark to the log end offset, in case a power failure lost unsynced records. saveIfLowered
-// persists the change.
+// clamp caps a checkpointed high watermark at the log end offset, which can be lower after a power failure. It changes
+// only memory; call saveIfLowered to write the file.
 func (c *highWatermarkCheckpoint) clamp(p Partition, end int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

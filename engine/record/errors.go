@@ -16,7 +16,8 @@ var (
 	ErrMalformed = errors.New("frame is malformed")
 	// ErrChecksum means that a batch's CRC-32C does not match its contents.
 	ErrChecksum = fault.New(failure.BadRequest, fault.CorruptMessage, "checksum does not match")
-	// ErrUnsupported means that the format cannot store the record, or that its compression codec is not registered.
+	// ErrUnsupported means that a record needs a feature that the record format lacks, or a compression codec that is not
+	// registered.
 	ErrUnsupported = errors.New("not supported by the record format")
 	// ErrTooLarge means that a length field or a decompressed batch exceeds its limit.
 	ErrTooLarge = errors.New("record or batch is too large")
@@ -25,7 +26,7 @@ var (
 // FrameError describes an invalid field in a frame.
 type FrameError struct {
 	Version Version
-	Field   string // field name, as in the package comment
+	Field   string // name of the invalid field
 	At      int    // byte position in the frame
 	Reason  string
 	Err     error // ErrIncomplete, ErrMalformed, ErrChecksum, ErrUnsupported or ErrTooLarge

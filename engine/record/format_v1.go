@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// v1 implements format 1: one record per frame, with a key but no checksum. The package comment has the layout.
+// v1 implements version 1 of Logbook's on-disk record format. Records are stored one by one, with a key but no
+// checksum. The package comment has the layout.
 type v1 struct{}
 
 const v1Header = 20 // combined size of the offset, timestamp and key length fields
@@ -64,7 +65,8 @@ func (v1) FrameSize(head []byte) (int, error) {
 	return int(need + v), nil
 }
 
-// Describe implements Format. It is the same as Parse, because format 1 has no checksum to skip.
+// Describe implements Format by parsing the frame at the start of data. This format has no checksum, so Describe,
+// which skips checksum verification, is identical to Parse.
 func (f v1) Describe(data []byte) (Frame, error) { return f.Parse(data) }
 
 func (f v1) Parse(data []byte) (Frame, error) {

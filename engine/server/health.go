@@ -56,7 +56,7 @@ func (b *Server) Ready(s Settings) http.Handler {
 	return s.healthHandler(b.publicProblems, http.StatusServiceUnavailable)
 }
 
-// Health answers GET /api/health while the broker is still opening its data.
+// Health returns the handler that serves GET /api/health during startup, before the broker has opened its logs.
 func (s Settings) Health() http.Handler {
 	return s.healthHandler(func() []string { return nil }, http.StatusOK)
 }

@@ -10,10 +10,11 @@ import (
 // inProcessHost is the placeholder host that in-process clients use if the broker has no usable advertised address.
 const inProcessHost = "this-broker"
 
-// Inside returns a dial function (for client.Options.Dial) that the HTTP API uses to send requests on behalf of an
-// HTTP client. It connects to this broker through an in-memory pipe, and to other brokers over the network. The
-// argument is the HTTP client's address, which the pipe reports as its remote address. Authentication and ACLs apply
-// as on any connection.
+// Inside returns a dial function (client.Options.Dial) for clients that run inside the broker process, such as the
+// HTTP API. It reaches this broker through an in-memory pipe, and other brokers over the network.
+//
+// The broker treats the pipe as a connection from the address remote, such as that of the HTTP caller. Authentication
+// and ACLs apply as on any connection.
 func (b *Server) Inside(remote string) func(ctx context.Context, network, address string) (net.Conn, error) {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		if address == b.InsideAddress() {
@@ -42,8 +43,8 @@ func (b *Server) Inside(remote string) func(ctx context.Context, network, addres
 	}
 }
 
-// InsideAddress returns the address that in-process clients dial to reach this broker through an in-memory pipe; see
-// [Server.Inside].
+// InsideAddress returns this broker's address for clients inside the broker process. Dialing it with [Server.Inside]
+// opens an in-memory pipe instead of a network connection.
 func (b *Server) InsideAddress() string {
 	address := b.Address()
 	if address == "" {

@@ -11,7 +11,7 @@ import (
 	"logbook/engine/metadata"
 )
 
-// AccessChange and QuotaChange describe changes of ACLs and quotas.
+// AccessChange adds or removes ACLs. QuotaChange sets or removes client quotas.
 type (
 	AccessChange = controller.AccessChange
 	QuotaChange  = controller.QuotaChange
@@ -24,7 +24,7 @@ const Anonymous = "ANONYMOUS"
 type Caller struct {
 	User string // authenticated user name, or Anonymous
 	Host string // client IP address
-	Root bool   // authenticated with the shared token, which bypasses ACLs
+	Root bool   // the client authenticated with the cluster's shared secret token, so ACLs do not apply
 
 	Subject, KafkaSubject string // the client certificate's subject DN, as formatted by Go and by Kafka
 }
@@ -53,7 +53,8 @@ func CallerOf(nc net.Conn) Caller {
 // Guarded reports whether ACLs are enforced. They are enforced if at least one super user is configured.
 func (s *Service) Guarded() bool { return len(s.cfg.SuperUsers) > 0 }
 
-// May reports whether the ACLs allow the caller to perform op on a resource. If the resource has no ACL, Config.OpenWithoutRules decides.
+// May reports whether the ACLs allow the caller to perform op on a resource. Config.OpenWithoutRules allows access to
+// resources that have no ACL, like Kafka's allow.everyone.if.no.acl.found.
 func (s *Service) May(c Caller, op metadata.Operation, kind metadata.ResourceKind, name string) bool {
 	if !s.Guarded() || c.Root {
 		return true
@@ -104,7 +105,8 @@ func (s *Service) ChangeQuota(change QuotaChange, done func(error)) {
 func CheckQuota(change QuotaChange) error {
 	r := metadata.QuotaRecord{Entity: change.Entity, Limits: map[string]float64{}}
 	for name, limit := range change.Limits {
-		if r.Limits[name] = 1; limit != nil { // a nil limit removes the quota; validate its name with the placeholder value 1
+		// A nil limit means "remove this quota". Substitute a valid value, 1, so that the quota's name is still checked.
+		if r.Limits[name] = 1; limit != nil {
 			r.Limits[name] = *limit
 		}
 	}

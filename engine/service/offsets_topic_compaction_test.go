@@ -53,7 +53,8 @@ func (b *brokers) beginProducer(id string) (service.Producer, error) {
 	})
 }
 
-// commitLargeNote starts an offset commit with metadata of the given size, to grow the __groups log.
+// commitLargeNote starts an offset commit whose metadata string has the given size, to grow the internal offsets
+// topic.
 func (b *brokers) commitLargeNote(size int, done func(error)) {
 	offsets := map[service.Partition]service.NotedOffset{flights: {Note: service.CommitNote{Metadata: strings.Repeat("x", size)}}}
 	b.all[1].CommitClassic("filler", group.ClassicRequest{Generation: -1}, offsets, done)
@@ -79,8 +80,8 @@ func TestGroupsCompactionPreservesEveryKindOfState(t *testing.T) {
 		s.CommitPositions("pending", "open", open, group.ClassicRequest{}, map[service.Partition]int64{flights: 5}, done)
 	}))
 
-	// Each round starts a write that may trigger compaction, and then an offset commit and a producer initialization
-	// while that write is in flight.
+	// Repeat until the offsets topic is compacted: start a large write, and while it is in flight, commit an offset and
+	// initialize a producer. Compaction must lose neither update.
 	rounds := 0
 	for look, _ := s.Look(groupsPartition); look.LogStartOffset == 0; look, _ = s.Look(groupsPartition) {
 		rounds++
@@ -159,7 +160,9 @@ func TestTransactionalIDLimit(t *testing.T) {
 
 	b.now = b.now.Add(2 * time.Hour)
 	b.all[1].BeginProducer("new", transaction.Nobody, time.Minute, func(_ service.Producer, err error) { assert.NoError(t, err) })
-	again, err := b.beginProducer("oldest") // this request arrives while the eviction of its transactional ID is being persisted
+	// Adding the transactional ID "new" evicts the ID "oldest". Reuse "oldest" while that eviction is still being
+	// written.
+	again, err := b.beginProducer("oldest")
 	require.NoError(t, err)
 	assert.NotEqual(t, oldest.ID, again.ID)
 	assert.NoError(t, b.awaitErr("an add", func(done func(error)) { b.all[1].AddToTransaction("oldest", again, nil, []string{"g"}, done) }))

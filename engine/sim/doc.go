@@ -9,6 +9,6 @@
 // same record at an offset, replicas agree below the high watermark, an epoch has one leader, a partition has one owner
 // per generation, committed offsets never decrease, histories are linearizable, and writes resume after the faults end.
 //
-// A swarm test (SwarmConfig, RunSwarm) combines a random subset of features, such as compaction, transactions and
-// recreated topics, with faults. It checks every replica against a model of what the clients were told.
+// RunSwarm gives each run a random subset of the features and faults, such as compaction, transactions and power
+// failures (swarm testing). It checks every replica against the responses that the clients received.
 package sim

@@ -13,7 +13,7 @@ import (
 // Swarm testing (Groce et al., ISSTA 2012) enables a random subset of the features for each seed. It finds
 // bugs that need two features together, and bugs that a third feature would hide.
 
-// The features and faults that a swarm test can enable in Config.Features.
+// The features and faults that a simulation can enable in Config.Features.
 const (
 	compaction         = "compaction"
 	tombstoneExpiry    = "tombstone-expiry"
@@ -58,7 +58,8 @@ func SwarmConfig(seed uint64) Config {
 	for len(c.Features) == 0 {
 		for _, f := range swarmFeatures {
 			percent := 45
-			// Enable these three features less often, because a run with any of them ends with fewer records to verify.
+			// Pick slow links, topic recreation and retention less often. Each slows writes or deletes records, which leaves
+			// the final checks less data to verify.
 			if f == slowLink || f == recreatedTopic || f == retention {
 				percent = 25
 			}
@@ -87,7 +88,7 @@ func (c Config) checkFeatures() error {
 		}
 	}
 	if c.isSwarm() && (c.Controller != "quorum" || c.Brokers-c.Deciding != swarmReplicas) {
-		return fmt.Errorf("sim: a swarm test needs the quorum controller and %d brokers that store records", swarmReplicas)
+		return fmt.Errorf("sim: Config.Features requires the quorum controller and exactly %d brokers, not counting dedicated controllers", swarmReplicas)
 	}
 	return nil
 }
@@ -115,8 +116,8 @@ func (c Config) topicSettings() topic.Settings {
 		set[[]string{"flush.messages", "flush.ms"}[rng.IntN(2)]] = []string{"10", "5000"}[rng.IntN(2)]
 	}
 	if c.has(topicMinISR) {
-		// Default to min.insync.replicas=1. Runs with faults that destroy data raise it below, so that every acknowledged
-		// record has a second copy.
+		// Use min.insync.replicas=1, unless this run's faults can destroy a replica's data. Acknowledged records then need
+		// more than one copy.
 		set["min.insync.replicas"] = "1"
 		if c.has(replacedDisk) || c.has(bitFlip) || c.has(deferredFlush) && c.has(powerFailure) {
 			set["min.insync.replicas"] = "3"
@@ -125,8 +126,8 @@ func (c Config) topicSettings() topic.Settings {
 	return set
 }
 
-// planSwarm returns the faults and administrative steps of a swarm test (a random combination of features). Only one
-// broker ever loses data, so every acknowledged record must survive on another.
+// planSwarm schedules random faults and admin operations for the features that c enables. Only one broker ever loses
+// data, so every acknowledged record must survive on another broker.
 func planSwarm(c Config, rng *rand.Rand) []Step {
 	var steps []Step
 	millis := func(low, high int) time.Duration { return time.Duration(low+rng.IntN(high-low)) * time.Millisecond }
@@ -142,8 +143,8 @@ func planSwarm(c Config, rng *rand.Rand) []Step {
 		add(at, what, id)
 		add(at+length, "restart", id)
 	}
-	// destroy schedules a fault that loses data on the one broker chosen for data loss. Sometimes it first kills or
-	// isolates the other replicas, to make that broker the last member of the ISR.
+	// destroy schedules a fault that makes the victim broker lose data. One time in three, the other replicas are first
+	// killed or isolated, so that the victim is the last member of the ISR.
 	destroy := func(at time.Duration, what string) {
 		if rng.IntN(3) == 0 {
 			for _, id := range []int{victim%swarmReplicas + 1, (victim+1)%swarmReplicas + 1} {
@@ -180,18 +181,19 @@ func planSwarm(c Config, rng *rand.Rand) []Step {
 	return slices.DeleteFunc(steps, func(s Step) bool { return s.At >= c.Length }) // drop steps that fall after fault injection has ended
 }
 
-// SwarmReport is the outcome of many swarm tests.
+// SwarmReport summarizes a series of simulations, each with a random combination of features (swarm testing).
 type SwarmReport struct {
-	Failed  []Result // the runs with violations, by seed
+	Failed  []Result // the runs that violated a guarantee, ordered by seed
 	Written int      // acknowledged records
-	// Pairs[i][j] counts the seeds in which both Features[i] and Features[j] took effect. Being enabled is not
-	// enough: compaction, for example, counts only if it removed a record.
+	// Features names the features and faults that a run can enable.
 	Features []string
-	Pairs    [][]int
+	// Pairs[i][j] counts the runs that exercised both Features[i] and Features[j]. Being enabled is not enough:
+	// compaction, for example, counts only if it removed a record.
+	Pairs [][]int
 }
 
-// RunSwarm runs a swarm test (a random combination of features and faults) for each of n consecutive seeds, on all
-// cores.
+// RunSwarm runs n simulations in parallel, with consecutive seeds starting at first. Each seed selects a random
+// combination of features and faults (swarm testing).
 func RunSwarm(first uint64, n int, done Progress) (SwarmReport, error) {
 	report := SwarmReport{Features: slices.Clone(swarmFeatures)}
 	for range swarmFeatures {

@@ -52,7 +52,8 @@ func step(second int, what string, broker int) sim.Step {
 	return sim.Step{At: time.Duration(second) * time.Second, What: what, A: broker}
 }
 
-// scenario returns a swarm test with the given steps, on three brokers and a dedicated controller.
+// scenario returns a simulation schedule with the given steps and features, on three brokers and a dedicated
+// controller.
 func scenario(seed uint64, steps []sim.Step, features ...string) sim.Schedule {
 	return sim.Schedule{Config: sim.Config{Seed: seed, Brokers: 4, Deciding: 1, Controller: "quorum", Length: 10 * time.Second, Features: features}, Steps: steps}
 }

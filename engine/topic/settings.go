@@ -20,7 +20,7 @@ type Settings map[string]string
 // Setting describes a topic setting.
 type Setting struct {
 	Name    string
-	Kind    string // "long", "int", "double", "boolean", "string" or "list", as Kafka's tools show it
+	Kind    string // Kafka's config type: "long", "int", "double", "boolean", "string" or "list"
 	Default string
 	Want    string // human-readable description of the valid values
 	Doc     string
@@ -91,8 +91,8 @@ func (s Settings) Canonical() Settings {
 	return out
 }
 
-// Typed returns the settings that the user spelled in a non-canonical way, such as "TRUE" for "true". The broker also
-// stores these spellings, so that a client reads back exactly the value it wrote.
+// Typed returns the values as the user typed them, for those settings whose canonical form differs ("TRUE" versus
+// "true"). The broker stores both forms, so that a client reads back exactly the value it wrote.
 func (s Settings) Typed() Settings {
 	out := maps.Clone(s)
 	stored := s.Canonical()

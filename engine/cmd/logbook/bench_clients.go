@@ -122,7 +122,8 @@ type benchKafka struct {
 	topic string
 }
 
-// findKafkaBootstrap returns the Kafka bootstrap servers to benchmark when the address has no kafka:// prefix.
+// findKafkaBootstrap returns the Kafka bootstrap servers to benchmark. Given a broker's native-protocol address, it
+// asks that broker for the Kafka listeners. The caller handles kafka:// addresses.
 func findKafkaBootstrap(cmd *cobra.Command, o *globalFlags) string {
 	if cmd.Flags().Changed("broker") && !hasPrefixFold(o.brokers, "logbook://") {
 		return o.brokers

@@ -137,7 +137,7 @@ func parseRecord(document []byte) (record.Record, error) {
 			return r, err
 		}
 		if err := parseField(&r, field, text); err != nil {
-			return r, fmt.Errorf("%q: %w", name, err)
+			return r, fmt.Errorf("cannot parse JSON field %q: %w", name, err)
 		}
 	}
 	_, err := d.Token()

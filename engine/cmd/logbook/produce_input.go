@@ -48,8 +48,8 @@ type source interface {
 	next() input
 }
 
-// openSource returns a source that parses the input according to the flags. It calls warn once for each kind of
-// conversion or suspicious input.
+// openSource returns a parser for the input format that the flags select. The parser calls warn, once per kind of
+// problem, when it converts the input (from UTF-16, for example) or the input looks wrong.
 func (p *produceCmd) openSource(in io.Reader, warn func(note string)) source {
 	if p.usesLoader() {
 		return p.openLoader(in, warn)
@@ -68,7 +68,8 @@ func (p *produceCmd) openSource(in io.Reader, warn func(note string)) source {
 	if first, _ := b.Peek(1); len(first) > 0 && first[0] >= 0xef {
 		mark, _ = b.Peek(4)
 	}
-	// Binary data can also start with FF FE or FE FF, so treat the input as UTF-16 only if a Latin-1 character follows.
+	// Binary data can start with the bytes of a UTF-16 byte-order mark by chance. Treat the input as UTF-16 only if the
+	// first character also looks like text (its high byte is zero).
 	switch {
 	case bytes.HasPrefix(mark, []byte("\ufeff")):
 		_, _ = b.Discard(3)
@@ -98,7 +99,7 @@ type lineSource struct {
 	in      *bufio.Reader
 	warn    func(string)
 	n       int64
-	rest    [][]byte // remaining lines of an input with CR line endings
+	rest    [][]byte // lines read but not yet returned, if the input ends its lines with a bare CR
 	warned  struct{ cr, blank, bytes, zero, quotes, split bool }
 	sawText bool
 }
@@ -164,7 +165,7 @@ func (l *lineSource) cleanLine(text []byte) (line []byte, skip bool, err error) 
 		var r struct{ Topic, Partition, Offset, Value json.RawMessage }
 		if json.Unmarshal(line, &r) == nil && r.Topic != nil && r.Partition != nil && r.Offset != nil && r.Value != nil {
 			if l.p.o != nil && l.p.o.json {
-				return nil, false, errors.New(`the input was written by "logbook consume --json"; read it with --format json (--json only affects the output)`)
+				return nil, false, errors.New(`the input holds JSON records from "logbook consume"; read it with --format json (--json only sets the output format)`)
 			}
 			l.warn("line 1 is output of consume --json and is sent as plain text; parse it with --format json")
 		} else if l.p.o != nil && l.p.o.json && r.Value != nil {
@@ -226,9 +227,8 @@ func readLine(r *bufio.Reader) (line []byte, err error) {
 	}
 }
 
-// readAsync parses records in a goroutine, so that Ctrl-C can end the command while it waits for terminal input. The
-// last value sent on the channel holds the error that ended the input. Canceling ctx may close the channel without
-// that value.
+// readAsync parses records in a goroutine and sends them on the returned channel, so that Ctrl-C works while waiting
+// for terminal input. Unless ctx is canceled, the last value carries io.EOF or the error that stopped parsing.
 func (p *produceCmd) readAsync(ctx context.Context, in io.Reader, warn func(note string)) <-chan input {
 	out := make(chan input, 64)
 	go func() {
@@ -249,7 +249,7 @@ func (p *produceCmd) readAsync(ctx context.Context, in io.Reader, warn func(note
 	return out
 }
 
-// errNothingStored is appended to errors that validation found before any record was sent.
+// errNothingStored is added to an input validation error to tell the user that no records were produced.
 var errNothingStored = errors.New("nothing was stored")
 
 // validateFile parses the whole file and seeks back, to find errors before anything is sent.

@@ -49,8 +49,7 @@ func (p produceCmd) records(text string) (got []string, notes string, err error)
 	}
 }
 
-// Input with a different text encoding or line ending yields the same records as plain UTF-8, and a warning is
-// printed.
+// Input such as UTF-16 text or CRLF line endings is converted with a warning. Unusable input is rejected.
 func TestLineInputVariants(t *testing.T) {
 	keyed := produceCmd{separator: ":"}
 	for name, c := range map[string]struct {
@@ -131,18 +130,20 @@ func TestJSONInputVariants(t *testing.T) {
 		"times as printed": {
 			`{"value":"","timestamp_ms":1.7e12}{"value":"","ts":1700000000000.0}{"value":"","ts":null}`, []string{"= @1700000000000", "= @1700000000000", "="}, "",
 		},
-		"half a millisecond":  {`{"value":"","timestamp_ms":1.5}`, nil, "invalid timestamp 1.5"},
-		"malformed":           {"{\"value\":\"1\"}\n\n{\"value\":\n\"2\"]\n", []string{"=1"}, "line 4: the input is not JSON"},
-		"no end":              {"{\"value\":\"1\"}\n{\"value\":\"2\"", []string{"=1"}, "line 2: the JSON document has no end"},
-		"unclosed array":      {"[{\"value\":\"1\"}\n", []string{"=1"}, "the array has no closing ]"},
-		"no comma":            {"[{\"value\":\"1\"}\n{\"value\":\"2\"}]", []string{"=1"}, "line 2: the input is not JSON"},
-		"no record":           {"{\"value\":\"1\"}\n\"2\"\n", []string{"=1"}, "line 2: expected a record"},
-		"another field":       {`{"valeu":"1"}`, nil, `line 1: "valeu": unknown field`},
-		"twice":               {`{"value":"1","payload":"2"}`, nil, `duplicate field "payload"`},
-		"not UTF-8":           {"{\"value\":\"\xff\"}", nil, "invalid UTF-8"},
-		"lone surrogate":      {`{"value":"\ud800"}`, nil, "unpaired surrogate"},
-		"a time out of range": {`{"value":"1","timestamp_ms":9007199254740993}`, nil, "line 1: \"timestamp_ms\": the timestamp 9007199254740993 ms"},
-		"lines":               {"a\nb\n", nil, "line 1: the input is not JSON"},
+		"half a millisecond": {`{"value":"","timestamp_ms":1.5}`, nil, "invalid timestamp 1.5"},
+		"malformed":          {"{\"value\":\"1\"}\n\n{\"value\":\n\"2\"]\n", []string{"=1"}, "line 4: the input is not JSON"},
+		"no end":             {"{\"value\":\"1\"}\n{\"value\":\"2\"", []string{"=1"}, "line 2: the JSON document has no end"},
+		"unclosed array":     {"[{\"value\":\"1\"}\n", []string{"=1"}, "the array has no closing ]"},
+		"no comma":           {"[{\"value\":\"1\"}\n{\"value\":\"2\"}]", []string{"=1"}, "line 2: the input is not JSON"},
+		"no record":          {"{\"value\":\"1\"}\n\"2\"\n", []string{"=1"}, "line 2: expected a record"},
+		"another field":      {`{"valeu":"1"}`, nil, `line 1: cannot parse JSON field "valeu": unknown field`},
+		"twice":              {`{"value":"1","payload":"2"}`, nil, `duplicate field "payload"`},
+		"not UTF-8":          {"{\"value\":\"\xff\"}", nil, "invalid UTF-8"},
+		"lone surrogate":     {`{"value":"\ud800"}`, nil, "unpaired surrogate"},
+		"a time out of range": {
+			`{"value":"1","timestamp_ms":9007199254740993}`, nil, `line 1: cannot parse JSON field "timestamp_ms": the timestamp 9007199254740993 ms`,
+		},
+		"lines": {"a\nb\n", nil, "line 1: the input is not JSON"},
 	} {
 		got, notes, err := produceCmd{format: "json"}.records(c.text)
 		assert.Equal(t, c.want, got, name)
@@ -167,7 +168,8 @@ func FuzzDocuments(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string) {
 		got, _, _ := produceCmd{format: "json"}.records(text)
 		again, _, err := produceCmd{format: "json"}.records("[" + text + "]")
-		if err == nil && len(again) > 0 { // wrapping the input in a JSON array never yields fewer records
+		// If "[" + text + "]" parses as a JSON array of records, it must yield at least as many records as text alone.
+		if err == nil && len(again) > 0 {
 			require.LessOrEqual(t, len(got), len(again))
 		}
 	})

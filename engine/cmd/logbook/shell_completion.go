@@ -35,8 +35,8 @@ func registerCompletions(o *globalFlags, cmd *cobra.Command) {
 	}
 }
 
-// complete returns a shell completion function for a command's first argument. The callback fetches the candidates
-// from the broker.
+// complete returns a shell completion function for a command's first argument. It calls list to fetch the candidates,
+// such as topic names, from the broker.
 func (o *globalFlags) complete(list func(context.Context, *client.Client) ([]string, error)) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, a []string, typed string) ([]string, cobra.ShellCompDirective) {
 		if len(a) > 0 {

@@ -149,25 +149,25 @@ func flagError(cmd *cobra.Command, err error) error {
 	typed := unknown.GetSpecifiedName()
 	if unknown.GetSpecifiedShortnames() != "" {
 		if advice := kcatFlags[typed]; advice != "" {
-			return fmt.Errorf("%w; %s", err, advice)
+			return fmt.Errorf("%w; logbook does not support this kcat flag: %s", err, advice)
 		}
 		return err
 	}
-	// In "user set", --password probably means the user's new password, so the usual suggestion of --token would be
-	// wrong.
+	// Other commands answer the unknown flag --password by suggesting --token. Here the user probably wants to supply the
+	// new password, so explain how to do that.
 	if typed == "password" && cmd.CommandPath() == "logbook user set" {
-		return fmt.Errorf("%w; the new password is read from standard input: %s < FILE", err, cmd.UseLine())
+		return fmt.Errorf("%w; the new password is read from standard input; usage: %s < FILE", err, cmd.UseLine())
 	}
 	if cmd.CommandPath() == "logbook health" && (typed == "port" || typed == "host") {
-		return fmt.Errorf("%w; set LOGBOOK_%s instead", err, strings.ToUpper(typed))
+		return fmt.Errorf("%w; set the environment variable LOGBOOK_%s instead", err, strings.ToUpper(typed))
 	}
 	for _, same := range flagEquivalents[typed] {
 		if cmd.Flag(same) != nil {
-			return fmt.Errorf("%w; use --%s", err, same)
+			return fmt.Errorf("%w; use --%s instead", err, same)
 		}
 	}
 	if slices.Contains([]string{"file", "input", "message", "value"}, typed) && cmd.CommandPath() == "logbook produce" {
-		return fmt.Errorf("%w; records are read from files or standard input: %s", err, cmd.UseLine())
+		return fmt.Errorf("%w; records are read from files or standard input; usage: %s", err, cmd.UseLine())
 	}
 	if slices.Contains([]string{"topic", "group", "name"}, typed) && cmd.Runnable() {
 		return fmt.Errorf("%w; pass the name as an argument: %s", err, cmd.UseLine())

@@ -26,10 +26,10 @@ type Opener func(fsys vfs.FS, dir string) (Log, error)
 
 // Traits lists the features that the log under test does not support.
 type Traits struct {
-	NoKeys    bool // format 0: records have no keys
-	NoHeaders bool // formats 0 and 1: records have no headers
-	NilEmpty  bool // formats 0 and 1: nil and empty values read back the same, as do nil and empty keys in format 1
-	// SyncsNothing means that appends need not survive a power failure, so those checks are skipped.
+	NoKeys    bool // the log does not store record keys
+	NoHeaders bool // the log does not store record headers
+	NilEmpty  bool // the log does not distinguish a nil key or value from an empty one
+	// SyncsNothing is true if the log does not fsync its appends. The suite then skips the power failure checks.
 	SyncsNothing bool
 }
 
@@ -38,7 +38,7 @@ func TestLog(open Opener, traits Traits) error {
 	var problems []error
 	for _, c := range Checks(open, traits) {
 		if err := c.Run(); err != nil {
-			problems = append(problems, fmt.Errorf("%s: %w", c.Name, err))
+			problems = append(problems, fmt.Errorf("failed conformance check %s: %w", c.Name, err))
 		}
 	}
 	return errors.Join(problems...)
@@ -80,7 +80,7 @@ type suite struct {
 func (s *suite) catchPanic(run func() error) (err error) {
 	defer func() {
 		if v := recover(); v != nil {
-			err = fmt.Errorf("panic: %v", v)
+			err = fmt.Errorf("the log under test panicked: %v", v)
 		}
 	}()
 	return run()
@@ -109,7 +109,7 @@ func (s *suite) appendSamples(l Log, from, to int) error {
 			return fmt.Errorf("appending test record %d: %w", i, err)
 		}
 		if at.BaseOffset != int64(i) || at.LastOffset != int64(i) {
-			return fmt.Errorf("appending one record at log end offset %d got offsets %d to %d", i, at.BaseOffset, at.LastOffset)
+			return fmt.Errorf("appending one record at log end offset %d got offsets %d to %d, want only offset %d", i, at.BaseOffset, at.LastOffset, i)
 		}
 	}
 	return nil
@@ -135,7 +135,7 @@ func (s *suite) verifySamples(l Log, n int) error {
 			return fmt.Errorf("reading record %d: %w", i, err)
 		}
 		if r.Offset != int64(i) || !s.samePayload(s.sample(i), r) {
-			return fmt.Errorf("record %d reads back as offset %d, key %q, value %q, which differs from what was appended", i, r.Offset, r.Key, r.Value)
+			return fmt.Errorf("record %d differs from what was appended: read back offset %d, key %q, value %q", i, r.Offset, r.Key, r.Value)
 		}
 		i++
 	}

@@ -64,8 +64,8 @@ func (s *suite) checkTornTail() error {
 	if err != nil {
 		return err
 	}
-	// Snapshot the disk before the last append, so that the log's metadata does not know about the record that will be
-	// torn.
+	// Snapshot the disk before the last append. Each simulated crash is this snapshot plus part of the appended bytes, so
+	// that only the segment file shows any trace of the append.
 	before := disk.Kill()
 	if err := s.appendSamples(l, 5, 6); err != nil {
 		return err
@@ -77,7 +77,7 @@ func (s *suite) checkTornTail() error {
 		}
 	}
 	if file == "" {
-		return errors.New("cannot simulate a torn write: no file name ends in .log")
+		return errors.New("cannot simulate a torn write: the log directory has no segment file (*.log)")
 	}
 	old, _ := vfs.ReadFile(before, file, 1<<30)
 	data, _ := vfs.ReadFile(whole, file, 1<<30)
@@ -101,7 +101,7 @@ func (s *suite) checkTornTail() error {
 	return nil
 }
 
-// diffRange returns the range in which b differs from a, which may be shorter.
+// diffRange returns the byte range [from, to) of b that differs from a. The slice b may be longer than a.
 func diffRange(a, b []byte) (from, to int) {
 	for from < len(a) && from < len(b) && a[from] == b[from] {
 		from++
@@ -127,7 +127,7 @@ func (s *suite) checkEveryCrash() error {
 		}
 		for c := range disk.Crashes(12, rng) {
 			if err := s.checkRecovery(c.FS, acked, pending); err != nil {
-				found = fmt.Errorf("power failure after %s, with %d records acknowledged (%s): %w", op, acked, c.What, err)
+				found = fmt.Errorf("the log failed to recover from a power failure after %s (%d records acknowledged; disk state: %s): %w", op, acked, c.What, err)
 				return
 			}
 		}
@@ -168,7 +168,7 @@ func (s *suite) checkFailingDisk() error {
 			}
 			if err != nil {
 				if _, again := l.Append(s.sample(acked)); again == nil {
-					return fmt.Errorf("disk operation %d failed during append %d, but the next append succeeded; the log must reject appends after an I/O error", k, acked)
+					return fmt.Errorf("the log must reject appends after an I/O error, but accepted one (error injected at disk operation %d, append %d)", k, acked)
 				}
 			}
 			if cerr := l.Close(); err == nil {
@@ -186,7 +186,7 @@ func (s *suite) checkFailingDisk() error {
 			return nil // a failure has now been injected into every disk operation
 		}
 		if err == nil && acked == appends && k > 10_000 {
-			return errors.New("ten appends took more than 10,000 disk operations")
+			return errors.New("the log does too much I/O to test: ten appends exceeded the limit of 10,000 disk operations")
 		}
 	}
 }

@@ -5,7 +5,7 @@
 // Each broker runs a Controller, a state machine without I/O, clocks or goroutines that wraps a Raft node
 // (go.etcd.io/raft/v3). It has three parts:
 //
-//	member             votes and replicates the metadata log; persists Raft state in its journal before sending messages
+//	member             votes and replicates the metadata log; writes Raft state to disk before sending messages
 //	broker             applies the metadata log to local replicas, and sends heartbeats to the active controller
 //	active controller  proposes changes; exists only on the Raft leader
 //
@@ -17,10 +17,10 @@
 //
 // # Fencing and leases
 //
-// Every start of a broker has a higher broker epoch (the Life field), which it sends in its heartbeats. The active
-// controller registers the new epoch as fenced, and unfences it once a heartbeat shows that the broker has applied its
-// registration and thus all earlier entries. A broker that sends no heartbeat for a session timeout is fenced and
-// loses its leaderships.
+// Each time a broker starts it takes a higher broker epoch (the Life field), which it sends in its heartbeats. The
+// active controller registers the broker as fenced. It unfences the broker once a heartbeat shows that the broker has
+// applied the metadata log up to that registration. A broker that sends no heartbeat for a session timeout is fenced
+// and loses its leaderships.
 //
 // An acknowledged heartbeat is a lease: the broker may serve as a leader for three quarters of a session from when it
 // sent the heartbeat.
@@ -33,10 +33,10 @@
 // is still active. Let another member become the active controller at time t:
 //
 //   - By election: a member of that majority voted for the new controller. It does so only after 6 ticks
-//     (electionTicks) without contact from the old one, so c + 6 <= t. The new controller fences no broker before t +
-//     14, which is at least s + 20.
-//   - By leadership transfer: the members vote immediately, so c <= t. The new controller fences no broker before t +
-//     20, which is again at least s + 20.
+//     (electionTicks) without contact from the old one, so c + 6 <= t. The new controller fences no broker before
+//     t + 14, which is at least s + 20.
+//   - By leadership transfer: the members vote immediately, so c <= t. The new controller fences no broker before
+//     t + 20, which is again at least s + 20.
 //
 // In both cases the lease ends at s + 15, and no new leader is elected before s + 20. The margin tolerates clock rates
 // that differ by a quarter. quorum.go checks the inequality at compile time.
@@ -44,11 +44,11 @@
 // # Roles and membership
 //
 // By default, a process both stores records and votes. One with only the broker role is a Raft learner. Voters are
-// added and removed one at a time (voter_membership.go), and never so that the reachable voters would lose their majority.
+// added and removed one at a time (voter_membership.go). A change is rejected if it would leave no reachable majority.
 //
-// A broker without replicas can be removed. It keeps voting until a second entry removes its Raft member, since a
-// majority may depend on it, and it can rejoin with an empty disk. A new broker can join after an entry has added its
-// address.
+// A broker without replicas can be removed. One log entry removes it from the metadata, and a second from the Raft
+// configuration. It keeps voting in between, because a majority may need its vote. It can later rejoin with an empty
+// disk. A new broker can join after an entry has added its address.
 //
 // # Member ids
 //

@@ -12,8 +12,7 @@ import (
 	"logbook/engine/replica"
 )
 
-// Voters are added and removed one at a time, each by an entry of the Raft log. A change is committed when a
-// majority of the new voters has stored it.
+// This file changes the set of Raft voters. Each change adds or removes one voter and is an entry in the Raft log.
 
 // membershipState is the active controller's state for membership changes.
 type membershipState struct {
@@ -144,12 +143,15 @@ func (c *Controller) proposeConfChange(kind raftpb.ConfChangeType, member uint64
 	}
 	m.change = &memberChange{applied: isApplied, deadline: c.now.Add(c.sessionTimeout()), done: done}
 	if err := c.node.ProposeConfChange(raftpb.ConfChangeV2{Changes: []raftpb.ConfChangeSingle{{Type: kind, NodeID: member}}}); err != nil {
-		m.finishChange(fmt.Errorf("%w: %w", &controller.NoControllerError{}, err))
+		m.finishChange(fmt.Errorf("%w (Raft rejected the membership change: %w)", &controller.NoControllerError{}, err))
 	}
 }
 
-// tickMembers times out a pending configuration change, and demotes voters that restarted without the controller role.
-// It also drops removed brokers from Raft, after a delay of one session timeout that lets them learn of their removal.
+// tickMembers does the periodic upkeep of Raft membership:
+//
+//   - It fails a configuration change that has timed out.
+//   - It turns a voter into a learner if the voter restarted without the controller role.
+//   - It drops a removed broker from Raft, after giving that broker one session timeout to learn of its removal.
 func (c *Controller) tickMembers() {
 	m := &c.active.members
 	if m.change != nil && !c.now.Before(m.change.deadline) {
@@ -179,8 +181,8 @@ func (c *Controller) tickMembers() {
 	}
 }
 
-// checkRemoved warns if this broker was removed from the cluster. It keeps voting until Raft drops it, because
-// committing that change may need its vote.
+// checkRemoved logs a warning if this broker was removed from the cluster. It does not stop the broker, whose vote may
+// still be needed to commit its removal from the Raft configuration.
 func (c *Controller) checkRemoved() {
 	if r, removed := c.image.Removed(c.cfg.ID); removed && c.self.Life <= r.Life {
 		c.warnOnce("broker %d was removed from the cluster: stop it; it may join again as a new broker, with an empty data directory", c.cfg.ID)

@@ -208,7 +208,8 @@ func TestABrokerIsRemoved(t *testing.T) {
 	assert.Contains(t, w.active().machine.Quorum().Voters, replica.BrokerID(4), "the earlier removal does not apply to the new member")
 }
 
-// One of two voters can be removed, because it keeps voting until the change is committed.
+// A quorum can shrink from two voters to one. Committing that change needs both votes, so the departing voter must
+// keep voting until then.
 func TestOneOfTwoVotersIsRemoved(t *testing.T) {
 	for _, kind := range []controller.MemberChangeKind{controller.TakeVote, controller.RemoveBroker} {
 		w := startCluster(t, 2)

@@ -1,5 +1,5 @@
-// Package grouptest (public API) helps programs that implement parts of a consumer group: it provides conformance tests in the
-// style of testing/fstest.
+// Package grouptest (public API) provides conformance tests for custom consumer group components, such as partition
+// assignors, in the style of testing/fstest.
 package grouptest
 
 import (
@@ -29,7 +29,7 @@ func TestAssignor(a group.Assignor) error {
 				low, high = min(low, len(got[m.Member])), max(high, len(got[m.Member]))
 			}
 			if high-low > 1 {
-				return fmt.Errorf("%s divides %d partitions among %d members unevenly: %v", a.Name(), count, len(members), got)
+				return fmt.Errorf("assignor %s divides %d partitions among %d members unevenly (counts may differ by at most 1): %v", a.Name(), count, len(members), got)
 			}
 		}
 	}
@@ -49,10 +49,10 @@ func assignAndCheck(a group.Assignor, members []group.Subscriber, counts map[str
 	got := a.Assign(cloneMembers(members), maps.Clone(counts))
 	err := checkOwnership(members, counts, got)
 	if again := a.Assign(cloneMembers(members), maps.Clone(counts)); err == nil && !reflect.DeepEqual(normalizeAssignment(got), normalizeAssignment(again)) {
-		err = fmt.Errorf("checking the assignor: the result is not deterministic: a second call returns %v", again)
+		err = fmt.Errorf("the assignor is not deterministic: a second call with the same input returns %v", again)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%w\nmembers: %+v\npartition counts: %v\n%s returns: %v", err, members, counts, a.Name(), got)
+		return nil, fmt.Errorf("invalid assignment: %w\nmembers: %+v\npartition counts: %v\n%s returns: %v", err, members, counts, a.Name(), got)
 	}
 	return got, nil
 }
@@ -81,7 +81,7 @@ func TestSticky(a group.Assignor) error {
 				after := a.Assign(cloneMembers(left), counts)
 				delete(before, members[0].Member)
 				if moved := countMoved(before, after); moved > 0 {
-					return fmt.Errorf("%s takes %d partitions from the remaining members when one leaves", a.Name(), moved)
+					return fmt.Errorf("assignor %s is not sticky: when a member leaves, it takes %d partitions from the remaining members, want 0", a.Name(), moved)
 				}
 			}
 		}

@@ -22,7 +22,8 @@ func (s *Coordinator) withGroup(name string, createIfMissing bool, f func(h *hos
 	s.shards.withGroupShard(name, s.groupCallback(name, createIfMissing, f))
 }
 
-// groupCallback returns a callback that looks up a group, or creates it if createIfMissing is set, and passes it to f.
+// groupCallback adapts f, which takes a group, into a callback that takes the group's coordinator shard. A missing
+// group is created if createIfMissing is set. Otherwise f receives an error.
 func (s *Coordinator) groupCallback(name string, createIfMissing bool, f func(h *hostedGroup, err error)) func(*shard, error) {
 	return func(sh *shard, err error) {
 		if err != nil {
@@ -92,8 +93,8 @@ func (h *hostedGroup) registerClassic(done func(group.ClassicReply)) uint64 {
 	return h.nextID
 }
 
-// FindClassic returns the broker that coordinates a Kafka group. Unlike FindCoordinator, it accepts the empty group
-// name.
+// FindClassic finds the coordinator of a group on behalf of a Kafka client, and passes the broker ID to done. The
+// group name may be empty.
 func (s *Coordinator) FindClassic(name string, done func(BrokerID, error)) {
 	s.shards.findCoordinator(name, checkGroupOrEmpty, done)
 }
@@ -174,7 +175,7 @@ func (s *Coordinator) LeaveClassic(name string, q group.ClassicRequest, done fun
 	})
 }
 
-// ClassicGroup describes a group for Kafka's tools.
+// ClassicGroup describes a group for the DescribeGroups and ListGroups APIs.
 type ClassicGroup struct {
 	Name         string
 	State        group.State
@@ -275,11 +276,10 @@ func (h *hostedGroup) remove(done func(error)) {
 	})
 }
 
-// DeleteOffsets deletes committed offsets, except in topics that the group subscribes to. For a classic group, the
-// isSubscribed callback decides which topics those are.
+// DeleteOffsets deletes a group's committed offsets for the given partitions. A partition fails with ErrGroupNotEmpty
+// if the group may still be consuming its topic. For a classic group, isSubscribed reports whether that is the case.
 //
-// Errors: ErrNoGroup, NotCoordinator, BadRequest, Unavailable, and ErrGroupNotEmpty for each partition that may be in
-// use.
+// Errors: ErrNoGroup, NotCoordinator, BadRequest, Unavailable.
 func (s *Coordinator) DeleteOffsets(
 	name string, partitions []Partition, isSubscribed func(members []group.ClassicMember, topic string) bool, done func(map[Partition]error, error),
 ) {
@@ -328,8 +328,8 @@ func (s *Coordinator) enqueueExisting(name string, fail func(error), f func(h *h
 	})
 }
 
-// writeTombstones deletes group state from memory, and then appends its tombstones to the log. Memory is updated first
-// so that a concurrent snapshot cannot write the deleted state back to the log.
+// writeTombstones deletes group state from memory, and then appends the tombstones to the log. The order matters:
+// compaction writes the in-memory state to the log, and could otherwise restore what the tombstones deleted.
 func (h *hostedGroup) writeTombstones(records []record.Record, done func(error), removeFromMemory func()) {
 	removeFromMemory()
 	h.writeRecords(records, done)

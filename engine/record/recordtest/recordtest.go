@@ -1,5 +1,5 @@
-// Package recordtest (public API) helps programs that implement a frame format: it provides conformance tests in the style of
-// testing/fstest.
+// Package recordtest (public API) provides conformance tests for custom implementations of the on-disk record format,
+// in the style of testing/fstest.
 package recordtest
 
 import (
@@ -12,7 +12,7 @@ import (
 	"logbook/engine/record"
 )
 
-// Decoded is a decoded format 1 record and the size of its frame in bytes.
+// Decoded is the result of the decoder under test: one record, and its encoded size in bytes.
 type Decoded struct {
 	Offset     int64
 	Nanos      int64
@@ -49,20 +49,21 @@ func TestV1Decoder(decode func(data []byte) (Decoded, error)) error {
 			if _, err := callDecoder(decode, frame[:n:n]); err == nil {
 				return fmt.Errorf("a frame truncated to %d of its %d bytes still decodes without an error", n, len(frame))
 			} else if p, ok := errors.AsType[*panicError](err); ok {
-				return fmt.Errorf("decoding a frame truncated to %d of its %d bytes: %w", n, len(frame), p)
+				return fmt.Errorf("a frame truncated to %d of its %d bytes must be rejected with an error, but %w", n, len(frame), p)
 			}
 		}
 	}
 	corrupt := make([]byte, 64)
-	for _, at := range []int{16, 20} { // positions of the key length and, if the key is empty, the value length
+	// Corrupt the key length field (at byte 16), and then the value length field (at byte 20, since the key is empty).
+	for _, at := range []int{16, 20} {
 		for _, n := range []uint32{45, 1 << 20, 1 << 31, 1<<32 - 1} {
 			clear(corrupt)
 			corrupt[15] = 1
 			binary.BigEndian.PutUint32(corrupt[at:], n)
 			if _, err := callDecoder(decode, corrupt); err == nil {
-				return fmt.Errorf("a length of %d at byte %d is accepted by the decoder, although the input has only %d bytes", n, at, len(corrupt))
+				return fmt.Errorf("the decoder accepts a corrupt frame that declares a length of %d (at byte %d) but has only %d bytes; want an error", n, at, len(corrupt))
 			} else if p, ok := errors.AsType[*panicError](err); ok {
-				return fmt.Errorf("decoding a frame that declares a length of %d at byte %d: %w", n, at, p)
+				return fmt.Errorf("a corrupt frame that declares a length of %d (at byte %d) must be rejected with an error, but %w", n, at, p)
 			}
 		}
 	}

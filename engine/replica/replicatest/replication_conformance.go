@@ -1,5 +1,5 @@
-// Package replicatest (public API) helps programs that implement replica.Machine or controller.Choice: it runs them in the
-// simulator and reports violations.
+// Package replicatest (public API) tests custom replication logic (replica.Machine) and leader election policies
+// (controller.Choice). It runs them in a simulated cluster and reports broken guarantees, such as lost records.
 package replicatest
 
 import (
@@ -8,10 +8,11 @@ import (
 	"logbook/engine/sim"
 )
 
-// TestDesign tests a custom replication or election implementation in the simulator, with crashes, network partitions,
-// message loss, slow links and disk errors. It runs seeds 1 to n, with both AllInSync and Quorum acknowledgements and
-// with failovers triggered by command, and checks the guarantees in sim.Promises. The error describes the first
-// violation and the minimal steps that reproduce it.
+// TestDesign tests the custom replication or election logic in d on a simulated cluster. It injects crashes, network
+// partitions, message loss, slow links and disk errors, and triggers failovers by admin command. Each seed from 1 to n
+// runs with both acks modes that wait for the ISR (replica.AllInSync and replica.Quorum).
+//
+// The error names the first broken guarantee (sim.Promises lists them) and the minimal steps that reproduce it.
 func TestDesign(d sim.Design, n int) error {
 	for seed := uint64(1); seed <= uint64(n); seed++ {
 		for _, acks := range []string{"all", "quorum"} {
@@ -26,7 +27,7 @@ func TestDesign(d sim.Design, n int) error {
 			if small, err := sim.ShrinkDesign(plan, d); err == nil {
 				r = small
 			}
-			return fmt.Errorf("the simulation found a violation with seed %d, acks %s: %s; steps that led to it:\n%v", seed, acks, r.Violations[0], r.Schedule.Steps)
+			return fmt.Errorf("a guarantee was violated in simulation (seed %d, acks=%s): %s; steps to reproduce:\n%v", seed, acks, r.Violations[0], r.Schedule.Steps)
 		}
 	}
 	return nil
