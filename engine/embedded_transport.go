@@ -58,7 +58,7 @@ func retry[T any](ctx context.Context, fn func() (T, error)) (T, error) {
 }
 
 func wrapLastError(ctx context.Context, last error) error {
-	return fmt.Errorf("%w (last attempt: %w)", ctx.Err(), last)
+	return fmt.Errorf("%w while retrying a request to the embedded broker (last attempt: %w)", ctx.Err(), last)
 }
 
 // callService sends a request to the embedded broker, with retries. If ctx is cancelled, callService returns early,
@@ -326,7 +326,8 @@ func (l *localTransport) AddToTransaction(ctx context.Context, by stream.Produce
 	})
 }
 
-// runOnCoordinator is callCoordinator for requests without a result.
+// runOnCoordinator runs a request on the coordinator of a group or transactional ID, with retries. It is for requests
+// that return only an error.
 func (l *localTransport) runOnCoordinator(ctx context.Context, id string, begin func(done func(error))) error {
 	_, err := callCoordinator(ctx, l, id, func(done func(struct{}, error)) func() {
 		begin(func(err error) { done(struct{}{}, err) })

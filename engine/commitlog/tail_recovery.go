@@ -9,9 +9,9 @@ import (
 	"logbook/engine/record"
 )
 
-// recoverTail finds the log end in the active segment. After a clean shutdown, it reads the end from the saved fsync
-// position and the index. After a crash, or without a complete index, it scans the frames that are not indexed. An
-// invalid frame is corruption, unless it lies after the last fsynced position and a torn write can explain it.
+// recoverTail finds the end of the log in the active segment. After a clean shutdown, it uses the index and the
+// position saved at shutdown. After a crash, or if the index is incomplete, it scans the unindexed batches. A torn
+// write after the last fsynced position is truncated; any other invalid batch is reported as corruption.
 func (l *Log) recoverTail(t tailInfo, m syncMark) error {
 	s := l.active
 	x, err := l.loadIndex(s, s.allocated)
@@ -19,7 +19,8 @@ func (l *Log) recoverTail(t tailInfo, m syncMark) error {
 		x, t.staleIndex = l.newIndex(s.base), true
 	}
 	if m.clean && m.segment == s.base && m.position == s.allocated && x.covered == m.position {
-		// A compacted log can end at an offset beyond its last frame after a truncation, so trust the saved end offset.
+		// A compacted log has offset gaps, and a truncation can leave the log end offset inside one. The batches do not show
+		// that, so use the end offset saved at shutdown.
 		if l.compacted.Load() {
 			x.next = max(x.next, m.next)
 		}
@@ -29,8 +30,8 @@ func (l *Log) recoverTail(t tailInfo, m syncMark) error {
 		}
 		s.index, s.size, s.end = x, x.covered, x.next
 		l.recovery.Clean = true
-		// If a log in format 0 or 1 now acknowledges appends before the fsync, save that fact before the first append, so
-		// that crash recovery keeps unsynced records.
+		// For record formats without checksums, crash recovery normally discards everything after the last fsync. This log
+		// acknowledges appends before fsync, so save a flag now that tells recovery to keep them.
 		if l.allowsUnsyncedTail() && !m.unsyncedTail {
 			return l.writeMark(true, true)
 		}
@@ -43,7 +44,8 @@ func (l *Log) recoverTail(t tailInfo, m syncMark) error {
 	}
 	end, tornErr := l.extendIndex(s, x, limit)
 	l.recovery.ScannedBytes = end - from
-	// A compacted log can end at an offset beyond its last frame after a truncation, so trust the saved end offset.
+	// A compacted log has offset gaps, and a truncation can leave the log end offset inside one. The batches do not show
+	// that, so use the saved end offset.
 	if end == t.durable && l.compacted.Load() {
 		x.next = max(x.next, t.next)
 	}
@@ -96,7 +98,7 @@ func rewriteAndSync(s *segment, startPos int64) error {
 		at += int64(n)
 	}
 	if s.allocated == s.size {
-		// Truncating removes any torn write at the end, and makes the following fsync persist the file size.
+		// Cut off any torn write. Truncate even if there is none, so that the fsync below also persists the file size.
 		if err := s.file.Truncate(s.size); err != nil {
 			return err
 		}
@@ -124,8 +126,8 @@ func isCorruption(err error) bool {
 	return ok
 }
 
-// checkDurable verifies that the scan reached the sync mark (last fsynced position) and that the mark is on a frame
-// boundary.
+// checkDurable verifies that recovery found all fsynced data: the valid batches must reach the last fsynced position,
+// and that position must be a batch boundary.
 func (l *Log) checkDurable(s *segment, x *index, t tailInfo, end int64, tornErr error) error {
 	if end < t.durable {
 		if tornErr != nil {
@@ -152,8 +154,9 @@ func (l *Log) checkDurable(s *segment, x *index, t tailInfo, end int64, tornErr 
 	return nil
 }
 
-// discardTornTail discards invalid bytes beyond the last fsynced position as a torn write. Zeros there are just
-// preallocated space. It returns an error instead under the Strict policy, or if a crash cannot explain the bytes.
+// discardTornTail discards a partial write that a crash left after the last valid batch. Trailing zeros are
+// preallocated space and are ignored. It returns a *CorruptionError if the bytes do not look like a partial write, or
+// if the recovery policy (Strict) forbids truncation.
 func (l *Log) discardTornTail(s *segment, x *index, end int64, cause error) error {
 	last, err := lastNonZero(s.file, end, s.allocated)
 	if err != nil {
@@ -191,8 +194,8 @@ func (l *Log) discardTornTail(s *segment, x *index, end int64, cause error) erro
 	return nil
 }
 
-// countIntactBatches counts the valid format 2 batches in a torn tail and returns the position of the first. They can
-// occur because the blocks of a write reach the disk in any order.
+// countIntactBatches counts the batches with a valid CRC that follow a torn write, and returns the position of the
+// first. Such batches can exist because disk blocks may be written out of order.
 func (l *Log) countIntactBatches(s *segment, from, to, expected int64) (count int, first int64, err error) {
 	const maxBytes = 8 << 20 // bounds the search in a long tail
 	if l.format != record.V2 {

@@ -12,8 +12,8 @@ import (
 	"logbook/engine/vfs"
 )
 
-// A flipped bit in the sixth of ten fsynced records must be reported as corruption, not truncated as a torn write.
-// This holds even if a power failure has left the log's saved fsync position out of date.
+// A flipped bit in the middle of the fsynced records must be reported as corruption, not truncated as a torn write.
+// This holds even if the saved recovery point (last fsynced position) is stale after a power failure.
 func TestCorruptionBeyondLaggingMarkIsNotATornTail(t *testing.T) {
 	m := vfs.NewMem()
 	opt := commitlog.Options{FS: m, SegmentBytes: 1 << 16}
@@ -32,8 +32,8 @@ func TestCorruptionBeyondLaggingMarkIsNotATornTail(t *testing.T) {
 	}
 }
 
-// Without checksums (formats 0 and 1) or fsyncs (SyncOS), a torn record padded with preallocated zeros must not be
-// served.
+// Recovery must discard a half-written record even in the record formats that have no checksum. The missing half reads
+// as zeros, because the segment is preallocated.
 func TestHalfARecordIsNotServedWithoutAChecksum(t *testing.T) {
 	for _, f := range []record.Format{record.V0, record.V1} {
 		m := vfs.NewMem()

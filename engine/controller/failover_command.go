@@ -25,12 +25,12 @@ type failover struct {
 	isr     []replica.BrokerID
 }
 
-// Failover implements Machine. It replaces a failed leader with the reachable ISR member that ManualConfig.Choose
-// picks, after verifying that the candidates' logs agree where they overlap. Unreachable replicas are removed from the
-// ISR.
+// Failover replaces a failed leader with a reachable ISR member, on an admin's request. It first verifies that the
+// candidates' logs do not diverge. ManualConfig.Choose selects the new leader, and unreachable replicas leave the ISR.
 //
-// Errors in Done: *UnknownPartitionError, *LeaderStillAvailableError, *NoEligibleReplicaError, *DivergenceError,
-// *StaleError, and metadata write errors. The leader is unchanged after any error except *metadata.UnsettledError.
+// Errors, reported asynchronously in Done.Err: *UnknownPartitionError, *LeaderStillAvailableError,
+// *NoEligibleReplicaError, *DivergenceError, *StaleError, and metadata write errors. After *metadata.UnsettledError
+// the outcome is unknown; after any other error the leader is unchanged.
 func (m *Manual) Failover(now time.Time, id uint64, p Partition) []Effect {
 	m.beginInput(now)
 	f := &failover{m: m, id: id, p: p}
@@ -127,7 +127,7 @@ func (f *failover) compareNext() {
 	f.compareFrom(other, max(f.chosen.LogStartOffset, other.LogStartOffset), min(f.chosen.LogEndOffset, other.LogEndOffset))
 }
 
-// digestsPerRequest is the number of batches compared per round trip.
+// digestsPerRequest is the number of batch hashes to request at a time when comparing two replicas' logs.
 const digestsPerRequest = 4096
 
 func (f *failover) compareFrom(other Report, at, end int64) {

@@ -89,7 +89,7 @@ func (h *Health) Answered(peer replica.BrokerID, seq uint64, now time.Time) {
 	}
 }
 
-// Takes returns the recent heartbeat round-trip time to a broker.
+// Takes returns how long a heartbeat round trip to a broker takes, as a moving average.
 func (h *Health) Takes(id replica.BrokerID) time.Duration {
 	if p := h.state[id]; p != nil {
 		return p.rtt

@@ -9,7 +9,8 @@ import (
 	"logbook/engine/metadata"
 )
 
-// AgreementError reports that the controller cannot store users, ACLs or other metadata that requires consensus.
+// AgreementError reports that the configured controller type does not support users, ACLs or other metadata that all
+// brokers must agree on.
 type AgreementError struct{ Controller string }
 
 func (e *AgreementError) Error() string {
@@ -21,7 +22,8 @@ func (*AgreementError) Fault() (failure.Code, fault.Number) {
 	return failure.BadRequest, fault.UnsupportedVersion
 }
 
-// Change implements Machine.
+// Change calls make with the latest metadata image and commits the records that it returns. It fails if this broker is
+// not the controller.
 func (m *Manual) Change(now time.Time, id uint64, make func(*metadata.Image) ([]metadata.Record, error)) []Effect {
 	m.beginInput(now)
 	done := func(err error) { m.emit(Done{ID: id, Err: err}) }
@@ -33,7 +35,7 @@ func (m *Manual) Change(now time.Time, id uint64, make func(*metadata.Image) ([]
 	return m.takeEffects()
 }
 
-// Change implements Machine.
+// Change rejects every metadata change, such as a new user or ACL, because this controller has no shared metadata log.
 func (c *FirstAlive) Change(now time.Time, id uint64, _ func(*metadata.Image) ([]metadata.Record, error)) []Effect {
 	c.beginInput(now)
 	c.emit(Done{ID: id, Err: &AgreementError{c.Name()}})

@@ -89,8 +89,8 @@ type kafkaLog struct {
 	aborted    []commitlog.Transaction
 }
 
-// txnOutcomes holds the outcomes of the transactions that were open when Kafka stopped. The map holds the producer IDs
-// of the committed transactions. All others count as aborted.
+// txnOutcomes tells how to resolve transactions that had no commit or abort marker when Kafka stopped. A transaction
+// counts as committed if its producer ID is in the map, and as aborted otherwise.
 type txnOutcomes struct{ committed map[int64]bool }
 
 // openKafkaLog opens a partition's log. The outcomes argument is nil while Kafka is running; reads then stop at the

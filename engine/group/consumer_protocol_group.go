@@ -70,20 +70,19 @@ type consumerMember struct {
 
 	expires        time.Time
 	revokeDeadline time.Time // time by which the member must release its revoked partitions or rejoin; zero if there is no deadline
-	stored         bool      // the member has no changes that need to be persisted
+	stored         bool      // true if the member's current state has already been handed off to be persisted
 	classic        *classicState
 }
 
 // markDirty marks a member as changed, so that it is included in the next state update to persist.
 func (g *Consumer) markDirty(m *consumerMember) { g.changed, m.stored = true, false }
 
-// ConsumerBeat is a ConsumerGroupHeartbeat request. A nil field means that its value is unchanged. The Patience field
-// is the rebalance timeout.
+// ConsumerBeat is a ConsumerGroupHeartbeat request. A nil field means that its value is unchanged.
 type ConsumerBeat struct {
 	Member, Instance, Rack string
 	ClientID, Host         string
-	Epoch                  int32 // member epoch; 0 joins, -1 leaves, and -2 (Away) is a static member's temporary leave
-	Patience               time.Duration
+	Epoch                  int32         // member epoch; 0 joins, -1 leaves, and -2 (Away) is a static member's temporary leave
+	Patience               time.Duration // rebalance timeout
 	Topics                 []string
 	Pattern                *string
 	Assignor               *string
@@ -239,7 +238,9 @@ func (g *Consumer) findMember(q ConsumerBeat) (*consumerMember, error) {
 		switch {
 		case q.Epoch != 0:
 			return nil, ErrFencedInstance
-		case static.epoch != Away && static.classic == nil: // the instance id is in use; a classic member may be replaced, as it stops without leaving
+		case static.epoch != Away && static.classic == nil:
+			// Another member still holds this instance id. Classic-protocol static members are exempt from this check, because
+			// they shut down without sending LeaveGroup.
 			return nil, ErrUnreleasedInstance
 		}
 		g.renameMember(static, q.Member) // a returning static member keeps its assignment under its new id
@@ -347,9 +348,9 @@ func (g *Consumer) Next() (next time.Time) {
 	return next
 }
 
-// CheckEpoch validates the member epoch of an offset commit or fetch. For a fetch, pass no partitions. It accepts the
-// current epoch, or an earlier one in which the member already owned the partitions (KIP-1251). A non-member uses a
-// negative epoch, which is accepted only while the group is empty.
+// CheckEpoch validates the member epoch of an OffsetCommit or OffsetFetch request. For OffsetFetch, pass no
+// partitions. A commit may use an older epoch if the member has owned the partitions since then (KIP-1251). A client
+// outside the group sends a negative epoch, which is accepted only while the group is empty.
 //
 // Errors: ErrUnknownMember, ErrStaleEpoch, and ErrIllegalGeneration for a classic member.
 func (g *Consumer) CheckEpoch(member string, epoch int32, partitions ...Partition) error {

@@ -75,10 +75,10 @@ const (
 //
 // Invariants:
 //   - The state is Empty exactly when there are no members.
-//   - Each partition is assigned to at most one member. Assignments change only when generation increases, which also
-//     sets Output.Save.
+//   - Each partition is assigned to at most one member. Assignments change only in a new generation, which the caller
+//     is told to persist.
 //   - A commit is accepted only from the partition's owner in the current generation.
-//   - A join waits for its reply only in Preparing, and suspends the member's session timeout.
+//   - Join requests are held only during a rebalance. A member's session cannot expire while its join is held.
 //   - No two members have the same non-empty instance id.
 type Group struct {
 	name           string
@@ -105,7 +105,7 @@ type member struct {
 	partitions                       []Partition // assignment in the current generation
 }
 
-// New returns an empty group. counts gives the partition count of each topic; see SetCounts.
+// New returns an empty group. counts maps each topic to its number of partitions.
 func New(name string, counts map[string]int) *Group {
 	return &Group{name: name, state: Empty, counts: maps.Clone(counts), members: map[string]*member{}}
 }

@@ -14,9 +14,9 @@ import (
 	"logbook/engine/stream"
 )
 
-// txnClient returns the client for transactional requests. It uses at most Kafka 3.7's request versions, so that newer
-// brokers also apply the original transaction protocol (KIP-98). That protocol does not bump the producer epoch after
-// a transaction, so package stream does it with InitProducerId.
+// txnClient returns the client for transactional requests. Its request versions are capped at Kafka 3.7's, so that all
+// brokers use the original transaction protocol (KIP-98). Brokers then do not bump the producer epoch after each
+// transaction; the producer does that itself by sending InitProducerId.
 func (t *transport) txnClient() (*kgo.Client, error) {
 	return t.lazyClient(&t.txns, kgo.MaxVersions(kversion.V3_7_0()))
 }

@@ -81,8 +81,8 @@ func OpenStore(dir string, opt commitlog.Options) (*Store, *Image, error) {
 	return s, image, err
 }
 
-// OpenJournal opens the metadata log as a journal: a log of records in the controller's own format, such as Raft
-// state. This package neither decodes nor compacts them; see WriteJournal.
+// OpenJournal opens the metadata log and returns its raw records, for a controller that stores its own format there,
+// such as Raft state. The Store neither decodes nor compacts these records. Use WriteJournal to add more.
 //
 // Errors: *DamageError, *commitlog.LockedError (another process has it open).
 func OpenJournal(dir string, opt commitlog.Options) (*Store, []record.Record, error) {
@@ -95,7 +95,7 @@ func OpenJournal(dir string, opt commitlog.Options) (*Store, []record.Record, er
 				return err
 			}
 			if bytes.ContainsRune(r.Key, '/') {
-				return fmt.Errorf("%w: set LOGBOOK_CONTROLLER to the value that wrote it (manual or first-alive), or choose another data directory",
+				return fmt.Errorf("%w: it is not a Raft log; set LOGBOOK_CONTROLLER back to its previous value (manual or first-alive), or use another data directory",
 					ErrOtherController)
 			}
 			all = append(all, r.Clone())
@@ -106,7 +106,7 @@ func OpenJournal(dir string, opt commitlog.Options) (*Store, []record.Record, er
 }
 
 // ErrOtherController means that the log was written by a different controller implementation.
-var ErrOtherController = fault.New(failure.Internal, 0, "the metadata log was written by another kind of controller")
+var ErrOtherController = fault.New(failure.Internal, 0, "the metadata log was written by a different controller type than the one configured")
 
 func newStore(dir string, opt commitlog.Options) *Store {
 	opt.Format = record.V2
@@ -114,7 +114,7 @@ func newStore(dir string, opt commitlog.Options) *Store {
 		opt.SegmentBytes = segmentBytes
 	}
 	opt.MaxRecordBytes, opt.MaxBatchBytes = 64<<20, 128<<20 // large enough for a snapshot of all metadata
-	opt.Committer = nil                                     // do not make metadata writes wait for the group commit of the partition logs
+	opt.Committer = nil                                     // fsync the metadata log on its own, so that it does not wait for partition logs
 	return &Store{dir: dir, opt: opt}
 }
 
@@ -127,8 +127,8 @@ func (s *Store) open(readLog func(*commitlog.Log) error) error {
 		}
 		return &DamageError{Dir: s.dir, Err: err}
 	}
-	// Refuse a log whose fsync failed during crash recovery. Such a log does not return its last records, which other
-	// brokers may already have applied.
+	// If crash recovery could not write to the disk, the log opens read-only and may omit its last records. Fail instead
+	// of loading incomplete metadata, because other brokers may already have applied those records.
 	if err := l.Usable(); err != nil {
 		return fmt.Errorf("metadata: cannot recover the metadata log in %s while the disk rejects writes: %w", s.dir, errors.Join(err, l.Close()))
 	}
@@ -152,7 +152,7 @@ func loadImage(l *commitlog.Log) (*Image, error) {
 			return nil, err
 		}
 		if !bytes.ContainsRune(in.Key, '/') {
-			return nil, fmt.Errorf("%w: it was written with the quorum controller; set LOGBOOK_CONTROLLER to quorum, or choose another data directory",
+			return nil, fmt.Errorf("%w: it is the quorum controller's Raft log; set LOGBOOK_CONTROLLER to quorum, or choose another data directory",
 				ErrOtherController)
 		}
 		r, err := decode(in)

@@ -63,8 +63,10 @@ type producerState struct {
 	lruEntry *list.Element    // element in producerCache.recent
 	batches  []*producerBatch // latest batches, oldest first
 
-	inTxn         bool               // a transaction is open
-	lastEndedTxn  int64              // serial number (End.Number) of the last transaction ended in this leader epoch, or 0
+	inTxn bool // a transaction is open
+	// lastEndedTxn is used to drop duplicate transaction markers. A producer's transactions are numbered in order, and
+	// this is the highest one committed or aborted in this leader epoch, or 0.
+	lastEndedTxn  int64
 	pendingMarker *pendingAppend     // the producer's latest commit or abort marker, while it is in flight
 	marker        commitlog.Appended // offset of the producer's latest commit or abort marker, once it is stored
 }
@@ -158,8 +160,8 @@ func (s *producerCache) assertInvariants(id int64) {
 	}
 }
 
-// loadProducers rebuilds the producer state from the log. d.roleMu must be held in either mode, with no append in
-// flight.
+// loadProducers rebuilds the producer state from the log. The caller must hold d.roleMu for reading or writing, and no
+// append may be in flight.
 func (d *replicaDriver) loadProducers() error {
 	s := &producerCache{byID: map[int64]*producerState{}}
 	err := d.checkCorruption(d.log.ProducerBatches(func(b commitlog.ProducerBatch, at commitlog.Appended) { s.addBatch(b, at, nil) }))

@@ -67,8 +67,8 @@ func TestProducerStateSurvivesDeleteRecords(t *testing.T) {
 		w.elect(1, 1, 2)
 		for i := range int32(14) {
 			if i == restartAt {
-				// Restart the follower to clear its in-memory producer state. It then rolls segments without writing producer
-				// snapshots.
+				// Restart the follower to clear its in-memory producer state. This covers the case in which a follower rolls
+				// segments while it has no producer state to snapshot.
 				w.restart(2)
 				w.elect(1, 1, 2)
 			}

@@ -65,7 +65,7 @@ const (
 	kindTransactionEnded   = 20
 
 	kindRaft       = 10 // a Raft message; its body is the cluster id, the broker epoch and the raftpb encoding
-	kindController = 32 // the other controller messages are numbered from here, in the order of controllerKinds
+	kindController = 32 // first wire code of the non-Raft controller messages, which are numbered consecutively
 )
 
 // controllerKinds holds a decoder for each controller message. Entry i has the wire code kindController+i.
@@ -105,7 +105,7 @@ func Append(dst []byte, messages ...service.PeerMessage) ([]byte, error) {
 	}
 	n := len(dst) - start - 4
 	if n > math.MaxInt32 {
-		return dst[:start], fmt.Errorf("peer: inter-broker messages of %d bytes exceed the maximum frame size", n)
+		return dst[:start], fmt.Errorf("peer: inter-broker messages totaling %d bytes exceed the maximum frame size of 2 GiB", n)
 	}
 	binary.BigEndian.PutUint32(dst[start:], uint32(n))
 	return dst, nil
@@ -307,7 +307,7 @@ func fromJSON[M service.PeerMessage](body []byte) (service.PeerMessage, error) {
 	return m, nil
 }
 
-// replicaKinds defines the wire codes of replica.Kind values; see encodeEnum.
+// replicaKinds lists the replication message types. A type's wire code is its index plus one.
 var replicaKinds = []replica.Kind{replica.Lead, replica.Fetch, replica.Frames, replica.Diverging, replica.Refused, replica.AskDigests, replica.Digests}
 
 // reasons defines the wire codes of replica.Reason values.
@@ -453,7 +453,7 @@ func decodeReplica(body []byte) (service.PeerMessage, error) {
 	w.Seq = r.uvarint()
 	w.Failed, w.Detail = string(r.bytes()), string(r.bytes())
 	n := r.uvarint()
-	// Reject a digest count that cannot fit in the remaining input. Each digest takes at least 11 bytes.
+	// n is the number of batch hashes that follow. Each entry takes at least 11 bytes, so reject a count that cannot fit.
 	if n > uint64(len(r.b)/11) {
 		r.bad = true
 		n = 0

@@ -165,7 +165,7 @@ func (f v2) Parse(data []byte) (frame Frame, err error) {
 	return frame, err
 }
 
-// Describe implements Format.
+// Describe decodes the header of the first batch in data without verifying its CRC.
 func (f v2) Describe(data []byte) (frame Frame, err error) {
 	err = f.parse(&frame, data, nil)
 	return frame, err
@@ -242,8 +242,8 @@ func (v2) Assign(frames []byte, base int64, epoch int32) int64 {
 	return base
 }
 
-// StampBatches sets the timestamp type of encoded format 2 batches to LogAppendTime, in place. All their records then
-// have the given timestamp.
+// StampBatches sets the timestamp type of encoded record batches (magic 2) to LogAppendTime, in place. All their
+// records then have the given timestamp.
 func StampBatches(frames []byte, at time.Time) {
 	for len(frames) > 0 {
 		b := frames[:v2Prefix+int(binary.BigEndian.Uint32(frames[v2AtLength:]))]
@@ -285,8 +285,8 @@ func setTimestamp(b []byte, logAppendTime bool, maxTimestamp int64) {
 	be.PutUint32(b[v2AtCRC:], crc32.Checksum(b[v2AtAttributes:], castagnoli))
 }
 
-// Recompress converts encoded format 2 batches to another compression codec and preserves everything else. If they
-// already use that codec, the result may alias frames.
+// Recompress converts encoded record batches (magic 2) to another compression codec and preserves everything else. If
+// they already use that codec, the result may share memory with the input.
 //
 // Errors: *FrameError if a batch is invalid or cannot be decompressed, or if a codec is not registered.
 func Recompress(frames []byte, to Compression) ([]byte, error) {

@@ -132,7 +132,8 @@ func (c *cursor) readSimpleRecord() (timeDelta, offsetDelta int64, key, value []
 	}
 	size, n = decodeShortVarint(binary.LittleEndian.Uint64(c.data[at:]))
 	at += n
-	// The value must be followed by exactly one byte, a header count of zero.
+	// This fast path handles only records without headers, so the value must be followed by just a zero byte (the header
+	// count).
 	if n == 0 || size < -1 || max(size, 0) != end-1-at || c.data[end-1] != 0 {
 		return 0, 0, nil, nil, false
 	}
@@ -143,8 +144,8 @@ func (c *cursor) readSimpleRecord() (timeDelta, offsetDelta int64, key, value []
 	return int64(time), int64(offset), key, value, true
 }
 
-// skipRecords skips up to n records and returns how many it skipped. It stops at a length that is invalid or takes
-// more than two bytes.
+// skipRecords skips up to n records without decoding them, and returns how many it skipped. It is a fast path that
+// stops early if a record's length prefix is invalid or is a varint of more than two bytes.
 func (c *cursor) skipRecords(n int64) (skipped int64) {
 	at, last := c.pos, len(c.data)-8
 	for ; skipped < n && at <= last; skipped++ {

@@ -15,7 +15,8 @@ import (
 var ErrLeadershipLost = fault.New(failure.Unavailable, fault.NotLeaderForPartition,
 	"replica: leadership was lost before the write was replicated; it may or may not be stored")
 
-// ErrSuperseded means that a CatchUp or Recover command was canceled by a later command or a leader change.
+// ErrSuperseded means that an admin command to resynchronize a follower (CatchUp or Recover) was canceled by a later
+// command or a leader change.
 var ErrSuperseded = fault.New(failure.Unavailable, 0, "replica: the command was canceled by a later command or a leader change; run it again")
 
 // NotLeaderError reports a request that needs a leader on a replica that is not one.

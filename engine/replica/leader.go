@@ -25,17 +25,17 @@ type leaderState struct {
 // progress is the leader's view of one follower. It is rebuilt from fetches in each leader epoch.
 //
 // Invariants:
-//   - The follower's log end offset is valid only if its last fetch showed its log to be a prefix of the leader's.
+//   - The follower's log end offset is trusted only after a fetch has shown that the two logs do not diverge.
 //     Until then, a follower that is in the ISR, or proposed for it, holds back the high watermark.
 //   - The request sequence number only increases. The log end offset can decrease, because a restarted follower may
 //     have lost records that were not fsynced.
-//   - A waiting (long-poll) fetch is always the follower's latest request, and comes from a matching log.
+//   - A waiting (long-poll) fetch is always the follower's latest request, and has passed the divergence check.
 type progress struct {
-	// The matches field is true if the follower's log is known to be a prefix of the leader's. It is false before the
-	// follower's first fetch in this epoch and while it truncates. The end field is the follower's log end offset.
+	// matches is true if the follower's log is known to be a prefix of the leader's. It is false before the follower's
+	// first fetch in this epoch and while the follower truncates.
 	matches bool
-	end     int64
-	failed  string // why the follower cannot fetch, for ReplicationError; empty if healthy
+	end     int64  // the follower's log end offset
+	failed  string // why the follower cannot replicate, for use in error messages; empty if healthy
 
 	// These fields track the follower's latest fetch request.
 	seq      uint64    // sequence number of the latest request
@@ -51,8 +51,12 @@ type progress struct {
 	// These fields determine when the follower may join the ISR.
 	proposeAfter time.Time // earliest time to propose this follower for the ISR again
 	rejected     string    // why the controller refused to add the follower to the ISR; sent in the next fetch response
-	missed       bool      // in manual recovery mode, the follower missed records and may not fetch until an admin runs CatchUp or Recover
-	verified     bool      // in manual recovery mode, a Recover command has compared the follower's log with the leader's
+	// missed is true if the follower has missed records and must wait for an admin's catch-up command. It is used only
+	// when automatic catch-up is off (Config.Explicit).
+	missed bool
+	// verified is true once an admin command has checked the follower's log against the leader's. When automatic catch-up
+	// is off (Config.Explicit), only a verified follower may join the ISR.
+	verified bool
 }
 
 func newLeaderState(r *Replica) *leaderState {
@@ -76,7 +80,7 @@ func (r *Replica) becomeLeader() {
 	r.advanceLeader()
 }
 
-// handleRequest handles a follower's request for records or for batch digests.
+// handleRequest handles a follower's fetch, or its request for batch hashes to compare its log with the leader's.
 func (r *Replica) handleRequest(m Message) {
 	var p *progress
 	if r.role == Leader {
@@ -90,8 +94,8 @@ func (r *Replica) handleRequest(m Message) {
 		r.rejectRequest(m, NotReplica, "")
 		return
 	case m.Seq <= p.seq:
-		// Reject a duplicated or reordered request, because the follower's log may have become shorter since it was sent.
-		// Include the latest sequence number, so that a follower that restarted with a lower one can continue from there.
+		// Reject a duplicated or reordered request: its offset is stale if the follower has truncated since. The response
+		// carries the highest request sequence number seen, so that a restarted follower can resume numbering from there.
 		r.emit(Send{Message{Kind: Refused, From: r.cfg.ID, To: m.From, LeaderEpoch: r.assignment.LeaderEpoch, Seq: m.Seq, Offset: int64(p.seq), Reason: OldRequest}})
 		return
 	}
@@ -114,8 +118,8 @@ func (r *Replica) rejectRequest(m Message, reason Reason, detail string) {
 	}})
 }
 
-// handleFetch handles a follower's fetch. A valid fetch is held as a long poll until the leader has records for it or
-// Config.Heartbeat elapses; see advanceLeader.
+// handleFetch handles a follower's fetch. A valid fetch is held as a long poll until there are new records or the
+// maximum wait (Config.Heartbeat) has passed.
 func (r *Replica) handleFetch(p *progress, m Message) {
 	first := !p.matches
 	switch {
@@ -133,9 +137,9 @@ func (r *Replica) handleFetch(p *progress, m Message) {
 	}
 }
 
-// validateFetchOffset checks whether a follower's log is a prefix of the leader's, and stores the result in p. If it
-// is not, the follower is told to truncate to the end of the last common epoch, or to restart from the leader's first
-// offset.
+// validateFetchOffset reports whether a follower can continue from its fetch offset, and updates the follower's
+// progress. A follower whose log diverges is told where to truncate. One that is out of range is told the leader's
+// first offset.
 func (r *Replica) validateFetchOffset(p *progress, m Message) bool {
 	epoch, end, ok := r.matchEpoch(m)
 	p.matches = ok
@@ -172,7 +176,8 @@ func (r *Replica) parkFetch(p *progress, m Message) {
 		p.deadline = r.now.Add(r.cfg.Heartbeat)
 	}
 	if m.CatchUp && m.Offset >= r.log.LogEndOffset {
-		r.answerFetch(p, r.log.LogEndOffset) // respond without waiting for records, so that the follower's CatchUp or Recover can finish
+		// An admin's catch-up command is waiting to learn that the follower has reached the log end, so skip the long poll.
+		r.answerFetch(p, r.log.LogEndOffset)
 	}
 }
 
@@ -204,8 +209,8 @@ func (r *Replica) advanceLeader() {
 			lowest = min(lowest, p.end)
 		}
 	}
-	// The high watermark stays frozen while a replica outside the ISR is eligible to lead (KIP-966), because that replica
-	// must have every record below it.
+	// Do not advance the high watermark while there are eligible leader replicas (ELR, KIP-966). They are outside the ISR
+	// but may be elected, so they must have every committed record.
 	if !r.assignment.hasEligibleLeaders() {
 		r.raiseHighWatermark(lowest)
 	}

@@ -5,7 +5,7 @@ import (
 	"logbook/engine/wire"
 )
 
-// DescribeGroupFor is DescribeGroup without the topics that the caller may not describe.
+// DescribeGroupFor describes a consumer group, omitting the topics for which the caller lacks Describe permission.
 func (b *Server) DescribeGroupFor(caller service.Caller, name string, done func(wire.DescribeGroupReply, error)) {
 	b.service.DescribeGroup(name, func(d service.GroupDescription, err error) {
 		done(toWireGroup(name, b.service.VisibleTo(caller).Group(d)), err)
@@ -15,8 +15,8 @@ func (b *Server) DescribeGroupFor(caller service.Caller, name string, done func(
 // hiddenTopic replaces the name of a topic that the caller may not describe. It is not a valid topic name.
 const hiddenTopic = "(hidden)"
 
-// ClusterFor is like [Server.Cluster], but topics that the caller may not describe are named "(hidden)". Their
-// partitions stay in the reply, so that an unhealthy cluster never looks healthy.
+// ClusterFor describes the cluster's health. If the caller lacks Describe permission for a topic, the topic's name is
+// replaced by "(hidden)". Its partitions are still listed, so that an unhealthy cluster never looks healthy.
 func (b *Server) ClusterFor(caller service.Caller, q wire.DescribeCluster, done func(wire.ClusterReply)) {
 	visible := b.service.VisibleTo(caller)
 	redact := func(name *string) {

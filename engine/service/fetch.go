@@ -26,10 +26,10 @@ type Fetch struct {
 	MinBytes int
 	// MaxWait limits the wait for MinBytes. It is capped at one minute.
 	MaxWait time.Duration
-	// Reserve, if set, is called before each read to acquire up to n bytes of memory, and returns the amount acquired. If
-	// it returns 0, the fetch retries until RequestTimeout.
+	// Reserve and Release, if set, limit the memory that fetches use. Before each read, Reserve acquires up to n bytes
+	// and returns the amount acquired. If it returns 0, the fetch retries until RequestTimeout.
 	//
-	// After the read, Release is called with the bytes reserved minus the bytes used, which can be negative. The caller
+	// After the read, Release gives back the unused bytes; n is negative if the read exceeded its reservation. The caller
 	// must release the memory of the returned batches.
 	Reserve func(n int64) int64
 	Release func(n int64)
@@ -42,13 +42,14 @@ type FetchPartition struct {
 	MaxBytes  int // the first batch is returned even if it is larger
 	// LeaderEpoch is the highest epoch that the client has seen. A leader with a lower epoch rejects the fetch.
 	LeaderEpoch int32
-	// Copies allows follower fetching: an in-sync follower serves records up to its own high watermark.
+	// Copies allows fetching from a follower's copy of the partition (KIP-392). An in-sync follower serves records up to
+	// its own high watermark.
 	Copies bool
 	// Committed selects read_committed isolation. The read stops at the last stable offset and fills in Fetched.Aborted.
 	Committed bool
-	// InPlace enables zero-copy for reads of at least this many bytes; 0 disables it. A zero-copy read returns a range of
-	// the segment file (Fetched.Section) without verifying checksums, and the caller must call Fetched.Free. The broker's
-	// network listeners do not use this option.
+	// InPlace is the minimum read size, in bytes, for zero-copy; 0 disables it. A zero-copy read leaves the batches in
+	// place in the segment file and returns their byte range (Fetched.Section). Checksums are not verified, and the
+	// caller must call Fetched.Free. The broker's network listeners do not use this option.
 	InPlace int
 }
 
@@ -245,7 +246,7 @@ func (f *delayedFetch) readPartitions() (ready, starved bool) {
 		r, noMemory := f.s.readReserved(q, room, f.q.Reserve, f.q.Release)
 		starved = starved || noMemory
 		if fault.Is[*node.OffsetNotAvailableError](r.Err) && !f.expired {
-			r.Err = nil // keep waiting instead of failing: a newly elected leader soon learns the high watermark
+			r.Err = nil // the leader was just elected and its high watermark is not current yet; wait instead of failing
 		}
 		total += r.size()
 		switch {
@@ -336,8 +337,8 @@ func (s *Service) readPartition(q FetchPartition, maxBytes int) Fetched {
 	if err == nil && q.Committed && len(c.Frames)+c.Unread() > 0 {
 		r.Aborted, err = s.node.Aborted(q.Partition, q.Offset, c.Next)
 	}
-	// If the leadership lease has expired, report that instead of the read's result, because a new leader may have
-	// extended the log.
+	// Fail the fetch if this broker has lost contact with the controller (its lease expired). Another broker may be the
+	// leader by now, so the result could be stale.
 	if err == nil || fault.Is[*commitlog.OffsetOutOfRangeError](err) {
 		err = cmp.Or(s.checkLease(q.Partition), err)
 	}

@@ -88,8 +88,8 @@ func TestZeroCopyFetchNamesAbortedTransactions(t *testing.T) {
 	require.NoError(t, l.Close())
 	b.open(1)
 	b.advance(time.Second)
-	// Fetch twice to cover both read paths: after a restart, the first fetch copies the batches and the second is
-	// zero-copy.
+	// Fetch twice to cover both read paths. After a restart, the first fetch reads the batches into memory to verify
+	// their checksums, so only the second can be zero-copy.
 	for _, zeroCopy := range []bool{false, true} {
 		f := b.fetch(1, service.Fetch{Partitions: []service.FetchPartition{{Partition: flights, MaxBytes: 1 << 20, Committed: true, InPlace: 1}}})[0]
 		require.NoError(t, f.Err)

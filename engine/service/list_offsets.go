@@ -12,7 +12,7 @@ type Where string
 
 const (
 	Earliest Where = "earliest" // the log start offset
-	Latest   Where = "latest"   // the last stable offset
+	Latest   Where = "latest"   // the last stable offset, which is the end of the log for a read_committed consumer
 	Safe     Where = "safe"     // the high watermark
 	AtTime   Where = "time"     // the first offset at or after a timestamp, or the high watermark if there is none
 )

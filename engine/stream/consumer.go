@@ -70,18 +70,18 @@ type Consumer struct {
 	sought          bool // the position was set by a seek and may be beyond the log end
 	committed       int64
 	hasCommit       bool
-	rewindOffset    int64 // where a failed transaction rewinds to; valid if hasRewindOffset
+	rewindOffset    int64 // offset to consume again from if the transaction aborts; valid if hasRewindOffset
 	hasRewindOffset bool
 	fetched         bool // records were returned since the last commit
-	rewound         bool // true from a failed transaction's rewind until the application's next fetch or seek
+	rewound         bool // the position was moved back after a failed transaction; cleared by the next fetch or seek
 	topic           topicIdentity
 	buffered        []record.Record // fetched but not yet returned
 	bufferEnd       int64           // the position after the buffered records
 	closed          bool
 }
 
-// Consumer returns a consumer at its committed offset. Without one, it starts at the log start offset, or, with
-// ResetToLatest, at the end.
+// Consumer returns a consumer for one partition, positioned at the committed offset. If no offset is committed, it
+// starts at the log start offset, or at the end if opt.Reset is ResetToLatest.
 //
 // Errors: failure.UnknownTopic, failure.UnknownPartition, failure.BadRequest, failure.Unavailable,
 // *consumer.OffsetCorruptionError, ErrClosed.
@@ -140,7 +140,8 @@ func (c *Consumer) Fetch(ctx context.Context, max int) ([]record.Record, error) 
 	return c.fetch(ctx, max, 0)
 }
 
-// FetchWait is Fetch, but waits until there is a record or ctx ends.
+// FetchWait returns up to max records and advances the position past them. Unlike Fetch, it blocks until a record is
+// available or ctx is done.
 func (c *Consumer) FetchWait(ctx context.Context, max int) ([]record.Record, error) {
 	ctx, cancel := c.c.deriveContext(ctx)
 	defer cancel()
@@ -299,11 +300,11 @@ func (c *Consumer) seek(ctx context.Context, where Where, t time.Time) error {
 	return c.SeekTo(offset)
 }
 
-// Commit stores the position as the committed offset, durably. There is no automatic commit.
+// Commit durably stores the current position as the committed offset. There is no automatic commit. Unlike in Kafka, a
+// commit cannot move the offset backwards.
 //
-// Errors: failure.Regression and *consumer.OffsetRegressionError (the committed offset never goes back),
-// failure.BadRequest and *consumer.CommitBeyondEndError, *consumer.OffsetCorruptionError, failure.Unavailable,
-// ErrClosed.
+// Errors: *consumer.OffsetRegressionError (code failure.Regression), *consumer.CommitBeyondEndError (code
+// failure.BadRequest), *consumer.OffsetCorruptionError, failure.Unavailable, ErrClosed.
 func (c *Consumer) Commit(ctx context.Context) error {
 	if c.closed {
 		return ErrClosed

@@ -7,8 +7,8 @@ import (
 	"unsafe"
 )
 
-// privateMapping is a file's MAP_PRIVATE mapping, which readers access through a Loan. Only one reader may use it at a
-// time, because the reader may write to the mapped bytes.
+// privateMapping is a copy-on-write (MAP_PRIVATE) mapping of a file, used for zero-copy reads. It serves one reader at
+// a time, because readers are allowed to modify the bytes they receive.
 type privateMapping struct {
 	mu     sync.Mutex
 	region *region // nil until first use

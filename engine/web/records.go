@@ -280,8 +280,8 @@ func (a *api) produce(ctx context.Context, c *client.Client, q *produceQuery) (w
 		if err != nil {
 			return wire.ProduceReply{}, err
 		}
-		// Use round-robin state that is shared across requests. Each HTTP request has a new client, which could not rotate
-		// on its own.
+		// Choose the round-robin partition here, not in the client. Each HTTP request gets a new client, which does not know
+		// which partition was used last.
 		partition = a.roundRobin.Take(b.Topic, len(t.Partitions))
 	}
 	at, err := c.Produce(ctx, b.Topic, partition, "", r)

@@ -187,7 +187,7 @@ func TestProduceOverHTTP(t *testing.T) {
 	s.requireError(http.StatusNotFound, http.MethodPost, "/api/v1/records", map[string]any{"topic": "nothing", "value": text("x")})
 }
 
-// The position "-N" counts records, so the offsets of transaction markers do not count.
+// Reading with from=-N returns the last N data records, even though transaction markers also take up offsets.
 func TestLastRecordsOfATransactionalTopic(t *testing.T) {
 	s := startSite(t, 1, nil, nil)
 	s.createTopic("flights", 1)

@@ -58,7 +58,8 @@ func (c *consumeCmd) readPartitions(ctx context.Context, transport stream.Transp
 		return err
 	}
 	c.fetchRecords = transport.Fetch
-	if t, ok := transport.(stream.SessionTransport); ok && c.follow { // use a fetch session, so that idle partitions do not delay busy ones
+	if t, ok := transport.(stream.SessionTransport); ok && c.follow {
+		// Fetch all partitions in one session, so that a long poll on an idle partition does not delay the others.
 		session, err := t.OpenFetchSession()
 		if err != nil {
 			return err
@@ -181,13 +182,13 @@ func (r *partitionReader) run(ctx context.Context) error {
 			continue
 		}
 		if err != nil {
-			return fmt.Errorf("%v: %w", r.bounds.Partition, err)
+			return fmt.Errorf("fetching from %v: %w", r.bounds.Partition, err)
 		}
 		if err := r.printAll(f.Records); err != nil {
 			return err
 		}
 		if wait == 0 && r.follow {
-			// With --follow, a zero wait means that the --until time has passed, so stop at the current high watermark.
+			// The --until time has passed. Read up to the current high watermark, then stop following.
 			r.stop = min(r.stop, f.HighWatermark)
 		} else if wait == 0 && f.NextOffset <= offset {
 			r.notef("%v cannot be read beyond offset %d yet; --follow waits for the rest", r.bounds.Partition, offset)
@@ -213,7 +214,9 @@ func (r *partitionReader) printAll(records []record.Record) error {
 // stream.ErrTopicRecreated and the new topic's log start offset.
 func (r *partitionReader) fetch(ctx context.Context, offset int64, wait time.Duration) (stream.Fetched, error) {
 	if !r.fetched {
-		wait = 0 // the first fetch does not long-poll, so that the topic's ID and leader epoch are known at once
+		// Do not long-poll on the first fetch. Its response supplies the topic ID and leader epoch, which are needed to
+		// detect that the topic was recreated.
+		wait = 0
 	}
 	f, err := r.fetchWhenPresent(ctx, offset, wait)
 	if e, ok := errors.AsType[*failure.Error](err); ok && e.Code == failure.OutOfRange {
@@ -235,8 +238,9 @@ func (r *partitionReader) isFromNewTopic(f stream.Fetched) bool {
 	return r.fetched && (f.TopicEpoch > r.epoch || f.TopicID != r.topicID && !slices.Contains([]topic.ID{f.TopicID, r.topicID}, topic.ID{}))
 }
 
-// fetchWhenPresent fetches records. With --follow, it waits up to --timeout for a deleted topic to be recreated. If
-// the new topic has too few partitions, it waits indefinitely for this partition to be added.
+// fetchWhenPresent fetches records. With --follow, it retries while the topic or partition does not exist, as happens
+// when a topic is deleted and recreated. --timeout limits the wait for a missing topic, but not for a missing
+// partition.
 func (r *partitionReader) fetchWhenPresent(ctx context.Context, offset int64, wait time.Duration) (stream.Fetched, error) {
 	for missing := time.Duration(0); ; missing += followInterval {
 		f, err := r.fetchRecords(ctx, stream.Fetch{Partition: r.bounds.Partition, Offset: offset, MaxWait: wait})

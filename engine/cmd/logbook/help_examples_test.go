@@ -47,7 +47,8 @@ func TestEveryHelpExampleHasAScenario(t *testing.T) {
 	assert.ElementsMatch(t, documented, covered)
 }
 
-// Runs every --help example, changing only ports, absolute paths, durations and the number of simulation seeds.
+// Every example in the --help output must work. Examples are changed only to use the test's ports and paths, and to
+// finish sooner.
 func TestHelpExamples(t *testing.T) {
 	testmode.SkipUnlessExhaustive(t, "it starts a process for each example")
 	t.Parallel()
@@ -93,8 +94,8 @@ func (s *helpSession) nextExample(path string) string {
 	})
 }
 
-// runRemaining runs the commands' remaining examples, which must succeed. A consumer that would wait forever is
-// interrupted once it has printed a record.
+// runRemaining runs the given commands' --help examples that have not run yet, and requires them to succeed. A
+// "consume" example that never exits is interrupted once it has printed a record.
 func (s *helpSession) runRemaining(paths ...string) {
 	for _, path := range paths {
 		for len(s.remaining[path]) > 0 {

@@ -81,7 +81,7 @@ func planTrim(ctx context.Context, t stream.Transport, p wire.TopicPartition, at
 	}
 	written, writtenErr := t.Offset(ctx, bounds.Partition, stream.HighWatermark, time.Time{})
 	if at.Word == "latest" && writtenErr == nil {
-		bounds.End = written // to empty the topic, also delete the records above the last stable offset
+		bounds.End = written // "--before end" deletes up to the high watermark, not just the last stable offset
 	}
 	start, err := resolveOffset(ctx, t, at, bounds)
 	if err == nil && at.Word == "offset" && start > bounds.End {
@@ -94,7 +94,7 @@ func applyTrim(ctx context.Context, t stream.Transport, x trimResult) error {
 	p := stream.Partition{Topic: x.Topic, ID: x.Partition}
 	start, err := t.DeleteRecords(ctx, p, x.Start)
 	if err == nil && start < x.Start {
-		err = fmt.Errorf("the log start offset is %d, below the requested %d; retry when all replicas have caught up and no transaction is open", start, x.Start)
+		err = fmt.Errorf("records were deleted only up to offset %d instead of %d; retry when all replicas are in sync and no transaction is open", start, x.Start)
 	}
 	if err != nil {
 		return fmt.Errorf("cannot trim %v: %w", p, err)

@@ -47,8 +47,7 @@ func (c *Controller) tickBroker() {
 	}
 	b.seq++
 	b.sentAt[b.seq] = c.now
-	// Forget the send time of one old heartbeat, to keep the map small. Its acknowledgement would come too late to
-	// matter.
+	// Bound the map's size by dropping a heartbeat that has gone unacknowledged for longer than the session timeout.
 	delete(b.sentAt, b.seq-2*sessionTicks)
 	self, _ := c.image.Broker(c.cfg.ID)
 	c.emit(controller.Send{To: active, Message: controller.BrokerHeartbeat{
@@ -75,10 +74,10 @@ func (c *Controller) extendLease(from replica.BrokerID, q controller.BrokerHeart
 	}
 }
 
-// checkReplicas returns the local replicas that must not lead or be in the ISR. It also rebuilds corrupt and missing ones
-// when that is safe.
+// checkReplicas returns the partitions whose local replica has failed or may lack records, and so must not lead or be
+// in the ISR. When it is safe, it also replaces a corrupt or missing log with an empty one, to be replicated again.
 func (c *Controller) checkReplicas() (parts []controller.Partition) {
-	// Stop tracking the replicas that have caught up or were deleted. isRefilling does that as a side effect.
+	// Prune the set of replicas that are catching up after data loss: isRefilling removes those that are done or deleted.
 	for p := range c.broker.refills {
 		c.isRefilling(p)
 	}
@@ -136,7 +135,8 @@ func (c *Controller) applyImage(old, next *metadata.Image) {
 			if was, ok := old.Assignment(p); ok && slices.Contains(was.Replicas, c.cfg.ID) && !slices.Contains(a.Replicas, c.cfg.ID) {
 				c.emit(controller.RemoveReplicas{Topic: p.Topic, Partitions: []int{p.ID}, Moved: true})
 			} else if ok && c.isNewlyAssigned(was, a) {
-				// Create the log now, or opening the replica would report it as lost.
+				// A reassignment added this broker as a replica. Create an empty log, because a missing log would be treated as
+				// data loss.
 				c.emit(controller.Remake{Partition: p, Assignment: a})
 			}
 			c.deliverAssignment(p, a)
@@ -161,9 +161,9 @@ func (c *Controller) applyImage(old, next *metadata.Image) {
 	}
 }
 
-// isNewlyAssigned reports whether a reassignment has just added this broker as a follower. An empty log is then safe,
-// because the leader has seen no fetch from this broker in the new leader epoch. Metadata from before the broker's
-// registration does not count: the replica may have been filled and lost since then.
+// isNewlyAssigned reports whether a reassignment has just added this broker as a follower. Such a replica can safely
+// start with an empty log, because the leader does not yet expect it to have any records. The result is false until
+// the broker has registered, because metadata replayed at startup may describe an old reassignment.
 func (c *Controller) isNewlyAssigned(before, after replica.Assignment) bool {
 	id := c.cfg.ID
 	return c.broker.registered && after.LeaderEpoch > before.LeaderEpoch &&
@@ -181,7 +181,8 @@ func (c *Controller) deliverAssignments() {
 // still name this broker as the leader, so the replica may not lead until the broker has registered again.
 func (c *Controller) deliverAssignment(p controller.Partition, a replica.Assignment) {
 	if c.isRefilling(p) && a.Leader == c.cfg.ID {
-		// Decline to lead, because the local log may lack records. This broker's next heartbeat triggers a new election.
+		// Refuse leadership, because the local log may lack records. The next heartbeat reports the replica as unusable,
+		// which makes the controller hold a new election.
 		a.Leader = replica.None
 	}
 	if slices.Contains(a.Replicas, c.cfg.ID) && (c.broker.registered || a.Leader != c.cfg.ID) {
@@ -189,9 +190,9 @@ func (c *Controller) deliverAssignment(p controller.Partition, a replica.Assignm
 	}
 }
 
-// Propose implements controller.Machine. It sends an ISR change to the active controller. Even if the request is
-// rejected, a duplicate may have been committed, so the leader is told that the outcome is unknown. The next metadata
-// update gives it the actual ISR.
+// Propose sends a partition leader's ISR change to the active controller, like Kafka's AlterPartition. Any failure is
+// reported as an unknown outcome, because a duplicate of the request may have been committed. The leader learns the
+// actual ISR from the next metadata update.
 func (c *Controller) Propose(now time.Time, p controller.Partition, a replica.Assignment) []controller.Effect {
 	c.beginInput(now)
 	reject := func(why string) {
@@ -221,7 +222,7 @@ func (c *Controller) Propose(now time.Time, p controller.Partition, a replica.As
 	return c.takeEffects()
 }
 
-// ReplicasMade implements controller.Machine.
+// ReplicasMade is called by the broker with the result of creating the replica logs that the controller requested.
 func (c *Controller) ReplicasMade(now time.Time, id uint64, err error) []controller.Effect {
 	c.beginInput(now)
 	if done := c.onCreated[id]; done != nil {
@@ -247,8 +248,8 @@ func (c *Controller) handleCreateReplicas(from replica.BrokerID, q controller.Cr
 	})
 }
 
-// Leave implements controller.Machine. The active controller elects other leaders for this broker's partitions. If
-// this broker is the active controller, another member is then elected.
+// Leave starts a controlled shutdown: it asks the active controller to move partition leadership off this broker. If
+// this broker is itself the active controller, it then hands over that role too.
 func (c *Controller) Leave(now time.Time) []controller.Effect {
 	c.beginInput(now)
 	c.leaving = true
@@ -257,7 +258,7 @@ func (c *Controller) Leave(now time.Time) []controller.Effect {
 	return c.takeEffects()
 }
 
-// Left implements controller.Machine.
+// Left reports whether this broker's controlled shutdown is complete.
 func (c *Controller) Left() bool {
 	if !c.leaving {
 		return false

@@ -91,7 +91,8 @@ func freePorts(n int) (ports []string, err error) {
 	return ports, nil
 }
 
-// start starts a target's brokers and waits until they can create a topic with a replica on each.
+// start launches the brokers of a cluster to benchmark. It waits until a topic can be created with a replica on every
+// broker.
 func (p *processes) start(ctx context.Context, t target, brokers ...*exec.Cmd) error {
 	for _, c := range brokers {
 		c.Stdout, c.Stderr = os.Stderr, os.Stderr

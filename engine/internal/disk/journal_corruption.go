@@ -9,19 +9,20 @@ import (
 	"slices"
 )
 
-// An invalid journal record is either a torn final write, which was never acknowledged, or corruption of acknowledged
-// data. Replay treats it as corruption in two cases:
+// This file handles invalid records in the journal (write-ahead log). A torn final write is harmless, because it was
+// never acknowledged. An invalid record counts as corruption in two cases:
 //
-//   - It differs from a valid record by one bit. The CRC locates the bit, and the record is corrected.
-//   - A valid record of the same generation follows. Each record is fsynced before the next is written.
+//   - Flipping one bit makes it valid. Replay locates that bit using the CRC and repairs the record.
+//   - A newer valid record follows it. Records are fsynced one at a time, so only the last one can be torn.
 
-// JournalDamageError reports corruption in the fsynced part of a journal.
+// JournalDamageError reports corruption in the fsynced part of the write-ahead journal.
 type JournalDamageError struct {
 	File     string          // path of the corrupt journal file
 	Position int64           // byte position of the first corrupt record
-	Mended   int             // number of journal records in which one flipped bit was found and repaired using the CRC
+	Mended   int             // number of journal records that were repaired by correcting a single-bit error
 	Doubtful []DoubtfulBytes // file writes that may be lost, because their journal records are corrupt beyond repair
-	// Cut means that the journal file is truncated. Its last records are lost, and the affected files are unknown.
+	// Cut is true if the journal file was truncated. Its last records are lost, so it is unknown which data files are
+	// missing writes.
 	Cut bool
 }
 
@@ -71,8 +72,8 @@ func (e *JournalDamageError) merge(other *JournalDamageError) *JournalDamageErro
 // mayLoseData reports whether acknowledged writes may be lost.
 func (e *JournalDamageError) mayLoseData() bool { return e != nil && (e.Cut || len(e.Doubtful) > 0) }
 
-// dropFile removes a data file's writes from the corruption report. Replay calls it when a later journal entry shows
-// that the file was fsynced, so those writes are not lost.
+// dropFile removes a data file from the list of possibly lost writes. It is called when the file turns out to have
+// been fsynced after those writes.
 func (e *JournalDamageError) dropFile(file string) {
 	e.Doubtful = slices.DeleteFunc(e.Doubtful, func(d DoubtfulBytes) bool { return d.File == file })
 }
@@ -82,7 +83,7 @@ type journalPart struct {
 	entries      []entry
 	generation   uint64
 	corruption   *JournalDamageError
-	endsInRecord bool // the journal file ends earlier than its last record requires, so it was truncated
+	endsInRecord bool // the journal file was truncated inside or immediately after a record
 }
 
 // parseRecords reads journal records until it reaches a torn write, unused space or a stale record from an earlier use
@@ -106,7 +107,7 @@ func (p *journalPart) parseRecords(name string, data []byte) error {
 				return nil
 			}
 			if entries, ok = parseSuspectEntries(data[at : at+size]); !ok {
-				return fmt.Errorf("journal %s is corrupt at byte %d, so acknowledged writes to unknown files may be lost; "+
+				return fmt.Errorf("journal %s is corrupt at byte %d, so acknowledged writes may be lost and the affected files cannot be identified; "+
 					"to accept the loss, move both journal files away, then compare the logs with a replica or a backup", name, at)
 			}
 			_ = p.markCorrupt(name, at)
@@ -119,8 +120,8 @@ func (p *journalPart) parseRecords(name string, data []byte) error {
 // isTruncated reports whether the bytes after the last valid record show that the journal file was truncated.
 func (p *journalPart) isTruncated(rest []byte) bool {
 	be := binary.BigEndian
-	// Journal.appendRecord always leaves free space after a data record. A file that ends right after one was therefore
-	// truncated.
+	// An intact journal file always has preallocated space after a data record. If the file ends right after such a
+	// record, it was truncated.
 	if len(rest) < recordHeader {
 		return len(p.entries) > 0 && !p.entries[len(p.entries)-1].revoke
 	}
@@ -128,11 +129,12 @@ func (p *journalPart) isTruncated(rest []byte) bool {
 	return be.Uint32(rest) == recordMagic && generation == max(p.generation, 1) && int64(be.Uint32(rest[8:])) > int64(len(rest))
 }
 
-// findTruncatedPart detects a truncated or zeroed journal file by comparing the two files that the journal alternates
-// between. Both are preallocated to the same size before the first record is written, so from then on a shorter one
-// was truncated. Once the journal has switched files (generation above 1), both must start with a record.
+// findTruncatedPart returns an error if one of the write-ahead journal's two files was truncated or zeroed. Both are
+// preallocated to the same size, so once any record exists, a shorter file must have been truncated. They are written
+// in turn, so once both have been used, a file without records must have been zeroed.
 func findTruncatedPart(dir string, parts [2]journalPart, sizes [2]int) *JournalDamageError {
-	// Of the journal's two files, file 0 is preallocated first. If it is shorter than file 1, it was truncated.
+	// The two journal files are preallocated to the same size, file 0 first. A crash can therefore leave file 1 shorter,
+	// but a shorter file 0 means truncation.
 	if sizes[0] >= 0 && sizes[1] >= 0 && sizes[0] < max(sizes[1], recordHeader) {
 		return &JournalDamageError{File: journalName(dir, 0), Position: int64(sizes[0]), Cut: true}
 	}
@@ -155,8 +157,9 @@ func (p *journalPart) markCorrupt(name string, at int) *JournalDamageError {
 	return p.corruption
 }
 
-// parseSuspectEntries extracts the file writes from a corrupt journal record. It rejects entries that cancel earlier
-// writes (revoke entries), because a corrupt file name in one could cancel the wrong file's writes.
+// parseSuspectEntries decodes the entries of a corrupt journal record and marks them as untrusted. It succeeds only if
+// all of them are data writes. An entry that discards a file's earlier writes is unsafe to apply, because its file
+// name may be corrupt.
 func parseSuspectEntries(record []byte) (entries []entry, ok bool) {
 	if len(record) < recordHeader {
 		return nil, false
@@ -169,7 +172,8 @@ func parseSuspectEntries(record []byte) (entries []entry, ok bool) {
 	return entries, ok
 }
 
-// maxCorrectableBytes limits the search for a flipped bit. No valid record is larger.
+// maxCorrectableBytes is the largest record size for which single-bit error correction is attempted. No valid record
+// is larger.
 const maxCorrectableBytes = 16 << 20
 
 // correctSingleBit returns a corrected copy of the record at the start of data, or nil if no single-bit change makes
@@ -191,7 +195,7 @@ func correctSingleBit(data []byte) []byte {
 	}
 	if record := withSize(size); record != nil {
 		sum := crc32.Checksum(record[8:], castagnoli)
-		if bits.OnesCount32(sum^stored) <= 1 { // the flipped bit is in the magic number or the checksum
+		if bits.OnesCount32(sum^stored) <= 1 { // the payload is intact; only the magic number or the stored CRC is corrupt
 			be.PutUint32(record[4:], sum)
 			return record
 		}
@@ -225,9 +229,8 @@ func findFlippedBit(difference uint32, n int) (at int, bit uint, found bool) {
 	return 0, 0, false
 }
 
-// skipCorruptRecord returns the distance in bytes to the next valid journal record, or 0 if there is none. It also
-// returns that record's generation, a counter that distinguishes current records from stale ones in a reused journal
-// file. Stale records are skipped.
+// skipCorruptRecord returns the number of bytes to skip to reach the next valid journal record, or 0 if there is none.
+// It also returns that record's generation number, which increases each time a journal file is reused.
 func (p *journalPart) skipCorruptRecord(data []byte) (size int, generation uint64) {
 	magic := binary.BigEndian.AppendUint32(nil, recordMagic)
 	from := 1
@@ -243,8 +246,8 @@ func (p *journalPart) skipCorruptRecord(data []byte) (size int, generation uint6
 		}
 		at += next
 		_, size, generation, ok := parseRecord(data[at:])
-		// Accept only a record from the file's current use (generation). If a corrupt first record hid the generation,
-		// accept any.
+		// Journal files are reused, so ignore leftover records, which have an older generation number. If the file's
+		// generation is not known yet (0), accept any valid record.
 		if ok && (generation == p.generation || p.generation == 0) {
 			return at, generation
 		}

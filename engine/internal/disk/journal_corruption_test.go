@@ -17,8 +17,8 @@ import (
 
 const journaledFiles = 4
 
-// crashedJournal returns a disk after a power failure that left several files' appends only in the journal, and the
-// expected content of each file.
+// crashedJournal appends to several files and then simulates a power failure, so that the data survives only in the
+// write-ahead journal. It returns the disk and the content that each file should have after replay.
 func crashedJournal(t *testing.T, rounds int) (disk *vfs.Mem, content []byte) {
 	disk, j, flusher := openJournal(t, journalOptions)
 	var files []vfs.File
@@ -50,7 +50,8 @@ func overwrite(t *testing.T, disk *vfs.Mem, name string, at int, bytes ...byte) 
 	require.NoError(t, f.Close())
 }
 
-// Replay corrects and reports any single flipped bit, restores all flushed data, and quarantines the journal.
+// Flips each bit of the write-ahead journal in turn. Replay must correct and report the error, restore all flushed
+// data, and rename the journal file to *.damaged.
 func TestEveryFlippedBitOfAJournal(t *testing.T) {
 	testmode.SkipUnlessExhaustive(t, "a long enumeration")
 	const name = "data/appends-0.journal"
@@ -86,8 +87,9 @@ func TestEveryFlippedBitOfAJournal(t *testing.T) {
 	}
 }
 
-// If several bits are corrupt in a journal record other than the last, replay fails and keeps the journal. If the
-// record's file names are still readable, replay also reports which writes may be lost and applies the other records.
+// Multi-bit corruption in the middle of the write-ahead journal makes replay return an error and leave the journal on
+// disk. If the corrupt record can still be parsed, the error lists the writes that may be lost, and later records are
+// still applied.
 func TestCorruptJournalRecord(t *testing.T) {
 	const name = "data/appends-0.journal"
 	doubted, refused := 0, 0
@@ -95,7 +97,7 @@ func TestCorruptJournalRecord(t *testing.T) {
 	journal, err := vfs.ReadFile(disk, name, 1<<20)
 	require.NoError(t, err)
 	used := bytes.TrimRight(journal, "\x00")
-	for at := range len(used)*2/3 - 5 { // skip the last record, where corruption looks like a torn write
+	for at := range len(used)*2/3 - 5 { // corrupt only the first two of the three records; a corrupt last record would look like a torn write
 		damaged := slices.Clone(journal)
 		for i := range 5 {
 			damaged[at+i] ^= 0x5a
@@ -139,8 +141,8 @@ func TestTruncatedJournal(t *testing.T) {
 	} {
 		disk := whole.Kill()
 		disk.Edit(name, corrupt)
-		// The journal alternates between two files. Give the second one records, so that the emptied first one cannot pass
-		// for a new journal.
+		// A journal with no records in either of its two files could be new. Put records in the second file, so that the
+		// empty first file is clearly truncated.
 		if what == "empty" {
 			disk.Edit("data/appends-1.journal", func(b []byte) []byte {
 				journal, err := vfs.ReadFile(whole, name, 1<<20)

@@ -5,7 +5,7 @@ import (
 	"io"
 )
 
-// Flusher makes many files durable in one operation. It is identical to vfs.Flusher, which documents the methods.
+// Flusher makes many files durable in one operation, such as syncfs(2). See vfs.Flusher for the method documentation.
 type Flusher = interface {
 	Flush(files []File) error
 	Waits() bool
@@ -23,13 +23,13 @@ func OpenFlusher(fsys FS, dir string) (Flusher, error) {
 	return nil, errors.ErrUnsupported
 }
 
-// FileState describes a file's durability, as far as it is known without an fsync.
+// FileState tells whether a file may have unsynced writes, is fully fsynced, or has been deleted.
 type FileState int
 
 const (
 	Written FileState = iota // may have unsynced writes
 	Durable                  // all writes are durable
-	Removed                  // unlinked, so the data is lost when the process exits
+	Removed                  // deleted while still open, so an fsync cannot make its data durable
 )
 
 // stateOf returns f's state. Detecting an unlinked file takes a system call, which is made only if checkUnlinked is
