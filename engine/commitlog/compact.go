@@ -22,11 +22,14 @@ type Compacted struct {
 // and ignores the active segment. A tombstone (nil value) is removed tombstoneAge after compaction first saw it, which
 // gives lagging readers time to see the deletion.
 //
-// In format 2, empty batches cover the removed offsets. Format 1 gets offset gaps instead and has no tombstones.
-// Format 0 has no keys and cannot be compacted.
-//
 // Records of aborted transactions are removed, and records of open transactions are kept. A transaction marker expires
-// like a tombstone once none of its records remain.
+// like a tombstone once none of the transaction's records remain.
+//
+// The result depends on the log's record format:
+//
+//   - record.V2 (Kafka's record batches): empty batches stand in for the removed offsets.
+//   - record.V1 (legacy): removed records leave offset gaps. This format has no tombstones.
+//   - record.V0 (legacy): records have no keys, so the log cannot be compacted.
 //
 // Each segment is rewritten to a temporary file and renamed into place, oldest first, so a crash leaves either
 // version. Appends wait only for that swap, and reads never wait. A truncation ends the compaction early without an
@@ -36,7 +39,7 @@ type Compacted struct {
 // file, such as a full disk, leaves the log usable.
 func (l *Log) Compact(tombstoneAge time.Duration) (Compacted, error) {
 	if l.format == record.V0 {
-		return Compacted{}, fmt.Errorf("commitlog: cannot compact %s: %w: format 0 has no keys", l.dir, record.ErrUnsupported)
+		return Compacted{}, fmt.Errorf("commitlog: cannot compact %s: %w: compaction needs keys, and record format v0 stores none", l.dir, record.ErrUnsupported)
 	}
 	l.compactMu.Lock()
 	defer l.compactMu.Unlock()
@@ -47,14 +50,14 @@ func (l *Log) Compact(tombstoneAge time.Duration) (Compacted, error) {
 	return c.run(len(c.view.segments) - 1)
 }
 
-// CompactRipe incrementally compacts the closed segments that end at or before limitOffset and whose records are older
-// than minAge (min.compaction.lag.ms). It saves its progress, so even after a restart it does nothing if those
-// segments are already compacted and no tombstone has expired.
+// CompactRipe compacts only the closed segments that are eligible ("ripe"): they end at or before limitOffset, and
+// their records are older than minAge (min.compaction.lag.ms). Progress is saved across restarts, so a call does
+// nothing unless another segment has become eligible or a tombstone has expired.
 //
 // It returns the same errors as Compact.
 func (l *Log) CompactRipe(tombstoneAge, minAge time.Duration, limitOffset int64) (Compacted, error) {
 	if l.format == record.V0 {
-		return l.Compact(tombstoneAge) // format 0 has no keys, so Compact returns record.ErrUnsupported
+		return l.Compact(tombstoneAge) // returns record.ErrUnsupported, because this record format has no keys
 	}
 	l.compactMu.Lock()
 	defer l.compactMu.Unlock()
@@ -79,8 +82,8 @@ func (l *Log) CompactRipe(tombstoneAge, minAge time.Duration, limitOffset int64)
 	return c.run(n)
 }
 
-// compaction is one run of the compactor. It reads closed segments, which are immutable, without Log.writeMu, and
-// changes the log only through the method compaction.commit.
+// compaction holds the state of one compaction run. Closed segments are immutable, so it reads them without a lock.
+// All changes to the log go through its commit method, which takes Log.writeMu.
 type compaction struct {
 	log         *Log
 	view        *view      // snapshot of the log at the start of the run
@@ -89,25 +92,30 @@ type compaction struct {
 
 	now          time.Time
 	tombstoneAge time.Duration
-	deadline     time.Time       // cutoff for removal: a tombstone or transaction marker has expired if compaction first saw it by this time
-	oldest       time.Time       // when compaction first saw the oldest tombstone or transaction marker that this run keeps
+	deadline     time.Time       // tombstones and transaction markers whose retention period began by this time have expired
+	oldest       time.Time       // earliest start of a retention period among the tombstones and transaction markers kept
 	state        compactionState // private copy of the log's compaction progress, updated to include this run
 
 	latest    *offsetMap
 	mappedEnd int64 // records below this offset are in the offset map or were handled by an earlier pass
-	gapsEnd   int64 // end offset of the last newly scanned batch that already had offset gaps
+	// gapsEnd tracks batches that were already compacted when this log first scanned them, for example by another
+	// replica. It is the end offset of the last such batch.
+	gapsEnd int64
 
 	transactions map[int64][]*txnOutcome // each producer ID's transactions, in offset order
-	firstMarkers map[int64]int64         // offset of each producer's first transaction marker; empty if the log starts at offset 0
-	stableOffset int64                   // no transaction is open below this offset
-	producers    producerTable           // producer state at the end of the last segment to compact
+	// firstMarkers maps each producer ID to the offset of its first transaction marker. It is filled only if old records
+	// have been deleted, because that marker may then end a transaction that began in them.
+	firstMarkers map[int64]int64
+	stableOffset int64         // no transaction is open below this offset
+	producers    producerTable // producer state at the end of the last segment to compact
 
 	result Compacted
 	it     record.Iterator
 }
 
 func (l *Log) newCompaction(tombstoneAge time.Duration) *compaction {
-	l.writeMu.Lock() // wait for any truncation, so that the segment list and the compaction progress agree
+	// Hold the lock, so that a truncation cannot run between reading the segment list and reading the compaction state.
+	l.writeMu.Lock()
 	defer l.writeMu.Unlock()
 	now := l.opt.Now()
 	return &compaction{
@@ -192,8 +200,8 @@ func (c *compaction) commit(fn func() error) error {
 	return fn()
 }
 
-// publishScanned records in memory how far this compaction has scanned, and where it last found an offset gap. It does
-// not write to disk, because a crash may safely lose this information.
+// publishScanned updates the log's compaction state with two offsets: how far this run has scanned, and below which
+// tombstones may already be missing. The update is in memory only, because it is safe to lose in a crash.
 func (c *compaction) publishScanned() error {
 	if c.incremental {
 		state := *c.log.compactionState.Load()
@@ -203,7 +211,8 @@ func (c *compaction) publishScanned() error {
 	return nil
 }
 
-// savePurged durably records that tombstones or markers below an offset are about to be removed.
+// savePurged records on disk that compaction may remove tombstones or transaction markers below the given offset. A
+// leader uses this offset to tell whether a lagging follower may have missed one.
 func (c *compaction) savePurged(below int64) error {
 	state := *c.log.compactionState.Load()
 	if state.Purged >= min(below, state.Scanned) {
@@ -244,7 +253,7 @@ func (c *compaction) finish(end int64) error {
 	return nil
 }
 
-// forEachFrame calls visit with each frame of a closed segment.
+// forEachFrame calls visit with each record batch (frame) of a closed segment.
 func (c *compaction) forEachFrame(s *segment, visit func(record.Frame) error) error {
 	_, _, err := c.log.walkFrames(s, 0, s.size, s.base, func(f record.Frame) error {
 		if c.log.closed.Load() {
@@ -308,14 +317,14 @@ func (c *compaction) keepsRecord(r record.Record) bool {
 // keepsMarker reports whether compaction keeps the transaction marker f. t is the marker's transaction, or nil if
 // earlier compactions have removed all of its records.
 func (c *compaction) keepsMarker(f record.Frame, t *txnOutcome) bool {
-	// Keep each producer's first marker in a log whose oldest records were deleted. The transaction may have begun in
-	// those records, and a follower that still has them needs the marker to end it.
+	// If old records have been deleted, keep each producer's first transaction marker. Its transaction may have begun in
+	// the deleted records, and a follower that still has those records would otherwise never see the transaction end.
 	if first, ok := c.firstMarkers[f.ProducerID]; ok && first == f.BaseOffset {
 		return true
 	}
 	if t != nil && t.Aborted {
-		// Keep the abort marker until the next compaction. A concurrent fetch may already have read the aborted records, so
-		// the log must still report their transaction as aborted.
+		// This run removes the aborted records, but a concurrent fetch may already have read them. Keep their abort marker
+		// until the next compaction, so that the fetch still lists the transaction as aborted.
 		c.postpone(c.state.firstSeen(f.BaseOffset, c.now))
 		return true
 	}
@@ -332,8 +341,8 @@ func (c *compaction) isRetained(offset int64) bool {
 	return true
 }
 
-// postpone schedules another compaction for when a retained tombstone or transaction marker expires. firstSeen is the
-// start of its retention period.
+// postpone leaves the removal of a tombstone or transaction marker to a later compaction, which becomes due when its
+// retention period ends. firstSeen is the start of that period.
 func (c *compaction) postpone(firstSeen time.Time) {
 	if c.oldest.IsZero() || firstSeen.Before(c.oldest) {
 		c.oldest = firstSeen
@@ -372,7 +381,7 @@ func (c *compaction) rewriteSegment(i int, s *segment) error {
 }
 
 // errNeedsRewrite ends the dry run as soon as it finds something to remove.
-var errNeedsRewrite = errors.New("commitlog: the segment needs to be rewritten")
+var errNeedsRewrite = errors.New("commitlog: the segment has data for compaction to remove")
 
 // replaceSegment replaces the n-th segment being compacted with its rewritten version. Log.writeMu must be held.
 func (c *compaction) replaceSegment(n int, w *rewriter) error {

@@ -13,13 +13,17 @@ import (
 	"logbook/engine/vfs"
 )
 
-// A corrupt record in the broker's write-ahead journal (vfs.Journal) may have been the only copy of a log's latest
-// acknowledged appends. Without them the log would look intact, just shorter. The log's sync mark (last fsynced
-// position) is therefore raised past the lost appends, which makes Open report the loss.
+// This file handles corruption in the write-ahead log that a broker's partitions share (vfs.Journal).
+//
+// A corrupt entry may hold the only copy of a partition's latest acknowledged records. Without them, the partition's
+// log would look intact, just shorter. To expose the loss, the code here records that the log was fsynced up to the
+// end of the lost records. Open then finds less data than was fsynced, and reports corruption.
 
-// JournalDamaged returns a handler for corruption in the write-ahead journal, for use as vfs.JournalOptions.Damaged
-// before any log is opened. Opening a log that lost appends then returns a *CorruptionError. The handler rejects a
-// truncated journal, because the affected logs are unknown.
+// JournalDamaged returns a callback that handles corrupt entries in the broker's write-ahead log (the journal). Set it
+// as vfs.JournalOptions.Damaged; it must run before any partition log is opened.
+//
+// The callback marks each partition log that lost records, so that opening that log returns a *CorruptionError. If the
+// journal is truncated, the callback cannot tell which logs are affected, and returns an error.
 func JournalDamaged(fsys vfs.FS, logger *slog.Logger) func(*vfs.JournalDamageError) error {
 	fsys = orOS(fsys)
 	if logger == nil {
@@ -34,7 +38,8 @@ func JournalDamaged(fsys vfs.FS, logger *slog.Logger) func(*vfs.JournalDamageErr
 		for _, d := range corruption.Doubtful {
 			lost, err := recoverSuspectWrite(fsys, d)
 			if errors.Is(err, fs.ErrNotExist) {
-				return corruption // no such segment exists, so the file name in the journal entry must be corrupt
+				// The entry names a segment file that does not exist, so the name itself must be corrupt.
+				return corruption
 			}
 			if err != nil {
 				return fmt.Errorf("commitlog: the write-ahead journal is corrupt, and checking segment %s for lost writes failed: %w", d.File, err)
@@ -48,11 +53,11 @@ func JournalDamaged(fsys vfs.FS, logger *slog.Logger) func(*vfs.JournalDamageErr
 	}
 }
 
-// recoverSuspectWrite tries to recover the record batches in a corrupt entry of the write-ahead journal. If all of them
-// are valid, it appends them when they start at the segment's end, and skips them when the segment has them all.
-// Otherwise it reports them as lost.
+// recoverSuspectWrite tries to restore the record batches of a corrupt write-ahead log entry to their segment. It
+// reports them as lost unless they are all valid and either are in the segment already or directly follow its last
+// batch.
 //
-// The entry's stored byte position may be corrupt too, so the end of the segment is found by scanning.
+// It scans the segment to find the end, because the byte position in the entry may be corrupt too.
 func recoverSuspectWrite(fsys vfs.FS, d vfs.DoubtfulBytes) (lost bool, err error) {
 	f, err := fsys.Open(d.File)
 	if err != nil {
@@ -61,13 +66,13 @@ func recoverSuspectWrite(fsys vfs.FS, d vfs.DoubtfulBytes) (lost bool, err error
 	defer f.Close()
 	base, err := strconv.ParseInt(strings.TrimSuffix(filepath.Base(d.File), logSuffix), 10, 64)
 	if err != nil {
-		return false, fs.ErrNotExist // the journal holds only writes to segments, so this file name is corrupt
+		return false, fs.ErrNotExist // the file name is corrupt: a segment is always named after its base offset
 	}
 	dir := filepath.Dir(d.File)
 	l := &Log{dir: dir, fs: fsys, format: record.V2}
 	var m logMeta
-	// Skip a log that has an unreadable log.meta, which Open reports. Also skip formats 0 and 1, where Open detects lost
-	// records without this check.
+	// Leave two cases to Open, which detects the problem itself: an unreadable log.meta file, and lost records in a log
+	// with a legacy record format (before V2).
 	if err := readMetaFile(fsys, l.path(metaName), &m); err != nil || m.Format != record.V2.Version() {
 		return false, nil
 	}
@@ -94,8 +99,8 @@ func recoverSuspectWrite(fsys vfs.FS, d vfs.DoubtfulBytes) (lost bool, err error
 	return true, l.raiseMark(base, end+int64(len(d.Data)), next+1)
 }
 
-// raiseMark durably advances the sync mark (last fsynced position) of a closed log to the given segment, position and
-// offset.
+// raiseMark durably records that the log was fsynced up to a byte position in the segment with the given base offset.
+// next is the record offset at that position. The log must not be open.
 func (l *Log) raiseMark(base, position, next int64) error {
 	m, _, err := readMark(l.fs, l.path(markName))
 	if err != nil {

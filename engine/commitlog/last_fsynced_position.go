@@ -9,25 +9,29 @@ import (
 	"logbook/engine/vfs"
 )
 
-// syncMark records how far the log is known to be durable: all earlier segments, and the given segment up to position.
+// syncMark is the log's last fsynced position, like Kafka's recovery point. Everything before it is durable.
 type syncMark struct {
 	seq      uint64 // write counter, which identifies the newer of the two stored copies
 	segment  int64  // base offset of the segment
 	position int64  // byte position in the segment
 	next     int64  // offset of the first record after the fsynced bytes
 	clean    bool   // the log was shut down cleanly, so the segment ends at the fsynced position
-	// unsyncedTail tells recovery to keep complete frames beyond the last fsynced position, because they may have been
-	// acknowledged. It is set only for formats 0 and 1, which have no checksums, under SyncInterval or SyncOS.
+	// unsyncedTail is true if records may have been acknowledged before an fsync (SyncInterval or SyncOS). Recovery must
+	// then keep complete records beyond the last fsynced position. It is set only for the legacy record formats V0 and
+	// V1, which have no checksums.
 	unsyncedTail bool
 }
 
-// The last fsynced position is stored twice, in two slots in separate disk blocks. Writes alternate between them, so
-// a torn write leaves one intact. Each slot holds:
+// Layout of the file that records how far the log has been fsynced. It holds two copies (slots) of a syncMark, in
+// separate disk blocks. Writes alternate between them, so a torn write leaves one intact. Each slot holds:
 //
-//	magic                         uint32  "LBMK"
-//	flags                         uint32  bit 0: clean, bit 1: unsyncedTail
-//	seq, segment, position, next  uint64
-//	crc                           uint32
+//	magic     uint32  "LBMK"
+//	flags     uint32  bit 0: clean shutdown, bit 1: records may be acknowledged before fsync
+//	seq       uint64  write counter
+//	segment   uint64  base offset of the segment
+//	position  uint64  fsynced bytes of that segment
+//	next      uint64  offset of the first record after those bytes
+//	crc       uint32
 const (
 	markMagic    = 0x4c424d4b
 	markSlotSize = 44
@@ -68,7 +72,7 @@ func decodeMark(b []byte) (syncMark, error) {
 		segment: int64(be.Uint64(b[16:])), position: int64(be.Uint64(b[24:])), next: int64(be.Uint64(b[32:])),
 	}
 	if m.segment < 0 || m.position < 0 || m.next < m.segment {
-		return syncMark{}, fmt.Errorf("the stored fsync position has an impossible offset or byte position: %+v", m)
+		return syncMark{}, fmt.Errorf("the stored fsync position has a negative value, or an offset below its segment's base offset: %+v", m)
 	}
 	return m, nil
 }
@@ -84,7 +88,7 @@ func readMark(fsys vfs.FS, name string) (m syncMark, slotErr, err error) {
 	}
 	slot := func(i int) (syncMark, error) {
 		if len(b) < i*markSlotGap {
-			return syncMark{}, fmt.Errorf("copy %d of the last fsynced position is missing: the file has only %d bytes", i, len(b))
+			return syncMark{}, fmt.Errorf("the file that stores the last fsynced position is truncated: it has %d bytes, expected %d", len(b), markFileSize)
 		}
 		block := b[i*markSlotGap : min((i+1)*markSlotGap, len(b))]
 		m, err := decodeMark(block)
@@ -100,7 +104,7 @@ func readMark(fsys vfs.FS, name string) (m syncMark, slotErr, err error) {
 	m1, err1 := slot(1)
 	switch {
 	case err0 != nil && err1 != nil:
-		return syncMark{}, nil, fmt.Errorf("%w: %w, %w", errNoMark, err0, err1)
+		return syncMark{}, nil, fmt.Errorf("%w: %w; %w", errNoMark, err0, err1)
 	case err0 != nil:
 		return m1, err0, nil
 	case err1 != nil:
@@ -135,8 +139,8 @@ func createMarkFile(fsys vfs.FS, name string, m syncMark) (*markFile, error) {
 	return w, nil
 }
 
-// write saves the fsynced position m over the older of the file's two copies, without an fsync. If durable is set, it
-// writes and fsyncs both copies, so that recovery can never see an earlier position.
+// write saves m. The file holds two copies of the position, and normally write replaces only the older one, without an
+// fsync. If durable is set, it replaces and fsyncs both, so that recovery cannot fall back to an older value.
 func (w *markFile) write(m syncMark, durable bool) error {
 	m.seq = w.last.seq + 1
 	slot := m.encode(w.buf[:])

@@ -15,29 +15,30 @@ import (
 
 // Log is one partition's log. It is safe for concurrent use.
 //
-// Lock order: compactMu, writeMu, mu, Committer.mu. Readers use the published view and do not wait for writeMu, except
-// to load transaction or producer state. docs/architecture.md has the order across packages.
+// Readers use view, an immutable snapshot of the log, and wait for writeMu only to load transaction or producer state.
+// The lock order is compactMu, writeMu, mu, Committer.mu; docs/architecture.md has the order across packages.
 //
-// These invariants hold whenever writeMu is free and the log is not poisoned:
+// An I/O error during a write makes the log fail permanently, and the end offset that readers see stops advancing.
+// Until then, these invariants hold whenever writeMu is free:
 //
 //   - segments is not empty, active is its last element, and each segment ends at the next one's base offset.
 //   - segments[0].base <= first <= start <= active.end.
-//   - Closed segments are fsynced, trimmed and immutable. Compaction and truncation replace the *segment.
-//   - The sync mark is never ahead of the durable data.
-//   - view covers exactly the committed appends. Its start and end decrease only when truncations increases.
+//   - Closed segments are fsynced, immutable and have no preallocated space. Compaction and truncation replace the
+//     *segment.
+//   - The position recorded as fsynced is never ahead of the durable data.
+//   - view covers exactly the completed appends. Its start and end offsets decrease only on a truncation or reset.
 //   - Leader epochs strictly increase, start at or before active.end, and are durable before their first record is
 //     written.
 //
-// Poisoning is permanent and freezes the view's end offset. In tests, assertInvariants checks the offsets and segments
-// of each new view.
+// In tests, assertInvariants checks the offsets and segments of each new view.
 type Log struct {
 	dir    string
 	opt    Options
 	fs     vfs.FS
 	format record.Format
 	lock   io.Closer
-	// adopted is true for a log imported in place from an Apache Kafka partition directory. Its offsets may have gaps.
-	// Its segments are not preallocated, because Kafka may read them again.
+	// adopted is true if the log uses the segment files of an existing Apache Kafka partition. Such a log may have offset
+	// gaps. It does not preallocate segments, because Kafka may be started on the same files again.
 	adopted bool
 
 	// mu guards the append queue and the failure state. It is never held during disk I/O.
@@ -45,7 +46,7 @@ type Log struct {
 	queue     *commitGroup
 	spare     *commitGroup
 	poisonErr error // the I/O error after which the log rejects writes, or nil
-	diskFull  bool  // the log failed because the disk is full, so retention may still delete segments
+	diskFull  bool  // the write error was a full disk; retention keeps running in that case, to free space
 	closed    atomic.Bool
 	enqueued  bool // the log is queued for the next group commit; guarded by Committer.mu
 
@@ -58,7 +59,7 @@ type Log struct {
 	epoch       int32 // leader epoch for the next batch
 	id          uint64
 	truncations int64 // truncations and resets since Open
-	purges      int64 // number of times since Open that compacting a segment removed a tombstone or transaction marker
+	purges      int64 // segment rewrites since Open in which compaction removed a tombstone or transaction marker
 	sync        syncState
 
 	// deleting tracks segment file deletions in progress. Close and Reset wait for them, so that a late deletion cannot
@@ -68,7 +69,7 @@ type Log struct {
 	segmentBytes atomic.Int64 // size at which the active segment rolls
 
 	epochs    atomic.Pointer[[]EpochStart]
-	compacted atomic.Bool // frames may leave gaps between offsets (format 1)
+	compacted atomic.Bool // compaction may have left offset gaps; set only for the legacy record format V1
 
 	view     atomic.Pointer[view]
 	wakeMu   sync.Mutex
@@ -83,7 +84,7 @@ type Log struct {
 	compactionState atomic.Pointer[compactionState] // immutable; replaced under writeMu
 }
 
-// view is an immutable snapshot of the acknowledged log, for readers.
+// view is an immutable snapshot of the log that readers use without locking. It includes only completed appends.
 type view struct {
 	segments    []*segment
 	start       int64
@@ -92,8 +93,8 @@ type view struct {
 	size        int64 // readable bytes of the active segment
 	truncations int64 // number of truncations so far; readers drop their read-ahead buffers when it changes
 	purges      int64
-	// latest and latestAt are the first offset of the most recent group commit and its byte position in the active
-	// segment. They let tailing readers skip the index lookup.
+	// latest is the first offset of the most recent write, and latestAt is its byte position in the active segment. They
+	// let readers at the end of the log skip the index lookup.
 	latest, latestAt int64
 }
 
@@ -113,8 +114,8 @@ type counters struct {
 
 // Stats holds a log's counters since Open.
 type Stats struct {
-	Frames int64 // frames appended: records in formats 0 and 1, batches in format 2
-	Rounds int64 // group commits
+	Frames int64 // record batches appended; in the legacy record formats, which have no batches, single records
+	Rounds int64 // rounds of group commit, each of which writes all queued appends together
 	Syncs  int64
 }
 
@@ -141,7 +142,8 @@ func Open(dir string, opt Options) (*Log, error) {
 	l.queue = l.newGroup()
 	l.first = l.start
 	l.invalidateTransactions()
-	// Publish twice: updateFirstOffset needs a published view to read the log, and readers then need its result.
+	// updateFirstOffset reads the log, so a reader snapshot (view) must exist first. Publish a second one afterwards to
+	// include the offset that it found.
 	l.publishView()
 	l.updateFirstOffset()
 	l.publishView()
@@ -228,7 +230,7 @@ func (l *Log) shutDownCleanly() error {
 // Dir is the directory that the log owns.
 func (l *Log) Dir() string { return l.dir }
 
-// Format returns the log's frame format.
+// Format returns the log's on-disk record format.
 func (l *Log) Format() record.Format { return l.format }
 
 // Bytes returns the total size of the log's data, excluding indexes and preallocated space.
@@ -246,7 +248,8 @@ func (l *Log) EndOffset() int64 { return l.view.Load().end }
 
 // publishView makes the current state visible to readers and wakes them. l.writeMu must be held, except during Open.
 func (l *Log) publishView() {
-	// After an I/O error, publish only the new log start offset, so that readers never see the failed appends.
+	// If a write has failed, reuse the previous snapshot, so that readers never see the failed appends. Update only its
+	// start, which retention can still advance.
 	if before := l.view.Load(); before != nil && l.Usable() != nil {
 		v := *before
 		v.start, v.first = l.start, min(l.first, l.start)
@@ -307,12 +310,13 @@ func (l *Log) Wait(ctx context.Context, offset int64) error {
 	}
 }
 
-// isDeleted reports whether the log start has moved past a closed segment, whose file can then no longer be read.
+// isDeleted reports whether the closed segment s has been deleted from the start of the log, for example by retention.
 func (l *Log) isDeleted(s *segment) bool { return s.end <= l.view.Load().segments[0].base }
 
 func (l *Log) path(name string) string { return filepath.Join(l.dir, name) }
 
-// writeCheckpoint atomically saves the log's current state. A non-nil truncateTo records a truncation in progress.
+// writeCheckpoint atomically saves the log start offset, leader epochs and segment list to the checkpoint file.
+// truncateTo is the target offset of a truncation in progress, or nil.
 func (l *Log) writeCheckpoint(truncateTo *int64) error {
 	c := l.buildCheckpoint()
 	c.Truncate = truncateTo

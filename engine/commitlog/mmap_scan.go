@@ -7,11 +7,13 @@ import (
 	"logbook/engine/record"
 )
 
-// Log.Records scans segments through a private mmap (vfs.Loan). With copying reads, a 100 MiB scan takes 25% to 50%
-// longer. This applies only to logs opened directly on vfs.OS, not to a broker's logs on a vfs.Journal.
+// This file lets Log.Records scan segments through a private mmap. With ordinary reads, a 100 MiB scan takes 25% to
+// 50% longer. Only logs opened directly on vfs.OS use mmap; a broker's logs, which go through its write-ahead log, do
+// not.
 //
-// A caller may modify a record's bytes, and a later scan would see the change in the mapping. Only format 2 is mapped,
-// because its checksum detects that; a frame that fails is read again from the file.
+// Returned records point into the mapping, so a caller that modifies a record changes what later scans read. The batch
+// checksum detects this, and the batch is then reread from the file. The legacy record formats have no checksum, so
+// they are never mapped.
 
 // mmapWindow is the number of mapped bytes that a scanner requests at a time.
 const mmapWindow = 1 << 20
@@ -51,8 +53,9 @@ func (s *scanner) restoreBuffer() {
 	}
 }
 
-// yieldRecords yields the records starting at r.next. It returns true after a memory fault in the mapping, caused by a
-// disk error or an external truncation. The caller then retries, and an ordinary read reports the error.
+// yieldRecords yields the records starting at offset r.next. Reading a memory-mapped segment can fault if the disk
+// fails or another process truncates the file. yieldRecords then turns mmap off and returns true, so that the caller
+// retries with ordinary reads, which report a proper error.
 func (r *Reader) yieldRecords(yield func(record.Record, error) bool) (retry bool) {
 	from, inYield := r.next, false
 	defer r.scan.loan.Return()

@@ -17,7 +17,9 @@ func TestOpenTransactionsOfRunningKafka(t *testing.T) {
 	lock, err := os.Create(filepath.Join(dir, ".lock"))
 	require.NoError(t, err)
 	defer lock.Close()
-	const setOFDLock = 37 // F_OFD_SETLK: unlike F_SETLK, the lock is visible within this process
+	// Simulate a running Kafka by locking the file with F_OFD_SETLK. The import runs in this same process, so it would
+	// not detect a plain F_SETLK lock.
+	const setOFDLock = 37
 	require.NoError(t, syscall.FcntlFlock(lock.Fd(), setOFDLock, &syscall.Flock_t{Type: syscall.F_WRLCK}))
 	values, copyErr, verifyErr := importOrders(t, dir)
 	assert.ErrorContains(t, copyErr, "open transaction at offset 1")

@@ -6,10 +6,12 @@ import (
 	"time"
 )
 
-// A group can migrate online between the classic protocol and KIP-848, one member at a time. While any member uses
-// KIP-848, the group has the type Consumer, which emulates the classic protocol for the other members: each joins
-// independently, its generation is its member epoch, there is no leader, and a heartbeat asks it to rejoin when its
-// assignment must change.
+// This file migrates a running group between the classic protocol and KIP-848, one member at a time. While any member
+// uses KIP-848, the group is a KIP-848 group (type Consumer) that emulates the classic protocol for the rest:
+//
+//   - JoinGroup returns without waiting for the other members, and there is no group leader.
+//   - A classic member receives its member epoch as the generation ID.
+//   - When a classic member's assignment must change, the Heartbeat response tells it to rejoin.
 
 // classicState is the state of a member that uses the classic protocol.
 type classicState struct {
@@ -135,10 +137,10 @@ func (g *Consumer) SyncClassic(now time.Time, q ClassicRequest) ClassicReply {
 	return ClassicReply{ID: q.ID, Generation: m.epoch, Protocol: m.classic.protocols[0].Name, Member: m.id, Assignment: formatAssignment(m.assigned)}
 }
 
-// HeartbeatClassic keeps a member's session alive.
+// HeartbeatClassic handles a Heartbeat request from a classic-protocol member of a KIP-848 group.
 //
-// It returns the same errors as Classic.Heartbeat. After ErrRebalanceInProgress the member has its rebalance timeout
-// to join again.
+// It returns the same errors as Classic.Heartbeat. A member that gets ErrRebalanceInProgress must rejoin within its
+// rebalance timeout.
 func (g *Consumer) HeartbeatClassic(now time.Time, topics Topics, q ClassicRequest) error {
 	m, err := g.findClassicMember(now, q)
 	if err != nil {
@@ -174,8 +176,9 @@ func (g *Consumer) LeaveClassic(topics Topics, q ClassicRequest) ClassicReply {
 	return ClassicReply{ID: q.ID, Member: m.id}
 }
 
-// NewConsumerOf upgrades a classic group to the KIP-848 protocol. It returns false if the members are not consumers,
-// as in a Kafka Connect group. The caller must fail their waiting requests with Classic.End, so that they join again.
+// NewConsumerOf upgrades the classic group c to the KIP-848 protocol. It returns false if the members are not
+// consumers, as in a Kafka Connect group. After an upgrade, the caller must call c.End, which fails the pending
+// JoinGroup and SyncGroup requests so that the members rejoin.
 func NewConsumerOf(c *Classic, opt ConsumerOptions, now time.Time) (*Consumer, bool) {
 	g := NewConsumer(opt)
 	g.epoch, g.changed = c.generation, true
@@ -228,7 +231,9 @@ func NewClassicOf(c *Consumer, delay time.Duration, now time.Time) *Classic {
 	g.protocolType, g.state, g.changed = consumerType, Stable, true
 	for _, id := range slices.Sorted(maps.Keys(c.members)) {
 		from := c.members[id]
-		g.generation = max(g.generation, from.epoch) // continue from the highest member epoch, because members may not know the group epoch
+		// Classic members use their member epoch as the generation ID, so continue from the highest one. The group epoch may
+		// be a value that no member has seen.
+		g.generation = max(g.generation, from.epoch)
 		g.joined++
 		g.members[id] = &classicMember{
 			ClassicMember: ClassicMember{

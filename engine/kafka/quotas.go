@@ -92,7 +92,7 @@ func (c *conn) throttleNewConn(host string) {
 	c.waitThrottle()
 }
 
-// waitThrottle blocks until the throttle time has passed or the server drains.
+// waitThrottle blocks until the throttle time has passed or the server begins to shut down.
 func (c *conn) waitThrottle() {
 	if left := time.Until(c.throttledUntil); left > 0 {
 		t := time.NewTimer(left)
@@ -222,7 +222,7 @@ func (c *conn) handleAlterClientQuotas(q *kmsg.AlterClientQuotasRequest) *kmsg.A
 	named := countByName(q.Entries, entity)
 	for _, entry := range q.Entries {
 		if named[entity(entry)] == 0 {
-			continue // the request repeats this quota entity, and its first entry was already rejected as a duplicate
+			continue // this entity is a duplicate, and the response already has an error for it
 		}
 		x := kmsg.NewAlterClientQuotasResponseEntry()
 		change := service.QuotaChange{Limits: map[string]*float64{}}

@@ -33,7 +33,7 @@ func TestDeliveredRecordsSurviveLaterFetches(t *testing.T) {
 		}
 		_, err := h.AppendTo(ctx, 0, want[first:]...)
 		require.NoError(t, err)
-		// Stop one record early, so that the member usually still holds an old record when it fetches the next batch.
+		// Try to leave the last record in the consumer's buffer, to check that the next fetch does not overwrite it.
 		for len(got) < len(want)-1 {
 			records, err := m.Fetch(ctx, 2)
 			require.NoError(t, err)

@@ -13,11 +13,11 @@
 //	log-start-offset-checkpoint                   log start offsets set by DeleteRecords
 //	.lock                                         locked by the process that owns the directory
 //
-// Read loads a directory's metadata. FS maps a Logbook broker's partitions onto Kafka's segment files. Logbook's
-// indexes and fsync positions stay in memory and are rebuilt on each start. Its metadata log and group state live in a
-// separate data directory.
+// [Read] loads a directory's metadata. [FS] is a file system that lets a Logbook broker use Kafka's segment files as its
+// own. The broker keeps its indexes and recovery points in memory, and rebuilds them on each start. It stores its own
+// metadata log and group state in a separate data directory.
 //
-// Kafka can resume on the directory whenever Logbook is stopped, because a Keeper writes topic changes, committed
-// offsets and open transactions back to Kafka's internal topics. A record header distinguishes Logbook's offset
-// commits from later ones made through Kafka.
+// Kafka can be restarted on the directory whenever Logbook is stopped. To allow that, the [Keeper] type writes topic
+// changes, committed offsets and open transactions back to Kafka's internal topics. It tags its offset commits with a
+// record header, to tell them from commits made later through Kafka.
 package kafkadir

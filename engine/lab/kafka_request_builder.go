@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// Message is a Kafka protocol message that a lesson builds field by field. Integers are big-endian; strings (Text) and
+// Message is a Kafka protocol message that tutorial code builds field by field. Integers are big-endian; strings and
 // byte arrays are length-prefixed.
 type Message []byte
 
@@ -58,7 +58,7 @@ func Exchange(c net.Conn, request Message) (reply Reply, err error) {
 	timeout := time.AfterFunc(replyTimeout, func() { c.Close() })
 	defer func() {
 		if !timeout.Stop() {
-			err = fmt.Errorf("lab: waiting %v for a response from %v (a Produce request with acks=0 gets none): %w",
+			err = fmt.Errorf("lab: no response within %v from %v (brokers do not respond to Produce requests with acks=0): %w",
 				replyTimeout, c.RemoteAddr(), os.ErrDeadlineExceeded)
 		}
 	}()
@@ -71,7 +71,7 @@ func Exchange(c net.Conn, request Message) (reply Reply, err error) {
 	}
 	n := binary.BigEndian.Uint32(size[:])
 	if n > maxReplyBytes {
-		return nil, fmt.Errorf("lab: the response from %v begins with %q, which is not a plausible length; use the broker's Kafka port", c.RemoteAddr(), size[:])
+		return nil, fmt.Errorf("lab: the response from %v has the invalid length prefix %q; check that this is the broker's Kafka port", c.RemoteAddr(), size[:])
 	}
 	reply = make(Reply, n)
 	_, err = io.ReadFull(c, reply)

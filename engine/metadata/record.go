@@ -27,7 +27,8 @@ type Record struct {
 // BrokerRecord registers a broker of the cluster.
 type BrokerRecord struct {
 	ID replica.BrokerID `json:"id"`
-	// Life is the broker epoch, which increases with every start. It is 0 if the controller has not registered one.
+	// Life is Kafka's broker epoch. It identifies one lifetime of the broker process, and increases with every start. It
+	// is 0 if the controller has not registered an epoch.
 	Life uint64 `json:"life,omitempty"`
 	// Fenced brokers cannot be elected or join an ISR until their heartbeats show that they have caught up with the
 	// metadata log.
@@ -46,10 +47,10 @@ type BrokerRecord struct {
 // Role is a process role, like Kafka's process.roles. The zero value is both broker and controller.
 type Role string
 
-// Dedicated roles.
+// The roles of a process that is only a broker or only a controller.
 const (
 	StoresOnly  Role = "broker"     // stores records, and replicates the metadata log without voting
-	DecidesOnly Role = "controller" // votes, and stores no records
+	DecidesOnly Role = "controller" // votes in the controller quorum, and hosts no topic partitions
 )
 
 // ParseRole parses a comma-separated list of the roles broker and controller.
@@ -74,10 +75,10 @@ func ParseRole(s string) (Role, bool) {
 	return "", true
 }
 
-// Decides reports whether r includes the controller role.
+// Decides reports whether r includes the controller role, which decides on changes to the cluster metadata.
 func (r Role) Decides() bool { return r != StoresOnly }
 
-// Stores reports whether r includes the broker role.
+// Stores reports whether r includes the broker role, which stores partitions.
 func (r Role) Stores() bool { return r != DecidesOnly }
 
 // String returns the role in the format of ParseRole.
@@ -97,16 +98,19 @@ type TopicRecord struct {
 	Replication int            `json:"replication"`
 	Partitioner string         `json:"partitioner"`
 	Settings    topic.Settings `json:"settings,omitempty"`
-	Typed       topic.Settings `json:"typed_settings,omitempty"` // values as the user wrote them, where that differs from the canonical form
-	// Acting lists the flush settings (flush.messages, flush.ms) that a user has activated. They weaken durability, so
-	// the broker ignores values copied from another cluster or stored by Logbook 1.0.
+	// Typed holds setting values exactly as the user typed them, if they differ from the normalized values in Settings.
+	Typed topic.Settings `json:"typed_settings,omitempty"`
+	// Acting lists which of the settings flush.messages and flush.ms are in effect. They allow writes to be acknowledged
+	// before fsync, so they apply only once a user sets them. Values copied from another cluster or stored by Logbook 1.0
+	// have no effect.
 	Acting []string `json:"acting_settings,omitempty"`
 	// HadDeferredFsync is true if the topic's earlier settings allowed a write to be acknowledged before fsync.
 	HadDeferredFsync bool `json:"had_deferred_fsync,omitempty"`
 	// Version grows with each change of the topic, also when it is deleted and created again.
 	Version int64 `json:"version,omitempty"`
 	Deleted bool  `json:"deleted,omitempty"`
-	// Epoch is the initial leader epoch of the partitions. In a tombstone, it is the highest epoch that they reached.
+	// Epoch is the leader epoch at which the topic's partitions start. For a deleted topic, it is instead the highest
+	// leader epoch that they reached, so that a recreated topic can start above it.
 	Epoch int32 `json:"leader_epoch,omitempty"`
 }
 
@@ -144,7 +148,7 @@ func (r Record) key() string {
 // encode serializes the record for the metadata log.
 func (r Record) encode() (record.Record, error) {
 	if r.key() == "" {
-		return record.Record{}, fmt.Errorf("metadata: empty record")
+		return record.Record{}, fmt.Errorf("metadata: cannot encode a record with no field set")
 	}
 	value, err := json.Marshal(r)
 	return record.Record{Key: []byte(r.key()), Value: value}, err
@@ -157,7 +161,7 @@ func decode(in record.Record) (Record, error) {
 		return r, err
 	}
 	if r.key() == "" || r.key() != string(in.Key) {
-		return r, fmt.Errorf("the metadata record has the key %q, but its value implies the key %q", in.Key, r.key())
+		return r, fmt.Errorf("the metadata record's key does not match its value: got key %q, expected %q", in.Key, r.key())
 	}
 	return r, nil
 }

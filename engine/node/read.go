@@ -12,7 +12,7 @@ import (
 	"logbook/engine/replica"
 )
 
-// Look is a consistent snapshot of a partition's offsets and leadership.
+// Look is a consistent snapshot of a partition's state on this broker: its offsets, leader epoch and ISR size.
 type Look struct {
 	LeaderEpoch    int32
 	LogStartOffset int64
@@ -21,11 +21,11 @@ type Look struct {
 	// the high watermark. It is -1 if the transaction state cannot be read.
 	LastStableOffset int64
 	LogEndOffset     int64
-	// Settled is true once this leader's high watermark is known to be at least as high as any that a previous leader
-	// showed to consumers. Until then, HighWatermark is only a lower bound.
+	// Settled is true once the leader's high watermark is known to be up to date. Right after an election, it may be
+	// lower than the one that consumers saw from the previous leader, so it is only a lower bound.
 	Settled bool
 	ISR     int // size of the ISR, including the leader
-	// Copy means that the snapshot comes from a follower, which may lag the leader.
+	// Copy is true if these offsets describe a follower's copy of the partition, which may lag behind the leader.
 	Copy   bool
 	Format record.Format
 }
@@ -81,8 +81,8 @@ func (d *replicaDriver) servesFollowerReads() bool {
 	return d.machine != nil && d.stopErr == nil && d.log != nil && d.machine.Follows()
 }
 
-// Read returns complete frames below the high watermark, starting at fromOffset: up to maxBytes, but at least one
-// frame. knownEpoch is the highest leader epoch that the consumer has seen; a leader with a lower epoch is stale and
+// Read returns whole record batches below the high watermark, starting at fromOffset: up to maxBytes, but at least one
+// batch. knownEpoch is the highest leader epoch that the consumer has seen; a leader with a lower epoch is stale and
 // returns an error (KIP-320). If allowFollower is set, an in-sync follower also serves the read (KIP-392).
 //
 // Errors: *NotLeaderError, *StaleLeaderError, *commitlog.OffsetOutOfRangeError, *OffsetNotAvailableError,
@@ -91,13 +91,15 @@ func (n *Node) Read(p Partition, fromOffset int64, maxBytes int, knownEpoch int3
 	return n.read(p, fromOffset, maxBytes, knownEpoch, allowFollower, false, 0)
 }
 
-// ReadCommitted is like Read but stops at the last stable offset. Use Aborted to filter out aborted records.
+// ReadCommitted returns record batches below the last stable offset, for a read_committed consumer. They include the
+// records of aborted transactions, which [Node.Aborted] lists. See [Node.Read] for the parameters and errors.
 func (n *Node) ReadCommitted(p Partition, from int64, max int, known int32, allowFollower bool) (Look, commitlog.Chunk, error) {
 	return n.read(p, from, max, known, allowFollower, true, 0)
 }
 
-// Locate is a variant of Read and ReadCommitted for zero-copy fetches. If minBytes is positive and at least that much
-// data is available, it may return a file range for sendfile instead of the bytes; see commitlog.Log.LocateFrames.
+// Locate serves a zero-copy fetch. If minBytes is positive and at least that much data is available, it may return the
+// location of the batches in their segment file, for sendfile. Otherwise it returns their bytes. committed selects
+// read_committed isolation. See [Node.Read] for the other parameters.
 func (n *Node) Locate(p Partition, from int64, minBytes, max int, known int32, allowFollower, committed bool) (Look, commitlog.Chunk, error) {
 	return n.read(p, from, max, known, allowFollower, committed, minBytes)
 }
@@ -206,8 +208,8 @@ func (n *Node) Producers(p Partition) ([]commitlog.ProducerBatch, error) {
 	return slices.SortedFunc(maps.Values(last), func(a, b commitlog.ProducerBatch) int { return cmp.Compare(a.ID, b.ID) }), d.checkCorruption(err)
 }
 
-// Own iterates over all records in the local log of a leader or follower, including those above the high watermark. A
-// caller that needs only committed records must check the high watermark itself.
+// Own iterates over all records in this broker's own replica of p, whether it is the leader or a follower. It includes
+// records above the high watermark, so a caller that needs only committed records must stop there itself.
 func (n *Node) Own(p Partition) iter.Seq2[record.Record, error] {
 	return func(yield func(record.Record, error) bool) {
 		d, err := n.lookupOpen(p)
@@ -223,7 +225,8 @@ func (n *Node) Own(p Partition) iter.Seq2[record.Record, error] {
 	}
 }
 
-// FrameDigests returns the digests of at most max frames of this broker's replica.
+// FrameDigests returns a hash of each record batch (frame) in the local replica, for comparing replicas. It starts at
+// offset from and returns at most max hashes.
 func (n *Node) FrameDigests(p Partition, from int64, max int) ([]commitlog.FrameDigest, error) {
 	d, err := n.lookupOpen(p)
 	if err != nil {
@@ -250,7 +253,7 @@ func (n *Node) Records(p Partition, from int64) iter.Seq2[record.Record, error] 
 	}
 }
 
-// lookupOpen returns the driver of a replica whose log is open.
+// lookupOpen returns the local replica of p, or an error if there is none or its log is not open.
 func (n *Node) lookupOpen(p Partition) (*replicaDriver, error) {
 	d, err := n.lookupDriver(p)
 	if err != nil {
@@ -298,7 +301,7 @@ func (n *Node) Usable(p Partition) bool {
 	return err == nil
 }
 
-// lookupUsable returns a replica's driver, or an error if the replica is offline.
+// lookupUsable returns the local replica of p, or an error if it is missing or offline.
 func (n *Node) lookupUsable(p Partition) (*replicaDriver, error) {
 	d, err := n.lookupOpen(p)
 	if err == nil {
@@ -315,7 +318,7 @@ func (n *Node) lookupUsable(p Partition) (*replicaDriver, error) {
 // watcher waits for a record to become readable.
 type watcher struct {
 	offset    int64
-	committed bool // wait for the last stable offset instead of the high watermark
+	committed bool // read_committed: wait for the last stable offset instead of the high watermark
 	epoch     int32
 	fire      func()
 }
@@ -327,7 +330,8 @@ func (n *Node) Watch(p Partition, offset int64, allowFollower bool, fn func()) (
 	return n.watch(p, &watcher{offset: offset, fire: fn}, allowFollower)
 }
 
-// WatchCommitted is like Watch but waits for the last stable offset.
+// WatchCommitted calls fire once the last stable offset passes offset, to wake a read_committed fetch. In all other
+// respects it behaves like [Node.Watch].
 func (n *Node) WatchCommitted(p Partition, offset int64, allowFollower bool, fire func()) (cancel func()) {
 	return n.watch(p, &watcher{offset: offset, committed: true, fire: fire}, allowFollower)
 }
@@ -367,7 +371,7 @@ func (d *replicaDriver) isReadable(w *watcher) bool {
 		return w.offset < limit
 	}
 	limit, err := d.log.StableOffset(limit)
-	// Treat an error as readable too, so that the waiting consumer wakes up and gets the error from its read.
+	// Return true on an error too, so that the waiting fetch wakes up, reads the log and reports the error.
 	return d.checkCorruption(err) != nil || w.offset < limit
 }
 

@@ -56,8 +56,8 @@ func TestFollowerReads(t *testing.T) {
 	w := newPair(t)
 	w.assign(1, 1, 1, 2)
 	require.NoError(t, w.append(1, "a", "b", "c"))
-	// The follower has all three records, but its high watermark is still 2. Because no consumer is waiting, the leader
-	// sends the new value only with the next batch.
+	// The follower has all three records, but its high watermark is still 2. Unless a consumer is waiting, the leader
+	// sends a new high watermark only together with the next batch.
 	state, chunk, err := w.nodes[2].Read(p, 0, 1<<20, 1, true)
 	require.NoError(t, err)
 	assert.Equal(t, node.Look{LeaderEpoch: 1, HighWatermark: 2, LastStableOffset: 2, LogEndOffset: 3, ISR: 2, Copy: true, Format: record.V2}, state)
@@ -88,7 +88,8 @@ func TestFollowerReads(t *testing.T) {
 	require.ErrorAs(t, err, &elsewhere, "the follower is disconnected from its leader")
 }
 
-// The high watermark does not advance while an eligible leader replica is outside the ISR.
+// The high watermark does not advance while the partition has an eligible leader replica (ELR, KIP-966). Such a
+// replica has left the ISR but can still be elected, so it must not miss any committed record.
 func TestHighWatermarkWaitsForEligibleReplicas(t *testing.T) {
 	w := newPair(t)
 	w.assign(1, 1, 1, 2)

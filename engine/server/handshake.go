@@ -9,7 +9,8 @@ import (
 	"logbook/engine/wire"
 )
 
-// requiresAuth reports whether clients of the listener must authenticate even if no token is configured.
+// requiresAuth reports whether the configuration explicitly requires clients of the listener to authenticate. It does
+// not consider whether a shared access token is set.
 func (b *Server) requiresAuth(listener string) bool {
 	return b.cfg.Authenticate || listener != "" && b.cfg.ExternalAuthenticate
 }

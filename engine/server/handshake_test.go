@@ -76,8 +76,8 @@ func certificate(t *testing.T) (tls.Certificate, *x509.CertPool) {
 	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}, pool
 }
 
-// Connections over the limit are counted for both Logbook's protocol and Kafka's, and the broker logs one warning that
-// names the limit's setting.
+// The broker counts the connections that it drops at the connection limit, on both its native and its Kafka listener.
+// It logs a single warning, which mentions LOGBOOK_MAX_CONNECTIONS.
 func TestConnectionLimitIsReported(t *testing.T) {
 	log := &servertest.Log{}
 	n := newNetwork(t, 1, func(c *server.Config) {

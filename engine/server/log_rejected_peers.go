@@ -20,14 +20,15 @@ type rejection struct {
 	logged      bool
 }
 
-// A rejected connection between brokers is logged once it has kept failing for rejectionLogAfter heartbeat intervals.
-// It is forgotten after rejectionResetAfter intervals without another rejection.
+// These durations are counted in heartbeat intervals. A warning is logged once connections with another broker have
+// been rejected for rejectionLogAfter. The timing starts over after rejectionResetAfter without a rejection.
 const (
 	rejectionLogAfter   = 6
 	rejectionResetAfter = 20
 )
 
-// record registers a rejected connection to or from a peer.
+// record notes that a connection to or from another broker was rejected, and logs one warning if the rejections
+// persist.
 func (r *rejectionLog) record(b *Server, id replica.BrokerID, what string, why error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -7,7 +7,7 @@ import (
 	"logbook/engine/controller"
 )
 
-// Aliases of types in package controller, for the protocol servers.
+// These aliases let request handlers use the controller's types without importing package controller.
 type (
 	TopicSpec         = controller.TopicSpec
 	TopicChange       = controller.TopicChange
@@ -36,7 +36,8 @@ func (s *Service) Endpoint(id BrokerID, name string) string {
 	return s.endpoints.byBroker[id][name]
 }
 
-// Introduction returns the first message to send on a new peer connection.
+// Introduction returns the handshake message that this broker sends first on a new connection to another broker. It
+// includes the advertised listeners and the cluster ID.
 func (s *Service) Introduction() PeerMessage {
 	s.endpoints.mu.Lock()
 	defer s.endpoints.mu.Unlock()

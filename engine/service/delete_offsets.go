@@ -9,7 +9,8 @@ import (
 
 // DeleteTopicOffsets deletes a group's committed offsets in one topic.
 //
-// Errors: BadRequest (there are none, or the group has members that may read the topic), NotCoordinator, Unavailable.
+// It fails with BadRequest if the group has no offsets in the topic, or has members that may be consuming it. Other
+// errors: NotCoordinator, Unavailable.
 func (s *Service) DeleteTopicOffsets(name, topic string, done func(error)) {
 	s.Committed(name, 0, func(committed map[Partition]int64, err error) {
 		partitions := slices.DeleteFunc(slices.SortedFunc(maps.Keys(committed), Partition.Compare), func(p Partition) bool { return p.Topic != topic })

@@ -9,13 +9,13 @@ import (
 	"logbook/engine/topic"
 )
 
-// drawing draws a run as a sequence diagram. To stay readable it shows only elections, replicated and acknowledged
-// records, truncations, faults and violations.
+// drawing builds a sequence diagram of a simulation run. To stay readable it shows only elections, replicated and
+// acknowledged records, truncations, injected faults and invariant violations.
 type drawing struct {
 	d     spacetime.Diagram
 	keys  int
 	sents map[int]int
-	quiet bool // the faults have ended, so only violations are drawn
+	quiet bool // set once fault injection has ended; from then on, only invariant violations are drawn
 }
 
 func newDrawing(w *world) *drawing {
@@ -56,7 +56,8 @@ func (d *drawing) violation(text string) {
 	d.quiet = true
 }
 
-// sent draws the departure of a message that carries clients' records.
+// sent adds a send event to the diagram if pm replicates producers' records to another broker. It returns a key that
+// identifies the event, or -1 if it drew nothing.
 func (d *drawing) sent(pm service.PeerMessage) int {
 	r, ok := pm.(service.ReplicaMessage)
 	if !ok || d.quiet || r.Message.Kind != replica.Frames || len(r.Message.Frames) == 0 || r.Partition.Topic == service.GroupsTopic {

@@ -55,10 +55,12 @@ func TestDelayedCommitDoesNotAffectTheNextTransaction(t *testing.T) {
 		replayer := &commitReplayer{Transport: transport}
 		c, begins := stream.New(replayer), 3
 		if name != "kafka" {
+			// These transports bump the producer epoch when they end a transaction. Expect only two BeginProducer
+			// (InitProducerId) calls: at the start, and after the failed transaction.
 			c, begins = stream.New(struct {
 				*commitReplayer
 				bumper
-			}{replayer, transport.(bumper)}), 2 // expect BeginProducer only at the start and after the failed transaction
+			}{replayer, transport.(bumper)}), 2
 		}
 		topic, err := c.CreateTopic(ctx, name, 1, nil)
 		require.NoError(t, err)
@@ -69,7 +71,9 @@ func TestDelayedCommitDoesNotAffectTheNextTransaction(t *testing.T) {
 			require.ErrorIs(t, err, want, name)
 		}
 		assert.Equal(t, begins, replayer.begins, name)
-		_, err = c.TransactionalProducer(ctx, name, stream.TransactionOptions{}) // waits until the last transaction marker is written
+		// Wait for the last transaction's markers to be written: starting a producer with the same transactional ID blocks
+		// until then.
+		_, err = c.TransactionalProducer(ctx, name, stream.TransactionOptions{})
 		require.NoError(t, err)
 		var got []byte
 		for r, err := range topic.Records(ctx, 0, 0) {

@@ -34,12 +34,13 @@ type Transport interface {
 	Leave(ctx context.Context, group string, m Membership) error
 	Commit(ctx context.Context, group string, m Membership, offsets map[Partition]int64) error
 
-	// SetOffsets commits offsets for an empty group or a standalone consumer. Only a reset may move them backward.
+	// SetOffsets commits offsets for an empty group or a standalone consumer. An offset may move backward only if reset
+	// is true.
 	SetOffsets(ctx context.Context, group string, offsets map[Partition]int64, reset bool) error
 	// Committed returns the committed offsets.
 	Committed(ctx context.Context, group string) (map[Partition]int64, error)
-	// Decided returns stable committed offsets, like Kafka's OffsetFetch with RequireStable. It fails with
-	// failure.Undecided if an open transaction has a pending commit for one of the partitions.
+	// Decided returns a group's committed offsets, provided that no open transaction can still change them, like Kafka's
+	// OffsetFetch with RequireStable. If one can, it fails with failure.Undecided.
 	Decided(ctx context.Context, group string, ps []Partition) (map[Partition]int64, error)
 
 	// BeginProducer gives a transactional producer an id and an epoch. It fences earlier producers with the same
@@ -66,13 +67,14 @@ type SessionTransport interface {
 
 // FetchSession fetches several partitions for one consumer, which calls Fetch from one goroutine per partition.
 type FetchSession interface {
-	// Fetch works like Transport.Fetch, but may continue prefetching the partition until ctx ends.
+	// Fetch reads records from a partition, waiting up to q.MaxWait for the first. After it returns, the session may keep
+	// prefetching the partition until ctx is done.
 	Fetch(ctx context.Context, q Fetch) (Fetched, error)
 	Close()
 }
 
-// recordRecycler is an optional interface of a FetchSession that reuses the Fetched.Records slices it returns. The
-// caller must not use a slice after recycling it, but copies of its elements stay valid.
+// recordRecycler is implemented by fetch sessions that take back a slice of fetched records for reuse. The caller must
+// not use the slice afterwards, but records copied out of it stay valid.
 type recordRecycler interface{ RecycleRecords([]record.Record) }
 
 // plainSession is the fallback for a Transport without fetch sessions. It passes each fetch directly to the Transport.
@@ -104,11 +106,12 @@ type Acks string
 const (
 	AcksDefault Acks = ""
 	AcksLeader  Acks = "leader" // durable on the leader
-	// AcksAll waits for every in-sync replica and enforces min.insync.replicas. If a replica fails, the write fails with
-	// failure.Replication. Over the Kafka protocol it is the same as AcksQuorum.
+	// AcksAll waits for every in-sync replica and enforces min.insync.replicas. It is stricter than Kafka's acks=all: if
+	// a replica fails, the write fails with failure.Replication instead of waiting for the ISR to shrink. The Kafka
+	// protocol has no such level, so Kafka connections use plain acks=all.
 	AcksAll Acks = "all"
-	// AcksQuorum is Kafka's acks=all. It is like AcksAll, but if a replica fails, the write waits for that replica to
-	// leave the ISR.
+	// AcksQuorum is Kafka's acks=all: despite the name, it waits for the whole ISR, and it enforces min.insync.replicas.
+	// If a replica fails, the write waits until that replica is removed from the ISR.
 	AcksQuorum Acks = "quorum"
 )
 
@@ -136,9 +139,11 @@ type Fetched struct {
 	HighWatermark  int64
 	LogStartOffset int64
 	LeaderEpoch    int32
-	TopicEpoch     int32 // the topic's initial leader epoch; a recreated topic starts above every epoch of the deleted one
-	// TopicID distinguishes a recreated topic from the deleted one on servers that report no TopicEpoch, such as Kafka.
-	// It is zero if unknown.
+	// TopicEpoch is the leader epoch with which the topic was created. It lets a consumer detect a recreated topic, which
+	// starts above every leader epoch of the deleted one.
+	TopicEpoch int32
+	// TopicID lets a consumer detect that the topic was deleted and recreated. It is needed with Apache Kafka, which does
+	// not report the field above. It is zero if unknown.
 	TopicID topic.ID
 	// Compression is the codec that the records were stored with. If their batches use several codecs, it is one of
 	// those.
@@ -153,7 +158,8 @@ const (
 	Earliest Where = "earliest" // the log start offset
 	Latest   Where = "latest"   // the offset after the last record that can be read
 	AtTime   Where = "time"     // the first record at or after a timestamp, or Latest if there is none
-	// HighWatermark is the offset after the last replicated record. It is above Latest while a transaction is open.
+	// HighWatermark selects the offset up to which records are safely replicated. Unlike Latest, it does not stop at an
+	// open transaction.
 	HighWatermark Where = "safe"
 )
 
@@ -189,9 +195,9 @@ type Group struct {
 	Generation int32
 	Members    map[string][]Partition
 	Offsets    []GroupOffset // committed offsets, sorted by partition
-	// Uncommitted lists the partitions that have no committed offset, sorted. It covers every topic in which the group
-	// has an assignment or a commit. Their Offset is -1, and the whole log counts as lag. A Transport may leave the field
-	// empty for Client.DescribeGroup to fill in.
+	// Uncommitted lists the partitions with no committed offset, among the topics in which the group has an assignment or
+	// a commit. The list is sorted. Each entry has Offset -1 and counts the whole log as lag. If a Transport leaves the
+	// list empty, Client.DescribeGroup fills it in.
 	Uncommitted []GroupOffset `json:",omitempty"`
 }
 

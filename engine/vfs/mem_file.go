@@ -35,7 +35,7 @@ func (f *memFile) ReadAt(p []byte, at int64) (int, error) {
 	return n, nil
 }
 
-// State reports whether the file has been unlinked; see disk.FileState.
+// State returns disk.Removed if the file has been deleted, and disk.Written otherwise.
 func (f *memFile) State(bool) disk.FileState {
 	f.fs.mu.Lock()
 	defer f.fs.mu.Unlock()

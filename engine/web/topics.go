@@ -64,7 +64,7 @@ type storageCache struct {
 	mu      sync.Mutex
 	at      time.Time
 	reports map[wire.BrokerID]wire.BrokerStorage
-	caller  service.Caller // the caller that filled the cache; the reports list only the topics that this caller may see
+	caller  service.Caller // the user who last refreshed the cache; it holds only the topics that this user may see
 }
 
 // storageCacheTTL is how long a storageCache stays fresh.
@@ -105,7 +105,7 @@ func (a *api) storage(ctx context.Context, c *client.Client) map[wire.BrokerID]w
 	return out
 }
 
-// replicaIndex holds replica sizes and offsets by broker and partition. Lookups prefer the leader, then the ISR.
+// replicaIndex holds the size and offsets of each replica, keyed by broker and then by partition.
 type replicaIndex map[wire.BrokerID]map[service.Partition]wire.StoredReplica
 
 func replicasOf(storage map[wire.BrokerID]wire.BrokerStorage) replicaIndex {
@@ -119,6 +119,7 @@ func replicasOf(storage map[wire.BrokerID]wire.BrokerStorage) replicaIndex {
 	return out
 }
 
+// lookup returns the size and offsets of p as reported by its leader, or else by another in-sync replica.
 func (r replicaIndex) lookup(p service.Partition, own wire.BrokerID, where wire.Partition) wire.StoredReplica {
 	for _, id := range append([]wire.BrokerID{where.Leader, own}, where.ISR...) {
 		if id != where.Leader && !slices.Contains(where.ISR, id) {

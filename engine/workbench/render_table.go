@@ -18,7 +18,7 @@ import (
 // Table cells that exceed these limits are truncated.
 const (
 	maxCellRunes = 200
-	maxCellBytes = 32 // limit for binary data
+	maxCellBytes = 32 // maximum number of bytes shown for a binary value
 )
 
 type table struct {

@@ -66,7 +66,8 @@ target when it ends.`,
 			}
 			from, err := openForCopy(a[0])
 			if errors.Is(err, metadata.ErrOtherController) {
-				return fmt.Errorf("%s belongs to one broker of a cluster; start the cluster and run: logbook copy logbook://HOST:PORT %s", a[0], redactPassword(a[1]))
+				return fmt.Errorf("cannot copy directory %s directly, because it belongs to one broker of a cluster; start the cluster and run: "+
+					"logbook copy logbook://HOST:PORT %s", a[0], redactPassword(a[1]))
 			}
 			if err != nil {
 				return err
@@ -104,11 +105,12 @@ func checkSource(from, to string) error {
 		})
 	}
 	switch {
-	// Accept PyStream (cluster.meta) and Kafka (meta.properties) directories here too. Opening one reports its own error.
+	// The last two names identify data directories of other programs, such as Kafka. Let those pass, because opening them
+	// fails later with a more specific error.
 	case has(from, "__cluster_metadata", "topics", "cluster.meta", "meta.properties"):
 		return checkTargetOutside(from, to)
 	case has(from, "log.meta"):
-		return fmt.Errorf("%s is a single partition; give the data directory, which contains topics/", from)
+		return fmt.Errorf("the source %s is a single partition; specify the whole data directory (the one that contains topics/)", from)
 	}
 	entries, _ := os.ReadDir(from) // the listing only improves the error message, so a failure is ignored
 	for _, e := range entries {
@@ -148,8 +150,8 @@ func addCopyFlags(f *pflag.FlagSet, opt *mirror.Options) {
 	f.Var((*byteSize)(&opt.Rate), "rate", "maximum bytes per second, such as 10MB; 0 means no limit")
 }
 
-// checkReachable waits up to --timeout for the log to respond. The copy itself has no deadline and tolerates longer
-// outages.
+// checkReachable waits up to --timeout for the source or target of a copy to respond. The copy itself has no deadline
+// and tolerates longer outages.
 func (o *globalFlags) checkReachable(ctx context.Context, log *opener.Log) error {
 	ctx, cancel := context.WithTimeout(ctx, cmp.Or(o.timeout, 30*time.Second))
 	defer cancel()
@@ -195,7 +197,8 @@ func copyLog(cmd *cobra.Command, o *globalFlags, from *opener.Log, target string
 	}
 	bar := newProgressBar(cmd.ErrOrStderr(), -1, "copying")
 	opt.Copied = func(_ string, records int) { _ = bar.Add(records) }
-	// A TransactionWait of -1 disables waiting. Waiting is pointless for imported files, whose open transactions never end.
+	// Do not wait for open transactions if --transaction-wait is 0, or if the source is another program's data files,
+	// where an open transaction never ends. The value -1 disables the wait.
 	if opt.TransactionWait == 0 || from.Kind() == opener.Foreign {
 		opt.TransactionWait = -1
 	}
@@ -256,7 +259,7 @@ exit code 1.`,
 				return usageError{fmt.Errorf("unknown source format %q; use pystream, kafka-lite or kafka", a[0])}
 			}
 			if offsets != "" && kind != foreign.PyStream {
-				return usageError{fmt.Errorf("--offsets applies only to pystream, not to %s", kind)}
+				return usageError{fmt.Errorf("--offsets is not supported for source format %q; it requires source format \"pystream\"", kind)}
 			}
 			if beside := filepath.Join(filepath.Dir(filepath.Clean(a[1])), "offsets"); kind == foreign.PyStream && offsets == "" {
 				if _, err := os.Stat(beside); err == nil {

@@ -13,7 +13,8 @@ import (
 	"logbook/engine/server/servertest"
 )
 
-// The source is never modified, even if it is not a log or contains the target.
+// The copy and import commands reject a source that is not a data directory, or a target inside the source, without
+// modifying the source.
 func TestCopyLeavesSourceUnchanged(t *testing.T) {
 	dir := t.TempDir()
 	log, other := filepath.Join(dir, "log"), filepath.Join(dir, "other")

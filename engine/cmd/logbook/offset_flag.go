@@ -12,7 +12,7 @@ import (
 // positionHelp describes the syntax of a log position in flag help.
 const positionHelp = "earliest, latest, an offset, -N (N records before the end), a time (2001-01-31T12:00:00Z) or an age (90m, 7d)"
 
-// parsePosition parses a log position given in a flag.
+// parsePosition parses a flag value that selects a place in a partition, such as "earliest", an offset or a time.
 func parsePosition(s string) (quantity.Place, error) {
 	p, err := quantity.ParsePlace(s, time.Now())
 	if err != nil {

@@ -122,8 +122,8 @@ func (p *produceCmd) parseFlags(cmd *cobra.Command) error {
 
 const acksHelp = "acks level: leader or 1, quorum or -1 (Kafka's acks=all), or all (fails if any ISR member fails)"
 
-// parseAcks normalizes --acks. Kafka's numbers keep their Kafka meaning: 1 waits for the leader, and -1 waits for
-// the ISR, which is the level that Logbook calls "quorum".
+// parseAcks converts the --acks flag to the name of an acknowledgement level. It also accepts Kafka's numbers: 1 means
+// "leader", and -1 means "quorum" (Logbook's name for waiting for the ISR).
 func parseAcks(typed string) (string, error) {
 	acks := strings.ToLower(strings.TrimSpace(typed))
 	switch acks {
@@ -254,8 +254,8 @@ func withFileName(names []string, i int, err error) error {
 }
 
 const (
-	// readAheadTime and readAheadBytes limit how much piped input is buffered and validated before the first record is
-	// sent. Within these limits, one invalid record prevents the whole input from being stored.
+	// readAheadTime and readAheadBytes limit how much piped input is buffered and validated before sending begins. If a
+	// buffered record is invalid, nothing is sent.
 	readAheadTime  = time.Second
 	readAheadBytes = 32 << 20
 )
@@ -311,14 +311,15 @@ func (p *produceCmd) sendInput(cmd *cobra.Command, in io.Reader, out *sender, ba
 	}
 }
 
-// readAhead buffers the start of piped input. It fails at the first invalid record.
+// readAhead buffers the first records of piped input, so that they are validated before any is sent. It returns an
+// error if one is invalid.
 func readAhead(ctx context.Context, from <-chan input) (held []input, err error) {
 	var enough <-chan time.Time // fires when readAheadTime has passed since the first record; nil before that record
 	for size := 0; size < readAheadBytes; {
 		select {
 		case i, open := <-from:
 			if !open {
-				return held, nil // ctx has ended
+				return held, nil // the channel was closed because ctx is done
 			}
 			if i.err != nil && i.err != io.EOF {
 				return nil, i.err
@@ -348,12 +349,12 @@ func (p *produceCmd) parseLine(line []byte) (record.Record, error) {
 			return r, fmt.Errorf("missing separator %q between key and value", p.separator)
 		}
 		if r.Key, err = p.encoding.decode(key); err != nil {
-			return r, fmt.Errorf("the key is not %s: %w", p.encoding, err)
+			return r, fmt.Errorf("the key is not %s-encoded: %w", p.encoding, err)
 		}
 		r.Value = value
 	}
 	if r.Value, err = p.encoding.decode(r.Value); err != nil {
-		return r, fmt.Errorf("the value is not %s: %w", p.encoding, err)
+		return r, fmt.Errorf("the value is not %s-encoded: %w", p.encoding, err)
 	}
 	return r, nil
 }

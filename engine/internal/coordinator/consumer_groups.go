@@ -80,12 +80,14 @@ func (h *hostedGroup) respondConsumer(replies []group.ClassicReply) {
 	h.respondClassic(replies)
 }
 
-// hasKafkaMembers reports whether any member uses one of the Kafka group protocols.
+// hasKafkaMembers reports whether the group has members that use a Kafka group protocol (classic, KIP-848 or share),
+// as opposed to Logbook's native protocol.
 func (h *hostedGroup) hasKafkaMembers() bool {
 	return !h.classic.Idle() || !h.consumer.Idle() || !h.share.Idle()
 }
 
-// protocol identifies a group protocol. Only classic and consumer members can be mixed in one group.
+// protocol identifies a group membership protocol. All members of a group must use the same one, except that classic
+// and KIP-848 members can be mixed.
 type protocol int
 
 const (

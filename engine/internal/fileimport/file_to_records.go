@@ -29,7 +29,7 @@ const (
 // Formats lists the input formats.
 var Formats = []string{CSV, Documents, JSONLines, File}
 
-// Options describe the input. The fields without a comment are documented in workbench.LoadOptions.
+// Options configures how a file is parsed into records. See workbench.LoadOptions for the parsing options in detail.
 type Options struct {
 	Format     string // if empty, input that starts with { or [ is read as JSON documents, and anything else as CSV
 	Key        string
@@ -149,7 +149,8 @@ func readWhole(in io.Reader) func() (Row, error) {
 	}
 }
 
-// Next returns the next record, which the caller owns, or io.EOF. Any other error names the line and ends the input.
+// Next returns the next record, which the caller may keep, or io.EOF at the end of the input. Any other error includes
+// the line number, and the caller must stop reading.
 func (r *Reader) Next() (Row, error) {
 	row, err := r.next()
 	if err != nil {
@@ -175,7 +176,7 @@ func (r *Reader) setKeyAndTime(rec *record.Record) (err error) {
 		return err
 	}
 	if rec.Timestamp, err = r.times.parse(strings.TrimSpace(string(text))); err != nil {
-		return fmt.Errorf("field %q: %w", r.opt.Time, err)
+		return fmt.Errorf("parsing field %q: %w", r.opt.Time, err)
 	}
 	return nil
 }

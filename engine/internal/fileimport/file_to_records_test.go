@@ -146,12 +146,12 @@ func TestTimestamps(t *testing.T) {
 		"": "", "01/02/2024": "", "20240301": "", "202403011000": "", "45352.4": "", "2024-02-30": "", "9999-12-31": "", "1e30": "s", "NaN": "s",
 	} {
 		_, err := read(text, format)
-		assert.ErrorContains(t, err, `line 1: field "x.at"`, text)
+		assert.ErrorContains(t, err, `line 1: parsing field "x.at"`, text)
 	}
 }
 
-// FuzzReader checks that every record read is valid JSON, and that the Fields iterator agrees with encoding/json about
-// it.
+// FuzzReader checks that every record value is valid JSON, and that Fields splits it into the same names and values as
+// encoding/json does.
 func FuzzReader(f *testing.F) {
 	f.Add("a,\"b\\\"\"\"\n-0.5e3,\x01\n")
 	f.Add(`{"a\"":{"b":["}",{}]},"\u00fc":"\\","a\"":null,"":1} {}`)

@@ -19,7 +19,7 @@ const offsetsBatch = 500
 func (d *Directory) copyOffsets() error {
 	from := filepath.Join(d.Path, offsetsDir)
 	opt := d.Log
-	opt.Format = record.V2 // the offsets log always uses format 2
+	opt.Format = record.V2 // committed offsets are always stored as v2 record batches
 	old, err := commitlog.Open(from, opt)
 	if err != nil {
 		return err

@@ -14,10 +14,11 @@ const (
 	Interval = 10 * time.Second
 )
 
-// New returns a logger that writes to logger and limits each message separately. After lines were dropped, the next line with
-// the same message reports their number in the attribute "suppressed".
+// New wraps logger with a separate rate limit for each distinct message. When a message is logged again after some
+// repeats were dropped, its "suppressed" attribute says how many.
 //
-// Messages must be constants, with the details in attributes, because the logger keeps a counter for each distinct message.
+// Messages must be constants, with the details in attributes, because the logger keeps a counter for each distinct
+// message.
 func New(logger *slog.Logger, now func() time.Time) *slog.Logger {
 	return slog.New(handler{logger.Handler(), &limiter{now: now, windows: map[string]*window{}}})
 }

@@ -14,8 +14,11 @@ const (
 	maxLinkBytes = 16 << 10
 )
 
-// Link returns a shareable URL fragment that replays the run: v1/SCENARIO/RULE/ACTIONS/CHECKSUM. RULE is "safe" or
-// "unsafe". ACTIONS lists the user's actions, or is "guide" if the run only followed the scenario's built-in script.
+// Link returns a shareable URL fragment that replays this simulation. Its form is v1/SCENARIO/CONFIG/ACTIONS/CHECKSUM:
+//
+//   - CONFIG is "unsafe" for the configuration that reproduces the scenario's failure, or "safe" for the one that
+//     prevents it.
+//   - ACTIONS lists the user's actions, or is "guide" if the user only followed the scenario's built-in script.
 func (s *Session) Link() string {
 	actions := []string{"guide"}
 	if s.guide == nil {
@@ -34,8 +37,8 @@ func (s *Session) ruleName() string {
 	return "unsafe"
 }
 
-// checksum returns a CRC-32 of the recorded cluster states and messages, with their times. It omits the event log, so
-// that rewording an error does not invalidate shared links.
+// checksum returns a CRC-32 of the simulation's recorded cluster states and messages, to check that a shared link
+// replays identically. It omits the event descriptions, so that rewording an error does not invalidate existing links.
 func (s *Session) checksum() string {
 	h := crc32.NewIEEE()
 	_ = json.NewEncoder(h).Encode([]any{s.Recording.Frames, s.Recording.Messages}) // neither the encoding nor the write can fail

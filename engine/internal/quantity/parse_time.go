@@ -39,7 +39,8 @@ func Time(s string, now time.Time) (time.Time, bool) {
 
 var localTime = regexp.MustCompile(`^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?))?$`)
 
-// WithZone rewrites a date, or a time without a zone, as a UTC timestamp. It returns "" for any other input.
+// WithZone adds the UTC zone to a date or time that has none: "2024-01-31" becomes "2024-01-31T00:00Z". It returns ""
+// for any other input.
 func WithZone(s string) string {
 	part := localTime.FindStringSubmatch(strings.TrimSpace(s))
 	if part == nil {

@@ -2,7 +2,7 @@ package schedule
 
 import "sync/atomic"
 
-// Gathering is a countdown latch.
+// Gathering is a countdown latch: it runs a callback once a fixed number of concurrent operations have finished.
 type Gathering struct{ left atomic.Int64 }
 
 // NewGathering returns a latch that counts down from n.

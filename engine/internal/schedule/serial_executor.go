@@ -1,5 +1,5 @@
-// Package schedule provides a serial executor, timers, a countdown latch and a bounded parallel loop. The broker runs
-// all work for one group, transaction or metadata view on one Serial, so that this state needs no lock.
+// Package schedule provides a serial executor, timers, a countdown latch and a bounded parallel loop. The broker uses
+// serial executors in place of locks: for example, all work for one consumer group runs on the same executor.
 package schedule
 
 import "sync"
@@ -17,7 +17,7 @@ type Serial struct {
 // Do queues f.
 func (s *Serial) Do(f func()) { s.DoOn(s.Run, f) }
 
-// DoOn queues f. If no worker goroutine is running, it starts one with startWorker instead of s.Run.
+// DoOn queues f. If the executor is idle, it calls startWorker to start the goroutine that runs the queue.
 func (s *Serial) DoOn(startWorker func(func()) bool, f func()) {
 	s.mu.Lock()
 	s.queue = append(s.queue, f)
@@ -25,8 +25,8 @@ func (s *Serial) DoOn(startWorker func(func()) bool, f func()) {
 	s.running = true
 	s.mu.Unlock()
 	if start && !startWorker(s.drain) {
-		// No goroutine can start because the broker is closing. Run the queued functions on this one, so that their requests
-		// get an error response.
+		// The broker is closing, so no worker was started. Run the queue on the calling goroutine, so that pending requests
+		// still get an error response.
 		s.drain()
 	}
 }

@@ -6,9 +6,11 @@ import (
 	"logbook/engine/lab"
 )
 
-// Playground shows the interactive cluster playground in a notebook, opened at a scenario such as "sandbox" or
-// "kip-101" (see docs/playground.md). The cell's output holds only a static picture and a loader for the file that
-// "make playground" builds. Playground panics on an unknown scenario.
+// Playground shows the interactive cluster simulator in a notebook cell. scenario is a name from docs/playground.md,
+// such as "sandbox" or "kip-101"; an unknown name panics.
+//
+// The notebook stores only a static picture and a script that loads the simulator. Build the simulator with "make
+// playground".
 func Playground(scenario string) {
 	lab.ShowHTML(lab.Must(playground.Embed(scenario)), "Playground: "+scenario)
 }

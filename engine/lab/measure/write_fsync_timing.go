@@ -18,7 +18,7 @@ type Timed struct {
 // NewTimed returns a file system that measures the time spent in writes and fsyncs.
 func NewTimed() *Timed { return &Timed{FS: vfs.OS} }
 
-// Spent holds the total duration and the number of writes and fsyncs.
+// Spent holds the time spent in writes and in fsyncs, and the number of each.
 type Spent struct {
 	Write, Sync   time.Duration
 	Writes, Syncs int64

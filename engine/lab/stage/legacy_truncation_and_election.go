@@ -22,7 +22,7 @@ type watermarkTruncator struct {
 	cfg     replica.Config
 	log     replica.Log
 	first   bool
-	waiting *replica.Assignment // the new leader and ISR, held back until the truncation has finished
+	waiting *replica.Assignment // a leader and ISR update to apply once the log has been truncated
 }
 
 // Assign handles a change of leader or ISR. A restarted follower first truncates its log to the high watermark.
@@ -35,8 +35,8 @@ func (o *watermarkTruncator) Assign(now time.Time, a replica.Assignment) []repli
 	return []replica.Effect{replica.Truncate{To: o.HighWatermark()}}
 }
 
-// Logged is called when a log operation completes. After the truncation, it applies the postponed leader and ISR
-// change.
+// Logged is called when a log operation completes. If a leader and ISR update was waiting for the log to be truncated,
+// Logged applies that update.
 func (o *watermarkTruncator) Logged(now time.Time, log replica.Log, err error) []replica.Effect {
 	if o.waiting == nil {
 		return o.Machine.Logged(now, log, err)
@@ -60,7 +60,7 @@ func TruncateToEpochEndOffset() service.Design {
 type offsetTruncator struct {
 	replica.Machine
 	log  replica.Log
-	told map[BrokerID]truncation // on a leader: the last truncation sent to each follower
+	told map[BrokerID]truncation // the offset that this leader last told each follower to truncate to
 }
 
 type truncation struct {
@@ -68,7 +68,8 @@ type truncation struct {
 	offset      int64
 }
 
-// Logged is called when a log operation completes, and keeps a copy of the log's new offsets and epochs.
+// Logged is called when a log operation completes. It saves the log's offsets and leader epochs for the next
+// divergence check.
 func (o *offsetTruncator) Logged(now time.Time, log replica.Log, err error) []replica.Effect {
 	o.log = log
 	return o.Machine.Logged(now, log, err)
@@ -78,7 +79,9 @@ func (o *offsetTruncator) Logged(now time.Time, log replica.Log, err error) []re
 func (o *offsetTruncator) Step(now time.Time, m replica.Message) []replica.Effect {
 	switch {
 	case m.Kind == replica.Diverging:
-		m.LastEpoch = math.MaxInt32 // makes the follower truncate to the leader's offset, ignoring its own epoch history
+		// Hide the real epoch from the follower, as before KIP-279. With the maximum value, the follower truncates to the
+		// offset that the leader sent, whatever its own epoch history says.
+		m.LastEpoch = math.MaxInt32
 	case m.Kind == replica.Fetch && m.LastEpoch >= 0:
 		o.log.LogEndOffset = o.Status().LogEndOffset
 		_, end := o.log.EpochEnd(m.LastEpoch)

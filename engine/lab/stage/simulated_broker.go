@@ -106,8 +106,8 @@ func (s *Stage) KillAfter(id BrokerID, operations int) {
 	}
 }
 
-// ForgetVote removes the last record of a broker's metadata log if it is a Raft vote, as if the broker had voted
-// without an fsync. It reports whether it did. The broker must be down.
+// ForgetVote simulates a broker losing a Raft vote that it had not fsynced. If the last record of the broker's
+// metadata log is a vote, ForgetVote removes it and returns true. The broker must be down.
 func (s *Stage) ForgetVote(id BrokerID) bool {
 	b := s.broker(id)
 	l, err := commitlog.Open("data/"+metadata.LogName, commitlog.Options{FS: b.disk})
@@ -123,9 +123,9 @@ func (s *Stage) ForgetVote(id BrokerID) bool {
 	return err == nil
 }
 
-// Journal returns a broker's metadata log, one line per record.
+// Journal dumps a simulated broker's cluster metadata log as text, with one "key value" line per record.
 func (s *Stage) Journal(id BrokerID) (lines []string) {
-	// Read from a copy of the disk, so that a running broker is undisturbed. Despite its name, Kill only makes that copy.
+	// Kill returns a copy of the disk as a killed process would leave it. The broker itself keeps running.
 	disk := s.broker(id).disk.Kill()
 	l, err := commitlog.Open("data/"+metadata.LogName, commitlog.Options{FS: disk})
 	if err != nil {
