@@ -14,7 +14,7 @@ import (
 	"logbook/engine/topic"
 )
 
-// Load describes the workload of Run. The zero value runs for a minute.
+// Load configures a produce and consume workload for [Run]. The zero value runs for a minute.
 type Load struct {
 	Topic       string // topic to create; the default name includes the current time
 	Partitions  int    // default 1
@@ -24,8 +24,8 @@ type Load struct {
 	Writers     int           // number of concurrent writers per partition; default 1
 	Pause       time.Duration // delay between two records of one writer; default 20 ms
 	For         time.Duration // how long the workload runs; default one minute
-	// Well is an optional callback in which the caller stops injecting faults. Run calls it when the workload's duration
-	// has elapsed, and then waits for writes to succeed again.
+	// Well, if set, must make the cluster healthy again by ending any injected faults. Run calls it when the workload's
+	// duration has elapsed, and then waits for writes to succeed.
 	Well func()
 }
 
@@ -51,15 +51,16 @@ type Result struct {
 	Acknowledged int
 	Unknown      int           // writes with an unknown outcome
 	Longest      time.Duration // longest gap between acknowledgements in any partition
-	Violations   []string      // the first violation of each kind
+	Violations   []string      // broken guarantees, such as a lost record; only the first of each kind
 }
 
 // recoveryTimeout is the time allowed for writes to resume after the faults stop.
 const recoveryTimeout = time.Minute
 
-// Run writes to and reads from a new topic, and checks the resulting history. The topic is kept for inspection.
+// Run produces to and consumes from a new topic, and checks the delivery guarantees. The Result lists any violations.
+// The topic is kept for inspection.
 //
-// It returns an error if the topic cannot be created or finally read. Violations are reported in the Result.
+// Run returns an error if it cannot create the topic, or cannot read it back at the end.
 func Run(ctx context.Context, c *stream.Client, load Load) (Result, error) {
 	load = load.withDefaults()
 	result := Result{Topic: load.Topic}
@@ -107,7 +108,7 @@ func Run(ctx context.Context, c *stream.Client, load Load) (Result, error) {
 	for _, w := range r.parts {
 		finalLog, err := w.readAll(ctx)
 		if err != nil {
-			return result, errors.Join(fmt.Errorf("check: final read of %s: %w", w.p, err), ctx.Err())
+			return result, errors.Join(fmt.Errorf("check: cannot read back partition %s to verify it: %w", w.p, err), ctx.Err())
 		}
 		w.history.Final(finalLog)
 		n, _ := w.history.Acknowledgements()

@@ -50,14 +50,15 @@ type pointReader struct {
 	found    record.Record
 	ok       bool
 
-	// The most recently read batch. A large one is cached, so further reads from it skip the checksum and decompression.
+	// These fields hold the most recently read batch. A large batch is cached, so that reading more of its records does
+	// not repeat the checksum and decompression.
 	batchSegment *segment // segment that the cached batch came from; used to detect that the segment was replaced
 	batch        record.Frame
-	cached       bool // batch is cached in buf, and the iterator points into it
+	cached       bool // true if buf holds a copy of the batch, which later reads can reuse
 	buf          []byte
 }
 
-// maxCachedBatch is the largest batch that a pooled pointReader caches.
+// maxCachedBatch is the size in bytes of the largest batch that Log.Read caches between calls.
 const maxCachedBatch = 1 << 20
 
 var pointReaders = sync.Pool{New: func() any {
@@ -66,11 +67,13 @@ var pointReaders = sync.Pool{New: func() any {
 	return p
 }}
 
-// pointWindow is the read size for a point read: one index interval plus a typical frame.
+// pointWindow is how many bytes to read at a time when looking up a single record. It covers the gap between two index
+// entries, plus a typical batch.
 const pointWindow = 6 << 10
 
-// readMapped is the fast path of Read. It looks for the record in the cached batch or through mmap and stores it in
-// p.found. On any problem, including corruption, it returns false and Read falls back to a Reader.
+// readMapped is the fast path of Log.Read. It looks for the record in the cached batch or the memory-mapped segment,
+// and stores it in p.found. On any problem, including corruption, it returns false and the caller falls back to
+// ordinary file reads.
 func (p *pointReader) readMapped(l *Log, v *view, offset int64) bool {
 	s, size, _ := v.segmentOf(offset)
 	p.format, p.wanted, p.ok = l.format, offset, false
@@ -90,8 +93,10 @@ func (p *pointReader) readMapped(l *Log, v *view, offset int64) bool {
 	return vfs.View(s.file, from, to, p.findFunc) && p.ok
 }
 
-// findRecord searches the frames for the record at offset p.wanted and stores it in p.found. Only the matching frame
-// is verified. A large frame is copied first, which speeds up the checksum by loading the bytes into the CPU cache.
+// findRecord searches a sequence of encoded batches for the record at offset p.wanted, and stores it in p.found. It
+// verifies the checksum of the matching batch only.
+//
+// A large batch is first copied to p.buf for later reads. Copying also warms the CPU cache for the checksum.
 func (p *pointReader) findRecord(frames []byte) {
 	frames = frames[record.Find(p.format, frames, p.wanted):]
 	size, err := p.format.FrameSize(frames)

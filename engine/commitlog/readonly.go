@@ -42,7 +42,8 @@ func OpenReadOnly(fsys vfs.FS, dir string, syncedOffset int64) (*ReadOnly, error
 	return &ReadOnly{log: l}, nil
 }
 
-// HoldsRecords reports whether dir is a log that has records or is corrupt. It changes nothing.
+// HoldsRecords reports whether dir contains a non-empty log. A corrupt log counts as non-empty, because it may have
+// records. No file is changed.
 func HoldsRecords(fsys vfs.FS, dir string) bool {
 	l, err := OpenReadOnly(fsys, dir, 0)
 	if err != nil {
@@ -53,8 +54,8 @@ func HoldsRecords(fsys vfs.FS, dir string) bool {
 	return l.EndOffset() > 0
 }
 
-// adoptInMemory makes an Apache Kafka partition directory readable as a log without changing it. It runs Adopt on an
-// overlay of fsys that keeps writes in memory, returns the overlay, and reports whether Adopt succeeded.
+// adoptInMemory imports an Apache Kafka partition directory without changing it on disk: the import writes to an
+// in-memory overlay of fsys. It returns the overlay and whether the import succeeded.
 func adoptInMemory(fsys vfs.FS, dir string) (vfs.FS, bool) {
 	names, err := fsys.ReadDir(dir)
 	if err != nil || slices.Contains(names, metaName) || slices.Contains(names, checkpointName) {
@@ -67,7 +68,7 @@ func adoptInMemory(fsys vfs.FS, dir string) (vfs.FS, bool) {
 // Close closes the files.
 func (r *ReadOnly) Close() error { return r.log.closeFiles() }
 
-// Format returns the log's frame format.
+// Format returns the log's on-disk record format.
 func (r *ReadOnly) Format() record.Format { return r.log.Format() }
 
 // StartOffset is the first offset that can be read.

@@ -29,7 +29,7 @@ func readAllFiles(t *testing.T, dir string) map[string]string {
 	return out
 }
 
-// OpenReadOnly reads a log that is open elsewhere without changing its files.
+// OpenReadOnly can read a log while a writer has it open, and changes no files.
 func TestOpenReadOnly(t *testing.T) {
 	for _, format := range []record.Format{record.V0, record.V1, record.V2} {
 		t.Run(fmt.Sprint("format ", format.Version()), func(t *testing.T) {

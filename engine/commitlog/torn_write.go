@@ -4,11 +4,11 @@ import (
 	"logbook/engine/vfs"
 )
 
-// These functions distinguish torn writes from corruption.
+// These functions distinguish a torn write, which a crash left incomplete, from corruption.
 //
-// Sector writes are atomic, and an unwritten sector keeps its old content, which at the log end is zeros. A frame torn
-// by a power failure therefore has a run of zeros up to a sector boundary. A process killed during a write leaves a
-// prefix of the write, followed by zeros.
+// A disk writes each sector completely or not at all, and unwritten space at the log end reads as zeros. A write torn
+// by a power failure therefore has a run of zeros up to a sector boundary. If only the process was killed, the first
+// part of the write is present and zeros follow it.
 
 // sectorBytes is the smallest unit that a disk writes atomically.
 const sectorBytes = 512

@@ -17,18 +17,20 @@ type ManualConfig struct {
 	ID      replica.BrokerID // this broker, or None for a standalone controller
 	At      replica.BrokerID // the broker that owns the metadata log
 	Brokers []replica.BrokerID
-	Choose  Choice // election policy; default Longest
+	Choose  Choice // picks the new leader; defaults to the reachable ISR member with the longest log
 
 	HealthEvery    time.Duration // heartbeat interval
 	FailAfter      int           // missed heartbeats after which a broker is considered dead; default 3
 	RequestTimeout time.Duration // timeout for requests to other controllers
 	ProbeTimeout   time.Duration // how long a failover waits for a replica to report its log end offset
-	FirstVersion   int64         // metadata offset to count from; must be higher at each start, so pass the Unix time in nanoseconds
+	// FirstVersion is the initial metadata version, which brokers compare to detect changes. It must be higher at each
+	// start so that no version repeats; pass the Unix time in nanoseconds.
+	FirstVersion int64
 }
 
-// Manual is a controller that elects leaders only when an administrator requests a failover. One broker,
-// ManualConfig.At, owns the metadata log, and the others replicate it. While that broker is down, leaders keep serving
-// but metadata cannot change.
+// Manual is a controller that elects leaders only when an administrator requests a failover. One fixed broker owns the
+// metadata log, and the others replicate it. While that broker is down, leaders keep serving but metadata cannot
+// change.
 type Manual struct {
 	cfg    ManualConfig
 	image  *metadata.Image
@@ -39,7 +41,7 @@ type Manual struct {
 	health    Health
 	calls     Calls
 	changes   []*change
-	storing   int // number of changes, from the front of the queue, that are being written
+	storing   int // how many of the oldest queued metadata changes are being written to disk
 	onCreated map[uint64]func(error)
 
 	// These fields are used only on the broker that owns the metadata log.
@@ -54,7 +56,7 @@ type Manual struct {
 	fetching   bool
 }
 
-// NewManual returns one broker's controller, starting from the stored image.
+// NewManual returns this broker's instance of the manual-failover controller, starting from the stored metadata image.
 func NewManual(cfg ManualConfig, image *metadata.Image) *Manual {
 	if cfg.Choose == nil {
 		cfg.Choose = Longest
@@ -68,16 +70,16 @@ func NewManual(cfg ManualConfig, image *metadata.Image) *Manual {
 	}
 }
 
-// Name implements Machine.
+// Name returns the value of LOGBOOK_CONTROLLER that selects this controller.
 func (m *Manual) Name() string { return "manual" }
 
-// Image implements Machine.
+// Image returns this broker's view of the cluster metadata.
 func (m *Manual) Image() *metadata.Image { return m.image }
 
-// ControllerID implements Machine.
+// ControllerID returns the ID of the broker that owns the metadata log.
 func (m *Manual) ControllerID() replica.BrokerID { return m.cfg.At }
 
-// Applied implements Machine.
+// Applied returns the offset up to which this broker has applied the metadata log.
 func (m *Manual) Applied() uint64 {
 	if m.ownsLog() {
 		return uint64(m.version)
@@ -85,7 +87,7 @@ func (m *Manual) Applied() uint64 {
 	return uint64(m.applied)
 }
 
-// Alive implements Machine.
+// Alive reports whether the given broker is responding to heartbeats.
 func (m *Manual) Alive(id replica.BrokerID) bool { return m.health.Alive(id) }
 
 func (m *Manual) ownsLog() bool { return m.cfg.ID == m.cfg.At }
@@ -100,8 +102,8 @@ func (m *Manual) takeEffects() []Effect {
 	return out
 }
 
-// Start implements Machine. The broker that hosts the controller registers itself immediately. The other brokers
-// register when they first reach that broker.
+// Start begins sending heartbeats. The broker that hosts the controller registers itself immediately. Every other
+// broker registers when it first hears from the controller.
 func (m *Manual) Start(now time.Time) []Effect {
 	m.beginInput(now)
 	if m.ownsLog() && m.cfg.ID != replica.None {
@@ -124,7 +126,7 @@ func (m *Manual) registerSelf() {
 	})
 }
 
-// registerRetry is how long the controller's broker waits before it retries a failed write of its own registration.
+// registerRetry is the delay before retrying a failed write of this broker's registration to the metadata log.
 const registerRetry = time.Second
 
 // deliverAssignments passes the current leader and ISR to each local replica whose assignment matches the filter.
@@ -142,14 +144,15 @@ func (m *Manual) deliverAssignment(p Partition, a replica.Assignment) {
 	}
 }
 
-// Leave implements Machine. It does nothing at shutdown, because only an administrator's failover command moves
-// leadership.
+// Leave is called at controlled shutdown. It does nothing, because this controller moves leadership only when an
+// administrator requests a failover.
 func (m *Manual) Leave(time.Time) []Effect { return nil }
 
-// Left implements Machine.
+// Left reports whether controlled shutdown is complete. It is always true, because this controller moves no leaders at
+// shutdown.
 func (m *Manual) Left() bool { return true }
 
-// Tick implements Machine.
+// Tick runs the timers that are due: registration retries, request timeouts and heartbeats.
 func (m *Manual) Tick(now time.Time) []Effect {
 	m.beginInput(now)
 	if !m.retryAt.IsZero() && !now.Before(m.retryAt) {
@@ -160,7 +163,7 @@ func (m *Manual) Tick(now time.Time) []Effect {
 	return m.takeEffects()
 }
 
-// Next implements Machine.
+// Next returns when the next timer is due, or the zero time if there is none.
 func (m *Manual) Next() time.Time {
 	return Sooner(m.retryAt, Sooner(m.health.Next(), m.calls.Next()))
 }
@@ -179,8 +182,8 @@ func (m *Manual) sendHeartbeats() {
 	}
 }
 
-// advertisedVersion returns the metadata offset to send in heartbeats. The broker that hosts the controller sends its
-// latest offset, and the others send 0.
+// advertisedVersion returns the metadata version to send in heartbeats, from which other brokers learn that they are
+// out of date. It is 0 unless this broker hosts the controller.
 func (m *Manual) advertisedVersion() int64 {
 	if m.ownsLog() {
 		return m.version
@@ -188,7 +191,7 @@ func (m *Manual) advertisedVersion() int64 {
 	return 0
 }
 
-// Unreachable implements Machine.
+// Unreachable handles a lost connection to peer by failing all pending requests to that broker.
 func (m *Manual) Unreachable(now time.Time, peer replica.BrokerID, why string) []Effect {
 	m.beginInput(now)
 	m.failCalls(peer, why)
@@ -199,7 +202,7 @@ func (m *Manual) failCalls(peer replica.BrokerID, why string) {
 	m.calls.Lost(peer, why)
 }
 
-// Step implements Machine.
+// Step handles a request or response from a broker, and returns the actions for the caller to perform.
 func (m *Manual) Step(now time.Time, from replica.BrokerID, msg Message) []Effect {
 	m.beginInput(now)
 	m.health.Heard(from)
@@ -356,9 +359,10 @@ func NextEpoch(epoch int32) (int32, error) {
 	return epoch + 1, nil
 }
 
-// Propose implements Machine. It sends an ISR change to the controller. Even if a remote controller rejects the
-// request, it may commit a duplicate, so the leader is told that the outcome is unknown. The next metadata update
-// gives it the actual ISR.
+// Propose sends a partition leader's ISR change to the controller, like Kafka's AlterPartition.
+//
+// A rejection by a remote controller is reported as an unknown outcome, because a duplicate of the request could still
+// be committed. The leader learns the actual ISR from the next metadata update.
 func (m *Manual) Propose(now time.Time, p Partition, a replica.Assignment) []Effect {
 	m.beginInput(now)
 	if m.ownsLog() {

@@ -26,7 +26,7 @@ type fetchRequest struct {
 	r *kmsg.FetchResponse
 
 	immediate bool            // a partition already has a result, so do not wait for records
-	want      service.Fetch   // partitions to read from their logs
+	want      service.Fetch   // the read request for the partitions that have no result yet
 	positions []fetchPosition // for each partition to read, its index in the request and the response
 }
 
@@ -151,8 +151,8 @@ func (x *fetchRequest) fillResponse(got []service.Fetched) {
 	}
 }
 
-// fillEmptyAborted replaces null lists of aborted transactions with empty lists. Like Kafka, it does so only for
-// read_committed fetches and for unknown partitions.
+// fillEmptyAborted changes a partition's AbortedTransactions from null to an empty list where Kafka sends one: after a
+// successful read_committed fetch, and for an unknown topic or partition.
 func (x *fetchRequest) fillEmptyAborted() {
 	for _, t := range x.r.Topics {
 		for i := range t.Partitions {

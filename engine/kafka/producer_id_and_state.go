@@ -20,7 +20,8 @@ func (c *conn) handleInitProducerID(q *kmsg.InitProducerIDRequest) *kmsg.InitPro
 		c.initTransactionalProducer(q, r)
 		return r
 	}
-	// Always allocate a new ID, because the broker cannot verify that the one in the request belongs to this client.
+	// A non-transactional producer always gets a new producer ID. If it sent its current ID, the broker cannot verify
+	// that it owns that ID.
 	id, err := c.f.svc.NewProducerID()
 	if err != nil {
 		r.ErrorCode = errorCode(err)

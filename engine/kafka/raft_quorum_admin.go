@@ -72,8 +72,8 @@ func (c *conn) handleDescribeQuorum(q *kmsg.DescribeQuorumRequest) *kmsg.Describ
 	return r
 }
 
-// fillQuorum reports each quorum member's position in the metadata log. Logbook does not track fetch times, so it uses
-// the current time as the last caught-up time of the leader and of members without lag.
+// fillQuorum fills in a DescribeQuorum response with the leader, voters and observers. Logbook does not track fetch
+// times, so LastCaughtUpTimestamp is the current time for every member that is caught up.
 func fillQuorum(r *kmsg.DescribeQuorumResponseTopicPartition, q *controller.QuorumStatus, now time.Time) {
 	r.LeaderID, r.LeaderEpoch, r.HighWatermark = int32(q.Active), int32(min(q.Term, 1<<31-1)), int64(q.Committed)
 	if q.Active == replica.None {

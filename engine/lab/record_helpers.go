@@ -19,8 +19,8 @@ func Check(err error) {
 	}
 }
 
-// Departures returns the sample flights with indexes in [from, to) as records. There are 20,000, in chronological
-// order. The timestamp is the departure time, the key is the origin airport, and the value is the flight as JSON.
+// Departures returns records [from, to) of the sample data set, which has 20,000 flights in chronological order. A
+// record's timestamp is the departure time, its key is the origin airport, and its value is the flight as JSON.
 func Departures(from, to int) []record.Record {
 	var out []record.Record
 	for f := range Flights(to) {
@@ -29,7 +29,7 @@ func Departures(from, to int) []record.Record {
 	return out[from:]
 }
 
-// Values returns a record without a key for each value.
+// Values returns one record for each of the given values. The records have no keys.
 func Values(values ...string) []record.Record {
 	var out []record.Record
 	for _, v := range values {

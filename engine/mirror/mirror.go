@@ -28,8 +28,8 @@ type Options struct {
 	Groups []string // defaults to all groups
 	// Replication is the replication factor of created topics; 0 uses the target's default.
 	Replication int
-	// DefaultSettings creates topics with the target's default settings instead of the source's, and leaves those of
-	// existing topics alone.
+	// DefaultSettings turns off the copying of topic settings. New topics get the target's defaults, and existing topics
+	// keep their settings.
 	DefaultSettings bool
 	// Rate limits the copy to this many record bytes per second; 0 means no limit.
 	Rate int64
@@ -68,7 +68,8 @@ type Report struct {
 	Partitions []Partition
 	Offsets    []Offset
 	Settings   []SettingChange `json:",omitempty"`
-	// Warnings describe remaining differences between source and target, and copied records that the target may delete.
+	// Warnings lists problems that did not stop the copy, such as a topic setting that differs in the target, or copied
+	// records that are already past the target's retention.
 	Warnings []string `json:",omitempty"`
 }
 
@@ -104,8 +105,8 @@ func Copy(ctx context.Context, from, to *stream.Client, opt Options) (report Rep
 	}
 	t := &copyJob{from: from, to: to, opt: opt, errs: errs, throttle: pace.New(func() int64 { return opt.Rate }), topics: map[string]*topicCopy{}}
 	defer func() { t.restoreSettings(ctx); err = errs.err() }()
-	// addTopics runs twice. The first call verifies that existing target topics are copies of the source. The second call
-	// adds any partitions that they lack.
+	// Call addTopics twice, so that an unrelated target topic of the same name is never altered. The first call verifies
+	// that the target's records came from the source. Only the second adds partitions to existing topics.
 	aborted := t.addTopics(ctx, names)
 	if !aborted {
 		aborted = t.addTopics(ctx, names)
@@ -140,7 +141,7 @@ func Copy(ctx context.Context, from, to *stream.Client, opt Options) (report Rep
 	slices.SortStableFunc(copies, func(a, b *partitionCopy) int {
 		return cmp.Or(order[a.p.Topic]-order[b.p.Topic], a.p.ID-b.p.ID)
 	})
-	incomplete := map[string]bool{} // by topic
+	incomplete := map[string]bool{} // true for each topic with a partition that was not fully copied
 	for _, c := range copies {
 		incomplete[c.p.Topic] = incomplete[c.p.Topic] || c.failed || !c.started || c.next < c.goal
 	}
@@ -270,7 +271,8 @@ func resolveTopics(ctx context.Context, from *stream.Client, names []string) ([]
 // in-flight writes from a killed earlier run finish.
 const quiescePeriod = 300 * time.Millisecond
 
-// awaitQuiescence waits until the target stops growing. It reports whether the copy was aborted.
+// awaitQuiescence waits until the target's end offsets stop changing, so that in-flight writes from an earlier run can
+// finish. It returns true if an error or a cancellation aborts the copy.
 func awaitQuiescence(ctx context.Context, copies []*partitionCopy, errs *errorCollector) (aborted bool) {
 	var before []int64
 	for {

@@ -65,7 +65,8 @@ func digests(t *testing.T, log *opener.Log) []mirror.Digest {
 	return d
 }
 
-// A log is unchanged after being copied through every transport.
+// Records and committed offsets survive being copied from a directory to a Logbook broker, on to a Kafka listener, and
+// back to a directory.
 func TestRoundTrip(t *testing.T) {
 	src := directory(t)
 	fillTopic(t, src, 300)
@@ -189,8 +190,8 @@ func TestLiveMigration(t *testing.T) {
 		mirror.Report
 		error
 	}
-	// These channels pause the copy in its progress callback while the test produces and consumes. The pause keeps the
-	// copy from reaching its idle timeout too early.
+	// A copy ends when the source has been idle for a second. To keep it from ending early, the hold and release channels
+	// pause it while the test produces and consumes.
 	done, hold, release := make(chan outcome, 1), make(chan struct{}), make(chan struct{})
 	go func() {
 		r, err := mirror.Copy(t.Context(), src.Client, dst.Client, mirror.Options{Follow: time.Second, Copied: func(string, int) { <-hold; <-release }})

@@ -14,7 +14,7 @@ const (
 	Cut         EventKind = "cut"          // the log was truncated or reset to LogEndOffset
 	Sent        EventKind = "sent"
 	Received    EventKind = "received"
-	Command     EventKind = "command" // a call to Node.CatchUp or Node.Recover began
+	Command     EventKind = "command" // a follower was told to catch up with the leader, or to recover and rejoin the ISR
 	Outcome     EventKind = "outcome" // the write at Offset was acknowledged or failed
 )
 

@@ -3,7 +3,7 @@
 //
 // All integers are big-endian.
 //
-// Format 0 comes from PyStream, a small Kafka-like log. One frame is one record; there are no keys.
+// Format 0 stores one record per frame, without a key. It comes from a small Kafka-like project named PyStream.
 //
 //	+----------------+------------+------------------+--------------------+---------+
 //	| record_length  | offset     | timestamp_ns     | payload_length     | payload |
@@ -13,7 +13,7 @@
 // record_length counts the bytes after itself, so it always equals 20 + payload_length.
 // The redundancy detects torn and misframed records, but not a flipped payload bit.
 //
-// Format 1 comes from kafka-lite, another small Kafka-like log. One frame is one record, with a key.
+// Format 1 stores one record per frame, with a key. It comes from a similar project named kafka-lite.
 //
 //	+----------+--------------+------------+-----+--------------+-------+
 //	| offset   | timestamp_ns | key_length | key | value_length | value |

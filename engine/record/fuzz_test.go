@@ -14,7 +14,8 @@ import (
 	"logbook/engine/record"
 )
 
-// FuzzParse checks that no decoder panics or hangs, and that accepted frames of formats 0 and 1 round-trip.
+// FuzzParse checks that no decoder panics or hangs. For the single-record formats (V0 and V1), it also checks that
+// decoding and re-encoding gives the same bytes.
 func FuzzParse(f *testing.F) {
 	for _, g := range golden {
 		f.Add(readHex(f, g.file))
@@ -29,7 +30,7 @@ func FuzzParse(f *testing.F) {
 			require.LessOrEqual(t, len(frame.Bytes), len(data))
 			records, err := frame.Records()
 			if err != nil || format == record.V2 {
-				continue // skip the round trip: the same format 2 batch can be encoded in several ways
+				continue // a Kafka record batch (V2) has several valid encodings, so re-encoding may give other bytes
 			}
 			back, err := format.AppendFrames(nil, records, record.Encoding{KeepOffsets: true})
 			require.NoError(t, err)
@@ -79,7 +80,7 @@ func batchAround(body []byte, attributes uint16, count int32) []byte {
 	return data
 }
 
-// FuzzAgainstKmsg checks in both directions that format 2 is compatible with kmsg, the codec of franz-go.
+// FuzzAgainstKmsg checks that this package and franz-go's kmsg package can decode each other's Kafka record batches.
 func FuzzAgainstKmsg(f *testing.F) {
 	f.Add([]byte("key"), []byte("value"), "header", []byte("h"), int64(5), uint8(3), true)
 	f.Add([]byte{}, []byte{}, "", []byte{}, int64(-5), uint8(0), false)

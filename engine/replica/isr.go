@@ -8,7 +8,7 @@ import (
 // The leader proposes ISR changes and the controller commits them, as with Kafka's AlterPartition. At most one
 // proposal is in flight.
 
-// proposeISR asks the controller to add followers that have caught up to the ISR, and to remove those that lag.
+// proposeISR asks the controller to update the ISR by adding caught-up followers and removing lagging ones.
 func (r *Replica) proposeISR() {
 	if r.leader.proposed != nil || r.now.Before(r.leader.retryAt) {
 		return
@@ -36,8 +36,8 @@ func (r *Replica) proposeISR() {
 	r.emit(Propose{next.Clone()})
 }
 
-// hasUnresolvedProposal reports whether an earlier ISR change has an unknown outcome. The leader resolves that by
-// sending a new proposal, whose commit invalidates all earlier ones.
+// hasUnresolvedProposal reports whether the leader is unsure if the controller committed an earlier ISR change. The
+// leader then proposes again: once a new proposal commits, no earlier one can take effect.
 func (r *Replica) hasUnresolvedProposal() bool {
 	return len(r.leader.unresolved) > 0 && r.cfg.Retry > 0
 }
@@ -77,9 +77,11 @@ func (l *leaderState) backOffOmitted(a Assignment, until time.Time) {
 	}
 }
 
-// Rejected tells the leader that its ISR proposal failed. The unsure flag means that the controller may have committed
-// it anyway: the response was lost, or the controller's write failed but may have reached its disk. Writes then wait
-// for both the old and the proposed ISR members until the next metadata update.
+// Rejected tells the leader that its proposed ISR change failed.
+//
+// If unsure is true, the controller may have committed the change anyway, for example because only the response was
+// lost, or a failed metadata write still reached the disk. Until the next metadata update, the leader then waits for
+// the members of both the old and the proposed ISR before it commits records.
 func (r *Replica) Rejected(now time.Time, version int64, why string, unsure bool) []Effect {
 	r.beginInput(now)
 	if r.leader == nil || r.leader.proposed == nil || r.leader.proposed.Version != version {
@@ -103,7 +105,7 @@ func (r *Replica) Rejected(now time.Time, version int64, why string, unsure bool
 		slices.Sort(r.leader.unresolved)
 		r.leader.unresolved = slices.Compact(r.leader.unresolved)
 	} else {
-		r.leader.unresolved = nil // a definite rejection means that no earlier ISR proposal can take effect either
+		r.leader.unresolved = nil // the controller definitely did not change the ISR, so stop waiting for proposed members
 	}
 	r.leader.proposed = nil
 	r.leader.retryAt = now.Add(r.cfg.Retry)

@@ -15,9 +15,9 @@ func isWildcard(address string) bool {
 	return err == nil && (host == "" || ip != nil && ip.IsUnspecified())
 }
 
-// defaultAdvertised returns the default address to advertise for a listener: its listen address, with a wildcard host
-// such as 0.0.0.0 replaced by the host of brokerAddress. A remaining wildcard is resolved later, to the address that
-// each client connected to.
+// defaultAdvertised returns the address to advertise for a listener when none is configured. That is normally the
+// listen address. If the listener is bound to a wildcard such as 0.0.0.0, the host comes from brokerAddress. If both
+// are wildcards, each client is later given the address that it connected to.
 func defaultAdvertised(ln net.Listener, brokerAddress string) string {
 	bound := ln.Addr().String()
 	if host, _, err := net.SplitHostPort(brokerAddress); isWildcard(bound) && err == nil && !isWildcard(brokerAddress) {

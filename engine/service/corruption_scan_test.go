@@ -11,7 +11,7 @@ import (
 	"logbook/engine/vfs"
 )
 
-// restartAfter stops a single broker for some time, and then runs it for two minutes.
+// restartAfter stops broker 1, restarts it after the given downtime, and advances the clock by two more minutes.
 func (b *brokers) restartAfter(downtime time.Duration) {
 	require.NoError(b.t, b.close(1))
 	b.now = b.now.Add(downtime)

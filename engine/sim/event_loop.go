@@ -22,7 +22,7 @@ type world struct {
 	design  Design
 	pcg     *rand.PCG
 	rng     *rand.Rand        // a shared generator, which world.random reseeds before each use
-	draws   map[uint64]uint64 // how often each random number stream has been used since the virtual clock last advanced
+	draws   map[uint64]uint64 // calls to world.random at the current virtual time, by random stream ID
 	drawnAt time.Time
 	zero    time.Time
 	now     time.Time
@@ -36,7 +36,7 @@ type world struct {
 	lossy     int // percentage of messages dropped
 	slow      map[int]bool
 	losing    int // percentage of the group coordinator's responses dropped
-	corrupted int // ID of the only broker that RotNext faults may corrupt; 0 until the first such fault picks one
+	corrupted int // ID of the one broker whose log the bit-flip fault may corrupt; 0 until chosen
 
 	clients  *clients
 	txns     *txnChecker // nil unless the workload includes transactions
@@ -149,9 +149,11 @@ func (w *world) tracef(format string, args ...any) {
 	fmt.Fprintf(&w.trace, "%9v  %s\n", w.now.Sub(w.zero), fmt.Sprintf(format, args...))
 }
 
-// random returns a generator seeded from the run's seed, the current virtual time and the given stream ID. It does not
-// depend on earlier random choices, so a failing run can be minimized by removing faults without disturbing the rest
-// of it.
+// random returns a random number generator for one source of randomness, such as a network link or a disk. Its seed
+// combines the run's seed, the virtual time and the source's stream ID.
+//
+// Choices made at earlier times do not affect it. A failing run can therefore be minimized by removing faults without
+// changing the other random choices.
 func (w *world) random(what uint64) *rand.Rand {
 	if !w.now.Equal(w.drawnAt) {
 		clear(w.draws)
@@ -165,7 +167,7 @@ func (w *world) random(what uint64) *rand.Rand {
 
 // IDs of the simulator's independent random number streams.
 const (
-	forLink   = 0 // base ID of the per-link random streams; a link's ID is forLink + 16*sender + receiver
+	forLink   = 0 // network links; each link uses the stream ID forLink + 16*sender + receiver
 	forDisk   = 1 << 10
 	forClient = 2 << 10
 	forCrash  = 3 << 10
@@ -208,17 +210,18 @@ type Result struct {
 	Virtual    time.Duration
 	Written    int // records acknowledged
 	Diagram    string
-	Exercised  []string // the enabled features that the run actually used, such as compaction that removed a record
+	Exercised  []string // features that took effect in the run; compaction, for example, counts only if it removed a record
 }
 
-// Run runs a schedule: the faults, a recovery period without faults, and the final checks.
+// Run simulates a cluster under the faults in s, gives it time to recover, and then runs the final correctness checks.
 func Run(s Schedule) (Result, error) { return RunDesign(s, Design{}) }
 
 // Design lets a caller replace parts of the broker, such as the replication state machine, to test another algorithm.
 // The zero value uses the production code.
 type Design = service.Design
 
-// RunDesign is like [Run], but replaces the broker's state machines with those in d.
+// RunDesign simulates a cluster under the faults in s, using the alternative broker components in d, such as another
+// replication algorithm.
 func RunDesign(s Schedule, d Design) (Result, error) { return runDesign(s, d, nil) }
 
 func runDesign(s Schedule, d Design, rec *recorder) (Result, error) {
@@ -230,7 +233,7 @@ func runDesign(s Schedule, d Design, rec *recorder) (Result, error) {
 		return Result{}, err
 	}
 	if cfg.isSwarm() && rec != nil {
-		return Result{}, errors.New("sim: a swarm test cannot be animated; use \"logbook sim replay\" to see its trace")
+		return Result{}, errors.New("sim: cannot animate a run that combines random features (--swarm); use \"logbook sim replay\" to see its trace")
 	}
 	w := &world{
 		cfg: cfg, acks: acks, design: d, pcg: rand.NewPCG(0, 0), draws: map[uint64]uint64{},
@@ -378,8 +381,8 @@ func (w *world) cut(a, b int) {
 	}
 }
 
-// endFaults ends every fault and restarts crashed brokers. It does not restart a broker that had disk errors, which
-// tests that the broker recovers on its own.
+// endFaults ends every fault and restarts crashed brokers. A broker that only had disk errors is left running, because
+// it must recover without a restart.
 func (w *world) endFaults() {
 	clear(w.links)
 	clear(w.slow)

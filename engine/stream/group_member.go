@@ -29,8 +29,8 @@ type MemberOptions struct {
 	// max.poll.interval.ms. A member that exceeds it leaves the group at its next heartbeat. Commit then fails until a
 	// Fetch rejoins. The default is 5 minutes; a negative value disables the limit.
 	HandlingTimeout time.Duration
-	// LeaveTimeout limits how long Close waits for the coordinator to confirm the leave. The default is 2 s. If it
-	// elapses or is negative, the member is removed when its session expires.
+	// LeaveTimeout limits how long Close waits for the LeaveGroup response. The default is 2 s, and a negative value
+	// means no wait. If the request does not get through, the coordinator removes the member when its session expires.
 	LeaveTimeout time.Duration
 	// Assigned, if set, is called with newly assigned partitions before any of their records are returned. Use it to
 	// load their state, or to Seek. It runs inside Fetch, on the caller's goroutine, and must not call Fetch. If it
@@ -74,7 +74,7 @@ type Member struct {
 
 	changes     assignmentChanges
 	redelivered bool        // uncommitted records were returned twice, because their partition was revoked and reassigned
-	rewound     atomic.Bool // true from a failed transaction's rewind until the application's next fetch or seek
+	rewound     atomic.Bool // a failed transaction moved the positions back to the committed offsets; cleared by Fetch or Seek
 }
 
 // partitionReader is the state of the goroutine that prefetches an assigned partition.
@@ -150,8 +150,8 @@ func (c *Client) JoinGroup(ctx context.Context, name string, opt MemberOptions) 
 	return m, nil
 }
 
-// checkTimeout rejects timeouts that a request cannot encode. The protocols use milliseconds, and 0 selects the
-// default.
+// checkTimeout rejects a timeout below 1 ms, because requests carry timeouts in whole milliseconds. Zero is allowed
+// and selects the default.
 func checkTimeout(name string, d time.Duration) error {
 	if d != 0 && d < time.Millisecond {
 		return &failure.Error{Code: failure.BadRequest, Message: fmt.Sprintf("%s is %v; it must be at least 1ms, or 0 for the default", name, d)}
@@ -342,8 +342,8 @@ func (m *Member) heartbeatLoop() {
 	}
 }
 
-// heartbeat sends one heartbeat and rejoins if the group is rebalancing. If HandlingTimeout has elapsed, it leaves the
-// group instead.
+// heartbeat sends one heartbeat and rejoins if the group is rebalancing. If the application has exceeded
+// HandlingTimeout (like max.poll.interval.ms), the member leaves the group instead.
 func (m *Member) heartbeat() error {
 	m.mu.Lock()
 	late := !m.handlingSince.IsZero() && m.opt.HandlingTimeout > 0 && time.Since(m.handlingSince) > m.opt.HandlingTimeout

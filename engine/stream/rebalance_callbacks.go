@@ -24,7 +24,7 @@ func (c *assignmentChanges) assign(p Partition) {
 }
 
 func (c *assignmentChanges) revoke(p Partition) {
-	// If the Assigned callback has not run for this partition yet, cancel it and skip the Revoked callback too.
+	// If the application has not yet been told that p was assigned, the two changes cancel out and neither is reported.
 	if c.assigned[p] {
 		delete(c.assigned, p)
 		return

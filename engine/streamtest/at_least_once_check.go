@@ -9,14 +9,17 @@ import (
 	"logbook/engine/stream"
 )
 
-// simulatedCrash is the panic value with which TestLoop's handler aborts the loop under test.
+// simulatedCrash is the panic value that simulates a crash of the consumer under test.
 type simulatedCrash struct{}
 
-// TestLoop checks that a consumer loop delivers at least once. The loop must call its handle argument for each record
-// and return at the end of the log. For each of eight records, TestLoop crashes the loop at that record and restarts
-// it with a new consumer of the same name. No record may be skipped, and a restart after a complete run must repeat
-// none. The loop's own panics propagate to the caller. The open function must return a client for a log without
-// topics.
+// TestLoop checks that a consumer loop processes every record at least once, despite crashes.
+//
+// It runs the loop over eight records, crashes it at one of them, and restarts it with a new consumer of the same
+// name. It repeats this for each record. The check fails if a record is skipped, or if a restart after a complete run
+// processes any record again.
+//
+// The loop must call handle for each record and return at the end of the log. Its own panics propagate to the caller.
+// The open function must return a client for a log without topics.
 func TestLoop(open func() (*stream.Client, error), loop func(c *stream.Consumer, handle func(record.Record))) error {
 	const records = 8
 	for crashAt := range int64(records) {
@@ -65,7 +68,7 @@ func testLoop(open func() (*stream.Client, error), loop func(*stream.Consumer, f
 	}
 	for offset := range records {
 		if !handled[offset] {
-			return fmt.Errorf("the program crashed at record %d and restarted: record %d was never handled", crashAt, offset)
+			return fmt.Errorf("the consumer crashed at record %d and restarted: record %d was never handled", crashAt, offset)
 		}
 	}
 	clear(handled)
@@ -73,7 +76,7 @@ func testLoop(open func() (*stream.Client, error), loop func(*stream.Consumer, f
 		return err
 	}
 	if len(handled) > 0 {
-		return fmt.Errorf("the program finished all %d records and restarted: it handled %d of them again instead of resuming", records, len(handled))
+		return fmt.Errorf("the consumer handled all %d records, but after a restart it repeated %d instead of resuming at the log end", records, len(handled))
 	}
 	return nil
 }

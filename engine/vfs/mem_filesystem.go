@@ -20,8 +20,8 @@ import (
 type Mem struct {
 	// BlockSize is the unit in which a crash keeps or loses unsynced data. The default is 4 KiB.
 	BlockSize int
-	// Flushes enables a simulated syncfs; see OpenFlusher. The Before and After hooks see each syncfs as one OpSync on
-	// the flusher's directory.
+	// Flushes makes Mem support syncfs(2), which flushes many files in one call; see OpenFlusher. The fault-injection
+	// hooks see each call as a single OpSync operation on the directory given to OpenFlusher.
 	Flushes bool
 	// FoldCase makes names case-insensitive and case-preserving, as they are by default on macOS. Set it before use.
 	FoldCase bool
@@ -37,9 +37,11 @@ type Mem struct {
 	count int
 }
 
-// Op describes a mutating operation. If the Mem.Before hook returns an error, the operation has no effect, with two
-// exceptions. A ShortWrite stores part of the data. A failed sync discards the dirty state, as Linux does: the data
-// stays readable, but no later sync persists it.
+// Op describes an operation that changes the file system, such as a write or a rename. The Mem.Before hook can fail an
+// operation by returning an error.
+//
+// A failed operation has no effect, with two exceptions. A write that fails with ShortWrite stores part of its data.
+// After a failed fsync, as on Linux, the unsynced data stays readable but never becomes durable.
 type Op struct {
 	N    int // sequence number among all operations, starting at 1
 	Kind OpKind
@@ -323,7 +325,7 @@ func (m *Mem) Rename(from, to string) error {
 		}
 		toDir, toBase := m.lookupParent(to)
 		if toBase == base {
-			toBase = filepath.Base(to) // both names refer to the same file, so keep the new name's upper and lower case
+			toBase = filepath.Base(to) // allow a rename that changes only the case, such as "a" to "A"
 		}
 		if toDir != d {
 			return pathError("rename", to, fmt.Errorf("vfs.Mem cannot rename across directories"))

@@ -58,11 +58,11 @@ func (m *region) unmap() {
 	}
 }
 
-// residencyChunk is the number of mapped bytes that one mincore(2) call checks for presence in the page cache. Each
-// result is reused for a second, because mincore costs as much as a read.
+// residencyChunk is how many bytes one mincore(2) call checks for being in the page cache. Each result is reused for a
+// second, because mincore costs as much as a read.
 //
-// Only resident pages are read through mmap. A major page fault blocks one of the Go scheduler's GOMAXPROCS threads, so
-// a hung disk could stall the whole process.
+// The check is needed because reading an uncached page through mmap blocks a thread without the Go scheduler's
+// knowledge. A hung disk could then stall the whole process.
 const residencyChunk = 64 << 10 // a multiple of any page size
 
 var started = time.Now()

@@ -37,7 +37,7 @@ func TestProduceAgainKeepsBytesInABrowser(t *testing.T) {
 	for i := range records {
 		r := &records[i]
 		r.Key, r.Value = randomContent(random, false), randomContent(random, false)
-		for range max(random.IntN(3), 60*(1-i)) { // record 0 gets 60 headers, more than the UI shows in its record list
+		for range max(random.IntN(3), 60*(1-i)) { // record 0 gets more headers than the UI's record list shows; the others get a few
 			h := wire.Header{Key: string(randomContent(random, true)), Value: randomContent(random, false)}
 			r.Headers = append(r.Headers, h, h)
 		}

@@ -7,9 +7,10 @@ import (
 	"math"
 )
 
-// Unmarshal decodes a payload. Produce requests with JSON records, which the Python client sends, use a specialized
-// decoder that takes a quarter of the time of encoding/json for 100 records of 1 KiB. It handles only the common form
-// and falls back to encoding/json for everything else, including invalid input.
+// Unmarshal decodes a JSON payload into v.
+//
+// It has a fast path for Produce requests with JSON-encoded records, which the Python client sends. For 100 records of
+// 1 KiB, that path is four times as fast as encoding/json. Unusual or invalid input falls back to encoding/json.
 func Unmarshal(data []byte, v any) error {
 	if to, ok := v.(*Produce); ok {
 		f, p := fastDecoder{b: data}, Produce{}
@@ -43,7 +44,7 @@ func (f *fastDecoder) skipSpace() {
 	}
 }
 
-// consume skips c and reports true if c is the next byte.
+// consume reports whether the next non-space byte is c, and advances past it if so.
 func (f *fastDecoder) consume(c byte) bool {
 	f.skipSpace()
 	if f.unsupported || f.i >= len(f.b) || f.b[f.i] != c {

@@ -85,7 +85,7 @@ func ReadBody(r io.Reader, n int, buf *bytes.Buffer) error {
 	return nil
 }
 
-// Parse reads an envelope from a frame's bytes.
+// Parse decodes a frame into an Envelope, leaving the payload undecoded.
 func Parse(data []byte) (Envelope, error) {
 	data, batches, err := Split(data)
 	if err != nil {

@@ -18,8 +18,8 @@ type barChart struct {
 	values          []int64
 }
 
-// render draws the chart as SVG on a white background, so that it is legible in dark themes too. Its argument is the
-// same chart in plain text, for use outside notebooks.
+// render draws the chart as SVG. The background is white, so that the chart is also legible in dark themes. The text
+// argument is a plain-text fallback for use outside notebooks.
 func (c barChart) render(text string) view {
 	const width, height, left, right, top, bottom, charWidth = 720, 300, 80, 680, 66, 252, 7
 	var b strings.Builder

@@ -100,7 +100,7 @@ cluster.`,
 type localCluster struct {
 	dir, controller, acks string
 	token                 string // if empty, brokers inherit LOGBOOK_TOKEN
-	brokers, controllers  int    // dedicated controllers, if any, take the IDs after the brokers
+	brokers, controllers  int    // number of brokers and of dedicated controllers; brokers get the lower IDs
 	out                   io.Writer
 	ports, web, kafka     []int
 	releases              []func() // each function releases one reserved port

@@ -96,8 +96,8 @@ func isCSVName(name string) bool { return strings.HasSuffix(strings.ToLower(name
 
 var openQuotedField = regexp.MustCompile(`(^|[,;\t|]) ?"([^"]|"")*$`)
 
-// describeSplit returns a warning if a line of input is probably not meant as one record, such as one line of a
-// multi-line JSON document or CSV row. It returns "" if the line looks fine.
+// describeSplit returns a warning if splitting the input into one record per line looks like a mistake, for example
+// because this line starts a multi-line JSON document. Otherwise it returns "".
 func describeSplit(line []byte, separator string, first bool) string {
 	text := bytes.TrimSpace(line)
 	key, value, _ := bytes.Cut(text, []byte(separator))

@@ -27,8 +27,9 @@ type logClient interface {
 	DeleteGroup(ctx context.Context, name string) error
 }
 
-// streamLog implements logClient for a data directory or a Kafka cluster. It returns the same types as a Logbook
-// broker does, so that --json output has the same fields, but leaves leaders and replicas empty.
+// streamLog runs topic and group commands against a local data directory or a Kafka cluster. It returns Logbook's own
+// response types, so that --json output has the same fields for every backend. The leader and replica fields stay
+// empty.
 type streamLog struct{ *stream.Client }
 
 func (l streamLog) Stream() *stream.Client { return stream.New(l.Transport()) }

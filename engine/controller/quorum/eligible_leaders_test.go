@@ -73,7 +73,7 @@ func TestEligibleLeaders(t *testing.T) {
 	assert.Zero(t, w.active().machine.Quorum().UncleanElections, "each leader had all acknowledged records, and no alarm is due")
 }
 
-// An eligible replica is not elected while its broker reports it as unusable.
+// An eligible leader replica (KIP-966) is not elected if its broker reports that the replica's log is corrupt.
 func TestCorruptReplicaIsNotEligible(t *testing.T) {
 	w := newMinISRCluster(t)
 	w.killAndAwaitFenced(3)
@@ -90,7 +90,8 @@ func TestCorruptReplicaIsNotEligible(t *testing.T) {
 	w.runUntil("broker 1 leads", func() bool { return w.assignment(flights).Leader == 1 })
 }
 
-// Lowering min.insync.replicas to the ISR size clears the eligible replicas.
+// Lowering min.insync.replicas to the ISR size clears the eligible leader replicas (KIP-966), because the ISR can then
+// commit records that those replicas lack.
 func TestLowerMinISREndsEligibility(t *testing.T) {
 	w := newMinISRCluster(t)
 	w.killAndAwaitFenced(3)
@@ -128,8 +129,8 @@ func TestRestartedUnsyncedReplicaIsNotEligible(t *testing.T) {
 	w.runUntil("broker 1 leads", func() bool { return w.assignment(flights).Leader == 1 })
 }
 
-// A topic defers fsync for a while (flush.messages), then returns to fsyncing every write. A restarted replica is
-// still ineligible to lead, because it may have lost the earlier writes.
+// If a topic has ever acknowledged writes before fsync (flush.messages), a restarted replica may have lost some of
+// them. That replica is not eligible to lead, even after the setting is removed.
 func TestRestartedReplicaIsNotEligibleAfterDeferredFsyncEnds(t *testing.T) {
 	w := newMinISRCluster(t)
 	changeSetting := func(name string, value *string) {

@@ -16,11 +16,11 @@ type hostedGroup struct {
 	machine   groupMachine
 	committed map[Partition]committedOffset
 	storing   map[Partition]committedOffset // offsets whose write is in flight
-	stored    bool                          // the log contains records of this group
+	stored    bool                          // the internal offsets topic has records of this group
 	// pending holds the offsets committed in open transactions, by producer ID.
 	pending map[int64]map[Partition]committedOffset
 
-	logged generations // the generations last reported in the broker's log, so that each rebalance is logged once
+	logged generations // the group's generations as of the last rebalance log message; prevents duplicate messages
 
 	nextID  uint64
 	replies map[uint64]groupReply

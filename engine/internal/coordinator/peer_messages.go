@@ -2,7 +2,7 @@ package coordinator
 
 import "logbook/engine/failure"
 
-// Message is a message between brokers about groups and transactions. Package peer encodes it.
+// Message is an inter-broker request or response about groups or transactions. Its wire encoding is in engine/peer.
 type Message interface{ PeerMessage() }
 
 // GroupsRequest asks a broker for the groups that it coordinates.
@@ -72,7 +72,7 @@ type participants struct {
 // TransactionChecked is the response to a TransactionCheck.
 type TransactionChecked struct {
 	ID     uint64       `json:"id"`
-	Number int64        `json:"number"` // sequence number of the transaction
+	Number int64        `json:"number"` // the producer's transaction counter, which increases with each transaction
 	Code   failure.Code `json:"code,omitempty"`
 	Err    string       `json:"error,omitempty"`
 	Reason string       `json:"reason,omitempty"` // error reason: "busy", "fenced", "unknown_producer" or "state"; Logbook 1.0 omits it

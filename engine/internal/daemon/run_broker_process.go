@@ -30,12 +30,12 @@ func Run(ctx context.Context, s server.Settings, logger *slog.Logger, serveHTTP 
 	var lc net.ListenConfig
 	ln, err := lc.Listen(ctx, "tcp", s.BrokerAddress())
 	if err != nil {
-		return fmt.Errorf("cannot listen on %s (set LOGBOOK_HOST and LOGBOOK_BROKER_PORT): %w", s.BrokerAddress(), err)
+		return fmt.Errorf("cannot listen on %s (check LOGBOOK_HOST and LOGBOOK_BROKER_PORT): %w", s.BrokerAddress(), err)
 	}
 	web, err := lc.Listen(ctx, "tcp", s.Address())
 	if err != nil {
 		ln.Close()
-		return fmt.Errorf("cannot listen on %s (set LOGBOOK_HOST and LOGBOOK_PORT%s): %w", s.Address(), describePortConflict(s, s.Port), err)
+		return fmt.Errorf("cannot listen on %s (check LOGBOOK_HOST and LOGBOOK_PORT%s): %w", s.Address(), describePortConflict(s, s.Port), err)
 	}
 	b, err := server.Open(cfg)
 	if err != nil {
@@ -54,7 +54,7 @@ func Run(ctx context.Context, s server.Settings, logger *slog.Logger, serveHTTP 
 			// protocols instead of failing to start.
 			logger.Warn("the Kafka listener is disabled because its port is in use; set LOGBOOK_KAFKA_PORT to another port or to off", "address", s.KafkaAddress())
 		default:
-			return errors.Join(fmt.Errorf("cannot listen on %s (set LOGBOOK_HOST and LOGBOOK_KAFKA_PORT%s): %w",
+			return errors.Join(fmt.Errorf("cannot listen on %s (check LOGBOOK_HOST and LOGBOOK_KAFKA_PORT%s): %w",
 				s.KafkaAddress(), describePortConflict(s, s.KafkaPort), err), b.Close(), ln.Close(), web.Close())
 		}
 	}
@@ -72,7 +72,7 @@ func Run(ctx context.Context, s server.Settings, logger *slog.Logger, serveHTTP 
 		address := net.JoinHostPort(s.Host, strconv.Itoa(x.port))
 		external, err := lc.Listen(ctx, "tcp", address)
 		if err != nil {
-			return errors.Join(fmt.Errorf("cannot listen on %s (set LOGBOOK_HOST and %s%s): %w", address, x.variable, describePortConflict(s, x.port), err),
+			return errors.Join(fmt.Errorf("cannot listen on %s (check LOGBOOK_HOST and %s%s): %w", address, x.variable, describePortConflict(s, x.port), err),
 				b.Close(), ln.Close(), web.Close())
 		}
 		x.serve(external)
@@ -103,7 +103,8 @@ func Run(ctx context.Context, s server.Settings, logger *slog.Logger, serveHTTP 
 	return errors.Join(problems[:]...)
 }
 
-// describePortConflict returns an error suffix that names the settings sharing port, or "" if there is no conflict.
+// describePortConflict returns text to append to a listen error if several settings use the given port, such as ";
+// LOGBOOK_PORT and LOGBOOK_KAFKA_PORT are both 9092". Otherwise it returns "".
 func describePortConflict(s server.Settings, port int) string {
 	var same []string
 	for _, x := range []struct {

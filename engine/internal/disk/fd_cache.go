@@ -81,7 +81,7 @@ func (w *FDCache) addName(x *cachedFile) {
 	w.byName[x.name][x] = true
 }
 
-// removeName undoes addName. w.mu must be held.
+// removeName removes x from the index of files by path. w.mu must be held.
 func (w *FDCache) removeName(x *cachedFile) {
 	if delete(w.byName[x.name], x); len(w.byName[x.name]) == 0 {
 		delete(w.byName, x.name)
@@ -163,7 +163,8 @@ func (w *FDCache) Remove(name string) error {
 	return w.FS.Remove(name)
 }
 
-// pin prevents the eviction of all handles to a file that is about to be unlinked.
+// pin keeps every descriptor of the named file open. Call it before the file is unlinked, because an unlinked file
+// cannot be reopened after eviction.
 func (w *FDCache) pin(name string) error {
 	w.mu.Lock()
 	var all []*cachedFile
@@ -207,7 +208,7 @@ func (w *FDCache) Rename(from, to string) error {
 	for x := range w.byName[from] {
 		moving = append(moving, x)
 	}
-	// If no open file has the old name, a directory may be being renamed, so collect the open files inside it.
+	// No open file has the source path, so it may be a directory. In that case the open files inside it move too.
 	if len(moving) == 0 && !strings.HasSuffix(from, TempSuffix) {
 		for _, x := range w.files {
 			if strings.HasPrefix(x.name, from+string(filepath.Separator)) {
@@ -316,7 +317,7 @@ func (x *cachedFile) ReadAt(b []byte, at int64) (n int, err error) {
 	return n, err
 }
 
-// View implements Viewer.
+// View calls fn with the memory-mapped bytes [from, to) of the file, and reports whether it succeeded.
 func (x *cachedFile) View(from, to int64, fn func([]byte)) (whole bool) {
 	err := x.withFile(func(f File) error { whole = View(f, from, to, fn); return nil })
 	return err == nil && whole
@@ -331,19 +332,19 @@ func (x *cachedFile) State(checkUnlinked bool) FileState {
 	case x.file != nil:
 		return stateOf(x.file, checkUnlinked)
 	case x.syncErr != nil || x.closed:
-		return Written // report unsynced writes, so that the caller runs Sync and receives the error
+		return Written // Written means "not yet fsynced", so the caller will call Sync and get the error
 	}
 	return Durable
 }
 
-// Section implements SectionOpener.
+// Section returns a byte range of the file for use with sendfile(2), or nil if that is not possible.
 func (x *cachedFile) Section(at, size int64) (s *Section) {
 	_ = x.withFile(func(f File) error { s = OpenSection(f, at, size); return nil }) // s stays nil on error
 	return s
 }
 
-// modify runs a write or truncation on the underlying file and marks the file dirty. It sets the flag after the
-// change, because a concurrent fsync or eviction could clear an earlier flag without covering the change.
+// modify runs a write or truncation and then marks the file dirty. In the opposite order, a concurrent fsync could
+// clear the dirty flag before the write happens, and unsynced data would look durable.
 func (x *cachedFile) modify(change func(File) error) error {
 	return x.withFile(func(f File) error {
 		defer x.dirty.Store(!x.readOnly)
@@ -363,7 +364,7 @@ func (x *cachedFile) Size() (n int64, err error) {
 	return n, err
 }
 
-// NextData implements File.
+// NextData skips a hole in a sparse file, like lseek with SEEK_DATA.
 func (x *cachedFile) NextData(from int64) (n int64, err error) {
 	err = x.withFile(func(f File) (err error) { n, err = f.NextData(from); return err })
 	return n, err
@@ -389,7 +390,8 @@ func (x *cachedFile) Sync() error {
 	})
 }
 
-// MkdirAllWith is like MkdirAll but calls syncDir to sync each parent.
+// MkdirAllWith creates dir and any missing parents. It makes each new directory durable by calling syncDir on its
+// parent.
 func (w *FDCache) MkdirAllWith(dir string, syncDir func(string) error) error {
 	if m, ok := w.FS.(dirCreator); ok {
 		return m.MkdirAllWith(dir, syncDir)
@@ -397,7 +399,8 @@ func (w *FDCache) MkdirAllWith(dir string, syncDir func(string) error) error {
 	return w.MkdirAll(dir)
 }
 
-// OpenFlusher returns a Flusher that accepts the cache's files.
+// OpenFlusher returns a Flusher, which makes many files durable in one operation such as syncfs(2). It works on files
+// that were opened through this cache.
 func (w *FDCache) OpenFlusher(dir string) (Flusher, error) {
 	f, err := OpenFlusher(w.FS, dir)
 	if err != nil {

@@ -44,8 +44,8 @@ func (f countedFile) Close() error {
 	return f.File.Close()
 }
 
-// A hundred files keep their contents while they are concurrently written, synced, renamed and removed through ten
-// descriptors.
+// A cache of ten descriptors serves a hundred files. No data is lost while the files are concurrently written, synced,
+// renamed and removed.
 func TestManyFilesThroughFewDescriptors(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "d")
 	below := &countingFS{FS: vfs.OS}
@@ -125,8 +125,8 @@ func (f changeHookFile) Truncate(size int64) error {
 	return f.File.Truncate(size)
 }
 
-// A write that races with an fsync must leave the file marked dirty. Eviction from the descriptor cache fsyncs only
-// dirty files, and Flush assumes that evicted files are durable.
+// A write that races with an fsync must leave the file marked dirty. Otherwise the descriptor cache would evict the
+// file without an fsync, and a power failure could lose the write.
 func TestChangeDuringSyncStaysDirty(t *testing.T) {
 	for name, change := range map[string]func(vfs.File) error{
 		"write":    func(f vfs.File) error { _, err := f.WriteAt([]byte("data"), 0); return err },

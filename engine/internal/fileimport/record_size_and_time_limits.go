@@ -46,7 +46,7 @@ func NewLimits(settings topic.Settings, now func() time.Time) Limits {
 func (l *Limits) Check(r record.Record) error {
 	switch age := l.now().UnixMilli() - r.Timestamp.UnixMilli(); {
 	case r.Size()+BatchOverhead > l.MaxBatchBytes:
-		return fmt.Errorf("the record has %d bytes, but the topic's limit is %d with batch overhead; raise its max.message.bytes", r.Size(), l.MaxBatchBytes)
+		return fmt.Errorf("the record has %d bytes and does not fit in a batch of %d bytes; raise the topic's max.message.bytes", r.Size(), l.MaxBatchBytes)
 	case l.needsKey && r.Key == nil:
 		return errors.New("the record has no key, which a compacted topic requires")
 	case r.Timestamp.IsZero():

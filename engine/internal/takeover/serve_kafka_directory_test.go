@@ -117,8 +117,8 @@ func write(t *testing.T, k *kadm.Client, topic string, n int) {
 	}
 }
 
-// Logbook writes to a Kafka data directory with Kafka's last leader epoch plus one, and restarting Logbook does not
-// raise that epoch. This keeps the log's epochs from decreasing when Kafka resumes.
+// When Logbook serves a Kafka data directory, it uses Kafka's last leader epoch plus one, however often it restarts.
+// If each restart bumped the epoch, Kafka would later resume with an epoch lower than those in the log.
 func TestLeaderEpochIsStableAcrossRestarts(t *testing.T) {
 	dir := unpackGolden(t)
 	for range 3 {

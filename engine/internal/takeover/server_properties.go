@@ -60,7 +60,7 @@ func (p Properties) Directory() (string, error) {
 		}
 	}
 	if len(dirs) > 1 {
-		return "", fmt.Errorf("%s: log.dirs names %d directories, but Logbook can serve only one; copy their topics with `logbook import kafka %s TO`",
+		return "", fmt.Errorf("%s: log.dirs names %d directories, but Logbook can serve only one; copy their topics with `logbook import kafka %s TARGET`",
 			p.file, len(dirs), strings.Join(dirs, ","))
 	}
 	dir := filepath.Clean(dirs[0])
@@ -98,8 +98,8 @@ func (p Properties) Apply(s *server.Settings, isFlagSet func(flag string) bool, 
 		if !isFlagSet("kafka-advertise") {
 			s.KafkaAdvertise = served.advertised
 		}
-		// Use the listener's host if it names one. An empty host means all interfaces in Kafka, but Logbook keeps its own
-		// default.
+		// Bind to the listener's host if it has one. Otherwise keep Logbook's default of 127.0.0.1, although Kafka would
+		// bind to all interfaces.
 		if served.host != "" && !isFlagSet("host") {
 			s.Host = served.host
 		}
@@ -215,11 +215,14 @@ func (p Properties) protocol(listener string) string {
 // checkSecurity returns an error if s lacks the TLS, authentication or authorization that the file requires.
 func (p Properties) checkSecurity(listeners []listener, s server.Settings, logger *slog.Logger) error {
 	var missing []error
-	lacks := func(what, settings string) { missing = append(missing, fmt.Errorf("  %s: give %s", what, settings)) }
+	lacks := func(what, settings string) {
+		missing = append(missing, fmt.Errorf("  %s, so start Logbook with %s", what, settings))
+	}
 	between := strings.ToUpper(p.values["inter.broker.listener.name"])
 	asksLogin := false
 	for i, l := range listeners {
-		// Skip the inter-broker listener, which a single broker does not need, unless it is the first listener.
+		// A single broker does not use the inter-broker listener, so skip its checks. The first listener is always checked,
+		// because Logbook serves clients on it.
 		if i > 0 && l.name == between {
 			continue
 		}

@@ -25,7 +25,8 @@ func propertiesOf(t *testing.T, text string) Properties {
 
 func notGiven(string) bool { return false }
 
-// Apply names each missing security setting, and succeeds once all are given.
+// If server.properties requires TLS, SASL or ACLs, applying it fails until Logbook is configured to match. The error
+// names each missing flag.
 func TestSecuritySettingsAreRequired(t *testing.T) {
 	tls := func(s *server.Settings) { s.TLSCert, s.TLSKey = "cert", "key" }
 	login := func(s *server.Settings) { s.Authenticate = true }
@@ -60,7 +61,7 @@ func TestSecuritySettingsAreRequired(t *testing.T) {
 			for setting := range needs {
 				assert.ErrorContains(t, err, setting, text)
 			}
-			assert.Equal(t, len(needs), strings.Count(err.Error(), ": give "), "%s: %v", text, err)
+			assert.Equal(t, len(needs), strings.Count(err.Error(), ", so start Logbook with "), "%s: %v", text, err)
 			for setting, give := range needs {
 				give(&s)
 				delete(needs, setting)

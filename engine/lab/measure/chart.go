@@ -110,7 +110,7 @@ type Histogram struct {
 	Times Times
 }
 
-// Show draws the histogram in a notebook, and prints percentiles elsewhere.
+// Show draws the histogram in a notebook. Outside a notebook it prints the percentiles.
 func (h Histogram) Show() { lab.ShowSVG(h.SVG(), h.Text()) }
 
 // Text returns the 50th, 90th and 99th percentiles.
