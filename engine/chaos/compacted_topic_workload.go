@@ -50,8 +50,8 @@ func startCompactedTable(ctx, writeCtx context.Context, t *cluster, admin *kgo.C
 	return c, nil
 }
 
-// write runs transactions until one fails or the workload is stopped. After a failure, the next call writes the same
-// keys and values again, so the final contents are known even if the outcome of the failed transaction is not.
+// write runs transactions until one fails or the workload is stopped. A failed transaction may or may not have
+// committed, so the next call repeats it. The topic's final values are the same either way.
 func (c *compactedTable) write(ctx, writeCtx context.Context) error {
 	producer, err := kgo.NewClient(kgo.SeedBrokers(c.cluster.addresses(1)...), kgo.TransactionalID(compactedTopic), kgo.DefaultProduceTopic(compactedTopic),
 		kgo.MetadataMinAge(100*time.Millisecond))
@@ -95,7 +95,8 @@ func applyRecord(values map[string]string, key, value string) {
 	}
 }
 
-// verify waits for the writer, and then for every replica to serve the committed values.
+// verify waits for the last transaction to end, and then checks that every replica eventually serves the committed
+// values.
 func (c *compactedTable) verify(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, recoveryTimeout)
 	defer cancel()
@@ -191,7 +192,7 @@ func (c *compactedTable) compareLibrdkafka(ctx context.Context) error {
 		applyRecord(values, key, value)
 	}
 	if !maps.Equal(values, c.values) {
-		return fmt.Errorf("%s: librdkafka reads the keys and values %v, but %v were committed", compactedTopic, values, c.values)
+		return fmt.Errorf("%s: librdkafka read the key-value pairs %v, want the committed pairs %v", compactedTopic, values, c.values)
 	}
 	fmt.Printf("%s: librdkafka reads the same\n", compactedTopic)
 	return nil

@@ -116,7 +116,7 @@ func (c *txnCopier) verify(ctx context.Context, t *cluster, written [partitions]
 		})
 		cancel()
 		if ctx.Err() != nil || time.Since(last) > recoveryTimeout {
-			return fmt.Errorf("%s: %v records were written, but only %v were copied", c.name, written, next)
+			return fmt.Errorf("%s: the copy of the topic is incomplete: got %v records per partition, want %v", c.name, next, written)
 		}
 	}
 	if problem == nil {

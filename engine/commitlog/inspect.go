@@ -16,11 +16,11 @@ type Inspection struct {
 	Dir        string
 	Format     record.Format
 	Start      int64 // log start offset
-	End        int64 // offset after the last readable frame
+	End        int64 // offset after the last readable batch
 	Clean      bool  // the log was closed cleanly
-	MarkAt     int64 // last fsynced byte position, within the segment that MarkOf identifies
-	MarkOf     int64 // base offset of the segment that contains the last fsynced position
-	MarkNext   int64 // offset up to which the log is known to be fsynced
+	MarkAt     int64 // byte position up to which the most recently fsynced segment is durable
+	MarkOf     int64 // base offset of the most recently fsynced segment
+	MarkNext   int64 // the records below this offset are known to be fsynced
 	Segments   []SegmentInfo
 	MarkDamage string
 }
@@ -30,16 +30,16 @@ type SegmentInfo struct {
 	Base, Next    int64 // offsets [Base, Next)
 	File          string
 	Bytes         int64 // size of the file
-	Used          int64 // length of the prefix that holds valid frames
+	Used          int64 // bytes of valid batches at the start of the file
 	Frames        int
 	Records       int
 	Oldest        time.Time // earliest batch base timestamp
 	Newest        time.Time
 	IndexEntries  int    // 0 if the index file is missing or invalid
 	IndexProblem  string // why the index could not be loaded
-	Damage        error  // corruption after the valid frames, if any
-	UnusedZeros   int64  // preallocated bytes after the frames
-	Closed, Known bool   // Closed: not the active segment; Known: listed in the checkpoint
+	Damage        error  // corruption after the last valid batch, if any
+	UnusedZeros   int64  // preallocated bytes at the end of the file
+	Closed, Known bool   // Closed: the segment has been rolled; Known: the log's checkpoint file lists it
 }
 
 // Inspect reads a log's files without locking, recovering or changing them. It works on corrupt logs, on Apache Kafka
@@ -150,14 +150,15 @@ func (l *Log) inspectSegment(base int64) (SegmentInfo, error) {
 	}
 }
 
-// FrameAt is a frame and its byte position in the segment.
+// FrameAt is a frame (a stored batch, or a single record in older formats) and its byte position in the segment.
 type FrameAt struct {
 	Position int64
 	Frame    record.Frame
 }
 
-// InspectFrames calls visit with each valid frame of a segment until visit returns false. The frame's bytes are valid
-// only during the call. It returns a *CorruptionError if anything other than zeros follows the valid frames.
+// InspectFrames calls visit with each valid frame (stored batch or record) of a segment until visit returns false. A
+// frame's bytes are valid only during that call. InspectFrames returns a *CorruptionError if anything other than zeros
+// follows the valid frames.
 func InspectFrames(fsys vfs.FS, info SegmentInfo, format record.Format, visit func(FrameAt) bool) error {
 	fsys = orOS(fsys)
 	f, err := fsys.OpenRead(info.File)

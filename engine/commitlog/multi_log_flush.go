@@ -7,31 +7,33 @@ import (
 	"logbook/engine/vfs"
 )
 
-// A group commit that wrote to several logs can fsync each file or flush them all at once. Without a write-ahead
-// journal (vfs.Journal), that flush is a syncfs(2). syncfs costs a single file system commit, but also waits for other
-// processes' dirty data. The committer therefore times both methods and backs off from syncfs when it is slower. On
-// ext4, with one Committer and no journal, commits to 64 logs take three times as long with fsyncs alone.
+// This file chooses how to make writes to several logs durable: with one fsync per file, or with one flush for all
+// files. If the broker has a write-ahead journal (vfs.Journal), that flush syncs the journal. Otherwise it calls
+// syncfs(2).
+//
+// syncfs can be much faster than per-file fsyncs (three times, for 64 logs on ext4). But it also waits for other
+// processes' dirty data, so both methods are timed, and syncfs is avoided while it is slower.
 
-// minFlushFiles is the number of logs that a group commit must include before one shared flush replaces their
-// individual fsyncs.
+// minFlushFiles is the minimum number of logs for which a group commit flushes all files at once instead of fsyncing
+// each one.
 const minFlushFiles = 3
 
-// flushPolicy chooses between one shared flush for all logs and parallel per-file fsyncs. It needs a lock because the
-// next commit round starts concurrently if an fsync exceeds Committer.syncTimeout.
+// flushPolicy chooses between one flush for all logs and parallel per-file fsyncs. It needs a lock because group
+// commits can overlap when an fsync is slow.
 type flushPolicy struct {
 	mu            sync.Mutex
 	flusher       vfs.Flusher
-	opened        bool          // OpenFlusher has been attempted
+	opened        bool          // opening the flusher has been attempted; a failure is not retried
 	fsyncCost     time.Duration // moving average of the per-file cost of parallel fsyncs
-	sinceMeasured int           // number of multi-file flushes since the cost of per-file fsyncs was last measured
+	sinceMeasured int           // group commits since per-file fsyncs were last timed
 	skipRounds    int           // number of group commits that use per-file fsyncs before syncfs is tried again
 	backoff       int           // number of group commits for which syncfs was last suspended
 }
 
 const (
-	longFlush    = 5 * time.Millisecond // a syncfs faster than this never causes a fallback to per-file fsyncs
+	longFlush    = 5 * time.Millisecond // a syncfs counts as slow only if it takes longer than this
 	measureEvery = 1024                 // while using syncfs, try per-file fsyncs once in this many commits, to compare their speed
-	maxBackoff   = 4096                 // maximum number of group commits for which a slow syncfs is suspended
+	maxBackoff   = 4096                 // maximum number of group commits to wait before retrying syncfs after a slow one
 )
 
 // logRound holds the appends that a group commit round has written to one log but not yet made durable.
@@ -68,8 +70,8 @@ func (f *flushPolicy) chooseFlusher(logs []*Log) vfs.Flusher {
 	return f.flusher
 }
 
-// finishRounds makes the appends written to each log durable and acknowledges them. It times the work, to choose
-// between syncfs and per-file fsyncs next time.
+// finishRounds completes a group commit: it makes each log's appends durable and acknowledges them. It times the work,
+// so that later commits can choose the faster of syncfs and per-file fsyncs.
 func (f *flushPolicy) finishRounds(rounds []logRound, flusher vfs.Flusher) {
 	began := time.Now()
 	flushed := flusher != nil && flusher.Flush(activeFiles(rounds)) == nil
@@ -105,7 +107,7 @@ func (f *flushPolicy) finishRounds(rounds []logRound, flusher vfs.Flusher) {
 	}
 }
 
-// activeFiles returns the active segment file of each log. Segments that filled up during the group commit were
+// activeFiles returns the active segment file of each log. Only these need flushing, because earlier segments were
 // fsynced when they rolled.
 func activeFiles(rounds []logRound) []vfs.File {
 	files := make([]vfs.File, len(rounds))

@@ -13,7 +13,7 @@ type AccessChange struct {
 	Remove []metadata.Rule `json:"remove,omitempty"`
 }
 
-// Records returns the metadata records for the change.
+// Records returns the metadata records that apply the ACL change.
 func (c AccessChange) Records(image *metadata.Image) (out []metadata.Record, err error) {
 	var changed []metadata.Resource
 	grants := map[metadata.Resource][]metadata.Grant{}

@@ -12,7 +12,7 @@ import (
 	"logbook/engine/topic"
 )
 
-// FirstAliveConfig configures a FirstAlive.
+// FirstAliveConfig configures FirstAlive, the gossip-based controller.
 type FirstAliveConfig struct {
 	ID      replica.BrokerID
 	Brokers []replica.BrokerID // all brokers, including this one
@@ -21,14 +21,14 @@ type FirstAliveConfig struct {
 	FailAfter      int           // missed heartbeats after which a broker is considered dead; default 3
 	RequestTimeout time.Duration // how long a topic change waits to reach the other brokers
 
-	// Standing returns the last leader epoch and log end offset of the local replica. ok is false if the log is missing or
-	// unusable.
+	// Standing reports how up to date the local replica of a partition is: its last leader epoch and log end offset. ok
+	// is false if the log is missing or unusable.
 	Standing func(Partition) (s Standing, ok bool)
 }
 
 // FirstAlive is a gossip-based controller, without consensus or a central node. Brokers announce in their heartbeats
-// which partitions they lead, and each broker computes all leaders locally (see [Reckoning]). Any broker can create a
-// topic, which the others learn from its next heartbeat.
+// which partitions they lead, and each broker works out every partition's leader for itself. The election rules are
+// documented on the [Reckoning] type. Any broker can create a topic, and announces it in its next heartbeat.
 type FirstAlive struct {
 	cfg      FirstAliveConfig
 	image    *metadata.Image
@@ -39,7 +39,7 @@ type FirstAlive struct {
 
 	state       State // the state that this broker gossips to its peers
 	ackedGen    map[replica.BrokerID]uint64
-	receivedGen map[replica.BrokerID]uint64 // version (State.Generation) of the latest gossip received from each peer
+	receivedGen map[replica.BrokerID]uint64 // version of the latest gossip received from each peer
 	updates     []*topicUpdate              // queued topic changes; the first is in progress
 	propagating []*topicUpdate              // topic changes that are applied locally and await the peers' acknowledgements
 	lastID      uint64
@@ -53,13 +53,12 @@ type topicUpdate struct {
 	createID uint64 // id of the pending request to create the topic's local replicas
 	record   metadata.TopicRecord
 	records  []metadata.Record
-	gen      uint64 // first version of the gossiped state that includes this update
+	gen      uint64 // version of this broker's gossip that first included the update
 	deadline time.Time
 }
 
-// NewFirstAlive returns one broker's controller, starting from the stored image.
-//
-// Errors: *BrokerError.
+// NewFirstAlive returns the gossip-based controller for one broker, starting from the stored metadata image. It
+// returns a *BrokerError if the list of brokers is invalid.
 func NewFirstAlive(cfg FirstAliveConfig, image *metadata.Image) (*FirstAlive, error) {
 	mind, err := NewReckoning(cfg.ID, cfg.Brokers, ReckoningOptions{FailAfter: cfg.FailAfter})
 	if err != nil {
@@ -72,19 +71,20 @@ func NewFirstAlive(cfg FirstAliveConfig, image *metadata.Image) (*FirstAlive, er
 	return c, nil
 }
 
-// Name implements Machine.
+// Name returns the value of the LOGBOOK_CONTROLLER setting that selects this controller.
 func (c *FirstAlive) Name() string { return "first-alive" }
 
-// Image implements Machine.
+// Image returns this broker's view of the cluster metadata.
 func (c *FirstAlive) Image() *metadata.Image { return c.image }
 
-// ControllerID implements Machine. It returns None, because any broker accepts commands.
+// ControllerID returns None, because there is no active controller: every broker accepts admin commands.
 func (c *FirstAlive) ControllerID() replica.BrokerID { return replica.None }
 
-// Applied implements Machine. It returns 0, because there is no shared metadata log.
+// Applied returns the applied offset of the cluster's metadata log. It is always 0, because this controller uses
+// gossip instead of a shared log.
 func (c *FirstAlive) Applied() uint64 { return 0 }
 
-// Alive implements Machine.
+// Alive reports whether the given broker is considered alive.
 func (c *FirstAlive) Alive(id replica.BrokerID) bool { return c.election.alive[id] }
 
 func (c *FirstAlive) beginInput(now time.Time) { c.now, c.out = now, nil }
@@ -117,7 +117,7 @@ func (c *FirstAlive) takeEffects() []Effect {
 	return out
 }
 
-// Start implements Machine.
+// Start begins sending heartbeats and electing leaders for the stored topics.
 func (c *FirstAlive) Start(now time.Time) []Effect {
 	c.beginInput(now)
 	// Start the gossip version at the current time, so that it exceeds every version sent before a restart.
@@ -204,7 +204,8 @@ func (c *FirstAlive) sendHeartbeats() {
 	for _, id := range failed {
 		c.election.Failed(id)
 		if !c.election.alive[id] {
-			// Forget which gossip version the dead peer last sent, so that it sends its state again when it returns.
+			// Reset the gossip version that this broker acknowledges to the dead peer. When the peer returns, it sees the
+			// outdated acknowledgement and resends its state.
 			c.receivedGen[id] = 0
 		}
 		if c.health.state[id].missed == 2 {
@@ -221,7 +222,8 @@ func (c *FirstAlive) sendHeartbeats() {
 	}
 }
 
-// Leave implements Machine. The broker gives up leadership by reporting all its replicas as unusable.
+// Leave starts a controlled shutdown. The broker reports all its replicas as unusable, so that other brokers take over
+// leadership.
 func (c *FirstAlive) Leave(now time.Time) []Effect {
 	c.beginInput(now)
 	c.leaving = true
@@ -229,14 +231,15 @@ func (c *FirstAlive) Leave(now time.Time) []Effect {
 	return c.takeEffects()
 }
 
-// Left implements Machine.
+// Left reports whether this broker's controlled shutdown is complete, meaning that all live peers have acknowledged
+// it.
 func (c *FirstAlive) Left() bool {
 	return c.leaving && !slices.ContainsFunc(c.health.peers, func(id replica.BrokerID) bool {
 		return c.election.alive[id] && c.ackedGen[id] < c.state.Generation
 	})
 }
 
-// Tick implements Machine.
+// Tick does the periodic work, such as sending the heartbeats that are due.
 func (c *FirstAlive) Tick(now time.Time) []Effect {
 	c.beginInput(now)
 	if len(c.health.peers) > 0 {
@@ -245,7 +248,7 @@ func (c *FirstAlive) Tick(now time.Time) []Effect {
 	return c.takeEffects()
 }
 
-// Next implements Machine.
+// Next returns the earliest timer deadline, or the zero time if there is none.
 func (c *FirstAlive) Next() time.Time {
 	next := c.health.Next()
 	for _, t := range c.propagating {
@@ -254,7 +257,7 @@ func (c *FirstAlive) Next() time.Time {
 	return next
 }
 
-// Unreachable implements Machine. A lost connection does not mark a broker as dead; only missed heartbeats do.
+// Unreachable handles a lost connection to peer. It does not mark the peer as dead; only missed heartbeats do.
 func (c *FirstAlive) Unreachable(now time.Time, peer replica.BrokerID, _ string) []Effect {
 	c.beginInput(now)
 	// The peer may have restarted and lost this broker's gossip. Forget its acknowledgement, so that the gossip is
@@ -263,7 +266,7 @@ func (c *FirstAlive) Unreachable(now time.Time, peer replica.BrokerID, _ string)
 	return c.takeEffects()
 }
 
-// Step implements Machine.
+// Step handles a heartbeat or a heartbeat response from another broker.
 func (c *FirstAlive) Step(now time.Time, from replica.BrokerID, m Message) []Effect {
 	c.beginInput(now)
 	if c.health.state[from] == nil {
@@ -278,8 +281,8 @@ func (c *FirstAlive) Step(now time.Time, from replica.BrokerID, m Message) []Eff
 		}
 		c.emit(Send{from, HeartbeatAck{Seq: q.Seq, Generation: c.receivedGen[from]}})
 	case HeartbeatAck:
-		// The peer remembers a higher gossip version than this broker's, which happens after a restart with the clock set
-		// back. Jump past that version, so that the peer accepts new gossip.
+		// Gossip versions start from the clock, so they go backward if this broker restarts with its clock set back. Peers
+		// ignore older versions, so skip past the version that the peer last saw.
 		if q.Generation > c.state.Generation {
 			c.state.Generation = q.Generation + 1
 		}
@@ -335,7 +338,7 @@ func (c *FirstAlive) mergeTopic(from replica.BrokerID, t metadata.TopicRecord) {
 
 var errPlacement = &BrokerError{"the first-alive controller does not support explicit replica assignments"}
 
-// CreateTopic implements Machine.
+// CreateTopic starts creating a topic. The result is reported asynchronously, under the given request id.
 func (c *FirstAlive) CreateTopic(now time.Time, id uint64, spec TopicSpec) []Effect {
 	c.beginInput(now)
 	err := CheckTopic(c.image, spec)
@@ -358,7 +361,7 @@ func (c *FirstAlive) CreateTopic(now time.Time, id uint64, spec TopicSpec) []Eff
 	return c.takeEffects()
 }
 
-// ChangeTopic implements Machine.
+// ChangeTopic starts altering or deleting a topic. The result is reported asynchronously, under the given request id.
 func (c *FirstAlive) ChangeTopic(now time.Time, id uint64, change TopicChange) []Effect {
 	c.beginInput(now)
 	r, err := change.Record(c.image)
@@ -383,7 +386,8 @@ func (c *FirstAlive) enqueueUpdate(t *topicUpdate) {
 	}
 }
 
-// startNextUpdate starts the first queued topic update by removing and creating local replicas.
+// startNextUpdate starts the first queued topic update. It asks the broker to remove the replicas of a deleted or
+// replaced topic, and to create any new replicas.
 func (c *FirstAlive) startNextUpdate() {
 	if len(c.updates) == 0 {
 		return
@@ -410,8 +414,8 @@ func (c *FirstAlive) startNextUpdate() {
 	c.emit(MakeReplicas{ID: t.createID, Topic: t.record.Name, Partitions: mine})
 }
 
-// ReplicasMade implements Machine. The broker has created a topic's replica logs, so the topic's metadata can now be
-// written.
+// ReplicasMade is called when the broker has finished creating a topic's replica logs. On success, it asks the broker
+// to persist the topic's metadata.
 func (c *FirstAlive) ReplicasMade(now time.Time, id uint64, err error) []Effect {
 	c.beginInput(now)
 	if len(c.updates) == 0 || c.updates[0].createID != id {
@@ -440,7 +444,8 @@ func (c *FirstAlive) ReplicasMade(now time.Time, id uint64, err error) []Effect 
 	return c.takeEffects()
 }
 
-// Persisted implements Machine.
+// Persisted is called when the broker has finished writing a topic change to disk. On success, it applies the change
+// to the metadata image.
 func (c *FirstAlive) Persisted(now time.Time, err error) []Effect {
 	c.beginInput(now)
 	t := c.updates[0]
@@ -459,8 +464,8 @@ func (c *FirstAlive) Persisted(now time.Time, err error) []Effect {
 	return c.takeEffects()
 }
 
-// finishUpdate ends this broker's work on a topic update. If an admin requested the update, the response is delayed
-// until the other brokers have received it.
+// finishUpdate ends this broker's work on a topic update. A successful admin request is answered later, when the
+// update has reached the other brokers.
 func (c *FirstAlive) finishUpdate(t *topicUpdate, err error) {
 	c.updates = c.updates[1:]
 	switch {
@@ -489,7 +494,7 @@ func (c *FirstAlive) completePropagated() {
 	})
 }
 
-// Propose implements Machine.
+// Propose requests an ISR change for a partition that this broker leads.
 func (c *FirstAlive) Propose(now time.Time, p Partition, a replica.Assignment) []Effect {
 	c.beginInput(now)
 	if err := c.election.Propose(p, a); err != nil {
@@ -498,14 +503,14 @@ func (c *FirstAlive) Propose(now time.Time, p Partition, a replica.Assignment) [
 	return c.takeEffects()
 }
 
-// Failover implements Machine. This controller elects leaders automatically, so the command always fails with
-// ErrNoCommands.
+// Failover rejects an admin's request for a manual failover with ErrNoCommands, because this controller elects leaders
+// automatically.
 func (c *FirstAlive) Failover(now time.Time, id uint64, p Partition) []Effect {
 	c.beginInput(now)
 	c.emit(Done{ID: id, Err: ErrNoCommands})
 	return c.takeEffects()
 }
 
-// ErrNoCommands is returned by a controller that does not support manual failover.
+// ErrNoCommands means that the controller does not accept manual failover commands.
 var ErrNoCommands = fault.New(failure.BadRequest, 0,
 	"controller: the first-alive controller elects leaders automatically; use the manual controller for manual failover")

@@ -15,7 +15,7 @@ import (
 	"logbook/engine/topic"
 )
 
-// firstAlivePair is a two-broker test cluster with a virtual clock, in which each broker runs a FirstAlive controller.
+// firstAlivePair is a test cluster of two brokers that run the gossip-based controller on a virtual clock.
 type firstAlivePair struct {
 	t       *testing.T
 	now     time.Time
@@ -103,8 +103,8 @@ func TestReturningBrokerDoesNotResurrectDeletedTopic(t *testing.T) {
 	p.exchangeHeartbeats()
 
 	p.deleteTopic("flights")
-	// Delete more topics than the other controller types keep tombstones for (512). The tombstone of "flights" must
-	// survive.
+	// Delete enough topics to exceed 512 tombstones, the limit in other controllers. The gossip controller must still
+	// remember that "flights" was deleted.
 	for i := range 520 {
 		p.createTopic(fmt.Sprint("churn-", i))
 		p.deleteTopic(fmt.Sprint("churn-", i))

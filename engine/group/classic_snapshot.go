@@ -30,9 +30,9 @@ type classicMemberSnapshot struct {
 	Assignment []byte     `json:"assignment,omitempty"`
 }
 
-// Changed returns the state to persist before sending pending replies, or nil if it is unchanged. The state changes
-// when a generation receives its assignments, a static member is replaced, or the group becomes empty; a join alone
-// does not change it.
+// Changed returns the encoded group state if it has changed since the last call, and nil otherwise. The caller must
+// persist it before responding to members. Completing a rebalance, replacing a static member and becoming empty count
+// as changes; a join alone does not.
 func (g *Classic) Changed() []byte {
 	if !g.changed {
 		return nil
@@ -41,8 +41,8 @@ func (g *Classic) Changed() []byte {
 	return g.snapshot()
 }
 
-// ChangedWithin returns the group state to persist, or nil if it is unchanged. If the state exceeds the size limit, it
-// skips the costly encoding and returns false.
+// ChangedWithin returns the encoded group state if it has changed and its estimated size is within limit bytes. If the
+// state is unchanged, it returns nil, true. If it is too large, it skips the costly encoding and returns nil, false.
 func (g *Classic) ChangedWithin(limit int) (data []byte, fits bool) {
 	if size := g.snapshotSize(); g.changed && size > limit {
 		g.changed = false

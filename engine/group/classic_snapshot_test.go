@@ -56,7 +56,7 @@ func TestCorruptClassicSnapshotIsRejected(t *testing.T) {
 	}
 }
 
-// ChangedWithin reports an oversized state without encoding it.
+// A group snapshot that would exceed the size limit is reported as too large and is not encoded.
 func TestClassicSnapshotSizeLimit(t *testing.T) {
 	w := newClassic(t)
 	w.joinTwo()

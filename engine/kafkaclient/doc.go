@@ -2,7 +2,7 @@
 // Group members use the classic rebalance protocol with the assignors of package group, and fetch through franz-go's
 // consumer. All reads are read_committed.
 //
-// Differences from the other transports:
+// Differences from Logbook's embedded engine and its native client:
 //
 //   - A member's commit can move an offset backward, and an append of several records may be split into several batches.
 //   - The partitioner is always murmur2.

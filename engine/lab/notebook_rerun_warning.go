@@ -15,18 +15,18 @@ import (
 // The cells of a lesson's notebook share a scratch directory. A cell that runs twice sees the files from its first
 // run, and its output may no longer match the lesson. This file detects that and warns the learner.
 
-// Watched reports whether the code is running interactively in a notebook, rather than under go test or the notebook
-// generator (tutorials/weave).
+// Watched reports whether a person is watching the output in an interactive notebook. It is false under go test and
+// while the tutorial notebooks are being generated.
 func Watched() bool { return gonbui.IsNotebook && os.Getenv(scratchEnv) == "" }
 
-// runHistoryFile returns the file that lists the notebook cells that have run since the lesson's directory was last emptied.
+// runHistoryFile returns the path of the file that lists which cells of a tutorial notebook have already run.
 func runHistoryFile(lesson string) string { return scratchPath(lesson) + ".ran" }
 
 // usedDirs is the set of lesson directories that this run of the notebook cell has already used.
 var usedDirs sync.Map
 
-// warnIfRerun prints a warning if the current notebook cell has already run in the lesson's scratch directory. It also
-// records the current run.
+// warnIfRerun warns if the current notebook cell has run before, since files from that run may change its output.
+// Otherwise it records that the cell has run.
 func warnIfRerun(lesson string) {
 	if _, seen := usedDirs.LoadOrStore(lesson, true); seen {
 		return

@@ -20,7 +20,7 @@ var clientMetricsSettings = []BrokerSetting{
 	{Name: "metrics", Kind: "list", Default: stringPtr(""), Doc: "metric name prefixes; without effect"},
 }
 
-// checkMetrics validates one setting of a subscription.
+// checkMetrics validates one setting of a client metrics subscription (KIP-714).
 func checkMetrics(name, v string) error {
 	switch name {
 	case "metrics":
@@ -49,7 +49,7 @@ func (i *Image) ClientMetrics(name string) topic.Settings {
 	return nil
 }
 
-// AllClientMetrics returns the sorted names of all subscriptions.
+// AllClientMetrics returns the sorted names of all client metrics subscriptions (KIP-714).
 func (i *Image) AllClientMetrics() []string {
 	if r := i.settings[replica.None]; r != nil {
 		return slices.Sorted(maps.Keys(r.Metrics))

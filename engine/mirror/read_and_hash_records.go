@@ -28,7 +28,8 @@ func scan(ctx context.Context, from stream.Transport, p stream.Partition, offset
 	return scanWithCodec(ctx, from, p, offset, end, func(r record.Record, _ record.Compression) error { return visit(r) })
 }
 
-// scanWithCodec is like scan, but also passes the compression codec to visit.
+// scanWithCodec calls visit with each record of a partition in [offset, end) and its compression codec. It returns the
+// next offset to read.
 func scanWithCodec(
 	ctx context.Context, from stream.Transport, p stream.Partition, offset, end int64, visit func(record.Record, record.Compression) error,
 ) (next int64, err error) {

@@ -133,7 +133,7 @@ func TestPowerFailureWithCorruptJournal(t *testing.T) {
 				ID: 1, Dir: "data", Log: commitlog.Options{FS: disk},
 				Send: func(topic.Partition, replica.Message) error { return nil }, Propose: func(topic.Partition, replica.Assignment) {},
 			}
-			for range 2 { // a second Open must report the data loss too
+			for range 2 { // open twice, to check that the first failure does not hide the truncation
 				_, err := node.Open(opt)
 				require.ErrorContains(t, err, name+" is truncated", "%v truncated to %d bytes", parts, size)
 			}
@@ -142,7 +142,7 @@ func TestPowerFailureWithCorruptJournal(t *testing.T) {
 	damaged := 0
 	for i := range 60 {
 		at, mask := i*used/60, []byte{1 << (i % 8)}
-		// Every second iteration corrupts three bytes instead of one bit, somewhere before the journal's last record.
+		// Even iterations flip one bit. Odd iterations corrupt three bytes, at a position before the journal's last record.
 		if i%2 == 1 {
 			at, mask = i*last/60, []byte{0xa5, 0x5a, 0xa5}
 		}

@@ -100,7 +100,7 @@ func decompress(dst, src []byte, c Compression) ([]byte, error) {
 	}
 	out, err := codec.Decompress(dst, src, MaxDecompressedBytes)
 	if err != nil {
-		return dst, frameError(2, "records", v2Header, fmt.Errorf("%w: %w", ErrMalformed, err), "decompressing %d bytes of %s", len(src), c)
+		return dst, frameError(2, "records", v2Header, fmt.Errorf("%w: %w", ErrMalformed, err), "cannot decompress %d bytes of %s data", len(src), c)
 	}
 	return out, nil
 }

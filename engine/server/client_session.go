@@ -102,7 +102,8 @@ func (b *Server) startSession(nc net.Conn, listener string) {
 	}
 	b.mu.Unlock()
 	if refuse != "" {
-		// Count a refusal caused by shutdown here. The connection limiter has already counted a refusal for lack of a slot.
+		// Update the refused-connections metric, unless the connection limiter rejected this connection (slot is nil) and so
+		// has already counted it.
 		if s.slot != nil {
 			s.slot.Leave()
 			b.counters.update(func(c *Counters) { c.Refused++ })

@@ -54,7 +54,7 @@ func replayTranscript(t *testing.T, c net.Conn, text string) string {
 	require.NoError(t, c.SetDeadline(time.Now().Add(20*time.Second)))
 	for line := range strings.Lines(text) {
 		if strings.HasPrefix(line, "< ") {
-			continue // the recorded response
+			continue // skip the transcript's expected response; the actual one is read from the broker
 		}
 		out.WriteString(line)
 		request, ok := strings.CutPrefix(strings.TrimSpace(line), "> ")

@@ -52,7 +52,8 @@ func handleProduce(s *session, q wire.Produce, reply func(any, error)) {
 	})
 }
 
-// fetchMemory is the memory reserved per fetched byte. It covers the raw, decoded and base64 copies.
+// fetchMemory is the number of bytes of memory to reserve per fetched byte. A fetch holds its records in several forms
+// at once: as stored, decoded, and base64-encoded.
 const fetchMemory = 4
 
 func handleFetch(s *session, q wire.Fetch, reply func(any, error)) {
@@ -115,8 +116,8 @@ func (w *longPoll) complete() {
 	}
 }
 
-// park marks a long poll as waiting. It then counts far less against the connection's limit on in-flight requests, so
-// that it does not block other requests. The cancel function is called if the connection shuts down during the wait.
+// park marks a long poll as waiting. It releases most of the poll's share of the connection's in-flight request limit,
+// so that other requests can run. cancel is called if the connection shuts down during the wait.
 func (w *longPoll) park(cancel func()) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -126,9 +127,9 @@ func (w *longPoll) park(cancel func()) {
 	}
 }
 
-// buildBatchReply returns a fetch response that carries the batches exactly as stored. It reports false if they are
-// compressed, are not in record format 2, or overlap an aborted transaction, because Logbook's own client cannot
-// decode such batches.
+// buildBatchReply returns a fetch response that carries the batches exactly as stored. It reports false if Logbook's
+// own client could not read them: that client needs uncompressed batches in Kafka's v2 format, with no aborted
+// transactions.
 func buildBatchReply(epoch int32, f service.Fetched) (r wire.FetchReply, ok bool) {
 	if f.Format != record.V2 || len(f.Frames) == 0 || len(f.Aborted) > 0 {
 		return r, false

@@ -25,9 +25,9 @@ type ProducerID struct {
 
 // TransactionOptions configure a transactional producer.
 type TransactionOptions struct {
-	// Reads, if set, is the Consumer or Member whose records the program processes in its transactions. Each
-	// transaction commits the offsets of everything fetched since the last commit, before Transact or inside it, so
-	// that each record takes effect exactly once. After a failed transaction, fetch its records again.
+	// Reads, if set, is the input Consumer or group Member of a consume-transform-produce loop. Each transaction commits
+	// the offsets of all records fetched since the last commit, so that each record takes effect exactly once. Records
+	// may be fetched before Transact or inside it. After a failed transaction, fetch its records again.
 	Reads Reader
 	// Timeout is the transaction timeout, after which the coordinator aborts the transaction to unblock readers. The
 	// default is 1 minute.
@@ -77,7 +77,8 @@ func (c *Client) TransactionalProducer(ctx context.Context, id string, opt Trans
 	return p, c.register(p)
 }
 
-// initProducer acquires a producer ID and epoch, and rewinds the reader to its committed offsets if needed.
+// initProducer acquires a producer ID and epoch. If needed, it also rewinds the input consumer to its committed
+// offsets.
 func (p *TransactionalProducer) initProducer(ctx context.Context) error {
 	first := p.self.ID < 0
 	var group string
@@ -133,21 +134,23 @@ func (c *Client) awaitStableOffsets(ctx context.Context, group string, ps []Part
 	}
 }
 
-// Transact calls f and atomically commits the records that f appended and the reader's offsets. The records are
-// visible when Transact returns, or shortly afterwards on Kafka.
+// Transact runs f in a transaction. It atomically commits the records that f appended and the offsets of the input
+// consumer (TransactionOptions.Reads). The records are visible when Transact returns, or shortly afterwards on Kafka.
 //
-// The transaction covers every record that the reader has returned since its last commit, whether it was fetched
-// before the call or by f. If f returns an error, or something fails, the transaction is aborted and the reader
-// rewinds to the first of those records. Discard them and fetch again: until then, a transaction that appends is
-// refused, because it would write their results without their offsets.
+// The offsets cover every record fetched since the last commit, whether before the call or by f. If f or a request
+// fails, the transaction is aborted and the consumer rewinds to the first of those records. Discard them and fetch
+// again. Until that fetch, transactions that append are rejected, because they would commit output without the offsets
+// of its input.
 //
-// If the commit itself fails, the outcome may be unknown. The next call resolves it, and the reader continues from the
-// right offset. Without a reader it cannot be resolved.
+// If the commit itself fails, the outcome may be unknown. The next call learns the outcome from the consumer's
+// committed offsets, and continues from there. Without an input consumer, the outcome stays unknown.
 //
-// Errors: the error that f returns; failure.BadRequest (another call is in progress, or the reader was rewound and has
-// not fetched since); failure.Fenced (another producer has the transactional id: close this one); failure.Rejoin and
-// failure.UnknownMember (the fetched records are stale, usually after a rebalance: fetch again); any error of
-// TopicHandle.AppendTo; the context's error; ErrClosed.
+// Errors:
+//   - the error that f returns;
+//   - failure.BadRequest: another call is in progress, or the consumer was rewound and has not fetched since;
+//   - failure.Fenced: another producer has the transactional id, so close this one;
+//   - failure.Rejoin, failure.UnknownMember: the fetched records are stale (usually a rebalance), so fetch again;
+//   - any error of TopicHandle.AppendTo, the context's error, or ErrClosed.
 func (p *TransactionalProducer) Transact(ctx context.Context, f func(tx *Transaction) error) error {
 	if p.closed.Load() {
 		return ErrClosed
@@ -252,8 +255,8 @@ func (tx *Transaction) Append(ctx context.Context, topicName string, records ...
 	return nil
 }
 
-// send adds the partitions and the consumer group, if any, to the transaction. It then writes the partitions' buffered
-// records, and concurrently calls commitOffsets if that is not nil.
+// send writes the buffered records of the given partitions. It first registers the partitions and the consumer group,
+// if any, with the transaction coordinator. commitOffsets, if not nil, runs concurrently with the writes.
 func (tx *Transaction) send(ctx context.Context, ps []Partition, group string, commitOffsets func(context.Context) error) error {
 	if tx.err != nil {
 		return tx.err

@@ -20,11 +20,11 @@ type Partitioner interface {
 var (
 	// Murmur2 is the default, and matches Kafka's Java client: murmur2 without its sign bit, modulo n.
 	Murmur2 Partitioner = murmur2{}
-	// SHA256 takes the key's SHA-256 digest as a big-endian number, modulo n. It matches PyStream, a Python log whose
-	// data Logbook can import.
+	// SHA256 takes the key's SHA-256 digest as a big-endian number, modulo the partition count. It is for topics imported
+	// from PyStream, a Kafka-like broker written in Python, which partitions keys this way.
 	SHA256 Partitioner = sha{}
-	// FNV1a takes the key's unsigned 32-bit FNV-1a hash, modulo the partition count. It matches 64-bit builds of
-	// kafka-lite, a small broker whose data Logbook can import. (Its 32-bit builds treat the hash as signed.)
+	// FNV1a takes the key's unsigned 32-bit FNV-1a hash, modulo the partition count. It is for topics imported from
+	// kafka-lite, a small Kafka-like broker, which partitions keys this way on 64-bit platforms only.
 	FNV1a Partitioner = fnv1a{}
 	// CRC32 takes the key's IEEE CRC-32, modulo the partition count. It matches the default partitioner of librdkafka,
 	// which kcat and confluent-kafka use.

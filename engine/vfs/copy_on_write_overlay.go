@@ -84,8 +84,8 @@ func (a *Aside) Open(name string) (File, error) {
 	return f, err
 }
 
-// maxCopyBytes is the largest file that Open copies into memory. It is small enough to exclude most segments, of which
-// there may be thousands.
+// maxCopyBytes is the size of the largest file that Open copies into memory. It is kept small so that opening
+// thousands of log segments uses little memory.
 const maxCopyBytes = 16 << 10
 
 // OpenRead implements FS.

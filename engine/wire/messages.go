@@ -90,7 +90,7 @@ type Vouch struct {
 	Nonce  string   `json:"nonce" doc:"nonce from the hello request"`
 }
 
-// VouchReply says whether the responding broker really opened the peer connection that is being verified.
+// VouchReply answers one broker's question to another: "did you open this connection to me?"
 type VouchReply struct {
 	Broker BrokerID `json:"broker" doc:"the responding broker"`
 	Mine   bool     `json:"mine" doc:"true if the responding broker opened the connection with that nonce"`
@@ -499,7 +499,7 @@ type Reassign struct {
 	Replicas  []BrokerID `json:"replicas" doc:"target replicas, preferred leader first; empty cancels the reassignment"`
 }
 
-// ChangeMember adds or removes a broker, or changes whether it is a voter.
+// ChangeMember is the request to add or remove a broker, or to change whether it votes in the controller quorum.
 type ChangeMember struct {
 	Broker  BrokerID `json:"broker"`
 	Change  string   `json:"change" doc:"add, give_vote, take_vote or remove"`

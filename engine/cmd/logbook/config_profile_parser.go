@@ -198,7 +198,7 @@ func (p *profileParser) expand(value string, quoted bool) (string, error) {
 			out.WriteString(found[0][1:])
 		case known:
 			out.WriteString(set)
-		case len(name) > 1 && outside || name != found[1]: // this looks like a reference to an undefined variable, rather than a literal $
+		case len(name) > 1 && outside || name != found[1]: // ${NAME}, or a $NAME that exists in the environment, was probably meant as a variable
 			return "", fmt.Errorf("the value refers to the variable %s, which no earlier line sets; use single quotes for a literal $", name)
 		default:
 			out.WriteString(found[0])

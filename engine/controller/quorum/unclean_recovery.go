@@ -14,9 +14,9 @@ import (
 // asks the running replicas for their log end offsets, and elects the most complete log. No record is lost if one of
 // the restarted replicas kept its whole log. With unclean.leader.election.enable, the controller does not wait.
 
-// recoverPartitions elects a leader for each partition whose candidates may all have lost records in a restart. It
-// waits until all candidates are running and then compares their logs. A topic that allows unclean elections skips the
-// wait.
+// recoverPartitions elects leaders for partitions that have none because their eligible replicas restarted and may
+// have lost records. It waits until all those replicas are running, unless the topic allows unclean elections, and
+// then picks the most complete log.
 func (c *Controller) recoverPartitions() {
 	o := c.active
 	for p, a := range o.proposed.Assignments() {
@@ -30,8 +30,9 @@ func (c *Controller) recoverPartitions() {
 	}
 }
 
-// compareLogs elects the running replica with the most complete log. It gives up if one does not answer, or if the
-// partition or a broker changes meanwhile; the next call of recoverPartitions then starts again.
+// compareLogs asks the running replicas where their logs end, and elects the one with the most complete log. If a
+// replica does not answer, or the metadata of the partition or its brokers changes meanwhile, the election is
+// abandoned and retried later.
 func (c *Controller) compareLogs(p controller.Partition, a replica.Assignment, unclean bool) {
 	o, before := c.active, c.active.proposed
 	running := slices.DeleteFunc(slices.Clone(a.Replicas), func(id replica.BrokerID) bool { return !before.Usable(id) })
@@ -44,8 +45,8 @@ func (c *Controller) compareLogs(p controller.Partition, a replica.Assignment, u
 			return was != is
 		})
 		readable := slices.DeleteFunc(slices.Clone(running), func(id replica.BrokerID) bool { return logs[id].Err != "" })
-		// A clean election needs a readable log from a replica in a.Restarted, because only those are known to have received
-		// every acknowledged record.
+		// a.Restarted lists the replicas that had every acknowledged record before they restarted. If none of their logs is
+		// readable, the new leader may lack such records, so the election counts as unclean.
 		unproven := !slices.ContainsFunc(a.Restarted, func(id replica.BrokerID) bool { return slices.Contains(readable, id) })
 		if stale || len(logs) < len(running) || len(readable) == 0 || unproven && !image.Topic(p.Topic).Settings.Unclean() {
 			return nil, nil
@@ -68,9 +69,9 @@ func (c *Controller) compareLogs(p controller.Partition, a replica.Assignment, u
 	}
 }
 
-// compareLogEnds orders logs as Raft does: by the leader epoch of the last record, then by log end offset. An empty
-// log has no last epoch, so only the offsets are compared. That is safe because retention deletes only committed
-// records.
+// compareLogEnds orders logs as Raft does: by the leader epoch of the last record, then by log end offset. If either
+// log is empty, only the end offsets are compared. A log emptied by retention held only committed records, so it
+// cannot have diverged.
 func compareLogEnds(a, b controller.ReportReply) int {
 	if a.LastEpoch < 0 || b.LastEpoch < 0 {
 		return cmp.Compare(a.LogEndOffset, b.LogEndOffset)

@@ -55,8 +55,8 @@ func buildTarball(folder string, files []file, when time.Time) ([]byte, error) {
 	return out.Bytes(), err
 }
 
-// entryName returns a file's path in a tar archive. The name must already include the top-level folder. If there is no
-// such folder, the name gets the "./" prefix that Debian packages use.
+// entryName returns a file's path in a tar archive: "./" + name if the archive has no top-level folder, as in a Debian
+// package. Otherwise it returns name, which must already start with the folder.
 func entryName(folder, name string) string {
 	if folder == "" {
 		return "./" + name

@@ -25,9 +25,9 @@ func Dir() string {
 	return filepath.Join(filepath.Dir(file), "testdata")
 }
 
-// Hold is the backward compatibility check: it fails the test if currentNames lacks a name that an earlier release
-// provided. Each release's names are read from testdata/RELEASE/fileName. With the -release flag, it also saves the
-// new names.
+// Hold checks that backward compatibility holds: every public name of an earlier release must still be in
+// currentNames, or the test fails. Each release's names are read from testdata/RELEASE/fileName. With the -release
+// flag, Hold also saves the new names.
 func Hold(t *testing.T, fileName string, currentNames []string) {
 	t.Helper()
 	names, err := filepath.Glob(filepath.Join(Dir(), "*", fileName))

@@ -38,8 +38,8 @@ func TestOfferedGoNames(t *testing.T) {
 	archives, err := filepath.Glob("testdata/*/api.zip")
 	require.NoError(t, err)
 	require.NotEmpty(t, archives)
-	// The saved API files import the original module path. Find the current one, since "make module" can rename the
-	// module.
+	// Find the current module path, which "make module" may have changed. The imports of the Go files in testdata are
+	// rewritten to use it.
 	module := strings.TrimSuffix(reflect.TypeFor[record.Record]().PkgPath(), "engine/record")
 	for _, name := range archives {
 		archive, err := zip.OpenReader(name)

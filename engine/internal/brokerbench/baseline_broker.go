@@ -43,7 +43,8 @@ type barePartition struct {
 // bareBatch marks where a batch ends: the next offset, and the next byte position in the partition file.
 type bareBatch struct{ offset, position int64 }
 
-// bareBytes is the initial size of a partition file, so that fsync never has to persist a size change.
+// bareBytes is the initial size of a partition file. It is large so that appends do not grow the file, which would
+// make fsync slower.
 const bareBytes = 16 << 30
 
 func serveBare(dir, address string) error {
@@ -76,7 +77,8 @@ func (b *bareBroker) serve(l net.Listener) error {
 	}
 }
 
-// bareVersions lists the supported requests. It excludes flexible versions.
+// bareVersions holds the minimum and maximum version of each supported API. Flexible versions (KIP-482) are not
+// supported.
 var bareVersions = map[kmsg.Key][2]int16{
 	kmsg.Produce: {3, 8}, kmsg.Fetch: {4, 11}, kmsg.ListOffsets: {1, 5}, kmsg.Metadata: {0, 8}, kmsg.ApiVersions: {0, 2},
 	kmsg.CreateTopics: {0, 4}, kmsg.DeleteTopics: {0, 3}, kmsg.InitProducerID: {0, 1},
@@ -106,7 +108,7 @@ func (b *bareBroker) serveConn(c *net.TCPConn) error {
 			return err
 		}
 		if n < 10 {
-			return fmt.Errorf("request too short: %d bytes", n)
+			return fmt.Errorf("the request has %d bytes, too few for a request header", n)
 		}
 		key, version := int16(binary.BigEndian.Uint16(request)), int16(binary.BigEndian.Uint16(request[2:]))
 		reply = append(append(reply[:0], 0, 0, 0, 0), request[4:8]...) // size placeholder and correlation ID
@@ -128,7 +130,7 @@ func (b *bareBroker) serveConn(c *net.TCPConn) error {
 		default:
 			q.SetVersion(version)
 			if err := q.ReadFrom(body); err != nil {
-				return fmt.Errorf("request %d in version %d: %w", key, version, err)
+				return fmt.Errorf("decoding a request with API key %d, version %d: %w", key, version, err)
 			}
 			var err error
 			if a, send, err = b.handleRequest(q); err != nil {
@@ -138,7 +140,7 @@ func (b *bareBroker) serveConn(c *net.TCPConn) error {
 		a.SetVersion(version)
 		reply = a.AppendTo(reply)
 		length := 0
-		if send != nil { // the records are the response's last field
+		if send != nil { // the records are sent separately, so fill in their length, which ends the encoded response
 			length = int(send.to - send.from)
 			binary.BigEndian.PutUint32(reply[len(reply)-4:], uint32(length))
 		}
@@ -314,7 +316,7 @@ func (b *bareBroker) produce(q *kmsg.ProduceRequest) (*kmsg.ProduceResponse, err
 // append sets the batch's base offset and leader epoch in place, and writes it.
 func (p *barePartition) append(batch []byte) (base int64, err error) {
 	if len(batch) < 61 {
-		return 0, fmt.Errorf("batch too short: %d bytes", len(batch))
+		return 0, fmt.Errorf("the batch has %d bytes, too few for its 61-byte header", len(batch))
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()

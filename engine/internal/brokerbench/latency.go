@@ -57,8 +57,8 @@ func sendAtFixedRate(sleepUntil func(time.Time), stop func(elapsed time.Duration
 	return latencies, firstErr
 }
 
-// latencyDuring measures the p99 produce latency in ms, first undisturbed for t.duration and then while each activity
-// runs. The final result is the number of seconds that the last activity took.
+// latencyDuring measures how background activities affect the p99 produce latency. It returns, in order: the latency
+// with no activity (ms), the latency during each activity (ms), and the duration of the last activity (seconds).
 func (t trial) latencyDuring(ctx context.Context, topic string, activities ...func() error) (result []float64, err error) {
 	c, err := t.connect(kgo.DefaultProduceTopic(topic), kgo.ProducerLinger(0))
 	if err != nil {
@@ -92,11 +92,12 @@ func (t trial) latencyDuring(ctx context.Context, topic string, activities ...fu
 	return append(result, took.Seconds()), nil
 }
 
-// latencyDuringCleanup measures produce latency while retention, and then compaction, work on the same partition.
+// latencyDuringCleanup measures a partition's produce latency during retention and then during compaction. It first
+// fills the partition with:
 //
-// The partition starts with eight segments whose timestamps make them expire one after another. Small records follow,
-// two for each key, so compaction has to rewrite every segment. One more segment of padding moves all of the small
-// records out of the active segment, which is never compacted.
+//   - eight segments of old records, which retention deletes one after another;
+//   - small records, each key written twice, so that compaction must rewrite all their segments;
+//   - one segment of padding, because the active segment is never compacted.
 func latencyDuringCleanup(ctx context.Context, t trial) (result []float64, err error) {
 	values := generateValues(randomValue)
 	expiring, duplicated, perSegment := t.records, 10*t.records, t.records/8
@@ -137,7 +138,8 @@ func latencyDuringCleanup(ctx context.Context, t trial) (result []float64, err e
 				return err
 			}
 			return waitUntil(ctx, "compaction to finish", func() (bool, error) {
-				// This timestamp lookup finds the last duplicate record until compaction has removed it.
+				// Compaction is finished when it has removed the record at offset lastDuplicate. Looking up that record's
+				// timestamp then returns a later offset.
 				offsets, err := admin.ListOffsetsAfterMilli(ctx, now.UnixMilli(), topic)
 				return offsets[topic][0].Offset > int64(lastDuplicate), err
 			})
@@ -148,8 +150,8 @@ func latencyDuringCleanup(ctx context.Context, t trial) (result []float64, err e
 	return result, err
 }
 
-// latencyDuringCatchUp measures produce latency while a new follower copies the partition. It adds the follower by
-// reassignment, because restarting a broker would also measure the JVM's startup.
+// latencyDuringCatchUp measures produce latency while a new follower copies the partition. The follower is added by
+// reassignment rather than by restarting a broker, so that Apache Kafka's results do not include JVM startup.
 func latencyDuringCatchUp(ctx context.Context, t trial) (result []float64, err error) {
 	err = t.withTopic(ctx, 1, 2, func(admin *kadm.Client, topic string) error {
 		if err := t.fillPartitions(ctx, topic, 1, 2*t.records); err != nil {

@@ -9,7 +9,8 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-// One send in 1,000 blocks for 100 ms. Measured from the actual send time, the p99 latency would be zero.
+// The benchmark avoids coordinated omission: when one send blocks for 100 ms, the requests queued behind it include
+// the wait in their latency.
 func TestStallCountsAgainstDelayedRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sent := 0

@@ -28,7 +28,8 @@ type recordKey struct {
 	Partition     int    `json:"partition,omitempty"`
 	Producer      *int64 `json:"producer,omitempty"`
 	Transactional string `json:"transactional_id,omitempty"`
-	// Members is the membership of a Kafka group; see membershipRecord.
+	// Members holds the members of a Kafka-protocol group. They are stored in the key of a tombstone, so that older
+	// brokers can ignore the record (see membershipRecord).
 	Members *membership `json:"members,omitempty"`
 }
 
@@ -98,8 +99,8 @@ func replayLog(records iter.Seq2[record.Record, error]) (storedState, error) {
 			return storedState{}, fmt.Errorf("invalid offset commit record at offset %d: %w", r.Offset, err)
 		}
 		if at.topic == (topic.ID{}) {
-			// Discard the group's stored members. This offset commit shows that Logbook 1.0.0 coordinated the group after they
-			// were stored, and that release does not record membership changes.
+			// A commit without a topic ID was written by Logbook 1.0.0, which does not persist membership changes. Any members
+			// read earlier in the log may therefore be stale, so discard them.
 			g.classic, g.consumer = nil, nil
 		}
 		at.commitTime = r.Timestamp
@@ -113,8 +114,8 @@ func stateRecord(name string, snapshot []byte) record.Record {
 	return record.Record{Key: key, Value: snapshot}
 }
 
-// storedOffset is the value of an offset commit record. Older releases stored no topic ID, so their offsets are
-// matched to topics by name. They also stored an offset without metadata as a bare number.
+// storedOffset is the JSON value of an offset commit record. Records from older releases have no topic ID and are
+// matched to topics by name. Their value may also be a plain number, if the commit had no metadata.
 type storedOffset struct {
 	Offset int64 `json:"offset"`
 	CommitNote
@@ -159,8 +160,8 @@ func offsetRecords(name string, offsets map[Partition]committedOffset) []record.
 	return out
 }
 
-// isLeader reports whether this broker still leads this partition of __groups, in the leader epoch in which it was
-// loaded.
+// isLeader reports whether this broker still leads the shard's partition of __groups (Logbook's __consumer_offsets).
+// It is false if the leader epoch has changed since the shard was loaded.
 func (sh *shard) isLeader() bool {
 	look, err := sh.s.node.Look(sh.p)
 	return err == nil && look.LeaderEpoch == sh.epoch
@@ -213,8 +214,8 @@ func (sh *shard) snapshot() [][]record.Record {
 		maps.Copy(offsets, h.storing)
 		all = append(all, offsetRecords(name, offsets)...)
 		if r, ok := h.membersRecord(); ok {
-			// Write the membership record after the offsets, because replay discards a group's members whenever it reads an
-			// offset in the format of Logbook 1.0.0.
+			// The members must come after the offsets. On replay, a legacy offset commit (one without a topic ID) clears any
+			// members read before it.
 			all = append(all, r)
 		}
 		for _, producer := range slices.Sorted(maps.Keys(h.pending)) {

@@ -11,8 +11,8 @@ import (
 	"logbook/engine/topic"
 )
 
-// Replay discards a group's stored members when it finds a later offset commit from Logbook 1.0.0. That release does
-// not record membership changes, so those members may have left.
+// Logbook 1.0.0 does not persist group membership. If it committed offsets after a newer release stored the members,
+// the member list may be stale, so replay discards the list.
 func TestLegacyCommitDiscardsStoredMembership(t *testing.T) {
 	p := Partition{Topic: "t"}
 	members := membershipRecord("g", membership{Classic: json.RawMessage(`{"generation":1}`)})

@@ -9,8 +9,8 @@ import (
 	"io"
 )
 
-// FS and File are documented in package vfs. They are repeated here to avoid an import cycle; as aliases of identical
-// interfaces, they are the same types.
+// FS and File are the same types as vfs.FS and vfs.File, where they are documented. They are declared again here to
+// avoid an import cycle.
 type (
 	FS = interface {
 		Create(name string) (File, error)

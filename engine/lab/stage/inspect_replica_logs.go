@@ -11,8 +11,8 @@ import (
 	"logbook/engine/vfs"
 )
 
-// Held returns the values in a broker's replica, including those above the high watermark.
-// For a broker that is down it returns the values on its disk.
+// Held returns the record values that a broker's replica holds, including those above the high watermark. If the
+// broker is down, they are read from its disk.
 func (s *Stage) Held(id BrokerID, p Partition) []string {
 	log, _ := s.broker(id).readLog(p) // ignore the error: a broker without this replica has no values
 	return log.values
@@ -34,7 +34,7 @@ func (s *Stage) Epochs(id BrokerID, p Partition) (epochs []commitlog.EpochStart)
 	return epochs
 }
 
-// Sums returns a hash of each batch in a broker's replica. Replicas with equal sums have the same bytes.
+// Sums returns the checksum of each batch in a broker's replica, for checking that replicas hold the same bytes.
 func (s *Stage) Sums(id BrokerID, p Partition) []commitlog.FrameDigest {
 	log, err := s.broker(id).readLog(p)
 	if err != nil {
