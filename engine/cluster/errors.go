@@ -6,7 +6,7 @@ import (
 )
 
 // ErrClosed is returned after Close.
-var ErrClosed = errors.New("cluster: closed; open it again")
+var ErrClosed = errors.New("cluster: already closed; reopen the cluster before using it")
 
 // BrokerDownError reports that a broker is not running.
 type BrokerDownError struct{ Broker BrokerID }

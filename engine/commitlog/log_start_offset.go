@@ -2,8 +2,9 @@ package commitlog
 
 import "fmt"
 
-// The log start offset is the first offset that can be read. Retention moves it to the base of a segment. A
-// DeleteRecords request, or a leader whose log starts later, can move it into a segment, or into a batch. Only Reset moves it back.
+// The log start offset is the first offset that can be read. Retention advances it by whole segments. It can also fall
+// in the middle of a segment or batch, after a DeleteRecords request or when a follower adopts its leader's log start
+// offset. Only Log.Reset can decrease it.
 
 // StartOffset returns the log start offset.
 func (l *Log) StartOffset() int64 { return l.view.Load().start }
@@ -19,8 +20,10 @@ func (l *Log) updateFirstOffset() {
 	if s := l.segments[l.findSegment(l.start)]; s.base == l.start || l.start >= l.active.end {
 		return
 	}
-	// Read the batch at the log start offset to get its base offset. Ignore a read error, because a later fetch reports
-	// it. Also ignore an empty batch left by compaction, because replication can start in the middle of one.
+	// Read the batch that contains the log start offset, to get its base offset. Keep l.first at the log start offset in
+	// two cases:
+	//   - The read fails. A later fetch will report the error.
+	//   - The batch is an empty placeholder for compacted records. Replication can start at any offset within it.
 	r := Reader{log: l, next: l.start}
 	if f, err := r.nextFrame(); err == nil && !isFiller(f) {
 		l.first = min(l.start, f.BaseOffset)
@@ -53,8 +56,8 @@ func (l *Log) AdvanceLogStart(offset int64) error {
 	return l.advanceStart(offset)
 }
 
-// clampStartOffset lowers the log start offset to the recovered log end offset. Earlier releases could persist a start
-// offset beyond the fsynced data.
+// clampStartOffset ensures that the log start offset does not exceed the log end offset after recovery. That can
+// happen after a power failure, because earlier releases saved the start offset without first fsyncing the log.
 func (l *Log) clampStartOffset() error {
 	if l.start <= l.active.end {
 		return nil
@@ -63,7 +66,7 @@ func (l *Log) clampStartOffset() error {
 		"dir", l.dir, "log start offset", l.start, "log end offset", l.active.end)
 	l.start = l.active.end
 	if l.Usable() != nil {
-		return nil // the log is not writable, so the next Open saves the corrected offset
+		return nil // the log is not writable, so correct the offset in memory only; the next Open corrects it again
 	}
 	err := l.writeCheckpoint(nil)
 	if err != nil {
@@ -81,7 +84,8 @@ func (l *Log) advanceStart(start int64) error {
 		n++
 	}
 	dropped := l.segments[:n]
-	// Delete the index files first, so that even a full disk has room to write the checkpoint.
+	// The disk may be full. Free some space for the checkpoint file by first deleting the indexes of the dropped
+	// segments.
 	for _, s := range dropped {
 		_ = l.fs.Remove(s.indexPath())
 	}

@@ -1,11 +1,11 @@
-// Package foreign (implementation detail) reads the data directories of PyStream, kafka-lite and Apache Kafka, the origins of
-// record formats 0, 1 and 2. It never writes, locks or repairs them. A Directory is a stream.Transport, so package
-// mirror can copy from it. PyStream and kafka-lite are small, independent Kafka-like logs.
+// Package foreign (implementation detail) reads the data directories of other log systems, so that their records can
+// be imported. It supports Apache Kafka and two small Kafka-like projects, named PyStream and kafka-lite. It never
+// writes, locks or repairs a directory. Directory implements stream.Transport, so package mirror can copy from it.
 //
 // PyStream stores one file per partition, and committed offsets in a separate directory:
 //
 //	data/events/topic.meta                        {"version":1,"name":"events","partition_count":3}
-//	data/events/partition-000000/log.bin          frames of format 0
+//	data/events/partition-000000/log.bin          the partition's records
 //	offsets/analytics-worker/events/partition-000000.offset
 //	                                              {"version":1,"offset":123}
 //
@@ -16,7 +16,7 @@
 //	cluster-data/cluster.meta                     brokers, topics, and each partition's leader and active replicas
 //	cluster-data/broker-000001/topics/events/partition-000000/log.bin
 //
-// kafka-lite keeps segments named by their first offset, with frames of format 1:
+// kafka-lite stores segment files named by their base offset:
 //
 //	data/events/0/00000000000000000000.log        or events/partition-0, or events-0
 //	data/events/0/00000000000000000047.log
@@ -24,6 +24,6 @@
 // Package kafkadir describes Kafka's layout. Reads are read_committed: they skip aborted transactions and, while a
 // broker is running on the directory, stop at the last stable offset. Committed offsets come from __consumer_offsets.
 //
-// A partial frame at the end of a log is corruption for PyStream, which never truncates. kafka-lite truncates it at
-// startup, so this package skips it and reports it in Tails.
+// An incomplete record at the end of a log is treated as the original system would treat it. For PyStream it is
+// corruption. kafka-lite would truncate it at startup, so this package skips it and lists it in Directory.Tails.
 package foreign

@@ -111,7 +111,7 @@ func (g *Share) assign(topics Topics) {
 			readers[name] = append(readers[name], id)
 		}
 	}
-	start := 0 // index of the member that gets a topic's first partition; it advances with each topic to spread the load
+	start := 0 // round-robin position among the members; it carries over between topics to spread the load
 	for _, name := range slices.Sorted(maps.Keys(readers)) {
 		count, ids := topics.Count(name), readers[name]
 		for i := range max(count, len(ids)) {

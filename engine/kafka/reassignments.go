@@ -40,8 +40,8 @@ func (c *conn) handleAlterReassignments(q *kmsg.AlterPartitionAssignmentsRequest
 	return r
 }
 
-// precheckReassignment answers an invalid or no-op reassignment locally and returns handled=true. If it returns
-// handled=false, the caller must send the reassignment to the controller.
+// precheckReassignment validates a reassignment before it is sent to the controller. If the reassignment is invalid or
+// changes nothing, handled is true, and the caller responds with code and reason without contacting the controller.
 func (c *conn) precheckReassignment(p service.Partition, to []int32, resize bool) (code int16, reason *string, handled bool) {
 	refuse := func(e *kerr.Error, format string, args ...any) (int16, *string, bool) {
 		return e.Code, kmsg.StringPtr(fmt.Sprintf(format, args...)), true

@@ -88,9 +88,9 @@ func (t *transport) invalidateLeader(p stream.Partition) {
 	delete(t.leaders.byPartition, p)
 }
 
-// A broker serves a connection's requests in order, so each long poll, even an abandoned one, delays the ones behind
-// it. To bound that delay, each of n concurrent fetches waits for at most fetchWait/n or minFetchWait, whichever is
-// longer.
+// These constants limit how long one fetch request waits at the broker for records. A broker serves a connection's
+// requests in order, so the waits of concurrent fetches add up, even if their callers have given up. With n concurrent
+// fetches, each therefore waits for at most max(fetchWait/n, minFetchWait).
 const (
 	fetchWait    = 500 * time.Millisecond
 	minFetchWait = 5 * time.Millisecond

@@ -21,7 +21,7 @@ import (
 type producerConfig struct {
 	acks  stream.Acks
 	codec record.Compression
-	large bool // the client sends records of at least largeRecord bytes, one per batch
+	large bool // true for the client that sends large records, each in its own batch
 }
 
 // largeRecord is the record size in bytes at or above which a record is sent alone in its batch. Smaller records share
@@ -181,7 +181,8 @@ func storedPrefix(batch []*kgo.Record, results kgo.ProduceResults) ([]*kgo.Recor
 	n := slices.IndexFunc(batch, func(r *kgo.Record) bool { return failures[r] != nil })
 	// If records after the first failure were stored, a retry would duplicate them. Return a non-retriable error.
 	if n+len(failures) < len(batch) {
-		return batch[:n], fmt.Errorf("kafkaclient: %d of %d records failed, but later records were stored: %v", len(failures), len(batch), failures[batch[n]])
+		return batch[:n], fmt.Errorf("kafkaclient: %d of %d records failed; a retry would duplicate the records stored after the first failure: %v",
+			len(failures), len(batch), failures[batch[n]])
 	}
 	return batch[:n], failures[batch[n]]
 }

@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	helperClientID = "kafkatest-helper" // this package's own client.id, which is exempt from request faults
+	helperClientID = "kafkatest-helper" // client.id of this package's helper methods; no faults are injected into their requests
 	helperTimeout  = 30 * time.Second
 )
 
@@ -59,8 +59,8 @@ func (c *Cluster) CreateTopic(name string, partitions int, settings map[string]s
 	})
 }
 
-// isPropagating reports whether a running broker has yet to learn of a new topic, and would tell clients that it does not
-// exist. During a network partition it reports false, because an isolated broker cannot learn of it.
+// isPropagating reports whether a new topic is still missing from any running broker's metadata. It returns false
+// during a network partition, so that callers do not wait for an isolated broker.
 func (c *Cluster) isPropagating(topic string) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -129,7 +129,8 @@ func (c *Cluster) Records(topic string) []stream.Delivered {
 	return records
 }
 
-// Values is like Records, but returns only the record values.
+// Values returns the values of a topic's committed records, ordered by partition and offset. It waits for open
+// transactions to end, as Records does.
 func (c *Cluster) Values(topic string) []string {
 	c.t.Helper()
 	var values []string
@@ -139,7 +140,7 @@ func (c *Cluster) Values(topic string) []string {
 	return values
 }
 
-// kafkaClient returns a Kafka client that request faults do not affect.
+// kafkaClient returns a Kafka client whose requests are exempt from fault injection.
 func (c *Cluster) kafkaClient() *kgo.Client {
 	c.t.Helper()
 	c.requirePlaintext()

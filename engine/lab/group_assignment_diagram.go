@@ -37,7 +37,7 @@ func generationsText(history []Generation) string {
 }
 
 const (
-	genLeft   = 108 // minimum width of the label column
+	genLeft   = 108 // minimum width in pixels of the left column, which labels each generation
 	genTop    = 34
 	genRow    = 44
 	genSquare = 26

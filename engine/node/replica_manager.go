@@ -34,7 +34,8 @@ type Options struct {
 	Send func(p Partition, m replica.Message) error
 	// Propose asks the controller for an ISR change without blocking. The response arrives through Assign or Reject.
 	Propose func(p Partition, a replica.Assignment)
-	// Replica configures each replica's state machine. The node fills in the ID and FirstSeq fields.
+	// Replica is the replication configuration shared by all replicas. Leave ID and FirstSeq (the first request sequence
+	// number) unset; the node fills them in.
 	Replica replica.Config
 	// MinISR, if set, returns the min.insync.replicas of a partition with the given number of replicas. It replaces Replica.MinInSync.
 	MinISR func(p Partition, replicas int) int
@@ -43,14 +44,15 @@ type Options struct {
 	CatchUpRate func() int64
 	// Log configures each replica's log.
 	Log commitlog.Options
-	// Unsynced, if set, returns how much a partition may acknowledge before fsync; see commitlog.Options.
+	// Unsynced, if set, returns a partition's limits on data that is acknowledged but not yet fsynced, like Kafka's
+	// flush.messages and flush.ms.
 	Unsynced func(Partition) commitlog.Unsynced
-	// Machine creates a replica's state machine. The default is replica.New.
+	// Machine creates the state machine that runs the replication protocol for one replica. The default is replica.New.
 	Machine func(cfg replica.Config, log replica.Log, highWatermark int64) replica.Machine
 	// Go runs a task asynchronously. The default uses a goroutine; the simulator queues the task instead.
 	Go func(func())
-	// Pump, if set, runs the tasks that Options.Go has queued, on the calling goroutine. Blocking methods call it before
-	// they wait, so that a single-threaded simulation makes progress.
+	// Pump, if set, runs all queued background tasks on the calling goroutine. It is for single-threaded simulations,
+	// where no other goroutine would run them. The node calls Pump before it blocks to wait for a task.
 	Pump func()
 	// Wake, if set, is called when the next timer deadline (Node.NextTick) moves earlier. It must not call the node's
 	// methods.
@@ -61,12 +63,14 @@ type Options struct {
 
 // Node manages one broker's replicas. It is safe for concurrent use.
 type Node struct {
-	opt        Options
-	fs         vfs.FS
-	now        func() time.Time
-	logger     *slog.Logger
-	bulkSync   bulkSync
-	journal    *vfs.Journal // write-ahead journal shared by all logs; nil if the file system does not support one
+	opt      Options
+	fs       vfs.FS
+	now      func() time.Time
+	logger   *slog.Logger
+	bulkSync bulkSync
+	// journal is a write-ahead log that makes appends to many partitions durable with one fsync. It is nil if the file
+	// system does not support it.
+	journal    *vfs.Journal
 	deadlines  deadlines
 	dirs       *topicDirs
 	checkpoint *highWatermarkCheckpoint
@@ -137,7 +141,8 @@ func openJournal(opt Options) (*vfs.Journal, error) {
 		opt.Log.Logger.Error("the journal failed; partitions are now synced without it, which is slower", "broker", opt.ID, "error", err)
 	}, Damaged: commitlog.JournalDamaged(opt.Log.FS, opt.Log.Logger)}
 	if opt.Go != nil {
-		// A custom scheduler may be single-threaded. Run the journal's background fsyncs inline to avoid a deadlock.
+		// The caller's task scheduler may be single-threaded, so waiting for a background fsync could deadlock. Run those
+		// fsyncs on the calling goroutine instead.
 		j.Go = func(f func()) { f() }
 	}
 	journal, err := vfs.OpenJournal(opt.Log.FS, opt.Dir, j)
@@ -171,14 +176,15 @@ func (n *Node) OpenReplicas(all ...Partition) {
 		n.dirs.adopt(p.Topic, live)
 	}
 	n.forEachParallel(all, func(p Partition) { n.openDriver(p, false) })
-	// Opening a log that lost records lowers its high watermark. Checkpoint that before new appends reuse the offsets.
+	// If a log lost records, recovery has lowered its high watermark. Save the lower value now. Otherwise, after another
+	// crash, the old value would make new records at those offsets look committed.
 	if err := n.checkpoint.saveIfLowered(); err != nil {
 		n.logger.Warn("cannot checkpoint the high watermarks that were lowered during recovery", "broker", n.opt.ID, "error", err)
 	}
 }
 
-// forEachParallel calls f concurrently for the partitions, batching their fsyncs. If Options.Go is set, it calls f
-// sequentially.
+// forEachParallel calls f for each partition and waits for all calls. They run concurrently so that they can share
+// fsyncs. With a custom task scheduler (Options.Go), as in the simulator, they run one at a time.
 func (n *Node) forEachParallel(all []Partition, f func(Partition)) {
 	if n.opt.Go != nil || len(all) < 2 {
 		for _, p := range all {
@@ -200,7 +206,8 @@ func (n *Node) forEachParallel(all []Partition, f func(Partition)) {
 // Create creates the replicas of a new topic. It fails if a log already has records.
 func (n *Node) Create(all ...Partition) error { return First(n.CreateEach(all...)) }
 
-// CreateEach is like Create but returns one error per partition. A partition may be listed more than once.
+// CreateEach creates the local replicas of new partitions, and returns one error or nil for each argument. A partition
+// fails if its log already has records. Duplicate arguments are allowed.
 func (n *Node) CreateEach(all ...Partition) []error {
 	var mu sync.Mutex
 	outcome := make(map[Partition]error, len(all))
@@ -238,7 +245,8 @@ func (n *Node) create(p Partition) error {
 	return d.openErr
 }
 
-// openDriver returns the replicaDriver that runs p's local replica, creating it and opening its log if necessary.
+// openDriver returns the replicaDriver that manages the local replica of p. If necessary, it creates the driver and
+// opens the replica's log.
 func (n *Node) openDriver(p Partition, create bool) *replicaDriver {
 	n.mu.Lock()
 	d := n.drivers[p]
@@ -254,7 +262,7 @@ func (n *Node) openDriver(p Partition, create bool) *replicaDriver {
 	case d.log != nil:
 	case closed:
 		d.openErr = ErrClosed
-	case d.stopErr != nil: // a concurrent Close or Remove stopped the driver
+	case d.stopErr != nil: // the replica was stopped in the meantime by Node.Close or Node.Remove
 		d.openErr = d.stopErr
 	case d.openErr == ErrOpening || create:
 		if d.openLog(create); d.openErr != nil {
@@ -310,8 +318,8 @@ func (n *Node) Assign(p Partition, a replica.Assignment) {
 		}
 		d.assigned.Store(&a)
 		d.post(func() []replica.Effect { return d.applyAssignment(a) })
-		// If the replica was reopened in the meantime, it has a new driver. Loop again to give that driver the assignment
-		// too.
+		// Reopening a replica replaces its replicaDriver. If that happened just now, the assignment went to the old driver,
+		// so retry with the new one.
 		if now, err := n.lookupDriver(p); err != nil || now == d {
 			return
 		}
@@ -358,8 +366,8 @@ func (n *Node) Gone(peer BrokerID) {
 	}
 }
 
-// GiveUpWrites fails all pending writes with replica.ErrLeadershipLost. Call it when the broker's lease has expired,
-// since other brokers may now lead its partitions.
+// GiveUpWrites fails all pending writes with replica.ErrLeadershipLost. Call it when the broker has failed to renew
+// its lease with the controller, which may then have elected new leaders for the broker's partitions.
 func (n *Node) GiveUpWrites() {
 	for _, d := range n.sortedDrivers() {
 		d.postStep(func(r replica.Machine) []replica.Effect { return r.GiveUpWrites(n.now()) })
@@ -372,7 +380,7 @@ func (n *Node) Tick() {
 	for _, d := range n.deadlines.popExpired(now) {
 		d.postStep(func(r replica.Machine) []replica.Effect {
 			if next := r.Next(); next.IsZero() || now.Before(next) {
-				return nil // the replica's deadline has moved later since this timer was set
+				return nil // nothing is due yet: the replica postponed its deadline after this timer was set
 			}
 			return r.Tick(now)
 		})
@@ -430,8 +438,8 @@ func (n *Node) Flush(p Partition) {
 	}
 }
 
-// Settle returns immediately and calls done once the replica has processed its currently queued events or has been
-// stopped. done must not block.
+// Settle registers done to be called when p's replica has processed all events queued so far, or has stopped. Settle
+// does not wait for that. done must not block.
 func (n *Node) Settle(p Partition, done func()) {
 	d, err := n.lookupDriver(p)
 	if err != nil {

@@ -261,7 +261,8 @@ func TestCreateEachWithDuplicatePartition(t *testing.T) {
 	}
 }
 
-// A directory with only the lock file and log.meta counts as a missing log, not as an empty one.
+// A replica directory without segment files is reported as a missing log, not opened as an empty one, even if its lock
+// file and metadata file remain.
 func TestPartlyRestoredReplicaIsMissing(t *testing.T) {
 	for _, left := range [][]string{{"lock"}, {"lock", "log.meta"}} {
 		w := newPair(t)

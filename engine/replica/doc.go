@@ -2,8 +2,9 @@
 // when writes are acknowledged, and how a lagging or divergent follower rejoins the in-sync replicas (ISR).
 //
 // Replica is a state machine without I/O, clocks, goroutines or locks. Its inputs are messages, storage results,
-// assignments from the controller and the time; its outputs are effects. The in-process cluster, the broker and the
-// simulator all drive the same code. Machine lists the invariants.
+// assignments from the controller and the time. Its outputs are effects: actions for the caller to perform, such as
+// sending a message or truncating the log. The in-process cluster, the broker and the simulator all run this code.
+// The Machine interface documents the invariants. The diagram shows the main methods, messages and effects:
 //
 //	            Assign (the controller)
 //	               │
@@ -28,17 +29,18 @@
 //
 //   - By default, as in Kafka, it truncates to the end of the last common leader epoch and resumes fetching. The
 //     leader proposes to add it to the ISR when it has caught up, and to remove it when it lags.
-//   - With Config.Explicit, it pauses and reports the divergence. CatchUp compares the logs by content
-//     and fetches missing records. Recover also truncates divergent records and verifies the fetched ones before the
-//     leader may propose the replica for the ISR.
+//   - If Config.Explicit is set, it pauses, reports the divergence and waits for an administrator to call one of two
+//     methods. CatchUp compares the logs by content and fetches missing records. Recover also truncates divergent
+//     records and verifies the fetched ones, after which the follower may rejoin the ISR.
 //
 // # Duties of the caller (the driver)
 //
 //  1. Call one method at a time, with non-decreasing times.
-//  2. Perform the effects of a call in order, before the next call. After Copy, Truncate, Reset, Advance or StartEpoch
-//     has been stored, call Logged before the next effect. After Compare, call Compared.
+//  2. Perform the effects of a call in order, before the next call. After an effect that changes the log (Copy,
+//     Truncate, Reset, Advance or StartEpoch), report the result by calling Logged before the next effect. Report the
+//     result of a Compare effect by calling Compared.
 //  3. To write, call CheckWrite, append to the log, then call Appended. Other methods may be called in between,
 //     except Assign.
 //  4. Deliver messages. Loss, duplication and reordering are tolerated. Call Unreachable when a connection is lost.
-//  5. Call Tick at or after Next.
+//  5. Call Tick once the deadline returned by Next is reached.
 package replica

@@ -17,26 +17,35 @@ import (
 	"logbook/engine/transcript"
 )
 
-// Each file in testdata is a scenario for one partition: one command per line, followed by its indented output.
+// Each file in testdata scripts the replication of one partition. It has one command per line, followed by the
+// expected output, indented. The commands, by example:
 //
-//	explicit, or: automatic lag=10s heartbeat=1s retry=1s write=5s min=2
-//	assign leader=1 epoch=1 isr=1,2,3 [to=1,2]      send an assignment to all or some brokers
-//	write a [acks=all]                              append on the leader; a,b,c share one fsync
-//	deliver [2>1] [n], drop [2>1] [n]               messages in flight, on one link or on all
-//	hold 2>1, release                               reorder a message
-//	catchup 2, recover 2                            run a command on a follower
-//	lost 1 2                                        broker 1 loses its connection to 2
-//	trim 1 3                                        advance the leader's log start offset
-//	disk 2 fails, disk 2 works, poke 2 x [epoch=3]  change the disk without telling the state machine
-//	restart 2 [lose=1]                              restart, optionally losing unsynced records
-//	accept, reject [unsure]                         answer an ISR proposal
-//	at 5s                                           advance the clock
-//	logs                                            print every replica's log
+//	automatic lag=10s heartbeat=1s retry=1s write=5s min=2
+//	                     set the timeouts and min.insync.replicas; followers recover on their own
+//	explicit             followers recover only when told to, by catchup or recover
+//	assign leader=1 epoch=1 isr=1,2,3 [to=1,2]
+//	                     send the leader and ISR to all brokers, or to those listed
+//	write a,b [acks=all] append records a and b on the leader, with one fsync
+//	deliver [2>1] [n]    deliver all messages in flight, or only those from broker 2 to 1, or at most n
+//	drop [2>1] [n]       drop those messages instead
+//	hold 2>1             hold back the next message from broker 2 to 1
+//	release              deliver the held message
+//	catchup 2            tell follower 2 to fetch the records it lacks
+//	recover 2            tell follower 2 to truncate divergent records and catch up
+//	lost 1 2             break broker 1's connection to broker 2
+//	trim 1 3             advance broker 1's log start offset to 3
+//	disk 2 fails|works   make writes to broker 2's disk fail, or work again
+//	poke 2 x [epoch=3]   append record x directly to broker 2's log, bypassing replication
+//	restart 2 [lose=1]   restart broker 2, optionally losing its last record
+//	accept               accept the leader's proposed ISR change
+//	reject [unsure]      reject that change, or report its outcome as unknown
+//	at 5s                advance the clock to 5s
+//	logs                 print every replica's log
 func TestTranscripts(t *testing.T) { transcript.Test(t, "testdata/*.txt", runScenario) }
 
 type id = replica.BrokerID
 
-// fakeLog is an in-memory log with one single-word record per batch.
+// fakeLog is an in-memory log. Each batch holds one record, whose value is a short string such as "a".
 type fakeLog struct {
 	start   int64
 	records []fakeRecord

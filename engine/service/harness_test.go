@@ -74,7 +74,7 @@ func (b *brokers) tryOpen(id service.BrokerID) (*service.Service, error) {
 		Random: rand.NewChaCha8([32]byte{byte(id)}),
 		Go: func(f func()) {
 			if b.closing {
-				go f() // use a real goroutine, because Service.Close blocks the test's goroutine until f has run
+				go f() // Service.Close waits for f, so queuing f for the test's goroutine would deadlock
 				return
 			}
 			b.queue = append(b.queue, f)

@@ -15,9 +15,9 @@ import (
 	"logbook/engine/replica"
 )
 
-// Data directories in the oldest on-disk format have no metadata log, and are migrated at startup. With the Raft-based
-// controller, the migration waits until the quorum has formed, and leaves the directory unchanged until then. Each
-// broker then proposes the topics that it knows, with the most up-to-date replica as leader.
+// This file migrates legacy data directories, which have no metadata log, at startup. With the Raft-based controller,
+// a broker leaves its directory unchanged until the controller quorum has formed. The broker then asks the controller
+// to add each of its topics to the metadata log. The most up-to-date replica of each partition becomes the leader.
 
 // adoption is the pending migration of a legacy directory's topics into the metadata log.
 type adoption struct {
@@ -26,9 +26,10 @@ type adoption struct {
 	problem string // the last error logged, to avoid repeating it
 }
 
-// migrate converts a data directory in the legacy layout. If the conversion must wait for the metadata quorum, it is
-// saved in s.adoption for later. A directory that belongs to another broker or has lost its metadata is rejected and
-// left unchanged.
+// migrate upgrades a legacy data directory to the current layout. With the Raft-based controller, the upgrade needs a
+// running quorum, so migrate only records the pending work in s.adoption.
+//
+// If the directory belongs to another broker or has lost its metadata, migrate returns an error and changes nothing.
 func (s *Service) migrate() error {
 	if err := cmp.Or(checkForeign(s.cfg.Log.FS, s.cfg.Data), checkOwner(s.cfg.Log.FS, s.cfg.Data, s.cfg.ID, nil)); err != nil {
 		return err
@@ -75,7 +76,8 @@ func (a *adoption) adoptNext() {
 		}
 	}
 	if slices.ContainsFunc(a.Logs, func(p Partition) bool { return !decided(p.Topic) }) {
-		a.s.afterUnlessClosed(adoptEvery, a.adoptNext) // wait for another broker to add the remaining topics to the metadata log
+		// Some local logs belong to topics that another broker has yet to register with the controller. Check again later.
+		a.s.afterUnlessClosed(adoptEvery, a.adoptNext)
 		return
 	}
 	a.s.runAsync(func() {
@@ -85,8 +87,8 @@ func (a *adoption) adoptNext() {
 	})
 }
 
-// adoptTopic asks each replica of a legacy topic where its log ends, chooses the leaders, and submits the topic to the
-// controller.
+// adoptTopic registers a topic from a legacy data directory with the controller. It first asks all replicas for their
+// log end offsets, so that it can make the most up-to-date ones the leaders.
 func (a *adoption) adoptTopic(t legacydata.Topic, done func(error)) {
 	parts := map[BrokerID][]Partition{}
 	for p, replicas := range t.Replicas {
@@ -138,7 +140,7 @@ func initialAssignment(replicas []BrokerID, report func(BrokerID) ReplicaReport)
 		a.LeaderEpoch = max(a.LeaderEpoch, r.LastEpoch+1)
 	}
 	if a.Leader == replica.None {
-		return a, fmt.Errorf("none of the brokers %v has a usable log: %s", replicas, report(replicas[0]).Problem)
+		return a, fmt.Errorf("none of the brokers %v has a usable log; the first of them reports: %s", replicas, report(replicas[0]).Problem)
 	}
 	a.ISR = []BrokerID{a.Leader}
 	return a, nil

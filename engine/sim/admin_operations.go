@@ -6,9 +6,9 @@ import (
 	"logbook/engine/topic"
 )
 
-// reassign asks the controller to move a partition to the three brokers whose IDs follow afterID, wrapping around. So
-// that random runs also test cancellation, an afterID divisible by 3 cancels the current reassignment instead. The
-// controller may reject either request.
+// reassign asks the controller to move a partition to three consecutive brokers, starting at ID afterID+1 and wrapping
+// around. If afterID is divisible by 3, it cancels the current reassignment instead; afterID is random, so this tests
+// cancellation in a third of the calls. The controller may reject either request.
 func (w *world) reassign(p topic.Partition, afterID int) {
 	var to []service.BrokerID
 	for i := range min(3, len(w.brokers)) {

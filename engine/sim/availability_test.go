@@ -38,9 +38,9 @@ func longestOutage(trace string, from, to time.Duration) (longest time.Duration)
 	return longest
 }
 
-// When any one broker fails, writes resume after a session timeout (600 ms), a controller election (up to 600 ms) and
-// the client's backoff (up to 250 ms). An isolated or paused broker closes no connection, so only a timeout detects
-// it.
+// When any one broker fails, writes must resume within a time limit. The limit allows for the broker's session timeout
+// (600 ms), a controller election (up to 600 ms) and the client's backoff (up to 250 ms). The session timeout is
+// needed to detect an isolated or paused broker, whose connections stay open.
 func TestOutageWhenOneBrokerFails(t *testing.T) {
 	testmode.SkipUnlessExhaustive(t, "a long enumeration")
 	const begin, strikes, well = time.Second, 3 * time.Second, 7 * time.Second
@@ -51,7 +51,7 @@ func TestOutageWhenOneBrokerFails(t *testing.T) {
 	}
 	for _, fault := range []fault{
 		{"crash", "restart", 1600 * time.Millisecond}, {"pause", "resume", 1600 * time.Millisecond}, {"cut", "heal", 1600 * time.Millisecond},
-		// A slow broker still sends heartbeats, so it is fenced only after several late responses.
+		// Allow a longer outage for a slow broker. It keeps sending heartbeats, so the controller takes longer to fence it.
 		{"slow", "fast", 2500 * time.Millisecond},
 		{"disk error", "disk well", 1600 * time.Millisecond},
 	} {

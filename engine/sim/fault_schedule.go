@@ -33,35 +33,42 @@ const (
 	Vote      Fault = "vote"       // a voter is added to or removed from the controller quorum
 	OldDisk   Fault = "old disk"   // one broker crashes and restarts from an old snapshot of its disk
 	LostDisk  Fault = "lost disk"  // one broker crashes and restarts with an empty disk
-	RotNext   Fault = "rot next"   // a bit flips in the log of the follower that is next to lead (always on the same broker), and then the leader crashes
+	// RotNext tests failover to a corrupt replica. It flips a bit in the log of the follower that would be elected next,
+	// and then crashes the leader. A run corrupts only one broker this way.
+	RotNext   Fault = "rot next"
 	FullDisk  Fault = "full disk"  // writes to a broker's disk fail with ENOSPC
 	LostReply Fault = "lost reply" // the network drops some of the group coordinator's responses
-	Again     Fault = "again"      // a topic is deleted and recreated repeatedly
+	Again     Fault = "again"      // a topic is deleted and created again under the same name, repeatedly
 )
 
 // AllFaults lists the faults that are safe to inject in the same run. It omits those that destroy data, since together
 // they could remove every copy of a record.
 var AllFaults = []Fault{Crash, Cut, Lossy, Slow, DiskError, Silence, Pause, Drift}
 
-// EveryFault lists the faults that are tested one at a time: those in AllFaults, plus bit rot and disk loss.
+// EveryFault extends AllFaults with two faults that destroy data: bit rot and disk loss. Use it for tests that inject
+// only one kind of fault per run.
 var EveryFault = append(slices.Clone(AllFaults), Rot, LostDisk)
 
 // Config describes the cluster, workload and faults of a simulation.
 type Config struct {
-	Seed       uint64        `json:"seed"`
-	Brokers    int           `json:"brokers"`
-	Deciding   int           `json:"deciding,omitempty"` // the number of controller-only nodes, which get the highest IDs; with 0, every node has both roles
-	Controller string        `json:"controller"`         // the controller type: "manual", "first-alive" or "quorum"
-	Acks       string        `json:"acks"`               // the producers' acks setting: "leader", "all" or "quorum"
+	Seed    uint64 `json:"seed"`
+	Brokers int    `json:"brokers"`
+	// Deciding is the number of dedicated controllers, as with process.roles=controller. They get the highest node IDs.
+	// If it is 0, every node is both broker and controller.
+	Deciding int `json:"deciding,omitempty"`
+	// Controller selects how partition leaders are elected: "manual" (on an administrator's request), "first-alive" (each
+	// broker decides locally, from heartbeats) or "quorum" (by a Raft-based controller, as in KRaft).
+	Controller string        `json:"controller"`
+	Acks       string        `json:"acks"` // the producers' acks setting: "leader", "all" or "quorum"
 	MinInSync  int           `json:"min_in_sync"`
 	Faults     []Fault       `json:"faults"`
 	Length     time.Duration `json:"length"` // how long faults are injected
 	// Transactions adds transactional producers.
 	Transactions bool `json:"transactions,omitempty"`
-	// Unsynced makes the topics acknowledge before fsync (flush.messages).
+	// Unsynced lets brokers acknowledge writes without waiting for an fsync, as Kafka does by default.
 	Unsynced bool `json:"unsynced,omitempty"`
-	// Features lists the features and faults to combine in a swarm test, such as compaction and slow links; see
-	// [SwarmConfig]. If it is empty, the run uses the standard workload.
+	// Features names the broker features and faults to test together, such as compaction and slow links. [SwarmConfig]
+	// picks a random set. If Features is empty, the run uses the standard workload.
 	Features []string `json:"features,omitempty"`
 }
 
@@ -89,7 +96,7 @@ func (c Config) withDefaults() (Config, replica.Acks, error) {
 		err = fmt.Errorf("sim: cannot simulate %d brokers; use from 1 to 9", c.Brokers)
 	}
 	if err == nil && (c.Deciding < 0 || c.Deciding >= c.Brokers || c.Deciding > 0 && c.Controller != "quorum") {
-		err = fmt.Errorf("sim: cannot dedicate %d of %d brokers to the %s controller; use the quorum controller and leave at least one broker for data",
+		err = fmt.Errorf("sim: cannot run %d of %d nodes as dedicated controllers with controller type %q; use type \"quorum\" and keep at least one broker",
 			c.Deciding, c.Brokers, c.Controller)
 	}
 	if err == nil {
@@ -98,23 +105,39 @@ func (c Config) withDefaults() (Config, replica.Acks, error) {
 	return c, acks, err
 }
 
-// Step is a fault or an operation in a schedule. Its A field identifies the target: a broker, group member, producer
-// or partition. Its What field names the action:
+// Step is one timed event in a simulation: a fault, the end of a fault, or a client operation. Field A numbers the
+// target, which is a broker, group member, producer or partition. Field What is one of these actions:
 //
-//   - clients: "produce", "silence" and "speak" (freeze and unfreeze a group member)
-//   - processes: "crash" (power failure), "kill" (keeps unsynced data), "restart", "pause", "resume", "drift" (change the clock rate)
-//   - network, to start and end a fault: "cut" and "heal", "lossy" and "calm", "slow" and "fast", "lose replies" and
-//     "keep replies"; also "delay replication" (by N ms)
-//   - disks: "lose disk", "copy disk" and "old disk" (take and restore a snapshot), "rot" and "rot next" (flip a bit),
-//     "disk error", "full disk", "disk well" (end both)
-//   - administration: "move" (reassign a partition), "vote" (change the Raft voters)
-//   - swarm tests only: "flip bit", "delete records", "add partition", "recreate topic"
+//	produce                     write to a topic
+//	silence, speak              freeze or unfreeze a group member
+//	crash                       cut a broker's power, which may lose unsynced data
+//	kill                        kill a broker's process, which keeps unsynced data
+//	restart                     start a stopped broker
+//	pause, resume               suspend or resume a broker's process
+//	drift                       change a broker's clock rate
+//	cut, heal                   start or end a network partition
+//	lossy, calm                 start or stop dropping, duplicating and delaying messages
+//	slow, fast                  start or stop delaying a broker's messages
+//	lose replies, keep replies  start or stop dropping the group coordinator's responses
+//	delay replication           delay a broker's replication messages by N ms
+//	lose disk                   erase a broker's disk
+//	copy disk, old disk         take or restore a disk snapshot
+//	rot                         flip a bit on a broker's disk
+//	rot next                    flip a bit in the next leader's log, and crash the current leader
+//	disk error, full disk       make a disk return I/O errors or ENOSPC
+//	disk well                   make a failing or full disk work again
+//	move                        reassign a partition
+//	vote                        add or remove a Raft voter
+//
+// The actions "flip bit", "delete records", "add partition" and "recreate topic" require Config.Features to be set.
 type Step struct {
 	At   time.Duration `json:"at"`
 	What string        `json:"what"`
 	A    int           `json:"a,omitempty"`
-	B    int           `json:"b,omitempty"` // in a network partition, the broker that broker A can no longer send to; 0 isolates A completely
-	N    int           `json:"n,omitempty"`
+	// B is the destination broker in a one-way network partition: messages from broker A to broker B are dropped. If B is
+	// 0, broker A is isolated completely.
+	B int `json:"b,omitempty"`
+	N int `json:"n,omitempty"`
 }
 
 func (s Step) String() string { return fmt.Sprintf("%8v %s", s.At, s.what()) }

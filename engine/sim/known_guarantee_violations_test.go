@@ -46,7 +46,8 @@ func TestCounterexamples(t *testing.T) {
 	}
 }
 
-// checkCounterexample replays a saved schedule, and compares its diagram with the saved one.
+// checkCounterexample replays a saved fault schedule and checks that it still violates a delivery guarantee. The
+// diagram of the run must match the saved SVG file.
 func checkCounterexample(t *testing.T, file string) {
 	data, err := os.ReadFile(file + ".json")
 	require.NoError(t, err)
@@ -60,8 +61,8 @@ func checkCounterexample(t *testing.T, file string) {
 	require.Equal(t, string(drawn), r.Diagram, "the diagram changed; run with -update")
 }
 
-// redrawIfFailing replays a saved fault schedule. If the run still violates a guarantee, it rewrites the run's diagram
-// and returns true.
+// redrawIfFailing replays a saved fault schedule and reports whether it still violates a delivery guarantee. If so, it
+// regenerates the SVG diagram that is stored next to the schedule.
 func redrawIfFailing(t *testing.T, file string) bool {
 	data, err := os.ReadFile(file + ".json")
 	if err != nil {
@@ -95,8 +96,8 @@ func findCounterexample(t *testing.T, p sim.Promise, file string) {
 	t.Fatalf("no counterexample for %+v in 20,000 seeds", p)
 }
 
-// The guarantee table printed in lesson 17 matches sim.Promises, and shows violations in exactly the rows marked as
-// unsafe.
+// Tutorial 17 has a table of which configurations keep the delivery guarantees under which faults. The table must
+// match the simulator's own list (sim.Promises), and show failed runs for exactly the unsafe configurations.
 func TestTableInTheLesson(t *testing.T) {
 	data, err := os.ReadFile("../../tutorials/17-chaos-lab/promises.md")
 	require.NoError(t, err)

@@ -15,8 +15,8 @@ import (
 
 const clientTimeout = 3 * time.Second
 
-// swarmClient is a simulated client that repeats a unit of work, such as a transaction. It sends one request at a
-// time, and retries each until it succeeds.
+// swarmClient is a simulated client for tests of random feature combinations (swarm tests). It repeats a task, such as
+// a transaction. It sends one request at a time, and retries each until it succeeds.
 type swarmClient struct {
 	swarm *swarm
 	id    int
@@ -36,8 +36,8 @@ func (c *swarmClient) start(round func(*swarmClient)) {
 	c.scheduleRound()
 }
 
-// scheduleRound schedules the client's next unit of work after a random pause. Some pauses are long enough for the
-// client's records to be compacted or deleted.
+// scheduleRound schedules the client's next task, such as a transaction, after a random pause. An occasional long
+// pause gives compaction and retention time to remove the records that the client wrote.
 func (c *swarmClient) scheduleRound() {
 	s := c.swarm
 	if c.finished = c.lastRound; c.finished {
@@ -131,7 +131,8 @@ func callVoid(c *swarmClient, name string, to func() *broker, unreliable bool, s
 var errNoBroker = fmt.Errorf("%w: the simulated client found no broker to send its request to", errTimeout)
 
 func isRetriable(err error) bool {
-	// Also retry these errors, which Kafka clients see as retriable timeouts, stale metadata or storage errors.
+	// Error.Retriable excludes these codes, but a Kafka client would retry them: it receives them as timeouts, stale
+	// metadata or storage errors.
 	also := []service.Code{service.Replication, service.UnknownTopic, service.UnknownPartition, service.Damaged}
 	e, ok := errors.AsType[*service.Error](err)
 	return errors.Is(err, errTimeout) || ok && (e.Retriable() || slices.Contains(also, e.Code))
@@ -145,7 +146,8 @@ func hasTopic(b *service.Service, t *metadata.Topic) bool {
 	return sameTopic(t, b.Image().Topic(t.Name))
 }
 
-// lookUp asks a random running broker where to send a request.
+// lookUp returns the broker that a request should go to, or nil if none is known. Like a client's metadata request, it
+// asks running brokers in random order, by calling find on each.
 func (c *swarmClient) lookUp(find func(*service.Service) service.BrokerID) *broker {
 	all := c.swarm.w.brokers
 	for _, i := range c.rng.Perm(len(all)) {
@@ -184,8 +186,8 @@ func forEach[T any](items []T, fn func(item T, next func()), then func()) {
 	fn(items[0], func() { forEach(items[1:], fn, then) })
 }
 
-// pickLogs returns up to n random partitions. For the client's last unit of work, after the faults have ended, it
-// returns all partitions, so that each is tested after recovery.
+// pickLogs returns up to n random partitions for the client to use next. In the client's final round it returns all
+// partitions, so that each is tested after the faults have ended.
 func (c *swarmClient) pickLogs(n int) (logs []*logModel) {
 	for _, id := range c.rng.Perm(len(c.topic.Partitions)) {
 		if len(logs) < n || c.lastRound {

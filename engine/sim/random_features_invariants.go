@@ -76,7 +76,8 @@ func (s *swarm) log(id topic.ID, partition int) *logModel {
 func (s *swarm) acknowledge(x *keyedWrite, offset int64) {
 	x.offset, x.log.end = offset, max(x.log.end, offset+1)
 	s.checkOffset(x, offset)
-	// These features affect every write, so one acknowledged write counts them as exercised in the coverage report.
+	// Record which features the run has exercised, for the coverage report. These four settings apply to all writes, so
+	// any acknowledged write exercises them.
 	for _, setting := range []string{tinySegments, deferredFlush, topicMinISR, separateController} {
 		s.exercised[setting] = true
 	}
@@ -160,7 +161,8 @@ func (s *swarm) checkRecovered() error {
 			if a.Leader == replica.None || !slices.Contains(a.ISR, id) {
 				b := s.w.brokers[id-1].service
 				status := maps.Collect(b.Replicas())[p]
-				return fmt.Errorf("replica out of sync: broker %d has %s up to offset %d (replication error: %v; log error: %v; assignment: %+v)",
+				return fmt.Errorf("replica out of sync: broker %d has not rejoined the ISR of %s, or the partition has no leader "+
+					"(log end offset: %d; replication error: %v; log error: %v; assignment: %+v)",
 					id, p, status.LogEndOffset, status.Problem, b.Problem(p), a)
 			}
 		}
@@ -195,7 +197,8 @@ func (s *swarm) readReplica(b *broker, log *logModel) (replicaView, error) {
 		b.service.Fetch(service.Fetch{Partitions: []service.FetchPartition{q}}, func(all []service.Fetched) { f = all[0] })
 		s.w.runFor(0)
 		if f.Err != nil || f.Next == from {
-			return v, fmt.Errorf("consumer stuck: %s serves %s only up to offset %d, but the log ends at %d (error: %v)", v.source, log.partition, from, v.end, f.Err)
+			return v, fmt.Errorf("consumer stuck: fetches from %s for partition %s stop at offset %d, before the log end offset %d (error: %v)",
+				v.source, log.partition, from, v.end, f.Err)
 		}
 		maps.Copy(v.records, s.checkFetched(v.source, log, f, from))
 		from = f.Next

@@ -86,7 +86,7 @@ func (m *Member) prefetchLoop(ctx context.Context, o *partitionReader, p Partiti
 		case <-ctx.Done():
 			return
 		case <-afterIfError(err, errorMaxAge):
-			continue // the application did not collect the error in time, so drop it and fetch again
+			continue // the application has not called Fetch to receive this error, which may now be stale; drop it and retry
 		}
 		if err != nil && sleepBeforePoll(ctx, maxWait) != nil {
 			return
@@ -112,8 +112,8 @@ func (m *Member) moveTo(p Partition, offset int64) {
 	o := m.owned[p]
 	o.stop()
 	m.startReader(p, offset)
-	// A seek replaces the partition's reader. Update this reference too, or Commit would conclude that the partition had
-	// been revoked.
+	// Commit treats a partition as revoked if m.delivered and m.owned hold different readers for it. A seek is not a
+	// revocation, so store the new reader in both.
 	if m.delivered[p] == o {
 		m.delivered[p] = m.owned[p]
 	}
@@ -258,8 +258,8 @@ func (m *Member) Commit(ctx context.Context) error {
 	return lost
 }
 
-// checkRevoked returns an error if a partition with delivered but uncommitted records was revoked, even if it has
-// since been reassigned to this member. m.mu must be held.
+// checkRevoked returns an error if a rebalance revoked a partition before the application committed the records it had
+// fetched from it. This applies even if the member has since regained the partition. m.mu must be held.
 func (m *Member) checkRevoked() error {
 	for p, reader := range m.delivered {
 		if m.owned[p] != reader {
@@ -289,8 +289,8 @@ func (m *Member) uncommittedOffsets() map[Partition]int64 {
 	return offsets
 }
 
-// renewHandlingTimeout restarts the limit on processing time (HandlingTimeout), or returns an error if it has already
-// expired. m.mu must be held.
+// renewHandlingTimeout restarts the timer for HandlingTimeout, the equivalent of Kafka's max.poll.interval.ms. It
+// returns an error if the member has already timed out. m.mu must be held.
 func (m *Member) renewHandlingTimeout() error {
 	if m.timedOut {
 		return &failure.Error{

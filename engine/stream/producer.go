@@ -101,9 +101,11 @@ type Pending struct {
 	at     Appended
 	err    error
 
-	awaited    atomic.Bool                  // true while a caller is blocked in Wait; that caller gets any error, so Flush need not report it
-	failed     atomic.Bool                  // the send has failed, and the done channel is about to be closed
-	unreported atomic.Pointer[sendFailures] // the count of unreported failures that includes this send; nil once Wait returns the error
+	awaited atomic.Bool // true while a caller is blocked in Wait; that caller gets any error, so Flush need not report it
+	failed  atomic.Bool // the send has failed, and the done channel is about to be closed
+	// unreported points to the counter of failed sends that Flush will report, if this send was added to it. When Wait
+	// returns the error, it decrements the counter so that Flush does not report the failure again.
+	unreported atomic.Pointer[sendFailures]
 }
 
 // Wait blocks until the record is acknowledged and returns its partition and offset. Cancelling ctx does not cancel
@@ -114,7 +116,8 @@ func (p *Pending) Wait(ctx context.Context) (Appended, error) {
 	case <-p.done:
 	case <-ctx.Done():
 		p.awaited.Store(false)
-		// If the send failed just as ctx ended, return the send's error. The producer relies on this call to report it.
+		// If the send failed just as ctx ended, return the send's error instead of the context's. Otherwise the failure
+		// could go unnoticed, because Flush does not report a failure that occurs during a call to Wait.
 		if p.failed.Load() {
 			<-p.done
 		}
@@ -168,9 +171,10 @@ func (p *Producer) SendAsync(ctx context.Context, r record.Record) (*Pending, er
 	return p.SendTo(ctx, p.topic.choosePartition(ctx, r), r)
 }
 
-// SendTo is SendAsync to a partition of the caller's choice.
+// SendTo sends a record to the given partition without waiting for the acknowledgement. It blocks while the buffer is
+// full. The record's bytes must not be modified until it is acknowledged.
 //
-// It also returns failure.UnknownPartition.
+// It returns failure.UnknownPartition if the partition does not exist.
 func (p *Producer) SendTo(ctx context.Context, partition int, r record.Record) (*Pending, error) {
 	if partition >= p.topic.Partitions() { // the partition may be new
 		if err := p.topic.Refresh(ctx); err != nil {
@@ -257,8 +261,8 @@ func (p *Producer) startSender(part *partitionQueue) {
 	go p.sendLoop(part)
 }
 
-// retriesExhaustedAfter is a heuristic threshold. If a send takes this long and then fails with a retriable error, the
-// producer assumes that the transport has used up its retries.
+// retriesExhaustedAfter is the minimum duration of a failed send for the producer to assume that all retries were used
+// up. Retries happen inside the transport, so the producer can judge only by the elapsed time.
 const retriesExhaustedAfter = time.Second
 
 // sendLoop sends batches until the partition's queue is empty. If a batch exhausts its retries, the records that were
@@ -274,7 +278,8 @@ func (p *Producer) sendLoop(part *partitionQueue) {
 			<-p.inFlight
 			return
 		}
-		waiting := len(part.queue) // the number of records queued behind this batch; they fail too if it runs out of retries
+		// Count the records that are queued behind this batch. If the batch runs out of retries, those records fail with it.
+		waiting := len(part.queue)
 		part.mu.Unlock()
 		began := time.Now()
 		err := p.sendBatch(part.id, batch)
@@ -339,8 +344,8 @@ type partialWrite interface {
 	StoredRecords() int
 }
 
-// reportFailure passes a failed record to the Failed callback. Without a callback or a waiting caller, it saves the
-// error for Flush or Close.
+// reportFailure tells the application that a send failed. It calls ProducerOptions.Failed if that is set. Otherwise
+// the error goes to a caller blocked in Pending.Wait or, if there is none, to the next Flush or Close.
 func (p *Producer) reportFailure(pending *Pending) {
 	if p.opt.Failed != nil {
 		p.opt.Failed(pending.record, pending.err)
@@ -426,8 +431,8 @@ func (p *Producer) sendLingering() {
 }
 
 // Flush sends all buffered records and waits until every earlier send has been acknowledged or has failed. It returns
-// an error if ctx ends first, or if there are unreported failures. A failure counts as reported once the program has
-// received it from Pending.Wait, ProducerOptions.Failed or an earlier Flush.
+// an error if ctx ends first or if any send failed. It leaves out failures that the application has already received
+// from Pending.Wait, ProducerOptions.Failed or an earlier Flush.
 func (p *Producer) Flush(ctx context.Context) error {
 	for _, part := range p.queues() {
 		part.mu.Lock()

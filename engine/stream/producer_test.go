@@ -144,7 +144,8 @@ func (unreachableTransport) Produce(context.Context, stream.Partition, stream.Ac
 	return stream.Appended{}, errors.New("no success in 10s")
 }
 
-// With no reachable broker, Close does not wait out the retry timeout once per queued batch.
+// When no broker is reachable and one batch runs out of retries, the batches queued behind it fail too. Close
+// therefore does not have to wait for each batch to time out in turn.
 func TestQueuedBatchesFailTogether(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := stream.New(unreachableTransport{})

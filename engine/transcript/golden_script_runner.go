@@ -34,9 +34,9 @@ func Test(t *testing.T, pattern string, runScript func(t *testing.T, text string
 	}
 }
 
-// Play runs a test script. It copies each command line to the builder and calls runCommand, which appends the
-// command's indented output. Indented lines in the script are the expected output and are skipped; lines that start
-// with "#" are comments.
+// Play runs a test script and returns it with the expected output replaced by the actual output. In the script,
+// indented lines are output, lines that start with "#" are comments, and the rest are commands. Play writes each
+// command to out and calls runCommand, which must append the command's output to out, indented.
 func Play(text string, out *strings.Builder, runCommand func(words []string)) string {
 	for line := range strings.Lines(text) {
 		line = strings.TrimRight(line, "\n")

@@ -18,7 +18,7 @@ func readView(f vfs.File, from, to int64) (got string, ok bool) {
 	return got, ok
 }
 
-// An mmap read through vfs.View sees the latest writes, including those that extend the file.
+// vfs.View reads a file through mmap. It must see the latest writes, including those that extend the file.
 func TestViewOfAGrowingFile(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("mmap is used only on Linux")
@@ -69,7 +69,7 @@ func TestViewOfATruncatedFile(t *testing.T) {
 		_, err := f.WriteAt([]byte("here"), 0)
 		require.NoError(t, err)
 		if !vfs.View(f, 0, 4, func([]byte) { panic("mine") }) {
-			panic("mine") // without mmap the callback never runs, so raise the expected panic here
+			panic("mine") // if mmap is unsupported, View skips the panicking callback; panic here to satisfy the assertion
 		}
 	}, "other panics propagate")
 }

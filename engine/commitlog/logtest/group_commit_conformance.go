@@ -13,12 +13,14 @@ import (
 // a correct implementation.
 const groupCommitAttempts = 8
 
-// TestGroupCommit checks a group commit implementation. newCommit receives a flush function and returns a commit
-// function for concurrent callers; it may be called more than once. commit must return only after a flush that started
-// after the call has finished, and flushes must not overlap.
+// TestGroupCommit checks an implementation of group commit, in which concurrent writers share one flush (fsync).
+// newCommit is given the flush function and returns the commit function that writers call. The test may call newCommit
+// more than once.
 //
-// With 64 callers, at least 8 commits must share a flush on average, and p99 latency must be no worse than with a
-// plain lock around flush. These two checks need to pass in only one of several runs.
+// Each call to commit must wait for a new flush to start and finish. Flushes must not overlap.
+//
+// With 64 writers, at least 8 commits must share a flush on average, and p99 latency must be no worse than with a
+// mutex around flush. These two performance checks need to pass in only one of several runs.
 func TestGroupCommit(newCommit func(flush func()) (commit func())) error {
 	baseline := sync.OnceValue(func() commitRun { return driveCommits(lockedFlush) })
 	var err error
@@ -33,7 +35,8 @@ func TestGroupCommit(newCommit func(flush func()) (commit func())) error {
 				return err
 			}
 		case run.p99 > baseline().p99:
-			err = fmt.Errorf("p99 commit latency is %v, against %v with a plain lock: some writers miss the next flush", run.p99, baseline().p99)
+			err = fmt.Errorf("p99 commit latency is %v, want at most the %v measured without group commit: each flush should serve all waiting writers",
+				run.p99, baseline().p99)
 		default:
 			return nil
 		}
@@ -41,7 +44,8 @@ func TestGroupCommit(newCommit func(flush func()) (commit func())) error {
 	return err
 }
 
-// lockedFlush is the baseline: one flush per commit.
+// lockedFlush returns a commit function that flushes once per call, under a mutex. It is the performance baseline for
+// group commit.
 func lockedFlush(flush func()) func() {
 	var mu sync.Mutex
 	return func() {
@@ -94,11 +98,11 @@ func driveCommits(group func(func()) func()) (r commitRun) {
 	slices.Sort(times)
 	switch {
 	case overlap.Load():
-		r.err = errors.New("two flushes ran at the same time")
+		r.err = errors.New("two flushes ran at the same time; group commit must run them one at a time")
 	case early.Load():
-		r.err = errors.New("commit returned before the end of a flush that started after the call, so the caller's write may be lost")
+		r.err = errors.New("commit returned before a new flush had started and finished, so the caller's write may be lost")
 	case flushes.Load() == 0:
-		r.err = errors.New("flush was never called")
+		r.err = errors.New("commit never called flush, so no write was made durable")
 	default:
 		r.perFlush = float64(len(times)) / float64(flushes.Load())
 		r.p99 = times[len(times)*99/100]

@@ -41,7 +41,7 @@ func TestVote(grant func(Ballot) bool) error {
 	return nil
 }
 
-// quorumModel simulates a Raft quorum, with slices as logs.
+// quorumModel is a simplified in-memory Raft cluster for testing a voting rule.
 type quorumModel struct {
 	rng       *rand.Rand
 	grant     func(Ballot) bool
@@ -114,7 +114,8 @@ func (p *quorumModel) campaign(c *voter, reachable func(*voter) bool) (won bool,
 	}
 	p.elected[c.term] = c.id
 	if n := len(p.committed); len(c.log) < n || !slices.Equal(c.log[:n], p.committed) {
-		return true, fmt.Errorf("member %d was elected in term %d without a committed entry: its log entries have terms %v, but the committed ones have %v:\n%s",
+		return true, fmt.Errorf("a Raft leader must have every committed entry, but member %d was elected in term %d without a committed entry "+
+			"(entry terms in its log: %v; in the committed log: %v); recent events:\n%s",
 			c.id, c.term, c.log, p.committed, p.recentTrace())
 	}
 	return true, nil
@@ -152,7 +153,8 @@ func (p *quorumModel) checkLiveness() error {
 	}
 	won, err := p.campaign(best, func(*voter) bool { return true })
 	if err == nil && !won {
-		err = fmt.Errorf("no member can be elected, although member %d is up to date and reaches all others:\n%s", best.id, p.recentTrace())
+		err = fmt.Errorf("no member can be elected: member %d lost the election despite an up-to-date log and a healthy network; recent events:\n%s",
+			best.id, p.recentTrace())
 	}
 	return err
 }

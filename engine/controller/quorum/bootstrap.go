@@ -13,10 +13,12 @@ import (
 	"logbook/engine/topic"
 )
 
-// Cluster bootstrap is led by the broker with the lowest id, which the code calls the founder. It waits until every
-// other broker has reported, in a Meet message, that it belongs to no cluster. It then generates the cluster id and
-// sends it to all brokers in a Form message, together with the initial voters: the brokers that have the controller
-// role. It resends that message until all have persisted it, and does not vote before then.
+// A new cluster is bootstrapped by the broker with the lowest id, called the founder:
+//
+//  1. Every other broker sends the founder a Meet message, which says that the sender belongs to no cluster yet.
+//  2. The founder generates the cluster id. The brokers with the controller role become the initial Raft voters.
+//  3. The founder sends the cluster id and the voters to all brokers in a Form message, and retries until all have
+//     persisted them. Only then does the founder take part in Raft elections.
 
 func (c *Controller) isFounder() bool { return c.cfg.Brokers[0] == c.cfg.ID }
 
@@ -33,7 +35,8 @@ func (c *Controller) advanceBootstrap() {
 	}
 }
 
-// sendMeet sends this broker's cluster id and Raft id to the given brokers.
+// sendMeet introduces this broker to the given brokers, with a Meet message that holds its cluster id, Raft id and
+// role.
 func (c *Controller) sendMeet(to ...replica.BrokerID) {
 	cluster := c.self.Cluster
 	if c.self.Forming {
@@ -86,7 +89,7 @@ func (c *Controller) createCluster() {
 	c.persistIdentity(c.announceCluster)
 }
 
-// persistIdentity stores the member's identity: its id, its cluster and the first voters.
+// persistIdentity writes this broker's Raft id, the cluster id and the initial voters to disk, and then calls done.
 func (c *Controller) persistIdentity(done func()) {
 	c.enqueueWrite(func() ([]record.Record, bool) { return []record.Record{encode(keyIdentity, c.self)}, false }, done)
 }
@@ -94,7 +97,7 @@ func (c *Controller) persistIdentity(done func()) {
 // announceCluster sends the cluster id and initial voters to the brokers that have not confirmed them, and ends the
 // bootstrap once all have.
 func (c *Controller) announceCluster() {
-	// Wait for the write in flight, because the cluster id must be durable before it is announced.
+	// The cluster id must be durable before it is announced, so do nothing while a disk write is in progress.
 	if c.storing {
 		return
 	}
@@ -123,13 +126,14 @@ func (c *Controller) joinCluster() {
 	}
 	c.resetElectionTimer()
 	if c.isFounder() {
-		// The other brokers have already joined the cluster, so start the first Raft election immediately.
+		// The broker that bootstraps the cluster joins it last. All voters are therefore ready, so start the first Raft
+		// election immediately.
 		c.electAt = c.now
 		c.tickRaft()
 	}
 }
 
-// handleMeet handles the message with which a broker introduces itself: its cluster id, Raft id and process role.
+// handleMeet handles a Meet message, in which another broker reports its cluster id, Raft id and process role.
 func (c *Controller) handleMeet(from replica.BrokerID, q controller.Meet) {
 	_, known := c.image.Broker(from)
 	switch {
@@ -187,8 +191,8 @@ func (c *Controller) admitMember(from replica.BrokerID, q controller.Meet) {
 	if c.active == nil || c.active.proposed.Usable(from) {
 		return
 	}
-	// A removed broker rejoins in two steps. This request restores it in the metadata, and its next request adds it to
-	// Raft.
+	// If the broker was removed from the cluster earlier, first clear its Removed flag in the metadata. The broker
+	// repeats its join request, so a later call adds it to the Raft configuration.
 	if r, removed := c.active.proposed.Removed(from); removed {
 		r.Removed = false
 		c.proposeChange(func(*metadata.Image) ([]metadata.Record, error) { return []metadata.Record{{Broker: &r}}, nil }, func(error) {})

@@ -6,8 +6,8 @@ import (
 	"maps"
 )
 
-// releasePart forgets which data files have entries in a journal file that is being reused or removed. The write-ahead
-// journal alternates between two files, numbered 0 and 1.
+// releasePart clears the in-memory bookkeeping for a journal file that is being reused or removed. The journal is a
+// write-ahead log that alternates between two files, called parts 0 and 1.
 func (j *Journal) releasePart(part int) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -22,8 +22,8 @@ func (j *Journal) releasePart(part int) {
 	maps.DeleteFunc(j.uncheckpointed, func(t *trackedFile, _ bool) bool { return !t.awaitsCheckpoint() })
 }
 
-// checkpointPart makes one of the write-ahead journal's two files (0 or 1) safe to reuse, by fsyncing the data files
-// whose writes it holds.
+// checkpointPart fsyncs every data file that has writes recorded in the given write-ahead journal file (part 0 or 1).
+// After that, the journal file is not needed for recovery and can be reused.
 func (j *Journal) checkpointPart(part int) error {
 	j.mu.Lock()
 	var all []*trackedFile
@@ -38,7 +38,8 @@ func (j *Journal) checkpointPart(part int) error {
 	return j.syncFiles(all)
 }
 
-// maxSyncBatch limits how many files a checkpoint or replay opens at a time.
+// maxSyncBatch is the maximum number of files to fsync in one batch. It bounds the file descriptors used to checkpoint
+// or replay the write-ahead journal.
 const maxSyncBatch = 256
 
 // syncFiles fsyncs files in batches of maxSyncBatch.
@@ -71,7 +72,7 @@ func (j *Journal) syncBatch(batch []*trackedFile) error {
 		if f == nil {
 			var err error
 			if f, err = j.FS.Open(t.path()); errors.Is(err, fs.ErrNotExist) {
-				continue // the file was removed concurrently, which canceled its journal entries
+				continue // the file was deleted in the meantime, so there is nothing to fsync
 			} else if err != nil {
 				return err
 			}
@@ -79,7 +80,9 @@ func (j *Journal) syncBatch(batch []*trackedFile) error {
 		}
 		files, tracked, writes = append(files, f), append(tracked, t), append(writes, n)
 	}
-	_ = j.checkpointFlusher.Flush(files) // flush all files at once for speed; the per-file fsyncs that follow report any errors
+	// Flush all files together, which makes the individual fsyncs below fast. Ignore an error, because those fsyncs
+	// report it.
+	_ = j.checkpointFlusher.Flush(files)
 	for i, f := range files {
 		err := f.Sync()
 		if errors.Is(err, fs.ErrClosed) { // another goroutine closed this handle in the meantime
@@ -126,7 +129,7 @@ func (t *trackedFile) markFailed(err error) {
 	t.syncErr = err
 }
 
-// status returns the modification count and any earlier fsync error.
+// status returns how many times the file has been modified, and the error of an earlier failed fsync, if any.
 func (t *trackedFile) status() (writes int, failed error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

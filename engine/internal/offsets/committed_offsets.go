@@ -21,7 +21,7 @@ func (p Key) String() string {
 	return fmt.Sprintf("%s in %s/%d", p.Consumer, p.Topic, p.Partition)
 }
 
-// Validate checks the names and the partition's number.
+// Validate checks that the consumer name, topic name and partition number are valid.
 //
 // Errors: *topic.NameError, *topic.PartitionError.
 func (p Key) Validate() error {

@@ -16,15 +16,17 @@ type Server struct {
 }
 
 type request struct {
-	Op      string  `json:"op"`      // the operation: "open", "advance", "act" or "export"
-	Text    string  `json:"text"`    // the operation's argument: a link to open, an action to apply, or "hold", "release" or "drop"
+	Op string `json:"op"` // the operation: "open", "advance", "act" or "export"
+	// Text is the operation's argument. For "open", it is the link to a scenario or shared run. For "act", it is the
+	// user's action, such as "drop" to drop a simulated network message.
+	Text    string  `json:"text"`
 	At      float64 `json:"at"`      // the user's position on the timeline, in virtual milliseconds
 	Message int     `json:"message"` // the ID of the in-flight message to hold, release or drop
 }
 
 type response struct {
 	Error    string              `json:"error,omitempty"`
-	Reset    bool                `json:"reset"` // tells the page to discard the history that it has received so far
+	Reset    bool                `json:"reset"` // true if the simulation was replaced, so the web page must discard the events it has received
 	Added    animation.Recording `json:"added"`
 	Scenario string              `json:"scenario"`
 	Safe     bool                `json:"safe"`
@@ -91,8 +93,8 @@ func (v *Server) dispatch(text string, out *response) (err error) {
 // simulation up to that time and discards the later history. An invalid action changes nothing.
 func (v *Server) act(q request) (err error) {
 	s := v.session
-	// Rebuild the simulation up to the selected time if the user has rewound, a broker has panicked, or a scripted
-	// scenario was playing.
+	// The current simulation cannot continue if the user has rewound the timeline, a broker has panicked, or a scripted
+	// demo was playing. In those cases, replay a new simulation up to the selected time.
 	if q.At < s.Recording.End || v.crashed || s.guide != nil {
 		if s, err = s.branch(q.At); err != nil {
 			return err

@@ -36,7 +36,8 @@ func ParsePlace(s string, now time.Time) (Place, error) {
 	}
 	if at, ok := Time(typed, now); ok {
 		if ms := at.UnixMilli(); strings.HasPrefix(typed, "s@") && InSeconds(ms) {
-			return Place{}, fmt.Errorf("%q is in 1970: s@ takes milliseconds; write s@%d000, or %s if you meant 1970", s, ms, at.UTC().Format(time.RFC3339))
+			return Place{}, fmt.Errorf("timestamp %q seems to be in seconds, but must be in milliseconds; write s@%d000, or %s if you really mean that date",
+				s, ms, at.UTC().Format(time.RFC3339))
 		}
 		return Place{Word: "time", At: at}, nil
 	}

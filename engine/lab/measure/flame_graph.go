@@ -111,7 +111,8 @@ func (f Flame) Text() string {
 }
 
 func (f *frame) sum(times map[string]int64, above map[string]bool) {
-	// Skip a function that is among its own callers, so that recursion does not count its time twice.
+	// Count only the outermost call of a recursive function, whose time includes the inner calls. Skip the root frame,
+	// "all".
 	if !above[f.name] && f.name != "all" {
 		times[f.name] += f.time
 		above[f.name] = true

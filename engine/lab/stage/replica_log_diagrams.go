@@ -64,13 +64,14 @@ func (s *Stage) describeRole(b *broker, p Partition) string {
 	return string(own.Role)
 }
 
-// Watch discards the messages recorded so far, so that later sequence diagrams start from this moment.
+// Watch starts a new recording of the messages between brokers. Later sequence diagrams show only the messages from
+// this call on.
 func (s *Stage) Watch() {
 	s.records.Clear()
 	s.raft.clear()
 }
 
-// ShowRecords draws the replication messages as a sequence diagram.
+// ShowRecords draws a sequence diagram of the messages that leaders and followers exchanged to replicate records.
 func (s *Stage) ShowRecords() { s.records.Show() }
 
 // ShowTalk draws the controller quorum's Raft messages as a sequence diagram.
