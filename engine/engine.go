@@ -62,7 +62,7 @@ func Open(dir string, opt Options) (*Engine, error) {
 	log := opt.Log
 	log.FS, log.Now, log.Logger, log.Committer = opt.FS, opt.Now, opt.Logger, commitlog.NewCommitter()
 	if err := log.Check(); err != nil {
-		return nil, fmt.Errorf("engine: %w", err)
+		return nil, fmt.Errorf("engine: invalid Options.Log: %w", err)
 	}
 	config := service.Config{
 		ID: 1, Data: dir, Controller: "manual", Acks: replica.OnLeader, GroupPartitions: 1, Log: log, Wake: clock.Wake,

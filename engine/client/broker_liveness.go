@@ -91,9 +91,8 @@ func queryOtherBrokers[R any](ctx context.Context, c *Client, excluded, kind str
 	return reply, false
 }
 
-// enoughBrokersRunning reports whether every partition of a new topic would have a replica on a running broker. That
-// is guaranteed when the replication factor exceeds the number of unreachable brokers. A factor of 0 means the
-// default.
+// enoughBrokersRunning reports whether fewer brokers are unreachable than the replication factor. If so, every
+// partition of a new topic gets at least one live replica. Pass 0 for the default replication factor.
 func (c *Client) enoughBrokersRunning(ctx context.Context, replication int) bool {
 	m, err := c.Metadata(ctx)
 	if err != nil {

@@ -18,8 +18,9 @@ import (
 	"logbook/engine/wire"
 )
 
-// fakeCluster is a set of in-memory brokers, with a handler for each address. Three response types are special: ""
-// hangs the connection, "later" skips this response, and "break" disconnects.
+// fakeCluster is a set of in-memory brokers, with a request handler for each address. To simulate a failure, a handler
+// returns a special response type: "" to stop responding on the connection, "later" to ignore one request, or "break"
+// to disconnect.
 type fakeCluster struct {
 	mu     sync.Mutex
 	answer map[string]func(connection int, e wire.Envelope) (string, any)

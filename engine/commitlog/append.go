@@ -14,7 +14,7 @@ import (
 type Appended struct {
 	BaseOffset int64     // offset of the first record
 	LastOffset int64     // offset of the last record
-	Timestamp  time.Time // stored timestamp of the first record; format 2 keeps milliseconds
+	Timestamp  time.Time // timestamp of the first record as stored; Kafka's v2 record format has millisecond precision
 }
 
 // frameRef describes an encoded frame that is waiting to be written.
@@ -39,7 +39,7 @@ type commitGroup struct {
 	err     error
 	// borrowed means that the caller owns the buffers, so they must not be recycled.
 	borrowed bool
-	gaps     bool // the frames have offset gaps (format 1 only)
+	gaps     bool // compaction on the leader left offset gaps between these records (legacy record format only)
 }
 
 // writeBuffer holds consecutive frames for one write call.
@@ -71,13 +71,14 @@ func (group *commitGroup) addBatch(b *Batch) {
 }
 
 // Append stores records and returns once they are durable, as defined by Options.Sync. The log assigns the offsets and
-// ignores the Offset fields. Records without a timestamp get the current time. In format 2 the records form one atomic
-// batch; in formats 0 and 1 a crash may leave a prefix of them.
+// ignores the Offset fields. Records without a timestamp get the current time. In the default format, Kafka's v2
+// record batch, the append is atomic. In the legacy formats, a crash may leave only a prefix of the records.
 //
 // Append takes no context, because a write in flight cannot be canceled and the caller would not learn its outcome.
 //
 // Errors: *TooLargeError, *record.FrameError (the format cannot store a record), ErrEmptyAppend, ErrClosed,
-// *PoisonedError. Only after a *PoisonedError may the records have been stored.
+// *PoisonedError (an I/O failure). After an I/O failure the records may have been stored; after any other error they
+// were not.
 func (l *Log) Append(records ...record.Record) (Appended, error) {
 	b := batches.Get().(*Batch)
 	defer batches.Put(b)
@@ -87,8 +88,8 @@ func (l *Log) Append(records ...record.Record) (Appended, error) {
 	return l.append(b)
 }
 
-// AppendBatch appends a copy of already encoded frames, changing only their offsets and leader epoch. It validates
-// every record first.
+// AppendBatch validates already encoded record batches and appends a copy of them, changing only their offsets and
+// leader epoch.
 func (l *Log) AppendBatch(frames []byte) (Appended, error) {
 	b := batches.Get().(*Batch)
 	defer batches.Put(b)
@@ -112,13 +113,13 @@ func (l *Log) append(b *Batch) (Appended, error) {
 type Pending struct {
 	log       *Log
 	group     *commitGroup
-	before    int64 // number of records that precede this append in its group commit
+	before    int64 // number of records queued ahead of this append in the same group commit
 	records   int64
 	timestamp time.Time
 }
 
-// maxOffset is the largest log end offset. The index stores offsets in 62 bits, which appends alone will never
-// exhaust.
+// maxOffset is the largest allowed log end offset, because the index stores offsets in 62 bits. In practice, appends
+// alone never reach it.
 const maxOffset = 1<<62 - 1
 
 // Begin queues a batch for group commit without blocking, and takes ownership of it. Batches get their offsets in the
@@ -127,7 +128,7 @@ const maxOffset = 1<<62 - 1
 // Errors: ErrClosed, *PoisonedError, or an error if the batch's format differs from the log's.
 func (l *Log) Begin(b *Batch) (Pending, error) {
 	if b.format != l.format {
-		return Pending{}, fmt.Errorf("commitlog: cannot append a format %d batch to the log in %s, which uses format %d",
+		return Pending{}, fmt.Errorf("commitlog: cannot append a batch in record format v%d: the log in %s accepts only record format v%d",
 			b.format.Version(), l.dir, l.format.Version())
 	}
 	l.mu.Lock()
@@ -196,9 +197,9 @@ func (l *Log) commitQueued() {
 	l.endRound(l.beginRound(true), false)
 }
 
-// beginRound starts a group commit for this log by dequeuing the waiting appends and writing them. l.writeMu must be
-// held; endRound releases it. If ownFsync is true, the segment will be fsynced individually, not by a flush that
-// covers several logs.
+// beginRound starts a group commit: it dequeues the log's waiting appends and writes them. The caller must hold
+// l.writeMu, which endRound releases. ownFsync is true if this log will be fsynced on its own, and false if several
+// logs will be flushed together.
 func (l *Log) beginRound(ownFsync bool) *commitGroup {
 	l.mu.Lock()
 	group := l.queue
@@ -217,7 +218,7 @@ func (l *Log) beginRound(ownFsync bool) *commitGroup {
 }
 
 // endRound finishes a group commit: it makes the appends durable, publishes them to readers, wakes their callers and
-// releases l.writeMu. If flushed is true, a flush that covers several logs has already made the segment durable.
+// releases l.writeMu. flushed is true if the caller has already flushed this log to disk, together with other logs.
 func (l *Log) endRound(group *commitGroup, flushed bool) {
 	defer l.writeMu.Unlock()
 	if len(group.frames) == 0 { // the previous group commit already took all queued appends
@@ -373,8 +374,8 @@ func (l *Log) poisonAndWrap(err error) error {
 	return &PoisonedError{Dir: l.dir, Cause: err}
 }
 
-// recordDiskFull sets l.diskFull if err is the log's first write failure and means that the disk is full. The flag
-// lets retention keep deleting segments to free space. It must be called before l.poison.
+// recordDiskFull records whether the log's first write failure was caused by a full disk. If so, retention may still
+// delete segments to free space. Call recordDiskFull before marking the log as failed.
 func (l *Log) recordDiskFull(err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

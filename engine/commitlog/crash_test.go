@@ -26,8 +26,8 @@ import (
 // enumerateAll makes this package's crash and corruption tests try every case instead of a sample.
 var enumerateAll = os.Getenv("LOGBOOK_CRASH") == "all"
 
-// everyNth returns the step between the cases that a sampling test tries: n, or 1 if enumerateAll is set. n should be
-// coprime to the sizes of the on-disk fields, so that every kind of field is hit.
+// everyNth returns a loop step: n to test a sample of cases, or 1 to test them all (LOGBOOK_CRASH=all). When stepping
+// through a file, choose n coprime to the field sizes, so that the sample hits every kind of field.
 func everyNth(n int) int {
 	if enumerateAll {
 		return 1
@@ -41,19 +41,19 @@ type model struct {
 	start      int64
 	end        int64 // acknowledged log end offset
 	appending  int64 // number of records in flight, which may or may not survive
-	startTo    int64 // highest start offset that a retention in progress may set
+	startTo    int64 // while retention runs, the log start offset may advance up to this offset
 	resetTo    int64 // offset passed to a Log.Reset call in progress, or -1
 	truncateTo int64 // offset to which the log is being truncated, or -1
 	removable  map[int64]bool
 	sideFile   string // expected content of an extra file that the test replaces atomically
-	sideFileTo string // new content of the extra file while it is being replaced
+	sideFileTo string // content being written to the side file; a crash may leave this or the old content
 }
 
 func newModel() *model {
 	return &model{values: map[int64]record.Record{}, truncateTo: -1, resetTo: -1, removable: map[int64]bool{}}
 }
 
-const sideFileName = "log/../note" // a metadata file outside the log, to exercise atomic replacement
+const sideFileName = "log/../note" // a file outside the log directory, used to test that atomic file replacement survives crashes
 
 // check recovers the log on disk and compares it with the model. It then verifies that a new append survives a second
 // crash.
@@ -272,7 +272,7 @@ func (r *scriptRun) truncate(back int64) func() error {
 	return func() error {
 		r.m.truncateTo = r.m.end - back
 		if r.log.Format() == record.V2 && back == 1 {
-			r.m.truncateTo = r.m.end - 3 // truncating inside the last batch removes all three of its records
+			r.m.truncateTo = r.m.end - 3 // truncation removes whole batches, and the last batch has three records
 		}
 		to, err := r.log.Truncate(r.m.end - back)
 		if err != nil {

@@ -78,8 +78,8 @@ func Remove(image *metadata.Image, id replica.BrokerID) ([]metadata.Record, erro
 	return []metadata.Record{{Broker: &r}}, nil
 }
 
-// ChangeMember implements Machine. This controller supports one change: removing a broker that has registered but is
-// missing from LOGBOOK_PEERS.
+// ChangeMember removes a registered broker that is not in the configured peer list (LOGBOOK_PEERS). This controller
+// rejects all other membership changes.
 func (m *Manual) ChangeMember(now time.Time, id uint64, change MemberChange) []Effect {
 	m.beginInput(now)
 	done := func(err error) { m.emit(Done{ID: id, Err: err}) }
@@ -109,8 +109,7 @@ func (m *Manual) removeBroker(b replica.BrokerID, done func(error)) {
 	}})
 }
 
-// ChangeMember implements Machine. This controller's broker list is fixed, so the command always fails with
-// ErrNoMembers.
+// ChangeMember rejects every membership change, because this controller has a fixed list of brokers.
 func (c *FirstAlive) ChangeMember(now time.Time, id uint64, _ MemberChange) []Effect {
 	c.beginInput(now)
 	c.emit(Done{ID: id, Err: ErrNoMembers})

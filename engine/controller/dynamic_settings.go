@@ -54,8 +54,7 @@ func withMetrics(all map[string]topic.Settings, name string, settings topic.Sett
 	return all
 }
 
-// Records returns the metadata record for the change, or none if no setting would change. It can be passed to
-// Machine.Change.
+// Records returns the metadata records to commit for the change: one record, or none if no setting would change.
 func (c BrokerSettingsChange) Records(image *metadata.Image) ([]metadata.Record, error) {
 	if c.OnlyNew && !IsNew(image) {
 		return nil, nil
@@ -87,8 +86,7 @@ func (c GroupSettingsChange) Record(image *metadata.Image) (*metadata.GroupSetti
 	return r, r.Check()
 }
 
-// Records returns the metadata record for the change, or none if no setting would change. It can be passed to
-// Machine.Change.
+// Records returns the metadata records to commit for the change: one record, or none if no setting would change.
 func (c GroupSettingsChange) Records(image *metadata.Image) ([]metadata.Record, error) {
 	r, err := c.Record(image)
 	if err != nil || maps.Equal(r.Settings, image.GroupSettings(c.Group)) {

@@ -6,11 +6,12 @@ import (
 	"logbook/engine/replica"
 )
 
-// Choice is a leader election policy for a partition whose leader has failed. reports has an entry for every other
-// replica, in ascending id order. It returns replica.None if no replica can lead.
+// Choice is a policy that picks a new leader for a partition whose leader has failed. reports describes the remaining
+// replicas, in broker ID order. The result is replica.None if no replica can lead.
 //
-// Any reachable ISR member is a safe choice, but followers with a longer log must then truncate it. With manual
-// recovery (replica.Config.Explicit), they stop replicating until an administrator runs Recover.
+// Any reachable ISR member is a safe choice, but followers that are ahead of the new leader must truncate their logs.
+// If automatic truncation is disabled (replica.Config.Explicit), those followers stop replicating until an admin
+// recovers them.
 type Choice func(a replica.Assignment, reports []Report) replica.BrokerID
 
 // Longest picks the reachable in-sync replica with the longest log, breaking ties by lowest id.

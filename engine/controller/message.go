@@ -7,25 +7,31 @@ import (
 	"logbook/engine/topic"
 )
 
-// Message is a request or response between controllers. The two requests that inspect a replica's log, AskReport and
-// AskDigests, are answered by the receiving broker itself.
+// Message is a request or response of the controller protocol. A broker passes these messages to its local controller,
+// except for queries about a replica's log, which it answers directly.
 type Message interface{ message() }
 
 type (
 	// Heartbeat is a peer-to-peer liveness probe. HeartbeatAck echoes its Seq.
 	Heartbeat struct {
-		Seq     uint64 `json:"seq"`
-		Version int64  `json:"version,omitempty"` // latest metadata offset, if the sender hosts the manual-failover controller
-		State   *State `json:"state,omitempty"`   // gossip-based controller only: the sender's topics and leaderships, resent until acknowledged
+		Seq uint64 `json:"seq"`
+		// Version is the current metadata version, which lets the receiver detect that its own metadata is stale. Only the
+		// broker that owns the metadata log sets it.
+		Version int64 `json:"version,omitempty"`
+		// State lists the sender's topics and the partitions it leads. It is set only in clusters that spread metadata by
+		// gossip, and is resent until acknowledged.
+		State *State `json:"state,omitempty"`
 	}
 	// HeartbeatAck answers a heartbeat.
 	HeartbeatAck struct {
-		Seq        uint64 `json:"seq"`
-		Version    int64  `json:"version,omitempty"`
-		Generation uint64 `json:"generation,omitempty"` // version of the latest gossip received; used only by the gossip-based controller
+		Seq     uint64 `json:"seq"`
+		Version int64  `json:"version,omitempty"`
+		// Generation acknowledges gossiped metadata: it is the latest State.Generation received from the heartbeat's sender.
+		Generation uint64 `json:"generation,omitempty"`
 	}
 
-	// FetchDecisions asks the broker that owns the metadata log for the records after a given offset.
+	// FetchDecisions asks the controller for its decisions, that is, the metadata records added since a given metadata
+	// version.
 	FetchDecisions struct {
 		ID       uint64 `json:"id"`
 		Since    int64  `json:"since"`
@@ -50,7 +56,8 @@ type (
 		ID  uint64 `json:"id"`
 		Err string `json:"error,omitempty"`
 	}
-	// CreateReplicas asks a broker to create its replicas of new partitions, before these are committed to the metadata log.
+	// CreateReplicas asks a broker to create the logs for new partitions. It is sent before the partitions are committed
+	// to the metadata log.
 	CreateReplicas struct {
 		ID         uint64 `json:"id"`
 		Topic      string `json:"topic"`
@@ -76,12 +83,12 @@ type (
 		Voters   []uint64 `json:"voters"`
 		Learners []uint64 `json:"learners,omitempty"`
 	}
-	// Recall asks a peer which Raft term and index the sender had acknowledged before it restarted. The sender uses the
-	// answer to detect that its disk was restored from an old backup.
+	// Recall is sent by a restarted broker to detect whether its disk was restored from an old backup. It asks a peer for
+	// the highest Raft term and index that the broker acknowledged before the restart.
 	Recall struct {
 		Cluster topic.ID `json:"cluster"`
 		Member  uint64   `json:"member"` // the sender's Raft id
-		Life    uint64   `json:"life"`   // the sender's current broker epoch; the response covers only earlier epochs
+		Life    uint64   `json:"life"`   // the sender's broker epoch since its restart; the peer reports only what it saw before that restart
 	}
 	// Recalled is the response to Recall. It holds the highest Raft term and index that the requesting broker had
 	// reported before its restart. Both are zero if the responder does not know.
@@ -97,13 +104,13 @@ type (
 		Life    uint64   `json:"life"` // the sender's broker epoch
 		Data    []byte   `json:"data"` // an encoded raftpb.Message
 	}
-	// BrokerHeartbeat renews a broker's session with the active controller. Life is the broker epoch.
+	// BrokerHeartbeat renews a broker's session with the active controller. The Life field holds the broker epoch.
 	BrokerHeartbeat struct {
 		Cluster  topic.ID    `json:"cluster"`
 		Seq      uint64      `json:"seq"`
 		Life     uint64      `json:"life"`
 		Applied  uint64      `json:"applied"`            // index of the last metadata entry that the broker applied
-		Fenced   bool        `json:"fenced,omitempty"`   // the broker has seen its own registration in the metadata log, and is still fenced
+		Fenced   bool        `json:"fenced,omitempty"`   // the broker's own copy of the metadata shows it as registered but fenced
 		Leaving  bool        `json:"leaving,omitempty"`  // the broker requests a controlled shutdown
 		Unusable []Partition `json:"unusable,omitempty"` // replicas that must not lead or be in the ISR
 		// Role and Rack are the broker's process role and rack, which the controller stores when it registers the broker.
@@ -129,14 +136,15 @@ type (
 		LastEpoch      int32  `json:"last_epoch"`
 		Err            string `json:"error,omitempty"`
 	}
-	// AskDigests requests batch digests from a broker's replica.
+	// AskDigests requests a hash of each batch in a range of a replica's log, so that replicas can be compared without
+	// transferring records.
 	AskDigests struct {
 		ID        uint64    `json:"id"`
 		Partition Partition `json:"of"`
 		From      int64     `json:"from"`
 		Max       int       `json:"max"`
 	}
-	// DigestsReply is the response to AskDigests.
+	// DigestsReply carries the requested hashes of a replica's record batches.
 	DigestsReply struct {
 		ID      uint64                  `json:"id"`
 		Digests []commitlog.FrameDigest `json:"digests,omitempty"`
@@ -164,9 +172,9 @@ func (ReportReply) message()        {}
 func (AskDigests) message()         {}
 func (DigestsReply) message()       {}
 
-// State is what a broker tells its peers in heartbeats under the gossip-based controller (FirstAlive).
+// State is the metadata that a broker gossips to its peers in heartbeats, in a cluster that has no central controller.
 type State struct {
-	Generation uint64                 `json:"generation"` // increases with every change
+	Generation uint64                 `json:"generation"` // version of this State; increases whenever its contents change
 	Claims     []LeadershipClaim      `json:"claims,omitempty"`
 	Standings  []Standing             `json:"standings,omitempty"`
 	Topics     []metadata.TopicRecord `json:"topics,omitempty"`
@@ -184,7 +192,7 @@ type LeadershipClaim struct {
 type Standing struct {
 	Partition    Partition `json:"of"`
 	LastEpoch    int32     `json:"last_epoch"`         // leader epoch of the last record, or -1 if the log is empty
-	LogEndOffset int64     `json:"log_end"`            // kept up to date only while the partition has no leader
+	LogEndOffset int64     `json:"log_end"`            // needed only for elections, so it may be stale while the partition has a leader
 	Unusable     bool      `json:"unusable,omitempty"` // the replica can neither lead nor follow
-	Passing      bool      `json:"passing,omitempty"`  // the replica is unusable only because of a transient disk error; its records are intact
+	Passing      bool      `json:"passing,omitempty"`  // the failure is temporary: a transient disk error that left the records intact
 }

@@ -32,15 +32,16 @@ func CheckTopic(image *metadata.Image, spec TopicSpec) error {
 	return topic.CheckCount(spec.Name, spec.Partitions)
 }
 
-// CreateTopic implements Machine. It creates the replicas first; they are unused until the topic is committed.
+// CreateTopic starts creating a topic. The brokers first create its partition logs, which stay unused until the topic
+// is committed to the metadata log.
 func (m *Manual) CreateTopic(now time.Time, id uint64, spec TopicSpec) []Effect {
 	m.beginInput(now)
 	m.afterChanges(func() { m.createTopic(id, spec, CreateTries) })
 	return m.takeEffects()
 }
 
-// afterChanges calls fn once all queued metadata changes have been applied. A command issued at startup thus waits for
-// the broker's registration.
+// afterChanges calls fn once all queued metadata changes have been applied. At startup the queue holds this broker's
+// registration, which admin commands must wait for.
 func (m *Manual) afterChanges(fn func()) {
 	m.enqueueChange(&change{
 		build: func(*metadata.Image) ([]metadata.Record, error) { return nil, nil },
@@ -82,7 +83,8 @@ func (m *Manual) createTopic(id uint64, spec TopicSpec, tries int) {
 		}
 		m.enqueueChange(&change{done: done, build: func(image *metadata.Image) ([]metadata.Record, error) {
 			records, err := TopicRecords(image, spec, placed)
-			// If another request deleted a topic of this name in the meantime, it also deleted the logs that were just created.
+			// Start over if a topic of this name was created and deleted concurrently, because that deletion also removed our
+			// new partition logs.
 			if err == nil && Incarnation(image, spec.Name) != incarnation {
 				return nil, &BusyError{Topic: spec.Name}
 			}
@@ -141,8 +143,8 @@ func NextVersion(image *metadata.Image, name string) int64 {
 	return 1
 }
 
-// Incarnation returns the id of the latest topic with the given name, even if that topic was deleted. Callers compare
-// two results to detect that another request created the topic in between.
+// Incarnation returns the topic ID most recently used for the given name, even if that topic was deleted. If the ID
+// changes between two calls, a topic of that name was created in the meantime.
 func Incarnation(image *metadata.Image, name string) topic.ID {
 	if t := image.Topic(name); t != nil {
 		return t.ID
@@ -208,8 +210,8 @@ func (c TopicChange) Record(image *metadata.Image) (*metadata.TopicRecord, error
 	return r, r.Settings.Check()
 }
 
-// Removed returns the effects that delete a broker's replicas of oldTopic when newRecord deletes or recreates that
-// topic. For any other topic change, it returns nil.
+// Removed returns an instruction for the given broker to delete its replicas of oldTopic. It returns nil unless
+// newRecord deletes that topic or replaces it with a new topic of the same name.
 func Removed(oldTopic *metadata.Topic, newRecord *metadata.TopicRecord, id replica.BrokerID) []Effect {
 	if oldTopic == nil || !newRecord.Deleted && newRecord.ID == oldTopic.ID {
 		return nil
@@ -223,7 +225,7 @@ func Removed(oldTopic *metadata.Topic, newRecord *metadata.TopicRecord, id repli
 	return []Effect{RemoveReplicas{Topic: oldTopic.Name, Partitions: parts}}
 }
 
-// ChangeTopic implements Machine.
+// ChangeTopic starts altering or deleting a topic. The result is reported asynchronously, under the given request id.
 func (m *Manual) ChangeTopic(now time.Time, id uint64, c TopicChange) []Effect {
 	m.beginInput(now)
 	m.afterChanges(func() { m.changeTopic(id, c) })
@@ -299,7 +301,8 @@ func (m *Manual) createLocalReplicas(name string, parts []int, version int64, do
 	m.emit(MakeReplicas{m.calls.last, name, parts, version})
 }
 
-// ReplicasMade implements Machine.
+// ReplicasMade tells the controller that this broker has finished creating the partition logs for the given request
+// id.
 func (m *Manual) ReplicasMade(now time.Time, id uint64, err error) []Effect {
 	m.beginInput(now)
 	if done := m.onCreated[id]; done != nil {

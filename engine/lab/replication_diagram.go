@@ -124,7 +124,8 @@ func ShowReplicas(c *cluster.Cluster, p cluster.Partition) {
 	ShowReplicaRows(p, rows, hw)
 }
 
-// ShowReplicaRows is like ShowReplicas, but the caller supplies the rows.
+// ShowReplicaRows draws the given replicas of a partition: a row per replica, a box per record, and a line at the high
+// watermark.
 func ShowReplicaRows(p cluster.Partition, rows []ReplicaRow, highWatermark int64) {
 	show(protocol.MIMEImageSVG, replicasSVG(p, rows, highWatermark), replicasText(rows, highWatermark))
 }
@@ -134,7 +135,7 @@ type ReplicaRow struct {
 	cluster.ReplicaStatus
 	Values []string
 	Epochs []int32
-	Label  string // if set, shown instead of the role that ReplicaStatus implies
+	Label  string // if set, replaces the row's default caption, such as "leader" or "follower"
 }
 
 func replicaRows(c *cluster.Cluster, p cluster.Partition) (rows []ReplicaRow, hw int64) {

@@ -8,18 +8,22 @@ import (
 	"logbook/engine/topic"
 )
 
-// flush.messages and flush.ms weaken durability, because they let a write be acknowledged before fsync. Logbook 1.0
-// stored them without effect, and neither an upgrade nor a copy from another cluster may silently activate them. They
-// therefore take effect only when a user sets or changes them, which TopicRecord.Acting records. An older broker drops
-// that field, which deactivates them again.
+// By default, Logbook fsyncs a write before acknowledging it. flush.messages and flush.ms defer the fsync, so they
+// weaken durability and take effect only when a user sets or changes them. Values inherited from Logbook 1.0 (which
+// ignored them) or copied from another cluster are stored but inactive.
+//
+// TopicRecord.Acting lists the active settings. If an older broker rewrites the record, the list is lost and the topic
+// returns to the safe default.
 
-// optInSettings lists the settings that weaken durability, and therefore take effect only when a user sets them.
-// Values copied from another cluster or stored by Logbook 1.0 are ignored.
+// optInSettings lists the settings that let a write be acknowledged before fsync. Because that risks data loss, they
+// take effect only when a user sets them explicitly, not when they are inherited through an upgrade or a migration.
 var optInSettings = []string{"flush.messages", "flush.ms"}
 
-// Acting returns which of flush.messages and flush.ms are in effect after a topic's settings change. activeBefore
-// lists those that were in effect before. These settings weaken durability, so an inactive one takes effect only when
-// its value changes. Mirroring tools routinely rewrite unchanged values.
+// Acting returns the flush settings (flush.messages, flush.ms) that are active after a topic config update. A setting
+// is active if the update adds it or changes its value, or if it is still set and listed in activeBefore.
+//
+// Rewriting the same value does not activate a setting. Mirroring tools do that routinely, and must not turn off
+// Logbook's default of fsyncing every write.
 func Acting(before, after topic.Settings, activeBefore []string) (out []string) {
 	for _, name := range optInSettings {
 		old, was := before[name]

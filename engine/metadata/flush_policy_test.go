@@ -14,8 +14,9 @@ import (
 	"logbook/engine/topic"
 )
 
-// flush.messages and flush.ms defer fsync only if a user sets or changes them. A value that Logbook 1.0 stored, or
-// that was copied from another cluster, has no effect even if it is written again.
+// flush.messages and flush.ms relax the default of fsyncing every write, so they apply only once a user sets or
+// changes them. A value inherited through an upgrade or a migration stays inactive, even if the same value is written
+// again.
 func TestFlushSettingsAreOptIn(t *testing.T) {
 	none := commitlog.Unsynced{}
 	for name, c := range map[string]struct {
@@ -70,7 +71,8 @@ func TestFlushSettingsAreOptIn(t *testing.T) {
 			if c.want == none {
 				return
 			}
-			// Simulate an older broker rewriting the topic record: it drops the list of active flush settings.
+			// An older broker does not know the Acting field (the active flush settings) and drops it when rewriting the
+			// record. The topic must then fall back to fsyncing every write.
 			r.Acting = nil
 			assert.Equal(t, none,
 				mustApply(t, append([]metadata.Record{{Broker: &metadata.BrokerRecord{ID: 1}}, {Topic: &r}}, image.Records()[2:]...)).Topic("t").Unsynced())

@@ -6,27 +6,30 @@ import (
 	"slices"
 )
 
-// A deleted topic leaves a tombstone, so that a later topic of its name gets a higher version and leader epoch.
-// To bound their number, the older tombstones are replaced by a summary that has the highest version and epoch
-// among them. The summary is itself a tombstone, which earlier versions of Logbook store like any other.
+// A deleted topic leaves a tombstone with its last metadata version and leader epoch. If the topic is recreated, both
+// numbers continue from there.
+//
+// To limit the number of tombstones, the oldest are merged into one summary tombstone that keeps their highest version
+// and epoch. The summary uses the ordinary tombstone format, for compatibility with older brokers.
 
 const (
-	// summaryName is the topic name of the single tombstone that replaces all pruned topic tombstones. It is reserved, so
-	// no real topic has it.
+	// summaryName is a reserved topic name. The oldest tombstones of deleted topics are merged into one summary record,
+	// which is stored under this name.
 	summaryName   = LogName
 	maxTombstones = 512
 )
 
-// Predecessor returns the tombstone of the deleted topic with the given name. A new topic of that name must exceed its
-// version and leader epoch. If the name has no tombstone, Predecessor returns the summary of all pruned tombstones,
-// which may be nil.
+// Predecessor returns the tombstone left by a deleted topic, so that a new topic of the same name can start at a
+// higher version and leader epoch.
+//
+// Old tombstones are merged into one record to save space. If the name has no tombstone of its own, Predecessor
+// returns that merged record, or nil if there is none.
 func (i *Image) Predecessor(name string) *TopicRecord {
 	return cmp.Or(i.deleted[name], i.deleted[summaryName])
 }
 
-// RecordsFor returns the metadata records that store a change to a topic. For a deletion, it gives the tombstone a
-// higher version than all existing tombstones, so that they can be ordered by age, and prunes the oldest if there are
-// too many.
+// RecordsFor returns the metadata records to commit for a topic change. Deleting a topic writes a tombstone.
+// Tombstones get increasing versions, so that the oldest can be found and pruned when there are too many.
 func (i *Image) RecordsFor(change *TopicRecord) []Record {
 	if !change.Deleted {
 		return []Record{{Topic: change}}
@@ -54,7 +57,8 @@ func (i *Image) RecordsFor(change *TopicRecord) []Record {
 	return []Record{{Topic: &deletion}, {Topic: &summary}}
 }
 
-// pruneDeleted drops the old topic tombstones that have been merged into the summary tombstone.
+// pruneDeleted drops the oldest tombstones of deleted topics. One summary record remains, with their highest version
+// and leader epoch.
 func (i *Image) pruneDeleted() {
 	summary, kept := i.deleted[summaryName], map[string]*TopicRecord{}
 	for name, t := range i.deleted {
@@ -65,8 +69,8 @@ func (i *Image) pruneDeleted() {
 	i.deleted = kept
 }
 
-// prunedDeletions returns a deletion record for each topic of this image that was deleted so long ago that newImage no
-// longer has its tombstone.
+// prunedDeletions returns a deletion record for each topic that exists in this image but has left no trace in
+// newImage. Such a topic was deleted, and its tombstone has since been pruned.
 func (i *Image) prunedDeletions(newImage *Image) (out []Record) {
 	if summary := newImage.deleted[summaryName]; summary == nil || summary == i.deleted[summaryName] {
 		return nil

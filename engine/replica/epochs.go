@@ -6,8 +6,8 @@ import "logbook/engine/commitlog"
 type Log struct {
 	LogStartOffset, LogEndOffset int64
 	Epochs                       []commitlog.EpochStart
-	// FirstOffset is the base offset of the batch that contains LogStartOffset, which is where an empty follower starts
-	// to fetch.
+	// FirstOffset is where a follower with an empty log starts to fetch. It is LogStartOffset rounded down to the start
+	// of its batch.
 	FirstOffset int64
 }
 

@@ -68,7 +68,7 @@ type Config struct {
 	SuperUsers []string
 	// OpenWithoutRules allows access to resources that have no ACL.
 	OpenWithoutRules bool
-	PeerToken        string      // shared secret for brokers; if empty, a broker verifies a peer by connecting back to its address
+	PeerToken        string      // secret that brokers use to authenticate each other; if empty, they verify a peer by dialing its address
 	ServerTLS        *tls.Config // nil: no TLS
 	ExternalTLS      *tls.Config // for external listeners; defaults to ServerTLS
 	PeerTLS          *tls.Config // for connections to peers

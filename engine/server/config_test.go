@@ -92,8 +92,8 @@ func TestRenamedSettings(t *testing.T) {
 	assert.Equal(t, 2*time.Second, c.serviceConfig().InitialRebalanceDelay)
 }
 
-// The "first-alive" controller elects leaders without consensus and can lose acknowledged records, so selecting it
-// logs a warning.
+// The broker logs a warning if it is configured to elect leaders without consensus (LOGBOOK_CONTROLLER=first-alive),
+// because that mode can lose acknowledged records.
 func TestFirstAliveWarning(t *testing.T) {
 	for controller, warns := range map[string]bool{"first-alive": true, "quorum": false, "manual": false} {
 		s := DefaultSettings()

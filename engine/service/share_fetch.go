@@ -127,7 +127,8 @@ func (f *shareFetch) scanNext() {
 	})
 }
 
-// finishScan completes the fetch, or waits for memory or more records.
+// finishScan runs after each pass over the partitions. It completes the fetch if there are records or errors, or the
+// wait has expired. Otherwise it arranges another pass.
 func (f *shareFetch) finishScan() {
 	f.scanning, f.q.Fresh = false, false
 	ready := f.records > 0 || slices.ContainsFunc(f.results, func(r Shared) bool { return r.Err != nil })

@@ -17,8 +17,8 @@ import (
 	"logbook/engine/topic"
 )
 
-// Film is a recorded run: the changes to brokers and replicas, the messages and the events, each in time order. Times
-// are in microseconds since the faults began.
+// Film is a recording of a simulation run, for playback as an animation. It lists state changes, messages and events
+// in time order. Times are in microseconds since fault injection began.
 type Film struct {
 	Title      string        `json:"title"`
 	Schedule   Schedule      `json:"schedule"`
@@ -42,8 +42,8 @@ type FilmProcess struct {
 	Cut     []int `json:"cut,omitempty"`     // the brokers that this broker cannot reach
 }
 
-// FilmReplica records a change in the state of a replica. Its log is stored as a difference from the previous state:
-// the Keep field counts the unchanged records, and the More field holds those that follow them.
+// FilmReplica is a replica's state at one point in a recorded simulation. The log is delta-encoded: take the previous
+// state's log, truncate it to length Keep, and append the records in More.
 type FilmReplica struct {
 	At        int64    `json:"at"`
 	Broker    int      `json:"broker"`
@@ -73,8 +73,10 @@ type FilmMessage struct {
 
 // FilmEvent is a line in the event log of a recorded run.
 type FilmEvent struct {
-	At     int64  `json:"at"`
-	Kind   string `json:"kind"` // "fault", "leads" (an election), "cut" (a truncation), "write", "acknowledged", "doubt" (unknown outcome) or "violation"
+	At int64 `json:"at"`
+	// Kind is the event type: "fault" (fault injected), "leads" (leader elected), "cut" (log truncated), "write" (write
+	// sent), "acknowledged" (write succeeded), "doubt" (write outcome unknown) or "violation" (invariant violated).
+	Kind   string `json:"kind"`
 	Broker int    `json:"broker,omitempty"`
 	// Partition is an index into Film.Partitions, or -1 if the event concerns no partition.
 	Partition int    `json:"partition"`
@@ -84,7 +86,8 @@ type FilmEvent struct {
 // aftermath is how long the animation keeps recording after the last step of the fault schedule.
 const aftermath = 2500 * time.Millisecond
 
-// Record is like Run, and also returns a recording of the run that can be played as an animation.
+// Record runs a simulation with the given fault schedule. It returns a recording that can be played as an animation,
+// and the run's result.
 func Record(s Schedule) (Film, Result, error) {
 	c := &recorder{before: map[[2]int]*lastState{}}
 	r, err := runDesign(s, Design{}, c)
@@ -108,11 +111,13 @@ func Record(s Schedule) (Film, Result, error) {
 
 // recorder captures a running simulation for playback as an animation. A nil recorder records nothing.
 type recorder struct {
-	w      *world
-	begin  time.Time
-	until  time.Time // after this time, only violations are recorded
-	film   Film
-	before map[[2]int]*lastState // last recorded states, keyed by broker ID and partition index (-1 for the broker's process state)
+	w     *world
+	begin time.Time
+	until time.Time // when recording stops; invariant violations found later are still added
+	film  Film
+	// before holds the last recorded states, to detect changes. The key is {broker ID, partition index} for a replica,
+	// and {broker ID, -1} for the broker itself.
+	before map[[2]int]*lastState
 }
 
 // lastState is the last recorded state of a process or a replica, kept to detect changes.
@@ -154,8 +159,8 @@ func (c *recorder) end() {
 	}
 }
 
-// event appends a line to the animation's event log. An invariant violation found after the animation's end is shown
-// at its last instant.
+// event appends a line to the animation's event log. Once recording has stopped, it accepts only invariant violations,
+// and timestamps them with the recording's end time.
 func (c *recorder) event(kind string, broker int, p *topic.Partition, format string, args ...any) {
 	if c == nil || c.w == nil || kind != "violation" && !c.active() {
 		return
@@ -348,7 +353,7 @@ func decodeValues(frames []byte) (out []string) {
 	return out
 }
 
-// describe returns a sentence that describes this fault schedule step in the animation's event log.
+// describe returns a caption for this step of the simulation, such as "broker 2 crashes".
 func (s Step) describe() string {
 	text, ok := map[string]string{
 		"crash":        "broker A crashes",

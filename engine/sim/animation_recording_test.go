@@ -29,8 +29,8 @@ func recordExample(t *testing.T, name string) (sim.Film, sim.Result) {
 	return f, r
 }
 
-// A recorded run is consistent: its changes are ordered, messages arrive after they are sent, and every violation is
-// in the event log.
+// The recording of a simulation is consistent: replica changes are in time order, no message arrives before it is
+// sent, and every invariant violation appears as an event.
 func TestFilm(t *testing.T) {
 	testmode.SkipUnlessExhaustive(t, "a long simulation")
 	f, r := recordExample(t, "first-alive-quorum-crash")
@@ -94,8 +94,8 @@ func TestPage(t *testing.T) {
 	}
 }
 
-// In a log exported for the ShiViz visualizer, each event increments its broker's vector clock, and a receiver's clock
-// is never behind the clock of the message.
+// The trace exported for the ShiViz visualizer has valid vector clocks: each event increments its broker's counter,
+// and each receive is ordered after the matching send.
 func TestShiViz(t *testing.T) {
 	testmode.SkipUnlessExhaustive(t, "a long simulation")
 	f, _ := recordExample(t, "quorum-leader-crash")

@@ -33,11 +33,11 @@ func ReadSealed(fsys FS, name string, limit int64) ([]byte, error) {
 	}
 	const size = len("crc32c 00000000\n")
 	if len(data) < size+1 {
-		return nil, fmt.Errorf("%s: %w", name, ErrSeal)
+		return nil, fmt.Errorf("file %s is too short to hold its checksum: %w", name, ErrSeal)
 	}
 	content, seal := data[:len(data)-size], data[len(data)-size:]
 	if string(seal) != fmt.Sprintf(checksumLine, crc32.Checksum(content, castagnoli)) {
-		return nil, fmt.Errorf("%s: %w", name, ErrSeal)
+		return nil, fmt.Errorf("file %s is corrupt: %w", name, ErrSeal)
 	}
 	return content[:len(content)-1], nil
 }

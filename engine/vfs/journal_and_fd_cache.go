@@ -4,13 +4,14 @@ import "logbook/engine/internal/disk"
 
 // File system wrappers used by the broker, and their related types.
 type (
-	// Few is a file system wrapper that limits the number of open file descriptors. See NewFew.
+	// Few is a file system wrapper that keeps only a limited number of file descriptors open, and reopens files on
+	// demand.
 	Few = disk.FDCache
 	// Journal is a redo log that makes appends to many files durable with one fsync. See OpenJournal.
 	Journal = disk.Journal
 	// JournalOptions configure a Journal. The zero value is usable.
 	JournalOptions = disk.JournalOptions
-	// JournalDamageError reports corruption in the fsynced part of a journal.
+	// JournalDamageError reports that already fsynced records in the write-ahead journal are corrupt.
 	JournalDamageError = disk.JournalDamageError
 	// DoubtfulBytes describes a file write that may be lost, because its record in the write-ahead journal is corrupt.
 	// Any of its fields may be wrong.
@@ -23,10 +24,11 @@ type (
 // been used recently and reopens them on demand, so thousands of logs fit within the process's descriptor limit.
 func NewFew(below FS, max int) *Few { return disk.NewFDCache(orOS(below), max) }
 
-// OpenJournal wraps a file system with a write-ahead journal for the files under dir, which no other process may have
-// open. It first replays any journal left by a crash.
+// OpenJournal wraps a file system with a write-ahead journal for the files under dir. It first replays any journal
+// left by a crash. No other process may have those files open.
 //
-// Errors: errors.ErrUnsupported if the file system has no Flusher, and any error from ReplayJournal.
+// Errors: errors.ErrUnsupported if the file system cannot sync many files at once (see Flusher), and any error from
+// ReplayJournal.
 func OpenJournal(base FS, dir string, opt JournalOptions) (*Journal, error) {
 	return disk.OpenJournal(orOS(base), dir, opt)
 }
@@ -37,11 +39,10 @@ func OpenJournal(base FS, dir string, opt JournalOptions) (*Journal, error) {
 // Errors: *JournalDamageError, in which case the journal stays in place.
 func ReplayJournal(fsys FS, dir string) error { return disk.ReplayJournal(orOS(fsys), dir) }
 
-// ReplayDamagedJournal is like ReplayJournal but lets the caller handle corruption. It applies all intact records,
-// passes any corruption to the callback, and renames a corrupt journal to NAME.damaged.
+// ReplayDamagedJournal replays a write-ahead journal that may be corrupt. It applies all intact records. If it finds
+// corruption, it calls report and sets the journal aside by adding ".damaged" to its name.
 //
-// If the callback returns an error, the journal stays in place. With a nil callback, it stays in place if data may be
-// lost.
+// The journal is not set aside if report returns an error, or if report is nil and data may have been lost.
 func ReplayDamagedJournal(fsys FS, dir string, report func(*JournalDamageError) error) error {
 	return disk.ReplayDamagedJournal(orOS(fsys), dir, report)
 }

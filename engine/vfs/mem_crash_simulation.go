@@ -36,7 +36,7 @@ func (m *Mem) Crashes(limit int, rng *rand.Rand) iter.Seq[Crash] {
 	extremes := [2][]int{make([]int, len(dims)), make([]int, len(dims))}
 	total := 1
 	for i, d := range dims {
-		extremes[1][i] = 1 // build the crash state in which every unsynced change reached the disk (option 1)
+		extremes[1][i] = 1 // in the second extreme state, everything reached the disk; that is outcome 1 of each file or directory
 		total = min(total*len(d.options), 1<<30)
 	}
 	return func(yield func(Crash) bool) {
@@ -115,8 +115,8 @@ func emitSample(dims []dimension, extremes [2][]int, limit int, rng *rand.Rand, 
 	}
 }
 
-// dimension lists the possible crash outcomes of one file or directory. In options[0] nothing persisted, and in
-// options[1] everything did.
+// dimension lists the states in which a crash may leave one file or directory. options[0] loses all unsynced changes,
+// and options[1] keeps them all.
 type dimension struct {
 	node    *inode
 	dir     string
@@ -175,8 +175,8 @@ func (m *Mem) crashDimensions() []dimension {
 }
 
 func dirOptions(path string, ops []dirOp) []crashOutcome {
-	// To bound the number of crash states, vary only the first 10 unsynced directory changes and treat the rest as lost.
-	// A log never has more than 10.
+	// Each subset of the unsynced directory operations is a crash state, so consider only the first 10 operations and
+	// treat the rest as lost. The commit log never leaves more than 10 unsynced.
 	if len(ops) > 10 {
 		ops = ops[:10]
 	}
@@ -301,7 +301,7 @@ func (m *Mem) buildCrash(dims []dimension, pick []int) Crash {
 			delete(c.dirs, path)
 		}
 	}
-	// If the crash undid the removal of a directory, recreate that directory as empty.
+	// A removed directory reappears if its removal did not reach the disk. Restore it as an empty directory.
 	for path, d := range maps.Clone(c.dirs) {
 		for name, n := range d.current {
 			if below := filepath.Join(path, name); n.dir && c.dirs[below] == nil {

@@ -15,7 +15,8 @@ type sharedMapping struct {
 	closed bool
 }
 
-// View implements disk.Viewer.
+// View calls fn with the memory-mapped bytes [from, to) of the file. It returns false if the bytes cannot be mapped,
+// are not in the page cache, or cause a memory fault.
 func (f osFile) View(from, to int64, fn func([]byte)) bool {
 	m := f.shared
 	m.mu.RLock()

@@ -16,7 +16,8 @@ import (
 	"logbook/engine/service"
 )
 
-// Incomplete group metrics are flagged and logged, and a slow coordinator has at most one request in flight.
+// A scrape that omits consumer group metrics sets logbook_groups_incomplete and logs a warning. Repeated scrapes do
+// not pile up requests behind a slow coordinator.
 func TestIncompleteGroupMetrics(t *testing.T) {
 	groups := func(n, offsets int) (out []service.GroupDescription) {
 		for i := range n {

@@ -110,7 +110,7 @@ func (c *consumeCmd) parseFlags() error {
 		}
 	}
 	if c.group != "" && c.begin.Word != "earliest" && c.begin.Word != "latest" {
-		return usageError{errors.New(`a group starts at its committed offset, so --from can only be earliest or latest; use "logbook group reset" to move it`)}
+		return usageError{errors.New(`with --group, --from must be earliest or latest; to change the group's committed offsets, use "logbook group reset"`)}
 	}
 	if c.reset != "" && c.reset != "earliest" && c.reset != "latest" {
 		return usageError{fmt.Errorf("--reset is %q; it must be earliest or latest", c.reset)}

@@ -24,7 +24,8 @@ func boundGarbage(limit uint64) {
 	next(nil)
 }
 
-// garbagePercent returns the GOGC value that lets the live heap grow by the given limit, in bytes. The minimum of 25
-// keeps a large heap from being collected continuously.
-// The upper bound is needed because the runtime also scales its 4 MiB minimum heap by GOGC.
+// garbagePercent returns the GOGC value that allows limit bytes of garbage on top of the live heap.
+//
+// The result is at least 25, so that a large heap is not collected continuously. It is at most 1600, because Go does
+// not collect until the heap reaches 4 MiB * GOGC/100.
 func garbagePercent(limit, live uint64) int { return int(min(1600, max(25, 100*limit/max(1, live)))) }

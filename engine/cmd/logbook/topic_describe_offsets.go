@@ -14,8 +14,8 @@ import (
 	"logbook/engine/stream"
 )
 
-// describeAnyTopicCommand builds "logbook topic describe". For a data directory or a Kafka cluster, the command shows
-// only offsets and settings.
+// describeAnyTopicCommand builds "logbook topic describe", which works on Logbook brokers, a Kafka cluster or a local
+// data directory. For the last two, it shows only offsets and settings.
 func describeAnyTopicCommand(o *globalFlags) *cobra.Command {
 	cmd := describeTopicCommand(o)
 	native := cmd.RunE

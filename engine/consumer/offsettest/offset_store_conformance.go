@@ -24,7 +24,7 @@ func TestStore(open Opener) error {
 	var problems []error
 	for _, c := range Checks {
 		if err := c.Run(open); err != nil {
-			problems = append(problems, fmt.Errorf("%s: %w", c.Name, err))
+			problems = append(problems, fmt.Errorf("offset store conformance check failed: %s: %w", c.Name, err))
 		}
 	}
 	return errors.Join(problems...)
@@ -113,7 +113,7 @@ func checkRegression(open Opener) error {
 	err = s.Commit(worker, 8)
 	re, ok := errors.AsType[*consumer.OffsetRegressionError](err)
 	if !ok || re.Committed != 9 || re.Wanted != 8 {
-		return fmt.Errorf("committing 8 after 9 returned %v, want an OffsetRegressionError", err)
+		return fmt.Errorf("the store must not move a committed offset backward: committing offset 8 after 9 returned %v, want an OffsetRegressionError", err)
 	}
 	return expectOffset(s, worker, 9)
 }
@@ -125,19 +125,19 @@ func checkInvalidInput(open Opener) error {
 	}
 	defer s.Close()
 	if s.Commit(worker, -1) == nil {
-		return errors.New("a negative offset is accepted by Commit; want an error")
+		return errors.New("the store accepted a commit with a negative offset; want an error")
 	}
 	for _, bad := range []consumer.OffsetKey{
 		{Consumer: "../escape", Topic: "events"}, {Consumer: "", Topic: "events"}, {Consumer: "worker", Topic: "a/b"},
 	} {
 		if _, ok := errors.AsType[*topic.NameError](s.Commit(bad, 1)); !ok {
-			return fmt.Errorf("the invalid names in %+v are accepted by Commit; want a *topic.NameError", bad)
+			return fmt.Errorf("committing with an invalid consumer or topic name (%+v) did not return the expected *topic.NameError", bad)
 		}
 	}
 	bad := worker
 	bad.Partition = -1
 	if s.Commit(bad, 1) == nil {
-		return errors.New("a negative partition is accepted by Commit; want an error")
+		return errors.New("the store accepted a commit with a negative partition number; want an error")
 	}
 	return expectOffset(s, worker, -1)
 }
@@ -202,7 +202,7 @@ func checkCrashes(open Opener) error {
 				return
 			}
 			if err := checkAfterCrash(open, c.FS, acked, inFlight); err != nil {
-				found = fmt.Errorf("the store failed to recover from a power failure after %s, with offset %d committed (%s): %w", op, acked, c.What, err)
+				found = fmt.Errorf("the store failed to recover from a power failure after %s (committed offset: %d; disk state: %s): %w", op, acked, c.What, err)
 			}
 		}
 	}
@@ -239,7 +239,7 @@ func checkDiskErrors(open Opener) error {
 			err = s.Close()
 		}
 		if serr := checkReadIsDurable(open, disk.Kill(), acked); serr != nil {
-			return fmt.Errorf("the store failed to recover after disk operation %d failed (%v): %w", k, err, serr)
+			return fmt.Errorf("the store failed to recover from an I/O error injected into disk operation %d (reported as: %v): %w", k, err, serr)
 		}
 		if err == nil && disk.Ops() < k {
 			return nil // the test has now injected a failure into every disk operation
@@ -271,7 +271,7 @@ func checkReadIsDurable(open Opener, disk *vfs.Mem, acked int64) error {
 		return err
 	}
 	if second < first {
-		return fmt.Errorf("the store returned offset %d before it was durable: it returns %d after a power failure", first, second)
+		return fmt.Errorf("the store must return only durable offsets, but the committed offset fell from %d to %d after a power failure", first, second)
 	}
 	return nil
 }

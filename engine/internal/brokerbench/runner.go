@@ -39,7 +39,7 @@ type trial struct {
 
 // bench runs the workloads and collects samples.
 type bench struct {
-	targets   []target // the first is compared with all others
+	targets   []target // the systems under test; the results compare targets[0] with each of the others
 	workloads []workload
 	rounds    int
 	load      load
@@ -53,7 +53,7 @@ type cell struct{ row, target string }
 // them equally.
 func (b *bench) run(ctx context.Context) error {
 	b.samples = map[cell][]float64{}
-	warmups := 3 * len(b.targets[0].addresses) // newly started JVMs need the longest warm-up
+	warmups := 3 * len(b.targets[0].addresses) // three warm-up runs per broker before the first workload, while Kafka's JVMs are still cold
 	for _, w := range b.workloads {
 		for range b.rounds {
 			for _, i := range rand.Perm(len(b.targets)) {

@@ -27,7 +27,7 @@ func readSample(in *bufio.Reader, lines int) ([]byte, error) {
 		case io.EOF:
 			return sample, nil
 		default:
-			return nil, fmt.Errorf("line %d: %w", bytes.Count(sample, []byte("\n"))+1, err)
+			return nil, fmt.Errorf("reading line %d: %w", bytes.Count(sample, []byte("\n"))+1, err)
 		}
 	}
 	return sample, nil
@@ -75,7 +75,7 @@ func detectLayout(sample []byte, opt *Options) (csvLayout, error) {
 		}
 		l := measureLayout(rows, header, delimiter)
 		if l.width < 2 || l.skipped && l.matching <= max(1, l.others) {
-			continue // reject this delimiter: it only occurs inside the text of a single-column file
+			continue // wrong delimiter: it does not split enough rows into a consistent set of columns
 		}
 		if l.matching > best.matching || l.matching == best.matching && l.width > best.width {
 			best = l
@@ -125,9 +125,8 @@ func parseSample(sample []byte, delimiter rune, start int) (rows []sampleRow) {
 	}
 }
 
-// findHeader returns the index of the header row, skipping any title rows above it. A title row has text only in its
-// first cell. Two-cell rows such as "Exported,2024-01-31" are also skipped if a blank line and a wider row follow
-// them.
+// findHeader returns the index of the CSV header row. It skips titles, which are rows with text only in the first
+// cell. It also skips a preamble such as "Exported,2024-01-31" if a blank line separates it from a wider table.
 func findHeader(rows []sampleRow) int {
 	wide := slices.IndexFunc(rows, func(r sampleRow) bool { return countFilled(r.cells) > 2 })
 	if wide > 0 && wide <= len(rows)-wide && rows[wide].afterBlank {

@@ -13,7 +13,7 @@ import (
 	"logbook/engine/replica"
 )
 
-// Labels that the page shows to explain why a broker is down or why a record left its log.
+// Labels shown in the playground UI to explain why a broker is down or why a record disappeared from a replica.
 const (
 	poweredOff = "power lost"
 	wiped      = "disk wiped"

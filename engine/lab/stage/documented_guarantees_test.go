@@ -112,8 +112,8 @@ func TestFailoverCommandNamesAwaitedReplicas(t *testing.T) {
 	require.EqualValues(t, 1, s.UntilLed(flights, 0))
 }
 
-// A follower leaves the ISR but keeps replicating if its network round trip exceeds 65% of the broker session timeout
-// (325 ms here).
+// A follower on a slow network link is fenced and leaves the ISR, but keeps replicating. With this test's session
+// timeout, that happens when the round trip to the controller exceeds 325 ms.
 func TestDistantFollowerLeavesISRAndKeepsReplicating(t *testing.T) {
 	for roundTrip, wantISR := range map[time.Duration]int{280 * time.Millisecond: 3, 380 * time.Millisecond: 2} {
 		s := openFiveBrokers(t, nil)
@@ -130,8 +130,8 @@ func TestDistantFollowerLeavesISRAndKeepsReplicating(t *testing.T) {
 	}
 }
 
-// This test checks the leader's ISR timeouts without a cluster. In a cluster, the controller would fence a failed
-// follower before those timeouts expired.
+// The leader removes a lagging or disconnected follower from the ISR after the documented timeout. The test runs the
+// leader alone, because in a full cluster the controller would fence the follower first.
 func TestISRTimeouts(t *testing.T) {
 	for disconnected, timeout := range map[bool]time.Duration{false: 10 * time.Second, true: 500 * time.Millisecond} {
 		start, both := time.Unix(1, 0), []replica.BrokerID{1, 2}
