@@ -28,8 +28,8 @@ func NewMemory(size int64) *Memory {
 	return &Memory{size: size, free: size, freed: make(chan struct{})}
 }
 
-// Relief sets a callback that runs periodically while a request waits for memory. It may close connections to reclaim
-// their memory. Call Relief before using the budget.
+// Relief registers a callback that relieves memory pressure, for example by closing stalled connections. The callback
+// runs periodically while a request waits for memory. Call Relief before using the budget.
 func (m *Memory) Relief(relieve func()) { m.relieve = relieve }
 
 const relieveInterval = 100 * time.Millisecond
@@ -116,9 +116,9 @@ func (m *Memory) Give(n int64) {
 	}
 }
 
-// Reserver returns two functions that acquire and release memory in multiples of unitSize bytes. The first acquires up
-// to n units without blocking and returns the number acquired. The second frees n units or, if n is negative, charges
-// that many more to the budget.
+// Reserver returns functions that use the budget in units of unitSize bytes. reserve(n) acquires up to n units without
+// blocking, and returns how many it got. release(n) gives n units back. A caller that used more than it reserved
+// passes a negative n to account for the excess.
 func (m *Memory) Reserver(unitSize int64) (reserve func(n int64) int64, release func(n int64)) {
 	reserve = func(n int64) int64 {
 		got := m.TryTake(unitSize * n)

@@ -47,7 +47,7 @@ func (c *Client) fetch(
 		return r, nil, err
 	}
 	records, err := decodeBatches(r.Batches, offset)
-	// A response can carry individual records instead of encoded batches, so collect those too.
+	// The broker may return records as JSON instead of binary batches, so collect those too.
 	for _, rec := range r.Records {
 		records = append(records, rec.Record())
 	}

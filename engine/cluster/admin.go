@@ -93,8 +93,7 @@ func (c *Cluster) Recover(ctx context.Context, p Partition, id BrokerID) error {
 	return n.CommandAndWait(ctx, p, (*node.Node).Recover)
 }
 
-// follower returns the node of the given broker. It fails unless both that broker and the partition's leader are
-// running.
+// follower returns the broker that hosts a follower of p. It fails if that broker or the partition's leader is down.
 func (c *Cluster) follower(p Partition, id BrokerID) (*node.Node, error) {
 	if _, err := c.leader(p); err != nil {
 		return nil, err

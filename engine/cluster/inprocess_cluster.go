@@ -39,7 +39,8 @@ type Options struct {
 	LagTimeout time.Duration
 	// Partitioner maps keys to partitions, and is stored in the metadata of each new topic. The default is topic.SHA256.
 	Partitioner topic.Partitioner
-	// Choose is the leader election policy. The default is controller.Longest.
+	// Choose picks the new leader in a failover. The default, controller.Longest, picks the in-sync replica with the
+	// longest log.
 	Choose controller.Choice
 	// Sequential runs all work on the calling goroutine, in a deterministic order. The cluster is then not safe for
 	// concurrent use.
@@ -98,8 +99,8 @@ func (c *Cluster) deliverAssignment(p Partition, a replica.Assignment) {
 	}
 }
 
-// Start starts a broker, recovers its replicas, and bumps the leader epoch of the partitions it leads. A corrupt
-// replica does not affect the others; Status and the calls that need the replica report it.
+// Start starts a broker, recovers its replicas, and bumps the leader epoch of the partitions it leads. The broker
+// starts even if a replica is corrupt. The corruption is reported by Status, and by any call that uses that replica.
 func (c *Cluster) Start(id BrokerID) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()

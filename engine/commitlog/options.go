@@ -15,25 +15,26 @@ type Options struct {
 	FS vfs.FS
 	// Now is the clock for default timestamps, retention and compaction. The default is time.Now.
 	Now func() time.Time
-	// AfterFunc starts the timer for a background fsync (Unsynced.Age or SyncEvery). It must return before f runs. The
-	// default is time.AfterFunc; a simulation supplies its own.
+	// AfterFunc schedules f to run after d, and must return before f runs. The log uses it to schedule background fsyncs.
+	// The default is time.AfterFunc.
 	AfterFunc func(d time.Duration, f func()) interface{ Stop() bool }
 	// Logger receives recovery events and I/O failures. By default they are discarded.
 	Logger *slog.Logger
-	// Committer shares group commits among the logs that use it. By default each log has its own.
+	// Committer batches the fsyncs of concurrent appends (group commit). Several logs can share one; by default each log
+	// has its own.
 	Committer *Committer
 
-	// Guard lets many logs share one lock file, which saves a file descriptor per log. It is the path of the lock file of
-	// another log, the owner, which must stay open for as long as this log does.
+	// Guard is the path of another log's lock file, which then guards this log too. Sharing a lock saves a file
+	// descriptor per log. The log that owns the lock must stay open for as long as this one.
 	//
-	// The log remembers the path. A later Open without Guard takes the owner's lock, and replays any write-ahead journal
-	// (vfs.Journal) in the owner's parent directory.
+	// The path is saved on disk, so a later Open without Guard still takes the shared lock. That Open also replays the
+	// shared write-ahead log (vfs.Journal), if the owner's parent directory has one.
 	Guard string
 
-	// Format is the frame format of a new log; the default is record.V2. If set, it must match the format of an existing
-	// log.
+	// Format is the on-disk record format. The default for a new log is record.V2, Kafka's record batch format. For an
+	// existing log, Format must be nil or match the log's format.
 	Format record.Format
-	// Compression is the codec for batches that Append encodes (format 2 only).
+	// Compression is the codec for batches that Append encodes. It applies only to Kafka's v2 record batch format.
 	Compression record.Compression
 
 	// Recovery selects how Open handles a torn tail.
@@ -45,16 +46,19 @@ type Options struct {
 	Sync SyncPolicy
 	// SyncEvery is the longest that written bytes stay unsynced under SyncInterval; the default is 100 ms.
 	SyncEvery time.Duration
-	// Unsynced, if set, relaxes SyncAlways for a format 2 log by allowing acknowledgment before the fsync. It is called
-	// on every write and must not use the log. Transaction markers are always fsynced first.
+	// Unsynced, if set, returns how much data may be acknowledged before it is fsynced, like Kafka's flush.messages and
+	// flush.ms. It is called on every write and must not call the log.
+	//
+	// It applies only to a log of v2 record batches with the SyncAlways policy. Transaction markers always wait for the
+	// fsync.
 	Unsynced func() Unsynced
 
 	// SegmentBytes is the size at which a segment rolls; the default is 64 MiB.
 	SegmentBytes int64
 	// IndexBytes is the distance between index entries; the default is 4 KiB.
 	IndexBytes int64
-	// CheckpointBytes is the number of appended bytes after which the active segment's index is saved and the sync mark
-	// (last fsynced position) is made durable; the default is 16 MiB.
+	// CheckpointBytes is how many bytes are appended between checkpoints; the default is 16 MiB. Each checkpoint saves
+	// the active segment's index and the last fsynced position.
 	CheckpointBytes int64
 	// CompactionBytes limits the memory of compaction's offset map; the default is 128 MiB, enough for 1.5 million keys.
 	// A log with more keys takes several passes.

@@ -140,7 +140,7 @@ func (w *randomRun) randomOffset() int64 {
 func (w *randomRun) truncate() error {
 	to, err := w.log.Truncate(w.randomOffset())
 	if err != nil && strings.Contains(err.Error(), "below the log start offset") {
-		return nil // expected: a batch that begins below the log start offset cannot be truncated
+		return nil // not a failure: Truncate removes whole batches, and refuses if that would cut below the log start offset
 	}
 	for len(w.records) > 0 && w.records[len(w.records)-1].Offset >= to {
 		w.records = w.records[:len(w.records)-1]
@@ -214,7 +214,7 @@ func (w *randomRun) crash() error {
 			w.disk = c.FS
 		}
 	}
-	_ = before.Close() // the old log still uses the pre-crash disk, so closing it does not affect the test
+	_ = before.Close() // safe: the old log writes only to the discarded pre-crash copy of the simulated disk
 	w.corruptCaches()
 	err := w.open()
 	for err == nil && w.mayLoseTail && len(w.records) > 0 && w.records[len(w.records)-1].Offset >= w.log.EndOffset() {

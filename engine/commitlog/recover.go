@@ -28,9 +28,9 @@ type Recovery struct {
 	CutFile      string // segment whose torn tail was truncated, if any
 	CutAt        int64  // byte position of the truncation
 	CutBytes     int64  // bytes discarded, excluding trailing zeros
-	CutBatches   int    // intact but unacknowledged batches among the discarded bytes (format 2)
+	CutBatches   int    // number of valid but unacknowledged v2 record batches in the truncated tail
 	MarkDamage   string // set if one of the two stored copies of the last fsynced position is torn or corrupt
-	Leftovers    int    // files removed after an interrupted roll, retention, truncation or compaction
+	Leftovers    int    // number of leftover files deleted; a crash during a segment roll, retention, truncation or compaction leaves them
 }
 
 // Recovery returns the result of the recovery that Open performed.
@@ -39,9 +39,9 @@ func (l *Log) Recovery() Recovery { return l.recovery }
 // open locks and recovers the log:
 //
 //  1. Read the checkpoint. If there is none, create a new log.
-//  2. Read the sync mark.
+//  2. Read the last fsynced position.
 //  3. Complete an interrupted truncation or reset.
-//  4. Open the segments and check that they are contiguous up to the sync mark.
+//  4. Open the segments and check that they are contiguous up to that position.
 //  5. Scan the active segment for the log end, truncate a torn tail and fsync the rest.
 //  6. Reconcile the log start offset and the leader epochs with the log end.
 //  7. Verify every frame if Options.Verify is set.
@@ -120,7 +120,8 @@ func (l *Log) openDir() error {
 	err = readMetaFile(l.fs, l.path(metaName), &m)
 	isNew := errors.Is(err, fs.ErrNotExist)
 	if isNew {
-		// These files are created after log.meta. If one exists without log.meta, the log is corrupt rather than new.
+		// A new log writes log.meta before the files listed here. If one of them exists, log.meta was lost and the log is
+		// corrupt.
 		for _, name := range []string{checkpointName, markName} {
 			if slices.Contains(names, name) {
 				return &CorruptionError{File: l.path(metaName), Position: -1, Offset: -1, Remedy: remedyReplica,
@@ -179,8 +180,8 @@ func (l *Log) removeTempSegments(names []string) {
 	}
 }
 
-// Exists reports whether dir holds a log, even an incomplete one. A directory with only a lock file, log.meta or
-// temporary files counts as empty.
+// Exists reports whether dir holds a log, even an incomplete one. It ignores the lock file, the log.meta file and
+// temporary files.
 func Exists(fsys vfs.FS, dir string) (bool, error) {
 	names, err := orOS(fsys).ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -254,9 +255,9 @@ func (l *Log) syncDirs() error {
 	return l.fs.SyncDir(l.dir)
 }
 
-// checkMarkUnused is called when the checkpoint file is missing. It returns a *CorruptionError if the saved fsync
-// position shows that the log has been used: its offset is above 0, or its write counter is above the initial 1. For
-// an unused log it returns nil, because a crash merely interrupted the log's creation.
+// checkMarkUnused decides whether a missing checkpoint file is harmless. It reads the "mark" file, which stores the
+// last fsynced position. If that file shows no sign of use, a crash merely interrupted the log's creation, and the
+// result is nil. Otherwise the checkpoint was lost, and the result is a *CorruptionError.
 func (l *Log) checkMarkUnused() error {
 	m, _, err := readMark(l.fs, l.path(markName))
 	if isAccessError(err) {
@@ -303,11 +304,11 @@ func (l *Log) openMark() (syncMark, error) {
 // tailInfo describes the end of the log, which crash recovery still has to scan.
 type tailInfo struct {
 	durable         int64 // bytes of the active segment known to be durable
-	next            int64 // record offset that follows the durable bytes
-	staleCheckpoint bool  // the checkpoint is missing some closed segments
+	next            int64 // offset of the first record after the fsynced part of the active segment
+	staleCheckpoint bool  // true if some closed segments are not yet listed in the checkpoint file
 	staleIndex      bool  // the active segment's index file is unusable
 
-	unlisted     int   // index of the first segment that the checkpoint does not list
+	unlisted     int   // position in Log.segments of the first segment that is not listed in the checkpoint file
 	markSegment  int64 // base offset of the segment that contains the last fsynced position
 	markPosition int64 // last fsynced byte position in that segment
 }
@@ -337,7 +338,8 @@ func (l *Log) openSegments(c *checkpoint, m syncMark) (tailInfo, error) {
 			return tailInfo{}, err
 		}
 		if s.Compacted != nil && seg.allocated == *s.Compacted {
-			s.Bytes = seg.allocated // compaction had already renamed the rewritten segment into place before the crash
+			// Compaction replaced the segment file but crashed before it updated the checkpoint. Accept the new size.
+			s.Bytes = seg.allocated
 		}
 		if seg.allocated != s.Bytes {
 			return tailInfo{}, &CorruptionError{File: seg.path, Position: min(seg.allocated, s.Bytes), Offset: -1, Remedy: remedyReplica,
@@ -377,8 +379,8 @@ func (l *Log) openUnlisted(bases []int64, end int64, m syncMark) (tailInfo, erro
 			}
 			break
 		}
-		// Rebuild this closed segment's index, and check that its frames end at the next segment's base offset. A crash
-		// cannot have shortened it, because it was fsynced before the next segment was created.
+		// Rebuild this closed segment's index, and check that its records reach the next segment's base offset. A segment is
+		// fsynced before it rolls, so a gap means lost data rather than a torn write.
 		seg.index = l.newIndex(base)
 		if _, err := l.extendIndex(seg, seg.index, seg.allocated); err != nil {
 			return t, err

@@ -13,8 +13,8 @@ import (
 	"logbook/engine/vfs"
 )
 
-// Each case is a fault that has made other log implementations lose or invent records. The format 2 log holds 12
-// fsynced records, and its process was killed.
+// Recovery must handle the disk faults that have caused lost or phantom records in other log implementations. Each
+// case starts with a log of 12 fsynced records left by a killed process, damages its files and reopens it.
 func TestKnownFaultClasses(t *testing.T) {
 	log := func(base int64) string { return filepath.Join("log", commitlog.SegmentName(base)+".log") }
 	index := func(base int64) string { return filepath.Join("log", commitlog.SegmentName(base)+".index") }
@@ -141,7 +141,7 @@ func appendTorn(n int) func([]byte) []byte {
 	}
 }
 
-// activeBytes is the size of the two batches in the active segment of the log that killedLog creates.
+// activeBytes is the size of the test log's active segment, which holds the batches at offsets 10 and 11.
 var activeBytes = len(batchAt(10, 0)) + len(batchAt(11, 0))
 
 // dirSyncRecorder records which directory entries have been fsynced.

@@ -15,8 +15,11 @@ import (
 
 func kafkaSegment(base int64) string { return "log/" + commitlog.SegmentName(base) + ".log" }
 
-// adoptedLog imports a compacted Kafka partition and returns its disk and its values by offset. Offsets are missing at
-// the start, middle and end of segments, and the leader epoch goes backwards once. All batches have the same size.
+// adoptedLog builds a compacted partition as Kafka would write it, and imports it. It returns the in-memory file
+// system and the record values by offset.
+//
+// The log has offset gaps at the start, middle and end of segments, and its leader epoch goes backward once. All
+// batches have the same size.
 func adoptedLog(t *testing.T) (*vfs.Mem, map[int64]string) {
 	m, values := vfs.NewMem(), map[int64]string{}
 	batch := func(offset int64, epoch int32) []byte {
@@ -66,7 +69,8 @@ func TestRepairOfAdoptedLogMetadata(t *testing.T) {
 			for _, name := range missing {
 				require.NoError(t, m.Remove("log/"+name))
 			}
-			// With all three metadata files gone, repair needs a Kafka-specific file to recognize that Kafka wrote the log.
+			// Without any of Logbook's metadata files, repair cannot tell that the log came from Kafka. Add Kafka's
+			// leader-epoch-checkpoint file, which identifies it.
 			if len(missing) == 3 {
 				require.NoError(t, vfs.WriteFileAtomic(m, "log/leader-epoch-checkpoint", nil))
 			}
@@ -79,7 +83,8 @@ func TestRepairOfAdoptedLogMetadata(t *testing.T) {
 	}
 }
 
-// In a log that Kafka wrote, repair reports lost records instead of taking them for a compaction gap, and keeps the rest.
+// When a segment that Kafka wrote is damaged, repair keeps the intact records and reports the others as lost. It must
+// not mistake the missing offsets for a compaction gap.
 func TestRepairOfAdoptedLogSegments(t *testing.T) {
 	size := len(kafkaBatch(t, 0, 0, "00"))
 	flip := func(batch int) func([]byte) []byte {

@@ -7,13 +7,12 @@ import (
 	"logbook/engine/vfs"
 )
 
-// LocateFrames is a zero-copy variant of ReadFrames for use with sendfile. It only consults the index, and
-// Chunk.Section provides the frames. The caller must call Free.
+// LocateFrames finds record batches (frames) in a segment file without reading them, for use with sendfile. c.Section
+// gives their byte range, and the caller must call c.Free. The receiver must verify the checksums, because
+// LocateFrames does not detect corruption on disk.
 //
-// If ok is false, use ReadFrames. That happens if this process has not verified the frames yet, they total less than
-// minBytes, no indexed frame starts at fromOffset, or sendfile is unavailable.
-//
-// Corruption since the frames were written or last read goes undetected, so the receiver must verify their checksums.
+// If ok is false, fall back to ReadFrames. That happens if sendfile is unavailable, fromOffset has no index entry, the
+// batches total less than minBytes, or this process has neither written nor verified them.
 func (l *Log) LocateFrames(fromOffset, limit int64, minBytes, maxBytes int) (c Chunk, ok bool) {
 	v := l.view.Load()
 	if fromOffset < v.start || fromOffset >= min(limit, v.end) || l.format != record.V2 || l.adopted || l.compacted.Load() {
@@ -38,13 +37,14 @@ func (l *Log) LocateFrames(fromOffset, limit int64, minBytes, maxBytes int) (c C
 // verified range, which starts at byte 0, so a range that would leave a hole is ignored.
 func (s *segment) markVerified(from, to int64) {
 	if read := s.verifiedEnd.Load(); from <= read && to > read {
-		s.verifiedEnd.CompareAndSwap(read, to) // if another reader updated the value first, skipping this update is harmless
+		s.verifiedEnd.CompareAndSwap(read, to) // losing a race with another reader is harmless: the range is just verified again later
 	}
 }
 
-// frameSpan locates the whole frames within the offsets [from, limit), up to maxBytes. It returns their byte range
-// [at, end) and the offset that follows them. The first offset must have its own index entry, or the range is empty.
-// The size and bound arguments are the segment's readable size and end offset.
+// frameSpan converts the offset range [from, limit) to a byte range [at, end) of the segment file. The result covers
+// only whole batches and at most maxBytes. It is empty if the starting offset has no index entry.
+//
+// size is the segment's readable size, and bound is its end offset. next is the offset after the last batch returned.
 func (x *index) frameSpan(from, limit, size, bound, maxBytes int64) (at, end, next int64) {
 	i := sort.Search(len(x.entries), func(i int) bool { return x.entries[i].base >= from })
 	if i == len(x.entries) || x.entries[i].base != from || x.entries[i].position >= size {

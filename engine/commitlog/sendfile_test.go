@@ -73,7 +73,8 @@ func TestLocateFramesRespectsBounds(t *testing.T) {
 	}
 	assert.Greater(t, check(), 500)
 
-	// After reopening, LocateFrames declines to return frames until an ordinary read has verified their checksums.
+	// After the log is reopened, batches are not eligible for sendfile until an ordinary read has verified their
+	// checksums.
 	require.NoError(t, l.Close())
 	l = open(t, dir, opt)
 	assert.Zero(t, check())

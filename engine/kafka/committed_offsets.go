@@ -58,11 +58,12 @@ func (c *conn) handleOffsetCommit(q *kmsg.OffsetCommitRequest) *kmsg.OffsetCommi
 	return r
 }
 
-// addOffset validates one partition's offset and adds it to the pending commit, or returns an error code. The member
-// ID is empty if the client is not a group member.
+// addOffset validates one partition's offset and adds it to the offsets to commit, or returns an error code. member is
+// empty if the client is not a group member.
 //
-// A recreated topic starts at a higher leader epoch, so an offset with a lower epoch belongs to the deleted topic and
-// is rejected. Epoch 0 is always accepted, because Sarama and kafka-go send 0 to mean "unset".
+// Unlike Kafka, Logbook does not reset leader epochs when a topic is deleted and recreated. A commit with an epoch
+// below the topic's first epoch is therefore meant for the deleted topic, and is rejected. Epoch 0 is exempt, because
+// Sarama and kafka-go send it to mean "unset".
 func (c *conn) addOffset(all map[service.Partition]service.NotedOffset, p service.Partition, at service.NotedOffset, member string, forbidden int16) int16 {
 	image := c.f.svc.Image()
 	t := image.Topic(p.Topic)
@@ -74,8 +75,9 @@ func (c *conn) addOffset(all map[service.Partition]service.NotedOffset, p servic
 	case len(at.Note.Metadata) > maxOffsetMetadata:
 		return kerr.OffsetMetadataTooLarge.Code
 	case at.Note.LeaderEpoch == 0 && t.Epoch > 0 && member == "":
-		// A client outside the group has its epoch 0 stored as -1 (unknown). A group member's epoch 0 is kept, so that a
-		// resuming consumer can detect that the offset may predate the recreated topic.
+		// This topic never had leader epoch 0, so a consumer that resumed with it would detect log truncation. Store -1
+		// (unknown) instead. Commits by group members are left alone, because their offsets may really come from a deleted
+		// topic of the same name.
 		at.Note.LeaderEpoch = -1
 	}
 	all[p] = at

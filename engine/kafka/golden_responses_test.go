@@ -47,7 +47,8 @@ func TestConversations(t *testing.T) {
 		each := func(t *testing.T, dial dialer, answers func(*scriptLine) *[modes]*string) {
 			(&target{dial, map[string][16]byte{}}).awaitCoordinators(t)
 			for mode := range modes {
-				// If a run of the script would use the same API versions as the first run, reuse the first run's responses.
+				// Skip a redundant run: if every request would use the same API version as in the first run, copy that run's
+				// responses.
 				if mode > 0 && !slices.ContainsFunc(lines, func(l *scriptLine) bool { return l.versions[mode] != l.versions[0] }) {
 					for _, l := range lines {
 						answers(l)[mode] = answers(l)[0]
@@ -89,8 +90,7 @@ func hasACLs(address string) bool {
 	return ok && r.ErrorCode != kerr.SecurityDisabled.Code
 }
 
-// modes is the number of times that each test script runs: once each with the newest, a middle and the oldest request
-// versions.
+// modes is the number of ways to choose API versions: newest, middle and oldest. Each test script runs once per mode.
 const modes = 3
 
 // lastBeforeTxnV2 holds the last request versions that predate transaction protocol v2 (KIP-890). Test scripts stay at
@@ -121,7 +121,7 @@ var (
 )
 
 func parseScript(text string) (out []*scriptLine) {
-	started := map[string][modes]int16{} // versions of asynchronous requests, by label
+	started := map[string][modes]int16{} // API versions of each labeled request, for a later "wait <label>" line in the script
 	for line := range strings.Lines(text) {
 		line = strings.TrimRight(line, "\n")
 		m := answerLine.FindStringSubmatch(line)
@@ -206,7 +206,7 @@ func keyOf(name string) int16 {
 	return -1
 }
 
-// runScript sends a test script's requests to one broker. The callback says where to store the response to each line.
+// runScript sends a test script's requests to one broker, and stores the response to each line in *answer(line).
 func runScript(t *testing.T, lines []*scriptLine, dial dialer, name string, mode int, answer func(*scriptLine) **string) {
 	s := newScriptClient(t, dial, fmt.Sprint(name, mode))
 	defer s.close()
@@ -249,8 +249,8 @@ func runScript(t *testing.T, lines []*scriptLine, dial dialer, name string, mode
 var transientErrors = regexp.MustCompile(`COORDINATOR_LOAD_IN_PROGRESS|COORDINATOR_NOT_AVAILABLE|NOT_COORDINATOR|CONCURRENT_TRANSACTIONS|` +
 	`LEADER_NOT_AVAILABLE|NOT_LEADER_FOR_PARTITION`)
 
-// sendWithRetry repeats a request, for a limited time, until its response matches none of transientErrors. If the last
-// argument is not empty, it instead repeats until the response contains that text.
+// sendWithRetry sends a request and retries on transient errors, up to a timeout. If the until argument is set, it
+// instead retries as long as the response lacks that text.
 func (s *scriptClient) sendWithRetry(conn, label string, q kmsg.Request, how, until string) string {
 	for started := time.Now(); ; time.Sleep(20 * time.Millisecond) {
 		text := s.recordResponse(label, s.roundTrip(conn, q, nil))

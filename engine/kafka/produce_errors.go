@@ -62,7 +62,7 @@ func rejectedByLog(err error, number int16, frames []byte) bool {
 	return false
 }
 
-// magic is the only accepted record batch format. It is stored at byte 16 of a batch.
+// magic is the only record batch version (magic byte) that Produce accepts. It is at byte 16 of a batch.
 const magic = 2
 
 // validateBatch rejects batches that no correct producer sends. frames is the encoded form of b.

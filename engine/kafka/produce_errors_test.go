@@ -41,7 +41,7 @@ func TestInvalidBatches(t *testing.T) {
 	require.NoError(t, r.Err)
 	init := kmsg.NewPtrInitProducerIDRequest()
 	init.TransactionalID, init.TransactionTimeoutMillis = kmsg.StringPtr("x"), 10_000
-	find := kmsg.NewPtrFindCoordinatorRequest() // the first FindCoordinator request makes the broker create the internal __groups topic
+	find := kmsg.NewPtrFindCoordinatorRequest() // sending FindCoordinator creates the coordinator's internal topic, which InitProducerId needs
 	find.CoordinatorKey, find.CoordinatorType = "x", 1
 	var p *kmsg.InitProducerIDResponse
 	require.Eventually(t, func() bool {
@@ -110,7 +110,8 @@ func TestDescribeProducersReportsLastTimestamp(t *testing.T) {
 	require.Len(t, got, 1)
 	assert.EqualValues(t, 1e12, got[0].LastTimestamp)
 
-	// The broker must not reuse a producer ID that a client supplies.
+	// InitProducerId without a transactional ID must allocate a new producer ID, even if the request carries an existing
+	// one.
 	init := kmsg.NewPtrInitProducerIDRequest()
 	init.ProducerID, init.ProducerEpoch = 7, 0
 	p := b.roundTrip(init, 4).(*kmsg.InitProducerIDResponse)

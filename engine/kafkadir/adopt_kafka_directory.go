@@ -19,13 +19,12 @@ import (
 	"logbook/engine/topic"
 )
 
-// TakeOver prepares an Apache Kafka data directory to be served by a Logbook broker without copying it. It scans every
-// log and imports the topics into the metadata log in the broker's data directory. The broker must then be opened on
-// the returned file system, with no peers and Controller set to "manual" (no Raft quorum). The Closer releases the
-// directory.
+// TakeOver prepares a stopped Apache Kafka broker's data directory so that Logbook can serve it in place. It scans
+// every log and imports the topics into Logbook's metadata log. Open the Logbook broker on the returned file system,
+// with no peers and no Raft quorum (Controller: "manual").
 //
-// Kafka must be stopped first. TakeOver holds Kafka's lock file, so Kafka cannot start until Close. Kafka then sees
-// all new records, and the topic and group changes that were saved through FS.Keeper.
+// TakeOver holds Kafka's lock file until the returned Closer is closed. Kafka can then start again, and sees all new
+// records. It sees topic and group changes only if the caller wrote them back to Kafka's files, using FS.Keeper.
 //
 // Errors: *LayoutError, *commitlog.CorruptionError, vfs.ErrLocked (Kafka is running), ErrNotAlone.
 func TakeOver(d *Directory, data string, broker replica.BrokerID, logger *slog.Logger) (_ *FS, _ io.Closer, err error) {
@@ -89,10 +88,11 @@ func TakeOver(d *Directory, data string, broker replica.BrokerID, logger *slog.L
 	return f, closers{k.close, lock.Close}, nil
 }
 
-// startupEpochBumps is how many times a leader epoch increases while Logbook starts on a Kafka directory. The broker
-// starts twice: first to import offsets, then to serve clients. TakeOver subtracts this number from the initial
-// epochs, so that Logbook writes with Kafka's last epoch plus one. With a higher epoch, the log's epochs would go
-// backward when Kafka resumes.
+// startupEpochBumps is how many times Logbook bumps each leader epoch before it serves a Kafka directory. Every broker
+// start is one bump, and the broker starts twice: once to import offsets, and once to serve clients.
+//
+// Imported epochs are lowered by this amount to compensate. Otherwise Logbook would write a higher epoch than the next
+// one that Kafka will use, and the log's epochs would go backward after a switch back to Kafka.
 const startupEpochBumps = 2
 
 // closers is an io.Closer that calls its functions in order.
@@ -106,8 +106,8 @@ func (c closers) Close() error {
 	return errors.Join(errs...)
 }
 
-// ErrNotAlone reports that a directory is only part of a Kafka cluster. It cannot be served, because the other nodes
-// would miss Logbook's metadata changes.
+// ErrNotAlone reports that a Kafka data directory is not from a single-node KRaft cluster. Logbook cannot serve it in
+// place, because the cluster's other nodes would not see Logbook's metadata changes.
 var ErrNotAlone = errors.New("only a single-node KRaft cluster can be served in place; copy the topics with `logbook import kafka` instead")
 
 // checkSingleNode returns an error unless the directory holds an entire cluster.
@@ -126,14 +126,16 @@ func (d *Directory) checkSingleNode() error {
 	case kraft.controllers > 1:
 		return fmt.Errorf("kafkadir: %s belongs to a cluster with %d controllers: %w", d.Path, kraft.controllers, ErrNotAlone)
 	case kraft.controllers == 1 && d.Node >= 0 && int(kraft.controller) != d.Node:
-		return fmt.Errorf("kafkadir: %s belongs to broker %d, but broker %d is the controller: %w", d.Path, d.Node, kraft.controller, ErrNotAlone)
+		return fmt.Errorf("kafkadir: %s belongs to broker %d, which uses a separate controller (node %d): %w", d.Path, d.Node, kraft.controller, ErrNotAlone)
 	}
 	return nil
 }
 
-// lastCommitTime returns the cutoff time for importing Kafka's offset commits: older commits are outdated. The cutoff
-// is the time of the last write to __groups, Logbook's own offsets topic. Once Logbook has written commits to
-// __consumer_offsets, the order of that log shows which commit is newer, and the cutoff is the zero time.
+// lastCommitTime returns when Logbook last wrote to its own offsets topic, __groups. Older commits in Kafka's
+// __consumer_offsets must not overwrite Logbook's offsets.
+//
+// It returns the zero time if __consumer_offsets already contains commits by Logbook, because log order then shows
+// which commit is newer.
 func lastCommitTime(data string, groups map[string]*groupState) (last time.Time, err error) {
 	for _, g := range groups {
 		for _, s := range g.offsets {
@@ -158,8 +160,8 @@ func lastCommitTime(data string, groups map[string]*groupState) (last time.Time,
 	return last, err
 }
 
-// adoptPartition scans a Kafka partition, builds Logbook's indexes for it in memory, and returns its latest leader
-// epoch. If k is not nil, it also ends the partition's open transactions.
+// adoptPartition scans a Kafka partition, indexes it in memory, and returns its latest leader epoch. If k is not nil,
+// it also writes markers to end the transactions that Kafka left open.
 func (f *FS) adoptPartition(name string, p Partition, k *Keeper) (int32, error) {
 	dir := topic.PartitionDir(filepath.Join(f.topics, name), p.ID)
 	if err := f.mem.MkdirAll(dir); err != nil {
@@ -184,8 +186,8 @@ func (f *FS) adoptPartition(name string, p Partition, k *Keeper) (int32, error) 
 	return l.LatestEpoch(), l.Close()
 }
 
-// writeBackMarkerFile is created in the broker's data directory after Logbook's metadata is first written back to Kafka.
-// From then on, Kafka's metadata log is authoritative at startup.
+// writeBackMarkerFile names a marker file in Logbook's data directory. It exists once Logbook has copied its metadata
+// to Kafka's metadata log. From then on, Kafka's log is the source of truth at startup.
 const writeBackMarkerFile = "kafka-was-told"
 
 // adoptTopics updates Logbook's metadata log to match Kafka's topics.
@@ -234,8 +236,8 @@ func deletion(t *metadata.Topic, version int64) *metadata.TopicRecord {
 	}
 }
 
-// adoptTopic returns the metadata records that import a Kafka topic into Logbook. oldTopic is Logbook's existing topic
-// of that name, and deletionRecord describes a deleted one. Either may be nil.
+// adoptTopic returns the metadata records that import a Kafka topic into Logbook. If Logbook already has a topic of
+// that name, it is oldTopic. If Logbook has deleted one, deletionRecord is its tombstone. Either may be nil.
 func adoptTopic(
 	t Topic, oldTopic *metadata.Topic, deletionRecord *metadata.TopicRecord, epochs []int32, broker replica.BrokerID, synced bool,
 ) (out []metadata.Record, err error) {
@@ -247,7 +249,8 @@ func adoptTopic(
 		if r.ID == (topic.ID{}) {
 			r.ID = oldTopic.ID
 		}
-		// Logbook's topic settings may not have been saved to Kafka's metadata log yet. Keep them if Kafka has none.
+		// Kafka has no configs for this topic, possibly because Logbook has not yet copied its own to Kafka's metadata log.
+		// Keep Logbook's configs so that they are not lost.
 		if len(r.Settings) == 0 && !synced {
 			r.Settings = oldTopic.Settings
 		}

@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// StartBrokers starts a cluster of n broker processes and returns their addresses. To kill or restart one of them, get
-// its name from [OneOf].
+// StartBrokers starts a cluster of n broker processes and returns their addresses. To kill one of them, such as broker
+// 2, call KillBroker(OneOf(lesson, 2)).
 func StartBrokers(lesson string, n int) (addresses []string) {
 	StopBrokers(lesson, n)
 	buildCommand()

@@ -16,8 +16,8 @@ import (
 // scratchEnv is the environment variable that overrides the root of the scratch directories. Tests set it.
 const scratchEnv = "LOGBOOK_LAB"
 
-// Fresh empties a lesson's scratch directory and returns its path. It panics if the name would lead out of the scratch
-// area.
+// Fresh empties a tutorial lesson's scratch directory and returns its path. It panics if the lesson name escapes the
+// root of the scratch directories, as "../x" does.
 func Fresh(lesson string) string {
 	dir := scratchPath(lesson)
 	// Suppress the warning about files left by an earlier run, because the directory is now empty.
@@ -28,8 +28,8 @@ func Fresh(lesson string) string {
 	return dir
 }
 
-// Dir returns a lesson's scratch directory without emptying it. In a notebook it warns if the same cell has used the
-// directory before.
+// Dir returns a tutorial lesson's scratch directory without emptying it. If a Jupyter notebook cell is run again, Dir
+// warns that the files of the earlier run are still there.
 func Dir(lesson string) string {
 	if Watched() {
 		warnIfRerun(lesson)
@@ -68,8 +68,8 @@ func scratchPath(name string) string {
 	return filepath.Join(base, clean)
 }
 
-// projectRoot returns the root directory of the logbook module. It searches upward from the notebook's directory
-// (outside a notebook, the working directory), and then from the directory that this package was compiled in.
+// projectRoot returns the root directory of the logbook module. It searches upward from the current notebook or
+// working directory. If that fails, it searches upward from this source file.
 func projectRoot() string {
 	start := os.Getenv("GONB_DIR")
 	if start == "" {

@@ -1,7 +1,7 @@
 package main
 
-// quorumBugs are the bugs to inject into the Raft controller. The simulator runs only if the controller's own tests
-// miss one.
+// quorumBugs are the bugs that mutation testing injects into the Raft controller. Each must be caught by the
+// controller's own tests or, failing that, by the cluster simulator.
 var quorumBugs = []change{
 	{"vote-not-stored", "does not persist Raft's hard state", "controller/quorum/raft.go",
 		"\tcase !raft.IsEmptyHardState(rd.HardState):\n", "\tcase false:\n"},

@@ -7,11 +7,12 @@ import (
 	"time"
 )
 
-// v0 implements format 0: one record per frame, with no key and no checksum. The package comment has the layout.
+// v0 implements Logbook's simplest on-disk format (not Kafka's message format v0). Each record is stored on its own,
+// with no key and no checksum. The package comment has the layout.
 type v0 struct{}
 
 const (
-	v0Fixed  = 20 // size of the offset, timestamp and payload length fields, which record_length includes
+	v0Fixed  = 20 // header bytes after the length prefix: offset (8), timestamp (8) and payload length (4)
 	v0Header = 4 + v0Fixed
 )
 
@@ -60,7 +61,7 @@ func (v0) FrameSize(head []byte) (int, error) {
 	return 4 + int(n), nil
 }
 
-// Describe implements Format. It is the same as Parse, because format 0 has no checksum to skip.
+// Describe parses a frame without verifying a checksum. This format has no checksums, so it just calls Parse.
 func (f v0) Describe(data []byte) (Frame, error) { return f.Parse(data) }
 
 func (f v0) Parse(data []byte) (Frame, error) {
@@ -111,7 +112,8 @@ func (f v0) Annotate(data []byte) []Field {
 	return a.fields
 }
 
-// singleFrame describes a frame of format 0 or 1: one record.
+// singleFrame returns the Frame for one encoded record. It is used by the formats that do not batch records (V0 and
+// V1).
 func singleFrame(v Version, data []byte, offset int64, ts time.Time) Frame {
 	return Frame{
 		Version: v, Bytes: data, BaseOffset: offset, LastOffset: offset, Count: 1,
@@ -120,7 +122,8 @@ func singleFrame(v Version, data []byte, offset int64, ts time.Time) Frame {
 	}
 }
 
-// annotator splits a possibly truncated frame into labeled fields.
+// annotator splits the bytes of an encoded record or batch into labeled fields, for a hex dump. The input may be
+// truncated.
 type annotator struct {
 	data   []byte
 	pos    int
@@ -140,7 +143,7 @@ func (a *annotator) setNote(format string, args ...any) {
 	}
 }
 
-// addTruncated adds a field that runs past the end of the input, which ends the annotation.
+// addTruncated labels the remaining input as a truncated field that should have had want bytes.
 func (a *annotator) addTruncated(name string, want uint64) {
 	if a.pos < len(a.data) || len(a.fields) == 0 || a.fields[len(a.fields)-1].Note == "" {
 		have := len(a.data) - a.pos

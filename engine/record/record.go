@@ -8,14 +8,14 @@ import (
 
 // Record is one event. Key, Value and Headers are opaque bytes.
 //
-// A nil Key means no key, while an empty Key is an ordinary key. A nil Value is a tombstone. Only format 2 preserves
-// the difference between nil and empty.
+// A nil Key means no key, while an empty Key is an ordinary key. A nil Value is a tombstone. Only Kafka's record batch
+// format (V2) preserves the difference between nil and empty.
 type Record struct {
 	Offset    int64     // assigned by the log
-	Timestamp time.Time // nanoseconds are kept by formats 0 and 1, milliseconds by format 2
+	Timestamp time.Time // stored in milliseconds in Kafka's record batch format (V2), and in nanoseconds in the other formats
 	Key       []byte
 	Value     []byte
-	Headers   []Header // format 2 only
+	Headers   []Header // supported only by Kafka's record batch format (V2)
 }
 
 // Header is a record header (KIP-82). Keys may repeat.

@@ -13,7 +13,7 @@ import (
 	"logbook/engine/wire"
 )
 
-// network is an in-process cluster that reports failures to a test.
+// network is an in-process cluster of brokers whose helper methods fail the test on an error.
 type network struct {
 	t *testing.T
 	*servertest.Network

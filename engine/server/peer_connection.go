@@ -23,7 +23,7 @@ type link struct {
 	mu      sync.Mutex
 	address string
 	up      bool
-	nonce   string // random value with which the peer verifies the current connection attempt, or empty
+	nonce   string // random token for the connection attempt in progress, if any; the peer dials back and checks it to authenticate this broker
 	queue   []service.PeerMessage
 	size    int // estimated bytes in queue
 	changed chan struct{}

@@ -39,9 +39,9 @@ func (o *warningLimiter) allow() bool {
 	return now-last >= int64(time.Minute) && o.last.CompareAndSwap(last, now)
 }
 
-// mayKeepSlot reports whether a connection may stay open, given its first request. Of the connections beyond the
-// connection limit, it keeps only those from other brokers (which must then authenticate) and one admin client on the
-// loopback interface.
+// mayKeepSlot enforces the connection limit: it reports whether a connection may stay open after its first request.
+// Only two kinds of connection may exceed the limit: other brokers, which must then authenticate, and a single admin
+// client on localhost.
 func (s *session) mayKeepSlot(e wire.Envelope) bool {
 	if !s.slot.Spare() {
 		return true

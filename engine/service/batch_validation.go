@@ -37,7 +37,7 @@ func (s *Service) enforceTopicConfig(name string, set *topicconfig.Config, b *co
 		return &KeylessError{Topic: name}
 	}
 	if set.LogAppendTime {
-		if f := s.cfg.Log.Format; !b.Stamped() && (f == nil || f == record.V2) { // older formats have no timestamp type
+		if f := s.cfg.Log.Format; !b.Stamped() && (f == nil || f == record.V2) { // only v2 record batches (the default format) support LogAppendTime
 			b.Stamp(s.now())
 		}
 		return nil

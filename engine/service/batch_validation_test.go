@@ -15,7 +15,8 @@ import (
 	"logbook/engine/topic"
 )
 
-// Topic limits apply to produced records, but not to records copied from another log.
+// A topic's size, key and timestamp checks apply to ordinary produce requests, but not to records mirrored from
+// another cluster.
 func TestTopicLimitsApplyToProduce(t *testing.T) {
 	for name, c := range map[string]struct {
 		settings topic.Settings

@@ -35,8 +35,8 @@ func readIdentity(fsys vfs.FS, dir string) (id identity, err error) {
 		return id, nil
 	}
 	if errors.Is(err, vfs.ErrSeal) {
-		return id, fmt.Errorf("service: %w; restore the file, or delete it if the directory belongs to this broker (it is then recreated, "+
-			"and a single-broker cluster gets a new cluster ID)", err)
+		return id, fmt.Errorf("service: the file that stores the broker ID and cluster ID is corrupt: %w; restore it from a backup, "+
+			"or delete it if the directory belongs to this broker (it is then recreated, and a single-broker cluster gets a new cluster ID)", err)
 	}
 	if err != nil {
 		return id, fmt.Errorf("service: reading the broker's identity file: %w", err)
@@ -61,10 +61,9 @@ func (id identity) write(fsys vfs.FS, dir string) error {
 	return vfs.WriteSealed(fsys, filepath.Join(dir, identityFile), []byte(text))
 }
 
-// checkOwner rejects a data directory that belongs to a different broker ID, because this broker would serve none of
-// its partitions. The image argument is nil if the metadata has not been loaded yet.
-//
-// Error: *controller.OtherBrokerError.
+// checkOwner returns a *controller.OtherBrokerError if the data directory belongs to a different broker ID. Under the
+// wrong ID, a broker would serve none of the partitions stored there. image is the cluster metadata, or nil if it has
+// not been loaded yet.
 func checkOwner(fsys vfs.FS, dir string, id BrokerID, image *metadata.Image) error {
 	stored, err := readIdentity(fsys, dir)
 	owner := stored.broker
@@ -77,9 +76,9 @@ func checkOwner(fsys vfs.FS, dir string, id BrokerID, image *metadata.Image) err
 	return err
 }
 
-// inferOwner guesses the broker ID of a data directory that does not record one. The default is the given ID. If that
-// broker is assigned none of the directory's topics and another broker is assigned all of them, it returns the other
-// broker's ID.
+// inferOwner guesses which broker owns a data directory that has no stored broker ID, by comparing the topics on disk
+// with the replica assignments. It returns id, unless that broker hosts none of those topics and another broker hosts
+// them all.
 func inferOwner(fsys vfs.FS, dir string, image *metadata.Image, id BrokerID) (BrokerID, error) {
 	topics, err := fsys.ReadDir(filepath.Join(dir, node.TopicsDir))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {

@@ -28,7 +28,8 @@ func (s *Service) initClusterSettings(done func(error)) {
 	s.ChangeBroker(change, done)
 }
 
-// initClusterWhenReady retries initClusterSettings until a controller is available. It warns if an existing cluster lacks the settings.
+// initClusterWhenReady stores a new cluster's initial settings, retrying until a controller is available. For an
+// existing cluster, it only warns if some of those settings are unset.
 func (s *Service) initClusterWhenReady() {
 	if len(s.cfg.NewCluster) == 0 {
 		return

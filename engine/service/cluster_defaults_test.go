@@ -49,7 +49,8 @@ func TestSettingsOfAnOldCluster(t *testing.T) {
 	}
 }
 
-// The "first-alive" controller has no consensus among brokers, so it cannot store cluster-wide settings.
+// Cluster-wide settings need a controller to store them. Open rejects them in the mode where each broker elects
+// leaders on its own (Controller: "first-alive").
 func TestSettingsOfANewClusterNeedAController(t *testing.T) {
 	_, err := service.Open(service.Config{ID: 1, Data: t.TempDir(), Controller: "first-alive", NewCluster: topic.Settings{"log.retention.ms": "1000"}})
 	assert.ErrorContains(t, err, "choose another controller")

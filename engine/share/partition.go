@@ -75,8 +75,8 @@ func (*AckError) Fault() (failure.Code, fault.Number) {
 
 // Partition is the delivery state of one partition for one share group.
 //
-// Invariant: its offset ranges (spans) are contiguous and begin at the start offset. The first is not yet acknowledged
-// or archived, and adjacent ranges differ in state.
+// It stores contiguous offset ranges, beginning at the share-partition start offset. Adjacent ranges in the same state
+// are always merged, and acknowledged or archived ranges at the front are dropped.
 type Partition struct {
 	opt   Options
 	start int64 // share-partition start offset; all earlier records are acknowledged or archived
@@ -125,9 +125,11 @@ func (p *Partition) Next() (int64, bool) {
 	return p.end(), p.end()-p.start < p.opt.Window
 }
 
-// Acquire locks available records for a member, up to the given limit. The caller passes the offset ranges of the
-// log's batches in order, starting at fromOffset; offsets in gaps between batches are archived. If wholeBatches is
-// true, the limit is rounded up to a batch boundary.
+// Acquire locks up to limit available records for a member. If wholeBatches is true, it may exceed the limit to finish
+// a batch.
+//
+// batches lists the offset range of each batch in the log, in order, starting at fromOffset. Offsets between batches
+// have no records, so Acquire archives them.
 func (p *Partition) Acquire(now time.Time, member string, fromOffset int64, batches []Range, limit int64, wholeBatches bool) (out []Acquired) {
 	next := max(fromOffset, p.start)
 	for _, b := range batches {

@@ -16,8 +16,10 @@ func (f Film) Page() string { return animation.FilmPage(f.Title, f.compact()) }
 // repeated strings are stored once.
 type compact struct {
 	Film
-	Texts    []string   `json:"texts"`
-	Messages [][8]int64 `json:"messages"` // send time, arrival time, sender, receiver, kind, partition, text, fields; strings are indexes into Texts
+	Texts []string `json:"texts"`
+	// Messages has one row per network message. The columns are send time, arrival time, sender, receiver, kind,
+	// partition, text and fields. A string is stored as its index in Texts.
+	Messages [][8]int64 `json:"messages"`
 }
 
 func (f Film) compact() compact {

@@ -12,7 +12,7 @@ import (
 	"logbook/engine/topic"
 )
 
-// checker checks the guarantees during a run and at its end.
+// checker verifies the cluster's invariants, such as no loss of acknowledged records, during and after a simulation.
 type checker struct {
 	w     *world
 	found []string
@@ -131,7 +131,8 @@ func (c *checker) checkCommit(generation, newestGeneration int32, offsets map[to
 	c.lastCommitAt = c.w.now
 }
 
-// checkFinal checks liveness and the logs after the recovery period.
+// checkFinal runs at the end of a simulation, after fault injection has stopped. It checks that the consumer group is
+// committing offsets again, and verifies every partition's log.
 func (c *checker) checkFinal() {
 	if c.w.now.Sub(c.lastCommitAt) > 10*time.Second {
 		c.violation("group stuck: its last commit was %v before the end, although the faults had ended", c.w.now.Sub(c.lastCommitAt))

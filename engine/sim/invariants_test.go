@@ -84,7 +84,7 @@ func TestCheckerReportsViolations(t *testing.T) {
 			b := &write{value: "b", p: p, call: w.now}
 			c.recordCall(b)
 			w.now = w.now.Add(time.Second)
-			c.acknowledge(b, 1) // offset 1 is acknowledged before the write that gets offset 0 has started
+			c.acknowledge(b, 1) // this write gets offset 1 and a strictly later write gets offset 0, which violates linearizability
 			a := &write{value: "a", p: p, call: w.now.Add(time.Second)}
 			c.recordCall(a)
 			w.now = a.call.Add(time.Second)

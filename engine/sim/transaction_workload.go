@@ -39,7 +39,8 @@ type txnProducer struct {
 	began    int // the number of transactions begun
 }
 
-// txnChecker tracks the outcome of each transaction, keyed by the value it wrote.
+// txnChecker verifies that transactions are atomic. Each transaction writes a unique record value, which identifies
+// it.
 type txnChecker struct {
 	w        *world
 	outcomes map[string]string // "committed", "aborted" or "unknown", keyed by the value that the transaction wrote
@@ -226,9 +227,10 @@ var errTimeout = errors.New("sim: request timed out")
 // errorOnly wraps a response callback for use with a request that returns only an error.
 func errorOnly(reply func(error, ...func())) func(error) { return func(err error) { reply(err) } }
 
-// retry sends a request until it succeeds, fails permanently or has been tried 40 times. fn makes one attempt and
-// passes its error to a reply callback. It may also pass functions that store the response; retry calls them only if
-// the attempt succeeded before its timeout.
+// retry sends a request until it succeeds, fails permanently or has been tried 40 times.
+//
+// fn makes one attempt and calls reply(err, onSuccess...). The optional onSuccess functions run only if that attempt
+// succeeded before its timeout.
 func (p *txnProducer) retry(to func() *broker, fn func(s *service.Service, reply func(error, ...func())), then func(error)) {
 	tries := 0
 	var once func()

@@ -7,7 +7,7 @@ import (
 )
 
 // Produce requests and fetch responses can carry binary record batches instead of JSON records. Such a frame consists
-// of a zero byte, the length of the JSON (u32, big-endian), the JSON, and format 2 batches up to the end of the frame.
+// of a zero byte, the length of the JSON (u32, big-endian), the JSON, and Kafka v2 record batches, which fill the rest.
 
 // batchesOf returns the binary batches of a message, if any.
 func batchesOf(payload any) []byte {

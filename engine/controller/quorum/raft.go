@@ -20,7 +20,7 @@ import (
 
 type tracker = raftracker.Progress
 
-// brokerOf returns the broker id in the low 32 bits of a Raft id.
+// brokerOf extracts the broker ID from a Raft member ID, which stores it in the low 32 bits.
 func brokerOf(member uint64) replica.BrokerID { return replica.BrokerID(uint32(member)) }
 
 // newRaftID generates a Raft id for a broker.
@@ -146,10 +146,10 @@ func (c *Controller) handleRaftMessage(from replica.BrokerID, q controller.RaftM
 	}
 	var m raftpb.Message
 	if err := m.Unmarshal(q.Data); err != nil || brokerOf(m.From) != from || m.To != c.self.Member || raft.IsLocalMsg(m.Type) {
-		return // drop a message that is malformed, or addressed to this broker's previous Raft id
+		return // drop a message that is malformed, or whose sender or recipient has the wrong Raft member ID
 	}
-	// Ignore elections until the peers confirm that this member's disk is current. After a restore from a backup, it
-	// could vote twice in a term.
+	// Stay out of elections until the peers confirm that this node's disk was not restored from an old backup. A restored
+	// node may have forgotten its vote, and could vote twice in one term.
 	if c.rollbackCheck != nil && isElectionMessage(m.Type) {
 		return
 	}
@@ -182,7 +182,8 @@ func (c *Controller) stepNode(m raftpb.Message) (err error) {
 	return nil
 }
 
-// stopMember stops the Raft member and revokes the broker's lease, so that other replicas take over its partitions.
+// stopMember takes this node out of Raft after a fatal error. It also ends the broker's lease (its permission to lead
+// partitions), so that other replicas take over.
 func (c *Controller) stopMember(err error) {
 	c.fatalErr = err
 	c.warnOnce("%v", err)
@@ -273,7 +274,7 @@ func (c *Controller) finishReady(rd raft.Ready) {
 	c.maybeSnapshot()
 }
 
-// installSnapshot replaces the image with a snapshot from the leader.
+// installSnapshot replaces this node's cluster metadata with a snapshot from the Raft leader.
 func (c *Controller) installSnapshot(s raftpb.Snapshot) {
 	image, err := decodeImage(s.Data)
 	if err == nil {

@@ -20,8 +20,8 @@ func asset(name string) string {
 	return string(data)
 }
 
-// Page returns the player's HTML page. script is the JavaScript that supplies the recording, and panel is the HTML of
-// any controls that the script adds.
+// Page returns an HTML page that contains the animation player. The script argument is JavaScript that supplies the
+// data to animate, and panel is the HTML of any extra controls.
 func Page(title, panel, script string) string {
 	return strings.NewReplacer(
 		"{{title}}", html.EscapeString(title),
@@ -31,8 +31,8 @@ func Page(title, panel, script string) string {
 	).Replace(asset("page.html"))
 }
 
-// FilmPage returns an HTML page that replays a finished run. Its second argument is the run's data: a Recording, or
-// the simulator's equivalent (sim.Film).
+// FilmPage returns an HTML page that plays a recorded cluster run as an animation. The film argument holds the
+// recorded events, as a Recording or a sim.Film.
 func FilmPage(title string, film any) string {
 	return Page(title, "", Constant("film", film)+asset("film.js"))
 }

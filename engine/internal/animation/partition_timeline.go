@@ -62,12 +62,14 @@ type Message struct {
 	Class  string  `json:"class"` // the category, which selects how the message is drawn: "records", "fetch", "controller" or "idle"
 	Text   string  `json:"text"`
 	Fields string  `json:"fields"`         // the message's contents, as a JSON object
-	Fate   string  `json:"fate,omitempty"` // "held" or "dropped" if the network did not deliver the message normally
+	Fate   string  `json:"fate,omitempty"` // "held" or "dropped" if the simulated network held back or dropped the message
 }
 
 // Event is a line of the event log.
 type Event struct {
-	At   float64 `json:"at"`
-	Kind string  `json:"kind"` // selects the color; "violation" and "solved" are also shown as banners
-	Text string  `json:"text"`
+	At float64 `json:"at"`
+	// Kind is the event type, which determines its color on the page. The types "violation" (a guarantee was broken) and
+	// "solved" (the user solved a challenge) also show a banner.
+	Kind string `json:"kind"`
+	Text string `json:"text"`
 }

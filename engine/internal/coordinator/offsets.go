@@ -16,16 +16,17 @@ import (
 type CommitNote struct {
 	LeaderEpoch int32  `json:"leader_epoch"` // epoch of the last consumed record; -1 if unknown
 	Metadata    string `json:"metadata,omitempty"`
-	// Only share groups use these fields. Version detects concurrent updates, and Deliveries encodes the delivery state
-	// of the records from the committed offset onward; see package share.
+	// Version and Deliveries are used only by share groups (KIP-932). Version detects concurrent updates. Deliveries is
+	// the encoded delivery state of the in-flight records; see package share.
 	Version    int64  `json:"version,omitempty"`
 	Deliveries string `json:"deliveries,omitempty"`
 }
 
-// noMetadata is the CommitNote of an offset that was committed without metadata.
+// noMetadata is stored with an offset that was committed without a metadata string or a leader epoch.
 var noMetadata = CommitNote{LeaderEpoch: -1}
 
-// NotedOffset is a committed offset with its metadata.
+// NotedOffset is a committed offset together with its Note, which holds the leader epoch and the client's metadata. It
+// corresponds to Kafka's OffsetAndMetadata.
 type NotedOffset struct {
 	Offset int64
 	Note   CommitNote
@@ -36,7 +37,8 @@ type committedOffset struct {
 	NotedOffset
 	topic      topic.ID // distinguishes a recreated topic with the same name
 	commitTime time.Time
-	// superseded is set on an open transaction's offset when a newer non-transactional commit overrides it.
+	// superseded is true if this offset is pending in a transaction, but a later non-transactional commit has replaced
+	// it.
 	superseded bool
 }
 
@@ -45,8 +47,9 @@ func (at committedOffset) topicExists(image *metadata.Image, p Partition) bool {
 	if t := image.Topic(p.Topic); t != nil {
 		return at.topic == t.ID || at.topic == topic.ID{}
 	}
-	// This broker's metadata can lag, so a topic that is missing from it counts as deleted only if it has a tombstone.
-	// For an offset with a topic ID, a tombstone that may have been pruned counts too.
+	// The topic is not in this broker's metadata, which may just be lagging. Assume that the topic exists unless a
+	// tombstone records its deletion. Old tombstones get pruned; once that has happened, an unknown topic ID is assumed
+	// to be deleted.
 	if at.topic != (topic.ID{}) {
 		return image.Predecessor(p.Topic) == nil
 	}
@@ -91,8 +94,8 @@ func (h *hostedGroup) liveOffsets() map[Partition]NotedOffset {
 	return out
 }
 
-// CommitClassic commits offsets, which may decrease. A non-member passes an empty member ID and generation -1, which is
-// allowed only while the group is empty.
+// CommitClassic serves Kafka's OffsetCommit request. An offset may be lower than the one it replaces. A client that is
+// not a group member passes an empty member ID and generation -1, and can commit only while the group is empty.
 //
 // Errors: NotCoordinator, BadRequest, Unavailable, or any error from group.Classic.CheckCommit.
 func (s *Coordinator) CommitClassic(name string, q group.ClassicRequest, offsets map[Partition]NotedOffset, done func(error)) {

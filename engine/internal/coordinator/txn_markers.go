@@ -19,9 +19,9 @@ import (
 	"logbook/engine/transaction"
 )
 
-// To complete a transaction, the coordinator sends a marker to the leader of each partition and the coordinator of each
-// group, and retries until all have stored it. Markers can be duplicated or delayed, so they carry the transaction's
-// sequence number, by which the recipient recognizes a stale marker.
+// To complete a transaction, the transaction coordinator sends a commit or abort marker to every participating
+// partition leader and group coordinator. It retries until all have stored the marker. A producer's transactions are
+// numbered, and each marker carries that number, so a recipient can ignore a late or duplicate marker.
 
 // markerRetry is the backoff before a marker is resent.
 const markerRetry = 50 * time.Millisecond
@@ -159,9 +159,11 @@ func (sh *shard) markCompleted(g groupProducer, number int64) bool {
 	return true
 }
 
-// CommitInTransaction stores offsets that take effect when the producer's transaction commits.
+// CommitInTransaction stores offsets that take effect when the producer's transaction commits, as TxnOffsetCommit
+// does.
 //
-// It can fail with any error that CommitClassic or transaction.Transaction.CoversGroup returns.
+// It can fail like an ordinary offset commit (CommitClassic). It also fails if the group is not part of the producer's
+// open transaction (see transaction.Transaction.CoversGroup).
 func (s *Coordinator) CommitInTransaction(name, id string, p Producer, q group.ClassicRequest, offsets map[Partition]NotedOffset, done func(error)) {
 	s.shards.withGroupShard(name, func(sh *shard, err error) {
 		if err != nil {
@@ -201,8 +203,8 @@ func (s *Coordinator) CommitInTransaction(name, id string, p Producer, q group.C
 	})
 }
 
-// CommitPositions is like CommitInTransaction, for clients of Logbook's own protocol. A standalone consumer passes an
-// empty member ID.
+// CommitPositions commits a consumer's positions (offsets without metadata) as part of a producer's transaction. They
+// take effect when the transaction commits. A consumer that is not a group member passes an empty member ID.
 func (s *Coordinator) CommitPositions(name, id string, p Producer, by group.ClassicRequest, offsets map[Partition]int64, done func(error)) {
 	if by.Member == "" {
 		by.Generation = -1
@@ -220,7 +222,9 @@ func (h *hostedGroup) validateTxnCommit(q group.ClassicRequest, offsets map[Part
 	switch {
 	case len(h.nativeMembers()) > 0 && anonymous:
 		done(ErrOtherProtocol)
-	case len(h.nativeMembers()) > 0: // the group uses Logbook's own protocol, so validate the member with a dry-run commit
+	case len(h.nativeMembers()) > 0:
+		// The group uses Logbook's native protocol rather than Kafka's. To validate the member, pass a commit request to the
+		// group's state machine, but do not store the offsets.
 		r := group.Request{Kind: group.Commit, Member: q.Member, Instance: q.Instance, Generation: q.Generation, Offsets: map[Partition]int64{}}
 		for p, o := range offsets {
 			r.Offsets[p] = o.Offset
@@ -238,7 +242,7 @@ func (h *hostedGroup) validateTxnCommit(q group.ClassicRequest, offsets map[Part
 	}
 }
 
-// maxPending limits the encoded size of the offsets that one transaction commits for a group.
+// maxPending is the maximum size, in bytes, of the pending offset commits that one transaction holds for a group.
 const maxPending = 8 << 20
 
 // storePending adds offsets to the producer's pending transactional commit.
@@ -256,12 +260,12 @@ func (h *hostedGroup) storePending(producer int64, offsets map[Partition]NotedOf
 		})
 		return
 	}
-	h.pending[producer] = all // update memory first, so that a concurrent snapshot includes the change
+	h.pending[producer] = all // update memory before the log, so that a state snapshot taken during the write has these offsets
 	h.writeRecords([]record.Record{r}, done)
 }
 
-// supersedePending handles a non-transactional offset commit: it marks the offsets that open transactions hold for the
-// same partitions as overridden. It returns the records to persist along with the commit.
+// supersedePending keeps open transactions from overwriting a newer, non-transactional offset commit. It marks their
+// pending offsets for the same partitions as superseded, and returns the log records that persist this change.
 func (h *hostedGroup) supersedePending(by map[Partition]committedOffset) (records []record.Record) {
 	for _, producer := range slices.Sorted(maps.Keys(h.pending)) {
 		all, changed := maps.Clone(h.pending[producer]), false
@@ -272,14 +276,14 @@ func (h *hostedGroup) supersedePending(by map[Partition]committedOffset) (record
 			}
 		}
 		if changed {
-			h.pending[producer] = all // update memory first, so that a concurrent snapshot includes the change
+			h.pending[producer] = all // update memory before the log, so that a state snapshot taken during the write has this change
 			records = append(records, pendingRecord(h.name, producer, all))
 		}
 	}
 	return records
 }
 
-// writeRecords persists records and notes that the group exists in the log.
+// writeRecords appends a group's records to the internal offsets topic. On success, it marks the group as stored.
 func (h *hostedGroup) writeRecords(records []record.Record, done func(error)) {
 	h.persist(records, func(err error) {
 		h.stored = h.stored || err == nil
@@ -324,8 +328,8 @@ func (s *Coordinator) applyGroupMarker(m TransactionEnd, done func(error)) {
 	})
 }
 
-// CommittedForGood returns a group's committed offsets with their metadata. It also returns the partitions whose
-// offset is unstable, because an open transaction has a pending commit.
+// CommittedForGood passes a group's committed offsets to done, and reports which of them may still change. An offset
+// is unstable (KIP-447) if an open transaction has a pending commit for the same partition.
 //
 // Errors: NotCoordinator, BadRequest, Unavailable.
 func (s *Coordinator) CommittedForGood(name string, done func(offsets map[Partition]NotedOffset, unstable map[Partition]bool, err error)) {
@@ -335,7 +339,9 @@ func (s *Coordinator) CommittedForGood(name string, done func(offsets map[Partit
 			return
 		}
 		unstable := map[Partition]bool{}
-		if h := sh.groups[name]; h != nil { // check pending offsets before reading committed ones, in case a transaction completes in between
+		// Read the pending offsets before the committed ones. In the opposite order, a transaction could commit between the
+		// two reads, and an outdated offset would be reported as stable.
+		if h := sh.groups[name]; h != nil {
 			for _, offsets := range h.pending {
 				for p := range offsets {
 					unstable[p] = true
@@ -346,10 +352,10 @@ func (s *Coordinator) CommittedForGood(name string, done func(offsets map[Partit
 	})
 }
 
-// Decided returns a group's stable offsets, for exactly-once consumers.
+// Decided fetches a group's committed offsets and requires them to be stable, like OffsetFetch with RequireStable.
 //
-// It fails with the code Undecided if an open transaction has a pending commit for one of the listed partitions. With
-// an empty list, it checks every partition. Other errors: NotCoordinator, BadRequest, Unavailable.
+// It fails with the code Undecided if an open transaction has a pending commit for one of the listed partitions. An
+// empty list means all partitions. Other errors: NotCoordinator, BadRequest, Unavailable.
 func (s *Coordinator) Decided(name string, partitions []Partition, done func(map[Partition]int64, error)) {
 	s.CommittedForGood(name, func(noted map[Partition]NotedOffset, unstable map[Partition]bool, err error) {
 		for p := range unstable {
@@ -388,7 +394,8 @@ func pendingRecord(name string, producer int64, offsets map[Partition]committedO
 	return record.Record{Key: key, Value: value}
 }
 
-// applyTxnRecord replays a transaction state record or a pending offsets record.
+// applyTxnRecord replays one record of the coordinator's log. The record holds either a transaction's state or the
+// offset commits that are pending in a transaction.
 func (s storedState) applyTxnRecord(e recordKey, value []byte) error {
 	if e.Producer != nil {
 		pending := s.ensureGroup(e.Group).pending

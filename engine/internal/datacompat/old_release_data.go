@@ -22,8 +22,8 @@ type File struct {
 	Data    []byte // the file's content, without trailing zero bytes
 }
 
-// Golden returns the files of a test archive in testdata/stored. An archive holds data directories written by an
-// earlier release, each with a text file that lists its expected contents.
+// Golden reads an archive of golden test data from testdata/stored and returns its files. The archive holds data
+// directories written by an earlier release, each with a text file that lists its expected contents.
 func Golden(archive string) ([]File, error) {
 	f, err := os.Open(archive)
 	if err != nil {

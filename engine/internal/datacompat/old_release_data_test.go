@@ -59,7 +59,7 @@ func unpack(t *testing.T, layout string) *golden {
 	return g
 }
 
-// now returns the test's current time, on a clock that started at the creation time of the archived data.
+// now returns a fake current time: the time when the archived data was written, plus the time that the test has run.
 func (g *golden) now() time.Time { return g.written.Add(time.Since(g.began)) }
 
 func (g *golden) path(name string) string { return filepath.Join(g.dir, name) }
@@ -141,7 +141,8 @@ func openTransactions(s *service.Service) string {
 	return <-found
 }
 
-// Data directories in layout version 2 open without loss, and their open transactions stay open until they time out.
+// Data directories in version 2 of the on-disk layout load without data loss. Ongoing transactions survive until they
+// time out.
 func TestLayout2(t *testing.T) {
 	t.Parallel()
 	g := unpack(t, "LAYOUT-2")
@@ -257,7 +258,7 @@ func TestLayout1(t *testing.T) {
 	}
 }
 
-// A broker can serve a data directory that the embedded engine wrote in layout version 1.
+// A broker can serve a data directory that an earlier release wrote while running as an embedded library.
 func TestABrokerServesAnEmbeddedLog(t *testing.T) {
 	t.Parallel()
 	g := unpack(t, "LAYOUT-1")
@@ -338,8 +339,8 @@ func TestRelease11(t *testing.T) {
 	}
 }
 
-// checkRelease11 checks the topics and groups in data written by release 1.1. It then appends a record, which the next
-// call expects to find after the data is reopened.
+// checkRelease11 checks the topics and groups in data written by Logbook 1.1. It also appends a record, so that a
+// second call can check that new writes survive a restart.
 func checkRelease11(t *testing.T, c *stream.Client, run int, caughtUpGroups ...string) {
 	t.Helper()
 	ctx := t.Context()

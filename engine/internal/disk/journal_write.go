@@ -1,10 +1,10 @@
 package disk
 
-// appendRecord writes the record in j.buf to the write-ahead journal and fsyncs it. Any failure disables the journal.
-// j.writeMu must be held.
+// appendRecord writes the record in j.buf to the journal (a write-ahead log) and fsyncs it. Any failure disables the
+// journal. j.writeMu must be held.
 //
-// The journal alternates between two files, and switches when fewer than reserveBytes would remain. The reserve
-// ensures that earlier entries can still be canceled if the switch fails.
+// If the write would leave less than reserveBytes free, it first switches to the journal's other file. Should the
+// switch fail, the reserved space can still hold revoke entries, which tell crash recovery to skip obsolete writes.
 func (j *Journal) appendRecord(reserveBytes int64) error {
 	err := j.writeErr
 	if err == nil && j.parts[0] == nil {
@@ -38,7 +38,7 @@ func (j *Journal) writeRecord(buf []byte) error {
 	return nil
 }
 
-// createParts durably creates the two files that the write-ahead journal alternates between, at their full size.
+// createParts creates, sizes and fsyncs the two files (parts) that the write-ahead journal alternates between.
 func (j *Journal) createParts() error {
 	var parts [2]File
 	for i := range parts {
@@ -67,9 +67,9 @@ func (j *Journal) createParts() error {
 	return nil
 }
 
-// switchPart switches between the write-ahead journal's two files when the current one is full. It waits until the
-// other file is safe to reuse. It then starts a background checkpoint, which fsyncs the data files whose writes are in
-// the full one.
+// switchPart moves writing from the full journal file (part) to the other one, waiting until that one can be reused.
+// It then starts a background checkpoint, which fsyncs the data files so that the full journal file is no longer
+// needed.
 func (j *Journal) switchPart() error {
 	if err := j.waitForCheckpoint(); err != nil {
 		return err
@@ -77,8 +77,8 @@ func (j *Journal) switchPart() error {
 	full, done := j.part, make(chan error, 1)
 	j.part, j.pos = 1-full, 0
 	j.generation++
-	// Before reusing the journal file, invalidate its old contents by fsyncing an empty record at its start. A larger
-	// first write could be torn by a crash, keeping old writes but destroying the entries that canceled them.
+	// The reused file still holds old entries, so first invalidate them all by fsyncing an empty record at its start.
+	// Otherwise a torn write could destroy only some of them, and crash recovery could replay obsolete writes.
 	if err := j.writeRecord(beginRecord(nil)); err != nil {
 		return err
 	}

@@ -15,7 +15,7 @@ import (
 	"logbook/engine/topic"
 )
 
-// Inventory lists the topics and logs found in a data directory that has the oldest on-disk layout. The broker must
+// Inventory lists the topics and partition logs in a legacy data directory. During an upgrade, the broker must
 // register them with the controller quorum.
 type Inventory struct {
 	Topics []Topic           // topics known to this broker
@@ -28,11 +28,11 @@ type Topic struct {
 	Replicas [][]replica.BrokerID
 }
 
-// Inventory reads a broker's topics from a data directory in the old layout (layout 1). It returns nil for other
-// layouts, and for the directory of an embedded (in-process) engine, which Migrate handles. The old files remain until
-// RemoveOldFiles is called.
+// Inventory lists the topics and partition logs in a broker's legacy data directory (on-disk layout version 1). It
+// deletes nothing; call RemoveOldFiles for that. It returns an *Error if the legacy metadata is invalid.
 //
-// It returns an *Error if the old metadata is invalid.
+// It returns nil if the directory has another layout, or was written by Logbook as an embedded library. Use Migrate
+// for the latter.
 func (d Directory) Inventory() (*Inventory, error) {
 	names, err := d.Log.FS.ReadDir(d.Path)
 	if err != nil {

@@ -17,24 +17,24 @@ type Scenario struct {
 	Group   string `json:"group"`
 	Title   string `json:"title"`
 	Summary string `json:"summary"`
-	Note    string `json:"note"` // how a replay differs from the real Kafka failure, or a hint for solving a challenge
+	Note    string `json:"note"` // extra text for the user: a hint, or how the scenario differs from the real Kafka incident
 	Source  string `json:"source"`
 	URL     string `json:"url"`
-	Unsafe  Rule   `json:"unsafe"` // the configuration that reproduces the failure; also used when the scenario has only one configuration
+	Unsafe  Rule   `json:"unsafe"` // the cluster configuration that reproduces the failure, or the scenario's only configuration
 	Safe    Rule   `json:"safe"`
-	Moves   int    `json:"moves"` // the most actions that a challenge allows
+	Moves   int    `json:"moves"` // maximum number of actions that the user may take to solve a challenge
 
 	brokers, replicas int
 	steps             []Step
-	goal              func(*write) bool // reports whether the outcome of a write, such as being lost, solves the challenge
+	goal              func(*write) bool // the challenge's win condition, checked against each produced record (for example, "it was lost")
 	lesson            string            // the explanation shown when a challenge is solved
 }
 
-// Rule is one of the two configurations under which a known Kafka failure is replayed: the unsafe one shows the
-// failure, and the safe one prevents it.
+// Rule is a cluster configuration for a scenario: replication behavior, topic settings and acks. A replay of a Kafka
+// failure has an unsafe Rule that reproduces the failure and a safe Rule that prevents it.
 type Rule struct {
 	Label    string `json:"label"`
-	design   string // names the historical Kafka replication behavior to use; empty for Logbook's current behavior
+	design   string // older Kafka replication protocol to simulate, such as "TruncateToHighWatermark"; empty for the current protocol
 	settings topic.Settings
 	acks     string
 }
@@ -43,7 +43,7 @@ type Rule struct {
 type Step struct {
 	Text     string  `json:"text"`
 	End      float64 `json:"end"`
-	safeText string  // the explanation shown instead of Text when the safe configuration is selected
+	safeText string  // replaces Text when the user replays the scenario with the configuration that prevents the failure
 	script   string
 }
 
