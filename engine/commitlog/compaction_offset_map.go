@@ -15,7 +15,7 @@ type offsetMap struct {
 
 type offsetSlot struct {
 	key  [2]uint64
-	next int64 // offset + 1; 0 marks a free slot
+	next int64 // the key's latest offset plus 1, so that 0 can mark a free slot
 }
 
 const (

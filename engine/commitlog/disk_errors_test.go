@@ -131,8 +131,8 @@ func TestFailedSyncIsNotRetried(t *testing.T) {
 	require.NoError(t, l.Close())
 }
 
-// A killed process leaves unsynced frames in the page cache. Once recovery has exposed them to readers, they must
-// survive a power failure.
+// A killed process can leave records in the page cache that were never fsynced. Reopening the log makes those records
+// readable, so it must also make them survive a power failure.
 func TestRecoveredRecordsAreMadeDurable(t *testing.T) {
 	eachFormat(t, func(t *testing.T, f record.Format) {
 		disk := vfs.NewMem()

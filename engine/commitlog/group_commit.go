@@ -26,11 +26,12 @@ type Committer struct {
 	lingerState
 }
 
-// NewCommitter returns a Committer without an fsync timeout: each group commit waits for the previous one to finish.
+// NewCommitter returns a Committer in which each group commit waits for the previous one, however long its fsyncs
+// take.
 func NewCommitter() *Committer { return &Committer{} }
 
-// NewPatientCommitter returns a Committer with an fsync timeout, for the logs of one disk. If an fsync takes longer
-// than timeout, the other logs continue with the next round, and the slow log rejoins when its fsync returns.
+// NewPatientCommitter returns a Committer for the logs of one disk that waits at most timeout for a slow fsync. It
+// then starts the next group commit, so that one slow log does not block the others.
 func NewPatientCommitter(timeout time.Duration) *Committer { return &Committer{syncTimeout: timeout} }
 
 // enqueue adds l to the next group commit after an append of the given size. The caller must then call c.commit, which
@@ -98,8 +99,8 @@ func (c *Committer) collectLogs() []*Log {
 	return logs
 }
 
-// runRound runs one group commit for the given logs. It returns false if that took longer than syncTimeout, in which
-// case another goroutine runs the following commits.
+// runRound runs one group commit for the given logs, and reports whether the caller should run the next one. After a
+// commit that exceeds syncTimeout it returns false, because a timer goroutine has already taken over.
 func (c *Committer) runRound(logs []*Log) bool {
 	// Write the logs sequentially, then sync them with one flush or with parallel fsyncs. A log that is busy, for example
 	// with a truncation, commits on its own goroutine so that it does not delay the others.
@@ -130,8 +131,8 @@ func (c *Committer) runRound(logs []*Log) bool {
 		c.flush.finishRounds(rounds, flusher)
 		return true
 	}
-	// If an fsync is slow, start the next group commit without it. The slow log still holds its writeMu, so it is skipped
-	// and only its own writers wait.
+	// Start the next group commit after syncTimeout, even if an fsync is still running. That commit skips the slow log,
+	// which is still locked, so only that log's writers wait.
 	next := time.AfterFunc(c.syncTimeout, c.runRounds)
 	c.flush.finishRounds(rounds, flusher)
 	return next.Stop()

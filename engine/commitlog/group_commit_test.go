@@ -94,8 +94,7 @@ func TestEachSyncServesAllWriters(t *testing.T) {
 	})
 }
 
-// A group commit waits briefly for the previous commit's writers to append again, unless enough bytes are already
-// queued.
+// A group commit normally lingers to collect more appends. It must start at once if a large batch is already queued.
 func TestLargeBatchesDoNotLinger(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const sync = 4 * time.Millisecond

@@ -53,13 +53,14 @@ func Adopt(fsys vfs.FS, dir string, startOffset, syncedOffset int64) error {
 	if a.next < syncedOffset {
 		return logTooShortError(segmentPath(dir, last), a.next, syncedOffset)
 	}
-	// Remove the fsync position file that an interrupted import may have left behind.
+	// An interrupted import may have left behind the file that stores the log's recovery point. Remove it.
 	if slices.Contains(names, markName) {
 		if err := fsys.Remove(l.path(markName)); err != nil {
 			return wrapCreate(err)
 		}
 	}
-	// Record the start of the last segment as the last fsynced position, so that Open scans that whole segment.
+	// Set the recovery point (the last fsynced position) to the start of the last segment, so that Open scans that whole
+	// segment.
 	m, err := createMarkFile(fsys, l.path(markName), syncMark{segment: last, next: last})
 	if err != nil {
 		return wrapCreate(err)

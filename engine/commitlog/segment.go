@@ -22,9 +22,9 @@ type segment struct {
 	size      int64 // bytes of data, excluding preallocated space
 	end       int64 // offset after the last frame
 	allocated int64 // file size, including preallocated zeros
-	zeroedEnd int64 // file position up to which prezero has written zeros to allocate disk blocks
+	zeroedEnd int64 // end of the file region that was filled with zeros to allocate its disk blocks in advance
 
-	transactional bool // may contain transactional batches, according to the checkpoint
+	transactional bool // true if the log's checkpoint file says that this segment may contain transactional batches
 
 	createdHere bool         // created by this process, which verified every frame before writing it
 	verifiedEnd atomic.Int64 // this process has read and verified the frames below this position
@@ -108,8 +108,8 @@ const preallocationStep = 16 << 20
 // write appends the frames in data to the segment and indexes them.
 func (s *segment) write(data []byte, frames []frameRef, preallocate int64) error {
 	if need := s.size + int64(len(data)); need > s.allocated {
-		// Preallocating saves a file size update on every fsync, about a third of its cost. The extension is sparse on a
-		// real disk but takes memory in vfs.Mem, so a large segment grows in steps.
+		// Extend the file in advance, so that each fsync need not update the file size (about a third of its cost). Do so in
+		// steps, because the unused space costs memory on the in-memory file system.
 		size := max(need, min(preallocate, s.size+preallocationStep))
 		if err := s.file.Truncate(size); err != nil {
 			return err
@@ -232,8 +232,8 @@ func (e *sequenceError) Error() string { return e.what }
 
 // checkFrame validates the fields that no checksum covers: the base offset and the leader epoch.
 //
-// In format 2, batches cover every offset even after compaction. Compacted logs in other formats, and logs that Apache
-// Kafka wrote, have gaps, so their offsets only have to increase.
+// Offsets must be contiguous, except that a compacted log may have gaps if Apache Kafka wrote it or its format has no
+// batches. When Logbook compacts batches, it leaves no gaps between them.
 func (l *Log) checkFrame(f *record.Frame, expected int64) error {
 	if f.BaseOffset != expected {
 		if f.BaseOffset < expected || f.Version == 2 && !l.adopted || !l.compacted.Load() {

@@ -40,7 +40,7 @@ func TestSegmentsRollBySizeAndReadBackAcross(t *testing.T) {
 	})
 }
 
-// Preallocated space takes real memory in vfs.Mem, so a 1 GiB segment must not be allocated at once.
+// A 1 GiB segment must be preallocated in steps, because on the in-memory file system even unused space takes memory.
 func TestLargeSegmentsGrowBySteps(t *testing.T) {
 	disk := vfs.NewMem()
 	l, err := commitlog.Open("log", commitlog.Options{FS: disk, SegmentBytes: 1 << 30})

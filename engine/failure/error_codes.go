@@ -2,7 +2,8 @@
 // clients.
 package failure
 
-// Code is a machine-readable error category. Both wire protocols map it to their own error codes.
+// Code is a machine-readable error category. The Kafka protocol and Logbook's native protocol each map it to their own
+// error codes.
 type Code string
 
 // Error codes. The table in docs/errors.md is generated from these comments. See also Code.Retriable.

@@ -2,8 +2,8 @@ package group
 
 import "time"
 
-// Machine is the group state machine that a coordinator runs. *Group implements it; the package comment lists the
-// caller's duties.
+// Machine is the interface through which a coordinator drives a consumer group's state machine. *Group implements it.
+// See the package comment for how to call it.
 type Machine interface {
 	Step(now time.Time, r Request) Output
 	Tick(now time.Time) Output

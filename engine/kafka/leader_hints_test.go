@@ -104,7 +104,9 @@ func TestMetadataOmitsDeadBrokers(t *testing.T) {
 	is(1, 2, 3)
 	c.Crash(3)
 	is(1, 2)
-	c.Crash(2) // with both peers down, broker 1 cannot rule out a network partition, so it lists all brokers
+	// With both peers down, broker 1 cannot tell whether they crashed or its own network failed. Its Metadata response
+	// therefore lists all three brokers again.
+	c.Crash(2)
 	is(1, 2, 3)
 	c.Restart(2)
 	is(1, 2)

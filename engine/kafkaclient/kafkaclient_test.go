@@ -17,7 +17,8 @@ import (
 	"logbook/engine/stream"
 )
 
-// The transport conformance suite also covers this client. It runs in the tests of package stream.
+// Package stream has more tests of this client, in the suite that it runs against every stream.Transport
+// implementation.
 
 // Two members share a topic under both eager and cooperative rebalancing.
 func TestTwoMembers(t *testing.T) {
@@ -92,7 +93,8 @@ func TestLeaderFailover(t *testing.T) {
 	require.NoError(t, r.Commit(t.Context()))
 }
 
-// Idle partitions do not delay a member, although a broker serves a connection's fetches sequentially.
+// Long polls on idle partitions must not delay a consumer's other partitions, even though the broker handles one fetch
+// at a time per connection.
 func TestManyPartitions(t *testing.T) {
 	const n = 200
 	c := kafkatest.Start(t, kafkatest.Options{Brokers: 1})

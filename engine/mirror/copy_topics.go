@@ -60,8 +60,8 @@ func hasCode(err error, code failure.Code) bool {
 // addTopics starts copying the named topics, skipping partitions that are already being copied. It reports whether the
 // copy was aborted.
 //
-// Call it twice if a target topic exists with too few partitions. The first call verifies that the topic's records
-// came from the source. The second call adds the partitions. This way, an unrelated topic is never altered.
+// If an existing target topic has too few partitions, only a second call creates the missing ones. The first call
+// checks that the topic really is a copy of the source, so that an unrelated topic is never altered.
 func (t *copyJob) addTopics(ctx context.Context, names []string) (aborted bool) {
 	var err error
 	if t.existing, err = t.to.Topics(ctx); err != nil && t.errs.addError(ctx, fmt.Errorf("mirror: listing the target's topics: %w", err)) {
@@ -106,7 +106,8 @@ func (t *copyJob) eachTopic(ctx context.Context, names []string, step func(conte
 	return aborted
 }
 
-// addPartitions makes sure that the target has a topic's partitions, and adds them to the copy.
+// addPartitions adds a source topic's new partitions to the copy job. It creates the target topic or raises its
+// partition count if needed.
 func (t *copyJob) addPartitions(ctx context.Context, tc *topicCopy) error {
 	source, err := t.from.Topic(ctx, tc.name)
 	if err != nil || len(tc.partitions) == source.Partitions() {
@@ -174,8 +175,8 @@ func (t *copyJob) createTopic(ctx context.Context, source *stream.TopicHandle) (
 // one: the default transaction timeout is 60 s, and brokers check it every 10 s.
 const defaultTransactionWait = 75 * time.Second
 
-// drain copies every partition up to the source high watermark recorded earlier, waiting for any open transactions
-// below it to end. It reports whether the copy was aborted.
+// drain copies each partition up to its goal, a snapshot of the source's high watermark. If an open transaction blocks
+// reading, it waits for the transaction to end. It reports whether the copy was aborted.
 func (t *copyJob) drain(ctx context.Context) (aborted bool) {
 	deadline := time.Now().Add(cmp.Or(t.opt.TransactionWait, defaultTransactionWait))
 	return forEachPartition(ctx, t.copies, t.errs, func(c *partitionCopy, ctx context.Context) error {

@@ -18,8 +18,8 @@ import (
 	"logbook/engine/topic"
 )
 
-// eachRoute runs a copy test in both directions between a directory and each kind of broker, with a unique topic name
-// each time.
+// eachRoute runs test once for each source and target pair: from a local data directory to each kind of broker, and
+// the reverse. Each run gets a unique topic name.
 func eachRoute(t *testing.T, test func(t *testing.T, from, to *opener.Log, name string)) {
 	cluster := kafkatest.Start(t, kafkatest.Options{})
 	brokers := map[string]string{"logbook": "logbook://" + cluster.Server(1).Address(), "kafka": "kafka://" + cluster.Bootstrap()}
@@ -61,7 +61,7 @@ func TestOpenTransactionHoldsUpTheCopy(t *testing.T) {
 		errAbort, copied := errors.New("abort"), make(chan error, 1)
 		require.ErrorIs(t, p.Transact(ctx, func(tx *stream.Transaction) error {
 			large := record.Record{Value: make([]byte, 300<<10)}
-			// Append more than one batch of data, so that a record reaches the broker while the transaction is open.
+			// Overflow the producer's batch, which forces it to send a record while the transaction is still open.
 			require.NoError(t, tx.Append(ctx, name, large, large))
 			_, err := h.Append(ctx, record.Record{Value: []byte("behind")})
 			require.NoError(t, err)

@@ -26,8 +26,8 @@ const (
 	logAppendTime = "LogAppendTime"
 )
 
-// keepEverything holds the retention settings under which a topic never deletes a record. These values are assumed for
-// a source that does not report its defaults.
+// keepEverything holds the settings for unlimited retention. They are assumed when the source's retention defaults are
+// unknown.
 var keepEverything = topic.Settings{cleanupPolicy: "delete", "retention.ms": "-1", "retention.bytes": "-1"}
 
 // inheritedSettings lists the settings that decide which records a topic accepts and keeps. They are copied to the
@@ -46,8 +46,8 @@ func affectsDurability(name string) bool {
 	return strings.HasPrefix(name, "flush.") || strings.HasSuffix(name, ".replicas") || name == "unclean.leader.election.enable"
 }
 
-// treatsCopiesAsWrites reports whether a target enforces its size and timestamp limits on mirrored records. A target
-// reached over the Kafka protocol does; Logbook's own transports exempt them.
+// treatsCopiesAsWrites reports whether the target treats mirrored records as ordinary writes, subject to the topic's
+// size and timestamp limits. This is true only of a target reached over the Kafka protocol.
 func treatsCopiesAsWrites(log *stream.Client) bool {
 	_, ok := log.Transport().(interface{ TreatsCopiesAsWrites() })
 	return ok
@@ -73,7 +73,7 @@ func targetConfig(ctx context.Context, log *stream.Client, name string) (stream.
 		return config, fmt.Errorf("cannot read the topic's settings in the target: %w; grant the permission to describe its configuration", err)
 	}
 	known := topic.Settings{}
-	// A transport without the Admin interface cannot report its defaults, so assume unlimited retention.
+	// If the target has no admin API to query its defaults, assume unlimited retention.
 	if _, ok := log.Transport().(stream.Admin); !ok {
 		maps.Copy(known, keepEverything)
 	}
@@ -209,8 +209,8 @@ func (t *copyJob) applySettings(ctx context.Context, tc *topicCopy, current, cha
 	}
 }
 
-// suspendSettings temporarily configures the target topic to keep the timestamps of copied records. It moves the
-// topic's permanent timestamp settings from the changes map to tc.restore, to be applied after the copy.
+// suspendSettings overrides the target topic's timestamp settings for the duration of the copy, so that records keep
+// their original timestamps. The values to apply afterwards are saved in tc.restore and removed from the changes map.
 func (t *copyJob) suspendSettings(ctx context.Context, tc *topicCopy, target stream.TopicConfig, changes topic.Settings) error {
 	for name, temporary := range duringCopy {
 		current, known := target.Effective[name]
@@ -236,8 +236,8 @@ func (t *copyJob) suspendSettings(ctx context.Context, tc *topicCopy, target str
 	return nil
 }
 
-// restoreSettings reverts the temporary timestamp settings of the target topics, even if ctx is done. If the process
-// is killed first, the next run applies the source's values.
+// restoreSettings undoes the timestamp overrides that the target topics needed during the copy. It runs even if ctx is
+// done. If the process is killed before that, the next copy resets those settings to match the source.
 func (t *copyJob) restoreSettings(ctx context.Context) {
 	for name, tc := range t.topics {
 		if len(tc.restore.Set)+len(tc.restore.Unset) == 0 {

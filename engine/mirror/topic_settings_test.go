@@ -33,7 +33,7 @@ func TestEveryRunCarriesSettingsOver(t *testing.T) {
 		const maxAge = "message.timestamp.before.max.ms"
 		createTopic(t, from.Client, name, nil, record.Record{Timestamp: time.Now().Add(-time.Hour)})
 		for _, change := range []stream.TopicChange{
-			{Set: topic.Settings{maxAge: "1s", "retention.bytes": "1GiB"}}, // the existing record now exceeds the maximum timestamp age
+			{Set: topic.Settings{maxAge: "1s", "retention.bytes": "1GiB"}}, // the hour-old record must be copied despite this 1 s age limit
 			{Set: topic.Settings{"retention.ms": "2d", "segment.ms": "1h"}, Unset: []string{"retention.bytes"}},
 		} {
 			require.NoError(t, from.AlterTopic(t.Context(), name, change))
@@ -61,8 +61,7 @@ func TestShorterDefaultRetentionInTheTarget(t *testing.T) {
 	require.ErrorContains(t, mirror.Verify(t.Context(), from.Client, to.Client), "t/0 is not verified: the target has 0 of 1 records")
 }
 
-// The source's shorter retention is not applied to a target topic that holds unrelated records, or old records that
-// the source no longer has.
+// A copy must not shorten the target topic's retention if that could delete records that exist only in the target.
 func TestRetentionIsNotShortenedAtTheCostOfRecords(t *testing.T) {
 	t.Parallel()
 	from, to := directory(t), directory(t)

@@ -5,8 +5,8 @@ import "slices"
 // mutant is a deliberate bug.
 type mutant struct {
 	change
-	// seeds is how many random runs per configuration the simulator gets to find the bug. With 0 the simulator is not
-	// used.
+	// seeds is the number of random seeds that the simulator tries, per cluster configuration, to detect the bug. Zero
+	// skips the simulator.
 	seeds int
 	test  string // the simulator test to run
 	claim string // if set, the name of the one tutorial test that must catch the bug

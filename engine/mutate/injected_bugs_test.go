@@ -21,7 +21,8 @@ import (
 	"logbook/engine/internal/testmode"
 )
 
-// Mutants match source text, so a refactoring can break them.
+// Each injected bug (mutant) is a search-and-replace on a source file. Its search text must still match after a
+// refactoring.
 func TestEveryMutantStillFitsTheCode(t *testing.T) {
 	t.Chdir("../..")
 	names := map[string]bool{}
@@ -36,7 +37,8 @@ func TestEveryMutantStillFitsTheCode(t *testing.T) {
 	assert.GreaterOrEqual(t, len(mutants), 12)
 }
 
-// A rename can leave a mutant's pattern intact and still break its replacement text.
+// The code must still compile with each injected bug (mutant) applied. For example, the injected code might use a
+// variable that has since been renamed.
 func TestEveryMutantTypeChecks(t *testing.T) {
 	testmode.SkipUnlessExhaustive(t, "it type-checks a package for each mutant")
 	if runtime.GOOS != "linux" {

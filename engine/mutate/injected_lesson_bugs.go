@@ -1,7 +1,7 @@
 package main
 
-// lessonBugs are injected to test the tutorials. Each breaks a behavior that a lesson demonstrates, and the lesson test
-// named in its claim field must then fail.
+// lessonBugs are deliberate bugs that the tutorials' tests must catch. In each entry, claim names the test that must
+// fail.
 var lessonBugs = []mutant{
 	{claim: "TestP01_OurBatchMatchesTheEnginesByteForByte", change: change{"lesson-no-zigzag", "writes record lengths without zigzag encoding",
 		"record/format_v2_records.go", "binary.AppendVarint(dst, int64(size))", "binary.AppendUvarint(dst, uint64(size))"}},

@@ -10,30 +10,30 @@ import (
 // Version identifies a frame format.
 type Version uint8
 
-// Format is one of the three frame layouts. V0, V1 and V2 are the only
-// implementations; they hold no state and are safe for concurrent use.
+// Format encodes and parses one on-disk record format. V0, V1 and V2 are the only implementations; they hold no state
+// and are safe for concurrent use.
 type Format interface {
 	Version() Version
 
-	// AppendFrames encodes records and appends them to dst: one frame per record in formats 0 and 1, one batch in format
-	// 2. It returns dst unchanged and an error if the format cannot represent a record (a key in format 0, headers in
-	// formats 0 and 1).
+	// AppendFrames encodes records and appends them to dst. V2 writes one Kafka record batch; V0 and V1 write each record
+	// separately. If the format cannot store a record, it returns dst unchanged and an error: V0 has no keys, and only V2
+	// has headers.
 	AppendFrames(dst []byte, records []Record, enc Encoding) ([]byte, error)
 
 	// FrameSize returns the size in bytes of the frame at the start of head. If head is too short, it returns
 	// ErrIncomplete and the number of bytes needed to make progress. An invalid length is a *FrameError.
 	FrameSize(head []byte) (int, error)
 
-	// Parse checks the frame at data[0] (lengths, and in format 2 the checksum) and
-	// describes it without decoding its records. Bytes after the frame are ignored.
+	// Parse validates the first frame (batch or single record) in data and returns its header fields. It checks the
+	// lengths and the checksum, if there is one. It does not decode the records, and ignores any bytes after the frame.
 	Parse(data []byte) (Frame, error)
 
 	// Describe is like Parse but skips checksum verification. Use it for frames that this process has encoded or already
 	// verified.
 	Describe(data []byte) (Frame, error)
 
-	// Assign writes consecutive offsets, starting at base, into encoded frames and returns the next offset. In format 2
-	// it also writes the leader epoch; the checksum covers neither field. The frames must be complete and valid.
+	// Assign writes consecutive offsets, starting at base, into encoded frames and returns the next offset. In a Kafka
+	// record batch it also writes the leader epoch; the CRC covers neither field. The frames must be complete and valid.
 	Assign(frames []byte, base int64, epoch int32) int64
 
 	// Annotate splits the frame at the start of data into labeled fields for display. It never fails: on invalid input it
@@ -65,7 +65,7 @@ func ByVersion(v Version) (Format, error) {
 	case 2:
 		return V2, nil
 	}
-	return nil, fmt.Errorf("record: unknown format %d; valid formats are 0 (PyStream), 1 (kafka-lite) and 2 (Kafka)", v)
+	return nil, fmt.Errorf("record: unknown format version %d; expected 0, 1 or 2 (Kafka record batches)", v)
 }
 
 // Find returns the byte position of the first frame whose last offset is at least offset. If there is none, it returns
@@ -95,8 +95,8 @@ func Find(f Format, frames []byte, offset int64) int {
 // and does not compress.
 type Encoding struct {
 	BaseOffset  int64     // offset of the first record; the others follow without gaps
-	KeepOffsets bool      // use each record's Offset field instead; offsets must increase
-	LastOffset  int64     // last offset of the batch, if compaction removed its last records; needs KeepOffsets and format 2
+	KeepOffsets bool      // keep each record's own Offset instead of assigning new ones; offsets must increase
+	LastOffset  int64     // a Kafka batch's original last offset, if compaction removed its last records; requires KeepOffsets
 	Timestamp   time.Time // default for records without a timestamp
 
 	// The remaining fields apply only to Kafka record batches (format 2).
@@ -105,7 +105,7 @@ type Encoding struct {
 	Producer      *Producer // nil unless the producer is idempotent
 	LogAppendTime bool      // timestamp type LogAppendTime instead of CreateTime (attribute bit 3)
 	Transactional bool      // the records are part of Producer's transaction (attribute bit 4)
-	control       bool      // control batch; see Marker
+	control       bool      // true for a control batch, which holds a transaction marker
 }
 
 // Producer identifies an idempotent producer's batch (KIP-98).
@@ -115,19 +115,20 @@ type Producer struct {
 	BaseSequence int32
 }
 
-// Frame describes one stored frame: a record (formats 0 and 1) or a batch (format 2).
+// Frame describes one entry of a log file: a Kafka record batch or, in the unbatched formats V0 and V1, a single
+// record.
 type Frame struct {
 	Version Version
 	Bytes   []byte // the whole frame; aliases the input of Parse
 
 	BaseOffset    int64
-	LastOffset    int64 // equal to BaseOffset in formats 0 and 1
+	LastOffset    int64 // equal to BaseOffset in the formats that have no batches
 	Count         int   // number of records; after compaction it can be smaller than the frame's offset range
 	BaseTimestamp time.Time
 	MaxTimestamp  time.Time
 
-	// The remaining fields come from the Kafka batch header (format 2). In formats 0 and 1 they are -1, and Attributes is
-	// 0.
+	// The remaining fields come from the Kafka batch header. In the formats that have no batches, Attributes is 0 and the
+	// others are -1.
 	LeaderEpoch   int32
 	ProducerID    int64
 	ProducerEpoch int16

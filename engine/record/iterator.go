@@ -128,7 +128,7 @@ func (it *Iterator) Next() bool {
 		k := v1Header + int(binary.BigEndian.Uint32(b[16:]))
 		key := b[v1Header:k:k]
 		if len(key) == 0 {
-			key = nil // format 1 does not distinguish empty from nil
+			key = nil // this format stores null and empty keys identically, so read both as null
 		}
 		it.rec = it.singleRecord(key, b[k+4:])
 	default:
@@ -215,7 +215,8 @@ func (f Frame) Records() ([]Record, error) {
 // frame is ErrIncomplete. A nil format means V2.
 func ParseAll(f Format, data []byte) ([]Frame, error) { return parseFrames(data, orV2(f).Parse) }
 
-// DescribeAll is like ParseAll but skips checksum verification. Use it for frames that a log has already verified.
+// DescribeAll parses every frame in data without verifying checksums. Use it for frames that a log has already
+// verified.
 func DescribeAll(f Format, data []byte) ([]Frame, error) { return parseFrames(data, orV2(f).Describe) }
 
 func parseFrames(data []byte, parse func([]byte) (Frame, error)) ([]Frame, error) {

@@ -17,7 +17,7 @@ func TestFindAndSkipTo(t *testing.T) {
 	for _, f := range []record.Format{record.V0, record.V1, record.V2} {
 		for _, compression := range []record.Compression{record.None, record.Gzip} {
 			var frames []byte
-			for i := 0; i < len(kept); i += 2 { // two records per batch; the first two batches have no gaps
+			for i := 0; i < len(kept); i += 2 { // encode two records per batch
 				var records []record.Record
 				for _, offset := range kept[i : i+2] {
 					records = append(records, record.Record{Offset: offset, Value: fmt.Append(nil, "value ", offset)})

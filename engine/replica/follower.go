@@ -30,7 +30,7 @@ type followerState struct {
 	deadline       time.Time // when to send the next request
 	pauseErr       error     // why the follower is paused
 	command        *command
-	verified       bool    // a Recover command found that the log matches the leader's, and no fetch has failed since
+	verified       bool    // "logbook recover" confirmed that this log matches the leader's; reset on a failure or truncation
 	onStored       func()  // called when the pending disk operation succeeds
 	digests        Message // the leader's batch hashes, while they are being compared with the local log
 
@@ -41,17 +41,19 @@ type followerState struct {
 	latency   time.Duration // measured response delay, added to the request timeout on a slow link
 }
 
-// command is the state of a manual catch-up or recovery (CatchUp or Recover) that is in progress.
+// command tracks the progress of the admin command "logbook recover", which compares this follower's log with the
+// leader's and fetches the missing records.
 type command struct {
 	id          uint64
 	recover     bool
 	from        int64 // the logs are known to match below this offset
-	verifying   bool  // the missing records have been fetched, and are being compared with the leader's
+	verifying   bool  // true once fetching is done and the final comparison with the leader's log has begun
 	awaitingISR bool  // the log has been verified, and the replica waits to be added to the ISR
-	truncations int   // how often this command has truncated the log; it gives up after 100
+	truncations int   // number of log truncations so far; the recovery fails after 100
 }
 
-// startFetching starts fetching from the leader, or resumes the CatchUp or Recover command in progress.
+// startFetching starts fetching from the leader. If an admin's "logbook recover" command is in progress, it resumes
+// that command instead.
 func (r *Replica) startFetching() {
 	f := r.follower
 	if f.command != nil {
@@ -99,21 +101,21 @@ func (r *Replica) prefetch(next int64) {
 	r.follower.prefetchOffset = next
 }
 
-// readerIdleHeartbeats is the number of heartbeat intervals for which a consumer counts as active after its last read.
+// readerIdleHeartbeats is how long after its last read a consumer is considered idle, measured in heartbeat intervals.
 const readerIdleHeartbeats = 20
 
 func (r *Replica) hasReaders() bool {
 	return !r.readAt.IsZero() && r.now.Sub(r.readAt) < readerIdleHeartbeats*r.cfg.Heartbeat
 }
 
-// Readers tells a follower that a consumer is waiting for its high watermark to advance, so that the leader sends
-// updates immediately instead of with the next records or heartbeat.
+// Readers notifies this follower that consumers are fetching from it. The follower then asks the leader to send high
+// watermark updates immediately, so that those consumers see new records sooner.
 func (r *Replica) Readers(now time.Time) []Effect {
 	r.beginInput(now)
 	had := r.hasReaders()
 	r.readAt = now
 	if f := r.follower; !had && f != nil && f.phase == fetching && f.command == nil {
-		r.fetchNext() // resend the fetch, to tell the leader that consumers are waiting on this follower
+		r.fetchNext() // fetch again now, to ask the leader for immediate high watermark updates
 	}
 	return r.takeEffects()
 }
@@ -131,8 +133,8 @@ func (r *Replica) sendRequest(m Message) {
 	r.emit(Send{m})
 }
 
-// pauseFetching stops fetching until the retry backoff has elapsed, the leader or ISR changes, or CatchUp or Recover
-// is called. It fails a CatchUp or Recover that is in progress.
+// pauseFetching pauses replication after an error, and fails any "logbook recover" command in progress. Fetching
+// resumes after the retry backoff, on a leader or ISR change, or on a new admin command.
 func (r *Replica) pauseFetching(why error) {
 	f := r.follower
 	f.phase, f.pauseErr, f.verified, f.prefetched = paused, why, false, nil
@@ -143,7 +145,7 @@ func (r *Replica) pauseFetching(why error) {
 	r.finishCommand(why)
 }
 
-// finishCommand completes the CatchUp or Recover command in progress, if any.
+// finishCommand reports err as the result of the "logbook recover" command in progress, if there is one.
 func (r *Replica) finishCommand(err error) {
 	if f := r.follower; f.command != nil {
 		r.emit(Finished{f.command.id, err})
@@ -176,7 +178,8 @@ func (r *Replica) isExpectedResponse(m Message) bool {
 	return f.inFlight && (m.Seq == r.seq || late)
 }
 
-// maxLatencyRetries caps the extra request timeout on a slow link, as a multiple of Config.Retry.
+// maxLatencyRetries limits how far the fetch timeout is extended on a slow link: by at most 40 times the retry
+// backoff.
 const maxLatencyRetries = 40
 
 // adaptTimeout lengthens the fetch timeout after a late response, so that retries do not send every batch over a slow
@@ -191,7 +194,8 @@ func (r *Replica) adaptTimeout(m Message) {
 	}
 }
 
-// handleISRChange handles a metadata update that changes neither the partition's leader nor its leader epoch.
+// handleISRChange reacts to an ISR update within the same leader epoch. A paused follower resumes fetching if it is
+// now in the ISR.
 func (r *Replica) handleISRChange() {
 	f := r.follower
 	if !slices.Contains(r.assignment.ISR, r.cfg.ID) {
@@ -298,8 +302,8 @@ func (r *Replica) handleStored(err error) {
 	}
 }
 
-// advanceCommand moves a running CatchUp or Recover to its next step once the follower reaches the leader's log end
-// offset. It reports whether to continue fetching.
+// advanceCommand moves an admin's "logbook recover" command to its next step once the follower has caught up with the
+// leader. It reports whether to continue fetching.
 func (r *Replica) advanceCommand(end int64) bool {
 	f := r.follower
 	if f.command == nil || r.log.LogEndOffset < end {
@@ -328,8 +332,9 @@ func (r *Replica) handleDiverging(m Message) {
 		return
 	}
 	if to < m.LogStartOffset {
-		// The leader has already deleted all the records that the two logs had in common. Empty the local log, and fetch
-		// from the leader's log start offset. A plain truncation would leave the log ending below the high watermark.
+		// The truncation point is below the leader's log start offset, so fetching cannot resume from there. Empty the local
+		// log and restart at the leader's log start offset. Merely truncating would put the log end below the high
+		// watermark.
 		r.resetLog(m.LogStartOffset)
 		return
 	}
@@ -355,8 +360,8 @@ func (r *Replica) truncateLog(to int64) {
 	}
 	f.onStored = func() {
 		if f.command != nil {
-			// Truncation removes whole batches, so it can also remove records that matched the leader's. Cap the verified range
-			// at the new log end.
+			// Truncation removes whole batches, so the log may now end earlier than requested. The next comparison with the
+			// leader must not start beyond that end.
 			f.command.from = min(f.command.from, r.log.LogEndOffset)
 		}
 		r.fetchNext()

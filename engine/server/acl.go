@@ -32,7 +32,7 @@ func (s *session) authorize(kind string, q any) error {
 	}
 	switch q := q.(type) {
 	case wire.Vouch:
-		return nil // no ACL applies to Vouch, which brokers send to verify each other's identity
+		return nil // brokers use this request to authenticate each other, so it needs no ACL
 	case wire.Metadata:
 		return topic(metadata.Describe, q.Topics...)
 	case wire.CreateTopic:
@@ -163,8 +163,8 @@ func fromWireRules(all []wire.Rule) []metadata.Rule {
 	return out
 }
 
-// Refuse authorizes the request q of the given message type, such as "fetch". If the ACLs deny it to the caller,
-// Refuse logs the denial and returns an error.
+// Refuse returns an error, and logs the denial, if the ACLs do not allow the caller to make request q. kind is the
+// request type, such as "fetch".
 func (b *Server) Refuse(caller service.Caller, kind string, q any) error {
 	s := &session{b: b, caller: caller}
 	return b.logDenial(caller, s.authorize(kind, q))

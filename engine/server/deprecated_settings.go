@@ -14,8 +14,8 @@ type deprecatedValues struct {
 	kafkaHost, externalHost, kafkaExternalHost string
 }
 
-// Current returns a copy of the settings in which each deprecated field equals its replacement. If the caller has
-// changed a deprecated field, that value is used for both.
+// Current returns a copy of s with each deprecated field synchronized with the field that replaces it, such as Lag
+// with LagTimeout. If the caller has changed the deprecated field, its value wins.
 func (s Settings) Current() Settings {
 	was := &s.deprecated
 	syncDeprecated(&s.CheckEvery, &s.HealthEvery, &was.checkEvery)

@@ -16,14 +16,15 @@ import (
 	"logbook/engine/vfs"
 )
 
-// awaitErr is like await for requests that return only an error.
+// awaitErr starts an asynchronous request, runs the brokers until it completes, and returns its error.
 func (b *brokers) awaitErr(what string, begin func(done func(error))) error {
 	b.t.Helper()
 	_, err := await(b, what, func(done func(struct{}, error)) { begin(func(err error) { done(struct{}{}, err) }) })
 	return err
 }
 
-// awaitCoordinator creates the groups topic and waits until it is ready.
+// awaitCoordinator waits until a group coordinator is ready. Its FindCoordinator request creates the internal offsets
+// topic.
 func (b *brokers) awaitCoordinator() {
 	b.t.Helper()
 	b.runUntil("a coordinator", func() bool {

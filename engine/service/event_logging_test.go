@@ -43,7 +43,8 @@ func TestSurvivorLogsClusterChanges(t *testing.T) {
 	expect("active controller elected", "controller quorum restored", `msg="broker unfenced" broker=3 peer=1`, "ISR expanded")
 }
 
-// The broker that receives a reassigned partition has no log for it yet, which is not a failure.
+// When a partition is reassigned, its new broker has no data for it yet. The broker must not report the replica as
+// missing.
 func TestReassignmentLogsNoLostReplica(t *testing.T) {
 	var log strings.Builder
 	b := start(t, 3, func(c *service.Config) {

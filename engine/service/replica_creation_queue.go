@@ -54,8 +54,8 @@ func (w *replicaQueue) Create(parts []Partition, done func(error)) {
 	})
 }
 
-// closeBatch closes a batch of replica creations, so that later requests start a new batch. A nil argument means the
-// current batch.
+// closeBatch stops batch c from accepting more replicas to create; later requests start a new batch. If c is nil, it
+// closes whichever batch is open.
 func (w *replicaQueue) closeBatch(c *creationBatch) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -37,7 +37,7 @@ func Restore(opt Options, start int64, text []byte) (*Partition, error) {
 	}
 	for _, s := range spans {
 		if s[0] != p.end() || s[1] < s[0] || s[2] < -1 {
-			return nil, fmt.Errorf("share: invalid range %d to %d in the delivery state; expected one that starts at %d", s[0], s[1], p.end())
+			return nil, fmt.Errorf("share: invalid offset range %d to %d in the stored delivery state; expected one that starts at %d", s[0], s[1], p.end())
 		}
 		p.spans = append(p.spans, span{Range: Range{s[0], s[1]}, deliveries: int(max(s[2], 0)), done: s[2] < 0})
 	}

@@ -17,10 +17,11 @@ import (
 	"logbook/engine/topic"
 )
 
-// recoveryLimit is how long a swarm test waits for the cluster to recover after the faults stop.
+// recoveryLimit is how long the simulation waits for the cluster to recover after fault injection stops.
 const recoveryLimit = 90 * time.Second
 
-// swarm is a swarm test in progress: its clients, and the expected state according to the responses they received.
+// swarm is the state of a simulation that enables a random subset of features ("swarm testing"). It holds the
+// simulated clients and a model of what the cluster should contain.
 type swarm struct {
 	w         *world
 	topic     *metadata.Topic // the clients' view of the test topic; nil while the topic is being recreated
@@ -40,8 +41,8 @@ func (c Config) swarmSpec() controller.TopicSpec {
 	return controller.TopicSpec{Name: swarmTopic, Partitions: 2, Replication: swarmReplicas, Settings: c.topicSettings()}
 }
 
-// tuneForSwarm configures a broker with the production failure detection timeouts, and makes retention and compaction
-// run often.
+// tuneForSwarm configures a broker for a randomized simulation. Failure detection uses the production timeouts, while
+// retention and compaction run often.
 func tuneForSwarm(c *service.Config) {
 	c.HealthEvery, c.FailAfter = defaults.HealthEvery, 0
 	c.RequestTimeout, c.MaintainEvery = clientTimeout, 700*time.Millisecond
@@ -73,13 +74,13 @@ func (w *world) runSwarm(steps []Step) Result {
 func (s *swarm) run() {
 	w := s.w
 	defer func() {
-		if p := recover(); p != nil { // report a panic as a violation, so that its seed is printed and its schedule can be minimized
+		if p := recover(); p != nil { // turn a panic into an ordinary test failure, so that the run can be replayed from its seed and minimized
 			w.checks.violation("panic: %v", p)
 			w.tracef("%s", debug.Stack())
 		}
 	}()
 	w.runFor(w.cfg.Length)
-	// End the faults. Replication delays stay in place, to test that followers can catch up over a slow link.
+	// Stop injecting faults, except for replication delays: followers must be able to catch up over a slow link.
 	w.endFaults()
 	s.draining = true
 	for deadline := w.now.Add(recoveryLimit); len(w.checks.found) == 0; {
@@ -228,9 +229,8 @@ func (s *swarm) changeTopic(applied func(*metadata.Topic) bool, command func(*se
 	})
 }
 
-// recoverEmptyPartitions simulates an administrator who runs "logbook recover" on empty, offline partitions. This
-// happens when a partition is created with only one replica running, and that broker loses its disk before the first
-// write.
+// recoverEmptyPartitions simulates an administrator who runs "logbook recover" on empty, offline partitions. A new
+// partition ends up in that state if its only in-sync replica loses its disk before the first write.
 func (s *swarm) recoverEmptyPartitions() {
 	t := s.newestImage().Topic(swarmTopic)
 	if t == nil {
@@ -257,7 +257,8 @@ func (s *swarm) newClient(name string) *swarmClient {
 
 func (s *swarm) startClients() {
 	s.admin = s.newClient("admin")
-	// Mark the admin client as finished from the start. The run tracks unfinished admin operations in adminJobs.
+	// The admin client has no workload loop to wait for, so it starts out finished. Its pending operations are tracked in
+	// adminJobs.
 	s.admin.finished = true
 	s.newClient("consumer").start((&swarmConsumer{}).consume)
 	s.newClient("plain producer").start((&swarmProducer{}).producePlain)

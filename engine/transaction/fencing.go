@@ -81,8 +81,8 @@ func (t Transaction) EndAndBump(now time.Time, p Producer, commit bool, unusedID
 		next.State = PrepareCommit
 	}
 	if next.Producer.Epoch == math.MaxInt16 {
-		// The producer id has reached the maximum epoch. Make the caller retry: the markers must be written with the old id
-		// before a new id is issued.
+		// The epochs are exhausted, so the producer needs a new id. The transaction markers must first be written with the
+		// old id, so make the caller retry later.
 		return next, ErrBusy
 	}
 	return next, nil

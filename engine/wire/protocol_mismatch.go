@@ -26,7 +26,8 @@ func (e *StrangerError) Error() string {
 
 func (e *StrangerError) Unwrap() error { return e.Err }
 
-// diagnoseMismatch returns a *StrangerError if a handshake error reveals a protocol mismatch, and nil otherwise.
+// diagnoseMismatch returns a descriptive error if a failed handshake shows that the server is not a broker or has
+// incompatible TLS settings. Otherwise it returns nil.
 func diagnoseMismatch(address string, err error) error {
 	if tl, ok := errors.AsType[*FrameTooLargeError](err); ok {
 		switch {

@@ -130,8 +130,8 @@ func removeRules(cmd *cobra.Command, o *globalFlags, r ruleArgs) (change wire.Ch
 // matchRules returns the allow and deny rules that match r. Without a host, rules for every host match.
 func matchRules(rules []wire.Rule, r ruleArgs) (matches []wire.Rule) {
 	want := r.Rule
-	// Match both the normalized and the typed spelling of the user and host, because other tools may store rules without
-	// normalizing them.
+	// Other tools may store a rule's user and host without normalizing them. If a stored rule spells them exactly as
+	// given on the command line, search for that spelling.
 	for _, rule := range rules {
 		if rule.User == r.typedUser {
 			want.User = r.typedUser

@@ -131,8 +131,8 @@ func (s *exampleSession) runDirective(directive string) {
 	}
 }
 
-// startMachines starts brokers with the settings files shown in docs/brokers.md, overriding only their addresses and
-// data directories.
+// startMachines starts a local broker for each given machine of the example cluster in docs/brokers.md. It uses the
+// documented settings files, overriding only the addresses and data directories.
 func (s *exampleSession) startMachines(ids ...string) {
 	s.mustRun("export LOGBOOK_BROKERS=10.0.0.1:9400,10.0.0.2:9400,10.0.0.3:9400")
 	for _, id := range ids {

@@ -81,7 +81,8 @@ func hasPrefixFold(s, prefix string) bool {
 }
 
 // readEnvironment validates the LOGBOOK_* variables, and must run before anything reads them. It rejects unknown names
-// and trims whitespace and quotes from values. Secrets are never trimmed; they cause a warning instead.
+// and trims whitespace and quotes from values. If a secret has surrounding whitespace or quotes, it only prints a
+// warning.
 func readEnvironment(warnings io.Writer) error {
 	var unknown []error
 	for _, v := range os.Environ() {
@@ -133,7 +134,7 @@ var notPath = regexp.MustCompile(`^(\$\{?[A-Za-z_]|%[A-Za-z_]+%|[A-Za-z][A-Za-z0
 func expandHome(path string) (string, error) {
 	if notPath.MatchString(path) {
 		if _, err := os.Stat(path); err != nil {
-			return "", fmt.Errorf("%q is not a path: variables and URLs are not expanded (write ./%s if that is the file's name)", path, path)
+			return "", fmt.Errorf("%q is not a path: it looks like a URL or an unexpanded shell variable; write ./%s if it really is a file name", path, path)
 		}
 	}
 	if path != "~" && !strings.HasPrefix(filepath.ToSlash(path), "~/") {
@@ -144,7 +145,7 @@ func expandHome(path string) (string, error) {
 		return "", fmt.Errorf("cannot expand ~ in %q: %w", path, err)
 	}
 	out := filepath.Join(home, path[1:])
-	if _, err := os.Stat(path); err == nil { // the path also exists unexpanded, under a directory named "~"
+	if _, err := os.Stat(path); err == nil { // ambiguous: the working directory has an entry literally named "~"
 		return "", fmt.Errorf("%q is ambiguous because a directory named ~ exists here; write %s or ./%s", path, out, path)
 	}
 	return out, nil

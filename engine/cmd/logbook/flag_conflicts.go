@@ -16,8 +16,8 @@ type flagRule struct {
 	why     string
 }
 
-// flagConflicts lists the flags that cannot be combined, so that none is silently ignored. If the second column is
-// empty, the command does not support the listed flags at all.
+// flagConflicts lists the flags that cannot be combined, so that none is silently ignored. Each entry is {command,
+// flag, conflicting flags, reason}. If flag is "", the command always rejects the conflicting flags.
 var flagConflicts = slices.Concat([]flagRule{
 	{"consume", "group", []string{"partition"}, "the group assigns the partitions"},
 	{"consume", "group", []string{"until"}, "a group member commits everything it fetches; use --count to stop"},

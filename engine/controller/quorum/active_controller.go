@@ -15,18 +15,18 @@ import (
 	"logbook/engine/replica"
 )
 
-// activeController is the state of the active controller, which is the Raft leader once it has applied all entries of
-// earlier terms.
+// activeController holds the state that only the active controller needs. A Raft leader becomes active once it has
+// applied all entries of earlier terms.
 //
-// Invariant: activeController.proposed is the current metadata plus all uncommitted changes, so each new change is
-// validated against the state to which it will be applied.
+// Invariant: the proposed field is the committed metadata plus all uncommitted changes. Each new change is validated
+// against it.
 type activeController struct {
 	term             uint64
 	proposed         *metadata.Image // the metadata as it will be when all proposed entries are committed
 	pending          map[uint64]func(error)
 	sessions         map[replica.BrokerID]time.Time              // when each broker's session ends
 	lostLeadershipAt map[replica.BrokerID]uint64                 // for each broker, the Raft index at which it last lost a partition leadership
-	unusable         map[replica.BrokerID][]controller.Partition // the replicas that each broker reported as unusable in its last heartbeat
+	unusable         map[replica.BrokerID][]controller.Partition // each broker's offline replicas, according to its last heartbeat
 	balanceAt        time.Time                                   // time of the next preferred leader election
 	electAt          time.Time                                   // time of the next check of leaderless partitions
 	reassigning      bool                                        // a reassignment may be in progress
@@ -68,9 +68,9 @@ func (c *Controller) becomeActive(term uint64) {
 		recovering: map[controller.Partition]bool{},
 	}
 	c.active = o
-	// Give each broker a session that outlasts any leadership lease from the previous controller. After a Raft leadership
-	// transfer, that takes a full session timeout. After an election, one election timeout has already passed and is
-	// subtracted. See "Why a lease is safe" in doc.go.
+	// Partition leaders may still hold leases from the previous controller, so no broker may be fenced until those
+	// expire. Wait one session timeout, less the election timeout if one has already elapsed. See "Why a lease is safe"
+	// in doc.go.
 	rest := c.sessionTimeout()
 	if !c.transferred {
 		rest -= electionTicks * c.tickInterval()
@@ -226,7 +226,8 @@ func (c *Controller) handleBrokerHeartbeat(from replica.BrokerID, q controller.B
 			return controller.GiveUpReplicas(image, from, q.Unusable, c.cfg.MinInSync)
 		}, ignore)
 	}
-	// Withhold the lease renewal until the broker has applied the metadata that moved its leaderships elsewhere.
+	// The broker has not yet learned that it lost a partition leadership. Do not renew its lease, or it would keep acting
+	// as that partition's leader.
 	if q.Applied < o.lostLeadershipAt[from] {
 		return
 	}
@@ -235,8 +236,8 @@ func (c *Controller) handleBrokerHeartbeat(from replica.BrokerID, q controller.B
 	c.node.ReadIndex(c.readContext(from, q))
 }
 
-// isTooSlow reports whether a broker's round-trip time is so long that its lease would expire before each renewal. Such
-// a broker cannot serve as a leader.
+// isTooSlow reports whether a broker responds too slowly to lead partitions. A leader holds a lease that each
+// heartbeat renews, and with a long round trip the lease expires before the renewal arrives.
 func (c *Controller) isTooSlow(id replica.BrokerID) bool {
 	return c.health.Takes(id) > (leaseTicks-heartbeatTicks)*c.tickInterval()
 }
@@ -251,8 +252,8 @@ func (c *Controller) transferLeadership() {
 	}
 }
 
-// readContext returns the bytes that identify the Raft ReadIndex request for a broker heartbeat. Raft merges requests
-// with the same bytes, so a counter at the end keeps them unique even if the network duplicates the heartbeat.
+// readContext returns a unique ID for the Raft ReadIndex request that a broker heartbeat triggers. The ID includes a
+// counter, because Raft would otherwise merge the requests of duplicate heartbeats.
 func (c *Controller) readContext(id replica.BrokerID, q controller.BrokerHeartbeat) []byte {
 	c.nextID++
 	context := make([]byte, 0, readContextBytes)
@@ -278,7 +279,8 @@ func (c *Controller) grantLease(r raft.ReadState) {
 	c.emit(controller.Send{To: id, Message: controller.BrokerHeartbeatAck{Seq: seq, Life: brokerEpoch}})
 }
 
-// tickActive fences brokers whose session has expired, completes reassignments and runs periodic elections.
+// tickActive does the active controller's periodic work: it fences brokers whose session has expired, completes
+// reassignments and elects partition leaders.
 func (c *Controller) tickActive() {
 	o := c.active
 	if o == nil {
@@ -331,7 +333,7 @@ func (c *Controller) handleProposal(from replica.BrokerID, q controller.ProposeC
 	})
 }
 
-// Reassign implements controller.Machine.
+// Reassign starts moving partition p to the given replicas. An empty list cancels the reassignment in progress.
 func (c *Controller) Reassign(now time.Time, id uint64, p controller.Partition, replicas []replica.BrokerID) []controller.Effect {
 	c.beginInput(now)
 	c.proposeChange(func(image *metadata.Image) ([]metadata.Record, error) {
@@ -340,15 +342,16 @@ func (c *Controller) Reassign(now time.Time, id uint64, p controller.Partition, 
 	return c.takeEffects()
 }
 
-// Change implements controller.Machine.
+// Change makes a generic metadata change. It calls buildRecords with the latest metadata, and proposes the returned
+// records to Raft.
 func (c *Controller) Change(now time.Time, id uint64, buildRecords func(*metadata.Image) ([]metadata.Record, error)) []controller.Effect {
 	c.beginInput(now)
 	c.proposeChange(buildRecords, c.commandDone(id))
 	return c.takeEffects()
 }
 
-// Failover implements controller.Machine. This controller elects leaders automatically, so a manual failover always
-// fails. The error names the current leader, or says why each replica cannot be elected.
+// Failover rejects an admin's request for a manual leader election, because this controller elects leaders
+// automatically. The error names the current leader, or says why each replica cannot be elected.
 func (c *Controller) Failover(now time.Time, id uint64, p controller.Partition) []controller.Effect {
 	c.beginInput(now)
 	d := controller.Done{ID: id}

@@ -11,8 +11,8 @@ import (
 	"logbook/engine/replica"
 )
 
-// CreateTopic implements controller.Machine. It first creates the replicas on unfenced brokers; they are unused until
-// the topic is committed.
+// CreateTopic starts creating a topic. The unfenced brokers create their partition logs first, and then the topic is
+// committed to the metadata log.
 func (c *Controller) CreateTopic(now time.Time, id uint64, spec controller.TopicSpec) []controller.Effect {
 	c.beginInput(now)
 	c.afterRegistration(func() { c.createTopic(spec, controller.CreateTries, c.commandDone(id)) })
@@ -72,7 +72,7 @@ func (c *Controller) createTopic(spec controller.TopicSpec, tries int, done func
 		})
 }
 
-// ChangeTopic implements controller.Machine.
+// ChangeTopic starts an admin request that changes a topic's settings, adds partitions or deletes the topic.
 func (c *Controller) ChangeTopic(now time.Time, id uint64, change controller.TopicChange) []controller.Effect {
 	c.beginInput(now)
 	c.afterRegistration(func() {
@@ -123,9 +123,9 @@ func (c *Controller) changeTopic(change controller.TopicChange, done func(error)
 		})
 }
 
-// createPartitions assigns replicas to a range of new partitions, asks the brokers to create the logs, and then
-// commits the result of buildRecords. An unreachable broker is left out of the ISR, and creates its logs when it
-// returns.
+// createPartitions assigns replicas to a range of new partitions and asks the brokers to create the logs. It then
+// commits the metadata records that buildRecords returns. An unreachable broker is left out of the ISR, and creates
+// its logs when it is back online.
 func (c *Controller) createPartitions(
 	name string, from, to, replication int, wanted controller.Replicas, done func(error),
 	buildRecords func(*metadata.Image, []replica.Assignment) ([]metadata.Record, error),
@@ -155,7 +155,8 @@ func (c *Controller) createPartitions(
 				}
 			}
 			records, err := buildRecords(image, placed)
-			// If another request deleted a topic of this name in the meantime, it also deleted the logs that were just created.
+			// Fail if a topic of this name was deleted in the meantime, because that deletion also removed the new partition
+			// logs.
 			if err == nil && controller.Incarnation(image, name) != incarnation {
 				return nil, &controller.BusyError{Topic: name}
 			}
@@ -182,8 +183,8 @@ func (c *Controller) createPartitions(
 				return
 			}
 			if c.active != nil {
-				// Creating the replicas may have failed because another request changed the topic. If so, report that conflict as
-				// the cause.
+				// Validate the request again. If a concurrent topic change has made it invalid, report that error instead of the
+				// broker's.
 				if _, err := buildRecords(c.active.proposed, placed); err != nil {
 					problem = err
 				}
@@ -193,7 +194,7 @@ func (c *Controller) createPartitions(
 	}
 }
 
-// inSyncWithout reports whether every partition would still have an ISR member without the given unreachable brokers.
+// inSyncWithout reports whether every partition's ISR would still be non-empty after removing the given brokers.
 func inSyncWithout(placed []replica.Assignment, away []replica.BrokerID) bool {
 	return !slices.ContainsFunc(placed, func(a replica.Assignment) bool {
 		return !slices.ContainsFunc(a.ISR, func(id replica.BrokerID) bool { return !slices.Contains(away, id) })

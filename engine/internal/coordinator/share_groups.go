@@ -82,7 +82,7 @@ func (h *hostedGroup) isShared() bool {
 	return false
 }
 
-// SetShared resets the start offsets of an empty share group.
+// SetShared sets a share group's start offsets, as AlterShareGroupOffsets does. The group must have no members.
 //
 // Errors: ErrGroupNotEmpty, ErrOtherProtocol, NotCoordinator, BadRequest, Unavailable.
 func (s *Coordinator) SetShared(name string, offsets map[Partition]int64, done func(error)) {

@@ -16,7 +16,8 @@ import (
 	"logbook/engine/failure"
 )
 
-// Number is a Kafka protocol error code. Zero selects the default for the error's failure.Code.
+// Number is a numeric Kafka protocol error code. Zero means unspecified: the Kafka code is then derived from the
+// error's general category (failure.Code).
 type Number int16
 
 // These are the Kafka error codes that an error can declare explicitly. Other errors get a default code from package

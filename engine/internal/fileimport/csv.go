@@ -50,7 +50,7 @@ func newCSVReader(in *bufio.Reader, opt *Options) (*csvReader, error) {
 		_, sample, _ = bytes.Cut(sample, []byte("\n"))
 	}
 	if opt.HeaderLine > 0 && len(sample) == 0 {
-		return nil, fmt.Errorf("%s is %d, but there is no such line in the first MiB of the CSV file", opt.name("HeaderLine"), opt.HeaderLine)
+		return nil, fmt.Errorf("header line %d (set by %s) was not found in the first MiB of the CSV file", opt.HeaderLine, opt.name("HeaderLine"))
 	}
 	if r.layout.skipped {
 		opt.notef("line %d is the header; the text above it was skipped", r.layout.firstLine)

@@ -27,8 +27,8 @@ type Input struct {
 	Cluster topic.Settings // dynamic cluster-wide settings, keyed by broker config name, such as log.retention.ms
 	Startup topic.Settings
 
-	// ActiveFlush names the topic's flush.* settings that are in effect. A flush setting can be stored but inactive, for
-	// example if it was copied from another cluster.
+	// ActiveFlush lists which of the topic's flush.ms and flush.messages settings to honor. An unlisted one, such as a
+	// value copied from another cluster, is stored but ignored.
 	ActiveFlush []string
 	// Replicas is the largest replica count of the topic's partitions.
 	Replicas int
@@ -49,8 +49,9 @@ type Config struct {
 	MaxMessageBytes int64
 	Compression     string
 	LogAppendTime   bool
-	// MaxBehind and MaxAhead limit how far a record's timestamp may be from the broker's clock. KafkaMaxAhead replaces
-	// MaxAhead for Kafka clients. By default, MaxAhead is unlimited and KafkaMaxAhead has Apache Kafka's default value.
+	// MaxBehind and MaxAhead limit how far a record's timestamp may be behind or ahead of the broker's clock. Clients of
+	// the Kafka protocol get the limit KafkaMaxAhead instead of MaxAhead. Only their defaults differ: KafkaMaxAhead has
+	// Apache Kafka's default, and MaxAhead is unlimited.
 	MaxBehind, MaxAhead, KafkaMaxAhead time.Duration
 
 	input Input
@@ -134,9 +135,10 @@ var enforced = []string{
 
 const noEffect = "no effect"
 
-// InheritsFromBroker reports whether topic setting d takes its default from a dynamic broker setting. It is false for
-// flush.*, because each topic must opt in to deferred fsync. It is also false for settings that the controller uses,
-// which must be the same on every broker.
+// InheritsFromBroker reports whether a dynamic broker config can supply the default for topic setting d.
+//
+// The flush.* settings are not inherited: they weaken durability, so each topic must opt in. Neither are
+// min.insync.replicas and unclean.leader.election.enable, on which the controller and all brokers must agree.
 func InheritsFromBroker(d topic.Setting) bool {
 	return d.Broker != "" && !isFlush(d.Name) && d.Name != "min.insync.replicas" && d.Name != "unclean.leader.election.enable"
 }
@@ -163,7 +165,8 @@ func (in Input) lookup(d topic.Setting) (value, source string) {
 	return d.Default, topic.SourceDefault
 }
 
-// resolve looks a setting up and adjusts its value to the one that is enforced.
+// resolve returns the effective value of setting d. It can differ from the configured value; for example,
+// segment.bytes is capped at 1 GiB.
 func (in Input) resolve(d topic.Setting) topic.EffectiveSetting {
 	s := topic.EffectiveSetting{Name: d.Name}
 	s.Value, s.Source = in.lookup(d)

@@ -59,8 +59,9 @@ func TestWritingBackDisplayedValuesChangesNothing(t *testing.T) {
 		}
 		before, minISR := *Resolve(in), enforcedMinISR()
 		for _, s := range before.Settings() {
-			// Skip the default timestamp limit: it applies only to Kafka clients, and setting it explicitly would apply it to
-			// all clients.
+			// Write a random half of the displayed values back as topic overrides. Skip message.timestamp.after.max.ms if it
+			// has its default: the default limits only Kafka clients, but an override would also limit Logbook's native
+			// clients.
 			if random.IntN(2) == 0 && (s.Name != maxAhead.Name || s.Note == "") {
 				in.Topic = in.Topic.With(map[string]*string{s.Name: &s.Value})
 			}
