@@ -270,7 +270,7 @@ func TestScheduleMetadataWriteFailsMidway(t *testing.T) {
 				require.Greater(t, k, 3, "write, fsync, and sync mark")
 				break
 			}
-			// A failover succeeds if the injected disk error comes after its metadata record is durable.
+			// The failover may succeed despite the injected disk error, if the leader change was already on disk by then.
 			counts := err == nil
 			if !counts {
 				require.ErrorIs(t, err, syscall.EIO, "k=%d", k)
@@ -305,8 +305,8 @@ func TestScheduleMetadataWriteFailsMidway(t *testing.T) {
 	}
 }
 
-// The controller cannot tell whether its metadata write, which adds a replica to the ISR, reached the disk. That
-// replica could now be elected, so the leader must wait for it before acknowledging records.
+// A disk error leaves it unknown whether an ISR expansion was saved. If it was, the added replica can be elected
+// leader. Writes must therefore reach that replica before they are acknowledged.
 func TestScheduleISRExpansionWithUnknownOutcome(t *testing.T) {
 	w := newTestCluster(t, 3, cluster.Options{})
 	w.mustSend("a")

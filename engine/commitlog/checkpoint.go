@@ -33,7 +33,7 @@ func unmarshalChecksummed(data []byte, v any) error {
 	}
 	body = data[:len(body)+1]
 	if want := fmt.Sprintf(checksumLine, crc32.Checksum(body, castagnoli)); string(line) != want {
-		return fmt.Errorf("the metadata file's checksum line is %q, but its content requires %q", line, want)
+		return fmt.Errorf("checksum mismatch in the metadata file: stored %q, computed %q", line, want)
 	}
 	d := json.NewDecoder(bytes.NewReader(body))
 	d.DisallowUnknownFields()
@@ -59,8 +59,8 @@ type checkpoint struct {
 	First    int64           `json:"first_base_offset"` // base offset of the first segment; never above the log start offset
 	Segments []closedSegment `json:"closed_segments"`
 	Epochs   []EpochStart    `json:"leader_epochs"`
-	// Compacted means that there may be offset gaps between frames, as in a compacted format 1 log or a log that Apache
-	// Kafka wrote.
+	// Compacted is true if the log may have offset gaps between batches. Apache Kafka's compaction leaves such gaps, and
+	// so does Logbook's in the older record format v1.
 	Compacted bool `json:"compacted,omitempty"`
 	// Truncate is the offset to which the log is being truncated, or nil. After a crash, Open completes the truncation.
 	Truncate *int64 `json:"truncate_to,omitempty"`
@@ -73,8 +73,8 @@ type closedSegment struct {
 	Base  int64 `json:"base_offset"`
 	End   int64 `json:"end_offset"`
 	Bytes int64 `json:"bytes"`
-	// Compacted is the size of the compacted file that is about to replace this segment. After a crash, either size is
-	// valid.
+	// Compacted is the size of the compacted file that is about to replace this segment. A crash can leave either the old
+	// or the new file, so recovery accepts both sizes.
 	Compacted *int64 `json:"compacted_bytes,omitempty"`
 	// Transactional means that the segment may contain transactional batches.
 	Transactional bool `json:"transactional,omitempty"`
@@ -88,8 +88,8 @@ func (c *checkpoint) validate() error {
 		return fmt.Errorf("log start offset %d is below the first segment's base offset %d", c.Start, c.First)
 	}
 	if c.Reset != nil && (*c.Reset != c.Start || len(c.Segments) > 0) {
-		return fmt.Errorf("the checkpoint says that the log is being emptied to restart at offset %d, "+
-			"but it still lists segments or has a different log start offset (%d)", *c.Reset, c.Start)
+		return fmt.Errorf("inconsistent checkpoint: a log being reset to offset %d must start there and have no closed segments, "+
+			"but it starts at offset %d and has %d", *c.Reset, c.Start, len(c.Segments))
 	}
 	if len(c.Segments) > 0 && c.Segments[0].Base != c.First {
 		return fmt.Errorf("in the checkpoint, the first closed segment has base offset %d, expected %d", c.Segments[0].Base, c.First)

@@ -19,20 +19,20 @@ const cleanedName = "cleaned"
 type compactionState struct {
 	Version int               `json:"version"`
 	Rounds  []compactionRound `json:"rounds"` // when compaction first saw each offset range, in offset order
-	// Oldest is when compaction first saw the oldest tombstone or marker that it still has to remove; nil if there is none.
+	// Oldest is the time at which the retention period began for the oldest tombstone or transaction marker that awaits
+	// removal. It is nil if there is none.
 	Oldest *int64 `json:"oldest_tombstone_ms,omitempty"`
 	// Clean is the offset below which each key has at most one record.
 	Clean int64 `json:"clean_below,omitempty"`
-	// Purged and Scanned are offsets that tell a leader whether a lagging follower may have missed a tombstone or
-	// transaction marker. They divide the log into three ranges:
-	//
-	//   - Below Purged, compaction may have removed tombstones or markers.
-	//   - From Purged up to Scanned, compaction removed only superseded and aborted records.
-	//   - From Scanned on, offset gaps come from another replica or an earlier release, so their content is unknown.
-	Purged  int64 `json:"purged_below,omitempty"`
+	// Purged is the offset below which compaction may have removed tombstones or transaction markers. The leader uses it
+	// to detect that a lagging follower may have missed one.
+	Purged int64 `json:"purged_below,omitempty"`
+	// Scanned is the offset up to which this replica has run compaction. Between Purged and Scanned, only superseded and
+	// aborted records were removed. An offset gap above Scanned was left by another replica or an earlier release, so it
+	// may have held a tombstone.
 	Scanned int64 `json:"scanned_below,omitempty"`
 
-	unreadable bool // the state file could not be read and may still hold older progress, so a truncation must overwrite it
+	unreadable bool // reading the state file failed; the next log truncation must overwrite the file, which may hold stale offsets
 }
 
 func (c *compactionState) clone() compactionState {
@@ -41,17 +41,17 @@ func (c *compactionState) clone() compactionState {
 	return out
 }
 
-// compactionRound records when compaction first saw a range of offsets, which starts tombstone retention for that
-// range. The range extends from the previous entry's Below up to this entry's Below. Compaction runs in quick
-// succession are merged into one entry.
+// compactionRound records when a range of offsets was first compacted. The retention period of the tombstones in that
+// range starts then. Compactions that are close together in time share one entry.
 type compactionRound struct {
+	// Below is the exclusive end of the offset range. The range starts where the previous entry's range ends.
 	Below int64 `json:"below_offset"`
-	Since int64 `json:"since_ms"` // time of the first compaction that this entry covers
-	At    int64 `json:"at_ms"`    // time of the last compaction that this entry covers; tombstone retention counts from here
+	Since int64 `json:"since_ms"` // time of the earliest compaction merged into this entry
+	At    int64 `json:"at_ms"`    // time of the latest compaction merged into this entry; the tombstone retention period starts then
 }
 
-// roundsPerRetention limits the length of the compaction history: compactions less than 1/64 of the tombstone
-// retention apart share one entry.
+// roundsPerRetention keeps the compaction history to about 64 entries per tombstone retention period. With a retention
+// of 64 minutes, for example, compactions within one minute share an entry.
 const roundsPerRetention = 64
 
 // recordRound starts the tombstone retention period for the offsets below endOffset that compaction sees for the first
@@ -67,13 +67,15 @@ func (c *compactionState) recordRound(endOffset int64, now time.Time, age time.D
 	}
 	over := now.Add(-age).UnixMilli()
 	for len(c.Rounds) > 1 && c.Rounds[1].At < over {
-		c.Rounds = c.Rounds[1:] // drop the oldest entry; the next one has also expired and takes over its offsets
+		c.Rounds = c.Rounds[1:] // tombstone retention has expired for the two oldest offset ranges, so merge them into one
 	}
 	c.Rounds = append(c.Rounds, compactionRound{Below: endOffset, Since: now.UnixMilli(), At: now.UnixMilli()})
 }
 
-// firstSeen returns when compaction first saw offset. If that time is in the future because the clock was wrong, it
-// uses the time of a later compaction.
+// firstSeen returns when the record at offset first went through compaction.
+//
+// The saved time can be in the future if the clock has since been set back. In that case, firstSeen substitutes the
+// time of a compaction that ran after the clock change, if there is one.
 func (c *compactionState) firstSeen(offset int64, now time.Time) time.Time {
 	i := sort.Search(len(c.Rounds), func(i int) bool { return c.Rounds[i].Below > offset })
 	at := c.Rounds[i].At

@@ -56,7 +56,7 @@ func sampleOptions(disk *vfs.Mem, f record.Format) commitlog.Options {
 type outcome string
 
 const (
-	reported outcome = "reported"  // Open, a read or the recovery report shows the corruption
+	reported outcome = "reported"  // the log detects the corruption when it is opened or read
 	rebuilt  outcome = "rebuilt"   // a derived file, such as an index, was rebuilt and every record is intact
 	wrong    outcome = "wrong"     // a record reads back changed, without an error
 	shorter  outcome = "shortened" // a record is missing, without an error
@@ -92,8 +92,9 @@ func classifyCorruption(disk *vfs.Mem, f record.Format, want []record.Record) (o
 	return rebuilt, nil
 }
 
-// Flip each bit and truncate at each byte of every file. Format 2 must report the corruption or rebuild the file
-// without loss, and no format may lose a record silently. Every fifth case is run, or all of them by "make crash".
+// Corrupts each file of a log by flipping each bit and by truncating at each byte. No record may be lost silently.
+// With checksummed Kafka batches, no record may change silently either. "make crash" runs every case; other runs
+// sample one in five.
 func TestEveryFlipAndCut(t *testing.T) {
 	testmode.SkipUnlessExhaustive(t, "a long enumeration")
 	stride := everyNth(5)
@@ -128,7 +129,8 @@ func TestEveryFlipAndCut(t *testing.T) {
 					data = []byte(strings.TrimRight(string(data), "\x00"))
 				}
 				for bit := 0; bit < len(data)*8; bit += stride {
-					// The file named "mark" is mostly zero padding, so test only about 1% of the padding bits.
+					// The "mark" file, which stores the last fsynced position, is mostly zero padding. Skip about 99% of the padding
+					// bits.
 					if filepath.Base(name) == "mark" && bit/8%4096 > 60 && bit%97 > 0 {
 						continue
 					}

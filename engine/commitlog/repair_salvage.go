@@ -27,7 +27,7 @@ type segmentPlan struct {
 	base     int64
 	fileSize int64    // size of the original file
 	bound    int64    // base offset of the next segment, or -1 for the active segment
-	next     int64    // offset that follows the frames planned so far
+	next     int64    // next offset that the scan expects
 	synced   syncMark // last fsynced position if it is in this segment, otherwise zero
 	patch    segmentPatch
 	changed  bool // the file must be rewritten
@@ -35,8 +35,10 @@ type segmentPlan struct {
 	suspectAt int64 // byte position of a batch to drop because its offsets overlap those of the previous batch
 }
 
-// planSegment plans the repair of the segment that covers the offsets [base, bound). For the active segment, the bound
-// is -1, and the last fsynced position m gives the minimum end offset.
+// planSegment scans one segment and plans its repair. The segment should hold the offsets [base, bound).
+//
+// For the active segment, bound is -1. Its expected end offset comes from m, which records how far the log was
+// fsynced.
 func (s *salvager) planSegment(base, bound int64, m syncMark) (*segmentPlan, error) {
 	p := &segmentPlan{name: SegmentName(base) + logSuffix, base: base, bound: bound, next: base, changed: base == s.missing}
 	if m.segment == base {
@@ -53,8 +55,8 @@ func (s *salvager) planSegment(base, bound int64, m syncMark) (*segmentPlan, err
 	case base != s.missing || !errors.Is(err, fs.ErrNotExist):
 		return nil, err
 	}
-	// A compacted log can end at an offset beyond its last frame. If all fsynced bytes are present, trust the saved end
-	// offset.
+	// If every fsynced byte is intact, use the end offset saved at the last fsync. The scan alone can give too low a
+	// value, because compaction may have removed the last records.
 	if s.cp.Compacted && !p.changed && p.synced.position == p.patch.size {
 		p.next = max(p.next, p.synced.next)
 	}
@@ -110,11 +112,11 @@ func (s *salvager) keepIntactFrames(p *segmentPlan, sc *scanner) (int64, error) 
 	}
 }
 
-// isPlausibleGap reports whether the offset gap before batch f could come from Kafka's compaction. A corrupt base
-// offset also looks like a gap, because the checksum does not cover that field.
+// isPlausibleGap reports whether the offsets missing before batch f could have been removed by Kafka's compaction. The
+// alternative is that f's base offset is corrupt, which the batch checksum does not detect.
 //
-// If f's offsets overlap the next batch, it may be impossible to tell which base offset is corrupt. Both batches are
-// then dropped, so that no record ends up at a wrong offset.
+// If f's offsets overlap those of the next batch, either base offset may be the corrupt one. When in doubt, the repair
+// drops both batches, so that no record ends up at a wrong offset.
 func (p *segmentPlan) isPlausibleGap(file vfs.File, position int64, f *record.Frame) (bool, error) {
 	if position < p.synced.position && f.NextOffset() > p.synced.next {
 		return false, nil
@@ -133,9 +135,8 @@ func (p *segmentPlan) isPlausibleGap(file vfs.File, position int64, f *record.Fr
 	return true, nil
 }
 
-// mayEndInGap reports whether compaction could have removed the offsets between a closed segment's last frame and the
-// next segment. A false result means that those records were lost. intactBytes is the position after the last intact
-// frame.
+// mayEndInGap reports whether compaction, rather than data loss, can explain the offsets that are missing at the end
+// of a closed segment. intactBytes is the file position after the last intact batch.
 func (s *salvager) mayEndInGap(p *segmentPlan, intactBytes int64) bool {
 	if !s.adopted || !s.cp.Compacted {
 		return s.cp.Compacted
@@ -146,8 +147,8 @@ func (s *salvager) mayEndInGap(p *segmentPlan, intactBytes int64) bool {
 	return intactBytes == p.fileSize && (!s.checkpointKnown || slices.ContainsFunc(s.listed, matchesFile))
 }
 
-// skipCorruption plans the repair of the bytes that follow the intact frames ending at the given position. It returns
-// the position of the next intact batch, or -1 if there is none.
+// skipCorruption plans the repair of any corrupt bytes that start at the given file position. It returns the position
+// of the next intact batch, or -1 if there is none.
 func (s *salvager) skipCorruption(p *segmentPlan, file vfs.File, at int64) (int64, error) {
 	used, err := lastNonZero(file, at, p.fileSize)
 	if err != nil {
@@ -180,15 +181,15 @@ func (s *salvager) skipCorruption(p *segmentPlan, file vfs.File, at int64) (int6
 // replaceLost plans an empty batch for the lost offsets [p.next, to) in the middle of the log.
 func (s *salvager) replaceLost(p *segmentPlan, to int64) error {
 	if s.Format != record.V2 {
-		return fmt.Errorf("commitlog: cannot repair a closed segment in %s: format %d has no checksums to locate the next frame; "+
+		return fmt.Errorf("commitlog: cannot repair a closed segment in %s: record format v%d has no checksums to tell intact records from corrupt ones; "+
 			"restore %s from a replica or a backup", s.Dir, s.Format.Version(), p.name)
 	}
 	s.addAction("replace offsets %d to %d with an empty batch", p.next, to-1)
 	return s.markLost(p, to)
 }
 
-// markLost records the offsets [p.next, to) as lost. Format 2 covers them with empty batches, and the other formats
-// leave a gap.
+// markLost records the offsets [p.next, to) as lost. If the log stores Kafka record batches, it fills that range with
+// empty batches. The older record formats are left with an offset gap.
 func (s *salvager) markLost(p *segmentPlan, to int64) error {
 	from := p.next
 	p.next = to
@@ -237,8 +238,8 @@ func (s *salvager) findNextBatch(file vfs.File, size, corruptAt, next, to int64)
 			return 0, nil, err
 		}
 		for i := range len(window) - magic {
-			// Skip positions where no batch can start. A batch has magic byte 2, and its first byte is zero for offsets below
-			// 2^56.
+			// Quickly rule out positions that cannot start a batch. The magic byte must be 2, and the top byte of the base
+			// offset must be 0 (assuming offsets stay below 2^56).
 			if window[i] != 0 || window[i+magic] != 2 {
 				continue
 			}

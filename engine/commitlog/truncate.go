@@ -9,9 +9,9 @@ import (
 	"logbook/engine/vfs"
 )
 
-// Truncate removes the records at and after offset and returns the new log end offset. Batches are never split, so in
-// format 2 that is the base offset of the batch containing offset. The removed offsets will be reused, so use Truncate
-// only to drop a follower's divergent tail.
+// Truncate removes the records at and after offset and returns the new log end offset. If offset is inside a batch,
+// the whole batch is removed. The removed offsets will be reused, so use Truncate only to drop a follower's divergent
+// tail.
 //
 // Truncate is crash-safe: it records its intent in the checkpoint first, and Open completes an interrupted truncation.
 // It blocks appends, and readers in the removed range get *OffsetOutOfRangeError.
@@ -50,7 +50,7 @@ func (l *Log) Usable() error {
 	return l.checkWritable()
 }
 
-// frameBoundary returns the base offset of the frame that contains offset.
+// frameBoundary rounds offset down to the base offset of the batch (frame) that contains it.
 func (l *Log) frameBoundary(offset int64) (int64, error) {
 	r := Reader{log: l, next: offset}
 	f, err := r.Next()
@@ -60,7 +60,7 @@ func (l *Log) frameBoundary(offset int64) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	// Never return more than the requested offset. The frame can start later if compaction removed that record.
+	// If compaction removed the record at offset, f is a later batch. Return offset itself in that case.
 	return min(offset, f.BaseOffset), nil
 }
 
@@ -118,7 +118,7 @@ func (l *Log) truncatedSegment(old *segment, to int64) (*segment, error) {
 		return nil, err
 	}
 	s.end = to
-	s.index.next = to // set the end offset explicitly, because a compacted segment's last frame may end earlier
+	s.index.next = to // set the end offset explicitly, because compaction may have removed the records just before it
 	return s, nil
 }
 
@@ -131,8 +131,11 @@ func (l *Log) findSegment(offset int64) int {
 	return i
 }
 
-// truncateFiles truncates the files to an offset on a frame boundary. It lowers the sync mark (last fsynced position)
-// first, so that recovery does not report the removed data as lost. It is safe to repeat after a crash.
+// truncateFiles truncates the log on disk to the given offset, which must not be inside a batch. It is safe to repeat
+// after a crash.
+//
+// It first lowers the saved position of the last fsync, so that crash recovery does not report the removed data as
+// lost.
 func (l *Log) truncateFiles(to int64) error {
 	bases, err := l.listSegments()
 	if err != nil {
@@ -247,7 +250,8 @@ func (l *Log) openUnfinished(c *checkpoint, to int64, cause error) error {
 	return nil
 }
 
-// finishTruncation completes a truncation that a crash interrupted, and updates the checkpoint.
+// finishTruncation completes a truncation that a crash interrupted, and updates the checkpoint. It returns the
+// position up to which the log is now fsynced.
 func (l *Log) finishTruncation(c *checkpoint) (syncMark, error) {
 	to := *c.Truncate
 	if err := l.truncateFiles(to); err != nil {

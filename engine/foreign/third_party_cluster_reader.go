@@ -15,8 +15,8 @@ import (
 
 var brokerDir = regexp.MustCompile(`^broker-(\d{6,9})$`)
 
-// openCluster opens the data directory of a PyStream cluster (a small Kafka-like log), which has a cluster.meta file
-// and one subdirectory per broker. It uses the leader's log for each partition.
+// openCluster opens a multi-broker data directory written by PyStream, a third-party Kafka-like system. The directory
+// holds a cluster.meta file and one subdirectory per broker. Each partition is read from its leader's log.
 func (d *Directory) openCluster() error {
 	directories, err := subdirectories(d.dir)
 	if err != nil {
@@ -140,8 +140,8 @@ type placement struct {
 }
 
 // readPlacements reads each partition's leader and replicas from the JSON file cluster.meta. The file has no fixed
-// schema, so any JSON object with a leader field is treated as a partition. The topic name and partition number come
-// from that object's fields or from the objects, keys and array indexes that lead to it.
+// schema, so any JSON object with a leader field is treated as a partition. The partition is identified by that
+// object's fields or by its location, as in {"orders": {"0": {"leader": 2}}}.
 func readPlacements(file string, topics map[string]bool) (map[stream.Partition]placement, error) {
 	data, err := readMetadataFile(file)
 	if err != nil {

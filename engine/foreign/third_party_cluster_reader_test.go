@@ -29,7 +29,8 @@ func writeReplica(t *testing.T, dir string, broker int, partition int, payloads 
 	require.NoError(t, os.WriteFile(file, data, 0o600))
 }
 
-// The leader's log is imported, for every supported shape of cluster.meta.
+// After a failover, the import reads the new leader's log. The test covers each supported JSON layout of the metadata
+// file cluster.meta.
 func TestClusterAfterFailover(t *testing.T) {
 	for _, meta := range []string{
 		`{"version":1,"brokers":[1,2,3],"topics":{"orders":{"partition_count":1,"replication_factor":3,` +

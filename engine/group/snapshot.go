@@ -26,7 +26,8 @@ type memberSnapshot struct {
 	Partitions       []Partition   `json:"partitions"`
 }
 
-// Snapshot encodes the group's persistent state. The caller must store it whenever Output.Save is set.
+// Snapshot encodes the group's persistent state. The caller must store a new snapshot whenever a Group method returns
+// an Output with Save set.
 func (g *Group) Snapshot() []byte {
 	s := snapshot{Version: 1, Name: g.name, Generation: g.generation, Partitions: g.counts, Members: []memberSnapshot{}}
 	if g.assignor != nil {
@@ -53,7 +54,8 @@ func Restore(data []byte, counts map[string]int, now time.Time) (*Group, error) 
 		return nil, fmt.Errorf("group: decoding snapshot: %w", err)
 	}
 	if s.Version != 1 || s.Name == "" || s.Generation < 0 {
-		return nil, fmt.Errorf("group: invalid snapshot: version %d, name %q, generation %d", s.Version, s.Name, s.Generation)
+		return nil, fmt.Errorf("group: invalid snapshot: version %d (want 1), name %q (want non-empty), generation %d (want >= 0)",
+			s.Version, s.Name, s.Generation)
 	}
 	if counts == nil {
 		counts = s.Partitions

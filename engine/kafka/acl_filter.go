@@ -63,8 +63,8 @@ func (c *conn) hideTopics(resp kmsg.Response) {
 // hideClassicTopics removes the topics that the client may not describe from a classic group member's encoded
 // subscription and assignment. If it removes any, it also drops the assignor's user data, which may name them too.
 func hideClassicTopics(v service.Visibility, m *kmsg.DescribeGroupsResponseGroupMember) {
-	// Decoding errors are ignored so that malformed metadata is filtered too: the topic list is decoded before the later
-	// fields can fail.
+	// Ignore decoding errors and filter whatever was decoded, so that malformed member metadata does not leak topic
+	// names. The topic list comes first, so it is available even if a later field is invalid.
 	var s kmsg.ConsumerMemberMetadata
 	_ = s.ReadFrom(m.ProtocolMetadata)
 	topics := v.Topics(s.Topics)

@@ -25,12 +25,12 @@ func TestDescriptionsHideForbiddenTopics(t *testing.T) {
 	root, alice := b.clientFor("root"), b.clientFor("alice")
 
 	// check sends a describe request as the super user and as alice, and asserts that only the super user sees the topic
-	// "payroll". The mentions argument is how often each visible topic should appear in the response.
+	// "payroll". A topic that the user may see must appear in the response the given number of times.
 	check := func(t *testing.T, describe kmsg.Request, mentions int) {
 		responseFor := func(c *kgo.Client) string {
 			send := c.Request
-			// DescribeLogDirs goes straight to the broker, because franz-go's Client.Request returns its topics in random
-			// order.
+			// Send DescribeLogDirs directly to the broker to keep the order of topics in the response stable. franz-go's
+			// Client.Request would shuffle them.
 			if kmsg.Key(describe.Key()) == kmsg.DescribeLogDirs {
 				send = c.SeedBrokers()[0].RetriableRequest
 			}
@@ -64,7 +64,7 @@ func TestDescriptionsHideForbiddenTopics(t *testing.T) {
 			r, err := join.RequestWith(t.Context(), root)
 			return err == nil && r.ErrorCode == 0
 		}, 30*time.Second, 10*time.Millisecond)
-		check(t, &kmsg.ConsumerGroupDescribeRequest{Groups: []string{"c"}}, 3) // 3 mentions of each topic: subscription, assignment and target assignment
+		check(t, &kmsg.ConsumerGroupDescribeRequest{Groups: []string{"c"}}, 3) // each topic appears in the subscription, assignment and target assignment
 	})
 	t.Run("share group", func(t *testing.T) {
 		join := &kmsg.ShareGroupHeartbeatRequest{GroupID: "s", MemberID: "m", SubscribedTopicNames: topics}
@@ -72,7 +72,7 @@ func TestDescriptionsHideForbiddenTopics(t *testing.T) {
 			r, err := join.RequestWith(t.Context(), root)
 			return err == nil && r.ErrorCode == 0
 		}, 30*time.Second, 10*time.Millisecond)
-		check(t, &kmsg.ShareGroupDescribeRequest{GroupIDs: []string{"s"}}, 2) // 2 mentions of each topic: subscription and assignment
+		check(t, &kmsg.ShareGroupDescribeRequest{GroupIDs: []string{"s"}}, 2) // each topic appears twice: in the subscription and in the assignment
 	})
 	t.Run("transaction", func(t *testing.T) {
 		p := b.clientFor("root", kgo.TransactionalID("x"))

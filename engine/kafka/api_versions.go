@@ -134,8 +134,8 @@ func (c *conn) handleAPIVersions(q *kmsg.ApiVersionsRequest) *kmsg.ApiVersionsRe
 	return r
 }
 
-// featuresFromZero is the first ApiVersions version that may list features with minimum level 0. Java clients 3.3 to
-// 3.8.0 use an earlier version and disconnect if they see level 0.
+// featuresFromZero is the lowest ApiVersions request version whose response may include a feature with minimum level
+// 0. Java clients 3.3 to 3.8.0 send an older version and disconnect if they see such a feature.
 const featuresFromZero = 4
 
 type feature struct {

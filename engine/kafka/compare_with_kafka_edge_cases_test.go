@@ -12,7 +12,7 @@ import (
 )
 
 // edgeCases returns requests with unusual values: defaults, obsolete configs, empty lists, long names and duplicates.
-// They expect the group g and the two-partition topic made7 to exist.
+// The requests need an existing group named "g" and a topic named "made7" with two partitions.
 func edgeCases(t *testing.T) (out []requestCase) {
 	add := func(q requestCase) { out = append(out, q) }
 	text := kmsg.StringPtr

@@ -178,8 +178,8 @@ func (c *conn) inheritedValues(d topic.Setting) (out []synonym) {
 	}
 	value, started := c.f.svc.TopicDefault(d)
 	source := kmsg.ConfigSourceDefaultConfig
-	// A value set at startup counts as a static broker config. The exception is min.insync.replicas, which the broker
-	// sets at startup even without operator input. Reporting it as a default keeps mirroring tools from copying it.
+	// Report a value set at startup as a static broker config. min.insync.replicas is always set at startup, even if the
+	// operator did not configure it, so report it as a default. Otherwise mirroring tools would copy it.
 	if started && d.Name != "min.insync.replicas" {
 		source = kmsg.ConfigSourceStaticBrokerConfig
 	}

@@ -4,7 +4,8 @@ package kafka
 
 import "syscall"
 
-// tryWrite attempts a non-blocking write of a short response and reports whether all of it was written. The remainder stays in s.
+// tryWrite writes a short response to the socket without blocking and reports whether all of it was written. Any
+// unwritten bytes stay in s for a later, blocking write.
 func (c *conn) tryWrite(s *pendingResponse) bool {
 	if c.raw == nil || len(s.frame) != 1 {
 		return false

@@ -58,7 +58,8 @@ func convertError(err error) error {
 	return &failure.Error{Code: code, Message: "kafka: " + ke.Message + ": " + ke.Description, Err: err}
 }
 
-// withDetail is convertError with a detail, such as the broker's own message, appended.
+// withDetail converts a Kafka error to Logbook's error type and appends detail, such as the broker's error message, to
+// its text.
 func withDetail(err error, detail string) error {
 	err = convertError(err)
 	if e, ok := errors.AsType[*failure.Error](err); ok && detail != "" {

@@ -24,7 +24,7 @@ type FS struct {
 	mem    *vfs.Mem
 	starts *startOffsets
 
-	Keeper *Keeper // maintains Kafka's internal topics; set only by TakeOver
+	Keeper *Keeper // writes changes back to Kafka's internal topics; nil unless the FS was created by TakeOver
 }
 
 // NewFS returns an FS that keeps segments in kafkaLogDir and Logbook's own state in dataDir.

@@ -89,8 +89,10 @@ func readTransaction(r record.Record) (id string, t transaction.Transaction, ok 
 }
 
 // endTransactions ends the transactions that were open when Kafka stopped, so that they do not block read_committed
-// consumers. It commits those in PrepareCommit and aborts the rest. It writes the markers to __consumer_offsets and
-// updates __transaction_state. The markers in user topics were written earlier, by adoptPartition.
+// consumers. It commits those in PrepareCommit and aborts the rest.
+//
+// It updates only __consumer_offsets and __transaction_state. User topics already got their markers when Logbook took
+// over their partitions.
 func (k *Keeper) endTransactions(now time.Time) error {
 	if len(k.unfinished) == 0 {
 		return nil
@@ -152,8 +154,9 @@ func (k *Keeper) writeMarkers(l *commitlog.Log, now time.Time) error {
 	return nil
 }
 
-// SaveTransactions takes transactions by transactional ID and writes the unfinished ones to __transaction_state, so
-// that Kafka's coordinator completes them or times them out. It fails if Kafka's logs cannot be opened or written.
+// SaveTransactions writes the unfinished transactions to __transaction_state, so that Kafka can complete them or time
+// them out when it restarts. The map is keyed by transactional ID. It fails if Kafka's logs cannot be opened or
+// written.
 func (k *Keeper) SaveTransactions(all map[string]transaction.Transaction) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -187,8 +187,8 @@ func (i *Image) Allows(principal, host string, op Operation, kind ResourceKind, 
 	return i.AllowsAny([]string{principal}, host, op, kind, name)
 }
 
-// AllowsAny checks the ACLs for a client that has several principals. The operation is allowed if one of them is
-// allowed and none is denied.
+// AllowsAny checks the ACLs for a client that has several principals. The operation is allowed if at least one
+// principal is allowed and none is denied. ruled reports whether any ACL matches the resource.
 func (i *Image) AllowsAny(principals []string, host string, op Operation, kind ResourceKind, name string) (allowed, ruled bool) {
 	denied := false
 	principals = append([]string{everyUser}, principals...)

@@ -146,8 +146,9 @@ func First(errs []error) error {
 	return fmt.Errorf("%w (and %d more errors)", errs[0], len(errs)-1)
 }
 
-// openError classifies a failure to open a log as a *CorruptReplicaError or an *OpenReplicaError. The distinction
-// matters, because the first tells the operator to move the log away, which could lose the last copy of an intact log.
+// openError wraps a failure to open a log. It returns a *CorruptReplicaError only for actual corruption, because that
+// error advises the operator to move the log away, which could lose the last good copy. Any other failure becomes an
+// *OpenReplicaError.
 func openError(p Partition, broker BrokerID, err error) error {
 	if _, damaged := errors.AsType[*commitlog.CorruptionError](err); damaged {
 		return &CorruptReplicaError{Partition: p, Broker: broker, Err: err}
@@ -176,7 +177,7 @@ func (*StaleLeaderError) Fault() (failure.Code, fault.Number) {
 type OffsetNotAvailableError struct {
 	Partition     Partition
 	Broker        BrokerID
-	HighWatermark int64 // the leader's current value; the true high watermark may be higher
+	HighWatermark int64 // the new leader's high watermark, which may still lag the previous leader's
 }
 
 func (e *OffsetNotAvailableError) Error() string {

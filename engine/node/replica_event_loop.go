@@ -32,9 +32,9 @@ type replicaDriver struct {
 	inbox     []func() []replica.Effect
 	running   bool
 	queued    []*pendingAppend // not yet submitted to the log
-	inFlight  []*pendingAppend // submitted to the log; commitAppends keeps roleMu read-locked until they complete
+	inFlight  []*pendingAppend // appends that the log is writing; roleMu stays read-locked until they complete, which blocks role changes
 	appending bool
-	joinable  bool // appends are in flight, so new ones may go straight to the log and share the next fsync
+	joinable  bool // true while a new append can join the group commit in progress instead of being queued
 	watchers  []*watcher
 	producers *producerCache // idempotent producer state; nil until loaded in the current leader epoch
 	resyncs   map[BrokerID]resyncState
@@ -43,7 +43,7 @@ type replicaDriver struct {
 	hw         atomic.Int64
 	logOpen    atomic.Bool // log != nil, readable without mu
 	ioFailed   atomic.Bool // the last log operation failed; suppresses repeated error messages
-	heapIndex  int         // position in the node's timer heap; deadlines.mu guards this field and the next
+	heapIndex  int         // index in the node's timer heap; heapIndex and deadline are guarded by node.deadlines.mu
 	deadline   time.Time
 }
 
@@ -89,8 +89,8 @@ func (d *replicaDriver) openLog(create bool) {
 	d.hw.Store(d.machine.HighWatermark())
 }
 
-// logExists reports whether dir holds any part of a log. A lost log must not be recreated empty, because as an ISR
-// member it would be assumed to have every committed record.
+// logExists reports whether dir holds any part of a log. The check keeps a lost log from being recreated empty while
+// the replica is still in the ISR and is trusted to have every committed record.
 func (d *replicaDriver) logExists(dir string) bool {
 	exists, err := commitlog.Exists(d.node.fs, dir)
 	return exists || err != nil
@@ -168,8 +168,9 @@ func (d *replicaDriver) step(input func(replica.Machine) []replica.Effect) []rep
 	return out
 }
 
-// afterStep publishes the state machine's high watermark and next deadline. d.mu must be held. It returns the watchers
-// to wake after d.mu is released.
+// afterStep updates the cached high watermark and the replica's timer after the state machine has handled an event.
+// d.mu must be held. It returns the waiting fetches that can now proceed, which the caller must wake after releasing
+// d.mu.
 func (d *replicaDriver) afterStep() []*watcher {
 	d.node.deadlines.set(d, d.machine.Next())
 	if hw := d.machine.HighWatermark(); d.hw.Swap(hw) == hw {
@@ -213,8 +214,8 @@ func (d *replicaDriver) applyAssignment(a replica.Assignment) []replica.Effect {
 	return rest
 }
 
-// startEpoch starts a leader epoch in the log. The fsyncs are batched, because at startup this happens at once for
-// every partition that the broker leads.
+// startEpoch records a new leader epoch in the log. It batches its fsyncs with those of other partitions, because a
+// starting broker becomes the leader of many partitions at once.
 func (d *replicaDriver) startEpoch(epoch int32) error {
 	defer d.node.bulkSync.acquire()()
 	return d.log.StartEpoch(epoch)
@@ -228,8 +229,8 @@ func (d *replicaDriver) leaderEpoch() int32 {
 	return 0
 }
 
-// reportStorageResult tells the state machine the result of a log operation that it requested, such as an append or a
-// truncation, and returns the actions that it requests next.
+// reportStorageResult passes the result of a log operation, such as an append or a truncation, to the replica's state
+// machine. It returns the actions to perform next.
 func (d *replicaDriver) reportStorageResult(err error) []replica.Effect {
 	_ = d.checkCorruption(err)
 	if err != nil {
@@ -294,8 +295,8 @@ func (d *replicaDriver) runEffects(effects []replica.Effect) {
 	}
 }
 
-// prepareTruncation backs up the records starting at fromOffset and lowers the checkpointed high watermark. The backup
-// lets an administrator recover the records if the leader was wrong to discard them.
+// prepareTruncation runs before a follower truncates its log. It backs up the records from fromOffset on, so that an
+// administrator can recover them if the truncation was a mistake. It then lowers the checkpointed high watermark.
 func (d *replicaDriver) prepareTruncation(what string, to, fromOffset int64) error {
 	kept, err := d.log.KeepAside(fromOffset)
 	d.node.logger.Warn(what, "broker", d.node.opt.ID, "partition", d.partition, "to", to, "log end offset", d.log.EndOffset(), "kept in", kept, "error", err)
@@ -437,8 +438,8 @@ func (d *replicaDriver) close(closeLog func(*commitlog.Log) error) error {
 	return closeLog(d.log)
 }
 
-// compareDigests compares the leader's frame digests with the local log. It returns the end of the matching prefix and
-// whether the logs diverge there.
+// compareDigests compares the checksums of the leader's batches with those of the local log. It returns the offset up
+// to which the logs match, and whether they diverge there.
 func compareDigests(l *commitlog.Log, from int64, theirs []commitlog.FrameDigest) (same int64, differs bool, err error) {
 	if from >= l.EndOffset() || len(theirs) == 0 {
 		return from, false, nil

@@ -35,8 +35,8 @@ func (r *Replica) startCommand(now time.Time, j *command) []Effect {
 	return r.takeEffects()
 }
 
-// resumeCommand continues an interrupted CatchUp or Recover from the offset up to which the log is known to match the
-// leader's.
+// resumeCommand continues an interrupted CatchUp or Recover operation. It skips the part of the log that is already
+// known to match the leader's.
 func (r *Replica) resumeCommand() {
 	j := r.follower.command
 	if j.awaitingISR {
@@ -72,8 +72,8 @@ func (r *Replica) handleDigests(m Message) {
 	f.digests = m
 }
 
-// Compared gives the replica the result of comparing its log with the hashes of the leader's batches. The logs match
-// below matchEnd. The differs flag is true if the comparison stopped at a mismatch rather than at the end of a log.
+// Compared tells a follower the result of comparing its log with the leader's. The two logs are identical below the
+// offset matchEnd. If differs is true, they diverge at that offset.
 func (r *Replica) Compared(now time.Time, matchEnd int64, differs bool, err error) []Effect {
 	r.beginInput(now)
 	if r.follower == nil || r.follower.command == nil {
@@ -92,7 +92,7 @@ func (r *Replica) Compared(now time.Time, matchEnd int64, differs bool, err erro
 		f.command.from = matchEnd
 		r.requestDigests()
 	case matchEnd < r.log.LogEndOffset:
-		r.pauseFetching(fmt.Errorf("replica: the leader sent no batch hashes from offset %d, although its log ends at %d", matchEnd, m.LogEndOffset))
+		r.pauseFetching(fmt.Errorf("replica: cannot compare logs: the leader sent no batch checksums for offsets [%d, %d)", matchEnd, m.LogEndOffset))
 	default:
 		r.handleMatch(matchEnd)
 	}
@@ -106,7 +106,7 @@ func (r *Replica) handleMatch(same int64) {
 	if f.command.verifying {
 		f.command.awaitingISR, f.verified = true, true
 		if slices.Contains(r.assignment.ISR, r.cfg.ID) {
-			r.finishCommand(nil) // recovery is complete, because the replica is already in the ISR
+			r.finishCommand(nil) // the replica is already in the ISR, so it need not wait for the controller to add it
 		}
 	}
 	r.fetchNext()

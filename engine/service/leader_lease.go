@@ -20,9 +20,11 @@ func (s *Service) checkLease(p Partition) error {
 	return unavailable("broker %d has lost contact with the controller and may no longer lead %s; try again", s.cfg.ID, p)
 }
 
-// checkLogEndKnown returns an error if this leader's replica has failed and its log end offset may be stale. Checking
-// the lease is not enough: the controller replaces a failed leader before its lease expires, and a broker with a
-// failed disk may never apply that change.
+// checkLogEndKnown returns an error if the local replica has failed, because a new leader may have appended past its
+// log end offset.
+//
+// A valid leadership lease does not rule that out: the controller replaces a failed leader without waiting for the
+// lease to expire. A broker with a failed disk may never learn that it was replaced.
 func (s *Service) checkLogEndKnown(p Partition) error {
 	if s.lease.Load() == nil || s.node.Usable(p) {
 		return nil
@@ -33,9 +35,9 @@ func (s *Service) checkLogEndKnown(p Partition) error {
 	return unavailable("the replica of %s on broker %d has failed, and another may have taken over; try again", p, s.cfg.ID)
 }
 
-// CutOff reports whether this broker may be on the minority side of a network partition, where its view of live
-// brokers is unreliable. In a cluster with leadership leases, it reports whether the lease has expired. In other
-// clusters, it reports whether the broker has lost contact with the majority.
+// CutOff reports whether this broker may be isolated by a network partition, so that its view of live brokers is
+// unreliable. A broker counts as isolated if its lease from the controller has expired or, in clusters without leases,
+// if it cannot reach a majority of brokers.
 func (s *Service) CutOff() bool {
 	if until := s.lease.Load(); until != nil {
 		return !s.now().Before(*until)

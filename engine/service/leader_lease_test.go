@@ -85,10 +85,10 @@ func TestUnknownTopicOnlyAfterMetadataCatchUp(t *testing.T) {
 	assert.Equal(t, service.UnknownTopic, look("trains"))
 }
 
-// A leader with a full disk must not report a stale log end offset to clients. It still considers itself the leader
-// after it has been replaced, because it cannot store the metadata update and its lease is still valid.
+// A leader with a full disk cannot store metadata updates, so it does not learn that it has been replaced. It must not
+// report its stale log end offset to clients, even though its leadership lease is still valid.
 func TestLeaderWithFullDiskReportsNoStaleEndOffset(t *testing.T) {
-	for partition := range 3 { // test each broker's partition in turn, so that the active controller's disk is filled too
+	for partition := range 3 { // each partition has a different leader, so one iteration covers a leader that is also the active controller
 		b := start(t, 3, func(c *service.Config) { c.Controller = "quorum" })
 		b.runUntil("the brokers are unfenced", func() bool {
 			return b.all[1].Image().Usable(1) && b.all[1].Image().Usable(2) && b.all[1].Image().Usable(3)

@@ -18,8 +18,8 @@ type Promise struct {
 	Why              string // what can go wrong; empty if the guarantees hold
 }
 
-// Promises lists every combination of controller type, acks setting and fault, and whether the guarantees in the
-// package comment hold for it.
+// Promises lists every combination of controller type, acks setting and fault. Each entry says whether the delivery
+// guarantees, such as "no acknowledged record is lost", are expected to hold.
 func Promises() []Promise {
 	var out []Promise
 	for _, c := range controller.Kinds() {
@@ -31,11 +31,11 @@ func Promises() []Promise {
 					p.Promised, p.Why = false, "corrupt data is never served, but an operator must restore the replica"
 				case f == LostDisk && c.ByCommand:
 					p.Promised, p.Why = false, "the only copy of the metadata may be lost, and replicas are not rebuilt automatically"
-				case f == LostDisk && acks != "leader": // safe: an empty replica is never elected over one with data
-				case f == Silence || f == Drift: // safe: coordinators fence frozen group members, and brokers never compare their clocks
-				case c.ByCommand && f == Pause: // safe: without automatic failover, a paused leader is not replaced
-				case f == DiskError && (c.Agrees || acks != "leader"): // safe: a follower with a failed disk stops acknowledging, and a leader with one resigns
-				case c.ByCommand && (f == Lossy || f == Slow): // safe: without automatic failover, lost or slow messages cause no leader change
+				case f == LostDisk && acks != "leader": // guarantees hold: an empty replica is never elected over one with data
+				case f == Silence || f == Drift: // guarantees hold: a hung consumer (Silence) is fenced, and brokers never compare clocks (Drift)
+				case c.ByCommand && f == Pause: // guarantees hold: failover is manual (ByCommand), so a paused leader is not replaced
+				case f == DiskError && (c.Agrees || acks != "leader"): // guarantees hold: a failed follower stops acknowledging, and a failed leader resigns
+				case c.ByCommand && (f == Lossy || f == Slow): // guarantees hold: failover is manual (ByCommand), so lost or slow messages cause no election
 				case acks == "leader":
 					p.Promised, p.Why = false, "a failover may lose records that were not yet replicated"
 				case !c.Agrees:
@@ -48,7 +48,7 @@ func Promises() []Promise {
 	return out
 }
 
-// Config returns the simulation that tests p's combination of controller, acks and fault.
+// Config returns the simulator configuration for testing p's controller type, acks setting and fault.
 func (p Promise) Config(seed uint64) Config {
 	return Config{Seed: seed, Controller: p.Controller, Acks: p.Acks, Faults: []Fault{p.Fault}}
 }
@@ -59,14 +59,15 @@ type Cell struct {
 	Seeds      int
 	Violated   int
 	First      uint64   // the first seed with a violation
-	Violations []string // the violations found with the first failing seed
+	Violations []string // the guarantees that the first failing seed violated
 }
 
 // Progress is a callback that is invoked each time the simulation of one seed finishes.
 type Progress func()
 
-// Table simulates every combination listed by [Promises] with n consecutive seeds, in parallel. For a combination that
-// is expected to be unsafe, it tries more seeds, up to the limit, until it finds a violation.
+// Table tests the delivery guarantees for every combination of controller type, acks setting and fault. It simulates
+// each combination with n consecutive seeds, in parallel. Where the guarantees are expected to fail, it keeps trying
+// until they do, using at most limit seeds.
 func Table(first uint64, n, limit int, done Progress) ([]Cell, error) {
 	cells := make([]Cell, len(Promises()))
 	for i, p := range Promises() {
@@ -158,7 +159,8 @@ func Markdown(cells []Cell) string {
 // If there are several violations, it targets data loss when present, and the first violation in other cases.
 func Shrink(s Schedule) (Result, error) { return ShrinkDesign(s, Design{}) }
 
-// ShrinkDesign is like [Shrink], but replaces the broker's state machines with those in d.
+// ShrinkDesign minimizes a failing fault schedule by removing the steps that are not needed to reproduce the failure.
+// The simulated brokers run the algorithms supplied in d, such as an experimental replication protocol.
 func ShrinkDesign(s Schedule, d Design) (Result, error) {
 	best, err := RunDesign(s, d)
 	if err != nil {
@@ -170,7 +172,7 @@ func ShrinkDesign(s Schedule, d Design) (Result, error) {
 	kind, _, _ := strings.Cut(best.Violations[0], ":")
 	for _, v := range best.Violations {
 		if strings.HasPrefix(v, "lost:") {
-			kind = "lost" // minimize for data loss in preference to any other violation
+			kind = "lost" // if the run lost data, the minimized schedule must lose data too
 		}
 	}
 	fails := func(steps []Step) (Result, bool) {
@@ -190,7 +192,7 @@ func ShrinkDesign(s Schedule, d Design) (Result, error) {
 			}
 		}
 	}
-	// Move the violation that the schedule was minimized for to the front of the list.
+	// The minimized schedule may violate several guarantees. List first the one that it was meant to reproduce.
 	var asked, others []string
 	for _, v := range best.Violations {
 		if strings.HasPrefix(v, kind) {

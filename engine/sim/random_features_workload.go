@@ -15,9 +15,10 @@ import (
 	"logbook/engine/transaction"
 )
 
-// swarmProducer is the state of a plain, idempotent or transactional producer.
+// swarmProducer is a simulated producer in a swarm test (a run with a random subset of features and faults). It can be
+// plain, idempotent or transactional.
 type swarmProducer struct {
-	topic     *metadata.Topic // the topic in use when the producer ID was obtained; nil if there is no producer ID
+	topic     *metadata.Topic // the topic that this producer was initialized for; nil while it has no producer ID
 	id        transaction.Producer
 	sequences map[*logModel]int32
 	begun     int64 // the number of transactions begun
@@ -142,8 +143,8 @@ func (p *swarmProducer) produce(c *swarmClient, log *logModel, txn *txnModel, th
 			switch {
 			case err != nil:
 				reply(service.Produced{}, err)
-			// Drop a late request if its topic or its original batch may have been deleted. The broker could not detect it as a
-			// duplicate.
+			// Do not deliver a delayed retry if the topic, or the batch stored by the first attempt, may have been deleted
+			// since. The broker would not recognize the retry as a duplicate.
 			case !hasTopic(b, used) || writes[0].offset >= 0 && s.mayBeDeleted(writes[0]):
 				reply(service.Produced{}, errTimeout)
 			default:
@@ -215,7 +216,8 @@ func (o offsetCommit) offsets() map[topic.Partition]service.NotedOffset {
 	return map[topic.Partition]service.NotedOffset{{Topic: swarmTopic}: o.offset}
 }
 
-// swarmConsumer reads committed records while the faults go on, and commits offsets.
+// swarmConsumer is a simulated consumer in a randomized (swarm) test. It reads committed records and commits offsets
+// while faults are injected.
 type swarmConsumer struct{ rounds int64 }
 
 func (r *swarmConsumer) consume(c *swarmClient) {

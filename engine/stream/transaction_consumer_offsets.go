@@ -4,9 +4,10 @@ import (
 	"logbook/engine/failure"
 )
 
-// Reader is the input of a TransactionalProducer: a Consumer or a Member.
+// Reader is the consumer in a consume-transform-produce loop, whose offsets a TransactionalProducer commits. It is
+// either a Consumer (one partition) or a Member (of a consumer group).
 type Reader interface {
-	// groupAssignment returns the reader's group and partitions.
+	// groupAssignment returns the consumer group ID and the partitions assigned to this consumer.
 	groupAssignment() (group string, ps []Partition, err error)
 	// markRewindPoint remembers the position to return to if the transaction aborts.
 	markRewindPoint()
@@ -14,14 +15,14 @@ type Reader interface {
 	pendingOffsets() (by Membership, offsets map[Partition]int64, err error)
 	// markCommitted records that offsets are committed.
 	markCommitted(offsets map[Partition]int64)
-	// rewind moves each partition back to the given committed offset. A partition that is not in the map moves back to
-	// its first uncommitted record.
+	// rewind seeks each partition to its offset in committed, so that uncommitted records are fetched again. A partition
+	// that is not in the map returns to the first record fetched since the last commit.
 	rewind(committed map[Partition]int64)
-	// checkFetched reports whether the reader has returned records since its last commit. Those records are stale if the
-	// group's committed offsets have changed in the meantime.
+	// checkFetched reports two things: whether the application has fetched records since this consumer's last commit
+	// (fetched), and whether the group's committed offsets differ from the ones this consumer knows (stale).
 	checkFetched(committed map[Partition]int64) (fetched, stale bool)
-	// needsFetch reports whether the reader was rewound and the application has not fetched or seeked since. Any records
-	// that the application still holds will then be delivered again.
+	// needsFetch reports whether the application must discard the records it holds and fetch them again, because the
+	// consumer was rewound, for example by an aborted transaction. The next fetch or seek clears the condition.
 	needsFetch() bool
 }
 
@@ -76,7 +77,7 @@ func (m *Member) groupAssignment() (string, []Partition, error) {
 	return m.group, m.Assignment(), m.checkUsable()
 }
 
-func (m *Member) markRewindPoint() {} // nothing to remember: a member always rewinds to its last committed or starting offsets
+func (m *Member) markRewindPoint() {} // no-op: a group member already tracks the offsets to return to if a transaction aborts
 
 func (m *Member) checkFetched(committed map[Partition]int64) (fetched, stale bool) {
 	m.mu.Lock()

@@ -42,8 +42,9 @@ func (s *suite) awaitValues(t *testing.T, h *stream.TopicHandle, want map[string
 	assert.Equal(t, want, got)
 }
 
-// billEvents returns a transaction body that copies the records returned by fetchFn to the topic "invoices". It then
-// calls resultFn with their count; an error from resultFn aborts the transaction.
+// billEvents returns a function to run in a transaction. The function fetches records with fetchFn, copies them to the
+// topic "invoices", and passes the record count to resultFn. A test aborts the transaction by returning an error from
+// resultFn.
 func billEvents(
 	ctx context.Context, fetchFn func(ctx context.Context) ([]record.Record, error), resultFn func(n int) error,
 ) func(tx *stream.Transaction) error {
@@ -211,7 +212,7 @@ func openReader(t *testing.T, c *stream.Client, kind string) (stream.Reader, fun
 	}
 }
 
-// fetchBeforeTransact checks that a transaction covers the records that were fetched before Transact was called.
+// fetchBeforeTransact checks that a transaction also commits the offsets of records that were fetched before it began.
 func (s *suite) fetchBeforeTransact(t *testing.T) {
 	for _, kind := range []string{"consumer", "member"} {
 		t.Run(kind, func(t *testing.T) {

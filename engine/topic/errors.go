@@ -83,7 +83,8 @@ func (e *PartitionerError) Error() string {
 
 func (*PartitionerError) Fault() (failure.Code, fault.Number) { return failure.BadRequest, 0 }
 
-// FewerError reports a new partition count that is not an increase. Removing partitions would lose their records.
+// FewerError reports a request to resize a topic to fewer partitions than it has, or to the same number. The count can
+// only grow, because removing partitions would lose their records.
 type FewerError struct {
 	Name          string
 	Count, Wanted int

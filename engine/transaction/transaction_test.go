@@ -115,8 +115,8 @@ func TestAfterATimeout(t *testing.T) {
 	assert.False(t, next.Changes(again))
 }
 
-// When a producer calls Init again, its open transaction is aborted. It can retry that call until it starts a
-// transaction in the new epoch.
+// A second InitProducerId from the same producer aborts its open transaction and bumps its epoch. Retries of that
+// request are accepted until the producer starts its next transaction.
 func TestInitAbortsOwnTransaction(t *testing.T) {
 	x, err := initialized(t).Add(start, producer(0), []transaction.Partition{flights(0)})
 	require.NoError(t, err)

@@ -150,7 +150,8 @@ func registerWithClient[Q, T any](h huma.API, a *api, method, id, path, summary 
 // requestTimeout bounds a whole request. It is shorter than the HTTP server's write timeout.
 const requestTimeout = 25 * time.Second
 
-// start is the session information that the web UI loads at startup.
+// start is the response that the web UI fetches when it starts. It describes the broker, the user and the user's
+// permissions.
 type start struct {
 	Service  string         `json:"service"`
 	Version  string         `json:"version"`

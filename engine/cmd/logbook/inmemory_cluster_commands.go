@@ -19,8 +19,8 @@ import (
 	"logbook/engine/wire"
 )
 
-// testServer executes the control commands of logbook test-server, such as "crash 1". A command fails by calling
-// t.Fatalf, as package kafkatest does.
+// testServer executes the control commands of "logbook test-server", such as "crash 1", on an in-memory cluster. The
+// commands use the test helpers of package kafkatest, so they report errors through t.Fatalf.
 type testServer struct {
 	t       *standaloneTB
 	c       *kafkatest.Cluster
@@ -101,9 +101,10 @@ func (s *testServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		words[i], _ = url.PathUnescape(word) // cannot fail, because the word comes from URL.EscapedPath
 	}
 	a := controlResponse{Error: "use POST /COMMAND/ARGUMENT/…, such as /crash/1, without a query or a body; see logbook test-server --help"}
-	// Accept only POST requests without an Origin header, so that a web page cannot send commands. Arguments must be in
-	// the URL path. Commands with optional arguments reject a query string or body, which would be silently ignored.
+	// Accept only POST requests without an Origin header, so that a web page cannot send commands.
 	if r.Method == http.MethodPost && len(words) > 0 && r.Header.Get("Origin") == "" {
+		// Arguments are read only from the URL path. If the command has optional arguments, reject a query string or body,
+		// so that arguments sent there are not silently ignored.
 		if c, _ := findControlCommand(words[0]); !c.variadic() || r.URL.RawQuery == "" && r.ContentLength == 0 {
 			a = s.respond(words)
 		}

@@ -5,9 +5,9 @@ import (
 	"slices"
 )
 
-// TestRetention checks a size-based retention policy. Given the sizes of a log's segments, oldest first, countExpired
-// must return how many to delete from the front: as many as possible without deleting the last (active) segment or
-// leaving less than the byte limit, which is its second argument.
+// TestRetention checks an implementation of size-based retention. countExpired receives the sizes of a log's segments,
+// oldest first, and returns how many of the oldest to delete. It must delete as many as possible while keeping the
+// active (last) segment and at least retentionBytes of data.
 func TestRetention(countExpired func(sizes []int64, retentionBytes int64) int) error {
 	for _, sizes := range [][]int64{{10}, {10, 10}, {100, 1, 100, 1}, {1, 100, 1, 100}, {5, 5, 5, 5, 5}, {0, 0, 7}, {7, 3, 0}} {
 		for retentionBytes := range sumSizes(sizes) + 2 {
@@ -25,7 +25,8 @@ func TestRetention(countExpired func(sizes []int64, retentionBytes int64) int) e
 			default:
 				continue
 			}
-			return fmt.Errorf("with segment sizes %v and %d bytes to keep, deleting %d of them %s", sizes, retentionBytes, n, problem)
+			return fmt.Errorf("wrong number of segments to delete for segment sizes %v and retention.bytes=%d: got %d, which %s",
+				sizes, retentionBytes, n, problem)
 		}
 	}
 	return nil

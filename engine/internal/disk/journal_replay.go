@@ -53,7 +53,7 @@ func appendEntry(buf []byte, e entry, data []byte) []byte {
 	return append(be.AppendUint32(buf, uint32(len(data))), data...)
 }
 
-// appendFileEntry is like appendEntry but reads n bytes of data from f.
+// appendFileEntry appends to buf a journal entry that holds n bytes of file f, read from position e.at.
 func appendFileEntry(buf []byte, e entry, f File, n int) ([]byte, error) {
 	buf = appendEntry(buf, e, nil)
 	binary.BigEndian.PutUint32(buf[len(buf)-4:], uint32(n))
@@ -116,7 +116,8 @@ func journalName(dir string, part int) string {
 // ReplayJournal applies the write-ahead journal in dir to its files after a crash; see vfs.ReplayJournal.
 func ReplayJournal(fsys FS, dir string) error { return ReplayDamagedJournal(fsys, dir, nil) }
 
-// ReplayDamagedJournal is like ReplayJournal but passes any corruption to a callback; see vfs.ReplayDamagedJournal.
+// ReplayDamagedJournal replays the intact records of a write-ahead journal that may be corrupt. It calls report if it
+// finds corruption. See vfs.ReplayDamagedJournal for details.
 func ReplayDamagedJournal(fsys FS, dir string, report func(*JournalDamageError) error) error {
 	j, err := readJournal(fsys, dir)
 	if err != nil || j.newest < 0 {
@@ -177,8 +178,8 @@ func readJournal(fsys FS, dir string) (*journalContents, error) {
 		return j, nil
 	}
 	j.corruption = findTruncatedPart(dir, parts, sizes)
-	// The journal reuses its two files in turn. A corrupt first record in the older file means that the crash interrupted
-	// its reuse, so its entries are obsolete and are ignored.
+	// Ignore the older of the two journal files if its first record is corrupt. The crash happened just as the journal
+	// began to overwrite that file, so its entries were already obsolete.
 	if older := &parts[1-j.newest]; older.corruption != nil && older.corruption.Position == 0 && older.corruption.Mended == 0 {
 		*older = journalPart{}
 	}
@@ -191,9 +192,8 @@ func readJournal(fsys FS, dir string) (*journalContents, error) {
 	return j, nil
 }
 
-// addEntry processes one journal entry for replay. A write is queued, and merged with the previous one if they are
-// adjacent. A revoke entry cancels the file's queued writes. An entry from a corrupt record goes into the corruption
-// report.
+// addEntry updates the list of writes to replay with one journal entry. The entry either adds a write or cancels all
+// earlier writes to a file. A write from a corrupt part of the journal is reported instead of replayed.
 func (j *journalContents) addEntry(dir string, e entry) {
 	all := j.writes[e.name]
 	last := len(all) - 1
@@ -265,7 +265,8 @@ func removeJournal(fsys FS, dir string, newest int) error {
 	return nil
 }
 
-// quarantineJournal is like removeJournal but renames the journal files to NAME.damaged, to keep them for inspection.
+// quarantineJournal adds ".damaged" to the names of the journal files, oldest first, so that they are kept for
+// inspection but not replayed again.
 func quarantineJournal(fsys FS, dir string, newest int) error {
 	names, err := fsys.ReadDir(dir)
 	if err != nil {

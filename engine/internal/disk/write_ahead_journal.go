@@ -11,29 +11,30 @@ import (
 	"sync/atomic"
 )
 
-// Journal is a file system with a shared redo log. Its Flusher copies the unsynced writes of many files into one
-// journal record and fsyncs only the journal. After a crash, OpenJournal replays the records into the files. File.Sync
-// bypasses the journal. See "Durability" in package commitlog for how appends use it.
+// Journal wraps a file system with a write-ahead log, so that one fsync can make writes to many data files durable. A
+// flush copies the files' unsynced writes into one journal record and fsyncs only the journal. After a crash,
+// OpenJournal replays the records into the data files. File.Sync bypasses the journal. See also "Durability" in
+// package commitlog.
 //
-// The journal alternates between two files, or parts: appends-0.journal and appends-1.journal. When one is full,
-// writing moves to the other while a checkpoint fsyncs the files that depend on the full one. The parts are created by
-// the first flush and removed by Close or by replay.
+// The journal alternates between two files, called parts: appends-0.journal and appends-1.journal. When a part is
+// full, writing moves to the other. A background checkpoint then fsyncs the data files, so that the full part can be
+// reused. The parts are created by the first flush and removed by Close or by replay.
 //
-// Replay is only correct for append-only files. Before a journaled range is overwritten or truncated, or its file is
-// renamed or removed, the file is fsynced and a revoke entry cancels its earlier entries.
+// Replay must not undo a later overwrite, truncation, rename or removal. Before such a change, the journal fsyncs the
+// data file and writes a revoke entry, which tells replay to skip that file's earlier entries.
 //
 // Lock order: writeMu, mu, trackedFile.mu.
 type Journal struct {
 	FS
 	dir               string
-	flusher           Flusher // underlying flusher, for flushes that bypass the journal
-	checkpointFlusher Flusher // used only by checkpoints; syncfs reports each error once per descriptor, so it cannot be shared
+	flusher           Flusher // makes data files durable directly, without the journal
+	checkpointFlusher Flusher // a separate syncfs descriptor for checkpoints, because the kernel reports an I/O error only once per descriptor
 	opt               JournalOptions
 
 	batcher syncBatcher
 
 	mu      sync.Mutex
-	tracked map[string]*trackedFile // by path: the files that are open, have journal entries or had an fsync fail
+	tracked map[string]*trackedFile // files that are open, have journal entries or failed an fsync, keyed by path
 
 	writeMu        sync.Mutex            // serializes writes to the journal; guards the fields below
 	parts          [2]File               // the two journal files, used alternately; nil until the first flush
@@ -43,7 +44,7 @@ type Journal struct {
 	checkpointDone chan error            // receives the result of the background checkpoint, which fsyncs the journaled data files
 	uncheckpointed map[*trackedFile]bool // files whose latest writes may be durable only in the journal
 	disabledErr    error                 // if set, flushes bypass the journal
-	writeErr       error                 // error from a failed journal write; no more records are written, because replay might not find them
+	writeErr       error                 // set when a journal write fails; stops further writes, since replay might not get past the failed one
 	disabled       atomic.Bool           // disabledErr != nil, readable without writeMu
 	buf            []byte
 }
@@ -56,25 +57,25 @@ type Journal struct {
 //	checkpointed  journaledEnd > 0, !needsCheckpoint  journaled writes are also durable in the file
 //	failed        syncErr != nil                      an fsync failed, so the file may have lost writes
 //
-// A write makes the file dirty, in addition to any journal state that it has. Flush takes it from dirty to journaled,
-// and a checkpoint or Sync from there to checkpointed. It is clean again once its entries are revoked or their parts
-// are reused. A failed file stays failed until all handles are closed and Open restores it from the journal.
+// A write makes the file dirty; it can be journaled or checkpointed at the same time. Flush copies the write to the
+// journal, and a later fsync of the file makes it checkpointed. It is clean again once its journal entries are canceled
+// or overwritten. A failed file stays failed until all handles are closed and Open restores it from the journal.
 //
 // Invariants, with mu held:
 //
 //   - from <= to, and data is either empty or, while the file is dirty, exactly the bytes [from, to).
 //   - journaledEnd > 0 if and only if inPart[0] or inPart[1] is set.
-//   - No byte below journaledEnd changes until a revoke entry is durable.
-//   - A part is reused only after every file that needs its entries has been fsynced.
+//   - No byte below journaledEnd changes until the file's journal entries have been durably canceled.
+//   - A journal file (part) is overwritten only after every data file with entries in it has been fsynced.
 type trackedFile struct {
 	mu              sync.Mutex
 	name            string // the file's path; changing it requires both mu and Journal.mu
 	handles         []*journalFile
-	from, to        int64  // dirty byte range
+	from, to        int64  // byte range that has been written but is not durable yet
 	data            []byte // copy of the dirty range, if it is small and was written sequentially
 	flushes         int
 	writes          int   // counts modifications, to detect one that races with an fsync
-	journaledEnd    int64 // file position after the last byte that is also in the journal; 0 if none is
+	journaledEnd    int64 // end position of this file's data that has been copied to the journal; 0 if none has
 	inPart          [2]bool
 	needsCheckpoint bool  // some writes are durable only in the journal
 	syncErr         error // error from a failed fsync, kept because the kernel reports it only once
@@ -84,9 +85,11 @@ type trackedFile struct {
 type JournalOptions struct {
 	// PartBytes is the size of each of the two files that the journal alternates between. The default is 32 MiB.
 	PartBytes int64
-	// MostFiles limits how many files may have writes that are durable only in the journal. Above the limit, the journal
-	// flushes all those files together. That is cheaper than letting the descriptor cache fsync them one by one as it
-	// evicts them. The default is a quarter of the process's descriptor limit.
+	// MostFiles is the maximum number of data files whose writes are in the journal but not yet fsynced in place. The
+	// default is a quarter of the process's file descriptor limit.
+	//
+	// Above the maximum, all those files are flushed in one operation. Otherwise each would need its own fsync when it is
+	// closed to free a file descriptor.
 	MostFiles int
 	// Go is the function that starts the journal's background work (fsyncing the journaled files). By default it starts a
 	// goroutine.
@@ -94,7 +97,7 @@ type JournalOptions struct {
 	// Warn is called if an error disables the journal. Later flushes go directly to the underlying file system. Warn must
 	// not use the journal.
 	Warn func(error)
-	// Damaged handles corruption that OpenJournal finds during replay; see ReplayDamagedJournal.
+	// Damaged is called if OpenJournal finds the journal corrupt. If it returns an error, OpenJournal fails.
 	Damaged func(*JournalDamageError) error
 }
 
@@ -168,14 +171,15 @@ func (j *Journal) disable(cause error) {
 	j.disabledErr = cause
 	j.disabled.Store(true)
 	if err := j.checkpointAndRemove(); err != nil {
-		cause = errors.Join(cause, fmt.Errorf("cannot fsync the files that have writes in the write-ahead journal, so they are read-only until restart: %w", err))
+		cause = errors.Join(cause, fmt.Errorf("fsync of the data files covered by the write-ahead journal failed; they are read-only until restart: %w", err))
 	}
 	if j.opt.Warn != nil {
 		j.opt.Warn(fmt.Errorf("the write-ahead journal in %s is disabled: %w", j.dir, cause))
 	}
 }
 
-// trackFile wraps a newly opened file and registers the handle. A non-nil err is passed through.
+// trackFile wraps the result of an Open or Create call, so that the journal sees the writes to f. If that call failed,
+// it returns err.
 func (j *Journal) trackFile(name string, f File, err error) (File, error) {
 	if err != nil {
 		return nil, err
@@ -218,8 +222,8 @@ func (j *Journal) Open(name string) (File, error) {
 	return j.trackFile(name, f, err)
 }
 
-// restoreFailedFile replays the journal into a file whose fsync failed, provided that all its handles have been
-// closed.
+// restoreFailedFile repairs a file after a failed fsync by rewriting its data from the journal. It does nothing while
+// the file is still open.
 func (j *Journal) restoreFailedFile(name string) error {
 	all := j.lookupFile(name)
 	if len(all) == 0 {
@@ -318,8 +322,8 @@ func (j *Journal) lookupTree(name string) (all []*trackedFile) {
 	return all
 }
 
-// revokeFiles cancels the journal entries of files that are about to change. It fsyncs the files first, so that a
-// crash before the change loses nothing.
+// revokeFiles cancels the journal entries of files that are about to be overwritten, truncated, renamed or removed, so
+// that replay cannot restore old data. It fsyncs the files first, because the journal will no longer protect them.
 func (j *Journal) revokeFiles(all []*trackedFile) error {
 	j.writeMu.Lock()
 	defer j.writeMu.Unlock()
@@ -342,7 +346,7 @@ func (j *Journal) revokeFiles(all []*trackedFile) error {
 		j.buf = appendEntry(j.buf, entry{name: j.relativePath(t.path()), revoke: true}, nil)
 	}
 	if err := j.appendRecord(0); err != nil && j.parts[0] != nil {
-		return fmt.Errorf("%s is read-only until restart: cannot invalidate its old writes in the write-ahead journal: %w", journaled[0].path(), err)
+		return fmt.Errorf("cannot modify %s until restart: recording the change in the write-ahead journal failed: %w", journaled[0].path(), err)
 	}
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -371,7 +375,8 @@ func (j *Journal) OpenFlusher(string) (Flusher, error) { return journalFlusher{j
 
 type journalFlusher struct{ j *Journal }
 
-// Waits implements Flusher.
+// Waits reports whether Flush may have to wait for unrelated files to reach the disk, as syncfs(2) does. It returns
+// true once the journal is disabled.
 func (f journalFlusher) Waits() bool { return f.j.disabled.Load() }
 
 func (f journalFlusher) Names() bool  { return false }
@@ -398,7 +403,7 @@ func (f journalFlusher) Flush(files []File) error {
 	}
 	j.buf = beginRecord(j.buf)
 	maxBytes := int(min(maxFlushBytes, j.opt.PartBytes/4))
-	journaled := map[*trackedFile]int64{} // end position of the bytes copied to the journal, for each data file
+	journaled := map[*trackedFile]int64{} // for each data file, the position up to which this flush has copied it to the journal
 	for _, jf := range all {
 		before := len(j.buf)
 		var err error
@@ -421,7 +426,8 @@ func (f journalFlusher) Flush(files []File) error {
 	for t, to := range journaled {
 		t.mu.Lock()
 		t.journaledEnd, t.inPart[j.part] = max(t.journaledEnd, to), true
-		// A file that is still dirty now depends on the journal. A clean one was fsynced directly in the meantime.
+		// The write is now durable in the journal, but the data file still needs an fsync at the next checkpoint. Skip that
+		// if a concurrent fsync has already emptied the dirty range.
 		if t.from < t.to {
 			t.needsCheckpoint, j.uncheckpointed[t] = true, true
 			t.markClean()
@@ -431,8 +437,8 @@ func (f journalFlusher) Flush(files []File) error {
 	return nil
 }
 
-// takeUncheckpointed extends a list of files to flush with the open files whose latest writes are durable only in the
-// journal. It then clears j.uncheckpointed. Closed files are left for the next checkpoint to fsync.
+// takeUncheckpointed appends to files every open file that has been journaled but not yet fsynced, and clears
+// j.uncheckpointed. It skips closed files, which the next checkpoint will fsync.
 func (j *Journal) takeUncheckpointed(files []*journalFile) []*journalFile {
 	for _, jf := range files {
 		delete(j.uncheckpointed, jf.tracked)

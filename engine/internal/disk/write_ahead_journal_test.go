@@ -299,8 +299,8 @@ func TestJournalCrashRecovery(t *testing.T) {
 	t.Logf("%d operations, %d states", points, states)
 }
 
-// A crash while the journal overwrites one of its old files must not bring back a write that a later journal entry had
-// canceled.
+// A deleted file's data is still in an old journal file. A crash while that journal file is being overwritten must not
+// bring the data back.
 func TestCrashWhileAPartIsReused(t *testing.T) {
 	testmode.SkipUnlessExhaustive(t, "a long enumeration")
 	disk, j, flusher := openJournal(t, vfs.JournalOptions{PartBytes: 1024, Go: func(f func()) { f() }})
@@ -357,7 +357,7 @@ func TestFileClosedDuringCheckpoint(t *testing.T) {
 	}
 	closed := false
 	disk.After = func(op vfs.Op) {
-		if op.Kind == vfs.OpSync && !closed { // close the file after the checkpoint's bulk flush, before its per-file fsync
+		if op.Kind == vfs.OpSync && !closed { // close the file in the middle of the checkpoint, right after its first sync
 			closed = true
 			require.NoError(t, f.Close())
 		}
@@ -403,7 +403,7 @@ func TestJournalIOErrors(t *testing.T) {
 				before := s.currentOp
 				if err := s.step(); err != nil {
 					first = errors.Join(first, fmt.Errorf("%s (after %s): %w", s.currentOp, before, err))
-					// Mark as failed any file whose truncation, creation or removal the error interrupted.
+					// If the error interrupted a truncation, creation or removal, the file's state is unknown, so mark it as failed.
 					for _, m := range s.files {
 						m.failed = m.failed || m.truncatingTo >= 0 || m.mayBeMissing
 					}

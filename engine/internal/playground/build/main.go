@@ -44,7 +44,7 @@ func build(out string) error {
 		return err
 	}
 	page := playground.Page(string(runtime), packed.Bytes())
-	// Write a temporary file and rename it, so that a notebook never loads a partly written page.
+	// Write a temporary file and rename it, so that readers never see a partly written page.
 	if err := os.WriteFile(out+".tmp", []byte(page), 0o644); err != nil {
 		return err
 	}
