@@ -9,8 +9,8 @@ import (
 	"logbook/engine/record"
 )
 
-// Batch holds encoded, validated frames that are ready to append. Building a Batch is the part of an append that needs
-// no lock or I/O, and the only place where its checksum is computed or verified.
+// Batch holds encoded, validated records that are ready to append. Checksums are computed or verified only while the
+// Batch is built, which needs no lock or I/O.
 type Batch struct {
 	format    record.Format
 	buf       []byte
@@ -43,7 +43,8 @@ func (b *Batch) Times() (oldest, newest time.Time) {
 // Stamped reports whether Stamp has switched the batch to LogAppendTime.
 func (b *Batch) Stamped() bool { return b.stamped }
 
-// Stamp switches a format 2 batch to LogAppendTime and gives every record the given timestamp.
+// Stamp switches the batch to LogAppendTime and gives every record the given timestamp. It requires Kafka's v2 record
+// format.
 func (b *Batch) Stamp(timestamp time.Time) {
 	record.StampBatches(b.buf, timestamp)
 	b.timestamp, b.stamped = timestamp, true
@@ -52,7 +53,7 @@ func (b *Batch) Stamp(timestamp time.Time) {
 	}
 }
 
-// Compress recompresses a format 2 batch with the given codec.
+// Compress recompresses the batch with the given codec. It requires Kafka's v2 record format.
 //
 // It returns the same errors as record.Recompress.
 func (b *Batch) Compress(to record.Compression) error {
@@ -149,7 +150,7 @@ func NewBatch(format record.Format, records []record.Record, enc record.Encoding
 	return b, b.encode(format, records, enc, limits.withDefaults())
 }
 
-// Records returns the number of offsets that the batch spans.
+// Records returns the batch's record count, measured as the number of offsets that it occupies.
 func (b *Batch) Records() int64 { return b.records }
 
 // Size returns the encoded size in bytes.

@@ -29,8 +29,8 @@ var fuzzFiles = []string{
 	commitlog.SegmentName(4) + ".log",
 }
 
-// FuzzOpen gives one file of a log arbitrary contents: opening, reading, verifying and
-// inspecting it neither panics nor hangs, and costs memory in proportion to the files.
+// FuzzOpen replaces one of a log's files with arbitrary bytes. Opening, reading, verifying and inspecting the log must
+// not panic, hang, or allocate memory out of proportion to the file's size.
 func FuzzOpen(f *testing.F) {
 	for _, format := range formats {
 		disk := seedLog(f, format)

@@ -6,24 +6,27 @@ import (
 	"logbook/engine/record"
 )
 
-// The legacy formats 0 and 1 have neither checksums nor batches, which needs special handling:
+// Logbook's legacy record formats, V0 and V1, have no checksums, so a partly written record can look valid after a
+// crash. Recovery relies instead on the sync mark, a file that stores the log's last fsynced position.
 //
-//   - After a crash, a torn frame padded by preallocated zeros looks valid. Under SyncAlways, recovery therefore
-//     discards all frames beyond the sync mark, so each append also fsyncs the mark before it is acknowledged.
-//   - Under the other policies, frames beyond the mark may have been acknowledged. The mark records this
-//     (syncMark.unsyncedTail), and recovery keeps the frames that cannot have been torn.
-//   - Compaction leaves offset gaps instead of empty batches. checkpoint.Compacted is set before the first gap is
-//     stored.
+// If every append is fsynced (SyncAlways), recovery discards everything after that position. Each append must
+// therefore also fsync the mark before it is acknowledged. Under other policies, later records may have been
+// acknowledged, so recovery keeps those that are certainly complete.
+//
+// These formats also have no batches, so compaction leaves offset gaps. The checkpoint file is flagged as compacted
+// before the first gap is stored.
 
-// needsDurableMark reports whether each append must also durably save the log's last fsynced position. Formats 0 and 1
-// need this under SyncAlways, because their recovery discards everything after the saved position.
+// needsDurableMark reports whether each append must also fsync the mark file, which stores how much of the log is
+// durable. This applies to record formats without checksums when every append is fsynced: crash recovery then
+// truncates the log to the stored position.
 func (l *Log) needsDurableMark() bool { return l.format != record.V2 && l.opt.Sync == SyncAlways }
 
 // allowsUnsyncedTail reports whether the log uses a format without checksums (0 or 1) and acknowledges appends before
 // fsyncing them.
 func (l *Log) allowsUnsyncedTail() bool { return l.format != record.V2 && l.opt.Sync != SyncAlways }
 
-// fsyncMarkIfNeeded fsyncs the sync mark (last fsynced position) if recovery would discard the frames beyond it.
+// fsyncMarkIfNeeded fsyncs the mark file, which stores how much of the log is durable. This is needed only if crash
+// recovery truncates the log to that position.
 func (l *Log) fsyncMarkIfNeeded() error {
 	if !l.needsDurableMark() {
 		return nil
@@ -31,8 +34,8 @@ func (l *Log) fsyncMarkIfNeeded() error {
 	return l.sync.mark.file.Sync()
 }
 
-// tailLimit returns the position up to which recovery scans the active segment. In format 2 that is the end of the
-// file, because checksums identify the last complete frame.
+// tailLimit returns the file position at which crash recovery stops scanning the active segment. Kafka's v2 batches
+// have checksums that reveal a torn write, so they are scanned to the end of the file.
 func (l *Log) tailLimit(s *segment, t tailInfo, m syncMark) (int64, error) {
 	limit := s.allocated
 	switch {
@@ -67,15 +70,16 @@ func (l *Log) findPossiblyTorn(s *segment, t tailInfo, limit int64) (int64, erro
 		}
 		last, next, endsInZero = at, f.NextOffset(), f.Bytes[len(f.Bytes)-1] == 0
 	}
-	// A last frame that ends in a zero byte may be torn, because unwritten space also reads as zeros.
+	// Preallocated space reads as zeros. If the last frame ends in a zero byte, its end may never have been written, so
+	// treat it as torn.
 	if endsInZero {
 		return last, nil
 	}
 	return limit, nil
 }
 
-// verifiedPrefix is the size of a frame's leading length and offset fields, by format. Torn-write detection looks for
-// zeros, and skips these fields because they normally start with zeros.
+// verifiedPrefix is the number of header bytes to skip, per record format, when searching a record for the zeros left
+// by a torn write. These bytes (length and offset) are verified separately, and contain zeros even when intact.
 var verifiedPrefix = map[record.Version]int{0: 12, 1: 8}
 
 func isFrameError(err error) bool {

@@ -91,7 +91,7 @@ func (t producerTable) add(b producerEntry) {
 	}
 }
 
-// contains reports whether the batch at an offset is one of a producer's latest.
+// contains reports whether the table holds a batch with the given producer ID and base offset.
 func (t producerTable) contains(id, base int64) bool {
 	return slices.ContainsFunc(t[id], func(b producerEntry) bool { return b.base == base })
 }
@@ -217,8 +217,9 @@ func (l *Log) producersAt(offset int64) (producerTable, error) {
 
 // replayProducers updates the producer table from the batches at offsets [from, to), and returns the offset reached.
 //
-// Batches below the log start offset may be unreadable. In that case it clears the table, because an outdated entry
-// would reject a producer's next batch, whereas an unknown producer may use any sequence number.
+// If it must skip unreadable batches below the log start offset, it clears the table. Stale sequence numbers would
+// make the leader reject valid batches as out of order. Forgetting a producer avoids that, because an unknown producer
+// may start at any sequence number.
 func (l *Log) replayProducers(table producerTable, from, to int64) (int64, error) {
 	r := Reader{log: l, next: from, includeDeleted: true}
 	for r.NextOffset() < to {

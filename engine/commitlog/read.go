@@ -41,8 +41,8 @@ func (l *Log) NewReader(fromOffset int64) (*Reader, error) {
 // NextOffset is the offset after the last frame that Next returned.
 func (r *Reader) NextOffset() int64 { return r.next }
 
-// Next returns the next frame, whose bytes are valid until the next call. In format 2, the first frame may start
-// before the requested offset.
+// Next returns the next frame (record batch), whose bytes are valid until the next call. Batches are returned whole,
+// so the first may start before the requested offset.
 //
 // At the log end it returns io.EOF, and it can be called again after further appends. Other errors are
 // *OffsetOutOfRangeError if retention or truncation removed the reader's position, *CorruptionError and ErrClosed.
@@ -54,7 +54,8 @@ func (r *Reader) Next() (record.Frame, error) {
 	return *f, nil
 }
 
-// nextFrame is like Next but returns a pointer, because copying a Frame costs as much as decoding a small record.
+// nextFrame reads the next frame. It returns a pointer, because copying the Frame struct is as slow as decoding a
+// small record.
 func (r *Reader) nextFrame() (*record.Frame, error) {
 	for {
 		v := r.log.view.Load()
@@ -268,8 +269,7 @@ func (l *Log) Verify() error {
 	}
 }
 
-// verifyOnOpen is like Verify but reads l.segments directly, because Open calls it before the log is visible to
-// readers.
+// verifyOnOpen checks every segment for corruption during Open, before the log is visible to readers.
 func (l *Log) verifyOnOpen() error {
 	for _, s := range l.segments {
 		if err := l.verifySegment(s, s.size, s.end, s == l.active); err != nil {

@@ -17,18 +17,19 @@ type Chunk struct {
 	Base, Next int64  // offsets [Base, Next)
 	Epoch      int32  // leader epoch of the first frame
 	Frames     []byte // the encoded frames exactly as stored on disk; empty at the log end
-	// Purged is set by ReadChunk if compaction may have removed a tombstone or transaction marker at or after Base. A
-	// follower that misses such a record would keep a deleted key or an open transaction forever.
+	// Purged is true if compaction may have removed a tombstone or transaction marker at or after the chunk's first
+	// offset. Only ReadChunk sets it. A follower that misses such a record would keep a deleted key or an open
+	// transaction forever.
 	//
-	// A follower may append such a chunk only under two conditions: it copied all of its records from this log, and
-	// Log.Purges has not changed since it started copying.
+	// A follower may therefore append the chunk only if all its records came from this log, and no such removal has
+	// happened since it began copying. [Log.Purges] counts the removals.
 	Purged bool
 
 	buffer  []byte
 	file    vfs.File // the segment file that Frames was read from
 	at      int64
-	section *vfs.Section // file range for sendfile, which LocateFrames sets instead of reading the bytes
-	unread  int          // size in bytes of the range for sendfile
+	section *vfs.Section // file range to send with sendfile, if the data was not read into memory
+	unread  int          // number of bytes left on disk for sendfile instead of being read into memory
 }
 
 // Section returns the chunk's byte range in the segment for sendfile, or nil if that is unavailable. The caller must
@@ -44,12 +45,12 @@ func (c *Chunk) Section() *vfs.Section {
 	return vfs.OpenSection(c.file, c.at, int64(len(c.Frames)))
 }
 
-// Unread returns the size of a chunk from LocateFrames, whose bytes are not read into Frames and must be sent from the
-// file with Section. It returns 0 for other chunks.
+// Unread returns how many bytes of the chunk were left on disk for sendfile instead of being read into memory. Send
+// them with [Chunk.Section]. Only [Log.LocateFrames] creates such chunks; for all others Unread returns 0.
 func (c *Chunk) Unread() int { return c.unread }
 
-// Free returns the chunk's buffer to the pool, after which Frames must not be used. Calling it is optional unless the
-// chunk came from LocateFrames.
+// Free returns the chunk's buffer to the pool, after which Frames must not be used. It is required for a chunk that
+// holds a file open for sendfile (see [Log.LocateFrames]), and optional otherwise.
 func (c *Chunk) Free() {
 	if c.section != nil {
 		c.section.Close()
@@ -58,19 +59,20 @@ func (c *Chunk) Free() {
 	*c = Chunk{}
 }
 
-// ReadChunk reads frames for replication, starting with the one that contains fromOffset. It returns up to maxBytes,
-// but at least one frame, and stops at limitOffset, a leader epoch change or the end of a segment. The chunk is empty
-// at limitOffset or the log end. The caller owns its bytes.
+// ReadChunk reads frames (record batches) for a follower, starting with the one that contains fromOffset. It returns
+// up to maxBytes, but at least one frame, and stops at limitOffset, a leader epoch change or the end of a segment. The
+// chunk is empty at limitOffset or the log end. The caller owns its bytes.
 //
-// fromOffset may be as low as FirstOffset, because replicas copy whole frames. If it is inside an empty batch that
-// compaction merged, that batch is shortened to start there.
+// Followers copy whole batches, so fromOffset may be anywhere in the batch that contains the log start offset. If
+// fromOffset is inside an empty placeholder batch left by compaction, the returned placeholder starts at fromOffset.
 //
 // It returns the same errors as Reader.Next.
 func (l *Log) ReadChunk(fromOffset, limitOffset int64, maxBytes int) (Chunk, error) {
 	return l.readChunk(fromOffset, limitOffset, maxBytes, true)
 }
 
-// ReadFrames is like ReadChunk but for consumers: the frames may span leader epochs.
+// ReadFrames reads frames (record batches) in the offset range [from, limit) for a consumer. They may span leader
+// epochs. The other limits and the errors are those of [Log.ReadChunk].
 func (l *Log) ReadFrames(from, limit int64, max int) (Chunk, error) {
 	return l.readChunk(from, limit, max, false)
 }
@@ -89,7 +91,8 @@ func (l *Log) readChunk(from, limit int64, max int, oneEpoch bool) (Chunk, error
 	if from >= limit {
 		return c, nil
 	}
-	// The index is sparse, so the read may start up to IndexBytes before the first frame.
+	// Enlarge the read buffer by one index interval, because the sparse index may point that far before the requested
+	// offset.
 	r := Reader{log: l, next: from, forReplica: oneEpoch, scan: scanner{window: max + int(l.opt.IndexBytes)}}
 	f, err := r.nextFrame()
 	if err == io.EOF || err == nil && f.NextOffset() > limit {
@@ -134,8 +137,8 @@ func (l *Log) readChunk(from, limit int64, max int, oneEpoch bool) (Chunk, error
 // Purges counts the segment rewrites since Open that removed a tombstone or a transaction marker; see Chunk.Purged.
 func (l *Log) Purges() int64 { return l.view.Load().purges }
 
-// mayBePurged reports whether compaction may have removed a tombstone or transaction marker from a chunk that starts
-// at fromOffset and contains f; see Chunk.Purged.
+// mayBePurged reports whether compaction may have removed a tombstone or transaction marker between fromOffset and the
+// end of f.
 func (l *Log) mayBePurged(f *record.Frame, fromOffset int64) bool {
 	state := l.compactionState.Load()
 	return fromOffset < state.Purged || hasGaps(f) && f.NextOffset() > state.Scanned
@@ -151,11 +154,11 @@ func isFiller(f *record.Frame) bool { return isEmptyBatch(f) && f.ProducerID < 0
 // isEmptyBatch reports whether compaction has removed all of a data batch's records.
 func isEmptyBatch(f *record.Frame) bool { return f.Count == 0 && !f.Attributes.Control() }
 
-// skipEmptyBatches returns the next non-empty frame, crossing segments if necessary. After repeated fetch responses
-// with only empty batches, librdkafka would conclude that its fetch size is too small and give up.
+// skipEmptyBatches returns the next batch that has records, crossing segments if necessary. This is needed for
+// librdkafka, which gives up after several fetch responses that contain only empty batches.
 //
-// If all batches below the offset limit are empty, it returns nil and stores the last one in the chunk, so that the
-// consumer's position still advances.
+// If all batches below the offset limit are empty, it returns nil and stores the last one in c, so that the consumer's
+// position still advances.
 func (l *Log) skipEmptyBatches(r *Reader, f *record.Frame, limit int64, c *Chunk) (*record.Frame, error) {
 	for {
 		c.Base, c.Epoch, c.Next = f.BaseOffset, l.epochAt(f.BaseOffset), f.NextOffset()
@@ -176,7 +179,7 @@ func (l *Log) skipEmptyBatches(r *Reader, f *record.Frame, limit int64, c *Chunk
 // given leader epoch. It returns the new log end offset once they are durable, as defined by Options.Sync.
 //
 // Errors: *SequenceError (wrong offset or epoch), *EpochError, *record.FrameError, ErrEmptyAppend, ErrClosed,
-// *PoisonedError. Only after a *PoisonedError may the frames have been stored.
+// *PoisonedError (failed write or fsync). The frames may have been stored after a *PoisonedError, but not after the others.
 func (l *Log) AppendReplica(frames []byte, epoch int32) (int64, error) {
 	if len(frames) == 0 {
 		return 0, ErrEmptyAppend
@@ -203,7 +206,7 @@ func (l *Log) AppendReplica(frames []byte, epoch int32) (int64, error) {
 	return next, group.err
 }
 
-// newReplicaGroup validates replicated frames and wraps them in a commit group.
+// newReplicaGroup validates frames fetched from the leader, and returns them as one pending write (a commitGroup).
 func (l *Log) newReplicaGroup(frames []byte, epoch int32) (*commitGroup, error) {
 	group := &commitGroup{borrowed: true, base: l.active.end, done: make(chan struct{})}
 	next := l.active.end

@@ -170,7 +170,8 @@ func TestReset(t *testing.T) {
 	})
 }
 
-// A follower replicates the offset gaps of a compacted format 1 log and still accepts them after a restart.
+// In the legacy record format V1, compaction leaves gaps between offsets. A follower can replicate such a log, and
+// does not mistake the gaps for corruption after a restart.
 func TestReplicaCopiesTheGapsOfCompaction(t *testing.T) {
 	opt := commitlog.Options{FS: vfs.NewMem(), Format: record.V1, SegmentBytes: 120}
 	leader, err := commitlog.Open("leader", opt)

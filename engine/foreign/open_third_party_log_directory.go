@@ -25,7 +25,8 @@ import (
 // Kind identifies the system that wrote a directory.
 type Kind string
 
-// The systems whose data directories can be read. PyStream and kafka-lite are small Kafka-like logs.
+// These are the systems whose data directories Logbook can read: Apache Kafka, and two small third-party brokers named
+// PyStream and kafka-lite.
 const (
 	PyStream  Kind = "pystream"
 	KafkaLite Kind = "kafka-lite"
@@ -54,7 +55,7 @@ type partitionLog interface {
 type foreignTopic struct {
 	stream.Topic
 	logs    []partitionLog // by partition
-	missing error          // if not nil, the error to return because a partition is missing or unreadable
+	missing error          // non-nil if one of the topic's partitions is missing or unreadable
 }
 
 // Options configure Open.
@@ -155,8 +156,8 @@ func (d *Directory) addTopic(name, path, partitioner string, logs map[int]*log) 
 
 var partitionDir = regexp.MustCompile(`^partition-(\d{6,9})$`)
 
-// openTopics opens the data directory of a single PyStream broker (a small Kafka-like log). It has one topic.meta file
-// per topic and one log.bin file per partition.
+// openTopics opens the topics in a single-broker data directory written by PyStream, a third-party message broker.
+// Each topic has a topic.meta file, and each partition a log.bin file.
 func (d *Directory) openTopics() error {
 	directories, err := subdirectories(d.dir)
 	if err != nil {

@@ -135,7 +135,8 @@ func (b *broker) listen(address string) (ln net.Listener) {
 // skipToPresent advances synctest's clock, which starts in 2000, past the fixed timestamps of the test records.
 func skipToPresent() { time.Sleep(time.Until(time.Date(2025, 1, 1, 0, 0, 0, 0, time.UTC))) }
 
-// startInMemory is like start, but uses no sockets, so the broker can run in a synctest bubble.
+// startInMemory starts a test broker that uses in-memory pipes instead of sockets, so that it can run under
+// testing/synctest.
 func startInMemory(t *testing.T, edit func(*kafka.Config)) *broker {
 	skipToPresent()
 	b := &broker{t: t, disk: vfs.NewMem(), edit: edit, pipes: pipenet.Listen()}

@@ -20,8 +20,8 @@ import (
 	"github.com/janpfeifer/gonb/gonbui"
 )
 
-// A broker process outlives the notebook cell that starts it. Later cells find its PID and addresses in a state file
-// next to the lesson's scratch directory.
+// In a tutorial notebook, a broker keeps running after the cell that started it has finished. Its PID and addresses
+// are saved in a state file, so that later cells can find it.
 
 // brokerProcess is the content of a broker's state file.
 type brokerProcess struct {
@@ -50,8 +50,8 @@ func readBroker(lesson string) (p brokerProcess, ok bool) {
 	return p, true
 }
 
-// StartBroker builds the logbook command, starts a broker in the lesson's emptied scratch directory, and returns its
-// address. It first stops any broker left by an earlier run. The flags are passed to "logbook serve".
+// StartBroker builds and starts a broker for the named tutorial lesson, and returns its address. It first stops any
+// broker left by an earlier run and empties the lesson's scratch directory. The flags are passed to "logbook serve".
 func StartBroker(lesson string, flags ...string) string {
 	StopBroker(lesson)
 	Fresh(lesson)
@@ -76,8 +76,8 @@ func freeAddress() string {
 		if _, tried := triedPorts.LoadOrStore(port, true); tried {
 			continue
 		}
-		// Reserve the TCP port by binding the UDP port with the same number. Every lesson does this, so no other lesson
-		// picks the port while this broker is down.
+		// Use the UDP port with the same number as a lock on the TCP port. Other notebooks take the same lock, so they
+		// cannot pick the TCP port even while this broker is stopped.
 		var reservation net.PacketConn
 		if reservation, err = net.ListenPacket("udp", fmt.Sprint("127.0.0.1:", port)); err != nil {
 			continue

@@ -8,9 +8,8 @@ import (
 	"logbook/engine/group"
 )
 
-// GroupStory simulates a consumer group that subscribes to the topic "flights". Time passes only during calls of its
-// Wait method. Unless the Silence method has stopped them, members behave like real clients: they send heartbeats and
-// rejoin during a rebalance.
+// GroupStory simulates a consumer group that subscribes to the topic "flights". Members behave like real clients: they
+// send heartbeats and rejoin during a rebalance. Simulated time advances only in [GroupStory.Wait].
 type GroupStory struct {
 	group    *group.Group
 	assignor group.Assignor
@@ -20,7 +19,8 @@ type GroupStory struct {
 	history  []Generation
 }
 
-// PlayGroup returns a simulation of an empty group.
+// PlayGroup starts a simulation of a consumer group that has no members yet. Its topic has the given number of
+// partitions.
 func PlayGroup(partitions int, assignor group.Assignor) *GroupStory {
 	return &GroupStory{
 		group:    group.New("dashboards", map[string]int{"flights": partitions}),
@@ -48,7 +48,8 @@ func (s *GroupStory) Leave(name string) {
 	s.completeRebalance()
 }
 
-// Silence stops a member's heartbeats and rejoins, as if its process were paused.
+// Silence makes a member unresponsive, as if its process were paused. It no longer sends heartbeats or rejoins the
+// group.
 func (s *GroupStory) Silence(name string) {
 	s.members[name] = false
 	s.trigger = name + " times out"

@@ -76,7 +76,7 @@ func SaltedCredential(m Mechanism, salted, salt []byte, iterations int) (Credent
 	case h == nil:
 		return Credential{}, &MechanismError{m}
 	case len(salted) == 0 || len(salted) > 1024: // allow any length up to 1024, because some clients send a nonstandard one
-		return Credential{}, fmt.Errorf("metadata: invalid salted password of %d bytes; %s produces %d", len(salted), m, h().Size())
+		return Credential{}, fmt.Errorf("metadata: invalid salted password of %d bytes; expected a %s hash of %d bytes", len(salted), m, h().Size())
 	case iterations < MinIterations || iterations > MaxIterations:
 		return Credential{}, &IterationsError{iterations}
 	case len(salt) == 0 || len(salt) > 1024:

@@ -33,9 +33,11 @@ func (n *Node) Transaction(p Partition, producer int64) (open bool, epoch int32,
 	return n.TransactionSince(p, producer, math.MinInt16)
 }
 
-// TransactionSince is like Transaction, but ignores a transaction that began in an earlier producer epoch. The
-// coordinator has already committed or aborted such a transaction and only its marker is outstanding, so a batch of
-// the new epoch must not join it.
+// TransactionSince reports whether a producer has a transaction open in p at producerEpoch or later, and returns the
+// leader epoch. A transaction of an older producer epoch does not count: the coordinator has already ended it, so new
+// batches must not join it.
+//
+// The restrictions and errors of [Node.Transaction] apply.
 func (n *Node) TransactionSince(p Partition, producer int64, producerEpoch int16) (open bool, epoch int32, err error) {
 	d, state, err := n.snapshot(p, false)
 	if err == nil {
@@ -53,9 +55,11 @@ func (n *Node) TransactionSince(p Partition, producer int64, producerEpoch int16
 	return st != nil && st.inTxn && st.epoch >= producerEpoch, state.LeaderEpoch, nil
 }
 
-// Admit opens a producer's transaction in a partition after the coordinator has verified it. txnNumber is the
-// producer's transaction counter. epoch is the leader epoch that Node.Transaction returned before the verification; if
-// it has changed, another leader may already have written the marker.
+// Admit lets a producer write transactional batches to p. Call it after the coordinator has verified that p is part of
+// the transaction. txnNumber identifies the transaction, and increases with each one that the producer starts.
+//
+// epoch is the leader epoch from before the verification, as returned by [Node.Transaction]. Admit fails if the leader
+// epoch has changed, because another leader may have ended the transaction.
 //
 // Errors: ErrNoTransaction (already ended), *ProducerFencedError, replica.ErrLeadershipLost, *NotLeaderError, or an
 // error because the replica is missing or offline.
@@ -63,9 +67,11 @@ func (n *Node) Admit(p Partition, epoch int32, producer int64, producerEpoch int
 	return n.admit(p, epoch, producer, producerEpoch, txnNumber, false)
 }
 
-// AdmitNewEpoch opens a verified transaction in a partition, as Node.Admit does, for a producer that uses a new epoch
-// for each transaction. Its first batch must have sequence number 0, so that a pipelined batch cannot overtake an
-// earlier one that failed and will be retried.
+// AdmitNewEpoch opens a verified transaction in p for a producer that bumps its epoch with every transaction
+// (KIP-890). The first batch must have sequence number 0. Otherwise the second batch could be accepted while the first
+// is still being retried.
+//
+// See [Node.Admit] for the parameters and errors.
 func (n *Node) AdmitNewEpoch(p Partition, epoch int32, producer int64, producerEpoch int16, number int64) error {
 	return n.admit(p, epoch, producer, producerEpoch, number, true)
 }
@@ -105,8 +111,8 @@ func (n *Node) admit(p Partition, epoch int32, producer int64, producerEpoch int
 // End is a request to write a transaction marker.
 type End struct {
 	Marker record.Marker
-	// Number is the producer's transaction counter. A duplicate or delayed marker is dropped, because it would end a
-	// later transaction. 0 ends whichever transaction is open.
+	// Number identifies which of the producer's transactions to end; 0 means whichever is open. If that transaction has
+	// already ended, the marker is dropped, so that a delayed retry cannot end the next one.
 	Number int64
 	// LeaderEpoch is the required leader epoch, or AnyEpoch.
 	LeaderEpoch int32
@@ -135,7 +141,7 @@ func (d *replicaDriver) ensureProducers() error {
 	if known {
 		return nil
 	}
-	d.roleWaiters.Add(1) // hold back new appends while the producer state is loaded
+	d.roleWaiters.Add(1) // make new appends queue up until the producer state has been loaded
 	defer d.roleWaiters.Add(-1)
 	d.roleMu.Lock()
 	defer d.roleMu.Unlock()
@@ -160,7 +166,8 @@ func (s *producerCache) checkMarker(p Partition, a *pendingAppend) error {
 		return &ProducerFencedError{Partition: p, ProducerID: b.ID, Epoch: b.Epoch, Known: st.epoch}
 	}
 	if a.txnNumber != 0 && a.txnNumber <= st.lastEndedTxn {
-		// This transaction already has a marker. Acknowledge the duplicate once the producer's latest marker is replicated.
+		// This request is a retry for a transaction that has already ended. Write nothing, and reply once the producer's
+		// latest marker is replicated.
 		a.duplicate, a.original, a.stored = true, st.pendingMarker, st.marker
 		return nil
 	}

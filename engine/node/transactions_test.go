@@ -122,8 +122,8 @@ func TestTransactionsOfAPartition(t *testing.T) {
 	}
 }
 
-// Admit fails if the leader epoch has changed since the coordinator verified the transaction, because it may have
-// ended in the meantime.
+// A leader refuses to open a transaction if the leader epoch changed while the coordinator was verifying it. Another
+// leader may have ended the transaction in the meantime.
 func TestAdmitIsFencedByLeaderEpoch(t *testing.T) {
 	x := &txnProducer{pair: newPair(t)}
 	x.assign(1, 1, 1, 2)

@@ -27,7 +27,7 @@ type Server struct {
 	audit              audit.Log
 	memory             *admission.Memory // memory budget for the requests and responses of all clients
 	slots              *admission.Places
-	dialBacks          chan struct{} // limits the concurrent connections that verify a peer's identity
+	dialBacks          chan struct{} // semaphore that limits the connections opened back to connecting peers to verify their identity
 	clock              *service.Clock
 	inboundRejections  rejectionLog // incoming peer connections that this broker rejected
 	outboundRejections rejectionLog // outgoing peer connections that were rejected
@@ -67,7 +67,9 @@ func Open(cfg Config) (*Server, error) {
 		b.links[id] = newLink(b, id, address)
 	}
 	b.slots.Crowded(b.onConnLimit)
-	b.slots.Reserve(2*len(cfg.Peers) + 1) // two connections per peer (messages and identity check), plus one admin client
+	// Reserve part of the connection limit: one connection for an admin client, and two per peer. A peer uses one to send
+	// messages and one to authenticate this broker.
+	b.slots.Reserve(2*len(cfg.Peers) + 1)
 	sc := cfg.serviceConfig()
 	sc.Send, sc.Wake, sc.Meet, sc.Wrote, sc.Read = b.send, b.clock.Wake, b.addPeer, b.counters.countProduce, b.counters.countFetch
 	b.service, err = service.Open(sc)

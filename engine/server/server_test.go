@@ -144,7 +144,7 @@ func TestLeaderDiesAndComesBack(t *testing.T) {
 	w.start(before.Leader)
 	// Wait until the restarted broker is back in sync. Its role is not checked, because it is the preferred leader and
 	// may already lead again.
-	w.eventually("it is caught up, as a follower", func() bool {
+	w.eventually("the restarted broker is back in sync", func() bool {
 		s, err := c.Status(ctx, "flights", 0)
 		require.NoError(t, err)
 		for _, r := range s.Replicas {
@@ -281,9 +281,9 @@ func (w *network) isolateLeader() wire.BrokerID {
 	return s.Leader
 }
 
-// The "first-alive" controller elects leaders without consensus, so a network partition yields two leaders, and writes
-// to the old leader are lost. With acks=leader, it still acknowledges them. With acks=quorum and
-// min.insync.replicas=2, it rejects them.
+// If leaders are elected without consensus, a network partition yields two leaders, and writes to the old one are
+// lost. The old leader still acknowledges those writes with acks=leader, but rejects them with acks=quorum and
+// min.insync.replicas=2.
 func TestSplitBrain(t *testing.T) {
 	for _, acks := range []string{"leader", "quorum"} {
 		t.Run(acks, func(t *testing.T) {

@@ -23,7 +23,8 @@ type Produce struct {
 	// Acks is the acknowledgement level. Nil selects the broker's default.
 	Acks  *replica.Acks
 	Batch *commitlog.Batch // the records to append; the caller must not use the batch afterwards
-	// Copied marks records that are mirrored from another log. They keep their timestamps and bypass the topic's limits for producers.
+	// Copied is true if the records are mirrored from another log. They keep their timestamps, and skip the topic's size,
+	// key and timestamp checks.
 	Copied bool
 	// Timeout limits the wait for followers; 0 is Config.WriteTimeout.
 	Timeout time.Duration
@@ -50,16 +51,18 @@ func (s *Service) Encode(q Produce, records []record.Record) (*commitlog.Batch, 
 	return b, s.wrapError(err)
 }
 
-// TakeBatch validates record batches that a client has already encoded (Kafka's format v2), enforcing the broker's
-// default size limits. The result takes ownership of the byte slice. If stamp is true, the broker sets the timestamps.
+// TakeBatch builds a Batch from frames, which holds v2 record batches encoded by a client, and takes ownership of that
+// slice. It validates the records and enforces the broker's default size limits. If stamp is true, it applies
+// LogAppendTime.
 //
 // Errors: TooLarge, BadRequest.
 func (s *Service) TakeBatch(frames []byte, stamp bool) (*commitlog.Batch, error) {
 	return s.Take(Produce{}, frames, stamp)
 }
 
-// Take validates record batches that a client has already encoded (Kafka's format v2), enforcing the same size limits
-// as [Service.Encode]. The result takes ownership of the byte slice. If stamp is true, the broker sets the timestamps.
+// Take builds a Batch from frames, which holds v2 record batches encoded by a client, and takes ownership of that
+// slice. It validates the records and enforces the size limits that apply to the request q. If stamp is true, it
+// applies LogAppendTime.
 //
 // Errors: TooLarge, BadRequest.
 func (s *Service) Take(q Produce, frames []byte, stamp bool) (*commitlog.Batch, error) {
@@ -145,8 +148,8 @@ type Produced struct {
 // Produce appends a batch and calls done exactly once, when the write is acknowledged or fails. The batch's order in
 // the partition is fixed before Produce returns.
 //
-// Errors: UnknownTopic, UnknownPartition, BadRequest (for example, an internal topic), NotLeader, NotEnough,
-// Replication, Unavailable, Damaged (corrupt log).
+// Errors: UnknownTopic, UnknownPartition, BadRequest (for example, an internal topic), NotLeader, NotEnough (ISR too
+// small), Replication (appended but not fully replicated), Unavailable, Damaged (corrupt log).
 func (s *Service) Produce(q Produce, done func(Produced, error)) {
 	fail := func(err error) { done(Produced{}, s.wrapError(err)) }
 	if IsInternal(q.Topic) {
@@ -187,7 +190,9 @@ func (s *Service) Produce(q Produce, done func(Produced, error)) {
 	stamp, stamped := q.Batch.Timestamp(), q.Batch.Stamped()
 	records, size, began := q.Batch.Records(), int64(q.Batch.Size()), s.now() // read the batch's count and size before the log takes ownership of it
 	var limit *schedule.Timer
-	cancel := make(chan func(), 1) // passes the append's cancel function to the timeout timer, which may fire before Append returns
+	// On a timeout, the timer calls the cancel function that Append returns. The timer may fire before Append has
+	// returned, so it waits for the function on this channel.
+	cancel := make(chan func(), 1)
 	if q.Timeout > 0 {
 		limit = s.after(q.Timeout, func() { s.runAsync(func() { (<-cancel)() }) })
 	}
@@ -222,8 +227,8 @@ func (s *Service) DeleteRecords(p Partition, below int64, done func(int64, error
 	})
 }
 
-// ProduceFor is like Produce, but takes a transactional ID, which is empty outside a transaction. A transactional
-// producer must send a partition's batches one at a time, because each may wait for the coordinator and concurrent
+// ProduceFor appends a batch for the producer with the given transactional ID, which is empty outside a transaction.
+// Send a partition's transactional batches one at a time: each may wait for the transaction coordinator, so concurrent
 // batches could be reordered.
 //
 // It can fail with any error that Produce or JoinTransaction returns.

@@ -45,7 +45,7 @@ func (s *Service) Processes() []BrokerStatus {
 	return out
 }
 
-// Decisions returns the last metadata log index that this broker has applied.
+// Decisions returns how far this broker has applied the controller's decisions, as an index into the metadata log.
 func (s *Service) Decisions() uint64 { return s.view.Load().applied }
 
 // Topics returns the named topics. If no names are given, it returns all topics, sorted. The caller must not modify
@@ -109,7 +109,8 @@ func (s *Service) autoCreate(name string, partitions int, done func(*metadata.To
 	s.createTopic(controller.TopicSpec{Name: name, ID: deriveTopicID(seed), Partitions: partitions}, done)
 }
 
-// createTopic creates a topic, which may be internal. It calls done when the local replicas have applied their assignments.
+// createTopic creates a user or internal topic. It calls done once this broker's replicas of the topic have become
+// leaders or followers.
 func (s *Service) createTopic(spec controller.TopicSpec, done func(*metadata.Topic, error)) {
 	if spec.Replication == 0 {
 		spec.Replication = s.DefaultReplication()

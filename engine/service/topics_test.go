@@ -51,7 +51,8 @@ func (b *brokers) put(p service.Partition, value string) {
 
 func value(s string) *string { return &s }
 
-// Topics can be expanded, configured, deleted and recreated with every controller, even while broker 3 is down.
+// A topic can be given more partitions, reconfigured, deleted and recreated. A broker that is down during the deletion
+// applies it after restarting.
 func TestTopicsChange(t *testing.T) {
 	for _, kind := range []string{"manual", "first-alive"} {
 		t.Run(kind, func(t *testing.T) {

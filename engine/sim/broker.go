@@ -73,8 +73,8 @@ func (w *world) build() error {
 		w.createTopic(t, func() { made++ })
 	}
 	w.run(2 * time.Second)
-	// A swarm test (a random combination of features) can take longer to start. Wait until its topics and the consumer
-	// offsets topic exist.
+	// With a randomized configuration (swarm testing), the cluster can take longer to start. Wait until the workload's
+	// topics and the consumer offsets topic exist.
 	if w.cfg.isSwarm() {
 		for deadline := w.now.Add(recoveryLimit); w.now.Before(deadline); w.runFor(100 * time.Millisecond) {
 			first := w.brokers[0].service
@@ -195,7 +195,7 @@ func (b *broker) role() metadata.Role {
 	return metadata.StoresOnly
 }
 
-// wake recomputes when the broker's next timer is due, once the current event has finished.
+// wake reschedules the broker's next timer wake-up, after the current simulation event has finished.
 func (b *broker) wake(incarnation int) {
 	if b.waking {
 		return
@@ -374,7 +374,8 @@ func (b *broker) stop(remains func() *vfs.Mem) {
 		return
 	}
 	b.up = false
-	// A paused broker has queued requests. Run them now that it has stopped, so that their clients get an error.
+	// If the broker was paused, release its queued requests. They now fail because it is down, so their clients stop
+	// waiting.
 	b.resume()
 	b.w.draw.stopped(b.id)
 	for _, o := range b.w.brokers { // tell the other brokers that their connections to this one have closed
@@ -412,7 +413,7 @@ func (b *broker) restoreDisk() {
 
 func (b *broker) observe(e node.Event) {
 	if b.w.checks.parts[e.Partition] == nil {
-		return // only the main workload's partitions are checked here
+		return // ignore events for partitions that the invariant checker does not track
 	}
 	switch e.Kind {
 	case node.Leads:
@@ -427,9 +428,9 @@ func (b *broker) observe(e node.Event) {
 	}
 }
 
-// runOperator simulates the administrator of a cluster without automatic failover (the "manual" controller, on broker
-// 1). It fails over partitions whose leader is unreachable or has an unusable log. Delayed or randomly dropped
-// messages do not cause a failover.
+// runOperator simulates a human administrator in a cluster without automatic failover. It asks the controller (broker
+// 1) to replace each leader that is unreachable or has an offline replica. Delayed or randomly dropped messages do not
+// cause a failover.
 func (w *world) runOperator() {
 	admin := w.brokers[0]
 	if !admin.up {
@@ -453,7 +454,8 @@ func (w *world) unreachable(leader replica.BrokerID) bool {
 	return id < 1 || !w.brokers[id-1].up || w.links[[2]int{1, id}] || w.links[[2]int{id, 1}]
 }
 
-// hasUnusableLog reports whether a running broker has a replica that it cannot use.
+// hasUnusableLog reports whether the leader's broker is running but has a replica that is offline, for example because
+// of corruption.
 func (w *world) hasUnusableLog(leader replica.BrokerID) bool {
 	o := w.brokers[leader-1]
 	return o.up && len(o.service.Unusable()) > 0

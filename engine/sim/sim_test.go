@@ -126,8 +126,8 @@ func TestTransactions(t *testing.T) {
 	requireGuarantees(t, []string{"quorum"}, sim.Config{Faults: sim.AllFaults, Transactions: true})
 }
 
-// The delivery guarantees hold when a replica with a corrupt log is next to lead, when disks fill up, and when a topic
-// is recreated. Transactions run throughout, so that new leaders must rebuild their producer state.
+// The delivery guarantees hold under three faults: failover to a replica with a corrupt log, full disks, and topic
+// recreation. The workload uses transactions, so each new leader must also rebuild its producer state.
 func TestFaultsOfCoordinators(t *testing.T) {
 	testmode.SkipUnlessExhaustive(t, "a long enumeration")
 	for name, faults := range map[string][]sim.Fault{
@@ -149,8 +149,8 @@ func TestTable(t *testing.T) {
 	testmode.SkipUnlessExhaustive(t, "a long enumeration")
 	for _, p := range sim.Promises() {
 		if !p.Promised || p.Acks == "quorum" && *seeds < 20 {
-			// Skip the cases that are tested elsewhere. TestCounterexamples covers those known to be unsafe, and tutorial 17
-			// covers acks "quorum".
+			// Skip configurations that are known to be unsafe; TestCounterexamples covers them. In short runs also skip
+			// acks=quorum, which tutorial 17 already simulates.
 			continue
 		}
 		t.Run(fmt.Sprint(p.Controller, " ", p.Acks, " ", p.Fault), func(t *testing.T) {

@@ -13,7 +13,7 @@ type mappableFile interface {
 // using it, or the range is not in the page cache; fall back to ReadAt in that case.
 //
 // The bytes are valid until the next call to Lend or Return, even if the file is closed or removed. They also survive
-// a truncation that is preceded by Detach. Writes to them do not reach the file, but later callers of Lend see them.
+// truncation if [Detach] is called first. Modifying them does not change the file, but is visible to later Lend calls.
 //
 // If another process truncates the file or the disk fails, reading the bytes causes a memory fault; see
 // debug.SetPanicOnFault.
@@ -34,8 +34,9 @@ func (l *Loan) Return() {
 	}
 }
 
-// Detach replaces the memory-mapped range [from, to) of f with a private copy, so that bytes that a reader got from
-// Loan.Lend stay valid. Call it before truncating or overwriting the range. Afterwards Lend returns nil for f.
+// Detach must be called before truncating or overwriting the range [from, to) of f. It replaces the memory-mapped
+// pages with a private copy, so that current readers still see the old bytes. Afterwards f cannot be mapped again:
+// [Loan.Lend] returns nil.
 func Detach(f File, from, to int64) error {
 	if x, ok := f.(mappableFile); ok {
 		return x.detach(from, to)

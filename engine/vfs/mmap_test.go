@@ -25,8 +25,8 @@ func createMappable(t *testing.T, size int) (vfs.File, []byte) {
 	return f, content
 }
 
-// Only one reader at a time can mmap a file through a vfs.Loan, and the mapped bytes stay valid after the file is
-// closed and removed.
+// A Loan is one reader's memory mapping of a file. A file allows only one at a time, and the mapped bytes stay valid
+// after the file is closed and removed.
 func TestLoan(t *testing.T) {
 	f, content := createMappable(t, 100_000)
 	var first, second vfs.Loan

@@ -31,8 +31,8 @@ type inFlightRecord struct {
 	line int64
 }
 
-// lineRange is a range of consecutive input lines that could not be stored. Its "next" field is the index of the
-// record that follows the range, and is used to merge adjacent failures.
+// lineRange is a range of input lines, first to last, whose records could not be stored. next is the index of the
+// record sent right after them; if that record fails too, the range is extended.
 type lineRange struct{ first, last, next int64 }
 
 // maxInFlight is how many records may be unacknowledged before sending blocks.
@@ -55,7 +55,7 @@ func (s *sender) send(ctx context.Context, i input) error {
 		p, err = s.producer.SendAsync(ctx, i.record)
 	}
 	if err != nil {
-		return fmt.Errorf("line %d: %w", i.line, err)
+		return fmt.Errorf("cannot send line %d: %w", i.line, err)
 	}
 	s.sent, s.last = s.sent+1, i.line
 	s.pending = append(s.pending, inFlightRecord{p, i.line})
@@ -74,7 +74,7 @@ func (s *sender) awaitAcks(n int) {
 		}
 		s.failed++
 		if s.err == nil {
-			s.err = fmt.Errorf("line %d: %w", p.line, err)
+			s.err = fmt.Errorf("cannot deliver line %d: %w", p.line, err)
 		}
 		order := s.sent - int64(len(s.pending)) + int64(at)
 		if last := len(s.lost) - 1; last >= 0 && s.lost[last].next == order {
@@ -118,5 +118,5 @@ func (s *sender) finish(readErr error) error {
 	if s.failed == s.sent {
 		others = ""
 	}
-	return fmt.Errorf("%w; not stored: line %s%s", s.err, strings.Join(lines, ", "), others)
+	return fmt.Errorf("%w; this input was not stored: line %s%s", s.err, strings.Join(lines, ", "), others)
 }

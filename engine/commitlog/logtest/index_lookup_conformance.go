@@ -31,7 +31,7 @@ func TestFind(find func(entries []Entry, offset int64) int64) error {
 				problem = "makes the scan longer than necessary"
 			}
 			if problem != "" {
-				return fmt.Errorf("looking up offset %d in the index %+v returned position %d, which %s", offset, entries, got, problem)
+				return fmt.Errorf("wrong result: looking up offset %d in the index %+v returned position %d, which %s", offset, entries, got, problem)
 			}
 		}
 		entries = append(entries, Entry{Base: int64(5 + 7*n + n%3), Position: int64(100 + 4096*n)})

@@ -29,12 +29,13 @@ func init() {
 	})
 }
 
-// Timing is derived from the session timeout, after which a broker without heartbeats is fenced.
+// Intervals are measured in ticks. One tick is 1/20 of the broker session timeout, after which a broker that sends no
+// heartbeats is fenced.
 const (
 	sessionTicks     = 20
 	heartbeatTicks   = 2  // interval of both Raft and broker heartbeats
 	electionTicks    = 6  // minimum election timeout; the maximum is twice this
-	leaseTicks       = 15 // how long a broker may lead partitions, counted from when it sent its last acknowledged heartbeat
+	leaseTicks       = 15 // leadership lease: how long a broker may keep leading partitions after sending a heartbeat that is acknowledged
 	balanceSessions  = 20 // interval between preferred leader elections, in session timeouts
 	defaultSnapshots = 1000
 )
@@ -43,15 +44,16 @@ const (
 // tolerates clock drift; see "Why a lease is safe" in doc.go.
 const _ = uint(3*sessionTicks - 4*leaseTicks)
 
-// Controller is one broker's part of the quorum. It implements controller.Machine.
+// Controller is one broker's member of the Raft metadata quorum, similar to a KRaft controller. It implements the
+// [controller.Machine] interface.
 type Controller struct {
 	cfg controller.Config
 	now time.Time
 	out []controller.Effect
 	rng *rand.Rand
 
-	// Raft state is written to disk one write at a time. A failed write is retried, because Raft messages must not be
-	// sent before their state is durable.
+	// These fields persist this member's identity and Raft state, one write at a time. A failed write is retried, because
+	// Raft must store its state durably before it sends messages.
 	self    identity
 	writes  []*journalWrite
 	storing bool
@@ -77,7 +79,8 @@ type Controller struct {
 	peerPositions map[uint64]peerHistory // Raft term and index that each peer has reported since this process started
 	rollbackCheck *rollbackCheck         // startup check for a disk restored from an old backup; nil once complete
 
-	met map[replica.BrokerID]controller.Meet // the cluster id, Raft id and role that each broker last reported during bootstrap
+	// met holds each broker's latest bootstrap announcement: its cluster ID, Raft ID and role.
+	met map[replica.BrokerID]controller.Meet
 
 	health    controller.Health
 	calls     controller.Calls
@@ -95,7 +98,9 @@ type Controller struct {
 
 // journalWrite is a queued write of Raft state to disk.
 type journalWrite struct {
-	build   func() (records []record.Record, whole bool) // returns the records to write; called only when the write starts
+	// build is called when the write starts, and returns the records to store. If whole is true, they replace the stored
+	// log instead of being appended to it.
+	build   func() (records []record.Record, whole bool)
 	records []record.Record
 	whole   bool
 	done    func()
@@ -140,22 +145,22 @@ func New(cfg controller.Config, journal []record.Record) (*Controller, error) {
 	return c, nil
 }
 
-// Name implements controller.Machine.
+// Name returns "quorum", the name of this controller implementation.
 func (c *Controller) Name() string { return Name }
 
-// Image implements controller.Machine.
+// Image returns this broker's view of the cluster metadata.
 func (c *Controller) Image() *metadata.Image { return c.image }
 
-// ControllerID implements controller.Machine: the active controller, as far as this broker knows.
+// ControllerID returns the ID of the active controller, as far as this broker knows.
 func (c *Controller) ControllerID() replica.BrokerID { return brokerOf(c.status.Lead) }
 
-// Applied implements controller.Machine.
+// Applied returns the index of the last metadata log entry that this broker has applied.
 func (c *Controller) Applied() uint64 { return c.applied }
 
-// Alive implements controller.Machine.
+// Alive reports whether a broker is registered and not fenced.
 func (c *Controller) Alive(id replica.BrokerID) bool { return c.image.Usable(id) }
 
-// sessionTimeout returns the broker session timeout: FailAfter-1 heartbeat intervals, and at least one.
+// sessionTimeout returns how long a broker may go without sending a heartbeat before it is fenced.
 func (c *Controller) sessionTimeout() time.Duration {
 	return time.Duration(max(1, c.cfg.FailAfter-1)) * c.cfg.HealthEvery
 }
@@ -175,11 +180,11 @@ func (c *Controller) takeEffects() []controller.Effect {
 	return out
 }
 
-// Start implements controller.Machine.
+// Start starts the controller with a new broker epoch, and returns the actions that the broker must perform.
 func (c *Controller) Start(now time.Time) []controller.Effect {
 	c.beginInput(now)
-	// Warn if this broker was removed from the cluster. The check uses the previous broker epoch, which is replaced
-	// below.
+	// Warn if this broker was removed from the cluster. Check before incrementing the broker epoch, because a newer epoch
+	// would make the removal look outdated.
 	c.checkRemoved()
 	if c.self.Member == 0 {
 		c.self.Member = newRaftID(c.cfg.ID, c.rng)
@@ -197,7 +202,7 @@ func (c *Controller) Start(now time.Time) []controller.Effect {
 	return c.takeEffects()
 }
 
-// Tick implements controller.Machine.
+// Tick fires the timers that are due, and returns the actions that the broker must perform.
 func (c *Controller) Tick(now time.Time) []controller.Effect {
 	c.beginInput(now)
 	c.calls.Expire(now)
@@ -216,7 +221,7 @@ func (c *Controller) Tick(now time.Time) []controller.Effect {
 	return c.takeEffects()
 }
 
-// Next implements controller.Machine.
+// Next returns the time at which the next timer is due.
 func (c *Controller) Next() time.Time {
 	next := controller.Sooner(c.tickAt, c.retryAt)
 	next = controller.Sooner(next, c.calls.Next())
@@ -227,7 +232,8 @@ func (c *Controller) Next() time.Time {
 	return next
 }
 
-// sendPeerHeartbeats sends peer-to-peer heartbeats, so that requests to an unreachable broker fail before its session expires.
+// sendPeerHeartbeats pings the other brokers to detect unreachable ones early. Pending requests to those brokers can
+// then fail without waiting for the session timeout.
 func (c *Controller) sendPeerHeartbeats() {
 	send, failed := c.health.Due(c.now)
 	for _, id := range failed {
@@ -241,7 +247,7 @@ func (c *Controller) sendPeerHeartbeats() {
 	}
 }
 
-// Step implements controller.Machine.
+// Step handles a request or response from a broker, and returns the actions that this broker must perform.
 func (c *Controller) Step(now time.Time, from replica.BrokerID, m controller.Message) []controller.Effect {
 	c.beginInput(now)
 	c.health.Heard(from)
@@ -278,7 +284,7 @@ func (c *Controller) Step(now time.Time, from replica.BrokerID, m controller.Mes
 	return c.takeEffects()
 }
 
-// Unreachable implements controller.Machine.
+// Unreachable handles a lost connection to peer. It fails the pending requests to that peer and notifies Raft.
 func (c *Controller) Unreachable(now time.Time, peer replica.BrokerID, why string) []controller.Effect {
 	c.beginInput(now)
 	c.calls.Lost(peer, why)
@@ -323,8 +329,8 @@ func (c *Controller) startNextWrite() {
 	c.emit(controller.Persist{Journal: w.records, Whole: w.whole})
 }
 
-// Persisted implements controller.Machine. A failed write is retried even though it may have reached the disk, because
-// storing the same Raft state twice is harmless.
+// Persisted handles the result of writing Raft state to disk. A failed write is retried even though it may have
+// reached the disk, because storing the same state twice is harmless.
 func (c *Controller) Persisted(now time.Time, err error) []controller.Effect {
 	c.beginInput(now)
 	if err != nil {

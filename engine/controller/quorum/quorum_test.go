@@ -86,8 +86,8 @@ func TestLeaseExpiresBeforeElection(t *testing.T) {
 	}
 }
 
-// expandISR reports whether all replicas are in the ISR. If some are missing and no replica's broker is fenced, it
-// also makes the leader propose a full ISR.
+// expandISR makes the leader propose adding all replicas to the ISR, unless one of their brokers is fenced. Tests poll
+// it: it returns true once the ISR is complete.
 func (w *testCluster) expandISR(p controller.Partition) bool {
 	a := w.assignment(p)
 	if len(a.ISR) == len(a.Replicas) {
@@ -281,7 +281,7 @@ func TestForeignClusterIsIgnored(t *testing.T) {
 	w := startCluster(t, 3)
 	w.kill(3)
 	w2 := newTestCluster(t, 3)
-	// The start counter is also the random seed. Change it, so that the second cluster gets a different id.
+	// Give the second cluster a different random seed (the starts field), so that it generates a different cluster ID.
 	w2.starts = 100
 	for _, id := range w2.ids {
 		w2.start(id)
@@ -323,8 +323,8 @@ func TestSnapshots(t *testing.T) {
 		assert.Equal(t, want, w.all[id].machine.Image().Records(), "broker %d restores all metadata from its own disk", id)
 	}
 
-	// Wait until every broker holds a new leadership lease. The fenced flag is no help here, because it was restored from
-	// disk.
+	// Wait until every restarted broker has registered and been granted a leadership lease. Waiting for "unfenced" would
+	// return too early, because the metadata restored from disk already says so.
 	w.runUntil("all brokers have registered again", func() bool {
 		return !slices.ContainsFunc(w.ids, func(id replica.BrokerID) bool { return !w.all[id].lease.After(w.now) })
 	})
@@ -352,7 +352,8 @@ func TestControlledShutdown(t *testing.T) {
 	w.runUntil("the broker is unfenced", func() bool { return w.usable(1) })
 }
 
-// An unusable replica leaves the ISR and is rebuilt, unless it is the last ISR member.
+// An offline replica (for example, one with a corrupt log) leaves the ISR and is rebuilt, unless it is the last ISR
+// member.
 func TestRebuildUnusableReplica(t *testing.T) {
 	w := startCluster(t, 3)
 	require.NoError(t, w.createTopic("flights"))

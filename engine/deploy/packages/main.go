@@ -253,7 +253,7 @@ func run(ctx context.Context, env []string, name string, args ...string) ([]byte
 	cmd.Stderr = &problem
 	out, err := cmd.Output()
 	if err != nil {
-		return nil, fmt.Errorf("%s %s: %w\n%s", name, strings.Join(args, " "), err, problem.String())
+		return nil, fmt.Errorf("the command '%s %s' failed: %w\n%s", name, strings.Join(args, " "), err, problem.String())
 	}
 	return out, nil
 }

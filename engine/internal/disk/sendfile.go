@@ -7,7 +7,8 @@ type SectionOpener interface {
 	Section(at, size int64) *Section
 }
 
-// OpenSection returns a byte range of f for sendfile, or nil; see vfs.OpenSection.
+// OpenSection opens a byte range of f for sendfile. It returns nil if sendfile is not supported or too many ranges are
+// open.
 func OpenSection(f File, at, size int64) *Section {
 	if s, ok := f.(SectionOpener); ok {
 		return s.Section(at, size)
@@ -22,5 +23,6 @@ func (s *Section) Send(to syscall.RawConn, maxBytes int) (int, error) {
 	return s.send(to, maxBytes)
 }
 
-// Read copies the remaining range, as a fallback for Send. It returns io.ErrUnexpectedEOF if the file was truncated.
+// Read reads the section's next unsent bytes into b, for use when sendfile is unavailable. It returns
+// io.ErrUnexpectedEOF if the file was truncated.
 func (s *Section) Read(b []byte) (int, error) { return s.read(b) }

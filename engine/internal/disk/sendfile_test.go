@@ -14,8 +14,8 @@ import (
 	"logbook/engine/vfs"
 )
 
-// A Section (a byte range opened for sendfile) can be sent after its file is closed and removed. If the file is
-// truncated, the remaining bytes are sent.
+// A byte range opened for sendfile can still be sent after its file is closed and removed. If the file was truncated,
+// only the bytes that still exist are sent.
 func TestSectionIsSent(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("sendfile is used only on Linux")

@@ -26,8 +26,8 @@ func Show(s sim.Schedule) {
 	if err != nil {
 		panic(err)
 	}
-	// Hide heartbeats to keep the animation readable. Keep them in the "first-alive" controller mode, where missed
-	// heartbeats decide which broker is the controller.
+	// Hide heartbeats to keep the animation readable. The exception is the controller type named "first-alive": it picks
+	// partition leaders directly from heartbeats, so viewers need to see them.
 	if s.Config.Controller != "first-alive" {
 		kept := f.Messages[:0]
 		for _, m := range f.Messages {
