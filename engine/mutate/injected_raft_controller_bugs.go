@@ -43,7 +43,7 @@ var quorumBugs = []change{
 		"\t\tcase removed && !c.now.Before(m.removed[id]):", "\t\tcase removed && m.removed == nil:"},
 	{"removed-with-replicas", "removes a broker that still has replicas", "controller/broker_membership.go",
 		"\tif on := image.ReplicasOn(id); len(on) > 0 {", "\tif on := image.ReplicasOn(id); len(on) > 1000 {"},
-	{"replica-on-controller", "places replicas on controller-only nodes", "controller/leader_and_isr_changes.go",
+	{"replica-on-controller", "places replicas on controller-only nodes", "controller/placement.go",
 		"return r.Life == 0 || !r.Role.Stores()", "return r.Life == 0"},
 	{"entry-after-snapshot-dropped", "drops the first Raft entry after a snapshot", "controller/quorum/raft.go",
 		"c.mem.entriesAfter(snap.Metadata.Index)", "c.mem.entriesAfter(snap.Metadata.Index + 1)"},
