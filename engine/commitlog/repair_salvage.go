@@ -138,13 +138,10 @@ func (p *segmentPlan) isPlausibleGap(file vfs.File, position int64, f *record.Fr
 // mayEndInGap reports whether compaction, rather than data loss, can explain the offsets that are missing at the end
 // of a closed segment. intactBytes is the file position after the last intact batch.
 func (s *salvager) mayEndInGap(p *segmentPlan, intactBytes int64) bool {
-	if !s.adopted || !s.cp.Compacted {
-		return s.cp.Compacted
-	}
 	matchesFile := func(c closedSegment) bool {
 		return c.Base == p.base && c.End == p.bound && (c.Bytes == p.fileSize || c.Compacted != nil && *c.Compacted == p.fileSize)
 	}
-	return intactBytes == p.fileSize && (!s.checkpointKnown || slices.ContainsFunc(s.listed, matchesFile))
+	return s.cp.Compacted && intactBytes == p.fileSize && (!s.checkpointKnown || slices.ContainsFunc(s.listed, matchesFile))
 }
 
 // skipCorruption plans the repair of any corrupt bytes that start at the given file position. It returns the position
@@ -178,8 +175,14 @@ func (s *salvager) skipCorruption(p *segmentPlan, file vfs.File, at int64) (int6
 	return -1, nil
 }
 
-// replaceLost plans an empty batch for the lost offsets [p.next, to) in the middle of the log.
+// replaceLost plans an empty batch for the lost offsets [p.next, to) in the middle of the log. Formats 0 and 1
+// have no empty batch, so they can be repaired only if the log is compacted and may have offset gaps.
 func (s *salvager) replaceLost(p *segmentPlan, to int64) error {
+	if s.Format != record.V2 && s.cp.Compacted {
+		s.addAction("leave a gap at offsets %d to %d, and truncate %s after its last intact record", p.next, to-1, p.name)
+		p.changed = p.changed || p.patch.size != p.fileSize
+		return s.markLost(p, to)
+	}
 	if s.Format != record.V2 {
 		return fmt.Errorf("commitlog: cannot repair a closed segment in %s: record format v%d has no checksums to tell intact records from corrupt ones; "+
 			"restore %s from a replica or a backup", s.Dir, s.Format.Version(), p.name)
