@@ -271,14 +271,14 @@ func TestScheduleMetadataWriteFailsMidway(t *testing.T) {
 				break
 			}
 			// The failover may succeed despite the injected disk error, if the leader change was already on disk by then.
-			counts := err == nil
-			if !counts {
+			succeeded := err == nil
+			if !succeeded {
 				require.ErrorIs(t, err, syscall.EIO, "k=%d", k)
 			}
 			now, err := w.Assignment(flights0)
 			require.NoError(t, err)
-			assert.Equal(t, counts, now.Leader == 2, "k=%d", k)
-			if !counts {
+			assert.Equal(t, succeeded, now.Leader == 2, "k=%d", k)
+			if !succeeded {
 				var down *cluster.BrokerDownError
 				require.ErrorAs(t, w.send("x"), &down)
 			}
@@ -286,7 +286,7 @@ func TestScheduleMetadataWriteFailsMidway(t *testing.T) {
 				r := w.reopen(disk)
 				a, err := r.Assignment(flights0)
 				require.NoError(t, err, "k=%d", k)
-				if repaired || counts {
+				if repaired || succeeded {
 					assert.Equal(t, now.Leader, a.Leader, "k=%d: the reported outcome survives a restart", k)
 				}
 				r.start(1, 2, 3)
@@ -297,7 +297,7 @@ func TestScheduleMetadataWriteFailsMidway(t *testing.T) {
 				assert.Equal(t, []string{"a", "b"}, r.values(1))
 			}
 			failing = false
-			if !counts {
+			if !succeeded {
 				w.failover()
 			}
 			w.mustSend("b")

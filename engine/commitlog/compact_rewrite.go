@@ -13,21 +13,21 @@ import (
 // rewriter builds a compacted segment.
 type rewriter struct {
 	*compaction
-	file     vfs.File // output file; nil in a dry run, which only checks whether anything can be removed
-	size     int64    // bytes written
-	out      []byte   // buffered output
-	encoded  []byte   // scratch buffer for re-encoding one batch
-	index    *index
-	kept     []record.Record
-	removed  int     // records removed
-	obsolete int64   // bytes freed by removing empty batches whose producer sequence numbers are no longer needed
-	purged   int64   // offset after the last tombstone or marker that was removed; 0 if none was
-	markers  []int64 // offsets of the removed markers
+	file          vfs.File // output file; nil in a dry run, which only checks whether anything can be removed
+	size          int64    // bytes written
+	out           []byte   // buffered output
+	encoded       []byte   // scratch buffer for re-encoding one batch
+	index         *index
+	kept          []record.Record
+	removed       int     // records removed
+	obsoleteBytes int64   // bytes freed by removing empty batches whose producer sequence numbers are no longer needed
+	purged        int64   // offset after the last tombstone or marker that was removed; 0 if none was
+	markers       []int64 // offsets of the removed markers
 
-	empty      bool // true if an empty batch must still be written to fill the offset gap left by removed batches
-	emptyFrom  int64
-	emptyTo    int64
-	emptyEpoch int32
+	fillerPending bool // true if an empty batch must still be written to fill the offset gap left by removed batches
+	fillerFrom    int64
+	fillerTo      int64
+	fillerEpoch   int32
 }
 
 // rewriteBufferBytes is how much compaction writes and fsyncs at a time. A larger fsync would keep the disk busy and
@@ -126,7 +126,7 @@ func (w *rewriter) dropBatch(f record.Frame) error {
 		})
 	}
 	if f.Count == 0 && f.ProducerID >= 0 {
-		w.obsolete += int64(len(f.Bytes))
+		w.obsoleteBytes += int64(len(f.Bytes))
 	}
 	return w.extendFiller(f)
 }
@@ -183,22 +183,22 @@ func (w *rewriter) writeRecords(records []record.Record, enc record.Encoding) er
 // extendFiller extends the pending filler batch to cover the removed batch f. A filler is an empty batch that spans
 // the offsets of consecutive removed batches, so that the log has no offset gaps.
 func (w *rewriter) extendFiller(f record.Frame) error {
-	if w.empty && (w.emptyEpoch != f.LeaderEpoch || f.LastOffset-w.emptyFrom > math.MaxInt32) {
+	if w.fillerPending && (w.fillerEpoch != f.LeaderEpoch || f.LastOffset-w.fillerFrom > math.MaxInt32) {
 		if err := w.flushFiller(); err != nil {
 			return err
 		}
 	}
-	if !w.empty {
-		w.empty, w.emptyFrom, w.emptyEpoch = true, f.BaseOffset, f.LeaderEpoch
+	if !w.fillerPending {
+		w.fillerPending, w.fillerFrom, w.fillerEpoch = true, f.BaseOffset, f.LeaderEpoch
 	}
-	w.emptyTo = f.LastOffset
+	w.fillerTo = f.LastOffset
 	return nil
 }
 
 func (w *rewriter) flushFiller() error {
-	if !w.empty {
+	if !w.fillerPending {
 		return nil
 	}
-	w.empty = false
-	return w.writeRecords(nil, record.Encoding{KeepOffsets: true, BaseOffset: w.emptyFrom, LastOffset: w.emptyTo, LeaderEpoch: w.emptyEpoch})
+	w.fillerPending = false
+	return w.writeRecords(nil, record.Encoding{KeepOffsets: true, BaseOffset: w.fillerFrom, LastOffset: w.fillerTo, LeaderEpoch: w.fillerEpoch})
 }

@@ -126,7 +126,7 @@ func (c *conn) handleAPIVersions(q *kmsg.ApiVersionsRequest) *kmsg.ApiVersionsRe
 		supported, finalized := kmsg.NewApiVersionsResponseSupportedFeature(), kmsg.NewApiVersionsResponseFinalizedFeature()
 		supported.Name, supported.MaxVersion = f.name, f.level
 		finalized.Name, finalized.MaxVersionLevel, finalized.MinVersionLevel = f.name, f.level, f.level
-		if r.FinalizedFeatures = append(r.FinalizedFeatures, finalized); q.Version >= featuresFromZero {
+		if r.FinalizedFeatures = append(r.FinalizedFeatures, finalized); q.Version >= minVersionForFeatureLevelZero {
 			r.SupportedFeatures = append(r.SupportedFeatures, supported)
 		}
 	}
@@ -134,9 +134,9 @@ func (c *conn) handleAPIVersions(q *kmsg.ApiVersionsRequest) *kmsg.ApiVersionsRe
 	return r
 }
 
-// featuresFromZero is the lowest ApiVersions request version whose response may include a feature with minimum level
+// minVersionForFeatureLevelZero is the lowest ApiVersions request version whose response may include a feature with minimum level
 // 0. Java clients 3.3 to 3.8.0 send an older version and disconnect if they see such a feature.
-const featuresFromZero = 4
+const minVersionForFeatureLevelZero = 4
 
 type feature struct {
 	name  string

@@ -19,13 +19,13 @@ const (
 
 // partitionCopy is the state of copying one partition.
 type partitionCopy struct {
-	task             *copyJob
-	topic            *topicCopy
-	from, to         stream.Transport
-	p                stream.Partition
-	compacts         bool // the source topic is compacted, so its offsets may have gaps anywhere
-	stamped          bool // true if the target topic overwrites timestamps (LogAppendTime), as of the start of the copy
-	ignoreTimestamps bool // ignore timestamps when checking which source records the target already has
+	task                *copyJob
+	topic               *topicCopy
+	from, to            stream.Transport
+	p                   stream.Partition
+	compacts            bool // the source topic is compacted, so its offsets may have gaps anywhere
+	targetLogAppendTime bool // true if the target topic overwrites timestamps (LogAppendTime), as of the start of the copy
+	ignoreTimestamps    bool // ignore timestamps when checking which source records the target already has
 
 	// These fields describe the records that earlier runs of the copy wrote to the target.
 	initialEnd int64 // the target's end offset before this run
@@ -43,8 +43,8 @@ type partitionCopy struct {
 	bytes, maxBytes int
 	codec           record.Compression
 
-	expiry  int64 // retention cutoff in Unix ms: the current time minus the target topic's retention.ms
-	expired int64 // number of copied records that are already older than the target topic's retention.ms
+	retentionCutoff int64 // retention cutoff in Unix ms: the current time minus the target topic's retention.ms
+	expired         int64 // number of copied records that are already older than the target topic's retention.ms
 }
 
 // offsetPair maps a source offset to the equivalent target offset.
@@ -65,7 +65,7 @@ func (c *partitionCopy) start(ctx context.Context) error {
 			}
 		}
 	}
-	c.expiry = time.Now().UnixMilli() - retentionLimit(c.topic.target, "retention.ms")
+	c.retentionCutoff = time.Now().UnixMilli() - retentionLimit(c.topic.target, "retention.ms")
 	if err := c.setGoal(ctx); err != nil {
 		return err
 	}
@@ -114,7 +114,7 @@ func (c *partitionCopy) addToBatch(ctx context.Context, r record.Record, codec r
 	if len(c.pairs) == 0 || c.targetEnd%offsetPairInterval == 0 {
 		c.pairs = append(c.pairs, offsetPair{r.Offset, c.targetEnd})
 	}
-	if r.Timestamp.UnixMilli() < c.expiry {
+	if r.Timestamp.UnixMilli() < c.retentionCutoff {
 		c.expired++
 	}
 	c.targetEnd++

@@ -144,7 +144,7 @@ func (t *copyJob) addPartitions(ctx context.Context, tc *topicCopy) error {
 	for id := len(tc.partitions); id < count; id++ {
 		c := &partitionCopy{
 			task: t, topic: tc, from: t.from.Transport(), to: t.to.Transport(), p: stream.Partition{Topic: tc.name, ID: id}, next: logStart,
-			compacts: tc.source.Compacts(), stamped: target.Settings()[timestampType] == logAppendTime,
+			compacts: tc.source.Compacts(), targetLogAppendTime: target.Settings()[timestampType] == logAppendTime,
 		}
 		tc.partitions, t.copies = append(tc.partitions, c), append(t.copies, c)
 	}

@@ -258,13 +258,13 @@ func resolveTopics(ctx context.Context, from *stream.Client, names []string) ([]
 	if len(names) == 0 {
 		return from.Topics(ctx)
 	}
-	var once []string // the topic names, deduplicated so that no topic is copied twice
+	var unique []string // the topic names, deduplicated so that no topic is copied twice
 	for _, name := range names {
-		if !slices.Contains(once, name) {
-			once = append(once, name)
+		if !slices.Contains(unique, name) {
+			unique = append(unique, name)
 		}
 	}
-	return once, nil
+	return unique, nil
 }
 
 // quiescePeriod is how long the target's end offsets must stay unchanged before a copy resumes. The wait lets

@@ -30,7 +30,7 @@ func (c *partitionCopy) resume(ctx context.Context) error {
 		return err
 	}
 	err = c.findResumePoint(ctx, first, start, end)
-	if _, other := errors.AsType[*ConflictError](err); other && !c.ignoreTimestamps && c.stamped {
+	if _, other := errors.AsType[*ConflictError](err); other && !c.ignoreTimestamps && c.targetLogAppendTime {
 		c.ignoreTimestamps, c.pairs, c.next = true, nil, logStart
 		err = c.findResumePoint(ctx, first, start, end)
 	}

@@ -94,9 +94,9 @@ func (w *pair) tickAfter(d time.Duration) {
 	w.run()
 }
 
-// withPoisonedLeader returns a two-node cluster whose leader, node 1, holds the record "a" and has a disk that fails
+// withFailingLeaderDisk returns a two-node cluster whose leader, node 1, holds the record "a" and has a disk that fails
 // every write.
-func withPoisonedLeader(t *testing.T) *pair {
+func withFailingLeaderDisk(t *testing.T) *pair {
 	w := newPair(t)
 	w.partitioned = true
 	w.elect(1, 1)
@@ -124,7 +124,7 @@ func (w *pair) requireReopens(clearFault func()) {
 }
 
 func TestPoisonedLogIsReopenedOnceTheDiskRecovers(t *testing.T) {
-	w := withPoisonedLeader(t)
+	w := withFailingLeaderDisk(t)
 	w.requireReopens(func() { w.disks[1].Inject(nil) })
 }
 
@@ -143,7 +143,7 @@ func TestFailedOpenIsRetried(t *testing.T) {
 }
 
 func TestReopenDoesNotRecreateALostLog(t *testing.T) {
-	w := withPoisonedLeader(t)
+	w := withFailingLeaderDisk(t)
 	w.disks[1].Inject(nil)
 	dir := w.nodes[1].Dir(p)
 	for _, name := range w.disks[1].Files(dir) {
@@ -158,7 +158,7 @@ func TestReopenDoesNotRecreateALostLog(t *testing.T) {
 // deleted replica back nor replace the replica of a recreated topic.
 func TestTopicDeletedDuringReopen(t *testing.T) {
 	for _, recreate := range []bool{false, true} {
-		w := withPoisonedLeader(t)
+		w := withFailingLeaderDisk(t)
 		n, disk := w.nodes[1], w.disks[1]
 		disk.Inject(nil)
 		disk.After = func(op vfs.Op) {

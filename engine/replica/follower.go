@@ -178,9 +178,9 @@ func (r *Replica) isExpectedResponse(m Message) bool {
 	return f.inFlight && (m.Seq == r.seq || late)
 }
 
-// maxLatencyRetries limits how far the fetch timeout is extended on a slow link: by at most 40 times the retry
+// maxExtraTimeoutFactor limits how far the fetch timeout is extended on a slow link: by at most 40 times the retry
 // backoff.
-const maxLatencyRetries = 40
+const maxExtraTimeoutFactor = 40
 
 // adaptTimeout lengthens the fetch timeout after a late response, so that retries do not send every batch over a slow
 // link several times. It shortens the timeout when responses are fast again.
@@ -188,7 +188,7 @@ func (r *Replica) adaptTimeout(m Message) {
 	f := r.follower
 	took := r.now.Sub(f.firstSent)
 	if m.Seq < r.seq {
-		f.latency = min(took, maxLatencyRetries*r.cfg.Retry)
+		f.latency = min(took, maxExtraTimeoutFactor*r.cfg.Retry)
 	} else {
 		f.latency = min(took, f.latency)
 	}

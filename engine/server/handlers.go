@@ -47,20 +47,20 @@ func describeTypeError(err error) error {
 	if !ok {
 		return err
 	}
-	want := map[reflect.Kind]string{
+	wantType := map[reflect.Kind]string{
 		reflect.String: "a string", reflect.Bool: "true or false", reflect.Slice: "an array", reflect.Struct: "an object", reflect.Map: "an object",
 	}[e.Type.Kind()]
 	switch {
 	case e.Type == reflect.TypeFor[[]byte]():
-		want = "a base64 string"
-	case want == "":
-		want = "an integer (" + e.Type.String() + ")"
+		wantType = "a base64 string"
+	case wantType == "":
+		wantType = "an integer (" + e.Type.String() + ")"
 	}
-	what := "the payload"
+	fieldName := "the payload"
 	if e.Field != "" {
-		what = e.Field
+		fieldName = e.Field
 	}
-	return fmt.Errorf("%s is a JSON %s, but must be %s", what, e.Value, want)
+	return fmt.Errorf("%s is a JSON %s, but must be %s", fieldName, e.Value, wantType)
 }
 
 func badRequest(format string, args ...any) error {

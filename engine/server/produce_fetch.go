@@ -52,9 +52,9 @@ func handleProduce(s *session, q wire.Produce, reply func(any, error)) {
 	})
 }
 
-// fetchMemory is the number of bytes of memory to reserve per fetched byte. A fetch holds its records in several forms
+// memoryPerFetchedByte is the number of bytes of memory to reserve per fetched byte. A fetch holds its records in several forms
 // at once: as stored, decoded, and base64-encoded.
-const fetchMemory = 4
+const memoryPerFetchedByte = 4
 
 func handleFetch(s *session, q wire.Fetch, reply func(any, error)) {
 	limit := cmp.Or(max(q.MaxBytes, 0), 1<<20)
@@ -68,7 +68,7 @@ func handleFetch(s *session, q wire.Fetch, reply func(any, error)) {
 		Partitions: []service.FetchPartition{{Partition: p, Offset: q.Offset, MaxBytes: limit, LeaderEpoch: q.LeaderEpoch, Committed: true}},
 		MaxWait:    time.Duration(max(q.WaitMS, 0)) * time.Millisecond,
 	}
-	request.Reserve, request.Release = s.b.memory.Reserver(fetchMemory)
+	request.Reserve, request.Release = s.b.memory.Reserver(memoryPerFetchedByte)
 	w := longPoll{s: s}
 	cancel := s.b.service.Fetch(request, func(all []service.Fetched) {
 		w.complete()

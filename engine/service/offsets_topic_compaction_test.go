@@ -53,9 +53,9 @@ func (b *brokers) beginProducer(id string) (service.Producer, error) {
 	})
 }
 
-// commitLargeNote starts an offset commit whose metadata string has the given size, to grow the internal offsets
+// commitLargeMetadata starts an offset commit whose metadata string has the given size, to grow the internal offsets
 // topic.
-func (b *brokers) commitLargeNote(size int, done func(error)) {
+func (b *brokers) commitLargeMetadata(size int, done func(error)) {
 	offsets := map[service.Partition]service.NotedOffset{flights: {Note: service.CommitNote{Metadata: strings.Repeat("x", size)}}}
 	b.all[1].CommitClassic("filler", group.ClassicRequest{Generation: -1}, offsets, done)
 }
@@ -87,7 +87,7 @@ func TestGroupsCompactionPreservesEveryKindOfState(t *testing.T) {
 		rounds++
 		require.Less(t, rounds, 12, "the log is not compacted by size")
 		succeed := func(err error) { assert.NoError(t, err) }
-		b.commitLargeNote(1<<20, succeed)
+		b.commitLargeMetadata(1<<20, succeed)
 		s.CommitClassic("in-flight", group.ClassicRequest{Generation: -1}, map[service.Partition]service.NotedOffset{flights: {Offset: int64(rounds)}}, succeed)
 		s.BeginProducer(fmt.Sprint("p", rounds), transaction.Nobody, time.Minute, func(_ service.Producer, err error) { succeed(err) })
 		b.runUntil("all are stored", func() bool { return len(b.queue) == 0 })
@@ -120,7 +120,7 @@ func TestGroupsCompactionPreservesEveryKindOfState(t *testing.T) {
 func TestGroupsLogSizeCountsAcrossRestarts(t *testing.T) {
 	b, _ := startCoordinator(t, 1)
 	for i := range 9 {
-		require.NoError(t, b.awaitErr("a commit", func(done func(error)) { b.commitLargeNote(1<<20, done) }))
+		require.NoError(t, b.awaitErr("a commit", func(done func(error)) { b.commitLargeMetadata(1<<20, done) }))
 		if i == 2 {
 			b.restartCoordinator()
 		}
@@ -131,7 +131,7 @@ func TestGroupsLogSizeCountsAcrossRestarts(t *testing.T) {
 func TestGroupsLogIsBoundedUnderReads(t *testing.T) {
 	b, _ := startCoordinator(t, 2)
 	for range 8 { // grow the log to just below the size that triggers a compaction
-		require.NoError(t, b.awaitErr("a commit", func(done func(error)) { b.commitLargeNote(1<<20-500, done) }))
+		require.NoError(t, b.awaitErr("a commit", func(done func(error)) { b.commitLargeMetadata(1<<20-500, done) }))
 	}
 	require.Greater(t, b.all[1].Size(groupsPartition), int64(7<<20))
 	for range 200 {

@@ -15,9 +15,9 @@ import (
 	"logbook/engine/transaction"
 )
 
-// produceEnlisted adds a partition to the transaction and then writes one record to it, as a Produce request does
+// produceInTransaction adds a partition to the transaction and then writes one record to it, as a Produce request does
 // under KIP-890. The transactional ID is always "p".
-func (b *brokers) produceEnlisted(by service.Producer, p service.Partition, sequence int32, others ...service.Partition) error {
+func (b *brokers) produceInTransaction(by service.Producer, p service.Partition, sequence int32, others ...service.Partition) error {
 	s := b.all[b.leader(1, p)]
 	if err := b.awaitErr("an enlistment", func(done func(error)) { s.EnlistPartition("p", by, p, slices.Values(others), done) }); err != nil {
 		return err
@@ -41,7 +41,7 @@ func TestDelayedRequestsCannotAffectTheNextTransaction(t *testing.T) {
 	b, _ := startCoordinator(t, 1)
 	first, err := b.beginProducer("p")
 	require.NoError(t, err)
-	require.NoError(t, b.produceEnlisted(first, flights, 0))
+	require.NoError(t, b.produceInTransaction(first, flights, 0))
 	second, err := b.commitAndBump(first)
 	require.NoError(t, err)
 
@@ -52,11 +52,11 @@ func TestDelayedRequestsCannotAffectTheNextTransaction(t *testing.T) {
 
 	other := service.Partition{Topic: "flights", ID: 1}
 	var outOfOrder *node.SequenceError
-	require.ErrorAs(t, b.produceEnlisted(second, flights, 1, other), &outOfOrder, "the second batch overtook the first")
-	require.NoError(t, b.produceEnlisted(second, flights, 0))
+	require.ErrorAs(t, b.produceInTransaction(second, flights, 1, other), &outOfOrder, "the second batch overtook the first")
+	require.NoError(t, b.produceInTransaction(second, flights, 0))
 	_, err = b.commitAndBump(first)
 	assert.ErrorIs(t, err, transaction.ErrFenced)
-	assert.Equal(t, service.Fenced, requireFailure(t, b.produceEnlisted(first, other, 0)).Code)
+	assert.Equal(t, service.Fenced, requireFailure(t, b.produceInTransaction(first, other, 0)).Code)
 
 	x, err := await(b, "the transaction", func(done func(transaction.Transaction, error)) { b.all[1].DescribeTransaction("p", done) })
 	require.NoError(t, err)
@@ -83,13 +83,13 @@ func TestNextTransactionWaitsForThePreviousMarker(t *testing.T) {
 	}
 	p, err := b.beginProducer("p")
 	require.NoError(t, err)
-	require.NoError(t, b.produceEnlisted(p, remote, 0))
+	require.NoError(t, b.produceInTransaction(p, remote, 0))
 	p, err = b.commitAndBump(p)
 	require.NoError(t, err)
-	require.ErrorIs(t, b.produceEnlisted(p, remote, 0), transaction.ErrBusy, "the pending marker would commit this record")
+	require.ErrorIs(t, b.produceInTransaction(p, remote, 0), transaction.ErrBusy, "the pending marker would commit this record")
 
 	dropMarkers = false
-	b.runUntil("the marker is stored", func() bool { return b.produceEnlisted(p, remote, 0) == nil })
+	b.runUntil("the marker is stored", func() bool { return b.produceInTransaction(p, remote, 0) == nil })
 	open, err := b.all[2].OpenTransactions(remote)
 	require.NoError(t, err)
 	assert.Equal(t, map[int64]int64{p.ID: 2}, open)
@@ -118,7 +118,7 @@ func TestProducerOutlivesItsEpochs(t *testing.T) {
 	require.NoError(t, err)
 	p := first
 	for range math.MaxInt16 + 2 {
-		require.NoError(t, b.produceEnlisted(p, flights, 0))
+		require.NoError(t, b.produceInTransaction(p, flights, 0))
 		p, err = b.commitAndBump(p)
 		require.NoError(t, err)
 	}

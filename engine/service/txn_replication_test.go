@@ -24,7 +24,7 @@ func startOpenTransaction(t *testing.T) (*brokers, service.Producer) {
 	require.EqualValues(t, 1, b.leader(1, groupsPartition))
 	p, err := b.beginProducer("p")
 	require.NoError(t, err)
-	require.NoError(t, b.produceEnlisted(p, flights, 0))
+	require.NoError(t, b.produceInTransaction(p, flights, 0))
 	return b, p
 }
 

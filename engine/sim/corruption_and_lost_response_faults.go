@@ -39,5 +39,5 @@ func (w *world) corruptNextLeader(p topic.Partition) {
 
 // dropsResponse reports whether the coordinator's response to a group member is dropped.
 func (w *world) dropsResponse(client int) bool {
-	return w.losing > 0 && w.random(forClient+uint64(client)).IntN(100) < w.losing
+	return w.replyLossPercent > 0 && w.random(forClient+uint64(client)).IntN(100) < w.replyLossPercent
 }

@@ -31,12 +31,12 @@ type world struct {
 	soon   []event // events that are due now
 	seq    uint64
 
-	brokers   []*broker // indexed by broker ID minus 1
-	links     map[[2]int]bool
-	lossy     int // percentage of messages dropped
-	slow      map[int]bool
-	losing    int // percentage of the group coordinator's responses dropped
-	corrupted int // ID of the one broker whose log the bit-flip fault may corrupt; 0 until chosen
+	brokers            []*broker // indexed by broker ID minus 1
+	links              map[[2]int]bool
+	messageLossPercent int // percentage of messages dropped
+	slow               map[int]bool
+	replyLossPercent   int // percentage of the group coordinator's responses dropped
+	corrupted          int // ID of the one broker whose log the bit-flip fault may corrupt; 0 until chosen
 
 	clients  *clients
 	txns     *txnChecker // nil unless the workload includes transactions
@@ -184,18 +184,18 @@ func (w *world) transmit(from, to int, latency time.Duration, arrive func()) (se
 		return false
 	}
 	rng := w.random(forLink + uint64(16*from+to))
-	if w.lossy > 0 && rng.IntN(100) < w.lossy {
+	if w.messageLossPercent > 0 && rng.IntN(100) < w.messageLossPercent {
 		return false
 	}
 	delay := between(rng, time.Millisecond, 4*time.Millisecond)
-	if w.lossy > 0 && rng.IntN(4) == 0 {
+	if w.messageLossPercent > 0 && rng.IntN(4) == 0 {
 		delay = between(rng, time.Millisecond, 300*time.Millisecond) // a long random delay lets later messages overtake this one
 	}
 	if w.slow[from] || w.slow[to] {
 		delay += between(rng, 100*time.Millisecond, 900*time.Millisecond)
 	}
 	w.runAfter(latency+delay, arrive)
-	if w.lossy > 0 && rng.IntN(100) < w.lossy {
+	if w.messageLossPercent > 0 && rng.IntN(100) < w.messageLossPercent {
 		w.runAfter(between(rng, time.Millisecond, 300*time.Millisecond), arrive) // deliver the message a second time
 	}
 	return true
@@ -325,9 +325,9 @@ func (w *world) step(s Step) {
 	case "heal":
 		clear(w.links)
 	case "lossy":
-		w.lossy = s.N
+		w.messageLossPercent = s.N
 	case "calm":
-		w.lossy = 0
+		w.messageLossPercent = 0
 	case "slow":
 		w.slow[s.A] = true
 	case "fast":
@@ -361,9 +361,9 @@ func (w *world) step(s Step) {
 	case "full disk":
 		w.brokers[s.A-1].full = true
 	case "lose replies":
-		w.losing = s.N
+		w.replyLossPercent = s.N
 	case "keep replies":
-		w.losing = 0
+		w.replyLossPercent = 0
 	case "disk well":
 		w.brokers[s.A-1].failing, w.brokers[s.A-1].full = false, false
 	}
@@ -386,7 +386,7 @@ func (w *world) cut(a, b int) {
 func (w *world) endFaults() {
 	clear(w.links)
 	clear(w.slow)
-	w.lossy, w.losing = 0, 0
+	w.messageLossPercent, w.replyLossPercent = 0, 0
 	for _, m := range w.clients.members {
 		m.silent = false
 	}

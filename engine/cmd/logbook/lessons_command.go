@@ -77,20 +77,20 @@ func runLessons(cmd *cobra.Command, dir string, json bool, args ...string) error
 		return &hintedError{fmt.Errorf("building %s in %s: %w\n%s", lessonsProgram, root, err, bytes.TrimSpace(out)), failed, ""}
 	}
 	p := exec.CommandContext(cmd.Context(), program, append([]string{"-project", root, fmt.Sprintf("-json=%t", json)}, args...)...)
-	var output strings.Builder
-	p.Stdout, p.Stderr = cmd.OutOrStdout(), &output
+	var stderr strings.Builder
+	p.Stdout, p.Stderr = cmd.OutOrStdout(), &stderr
 	err = p.Run()
 	ended, ok := errors.AsType[*exec.ExitError](err)
 	switch {
 	case !ok:
 		return err
-	case output.Len() == 0:
+	case stderr.Len() == 0:
 		// The subprocess normally explains a failure on stderr. Treat a silent failure as a broken stdout pipe, as in
 		// "logbook lessons | head".
 		return syscall.EPIPE
 	}
 	// Pass on the subprocess's own error message and exit code.
-	return &hintedError{errors.New(strings.TrimSpace(output.String())), ended.ExitCode(), ""}
+	return &hintedError{errors.New(strings.TrimSpace(stderr.String())), ended.ExitCode(), ""}
 }
 
 // findCheckout returns the root of the Logbook checkout that contains dir.

@@ -121,7 +121,7 @@ func (c *Controller) formMessage() controller.Form {
 
 // joinCluster starts the Raft node of a broker that has just joined a cluster.
 func (c *Controller) joinCluster() {
-	if err := c.startRaft(&journalState{identity: c.self}); err != nil {
+	if err := c.startRaft(&recoveredState{identity: c.self}); err != nil {
 		c.stopMember(err)
 	}
 	c.resetElectionTimer()

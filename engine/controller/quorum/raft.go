@@ -56,7 +56,7 @@ func memberOf(id replica.BrokerID, among []uint64) uint64 {
 var discardLogger = &raft.DefaultLogger{Logger: log.New(io.Discard, "", 0)}
 
 // startRaft starts the Raft node with the state loaded from disk.
-func (c *Controller) startRaft(s *journalState) (err error) {
+func (c *Controller) startRaft(s *recoveredState) (err error) {
 	defer c.recoverRaftPanic(&err)
 	if c.mem, err = newStorage(s); err != nil {
 		return fmt.Errorf("quorum: the stored Raft log is inconsistent: %w", err)

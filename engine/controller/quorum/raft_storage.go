@@ -90,16 +90,16 @@ func encodeSnapshot(s raftpb.Snapshot) record.Record {
 	return encode(keySnapshot, snapshotRecord{s.Metadata.Index, s.Metadata.Term, s.Metadata.ConfState, s.Data})
 }
 
-// journalState is the Raft state recovered from disk at startup.
-type journalState struct {
+// recoveredState is the Raft state recovered from disk at startup.
+type recoveredState struct {
 	identity identity
 	state    raftpb.HardState
 	snapshot raftpb.Snapshot
 	entries  []raftpb.Entry
 }
 
-func replayJournal(journal []record.Record) (*journalState, error) {
-	s := &journalState{}
+func replayJournal(journal []record.Record) (*recoveredState, error) {
+	s := &recoveredState{}
 	for _, r := range journal {
 		if err := s.applyRecord(r); err != nil {
 			return nil, fmt.Errorf("quorum: cannot load the stored Raft record at offset %d with key %q: %w", r.Offset, r.Key, err)
@@ -111,7 +111,7 @@ func replayJournal(journal []record.Record) (*journalState, error) {
 	return s, nil
 }
 
-func (s *journalState) applyRecord(r record.Record) error {
+func (s *recoveredState) applyRecord(r record.Record) error {
 	switch string(r.Key) {
 	case keyIdentity:
 		s.identity = identity{}
@@ -136,7 +136,7 @@ func (s *journalState) applyRecord(r record.Record) error {
 	return fmt.Errorf("unknown record type in the Raft log; it may have been written by a newer version of Logbook")
 }
 
-func (s *journalState) readEntry(value []byte) error {
+func (s *recoveredState) readEntry(value []byte) error {
 	var e entryRecord
 	if err := json.Unmarshal(value, &e); err != nil {
 		return err
@@ -160,7 +160,7 @@ type storage struct {
 	initial raftpb.ConfState
 }
 
-func newStorage(s *journalState) (*storage, error) {
+func newStorage(s *recoveredState) (*storage, error) {
 	m := &storage{MemoryStorage: raft.NewMemoryStorage(), initial: raftpb.ConfState{Voters: s.identity.Voters, Learners: s.identity.Learners}}
 	if !raft.IsEmptySnap(s.snapshot) {
 		if err := m.ApplySnapshot(s.snapshot); err != nil {

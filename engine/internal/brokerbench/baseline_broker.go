@@ -36,16 +36,16 @@ type barePartition struct {
 
 	mu    sync.Mutex
 	file  vfs.File
-	ends  []bareBatch
+	ends  []batchEnd
 	grown chan struct{} // closed on the next append
 }
 
-// bareBatch marks where a batch ends: the next offset, and the next byte position in the partition file.
-type bareBatch struct{ offset, position int64 }
+// batchEnd marks where a batch ends: the next offset, and the next byte position in the partition file.
+type batchEnd struct{ offset, position int64 }
 
-// bareBytes is the initial size of a partition file. It is large so that appends do not grow the file, which would
+// initialFileBytes is the initial size of a partition file. It is large so that appends do not grow the file, which would
 // make fsync slower.
-const bareBytes = 16 << 30
+const initialFileBytes = 16 << 30
 
 func serveBare(dir, address string) error {
 	l, err := net.Listen("tcp", address)
@@ -77,9 +77,9 @@ func (b *bareBroker) serve(l net.Listener) error {
 	}
 }
 
-// bareVersions holds the minimum and maximum version of each supported API. Flexible versions (KIP-482) are not
+// supportedVersions holds the minimum and maximum version of each supported API. Flexible versions (KIP-482) are not
 // supported.
-var bareVersions = map[kmsg.Key][2]int16{
+var supportedVersions = map[kmsg.Key][2]int16{
 	kmsg.Produce: {3, 8}, kmsg.Fetch: {4, 11}, kmsg.ListOffsets: {1, 5}, kmsg.Metadata: {0, 8}, kmsg.ApiVersions: {0, 2},
 	kmsg.CreateTopics: {0, 4}, kmsg.DeleteTopics: {0, 3}, kmsg.InitProducerID: {0, 1},
 }
@@ -117,7 +117,7 @@ func (b *bareBroker) serveConn(c *net.TCPConn) error {
 			body = body[name:]
 		}
 		q := kmsg.RequestForKey(key)
-		versions, known := bareVersions[kmsg.Key(key)]
+		versions, known := supportedVersions[kmsg.Key(key)]
 		var a kmsg.Response
 		var send *fileRange
 		switch {
@@ -185,7 +185,7 @@ func (b *bareBroker) handleRequest(q kmsg.Request) (kmsg.Response, *fileRange, e
 
 func (b *bareBroker) versions() *kmsg.ApiVersionsResponse {
 	a := kmsg.NewPtrApiVersionsResponse()
-	for key, v := range bareVersions {
+	for key, v := range supportedVersions {
 		k := kmsg.NewApiVersionsResponseApiKey()
 		k.ApiKey, k.MinVersion, k.MaxVersion = int16(key), v[0], v[1]
 		a.ApiKeys = append(a.ApiKeys, k)
@@ -226,10 +226,10 @@ func (b *bareBroker) create(q *kmsg.CreateTopicsRequest) (*kmsg.CreateTopicsResp
 			synced = synced || c.Name == "flush.messages" && c.Value != nil && *c.Value == "1"
 		}
 		for i := range int(t.NumPartitions) {
-			p := &barePartition{name: filepath.Join(b.dir, t.Topic+"-"+strconv.Itoa(i)), synced: synced, ends: []bareBatch{{}}, grown: make(chan struct{})}
+			p := &barePartition{name: filepath.Join(b.dir, t.Topic+"-"+strconv.Itoa(i)), synced: synced, ends: []batchEnd{{}}, grown: make(chan struct{})}
 			var err error
 			if p.file, err = vfs.OS.Create(p.name); err == nil {
-				err = p.file.Truncate(bareBytes)
+				err = p.file.Truncate(initialFileBytes)
 			}
 			if err != nil {
 				return nil, err
@@ -326,7 +326,7 @@ func (p *barePartition) append(batch []byte) (base int64, err error) {
 	if _, err = p.file.WriteAt(batch, end.position); err == nil && p.synced {
 		err = p.file.Sync()
 	}
-	p.ends = append(p.ends, bareBatch{end.offset + int64(binary.BigEndian.Uint32(batch[57:])), end.position + int64(len(batch))})
+	p.ends = append(p.ends, batchEnd{end.offset + int64(binary.BigEndian.Uint32(batch[57:])), end.position + int64(len(batch))})
 	close(p.grown)
 	p.grown = make(chan struct{})
 	return end.offset, err

@@ -80,10 +80,10 @@ func (e *JournalDamageError) dropFile(file string) {
 
 // journalPart is the parsed content of one journal file.
 type journalPart struct {
-	entries      []entry
-	generation   uint64
-	corruption   *JournalDamageError
-	endsInRecord bool // the journal file was truncated inside or immediately after a record
+	entries    []entry
+	generation uint64
+	corruption *JournalDamageError
+	truncated  bool // the journal file was truncated inside or immediately after a record
 }
 
 // parseRecords reads journal records until it reaches a torn write, unused space or a stale record from an earlier use
@@ -103,7 +103,7 @@ func (p *journalPart) parseRecords(name string, data []byte) error {
 		}
 		if !ok {
 			if size, generation = p.skipCorruptRecord(data[at:]); size == 0 {
-				p.endsInRecord = p.isTruncated(data[at:])
+				p.truncated = p.isTruncated(data[at:])
 				return nil
 			}
 			if entries, ok = parseSuspectEntries(data[at : at+size]); !ok {
@@ -142,7 +142,7 @@ func findTruncatedPart(dir string, parts [2]journalPart, sizes [2]int) *JournalD
 		size, other := sizes[1-i], parts[1-i].generation
 		shorter := sizes[i] < size && max(p.generation, other) > 0
 		zeroed := size >= 0 && p.generation == 0 && p.corruption == nil && other > 1
-		if p.endsInRecord || sizes[i] >= 0 && (shorter || zeroed) {
+		if p.truncated || sizes[i] >= 0 && (shorter || zeroed) {
 			return &JournalDamageError{File: journalName(dir, i), Position: int64(sizes[i]), Cut: true}
 		}
 	}

@@ -24,7 +24,7 @@ func TestTakingOverAGuidedRun(t *testing.T) {
 	branched := call(`{"op": "act", "text": "kill:2", "at": 9007199254740991}`)
 	require.True(t, branched.Reset)
 	assert.Empty(t, branched.Guide)
-	assert.Equal(t, opened.Added.End+actionOffset, branched.Added.End)
+	assert.Equal(t, opened.Added.End+actionTimeShift, branched.Added.End)
 	for _, e := range branched.Added.Events {
 		assert.NotEqual(t, "solved", e.Kind, "the verdict applies only to the script")
 	}

@@ -22,9 +22,9 @@ const (
 	tick      = 5
 	latency   = 10
 	slowDelay = 80
-	// actionOffset is added to the timestamp of the snapshot taken right after a user's action, in milliseconds. Without
+	// actionTimeShift is added to the timestamp of the snapshot taken right after a user's action, in milliseconds. Without
 	// it, the snapshots before and after the action would have the same timestamp.
-	actionOffset = 0.25
+	actionTimeShift = 0.25
 
 	maxDuration = 180_000
 	maxMoves    = 200
@@ -139,7 +139,7 @@ func (s *Session) advance(ms int) error {
 func (s *Session) branch(at float64) (*Session, error) {
 	b := newSession(s.Scenario, s.safe)
 	for _, a := range s.actions {
-		if float64(a.at)+actionOffset > at {
+		if float64(a.at)+actionTimeShift > at {
 			break
 		}
 		if a.verb == "wait" {

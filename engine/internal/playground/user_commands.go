@@ -147,7 +147,7 @@ func (s *Session) apply(a action) error {
 	}
 	a.at, s.guide = s.now, nil
 	s.moves++
-	s.Recording.End = float64(s.now) + actionOffset
+	s.Recording.End = float64(s.now) + actionTimeShift
 	switch {
 	case a.verb == "produce":
 		if a.broker == 0 {

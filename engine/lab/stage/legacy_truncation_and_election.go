@@ -52,15 +52,15 @@ func (o *watermarkTruncator) Logged(now time.Time, log replica.Log, err error) [
 // offset once and resumes fetching, even if the logs still diverge.
 func TruncateToEpochEndOffset() service.Design {
 	return service.Design{Machine: func(cfg replica.Config, log replica.Log, highWatermark int64) replica.Machine {
-		return &offsetTruncator{Machine: replica.New(cfg, log, highWatermark), log: log, told: map[BrokerID]truncation{}}
+		return &offsetTruncator{Machine: replica.New(cfg, log, highWatermark), log: log, lastTruncation: map[BrokerID]truncation{}}
 	}}
 }
 
 // offsetTruncator is a replica that compares only offsets when it checks for divergence.
 type offsetTruncator struct {
 	replica.Machine
-	log  replica.Log
-	told map[BrokerID]truncation // the offset that this leader last told each follower to truncate to
+	log            replica.Log
+	lastTruncation map[BrokerID]truncation // the offset that this leader last told each follower to truncate to
 }
 
 type truncation struct {
@@ -85,10 +85,10 @@ func (o *offsetTruncator) Step(now time.Time, m replica.Message) []replica.Effec
 	case m.Kind == replica.Fetch && m.LastEpoch >= 0:
 		o.log.LogEndOffset = o.Status().LogEndOffset
 		_, end := o.log.EpochEnd(m.LastEpoch)
-		if m.Offset <= end || o.told[m.From] == (truncation{m.LeaderEpoch, m.Offset}) {
+		if m.Offset <= end || o.lastTruncation[m.From] == (truncation{m.LeaderEpoch, m.Offset}) {
 			m.LastEpoch = -1 // an epoch of -1 makes the leader skip its divergence check
 		} else {
-			o.told[m.From] = truncation{m.LeaderEpoch, end}
+			o.lastTruncation[m.From] = truncation{m.LeaderEpoch, end}
 		}
 	}
 	return o.Machine.Step(now, m)
