@@ -71,5 +71,5 @@ package engine
 // Nor are the test tools: server/servertest and kafkatest run clusters with network faults, chaos kills and pauses broker
 // processes, mutate does mutation testing, and transcript runs data-driven tests.
 //
-// Only the packages in mayUseModules (package_dependency_order_test.go) import anything beyond the standard library. That keeps the core
-// easy to read, and notebook cells quick to compile.
+// Only the packages in mayUseModules (package_dependency_order_test.go) import anything beyond the standard library.
+// That keeps the core easy to read, and notebook cells quick to compile.

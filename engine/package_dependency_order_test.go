@@ -19,8 +19,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// unlisted covers the packages that are missing from package_dependency_order.go. It maps each one to the highest layer that it
-// may import.
+// unlisted covers the packages that are missing from package_dependency_order.go. It maps each one to the highest
+// layer that it may import.
 var unlisted = map[string]string{
 	"transcript": "", "record/recordtest": "record", "commitlog/logtest": "commitlog", "topic/topictest": "topic", "consumer/offsettest": "consumer",
 	"group/grouptest": "sim", "controller/controllertest": "controller", "replica/replicatest": "sim", "server/servertest": "server",

@@ -50,8 +50,8 @@ type cursor struct {
 // until the long poll in flight has returned.
 const sessionFetchWait = 50 * time.Millisecond
 
-// These constants bound the memory for prefetched records. Each partition's fetch size is an equal share of
-// prefetchBytes, clamped between minPartitionBytes and maxPartitionBytes.
+// A session holds one fetch response per partition in memory. To bound the total, each partition's fetch size is an
+// equal share of prefetchBytes, clamped between minPartitionBytes and maxPartitionBytes.
 const (
 	prefetchBytes     = 48 << 20
 	minPartitionBytes = 16 << 10
@@ -176,8 +176,8 @@ func (s *session) run(ctx context.Context) {
 	}
 }
 
-// takeNewCursors returns the read positions (cursors) of the partitions that the franz-go consumer has yet to start
-// fetching. It also saves interrupt, so that opening another cursor can cut the next poll short.
+// takeNewCursors returns the cursors that the franz-go consumer has yet to start fetching. It also saves interrupt,
+// so that opening another cursor can cut the next poll short.
 func (s *session) takeNewCursors(interrupt context.CancelFunc) map[stream.Partition]*cursor {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -59,8 +59,9 @@ func (c *Cluster) CreateTopic(name string, partitions int, settings map[string]s
 	})
 }
 
-// isPropagating reports whether a new topic is still missing from any running broker's metadata. It returns false
-// during a network partition, so that callers do not wait for an isolated broker.
+// isPropagating reports whether a new topic is still missing from the metadata of a running broker, which would tell
+// clients that it does not exist. It returns false during a network partition, so that callers do not wait for an
+// isolated broker.
 func (c *Cluster) isPropagating(topic string) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

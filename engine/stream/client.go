@@ -178,8 +178,9 @@ func (c *Client) OpenTopic(ctx context.Context, name string, partitions int, p t
 
 type openingKey struct{}
 
-// IsOpening reports whether ctx belongs to the lookup that Client.OpenTopic makes before it creates a topic. A missing
-// topic is expected in that lookup, so a Transport should return the unknown topic error without retrying.
+// IsOpening reports whether ctx belongs to the lookup that Client.OpenTopic or Client.EnsureTopic makes before it
+// creates a topic. A missing topic is expected there, so a Transport should return the unknown topic error at once,
+// instead of retrying in case its metadata is stale.
 func IsOpening(ctx context.Context) bool { return ctx.Value(openingKey{}) != nil }
 
 // Topic returns a handle for an existing topic.

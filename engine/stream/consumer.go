@@ -132,8 +132,8 @@ func (c *Consumer) Lag(ctx context.Context) (int64, error) {
 	return max(0, end-c.position), c.c.mapClosed(err)
 }
 
-// Fetch returns up to max records and advances the position past them. It does not block at the end of the log, but
-// returns no records.
+// Fetch returns up to max records and advances the position past them. At the end of the log, it returns no
+// records instead of blocking.
 //
 // Errors: *OutOfRangeError (see Reset), failure.Damaged, failure.Unavailable, ErrClosed.
 func (c *Consumer) Fetch(ctx context.Context, max int) ([]record.Record, error) {
@@ -267,7 +267,7 @@ func (c *Consumer) moveTo(offset int64) {
 // SeekTo sets the position without changing the committed offset. If the offset is beyond the log end, fetches return
 // no records until the log reaches it.
 //
-// Errors: failure.BadRequest and *consumer.NegativeOffsetError, ErrClosed.
+// Errors: failure.BadRequest (wrapping *consumer.NegativeOffsetError), ErrClosed.
 func (c *Consumer) SeekTo(offset int64) error {
 	if c.closed {
 		return ErrClosed
@@ -303,8 +303,9 @@ func (c *Consumer) seek(ctx context.Context, where Where, t time.Time) error {
 // Commit durably stores the current position as the committed offset. There is no automatic commit. Unlike in Kafka, a
 // commit cannot move the offset backwards.
 //
-// Errors: *consumer.OffsetRegressionError (code failure.Regression), *consumer.CommitBeyondEndError (code
-// failure.BadRequest), *consumer.OffsetCorruptionError, failure.Unavailable, ErrClosed.
+// Errors: failure.Regression, failure.BadRequest (the position is beyond the log end), failure.Unavailable, ErrClosed.
+// With ConsumerOptions.Store, the first two wrap *consumer.OffsetRegressionError and *consumer.CommitBeyondEndError,
+// and a corrupt store gives *consumer.OffsetCorruptionError.
 func (c *Consumer) Commit(ctx context.Context) error {
 	if c.closed {
 		return ErrClosed

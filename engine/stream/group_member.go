@@ -29,8 +29,8 @@ type MemberOptions struct {
 	// max.poll.interval.ms. A member that exceeds it leaves the group at its next heartbeat. Commit then fails until a
 	// Fetch rejoins. The default is 5 minutes; a negative value disables the limit.
 	HandlingTimeout time.Duration
-	// LeaveTimeout limits how long Close waits for the LeaveGroup response. The default is 2 s, and a negative value
-	// means no wait. If the request does not get through, the coordinator removes the member when its session expires.
+	// LeaveTimeout limits how long Close waits for the LeaveGroup response. The default is 2 s. If it elapses or is
+	// negative, the request may not reach the coordinator, which then removes the member when its session expires.
 	LeaveTimeout time.Duration
 	// Assigned, if set, is called with newly assigned partitions before any of their records are returned. Use it to
 	// load their state, or to Seek. It runs inside Fetch, on the caller's goroutine, and must not call Fetch. If it
@@ -343,7 +343,7 @@ func (m *Member) heartbeatLoop() {
 }
 
 // heartbeat sends one heartbeat and rejoins if the group is rebalancing. If the application has exceeded
-// HandlingTimeout (like max.poll.interval.ms), the member leaves the group instead.
+// HandlingTimeout, the member leaves the group instead.
 func (m *Member) heartbeat() error {
 	m.mu.Lock()
 	late := !m.handlingSince.IsZero() && m.opt.HandlingTimeout > 0 && time.Since(m.handlingSince) > m.opt.HandlingTimeout
@@ -369,8 +369,8 @@ func (m *Member) heartbeat() error {
 	return err
 }
 
-// recordPoll notes that the application has called Fetch. It stops the processing timer (HandlingTimeout, like
-// max.poll.interval.ms). If that timer had expired, it makes the member rejoin the group.
+// recordPoll notes that the application has called Fetch. It stops the HandlingTimeout timer. If the member had timed
+// out, it makes the member rejoin the group.
 func (m *Member) recordPoll() {
 	m.mu.Lock()
 	defer m.mu.Unlock()

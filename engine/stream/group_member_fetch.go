@@ -289,8 +289,8 @@ func (m *Member) uncommittedOffsets() map[Partition]int64 {
 	return offsets
 }
 
-// renewHandlingTimeout restarts the timer for HandlingTimeout, the equivalent of Kafka's max.poll.interval.ms. It
-// returns an error if the member has already timed out. m.mu must be held.
+// renewHandlingTimeout restarts the HandlingTimeout timer, or returns an error if the member has already timed out.
+// m.mu must be held.
 func (m *Member) renewHandlingTimeout() error {
 	if m.timedOut {
 		return &failure.Error{

@@ -261,8 +261,9 @@ func (p *Producer) startSender(part *partitionQueue) {
 	go p.sendLoop(part)
 }
 
-// retriesExhaustedAfter is the minimum duration of a failed send for the producer to assume that all retries were used
-// up. Retries happen inside the transport, so the producer can judge only by the elapsed time.
+// retriesExhaustedAfter is a heuristic: if a send takes this long and then fails with a retriable or network error, the
+// producer assumes that its retries are exhausted. Retries happen inside the transport, so the producer can judge only
+// by the elapsed time.
 const retriesExhaustedAfter = time.Second
 
 // sendLoop sends batches until the partition's queue is empty. If a batch exhausts its retries, the records that were

@@ -24,7 +24,8 @@ type Transport interface {
 	Fetch(ctx context.Context, q Fetch) (Fetched, error)
 	// Offset looks up an offset in a partition, like Kafka's ListOffsets. The time argument is used only with AtTime.
 	Offset(ctx context.Context, p Partition, where Where, at time.Time) (int64, error)
-	// DeleteRecords deletes the records below the given offset, as far as possible, and returns the new log start offset.
+	// DeleteRecords deletes the records below the given offset and returns the new log start offset, which can be lower
+	// than requested; see Client.DeleteRecords.
 	DeleteRecords(ctx context.Context, p Partition, below int64) (int64, error)
 
 	// Join, Sync, Heartbeat, Leave and Commit implement the consumer group protocol.
@@ -37,7 +38,7 @@ type Transport interface {
 	// SetOffsets commits offsets for an empty group or a standalone consumer. An offset may move backward only if reset
 	// is true.
 	SetOffsets(ctx context.Context, group string, offsets map[Partition]int64, reset bool) error
-	// Committed returns the committed offsets.
+	// Committed returns a group's committed offsets.
 	Committed(ctx context.Context, group string) (map[Partition]int64, error)
 	// Decided returns a group's committed offsets, provided that no open transaction can still change them, like Kafka's
 	// OffsetFetch with RequireStable. If one can, it fails with failure.Undecided.
@@ -143,7 +144,7 @@ type Fetched struct {
 	// starts above every leader epoch of the deleted one.
 	TopicEpoch int32
 	// TopicID lets a consumer detect that the topic was deleted and recreated. It is needed with Apache Kafka, which does
-	// not report the field above. It is zero if unknown.
+	// not report TopicEpoch. It is zero if unknown.
 	TopicID topic.ID
 	// Compression is the codec that the records were stored with. If their batches use several codecs, it is one of
 	// those.
@@ -158,8 +159,8 @@ const (
 	Earliest Where = "earliest" // the log start offset
 	Latest   Where = "latest"   // the offset after the last record that can be read
 	AtTime   Where = "time"     // the first record at or after a timestamp, or Latest if there is none
-	// HighWatermark selects the offset up to which records are safely replicated. Unlike Latest, it does not stop at an
-	// open transaction.
+	// HighWatermark selects the offset after the last replicated record. Unlike Latest, it does not stop at an open
+	// transaction.
 	HighWatermark Where = "safe"
 )
 

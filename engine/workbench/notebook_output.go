@@ -20,7 +20,7 @@ type view struct {
 
 func display(v view, err error) error {
 	if err != nil {
-		return fmt.Errorf("workbench: cannot show the requested data: %w", err)
+		return fmt.Errorf("workbench: %w", err)
 	}
 	if !gonbui.IsNotebook {
 		_, err := fmt.Println(v.text)

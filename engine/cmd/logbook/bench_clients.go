@@ -122,8 +122,9 @@ type benchKafka struct {
 	topic string
 }
 
-// findKafkaBootstrap returns the Kafka bootstrap servers to benchmark. Given a broker's native-protocol address, it
-// asks that broker for the Kafka listeners. The caller handles kafka:// addresses.
+// findKafkaBootstrap returns the Kafka bootstrap servers to benchmark. A plain --broker is taken to be a Kafka
+// listener. Brokers given as logbook:// or in LOGBOOK_BROKERS are asked for their Kafka listeners. The caller handles
+// kafka:// addresses.
 func findKafkaBootstrap(cmd *cobra.Command, o *globalFlags) string {
 	if cmd.Flags().Changed("broker") && !hasPrefixFold(o.brokers, "logbook://") {
 		return o.brokers

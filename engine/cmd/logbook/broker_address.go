@@ -112,7 +112,8 @@ func (o *globalFlags) kafkaOptions() (opt kafkaclient.Options, err error) {
 	return kafkaclient.Options{Brokers: a.Hosts, TLS: a.TLS, SASL: a.SASL}, err
 }
 
-// saslPlain returns the SASL/PLAIN mechanism for the given credentials, or nil if both are empty.
+// saslPlain returns the SASL/PLAIN mechanism for the given credentials, or nil if both are empty. The user
+// defaults to "token".
 func saslPlain(user, password string) sasl.Mechanism {
 	if user+password == "" {
 		return nil

@@ -40,7 +40,7 @@ was violated. The topic is not deleted.`,
 				return err
 			}
 			if load.For <= 0 || load.Writers < 1 || load.Partitions < 1 || load.Replication < 0 {
-				return usageError{errors.New("--for, --writers and --partitions must be positive, and --replication not negative")}
+				return usageError{errors.New("--for, --writers and --partitions must be positive, and --replication must not be negative")}
 			}
 			load.Acks, load.Settings = stream.Acks(wanted), topic.Settings{}
 			for s := range strings.SplitSeq(settings, ",") {

@@ -32,11 +32,11 @@ func findProfile(args []string) (name string, fromFlag bool) {
 	return name, fromFlag
 }
 
-// loadProfile sets environment variables from a profile (settings file). name is a file path if it contains a slash,
-// and otherwise refers to logbook/NAME.env in the user's config directory.
+// loadProfile sets environment variables from a profile. name is a file path if it contains a slash, and otherwise
+// refers to logbook/NAME.env in the user's config directory.
 //
-// A variable that already has a value overrides the profile. If fromFlag is true (the user passed --profile), each
-// such override is reported to notes.
+// A variable that already has a value overrides the profile. If the two values differ and the user passed --profile
+// (fromFlag), the override is reported to notes.
 func loadProfile(name string, fromFlag bool, notes io.Writer) (loaded loadedProfile, _ error) {
 	switch {
 	case fromFlag && trimBlanks(name) == "":
@@ -99,8 +99,8 @@ type loadedProfile struct {
 
 type profileKey struct{}
 
-// logProfile logs which profile (settings file) a broker loaded. It warns if the file has no settings, because an
-// accidentally emptied file would turn authentication off.
+// logProfile logs which profile a broker loaded. It warns if the file has no settings, because an accidentally
+// emptied file would turn authentication off.
 func logProfile(ctx context.Context, logger *slog.Logger) {
 	switch p, _ := ctx.Value(profileKey{}).(loadedProfile); {
 	case p.path == "":
@@ -111,7 +111,7 @@ func logProfile(ctx context.Context, logger *slog.Logger) {
 	}
 }
 
-// checkAssignment validates one NAME=value line of a profile (settings file).
+// checkAssignment validates one NAME=value line of a profile.
 func checkAssignment(v assignment) error {
 	switch {
 	case !isKnownVariable(v.name) && hasPrefixFold(v.name, "LOGBOOK_"):

@@ -14,13 +14,13 @@ import (
 	"golang.org/x/text/transform"
 )
 
-// assignment is a NAME=value line in a profile (settings file).
+// assignment is a NAME=value line in a profile.
 type assignment struct {
 	name, value string
 	line        int
 }
 
-// profileParser parses a profile (settings file). Its errors give line numbers but never values, which may be secrets.
+// profileParser parses a profile. Its errors give line numbers but never values, which may be secrets.
 type profileParser struct {
 	lines []string
 	at    int               // index of the current line

@@ -238,9 +238,8 @@ func (r *partitionReader) isFromNewTopic(f stream.Fetched) bool {
 	return r.fetched && (f.TopicEpoch > r.epoch || f.TopicID != r.topicID && !slices.Contains([]topic.ID{f.TopicID, r.topicID}, topic.ID{}))
 }
 
-// fetchWhenPresent fetches records. With --follow, it retries while the topic or partition does not exist, as happens
-// when a topic is deleted and recreated. --timeout limits the wait for a missing topic, but not for a missing
-// partition.
+// fetchWhenPresent fetches records. With --follow, it waits up to --timeout for a deleted topic to be recreated. If
+// the new topic lacks this partition, it waits indefinitely for it, unless the user selected that partition.
 func (r *partitionReader) fetchWhenPresent(ctx context.Context, offset int64, wait time.Duration) (stream.Fetched, error) {
 	for missing := time.Duration(0); ; missing += followInterval {
 		f, err := r.fetchRecords(ctx, stream.Fetch{Partition: r.bounds.Partition, Offset: offset, MaxWait: wait})

@@ -105,8 +105,8 @@ func checkSource(from, to string) error {
 		})
 	}
 	switch {
-	// The last two names identify data directories of other programs, such as Kafka. Let those pass, because opening them
-	// fails later with a more specific error.
+	// cluster.meta marks a PyStream or legacy Logbook directory, and meta.properties a Kafka one. Let those pass, because
+	// opening another program's directory fails with a more specific error.
 	case has(from, "__cluster_metadata", "topics", "cluster.meta", "meta.properties"):
 		return checkTargetOutside(from, to)
 	case has(from, "log.meta"):
@@ -259,7 +259,7 @@ exit code 1.`,
 				return usageError{fmt.Errorf("unknown source format %q; use pystream, kafka-lite or kafka", a[0])}
 			}
 			if offsets != "" && kind != foreign.PyStream {
-				return usageError{fmt.Errorf("--offsets is not supported for source format %q; it requires source format \"pystream\"", kind)}
+				return usageError{fmt.Errorf("--offsets applies only to the source format pystream, not to %s", kind)}
 			}
 			if beside := filepath.Join(filepath.Dir(filepath.Clean(a[1])), "offsets"); kind == foreign.PyStream && offsets == "" {
 				if _, err := os.Stat(beside); err == nil {

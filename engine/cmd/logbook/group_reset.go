@@ -126,8 +126,7 @@ func (r *resetCmd) plan(ctx context.Context, c logClient, group string, wanted [
 		again := named[p]
 		named[p] = true
 		_, committed := before[p]
-		// Skip a partition that was already listed. With --shift-by (r.relative), also skip one that has no committed
-		// offset.
+		// Skip repeated partitions. With --shift-by, also skip those that have no committed offset to shift.
 		return again || r.relative && !committed
 	})
 	out, nearest := make([]resetJSON, len(partitions)), make([]string, len(partitions))

@@ -50,7 +50,7 @@ options count=N or count=all select more, and client=ID only those of one client
   curl -X POST http://127.0.0.1:9099/fail-request/Produce/NOT_ENOUGH_REPLICAS/count=3`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if opt.Brokers < 1 || opt.Brokers > 9 {
-				return usageError{fmt.Errorf("--brokers is %d, it must be from 1 to 9", opt.Brokers)}
+				return usageError{fmt.Errorf("--brokers is %d; it must be from 1 to 9", opt.Brokers)}
 			}
 			if opt.Port < 0 || opt.Port > 65536-opt.Brokers || controlPort < 0 || controlPort > 65535 {
 				return usageError{fmt.Errorf("--port is %d and --control-port is %d; every port must be from 0 to 65535", opt.Port, controlPort)}

@@ -37,10 +37,10 @@ cluster.`,
 		Args: checkArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if n < 1 || n > 9 {
-				return usageError{fmt.Errorf("--brokers is %d, it must be from 1 to 9", n)}
+				return usageError{fmt.Errorf("--brokers is %d; it must be from 1 to 9", n)}
 			}
 			if controllers < 0 || controllers > 9 {
-				return usageError{fmt.Errorf("--controllers is %d, it must be from 0 to 9", controllers)}
+				return usageError{fmt.Errorf("--controllers is %d; it must be from 0 to 9", controllers)}
 			}
 			if _, err := controller.KindByName(strings.ToLower(ctl), n); err != nil {
 				return usageError{err}

@@ -118,5 +118,5 @@ func (s *sender) finish(readErr error) error {
 	if s.failed == s.sent {
 		others = ""
 	}
-	return fmt.Errorf("%w; this input was not stored: line %s%s", s.err, strings.Join(lines, ", "), others)
+	return fmt.Errorf("%w; not stored: line %s%s", s.err, strings.Join(lines, ", "), others)
 }

@@ -81,7 +81,7 @@ func (s *simCmd) loadSchedule(a []string) (sim.Schedule, error) {
 	}
 	out, err := sim.DecodeSchedule([]byte(text))
 	if err != nil {
-		return out, fmt.Errorf("loading file %s: %w", a[0], err)
+		return out, fmt.Errorf("loading fault schedule file %s: %w", a[0], err)
 	}
 	return out, nil
 }

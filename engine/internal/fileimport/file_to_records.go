@@ -29,7 +29,7 @@ const (
 // Formats lists the input formats.
 var Formats = []string{CSV, Documents, JSONLines, File}
 
-// Options configures how a file is parsed into records. See workbench.LoadOptions for the parsing options in detail.
+// Options configure how a file is parsed. The fields without a comment are documented in workbench.LoadOptions.
 type Options struct {
 	Format     string // if empty, input that starts with { or [ is read as JSON documents, and anything else as CSV
 	Key        string
@@ -149,8 +149,8 @@ func readWhole(in io.Reader) func() (Row, error) {
 	}
 }
 
-// Next returns the next record, which the caller may keep, or io.EOF at the end of the input. Any other error includes
-// the line number, and the caller must stop reading.
+// Next returns the next record, which the caller may keep, or io.EOF at the end of the input. After any other error,
+// the caller must stop reading. Parse errors include the line number.
 func (r *Reader) Next() (Row, error) {
 	row, err := r.next()
 	if err != nil {
