@@ -31,8 +31,8 @@ var (
 	RoundRobin Assignor = roundRobin{}
 	// Range gives each member a contiguous range of each topic's partitions.
 	Range Assignor = rangeAssignor{}
-	// CooperativeSticky balances the assignment while moving as few partitions as possible. A partition that moves is
-	// revoked in one rebalance and reassigned in the next (KIP-429).
+	// CooperativeSticky balances the assignment while moving as few partitions as possible. A Group that uses it revokes
+	// a moving partition in one rebalance and reassigns it in the next (KIP-429).
 	CooperativeSticky Assignor = sticky{}
 )
 

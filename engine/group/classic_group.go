@@ -99,8 +99,7 @@ type ClassicReply struct {
 	// SkipAssignment tells a group leader not to compute an assignment. It is set when the leader is a static member that
 	// has restarted (KIP-814).
 	SkipAssignment bool
-	// Former is the previous member id of a static group leader that has restarted. It is set only if SkipAssignment is
-	// true.
+	// Former is the member id that the group leader had before it restarted. It is set only with SkipAssignment.
 	Former string
 }
 
@@ -348,7 +347,8 @@ func (g *Classic) validateMember(q ClassicRequest) (*classicMember, error) {
 	return m, nil
 }
 
-// Sync asks for the member's assignment. The leader's request has the assignments of all members.
+// Sync handles a SyncGroup request, which fetches the member's assignment. The leader's request carries the assignments
+// of all members.
 //
 // Errors: ErrUnknownMember, ErrIllegalGeneration, ErrFencedInstance, ErrInconsistentProtocol,
 // ErrRebalanceInProgress.
@@ -380,7 +380,7 @@ func (g *Classic) Sync(now time.Time, q ClassicRequest) []ClassicReply {
 	return g.takeReplies()
 }
 
-// distributeAssignments sends the members the leader's assignments.
+// distributeAssignments stores the assignments that the leader computed, and answers the waiting SyncGroup requests.
 func (g *Classic) distributeAssignments(now time.Time, assignments map[string][]byte) {
 	g.state, g.changed = Stable, true
 	g.deadline = time.Time{}

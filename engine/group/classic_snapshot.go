@@ -41,8 +41,8 @@ func (g *Classic) Changed() []byte {
 	return g.snapshot()
 }
 
-// ChangedWithin returns the encoded group state if it has changed and its estimated size is within limit bytes. If the
-// state is unchanged, it returns nil, true. If it is too large, it skips the costly encoding and returns nil, false.
+// ChangedWithin is like Changed, but with a size limit in bytes. If the state has changed and its estimated size
+// exceeds limit, it skips the costly encoding and returns nil, false. Later calls do not report that change again.
 func (g *Classic) ChangedWithin(limit int) (data []byte, fits bool) {
 	if size := g.snapshotSize(); g.changed && size > limit {
 		g.changed = false

@@ -70,7 +70,7 @@ type consumerMember struct {
 
 	expires        time.Time
 	revokeDeadline time.Time // time by which the member must release its revoked partitions or rejoin; zero if there is no deadline
-	stored         bool      // true if the member's current state has already been handed off to be persisted
+	stored         bool      // the member's current state has been returned to the caller to persist
 	classic        *classicState
 }
 
@@ -348,9 +348,9 @@ func (g *Consumer) Next() (next time.Time) {
 	return next
 }
 
-// CheckEpoch validates the member epoch of an OffsetCommit or OffsetFetch request. For OffsetFetch, pass no
-// partitions. A commit may use an older epoch if the member has owned the partitions since then (KIP-1251). A client
-// outside the group sends a negative epoch, which is accepted only while the group is empty.
+// CheckEpoch validates the member epoch of an OffsetCommit or OffsetFetch request. For OffsetFetch, pass no partitions.
+// A commit may use an older epoch if the member has owned the partitions since then (KIP-1251). A client outside the
+// group sends an empty member id and a negative epoch, and is accepted only while the group is empty.
 //
 // Errors: ErrUnknownMember, ErrStaleEpoch, and ErrIllegalGeneration for a classic member.
 func (g *Consumer) CheckEpoch(member string, epoch int32, partitions ...Partition) error {
@@ -400,7 +400,7 @@ type ConsumerMember struct {
 	Classic              bool // the member uses the classic protocol
 }
 
-// Assignor is Kafka's name of the assignor that most members prefer.
+// Assignor returns the Kafka name of the assignor that most members prefer. The default is "uniform".
 func (g *Consumer) Assignor() string {
 	votes := map[string]int{}
 	for _, m := range g.members {

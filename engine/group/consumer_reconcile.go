@@ -118,7 +118,7 @@ func (g *Consumer) reconcile(now time.Time, m *consumerMember) {
 	}
 }
 
-// assignablePartitions returns the partitions of a member's target that no other member has.
+// assignablePartitions returns the partitions of a member's target that no other member owns or is still revoking.
 func (g *Consumer) assignablePartitions(m *consumerMember) (out []Partition) {
 	if slices.Equal(m.assigned, m.target) {
 		return m.assigned

@@ -76,7 +76,7 @@ const (
 // Invariants:
 //   - The state is Empty exactly when there are no members.
 //   - Each partition is assigned to at most one member. Assignments change only in a new generation, which the caller
-//     is told to persist.
+//     must persist (Output.Save).
 //   - A commit is accepted only from the partition's owner in the current generation.
 //   - Join requests are held only during a rebalance. A member's session cannot expire while its join is held.
 //   - No two members have the same non-empty instance id.

@@ -176,8 +176,8 @@ func earlier(a, b time.Time) time.Time {
 	return a
 }
 
-// finishStep runs after every request or timer tick, and returns the output that it produced. First it completes the
-// current rebalance, or starts a cooperative follow-up rebalance, if either is due.
+// finishStep runs at the end of every request or tick. It completes the current rebalance, or starts a cooperative
+// follow-up rebalance, if either is due, and returns the accumulated output.
 func (g *Group) finishStep(now time.Time) Output {
 	if g.state == Preparing && (g.allJoined() || !g.deadline.After(now)) {
 		g.completeRebalance(now)

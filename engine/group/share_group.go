@@ -152,7 +152,7 @@ func (g *Share) Next() (next time.Time) {
 	return next
 }
 
-// Reads reports whether a member subscribes to a topic.
+// Reads reports whether any member of the group subscribes to the topic.
 func (g *Share) Reads(topic string) bool {
 	for _, m := range g.members {
 		if slices.Contains(m.Topics, topic) {

@@ -41,7 +41,7 @@ type BrokerID = replica.BrokerID
 //   - Replicas are created and removed through one FIFO queue, so a deleted topic's files are removed before a new
 //     topic with the same name gets its own.
 //   - If the controller grants leadership leases, every produce, fetch and coordinator request checks the lease.
-//     Fetches and leader-acknowledged writes do so after their I/O, because the lease may have expired meanwhile.
+//     Fetches and acks=1 writes do so after their I/O, because the lease may have expired meanwhile.
 //   - Once s.closed is set, no background work starts. Close waits for running work and fails pending requests.
 //
 // Lock order: s.maintenance is held while calling the replica manager (s.node), so it precedes all replica and log locks.
@@ -102,7 +102,7 @@ type view struct {
 	applied uint64
 	problem string // why this broker does not take part in the cluster; empty if it does
 	left    bool   // the controlled shutdown is complete
-	// retired is true once this broker has been fenced during a controlled shutdown. Its followers then stop fetching.
+	// retired is true once this broker has been fenced during a controlled shutdown. Its replicas then stop fetching.
 	retired bool
 }
 
@@ -294,8 +294,8 @@ func (s *Service) runAsync(f func()) bool {
 	return true
 }
 
-// runInline runs f, which may block, on the caller's goroutine. As an exception, if a custom executor is configured, f
-// is handed to that executor. If the service is closed, runInline skips f and returns false.
+// runInline runs blocking work on the caller's goroutine, or passes it to Config.Go if that is set. It reports false,
+// without running f, if the service is closed.
 func (s *Service) runInline(f func()) bool {
 	if s.cfg.Go != nil {
 		return s.runAsync(f)
@@ -370,8 +370,7 @@ func (s *Service) publishView() {
 	}
 }
 
-// updateMembers tells the network layer the addresses of brokers that were added to the running cluster. It returns
-// the IDs of all brokers.
+// updateMembers passes the addresses of dynamically added brokers to Config.Meet, and returns the IDs of all brokers.
 func (s *Service) updateMembers(image *metadata.Image) []BrokerID {
 	all := image.Members(s.cfg.Brokers)
 	for _, id := range all {

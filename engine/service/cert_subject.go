@@ -21,8 +21,8 @@ type attributeSET []struct {
 	Value asn1.RawValue
 }
 
-// formatSubject formats a certificate's DER subject by RFC 2253, as Kafka does. pkix.Name.String differs: it reorders
-// the attributes and has other keywords. The result is empty if the subject is malformed.
+// formatSubject formats a certificate's DER-encoded subject according to RFC 2253, as Kafka does. pkix.Name.String
+// would reorder the attributes and use different keywords. The result is empty if the subject is malformed.
 func formatSubject(der []byte) string {
 	var sets []attributeSET
 	if _, err := asn1.Unmarshal(der, &sets); err != nil {

@@ -23,8 +23,7 @@ func (b *brokers) awaitErr(what string, begin func(done func(error))) error {
 	return err
 }
 
-// awaitCoordinator waits until a group coordinator is ready. Its FindCoordinator request creates the internal offsets
-// topic.
+// awaitCoordinator waits until a group coordinator is ready. Its FindCoordinator request creates the __groups topic.
 func (b *brokers) awaitCoordinator() {
 	b.t.Helper()
 	b.runUntil("a coordinator", func() bool {

@@ -18,8 +18,8 @@ import (
 	"logbook/engine/vfs"
 )
 
-// UndecidedDataError reports topic data on disk that no controller decision accounts for, because the metadata log is
-// missing or empty. The broker refuses to start, since clients could not see those topics.
+// UndecidedDataError reports a data directory that contains topics although its metadata log is missing or empty. The
+// broker refuses to start, because clients could not see those topics.
 type UndecidedDataError struct {
 	Dir    string
 	Topics []string

@@ -8,8 +8,8 @@ import (
 	"logbook/engine/replica"
 )
 
-// A broker serves as leader only while it holds a lease from the controller. The controller does not elect another
-// leader for an unresponsive broker before that lease has expired.
+// A broker serves as leader only while it holds a lease from the controller. The controller does not replace an
+// unresponsive leader before its lease has expired.
 
 // checkLease returns an error if the lease has expired, in which case another broker may already lead the partition.
 func (s *Service) checkLease(p Partition) error {

@@ -53,8 +53,7 @@ func (b *brokers) beginProducer(id string) (service.Producer, error) {
 	})
 }
 
-// commitLargeMetadata starts an offset commit whose metadata string has the given size, to grow the internal offsets
-// topic.
+// commitLargeMetadata starts an offset commit whose metadata string has the given size, to grow the __groups log.
 func (b *brokers) commitLargeMetadata(size int, done func(error)) {
 	offsets := map[service.Partition]service.NotedOffset{flights: {Note: service.CommitNote{Metadata: strings.Repeat("x", size)}}}
 	b.all[1].CommitClassic("filler", group.ClassicRequest{Generation: -1}, offsets, done)
@@ -80,7 +79,7 @@ func TestGroupsCompactionPreservesEveryKindOfState(t *testing.T) {
 		s.CommitPositions("pending", "open", open, group.ClassicRequest{}, map[service.Partition]int64{flights: 5}, done)
 	}))
 
-	// Repeat until the offsets topic is compacted: start a large write, and while it is in flight, commit an offset and
+	// Repeat until __groups is compacted: start a large write, and while it is in flight, commit an offset and
 	// initialize a producer. Compaction must lose neither update.
 	rounds := 0
 	for look, _ := s.Look(groupsPartition); look.LogStartOffset == 0; look, _ = s.Look(groupsPartition) {

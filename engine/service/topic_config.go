@@ -55,8 +55,8 @@ func (s *Service) resolveConfig(image *metadata.Image, t *metadata.Topic) *topic
 	return topicconfig.Resolve(in)
 }
 
-// internalSegmentBytes is the segment size of __groups, the equivalent of __consumer_offsets. It is small because disk
-// space is only freed a whole segment at a time.
+// internalSegmentBytes caps the segment size of __groups. It is small because disk space is only freed a whole segment
+// at a time.
 const internalSegmentBytes = 16 << 20
 
 // startupSettings returns the topic defaults that the broker was started with.

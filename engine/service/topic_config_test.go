@@ -90,7 +90,7 @@ func TestDisplayedSettingsAreEnforcedAtEveryLevel(t *testing.T) {
 	keeps := settingProbe.keepsOldRecord
 	oneCompactedSegment := topic.Settings{"cleanup.policy": "compact", "segment.bytes": "1000000"}
 	for _, c := range []struct {
-		name, yes, no string // name is the setting; the test case's check must return true with the value yes, and false with the value no
+		name, yes, no string // the setting, a value for which probe must return true, and one for which it must return false
 		with          topic.Settings
 		probe         func(settingProbe) bool
 	}{

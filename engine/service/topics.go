@@ -45,7 +45,7 @@ func (s *Service) Processes() []BrokerStatus {
 	return out
 }
 
-// Decisions returns how far this broker has applied the controller's decisions, as an index into the metadata log.
+// Decisions returns the index of the last metadata log entry that this broker has applied.
 func (s *Service) Decisions() uint64 { return s.view.Load().applied }
 
 // Topics returns the named topics. If no names are given, it returns all topics, sorted. The caller must not modify
@@ -183,8 +183,6 @@ func (s *Service) Partitioner(name string) (p topic.Partitioner, partitions int,
 }
 
 // CheckTopic returns the error that CreateTopic would return, without creating the topic.
-//
-// It fails with the same errors as CreateTopic.
 func (s *Service) CheckTopic(spec TopicSpec) error {
 	return s.wrapError(controller.CheckTopic(s.Image(), spec))
 }

@@ -12,7 +12,7 @@ import (
 
 // startOpenTransaction starts three brokers and opens a transaction on the topic "flights". Broker 1 is the
 // transaction coordinator and holds the topic's only replica, so it can write markers even when a test blocks
-// replication of the transaction log.
+// replication of the commit decision in __groups.
 func startOpenTransaction(t *testing.T) (*brokers, service.Producer) {
 	b := start(t, 3, func(c *service.Config) {
 		c.LagTimeout, c.UnreachableTimeout = time.Hour, time.Hour // keep unreachable followers in the ISR

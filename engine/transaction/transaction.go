@@ -17,7 +17,7 @@ type Partition = topic.Partition
 // State is the state of a transaction.
 type State string
 
-// The states, as Kafka calls them.
+// Transaction states, named as in Kafka.
 const (
 	Empty          State = "Empty" // no transaction has started in this epoch
 	Ongoing        State = "Ongoing"

@@ -22,8 +22,8 @@ func (s *Coordinator) withGroup(name string, createIfMissing bool, f func(h *hos
 	s.shards.withGroupShard(name, s.groupCallback(name, createIfMissing, f))
 }
 
-// groupCallback adapts f, which takes a group, into a callback that takes the group's coordinator shard. A missing
-// group is created if createIfMissing is set. Otherwise f receives an error.
+// groupCallback returns a callback that looks up the named group in its shard and passes it to f. If the group does not
+// exist, it is created if createIfMissing is set; otherwise f gets group.ErrUnknownMember.
 func (s *Coordinator) groupCallback(name string, createIfMissing bool, f func(h *hostedGroup, err error)) func(*shard, error) {
 	return func(sh *shard, err error) {
 		if err != nil {
@@ -93,13 +93,12 @@ func (h *hostedGroup) registerClassic(done func(group.ClassicReply)) uint64 {
 	return h.nextID
 }
 
-// FindClassic finds the coordinator of a group on behalf of a Kafka client, and passes the broker ID to done. The
-// group name may be empty.
+// FindClassic is like FindCoordinator, but also accepts the empty group name, which old Kafka clients use.
 func (s *Coordinator) FindClassic(name string, done func(BrokerID, error)) {
 	s.shards.findCoordinator(name, checkGroupOrEmpty, done)
 }
 
-// JoinClassic joins a classic group. It calls done when the next generation starts.
+// JoinClassic handles a JoinGroup request. In a classic group, it calls done when the next generation starts.
 //
 // The reply's Err can be NotCoordinator, BadRequest, Unavailable, or any error from group.Classic.Join.
 func (s *Coordinator) JoinClassic(name string, q group.ClassicJoin, done func(group.ClassicReply)) {
@@ -130,7 +129,7 @@ func (s *Coordinator) JoinClassic(name string, q group.ClassicJoin, done func(gr
 	})
 }
 
-// SyncClassic asks for a member's assignment.
+// SyncClassic handles a SyncGroup request, which fetches a member's assignment.
 //
 // The reply's Err can be NotCoordinator, BadRequest, Unavailable, or any error from group.Classic.Sync.
 func (s *Coordinator) SyncClassic(name string, q group.ClassicRequest, done func(group.ClassicReply)) {

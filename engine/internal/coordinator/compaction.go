@@ -9,8 +9,8 @@ import (
 	"logbook/engine/record"
 )
 
-// Compaction thresholds for the internal __groups topic, the equivalent of __consumer_offsets. A partition is
-// compacted when its log exceeds either threshold and is at least twice as large as a snapshot of the current state.
+// Compaction thresholds for a partition of __groups. Its log is compacted when it reaches either threshold and is at
+// least twice as large as a snapshot of the current state.
 const (
 	compactRecords = 20_000
 	compactBytes   = 8 << 20
@@ -30,7 +30,7 @@ func (sh *shard) needsCompaction() bool {
 	return sh.size.records >= max(compactRecords, 2*sh.live.records) || sh.size.bytes >= max(compactBytes, 2*sh.live.bytes)
 }
 
-// compact shrinks the coordinator's state log once it has grown enough: it appends a snapshot of the current state and
+// compact shrinks this partition of __groups once it has grown enough: it appends a snapshot of the current state and
 // deletes all earlier records. The snapshot's records are queued together, so no other write can come between them.
 func (sh *shard) compact() {
 	if sh.closeErr != nil || sh.compacting || !sh.needsCompaction() {
@@ -59,8 +59,8 @@ func (sh *shard) compact() {
 	}
 }
 
-// finishCompaction is called with the result of appending a state snapshot to the coordinator's log. On success, it
-// deletes the records before the snapshot's first offset.
+// finishCompaction runs when the write of a snapshot has been replicated or has failed. On success, it deletes the
+// records before first, the offset at which the snapshot begins.
 func (sh *shard) finishCompaction(first int64, err error) {
 	sh.compacting = false
 	switch {

@@ -168,7 +168,7 @@ func (d Duties) SharedState(q ShareStateRequest, done func(ShareStateResponse, e
 // Close fails all pending requests with err.
 func (d Duties) Close(err error) { d.s.shards.close(err) }
 
-// Deliver handles a request of another broker. It returns false if the request is not for a coordinator.
+// Deliver handles a request from another broker. It returns false if the request is not for a coordinator.
 func (d Duties) Deliver(m Message, reply func(Message)) bool {
 	s := d.s
 	switch m := m.(type) {

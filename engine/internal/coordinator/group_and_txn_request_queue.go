@@ -35,8 +35,8 @@ func (q *opQueue) runQueued() {
 	}
 }
 
-// persist appends records to the coordinator's log, pauses the queue until they are replicated, and calls done. A
-// failed write unloads the partition's coordinator state, which may no longer match the log.
+// persist appends records to __groups, pauses the queue until they are replicated, and calls done. A failed write
+// closes the shard, because its in-memory state may be ahead of the log.
 func (q *opQueue) persist(records []record.Record, done func(error)) {
 	q.busy = true
 	q.sh.append(records, func(_ int64, err error) {

@@ -160,8 +160,8 @@ func offsetRecords(name string, offsets map[Partition]committedOffset) []record.
 	return out
 }
 
-// isLeader reports whether this broker still leads the shard's partition of __groups (Logbook's __consumer_offsets).
-// It is false if the leader epoch has changed since the shard was loaded.
+// isLeader reports whether this broker still leads the shard's partition of __groups, in the leader epoch in which the
+// shard was loaded.
 func (sh *shard) isLeader() bool {
 	look, err := sh.s.node.Look(sh.p)
 	return err == nil && look.LeaderEpoch == sh.epoch

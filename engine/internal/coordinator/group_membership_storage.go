@@ -27,7 +27,8 @@ type membershipQueue struct {
 // noProducer is a sentinel that is never a valid producer ID.
 const noProducer = -1
 
-// maxMembership limits the bytes of a stored membership.
+// maxMembership is the size limit, in bytes, for a group's encoded members. Above it they are not persisted, and must
+// rejoin after a coordinator change.
 const maxMembership = 8 << 20
 
 // membershipRecord returns the record that stores a group's members.

@@ -16,7 +16,7 @@ type hostedGroup struct {
 	machine   groupMachine
 	committed map[Partition]committedOffset
 	storing   map[Partition]committedOffset // offsets whose write is in flight
-	stored    bool                          // the internal offsets topic has records of this group
+	stored    bool                          // __groups has records of this group
 	// pending holds the offsets committed in open transactions, by producer ID.
 	pending map[int64]map[Partition]committedOffset
 

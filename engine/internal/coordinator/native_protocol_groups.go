@@ -274,7 +274,7 @@ func (h *hostedGroup) validateCommit(offsets, ends map[Partition]int64, allowRew
 		if offset < 0 {
 			return &consumer.NegativeOffsetError{Key: key, Offset: offset}
 		}
-		// Check the offset against the log end offset only if this broker leads the partition; other brokers do not know it.
+		// Reject an offset beyond the log end. This check is skipped unless this broker leads the partition.
 		if look, err := h.sh.s.node.Look(p); err == nil {
 			if err := consumer.CheckCommit(key, offset, look.LogEndOffset); err != nil {
 				return err

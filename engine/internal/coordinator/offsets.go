@@ -37,8 +37,7 @@ type committedOffset struct {
 	NotedOffset
 	topic      topic.ID // distinguishes a recreated topic with the same name
 	commitTime time.Time
-	// superseded is true if this offset is pending in a transaction, but a later non-transactional commit has replaced
-	// it.
+	// superseded marks an offset that is pending in a transaction, but that a later non-transactional commit overrides.
 	superseded bool
 }
 

@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// maxTransactional is the maximum number of transactional ids per coordinator partition.
+	// maxTransactional is the maximum number of transactional ids per partition of __groups.
 	maxTransactional = 100_000
 	// minIdle is how long a transactional id must be unused before it can be evicted to make room for new ids. Without
 	// eviction, an application that never reuses its ids could fill the coordinator and lock out new producers.

@@ -206,7 +206,7 @@ func (a *txnUpdate) run() {
 		return
 	}
 	if a.retried && x.current.Producer != a.next.Producer {
-		a.fail(transaction.ErrBusy) // a newer producer took over the transactional ID while this request waited, and must not be fenced
+		a.fail(transaction.ErrBusy) // the producer ID or epoch changed while this request waited; a retry could fence the current producer
 		return
 	}
 	a.next, a.err = a.step(x.current)

@@ -203,8 +203,8 @@ func (s *Coordinator) CommitInTransaction(name, id string, p Producer, q group.C
 	})
 }
 
-// CommitPositions commits a consumer's positions (offsets without metadata) as part of a producer's transaction. They
-// take effect when the transaction commits. A consumer that is not a group member passes an empty member ID.
+// CommitPositions is like CommitInTransaction, for clients of Logbook's own protocol, whose offsets have no metadata. A
+// consumer that is not a group member passes an empty member ID.
 func (s *Coordinator) CommitPositions(name, id string, p Producer, by group.ClassicRequest, offsets map[Partition]int64, done func(error)) {
 	if by.Member == "" {
 		by.Generation = -1
@@ -242,7 +242,7 @@ func (h *hostedGroup) validateTxnCommit(q group.ClassicRequest, offsets map[Part
 	}
 }
 
-// maxPending is the maximum size, in bytes, of the pending offset commits that one transaction holds for a group.
+// maxPending is the maximum encoded size, in bytes, of the pending offsets that one transaction holds for a group.
 const maxPending = 8 << 20
 
 // storePending adds offsets to the producer's pending transactional commit.
@@ -283,7 +283,7 @@ func (h *hostedGroup) supersedePending(by map[Partition]committedOffset) (record
 	return records
 }
 
-// writeRecords appends a group's records to the internal offsets topic. On success, it marks the group as stored.
+// writeRecords appends a group's records to __groups. On success, it marks the group as stored.
 func (h *hostedGroup) writeRecords(records []record.Record, done func(error)) {
 	h.persist(records, func(err error) {
 		h.stored = h.stored || err == nil
@@ -394,8 +394,7 @@ func pendingRecord(name string, producer int64, offsets map[Partition]committedO
 	return record.Record{Key: key, Value: value}
 }
 
-// applyTxnRecord replays one record of the coordinator's log. The record holds either a transaction's state or the
-// offset commits that are pending in a transaction.
+// applyTxnRecord replays a record that holds either a transaction's state or its pending offset commits.
 func (s storedState) applyTxnRecord(e recordKey, value []byte) error {
 	if e.Producer != nil {
 		pending := s.ensureGroup(e.Group).pending
