@@ -171,7 +171,7 @@ func TestRelieveEvictsStalledConnections(t *testing.T) {
 	assert.False(t, places.Relieve())
 	assert.Equal(t, []string{"large", "small", "slow"}, ended)
 
-	// When a request has to wait for memory, the pool calls a callback that can free some.
+	// When a request has to wait for memory, the budget calls its Relief callback, which can free some.
 	pool := admission.NewMemory(100)
 	pool.Relief(func() { pool.Give(60) })
 	require.NoError(t, pool.Take(t.Context(), 60, 0))

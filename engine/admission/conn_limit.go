@@ -12,7 +12,7 @@ type Places struct {
 	onLimit func() // called when the limit causes a connection to be rejected or evicted
 
 	mu         sync.Mutex
-	reserved   int    // extra connections allowed beyond the limit, so that other brokers and one admin client can still connect
+	reserved   int    // extra slots beyond the limit, for other brokers and one admin client
 	operator   *Place // the admin connection that was admitted beyond the limit, or nil
 	all        map[*Place]bool
 	perAddress map[string]int // connection count by client address
@@ -26,8 +26,8 @@ func NewPlaces(limit int, now func() time.Time) *Places {
 // Crowded sets a callback that runs whenever the limit causes a connection to be rejected or evicted. Call it before the first Enter.
 func (p *Places) Crowded(f func()) { p.onLimit = f }
 
-// Reserve adds n extra slots, so that other brokers and one admin client can connect when the connection limit has
-// been reached. Slots are assigned before authentication, so an ordinary client may get a reserved slot. The caller
+// Reserve sets the number of extra slots beyond the connection limit, so that other brokers and one admin client can
+// still connect. Slots are assigned before authentication, so an ordinary client may get a reserved slot. The caller
 // must detect that with Place.Spare and close the connection.
 func (p *Places) Reserve(n int) {
 	p.mu.Lock()
@@ -131,8 +131,8 @@ func (p *Places) Taken() int {
 	return len(p.all)
 }
 
-// Spare reports whether the connection uses one of the spare slots beyond the connection limit, which are meant for
-// brokers and an admin client. It returns false once the connection count is back within the limit.
+// Spare reports whether the connection uses one of the reserved slots beyond the connection limit; see
+// [Places.Reserve]. It returns false once the connection count is back within the limit.
 func (q *Place) Spare() bool {
 	q.places.mu.Lock()
 	defer q.places.mu.Unlock()

@@ -134,8 +134,8 @@ func (c *conn) handleAPIVersions(q *kmsg.ApiVersionsRequest) *kmsg.ApiVersionsRe
 	return r
 }
 
-// minVersionForFeatureLevelZero is the lowest ApiVersions request version whose response may include a feature with minimum level
-// 0. Java clients 3.3 to 3.8.0 send an older version and disconnect if they see such a feature.
+// minVersionForFeatureLevelZero is the lowest ApiVersions request version whose response may include a feature with
+// minimum level 0. Java clients 3.3 to 3.8.0 send an older version and disconnect if they see such a feature.
 const minVersionForFeatureLevelZero = 4
 
 type feature struct {

@@ -35,8 +35,8 @@ func (c *conn) handleJoinGroup(q *kmsg.JoinGroupRequest) *kmsg.JoinGroupResponse
 	o := await(func(done func(group.ClassicReply)) { c.f.svc.JoinClassic(q.Group, join, done) })
 	r.ErrorCode = coordinatorErrorCode(o.Err)
 	r.Generation, r.LeaderID, r.MemberID, r.SkipAssignment = o.Generation, o.Leader, o.Member, o.SkipAssignment
-	// A static group leader that rejoins must not compute a new assignment, but SkipAssignment needs JoinGroup v9. For
-	// older versions, name its old member ID as the leader, so that it believes it is a follower.
+	// A static group leader that restarted must not compute a new assignment, but SkipAssignment needs JoinGroup v9. For
+	// older versions, name its old member ID as the leader, so that it acts as a follower.
 	if o.SkipAssignment && q.Version < 9 {
 		r.LeaderID, o.Members = o.Former, nil
 	}

@@ -75,9 +75,9 @@ func (c *conn) addOffset(all map[service.Partition]service.NotedOffset, p servic
 	case len(at.Note.Metadata) > maxOffsetMetadata:
 		return kerr.OffsetMetadataTooLarge.Code
 	case at.Note.LeaderEpoch == 0 && t.Epoch > 0 && member == "":
-		// This topic never had leader epoch 0, so a consumer that resumed with it would detect log truncation. Store -1
-		// (unknown) instead. Commits by group members are left alone, because their offsets may really come from a deleted
-		// topic of the same name.
+		// This topic never had leader epoch 0, so a consumer resuming from that epoch would wrongly detect log truncation.
+		// Store -1 (unknown) instead. A group member's epoch 0 is kept, because its offset may really come from a deleted
+		// topic of the same name, which the resuming consumer must detect.
 		at.Note.LeaderEpoch = -1
 	}
 	all[p] = at

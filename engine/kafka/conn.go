@@ -34,7 +34,7 @@ type conn struct {
 	scram          *scram.ServerConversation // state of a SCRAM exchange in progress
 	listener       string                    // name of the listener that accepted the connection; selects the advertised addresses
 	raw            syscall.RawConn           // for sendfile and non-blocking writes; nil unless the connection is plain TCP
-	local          bool                      // the client is on this machine
+	local          bool                      // the client connected over loopback
 	session        *fetchSession
 	lastShare      shareDelivery
 	borrowed       []service.Fetched // fetch results whose buffers must stay valid until the current response is written
@@ -47,14 +47,14 @@ type conn struct {
 }
 
 // maxInFlightBytes limits the total size of a connection's in-flight requests. A larger request is processed alone.
-// It fits an idempotent producer's five requests of 1 MB; a higher limit costs memory without adding throughput.
+// The limit fits an idempotent producer's five requests of 1 MB; a higher one costs memory without adding throughput.
 const maxInFlightBytes = 6 << 20
 
 // maxSmallRequest is the size limit for all request types except those listed in mayBeLarge.
 const maxSmallRequest = 4 << 20
 
-// decodeExpansion bounds how much a request grows when decoded. An empty name is two bytes on the wire, but a struct
-// and a string in memory.
+// decodeExpansion is the worst-case ratio of a request's decoded size to its size on the wire. For example, an empty
+// topic name is two bytes on the wire, but a struct and a string in memory.
 const decodeExpansion = 25
 
 // serve reads requests until the connection ends.
@@ -159,7 +159,7 @@ type header struct {
 	stream       *produceStream // incremental decoder for a large Produce request, whose body is not buffered
 }
 
-// parseHeader reads a request's header, of version 1, or 2 if the request is flexible.
+// parseHeader parses a request header: v2 for flexible request versions, and v1 otherwise.
 func parseHeader(b []byte) (header, error) {
 	if len(b) < 10 {
 		return header{}, protocolErrorf("kafka: request of %d bytes is too short for a header", len(b))
@@ -174,8 +174,7 @@ func parseHeader(b []byte) (header, error) {
 	if n > 0 {
 		h.client, b = string(b[:n]), b[n:]
 	}
-	// Skip the header's tagged fields, if any. Only for a supported API and version is it known whether the header has
-	// them.
+	// Skip the header's tagged fields. For an unsupported API or version, the broker cannot tell whether there are any.
 	if k, known := apis[kmsg.Key(h.key)]; known && h.version <= k.max {
 		req := kmsg.RequestForKey(h.key)
 		req.SetVersion(h.version)
@@ -254,8 +253,7 @@ func (c *conn) dispatch(h header, held int64) error {
 		x := c.newProduceRequest(c.chargeQuota(metadata.ProducerByteRate, float64(h.stream.remaining)), produced)
 		err := h.stream.appendBatches(x, h.version)
 		if s.held = h.stream.held; err != nil {
-			// The Produce request was counted as pending, but its completion callback will never run. Decrement the count here
-			// instead.
+			// A partly read request never runs its completion callback, so decrement the pending count here.
 			c.f.pendingProduces.Add(-1)
 			return end(err)
 		}

@@ -18,8 +18,8 @@ const maxFetchBytes = 50 << 20
 // readCommitted is the wire value of the read_committed isolation level.
 const readCommitted = 1
 
-// fetchRequest is the state of a Fetch request. Partitions with an error or a preferred read replica are answered
-// immediately. The rest are read from their logs in one call.
+// fetchRequest is the state of a Fetch request. Partitions with an error or a preferred read replica, and those of
+// __consumer_offsets, are answered immediately. The rest are read from their logs in one call.
 type fetchRequest struct {
 	c *conn
 	q *kmsg.FetchRequest
@@ -49,7 +49,7 @@ func (c *conn) handleFetch(q *kmsg.FetchRequest) *kmsg.FetchResponse {
 	switch {
 	case len(x.positions) > 0:
 		x.fillResponse(x.readLogs())
-	case !x.immediate && q.MaxWaitMillis > 0: // no partitions were requested; wait anyway, so that the client does not busy-loop
+	case !x.immediate && q.MaxWaitMillis > 0: // no log to long-poll; pause anyway, so that the client does not busy-loop
 		time.Sleep(min(time.Duration(q.MaxWaitMillis)*time.Millisecond, 100*time.Millisecond))
 	}
 	x.fillEmptyAborted()

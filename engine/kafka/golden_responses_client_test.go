@@ -42,8 +42,8 @@ func newScriptClient(t *testing.T, dial dialer, unique string) *scriptClient {
 
 func (s *scriptClient) expandName(text string) string { return strings.ReplaceAll(text, "~", s.unique) }
 
-// roundTrip sends a request on the named connection and returns the response, or nil if there is none. It closes the
-// optional channel once the request has been written.
+// roundTrip sends a request on the named connection and returns the response, or nil if there is none. If sent is
+// not nil, it is closed once the request has been written.
 func (s *scriptClient) roundTrip(conn string, q kmsg.Request, sent chan struct{}) kmsg.Response {
 	s.mu.Lock()
 	nc := s.conns[conn]

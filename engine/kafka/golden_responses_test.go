@@ -249,8 +249,8 @@ func runScript(t *testing.T, lines []*scriptLine, dial dialer, name string, mode
 var transientErrors = regexp.MustCompile(`COORDINATOR_LOAD_IN_PROGRESS|COORDINATOR_NOT_AVAILABLE|NOT_COORDINATOR|CONCURRENT_TRANSACTIONS|` +
 	`LEADER_NOT_AVAILABLE|NOT_LEADER_FOR_PARTITION`)
 
-// sendWithRetry sends a request and retries on transient errors, up to a timeout. If the until argument is set, it
-// instead retries as long as the response lacks that text.
+// sendWithRetry sends a request and retries on transient errors, up to a timeout. If until is not empty, it instead
+// retries as long as the response lacks that text. If how is "once", it never retries.
 func (s *scriptClient) sendWithRetry(conn, label string, q kmsg.Request, how, until string) string {
 	for started := time.Now(); ; time.Sleep(20 * time.Millisecond) {
 		text := s.recordResponse(label, s.roundTrip(conn, q, nil))

@@ -110,7 +110,8 @@ func (c *conn) awaitTopics(all bool) {
 	}
 }
 
-// autoCreate starts creating a missing topic, if allowed, and returns the error code to report for it.
+// autoCreate starts creating a missing topic, if allowed, and returns the error code to report for it. As in Kafka, the
+// topic is created in the background while the client retries.
 func (c *conn) autoCreate(name string, may bool) (*metadata.Topic, int16) {
 	if err := topic.CheckName("topic", name); err != nil {
 		return nil, kerr.InvalidTopicException.Code
@@ -124,8 +125,7 @@ func (c *conn) autoCreate(name string, may bool) (*metadata.Topic, int16) {
 	if code := c.authorizeCreate(name); code != 0 {
 		return nil, code
 	}
-	// Copy the client's identity for the audit log now, because the topic is created in the background, possibly after
-	// this request has returned.
+	// Copy the client's identity now, because the callback can run after this request has returned.
 	caller := audit.Caller(c.caller)
 	c.f.svc.AutoCreateTopic(name, c.f.cfg.Partitions, func(err error) {
 		if err == nil {

@@ -20,8 +20,8 @@ func (c *conn) handleInitProducerID(q *kmsg.InitProducerIDRequest) *kmsg.InitPro
 		c.initTransactionalProducer(q, r)
 		return r
 	}
-	// A non-transactional producer always gets a new producer ID. If it sent its current ID, the broker cannot verify
-	// that it owns that ID.
+	// A non-transactional producer always gets a new producer ID, because the broker cannot verify that the client owns
+	// the ID in the request.
 	id, err := c.f.svc.NewProducerID()
 	if err != nil {
 		r.ErrorCode = errorCode(err)

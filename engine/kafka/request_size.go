@@ -7,9 +7,9 @@ import (
 
 // This file estimates the memory needed to decode a request. JoinGroup and SyncGroup requests can be very large,
 // because applications embed their own state in subscriptions and assignments. Decoding does not copy that state, so
-// the estimate counts array entries instead of bytes.
+// above maxSmallRequest the estimate counts array entries instead of bytes.
 
-// mayBeLarge reports whether requests with this API key are exempt from the size limit for ordinary requests.
+// mayBeLarge reports whether requests with this API key may be larger than maxSmallRequest.
 func mayBeLarge(key int16) bool {
 	k := kmsg.Key(key)
 	return k == kmsg.Produce || k == kmsg.JoinGroup || k == kmsg.SyncGroup

@@ -64,7 +64,8 @@ func (s *shareSessions) open(c *conn, who shareMember) (*shareSession, int16) {
 	return x, 0
 }
 
-// advanceEpoch validates the request's epoch, increments it and returns the session. Epoch -1 removes the session.
+// advanceEpoch validates the request's epoch, increments the session's epoch and returns the session. Epoch -1 removes
+// the session.
 func (s *shareSessions) advanceEpoch(who shareMember, epoch int32) (*shareSession, int16) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

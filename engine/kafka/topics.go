@@ -26,8 +26,8 @@ func adminErrorCode(err error) int16 {
 	return n
 }
 
-// handleCreateTopics serves CreateTopics. A count of -1 selects the default (KIP-464). v5 returns the configs (KIP-525)
-// and v7 the topic ID (KIP-516).
+// handleCreateTopics serves CreateTopics. A partition count or replication factor of -1 selects the default (KIP-464).
+// v5 returns the configs (KIP-525) and v7 the topic ID (KIP-516).
 func (c *conn) handleCreateTopics(q *kmsg.CreateTopicsRequest) *kmsg.CreateTopicsResponse {
 	r := q.ResponseKind().(*kmsg.CreateTopicsResponse)
 	seen := countByName(q.Topics, func(t kmsg.CreateTopicsRequestTopic) string { return t.Topic })

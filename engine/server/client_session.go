@@ -102,8 +102,7 @@ func (b *Server) startSession(nc net.Conn, listener string) {
 	}
 	b.mu.Unlock()
 	if refuse != "" {
-		// Update the refused-connections metric, unless the connection limiter rejected this connection (slot is nil) and so
-		// has already counted it.
+		// Count a refusal due to shutdown. If there was no free slot, onConnLimit has already counted the refusal.
 		if s.slot != nil {
 			s.slot.Leave()
 			b.counters.update(func(c *Counters) { c.Refused++ })

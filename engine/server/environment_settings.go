@@ -63,7 +63,7 @@ type Settings struct {
 	Data           string                      // LOGBOOK_DATA: data directory
 	Role           metadata.Role               // LOGBOOK_ROLES: broker, controller, or both
 	Rack           string                      // LOGBOOK_RACK: rack ID
-	Controller     string                      // LOGBOOK_CONTROLLER: controller implementation, such as "quorum" (Raft); see Config.Controller
+	Controller     string                      // LOGBOOK_CONTROLLER: "quorum", "manual" or "first-alive"; see Config.Controller
 	Peers          map[replica.BrokerID]string // LOGBOOK_PEERS: 1=host:port,2=host:port; this broker may be among them
 	BrokerPort     int                         // LOGBOOK_BROKER_PORT: port for Logbook's own protocol; 0 picks a free port
 	Advertise      string                      // LOGBOOK_ADVERTISE: advertised host:port; defaults to the listen address

@@ -9,8 +9,7 @@ import (
 	"logbook/engine/wire"
 )
 
-// requiresAuth reports whether the configuration explicitly requires clients of the listener to authenticate. It does
-// not consider whether a shared access token is set.
+// requiresAuth reports whether clients of the listener must authenticate even if Config.Token is empty.
 func (b *Server) requiresAuth(listener string) bool {
 	return b.cfg.Authenticate || listener != "" && b.cfg.ExternalAuthenticate
 }

@@ -51,7 +51,7 @@ func (b *Server) Health(s Settings) http.Handler {
 	return s.healthHandler(b.publicProblems, http.StatusOK)
 }
 
-// Ready answers GET /api/ready with 200 if the broker has no problems, and else with 503.
+// Ready answers GET /api/ready with 200 if the broker has no problems, and with 503 otherwise.
 func (b *Server) Ready(s Settings) http.Handler {
 	return s.healthHandler(b.publicProblems, http.StatusServiceUnavailable)
 }

@@ -21,7 +21,8 @@ type rejection struct {
 }
 
 // These durations are counted in heartbeat intervals. A warning is logged once connections with another broker have
-// been rejected for rejectionLogAfter. The timing starts over after rejectionResetAfter without a rejection.
+// been rejected for rejectionLogAfter. The timer restarts if the reason changes, or after rejectionResetAfter without a
+// rejection.
 const (
 	rejectionLogAfter   = 6
 	rejectionResetAfter = 20

@@ -23,7 +23,7 @@ type link struct {
 	mu      sync.Mutex
 	address string
 	up      bool
-	nonce   string // random token for the connection attempt in progress, if any; the peer dials back and checks it to authenticate this broker
+	nonce   string // identifies the connection attempt in progress, if any, when the peer dials back to verify it
 	queue   []service.PeerMessage
 	size    int // estimated bytes in queue
 	changed chan struct{}

@@ -52,8 +52,8 @@ func handleProduce(s *session, q wire.Produce, reply func(any, error)) {
 	})
 }
 
-// memoryPerFetchedByte is the number of bytes of memory to reserve per fetched byte. A fetch holds its records in several forms
-// at once: as stored, decoded, and base64-encoded.
+// memoryPerFetchedByte is how much memory to reserve per fetched byte. A fetch holds its records in several forms at
+// once: as stored, decoded, and base64-encoded.
 const memoryPerFetchedByte = 4
 
 func handleFetch(s *session, q wire.Fetch, reply func(any, error)) {

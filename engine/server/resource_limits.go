@@ -40,8 +40,8 @@ func (o *warningLimiter) allow() bool {
 }
 
 // mayKeepSlot enforces the connection limit: it reports whether a connection may stay open after its first request.
-// Only two kinds of connection may exceed the limit: other brokers, which must then authenticate, and a single admin
-// client on localhost.
+// Only two kinds of connection may exceed the limit: other brokers, which must then authenticate, and a single loopback
+// client, which is assumed to be an admin tool.
 func (s *session) mayKeepSlot(e wire.Envelope) bool {
 	if !s.slot.Spare() {
 		return true

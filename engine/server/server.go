@@ -27,7 +27,7 @@ type Server struct {
 	audit              audit.Log
 	memory             *admission.Memory // memory budget for the requests and responses of all clients
 	slots              *admission.Places
-	dialBacks          chan struct{} // semaphore that limits the connections opened back to connecting peers to verify their identity
+	dialBacks          chan struct{} // semaphore that limits concurrent dial-backs, which verify a peer's identity
 	clock              *service.Clock
 	inboundRejections  rejectionLog // incoming peer connections that this broker rejected
 	outboundRejections rejectionLog // outgoing peer connections that were rejected
@@ -67,8 +67,8 @@ func Open(cfg Config) (*Server, error) {
 		b.links[id] = newLink(b, id, address)
 	}
 	b.slots.Crowded(b.onConnLimit)
-	// Reserve part of the connection limit: one connection for an admin client, and two per peer. A peer uses one to send
-	// messages and one to authenticate this broker.
+	// Allow extra connections beyond the limit: one for an admin client, and two per peer. A peer uses one to send
+	// messages and one to dial back and verify this broker's identity.
 	b.slots.Reserve(2*len(cfg.Peers) + 1)
 	sc := cfg.serviceConfig()
 	sc.Send, sc.Wake, sc.Meet, sc.Wrote, sc.Read = b.send, b.clock.Wake, b.addPeer, b.counters.countProduce, b.counters.countFetch
@@ -256,9 +256,9 @@ func (b *Server) accept(ln net.Listener, name string) error {
 // shutdownGrace is how long accepted requests may take to finish.
 const shutdownGrace = 10 * time.Second
 
-// shutdown hands leadership over, answers the requests that were accepted, and closes the broker. New requests
-// are redirected to the new leaders. Connections to other brokers stay open until the last client has its
-// answer, since a write is acknowledged only when the followers have it.
+// shutdown transfers leadership to other brokers, completes the in-flight requests, and closes the broker. New requests
+// are redirected to the new leaders. Connections to other brokers are closed last, because an in-flight write may still
+// be waiting for followers to replicate it.
 func (b *Server) shutdown() error {
 	if b.ctx.Err() != nil {
 		return b.Close() // the broker has already stopped, so skip the leadership transfer

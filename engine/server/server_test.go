@@ -281,9 +281,9 @@ func (w *network) isolateLeader() wire.BrokerID {
 	return s.Leader
 }
 
-// If leaders are elected without consensus, a network partition yields two leaders, and writes to the old one are
-// lost. The old leader still acknowledges those writes with acks=leader, but rejects them with acks=quorum and
-// min.insync.replicas=2.
+// The "first-alive" controller elects leaders without consensus, so a network partition yields two leaders, and writes
+// to the old one are lost. The old leader still acknowledges those writes with acks=leader, but rejects them with
+// acks=quorum and min.insync.replicas=2.
 func TestSplitBrain(t *testing.T) {
 	for _, acks := range []string{"leader", "quorum"} {
 		t.Run(acks, func(t *testing.T) {

@@ -64,7 +64,7 @@ func summarize(name string, g wire.DescribeGroupReply) groupSummary {
 func (a *api) groupSummaries(ctx context.Context, limit int, who service.Caller) []groupSummary {
 	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
 	defer cancel()
-	names, _ := groupNames(ctx, a.b) // ignore the error: if the lookup times out, the page shows an empty list
+	names, _ := groupNames(ctx, a.b) // ignore the error: if the lookup times out, the list is empty
 	names = slices.DeleteFunc(names, func(name string) bool {
 		return !a.b.Service().May(who, metadata.Describe, metadata.GroupResource, name)
 	})
@@ -112,8 +112,8 @@ func (a *api) group(ctx context.Context, c *client.Client, q *groupQuery) (group
 		return groupDetail{}, err
 	}
 	g, err := c.Group(ctx, q.Name)
-	// If ACLs are enabled, repeat the lookup as the HTTP caller, so that host-based ACLs filter the result by the
-	// caller's IP address. The request above did not come from that address.
+	// If ACLs are enabled, repeat the lookup and filter the result on this broker. ACLs can depend on the HTTP caller's
+	// IP address, which the other brokers do not see.
 	if err == nil && a.b.Service().Guarded() {
 		g, err = describeGroup(ctx, a.b, q.Name)
 	}

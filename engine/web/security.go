@@ -60,9 +60,9 @@ func withSecurityHeaders(next http.Handler, s server.Settings) http.Handler {
 // apiPath is the path prefix of the API.
 const apiPath = "/api/v1/"
 
-// withCSRFProtection rejects cross-site API requests, so that a malicious page cannot use a visitor's browser to reach
-// the broker. Non-browser clients are unaffected, because they send no Origin header. If readOnly is set, it also
-// rejects API writes.
+// withCSRFProtection rejects cross-site API requests, so that a malicious page cannot use a visitor's cached
+// credentials or network access. Non-browser clients pass this check, because they send no Origin or Sec-Fetch-Site
+// header. It also rejects API writes whose body is not JSON and, if readOnly is set, all API writes.
 func withCSRFProtection(next http.Handler, readOnly bool) http.Handler {
 	protection := http.NewCrossOriginProtection()
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -21,11 +21,10 @@ var ErrConnClosed = errors.New("wire: connection closed")
 type Dialer struct {
 	Hello Hello
 	TLS   *tls.Config // nil: no TLS
-	// Silent makes the client connect without sending the initial handshake request. The connection can then carry only
-	// requests that need no authentication.
+	// Silent skips the "hello" handshake. The connection can then carry only requests that need no authentication.
 	Silent bool
 	// MaxFrame is the maximum response size in bytes. Zero means 8 * DefaultMaxFrame, which is enough for the largest
-	// allowed record batch.
+	// allowed record batch, whether it is sent as binary or as JSON.
 	MaxFrame int
 	// Dial, if set, replaces net.Dialer.DialContext.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
@@ -237,22 +236,22 @@ func (c *Conn) Close() error {
 	return nil
 }
 
-// Call sends a request and waits for its reply, which it decodes into reply unless that
-// is nil. An error reply is an *Error.
+// Call sends a request, waits for the response and decodes it into reply, unless reply is nil. An error response is
+// returned as an *Error.
 func (c *Conn) Call(ctx context.Context, kind string, request, reply any) error {
 	return c.call(ctx, kind, request, reply)
 }
 
 // call sends a request and waits for the response.
 //
-// Any bytes in the last parameter are appended to the request's JSON. The handshake appends a newline in case the
-// address belongs to an HTTP server, which would otherwise wait for the end of the line instead of responding.
-func (c *Conn) call(ctx context.Context, kind string, request, reply any, after ...byte) error {
+// The optional trailer is appended to the request's JSON. The handshake appends a newline in case the address belongs
+// to an HTTP server, which would otherwise wait for the end of the line instead of responding.
+func (c *Conn) call(ctx context.Context, kind string, request, reply any, trailer ...byte) error {
 	answer, id, err := c.registerCall()
 	if err != nil {
 		return err
 	}
-	if err := c.write(ctx, id, kind, request, after); err != nil {
+	if err := c.write(ctx, id, kind, request, trailer); err != nil {
 		return err
 	}
 	select {
@@ -291,13 +290,13 @@ func (c *Conn) abandonCall(id uint64) {
 	delete(c.pending, id)
 }
 
-func (c *Conn) write(ctx context.Context, id uint64, kind string, payload any, after []byte) error {
+func (c *Conn) write(ctx context.Context, id uint64, kind string, payload any, trailer []byte) error {
 	frame, err := Pieces(id, kind, payload)
 	if err != nil {
 		return err
 	}
-	if len(after) > 0 {
-		frame[0] = append(frame[0], after...)
+	if len(trailer) > 0 {
+		frame[0] = append(frame[0], trailer...)
 		binary.BigEndian.PutUint32(frame[0], uint32(len(frame[0])-4))
 	}
 	deadline, ok := ctx.Deadline()

@@ -16,7 +16,7 @@
 //   - Unknown fields are ignored and missing fields are zero. The version in "v" changes only for incompatible changes,
 //     and is currently 1.
 //   - The set of requests is frozen, but optional fields may be added. New features use the Kafka protocol.
-//   - The first request may be "hello". It must be if the broker requires authentication.
+//   - If the broker requires authentication, the first request must be "hello". Otherwise "hello" is optional.
 //
 // The length prefix is checked against a limit, and buffers grow only as data arrives.
 package wire

@@ -90,7 +90,7 @@ type Vouch struct {
 	Nonce  string   `json:"nonce" doc:"nonce from the hello request"`
 }
 
-// VouchReply answers one broker's question to another: "did you open this connection to me?"
+// VouchReply says whether the responding broker opened the connection that a Vouch request asks about.
 type VouchReply struct {
 	Broker BrokerID `json:"broker" doc:"the responding broker"`
 	Mine   bool     `json:"mine" doc:"true if the responding broker opened the connection with that nonce"`

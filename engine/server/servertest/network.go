@@ -144,7 +144,8 @@ func (w *Network) Close() error {
 	return errors.Join(problems...)
 }
 
-// Cut creates a network partition between the given brokers and the rest. They can still reach each other, and clients can reach all brokers.
+// Cut creates a network partition between the given brokers and the rest. The given brokers can still reach each other,
+// and clients can reach all brokers.
 func (w *Network) Cut(ids ...wire.BrokerID) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
