@@ -56,7 +56,7 @@ func run(sphinx, playground, out string) error {
 		if err != nil {
 			return err
 		}
-		// The lessons' frames load it from their own directory.
+		// The lesson pages load the playground into an iframe, by a relative URL.
 		if err := os.WriteFile(filepath.Join(out, "html", "playground.html"), page, 0o644); err != nil {
 			return err
 		}

@@ -37,7 +37,7 @@ func Election(choose func([]Candidate) int) error {
 		for _, ids := range [][]int{{1, 2, 3}, {5, 2}, {4, 6, 1, 3}} {
 			for _, replicas := range tuplesOf(states, len(ids)) {
 				if !slices.ContainsFunc(replicas, func(r candidateState) bool { return r.inSync && !r.alive }) {
-					continue // none of them can be the dead leader
+					continue // an election needs a dead ISR member: the old leader
 				}
 				if err := checkElection(choose, ids, replicas, committed); err != nil {
 					return err

@@ -31,7 +31,8 @@ var Steps = []Step{
 	{"15", "broker", "a broker for Kafka's clients, on your log"},
 }
 
-// bonusStep has no lesson of its own. Its page only redirects old links, so readers get no copy of it.
+// bonusStep is the step without a lesson. The notebook with its number only redirects old links, so Start does not
+// copy it.
 const bonusStep = "13"
 
 // StepOf finds a lesson's step.

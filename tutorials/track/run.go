@@ -50,12 +50,12 @@ func Judge(ctx context.Context, root string, steps ...Step) ([]Result, error) {
 		var err error
 		results[i], err = runStep(ctx, root, s)
 		if _, lacks := errors.AsType[missingTestError](err); lacks && len(steps) > 1 {
-			continue // an overview reports the step as not started
+			continue // when grading several steps, report this one as not started
 		}
 		if err != nil {
 			return nil, err
 		}
-		if len(steps) == 1 { // an overview takes no snapshots: the reader may be in the middle of another step
+		if len(steps) == 1 { // no snapshots when grading several steps: the reader may be midway through one
 			if err := saveSnapshot(root, results[i]); err != nil {
 				return nil, err
 			}
@@ -106,7 +106,7 @@ func runStep(ctx context.Context, root string, s Step) (Result, error) {
 	case held == len(r.Checks):
 		r.State = Passed
 	case held > 0:
-		r.State = Failing // the rest is not written yet
+		r.State = Failing // the other checks were skipped as not implemented
 	}
 	return r, nil
 }

@@ -73,7 +73,7 @@ func beforeStep(root string, step Step, f starterFile) (from string, before []st
 		}
 	}
 	if from == "" && f.same(filepath.Join(root, mine, f.to)) {
-		from = f.from // nothing was written yet
+		from = f.from // the reader has not edited the starter
 	}
 	return from, before
 }

@@ -161,7 +161,7 @@ func (o *options) runNBClient(l *lesson) (*notebook, error) {
 		"JUPYTER_CONFIG_DIR="+filepath.Join(build, "jupyter", "config"),
 		"JUPYTER_RUNTIME_DIR="+filepath.Join(build, "jupyter", "runtime"),
 		"IPYTHONDIR="+filepath.Join(build, "jupyter", "ipython"),
-		"PYTHONDONTWRITEBYTECODE=", // pip has not compiled Jupyter's modules
+		"PYTHONDONTWRITEBYTECODE=", // allow bytecode caching, since pip did not precompile Jupyter's modules
 		"LOGBOOK_LAB="+scratch)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return nil, fmt.Errorf("%s: executing failed: %v\n%s\n(run: make tools, which builds the kernel and installs nbclient)", o.notebookFile(l.name), err, out)

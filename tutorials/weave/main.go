@@ -209,7 +209,7 @@ func (o *options) compare(l *lesson, file string, want []byte) error {
 // compareCells reports the source line of the first cell that differs in the tracked notebook.
 func (o *options) compareCells(l *lesson, old, want *notebook) error {
 	if old == nil {
-		return nil // compare reports the missing file
+		return nil // o.compare reports the missing file
 	}
 	code := l.cells()
 	i := 0

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// lesson is a parsed source.
+// lesson is a lesson's parsed Markdown source.
 type lesson struct {
 	name   string // NN-name
 	file   string // path of its README.md, from the project root
@@ -228,7 +228,7 @@ func (c codeCell) split() (decls, body string, bodyLine int, err error) {
 		case strings.HasPrefix(line, "%test"):
 			d = append(d, "")
 		case strings.HasPrefix(line, "%"), strings.HasPrefix(line, "!"):
-			return "", "", 0, fmt.Errorf("line %d: %q has no counterpart in a Go test", c.line+i, line)
+			return "", "", 0, fmt.Errorf("line %d: %q is a kernel or shell command, which cannot be converted to a Go test", c.line+i, line)
 		case inBody:
 			b = append(b, line)
 		default:

@@ -122,14 +122,14 @@ func (s *brokerHarness) start() (err error) {
 			return errors.New("no response to ApiVersions v0 within 5 seconds: is the connection accepted, and the response written to it?")
 		}
 	}
-	return fmt.Errorf("ApiVersions in version 0: %w", asked)
+	return fmt.Errorf("no valid response to ApiVersions v0: %w", asked)
 }
 
 func (s *brokerHarness) stop() {
 	s.ln.Close()
 	select {
 	case err := <-s.ended:
-		s.ended <- err // the next call gets it too
+		s.ended <- err // put it back, so that a second stop does not wait
 	case <-time.After(time.Second):
 	}
 }
@@ -193,7 +193,7 @@ func numberedRecord(i int) *kgo.Record {
 	return &kgo.Record{Key: fmt.Append(nil, "key ", i), Value: fmt.Append(nil, "value ", i)}
 }
 
-// write writes records from..to-1, one after another.
+// write produces the records in the range [from, to), one at a time.
 func (s *brokerHarness) write(from, to int) error {
 	k, err := s.newClient()
 	if err != nil {
@@ -208,7 +208,7 @@ func (s *brokerHarness) write(from, to int) error {
 			return fmt.Errorf("writing record %d: %w", i, err)
 		}
 		if r.Offset != int64(i) {
-			return fmt.Errorf("record %d gets offset %d", i, r.Offset)
+			return fmt.Errorf("record %d gets offset %d, want %d", i, r.Offset, i)
 		}
 	}
 	return nil
@@ -436,7 +436,7 @@ func (s *brokerHarness) checkMalformedRequests() error {
 		_, _ = c.Write(bytes)
 		_ = c.(*net.TCPConn).CloseWrite()
 		_ = c.SetReadDeadline(time.Now().Add(2 * time.Second))
-		_, _ = io.Copy(io.Discard, c) // until it hangs up
+		_, _ = io.Copy(io.Discard, c) // wait for the broker to close the connection
 		c.Close()
 	}
 	return s.write(0, 3)

@@ -94,7 +94,7 @@ func (open OpenReplica) checkTruncation(shared int) error {
 	request, _ := r.Fetch()
 	r.Apply(Answer{To: request, Diverged: true, DivergedEpoch: min(shared, 1), DivergedEnd: shared})
 	if len(r.Log()) != shared {
-		return fmt.Errorf("it has %d records after Apply; finish step 11 first", len(r.Log()))
+		return fmt.Errorf("it has %d records after Apply, want %d; finish step 11 first", len(r.Log()), shared)
 	}
 
 	var crashErr error

@@ -175,7 +175,7 @@ func checkInvalidLengths(whole []byte, decode func(data []byte) (Frame, int, err
 	}{{4, "frame"}, {24, "key"}, {29, "value"}} {
 		at := length.at
 		if at+4 > len(whole) {
-			return errors.New("the frame is shorter than the layout")
+			return errors.New("your Encode returns too few bytes to hold all fields of a frame")
 		}
 		for _, invalid := range [][]byte{{0x7f, 255, 255, 255}, {0x80, 0, 0, 0}, {255, 255, 255, 254}, {0, 0, 1, 0}, {0, 0, 0, 0}} {
 			bad := bytes.Clone(whole)

@@ -86,7 +86,7 @@ type groupModel struct {
 	epoch      int // counts membership changes
 	seen       map[string]time.Time
 	joined     map[string]joinResult
-	generation map[int]int // by epoch
+	generation map[int]int // the generation that Join returned in each epoch
 	highest    int         // highest generation seen so far
 	committed  map[int]int64
 	next       int64 // the offset that is committed next
@@ -134,7 +134,7 @@ func (m *groupModel) checkOffsets(c Coordinator) error {
 	for p := range allPartitions {
 		want, there := m.committed[p]
 		if got, ok := c.Committed(p); ok != there || got != want {
-			return fmt.Errorf("the committed offset of partition %d is %d (%t), want %d (%t)", p, got, ok, want, there)
+			return fmt.Errorf("the committed offset of partition %d is %d (ok=%t), want %d (ok=%t)", p, got, ok, want, there)
 		}
 	}
 	return nil
@@ -218,7 +218,7 @@ func (m *groupModel) checkAssignment(name string) error {
 		least, most = min(least, len(theirs.partitions)), max(most, len(theirs.partitions))
 		for _, p := range theirs.partitions {
 			if p < 0 || p >= allPartitions {
-				return fmt.Errorf("%s gets partition %d of %d", other, p, allPartitions)
+				return fmt.Errorf("%s gets partition %d, but the topic has %d partitions", other, p, allPartitions)
 			}
 			if owner[p] != "" {
 				return fmt.Errorf("in generation %d, partition %d belongs to %s and to %s", mine.generation, p, owner[p], other)
@@ -228,7 +228,8 @@ func (m *groupModel) checkAssignment(name string) error {
 	}
 	switch {
 	case complete && len(owner) < allPartitions:
-		return fmt.Errorf("all %d members have joined generation %d, and %d of %d partitions have an owner", len(m.seen), mine.generation, len(owner), allPartitions)
+		return fmt.Errorf("all %d members have joined generation %d, but only %d of %d partitions have an owner",
+			len(m.seen), mine.generation, len(owner), allPartitions)
 	case complete && most-least > 1:
 		return errors.New("the assignment is unbalanced: one member has at least two partitions more than another")
 	}

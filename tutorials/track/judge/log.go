@@ -171,7 +171,7 @@ func (open OpenLog) appendThree() (Log, error) {
 			return nil, fmt.Errorf("appending record %d: %w", i, err)
 		}
 		if at.BaseOffset != i {
-			return nil, fmt.Errorf("the offset of record %d is %d (BaseOffset of what Append returns)", i, at.BaseOffset)
+			return nil, fmt.Errorf("appending record %d returns BaseOffset %d, want %d", i, at.BaseOffset, i)
 		}
 	}
 	return l, nil
@@ -342,11 +342,11 @@ func (open OpenLog) checkRetention() error {
 			return fmt.Errorf("after Retain(%d): %w", keep, err)
 		}
 		if gone > 0 && l.StartOffset() == 0 {
-			return fmt.Errorf("Retain(%d) removes %d segments, and the log still starts at offset 0", keep, gone)
+			return fmt.Errorf("Retain(%d) removes %d segments, but the log still starts at offset 0", keep, gone)
 		}
 		if s := l.StartOffset(); s > 0 {
 			if r, err := l.Read(s - 1); err == nil {
-				return fmt.Errorf("the log starts at offset %d, and offset %d reads %q", s, s-1, r.Value)
+				return fmt.Errorf("the log starts at offset %d, but Read(%d) returns %q instead of an error", s, s-1, r.Value)
 			}
 		}
 	}
@@ -377,7 +377,7 @@ func (open OpenLog) checkRestartAfterRetention() error {
 		return err
 	}
 	if at.BaseOffset != 100 {
-		return fmt.Errorf("the record after offset 99 gets offset %d", at.BaseOffset)
+		return fmt.Errorf("the record after offset 99 gets offset %d, want 100", at.BaseOffset)
 	}
 	return checkContents(l, 101)
 }

@@ -23,7 +23,7 @@ func Offsets(t *testing.T, open offsettest.Opener) {
 	for _, c := range offsettest.Checks {
 		check(t, titles[c.Name], func() error {
 			s, err := open(vfs.NewMem(), "offsets")
-			if err == nil { // an unimplemented store panics with YourTurn here
+			if err == nil { // call the methods directly first, so that a YourTurn panic skips the check
 				_, _, err = s.Committed(consumer.OffsetKey{Consumer: "c", Topic: "t"})
 			}
 			if err != nil {

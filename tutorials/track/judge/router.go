@@ -67,7 +67,7 @@ func Router(t *testing.T, open func() Partitioner) {
 			used[p] = true
 		}
 		if len(used) != 3 {
-			return fmt.Errorf("6 records without a key use %d of 3 partitions", len(used))
+			return fmt.Errorf("6 records without a key use only %d of 3 partitions", len(used))
 		}
 		return nil
 	})

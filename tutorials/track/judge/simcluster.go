@@ -259,16 +259,16 @@ func (t *simCluster) check() error {
 	return nil
 }
 
-// needsRound reports whether the followers should fetch again. Beyond the first few rounds it allows one per record,
-// since a leader may return one record at a time.
+// needsRound reports whether the followers should fetch again. The minimum number of rounds is few. Until the log is
+// committed, they get up to one more round per record, since a leader may return one record at a time.
 func (t *simCluster) needsRound(rounds, few int) bool {
 	leader := t.alive[t.leader]
 	end := len(leader.Log())
 	return rounds < few || rounds < few+end && leader.HighWatermark() < end
 }
 
-// checkProgress lets only the ISR fetch, provided that all its members know the leader. That must commit the whole
-// log.
+// checkProgress verifies that fetches by the ISR alone commit the leader's whole log. It does nothing unless every
+// member of the ISR knows the current leader and epoch.
 func (t *simCluster) checkProgress() error {
 	if !t.leads(t.leader) {
 		return nil
@@ -336,7 +336,7 @@ func (t *simCluster) checkConvergence() error {
 		}
 	}
 	if hw := leader.HighWatermark(); hw != len(leader.Log()) {
-		return fmt.Errorf("all replicas hold the same %d records, and the leader's high watermark stays at %d", len(leader.Log()), hw)
+		return fmt.Errorf("all replicas hold the same %d records, but the leader's high watermark stays at %d", len(leader.Log()), hw)
 	}
 	for r, x := range t.alive {
 		t.step(replicaStep{what: "copy", r: r})

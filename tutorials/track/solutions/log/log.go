@@ -214,8 +214,8 @@ func (l *Log) StartOffset() int64 { return l.segments[0].base }
 // EndOffset is the offset that the next record gets.
 func (l *Log) EndOffset() int64 { return l.segments[len(l.segments)-1].end() }
 
-// Retain deletes the oldest segments while at least keep bytes remain. It fsyncs the directory after each one, so that
-// a crash cannot leave a gap.
+// Retain deletes the oldest segments as long as at least keep bytes would remain. It fsyncs the directory after each
+// one, so that a crash cannot leave a gap.
 func (l *Log) Retain(keep int64) error {
 	left := int64(0)
 	for _, s := range l.segments {

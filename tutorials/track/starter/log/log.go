@@ -54,7 +54,8 @@ func (l *Log) StartOffset() int64 { panic(judge.YourTurn("write StartOffset in l
 // EndOffset is the offset that the next record gets.
 func (l *Log) EndOffset() int64 { panic(judge.YourTurn("write EndOffset in log.go")) }
 
-// Retain deletes the oldest segments while at least keep bytes remain, but never the active segment (lesson 04).
+// Retain deletes the oldest segments as long as at least keep bytes would remain, but never the active segment
+// (lesson 04).
 func (l *Log) Retain(keep int64) error {
 	panic(judge.YourTurn("write Retain in log.go"))
 }
