@@ -9,7 +9,7 @@ import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 
 /**
- * Apache Kafka's own clients, for chaos:
+ * A producer and a consumer that use Apache Kafka's Java client, for the chaos tests:
  *   java -cp 'LIB/*' Client.java produce BROKERS TOPIC              write lines of standard input to partition 0
  *   java -cp 'LIB/*' Client.java consume BROKERS TOPIC classic|consumer   print values until killed
  */

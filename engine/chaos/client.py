@@ -1,4 +1,4 @@
-"""Logbook's Python clients, for chaos:
+"""A producer and a consumer that use Logbook's Python client, for the chaos tests:
 
     client.py produce BROKERS TOPIC   write lines of standard input to partition 0
     client.py consume BROKERS TOPIC   print values as a group member until killed

@@ -1,4 +1,4 @@
-"""Installs what the notebooks need into .build: Jupyter, the Go kernel and its tools. Nothing else is written but Go's caches.
+"""Installs what the notebooks need into .build: Jupyter, the Go kernel and its tools. Outside .build it writes only Go's caches.
 
     install.py [--headless]
 
@@ -118,7 +118,7 @@ class Part(threading.Thread):
             for line in p.stderr:
                 last.append(line)
                 if line.startswith("go: downloading "):
-                    self.state = "downloads " + line.split()[2].rpartition("/")[2]
+                    self.state = "downloading " + line.split()[2].rpartition("/")[2]
                 each(line)
             reader.join()
         if p.returncode != 0:
@@ -171,7 +171,7 @@ def install_jupyter(part: Part) -> None:
         if subprocess.run([sys.executable, "-c", "import jupyterlab, nbclient"], capture_output=True).returncode != 0:
             packages = " ".join((ROOT / "notebooks" / "requirements.in").read_text().split())
             raise Failed(
-                f"{e}\nJupyter could not be installed, and none is on this machine. It takes either\n"
+                f"{e}\nJupyter could not be installed, and this Python does not already have it. You need either\n"
                 "  - access to PyPI, and the venv module of Python (Debian: apt-get install python3-venv), or\n"
                 f"  - an installed Jupyter: pip install {packages}\nThen run the command again."
             ) from e
@@ -196,7 +196,7 @@ def compile_lessons(part: Part, pattern: str) -> None:
     """Fill Go's module and build caches with what the lessons import, so that their cells start quickly and run offline."""
     imports = part.command("go", "list", "-f", '{{join .TestImports " "}}', pattern)
     part.go("build", sorted(set(imports.split())))
-    part.state = "compiles the tests"
+    part.state = "compiling the tests"
     part.command("go", "test", "-run", "^$", pattern)
 
 
@@ -271,7 +271,7 @@ def install(groups: Sequence[Sequence[Part]], expected: str) -> None:
         try:
             fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError:
-            print("waiting for another process that installs into .build", flush=True)
+            print("waiting for another process to finish installing into .build", flush=True)
             fcntl.flock(lock, fcntl.LOCK_EX)
         missing = [[part for part in group if not part.done()] for group in groups]
         if not any(missing):
@@ -284,7 +284,7 @@ def install(groups: Sequence[Sequence[Part]], expected: str) -> None:
 
 def install_first() -> None:
     """Install what JupyterLab and the first cells need."""
-    install([first_parts()], "This takes about a minute and a half on two processors, and 150 MB from the internet.")
+    install([first_parts()], "This takes about a minute and a half on two cores and downloads 150 MB.")
 
 
 def main() -> None:
@@ -292,7 +292,7 @@ def main() -> None:
     if sys.argv[1:] == ["--headless"]:
         install_first()
         return
-    install([first_parts(), *([part] for part in later_parts())], "This takes about five minutes on two processors, and 300 MB from the internet.")
+    install([first_parts(), *([part] for part in later_parts())], "This takes about five minutes on two cores and downloads 300 MB.")
 
 
 if __name__ == "__main__":

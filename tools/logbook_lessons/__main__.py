@@ -13,10 +13,10 @@ HELP = """\
 usage: logbook-lessons [--copy] [FOLDER] [flags of JupyterLab]
 
 Copies the lessons of Logbook to FOLDER (logbook-lessons, if none is named) and opens them in JupyterLab. What the lessons
-need is installed into FOLDER/.build the first time: it takes about two minutes and 150 MB from the internet. Go is
+need is installed into FOLDER/.build the first time: it takes about two minutes and downloads 150 MB. Go is
 installed there too if this machine has none.
 
-In a folder that has lessons already, it replaces the files that you did not change with those of this version.
+If FOLDER already has the lessons, they are updated to this version. Files that you edited are kept.
 
   logbook-lessons
   logbook-lessons ~/kafka --no-browser --port 9999

@@ -112,7 +112,7 @@ function drawFrame(frame) {
   byId("consumed").replaceChildren(...(frame.consumed ?? []).map((v) => (isLost(frame, v) ? tag("lost", `read ${v}, now lost`) : tag("", `read ${v}`))));
 }
 
-/** Draws an arc from each follower to its leader, and moves the messages along. @param {Frame} frame @param {Message[]} messages @param {number} now */
+/** Draws an arc from each follower to its leader, and the messages in flight. @param {Frame} frame @param {Message[]} messages @param {number} now */
 function drawNetwork(frame, messages, now) {
   const width = byId("lane").offsetWidth;
   const centers = [...byId("brokers").querySelectorAll("section")].map((row) => row.offsetTop + row.offsetHeight / 2);

@@ -64,10 +64,10 @@ public class Old {
             consumer.subscribe(Collections.singleton(topic));
             for (long end = System.currentTimeMillis() + 20000; got.size() < RECORDS && System.currentTimeMillis() < end; )
                 for (ConsumerRecord<String, String> r : consumer.poll(Duration.ofMillis(200)))
-                    if (!r.value().startsWith("true ") || !got.add(r.value())) throw new Exception("read " + r.value());
+                    if (!r.value().startsWith("true ") || !got.add(r.value())) throw new Exception("read an aborted or duplicate record: " + r.value());
             consumer.commitSync();
         }
-        if (got.size() != RECORDS) throw new Exception(got.size() + " records of " + RECORDS);
+        if (got.size() != RECORDS) throw new Exception("read only " + got.size() + " of " + RECORDS + " records");
         c.remove("group.id");
         chosen(c, new TopicPartition(topic, 0));
     }
@@ -79,7 +79,7 @@ public class Old {
             int read = 0;
             for (long end = System.currentTimeMillis() + 20000; read == 0 && System.currentTimeMillis() < end; )
                 read = consumer.poll(Duration.ofMillis(200)).count();
-            if (read == 0) throw new Exception("nothing is read without a group");
+            if (read == 0) throw new Exception("a consumer without a group.id read no records in 20 s");
             if (AppInfoParser.getVersion().startsWith("2.1")) consumer.commitSync();
         }
     }

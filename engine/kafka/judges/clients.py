@@ -1,4 +1,4 @@
-"""Python's two Kafka clients, and kcat, against a broker at localhost:9092.
+"""Tests confluent-kafka, kafka-python and kcat against a broker at localhost:9092.
 
 Results are printed in the format of go test. Arguments select the tests; the default is all.
 "run clients" creates the environment and starts the broker.

@@ -104,13 +104,14 @@ export async function request(path, {method = "GET", query = {}, body, signal} =
     const p = JSON.parse(text);
     message = p.detail || p.title;
   } catch {
-    /* not a problem document; keep the plain text */
+    /* not a JSON error (problem+json); keep the plain text */
   }
   throw Object.assign(new Error(message), {status: res.status});
 }
 
-// toast shows a status message for a few seconds.
 let toastTimer;
+
+// toast shows a status message for a few seconds.
 export function toast(text) {
   const news = document.getElementById("news");
   news.textContent = text;
@@ -135,7 +136,8 @@ export const select = (options, value, props) =>
     options.map(([v, text]) => el("option", {value: v, textContent: text, selected: String(v) === String(value)})),
   );
 
-// dialog opens a modal form and calls act on submit. It stays open if act returns false or throws, and shows the error.
+// dialog opens a modal form and calls act on submit. It stays open if act returns false or throws; a thrown error is
+// shown in the form.
 export function dialog(title, content, {ok, danger, act, wide} = {}) {
   const message = el("div", {});
   const submit = el("button", {textContent: ok, className: danger ? "danger" : "primary"});

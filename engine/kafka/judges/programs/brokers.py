@@ -1,7 +1,7 @@
 """Three Logbook broker processes that are killed in rotation while an application uses them.
 
 Each test in this directory runs an application and checks its output. Environment variables:
-LOGBOOK is the broker's program, and WORK a folder for data and logs.
+LOGBOOK is the path of the logbook binary, and WORK a directory for data and logs.
 """
 
 from __future__ import annotations
@@ -87,7 +87,10 @@ class Brokers(Cluster):
 
     @contextlib.contextmanager
     def killed(self, after: float = 1, away: float = 2, every: float = 6) -> Iterator[None]:
-        """Kill and restart the brokers in rotation until the block ends."""
+        """Kill and restart the brokers in rotation until the block ends.
+
+        In seconds, `after` is the delay before the first kill, `away` a broker's downtime, and `every` the time between kills.
+        """
         over, before = threading.Event(), self.kills
 
         def work() -> None:

@@ -93,12 +93,12 @@ def assert_exactly_once(found: Iterable[object], wanted: Iterable[object]) -> No
     """Assert that each value occurs in `found` exactly as often as in `wanted`."""
     have, want = collections.Counter(found), collections.Counter(wanted)
     missing, more = want - have, have - want
-    assert not missing and not more, f"{missing.total()} missing, as {list(missing)[:3]}; {more.total()} too many, as {list(more)[:3]}"
+    assert not missing and not more, f"{missing.total()} missing, such as {list(missing)[:3]}; {more.total()} extra, such as {list(more)[:3]}"
 
 
 def wait_until(what: str, true: Callable[[], bool]) -> None:
     """Poll until the condition holds, for two minutes at most."""
     deadline = time.monotonic() + 120
     while not true():
-        assert time.monotonic() < deadline, f"{what}: not within two minutes"
+        assert time.monotonic() < deadline, f"timed out after two minutes waiting for {what}"
         time.sleep(0.5)

@@ -90,12 +90,12 @@ def run(brokers: Brokers) -> str:
                        "-cp", f"{os.environ['JARS']}/*", "org.apache.kafka.connect.cli.ConnectDistributed", str(file)]
             worker = subprocess.Popen(command, stdout=log, stderr=log)
         try:
-            wait_until("a connector", lambda: bool(ask(f"{url}/config", connector(port))))
-            wait_until("its task", lambda: runs(url))
+            wait_until("the connector to be created", lambda: bool(ask(f"{url}/config", connector(port))))
+            wait_until("the connector's task to start", lambda: runs(url))
             with brokers.killed():
                 change(database)
                 events = [json.loads(value) for _, value in brokers.read("pg.public.orders", BEFORE + INSERTED + CHANGED)]
-            wait_until("its task, after all", lambda: runs(url))
+            wait_until("the connector's task to run after the broker kills", lambda: runs(url))
             beats = len(brokers.read("__debezium-heartbeat.pg", 1, longer=0))
         finally:
             worker.terminate()

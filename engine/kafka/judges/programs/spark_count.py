@@ -39,12 +39,12 @@ def run(brokers: Brokers) -> str:
             running.wait()
             running = job(brokers)
             brokers.produce("words", [(f"word {i % WORDS}", "") for i in range(WORDS * EACH // 2)])
-            wait_until("all words are counted", lambda: counted(EACH))
+            wait_until("all words to be counted", lambda: counted(EACH))
     finally:
         os.killpg(running.pid, 9)
         running.wait()
     assert set(counts.values()) == {EACH}, f"counts from {min(counts.values())} to {max(counts.values())}, not {EACH}"
-    return f"Spark 4.3.0: {WORDS * EACH} words counted, each once, although it was killed and went on from its checkpoint"
+    return f"Spark 4.3.0: {WORDS * EACH} words counted, each once, although it was killed and resumed from its checkpoint"
 
 
 run_test("spark", run)

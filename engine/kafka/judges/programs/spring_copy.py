@@ -31,7 +31,7 @@ def run(brokers: Brokers) -> str:
         program.wait(30)
     assert_exactly_once([value for _, value in copies], good)
     assert_exactly_once([value for _, value in dead], bad)
-    return f"Spring Kafka 3.0.17 with {client}: {len(copies)} orders copied once, {len(dead)} that it cannot read put aside once"
+    return f"Spring Kafka 3.0.17 with {client}: {len(copies)} orders copied once, {len(dead)} malformed ones dead-lettered once"
 
 
 run_test("spring", run)

@@ -177,7 +177,7 @@ class Client:
         self._topics: dict[str, dict[str, Any]] = {}
         self._epochs: dict[tuple[str, int], int] = {}  # highest leader epoch seen
         self._loaded: dict[str, float] = {}  # when each entry of _topics was loaded
-        self._reading: set[tuple[str, int]] = set()  # partitions whose entry in _epochs belongs to a reader's position
+        self._reading: set[tuple[str, int]] = set()  # partitions fetched from, in which a newer topic epoch means a recreated topic
         self._recreated: dict[tuple[str, int], int] = {}  # log start offsets of partitions whose topic was recreated
         self._closed = threading.Event()
 
@@ -266,14 +266,17 @@ class Client:
             return key in self._recreated
 
     def _restart_offset(self, topic: str, partition: int, probe: bool = False) -> Optional[int]:
-        """The offset to restart from if the topic was recreated, once. ``probe`` asks the broker, as needed after a failed fetch."""
+        """Return the offset to restart from if the topic was recreated, or ``None``. Each recreation is reported once.
+
+        ``probe`` first asks the broker for the topic's epoch, which a failed fetch does not return.
+        """
         if probe and (topic, partition) in self._reading:
             self.fetch(topic, partition, self.latest(topic, partition), max_bytes=1)
         with self._lock:
             return self._recreated.pop((topic, partition), None)
 
     def _forget_reads(self, partitions: Sequence[tuple[str, int]]) -> None:
-        """Note that the positions in these partitions no longer come from earlier fetches."""
+        """Reset the detection of recreated topics for partitions whose positions are about to be reloaded."""
         with self._lock:
             for key in partitions:
                 self._reading.discard(key)

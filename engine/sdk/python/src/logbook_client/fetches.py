@@ -14,7 +14,8 @@ from .errors import BrokerError, LogbookError, Unreachable
 Partition = tuple[str, int]
 ConnectionKey = tuple[str, int]  # a leader's address and a connection index
 
-# Minimum size limit of a long poll. It can be small, because a partition with more data is then fetched directly.
+# Lower bound on a partition's share of max_bytes in a long poll. It can be small, because a partition with more data
+# is then read with Client.fetch.
 MIN_FETCH_BYTES = 16 << 10
 
 # While some partitions have records ready, the others are polled at this interval, in seconds.
