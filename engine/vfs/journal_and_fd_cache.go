@@ -7,7 +7,7 @@ type (
 	// Few is a file system wrapper that keeps only a limited number of file descriptors open, and reopens files on
 	// demand.
 	Few = disk.FDCache
-	// Journal is a redo log that makes appends to many files durable with one fsync. See OpenJournal.
+	// Journal is a write-ahead log that makes appends to many files durable with one fsync. See OpenJournal.
 	Journal = disk.Journal
 	// JournalOptions configure a Journal. The zero value is usable.
 	JournalOptions = disk.JournalOptions
@@ -42,7 +42,9 @@ func ReplayJournal(fsys FS, dir string) error { return disk.ReplayJournal(orOS(f
 // ReplayDamagedJournal replays a write-ahead journal that may be corrupt. It applies all intact records. If it finds
 // corruption, it calls report and sets the journal aside by adding ".damaged" to its name.
 //
-// The journal is not set aside if report returns an error, or if report is nil and data may have been lost.
+// It fails and leaves the journal in place if report returns an error, or if report is nil and data may have been
+// lost. If a record is so corrupt that the affected files cannot be identified, it fails without applying anything or
+// calling report.
 func ReplayDamagedJournal(fsys FS, dir string, report func(*JournalDamageError) error) error {
 	return disk.ReplayDamagedJournal(orOS(fsys), dir, report)
 }

@@ -36,7 +36,7 @@ func (m *Mem) Crashes(limit int, rng *rand.Rand) iter.Seq[Crash] {
 	extremes := [2][]int{make([]int, len(dims)), make([]int, len(dims))}
 	total := 1
 	for i, d := range dims {
-		extremes[1][i] = 1 // in the second extreme state, everything reached the disk; that is outcome 1 of each file or directory
+		extremes[1][i] = 1 // d.options[1] keeps all unsynced changes
 		total = min(total*len(d.options), 1<<30)
 	}
 	return func(yield func(Crash) bool) {

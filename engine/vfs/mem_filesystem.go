@@ -20,7 +20,7 @@ import (
 type Mem struct {
 	// BlockSize is the unit in which a crash keeps or loses unsynced data. The default is 4 KiB.
 	BlockSize int
-	// Flushes makes Mem support syncfs(2), which flushes many files in one call; see OpenFlusher. The fault-injection
+	// Flushes makes Mem simulate syncfs(2), which flushes many files in one call; see OpenFlusher. The fault-injection
 	// hooks see each call as a single OpSync operation on the directory given to OpenFlusher.
 	Flushes bool
 	// FoldCase makes names case-insensitive and case-preserving, as they are by default on macOS. Set it before use.

@@ -34,9 +34,8 @@ func (l *Loan) Return() {
 	}
 }
 
-// Detach must be called before truncating or overwriting the range [from, to) of f. It replaces the memory-mapped
-// pages with a private copy, so that current readers still see the old bytes. Afterwards f cannot be mapped again:
-// [Loan.Lend] returns nil.
+// Detach replaces the memory-mapped range [from, to) of f with a private copy, so that bytes returned by [Loan.Lend]
+// stay valid. Call it before truncating or overwriting the range. Afterwards Lend returns nil for f.
 func Detach(f File, from, to int64) error {
 	if x, ok := f.(mappableFile); ok {
 		return x.detach(from, to)

@@ -58,11 +58,11 @@ func (m *region) unmap() {
 	}
 }
 
-// residencyChunk is how many bytes one mincore(2) call checks for being in the page cache. Each result is reused for a
-// second, because mincore costs as much as a read.
+// residencyChunk is the number of bytes that one mincore(2) call checks for page cache residency. Each result is reused
+// for a second, because mincore costs as much as a read.
 //
-// The check is needed because reading an uncached page through mmap blocks a thread without the Go scheduler's
-// knowledge. A hung disk could then stall the whole process.
+// Only resident pages are read through mmap. Unlike a system call, a major page fault ties up one of the Go scheduler's
+// GOMAXPROCS threads while it waits, so a hung disk could stall the whole process.
 const residencyChunk = 64 << 10 // a multiple of any page size
 
 var started = time.Now()

@@ -208,7 +208,7 @@ func (w *FDCache) Rename(from, to string) error {
 	for x := range w.byName[from] {
 		moving = append(moving, x)
 	}
-	// No open file has the source path, so it may be a directory. In that case the open files inside it move too.
+	// If no open file has the old path, it may be a directory. The open files inside it then move too.
 	if len(moving) == 0 && !strings.HasSuffix(from, TempSuffix) {
 		for _, x := range w.files {
 			if strings.HasPrefix(x.name, from+string(filepath.Separator)) {
@@ -390,8 +390,8 @@ func (x *cachedFile) Sync() error {
 	})
 }
 
-// MkdirAllWith creates dir and any missing parents. It makes each new directory durable by calling syncDir on its
-// parent.
+// MkdirAllWith durably creates dir and any missing parents. It fsyncs each parent with syncDir if the underlying file
+// system supports that, and otherwise falls back to MkdirAll.
 func (w *FDCache) MkdirAllWith(dir string, syncDir func(string) error) error {
 	if m, ok := w.FS.(dirCreator); ok {
 		return m.MkdirAllWith(dir, syncDir)

@@ -13,7 +13,7 @@ import (
 // never acknowledged. An invalid record counts as corruption in two cases:
 //
 //   - Flipping one bit makes it valid. Replay locates that bit using the CRC and repairs the record.
-//   - A newer valid record follows it. Records are fsynced one at a time, so only the last one can be torn.
+//   - A valid record of the same generation follows it. Records are fsynced one at a time, so only the last can be torn.
 
 // JournalDamageError reports corruption in the fsynced part of the write-ahead journal.
 type JournalDamageError struct {
@@ -157,9 +157,8 @@ func (p *journalPart) markCorrupt(name string, at int) *JournalDamageError {
 	return p.corruption
 }
 
-// parseSuspectEntries decodes the entries of a corrupt journal record and marks them as untrusted. It succeeds only if
-// all of them are data writes. An entry that discards a file's earlier writes is unsafe to apply, because its file
-// name may be corrupt.
+// parseSuspectEntries decodes the entries of a corrupt journal record and marks them as suspect. It succeeds only if
+// all of them are data writes, because a revoke entry with a corrupt file name could cancel the wrong file's writes.
 func parseSuspectEntries(record []byte) (entries []entry, ok bool) {
 	if len(record) < recordHeader {
 		return nil, false
@@ -229,8 +228,8 @@ func findFlippedBit(difference uint32, n int) (at int, bit uint, found bool) {
 	return 0, 0, false
 }
 
-// skipCorruptRecord returns the number of bytes to skip to reach the next valid journal record, or 0 if there is none.
-// It also returns that record's generation number, which increases each time a journal file is reused.
+// skipCorruptRecord returns the distance in bytes to the next valid record that is not stale, and that record's
+// generation. The distance is 0 if there is no such record.
 func (p *journalPart) skipCorruptRecord(data []byte) (size int, generation uint64) {
 	magic := binary.BigEndian.AppendUint32(nil, recordMagic)
 	from := 1

@@ -192,8 +192,8 @@ func readJournal(fsys FS, dir string) (*journalContents, error) {
 	return j, nil
 }
 
-// addEntry updates the list of writes to replay with one journal entry. The entry either adds a write or cancels all
-// earlier writes to a file. A write from a corrupt part of the journal is reported instead of replayed.
+// addEntry adds a write to those to replay, merging it with the file's previous write if they are adjacent. A revoke
+// entry cancels the file's earlier writes. A write from a corrupt record is reported instead of replayed.
 func (j *journalContents) addEntry(dir string, e entry) {
 	all := j.writes[e.name]
 	last := len(all) - 1

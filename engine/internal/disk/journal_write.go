@@ -78,7 +78,7 @@ func (j *Journal) switchPart() error {
 	j.part, j.pos = 1-full, 0
 	j.generation++
 	// The reused file still holds old entries, so first invalidate them all by fsyncing an empty record at its start.
-	// Otherwise a torn write could destroy only some of them, and crash recovery could replay obsolete writes.
+	// A larger first write could be torn, keeping old writes but destroying the revoke entries that canceled them.
 	if err := j.writeRecord(beginRecord(nil)); err != nil {
 		return err
 	}

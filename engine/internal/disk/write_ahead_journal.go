@@ -57,9 +57,9 @@ type Journal struct {
 //	checkpointed  journaledEnd > 0, !needsCheckpoint  journaled writes are also durable in the file
 //	failed        syncErr != nil                      an fsync failed, so the file may have lost writes
 //
-// A write makes the file dirty; it can be journaled or checkpointed at the same time. Flush copies the write to the
-// journal, and a later fsync of the file makes it checkpointed. It is clean again once its journal entries are canceled
-// or overwritten. A failed file stays failed until all handles are closed and Open restores it from the journal.
+// A write makes the file dirty, Flush makes it journaled, and a later fsync of the file makes it checkpointed. It is
+// clean again once its journal entries are revoked or overwritten. A journaled or checkpointed file can also be dirty
+// from a newer write. A failed file stays failed until all handles are closed and Open restores it from the journal.
 //
 // Invariants, with mu held:
 //
@@ -86,7 +86,7 @@ type JournalOptions struct {
 	// PartBytes is the size of each of the two files that the journal alternates between. The default is 32 MiB.
 	PartBytes int64
 	// MostFiles is the maximum number of data files whose writes are in the journal but not yet fsynced in place. The
-	// default is a quarter of the process's file descriptor limit.
+	// default is a quarter of the process's file descriptor limit, but at least 64.
 	//
 	// Above the maximum, all those files are flushed in one operation. Otherwise each would need its own fsync when it is
 	// closed to free a file descriptor.
@@ -97,7 +97,8 @@ type JournalOptions struct {
 	// Warn is called if an error disables the journal. Later flushes go directly to the underlying file system. Warn must
 	// not use the journal.
 	Warn func(error)
-	// Damaged is called if OpenJournal finds the journal corrupt. If it returns an error, OpenJournal fails.
+	// Damaged is called if OpenJournal finds the journal corrupt; see vfs.ReplayDamagedJournal. OpenJournal fails if
+	// Damaged returns an error, or if Damaged is nil and data may have been lost.
 	Damaged func(*JournalDamageError) error
 }
 
