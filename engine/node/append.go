@@ -141,8 +141,8 @@ func (d *replicaDriver) drainAppends() {
 	}
 }
 
-// commitAppends writes appends to the local log, and returns when none is left in flight. While it waits for the disk,
-// new appends may go straight to the log to share the next fsync, unless a leadership change is pending.
+// commitAppends writes appends to the local log, completes them, and returns when none is left in flight. While it waits
+// for the disk, new appends may go straight to the log to share the next fsync, unless a role change is waiting.
 func (d *replicaDriver) commitAppends(appends []*pendingAppend) {
 	d.roleMu.RLock()
 	d.mu.Lock()

@@ -22,8 +22,8 @@ func (n *Node) DeleteRecords(p Partition, below int64) (int64, error) {
 // advanceLogStart raises the log start offset. It first snapshots the producer state, which could not be rebuilt once
 // the segments are deleted.
 func advanceLogStart(l *commitlog.Log, to int64) error {
-	// Ignore a failed snapshot, or a corrupt segment could never be deleted. In that case, the producer state in the
-	// deleted segments is lost.
+	// Continue even if the snapshot fails, so that a corrupt segment can still be deleted. The producer state in the
+	// deleted segments is then lost.
 	_ = l.SnapshotProducers()
 	return l.AdvanceLogStart(to)
 }
@@ -66,8 +66,8 @@ func (n *Node) SnapshotProducers(p Partition) error {
 	return d.checkCorruption(d.log.SnapshotProducers())
 }
 
-// Compact compacts a replica's closed segments that are below the last stable offset and older than age. As in Kafka,
-// each replica compacts independently.
+// Compact compacts a replica's closed segments that are below the last stable offset and older than age.
+// tombstoneAge is the topic's delete.retention.ms. As in Kafka, each replica compacts independently.
 //
 // Errors: *NoReplicaError, and any error from opening or compacting the log.
 func (n *Node) Compact(p Partition, tombstoneAge, age time.Duration) error {
@@ -105,7 +105,8 @@ func (n *Node) trimLog(p Partition, deleteFn func(l *commitlog.Log, hw int64) er
 	return start, err
 }
 
-// CatchUp makes a follower fetch until it reaches the leader's log end offset. It calls done once with the outcome.
+// CatchUp makes a follower compare its log with the leader's and fetch up to the leader's log end offset. If the logs
+// diverge, it fails and changes nothing. It calls done once with the outcome.
 //
 // Errors: any error from replica.CatchUp, *NoReplicaError, *MissingReplicaError, *CorruptReplicaError, ErrClosed.
 func (n *Node) CatchUp(p Partition, done func(error)) { n.runCommand(p, replica.Machine.CatchUp, done) }

@@ -21,8 +21,8 @@ type Look struct {
 	// the high watermark. It is -1 if the transaction state cannot be read.
 	LastStableOffset int64
 	LogEndOffset     int64
-	// Settled is true once the leader's high watermark is known to be up to date. Right after an election, it may be
-	// lower than the one that consumers saw from the previous leader, so it is only a lower bound.
+	// Settled is true once a leader's high watermark has reached the start of its leader epoch. Until then, consumers may
+	// have seen a higher one from the previous leader (KIP-207). It is always false on a follower.
 	Settled bool
 	ISR     int // size of the ISR, including the leader
 	// Copy is true if these offsets describe a follower's copy of the partition, which may lag behind the leader.
@@ -98,8 +98,8 @@ func (n *Node) ReadCommitted(p Partition, from int64, max int, known int32, allo
 }
 
 // Locate serves a zero-copy fetch. If minBytes is positive and at least that much data is available, it may return the
-// location of the batches in their segment file, for sendfile. Otherwise it returns their bytes. committed selects
-// read_committed isolation. See [Node.Read] for the other parameters.
+// location of the batches in their segment file, for sendfile; see [commitlog.Log.LocateFrames]. Otherwise it returns
+// their bytes. committed selects read_committed isolation. See [Node.Read] for the other parameters.
 func (n *Node) Locate(p Partition, from int64, minBytes, max int, known int32, allowFollower, committed bool) (Look, commitlog.Chunk, error) {
 	return n.read(p, from, max, known, allowFollower, committed, minBytes)
 }

@@ -158,7 +158,7 @@ func openJournal(opt Options) (*vfs.Journal, error) {
 // TopicsDir is the subdirectory of Options.Dir that holds the partitions.
 const TopicsDir = "topics"
 
-// ID is the broker's id.
+// ID returns the broker ID.
 func (n *Node) ID() BrokerID { return n.opt.ID }
 
 // Dir returns the directory of a partition's log.
@@ -438,8 +438,8 @@ func (n *Node) Flush(p Partition) {
 	}
 }
 
-// Settle registers done to be called when p's replica has processed all events queued so far, or has stopped. Settle
-// does not wait for that. done must not block.
+// Settle is the asynchronous form of Flush. It calls done once p's replica has processed all events queued so far, or
+// has stopped. done must not block.
 func (n *Node) Settle(p Partition, done func()) {
 	d, err := n.lookupDriver(p)
 	if err != nil {

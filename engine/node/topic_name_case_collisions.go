@@ -23,9 +23,8 @@ type topicDirs struct {
 
 	mu        sync.Mutex
 	spellings map[string]string // topic name to on-disk name, for directories known to exist
-	// borrowers maps a directory name to the topic that uses it under a different spelling, such as "Pay" to "pay". Older
-	// releases could create a topic in such a leftover directory. The topic keeps the directory until the topic is
-	// deleted.
+	// borrowers maps a directory name to the topic stored in it, where the two differ in case. Older releases could create
+	// the topic "pay" in a leftover directory named "Pay". Such a topic owns the directory until the topic is deleted.
 	borrowers map[string]string
 }
 

@@ -34,8 +34,8 @@ func (n *Node) Transaction(p Partition, producer int64) (open bool, epoch int32,
 }
 
 // TransactionSince reports whether a producer has a transaction open in p at producerEpoch or later, and returns the
-// leader epoch. A transaction of an older producer epoch does not count: the coordinator has already ended it, so new
-// batches must not join it.
+// leader epoch. A transaction of an older producer epoch does not count: the coordinator has already ended it and only
+// its marker is outstanding, so new batches must not join it.
 //
 // The restrictions and errors of [Node.Transaction] apply.
 func (n *Node) TransactionSince(p Partition, producer int64, producerEpoch int16) (open bool, epoch int32, err error) {
