@@ -5,7 +5,7 @@
 // PyStream stores one file per partition, and committed offsets in a separate directory:
 //
 //	data/events/topic.meta                        {"version":1,"name":"events","partition_count":3}
-//	data/events/partition-000000/log.bin          the partition's records
+//	data/events/partition-000000/log.bin          the partition's records, in record format 0
 //	offsets/analytics-worker/events/partition-000000.offset
 //	                                              {"version":1,"offset":123}
 //
@@ -16,7 +16,7 @@
 //	cluster-data/cluster.meta                     brokers, topics, and each partition's leader and active replicas
 //	cluster-data/broker-000001/topics/events/partition-000000/log.bin
 //
-// kafka-lite stores segment files named by their base offset:
+// kafka-lite stores segment files named by their base offset, in record format 1:
 //
 //	data/events/0/00000000000000000000.log        or events/partition-0, or events-0
 //	data/events/0/00000000000000000047.log

@@ -25,8 +25,7 @@ import (
 // Kind identifies the system that wrote a directory.
 type Kind string
 
-// These are the systems whose data directories Logbook can read: Apache Kafka, and two small third-party brokers named
-// PyStream and kafka-lite.
+// The systems whose data directories can be read. PyStream and kafka-lite are small Kafka-like projects.
 const (
 	PyStream  Kind = "pystream"
 	KafkaLite Kind = "kafka-lite"
@@ -156,8 +155,8 @@ func (d *Directory) addTopic(name, path, partitioner string, logs map[int]*log) 
 
 var partitionDir = regexp.MustCompile(`^partition-(\d{6,9})$`)
 
-// openTopics opens the topics in a single-broker data directory written by PyStream, a third-party message broker.
-// Each topic has a topic.meta file, and each partition a log.bin file.
+// openTopics opens a single-broker PyStream data directory. Each topic has a topic.meta file, and each partition a
+// log.bin file.
 func (d *Directory) openTopics() error {
 	directories, err := subdirectories(d.dir)
 	if err != nil {
@@ -298,8 +297,7 @@ var (
 	segmentFile = regexp.MustCompile(`^\d{20}\.log$`)
 )
 
-// openSegments opens the data directory of kafka-lite (a small Kafka-like log), which has one directory of segment
-// files per partition.
+// openSegments opens a kafka-lite data directory, which has one directory of segment files per partition.
 func (d *Directory) openSegments() error {
 	found := map[string]map[int]*log{}
 	add := func(name, number, path string) error {

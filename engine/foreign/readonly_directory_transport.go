@@ -112,8 +112,8 @@ func (d *Directory) Committed(_ context.Context, group string) (map[stream.Parti
 	return maps.Clone(d.groups[group]), nil
 }
 
-// Decided returns a group's stable committed offsets, like OffsetFetch with RequireStable. It never waits, because no
-// transaction can complete in a read-only directory.
+// Decided implements stream.Transport. It returns the same offsets as Committed and does not wait for pending
+// transactional commits, because the offsets are read only once, by Open.
 func (d *Directory) Decided(ctx context.Context, group string, _ []stream.Partition) (map[stream.Partition]int64, error) {
 	return d.Committed(ctx, group)
 }

@@ -15,8 +15,8 @@ import (
 
 var brokerDir = regexp.MustCompile(`^broker-(\d{6,9})$`)
 
-// openCluster opens a multi-broker data directory written by PyStream, a third-party Kafka-like system. The directory
-// holds a cluster.meta file and one subdirectory per broker. Each partition is read from its leader's log.
+// openCluster opens a multi-broker PyStream data directory, which holds a cluster.meta file and one subdirectory per
+// broker. Each partition is read from its leader's log.
 func (d *Directory) openCluster() error {
 	directories, err := subdirectories(d.dir)
 	if err != nil {

@@ -16,7 +16,7 @@ import (
 	"logbook/engine/record"
 )
 
-// log is a read-only partition log in the file format of a third-party message broker.
+// log is a read-only partition log written by PyStream (record format 0) or kafka-lite (record format 1).
 type log struct {
 	format record.Format
 	files  []*segment

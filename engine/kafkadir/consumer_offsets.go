@@ -203,9 +203,8 @@ func (k *Keeper) Groups() (out []string) {
 	return out
 }
 
-// Changes returns the offsets that a group committed while Apache Kafka, rather than Logbook, last ran on this data
-// directory. The caller passes the offsets that Logbook has for the group, and should update them with the result. A
-// deleted offset is returned as -1.
+// Changes returns the offsets that a group has committed through Apache Kafka since Logbook last served the directory.
+// They supersede logbookOffsets, the group's offsets in Logbook. A deleted offset is returned as -1.
 func (k *Keeper) Changes(group string, logbookOffsets map[node.Partition]int64) map[node.Partition]Commit {
 	k.mu.Lock()
 	defer k.mu.Unlock()

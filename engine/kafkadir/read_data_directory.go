@@ -43,8 +43,7 @@ type Topic struct {
 	ID         topic.ID // zero if unknown
 	Settings   topic.Settings
 	Partitions []Partition // the partitions in this directory, sorted by ID
-	// Decided is the number of partitions that the controller decided the topic has, as recorded in the KRaft metadata
-	// log. This directory may hold fewer. It is 0 if unknown.
+	// Decided is the partition count in the KRaft metadata log, or 0 if unknown. This directory may hold fewer.
 	Decided int
 }
 

@@ -54,8 +54,8 @@ func TestIdenticalRecords(t *testing.T) {
 	}
 }
 
-// Copy resumes at the right offset when the topic has long sequences of identical records, as long as the sequences
-// differ from each other.
+// Copy resumes at the right offset after a long run of identical records, by counting from the point where two
+// different runs meet.
 func TestRunsOfTheSameRecord(t *testing.T) {
 	t.Parallel()
 	src, dst := directory(t), directory(t)

@@ -30,7 +30,7 @@ type partitionCopy struct {
 	// These fields describe the records that earlier runs of the copy wrote to the target.
 	initialEnd int64 // the target's end offset before this run
 	matched    bool  // true if an earlier run's records were found in both the source and the target
-	archive    bool  // true if the target acts as an archive: it holds old records that the source has deleted
+	archive    bool  // true if the target holds old records that the source has since deleted
 
 	next            int64 // the source offset to continue from
 	goal            int64 // the source offset at which the copy is complete: the source's high watermark
@@ -43,7 +43,7 @@ type partitionCopy struct {
 	bytes, maxBytes int
 	codec           record.Compression
 
-	retentionCutoff int64 // retention cutoff in Unix ms: the current time minus the target topic's retention.ms
+	retentionCutoff int64 // the copy's start time minus the target topic's retention.ms, in Unix ms
 	expired         int64 // number of copied records that are already older than the target topic's retention.ms
 }
 

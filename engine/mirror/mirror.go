@@ -1,5 +1,5 @@
-// Package mirror (public API) copies topics, records and committed offsets from one log to another. Each
-// may be a directory, Logbook's brokers, or a Kafka cluster.
+// Package mirror (public API) copies topics, records and committed offsets from one log to another. The source and the
+// target may each be a data directory, a Logbook cluster or a Kafka cluster.
 //
 // A copy can be killed and rerun without duplicating records, even after retention or compaction in the source,
 // because it finds its resume point by matching the target's last records against the source. Nothing else may

@@ -13,7 +13,7 @@ import (
 
 // missedDeletions tracks keys that were deleted in the source but still exist in the target. This happens when a
 // tombstone is written and compacted away between two mirror runs. The mirror writes a replacement tombstone to the
-// target for each such key.
+// target for each such key, so that restoring from the target does not bring the key back.
 //
 // Each target record must map to a distinct source offset, so that the mirror can resume and translate consumer
 // offsets. A replacement tombstone has no source record, so it borrows the offset of a record that compaction removed.

@@ -11,7 +11,7 @@ import (
 
 // resume finds the source offset from which to continue an earlier copy. A record's source offset can be higher than
 // its target offset, because records deleted before the copy leave no gaps in the target. So resume takes the last
-// copied records and searches the source for the same content.
+// copied records and searches the source for the same content. The result is at least the target's end offset.
 func (c *partitionCopy) resume(ctx context.Context) error {
 	first, err := c.to.Offset(ctx, c.p, stream.Earliest, noTime)
 	if err != nil {

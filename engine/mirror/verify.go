@@ -112,7 +112,7 @@ func missingRecordsError(ctx context.Context, to stream.Transport, p stream.Part
 		return err
 	}
 	if start > 0 {
-		return fmt.Errorf("the target has %d of %d records expected: records below offset %d were deleted from the target, so check its retention settings; %s",
+		return fmt.Errorf("the target has %d of %d records from the source, and has deleted those below offset %d; check its retention settings; %s",
 			got, want, start, startOverAdvice)
 	}
 	return fmt.Errorf("the target has %d of %d records from the source, so the copy is incomplete; %s", got, want, copyAgain)

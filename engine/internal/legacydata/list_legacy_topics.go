@@ -29,10 +29,12 @@ type Topic struct {
 }
 
 // Inventory lists the topics and partition logs in a broker's legacy data directory (on-disk layout version 1). It
-// deletes nothing; call RemoveOldFiles for that. It returns an *Error if the legacy metadata is invalid.
+// also restricts the files' permissions. The old files remain until RemoveOldFiles is called.
 //
 // It returns nil if the directory has another layout, or was written by Logbook as an embedded library. Use Migrate
 // for the latter.
+//
+// Errors: *Error if the legacy metadata is invalid; *commitlog.LockedError if another process has a log open.
 func (d Directory) Inventory() (*Inventory, error) {
 	names, err := d.Log.FS.ReadDir(d.Path)
 	if err != nil {

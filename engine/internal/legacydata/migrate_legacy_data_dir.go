@@ -96,7 +96,7 @@ func (d *Directory) selectReader(names []string) (func() (*clusterMetadata, erro
 		return nil, nil
 	}
 	// This broker needs migration but has no old metadata file, because it is not the controller. Create one with no
-	// topics. If the migration is interrupted, the next startup finds that file and resumes.
+	// topics, so that an interrupted migration is still detected after the other old files have been rewritten.
 	if err := vfs.WriteFileAtomic(d.Log.FS, filepath.Join(d.Path, firstAliveFile), []byte(`{"version":1,"topics":[]}`+"\n")); err != nil {
 		return nil, fmt.Errorf("upgrading the on-disk layout: marking the data directory for migration: %w", err)
 	}
