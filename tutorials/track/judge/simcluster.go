@@ -259,8 +259,8 @@ func (t *simCluster) check() error {
 	return nil
 }
 
-// needsRound reports whether the followers should fetch again. The minimum number of rounds is few. Until the log is
-// committed, they get up to one more round per record, since a leader may return one record at a time.
+// needsRound reports whether the followers should fetch again. The argument few is the minimum number of rounds. Until
+// the log is committed, they get up to one more round per record, since a leader may return one record at a time.
 func (t *simCluster) needsRound(rounds, few int) bool {
 	leader := t.alive[t.leader]
 	end := len(leader.Log())
