@@ -55,6 +55,6 @@ func TestExchangeTimesOut(t *testing.T) {
 		go io.Copy(io.Discard, broker)
 		_, err := lab.Exchange(client, lab.Message{}.Int16(0))
 		require.ErrorIs(t, err, os.ErrDeadlineExceeded)
-		require.ErrorContains(t, err, "for a response")
+		require.ErrorContains(t, err, "no response within")
 	})
 }
