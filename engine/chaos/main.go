@@ -3,10 +3,10 @@
 //
 //	go run ./engine/chaos --for 10m --brokers 5
 //
-// The workloads are an idempotent franz-go producer, a Logbook group consumer, exactly-once topic copiers for the Kafka and Logbook
-// protocols, and a transactional producer on a compacted topic whose replicas must all serve the committed values.
-// librdkafka takes part if kcat is installed; --python and --java add Logbook's Python clients and Apache Kafka's Java
-// clients.
+// The workloads are an idempotent franz-go producer, a Logbook group consumer, exactly-once topic copiers for the Kafka
+// and Logbook protocols, and a transactional producer on a compacted topic whose replicas must all serve the committed
+// values. librdkafka takes part if kcat is installed; --python and --java add Logbook's Python clients and Apache
+// Kafka's Java clients.
 //
 // The faults are kill -9 of one or all brokers, SIGSTOP, graceful shutdown, one-way and two-way network partitions,
 // slow links, and full disks (as root on Linux). The upgrade subcommand runs a rolling upgrade and downgrade under

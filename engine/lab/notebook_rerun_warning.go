@@ -19,7 +19,8 @@ import (
 // while the tutorial notebooks are being generated.
 func Watched() bool { return gonbui.IsNotebook && os.Getenv(scratchEnv) == "" }
 
-// runHistoryFile returns the path of the file that lists which cells of a tutorial notebook have already run.
+// runHistoryFile returns the path of the file that lists the cells that have run since the lesson's scratch directory
+// was last emptied.
 func runHistoryFile(lesson string) string { return scratchPath(lesson) + ".ran" }
 
 // usedDirs is the set of lesson directories that this run of the notebook cell has already used.

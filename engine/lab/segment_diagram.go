@@ -88,7 +88,7 @@ const (
 	barLeft       = 14
 	barWidth      = 452
 	picWidth      = barLeft + barWidth + 14
-	maxFrameBoxes = 40 // most record batches drawn individually per segment; above this, the segment is one box
+	maxFrameBoxes = 40 // a segment with more record batches than this is drawn as a single box
 )
 
 // logSVG draws each segment as a bar proportional to its size, with a box per frame (record batch), a line at the last

@@ -1,7 +1,7 @@
 package main
 
-// transactionBugs are deliberate bugs for mutation testing of transactions. Each must be detected by a unit test or by
-// the cluster simulator.
+// transactionBugs are deliberate bugs in transactions. Each must be caught by a unit test or by the simulator's
+// transactional workload.
 var transactionBugs = []change{
 	{"outcome-before-stored", "acknowledges a transaction commit before it is stored", "internal/coordinator/transactions.go",
 		"\t\tx.transition(a.next, a.finish)", "\t\ta.finish(nil)\n\t\tx.transition(a.next, func(error) {})"},

@@ -153,7 +153,8 @@ func (m mutant) testArguments() (stages [][]string) {
 	if m.seeds > 0 {
 		return append(stages, []string{"-tags", "exhaustive", "./engine/sim", "-run", "^" + m.test + "$", "-seeds", fmt.Sprint(m.seeds)})
 	}
-	// Run the crash recovery tests second, because they are the quickest to find a missing fsync.
+	// Run the tests that crash or fail at every disk operation second, because they are the quickest to find a missing
+	// fsync.
 	stages = slices.Insert(stages, 1, []string{"-tags", "exhaustive", "./engine/" + own, "-run", "Crash|EveryFailing"})
 	for _, p := range packages {
 		stages = append(stages, []string{"-tags", "exhaustive", "./engine/" + p})

@@ -7,8 +7,8 @@ import (
 )
 
 // reassign asks the controller to move a partition to three consecutive brokers, starting at ID afterID+1 and wrapping
-// around. If afterID is divisible by 3, it cancels the current reassignment instead; afterID is random, so this tests
-// cancellation in a third of the calls. The controller may reject either request.
+// around. If afterID is divisible by 3, it cancels the current reassignment instead, so that random schedules also test
+// cancellation. The controller may reject either request.
 func (w *world) reassign(p topic.Partition, afterID int) {
 	var to []service.BrokerID
 	for i := range min(3, len(w.brokers)) {

@@ -74,8 +74,8 @@ type FilmMessage struct {
 // FilmEvent is a line in the event log of a recorded run.
 type FilmEvent struct {
 	At int64 `json:"at"`
-	// Kind is the event type: "fault" (fault injected), "leads" (leader elected), "cut" (log truncated), "write" (write
-	// sent), "acknowledged" (write succeeded), "doubt" (write outcome unknown) or "violation" (invariant violated).
+	// Kind is the event type: "fault" (a fault starts or ends), "leads" (leader elected), "cut" (log truncated), "write"
+	// (write sent), "acknowledged" (write succeeded), "doubt" (write outcome unknown) or "violation" (invariant violated).
 	Kind   string `json:"kind"`
 	Broker int    `json:"broker,omitempty"`
 	// Partition is an index into Film.Partitions, or -1 if the event concerns no partition.
@@ -86,8 +86,7 @@ type FilmEvent struct {
 // aftermath is how long the animation keeps recording after the last step of the fault schedule.
 const aftermath = 2500 * time.Millisecond
 
-// Record runs a simulation with the given fault schedule. It returns a recording that can be played as an animation,
-// and the run's result.
+// Record is like [Run], but also returns a recording of the run that can be played as an animation.
 func Record(s Schedule) (Film, Result, error) {
 	c := &recorder{before: map[[2]int]*lastState{}}
 	r, err := runDesign(s, Design{}, c)

@@ -73,8 +73,8 @@ func (w *world) build() error {
 		w.createTopic(t, func() { made++ })
 	}
 	w.run(2 * time.Second)
-	// With a randomized configuration (swarm testing), the cluster can take longer to start. Wait until the workload's
-	// topics and the consumer offsets topic exist.
+	// In a swarm test the cluster can take longer to start. Wait until the workload's topic and the consumer offsets topic
+	// exist.
 	if w.cfg.isSwarm() {
 		for deadline := w.now.Add(recoveryLimit); w.now.Before(deadline); w.runFor(100 * time.Millisecond) {
 			first := w.brokers[0].service
@@ -195,7 +195,7 @@ func (b *broker) role() metadata.Role {
 	return metadata.StoresOnly
 }
 
-// wake reschedules the broker's next timer wake-up, after the current simulation event has finished.
+// wake recomputes when the broker's next timer is due, once the current event has finished.
 func (b *broker) wake(incarnation int) {
 	if b.waking {
 		return
@@ -357,7 +357,7 @@ func (b *broker) corruptPartition(p topic.Partition) {
 	})
 }
 
-// crash simulates a power failure, which loses some or all unsynced writes.
+// crash simulates a power failure, which may lose unsynced writes.
 func (b *broker) crash() { b.stop(b.diskAfterCrash) }
 
 // kill simulates kill -9. Writes that were not fsynced survive in the page cache.

@@ -12,9 +12,8 @@ import (
 // writes, the consumer offsets partition, and one with plain writes.
 var corruptible = []topic.Partition{{Topic: payments.Name}, {Topic: service.GroupsTopic}, parts[0]}
 
-// corruptNextLeader flips a bit in the log of the follower that is next in line to lead p, and then crashes the
-// current leader. Only one broker is ever corrupted in a simulation run, so the others keep an intact copy of every
-// record.
+// corruptNextLeader flips a bit in the log of the follower that is next in line to lead p, and then crashes the current
+// leader. Within a run it always corrupts the same broker, so that the others keep an intact copy of every record.
 func (w *world) corruptNextLeader(p topic.Partition) {
 	i := slices.IndexFunc(w.brokers, func(b *broker) bool { return b.up && !b.paused })
 	if i < 0 {

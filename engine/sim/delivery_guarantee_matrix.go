@@ -159,8 +159,7 @@ func Markdown(cells []Cell) string {
 // If there are several violations, it targets data loss when present, and the first violation in other cases.
 func Shrink(s Schedule) (Result, error) { return ShrinkDesign(s, Design{}) }
 
-// ShrinkDesign minimizes a failing fault schedule by removing the steps that are not needed to reproduce the failure.
-// The simulated brokers run the algorithms supplied in d, such as an experimental replication protocol.
+// ShrinkDesign is like [Shrink], but the brokers use the alternative components in d.
 func ShrinkDesign(s Schedule, d Design) (Result, error) {
 	best, err := RunDesign(s, d)
 	if err != nil {

@@ -36,7 +36,7 @@ type world struct {
 	messageLossPercent int // percentage of messages dropped
 	slow               map[int]bool
 	replyLossPercent   int // percentage of the group coordinator's responses dropped
-	corrupted          int // ID of the one broker whose log the bit-flip fault may corrupt; 0 until chosen
+	corrupted          int // ID of the only broker that RotNext faults may corrupt; 0 until the first one picks it
 
 	clients  *clients
 	txns     *txnChecker // nil unless the workload includes transactions
@@ -220,8 +220,7 @@ func Run(s Schedule) (Result, error) { return RunDesign(s, Design{}) }
 // The zero value uses the production code.
 type Design = service.Design
 
-// RunDesign simulates a cluster under the faults in s, using the alternative broker components in d, such as another
-// replication algorithm.
+// RunDesign is like [Run], but the brokers use the alternative components in d, such as another replication algorithm.
 func RunDesign(s Schedule, d Design) (Result, error) { return runDesign(s, d, nil) }
 
 func runDesign(s Schedule, d Design, rec *recorder) (Result, error) {
@@ -381,8 +380,8 @@ func (w *world) cut(a, b int) {
 	}
 }
 
-// endFaults ends every fault and restarts crashed brokers. A broker that only had disk errors is left running, because
-// it must recover without a restart.
+// endFaults ends every fault except clock drift and replication delays, and restarts crashed brokers. A broker that
+// only had disk errors is left running, because it must recover without a restart.
 func (w *world) endFaults() {
 	clear(w.links)
 	clear(w.slow)

@@ -65,10 +65,10 @@ type Config struct {
 	Length     time.Duration `json:"length"` // how long faults are injected
 	// Transactions adds transactional producers.
 	Transactions bool `json:"transactions,omitempty"`
-	// Unsynced lets brokers acknowledge writes without waiting for an fsync, as Kafka does by default.
+	// Unsynced sets flush.messages=1000 on the workload's topics, so that brokers acknowledge writes before fsync.
 	Unsynced bool `json:"unsynced,omitempty"`
-	// Features names the broker features and faults to test together, such as compaction and slow links. [SwarmConfig]
-	// picks a random set. If Features is empty, the run uses the standard workload.
+	// Features, if not empty, makes the run a swarm test of the named features and faults, such as compaction and slow
+	// links, in place of the standard workload. [SwarmConfig] picks a random set.
 	Features []string `json:"features,omitempty"`
 }
 
@@ -105,8 +105,8 @@ func (c Config) withDefaults() (Config, replica.Acks, error) {
 	return c, acks, err
 }
 
-// Step is one timed event in a simulation: a fault, the end of a fault, or a client operation. Field A numbers the
-// target, which is a broker, group member, producer or partition. Field What is one of these actions:
+// Step is one timed event in a simulation: a fault, the end of a fault, or an operation. A is the number of the target,
+// starting at 1: a broker, group member, producer or partition. What is one of these actions:
 //
 //	produce                     write to a topic
 //	silence, speak              freeze or unfreeze a group member
@@ -134,9 +134,11 @@ type Step struct {
 	At   time.Duration `json:"at"`
 	What string        `json:"what"`
 	A    int           `json:"a,omitempty"`
-	// B is the destination broker in a one-way network partition: messages from broker A to broker B are dropped. If B is
-	// 0, broker A is isolated completely.
+	// B is a broker ID. For "cut", messages from broker A to broker B are dropped; if B is 0, broker A is isolated
+	// completely. For "move", the new replicas are on the three brokers after B; a multiple of 3 cancels the reassignment.
 	B int `json:"b,omitempty"`
+	// N is the percentage of messages lost for "lossy" and "lose replies", milliseconds for "delay replication", and the
+	// clock rate for "drift" (1000 is real time). For "vote", a multiple of 3 adds the voter and other values remove it.
 	N int `json:"n,omitempty"`
 }
 

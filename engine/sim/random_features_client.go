@@ -15,8 +15,8 @@ import (
 
 const clientTimeout = 3 * time.Second
 
-// swarmClient is a simulated client for tests of random feature combinations (swarm tests). It repeats a task, such as
-// a transaction. It sends one request at a time, and retries each until it succeeds.
+// swarmClient is a client in a swarm test. It repeats a unit of work, such as a transaction. It sends one request at a
+// time, and retries each until it succeeds.
 type swarmClient struct {
 	swarm *swarm
 	id    int
@@ -36,8 +36,8 @@ func (c *swarmClient) start(round func(*swarmClient)) {
 	c.scheduleRound()
 }
 
-// scheduleRound schedules the client's next task, such as a transaction, after a random pause. An occasional long
-// pause gives compaction and retention time to remove the records that the client wrote.
+// scheduleRound schedules the client's next unit of work after a random pause. An occasional long pause gives
+// compaction and retention time to remove the records that the client wrote.
 func (c *swarmClient) scheduleRound() {
 	s := c.swarm
 	if c.finished = c.lastRound; c.finished {

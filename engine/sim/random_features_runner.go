@@ -17,7 +17,7 @@ import (
 	"logbook/engine/topic"
 )
 
-// recoveryLimit is how long the simulation waits for the cluster to recover after fault injection stops.
+// recoveryLimit is how long a swarm test waits for the cluster to start, and to recover after fault injection stops.
 const recoveryLimit = 90 * time.Second
 
 // swarm is the state of a simulation that enables a random subset of features ("swarm testing"). It holds the
@@ -41,8 +41,8 @@ func (c Config) swarmSpec() controller.TopicSpec {
 	return controller.TopicSpec{Name: swarmTopic, Partitions: 2, Replication: swarmReplicas, Settings: c.topicSettings()}
 }
 
-// tuneForSwarm configures a broker for a randomized simulation. Failure detection uses the production timeouts, while
-// retention and compaction run often.
+// tuneForSwarm configures a broker for a swarm test. Failure detection uses the production timeouts, while retention
+// and compaction run often.
 func tuneForSwarm(c *service.Config) {
 	c.HealthEvery, c.FailAfter = defaults.HealthEvery, 0
 	c.RequestTimeout, c.MaintainEvery = clientTimeout, 700*time.Millisecond
@@ -74,7 +74,7 @@ func (w *world) runSwarm(steps []Step) Result {
 func (s *swarm) run() {
 	w := s.w
 	defer func() {
-		if p := recover(); p != nil { // turn a panic into an ordinary test failure, so that the run can be replayed from its seed and minimized
+		if p := recover(); p != nil { // report a panic as a violation, so that the run can be replayed from its seed and minimized
 			w.checks.violation("panic: %v", p)
 			w.tracef("%s", debug.Stack())
 		}

@@ -13,7 +13,7 @@ import (
 // Swarm testing (Groce et al., ISSTA 2012) enables a random subset of the features for each seed. It finds
 // bugs that need two features together, and bugs that a third feature would hide.
 
-// The features and faults that a simulation can enable in Config.Features.
+// The features and faults that a swarm test can enable in Config.Features.
 const (
 	compaction         = "compaction"
 	tombstoneExpiry    = "tombstone-expiry"

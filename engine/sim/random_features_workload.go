@@ -15,8 +15,7 @@ import (
 	"logbook/engine/transaction"
 )
 
-// swarmProducer is a simulated producer in a swarm test (a run with a random subset of features and faults). It can be
-// plain, idempotent or transactional.
+// swarmProducer is a plain, idempotent or transactional producer in a swarm test.
 type swarmProducer struct {
 	topic     *metadata.Topic // the topic that this producer was initialized for; nil while it has no producer ID
 	id        transaction.Producer
@@ -216,8 +215,8 @@ func (o offsetCommit) offsets() map[topic.Partition]service.NotedOffset {
 	return map[topic.Partition]service.NotedOffset{{Topic: swarmTopic}: o.offset}
 }
 
-// swarmConsumer is a simulated consumer in a randomized (swarm) test. It reads committed records and commits offsets
-// while faults are injected.
+// swarmConsumer is the consumer in a swarm test. It reads committed records and commits offsets while faults are
+// injected.
 type swarmConsumer struct{ rounds int64 }
 
 func (r *swarmConsumer) consume(c *swarmClient) {

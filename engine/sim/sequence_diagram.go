@@ -15,7 +15,7 @@ type drawing struct {
 	d     spacetime.Diagram
 	keys  int
 	sents map[int]int
-	quiet bool // set once fault injection has ended; from then on, only invariant violations are drawn
+	quiet bool // draw only invariant violations; set when the faults end, after a violation, and in swarm tests
 }
 
 func newDrawing(w *world) *drawing {
@@ -26,7 +26,7 @@ func newDrawing(w *world) *drawing {
 	return d
 }
 
-// add draws an event and returns its index. After fault injection has ended, it draws nothing and returns -1.
+// add draws an event and returns its index. If d.quiet is set, it draws nothing and returns -1.
 func (d *drawing) add(id int, mark spacetime.Mark, format string, args ...any) int {
 	if d.quiet {
 		return -1

@@ -25,7 +25,7 @@ var payments = controller.TopicSpec{Name: "payments", Partitions: 2}
 const (
 	txnProducers       = 2 // the number of transactional producers; each commits offsets for a different partition
 	txnProducerTimeout = 3 * time.Second
-	settling           = 12 * time.Second // clients start no new work this close to the end of the run
+	settling           = 12 * time.Second // no transaction or topic recreation starts this close to the end of the run
 )
 
 // txnProducer is a transactional producer. It restarts after a fatal error, and leaves its open transaction to the

@@ -141,8 +141,8 @@ func (d *Diagram) laneX(process int) int {
 // labelWidth estimates the width of an event's label in pixels.
 func labelWidth(e Event) int { return utf8.RuneCountInString(e.Text) * 13 / 2 }
 
-// layOutRows returns the y coordinate of each event, plus one for the row below the last event. If a message's arrow
-// would cross another event or its label, the receiving event moves down by up to two rows to avoid that.
+// layOutRows returns the y coordinate of each event, followed by that of the next free row. If a message's arrow would
+// cross another event or its label, the receiving event moves down by up to two rows to avoid that.
 func (d *Diagram) layOutRows() []int {
 	arrivals := map[int]Message{}
 	for _, m := range d.Messages {

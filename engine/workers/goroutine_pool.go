@@ -31,8 +31,8 @@ func (p *Pool) Go(f func()) {
 	next <- f
 }
 
-// Here registers a task that runs here, on the calling goroutine, so that Close waits for it too. Call done when the
-// task finishes.
+// Here registers a task that the calling goroutine runs itself, so that Close waits for it too. Call done when the task
+// finishes.
 func (p *Pool) Here() (done func()) {
 	p.wg.Add(1)
 	return p.wg.Done

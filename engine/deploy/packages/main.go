@@ -240,7 +240,7 @@ func releaseTime(ctx context.Context) (time.Time, error) {
 	}
 	n, err := strconv.ParseInt(seconds, 10, 64)
 	if err != nil {
-		return time.Time{}, fmt.Errorf("SOURCE_DATE_EPOCH is %q, it must be a number of seconds", seconds)
+		return time.Time{}, fmt.Errorf("SOURCE_DATE_EPOCH is %q; it must be a number of seconds", seconds)
 	}
 	return time.Unix(n, 0).UTC(), nil
 }

@@ -31,8 +31,8 @@ func Page(title, panel, script string) string {
 	).Replace(asset("page.html"))
 }
 
-// FilmPage returns an HTML page that plays a recorded cluster run as an animation. The film argument holds the
-// recorded events, as a Recording or a sim.Film.
+// FilmPage returns an HTML page that plays a finished run as an animation. film is a Recording, or the compact encoding
+// of a sim.Film.
 func FilmPage(title string, film any) string {
 	return Page(title, "", Constant("film", film)+asset("film.js"))
 }

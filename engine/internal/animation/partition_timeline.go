@@ -12,7 +12,7 @@ type Recording struct {
 // Frame is one frame of the animation: a snapshot of the cluster that is valid until the next frame's timestamp.
 type Frame struct {
 	At       float64           `json:"at"`
-	Leader   int               `json:"leader"` // broker ID of the leader in the newest leader epoch, or 0 if that broker is down
+	Leader   int               `json:"leader"` // broker ID of the leader in the newest leader epoch, or 0 if it is down or no longer leads
 	Brokers  []Broker          `json:"brokers"`
 	Writes   []Write           `json:"writes,omitempty"`
 	Consumed []string          `json:"consumed,omitempty"`

@@ -13,7 +13,7 @@ import (
 // Caller identifies a client. It has the same fields as service.Caller, so one can be converted to the other.
 type Caller struct {
 	User, Host string
-	Root       bool // the client authenticated with the cluster's shared secret, not with a user account
+	Root       bool // the client authenticated with the shared secret (LOGBOOK_TOKEN), not as a user
 
 	Subject, KafkaSubject string // the client certificate's subject DN, as formatted by Go and by Kafka
 }

@@ -1,5 +1,5 @@
-// Package browse reads ranges of records and consumer group lag from a local data directory, Logbook or Kafka. It is
-// shared by the logbook command and package workbench.
+// Package browse reads ranges of records and consumer group lag through any stream.Transport. It is shared by the
+// logbook command and package workbench.
 package browse
 
 import (

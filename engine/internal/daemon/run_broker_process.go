@@ -103,8 +103,8 @@ func Run(ctx context.Context, s server.Settings, logger *slog.Logger, serveHTTP 
 	return errors.Join(problems[:]...)
 }
 
-// describePortConflict returns text to append to a listen error if several settings use the given port, such as ";
-// LOGBOOK_PORT and LOGBOOK_KAFKA_PORT are both 9092". Otherwise it returns "".
+// describePortConflict returns text for a listen error if several settings use the given port, such as
+// "; LOGBOOK_PORT and LOGBOOK_KAFKA_PORT are both 9092". Otherwise it returns "".
 func describePortConflict(s server.Settings, port int) string {
 	var same []string
 	for _, x := range []struct {

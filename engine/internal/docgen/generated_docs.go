@@ -21,8 +21,8 @@ func Dir() string {
 	return filepath.Join(filepath.Dir(file), "..", "..", "..", "docs")
 }
 
-// Block checks that a generated section of a documentation page is up to date. The section lies between "<!--
-// generated: NAME -->" and "<!-- end -->". With -update, Block rewrites the section.
+// Block checks that a generated section of a documentation page is up to date. The section lies between
+// "<!-- generated: NAME -->" and "<!-- end -->". With -update, Block rewrites the section.
 func Block(t *testing.T, page, name, text string) {
 	t.Helper()
 	path := filepath.Join(Dir(), page)

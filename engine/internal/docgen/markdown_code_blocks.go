@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// Example is a part of a Markdown page that the documentation tests use. It is either a fenced code block, or a "<!--
-// test: DIRECTIVE -->" comment with a setup step or a check.
+// Example is a fenced code block in a Markdown page, or a "<!-- test: DIRECTIVE -->" comment that sets up or checks the
+// blocks around it.
 type Example struct {
 	Line int    // 1-based line on which the example starts
 	Kind string // the code block's language, or "test" for a "<!-- test: ... -->" comment

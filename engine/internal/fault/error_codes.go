@@ -16,8 +16,7 @@ import (
 	"logbook/engine/failure"
 )
 
-// Number is a numeric Kafka protocol error code. Zero means unspecified: the Kafka code is then derived from the
-// error's general category (failure.Code).
+// Number is a Kafka protocol error code. Zero selects the default Kafka code for the error's failure.Code.
 type Number int16
 
 // These are the Kafka error codes that an error can declare explicitly. Other errors get a default code from package
@@ -85,8 +84,8 @@ func (e *sentinel) Fault() (failure.Code, Number) { return e.code, e.number }
 // New returns a sentinel error with the given codes and message.
 func New(code failure.Code, number Number, text string) error { return &sentinel{code, number, text} }
 
-// Of returns the Logbook error code and the Kafka error code of err. If any error in the chain reports corruption
-// (failure.Damaged), Of returns that error's codes. In other cases it uses the outermost error that declares a code.
+// Of returns the Logbook error code and the Kafka error code of err. Each comes from the outermost error in err's tree
+// that declares one, except that failure.Damaged (corruption) anywhere in the tree overrides other Logbook codes.
 //
 // If no error declares a code, Of returns failure.Unavailable for a context error and failure.Internal for the rest.
 func Of(err error) (failure.Code, Number) {
@@ -126,12 +125,13 @@ func walkFaults(err error, visit func(failure.Code, Number)) {
 	}
 }
 
-// BadRequest formats a non-retriable error.
+// BadRequest returns a failure.BadRequest error, which is not retriable, with a formatted message.
 func BadRequest(format string, args ...any) *failure.Error {
 	return &failure.Error{Code: failure.BadRequest, Message: fmt.Sprintf(format, args...)}
 }
 
-// Unavailable formats a retriable error. As in fmt.Errorf, %w wraps the cause.
+// Unavailable returns a failure.Unavailable error, which is retriable, with a formatted message. As in fmt.Errorf, %w
+// wraps the cause.
 func Unavailable(format string, args ...any) *failure.Error {
 	err := fmt.Errorf(format, args...)
 	return &failure.Error{Code: failure.Unavailable, Message: err.Error(), Err: errors.Unwrap(err)}

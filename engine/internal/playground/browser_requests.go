@@ -17,8 +17,8 @@ type Server struct {
 
 type request struct {
 	Op string `json:"op"` // the operation: "open", "advance", "act" or "export"
-	// Text is the operation's argument. For "open", it is the link to a scenario or shared run. For "act", it is the
-	// user's action, such as "drop" to drop a simulated network message.
+	// Text is the operation's argument. For "open", it is the link to a scenario or shared run. For "act", it is an action
+	// such as "kill:1", or just "hold", "release" or "drop" if Message is set.
 	Text    string  `json:"text"`
 	At      float64 `json:"at"`      // the user's position on the timeline, in virtual milliseconds
 	Message int     `json:"message"` // the ID of the in-flight message to hold, release or drop
@@ -93,8 +93,8 @@ func (v *Server) dispatch(text string, out *response) (err error) {
 // simulation up to that time and discards the later history. An invalid action changes nothing.
 func (v *Server) act(q request) (err error) {
 	s := v.session
-	// The current simulation cannot continue if the user has rewound the timeline, a broker has panicked, or a scripted
-	// demo was playing. In those cases, replay a new simulation up to the selected time.
+	// Replay the run up to the selected time if the user has rewound the timeline, a broker has panicked, or the
+	// scenario's script was playing.
 	if q.At < s.Recording.End || v.crashed || s.guide != nil {
 		if s, err = s.branch(q.At); err != nil {
 			return err

@@ -26,7 +26,7 @@ type Scenario struct {
 
 	brokers, replicas int
 	steps             []Step
-	goal              func(*write) bool // the challenge's win condition, checked against each produced record (for example, "it was lost")
+	goal              func(*write) bool // the challenge's win condition, tested on each write, such as "acknowledged but lost"
 	lesson            string            // the explanation shown when a challenge is solved
 }
 

@@ -14,10 +14,9 @@ const (
 	maxLinkBytes = 16 << 10
 )
 
-// Link returns a shareable URL fragment that replays this simulation. Its form is v1/SCENARIO/CONFIG/ACTIONS/CHECKSUM:
+// Link returns a shareable URL fragment that replays the run. Its form is v1/SCENARIO/CONFIG/ACTIONS/CHECKSUM:
 //
-//   - CONFIG is "unsafe" for the configuration that reproduces the scenario's failure, or "safe" for the one that
-//     prevents it.
+//   - CONFIG is "safe" for the configuration that prevents the scenario's failure, and "unsafe" otherwise.
 //   - ACTIONS lists the user's actions, or is "guide" if the user only followed the scenario's built-in script.
 func (s *Session) Link() string {
 	actions := []string{"guide"}

@@ -13,9 +13,9 @@ var loaderScript string
 // epochColors gives each leader epoch a color. Keep it in sync with the colors in view.js and package lab.
 var epochColors = []string{"#cfe3ff", "#d6f5d6", "#ffe9b8", "#f3d3f5", "#d2f2f0", "#ffd9cc", "#e3dcff", "#eef0c0"}
 
-// Embed returns HTML that shows the named replication scenario in a Jupyter notebook. With JavaScript enabled, it
-// loads the interactive playground. Otherwise it shows each broker's log in a table. An SVG picture would not work,
-// because JupyterLab strips SVG from untrusted notebooks.
+// Embed returns HTML that shows the named scenario in a Jupyter notebook. If the notebook allows JavaScript, the HTML
+// loads the interactive playground. Otherwise it shows each broker's log in a table; JupyterLab would strip an SVG
+// picture from an untrusted notebook.
 func Embed(name string) (string, error) {
 	s, err := Start(name, false)
 	if err == nil && s.guide == nil {

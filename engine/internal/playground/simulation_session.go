@@ -22,8 +22,8 @@ const (
 	tick      = 5
 	latency   = 10
 	slowDelay = 80
-	// actionTimeShift is added to the timestamp of the snapshot taken right after a user's action, in milliseconds. Without
-	// it, the snapshots before and after the action would have the same timestamp.
+	// actionTimeShift is added to the timestamps of an action's immediate effects, so that the snapshots before and after
+	// the action have different timestamps.
 	actionTimeShift = 0.25
 
 	maxDuration = 180_000
@@ -47,7 +47,7 @@ type Session struct {
 	now     int
 	actions []action
 	moves   int    // the number of actions applied so far, not counting waits
-	guide   []Step // the steps of the scenario's guided tour; nil once the user takes an action
+	guide   []Step // the steps of the scenario's script; nil once the user takes an action
 	changes []*stage.Change
 
 	brokers  []animation.Broker
@@ -66,9 +66,7 @@ type Session struct {
 }
 
 func newSession(scenario *Scenario, safe bool) *Session {
-	// A scenario may offer a "safe" configuration that prevents the failure it demonstrates. Ignore the flag if it has
-	// none.
-	safe = safe && scenario.Safe.Label != ""
+	safe = safe && scenario.Safe.Label != "" // not every scenario has a safe configuration
 	s := &Session{Scenario: scenario, safe: safe, rule: scenario.Unsafe, leader: 1, lastText: map[[2]int]string{}}
 	if safe {
 		s.rule = scenario.Safe
@@ -100,7 +98,7 @@ func Start(name string, safe bool) (*Session, error) {
 	var guide []Step
 	for _, step := range scenario.steps {
 		if err := s.Play(step.script); err != nil {
-			return nil, fmt.Errorf("running the scripted actions of playground scenario %s: %w", name, err)
+			return nil, fmt.Errorf("playing the script of scenario %s: %w", name, err)
 		}
 		if safe && step.safeText != "" {
 			step.Text = step.safeText
@@ -130,7 +128,7 @@ func (s *Session) advance(ms int) error {
 		s.Recording.End = float64(s.now)
 		s.sample(false)
 	}
-	// Restart the simulator's message trace, so that old messages do not accumulate in memory.
+	// Discard the messages that the stage keeps for its sequence diagrams, so that they do not accumulate in memory.
 	s.stage.Watch()
 	return nil
 }

@@ -171,13 +171,13 @@ func (s *Session) apply(a action) error {
 func (s *Session) checkAllowed(a action) error {
 	switch {
 	case s.moves >= maxMoves:
-		return fmt.Errorf("a simulation run is limited to %d moves; rewind or reset it", maxMoves)
+		return fmt.Errorf("a run is limited to %d moves; rewind or reset it", maxMoves)
 	case s.Scenario.Moves > 0 && !s.solved && s.moves >= s.Scenario.Moves:
-		return fmt.Errorf("this challenge allows only %d moves (user actions), and all moves are used; resume, rewind or reset the simulation", s.Scenario.Moves)
+		return fmt.Errorf("all of this challenge's %d moves are used; let the run continue, or rewind or reset it", s.Scenario.Moves)
 	case s.Scenario.Moves > 0 && !s.solved && a.verb == "wipe":
-		return errors.New("wiping a broker's disk is not allowed by the rules of this playground challenge")
+		return errors.New("wiping a disk is not allowed in a challenge")
 	case a.verb == "produce" && len(s.writes) == len(valueNames):
-		return fmt.Errorf("a simulation run is limited to %d writes; rewind or reset it", len(valueNames))
+		return fmt.Errorf("a run is limited to %d writes; rewind or reset it", len(valueNames))
 	case a.to != 0 && a.n >= len(s.candidates(a)):
 		return fmt.Errorf("no %.40q message is in flight from broker %d to broker %d at %d ms", a.name, a.broker, a.to, s.now)
 	}

@@ -17,7 +17,8 @@ type Serial struct {
 // Do queues f.
 func (s *Serial) Do(f func()) { s.DoOn(s.Run, f) }
 
-// DoOn queues f. If the executor is idle, it calls startWorker to start the goroutine that runs the queue.
+// DoOn is like Do, but if the executor is idle, it starts the goroutine that runs the queue with startWorker instead of
+// s.Run.
 func (s *Serial) DoOn(startWorker func(func()) bool, f func()) {
 	s.mu.Lock()
 	s.queue = append(s.queue, f)

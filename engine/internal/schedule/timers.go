@@ -15,7 +15,7 @@ type Timers struct {
 	Wake func() // optional; called when a new timer has the earliest deadline
 }
 
-// Timer is a scheduled callback. It must be stopped at most once.
+// Timer is a scheduled callback.
 type Timer struct {
 	at    time.Time
 	seq   uint64 // creation order, which decides between timers with the same deadline
@@ -60,7 +60,7 @@ func (s *Timers) Set(at time.Time, fn func()) *Timer {
 	return t
 }
 
-// Stop cancels a timer that has not fired. It ignores nil.
+// Stop cancels a timer. It does nothing if the timer is nil, has fired or is already stopped.
 func (s *Timers) Stop(t *Timer) {
 	if t == nil {
 		return

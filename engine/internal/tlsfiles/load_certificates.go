@@ -52,8 +52,8 @@ func parseBlocks(data []byte) (blocks []*pem.Block) {
 		if b, rest = pem.Decode(rest); b == nil {
 			return blocks
 		}
-		// Accept OpenSSL's alternative PEM labels for a certificate. Drop the trust settings that follow a "TRUSTED
-		// CERTIFICATE".
+		// Accept OpenSSL's alternative PEM labels for a certificate. Drop the trust settings that follow a
+		// "TRUSTED CERTIFICATE".
 		if b.Type == "X509 CERTIFICATE" || b.Type == "TRUSTED CERTIFICATE" {
 			var cert asn1.RawValue
 			if _, err := asn1.Unmarshal(b.Bytes, &cert); err == nil {

@@ -6,11 +6,10 @@ import (
 	"logbook/engine/lab"
 )
 
-// Playground shows the interactive cluster simulator in a notebook cell. scenario is a name from docs/playground.md,
+// Playground shows the interactive cluster playground in a notebook cell. scenario is a name from docs/playground.md,
 // such as "sandbox" or "kip-101"; an unknown name panics.
 //
-// The notebook stores only a static picture and a script that loads the simulator. Build the simulator with "make
-// playground".
+// The notebook stores only a static picture and a script that loads the page that "make playground" builds.
 func Playground(scenario string) {
 	lab.ShowHTML(lab.Must(playground.Embed(scenario)), "Playground: "+scenario)
 }

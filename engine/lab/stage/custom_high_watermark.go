@@ -5,10 +5,11 @@ import (
 	"logbook/engine/service"
 )
 
-// ShowBelow lets a tutorial exercise supply its own high watermark calculation. With the returned broker
-// configuration, a leader shows consumers only the records below the offset that watermarkFn returns.
+// ShowBelow lets a tutorial exercise supply its own high watermark calculation. With the returned design, a leader
+// shows consumers only the records below the highest offset that watermarkFn has returned.
 //
-// watermarkFn receives the log end offset of each ISR member, or 0 where the leader does not know it yet.
+// watermarkFn receives the log end offset of each current or proposed ISR member as the leader knows it, or 0 if the
+// leader does not know it yet.
 func ShowBelow(watermarkFn func(ends []int64) int64) service.Design {
 	return service.Design{Machine: func(cfg replica.Config, log replica.Log, highWatermark int64) replica.Machine {
 		return &customWatermark{Machine: replica.New(cfg, log, highWatermark), rule: watermarkFn, shown: highWatermark}

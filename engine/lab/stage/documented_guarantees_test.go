@@ -112,8 +112,8 @@ func TestFailoverCommandNamesAwaitedReplicas(t *testing.T) {
 	require.EqualValues(t, 1, s.UntilLed(flights, 0))
 }
 
-// A follower on a slow network link is fenced and leaves the ISR, but keeps replicating. With this test's session
-// timeout, that happens when the round trip to the controller exceeds 325 ms.
+// A follower whose network round trip exceeds 65% of the broker session timeout (325 ms here) is fenced and leaves the
+// ISR, but keeps replicating.
 func TestDistantFollowerLeavesISRAndKeepsReplicating(t *testing.T) {
 	for roundTrip, wantISR := range map[time.Duration]int{280 * time.Millisecond: 3, 380 * time.Millisecond: 2} {
 		s := openFiveBrokers(t, nil)

@@ -34,7 +34,7 @@ func (s *Stage) Epochs(id BrokerID, p Partition) (epochs []commitlog.EpochStart)
 	return epochs
 }
 
-// Sums returns the checksum of each batch in a broker's replica, for checking that replicas hold the same bytes.
+// Sums returns a hash of each batch in a broker's replica, for checking that replicas hold the same bytes.
 func (s *Stage) Sums(id BrokerID, p Partition) []commitlog.FrameDigest {
 	log, err := s.broker(id).readLog(p)
 	if err != nil {

@@ -78,8 +78,8 @@ func (s *Stage) UntilInSync(p Partition, n int) {
 	s.await(fmt.Sprintf("an ISR of size %d", n), func() bool { return len(s.ISR(p)) == n }, p)
 }
 
-// UntilLed runs the simulated cluster until partition p is led by a new broker, and returns that broker's ID. The
-// second argument is the broker to exclude, usually the old leader.
+// UntilLed runs the cluster until p has a leader other than the given broker, and returns that leader. Pass 0 to accept
+// any leader.
 func (s *Stage) UntilLed(p Partition, not BrokerID) (leader BrokerID) {
 	s.await(fmt.Sprintf("a leader other than broker %d", not), func() bool { leader = s.Leader(p); return leader != 0 && leader != not }, p)
 	return leader

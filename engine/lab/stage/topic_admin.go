@@ -109,8 +109,8 @@ func (s *Stage) Configure(topic, setting, value string) *Change {
 	return c
 }
 
-// Failover requests a new leader for a partition whose leader has failed, and waits for the result. Use it when the
-// cluster is configured for manual failover instead of automatic leader election.
+// Failover requests a new leader for a partition whose leader has failed, and waits for the result. Use it when
+// Options.Controller is "manual", which has no automatic failover.
 func (s *Stage) Failover(p service.Partition) error {
 	done, err := false, error(nil)
 	s.adminService().Failover(p, func(_ controller.FailoverResult, e error) { done, err = true, e })

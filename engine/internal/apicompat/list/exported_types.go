@@ -23,7 +23,7 @@ func visible(t types.Type, seen map[types.Type]bool) bool {
 			}
 		}
 		return exported(t.Obj())
-	case interface{ Elem() types.Type }: // matches pointer, slice, array and channel types
+	case interface{ Elem() types.Type }: // matches pointer, slice, array, map and channel types
 		if m, ok := t.(*types.Map); ok && !visible(m.Key(), seen) {
 			return false
 		}
