@@ -93,7 +93,7 @@ func (c *Cluster) Recover(ctx context.Context, p Partition, id BrokerID) error {
 	return n.CommandAndWait(ctx, p, (*node.Node).Recover)
 }
 
-// follower returns the broker that hosts a follower of p. It fails if that broker or the partition's leader is down.
+// follower returns the broker with the given id. It fails if that broker or p's leader is down.
 func (c *Cluster) follower(p Partition, id BrokerID) (*node.Node, error) {
 	if _, err := c.leader(p); err != nil {
 		return nil, err
@@ -104,7 +104,8 @@ func (c *Cluster) follower(p Partition, id BrokerID) (*node.Node, error) {
 // Failover elects a new leader for a partition whose leader is down; see controller.Manual.Failover.
 //
 // Errors: *controller.LeaderStillAvailableError, *controller.NoEligibleReplicaError, *node.ReplicaDivergenceError,
-// *controller.UnknownPartitionError, and metadata write errors. The leader is unchanged after an error.
+// *controller.UnknownPartitionError, and metadata write errors. The leader is unchanged after an error, but after
+// *metadata.UnsettledError the election may take effect when the cluster is reopened.
 func (c *Cluster) Failover(ctx context.Context, p Partition) (controller.FailoverResult, error) {
 	f, err := c.controller.Failover(ctx, p, prober{c.network})
 	if d, ok := errors.AsType[*controller.DivergenceError](err); ok {

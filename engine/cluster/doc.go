@@ -4,6 +4,6 @@
 //	<root>/__cluster_metadata/          the metadata log, with each partition's leader and ISR
 //	<root>/broker-000001/               a broker's replicas; see package node
 //
-// The brokers exchange messages in memory, without a network.
-// The controller is separate from the brokers and keeps running when they stop.
+// Each broker is a node.Node, and messages go directly to the recipient's inbox, without a network. The controller
+// (controller.Ledger) is separate from the brokers and keeps running when they stop.
 package cluster

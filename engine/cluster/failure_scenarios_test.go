@@ -25,7 +25,7 @@ import (
 // These tests replay failure scenarios known to lose or resurrect records in replicated logs. Package replica tests
 // the same scenarios at the message level.
 
-// reopen opens the cluster from another file system, with all brokers down.
+// reopen opens a new cluster on the given copy of the disk, with all brokers down.
 func (w *testCluster) reopen(disk *vfs.Mem) *testCluster {
 	w.t.Helper()
 	next := &testCluster{t: w.t, disk: disk, opt: w.opt}

@@ -138,11 +138,11 @@ type (
 		ID         uint64
 		Topic      string
 		Partitions []int
-		// Version is the topic's metadata version once these partitions are added, or 0 if unknown. If the logs already
-		// exist, the broker compares versions to learn why:
+		// Version is the topic's metadata version once these partitions are added, or 0 if unknown. It matters only if the
+		// broker's metadata already lists one of the partitions:
 		//
-		//   - Logs with an older version are left over from a deleted topic, so the broker waits for their removal.
-		//   - Logs with the same version were created by a concurrent request, so the broker reports a BusyError.
+		//   - If that topic has an older version, it has been deleted, and the broker waits until it learns of that.
+		//   - Otherwise a concurrent request has created the partition, and the broker reports a BusyError.
 		Version int64
 	}
 	// RemoveReplicas asks the broker to delete local replicas. The deletion must finish before the broker carries out any
@@ -152,8 +152,9 @@ type (
 		Partitions []int
 		Moved      bool // true if the partitions were reassigned to other brokers, false if the topic was deleted
 	}
-	// Remake asks the broker to rebuild a corrupt or missing replica: move the old files aside, create an empty log, and
-	// replicate from the leader. The controller requests this only if the leader has all committed records.
+	// Remake asks the broker to give a replica an empty log, which then replicates from the leader. Any old files are
+	// moved aside. The controller requests this for a replica that is corrupt, missing or newly added by a reassignment,
+	// and only if the leader has all committed records.
 	Remake struct {
 		Partition  Partition
 		Assignment replica.Assignment
@@ -206,8 +207,7 @@ type Report struct {
 	Err                          error // why the replica cannot lead: it is unreachable or corrupt
 }
 
-// Prober lets a controller inspect the replicas' logs during a failover. Its calls block, and it is used when the
-// whole cluster runs in one process.
+// Prober gives the in-process controller (Ledger) blocking access to the replicas' logs during a failover.
 type Prober interface {
 	Report(ctx context.Context, p Partition, id replica.BrokerID) Report
 	// FrameDigests returns the hashes of up to n record batches in a replica's log, starting at the given offset.

@@ -6,8 +6,8 @@ import (
 	"logbook/engine/replica"
 )
 
-// Choice is a policy that picks a new leader for a partition whose leader has failed. reports describes the remaining
-// replicas, in broker ID order. The result is replica.None if no replica can lead.
+// Choice is a policy that picks a new leader for a partition whose leader has failed. reports has an entry for every
+// other replica, reachable or not, in broker id order. The result is replica.None if no replica can lead.
 //
 // Any reachable ISR member is a safe choice, but followers that are ahead of the new leader must truncate their logs.
 // If automatic truncation is disabled (replica.Config.Explicit), those followers stop replicating until an admin

@@ -25,8 +25,8 @@ type failover struct {
 	isr     []replica.BrokerID
 }
 
-// Failover replaces a failed leader with a reachable ISR member, on an admin's request. It first verifies that the
-// candidates' logs do not diverge. ManualConfig.Choose selects the new leader, and unreachable replicas leave the ISR.
+// Failover replaces a failed leader with the reachable ISR member that ManualConfig.Choose picks, on an admin's
+// request. It fails if the other candidates' logs diverge from that member's. Unreachable replicas leave the ISR.
 //
 // Errors, reported asynchronously in Done.Err: *UnknownPartitionError, *LeaderStillAvailableError,
 // *NoEligibleReplicaError, *DivergenceError, *StaleError, and metadata write errors. After *metadata.UnsettledError

@@ -156,8 +156,8 @@ func (c *Reckoning) Claims() []LeadershipClaim {
 	return out
 }
 
-// Stands records where each of a broker's replicas stands: its last leader epoch, log end offset and health. Elections
-// use these to rank candidates. The broker may be this one or a peer.
+// Stands records the last leader epoch, log end offset and health of each replica on a broker, which may be this one.
+// Elections use them to rank candidates.
 func (c *Reckoning) Stands(broker replica.BrokerID, standings []Standing) {
 	if c.positions[broker] == nil {
 		return
@@ -345,8 +345,8 @@ func (c *Reckoning) countSupporters(p Partition, leader replica.BrokerID, claim 
 }
 
 // bestCandidate picks a new leader for p from the live replicas. It prefers members of the last known ISR, then the
-// most up-to-date log, then replica order. The ISR comes first because the known log end offsets may be stale: peers
-// refresh them only while the partition has no leader.
+// most up-to-date log, then replica order. The ISR comes first because the known log end offsets may be stale: while a
+// partition has a leader, a new log end offset does not trigger gossip.
 func (c *Reckoning) bestCandidate(p Partition, replicas []replica.BrokerID) replica.BrokerID {
 	inSync := slices.DeleteFunc(slices.Clone(replicas), func(id replica.BrokerID) bool { return !slices.Contains(c.lastClaim[p].ISR, id) })
 	if best := c.newestOf(p, inSync); best != replica.None {

@@ -104,11 +104,10 @@ type Config struct {
 	// Choose picks the new leader when an administrator requests a failover. The default picks the in-sync replica with
 	// the longest log.
 	Choose Choice
-	// FirstVersion is the initial value of the counter that numbers the controller's metadata updates. The counter must
-	// keep increasing across restarts, so pass the Unix time in nanoseconds.
+	// FirstVersion is the manual controller's initial metadata version; see ManualConfig.FirstVersion.
 	FirstVersion int64
-	// Standing reports where the local replica's log stands: its last leader epoch and log end offset. ok is false if the
-	// log is missing or unusable. The controller does not call it before starting.
+	// Standing returns the last leader epoch and log end offset of the local replica. ok is false if the log is missing
+	// or unusable. The controller does not call it before Start.
 	Standing func(Partition) (s Standing, ok bool)
 
 	// Usable reports whether the local replica's log exists and is healthy. It is optional, and makes health checks

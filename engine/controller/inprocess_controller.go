@@ -11,8 +11,8 @@ import (
 	"logbook/engine/replica"
 )
 
-// Ledger is a controller for clusters whose brokers all run in one process. It stores its decisions in a metadata log,
-// and fails over a partition only on request. Its methods block until they finish, and are safe for concurrent use.
+// Ledger is a controller for clusters whose brokers all run in one process (package cluster). It wraps the Manual state
+// machine and its metadata log. Its methods block until they finish, and are safe for concurrent use.
 type Ledger struct {
 	store *metadata.Store
 	image atomic.Pointer[metadata.Image]
@@ -135,7 +135,8 @@ func (l *Ledger) CreateTopic(spec TopicSpec) error {
 	return l.runCommand(context.Background(), nil, func(id uint64) []Effect { return l.machine.CreateTopic(time.Time{}, id, spec) }).Err
 }
 
-// Failover elects a new leader for a partition whose leader has failed. It uses probe to inspect the replicas' logs.
+// Failover replaces a partition's failed leader, using probe to inspect the replicas' logs. Manual.Failover describes
+// the rules and errors.
 func (l *Ledger) Failover(ctx context.Context, p Partition, probe Prober) (FailoverResult, error) {
 	d := l.runCommand(ctx, probe, func(id uint64) []Effect { return l.machine.Failover(time.Time{}, id, p) })
 	return d.Failover, d.Err

@@ -28,7 +28,7 @@ import (
 // The parameter defaultMinISR is min.insync.replicas for topics that do not set it.
 
 // RegisterBroker registers a new broker epoch. The broker is fenced until its heartbeat shows that it has applied the
-// registration. It loses its leaderships and leaves its ISRs, except where it is the last ISR member.
+// registration. It loses its leaderships and leaves its ISRs, except in partitions that are left without a leader.
 func RegisterBroker(image *metadata.Image, r metadata.BrokerRecord, defaultMinISR int) ([]metadata.Record, error) {
 	r.Fenced = true
 	out, err := fencingRecords(image, r, defaultMinISR)
@@ -171,9 +171,9 @@ func nextLeader(image *metadata.Image, a replica.Assignment, exclude replica.Bro
 	return replica.None
 }
 
-// electUnclean makes an unfenced replica the leader and sole ISR member. It prefers a replica that was complete before
-// its broker restarted. Acknowledged records may be lost, so the caller must check that an unclean election is
-// allowed.
+// electUnclean makes an unfenced replica the leader and sole ISR member. It prefers a replica in a.Restarted, which had
+// every committed record before its broker restarted. Acknowledged records may be lost, so the caller must check that
+// an unclean election is allowed.
 func electUnclean(image *metadata.Image, a replica.Assignment, exclude replica.BrokerID) replica.Assignment {
 	for _, id := range slices.Concat(a.Restarted, a.Replicas) {
 		if id != exclude && image.Usable(id) {
@@ -353,7 +353,7 @@ func ElectRecovered(image *metadata.Image, p Partition, id replica.BrokerID, unc
 	return []metadata.Record{assignmentRecord(image, p, withEligible(next, nil, partitionMinISR(image, p, defaultMinISR)))}, nil
 }
 
-// Settle clears the list of eligible leader replicas (KIP-966) in each partition of a topic whose ISR meets
+// Settle clears the eligible leader replicas (KIP-966) of each of the topic's partitions whose ISR meets
 // min.insync.replicas. Call it after the topic's settings change.
 func Settle(image *metadata.Image, name string, defaultMinISR int) ([]metadata.Record, error) {
 	t := image.Topic(name)

@@ -45,13 +45,13 @@ type Manual struct {
 	onCreated map[uint64]func(error)
 
 	// These fields are used only on the broker that owns the metadata log.
-	version     int64
+	version     int64             // metadata version: FirstVersion plus the number of records committed since startup
 	tail        []metadata.Record // the most recent metadata records, for incremental fetches by other brokers
 	retryAt     time.Time         // when to retry a failed registration, or zero
 	registerErr error             // why this broker's registration failed, or nil
 
 	// These fields are used only on the brokers that replicate the metadata log.
-	applied    int64 // offset up to which this broker has applied the metadata log
+	applied    int64 // the metadata version that this broker has applied
 	registered bool
 	fetching   bool
 }
@@ -79,7 +79,7 @@ func (m *Manual) Image() *metadata.Image { return m.image }
 // ControllerID returns the ID of the broker that owns the metadata log.
 func (m *Manual) ControllerID() replica.BrokerID { return m.cfg.At }
 
-// Applied returns the offset up to which this broker has applied the metadata log.
+// Applied returns the metadata version that this broker has applied.
 func (m *Manual) Applied() uint64 {
 	if m.ownsLog() {
 		return uint64(m.version)
@@ -280,7 +280,7 @@ func (m *Manual) applyFetched(d Decisions, registered bool) {
 		m.fetching = false
 		if err != nil {
 			m.emit(Warn{fmt.Sprintf("cannot apply the metadata from broker %d: %v", m.cfg.At, err)})
-			m.applied = 0 // forget the metadata offset, so that the next fetch gets a full snapshot
+			m.applied = 0 // forget the metadata version, so that the next fetch gets a full snapshot
 			return
 		}
 		m.applied = d.Version

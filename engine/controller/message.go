@@ -8,7 +8,7 @@ import (
 )
 
 // Message is a request or response of the controller protocol. A broker passes these messages to its local controller,
-// except for queries about a replica's log, which it answers directly.
+// except for AskReport and AskDigests, which it answers itself from the replica's log.
 type Message interface{ message() }
 
 type (
@@ -30,8 +30,7 @@ type (
 		Generation uint64 `json:"generation,omitempty"`
 	}
 
-	// FetchDecisions asks the controller for its decisions, that is, the metadata records added since a given metadata
-	// version.
+	// FetchDecisions asks the broker that owns the metadata log for the records added since a given metadata version.
 	FetchDecisions struct {
 		ID       uint64 `json:"id"`
 		Since    int64  `json:"since"`

@@ -15,8 +15,7 @@ import (
 // TopicRecord.Acting lists the active settings. If an older broker rewrites the record, the list is lost and the topic
 // returns to the safe default.
 
-// optInSettings lists the settings that let a write be acknowledged before fsync. Because that risks data loss, they
-// take effect only when a user sets them explicitly, not when they are inherited through an upgrade or a migration.
+// optInSettings lists the settings that take effect only when a user sets or changes them.
 var optInSettings = []string{"flush.messages", "flush.ms"}
 
 // Acting returns the flush settings (flush.messages, flush.ms) that are active after a topic config update. A setting

@@ -13,8 +13,7 @@ import (
 // and epoch. The summary uses the ordinary tombstone format, for compatibility with older brokers.
 
 const (
-	// summaryName is a reserved topic name. The oldest tombstones of deleted topics are merged into one summary record,
-	// which is stored under this name.
+	// summaryName is the name under which the summary tombstone is stored. It is reserved, so no real topic has it.
 	summaryName   = LogName
 	maxTombstones = 512
 )
@@ -57,8 +56,8 @@ func (i *Image) RecordsFor(change *TopicRecord) []Record {
 	return []Record{{Topic: &deletion}, {Topic: &summary}}
 }
 
-// pruneDeleted drops the oldest tombstones of deleted topics. One summary record remains, with their highest version
-// and leader epoch.
+// pruneDeleted drops the tombstones that have been merged into the summary tombstone: those whose version does not
+// exceed the summary's.
 func (i *Image) pruneDeleted() {
 	summary, kept := i.deleted[summaryName], map[string]*TopicRecord{}
 	for name, t := range i.deleted {

@@ -92,7 +92,7 @@ func (r *Replica) Compared(now time.Time, matchEnd int64, differs bool, err erro
 		f.command.from = matchEnd
 		r.requestDigests()
 	case matchEnd < r.log.LogEndOffset:
-		r.pauseFetching(fmt.Errorf("replica: cannot compare logs: the leader sent no batch checksums for offsets [%d, %d)", matchEnd, m.LogEndOffset))
+		r.pauseFetching(fmt.Errorf("replica: cannot compare logs: the leader sent no batch hashes for offsets [%d, %d)", matchEnd, m.LogEndOffset))
 	default:
 		r.handleMatch(matchEnd)
 	}

@@ -30,7 +30,7 @@ type followerState struct {
 	deadline       time.Time // when to send the next request
 	pauseErr       error     // why the follower is paused
 	command        *command
-	verified       bool    // "logbook recover" confirmed that this log matches the leader's; reset on a failure or truncation
+	verified       bool    // Recover confirmed that this log matches the leader's; reset on a failure or truncation
 	onStored       func()  // called when the pending disk operation succeeds
 	digests        Message // the leader's batch hashes, while they are being compared with the local log
 
@@ -41,8 +41,7 @@ type followerState struct {
 	latency   time.Duration // measured response delay, added to the request timeout on a slow link
 }
 
-// command tracks the progress of the admin command "logbook recover", which compares this follower's log with the
-// leader's and fetches the missing records.
+// command tracks a CatchUp or Recover call in progress. Administrators issue both with "logbook recover".
 type command struct {
 	id          uint64
 	recover     bool
@@ -52,8 +51,7 @@ type command struct {
 	truncations int   // number of log truncations so far; the recovery fails after 100
 }
 
-// startFetching starts fetching from the leader. If an admin's "logbook recover" command is in progress, it resumes
-// that command instead.
+// startFetching starts fetching from the leader, or resumes the CatchUp or Recover command in progress.
 func (r *Replica) startFetching() {
 	f := r.follower
 	if f.command != nil {
@@ -133,8 +131,8 @@ func (r *Replica) sendRequest(m Message) {
 	r.emit(Send{m})
 }
 
-// pauseFetching pauses replication after an error, and fails any "logbook recover" command in progress. Fetching
-// resumes after the retry backoff, on a leader or ISR change, or on a new admin command.
+// pauseFetching pauses replication after an error, and fails any CatchUp or Recover command in progress. Fetching
+// resumes after the retry backoff, on a leader or ISR change, or on a new command.
 func (r *Replica) pauseFetching(why error) {
 	f := r.follower
 	f.phase, f.pauseErr, f.verified, f.prefetched = paused, why, false, nil
@@ -145,7 +143,7 @@ func (r *Replica) pauseFetching(why error) {
 	r.finishCommand(why)
 }
 
-// finishCommand reports err as the result of the "logbook recover" command in progress, if there is one.
+// finishCommand reports err as the result of the CatchUp or Recover command in progress, if there is one.
 func (r *Replica) finishCommand(err error) {
 	if f := r.follower; f.command != nil {
 		r.emit(Finished{f.command.id, err})
@@ -302,8 +300,8 @@ func (r *Replica) handleStored(err error) {
 	}
 }
 
-// advanceCommand moves an admin's "logbook recover" command to its next step once the follower has caught up with the
-// leader. It reports whether to continue fetching.
+// advanceCommand moves a CatchUp or Recover command to its next step once the follower has reached end, the leader's
+// log end offset. It reports whether to continue fetching.
 func (r *Replica) advanceCommand(end int64) bool {
 	f := r.follower
 	if f.command == nil || r.log.LogEndOffset < end {

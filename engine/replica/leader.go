@@ -25,8 +25,8 @@ type leaderState struct {
 // progress is the leader's view of one follower. It is rebuilt from fetches in each leader epoch.
 //
 // Invariants:
-//   - The follower's log end offset is trusted only after a fetch has shown that the two logs do not diverge.
-//     Until then, a follower that is in the ISR, or proposed for it, holds back the high watermark.
+//   - The follower's log end offset is valid only if its last fetch showed that the two logs do not diverge.
+//     Otherwise, a follower that is in the ISR, or proposed for it, holds back the high watermark.
 //   - The request sequence number only increases. The log end offset can decrease, because a restarted follower may
 //     have lost records that were not fsynced.
 //   - A waiting (long-poll) fetch is always the follower's latest request, and has passed the divergence check.
@@ -54,8 +54,8 @@ type progress struct {
 	// missed is true if the follower has missed records and must wait for an admin's catch-up command. It is used only
 	// when automatic catch-up is off (Config.Explicit).
 	missed bool
-	// verified is true once an admin command has checked the follower's log against the leader's. When automatic catch-up
-	// is off (Config.Explicit), only a verified follower may join the ISR.
+	// verified is true once a Recover command has checked the follower's log against the leader's. When automatic
+	// catch-up is off (Config.Explicit), only a verified follower may join the ISR.
 	verified bool
 }
 

@@ -36,9 +36,11 @@ type Message struct {
 	LeaderEpoch int32    `json:"epoch"`         // the sender's current leader epoch
 	Seq         uint64   `json:"seq,omitempty"` // request sequence number, echoed by the response
 
-	// Offset depends on the kind of message. In a fetch request, it is the follower's log end offset. If the message
-	// carries batches, or carries or requests their hashes, it is the offset of the first batch. If the leader rejects a
-	// fetch offset as invalid, it is where a follower with an empty log should start fetching.
+	// Offset depends on the kind of message:
+	//   - Fetch: the follower's log end offset
+	//   - Frames, AskDigests, Digests: the first offset covered
+	//   - Refused with OutOfRange or InsideBatch: where a follower with an empty log should start to fetch
+	//   - Refused with OldRequest: the highest Seq that the leader has seen from this follower
 	Offset int64 `json:"offset"`
 	// LastEpoch is, in a fetch request, the leader epoch of the follower's last record, or -1. In a Diverging response,
 	// it is the leader's latest epoch that does not exceed the follower's.
@@ -55,7 +57,7 @@ type Message struct {
 	NextOffset     int64                   `json:"next,omitempty"`
 	FrameEpoch     int32                   `json:"frame_epoch,omitempty"`    // fetch response: leader epoch of all the batches
 	Frames         []byte                  `json:"frames,omitempty"`         // fetch response: the batches in their on-disk encoding
-	HighWatermark  int64                   `json:"high_watermark,omitempty"` // the sender's high watermark; a follower sends it only if it serves consumers
+	HighWatermark  int64                   `json:"high_watermark,omitempty"` // the sender's; set in a fetch response, and in a request that has Readers set
 	EpochEnd       int64                   `json:"epoch_end,omitempty"`      // if the logs diverge, the leader's end offset for LastEpoch
 	LogStartOffset int64                   `json:"start,omitempty"`          // in a response, the leader's log start offset
 	LogEndOffset   int64                   `json:"end,omitempty"`            // in a response, the leader's log end offset

@@ -19,8 +19,8 @@ type Assignment struct {
 	// During a reassignment, Target is the new replica set, Origin is the old one, and Replicas contains both.
 	Target []BrokerID `json:"target,omitempty"`
 	Origin []BrokerID `json:"origin,omitempty"`
-	// Restarted lists former leader candidates that may have lost records, usually because their broker restarted with
-	// acknowledged writes not yet fsynced. The controller compares their logs before electing one of them.
+	// Restarted lists replicas that were electable but may since have lost records. The usual cause is a broker restart,
+	// if the topic has ever acknowledged writes before fsync. The controller compares logs before it elects one of them.
 	Restarted []BrokerID `json:"restarted,omitempty"`
 	// UncleanEpoch is the leader epoch that began with the last unclean election, or 0 if there was none.
 	UncleanEpoch int32 `json:"unclean_epoch,omitempty"`
@@ -122,9 +122,8 @@ type Config struct {
 	// Pace, if set, throttles a follower outside the ISR. It receives the number of bytes just fetched and returns the
 	// earliest time for the next fetch.
 	Pace func(now time.Time, bytes int) time.Time
-	// FirstSeq is the starting value for request sequence numbers, which match responses to requests. It must exceed
-	// every number used before a restart, because old responses may still arrive. The current time in nanoseconds is
-	// suitable.
+	// FirstSeq is the starting value for request sequence numbers. It must exceed every number used before a restart,
+	// because old requests and responses may still arrive. The current time in nanoseconds is suitable.
 	FirstSeq uint64
 }
 

@@ -30,15 +30,15 @@ type Machine interface {
 	// Rejected tells a leader that its request to change the ISR failed.
 	Rejected(now time.Time, version int64, why string, unsure bool) []Effect
 
-	// CheckWrite returns an error if the replica cannot accept a produce request now.
+	// These methods handle produce requests and retention on a leader.
 	CheckWrite(acks Acks) error
 	Appended(now time.Time, writes ...Write) []Effect
 	Abandon(now time.Time, id uint64) []Effect
 	Trimmed(now time.Time, start, first int64) []Effect
 	GiveUpWrites(now time.Time) []Effect
 
-	// Readers notifies a follower that it has readers: consumers that fetch from it are waiting for new records. The
-	// follower then asks the leader to send high watermark updates without delay.
+	// Readers tells a follower that consumers are waiting for its high watermark to advance. The follower then asks the
+	// leader to send high watermark updates without delay.
 	Readers(now time.Time) []Effect
 
 	// CatchUp makes a follower compare its log with the leader's and fetch the missing records, at an operator's request.

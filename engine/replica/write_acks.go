@@ -114,8 +114,8 @@ func (r *Replica) writeResult(w *Write, held int64) (done bool, err error) {
 	case Quorum:
 		safe := r.hw
 		if r.assignment.hasEligibleLeaders() {
-			// The high watermark cannot advance while the ISR is below min.insync.replicas. Wait only until the ISR members
-			// hold the write; the min ISR check below then fails it.
+			// The high watermark is frozen while there are eligible leader replicas (KIP-966). Wait only until the ISR
+			// members hold the write; checkMinISR then fails it.
 			safe = held
 		}
 		if safe < w.NextOffset {

@@ -29,7 +29,7 @@ type Turns struct {
 	mu            sync.Mutex
 	recent, older map[string]uint64 // two generations of per-topic round-robin counters; the older map is dropped when the recent one is full
 	evicted       bool
-	starts        rand.PCG // picks the partition at which a topic's round-robin starts; the seed is fixed, so runs are reproducible
+	starts        rand.PCG // picks a new counter's first partition once evictions begin; the fixed seed keeps runs reproducible
 }
 
 // maxRecentTopics is how many recently used topics are guaranteed to keep their round-robin counters.

@@ -1,5 +1,5 @@
-// Package controllertest (public API) helps programs that implement election rules: it provides conformance tests in the style of
-// testing/fstest.
+// Package controllertest (public API) provides conformance tests for leader election policies and Raft voting rules, in
+// the style of testing/fstest.
 package controllertest
 
 import (

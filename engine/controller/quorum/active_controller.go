@@ -26,7 +26,7 @@ type activeController struct {
 	pending          map[uint64]func(error)
 	sessions         map[replica.BrokerID]time.Time              // when each broker's session ends
 	lostLeadershipAt map[replica.BrokerID]uint64                 // for each broker, the Raft index at which it last lost a partition leadership
-	unusable         map[replica.BrokerID][]controller.Partition // each broker's offline replicas, according to its last heartbeat
+	unusable         map[replica.BrokerID][]controller.Partition // each broker's unusable replicas, according to its last heartbeat
 	balanceAt        time.Time                                   // time of the next preferred leader election
 	electAt          time.Time                                   // time of the next check of leaderless partitions
 	reassigning      bool                                        // a reassignment may be in progress

@@ -126,8 +126,7 @@ func (c *Controller) joinCluster() {
 	}
 	c.resetElectionTimer()
 	if c.isFounder() {
-		// The broker that bootstraps the cluster joins it last. All voters are therefore ready, so start the first Raft
-		// election immediately.
+		// The founder joins last, so all voters are ready. Start the first Raft election immediately.
 		c.electAt = c.now
 		c.tickRaft()
 	}

@@ -125,9 +125,8 @@ func (c *Controller) handleRecall(from replica.BrokerID, q controller.Recall) {
 	}
 }
 
-// handleRecalled handles a peer's reply to the startup check for lost Raft state. The reply holds the term and index
-// that the peer recalls this controller reaching. If the local Raft log is behind them, the disk was rolled back, and
-// this controller stops.
+// handleRecalled handles a peer's reply to the rollback check: the Raft term and index that this member had reached
+// before its restart. If the stored Raft state is older than that, the disk was rolled back, and this member stops.
 func (c *Controller) handleRecalled(from replica.BrokerID, q controller.Recalled) {
 	r := c.rollbackCheck
 	if r == nil || c.fatalErr != nil || q.Cluster != c.self.Cluster || q.Member != c.self.Member {

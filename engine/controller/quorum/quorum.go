@@ -29,8 +29,8 @@ func init() {
 	})
 }
 
-// Intervals are measured in ticks. One tick is 1/20 of the broker session timeout, after which a broker that sends no
-// heartbeats is fenced.
+// Intervals are measured in ticks of 1/20 of the session timeout. A broker that sends no heartbeat for a session
+// timeout is fenced.
 const (
 	sessionTicks     = 20
 	heartbeatTicks   = 2  // interval of both Raft and broker heartbeats
@@ -44,8 +44,8 @@ const (
 // tolerates clock drift; see "Why a lease is safe" in doc.go.
 const _ = uint(3*sessionTicks - 4*leaseTicks)
 
-// Controller is one broker's member of the Raft metadata quorum, similar to a KRaft controller. It implements the
-// [controller.Machine] interface.
+// Controller is the member of the Raft metadata quorum that runs on one broker, similar to a KRaft controller. It
+// implements [controller.Machine].
 type Controller struct {
 	cfg controller.Config
 	now time.Time

@@ -352,8 +352,7 @@ func TestControlledShutdown(t *testing.T) {
 	w.runUntil("the broker is unfenced", func() bool { return w.usable(1) })
 }
 
-// An offline replica (for example, one with a corrupt log) leaves the ISR and is rebuilt, unless it is the last ISR
-// member.
+// An unusable replica, such as one with a corrupt log, leaves the ISR and is rebuilt, unless it is the last ISR member.
 func TestRebuildUnusableReplica(t *testing.T) {
 	w := startCluster(t, 3)
 	require.NoError(t, w.createTopic("flights"))

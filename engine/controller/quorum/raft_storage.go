@@ -129,7 +129,7 @@ func (s *recoveredState) applyRecord(r record.Record) error {
 			return err
 		}
 		s.snapshot = raftpb.Snapshot{Data: snap.Image, Metadata: raftpb.SnapshotMetadata{Index: snap.Index, Term: snap.Term, ConfState: snap.Conf}}
-		// Discard the entries loaded so far. Any that the snapshot does not cover appear again later in the file.
+		// Discard the entries loaded so far. Any that the snapshot does not cover are stored again after it.
 		s.entries = nil
 		return nil
 	}

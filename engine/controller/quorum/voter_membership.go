@@ -47,7 +47,8 @@ func (c *Controller) applyConfChange(cc raftpb.ConfChangeI) {
 	}
 }
 
-// ChangeMember implements controller.Machine.
+// ChangeMember adds or removes a broker, promotes a learner to voter, or demotes a voter. It fails unless this is the
+// active controller.
 func (c *Controller) ChangeMember(now time.Time, id uint64, change controller.MemberChange) []controller.Effect {
 	c.beginInput(now)
 	c.changeMember(change, c.commandDone(id))

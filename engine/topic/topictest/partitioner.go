@@ -1,4 +1,4 @@
-// Package topictest (public API) helps programs that implement topic.Partitioner: it provides a conformance test in the style of
+// Package topictest (public API) provides a conformance test for implementations of topic.Partitioner, in the style of
 // testing/fstest.
 package topictest
 
