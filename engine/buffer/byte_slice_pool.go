@@ -20,7 +20,7 @@ type Pool struct {
 
 // classOf returns the largest size class whose buffer capacity does not exceed size.
 func classOf(size int) int {
-	n := bits.Len(uint(size)) - 3 // the shift that leaves the top three bits of size, a value from 4 to 7
+	n := bits.Len(uint(size)) - 3 // size>>n is the top three bits of size, so it is between 4 and 7
 	if n < 0 {
 		return 0
 	}

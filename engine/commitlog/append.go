@@ -375,7 +375,7 @@ func (l *Log) poisonAndWrap(err error) error {
 }
 
 // recordDiskFull records whether the log's first write failure was caused by a full disk. If so, retention may still
-// delete segments to free space. Call recordDiskFull before marking the log as failed.
+// delete segments to free space. It must be called before l.poison.
 func (l *Log) recordDiskFull(err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -40,7 +40,7 @@ type backgroundSync struct {
 	rerun   bool // another fsync became due while one was in flight
 	// mu is held for the duration of a background fsync, and guards err.
 	mu  sync.Mutex
-	err error // result of the last background fsync; the kernel reports a failure only once
+	err error // result of the last background fsync, kept because the kernel reports a failure only once
 }
 
 // canDeferSync reports whether frames may be acknowledged before they are fsynced. A transaction marker never may,

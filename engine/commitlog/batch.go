@@ -9,8 +9,8 @@ import (
 	"logbook/engine/record"
 )
 
-// Batch holds encoded, validated records that are ready to append. Checksums are computed or verified only while the
-// Batch is built, which needs no lock or I/O.
+// Batch holds encoded, validated records that are ready to append. Building it needs no lock or I/O and does all the
+// checksum work, so the append itself computes no checksum.
 type Batch struct {
 	format    record.Format
 	buf       []byte
@@ -72,7 +72,8 @@ type ProducerBatch struct {
 	First, Last int32 // sequence numbers of the batch's first and last record; -1 for a transaction marker
 	// Transactional is set for every batch of a transaction. Marker is set only for its commit or abort marker.
 	Transactional, Marker bool
-	// Written is when the batch was appended to the log, or zero if it has not been appended yet.
+	// Written is the timestamp of the batch's first record. This package leaves it zero; a caller of Log.ProducerBatches
+	// can set it from Appended.Timestamp.
 	Written time.Time
 }
 
@@ -150,7 +151,7 @@ func NewBatch(format record.Format, records []record.Record, enc record.Encoding
 	return b, b.encode(format, records, enc, limits.withDefaults())
 }
 
-// Records returns the batch's record count, measured as the number of offsets that it occupies.
+// Records returns the number of records, which is also the number of offsets that the batch will occupy.
 func (b *Batch) Records() int64 { return b.records }
 
 // Size returns the encoded size in bytes.

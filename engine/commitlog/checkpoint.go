@@ -59,8 +59,8 @@ type checkpoint struct {
 	First    int64           `json:"first_base_offset"` // base offset of the first segment; never above the log start offset
 	Segments []closedSegment `json:"closed_segments"`
 	Epochs   []EpochStart    `json:"leader_epochs"`
-	// Compacted is true if the log may have offset gaps between batches. Apache Kafka's compaction leaves such gaps, and
-	// so does Logbook's in the older record format v1.
+	// Compacted is true if the log may have offset gaps between frames. It is set for a log imported from Apache Kafka,
+	// and for a log in a legacy format once compaction or repair has left a gap.
 	Compacted bool `json:"compacted,omitempty"`
 	// Truncate is the offset to which the log is being truncated, or nil. After a crash, Open completes the truncation.
 	Truncate *int64 `json:"truncate_to,omitempty"`

@@ -51,8 +51,8 @@ func (l *Log) Compact(tombstoneAge time.Duration) (Compacted, error) {
 }
 
 // CompactRipe compacts only the closed segments that are eligible ("ripe"): they end at or before limitOffset, and
-// their records are older than minAge (min.compaction.lag.ms). Progress is saved across restarts, so a call does
-// nothing unless another segment has become eligible or a tombstone has expired.
+// their records are older than minAge (min.compaction.lag.ms). It saves its progress, so even after a restart it does
+// nothing if those segments are fully compacted and no tombstone or transaction marker has expired.
 //
 // It returns the same errors as Compact.
 func (l *Log) CompactRipe(tombstoneAge, minAge time.Duration, limitOffset int64) (Compacted, error) {
@@ -98,8 +98,8 @@ type compaction struct {
 
 	latest    *offsetMap
 	mappedEnd int64 // records below this offset are in the offset map or were handled by an earlier pass
-	// gapsEnd tracks batches that were already compacted when this log first scanned them, for example by another
-	// replica. It is the end offset of the last such batch.
+	// gapsEnd is the end offset of the last batch that was already missing records when this log first scanned it, for
+	// example because the leader had compacted it. A tombstone below this offset may be gone.
 	gapsEnd int64
 
 	transactions map[int64][]*txnOutcome // each producer ID's transactions, in offset order

@@ -56,7 +56,7 @@ func sampleOptions(disk *vfs.Mem, f record.Format) commitlog.Options {
 type outcome string
 
 const (
-	reported outcome = "reported"  // the log detects the corruption when it is opened or read
+	reported outcome = "reported"  // Open or a read fails, or Log.Recovery shows the corruption
 	rebuilt  outcome = "rebuilt"   // a derived file, such as an index, was rebuilt and every record is intact
 	wrong    outcome = "wrong"     // a record reads back changed, without an error
 	shorter  outcome = "shortened" // a record is missing, without an error

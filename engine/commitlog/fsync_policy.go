@@ -45,8 +45,9 @@ func (l *Log) syncRound(group *commitGroup, flushed bool) error {
 	return nil
 }
 
-// syncActive fsyncs the active segment and, when due, checkpoints the fsynced position. Pass flushed=true to skip the
-// fsync if the segment is already durable. l.writeMu must be held.
+// syncActive fsyncs the active segment and advances the sync mark. If flushed is true, a flush shared by several logs
+// has already made the segment durable, so it skips the fsync and may leave the mark for later (see markInterval).
+// l.writeMu must be held.
 func (l *Log) syncActive(flushed bool) error {
 	s := l.active
 	if err := l.sync.background.wait(); err != nil {
@@ -73,15 +74,14 @@ func (l *Log) syncActive(flushed bool) error {
 	return l.fsyncMarkIfNeeded()
 }
 
-// markInterval is the number of flushes between checkpoints of a log's fsynced position (like Kafka's recovery point).
-// It applies when several logs are flushed together, where checkpointing every time would double the number of dirty
-// files.
+// markInterval is the number of shared flushes (journal or syncfs) between writes of a log's sync mark, its last
+// fsynced position. Writing the mark every time would double the number of dirty files.
 //
-// A stale checkpoint loses no data, because recovery keeps the valid batches after it. However, if the disk loses those
+// A lagging mark loses no data, because recovery keeps the valid batches after it. However, if the disk loses those
 // batches, recovery cannot detect the loss.
 const markInterval = 16
 
-// writeMark checkpoints the end of the active segment as the last fsynced position. The caller must have fsynced the
+// writeMark saves the end of the active segment as the last fsynced position. The caller must have fsynced the
 // segment.
 func (l *Log) writeMark(clean, durable bool) error {
 	s := l.active

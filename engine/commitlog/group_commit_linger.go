@@ -40,8 +40,8 @@ func (c *Committer) waitForWriters() {
 		}
 		runtime.Gosched()
 	}
-	// Gosched does not run goroutines that are queued on other processors, so sleep briefly to give those writers time to
-	// append.
+	// Gosched does not run goroutines that are queued on other processors, so give those writers time to append by
+	// sleeping for at most a quarter of the average commit duration.
 	c.mu.Lock()
 	timeout := min(c.avgRound/4, maxSleep)
 	if c.isReady() || timeout < minSleep {
@@ -78,7 +78,8 @@ func (g *lingerState) addAppend(bytes int) {
 	}
 }
 
-// recordDequeued reduces the counts of queued appends and bytes after a group commit takes appends from a log's queue.
+// recordDequeued subtracts the appends that a group commit has taken from one log from the queue totals. They include
+// any appends that arrived after collectLogs returned.
 func (c *Committer) recordDequeued(appends, bytes int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -13,14 +13,14 @@ import (
 	"logbook/engine/vfs"
 )
 
-// This file handles corruption in the write-ahead log that a broker's partitions share (vfs.Journal).
+// This file handles corruption in the write-ahead journal that a broker's partitions share (vfs.Journal).
 //
 // A corrupt entry may hold the only copy of a partition's latest acknowledged records. Without them, the partition's
 // log would look intact, just shorter. To expose the loss, the code here records that the log was fsynced up to the
 // end of the lost records. Open then finds less data than was fsynced, and reports corruption.
 
-// JournalDamaged returns a callback that handles corrupt entries in the broker's write-ahead log (the journal). Set it
-// as vfs.JournalOptions.Damaged; it must run before any partition log is opened.
+// JournalDamaged returns a callback that handles corrupt entries in the broker's write-ahead journal. Set it as
+// vfs.JournalOptions.Damaged; it must run before any partition log is opened.
 //
 // The callback marks each partition log that lost records, so that opening that log returns a *CorruptionError. If the
 // journal is truncated, the callback cannot tell which logs are affected, and returns an error.
@@ -53,9 +53,9 @@ func JournalDamaged(fsys vfs.FS, logger *slog.Logger) func(*vfs.JournalDamageErr
 	}
 }
 
-// recoverSuspectWrite tries to restore the record batches of a corrupt write-ahead log entry to their segment. It
-// reports them as lost unless they are all valid and either are in the segment already or directly follow its last
-// batch.
+// recoverSuspectWrite tries to restore the batches of a corrupt journal entry to their segment. If they are all valid,
+// it skips them when the segment already has them, and appends them when they start at its end offset. Otherwise it
+// reports them as lost.
 //
 // It scans the segment to find the end, because the byte position in the entry may be corrupt too.
 func recoverSuspectWrite(fsys vfs.FS, d vfs.DoubtfulBytes) (lost bool, err error) {
@@ -99,8 +99,8 @@ func recoverSuspectWrite(fsys vfs.FS, d vfs.DoubtfulBytes) (lost bool, err error
 	return true, l.raiseMark(base, end+int64(len(d.Data)), next+1)
 }
 
-// raiseMark durably records that the log was fsynced up to a byte position in the segment with the given base offset.
-// next is the record offset at that position. The log must not be open.
+// raiseMark durably advances the sync mark to a byte position in the segment with the given base offset. next is a
+// lower bound on the record offset at that position. The log must not be open.
 func (l *Log) raiseMark(base, position, next int64) error {
 	m, _, err := readMark(l.fs, l.path(markName))
 	if err != nil {

@@ -53,14 +53,13 @@ func Adopt(fsys vfs.FS, dir string, startOffset, syncedOffset int64) error {
 	if a.next < syncedOffset {
 		return logTooShortError(segmentPath(dir, last), a.next, syncedOffset)
 	}
-	// An interrupted import may have left behind the file that stores the log's recovery point. Remove it.
+	// Remove any sync mark (last fsynced position) that an interrupted import left behind.
 	if slices.Contains(names, markName) {
 		if err := fsys.Remove(l.path(markName)); err != nil {
 			return wrapCreate(err)
 		}
 	}
-	// Set the recovery point (the last fsynced position) to the start of the last segment, so that Open scans that whole
-	// segment.
+	// Set the sync mark to the start of the last segment, so that Open scans that whole segment.
 	m, err := createMarkFile(fsys, l.path(markName), syncMark{segment: last, next: last})
 	if err != nil {
 		return wrapCreate(err)

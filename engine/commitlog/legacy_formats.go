@@ -6,8 +6,8 @@ import (
 	"logbook/engine/record"
 )
 
-// Logbook's legacy record formats, V0 and V1, have no checksums, so a partly written record can look valid after a
-// crash. Recovery relies instead on the sync mark, a file that stores the log's last fsynced position.
+// Logbook's legacy record formats, V0 and V1, have no checksums, so a partly written record followed by preallocated
+// zeros can look valid after a crash. Recovery relies instead on the sync mark, the log's last fsynced position.
 //
 // If every append is fsynced (SyncAlways), recovery discards everything after that position. Each append must
 // therefore also fsync the mark before it is acknowledged. Under other policies, later records may have been
@@ -16,17 +16,15 @@ import (
 // These formats also have no batches, so compaction leaves offset gaps. The checkpoint file is flagged as compacted
 // before the first gap is stored.
 
-// needsDurableMark reports whether each append must also fsync the mark file, which stores how much of the log is
-// durable. This applies to record formats without checksums when every append is fsynced: crash recovery then
-// truncates the log to the stored position.
+// needsDurableMark reports whether each append must also fsync the sync mark, because crash recovery would discard
+// everything after it.
 func (l *Log) needsDurableMark() bool { return l.format != record.V2 && l.opt.Sync == SyncAlways }
 
 // allowsUnsyncedTail reports whether the log uses a format without checksums (0 or 1) and acknowledges appends before
 // fsyncing them.
 func (l *Log) allowsUnsyncedTail() bool { return l.format != record.V2 && l.opt.Sync != SyncAlways }
 
-// fsyncMarkIfNeeded fsyncs the mark file, which stores how much of the log is durable. This is needed only if crash
-// recovery truncates the log to that position.
+// fsyncMarkIfNeeded fsyncs the sync mark if crash recovery would discard the records after it.
 func (l *Log) fsyncMarkIfNeeded() error {
 	if !l.needsDurableMark() {
 		return nil
@@ -78,8 +76,9 @@ func (l *Log) findPossiblyTorn(s *segment, t tailInfo, limit int64) (int64, erro
 	return limit, nil
 }
 
-// verifiedPrefix is the number of header bytes to skip, per record format, when searching a record for the zeros left
-// by a torn write. These bytes (length and offset) are verified separately, and contain zeros even when intact.
+// verifiedPrefix is the number of leading bytes to skip, per format, when searching a record for the zeros left by a
+// torn write. These bytes (the offset and, in V0, the length) are verified separately, and contain zeros even when
+// intact.
 var verifiedPrefix = map[record.Version]int{0: 12, 1: 8}
 
 func isFrameError(err error) bool {

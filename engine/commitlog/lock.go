@@ -18,8 +18,7 @@ import (
 // LockName is the name of the lock file in a log's directory.
 const LockName = "lock"
 
-// maxGuardPath is the maximum length in bytes of the path stored in a log's lock file. That path points to a lock
-// shared by many logs.
+// maxGuardPath is the maximum length in bytes of the guard's path in a lock file.
 const maxGuardPath = 4096
 
 // acquireLock takes exclusive ownership of the log. The names argument lists the files in the log's directory.
@@ -68,8 +67,8 @@ func (l *Log) acquireLock(names []string) error {
 	return nil
 }
 
-// useGuard records in the log's lock file that the log is protected by the guard, a single file lock shared by many
-// logs. The caller must already hold the guard. If created is non-nil, it is the log's newly created lock file.
+// useGuard records in the log's lock file that the guard protects the log. The caller must already hold the guard. If
+// created is non-nil, it is the log's newly created lock file.
 func (l *Log) useGuard(created vfs.File) error {
 	guard, err := filepath.Rel(l.dir, l.opt.Guard)
 	if err != nil {
@@ -108,8 +107,8 @@ func (l *Log) readGuardPath() (string, error) {
 	return string(data), nil
 }
 
-// writeGuardPath writes the path of the guard (a file lock shared by many logs) to this log's lock file. If created is
-// non-nil, it is that lock file, already open and empty.
+// writeGuardPath writes the guard's path to the log's lock file. If created is non-nil, it is that lock file, already
+// open and empty.
 func (l *Log) writeGuardPath(guard string, created vfs.File) error {
 	f := created
 	var err error
@@ -124,7 +123,7 @@ func (l *Log) writeGuardPath(guard string, created vfs.File) error {
 		_, err = f.WriteAt([]byte(guard), 0)
 	}
 	if err == nil {
-		// The path must be durable, because crash recovery uses it to find the broker's data directory.
+		// The path must be durable, because crash recovery uses it to find the broker's journal.
 		err = f.Sync()
 	}
 	if err != nil {

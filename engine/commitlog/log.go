@@ -18,8 +18,8 @@ import (
 // Readers use view, an immutable snapshot of the log, and wait for writeMu only to load transaction or producer state.
 // The lock order is compactMu, writeMu, mu, Committer.mu; docs/architecture.md has the order across packages.
 //
-// An I/O error during a write makes the log fail permanently, and the end offset that readers see stops advancing.
-// Until then, these invariants hold whenever writeMu is free:
+// A failed write or fsync poisons the log: it rejects writes until it is reopened, and the end offset that readers see
+// stops advancing. Unless the log is poisoned, these invariants hold whenever writeMu is free:
 //
 //   - segments is not empty, active is its last element, and each segment ends at the next one's base offset.
 //   - segments[0].base <= first <= start <= active.end.
@@ -69,7 +69,7 @@ type Log struct {
 	segmentBytes atomic.Int64 // size at which the active segment rolls
 
 	epochs    atomic.Pointer[[]EpochStart]
-	compacted atomic.Bool // compaction may have left offset gaps; set only for the legacy record format V1
+	compacted atomic.Bool // there may be offset gaps between frames; see checkpoint.Compacted
 
 	view     atomic.Pointer[view]
 	wakeMu   sync.Mutex
@@ -114,7 +114,7 @@ type counters struct {
 
 // Stats holds a log's counters since Open.
 type Stats struct {
-	Frames int64 // record batches appended; in the legacy record formats, which have no batches, single records
+	Frames int64 // frames appended: batches in record.V2, single records in the legacy formats
 	Rounds int64 // rounds of group commit, each of which writes all queued appends together
 	Syncs  int64
 }
@@ -286,8 +286,8 @@ func (l *Log) wakeReaders() {
 	l.wakeMu.Unlock()
 }
 
-// Wait blocks until a record with the given offset is acknowledged. It returns the
-// context's error when that ends first, and ErrClosed when the log is closed.
+// Wait blocks until the record at offset is readable. It returns ctx.Err() if ctx is done first, or ErrClosed if the
+// log is closed first.
 func (l *Log) Wait(ctx context.Context, offset int64) error {
 	for {
 		l.wakeMu.Lock()

@@ -56,8 +56,8 @@ func (l *Log) AdvanceLogStart(offset int64) error {
 	return l.advanceStart(offset)
 }
 
-// clampStartOffset ensures that the log start offset does not exceed the log end offset after recovery. That can
-// happen after a power failure, because earlier releases saved the start offset without first fsyncing the log.
+// clampStartOffset lowers the log start offset to the recovered log end offset if it is higher. That can happen after a
+// power failure, because earlier releases saved the start offset without first fsyncing the log.
 func (l *Log) clampStartOffset() error {
 	if l.start <= l.active.end {
 		return nil

@@ -7,9 +7,8 @@ import (
 	"logbook/engine/record"
 )
 
-// This file lets Log.Records scan segments through a private mmap. With ordinary reads, a 100 MiB scan takes 25% to
-// 50% longer. Only logs opened directly on vfs.OS use mmap; a broker's logs, which go through its write-ahead log, do
-// not.
+// This file lets Log.Records scan segments through a private mmap (vfs.Loan). With ordinary reads, a 100 MiB scan takes
+// 25% to 50% longer. This applies only to logs opened directly on vfs.OS, not to a broker's logs on a vfs.Journal.
 //
 // Returned records point into the mapping, so a caller that modifies a record changes what later scans read. The batch
 // checksum detects this, and the batch is then reread from the file. The legacy record formats have no checksum, so

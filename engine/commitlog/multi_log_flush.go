@@ -25,7 +25,7 @@ type flushPolicy struct {
 	flusher       vfs.Flusher
 	opened        bool          // opening the flusher has been attempted; a failure is not retried
 	fsyncCost     time.Duration // moving average of the per-file cost of parallel fsyncs
-	sinceMeasured int           // group commits since per-file fsyncs were last timed
+	sinceMeasured int           // group commits that used syncfs since the last periodic timing of per-file fsyncs
 	skipRounds    int           // number of group commits that use per-file fsyncs before syncfs is tried again
 	backoff       int           // number of group commits for which syncfs was last suspended
 }

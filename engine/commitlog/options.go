@@ -16,7 +16,7 @@ type Options struct {
 	// Now is the clock for default timestamps, retention and compaction. The default is time.Now.
 	Now func() time.Time
 	// AfterFunc schedules f to run after d, and must return before f runs. The log uses it to schedule background fsyncs.
-	// The default is time.AfterFunc.
+	// The default is time.AfterFunc; a simulation supplies its own.
 	AfterFunc func(d time.Duration, f func()) interface{ Stop() bool }
 	// Logger receives recovery events and I/O failures. By default they are discarded.
 	Logger *slog.Logger
@@ -28,7 +28,7 @@ type Options struct {
 	// descriptor per log. The log that owns the lock must stay open for as long as this one.
 	//
 	// The path is saved on disk, so a later Open without Guard still takes the shared lock. That Open also replays the
-	// shared write-ahead log (vfs.Journal), if the owner's parent directory has one.
+	// write-ahead journal (vfs.Journal), if the owner's parent directory has one.
 	Guard string
 
 	// Format is the on-disk record format. The default for a new log is record.V2, Kafka's record batch format. For an
@@ -57,8 +57,8 @@ type Options struct {
 	SegmentBytes int64
 	// IndexBytes is the distance between index entries; the default is 4 KiB.
 	IndexBytes int64
-	// CheckpointBytes is how many bytes are appended between checkpoints; the default is 16 MiB. Each checkpoint saves
-	// the active segment's index and the last fsynced position.
+	// CheckpointBytes is the number of appended bytes after which the log saves the active segment's index and makes its
+	// sync mark (last fsynced position) durable; the default is 16 MiB.
 	CheckpointBytes int64
 	// CompactionBytes limits the memory of compaction's offset map; the default is 128 MiB, enough for 1.5 million keys.
 	// A log with more keys takes several passes.

@@ -5,19 +5,18 @@ package commitlog
 // allocates many blocks at once, by writing zeros past its last record. The file's content does not change, since that
 // space already reads as zeros.
 const (
-	// maxPrezeroGroup is the size in bytes above which a group commit skips preallocation, because only small writes
-	// benefit from it.
+	// maxPrezeroGroup is the size in bytes above which a group commit writes no zeros, because only small writes benefit.
 	maxPrezeroGroup = 32 << 10
-	// minPrezeroBytes is the smallest amount of disk space that is worth preallocating.
+	// minPrezeroBytes is the smallest write of zeros that is worthwhile.
 	minPrezeroBytes = 16 << 10
-	// maxPrezeroBytes is the most disk space to preallocate at once. A log also preallocates at most a quarter of its
-	// active segment's size, so that thousands of small logs do not waste space.
+	// maxPrezeroBytes is the largest write of zeros. The write is also limited to a quarter of the data in the active
+	// segment, so that thousands of small logs do not waste space.
 	maxPrezeroBytes = 256 << 10
 )
 
 var prezeroBuf [maxPrezeroBytes]byte
 
-// prezero preallocates disk blocks by writing zeros past the last record. It does nothing if the pending appends fit
+// prezero allocates disk blocks by writing zeros past the last record. It does nothing if the pending appends fit
 // in the blocks already allocated. l.writeMu must be held.
 func (l *Log) prezero(group *commitGroup) {
 	s, n := l.active, int64(group.bytes)

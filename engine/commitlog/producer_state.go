@@ -45,7 +45,8 @@ const (
 	// maxSnapshots is the number of producer snapshots to keep. It is more than one because a truncation can invalidate
 	// the latest snapshot.
 	maxSnapshots = 2
-	// batchesPerProducer is the maximum number of batches that a producer may have in flight.
+	// batchesPerProducer is how many of a producer's latest batches are kept. It is the most that a producer may have in
+	// flight, and therefore retry.
 	batchesPerProducer = 5
 	// maxProducers is how many of the most recently active producers are kept when the producer table grows too large.
 	maxProducers = 20_000

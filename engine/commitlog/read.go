@@ -269,7 +269,7 @@ func (l *Log) Verify() error {
 	}
 }
 
-// verifyOnOpen checks every segment for corruption during Open, before the log is visible to readers.
+// verifyOnOpen is like Verify but reads l.segments directly, because Open has not published a view yet.
 func (l *Log) verifyOnOpen() error {
 	for _, s := range l.segments {
 		if err := l.verifySegment(s, s.size, s.end, s == l.active); err != nil {

@@ -42,8 +42,8 @@ func OpenReadOnly(fsys vfs.FS, dir string, syncedOffset int64) (*ReadOnly, error
 	return &ReadOnly{log: l}, nil
 }
 
-// HoldsRecords reports whether dir contains a non-empty log. A corrupt log counts as non-empty, because it may have
-// records. No file is changed.
+// HoldsRecords reports whether dir contains a log whose end offset is above 0, even if its records have since been
+// deleted. It also returns true for a log that is corrupt or fails to open, which may have records. No file is changed.
 func HoldsRecords(fsys vfs.FS, dir string) bool {
 	l, err := OpenReadOnly(fsys, dir, 0)
 	if err != nil {

@@ -28,9 +28,9 @@ type Recovery struct {
 	CutFile      string // segment whose torn tail was truncated, if any
 	CutAt        int64  // byte position of the truncation
 	CutBytes     int64  // bytes discarded, excluding trailing zeros
-	CutBatches   int    // number of valid but unacknowledged v2 record batches in the truncated tail
+	CutBatches   int    // intact batches among the discarded bytes (record.V2 only)
 	MarkDamage   string // set if one of the two stored copies of the last fsynced position is torn or corrupt
-	Leftovers    int    // number of leftover files deleted; a crash during a segment roll, retention, truncation or compaction leaves them
+	Leftovers    int    // segment files left by an interrupted retention, compaction or repair; deleted unless the policy is Strict
 }
 
 // Recovery returns the result of the recovery that Open performed.
@@ -255,9 +255,9 @@ func (l *Log) syncDirs() error {
 	return l.fs.SyncDir(l.dir)
 }
 
-// checkMarkUnused decides whether a missing checkpoint file is harmless. It reads the "mark" file, which stores the
-// last fsynced position. If that file shows no sign of use, a crash merely interrupted the log's creation, and the
-// result is nil. Otherwise the checkpoint was lost, and the result is a *CorruptionError.
+// checkMarkUnused decides whether a missing checkpoint file is harmless. If the sync mark is still at offset 0 and was
+// written at most once, or is invalid, a crash merely interrupted the log's creation and it returns nil. Otherwise the
+// checkpoint was lost, and it returns a *CorruptionError.
 func (l *Log) checkMarkUnused() error {
 	m, _, err := readMark(l.fs, l.path(markName))
 	if isAccessError(err) {

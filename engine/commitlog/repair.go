@@ -16,8 +16,9 @@ import (
 // Repair is a plan to salvage a corrupt log. PlanRepair creates it and Apply executes it.
 //
 // In Kafka's batch format (record.V2), corrupt batches are replaced with empty ones, so later records survive at their
-// offsets. The older formats have no checksums to tell where valid data resumes, so the log is truncated at the
-// corruption. The original of each changed file is kept as NAME.damaged.
+// offsets. The legacy formats have no checksums to tell where valid data resumes, so the segment is truncated at the
+// corruption. If that would leave an offset gap before the next segment, PlanRepair fails unless the log is compacted.
+// The original of each changed file is kept as NAME.damaged.
 type Repair struct {
 	Dir    string
 	Format record.Format

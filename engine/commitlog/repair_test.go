@@ -96,8 +96,8 @@ func TestRepairOfMissingFiles(t *testing.T) {
 	}
 }
 
-// Flip a bit in, or truncate, each file of a log. Repair must keep all intact records at their offsets, reuse no
-// offset and save a copy of the corrupt file.
+// After a bit flip or truncation in any file of a record.V2 log, repair must keep all intact records at their offsets,
+// reuse no offset and save a copy of the corrupt file.
 func TestRepairKeepsEveryIntactRecord(t *testing.T) {
 	testmode.SkipUnlessExhaustive(t, "a long enumeration")
 	rng := rand.New(rand.NewPCG(1, 2))

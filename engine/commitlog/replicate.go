@@ -21,8 +21,8 @@ type Chunk struct {
 	// offset. Only ReadChunk sets it. A follower that misses such a record would keep a deleted key or an open
 	// transaction forever.
 	//
-	// A follower may therefore append the chunk only if all its records came from this log, and no such removal has
-	// happened since it began copying. [Log.Purges] counts the removals.
+	// If Purged is set, a follower may append the chunk only if it copied all the records that it holds from this log, and
+	// [Log.Purges] has not changed since it began copying.
 	Purged bool
 
 	buffer  []byte
@@ -71,8 +71,8 @@ func (l *Log) ReadChunk(fromOffset, limitOffset int64, maxBytes int) (Chunk, err
 	return l.readChunk(fromOffset, limitOffset, maxBytes, true)
 }
 
-// ReadFrames reads frames (record batches) in the offset range [from, limit) for a consumer. They may span leader
-// epochs. The other limits and the errors are those of [Log.ReadChunk].
+// ReadFrames is like [Log.ReadChunk], but reads for a consumer: from may not be below the log start offset, the frames
+// may span leader epochs, and leading empty batches are skipped. The first batch may start before from.
 func (l *Log) ReadFrames(from, limit int64, max int) (Chunk, error) {
 	return l.readChunk(from, limit, max, false)
 }
@@ -154,8 +154,8 @@ func isFiller(f *record.Frame) bool { return isEmptyBatch(f) && f.ProducerID < 0
 // isEmptyBatch reports whether compaction has removed all of a data batch's records.
 func isEmptyBatch(f *record.Frame) bool { return f.Count == 0 && !f.Attributes.Control() }
 
-// skipEmptyBatches returns the next batch that has records, crossing segments if necessary. This is needed for
-// librdkafka, which gives up after several fetch responses that contain only empty batches.
+// skipEmptyBatches returns the next batch that has records, crossing segments if necessary. After several fetch
+// responses with only empty batches, librdkafka would conclude that its fetch size is too small and give up.
 //
 // If all batches below the offset limit are empty, it returns nil and stores the last one in c, so that the consumer's
 // position still advances.

@@ -109,7 +109,7 @@ const preallocationStep = 16 << 20
 func (s *segment) write(data []byte, frames []frameRef, preallocate int64) error {
 	if need := s.size + int64(len(data)); need > s.allocated {
 		// Extend the file in advance, so that each fsync need not update the file size (about a third of its cost). Do so in
-		// steps, because the unused space costs memory on the in-memory file system.
+		// steps, because the unused space, though sparse on a real disk, takes memory in vfs.Mem.
 		size := max(need, min(preallocate, s.size+preallocationStep))
 		if err := s.file.Truncate(size); err != nil {
 			return err

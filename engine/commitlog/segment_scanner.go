@@ -28,8 +28,8 @@ type scanner struct {
 	copyMapped func([]byte)
 	copyDst    []byte // destination buffer for a copy from the mmapped file
 
-	// zeroCopy makes the scanner parse record batches in place from an mmap of the file. The first chunk of data is still
-	// read into a buffer.
+	// zeroCopy makes the scanner parse batches in place from an mmap of the file, after one ordinary read into its buffer.
+	// See mmap_scan.go.
 	zeroCopy bool
 	loan     vfs.Loan
 	savedBuf []byte // holds the heap buffer for reuse while the scanner reads directly from an mmap

@@ -11,8 +11,9 @@ import (
 // gives their byte range, and the caller must call c.Free. The receiver must verify the checksums, because
 // LocateFrames does not detect corruption on disk.
 //
-// If ok is false, fall back to ReadFrames. That happens if sendfile is unavailable, fromOffset has no index entry, the
-// batches total less than minBytes, or this process has neither written nor verified them.
+// If ok is false, fall back to ReadFrames. That happens if sendfile is unavailable, the log has a legacy format or was
+// imported from Apache Kafka, no index entry starts at fromOffset, the batches total less than minBytes, or this
+// process has neither written nor verified them.
 func (l *Log) LocateFrames(fromOffset, limit int64, minBytes, maxBytes int) (c Chunk, ok bool) {
 	v := l.view.Load()
 	if fromOffset < v.start || fromOffset >= min(limit, v.end) || l.format != record.V2 || l.adopted || l.compacted.Load() {

@@ -38,8 +38,8 @@ func TestFullDiskAfterAnInterruptedTruncation(t *testing.T) {
 	require.NoError(t, err, "records 0 to 4 can be read")
 }
 
-// Compaction removes offsets 1 and 2, and the log is then truncated to offset 3. This leaves a gap between the last
-// record (0) and the log end offset (3). The log must stay readable and reopen after a crash.
+// Compaction removes offsets 1 and 2 from a record.V1 log, which is then truncated to offset 3. This leaves a gap
+// between the last record (0) and the log end offset (3). The log must stay readable and reopen after a crash.
 func TestTruncationIntoACompactionGap(t *testing.T) {
 	m := vfs.NewMem()
 	opt := commitlog.Options{FS: m, Format: record.V1, SegmentBytes: 120}

@@ -80,7 +80,7 @@ type Aside struct {
 	Records int
 }
 
-// Asides reads the backup files in dir, oldest first. Each holds records that were set aside before a log truncation.
+// Asides reads the backup files that Log.KeepAside wrote in dir, oldest first.
 func Asides(fsys vfs.FS, dir string, format record.Format) ([]Aside, error) {
 	fsys = orOS(fsys)
 	names, err := listBackups(fsys, dir)

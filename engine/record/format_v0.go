@@ -61,7 +61,7 @@ func (v0) FrameSize(head []byte) (int, error) {
 	return 4 + int(n), nil
 }
 
-// Describe parses a frame without verifying a checksum. This format has no checksums, so it just calls Parse.
+// Describe is the same as Parse, because this format has no checksum to skip.
 func (f v0) Describe(data []byte) (Frame, error) { return f.Parse(data) }
 
 func (f v0) Parse(data []byte) (Frame, error) {

@@ -65,8 +65,7 @@ func (v1) FrameSize(head []byte) (int, error) {
 	return int(need + v), nil
 }
 
-// Describe implements Format by parsing the frame at the start of data. This format has no checksum, so Describe,
-// which skips checksum verification, is identical to Parse.
+// Describe is the same as Parse, because this format has no checksum to skip.
 func (f v1) Describe(data []byte) (Frame, error) { return f.Parse(data) }
 
 func (f v1) Parse(data []byte) (Frame, error) {

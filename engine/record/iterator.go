@@ -215,8 +215,7 @@ func (f Frame) Records() ([]Record, error) {
 // frame is ErrIncomplete. A nil format means V2.
 func ParseAll(f Format, data []byte) ([]Frame, error) { return parseFrames(data, orV2(f).Parse) }
 
-// DescribeAll parses every frame in data without verifying checksums. Use it for frames that a log has already
-// verified.
+// DescribeAll is like ParseAll but does not verify checksums. Use it for frames that a log has already verified.
 func DescribeAll(f Format, data []byte) ([]Frame, error) { return parseFrames(data, orV2(f).Describe) }
 
 func parseFrames(data []byte, parse func([]byte) (Frame, error)) ([]Frame, error) {

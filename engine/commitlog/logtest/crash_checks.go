@@ -50,8 +50,9 @@ func (s *suite) checkRecovery(disk vfs.FS, low, high int) error {
 		if err := s.appendSamples(l, n, n+2); err != nil {
 			return fmt.Errorf("appending after recovery: %w", err)
 		}
-		if n += 2; l.Close() != nil {
-			return fmt.Errorf("closing the recovered log failed")
+		n += 2
+		if err := l.Close(); err != nil {
+			return fmt.Errorf("closing the recovered log: %w", err)
 		}
 	}
 	return nil

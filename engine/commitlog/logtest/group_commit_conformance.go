@@ -17,7 +17,7 @@ const groupCommitAttempts = 8
 // newCommit is given the flush function and returns the commit function that writers call. The test may call newCommit
 // more than once.
 //
-// Each call to commit must wait for a new flush to start and finish. Flushes must not overlap.
+// A call to commit may return only after a flush that started after the call has finished. Flushes must not overlap.
 //
 // With 64 writers, at least 8 commits must share a flush on average, and p99 latency must be no worse than with a
 // mutex around flush. These two performance checks need to pass in only one of several runs.

@@ -1,4 +1,4 @@
-// Package logtest (public API) helps programs that implement a log or a part of one: it provides conformance tests in the
+// Package logtest (public API) provides conformance tests for custom implementations of a log or of its parts, in the
 // style of testing/fstest.
 package logtest
 

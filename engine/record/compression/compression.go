@@ -72,7 +72,7 @@ func decodeBlock(dst, src []byte, limit int) ([]byte, error) {
 	if n > limit {
 		return dst, fmt.Errorf("%w: snappy block decompresses to %d bytes", record.ErrTooLarge, n)
 	}
-	// Reject an impossibly large declared size before allocating it. Snappy never expands its input more than 64 times.
+	// Check the declared size before allocating it. A snappy block never decompresses to more than 64 times its size.
 	if n > 64*len(src) {
 		return dst, fmt.Errorf("snappy: a block of %d bytes cannot decompress to the declared %d bytes", len(src), n)
 	}
