@@ -34,7 +34,7 @@ func TestOpenRejectsForeignDirectories(t *testing.T) {
 		"import pystream":    {"events/topic.meta", "events/partition-000000/log.bin"},
 		"import kafka-lite":  {"events/0/00000000000000000000.log"},
 		"--kafka-properties": {"meta.properties", "events-0/00000000000000000000.log"},
-		"of PyStream":        {"cluster.meta", "broker-000001/topics/events/partition-000000/log.bin"},
+		"system (PyStream)":  {"cluster.meta", "broker-000001/topics/events/partition-000000/log.bin"},
 		"":                   {"notes.txt", "0/photo.jpg", "topics.txt"},
 	} {
 		dir := t.TempDir()

@@ -76,7 +76,7 @@ func TestBadSourcesAreReportedWithTheirLine(t *testing.T) {
 		"an open fence":         {"text\n\n```go\nfunc f() {}\n", "README.md:4: the last fenced block is not closed"},
 		"output without a cell": {"text\n\n```output\nx\n```\n", "README.md:4: an output block must directly follow a code cell"},
 		"a name twice":          {"```go\nfunc f() {}\n```\n\n```go\n\nfunc f() {}\n```\n", "README.md:7: f is already declared at"},
-		"a shell line":          {"```go\n!ls\n```\n", "README.md:2: line 2: \"!ls\" has no counterpart"},
+		"a shell line":          {"```go\n!ls\n```\n", "README.md:2: line 2: \"!ls\" is a kernel or shell command"},
 		"not Go":                {"\n```go\nfunc f( {}\n```\n", "README.md:3: the cell's declarations do not parse"},
 	} {
 		o := project(t, c.text)
