@@ -338,6 +338,35 @@ func TestScheduleISRExpansionWithUnknownOutcome(t *testing.T) {
 	assert.Equal(t, []string{"a", "b", "c", "d"}, w.values(1))
 }
 
+// An ISR expansion reaches the disk although its write fails, and a second attempt fails before it writes anything.
+// After a restart, the added replica is in the ISR and can be elected, so it must have every acknowledged record.
+func TestScheduleISRExpansionFailsTwice(t *testing.T) {
+	w := newTestCluster(t, 2, cluster.Options{})
+	w.mustSend("a")
+	w.stop(1)
+	w.failover()
+	w.start(1)
+	written := false
+	w.disk.Before = func(op vfs.Op) error {
+		if isMeta(op) && written {
+			return syscall.EIO
+		}
+		written = written || isMeta(op) && op.Kind == vfs.OpWrite
+		return nil
+	}
+	for range 2 {
+		require.ErrorContains(t, w.Recover(t.Context(), flights0, 1), "could not be added to the ISR")
+	}
+	w.stop(1)
+	err := w.send("b")
+
+	restarted := w.reopen(w.disk.Kill())
+	restarted.start(1)
+	require.Equal(t, replica.BrokerID(1), restarted.failover().New)
+	require.Equal(t, []string{"a"}, restarted.values(1))
+	require.ErrorAs(t, err, new(*node.ReplicationError), "b was lost, so it must not have been acknowledged")
+}
+
 func TestScheduleLastISRMemberLost(t *testing.T) {
 	w := newTestCluster(t, 2, cluster.Options{})
 	w.mustSend("a")

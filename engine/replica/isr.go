@@ -81,8 +81,8 @@ func (l *leaderState) backOffOmitted(a Assignment, until time.Time) {
 //
 // If unsure is true, the controller may have committed the change anyway, for example because only the response was
 // lost, or a failed metadata write still reached the disk. Until the next metadata update, the leader then waits for
-// the members of both the old and the proposed ISR before it commits records. Pass unsure=false only if neither this
-// proposal nor an earlier one can still take effect.
+// the members of both the old and the proposed ISR before it commits records. A later rejection does not end that
+// wait, because it says nothing about the earlier proposal.
 func (r *Replica) Rejected(now time.Time, version int64, why string, unsure bool) []Effect {
 	r.beginInput(now)
 	if r.leader == nil || r.leader.proposed == nil || r.leader.proposed.Version != version {
@@ -105,8 +105,6 @@ func (r *Replica) Rejected(now time.Time, version int64, why string, unsure bool
 		r.leader.unresolved = append(r.leader.unresolved, r.leader.proposed.ISR...)
 		slices.Sort(r.leader.unresolved)
 		r.leader.unresolved = slices.Compact(r.leader.unresolved)
-	} else {
-		r.leader.unresolved = nil // no proposal can take effect any more, so stop waiting for proposed members
 	}
 	r.leader.proposed = nil
 	r.leader.retryAt = now.Add(r.cfg.Retry)
