@@ -44,7 +44,7 @@ type Journal struct {
 	checkpointDone chan error            // receives the result of the background checkpoint, which fsyncs the journaled data files
 	uncheckpointed map[*trackedFile]bool // files whose latest writes may be durable only in the journal
 	disabledErr    error                 // if set, flushes bypass the journal
-	writeErr       error                 // set when a journal write fails; stops further writes, since replay might not get past the failed one
+	writeErr       error                 // a failed write or removal of the journal; stops further writes, which replay might not reach
 	disabled       atomic.Bool           // disabledErr != nil, readable without writeMu
 	buf            []byte
 }
@@ -159,12 +159,18 @@ func (j *Journal) checkpointAndRemove() error {
 	if err := errors.Join(j.waitForCheckpoint(), j.checkpointPart(0), j.checkpointPart(1)); err != nil {
 		return err // keep the journal for the next OpenJournal to replay
 	}
-	for i, f := range j.parts {
+	for _, f := range j.parts {
 		_ = f.Close() // ignore the close error, because the file is about to be removed
+	}
+	if err := removeJournal(j.FS, j.dir, j.part); err != nil {
+		j.writeErr = err
+		return err // the journal may still be replayed, so keep track of its entries
+	}
+	for i := range j.parts {
 		j.parts[i] = nil
 		j.releasePart(i)
 	}
-	return removeJournal(j.FS, j.dir, j.part)
+	return nil
 }
 
 // disable stops using the journal after an error. j.writeMu must be held.
@@ -172,7 +178,7 @@ func (j *Journal) disable(cause error) {
 	j.disabledErr = cause
 	j.disabled.Store(true)
 	if err := j.checkpointAndRemove(); err != nil {
-		cause = errors.Join(cause, fmt.Errorf("fsync of the data files covered by the write-ahead journal failed; they are read-only until restart: %w", err))
+		cause = errors.Join(cause, fmt.Errorf("cannot checkpoint and remove the journal; its files cannot be truncated or deleted until the disk works: %w", err))
 	}
 	if j.opt.Warn != nil {
 		j.opt.Warn(fmt.Errorf("the write-ahead journal in %s is disabled: %w", j.dir, cause))
@@ -346,8 +352,12 @@ func (j *Journal) revokeFiles(all []*trackedFile) error {
 	for _, t := range journaled {
 		j.buf = appendEntry(j.buf, entry{name: j.relativePath(t.path()), revoke: true}, nil)
 	}
-	if err := j.appendRecord(0); err != nil && j.parts[0] != nil {
-		return fmt.Errorf("cannot modify %s until restart: recording the change in the write-ahead journal failed: %w", journaled[0].path(), err)
+	err := j.appendRecord(0)
+	if err != nil && j.disabledErr != fs.ErrClosed { // after Close, the journal files may belong to another Journal
+		err = j.checkpointAndRemove() // removing the journal cancels the entries too
+	}
+	if err != nil {
+		return fmt.Errorf("cannot modify %s: the write-ahead journal can be neither written nor removed; check the disk: %w", journaled[0].path(), err)
 	}
 	j.mu.Lock()
 	defer j.mu.Unlock()

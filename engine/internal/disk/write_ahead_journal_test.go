@@ -416,6 +416,59 @@ func TestJournalIOErrors(t *testing.T) {
 	}
 }
 
+// A journal that was disabled but could not be removed is still replayed after a crash. Until it is gone, its files
+// must not be changed in a way that the replay would undo.
+func TestDisabledJournalThatCannotBeRemoved(t *testing.T) {
+	changes := map[string]func(*vfs.Journal, vfs.File) error{
+		"overwrite": func(_ *vfs.Journal, f vfs.File) error { _, err := f.WriteAt([]byte("new"), 0); return err },
+		"truncate":  func(_ *vfs.Journal, f vfs.File) error { return f.Truncate(1) },
+		"remove":    func(j *vfs.Journal, _ vfs.File) error { return j.Remove("data/f") },
+		"rename":    func(j *vfs.Journal, _ vfs.File) error { return j.Rename("data/f", "data/g") },
+	}
+	for name, change := range changes {
+		for _, failing := range []vfs.OpKind{vfs.OpRemove, vfs.OpSyncDir} {
+			t.Run(fmt.Sprint(name, "/", failing), func(t *testing.T) {
+				var warning error
+				disk, j, flusher := openJournal(t, vfs.JournalOptions{PartBytes: 10_000, Warn: func(err error) { warning = err }})
+				f, err := j.Create("data/f")
+				require.NoError(t, err)
+				require.NoError(t, j.SyncDir("data"))
+				write := func(at int64, data string) error {
+					_, err := f.WriteAt([]byte(data), at)
+					require.NoError(t, err)
+					return flusher.Flush([]vfs.File{f})
+				}
+				require.NoError(t, write(0, "old"))
+				disk.Before = func(op vfs.Op) error {
+					if op.Kind == failing && op.Name != "data/f" || op.Kind == vfs.OpWrite && filepath.Ext(op.Name) == ".journal" {
+						return syscall.EIO
+					}
+					return nil
+				}
+				require.ErrorIs(t, write(3, "er"), syscall.EIO)
+				require.ErrorContains(t, warning, "is disabled")
+				require.ErrorIs(t, change(j, f), syscall.EIO)
+				require.NoError(t, write(5, "!"), "appends bypass the journal")
+
+				disk.Before = nil
+				require.NoError(t, change(j, f), "the change needs no restart once the disk works")
+				if name != "remove" {
+					require.NoError(t, f.Sync())
+				}
+				require.NoError(t, j.SyncDir("data"))
+				want, wantErr := vfs.ReadFile(disk, "data/f", 100)
+				for _, crashed := range []*vfs.Mem{disk.Kill(), disk.LosePower()} {
+					require.NoError(t, vfs.ReplayJournal(crashed, "data"))
+					got, err := vfs.ReadFile(crashed, "data/f", 100)
+					assert.Equal(t, wantErr, err)
+					assert.Equal(t, string(want), string(got))
+				}
+				require.NoError(t, j.Close())
+			})
+		}
+	}
+}
+
 // Replaying arbitrary bytes neither panics nor writes outside the journal's directory.
 func FuzzReplayJournal(f *testing.F) {
 	for seed := range uint64(3) {
