@@ -379,7 +379,9 @@ func (l *Log) poisonAndWrap(err error) error {
 func (l *Log) recordDiskFull(err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.diskFull = l.poisonErr == nil && (errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT))
+	if l.poisonErr == nil {
+		l.diskFull = errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
+	}
 }
 
 // poison makes the log reject writes until it is reopened, because an I/O error has left its on-disk state unknown.

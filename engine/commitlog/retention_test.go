@@ -468,6 +468,37 @@ func TestRetentionOfALogThatFilledTheDisk(t *testing.T) {
 	}
 }
 
+// An append that was queued behind the one that filled the disk fails too. Retention must still free space.
+func TestRetentionAfterQueuedAppendsFilledTheDisk(t *testing.T) {
+	for _, full := range []error{syscall.ENOSPC, syscall.EDQUOT} {
+		m := vfs.NewMem()
+		l := open(t, "log", commitlog.Options{FS: m, SegmentBytes: 160, Now: tickingClock()})
+		appendN(t, l, 10)
+		batch, err := commitlog.NewBatch(l.Format(), []record.Record{{Value: value(11)}}, record.Encoding{Timestamp: baseTime}, commitlog.Limits{})
+		require.NoError(t, err)
+		var queued commitlog.Pending
+		var queueErr error
+		m.Before = func(op vfs.Op) error {
+			if op.Kind != vfs.OpWrite {
+				return nil
+			}
+			queued, queueErr = l.Begin(batch)
+			return full
+		}
+		_, err = l.Append(record.Record{Value: value(10)})
+		require.ErrorIs(t, err, full)
+		require.NoError(t, queueErr)
+		_, err = queued.Wait()
+		require.ErrorIs(t, err, full)
+
+		m.Before = nil
+		n, err := l.Retain(commitlog.Retention{Age: time.Nanosecond})
+		require.NoError(t, err)
+		assert.Positive(t, n)
+		requireValues(t, l, int(l.StartOffset()), 10)
+	}
+}
+
 // A segment with a future timestamp expires by its own append time, even if the next segment is new.
 func TestFutureTimestampExpiresByAppendTime(t *testing.T) {
 	now := baseTime
