@@ -205,7 +205,7 @@ func (s Settings) Config(logger *slog.Logger) (Config, error) {
 	warnInvalidCertificate(cert, s.TLSCert, time.Now(), logger)
 	c.ServerTLS = &tls.Config{Certificates: []tls.Certificate{cert}, MinVersion: tls.VersionTLS12}
 	if s.TLSClientCA != "" {
-		if c.ServerTLS.ClientCAs, err = tlsfiles.Authorities(s.TLSClientCA); err != nil {
+		if c.ServerTLS.ClientCAs, err = tlsfiles.LoadCAs(s.TLSClientCA); err != nil {
 			return c, err
 		}
 		c.ServerTLS.ClientAuth = tls.RequireAndVerifyClientCert

@@ -140,7 +140,7 @@ func (s *Service) applyAssignment(p Partition, a replica.Assignment) {
 		})
 	}
 	if p.Topic == GroupsTopic {
-		s.duties.Assigned(p, a)
+		s.hooks.Assigned(p, a)
 	}
 	s.shares.onAssignment(p, a)
 }

@@ -53,8 +53,8 @@ type Service struct {
 	events     *slog.Logger // logger, rate-limited per message
 	node       *node.Node
 	store      *metadata.Store
-	*groups                       // group and transaction coordinator
-	duties     coordinator.Duties // hooks for notifying the coordinator of broker events
+	*groups                      // group and transaction coordinator
+	hooks      coordinator.Hooks // hooks for notifying the coordinator of broker events
 	shares     shareManager
 	timers     schedule.Timers
 	calls      peerCalls
@@ -153,7 +153,7 @@ func Open(cfg Config) (*Service, error) {
 	if err != nil {
 		return nil, errors.Join(err, s.store.Close())
 	}
-	s.groups, s.duties = coordinator.New(cfg.coordinatorConfig(s), coordinatorHost{s})
+	s.groups, s.hooks = coordinator.New(cfg.coordinatorConfig(s), coordinatorHost{s})
 	s.logOrphanedTopics(image)
 	s.node.OpenReplicas(image.ReplicasOn(cfg.ID)...)
 	if s.adoption != nil {
@@ -359,7 +359,7 @@ func (s *Service) publishView() {
 	}
 	if old != nil && v.image.Lost(old.image) {
 		s.shares.closeDeletedTopics()
-		s.duties.TopicsDeleted()
+		s.hooks.TopicsDeleted()
 	}
 	var next *time.Time
 	if t := s.controller.Next(); !t.IsZero() {
@@ -429,7 +429,7 @@ func (s *Service) Close() error {
 	s.mu.Unlock()
 	err := s.node.Close() // also fails the requests that are waiting for a replica
 	s.running.Close()
-	s.duties.Close(ErrClosed)
+	s.hooks.Close(ErrClosed)
 	s.shares.closeMatching(func(*sharePartition) bool { return true }, ErrClosed)
 	s.calls.close()
 	s.timers.Close()

@@ -98,11 +98,11 @@ func (a *adoption) adoptTopic(t legacydata.Topic, done func(error)) {
 	}
 	brokers := slices.Sorted(maps.Keys(parts))
 	answers, failures := make([][]ReplicaReport, len(brokers)), make([]error, len(brokers))
-	g := schedule.NewGathering(len(brokers))
+	latch := schedule.NewLatch(len(brokers))
 	for i, id := range brokers {
 		a.s.requestReports(id, parts[id], func(all []ReplicaReport, err error) {
 			answers[i], failures[i] = all, err
-			g.Arrived(func() {
+			latch.CountDown(func() {
 				if err := errors.Join(failures...); err != nil {
 					done(err)
 					return

@@ -125,7 +125,7 @@ func (s *Service) PartitionStatus(p Partition, done func(PartitionStatus, error)
 		return
 	}
 	a, _ := s.Image().Assignment(p)
-	g := schedule.NewGathering(len(a.Replicas))
+	latch := schedule.NewLatch(len(a.Replicas))
 	answers := make([]ReplicaStatus, len(a.Replicas))
 	for i, id := range a.Replicas {
 		s.requestReports(id, []Partition{p}, func(r []ReplicaReport, err error) {
@@ -135,7 +135,7 @@ func (s *Service) PartitionStatus(p Partition, done func(PartitionStatus, error)
 			} else {
 				answers[i].Report = r[0]
 			}
-			g.Arrived(func() { done(partitionStatus(a, answers), nil) })
+			latch.CountDown(func() { done(partitionStatus(a, answers), nil) })
 		})
 	}
 }
@@ -183,7 +183,7 @@ func (s *Service) leaderReports(ps []Partition, done func([]ReplicaReport)) {
 		}
 	}
 	leaders := slices.Sorted(maps.Keys(at))
-	g := schedule.NewGathering(len(leaders) + 1)
+	latch := schedule.NewLatch(len(leaders) + 1)
 	finish := func() { done(reports) }
 	for _, id := range leaders {
 		var led []Partition
@@ -196,10 +196,10 @@ func (s *Service) leaderReports(ps []Partition, done func([]ReplicaReport)) {
 					reports[i] = r[k]
 				}
 			}
-			g.Arrived(finish)
+			latch.CountDown(finish)
 		})
 	}
-	g.Arrived(finish)
+	latch.CountDown(finish)
 }
 
 // Size returns the size in bytes of the local replica, or 0 if there is none.

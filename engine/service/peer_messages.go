@@ -133,7 +133,7 @@ func (s *Service) Deliver(from BrokerID, m PeerMessage) {
 	case TransactionEnded:
 		s.calls.onResponse(from, m.ID, m)
 	default:
-		s.duties.Deliver(m, func(answer PeerMessage) { s.reply(from, answer) })
+		s.hooks.Deliver(m, func(answer PeerMessage) { s.reply(from, answer) })
 	}
 }
 

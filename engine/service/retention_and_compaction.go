@@ -13,13 +13,13 @@ import (
 // maintain runs the periodic maintenance and schedules the next run.
 func (s *Service) maintain() {
 	s.runAsync(func() {
-		s.duties.Attend()
+		s.hooks.LoadAll()
 		s.maintainPartitions(func(p Partition, err error) {
 			if !errors.Is(err, node.ErrClosed) {
 				s.logger.Error("retention or compaction failed", "partition", p, "error", err)
 			}
 		})
-		s.duties.ExpireOffsets()
+		s.hooks.ExpireOffsets()
 		s.after(s.maintainEvery(), s.maintain)
 	})
 }

@@ -254,7 +254,7 @@ func (v *sharePartition) callCoordinator(q ShareStateRequest, onTimeout func(err
 		if v.closeErr != nil {
 			return
 		}
-		v.s.duties.SharedState(q, func(r ShareStateResponse, err error) {
+		v.s.hooks.SharedState(q, func(r ShareStateResponse, err error) {
 			v.loop.Do(func() {
 				switch {
 				case v.closeErr != nil:
@@ -383,10 +383,10 @@ func (s *Service) Acknowledge(name, member string, p Partition, acks []share.Ack
 
 // LeaveShared releases the records that a member has acquired in the given partitions.
 func (s *Service) LeaveShared(name, member string, ps []Partition, done func()) {
-	g := schedule.NewGathering(len(ps) + 1)
+	latch := schedule.NewLatch(len(ps) + 1)
 	for _, p := range ps {
 		if s.shares.find(name, p) == nil {
-			g.Arrived(done)
+			latch.CountDown(done)
 			continue
 		}
 		s.shares.withPartition(name, p, false, func(v *sharePartition, err error) {
@@ -394,7 +394,7 @@ func (s *Service) LeaveShared(name, member string, ps []Partition, done func()) 
 				if v != nil && v.closeErr == nil && v.isIdle() {
 					v.close(ErrSharedElsewhere) // drop the idle in-memory state; the next request reloads it from the coordinator
 				}
-				g.Arrived(done)
+				latch.CountDown(done)
 			}
 			if err != nil || !v.state.Leave(member) {
 				left(err)
@@ -403,7 +403,7 @@ func (s *Service) LeaveShared(name, member string, ps []Partition, done func()) 
 			v.onChange(left)
 		})
 	}
-	g.Arrived(done)
+	latch.CountDown(done)
 }
 
 // closeDeletedTopics closes the share partitions of deleted topics.

@@ -141,9 +141,9 @@ func (s *Service) submitCreateTopic(spec controller.TopicSpec, done func(*metada
 			return
 		}
 		s.warnIfFsyncDeferred(nil, t)
-		g := schedule.NewGathering(len(t.Partitions))
+		latch := schedule.NewLatch(len(t.Partitions))
 		for i := range t.Partitions {
-			s.node.Settle(Partition{Topic: spec.Name, ID: i}, func() { g.Arrived(func() { done(t, nil) }) })
+			s.node.Settle(Partition{Topic: spec.Name, ID: i}, func() { latch.CountDown(func() { done(t, nil) }) })
 		}
 	})
 }

@@ -103,7 +103,7 @@ func (s *scan) seek(ctx context.Context, q *recordsQuery) (err error) {
 			if offset, err = resolveOffset(ctx, s.c, at, s.topic, p.id, p.start, p.end); err != nil {
 				return err
 			}
-			if s.newest && at.Word == "offset" && offset < p.end {
+			if s.newest && at.Kind == "offset" && offset < p.end {
 				offset++ // a backward scan starts below this offset, so add 1 to include the requested record
 			}
 		}
@@ -230,8 +230,8 @@ func (s *scan) fetch(ctx context.Context, p *partitionScan, from int64) (wire.Fe
 var lostPlus = regexp.MustCompile(`(:\d\d(?:\.\d+)?) (\d\d:?\d\d)$`)
 
 // parsePosition parses a log position in a query parameter.
-func parsePosition(s string) (quantity.Place, error) {
-	p, err := quantity.ParsePlace(lostPlus.ReplaceAllString(s, "$1+$2"), time.Now())
+func parsePosition(s string) (quantity.Position, error) {
+	p, err := quantity.ParsePosition(lostPlus.ReplaceAllString(s, "$1+$2"), time.Now())
 	if err != nil {
 		return p, huma.Error400BadRequest(err.Error())
 	}
@@ -244,8 +244,8 @@ const maxCountedRecords = 10_000
 
 // resolveOffset converts a position that the user gave, such as "earliest" or a time, to an offset in a partition with
 // the range [start, end).
-func resolveOffset(ctx context.Context, c *client.Client, p quantity.Place, topic string, partition int, start, end int64) (int64, error) {
-	switch p.Word {
+func resolveOffset(ctx context.Context, c *client.Client, p quantity.Position, topic string, partition int, start, end int64) (int64, error) {
+	switch p.Kind {
 	case "earliest":
 		return start, nil
 	case "latest":

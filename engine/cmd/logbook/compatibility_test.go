@@ -32,7 +32,7 @@ func TestOfferedCommandsAndFlags(t *testing.T) {
 		}
 	}
 	walk("logbook", rootCommand())
-	apicompat.Hold(t, "commands", now)
+	apicompat.CheckNames(t, "commands", now)
 }
 
 // The --json fields and exit codes of earlier releases must not change, because scripts depend on them.
@@ -63,7 +63,7 @@ func TestOfferedJSONAndExitCodes(t *testing.T) {
 			}
 		}
 	}
-	apicompat.Hold(t, "json", now)
+	apicompat.CheckNames(t, "json", now)
 
 	now = nil
 	for what, args := range map[string]string{
@@ -74,5 +74,5 @@ func TestOfferedJSONAndExitCodes(t *testing.T) {
 		_, _, code := run(t, "", append([]string{"--broker", b.address}, strings.Fields(args)...)...) // args may override --broker
 		now = append(now, fmt.Sprintf("%s: %d", what, code))
 	}
-	apicompat.Hold(t, "exit-codes", now)
+	apicompat.CheckNames(t, "exit-codes", now)
 }

@@ -38,8 +38,8 @@ type consumeCmd struct {
 	topics    []string
 	encoding  encoding
 
-	begin  quantity.Place
-	end    quantity.Place
+	begin  quantity.Position
+	end    quantity.Position
 	tokens []formatToken
 
 	fetchRecords func(context.Context, stream.Fetch) (stream.Fetched, error)
@@ -102,14 +102,14 @@ func (c *consumeCmd) parseFlags() error {
 		return usageError{errors.New("--last, --count and --partition cannot be negative")}
 	}
 	if c.last > 0 {
-		c.begin = quantity.Place{Word: "last", Offset: c.last}
+		c.begin = quantity.Position{Kind: "last", Offset: c.last}
 	}
 	if c.until != "" {
 		if c.end, err = parsePosition(c.until); err != nil {
 			return err
 		}
 	}
-	if c.group != "" && c.begin.Word != "earliest" && c.begin.Word != "latest" {
+	if c.group != "" && c.begin.Kind != "earliest" && c.begin.Kind != "latest" {
 		return usageError{errors.New(`with --group, --from must be earliest or latest; to change the group's committed offsets, use "logbook group reset"`)}
 	}
 	if c.reset != "" && c.reset != "earliest" && c.reset != "latest" {
@@ -224,7 +224,7 @@ func (c *consumeCmd) explainEmptyOutput(w io.Writer, names []string) {
 	switch {
 	case c.until != "":
 		fmt.Fprintf(w, "note: %s has no records between the start position and %s\n", what, c.until)
-	case c.last > 0 || c.begin.Word == "earliest":
+	case c.last > 0 || c.begin.Kind == "earliest":
 		fmt.Fprintf(w, "note: %s has no records; use --follow to wait for new ones\n", what)
 	default:
 		fmt.Fprintf(w, "note: %s has no records at or after %s; use --follow to wait for new ones\n", what, c.from)
@@ -241,7 +241,7 @@ func (c *consumeCmd) notef(format string, args ...any) {
 func (c *consumeCmd) consumeInGroup(ctx context.Context, cl logClient, topics []string) error {
 	opt := stream.MemberOptions{Topics: topics}
 	switch {
-	case c.begin.Word == "latest" || c.reset == "latest":
+	case c.begin.Kind == "latest" || c.reset == "latest":
 		opt.Reset = stream.ResetToLatest
 	case c.reset == "earliest":
 		opt.Reset = stream.ResetToEarliest

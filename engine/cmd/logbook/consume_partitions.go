@@ -71,7 +71,7 @@ func (c *consumeCmd) readPartitions(ctx context.Context, transport stream.Transp
 	for _, r := range readers {
 		group.Go(func() error { return r.run(ctx) })
 	}
-	if c.follow && c.partition < 0 && (c.until == "" || c.end.Word == "time") {
+	if c.follow && c.partition < 0 && (c.until == "" || c.end.Kind == "time") {
 		for _, t := range topics {
 			group.Go(func() error { return c.watchPartitions(ctx, transport, t, group) })
 		}
@@ -90,7 +90,7 @@ func (c *consumeCmd) checkStarts(readers []*partitionReader) error {
 	var longest int64
 	for _, r := range readers {
 		p := wire.TopicPartition{Topic: r.bounds.Partition.Topic, Partition: r.bounds.Partition.ID}
-		if longest = max(longest, r.bounds.End); c.begin.Word == "offset" && r.start > r.bounds.End {
+		if longest = max(longest, r.bounds.End); c.begin.Kind == "offset" && r.start > r.bounds.End {
 			short = append(short, p)
 		} else if r.start < r.bounds.Start {
 			trimmed = append(trimmed, p)
@@ -98,7 +98,7 @@ func (c *consumeCmd) checkStarts(readers []*partitionReader) error {
 	}
 	if len(short) == len(readers) {
 		err := fmt.Errorf("offset %d is beyond the end of %s; the highest end offset is %d", c.begin.Offset, formatPartitions(short), longest)
-		if meant := quantity.MeantTime(c.begin.Offset); meant != "" {
+		if meant := quantity.TimestampHint(c.begin.Offset); meant != "" {
 			return &hintedError{err, exitFailed, "to begin at a time, write " + meant}
 		}
 		return err
@@ -134,7 +134,7 @@ func (c *consumeCmd) timeLeft() time.Duration {
 	switch {
 	case !c.follow:
 		return 0
-	case c.end.Word == "time":
+	case c.end.Kind == "time":
 		return max(0, time.Until(c.end.At))
 	}
 	return math.MaxInt64
@@ -144,7 +144,7 @@ func (c *consumeCmd) timeLeft() time.Duration {
 // because timestamps can be out of order in a log.
 func (c *consumeCmd) inTimeWindow(r record.Record) bool {
 	ms := r.Timestamp.UnixMilli()
-	return (c.begin.Word != "time" || ms >= c.begin.At.UnixMilli()) && (c.end.Word != "time" || ms < c.end.At.UnixMilli())
+	return (c.begin.Kind != "time" || ms >= c.begin.At.UnixMilli()) && (c.end.Kind != "time" || ms < c.end.At.UnixMilli())
 }
 
 func (r *partitionReader) locate(ctx context.Context) (err error) {
@@ -157,7 +157,7 @@ func (r *partitionReader) locate(ctx context.Context) (err error) {
 	if r.start, err = resolveOffset(ctx, r.transport, r.begin, r.bounds); err != nil {
 		return err
 	}
-	if r.until != "" && r.end.Word != "time" {
+	if r.until != "" && r.end.Kind != "time" {
 		r.stop, err = resolveOffset(ctx, r.transport, r.end, r.bounds)
 	}
 	if !r.follow && r.stop > r.bounds.End {

@@ -62,7 +62,7 @@ active members. The output shows the old and new offsets.`,
 						few += fmt.Sprintf(" and %d more", n-3)
 					}
 					fmt.Fprintf(cmd.ErrOrStderr(), "note: the offset is out of range in %s; using the nearest valid offset\n", few)
-					if meant := quantity.MeantTime(at.Offset); meant != "" {
+					if meant := quantity.TimestampHint(at.Offset); meant != "" {
 						fmt.Fprintf(cmd.ErrOrStderr(), "note: for a time, write %s\n", meant)
 					}
 				}
@@ -98,7 +98,7 @@ active members. The output shows the old and new offsets.`,
 }
 
 // plan computes the new offsets, clamping each to its partition's range.
-func (r *resetCmd) plan(ctx context.Context, c logClient, group string, wanted []string, at quantity.Place) ([]resetJSON, error) {
+func (r *resetCmd) plan(ctx context.Context, c logClient, group string, wanted []string, at quantity.Position) ([]resetJSON, error) {
 	g, err := c.Group(ctx, group)
 	if err != nil {
 		return nil, err

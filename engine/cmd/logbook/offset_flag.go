@@ -12,9 +12,9 @@ import (
 // positionHelp describes the syntax of a log position in flag help.
 const positionHelp = "earliest, latest, an offset, -N (N records before the end), a time (2001-01-31T12:00:00Z) or an age (90m, 7d)"
 
-// parsePosition parses a flag value that selects a place in a partition, such as "earliest", an offset or a time.
-func parsePosition(s string) (quantity.Place, error) {
-	p, err := quantity.ParsePlace(s, time.Now())
+// parsePosition parses a flag value that selects a position in a partition, such as "earliest", an offset or a time.
+func parsePosition(s string) (quantity.Position, error) {
+	p, err := quantity.ParsePosition(s, time.Now())
 	if err != nil {
 		return p, usageError{err}
 	}
@@ -22,8 +22,8 @@ func parsePosition(s string) (quantity.Place, error) {
 }
 
 // resolveOffset converts a position that the user gave, such as "earliest" or a time, to an offset in one partition.
-func resolveOffset(ctx context.Context, t stream.Transport, p quantity.Place, bounds browse.Range) (int64, error) {
-	switch p.Word {
+func resolveOffset(ctx context.Context, t stream.Transport, p quantity.Position, bounds browse.Range) (int64, error) {
+	switch p.Kind {
 	case "earliest":
 		return bounds.Start, nil
 	case "latest":

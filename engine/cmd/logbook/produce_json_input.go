@@ -28,7 +28,7 @@ func (s *jsonSource) next() input {
 	if i.record, err = parseRecord(row.Record.Value); err != nil {
 		i.err = fmt.Errorf("line %d: %w", i.line, err)
 	}
-	if at := i.record.Timestamp; !at.IsZero() && quantity.InSeconds(at.UnixMilli()) && !s.warned {
+	if at := i.record.Timestamp; !at.IsZero() && quantity.LooksLikeSeconds(at.UnixMilli()) && !s.warned {
 		s.warned = true
 		s.warn(fmt.Sprintf("line %d has a time in 1970, probably seconds instead of milliseconds; retention may delete such records at once", i.line))
 	}

@@ -74,17 +74,17 @@ and offsets are not reused. It cannot be undone.`,
 	return cmd
 }
 
-func planTrim(ctx context.Context, t stream.Transport, p wire.TopicPartition, at quantity.Place) (trimResult, error) {
+func planTrim(ctx context.Context, t stream.Transport, p wire.TopicPartition, at quantity.Position) (trimResult, error) {
 	bounds, err := browse.Bounds(ctx, t, stream.Partition{Topic: p.Topic, ID: p.Partition})
 	if err != nil {
 		return trimResult{}, err
 	}
 	written, writtenErr := t.Offset(ctx, bounds.Partition, stream.HighWatermark, time.Time{})
-	if at.Word == "latest" && writtenErr == nil {
+	if at.Kind == "latest" && writtenErr == nil {
 		bounds.End = written // "--before end" deletes up to the high watermark, not just the last stable offset
 	}
 	start, err := resolveOffset(ctx, t, at, bounds)
-	if err == nil && at.Word == "offset" && start > bounds.End {
+	if err == nil && at.Kind == "offset" && start > bounds.End {
 		err = fmt.Errorf("offset %d is beyond the end of %v, which is %d; nothing was deleted", start, bounds.Partition, bounds.End)
 	}
 	return trimResult{TopicPartition: p, Before: bounds.Start, Start: max(start, bounds.Start)}, err

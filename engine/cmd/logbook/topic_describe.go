@@ -55,13 +55,13 @@ func describeTopicCommand(o *globalFlags) *cobra.Command {
 					for i, p := range t.Partitions {
 						first, end, size := "unknown", "unknown", "unknown"
 						if p.First >= 0 {
-							first, end, size = fmt.Sprint(p.First), fmt.Sprint(p.End), quantity.SizeText(p.Bytes)
+							first, end, size = fmt.Sprint(p.First), fmt.Sprint(p.End), quantity.FormatSize(p.Bytes)
 							records, bytes = records+p.End-p.First, bytes+p.Bytes
 						}
 						fmt.Fprintf(w, "%s/%d\t%s\t%d\t%s\t%s\t%s\t%s\t%s\n",
 							a[0], i, formatLeader(p.Leader), p.LeaderEpoch, formatIDs(p.Replicas), formatIDs(p.ISR), first, end, size)
 					}
-					fmt.Fprintf(w, "%s; %s per replica\n", pluralize(records, "offset"), quantity.SizeText(bytes))
+					fmt.Fprintf(w, "%s; %s per replica\n", pluralize(records, "offset"), quantity.FormatSize(bytes))
 					printSettings(w, t.Topic)
 				})
 			})
@@ -78,7 +78,7 @@ func printSettings(w io.Writer, t wire.Topic) {
 		return
 	}
 	inherited := "inherited settings:\n"
-	for _, s := range topicconfig.Notable(t.Effective) {
+	for _, s := range topicconfig.FilterForDisplay(t.Effective) {
 		note := ""
 		if s.Note != "" {
 			note = " (" + s.Note + ")"

@@ -25,10 +25,10 @@ func Dir() string {
 	return filepath.Join(filepath.Dir(file), "testdata")
 }
 
-// Hold checks that backward compatibility holds: every public name of an earlier release must still be in
+// CheckNames checks backward compatibility: every public name of an earlier release must still be in
 // currentNames, or the test fails. Each release's names are read from testdata/RELEASE/fileName. With the -release
-// flag, Hold also saves the new names.
-func Hold(t *testing.T, fileName string, currentNames []string) {
+// flag, CheckNames also saves the new names.
+func CheckNames(t *testing.T, fileName string, currentNames []string) {
 	t.Helper()
 	names, err := filepath.Glob(filepath.Join(Dir(), "*", fileName))
 	if err != nil || len(names) == 0 {

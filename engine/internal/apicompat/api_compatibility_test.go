@@ -64,7 +64,7 @@ func TestOfferedSettings(t *testing.T) {
 	for _, v := range server.Variables() {
 		now = append(now, v.Name)
 	}
-	apicompat.Hold(t, "settings", now)
+	apicompat.CheckNames(t, "settings", now)
 }
 
 func TestOfferedKafkaRequests(t *testing.T) {
@@ -74,7 +74,7 @@ func TestOfferedKafkaRequests(t *testing.T) {
 			now = append(now, fmt.Sprintf("%s %d", kmsg.NameForKey(k[0]), version))
 		}
 	}
-	apicompat.Hold(t, "kafka-requests", now)
+	apicompat.CheckNames(t, "kafka-requests", now)
 }
 
 // Every JSON field of every message in Logbook's own protocol keeps its path and type.
@@ -112,7 +112,7 @@ func TestOfferedMessages(t *testing.T) {
 		}
 	}
 	walk("error ", reflect.TypeFor[wire.Error](), nil)
-	apicompat.Hold(t, "messages", now)
+	apicompat.CheckNames(t, "messages", now)
 }
 
 // startBroker starts a broker with a topic and a group, and returns its HTTP base URL.
@@ -168,7 +168,7 @@ func TestOfferedOverHTTP(t *testing.T) {
 				}
 			}
 		}
-		apicompat.Hold(t, "metrics", now)
+		apicompat.CheckNames(t, "metrics", now)
 	})
 	t.Run("pages", func(t *testing.T) {
 		for _, path := range []string{"/", "/docs/", "/metrics", "/openapi.json", "/api/health", "/api/ready"} {
@@ -178,7 +178,7 @@ func TestOfferedOverHTTP(t *testing.T) {
 	t.Run("replies", func(t *testing.T) {
 		var doc document
 		require.NoError(t, json.Unmarshal([]byte(get(t, base+"/openapi.json")), &doc))
-		apicompat.Hold(t, "http-replies", doc.fields(t))
+		apicompat.CheckNames(t, "http-replies", doc.fields(t))
 	})
 }
 
@@ -269,7 +269,7 @@ for name in logbook_client.__all__:
 	cmd.Env = append(os.Environ(), "PYTHONPATH=../../sdk/python/src", "PYTHONDONTWRITEBYTECODE=1")
 	out, err := cmd.CombinedOutput()
 	require.NoError(t, err, string(out))
-	apicompat.Hold(t, "python", strings.Split(strings.TrimSpace(string(out)), "\n"))
+	apicompat.CheckNames(t, "python", strings.Split(strings.TrimSpace(string(out)), "\n"))
 }
 
 func TestVersionsAgree(t *testing.T) {

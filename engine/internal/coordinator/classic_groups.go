@@ -224,7 +224,7 @@ func (s *Coordinator) ClassicGroups(done func([]ClassicGroup)) {
 		done(nil)
 		return
 	}
-	g := schedule.NewGathering(len(led))
+	latch := schedule.NewLatch(len(led))
 	lists := make([][]ClassicGroup, len(led))
 	for i, p := range led {
 		s.shards.withShard(p, func(sh *shard, err error) {
@@ -233,7 +233,7 @@ func (s *Coordinator) ClassicGroups(done func([]ClassicGroup)) {
 					lists[i] = append(lists[i], sh.groups[name].describeClassic())
 				}
 			}
-			g.Arrived(func() { done(slices.Concat(lists...)) })
+			latch.CountDown(func() { done(slices.Concat(lists...)) })
 		})
 	}
 }

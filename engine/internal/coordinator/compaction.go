@@ -47,14 +47,14 @@ func (sh *shard) compact() {
 	sh.compacting, sh.size = true, logSize{}
 	var first int64
 	var failed error
-	g := schedule.NewGathering(len(chunks))
+	latch := schedule.NewLatch(len(chunks))
 	for i, records := range chunks {
 		sh.append(records, func(base int64, err error) {
 			if i == 0 {
 				first = base
 			}
 			failed = cmp.Or(failed, err)
-			g.Arrived(func() { sh.finishCompaction(first, failed) })
+			latch.CountDown(func() { sh.finishCompaction(first, failed) })
 		})
 	}
 }

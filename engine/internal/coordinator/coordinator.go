@@ -131,10 +131,10 @@ type Coordinator struct {
 }
 
 // New returns a coordinator and the hooks that its broker must call.
-func New(cfg Config, host Host) (*Coordinator, Duties) {
+func New(cfg Config, host Host) (*Coordinator, Hooks) {
 	s := &Coordinator{cfg: cfg, host: host, node: cfg.Node, timers: cfg.Timers, now: cfg.Now, logger: cfg.Logger}
 	s.shards = newShardSet(s)
-	return s, Duties{s}
+	return s, Hooks{s}
 }
 
 // after schedules f to run after d. f must not block.
@@ -142,35 +142,35 @@ func (s *Coordinator) after(d time.Duration, f func()) *schedule.Timer {
 	return s.timers.Set(s.now().Add(d), f)
 }
 
-// Duties holds the hooks through which a broker drives its coordinator, such as periodic maintenance. They are not
+// Hooks holds the calls through which a broker drives its coordinator, such as periodic maintenance. They are not
 // methods of Coordinator, to keep them out of the public API.
-type Duties struct{ s *Coordinator }
+type Hooks struct{ s *Coordinator }
 
 // Assigned notifies the coordinator of a new leader, epoch or ISR for a partition of GroupsTopic.
-func (d Duties) Assigned(p Partition, a replica.Assignment) { d.s.shards.onAssignment(p, a) }
+func (h Hooks) Assigned(p Partition, a replica.Assignment) { h.s.shards.onAssignment(p, a) }
 
 // TopicsDeleted schedules the removal of the committed offsets of deleted topics.
-func (d Duties) TopicsDeleted() { d.s.schedulePurge() }
+func (h Hooks) TopicsDeleted() { h.s.schedulePurge() }
 
-// Attend is a periodic task that loads the state of all groups and transactions that this broker coordinates.
+// LoadAll is a periodic task that loads the state of all groups and transactions that this broker coordinates.
 // Otherwise the state would load only on request, and an abandoned transaction might never time out after a failover.
-func (d Duties) Attend() { d.s.shards.loadAll() }
+func (h Hooks) LoadAll() { h.s.shards.loadAll() }
 
 // ExpireOffsets removes committed offsets that are past offsets.retention.minutes. It is called at intervals.
-func (d Duties) ExpireOffsets() { d.s.expireOffsets() }
+func (h Hooks) ExpireOffsets() { h.s.expireOffsets() }
 
 // SharedState asks a share group's coordinator to read or write the group's delivery state for one partition
 // (KIP-932).
-func (d Duties) SharedState(q ShareStateRequest, done func(ShareStateResponse, error)) {
-	d.s.requestShareState(q, done)
+func (h Hooks) SharedState(q ShareStateRequest, done func(ShareStateResponse, error)) {
+	h.s.requestShareState(q, done)
 }
 
 // Close fails all pending requests with err.
-func (d Duties) Close(err error) { d.s.shards.close(err) }
+func (h Hooks) Close(err error) { h.s.shards.close(err) }
 
 // Deliver handles a request from another broker. It returns false if the request is not for a coordinator.
-func (d Duties) Deliver(m Message, reply func(Message)) bool {
-	s := d.s
+func (h Hooks) Deliver(m Message, reply func(Message)) bool {
+	s := h.s
 	switch m := m.(type) {
 	case GroupsRequest:
 		s.shards.listNames(func(names []string, _ error) { reply(GroupsResponse{ID: m.ID, Names: names}) })

@@ -13,13 +13,13 @@ func (s *Coordinator) Coordinated(limit int, done func(groups []GroupDescription
 			return
 		}
 		found := make([]*GroupDescription, len(names))
-		g := schedule.NewGathering(len(names))
+		latch := schedule.NewLatch(len(names))
 		for i, name := range names {
 			s.shards.describe(name, func(d GroupDescription, err error) {
 				if err == nil {
 					found[i] = &d
 				}
-				g.Arrived(func() {
+				latch.CountDown(func() {
 					var groups []GroupDescription
 					for _, d := range found {
 						if d != nil {

@@ -183,7 +183,7 @@ func (h *hostedGroup) withLogEnds(offsets map[Partition]int64, f func(ends map[P
 		return
 	}
 	h.busy = true // pause the group's request queue until the partition leaders respond
-	g := schedule.NewGathering(len(leaders))
+	latch := schedule.NewLatch(len(leaders))
 	var mu sync.Mutex
 	for _, id := range slices.Sorted(maps.Keys(leaders)) {
 		ps := leaders[id]
@@ -196,7 +196,7 @@ func (h *hostedGroup) withLogEnds(offsets map[Partition]int64, f func(ends map[P
 				}
 			}
 			mu.Unlock()
-			g.Arrived(func() {
+			latch.CountDown(func() {
 				h.sh.loop.Do(func() {
 					h.busy = false
 					f(ends)
@@ -419,18 +419,18 @@ func (s *Coordinator) LocalGroups(done func([]string)) {
 func (s *Coordinator) Groups(done func([]string)) {
 	brokers := s.host.Members()
 	lists := make([][]string, len(brokers))
-	g := schedule.NewGathering(len(lists))
+	latch := schedule.NewLatch(len(lists))
 	finish := func() { done(slices.Compact(slices.Sorted(slices.Values(slices.Concat(lists...))))) }
 	for i, id := range brokers {
 		if id == s.cfg.ID {
-			s.shards.listNames(func(names []string, _ error) { lists[i] = names; g.Arrived(finish) })
+			s.shards.listNames(func(names []string, _ error) { lists[i] = names; latch.CountDown(finish) })
 			continue
 		}
 		s.host.Call(0, id, func(call uint64) Message { return GroupsRequest{call} }, func(m Message, _ error) {
 			if r, ok := m.(GroupsResponse); ok {
 				lists[i] = r.Names
 			}
-			g.Arrived(finish)
+			latch.CountDown(finish)
 		})
 	}
 }

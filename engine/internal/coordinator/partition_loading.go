@@ -220,7 +220,7 @@ func (c *shardSet) listNames(done func([]string, error)) {
 		done(nil, nil)
 		return
 	}
-	g := schedule.NewGathering(len(led))
+	latch := schedule.NewLatch(len(led))
 	lists, errs := make([][]string, len(led)), make([]error, len(led))
 	for i, p := range led {
 		c.withShard(p, func(sh *shard, err error) {
@@ -228,7 +228,7 @@ func (c *shardSet) listNames(done func([]string, error)) {
 				lists[i] = slices.DeleteFunc(slices.Collect(maps.Keys(sh.groups)), func(name string) bool { return name == "" })
 			}
 			errs[i] = err
-			g.Arrived(func() { done(slices.Sorted(slices.Values(slices.Concat(lists...))), cmp.Or(errs...)) })
+			latch.CountDown(func() { done(slices.Sorted(slices.Values(slices.Concat(lists...))), cmp.Or(errs...)) })
 		})
 	}
 }

@@ -364,7 +364,7 @@ func (s *Coordinator) lookupTransaction(id string, done func(transaction.Transac
 func (s *Coordinator) Transactions(done func(map[string]transaction.Transaction)) {
 	led := s.shards.ledPartitions()
 	all := make([]map[string]transaction.Transaction, len(led))
-	g := schedule.NewGathering(len(led) + 1)
+	latch := schedule.NewLatch(len(led) + 1)
 	finish := func() {
 		out := map[string]transaction.Transaction{}
 		for _, some := range all {
@@ -384,10 +384,10 @@ func (s *Coordinator) Transactions(done func(map[string]transaction.Transaction)
 					}
 				}
 			}
-			g.Arrived(finish)
+			latch.CountDown(finish)
 		})
 	}
-	g.Arrived(finish)
+	latch.CountDown(finish)
 }
 
 // JoinTransaction prepares partition p, which this broker leads, to accept a producer's transactional batch. It

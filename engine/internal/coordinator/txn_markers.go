@@ -29,9 +29,9 @@ const markerRetry = 50 * time.Millisecond
 // sendMarkers delivers a marker to every participant and then completes the transaction.
 func (x *txnEntry) sendMarkers() {
 	t := x.current
-	left := schedule.NewGathering(len(t.Partitions) + len(t.Groups) + 1)
+	left := schedule.NewLatch(len(t.Partitions) + len(t.Groups) + 1)
 	stored := func() {
-		left.Arrived(func() {
+		left.CountDown(func() {
 			x.enqueue(queuedOp{fail: func(error) {}, run: func() {
 				if x.current.Number == t.Number {
 					x.transition(x.current.Finish(x.sh.s.now()), func(error) {})

@@ -22,9 +22,9 @@ type File struct {
 	Data    []byte // the file's content, without trailing zero bytes
 }
 
-// Golden reads an archive of golden test data from testdata/stored and returns its files. The archive holds data
+// ReadArchive reads an archive of golden test data from testdata/stored and returns its files. The archive holds data
 // directories written by an earlier release, each with a text file that lists its expected contents.
-func Golden(archive string) ([]File, error) {
+func ReadArchive(archive string) ([]File, error) {
 	f, err := os.Open(archive)
 	if err != nil {
 		return nil, err

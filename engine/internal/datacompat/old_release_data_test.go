@@ -41,7 +41,7 @@ type golden struct {
 // unpack extracts a golden archive into a temporary directory.
 func unpack(t *testing.T, layout string) *golden {
 	t.Helper()
-	files, err := datacompat.Golden("../../../testdata/stored/" + layout + ".tgz")
+	files, err := datacompat.ReadArchive("../../../testdata/stored/" + layout + ".tgz")
 	require.NoError(t, err)
 	g := &golden{dir: t.TempDir(), began: time.Now()}
 	for _, f := range files {

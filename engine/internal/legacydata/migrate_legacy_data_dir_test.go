@@ -26,7 +26,7 @@ import (
 // contents.
 func loadGolden(t *testing.T, name string) (*vfs.Mem, string) {
 	t.Helper()
-	files, err := datacompat.Golden("../../../testdata/stored/LAYOUT-1.tgz")
+	files, err := datacompat.ReadArchive("../../../testdata/stored/LAYOUT-1.tgz")
 	require.NoError(t, err)
 	m, contents := vfs.NewMem(), ""
 	for _, f := range files {

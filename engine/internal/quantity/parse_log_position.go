@@ -8,10 +8,10 @@ import (
 	"time"
 )
 
-// Place is a position in a partition as a user specifies it: earliest, latest, an offset, the last N records or a
+// Position is a position in a partition as a user specifies it: earliest, latest, an offset, the last N records or a
 // time.
-type Place struct {
-	Word   string // the kind of position: "earliest", "latest", "offset", "last" or "time"
+type Position struct {
+	Kind   string // the kind of position: "earliest", "latest", "offset", "last" or "time"
 	Offset int64  // the offset, or for "last" the number of records before the end
 	At     time.Time
 }
@@ -22,42 +22,42 @@ var positionAliases = map[string]string{
 	"latest": "latest", "end": "latest", "newest": "latest",
 }
 
-// ParsePlace parses earliest, latest, an offset, -N (N records before the end), or any format that Time accepts.
-func ParsePlace(s string, now time.Time) (Place, error) {
+// ParsePosition parses earliest, latest, an offset, -N (N records before the end), or any format that Time accepts.
+func ParsePosition(s string, now time.Time) (Position, error) {
 	typed := strings.TrimSpace(s)
 	if word := positionAliases[strings.ToLower(typed)]; word != "" {
-		return Place{Word: word}, nil
+		return Position{Kind: word}, nil
 	}
 	if n, err := strconv.ParseInt(strings.ReplaceAll(typed, "_", ""), 10, 64); err == nil && typed[0] == '-' {
 		// A negative number counts records back from the log end, so "-0" is the log end itself.
-		return Place{Word: "last", Offset: -max(n, -math.MaxInt64)}, nil
+		return Position{Kind: "last", Offset: -max(n, -math.MaxInt64)}, nil
 	} else if err == nil {
-		return Place{Word: "offset", Offset: n}, nil
+		return Position{Kind: "offset", Offset: n}, nil
 	}
 	if at, ok := Time(typed, now); ok {
-		if ms := at.UnixMilli(); strings.HasPrefix(typed, "s@") && InSeconds(ms) {
-			return Place{}, fmt.Errorf("timestamp %q seems to be in seconds, but must be in milliseconds; write s@%d000, or %s if you really mean that date",
+		if ms := at.UnixMilli(); strings.HasPrefix(typed, "s@") && LooksLikeSeconds(ms) {
+			return Position{}, fmt.Errorf("timestamp %q seems to be in seconds, but must be in milliseconds; write s@%d000, or %s if you really mean that date",
 				s, ms, at.UTC().Format(time.RFC3339))
 		}
-		return Place{Word: "time", At: at}, nil
+		return Position{Kind: "time", At: at}, nil
 	}
-	if utc := WithZone(typed); utc != "" {
-		return Place{}, fmt.Errorf("%q has no time zone; write %s for UTC, or add an offset: %s+01:00", s, utc, strings.TrimSuffix(utc, "Z"))
+	if utc := AddUTCZone(typed); utc != "" {
+		return Position{}, fmt.Errorf("%q has no time zone; write %s for UTC, or add an offset: %s+01:00", s, utc, strings.TrimSuffix(utc, "Z"))
 	}
-	return Place{}, fmt.Errorf("%q is neither earliest, latest, an offset, nor a time like 2001-01-31T12:00:00Z or 90m (90 minutes ago)", s)
+	return Position{}, fmt.Errorf("%q is neither earliest, latest, an offset, nor a time like 2001-01-31T12:00:00Z or 90m (90 minutes ago)", s)
 }
 
-// InSeconds reports whether a Unix timestamp that should be in milliseconds was probably given in seconds by mistake.
+// LooksLikeSeconds reports whether a Unix timestamp that should be in milliseconds was probably given in seconds by mistake.
 // Read as milliseconds, such a value falls in early 1970.
-func InSeconds(ms int64) bool { return ms >= 1e9 && ms < 1e10 }
+func LooksLikeSeconds(ms int64) bool { return ms >= 1e9 && ms < 1e10 }
 
-// MeantTime detects a Unix timestamp that was given by mistake as an offset. It returns the timestamp in kcat's
+// TimestampHint detects a Unix timestamp that was given by mistake as an offset. It returns the timestamp in kcat's
 // s@MILLISECONDS syntax, for use as a hint, or "" if the value is a plausible offset.
-func MeantTime(offset int64) string {
+func TimestampHint(offset int64) string {
 	switch {
 	case offset > 1e11:
 		return fmt.Sprintf("s@%d", offset)
-	case InSeconds(offset):
+	case LooksLikeSeconds(offset):
 		return fmt.Sprintf("s@%d000", offset)
 	}
 	return ""

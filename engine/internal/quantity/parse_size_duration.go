@@ -42,8 +42,8 @@ func Size(s string) (int64, error) {
 	return 0, fmt.Errorf("invalid size %q; use bytes or a unit, as in 500kB, 64MiB or 1.5GB", s)
 }
 
-// SizeText formats a byte count with a binary unit.
-func SizeText(n int64) string {
+// FormatSize formats a byte count with a binary unit.
+func FormatSize(n int64) string {
 	const units = "KMGTP"
 	value, unit := float64(n), -1
 	for value >= 1024 && unit < len(units)-1 {

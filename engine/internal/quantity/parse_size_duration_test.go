@@ -20,7 +20,7 @@ func TestSize(t *testing.T) {
 		_, err := Size(bad)
 		assert.Error(t, err, bad)
 	}
-	assert.Equal(t, []string{"0 B", "1023 B", "1.0 KiB", "1.5 MiB"}, []string{SizeText(0), SizeText(1023), SizeText(1024), SizeText(3 << 19)})
+	assert.Equal(t, []string{"0 B", "1023 B", "1.0 KiB", "1.5 MiB"}, []string{FormatSize(0), FormatSize(1023), FormatSize(1024), FormatSize(3 << 19)})
 }
 
 func TestDuration(t *testing.T) {
@@ -54,7 +54,7 @@ func TestTime(t *testing.T) {
 		assert.False(t, ok, bad)
 	}
 	assert.Equal(t, []string{"2001-01-31T00:00Z", "2001-01-31T12:00Z", "2001-01-31T12:00:05Z", "", ""},
-		[]string{WithZone("2001-01-31"), WithZone("2001-01-31 12:00"), WithZone("2001-01-31T12:00:05"), WithZone("2001-01-31T12:00Z"), WithZone("31.01.2001")})
+		[]string{AddUTCZone("2001-01-31"), AddUTCZone("2001-01-31 12:00"), AddUTCZone("2001-01-31T12:00:05"), AddUTCZone("2001-01-31T12:00Z"), AddUTCZone("31.01.2001")})
 }
 
 func TestSetting(t *testing.T) {

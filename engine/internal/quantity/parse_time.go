@@ -39,9 +39,9 @@ func Time(s string, now time.Time) (time.Time, bool) {
 
 var localTime = regexp.MustCompile(`^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?))?$`)
 
-// WithZone adds the UTC zone to a date or time that has none: "2024-01-31" becomes "2024-01-31T00:00Z". It returns ""
+// AddUTCZone adds the UTC zone to a date or time that has none: "2024-01-31" becomes "2024-01-31T00:00Z". It returns ""
 // for any other input.
-func WithZone(s string) string {
+func AddUTCZone(s string) string {
 	part := localTime.FindStringSubmatch(strings.TrimSpace(s))
 	if part == nil {
 		return ""

@@ -2,20 +2,20 @@ package schedule
 
 import "sync/atomic"
 
-// Gathering is a countdown latch: it runs a callback once a fixed number of concurrent operations have finished.
-type Gathering struct{ left atomic.Int64 }
+// Latch is a countdown latch: it runs a callback once a fixed number of concurrent operations have finished.
+type Latch struct{ left atomic.Int64 }
 
-// NewGathering returns a latch that counts down from n.
-func NewGathering(n int) *Gathering {
-	g := new(Gathering)
-	g.left.Store(int64(n))
-	return g
+// NewLatch returns a latch that counts down from n.
+func NewLatch(n int) *Latch {
+	l := new(Latch)
+	l.left.Store(int64(n))
+	return l
 }
 
-// Arrived decrements the latch's count and calls onZero if it reaches zero. Memory writes made before any call of
-// Arrived are visible to onZero.
-func (g *Gathering) Arrived(onZero func()) {
-	if g.left.Add(-1) == 0 {
+// CountDown decrements the count and calls onZero if it reaches zero. Memory writes made before any call of CountDown
+// are visible to onZero.
+func (l *Latch) CountDown(onZero func()) {
+	if l.left.Add(-1) == 0 {
 		onZero()
 	}
 }

@@ -155,8 +155,8 @@ func KeyPair(certFile, keyFile string) (tls.Certificate, error) {
 	return none, fmt.Errorf("cannot load the certificate and key from %s and %s: %w", certFile, keyFile, err)
 }
 
-// Authorities loads a file of CA certificates.
-func Authorities(file string) (*x509.CertPool, error) {
+// LoadCAs loads a file of CA certificates.
+func LoadCAs(file string) (*x509.CertPool, error) {
 	blocks, err := readBlocks(file)
 	if err != nil {
 		return nil, fmt.Errorf("reading the CA certificates: %w", err)
@@ -180,7 +180,7 @@ func Authorities(file string) (*x509.CertPool, error) {
 func Client(file string) (cfg *tls.Config, err error) {
 	cfg = &tls.Config{MinVersion: tls.VersionTLS12}
 	if file != "" {
-		cfg.RootCAs, err = Authorities(file)
+		cfg.RootCAs, err = LoadCAs(file)
 	}
 	return cfg, err
 }

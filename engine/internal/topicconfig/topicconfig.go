@@ -119,9 +119,9 @@ func (c *Config) Settings() []topic.EffectiveSetting {
 	return out
 }
 
-// Notable returns the settings worth displaying: those that the broker enforces, and those set explicitly on the
+// FilterForDisplay returns the settings worth displaying: those that the broker enforces, and those set explicitly on the
 // topic.
-func Notable(all []topic.EffectiveSetting) []topic.EffectiveSetting {
+func FilterForDisplay(all []topic.EffectiveSetting) []topic.EffectiveSetting {
 	return slices.DeleteFunc(slices.Clone(all), func(s topic.EffectiveSetting) bool { return s.Source != topic.SourceTopic && s.Note == noEffect })
 }
 

@@ -36,7 +36,7 @@ func TestEffectiveValues(t *testing.T) {
 		{Input{Topic: set{"flush.ms": "500"}, ActiveFlush: []string{"flush.ms"}}, "flush.messages", Unlimited, "default"},
 		{Input{Forced: set{"flush.ms": "100"}, Topic: set{"flush.ms": "5"}, ActiveFlush: []string{"flush.ms"}}, "flush.ms", "100", "startup"},
 	} {
-		all := Notable(Resolve(c.in).Settings())
+		all := FilterForDisplay(Resolve(c.in).Settings())
 		got := all[slices.IndexFunc(all, func(s topic.EffectiveSetting) bool { return s.Name == c.name })]
 		assert.Equal(t, [2]string{c.value, c.source}, [2]string{got.Value, got.Source}, "%s of %+v", c.name, c.in)
 	}
