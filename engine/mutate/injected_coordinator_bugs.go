@@ -15,7 +15,7 @@ var coordinatorBugs = []change{
 		"pendingRecord(name, producer, h.pending[producer])", "pendingRecord(name, producer, nil)"},
 	{"snapshot-without-inflight-producers", "loses an in-flight transaction state when __groups is compacted", "internal/coordinator/group_log_persistence.go",
 		"producerRecord(id, x.latest())", "producerRecord(id, x.current)"},
-	{"reads-never-compact", "lets offset reads grow __groups without bound", "internal/coordinator/confirm_leadership.go",
+	{"reads-never-compact", "lets offset reads grow __groups without bound", "internal/coordinator/confirm_partition_leadership.go",
 		"sh.compact()", ""},
 	{"batch-joins-decided-transaction", "appends the next transaction's batch before the previous marker", "node/transactions.go",
 		" && st.epoch >= producerEpoch", ""},

@@ -31,7 +31,7 @@ var quorumBugs = []change{
 		"\t\tif slices.Contains(next.Eligible, id) {", "\t\tif len(next.Eligible) > 100 {"},
 	{"votes-from-an-old-disk", "votes before checking whether its disk was restored from an old snapshot", "controller/quorum/raft.go",
 		"\tif c.rollbackCheck != nil && isElectionMessage(m.Type) {", "\tif c.rollbackCheck != nil && len(c.peerPositions) > 1000 {"},
-	{"disk-rollback-ignored", "ignores evidence that its disk was rolled back", "controller/quorum/disk_rollback_check.go",
+	{"disk-rollback-ignored", "ignores evidence that its disk was rolled back", "controller/quorum/detect_restored_backup.go",
 		"\tif s := (raftPosition{q.Term, q.Last}); r.known.later(s) != r.known {", "\tif q.Term > 1<<40 {"},
 	{"broker-only-node-votes", "makes broker-only nodes voters", "controller/quorum/bootstrap.go",
 		"\t\tif role.Decides() {", "\t\tif role == role {"},

@@ -44,7 +44,7 @@ var replicationBugs = []change{
 		"\tif r.cfg.Retry > 0 {\n\t\tf.deadline = r.now.Add(r.cfg.Retry)\n\t}\n\tr.finishCommand(why)", "\tr.finishCommand(why)"},
 	{"deposed-leader-responds", "lets a deposed leader report the log end offset", "node/read.go",
 		"\tif known > state.LeaderEpoch {", "\tif false && known > state.LeaderEpoch {"},
-	{"evicted-member-commits", "accepts a commit from an evicted member", "group/native_protocol_group.go",
+	{"evicted-member-commits", "accepts a commit from an evicted member", "group/logbook_client_group.go",
 		"\tm := g.validateMember(now, r)\n\tif m == nil {\n\t\treturn\n\t}\n\tfor p := range r.Offsets {",
 		"\tm := g.members[r.Member]\n" +
 			"\tif m == nil {\n" +
@@ -55,11 +55,11 @@ var replicationBugs = []change{
 			"\tfor p := range r.Offsets {"},
 	{"same-generation", "lets a rebalance end without a new generation", "group/rebalance.go",
 		"\tg.generation++\n", ""},
-	{"reply-before-stored", "answers a member before the group's state is stored", "internal/coordinator/native_protocol_groups.go",
+	{"reply-before-stored", "answers a member before the group's state is stored", "internal/coordinator/logbook_client_groups.go",
 		"\th.storing = storing\n", "\th.storing = storing\n\tfor _, r := range out.Replies {\n\t\th.reply(r)\n\t}\n"},
 	{"coordinator-ignores-append-error", "lets a coordinator continue after a failed append", "internal/coordinator/group_and_txn_request_queue.go",
 		"\t\t\tdone(err)\n\t\t\tq.sh.close(err)\n", "\t\t\tdone(nil)\n"},
-	{"offsets-not-stored", "stores a group's state without its committed offsets", "internal/coordinator/native_protocol_groups.go",
+	{"offsets-not-stored", "stores a group's state without its committed offsets", "internal/coordinator/logbook_client_groups.go",
 		"\trecords = append(records, offsetRecords(h.name, storing)...)\n\tif len", "\tif len"},
 	{"metadata-applied-before-stored", "applies a metadata record before it is stored", "controller/metadata_write_queue.go",
 		"\t\t\tm.emit(Persist{Records: persist})\n\t\t\treturn\n", "\t\t\tm.emit(Persist{Records: persist})\n\t\t\tm.applyChange(c)\n\t\t\treturn\n"},

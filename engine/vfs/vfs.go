@@ -103,3 +103,8 @@ func WriteNew(fsys FS, name string, data []byte) error {
 	}
 	return f.Close()
 }
+
+// ReadFile returns a whole file of at most limit bytes.
+func ReadFile(fsys FS, name string, limit int64) ([]byte, error) {
+	return disk.ReadFile(orOS(fsys), name, limit)
+}

@@ -1,4 +1,4 @@
-// The JSON forms of the types in scenarios.go and browser_requests.go.
+// The JSON forms of the types in scenarios.go and handle_ui_requests.go.
 
 interface Scenario {
   name: string;
