@@ -62,7 +62,7 @@ func Restore(data []byte, counts map[string]int, now time.Time) (*Group, error) 
 	}
 	for name, n := range counts {
 		if n < 0 || n > maxPartitions {
-			return nil, fmt.Errorf("group: snapshot of %q: topic %q has %d partitions; the limit is %d", s.Name, name, n, maxPartitions)
+			return nil, fmt.Errorf("group: snapshot of %q: topic %q has %d partitions; want 0 to %d", s.Name, name, n, maxPartitions)
 		}
 	}
 	g := New(s.Name, counts)

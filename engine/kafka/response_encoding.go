@@ -124,7 +124,7 @@ func rawTCPConn(nc net.Conn) (raw syscall.RawConn, isLoopback bool) {
 }
 
 // writeBuffer writes one buffer of a response. It uses sendfile for large record batches, except on loopback
-// connections. There a normal write is faster, because it leaves the data in the CPU cache for the client to read.
+// connections. There it has no measurable advantage: a normal write leaves the data in the CPU cache for the client.
 func (c *conn) writeBuffer(w *bufio.Writer, b []byte, borrowed []service.Fetched) error {
 	if c.raw != nil && !c.local && len(b) >= minSendfileBytes {
 		for i := range borrowed {

@@ -74,7 +74,7 @@ func TestZombieConsumer(t *testing.T) {
 			require.NoError(t, worker.ProduceSync(t.Context(), kgo.SliceRecord(order.Value)).FirstErr())
 			if bug { // the offset is not part of the transaction, so the group cannot fence it
 				err = worker.Client().EndTransaction(t.Context(), kgo.TryCommit)
-				_ = worker.Client().CommitRecords(t.Context(), order) // fails too late
+				_ = worker.Client().CommitRecords(t.Context(), order) // fails, but the output is already committed
 			} else {
 				_, err = worker.End(t.Context(), kgo.TryCommit) // aborts if the member was evicted
 			}

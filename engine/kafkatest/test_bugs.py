@@ -79,7 +79,7 @@ def test_zombie_consumer(cluster: Cluster, bug: bool, invoices: list[str]) -> No
             producer.produce("invoices", order.value())
             if bug:  # the offset is not part of the transaction, so the group cannot fence it
                 producer.commit_transaction(30)
-                with suppress(KafkaException):  # fails too late
+                with suppress(KafkaException):  # fails, but the output is already committed
                     consumer.commit(message=order, asynchronous=False)
                 return
             try:

@@ -78,7 +78,7 @@ def arguments(given: list[str]) -> tuple[pathlib.Path, bool, list[str]]:
     if not name.strip():
         sys.exit("logbook-lessons: the folder's name is empty; check for an unset shell variable")
     if only and flags:
-        sys.exit(f"logbook-lessons: with --copy nothing is opened, and {' '.join(flags)} means nothing; name one folder")
+        sys.exit(f"logbook-lessons: unexpected arguments: {' '.join(flags)}; --copy takes one folder and no JupyterLab flags")
     try:
         return pathlib.Path(name).expanduser().absolute(), bool(only), flags
     except RuntimeError as e:  # ~user names an unknown user

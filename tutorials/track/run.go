@@ -87,7 +87,7 @@ func runStep(ctx context.Context, root string, s Step) (Result, error) {
 	cmd.Stdout, cmd.Stderr = &out, &problems
 	err := cmd.Run()
 	if _, ended := errors.AsType[*exec.ExitError](err); err != nil && !ended || ctx.Err() != nil {
-		return r, errors.Join(fmt.Errorf("running go test: %w", err), ctx.Err())
+		return r, fmt.Errorf("running go test: %w", errors.Join(err, ctx.Err()))
 	}
 	failed := err != nil
 	if err := r.read(&out); err != nil {

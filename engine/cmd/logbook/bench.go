@@ -192,7 +192,7 @@ func (b *benchCmd) run(ctx context.Context, o *globalFlags, out, errOut io.Write
 		defer plotLatencies(out, results)
 	}
 	return o.print(out, nil, func(w io.Writer) {
-		fmt.Fprintf(w, "WHAT\tRECORDS/S\tMB/S\tP50\tP99\tP99.9\tCPU US/RECORD\tOF RELAY\n")
+		fmt.Fprintf(w, "WORKLOAD\tRECORDS/S\tMB/S\tP50\tP99\tP99.9\tCPU US/RECORD\tOF RELAY\n")
 		for _, r := range results {
 			fmt.Fprintf(w, "%s\t%.0f\t%.1f\t%v\t%v\t%v\t%.1f\t%.3f\n", r.What, r.PerSecond, r.Megabytes, round(r.P50), round(r.P99), round(r.P999), r.CPU, r.OfRelay)
 		}

@@ -300,7 +300,7 @@ func verifyCopy(cmd *cobra.Command, from, to *opener.Log, report mirror.Report) 
 }
 
 func printReport(w io.Writer, r mirror.Report, verified bool) {
-	fmt.Fprintf(w, "TOPIC\tPARTITION\tRECORDS\tWERE THERE\n")
+	fmt.Fprintf(w, "TOPIC\tPARTITION\tRECORDS\tALREADY COPIED\n")
 	for _, p := range r.Partitions {
 		fmt.Fprintf(w, "%s\t%d\t%d\t%d\n", p.Topic, p.Partition, p.Records, p.Before)
 	}

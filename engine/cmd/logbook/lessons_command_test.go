@@ -34,7 +34,7 @@ func TestLessonsCommand(t *testing.T) {
 
 	_, errOut, code = run(t, "", "lessons", "judge", "99", "--project", ".")
 	assert.Equal(t, exitUsage, code)
-	assert.Contains(t, errOut, "adds nothing to your system")
+	assert.Contains(t, errOut, "has no build step")
 }
 
 // The Python command logbook-lessons accepts its directory argument and flags in any order. It reports unused
@@ -47,7 +47,7 @@ func TestLessonsLauncherArguments(t *testing.T) {
 	for typed, want := range map[string]string{
 		"--copy": "logbook-lessons True []", "--copy kafka": "kafka True []", "kafka --COPY": "kafka True []", "": "logbook-lessons False []",
 		"kafka --port 9999": "kafka False ['--port', '9999']", "--port 9999": "logbook-lessons False ['--port', '9999']",
-		"--copy a b": "nothing is opened, and b means nothing", "--copy a --port 1": "means nothing", "~nosuchuser/x": "~nosuchuser/x",
+		"--copy a b": "unexpected arguments: b;", "--copy a --port 1": "unexpected arguments: --port 1;", "~nosuchuser/x": "~nosuchuser/x",
 	} {
 		out, _ := exec.Command(python, append([]string{"-B", "-c", `import sys; sys.path.insert(0, "../../../tools")
 from logbook_lessons.__main__ import arguments

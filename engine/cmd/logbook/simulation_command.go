@@ -32,7 +32,22 @@ func simCommand(o *globalFlags) *cobra.Command {
 		Use: "sim", Short: "Test the guarantees in a deterministic simulation with faults", Args: checkArgs(cobra.NoArgs),
 		Long: `Sim runs the real broker code in virtual time, with one cluster per seed. Disks crash, and the
 network drops, duplicates, reorders and partitions. It checks that no acknowledged record is lost,
-that reads are consistent, that replicas agree, and that writes resume after the faults end.`,
+that reads are consistent, that replicas agree, and that writes resume after the faults end.
+
+--faults takes these names:
+
+  crash       a power failure, which may lose writes that were not fsynced
+  cut         a network partition, in one direction or both
+  lossy       messages are dropped, duplicated or delayed
+  slow        messages to and from one broker are delayed
+  disk error  a broker's disk fails some operations
+  silence     a group member stops responding and later resumes
+  pause       a broker's process is suspended and later resumes
+  drift       a broker's clock runs up to 10% fast or slow
+  rot         a bit flips on one broker's disk
+  lost disk   a broker restarts with an empty disk
+  move        a partition reassignment starts or is canceled
+  vote        a voter joins or leaves the controller quorum`,
 		Example: `  logbook sim --seeds 1000
   logbook sim --swarm --seeds 5000
   logbook sim --controller first-alive --acks leader --faults cut --seeds 100
@@ -46,7 +61,7 @@ that reads are consistent, that replicas agree, and that writes resume after the
 	f.IntVar(&s.cfg.Brokers, "brokers", 3, "number of brokers")
 	f.IntVar(&s.cfg.Deciding, "deciding", 0, "how many of the brokers are dedicated controllers")
 	f.IntVar(&s.cfg.MinInSync, "min-in-sync", 2, "min.insync.replicas")
-	f.StringVar(&s.faults, "faults", joinFaults(sim.AllFaults), "comma-separated faults to inject: "+joinFaults(faultKinds))
+	f.StringVar(&s.faults, "faults", joinFaults(sim.AllFaults), "comma-separated faults to inject; logbook sim --help lists them")
 	f.BoolVar(&s.cfg.Transactions, "transactions", false, "add transactional producers")
 	f.BoolVar(&s.swarm, "swarm", false, "let each seed choose its own features, faults and cluster, and report the feature pairs exercised")
 	f.IntVar(&s.seeds, "seeds", 100, "number of seeds to run")

@@ -43,3 +43,10 @@ func TestSimCommand(t *testing.T) {
 	out, errOut, code = runProgram(t, program, "", "sim", "--seeds", "2", "--faults", "rot")
 	require.NotZero(t, code, "bit rot is detected\n%s%s", out, errOut)
 }
+
+func TestSimHelpExplainsEveryFault(t *testing.T) {
+	help := findCommand(t, "sim").Long
+	for _, fault := range faultKinds {
+		require.Contains(t, help, "\n  "+string(fault)+"  ")
+	}
+}

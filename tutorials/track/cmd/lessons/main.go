@@ -129,7 +129,7 @@ func list(ctx context.Context, root string, print printer) error {
 func judge(ctx context.Context, root, lesson string, print printer) error {
 	step, ok := track.StepOf(lesson)
 	if !ok {
-		return noVerdict{fmt.Errorf("lesson %q adds nothing to your system; these do: %s", lesson, strings.Join(stepNumbers(), ", "))}
+		return noVerdict{fmt.Errorf("lesson %q has no build step; choose one of %s", lesson, strings.Join(stepNumbers(), ", "))}
 	}
 	results, err := track.Judge(ctx, root, step)
 	if err != nil {
