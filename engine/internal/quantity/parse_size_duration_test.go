@@ -54,7 +54,8 @@ func TestTime(t *testing.T) {
 		assert.False(t, ok, bad)
 	}
 	assert.Equal(t, []string{"2001-01-31T00:00Z", "2001-01-31T12:00Z", "2001-01-31T12:00:05Z", "", ""},
-		[]string{AddUTCZone("2001-01-31"), AddUTCZone("2001-01-31 12:00"), AddUTCZone("2001-01-31T12:00:05"), AddUTCZone("2001-01-31T12:00Z"), AddUTCZone("31.01.2001")})
+		[]string{AddUTCZone("2001-01-31"), AddUTCZone("2001-01-31 12:00"), AddUTCZone("2001-01-31T12:00:05"),
+			AddUTCZone("2001-01-31T12:00Z"), AddUTCZone("31.01.2001")})
 }
 
 func TestSetting(t *testing.T) {
