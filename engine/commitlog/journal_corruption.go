@@ -53,11 +53,13 @@ func JournalDamaged(fsys vfs.FS, logger *slog.Logger) func(*vfs.JournalDamageErr
 	}
 }
 
-// recoverSuspectWrite tries to restore the batches of a corrupt journal entry to their segment. If they are all valid,
-// it skips them when the segment already has them, and appends them when they start at its end offset. Otherwise it
-// reports them as lost.
+// recoverSuspectWrite tries to restore the batches of a corrupt journal entry to their segment:
 //
-// It scans the segment to find the end, because the byte position in the entry may be corrupt too.
+//   - Valid batches that the segment already contains are skipped.
+//   - Valid batches that start at the segment's end offset are appended.
+//   - Anything else is reported as lost.
+//
+// The segment's end is found by a scan, because the byte position in the entry may be corrupt too.
 func recoverSuspectWrite(fsys vfs.FS, d vfs.DoubtfulBytes) (lost bool, err error) {
 	f, err := fsys.Open(d.File)
 	if err != nil {

@@ -61,7 +61,7 @@ func decodeMark(b []byte) (syncMark, error) {
 	be := binary.BigEndian
 	switch {
 	case len(b) < markSlotSize:
-		return syncMark{}, fmt.Errorf("the stored fsync position is truncated to %d of %d bytes", len(b), markSlotSize)
+		return syncMark{}, fmt.Errorf("the record of the last fsynced position is too short: %d bytes, want %d", len(b), markSlotSize)
 	case be.Uint32(b[40:]) != crc32.Checksum(b[:40], castagnoli):
 		return syncMark{}, fmt.Errorf("the checksum of the stored fsync position does not match")
 	case be.Uint32(b) != markMagic || be.Uint32(b[4:]) > 3:

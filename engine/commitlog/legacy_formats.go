@@ -24,7 +24,7 @@ func (l *Log) needsDurableMark() bool { return l.format != record.V2 && l.opt.Sy
 // fsyncing them.
 func (l *Log) allowsUnsyncedTail() bool { return l.format != record.V2 && l.opt.Sync != SyncAlways }
 
-// fsyncMarkIfNeeded fsyncs the sync mark if crash recovery would discard the records after it.
+// fsyncMarkIfNeeded makes the log's saved fsync position durable, if crash recovery would truncate the log there.
 func (l *Log) fsyncMarkIfNeeded() error {
 	if !l.needsDurableMark() {
 		return nil

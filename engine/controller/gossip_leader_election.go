@@ -345,8 +345,8 @@ func (c *Reckoning) countSupporters(p Partition, leader replica.BrokerID, claim 
 }
 
 // bestCandidate picks a new leader for p from the live replicas. It prefers members of the last known ISR, then the
-// most up-to-date log, then replica order. The ISR comes first because the known log end offsets may be stale: while a
-// partition has a leader, a new log end offset does not trigger gossip.
+// most up-to-date log, then replica order. ISR membership ranks first because the other brokers' log end offsets may be
+// stale: brokers do not announce every append while a partition has a leader.
 func (c *Reckoning) bestCandidate(p Partition, replicas []replica.BrokerID) replica.BrokerID {
 	inSync := slices.DeleteFunc(slices.Clone(replicas), func(id replica.BrokerID) bool { return !slices.Contains(c.lastClaim[p].ISR, id) })
 	if best := c.newestOf(p, inSync); best != replica.None {

@@ -56,8 +56,8 @@ func (i *Image) RecordsFor(change *TopicRecord) []Record {
 	return []Record{{Topic: &deletion}, {Topic: &summary}}
 }
 
-// pruneDeleted drops the tombstones that have been merged into the summary tombstone: those whose version does not
-// exceed the summary's.
+// pruneDeleted drops the oldest tombstones of deleted topics, up to the version of the summary record that replaces
+// them.
 func (i *Image) pruneDeleted() {
 	summary, kept := i.deleted[summaryName], map[string]*TopicRecord{}
 	for name, t := range i.deleted {

@@ -200,7 +200,7 @@ func (it *Iterator) Record() Record { return it.rec }
 // Err returns the decoding error that ended the iteration, if any.
 func (it *Iterator) Err() error { return it.err }
 
-// Records decodes a frame into records that share no memory with it.
+// Records decodes the record batch in f. The records share no memory with it.
 func (f Frame) Records() ([]Record, error) {
 	var it Iterator
 	it.Reset(f)

@@ -330,7 +330,8 @@ func (l *txnChecker) poll() {
 	}
 }
 
-// checkFinal checks that exactly the committed values were read, once in every partition.
+// checkFinal checks that each committed value was read exactly once from every partition, and that no aborted value
+// was read.
 func (l *txnChecker) checkFinal() {
 	committed := 0
 	for _, value := range slices.Sorted(maps.Keys(l.outcomes)) {

@@ -169,7 +169,7 @@ func (s *suite) checkFailingDisk() error {
 			}
 			if err != nil {
 				if _, again := l.Append(s.sample(acked)); again == nil {
-					return fmt.Errorf("the log must reject appends after an I/O error, but accepted one (error injected at disk operation %d, append %d)", k, acked)
+					return fmt.Errorf("disk operation %d failed during append %d, but the next append succeeded; the log must reject appends after an I/O error", k, acked)
 				}
 			}
 			if cerr := l.Close(); err == nil {

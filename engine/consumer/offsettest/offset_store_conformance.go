@@ -131,7 +131,7 @@ func checkInvalidInput(open Opener) error {
 		{Consumer: "../escape", Topic: "events"}, {Consumer: "", Topic: "events"}, {Consumer: "worker", Topic: "a/b"},
 	} {
 		if _, ok := errors.AsType[*topic.NameError](s.Commit(bad, 1)); !ok {
-			return fmt.Errorf("committing with an invalid consumer or topic name (%+v) did not return the expected *topic.NameError", bad)
+			return fmt.Errorf("the invalid names in %+v are accepted by Commit; want a *topic.NameError", bad)
 		}
 	}
 	bad := worker

@@ -86,7 +86,8 @@ func (s *Coordinator) EnlistPartition(id string, producer Producer, p Partition,
 	})
 }
 
-// EnlistGroup adds a group to a producer's transaction, whichever broker coordinates the transaction.
+// EnlistGroup adds a group to a producer's transaction. If another broker is the transaction coordinator, it forwards
+// the request.
 //
 // It fails with the same errors as AddToTransaction.
 func (s *Coordinator) EnlistGroup(id string, producer Producer, group string, done func(error)) {

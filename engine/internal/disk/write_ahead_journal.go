@@ -65,7 +65,7 @@ type Journal struct {
 //
 //   - from <= to, and data is either empty or, while the file is dirty, exactly the bytes [from, to).
 //   - journaledEnd > 0 if and only if inPart[0] or inPart[1] is set.
-//   - No byte below journaledEnd changes until the file's journal entries have been durably canceled.
+//   - No byte below journaledEnd changes until the file's journal entries have been durably revoked.
 //   - A journal file (part) is overwritten only after every data file with entries in it has been fsynced.
 type trackedFile struct {
 	mu              sync.Mutex

@@ -34,7 +34,7 @@ type window struct {
 	logged, suppressed int
 }
 
-// allow reports whether the message may be logged, and how many of its lines were dropped since the previous one.
+// allow reports whether the message may be logged, and how many repeats were suppressed since it was last logged.
 func (l *limiter) allow(message string) (ok bool, suppressed int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
