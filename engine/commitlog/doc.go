@@ -68,6 +68,7 @@
 // every round.
 //
 // Failures. If a shared flush fails, each log falls back to its own fsync, which shows which logs are affected. A
+// journal stops using syncfs in place of fsync after an I/O error, since the kernel reports that error only once. A
 // failed write or fsync poisons the log: it serves reads but rejects writes until it is reopened. The fsync is never
 // retried, because Linux marks the pages clean after a failure and a second call would falsely succeed.
 //

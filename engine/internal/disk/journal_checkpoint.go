@@ -137,11 +137,11 @@ func (t *trackedFile) status() (writes int, failed error) {
 }
 
 // markSynced marks the file clean after a successful fsync. The argument is the file's write count from before the
-// fsync. If more writes have happened since, the file stays dirty.
+// fsync. If more writes have happened since, the file stays dirty. A failed file keeps depending on the journal.
 func (t *trackedFile) markSynced(writes int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.writes == writes {
+	if t.writes == writes && t.syncErr == nil {
 		t.markClean()
 		t.needsCheckpoint = false
 	}

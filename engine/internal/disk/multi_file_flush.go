@@ -3,6 +3,7 @@ package disk
 import (
 	"errors"
 	"io"
+	"io/fs"
 )
 
 // Flusher makes many files durable in one operation, such as syncfs(2). See vfs.Flusher for the method documentation.
@@ -21,6 +22,24 @@ func OpenFlusher(fsys FS, dir string) (Flusher, error) {
 		return f.OpenFlusher(dir)
 	}
 	return nil, errors.ErrUnsupported
+}
+
+// failStopFlusher returns errors.ErrUnsupported after its first I/O error, so that callers fsync each file. syncfs
+// reports a writeback error only once and does not name the file, so a later success could hide lost writes. It is not
+// safe for concurrent use.
+type failStopFlusher struct {
+	Flusher
+	failed bool
+}
+
+// Flush implements Flusher.
+func (f *failStopFlusher) Flush(files []File) error {
+	if f.failed {
+		return errors.ErrUnsupported
+	}
+	err := f.Flusher.Flush(files)
+	f.failed = err != nil && !errors.Is(err, errors.ErrUnsupported) && !errors.Is(err, fs.ErrInvalid)
+	return err
 }
 
 // FileState tells whether a file may have unsynced writes, is fully fsynced, or has been deleted.

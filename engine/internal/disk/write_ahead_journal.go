@@ -135,7 +135,8 @@ func OpenJournal(base FS, dir string, opt JournalOptions) (*Journal, error) {
 		opt.Go = func(f func()) { go f() }
 	}
 	return &Journal{
-		FS: base, dir: filepath.Clean(dir), opt: opt, flusher: flusher, checkpointFlusher: checkpointFlusher, batcher: syncBatcher{flusher: batchFlusher},
+		FS: base, dir: filepath.Clean(dir), opt: opt, checkpointFlusher: checkpointFlusher,
+		flusher: &failStopFlusher{Flusher: flusher}, batcher: syncBatcher{flusher: &failStopFlusher{Flusher: batchFlusher}},
 		tracked: map[string]*trackedFile{}, uncheckpointed: map[*trackedFile]bool{},
 	}, nil
 }

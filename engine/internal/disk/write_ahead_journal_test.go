@@ -469,6 +469,58 @@ func TestDisabledJournalThatCannotBeRemoved(t *testing.T) {
 	}
 }
 
+// After a writeback error, only the journal has a file's writes. The error is reported once, and a later syncfs
+// succeeds without writing them again, so that syncfs must not allow the journal to be removed.
+func TestSyncfsAfterAWritebackErrorKeepsTheJournal(t *testing.T) {
+	for _, firstSeenBy := range []string{"fsync", "syncfs", "coalesced fsync"} {
+		t.Run(firstSeenBy, func(t *testing.T) {
+			disk, j, flusher := openJournal(t, vfs.JournalOptions{PartBytes: 10_000, MostFiles: 1})
+			create := func(name string) vfs.File {
+				f, err := j.Create(name)
+				require.NoError(t, err)
+				require.NoError(t, j.SyncDir("data"))
+				_, err = f.WriteAt([]byte("acknowledged"), 0)
+				require.NoError(t, err)
+				return f
+			}
+			f, g := create("data/f"), create("data/g")
+			require.NoError(t, flusher.Flush([]vfs.File{f}))
+			failOnce := func(vfs.Op) error {
+				disk.Before = nil
+				return syscall.EIO
+			}
+			// Flushing g exceeds MostFiles, so it calls syncfs and covers f too.
+			switch disk.Before = failOnce; firstSeenBy {
+			case "fsync":
+				require.ErrorIs(t, f.Sync(), syscall.EIO)
+				require.NoError(t, flusher.Flush([]vfs.File{g}))
+			case "syncfs":
+				require.ErrorIs(t, flusher.Flush([]vfs.File{f, g}), syscall.EIO)
+				assert.ErrorIs(t, flusher.Flush([]vfs.File{f, g}), errors.ErrUnsupported)
+			case "coalesced fsync":
+				j.Begin()
+				require.ErrorIs(t, g.Sync(), syscall.EIO)
+				// The same error hit f, but only f's own fsync can still report it.
+				disk.Before = func(op vfs.Op) error {
+					if op.Name == "data/f" {
+						return failOnce(op)
+					}
+					return nil
+				}
+				assert.ErrorIs(t, f.Sync(), syscall.EIO)
+				j.End()
+			}
+			assert.ErrorIs(t, j.Close(), syscall.EIO)
+
+			crashed := disk.LosePower()
+			require.NoError(t, vfs.ReplayJournal(crashed, "data"))
+			got, err := vfs.ReadFile(crashed, "data/f", 100)
+			require.NoError(t, err)
+			assert.Equal(t, "acknowledged", string(got))
+		})
+	}
+}
+
 // Replaying arbitrary bytes neither panics nor writes outside the journal's directory.
 func FuzzReplayJournal(f *testing.F) {
 	for seed := range uint64(3) {
