@@ -102,7 +102,7 @@ lint-js: ## type-check and lint the playground's JavaScript (needs Node.js 20)
 		mkdir -p "$(BUILD)/js" && cp tools/js/package*.json "$(BUILD)/js" && cd "$(BUILD)/js" && \
 		npm ci --ignore-scripts --no-audit --no-fund && cp package-lock.json installed.json; }
 	"$(BUILD)/js/node_modules/.bin/tsc" -p tools/js
-	"$(BUILD)/js/node_modules/.bin/biome" check --error-on-warnings --config-path tools/js engine/internal/play*/*js engine/internal/play*/*.ts
+	"$(BUILD)/js/node_modules/.bin/biome" check --error-on-warnings --config-path tools/js $(wildcard $(foreach d,animation playground,engine/internal/$(d)/*js engine/internal/$(d)/*.ts))
 
 check: need-gcc ## gofmt, vet and the race detector on PKG, without Jupyter
 	@test -z "$$(gofmt -l engine tutorials)" || { gofmt -l engine tutorials; echo "run: gofmt -w engine tutorials"; exit 1; }

@@ -225,7 +225,7 @@ def first_parts() -> list[Part]:
 def later_parts() -> list[Part]:
     """Optional parts, installed in the background. They run one at a time, since each uses every core."""
     modules = [ROOT / "go.mod"]
-    playground = sorted({*ROOT.glob("engine/internal/play*/*.*"), *ROOT.glob("engine/**/*.go")})
+    playground = sorted({*ROOT.glob("engine/internal/animation/*.*"), *ROOT.glob("engine/internal/playground/*.*"), *ROOT.glob("engine/**/*.go")})
     return [
         Part("packages of the first lesson", "bin/.first", modules, lambda part: compile_lessons(part, "./tutorials/01-...")),
         Part("completion", "bin/.gopls", TOOLS, lambda part: install_tools(part, "golang.org/x/tools/gopls")),
