@@ -74,5 +74,8 @@ func eachController(t *testing.T, test func(t *testing.T, mod func(*server.Confi
 	}
 }
 
-// tolerateStalls slows down failure detection, so that a pause of the test process does not cause a failover.
-func tolerateStalls(c *server.Config) { c.FailAfter, c.LagTimeout = 100, time.Minute }
+// tolerateStalls slows down failure detection, so that a pause of the test process neither causes a failover nor fails
+// a write. An acks=all write fails after two missed heartbeats, whatever FailAfter is.
+func tolerateStalls(c *server.Config) {
+	c.HealthEvery, c.FailAfter, c.LagTimeout = 500*time.Millisecond, 10, time.Minute
+}
