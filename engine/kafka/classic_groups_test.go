@@ -2,7 +2,9 @@ package kafka_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"syscall"
 	"testing"
 	"time"
 
@@ -58,7 +60,13 @@ func TestGroupSurvivesCoordinatorCrash(t *testing.T) {
 	for range 2 {
 		victim := coordinator(t, ctx, writer, "dashboards")
 		c.Crash(victim)
-		require.NoError(t, k.CommitUncommittedOffsets(ctx), "commit of records consumed before the crash")
+		// franz-go can give up with a dial error if it keeps picking the crashed broker for its coordinator lookup. Retry
+		// only that error: any error from a broker fails the test.
+		err := k.CommitUncommittedOffsets(ctx)
+		for errors.Is(err, syscall.ECONNREFUSED) && ctx.Err() == nil {
+			err = k.CommitUncommittedOffsets(ctx)
+		}
+		require.NoError(t, err, "commit of records consumed before the crash")
 		write(next)
 		read(next + 10)
 		c.Restart(victim)
