@@ -485,12 +485,9 @@ func TestSyncfsAfterAWritebackErrorKeepsTheJournal(t *testing.T) {
 			}
 			f, g := create("data/f"), create("data/g")
 			require.NoError(t, flusher.Flush([]vfs.File{f}))
-			failOnce := func(vfs.Op) error {
-				disk.Before = nil
-				return syscall.EIO
-			}
+			disk.Inject(vfs.FailNth(disk.Ops()+1, syscall.EIO))
 			// Flushing g exceeds MostFiles, so it calls syncfs and covers f too.
-			switch disk.Before = failOnce; firstSeenBy {
+			switch firstSeenBy {
 			case "fsync":
 				require.ErrorIs(t, f.Sync(), syscall.EIO)
 				require.NoError(t, flusher.Flush([]vfs.File{g}))
@@ -501,13 +498,14 @@ func TestSyncfsAfterAWritebackErrorKeepsTheJournal(t *testing.T) {
 				j.Begin()
 				require.ErrorIs(t, g.Sync(), syscall.EIO)
 				// The same error hit f, but only f's own fsync can still report it.
-				disk.Before = func(op vfs.Op) error {
+				disk.Inject(func(op vfs.Op) error {
 					if op.Name == "data/f" {
-						return failOnce(op)
+						return syscall.EIO
 					}
 					return nil
-				}
+				})
 				assert.ErrorIs(t, f.Sync(), syscall.EIO)
+				disk.Inject(nil)
 				j.End()
 			}
 			assert.ErrorIs(t, j.Close(), syscall.EIO)
