@@ -77,7 +77,7 @@ percent sign, and escapes such as \n, \t and \x1f. Keys and values are printed v
 	_, _ = f.MarkHidden("exit"), f.MarkHidden("kcat-json") // -e and -J exist only for kcat compatibility
 	f.IntVarP(&c.partition, "partition", "p", -1, "partition to read; -1 reads all")
 	f.StringVarP(&c.from, "from", "o", "earliest", "start position: "+positionHelp)
-	f.Int64VarP(&c.last, "last", "n", 0, "start with the last N records of each partition")
+	f.Int64VarP(&c.last, "last", "n", 0, "start with the last N records of each partition; 0 means all")
 	f.StringVar(&c.until, "until", "", "stop before this position (same syntax as --from)")
 	f.StringVarP(&c.group, "group", "g", "", "consumer group to join")
 	f.StringVar(&c.reset, "reset", "", "with --group: resume from earliest or latest if the committed offset is out of range")
@@ -148,9 +148,6 @@ func requireTopic(cmd *cobra.Command, a []string) error {
 }
 
 func (c *consumeCmd) run(cmd *cobra.Command, names []string) error {
-	if c.last == 0 && cmd.Flags().Changed("last") { // like "tail -n 0", print only new records
-		c.from = "latest"
-	}
 	if err := c.parseFlags(); err != nil {
 		return err
 	}

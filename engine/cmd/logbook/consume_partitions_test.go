@@ -38,7 +38,8 @@ func TestConsumeRanges(t *testing.T) {
 	for _, address := range []string{a.address, "kafka://" + a.kafkaExternal} {
 		for _, c := range []struct{ args, want, note string }{
 			{"txn --last 2", "b c", "txn/0 has an open transaction"},
-			{"txn --last 0", "", "no records at or after latest"},
+			{"txn --last 0", "a b c", ""},
+			{"txn --from latest", "", "no records at or after latest"},
 			{"txn --last 99", "a b c", ""},
 			{"txn --until -1", "a b", ""},
 			{"times --from 5", "13 30", "beyond the end of times/1"},
