@@ -1,7 +1,7 @@
 package engine
 
 // The engine's packages, lowest layer first. A package may import only those listed before it;
-// package_layers_doc_test.go enforces this.
+// layers_test.go enforces this.
 //
 //	failure               error codes and fields of failed requests
 //	internal/fault        maps errors to Logbook's and Kafka's error codes
@@ -71,5 +71,5 @@ package engine
 // Nor are the test tools: server/servertest and kafkatest run clusters with network faults, chaos kills and pauses broker
 // processes, mutate does mutation testing, and transcript runs data-driven tests.
 //
-// Only the packages in mayUseModules (package_layers_doc_test.go) import anything beyond the standard library.
+// Only the packages in mayUseModules (layers_test.go) import anything beyond the standard library.
 // That keeps the core easy to read, and notebook cells quick to compile.

@@ -19,7 +19,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// unlisted covers the packages that are missing from package_layers_doc.go. It maps each one to the highest
+// unlisted covers the packages that are missing from layers.go. It maps each one to the highest
 // layer that it may import.
 var unlisted = map[string]string{
 	"transcript": "", "record/recordtest": "record", "commitlog/logtest": "commitlog", "topic/topictest": "topic", "consumer/offsettest": "consumer",
@@ -38,10 +38,10 @@ var mayUseModules = []string{
 	"internal/fileimport", "workbench", "examples", "internal/brokerbench", "internal/playground", "internal/clusterurl",
 }
 
-// layers reads the engine's packages from the list in package_layers_doc.go, from the bottom up. The root
+// layers reads the engine's packages from the list in layers.go, from the bottom up. The root
 // package is "".
 func layers(t *testing.T) []string {
-	data, err := os.ReadFile("package_layers_doc.go")
+	data, err := os.ReadFile("layers.go")
 	require.NoError(t, err)
 	var out []string
 	for line := range strings.Lines(string(data)) {
@@ -94,7 +94,7 @@ func TestImportsPointUpTheList(t *testing.T) {
 	for _, p := range enginePackages(t) {
 		name := strings.TrimPrefix(strings.TrimPrefix(p.ImportPath, strings.TrimSuffix(root, "/")), "/")
 		at := place(name)
-		require.GreaterOrEqual(t, at, 0, "%s is missing from package_layers_doc.go", name)
+		require.GreaterOrEqual(t, at, 0, "%s is missing from layers.go", name)
 		_, beside := unlisted[name]
 		for _, imported := range p.Imports {
 			if above, ok := strings.CutPrefix(imported+"/", root); ok {

@@ -30,5 +30,5 @@ func TestNamesStayInsideTheScratchDirectory(t *testing.T) {
 
 func TestProjectFilesAreFoundFromAnyDirectory(t *testing.T) {
 	t.Setenv("GONB_DIR", t.TempDir())
-	assert.FileExists(t, lab.Source("engine/lab/scratch_dir.go"))
+	assert.FileExists(t, lab.Source("engine/lab/dir.go"))
 }

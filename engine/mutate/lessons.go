@@ -10,7 +10,7 @@ var lessonBugs = []mutant{
 	{claim: "TestP04_ASegmentExpiresWithItsNewestRecord", change: change{"lesson-oldest-expires", "expires a segment by its oldest record",
 		"commitlog/retention.go", "return newest < deadline, nil", "oldest, err := l.Read(s.base)\nreturn oldest.Timestamp.UnixNano() < deadline, err"}},
 	{claim: "TestP05_CorruptTopicMetadataIsReportedNotRewritten", change: change{"lesson-count-unchecked", "trusts a wrong partition count",
-		"foreign/open_data_directory.go", "err == nil && len(logs) != meta.Partitions", "false"}},
+		"foreign/directory.go", "err == nil && len(logs) != meta.Partitions", "false"}},
 	{claim: "TestP08_AnOversizedFrameIsRejectedBeforeItsBodyArrives", change: change{"lesson-unbounded-request", "accepts requests of any size",
 		"kafka/conn.go", "n < 8 || n > c.f.cfg.MaxRequest", "n < 8"}},
 	{claim: "TestP11_TheOldLeaderConvergesOnTheNewLog", change: change{"lesson-no-divergence", "never detects a divergent follower",
@@ -20,5 +20,5 @@ var lessonBugs = []mutant{
 	{claim: "TestP19_ASecondCopyResumes", change: change{"lesson-no-resume", "copies from the start although the target has records",
 		"mirror/resume.go", "c.targetEnd = c.initialEnd", "if c.targetEnd = c.initialEnd; true {\nreturn nil\n}"}},
 	{claim: "TestP25_ABadRowStoresNothing", change: change{"lesson-load-unchecked", "starts loading a file that failed validation",
-		"workbench/load_file_into_topic.go", "err != nil || target != nil", "target != nil"}},
+		"workbench/load.go", "err != nil || target != nil", "target != nil"}},
 }

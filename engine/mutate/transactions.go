@@ -11,7 +11,7 @@ var transactionBugs = []change{
 		"\t\t\tif m.Commit {", "\t\t\tif m.Commit || true {"},
 	{"abort-without-fencing", "aborts a timed-out transaction without fencing its producer", "transaction/fencing.go",
 		"\tif t.Producer.Epoch < math.MaxInt16 {", "\tif t.Producer.Epoch < 0 {"},
-	{"deposed-coordinator-responds", "lets a deposed coordinator respond from memory", "internal/coordinator/confirm_partition_leadership.go",
+	{"deposed-coordinator-responds", "lets a deposed coordinator respond from memory", "internal/coordinator/leader_check.go",
 		"\tsh.append([]record.Record{pendingRecord(\"\", noProducer, nil)}, func(_ int64, err error) {",
 		"\tfunc(_ []record.Record, f func(int64, error)) { f(0, nil) }(nil, func(_ int64, err error) {"},
 	{"open-transaction-visible", "shows open transactions to read_committed consumers", "node/read.go",

@@ -13,7 +13,7 @@
 //
 // Each entry of the metadata log holds records that turn one metadata.Image into the next. The active controller
 // pipelines proposals by building each on the image that its pending entries will produce. The rules for leaders and
-// ISRs are in controller/leader_and_isr_changes.go.
+// ISRs are in controller/leader_and_isr.go.
 //
 // # Fencing and leases
 //
@@ -44,7 +44,7 @@
 // # Roles and membership
 //
 // By default, a process both stores records and votes. One with only the broker role is a Raft learner. Voters are
-// added and removed one at a time (voter_membership.go). A change is rejected if it would leave no reachable majority.
+// added and removed one at a time (membership.go). A change is rejected if it would leave no reachable majority.
 //
 // A broker without replicas can be removed. One log entry removes it from the metadata, and a second from the Raft
 // configuration. It keeps voting in between, because a majority may need its vote. It can later rejoin with an empty

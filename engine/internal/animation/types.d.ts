@@ -1,4 +1,4 @@
-// The JSON forms of the types in partition_timeline.go, which documents them.
+// The JSON forms of the types in recording.go, which documents them.
 
 interface Recording {
   frames: Frame[];

@@ -5,18 +5,18 @@
 // The state machines are in packages group, share and transaction. This package persists their output, sends responses
 // and talks to other brokers. It has no clock, goroutines or sockets of its own; Config and Host provide them.
 //
-//	partition_loading.go      loading and unloading the partitions of __groups
-//	group_log_persistence.go  the record formats of __groups
-//	group_log_compaction.go   snapshots that keep __groups small
-//	logbook_client_groups.go  Logbook's own (native) group protocol
-//	classic_groups.go         Kafka's classic group protocol
-//	consumer_groups.go        the KIP-848 consumer protocol
-//	share_groups.go           share groups (KIP-932)
-//	offsets.go                committed offsets
-//	transactions.go           transaction state changes (KIP-98)
-//	txn_markers.go            transaction markers and transactional offset commits
-//	txn_epochs.go             per-transaction producer epochs (KIP-890)
-//	peer_messages.go          inter-broker messages
+//	shard.go            loading and unloading the partitions of __groups
+//	storage.go          the record formats of __groups
+//	compaction.go       snapshots that keep __groups small
+//	groups.go           Logbook's own (native) group protocol
+//	classic_groups.go   Kafka's classic group protocol
+//	consumer_groups.go  the KIP-848 consumer protocol
+//	share_groups.go     share groups (KIP-932)
+//	offsets.go          committed offsets
+//	transactions.go     transaction state changes (KIP-98)
+//	txn_markers.go      transaction markers and transactional offset commits
+//	txn_epochs.go       per-transaction producer epochs (KIP-890)
+//	messages.go         inter-broker messages
 package coordinator
 
 import (

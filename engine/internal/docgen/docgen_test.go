@@ -149,7 +149,7 @@ func TestManualRoutes(t *testing.T) {
 
 // The error table is generated from the constants and comments in package failure.
 func TestManualErrors(t *testing.T) {
-	file, err := parser.ParseFile(token.NewFileSet(), "../../failure/error_codes.go", nil, parser.ParseComments)
+	file, err := parser.ParseFile(token.NewFileSet(), "../../failure/failure.go", nil, parser.ParseComments)
 	require.NoError(t, err)
 	var rows [][]string
 	ast.Inspect(file, func(n ast.Node) bool {

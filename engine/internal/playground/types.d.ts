@@ -1,4 +1,4 @@
-// The JSON forms of the types in scenarios.go and handle_ui_requests.go.
+// The JSON forms of the types in scenarios.go and server.go.
 
 interface Scenario {
   name: string;
@@ -30,7 +30,7 @@ interface EngineResponse {
   test?: string;
 }
 
-// Defined by html_page.go.
+// Defined by page.go.
 declare const scenarios: Scenario[];
 declare const workerSource: string;
 declare const packedModule: string;
