@@ -384,3 +384,45 @@ func (l *localTransport) DescribeGroup(ctx context.Context, name string) (stream
 	}
 	return out, err
 }
+
+// EndTransactionAndBump ends a transaction and returns the producer's next epoch.
+func (l *localTransport) EndTransactionAndBump(ctx context.Context, by stream.ProducerID, commit bool) (stream.ProducerID, error) {
+	next, err := callCoordinator(ctx, l, by.Transactional, func(done func(service.Producer, error)) func() {
+		l.s.FinishTransactionAndBump(by.Transactional, toProducer(by), commit, done)
+		return nil
+	})
+	return stream.ProducerID{Transactional: by.Transactional, ID: next.ID, Epoch: next.Epoch}, err
+}
+
+// DeleteOffsets deletes a group's committed offsets in one topic.
+func (l *localTransport) DeleteOffsets(ctx context.Context, group, topic string) error {
+	return l.runOnCoordinator(ctx, group, func(done func(error)) { l.s.DeleteTopicOffsets(group, topic, done) })
+}
+
+// removeStaleMembers removes the group members left by a previous process, so that rebalances need not wait for their
+// sessions to expire. Those members are certainly gone, because only one process can open the directory at a time.
+func (l *localTransport) removeStaleMembers(ctx context.Context) error {
+	groups, err := l.Groups(ctx) // waits until the coordinator has loaded its state
+	if err != nil {
+		return err
+	}
+	var errs []error
+	for _, name := range groups {
+		errs = append(errs, l.removeMembers(ctx, name))
+	}
+	return errors.Join(errs...)
+}
+
+func (l *localTransport) removeMembers(ctx context.Context, group string) error {
+	g, err := l.DescribeGroup(ctx, group)
+	if err != nil {
+		return err
+	}
+	for id := range g.Members {
+		err := l.Leave(ctx, group, stream.Membership{Member: id})
+		if e, ok := errors.AsType[*failure.Error](err); err != nil && (!ok || e.Code != failure.UnknownMember) {
+			return err
+		}
+	}
+	return nil
+}
