@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 	"runtime"
-	"runtime/debug"
 	"strings"
+	"sync/atomic"
 	"time"
 )
 
@@ -29,35 +29,16 @@ func Exercise(check func(t T)) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	e := &exercise{ctx: ctx}
-	ended := make(chan any, 1)
-	location := ""
-	go func() { // run the test on its own goroutine, because FailNow exits the calling goroutine
-		defer func() {
-			v := recover()
-			if v != nil {
-				location = panicLocation(string(debug.Stack()))
-			}
-			ended <- v
-		}()
-		check(e)
+	defer func() {
+		if todo := recover(); todo != nil { // Guard passes on no other panic than YourTurn
+			fmt.Println("NOT STARTED:", todo)
+		}
 	}()
-	var recovered any
-	select {
-	case recovered = <-ended:
-	case <-time.After(exerciseTimeout):
-		fmt.Printf("FAILING: timed out after %v waiting for your code to return; look for an infinite loop or a deadlock\n", exerciseTimeout)
-		return
+	if err := Guard(exerciseTimeout, func() { check(e) }); err != nil {
+		e.Errorf("%v", err)
 	}
-	switch v := recovered.(type) {
-	case YourTurn:
-		fmt.Printf("NOT STARTED: %s\n", string(v))
-		return
-	case nil:
-	default:
-		e.Errorf("panic%s: %v", location, v)
-	}
-	if len(e.failures) > 0 {
-		fmt.Println("FAILING:", e.failures[0])
+	if failure := e.failure.Load(); failure != nil {
+		fmt.Println("FAILING:", *failure)
 		return
 	}
 	fmt.Println("PASSED")
@@ -74,17 +55,15 @@ func Grade(grader func() error) {
 }
 
 type exercise struct {
-	ctx      context.Context
-	failures []string
+	ctx     context.Context
+	failure atomic.Pointer[string] // the first one; an abandoned check may still report more
 }
 
 func (e *exercise) Errorf(format string, args ...any) {
-	e.failures = append(e.failures, stripTestifyLabels(fmt.Sprintf(format, args...)))
+	e.failure.CompareAndSwap(nil, new(stripTestifyLabels(fmt.Sprintf(format, args...))))
 }
 func (e *exercise) FailNow() {
-	if len(e.failures) == 0 {
-		e.failures = []string{"the check failed without a message"}
-	}
+	e.Errorf("the check failed without a message")
 	runtime.Goexit()
 }
 func (*exercise) Helper()                    {}
