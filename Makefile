@@ -190,7 +190,7 @@ upgrade: ## test a rolling upgrade from each earlier release under load, and the
 	for from in $(FROM); do $(GO) run ./engine/chaos upgrade --from $$from || exit 1; done
 
 kafka: ## run the conformance suites against Apache Kafka (needs Java and Maven)
-	engine/kafkaclient/apache/with-kafka go test -count=1 -p 1 -timeout 10m ./engine/kafkadir ./engine/stream ./engine/mirror ./engine/workbench ./engine/internal/takeover ./tutorials/19-leaving-home
+	engine/kafkaclient/apache/with-kafka go test -count=1 -p 1 -timeout 10m ./engine/kafkadir ./engine/stream ./engine/mirror ./engine/workbench ./engine/internal/takeover ./tutorials/19-migration
 
 judges: ## run Kafka clients' own test suites against a broker (needs the internet and port 9092)
 	engine/kafka/judges/run

@@ -131,7 +131,7 @@ var testedByService = []string{"internal/coordinator", "node", "transaction"}
 
 // testArguments returns the arguments of each "go test" command that may catch the mutant, cheapest first.
 func (m mutant) testArguments() (stages [][]string) {
-	if name, ok := strings.CutPrefix(m.claim, "TestP"); ok {
+	if name, ok := strings.CutPrefix(m.claim, "TestL"); ok {
 		return [][]string{{"./tutorials/" + name[:2] + "-...", "-run", "^" + m.claim + "$"}}
 	}
 	own := path.Dir(m.file)

@@ -163,7 +163,7 @@ class KernelTest(unittest.TestCase):
         self.execute(setup.replace("/path/to/logbook", str(ROOT)))
         lesson = nbformat.read(ROOT / "notebooks" / "04-segments.ipynb", as_version=4)
         out = "".join(self.execute(cell.source) for cell in lesson.cells if cell.cell_type == "code")
-        self.assertIn("--- PASS: TestP04_WholeSegmentsGoFromTheFront", out)
+        self.assertIn("--- PASS: TestL04_WholeSegmentsGoFromTheFront", out)
 
 
 if __name__ == "__main__":

@@ -167,7 +167,7 @@ func cell04() {
 func TestBreakIt(t *testing.T) { cell.Run(t, 4) }
 
 //line README.md:209
-func TestP01_LengthsDetectEveryIncompleteFrame(t *testing.T) {
+func TestL01_LengthsDetectEveryIncompleteFrame(t *testing.T) {
 	frame := encodeFrame(flight)
 	for n := range len(frame) {
 		require.Equal(t, "rejected", readValue(record.V1, frame[:n]), "the first %d bytes", n)
@@ -286,7 +286,7 @@ func cell09() {
 func TestKafkasFormat2(t *testing.T) { cell.Run(t, 9) }
 
 //line README.md:400
-func TestP01_TheChecksumProtectsAllButTheBrokersFields(t *testing.T) {
+func TestL01_TheChecksumProtectsAllButTheBrokersFields(t *testing.T) {
 	missed := undetectedFlips(record.V2, encodeBatch(flight))
 	require.Equal(t, map[string]int{"base_offset": 63, "leader_epoch": 32}, missed)
 
@@ -295,7 +295,7 @@ func TestP01_TheChecksumProtectsAllButTheBrokersFields(t *testing.T) {
 }
 
 //line README.md:408
-func TestP01_ANullKeyDiffersFromAnEmptyKey(t *testing.T) {
+func TestL01_ANullKeyDiffersFromAnEmptyKey(t *testing.T) {
 	null, empty := flight, flight
 	null.Key, empty.Key = nil, []byte{}
 	decoded := lab.Must(lab.Must(record.V2.Parse(encodeBatch(null, empty))).Records())
@@ -330,14 +330,14 @@ func cell11() {
 func TestAHundredRecordsOneHeader(t *testing.T) { cell.Run(t, 11) }
 
 //line README.md:463
-func TestP01_CompressionNeedsBatches(t *testing.T) {
+func TestL01_CompressionNeedsBatches(t *testing.T) {
 	require.Less(t, bytesPerRecord(100, record.Gzip), bytesPerRecord(100, record.None)/3)
 	require.GreaterOrEqual(t, bytesPerRecord(1, record.Gzip), bytesPerRecord(1, record.None),
 		"control: without batching")
 }
 
 //line README.md:469
-func TestP01_OurBatchMatchesTheEnginesByteForByte(t *testing.T) {
+func TestL01_OurBatchMatchesTheEnginesByteForByte(t *testing.T) {
 	flights := lab.Departures(0, 100)
 	require.Equal(t, lab.Must(record.V2.AppendFrames(nil, flights, record.Encoding{})), encodeBatch(flights...))
 }

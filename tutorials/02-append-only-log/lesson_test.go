@@ -152,13 +152,13 @@ func engineSurvivors(policy commitlog.SyncPolicy, crash func(*vfs.Mem) *vfs.Mem)
 }
 
 //line README.md:161
-func TestP02_FsyncedRecordsSurviveAPowerFailure(t *testing.T) {
+func TestL02_FsyncedRecordsSurviveAPowerFailure(t *testing.T) {
 	require.Equal(t, 5, engineSurvivors(commitlog.SyncAlways, (*vfs.Mem).LosePower))
 	require.Zero(t, engineSurvivors(commitlog.SyncOS, (*vfs.Mem).LosePower), "control: without fsync")
 }
 
 //line README.md:166
-func TestP02_ThePageCacheSurvivesAKill(t *testing.T) {
+func TestL02_ThePageCacheSurvivesAKill(t *testing.T) {
 	require.Equal(t, 5, engineSurvivors(commitlog.SyncOS, (*vfs.Mem).Kill))
 	require.Zero(t, engineSurvivors(commitlog.SyncOS, (*vfs.Mem).LosePower), "control: without the page cache")
 }
@@ -229,7 +229,7 @@ func cell04() {
 func TestManyWritersOneDisk(t *testing.T) { cell.Run(t, 4) }
 
 //line README.md:272
-func TestP02_ConcurrentWritersShareAnFsync(t *testing.T) {
+func TestL02_ConcurrentWritersShareAnFsync(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { // a fake clock, so the machine's speed does not matter
 		require.LessOrEqual(t, fsyncsFor64Writers(64), 2)
 		require.Equal(t, 64, fsyncsFor64Writers(1), "control: without group commit")
@@ -301,7 +301,7 @@ func cell08() {
 func TestExerciseASparseIndex2(t *testing.T) { cell.Run(t, 8) }
 
 //line README.md:419
-func TestP02_TheIndexIsRebuiltFromTheLog(t *testing.T) {
+func TestL02_TheIndexIsRebuiltFromTheLog(t *testing.T) {
 	require.Equal(t, lab.Departures(42, 43)[0].Value, lab.Must(readAfterDeleting(".index")).Value)
 
 	_, err := readAfterDeleting(".log")

@@ -136,7 +136,7 @@ func cell03() {
 func TestWhatTheEngineDoes(t *testing.T) { cell.Run(t, 3) }
 
 //line README.md:179
-func TestP03_RecoveryTruncatesAnInvalidTailUnlessStrict(t *testing.T) {
+func TestL03_RecoveryTruncatesAnInvalidTailUnlessStrict(t *testing.T) {
 	valid := fileSize(crashedLog(nil))
 	for name, tail := range map[string][]byte{
 		"incomplete":      frameAt(5)[:100],
@@ -195,7 +195,7 @@ func fewestSurvivors(policy commitlog.SyncPolicy) int64 {
 }
 
 //line README.md:270
-func TestP03_AcknowledgedRecordsSurviveEveryPowerFailure(t *testing.T) {
+func TestL03_AcknowledgedRecordsSurviveEveryPowerFailure(t *testing.T) {
 	require.EqualValues(t, 3, fewestSurvivors(commitlog.SyncAlways))
 	require.Zero(t, fewestSurvivors(commitlog.SyncOS), "control: without fsync")
 }
@@ -228,7 +228,7 @@ func cell07() {
 func TestTornTailOrLostData(t *testing.T) { cell.Run(t, 7) }
 
 //line README.md:326
-func TestP03_TheSyncMarkExposesLostRecords(t *testing.T) {
+func TestL03_TheSyncMarkExposesLostRecords(t *testing.T) {
 	require.Contains(t, loseLastFrame(true), "CorruptionError")
 	require.Equal(t, "4 records", loseLastFrame(false), "control: without the sync mark")
 }
@@ -287,13 +287,13 @@ func cell10() {
 func TestTwoTrapsInFsync2(t *testing.T) { cell.Run(t, 10) }
 
 //line README.md:421
-func TestP03_ANewFileNeedsADirectoryFsync(t *testing.T) {
+func TestL03_ANewFileNeedsADirectoryFsync(t *testing.T) {
 	require.True(t, newFileSurvives(true))
 	require.False(t, newFileSurvives(false), "control: without the directory fsync")
 }
 
 //line README.md:426
-func TestP03_AFailedFsyncStopsTheLog(t *testing.T) {
+func TestL03_AFailedFsyncStopsTheLog(t *testing.T) {
 	disk := vfs.NewMem()
 	appendAfterFailure := func(log logtest.Log) error {
 		failNextFsync(disk)

@@ -172,7 +172,7 @@ func cell04() {
 func TestDeleteBySize2(t *testing.T) { cell.Run(t, 4) }
 
 //line README.md:243
-func TestP04_WholeSegmentsGoFromTheFront(t *testing.T) {
+func TestL04_WholeSegmentsGoFromTheFront(t *testing.T) {
 	startAfterRetention := func(segmentBytes int64) int64 {
 		log := flights(segmentBytes)
 		defer log.Close()
@@ -208,7 +208,7 @@ func cell06() {
 func TestDeleteByAge(t *testing.T) { cell.Run(t, 6) }
 
 //line README.md:298
-func TestP04_ASegmentExpiresWithItsNewestRecord(t *testing.T) {
+func TestL04_ASegmentExpiresWithItsNewestRecord(t *testing.T) {
 	log := flights(small)
 	defer log.Close()
 	newest := lab.Must(log.Read(403)).Timestamp // of the segment with offsets 303 to 403
@@ -241,7 +241,7 @@ func cell08() {
 func TestDeleteEverything(t *testing.T) { cell.Run(t, 8) }
 
 //line README.md:350
-func TestP04_OffsetsContinueAfterEverythingIsDeleted(t *testing.T) {
+func TestL04_OffsetsContinueAfterEverythingIsDeleted(t *testing.T) {
 	require.Equal(t, 8, offsetAfterDeletingAll(true))
 	require.Zero(t, offsetAfterDeletingAll(false), "control: without rolling first")
 

@@ -152,7 +152,7 @@ func cell03() {
 func TestTheEnginesTopics(t *testing.T) { cell.Run(t, 3) }
 
 //line README.md:171
-func TestP05_RecordsWithTheSameKeyStayInOrder(t *testing.T) {
+func TestL05_RecordsWithTheSameKeyStayInOrder(t *testing.T) {
 	overall, withinAirport := backwardJumps(true)
 	require.Zero(t, withinAirport)
 	require.Positive(t, overall, "there is no order across partitions")
@@ -228,7 +228,7 @@ func cell07() {
 func TestAddAPartition(t *testing.T) { cell.Run(t, 7) }
 
 //line README.md:323
-func TestP05_AddingAPartitionMovesMostKeys(t *testing.T) {
+func TestL05_AddingAPartitionMovesMostKeys(t *testing.T) {
 	moved, total := movedAirports(5)
 	require.InDelta(t, 0.8, float64(len(moved))/float64(total), 0.1)
 
@@ -269,7 +269,7 @@ func cell09() {
 func TestThePartitionCountIsDataToo(t *testing.T) { cell.Run(t, 9) }
 
 //line README.md:403
-func TestP05_CorruptTopicMetadataIsReportedNotRewritten(t *testing.T) {
+func TestL05_CorruptTopicMetadataIsReportedNotRewritten(t *testing.T) {
 	for _, meta := range corruptMetas {
 		unchanged, err := openWithMeta(meta)
 		require.ErrorAs(t, err, new(*foreign.LayoutError), meta)

@@ -98,7 +98,7 @@ func cell01() {
 func TestAProducerMakesBatches(t *testing.T) { cell.Run(t, 1) }
 
 //line README.md:83
-func TestP06_AsynchronousSendsShareABatch(t *testing.T) {
+func TestL06_AsynchronousSendsShareABatch(t *testing.T) {
 	require.EqualValues(t, 1, batchesSent(false))
 	require.EqualValues(t, 300, batchesSent(true), "control: without buffering")
 }
@@ -242,13 +242,13 @@ func cell06() {
 func TestCommitBeforeOrAfter(t *testing.T) { cell.Run(t, 6) }
 
 //line README.md:330
-func TestP06_CommittingAfterHandlingLosesNothing(t *testing.T) {
+func TestL06_CommittingAfterHandlingLosesNothing(t *testing.T) {
 	require.Equal(t, []int64{0, 1, 2, 3, 3, 4, 5, 6, 7, 8}, handledWithCrash(false))
 	require.Equal(t, []int64{0, 1, 2, 3, 6, 7, 8}, handledWithCrash(true), "control: committing first")
 }
 
 //line README.md:335
-func TestP06_LagFallsWithCommitsNotFetches(t *testing.T) {
+func TestL06_LagFallsWithCommitsNotFetches(t *testing.T) {
 	e := newEngine(9)
 	defer e.Close()
 	c := board(e)
@@ -323,20 +323,20 @@ func cell09() {
 func TestReplay(t *testing.T) { cell.Run(t, 9) }
 
 //line README.md:461
-func TestP06_NoCommitDiffersFromCommittingZero(t *testing.T) {
+func TestL06_NoCommitDiffersFromCommittingZero(t *testing.T) {
 	require.Equal(t, "9 records", firstFetch(history{commitZero: true}, stream.ResetToLatest))
 	require.Equal(t, "0 records", firstFetch(history{}, stream.ResetToLatest), "control: without the commit")
 }
 
 //line README.md:466
-func TestP06_ADeletedOffsetIsAnError(t *testing.T) {
+func TestL06_ADeletedOffsetIsAnError(t *testing.T) {
 	tooLate := history{commitZero: true, logStart: 6}
 	require.Equal(t, "out of range", firstFetch(tooLate, stream.ResetError))
 	require.Equal(t, "3 records", firstFetch(tooLate, stream.ResetToEarliest), "control: with a reset")
 }
 
 //line README.md:472
-func TestP06_ReplayingDoesNotRewindTheCommittedOffset(t *testing.T) {
+func TestL06_ReplayingDoesNotRewindTheCommittedOffset(t *testing.T) {
 	e := newEngine(9)
 	defer e.Close()
 	c := replay(e)

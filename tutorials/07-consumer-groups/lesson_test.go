@@ -180,7 +180,7 @@ func cell03() {
 func TestAZombie(t *testing.T) { cell.Run(t, 3) }
 
 //line README.md:192
-func TestP07_GenerationsFenceZombies(t *testing.T) {
+func TestL07_GenerationsFenceZombies(t *testing.T) {
 	committed, _ := zombieCommit(true)
 	require.EqualValues(t, 80, committed)
 	committed, _ = zombieCommit(false)
@@ -194,7 +194,7 @@ func TestP07_GenerationsFenceZombies(t *testing.T) {
 }
 
 //line README.md:205
-func TestP07_HeartbeatsKeepAMemberInTheGroup(t *testing.T) {
+func TestL07_HeartbeatsKeepAMemberInTheGroup(t *testing.T) {
 	const generation, partition, offset = 2, 1, 50
 	g := lab.PlayGroup(partitions, group.RoundRobin)
 	g.Join("a", "b")
@@ -258,7 +258,7 @@ func cell06() {
 func TestMoveAsLittleAsPossible(t *testing.T) { cell.Run(t, 6) }
 
 //line README.md:367
-func TestP07_AStickyAssignorMovesOnlyTheNewMembersShare(t *testing.T) {
+func TestL07_AStickyAssignorMovesOnlyTheNewMembersShare(t *testing.T) {
 	_, moved := addThirdMember(group.CooperativeSticky)
 	require.Equal(t, 2, moved)
 	_, moved = addThirdMember(group.RoundRobin)
@@ -297,7 +297,7 @@ func cell08() {
 func TestHandingOver(t *testing.T) { cell.Run(t, 8) }
 
 //line README.md:432
-func TestP07_TheNextOwnerResumesAtTheGroupsCommittedOffset(t *testing.T) {
+func TestL07_TheNextOwnerResumesAtTheGroupsCommittedOffset(t *testing.T) {
 	require.EqualValues(t, 4, nextMemberStartsAt("board"))
 	require.Zero(t, nextMemberStartsAt("billing"), "control: without a shared group")
 }

@@ -371,7 +371,7 @@ func cell05() {
 func TestProduceAppendABatch2(t *testing.T) { cell.Run(t, 5) }
 
 //line README.md:416
-func TestP08_MetadataLeadsTheClientToTheLeader(t *testing.T) {
+func TestL08_MetadataLeadsTheClientToTheLeader(t *testing.T) {
 	cluster := kafkatest.Start(t, kafkatest.Options{Brokers: 3})
 	createFlights(cluster.Server(1).Address())
 	request := produceRequest(batch("DTW to LAS"))
@@ -384,7 +384,7 @@ func TestP08_MetadataLeadsTheClientToTheLeader(t *testing.T) {
 }
 
 //line README.md:428
-func TestP08_ApiVersionsAnswersAnUnknownVersion(t *testing.T) {
+func TestL08_ApiVersionsAnswersAnUnknownVersion(t *testing.T) {
 	broker := kafkatest.Start(t, kafkatest.Options{}).Addrs()[0]
 	r := send(broker, newRequest(apiVersions, 99))
 	require.EqualValues(t, 35, get[int16](r, "error_code"), "UNSUPPORTED_VERSION")
@@ -483,7 +483,7 @@ func cell08() {
 func TestBreakIt(t *testing.T) { cell.Run(t, 8) }
 
 //line README.md:573
-func TestP08_TheProducersChecksumProtectsABatchEndToEnd(t *testing.T) {
+func TestL08_TheProducersChecksumProtectsABatchEndToEnd(t *testing.T) {
 	broker := kafkatest.Start(t, kafkatest.Options{}).Addrs()[0]
 	sent, bad := batch("DTW to LAS"), corruptBatch()
 	produce(broker, produceRequest(sent))
@@ -497,7 +497,7 @@ func TestP08_TheProducersChecksumProtectsABatchEndToEnd(t *testing.T) {
 }
 
 //line README.md:586
-func TestP08_AnOversizedFrameIsRejectedBeforeItsBodyArrives(t *testing.T) {
+func TestL08_AnOversizedFrameIsRejectedBeforeItsBodyArrives(t *testing.T) {
 	start := func(jsonLimit int) *kafkatest.Cluster {
 		return kafkatest.Start(t, kafkatest.Options{
 			Configure: func(_ int, c *server.Config) { c.MaxFrame = jsonLimit },

@@ -210,7 +210,7 @@ func cell04() {
 func TestFixIt(t *testing.T) { cell.Run(t, 4) }
 
 //line README.md:273
-func TestP09_CommittedRecordsSurviveTheLeader(t *testing.T) {
+func TestL09_CommittedRecordsSurviveTheLeader(t *testing.T) {
 	before, after, _ := leaderDies(wholeISRHasIt)
 	require.Equal(t, []string{"DTW-ATL"}, before)
 	require.Equal(t, before, after)
@@ -269,7 +269,7 @@ func cell07() {
 func TestTheSameInTheEngine2(t *testing.T) { cell.Run(t, 7) }
 
 //line README.md:393
-func TestP09_TheNextFetchConfirmsAWrite(t *testing.T) {
+func TestL09_TheNextFetchConfirmsAWrite(t *testing.T) {
 	for _, acks := range []replica.Acks{stage.AcksAll, stage.AcksLeader} {
 		s := open(stage.Options{})
 		write := s.Send(1, flights, acks, "DTW-ATL") // like Produce, but does not wait
@@ -285,7 +285,7 @@ func TestP09_TheNextFetchConfirmsAWrite(t *testing.T) {
 }
 
 //line README.md:408
-func TestP09_ConsumersSeeOnlyCommittedRecords(t *testing.T) {
+func TestL09_ConsumersSeeOnlyCommittedRecords(t *testing.T) {
 	require.Equal(t, []string{"DTW-ATL"}, isolateFollower(stage.Options{}).Read(flights))
 
 	naive := stage.Options{Design: stage.ShowBelow(slices.Max[[]int64])} // the engine with leaderHasIt
@@ -332,7 +332,7 @@ func cell10() {
 func TestHowSmallMayTheISRGet(t *testing.T) { cell.Run(t, 10) }
 
 //line README.md:491
-func TestP09_ASlowFollowerLeavesTheISRAndRejoins(t *testing.T) {
+func TestL09_ASlowFollowerLeavesTheISRAndRejoins(t *testing.T) {
 	slowWrite := func(lagTimeout time.Duration) *stage.Stage {
 		s := open(stage.Options{LagTimeout: lagTimeout})
 		s.Slow(3, 150*time.Millisecond)
@@ -349,7 +349,7 @@ func TestP09_ASlowFollowerLeavesTheISRAndRejoins(t *testing.T) {
 }
 
 //line README.md:507
-func TestP09_MinInSyncRejectsASingleCopy(t *testing.T) {
+func TestL09_MinInSyncRejectsASingleCopy(t *testing.T) {
 	log, err := writeAlone(2)
 	require.ErrorAs(t, err, new(*replica.NotEnoughReplicasError))
 	require.Empty(t, log)

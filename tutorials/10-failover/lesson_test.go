@@ -323,7 +323,7 @@ func cell07() {
 func TestAMessageFromADeadLeader2(t *testing.T) { cell.Run(t, 7) }
 
 //line README.md:413
-func TestP10_ElectingFromTheISRKeepsCommittedRecords(t *testing.T) {
+func TestL10_ElectingFromTheISRKeepsCommittedRecords(t *testing.T) {
 	read, _ := twoFailovers(firstInSync)
 	require.Equal(t, []string{"DTW-ATL", "LAX-SJC"}, read)
 
@@ -332,7 +332,7 @@ func TestP10_ElectingFromTheISRKeepsCommittedRecords(t *testing.T) {
 }
 
 //line README.md:421
-func TestP10_EpochsFenceTheOldLeader(t *testing.T) {
+func TestL10_EpochsFenceTheOldLeader(t *testing.T) {
 	read, _ := lateResponse(true)
 	require.Equal(t, []string{"DTW-ATL", "LAX-SJC"}, read)
 
@@ -406,7 +406,7 @@ func cell10() {
 func TestWhenTheWholeISRIsDown(t *testing.T) { cell.Run(t, 10) }
 
 //line README.md:542
-func TestP10_AcksAllDoesNotAcknowledgeALostRecord(t *testing.T) {
+func TestL10_AcksAllDoesNotAcknowledgeALostRecord(t *testing.T) {
 	s, acknowledged := writeToIsolatedLeader(stage.AcksAll)
 	require.Equal(t, []string{"DTW-ATL", "LAX-SJC"}, s.Read(flights))
 	require.False(t, acknowledged)
@@ -417,7 +417,7 @@ func TestP10_AcksAllDoesNotAcknowledgeALostRecord(t *testing.T) {
 }
 
 //line README.md:552
-func TestP10_APartitionWaitsForAnInSyncReplica(t *testing.T) {
+func TestL10_APartitionWaitsForAnInSyncReplica(t *testing.T) {
 	leader, read := loseTheISR(false)
 	require.Zero(t, leader)
 	require.Equal(t, []string{"DTW-ATL", "SEA-SFO"}, read)

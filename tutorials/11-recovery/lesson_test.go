@@ -377,7 +377,7 @@ func cell06() {
 func TestFixIt(t *testing.T) { cell.Run(t, 6) }
 
 //line README.md:438
-func TestP11_EpochsRemoveDivergedRecords(t *testing.T) {
+func TestL11_EpochsRemoveDivergedRecords(t *testing.T) {
 	read, _ := oldLeaderReturns(byEpoch)
 	require.Equal(t, []string{"DTW-ATL", "LAX-SJC"}, read)
 
@@ -386,7 +386,7 @@ func TestP11_EpochsRemoveDivergedRecords(t *testing.T) {
 }
 
 //line README.md:446
-func TestP11_EpochsKeepCommittedRecords(t *testing.T) {
+func TestL11_EpochsKeepCommittedRecords(t *testing.T) {
 	read, _ := followerRestarts(byEpoch)
 	require.Equal(t, []string{"DTW-ATL", "ORD-LGA"}, read)
 
@@ -455,7 +455,7 @@ func cell09() {
 func TestTheSameInTheEngine2(t *testing.T) { cell.Run(t, 9) }
 
 //line README.md:567
-func TestP11_TheOldLeaderConvergesOnTheNewLog(t *testing.T) {
+func TestL11_TheOldLeaderConvergesOnTheNewLog(t *testing.T) {
 	s := diverge()
 	require.Equal(t, []string{"DTW-ATL", "BOS-DCA"}, s.Held(1, flights))
 	s.Heal()
@@ -464,7 +464,7 @@ func TestP11_TheOldLeaderConvergesOnTheNewLog(t *testing.T) {
 }
 
 //line README.md:575
-func TestP11_TruncationIsAtomic(t *testing.T) {
+func TestL11_TruncationIsAtomic(t *testing.T) {
 	require.Equal(t, []int64{6, 1}, slices.Compact(interruptTruncation()))
 }
 
@@ -596,7 +596,7 @@ func cell13() {
 func TestFinaleThreeProcessesAndAKafkaClient2(t *testing.T) { cell.Run(t, 13) }
 
 //line README.md:794
-func TestP11_AKilledLeaderEndsWithTheNewLeadersBytes(t *testing.T) {
+func TestL11_AKilledLeaderEndsWithTheNewLeadersBytes(t *testing.T) {
 	o := finale()
 	require.Contains(t, string(o.Before), "BOS-DCA", "control: without recovery the record stays on disk")
 	require.Less(t, len(o.After), len(o.Before))

@@ -157,7 +157,7 @@ func cell03() {
 func TestThePriceOfARetry(t *testing.T) { cell.Run(t, 3) }
 
 //line README.md:192
-func TestP15_IdempotenceMakesRetriesSafe(t *testing.T) {
+func TestL15_IdempotenceMakesRetriesSafe(t *testing.T) {
 	require.Equal(t, []string{"a", "b", "c"}, lab.Must(produceThrough(t, lostResponse)))
 	plain := lab.Must(produceThrough(t, lostResponse, kgo.DisableIdempotentWrite()))
 	require.Contains(t, fmt.Sprint(plain), "b b", "control: without idempotence the retry is a duplicate")
@@ -200,7 +200,7 @@ func cell05() {
 func TestAQueueOnTopOfALog(t *testing.T) { cell.Run(t, 5) }
 
 //line README.md:252
-func TestP15_AReleasedRecordIsRedelivered(t *testing.T) {
+func TestL15_AReleasedRecordIsRedelivered(t *testing.T) {
 	require.Equal(t, "a", nextJob(t, kgo.AckRelease))
 	require.Equal(t, "c", nextJob(t, kgo.AckAccept), "control: an accepted record is not delivered again")
 }
@@ -244,7 +244,7 @@ func cell07() {
 func TestLogbooksOwnProtocol(t *testing.T) { cell.Run(t, 7) }
 
 //line README.md:334
-func TestP15_AFollowerRedirectsToTheLeader(t *testing.T) {
+func TestL15_AFollowerRedirectsToTheLeader(t *testing.T) {
 	leader, other := startCluster(t)
 	require.Contains(t, fetchJSON(other), leader)
 	require.NotContains(t, fetchJSON(leader), "not_leader", "control: the leader serves the fetch")

@@ -87,14 +87,14 @@ func cell03() {
 func TestShrinkAFailure2(t *testing.T) { cell.Run(t, 3) }
 
 //line README.md:129
-func TestP17_TheSeedDeterminesTheRun(t *testing.T) {
+func TestL17_TheSeedDeterminesTheRun(t *testing.T) {
 	trace := run(42).Trace
 	require.Equal(t, trace, run(42).Trace)
 	require.NotEqual(t, trace, run(43).Trace, "control: without the same seed the runs differ")
 }
 
 //line README.md:135
-func TestP17_AcksAllKeepsItsGuarantees(t *testing.T) {
+func TestL17_AcksAllKeepsItsGuarantees(t *testing.T) {
 	const firstSeed, seeds = 1000, 1 // a sample; "logbook sim table" runs many more
 	for _, p := range sim.Promises() {
 		if p.Promised && p.Acks == "quorum" {

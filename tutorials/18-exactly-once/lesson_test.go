@@ -85,7 +85,7 @@ func cell01() {
 func TestSentTwice(t *testing.T) { cell.Run(t, 1) }
 
 //line README.md:81
-func TestP18_ARetryIsStoredOnceEvenAfterARestart(t *testing.T) {
+func TestL18_ARetryIsStoredOnceEvenAfterARestart(t *testing.T) {
 	retry := func(producer *record.Producer) []string {
 		c := start(t)
 		send(c, producer)
@@ -182,7 +182,7 @@ func cell04() {
 func TestTransactions(t *testing.T) { cell.Run(t, 4) }
 
 //line README.md:220
-func TestP18_ATransactionSurvivesBothCrashes(t *testing.T) {
+func TestL18_ATransactionSurvivesBothCrashes(t *testing.T) {
 	alerts := func(program func(*kafkatest.Cluster, bool)) []string {
 		return crashAndRestart(t, func(c *kafkatest.Cluster, crash bool) {
 			program(c, crash)
@@ -223,7 +223,7 @@ func cell06() {
 func TestZombies(t *testing.T) { cell.Run(t, 6) }
 
 //line README.md:276
-func TestP18_AZombieIsFenced(t *testing.T) {
+func TestL18_AZombieIsFenced(t *testing.T) {
 	alerts, err := commitBoth(t, "alerter", "alerter")
 	require.Error(t, err)
 	require.Equal(t, []string{"from the new process"}, alerts)

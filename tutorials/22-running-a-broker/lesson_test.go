@@ -82,7 +82,7 @@ func cell01() {
 func TestConfiguration(t *testing.T) { cell.Run(t, 1) }
 
 //line README.md:71
-func TestP22_EveryInvalidSettingIsReported(t *testing.T) {
+func TestL22_EveryInvalidSettingIsReported(t *testing.T) {
 	env := example()
 	_, err := server.LoadSettings(env.lookup)
 	require.NoError(t, err, "control: the example is valid")
@@ -196,7 +196,7 @@ func cell04() {
 func TestLivenessReadinessAndLogs(t *testing.T) { cell.Run(t, 4) }
 
 //line README.md:241
-func TestP22_WithoutAQuorumABrokerIsAliveButNotReady(t *testing.T) {
+func TestL22_WithoutAQuorumABrokerIsAliveButNotReady(t *testing.T) {
 	brokers, _ := composeUp(t, io.Discard)
 	waitUntil("broker 1 is ready (control: with a quorum)", func() bool { return get(brokers[0], "/api/ready").Code == 200 })
 	brokers[1].stop()
@@ -236,7 +236,7 @@ func cell06() {
 func TestDiskSpace(t *testing.T) { cell.Run(t, 6) }
 
 //line README.md:308
-func TestP22_RetentionKeepsAtLeastTheLimit(t *testing.T) {
+func TestL22_RetentionKeepsAtLeastTheLimit(t *testing.T) {
 	limited, unlimited := flightsLeft()
 	require.GreaterOrEqual(t, limited, int64(32))
 	require.EqualValues(t, 100, unlimited, "control: without a limit nothing is deleted")

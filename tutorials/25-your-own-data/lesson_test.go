@@ -180,7 +180,7 @@ func cell09() {
 func TestOpenASegmentFile(t *testing.T) { cell.Run(t, 9) }
 
 //line README.md:253
-func TestP25_ABadRowStoresNothing(t *testing.T) {
+func TestL25_ABadRowStoresNothing(t *testing.T) {
 	bad := filepath.Join(t.TempDir(), "bad.csv")
 	lab.Check(os.WriteFile(bad, []byte("origin,delay\nDTW,66\nHNL\n"), 0o644))
 	log := lab.Must(opener.Open(t.TempDir()))

@@ -15,9 +15,6 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// redirects lists lessons that were merged into others. Their pages remain for old links.
-var redirects = []string{"13-what-a-quorum-is"}
-
 // Every link in the book resolves and every picture has alt text. The test reads the tracked notebooks, which a reader
 // may have overwritten, so plain go test skips it.
 func TestSources(t *testing.T) {
@@ -60,10 +57,8 @@ func TestSources(t *testing.T) {
 		assert.Equal(t, len(drawn), pictures, "%s has the pictures that its source shows", name)
 		index, err := os.ReadFile(filepath.Join(b.src, "index.md"))
 		require.NoError(t, err)
-		if !slices.Contains(redirects, name) {
-			assert.Contains(t, string(index), "\n"+name+"\n", "the book's sections")
-			assert.Contains(t, string(index), "]("+name+".ipynb)", "the contents")
-		}
+		assert.Contains(t, string(index), "\n"+name+"\n", "the book's sections")
+		assert.Contains(t, string(index), "]("+name+".ipynb)", "the contents")
 	}
 	glossary, err := os.ReadFile(filepath.Join(b.src, "glossary.md"))
 	require.NoError(t, err)

@@ -31,8 +31,7 @@ var Steps = []Step{
 	{"15", "broker", "a broker for Kafka's clients, on your log"},
 }
 
-// bonusStep is the step without a lesson. The notebook with its number only redirects old links, so Start does not
-// copy it.
+// bonusStep is the step without a lesson of its own. Lesson 11 introduces it.
 const bonusStep = "13"
 
 // StepOf finds a lesson's step.

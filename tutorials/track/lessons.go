@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -36,9 +37,6 @@ func Lessons(root string) (out []Lesson, err error) {
 		if m := heading.FindSubmatch(data); m != nil {
 			l.Title = string(m[1])
 		}
-		if l.Number == bonusStep {
-			l.Title = "(bonus build step of lesson 11)"
-		}
 		if !Started(root) {
 			l.Path = "notebooks/" + name + ".ipynb"
 		}
@@ -47,6 +45,8 @@ func Lessons(root string) (out []Lesson, err error) {
 		}
 		out = append(out, l)
 	}
+	out = append(out, Lesson{Number: bonusStep, Title: "(bonus build step of lesson 11)", Exercise: NotBegun})
+	slices.SortFunc(out, func(a, b Lesson) int { return strings.Compare(a.Number, b.Number) })
 	return out, nil
 }
 

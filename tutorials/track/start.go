@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -122,6 +123,8 @@ func lessonNumbers(root string) (out []string) {
 	for _, book := range books {
 		out = append(out, filepath.Base(book)[:2])
 	}
+	out = append(out, bonusStep)
+	slices.Sort(out)
 	return out
 }
 
@@ -141,9 +144,6 @@ func starterFiles(root string) (out []starterFile) {
 	}
 	books, _ := filepath.Glob(filepath.Join(root, "notebooks", "*.ipynb"))
 	for _, from := range books {
-		if strings.HasPrefix(filepath.Base(from), bonusStep+"-") {
-			continue
-		}
 		out = append(out, starterFile{from, filepath.Base(from), strings.NewReplacer("](images/", "](../notebooks/images/")})
 	}
 	return out

@@ -55,7 +55,6 @@ func TestStartAndReset(t *testing.T) {
 	require.NoError(t, err)
 	assert.Contains(t, created, "mine/log/log.go")
 	assert.Contains(t, created, "mine/04-segments.ipynb")
-	assert.NotContains(t, created, "mine/13-what-a-quorum-is.ipynb")
 	begun, err := os.ReadFile(filepath.Join(dir, "mine", "log", "log.go"))
 	require.NoError(t, err)
 	assert.NotContains(t, string(begun), starters)

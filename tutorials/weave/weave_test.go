@@ -14,7 +14,7 @@ import (
 const source = "# 90 A lesson\n\nProse with a [link](../../engine/doc.go).\n\n" +
 	"```go\nimport \"fmt\"\n\nfunc double(n int) int { return 2 * n }\n\n%%\n\tfmt.Println(double(21))\n\tfmt.Println(\"took 3ms\")\n```\n\n" +
 	"```output\n42\ntook …\n```\n\n## Tests\n\n```text\nnot a cell\n# not a heading\n```\n\n" +
-	"```go\nimport \"testing\"\n\n%test\n\nfunc TestP90_Doubles(t *testing.T) {\n\tif double(2) != 4 {\n\t\tt.Fatal(\"no\")\n\t}\n}\n```\n\n" +
+	"```go\nimport \"testing\"\n\n%test\n\nfunc TestL90_Doubles(t *testing.T) {\n\tif double(2) != 4 {\n\t\tt.Fatal(\"no\")\n\t}\n}\n```\n\n" +
 	"```go answer\nfunc answer() int { return double(1) }\n```\n\nThe end.\n"
 
 // project creates a temporary project with one lesson.
@@ -91,7 +91,7 @@ func TestTangledTestNamesTheSource(t *testing.T) {
 	require.NoError(t, o.processLesson("90-test"))
 	test := read(t, o, "tutorials/90-test/lesson_test.go")
 	for _, want := range []string{
-		"func TestP90_Doubles", "func Test90ALesson(t *testing.T) { cell.Run(t, 1) }", "func answer() int",
+		"func TestL90_Doubles", "func Test90ALesson(t *testing.T) { cell.Run(t, 1) }", "func answer() int",
 		"//line README.md:" + strconv.Itoa(lineOf("\tfmt.Println(double(21))")),
 		"//line README.md:" + strconv.Itoa(lineOf("func double")),
 		"Want: `42\ntook …`",
@@ -211,9 +211,9 @@ func TestExecutedCellsAreChecked(t *testing.T) {
 	assert.ErrorContains(t, o.checkCell(l, cells[0], printed("42\n"), none), "line 2 is missing")
 	assert.ErrorContains(t, o.checkCell(l, cells[0], nbCell{Outputs: []nbOutput{{Type: "error", ErrorText: "exit status 1"}}}, none), "README.md:6: cell failed")
 	assert.ErrorContains(t, o.checkCell(l, cells[1], printed("testing: warning: no tests to run\nPASS\n"), none), "ran no test")
-	old := &notebook{Cells: []nbCell{printed("--- PASS: TestP90 (0.00s)\nPASS\n")}}
-	assert.NoError(t, o.checkCell(l, cells[1], printed("--- PASS: TestP90 (0.21s)\nPASS\n"), old))
-	assert.ErrorContains(t, o.checkCell(l, cells[1], printed("--- SKIP: TestP90 (0.21s)\nPASS\n"), old), "differs from the tracked")
+	old := &notebook{Cells: []nbCell{printed("--- PASS: TestL90 (0.00s)\nPASS\n")}}
+	assert.NoError(t, o.checkCell(l, cells[1], printed("--- PASS: TestL90 (0.21s)\nPASS\n"), old))
+	assert.ErrorContains(t, o.checkCell(l, cells[1], printed("--- SKIP: TestL90 (0.21s)\nPASS\n"), old), "differs from the tracked")
 }
 
 func TestCellTestsAreNamedAfterTheirHeadings(t *testing.T) {
