@@ -12,7 +12,7 @@ var replicationBugs = []change{
 			"\t\t\tr.startFetching()\n" +
 			"\t\t}"},
 	{"ack-before-followers", "acknowledges before the followers have the record", "replica/writes.go",
-		"case p == nil || p.matches && p.end >= w.NextOffset:", "case p == nil || p.matches:"},
+		"case p == nil || (p.matches && p.end >= w.NextOffset):", "case p == nil || p.matches:"},
 	{"ack-at-once", "acknowledges an acks=all write right after the leader's append", "replica/writes.go",
 		"\t\tif safe < w.NextOffset {\n\t\t\treturn false, nil\n\t\t}\n", "\t\t_ = safe\n"},
 	{"ack-at-timeout", "acknowledges a write that no follower confirmed in time", "replica/writes.go",
@@ -41,7 +41,7 @@ var replicationBugs = []change{
 	{"stale-proposal", "accepts an ISR change based on a stale assignment", "controller/leader_and_isr.go",
 		"a.Version != old.Version+1 || a.LeaderEpoch != old.LeaderEpoch || a.Leader != old.Leader ||", ""},
 	{"never-retry", "does not retry a rejected fetch", "replica/follower.go",
-		"\tif r.cfg.Retry > 0 {\n\t\tf.deadline = r.now.Add(r.cfg.Retry)\n\t}\n\tr.finishCommand(why)", "\tr.finishCommand(why)"},
+		"\tif r.cfg.Retry > 0 {\n\t\tf.deadline = r.now.Add(r.cfg.Retry)\n\t}\n\tr.failRecovery(why)", "\tr.failRecovery(why)"},
 	{"deposed-leader-responds", "lets a deposed leader report the log end offset", "node/read.go",
 		"\tif known > state.LeaderEpoch {", "\tif false && known > state.LeaderEpoch {"},
 	{"evicted-member-commits", "accepts a commit from an evicted member", "group/group.go",

@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -13,9 +12,9 @@ type phase string
 const (
 	paused    phase = "paused"
 	fetching  phase = "fetching"
-	comparing phase = "comparing"
-	storing   phase = "storing" // waiting for a disk operation on the local log to complete
-	throttled phase = "pacing"  // waiting for the replication throttle (Config.Pace)
+	comparing phase = "comparing" // only in manual recovery
+	storing   phase = "storing"   // waiting for a disk operation on the local log to complete
+	throttled phase = "pacing"    // waiting for the replication throttle (Config.Pace)
 )
 
 // followerState is a follower's state for one leader epoch.
@@ -24,15 +23,13 @@ const (
 // that arrives during a disk operation is buffered or dropped, never applied.
 type followerState struct {
 	phase          phase
-	inFlight       bool      // the latest request to the leader awaits a response
-	prefetchOffset int64     // start offset of the prefetch in flight, or 0
-	prefetched     *Message  // prefetch response that arrived before the previous append completed
-	deadline       time.Time // when to send the next request
-	pauseErr       error     // why the follower is paused
-	command        *command
-	verified       bool    // Recover confirmed that this log matches the leader's; reset on a failure or truncation
-	onStored       func()  // called when the pending disk operation succeeds
-	digests        Message // the leader's batch hashes, while they are being compared with the local log
+	inFlight       bool           // the latest request to the leader awaits a response
+	prefetchOffset int64          // start offset of the prefetch in flight, or 0
+	prefetched     *Message       // prefetch response that arrived before the previous append completed
+	deadline       time.Time      // when to send the next request
+	pauseErr       error          // why the follower is paused
+	onStored       func()         // called when the pending disk operation succeeds
+	manual         manualRecovery // zero in ordinary replication
 
 	// A request that times out is resent with a new sequence number. firstSeq is the number of the first attempt; a
 	// response to any attempt is accepted.
@@ -41,30 +38,16 @@ type followerState struct {
 	latency   time.Duration // measured response delay, added to the request timeout on a slow link
 }
 
-// command tracks a CatchUp or Recover call in progress. Administrators issue both with "logbook recover".
-type command struct {
-	id          uint64
-	recover     bool
-	from        int64 // the logs are known to match below this offset
-	verifying   bool  // true once fetching is done and the final comparison with the leader's log has begun
-	awaitingISR bool  // the log has been verified, and the replica waits to be added to the ISR
-	truncations int   // number of log truncations so far; the recovery fails after 100
-}
-
-// startFetching starts fetching from the leader, or resumes the CatchUp or Recover command in progress.
+// startFetching starts the fetch loop, or restarts it after a pause.
 func (r *Replica) startFetching() {
-	f := r.follower
-	if f.command != nil {
-		r.resumeCommand()
-		return
-	}
-	if r.needsCommand() {
-		r.pauseFetching(errors.New("replica: not in the ISR; run `logbook recover` to rejoin it"))
+	if r.follower.manual.running() || r.needsCommand() {
+		r.startManually()
 		return
 	}
 	r.fetchNext()
 }
 
+// fetchNext asks the leader for the records after the log end offset, unless a prefetch has already done so.
 func (r *Replica) fetchNext() {
 	f := r.follower
 	f.phase, f.pauseErr = fetching, nil
@@ -83,8 +66,8 @@ func (r *Replica) fetchNext() {
 
 // fetchRequest returns a fetch request for the records after the log end offset.
 func (r *Replica) fetchRequest() Message {
-	f := r.follower
-	m := Message{Kind: Fetch, Offset: r.log.LogEndOffset, LastEpoch: r.log.LastEpoch(), CatchUp: f.command != nil && !f.command.awaitingISR, Verified: f.verified}
+	m := Message{Kind: Fetch, Offset: r.log.LogEndOffset, LastEpoch: r.log.LastEpoch()}
+	r.follower.manual.annotate(&m)
 	if r.hasReaders() {
 		m.Readers, m.HighWatermark = true, r.hw
 	}
@@ -112,7 +95,8 @@ func (r *Replica) Readers(now time.Time) []Effect {
 	r.beginInput(now)
 	had := r.hasReaders()
 	r.readAt = now
-	if f := r.follower; !had && f != nil && f.phase == fetching && f.command == nil {
+	f := r.follower
+	if !had && f != nil && f.phase == fetching && !f.manual.running() {
 		r.fetchNext() // fetch again now, to ask the leader for immediate high watermark updates
 	}
 	return r.takeEffects()
@@ -131,32 +115,25 @@ func (r *Replica) sendRequest(m Message) {
 	r.emit(Send{m})
 }
 
-// pauseFetching pauses replication after an error, and fails any CatchUp or Recover command in progress. Fetching
-// resumes after the retry backoff, on a leader or ISR change, or on a new command.
+// pauseFetching pauses replication after an error. Fetching resumes after the retry backoff, or on a leader or ISR
+// change.
 func (r *Replica) pauseFetching(why error) {
 	f := r.follower
-	f.phase, f.pauseErr, f.verified, f.prefetched = paused, why, false, nil
+	f.phase, f.pauseErr, f.prefetched = paused, why, nil
 	f.deadline = time.Time{}
 	if r.cfg.Retry > 0 {
 		f.deadline = r.now.Add(r.cfg.Retry)
 	}
-	r.finishCommand(why)
+	r.failRecovery(why)
 }
 
-// finishCommand reports err as the result of the CatchUp or Recover command in progress, if there is one.
-func (r *Replica) finishCommand(err error) {
-	if f := r.follower; f.command != nil {
-		r.emit(Finished{f.command.id, err})
-		f.command = nil
-	}
-}
-
+// tickFollower ends a pause that is over, or resends a request that has timed out.
 func (r *Replica) tickFollower() {
 	f := r.follower
 	if f.phase == storing || f.deadline.IsZero() || r.now.Before(f.deadline) {
 		return
 	}
-	if !f.inFlight || f.phase == paused || f.phase == throttled || f.command == nil && r.needsCommand() {
+	if !f.inFlight || f.phase == paused || f.phase == throttled || r.needsCommand() {
 		r.startFetching()
 		return
 	}
@@ -199,9 +176,7 @@ func (r *Replica) handleISRChange() {
 	if !slices.Contains(r.assignment.ISR, r.cfg.ID) {
 		return
 	}
-	if f.command != nil && f.command.awaitingISR {
-		r.finishCommand(nil)
-	}
+	r.completeRecovery()
 	if f.phase == paused {
 		r.startFetching()
 	}
@@ -230,6 +205,7 @@ func (r *Replica) handleResponse(m Message) {
 	}
 }
 
+// handleFrames handles a fetch response: it appends the batches, and then adopts the leader's high watermark.
 func (r *Replica) handleFrames(m Message) {
 	if len(m.Frames) == 0 {
 		r.raiseHighWatermark(m.HighWatermark)
@@ -251,34 +227,32 @@ func (r *Replica) handleFrames(m Message) {
 	}
 }
 
-// advanceLogStart moves the log start offset up to the leader's and sends the next fetch.
+// advanceLogStart moves the log start offset up to the leader's, and then continues the fetch loop.
 func (r *Replica) advanceLogStart(m Message) {
-	resume := func() {
-		if r.advanceCommand(m.LogEndOffset) && !r.throttleFetch(len(m.Frames)) {
-			r.fetchNext()
-		}
-	}
 	if m.LogStartOffset <= r.log.LogStartOffset || m.LogStartOffset > r.log.LogEndOffset {
-		resume()
+		r.continueFetching(m)
 		return
 	}
-	r.follower.phase, r.follower.onStored = storing, resume
+	r.follower.phase = storing
+	r.follower.onStored = func() { r.continueFetching(m) }
 	r.emit(Advance{m.LogStartOffset})
 }
 
-// throttleFetch applies the replication throttle (Config.Pace) to a follower outside the ISR, and reports whether the
-// next fetch must wait.
-func (r *Replica) throttleFetch(copied int) bool {
+// continueFetching sends the next fetch once the fetch response m has been applied. A follower outside the ISR first
+// waits for the replication throttle (Config.Pace).
+func (r *Replica) continueFetching(m Message) {
 	f := r.follower
-	if r.cfg.Pace == nil || copied == 0 || f.command != nil || slices.Contains(r.assignment.ISR, r.cfg.ID) {
-		return false
+	if f.manual.running() {
+		r.advanceCommand(m)
+		return
 	}
-	until := r.cfg.Pace(r.now, copied)
-	if !until.After(r.now) {
-		return false
+	if r.cfg.Pace != nil && len(m.Frames) > 0 && !slices.Contains(r.assignment.ISR, r.cfg.ID) {
+		if until := r.cfg.Pace(r.now, len(m.Frames)); until.After(r.now) {
+			f.phase, f.deadline = throttled, until
+			return
+		}
 	}
-	f.phase, f.deadline = throttled, until
-	return true
+	r.fetchNext()
 }
 
 // handleStored handles the result of a disk operation on the follower's log. A failure is reported to the leader.
@@ -298,24 +272,6 @@ func (r *Replica) handleStored(err error) {
 	if f.phase == storing && after != nil {
 		after()
 	}
-}
-
-// advanceCommand moves a CatchUp or Recover command to its next step once the follower has reached end, the leader's
-// log end offset. It reports whether to continue fetching.
-func (r *Replica) advanceCommand(end int64) bool {
-	f := r.follower
-	if f.command == nil || r.log.LogEndOffset < end {
-		return true
-	}
-	switch {
-	case !f.command.recover:
-		r.finishCommand(nil)
-	case !f.command.verifying:
-		f.command.verifying = true
-		r.requestDigests()
-		return false
-	}
-	return true
 }
 
 // handleDiverging handles the leader's response that this follower's log has diverged. Each replica has an end offset
@@ -342,14 +298,11 @@ func (r *Replica) handleDiverging(m Message) {
 // truncateLog truncates the log to the given offset and resumes fetching.
 func (r *Replica) truncateLog(to int64) {
 	f := r.follower
-	f.phase, f.verified = storing, false
-	if f.command != nil {
-		if f.command.truncations++; f.command.truncations > 100 {
-			r.pauseFetching(fmt.Errorf("replica: the log still diverges from the leader's after %d truncations", f.command.truncations))
-			return
-		}
-		f.command.from, f.command.verifying = min(f.command.from, to), false
+	if err := f.manual.beforeTruncate(to); err != nil {
+		r.pauseFetching(err)
+		return
 	}
+	f.phase = storing
 	r.hw = min(r.hw, max(to, r.log.LogStartOffset))
 	if to < r.log.LogStartOffset {
 		r.emit(Reset{r.log.LogStartOffset})
@@ -357,11 +310,7 @@ func (r *Replica) truncateLog(to int64) {
 		r.emit(Truncate{to})
 	}
 	f.onStored = func() {
-		if f.command != nil {
-			// Truncation removes whole batches, so the log may now end earlier than requested. The next comparison with the
-			// leader must not start beyond that end.
-			f.command.from = min(f.command.from, r.log.LogEndOffset)
-		}
+		f.manual.afterTruncate(r.log.LogEndOffset)
 		r.fetchNext()
 	}
 }
@@ -398,11 +347,9 @@ func (r *Replica) handleRefused(m Message) {
 // resetLog empties the log and resumes fetching at the given offset. It is used when the two logs do not overlap.
 func (r *Replica) resetLog(to int64) {
 	f := r.follower
-	f.phase, f.verified = storing, false
-	if f.command != nil {
-		f.command.from, f.command.verifying = to, false
-	}
+	f.manual.beforeReset(to)
+	f.phase = storing
 	r.hw = 0
 	r.emit(Reset{to})
-	f.onStored = func() { r.fetchNext() }
+	f.onStored = r.fetchNext
 }

@@ -216,12 +216,17 @@ func (r *Replica) advanceLeader() {
 	}
 	r.completeWrites(lowest)
 	for _, id := range r.assignment.Replicas {
-		if p := r.leader.followers[id]; p != nil && p.parked != nil &&
-			(p.parked.fetchOffset() < r.log.LogEndOffset || p.parked.Readers && p.parked.HighWatermark < r.hw) {
+		if p := r.leader.followers[id]; p != nil && p.parked != nil && r.hasNewsFor(p.parked) {
 			r.answerFetch(p, r.log.LogEndOffset)
 		}
 	}
 	r.proposeISR()
+}
+
+// hasNewsFor reports whether a waiting fetch can be answered: there are new records, or a new high watermark for a
+// follower that serves consumers.
+func (r *Replica) hasNewsFor(fetch *Message) bool {
+	return fetch.fetchOffset() < r.log.LogEndOffset || (fetch.Readers && fetch.HighWatermark < r.hw)
 }
 
 // maximalISR returns the replicas that bound the high watermark: the ISR plus any proposed additions. The controller may

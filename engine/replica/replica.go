@@ -179,7 +179,7 @@ func New(cfg Config, log Log, highWatermark int64) *Replica {
 	return r
 }
 
-// beginInput records the current time and clears the list of actions to return. Every event handler starts with it.
+// beginInput records the current time and clears the list of effects to return. Every event handler starts with it.
 func (r *Replica) beginInput(now time.Time) { r.now, r.out = now, nil }
 
 func (r *Replica) takeEffects() []Effect {

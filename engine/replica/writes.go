@@ -153,7 +153,7 @@ func (r *Replica) followersMissing(w *Write) (failed map[BrokerID]string, waitin
 	for _, id := range r.maximalISR() {
 		p := r.leader.followers[id]
 		switch {
-		case p == nil || p.matches && p.end >= w.NextOffset:
+		case p == nil || (p.matches && p.end >= w.NextOffset):
 		case p.failed != "":
 			failed[id] = p.failed
 		default:
