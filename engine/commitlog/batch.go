@@ -195,7 +195,8 @@ func (b *Batch) updateStats(r *record.Record, at time.Time) {
 
 // reserve ensures that buf has capacity for size bytes, to avoid repeated growth. It may discard the contents.
 func (b *Batch) reserve(size int) {
-	if b.owned = true; cap(b.buf) < size {
+	b.owned = true
+	if cap(b.buf) < size {
 		b.buf = buffers.Take(size)
 	}
 }
@@ -226,7 +227,8 @@ func checkLimits(records []record.Record, limits Limits) (total int, err error) 
 		if err := checkSize(r, i, limits); err != nil {
 			return 0, err
 		}
-		if total += r.Size() + 32; total > limits.MaxBatchBytes {
+		total += r.Size() + 32
+		if total > limits.MaxBatchBytes {
 			return 0, &TooLargeError{What: "batch", Index: i, Size: total, Limit: limits.MaxBatchBytes}
 		}
 	}

@@ -62,7 +62,7 @@ func (f *flushPolicy) chooseFlusher(logs []*Log) vfs.Flusher {
 	case f.skipRounds > 0:
 		f.skipRounds--
 		return nil
-	case f.sinceMeasured >= measureEvery || f.fsyncCost == 0 && f.sinceMeasured == 0:
+	case f.sinceMeasured >= measureEvery || (f.fsyncCost == 0 && f.sinceMeasured == 0):
 		f.sinceMeasured = 1
 		return nil
 	}
@@ -87,7 +87,7 @@ func (f *flushPolicy) finishRounds(rounds []logRound, flusher vfs.Flusher) {
 		rounds[0].log.endRound(rounds[0].group, false)
 		rest.Wait()
 	}
-	if len(rounds) < minFlushFiles || flusher != nil && !flusher.Waits() {
+	if len(rounds) < minFlushFiles || (flusher != nil && !flusher.Waits()) {
 		return
 	}
 	took := time.Since(began)
@@ -99,7 +99,7 @@ func (f *flushPolicy) finishRounds(rounds []logRound, flusher vfs.Flusher) {
 		f.fsyncCost = byFile
 	case flusher == nil:
 		f.fsyncCost = (3*f.fsyncCost + byFile) / 4
-	case !flushed || took > longFlush && byFile > f.fsyncCost: // the flush failed or was slower than fsyncs
+	case !flushed || (took > longFlush && byFile > f.fsyncCost): // the flush failed or was slower than fsyncs
 		f.backoff = min(max(16, 2*f.backoff), maxBackoff)
 		f.skipRounds = f.backoff
 	default:

@@ -123,7 +123,8 @@ func (c *Committer) runRound(logs []*Log) bool {
 		rounds = append(rounds, logRound{log: l, group: l.beginRound(flusher == nil)})
 	}
 	if rest := acknowledgeEarly(rounds); len(rest) < len(rounds) {
-		if rounds = rest; len(rest) < minFlushFiles {
+		rounds = rest
+		if len(rest) < minFlushFiles {
 			flusher = nil
 		}
 	}

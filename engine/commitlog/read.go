@@ -77,7 +77,7 @@ func (r *Reader) nextFrame() (*record.Frame, error) {
 			err = r.log.checkFrame(frame, r.expected)
 			r.expected = frame.NextOffset()
 		}
-		if err == io.EOF || err == nil && frame.NextOffset() <= r.next {
+		if err == io.EOF || (err == nil && frame.NextOffset() <= r.next) {
 			continue // skip an empty segment, or a frame that ends before the requested offset
 		}
 		if err == nil && frame.NextOffset() > r.bound {
@@ -288,7 +288,7 @@ func (l *Log) verifySegment(s *segment, size, endOffset int64, last bool) error 
 		}
 		return it.Err()
 	})
-	if err != nil || last || next == endOffset || l.compacted.Load() && next < endOffset {
+	if err != nil || last || next == endOffset || (l.compacted.Load() && next < endOffset) {
 		return err
 	}
 	return l.wrapScanError(s.path, at, next, &sequenceError{fmt.Sprintf("the segment ends at offset %d, but the next one begins at %d", next, endOffset)})

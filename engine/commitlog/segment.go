@@ -236,7 +236,7 @@ func (e *sequenceError) Error() string { return e.what }
 // batches. When Logbook compacts batches, it leaves no gaps between them.
 func (l *Log) checkFrame(f *record.Frame, expected int64) error {
 	if f.BaseOffset != expected {
-		if f.BaseOffset < expected || f.Version == 2 && !l.adopted || !l.compacted.Load() {
+		if f.BaseOffset < expected || (f.Version == 2 && !l.adopted) || !l.compacted.Load() {
 			return &sequenceError{fmt.Sprintf("base offset is %d, expected %d", f.BaseOffset, expected)}
 		}
 	}

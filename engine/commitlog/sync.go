@@ -65,7 +65,8 @@ func (l *Log) syncActive(flushed bool) error {
 		l.saveIndex(s, s.index)
 		l.sync.indexSavedAt, durable = s.size, true
 	}
-	if l.sync.roundsSinceMark++; flushed && !durable && l.sync.roundsSinceMark < markInterval && !l.needsDurableMark() {
+	l.sync.roundsSinceMark++
+	if flushed && !durable && l.sync.roundsSinceMark < markInterval && !l.needsDurableMark() {
 		return nil
 	}
 	if err := l.writeMark(false, durable); err != nil {

@@ -56,7 +56,7 @@ func markRestarted(image *metadata.Image, id replica.BrokerID, records []metadat
 		if changed {
 			a = records[i].Partition.Assignment
 		}
-		if len(a.Replicas) == 1 || slices.Contains(a.Restarted, id) || !slices.Contains(a.Eligible, id) && !slices.Contains(a.ISR, id) {
+		if len(a.Replicas) == 1 || slices.Contains(a.Restarted, id) || (!slices.Contains(a.Eligible, id) && !slices.Contains(a.ISR, id)) {
 			continue
 		}
 		a.Restarted = append(slices.Clone(a.Restarted), id)
@@ -227,7 +227,7 @@ func UnfenceBroker(image *metadata.Image, id replica.BrokerID, unusable []Partit
 	for p, a := range image.Assignments() {
 		inSync := slices.Contains(a.ISR, id)
 		eligible := slices.Contains(a.Eligible, id) && !isUnusable[p]
-		may := inSync || eligible || image.Topic(p.Topic).Settings.Unclean() && slices.Contains(a.Replicas, id)
+		may := inSync || eligible || (image.Topic(p.Topic).Settings.Unclean() && slices.Contains(a.Replicas, id))
 		if a.Leader != replica.None || !may || slices.Contains(a.Restarted, id) {
 			continue
 		}
@@ -262,7 +262,7 @@ func withLeader(a replica.Assignment, id replica.BrokerID) (replica.Assignment, 
 func GiveUpReplicas(image *metadata.Image, id replica.BrokerID, parts []Partition, defaultMinISR int) (out []metadata.Record, err error) {
 	for _, p := range parts {
 		a, ok := image.Assignment(p)
-		if !ok || a.Leader == id && nextLeader(image, a, id) == replica.None && !slices.ContainsFunc(a.Restarted, image.Usable) {
+		if !ok || (a.Leader == id && nextLeader(image, a, id) == replica.None && !slices.ContainsFunc(a.Restarted, image.Usable)) {
 			continue
 		}
 		next, changed, err := removeFromISR(image, a, id, partitionMinISR(image, p, defaultMinISR))
@@ -347,7 +347,8 @@ func ElectRecovered(image *metadata.Image, p Partition, id replica.BrokerID, unc
 	if err != nil {
 		return nil, err
 	}
-	if next.ISR = []replica.BrokerID{id}; unclean {
+	next.ISR = []replica.BrokerID{id}
+	if unclean {
 		next = withUncleanLeader(next, id)
 	}
 	return []metadata.Record{assignmentRecord(image, p, withEligible(next, nil, partitionMinISR(image, p, defaultMinISR)))}, nil
@@ -363,10 +364,11 @@ func Settle(image *metadata.Image, name string, defaultMinISR int) ([]metadata.R
 	var out []metadata.Record
 	for i, a := range t.Partitions {
 		p := Partition{Topic: name, ID: i}
-		if (len(a.Eligible) > 0 || len(a.Restarted) > 0 && a.Leader != replica.None) && len(a.ISR) >= partitionMinISR(image, p, defaultMinISR) {
+		if (len(a.Eligible) > 0 || (len(a.Restarted) > 0 && a.Leader != replica.None)) && len(a.ISR) >= partitionMinISR(image, p, defaultMinISR) {
 			next := a.Clone()
 			next.Version++
-			if next.Eligible = nil; a.Leader != replica.None {
+			next.Eligible = nil
+			if a.Leader != replica.None {
 				next.Restarted = nil
 			}
 			out = append(out, Assigned(t.ID, p, next))

@@ -60,7 +60,8 @@ const decodeExpansion = 25
 // serve reads requests until the connection ends.
 func (c *conn) serve() error {
 	err := c.readLoop()
-	if werr := c.out.waitEmpty(); err == nil {
+	werr := c.out.waitEmpty()
+	if err == nil {
 		err = werr
 	}
 	return err
@@ -252,7 +253,8 @@ func (c *conn) dispatch(h header, held int64) error {
 	if h.stream != nil {
 		x := c.newProduceRequest(c.chargeQuota(metadata.ProducerByteRate, float64(h.stream.remaining)), produced)
 		err := h.stream.appendBatches(x, h.version)
-		if s.held = h.stream.held; err != nil {
+		s.held = h.stream.held
+		if err != nil {
 			// A partly read request never runs its completion callback, so decrement the pending count here.
 			c.f.pendingProduces.Add(-1)
 			return end(err)

@@ -158,7 +158,7 @@ func (x *fetchRequest) fillEmptyAborted() {
 		for i := range t.Partitions {
 			p := &t.Partitions[i]
 			unknown := p.ErrorCode == kerr.UnknownTopicOrPartition.Code || p.ErrorCode == kerr.UnknownTopicID.Code
-			if p.AbortedTransactions == nil && (unknown || p.ErrorCode == 0 && x.q.IsolationLevel == readCommitted) {
+			if p.AbortedTransactions == nil && (unknown || (p.ErrorCode == 0 && x.q.IsolationLevel == readCommitted)) {
 				p.AbortedTransactions = []kmsg.FetchResponseTopicPartitionAbortedTransaction{}
 			}
 		}

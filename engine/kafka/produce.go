@@ -189,7 +189,8 @@ func (x *produceRequest) setResult(b partitionBatch, out service.Produced, err e
 
 // completeOne decrements the pending count and sends the response when it reaches zero. x.mu must be held.
 func (x *produceRequest) completeOne() {
-	if x.pending--; x.pending > 0 {
+	x.pending--
+	if x.pending > 0 {
 		return
 	}
 	if !x.failed { // recycle the request buffer only on success; after a failure the log may still reference it

@@ -87,7 +87,7 @@ func (r *responseQueue) writeAsync(s *pendingResponse, inline bool) {
 	if !r.markComplete(s) {
 		return
 	}
-	written := s.frame == nil && s.fatal == nil || inline && r.c.tryWrite(s)
+	written := (s.frame == nil && s.fatal == nil) || (inline && r.c.tryWrite(s))
 	if !written || r.dequeue(s, s.fatal) {
 		go r.writeLoop()
 	}

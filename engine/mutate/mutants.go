@@ -89,7 +89,7 @@ var logBugs = []change{
 		"return r.Value != nil || c.isRetained(r.Offset)", "return r.Value != nil"},
 	{"tombstone-expires-by-timestamp", "expires tombstones by record timestamp instead of by first compaction", "commitlog/compact.go",
 		"return r.Value != nil || c.isRetained(r.Offset)", "return r.Value != nil || !r.Timestamp.Before(c.deadline)"},
-	{"fetch-returns-only-empty-batches", "returns only empty compacted batches to a consumer", "commitlog/replicate.go",
+	{"fetch-returns-only-empty-batches", "returns only empty compacted batches to a consumer", "commitlog/chunk.go",
 		"\tif !oneEpoch && isEmptyBatch(f) {", "\tif false && isEmptyBatch(f) {"},
 	{"stale-producer-snapshot", "loads a producer snapshot that a truncation has invalidated", "commitlog/producer_state.go",
 		"int32(be.Uint32(b[24:])) != epoch.Epoch || int64(be.Uint64(b[28:])) != epoch.Start", "false && epoch.Start < 0"},

@@ -173,12 +173,11 @@ func (d *replicaDriver) step(input func(replica.Machine) []replica.Effect) []rep
 // d.mu.
 func (d *replicaDriver) afterStep() []*watcher {
 	d.node.deadlines.set(d, d.machine.Next())
-	if hw := d.machine.HighWatermark(); d.hw.Swap(hw) == hw {
+	hw := d.machine.HighWatermark()
+	if old := d.hw.Swap(hw); old == hw {
 		return nil
 	}
-	if d.node.checkpointAt.Load() == nil && scheduleOnce(&d.node.checkpointAt, d.node.now().Add(checkpointInterval)) && d.node.opt.Wake != nil {
-		d.node.opt.Wake()
-	}
+	d.node.scheduleCheckpoint()
 	return d.takeWatchers(d.isReadable)
 }
 
@@ -322,6 +321,7 @@ func (d *replicaDriver) observe(kind EventKind, e Event) {
 	d.node.observe(e)
 }
 
+// sendFrames answers a follower's fetch with batches from the log.
 func (d *replicaDriver) sendFrames(e replica.SendFrames) {
 	m := e.Message
 	c, resync, err := d.readForFollower(m, e.Max)
@@ -344,6 +344,14 @@ func (d *replicaDriver) sendFrames(e replica.SendFrames) {
 	}
 	m.NextOffset, m.FrameEpoch, m.Frames = c.Next, c.Epoch, c.Frames
 	d.send(m)
+}
+
+// readForFollower reads the record batches for a fetch response. resync is true if the follower must discard its log
+// and start over; see resync.go.
+func (d *replicaDriver) readForFollower(reply replica.Message, maxBytes int) (chunk commitlog.Chunk, resync bool, err error) {
+	c := d.beforeFollowerRead(reply)
+	chunk, err = d.log.ReadChunk(reply.Offset, reply.LogEndOffset, maxBytes)
+	return chunk, chunk.Purged && (!c.full || c.purges != d.log.Purges()), err
 }
 
 func (d *replicaDriver) sendDigests(e replica.SendDigests) {

@@ -265,7 +265,8 @@ func (n *Node) openDriver(p Partition, create bool) *replicaDriver {
 	case d.stopErr != nil: // the replica was stopped in the meantime by Node.Close or Node.Remove
 		d.openErr = d.stopErr
 	case d.openErr == ErrOpening || create:
-		if d.openLog(create); d.openErr != nil {
+		d.openLog(create)
+		if d.openErr != nil {
 			n.logger.Error("cannot open the replica's log", "broker", n.opt.ID, "partition", p, "error", d.openErr)
 		}
 	}
@@ -394,6 +395,17 @@ func (n *Node) Tick() {
 	}
 	if takeIfDue(&n.reopenAt, now) {
 		n.spawn(n.reopenFailed)
+	}
+}
+
+// scheduleCheckpoint arranges for the high watermarks to be saved, unless that is already planned.
+func (n *Node) scheduleCheckpoint() {
+	if n.checkpointAt.Load() != nil {
+		return
+	}
+	scheduled := scheduleOnce(&n.checkpointAt, n.now().Add(checkpointInterval))
+	if scheduled && n.opt.Wake != nil {
+		n.opt.Wake()
 	}
 }
 

@@ -78,7 +78,8 @@ func (s *producerCache) getOrCreate(id int64, epoch int16) *producerState {
 		st = &producerState{epoch: epoch, lruEntry: s.recent.PushBack(id)}
 		s.byID[id] = st
 	}
-	if s.recent.MoveToBack(st.lruEntry); len(s.byID) > maxProducers {
+	s.recent.MoveToBack(st.lruEntry)
+	if len(s.byID) > maxProducers {
 		delete(s.byID, s.recent.Remove(s.recent.Front()).(int64))
 	}
 	return st

@@ -201,7 +201,8 @@ func (n *Node) Producers(p Partition) ([]commitlog.ProducerBatch, error) {
 	}
 	last := map[int64]commitlog.ProducerBatch{}
 	err = d.log.ProducerBatches(func(b commitlog.ProducerBatch, at commitlog.Appended) {
-		if b.Written = at.Timestamp; !b.Marker {
+		b.Written = at.Timestamp
+		if !b.Marker {
 			last[b.ID] = b
 		}
 	})
@@ -246,7 +247,7 @@ func (n *Node) Records(p Partition, from int64) iter.Seq2[record.Record, error] 
 			return
 		}
 		for r, err := range d.log.Records(from) {
-			if err == nil && r.Offset >= d.hw.Load() || !yield(r, d.checkCorruption(err)) {
+			if (err == nil && r.Offset >= d.hw.Load()) || !yield(r, d.checkCorruption(err)) {
 				return
 			}
 		}
@@ -287,7 +288,8 @@ func (n *Node) Status(p Partition) (replica.Status, error) {
 func (n *Node) Report(p Partition) controller.Report {
 	r := controller.Report{Broker: n.opt.ID}
 	d, err := n.lookupUsable(p)
-	if r.Err = err; err != nil {
+	r.Err = err
+	if err != nil {
 		return r
 	}
 	log := d.logState()
@@ -344,7 +346,7 @@ func (n *Node) watch(p Partition, w *watcher, allowFollower bool) (cancel func()
 	}
 	d.mu.Lock()
 	leads := d.checkLeader() == nil
-	if !leads && (!allowFollower || !d.servesFollowerReads()) || d.isReadable(w) {
+	if (!leads && (!allowFollower || !d.servesFollowerReads())) || d.isReadable(w) {
 		d.mu.Unlock()
 		w.fire()
 		return func() {}

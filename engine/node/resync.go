@@ -1,9 +1,6 @@
 package node
 
-import (
-	"logbook/engine/commitlog"
-	"logbook/engine/replica"
-)
+import "logbook/engine/replica"
 
 // This file makes a follower copy the whole log again after a long absence.
 //
@@ -40,18 +37,17 @@ func (d *replicaDriver) recordFetch(m replica.Message) {
 	d.resyncs[m.From] = c
 }
 
-// readForFollower reads the record batches for a fetch response. resync is true if the follower must discard its log
-// and start over.
-func (d *replicaDriver) readForFollower(reply replica.Message, maxBytes int) (chunk commitlog.Chunk, resync bool, err error) {
+// beforeFollowerRead returns a follower's resync state. A follower with an empty log that fetches from the log start
+// begins a full copy.
+func (d *replicaDriver) beforeFollowerRead(reply replica.Message) resyncState {
 	d.mu.Lock()
+	defer d.mu.Unlock()
 	c := d.resyncs[reply.To]
 	if c.empty && c.seq == reply.Seq && reply.Offset <= d.log.StartOffset() {
 		c.full, c.purges = true, d.log.Purges()
 		d.resyncs[reply.To] = c
 	}
-	d.mu.Unlock()
-	chunk, err = d.log.ReadChunk(reply.Offset, reply.LogEndOffset, maxBytes)
-	return chunk, chunk.Purged && (!c.full || c.purges != d.log.Purges()), err
+	return c
 }
 
 // hasFollowerBelow reports whether this replica is the leader and has a connected follower whose log end offset is

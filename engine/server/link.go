@@ -1,6 +1,7 @@
 package server
 
 import (
+	"bufio"
 	"cmp"
 	"context"
 	"errors"
@@ -133,7 +134,7 @@ func isMisconfiguration(err error) bool {
 	we, ok := errors.AsType[*wire.Error](err)
 	_, mismatch := errors.AsType[*wire.StrangerError](err)
 	_, other := errors.AsType[*wrongPeerError](err)
-	return ok && we.Code == wire.Unauthorized || mismatch || other
+	return (ok && we.Code == wire.Unauthorized) || mismatch || other
 }
 
 // wrongPeerError reports that the broker at a peer's address has an unexpected ID.
@@ -193,6 +194,30 @@ func (l *link) sendLoop(c *wire.Conn) error {
 		}
 		if cap(frame) > 4*frameBytes {
 			frame = nil
+		}
+	}
+}
+
+// readPeerMessages is the receiving end of a peer's link. It delivers messages to the service until the connection
+// fails.
+func (s *session) readPeerMessages() error {
+	in := bufio.NewReaderSize(s.in, 64<<10) // there are few inter-broker connections and they carry much data, so use a large buffer
+	for {
+		_ = s.net.SetReadDeadline(time.Now().Add(s.b.cfg.IdleTimeout))
+		messages, err := peer.Read(in, peer.MaxFrame)
+		if err != nil {
+			if fe, ok := errors.AsType[*peer.FrameError](err); ok {
+				s.b.counters.update(func(c *Counters) { c.BadFrames++ })
+				s.b.cfg.Logger.Warn("received a malformed frame from a peer", "peer", s.peer, "error", fe)
+			}
+			return err
+		}
+		s.b.counters.countPeerMessages(len(messages))
+		for _, m := range messages {
+			if q, ok := m.(service.Introduce); ok {
+				m = s.b.resolveEndpoints(q, s.b.AddressOf(s.peer))
+			}
+			s.b.service.Deliver(s.peer, m)
 		}
 	}
 }

@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"logbook/engine/admission"
-	"logbook/engine/peer"
 	"logbook/engine/replica"
 	"logbook/engine/service"
 	"logbook/engine/wire"
@@ -203,29 +202,6 @@ func (s *session) readLoop() error {
 		}
 		if err := s.readRequest(); err != nil {
 			return err
-		}
-	}
-}
-
-// readPeerMessages delivers a peer's messages to the service until the connection fails.
-func (s *session) readPeerMessages() error {
-	in := bufio.NewReaderSize(s.in, 64<<10) // there are few inter-broker connections and they carry much data, so use a large buffer
-	for {
-		_ = s.net.SetReadDeadline(time.Now().Add(s.b.cfg.IdleTimeout))
-		messages, err := peer.Read(in, peer.MaxFrame)
-		if err != nil {
-			if fe, ok := errors.AsType[*peer.FrameError](err); ok {
-				s.b.counters.update(func(c *Counters) { c.BadFrames++ })
-				s.b.cfg.Logger.Warn("received a malformed frame from a peer", "peer", s.peer, "error", fe)
-			}
-			return err
-		}
-		s.b.counters.countPeerMessages(len(messages))
-		for _, m := range messages {
-			if q, ok := m.(service.Introduce); ok {
-				m = s.b.resolveEndpoints(q, s.b.AddressOf(s.peer))
-			}
-			s.b.service.Deliver(s.peer, m)
 		}
 	}
 }

@@ -149,7 +149,8 @@ func (s *Service) startFetch(q Fetch, run func(func()) bool, done func([]Fetched
 	f := &delayedFetch{s: s, q: q, done: done, expired: wait <= 0}
 	f.loop.Run = s.runAsync
 	f.loop.DoOn(run, func() {
-		if f.tryComplete(); !f.completed && !f.expired {
+		f.tryComplete()
+		if !f.completed && !f.expired {
 			f.timer = s.after(wait, f.expire)
 		}
 	})
@@ -263,7 +264,7 @@ func (f *delayedFetch) readPartitions() (ready, starved bool) {
 		}
 		*was = r
 	}
-	ready = ready || total >= max(1, f.q.MinBytes) || f.q.MaxBytes > 0 && total >= f.q.MaxBytes
+	ready = ready || total >= max(1, f.q.MinBytes) || (f.q.MaxBytes > 0 && total >= f.q.MaxBytes)
 	return ready, starved && total == 0 && f.hasUnread()
 }
 

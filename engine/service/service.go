@@ -44,8 +44,8 @@ type BrokerID = replica.BrokerID
 //     Fetches and acks=1 writes do so after their I/O, because the lease may have expired meanwhile.
 //   - Once s.closed is set, no background work starts. Close waits for running work and fails pending requests.
 //
-// Lock order: s.maintenance is held while calling the replica manager (s.node), so it precedes all replica and log locks.
-// The other mutexes in this package are never held during a call to the replica manager or a completion callback.
+// Lock order: s.maintenance is held while calling s.node, so it precedes all replica and log locks.
+// The other mutexes in this package are never held during a call to s.node or a completion callback.
 type Service struct {
 	cfg        Config
 	now        func() time.Time
@@ -335,7 +335,8 @@ func (s *Service) stepController(input func(now time.Time) []controller.Effect) 
 func (s *Service) publishView() {
 	v := &view{image: s.controller.Image(), left: s.controller.Left(), controllerID: s.controller.ControllerID(), applied: s.controller.Applied()}
 	if q, ok := s.controller.(controller.Quorate); ok {
-		if v.problem = q.Problem(); s.ClusterID() == "" {
+		v.problem = q.Problem()
+		if s.ClusterID() == "" {
 			if status := q.Quorum(); status.Formed {
 				id := status.Cluster.String()
 				s.clusterID.Store(&id)
@@ -365,7 +366,8 @@ func (s *Service) publishView() {
 	if t := s.controller.Next(); !t.IsZero() {
 		next = &t
 	}
-	if old := s.controlNext.Swap(next); s.cfg.Wake != nil && next != nil && (old == nil || next.Before(*old)) {
+	previous := s.controlNext.Swap(next)
+	if s.cfg.Wake != nil && next != nil && (previous == nil || next.Before(*previous)) {
 		s.cfg.Wake()
 	}
 }
