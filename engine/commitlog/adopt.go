@@ -53,7 +53,7 @@ func Adopt(fsys vfs.FS, dir string, startOffset, syncedOffset int64) error {
 	if a.next < syncedOffset {
 		return logTooShortError(segmentPath(dir, last), a.next, syncedOffset)
 	}
-	// Remove any sync mark (last fsynced position) that an interrupted import left behind.
+	// Remove any sync mark that an interrupted import left behind.
 	if slices.Contains(names, markName) {
 		if err := fsys.Remove(l.path(markName)); err != nil {
 			return wrapCreate(err)

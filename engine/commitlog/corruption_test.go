@@ -129,7 +129,7 @@ func TestEveryFlipAndCut(t *testing.T) {
 					data = []byte(strings.TrimRight(string(data), "\x00"))
 				}
 				for bit := 0; bit < len(data)*8; bit += stride {
-					// The "mark" file, which stores the last fsynced position, is mostly zero padding. Skip about 99% of the padding
+					// The "mark" file, which stores the sync mark, is mostly zero padding. Skip about 99% of the padding
 					// bits.
 					if filepath.Base(name) == "mark" && bit/8%4096 > 60 && bit%97 > 0 {
 						continue

@@ -7,7 +7,7 @@ import (
 )
 
 // Logbook's legacy record formats, V0 and V1, have no checksums, so a partly written record followed by preallocated
-// zeros can look valid after a crash. Recovery relies instead on the sync mark, the log's last fsynced position.
+// zeros can look valid after a crash. Recovery relies instead on the sync mark.
 //
 // If every append is fsynced (SyncAlways), recovery discards everything after that position. Each append must
 // therefore also fsync the mark before it is acknowledged. Under other policies, later records may have been

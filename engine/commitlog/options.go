@@ -58,7 +58,7 @@ type Options struct {
 	// IndexBytes is the distance between index entries; the default is 4 KiB.
 	IndexBytes int64
 	// CheckpointBytes is the number of appended bytes after which the log saves the active segment's index and makes its
-	// sync mark (last fsynced position) durable; the default is 16 MiB.
+	// sync mark durable; the default is 16 MiB.
 	CheckpointBytes int64
 	// CompactionBytes limits the memory of compaction's offset map; the default is 128 MiB, enough for 1.5 million keys.
 	// A log with more keys takes several passes.
@@ -72,7 +72,7 @@ type Options struct {
 	MaxBatchBytes int
 }
 
-// RecoveryPolicy selects how Open handles a torn tail: invalid bytes beyond the last fsynced position. Corruption
+// RecoveryPolicy selects how Open handles a torn tail: invalid bytes beyond the sync mark. Corruption
 // before that position is always an error.
 type RecoveryPolicy int
 

@@ -29,7 +29,7 @@ type Recovery struct {
 	CutAt        int64  // byte position of the truncation
 	CutBytes     int64  // bytes discarded, excluding trailing zeros
 	CutBatches   int    // intact batches among the discarded bytes (record.V2 only)
-	MarkDamage   string // set if one of the two stored copies of the last fsynced position is torn or corrupt
+	MarkDamage   string // set if one of the two stored copies of the sync mark is torn or corrupt
 	Leftovers    int    // segment files left by an interrupted retention, compaction or repair; deleted unless the policy is Strict
 }
 
@@ -39,7 +39,7 @@ func (l *Log) Recovery() Recovery { return l.recovery }
 // open locks and recovers the log:
 //
 //  1. Read the checkpoint. If there is none, create a new log.
-//  2. Read the last fsynced position.
+//  2. Read the sync mark.
 //  3. Complete an interrupted truncation or reset.
 //  4. Open the segments and check that they are contiguous up to that position.
 //  5. Scan the active segment for the log end, truncate a torn tail and fsync the rest.
@@ -261,13 +261,13 @@ func (l *Log) syncDirs() error {
 func (l *Log) checkMarkUnused() error {
 	m, _, err := readMark(l.fs, l.path(markName))
 	if isAccessError(err) {
-		return fmt.Errorf("commitlog: reading the log's last fsynced position: %w", err)
+		return fmt.Errorf("commitlog: reading the log's sync mark: %w", err)
 	}
 	if err != nil || m.seq <= 1 && m.next == 0 {
 		return nil // the log was never used, or a crash interrupted its creation
 	}
 	return &CorruptionError{File: l.path(checkpointName), Position: -1, Offset: m.next, Remedy: remedyReplica,
-		Reason: fmt.Sprintf("the file is missing, although the last fsynced position shows that records below offset %d were acknowledged", m.next)}
+		Reason: fmt.Sprintf("the file is missing, although the sync mark shows that records below offset %d were acknowledged", m.next)}
 }
 
 func wrapCreate(err error) error {
@@ -281,21 +281,21 @@ func (l *Log) openMark() (syncMark, error) {
 	name := l.path(markName)
 	m, slotErr, err := readMark(l.fs, name)
 	if isAccessError(err) {
-		return m, fmt.Errorf("commitlog: reading the log's last fsynced position: %w", err)
+		return m, fmt.Errorf("commitlog: reading the log's sync mark: %w", err)
 	}
 	if err != nil {
 		return m, &CorruptionError{
 			File: name, Position: -1, Offset: -1, Remedy: remedyReplica, Err: err,
-			Reason: "the sync mark cannot be read, so the last fsynced position is unknown and lost records could not be detected",
+			Reason: "the sync mark cannot be read, so lost records could not be detected",
 		}
 	}
 	if slotErr != nil {
 		l.recovery.MarkDamage = slotErr.Error()
-		l.opt.Logger.Warn("one copy of the sync mark (last fsynced position) is torn or corrupt; using the newest valid copy", "file", name, "error", slotErr)
+		l.opt.Logger.Warn("one copy of the sync mark is torn or corrupt; using the newest valid copy", "file", name, "error", slotErr)
 	}
 	f, err := l.fs.Open(name)
 	if err != nil {
-		return m, fmt.Errorf("commitlog: opening the file that stores the last fsynced position: %w", err)
+		return m, fmt.Errorf("commitlog: opening the sync mark: %w", err)
 	}
 	l.sync.mark = &markFile{file: f, last: m}
 	return m, nil
@@ -309,12 +309,12 @@ type tailInfo struct {
 	staleIndex      bool  // the active segment's index file is unusable
 
 	unlisted     int   // position in Log.segments of the first segment that is not listed in the checkpoint file
-	markSegment  int64 // base offset of the segment that contains the last fsynced position
+	markSegment  int64 // base offset of the segment that contains the sync mark
 	markPosition int64 // last fsynced byte position in that segment
 }
 
-// openSegments opens every segment and checks that they cover the offsets from the log start offset to the last
-// fsynced position without a gap.
+// openSegments opens every segment and checks that they cover the offsets from the log start offset to the sync
+// mark without a gap.
 func (l *Log) openSegments(c *checkpoint, m syncMark) (tailInfo, error) {
 	bases, err := l.listSegments()
 	if err != nil {
@@ -365,7 +365,7 @@ func (l *Log) openUnlisted(bases []int64, end int64, m syncMark) (tailInfo, erro
 		return t, l.missingSegmentError(end, fmt.Sprintf("the next segment starts at offset %d", bases[0]))
 	}
 	if last := bases[len(bases)-1]; m.segment > last {
-		return t, l.missingSegmentError(m.segment, "the sync mark (last fsynced position) refers to it")
+		return t, l.missingSegmentError(m.segment, "the sync mark refers to it")
 	}
 	for i, base := range bases {
 		seg, err := l.openSegment(base)

@@ -205,7 +205,7 @@ func (r *Repair) planMark(l *Log, bases []int64) (syncMark, error) {
 }
 
 // planSegments scans the segments and plans how to rewrite the corrupt ones. It also computes the repaired log's
-// checkpoint and last fsynced position.
+// checkpoint and sync mark.
 func (r *Repair) planSegments(l *Log, bases []int64, known bool, m syncMark) error {
 	if known {
 		for len(bases) > 0 && bases[0] < r.cp.First {

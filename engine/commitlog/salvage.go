@@ -28,7 +28,7 @@ type segmentPlan struct {
 	fileSize int64    // size of the original file
 	bound    int64    // base offset of the next segment, or -1 for the active segment
 	next     int64    // next offset that the scan expects
-	synced   syncMark // last fsynced position if it is in this segment, otherwise zero
+	synced   syncMark // sync mark if it is in this segment, otherwise zero
 	patch    segmentPatch
 	changed  bool // the file must be rewritten
 

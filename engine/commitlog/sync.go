@@ -4,7 +4,7 @@ package commitlog
 // "Durability" in the package comment.
 type syncState struct {
 	mark            *markFile
-	roundsSinceMark int   // number of group commits since the last fsynced position was saved
+	roundsSinceMark int   // number of group commits since the sync mark was saved
 	indexSavedAt    int64 // size of the active segment when its index was last saved
 
 	background backgroundSync // state of the fsyncs that run after appends are acknowledged
@@ -75,14 +75,14 @@ func (l *Log) syncActive(flushed bool) error {
 	return l.fsyncMarkIfNeeded()
 }
 
-// markInterval is the number of shared flushes (journal or syncfs) between writes of a log's sync mark, its last
-// fsynced position. Writing the mark every time would double the number of dirty files.
+// markInterval is the number of shared flushes (journal or syncfs) between writes of a log's sync mark. Writing
+// the mark every time would double the number of dirty files.
 //
 // A lagging mark loses no data, because recovery keeps the valid batches after it. However, if the disk loses those
 // batches, recovery cannot detect the loss.
 const markInterval = 16
 
-// writeMark saves the end of the active segment as the last fsynced position. The caller must have fsynced the
+// writeMark saves the end of the active segment as the sync mark. The caller must have fsynced the
 // segment.
 func (l *Log) writeMark(clean, durable bool) error {
 	s := l.active

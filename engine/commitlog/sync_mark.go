@@ -9,20 +9,21 @@ import (
 	"logbook/engine/vfs"
 )
 
-// syncMark is the log's last fsynced position, like Kafka's recovery point. Everything before it is durable.
+// syncMark is a position before which everything in the log is durable, like Kafka's recovery point. Later bytes may be
+// durable too, because the mark can lag behind the fsyncs; see markInterval.
 type syncMark struct {
 	seq      uint64 // write counter, which identifies the newer of the two stored copies
 	segment  int64  // base offset of the segment
 	position int64  // byte position in the segment
 	next     int64  // offset of the first record after the fsynced bytes
-	clean    bool   // the log was shut down cleanly, so the segment ends at the fsynced position
+	clean    bool   // the log was shut down cleanly, so the segment ends at the mark
 	// unsyncedTail is true if records may have been acknowledged before an fsync (SyncInterval or SyncOS). Recovery must
-	// then keep complete records beyond the last fsynced position. It is set only for the legacy record formats V0 and
+	// then keep complete records beyond the sync mark. It is set only for the legacy record formats V0 and
 	// V1, which have no checksums.
 	unsyncedTail bool
 }
 
-// Layout of the file that records how far the log has been fsynced. It holds two copies (slots) of a syncMark, in
+// Layout of the sync mark's file. It holds two copies (slots) of a syncMark, in
 // separate disk blocks. Writes alternate between them, so a torn write leaves one intact. Each slot holds:
 //
 //	magic     uint32  "LBMK"
@@ -61,7 +62,7 @@ func decodeMark(b []byte) (syncMark, error) {
 	be := binary.BigEndian
 	switch {
 	case len(b) < markSlotSize:
-		return syncMark{}, fmt.Errorf("the record of the last fsynced position is too short: %d bytes, want %d", len(b), markSlotSize)
+		return syncMark{}, fmt.Errorf("the sync mark is too short: %d bytes, want %d", len(b), markSlotSize)
 	case be.Uint32(b[40:]) != crc32.Checksum(b[:40], castagnoli):
 		return syncMark{}, fmt.Errorf("the checksum of the stored fsync position does not match")
 	case be.Uint32(b) != markMagic || be.Uint32(b[4:]) > 3:
@@ -77,9 +78,9 @@ func decodeMark(b []byte) (syncMark, error) {
 	return m, nil
 }
 
-var errNoMark = errors.New("both copies of the log's last fsynced position are corrupt")
+var errNoMark = errors.New("both copies of the log's sync mark are corrupt")
 
-// readMark loads the log's last fsynced position. The file holds two copies, and the newest valid one is returned. If
+// readMark loads the log's sync mark. The file holds two copies, and the newest valid one is returned. If
 // the other copy is invalid, slotErr says why; the cause may be a harmless torn write or real corruption.
 func readMark(fsys vfs.FS, name string) (m syncMark, slotErr, err error) {
 	b, err := vfs.ReadFile(fsys, name, markFileSize)
@@ -88,15 +89,15 @@ func readMark(fsys vfs.FS, name string) (m syncMark, slotErr, err error) {
 	}
 	slot := func(i int) (syncMark, error) {
 		if len(b) < i*markSlotGap {
-			return syncMark{}, fmt.Errorf("the file that stores the last fsynced position is truncated: it has %d bytes, expected %d", len(b), markFileSize)
+			return syncMark{}, fmt.Errorf("the sync mark's file is truncated: it has %d bytes, expected %d", len(b), markFileSize)
 		}
 		block := b[i*markSlotGap : min((i+1)*markSlotGap, len(b))]
 		m, err := decodeMark(block)
 		if err == nil && (len(block) < markSlotGap || trimZeros(block[markSlotSize:]) > 0) {
-			slotErr = fmt.Errorf("the padding after copy %d of the last fsynced position is corrupt: expected %d zero bytes", i, markSlotGap-markSlotSize)
+			slotErr = fmt.Errorf("the padding after copy %d of the sync mark is corrupt: expected %d zero bytes", i, markSlotGap-markSlotSize)
 		}
 		if err != nil {
-			err = fmt.Errorf("reading copy %d of the last fsynced position: %w", i, err)
+			err = fmt.Errorf("reading copy %d of the sync mark: %w", i, err)
 		}
 		return m, err
 	}
@@ -115,7 +116,7 @@ func readMark(fsys vfs.FS, name string) (m syncMark, slotErr, err error) {
 	return m0, slotErr, nil
 }
 
-// markFile is the open file that stores the log's last fsynced position.
+// markFile is the open file that stores the log's sync mark.
 type markFile struct {
 	file vfs.File
 	last syncMark

@@ -11,7 +11,7 @@ import (
 
 // recoverTail finds the end of the log in the active segment. After a clean shutdown, it uses the index and the
 // position saved at shutdown. After a crash, or if the index is incomplete, it scans the unindexed batches. A torn
-// write after the last fsynced position is truncated; any other invalid batch is reported as corruption.
+// write after the sync mark is truncated; any other invalid batch is reported as corruption.
 func (l *Log) recoverTail(t tailInfo, m syncMark) error {
 	s := l.active
 	x, err := l.loadIndex(s, s.allocated)
@@ -72,7 +72,7 @@ func (l *Log) recoverTail(t tailInfo, m syncMark) error {
 func (l *Log) repairTail(s *segment, x *index, t tailInfo, end int64, tornErr error) error {
 	if tornErr == nil && end < s.allocated {
 		tornErr = &CorruptionError{File: s.path, Position: end, Offset: x.next, Remedy: remedyReplica,
-			Reason: "frames beyond the last fsynced position cannot be verified without checksums"}
+			Reason: "frames beyond the sync mark cannot be verified without checksums"}
 	}
 	if tornErr != nil {
 		if err := l.discardTornTail(s, x, end, tornErr); err != nil {
@@ -126,7 +126,7 @@ func isCorruption(err error) bool {
 	return ok
 }
 
-// checkDurable verifies that recovery found all fsynced data: the valid batches must reach the last fsynced position,
+// checkDurable verifies that recovery found all fsynced data: the valid batches must reach the sync mark,
 // and that position must be a batch boundary.
 func (l *Log) checkDurable(s *segment, x *index, t tailInfo, end int64, tornErr error) error {
 	if end < t.durable {
@@ -149,7 +149,7 @@ func (l *Log) checkDurable(s *segment, x *index, t tailInfo, end int64, tornErr 
 	inGap := l.compacted.Load() && offset < t.next
 	if sc.pos != t.durable || offset >= 0 && offset != t.next && !inGap {
 		return &CorruptionError{File: s.path, Position: t.durable, Offset: t.next, Remedy: remedyReplica,
-			Reason: fmt.Sprintf("the last fsynced position (byte %d, offset %d) is not at a frame boundary", t.durable, t.next)}
+			Reason: fmt.Sprintf("the sync mark (byte %d, offset %d) is not at a frame boundary", t.durable, t.next)}
 	}
 	return nil
 }
@@ -255,7 +255,7 @@ func (l *Log) persistRecovery(s *segment, t tailInfo) error {
 		}
 	}
 	if err := l.writeMark(false, true); err != nil {
-		return fmt.Errorf("commitlog: saving the log's last fsynced position: %w", err)
+		return fmt.Errorf("commitlog: saving the log's sync mark: %w", err)
 	}
 	return nil
 }

@@ -13,7 +13,7 @@ import (
 )
 
 // A flipped bit in the middle of the fsynced records must be reported as corruption, not truncated as a torn write.
-// This holds even if the sync mark (last fsynced position) is stale after a power failure.
+// This holds even if the sync mark is stale after a power failure.
 func TestCorruptionBeyondLaggingMarkIsNotATornTail(t *testing.T) {
 	m := vfs.NewMem()
 	opt := commitlog.Options{FS: m, SegmentBytes: 1 << 16}

@@ -1,8 +1,8 @@
 // Package controller (teaching API) elects partition leaders and manages cluster metadata.
 //
 // Each broker runs a controller, which is a state machine without I/O, clocks or goroutines. The broker passes it
-// messages, timer ticks, ISR proposals, admin commands and the results of disk writes. The controller returns effects:
-// actions, such as sending a message, that the broker must perform in order.
+// messages, timer ticks, ISR proposals, admin commands and the results of disk writes. The controller returns effects,
+// such as sending a message, that the broker must perform in order.
 //
 // The controller decides each partition's leader, leader epoch, replicas and ISR (a replica.Assignment). Every change
 // increases the assignment's version, and every election increases the leader epoch. A leader may propose an ISR
@@ -100,7 +100,7 @@ type TopicSpec struct {
 	Copied bool
 }
 
-// Effect is an action, such as a send or a disk write, that the controller asks its broker to perform.
+// Effect is what the controller asks its broker to do, such as sending a message or writing to disk.
 type Effect interface{ effect() }
 
 type (

@@ -12,7 +12,7 @@ import (
 	"logbook/engine/topic"
 )
 
-// FirstAliveConfig configures FirstAlive, the gossip-based controller.
+// FirstAliveConfig configures FirstAlive.
 type FirstAliveConfig struct {
 	ID      replica.BrokerID
 	Brokers []replica.BrokerID // all brokers, including this one
@@ -26,7 +26,7 @@ type FirstAliveConfig struct {
 	Standing func(Partition) (s Standing, ok bool)
 }
 
-// FirstAlive is a gossip-based controller, without consensus or a central node. Brokers announce in their heartbeats
+// FirstAlive is a controller without consensus or a central node. Brokers announce in their heartbeats
 // which partitions they lead, and each broker works out every partition's leader for itself. The election rules are
 // documented on the [Reckoning] type. Any broker can create a topic, and announces it in its next heartbeat.
 type FirstAlive struct {
@@ -37,9 +37,9 @@ type FirstAlive struct {
 	election *Reckoning
 	health   Health
 
-	state       State // the state that this broker gossips to its peers
+	state       State // the state that this broker announces to its peers
 	ackedGen    map[replica.BrokerID]uint64
-	receivedGen map[replica.BrokerID]uint64 // version of the latest gossip received from each peer
+	receivedGen map[replica.BrokerID]uint64 // generation of the latest State received from each peer
 	updates     []*topicUpdate              // queued topic changes; the first is in progress
 	propagating []*topicUpdate              // topic changes that are applied locally and await the peers' acknowledgements
 	lastID      uint64
@@ -49,15 +49,15 @@ type FirstAlive struct {
 
 // topicUpdate is a creation, change or deletion of a topic that is in progress on this broker.
 type topicUpdate struct {
-	id       uint64 // id of the admin command that requested the update, or 0 if a peer gossiped it
+	id       uint64 // id of the admin command that requested the update, or 0 if a peer announced it
 	createID uint64 // id of the pending request to create the topic's local replicas
 	record   metadata.TopicRecord
 	records  []metadata.Record
-	gen      uint64 // version of this broker's gossip that first included the update
+	gen      uint64 // generation of this broker's State that first included the update
 	deadline time.Time
 }
 
-// NewFirstAlive returns the gossip-based controller for one broker, starting from the stored metadata image. It
+// NewFirstAlive returns the controller for one broker, starting from the stored metadata image. It
 // returns a *BrokerError if the list of brokers is invalid.
 func NewFirstAlive(cfg FirstAliveConfig, image *metadata.Image) (*FirstAlive, error) {
 	mind, err := NewReckoning(cfg.ID, cfg.Brokers, ReckoningOptions{FailAfter: cfg.FailAfter})
@@ -80,8 +80,8 @@ func (c *FirstAlive) Image() *metadata.Image { return c.image }
 // ControllerID returns None, because there is no active controller: every broker accepts admin commands.
 func (c *FirstAlive) ControllerID() replica.BrokerID { return replica.None }
 
-// Applied returns the applied offset of the cluster's metadata log. It is always 0, because this controller uses
-// gossip instead of a shared log.
+// Applied returns the applied offset of the cluster's metadata log. It is always 0, because this controller has
+// no shared log.
 func (c *FirstAlive) Applied() uint64 { return 0 }
 
 // Alive reports whether the given broker is considered alive.
@@ -91,7 +91,7 @@ func (c *FirstAlive) beginInput(now time.Time) { c.now, c.out = now, nil }
 
 func (c *FirstAlive) emit(e Effect) { c.out = append(c.out, e) }
 
-// takeEffects applies and gossips any new election results, and returns the actions that the broker must perform.
+// takeEffects applies and announces any new election results, and returns the effects that the broker must perform.
 // Every event handler ends with it.
 func (c *FirstAlive) takeEffects() []Effect {
 	c.sendHeartbeats()
@@ -120,7 +120,7 @@ func (c *FirstAlive) takeEffects() []Effect {
 // Start begins sending heartbeats and electing leaders for the stored topics.
 func (c *FirstAlive) Start(now time.Time) []Effect {
 	c.beginInput(now)
-	// Start the gossip version at the current time, so that it exceeds every version sent before a restart.
+	// Start the generation at the current time, so that it exceeds every generation sent before a restart.
 	c.state.Generation = uint64(max(1, now.UnixNano()))
 	for _, name := range c.image.Topics() {
 		c.trackTopic(c.image.Topic(name))
@@ -154,14 +154,14 @@ func (c *FirstAlive) logPositions() []Standing {
 	return out
 }
 
-// refreshState rebuilds the state that this broker gossips. If the peers need to learn of a change, it increments the
-// state's version (Generation).
+// refreshState rebuilds the state that this broker announces. If the peers need to learn of a change, it increments the
+// state's generation.
 func (c *FirstAlive) refreshState() {
 	next := State{Generation: c.state.Generation, Leaving: c.leaving, Claims: c.election.Claims(), Standings: c.logPositions()}
 	for _, name := range c.image.Topics() {
 		next.Topics = append(next.Topics, *c.image.Topic(name).Record())
 	}
-	// Gossip a tombstone for every topic ever deleted, so that a broker that missed the deletion cannot bring the topic
+	// Announce a tombstone for every topic ever deleted, so that a broker that missed the deletion cannot bring the topic
 	// back. Tombstones are kept forever, because a peer can acknowledge one and then crash before storing it.
 	for _, name := range c.image.AllDeleted() {
 		next.Topics = append(next.Topics, *c.image.Deleted(name))
@@ -204,7 +204,7 @@ func (c *FirstAlive) sendHeartbeats() {
 	for _, id := range failed {
 		c.election.Failed(id)
 		if !c.election.alive[id] {
-			// Reset the gossip version that this broker acknowledges to the dead peer. When the peer returns, it sees the
+			// Reset the generation that this broker acknowledges to the dead peer. When the peer returns, it sees the
 			// outdated acknowledgement and resends its state.
 			c.receivedGen[id] = 0
 		}
@@ -260,7 +260,7 @@ func (c *FirstAlive) Next() time.Time {
 // Unreachable handles a lost connection to peer. It does not mark the peer as dead; only missed heartbeats do.
 func (c *FirstAlive) Unreachable(now time.Time, peer replica.BrokerID, _ string) []Effect {
 	c.beginInput(now)
-	// The peer may have restarted and lost this broker's gossip. Forget its acknowledgement, so that the gossip is
+	// The peer may have restarted and lost this broker's State. Forget its acknowledgement, so that the State is
 	// resent.
 	delete(c.ackedGen, peer)
 	return c.takeEffects()
@@ -281,8 +281,8 @@ func (c *FirstAlive) Step(now time.Time, from replica.BrokerID, m Message) []Eff
 		}
 		c.emit(Send{from, HeartbeatAck{Seq: q.Seq, Generation: c.receivedGen[from]}})
 	case HeartbeatAck:
-		// Gossip versions start from the clock, so they go backward if this broker restarts with its clock set back. Peers
-		// ignore older versions, so skip past the version that the peer last saw.
+		// Generations start from the clock, so they go backward if this broker restarts with its clock set back. Peers
+		// ignore older generations, so skip past the one that the peer last saw.
 		if q.Generation > c.state.Generation {
 			c.state.Generation = q.Generation + 1
 		}
@@ -309,7 +309,7 @@ func (c *FirstAlive) applyPeerState(from replica.BrokerID, s *State) {
 // mergeTopic applies a peer's topic record if it is newer. If disconnected brokers created the same topic name twice,
 // TopicRecord.Supersedes picks the winner.
 func (c *FirstAlive) mergeTopic(from replica.BrokerID, t metadata.TopicRecord) {
-	// Ignore the peer's record while another update of the topic is queued. The peer's next gossip repeats it.
+	// Ignore the peer's record while another update of the topic is queued. The peer's next State repeats it.
 	if slices.ContainsFunc(c.updates, func(n *topicUpdate) bool { return n.record.Name == t.Name }) {
 		return
 	}

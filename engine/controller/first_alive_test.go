@@ -15,7 +15,7 @@ import (
 	"logbook/engine/topic"
 )
 
-// firstAlivePair is a test cluster of two brokers that run the gossip-based controller on a virtual clock.
+// firstAlivePair is a test cluster of two brokers that run FirstAlive on a virtual clock.
 type firstAlivePair struct {
 	t       *testing.T
 	now     time.Time
@@ -103,7 +103,7 @@ func TestReturningBrokerDoesNotResurrectDeletedTopic(t *testing.T) {
 	p.exchangeHeartbeats()
 
 	p.deleteTopic("flights")
-	// Delete enough topics to exceed 512 tombstones, the limit in other controllers. The gossip controller must still
+	// Delete enough topics to exceed 512 tombstones, the limit in other controllers. FirstAlive must still
 	// remember that "flights" was deleted.
 	for i := range 520 {
 		p.createTopic(fmt.Sprint("churn-", i))

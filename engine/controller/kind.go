@@ -133,7 +133,7 @@ func openManual(cfg Config, stored Stored) (Machine, error) {
 	}, stored.Image), nil
 }
 
-// propagationTimeout limits how long the gossip-based controller waits for a topic change to reach the other brokers.
+// propagationTimeout limits how long FirstAlive waits for a topic change to reach the other brokers.
 const propagationTimeout = time.Second
 
 func openFirstAlive(cfg Config, stored Stored) (Machine, error) {

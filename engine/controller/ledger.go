@@ -49,7 +49,7 @@ func (l *Ledger) Watch(f func(Partition, replica.Assignment)) {
 	l.watchers = append(l.watchers, f)
 }
 
-// performEffects performs the actions that the controller requested, and any further actions that they trigger. l.mu
+// performEffects performs the effects that the controller requested, and any further effects that they trigger. l.mu
 // must be held.
 func (l *Ledger) performEffects(ctx context.Context, effects []Effect, probe Prober) {
 	for len(effects) > 0 {

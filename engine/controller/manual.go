@@ -202,7 +202,7 @@ func (m *Manual) failCalls(peer replica.BrokerID, why string) {
 	m.calls.Lost(peer, why)
 }
 
-// Step handles a request or response from a broker, and returns the actions for the caller to perform.
+// Step handles a request or response from a broker, and returns the effects for the caller to perform.
 func (m *Manual) Step(now time.Time, from replica.BrokerID, msg Message) []Effect {
 	m.beginInput(now)
 	m.health.Heard(from)

@@ -18,15 +18,15 @@ type (
 		// Version is the current metadata version, which lets the receiver detect that its own metadata is stale. Only the
 		// broker that owns the metadata log sets it.
 		Version int64 `json:"version,omitempty"`
-		// State lists the sender's topics and the partitions it leads. It is set only in clusters that spread metadata by
-		// gossip, and is resent until acknowledged.
+		// State lists the sender's topics and the partitions it leads. Only FirstAlive sets it, and resends
+		// it until it is acknowledged.
 		State *State `json:"state,omitempty"`
 	}
 	// HeartbeatAck answers a heartbeat.
 	HeartbeatAck struct {
 		Seq     uint64 `json:"seq"`
 		Version int64  `json:"version,omitempty"`
-		// Generation acknowledges gossiped metadata: it is the latest State.Generation received from the heartbeat's sender.
+		// Generation acknowledges a State: it is the latest State.Generation received from the heartbeat's sender.
 		Generation uint64 `json:"generation,omitempty"`
 	}
 
@@ -171,7 +171,7 @@ func (ReportReply) message()        {}
 func (AskDigests) message()         {}
 func (DigestsReply) message()       {}
 
-// State is the metadata that a broker gossips to its peers in heartbeats, in a cluster that has no central controller.
+// State is the metadata that a broker announces to its peers in heartbeats, in a cluster that has no central controller.
 type State struct {
 	Generation uint64                 `json:"generation"` // version of this State; increases whenever its contents change
 	Claims     []LeadershipClaim      `json:"claims,omitempty"`

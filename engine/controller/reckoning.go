@@ -9,7 +9,7 @@ import (
 	"logbook/engine/replica"
 )
 
-// Reckoning holds one broker's leader election state for the gossip-based controller (FirstAlive). There is no
+// Reckoning holds one broker's leader election state for FirstAlive. There is no
 // consensus. Each broker's heartbeats claim the partitions that it leads, with their leader epochs and ISRs, and every
 // broker applies the same rules:
 //
@@ -44,7 +44,7 @@ type Reckoning struct {
 	changes   []Decide    // leader and ISR changes that the Changes method has not returned yet
 }
 
-// ReckoningOptions configures failure detection for gossip-based leader election. The zero value is usable.
+// ReckoningOptions configures failure detection for a Reckoning. The zero value is usable.
 type ReckoningOptions struct {
 	// FailAfter is the number of consecutive missed heartbeats after which a broker is considered dead. The default is 3.
 	FailAfter int

@@ -91,8 +91,8 @@ const (
 	maxFrameBoxes = 40 // a segment with more record batches than this is drawn as a single box
 )
 
-// logSVG draws each segment as a bar proportional to its size, with a box per frame (record batch), a line at the last
-// fsynced position, and any torn tail in red.
+// logSVG draws each segment as a bar proportional to its size, with a box per frame (record batch), a line at the sync
+// mark, and any torn tail in red.
 func logSVG(in *commitlog.Inspection) string {
 	longest := int64(1)
 	for _, s := range in.Segments {

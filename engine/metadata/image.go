@@ -342,7 +342,7 @@ func (i *Image) applyTopic(r TopicRecord, copied map[string]bool, own *copiedMap
 }
 
 // Supersedes reports whether r replaces another record for the same topic name. The higher version wins. Ties can
-// occur when metadata spreads by gossip instead of Raft, and every broker breaks them in the same way.
+// occur when metadata spreads in heartbeats instead of Raft, and every broker breaks them in the same way.
 func (r *TopicRecord) Supersedes(old *TopicRecord) bool {
 	if v, was := max(r.Version, 1), max(old.Version, 1); v != was {
 		return v > was

@@ -11,7 +11,7 @@ var storageBugs = []change{
 		"b.rerun = b.running", "b.rerun = false"},
 	{"lossy-leader-reopens", "lets a broker stay leader after it lost records that were not fsynced", "node/reopen.go",
 		" || d.mustFailOverFirst()", ""},
-	{"filler-not-split", "rejects a follower whose log ends inside an empty batch that compaction merged", "commitlog/replicate.go",
+	{"filler-not-split", "rejects a follower whose log ends inside an empty batch that compaction merged", "commitlog/chunk.go",
 		"f.BaseOffset < from && isFiller(f)", "false"},
 	{"purge-not-recorded", "does not record the offset below which compaction removed tombstones", "commitlog/compact.go",
 		"state.Purged = below", "_ = below"},

@@ -157,7 +157,7 @@ func (d *replicaDriver) postStep(input func(replica.Machine) []replica.Effect) {
 	d.post(func() []replica.Effect { return d.step(input) })
 }
 
-// step applies one input to the replica's state machine under d.mu and returns the actions that the state machine
+// step applies one input to the replica's state machine under d.mu and returns the effects that the state machine
 // requests.
 func (d *replicaDriver) step(input func(replica.Machine) []replica.Effect) []replica.Effect {
 	d.mu.Lock()
@@ -229,7 +229,7 @@ func (d *replicaDriver) leaderEpoch() int32 {
 }
 
 // reportStorageResult passes the result of a log operation, such as an append or a truncation, to the replica's state
-// machine. It returns the actions to perform next.
+// machine. It returns the effects to perform next.
 func (d *replicaDriver) reportStorageResult(err error) []replica.Effect {
 	_ = d.checkCorruption(err)
 	if err != nil {
@@ -243,7 +243,7 @@ func (d *replicaDriver) reportStorageResult(err error) []replica.Effect {
 	return d.step(func(r replica.Machine) []replica.Effect { return r.Logged(d.node.now(), log, err) })
 }
 
-// runEffects performs the actions that the state machine requested, in order: log operations, messages and callbacks.
+// runEffects performs the effects that the state machine requested, in order: log operations, messages and callbacks.
 func (d *replicaDriver) runEffects(effects []replica.Effect) {
 	for _, e := range effects {
 		switch e := e.(type) {

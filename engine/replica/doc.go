@@ -2,7 +2,7 @@
 // when writes are acknowledged, and how a lagging or divergent follower rejoins the in-sync replicas (ISR).
 //
 // Replica is a state machine without I/O, clocks, goroutines or locks. Its inputs are messages, storage results,
-// assignments from the controller and the time. Its outputs are effects: actions for the caller to perform, such as
+// assignments from the controller and the time. Its outputs are effects: work for the caller to perform, such as
 // sending a message or truncating the log. The in-process cluster, the broker and the simulator all run this code.
 // The Machine interface documents the invariants. The diagram shows the main methods, messages and effects:
 //

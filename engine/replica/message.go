@@ -81,7 +81,7 @@ const (
 	InsideBatch Reason = "the offset lies within a batch"
 )
 
-// Effect is an action, such as a send or a disk write, that the state machine asks its caller to perform. Effects must
+// Effect is what the state machine asks its caller to do, such as sending a message or writing to disk. Effects must
 // be performed in order.
 type Effect interface{ effect() }
 

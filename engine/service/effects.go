@@ -11,7 +11,7 @@ import (
 	"logbook/engine/replica"
 )
 
-// applyEffects publishes the controller's state and performs the actions that its state machine requested, such as
+// applyEffects publishes the controller's state and performs the effects that its state machine requested, such as
 // sending messages and persisting records. It runs on the controller's event loop.
 func (s *Service) applyEffects(effects []controller.Effect) {
 	old := s.view.Load()

@@ -171,7 +171,7 @@ func (c *Controller) emit(e controller.Effect) { c.out = append(c.out, e) }
 
 func (c *Controller) beginInput(now time.Time) { c.now, c.out = now, nil }
 
-// takeEffects processes pending Raft work, and returns the actions that the broker must perform. Every event handler
+// takeEffects processes pending Raft work, and returns the effects that the broker must perform. Every event handler
 // ends with it.
 func (c *Controller) takeEffects() []controller.Effect {
 	c.drainReady()
@@ -180,7 +180,7 @@ func (c *Controller) takeEffects() []controller.Effect {
 	return out
 }
 
-// Start starts the controller with a new broker epoch, and returns the actions that the broker must perform.
+// Start starts the controller with a new broker epoch, and returns the effects that the broker must perform.
 func (c *Controller) Start(now time.Time) []controller.Effect {
 	c.beginInput(now)
 	// Warn if this broker was removed from the cluster. Check before incrementing the broker epoch, because a newer epoch
@@ -202,7 +202,7 @@ func (c *Controller) Start(now time.Time) []controller.Effect {
 	return c.takeEffects()
 }
 
-// Tick fires the timers that are due, and returns the actions that the broker must perform.
+// Tick fires the timers that are due, and returns the effects that the broker must perform.
 func (c *Controller) Tick(now time.Time) []controller.Effect {
 	c.beginInput(now)
 	c.calls.Expire(now)
@@ -247,7 +247,7 @@ func (c *Controller) sendPeerHeartbeats() {
 	}
 }
 
-// Step handles a request or response from a broker, and returns the actions that this broker must perform.
+// Step handles a request or response from a broker, and returns the effects that this broker must perform.
 func (c *Controller) Step(now time.Time, from replica.BrokerID, m controller.Message) []controller.Effect {
 	c.beginInput(now)
 	c.health.Heard(from)
