@@ -17,7 +17,7 @@ var storageBugs = []change{
 		"state.Purged = below", "_ = below"},
 	{"foreign-gaps-trusted", "assumes that offset gaps compacted by another broker held no tombstones", "commitlog/compact.go",
 		"c.gapsEnd = f.NextOffset()", "c.gapsEnd = 0"},
-	{"purge-during-copy", "lets a follower's full resync continue after the leader removed a tombstone", "node/resync.go",
+	{"purge-during-copy", "lets a follower's full resync continue after the leader removed a tombstone", "node/driver.go",
 		" || c.purges != d.log.Purges()", ""},
 	{"tombstones-outrun-follower", "removes tombstones that a connected follower has yet to copy", "node/maintenance.go",
 		"if d.hasFollowerBelow(stable) {", "if false {"},
