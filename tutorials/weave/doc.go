@@ -29,6 +29,46 @@
 //
 // A cell must print text before it displays rich output, because the two use different pipes.
 //
+// # Quotes
+//
+// A quote shows at most 25 lines of a declaration. Write only the directive:
+//
+//	<!-- quote engine/replica Replica.Step from "for _, f := range" to "return" -->
+//
+// Weave adds the lines, a link to their file and <!-- /quote -->, and rewrites them when the code changes. A test fails
+// if they are stale. The arguments are a Go file or a package's directory, and the name of a function, Type.Method, type,
+// variable or constant. from and to select the first line that contains their text, and default to the doc comment and
+// the last line. A range extends until the brackets that it opens are closed. Further pairs of from and to add ranges.
+//
+// # Changes
+//
+// A change is an edit that the lesson asks the reader to try:
+//
+//	**Change this.** What if the cell in *Torn writes* does not sync?
+//
+//	<!-- change -->
+//	```diff
+//	-write(true)
+//	+write(false)
+//	```
+//
+//	<details><summary>Answer</summary>
+//
+//	```text
+//	0 records survive
+//	```
+//
+//	</details>
+//
+// The generated test makes the edit, runs the edited cell, and requires the lines of the text block in its output, in
+// order. The diff's old text, which may be part of a line, must occur once in a cell above; the nearest such cell is
+// edited. A line that starts with a space is context, and an empty line starts another edit. The directive's options are:
+//
+//	in "CELL"      edit this cell: CELL is its heading or some of its text
+//	run "CELL"     run this cell, the first of that name from the edited one on; it may be a %test cell
+//	import "PATH"  the edit uses a package that no cell imports
+//	fails          the cell panics, exits with an error, or fails a test
+//
 // # Generated tests
 //
 // Each lesson becomes one test file. The functions of a %test cell are copied unchanged. A cell with a main body

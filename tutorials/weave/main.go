@@ -137,6 +137,11 @@ func (o *options) processLesson(name string) error {
 	if err != nil {
 		return err
 	}
+	if !o.fromNotebook {
+		if l, err = o.updateQuotes(l); err != nil {
+			return err
+		}
+	}
 	if o.test {
 		_, err := o.runCells(l, &notebook{})
 		return err

@@ -100,7 +100,7 @@ func firstUses(lesson, source string, terms []term) []use {
 		case line == sampleEnd:
 			sampling = false
 		}
-		if inside || sampling || strings.HasPrefix(line, "#") || strings.HasPrefix(line, "<summary>") {
+		if inside || sampling || strings.HasPrefix(line, "#") || strings.HasPrefix(line, "<!--") || strings.HasPrefix(line, "<summary>") {
 			continue
 		}
 		taken := make([]bool, len(line)+1)

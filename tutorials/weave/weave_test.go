@@ -115,7 +115,7 @@ func TestNotebookRoundTrip(t *testing.T) {
 func TestAllLessonsRoundTrip(t *testing.T) {
 	root, err := projectRoot()
 	require.NoError(t, err)
-	o := &options{root: root}
+	o := &options{root: root, check: true}
 	files, err := filepath.Glob(filepath.Join(root, "tutorials", "[0-9]*", "README.md"))
 	require.NoError(t, err)
 	require.NotEmpty(t, files)
@@ -126,6 +126,8 @@ func TestAllLessonsRoundTrip(t *testing.T) {
 		data, err := os.ReadFile(file)
 		require.NoError(t, err)
 		assert.Equal(t, string(data), unweave(l.weaveNotebook(nil), l), name)
+		_, err = o.updateQuotes(l)
+		assert.NoError(t, err)
 		test, err := l.tangle()
 		require.NoError(t, err)
 		assert.NoError(t, o.compare(l, filepath.Join("tutorials", name, "lesson_test.go"), test))

@@ -30,7 +30,7 @@ func countWords(l *lesson) (words int) {
 			case strings.HasPrefix(line, "</details"):
 				folded = false
 			}
-			if inCode || strings.HasPrefix(line, "|") || strings.HasPrefix(line, "![") || strings.HasPrefix(line, "</") {
+			if inCode || strings.HasPrefix(line, "|") || strings.HasPrefix(line, "![") || strings.HasPrefix(line, "</") || strings.HasPrefix(line, "<!--") {
 				continue
 			}
 			text := target.ReplaceAllString(inlineCode.ReplaceAllString(line, "code"), "]")

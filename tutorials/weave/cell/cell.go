@@ -3,10 +3,12 @@ package cell
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"os"
 	"os/exec"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -18,7 +20,11 @@ type Cell struct {
 	Body   func()
 	Source string // file:line of the body in the literate source
 	Want   string // expected output; see Diff
-	ran    bool
+	// Changes is the number of the cell of which this is an edited version, or 0. For an edited version, Want holds
+	// only some lines of the output, and Fails tells whether it exits with an error.
+	Changes int
+	Fails   bool
+	ran     bool
 }
 
 const (
@@ -58,18 +64,24 @@ func Main(m *testing.M, lesson []*Cell) {
 // may create files that this one needs.
 func Run(t *testing.T, n int) {
 	t.Helper()
+	i := slices.IndexFunc(cells, func(c *Cell) bool { return c.Number == n })
+	if i < 0 {
+		t.Fatalf("no cell %d", n)
+	}
 	for _, c := range cells {
-		if c.Number == n {
-			for range runsPerCell {
-				c.run(t, true)
-			}
-			return
-		}
-		if c.Number < n && !c.ran {
+		if c.Number < cmp.Or(cells[i].Changes, n) && !c.ran {
 			c.run(t, false)
 		}
 	}
-	t.Fatalf("no cell %d", n)
+	for range runsPerCell {
+		cells[i].run(t, true)
+	}
+}
+
+// RunTests runs the tests of an edited %test cell, prints their results as the kernel does, and exits.
+func RunTests(tests []testing.InternalTest) {
+	os.Args = append(os.Args, "-test.v")
+	testing.Main(regexp.MatchString, tests, nil, nil)
 }
 
 func (c *Cell) run(t *testing.T, compare bool) {
@@ -84,6 +96,16 @@ func (c *Cell) run(t *testing.T, compare bool) {
 	if _, missing := exec.LookPath("python3"); missing != nil && strings.Contains(stderr.String(), "lab: there is no python3") {
 		if compare {
 			t.Skipf("%s: the cell runs the Python client, and python3 is not installed", c.Source)
+		}
+		return
+	}
+	if c.Changes != 0 {
+		got += "\n" + stderr.String()
+		if (err != nil) != c.Fails {
+			t.Fatalf("%s: the edited cell's error is %v, but the change has fails=%t\n%s", c.Source, err, c.Fails, got)
+		}
+		if line, missing := missingLine(c.Want, got); missing {
+			t.Errorf("%s: the edited cell does not print %q\n--- got:\n%s", c.Source, line, got)
 		}
 		return
 	}
@@ -113,6 +135,23 @@ func Diff(want, got string) string {
 		}
 	}
 	return ""
+}
+
+// missingLine returns the first line of want that got lacks. The lines must be in order, but got may have others, and
+// may be indented differently.
+func missingLine(want, got string) (line string, missing bool) {
+	rest := strings.Split(got, "\n")
+	for line := range strings.SplitSeq(want, "\n") {
+		if line = strings.TrimSpace(line); line == "" || line == "…" {
+			continue
+		}
+		i := slices.IndexFunc(rest, func(g string) bool { return lineMatches(line, strings.TrimSpace(g)) })
+		if i < 0 {
+			return line, true
+		}
+		rest = rest[i+1:]
+	}
+	return "", false
 }
 
 func lineMatches(want, got string) bool {
