@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"io"
@@ -223,12 +224,14 @@ func (c *conn) dispatch(h header, held int64) error {
 		return err
 	}
 	reply := func(resp kmsg.Response) error {
-		c.out.encode(s, h, resp)
+		if err := c.out.encode(s, h, resp); err != nil {
+			return end(err)
+		}
 		return c.out.write(s)
 	}
 	produced := func(resp kmsg.Response, refused error) {
 		if resp != nil {
-			c.out.encode(s, h, resp)
+			refused = cmp.Or(refused, c.out.encode(s, h, resp))
 		}
 		s.fatal = refused
 		c.out.writeAsync(s, c.f.pendingProduces.Add(-1) == 0)

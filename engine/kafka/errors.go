@@ -2,7 +2,9 @@ package kafka
 
 import (
 	"errors"
+	"math"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -100,5 +102,8 @@ func errorMessage(err error) *string {
 		return nil
 	}
 	s := err.Error()
+	if len(s) > math.MaxInt16 { // the protocol's limit, which a message that quotes a long name can exceed
+		s = strings.ToValidUTF8(s[:math.MaxInt16], "")
+	}
 	return &s
 }

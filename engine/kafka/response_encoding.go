@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"encoding/binary"
+	"math"
 	"net"
 	"syscall"
 	"time"
@@ -56,8 +57,8 @@ func recordBytes(resp kmsg.Response) (n int) {
 var recordsPlaceholder = []byte("the log's records")
 
 // encodeResponse encodes a response as a list of buffers. It also returns the total size of the record batches in the
-// response.
-func encodeResponse(h header, resp kmsg.Response) (frame [][]byte, recordBytes int) {
+// response. It fails if a string is longer than the protocol allows, as when the response echoes one from the request.
+func encodeResponse(h header, resp kmsg.Response) (frame [][]byte, recordBytes int, err error) {
 	resp.SetVersion(h.version)
 	records := extractRecords(resp)
 	b := make([]byte, 8, 512)
@@ -65,9 +66,12 @@ func encodeResponse(h header, resp kmsg.Response) (frame [][]byte, recordBytes i
 	if resp.IsFlexible() && h.key != int16(kmsg.ApiVersions) { // ApiVersions keeps header v0 so that any client can parse it
 		b = append(b, 0)
 	}
-	frame = spliceRecords(resp.AppendTo(b), records, resp.IsFlexible())
+	if b = resp.AppendTo(b); b == nil {
+		return nil, 0, protocolErrorf("kafka: cannot encode the %s response: it has a string of more than %d bytes", kmsg.NameForKey(h.key), math.MaxInt16)
+	}
+	frame = spliceRecords(b, records, resp.IsFlexible())
 	binary.BigEndian.PutUint32(frame[0], uint32(totalSize(frame)-4))
-	return frame, totalSize(records)
+	return frame, totalSize(records), nil
 }
 
 // extractRecords replaces the record batches in resp with recordsPlaceholder and returns them.

@@ -58,14 +58,18 @@ func (r *responseQueue) enqueue(s *pendingResponse) {
 }
 
 // encode serializes resp into s and charges it to the memory budget.
-func (r *responseQueue) encode(s *pendingResponse, h header, resp kmsg.Response) {
-	frame, fetched := encodeResponse(h, resp)
+func (r *responseQueue) encode(s *pendingResponse, h header, resp kmsg.Response) error {
+	frame, fetched, err := encodeResponse(h, resp)
+	if err != nil {
+		return err
+	}
 	s.frame, s.size = frame, int64(totalSize(frame))
 	r.c.f.cfg.Memory.Use(s.size - int64(fetched)) // exclude the fetched records, which are already charged to the memory budget
 	s.held += s.size
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.bytes += s.size
+	return nil
 }
 
 // write marks a response as ready and blocks until it has been written.

@@ -224,7 +224,7 @@ func TestTransactionRejectsInvalidGroup(t *testing.T) {
 		}
 	}
 	id, epoch := begin()
-	for _, name := range []string{"", "a\x00b", "\xff", strings.Repeat("long", 10_000)} {
+	for _, name := range []string{"", "a\x00b", "\xff", strings.Repeat("long", 8_000)} {
 		q := kmsg.NewPtrAddOffsetsToTxnRequest()
 		q.TransactionalID, q.ProducerID, q.ProducerEpoch, q.Group = "p", id, epoch, name
 		r, err := q.RequestWith(t.Context(), k)
