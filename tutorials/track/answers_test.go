@@ -154,6 +154,7 @@ var answers = []answer{
 		"a.To != now", "a.To.Offset != now.Offset",
 		"epoch != f.LastEpoch || f.Offset > end", "f.Offset > len(r.log)",
 	}, "after these steps"},
+	{"10", "follower ignores the epoch, but truncates", []string{"a.To != now", "a.To.Offset != now.Offset"}, "never had that record"},
 	{"10", "no truncation yet", []string{"epoch != f.LastEpoch || f.Offset > end", "false", "Epoch: r.epoch, Value", "Value"}, ""},
 
 	{"11", "compares only lengths", []string{
@@ -165,6 +166,12 @@ var answers = []answer{
 	{"11", "ignores its own end of the epoch", []string{"_, end := r.epochEnd(a.DivergedEpoch)", "end := len(r.log)"}, "replica"},
 	{"11", "never truncates", []string{"r.log = r.log[:min(end, a.DivergedEnd)]", "_ = end"}, "after these steps"},
 	{"11", "follower ignores the high watermark", []string{"r.hw = max(r.hw, min(a.HighWatermark, len(r.log)))", ""}, "never learns the high watermark"},
+	{"11", "follower ignores the epoch", []string{"a.To != now", "a.To.Offset != now.Offset"}, "check a.To.Epoch"},
+	{"11", "checks the epoch only of records", []string{
+		"a.To != now", "a.To.Offset != now.Offset || a.To.LastEpoch != now.LastEpoch || (!a.Diverged && a.To.Epoch != now.Epoch)",
+	}, "may have been committed in epoch 3"},
+	{"11", "applies a duplicated divergence", []string{"a.To != now", "a.To.Offset != now.Offset || a.To.Epoch != now.Epoch"}, "check a.To.LastEpoch"},
+	{"11", "leader ignores the epoch", []string{"!r.leads || f.Epoch != r.epoch", "!r.leads"}, "the request or the leader is stale"},
 	{"11", "one record per response", []string{"r.log[f.Offset:]", "r.log[f.Offset:min(len(r.log), f.Offset+1)]"}, ""},
 	{"11", "no InSync yet", []string{"if r.leads && epoch == r.epoch {", `if panic("InSync belongs to step 13"); true {`}, ""},
 
@@ -188,6 +195,7 @@ var answers = []answer{
 		"safe = min(safe, r.ends[id])", "best = max(best, r.ends[id])\nsafe = min(len(r.log), best)",
 		"safe := len(r.log)", "safe, best := len(r.log), 0",
 	}, "is in the ISR and lacks it"},
+	{"13", "follower ignores the epoch", []string{"a.To != now", "a.To.Offset != now.Offset"}, "check a.To.Epoch"},
 	{"13", "one record per response", []string{"r.log[f.Offset:]", "r.log[f.Offset:min(len(r.log), f.Offset+1)]"}, ""},
 
 	{"15", "correlation ID not echoed", []string{"q[4:8]...", "0, 0, 0, 0"}, "correlation ID 0"},

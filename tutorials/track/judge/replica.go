@@ -103,18 +103,22 @@ func ReplicaCopies(t *testing.T, open NewReplica) {
 
 // ReplicaFailsOver grades lesson 10: leaders change, and the old one may not know. The grader truncates diverged logs itself.
 func ReplicaFailsOver(t *testing.T, open NewReplica) {
-	check(t, "fetches from other epochs are rejected", func() error { return checkFencing(open) })
+	checkEpochs(t, open)
 	simulate(t, "committed records survive a leader change", open, failoverSteps)
 }
 
 // ReplicaRecovers grades lesson 11: replicas crash and return with diverged logs.
 func ReplicaRecovers(t *testing.T, open NewReplica) {
 	check(t, "records and fetch requests carry their epochs", func() error { return checkEpochStamps(open) })
+	checkEpochs(t, open)
+	checkLateTruncations(t, open)
 	simulate(t, "diverged replicas converge on the leader's log", open, recoverySteps)
 }
 
 // ReplicaShrinks grades step 13, the bonus step of lesson 11: the ISR shrinks and expands.
 func ReplicaShrinks(t *testing.T, open NewReplica) {
+	checkEpochs(t, open)
+	checkLateTruncations(t, open)
 	simulate(t, "the high watermark follows the current ISR", open, isrSteps)
 }
 
@@ -193,26 +197,6 @@ func checkRoles(open NewReplica) error {
 	f, follows := r.Fetch()
 	if !follows || f.From != 0 || f.Offset != 1 {
 		return fmt.Errorf("on replica 0, a follower with one record, Fetch returns %+v and %t; want From 0, Offset 1 and true", f, follows)
-	}
-	return nil
-}
-
-func checkFencing(open NewReplica) error {
-	r := open(0, nil)
-	r.Lead(3, []int{0, 1})
-	for epoch := range 5 {
-		if _, err := r.Answer(Fetch{From: 1, Epoch: epoch}); epoch == 3 && err != nil {
-			return fmt.Errorf("the leader of epoch 3 rejects a fetch from epoch 3: %w", err)
-		} else if epoch != 3 && err == nil {
-			return fmt.Errorf("the leader of epoch 3 accepts a fetch from epoch %d: either the request or the leader is stale", epoch)
-		}
-	}
-	r.Follow(4, 1)
-	if f, _ := r.Fetch(); f.Epoch != 4 {
-		return fmt.Errorf("a follower in epoch 4 sends a fetch with epoch %d", f.Epoch)
-	}
-	if _, err := r.Answer(Fetch{From: 1, Epoch: 4}); err == nil {
-		return errors.New("a follower serves a fetch request; only the leader may")
 	}
 	return nil
 }
