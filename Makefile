@@ -33,7 +33,7 @@ SEEDS ?= 2000
 CHAOS ?= 10m
 
 .DEFAULT_GOAL := help
-.PHONY: help notebook start exercise lessons reset test test-all test-race test-exhaustive test-kernel playground test-playground lint-js
+.PHONY: help notebook start exercise broker lessons reset test test-all test-race test-exhaustive test-kernel playground test-playground lint-js
 .PHONY: kernel need-go check cross packages book kafka lint pins need-gcc tools linter weave unweave
 .PHONY: bench compare crash mutants simulate chaos upgrade judges fuzz module clean
 
@@ -60,6 +60,12 @@ exercise: ## grade your code for lesson N, for example: make exercise N=04
 	@test -n "$(N)" || { echo "which lesson? for example: make exercise N=04"; exit 2; }
 	@$(BUILD_LESSONS)
 	@$(LESSONS) judge $(N) || test $$? -eq 1
+
+# Not ?=, since a PORT in the environment is meant for another program.
+PORT = 9092
+broker: ## serve your own broker, from mine/, on port 9092 or PORT
+	@$(BUILD_LESSONS)
+	@$(LESSONS) serve "$(PORT)"
 
 lessons: ## show your progress
 	@$(BUILD_LESSONS)

@@ -3,7 +3,8 @@
 //
 // Package judge has the graders, starter the stubs that readers begin with, and solutions a reference solution for
 // each part. Start copies the stubs to mine. Each step is graded by an ordinary Go test there, which Judge runs and
-// reports check by check. answers_test.go tests the graders against wrong and right answers.
+// reports check by check. answers_test.go tests the graders against wrong and right answers. Serve runs the finished
+// broker.
 package track
 
 // Step is what a lesson adds to the reader's system.

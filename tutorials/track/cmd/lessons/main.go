@@ -1,7 +1,7 @@
 // Lessons shows the reader's progress and grades the steps of the build track. The command "logbook lessons" builds
 // and runs it.
 //
-//	lessons [-project DIR] [-json] [start | judge LESSON | reset LESSON]
+//	lessons [-project DIR] [-json] [start | judge LESSON | reset LESSON | serve PORT]
 //
 // It exits with 0 on success, 1 on an error or a failed check, and 2 if the step could not be graded.
 package main
@@ -28,7 +28,7 @@ func main() {
 	dir := flag.String("project", ".", "a directory in the checkout of the project")
 	asJSON := flag.Bool("json", false, "print JSON")
 	flag.Parse()
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	err := run(ctx, *dir, flag.Args(), func(v any, text func(w io.Writer)) error {
 		if *asJSON {
@@ -89,6 +89,8 @@ func run(ctx context.Context, dir string, args []string, print printer) error {
 		})
 	case command == "judge" && len(args) == 2:
 		return judge(ctx, root, lesson, print)
+	case command == "serve" && len(args) == 2:
+		return track.Serve(ctx, root, args[1], os.Stdout)
 	case command == "reset" && len(args) == 2:
 		back, err := track.Reset(root, lesson, time.Now())
 		if err != nil {
@@ -103,7 +105,7 @@ func run(ctx context.Context, dir string, args []string, print printer) error {
 			}
 		})
 	}
-	return noVerdict{errors.New("usage: lessons [-project DIR] [-json] [start | judge LESSON | reset LESSON]")}
+	return noVerdict{errors.New("usage: lessons [-project DIR] [-json] [start | judge LESSON | reset LESSON | serve PORT]")}
 }
 
 // list grades every step and prints the progress of all lessons.
