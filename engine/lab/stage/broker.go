@@ -25,6 +25,10 @@ type broker struct {
 }
 
 func (s *Stage) broker(id BrokerID) *broker {
+	if id == replica.None {
+		panic("stage: there is no leader yet: Leader and Active return 0 until one is elected, which takes virtual time; " +
+			"wait for a partition's leader with s.UntilLed(partition, 0), or let time pass with s.Run")
+	}
 	if id < 1 || int(id) > len(s.brokers) {
 		panic(fmt.Sprintf("stage: there is no broker %d; the ids are 1 to %d", id, len(s.brokers)))
 	}
@@ -69,7 +73,8 @@ func (s *Stage) Start(id BrokerID) {
 	svc.Start()
 }
 
-// Kill simulates a power failure: the broker stops, and loses everything that it has not fsynced.
+// Kill simulates a power failure: the broker stops, and loses everything that it has not fsynced. For kill -9, use
+// [Stage.KillProcess].
 func (s *Stage) Kill(id BrokerID) { s.stop(id, s.broker(id).disk.LosePower()) }
 
 // KillProcess simulates kill -9: the broker stops, but its unsynced writes survive in the page cache.

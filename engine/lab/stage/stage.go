@@ -21,9 +21,9 @@ type BrokerID = replica.BrokerID
 type Options struct {
 	Brokers    int
 	Controller string
-	MinInSync  int           // the default min.insync.replicas
-	LagTimeout time.Duration // replica.lag.time.max.ms; the default is 1 s
-	Design     service.Design
+	MinInSync  int            // the default min.insync.replicas
+	LagTimeout time.Duration  // replica.lag.time.max.ms; the default is 1 s
+	Design     service.Design // replaces parts of the brokers' logic, as ShowBelow does; the default is the engine's own
 	Latency    time.Duration  // one-way network latency; the default is 1 ms
 	Settings   topic.Settings // applied to every topic that CreateTopic creates
 }

@@ -37,6 +37,18 @@ func TestKillAfterStopsBrokerMidRequest(t *testing.T) {
 	require.Equal(t, []stage.BrokerID{1, 2}, s.ISR(flights))
 }
 
+func TestWritingWithoutALeaderSaysHowToWait(t *testing.T) {
+	s := stage.Open(stage.Options{})
+	s.CreateTopic("flights", 1, 3)
+	s.KillProcess(1)
+	func() {
+		defer func() { require.Regexp(t, `no leader yet.*s\.UntilLed\(partition, 0\)`, recover()) }()
+		s.Send(s.Leader(flights), flights, stage.AcksAll, "DTW-ATL")
+	}()
+	_, _, err := s.Produce(s.UntilLed(flights, 0), flights, stage.AcksAll, "DTW-ATL")
+	require.NoError(t, err)
+}
+
 func TestShowBelow(t *testing.T) {
 	testmode.SkipUnlessExhaustive(t, "a long enumeration")
 	require.NoError(t, replicatest.TestDesign(stage.ShowBelow(slices.Min[[]int64]), 2))
