@@ -39,6 +39,7 @@ type FirstAlive struct {
 
 	state       State // the state that this broker announces to its peers
 	ackedGen    map[replica.BrokerID]uint64
+	stateSeq    map[replica.BrokerID]uint64 // sequence number of the latest heartbeat to each peer that carried the State
 	receivedGen map[replica.BrokerID]uint64 // generation of the latest State received from each peer
 	updates     []*topicUpdate              // queued topic changes; the first is in progress
 	propagating []*topicUpdate              // topic changes that are applied locally and await the peers' acknowledgements
@@ -66,7 +67,7 @@ func NewFirstAlive(cfg FirstAliveConfig, image *metadata.Image) (*FirstAlive, er
 	}
 	c := &FirstAlive{
 		cfg: cfg, image: image, election: mind, ackedGen: map[replica.BrokerID]uint64{}, receivedGen: map[replica.BrokerID]uint64{}, warned: map[string]bool{},
-		health: NewHealth(cfg.ID, cfg.Brokers, cfg.HealthEvery, mind.opt.FailAfter),
+		stateSeq: map[replica.BrokerID]uint64{}, health: NewHealth(cfg.ID, cfg.Brokers, cfg.HealthEvery, mind.opt.FailAfter),
 	}
 	return c, nil
 }
@@ -216,7 +217,7 @@ func (c *FirstAlive) sendHeartbeats() {
 		h := Heartbeat{Seq: c.health.state[id].seq}
 		if c.ackedGen[id] != c.state.Generation {
 			state := c.state
-			h.State = &state
+			h.State, c.stateSeq[id] = &state, h.Seq
 		}
 		c.emit(Send{id, h})
 	}
@@ -286,7 +287,10 @@ func (c *FirstAlive) Step(now time.Time, from replica.BrokerID, m Message) []Eff
 		if q.Generation > c.state.Generation {
 			c.state.Generation = q.Generation + 1
 		}
-		if c.ackedGen[from] = q.Generation; q.Generation != c.state.Generation {
+		c.ackedGen[from] = q.Generation
+		// A peer that runs another type of controller ignores the State. Resending it at once would be a busy loop.
+		ignored := q.Generation == 0 && q.Seq == c.stateSeq[from]
+		if q.Generation != c.state.Generation && !ignored {
 			c.health.state[from].next = c.now
 		}
 	}

@@ -114,3 +114,18 @@ func TestReturningBrokerDoesNotResurrectDeletedTopic(t *testing.T) {
 	assert.Empty(t, p.running[1].Image().Topics())
 	assert.Empty(t, p.running[2].Image().Topics())
 }
+
+// A peer with another type of controller acknowledges heartbeats, but never the State in them.
+func TestIgnoredStateIsResentOncePerHeartbeatInterval(t *testing.T) {
+	p := startFirstAlivePair(t)
+	m := p.running[1]
+	m.Unreachable(p.now, 2, "it restarted with another controller")
+	for range 3 {
+		p.now = p.now.Add(100 * time.Millisecond)
+		effects := m.Tick(p.now)
+		require.Len(t, effects, 1)
+		heartbeat := effects[0].(controller.Send).Message.(controller.Heartbeat)
+		assert.NotNil(t, heartbeat.State)
+		assert.Empty(t, m.Step(p.now, 2, controller.HeartbeatAck{Seq: heartbeat.Seq}))
+	}
+}
