@@ -44,6 +44,8 @@ type Options struct {
 	CatchUpRate func() int64
 	// Log configures each replica's log.
 	Log commitlog.Options
+	// LivenessClock, if set, replaces Log.Now for the replicas' state machines, Tick and NextTick.
+	LivenessClock func() time.Time
 	// Unsynced, if set, returns a partition's limits on data that is acknowledged but not yet fsynced, like Kafka's
 	// flush.messages and flush.ms.
 	Unsynced func(Partition) commitlog.Unsynced
@@ -93,6 +95,9 @@ func Open(opt Options) (*Node, error) {
 	if opt.Log.Now == nil {
 		opt.Log.Now = time.Now
 	}
+	if opt.LivenessClock == nil {
+		opt.LivenessClock = opt.Log.Now
+	}
 	if opt.Log.Logger == nil {
 		opt.Log.Logger = slog.New(slog.DiscardHandler)
 	}
@@ -124,7 +129,8 @@ func Open(opt Options) (*Node, error) {
 		opt.Machine = func(cfg replica.Config, log replica.Log, hw int64) replica.Machine { return replica.New(cfg, log, hw) }
 	}
 	n := &Node{
-		bulkSync: newBulkSync(journal), journal: journal, opt: opt, fs: opt.Log.FS, now: opt.Log.Now, logger: opt.Log.Logger, drivers: map[Partition]*replicaDriver{},
+		bulkSync: newBulkSync(journal), journal: journal, opt: opt, fs: opt.Log.FS, now: opt.LivenessClock, logger: opt.Log.Logger,
+		drivers: map[Partition]*replicaDriver{},
 	}
 	n.dirs = newTopicDirs(n.fs, filepath.Join(opt.Dir, TopicsDir))
 	n.deadlines.wake = opt.Wake

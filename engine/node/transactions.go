@@ -123,7 +123,7 @@ type End struct {
 //
 // Errors: any error from Append, *ProducerFencedError.
 func (n *Node) EndTransaction(p Partition, end End, done func(error)) {
-	b, err := commitlog.NewMarker(end.Marker, n.now())
+	b, err := commitlog.NewMarker(end.Marker, n.opt.Log.Now())
 	if err != nil {
 		done(err)
 		return

@@ -82,6 +82,8 @@ type Config struct {
 	Logger *slog.Logger
 	Now    func() time.Time
 	Log    commitlog.Options
+	// LivenessClock, if set, replaces Now for heartbeats, leases and replication timeouts.
+	LivenessClock func() time.Time
 	// Dial, if set, replaces net.Dialer.DialContext for connections to peers.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 
@@ -246,6 +248,7 @@ func (c Config) serviceConfig() service.Config {
 		SuperUsers:            c.SuperUsers,
 		OpenWithoutRules:      c.OpenWithoutRules,
 		Log:                   c.Log,
+		LivenessClock:         c.LivenessClock,
 	}
 }
 

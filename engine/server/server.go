@@ -264,7 +264,11 @@ func (b *Server) shutdown() error {
 		return b.Close() // the broker has already stopped, so skip the leadership transfer
 	}
 	b.service.Leave()
-	for deadline := time.Now().Add(leaveGrace); !b.service.Left() && time.Now().Before(deadline); {
+	now := time.Now
+	if b.cfg.LivenessClock != nil {
+		now = b.cfg.LivenessClock
+	}
+	for deadline := now().Add(leaveGrace); !b.service.Left() && now().Before(deadline); {
 		time.Sleep(5 * time.Millisecond)
 	}
 	b.linger()

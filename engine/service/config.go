@@ -76,6 +76,10 @@ type Config struct {
 
 	Log    commitlog.Options // options for partition logs; the service also uses its FS, Now and Logger
 	Random io.Reader         // source of IDs; defaults to crypto/rand
+	// LivenessClock, if set, replaces Log.Now for heartbeats, leases and replication timeouts. It must not run backward.
+	// Brokers that share a process can use it to leave out the time during which that process was stalled. Brokers in
+	// separate processes must not: a stalled leader would keep serving after its lease has expired.
+	LivenessClock func() time.Time
 	// SnapshotAfter is the number of metadata log entries after which the quorum controller takes a snapshot. The default is 1000.
 	SnapshotAfter int
 

@@ -47,7 +47,7 @@ func (s *Service) applyEffects(effects []controller.Effect) {
 			s.replicas.Do(func() { s.recreateReplica(e.Partition, e.Assignment) })
 		case controller.Lease:
 			s.lease.Store(&e.Until)
-			if e.Until.After(s.now()) {
+			if e.Until.After(s.livenessNow()) {
 				s.caughtUp.Store(true)
 			}
 			s.watchLease()

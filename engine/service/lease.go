@@ -14,7 +14,7 @@ import (
 // checkLease returns an error if the lease has expired, in which case another broker may already lead the partition.
 func (s *Service) checkLease(p Partition) error {
 	until := s.lease.Load()
-	if until == nil || s.now().Before(*until) {
+	if until == nil || s.livenessNow().Before(*until) {
 		return nil
 	}
 	return unavailable("broker %d has lost contact with the controller and may no longer lead %s; try again", s.cfg.ID, p)
@@ -40,7 +40,7 @@ func (s *Service) checkLogEndKnown(p Partition) error {
 // if it cannot reach a majority of brokers.
 func (s *Service) CutOff() bool {
 	if until := s.lease.Load(); until != nil {
-		return !s.now().Before(*until)
+		return !s.livenessNow().Before(*until)
 	}
 	reached := 0
 	v := s.view.Load()
@@ -78,7 +78,7 @@ func (s *Service) ControllerProblem() string {
 	case until != nil && !s.caughtUp.Load(), !s.Informed(): // the broker has not caught up with the cluster metadata since it started
 		return fmt.Sprintf("broker %d is not registered with a controller yet; a majority of the brokers must be running with the same peer list and tokens",
 			s.cfg.ID)
-	case until != nil && !s.now().Before(*until):
+	case until != nil && !s.livenessNow().Before(*until):
 		return fmt.Sprintf("broker %d cannot reach an active controller and has stopped serving as leader; "+
 			"a majority of the brokers must be able to reach each other", s.cfg.ID)
 	case until == nil && v.controllerID != replica.None && v.controllerID != s.cfg.ID && !v.alive[v.controllerID]:
@@ -97,7 +97,7 @@ func (s *Service) leaseGrace() time.Duration {
 // runs on the controller's event loop.
 func (s *Service) watchLease() {
 	until := s.lease.Load().Add(s.leaseGrace())
-	if left := until.Sub(s.now()); left > 0 && !s.leaseTimerSet && !s.isClosed() {
+	if left := until.Sub(s.livenessNow()); left > 0 && !s.leaseTimerSet && !s.isClosed() {
 		s.leaseTimerSet = true
 		s.after(left, func() { s.control.Do(s.onLeaseTimer) })
 	}
@@ -106,7 +106,7 @@ func (s *Service) watchLease() {
 // onLeaseTimer fails pending writes unless the lease was renewed, so that clients can retry on the next leader.
 func (s *Service) onLeaseTimer() {
 	s.leaseTimerSet = false
-	if s.now().Before(s.lease.Load().Add(s.leaseGrace())) {
+	if s.livenessNow().Before(s.lease.Load().Add(s.leaseGrace())) {
 		s.watchLease()
 		return
 	}

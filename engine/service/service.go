@@ -144,7 +144,7 @@ func Open(cfg Config) (*Service, error) {
 	logs.Guard = filepath.Join(cfg.Data, metadata.LogName, commitlog.LockName)
 	s.node, err = node.Open(node.Options{
 		ID: cfg.ID, Dir: cfg.Data, Send: s.sendReplica, Propose: s.propose, Log: logs, Machine: cfg.Design.Machine, Go: cfg.Go, Wake: cfg.Wake,
-		Observe: cfg.Observe, CatchUpRate: s.catchUpRate, Unsynced: s.flushPolicy, MinISR: s.minISR,
+		Observe: cfg.Observe, CatchUpRate: s.catchUpRate, Unsynced: s.flushPolicy, MinISR: s.minISR, LivenessClock: cfg.LivenessClock,
 		Replica: replica.Config{
 			MinInSync: cfg.MinInSync, LagTimeout: cfg.LagTimeout, UnreachableTimeout: cfg.UnreachableTimeout, WriteTimeout: cfg.WriteTimeout,
 			Heartbeat: cfg.HealthEvery, Retry: cfg.HealthEvery / 2,
@@ -213,6 +213,14 @@ func (s *Service) ID() BrokerID { return s.cfg.ID }
 // Now returns the current time on the service's clock.
 func (s *Service) Now() time.Time { return s.now() }
 
+// livenessNow returns the time on the clock of the controller, the lease and the replicas.
+func (s *Service) livenessNow() time.Time {
+	if s.cfg.LivenessClock == nil {
+		return s.now()
+	}
+	return s.cfg.LivenessClock()
+}
+
 // Image returns this broker's current snapshot of the cluster metadata.
 func (s *Service) Image() *metadata.Image { return s.view.Load().image }
 
@@ -243,26 +251,28 @@ func (s *Service) Start() {
 
 // Tick runs the timers that are due.
 func (s *Service) Tick() {
-	now := s.now()
-	s.timers.Tick(now)
+	s.timers.Tick(s.now())
 	s.node.Tick()
-	if at := s.controlNext.Load(); at != nil && !now.Before(*at) && s.controlNext.CompareAndSwap(at, nil) {
+	if at := s.controlNext.Load(); at != nil && !s.livenessNow().Before(*at) && s.controlNext.CompareAndSwap(at, nil) {
 		s.stepController(func(now time.Time) []controller.Effect { return s.controller.Tick(now) })
 	}
 }
 
 // Next returns the time of the next Tick, or zero if no timer is set.
 func (s *Service) Next() time.Time {
-	next := s.timers.Next()
+	next := s.node.NextTick()
 	sooner := func(t time.Time) {
 		if !t.IsZero() && (next.IsZero() || t.Before(next)) {
 			next = t
 		}
 	}
-	sooner(s.node.NextTick())
 	if at := s.controlNext.Load(); at != nil {
 		sooner(*at)
 	}
+	if s.cfg.LivenessClock != nil && !next.IsZero() {
+		next = s.now().Add(next.Sub(s.cfg.LivenessClock()))
+	}
+	sooner(s.timers.Next())
 	return next
 }
 
@@ -328,7 +338,7 @@ func (s *Service) runAlways(f func()) {
 
 // stepController queues an input for the controller and applies the resulting effects.
 func (s *Service) stepController(input func(now time.Time) []controller.Effect) {
-	s.control.Do(func() { s.applyEffects(input(s.now())) })
+	s.control.Do(func() { s.applyEffects(input(s.livenessNow())) })
 }
 
 // publishView makes the controller's current state visible to readers. It runs on the controller's event loop.
