@@ -1,6 +1,7 @@
 // Package kafkatest (public API) runs Logbook brokers inside the tests of any Kafka application. The brokers
 // are real and listen on loopback. Their disks are in memory, so a test can inject crashes and I/O errors. Request
-// faults, such as DropResponses, affect exactly the requests that the test selects.
+// faults, such as DropResponses, affect exactly the requests that the test selects. Failure detection leaves out the time
+// during which the process is stalled, so a busy machine or a breakpoint causes no failover.
 //
 //	c := kafkatest.Start(t, kafkatest.Options{Brokers: 3})
 //	client, err := kgo.NewClient(kgo.SeedBrokers(c.Addrs()...))
@@ -25,6 +26,7 @@ import (
 	"time"
 
 	"logbook/engine/commitlog"
+	"logbook/engine/internal/testnet"
 	"logbook/engine/replica"
 	"logbook/engine/server"
 	"logbook/engine/vfs"
@@ -48,39 +50,43 @@ type Options struct {
 	Port int
 	// Topics are created at the start, with the given partition counts.
 	Topics map[string]int
+	// InMemory replaces the sockets with an in-memory network, so that the cluster can run in the virtual time of
+	// testing/synctest. Clients must connect with Cluster.Dial.
+	InMemory bool
 }
 
 // Cluster is a set of running brokers with IDs starting at 1. Its methods are safe for concurrent use.
 type Cluster struct {
 	t         testing.TB
 	opt       Options
+	net       *testnet.Network
 	faults    faults
 	encrypted atomic.Bool // true if Options.Configure enabled TLS
 
-	mu          sync.Mutex
-	brokers     []*broker
-	partitioned map[[2]int]bool
-	delay       time.Duration
-	conns       map[*peerConn]bool
+	mu      sync.Mutex
+	brokers []*broker
 }
 
 type broker struct {
 	id          int
 	disk        *vfs.Mem
-	peer, kafka string // listener addresses, stable across restarts
+	peer, kafka string                      // listener addresses, stable across restarts
+	peers       map[replica.BrokerID]string // Config.Peers, after Options.Configure
 	server      *server.Server
 	stop        context.CancelFunc
 	done        chan error
 }
 
-// Start starts a cluster and waits until it is ready for clients. The cluster stops when the test ends.
+// Start starts a cluster and waits until it is ready for clients. It fails the test if that takes more than 30 seconds.
+// The cluster stops when the test ends.
 func Start(t testing.TB, opt Options) *Cluster {
 	t.Helper()
 	opt.Brokers = cmp.Or(opt.Brokers, 1)
-	c := &Cluster{t: t, opt: opt, partitioned: map[[2]int]bool{}, conns: map[*peerConn]bool{}}
+	c := &Cluster{t: t, opt: opt, net: testnet.New(opt.InMemory)}
+	t.Cleanup(c.net.Close)
 	var listeners [][2]net.Listener
 	for i := range opt.Brokers {
-		peer, err := net.Listen("tcp", "127.0.0.1:0")
+		peer, err := c.net.Listen(i+1, 0)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -89,7 +95,7 @@ func Start(t testing.TB, opt Options) *Cluster {
 		if opt.Port != 0 {
 			port = opt.Port + i
 		}
-		kafka, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port))
+		kafka, err := c.net.Listen(i+1, port)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -97,19 +103,19 @@ func Start(t testing.TB, opt Options) *Cluster {
 		listeners = append(listeners, [2]net.Listener{peer, kafka})
 		c.brokers = append(c.brokers, &broker{id: i + 1, disk: vfs.NewMem(), peer: peer.Addr().String(), kafka: kafka.Addr().String()})
 	}
-	for i, b := range c.brokers {
-		if err := c.startBroker(b, listeners[i][0], listeners[i][1]); err != nil {
-			t.Fatal(err)
-		}
-	}
 	t.Cleanup(func() {
 		c.faults.clear()
 		for _, b := range c.brokers {
 			c.stopBroker(b, func(s *server.Server) { _ = s.Close() }) // skip the controlled shutdown, since all brokers are stopping
 		}
 	})
-	for until := time.Now().Add(10 * time.Second); !c.isReady() && time.Now().Before(until); {
-		time.Sleep(time.Millisecond)
+	for i, b := range c.brokers {
+		if err := c.startBroker(b, listeners[i][0], listeners[i][1]); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := c.awaitReady(); err != nil {
+		t.Fatalf("kafkatest: the cluster is not ready after %s: %v; set Options.Logger to see the brokers' logs", helperTimeout, err)
 	}
 	for _, name := range slices.Sorted(maps.Keys(opt.Topics)) {
 		c.CreateTopic(name, opt.Topics[name], nil)
@@ -117,23 +123,48 @@ func Start(t testing.TB, opt Options) *Cluster {
 	return c
 }
 
-// isReady reports whether every broker has its address, knows the active controller, and sees all brokers alive.
-func (c *Cluster) isReady() bool {
-	for _, b := range c.brokers {
-		svc := b.server.Service()
-		if b.server.Address() == "" {
-			return false
-		}
-		if len(c.brokers) > 1 && svc.ControllerID() == replica.None {
-			return false
-		}
-		for _, other := range svc.Processes() {
-			if r, _ := svc.Image().Broker(other.ID); !other.Alive || r.Fenced {
-				return false
-			}
+// awaitReady polls checkReady for up to helperTimeout, and returns its last result.
+func (c *Cluster) awaitReady() error {
+	for began := c.net.Now(); ; time.Sleep(time.Millisecond) {
+		elapsed := c.net.Now().Sub(began)
+		err := c.checkReady(elapsed)
+		if err == nil || elapsed > helperTimeout {
+			return err
 		}
 	}
-	return true
+}
+
+// checkReady returns an error unless every broker has its address and a working controller, and sees all brokers alive.
+func (c *Cluster) checkReady(elapsed time.Duration) error {
+	for _, b := range c.brokers {
+		if b.server.Address() == "" {
+			return fmt.Errorf("broker %d is not serving", b.id)
+		}
+		if c.isSpare(b) {
+			continue
+		}
+		svc := b.server.Service()
+		if problem := svc.ControllerProblem(); problem != "" {
+			return errors.New(problem)
+		}
+		for _, other := range svc.Processes() {
+			r, registered := svc.Image().Broker(other.ID)
+			if !other.Alive || r.Fenced || (!registered && svc.Controller() == "quorum") {
+				return fmt.Errorf("broker %d sees broker %d as unreachable, fenced or unregistered", b.id, other.ID)
+			}
+		}
+		// Without a central controller, brokers do not register, and count each other as alive until heartbeats are missed.
+		if len(c.brokers) > 1 && svc.ControllerID() == replica.None && (svc.Controller() == "quorum" || elapsed < time.Second) {
+			return fmt.Errorf("broker %d knows no active controller", b.id)
+		}
+	}
+	return nil
+}
+
+// isSpare reports whether Options.Configure removed a broker from the peers of all others, so that the test can add it
+// to the cluster later.
+func (c *Cluster) isSpare(b *broker) bool {
+	return len(b.peers) > 0 && !slices.ContainsFunc(c.brokers, func(other *broker) bool { return other.peers[replica.BrokerID(b.id)] != "" })
 }
 
 func (c *Cluster) startBroker(b *broker, peer, kafka net.Listener) error {
@@ -142,7 +173,7 @@ func (c *Cluster) startBroker(b *broker, peer, kafka net.Listener) error {
 		Acks: replica.Quorum, HealthEvery: 100 * time.Millisecond, FailAfter: 5, LagTimeout: 2 * time.Second, UnreachableTimeout: 100 * time.Millisecond,
 		AutoCreate: !c.opt.NoAutoCreate, Partitions: c.opt.Partitions, Token: c.opt.Token, Logger: c.opt.Logger,
 		Log:  commitlog.Options{FS: b.disk, SegmentBytes: 1 << 20},
-		Dial: func(ctx context.Context, _, address string) (net.Conn, error) { return c.dial(ctx, b.id, address) },
+		Dial: c.net.PeerDialer(b.id),
 	}
 	for _, o := range c.brokers {
 		if o.id != b.id {
@@ -151,6 +182,9 @@ func (c *Cluster) startBroker(b *broker, peer, kafka net.Listener) error {
 	}
 	if c.opt.Configure != nil {
 		c.opt.Configure(b.id, &cfg)
+	}
+	if cfg.Now == nil && cfg.LivenessClock == nil {
+		cfg.LivenessClock = c.net.Now
 	}
 	s, err := server.Open(cfg)
 	if err != nil {
@@ -165,7 +199,7 @@ func (c *Cluster) startBroker(b *broker, peer, kafka net.Listener) error {
 	ctx, stop := context.WithCancel(context.Background())
 	done := make(chan error, 1)
 	c.mu.Lock()
-	b.server, b.stop, b.done = s, stop, done
+	b.server, b.stop, b.done, b.peers = s, stop, done, cfg.Peers
 	c.mu.Unlock()
 	go func() { done <- s.Serve(ctx, peer) }()
 	return nil
@@ -204,6 +238,11 @@ func (c *Cluster) Addrs() []string {
 		out = append(out, b.kafka)
 	}
 	return out
+}
+
+// Dial connects a client to a broker's address. It fits kgo.Dialer, and is required with Options.InMemory.
+func (c *Cluster) Dial(ctx context.Context, network, address string) (net.Conn, error) {
+	return c.net.Dial(ctx, network, address)
 }
 
 // Bootstrap returns Addrs as a comma-separated string.
@@ -256,11 +295,11 @@ func (c *Cluster) Restart(id int) {
 	if c.Server(id) != nil {
 		c.t.Fatalf("kafkatest: broker %d is already running", id)
 	}
-	peer, err := listenWithRetry(b.peer)
+	peer, err := c.net.Relisten(b.peer)
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	kafka, err := listenWithRetry(b.kafka)
+	kafka, err := c.net.Relisten(b.kafka)
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -269,49 +308,18 @@ func (c *Cluster) Restart(id int) {
 	}
 }
 
-// listenWithRetry listens on address, retrying until the operating system has released it.
-func listenWithRetry(address string) (ln net.Listener, err error) {
-	for range 500 {
-		if ln, err = net.Listen("tcp", address); err == nil {
-			return ln, nil
-		}
-		time.Sleep(10 * time.Millisecond)
-	}
-	return nil, err
-}
-
 // Cut creates a network partition between two brokers until Heal. Clients can still reach both.
-func (c *Cluster) Cut(a, b int) {
-	c.mu.Lock()
-	c.partitioned[[2]int{min(a, b), max(a, b)}] = true
-	var broken []*peerConn
-	for l := range c.conns {
-		if c.isPartitioned(l.a, l.b) {
-			broken = append(broken, l)
-		}
-	}
-	c.mu.Unlock()
-	for _, l := range broken {
-		l.Close()
-	}
-}
+func (c *Cluster) Cut(a, b int) { c.net.Cut(a, b) }
 
 // Heal removes network partitions (Cut), added latency (Slow) and pending request faults, and releases delayed
 // requests.
 func (c *Cluster) Heal() {
 	c.faults.clear()
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	clear(c.partitioned)
-	c.delay = 0
+	c.net.Heal()
 }
 
 // Slow adds latency to inter-broker traffic.
-func (c *Cluster) Slow(delay time.Duration) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.delay = delay
-}
+func (c *Cluster) Slow(delay time.Duration) { c.net.Slow(delay) }
 
 // FailDisk makes every write to a broker's disk fail with err, such as syscall.ENOSPC. A nil err clears the fault.
 func (c *Cluster) FailDisk(id int, err error) {
@@ -325,56 +333,4 @@ func (c *Cluster) FailDisk(id int, err error) {
 		}
 		return nil
 	})
-}
-
-// isPartitioned reports whether there is a simulated network partition between two brokers. c.mu must be held.
-func (c *Cluster) isPartitioned(a, b int) bool { return c.partitioned[[2]int{min(a, b), max(a, b)}] }
-
-func (c *Cluster) dial(ctx context.Context, from int, address string) (net.Conn, error) {
-	to := 0
-	for _, b := range c.brokers {
-		if b.peer == address {
-			to = b.id
-		}
-	}
-	c.mu.Lock()
-	cut := c.isPartitioned(from, to)
-	c.mu.Unlock()
-	if cut {
-		return nil, fmt.Errorf("kafkatest: network partition between brokers %d and %d", from, to)
-	}
-	var d net.Dialer
-	nc, err := d.DialContext(ctx, "tcp", address)
-	if err != nil {
-		return nil, err
-	}
-	l := &peerConn{Conn: nc, c: c, a: from, b: to}
-	c.mu.Lock()
-	c.conns[l] = true
-	c.mu.Unlock()
-	return l, nil
-}
-
-// peerConn is an inter-broker connection on which tests can inject network partitions and latency.
-type peerConn struct {
-	net.Conn
-	c    *Cluster
-	a, b int
-}
-
-func (l *peerConn) Write(p []byte) (int, error) {
-	l.c.mu.Lock()
-	delay := l.c.delay
-	l.c.mu.Unlock()
-	if delay > 0 {
-		time.Sleep(delay)
-	}
-	return l.Conn.Write(p)
-}
-
-func (l *peerConn) Close() error {
-	l.c.mu.Lock()
-	delete(l.c.conns, l)
-	l.c.mu.Unlock()
-	return l.Conn.Close()
 }

@@ -27,7 +27,7 @@ const (
 func (c *Cluster) withClient(what string, operation func(context.Context, *stream.Client) error) {
 	c.t.Helper()
 	c.requirePlaintext()
-	opt := client.Options{Name: helperClientID, Token: c.opt.Token}
+	opt := client.Options{Name: helperClientID, Token: c.opt.Token, Dial: c.Dial}
 	for _, b := range c.brokers {
 		opt.Brokers = append(opt.Brokers, b.peer)
 	}
@@ -65,7 +65,7 @@ func (c *Cluster) CreateTopic(name string, partitions int, settings map[string]s
 func (c *Cluster) isPropagating(topic string) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if len(c.partitioned) > 0 {
+	if c.net.Partitioned() {
 		return false
 	}
 	for _, b := range c.brokers {
@@ -145,7 +145,7 @@ func (c *Cluster) Values(topic string) []string {
 func (c *Cluster) kafkaClient() *kgo.Client {
 	c.t.Helper()
 	c.requirePlaintext()
-	opts := []kgo.Opt{kgo.SeedBrokers(c.Addrs()...), kgo.ClientID(helperClientID)}
+	opts := []kgo.Opt{kgo.SeedBrokers(c.Addrs()...), kgo.ClientID(helperClientID), kgo.Dialer(c.Dial)}
 	if c.opt.Token != "" {
 		opts = append(opts, kgo.SASL(plain.Auth{User: helperClientID, Pass: c.opt.Token}.AsMechanism()))
 	}

@@ -1,4 +1,4 @@
-// Package pipenet provides an in-memory listener. Unlike a socket, it lets testing/synctest advance the clock while
+// Package pipenet provides in-memory listeners. Unlike sockets, they let testing/synctest advance the clock while
 // goroutines wait for I/O, so tests of timeouts do not depend on the speed of the machine.
 package pipenet
 

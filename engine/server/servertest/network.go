@@ -1,5 +1,5 @@
-// Package servertest (public API) runs a cluster of brokers in one process over loopback sockets, and can inject
-// network partitions.
+// Package servertest (public API) runs a cluster of brokers in one process over loopback sockets or in memory, and
+// can inject network partitions.
 package servertest
 
 import (
@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"logbook/engine/commitlog"
+	"logbook/engine/internal/testnet"
 	"logbook/engine/replica"
 	"logbook/engine/server"
 	"logbook/engine/wire"
@@ -24,27 +25,37 @@ type Network struct {
 	dir       string
 	configure func(*server.Config)
 	addresses map[wire.BrokerID]string
+	net       *testnet.Network
 
 	mu      sync.Mutex
 	running map[wire.BrokerID]func() error
 	servers map[wire.BrokerID]*server.Server
-	part    map[wire.BrokerID]int // each broker's side of the network partition
-	conns   map[net.Conn][2]wire.BrokerID
+	cut     map[wire.BrokerID]bool // the brokers on one side of the network partition
 }
 
 // Start starts brokers 1 to n, each with its own subdirectory of dir. The configuration uses short timeouts; configure,
-// if not nil, can modify it for each broker.
+// if not nil, can modify it for each broker. Failure detection leaves out the time during which the process is stalled,
+// unless configure sets Config.Now.
 func Start(dir string, n int, configure func(*server.Config)) (*Network, error) {
+	return start(testnet.New(false), dir, n, configure)
+}
+
+// StartInMemory is like Start, but uses an in-memory network, so that the cluster can run in the virtual time of
+// testing/synctest. Clients must connect with Network.Dial.
+func StartInMemory(dir string, n int, configure func(*server.Config)) (*Network, error) {
+	return start(testnet.New(true), dir, n, configure)
+}
+
+func start(network *testnet.Network, dir string, n int, configure func(*server.Config)) (*Network, error) {
 	w := &Network{
 		dir: dir, configure: configure, addresses: map[wire.BrokerID]string{}, running: map[wire.BrokerID]func() error{},
-		servers: map[wire.BrokerID]*server.Server{},
-		part:    map[wire.BrokerID]int{}, conns: map[net.Conn][2]wire.BrokerID{},
+		servers: map[wire.BrokerID]*server.Server{}, net: network, cut: map[wire.BrokerID]bool{},
 	}
 	listeners := map[wire.BrokerID]net.Listener{}
 	for id := wire.BrokerID(1); id <= wire.BrokerID(n); id++ {
-		ln, err := net.Listen("tcp", "127.0.0.1:0")
+		ln, err := network.Listen(int(id), 0)
 		if err != nil {
-			return nil, err
+			return nil, errors.Join(err, w.Close())
 		}
 		listeners[id], w.addresses[id] = ln, ln.Addr().String()
 	}
@@ -54,6 +65,11 @@ func Start(dir string, n int, configure func(*server.Config)) (*Network, error) 
 		}
 	}
 	return w, nil
+}
+
+// Dial connects a client to a broker's address. It fits client.Options.Dial.
+func (w *Network) Dial(ctx context.Context, network, address string) (net.Conn, error) {
+	return w.net.Dial(ctx, network, address)
 }
 
 // Address returns a broker's address.
@@ -79,7 +95,7 @@ func (w *Network) serve(id wire.BrokerID, ln net.Listener) error {
 	cfg := server.Config{
 		ID: replica.BrokerID(id), Data: filepath.Join(w.dir, fmt.Sprint("broker-", id)), Peers: map[replica.BrokerID]string{},
 		HealthEvery: 50 * time.Millisecond, FailAfter: 8, LagTimeout: 2 * time.Second, Log: commitlog.Options{SegmentBytes: 1 << 20},
-		Dial: func(ctx context.Context, _, address string) (net.Conn, error) { return w.dial(ctx, id, address) },
+		Dial: w.net.PeerDialer(int(id)),
 	}
 	for other, address := range w.addresses {
 		if other != id {
@@ -88,6 +104,9 @@ func (w *Network) serve(id wire.BrokerID, ln net.Listener) error {
 	}
 	if w.configure != nil {
 		w.configure(&cfg)
+	}
+	if cfg.Now == nil && cfg.LivenessClock == nil {
+		cfg.LivenessClock = w.net.Now
 	}
 	b, err := server.Open(cfg)
 	if err != nil {
@@ -121,19 +140,16 @@ func (w *Network) Stop(id wire.BrokerID) error {
 
 // Restart starts a broker that was stopped, at the same address.
 func (w *Network) Restart(id wire.BrokerID) error {
-	var ln net.Listener
-	var err error
-	for range 1000 { // the OS may take a moment to release the port
-		if ln, err = net.Listen("tcp", w.addresses[id]); err == nil {
-			return w.serve(id, ln)
-		}
-		time.Sleep(10 * time.Millisecond)
+	ln, err := w.net.Relisten(w.addresses[id])
+	if err != nil {
+		return err
 	}
-	return err
+	return w.serve(id, ln)
 }
 
 // Close stops every broker.
 func (w *Network) Close() error {
+	defer w.net.Close()
 	w.mu.Lock()
 	ids := slices.Collect(maps.Keys(w.running))
 	w.mu.Unlock()
@@ -150,12 +166,15 @@ func (w *Network) Cut(ids ...wire.BrokerID) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, id := range ids {
-		w.part[id] = 1
+		w.cut[id] = true
 	}
-	for c, ends := range w.conns {
-		if w.part[ends[0]] != w.part[ends[1]] {
-			c.Close()
-			delete(w.conns, c)
+	for a := range w.cut {
+		for b := range w.addresses {
+			if w.cut[b] {
+				w.net.Reconnect(int(a), int(b)) // an earlier call may have separated them
+			} else {
+				w.net.Cut(int(a), int(b))
+			}
 		}
 	}
 }
@@ -164,28 +183,6 @@ func (w *Network) Cut(ids ...wire.BrokerID) {
 func (w *Network) Heal() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	clear(w.part)
-}
-
-// dial connects one broker to another, unless a network partition separates them.
-func (w *Network) dial(ctx context.Context, from wire.BrokerID, address string) (net.Conn, error) {
-	for to, a := range w.addresses {
-		if a != address {
-			continue
-		}
-		w.mu.Lock()
-		apart := w.part[from] != w.part[to]
-		w.mu.Unlock()
-		if apart {
-			return nil, fmt.Errorf("servertest: a network partition separates brokers %d and %d", from, to)
-		}
-		c, err := (&net.Dialer{}).DialContext(ctx, "tcp", address)
-		if err == nil {
-			w.mu.Lock()
-			w.conns[c] = [2]wire.BrokerID{from, to}
-			w.mu.Unlock()
-		}
-		return c, err
-	}
-	return nil, fmt.Errorf("servertest: no broker has the address %s", address)
+	clear(w.cut)
+	w.net.Heal()
 }
