@@ -2,6 +2,7 @@ package kafka_test
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
@@ -15,15 +16,18 @@ import (
 // While a broker is down, a topic with one replica can be recreated and given more partitions. Its records stay
 // readable after the broker returns.
 func TestCreateUnreplicatedTopicWhileABrokerIsDown(t *testing.T) {
-	t.Parallel()
-	c := kafkatest.Start(t, kafkatest.Options{Brokers: 3, Topics: map[string]int{"t": 3}})
+	synctest.Test(t, testCreateUnreplicatedTopicWhileABrokerIsDown)
+}
+
+func testCreateUnreplicatedTopicWhileABrokerIsDown(t *testing.T) {
+	c := kafkatest.Start(t, kafkatest.Options{Brokers: 3, InMemory: true, Topics: map[string]int{"t": 3}})
 	c.Produce("t", "deleted")
 	c.Crash(3)
 	require.Eventually(t, func() bool {
 		return !c.Server(1).Service().Image().Usable(3) && !c.Server(2).Service().Image().Usable(3)
 	}, time.Minute, 10*time.Millisecond)
 
-	admin, err := kadm.NewOptClient(kgo.SeedBrokers(c.Addrs()[:2]...))
+	admin, err := kadm.NewOptClient(kgo.SeedBrokers(c.Addrs()[:2]...), kgo.Dialer(c.Dial))
 	require.NoError(t, err)
 	defer admin.Close()
 	awaitPartitions := func(n int) {

@@ -2,6 +2,7 @@ package kafka_test
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
@@ -14,8 +15,10 @@ import (
 )
 
 // ElectLeaders restores the preferred leader after its restart, and rejects an unnecessary election.
-func TestPreferredLeaderElection(t *testing.T) {
-	c := kafkatest.Start(t, kafkatest.Options{Brokers: 3})
+func TestPreferredLeaderElection(t *testing.T) { synctest.Test(t, testPreferredLeaderElection) }
+
+func testPreferredLeaderElection(t *testing.T) {
+	c := kafkatest.Start(t, kafkatest.Options{Brokers: 3, InMemory: true})
 	k := client(t, c)
 	require.NoError(t, k.ProduceSync(t.Context(), &kgo.Record{Topic: "t", Value: []byte("v")}).FirstErr())
 	first := c.Leader("t", 0)

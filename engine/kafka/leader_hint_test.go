@@ -9,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
@@ -21,8 +22,10 @@ import (
 )
 
 // Leadership errors include the current leader and its address (KIP-951).
-func TestLeaderHints(t *testing.T) {
-	c := kafkatest.Start(t, kafkatest.Options{Brokers: 3})
+func TestLeaderHints(t *testing.T) { synctest.Test(t, testLeaderHints) }
+
+func testLeaderHints(t *testing.T) {
+	c := kafkatest.Start(t, kafkatest.Options{Brokers: 3, InMemory: true})
 	k := client(t, c)
 	require.NoError(t, k.ProduceSync(t.Context(), &kgo.Record{Topic: "t", Value: []byte("v")}).FirstErr())
 	first := c.Leader("t", 0)
@@ -78,8 +81,10 @@ func TestLeaderHints(t *testing.T) {
 
 // Metadata responses omit dead brokers, because Java's admin client contacts every listed broker and fails if one is
 // down.
-func TestMetadataOmitsDeadBrokers(t *testing.T) {
-	c := kafkatest.Start(t, kafkatest.Options{Brokers: 3})
+func TestMetadataOmitsDeadBrokers(t *testing.T) { synctest.Test(t, testMetadataOmitsDeadBrokers) }
+
+func testMetadataOmitsDeadBrokers(t *testing.T) {
+	c := kafkatest.Start(t, kafkatest.Options{Brokers: 3, InMemory: true})
 	k := client(t, c)
 	named := func() (metadata, cluster []int32) {
 		r, err := k.Broker(1).Request(t.Context(), kmsg.NewPtrMetadataRequest())

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
@@ -39,8 +40,10 @@ func (f *fetchCounter) from(id int) int {
 }
 
 // A consumer reads all records from the replica in its rack. It falls back to the leader if that replica is down or there is none.
-func TestConsumerFetchesFromItsRack(t *testing.T) {
-	c := kafkatest.Start(t, kafkatest.Options{Brokers: 3, Configure: func(id int, c *server.Config) { c.Rack = fmt.Sprint("rack-", id) }})
+func TestConsumerFetchesFromItsRack(t *testing.T) { synctest.Test(t, testConsumerFetchesFromItsRack) }
+
+func testConsumerFetchesFromItsRack(t *testing.T) {
+	c := kafkatest.Start(t, kafkatest.Options{Brokers: 3, InMemory: true, Configure: func(id int, c *server.Config) { c.Rack = fmt.Sprint("rack-", id) }})
 	p := client(t, c)
 	value := make([]byte, 1000)
 	_, err := rand.Read(value) // random bytes, so that compression does not shrink the records
@@ -50,11 +53,6 @@ func TestConsumerFetchesFromItsRack(t *testing.T) {
 			require.NoError(t, p.ProduceSync(t.Context(), &kgo.Record{Topic: "t", Value: value}).FirstErr())
 		}
 	}
-	require.NoError(t, p.Ping(t.Context()))
-	require.Eventually(t, func() bool {
-		image := c.Server(1).Service().Image()
-		return image.Usable(1) && image.Usable(2) && image.Usable(3)
-	}, 20*time.Second, 5*time.Millisecond)
 	write(50)
 	leader := c.Leader("t", 0)
 	near := leader%3 + 1
@@ -86,7 +84,11 @@ func TestConsumerFetchesFromItsRack(t *testing.T) {
 // A follower serves only records below its high watermark. A consumer that is ahead of a lagging follower must not get
 // OFFSET_OUT_OF_RANGE.
 func TestFollowerServesOnlyCommittedRecords(t *testing.T) {
-	c := kafkatest.Start(t, kafkatest.Options{Brokers: 3, Configure: func(id int, c *server.Config) {
+	synctest.Test(t, testFollowerServesOnlyCommittedRecords)
+}
+
+func testFollowerServesOnlyCommittedRecords(t *testing.T) {
+	c := kafkatest.Start(t, kafkatest.Options{Brokers: 3, InMemory: true, Configure: func(id int, c *server.Config) {
 		c.Rack = fmt.Sprint("rack-", id)
 		c.LagTimeout = time.Minute // keep the lagging follower in the ISR
 	}})

@@ -3,6 +3,7 @@ package kafka_test
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
@@ -19,21 +20,19 @@ import (
 
 // startWithControllers starts broker 1 and the dedicated controllers 2, 3 and 4, and returns a client of broker 1.
 func startWithControllers(t *testing.T) (*kafkatest.Cluster, *kgo.Client) {
-	c := kafkatest.Start(t, kafkatest.Options{Brokers: 4, Configure: func(id int, c *server.Config) {
+	c := kafkatest.Start(t, kafkatest.Options{Brokers: 4, InMemory: true, Configure: func(id int, c *server.Config) {
 		c.Role = metadata.DecidesOnly
 		if id == 1 {
 			c.Role = metadata.StoresOnly
 		}
 	}})
-	require.Eventually(t, func() bool {
-		image := c.Server(1).Service().Image()
-		return image.Usable(1) && image.Usable(2) && image.Usable(3) && image.Usable(4)
-	}, 20*time.Second, 5*time.Millisecond)
 	return c, client(t, c, kgo.SeedBrokers(c.Addrs()[0]))
 }
 
 // A broker forwards admin requests to the active controller and preserves their error codes.
-func TestAdminRequestsAreForwarded(t *testing.T) {
+func TestAdminRequestsAreForwarded(t *testing.T) { synctest.Test(t, testAdminRequestsAreForwarded) }
+
+func testAdminRequestsAreForwarded(t *testing.T) {
 	_, k := startWithControllers(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 60*time.Second)
 	defer cancel()
@@ -76,7 +75,9 @@ func TestAdminRequestsAreForwarded(t *testing.T) {
 	assert.EqualValues(t, 1, m.Controller)
 }
 
-func TestDescribeAndChangeQuorum(t *testing.T) {
+func TestDescribeAndChangeQuorum(t *testing.T) { synctest.Test(t, testDescribeAndChangeQuorum) }
+
+func testDescribeAndChangeQuorum(t *testing.T) {
 	c, k := startWithControllers(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 60*time.Second)
 	defer cancel()

@@ -31,24 +31,26 @@ func TestShareGroupThroughCrashes(t *testing.T) {
 		defer mu.Unlock()
 		return len(done)
 	}
+	polling, stopPolling := context.WithCancel(ctx)
+	defer stopPolling()
 	var members sync.WaitGroup
 	for range 3 {
 		k := client(t, c, kgo.ShareGroup("s"), kgo.ConsumeTopics("jobs"), kgo.ShareMaxRecords(50))
 		members.Go(func() {
-			for count() < records && ctx.Err() == nil {
-				f := k.PollFetches(ctx)
+			for count() < records && polling.Err() == nil {
+				f := k.PollFetches(polling)
 				got := f.Records()
 				for _, r := range got {
 					r.Ack(kgo.AckAccept)
 				}
-				_ = k.FlushAcks(ctx) // ignore the error, because the broker redelivers unacknowledged records
+				_ = k.FlushAcks(polling) // ignore the error, because the broker redelivers unacknowledged records
 				mu.Lock()
 				for _, r := range got {
 					done[string(r.Value)]++
 				}
 				mu.Unlock()
 			}
-			cancel() // stop the other members
+			stopPolling() // stop the other members
 		})
 	}
 	// The group starts at the log end, so wait for its start offsets before producing.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
@@ -18,8 +19,10 @@ import (
 )
 
 // A deleted topic can be recreated immediately, even before all brokers have applied the deletion.
-func TestRecreateTopic(t *testing.T) {
-	c := kafkatest.Start(t, kafkatest.Options{Brokers: 3})
+func TestRecreateTopic(t *testing.T) { synctest.Test(t, testRecreateTopic) }
+
+func testRecreateTopic(t *testing.T) {
+	c := kafkatest.Start(t, kafkatest.Options{Brokers: 3, InMemory: true})
 	a := kadm.NewClient(client(t, c))
 	for range 40 {
 		_, err := a.CreateTopic(t.Context(), 2, 3, nil, "again")
@@ -33,8 +36,10 @@ func TestRecreateTopic(t *testing.T) {
 }
 
 // A partition is reassigned through the Kafka API while it receives writes.
-func TestReassignment(t *testing.T) {
-	c := kafkatest.Start(t, kafkatest.Options{Brokers: 4})
+func TestReassignment(t *testing.T) { synctest.Test(t, testReassignment) }
+
+func testReassignment(t *testing.T) {
+	c := kafkatest.Start(t, kafkatest.Options{Brokers: 4, InMemory: true})
 	p := client(t, c)
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
@@ -27,12 +28,16 @@ import (
 func enforceACLs(c *server.Config) { c.SuperUsers, c.OpenWithoutRules = []string{"root"}, true }
 
 func TestClusterStatusHidesForbiddenTopicNames(t *testing.T) {
-	cluster := kafkatest.Start(t, kafkatest.Options{Brokers: 3, Configure: func(_ int, c *server.Config) { enforceACLs(c) }})
+	synctest.Test(t, testClusterStatusHidesForbiddenTopicNames)
+}
+
+func testClusterStatusHidesForbiddenTopicNames(t *testing.T) {
+	cluster := kafkatest.Start(t, kafkatest.Options{Brokers: 3, InMemory: true, Configure: func(_ int, c *server.Config) { enforceACLs(c) }})
 	ctx := t.Context()
-	c, err := client.New(client.Options{Brokers: []string{cluster.Server(1).Address()}})
+	c, err := client.New(client.Options{Brokers: []string{cluster.Server(1).Address()}, Dial: cluster.Dial})
 	require.NoError(t, err)
 	defer c.Close()
-	k, err := kgo.NewClient(kgo.SeedBrokers(cluster.Addrs()[0]))
+	k, err := kgo.NewClient(kgo.SeedBrokers(cluster.Addrs()[0]), kgo.Dialer(cluster.Dial))
 	require.NoError(t, err)
 	defer k.Close()
 	eventually := func(check func(*assert.CollectT)) {

@@ -2,6 +2,7 @@ package server_test
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
@@ -13,8 +14,10 @@ import (
 
 // A broker can be added to a running cluster. The others remember it across a restart with their old peer list, and an
 // original broker can then be removed.
-func TestAddBrokerToRunningCluster(t *testing.T) {
-	w := newNetwork(t, 4, func(c *server.Config) {
+func TestAddBrokerToRunningCluster(t *testing.T) { synctest.Test(t, testAddBrokerToRunningCluster) }
+
+func testAddBrokerToRunningCluster(t *testing.T) {
+	w := newVirtualNetwork(t, 4, func(c *server.Config) {
 		c.Controller = "quorum"
 		if c.ID != 4 {
 			delete(c.Peers, 4)

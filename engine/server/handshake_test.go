@@ -12,6 +12,7 @@ import (
 	"math/big"
 	"net"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
@@ -23,15 +24,17 @@ import (
 	"logbook/engine/wire"
 )
 
-func TestTokenAndTLS(t *testing.T) {
+func TestTokenAndTLS(t *testing.T) { synctest.Test(t, testTokenAndTLS) }
+
+func testTokenAndTLS(t *testing.T) {
 	cert, pool := certificate(t)
-	w := newNetwork(t, 3, func(c *server.Config) {
+	w := newVirtualNetwork(t, 3, func(c *server.Config) {
 		c.Token = "a token of some length"
 		c.ServerTLS = &tls.Config{Certificates: []tls.Certificate{cert}}
 		c.PeerTLS = &tls.Config{RootCAs: pool}
 	})
 	with := func(token string, cfg *tls.Config) error {
-		c, err := client.New(client.Options{Brokers: []string{w.Address(1)}, Token: token, TLS: cfg, Patience: 300 * time.Millisecond})
+		c, err := client.New(client.Options{Brokers: []string{w.Address(1)}, Token: token, TLS: cfg, Patience: 300 * time.Millisecond, Dial: w.Dial})
 		require.NoError(t, err)
 		defer c.Close()
 		_, err = c.Metadata(t.Context())
@@ -42,7 +45,7 @@ func TestTokenAndTLS(t *testing.T) {
 	assert.ErrorContains(t, with("a token of some length", nil), "requires TLS")
 	assert.ErrorContains(t, with("a token of some length", &tls.Config{}), "certificate")
 	// Create a replicated topic to check that the brokers can connect to each other with TLS and a token enabled.
-	c, err := client.New(client.Options{Brokers: []string{w.Address(1)}, Token: "a token of some length", TLS: &tls.Config{RootCAs: pool}})
+	c, err := client.New(client.Options{Brokers: []string{w.Address(1)}, Token: "a token of some length", TLS: &tls.Config{RootCAs: pool}, Dial: w.Dial})
 	require.NoError(t, err)
 	defer c.Close()
 	w.eventually("the topic is created", func() bool {
@@ -53,8 +56,9 @@ func TestTokenAndTLS(t *testing.T) {
 	require.NoError(t, err)
 
 	// Requests before authentication are rejected.
-	conn, err := tls.Dial("tcp", w.Address(1), &tls.Config{RootCAs: pool})
+	plaintext, err := w.Dial(t.Context(), "tcp", w.Address(1))
 	require.NoError(t, err)
+	conn := tls.Client(plaintext, &tls.Config{RootCAs: pool, ServerName: "127.0.0.1"})
 	defer conn.Close()
 	require.NoError(t, wire.Write(conn, 1, "metadata", wire.Metadata{}))
 	e, err := wire.Read(conn, 10_000)

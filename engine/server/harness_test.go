@@ -2,6 +2,7 @@ package server_test
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
@@ -19,11 +20,25 @@ type network struct {
 	*servertest.Network
 }
 
+// newNetwork starts brokers on sockets. A test of several brokers uses newVirtualNetwork.
 func newNetwork(t *testing.T, n int, mod func(*server.Config)) *network {
 	w, err := servertest.Start(t.TempDir(), n, mod)
 	require.NoError(t, err)
 	t.Cleanup(func() { assert.NoError(t, w.Close()) })
 	return &network{t, w}
+}
+
+// newVirtualNetwork starts brokers on an in-memory network, for a test that runs under testing/synctest.
+func newVirtualNetwork(t *testing.T, n int, mod func(*server.Config)) *network {
+	w, err := servertest.StartInMemory(t.TempDir(), n, mod)
+	require.NoError(t, err)
+	t.Cleanup(func() { assert.NoError(t, w.Close()) })
+	return &network{t, w}
+}
+
+// runVirtual runs a subtest under testing/synctest.
+func runVirtual(t *testing.T, name string, test func(*testing.T)) {
+	t.Run(name, func(t *testing.T) { synctest.Test(t, test) })
 }
 
 func (w *network) start(id wire.BrokerID) { require.NoError(w.t, w.Restart(id)) }
@@ -38,7 +53,7 @@ func (w *network) client(ids ...wire.BrokerID) *client.Client {
 	if len(ids) == 0 {
 		addresses = w.Addresses()
 	}
-	c, err := client.New(client.Options{Brokers: addresses})
+	c, err := client.New(client.Options{Brokers: addresses, Dial: w.Dial})
 	require.NoError(w.t, err)
 	w.t.Cleanup(func() { c.Close() })
 	return c
@@ -70,12 +85,6 @@ func (w *network) values(c *client.Client, topic string, partition int) []string
 
 func eachController(t *testing.T, test func(t *testing.T, mod func(*server.Config))) {
 	for _, name := range []string{"first-alive", "manual", "quorum"} {
-		t.Run(name, func(t *testing.T) { test(t, func(c *server.Config) { c.Controller = name }) })
+		runVirtual(t, name, func(t *testing.T) { test(t, func(c *server.Config) { c.Controller = name }) })
 	}
-}
-
-// tolerateStalls slows down failure detection, so that a pause of the test process neither causes a failover nor fails
-// a write. An acks=all write fails after two missed heartbeats, whatever FailAfter is.
-func tolerateStalls(c *server.Config) {
-	c.HealthEvery, c.FailAfter, c.LagTimeout = 500*time.Millisecond, 10, time.Minute
 }

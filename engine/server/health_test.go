@@ -5,6 +5,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/assert"
 
@@ -12,8 +13,10 @@ import (
 )
 
 // A broker that cannot reach a controller reports itself as degraded and not ready.
-func TestHealthWithoutAController(t *testing.T) {
-	w := newNetwork(t, 3, nil)
+func TestHealthWithoutAController(t *testing.T) { synctest.Test(t, testHealthWithoutAController) }
+
+func testHealthWithoutAController(t *testing.T) {
+	w := newVirtualNetwork(t, 3, nil)
 	b := w.Server(1)
 	well := func() bool { return len(b.Problems()) == 0 }
 	w.eventually("healthy", well)

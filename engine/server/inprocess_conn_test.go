@@ -3,6 +3,7 @@ package server_test
 import (
 	"log/slog"
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -13,7 +14,9 @@ import (
 )
 
 // An in-process client reaches all brokers, even if they require client certificates.
-func TestInProcessClient(t *testing.T) {
+func TestInProcessClient(t *testing.T) { synctest.Test(t, testInProcessClient) }
+
+func testInProcessClient(t *testing.T) {
 	certFile, keyFile := certificateFiles(t, t.TempDir(), "ours")
 	s, err := server.LoadSettings(environment(map[string]string{
 		"LOGBOOK_TLS_CERT": certFile, "LOGBOOK_TLS_KEY": keyFile, "LOGBOOK_TLS_CA": certFile, "LOGBOOK_TLS_CLIENT_CA": certFile,
@@ -21,7 +24,7 @@ func TestInProcessClient(t *testing.T) {
 	require.NoError(t, err)
 	cfg, err := s.Config(slog.New(slog.DiscardHandler))
 	require.NoError(t, err)
-	w := newNetwork(t, 2, func(c *server.Config) { c.ServerTLS, c.PeerTLS = cfg.ServerTLS, cfg.PeerTLS })
+	w := newVirtualNetwork(t, 2, func(c *server.Config) { c.ServerTLS, c.PeerTLS = cfg.ServerTLS, cfg.PeerTLS })
 	b := w.Server(1)
 	c, err := client.New(client.Options{Brokers: []string{b.InsideAddress()}, Dial: b.Inside("10.1.2.3:4567")})
 	require.NoError(t, err)

@@ -3,6 +3,7 @@ package server_test
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -29,22 +30,22 @@ func TestClientCannotImpersonateBroker(t *testing.T) {
 		},
 		"itself": {nil, wire.Hello{Broker: 1}, "not one of"},
 	} {
-		t.Run(name, func(t *testing.T) {
+		runVirtual(t, name, func(t *testing.T) {
 			token := ""
-			w := newNetwork(t, 3, func(cfg *server.Config) {
+			w := newVirtualNetwork(t, 3, func(cfg *server.Config) {
 				if c.mod != nil {
 					c.mod(cfg)
 				}
 				token = cfg.Token
 			})
-			cl, err := client.New(client.Options{Brokers: w.Addresses(), Token: token})
+			cl, err := client.New(client.Options{Brokers: w.Addresses(), Token: token, Dial: w.Dial})
 			require.NoError(t, err)
 			defer cl.Close()
 			_, err = cl.CreateTopic(t.Context(), wire.CreateTopic{Name: "t", Partitions: 1, Replication: 3})
 			require.NoError(t, err)
 			_, err = cl.Produce(t.Context(), "t", 0, "all", value("the brokers have found one another"))
 			require.NoError(t, err)
-			_, err = wire.Dialer{Hello: c.hello}.Connect(t.Context(), w.Address(1))
+			_, err = wire.Dialer{Hello: c.hello, Dial: w.Dial}.Connect(t.Context(), w.Address(1))
 			var we *wire.Error
 			require.ErrorAs(t, err, &we)
 			assert.Equal(t, wire.Unauthorized, we.Code)
@@ -54,9 +55,11 @@ func TestClientCannotImpersonateBroker(t *testing.T) {
 }
 
 // When a peer asks a broker to confirm a connection attempt, the broker denies any attempt that it did not make.
-func TestDialBackRejectsUnknownNonce(t *testing.T) {
-	w := newNetwork(t, 2, nil)
-	conn, err := wire.Dialer{}.Connect(t.Context(), w.Address(2))
+func TestDialBackRejectsUnknownNonce(t *testing.T) { synctest.Test(t, testDialBackRejectsUnknownNonce) }
+
+func testDialBackRejectsUnknownNonce(t *testing.T) {
+	w := newVirtualNetwork(t, 2, nil)
+	conn, err := wire.Dialer{Dial: w.Dial}.Connect(t.Context(), w.Address(2))
 	require.NoError(t, err)
 	defer conn.Close()
 	for _, q := range []wire.Vouch{{Broker: 1}, {Broker: 1, Nonce: "x"}, {Broker: 9, Nonce: "x"}, {Broker: 2}} {
@@ -67,15 +70,17 @@ func TestDialBackRejectsUnknownNonce(t *testing.T) {
 }
 
 // Other brokers and one local admin client can connect even at the connection limit.
-func TestPeersBypassConnectionLimit(t *testing.T) {
-	w := newNetwork(t, 2, func(c *server.Config) { c.MaxConnections, c.MinInSync = 4, 2 })
-	cl, err := client.New(client.Options{Brokers: w.Addresses()})
+func TestPeersBypassConnectionLimit(t *testing.T) { synctest.Test(t, testPeersBypassConnectionLimit) }
+
+func testPeersBypassConnectionLimit(t *testing.T) {
+	w := newVirtualNetwork(t, 2, func(c *server.Config) { c.MaxConnections, c.MinInSync = 4, 2 })
+	cl, err := client.New(client.Options{Brokers: w.Addresses(), Dial: w.Dial})
 	require.NoError(t, err)
 	defer cl.Close()
 	_, err = cl.CreateTopic(t.Context(), wire.CreateTopic{Name: "t", Partitions: 1, Replication: 2})
 	require.NoError(t, err)
 	busy := func(id wire.BrokerID) {
-		c, err := wire.Dialer{}.Connect(t.Context(), w.Address(id))
+		c, err := wire.Dialer{Dial: w.Dial}.Connect(t.Context(), w.Address(id))
 		if err == nil {
 			t.Cleanup(func() { c.Close() })
 			go func() { _ = c.Call(t.Context(), "fetch", wire.Fetch{Topic: "t", WaitMS: 60_000}, nil) }()

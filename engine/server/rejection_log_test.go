@@ -17,9 +17,9 @@ func TestMismatchedPeersLogWarning(t *testing.T) {
 		"another token":      {func(c *server.Config) { c.PeerToken = "another token of brokers" }, "LOGBOOK_PEER_TOKEN"},
 		"another controller": {func(c *server.Config) { c.Controller = "first-alive" }, "LOGBOOK_CONTROLLER"},
 	} {
-		t.Run(name, func(t *testing.T) {
+		runVirtual(t, name, func(t *testing.T) {
 			log := &servertest.Log{}
-			w := newNetwork(t, 3, func(cfg *server.Config) {
+			w := newVirtualNetwork(t, 3, func(cfg *server.Config) {
 				cfg.Logger = slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelWarn}))
 				cfg.PeerToken, cfg.Controller = "the token of the brokers", "quorum"
 				if cfg.ID == 3 {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
@@ -87,10 +88,8 @@ func TestOneBroker(t *testing.T) {
 }
 
 func TestClusterReplicatesAndRedirects(t *testing.T) {
-	t.Parallel() // mostly waits for elections and heartbeats
 	eachController(t, func(t *testing.T, mod func(*server.Config)) {
-		t.Parallel()
-		w := newNetwork(t, 3, func(c *server.Config) { mod(c); tolerateStalls(c) })
+		w := newVirtualNetwork(t, 3, mod)
 		c := w.client()
 		ctx := t.Context()
 		w.eventually("the topic is created", func() bool {
@@ -120,8 +119,10 @@ func TestClusterReplicatesAndRedirects(t *testing.T) {
 }
 
 // Replicated records survive the loss of the leader, which returns as a follower.
-func TestLeaderDiesAndComesBack(t *testing.T) {
-	w := newNetwork(t, 3, nil)
+func TestLeaderDiesAndComesBack(t *testing.T) { synctest.Test(t, testLeaderDiesAndComesBack) }
+
+func testLeaderDiesAndComesBack(t *testing.T) {
+	w := newVirtualNetwork(t, 3, nil)
 	c := w.client()
 	ctx := t.Context()
 	w.eventually("the topic is created", func() bool {
@@ -157,8 +158,10 @@ func TestLeaderDiesAndComesBack(t *testing.T) {
 	assert.Equal(t, []string{"0", "1", "2", "3", "4", "after"}, w.values(c, "flights", 0))
 }
 
-func TestManualFailoverByCommand(t *testing.T) {
-	w := newNetwork(t, 3, func(c *server.Config) { c.Controller = "manual" })
+func TestManualFailoverByCommand(t *testing.T) { synctest.Test(t, testManualFailoverByCommand) }
+
+func testManualFailoverByCommand(t *testing.T) {
+	w := newVirtualNetwork(t, 3, func(c *server.Config) { c.Controller = "manual" })
 	c := w.client()
 	ctx := t.Context()
 	w.eventually("the topic is created", func() bool {
@@ -188,8 +191,10 @@ func TestManualFailoverByCommand(t *testing.T) {
 }
 
 // Every broker reports the leader's log size, even without a replica of its own.
-func TestStatusReportsLeaderLogSize(t *testing.T) {
-	w := newNetwork(t, 3, nil)
+func TestStatusReportsLeaderLogSize(t *testing.T) { synctest.Test(t, testStatusReportsLeaderLogSize) }
+
+func testStatusReportsLeaderLogSize(t *testing.T) {
+	w := newVirtualNetwork(t, 3, nil)
 	c, ctx := w.client(), t.Context()
 	w.eventually("the topic is created", func() bool {
 		_, err := c.CreateTopic(ctx, wire.CreateTopic{Name: "flights", Partitions: 3, Replication: 1})
@@ -210,10 +215,8 @@ func TestStatusReportsLeaderLogSize(t *testing.T) {
 }
 
 func TestGroupOfTwo(t *testing.T) {
-	t.Parallel() // mostly waits for elections and heartbeats
 	eachController(t, func(t *testing.T, mod func(*server.Config)) {
-		t.Parallel()
-		w := newNetwork(t, 3, func(c *server.Config) { mod(c); tolerateStalls(c) })
+		w := newVirtualNetwork(t, 3, mod)
 		c := w.client()
 		ctx := t.Context()
 		w.eventually("the topic is created", func() bool {
@@ -286,8 +289,8 @@ func (w *network) isolateLeader() wire.BrokerID {
 // acks=quorum and min.insync.replicas=2.
 func TestSplitBrain(t *testing.T) {
 	for _, acks := range []string{"leader", "quorum"} {
-		t.Run(acks, func(t *testing.T) {
-			w := newNetwork(t, 3, func(c *server.Config) { c.Controller, c.MinInSync = "first-alive", 2 })
+		runVirtual(t, acks, func(t *testing.T) {
+			w := newVirtualNetwork(t, 3, func(c *server.Config) { c.Controller, c.MinInSync = "first-alive", 2 })
 			ctx := t.Context()
 			old := w.isolateLeader()
 			other := old%3 + 1
@@ -299,7 +302,7 @@ func TestSplitBrain(t *testing.T) {
 				s, err := w.client(old).Status(ctx, "flights", 0)
 				return err == nil && len(s.ISR) == 1
 			})
-			alone, err := client.New(client.Options{Brokers: []string{w.Address(old)}, Patience: 200 * time.Millisecond})
+			alone, err := client.New(client.Options{Brokers: []string{w.Address(old)}, Patience: 200 * time.Millisecond, Dial: w.Dial})
 			require.NoError(t, err)
 			defer alone.Close()
 			_, aloneErr := alone.Produce(ctx, "flights", 0, acks, value("to the old leader"))
@@ -324,11 +327,11 @@ func TestSplitBrain(t *testing.T) {
 // at every acks level.
 func TestNoSplitBrainWithAQuorum(t *testing.T) {
 	for _, acks := range []string{"leader", "quorum"} {
-		t.Run(acks, func(t *testing.T) {
-			w := newNetwork(t, 3, func(c *server.Config) { c.Controller = "quorum" })
+		runVirtual(t, acks, func(t *testing.T) {
+			w := newVirtualNetwork(t, 3, func(c *server.Config) { c.Controller = "quorum" })
 			ctx := t.Context()
 			old := w.isolateLeader()
-			alone, err := client.New(client.Options{Brokers: []string{w.Address(old)}, Patience: 200 * time.Millisecond})
+			alone, err := client.New(client.Options{Brokers: []string{w.Address(old)}, Patience: 200 * time.Millisecond, Dial: w.Dial})
 			require.NoError(t, err)
 			defer alone.Close()
 			other := old%3 + 1

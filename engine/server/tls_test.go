@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
@@ -37,7 +38,9 @@ func certificateFiles(t *testing.T, dir, name string) (certFile, keyFile string)
 }
 
 // With mutual TLS, clients without a trusted certificate are rejected, and brokers can still connect to each other.
-func TestMutualTLS(t *testing.T) {
+func TestMutualTLS(t *testing.T) { synctest.Test(t, testMutualTLS) }
+
+func testMutualTLS(t *testing.T) {
 	dir := t.TempDir()
 	certFile, keyFile := certificateFiles(t, dir, "ours")
 	untrustedCert, untrustedKey := certificateFiles(t, dir, "stranger")
@@ -47,12 +50,12 @@ func TestMutualTLS(t *testing.T) {
 	require.NoError(t, err)
 	cfg, err := s.Config(slog.New(slog.DiscardHandler))
 	require.NoError(t, err)
-	w := newNetwork(t, 2, func(c *server.Config) { c.ServerTLS, c.PeerTLS = cfg.ServerTLS, cfg.PeerTLS })
+	w := newVirtualNetwork(t, 2, func(c *server.Config) { c.ServerTLS, c.PeerTLS = cfg.ServerTLS, cfg.PeerTLS })
 	dial := func(certFile, keyFile string) error {
 		own, err := server.ClientTLS(filepath.Join(dir, "ours.crt"))
 		require.NoError(t, err)
 		require.NoError(t, server.WithCertificate(own, certFile, keyFile))
-		c, err := client.New(client.Options{Brokers: w.Addresses(), TLS: own, Patience: 300 * time.Millisecond})
+		c, err := client.New(client.Options{Brokers: w.Addresses(), TLS: own, Patience: 300 * time.Millisecond, Dial: w.Dial})
 		require.NoError(t, err)
 		defer c.Close()
 		_, err = c.Metadata(t.Context())
@@ -63,7 +66,7 @@ func TestMutualTLS(t *testing.T) {
 	assert.Error(t, dial(untrustedCert, untrustedKey))
 
 	own := &tls.Config{RootCAs: cfg.PeerTLS.RootCAs, Certificates: cfg.PeerTLS.Certificates}
-	c, err := client.New(client.Options{Brokers: w.Addresses(), TLS: own})
+	c, err := client.New(client.Options{Brokers: w.Addresses(), TLS: own, Dial: w.Dial})
 	require.NoError(t, err)
 	defer c.Close()
 	_, err = c.CreateTopic(t.Context(), wire.CreateTopic{Name: "t", Partitions: 1, Replication: 2})
