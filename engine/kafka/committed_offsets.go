@@ -65,12 +65,15 @@ func (c *conn) handleOffsetCommit(q *kmsg.OffsetCommitRequest) *kmsg.OffsetCommi
 // below the topic's first epoch is therefore meant for the deleted topic, and is rejected. Epoch 0 is exempt, because
 // Sarama and kafka-go send it to mean "unset".
 func (c *conn) addOffset(all map[service.Partition]service.NotedOffset, p service.Partition, at service.NotedOffset, member string, forbidden int16) int16 {
+	unknown := c.unknownPartitionCode()
 	image := c.f.svc.Image()
 	t := image.Topic(p.Topic)
 	switch {
 	case forbidden != 0:
 		return forbidden
-	case image.Check(p) != nil, at.Note.LeaderEpoch > 0 && at.Note.LeaderEpoch < t.Epoch:
+	case image.Check(p) != nil:
+		return unknown
+	case at.Note.LeaderEpoch > 0 && at.Note.LeaderEpoch < t.Epoch:
 		return kerr.UnknownTopicOrPartition.Code
 	case len(at.Note.Metadata) > maxOffsetMetadata:
 		return kerr.OffsetMetadataTooLarge.Code
@@ -82,6 +85,16 @@ func (c *conn) addOffset(all map[service.Partition]service.NotedOffset, p servic
 	}
 	all[p] = at
 	return 0
+}
+
+// unknownPartitionCode returns the error code for an unknown partition in a request to a coordinator. A broker that has
+// not caught up with the metadata cannot tell whether the partition exists, and coordinates nothing yet. Call it before
+// reading the metadata, which may arrive in between.
+func (c *conn) unknownPartitionCode() int16 {
+	if !c.f.svc.Informed() {
+		return kerr.NotCoordinator.Code
+	}
+	return kerr.UnknownTopicOrPartition.Code
 }
 
 // handleOffsetFetch serves OffsetFetch. v7 can require stable offsets (KIP-447), v8 batches groups (KIP-709), and v9

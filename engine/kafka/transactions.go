@@ -128,7 +128,7 @@ func (c *conn) handleAddPartitionsToTxn(q *kmsg.AddPartitionsToTxnRequest) *kmsg
 	r := q.ResponseKind().(*kmsg.AddPartitionsToTxnResponse)
 	refused := c.authorizeTransactionalID(metadata.Write, q.TransactionalID)
 	var ps []service.Partition
-	failed := false
+	failed, unknown := false, c.unknownPartitionCode()
 	for _, t := range q.Topics {
 		rt := kmsg.NewAddPartitionsToTxnResponseTopic()
 		rt.Topic = t.Topic
@@ -138,7 +138,7 @@ func (c *conn) handleAddPartitionsToTxn(q *kmsg.AddPartitionsToTxnRequest) *kmsg
 			rp.Partition = id
 			p := service.Partition{Topic: t.Topic, ID: int(id)}
 			if rp.ErrorCode = forbidden; forbidden == 0 && (c.f.svc.Image().Check(p) != nil || service.IsInternal(t.Topic)) {
-				rp.ErrorCode = kerr.UnknownTopicOrPartition.Code
+				rp.ErrorCode = unknown
 			}
 			failed = failed || rp.ErrorCode != 0
 			ps = append(ps, p)

@@ -161,6 +161,12 @@ func (r *BrokerSettingsRecord) UnmarshalJSON(data []byte) error {
 	return nil
 }
 
+// setElsewhere says where to set the dynamic broker settings of Kafka that Logbook takes only in another place.
+var setElsewhere = map[string]string{
+	"min.insync.replicas":            "set on each topic, or for all topics at startup with LOGBOOK_MIN_IN_SYNC",
+	"unclean.leader.election.enable": "set on each topic; it has no broker-wide default",
+}
+
 // Check returns a *topic.SettingError if a setting is unknown, invalid or not dynamic.
 func (r *BrokerSettingsRecord) Check() error {
 	for _, set := range r.Metrics {
@@ -172,6 +178,9 @@ func (r *BrokerSettingsRecord) Check() error {
 	}
 	for name, v := range r.Settings {
 		i, known := slices.BinarySearchFunc(brokerSettings, name, func(s BrokerSetting, name string) int { return strings.Compare(s.Name, name) })
+		if where := setElsewhere[name]; where != "" {
+			return &topic.SettingError{Name: name, Value: v, Want: where}
+		}
 		if !known {
 			return &topic.SettingError{Name: name}
 		}
