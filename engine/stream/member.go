@@ -70,6 +70,7 @@ type Member struct {
 	handlingSince time.Time                      // when the application started processing records; zero if idle
 	timedOut      bool                           // the member left the group because processing exceeded HandlingTimeout
 	err           error                          // fatal error that prevents rejoining
+	rejoinErr     error                          // why the last heartbeat or rejoin was refused, until Fetch reports it
 	closed        bool
 
 	changes     assignmentChanges
@@ -339,7 +340,28 @@ func (m *Member) heartbeatLoop() {
 			return
 		}
 		// Only fencing ends the loop. After any other error, the next heartbeat tries again.
+		m.setRejoinError(err)
 	}
+}
+
+// setRejoinError keeps an error for Fetch if it will not go away without a change of ACLs or settings. The application
+// would otherwise wait for records without knowing why none arrive.
+func (m *Member) setRejoinError(err error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.rejoinErr = nil
+	if code := errorCode(err); code == failure.Unauthorized || code == failure.BadRequest {
+		m.rejoinErr = fmt.Errorf("rejoining group %q: %w", m.group, err)
+	}
+}
+
+// takeRejoinError returns the error that setRejoinError has kept, once.
+func (m *Member) takeRejoinError() error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	err := m.rejoinErr
+	m.rejoinErr = nil
+	return err
 }
 
 // heartbeat sends one heartbeat and rejoins if the group is rebalancing. If the application has exceeded

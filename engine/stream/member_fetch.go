@@ -123,7 +123,8 @@ func (m *Member) moveTo(p Partition, offset int64) {
 // is available or ctx is done. The next Commit covers the returned records.
 //
 // Errors: *OutOfRangeError (see Reset), failure.Fenced (another process has joined with this instance id),
-// failure.Damaged, failure.Unavailable, the context's error, ErrClosed.
+// failure.Unauthorized or failure.BadRequest (a rejoin was refused; the member keeps trying), failure.Damaged,
+// failure.Unavailable, the context's error, ErrClosed.
 func (m *Member) Fetch(ctx context.Context, max int) ([]Delivered, error) {
 	if max < 0 {
 		max = 0
@@ -144,6 +145,9 @@ func (m *Member) Fetch(ctx context.Context, max int) ([]Delivered, error) {
 		if changed {
 			continue
 		}
+		if err := m.takeRejoinError(); err != nil {
+			return nil, err
+		}
 		select {
 		case <-m.changes.wake:
 		case b := <-m.ready:
@@ -156,7 +160,7 @@ func (m *Member) Fetch(ctx context.Context, max int) ([]Delivered, error) {
 			if mine && b.err != nil {
 				return nil, m.c.mapClosed(b.err)
 			}
-		case <-time.After(m.opt.SessionTimeout / 3): // wake up periodically to check whether the member has been fenced
+		case <-time.After(m.opt.SessionTimeout / 3): // wake up periodically to check whether the member has been fenced or refused
 		case <-ctx.Done():
 			return nil, ctx.Err()
 		case <-m.ctx.Done():

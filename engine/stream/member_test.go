@@ -3,12 +3,15 @@ package stream_test
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"logbook/engine/failure"
 	"logbook/engine/record"
 	"logbook/engine/stream"
 )
@@ -100,4 +103,51 @@ func TestFetchWithNegativeLimit(t *testing.T) {
 	got, err = m.Fetch(t.Context(), 1)
 	require.NoError(t, err)
 	assert.Len(t, got, 1)
+}
+
+// refusingTransport starts a rebalance and then refuses the rejoin with the error in refusal, while that is set.
+type refusingTransport struct {
+	stream.Transport
+	refusal atomic.Pointer[failure.Error]
+}
+
+func (r *refusingTransport) Heartbeat(ctx context.Context, group string, m stream.Membership) error {
+	if r.refusal.Load() != nil {
+		return &failure.Error{Code: failure.Rejoin}
+	}
+	return r.Transport.Heartbeat(ctx, group, m)
+}
+
+func (r *refusingTransport) Join(ctx context.Context, group string, q stream.Join) (stream.Joined, error) {
+	if err := r.refusal.Load(); err != nil {
+		return stream.Joined{}, err
+	}
+	return r.Transport.Join(ctx, group, q)
+}
+
+// Fetch reports a refused rejoin, unless the cause is transient.
+func TestFetchReportsARefusedRejoin(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		log := openDirectory(t)
+		_, err := log.CreateTopic(t.Context(), "flights", 1, nil)
+		require.NoError(t, err)
+		transport := &refusingTransport{Transport: log.Transport()}
+		c := stream.New(transport)
+		defer c.Close()
+		m, err := c.JoinGroup(t.Context(), "g", stream.MemberOptions{Topics: []string{"flights"}})
+		require.NoError(t, err)
+		for code, reported := range map[failure.Code]bool{failure.Unauthorized: true, failure.BadRequest: true, failure.Unavailable: false} {
+			want := &failure.Error{Code: code, Message: "refused"}
+			transport.refusal.Store(want)
+			time.Sleep(4 * time.Second) // one heartbeat
+			ctx, cancel := context.WithTimeout(t.Context(), 8*time.Second)
+			_, err = m.Fetch(ctx, 1)
+			cancel()
+			if reported {
+				assert.ErrorIs(t, err, want)
+			} else {
+				assert.ErrorIs(t, err, context.DeadlineExceeded)
+			}
+		}
+	})
 }
