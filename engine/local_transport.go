@@ -231,6 +231,11 @@ func (l *localTransport) Offset(ctx context.Context, p stream.Partition, where s
 	})
 }
 
+// OldestTransaction returns a partition's oldest open transaction, or nil if there is none.
+func (l *localTransport) OldestTransaction(ctx context.Context, p stream.Partition) (*service.OpenTransaction, error) {
+	return callService(ctx, func(done func(*service.OpenTransaction, error)) { l.s.OldestTransaction(p, done) })
+}
+
 func (l *localTransport) DeleteRecords(ctx context.Context, p stream.Partition, below int64) (int64, error) {
 	return callService(ctx, func(done func(int64, error)) { l.s.DeleteRecords(p, below, done) })
 }

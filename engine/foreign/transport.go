@@ -144,7 +144,7 @@ func (d *Directory) EndTransaction(context.Context, stream.ProducerID, bool) err
 }
 
 // DescribeGroup implements stream.Transport.
-func (d *Directory) DescribeGroup(_ context.Context, name string) (stream.Group, error) {
+func (d *Directory) DescribeGroup(ctx context.Context, name string) (stream.Group, error) {
 	offsets, ok := d.groups[name]
 	if !ok {
 		return stream.Group{}, &failure.Error{Code: failure.BadRequest, Message: fmt.Sprintf("there is no group %q in %s", name, d.dir)}
@@ -152,8 +152,7 @@ func (d *Directory) DescribeGroup(_ context.Context, name string) (stream.Group,
 	out := stream.Group{Name: name, State: "Empty", Members: map[string][]stream.Partition{}}
 	for p, offset := range offsets {
 		g := stream.GroupOffset{Partition: p, Offset: offset, HighWatermark: -1, Lag: -1}
-		if l, err := d.log(p); err == nil {
-			_, end := l.bounds()
+		if end, err := d.Offset(ctx, p, stream.HighWatermark, time.Time{}); err == nil {
 			g.HighWatermark, g.Lag = end, end-offset
 		}
 		out.Offsets = append(out.Offsets, g)

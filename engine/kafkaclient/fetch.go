@@ -31,7 +31,11 @@ type leader struct {
 	topic  [16]byte
 }
 
-// findLeader returns a partition's leader, from the cache if possible.
+// noLeader is the broker ID of a partition that exists but has no usable leader.
+const noLeader = -1
+
+// findLeader returns a partition's leader, from the cache if possible. If the partition is only leaderless, the error
+// comes with noLeader and the topic's ID.
 func (t *transport) findLeader(ctx context.Context, p stream.Partition) (leader, error) {
 	t.leaders.mu.Lock()
 	l, ok := t.leaders.byPartition[p]
@@ -61,7 +65,7 @@ func (t *transport) findLeader(ctx context.Context, p stream.Partition) (leader,
 			case problem == nil:
 				t.leaders.put(of, leader{broker: rp.Leader, topic: rt.TopicID})
 			case of == p:
-				return l, convertError(problem)
+				return leader{broker: noLeader, topic: rt.TopicID}, convertError(problem)
 			}
 		}
 	}

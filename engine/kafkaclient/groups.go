@@ -46,8 +46,11 @@ func (t *transport) Join(ctx context.Context, name string, q stream.Join) (strea
 	if err != nil {
 		return stream.Joined{}, badRequest(err.Error())
 	}
-	if _, err := t.Topics(ctx, q.Topics...); err != nil {
-		return stream.Joined{}, err
+	// Only a new member needs its topics to exist. One that refused to rejoin would hold up the group's rebalance.
+	if q.Member == "" {
+		if _, err := t.Topics(ctx, q.Topics...); err != nil {
+			return stream.Joined{}, err
+		}
 	}
 	meta := kmsg.NewConsumerMemberMetadata()
 	meta.Version, meta.Generation = 1, -1
@@ -225,13 +228,10 @@ func (t *transport) computeAssignment(ctx context.Context, j *memberState) ([]km
 		names = append(names, m.Topics...)
 	}
 	slices.Sort(names)
-	counts := map[string]int{}
-	topics, err := t.Topics(ctx, slices.Compact(names)...)
+	names = slices.Compact(names)
+	counts, err := retry(ctx, t, func(ctx context.Context) (map[string]int, error) { return t.partitionCounts(ctx, names) })
 	if err != nil {
 		return nil, err
-	}
-	for _, d := range topics {
-		counts[d.Name] = d.Partitions
 	}
 	j.counts = counts
 	plan := assignor.Assign(j.members, counts)
@@ -251,6 +251,31 @@ func (t *transport) computeAssignment(ctx context.Context, j *memberState) ([]km
 		out = append(out, g)
 	}
 	return out, nil
+}
+
+// partitionCounts returns the number of partitions of each topic. Other members may subscribe to anything, so a topic
+// that does not exist or that this client may not describe has 0, and does not keep the rest from being assigned.
+func (t *transport) partitionCounts(ctx context.Context, names []string) (map[string]int, error) {
+	counts := map[string]int{}
+	q := kmsg.NewPtrMetadataRequest()
+	for _, name := range names {
+		counts[name] = 0
+		q.Topics = append(q.Topics, kmsg.MetadataRequestTopic{Topic: &name})
+	}
+	r, err := q.RequestWith(ctx, interruptibleClient{t.c})
+	if err != nil {
+		return nil, convertError(err)
+	}
+	for _, d := range r.Topics {
+		err := convertError(kerr.ErrorForCode(d.ErrorCode))
+		if e, ok := errors.AsType[*failure.Error](err); ok && e.Retriable() {
+			return nil, err
+		}
+		if err == nil && d.Topic != nil {
+			counts[*d.Topic] = len(d.Partitions)
+		}
+	}
+	return counts, nil
 }
 
 // withholdOwned removes from a new assignment the partitions that their previous owner has not revoked yet, as
@@ -293,8 +318,9 @@ func (t *transport) Heartbeat(ctx context.Context, name string, m stream.Members
 	return convertError(err)
 }
 
-// partitionsChanged reports whether a topic's partition count differs from counts. In the classic protocol the
-// group's leader has to watch for that; the coordinator does not.
+// partitionsChanged reports whether a topic has been created or has a partition count that differs from counts. In the
+// classic protocol the group's leader has to watch for that; the coordinator does not. A deleted topic is no change, so
+// that its readers stay assigned and notice if it is recreated.
 func (t *transport) partitionsChanged(ctx context.Context, counts map[string]int) bool {
 	if len(counts) == 0 {
 		return false
@@ -302,8 +328,9 @@ func (t *transport) partitionsChanged(ctx context.Context, counts map[string]int
 	// This lookup runs with every heartbeat, so a short timeout keeps it from delaying the next one.
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	topics, err := t.metadata(ctx, t.c, slices.Collect(maps.Keys(counts)))
-	return err == nil && slices.ContainsFunc(topics, func(d stream.Topic) bool { return d.Partitions != counts[d.Name] })
+	names := slices.Collect(maps.Keys(counts))
+	now, err := t.partitionCounts(ctx, names)
+	return err == nil && slices.ContainsFunc(names, func(name string) bool { return now[name] > 0 && now[name] != counts[name] })
 }
 
 func (t *transport) Leave(ctx context.Context, name string, m stream.Membership) error {
@@ -337,58 +364,6 @@ func (t *transport) DeleteGroup(ctx context.Context, name string) error {
 		return r, withDetail(cmp.Or(err, r.Err), fmt.Sprintf("group %q", name))
 	})
 	return err
-}
-
-// groupStates maps Kafka's group states to those of stream.Group.
-var groupStates = map[string]string{"PreparingRebalance": "Preparing", "CompletingRebalance": "Preparing", "Dead": "Empty", "": "Empty"}
-
-// describeMembers sends one DescribeGroups request. An unknown group is not an error.
-func (t *transport) describeMembers(ctx context.Context, name string) (kadm.DescribedGroup, error) {
-	c, err := t.offsetsClient()
-	if err != nil {
-		return kadm.DescribedGroup{}, convertError(err)
-	}
-	described, err := kadm.NewClient(c).DescribeGroups(ctx, name)
-	if err = cmp.Or(err, described[name].Err); err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
-		return kadm.DescribedGroup{}, t.handleCoordinatorError(c, err)
-	}
-	return described[name], nil
-}
-
-func (t *transport) DescribeGroup(ctx context.Context, name string) (stream.Group, error) {
-	g := stream.Group{Name: name, Members: map[string][]stream.Partition{}}
-	d, err := retry(ctx, t, func(ctx context.Context) (kadm.DescribedGroup, error) { return t.describeMembers(ctx, name) })
-	if err != nil {
-		return g, err
-	}
-	g.State = cmp.Or(groupStates[d.State], d.State, "Empty")
-	for _, m := range d.Members {
-		ps := []stream.Partition{}
-		if a, ok := m.Assigned.AsConsumer(); ok {
-			for _, at := range a.Topics {
-				for _, id := range at.Partitions {
-					ps = append(ps, stream.Partition{Topic: at.Topic, ID: int(id)})
-				}
-			}
-		}
-		slices.SortFunc(ps, stream.Partition.Compare)
-		g.Members[m.MemberID] = ps
-	}
-	committed, err := t.Committed(ctx, name)
-	if err != nil {
-		return g, err
-	}
-	for _, p := range slices.SortedFunc(maps.Keys(committed), stream.Partition.Compare) {
-		o := stream.GroupOffset{Partition: p, Offset: committed[p], HighWatermark: -1, Lag: -1}
-		if end, err := t.Offset(ctx, p, stream.Latest, time.Time{}); err == nil {
-			o.HighWatermark, o.Lag = end, max(0, end-committed[p])
-		}
-		g.Offsets = append(g.Offsets, o)
-	}
-	if len(g.Members) == 0 && len(g.Offsets) == 0 && (errors.Is(d.Err, kerr.GroupIDNotFound) || d.State == "Dead" || d.State == "") {
-		return g, badRequest(fmt.Sprintf("group %q does not exist", name))
-	}
-	return g, nil
 }
 
 var _ stream.Transport = (*transport)(nil)

@@ -31,14 +31,13 @@ func (t *transport) commit(ctx context.Context, name string, m stream.Membership
 	}
 	for name, ids := range byTopic(slices.SortedFunc(maps.Keys(offsets), stream.Partition.Compare)) {
 		rt := kmsg.NewOffsetCommitRequestTopic()
-		rt.Topic = name
+		topicID, err := t.findTopicID(ctx, stream.Partition{Topic: name, ID: int(slices.Max(ids))})
+		if err != nil {
+			return err
+		}
+		rt.Topic, rt.TopicID = name, topicID
 		for _, id := range ids {
 			p := stream.Partition{Topic: name, ID: int(id)}
-			l, err := t.findLeader(ctx, p)
-			if err != nil {
-				return err
-			}
-			rt.TopicID = l.topic
 			rp := kmsg.NewOffsetCommitRequestTopicPartition()
 			rp.Partition, rp.Offset, rp.LeaderEpoch = id, offsets[p], -1
 			rt.Partitions = append(rt.Partitions, rp)
@@ -63,6 +62,25 @@ func (t *transport) commit(ctx context.Context, name string, m stream.Membership
 	return nil
 }
 
+// findTopicID returns the ID of a partition's topic, even if the partition has no leader.
+func (t *transport) findTopicID(ctx context.Context, p stream.Partition) ([16]byte, error) {
+	l, err := t.findLeader(ctx, p)
+	if l.broker == noLeader {
+		return l.topic, nil
+	}
+	return l.topic, err
+}
+
+// highWatermark returns a partition's high watermark, or -1 if it has no leader. Unlike Offset, it does not wait for an election.
+func (t *transport) highWatermark(ctx context.Context, p stream.Partition) (int64, error) {
+	return retry(ctx, t, func(ctx context.Context) (int64, error) {
+		if l, _ := t.findLeader(ctx, p); l.broker == noLeader {
+			return -1, nil
+		}
+		return t.offset(ctx, p, stream.HighWatermark, time.Time{})
+	})
+}
+
 func (t *transport) SetOffsets(ctx context.Context, name string, offsets map[stream.Partition]int64, reset bool) error {
 	if name == "" { // an empty name is the only group name that Kafka considers invalid
 		return badRequest("the group's name is empty")
@@ -80,13 +98,16 @@ func (t *transport) SetOffsets(ctx context.Context, name string, offsets map[str
 			}
 		}
 	}
-	// Kafka accepts commits beyond the log end offset, so the client checks the range itself.
+	// Kafka accepts commits beyond the log end offset, so the client checks the range itself, if there is a leader to ask.
 	for p, offset := range offsets {
-		end, err := t.Offset(ctx, p, stream.Latest, time.Time{})
+		end, err := t.highWatermark(ctx, p)
 		if err != nil {
 			return err
 		}
-		if offset < 0 || offset > end {
+		if offset < 0 {
+			return badRequest(fmt.Sprintf("offset %d of %s cannot be committed for %q: offsets count from 0", offset, p, name))
+		}
+		if end >= 0 && offset > end {
 			return badRequest(fmt.Sprintf("offset %d of %s cannot be committed for %q: the log ends at %d", offset, p, name, end))
 		}
 	}

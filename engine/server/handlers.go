@@ -356,7 +356,20 @@ func (b *Server) DescribeGroup(name string, done func(wire.DescribeGroupReply, e
 func listOffsets(s *session, q wire.ListOffsets, reply func(any, error)) {
 	p := service.Partition{Topic: q.Topic, ID: q.Partition}
 	s.b.service.ListOffset(p, service.Where(q.At), time.UnixMilli(q.Timestamp), func(offset int64, _ node.Look, err error) {
-		reply(wire.ListOffsetsReply{Offset: offset}, err)
+		r := wire.ListOffsetsReply{Offset: offset}
+		if err != nil || !q.Transaction || s.checkPermission(metadata.Read, metadata.TopicResource, q.Topic) != nil {
+			reply(r, err)
+			return
+		}
+		s.b.service.OldestTransaction(p, func(t *service.OpenTransaction, err error) {
+			if t != nil {
+				r.Transaction = &wire.OpenTransaction{ProducerID: t.ProducerID}
+				if t.TransactionalID != "" && s.checkPermission(metadata.Describe, metadata.TransactionResource, t.TransactionalID) == nil {
+					r.Transaction.TransactionalID, r.Transaction.StartedMS = t.TransactionalID, t.Started.UnixMilli()
+				}
+			}
+			reply(r, err)
+		})
 	})
 }
 

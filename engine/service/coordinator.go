@@ -45,6 +45,8 @@ type (
 	CommitNote = coordinator.CommitNote
 	// StoredCommit is a decoded offset commit record from the internal __groups topic.
 	StoredCommit = coordinator.StoredCommit
+	// OpenTransaction identifies the transaction that holds back a partition's last stable offset.
+	OpenTransaction = coordinator.OpenTransaction
 	// Producer identifies a transactional producer.
 	Producer = transaction.Producer
 

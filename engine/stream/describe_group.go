@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"logbook/engine/failure"
 	"logbook/engine/internal/schedule"
 )
 
@@ -13,7 +14,8 @@ import (
 const lagTimeout = 10 * time.Second
 
 // DescribeGroup returns a group's members, assignments, committed offsets and lag. The total lag is the sum over
-// Group.Offsets and Group.Uncommitted.
+// Group.Offsets and Group.Uncommitted. Lag is measured to the high watermark, so it includes the records behind an
+// open transaction.
 //
 // Errors: failure.BadRequest, failure.Unavailable, ErrClosed.
 func (c *Client) DescribeGroup(ctx context.Context, name string) (Group, error) {
@@ -56,7 +58,10 @@ func (c *Client) listUncommitted(ctx context.Context, g Group) ([]GroupOffset, e
 	defer cancel()
 	return out, schedule.Each(len(out), offsetConcurrency, func(i int) error {
 		start, startErr := c.t.Offset(lookup, out[i].Partition, Earliest, time.Time{})
-		end, endErr := c.t.Offset(lookup, out[i].Partition, Latest, time.Time{})
+		end, endErr := c.t.Offset(lookup, out[i].Partition, HighWatermark, time.Time{})
+		if errorCode(endErr) == failure.BadRequest { // the transport knows only the last stable offset
+			end, endErr = c.t.Offset(lookup, out[i].Partition, Latest, time.Time{})
+		}
 		if startErr == nil && endErr == nil { // the lag can be computed only if both lookups succeed
 			out[i].HighWatermark, out[i].Lag = end, end-start
 		}

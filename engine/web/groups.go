@@ -12,6 +12,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"logbook/engine/client"
+	"logbook/engine/internal/browse"
 	"logbook/engine/internal/schedule"
 	"logbook/engine/metadata"
 	"logbook/engine/service"
@@ -99,8 +100,9 @@ func (a *api) groupSummaries(ctx context.Context, limit int, who service.Caller)
 // groupDetail is a group's description with the caller's permissions on it.
 type groupDetail struct {
 	wire.DescribeGroupReply
-	MayReset  bool `json:"may_reset" doc:"the caller may set its offsets"`
-	MayDelete bool `json:"may_delete"`
+	MayReset  bool                      `json:"may_reset" doc:"the caller may set its offsets"`
+	MayDelete bool                      `json:"may_delete"`
+	Blocked   []browse.BlockedPartition `json:"blocked,omitempty" doc:"partitions in which an open transaction holds back read_committed members"`
 }
 
 type groupQuery struct {
@@ -124,7 +126,26 @@ func (a *api) group(ctx context.Context, c *client.Client, q *groupQuery) (group
 		return groupDetail{}, huma.Error404NotFound(fmt.Sprintf("group %q does not exist", q.Name))
 	}
 	who := callerOf(ctx)
-	return groupDetail{g, a.isAllowed(who, metadata.Read, metadata.GroupResource, q.Name), a.isAllowed(who, metadata.Delete, metadata.GroupResource, q.Name)}, nil
+	return groupDetail{
+		DescribeGroupReply: g, Blocked: a.blockedPartitions(ctx, c, g),
+		MayReset: a.isAllowed(who, metadata.Read, metadata.GroupResource, q.Name), MayDelete: a.isAllowed(who, metadata.Delete, metadata.GroupResource, q.Name),
+	}, nil
+}
+
+// blockedPartitions lists the open transactions that hold a group back. It checks the ACLs again, for the HTTP caller's IP address.
+func (a *api) blockedPartitions(ctx context.Context, c *client.Client, g wire.DescribeGroupReply) (out []browse.BlockedPartition) {
+	who := callerOf(ctx)
+	for _, end := range browse.GroupBlocked(ctx, c.Stream().Transport(), g) {
+		switch t := end.Transaction; {
+		case t == nil:
+		case !a.isAllowed(who, metadata.Read, metadata.TopicResource, end.Partition.Topic):
+			end.Transaction = nil
+		case !a.isAllowed(who, metadata.Describe, metadata.TransactionResource, t.TransactionalID):
+			end.Transaction = &service.OpenTransaction{ProducerID: t.ProducerID}
+		}
+		out = append(out, end.Report(time.Now()))
+	}
+	return out
 }
 
 func (a *api) listGroups(ctx context.Context) []string {

@@ -7,10 +7,14 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"logbook/engine/internal/browse"
+	"logbook/engine/internal/txntest"
+	"logbook/engine/record"
 	"logbook/engine/stream"
 	"logbook/engine/wire"
 )
@@ -118,4 +122,19 @@ func TestConcurrentResets(t *testing.T) {
 	}
 	all.Wait()
 	assert.Equal(t, []int32{1, 3}, []int32{done.Load(), told.Load()})
+}
+
+func TestGroupViewNamesTheOpenTransaction(t *testing.T) {
+	s := startSite(t, 1, nil, nil)
+	s.createTopic("orders", 1)
+	producer := txntest.Start(t, s.client.Stream().Transport(), "billing", 15*time.Minute)
+	producer.Append(stream.Partition{Topic: "orders"}, record.Record{})
+	require.NoError(t, s.client.ResetOffsets(t.Context(), "ledger", wire.CommitOffset{Topic: "orders"}))
+	type detail struct{ Blocked []browse.BlockedPartition }
+	blocked := get[detail](s, "/api/v1/group", "name", "ledger").Blocked
+	require.Len(t, blocked, 1)
+	assert.Contains(t, blocked[0].Message, `transactional ID "billing", open for`)
+	assert.Equal(t, []int64{0, 1}, []int64{blocked[0].LastStableOffset, blocked[0].HighWatermark})
+	producer.End(false)
+	assert.Empty(t, get[detail](s, "/api/v1/group", "name", "ledger").Blocked)
 }

@@ -239,11 +239,21 @@ type ListOffsets struct {
 	Partition int    `json:"partition"`
 	At        string `json:"at" doc:"earliest, latest, or time"`
 	Timestamp int64  `json:"timestamp_ms,omitempty" doc:"with time: the first record at or after it"`
+	// Transaction is ignored by brokers of release 1.2 and earlier.
+	Transaction bool `json:"transaction,omitempty" doc:"also report the partition's oldest open transaction"`
 }
 
 // ListOffsetsReply is the response to ListOffsets.
 type ListOffsetsReply struct {
-	Offset int64 `json:"offset"`
+	Offset      int64            `json:"offset"`
+	Transaction *OpenTransaction `json:"transaction,omitempty" doc:"if requested, one is open and the client may read the topic"`
+}
+
+// OpenTransaction identifies the transaction that holds back a partition's last stable offset.
+type OpenTransaction struct {
+	ProducerID      int64  `json:"producer_id"`
+	TransactionalID string `json:"transactional_id,omitempty" doc:"empty if no coordinator knows it or the client may not describe it"`
+	StartedMS       int64  `json:"started_ms,omitempty" doc:"with transactional_id: when the transaction began"`
 }
 
 // DeleteRecords removes records from the front of a partition.

@@ -3,13 +3,14 @@ package workbench
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"logbook/engine/internal/browse"
 	"logbook/engine/stream"
 )
 
 // ShowLag shows a group's committed offset and lag in every partition of the topics that it reads. In a partition
-// without a commit, the whole log counts as lag.
+// without a commit, the whole log counts as lag. It also names the open transactions that hold the group back.
 func ShowLag(ctx context.Context, log Log, group string) error {
 	return display(renderLag(ctx, log, group))
 }
@@ -48,7 +49,11 @@ func renderLag(ctx context.Context, log Log, group string) (view, error) {
 	if len(owners) == 0 {
 		t.dropColumn("member")
 	}
-	return renderTables(t), nil
+	tables := []table{t}
+	for _, end := range browse.Blocked(ctx, log.Transport(), g.Offsets) {
+		tables = append(tables, table{caption: end.Explain(time.Now())})
+	}
+	return renderTables(tables...), nil
 }
 
 func offsetCell(n int64, ifNegative string) cell {

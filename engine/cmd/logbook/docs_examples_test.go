@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -15,9 +16,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
+	"logbook/engine/client"
 	"logbook/engine/internal/docgen"
 	"logbook/engine/internal/testmode"
 	"logbook/engine/internal/tlsfiles"
+	"logbook/engine/internal/txntest"
+	"logbook/engine/record"
+	"logbook/engine/stream"
 )
 
 // Runs the code blocks of each documentation page in order, in an empty directory. A shell block must succeed, and a
@@ -124,6 +129,16 @@ func (s *exampleSession) runDirective(directive string) {
 		s.awaitHealthy()
 	case "corrupt":
 		s.writeFile(args[0], strings.Replace(s.readFile(args[0]), args[1], strings.ToUpper(args[1]), 1))
+	case "transactional-producer": // start a producer with the given ID, and leave a transaction open in the topic, if one is given
+		token, err := s.run("echo $LOGBOOK_TOKEN")
+		require.NoError(s.t, err)
+		c, err := client.New(client.Options{Brokers: []string{s.toActual.Replace("10.0.0.1:9400")}, Token: strings.TrimSpace(token)})
+		require.NoError(s.t, err)
+		defer c.Close()
+		p := txntest.Start(s.t, c.Stream().Transport(), args[0], 15*time.Minute)
+		if len(args) > 1 {
+			p.Append(stream.Partition{Topic: args[1]}, record.Record{Value: []byte("undecided")})
+		}
 	case "kafka-client":
 		s.checkKafkaClient(s.readFile(rest))
 	default:

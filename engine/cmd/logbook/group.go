@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"time"
 
 	"github.com/spf13/cobra"
 
+	"logbook/engine/internal/browse"
 	"logbook/engine/wire"
 )
 
@@ -39,7 +41,16 @@ func groupCommand(o *globalFlags) *cobra.Command {
 				if err != nil {
 					return err
 				}
-				return o.print(cmd.OutOrStdout(), g, func(w io.Writer) { describeGroup(w, g) })
+				report := groupReport{DescribeGroupReply: g}
+				for _, end := range browse.GroupBlocked(cmd.Context(), c.Stream().Transport(), g) {
+					report.Blocked = append(report.Blocked, end.Report(time.Now()))
+				}
+				return o.print(cmd.OutOrStdout(), report, func(w io.Writer) {
+					describeGroup(w, g)
+					for _, b := range report.Blocked {
+						fmt.Fprintln(w, b.Message)
+					}
+				})
 			})
 		},
 	}
@@ -60,6 +71,12 @@ func groupCommand(o *globalFlags) *cobra.Command {
 	}
 	cmd.AddCommand(list, describe, resetCommand(o), remove, deleteOffsetsCommand(o))
 	return asParent(cmd)
+}
+
+// groupReport is the output of group describe.
+type groupReport struct {
+	wire.DescribeGroupReply
+	Blocked []browse.BlockedPartition `json:"blocked,omitempty"`
 }
 
 // offsetDeleter deletes a group's committed offsets in one topic. Every transport that the CLI uses implements it.

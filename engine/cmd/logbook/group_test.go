@@ -1,7 +1,10 @@
 package main
 
 import (
+	"encoding/json"
+	"fmt"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -10,6 +13,10 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"logbook/engine/client"
+	"logbook/engine/internal/txntest"
+	"logbook/engine/metadata"
+	"logbook/engine/record"
+	"logbook/engine/stream"
 	"logbook/engine/wire"
 )
 
@@ -52,4 +59,43 @@ func TestGroupWithoutCommitsAndAForbiddenTopic(t *testing.T) {
 	require.NoError(t, err)
 	assert.Contains(t, string(described.AppendTo(nil)), "flights")
 	assert.NotContains(t, string(described.AppendTo(nil)), "salaries")
+}
+
+// Over both protocols, group describe says as much about an open transaction as the caller's ACLs allow.
+func TestGroupBehindAnOpenTransaction(t *testing.T) {
+	t.Parallel()
+	const token = "a token of sixteen and more"
+	a, ctx := startBroker(t, "--token", token, "--super-users", "root", "--kafka-external-port", "0"), t.Context()
+	root, err := client.New(client.Options{Brokers: []string{a.address}, Token: token})
+	require.NoError(t, err)
+	defer root.Close()
+	a.must("", "topic", "create", "orders", "--token", token)
+	producer := txntest.Start(t, root.Stream().Transport(), "billing", 15*time.Minute)
+	producer.Append(stream.Partition{Topic: "orders"}, record.Record{})
+	a.must("a\nb\n", "produce", "orders", "--token", token)
+	require.NoError(t, root.ResetOffsets(ctx, "g", wire.CommitOffset{Topic: "orders"}))
+	require.NoError(t, root.SetPassword(ctx, wire.SetPassword{Name: "alice", Password: "secret"}))
+	require.NoError(t, root.ChangeRules(ctx, wire.ChangeRules{Add: []wire.Rule{{User: "alice", Operation: "describe", Kind: "group", Name: "g"}}}))
+	for _, step := range []struct {
+		allow wire.Rule
+		want  string
+	}{
+		{wire.Rule{Operation: "describe", Kind: "topic", Name: "orders"}, ""},
+		{wire.Rule{Operation: "read", Kind: "topic", Name: "orders"}, fmt.Sprintf(` \(producer ID %d\)`, producer.ID.ID)},
+		{wire.Rule{Operation: "describe", Kind: string(metadata.TransactionResource), Name: "billing"}, ` \(transactional ID "billing", open for \w+\)`},
+	} {
+		step.allow.User = "alice"
+		require.NoError(t, root.ChangeRules(ctx, wire.ChangeRules{Add: []wire.Rule{step.allow}}))
+		for _, address := range []string{a.address, "kafka://" + a.kafkaExternal} {
+			out, stderr, _ := run(t, "", "group", "describe", "g", "-b", address, "--user", "alice", "--token", "secret")
+			assert.Regexp(t, `orders/0 +0 +3 +3 *\norders/0 has an open transaction`+step.want+`, so offsets 0 to 2 cannot be read yet`, out, stderr)
+		}
+	}
+	var report groupReport
+	require.NoError(t, json.Unmarshal([]byte(a.must("", "group", "describe", "g", "--json", "--token", token)), &report))
+	require.Len(t, report.Blocked, 1)
+	assert.Equal(t, "billing", report.Blocked[0].Transaction.TransactionalID)
+
+	producer.End(true)
+	assert.NotContains(t, a.must("", "group", "describe", "g", "--token", token), "transaction")
 }

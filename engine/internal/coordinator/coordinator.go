@@ -16,6 +16,7 @@
 //	transactions.go     transaction state changes (KIP-98)
 //	txn_markers.go      transaction markers and transactional offset commits
 //	txn_epochs.go       per-transaction producer epochs (KIP-890)
+//	txn_lookup.go       finding the transaction that holds back a partition
 //	messages.go         inter-broker messages
 package coordinator
 
@@ -187,6 +188,13 @@ func (h Hooks) Deliver(m Message, reply func(Message)) bool {
 			reply(r)
 		})
 	case TransactionCheck:
+		if m.Identify {
+			s.findProducer(m.Producer.ID, func(r TransactionChecked) {
+				r.ID = m.ID
+				reply(r)
+			})
+			break
+		}
 		s.handleCheck(m, func(number int64, err error) { reply(s.checkResponse(m.ID, number, err)) })
 	case TransactionEnd:
 		s.writeMarker(m, func(err error) {

@@ -1,6 +1,10 @@
 package coordinator
 
-import "logbook/engine/failure"
+import (
+	"time"
+
+	"logbook/engine/failure"
+)
 
 // Message is an inter-broker request or response about groups or transactions. Its wire encoding is in engine/peer.
 type Message interface{ PeerMessage() }
@@ -61,6 +65,8 @@ type TransactionCheck struct {
 	// Add, if set, lists partitions and groups to add to the transaction before the check (KIP-890). Logbook 1.0 and 1.1
 	// ignore it.
 	Add *participants `json:"add,omitempty"`
+	// Identify asks instead for the transactional ID that Producer.ID belongs to. Logbook 1.2 and earlier answer with an error.
+	Identify bool `json:"identify,omitempty"`
 }
 
 // participants are partitions and groups that take part in a transaction.
@@ -76,6 +82,10 @@ type TransactionChecked struct {
 	Code   failure.Code `json:"code,omitempty"`
 	Err    string       `json:"error,omitempty"`
 	Reason string       `json:"reason,omitempty"` // error reason: "busy", "fenced", "unknown_producer" or "state"; Logbook 1.0 omits it
+
+	// Transactional and Began answer TransactionCheck.Identify. They are empty if the producer has no unfinished transaction.
+	Transactional string    `json:"transactional_id,omitempty"`
+	Began         time.Time `json:"began,omitzero"`
 }
 
 // TransactionEnd carries a commit or abort marker to a partition's leader or, if Partition is nil, to a group's

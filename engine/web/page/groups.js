@@ -167,6 +167,11 @@ export async function groupView(start, name, signal) {
         ]),
         "No committed offsets.",
       ),
+      g.blocked && [
+        el("h2", {textContent: "Open transactions"}),
+        el("p", {}, dim("Members that use read_committed wait until these transactions commit, abort or time out.")),
+        g.blocked.map(b => el("p", {className: "warn", textContent: b.message})),
+      ],
       el("h2", {textContent: "Members"}),
       table(
         "Members",
