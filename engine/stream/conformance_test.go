@@ -19,7 +19,7 @@ import (
 )
 
 func TestTransportConformance(t *testing.T) {
-	whole := streamtest.Traits{Partitioners: true, ShortSessions: true, SeenAtOnce: true}
+	whole := streamtest.Traits{Partitioners: true, ShortSessions: true, SeenAtOnce: true, VirtualTime: true}
 	t.Run("directory", func(t *testing.T) { streamtest.Test(t, openDirectory, whole) })
 	t.Run("brokers", func(t *testing.T) { streamtest.Test(t, openBrokers, whole) })
 	t.Run("Kafka protocol", func(t *testing.T) { streamtest.Test(t, openListener, streamtest.Traits{}) })
@@ -39,9 +39,9 @@ func openDirectory(t *testing.T) *stream.Client {
 }
 
 func openBrokers(t *testing.T) *stream.Client {
-	n, err := servertest.Start(t.TempDir(), 1, nil)
+	n, err := servertest.StartInMemory(t.TempDir(), 1, nil)
 	require.NoError(t, err)
-	s, err := client.Dial(client.Options{Brokers: n.Addresses()})
+	s, err := client.Dial(client.Options{Brokers: n.Addresses(), Dial: n.Dial})
 	require.NoError(t, err)
 	t.Cleanup(func() {
 		s.Close()

@@ -373,7 +373,7 @@ func (s *suite) partitionOrder(t *testing.T) {
 // standalone consumers and group members. The default policy must report an error instead of skipping records.
 func (s *suite) offsetReset(t *testing.T) {
 	for _, policy := range []stream.Reset{stream.ResetError, stream.ResetToEarliest, stream.ResetToLatest} {
-		t.Run(fmt.Sprint("reset ", int(policy)), func(t *testing.T) {
+		s.run(t, fmt.Sprint("reset ", int(policy)), func(t *testing.T) {
 			c := s.open(t)
 			createEvents(t, c, 20)
 			r := newConsumer(t, c, stream.ResetError)

@@ -4,6 +4,7 @@ package streamtest
 
 import (
 	"testing"
+	"testing/synctest"
 
 	"logbook/engine/stream"
 )
@@ -18,35 +19,47 @@ type Traits struct {
 	// SeenAtOnce is true if consumers can read a transaction's records as soon as the commit call returns. On Kafka there
 	// is a short delay.
 	SeenAtOnce bool
+	// VirtualTime runs each subtest, including the call of open, under testing/synctest, so that a stall of the machine
+	// cannot expire a short session. The transport must not use sockets.
+	VirtualTime bool
 }
 
 // Test runs the conformance suite. It calls open in each subtest to get a client for a cluster or directory without
 // topics. Subtests that alter topics are skipped unless the transport implements stream.Admin.
 func Test(t *testing.T, open func(t *testing.T) *stream.Client, traits Traits) {
 	s := &suite{open: open, traits: traits}
-	t.Run("Topics", s.topics)
-	t.Run("FetchProcessCommit", s.fetchProcessCommit)
-	t.Run("SeekMovesThePositionOnly", s.seekMovesThePositionOnly)
-	t.Run("WaitingForRecords", s.waitingForRecords)
-	t.Run("PartialBatches", s.partialBatches)
-	t.Run("UncommittedLag", s.uncommittedLag)
-	t.Run("CancelledJoin", s.cancelledJoin)
-	t.Run("HandlingTimeout", s.handlingTimeout)
-	t.Run("ExternalOffsetStore", s.externalOffsetStore)
-	t.Run("ManySenders", s.manySenders)
-	t.Run("PartitionOrder", s.partitionOrder)
+	s.run(t, "Topics", s.topics)
+	s.run(t, "FetchProcessCommit", s.fetchProcessCommit)
+	s.run(t, "SeekMovesThePositionOnly", s.seekMovesThePositionOnly)
+	s.run(t, "WaitingForRecords", s.waitingForRecords)
+	s.run(t, "PartialBatches", s.partialBatches)
+	s.run(t, "UncommittedLag", s.uncommittedLag)
+	s.run(t, "CancelledJoin", s.cancelledJoin)
+	s.run(t, "HandlingTimeout", s.handlingTimeout)
+	s.run(t, "ExternalOffsetStore", s.externalOffsetStore)
+	s.run(t, "ManySenders", s.manySenders)
+	s.run(t, "PartitionOrder", s.partitionOrder)
 	t.Run("OffsetReset", s.offsetReset)
-	t.Run("TransactionAtomicity", s.transactionAtomicity)
+	s.run(t, "TransactionAtomicity", s.transactionAtomicity)
 	t.Run("FetchBeforeTransact", s.fetchBeforeTransact)
-	t.Run("Administration", s.administration)
-	t.Run("AddedPartitions", s.addedPartitions)
-	t.Run("RecreatedTopic", s.recreatedTopic)
-	t.Run("Follow", s.follow)
-	t.Run("AsynchronousFailure", s.asynchronousFailure)
-	t.Run("ExactlyOnce", s.exactlyOnce)
+	s.run(t, "Administration", s.administration)
+	s.run(t, "AddedPartitions", s.addedPartitions)
+	s.run(t, "RecreatedTopic", s.recreatedTopic)
+	s.run(t, "Follow", s.follow)
+	s.run(t, "AsynchronousFailure", s.asynchronousFailure)
+	s.run(t, "ExactlyOnce", s.exactlyOnce)
 }
 
 type suite struct {
 	open   func(t *testing.T) *stream.Client
 	traits Traits
+}
+
+// run runs a subtest that has no subtests of its own, in virtual time if the transport allows it.
+func (s *suite) run(t *testing.T, name string, test func(*testing.T)) {
+	if s.traits.VirtualTime {
+		t.Run(name, func(t *testing.T) { synctest.Test(t, test) })
+	} else {
+		t.Run(name, test)
+	}
 }

@@ -215,7 +215,7 @@ func openReader(t *testing.T, c *stream.Client, kind string) (stream.Reader, fun
 // fetchBeforeTransact checks that a transaction also commits the offsets of records that were fetched before it began.
 func (s *suite) fetchBeforeTransact(t *testing.T) {
 	for _, kind := range []string{"consumer", "member"} {
-		t.Run(kind, func(t *testing.T) {
+		s.run(t, kind, func(t *testing.T) {
 			c, ctx := s.open(t), t.Context()
 			createEvents(t, c, 4)
 			out, err := c.CreateTopic(ctx, "invoices", 1, nil)
