@@ -33,7 +33,7 @@ SEEDS ?= 2000
 CHAOS ?= 10m
 
 .DEFAULT_GOAL := help
-.PHONY: help notebook start exercise broker lessons reset test test-all test-race test-exhaustive test-kernel playground test-playground lint-js
+.PHONY: help notebook start exercise broker lessons reset test test-all test-race test-exhaustive test-stalls test-kernel playground test-playground lint-js
 .PHONY: kernel need-go check cross packages book kafka lint pins need-gcc tools linter weave unweave
 .PHONY: bench compare crash mutants simulate chaos upgrade judges fuzz module clean
 
@@ -88,6 +88,13 @@ test-race: need-gcc ## go test ./... under the race detector
 
 test-exhaustive: need-go ## go test with the long enumerations, simulations and packaging tests
 	$(GO) test -tags exhaustive -timeout 20m -p $(PACKAGES) ./...
+
+# For example: make test-stalls PKG=./engine/server PAUSE="-for 3s -within 500ms"
+PAUSE ?=
+test-stalls: PKG = ./...
+test-stalls: need-go ## go test on PKG, while each test process is paused at random for 0.6 s (Linux)
+	$(GO) build -o "$(BUILD)/bin/pause" ./engine/internal/stall/pause
+	$(GO) test -count=1 -timeout 30m -p $(PACKAGES) -exec "'$(BUILD)/bin/pause' $(PAUSE)" $(PKG)
 
 test-kernel: tools ## every notebook against its stored outputs, and the kernel's own tests
 	$(GO) run ./tutorials/weave -check -run
