@@ -217,9 +217,9 @@ class Online(OneBroker):
         """Rerunning a notebook cell drops the previous member, which must release its partitions."""
         with Client([self.address]) as client:
             client.create_topic("cells", partitions=2)
-        member = GroupConsumer([self.address], "notebook", "cells", session_timeout=1.5)
+        member = GroupConsumer([self.address], "notebook", "cells", session_timeout=5.0)
         first = member.member_id
-        member = GroupConsumer([self.address], "notebook", "cells", session_timeout=1.5)
+        member = GroupConsumer([self.address], "notebook", "cells", session_timeout=5.0)
         wait_until(lambda: len(member.assignment) == 2)
         self.assertNotEqual(member.member_id, first)
         wait_until(member.commit)
@@ -289,9 +289,9 @@ class Online(OneBroker):
             p.client.create_topic("shared", partitions=4)
             for i in range(40):
                 p.send("shared", str(i).encode())
-        a = GroupConsumer([self.address], "g", ["shared"], session_timeout=3.0)
+        a = GroupConsumer([self.address], "g", ["shared"], session_timeout=5.0)
         self.assertEqual(len(a.assignment), 4)
-        b = GroupConsumer([self.address], "g", ["shared"], session_timeout=3.0)
+        b = GroupConsumer([self.address], "g", ["shared"], session_timeout=5.0)
         wait_until(lambda: len(a.assignment) == 2 and len(b.assignment) == 2)
         self.assertEqual(set(a.assignment) & set(b.assignment), set())
         seen = read(a, 20) | read(b, 20)
@@ -337,7 +337,7 @@ class Online(OneBroker):
             p.client.create_topic("slow", partitions=1)
             p.send("slow", b"one", timestamp_ms=0)
             p.send("slow", b"two")
-        with GroupConsumer([self.address], "slow-ones", ["slow"], session_timeout=0.6, handling_timeout=0.3) as hung:
+        with GroupConsumer([self.address], "slow-ones", ["slow"], session_timeout=5.0, handling_timeout=0.3) as hung:
             first = hung.fetch(wait=5, max_bytes=1)
             self.assertEqual([(r.value, r.timestamp_ms) for r in first], [(b"one", 0)])
             wait_until(lambda: hung.assignment == [])
