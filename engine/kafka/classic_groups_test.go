@@ -27,6 +27,7 @@ func coordinator(t *testing.T, ctx context.Context, k *kgo.Client, group string)
 
 // Members keep their assignments and can still commit after their coordinator crashes.
 func TestGroupSurvivesCoordinatorCrash(t *testing.T) {
+	t.Parallel()
 	c := kafkatest.Start(t, kafkatest.Options{Brokers: 3})
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
@@ -137,6 +138,7 @@ func TestRecreatedTopicIsReadFromStart(t *testing.T) {
 
 // Two members share a topic until one leaves. Committed offsets and their metadata survive a restart.
 func TestClassicGroupRebalancesAndCommits(t *testing.T) {
+	t.Parallel()
 	b := start(t, nil)
 	p := b.client(kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	send := func(from, to int) {

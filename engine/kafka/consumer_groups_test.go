@@ -17,6 +17,7 @@ import (
 // Members of a KIP-848 consumer group divide a topic's partitions, take over the partitions of a member that leaves,
 // and resume after a coordinator restart.
 func TestConsumerGroupRebalancesAndResumes(t *testing.T) {
+	t.Parallel()
 	b := start(t, nil)
 	p := b.client(kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	sent := 0

@@ -85,6 +85,7 @@ var requests = []struct {
 // Clients send conflicting requests for the same topics and groups. Many fail, but each must get a response with a
 // specific error code, and the remaining topics must be writable afterwards.
 func TestConcurrentRandomRequests(t *testing.T) {
+	t.Parallel()
 	c := kafkatest.Start(t, kafkatest.Options{Brokers: 3})
 	end := time.Now().Add(5 * time.Second)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute) // a generous timeout, which only detects hung requests

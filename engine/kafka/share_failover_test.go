@@ -17,6 +17,7 @@ import (
 
 // A share group processes every record while partition leaders and its coordinator crash one after another.
 func TestShareGroupThroughCrashes(t *testing.T) {
+	t.Parallel()
 	c := kafkatest.Start(t, kafkatest.Options{Brokers: 3, Partitions: 4})
 	p := client(t, c, kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
 	_, err := kadm.NewClient(p).CreateTopics(t.Context(), 4, 3, nil, "jobs")

@@ -41,6 +41,7 @@ var readCommitted = kgo.FetchIsolationLevel(kgo.ReadCommitted())
 
 // read_committed consumers see neither aborted nor open transactions, while read_uncommitted consumers see every record.
 func TestTransactions(t *testing.T) {
+	t.Parallel()
 	c := kafkatest.Start(t, kafkatest.Options{Brokers: 3})
 	p := client(t, c, kgo.TransactionalID("p"), kgo.DefaultProduceTopic("flights"))
 	ctx := t.Context()
@@ -124,6 +125,7 @@ func testTransactionTimeout(t *testing.T) {
 
 // A consume-transform-produce pipeline copies each record exactly once while brokers crash and members come and go.
 func TestExactlyOnceThroughCrashes(t *testing.T) {
+	t.Parallel()
 	c := kafkatest.Start(t, kafkatest.Options{Brokers: 3, Partitions: 4})
 	p := client(t, c, kgo.RecordPartitioner(kgo.RoundRobinPartitioner()), kgo.DefaultProduceTopic("from"))
 	_, err := kadm.NewClient(p).CreateTopics(t.Context(), 4, 3, nil, "from", "to")
@@ -308,6 +310,7 @@ func TestTransactionSizeLimits(t *testing.T) {
 
 // A transaction completes, and does not block consumers, even if its topics are deleted or recreated while it is open.
 func TestTopicDeletedDuringTransaction(t *testing.T) {
+	t.Parallel()
 	c := kafkatest.Start(t, kafkatest.Options{Brokers: 3})
 	ctx, cancel := context.WithTimeout(t.Context(), 40*time.Second)
 	defer cancel()
