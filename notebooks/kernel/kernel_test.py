@@ -138,6 +138,39 @@ class KernelTest(unittest.TestCase):
         self.assertEqual(self.execute(HELLO), "3\n")
         self.assertIn("Hint: if a cell above declares", self.execute("%%\nfmt.Println(missing)", "error"))
 
+    def test_edit_that_conflicts_with_remembered_cells(self):
+        self.start()
+        self.execute("func lead() int { return 1 }")
+        self.execute("func caller() int { return lead() }")
+        edited = ["func lead(epoch int) int { return epoch }", "func caller() int { return lead(2) }\n%%\nfmt.Println(caller())"]
+        first = self.execute(edited[0], "error")
+        self.assertRegex(first, r"(?s)in caller: not enough arguments.*return lead\(\).*Hint: caller compiled before.*Restart Kernel")
+        self.assertIn("Restart Kernel", self.execute(edited[1], "error"))
+        self.execute(HELLO)
+        self.assertNotIn("Hint", self.execute('%%\nvar n int = ""', "error"))
+        self.manager.restart_kernel()
+        self.client.wait_for_ready(60)
+        self.assertEqual("".join(map(self.execute, edited)), "2\n")
+
+    def test_own_module(self):
+        app = self.dir / "my app"
+        app.mkdir()
+        (app / "go.mod").write_text("module example.com/app\n\ngo 1.22\n")
+        recipes = re.findall(r"`(!\*[^`]*/path/to/app[^`]*)`", (ROOT / "docs" / "notebooks.md").read_text())
+        self.assertEqual(len(recipes), 2)
+        self.start()
+        for n, recipe in enumerate([*recipes, '!*rm -f go.work && go work init && go work use . "/path/to/app"\n%goworkfix']):
+            with self.subTest(recipe):
+                (app / "app.go").write_text(f"package app\n\nconst N = {n}\n")
+                self.execute("%reset")
+                self.execute(recipe.replace("/path/to/app", str(app)))
+                self.assertEqual(self.execute(f'import "example.com/app"\n{HELLO}\nfmt.Println(app.N)'), f"3\n{n}\n")
+
+    def test_contents_open_the_playground(self):
+        self.start()
+        (cell,) = [c for c in nbformat.read(ROOT / "notebooks" / "contents.ipynb", as_version=4).cells if c.cell_type == "code"]
+        self.assertIn("<iframe", self.execute(cell.source, displays=True))
+
     def test_completion(self):
         self.start()
         deadline = time.monotonic() + 120
@@ -153,14 +186,23 @@ class KernelTest(unittest.TestCase):
         self.assertRegex(self.execute("!logbook version"), r"logbook \d")
         self.assertEqual(self.execute(f'!go test -C "{ROOT}" ./engine/buffer | grep -c ^ok'), "1\n")
 
-    def test_lesson_in_stock_gonb(self):
+    def start_stock_gonb(self, recipe, **variables):
+        """Start an unmodified GoNB, and run the given one of the manual's setup cells."""
         path = os.pathsep.join([str(BUILD / "bin"), os.environ["PATH"]])
         env = {**os.environ, "PATH": path, "HOME": str(self.dir), "JUPYTER_DATA_DIR": str(self.dir)}
         subprocess.run([BUILD / "bin" / "gonb", "--install", "--force_deps"], env=env, check=True, capture_output=True)
         specs = KernelSpecManager(kernel_dirs=[str(next(self.dir.rglob("kernels")))])
-        self.start(KernelManager(kernel_name="gonb", kernel_spec_manager=specs), PATH=path)
-        setup = re.search(r"## Stock GoNB.*?```\n(.*?)```", (ROOT / "docs" / "notebooks.md").read_text(), re.S)[1]
-        self.execute(setup.replace("/path/to/logbook", str(ROOT)))
+        self.start(KernelManager(kernel_name="gonb", kernel_spec_manager=specs), PATH=path, **variables)
+        section = (ROOT / "docs" / "notebooks.md").read_text().partition("## Stock GoNB")[2]
+        self.execute(re.findall(r"```\n(!.*?)```", section, re.S)[recipe].replace("/path/to/logbook", str(ROOT)))
+
+    def test_one_line_setup_in_stock_gonb(self):
+        cache = pathlib.Path(subprocess.check_output(["go", "env", "GOMODCACHE"], text=True).strip(), "cache", "download")
+        self.start_stock_gonb(0, GOPROXY=cache.as_uri(), GOSUMDB="off")
+        self.assertEqual(self.execute(HELLO), "3\n")
+
+    def test_lesson_in_stock_gonb(self):
+        self.start_stock_gonb(1)
         lesson = nbformat.read(ROOT / "notebooks" / "04-segments.ipynb", as_version=4)
         out = "".join(self.execute(cell.source) for cell in lesson.cells if cell.cell_type == "code")
         self.assertIn("--- PASS: TestL04_WholeSegmentsGoFromTheFront", out)
