@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import hashlib
 import importlib.metadata
 import json
@@ -64,8 +65,14 @@ def copy(project: pathlib.Path, folder: pathlib.Path) -> list[str]:
             target.chmod(0o755)
     for name in before.keys() - copied.keys():
         target = folder / name
-        if target.exists() and digest(target.read_bytes()) == before[name]:
-            target.unlink()
+        if not target.exists():
+            continue
+        if digest(target.read_bytes()) != before[name]:
+            kept.append(name)
+            continue
+        target.unlink()
+        with contextlib.suppress(OSError):  # the folder has other files
+            os.removedirs(target.parent)
     listed.write_text(json.dumps(copied, indent=0))
     return kept
 

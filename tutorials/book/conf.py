@@ -11,7 +11,7 @@ nb_ipywidgets_js = {}  # nothing is loaded from the network
 nb_merge_streams = True
 myst_heading_anchors = 3
 suppress_warnings = ["mystnb.unknown_mime_type", "epub.unknown_project_files", "misc.highlighting_failure",
-                     "toc.not_included"]  # redirect pages
+                     "toc.not_included"]  # pages that are only linked to
 
 html_theme = "furo"
 html_static_path = ["_static"]

@@ -18,6 +18,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"logbook/tutorials/internal/course"
 )
 
 //go:embed conf.py style.css index.md
@@ -80,14 +82,15 @@ func (b *book) write(name string, data []byte) error {
 }
 
 func (b *book) prepare() error {
-	for _, name := range []string{"conf.py", "index.md"} {
-		data, err := assets.ReadFile(name)
-		if err == nil {
-			err = b.write(name, data)
-		}
-		if err != nil {
-			return err
-		}
+	conf, err := assets.ReadFile("conf.py")
+	if err == nil {
+		err = b.write("conf.py", conf)
+	}
+	if err != nil {
+		return err
+	}
+	if err := b.writeFrontPage(); err != nil {
+		return err
 	}
 	style, err := assets.ReadFile("style.css")
 	if err == nil {
@@ -118,6 +121,24 @@ func (b *book) prepare() error {
 		return err
 	}
 	return b.writeCodeIndex()
+}
+
+// writeFrontPage adds the link to the playground and a table of contents for each phase to index.md.
+func (b *book) writeFrontPage() error {
+	page, err := assets.ReadFile("index.md")
+	if err != nil {
+		return err
+	}
+	var contents strings.Builder
+	for n, p := range course.Phases {
+		fmt.Fprintf(&contents, "```{toctree}\n:maxdepth: 1\n:caption: %q\n:hidden:\n\n", course.Heading(n))
+		for _, l := range p.All() {
+			fmt.Fprintln(&contents, l.Name)
+		}
+		contents.WriteString("```\n\n")
+	}
+	r := strings.NewReplacer("<!-- the lessons -->\n\n", contents.String(), "<!-- the playground -->", `<p><a href="playground.html">Open the playground</a></p>`)
+	return b.write("index.md", []byte(r.Replace(string(page))))
 }
 
 var toLesson = regexp.MustCompile(`\]\(([0-9a-z-]+)/README\.md\)`)
@@ -199,6 +220,9 @@ func (b *book) relink(s string) (string, error) {
 		target := path.Clean(found[1])
 		if target == "tutorials/glossary.md" { // see copyGlossary
 			return "](glossary.md" + strings.ToLower(found[2]) + ")"
+		}
+		if dir, page := path.Split(target); dir == "docs/" {
+			return "](manual/" + page + strings.ToLower(found[2]) + ")"
 		}
 		if err := b.addCodePage(target); err != nil && failed == nil {
 			failed = err

@@ -35,7 +35,7 @@ func (b *book) copyManual() error {
 			switch target {
 			case "tutorials/glossary.md":
 				return "](../glossary.md" + anchor + ")"
-			case "tutorials/book/index.md", "README.md":
+			case "tutorials/book/index.md", "tutorials/README.md", "README.md":
 				return "](../index.md)"
 			}
 			if err := b.addCodePage(target); err != nil && failed == nil {

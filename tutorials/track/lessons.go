@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"logbook/tutorials/internal/course"
 )
 
 // Lesson describes a lesson and the state of its exercise.
@@ -32,6 +34,9 @@ func Lessons(root string) (out []Lesson, err error) {
 			return nil, err
 		}
 		name := filepath.Base(filepath.Dir(source))
+		if course.Obsolete(name) {
+			continue
+		}
 		l := Lesson{Number: name[:2], Title: name[3:], Exercise: NotBegun, Path: filepath.ToSlash(filepath.Join(mine, name+".ipynb"))}
 		l.HasExercise = strings.Contains(string(data), "lab.YourTurn(")
 		if m := heading.FindSubmatch(data); m != nil {
@@ -42,6 +47,12 @@ func Lessons(root string) (out []Lesson, err error) {
 		}
 		if l.Exercise, err = readVerdict(filepath.Join(root, filepath.FromSlash(l.Path))); err != nil {
 			return nil, err
+		}
+		if former, ok := formerCopy(root, l.Number); ok && l.Exercise == NotBegun { // Start has not renamed it
+			l.Path = mine + "/" + former
+			if l.Exercise, err = readVerdict(filepath.Join(root, mine, former)); err != nil {
+				return nil, err
+			}
 		}
 		out = append(out, l)
 	}

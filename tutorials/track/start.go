@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"logbook/tutorials/internal/course"
 	"logbook/tutorials/internal/ipynb"
 )
 
@@ -31,8 +32,13 @@ func Root(dir string) (string, error) {
 
 // Start copies what a reader begins with to the folder mine: starters of all parts, and the
 // lessons' notebooks without their outputs. It replaces an existing file only if that is an unedited
-// copy of a lesson that has since changed. It returns the files it wrote.
+// copy of a lesson that has since changed. Copies of renamed lessons get their current names, and links to
+// moved files are updated. It returns the files it created or replaced.
 func Start(root string) (created []string, err error) {
+	now := time.Now()
+	if err := renameCopies(root, now); err != nil {
+		return nil, err
+	}
 	for _, f := range starterFiles(root) {
 		to := filepath.Join(root, mine, f.to)
 		if _, err := os.Lstat(to); !errors.Is(err, fs.ErrNotExist) && !f.supersedes(to) {
@@ -43,7 +49,7 @@ func Start(root string) (created []string, err error) {
 		}
 		created = append(created, filepath.ToSlash(filepath.Join(mine, f.to)))
 	}
-	return created, nil
+	return created, repairLinks(root, now)
 }
 
 // Started reports whether the directory mine exists.
@@ -58,6 +64,11 @@ func Started(root string) bool {
 func Reset(root, lesson string, now time.Time) (restored []string, err error) {
 	if !Started(root) {
 		return nil, errors.New("the directory mine does not exist yet; run make start")
+	}
+	if name, ok := formerCopy(root, lesson); ok { // or Start would put it in place of the restored notebook
+		if err := backUp(root, name, now); err != nil {
+			return nil, err
+		}
 	}
 	step, isStep := StepOf(lesson)
 	known := false
@@ -102,20 +113,26 @@ func Reset(root, lesson string, now time.Time) (restored []string, err error) {
 
 // backUp moves a file of mine to mine/old.
 func backUp(root, name string, now time.Time) error {
-	old := filepath.Join(root, mine, "old", now.Format("2006-01-02-150405"), name)
-	if strings.HasSuffix(old, ".go") {
-		old += ".txt" // hide it from the go command
-	}
-	if _, err := os.Lstat(old); err == nil {
-		return backUp(root, name, now.Add(time.Second)) // keep the earlier backup
-	}
-	if err := os.MkdirAll(filepath.Dir(old), 0o755); err != nil {
+	old, err := backupPath(root, name, now)
+	if err != nil {
 		return err
 	}
 	if err := os.Rename(filepath.Join(root, mine, name), old); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	return nil
+}
+
+// backupPath returns an unused path in mine/old for a file of mine, and creates its directory.
+func backupPath(root, name string, now time.Time) (string, error) {
+	old := filepath.Join(root, mine, "old", now.Format("2006-01-02-150405"), name)
+	if strings.HasSuffix(old, ".go") {
+		old += ".txt" // hide it from the go command
+	}
+	if _, err := os.Lstat(old); err == nil {
+		return backupPath(root, name, now.Add(time.Second)) // keep the earlier backup
+	}
+	return old, os.MkdirAll(filepath.Dir(old), 0o755)
 }
 
 func lessonNumbers(root string) (out []string) {
@@ -125,7 +142,7 @@ func lessonNumbers(root string) (out []string) {
 	}
 	out = append(out, bonusStep)
 	slices.Sort(out)
-	return out
+	return slices.Compact(out)
 }
 
 // A starterFile is a file that Start copies to mine.
@@ -144,6 +161,9 @@ func starterFiles(root string) (out []starterFile) {
 	}
 	books, _ := filepath.Glob(filepath.Join(root, "notebooks", "*.ipynb"))
 	for _, from := range books {
+		if course.Obsolete(strings.TrimSuffix(filepath.Base(from), ".ipynb")) {
+			continue
+		}
 		out = append(out, starterFile{from, filepath.Base(from), strings.NewReplacer("](images/", "](../notebooks/images/")})
 	}
 	return out

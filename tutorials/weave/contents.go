@@ -11,8 +11,11 @@ import (
 // contentsName is the notebook that JupyterLab opens first.
 const contentsName = "contents"
 
-// toctree is a list of pages that only the web book needs.
-var toctree = regexp.MustCompile("(?s)\n" + fence + "\\{toctree\\}.*?\n" + fence + "\n")
+// bookOnly matches the lists of pages and the markers that only the web book needs.
+var bookOnly = regexp.MustCompile("(?s)\n" + fence + "\\{toctree\\}.*?\n" + fence + "\n|<!-- (generated: phases|end|the lessons) -->\n")
+
+// playgroundCell replaces the book's link to the playground.
+const playgroundCell = "import \"logbook/engine/lab/film\"\n\n%%\n\tfilm.Playground(\"sandbox\") // press Shift+Enter"
 
 // readContents converts the front page of the web book to the contents notebook, with one cell per section.
 func (o *options) readContents() (*lesson, error) {
@@ -21,7 +24,7 @@ func (o *options) readContents() (*lesson, error) {
 	if err != nil {
 		return nil, err
 	}
-	text := strings.ReplaceAll(toctree.ReplaceAllString(string(page), ""), "](manual/", "](../docs/")
+	text := strings.NewReplacer("](manual/", "](../docs/", "](#break-", "](#Break-").Replace(bookOnly.ReplaceAllString(string(page), ""))
 	if !strings.Contains(text, ".ipynb)") {
 		return nil, fmt.Errorf("%s links to no lesson", source)
 	}
@@ -32,18 +35,29 @@ func (o *options) readContents() (*lesson, error) {
 		if i > 0 {
 			section = "## " + section
 		}
-		l.blocks = append(l.blocks, block{kind: prose, text: strings.TrimSpace(section)})
+		section, hasCell := strings.CutSuffix(strings.TrimSpace(section), "<!-- the playground -->")
+		l.blocks = append(l.blocks, block{kind: prose, text: section})
+		if hasCell {
+			l.blocks = append(l.blocks, block{kind: code, text: playgroundCell})
+		}
 	}
 	return l, nil
 }
 
-// weaveContents writes or checks the contents notebook.
+// weaveContents writes or checks the maps of the course, and the contents notebook.
 func (o *options) weaveContents() error {
+	if err := o.weavePhases(); err != nil {
+		return err
+	}
 	l, err := o.readContents()
 	if err != nil {
 		return err
 	}
-	book, err := l.weaveNotebook(nil).encode()
+	n := l.weaveNotebook(nil)
+	for i := range n.Cells {
+		n.Cells[i].ExecutionCount = nil // it has no stored outputs
+	}
+	book, err := n.encode()
 	if err != nil {
 		return err
 	}

@@ -11,7 +11,7 @@
 //	go run ./tutorials/weave -prose          list each lesson's size
 //
 // Lesson names after the flags select those lessons. Weave never overwrites a notebook whose cells were edited in
-// Jupyter.
+// Jupyter. It also generates the contents notebook and the maps of the course, from the phases in internal/course.
 //
 // # Source format
 //

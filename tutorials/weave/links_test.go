@@ -36,6 +36,7 @@ func TestLinksResolve(t *testing.T) {
 	}
 	pages, err := filepath.Glob(root + "/*.md")
 	require.NoError(t, err)
+	pages = append(pages, root+"/tutorials/README.md", root+"/tutorials/STYLE.md", root+"/tutorials/glossary.md")
 	lessons, err := filepath.Glob(root + "/tutorials/*/README.md")
 	require.NoError(t, err)
 	require.NotEmpty(t, lessons)

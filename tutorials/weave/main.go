@@ -15,6 +15,7 @@ import (
 	"strings"
 	"sync"
 
+	"logbook/tutorials/internal/course"
 	"logbook/tutorials/internal/ipynb"
 )
 
@@ -54,7 +55,7 @@ func (o *options) main(names []string) error {
 	}
 	var lessons []string
 	for _, d := range dirs {
-		if lessonName.MatchString(d.Name()) && (len(names) == 0 || slices.Contains(names, d.Name())) {
+		if lessonName.MatchString(d.Name()) && !course.Obsolete(d.Name()) && (len(names) == 0 || slices.Contains(names, d.Name())) {
 			lessons = append(lessons, d.Name())
 		}
 	}

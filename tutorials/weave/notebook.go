@@ -164,21 +164,21 @@ func (n *notebook) updateDigest() {
 // lessons at their notebooks. It also capitalizes anchors, since JupyterLab preserves the case of headings.
 func toNotebook(text string) string {
 	text = sourceLink.ReplaceAllString(text, "]($1.ipynb")
-	text = glossaryAnchor.ReplaceAllStringFunc(text, func(s string) string { return s[:len(s)-1] + strings.ToUpper(s[len(s)-1:]) })
+	text = pageAnchor.ReplaceAllStringFunc(text, func(s string) string { return s[:len(s)-1] + strings.ToUpper(s[len(s)-1:]) })
 	return strings.NewReplacer("](../../notebooks/", "](", "](../../", "](../", "](#build-it)", "](#Build-it)").Replace(text)
 }
 
 // toSource is the inverse of toNotebook.
 func toSource(text string) string {
 	text = strings.NewReplacer("](../", "](../../", "](images/", "](../../notebooks/images/", "](#Build-it)", "](#build-it)").Replace(text)
-	text = glossaryAnchor.ReplaceAllStringFunc(text, strings.ToLower)
+	text = pageAnchor.ReplaceAllStringFunc(text, strings.ToLower)
 	return notebookLink.ReplaceAllString(text, "](../../tutorials/$1/README.md")
 }
 
 var (
-	glossaryAnchor = regexp.MustCompile(`glossary\.md#[A-Za-z]`)
-	sourceLink     = regexp.MustCompile(`\]\(\.\./\.\./tutorials/([0-9][^/)]*)/README\.md`)
-	notebookLink   = regexp.MustCompile(`\]\(([0-9][^/)]*)\.ipynb`)
+	pageAnchor   = regexp.MustCompile(`(glossary|reading-the-code)\.md#[A-Za-z]`)
+	sourceLink   = regexp.MustCompile(`\]\(\.\./\.\./tutorials/([0-9][^/)]*)/README\.md`)
+	notebookLink = regexp.MustCompile(`\]\(([0-9][^/)]*)\.ipynb`)
 )
 
 // splitAtHeadings splits prose before each level 1 or 2 heading outside code fences, so that Jupyter can fold and list

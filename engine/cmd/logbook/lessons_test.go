@@ -56,3 +56,25 @@ print(folder.name, only, flags)`}, strings.Fields(typed)...)...).CombinedOutput(
 		assert.Contains(t, string(out), want, typed)
 	}
 }
+
+// An update by logbook-lessons removes a renamed lesson's old directory, but keeps the reader's copies and edited files.
+func TestLessonsLauncherUpdatesRenamedLessons(t *testing.T) {
+	python, err := exec.LookPath("python3")
+	if err != nil {
+		t.Skip("python3 is not installed")
+	}
+	out, err := exec.Command(python, "-B", "-c", `import pathlib, sys; sys.path.insert(0, "../../../tools")
+from logbook_lessons.__main__ import copy
+top = pathlib.Path(sys.argv[1])
+def write(text, *names):
+    for name in names:
+        (top / name).parent.mkdir(parents=True, exist_ok=True)
+        (top / name).write_text(text)
+write("lesson", "v1/old/README.md", "v1/old.ipynb", "v2/new/README.md")
+copy(top / "v1", top / "folder")
+write("answer", "folder/mine/old.ipynb", "folder/old.ipynb")
+print(copy(top / "v2", top / "folder"), *sorted(p.name for p in (top / "folder").glob("[a-z]*")), (top / "folder/mine/old.ipynb").read_text())`,
+		t.TempDir()).CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	assert.Equal(t, "['old.ipynb'] mine new old.ipynb answer\n", string(out))
+}

@@ -174,22 +174,6 @@ func TestManualErrors(t *testing.T) {
 	docgen.Block(t, "errors.md", "codes", docgen.Table([]string{"code", "Kafka error", "retriable", "meaning and resolution"}, rows))
 }
 
-// The manual's list of lessons is generated from tutorials/book/index.md.
-func TestManualLessons(t *testing.T) {
-	data, err := os.ReadFile("../../../tutorials/book/index.md")
-	require.NoError(t, err)
-	toPage := regexp.MustCompile(`\]\((\d\d-[a-z0-9-]+)\.ipynb\)`)
-	var b strings.Builder
-	for section := range strings.SplitSeq(string(data), "\n## ") {
-		title, rest, _ := strings.Cut(section, "\n")
-		if _, table, ok := strings.Cut(rest, "| lesson |"); ok {
-			table, _, _ = strings.Cut("| lesson |"+table, "\n\n")
-			b.WriteString("\n## " + title + "\n\n" + toPage.ReplaceAllString(table, "](../tutorials/$1/README.md)") + "\n")
-		}
-	}
-	docgen.Block(t, "lessons.md", "lessons", b.String())
-}
-
 // heading returns the anchor that GitHub generates for a heading.
 func heading(s string) string {
 	s = regexp.MustCompile(`[^\p{L}\p{N} _-]`).ReplaceAllString(strings.ToLower(strings.TrimSpace(s)), "")

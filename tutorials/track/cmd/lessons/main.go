@@ -1,7 +1,7 @@
 // Lessons shows the reader's progress and grades the steps of the build track. The command "logbook lessons" builds
 // and runs it.
 //
-//	lessons [-project DIR] [-json] [start | judge LESSON | reset LESSON | serve PORT]
+//	lessons [-project DIR] [-json] [start | judge LESSON | reset LESSON | serve PORT | phase N]
 //
 // It exits with 0 on success, 1 on an error or a failed check, and 2 if the step could not be graded.
 package main
@@ -14,13 +14,17 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"os/exec"
 	"os/signal"
+	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"text/tabwriter"
 	"time"
 
+	"logbook/tutorials/internal/course"
 	"logbook/tutorials/track"
 )
 
@@ -79,6 +83,11 @@ func run(ctx context.Context, dir string, args []string, print printer) error {
 		if err != nil {
 			return err
 		}
+		for old, current := range course.Renamed {
+			if _, err := os.Stat(filepath.Join(root, "mine", old+".ipynb")); err == nil {
+				fmt.Fprintf(os.Stderr, "mine/%s.ipynb and mine/%s.ipynb are the same lesson; you edited both, so both were kept\n", old, current)
+			}
+		}
 		return print(map[string]any{"made": made}, func(w io.Writer) {
 			files := "files"
 			if len(made) == 1 {
@@ -91,6 +100,8 @@ func run(ctx context.Context, dir string, args []string, print printer) error {
 		return judge(ctx, root, lesson, print)
 	case command == "serve" && len(args) == 2:
 		return track.Serve(ctx, root, args[1], os.Stdout)
+	case command == "phase" && len(args) == 2:
+		return testPhase(ctx, root, args[1])
 	case command == "reset" && len(args) == 2:
 		back, err := track.Reset(root, lesson, time.Now())
 		if err != nil {
@@ -105,7 +116,7 @@ func run(ctx context.Context, dir string, args []string, print printer) error {
 			}
 		})
 	}
-	return noVerdict{errors.New("usage: lessons [-project DIR] [-json] [start | judge LESSON | reset LESSON | serve PORT]")}
+	return noVerdict{errors.New("usage: lessons [-project DIR] [-json] [start | judge LESSON | reset LESSON | serve PORT | phase N]")}
 }
 
 // list grades every step and prints the progress of all lessons.
@@ -125,6 +136,21 @@ func list(ctx context.Context, root string, print printer) error {
 		}
 	}
 	return print(lessonsJSON(lessons, parts), func(w io.Writer) { describeLessons(w, lessons, parts) })
+}
+
+// testPhase runs the tests of a phase's lessons and engine packages.
+func testPhase(ctx context.Context, root, number string) error {
+	n, err := strconv.Atoi(number)
+	if err != nil || n < 0 || n >= len(course.Phases) {
+		return noVerdict{fmt.Errorf("there is no phase %q; choose one from 0 to %d", number, len(course.Phases)-1)}
+	}
+	cmd := exec.CommandContext(ctx, "go", append([]string{"test"}, course.Phases[n].TestedPackages()...)...)
+	cmd.Dir, cmd.Stdout, cmd.Stderr = root, os.Stdout, os.Stderr
+	fmt.Printf("%s\n%s\n", course.Heading(n), strings.Join(cmd.Args, " "))
+	if err := cmd.Run(); err != nil {
+		return fmt.Errorf("testing phase %d: %w", n, err)
+	}
+	return nil
 }
 
 // judge runs the checks of one lesson's part.

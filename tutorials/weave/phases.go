@@ -1,0 +1,103 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+
+	"logbook/tutorials/internal/course"
+)
+
+// A phaseMap is a page with a generated map of the course.
+type phaseMap struct {
+	file   string
+	link   string // the format of a link to a lesson
+	render func(link func(course.Lesson) string) string
+}
+
+var phaseMaps = []phaseMap{
+	{"README.md", "tutorials/%s/README.md", phaseTable},
+	{"docs/lessons.md", "../tutorials/%s/README.md", phaseTable},
+	{"tutorials/README.md", "%s/README.md", phaseSections},
+	{"tutorials/book/index.md", "%s.ipynb", phaseSections},
+}
+
+var phaseBlock = regexp.MustCompile(`(?s)<!-- generated: phases -->\n(.*?)<!-- end -->`)
+
+// weavePhases writes or checks the maps of the course.
+func (o *options) weavePhases() error {
+	titles := map[string]string{}
+	for _, p := range course.Phases {
+		for _, l := range p.All() {
+			data, err := os.ReadFile(filepath.Join(o.root, "tutorials", l.Name, "README.md"))
+			if err != nil {
+				return err
+			}
+			titles[l.Name], _, _ = strings.Cut(strings.TrimPrefix(string(data), "# "), "\n")
+		}
+	}
+	for _, m := range phaseMaps {
+		page, err := os.ReadFile(filepath.Join(o.root, m.file))
+		if err != nil {
+			return err
+		}
+		at := phaseBlock.FindSubmatchIndex(page)
+		if at == nil {
+			return fmt.Errorf("%s has no section <!-- generated: phases --> … <!-- end -->", m.file)
+		}
+		text := m.render(func(l course.Lesson) string {
+			link := fmt.Sprintf("[%s]("+m.link+")", titles[l.Name], l.Name)
+			if l.Recommended {
+				return "**" + link + "**"
+			}
+			return link
+		})
+		want := fmt.Appendf(nil, "%s\n%s\n%s", page[:at[2]], text, page[at[3]:])
+		if o.check {
+			err = o.compare(&lesson{file: "tutorials/internal/course/course.go"}, m.file, want)
+		} else {
+			err = o.write(m.file, want)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// phaseTable returns a table with one row per phase.
+func phaseTable(link func(course.Lesson) string) string {
+	list := func(lessons []course.Lesson) string {
+		var links []string
+		for _, l := range lessons {
+			links = append(links, link(l))
+		}
+		return strings.Join(links, ", ")
+	}
+	var b strings.Builder
+	b.WriteString("| phase | lessons | go deeper |\n| --- | --- | --- |\n")
+	for n, p := range course.Phases {
+		fmt.Fprintf(&b, "| %d %s | %s | %s |\n", n, p.Title, list(p.Lessons), list(p.Extras))
+	}
+	return b.String()
+}
+
+// phaseSections returns a section for each phase, with the question of each lesson.
+func phaseSections(link func(course.Lesson) string) string {
+	var sections []string
+	for n, p := range course.Phases {
+		var b strings.Builder
+		fmt.Fprintf(&b, "## %s\n\n", course.Heading(n))
+		for _, l := range p.Lessons {
+			fmt.Fprintf(&b, "- %s: %s\n", link(l), l.Question)
+		}
+		b.WriteString("- *Go deeper*\n")
+		for _, l := range p.Extras {
+			fmt.Fprintf(&b, "  - %s: %s\n", link(l), l.Question)
+		}
+		sections = append(sections, b.String())
+	}
+	return strings.Join(sections, "\n")
+}
