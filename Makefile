@@ -33,7 +33,7 @@ SEEDS ?= 2000
 CHAOS ?= 10m
 
 .DEFAULT_GOAL := help
-.PHONY: help notebook start exercise broker lessons reset test test-all test-race test-exhaustive test-stalls test-kernel playground test-playground lint-js
+.PHONY: help notebook phase start exercise broker lessons reset test test-all test-race test-exhaustive test-stalls test-kernel playground test-playground lint-js
 .PHONY: kernel need-go check cross packages book kafka lint pins need-gcc tools linter weave unweave
 .PHONY: bench compare crash mutants simulate chaos upgrade judges fuzz module clean
 
@@ -70,6 +70,10 @@ broker: ## serve your own broker, from mine/, on port 9092 or PORT
 lessons: ## show your progress
 	@$(BUILD_LESSONS)
 	@$(LESSONS)
+
+phase: ## run the tests of one phase of the course, for example: make phase N=4
+	@$(BUILD_LESSONS)
+	@$(LESSONS) phase "$(N)"
 
 reset: ## restore lesson N and back up your version, for example: make reset N=05
 	@test -n "$(N)" || { echo "which lesson? for example: make reset N=05"; exit 2; }

@@ -36,8 +36,8 @@ func TestLinksResolve(t *testing.T) {
 	}
 	pages, err := filepath.Glob(root + "/*.md")
 	require.NoError(t, err)
-	pages = append(pages, root+"/tutorials/README.md", root+"/tutorials/STYLE.md", root+"/tutorials/glossary.md")
-	lessons, err := filepath.Glob(root + "/tutorials/*/README.md")
+	pages = append(pages, root+"/tutorials/README.md", root+"/tutorials/track/README.md", root+"/tutorials/STYLE.md", root+"/tutorials/glossary.md")
+	lessons, err := filepath.Glob(root + "/tutorials/[0-9]*/README.md")
 	require.NoError(t, err)
 	require.NotEmpty(t, lessons)
 	for _, file := range append(pages, lessons...) {
