@@ -113,7 +113,7 @@ func buildDeb(architecture string, files []file, when time.Time) ([]byte, error)
 	if err != nil {
 		return nil, err
 	}
-	described := strings.NewReplacer("VERSION", release.Version, "ARCHITECTURE", architecture, "SIZE", fmt.Sprint((size+1023)/1024)).Replace(string(control))
+	described := strings.NewReplacer("VERSION", debianVersion(release.Version), "ARCHITECTURE", architecture, "SIZE", fmt.Sprint((size+1023)/1024)).Replace(string(control))
 	about := []file{
 		{"control", 0o644, []byte(described)},
 		{"md5sums", 0o644, []byte(sums.String())},
@@ -136,6 +136,9 @@ func buildDeb(architecture string, files []file, when time.Time) ([]byte, error)
 	}
 	return buildAr([]file{{"debian-binary", 0o644, []byte("2.0\n")}, {"control.tar.gz", 0o644, packedAbout}, {"data.tar.gz", 0o644, packedData}}, when), nil
 }
+
+// debianVersion marks a pre-release with a tilde, so that dpkg orders it before the release.
+func debianVersion(version string) string { return strings.Replace(version, "-", "~", 1) }
 
 // buildAr returns an ar archive, the container format of Debian packages. Each file has a 60-byte header.
 func buildAr(files []file, when time.Time) []byte {

@@ -38,3 +38,12 @@ func TestDebianPackage(t *testing.T) {
 	assert.Contains(t, list, "./usr/share/man/man1/logbook.1.gz")
 	assert.Contains(t, list, "./usr/lib/systemd/system/logbook.service")
 }
+
+func TestDebianVersionOrdersBeforeTheRelease(t *testing.T) {
+	if _, err := exec.LookPath("dpkg"); err != nil {
+		t.Skip("dpkg is not installed")
+	}
+	for _, pair := range [][2]string{{"1.1.0", "1.3.0-dev"}, {"1.3.0-dev", "1.3.0"}} {
+		assert.NoError(t, exec.Command("dpkg", "--compare-versions", debianVersion(pair[0]), "lt", debianVersion(pair[1])).Run(), pair)
+	}
+}

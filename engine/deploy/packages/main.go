@@ -153,7 +153,7 @@ func buildPlatform(ctx context.Context, system string, when time.Time, shared []
 		if err != nil {
 			return nil, err
 		}
-		out = append(out, file{name: fmt.Sprintf("logbook_%s_%s.deb", release.Version, goarch), data: deb})
+		out = append(out, file{name: fmt.Sprintf("logbook_%s_%s.deb", debianVersion(release.Version), goarch), data: deb})
 	}
 	return out, nil
 }

@@ -278,5 +278,11 @@ func TestVersionsAgree(t *testing.T) {
 	require.Contains(t, string(python), fmt.Sprintf("VERSION = %q", release.Version))
 	changes, err := os.ReadFile("../../../CHANGELOG.md")
 	require.NoError(t, err)
-	require.Contains(t, string(changes), "## "+release.Version+"\n")
+	next, unreleased := strings.CutSuffix(release.Version, "-dev")
+	if !unreleased {
+		require.Contains(t, string(changes), "## "+release.Version+"\n")
+		return
+	}
+	require.Contains(t, string(changes), "## Unreleased\n")
+	require.NotContains(t, string(changes), "## "+next+"\n", "this version has been released; raise release.Version")
 }

@@ -1,3 +1,3 @@
 """The client version, which matches the broker release."""
 
-VERSION = "1.1.0"
+VERSION = "1.3.0-dev"
