@@ -113,20 +113,22 @@ test-playground: playground lint-js ## test the playground in Chromium, compare 
 	CHROMIUM="$(CHROMIUM)" NODE_PATH="$(BUILD)/js/node_modules" LOGBOOK_PLAYGROUND="$(CURDIR)/playground.html" \
 		go test -count=1 -v -run TestBrowser ./engine/internal/playground
 
-lint-js: ## type-check and lint the playground's JavaScript (needs Node.js 20)
+lint-js: ## type-check and lint the JavaScript (needs Node.js 20)
 	@command -v npm > /dev/null || { echo "npm was not found; install Node.js 20 or later"; exit 1; }
 	@cmp -s tools/js/package-lock.json "$(BUILD)/js/installed.json" || { \
 		mkdir -p "$(BUILD)/js" && cp tools/js/package*.json "$(BUILD)/js" && cd "$(BUILD)/js" && \
 		npm ci --ignore-scripts --no-audit --no-fund && cp package-lock.json installed.json; }
 	"$(BUILD)/js/node_modules/.bin/tsc" -p tools/js
-	"$(BUILD)/js/node_modules/.bin/biome" check --error-on-warnings --config-path tools/js $(wildcard $(foreach d,animation playground,engine/internal/$(d)/*js engine/internal/$(d)/*.ts))
+	"$(BUILD)/js/node_modules/.bin/biome" check --error-on-warnings --config-path tools/js $$(tools/sources js)
 
 check: need-gcc ## gofmt, vet and the race detector on PKG, without Jupyter
 	@test -z "$$(gofmt -l engine tutorials)" || { gofmt -l engine tutorials; echo "run: gofmt -w engine tutorials"; exit 1; }
 	$(GO) vet $(PKG)
 	$(GO) test -race $(PKG)
 
-lint: linter ## golangci-lint, ruff and mypy --strict
+lint: linter ## golangci-lint, ruff, mypy --strict and shellcheck
+	@tools/need git shellcheck
+	shellcheck $$(tools/sources sh)
 	"$(BUILD)/bin/golangci-lint" run --build-tags exhaustive ./...
 	"$(BUILD)/mypy/bin/python" -m ruff check --no-cache .
 	"$(BUILD)/mypy/bin/python" -m mypy --strict --cache-dir "$(BUILD)/mypy/cache" $(PYTHON_SOURCE)
