@@ -6,7 +6,7 @@ import (
 )
 
 // StartBrokers starts a cluster of n broker processes and returns their addresses. To kill one of them, such as broker
-// 2, call KillBroker(OneOf(lesson, 2)).
+// 2, call KillBroker(OneOf(lesson, 2)). The broker session timeout is 5 s, so that a busy machine causes no failover.
 func StartBrokers(lesson string, n int) (addresses []string) {
 	StopBrokers(lesson, n)
 	buildCommand()
@@ -18,7 +18,7 @@ func StartBrokers(lesson string, n int) (addresses []string) {
 	for id, address := range addresses {
 		name := OneOf(lesson, id+1)
 		Fresh(name)
-		startBroker(name, address, freeAddress(), "--broker-id", fmt.Sprint(id+1), "--peers", strings.Join(peers, ","))
+		startBroker(name, address, freeAddress(), "--broker-id", fmt.Sprint(id+1), "--peers", strings.Join(peers, ","), "--health-every", "2500ms")
 	}
 	return addresses
 }

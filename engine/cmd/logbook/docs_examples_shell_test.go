@@ -87,7 +87,7 @@ func (s *exampleSession) command(ctx context.Context, script string) *exec.Cmd {
 	}
 	cmd := exec.CommandContext(ctx, "bash", "-e", "-o", "pipefail", "-c", s.readFile(".exports")+"\n"+s.toActual.Replace(script))
 	cmd.Dir, cmd.WaitDelay = s.dir, exampleTimeout
-	cmd.Env = []string{"PATH=" + filepath.Dir(logbookBinary) + ":" + os.Getenv("PATH"), "HOME=" + s.dir, "GORACE=" + os.Getenv("GORACE")}
+	cmd.Env = []string{"PATH=" + filepath.Dir(logbookBinary) + ":" + os.Getenv("PATH"), "HOME=" + s.dir, "GORACE=" + os.Getenv("GORACE"), slowHeartbeat}
 	return cmd
 }
 

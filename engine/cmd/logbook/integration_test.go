@@ -3,6 +3,7 @@ package main
 import (
 	"bufio"
 	"bytes"
+	"flag"
 	"fmt"
 	"io"
 	"net"
@@ -11,6 +12,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"strconv"
 	"strings"
 	"sync"
@@ -41,6 +43,10 @@ func TestMain(m *testing.M) {
 	}
 	// Turn off the race detector's one-second sleep at exit, which would slow down every CLI process that the tests run.
 	os.Setenv("GORACE", "atexit_sleep_ms=0 "+os.Getenv("GORACE"))
+	// Most tests wait for other processes, so run more of them at a time than there are cores, unless -parallel is given.
+	if err := flag.Set("test.parallel", strconv.Itoa(runtime.GOMAXPROCS(0)+3)); err != nil {
+		panic(err)
+	}
 	code := m.Run()
 	os.RemoveAll(dir)
 	os.Exit(code)
@@ -75,10 +81,14 @@ type testCluster struct {
 
 var startLine = regexp.MustCompile(`^broker (\d): (\S+), process (\d+), (http://\S+/)$`)
 
+// slowHeartbeat gives broker processes a session of 5 s, so that a stall of the machine causes no failover.
+const slowHeartbeat = "LOGBOOK_HEALTH_EVERY=2500ms"
+
 func startCluster(t *testing.T, flags ...string) *testCluster {
 	t.Helper()
 	w := &testCluster{t: t, process: map[int]int{}, address: map[int]string{}, webURL: map[int]string{}, done: make(chan struct{})}
 	w.cmd = exec.Command(logbookBinary, append([]string{"cluster", "--first-port", "0"}, flags...)...)
+	w.cmd.Env = append(os.Environ(), slowHeartbeat)
 	var err error
 	w.stdin, err = w.cmd.StdinPipe()
 	require.NoError(t, err)
