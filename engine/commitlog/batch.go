@@ -50,6 +50,9 @@ func (b *Batch) Stamp(timestamp time.Time) {
 	b.timestamp, b.stamped = timestamp, true
 	for i := range b.frames {
 		b.frames[i].timestamp = timestamp.UnixMilli() * int64(time.Millisecond)
+		if p := b.frames[i].producer; p != nil {
+			p.millis = timestamp.UnixMilli()
+		}
 	}
 }
 

@@ -68,7 +68,11 @@ func producerEntryOf(f *record.Frame) *producerEntry {
 	if !ok {
 		return nil
 	}
-	return &producerEntry{ProducerBatch: b, base: f.BaseOffset, last: f.LastOffset, millis: f.BaseTimestamp.UnixMilli()}
+	first := f.BaseTimestamp
+	if f.Attributes.LogAppendTime() {
+		first = f.MaxTimestamp
+	}
+	return &producerEntry{ProducerBatch: b, base: f.BaseOffset, last: f.LastOffset, millis: first.UnixMilli()}
 }
 
 // producerTable holds the latest batches by producer ID. They determine the next sequence number and whether a

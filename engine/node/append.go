@@ -146,8 +146,7 @@ func (d *replicaDriver) drainAppends() {
 func (d *replicaDriver) commitAppends(appends []*pendingAppend) {
 	d.roleMu.RLock()
 	d.mu.Lock()
-	if d.producers == nil && d.corruption.Load() == nil && d.checkLeader() == nil &&
-		slices.ContainsFunc(appends, func(a *pendingAppend) bool { return a.idempotent }) {
+	if d.needsProducers() && d.checkLeader() == nil && slices.ContainsFunc(appends, func(a *pendingAppend) bool { return a.idempotent }) {
 		d.mu.Unlock()
 		if err := d.loadProducers(); err != nil {
 			d.node.logger.Error("cannot load producer state", "broker", d.node.opt.ID, "partition", d.partition, "error", err)

@@ -39,6 +39,8 @@ type replicaDriver struct {
 	producers *producerCache // idempotent producer state; nil until loaded in the current leader epoch
 	resyncs   map[BrokerID]resyncState
 
+	producersCorrupt bool // corruption keeps the producer state from being loaded in the current leader epoch
+
 	corruption atomic.Pointer[error] // first corruption that a read found, or nil
 	hw         atomic.Int64
 	logOpen    atomic.Bool // log != nil, readable without mu
@@ -190,7 +192,7 @@ func (d *replicaDriver) applyAssignment(a replica.Assignment) []replica.Effect {
 	defer d.roleMu.Unlock()
 	d.mu.Lock()
 	if d.machine.LeaderEpoch() != a.LeaderEpoch {
-		d.producers = nil // reload the producer state, because another leader may have appended meanwhile
+		d.producers, d.producersCorrupt = nil, false // reload the producer state, because another leader may have appended meanwhile
 		d.resyncs = nil
 	}
 	d.mu.Unlock()

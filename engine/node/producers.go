@@ -62,6 +62,7 @@ type producerState struct {
 	epoch    int16
 	lruEntry *list.Element    // element in producerCache.recent
 	batches  []*producerBatch // latest batches, oldest first
+	refused  int32            // lowest sequence number that checkFirstBatch has refused in this epoch, or 0
 
 	inTxn bool // a transaction is open
 	// lastEndedTxn is used to drop duplicate transaction markers. A producer's transactions are numbered in order, and
@@ -88,7 +89,7 @@ func (s *producerCache) getOrCreate(id int64, epoch int16) *producerState {
 // setEpoch switches to a new producer epoch, which restarts the sequence at 0.
 func (st *producerState) setEpoch(epoch int16) {
 	if epoch != st.epoch {
-		st.epoch, st.batches = epoch, nil
+		st.epoch, st.batches, st.refused = epoch, nil, 0
 	}
 }
 
@@ -118,7 +119,7 @@ func (s *producerCache) checkBatch(p Partition, b commitlog.ProducerBatch) (dupl
 	case !b.Transactional && st != nil && st.inTxn:
 		return nil, ErrOutsideTransaction
 	case st == nil:
-		return nil, nil // an unknown producer may start at any sequence number
+		return nil, nil // an unknown producer may start at any sequence number, but see checkFirstBatch
 	case b.Epoch > st.epoch:
 		if b.First != 0 {
 			return nil, &SequenceError{Partition: p, ProducerID: b.ID, Expected: 0, Got: b.First}
@@ -136,6 +137,37 @@ func (s *producerCache) checkBatch(p Partition, b commitlog.ProducerBatch) (dupl
 		}
 	}
 	return nil, nil
+}
+
+// errResendInOrder makes a producer retry, starting with its oldest unacknowledged batch.
+var errResendInOrder = fault.New(failure.Unavailable, fault.NotLeaderForPartition,
+	"node: the producer's first batch in this recreated topic does not start at sequence number 0; try again")
+
+// checkFirstBatch refuses a batch that may have overtaken its producer's first one, which would then be lost
+// (KAFKA-15591). This can be detected only if the partition has never held a record, because otherwise the producer's
+// state may have been evicted. d.mu must be held.
+//
+// In a recreated topic, the producer may instead be continuing its sequence from the deleted topic, and librdkafka treats
+// a sequence error for its oldest batch as fatal. So the refusal is retriable there. A client retries its oldest batch
+// first, so the lowest refused sequence number is accepted when it arrives again.
+func (d *replicaDriver) checkFirstBatch(b commitlog.ProducerBatch) error {
+	st := d.producers.byID[b.ID]
+	started, refused := st != nil && len(st.batches) > 0, st != nil && st.refused > 0
+	if b.First == 0 || started || (!refused && d.log.EndOffset() > 0) {
+		return nil
+	}
+	st = d.producers.getOrCreate(b.ID, b.Epoch)
+	recreated := d.node.opt.Recreated != nil && d.node.opt.Recreated(d.partition)
+	if recreated && refused && b.First == st.refused {
+		return nil
+	}
+	if !refused || b.First < st.refused {
+		st.refused = b.First
+	}
+	if recreated {
+		return errResendInOrder
+	}
+	return &SequenceError{Partition: d.partition, ProducerID: b.ID, Expected: 0, Got: b.First}
 }
 
 // addBatch updates a producer's state with a data batch or a transaction marker.
@@ -166,14 +198,19 @@ func (s *producerCache) assertInvariants(id int64) {
 func (d *replicaDriver) loadProducers() error {
 	s := &producerCache{byID: map[int64]*producerState{}}
 	err := d.checkCorruption(d.log.ProducerBatches(func(b commitlog.ProducerBatch, at commitlog.Appended) { s.addBatch(b, at, nil) }))
+	d.mu.Lock()
+	defer d.mu.Unlock()
 	if err != nil {
+		d.producersCorrupt = fault.Is[*commitlog.CorruptionError](err)
 		return err
 	}
-	d.mu.Lock()
 	d.producers = s
-	d.mu.Unlock()
 	return nil
 }
+
+// needsProducers reports whether the producer state has yet to be loaded. Corruption elsewhere in the log is no obstacle,
+// because loading reads only the latest snapshot and the batches after it. d.mu must be held.
+func (d *replicaDriver) needsProducers() bool { return d.producers == nil && !d.producersCorrupt }
 
 // checkProducer validates an idempotent append. It marks a retry as a duplicate, and adds a new batch to the producer
 // state. d.mu must be held.
@@ -195,6 +232,9 @@ func (d *replicaDriver) checkProducer(a *pendingAppend) error {
 	if old != nil {
 		a.duplicate, a.original, a.stored = true, old.append, old.at
 		return nil
+	}
+	if err := d.checkFirstBatch(b); err != nil {
+		return err
 	}
 	d.producers.addBatch(b, commitlog.Appended{}, a)
 	if testing.Testing() {

@@ -164,3 +164,35 @@ func TestLeastRecentlyUsedProducerIsEvicted(t *testing.T) {
 	require.ErrorAs(t, w.produce("k", "v", sequenced(2, 9)), new(*node.SequenceError))
 	require.NoError(t, w.produce("k", "v", sequenced(1, 9)), "an evicted producer may continue anywhere")
 }
+
+// A batch that overtakes its producer's first one is refused (KAFKA-15591), even after another producer has written.
+func TestEmptyPartitionAcceptsOnlySequenceZero(t *testing.T) {
+	w := newPair(t)
+	w.elect(1, 1, 2)
+	for range 2 {
+		require.ErrorAs(t, w.produce("k", "b", sequenced(7, 1)), new(*node.SequenceError))
+	}
+	w.elect(2, 1, 2)
+	require.ErrorAs(t, w.produce("k", "b", sequenced(7, 1)), new(*node.SequenceError), "after a failover")
+	require.NoError(t, w.produce("k", "x", sequenced(8, 0)))
+	require.ErrorAs(t, w.produce("k", "c", sequenced(7, 2)), new(*node.SequenceError))
+	for i, value := range []string{"a", "b", "c"} {
+		require.NoError(t, w.produce("k", value, sequenced(7, int32(i))))
+	}
+	assert.Equal(t, "xabc", w.localValues(2))
+
+	_, err := w.nodes[2].DeleteRecords(p, 100)
+	require.NoError(t, err)
+	require.NoError(t, w.produce("k", "v", sequenced(9, 5)), "the partition is empty, but has held records")
+}
+
+func TestEmptyPartitionChecksFirstTransactionalBatch(t *testing.T) {
+	x := &txnProducer{pair: newPair(t)}
+	x.elect(1, 1, 2)
+	require.NoError(t, x.admit(1))
+	second := sequenced(7, 1)
+	second.Transactional = true
+	require.ErrorAs(t, x.produce("k", "b", second), new(*node.SequenceError))
+	require.NoError(t, x.write(0, "a"))
+	require.NoError(t, x.produce("k", "b", second))
+}

@@ -133,10 +133,10 @@ func (n *Node) EndTransaction(p Partition, end End, done func(error)) {
 	})
 }
 
-// ensureProducers loads the producer state, unless it is already loaded or the log is known to be corrupt.
+// ensureProducers loads the producer state, unless it is already loaded or corruption has prevented that.
 func (d *replicaDriver) ensureProducers() error {
 	d.mu.Lock()
-	known := d.producers != nil || d.corruption.Load() != nil
+	known := !d.needsProducers()
 	d.mu.Unlock()
 	if known {
 		return nil
@@ -146,7 +146,7 @@ func (d *replicaDriver) ensureProducers() error {
 	d.roleMu.Lock()
 	defer d.roleMu.Unlock()
 	d.mu.Lock()
-	known, err := d.producers != nil, d.checkLeader()
+	known, err := !d.needsProducers(), d.checkLeader()
 	d.mu.Unlock()
 	if known || err != nil {
 		return err
@@ -172,6 +172,7 @@ func (s *producerCache) checkMarker(p Partition, a *pendingAppend) error {
 		return nil
 	}
 	st.setEpoch(b.Epoch)
+	st.refused = 0
 	st.inTxn, st.lastEndedTxn, st.pendingMarker = false, max(st.lastEndedTxn, a.txnNumber), a
 	return nil
 }

@@ -28,6 +28,9 @@ type Produce struct {
 	Copied bool
 	// Timeout limits the wait for followers; 0 is Config.WriteTimeout.
 	Timeout time.Duration
+	// Producer, if set, makes [Service.Encode] build an idempotent batch. Record formats before v2 cannot store it, and
+	// ignore it.
+	Producer *record.Producer
 }
 
 // NewBatch encodes records into a batch, enforcing the broker's default size limits. To enforce a topic's limits, use
@@ -47,7 +50,11 @@ func (s *Service) Encode(q Produce, records []record.Record) (*commitlog.Batch, 
 	if format == nil {
 		format = record.V2
 	}
-	b, err := commitlog.NewBatch(format, records, record.Encoding{Timestamp: s.now(), Compression: s.cfg.Log.Compression}, s.sizeLimits(q))
+	encoding := record.Encoding{Timestamp: s.now(), Compression: s.cfg.Log.Compression}
+	if format == record.V2 {
+		encoding.Producer = q.Producer
+	}
+	b, err := commitlog.NewBatch(format, records, encoding, s.sizeLimits(q))
 	return b, s.wrapError(err)
 }
 
@@ -185,7 +192,7 @@ func (s *Service) Produce(q Produce, done func(Produced, error)) {
 		fail(err)
 		return
 	}
-	stamp, stamped := q.Batch.Timestamp(), q.Batch.Stamped()
+	stamped := q.Batch.Stamped()
 	records, size, began := q.Batch.Records(), int64(q.Batch.Size()), s.now() // read the batch's count and size before the log takes ownership of it
 	var limit *schedule.Timer
 	// On a timeout, the timer calls the cancel function that Append returns. The timer may fire before Append has
@@ -206,7 +213,7 @@ func (s *Service) Produce(q Produce, done func(Produced, error)) {
 		if s.cfg.Wrote != nil {
 			s.cfg.Wrote(p.Topic, records, size, s.now().Sub(began))
 		}
-		done(Produced{Partition: p.ID, BaseOffset: at.BaseOffset, Timestamp: stamp, Stamped: stamped}, nil)
+		done(Produced{Partition: p.ID, BaseOffset: at.BaseOffset, Timestamp: at.Timestamp, Stamped: stamped}, nil)
 	})
 }
 
