@@ -8,6 +8,7 @@ package engine
 //	internal/printable    decides whether bytes are shown as text or as hex
 //	record                records and batches, and their three binary formats
 //	record/compression    the codecs that are not in the standard library
+//	internal/idempotence  the sequence numbers of Logbook's own producers
 //	topic                 topic and partition names, settings and partitioners
 //	internal/quantity     parses sizes and durations
 //	internal/loglimit     rate-limits log lines

@@ -3,7 +3,7 @@
     client.py produce BROKERS TOPIC   write lines of standard input to partition 0
     client.py consume BROKERS TOPIC   print values as a group member until killed
 
-The JSON protocol has no sequence numbers, so retries may duplicate records.
+The producer sends a record again after an error, which may duplicate it.
 """
 
 import sys

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
-	"strings"
 	"sync"
 	"time"
 
@@ -14,8 +13,8 @@ import (
 	"logbook/engine/stream"
 )
 
-// logbookProducer writes consecutive numbers with Logbook's own producer. Delivery is at least once, so retries may cause
-// duplicates.
+// logbookProducer writes consecutive numbers with Logbook's own producer. It is idempotent, even with brokers of earlier
+// releases.
 type logbookProducer struct {
 	client *client.Client
 	log    *stream.Client
@@ -58,7 +57,7 @@ func startNativeProducer(ctx context.Context, t *cluster) (*logbookProducer, err
 	return n, nil
 }
 
-// verify stops the producer and checks that no number is missing or out of order.
+// verify stops the producer and checks that no number is missing, duplicated or out of order.
 func (n *logbookProducer) verify(ctx context.Context) error {
 	n.stop()
 	n.task.Wait()
@@ -70,21 +69,17 @@ func (n *logbookProducer) verify(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	next, duplicates := 0, 0
+	next := 0
 	for r, err := range f.Records(ctx, 0, 0) {
 		if err != nil {
 			return err
 		}
-		switch v, err := strconv.Atoi(strings.TrimSpace(string(r.Value))); {
-		case err != nil || v > next:
-			return fmt.Errorf("%s: got value %s, want %d: a record is lost or out of order", numbersTopic, r.Value, next)
-		case v < next:
-			duplicates++
-		default:
-			next++
+		if string(r.Value) != strconv.Itoa(next) {
+			return fmt.Errorf("%s: got value %s, want %d: a record is lost, duplicated or out of order", numbersTopic, r.Value, next)
 		}
+		next++
 	}
-	fmt.Printf("%s: %d acknowledged, %d stored, %d duplicates; slowest write %s\n", numbersTopic, n.sent, next, duplicates, n.longest.Round(time.Millisecond))
+	fmt.Printf("%s: %d acknowledged, %d stored; slowest write %s\n", numbersTopic, n.sent, next, n.longest.Round(time.Millisecond))
 	if next < n.sent {
 		return fmt.Errorf("%s: %d records were acknowledged, but only %d are stored", numbersTopic, n.sent, next)
 	}

@@ -2,7 +2,8 @@
 // leaders and coordinators, follows redirects, reconnects with backoff and retries transient errors. Dial returns the
 // high-level API of package stream; Client has one method for each protocol request.
 //
-// Delivery is at least once: a write whose connection fails is retried, although it may already have been stored.
+// Writes are idempotent: a batch that the client retries after a lost connection or a leader change is stored once.
+// docs/guarantees.md lists the exceptions.
 package client
 
 import (
@@ -65,7 +66,8 @@ type Client struct {
 	epochs     map[wire.TopicPartition]int32 // highest leader epoch seen
 	roundRobin topic.Turns
 
-	lookups singleflight
+	lookups   singleflight
+	sequences sequencePool
 }
 
 // cachedTopic is a topic's metadata and the time it was loaded.
@@ -120,6 +122,7 @@ func (c *Client) Close() error {
 		return ErrClosed
 	}
 	c.cancel()
+	c.sequences.retire()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, conn := range c.conns {
@@ -224,6 +227,8 @@ type destination struct {
 	// awaitsUnfencing, if set, decides whether to retry after a "no eligible leader" error. It returns true if enough
 	// brokers are running, so that the request can succeed once the controller unfences them.
 	awaitsUnfencing func(ctx context.Context) bool
+	// permanent, if set, reports errors that must not be retried, whatever their code.
+	permanent func(error) bool
 }
 
 // retry sends a request until it succeeds, fails permanently or times out.
@@ -287,6 +292,8 @@ func (c *Client) classifyError(err error, a destination, began time.Time) (retri
 		return false, false
 	case errors.Is(err, errFailedOver):
 		return true, true
+	case a.permanent != nil && a.permanent(err):
+		return false, false
 	case isTooLarge(err):
 		return false, false // not retriable, because the response would exceed the size limit again
 	case !ok: // network error

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"logbook/engine/internal/idempotence"
 	"logbook/engine/record"
 	"logbook/engine/stream"
 	"logbook/engine/wire"
@@ -12,10 +13,24 @@ import (
 
 // Records are sent and received in the encoded batch format that brokers store.
 
-// produce writes records to a partition as one batch. If none has a timestamp, the broker assigns one.
+// produce writes records to a partition as one idempotent batch.
 func (c *Client) produce(ctx context.Context, name string, partition int, acks string, records []record.Record) (Produced, error) {
+	p := wire.TopicPartition{Topic: name, Partition: partition}
+	sequence := c.sequences.take(p)
+	defer c.sequences.put(p, sequence)
+	for {
+		at, err := c.sendBatch(ctx, p, acks, records, sequence.Producer())
+		if resend := sequence.Finish(len(records), convertError(err)); !resend {
+			return at, err
+		}
+	}
+}
+
+// sendBatch encodes records and sends them, with retries. If none has a timestamp, the broker assigns one. A nil producer
+// makes a batch that is not idempotent.
+func (c *Client) sendBatch(ctx context.Context, p wire.TopicPartition, acks string, records []record.Record, producer *record.Producer) (Produced, error) {
 	q := wire.Produce{
-		Topic: name, Partition: partition, Acks: acks, Copied: stream.IsCopying(ctx),
+		Topic: p.Topic, Partition: p.Partition, Acks: acks, Copied: stream.IsCopying(ctx),
 		Stamp: !slices.ContainsFunc(records, func(r record.Record) bool { return !r.Timestamp.IsZero() }),
 	}
 	if len(records) > 0 {
@@ -24,13 +39,15 @@ func (c *Client) produce(ctx context.Context, name string, partition int, acks s
 			size += records[i].Size() + 20
 		}
 		var err error
-		encoding := record.Encoding{Timestamp: time.Now(), Compression: stream.CompressionFrom(ctx)}
+		encoding := record.Encoding{Timestamp: time.Now(), Compression: stream.CompressionFrom(ctx), Producer: producer}
 		if q.Batches, err = record.V2.AppendFrames(make([]byte, 0, size), records, encoding); err != nil {
 			return Produced{}, &wire.Error{Code: wire.BadRequest, Message: err.Error()}
 		}
 	}
-	r, err := retry[wire.ProduceReply](ctx, c, c.leader(name, partition), "produce", q, 0)
-	return Produced{Topic: name, Partition: r.Partition, Offset: r.Offset, Timestamp: time.UnixMilli(r.Timestamp)}, err
+	to := c.leader(p.Topic, p.Partition)
+	to.permanent = func(err error) bool { return idempotence.CannotDeduplicate(convertError(err)) }
+	r, err := retry[wire.ProduceReply](ctx, c, to, "produce", q, 0)
+	return Produced{Topic: p.Topic, Partition: r.Partition, Offset: r.Offset, Timestamp: time.UnixMilli(r.Timestamp)}, err
 }
 
 // fetch reads records from a partition. The caller owns the returned bytes.

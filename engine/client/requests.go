@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"logbook/engine/record"
+	"logbook/engine/stream"
 	"logbook/engine/topic"
 	"logbook/engine/wire"
 )
@@ -89,8 +91,9 @@ type Produced struct {
 // partitioner; records without a key are distributed round-robin.
 //
 // Errors: wire.UnknownTopic, UnknownPartition, BadRequest, TooLarge, Replication (stored on the leader, but not on all
-// in-sync replicas), NotEnough, Damaged, NotLeader, Unavailable, and those listed on the Client type. After a broken
-// connection the batch is sent again, so it may be stored twice.
+// in-sync replicas), NotEnough, Damaged, NotLeader, Unavailable, and those listed on the Client type. Retries within the call
+// store the batch once. If the call fails with Replication or runs out of time, the batch may have been stored, and
+// calling again may duplicate it.
 func (c *Client) Produce(ctx context.Context, name string, partition int, acks string, records ...wire.Record) (Produced, error) {
 	if partition == AnyPartition {
 		var key []byte
@@ -327,22 +330,47 @@ func (c *Client) Recover(ctx context.Context, id wire.BrokerID, name string, par
 //
 // Errors: only those listed on the Client type.
 func (c *Client) Groups(ctx context.Context) ([]string, error) {
+	all, err := c.listGroups(ctx)
+	return all.Groups, err
+}
+
+// listGroups merges the brokers' lists of groups. A copy must not miss the groups of a coordinator that has just failed,
+// so it asks the leader of each internal partition, and waits for the failover.
+func (c *Client) listGroups(ctx context.Context) (wire.ListGroupsReply, error) {
 	m, err := c.Metadata(ctx)
 	if err != nil {
-		return nil, err
+		return wire.ListGroupsReply{}, err
 	}
-	names := []string{}
-	for _, b := range m.Brokers {
-		if !b.Alive {
-			continue
+	var coordinators []destination
+	for _, t := range m.Topics {
+		if t.Internal && stream.IsCopying(ctx) {
+			for id := range t.Partitions {
+				coordinators = append(coordinators, c.leader(t.Name, id))
+			}
 		}
-		r, err := retry[wire.ListGroupsReply](ctx, c, c.broker(b.ID), "list_groups", wire.Empty{}, 0)
+	}
+	if coordinators == nil {
+		for _, b := range m.Brokers {
+			if b.Alive {
+				coordinators = append(coordinators, c.broker(b.ID))
+			}
+		}
+	}
+	all, seen := wire.ListGroupsReply{Groups: []string{}}, map[string]bool{}
+	for _, to := range coordinators {
+		r, err := retry[wire.ListGroupsReply](ctx, c, to, "list_groups", wire.Empty{}, 0)
 		if err != nil {
-			return nil, err
+			return wire.ListGroupsReply{}, err
 		}
-		names = append(names, r.Groups...)
+		for _, name := range r.Groups {
+			if !seen[name] {
+				all.Groups, seen[name] = append(all.Groups, name), true
+			}
+		}
+		all.ShareGroups = append(all.ShareGroups, r.ShareGroups...)
 	}
-	return names, nil
+	all.ShareGroups = slices.Compact(slices.Sorted(slices.Values(all.ShareGroups)))
+	return all, nil
 }
 
 // Group describes a group: members, partitions, committed offsets and lag.

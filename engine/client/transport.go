@@ -263,6 +263,12 @@ func (t *transport) Groups(ctx context.Context) ([]string, error) {
 	return names, convertError(err)
 }
 
+// ShareGroups lists the share groups, for package mirror. Brokers up to release 1.2 report none.
+func (t *transport) ShareGroups(ctx context.Context) ([]string, error) {
+	all, err := t.c.listGroups(ctx)
+	return all.ShareGroups, convertError(err)
+}
+
 func (t *transport) DescribeGroup(ctx context.Context, name string) (stream.Group, error) {
 	d, err := t.c.Group(ctx, name)
 	out := stream.Group{Name: name, State: d.State, Generation: d.Generation, Members: map[string][]stream.Partition{}}

@@ -159,7 +159,17 @@ var handlers = map[string]handler{
 	}),
 	"end_transaction": newHandler(endTransaction),
 	"list_groups": newHandler(func(s *session, _ wire.Empty, reply func(any, error)) {
-		s.b.service.ListGroups(func(names []string, err error) { reply(wire.ListGroupsReply{Groups: nonNil(names)}, err) })
+		s.b.service.ClassicGroups(func(groups []service.ClassicGroup) {
+			var shared []string
+			for _, g := range groups {
+				if g.Type == "share" {
+					shared = append(shared, g.Name)
+				}
+			}
+			s.b.service.ListGroups(func(names []string, err error) {
+				reply(wire.ListGroupsReply{Groups: nonNil(names), ShareGroups: shared}, err)
+			})
+		})
 	}),
 	"describe_group": newHandler(func(s *session, q wire.DescribeGroup, reply func(any, error)) {
 		s.b.DescribeGroupFor(s.caller, q.Group, func(d wire.DescribeGroupReply, err error) { reply(d, err) })

@@ -30,10 +30,17 @@ func handleProduce(s *session, q wire.Produce, reply func(any, error)) {
 		err = badRequest("produce request must contain either JSON records or binary batches, not both")
 	case len(q.Batches) > 0 && q.Partition == service.AnyPartition:
 		err = badRequest("produce request with binary batches must specify a partition")
+	case q.ProducerID < 0 || q.ProducerEpoch < 0 || q.Sequence < 0:
+		err = badRequest("producer_id is %d, producer_epoch is %d and sequence is %d; none may be negative", q.ProducerID, q.ProducerEpoch, q.Sequence)
+	case q.ProducerID > 0 && (len(q.Batches) > 0 || q.Partition == service.AnyPartition):
+		err = badRequest("produce request with a producer_id must contain JSON records and specify a partition")
 	case len(q.Batches) > 0:
 		p.Batch, err = s.b.service.Take(p, q.Batches, q.Stamp)
 	default:
 		p.Key = q.Records[0].Key
+		if q.ProducerID > 0 {
+			p.Producer = &record.Producer{ID: q.ProducerID, Epoch: q.ProducerEpoch, BaseSequence: q.Sequence}
+		}
 		records := make([]record.Record, len(q.Records))
 		for i, r := range q.Records {
 			records[i] = r.Record()

@@ -270,4 +270,7 @@ func (s *swarm) startClients() {
 			s.newClient("transactional producer " + n).start((&swarmProducer{implicit: n == "2"}).produceTransaction)
 		}
 	}
+	if s.w.cfg.has(idempotence) {
+		s.newClient("native producer").start((&nativeProducer{}).produce)
+	}
 }

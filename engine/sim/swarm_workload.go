@@ -119,22 +119,35 @@ func (p *swarmProducer) endTransaction(c *swarmClient, txn *txnModel, commit off
 	})
 }
 
-// produce writes a batch of one to three records.
-func (p *swarmProducer) produce(c *swarmClient, log *logModel, txn *txnModel, then func()) {
-	s, used, id := c.swarm, c.topic, p.id
-	encoding := record.Encoding{Timestamp: s.w.now, Transactional: txn != nil}
-	writes := make([]*keyedWrite, 1+c.rng.IntN(3))
-	if p.topic != nil {
-		encoding.Producer = &record.Producer{ID: p.id.ID, Epoch: p.id.Epoch, BaseSequence: p.sequences[log]}
-		p.sequences[log] += int32(len(writes))
-	}
+// newWrites adds a batch of one to three records to the model.
+func (c *swarmClient) newWrites(log *logModel, txn *txnModel, idempotent bool) []*keyedWrite {
+	s, writes := c.swarm, make([]*keyedWrite, 1+c.rng.IntN(3))
 	for i := range writes {
 		// Skew the choice of keys, so that some are overwritten often and others rarely.
 		writes[i] = &keyedWrite{
 			id: len(s.writes), log: log, key: fmt.Sprint("k", c.rng.IntN(2<<c.rng.IntN(5))), tombstone: c.rng.IntN(5) == 0,
-			created: s.w.now, txn: txn, idempotent: p.topic != nil, offset: -1,
+			created: s.w.now, txn: txn, idempotent: idempotent, offset: -1,
 		}
 		s.writes, log.writes = append(s.writes, writes[i]), append(log.writes, writes[i])
+	}
+	return writes
+}
+
+func (c *swarmClient) acknowledge(writes []*keyedWrite, offset int64) {
+	c.swarm.w.tracef("%s: %v acknowledged at %d of %s", c.name, writes, offset, writes[0].log.partition)
+	for i, x := range writes {
+		c.swarm.acknowledge(x, offset+int64(i))
+	}
+}
+
+// produce writes a batch.
+func (p *swarmProducer) produce(c *swarmClient, log *logModel, txn *txnModel, then func()) {
+	s, used, id := c.swarm, c.topic, p.id
+	encoding := record.Encoding{Timestamp: s.w.now, Transactional: txn != nil}
+	writes := c.newWrites(log, txn, p.topic != nil)
+	if p.topic != nil {
+		encoding.Producer = &record.Producer{ID: p.id.ID, Epoch: p.id.Epoch, BaseSequence: p.sequences[log]}
+		p.sequences[log] += int32(len(writes))
 	}
 	send := func(b *service.Service, reply func(service.Produced, error)) {
 		q := service.Produce{Topic: swarmTopic, Partition: log.partition.ID, Batch: encodeWrites(writes, encoding)}
@@ -160,10 +173,7 @@ func (p *swarmProducer) produce(c *swarmClient, log *logModel, txn *txnModel, th
 		}
 	}
 	call(c, request[service.Produced]{"Produce", c.leaderOf(log.partition), send, p.topic != nil}, func(at service.Produced) {
-		s.w.tracef("%s: %v acknowledged at %d of %s", c.name, writes, at.BaseOffset, log.partition)
-		for i, x := range writes {
-			s.acknowledge(x, at.BaseOffset+int64(i))
-		}
+		c.acknowledge(writes, at.BaseOffset)
 		then()
 	})
 }

@@ -193,6 +193,15 @@ func (f *fastDecoder) readInt(v *int) {
 	*v = int(n)
 }
 
+// readUpTo reads a number from 0 to limit.
+func (f *fastDecoder) readUpTo(limit int64) int64 {
+	n := f.readNumber()
+	if n < 0 || n > limit {
+		f.unsupported = true
+	}
+	return n
+}
+
 func (f *fastDecoder) readProduce(p *Produce) {
 	f.readObject(func(name string) {
 		switch name {
@@ -211,6 +220,12 @@ func (f *fastDecoder) readProduce(p *Produce) {
 					p.Records = []Record{} // like encoding/json, decode [] as empty rather than nil
 				}
 			}
+		case "producer_id":
+			p.ProducerID = f.readNumber()
+		case "producer_epoch":
+			p.ProducerEpoch = int16(f.readUpTo(math.MaxInt16))
+		case "sequence":
+			p.Sequence = int32(f.readUpTo(math.MaxInt32))
 		case "stamp":
 			f.readTrue(&p.Stamp)
 		default:

@@ -201,6 +201,10 @@ type Produce struct {
 	Copied    bool     `json:"copied,omitempty" doc:"the records were copied from another cluster and bypass the topic's validation of new records"`
 
 	TransactionalID string `json:"transactional_id,omitempty" doc:"required for transactional batches; keep one request in flight per partition"`
+
+	ProducerID    int64 `json:"producer_id,omitempty" doc:"with JSON records: a random positive number, which makes the write idempotent; ignored up to 1.2"`
+	ProducerEpoch int16 `json:"producer_epoch,omitempty" doc:"add 1 after a write has failed, and start again at sequence 0"`
+	Sequence      int32 `json:"sequence,omitempty" doc:"number of records that this ID and epoch have written to the partition; keep one request in flight"`
 }
 
 // ProduceReply reports where the records were appended.
@@ -395,6 +399,8 @@ type EndTransactionReply struct {
 // ListGroupsReply lists groups.
 type ListGroupsReply struct {
 	Groups []string `json:"groups"`
+
+	ShareGroups []string `json:"share_groups,omitempty" doc:"those of the groups that are share groups; brokers up to 1.2 omit them"`
 }
 
 // DescribeGroup requests a group's members and offsets.

@@ -198,6 +198,7 @@ func FuzzUnmarshal(f *testing.F) {
 	for _, s := range []string{
 		`{"topic":"t","partition":-1,"acks":"all","timeout_ms":5,"records":[{"key":"aw==","value":null,"timestamp_ms":7,"headers":[{"key":"h",` +
 			`"value":"dg=="}]},{"key":"","value":""}]}`,
+		`{"producer_id":576460752303423487,"producer_epoch":32767,"sequence":2147483647}`, `{"producer_epoch":32768}`, `{"sequence":-1}`,
 		`{"records":[],"partition":9007199254740993,"timeout_ms":-0}`,
 		`{"records":[{"value":"a\nw==","key":"a\u0061=="}]} `, `{"topic":"\u00e9","partition":01}`, `{"partition":1e3}`,
 		`{"records":[{}],"records":[{}]}`, `{"records":null,"stamp":true}`, `{"stamp":false}`, `{`, `{"topic":"t",}`,
