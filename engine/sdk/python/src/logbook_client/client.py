@@ -17,6 +17,7 @@ from typing import Any, Callable, Iterator, Mapping, Optional, Sequence, Support
 
 from .connection import Connection
 from .errors import BrokerError, LogbookError, Unreachable
+from .sequences import SequencePool
 
 # How long records may be routed by an outdated partition count, in seconds.
 METADATA_MAX_AGE = 5.0
@@ -179,6 +180,8 @@ class Client:
         self._loaded: dict[str, float] = {}  # when each entry of _topics was loaded
         self._reading: set[tuple[str, int]] = set()  # partitions fetched from, in which a newer topic epoch means a recreated topic
         self._recreated: dict[tuple[str, int], int] = {}  # log start offsets of partitions whose topic was recreated
+        self._sequences = SequencePool()
+        self._call = threading.local()  # ``began`` is when the thread's current call began
         self._closed = threading.Event()
 
     def __enter__(self) -> "Client":
@@ -234,10 +237,12 @@ class Client:
         partition: int,
         acks: str = "",
     ) -> Produced:
-        """Write records, given as wire-format mappings, to a partition as one batch."""
+        """Write records, given as wire-format mappings, to a partition as one batch. Retries within the call store it once."""
         partition = partition_number(topic, partition)
-        request = {"topic": topic, "partition": partition, "acks": acks, "records": list(records)}
-        r = self.on_leader(topic, partition, "produce", request)
+        batch = list(records)
+        request = {"topic": topic, "partition": partition, "acks": acks, "records": batch}
+        with self._timed_call(), self._sequences.borrow(topic, partition) as sequence:
+            r = sequence.send(len(batch), lambda fields: self.on_leader(topic, partition, "produce", {**request, **fields}))
         return Produced(topic, r["partition"], r["offset"], r["timestamp_ms"])
 
     def fetch(self, topic: str, partition: int, offset: int, wait: float = 0.0, max_bytes: int = 1 << 20) -> tuple[list[Record], int, int]:
@@ -457,6 +462,17 @@ class Client:
                 else:
                     self._idle.setdefault(address, []).append(c)
 
+    @contextmanager
+    def _timed_call(self) -> Iterator[float]:
+        """Yield when the thread's outermost call began, so that the lookups within a call share its ``patience``."""
+        outer: Optional[float] = getattr(self._call, "began", None)
+        began = time.monotonic() if outer is None else outer
+        self._call.began = began
+        try:
+            yield began
+        finally:
+            self._call.began = outer
+
     def _retry(
         self,
         kind: str,
@@ -465,7 +481,18 @@ class Client:
         moved: Callable[[Optional[str]], None],
         extra: float = 0.0,
     ) -> dict[str, Any]:
-        began = time.monotonic()
+        with self._timed_call() as began:
+            return self._retry_since(began, kind, payload, address, moved, extra)
+
+    def _retry_since(
+        self,
+        began: float,
+        kind: str,
+        payload: Any,
+        address: Callable[[], str],
+        moved: Callable[[Optional[str]], None],
+        extra: float,
+    ) -> dict[str, Any]:
         pause, redirects = 0.02, 0
         error: Optional[LogbookError] = None
         try:
@@ -488,11 +515,12 @@ class Client:
                         moved(None)
                 if self._closed.is_set():
                     raise LogbookError("the client is closed") from error
-                if time.monotonic() + pause - began > self.patience:
+                left = self.patience - (time.monotonic() - began)
+                if pause > left:
                     raise error
                 redirects = redirects + 1 if redirected else 0
                 if redirects != 1:  # follow the first redirect immediately; back off after that, in case of a loop
-                    self._closed.wait(pause / 2 + random.uniform(0, pause))  # with jitter
+                    self._closed.wait(min(left, pause / 2 + random.uniform(0, pause)))  # with jitter
                 pause = min(2 * pause, 1.0)
         finally:
             error = None  # break the reference cycle between the exception's traceback and this frame

@@ -20,7 +20,7 @@ ANY_PARTITION = -1
 
 
 class Producer:
-    """Sends records. ``send`` returns once the record is acknowledged.
+    """Sends records. ``send`` returns once the record is acknowledged, and its retries store the record once.
 
     ``acks`` is ``leader``, ``all`` or ``quorum``; empty is the brokers' default. Safe for use
     by several threads.
