@@ -375,6 +375,24 @@ func (l *localTransport) Groups(ctx context.Context) ([]string, error) {
 	return callService(ctx, func(done func([]string, error)) { l.s.ListGroups(done) })
 }
 
+// ShareGroups lists the share groups, for package mirror.
+func (l *localTransport) ShareGroups(ctx context.Context) (names []string, err error) {
+	groups, err := callService(ctx, func(done func([]service.ClassicGroup, error)) {
+		if err := l.s.GroupsReady(); err != nil {
+			done(nil, err)
+			return
+		}
+		l.s.ClassicGroups(func(groups []service.ClassicGroup) { done(groups, nil) })
+	})
+	for _, g := range groups {
+		if g.Type == "share" {
+			names = append(names, g.Name)
+		}
+	}
+	slices.Sort(names)
+	return names, err
+}
+
 func (l *localTransport) DescribeGroup(ctx context.Context, name string) (stream.Group, error) {
 	d, err := callCoordinator(ctx, l, name, func(done func(service.GroupDescription, error)) func() { l.s.DescribeGroup(name, done); return nil })
 	out := stream.Group{Name: name, State: string(d.State), Generation: d.Generation, Members: map[string][]stream.Partition{}}

@@ -351,9 +351,9 @@ func (t *transport) Leave(ctx context.Context, name string, m stream.Membership)
 }
 
 func (t *transport) Groups(ctx context.Context) ([]string, error) {
-	all, err := interruptible(ctx, func(ctx context.Context) (kadm.ListedGroups, error) { return t.admin.ListGroups(ctx) })
+	all, err := t.listGroups(ctx)
 	if err != nil {
-		return nil, convertError(err)
+		return nil, err
 	}
 	return all.Groups(), nil
 }

@@ -71,6 +71,8 @@ type Report struct {
 	// Warnings lists problems that did not stop the copy, such as a topic setting that differs in the target, or copied
 	// records that are already past the target's retention.
 	Warnings []string `json:",omitempty"`
+	// ShareGroups names the source's share groups (KIP-932), which are not copied as such. Each also has a warning.
+	ShareGroups []string `json:",omitempty"`
 }
 
 // ConflictError reports that a target partition is not a copy of the source.
@@ -149,6 +151,9 @@ func Copy(ctx context.Context, from, to *stream.Client, opt Options) (report Rep
 	for _, c := range complete {
 		report.Partitions = append(report.Partitions, Partition{Topic: c.p.Topic, Partition: c.p.ID, Records: c.targetEnd, Before: c.initialEnd})
 		c.reportRisks()
+	}
+	if !aborted {
+		report.ShareGroups = t.reportShareGroups(ctx, wanted)
 	}
 	report.Settings, report.Warnings = t.settings, slices.Sorted(slices.Values(t.warnings))
 	if !aborted {

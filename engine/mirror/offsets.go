@@ -48,6 +48,37 @@ func fetchGroupOffsets(ctx context.Context, from *stream.Client, topics, groups 
 	return out, nil
 }
 
+// shareGroupLister is implemented by transports whose log can have share groups (KIP-932).
+type shareGroupLister interface {
+	ShareGroups(ctx context.Context) ([]string, error)
+}
+
+// reportShareGroups returns the source's share groups and warns about each. Logbook's own transports report a share
+// group's start offsets as committed offsets, which are copied. The Kafka protocol does not.
+func (t *copyJob) reportShareGroups(ctx context.Context, copied groupOffsets) []string {
+	source, ok := t.from.Transport().(shareGroupLister)
+	if !ok {
+		return nil
+	}
+	names, err := source.ShareGroups(ctx)
+	if err != nil {
+		t.warn("cannot check the source for share groups, which are not copied: %v", err)
+		return nil
+	}
+	if len(t.opt.Groups) > 0 {
+		names = slices.DeleteFunc(names, func(name string) bool { return !slices.Contains(t.opt.Groups, name) })
+	}
+	const advice = "set its start offsets with kafka-share-groups.sh --reset-offsets before you start its consumers"
+	for _, name := range names {
+		if len(copied[name]) > 0 {
+			t.warn("share group %q is copied as a consumer group, without its delivery counts; if the target is Apache Kafka, delete it there and %s", name, advice)
+		} else {
+			t.warn("share group %q is not copied, so its consumers would skip the records that are waiting for them; in the target, %s", name, advice)
+		}
+	}
+	return names
+}
+
 // groupConcurrency is the number of groups read or committed in parallel.
 const groupConcurrency = 16
 

@@ -134,10 +134,11 @@ func (c *partitionCopy) flush(ctx context.Context) error {
 			return ctx.Err()
 		}
 	}
-	at, err := c.to.Produce(stream.WithCompression(ctx, c.codec), c.p, stream.AcksDefault, c.batch)
+	// With the target's default acks, a failover could lose an acknowledged batch or fail the write.
+	at, err := c.to.Produce(stream.WithCompression(ctx, c.codec), c.p, stream.AcksQuorum, c.batch)
 	// If a single record is too large, retry it with gzip. The broker's limit applies to the compressed size.
 	if hasCode(err, failure.TooLarge) && len(c.batch) == 1 && c.codec != record.Gzip {
-		at, err = c.to.Produce(stream.WithCompression(ctx, record.Gzip), c.p, stream.AcksDefault, c.batch)
+		at, err = c.to.Produce(stream.WithCompression(ctx, record.Gzip), c.p, stream.AcksQuorum, c.batch)
 	}
 	switch {
 	case hasCode(err, failure.TooLarge):

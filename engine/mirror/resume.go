@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"errors"
+	"time"
 
 	"logbook/engine/record"
 	"logbook/engine/stream"
@@ -12,6 +13,7 @@ import (
 // resume finds the source offset from which to continue an earlier copy. A record's source offset can be higher than
 // its target offset, because records deleted before the copy leave no gaps in the target. So resume takes the last
 // copied records and searches the source for the same content. The result is at least the target's end offset.
+// If nothing shows that the source records before it were copied, resume fails with a *ConflictError.
 func (c *partitionCopy) resume(ctx context.Context) error {
 	first, err := c.to.Offset(ctx, c.p, stream.Earliest, noTime)
 	if err != nil {
@@ -61,12 +63,38 @@ func (c *partitionCopy) findResumePoint(ctx context.Context, targetStart, source
 		c.next, c.matched = c.targetEnd, true
 	case targetStart == c.initialEnd: // retention has emptied the target, so there are no records to compare
 		c.next = max(c.targetEnd, sourceStart)
+		return c.checkExpired(ctx, sourceStart)
 	default:
 		if err := c.align(ctx, max(targetStart, c.targetEnd-tailRecords), sourceStart, sourceEnd); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// checkExpired checks the source records that a copy into an emptied target would skip. They may never have been copied,
+// so skipping them is safe only if the target's retention would delete them anyway.
+func (c *partitionCopy) checkExpired(ctx context.Context, sourceStart int64) error {
+	if sourceStart >= c.next {
+		return nil
+	}
+	config, err := targetConfig(ctx, c.task.to, c.p.Topic)
+	if err != nil {
+		return err
+	}
+	cutoff := time.Now().UnixMilli() - retentionLimit(config.Effective, "retention.ms")
+	_, err = scan(ctx, c.from, c.p, sourceStart, c.next, func(r record.Record) error {
+		if r.Timestamp.UnixMilli() >= cutoff {
+			return c.resumeError("the target has deleted all its records, so nothing shows which ones were copied")
+		}
+		return nil
+	})
+	return err
+}
+
+// resumeError reports that the end of the target cannot be matched with a position in the source.
+func (c *partitionCopy) resumeError(reason string) error {
+	return &ConflictError{Partition: c.p, Offset: c.targetEnd - 1, Reason: reason + "; delete the topic in the target and copy it again"}
 }
 
 // compareWindow is how many records on each side of the resume point are read when comparing the source with the
@@ -140,12 +168,15 @@ func (c *partitionCopy) align(ctx context.Context, tail, start, end int64) error
 		}
 		targetOffsets[d] = offset
 	}
+	copied := map[int64]digest{} // the hash of the record at each target offset
 	// The previous record's hash, or zero at the start of a scan. It helps to tell records with identical content apart.
 	var before digest
 	none := before
 	if _, err := scan(ctx, c.to, c.p, tail, c.targetEnd, func(r record.Record) error {
 		d := c.digest(r)
-		if add(d, r.Offset); before != none {
+		copied[r.Offset] = d
+		add(d, r.Offset)
+		if before != none {
 			add(d.chain(before), r.Offset)
 		}
 		before = d
@@ -154,14 +185,20 @@ func (c *partitionCopy) align(ctx context.Context, tail, start, end int64) error
 		return err
 	}
 	oldest, below, sawAmbiguous := end, int64(0), false
-	last := int64(-1) // target offset of the last match
+	last := int64(-1)     // target offset of the last match
+	inPlace := true       // no source record differs from the target's record at the same offset
+	unmatched := int64(0) // source records after the last match and below the target's end offset
 	before = none
 	if _, err := scan(ctx, c.from, c.p, start, end, func(r record.Record) error {
 		oldest = min(oldest, r.Offset)
 		if r.Offset < c.targetEnd {
 			below++
+			unmatched++
 		}
 		d := c.digest(r)
+		if there, ok := copied[r.Offset]; ok && there != d {
+			inPlace = false
+		}
 		target, ok := targetOffsets[d]
 		if ok && target == ambiguous && before != none {
 			if one, ok := targetOffsets[d.chain(before)]; ok {
@@ -175,6 +212,8 @@ func (c *partitionCopy) align(ctx context.Context, tail, start, end int64) error
 		case target == ambiguous && last < 0:
 			sawAmbiguous = true
 			return nil
+		case target == ambiguous && !c.compacts && copied[last+1] != d:
+			return nil
 		case target == ambiguous:
 			target = last + 1
 		}
@@ -186,7 +225,7 @@ func (c *partitionCopy) align(ctx context.Context, tail, start, end int64) error
 		if n := len(c.pairs); n == 0 || r.Offset-target != c.pairs[n-1].source-c.pairs[n-1].target {
 			c.pairs = append(c.pairs, offsetPair{r.Offset, target})
 		}
-		last, c.next = target, r.Offset+1
+		last, c.next, unmatched = target, r.Offset+1, 0
 		return nil
 	}); err != nil {
 		return err
@@ -199,16 +238,27 @@ func (c *partitionCopy) align(ctx context.Context, tail, start, end int64) error
 	case last < 0 && sawAmbiguous && below < c.targetEnd:
 		// There is no way to tell which source record was copied last. The candidates have identical content, and deletions
 		// in the source mean that offsets cannot be compared either.
-		return &ConflictError{
-			Partition: c.p, Offset: c.targetEnd - 1,
-			Reason: "the last records are identical, so the resume point is ambiguous; delete the topic in the target and copy it again",
-		}
-	case last < 0 && !sawAmbiguous, last >= 0 && last < c.targetEnd-1 && !c.compacts:
+		return c.resumeError("the last records are identical, so the resume point is ambiguous")
+	case last < 0 && (!sawAmbiguous || !inPlace), last >= 0 && last < c.targetEnd-1 && !c.compacts:
 		return &ConflictError{Partition: c.p, Offset: c.targetEnd - 1, Reason: "the records differ"}
+	case last >= 0 && unmatched > countGaps(copied, last+1, c.targetEnd):
+		// Resuming at the target's end offset would skip these records, and the target has not compacted that many.
+		return c.resumeError("the target has records twice, or records that are not from the source")
 	}
 	if c.matched = last >= 0; c.matched {
 		c.deletions.gap = c.next + c.targetEnd - 1 - last
 	}
 	c.next = max(c.next, c.targetEnd)
 	return nil
+}
+
+// countGaps returns the number of offsets in [start, end) that have no record.
+func countGaps(records map[int64]digest, start, end int64) int64 {
+	gaps := end - start
+	for offset := range records {
+		if offset >= start {
+			gaps--
+		}
+	}
+	return gaps
 }

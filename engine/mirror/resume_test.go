@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -146,4 +147,70 @@ func (w *filteringTransport) Fetch(ctx context.Context, q stream.Fetch) (stream.
 	f, err := w.Transport.Fetch(ctx, q)
 	f.Records = slices.DeleteFunc(f.Records, w.gone)
 	return f, err
+}
+
+// A copy fails instead of skipping source records, whatever the target holds. Each letter is a record.
+func TestResumeNeedsEvidence(t *testing.T) {
+	t.Parallel()
+	letters := func(values string) (out []record.Record) {
+		for _, v := range []byte(values) {
+			out = append(out, record.Record{Key: []byte{v}, Value: []byte{v}, Timestamp: time.Unix(1e9, 0)})
+		}
+		return out
+	}
+	for name, c := range map[string]struct {
+		source, target string
+		policy         string
+		resumes        bool
+	}{
+		"prefix":                          {"abcdefgh", "abc", "delete", true},
+		"prefix with repetitions":         {"abababcd", "abab", "delete", true},
+		"first batch twice":               {"abcdefgh", "abab", "delete", false},
+		"first record twice":              {"abcdefgh", "aa", "delete", false},
+		"later batch twice":               {"abcdefgh", "abcbc", "delete", false},
+		"later batch twice, then more":    {"abcdefgh", "abcbcd", "delete", false},
+		"repeated records in other order": {"uabbacde", "uabab", "delete", false},
+		"foreign record first":            {"abcdefgh", "xab", "delete", false},
+		"compacted, first batch twice":    {"abcdefgh", "abab", "compact", false},
+		"compacted, later batch twice":    {"abcdefgh", "abcbc", "compact", false},
+		"compacted, foreign record last":  {"abcdefgh", "abx", "compact", false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			src, dst := directory(t), directory(t)
+			for log, values := range map[*opener.Log]string{src: c.source, dst: c.target} {
+				_, err := createTopic(t, log.Client, "t", topic.Settings{"cleanup.policy": c.policy}).AppendTo(t.Context(), 0, letters(values)...)
+				require.NoError(t, err)
+			}
+			_, err := mirror.Copy(t.Context(), src.Client, dst.Client, mirror.Options{})
+			got := strings.Join(readValues(t, dst, "t"), "")
+			if c.resumes {
+				require.NoError(t, err)
+				assert.Equal(t, c.source, got)
+			} else {
+				require.ErrorAs(t, err, new(*mirror.ConflictError))
+				assert.Equal(t, c.target, got)
+			}
+		})
+	}
+}
+
+// An emptied target shows nothing of what was copied, so a copy skips only records that have expired.
+func TestResumeIntoEmptiedTarget(t *testing.T) {
+	t.Parallel()
+	for age, resumes := range map[time.Duration]bool{time.Minute: false, 48 * time.Hour: true} {
+		src, dst := directory(t), directory(t)
+		h := createTopic(t, src.Client, "t", topic.Settings{"retention.ms": "1d"}, record.Record{Value: []byte("old"), Timestamp: time.Now().Add(-age)})
+		copyAndVerify(t, src.Client, dst.Client, "t")
+		_, err := dst.DeleteRecords(t.Context(), "t", 0, 1)
+		require.NoError(t, err)
+		_, err = h.Append(t.Context(), record.Record{Value: []byte("new")})
+		require.NoError(t, err)
+		_, err = mirror.Copy(t.Context(), src.Client, dst.Client, mirror.Options{})
+		if resumes {
+			require.NoError(t, err)
+			assert.Equal(t, []string{"new"}, readValues(t, dst, "t"))
+		} else {
+			require.ErrorContains(t, err, "the target has deleted all its records")
+		}
+	}
 }

@@ -37,8 +37,13 @@ var inheritedSettings = []string{
 	"max.message.bytes", "compression.type", timestampType, "message.timestamp.before.max.ms", "message.timestamp.after.max.ms",
 }
 
-// duringCopy holds the temporary settings that make a target Kafka topic accept old records and keep their timestamps.
-var duringCopy = topic.Settings{timestampType: "CreateTime", "message.timestamp.before.max.ms": strconv.FormatInt(math.MaxInt64, 10)}
+// duringCopy holds the temporary settings that make a target Kafka topic accept records of any date and keep their
+// timestamps.
+var duringCopy = topic.Settings{
+	timestampType:                     "CreateTime",
+	"message.timestamp.before.max.ms": strconv.FormatInt(math.MaxInt64, 10),
+	"message.timestamp.after.max.ms":  strconv.FormatInt(math.MaxInt64, 10),
+}
 
 // affectsDurability reports whether a setting controls fsync, replication or leader election. A copy never changes
 // these on an existing target topic.

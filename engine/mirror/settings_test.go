@@ -101,3 +101,17 @@ func TestUnreadableSettings(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, mirror.Verify(t.Context(), from, to.Client))
 }
+
+// Logbook's own clients may date a record ahead by more than the hour that Kafka producers are allowed.
+func TestFutureTimestampsAreCopied(t *testing.T) {
+	t.Parallel()
+	eachRoute(t, func(t *testing.T, from, to *opener.Log, name string) {
+		if from.Kind() == opener.Kafka {
+			t.Skip("a Kafka producer cannot write such a record")
+		}
+		createTopic(t, from.Client, name, nil, record.Record{Value: []byte("departure"), Timestamp: time.Now().Add(3 * time.Hour)})
+		copyAndVerify(t, from.Client, to.Client, name)
+		const limit = "message.timestamp.after.max.ms"
+		assert.Equal(t, effective(t, from, name, limit), effective(t, to, name, limit), "the limit is restored")
+	})
+}
