@@ -11,6 +11,7 @@ import (
 	"strings"
 	"syscall"
 
+	"logbook/engine/internal/disk"
 	"logbook/engine/record"
 	"logbook/engine/vfs"
 )
@@ -249,7 +250,9 @@ func (l *Log) syncDirs() error {
 	if err := l.fs.MkdirAll(parent); err != nil {
 		return err
 	}
-	if err := l.fs.SyncDir(parent); err != nil {
+	// The log's directory may be a mount point in a read-only parent. If its own file system is read-only, the second
+	// fsync reports that.
+	if err := l.fs.SyncDir(parent); err != nil && !disk.IsReadOnly(err) {
 		return err
 	}
 	return l.fs.SyncDir(l.dir)

@@ -3,6 +3,7 @@ package commitlog_test
 import (
 	"os"
 	"path/filepath"
+	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -170,4 +171,24 @@ func TestDirectoryOfAKilledProcessIsMadeDurable(t *testing.T) {
 	_, err = l.Append(record.Record{Value: []byte("acknowledged")})
 	require.NoError(t, err)
 	require.True(t, d.durable[dir], "the directory entry was never fsynced")
+}
+
+// readOnlyRoot is a file system whose root directory cannot be fsynced.
+type readOnlyRoot struct{ vfs.FS }
+
+func (r readOnlyRoot) SyncDir(dir string) error {
+	if dir == "." {
+		return syscall.EROFS
+	}
+	return r.FS.SyncDir(dir)
+}
+
+// A log whose directory is mounted on a read-only file system can be created and recovered.
+func TestLogMountedInReadOnlyDirectory(t *testing.T) {
+	m := vfs.NewMem()
+	require.NoError(t, m.MkdirAll("log"))
+	appendN(t, open(t, "log", commitlog.Options{FS: readOnlyRoot{m}}), 3)
+	l := open(t, "log", commitlog.Options{FS: readOnlyRoot{m.LosePower()}})
+	appendN(t, l, 1)
+	requireValues(t, l, 0, 4)
 }

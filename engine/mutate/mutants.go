@@ -116,7 +116,7 @@ var logBugs = []change{
 	{"read-ahead-kept", "serves a stale read-ahead buffer after a truncation", "commitlog/read.go",
 		"\t\tif v.truncations != r.truncations {", "\t\tif false {"},
 	{"parent-directory-unsynced", "does not fsync the log's parent directory", "commitlog/recover.go",
-		"\tif err := l.fs.SyncDir(parent); err != nil {", "\tif err := error(nil); err != nil {"},
+		"l.fs.SyncDir(parent)", "error(nil)"},
 	{"future-pins-retention", "lets a future timestamp block retention", "commitlog/retention.go",
 		"newest = x.cappedTime", "newest = x.maxTime"},
 	{"max-timestamp-unchecked", "does not validate the maximum timestamp in a batch's header", "commitlog/batch.go",

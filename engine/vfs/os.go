@@ -79,9 +79,9 @@ func (o osFS) MkdirAllWith(dir string, syncDir func(string) error) error {
 			return err
 		}
 	}
-	// Fsync the parent to make the directory's entry durable. Ignore a permission error if the directory already existed,
-	// because this call did not create its entry.
-	if err := syncDir(parent); err != nil && (!exists || !errors.Is(err, fs.ErrPermission)) {
+	// Fsync the parent to make the directory's entry durable. If the directory already existed, its parent may be out of
+	// this process's reach, such as the read-only root volume of macOS.
+	if err := syncDir(parent); err != nil && (!exists || !disk.IsReadOnly(err)) {
 		return err
 	}
 	durableDirs.Store(dir, true)

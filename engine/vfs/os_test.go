@@ -1,8 +1,10 @@
 package vfs_test
 
 import (
+	"io/fs"
 	"path/filepath"
 	"runtime"
+	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -64,4 +66,25 @@ func TestNilFileSystemMeansOS(t *testing.T) {
 	f, err := few.OpenRead(name)
 	require.NoError(t, err)
 	require.NoError(t, f.Close())
+}
+
+// An existing directory may have a parent that cannot be fsynced, such as a read-only root. A new directory may not.
+func TestMkdirAllBelowReadOnlyDirectory(t *testing.T) {
+	mkdirAll := vfs.OS.(interface {
+		MkdirAllWith(string, func(string) error) error
+	}).MkdirAllWith
+	for cause, tolerated := range map[error]bool{syscall.EROFS: true, syscall.EACCES: true, syscall.EIO: false} {
+		failIn := func(failing string) func(string) error {
+			return func(dir string) error {
+				if dir == failing {
+					return &fs.PathError{Op: "sync", Path: dir, Err: cause}
+				}
+				return nil
+			}
+		}
+		top := t.TempDir()
+		err := mkdirAll(filepath.Join(top, "data"), failIn(filepath.Dir(top)))
+		assert.Equal(t, tolerated, err == nil, "%v: %v", cause, err)
+		assert.ErrorIs(t, mkdirAll(filepath.Join(top, "new"), failIn(top)), cause)
+	}
 }

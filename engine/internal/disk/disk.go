@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"io/fs"
+	"syscall"
 )
 
 // FS and File are the same types as vfs.FS and vfs.File, where they are documented. They are declared again here to
@@ -39,6 +41,11 @@ var ErrRemoved = errors.New("the file was removed while it was open")
 
 // TempSuffix is the suffix of the temporary files that are used to replace a file atomically.
 const TempSuffix = ".tmp"
+
+// IsReadOnly reports whether err means that the file system is mounted read-only or that permission is denied.
+func IsReadOnly(err error) bool {
+	return errors.Is(err, syscall.EROFS) || errors.Is(err, fs.ErrPermission)
+}
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
