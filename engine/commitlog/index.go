@@ -49,7 +49,8 @@ type index struct {
 	interval int64 // bytes between entries
 
 	// cappedTime is the segment's max timestamp for time-based retention. Each batch's timestamp is capped at the current
-	// time when the batch is indexed, so that a future timestamp cannot delay the segment's deletion.
+	// time when the batch is indexed, so that a future timestamp cannot delay the segment's deletion. A batch without a
+	// timestamp also counts as that time.
 	cappedTime int64
 	// firstTime is the timestamp from which the segment's age is measured for segment.ms. It comes from the first batch,
 	// and is capped so that it is not in the future.
@@ -69,6 +70,19 @@ func newIndex(log uint64, base, interval int64, now func() time.Time) *index {
 	}
 }
 
+// noTimestamp is Kafka's timestamp -1, which means that a record has none, in nanoseconds.
+const noTimestamp = -int64(time.Millisecond)
+
+// maxTimestampOf returns the timestamp under which f is indexed, in Unix nanoseconds. It is MinInt64 for an empty batch
+// without a timestamp, so that the gaps left by compaction or repair do not make a segment look new.
+func maxTimestampOf(f *record.Frame) int64 {
+	timestamp := record.Nanos(f.MaxTimestamp)
+	if f.Count == 0 && timestamp == noTimestamp {
+		return math.MinInt64
+	}
+	return timestamp
+}
+
 // add indexes the frame that follows the part of the segment indexed so far.
 func (x *index) add(base, next int64, size int, timestamp int64) {
 	if len(x.entries) == 0 || x.covered-x.entries[len(x.entries)-1].position >= x.interval {
@@ -77,6 +91,9 @@ func (x *index) add(base, next int64, size int, timestamp int64) {
 	x.covered += int64(size)
 	x.next = next
 	x.maxTime = max(x.maxTime, timestamp)
+	if timestamp == noTimestamp {
+		timestamp = math.MaxInt64 // capped to the current time below
+	}
 	if timestamp > x.cappedTime {
 		if timestamp > x.clock { // x.clock caches the current time; refresh it before treating the timestamp as a future one
 			x.clock = x.now().UnixNano()
@@ -90,7 +107,7 @@ func (x *index) add(base, next int64, size int, timestamp int64) {
 
 // addFrame indexes a parsed frame of the given size, including any transaction boundary.
 func (x *index) addFrame(f *record.Frame, size int) {
-	x.add(f.BaseOffset, f.NextOffset(), size, record.Nanos(f.MaxTimestamp))
+	x.add(f.BaseOffset, f.NextOffset(), size, maxTimestampOf(f))
 	if t := txnEventOf(f); t != nil {
 		x.addTxnEvent(*t)
 	}
@@ -201,6 +218,9 @@ func decodeIndex(b []byte, log uint64, base, size, interval int64, now func() ti
 	}
 	if x.log != log || x.base != base || x.covered > size || x.covered < 0 || x.next < base {
 		return nil, fmt.Errorf("the index file is stale or belongs to another segment: it describes %d bytes from base offset %d", x.covered, x.base)
+	}
+	if x.cappedTime == noTimestamp {
+		return nil, errors.New("the index was written by release 1.2 or earlier, which dated records without a timestamp to 1969")
 	}
 	x.entries = make([]indexEntry, n)
 	for i := range x.entries {

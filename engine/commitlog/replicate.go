@@ -63,7 +63,7 @@ func (l *Log) newReplicaGroup(frames []byte, epoch int32) (*commitGroup, error) 
 			return nil, &SequenceError{Dir: l.dir, What: fmt.Sprintf("offset %d exceeds the maximum offset %d", f.LastOffset, int64(maxOffset))}
 		}
 		group.frames = append(group.frames, frameRef{
-			base: f.BaseOffset, next: next, size: len(f.Bytes), timestamp: record.Nanos(f.MaxTimestamp), txn: txnEventOf(&f), producer: producerEntryOf(&f),
+			base: f.BaseOffset, next: next, size: len(f.Bytes), timestamp: maxTimestampOf(&f), txn: txnEventOf(&f), producer: producerEntryOf(&f),
 		})
 		at += len(f.Bytes)
 	}

@@ -10,8 +10,8 @@ import (
 // Retention holds the limits for deleting old segments. A zero field means no limit.
 type Retention struct {
 	// Age deletes segments whose newest record is older than this. Deletion proceeds from the oldest segment and stops at
-	// the first one that has not expired, even if later ones have older timestamps. A future timestamp counts as the time
-	// of the append.
+	// the first one that has not expired, even if later ones have older timestamps. A future timestamp, or -1 (no
+	// timestamp), counts as the time of the append.
 	Age time.Duration
 	// Bytes deletes the oldest segments as long as at least this many bytes remain.
 	Bytes int64

@@ -1,8 +1,10 @@
 package commitlog_test
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"path/filepath"
 	"strings"
@@ -507,6 +509,65 @@ func TestFutureTimestampExpiresByAppendTime(t *testing.T) {
 	require.NoError(t, err)
 	now = now.Add(2 * time.Hour)
 	appendN(t, l, 1)
+	n, err := l.Retain(commitlog.Retention{Age: time.Hour})
+	require.NoError(t, err)
+	assert.Equal(t, 1, n)
+}
+
+// Records with Kafka's timestamp -1 are rolled and deleted by the time of their append.
+func TestMissingTimestampExpiresByAppendTime(t *testing.T) {
+	index := "log/" + commitlog.SegmentName(0) + ".index"
+	for name, restart := range map[string]func(m *vfs.Mem){
+		"index kept": func(*vfs.Mem) {},
+		"index lost": func(m *vfs.Mem) { require.NoError(t, m.Remove(index)) },
+		"index of release 1.2": func(m *vfs.Mem) {
+			m.Edit(index, func(b []byte) []byte {
+				binary.BigEndian.PutUint64(b[56:], uint64(time.UnixMilli(-1).UnixNano()))
+				b = b[:len(b)-4]
+				return binary.BigEndian.AppendUint32(b, crc32.Checksum(b, crc32.MakeTable(crc32.Castagnoli)))
+			})
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			m, now := vfs.NewMem(), baseTime
+			opt := commitlog.Options{FS: m, Now: func() time.Time { return now }}
+			l := open(t, "log", opt)
+			_, err := l.Append(record.Record{Timestamp: time.UnixMilli(-1)})
+			require.NoError(t, err)
+			for _, due := range []bool{false, true} {
+				rolled, err := l.Roll(time.Minute)
+				require.NoError(t, err)
+				require.Equal(t, due, rolled)
+				now = now.Add(time.Minute)
+			}
+			require.NoError(t, l.Close())
+			restart(m)
+			for _, expired := range []int{0, 1} {
+				l = open(t, "log", opt)
+				n, err := l.Retain(commitlog.Retention{Age: time.Hour})
+				require.NoError(t, err)
+				require.Equal(t, expired, n)
+				require.NoError(t, l.Close())
+				now = now.Add(2 * time.Hour)
+			}
+		})
+	}
+}
+
+// The empty batches that compaction writes have no timestamp, but must not delay retention.
+func TestCompactionDoesNotDelayRetention(t *testing.T) {
+	now := baseTime
+	l := open(t, "log", commitlog.Options{FS: vfs.NewMem(), Now: func() time.Time { return now }})
+	for _, key := range []string{"a", "a", "b"} {
+		_, err := l.Append(record.Record{Key: []byte(key), Value: []byte("v")})
+		require.NoError(t, err)
+	}
+	now = now.Add(2 * time.Hour)
+	_, err := l.Roll(0)
+	require.NoError(t, err)
+	compacted, err := l.Compact(time.Hour)
+	require.NoError(t, err)
+	require.EqualValues(t, 1, compacted.Removed)
 	n, err := l.Retain(commitlog.Retention{Age: time.Hour})
 	require.NoError(t, err)
 	assert.Equal(t, 1, n)
