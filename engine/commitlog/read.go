@@ -252,7 +252,7 @@ func (l *Log) firstAtOrAfter(s *segment, pos, size, start, nanos int64) (int64, 
 }
 
 // Verify checks every frame and record in the log and returns the first corruption as a *CorruptionError. It does not
-// block appends.
+// block appends. It stops with record.ErrUnsupported at a batch whose codec is not registered.
 func (l *Log) Verify() error {
 	for from := int64(0); ; {
 		v := l.view.Load()

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"logbook/engine/internal/fault"
 	"logbook/engine/record"
 	"logbook/engine/vfs"
 )
@@ -206,21 +207,23 @@ func (l *Log) extendIndex(s *segment, x *index, size int64) (int64, error) {
 	return at, err
 }
 
-// wrapScanError converts invalid data to a *CorruptionError and adds context to I/O errors.
+// wrapScanError converts invalid data to a *CorruptionError. It only adds context to an I/O error, and to the error for
+// an intact batch whose codec is not linked into the program.
 func (l *Log) wrapScanError(path string, at, offset int64, err error) error {
 	var ce *CorruptionError
 	if errors.As(err, &ce) {
 		return err
 	}
-	reason := "invalid frame"
-	if _, ok := errors.AsType[*record.FrameError](err); !ok {
-		if _, ok := errors.AsType[*sequenceError](err); ok {
-			reason = "frame out of sequence"
-		} else if errors.Is(err, io.ErrUnexpectedEOF) {
-			reason = "the file is truncated"
-		} else {
-			return fmt.Errorf("commitlog: reading %s at byte %d: %w", path, at, err)
-		}
+	var reason string
+	switch {
+	case fault.Is[*record.FrameError](err) && !errors.Is(err, record.ErrUnsupported):
+		reason = "invalid frame"
+	case fault.Is[*sequenceError](err):
+		reason = "frame out of sequence"
+	case errors.Is(err, io.ErrUnexpectedEOF):
+		reason = "the file is truncated"
+	default:
+		return fmt.Errorf("commitlog: reading %s at byte %d: %w", path, at, err)
 	}
 	return &CorruptionError{File: path, Position: at, Offset: offset, Reason: reason, Remedy: remedyReplica, Err: err}
 }

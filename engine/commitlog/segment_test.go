@@ -2,6 +2,7 @@ package commitlog_test
 
 import (
 	"os"
+	"os/exec"
 	"path/filepath"
 	"testing"
 
@@ -60,4 +61,40 @@ func TestLargeSegmentsGrowBySteps(t *testing.T) {
 	}
 	assert.Greater(t, size(), int64(40_000_000))
 	require.NoError(t, l.Close())
+}
+
+// A program that lacks a batch's codec cannot read it, but the log is not corrupt.
+func TestMissingCodecIsNotCorruption(t *testing.T) {
+	if os.Getenv("LOGBOOK_TEST_REMOVE_CODEC") == "" { // a removed codec cannot be restored, so use another process
+		cmd := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$")
+		cmd.Env = append(os.Environ(), "LOGBOOK_TEST_REMOVE_CODEC=1")
+		out, err := cmd.CombinedOutput()
+		require.NoError(t, err, "%s", out)
+		return
+	}
+	m := vfs.NewMem()
+	l := open(t, "log", commitlog.Options{FS: m})
+	b, err := commitlog.NewBatch(record.V2, []record.Record{{Key: []byte("k")}}, record.Encoding{Timestamp: baseTime, Compression: record.LZ4}, commitlog.Limits{})
+	require.NoError(t, err)
+	pending, err := l.Begin(b)
+	require.NoError(t, err)
+	_, err = pending.Wait()
+	require.NoError(t, err)
+	_, err = l.Roll(0)
+	require.NoError(t, err)
+
+	record.RegisterCodec(record.LZ4, nil)
+	l = open(t, "log", commitlog.Options{FS: m.Kill()})
+	errs := map[string]error{"Verify": l.Verify()}
+	_, errs["Read"] = l.Read(0)
+	_, errs["OffsetForTime"] = l.OffsetForTime(0)
+	_, errs["Compact"] = l.Compact(0)
+	for _, err := range l.Records(0) {
+		errs["Records"] = err
+	}
+	for name, err := range errs {
+		assert.ErrorIs(t, err, record.ErrUnsupported, name)
+		assert.NotContains(t, err.Error(), "corrupt", name)
+	}
+	requireNoRepairNeeded(t, m)
 }

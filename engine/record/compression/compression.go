@@ -3,7 +3,8 @@
 //
 //	import _ "logbook/engine/record/compression"
 //
-// The codecs are in a separate package so that programs that do not need them avoid the third-party dependencies.
+// Package engine does so. The codecs are in a separate package so that programs that use only record or commitlog avoid
+// the third-party dependencies.
 package compression
 
 import (
