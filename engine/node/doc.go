@@ -6,6 +6,7 @@
 //
 //	high-watermarks                   high watermark checkpoint
 //	appends-{0,1}.journal             write-ahead log that lets partitions share fsyncs; see vfs.Journal
+//	journal-state                     says that the journal is in use, so that its loss is detected
 //	topics/flights/partition-000000/  a partition's log; see package commitlog
 //
 // # Concurrency

@@ -27,7 +27,8 @@ func OpenJournal(base FS, dir string, opt JournalOptions) (*Journal, error) {
 // ReplayJournal applies the write-ahead journal in dir to its files, fsyncs them and removes the journal. The files
 // must not be open. It does nothing if there is no journal.
 //
-// Errors: *JournalDamageError, in which case the journal stays in place.
+// Errors: *JournalDamageError, in which case the journal stays in place. It also fails if a journal that was in use has
+// been deleted.
 func ReplayJournal(fsys FS, dir string) error { return disk.ReplayJournal(orOS(fsys), dir) }
 
 // ReplayDamagedJournal replays a write-ahead journal that may be corrupt. It applies all intact records. If it finds

@@ -18,7 +18,8 @@ import (
 //
 // The journal alternates between two files, called parts: appends-0.journal and appends-1.journal. When a part is
 // full, writing moves to the other. A background checkpoint then fsyncs the data files, so that the full part can be
-// reused. The parts are created by the first flush and removed by Close or by replay.
+// reused. The parts are created by the first flush and removed by Close or by replay. While they are needed, the file
+// journal-state says so, and replay fails if one is missing.
 //
 // Replay must not undo a later overwrite, truncation, rename or removal. Before such a change, the journal fsyncs the
 // data file and writes a revoke entry, which tells replay to skip that file's earlier entries.

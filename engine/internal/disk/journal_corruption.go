@@ -3,6 +3,7 @@ package disk
 import (
 	"bytes"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"hash/crc32"
 	"math/bits"
@@ -78,6 +79,8 @@ func (e *JournalDamageError) dropFile(file string) {
 	e.Doubtful = slices.DeleteFunc(e.Doubtful, func(d DoubtfulBytes) bool { return d.File == file })
 }
 
+var errUnidentifiedWrites = errors.New("acknowledged writes may be lost and the affected files cannot be identified")
+
 // journalPart is the parsed content of one journal file.
 type journalPart struct {
 	entries    []entry
@@ -107,8 +110,8 @@ func (p *journalPart) parseRecords(name string, data []byte) error {
 				return nil
 			}
 			if entries, ok = parseSuspectEntries(data[at : at+size]); !ok {
-				return fmt.Errorf("journal %s is corrupt at byte %d, so acknowledged writes may be lost and the affected files cannot be identified; "+
-					"to accept the loss, move both journal files away, then compare the logs with a replica or a backup", name, at)
+				return fmt.Errorf("journal %s is corrupt at byte %d, so %w; "+
+					"to accept the loss, move both journal files away, then compare the logs with a replica or a backup", name, at, errUnidentifiedWrites)
 			}
 			_ = p.markCorrupt(name, at)
 		}

@@ -97,7 +97,9 @@ func TestCorruptJournalRecord(t *testing.T) {
 	journal, err := vfs.ReadFile(disk, name, 1<<20)
 	require.NoError(t, err)
 	used := bytes.TrimRight(journal, "\x00")
-	for at := range len(used)*2/3 - 5 { // corrupt only the first two of the three records; a corrupt last record would look like a torn write
+	// Corrupt the first two of the three records with data, which follow the marker's record. A corrupt last record would
+	// look like a torn write.
+	for at := 1 + bytes.Index(used[1:], []byte("LBJR")); at < bytes.LastIndex(used, []byte("LBJR"))-5; at++ {
 		damaged := slices.Clone(journal)
 		for i := range 5 {
 			damaged[at+i] ^= 0x5a

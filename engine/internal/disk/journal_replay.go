@@ -119,7 +119,17 @@ func ReplayJournal(fsys FS, dir string) error { return ReplayDamagedJournal(fsys
 // ReplayDamagedJournal replays the intact records of a write-ahead journal that may be corrupt. It calls report if it
 // finds corruption. See vfs.ReplayDamagedJournal for details.
 func ReplayDamagedJournal(fsys FS, dir string, report func(*JournalDamageError) error) error {
+	if err := checkJournalPresent(fsys, dir); err != nil {
+		return err
+	}
 	j, err := readJournal(fsys, dir)
+	if errors.Is(err, errUnidentifiedWrites) || (err == nil && j.corruption != nil) {
+		// The operator learns of this corruption now, and may accept the loss by moving the journal files away. The marker
+		// must not report their absence as a second loss.
+		if err := clearMarker(fsys, dir); err != nil {
+			return err
+		}
+	}
 	if err != nil || j.newest < 0 {
 		return err
 	}
@@ -198,6 +208,8 @@ func (j *journalContents) addEntry(dir string, e entry) {
 	all := j.writes[e.name]
 	last := len(all) - 1
 	switch {
+	case e.name == markerName:
+		return // only earlier releases need this entry
 	case e.revoke:
 		delete(j.writes, e.name)
 		if j.corruption != nil {
@@ -251,9 +263,12 @@ func replayFiles(fsys FS, flusher Flusher, dir string, names []string, entries m
 	return nil
 }
 
-// removeJournal deletes the two files of the write-ahead journal, oldest first. A crash in between must not leave only
-// the older file, because the newer one may cancel some of its entries.
+// removeJournal deletes the marker and then the two files of the write-ahead journal, oldest first. A crash in between
+// must not leave only the older file, because the newer one may cancel some of its entries.
 func removeJournal(fsys FS, dir string, newest int) error {
+	if err := clearMarker(fsys, dir); err != nil {
+		return err
+	}
 	for _, part := range []int{1 - newest, newest} {
 		if err := fsys.Remove(journalName(dir, part)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err

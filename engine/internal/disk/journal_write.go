@@ -38,7 +38,8 @@ func (j *Journal) writeRecord(buf []byte) error {
 	return nil
 }
 
-// createParts creates, sizes and fsyncs the two files (parts) that the write-ahead journal alternates between.
+// createParts creates, sizes and fsyncs the two files (parts) that the write-ahead journal alternates between, and
+// marks the journal as in use.
 func (j *Journal) createParts() error {
 	var parts [2]File
 	for i := range parts {
@@ -64,7 +65,10 @@ func (j *Journal) createParts() error {
 	}
 	j.parts, j.part, j.pos = parts, 0, 0
 	j.generation++
-	return nil
+	if err := j.writeRecord(markerRecord()); err != nil {
+		return err
+	}
+	return writeMarker(j.FS, j.dir)
 }
 
 // switchPart moves writing from the full journal file (part) to the other one, waiting until that one can be reused.
@@ -83,6 +87,9 @@ func (j *Journal) switchPart() error {
 		return err
 	}
 	j.releasePart(j.part)
+	if err := j.writeRecord(markerRecord()); err != nil {
+		return err
+	}
 	j.checkpointDone = done
 	j.opt.Go(func() { done <- j.checkpointPart(full) })
 	return nil

@@ -1,0 +1,95 @@
+package disk
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+)
+
+// The marker file makes the loss of the journal detectable. It reads markerInUse from before the first journaled flush
+// returns until the journal is no longer needed. A marker in that state without both journal files means that they were
+// deleted.
+//
+// Releases up to 1.2 do not know the marker, and would leave it behind when they replay and remove the journal after a
+// rollback. Each journal file therefore holds an ordinary entry that overwrites the marker with markerReplayed, which
+// those releases apply like any other write.
+const (
+	markerName     = "journal-state"
+	markerInUse    = "in use\n"
+	markerReplayed = "replayed\n"
+)
+
+// markerRecord returns the journal record that resets the marker when an earlier release replays it.
+func markerRecord() []byte {
+	return appendEntry(beginRecord(nil), entry{name: markerName}, []byte(markerReplayed))
+}
+
+// writeMarker durably marks the journal in dir as in use. The journal must already hold a markerRecord.
+func writeMarker(fsys FS, dir string) error {
+	if err := removeMarker(fsys, dir); err != nil {
+		return err
+	}
+	f, err := fsys.Create(filepath.Join(dir, markerName))
+	if err != nil {
+		return err
+	}
+	if _, err = f.WriteAt([]byte(markerInUse), 0); err == nil {
+		err = f.Sync()
+	}
+	if err := errors.Join(err, f.Close()); err != nil {
+		return err
+	}
+	return fsys.SyncDir(dir)
+}
+
+// removeMarker removes the marker, if there is one. It does not fsync the directory.
+func removeMarker(fsys FS, dir string) error {
+	if err := fsys.Remove(filepath.Join(dir, markerName)); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
+}
+
+// clearMarker durably removes the marker, after which the journal files may be removed.
+func clearMarker(fsys FS, dir string) error {
+	if err := removeMarker(fsys, dir); err != nil {
+		return err
+	}
+	return fsys.SyncDir(dir)
+}
+
+// checkJournalPresent returns an error if the marker says that the journal in dir is in use, but one of its files is
+// missing.
+func checkJournalPresent(fsys FS, dir string) error {
+	marker := filepath.Join(dir, markerName)
+	state, err := ReadFile(fsys, marker, 1<<10)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("reading the state of the write-ahead journal: %w", err)
+	}
+	if string(state) != markerInUse {
+		return nil
+	}
+	for part := range 2 {
+		name := journalName(dir, part)
+		if errors.Is(probe(fsys, name), fs.ErrNotExist) {
+			return fmt.Errorf("journal %s is missing after an unclean shutdown, so acknowledged writes may be lost; restore it, or to accept the loss, "+
+				"move %s and any remaining journal file away, then compare the log end offsets with a replica or a backup", name, marker)
+		}
+	}
+	return nil
+}
+
+// HasJournal reports whether dir holds a journal file.
+func HasJournal(fsys FS, dir string) bool {
+	return probe(fsys, journalName(dir, 0)) == nil || probe(fsys, journalName(dir, 1)) == nil
+}
+
+// probe returns the error from opening a file for reading.
+func probe(fsys FS, name string) error {
+	f, err := fsys.OpenRead(name)
+	if err != nil {
+		return err
+	}
+	return f.Close()
+}
