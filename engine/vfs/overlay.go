@@ -1,32 +1,31 @@
 package vfs
 
 import (
-	"bytes"
+	"cmp"
 	"errors"
 	"io"
 	"io/fs"
 	"path/filepath"
 	"slices"
 	"sync"
-	"syscall"
 )
 
 // Aside is a copy-on-write overlay: it reads from an underlying file system and keeps all changes in memory. It never
 // writes to or locks the underlying files.
 //
-// Large files are not copied. They can be shortened in the overlay and overwritten with identical bytes; any other
-// write fails with EROFS.
+// Large files are not copied. Only their changed pages are kept in memory.
 type Aside struct {
 	lower FS
 	upper *Mem
 
 	mu     sync.Mutex
-	hidden map[string]bool // files of the underlying file system that were removed or replaced in the overlay
+	hidden map[string]bool         // files of the underlying file system that were removed or replaced in the overlay
+	large  map[string]*fileChanges // large files that have been opened for writing, by their current name
 }
 
 // NewAside returns a copy-on-write overlay that reads from the given file system and keeps all changes in memory.
 func NewAside(below FS) *Aside {
-	return &Aside{lower: orOS(below), upper: NewMem(), hidden: map[string]bool{}}
+	return &Aside{lower: orOS(below), upper: NewMem(), hidden: map[string]bool{}, large: map[string]*fileChanges{}}
 }
 
 var _ FS = (*Aside)(nil)
@@ -37,19 +36,39 @@ func (a *Aside) isHidden(name string) bool {
 	return a.hidden[filepath.Clean(name)]
 }
 
-func (a *Aside) hide(name string) {
+// hide removes a file of the underlying file system from the overlay. It returns the file's changes if it is large.
+func (a *Aside) hide(name string) *fileChanges {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.hidden[filepath.Clean(name)] = true
+	name = filepath.Clean(name)
+	changes := a.large[name]
+	a.hidden[name] = true
+	delete(a.large, name)
+	return changes
+}
+
+// changesOf returns the changes to a large file, or nil if the name has not been opened as one.
+func (a *Aside) changesOf(name string) *fileChanges {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.large[filepath.Clean(name)]
+}
+
+// trackChanges makes name refer to a large file. It returns the changes that are in effect, which may be those of a
+// concurrent call.
+func (a *Aside) trackChanges(name string, changes *fileChanges) *fileChanges {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	name = filepath.Clean(name)
+	a.large[name] = cmp.Or(a.large[name], changes)
+	return a.large[name]
 }
 
 // Create implements FS.
 func (a *Aside) Create(name string) (File, error) {
-	if !a.isHidden(name) {
-		if f, err := a.lower.OpenRead(name); err == nil {
-			f.Close()
-			return nil, pathError("create", name, fs.ErrExist)
-		}
+	if f, err := a.OpenRead(name); err == nil {
+		f.Close()
+		return nil, pathError("create", name, fs.ErrExist)
 	}
 	if err := a.upper.MkdirAll(filepath.Dir(name)); err != nil {
 		return nil, err
@@ -59,6 +78,9 @@ func (a *Aside) Create(name string) (File, error) {
 
 // Open implements FS.
 func (a *Aside) Open(name string) (File, error) {
+	if changes := a.changesOf(name); changes != nil {
+		return changes.open(a.lower)
+	}
 	f, err := a.upper.Open(name)
 	if err == nil || a.isHidden(name) {
 		return f, err
@@ -71,7 +93,7 @@ func (a *Aside) Open(name string) (File, error) {
 		return nil, errors.Join(err, f.Close())
 	}
 	if size > maxCopyBytes {
-		return &overlayFile{File: f, size: size}, nil
+		return &overlayFile{lower: f, openedSize: size, fileChanges: a.trackChanges(name, &fileChanges{source: name})}, nil
 	}
 	data, err := ReadFile(a.lower, name, maxCopyBytes)
 	if err := errors.Join(err, f.Close()); err != nil {
@@ -90,6 +112,9 @@ const maxCopyBytes = 16 << 10
 
 // OpenRead implements FS.
 func (a *Aside) OpenRead(name string) (File, error) {
+	if changes := a.changesOf(name); changes != nil {
+		return changes.open(a.lower)
+	}
 	f, err := a.upper.OpenRead(name)
 	if err == nil || a.isHidden(name) {
 		return f, err
@@ -109,21 +134,47 @@ func (a *Aside) ReadDir(dir string) ([]string, error) {
 	}
 	names = slices.DeleteFunc(slices.Clone(names), func(n string) bool { return a.isHidden(filepath.Join(dir, n)) })
 	names = append(names, added...)
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for name := range a.large {
+		if a.hidden[name] && filepath.Dir(name) == filepath.Clean(dir) { // the target of a rename
+			names = append(names, filepath.Base(name))
+		}
+	}
 	slices.Sort(names)
 	return slices.Compact(names), nil
 }
 
-// Rename implements FS. Only files in the overlay's memory can be renamed.
+// Rename implements FS. A directory of the underlying file system cannot be renamed.
 func (a *Aside) Rename(from, to string) error {
-	if err := a.upper.Rename(from, to); err != nil {
+	if f, err := a.Open(from); err == nil { // brings the file into the overlay
+		f.Close()
+		if err := a.upper.MkdirAll(filepath.Dir(to)); err != nil {
+			return err
+		}
+	}
+	if a.changesOf(from) == nil {
+		if err := a.upper.Rename(from, to); err != nil {
+			return err
+		}
+		a.hide(to)
+		return nil
+	}
+	if err := a.upper.Remove(to); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
+	changes := a.hide(from)
 	a.hide(to)
+	a.trackChanges(to, changes)
 	return nil
 }
 
 // Remove implements FS.
 func (a *Aside) Remove(name string) error {
+	if a.changesOf(name) != nil {
+		a.hide(name)
+		return nil
+	}
 	err := a.upper.Remove(name)
 	if err == nil || a.isHidden(name) {
 		return err
@@ -141,51 +192,3 @@ func (a *Aside) SyncDir(string) error { return nil }
 
 // Lock implements FS. It is a no-op, because the underlying files are never modified.
 func (a *Aside) Lock(string) (io.Closer, error) { return io.NopCloser(nil), nil }
-
-// overlayFile wraps a file of the underlying file system that is too large to copy into memory.
-type overlayFile struct {
-	File
-	size int64 // size as seen through the overlay
-}
-
-func (f *overlayFile) Size() (int64, error) { return f.size, nil }
-
-func (f *overlayFile) NextData(from int64) (int64, error) {
-	at, err := f.File.NextData(from)
-	return min(at, max(from, f.size)), err
-}
-
-func (f *overlayFile) ReadAt(p []byte, at int64) (int, error) {
-	if at >= f.size {
-		return 0, io.EOF
-	}
-	if left := f.size - at; int64(len(p)) > left {
-		n, err := f.File.ReadAt(p[:left], at)
-		if err == nil {
-			err = io.EOF
-		}
-		return n, err
-	}
-	return f.File.ReadAt(p, at)
-}
-
-func (f *overlayFile) WriteAt(p []byte, at int64) (int, error) {
-	same := make([]byte, len(p))
-	if _, err := f.ReadAt(same, at); err != nil && err != io.EOF {
-		return 0, err
-	}
-	if !bytes.Equal(same, p) {
-		return 0, syscall.EROFS
-	}
-	return len(p), nil
-}
-
-func (f *overlayFile) Truncate(size int64) error {
-	if size > f.size {
-		return syscall.EROFS
-	}
-	f.size = size
-	return nil
-}
-
-func (f *overlayFile) Sync() error { return nil }

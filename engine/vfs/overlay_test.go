@@ -3,6 +3,7 @@ package vfs_test
 import (
 	"bytes"
 	"fmt"
+	"math/rand/v2"
 	"runtime"
 	"testing"
 
@@ -38,4 +39,54 @@ func TestOverlayDoesNotCopyLargeFiles(t *testing.T) {
 	data, err := vfs.ReadFile(vfs.OS, dir+"/0.log", size)
 	require.NoError(t, err)
 	assert.True(t, bytes.Equal(log, data))
+}
+
+// After random writes, truncations and renames, a file in the overlay equals one that was changed directly.
+func TestOverlayMatchesDirectChanges(t *testing.T) {
+	for seed := range uint64(10) {
+		rng := rand.New(rand.NewPCG(seed, 1))
+		lower := vfs.NewMem()
+		require.NoError(t, lower.MkdirAll("d"))
+		require.NoError(t, vfs.WriteNew(lower, "d/0", bytes.Repeat([]byte("original"), 1000<<(seed%3))))
+		direct, overlay, ops := lower.Kill(), vfs.NewAside(lower), lower.Ops()
+		name := "d/0"
+		for step := range 40 {
+			kind, at, data := rng.IntN(6), rng.Int64N(40_000), bytes.Repeat([]byte{byte(step)}, 1+rng.IntN(9000))
+			renamed := fmt.Sprint("d/", rng.IntN(3))
+			for _, fsys := range []vfs.FS{direct, overlay} {
+				f, err := fsys.Open(name)
+				require.NoError(t, err)
+				switch {
+				case kind == 0:
+					err = f.Truncate(at)
+				case kind == 1 && renamed != name:
+					err = fsys.Rename(name, renamed)
+				default:
+					_, err = f.WriteAt(data, at)
+				}
+				require.NoError(t, err)
+				require.NoError(t, f.Close())
+			}
+			if kind == 1 {
+				name = renamed
+			}
+			names, err := overlay.ReadDir("d")
+			require.NoError(t, err)
+			require.Equal(t, []string{name[2:]}, names)
+			want, err := vfs.ReadFile(direct, name, 1<<20)
+			require.NoError(t, err)
+			got, err := vfs.ReadFile(overlay, name, 1<<20)
+			require.NoError(t, err)
+			require.True(t, bytes.Equal(want, got), "seed %d, step %d", seed, step)
+
+			f, err := overlay.OpenRead(name)
+			require.NoError(t, err)
+			from := rng.Int64N(int64(len(want)) + 1)
+			next, err := f.NextData(from)
+			require.NoError(t, err)
+			require.Empty(t, bytes.Trim(want[from:next], "\x00"), "NextData skips only zeros")
+			require.NoError(t, f.Close())
+		}
+		assert.Equal(t, ops, lower.Ops())
+	}
 }
