@@ -98,7 +98,21 @@ func recoverSuspectWrite(fsys vfs.FS, d vfs.DoubtfulBytes) (lost bool, err error
 		}
 		return false, f.Sync()
 	}
-	return true, l.raiseMark(base, end+int64(len(d.Data)), next+1)
+	return true, l.raiseMark(base, end+int64(len(d.Data)), endOfLostBatches(d.Data, next))
+}
+
+// endOfLostBatches returns the offset after the corrupt batches in data, which should start at offset next. It trusts a
+// header only if its offsets and its record count agree, so the result is a lower bound.
+func endOfLostBatches(data []byte, next int64) int64 {
+	frames, _ := record.DescribeAll(record.V2, data) // returns the frames before the first malformed one
+	end := next
+	for _, f := range frames {
+		if f.BaseOffset != end || f.NextOffset() != end+int64(f.Count) {
+			break
+		}
+		end = f.NextOffset()
+	}
+	return max(end, next+1)
 }
 
 // raiseMark durably advances the sync mark to a byte position in the segment with the given base offset. next is a

@@ -59,9 +59,16 @@ func (l *Log) acquireLock(names []string) error {
 		return errors.Join(err, own.Close())
 	}
 	l.lock = lockPair{own, guard}
-	// If the broker crashed, its latest appends may exist only in the journal, a write-ahead log shared by its
-	// partitions. Replay the journal to restore them to the segment files.
-	if err := vfs.ReplayDamagedJournal(l.fs, filepath.Join(l.dir, filepath.Dir(named), ".."), JournalDamaged(l.fs, l.opt.Logger)); err != nil {
+	return l.replayJournal(named)
+}
+
+// journalDir returns the broker's data directory, given the guard's path relative to the log.
+func (l *Log) journalDir(guard string) string { return filepath.Join(l.dir, filepath.Dir(guard), "..") }
+
+// replayJournal restores the appends that a crash left only in the journal, a write-ahead log that a broker's
+// partitions share.
+func (l *Log) replayJournal(guard string) error {
+	if err := vfs.ReplayDamagedJournal(l.fs, l.journalDir(guard), JournalDamaged(l.fs, l.opt.Logger)); err != nil {
 		return fmt.Errorf("commitlog: replaying the broker's write-ahead journal: %w", err)
 	}
 	return nil

@@ -1,13 +1,13 @@
 package commitlog
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
-	"path/filepath"
+	"iter"
 	"slices"
 	"strconv"
-	"strings"
 
 	"logbook/engine/record"
 	"logbook/engine/vfs"
@@ -16,9 +16,12 @@ import (
 // Repair is a plan to salvage a corrupt log. PlanRepair creates it and Apply executes it.
 //
 // In Kafka's batch format (record.V2), corrupt batches are replaced with empty ones, so later records survive at their
-// offsets. The legacy formats have no checksums to tell where valid data resumes, so the segment is truncated at the
-// corruption. If that would leave an offset gap before the next segment, PlanRepair fails unless the log is compacted.
-// The original of each changed file is kept as NAME.damaged.
+// offsets. The legacy formats have no checksums to tell where valid data resumes, so records are lost up to the next
+// one that the segment's index locates. If there is none and that would leave an offset gap before the next segment,
+// PlanRepair fails unless the log is compacted. The original of each changed file is kept as NAME.damaged.
+//
+// A repair keeps every record that Open would recover, including those that only the broker's journal holds. It treats
+// a torn write at the end of the log as Open does, and does not count its unsynced records as lost.
 type Repair struct {
 	Dir    string
 	Format record.Format
@@ -28,12 +31,17 @@ type Repair struct {
 	End    int64
 	Lost   []OffsetRange // offsets whose records cannot be read
 
-	fs       vfs.FS
+	fs       vfs.FS   // the file system that Apply changes
+	replayed vfs.FS   // fs as it will be once the broker's journal has been replayed
+	markLags bool     // one copy of the sync mark is corrupt, and the other may be older
+	tornTail bool     // one of the problems is a torn write
 	meta     *logMeta // replacement for log.meta, or nil if it is intact
 	adopted  bool     // Apache Kafka wrote the log, so offsets may have gaps and leader epochs may go backwards
 	cp       checkpoint
 	mark     syncMark
 	rewrites []segmentRewrite
+
+	syncedBytes map[int64]int64 // during a truncation, the least size of each segment, by base offset
 }
 
 // OffsetRange is the offsets [From, To).
@@ -51,52 +59,107 @@ type segmentRewrite struct {
 // quarantineSuffix is added to the file names of a corrupt log's original files, which are kept for inspection.
 const quarantineSuffix = ".damaged"
 
-// PlanRepair scans a log and returns its problems and a repair plan. It changes nothing and takes no lock.
+// PlanRepair scans a log and returns its problems and a repair plan. It changes nothing and takes no lock. If the log
+// belongs to a broker that crashed, the broker's journal is first replayed in memory.
 //
 // format is the log's record format, and can usually be nil. It is needed only for a record.V0 or record.V1 log that
 // has lost its log.meta file, because those formats cannot be recognized from the data.
 //
-// Errors: *NotALogError, and I/O errors.
+// Errors: *NotALogError (also for another system's files), a journal that cannot be replayed, and I/O errors.
 func PlanRepair(fsys vfs.FS, dir string, format record.Format) (*Repair, error) {
-	fsys = orOS(fsys)
-	r := &Repair{Dir: dir, fs: fsys}
-	l := &Log{dir: dir, fs: fsys}
-	l.opt, _ = Options{FS: fsys}.withDefaults() // the defaults are always valid
-	bases, err := l.listSegments()
-	if err != nil {
-		return nil, err
-	}
-	if err := r.planMeta(l, bases, format); err != nil {
-		return nil, err
-	}
-	known, err := r.planCheckpoint(l)
-	if err != nil {
-		return nil, err
-	}
-	if err := r.planAdopted(known); err != nil {
-		return nil, err
-	}
-	m, err := r.planMark(l, bases)
-	if err != nil {
-		return nil, err
-	}
-	if known && r.cp.Truncate != nil || r.cp.Reset != nil {
-		if len(r.Found) > 0 {
-			return nil, fmt.Errorf("commitlog: cannot repair %s: it has both corrupt files and an interrupted truncation or reset; "+
-				"restore it from a replica or a backup", dir)
+	return newReplayView(fsys).planRepair(dir, format)
+}
+
+// PlanRepairs is like PlanRepair for each directory in turn, but reads a journal that the logs share only once. With an
+// error it yields a plan in which only Dir is set.
+func PlanRepairs(fsys vfs.FS, dirs []string, format record.Format) iter.Seq2[*Repair, error] {
+	return func(yield func(*Repair, error) bool) {
+		view := newReplayView(fsys)
+		for _, dir := range dirs {
+			r, err := view.planRepair(dir, format)
+			if !yield(cmp.Or(r, &Repair{Dir: dir}), err) {
+				return
+			}
 		}
-		// A log truncation or reset was interrupted, but nothing is corrupt. The next Open finishes that operation, so
-		// return an empty repair plan.
-		r.Start, r.End = r.cp.Start, m.next
-		return r, nil
 	}
-	if err := r.planSegments(l, bases, known, m); err != nil {
+}
+
+func (v *replayView) planRepair(dir string, format record.Format) (*Repair, error) {
+	if err := checkWrittenByLogbook(v.fs, dir); err != nil {
+		return nil, err
+	}
+	if err := v.replayJournalOf(dir); err != nil {
+		return nil, err
+	}
+	r := &Repair{Dir: dir, fs: v.fs, replayed: v.overlay}
+	if err := r.plan(format); err != nil {
 		return nil, err
 	}
 	if len(r.Found) == 0 {
 		r.Do, r.rewrites = nil, nil
 	}
 	return r, nil
+}
+
+func (r *Repair) plan(format record.Format) error {
+	l := &Log{dir: r.Dir, fs: r.replayed}
+	l.opt, _ = Options{FS: r.replayed}.withDefaults() // the defaults are always valid
+	bases, err := l.listSegments()
+	if err != nil {
+		return err
+	}
+	if err := r.planMeta(l, bases, format); err != nil {
+		return err
+	}
+	if r.meta == nil && r.isHalfCreated(l) {
+		return nil
+	}
+	known, err := r.planCheckpoint(l)
+	if err != nil {
+		return err
+	}
+	if err := r.planAdopted(known); err != nil {
+		return err
+	}
+	m, err := r.planMark(l, bases)
+	if err != nil {
+		return err
+	}
+	// An interrupted reset or truncation stays in the checkpoint, and the next Open finishes it. Only the records that
+	// it keeps are examined.
+	if to := r.cp.Reset; to != nil {
+		r.Start, r.End, r.mark = *to, *to, syncMark{seq: m.seq + 2, segment: *to, next: *to, unsyncedTail: m.unsyncedTail}
+		return nil
+	}
+	if to := r.cp.Truncate; to != nil {
+		r.syncedBytes = map[int64]int64{}
+		for _, s := range r.cp.Segments {
+			r.syncedBytes[s.Base] = s.Bytes
+		}
+		r.syncedBytes[m.segment] = m.position // the truncation lowers the mark before it shortens the file
+		bases = slices.DeleteFunc(bases, func(base int64) bool { return base > *to })
+		r.cp.Segments = slices.DeleteFunc(r.cp.Segments, func(s closedSegment) bool { return s.End > *to })
+		m = syncMark{seq: m.seq, segment: -1, next: *to, unsyncedTail: m.unsyncedTail}
+	}
+	l.compacted.Store(r.cp.Compacted)
+	return r.planSegments(l, bases, known, m)
+}
+
+// isHalfCreated reports whether the log has no checkpoint only because a crash interrupted its creation, which the next
+// Open repeats.
+func (r *Repair) isHalfCreated(l *Log) bool {
+	if _, err := vfs.ReadFile(l.fs, l.path(checkpointName), maxMetaBytes); !errors.Is(err, fs.ErrNotExist) {
+		return false
+	}
+	created, err := OpenReadOnly(l.fs, l.dir, 0)
+	return err == nil && created.Close() == nil
+}
+
+// addLost records that the offsets [from, to) are lost, except for those that were already deleted.
+func (r *Repair) addLost(from, to int64) {
+	if from = max(from, r.cp.Start); from < to {
+		r.Lost = append(r.Lost, OffsetRange{from, to})
+	}
 }
 
 func (r *Repair) addProblem(format string, args ...any) {
@@ -111,7 +174,7 @@ func isMissingOrCorrupt(err error) bool { return errors.Is(err, fs.ErrNotExist) 
 
 func (r *Repair) planMeta(l *Log, bases []int64, format record.Format) error {
 	var m logMeta
-	err := readMetaFile(r.fs, l.path(metaName), &m)
+	err := readMetaFile(l.fs, l.path(metaName), &m)
 	if err == nil && m.Version == 1 {
 		if r.Format, err = record.ByVersion(m.Format); err != nil {
 			return &NotALogError{Dir: r.Dir, Reason: err.Error()}
@@ -128,7 +191,7 @@ func (r *Repair) planMeta(l *Log, bases []int64, format record.Format) error {
 	}
 	r.addProblem("%s: %v", metaName, err)
 	if format == nil {
-		f, size, err := r.openSized(segmentPath(r.Dir, bases[0]))
+		f, size, err := openSized(l.fs, segmentPath(r.Dir, bases[0]))
 		if err != nil {
 			return err
 		}
@@ -151,7 +214,7 @@ func (r *Repair) planMeta(l *Log, bases []int64, format record.Format) error {
 }
 
 func (r *Repair) planCheckpoint(l *Log) (known bool, err error) {
-	err = readMetaFile(r.fs, l.path(checkpointName), &r.cp)
+	err = readMetaFile(l.fs, l.path(checkpointName), &r.cp)
 	if err == nil {
 		err = r.cp.validate()
 		known = err == nil
@@ -173,7 +236,7 @@ func (r *Repair) planCheckpoint(l *Log) (known bool, err error) {
 // if its directory has Kafka-specific files or its checkpoint allows gaps.
 func (r *Repair) planAdopted(checkpointKnown bool) error {
 	if r.meta != nil && r.Format == record.V2 {
-		names, err := r.fs.ReadDir(r.Dir)
+		names, err := r.replayed.ReadDir(r.Dir)
 		if err != nil {
 			return err
 		}
@@ -186,13 +249,8 @@ func (r *Repair) planAdopted(checkpointKnown bool) error {
 	return nil
 }
 
-// isKafkaFile reports whether the file name is specific to Apache Kafka's partition directories.
-func isKafkaFile(name string) bool {
-	return name == "leader-epoch-checkpoint" || name == "partition.metadata" || strings.HasSuffix(name, ".timeindex")
-}
-
 func (r *Repair) planMark(l *Log, bases []int64) (syncMark, error) {
-	m, corrupt, err := readMark(r.fs, l.path(markName))
+	m, corrupt, err := readMark(l.fs, l.path(markName))
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, errNoMark) {
 		r.addProblem("%s: %v", markName, err)
 		r.addAction("write a new %s that covers all intact frames", markName)
@@ -200,6 +258,7 @@ func (r *Repair) planMark(l *Log, bases []int64) (syncMark, error) {
 	}
 	if corrupt != nil {
 		r.addAction("rewrite %s: %v", markName, corrupt)
+		r.markLags = true
 	}
 	return m, err
 }
@@ -219,11 +278,11 @@ func (r *Repair) planSegments(l *Log, bases []int64, known bool, m syncMark) err
 		r.cp.Start = bases[0]
 	} else if bases[0] > r.cp.First {
 		r.addProblem("the segments below offset %d are missing", bases[0])
-		r.Lost = append(r.Lost, OffsetRange{r.cp.Start, max(r.cp.Start, bases[0])})
+		r.addLost(r.cp.First, bases[0])
 		r.addAction("set the log start offset to %d", max(r.cp.Start, bases[0]))
 	}
 	r.cp.First, r.cp.Start = bases[0], max(r.cp.Start, bases[0])
-	s := salvager{Repair: r, epochs: r.cp.Epochs, checkpointKnown: known, listed: r.cp.Segments, missing: -1}
+	s := salvager{Repair: r, log: l, epochs: r.cp.Epochs, checkpointKnown: known, listed: r.cp.Segments, missing: -1}
 	closed := r.cp.Segments
 	r.cp.Segments = nil
 	// If the checkpoint lists the last segment file as closed, then the active segment's file is missing.
@@ -252,7 +311,7 @@ func (r *Repair) planSegments(l *Log, bases []int64, known bool, m syncMark) err
 			r.End = p.next
 		}
 	}
-	r.Start = r.cp.Start
+	r.Start = min(r.cp.Start, r.End)
 	r.cp.Epochs = s.epochs
 	if r.cp.Epochs == nil {
 		r.cp.Epochs = []EpochStart{}
@@ -272,101 +331,10 @@ func (r *Repair) planEmpty(m syncMark, known bool) error {
 	}
 	r.addProblem("all segments are missing; the log end offset was at least %d", end)
 	r.addAction("create an empty segment at offset %d, so that no offset is reused", end)
-	r.Lost = append(r.Lost, OffsetRange{r.cp.Start, end})
-	r.cp = checkpoint{Version: 1, Start: end, First: end, Epochs: r.cp.Epochs, Compacted: r.cp.Compacted}
+	r.addLost(r.cp.Start, end)
+	r.cp = checkpoint{Version: 1, Start: end, First: end, Epochs: r.cp.Epochs, Compacted: r.cp.Compacted, Truncate: r.cp.Truncate}
 	r.mark = syncMark{seq: m.seq + 2, segment: end, next: end, unsyncedTail: m.unsyncedTail}
 	r.rewrites = append(r.rewrites, segmentRewrite{base: end})
 	r.Start, r.End = end, end
 	return nil
-}
-
-// Apply executes the plan. The log must not be open. After an interruption it is safe to plan and apply again.
-//
-// Errors: *LockedError, and I/O errors.
-func (r *Repair) Apply() error {
-	if len(r.Found) == 0 {
-		return nil
-	}
-	l := &Log{dir: r.Dir, fs: r.fs}
-	names, err := r.fs.ReadDir(r.Dir)
-	if err != nil {
-		return err
-	}
-	if err := l.acquireLock(names); err != nil {
-		return err
-	}
-	defer l.lock.Close()
-	for _, w := range r.rewrites {
-		path := segmentPath(r.Dir, w.base)
-		if err := r.quarantineCopy(path); err != nil {
-			return err
-		}
-		if err := r.replaceSegment(path, w.pieces); err != nil {
-			return err
-		}
-	}
-	// Remove the indexes, producer snapshots and compaction progress, which the log rebuilds from the segments.
-	for _, name := range names {
-		if strings.HasSuffix(name, indexSuffix) || strings.HasSuffix(name, snapshotSuffix) || name == cleanedName {
-			if err := r.fs.Remove(l.path(name)); err != nil {
-				return err
-			}
-		}
-	}
-	if r.meta != nil {
-		if err := r.quarantineCopy(l.path(metaName)); err != nil {
-			return err
-		}
-		if err := writeMetaFile(r.fs, l.path(metaName), *r.meta); err != nil {
-			return err
-		}
-	}
-	for _, name := range []string{checkpointName, markName} {
-		if err := r.quarantineCopy(l.path(name)); err != nil {
-			return err
-		}
-	}
-	b := make([]byte, markFileSize)
-	slot := r.mark.encode(nil)
-	copy(b, slot)
-	copy(b[markSlotGap:], slot)
-	if err := vfs.WriteFileAtomic(r.fs, l.path(markName), b); err != nil {
-		return err
-	}
-	return writeMetaFile(r.fs, l.path(checkpointName), r.cp)
-}
-
-// openSized opens a file for reading and returns its size.
-func (r *Repair) openSized(path string) (vfs.File, int64, error) {
-	f, err := r.fs.OpenRead(path)
-	if err != nil {
-		return nil, 0, err
-	}
-	size, err := f.Size()
-	if err != nil {
-		f.Close()
-		return nil, 0, err
-	}
-	return f, size, nil
-}
-
-// quarantineCopy copies a file to NAME.damaged, or to NAME.damaged-2 and so on if that exists.
-func (r *Repair) quarantineCopy(path string) error {
-	f, size, err := r.openSized(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	names, err := r.fs.ReadDir(r.Dir)
-	if err != nil {
-		return err
-	}
-	name := quarantineName(names, filepath.Base(path))
-	if err := writePieces(r.fs, filepath.Join(r.Dir, name), f, []piece{{to: size}}); err != nil {
-		return err
-	}
-	return r.fs.SyncDir(r.Dir)
 }

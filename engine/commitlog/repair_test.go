@@ -1,6 +1,7 @@
 package commitlog_test
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -9,6 +10,7 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -223,4 +225,111 @@ func TestRepairTakesLittleMemory(t *testing.T) {
 	require.NoError(t, err)
 	defer l.Close()
 	assert.Len(t, readValues(t, l), 39)
+}
+
+// A plan is refused if the log has changed since it was made, and the records appended meanwhile survive.
+func TestRepairRefusesStalePlan(t *testing.T) {
+	first := "log/" + commitlog.SegmentName(0) + ".log"
+	flip := func(m *vfs.Mem, at int) { m.Edit(first, func(b []byte) []byte { b[at] ^= 1; return b }) }
+	for name, change := range map[string]func(*vfs.Mem){
+		"appended": func(m *vfs.Mem) {
+			l := open(t, "log", commitlog.Options{FS: m, SegmentBytes: 400})
+			appendN(t, l, 1)
+			require.NoError(t, l.Close())
+		},
+		"restored":          func(m *vfs.Mem) { flip(m, 100) },
+		"corrupted further": func(m *vfs.Mem) { flip(m, 260) },
+		"repaired":          func(m *vfs.Mem) { require.NoError(t, repair(t, m, "first").Close()) },
+	} {
+		m := logToBreak(t, record.V2, true)
+		flip(m, 100)
+		plan, err := commitlog.PlanRepair(m, "log", nil)
+		require.NoError(t, err)
+		change(m)
+		ops := m.Ops()
+		assert.ErrorContains(t, plan.Apply(), "has changed since its repair was planned", name)
+		assert.Equal(t, ops, m.Ops(), name)
+		require.NoError(t, repair(t, m, name).Close())
+	}
+}
+
+// A power failure may persist a later sector but not an earlier one. Repair discards such a tail as Open does, instead of
+// leaving a gap at offsets that a replica's leader has records for.
+func TestRepairOfTornTailWithIntactBatches(t *testing.T) {
+	m := vfs.NewMem()
+	l := open(t, "log", commitlog.Options{FS: m, Sync: commitlog.SyncOS})
+	for range 4 {
+		_, err := l.Append(record.Record{Value: bytes.Repeat([]byte("v"), 1000)})
+		require.NoError(t, err)
+	}
+	m = m.Kill()
+	m.Edit("log/"+commitlog.SegmentName(0)+".log", func(b []byte) []byte { clear(b[1536:2048]); return b })
+	require.EqualValues(t, 1, open(t, "log", commitlog.Options{FS: m.Kill()}).EndOffset())
+	plan, err := commitlog.PlanRepair(m, "log", nil)
+	require.NoError(t, err)
+	assert.Empty(t, plan.Lost)
+	assert.EqualValues(t, 1, repair(t, m, "torn").EndOffset())
+}
+
+// In the legacy formats, a reader can reach the records behind a corrupt one, so a repair keeps them.
+func TestRepairOfLegacyFormatKeepsLaterRecords(t *testing.T) {
+	for _, format := range []record.Format{record.V0, record.V1} {
+		intact := vfs.NewMem()
+		l := open(t, "log", commitlog.Options{FS: intact, Format: format, IndexBytes: 100})
+		appendN(t, l, 10)
+		size := int(l.Bytes() / 10)
+		appendN(t, l, 20)
+		require.NoError(t, l.Close())
+		for name, damage := range map[string]func(frame []byte){
+			"offset": func(frame []byte) { frame[0] ^= 1 },
+			"header": func(frame []byte) { copy(frame, bytes.Repeat([]byte{0x7f}, size)) },
+		} {
+			what := fmt.Sprintf("format %d, corrupt %s", format.Version(), name)
+			m := intact.Kill()
+			m.Edit("log/"+commitlog.SegmentName(0)+".log", func(b []byte) []byte { damage(b[5*size:]); return b })
+			plain := open(t, "log", commitlog.Options{FS: m.Kill()})
+			got := readValues(t, repair(t, m, what))
+			assert.Greater(t, len(got), 24, what)
+			for offset := range int64(30) {
+				if r, err := plain.Read(offset); err == nil && r.Offset == offset {
+					assert.Equal(t, string(r.Value), got[offset], "%s: offset %d", what, offset)
+				}
+			}
+		}
+	}
+}
+
+// If a corrupt journal record held a log's last batch, repair reports all of its offsets, and none is reused.
+func TestRepairReportsBatchLostInJournal(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := openBrokerLogs(t, commitlog.Options{SegmentBytes: 100_000, Now: tickingClock()})
+		require.Equal(t, make([]error, 3), s.commitRound(t))
+
+		// Journal a batch of three records, and then another write, which shows that the first was fsynced.
+		segment := s.names[0] + "/" + commitlog.SegmentName(0) + ".log"
+		batch, err := record.V2.AppendFrames(nil, []record.Record{{}, {Value: []byte("lost")}, {}}, record.Encoding{BaseOffset: 1, Timestamp: baseTime})
+		require.NoError(t, err)
+		disk := s.disk.Kill()
+		disk.Flushes = true
+		j, err := vfs.OpenJournal(disk, "data", vfs.JournalOptions{PartBytes: 3000})
+		require.NoError(t, err)
+		flusher, err := vfs.OpenFlusher(j, "data")
+		require.NoError(t, err)
+		require.NoError(t, vfs.WriteFileAtomic(disk, "data/other", nil))
+		for _, name := range []string{segment, "data/other"} {
+			f, err := j.Open(name)
+			require.NoError(t, err)
+			_, err = f.WriteAt(batch, s.logs[0].Bytes())
+			require.NoError(t, err)
+			require.NoError(t, flusher.Flush([]vfs.File{f}))
+		}
+		disk = disk.LosePower()
+		disk.Edit("data/appends-0.journal", func(b []byte) []byte { return bytes.Replace(b, []byte("lost"), []byte("LOST"), 1) })
+
+		plan, err := commitlog.PlanRepair(disk, s.names[0], nil)
+		require.NoError(t, err)
+		assert.Equal(t, []commitlog.OffsetRange{{From: 1, To: 4}}, plan.Lost)
+		require.NoError(t, plan.Apply())
+		assert.EqualValues(t, 4, open(t, s.names[0], commitlog.Options{FS: disk, Verify: true}).EndOffset())
+	})
 }

@@ -14,6 +14,7 @@ import (
 // salvager finds the intact frames in corrupt segments.
 type salvager struct {
 	*Repair
+	log             *Log // the log's directory and format; it is not open
 	epochs          []EpochStart
 	checkpointKnown bool // the checkpoint is valid, so the leader epochs need not be rebuilt
 
@@ -23,14 +24,18 @@ type salvager struct {
 
 // segmentPlan is the repair plan for one segment, built while scanning it.
 type segmentPlan struct {
-	name     string
-	base     int64
-	fileSize int64    // size of the original file
-	bound    int64    // base offset of the next segment, or -1 for the active segment
-	next     int64    // next offset that the scan expects
-	synced   syncMark // sync mark if it is in this segment, otherwise zero
-	patch    segmentPatch
-	changed  bool // the file must be rewritten
+	name       string
+	base       int64
+	fileSize   int64    // size of the original file
+	scanEnd    int64    // file position after which no frame can be trusted
+	bound      int64    // base offset of the next segment, the target of an interrupted truncation, or -1
+	active     bool     // this is the last segment
+	next       int64    // next offset that the scan expects
+	synced     syncMark // sync mark if it is in this segment, otherwise zero
+	unsynced   int64    // file position from which a crash may have torn writes, or -1 if it cannot have
+	markIntact bool     // the sync mark is at a frame boundary of the repaired segment
+	patch      segmentPatch
+	changed    bool // the file must be rewritten
 
 	suspectAt int64 // byte position of a batch to drop because its offsets overlap those of the previous batch
 }
@@ -40,15 +45,30 @@ type segmentPlan struct {
 // For the active segment, bound is -1. Its expected end offset comes from m, which records how far the log was
 // fsynced.
 func (s *salvager) planSegment(base, bound int64, m syncMark) (*segmentPlan, error) {
-	p := &segmentPlan{name: SegmentName(base) + logSuffix, base: base, bound: bound, next: base, changed: base == s.missing}
+	p := &segmentPlan{name: SegmentName(base) + logSuffix, base: base, bound: bound, active: bound < 0, next: base, unsynced: -1, changed: base == s.missing}
 	if m.segment == base {
 		p.synced = m
 	}
-	file, size, err := s.openSized(segmentPath(s.Dir, base))
+	p.markIntact = p.synced.position == 0
+	if p.active && m.segment >= 0 && m.segment <= base {
+		p.unsynced = p.synced.position
+	}
+	truncating := p.active && s.cp.Truncate != nil
+	if truncating {
+		p.bound = *s.cp.Truncate
+	}
+	file, size, err := openSized(s.replayed, segmentPath(s.Dir, base))
 	switch {
 	case err == nil:
 		defer file.Close()
-		p.fileSize = size
+		p.fileSize, p.scanEnd = size, size
+		if p.unsynced >= 0 && p.unsynced <= size {
+			tail := tailInfo{durable: p.unsynced, next: max(base, p.synced.next)}
+			limits := syncMark{unsyncedTail: m.unsyncedTail || s.markLags}
+			if p.scanEnd, err = s.log.tailLimit(&segment{file: file, allocated: size}, tail, limits); err != nil {
+				return nil, err
+			}
+		}
 		if err := s.scanFile(p, file); err != nil {
 			return nil, err
 		}
@@ -60,12 +80,23 @@ func (s *salvager) planSegment(base, bound int64, m syncMark) (*segmentPlan, err
 	if s.cp.Compacted && !p.changed && p.synced.position == p.patch.size {
 		p.next = max(p.next, p.synced.next)
 	}
-	if bound < 0 && m.segment >= base && m.next > p.next {
-		s.addProblem("the log ends at offset %d, but the file %s shows that records below offset %d were acknowledged", p.next, markName, m.next)
+	switch {
+	case !p.active:
+	case (m.segment >= base || truncating) && m.next > p.next:
+		source := markName
+		if truncating {
+			source = checkpointName
+		}
+		s.addProblem("the log ends at offset %d, but the file %s shows that records below offset %d were acknowledged", p.next, source, m.next)
 		s.addAction("set the log end offset to %d, so that no offset is reused", m.next)
 		if err := s.markLost(p, m.next); err != nil {
 			return nil, err
 		}
+	case m.segment > base, !p.markIntact && !p.changed:
+		s.addProblem("%s refers to byte %d of %s, where no frame ends", markName, m.position, SegmentName(m.segment)+logSuffix)
+		s.addAction("write a new %s that covers all intact frames", markName)
+	case s.markLags && s.Format != record.V2 && !m.unsyncedTail && p.unsynced >= 0 && p.patch.size > p.unsynced:
+		s.addProblem("one copy of %s is corrupt, and the other would make a start discard the records from offset %d", markName, max(base, m.next))
 	}
 	if p.changed {
 		s.rewrites = append(s.rewrites, segmentRewrite{base: base, pieces: p.patch.pieces})
@@ -77,7 +108,7 @@ func (s *salvager) planSegment(base, bound int64, m syncMark) (*segmentPlan, err
 func (s *salvager) scanFile(p *segmentPlan, file vfs.File) error {
 	var sc scanner
 	for at := int64(0); at >= 0; {
-		sc.reset(file, s.Format, at, p.fileSize)
+		sc.reset(file, s.Format, at, p.scanEnd)
 		end, err := s.keepIntactFrames(p, &sc)
 		if err != nil {
 			return err
@@ -109,6 +140,7 @@ func (s *salvager) keepIntactFrames(p *segmentPlan, sc *scanner) (int64, error) 
 		}
 		p.patch.keepFrame(at, f)
 		p.next = f.NextOffset()
+		p.markIntact = p.markIntact || p.patch.size == p.synced.position
 	}
 }
 
@@ -147,32 +179,71 @@ func (s *salvager) mayEndInGap(p *segmentPlan, intactBytes int64) bool {
 // skipCorruption plans the repair of any corrupt bytes that start at the given file position. It returns the position
 // of the next intact batch, or -1 if there is none.
 func (s *salvager) skipCorruption(p *segmentPlan, file vfs.File, at int64) (int64, error) {
+	if done, err := s.reachedTruncation(p, file, at); done || err != nil {
+		return -1, err
+	}
 	used, err := lastNonZero(file, at, p.fileSize)
 	if err != nil {
 		return -1, err
 	}
+	torn := p.unsynced >= 0 && at >= p.unsynced
 	if used > at {
-		resume, f, err := s.findNextBatch(file, p.fileSize, max(at, p.suspectAt), p.next, p.bound)
+		resume, f, err := s.findNextFrame(p, file, at)
+		if f != nil && torn {
+			// Sectors reach the disk in any order, so intact batches may follow a torn one. Open discards them, and so must
+			// a repair: a replica would otherwise have a gap where its leader has records.
+			torn, err = mayBeTorn(file, at, resume)
+		}
 		if err != nil {
 			return -1, err
 		}
-		if f != nil {
+		if f != nil && !torn {
 			s.addProblem("%s at byte %d: %d corrupt bytes (offsets %d to %d)", p.name, at, resume-at, p.next, f.BaseOffset-1)
+			if s.Format != record.V2 {
+				s.addAction("leave a gap at offsets %d to %d", p.next, f.BaseOffset-1)
+				p.changed = true
+				return resume, s.markLost(p, f.BaseOffset)
+			}
 			return resume, s.replaceLost(p, f.BaseOffset)
 		}
 	}
-	closed := p.bound >= 0
+	closed := !p.active
 	if closed && p.next != p.bound && !s.mayEndInGap(p, at) {
 		s.addProblem("%s at byte %d: the segment should end at offset %d but ends at %d", p.name, at, p.bound, p.next)
 		return -1, s.replaceLost(p, p.bound)
 	}
 	// Truncate whatever follows the intact frames, except for preallocated zeros in the active segment.
-	if used > at || closed && p.fileSize > at {
-		s.addProblem("%s at byte %d: %d corrupt bytes (offset %d)", p.name, at, used-at, p.next)
+	if used > at || (closed && p.fileSize > at) {
+		if torn {
+			s.tornTail = true
+			s.addProblem("%s at byte %d: %d bytes of a torn write (offset %d), which a normal start also discards", p.name, at, used-at, p.next)
+		} else {
+			s.addProblem("%s at byte %d: %d corrupt bytes (offset %d)", p.name, at, used-at, p.next)
+		}
 		s.addAction("truncate %s to %d bytes; the original is kept in %s", p.name, at, p.name+quarantineSuffix)
 		p.changed = true
 	}
 	return -1, nil
+}
+
+// reachedTruncation reports whether the intact frames, which end at the given file position, are all that an
+// interrupted truncation keeps.
+func (s *salvager) reachedTruncation(p *segmentPlan, file vfs.File, at int64) (bool, error) {
+	if !p.active || p.bound < 0 {
+		return false, nil
+	}
+	if p.next < p.bound && s.cp.Compacted { // the truncation's target may lie in an offset gap
+		sc := scanner{window: pointWindow}
+		sc.reset(file, s.Format, at, p.fileSize)
+		f, err := readIntactFrame(&sc)
+		if err != nil {
+			return false, err
+		}
+		if (at == p.fileSize && at >= s.syncedBytes[p.base]) || (f != nil && f.BaseOffset >= p.bound) {
+			p.next = p.bound
+		}
+	}
+	return p.next >= p.bound, nil
 }
 
 // replaceLost plans an empty batch for the lost offsets [p.next, to) in the middle of the log. Formats 0 and 1
@@ -180,7 +251,6 @@ func (s *salvager) skipCorruption(p *segmentPlan, file vfs.File, at int64) (int6
 func (s *salvager) replaceLost(p *segmentPlan, to int64) error {
 	if s.Format != record.V2 && s.cp.Compacted {
 		s.addAction("leave a gap at offsets %d to %d, and truncate %s after its last intact record", p.next, to-1, p.name)
-		p.changed = p.changed || p.patch.size != p.fileSize
 		return s.markLost(p, to)
 	}
 	if s.Format != record.V2 {
@@ -196,9 +266,10 @@ func (s *salvager) replaceLost(p *segmentPlan, to int64) error {
 func (s *salvager) markLost(p *segmentPlan, to int64) error {
 	from := p.next
 	p.next = to
-	s.Lost = append(s.Lost, OffsetRange{from, to})
+	s.addLost(from, to)
 	if s.Format != record.V2 {
 		s.cp.Compacted = true
+		p.changed = p.changed || p.patch.size != p.fileSize
 		return nil
 	}
 	p.changed = true
@@ -227,12 +298,45 @@ func readIntactFrame(sc *scanner) (*record.Frame, error) {
 	return f, err
 }
 
+// findNextFrame returns the first intact frame after the corruption at position corruptAt, and its position. The frame
+// is nil if there is none.
+//
+// The legacy formats cannot be searched for a checksum. A record is located as a reader would locate it: by the length
+// of the corrupt record, or through the index.
+func (s *salvager) findNextFrame(p *segmentPlan, file vfs.File, corruptAt int64) (int64, *record.Frame, error) {
+	if s.Format == record.V2 {
+		return s.findNextBatch(file, p.fileSize, max(corruptAt, p.suspectAt), p.next, p.bound)
+	}
+	var candidates []indexEntry
+	sc := scanner{window: pointWindow}
+	sc.reset(file, s.Format, corruptAt, max(corruptAt, p.scanEnd))
+	if f, err := readIntactFrame(&sc); err != nil {
+		return 0, nil, err
+	} else if f != nil {
+		candidates = append(candidates, indexEntry{base: p.next + 1, position: sc.pos})
+	}
+	if x, err := s.log.loadIndex(&segment{base: p.base, path: segmentPath(s.Dir, p.base)}, p.fileSize); err == nil {
+		candidates = slices.Concat(candidates, x.entries, []indexEntry{{base: x.next, position: x.covered}})
+	}
+	for _, e := range candidates {
+		if e.position <= corruptAt || e.position >= p.scanEnd || e.base <= p.next {
+			continue
+		}
+		sc.reset(file, s.Format, e.position, p.scanEnd)
+		f, err := readIntactFrame(&sc)
+		if err != nil {
+			return 0, nil, err
+		}
+		if f != nil && f.BaseOffset == e.base && (p.bound < 0 || f.LastOffset < p.bound) {
+			return e.position, f, nil
+		}
+	}
+	return 0, nil, nil
+}
+
 // findNextBatch searches byte by byte for the first intact batch after position corruptAt. It returns the batch's
 // position and the batch, which is nil if there is none.
 func (s *salvager) findNextBatch(file vfs.File, size, corruptAt, next, to int64) (int64, *record.Frame, error) {
-	if s.Format != record.V2 {
-		return 0, nil, nil
-	}
 	const magic = 16 // position of the magic byte in a batch header
 	buf, sc := make([]byte, scanWindow), scanner{}
 	for from := corruptAt + 1; from+magic < size; from += scanWindow - magic {

@@ -133,6 +133,9 @@ func (n *Node) isEmptyLog(dir string) bool {
 	if commitlog.HoldsRecords(n.fs, dir) {
 		return false
 	}
+	if _, err := commitlog.Inspect(n.fs, dir); err != nil {
+		return false // the deletion has already removed its checkpoint
+	}
 	plan, err := commitlog.PlanRepair(n.fs, dir, nil)
 	return err == nil && len(plan.Found) == 0 && plan.End == 0
 }

@@ -1,11 +1,13 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -21,7 +23,8 @@ func repairCommand(o *globalFlags) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "repair DIR", Short: "Find and repair corruption in logs on disk", Args: checkArgs(cobra.ExactArgs(1)), SuggestFor: []string{"verify", "fsck", "fix"},
 		Long: `Repair scans the logs under DIR (a partition, broker or data directory) and reports corrupt or
-missing data with the planned fix. To carry it out, stop the broker and add --apply.
+missing data with the planned fix. To carry it out, stop the broker and add --apply. After a crash,
+the plan includes the records that are only in the broker's journal.
 
 Every intact record keeps its offset. Corrupt records are lost, leaving a gap that consumers skip.
 The original of each modified file is kept with the suffix .damaged. If another broker has an
@@ -47,40 +50,7 @@ The exit code is 1 if corruption remains.`,
 			if err != nil {
 				return err
 			}
-			left, repaired := 0, 0
-			for _, dir := range dirs {
-				r, err := commitlog.PlanRepair(nil, dir, f)
-				if err != nil {
-					left++
-					if err := o.print(cmd.OutOrStdout(), repairJSON{Dir: dir, Error: err.Error()}, func(w io.Writer) { fmt.Fprintf(w, "%s: %v\n", dir, err) }); err != nil {
-						return err
-					}
-					continue
-				}
-				if len(r.Found) == 0 && !all {
-					continue
-				}
-				applied := false
-				if apply && len(r.Found) > 0 {
-					if err := applyRepair(r); err != nil {
-						return err
-					}
-					applied = true
-					repaired++
-				} else if len(r.Found) > 0 {
-					left++
-				}
-				if err := o.print(cmd.OutOrStdout(), newRepairJSON(r, applied), func(w io.Writer) { describeRepair(w, r, applied) }); err != nil {
-					return err
-				}
-			}
-			if left > 0 {
-				return fmt.Errorf("found corruption in %d of %s; run again with --apply to repair it", left, pluralize(int64(len(dirs)), "log"))
-			}
-			if !o.json && repaired == 0 {
-				fmt.Fprintf(cmd.OutOrStdout(), "%s checked, no corruption found\n", pluralize(int64(len(dirs)), "log"))
-			}
-			return nil
+			return repairLogs(cmd.OutOrStdout(), o, dirs, f, apply, all)
 		},
 	}
 	cmd.Flags().BoolVar(&apply, "apply", false, "perform the repair (default: only report)")
@@ -89,8 +59,58 @@ The exit code is 1 if corruption remains.`,
 	return cmd
 }
 
+// repairLogs plans the repair of each log, applies it if asked to, and prints the outcome. It fails if a problem remains.
+func repairLogs(out io.Writer, o *globalFlags, dirs []string, format record.Format, apply, all bool) error {
+	var refused, corrupt, repaired int
+	for r, err := range commitlog.PlanRepairs(nil, dirs, format) {
+		if err != nil {
+			refused++
+			if err := o.print(out, repairJSON{Dir: r.Dir, Error: err.Error()}, func(w io.Writer) { fmt.Fprintf(w, "%s: %v\n", r.Dir, err) }); err != nil {
+				return err
+			}
+			continue
+		}
+		applied := apply && len(r.Found) > 0
+		switch {
+		case applied:
+			if err := applyRepair(r); err != nil {
+				return err
+			}
+			repaired++
+		case len(r.Found) > 0:
+			corrupt++
+		case !all:
+			continue
+		}
+		if err := o.print(out, newRepairJSON(r, applied), func(w io.Writer) { describeRepair(w, r, applied) }); err != nil {
+			return err
+		}
+	}
+	logs := pluralize(int64(len(dirs)), "log")
+	var problems []string
+	if refused > 0 {
+		problems = append(problems, fmt.Sprintf("cannot repair %d of %s, for the reasons above", refused, logs))
+	}
+	if corrupt > 0 {
+		problems = append(problems, fmt.Sprintf("found corruption in %d of %s; run again with --apply to repair it", corrupt, logs))
+	}
+	if len(problems) > 0 {
+		return errors.New(strings.Join(problems, "; "))
+	}
+	if !o.json && repaired == 0 {
+		fmt.Fprintf(out, "%s checked, no corruption found\n", logs)
+	}
+	return nil
+}
+
 // findLogDirs returns the log directories under dir, including those with missing files.
 func findLogDirs(dir string) ([]string, error) {
+	// A partition finds its broker's journal by a relative path, which a symbolic link would lead astray.
+	if _, err := os.Readlink(filepath.Clean(dir)); err == nil {
+		if dir, err = filepath.EvalSymlinks(dir); err != nil {
+			return nil, err
+		}
+	}
 	var dirs []string
 	err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
 		if err != nil || !d.IsDir() {
@@ -99,6 +119,12 @@ func findLogDirs(dir string) ([]string, error) {
 		entries, err := os.ReadDir(path)
 		if err != nil {
 			return err
+		}
+		has := func(name string) bool {
+			return slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() == name })
+		}
+		if has("meta.properties") && !has(metadata.LogName) {
+			return fmt.Errorf("%s belongs to Apache Kafka, and repair changes only logs that Logbook wrote; nothing was changed", path)
 		}
 		for _, e := range entries {
 			if name := e.Name(); name == "log.meta" || name == "checkpoint" || name == "mark" || strings.HasSuffix(name, ".log") && len(name) == 24 {

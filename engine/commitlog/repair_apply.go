@@ -1,0 +1,155 @@
+package commitlog
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"reflect"
+	"strings"
+
+	"logbook/engine/vfs"
+)
+
+// Apply replays the broker's journal, as Open would, and executes the plan. The log must not be open. After an
+// interruption it is safe to plan and apply again.
+//
+// It refuses a stale plan: one that differs from what PlanRepair would return now.
+//
+// Errors: *LockedError, and I/O errors.
+func (r *Repair) Apply() error {
+	if len(r.Found) == 0 {
+		return nil
+	}
+	l := &Log{dir: r.Dir, fs: r.fs}
+	names, err := r.fs.ReadDir(r.Dir)
+	if err != nil {
+		return err
+	}
+	err = l.acquireLock(names)
+	if l.lock != nil {
+		defer l.lock.Close()
+	}
+	if err != nil {
+		return err
+	}
+	if err := r.checkCurrent(); err != nil {
+		return err
+	}
+	if onlyTornTail := r.tornTail && len(r.Found) == 1; !onlyTornTail {
+		if err := r.removeCaches(); err != nil {
+			return err
+		}
+	}
+	for _, w := range r.rewrites {
+		path := segmentPath(r.Dir, w.base)
+		if err := r.quarantineCopy(path); err != nil {
+			return err
+		}
+		if err := r.replaceSegment(path, w.pieces); err != nil {
+			return err
+		}
+	}
+	if err := r.syncActive(); err != nil {
+		return err
+	}
+	if r.meta != nil {
+		if err := r.quarantineCopy(l.path(metaName)); err != nil {
+			return err
+		}
+		if err := writeMetaFile(r.fs, l.path(metaName), *r.meta); err != nil {
+			return err
+		}
+	}
+	for _, name := range []string{checkpointName, markName} {
+		if err := r.quarantineCopy(l.path(name)); err != nil {
+			return err
+		}
+	}
+	b := make([]byte, markFileSize)
+	slot := r.mark.encode(nil)
+	copy(b, slot)
+	copy(b[markSlotGap:], slot)
+	if err := vfs.WriteFileAtomic(r.fs, l.path(markName), b); err != nil {
+		return err
+	}
+	return writeMetaFile(r.fs, l.path(checkpointName), r.cp)
+}
+
+// checkCurrent plans the repair again, and returns an error if the result differs. The log must be locked.
+func (r *Repair) checkCurrent() error {
+	now, err := PlanRepair(r.fs, r.Dir, r.Format)
+	if err != nil {
+		return err
+	}
+	sameFiles := (now.meta == nil) == (r.meta == nil) && now.mark == r.mark && reflect.DeepEqual(now.cp, r.cp)
+	if len(now.Found) == 0 || !sameFiles || !reflect.DeepEqual(now.rewrites, r.rewrites) {
+		return fmt.Errorf("commitlog: the log in %s has changed since its repair was planned; nothing was repaired; plan the repair again", r.Dir)
+	}
+	return nil
+}
+
+// removeCaches removes the indexes, producer snapshots and compaction progress, which the log rebuilds from the
+// segments. It runs before any segment is replaced, so that a crash cannot leave an index of the old content.
+func (r *Repair) removeCaches() error {
+	names, err := r.fs.ReadDir(r.Dir)
+	if err != nil {
+		return err
+	}
+	for _, name := range names {
+		if strings.HasSuffix(name, indexSuffix) || strings.HasSuffix(name, snapshotSuffix) || name == cleanedName {
+			if err := r.fs.Remove(filepath.Join(r.Dir, name)); err != nil {
+				return err
+			}
+		}
+	}
+	return r.fs.SyncDir(r.Dir)
+}
+
+// syncActive makes the active segment as durable as the new sync mark claims. After a kill, its last records may be
+// only in the page cache.
+func (r *Repair) syncActive() error {
+	if r.cp.Reset != nil {
+		return nil // the next Open creates the segment
+	}
+	f, err := r.fs.Open(segmentPath(r.Dir, r.mark.segment))
+	if err != nil {
+		return err
+	}
+	return errors.Join(f.Sync(), f.Close())
+}
+
+// openSized opens a file for reading and returns its size.
+func openSized(fsys vfs.FS, path string) (vfs.File, int64, error) {
+	f, err := fsys.OpenRead(path)
+	if err != nil {
+		return nil, 0, err
+	}
+	size, err := f.Size()
+	if err != nil {
+		f.Close()
+		return nil, 0, err
+	}
+	return f, size, nil
+}
+
+// quarantineCopy copies a file to NAME.damaged, or to NAME.damaged-2 and so on if that exists.
+func (r *Repair) quarantineCopy(path string) error {
+	f, size, err := openSized(r.fs, path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	names, err := r.fs.ReadDir(r.Dir)
+	if err != nil {
+		return err
+	}
+	name := quarantineName(names, filepath.Base(path))
+	if err := writePieces(r.fs, filepath.Join(r.Dir, name), f, []piece{{to: size}}); err != nil {
+		return err
+	}
+	return r.fs.SyncDir(r.Dir)
+}
