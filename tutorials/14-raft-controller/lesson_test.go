@@ -3,7 +3,6 @@
 package lesson
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"math/bits"
@@ -48,9 +47,7 @@ first-alive: still accepts writes when it is replaced after 653ms`},
 disk error: <nil>
   failover succeeds: true, leader: broker 2 in epoch 1
   after a power failure: ["broker 1 in epoch 0" "broker 2 in epoch 1"]`},
-		{Number: 7, Body: cell07, Source: "README.md:348", Want: `file unchanged: true, error: …__cluster_metadata…
-file unchanged: true, error: …cluster.meta…`},
-		{Number: 9, Body: cell09, Source: "README.md:424", Want: "NOT STARTED: write grant"},
+		{Number: 8, Body: cell08, Source: "README.md:350", Want: "NOT STARTED: write grant"},
 	})
 }
 
@@ -247,51 +244,7 @@ func cell06() {
 //line README.md:291
 func TestADecisionCountsOnceItIsOnDisk(t *testing.T) { cell.Run(t, 6) }
 
-// reopen reports whether opening the cluster left a file unchanged.
-//
 //line README.md:318
-func reopen(disk *vfs.Mem, file string) (unchanged bool, err error) {
-	const sizeLimit = 64 << 20
-	before := lab.Must(vfs.ReadFile(disk, file, sizeLimit))
-	c, err := openOn(disk)
-	if err == nil {
-		lab.Check(c.Close())
-	}
-	after, _ := vfs.ReadFile(disk, file, sizeLimit)
-	return bytes.Equal(before, after), err
-}
-
-//line README.md:330
-func flipInMetadataLog(mask byte) (unchanged bool, err error) {
-	disk, file := vfs.NewMem(), "data/"+metadata.LogName+"/"+commitlog.SegmentName(0)+".log"
-	failOver(disk, nil)
-	disk.Edit(file, func(data []byte) []byte {
-		data[bytes.LastIndex(data, []byte("flights"))] ^= mask
-		return data
-	})
-	return reopen(disk, file)
-}
-
-//line README.md:340
-func openClusterMeta(content string) (unchanged bool, err error) {
-	disk := vfs.NewMem()
-	lab.Check(disk.MkdirAll("data"))
-	lab.Must(lab.Must(disk.Create("data/cluster.meta")).WriteAt([]byte(content), 0))
-	return reopen(disk, "data/cluster.meta")
-}
-
-func cell07() {
-//line README.md:348
-	unchanged, err := flipInMetadataLog(1)
-	fmt.Printf("file unchanged: %v, error: %v\n", unchanged, err)
-	unchanged, err = openClusterMeta(`{"version": 1, "brokers": [1, 2`)
-	fmt.Printf("file unchanged: %v, error: %v\n", unchanged, err)
-}
-
-//line README.md:348
-func TestADecisionCountsOnceItIsOnDisk2(t *testing.T) { cell.Run(t, 7) }
-
-//line README.md:380
 func TestL14_ADecisionTakesEffectOnlyOnceStored(t *testing.T) {
 	old, _, err := failOver(vfs.NewMem(), syscall.EIO)
 	require.Error(t, err)
@@ -303,19 +256,6 @@ func TestL14_ADecisionTakesEffectOnlyOnceStored(t *testing.T) {
 	require.Equal(t, []string{old, next}, afterCrash)
 }
 
-//line README.md:391
-func TestL14_CorruptDecisionsAreNeverRewritten(t *testing.T) {
-	unchanged, err := flipInMetadataLog(1)
-	require.ErrorAs(t, err, new(*commitlog.CorruptionError))
-	require.True(t, unchanged)
-	unchanged, err = openClusterMeta(`{"version": 1, "brokers": [1, 2`)
-	require.ErrorContains(t, err, "cluster.meta")
-	require.True(t, unchanged)
-
-	_, err = flipInMetadataLog(0)
-	require.NoError(t, err, "control: without the flip it opens")
-}
-
 // A Ballot has these fields, all integers:
 //
 //	Term                 the highest term that the voter has seen
@@ -325,25 +265,25 @@ func TestL14_CorruptDecisionsAreNeverRewritten(t *testing.T) {
 //	CandidateTerm        the term that the candidate wants to win
 //	CandidateLastTerm, CandidateLastIndex
 //
-//line README.md:411
+//line README.md:337
 func grant(b controllertest.Ballot) bool {
 	panic(lab.YourTurn("write grant"))
 }
 
-func cell09() {
-//line README.md:424
+func cell08() {
+//line README.md:350
 	lab.Grade(func() error { return controllertest.TestVote(grant) })
 }
 
-//line README.md:424
-func TestExerciseGrantAVote(t *testing.T) { cell.Run(t, 9) }
+//line README.md:350
+func TestExerciseGrantAVote(t *testing.T) { cell.Run(t, 8) }
 
-//line README.md:449
+//line README.md:375
 func raftGrant(b controllertest.Ballot) bool {
 	available := b.CandidateTerm > b.Term || b.CandidateTerm == b.Term && (b.VotedFor == 0 || b.VotedFor == b.Candidate)
 	upToDate := b.CandidateLastTerm > b.LastTerm || b.CandidateLastTerm == b.LastTerm && b.CandidateLastIndex >= b.LastIndex
 	return available && upToDate
 }
 
-//line README.md:455
+//line README.md:381
 func TestAnswer(t *testing.T) { require.NoError(t, controllertest.TestVote(raftGrant)) }

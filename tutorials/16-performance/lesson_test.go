@@ -27,16 +27,17 @@ import (
 
 func TestMain(m *testing.M) {
 	cell.Main(m, []*cell.Cell{
-		{Number: 1, Body: cell01, Source: "README.md:32", Want: `an append takes … µs, a read … µs
+		{Number: 1, Body: cell01, Source: "README.md:34", Want: `an append takes … µs, a read … µs
+an append costs as much as … reads; in kafka-lite, 51
 a write takes … µs, an fsync … µs`},
-		{Number: 2, Body: cell02, Source: "README.md:72", Want: `Total throughput: appends per second by writers
+		{Number: 2, Body: cell02, Source: "README.md:77", Want: `Total throughput: appends per second by writers
 group commit: … at 1, … at 4, … at 16, … at 64`},
-		{Number: 3, Body: cell03, Source: "README.md:147", Want: `one writer: 64
+		{Number: 3, Body: cell03, Source: "README.md:152", Want: `one writer: 64
 64 writers: …
 one batch:  1`},
-		{Number: 5, Body: cell05, Source: "README.md:231", Want: `zero-copy: the consumer receives "gate B6"
+		{Number: 5, Body: cell05, Source: "README.md:236", Want: `zero-copy: the consumer receives "gate B6"
 read first: corruption detected: true`},
-		{Number: 7, Body: cell07, Source: "README.md:266", Want: `… %  …
+		{Number: 7, Body: cell07, Source: "README.md:271", Want: `… %  …
 … %  …
 … %  …
 … %  …
@@ -48,34 +49,35 @@ read first: corruption detected: true`},
 … %  …
 … %  …
 … %  …`},
-		{Number: 8, Body: cell08, Source: "README.md:332", Want: "NOT STARTED: write group"},
+		{Number: 8, Body: cell08, Source: "README.md:337", Want: "NOT STARTED: write group"},
 	})
 }
 
-//line README.md:25
+//line README.md:27
 var small = record.Record{Value: make([]byte, 100)}
 
-//line README.md:27
+//line README.md:29
 func open(fs vfs.FS) *commitlog.Log {
 	return lab.Must(commitlog.Open(lab.Fresh("16-performance"), commitlog.Options{FS: fs}))
 }
 
 func cell01() {
-//line README.md:32
+//line README.md:34
 	fs := measure.NewTimed() // times each write and fsync
 	log := open(fs)
 	appends := measure.Steady(1, func() { lab.Must(log.Append(small)) }) // calls per second, with one goroutine
 	reads := measure.Steady(1, func() { lab.Must(log.Read(0)) })
 	spent := fs.Spent()
 	fmt.Printf("an append takes %.0f µs, a read %.1f µs\n", 1e6/appends, 1e6/reads)
+	fmt.Printf("an append costs as much as %.0f reads; in kafka-lite, %.0f\n", reads/appends, 614.0/12)
 	fmt.Printf("a write takes %d µs, an fsync %d µs\n", spent.Write.Microseconds()/spent.Writes, spent.Sync.Microseconds()/spent.Syncs)
 }
 
-//line README.md:32
+//line README.md:34
 func TestOneAppend(t *testing.T) { cell.Run(t, 1) }
 
 func cell02() {
-//line README.md:72
+//line README.md:77
 	log := open(vfs.OS)
 	line := measure.Line{Name: "group commit"}
 	for _, writers := range []int{1, 4, 16, 64} {
@@ -85,25 +87,25 @@ func cell02() {
 	measure.Chart{Title: "Total throughput", X: "writers", Y: "appends per second", LogX: true, LogY: true, Lines: []measure.Line{line}}.Show()
 }
 
-//line README.md:72
+//line README.md:77
 func TestManyWriters(t *testing.T) { cell.Run(t, 2) }
 
-//line README.md:118
+//line README.md:123
 type slowDisk struct{ vfs.FS }
 
-//line README.md:119
+//line README.md:124
 type slowFile struct{ vfs.File }
 
-//line README.md:121
+//line README.md:126
 func (d slowDisk) Create(name string) (vfs.File, error) { return slow(d.FS.Create(name)) }
 
-//line README.md:122
+//line README.md:127
 func (d slowDisk) Open(name string) (vfs.File, error) { return slow(d.FS.Open(name)) }
 
-//line README.md:123
+//line README.md:128
 func slow(f vfs.File, err error) (vfs.File, error) { return slowFile{f}, err }
 
-//line README.md:125
+//line README.md:130
 func (f slowFile) Sync() error {
 	time.Sleep(10 * time.Millisecond)
 	return f.File.Sync()
@@ -111,7 +113,7 @@ func (f slowFile) Sync() error {
 
 // countFsyncs appends 64 records in all.
 //
-//line README.md:130
+//line README.md:135
 func countFsyncs(writers, batchSize int) int {
 	log := open(slowDisk{vfs.NewMem()})
 	defer log.Close()
@@ -128,16 +130,16 @@ func countFsyncs(writers, batchSize int) int {
 }
 
 func cell03() {
-//line README.md:147
+//line README.md:152
 	fmt.Println("one writer:", countFsyncs(1, 1))
 	fmt.Println("64 writers:", countFsyncs(64, 1))
 	fmt.Println("one batch: ", countFsyncs(1, 64))
 }
 
-//line README.md:147
+//line README.md:152
 func TestBatches(t *testing.T) { cell.Run(t, 3) }
 
-//line README.md:186
+//line README.md:191
 func TestL16_WritersAndBatchesShareFsyncs(t *testing.T) {
 	require.Less(t, countFsyncs(64, 1), 64/5)
 	require.Equal(t, 1, countFsyncs(1, 64))
@@ -146,7 +148,7 @@ func TestL16_WritersAndBatchesShareFsyncs(t *testing.T) {
 
 // fetchBothWays stores a record, flips the bits of mask in its value, and fetches it with and without sendfile.
 //
-//line README.md:209
+//line README.md:214
 func fetchBothWays(mask byte) (received []byte, readErr error) {
 	log := open(vfs.OS)
 	defer log.Close()
@@ -168,16 +170,16 @@ func fetchBothWays(mask byte) (received []byte, readErr error) {
 }
 
 func cell05() {
-//line README.md:231
+//line README.md:236
 	received, err := fetchBothWays(1)
 	fmt.Printf("zero-copy: the consumer receives %.7q\n", received[bytes.Index(received, []byte("gate")):])
 	fmt.Println("read first: corruption detected:", errors.As(err, new(*commitlog.CorruptionError)))
 }
 
-//line README.md:231
+//line README.md:236
 func TestZeroCopyReads(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:251
+//line README.md:256
 func TestL16_OnlyAReadDetectsCorruption(t *testing.T) {
 	received, err := fetchBothWays(1)
 	require.ErrorAs(t, err, new(*commitlog.CorruptionError))
@@ -185,7 +187,7 @@ func TestL16_OnlyAReadDetectsCorruption(t *testing.T) {
 }
 
 func cell07() {
-//line README.md:266
+//line README.md:271
 	log := open(vfs.OS)
 	flame := lab.Must(measure.Profile(func() {
 		measure.Loop(64, time.Second, func(int) { lab.Must(log.Append(small)) })
@@ -193,26 +195,26 @@ func cell07() {
 	flame.Show()
 }
 
-//line README.md:266
+//line README.md:271
 func TestWhatACPUProfileShows(t *testing.T) { cell.Run(t, 7) }
 
-//line README.md:327
+//line README.md:332
 func group(flush func()) (commit func()) {
 	panic(lab.YourTurn("write group"))
 }
 
 func cell08() {
-//line README.md:332
+//line README.md:337
 	lab.Grade(func() error { return logtest.TestGroupCommit(group) })
 }
 
-//line README.md:332
+//line README.md:337
 func TestExerciseWriteAGroupCommit(t *testing.T) { cell.Run(t, 8) }
 
-//line README.md:366
+//line README.md:371
 type round struct{ flushed bool }
 
-//line README.md:368
+//line README.md:373
 func groupAnswer(flush func()) func() {
 	var joining, flushing sync.Mutex
 	open := &round{}
@@ -233,5 +235,5 @@ func groupAnswer(flush func()) func() {
 	}
 }
 
-//line README.md:388
+//line README.md:393
 func TestAnswer(t *testing.T) { require.NoError(t, logtest.TestGroupCommit(groupAnswer)) }

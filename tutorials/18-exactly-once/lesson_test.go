@@ -29,18 +29,18 @@ sequence 1: offset 1
 sequence 1: offset 1
 sequence 3: OUT_OF_ORDER_SEQUENCE_NUMBER
 sequence 2: offset 2`},
-		{Number: 3, Body: cell03, Source: "README.md:129", Want: "[\"late: DTW\" \"late: ATL\" \"late: DTW\" \"late: ATL\"]"},
-		{Number: 4, Body: cell04, Source: "README.md:183", Want: `read_committed: ["late: DTW" "late: ATL"]
+		{Number: 3, Body: cell03, Source: "README.md:131", Want: "[\"late: DTW\" \"late: ATL\" \"late: DTW\" \"late: ATL\"]"},
+		{Number: 4, Body: cell04, Source: "README.md:185", Want: `read_committed: ["late: DTW" "late: ATL"]
 offset 0, producer epoch 0: late: DTW (aborted)
 offset 1, producer epoch 0: late: ATL (aborted)
 offset 2, producer epoch 1: abort (marker)
 offset 3, producer epoch 2: late: DTW (committed)
 offset 4, producer epoch 2: late: ATL (committed)
 offset 5, producer epoch 3: commit (marker)`},
-		{Number: 6, Body: cell06, Source: "README.md:255", Want: `old process: PRODUCER_FENCED: There is a newer producer with the same transactionalId which fences the current one.
+		{Number: 6, Body: cell06, Source: "README.md:257", Want: `old process: PRODUCER_FENCED: There is a newer producer with the same transactionalId which fences the current one.
 alerts: ["from the new process"]`},
-		{Number: 8, Body: cell08, Source: "README.md:292", Want: "skipped: set runStreams to true"},
-		{Number: 9, Body: cell09, Source: "README.md:321", Want: "NOT STARTED: write committed"},
+		{Number: 8, Body: cell08, Source: "README.md:294", Want: "skipped: set runStreams to true"},
+		{Number: 9, Body: cell09, Source: "README.md:323", Want: "NOT STARTED: write committed"},
 	})
 }
 
@@ -84,12 +84,12 @@ func cell01() {
 //line README.md:53
 func TestSentTwice(t *testing.T) { cell.Run(t, 1) }
 
-//line README.md:81
+//line README.md:83
 func TestL18_ARetryIsStoredOnceEvenAfterARestart(t *testing.T) {
 	retry := func(producer *record.Producer) []string {
 		c := start(t)
 		send(c, producer)
-		c.Crash(1)
+		c.Crash(1) // a power failure
 		c.Restart(1)
 		require.Len(t, c.Values("flights"), 1)
 		require.Contains(t, send(c, producer), "offset")
@@ -99,12 +99,12 @@ func TestL18_ARetryIsStoredOnceEvenAfterARestart(t *testing.T) {
 	require.Len(t, retry(nil), 2, "control: without a producer id the retry is a duplicate")
 }
 
-//line README.md:103
+//line README.md:105
 func options(c *kafkatest.Cluster, more ...kgo.Opt) []kgo.Opt {
 	return append(more, kgo.SeedBrokers(c.Addrs()...), kgo.DefaultProduceTopic("alerts"), kgo.MetadataMinAge(50*time.Millisecond))
 }
 
-//line README.md:107
+//line README.md:109
 func plain(c *kafkatest.Cluster, crash bool) {
 	client := lab.Must(kgo.NewClient(options(c, kgo.ConsumerGroup("alerter"), kgo.ConsumeTopics("flights"), kgo.DisableAutoCommit())...))
 	defer client.Close()
@@ -119,7 +119,7 @@ func plain(c *kafkatest.Cluster, crash bool) {
 
 // crashAndRestart runs a program twice. The first run crashes.
 //
-//line README.md:119
+//line README.md:121
 func crashAndRestart(t testing.TB, program func(c *kafkatest.Cluster, crash bool)) *kafkatest.Cluster {
 	c := start(t)
 	c.Produce("flights", "DTW", "ATL")
@@ -129,14 +129,14 @@ func crashAndRestart(t testing.TB, program func(c *kafkatest.Cluster, crash bool
 }
 
 func cell03() {
-//line README.md:129
+//line README.md:131
 	setup.WithTB(func(t testing.TB) { fmt.Printf("%q\n", crashAndRestart(t, plain).Values("alerts")) })
 }
 
-//line README.md:129
+//line README.md:131
 func TestProcessedTwice(t *testing.T) { cell.Run(t, 3) }
 
-//line README.md:152
+//line README.md:154
 func transactional(c *kafkatest.Cluster, crash bool) {
 	session := lab.Must(kgo.NewGroupTransactSession(
 		options(c, kgo.ConsumerGroup("alerter"), kgo.ConsumeTopics("flights"), kgo.TransactionalID("alerter"))...))
@@ -154,7 +154,7 @@ func transactional(c *kafkatest.Cluster, crash bool) {
 
 // storedBatches fetches the batches of alerts as they are in the log.
 //
-//line README.md:167
+//line README.md:169
 func storedBatches(c *kafkatest.Cluster) (batches []record.Frame) {
 	client := lab.Must(kgo.NewClient(options(c, kgo.MaxVersions(kversion.V2_8_0()))...)) // fetch by topic name
 	defer client.Close()
@@ -170,7 +170,7 @@ func storedBatches(c *kafkatest.Cluster) (batches []record.Frame) {
 }
 
 func cell04() {
-//line README.md:183
+//line README.md:185
 	setup.WithTB(func(t testing.TB) {
 		c := crashAndRestart(t, transactional)
 		fmt.Printf("read_committed: %q\n", c.Values("alerts"))
@@ -178,10 +178,10 @@ func cell04() {
 	})
 }
 
-//line README.md:183
+//line README.md:185
 func TestTransactions(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:220
+//line README.md:222
 func TestL18_ATransactionSurvivesBothCrashes(t *testing.T) {
 	alerts := func(program func(*kafkatest.Cluster, bool)) []string {
 		return crashAndRestart(t, func(c *kafkatest.Cluster, crash bool) {
@@ -194,7 +194,7 @@ func TestL18_ATransactionSurvivesBothCrashes(t *testing.T) {
 	require.Len(t, alerts(plain), 4, "control: without a transaction the alerts are duplicated")
 }
 
-//line README.md:238
+//line README.md:240
 func commitBoth(t testing.TB, oldID, newID string) (alerts []string, oldErr error) {
 	c := start(t)
 	begin := func(id, value string) *kgo.Client {
@@ -212,17 +212,17 @@ func commitBoth(t testing.TB, oldID, newID string) (alerts []string, oldErr erro
 }
 
 func cell06() {
-//line README.md:255
+//line README.md:257
 	setup.WithTB(func(t testing.TB) {
 		alerts, err := commitBoth(t, "alerter", "alerter")
 		fmt.Printf("old process: %v\nalerts: %q\n", err, alerts)
 	})
 }
 
-//line README.md:255
+//line README.md:257
 func TestZombies(t *testing.T) { cell.Run(t, 6) }
 
-//line README.md:276
+//line README.md:278
 func TestL18_AZombieIsFenced(t *testing.T) {
 	alerts, err := commitBoth(t, "alerter", "alerter")
 	require.Error(t, err)
@@ -230,11 +230,11 @@ func TestL18_AZombieIsFenced(t *testing.T) {
 	require.Len(t, lab.Must(commitBoth(t, "alerter-1", "alerter-2")), 2, "control: without a stable id both commit")
 }
 
-//line README.md:289
+//line README.md:291
 const runStreams = false
 
 func cell08() {
-//line README.md:292
+//line README.md:294
 	if runStreams {
 		fmt.Print(setup.Command("", lab.Source("engine/kafka/judges/run"), "streams"))
 	} else {
@@ -242,7 +242,7 @@ func cell08() {
 	}
 }
 
-//line README.md:292
+//line README.md:294
 func TestKafkaStreams(t *testing.T) { cell.Run(t, 8) }
 
 // For a batch f:
@@ -252,20 +252,20 @@ func TestKafkaStreams(t *testing.T) { cell.Run(t, 8) }
 //	f.Marker() (m record.Marker, ok bool)   ok if it is a marker; m.Commit is false for an abort
 //	lab.Texts(lab.Must(f.Records()))        its values
 //
-//line README.md:310
+//line README.md:312
 func committed(batches []record.Frame) []string {
 	panic(lab.YourTurn("write committed"))
 }
 
 func cell09() {
-//line README.md:321
+//line README.md:323
 	lab.Grade(func() error { return grade.ReadCommitted(committed) })
 }
 
-//line README.md:321
+//line README.md:323
 func TestExerciseReadCommitted(t *testing.T) { cell.Run(t, 9) }
 
-//line README.md:341
+//line README.md:343
 func committedAnswer(batches []record.Frame) (values []string) {
 	commits := map[int64]bool{} // each producer's next marker
 	for _, f := range slices.Backward(batches) {
@@ -281,5 +281,5 @@ func committedAnswer(batches []record.Frame) (values []string) {
 	return values
 }
 
-//line README.md:356
+//line README.md:358
 func TestAnswer(t *testing.T) { require.NoError(t, grade.ReadCommitted(committedAnswer)) }

@@ -19,37 +19,42 @@ import (
 
 func TestMain(m *testing.M) {
 	cell.Main(m, []*cell.Cell{
-		{Number: 1, Body: cell01, Source: "README.md:42", Want: `routes 0 on brokers [1 2]
+		{Number: 1, Body: cell01, Source: "README.md:51", Want: `routes 0 on brokers [1 2]
 routes 1 on brokers [2 3]
 routes 2 on brokers [3 1]
 node: flights/0: replica: offset 1 is stored on the leader but not on broker 3 (unreachable: cluster: broker 3 is down; start it); a failover may lose it
-broker 3 lags by 1
+lag of broker 3 while it is down: unknown
+lag of broker 3 after its restart: 1
 after CatchUp:
 broker 1  leader    0:DTW-ATL  1:ORD-LGA
 broker 2  follower  0:DTW-ATL  1:ORD-LGA
 broker 3  follower  0:DTW-ATL  1:ORD-LGA
 high watermark 2`},
-		{Number: 3, Body: cell03, Source: "README.md:133", Want: `broker 2 replaces broker 1 at offset 2; ISR [2 3]
+		{Number: 3, Body: cell03, Source: "README.md:145", Want: `broker 2 replaces broker 1 at offset 2; active replicas [2 3]
+a write without broker 1 succeeds: true
 controller: broker 2 still leads flights/0; failover only replaces a failed leader, so stop it first`},
-		{Number: 5, Body: cell05, Source: "README.md:218", Want: "NOT STARTED: write commonPrefix"},
-		{Number: 6, Body: cell06, Source: "README.md:266", Want: `catch up: node: flights/0: replica: the log of broker 1 diverges from leader 2 at offset 2: the batch digests differ; nothing was changed; run logbook recover
+		{Number: 5, Body: cell05, Source: "README.md:232", Want: "NOT STARTED: write commonPrefix"},
+		{Number: 6, Body: cell06, Source: "README.md:280", Want: `catch up: node: flights/0: replica: the log of broker 1 diverges from leader 2 at offset 2: the batch digests differ; nothing was changed; run logbook recover
 recover:  <nil>
 broker 1  follower  0:DTW-ATL  1:ORD-LGA  2:LAX-SJC
 broker 2  leader    0:DTW-ATL  1:ORD-LGA  2:LAX-SJC
 broker 3  follower  0:DTW-ATL  1:ORD-LGA  2:LAX-SJC
 high watermark 3`},
+		{Number: 7, Body: cell07, Source: "README.md:325", Want: `broker 1: active true, leader false
+broker 2: active true, leader true
+broker 3: active true, leader false`},
 	})
 }
 
-//line README.md:24
+//line README.md:26
 var ctx = context.Background()
 
-//line README.md:25
+//line README.md:27
 var flights = cluster.Partition{Topic: "flights", ID: 0}
 
 // open opens a cluster, and starts the given brokers.
 //
-//line README.md:27
+//line README.md:29
 func open(dir string, brokers ...cluster.BrokerID) *cluster.Cluster {
 	c := lab.Must(cluster.Open(dir, cluster.Options{Sequential: true}))
 	for _, id := range brokers {
@@ -58,14 +63,22 @@ func open(dir string, brokers ...cluster.BrokerID) *cluster.Cluster {
 	return c
 }
 
-//line README.md:36
+//line README.md:38
 func send(c *cluster.Cluster, value string) error {
 	_, err := c.Append(ctx, flights, lab.Values(value)...)
 	return err
 }
 
+//line README.md:43
+func lag(c *cluster.Cluster, id cluster.BrokerID) any {
+	if r := lab.Must(c.Status(flights)).Replicas[id-1]; r.HasLag {
+		return r.Lag
+	}
+	return "unknown"
+}
+
 func cell01() {
-//line README.md:42
+//line README.md:51
 	c := open(lab.Fresh("21-manual-failover"), 1, 2, 3)
 	defer c.Close()
 	lab.Check(c.CreateTopic("routes", 3, 2))
@@ -76,17 +89,18 @@ func cell01() {
 	lab.Check(send(c, "DTW-ATL"))
 	lab.Check(c.Stop(3))
 	fmt.Println(send(c, "ORD-LGA"))
+	fmt.Println("lag of broker 3 while it is down:", lag(c, 3))
 	lab.Check(c.Start(3))
-	fmt.Println("broker 3 lags by", lab.Must(c.Status(flights)).Replicas[2].Lag)
+	fmt.Println("lag of broker 3 after its restart:", lag(c, 3))
 	lab.Check(c.CatchUp(ctx, flights, 3))
 	fmt.Println("after CatchUp:")
 	lab.ShowReplicas(c, flights)
 }
 
-//line README.md:42
+//line README.md:51
 func TestCatchUp(t *testing.T) { cell.Run(t, 1) }
 
-//line README.md:96
+//line README.md:107
 func TestL21_ARecordIsCommittedOnlyWhenReplicated(t *testing.T) {
 	c := open(t.TempDir(), 1, 2, 3)
 	defer c.Close()
@@ -97,13 +111,14 @@ func TestL21_ARecordIsCommittedOnlyWhenReplicated(t *testing.T) {
 	require.Contains(t, incomplete.Failed, cluster.BrokerID(2))
 	s := lab.Must(c.Status(flights))
 	require.Equal(t, int64(1), s.Replicas[0].LogEndOffset)
+	require.False(t, s.Replicas[1].HasLag, "an unreachable replica has no lag")
 	require.Zero(t, s.HighWatermark, "consumers do not see it")
 	require.NoError(t, c.Start(2))
 	require.NoError(t, c.CatchUp(ctx, flights, 2))
 	require.EqualValues(t, 1, lab.Must(c.Status(flights)).HighWatermark, "control: replication commits it")
 }
 
-//line README.md:119
+//line README.md:131
 func loseLeader() *cluster.Cluster {
 	dir := lab.Fresh("21-manual-failover")
 	c := open(dir, 1, 2, 3)
@@ -118,19 +133,20 @@ func loseLeader() *cluster.Cluster {
 }
 
 func cell03() {
-//line README.md:133
+//line README.md:145
 	c := loseLeader()
 	defer c.Close()
 	f := lab.Must(c.Failover(ctx, flights))
-	fmt.Printf("broker %d replaces broker %d at offset %d; ISR %v\n", f.New, f.Old, f.LogEndOffset, f.ISR)
+	fmt.Printf("broker %d replaces broker %d at offset %d; active replicas %v\n", f.New, f.Old, f.LogEndOffset, f.ISR)
+	fmt.Println("a write without broker 1 succeeds:", send(c, "LAX-SJC") == nil)
 	_, err := c.Failover(ctx, flights)
 	fmt.Println(err)
 }
 
-//line README.md:133
+//line README.md:145
 func TestFailOver(t *testing.T) { cell.Run(t, 3) }
 
-//line README.md:163
+//line README.md:177
 func TestL21_AReplicaThatIsNotInSyncNeverLeads(t *testing.T) {
 	c := open(t.TempDir(), 1, 2)
 	defer c.Close()
@@ -150,7 +166,7 @@ func TestL21_AReplicaThatIsNotInSyncNeverLeads(t *testing.T) {
 	require.EqualValues(t, 1, lab.Must(c.Failover(ctx, flights)).New, "control: back in the ISR, it is eligible")
 }
 
-//line README.md:182
+//line README.md:196
 func TestL21_CandidatesThatDisagreeDoNotLead(t *testing.T) {
 	failover := func(logs map[int]string) error {
 		dir := t.TempDir()
@@ -175,20 +191,20 @@ func TestL21_CandidatesThatDisagreeDoNotLead(t *testing.T) {
 
 // A commitlog.FrameDigest has the fields BaseOffset and NextOffset (int64), and Hash (uint64).
 //
-//line README.md:212
+//line README.md:226
 func commonPrefix(a, b []commitlog.FrameDigest) int64 {
 	panic(lab.YourTurn("write commonPrefix"))
 }
 
 func cell05() {
-//line README.md:218
+//line README.md:232
 	lab.Grade(func() error { return grade.CommonPrefix(commonPrefix) })
 }
 
-//line README.md:218
+//line README.md:232
 func TestExerciseFindTheDivergence(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:257
+//line README.md:271
 func diverge() *cluster.Cluster {
 	c := loseLeader()
 	lab.Must(c.Failover(ctx, flights))
@@ -198,7 +214,7 @@ func diverge() *cluster.Cluster {
 }
 
 func cell06() {
-//line README.md:266
+//line README.md:280
 	c := diverge()
 	defer c.Close()
 	fmt.Println("catch up:", c.CatchUp(ctx, flights, 1))
@@ -206,10 +222,38 @@ func cell06() {
 	lab.ShowReplicas(c, flights)
 }
 
-//line README.md:266
+//line README.md:280
 func TestRecover(t *testing.T) { cell.Run(t, 6) }
 
-//line README.md:300
+//line README.md:315
+func restartAll() cluster.Status {
+	c := diverge()
+	lab.Check(c.Recover(ctx, flights, 1))
+	lab.Check(c.Close())
+	c = open(lab.Dir("21-manual-failover"), 1, 2, 3)
+	defer c.Close()
+	return lab.Must(c.Status(flights))
+}
+
+func cell07() {
+//line README.md:325
+	for _, r := range restartAll().Replicas {
+		fmt.Printf("broker %d: active %v, leader %v\n", r.Broker, r.InSync, r.Leader)
+	}
+}
+
+//line README.md:325
+func TestRecover2(t *testing.T) { cell.Run(t, 7) }
+
+//line README.md:346
+func TestL21_ARecoveredBrokerStaysAFollower(t *testing.T) {
+	replicas := restartAll().Replicas
+	require.True(t, replicas[0].InSync)
+	require.False(t, replicas[0].Leader)
+	require.True(t, replicas[1].Leader)
+}
+
+//line README.md:353
 func TestL21_ARecoveredReplicaHasTheLeadersBytes(t *testing.T) {
 	c := diverge()
 	defer c.Close()
@@ -222,7 +266,7 @@ func TestL21_ARecoveredReplicaHasTheLeadersBytes(t *testing.T) {
 	require.Equal(t, digests(2), digests(1))
 }
 
-//line README.md:236
+//line README.md:250
 func longestPrefix(a, b []commitlog.FrameDigest) int64 {
 	same := int64(0)
 	for i := range min(len(a), len(b)) {
@@ -234,5 +278,5 @@ func longestPrefix(a, b []commitlog.FrameDigest) int64 {
 	return same
 }
 
-//line README.md:247
+//line README.md:261
 func TestAnswer(t *testing.T) { require.NoError(t, grade.CommonPrefix(longestPrefix)) }

@@ -6,163 +6,91 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"log/slog"
-	"net"
-	"net/http/httptest"
+	"net/http"
 	"os"
-	"path/filepath"
+	"os/exec"
 	"regexp"
-	"strings"
-	"sync"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
-	"go.yaml.in/yaml/v3"
 	"logbook/engine/client"
 	"logbook/engine/lab"
-	"logbook/engine/server"
-	"logbook/engine/web"
+	"logbook/engine/lab/stage"
 	"logbook/engine/wire"
 	"logbook/tutorials/grade"
+	"logbook/tutorials/plug"
 	"logbook/tutorials/setup"
 	"logbook/tutorials/weave/cell"
 )
 
 func TestMain(m *testing.M) {
 	cell.Main(m, []*cell.Cell{
-		{Number: 1, Body: cell01, Source: "README.md:41", Want: `default Kafka address: 127.0.0.1:9092
-server: invalid settings: LOGBOOK_HOST is "two words", it must be an IP address or a host name
-LOGBOOK_PORT is "70000", it must be a port from 0 (any free port) to 65535
-LOGBOOK_LOG_LEVEL is "loud", it must be debug, info, warning, error or critical`},
-		{Number: 3, Body: cell03, Source: "README.md:145", Want: `broker 1 is at broker-1:9400
-broker 2 is at broker-2:9400
-broker 3 is at broker-3:9400
-written to all replicas: true`},
-		{Number: 4, Body: cell04, Source: "README.md:192", Want: `before: {"status":"ok","service":"broker-1"}
-/api/health: 200 {"status":"degraded",…}
-/api/ready: 503 {"status":"degraded",…}
-log: {…"service":"broker-1"…}`},
-		{Number: 6, Body: cell06, Source: "README.md:280", Want: "… flights are left"},
-		{Number: 8, Body: cell08, Source: "README.md:328", Want: "NOT STARTED: write layered"},
+		{Number: 1, Body: cell01, Source: "README.md:42", Want: `exit code 2
+logbook: server: invalid settings: LOGBOOK_HOST is "two words", it must be an IP address or a host name
+LOGBOOK_LOG_LEVEL is "loud", it must be debug, info, warning, error or critical
+LOGBOOK_PARTITIONS is "0", it must be a number from 1 to 10000
+  run the command with --help for usage`},
+		{Number: 3, Body: cell03, Source: "README.md:121", Want: `{…"service":"tower"…}
+{"status":"ok","service":"tower"}
+logbook_offline_partitions 0
+/docs: 200`},
+		{Number: 4, Body: cell04, Source: "README.md:173", Want: `/api/health: 200 {"status":"degraded",…}
+/api/ready: 503 {"status":"degraded",…}`},
+		{Number: 6, Body: cell06, Source: "README.md:234", Want: `LOGBOOK_PEERS: 1=broker-1:9400,2=broker-2:9400,3=broker-3:9400
+skipped: set useDocker to true`},
+		{Number: 7, Body: cell07, Source: "README.md:286", Want: "… flights are left"},
+		{Number: 9, Body: cell09, Source: "README.md:334", Want: "NOT STARTED: write safeToStop"},
+		{Number: 10, Body: cell10, Source: "README.md:409", Want: "NOT STARTED: write safeToStop, then run this cell again"},
+		{Number: 11, Changes: 10, Fails: false, Body: cellBodyChange1, Source: "README.md:426", Want: `ISR [1 2], stop broker 1: you say safe=true; the write succeeds: false
+ISR [1 2], stop broker 4: you say safe=true; the write succeeds: true`},
+		{Number: 12, Changes: 1, Fails: false, Body: cellBodyChange2, Source: "README.md:446", Want: "settings rejected: false"},
 	})
 }
 
-//line README.md:23
-type environment map[string]string
-
-//line README.md:25
-func (e environment) lookup(name string) (string, bool) {
-	value, ok := e[name]
-	return value, ok
-}
-
-// example returns the settings of .env.example, uncommented.
+// serveBriefly runs a broker with .env.example and more settings. It returns the exit code and the output.
 //
-//line README.md:30
-func example() environment {
-	env := environment{}
-	file := string(lab.Must(os.ReadFile(lab.Source(".env.example"))))
-	for _, line := range regexp.MustCompile(`(?m)^#(LOGBOOK_\w+)=(\S*)`).FindAllStringSubmatch(file, -1) {
-		env[line[1]] = line[2]
-	}
-	return env
+//line README.md:23
+func serveBriefly(settings string, flags ...string) (int, string) {
+	setup.Logbook("", "version") // builds the command
+	example := lab.Must(os.ReadFile(lab.Source(".env.example")))
+	dir := setup.Files("22-settings", map[string][]byte{"broker.env": append(example, settings...)})
+	cmd := exec.Command(lab.Source(".build/bin/logbook"), "serve", "--profile", dir+"/broker.env", "--data", dir+"/data",
+		"--port", "0", "--broker-port", "0", "--kafka-port", "0", "--lifetime", "200ms") // port 0 is any free port
+	cmd.Args = append(cmd.Args, flags...)
+	out, _ := cmd.CombinedOutput()
+	return cmd.ProcessState.ExitCode(), string(out)
 }
+
+//line README.md:35
+const mistakes = `
+LOGBOOK_HOST="two words"
+LOGBOOK_LOG_LEVEL=loud
+LOGBOOK_PARTITIONS=0
+`
 
 func cell01() {
-//line README.md:41
-	env := example()
-	fmt.Println("default Kafka address:", lab.Must(server.LoadSettings(env.lookup)).KafkaAddress())
-	env["LOGBOOK_PORT"], env["LOGBOOK_LOG_LEVEL"], env["LOGBOOK_HOST"] = "70000", "loud", "two words"
-	_, err := server.LoadSettings(env.lookup)
-	fmt.Println(err)
+//line README.md:42
+	code, out := serveBriefly(mistakes)
+	fmt.Printf("exit code %d\n%s", code, out)
 }
 
-//line README.md:41
+//line README.md:42
 func TestConfiguration(t *testing.T) { cell.Run(t, 1) }
 
-//line README.md:71
+//line README.md:70
 func TestL22_EveryInvalidSettingIsReported(t *testing.T) {
-	env := example()
-	_, err := server.LoadSettings(env.lookup)
-	require.NoError(t, err, "control: the example is valid")
-	env["LOGBOOK_PORT"], env["LOGBOOK_LOG_LEVEL"] = "70000", "loud"
-	_, err = server.LoadSettings(env.lookup)
-	require.ErrorContains(t, err, "LOGBOOK_PORT")
-	require.ErrorContains(t, err, "LOGBOOK_LOG_LEVEL")
+	code, out := serveBriefly(mistakes)
+	require.Equal(t, 2, code)
+	require.Contains(t, out, "LOGBOOK_HOST")
+	require.Contains(t, out, "LOGBOOK_LOG_LEVEL")
+	require.Contains(t, out, "LOGBOOK_PARTITIONS")
+	_, out = serveBriefly("")
+	require.NotContains(t, out, "invalid settings", "control: the example is valid")
 }
 
-//line README.md:102
-var ctx = context.Background()
-
-//line README.md:104
-type broker struct {
-	*server.Server
-	settings server.Settings
-	stop     func()
-}
-
-// composeUp starts the three services. Broker 1 logs warnings to logs, in JSON.
-//
-//line README.md:110
-func composeUp(t testing.TB, logs io.Writer) (brokers []broker, admin *client.Client) {
-	var file struct {
-		Services map[string]struct{ Environment environment }
-	}
-	lab.Check(yaml.Unmarshal(lab.Must(os.ReadFile(lab.Source("engine/deploy/compose.yaml"))), &file))
-	services := []string{"broker-1", "broker-2", "broker-3"}
-	dns := map[string]net.Listener{}
-	for _, name := range services {
-		dns[name+":9400"] = lab.Must(net.Listen("tcp", "127.0.0.1:0"))
-	}
-	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
-		return new(net.Dialer).DialContext(ctx, network, dns[address].Addr().String())
-	}
-	dir := lab.Fresh("22-cluster")
-	for _, name := range services {
-		env := file.Services[name].Environment
-		env["LOGBOOK_DATA"], env["LOGBOOK_APP_NAME"] = filepath.Join(dir, name), name
-		env["LOGBOOK_LOG_LEVEL"], env["LOGBOOK_LOG_FORMAT"] = "warning", "json"
-		settings := lab.Must(server.LoadSettings(env.lookup))
-		config := lab.Must(settings.Config(settings.NewLogger(logs)))
-		config.Dial, config.Advertise, logs = dial, name+":9400", io.Discard
-		s := lab.Must(server.Open(config))
-		running, cancel := context.WithCancel(ctx)
-		var serving sync.WaitGroup
-		serving.Go(func() { s.Serve(running, dns[name+":9400"]) })
-		stop := sync.OnceFunc(func() { cancel(); serving.Wait(); s.Close() })
-		t.Cleanup(stop)
-		brokers = append(brokers, broker{s, settings, stop})
-	}
-	admin = lab.Must(client.New(client.Options{Brokers: []string{"broker-1:9400"}, Dial: dial}))
-	t.Cleanup(func() { admin.Close() })
-	lab.Must(admin.CreateTopic(ctx, wire.CreateTopic{Name: "flights", Partitions: 1, Replication: 3}))
-	return brokers, admin
-}
-
-func cell03() {
-//line README.md:145
-	setup.WithTB(func(t testing.TB) {
-		brokers, admin := composeUp(t, io.Discard)
-		for _, b := range brokers[0].Brokers() {
-			fmt.Println("broker", b.ID, "is at", b.Address)
-		}
-		_, err := admin.Produce(ctx, "flights", 0, "all", wire.Record{Value: []byte("DTW")})
-		fmt.Println("written to all replicas:", err == nil)
-	})
-}
-
-//line README.md:145
-func TestThreeBrokers(t *testing.T) { cell.Run(t, 3) }
-
-//line README.md:177
-func get(b broker, path string) *httptest.ResponseRecorder {
-	response := httptest.NewRecorder()
-	web.Handler(b.Server, b.settings, slog.New(slog.DiscardHandler)).ServeHTTP(response, httptest.NewRequest("GET", "http://localhost"+path, nil))
-	return response
-}
-
-//line README.md:183
+//line README.md:93
 func waitUntil(what string, done func() bool) {
 	for deadline := time.Now().Add(time.Minute); !done(); time.Sleep(50 * time.Millisecond) {
 		if time.Now().After(deadline) {
@@ -171,45 +99,118 @@ func waitUntil(what string, done func() bool) {
 	}
 }
 
+// logged waits until a broker's log matches a pattern, and returns the match.
+//
+//line README.md:101
+func logged(broker, pattern string) (match string) {
+	waitUntil("the log has "+pattern, func() bool {
+		match = regexp.MustCompile(pattern).FindString(string(lab.Must(os.ReadFile(lab.Dir(broker) + "/broker.log"))))
+		return match != ""
+	})
+	return match
+}
+
+//line README.md:110
+func get(broker, path string) (status int, body string) {
+	response := lab.Must(http.Get(logged(broker, `http://[\d.]+:\d+`) + path))
+	defer response.Body.Close()
+	return response.StatusCode, string(lab.Must(io.ReadAll(response.Body)))
+}
+
+//line README.md:116
+func waitForStatus(broker, path string, want int) {
+	waitUntil(fmt.Sprint(path, " returns ", want), func() bool { status, _ := get(broker, path); return status == want })
+}
+
+func cell03() {
+//line README.md:121
+	lab.StartBroker("22-one", "--app-name", "tower", "--log-format", "json") // runs logbook serve in the background
+	defer lab.StopBroker("22-one")
+	waitForStatus("22-one", "/api/ready", 200)
+	fmt.Println(logged("22-one", `.*"health".*`))
+	_, health := get("22-one", "/api/health")
+	fmt.Print(health)
+	_, metrics := get("22-one", "/metrics")
+	fmt.Println(regexp.MustCompile(`(?m)^logbook_offline_partitions.*`).FindString(metrics))
+	status, _ := get("22-one", "/docs/")
+	fmt.Println("/docs:", status)
+}
+
+//line README.md:121
+func TestLogsHealthAndMetrics(t *testing.T) { cell.Run(t, 3) }
+
+//line README.md:161
+func loseQuorum(t testing.TB) (survivor string) {
+	lab.StartBrokers("22-three", 3) // each with its own --broker-id, and the same --peers
+	survivor = lab.OneOf("22-three", 1)
+	t.Cleanup(func() { lab.KillBroker(survivor); lab.StopBrokers("22-three", 3) })
+	waitForStatus(survivor, "/api/ready", 200)
+	lab.KillBroker(lab.OneOf("22-three", 2))
+	lab.KillBroker(lab.OneOf("22-three", 3))
+	waitForStatus(survivor, "/api/ready", 503)
+	return survivor
+}
+
 func cell04() {
-//line README.md:192
+//line README.md:173
 	setup.WithTB(func(t testing.TB) {
-		logs := lab.Must(os.Create(lab.File("22-broker.log")))
-		brokers, _ := composeUp(t, logs)
-		survivor := brokers[0]
-		waitUntil("broker 1 has started", func() bool { return len(survivor.Problems()) == 0 })
-		fmt.Print("before: ", get(survivor, "/api/health").Body)
-		brokers[1].stop()
-		brokers[2].stop()
-		waitUntil("broker 1 notices", func() bool { return len(survivor.Problems()) > 0 })
+		survivor := loseQuorum(t)
 		for _, path := range []string{"/api/health", "/api/ready"} {
-			response := get(survivor, path)
-			fmt.Printf("%s: %d %s", path, response.Code, response.Body)
+			status, body := get(survivor, path)
+			fmt.Printf("%s: %d %s", path, status, body)
 		}
-		waitUntil("broker 1 logs a warning", func() bool { return lab.Must(logs.Stat()).Size() > 0 })
-		lines := strings.Split(strings.TrimSpace(string(lab.Must(os.ReadFile(logs.Name())))), "\n")
-		fmt.Println("log:", lines[len(lines)-1])
 	})
 }
 
-//line README.md:192
-func TestLivenessReadinessAndLogs(t *testing.T) { cell.Run(t, 4) }
+//line README.md:173
+func TestLivenessAndReadiness(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:241
+//line README.md:208
 func TestL22_WithoutAQuorumABrokerIsAliveButNotReady(t *testing.T) {
-	brokers, _ := composeUp(t, io.Discard)
-	waitUntil("broker 1 is ready (control: with a quorum)", func() bool { return get(brokers[0], "/api/ready").Code == 200 })
-	brokers[1].stop()
-	brokers[2].stop()
-	waitUntil("broker 1 is not ready", func() bool { return get(brokers[0], "/api/ready").Code == 503 })
-	require.Equal(t, 200, get(brokers[0], "/api/health").Code)
+	survivor := loseQuorum(t) // control: it was ready with a quorum
+	status, _ := get(survivor, "/api/health")
+	require.Equal(t, 200, status)
+	status, _ = get(survivor, "/api/ready")
+	require.Equal(t, 503, status)
 
-	docs := get(brokers[0], "/docs/").Body.String()
+	_, docs := get(survivor, "/docs/")
 	require.Contains(t, docs, "<script")
 	require.NotRegexp(t, `(src|href)="(https?:)?//`, docs, "the API documentation works offline")
 }
 
-//line README.md:263
+//line README.md:226
+const useDocker = false
+
+//line README.md:228
+func compose(stdin string, args ...string) string {
+	options := []string{"compose", "--project-name", "logbook-lesson", "--file", lab.Source("engine/deploy/compose.yaml")}
+	return setup.Command(stdin, "docker", append(options, args...)...)
+}
+
+func cell06() {
+//line README.md:234
+	fmt.Println(regexp.MustCompile(`LOGBOOK_PEERS.*`).FindString(string(lab.Must(os.ReadFile(lab.Source("engine/deploy/compose.yaml"))))))
+	if !useDocker {
+		fmt.Println("skipped: set useDocker to true")
+		return
+	}
+	defer compose("", "down", "--volumes")
+	compose("", "up", "--build", "--wait")
+	fmt.Print(compose("", "run", "--rm", "-T", "cli", "topic", "create", "flights", "--replication", "3"))
+	compose("DTW-ATL\n", "run", "--rm", "-T", "cli", "produce", "flights")
+	compose("", "kill", "broker-1")
+	fmt.Print(compose("", "run", "--rm", "-T", "cli", "consume", "flights", "--timeout", "1m"))
+}
+
+//line README.md:234
+func TestDockerCompose(t *testing.T) { cell.Run(t, 6) }
+
+//line README.md:266
+var ctx = context.Background()
+
+// flightsLeft produces 100 flights to each of two topics, and waits for retention.
+//
+//line README.md:268
 func flightsLeft() (limited, unlimited int64) {
 	c := lab.Must(client.New(client.Options{Brokers: []string{lab.StartBroker("22-full", "--maintain-every", "100ms")}}))
 	defer lab.StopBroker("22-full")
@@ -226,48 +227,121 @@ func flightsLeft() (limited, unlimited int64) {
 	return left("limited"), left("unlimited")
 }
 
-func cell06() {
-//line README.md:280
+func cell07() {
+//line README.md:286
 	left, _ := flightsLeft()
 	fmt.Println(left, "flights are left")
 }
 
-//line README.md:280
-func TestDiskSpace(t *testing.T) { cell.Run(t, 6) }
+//line README.md:286
+func TestDiskSpace(t *testing.T) { cell.Run(t, 7) }
 
-//line README.md:308
+//line README.md:314
 func TestL22_RetentionKeepsAtLeastTheLimit(t *testing.T) {
 	limited, unlimited := flightsLeft()
 	require.GreaterOrEqual(t, limited, int64(32))
 	require.EqualValues(t, 100, unlimited, "control: without a limit nothing is deleted")
 }
 
-// grade.Lookup is func(name string) (value string, ok bool), like os.LookupEnv.
+// A grade.Partition has the fields Replicas and ISR ([]int, broker ids), and MinISR (int).
 //
-//line README.md:322
-func layered(layers ...grade.Lookup) grade.Lookup {
-	panic(lab.YourTurn("write layered"))
+//line README.md:328
+func safeToStop(broker int, partitions []grade.Partition) bool {
+	panic(lab.YourTurn("write safeToStop"))
 }
 
-func cell08() {
-//line README.md:328
-	lab.Grade(func() error { return grade.Layered(layered) })
+func cell09() {
+//line README.md:334
+	lab.Grade(func() error { return grade.SafeToStop(safeToStop) })
 }
 
-//line README.md:328
-func TestExerciseLayeredConfiguration(t *testing.T) { cell.Run(t, 8) }
+//line README.md:334
+func TestExerciseIsItSafeToStop(t *testing.T) { cell.Run(t, 9) }
 
-//line README.md:346
-func layeredAnswer(layers ...grade.Lookup) grade.Lookup {
-	return func(name string) (string, bool) {
-		for _, lookup := range layers {
-			if value, ok := lookup(name); ok {
-				return value, true
-			}
+//line README.md:384
+func ids(brokers []stage.BrokerID) (out []int) {
+	for _, id := range brokers {
+		out = append(out, int(id))
+	}
+	return out
+}
+
+// stopAndWrite returns the partition's state before the broker is killed, and the result of a write afterwards.
+//
+//line README.md:391
+func stopAndWrite(broker int) ([]grade.Partition, error) {
+	const minISR = 2
+	s, flights := stage.Open(stage.Options{Brokers: 5, MinInSync: minISR}), stage.Partition{Topic: "flights"}
+	s.CreateTopic("flights", 1, 3)
+	replicas := s.ISR(flights)
+	s.KillProcess(replicas[2]) // down for repairs
+	s.Run(2 * time.Second)
+	before := []grade.Partition{{Replicas: ids(replicas), ISR: ids(s.ISR(flights)), MinISR: minISR}}
+	if id := stage.BrokerID(broker); s.Up(id) {
+		s.KillProcess(id)
+	}
+	s.Run(2 * time.Second)
+	_, _, err := s.Produce(s.UntilLed(flights, 0), flights, stage.AcksAll, "DTW-ATL")
+	return before, err
+}
+
+func cell10() {
+//line README.md:409
+	plug.Run(func() {
+		for broker := 1; broker <= 5; broker++ {
+			before, err := stopAndWrite(broker)
+			safe := plug.Call("safeToStop", func() bool { return safeToStop(broker, before) })
+			fmt.Printf("ISR %v, stop broker %d: you say safe=%v; the write succeeds: %v\n", before[0].ISR, broker, safe, err == nil)
 		}
-		return "", false
+	})
+}
+
+//line README.md:409
+func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 10) }
+
+//line README.md:354
+func safeToStopAnswer(broker int, partitions []grade.Partition) bool {
+	for _, p := range partitions {
+		if slices.Contains(p.ISR, broker) && len(p.ISR)-1 < p.MinISR {
+			return false
+		}
+	}
+	return true
+}
+
+//line README.md:363
+func TestAnswer(t *testing.T) {
+	require.NoError(t, grade.SafeToStop(safeToStopAnswer))
+	for broker := 1; broker <= 5; broker++ {
+		before, err := stopAndWrite(broker)
+		require.Equal(t, safeToStopAnswer(broker, before), err == nil, "broker %d: %v", broker, err)
 	}
 }
 
-//line README.md:357
-func TestAnswer(t *testing.T) { require.NoError(t, grade.Layered(layeredAnswer)) }
+//line README.md:329
+func safeToStopChange1(broker int, partitions []grade.Partition) bool {
+	return len(partitions[0].Replicas) > partitions[0].MinISR
+}
+
+//line README.md:408
+func cellBodyChange1() {
+	plug.Run(func() {
+		for broker := 1; broker <= 5; broker++ {
+			before, err := stopAndWrite(broker)
+			safe := plug.Call("safeToStop", func() bool { return safeToStopChange1(broker, before) })
+			fmt.Printf("ISR %v, stop broker %d: you say safe=%v; the write succeeds: %v\n", before[0].ISR, broker, safe, err == nil)
+		}
+	})
+}
+
+//line README.md:426
+func TestChange1(t *testing.T) { cell.Run(t, 11) }
+
+//line README.md:41
+func cellBodyChange2() {
+	code, out := serveBriefly("LOGBOOK_LOG_LEVEL=loud", "--log-level", "warning")
+	fmt.Printf("settings rejected: %v\n%s", code == 2, out)
+}
+
+//line README.md:446
+func TestChange2(t *testing.T) { cell.Run(t, 12) }

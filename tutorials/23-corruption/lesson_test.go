@@ -5,19 +5,30 @@ package lesson
 import (
 	"bytes"
 	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
+	"os"
 	"path"
+	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 	"logbook/engine"
+	"logbook/engine/cluster"
 	"logbook/engine/commitlog"
 	"logbook/engine/consumer"
+	"logbook/engine/consumer/offsettest"
+	"logbook/engine/foreign"
 	"logbook/engine/lab"
 	"logbook/engine/record"
+	"logbook/engine/topic"
 	"logbook/engine/vfs"
+	"logbook/tutorials/setup"
 	"logbook/tutorials/weave/cell"
 )
 
@@ -31,12 +42,15 @@ without:     DTW got offset 0, LAS got offset 0, the log has LAS`},
 [0:DTW 2:LAS 3:MHT]`},
 		{Number: 6, Body: cell06, Source: "README.md:229", Want: `open:   …__cluster_metadata…
 commit: …partition-000000.offset…`},
-		{Number: 8, Body: cell08, Source: "README.md:278", Want: `flights.2001-01  directory data/topics/flights.2001-01  accepted: true
+		{Number: 7, Body: cell07, Source: "README.md:293", Want: `file unchanged: true, error: …topic.meta says 2 partitions, but 3 were found…
+file unchanged: true, error: …cluster.meta…`},
+		{Number: 9, Body: cell09, Source: "README.md:355", Want: `flights.2001-01  directory data/topics/flights.2001-01  accepted: true
 ..               directory data                         accepted: false
 ../../flights    directory flights                      accepted: false
 two words        directory data/topics/two words        accepted: false
 Zürich           directory data/topics/Zürich           accepted: false
 xxxxxxxxxxxxxxx  directory data/topics/xxxxxxxxxxxxxxx  accepted: false`},
+		{Number: 10, Body: cell10, Source: "README.md:400", Want: "NOT STARTED: write openStore"},
 	})
 }
 
@@ -199,7 +213,56 @@ func cell06() {
 //line README.md:229
 func TestCorruptMetadataAndOffsets(t *testing.T) { cell.Run(t, 6) }
 
-//line README.md:259
+// openTopic opens three partitions whose topic.meta has the given count.
+//
+//line README.md:269
+func openTopic(count int) (unchanged bool, err error) {
+	meta := fmt.Appendf(nil, `{"version":1,"name":"flights","partition_count":%d}`, count)
+	dir := setup.Files("23-meta", map[string][]byte{
+		"flights/topic.meta":               meta,
+		"flights/partition-000000/log.bin": nil,
+		"flights/partition-000001/log.bin": nil,
+		"flights/partition-000002/log.bin": nil,
+	})
+	source, err := foreign.Open(foreign.PyStream, dir, foreign.Options{})
+	if err == nil {
+		lab.Check(source.Close())
+	}
+	return bytes.Equal(meta, lab.Must(os.ReadFile(dir+"/flights/topic.meta"))), err
+}
+
+//line README.md:285
+func openCluster() (unchanged bool, err error) {
+	meta := []byte(`{"version": 1, "brokers": [1, 2`)
+	dir := setup.Files("23-meta", map[string][]byte{"cluster.meta": meta})
+	_, err = cluster.Open(dir, cluster.Options{})
+	return bytes.Equal(meta, lab.Must(os.ReadFile(dir+"/cluster.meta"))), err
+}
+
+func cell07() {
+//line README.md:293
+	unchanged, err := openTopic(2)
+	fmt.Printf("file unchanged: %v, error: %v\n", unchanged, err)
+	unchanged, err = openCluster()
+	fmt.Printf("file unchanged: %v, error: %v\n", unchanged, err)
+}
+
+//line README.md:293
+func TestCorruptMetadataAndOffsets2(t *testing.T) { cell.Run(t, 7) }
+
+//line README.md:325
+func TestL23_CorruptTopicMetadataIsReportedNotRewritten(t *testing.T) {
+	unchanged, err := openTopic(2)
+	require.ErrorAs(t, err, new(*foreign.LayoutError))
+	require.True(t, unchanged)
+	unchanged, err = openCluster()
+	require.ErrorContains(t, err, "cluster.meta")
+	require.True(t, unchanged)
+	_, err = openTopic(3)
+	require.NoError(t, err, "control: the right count")
+}
+
+//line README.md:336
 func TestL23_CorruptStateIsNotGuessed(t *testing.T) {
 	require.ErrorAs(t, reopen(1), new(*commitlog.CorruptionError))
 	require.NoError(t, reopen(0), "control: intact metadata")
@@ -207,8 +270,8 @@ func TestL23_CorruptStateIsNotGuessed(t *testing.T) {
 	require.NoError(t, commitOver(`{"version":1,"offset":123}`), "control: an intact file")
 }
 
-func cell08() {
-//line README.md:278
+func cell09() {
+//line README.md:355
 	e := lab.Must(engine.Open("data", engine.Options{FS: vfs.NewMem()}))
 	defer e.Close()
 	for _, name := range []string{"flights.2001-01", "..", "../../flights", "two words", "Zürich", strings.Repeat("x", 250)} {
@@ -217,5 +280,96 @@ func cell08() {
 	}
 }
 
-//line README.md:278
-func TestUnsafeNames(t *testing.T) { cell.Run(t, 8) }
+//line README.md:355
+func TestUnsafeNames(t *testing.T) { cell.Run(t, 9) }
+
+// A consumer.OffsetKey has the fields Consumer, Topic and Partition. A consumer.OffsetStore has three methods:
+//
+//	Committed(key consumer.OffsetKey) (offset int64, ok bool, err error)
+//	Commit(key consumer.OffsetKey, offset int64) error
+//	Close() error
+//
+// Use vfs.ReadFile(fsys, name, maxBytes), vfs.WriteFileAtomic(fsys, name, data), fsys.MkdirAll and fsys.SyncDir.
+//
+//line README.md:388
+func openStore(fsys vfs.FS, dir string) (consumer.OffsetStore, error) {
+	panic(lab.YourTurn("write openStore"))
+}
+
+func cell10() {
+//line README.md:400
+	lab.Grade(func() error { return offsettest.TestStore(openStore) })
+}
+
+//line README.md:400
+func TestExerciseYourOwnOffsetStore(t *testing.T) { cell.Run(t, 10) }
+
+//line README.md:435
+type oneFile struct {
+	mu   sync.Mutex
+	fs   vfs.FS
+	file string
+}
+
+//line README.md:441
+func openAnswer(fsys vfs.FS, dir string) (consumer.OffsetStore, error) {
+	s := &oneFile{fs: fsys, file: filepath.Join(dir, "offsets.json")}
+	// The previous process may have died between the rename and the directory fsync.
+	return s, errors.Join(fsys.MkdirAll(dir), fsys.SyncDir(dir))
+}
+
+//line README.md:447
+func (s *oneFile) load() (map[string]int64, error) {
+	offsets := map[string]int64{}
+	data, err := vfs.ReadFile(s.fs, s.file, 1<<20)
+	if errors.Is(err, fs.ErrNotExist) {
+		return offsets, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	if err := json.Unmarshal(data, &offsets); err != nil {
+		return nil, &consumer.OffsetCorruptionError{File: s.file, Reason: "invalid JSON", Err: err}
+	}
+	return offsets, nil
+}
+
+//line README.md:462
+func (s *oneFile) Committed(p consumer.OffsetKey) (int64, bool, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	offsets, err := s.load()
+	offset, ok := offsets[p.String()]
+	return offset, ok, err
+}
+
+//line README.md:470
+func (s *oneFile) Commit(p consumer.OffsetKey, offset int64) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if err := errors.Join(topic.CheckName("consumer", p.Consumer), topic.CheckName("topic", p.Topic)); err != nil {
+		return err
+	}
+	offsets, err := s.load()
+	if err != nil {
+		return err
+	}
+	if old, ok := offsets[p.String()]; ok && offset < old {
+		return &consumer.OffsetRegressionError{Key: p, Committed: old, Wanted: offset}
+	}
+	if offset < 0 || p.Partition < 0 {
+		return errors.New("negative offset or partition")
+	}
+	offsets[p.String()] = offset
+	data, err := json.Marshal(offsets)
+	if err != nil {
+		return err
+	}
+	return vfs.WriteFileAtomic(s.fs, s.file, data)
+}
+
+//line README.md:494
+func (s *oneFile) Close() error { return nil }
+
+//line README.md:496
+func TestAnswer(t *testing.T) { require.NoError(t, offsettest.TestStore(openAnswer)) }
