@@ -354,7 +354,7 @@ func (c *compaction) rewriteSegment(i int, s *segment) error {
 	l := c.log
 	check := rewriter{compaction: c}
 	err := c.forEachFrame(s, func(f record.Frame) error {
-		if err := check.filterFrame(f); err != nil || check.removed == 0 && check.obsoleteBytes <= s.size/8 {
+		if err := check.filterFrame(f); err != nil || (check.removed == 0 && !check.reflagged && check.obsoleteBytes <= s.size/8) {
 			return err
 		}
 		return errNeedsRewrite

@@ -21,6 +21,7 @@ type rewriter struct {
 	kept          []record.Record
 	removed       int     // records removed
 	obsoleteBytes int64   // bytes freed by removing empty batches whose producer sequence numbers are no longer needed
+	reflagged     bool    // an empty batch must gain or lose its transactional flag
 	purged        int64   // offset after the last tombstone or marker that was removed; 0 if none was
 	markers       []int64 // offsets of the removed markers
 
@@ -99,8 +100,8 @@ func (w *rewriter) filterFrame(f record.Frame) error {
 		return err
 	}
 	w.removed += f.Count - len(w.kept)
-	if t != nil {
-		t.hasRecords = t.hasRecords || len(w.kept) > 0
+	if t != nil && len(w.kept) > 0 && !t.hasRecords {
+		t.hasRecords, t.firstKept = true, f.BaseOffset
 	}
 	switch {
 	case len(w.kept) == f.Count && f.Count > 0:
@@ -114,14 +115,23 @@ func (w *rewriter) filterFrame(f record.Frame) error {
 }
 
 // dropBatch handles a batch whose records were all compacted away. If it is one of its producer's latest batches, an
-// empty, non-transactional batch is kept so that replicas can still recover the producer's sequence number.
+// empty batch is kept so that replicas can still recover the producer's sequence number.
+//
+// That batch is transactional only if it follows a kept record of its transaction. There it must be, because Apache
+// Kafka refuses to load a log with a producer's plain batch inside its transaction. Elsewhere it must not be, because
+// the marker may be removed, which would leave the transaction open for ever.
 func (w *rewriter) dropBatch(f record.Frame) error {
+	t := w.transactionAt(f.ProducerID, f.BaseOffset)
+	transactional := t != nil && t.hasRecords && t.firstKept < f.BaseOffset
+	if f.Count == 0 && f.Attributes.Transactional() != transactional {
+		w.reflagged = true
+	}
 	if w.producers.contains(f.ProducerID, f.BaseOffset) {
 		if err := w.flushFiller(); err != nil {
 			return err
 		}
 		return w.writeRecords(nil, record.Encoding{
-			KeepOffsets: true, BaseOffset: f.BaseOffset, LastOffset: f.LastOffset, LeaderEpoch: f.LeaderEpoch,
+			KeepOffsets: true, BaseOffset: f.BaseOffset, LastOffset: f.LastOffset, LeaderEpoch: f.LeaderEpoch, Transactional: transactional,
 			Producer: &record.Producer{ID: f.ProducerID, Epoch: f.ProducerEpoch, BaseSequence: f.BaseSequence},
 		})
 	}

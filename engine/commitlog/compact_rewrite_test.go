@@ -2,6 +2,7 @@ package commitlog_test
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -202,6 +203,78 @@ func TestAbortedTransactionIsForgottenWithItsMarker(t *testing.T) {
 		aborted, err := l.Aborted(0, l.EndOffset())
 		require.NoError(t, err)
 		assert.Len(t, aborted, want)
+	}
+}
+
+// checkTransactionFlags asserts that no plain batch of a producer lies inside its transaction, which Apache Kafka rejects,
+// and that every transaction still has its marker.
+func checkTransactionFlags(t *testing.T, l *commitlog.Log) {
+	t.Helper()
+	inTransaction := map[int64]bool{}
+	for _, f := range readFrames(t, l) {
+		switch {
+		case f.Attributes.Control():
+			delete(inTransaction, f.ProducerID)
+		case f.Attributes.Transactional():
+			inTransaction[f.ProducerID] = true
+		default:
+			require.False(t, inTransaction[f.ProducerID], "a plain batch inside a transaction, at offset %d", f.BaseOffset)
+		}
+	}
+	require.Empty(t, inTransaction, "transactions without a marker")
+}
+
+// Random transactions are compacted in random segments, in one pass or several.
+func TestEmptyBatchesKeepTransactionsWellFormed(t *testing.T) {
+	for seed := range uint64(40) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		l := open(t, "log", commitlog.Options{FS: vfs.NewMem(), SegmentBytes: 100 + random.Int64N(400), CompactionBytes: 1 << (20 * random.IntN(2))})
+		for range 12 {
+			for range 1 + random.IntN(8) {
+				appendTransactional(t, l, 1+random.Int64N(2), keyed(fmt.Sprint(random.IntN(20)), "v"))
+			}
+			appendMarker(t, l, 1, random.IntN(4) > 0)
+			appendMarker(t, l, 2, random.IntN(4) > 0)
+			for range random.IntN(6) {
+				_, err := l.Append(keyed(fmt.Sprint(random.IntN(20)), "v"))
+				require.NoError(t, err)
+			}
+			_, err := l.CompactRipe(0, 0, l.EndOffset())
+			require.NoError(t, err)
+			checkTransactionFlags(t, l)
+		}
+	}
+}
+
+// Compaction corrects the flag of an empty batch, even in a segment that has nothing to remove.
+func TestEmptyBatchesOfOtherWritersAreReflagged(t *testing.T) {
+	batch := func(offset int64, transactional bool, records ...record.Record) []byte {
+		frame, err := record.V2.AppendFrames(nil, records, record.Encoding{
+			KeepOffsets: len(records) == 0, BaseOffset: offset, LastOffset: offset, Timestamp: baseTime, Transactional: transactional,
+			Producer: &record.Producer{ID: 1, BaseSequence: int32(offset)},
+		})
+		require.NoError(t, err)
+		return frame
+	}
+	for name, batches := range map[string][][]byte{
+		"release 1.2 cleared the flag after a kept record": {batch(0, true, keyed("a", "v")), batch(1, false)},
+		"Kafka kept the flag of an emptied transaction":    {batch(0, true), batch(1, true)},
+	} {
+		t.Run(name, func(t *testing.T) {
+			disk := vfs.NewMem()
+			marker, err := record.Marker{ProducerID: 1, Commit: true}.AppendFrame(nil, baseTime)
+			require.NoError(t, err)
+			record.V2.Assign(marker, 2, 0)
+			require.NoError(t, disk.MkdirAll("log"))
+			for i, data := range append(batches, marker, nil) {
+				require.NoError(t, vfs.WriteFileAtomic(disk, fmt.Sprintf("log/%020d.log", i), data))
+			}
+			require.NoError(t, commitlog.Adopt(disk, "log", 0, 0))
+			l := open(t, "log", commitlog.Options{FS: disk})
+			_, err = l.Compact(0)
+			require.NoError(t, err)
+			checkTransactionFlags(t, l)
+		})
 	}
 }
 

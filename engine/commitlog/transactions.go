@@ -295,7 +295,8 @@ func (s *txnState) pruneAborted(markers []int64) {
 // txnOutcome is a transaction's state during compaction.
 type txnOutcome struct {
 	Transaction
-	hasRecords bool // compaction has kept at least one of the transaction's records
+	hasRecords bool  // compaction has kept at least one of the transaction's records
+	firstKept  int64 // base offset of the first batch with such a record
 }
 
 func (o *txnOutcome) isOpen() bool { return o.Last < 0 }
@@ -326,9 +327,17 @@ func (c *compaction) loadOutcomes() error {
 // outcomeOf returns the state (committed, aborted or open) of the transaction that contains batch f, or nil if there
 // is no such transaction.
 func (c *compaction) outcomeOf(f record.Frame) *txnOutcome {
-	all := c.transactions[f.ProducerID]
-	i := sort.Search(len(all), func(i int) bool { return all[i].isOpen() || all[i].Last >= f.BaseOffset })
-	if i == len(all) || !all[i].Covers(f) {
+	if !f.Attributes.Transactional() {
+		return nil
+	}
+	return c.transactionAt(f.ProducerID, f.BaseOffset)
+}
+
+// transactionAt returns the producer's transaction that spans an offset, or nil if there is none.
+func (c *compaction) transactionAt(producer, offset int64) *txnOutcome {
+	all := c.transactions[producer]
+	i := sort.Search(len(all), func(i int) bool { return all[i].isOpen() || all[i].Last >= offset })
+	if i == len(all) || all[i].First > offset {
 		return nil
 	}
 	return all[i]
