@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"logbook/engine/consumer"
+	"logbook/engine/kafkadir"
 	"logbook/engine/record"
 	"logbook/engine/stream"
 	"logbook/engine/topic"
@@ -38,6 +39,7 @@ type Directory struct {
 	dir    string
 	topics map[string]*foreignTopic
 	groups map[string]map[stream.Partition]int64
+	kafka  *kafkadir.Directory // nil for the other kinds
 }
 
 // partitionLog reads one partition's log, regardless of which system wrote it.

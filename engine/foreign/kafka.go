@@ -38,6 +38,7 @@ func (d *Directory) openKafka() error {
 	if err != nil {
 		return err
 	}
+	d.kafka = dir
 	if d.groups, err = dir.Committed(); err != nil {
 		return err
 	}

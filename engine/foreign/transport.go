@@ -107,6 +107,15 @@ func (d *Directory) Groups(context.Context) ([]string, error) {
 	return slices.Sorted(maps.Keys(d.groups)), nil
 }
 
+// ShareGroups lists the share groups (KIP-932) of a Kafka directory, which Groups omits because their positions are not
+// read. Package mirror warns about them.
+func (d *Directory) ShareGroups(context.Context) ([]string, error) {
+	if d.kafka == nil {
+		return nil, nil
+	}
+	return d.kafka.ShareGroups()
+}
+
 // Committed implements stream.Transport.
 func (d *Directory) Committed(_ context.Context, group string) (map[stream.Partition]int64, error) {
 	return maps.Clone(d.groups[group]), nil

@@ -16,8 +16,11 @@ import (
 // first segment's base offset, as it can after DeleteRecords.
 const startOffsetsFile = "log-start-offset-checkpoint"
 
-// startOffsets keeps Kafka's log-start-offset-checkpoint file up to date.
-type startOffsets struct {
+// recoveryPointsFile is Kafka's checkpoint of the offsets below which each log is fsynced.
+const recoveryPointsFile = "recovery-point-offset-checkpoint"
+
+// offsetCheckpoint is one of Kafka's files that hold an offset for each partition.
+type offsetCheckpoint struct {
 	file    string
 	mu      sync.Mutex
 	offsets map[string]int64 // keyed by partition, as in "flights-0"; nil until loaded
@@ -32,7 +35,7 @@ const (
 
 // updateFromCheckpoint reads a partition's log start offset from Logbook's JSON checkpoint, and stores it in Kafka's
 // log-start-offset-checkpoint file.
-func (s *startOffsets) updateFromCheckpoint(topic string, partition int, checkpoint []byte) error {
+func (s *offsetCheckpoint) updateFromCheckpoint(topic string, partition int, checkpoint []byte) error {
 	var log struct {
 		Start int64 `json:"log_start_offset"`
 		First int64 `json:"first_base_offset"`
@@ -46,8 +49,8 @@ func (s *startOffsets) updateFromCheckpoint(topic string, partition int, checkpo
 	return s.set(topic, partition, log.Start)
 }
 
-// set stores a log start offset. Zero removes the entry, meaning that the log starts with its first segment.
-func (s *startOffsets) set(topic string, partition int, start int64) error {
+// set stores a partition's offset. Zero removes the entry.
+func (s *offsetCheckpoint) set(topic string, partition int, offset int64) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.offsets == nil {
@@ -60,11 +63,11 @@ func (s *startOffsets) set(topic string, partition int, start int64) error {
 		}
 	}
 	name := fmt.Sprintf("%s-%d", topic, partition)
-	if s.offsets[name] == start {
+	if s.offsets[name] == offset {
 		return nil
 	}
 	next := maps.Clone(s.offsets)
-	if next[name] = start; start == 0 {
+	if next[name] = offset; offset == 0 {
 		delete(next, name)
 	}
 	text := fmt.Sprintf("0\n%d\n", len(next))

@@ -46,6 +46,19 @@ func (d *Directory) Committed() (map[string]map[node.Partition]int64, error) {
 	return groups, nil
 }
 
+// ShareGroups returns the sorted names of the share groups (KIP-932) in this directory. Their positions are not
+// committed offsets, and Logbook does not read them.
+//
+// Errors: *LayoutError, *commitlog.CorruptionError.
+func (d *Directory) ShareGroups() ([]string, error) {
+	all, err := d.readGroups()
+	return shareGroups(all), err
+}
+
+func shareGroups(all map[string]*groupState) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(all)), func(name string) bool { return !all[name].isShare })
+}
+
 // storedOffset is the latest __consumer_offsets record for a group and partition.
 type storedOffset struct {
 	Commit
@@ -59,6 +72,7 @@ type storedOffset struct {
 type groupState struct {
 	offsets     map[node.Partition]storedOffset
 	hasMetadata bool // true if __consumer_offsets has a live group metadata record for the group
+	isShare     bool // true if it has a live share group metadata record
 }
 
 // readGroups reads the groups in __consumer_offsets. If a topic was deleted and recreated, commits for the old topic
@@ -134,8 +148,9 @@ func decodeCommit(r record.Record) (c commitRecord, ok bool, err error) {
 
 // A __consumer_offsets key starts with a version that identifies the record type.
 const (
-	offsetKey        = 1 // key versions 0 and 1 are offset commits
-	groupMetadataKey = 2
+	offsetKey             = 1 // key versions 0 and 1 are offset commits
+	groupMetadataKey      = 2
+	shareGroupMetadataKey = 11
 )
 
 // decodeCommitKey decodes an offset commit key: version, group, topic and partition.
@@ -148,10 +163,10 @@ func decodeCommitKey(key []byte) (group string, p node.Partition, ok bool) {
 	return group, p, f.err == nil && len(f.rest) == 0
 }
 
-// decodeGroupMetadataKey decodes the key of a group metadata record.
-func decodeGroupMetadataKey(key []byte) (group string, ok bool) {
+// decodeGroupKey decodes a key of the given type that consists of a group's name.
+func decodeGroupKey(key []byte, kind uint16) (group string, ok bool) {
 	f := decoder{rest: key}
-	if binary.BigEndian.Uint16(f.bytes(2)) != groupMetadataKey {
+	if binary.BigEndian.Uint16(f.bytes(2)) != kind {
 		return "", false
 	}
 	group = f.legacyString()

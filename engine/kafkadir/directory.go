@@ -228,7 +228,7 @@ func (d *Directory) findPartitions(found map[string]*Topic) error {
 	if err != nil {
 		return err
 	}
-	synced, err := readOffsetCheckpoint(filepath.Join(dir, "recovery-point-offset-checkpoint"))
+	synced, err := readOffsetCheckpoint(filepath.Join(dir, recoveryPointsFile))
 	if err != nil {
 		return err
 	}

@@ -19,20 +19,23 @@ import (
 // Other per-partition files are kept in memory. Everything else, including Logbook's __groups topic, goes to the
 // broker's data directory.
 type FS struct {
-	logs   string // Kafka's directory
-	topics string // the topics directory in Logbook's data directory
-	mem    *vfs.Mem
-	starts *startOffsets
+	logs        string // Kafka's directory
+	topics      string // the topics directory in Logbook's data directory
+	mem         *vfs.Mem
+	starts      *offsetCheckpoint
+	checkpoints []*offsetCheckpoint // all of Kafka's, including starts
 
 	Keeper *Keeper // writes changes back to Kafka's internal topics; nil unless the FS was created by TakeOver
 }
 
 // NewFS returns an FS that keeps segments in kafkaLogDir and Logbook's own state in dataDir.
 func NewFS(kafkaLogDir, dataDir string) *FS {
-	return &FS{
-		logs: kafkaLogDir, topics: filepath.Join(dataDir, node.TopicsDir), mem: vfs.NewMem(),
-		starts: &startOffsets{file: filepath.Join(kafkaLogDir, startOffsetsFile)},
+	f := &FS{logs: kafkaLogDir, topics: filepath.Join(dataDir, node.TopicsDir), mem: vfs.NewMem()}
+	for _, name := range []string{startOffsetsFile, recoveryPointsFile, "replication-offset-checkpoint", "cleaner-offset-checkpoint"} {
+		f.checkpoints = append(f.checkpoints, &offsetCheckpoint{file: filepath.Join(kafkaLogDir, name)})
 	}
+	f.starts = f.checkpoints[0]
+	return f
 }
 
 // groupsTopic is Logbook's internal topic, which is stored outside Kafka's directory.
@@ -259,8 +262,10 @@ func (f *FS) Remove(name string) error {
 	if err == nil {
 		err = vfs.OS.Remove(f.kafkaDir(p))
 	}
-	if err == nil {
-		err = f.starts.set(p.topic, p.partition, 0)
+	for _, c := range f.checkpoints { // their offsets would be applied to a recreated topic
+		if err == nil {
+			err = c.set(p.topic, p.partition, 0)
+		}
 	}
 	if err == nil {
 		err = f.mem.Remove(name)

@@ -14,10 +14,10 @@ import (
 
 	"logbook/engine/commitlog"
 	"logbook/engine/metadata"
+	"logbook/engine/node"
 	"logbook/engine/record"
 	"logbook/engine/replica"
 	"logbook/engine/topic"
-	"logbook/engine/transaction"
 	"logbook/engine/vfs"
 )
 
@@ -36,8 +36,12 @@ type Keeper struct {
 	groups     map[string]*groupState
 	staleUntil time.Time // Kafka's offset commits up to this time are stale and must not overwrite Logbook's offsets
 	logs       map[partitionPath]*commitlog.Log
-	// unfinished holds the transactions that Kafka left incomplete, by transactional ID.
-	unfinished map[string]transaction.Transaction
+	// transactions is the content of __transaction_state, by transactional ID.
+	transactions map[string]storedTransaction
+	// hasCoordinator is true if Logbook's data directory has coordinator state, which may include open transactions.
+	hasCoordinator bool
+	// undecided holds an abort marker for each open transaction that TakeOver left to Logbook's coordinator.
+	undecided map[node.Partition][]record.Marker
 }
 
 // close closes the logs of Kafka's topics.

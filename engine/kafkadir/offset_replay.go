@@ -55,8 +55,11 @@ func (r *offsetReplay) applyBatch(batch record.Frame) error {
 	var it record.Iterator
 	for it.Reset(batch); it.Next(); {
 		rec := it.Record()
-		if name, ok := decodeGroupMetadataKey(rec.Key); ok {
+		if name, ok := decodeGroupKey(rec.Key, groupMetadataKey); ok {
 			r.ensureGroup(name).hasMetadata = rec.Value != nil
+		}
+		if name, ok := decodeGroupKey(rec.Key, shareGroupMetadataKey); ok {
+			r.ensureGroup(name).isShare = rec.Value != nil
 		}
 		switch c, ok, err := decodeCommit(rec); {
 		case err != nil:

@@ -15,6 +15,7 @@ import (
 	"logbook/engine/commitlog"
 	"logbook/engine/metadata"
 	"logbook/engine/node"
+	"logbook/engine/record"
 	"logbook/engine/replica"
 	"logbook/engine/topic"
 )
@@ -25,6 +26,8 @@ import (
 //
 // TakeOver holds Kafka's lock file until the returned Closer is closed. Kafka can then start again, and sees all new
 // records. It sees topic and group changes only if the caller wrote them back to Kafka's files, using FS.Keeper.
+//
+// It ends the transactions that Kafka left open. For Logbook's own, see Keeper.StaleTransactions.
 //
 // Errors: *LayoutError, *commitlog.CorruptionError, vfs.ErrLocked (Kafka is running), ErrNotAlone.
 func TakeOver(d *Directory, data string, broker replica.BrokerID, logger *slog.Logger) (_ *FS, _ io.Closer, err error) {
@@ -53,15 +56,24 @@ func TakeOver(d *Directory, data string, broker replica.BrokerID, logger *slog.L
 		return nil, nil, &LayoutError{Path: d.Path, Reason: err.Error()}
 	}
 	f := NewFS(d.Path, data)
-	k := &Keeper{dir: d, files: f, broker: broker, logger: logger, logs: map[partitionPath]*commitlog.Log{}}
+	k := &Keeper{dir: d, files: f, broker: broker, logger: logger, logs: map[partitionPath]*commitlog.Log{}, undecided: map[node.Partition][]record.Marker{}}
 	if k.groups, err = d.readGroups(); err != nil {
 		return nil, nil, err
 	}
 	if k.staleUntil, err = lastCommitTime(data, k.groups); err != nil {
 		return nil, nil, err
 	}
-	if k.unfinished, err = d.readUnfinished(); err != nil {
+	for _, name := range shareGroups(k.groups) {
+		logger.Warn("a share group's positions are not imported from Kafka; "+
+			"set them with kafka-share-groups.sh --reset-offsets before you start its consumers", "group", name)
+	}
+	if k.transactions, err = d.readTransactions(); err != nil {
 		return nil, nil, err
+	}
+	_, err = os.Stat(filepath.Join(f.topics, groupsTopic))
+	k.hasCoordinator = !errors.Is(err, fs.ErrNotExist)
+	if err := d.upgradeLogs(data, logger); err != nil {
+		logger.Warn("cannot rewrite the batches of release 1.2 or earlier that Kafka rejects; will retry at the next start", "error", err)
 	}
 	epochs := map[string][]int32{}
 	var topics []Topic
@@ -179,7 +191,7 @@ func (f *FS) adoptPartition(name string, p Partition, k *Keeper) (int32, error) 
 		return 0, err
 	}
 	if k != nil {
-		if err := k.writeMarkers(l, time.Now()); err != nil {
+		if err := k.writeMarkers(node.Partition{Topic: name, ID: p.ID}, l, time.Now()); err != nil {
 			return 0, errors.Join(err, l.Close())
 		}
 	}

@@ -95,7 +95,7 @@ type TransactionEnd struct {
 	Producer         Producer   `json:"producer"`
 	Number           int64      `json:"number"`
 	Commit           bool       `json:"commit"`
-	CoordinatorEpoch int32      `json:"coordinator_epoch"`
+	CoordinatorEpoch int32      `json:"coordinator_epoch"` // unused
 	Partition        *Partition `json:"of,omitempty"`
 	LeaderEpoch      int32      `json:"epoch,omitempty"` // expected leader epoch of Partition
 	Group            string     `json:"group,omitempty"`

@@ -330,6 +330,23 @@ func (s *Coordinator) awaitMarkers(id string, done func()) {
 	})
 }
 
+// Forget aborts the open transaction of a transactional ID and removes the ID, so that its producer must initialize
+// again. c is a Coordinator or embeds one. Forget is not a method, to keep it out of the public API.
+//
+// Errors: NotCoordinator, BadRequest, Unavailable.
+func Forget(c interface{ forget(string, func(error)) }, id string, done func(error)) {
+	c.forget(id, done)
+}
+
+func (s *Coordinator) forget(id string, done func(error)) {
+	s.updateTransaction(id, func(t transaction.Transaction) (transaction.Transaction, error) {
+		if t.State == transaction.Ongoing || t.Ending() {
+			return t.Expire(t.Deadline()), transaction.ErrBusy
+		}
+		return transaction.Transaction{}, nil
+	}, func(_ transaction.Transaction, err error) { done(err) })
+}
+
 // ErrNoTransactional is returned for an unknown or expired transactional ID.
 var ErrNoTransactional = fault.New(failure.BadRequest, fault.TransactionalIDNotFound, "service: there is no producer with that transactional id")
 

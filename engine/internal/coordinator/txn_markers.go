@@ -22,6 +22,9 @@ import (
 // To complete a transaction, the transaction coordinator sends a commit or abort marker to every participating
 // partition leader and group coordinator. It retries until all have stored the marker. A producer's transactions are
 // numbered, and each marker carries that number, so a recipient can ignore a late or duplicate marker.
+//
+// Markers are stored with coordinator epoch 0, which Logbook does not use. Apache Kafka, which may serve the log later,
+// cannot end a producer's transaction if that producer's last marker has a higher epoch than its own coordinator.
 
 // markerRetry is the backoff before a marker is resent.
 const markerRetry = 50 * time.Millisecond
@@ -39,7 +42,7 @@ func (x *txnEntry) sendMarkers() {
 			}})
 		})
 	}
-	end := TransactionEnd{Producer: t.Producer, Number: t.Number, Commit: t.State == transaction.PrepareCommit, CoordinatorEpoch: x.sh.epoch}
+	end := TransactionEnd{Producer: t.Producer, Number: t.Number, Commit: t.State == transaction.PrepareCommit}
 	for _, p := range t.Partitions {
 		end.Partition = &p
 		(&markerDelivery{x, end, stored}).send()
@@ -121,7 +124,7 @@ func (s *Coordinator) writeMarker(m TransactionEnd, done func(error)) {
 		return
 	}
 	s.host.EndInPartition(*m.Partition, node.End{
-		Marker: record.Marker{ProducerID: m.Producer.ID, ProducerEpoch: m.Producer.Epoch, Commit: m.Commit, CoordinatorEpoch: m.CoordinatorEpoch},
+		Marker: record.Marker{ProducerID: m.Producer.ID, ProducerEpoch: m.Producer.Epoch, Commit: m.Commit},
 		Number: m.Number, LeaderEpoch: m.LeaderEpoch,
 	}, done)
 }

@@ -60,10 +60,7 @@ func importGroup(ctx context.Context, s *service.Service, k *kafkadir.Keeper, na
 	if len(set) == 0 {
 		return nil
 	}
-	_, err = retry(ctx, func(done func(struct{}, error)) {
-		s.CommitClassic(name, group.ClassicRequest{Generation: -1}, set, func(err error) { done(struct{}{}, err) })
-	})
-	return err
+	return retryCall(ctx, func(done func(error)) { s.CommitClassic(name, group.ClassicRequest{Generation: -1}, set, done) })
 }
 
 func committedBy(ctx context.Context, s *service.Service, name string) (map[service.Partition]service.NotedOffset, error) {
@@ -91,19 +88,39 @@ func retry[T any](ctx context.Context, ask func(done func(T, error))) (T, error)
 	}
 }
 
+// retryCall is like retry, for a request that returns only an error.
+func retryCall(ctx context.Context, ask func(done func(error))) error {
+	_, err := retry(ctx, func(done func(struct{}, error)) { ask(func(err error) { done(struct{}{}, err) }) })
+	return err
+}
+
+func listGroups(s *service.Service) []service.ClassicGroup {
+	all := make(chan []service.ClassicGroup, 1)
+	s.ClassicGroups(func(groups []service.ClassicGroup) { all <- groups })
+	return <-all
+}
+
+// warnAboutShareGroups names the share groups, which writeBack omits.
+func warnAboutShareGroups(s *service.Service, logger *slog.Logger) {
+	for _, g := range listGroups(s) {
+		if g.Type == "share" {
+			logger.Warn("a share group's positions are not written back to Kafka; "+
+				"if you start Kafka, set them with kafka-share-groups.sh --reset-offsets before you start its consumers", "group", g.Name)
+		}
+	}
+}
+
 // writeBack saves topic and offset changes to Kafka's internal topics.
 func writeBack(ctx context.Context, s *service.Service, k *kafkadir.Keeper) error {
 	if err := k.SaveTopics(s.Image()); err != nil {
 		return err
 	}
-	all := make(chan []service.ClassicGroup, 1)
-	s.ClassicGroups(func(groups []service.ClassicGroup) { all <- groups })
 	names := map[string]bool{}
 	// Include every group found in __consumer_offsets. If Logbook has since deleted one, its offsets need tombstones.
 	for _, name := range k.Groups() {
 		names[name] = true
 	}
-	for _, g := range <-all {
+	for _, g := range listGroups(s) {
 		names[g.Name] = g.Type != "share"
 	}
 	groups := map[string]map[service.Partition]kafkadir.Commit{}

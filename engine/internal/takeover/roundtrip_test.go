@@ -1,8 +1,10 @@
 package takeover_test
 
 import (
+	"flag"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -10,21 +12,87 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"logbook/engine/internal/testmode"
+	"logbook/engine/kafkaclient"
+	"logbook/engine/stream"
 )
 
-// Apache Kafka and Logbook take turns serving one data directory, and each sees the other's changes. Run this test
-// with "make kafka".
-func TestAlternatingWithApacheKafka(t *testing.T) {
+// apacheKafka returns the address and data directory of the running Kafka, and a function that starts or stops it.
+func apacheKafka(t *testing.T) (address, dir string, run func(what string)) {
 	address, dir, node := os.Getenv("LOGBOOK_TEST_KAFKA"), os.Getenv("LOGBOOK_TEST_KAFKA_DATA"), os.Getenv("LOGBOOK_TEST_KAFKA_NODE")
 	if address == "" || dir == "" || node == "" {
 		t.Skip("make kafka runs this")
 	}
 	t.Cleanup(func() { os.RemoveAll(dir + ".logbook") })
-	run := func(what string) {
+	t.Cleanup(func() { _ = exec.Command(node, "start", "1").Run() }) // later tests need Kafka running
+	return address, dir, func(what string) {
 		out, err := exec.Command(node, what, "1").CombinedOutput()
 		require.NoError(t, err, string(out))
 	}
-	t.Cleanup(func() { _ = exec.Command(node, "start", "1").Run() }) // later tests need Kafka running
+}
+
+var seed = flag.Uint64("seed", 1, "the first seed of the random workloads")
+
+// Random transactions run under compaction and retention while Kafka and Logbook restart and replace each other, always
+// with transactions open.
+func TestRandomRoundTripWithApacheKafka(t *testing.T) {
+	address, dir, run := apacheKafka(t)
+	workloads := []*workload{newWorkload(t, *seed), newWorkload(t, *seed+1)}
+	turn := func(h handover) func(*stream.Client) {
+		return func(c *stream.Client) {
+			for _, w := range workloads {
+				w.run(c, h)
+			}
+		}
+	}
+	kafka := func(fn func(*stream.Client)) {
+		c, err := kafkaclient.Dial(kafkaclient.Options{Brokers: []string{address}})
+		require.NoError(t, err)
+		defer c.Close()
+		fn(c.Client)
+		run("stop")
+	}
+	kafka(func(c *stream.Client) {
+		turn(interrupted)(c)
+		startShareGroup(t, address, "workers", workloads[0].table.Topic)
+	})
+	assert.Regexp(t, "not imported from Kafka.* group=workers", withClient(t, dir, turn(interrupted)))
+	withClient(t, dir, turn(continues))
+	withClient(t, dir, turn(continues))
+	for range 2 {
+		run("start")
+		kafka(turn(completes))
+	}
+	withClient(t, dir, turn(interrupted))
+	run("start")
+	kafka(func(c *stream.Client) {
+		for _, w := range workloads {
+			w.resume(c, completes)
+			w.verify(c)
+			start, err := c.Transport().Offset(t.Context(), w.events, stream.Earliest, time.Time{})
+			require.NoError(t, err)
+			assert.Positive(t, start, "retention has run")
+		}
+		require.NoError(t, c.DeleteGroup(t.Context(), "workers"))
+	})
+}
+
+// The same workload needs no Java if only Logbook restarts, and Kafka's rules are checked on the files.
+func TestRandomRestarts(t *testing.T) {
+	testmode.SkipUnlessExhaustive(t, "it waits for compaction")
+	t.Parallel()
+	dir, w := unpackGolden(t), newWorkload(t, *seed)
+	for range 4 {
+		withClient(t, dir, func(c *stream.Client) { w.run(c, continues) })
+		checkKafkaRules(t, filepath.Join(dir, w.table.Topic+"-0"), 0)
+	}
+}
+
+// Apache Kafka and Logbook take turns serving one data directory, and each sees the other's changes. Run this test
+// with "make kafka".
+func TestAlternatingWithApacheKafka(t *testing.T) {
+	address, dir, run := apacheKafka(t)
 	kafka := func(use func(k *kadm.Client)) {
 		c, err := kgo.NewClient(kgo.SeedBrokers(address))
 		require.NoError(t, err)

@@ -32,6 +32,9 @@ func Serve(
 	defer func() { err = errors.Join(err, lock.Close()) }()
 	s.FS = files
 	if err := withOfflineBroker(ctx, s, logger, func(ctx context.Context, b *service.Service) error {
+		if err := reconcileTransactions(ctx, b, files.Keeper, logger); err != nil {
+			return err
+		}
 		return importGroups(ctx, b, files.Keeper, logger)
 	}); err != nil {
 		return err
@@ -48,11 +51,17 @@ func Serve(
 	loop.Wait()
 	ctx, done := context.WithTimeout(context.WithoutCancel(ctx), finalWriteBackTimeout)
 	defer done()
-	return errors.Join(err, withOfflineBroker(ctx, s, logger, func(ctx context.Context, b *service.Service) error {
-		open := make(chan map[string]transaction.Transaction, 1)
-		b.Transactions(func(all map[string]transaction.Transaction) { open <- all })
-		return errors.Join(writeBack(ctx, b, files.Keeper), files.Keeper.SaveTransactions(<-open))
+	var transactions map[string]transaction.Transaction
+	err = errors.Join(err, withOfflineBroker(ctx, s, logger, func(ctx context.Context, b *service.Service) error {
+		transactions = awaitDecided(ctx, b)
+		warnAboutShareGroups(b, logger)
+		return writeBack(ctx, b, files.Keeper)
 	}))
+	if transactions == nil {
+		return err
+	}
+	// Save the transactions after the broker has stopped, so that none can time out in between.
+	return errors.Join(err, files.Keeper.SaveTransactions(transactions))
 }
 
 // finalWriteBackTimeout limits the time for saving topics, offsets and transactions in Kafka's format after the broker

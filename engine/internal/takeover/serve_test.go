@@ -11,6 +11,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -18,12 +19,17 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"logbook/engine/commitlog"
+	"logbook/engine/foreign"
 	"logbook/engine/internal/takeover"
+	"logbook/engine/kafkaclient"
 	"logbook/engine/kafkadir"
 	"logbook/engine/node"
+	"logbook/engine/record"
 	"logbook/engine/server"
+	"logbook/engine/stream"
 )
 
 // unpackGolden extracts a data directory written by Apache Kafka 4.3.1.
@@ -54,13 +60,31 @@ func unpackGolden(t *testing.T) string {
 // withLogbook runs Logbook on an Apache Kafka data directory, calls fn with an admin client, and stops the broker.
 func withLogbook(t *testing.T, dir string, fn func(k *kadm.Client)) {
 	t.Helper()
+	serve(t, dir, func(_ string, k *kadm.Client) { fn(k) })
+}
+
+// withClient is like withLogbook, with a stream client. It returns the warnings of the takeover.
+func withClient(t *testing.T, dir string, fn func(c *stream.Client)) string {
+	t.Helper()
+	return serve(t, dir, func(address string, _ *kadm.Client) {
+		c, err := kafkaclient.Dial(kafkaclient.Options{Brokers: []string{address}})
+		require.NoError(t, err)
+		defer c.Close()
+		fn(c.Client)
+	})
+}
+
+func serve(t *testing.T, dir string, fn func(address string, k *kadm.Client)) string {
+	t.Helper()
+	var warnings strings.Builder
+	logger := slog.New(slog.NewTextHandler(&warnings, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	d, err := kafkadir.Read(dir)
 	require.NoError(t, err)
 	s := server.DefaultSettings()
-	s.Data, s.BrokerID = dir+".logbook", d.Node
+	s.Data, s.BrokerID, s.MaintainEvery = dir+".logbook", d.Node, 50*time.Millisecond
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
-	require.NoError(t, takeover.Serve(ctx, d, s, slog.New(slog.DiscardHandler), func(ctx context.Context, s server.Settings) error {
+	require.NoError(t, takeover.Serve(ctx, d, s, logger, func(ctx context.Context, s server.Settings) error {
 		cfg, err := s.Config(slog.New(slog.DiscardHandler))
 		require.NoError(t, err)
 		b, err := server.Open(cfg)
@@ -73,18 +97,19 @@ func withLogbook(t *testing.T, dir string, fn func(k *kadm.Client)) {
 		b.ServeKafka(clients)
 		served := make(chan error, 1)
 		go func() { served <- b.Serve(ctx, peers) }()
-		c, err := kgo.NewClient(kgo.SeedBrokers(clients.Addr().String()))
+		c, err := kgo.NewClient(kgo.SeedBrokers(clients.Addr().String()), kgo.MetadataMinAge(10*time.Millisecond))
 		require.NoError(t, err)
 		k := kadm.NewClient(c)
 		require.Eventually(t, func() bool { // wait for partition leadership
 			all, err := k.ListStartOffsets(t.Context())
 			return err == nil && all.Error() == nil
 		}, time.Minute, 10*time.Millisecond)
-		fn(k)
+		fn(clients.Addr().String(), k)
 		c.Close()
 		stop()
 		return <-served
 	}))
+	return warnings.String()
 }
 
 // committed returns a group's committed offset, or -1 if it has none.
@@ -190,4 +215,58 @@ func TestStateIsImportedAndWrittenBack(t *testing.T) {
 		require.NoError(t, err)
 		assert.False(t, topics.Has("files-zstd"))
 	})
+}
+
+// Kafka's checkpoints of a deleted topic do not apply to a new topic with the same name, whose log is shorter.
+func TestRecreatedTopic(t *testing.T) {
+	t.Parallel()
+	dir := unpackGolden(t)
+	checkpoints := []string{"recovery-point-offset-checkpoint", "replication-offset-checkpoint", "cleaner-offset-checkpoint"}
+	for _, name := range checkpoints {
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte("0\n2\nfiles-lz4 0 20\nfiles-none 0 20\n"), 0o600))
+	}
+	withClient(t, dir, func(c *stream.Client) {
+		require.NoError(t, c.DeleteTopic(t.Context(), "files-none"))
+		h, err := c.CreateTopic(t.Context(), "files-none", 1, nil)
+		require.NoError(t, err)
+		_, err = h.AppendTo(t.Context(), 0, record.Record{Value: []byte("new")})
+		require.NoError(t, err)
+	})
+	for _, name := range checkpoints {
+		data, err := os.ReadFile(filepath.Join(dir, name))
+		require.NoError(t, err)
+		assert.Equal(t, "0\n1\nfiles-lz4 0 20\n", string(data), name)
+	}
+	withClient(t, dir, func(c *stream.Client) { assert.Equal(t, []string{"new"}, readValues(t, c, "files-none")) })
+}
+
+// startShareGroup creates a share group that starts at the first record of a topic.
+func startShareGroup(t *testing.T, address, group, topic string) {
+	c, err := kgo.NewClient(kgo.SeedBrokers(address))
+	require.NoError(t, err)
+	defer c.Close()
+	q := kmsg.NewPtrAlterShareGroupOffsetsRequest()
+	q.GroupID = group
+	q.Topics = []kmsg.AlterShareGroupOffsetsRequestTopic{{Topic: topic, Partitions: make([]kmsg.AlterShareGroupOffsetsRequestTopicPartition, 1)}}
+	r, err := q.RequestWith(t.Context(), c)
+	require.NoError(t, err)
+	require.Zero(t, r.ErrorCode)
+}
+
+func TestShareGroupsAreNamedInBothDirections(t *testing.T) {
+	t.Parallel()
+	dir := unpackGolden(t)
+	key := func(group string) []byte { return append([]byte{0, 11, 0, byte(len(group))}, group...) } // Kafka's ShareGroupMetadataKey
+	appendBatch(t, filepath.Join(dir, "__consumer_offsets-0"), 0,
+		record.Record{Key: key("workers"), Value: []byte{0}}, record.Record{Key: key("deleted"), Value: []byte{0}}, record.Record{Key: key("deleted")})
+	source, err := foreign.Open(foreign.Kafka, dir, foreign.Options{})
+	require.NoError(t, err)
+	names, err := source.ShareGroups(t.Context())
+	require.NoError(t, errors.Join(err, source.Close()))
+	assert.Equal(t, []string{"workers"}, names)
+
+	warnings := serve(t, dir, func(address string, _ *kadm.Client) { startShareGroup(t, address, "mailers", "files-none") })
+	assert.Regexp(t, `not imported from Kafka.* group=workers`, warnings)
+	assert.Regexp(t, `not written back to Kafka.* group=mailers`, warnings)
+	assert.NotContains(t, warnings, "group=deleted")
 }

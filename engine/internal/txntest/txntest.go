@@ -12,17 +12,17 @@ import (
 
 // Producer is a transactional producer that sends each batch at once. An error fails the test.
 type Producer struct {
-	ID stream.ProducerID
+	ID        stream.ProducerID
+	Transport stream.Transport // may be replaced, to continue on another broker
 
 	t         testing.TB
-	transport stream.Transport
 	sequences map[stream.Partition]int32
 }
 
 // Start initializes a producer, which aborts the open transaction of any earlier one with the same transactional ID.
 func Start(t testing.TB, transport stream.Transport, id string, timeout time.Duration) *Producer {
 	t.Helper()
-	p := &Producer{t: t, transport: transport, sequences: map[stream.Partition]int32{}}
+	p := &Producer{t: t, Transport: transport, sequences: map[stream.Partition]int32{}}
 	var err error
 	p.ID, err = transport.BeginProducer(context.Background(), stream.ProducerID{Transactional: id, ID: -1, Epoch: -1}, timeout)
 	p.check(err)
@@ -32,19 +32,19 @@ func Start(t testing.TB, transport stream.Transport, id string, timeout time.Dur
 // Append writes one batch, and begins a transaction if none is open.
 func (p *Producer) Append(to stream.Partition, records ...record.Record) {
 	p.t.Helper()
-	p.check(p.transport.AddToTransaction(context.Background(), p.ID, []stream.Partition{to}, ""))
+	p.check(p.Transport.AddToTransaction(context.Background(), p.ID, []stream.Partition{to}, ""))
 	batch, err := record.V2.AppendFrames(nil, records, record.Encoding{
 		Timestamp: time.Now(), Transactional: true, Producer: &record.Producer{ID: p.ID.ID, Epoch: p.ID.Epoch, BaseSequence: p.sequences[to]},
 	})
 	p.check(err)
-	p.check(p.transport.ProduceInTransaction(context.Background(), p.ID, to, batch))
+	p.check(p.Transport.ProduceInTransaction(context.Background(), p.ID, to, batch))
 	p.sequences[to] += int32(len(records))
 }
 
 // End commits or aborts the transaction.
 func (p *Producer) End(commit bool) {
 	p.t.Helper()
-	p.check(p.transport.EndTransaction(context.Background(), p.ID, commit))
+	p.check(p.Transport.EndTransaction(context.Background(), p.ID, commit))
 }
 
 func (p *Producer) check(err error) {
