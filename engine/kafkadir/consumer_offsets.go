@@ -72,7 +72,7 @@ type storedOffset struct {
 type groupState struct {
 	offsets     map[node.Partition]storedOffset
 	hasMetadata bool // true if __consumer_offsets has a live group metadata record for the group
-	isShare     bool // true if it has a live share group metadata record
+	isShare     bool // true if it has a live record of a share group
 }
 
 // readGroups reads the groups in __consumer_offsets. If a topic was deleted and recreated, commits for the old topic
@@ -148,9 +148,10 @@ func decodeCommit(r record.Record) (c commitRecord, ok bool, err error) {
 
 // A __consumer_offsets key starts with a version that identifies the record type.
 const (
-	offsetKey             = 1 // key versions 0 and 1 are offset commits
-	groupMetadataKey      = 2
-	shareGroupMetadataKey = 11
+	offsetKey               = 1 // key versions 0 and 1 are offset commits
+	groupMetadataKey        = 2
+	shareGroupMetadataKey   = 11
+	shareGroupPartitionsKey = 15 // the only record of a share group that has positions but has never had a member
 )
 
 // decodeCommitKey decodes an offset commit key: version, group, topic and partition.

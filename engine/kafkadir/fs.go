@@ -154,6 +154,28 @@ func removeIndexes(path string) error {
 	return nil
 }
 
+// removeSnapshots removes Kafka's producer snapshots below a partition's first segment, or all of them. Kafka would
+// load such a snapshot, and a transaction that is open in it would never end, because its marker has been deleted.
+func removeSnapshots(dir string, all bool) error {
+	entries, err := os.ReadDir(dir) // sorted by offset, with a segment before the snapshot of the same offset
+	if err != nil {
+		return err
+	}
+	for _, e := range entries {
+		switch filepath.Ext(e.Name()) {
+		case ".log":
+			if !all {
+				return nil
+			}
+		case ".snapshot":
+			if err := os.Remove(filepath.Join(dir, e.Name())); err != nil && !errors.Is(err, fs.ErrNotExist) {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
 // MkdirAll implements vfs.FS.
 func (f *FS) MkdirAll(dir string) error {
 	p, ok := f.parsePath(dir)
@@ -249,7 +271,10 @@ func (f *FS) Remove(name string) error {
 		if err := removeIndexes(path); err != nil {
 			return err
 		}
-		return vfs.OS.Remove(path)
+		if err := vfs.OS.Remove(path); err != nil {
+			return err
+		}
+		return removeSnapshots(f.kafkaDir(p), false)
 	case p.file != "":
 		return f.mem.Remove(name)
 	}

@@ -58,8 +58,10 @@ func (r *offsetReplay) applyBatch(batch record.Frame) error {
 		if name, ok := decodeGroupKey(rec.Key, groupMetadataKey); ok {
 			r.ensureGroup(name).hasMetadata = rec.Value != nil
 		}
-		if name, ok := decodeGroupKey(rec.Key, shareGroupMetadataKey); ok {
-			r.ensureGroup(name).isShare = rec.Value != nil
+		for _, kind := range []uint16{shareGroupMetadataKey, shareGroupPartitionsKey} {
+			if name, ok := decodeGroupKey(rec.Key, kind); ok {
+				r.ensureGroup(name).isShare = rec.Value != nil
+			}
 		}
 		switch c, ok, err := decodeCommit(rec); {
 		case err != nil:

@@ -22,6 +22,8 @@ import (
 //   - An empty batch without the transactional flag, inside a transaction of its producer. Kafka exits when it loads one.
 //   - A marker with a higher coordinator epoch than Kafka's. While it is the producer's last marker in the partition,
 //     Kafka cannot end that producer's transactions there.
+//
+// They also left outdated producer snapshots, whose open transactions Kafka carries into every later snapshot.
 
 // upgradedFile names a marker file in Logbook's data directory. It exists once the logs have no such batches.
 const upgradedFile = "kafka-logs-upgraded"
@@ -36,6 +38,8 @@ func (d *Directory) upgradeLogs(data string, logger *slog.Logger) error {
 	if t := d.kraft.byName(transactionsTopic); t != nil && len(t.epochs) > 0 {
 		coordinatorEpoch = slices.Min(slices.Collect(maps.Values(t.epochs)))
 	}
+	_, err := os.Stat(filepath.Join(data, writeBackMarkerFile))
+	servedBefore := err == nil
 	var errs []error
 	for _, t := range d.Topics {
 		if isKafkaInternal(t.Name) {
@@ -43,7 +47,7 @@ func (d *Directory) upgradeLogs(data string, logger *slog.Logger) error {
 		}
 		for _, p := range t.Partitions {
 			fixes, err := findFixes(p.Dir, coordinatorEpoch)
-			errs = append(errs, err)
+			errs = append(errs, err, removeSnapshots(p.Dir, servedBefore))
 			for _, file := range slices.Sorted(maps.Keys(fixes)) {
 				logger.Info("rewriting batches of release 1.2 or earlier that Kafka rejects", "file", file, "batches", len(fixes[file]))
 				errs = append(errs, applyFixes(file, fixes[file]))

@@ -69,6 +69,7 @@ func TestLagBehindAnOpenTransaction(t *testing.T) {
 			assert.Empty(t, browse.Blocked(ctx, c.Transport(), g.Offsets))
 			older.End(false)
 			younger.End(false)
+			require.NoError(t, c.DeleteTopic(ctx, "orders")) // other tests use the same Apache Kafka
 		})
 	}
 }

@@ -180,9 +180,11 @@ func TestLogsOfRelease12(t *testing.T) {
 	log := filepath.Join(dir, "orders-0")
 	appendFrames(t, log, 0, batch(7, 0, value("a")), batch(7, 1), marker, batch(8, 0, value("hanging")), batch(7, 2, value("b")), batch(7, 3), marker)
 	index := filepath.Join(log, "00000000000000000000.index")
-	require.NoError(t, os.WriteFile(index, nil, 0o600))
+	snapshot := filepath.Join(log, "00000000000000000004.snapshot")
+	require.NoError(t, errors.Join(os.WriteFile(index, nil, 0o600), os.WriteFile(snapshot, nil, 0o600)))
 
 	withClient(t, dir, func(k *stream.Client) { assert.Equal(t, []string{"a", "b"}, readValues(t, k, "orders")) })
 	checkKafkaRules(t, log, 0)
 	assert.NoFileExists(t, index, "without the index, Kafka rebuilds its producer state")
+	assert.NoFileExists(t, snapshot)
 }
