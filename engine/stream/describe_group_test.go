@@ -83,7 +83,7 @@ func TestOpenTransactionIsNamedAcrossBrokers(t *testing.T) {
 	require.NoError(t, err)
 	defer c.Close()
 	const partitions = 6
-	_, err = c.Client.CreateTopic(t.Context(), "orders", partitions, nil)
+	_, err = c.CreateTopic(t.Context(), "orders", partitions, nil)
 	require.NoError(t, err)
 	p := txntest.Start(t, c.Transport(), "billing", time.Minute)
 	for id := range partitions {
