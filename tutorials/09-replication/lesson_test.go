@@ -15,6 +15,7 @@ import (
 	"logbook/engine/replica"
 	"logbook/tutorials/grade"
 	"logbook/tutorials/storyboard"
+	"logbook/tutorials/trial"
 	"logbook/tutorials/weave/cell"
 )
 
@@ -29,7 +30,9 @@ func TestMain(m *testing.M) {
    broker 2  follower           HW 2  0:DTW-ATL  1:ORD-LGA
    broker 3  leader, ISR [2 3]  HW 1  0:DTW-ATL`},
 		{Number: 3, Body: cell03, Source: "README.md:180", Want: "NOT STARTED: write highWatermark"},
-		{Number: 4, Body: cell04, Source: "README.md:224", Want: `1. A consumer reads [DTW-ATL]
+		{Number: 4, Body: cell04, Source: "README.md:222", Want: "NOT STARTED: write highWatermark, then run this cell again"},
+		{Number: 5, Body: cell05, Source: "README.md:235", Want: "NOT STARTED: write highWatermark, then run this cell again"},
+		{Number: 6, Body: cell06, Source: "README.md:254", Want: `1. A consumer reads [DTW-ATL]
    broker 1  leader, ISR [1 2 3]  HW 1  0:DTW-ATL  1:ORD-LGA
    broker 2  follower             HW 1  0:DTW-ATL  1:ORD-LGA
    broker 3  follower             HW 1  0:DTW-ATL
@@ -37,7 +40,7 @@ func TestMain(m *testing.M) {
    broker 1  down               HW 1  0:DTW-ATL  1:ORD-LGA
    broker 2  follower           HW 1  0:DTW-ATL  1:ORD-LGA
    broker 3  leader, ISR [2 3]  HW 1  0:DTW-ATL`},
-		{Number: 6, Body: cell06, Source: "README.md:308", Want: `acknowledged after 2ms
+		{Number: 8, Body: cell08, Source: "README.md:344", Want: `acknowledged after 2ms
 broker 1  log end offset 1
 broker 1 → broker 2: offset 0
 broker 2  log end offset 1
@@ -46,19 +49,26 @@ broker 3  log end offset 1
 broker 2 → broker 1: fetch 1, last epoch 0
 broker 3 → broker 1: fetch 1, last epoch 0
 broker 1  acknowledges offset 0`},
-		{Number: 7, Body: cell07, Source: "README.md:362", Want: `a consumer reads [DTW-ATL]
+		{Number: 9, Body: cell09, Source: "README.md:398", Want: `a consumer reads [DTW-ATL]
 broker 1  leader              0:DTW-ATL  1:ORD-LGA
 broker 2  follower            0:DTW-ATL  1:ORD-LGA
 broker 3  follower, isolated  0:DTW-ATL
 high watermark 1`},
-		{Number: 9, Body: cell09, Source: "README.md:424", Want: `delay   0 ms: the write takes   2 ms, ISR [1 2 3]
+		{Number: 11, Body: cell11, Source: "README.md:462", Want: `delay   0 ms: the write takes   2 ms, ISR [1 2 3]
 delay 100 ms: the write takes 202 ms, ISR [1 2 3]
 delay 150 ms: the write takes 252 ms, ISR [1 2]
 delay 150 ms: the write takes   2 ms, ISR [1 2]
 after the network recovers: ISR [1 2 3]`},
-		{Number: 10, Body: cell10, Source: "README.md:470", Want: `min.insync.replicas=1: log [BOS-DCA], error: <nil>
+		{Number: 12, Body: cell12, Source: "README.md:508", Want: `min.insync.replicas=1: log [BOS-DCA], error: <nil>
 min.insync.replicas=2: log [], error: replica: not enough in-sync replicas: have 1 (ISR [1]), need 2; nothing was stored`},
-		{Number: 12, Body: cell12, Source: "README.md:525", Want: "Playground: sandbox"},
+		{Number: 14, Body: cell14, Source: "README.md:666", Want: "Playground: sandbox"},
+		{Number: 15, Changes: 5, Fails: false, Body: cellBodyChange1, Source: "README.md:594", Want: `LOST: … of 40 random schedules end this way. In the shortest,
+… Broker 1 is killed. Broker 2 is elected`},
+		{Number: 16, Changes: 9, Fails: false, Body: cellBodyChange2, Source: "README.md:614", Want: `a consumer reads [DTW-ATL ORD-LGA]
+high watermark 2`},
+		{Number: 17, Changes: 8, Fails: false, Body: cellBodyChange3, Source: "README.md:634", Want: `acknowledged after 2ms
+broker 3 → broker 2: fetch 1, last epoch 1
+broker 2  acknowledges offset 0`},
 	})
 }
 
@@ -197,19 +207,35 @@ func cell03() {
 //line README.md:180
 func TestExerciseWhatIsSafeToCommit(t *testing.T) { cell.Run(t, 3) }
 
-//line README.md:221
+func cell04() {
+//line README.md:222
+	trial.HighWatermark(highWatermark).Replay().Show()
+}
+
+//line README.md:222
+func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 4) }
+
+func cell05() {
+//line README.md:235
+	trial.HighWatermark(highWatermark).Search(40).Show()
+}
+
+//line README.md:235
+func TestYourCodeInTheEngine2(t *testing.T) { cell.Run(t, 5) }
+
+//line README.md:251
 func wholeISRHasIt(ends []int) int { return slices.Min(ends) }
 
-func cell04() {
-//line README.md:224
+func cell06() {
+//line README.md:254
 	_, _, story := leaderDies(wholeISRHasIt)
 	story.Show()
 }
 
-//line README.md:224
-func TestFixIt(t *testing.T) { cell.Run(t, 4) }
+//line README.md:254
+func TestFixIt(t *testing.T) { cell.Run(t, 6) }
 
-//line README.md:273
+//line README.md:305
 func TestL09_CommittedRecordsSurviveTheLeader(t *testing.T) {
 	before, after, _ := leaderDies(wholeISRHasIt)
 	require.Equal(t, []string{"DTW-ATL"}, before)
@@ -220,14 +246,18 @@ func TestL09_CommittedRecordsSurviveTheLeader(t *testing.T) {
 		before, after, _ = leaderDies(rule)
 		require.NotSubset(t, after, before, "control: without waiting for the whole ISR, a committed record is lost")
 	}
+
+	engine := trial.HighWatermark(nil).Replay() // nil keeps the engine's own rule
+	require.Equal(t, trial.Kept, engine.Verdict, engine.Detail)
+	require.Equal(t, trial.Lost, trial.HighWatermark(majorityHasIt).Replay().Verdict, "control: real brokers lose it too")
 }
 
-//line README.md:297
+//line README.md:333
 var flights = stage.Partition{Topic: "flights", ID: 0}
 
 // open starts a cluster, of three brokers by default. The partition is on brokers 1, 2 and 3, and broker 1 leads.
 //
-//line README.md:299
+//line README.md:335
 func open(options stage.Options) *stage.Stage {
 	const partitions, replicationFactor = 1, 3
 	s := stage.Open(options)
@@ -235,8 +265,8 @@ func open(options stage.Options) *stage.Stage {
 	return s
 }
 
-func cell06() {
-//line README.md:308
+func cell08() {
+//line README.md:344
 	s := open(stage.Options{})
 	s.Watch() // record messages from here on
 	_, took, err := s.Produce(s.Leader(flights), flights, stage.AcksAll, "DTW-ATL")
@@ -245,10 +275,10 @@ func cell06() {
 	s.ShowRecords()
 }
 
-//line README.md:308
-func TestTheSameInTheEngine(t *testing.T) { cell.Run(t, 6) }
+//line README.md:344
+func TestOneWriteMessageByMessage(t *testing.T) { cell.Run(t, 8) }
 
-//line README.md:352
+//line README.md:388
 func isolateFollower(options stage.Options) *stage.Stage {
 	s := open(options)
 	s.Produce(s.Leader(flights), flights, stage.AcksAll, "DTW-ATL")
@@ -258,17 +288,17 @@ func isolateFollower(options stage.Options) *stage.Stage {
 	return s
 }
 
-func cell07() {
-//line README.md:362
+func cell09() {
+//line README.md:398
 	s := isolateFollower(stage.Options{})
 	fmt.Println("a consumer reads", s.Read(flights))
 	s.Show(flights)
 }
 
-//line README.md:362
-func TestTheSameInTheEngine2(t *testing.T) { cell.Run(t, 7) }
+//line README.md:398
+func TestOneWriteMessageByMessage2(t *testing.T) { cell.Run(t, 9) }
 
-//line README.md:393
+//line README.md:431
 func TestL09_TheNextFetchConfirmsAWrite(t *testing.T) {
 	for _, acks := range []replica.Acks{stage.AcksAll, stage.AcksLeader} {
 		s := open(stage.Options{})
@@ -284,7 +314,7 @@ func TestL09_TheNextFetchConfirmsAWrite(t *testing.T) {
 	}
 }
 
-//line README.md:408
+//line README.md:446
 func TestL09_ConsumersSeeOnlyCommittedRecords(t *testing.T) {
 	require.Equal(t, []string{"DTW-ATL"}, isolateFollower(stage.Options{}).Read(flights))
 
@@ -292,8 +322,8 @@ func TestL09_ConsumersSeeOnlyCommittedRecords(t *testing.T) {
 	require.Contains(t, isolateFollower(naive).Read(flights), "ORD-LGA", "control: without rule 1 it is visible")
 }
 
-func cell09() {
-//line README.md:424
+func cell11() {
+//line README.md:462
 	s := open(stage.Options{LagTimeout: 250 * time.Millisecond})
 	for _, delay := range []time.Duration{0, 100, 150, 150} {
 		s.Slow(3, delay*time.Millisecond)
@@ -306,32 +336,32 @@ func cell09() {
 	fmt.Println("after the network recovers: ISR", s.ISR(flights))
 }
 
-//line README.md:424
-func TestASlowFollower(t *testing.T) { cell.Run(t, 9) }
+//line README.md:462
+func TestASlowFollower(t *testing.T) { cell.Run(t, 11) }
 
-//line README.md:459
+//line README.md:497
 func writeAlone(minInSync int) ([]string, error) {
 	// The controller needs a majority of the brokers to be up, so this cluster has two spare ones.
 	s := open(stage.Options{Brokers: 5, MinInSync: minInSync})
-	s.Kill(2)
-	s.Kill(3)
+	s.KillProcess(2) // kill -9; s.Kill would simulate a power failure
+	s.KillProcess(3)
 	s.Until(func() bool { return len(s.ISR(flights)) == 1 })
 	_, _, err := s.Produce(1, flights, stage.AcksAll, "BOS-DCA")
 	return s.Held(1, flights), err
 }
 
-func cell10() {
-//line README.md:470
+func cell12() {
+//line README.md:508
 	for _, minInSync := range []int{1, 2} {
 		log, err := writeAlone(minInSync)
 		fmt.Printf("min.insync.replicas=%d: log %v, error: %v\n", minInSync, log, err)
 	}
 }
 
-//line README.md:470
-func TestHowSmallMayTheISRGet(t *testing.T) { cell.Run(t, 10) }
+//line README.md:508
+func TestHowSmallMayTheISRGet(t *testing.T) { cell.Run(t, 12) }
 
-//line README.md:491
+//line README.md:529
 func TestL09_ASlowFollowerLeavesTheISRAndRejoins(t *testing.T) {
 	slowWrite := func(lagTimeout time.Duration) *stage.Stage {
 		s := open(stage.Options{LagTimeout: lagTimeout})
@@ -348,7 +378,7 @@ func TestL09_ASlowFollowerLeavesTheISRAndRejoins(t *testing.T) {
 	require.Len(t, slowWrite(time.Hour).ISR(flights), 3, "control: without the timeout the write waits for broker 3")
 }
 
-//line README.md:507
+//line README.md:545
 func TestL09_MinInSyncRejectsASingleCopy(t *testing.T) {
 	log, err := writeAlone(2)
 	require.ErrorAs(t, err, new(*replica.NotEnoughReplicasError))
@@ -358,16 +388,65 @@ func TestL09_MinInSyncRejectsASingleCopy(t *testing.T) {
 	require.NoError(t, err, "control: without the minimum one copy is enough")
 }
 
-func cell12() {
-//line README.md:525
+func cell14() {
+//line README.md:666
 	film.Playground("sandbox")
 }
 
-//line README.md:525
-func TestTryItYourself(t *testing.T) { cell.Run(t, 12) }
+//line README.md:666
+func TestTryItYourself(t *testing.T) { cell.Run(t, 14) }
 
 //line README.md:205
 func smallestEnd(ends []int) int { return slices.Min(ends) }
 
 //line README.md:207
 func TestAnswer(t *testing.T) { require.NoError(t, grade.HighWatermark(smallestEnd)) }
+
+//line README.md:175
+func highWatermarkChange1(ends []int) int {
+	return slices.Sorted(slices.Values(ends))[(len(ends)-1)/2]
+}
+
+//line README.md:234
+func cellBodyChange1() {
+	trial.HighWatermark(highWatermarkChange1).Search(40).Show()
+}
+
+//line README.md:594
+func TestChange1(t *testing.T) { cell.Run(t, 15) }
+
+//line README.md:388
+func isolateFollowerChange2(options stage.Options) *stage.Stage {
+	s := open(options)
+	s.Produce(s.Leader(flights), flights, stage.AcksAll, "DTW-ATL")
+	s.Cut(3)
+	s.Produce(s.Leader(flights), flights, stage.AcksLeader, "ORD-LGA") // acks=1
+	s.Run(2 * time.Second)
+	return s
+}
+
+//line README.md:397
+func cellBodyChange2() {
+	s := isolateFollowerChange2(stage.Options{})
+	fmt.Println("a consumer reads", s.Read(flights))
+	s.Show(flights)
+}
+
+//line README.md:614
+func TestChange2(t *testing.T) { cell.Run(t, 16) }
+
+//line README.md:343
+func cellBodyChange3() {
+	s := open(stage.Options{})
+	s.KillProcess(1)
+	leader := s.UntilLed(flights, 1) // any leader but broker 1
+	s.Run(20 * time.Millisecond)
+	s.Watch()
+	_, took, err := s.Produce(leader, flights, stage.AcksAll, "DTW-ATL")
+	lab.Check(err)
+	fmt.Println("acknowledged after", took)
+	s.ShowRecords()
+}
+
+//line README.md:634
+func TestChange3(t *testing.T) { cell.Run(t, 17) }

@@ -9,200 +9,80 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"logbook/engine/controller"
 	"logbook/engine/lab"
 	"logbook/engine/lab/film"
 	"logbook/engine/lab/stage"
 	"logbook/engine/replica"
+	"logbook/engine/service"
 	"logbook/tutorials/grade"
+	"logbook/tutorials/model"
 	"logbook/tutorials/storyboard"
+	"logbook/tutorials/trial"
 	"logbook/tutorials/weave/cell"
 )
 
 func TestMain(m *testing.M) {
 	cell.Main(m, []*cell.Cell{
-		{Number: 3, Body: cell03, Source: "README.md:183", Want: `1. Broker 2 has committed [DTW-ATL LAX-SJC]
-   broker 1  down                        HW 1  0:DTW-ATL  1:BOS-DCA  2:JFK-MIA
-   broker 2  leader, ISR [2 3], epoch 1  HW 2  0:DTW-ATL  1:LAX-SJC
-   broker 3  follower, epoch 1           HW 2  0:DTW-ATL  1:LAX-SJC
+		{Number: 1, Body: cell01, Source: "README.md:84", Want: `1. Broker 2 has committed [DTW-ATL LAX-SJC]
+   broker 1  down                        HW 1  0:DTW-ATL(e0)  1:BOS-DCA(e0)  2:JFK-MIA(e0)
+   broker 2  leader, ISR [2 3], epoch 1  HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
+   broker 3  follower, epoch 1           HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
 2. Now a consumer reads [DTW-ATL BOS-DCA JFK-MIA]
-   broker 1  leader, ISR [1 3], epoch 2  HW 3  0:DTW-ATL  1:BOS-DCA  2:JFK-MIA
-   broker 2  down                        HW 2  0:DTW-ATL  1:LAX-SJC
-   broker 3  follower, epoch 2           HW 3  0:DTW-ATL  1:LAX-SJC  2:JFK-MIA`},
-		{Number: 4, Body: cell04, Source: "README.md:234", Want: "NOT STARTED: write chooseLeader"},
-		{Number: 5, Body: cell05, Source: "README.md:293", Want: `1. Broker 2 has committed [DTW-ATL LAX-SJC]
-   broker 1  down                        HW 1  0:DTW-ATL  1:BOS-DCA  2:JFK-MIA
-   broker 2  leader, ISR [2 3], epoch 1  HW 2  0:DTW-ATL  1:LAX-SJC
-   broker 3  follower, epoch 1           HW 2  0:DTW-ATL  1:LAX-SJC
+   broker 1  leader, ISR [1 3], epoch 2  HW 3  0:DTW-ATL(e0)  1:BOS-DCA(e0)  2:JFK-MIA(e0)
+   broker 2  down                        HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
+   broker 3  follower, epoch 2           HW 3  0:DTW-ATL(e0)  1:LAX-SJC(e1)  2:JFK-MIA(e0)`},
+		{Number: 2, Body: cell02, Source: "README.md:135", Want: "NOT STARTED: write chooseLeader"},
+		{Number: 3, Body: cell03, Source: "README.md:183", Want: "NOT STARTED: write chooseLeader, then run this cell again"},
+		{Number: 4, Body: cell04, Source: "README.md:194", Want: "NOT STARTED: write chooseLeader, then run this cell again"},
+		{Number: 5, Body: cell05, Source: "README.md:222", Want: `1. Broker 2 has committed [DTW-ATL LAX-SJC]
+   broker 1  down                        HW 1  0:DTW-ATL(e0)  1:BOS-DCA(e0)  2:JFK-MIA(e0)
+   broker 2  leader, ISR [2 3], epoch 1  HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
+   broker 3  follower, epoch 1           HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
 2. Now a consumer reads [DTW-ATL LAX-SJC]
-   broker 1  follower, epoch 2         HW 1  0:DTW-ATL  1:BOS-DCA  2:JFK-MIA
-   broker 2  down                      HW 2  0:DTW-ATL  1:LAX-SJC
-   broker 3  leader, ISR [3], epoch 2  HW 2  0:DTW-ATL  1:LAX-SJC`},
-		{Number: 6, Body: cell06, Source: "README.md:345", Want: `1. The response from epoch 0 has reached broker 3
-   broker 1  down                        HW 1  0:DTW-ATL  1:BOS-DCA
-   broker 2  leader, ISR [2 3], epoch 1  HW 1  0:DTW-ATL
-   broker 3  follower, epoch 1           HW 1  0:DTW-ATL  1:BOS-DCA
+   broker 1  follower, epoch 2         HW 1  0:DTW-ATL(e0)  1:BOS-DCA(e0)  2:JFK-MIA(e0)
+   broker 2  down                      HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
+   broker 3  leader, ISR [3], epoch 2  HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)`},
+		{Number: 6, Body: cell06, Source: "README.md:278", Want: `1. The response from epoch 0 has reached broker 3
+   broker 1  down                        HW 1  0:DTW-ATL(e0)  1:BOS-DCA(e0)
+   broker 2  leader, ISR [2 3], epoch 1  HW 1  0:DTW-ATL(e0)
+   broker 3  follower, epoch 1           HW 1  0:DTW-ATL(e0)  1:BOS-DCA(e0)
 2. Broker 2 has committed [DTW-ATL LAX-SJC]
-   broker 2  leader, ISR [2 3], epoch 1  HW 2  0:DTW-ATL  1:LAX-SJC
-   broker 3  follower, epoch 1           HW 2  0:DTW-ATL  1:BOS-DCA
+   broker 2  leader, ISR [2 3], epoch 1  HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
+   broker 3  follower, epoch 1           HW 2  0:DTW-ATL(e0)  1:BOS-DCA(e0)
 3. Now a consumer reads [DTW-ATL BOS-DCA]
-   broker 2  down                      HW 2  0:DTW-ATL  1:LAX-SJC
-   broker 3  leader, ISR [3], epoch 2  HW 2  0:DTW-ATL  1:BOS-DCA`},
-		{Number: 7, Body: cell07, Source: "README.md:379", Want: `1. The response from epoch 0 has reached broker 3
-   broker 1  down                        HW 1  0:DTW-ATL  1:BOS-DCA
-   broker 2  leader, ISR [2 3], epoch 1  HW 1  0:DTW-ATL
-   broker 3  follower, epoch 1           HW 1  0:DTW-ATL
+   broker 2  down                      HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
+   broker 3  leader, ISR [3], epoch 2  HW 2  0:DTW-ATL(e0)  1:BOS-DCA(e0)`},
+		{Number: 7, Body: cell07, Source: "README.md:314", Want: `1. The response from epoch 0 has reached broker 3
+   broker 1  down                        HW 1  0:DTW-ATL(e0)  1:BOS-DCA(e0)
+   broker 2  leader, ISR [2 3], epoch 1  HW 1  0:DTW-ATL(e0)
+   broker 3  follower, epoch 1           HW 1  0:DTW-ATL(e0)
 2. Broker 2 has committed [DTW-ATL LAX-SJC]
-   broker 2  leader, ISR [2 3], epoch 1  HW 2  0:DTW-ATL  1:LAX-SJC
-   broker 3  follower, epoch 1           HW 2  0:DTW-ATL  1:LAX-SJC
+   broker 2  leader, ISR [2 3], epoch 1  HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
+   broker 3  follower, epoch 1           HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
 3. Now a consumer reads [DTW-ATL LAX-SJC]
-   broker 2  down                      HW 2  0:DTW-ATL  1:LAX-SJC
-   broker 3  leader, ISR [3], epoch 2  HW 2  0:DTW-ATL  1:LAX-SJC`},
-		{Number: 9, Body: cell09, Source: "README.md:460", Want: `acks=all: BOS-DCA acknowledged: false - a consumer reads [DTW-ATL LAX-SJC]
+   broker 2  down                      HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
+   broker 3  leader, ISR [3], epoch 2  HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)`},
+		{Number: 8, Body: cell08, Source: "README.md:382", Want: `delivered in epoch 0: broker 3 has [DTW-ATL BOS-DCA]
+delivered in epoch 1: broker 3 has [DTW-ATL]`},
+		{Number: 10, Body: cell10, Source: "README.md:473", Want: `acks=all: BOS-DCA acknowledged: false - a consumer reads [DTW-ATL LAX-SJC]
 acks=1:   BOS-DCA acknowledged: true  - a consumer reads [DTW-ATL LAX-SJC]
 broker 1  down      0:DTW-ATL  1:BOS-DCA
 broker 2  leader    0:DTW-ATL  1:LAX-SJC
 broker 3  follower  0:DTW-ATL  1:LAX-SJC
 high watermark 2`},
-		{Number: 10, Body: cell10, Source: "README.md:521", Want: `unclean=false  broker 3 is elected: false  in the end a consumer reads [DTW-ATL SEA-SFO]
+		{Number: 11, Body: cell11, Source: "README.md:530", Want: `unclean=false  broker 3 is elected: false  in the end a consumer reads [DTW-ATL SEA-SFO]
 unclean=true   broker 3 is elected: true   in the end a consumer reads [DTW-ATL]`},
-		{Number: 12, Body: cell12, Source: "README.md:570", Want: "Playground: unclean-election"},
+		{Number: 13, Body: cell13, Source: "README.md:697", Want: "Playground: unclean-election"},
+		{Number: 14, Changes: 3, Fails: false, Body: cellBodyChange1, Source: "README.md:625", Want: "LOST: a consumer has read SEA-SFO at offset 1, but the new leader, broker 3, does not have it."},
+		{Number: 15, Changes: 7, Fails: false, Body: cellBodyChange2, Source: "README.md:650", Want: "3. Now a consumer reads [DTW-ATL BOS-DCA]"},
+		{Number: 16, Changes: 11, Fails: false, Body: cellBodyChange3, Source: "README.md:671", Want: `unclean=false … reads [DTW-ATL SEA-SFO]
+unclean=true … reads [DTW-ATL SEA-SFO]`},
 	})
 }
 
-//line README.md:18
-type Record struct{ Value string }
-
-//line README.md:20
-type FetchRequest struct{ From, Offset, Epoch int }
-
-//line README.md:22
-type FetchResponse struct {
-	Records   []Record
-	HW, Epoch int // NEW: Epoch
-}
-
-//line README.md:27
-type Replica struct {
-	ID      int
-	Log     []Record
-	HW      int
-	Down    bool
-	ISR     []int       // nil unless this replica is the leader
-	ends    map[int]int // on the leader: the log end offset that each follower last reported
-	Epoch   int         // NEW: the latest leader epoch that this replica has heard of
-	fencing bool        // NEW: whether to ignore messages from other epochs
-}
-
-//line README.md:40
-func (r *Replica) Lead(epoch int, isr []int) {
-	r.Epoch, r.ISR, r.ends = epoch, slices.Clone(isr), map[int]int{}
-	r.advanceHW()
-}
-
-//line README.md:45
-func (r *Replica) Append(value string) {
-	r.Log = append(r.Log, Record{value})
-	r.advanceHW()
-}
-
-//line README.md:50
-func (r *Replica) HandleFetch(req FetchRequest) FetchResponse {
-	if r.fencing && req.Epoch != r.Epoch { // NEW
-		return FetchResponse{Epoch: r.Epoch}
-	}
-	r.ends[req.From] = req.Offset
-	r.advanceHW()
-	return FetchResponse{slices.Clone(r.Log[min(req.Offset, len(r.Log)):]), r.HW, r.Epoch}
-}
-
-//line README.md:59
-func (r *Replica) advanceHW() {
-	end := len(r.Log)
-	for _, id := range r.ISR {
-		if id != r.ID {
-			end = min(end, r.ends[id]) // rule 1
-		}
-	}
-	r.HW = max(r.HW, end)
-}
-
-//line README.md:69
-func (r *Replica) Read() (values []string) {
-	for _, record := range r.Log[:r.HW] {
-		values = append(values, record.Value)
-	}
-	return values
-}
-
-//line README.md:78
-func (r *Replica) Follow(epoch int) { r.Epoch, r.ISR, r.Down = epoch, nil, false }
-
-//line README.md:80
-func (r *Replica) Request() FetchRequest { return FetchRequest{r.ID, len(r.Log), r.Epoch} }
-
-//line README.md:82
-func (r *Replica) FetchFrom(leader *Replica) { r.Apply(leader.HandleFetch(r.Request())) }
-
-//line README.md:84
-func (r *Replica) Apply(resp FetchResponse) {
-	if r.fencing && resp.Epoch != r.Epoch { // NEW
-		return
-	}
-	r.Log = append(r.Log, resp.Records...)
-	r.HW = min(resp.HW, len(r.Log))
-}
-
-// replicate has each follower fetch three times: to get the new records, to report that, and to learn the HW.
-//
-//line README.md:92
-func replicate(leader *Replica, followers ...*Replica) {
-	for range 3 {
-		for _, follower := range followers {
-			follower.FetchFrom(leader)
-		}
-	}
-}
-
-//line README.md:105
-type Controller struct {
-	Replicas []*Replica
-	ISR      []int
-	Epoch    int
-}
-
-// Elect starts a new epoch with the given leader, and removes dead brokers from the ISR.
-//
-//line README.md:111
-func (c *Controller) Elect(leader *Replica) {
-	c.Epoch++
-	var isr []int
-	for _, r := range c.Replicas {
-		if r.Down {
-			continue
-		}
-		r.Follow(c.Epoch)
-		if r == leader || slices.Contains(c.ISR, r.ID) {
-			isr = append(isr, r.ID)
-		}
-	}
-	c.ISR = isr
-	leader.Lead(c.Epoch, isr)
-}
-
-// newCluster returns three replicas that have committed DTW-ATL. Broker 1 leads in epoch 0.
-//
-//line README.md:128
-func newCluster(fencing bool) (c *Controller, b1, b2, b3 *Replica) {
-	b1, b2, b3 = &Replica{ID: 1, fencing: fencing}, &Replica{ID: 2, fencing: fencing}, &Replica{ID: 3, fencing: fencing}
-	c = &Controller{Replicas: []*Replica{b1, b2, b3}, ISR: []int{1, 2, 3}}
-	b1.Lead(c.Epoch, c.ISR)
-	b1.Append("DTW-ATL")
-	replicate(b1, b2, b3)
-	return c, b1, b2, b3
-}
-
-//line README.md:152
-func longestLog(c *Controller) (best *Replica) {
+//line README.md:55
+func longestLog(c *model.Controller) (best *model.Replica) {
 	for _, r := range c.Replicas {
 		if !r.Down && (best == nil || len(r.Log) > len(best.Log)) {
 			best = r
@@ -213,35 +93,33 @@ func longestLog(c *Controller) (best *Replica) {
 
 // twoFailovers returns what a consumer reads at the end.
 //
-//line README.md:161
-func twoFailovers(choose func(*Controller) *Replica) (read []string, story storyboard.Story) {
-	c, b1, b2, b3 := newCluster(false)
+//line README.md:64
+func twoFailovers(choose func(*model.Controller) *model.Replica) (read []string, story storyboard.Story) {
+	c, b1, b2, b3 := model.NewCluster(model.Rules{})
 	b1.Append("BOS-DCA")
 	b1.Append("JFK-MIA")
 	b1.Down = true
 	c.Elect(b2)
 	b2.Append("LAX-SJC")
-	replicate(b2, b3)
+	model.Replicate(b2, b3)
 	story.Add(fmt.Sprint("Broker 2 has committed ", b2.Read()), b1, b2, b3)
 
 	b1.Down, b2.Down = false, true
 	leader := choose(c)
 	c.Elect(leader)
-	if leader != b3 {
-		replicate(leader, b3)
-	}
+	model.Replicate(leader, b3)
 	story.Add(fmt.Sprint("Now a consumer reads ", leader.Read()), b1, b2, b3)
 	return leader.Read(), story
 }
 
-func cell03() {
-//line README.md:183
+func cell01() {
+//line README.md:84
 	_, story := twoFailovers(longestLog)
 	story.Show()
 }
 
-//line README.md:183
-func TestElectTheLongestLog(t *testing.T) { cell.Run(t, 3) }
+//line README.md:84
+func TestElectTheLongestLog(t *testing.T) { cell.Run(t, 1) }
 
 // There is a grade.Candidate for every replica, including the dead leader:
 //
@@ -252,21 +130,37 @@ func TestElectTheLongestLog(t *testing.T) { cell.Run(t, 3) }
 //		LogEndOffset int
 //	}
 //
-//line README.md:221
+//line README.md:122
 func chooseLeader(candidates []grade.Candidate) int {
 	panic(lab.YourTurn("write chooseLeader"))
 }
 
-func cell04() {
-//line README.md:234
+func cell02() {
+//line README.md:135
 	lab.Grade(func() error { return grade.Election(chooseLeader) })
 }
 
-//line README.md:234
-func TestExerciseChooseTheLeader(t *testing.T) { cell.Run(t, 4) }
+//line README.md:135
+func TestExerciseChooseTheLeader(t *testing.T) { cell.Run(t, 2) }
 
-//line README.md:283
-func firstInSync(c *Controller) *Replica {
+func cell03() {
+//line README.md:183
+	trial.Election(chooseLeader).Replay().Show()
+}
+
+//line README.md:183
+func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 3) }
+
+func cell04() {
+//line README.md:194
+	trial.Election(chooseLeader).Search(40).Show()
+}
+
+//line README.md:194
+func TestYourCodeInTheEngine2(t *testing.T) { cell.Run(t, 4) }
+
+//line README.md:212
+func firstInSync(c *model.Controller) *model.Replica {
 	for _, r := range c.Replicas {
 		if !r.Down && slices.Contains(c.ISR, r.ID) {
 			return r
@@ -276,17 +170,20 @@ func firstInSync(c *Controller) *Replica {
 }
 
 func cell05() {
-//line README.md:293
+//line README.md:222
 	_, story := twoFailovers(firstInSync)
 	story.Show()
 }
 
-//line README.md:293
+//line README.md:222
 func TestFixTheElection(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:325
-func lateResponse(fencing bool) (read []string, story storyboard.Story) {
-	c, b1, b2, b3 := newCluster(fencing)
+//line README.md:256
+func anyEpoch(own, message int) bool { return true }
+
+//line README.md:258
+func lateResponse(accept func(own, message int) bool) (read []string, story storyboard.Story) {
+	c, b1, b2, b3 := model.NewCluster(model.Rules{Accept: accept})
 	b1.Append("BOS-DCA")
 	inFlight := b1.HandleFetch(b3.Request())
 	b1.Down = true
@@ -295,7 +192,7 @@ func lateResponse(fencing bool) (read []string, story storyboard.Story) {
 	story.Add("The response from epoch 0 has reached broker 3", b1, b2, b3)
 
 	b2.Append("LAX-SJC")
-	replicate(b2, b3)
+	model.Replicate(b2, b3)
 	story.Add(fmt.Sprint("Broker 2 has committed ", b2.Read()), b2, b3)
 
 	b2.Down = true
@@ -305,63 +202,134 @@ func lateResponse(fencing bool) (read []string, story storyboard.Story) {
 }
 
 func cell06() {
-//line README.md:345
-	_, story := lateResponse(false)
+//line README.md:278
+	_, story := lateResponse(anyEpoch)
 	story.Show()
 }
 
-//line README.md:345
+//line README.md:278
 func TestAMessageFromADeadLeader(t *testing.T) { cell.Run(t, 6) }
 
+//line README.md:311
+func sameEpoch(own, message int) bool { return message == own }
+
 func cell07() {
-//line README.md:379
-	_, story := lateResponse(true)
+//line README.md:314
+	_, story := lateResponse(sameEpoch)
 	story.Show()
 }
 
-//line README.md:379
+//line README.md:314
 func TestAMessageFromADeadLeader2(t *testing.T) { cell.Run(t, 7) }
 
-//line README.md:413
+//line README.md:352
+var flights = stage.Partition{Topic: "flights", ID: 0}
+
+// open returns a cluster that has committed DTW-ATL. The partition is on brokers 1, 2 and 3, and broker 1 leads.
+//
+//line README.md:354
+func open(options stage.Options) *stage.Stage {
+	const partitions, replicationFactor = 1, 3
+	s := stage.Open(options)
+	s.CreateTopic("flights", partitions, replicationFactor)
+	s.Produce(1, flights, stage.AcksAll, "DTW-ATL")
+	return s
+}
+
+// deliverLate returns broker 3's log just after a response with BOS-DCA has reached it.
+//
+//line README.md:363
+func deliverLate(afterElection bool) []string {
+	s := open(stage.Options{})
+	s.Send(1, flights, stage.AcksAll, "BOS-DCA")
+	s.Advance(0) // the leader responds to both followers
+	s.InFlight(1, 2, "FetchResponse")[0].Drop()
+	late := s.InFlight(1, 3, "FetchResponse")[0]
+	late.Hold()
+	s.Cut(1)
+	if afterElection {
+		s.UntilLed(flights, 1) // wait for a leader other than broker 1
+		s.Advance(10 * time.Millisecond)
+	}
+	late.Release()
+	s.Advance(time.Millisecond)
+	return s.Held(3, flights)
+}
+
+func cell08() {
+//line README.md:382
+	fmt.Println("delivered in epoch 0: broker 3 has", deliverLate(false))
+	fmt.Println("delivered in epoch 1: broker 3 has", deliverLate(true))
+}
+
+//line README.md:382
+func TestTheSameInTheEngine(t *testing.T) { cell.Run(t, 8) }
+
+//line README.md:406
 func TestL10_ElectingFromTheISRKeepsCommittedRecords(t *testing.T) {
 	read, _ := twoFailovers(firstInSync)
 	require.Equal(t, []string{"DTW-ATL", "LAX-SJC"}, read)
-
 	read, _ = twoFailovers(longestLog)
 	require.NotContains(t, read, "LAX-SJC", "control: without rule 2 it is lost")
+
+	engine := trial.Election(nil).Replay() // nil keeps the engine's own rule
+	require.Equal(t, trial.Kept, engine.Verdict, engine.Detail)
 }
 
-//line README.md:421
+//line README.md:416
 func TestL10_EpochsFenceTheOldLeader(t *testing.T) {
-	read, _ := lateResponse(true)
+	read, _ := lateResponse(sameEpoch)
 	require.Equal(t, []string{"DTW-ATL", "LAX-SJC"}, read)
-
-	read, _ = lateResponse(false)
+	read, _ = lateResponse(anyEpoch)
 	require.NotContains(t, read, "LAX-SJC", "control: without rule 3 it is lost")
+
+	require.Equal(t, []string{"DTW-ATL"}, deliverLate(true))
+	require.Contains(t, deliverLate(false), "BOS-DCA", "control: without an election the response is applied")
 }
 
-//line README.md:442
-var flights = stage.Partition{Topic: "flights", ID: 0}
+//line README.md:426
+func TestL10_AFetchFromAnotherEpochCommitsNothing(t *testing.T) {
+	for epoch, commits := range []bool{false, true, false} {
+		s := open(stage.Options{})
+		s.KillProcess(1)
+		s.Run(2 * time.Second) // broker 2 leads in epoch 1
+		s.Cut(3)
+		write := s.Send(2, flights, stage.AcksAll, "LAX-SJC")
+		s.Advance(0)
+		fetch := replica.Message{Kind: replica.Fetch, From: 3, To: 2, LeaderEpoch: int32(epoch), Offset: 2, LastEpoch: 1, Seq: 1 << 63}
+		s.Service(2).Deliver(3, service.ReplicaMessage{Partition: flights, Message: fetch})
+		s.Advance(0)
+		require.Equal(t, commits, write.Done, "a fetch from epoch %d says that broker 3 has the record", epoch)
+	}
+}
 
-//line README.md:444
-const partitions, replicationFactor = 1, 3
+//line README.md:441
+func TestL10_AReplacedLeaderCannotShrinkTheISR(t *testing.T) {
+	s := open(stage.Options{})
+	shrink, _ := s.Service(1).Image().Assignment(flights)
+	shrink.ISR, shrink.Version = []stage.BrokerID{1}, shrink.Version+1
+	propose := func() error { // an Image is the controller's decisions so far
+		_, err := controller.ChangeISR(s.Service(2).Image(), 1, flights, shrink, func(stage.BrokerID) bool { return false }, 1)
+		return err
+	}
+	require.NoError(t, propose(), "control: without an election it can")
+	s.Cut(1)
+	s.UntilLed(flights, 1)
+	require.ErrorAs(t, propose(), new(*controller.StaleError))
+}
 
-//line README.md:446
+//line README.md:463
 func writeToIsolatedLeader(acks replica.Acks) (s *stage.Stage, acknowledged bool) {
-	s = stage.Open(stage.Options{Brokers: 3})
-	s.CreateTopic("flights", partitions, replicationFactor)
-	old := s.Leader(flights)
-	s.Produce(old, flights, stage.AcksAll, "DTW-ATL")
-	s.Cut(old)
-	_, _, err := s.Produce(old, flights, acks, "BOS-DCA")
-	s.Kill(old)
-	next := s.UntilLed(flights, old) // wait for a leader other than old
-	s.Produce(next, flights, stage.AcksAll, "LAX-SJC")
+	s = open(stage.Options{})
+	s.Cut(1)
+	_, _, err := s.Produce(1, flights, acks, "BOS-DCA")
+	s.KillProcess(1)
+	s.Produce(s.UntilLed(flights, 1), flights, stage.AcksAll, "LAX-SJC")
 	return s, err == nil
 }
 
-func cell09() {
-//line README.md:460
+func cell10() {
+//line README.md:473
 	s, acknowledged := writeToIsolatedLeader(stage.AcksAll)
 	fmt.Println("acks=all: BOS-DCA acknowledged:", acknowledged, "- a consumer reads", s.Read(flights))
 	s, acknowledged = writeToIsolatedLeader(stage.AcksLeader)
@@ -369,23 +337,19 @@ func cell09() {
 	s.Show(flights)
 }
 
-//line README.md:460
-func TestTheSameInTheEngine(t *testing.T) { cell.Run(t, 9) }
+//line README.md:473
+func TestWhatTheProducerIsTold(t *testing.T) { cell.Run(t, 10) }
 
-// loseTheISR returns the leader while only broker 3 is up (0 for none), and what a consumer reads in the end.
-//
-//line README.md:500
+//line README.md:512
 func loseTheISR(unclean bool) (leader stage.BrokerID, read []string) {
-	s := stage.Open(stage.Options{
+	s := open(stage.Options{
 		Brokers:  5, // two spare brokers keep the controller's majority
 		Settings: map[string]string{"unclean.leader.election.enable": fmt.Sprint(unclean)},
 	})
-	s.CreateTopic("flights", partitions, replicationFactor) // on brokers 1, 2 and 3; broker 1 leads
-	s.Produce(1, flights, stage.AcksAll, "DTW-ATL")
-	s.Kill(3)
+	s.KillProcess(3)
 	s.Produce(1, flights, stage.AcksAll, "SEA-SFO") // committed once broker 3 has left the ISR
-	s.Kill(1)
-	s.Kill(2)
+	s.KillProcess(1)
+	s.KillProcess(2)
 	s.Start(3)
 	s.Run(10 * time.Second)
 	leader = s.Leader(flights)
@@ -394,18 +358,18 @@ func loseTheISR(unclean bool) (leader stage.BrokerID, read []string) {
 	return leader, s.Read(flights)
 }
 
-func cell10() {
-//line README.md:521
+func cell11() {
+//line README.md:530
 	for _, unclean := range []bool{false, true} {
 		leader, read := loseTheISR(unclean)
 		fmt.Printf("unclean=%-5v  broker 3 is elected: %-5v  in the end a consumer reads %v\n", unclean, leader == 3, read)
 	}
 }
 
-//line README.md:521
-func TestWhenTheWholeISRIsDown(t *testing.T) { cell.Run(t, 10) }
+//line README.md:530
+func TestWhenTheWholeISRIsDown(t *testing.T) { cell.Run(t, 11) }
 
-//line README.md:542
+//line README.md:551
 func TestL10_AcksAllDoesNotAcknowledgeALostRecord(t *testing.T) {
 	s, acknowledged := writeToIsolatedLeader(stage.AcksAll)
 	require.Equal(t, []string{"DTW-ATL", "LAX-SJC"}, s.Read(flights))
@@ -416,7 +380,7 @@ func TestL10_AcksAllDoesNotAcknowledgeALostRecord(t *testing.T) {
 	require.True(t, acknowledged, "control: without acks=all the lost record was acknowledged")
 }
 
-//line README.md:552
+//line README.md:561
 func TestL10_APartitionWaitsForAnInSyncReplica(t *testing.T) {
 	leader, read := loseTheISR(false)
 	require.Zero(t, leader)
@@ -426,15 +390,15 @@ func TestL10_APartitionWaitsForAnInSyncReplica(t *testing.T) {
 	require.Equal(t, []string{"DTW-ATL"}, read, "control: without rule 2 a committed record is lost")
 }
 
-func cell12() {
-//line README.md:570
+func cell13() {
+//line README.md:697
 	film.Playground("unclean-election")
 }
 
-//line README.md:570
-func TestTryItYourself(t *testing.T) { cell.Run(t, 12) }
+//line README.md:697
+func TestTryItYourself(t *testing.T) { cell.Run(t, 13) }
 
-//line README.md:260
+//line README.md:161
 func anyInSync(candidates []grade.Candidate) int {
 	for _, c := range candidates {
 		if c.Alive && c.InSync {
@@ -444,5 +408,82 @@ func anyInSync(candidates []grade.Candidate) int {
 	return 0
 }
 
-//line README.md:269
+//line README.md:170
 func TestAnswer(t *testing.T) { require.NoError(t, grade.Election(anyInSync)) }
+
+//line README.md:130
+func chooseLeaderChange1(candidates []grade.Candidate) int {
+	best := grade.Candidate{}
+	for _, c := range candidates {
+		if c.Alive && !best.InSync {
+			best = c
+		}
+	}
+	return best.ID
+}
+
+//line README.md:182
+func cellBodyChange1() {
+	trial.Election(chooseLeaderChange1).Replay().Show()
+}
+
+//line README.md:625
+func TestChange1(t *testing.T) { cell.Run(t, 14) }
+
+//line README.md:258
+func lateResponseChange2(accept func(own, message int) bool) (read []string, story storyboard.Story) {
+	c, b1, b2, b3 := model.NewCluster(model.Rules{Accept: accept})
+	b1.Append("BOS-DCA")
+	inFlight := b1.HandleFetch(b3.Request())
+	b1.Down = true
+	b3.Apply(inFlight)
+	c.Elect(b2)
+	story.Add("The response from epoch 0 has reached broker 3", b1, b2, b3)
+
+	b2.Append("LAX-SJC")
+	model.Replicate(b2, b3)
+	story.Add(fmt.Sprint("Broker 2 has committed ", b2.Read()), b2, b3)
+
+	b2.Down = true
+	c.Elect(b3)
+	story.Add(fmt.Sprint("Now a consumer reads ", b3.Read()), b2, b3)
+	return b3.Read(), story
+}
+
+//line README.md:313
+func cellBodyChange2() {
+	_, story := lateResponseChange2(sameEpoch)
+	story.Show()
+}
+
+//line README.md:650
+func TestChange2(t *testing.T) { cell.Run(t, 15) }
+
+//line README.md:512
+func loseTheISRChange3(unclean bool) (leader stage.BrokerID, read []string) {
+	s := open(stage.Options{
+		Brokers:  5, // two spare brokers keep the controller's majority
+		Settings: map[string]string{"unclean.leader.election.enable": fmt.Sprint(unclean)},
+	})
+	s.KillProcess(3)
+	s.Produce(1, flights, stage.AcksAll, "SEA-SFO") // committed once broker 3 has left the ISR
+	s.KillProcess(1)
+	s.KillProcess(2)
+	s.Start(1)
+	s.Run(10 * time.Second)
+	leader = s.Leader(flights)
+	s.Start(2)
+	s.Run(5 * time.Second)
+	return leader, s.Read(flights)
+}
+
+//line README.md:529
+func cellBodyChange3() {
+	for _, unclean := range []bool{false, true} {
+		leader, read := loseTheISRChange3(unclean)
+		fmt.Printf("unclean=%-5v  broker 3 is elected: %-5v  in the end a consumer reads %v\n", unclean, leader == 3, read)
+	}
+}
+
+//line README.md:671
+func TestChange3(t *testing.T) { cell.Run(t, 16) }

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -20,14 +20,16 @@ import (
 	"logbook/engine/record"
 	"logbook/engine/vfs"
 	"logbook/tutorials/grade"
+	"logbook/tutorials/model"
 	"logbook/tutorials/storyboard"
+	"logbook/tutorials/trial"
 	"logbook/tutorials/trio"
 	"logbook/tutorials/weave/cell"
 )
 
 func TestMain(m *testing.M) {
 	cell.Main(m, []*cell.Cell{
-		{Number: 3, Body: cell03, Source: "README.md:194", Want: `1. Broker 2 has committed [DTW-ATL LAX-SJC]
+		{Number: 1, Body: cell01, Source: "README.md:50", Want: `1. Broker 2 has committed [DTW-ATL LAX-SJC]
    broker 1  down                        HW 1  0:DTW-ATL(e0)  1:BOS-DCA(e0)
    broker 2  leader, ISR [2 3], epoch 1  HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
    broker 3  follower, epoch 1           HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
@@ -38,7 +40,7 @@ func TestMain(m *testing.M) {
    broker 1  leader, ISR [1 3], epoch 2  HW 2  0:DTW-ATL(e0)  1:BOS-DCA(e0)
    broker 2  down                        HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
    broker 3  follower, epoch 2           HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)`},
-		{Number: 4, Body: cell04, Source: "README.md:254", Want: `1. Broker 1 has committed [DTW-ATL ORD-LGA]
+		{Number: 2, Body: cell02, Source: "README.md:110", Want: `1. Broker 1 has committed [DTW-ATL ORD-LGA]
    broker 1  leader, ISR [1 2 3], epoch 0  HW 2  0:DTW-ATL(e0)  1:ORD-LGA(e0)
    broker 2  follower, epoch 0             HW 1  0:DTW-ATL(e0)  1:ORD-LGA(e0)
    broker 3  follower, epoch 0             HW 1  0:DTW-ATL(e0)  1:ORD-LGA(e0)
@@ -49,8 +51,10 @@ func TestMain(m *testing.M) {
    broker 1  down                        HW 2  0:DTW-ATL(e0)  1:ORD-LGA(e0)
    broker 2  leader, ISR [2 3], epoch 1  HW 1  0:DTW-ATL(e0)
    broker 3  follower, epoch 1           HW 1  0:DTW-ATL(e0)`},
-		{Number: 5, Body: cell05, Source: "README.md:307", Want: "NOT STARTED: write truncateTo"},
-		{Number: 6, Body: cell06, Source: "README.md:381", Want: `1. Broker 2 has committed [DTW-ATL LAX-SJC]
+		{Number: 3, Body: cell03, Source: "README.md:163", Want: "NOT STARTED: write truncateTo"},
+		{Number: 4, Body: cell04, Source: "README.md:212", Want: "NOT STARTED: write truncateTo, then run this cell again"},
+		{Number: 5, Body: cell05, Source: "README.md:223", Want: "NOT STARTED: write truncateTo, then run this cell again"},
+		{Number: 6, Body: cell06, Source: "README.md:263", Want: `1. Broker 2 has committed [DTW-ATL LAX-SJC]
    broker 1  down                        HW 1  0:DTW-ATL(e0)  1:BOS-DCA(e0)
    broker 2  leader, ISR [2 3], epoch 1  HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
    broker 3  follower, epoch 1           HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
@@ -72,7 +76,7 @@ func TestMain(m *testing.M) {
    broker 1  down                        HW 2  0:DTW-ATL(e0)  1:ORD-LGA(e0)
    broker 2  leader, ISR [2 3], epoch 1  HW 2  0:DTW-ATL(e0)  1:ORD-LGA(e0)
    broker 3  follower, epoch 1           HW 2  0:DTW-ATL(e0)  1:ORD-LGA(e0)`},
-		{Number: 8, Body: cell08, Source: "README.md:480", Want: `broker 1  stale leader, epoch 0  0:DTW-ATL  1:BOS-DCA
+		{Number: 8, Body: cell08, Source: "README.md:369", Want: `broker 1  stale leader, epoch 0  0:DTW-ATL  1:BOS-DCA
 broker 2  leader                 0:DTW-ATL  1:LAX-SJC
 broker 3  follower               0:DTW-ATL  1:LAX-SJC
 high watermark 2
@@ -83,223 +87,82 @@ broker 1 → broker 2: fetch 1, last epoch 0
 broker 2 → broker 1: offset 1
 broker 1  log end offset 2
 broker 1 → broker 2: fetch 2, last epoch 1`},
-		{Number: 9, Body: cell09, Source: "README.md:550", Want: "[6 6 6 6 1 1 1 1 1 1 1 1 1 1 1 1 1 1 1 1 1 1 1 1 1]"},
-		{Number: 12, Body: cell12, Source: "README.md:694", Want: `acks=all  DTW-ATL acknowledged at offset 0 by broker … after …
-isolate broker …
-acks=1    BOS-DCA acknowledged at offset 1 by broker … after …
-acks=1    JFK-MIA acknowledged at offset 2 by broker … after …
-kill -9 broker …
-acks=all  LAX-SJC acknowledged at offset 1 by broker … after …
-restart broker …, which rejoins the ISR
+		{Number: 9, Body: cell09, Source: "README.md:439", Want: "[6 6 6 6 1 1 1 1 1 1 1 1 1 1 1 1 1 1 1 1 1 1 1 1 1]"},
+		{Number: 12, Body: cell12, Source: "README.md:600", Want: `DTW-ATL is acknowledged at offset 0
+-- isolate the leader
+BOS-DCA is acknowledged at offset 1
+JFK-MIA is acknowledged at offset 2
+-- kill -9 the leader
+LAX-SJC is acknowledged at offset 1
+-- heal the network, and restart the old leader
 a consumer reads [DTW-ATL LAX-SJC]`},
-		{Number: 13, Body: cell13, Source: "README.md:744", Want: `before recovery: 225 bytes
-  byte   0  offset 0  epoch …  DTW-ATL
-  byte  75  offset 1  epoch …  BOS-DCA
-  byte 150  offset 2  epoch …  JFK-MIA
+		{Number: 13, Body: cell13, Source: "README.md:631", Want: `before recovery: 225 bytes
+  byte   0  offset 0  epoch 0  DTW-ATL
+  byte  75  offset 1  epoch 0  BOS-DCA
+  byte 150  offset 2  epoch 0  JFK-MIA
 after recovery: 150 bytes
-  byte   0  offset 0  epoch …  DTW-ATL
-  byte  75  offset 1  epoch …  LAX-SJC`},
-		{Number: 15, Body: cell15, Source: "README.md:822", Want: "Playground: kip-101"},
+  byte   0  offset 0  epoch 0  DTW-ATL
+  byte  75  offset 1  epoch 1  LAX-SJC`},
+		{Number: 14, Body: cell14, Source: "README.md:664", Want: `DTW-ATL is acknowledged at offset 0
+-- isolate the leader
+-- kill -9 the leader
+BOS-DCA is acknowledged at offset 1
+JFK-MIA is acknowledged at offset 2
+LAX-SJC is acknowledged at offset 3
+-- heal the network, and restart the old leader
+a consumer reads [DTW-ATL BOS-DCA JFK-MIA LAX-SJC]`},
+		{Number: 16, Body: cell16, Source: "README.md:787", Want: "Playground: kip-101"},
+		{Number: 17, Changes: 4, Fails: false, Body: cellBodyChange1, Source: "README.md:719", Want: "LOST: a consumer has read BOS-DCA at offset 1, but the new leader, broker 2, has LAX-SJC there."},
+		{Number: 18, Changes: 5, Fails: false, Body: cellBodyChange2, Source: "README.md:738", Want: `LOST: … of 40 random schedules end this way. In the shortest,
+… fetches once, and truncates to offset 0`},
+		{Number: 19, Changes: 8, Fails: false, Body: cellBodyChange3, Source: "README.md:758", Want: `broker 1 → broker 2: fetch 4, last epoch 0
+broker 2 → broker 1: epoch 0 ends at 1
+broker 1  truncates to 1`},
 	})
 }
 
-//line README.md:16
-type Record struct {
-	Value string
-	Epoch int // NEW
-}
+//line README.md:25
+type Recovery func(follower, leader *model.Replica)
 
-//line README.md:21
-type FetchRequest struct{ From, Offset, Epoch int }
+//line README.md:27
+func byLength(follower, leader *model.Replica) { follower.Truncate(len(leader.Log)) }
 
-//line README.md:23
-type FetchResponse struct {
-	Records   []Record
-	HW, Epoch int
-}
-
-//line README.md:28
-type Recovery func(follower, leader *Replica)
-
-//line README.md:30
-type Replica struct {
-	ID       int
-	Log      []Record
-	HW       int
-	Down     bool
-	ISR      []int       // nil unless this replica is the leader
-	ends     map[int]int // on the leader: the log end offset that each follower last reported
-	Epoch    int
-	recovery Recovery // NEW
-}
-
-//line README.md:43
-func (r *Replica) Lead(epoch int, isr []int) {
-	r.Epoch, r.ISR, r.ends = epoch, slices.Clone(isr), map[int]int{}
-	r.advanceHW()
-}
-
-//line README.md:48
-func (r *Replica) Append(value string) {
-	r.Log = append(r.Log, Record{value, r.Epoch}) // NEW: the epoch
-	r.advanceHW()
-}
-
-//line README.md:53
-func (r *Replica) HandleFetch(req FetchRequest) FetchResponse {
-	if req.Epoch != r.Epoch { // rule 3
-		return FetchResponse{Epoch: r.Epoch}
-	}
-	r.ends[req.From] = req.Offset
-	r.advanceHW()
-	return FetchResponse{slices.Clone(r.Log[min(req.Offset, len(r.Log)):]), r.HW, r.Epoch}
-}
-
-//line README.md:62
-func (r *Replica) advanceHW() {
-	end := len(r.Log)
-	for _, id := range r.ISR {
-		if id != r.ID {
-			end = min(end, r.ends[id]) // rule 1
-		}
-	}
-	r.HW = max(r.HW, end)
-}
-
-//line README.md:72
-func (r *Replica) Read() (values []string) {
-	for _, record := range r.Log[:r.HW] {
-		values = append(values, record.Value)
-	}
-	return values
-}
-
-// Follow is called after an election, and after a restart.
-//
-//line README.md:81
-func (r *Replica) Follow(leader *Replica) {
-	r.Epoch, r.ISR, r.Down = leader.Epoch, nil, false
-	r.recovery(r, leader) // NEW
-}
-
-//line README.md:87
-func (r *Replica) Truncate(offset int) { r.Log, r.HW = r.Log[:offset], min(r.HW, offset) }
-
-//line README.md:89
-func (r *Replica) Request() FetchRequest { return FetchRequest{r.ID, len(r.Log), r.Epoch} }
-
-//line README.md:91
-func (r *Replica) FetchFrom(leader *Replica) { r.Apply(leader.HandleFetch(r.Request())) }
-
-//line README.md:93
-func (r *Replica) Apply(resp FetchResponse) {
-	if resp.Epoch != r.Epoch { // rule 3
-		return
-	}
-	r.Log = append(r.Log, resp.Records...)
-	r.HW = min(resp.HW, len(r.Log))
-}
-
-// replicate has each follower fetch three times: to get the new records, to report that, and to learn the HW.
-//
-//line README.md:101
-func replicate(leader *Replica, followers ...*Replica) {
-	for range 3 {
-		for _, follower := range followers {
-			follower.FetchFrom(leader)
-		}
-	}
-}
-
-//line README.md:114
-type Controller struct {
-	Replicas []*Replica
-	ISR      []int
-	Epoch    int
-}
-
-// Failover elects the first live member of the ISR, if there is one.
-//
-//line README.md:120
-func (c *Controller) Failover() {
-	var live []*Replica
-	var isr []int
-	for _, r := range c.Replicas {
-		if !r.Down && slices.Contains(c.ISR, r.ID) { // rule 2
-			live, isr = append(live, r), append(isr, r.ID)
-		}
-	}
-	if len(live) == 0 {
-		return
-	}
-	c.Epoch, c.ISR = c.Epoch+1, isr
-	live[0].Lead(c.Epoch, isr)
-	for _, r := range live[1:] {
-		r.Follow(live[0])
-	}
-}
-
-// Rejoin has a follower catch up, and adds it to the ISR.
-//
-//line README.md:139
-func (c *Controller) Rejoin(follower, leader *Replica) { // NEW
-	replicate(leader, follower)
-	c.ISR = append(c.ISR, follower.ID)
-	slices.Sort(c.ISR)
-	leader.ISR = slices.Clone(c.ISR)
-}
-
-// newCluster returns three replicas that have committed DTW-ATL. Broker 1 leads in epoch 0.
-//
-//line README.md:147
-func newCluster(recovery Recovery) (c *Controller, b1, b2, b3 *Replica) {
-	b1, b2, b3 = &Replica{ID: 1, recovery: recovery}, &Replica{ID: 2, recovery: recovery}, &Replica{ID: 3, recovery: recovery}
-	c = &Controller{Replicas: []*Replica{b1, b2, b3}, ISR: []int{1, 2, 3}}
-	b1.Lead(c.Epoch, c.ISR)
-	b1.Append("DTW-ATL")
-	replicate(b1, b2, b3)
-	return c, b1, b2, b3
-}
-
-//line README.md:171
-func byLength(follower, leader *Replica) { follower.Truncate(min(len(follower.Log), len(leader.Log))) }
-
-//line README.md:173
+//line README.md:29
 func oldLeaderReturns(recovery Recovery) (read []string, story storyboard.Story) {
-	c, b1, b2, b3 := newCluster(recovery)
+	c, b1, b2, b3 := model.NewCluster(model.Rules{Recover: recovery})
 	b1.Append("BOS-DCA")
 	b1.Down = true
-	c.Failover()
+	c.Elect(b2)
 	b2.Append("LAX-SJC")
-	replicate(b2, b3)
+	model.Replicate(b2, b3)
 	story.Add(fmt.Sprint("Broker 2 has committed ", b2.Read()), b1, b2, b3)
 
 	b1.Follow(b2)
 	story.Add("Broker 1 restarts and runs its recovery", b1, b2)
 
-	c.Rejoin(b1, b2)
+	c.Rejoin(b1, b2) // it catches up, and is added to the ISR
 	b2.Down = true
-	c.Failover()
-	replicate(b1, b3)
+	c.Elect(b1)
+	model.Replicate(b1, b3)
 	story.Add(fmt.Sprint("It rejoins and is elected. A consumer reads ", b1.Read()), b1, b2, b3)
 	return b1.Read(), story
 }
 
-func cell03() {
-//line README.md:194
+func cell01() {
+//line README.md:50
 	_, story := oldLeaderReturns(byLength)
 	story.Show()
 }
 
-//line README.md:194
-func TestFirstTryTruncateToTheLeadersLength(t *testing.T) { cell.Run(t, 3) }
+//line README.md:50
+func TestFirstTryTruncateToTheLeadersLength(t *testing.T) { cell.Run(t, 1) }
 
-//line README.md:232
-func byHighWatermark(follower, _ *Replica) { follower.Truncate(follower.HW) }
+//line README.md:88
+func byHighWatermark(follower, _ *model.Replica) { follower.Truncate(follower.HW) }
 
-//line README.md:234
+//line README.md:90
 func followerRestarts(recovery Recovery) (read []string, story storyboard.Story) {
-	c, b1, b2, b3 := newCluster(recovery)
+	c, b1, b2, b3 := model.NewCluster(model.Rules{Recover: recovery})
 	b1.Append("ORD-LGA")
 	b2.FetchFrom(b1)
 	b3.FetchFrom(b1)
@@ -311,38 +174,54 @@ func followerRestarts(recovery Recovery) (read []string, story storyboard.Story)
 	story.Add("Broker 2 restarts and runs its recovery", b1, b2)
 
 	b1.Down = true
-	c.Failover()
-	replicate(b2, b3)
+	c.Elect(b2)
+	model.Replicate(b2, b3)
 	story.Add(fmt.Sprint("It is elected. A consumer reads ", b2.Read()), b1, b2, b3)
 	return b2.Read(), story
 }
 
-func cell04() {
-//line README.md:254
+func cell02() {
+//line README.md:110
 	_, story := followerRestarts(byHighWatermark)
 	story.Show()
 }
 
-//line README.md:254
-func TestSecondTryTruncateToTheHighWatermark(t *testing.T) { cell.Run(t, 4) }
+//line README.md:110
+func TestSecondTryTruncateToTheHighWatermark(t *testing.T) { cell.Run(t, 2) }
 
 // epochs[i] is the epoch of the follower's record at offset i, for example [0 0 2]. It is never empty.
 //
-//line README.md:301
+//line README.md:157
 func truncateTo(epochs []int, epoch, end int) int {
 	panic(lab.YourTurn("write truncateTo"))
 }
 
-func cell05() {
-//line README.md:307
+func cell03() {
+//line README.md:163
 	lab.Grade(func() error { return grade.Truncation(truncateTo) })
 }
 
-//line README.md:307
-func TestExerciseTruncateByEpoch(t *testing.T) { cell.Run(t, 5) }
+//line README.md:163
+func TestExerciseTruncateByEpoch(t *testing.T) { cell.Run(t, 3) }
 
-//line README.md:358
-func (r *Replica) EpochEnd(limit int) (epoch, end int) {
+func cell04() {
+//line README.md:212
+	trial.Truncation(truncateTo).Replay().Show()
+}
+
+//line README.md:212
+func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 4) }
+
+func cell05() {
+//line README.md:223
+	trial.Truncation(truncateTo).Search(40).Show()
+}
+
+//line README.md:223
+func TestYourCodeInTheEngine2(t *testing.T) { cell.Run(t, 5) }
+
+//line README.md:240
+func epochEnd(r *model.Replica, limit int) (epoch, end int) {
 	epoch = -1
 	for offset, record := range r.Log {
 		if record.Epoch <= limit {
@@ -352,12 +231,12 @@ func (r *Replica) EpochEnd(limit int) (epoch, end int) {
 	return epoch, end
 }
 
-//line README.md:368
-func byEpoch(follower, leader *Replica) {
+//line README.md:250
+func byEpoch(follower, leader *model.Replica) {
 	for len(follower.Log) > 0 {
 		last := follower.Log[len(follower.Log)-1].Epoch
-		epoch, leaderEnd := leader.EpochEnd(last) // a request and its response
-		_, ownEnd := follower.EpochEnd(epoch)
+		epoch, leaderEnd := epochEnd(leader, last) // a request and its response
+		_, ownEnd := epochEnd(follower, epoch)
 		follower.Truncate(min(leaderEnd, ownEnd))
 		if epoch == last {
 			return
@@ -366,17 +245,17 @@ func byEpoch(follower, leader *Replica) {
 }
 
 func cell06() {
-//line README.md:381
+//line README.md:263
 	_, story := oldLeaderReturns(byEpoch)
 	story.Show()
 	_, story = followerRestarts(byEpoch)
 	story.Show()
 }
 
-//line README.md:381
+//line README.md:263
 func TestFixIt(t *testing.T) { cell.Run(t, 6) }
 
-//line README.md:438
+//line README.md:322
 func TestL11_EpochsRemoveDivergedRecords(t *testing.T) {
 	read, _ := oldLeaderReturns(byEpoch)
 	require.Equal(t, []string{"DTW-ATL", "LAX-SJC"}, read)
@@ -385,21 +264,26 @@ func TestL11_EpochsRemoveDivergedRecords(t *testing.T) {
 	require.Equal(t, []string{"DTW-ATL", "BOS-DCA"}, read, "control: without epochs too little is truncated")
 }
 
-//line README.md:446
+//line README.md:330
 func TestL11_EpochsKeepCommittedRecords(t *testing.T) {
 	read, _ := followerRestarts(byEpoch)
 	require.Equal(t, []string{"DTW-ATL", "ORD-LGA"}, read)
 
 	read, _ = followerRestarts(byHighWatermark)
 	require.Equal(t, []string{"DTW-ATL"}, read, "control: without epochs too much is truncated")
+
+	engine := trial.Truncation(nil).Replay() // nil keeps the engine's own rule
+	require.Equal(t, trial.Kept, engine.Verdict, engine.Detail)
+	everything := func([]int, int, int) int { return 0 }
+	require.Equal(t, trial.Lost, trial.Truncation(everything).Replay().Verdict, "control: real brokers can truncate too much")
 }
 
-//line README.md:464
+//line README.md:353
 var flights = stage.Partition{Topic: "flights", ID: 0}
 
 // diverge returns a cluster whose first leader, broker 1, has been isolated and replaced.
 //
-//line README.md:466
+//line README.md:355
 func diverge() *stage.Stage {
 	const partitions, replicationFactor = 1, 3
 	s := stage.Open(stage.Options{Brokers: 3})
@@ -413,7 +297,7 @@ func diverge() *stage.Stage {
 }
 
 func cell08() {
-//line README.md:480
+//line README.md:369
 	s := diverge()
 	s.Show(flights)
 	s.Watch()
@@ -422,10 +306,10 @@ func cell08() {
 	s.ShowRecords()
 }
 
-//line README.md:480
+//line README.md:369
 func TestTheSameInTheEngine(t *testing.T) { cell.Run(t, 8) }
 
-//line README.md:529
+//line README.md:418
 func interruptTruncation() (ends []int64) {
 	disk := vfs.NewMem()
 	log := lab.Must(commitlog.Open("flights", commitlog.Options{FS: disk, SegmentBytes: 150})) // two 75-byte batches
@@ -447,14 +331,14 @@ func interruptTruncation() (ends []int64) {
 }
 
 func cell09() {
-//line README.md:550
+//line README.md:439
 	fmt.Println(interruptTruncation())
 }
 
-//line README.md:550
+//line README.md:439
 func TestTheSameInTheEngine2(t *testing.T) { cell.Run(t, 9) }
 
-//line README.md:567
+//line README.md:458
 func TestL11_TheOldLeaderConvergesOnTheNewLog(t *testing.T) {
 	s := diverge()
 	require.Equal(t, []string{"DTW-ATL", "BOS-DCA"}, s.Held(1, flights))
@@ -463,123 +347,92 @@ func TestL11_TheOldLeaderConvergesOnTheNewLog(t *testing.T) {
 	require.Equal(t, []string{"DTW-ATL", "LAX-SJC"}, s.Held(1, flights))
 }
 
-//line README.md:575
+//line README.md:466
 func TestL11_TruncationIsAtomic(t *testing.T) {
 	require.Equal(t, []int64{6, 1}, slices.Compact(interruptTruncation()))
 }
 
-//line README.md:592
-type Producer struct {
-	*kgo.Client
-	ackedBy chan int32
-}
-
-//line README.md:597
-func newProducer(brokers []string, options ...kgo.Opt) *Producer {
-	p := &Producer{ackedBy: make(chan int32, 1)}
-	p.Client = lab.Must(kgo.NewClient(append(options,
-		kgo.SeedBrokers(brokers...),
-		kgo.MetadataMinAge(100*time.Millisecond),          // how soon it may ask again who leads
-		kgo.ProducerBatchCompression(kgo.NoCompression()), // keep the segment readable
-		kgo.WithHooks(p),
-	)...))
-	return p
-}
-
-// OnProduceBatchWritten is the hook through which franz-go tells us which broker acknowledged a write.
-//
-//line README.md:608
-func (p *Producer) OnProduceBatchWritten(broker kgo.BrokerMetadata, _ string, _ int32, _ kgo.ProduceBatchMetrics) {
-	p.ackedBy <- broker.NodeID
-}
-
-// Send waits for a record to be acknowledged. It returns the broker that did so, and a line to print.
-//
-//line README.md:613
-func (p *Producer) Send(ctx context.Context, value string) (broker int32, report string) {
-	start := time.Now()
-	sent := lab.Must(p.ProduceSync(ctx, &kgo.Record{Topic: "flights", Value: []byte(value)}).First())
-	broker = <-p.ackedBy
-	took := time.Since(start).Round(time.Millisecond)
-	return broker, fmt.Sprintf("%s acknowledged at offset %d by broker %d after %v", value, sent.Offset, broker, took)
-}
-
 // consumeThrough reads the topic from the beginning until it has seen the value last.
 //
-//line README.md:622
-func consumeThrough(ctx context.Context, brokers []string, last string) (values []string) {
-	consumer := lab.Must(kgo.NewClient(kgo.SeedBrokers(brokers...), kgo.ConsumeTopics("flights"), kgo.DisableFetchSessions()))
+//line README.md:526
+func consumeThrough(ctx context.Context, c *trio.Cluster, last string) (values []string) {
+	consumer := lab.Must(kgo.NewClient(kgo.SeedBrokers(c.Addresses...), kgo.ConsumeTopics("flights"), kgo.DisableFetchSessions()))
 	defer consumer.Close()
 	for !slices.Contains(values, last) {
-		lab.Check(ctx.Err())
+		if ctx.Err() != nil {
+			panic(fmt.Sprint(last, " was never committed; the consumer has read ", values))
+		}
 		consumer.PollFetches(ctx).EachRecord(func(r *kgo.Record) { values = append(values, string(r.Value)) })
 	}
 	return values
 }
 
-//line README.md:646
+//line README.md:539
 type Outcome struct {
-	Events, Consumed []string
-	Before, After    []byte // the old leader's segment
-	NewLeader        []byte // the new leader's segment
+	Consumed      []string
+	Before, After []byte // the old leader's segment
+	NewLeader     []byte // the new leader's segment
 }
 
-//line README.md:652
-func finale() (o Outcome) {
+//line README.md:545
+func finale(acks kgo.Acks) (o Outcome) {
 	lab.Check(trio.Run("11-finale", "flights", func(ctx context.Context, c *trio.Cluster) error {
-		o = Outcome{}
-		note := func(event ...any) { o.Events = append(o.Events, fmt.Sprint(event...)) }
-		careful := newProducer(c.Addresses)
-		defer careful.Close()
-		// Idempotent writes, which make retries safe (lesson 18), require acks=all.
-		hasty := newProducer(c.Addresses, kgo.RequiredAcks(kgo.LeaderAck()), kgo.DisableIdempotentWrite())
-		defer hasty.Close()
-
-		old, report := careful.Send(ctx, "DTW-ATL")
-		note("acks=all  ", report)
-
-		c.Isolate(old)
-		note("isolate broker ", old)
-		for _, value := range []string{"BOS-DCA", "JFK-MIA"} {
-			broker, report := hasty.Send(ctx, value)
-			if broker != old {
-				return trio.ErrTooSlow
+		producer := lab.Must(kgo.NewClient(kgo.SeedBrokers(c.Addresses...), kgo.DefaultProduceTopic("flights"),
+			kgo.RequiredAcks(acks),
+			kgo.DisableIdempotentWrite(),                      // lesson 18; it would require acks=all
+			kgo.MetadataMinAge(100*time.Millisecond),          // how soon it may ask again who leads
+			kgo.ProducerBatchCompression(kgo.NoCompression()), // keep the segment readable
+		))
+		defer producer.Close()
+		send := func(values ...string) {
+			for _, value := range values {
+				sent := lab.Must(producer.ProduceSync(ctx, kgo.StringRecord(value)).First())
+				fmt.Println(value, "is acknowledged at offset", sent.Offset)
 			}
-			note("acks=1    ", report)
+		}
+		send("DTW-ATL")
+		consumeThrough(ctx, c, "DTW-ATL") // wait until it is committed
+
+		old := c.Leader()
+		fmt.Println("-- isolate the leader")
+		c.Isolate(old)
+		var sending sync.WaitGroup
+		sending.Go(func() { send("BOS-DCA", "JFK-MIA") })
+		c.AwaitStored(ctx, old, "BOS-DCA")
+		if acks != kgo.AllISRAcks() { // otherwise we would wait forever
+			sending.Wait()
 		}
 
+		fmt.Println("-- kill -9 the leader")
 		c.Kill(old)
-		note("kill -9 broker ", old)
 		o.Before = c.Segment(old)
+		sending.Wait()
+		send("LAX-SJC") // the same client; nobody has told it anything
 
-		next, report := careful.Send(ctx, "LAX-SJC") // the same client; nobody has told it anything
-		note("acks=all  ", report)
-
+		fmt.Println("-- heal the network, and restart the old leader")
 		c.Heal()
 		c.Restart(old)
 		c.AwaitFullISR(ctx)
-		note("restart broker ", old, ", which rejoins the ISR")
-		o.After, o.NewLeader = c.Segment(old), c.Segment(next)
-		o.Consumed = consumeThrough(ctx, c.Addresses, "LAX-SJC")
+		o.Consumed = consumeThrough(ctx, c, "LAX-SJC")
+		fmt.Println("a consumer reads", o.Consumed)
+		o.After, o.NewLeader = c.Segment(old), c.Segment(c.Leader())
 		return nil
 	}))
 	return o
 }
 
 func cell12() {
-//line README.md:694
-	o := finale()
-	fmt.Println(strings.Join(o.Events, "\n"))
-	fmt.Println("a consumer reads", o.Consumed)
+//line README.md:600
+	o := finale(kgo.LeaderAck())
 	lab.Check(os.WriteFile(lab.File("11-before.log"), o.Before, 0o644)) // for the next cell
 	lab.Check(os.WriteFile(lab.File("11-after.log"), o.After, 0o644))
 }
 
-//line README.md:694
+//line README.md:600
 func TestFinaleThreeProcessesAndAKafkaClient(t *testing.T) { cell.Run(t, 12) }
 
 func cell13() {
-//line README.md:744
+//line README.md:631
 	for _, when := range []string{"before", "after"} {
 		segment := lab.Must(os.ReadFile(lab.File("11-" + when + ".log")))
 		fmt.Printf("%s recovery: %d bytes\n", when, len(segment))
@@ -592,27 +445,41 @@ func cell13() {
 	}
 }
 
-//line README.md:744
+//line README.md:631
 func TestFinaleThreeProcessesAndAKafkaClient2(t *testing.T) { cell.Run(t, 13) }
 
-//line README.md:794
+func cell14() {
+//line README.md:664
+	finale(kgo.AllISRAcks())
+}
+
+//line README.md:664
+func TestFinaleThreeProcessesAndAKafkaClient3(t *testing.T) { cell.Run(t, 14) }
+
+//line README.md:688
 func TestL11_AKilledLeaderEndsWithTheNewLeadersBytes(t *testing.T) {
-	o := finale()
+	o := finale(kgo.LeaderAck())
 	require.Contains(t, string(o.Before), "BOS-DCA", "control: without recovery the record stays on disk")
-	require.Less(t, len(o.After), len(o.Before))
 	require.Equal(t, o.NewLeader, o.After)
 	require.Equal(t, []string{"DTW-ATL", "LAX-SJC"}, o.Consumed)
 }
 
-func cell15() {
-//line README.md:822
+//line README.md:695
+func TestL11_AcksAllLosesNothingInAFailover(t *testing.T) {
+	o := finale(kgo.AllISRAcks())
+	require.Equal(t, o.NewLeader, o.After)
+	require.Equal(t, []string{"DTW-ATL", "BOS-DCA", "JFK-MIA", "LAX-SJC"}, o.Consumed)
+}
+
+func cell16() {
+//line README.md:787
 	film.Playground("kip-101")
 }
 
-//line README.md:822
-func TestTryItYourself(t *testing.T) { cell.Run(t, 15) }
+//line README.md:787
+func TestTryItYourself(t *testing.T) { cell.Run(t, 16) }
 
-//line README.md:333
+//line README.md:189
 func earlierEnd(epochs []int, epoch, end int) int {
 	own := 0
 	for own < len(epochs) && epochs[own] <= epoch {
@@ -621,5 +488,59 @@ func earlierEnd(epochs []int, epoch, end int) int {
 	return min(own, end)
 }
 
-//line README.md:341
+//line README.md:197
 func TestAnswer(t *testing.T) { require.NoError(t, grade.Truncation(earlierEnd)) }
+
+//line README.md:158
+func truncateToChange1(epochs []int, epoch, end int) int {
+	return min(len(epochs), end)
+}
+
+//line README.md:211
+func cellBodyChange1() {
+	trial.Truncation(truncateToChange1).Replay().Show()
+}
+
+//line README.md:719
+func TestChange1(t *testing.T) { cell.Run(t, 17) }
+
+//line README.md:158
+func truncateToChange2(epochs []int, epoch, end int) int {
+	return 0
+}
+
+//line README.md:222
+func cellBodyChange2() {
+	trial.Truncation(truncateToChange2).Search(40).Show()
+}
+
+//line README.md:738
+func TestChange2(t *testing.T) { cell.Run(t, 18) }
+
+//line README.md:356
+func divergeChange3() *stage.Stage {
+	const partitions, replicationFactor = 1, 3
+	s := stage.Open(stage.Options{Brokers: 3})
+	s.CreateTopic("flights", partitions, replicationFactor)
+	old := s.Leader(flights)
+	s.Produce(old, flights, stage.AcksAll, "DTW-ATL")
+	s.Cut(old)
+	for _, value := range []string{"BOS-DCA", "JFK-MIA", "SEA-SFO"} {
+		s.Produce(old, flights, stage.AcksLeader, value)
+	}
+	s.Produce(s.UntilLed(flights, old), flights, stage.AcksAll, "LAX-SJC")
+	return s
+}
+
+//line README.md:370
+func cellBodyChange3() {
+	s := divergeChange3()
+	s.Show(flights)
+	s.Watch()
+	s.Heal()
+	s.Until(func() bool { return len(s.ISR(flights)) == 3 })
+	s.ShowRecords()
+}
+
+//line README.md:758
+func TestChange3(t *testing.T) { cell.Run(t, 19) }

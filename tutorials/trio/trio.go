@@ -1,5 +1,8 @@
 // Package trio runs three broker processes on a network that can be partitioned, for the finale of lesson 11.
 // Like package lab, it panics on errors that a cell could not handle.
+//
+// An experiment has the same outcome however slowly it runs, because no election depends on a timeout. The brokers use the
+// manual controller, which runs on broker 1 and grants no leases, and [Cluster.Kill] tells it when the leader is dead.
 package trio
 
 import (
@@ -16,89 +19,75 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"logbook/engine/client"
 	"logbook/engine/commitlog"
 	"logbook/engine/lab"
 	"logbook/engine/record"
 )
 
-// ErrTooSlow is returned by an experiment that lost a race against the brokers' timeouts. Run then starts over.
-var ErrTooSlow = errors.New("the machine was too slow for the brokers' timeouts")
+// ErrTooSlow is an error that the finale of earlier releases returns if another broker acknowledges a write to the isolated leader.
+//
+// Deprecated: That can no longer happen, and [Run] returns it like any other error.
+var ErrTooSlow = errors.New("the write did not reach the isolated leader")
 
 const (
-	firstHeartbeat = 250 * time.Millisecond
-	maxAttempts    = 5
-	attemptTimeout = 2 * time.Minute
+	controllerID = 1
+	runTimeout   = time.Minute
 )
 
 var brokerIDs = []int32{1, 2, 3}
 
-// A Cluster is three "logbook serve" processes with one topic, which has one partition and three replicas.
+// A Cluster is three "logbook serve" processes with one topic, which has one partition and three replicas. Broker 2
+// is its first leader.
 type Cluster struct {
 	// Addresses are the brokers' Kafka listeners. Isolate does not affect them.
 	Addresses []string
 
+	ctx         context.Context
 	name, topic string
 	network     network
 	admin       *kgo.Client
+	controller  *client.Client
+	leader      int32
 }
 
-// Run starts a cluster in fresh scratch directories, creates the topic, calls experiment and kills the brokers.
-// If the experiment returns ErrTooSlow, or another program takes a broker's port, Run starts over with doubled broker
-// timeouts, for up to five attempts. Any other failure is final.
+// Run starts a cluster in fresh scratch directories, creates the topic, calls experiment and kills the brokers. The
+// experiment's context expires after a minute.
 func Run(name, topic string, experiment func(context.Context, *Cluster) error) error {
-	return retry(func(heartbeat time.Duration) error {
-		c := &Cluster{name: name, topic: topic}
-		defer c.stop()
-		c.start(heartbeat)
-		ctx, cancel := context.WithTimeout(context.Background(), attemptTimeout)
-		defer cancel()
-		c.createTopic(ctx)
-		return experiment(ctx, c)
-	})
-}
-
-func retry(attempt func(heartbeat time.Duration) error) (err error) {
-	for i := range maxAttempts {
-		portTaken := false
-		func() {
-			defer func() {
-				if v := recover(); v != nil {
-					err = fmt.Errorf("%v", v) // lab panics with the output of the broker that failed to start
-					if portTaken = strings.Contains(err.Error(), "in use"); !portTaken {
-						panic(v)
-					}
-				}
-			}()
-			err = attempt(firstHeartbeat << i)
-		}()
-		if !portTaken && !errors.Is(err, ErrTooSlow) {
-			return err
-		}
-	}
-	return fmt.Errorf("trio: giving up after %d attempts: %w", maxAttempts, err)
+	c := &Cluster{name: name, topic: topic, leader: 2}
+	defer c.stop()
+	c.start()
+	ctx, cancel := context.WithTimeout(context.Background(), runTimeout)
+	defer cancel()
+	c.ctx = ctx
+	c.createTopic(ctx)
+	return experiment(ctx, c)
 }
 
 func (c *Cluster) process(id int32) string { return lab.OneOf(c.name, int(id)) }
 
-func (c *Cluster) start(heartbeat time.Duration) {
+func (c *Cluster) start() {
 	for _, id := range brokerIDs {
 		var peers []string
 		for _, peer := range brokerIDs {
 			peers = append(peers, fmt.Sprintf("%d=%s", peer, c.network.addLink(id, peer)))
 		}
-		address := lab.StartBroker(c.process(id), "--broker-id", fmt.Sprint(id), "--peers", strings.Join(peers, ","), "--health-every", heartbeat.String())
+		address := lab.StartBroker(c.process(id), "--broker-id", fmt.Sprint(id), "--peers", strings.Join(peers, ","),
+			"--controller", "manual", "--health-every", "1s", "--unreachable-timeout", "5s", "--lag-timeout", "1h")
 		c.network.addresses.Store(id, address)
 		c.Addresses = append(c.Addresses, lab.KafkaBroker(c.process(id)))
 	}
 	c.admin = lab.Must(kgo.NewClient(kgo.SeedBrokers(c.Addresses...), kgo.RequestRetries(0), kgo.MetadataMinAge(10*time.Millisecond)))
+	c.controller = lab.Must(client.New(client.Options{Brokers: []string{lab.Broker(c.process(controllerID))}}))
 }
 
 func (c *Cluster) stop() {
 	if c.admin != nil {
 		c.admin.Close()
+		c.controller.Close()
 	}
 	for _, id := range brokerIDs[:len(c.Addresses)] {
-		c.Kill(id) // a graceful shutdown would wait to hand over leadership
+		lab.KillBroker(c.process(id)) // a graceful shutdown would wait to hand over leadership
 	}
 	lab.StopBrokers(c.name, len(brokerIDs))
 	c.network.close()
@@ -118,7 +107,10 @@ func (c *Cluster) await(ctx context.Context, goal string, check func() error) {
 func (c *Cluster) createTopic(ctx context.Context) {
 	c.await(ctx, "the topic to be created", func() error {
 		request := kmsg.NewPtrCreateTopicsRequest()
-		request.Topics = []kmsg.CreateTopicsRequestTopic{{Topic: c.topic, NumPartitions: 1, ReplicationFactor: 3}}
+		request.Topics = []kmsg.CreateTopicsRequestTopic{{
+			Topic: c.topic, NumPartitions: -1, ReplicationFactor: -1,
+			ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: []int32{c.leader, 3, controllerID}}},
+		}}
 		response, err := request.RequestWith(ctx, c.admin)
 		if err != nil {
 			return err
@@ -168,23 +160,54 @@ func (c *Cluster) Isolate(id int32) { c.network.isolated.Store(id) }
 // Heal ends the network partition.
 func (c *Cluster) Heal() { c.network.isolated.Store(0) }
 
-// Kill sends SIGKILL to a broker and waits for it to exit.
+// Leader returns the partition's leader.
+func (c *Cluster) Leader() int32 { return c.leader }
+
+// Kill sends SIGKILL to a broker and waits for it to exit. If it was the leader, Kill has the controller elect another.
 func (c *Cluster) Kill(id int32) {
+	if id == controllerID {
+		panic("trio: broker 1 runs this cluster's only controller, and must stay up; kill broker 2 or 3")
+	}
 	c.network.addresses.Delete(id)
 	lab.KillBroker(c.process(id))
+	if id != c.leader {
+		return
+	}
+	c.await(c.ctx, "a new leader", func() error {
+		reply, err := c.controller.Failover(c.ctx, c.topic, 0)
+		if err == nil {
+			c.leader = int32(reply.New)
+		}
+		return err
+	})
 }
 
 // Restart starts a killed broker on its old data directory and ports.
 func (c *Cluster) Restart(id int32) { c.network.addresses.Store(id, lab.RestartBroker(c.process(id))) }
 
-// Segment returns the contents of a broker's first segment file, without the preallocated zeros after the last batch.
+func (c *Cluster) readSegment(id int32) ([]byte, error) {
+	return os.ReadFile(filepath.Join(lab.Dir(c.process(id)), "data", "topics", c.topic, "partition-000000", commitlog.SegmentName(0)+".log"))
+}
+
+// AwaitStored waits until a broker has written an uncompressed record with the given value to its segment file.
+func (c *Cluster) AwaitStored(ctx context.Context, id int32, value string) {
+	c.await(ctx, fmt.Sprintf("broker %d to store %s", id, value), func() error {
+		data, err := c.readSegment(id)
+		if err == nil && !bytes.Contains(data, []byte(value)) {
+			return errors.New("it is not in the segment")
+		}
+		return err
+	})
+}
+
+// Segment returns the complete batches in a broker's first segment file, without the preallocated zeros after them.
 func (c *Cluster) Segment(id int32) []byte {
-	dir := filepath.Join(lab.Dir(c.process(id)), "data", "topics", c.topic, "partition-000000")
-	data := lab.Must(os.ReadFile(filepath.Join(dir, commitlog.SegmentName(0)+".log")))
-	used := len(bytes.TrimRight(data, "\x00"))
-	end := 0
-	for end < used { // a batch may itself end in zeros
-		end += len(lab.Must(record.V2.Parse(data[end:])).Bytes)
+	data, end := lab.Must(c.readSegment(id)), 0
+	for {
+		batch, err := record.V2.Parse(data[end:])
+		if err != nil {
+			return data[:end]
+		}
+		end += len(batch.Bytes)
 	}
-	return data[:end]
 }

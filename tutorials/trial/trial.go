@@ -1,0 +1,136 @@
+// Package trial runs a reader's replication rules (lessons 09 to 11) on real brokers, injects failures, and draws what
+// becomes of the records.
+//
+// The brokers are those of package stage. A rule reaches them through service.Design, by wrapping the engine's replica or
+// amending its controller's decisions, so the engine itself has no code for it.
+package trial
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+
+	"logbook/engine/lab/stage"
+	"logbook/tutorials/plug"
+	"logbook/tutorials/storyboard"
+)
+
+// A Trial is a rule, together with the failures that its lesson is about.
+type Trial struct {
+	install  func(*cluster, *stage.Options) // nil for the engine's own rule
+	failures []schedule
+	rejoin   int  // see randomSchedule
+	epochs   bool // whether the pictures show leader epochs
+}
+
+// A Verdict says how a schedule ended.
+type Verdict string
+
+// The verdicts, from best to worst.
+const (
+	Kept  Verdict = "KEPT"  // every committed record survived
+	Stuck Verdict = "STUCK" // nothing was lost, but the partition did not recover once the failures were over
+	Lost  Verdict = "LOST"  // a leader lacks a committed record
+)
+
+// A Result is the outcome of a trial. If the rule is not written yet, panics, hangs or returns a value that is out of
+// range, there is no verdict, and Err says why.
+type Result struct {
+	Verdict Verdict
+	Detail  string
+	Err     error
+
+	steps schedule // those that had an effect, up to the verdict
+	story *storyboard.Story
+}
+
+// Show prints the verdict and draws the schedule.
+func (r Result) Show() {
+	switch {
+	case errors.Is(r.Err, plug.ErrNotStarted):
+		fmt.Printf("%v, then run this cell again\n", r.Err)
+	case r.Err != nil:
+		fmt.Println("STOPPED:", r.Err)
+	default:
+		fmt.Printf("%s: %s\n", r.Verdict, r.Detail)
+	}
+	if r.story != nil {
+		r.story.Show()
+	}
+}
+
+// Replay runs the lesson's failure, and then a few variations of it. It returns the first one that loses a record, or
+// else the first that gets stuck, or else the lesson's own.
+func (t Trial) Replay() Result {
+	return guarded(func() Result {
+		var results []Result
+		for _, failure := range t.failures {
+			r := t.run(failure, nil)
+			if r.Verdict == Lost {
+				return t.draw(r)
+			}
+			results = append(results, r)
+		}
+		return t.draw(slices.MaxFunc(results, compareVerdicts))
+	})
+}
+
+// Search runs the random schedules with the seeds 1 to n. If some fail, it returns the shortest, with every step
+// removed that the failure does not need.
+func (t Trial) Search(n int) Result {
+	return guarded(func() Result {
+		if n < 1 {
+			plug.Stop("Search(%d): the number of schedules must be at least 1", n)
+		}
+		var worst Result
+		count := map[Verdict]int{}
+		for seed := 1; seed <= n; seed++ {
+			r := t.run(randomSchedule(uint64(seed), t.rejoin), nil)
+			count[r.Verdict]++
+			if cmp.Or(compareVerdicts(r, worst), len(worst.steps)-len(r.steps)) > 0 {
+				worst = r
+			}
+		}
+		if worst.Verdict == Kept {
+			return Result{Verdict: Kept, Detail: fmt.Sprintf("none of %d random schedules lost a committed record. That is evidence, not proof.", n)}
+		}
+		worst = t.draw(t.shrink(worst))
+		worst.Detail = fmt.Sprintf("%d of %d random schedules end this way. In the shortest,\n%s", count[worst.Verdict], n, worst.Detail)
+		return worst
+	})
+}
+
+// shrink removes steps for as long as the verdict stays the same.
+func (t Trial) shrink(r Result) Result {
+	for before := 0; before != len(r.steps); {
+		before = len(r.steps)
+		for i := len(r.steps) - 1; i >= 0; i = min(i, len(r.steps)) - 1 {
+			if shorter := t.run(slices.Delete(slices.Clone(r.steps), i, i+1), nil); shorter.Verdict == r.Verdict {
+				r = shorter
+			}
+		}
+	}
+	return r
+}
+
+// draw runs a result's steps again, and adds their picture.
+func (t Trial) draw(r Result) Result {
+	var f film
+	r = t.run(r.steps, &f)
+	r.story = f.story()
+	return r
+}
+
+func compareVerdicts(a, b Result) int {
+	order := []Verdict{Kept, Stuck, Lost}
+	return slices.Index(order, a.Verdict) - slices.Index(order, b.Verdict)
+}
+
+func guarded(experiment func() Result) Result {
+	var r Result
+	if err := plug.Try(func() { r = experiment() }); err != nil {
+		return Result{Err: err}
+	}
+	return r
+}

@@ -1,0 +1,52 @@
+//go:build exhaustive
+
+package trio
+
+import (
+	"context"
+	"io"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+func TestRunCallsTheExperimentOnce(t *testing.T) {
+	t.Setenv("LOGBOOK_LAB", t.TempDir())
+	calls := 0
+	require.ErrorIs(t, Run("trio", "flights", func(_ context.Context, c *Cluster) error {
+		calls++
+		require.PanicsWithValue(t, "trio: broker 1 runs this cluster's only controller, and must stay up; kill broker 2 or 3", func() { c.Kill(1) })
+		return io.EOF
+	}), io.EOF)
+	require.Equal(t, 1, calls)
+}
+
+// The pause outlasts the failure detector, which would end the lease of a leader under the default controller.
+func TestIsolatedLeaderLeadsUntilItIsKilled(t *testing.T) {
+	t.Setenv("LOGBOOK_LAB", t.TempDir())
+	require.NoError(t, Run("trio", "flights", func(ctx context.Context, c *Cluster) error {
+		producer, err := kgo.NewClient(kgo.SeedBrokers(c.Addresses...), kgo.DefaultProduceTopic("flights"), kgo.RequiredAcks(kgo.LeaderAck()),
+			kgo.DisableIdempotentWrite(), kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.MetadataMinAge(100*time.Millisecond))
+		require.NoError(t, err)
+		defer producer.Close()
+		send := func(value string) { require.NoError(t, producer.ProduceSync(ctx, kgo.StringRecord(value)).FirstErr()) }
+		send("DTW-ATL")
+		old := c.Leader()
+		c.Isolate(old)
+		time.Sleep(4 * time.Second)
+		send("BOS-DCA")
+		require.Contains(t, string(c.Segment(old)), "BOS-DCA")
+
+		c.Kill(old)
+		require.NotEqual(t, old, c.Leader())
+		send("LAX-SJC")
+		c.Heal()
+		c.Restart(old)
+		c.AwaitFullISR(ctx)
+		c.AwaitStored(ctx, old, "LAX-SJC")
+		require.NotContains(t, string(c.Segment(old)), "BOS-DCA")
+		return nil
+	}))
+}
