@@ -45,6 +45,8 @@ package engine
 //	kafka                 the Kafka protocol, for unmodified clients
 //	stream                producers, consumers and consumer groups, over any transport
 //	internal/browse       ranges of records and the lag of groups, over any transport
+//	internal/query        selects, counts and formats records, for the workbench, consume and the web UI
+//	schema                decodes Avro and Protobuf records, with a schema registry or a file
 //	internal/fileimport   CSV, JSON and JSON Lines files as records
 //	(this one)            the embedded API, starting at Open
 //	client                the transport to Logbook brokers: discovery, redirects and retries
@@ -54,7 +56,7 @@ package engine
 //	internal/daemon       runs a broker as a process: listeners, systemd notification, shutdown
 //	opener                opens a log by its address: a directory, Logbook's brokers, a Kafka cluster
 //	mirror                copies topics and committed offsets from one log to another
-//	workbench             loads files; shows records, charts, lag and segments
+//	workbench             loads files; queries records; shows charts, lag and segments
 //	internal/takeover     replaces an Apache Kafka broker, using its server.properties and data directory
 //	web                   the web UI, HTTP API and metrics
 //	check                 checks client histories against the log's guarantees

@@ -35,7 +35,7 @@ var unlisted = map[string]string{
 var mayUseModules = []string{
 	"record/compression", "controller/quorum", "kafka", "kafkaclient", "check", "sim", "transcript", "web", "lab", "lab/measure",
 	"lab/stage", "lab/film", "cmd/logbook", "chaos", "replica/replicatest", "group/grouptest", "streamtest", "kafkatest",
-	"internal/fileimport", "workbench", "examples", "internal/brokerbench", "internal/playground", "internal/clusterurl",
+	"internal/fileimport", "schema", "workbench", "examples", "internal/brokerbench", "internal/playground", "internal/clusterurl",
 }
 
 // layers reads the engine's packages from the list in layers.go, from the bottom up. The root
@@ -123,6 +123,8 @@ func TestForbiddenDependencies(t *testing.T) {
 		"opener":      {"server", "kafka", "controller/quorum"},
 		"cmd/logbook": {"lab/stage", "internal/playground"}, // keep the teaching code that reproduces old Kafka bugs out of the binary
 		"record":      {"topic", "vfs"},
+		"workbench":   {"schema"}, // keep the Avro and Protobuf libraries out of notebook cells
+		"web":         {"schema"},
 	} {
 		out, err := exec.Command("go", "list", "-deps", "./"+name).Output()
 		require.NoError(t, err)

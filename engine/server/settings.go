@@ -58,6 +58,9 @@ type Settings struct {
 	WebHosts  []string   // LOGBOOK_WEB_HOSTS: allowed HTTP Host names, in addition to localhost and IP addresses
 	// WebReadOnly (LOGBOOK_WEB_READ_ONLY) disables changes through the web UI and its API.
 	WebReadOnly bool
+	// SchemaRegistry (LOGBOOK_SCHEMA_REGISTRY) is the address of the registry with which the web UI decodes records. It may
+	// contain a password. It takes effect only in a program that imports package schema.
+	SchemaRegistry string
 
 	BrokerID       int                         // LOGBOOK_BROKER_ID: this broker's unique, positive ID
 	Data           string                      // LOGBOOK_DATA: data directory
@@ -423,6 +426,13 @@ var settings = []setting{
 		want:         "true or false",
 		defaultValue: "false",
 		set:          func(s *Settings, v string) bool { return setBool(&s.WebReadOnly, v) },
+	},
+	{
+		variable: "LOGBOOK_SCHEMA_REGISTRY",
+		doc:      "schema registry with which the web UI and logbook consume decode Avro and Protobuf",
+		want:     "an address such as http://HOST:8081 or https://USER:PASSWORD@HOST?ca=FILE",
+		// Package schema validates the address, because a SettingError would quote the password.
+		set: func(s *Settings, v string) bool { s.SchemaRegistry = v; return true },
 	},
 	{
 		variable:     "LOGBOOK_LAG_TIMEOUT",

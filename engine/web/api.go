@@ -12,6 +12,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"logbook/engine/client"
+	"logbook/engine/internal/query"
 	"logbook/engine/internal/release"
 	"logbook/engine/metadata"
 	"logbook/engine/server"
@@ -30,6 +31,7 @@ type api struct {
 	history    *history
 	scans      chan struct{}   // semaphore that limits concurrent scans
 	shutdown   <-chan struct{} // closed on shutdown, to end long polls
+	decoder    query.Decoder   // nil without a schema registry
 	stores     storageCache
 	resets     sync.Map    // groups with an offset reset in progress
 	roundRobin topic.Turns // round-robin state for records without a key

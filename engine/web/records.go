@@ -3,9 +3,9 @@ package web
 import (
 	"context"
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"net/http"
-	"strconv"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -13,7 +13,9 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"logbook/engine/client"
+	"logbook/engine/internal/query"
 	"logbook/engine/service"
+	"logbook/engine/stream"
 	"logbook/engine/wire"
 )
 
@@ -33,6 +35,10 @@ type shown struct {
 	Key       *content  `json:"key,omitempty" doc:"omitted for a null key"`
 	Value     *content  `json:"value,omitempty" doc:"omitted for a tombstone"`
 	Headers   []headers `json:"headers,omitempty"`
+
+	DecodedKey   *content `json:"decoded_key,omitempty" doc:"the key as JSON, if the broker's schema registry has its schema"`
+	DecodedValue *content `json:"decoded_value,omitempty" doc:"the value as JSON, if the broker's schema registry has its schema"`
+	DecodeError  string   `json:"decode_error,omitempty" doc:"why the key or value could not be decoded"`
 }
 
 type headers struct {
@@ -88,10 +94,13 @@ func (c *content) decode(what string) ([]byte, error) {
 	return nil, huma.Error400BadRequest(fmt.Sprintf("the %s has neither text nor base64; omit it for null", what))
 }
 
-func shownOf(partition int, r wire.Record, limit int) shown {
-	out := shown{Partition: partition, Offset: r.Offset, Key: contentOf(r.Key, limit), Value: contentOf(r.Value, limit)}
-	if r.Timestamp != nil {
-		out.Timestamp = *r.Timestamp
+func shownOf(r *query.Record, limit int) shown {
+	out := shown{
+		Partition: r.Partition, Offset: r.Offset, Timestamp: r.Timestamp.UnixMilli(), Key: contentOf(r.Key, limit), Value: contentOf(r.Value, limit),
+		DecodedKey: contentOf(r.DecodedKey, limit), DecodedValue: contentOf(r.DecodedValue, limit),
+	}
+	if r.Err != nil {
+		out.DecodeError = r.Err.Error()
 	}
 	for i, h := range r.Headers {
 		if limit > 0 && i == previewHeaders {
@@ -110,16 +119,30 @@ type recordsQuery struct {
 	At        string `query:"at" maxLength:"8000" doc:"cursor: the next field of the previous response"`
 	Key       string `query:"key" maxLength:"4096" doc:"only records with this key"`
 	Text      string `query:"text" maxLength:"4096" doc:"only records that have this text in the key, the value or a header, ignoring case"`
+	Field     string `query:"field" maxLength:"4096" doc:"only records in which a JSON field has a value, as PATH=VALUE: payment.status=failed"`
 	Limit     int    `query:"limit" default:"50" minimum:"1" maximum:"500"`
 	WaitMS    int    `query:"wait_ms" minimum:"0" maximum:"20000" doc:"with order=oldest: how long to wait for new records"`
 }
 
+func (q *recordsQuery) filter() (query.Query, error) {
+	filter := query.Query{Key: q.Key, Text: q.Text}
+	if q.Field != "" {
+		c, err := query.ParseCondition(q.Field)
+		if err != nil {
+			return filter, huma.Error400BadRequest(err.Error())
+		}
+		filter.Fields = []query.Condition{c}
+	}
+	return filter, nil
+}
+
 // page is one page of a topic's records.
 type page struct {
-	Records []shown `json:"records" doc:"merged by timestamp, in offset order within a partition"`
-	Next    string  `json:"next" doc:"cursor for the next page; pass it as at"`
-	More    bool    `json:"more" doc:"more records remain to be scanned"`
-	Scanned int64   `json:"scanned" doc:"number of records scanned"`
+	Records []shown  `json:"records" doc:"merged by timestamp, in offset order within a partition"`
+	Next    string   `json:"next" doc:"cursor for the next page; pass it as at"`
+	More    bool     `json:"more" doc:"more records remain to be scanned"`
+	Scanned int64    `json:"scanned" doc:"number of records scanned"`
+	Notes   []string `json:"notes,omitempty" doc:"what the result may leave out, such as the records behind an open transaction"`
 }
 
 // maxScanPartitions is the maximum number of partitions in one scan.
@@ -136,73 +159,66 @@ func (a *api) records(ctx context.Context, c *client.Client, q *recordsQuery) (p
 	if err != nil {
 		return page{}, err
 	}
-	s := &scan{c: c, topic: q.Topic, newest: q.Order != "oldest", limit: q.Limit, matches: matcher(q.Key, q.Text)}
-	if q.Partition >= 0 {
-		if q.Partition >= len(t.Partitions) {
-			return page{}, huma.Error404NotFound(fmt.Sprintf("topic %q has partitions 0 to %d, and no partition %d", q.Topic, len(t.Partitions)-1, q.Partition))
-		}
-		s.parts = []*partitionScan{{id: q.Partition}}
-	} else {
-		if len(t.Partitions) > maxScanPartitions {
-			return page{}, huma.Error400BadRequest(fmt.Sprintf("topic %q has %d partitions, but a request can read at most %d; select one partition",
-				q.Topic, len(t.Partitions), maxScanPartitions))
-		}
-		for i := range t.Partitions {
-			s.parts = append(s.parts, &partitionScan{id: i})
+	var partitions []stream.Partition
+	for id := range t.Partitions {
+		if q.Partition < 0 || id == q.Partition {
+			partitions = append(partitions, stream.Partition{Topic: q.Topic, ID: id})
 		}
 	}
-	if err := s.seek(ctx, q); err != nil {
-		return page{}, err
+	if len(partitions) == 0 {
+		return page{}, huma.Error404NotFound(fmt.Sprintf("topic %q has partitions 0 to %d, and no partition %d", q.Topic, len(t.Partitions)-1, q.Partition))
 	}
-	out, err := a.runScan(ctx, s)
-	for wait := time.Now().Add(time.Duration(q.WaitMS) * time.Millisecond); err == nil && len(out) == 0 && !s.newest && !s.hasMore() && time.Now().Before(wait); {
-		if !a.awaitRecords(ctx, s, time.Until(wait)) {
-			break
+	if len(partitions) > maxScanPartitions {
+		return page{}, huma.Error400BadRequest(fmt.Sprintf("topic %q has %d partitions, but a request can read at most %d; select one partition",
+			q.Topic, len(t.Partitions), maxScanPartitions))
+	}
+	out, err := a.readPage(ctx, c, *q, partitions, a.decoder)
+	if e, ok := errors.AsType[*query.DecoderError](err); ok {
+		if q.Key != "" || q.Text != "" || q.Field != "" { // a search of undecoded records would miss matches
+			return page{}, huma.Error503ServiceUnavailable(e.Message)
 		}
-		for _, p := range s.parts {
-			p.end = max(p.end, p.at+1) // new records have arrived; raise the cached end offset so that the scan fetches again
-		}
-		out, err = a.runScan(ctx, s)
+		out, err = a.readPage(ctx, c, *q, partitions, nil)
+		out.Notes = append(out.Notes, e.Message)
 	}
-	if err != nil {
-		return page{}, err
-	}
-	r := page{Records: []shown{}, Next: s.cursor(), More: s.hasMore(), Scanned: s.scanned}
-	return page{Records: append(r.Records, out...), Next: r.Next, More: r.More, Scanned: r.Scanned}, nil
+	return out, err
 }
 
-// maxScans limits concurrent record searches, each of which can keep the brokers busy for up to scanTime.
-const maxScans = 8
-
-// runScan runs a record search, first waiting if maxScans searches are already running.
-func (a *api) runScan(ctx context.Context, s *scan) ([]shown, error) {
-	select {
-	case a.scans <- struct{}{}:
-		defer func() { <-a.scans }()
-		return s.run(ctx)
-	case <-time.After(2 * scanTime):
-		return nil, huma.Error429TooManyRequests(fmt.Sprintf("the limit of %d concurrent searches is reached; try again", maxScans))
-	case <-ctx.Done():
-		return nil, ctx.Err()
+// readPage scans the partitions. If the request allows it, it waits for new records instead of returning none.
+func (a *api) readPage(ctx context.Context, c *client.Client, q recordsQuery, partitions []stream.Partition, decoder query.Decoder) (out page, err error) {
+	for until := time.Now().Add(time.Duration(q.WaitMS) * time.Millisecond); ; q.At = out.Next {
+		s, err := newScan(ctx, c, &q, partitions, decoder)
+		if err != nil {
+			return page{}, err
+		}
+		if out.Records, err = a.runScan(ctx, s); err != nil {
+			return page{}, err
+		}
+		out.Next, out.More, out.Scanned = formatCursor(s), s.More(), out.Scanned+s.Scanned
+		if len(out.Records) > 0 || out.More || s.Backward || !time.Now().Before(until) || !a.awaitRecords(ctx, s, time.Until(until)) {
+			s.Transport = callerTransport{s.Transport, a}
+			out.Notes = s.Notes(ctx)
+			return out, nil
+		}
 	}
 }
 
 // awaitRecords long-polls the scan's partitions and reports whether any has new records.
-func (a *api) awaitRecords(ctx context.Context, s *scan, wait time.Duration) bool {
+func (a *api) awaitRecords(ctx context.Context, s *query.Scan, wait time.Duration) bool {
 	c, err := a.clientFor(callerOf(ctx)) // use a separate client, so that closing it cancels the remaining long polls
 	if err != nil {
 		return false
 	}
 	defer c.Close()
-	came := make(chan bool, len(s.parts))
-	for _, p := range s.parts {
+	came := make(chan bool, len(s.Spans))
+	for i, offset := range s.Positions() {
 		go func() {
-			r, err := c.Fetch(ctx, s.topic, p.id, p.at, 1, wait)
+			p := s.Spans[i].Bounds.Partition
+			r, err := c.Fetch(ctx, p.Topic, p.ID, offset, 1, wait)
 			// Treat a failed fetch like new records, to end the wait. The caller then fetches again and reports the error.
-			came <- err != nil || len(r.Records) > 0 || r.NextOffset > p.at
+			came <- err != nil || len(r.Records) > 0 || r.NextOffset > offset
 		}()
 	}
-	for range s.parts {
+	for range s.Spans {
 		select {
 		case some := <-came:
 			if some {
@@ -235,7 +251,11 @@ func (a *api) record(ctx context.Context, c *client.Client, q *recordQuery) (sho
 	if len(r.Records) == 0 || r.Records[0].Offset != q.Offset {
 		return shown{}, huma.Error404NotFound(fmt.Sprintf("%s/%d has no record at offset %d", q.Topic, q.Partition, q.Offset))
 	}
-	return shownOf(q.Partition, r.Records[0], 0), nil
+	found := query.NewRecord(stream.Partition{Topic: q.Topic, ID: q.Partition}, r.Records[0].Record())
+	if err := query.NewMatcher(query.Query{Decoder: a.decoder}).Decode(ctx, &found); err != nil {
+		found.Err = err // the stored bytes are still useful
+	}
+	return shownOf(&found, 0), nil
 }
 
 type produceQuery struct {
@@ -289,22 +309,7 @@ func (a *api) produce(ctx context.Context, c *client.Client, q *produceQuery) (w
 }
 
 func recordRoutes(h huma.API, a *api) {
-	registerWithClient(h, a, http.MethodGet, "records", apiPath+"records", "Reads a page of records, forward or backward, filtered by key or text", a.records)
+	registerWithClient(h, a, http.MethodGet, "records", apiPath+"records", "Reads a page of records, forward or backward, filtered by key, text or field", a.records)
 	registerWithClient(h, a, http.MethodGet, "record", apiPath+"record", "Reads one complete record", a.record)
 	registerWithClient(h, a, http.MethodPost, "produce", apiPath+"records", "Produces a record", a.produce)
-}
-
-// parseCursor parses the partition:offset list that scan.cursor returns.
-func parseCursor(s string) (map[int]int64, error) {
-	out := map[int]int64{}
-	for part := range strings.SplitSeq(s, ",") {
-		id, at, ok := strings.Cut(part, ":")
-		p, err := strconv.Atoi(id)
-		offset, err2 := strconv.ParseInt(at, 10, 64)
-		if _, twice := out[p]; !ok || err != nil || err2 != nil || offset < 0 || twice {
-			return nil, huma.Error400BadRequest(fmt.Sprintf("invalid cursor %q; at must be the next field of an earlier response", s))
-		}
-		out[p] = offset
-	}
-	return out, nil
 }

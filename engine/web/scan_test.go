@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/assert"
+
+	"logbook/engine/internal/query"
 )
 
 // A scan over the concurrency limit waits for a slot, and fails if none becomes free.
@@ -16,16 +18,16 @@ func TestScanConcurrencyLimit(t *testing.T) {
 		for range maxScans {
 			a.scans <- struct{}{}
 		}
-		_, err := a.runScan(t.Context(), &scan{})
+		_, err := a.runScan(t.Context(), &query.Scan{})
 		assert.ErrorContains(t, err, "8 concurrent searches")
 		time.AfterFunc(time.Second, func() { <-a.scans })
-		_, err = a.runScan(t.Context(), &scan{})
+		_, err = a.runScan(t.Context(), &query.Scan{})
 		assert.NoError(t, err)
 		assert.Len(t, a.scans, maxScans-1, "the slot is released")
 		a.scans <- struct{}{}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		_, err = a.runScan(ctx, &scan{})
+		_, err = a.runScan(ctx, &query.Scan{})
 		assert.ErrorIs(t, err, context.DeadlineExceeded)
 	})
 }

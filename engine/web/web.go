@@ -39,6 +39,10 @@ func Handler(b *server.Server, s server.Settings, logger *slog.Logger) http.Hand
 
 func handler(a *api, logger *slog.Logger) http.Handler {
 	b, s := a.b, a.settings
+	var err error
+	if a.decoder, err = openRegistry(s.SchemaRegistry); err != nil {
+		logger.Error("the web UI cannot decode records", "setting", "LOGBOOK_SCHEMA_REGISTRY", "error", err)
+	}
 	mux := http.NewServeMux()
 	mux.Handle("GET /api/health", b.Health(s))
 	mux.Handle("GET /api/ready", b.Ready(s))

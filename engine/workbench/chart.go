@@ -55,7 +55,7 @@ func (c barChart) render(text string) view {
 			label(x, bottom+18, "middle", c.labels[i])
 		}
 	}
-	return view{protocol.MIMEImageSVG, b.String() + "</svg>", c.title + "\n" + c.subtitle + "\n" + text}
+	return view{mime: protocol.MIMEImageSVG, rich: b.String() + "</svg>", text: c.title + "\n" + c.subtitle + "\n" + text}
 }
 
 // chooseTickStep returns the distance between axis ticks: 1, 2 or 5 times a power of ten, large enough for five ticks

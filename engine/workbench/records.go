@@ -1,34 +1,21 @@
 package workbench
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
-	"logbook/engine/internal/browse"
-	"logbook/engine/internal/fileimport"
-	"logbook/engine/record"
-	"logbook/engine/stream"
+	"logbook/engine/internal/query"
 )
 
 const (
 	defaultRows = 10
 	maxRows     = 1000
 	maxFields   = 100
+	fieldDepth  = 8 // how many levels of nested objects become columns
 )
-
-// Query selects records. The zero value selects the first 10.
-type Query struct {
-	Limit      int                      // 0 means 10; at most 1,000
-	Last       bool                     // take records from the end of the topic
-	Partitions []int                    // empty means all
-	Where      func(record.Record) bool // filter; nil accepts every record; may be called twice for the same record
-}
 
 // ShowRecords shows committed records as a table. The fields of JSON objects become columns, and binary data is shown
 // in hex. Partitions are merged by timestamp, and each stays in offset order.
@@ -47,91 +34,70 @@ func renderRecords(ctx context.Context, log Log, topic string, q Query) (_ view,
 	if q.Limit, err = checkLimit(q.Limit); err != nil {
 		return view{}, err
 	}
-	ranges, err := listRanges(ctx, log, topic, q.Partitions)
+	s, err := startSearch(ctx, log, topic, q)
 	if err != nil {
 		return view{}, err
 	}
-	var rows []stream.Delivered
-	for _, part := range ranges {
-		more, err := selectRecords(ctx, log, part, q)
+	defer s.progress.clear()
+	var rows []*query.Record
+	for r, err := range s.rows(ctx, q.Limit, q.Last) {
 		if err != nil {
 			return view{}, err
 		}
-		if rows = mergeByTime(rows, more); q.Last {
-			rows = rows[max(0, len(rows)-q.Limit):]
-		} else {
-			rows = rows[:min(len(rows), q.Limit)]
-		}
+		rows = append(rows, r)
 	}
-	which, noun := "first ", "record"
+	which := "first "
 	if len(rows) < q.Limit {
 		which = ""
 	} else if q.Last {
 		which = "last "
 	}
-	if q.Where != nil || len(q.Partitions) > 0 {
-		noun = "matching record"
-	}
-	return renderTables(tabulateRecords(topic+": "+which+formatCount(int64(len(rows)), noun), rows)), nil
+	caption := topic + ": " + which + formatCount(int64(len(rows)), q.noun())
+	return renderTables(tabulateRecords(caption, rows, s.columns)).withNotes(s.scan.Notes(ctx)), nil
 }
 
-func selectRecords(ctx context.Context, log Log, part browse.Range, q Query) (rows []stream.Delivered, err error) {
-	if q.Last {
-		if part, err = part.Last(ctx, log.Transport(), int64(q.Limit), q.Where); err != nil {
-			return nil, err
-		}
-	}
-	for r, err := range part.Records(ctx, log.Transport()) {
-		if err != nil {
-			return nil, err
-		}
-		if q.Where != nil && !q.Where(r) {
-			continue
-		}
-		if rows = append(rows, stream.Delivered{Partition: part.Partition.ID, Record: r.Clone()}); len(rows) == q.Limit {
-			break
-		}
-	}
-	return rows, nil
-}
-
-// mergeByTime merges two record lists by timestamp, preserving the order within each list.
-func mergeByTime(a, b []stream.Delivered) (merged []stream.Delivered) {
-	for len(a) > 0 && len(b) > 0 {
-		if b[0].Timestamp.Before(a[0].Timestamp) {
-			merged, b = append(merged, b[0]), b[1:]
-		} else {
-			merged, a = append(merged, a[0]), a[1:]
-		}
-	}
-	return slices.Concat(merged, a, b)
-}
-
-var recordColumns = []string{"partition", "offset", "timestamp", "key", "value", "headers"}
-
-func tabulateRecords(caption string, records []stream.Delivered) table {
-	var fields []string
+// tabulateRecords makes a table of the given columns, or by default of those that the records have.
+func tabulateRecords(caption string, records []*query.Record, columns []query.Column) table {
+	var fields fieldSet
 	rows, used := make([]map[string]cell, len(records)), map[string]bool{}
 	for i, r := range records {
-		names, row := splitValue(r.Value)
-		names = slices.DeleteFunc(names, func(name string) bool { return used[name] })
-		if len(row) == 0 || len(fields)+len(names) > maxFields {
-			names, row = nil, map[string]cell{"value": bytesCell(r.Value)}
+		row := map[string]cell{}
+		for _, c := range columns {
+			row[c.Name] = columnCell(c, r)
 		}
-		row["partition"], row["offset"] = numberCell(r.Partition), numberCell(r.Offset)
-		row["timestamp"], row["key"] = textCell(formatTime(r.Timestamp)), bytesCell(r.Key)
-		if len(r.Headers) > 0 {
-			row["headers"] = textCell(strings.Trim(fmt.Sprint(r.Headers), "[]"))
+		var extra []string
+		if columns == nil {
+			extra = []string{"partition", "offset", "timestamp", "key", "headers"}
+			for _, f := range fields.add(r, maxFields) {
+				row[f.Name] = valueCell(f.Value)
+			}
 		}
-		for name := range row {
-			used[name] = true
+		if len(row) == 0 || r.Err != nil {
+			extra = append(extra, "value", query.ErrorColumn)
 		}
-		fields, rows[i] = append(fields, names...), row
+		for _, name := range extra {
+			if c := columnCell(query.NewColumn(name), r); c != (cell{}) {
+				row[name], used[name] = c, true
+			}
+		}
+		rows[i] = row
 	}
-	t := table{caption: caption, columns: slices.DeleteFunc(slices.Concat(recordColumns, fields), func(name string) bool { return !used[name] })}
+	var names []string
+	for _, c := range columns {
+		names = append(names, c.Name)
+	}
+	for _, name := range fields.columns() {
+		if (used[name] || fields.has[name]) && !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	t := table{caption: caption}
+	for _, name := range names {
+		t.columns = append(t.columns, textCell(name).text)
+	}
 	for _, row := range rows {
-		cells := make([]cell, len(t.columns))
-		for i, name := range t.columns {
+		cells := make([]cell, len(names))
+		for i, name := range names {
 			cells[i] = row[name]
 		}
 		t.rows = append(t.rows, cells)
@@ -139,29 +105,48 @@ func tabulateRecords(caption string, records []stream.Delivered) table {
 	return t
 }
 
-// splitValue returns a table cell for each field of a JSON object. It returns nil for any other value. It also returns
-// nil for an object with duplicate field names, because a column can show only one value.
-func splitValue(value []byte) (names []string, cells map[string]cell) {
-	var compact bytes.Buffer
-	if !utf8.Valid(value) || json.Compact(&compact, value) != nil {
-		return nil, nil
+func columnCell(c query.Column, r *query.Record) cell {
+	switch {
+	case c.Name == "timestamp":
+		return textCell(formatTime(r.Timestamp))
+	case c.Name == "headers" && len(r.Headers) > 0:
+		return textCell(strings.Trim(fmt.Sprint(r.Headers), "[]"))
 	}
-	cells = map[string]cell{}
-	for field, raw := range fileimport.Fields(compact.Bytes()) {
-		name := textCell(string(field)).text
-		if slices.Contains(recordColumns, name) {
-			name = "value." + name
-		}
-		if _, repeated := cells[name]; repeated {
-			return nil, nil
-		}
-		c := textCell(string(fileimport.Text(raw)))
-		if raw[0] == 'n' {
-			c = bytesCell(nil)
-		} else if raw[0] == '-' || '0' <= raw[0] && raw[0] <= '9' {
-			c.style = numberStyle
-		}
-		names, cells[name] = append(names, name), c
+	return valueCell(c.Value(r))
+}
+
+// fieldSet collects the names of the fields in JSON values, in order of appearance.
+type fieldSet struct {
+	names []string
+	has   map[string]bool
+}
+
+// add returns a record's fields and adds their names. If the set would exceed the limit, it leaves nested objects whole.
+// It returns nil if even that is too many, or if the value has no fields.
+func (s *fieldSet) add(r *query.Record, limit int) []query.Field {
+	if s.has == nil {
+		s.has = map[string]bool{}
 	}
-	return names, cells
+	for _, depth := range []int{fieldDepth, 1} {
+		fields := r.Fields(depth)
+		var added []string
+		for _, f := range fields {
+			if !s.has[f.Name] {
+				added = append(added, f.Name)
+			}
+		}
+		if len(fields) == 0 || len(s.names)+len(added) > limit {
+			continue
+		}
+		for _, name := range added {
+			s.names, s.has[name] = append(s.names, name), true
+		}
+		return fields
+	}
+	return nil
+}
+
+// columns returns the names of all default columns, in order.
+func (s *fieldSet) columns() []string {
+	return slices.Concat([]string{"partition", "offset", "timestamp", "key", "value"}, s.names, []string{"headers", query.ErrorColumn})
 }

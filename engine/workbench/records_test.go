@@ -8,20 +8,27 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"logbook/engine/internal/query"
 	"logbook/engine/record"
 	"logbook/engine/stream"
 )
 
+func tabulateOne(caption string, r record.Record) table {
+	return tabulateRecords(caption, []*query.Record{new(query.NewRecord(stream.Partition{}, r))}, nil)
+}
+
 func TestValuesBecomeCells(t *testing.T) {
 	for value, want := range map[string]string{
 		`{"id": 9007199254740993, "city": "Z\u00fcrich", "tags": [1, {}]}`: "id=9007199254740993 city=Zürich tags=[1,{}]",
-		`{"key":"k","none":null}`: "value.key=k none=null",
-		`{"a":1,"a":2}`:           `value={"a":1,"a":2}`,
-		`{}`:                      "value={}",
-		"\x00\x00\x001":           "value=0x00000031",
-		strings.Repeat("é", 300):  "value=" + strings.Repeat("é", 200) + "… (600 bytes)",
+		`{"key":"k","none":null}`:       "value.key=k none=null",
+		`{"a":1,"a":2}`:                 `value={"a":1,"a":2}`,
+		`{"a":{"b":1,"c":{}}}`:          "a.b=1 a.c={}",
+		"\x00\x00\x00\x00\x03{\"a\":1}": "a=1",
+		`{}`:                            "value={}",
+		"\x00\x00\x001":                 "value=0x00000031",
+		strings.Repeat("é", 300):        "value=" + strings.Repeat("é", 200) + "… (600 bytes)",
 	} {
-		table := tabulateRecords("", []stream.Delivered{{Record: record.Record{Value: []byte(value)}}})
+		table := tabulateOne("", record.Record{Value: []byte(value)})
 		var got []string
 		for i := 4; i < len(table.columns); i++ {
 			got = append(got, table.columns[i]+"="+table.rows[0][i].text)
@@ -34,7 +41,7 @@ func TestContentIsEscaped(t *testing.T) {
 	const markup = "<img src=x>&"
 	r := record.Record{Key: []byte(markup), Value: []byte(`{"` + markup + `":"\u001b[2J` + markup + `"}`), Headers: []record.Header{{Key: markup}}}
 	chart := barChart{title: markup, subtitle: markup, labels: []string{markup}, values: []int64{1}}
-	for _, v := range []view{renderTables(tabulateRecords(markup, []stream.Delivered{{Record: r}})), chart.render("")} {
+	for _, v := range []view{renderTables(tabulateOne(markup, r)), chart.render("")} {
 		require.NoError(t, xml.Unmarshal([]byte(v.rich), new(struct{})))
 		assert.NotContains(t, v.rich, "<img")
 		assert.Contains(t, v.rich, "&lt;img src=x&gt;&amp;")

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 
 	"logbook/engine/commitlog"
+	"logbook/engine/internal/query"
 	"logbook/engine/record"
 	"logbook/engine/stream"
 )
@@ -71,7 +72,7 @@ func renderSegment(path string, q SegmentQuery) (view, error) {
 		return view{}, err
 	}
 	batches := table{columns: []string{"position", "bytes", "offsets", "records", "max timestamp", "epoch", "compression", "kind"}}
-	var records []stream.Delivered
+	var records []*query.Record
 	var it record.Iterator
 	var count, size int64
 	err = commitlog.InspectFrames(nil, segment, format, func(at commitlog.FrameAt) bool {
@@ -85,13 +86,13 @@ func renderSegment(path string, q SegmentQuery) (view, error) {
 			textCell(formatTime(f.MaxTimestamp)), numberCell(f.LeaderEpoch), textCell(f.Attributes.Compression().String()), textCell(describeBatch(f)),
 		})
 		for it.Reset(f); len(records) < limit && it.SkipTo(q.From); {
-			records = append(records, stream.Delivered{Record: it.Record().Clone()})
+			records = append(records, new(query.NewRecord(stream.Partition{}, it.Record().Clone())))
 		}
 		return it.Err() == nil
 	})
 	batches.caption = fmt.Sprintf("%s: %s; showing %d of %s batches",
 		filepath.Base(segment.File), formatCount(size, "byte"), len(batches.rows), formatNumber(count))
-	rows := tabulateRecords(fmt.Sprintf("%s from offset %d", formatCount(int64(len(records)), "record"), max(q.From, segment.Base)), records)
+	rows := tabulateRecords(fmt.Sprintf("%s from offset %d", formatCount(int64(len(records)), "record"), max(q.From, segment.Base)), records, nil)
 	rows.dropColumn("partition")
 	return renderTables(batches, rows), cmp.Or(err, it.Err())
 }

@@ -12,7 +12,7 @@ import (
 
 	"github.com/janpfeifer/gonb/gonbui/protocol"
 
-	"logbook/engine/internal/printable"
+	"logbook/engine/internal/query"
 )
 
 // Table cells that exceed these limits are truncated.
@@ -55,16 +55,23 @@ func numberCell[N int | int32 | int64](n N) cell {
 	return cell{text: strconv.FormatInt(int64(n), 10), style: numberStyle}
 }
 
-func bytesCell(b []byte) cell {
-	switch {
-	case b == nil:
+func valueCell(v query.Value) cell {
+	switch v.Kind {
+	case query.Missing:
+		return cell{}
+	case query.Null:
 		return cell{text: "null", style: absentStyle}
-	case printable.IsText(b):
-		return textCell(string(b))
-	case len(b) > maxCellBytes:
-		return cell{text: fmt.Sprintf("%#x… (%s)", b[:maxCellBytes], formatCount(int64(len(b)), "byte")), style: hexStyle}
+	case query.Binary:
+		if len(v.Data) > maxCellBytes {
+			return cell{text: fmt.Sprintf("%#x… (%s)", v.Data[:maxCellBytes], formatCount(int64(len(v.Data)), "byte")), style: hexStyle}
+		}
+		return cell{text: v.String(), style: hexStyle}
 	}
-	return cell{text: fmt.Sprintf("%#x", b), style: hexStyle}
+	c := textCell(v.String())
+	if v.Kind == query.Number {
+		c.style = numberStyle
+	}
+	return c
 }
 
 // escapeControls makes line breaks, terminal escapes and text direction overrides visible.
@@ -87,7 +94,7 @@ func renderTables(tables ...table) view {
 	for _, t := range tables {
 		rich, text = append(rich, t.renderHTML()), append(text, t.renderText())
 	}
-	return view{protocol.MIMETextHTML, strings.Join(rich, "\n"), strings.Join(text, "\n\n")}
+	return view{mime: protocol.MIMETextHTML, rich: strings.Join(rich, "\n"), text: strings.Join(text, "\n\n")}
 }
 
 func (t table) renderHTML() string {

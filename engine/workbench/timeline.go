@@ -6,35 +6,52 @@ import (
 	"slices"
 	"time"
 
+	"logbook/engine/internal/query"
 	"logbook/engine/record"
 )
 
 // ShowTimeline charts the number of committed records over their timestamps, in UTC. It reads the whole topic.
 func ShowTimeline(ctx context.Context, log Log, topic string) error {
-	return display(renderTimeline(ctx, log, topic))
+	return ShowTimelineOf(ctx, log, topic, Query{})
 }
 
-func renderTimeline(ctx context.Context, log Log, topic string) (view, error) {
-	ranges, err := listRanges(ctx, log, topic, nil)
+// ShowTimelineOf is like ShowTimeline for the records that a query selects. It ignores Limit, Last and Columns.
+func ShowTimelineOf(ctx context.Context, log Log, topic string, q Query) error {
+	return display(renderTimeline(ctx, log, topic, q))
+}
+
+func renderTimeline(ctx context.Context, log Log, topic string, q Query) (view, error) {
+	q.Columns = nil
+	s, err := startSearch(ctx, log, topic, q)
 	if err != nil {
 		return view{}, err
 	}
+	defer s.progress.clear()
 	var h histogram
-	if err = scanRanges(ctx, log, ranges, func(_ int, r record.Record) { h.add(r.Timestamp) }); err != nil || h.total == 0 {
-		return renderTables(table{caption: topic + ": 0 records"}), err
+	err = s.scan.Each(ctx, func(r *query.Record) error {
+		h.add(r.Timestamp)
+		return nil
+	})
+	if err != nil {
+		return view{}, err
+	}
+	if h.total == 0 {
+		return renderTables(table{caption: topic + ": " + formatCount(0, q.noun())}).withNotes(s.scan.Notes(ctx)), nil
 	}
 	unit := intervals[h.level]
-	c := barChart{title: topic + ": records per " + unit.name, axis: "time (UTC)"}
+	c := barChart{title: topic + ": " + q.noun() + "s per " + unit.name, axis: "time (UTC)"}
 	for i := unit.index(h.first); i <= unit.index(h.last); i++ {
 		c.labels, c.values = append(c.labels, unit.start(i).Format(unit.layout)), append(c.values, h.counts[i])
 	}
 	peak := slices.Max(c.values)
-	c.subtitle = fmt.Sprintf("%s from %s to %s; peak %s", formatCount(h.total, "record"), formatTime(h.first), formatTime(h.last), formatNumber(peak))
+	peakStart := unit.start(unit.index(h.first) + int64(slices.Index(c.values, peak)))
+	c.subtitle = fmt.Sprintf("%s from %s to %s; peak %s at %s",
+		formatCount(h.total, "record"), formatTime(h.first), formatTime(h.last), formatNumber(peak), peakStart.Format(unit.layout))
 	var sparkline []rune
 	for _, n := range c.values {
 		sparkline = append(sparkline, []rune(" ▁▂▃▄▅▆▇█")[(8*n+peak-1)/peak])
 	}
-	return c.render(string(sparkline)), nil
+	return c.render(string(sparkline)).withNotes(s.scan.Notes(ctx)), nil
 }
 
 const maxBars = 200

@@ -16,17 +16,32 @@ import (
 type view struct {
 	mime       protocol.MIMEType
 	rich, text string
+	notes      []string // what the output leaves out; displayed below it
+}
+
+func (v view) withNotes(notes []string) view {
+	v.notes = notes
+	return v
 }
 
 func display(v view, err error) error {
 	if err != nil {
 		return fmt.Errorf("workbench: %w", err)
 	}
-	if !gonbui.IsNotebook {
-		_, err := fmt.Println(v.text)
-		return err
+	views := []view{v}
+	for _, note := range v.notes {
+		views = append(views, renderTables(table{caption: "note: " + note}))
 	}
-	gonbui.SendData(&protocol.DisplayData{Data: map[protocol.MIMEType]any{v.mime: v.rich, protocol.MIMETextPlain: v.text}})
+	for _, v := range views {
+		if gonbui.IsNotebook {
+			gonbui.SendData(&protocol.DisplayData{Data: map[protocol.MIMEType]any{v.mime: v.rich, protocol.MIMETextPlain: v.text}})
+		} else if _, err := fmt.Println(v.text); err != nil {
+			return err
+		}
+	}
+	if !gonbui.IsNotebook {
+		return nil
+	}
 	gonbui.Sync() // flush now, because the notebook cell's process may be about to exit
 	return gonbui.Error()
 }

@@ -1,9 +1,9 @@
-// Package workbench (public API) loads files into topics, and shows records, charts, consumer lag
+// Package workbench (public API) loads files into topics, queries and exports records, and shows charts, consumer lag
 // and segment files.
 //
 //	log, err := opener.Open("data") // or logbook://host:9400, or kafka://host:9092
 //	result, err := workbench.Load(ctx, log, "flights", "flights.csv", workbench.LoadOptions{Key: "origin", Time: "date"})
-//	err = workbench.ShowRecords(ctx, log, "flights", workbench.Query{})
+//	err = workbench.ShowRecords(ctx, log, "flights", workbench.Query{Key: "DTW", From: "2001-03-01"})
 //
 // The Show functions display HTML or SVG in a GoNB notebook, and print text to standard output elsewhere. They never
 // join a group or commit an offset. Their output is for people, and its layout may change.
@@ -16,7 +16,6 @@ import (
 
 	"logbook/engine/internal/browse"
 	"logbook/engine/internal/schedule"
-	"logbook/engine/record"
 	_ "logbook/engine/record/compression" // registers all compression codecs, because other producers may have used any of them
 	"logbook/engine/stream"
 )
@@ -27,42 +26,33 @@ type Log interface {
 	Transport() stream.Transport
 }
 
-// listRanges returns the current offset range of each given partition, or of every partition if ids is empty.
-func listRanges(ctx context.Context, log Log, topic string, ids []int) ([]browse.Range, error) {
+// listPartitions returns the given partitions of a topic, or all of them if ids is empty.
+func listPartitions(ctx context.Context, log Log, topic string, ids []int) (partitions []stream.Partition, err error) {
 	topics, err := log.Transport().Topics(ctx, topic)
 	if err != nil {
 		return nil, err
 	}
 	n := topics[0].Partitions
-	if ids = slices.Compact(slices.Sorted(slices.Values(ids))); len(ids) == 0 {
-		for id := range n {
-			ids = append(ids, id)
-		}
-	} else if ids[0] < 0 || ids[len(ids)-1] >= n {
+	if len(ids) > 0 && (slices.Min(ids) < 0 || slices.Max(ids) >= n) {
 		return nil, fmt.Errorf("cannot read partitions %v: topic %q has partitions 0 to %d", ids, topic, n-1)
 	}
-	ranges := make([]browse.Range, len(ids))
-	return ranges, schedule.Each(len(ids), browse.Parallelism, func(i int) (err error) {
-		ranges[i], err = browse.Bounds(ctx, log.Transport(), stream.Partition{Topic: topic, ID: ids[i]})
-		return err
-	})
-}
-
-// scanRanges calls visit for every record, and shows progress.
-func scanRanges(ctx context.Context, log Log, ranges []browse.Range, visit func(partition int, r record.Record)) error {
-	progress := newProgressLine()
-	defer progress.clear()
-	var n int64
-	for _, part := range ranges {
-		for r, err := range part.Records(ctx, log.Transport()) {
-			if err != nil {
-				return err
-			}
-			visit(part.Partition.ID, r)
-			if n++; n%progressRecords == 0 {
-				progress.update("read " + formatCount(n, "record"))
-			}
+	for id := range n {
+		if len(ids) == 0 || slices.Contains(ids, id) {
+			partitions = append(partitions, stream.Partition{Topic: topic, ID: id})
 		}
 	}
-	return nil
+	return partitions, nil
+}
+
+// listRanges returns the current offset range of each given partition, or of every partition if ids is empty.
+func listRanges(ctx context.Context, log Log, topic string, ids []int) ([]browse.Range, error) {
+	partitions, err := listPartitions(ctx, log, topic, ids)
+	if err != nil {
+		return nil, err
+	}
+	ranges := make([]browse.Range, len(partitions))
+	return ranges, schedule.Each(len(ranges), browse.Parallelism, func(i int) (err error) {
+		ranges[i], err = browse.Bounds(ctx, log.Transport(), partitions[i])
+		return err
+	})
 }

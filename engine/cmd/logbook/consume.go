@@ -3,7 +3,6 @@ package main
 import (
 	"bufio"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -11,13 +10,14 @@ import (
 	"strings"
 	"sync"
 	"time"
+	"unicode"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"logbook/engine/failure"
 	"logbook/engine/internal/quantity"
-	"logbook/engine/record"
+	"logbook/engine/internal/query"
 	"logbook/engine/stream"
 	"logbook/engine/wire"
 )
@@ -37,10 +37,14 @@ type consumeCmd struct {
 	separator string
 	topics    []string
 	encoding  encoding
+	filter    filterFlags
 
-	begin  quantity.Position
-	end    quantity.Position
-	tokens []formatToken
+	begin   quantity.Position
+	end     quantity.Position
+	tokens  []formatToken
+	columns []query.Column // set for --format csv and jsonl
+	matcher *query.Matcher
+	blocked bool // an open transaction hides records
 
 	fetchRecords func(context.Context, stream.Fetch) (stream.Fetched, error)
 
@@ -48,6 +52,9 @@ type consumeCmd struct {
 	out   *bufio.Writer
 	notes io.Writer
 	seen  int64
+	// undecodable counts the notes about records that could not be decoded.
+	undecodable int64
+	progress    searchProgress
 }
 
 func consumeCommand(o *globalFlags) *cobra.Command {
@@ -58,15 +65,21 @@ func consumeCommand(o *globalFlags) *cobra.Command {
 more, including in partitions that are added later. Offsets and --last apply to each partition. A
 time in --from or --until selects records by timestamp, even if they are out of order.
 
+--key, --text and --field select records, and --last then counts only those. A field is a path in a
+JSON value, such as customer.id or items.0.sku, or one of key, key.PATH, headers.NAME, partition,
+offset and timestamp. With --schema-registry or --schema, Avro and Protobuf are read as JSON.
+
 With --group it joins a consumer group, resumes from the committed offsets, follows, and commits the
-records it has printed.
+records it has printed or filtered out.
 
 --format takes kcat's tokens: %s value, %k key, %o offset, %p partition, %t topic, %T timestamp in
 ms, %S value length, %K key length, %R value length as a 32-bit big-endian integer, %h headers, %% a
 percent sign, and escapes such as \n, \t and \x1f. Keys and values are printed verbatim unless
---encoding is set. --format json is the same as --json.`,
+they are decoded or --encoding is set. --format csv and --format jsonl print --columns. --format json
+is the same as --json, which always includes the stored bytes.`,
 		Example: `  logbook consume flights --from 2001-01-01T06:00:00Z --format '%p:%o %k %s\n'
   logbook consume flights --from 90m --follow
+  logbook consume flights --field origin=DTW --format csv --columns timestamp,destination,delay
   logbook consume flights --group dashboards`,
 		RunE: func(cmd *cobra.Command, a []string) error { return c.run(cmd, append(c.topics, a...)) },
 	}
@@ -83,9 +96,10 @@ percent sign, and escapes such as \n, \t and \x1f. Keys and values are printed v
 	f.StringVar(&c.reset, "reset", "", "with --group: resume from earliest or latest if the committed offset is out of range")
 	f.BoolVarP(&c.follow, "follow", "f", false, "keep waiting for new records")
 	f.Int64VarP(&c.count, "count", "c", 0, "stop after this many records; 0 means no limit")
-	f.StringVar(&c.format, "format", `%s\n`, "output format for each record")
+	f.StringVar(&c.format, "format", `%s\n`, "output format for each record: kcat's tokens, csv, jsonl or json")
 	f.StringVarP(&c.separator, "key-separator", "K", "", `print the key and this separator before each value, such as : or \t`)
 	f.Var(&c.encoding, "encoding", "how to print keys and values: text, hex or base64")
+	c.filter.register(f)
 	return cmd
 }
 
@@ -93,7 +107,7 @@ percent sign, and escapes such as \n, \t and \x1f. Keys and values are printed v
 var errCountReached = errors.New("printed the number of records requested with --count")
 
 // parseFlags validates the flags and parses the positions and the output format.
-func (c *consumeCmd) parseFlags() error {
+func (c *consumeCmd) parseFlags(cmd *cobra.Command, topics []string) error {
 	var err error
 	if c.begin, err = parsePosition(c.from); err != nil {
 		return err
@@ -121,15 +135,29 @@ func (c *consumeCmd) parseFlags() error {
 	if strings.EqualFold(c.format, "json") { // treat "--format json" as an alias of --json
 		c.o.json = true
 	}
+	if err := c.parseColumns(cmd, len(topics) > 1); err != nil {
+		return err
+	}
+	q, err := c.filter.parse(cmd)
+	if err != nil {
+		return usageError{err}
+	}
+	if q.From, q.Until = c.begin, c.end; q.MaxLateness > 0 && q.Until.Kind != "time" {
+		return usageError{errors.New("--max-lateness requires a time in --until")}
+	}
+	if c.encoding != "text" && !q.HasFilter() { // only the stored bytes are needed
+		q.Decoder = nil
+	}
+	c.matcher = query.NewMatcher(q, c.columns...)
 	c.tokens, err = parseFormat(c.format)
 	return err
 }
 
-// warnConstantFormat warns if --format has no % placeholder (such as "csv" or "{value}"), because every record would
+// warnConstantFormat warns if --format has no % placeholder (such as "tsv" or "{value}"), because every record would
 // print the same text.
 func (c *consumeCmd) warnConstantFormat(w io.Writer) {
-	if !c.o.json && !strings.Contains(strings.ReplaceAll(c.format, "%%", ""), "%") {
-		fmt.Fprintf(w, "note: --format %q prints no record data; use %%s for the value, %%k for the key, or --json\n", c.format)
+	if !c.o.json && c.columns == nil && !strings.Contains(strings.ReplaceAll(c.format, "%%", ""), "%") {
+		fmt.Fprintf(w, "note: --format %q prints no record data; use %%s for the value, %%k for the key, csv, or --json\n", c.format)
 	}
 }
 
@@ -148,11 +176,11 @@ func requireTopic(cmd *cobra.Command, a []string) error {
 }
 
 func (c *consumeCmd) run(cmd *cobra.Command, names []string) error {
-	if err := c.parseFlags(); err != nil {
-		return err
-	}
 	names, err := c.parseTopics(names)
 	if err != nil {
+		return err
+	}
+	if err := c.parseFlags(cmd, names); err != nil {
 		return err
 	}
 	for _, name := range names {
@@ -163,6 +191,7 @@ func (c *consumeCmd) run(cmd *cobra.Command, names []string) error {
 	c.warnConstantFormat(cmd.ErrOrStderr())
 	c.out, c.notes = bufio.NewWriter(cmd.OutOrStdout()), cmd.ErrOrStderr()
 	defer c.out.Flush()
+	c.progress.start(c.notes, c.matcher.HasFilter() && !c.follow)
 	return c.o.withLog(cmd, func(cl logClient) (err error) {
 		var topics []wire.Topic
 		for _, name := range names {
@@ -172,13 +201,28 @@ func (c *consumeCmd) run(cmd *cobra.Command, names []string) error {
 			}
 			topics = append(topics, t)
 		}
+		if c.format == "csv" {
+			if _, err := c.out.Write(query.AppendCSVHeader(nil, c.columns)); err != nil {
+				return err
+			}
+		}
 		if c.group != "" {
+			c.noteOpenTransactions(cmd.Context(), cl.Stream().Transport(), topics)
 			err = c.consumeInGroup(cmd.Context(), cl, names)
 		} else {
 			err = c.readPartitions(cmd.Context(), cl.Stream().Transport(), topics)
 		}
+		c.progress.clear()
 		if errors.Is(err, errCountReached) {
-			return nil
+			err = nil
+		}
+		if err == nil {
+			err = c.flush()
+		}
+		if c.matcher.Decoder != nil || c.matcher.HasFilter() || c.columns != nil { // otherwise the bytes were only copied
+			for _, note := range c.matcher.Notes() {
+				c.notef("%s", note)
+			}
 		}
 		if err == nil && c.seen == 0 {
 			c.explainEmptyOutput(cmd.ErrOrStderr(), names)
@@ -219,6 +263,9 @@ func (c *consumeCmd) parseTopics(typed []string) (out []string, err error) {
 func (c *consumeCmd) explainEmptyOutput(w io.Writer, names []string) {
 	what := strings.Join(names, ", ")
 	switch {
+	case c.matcher.HasFilter():
+		fmt.Fprintf(w, "note: none of the records that were read from %s matches\n", what)
+	case c.blocked && (c.last > 0 || c.begin.Kind == "earliest"): // the note about the open transaction explains it
 	case c.until != "":
 		fmt.Fprintf(w, "note: %s has no records between the start position and %s\n", what, c.until)
 	case c.last > 0 || c.begin.Kind == "earliest":
@@ -231,7 +278,18 @@ func (c *consumeCmd) explainEmptyOutput(w io.Writer, names []string) {
 func (c *consumeCmd) notef(format string, args ...any) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	fmt.Fprintf(c.notes, "note: "+format+"\n", args...)
+	c.noteLocked(fmt.Sprintf(format, args...))
+}
+
+// noteLocked prints a note. It drops control characters, because the text may quote a record or a schema.
+func (c *consumeCmd) noteLocked(text string) {
+	c.progress.clear()
+	fmt.Fprintln(c.notes, "note:", strings.Map(func(r rune) rune {
+		if unicode.IsControl(r) {
+			return ' '
+		}
+		return r
+	}, text))
 }
 
 // consumeInGroup reads as a member of a consumer group, and commits records after printing them.
@@ -258,7 +316,7 @@ func (c *consumeCmd) consumeInGroup(ctx context.Context, cl logClient, topics []
 			return err
 		}
 		for _, r := range records {
-			if err = c.print(r.Topic, r.Partition, toWire(r.Record)); err != nil {
+			if err = c.printIfMatch(ctx, &query.Record{Delivered: r}); err != nil {
 				break
 			}
 		}
@@ -287,52 +345,38 @@ func (c *consumeCmd) fetchLimit() int {
 	return 1000
 }
 
-func toWire(r record.Record) wire.Record {
-	out := wire.Record{Offset: r.Offset, Timestamp: new(r.Timestamp.UnixMilli()), Key: r.Key, Value: r.Value}
-	for _, h := range r.Headers {
-		out.Headers = append(out.Headers, wire.Header{Key: h.Key, Value: h.Value})
-	}
-	return out
-}
-
 func (c *consumeCmd) flush() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.out.Flush()
 }
 
-func (c *consumeCmd) print(topic string, partition int, r wire.Record) error {
+// maxDecodeNotes limits the notes about single records that cannot be decoded. A summary follows at the end.
+const maxDecodeNotes = 10
+
+func (c *consumeCmd) printIfMatch(ctx context.Context, r *query.Record) error {
+	if ok, err := c.matcher.Match(ctx, r); !ok {
+		return err
+	}
+	if err := c.matcher.Decode(ctx, r); err != nil {
+		return err
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.count > 0 && c.seen >= c.count {
 		return errCountReached
 	}
 	c.seen++
-	var err error
-	if c.o.json {
-		e := json.NewEncoder(c.out)
-		e.SetEscapeHTML(false)
-		err = e.Encode(asJSON(topic, partition, r))
-	} else {
-		line := c.out.AvailableBuffer()
-		for _, w := range c.tokens {
-			line = w(line, c.encoding, topic, partition, &r)
-		}
-		_, err = c.out.Write(line)
+	c.progress.clear()
+	if r.Err != nil && c.undecodable < maxDecodeNotes {
+		c.undecodable++
+		c.noteLocked(fmt.Sprintf("cannot decode offset %d of %s/%d: %v", r.Offset, r.Topic, r.Partition, r.Err))
 	}
+	err := c.write(r)
 	if err == nil && c.seen == c.count {
 		err = errCountReached
 	}
 	return err
-}
-
-// asJSON returns the lossless JSON form of a record.
-func asJSON(topic string, partition int, r wire.Record) any {
-	out := recordJSON{Topic: topic, Partition: &partition, Offset: &r.Offset, Timestamp: r.Timestamp, Key: r.Key, Value: r.Value}
-	for _, h := range r.Headers {
-		out.Headers = append(out.Headers, headerJSON{Name: []byte(h.Key), Value: h.Value})
-	}
-	return out
 }
 
 // timeOf converts Unix milliseconds to a time.

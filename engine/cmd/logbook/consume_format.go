@@ -2,10 +2,16 @@ package main
 
 import (
 	"encoding/binary"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
 
+	"github.com/spf13/cobra"
+
+	"logbook/engine/internal/query"
+	"logbook/engine/record"
 	"logbook/engine/wire"
 )
 
@@ -82,4 +88,104 @@ func parseFormat(format string) ([]formatToken, error) {
 		rest = rest[1:]
 	}
 	return out, nil
+}
+
+// parseColumns chooses the columns of --format csv and jsonl. --columns alone implies csv.
+func (c *consumeCmd) parseColumns(cmd *cobra.Command, severalTopics bool) (err error) {
+	chosen := len(c.filter.columns) > 0
+	if name := strings.ToLower(strings.TrimSpace(c.format)); name == "csv" || name == "jsonl" {
+		c.format = name
+	} else if chosen && !cmd.Flags().Changed("format") && c.separator == "" && !c.o.json {
+		c.format = "csv"
+	} else if chosen {
+		return usageError{errors.New("--columns requires --format csv or --format jsonl")}
+	} else {
+		return nil
+	}
+	if c.encoding != "text" {
+		return usageError{fmt.Errorf("--encoding cannot be combined with --format %s, which prints binary data in hex", c.format)}
+	}
+	if chosen {
+		if c.columns, err = query.ParseColumns(c.filter.columns...); err != nil {
+			return usageError{err}
+		}
+		return nil
+	}
+	if severalTopics {
+		c.columns = append(c.columns, query.NewColumn("topic"))
+	}
+	c.columns = append(c.columns, query.RecordColumns()...)
+	if c.filter.decodes(cmd) {
+		c.columns = append(c.columns, query.NewColumn(query.ErrorColumn))
+	}
+	return nil
+}
+
+func (c *consumeCmd) write(r *query.Record) error {
+	line := c.out.AvailableBuffer()
+	switch {
+	case c.o.json:
+		e := json.NewEncoder(c.out)
+		e.SetEscapeHTML(false)
+		return e.Encode(withDecoded(r))
+	case c.format == "csv":
+		line = query.AppendCSVRow(line, c.columns, r)
+	case c.format == "jsonl":
+		line = query.AppendJSONLine(line, c.columns, r)
+	default:
+		printed := toWire(c.printedForm(r))
+		for _, w := range c.tokens {
+			line = w(line, c.encoding, r.Topic, r.Partition, &printed)
+		}
+	}
+	_, err := c.out.Write(line)
+	return err
+}
+
+// printedForm returns the record that --format's tokens refer to. Decoded data is JSON, and data that could not be
+// decoded is hex. --encoding asks for the stored bytes.
+func (c *consumeCmd) printedForm(r *query.Record) record.Record {
+	if c.encoding != "text" {
+		return r.Record
+	}
+	out := r.Decoded()
+	keyFailed, valueFailed := r.Failed()
+	if keyFailed {
+		out.Key = fmt.Appendf(nil, "0x%x", r.Key)
+	}
+	if valueFailed {
+		out.Value = fmt.Appendf(nil, "0x%x", r.Value)
+	}
+	return out
+}
+
+// withDecoded returns the lossless JSON form of a record, with the results of decoding it.
+func withDecoded(r *query.Record) any {
+	out := struct {
+		recordJSON
+		DecodedKey   json.RawMessage `json:"decoded_key,omitempty"`
+		DecodedValue json.RawMessage `json:"decoded_value,omitempty"`
+		DecodeError  string          `json:"decode_error,omitempty"`
+	}{recordJSON: asJSON(r.Topic, r.Partition, toWire(r.Record)), DecodedKey: r.DecodedKey, DecodedValue: r.DecodedValue}
+	if r.Err != nil {
+		out.DecodeError = r.Err.Error()
+	}
+	return out
+}
+
+// asJSON returns the lossless JSON form of a record.
+func asJSON(topic string, partition int, r wire.Record) recordJSON {
+	out := recordJSON{Topic: topic, Partition: &partition, Offset: &r.Offset, Timestamp: r.Timestamp, Key: r.Key, Value: r.Value}
+	for _, h := range r.Headers {
+		out.Headers = append(out.Headers, headerJSON{Name: []byte(h.Key), Value: h.Value})
+	}
+	return out
+}
+
+func toWire(r record.Record) wire.Record {
+	out := wire.Record{Offset: r.Offset, Timestamp: new(r.Timestamp.UnixMilli()), Key: r.Key, Value: r.Value}
+	for _, h := range r.Headers {
+		out.Headers = append(out.Headers, wire.Header{Key: h.Key, Value: h.Value})
+	}
+	return out
 }

@@ -13,7 +13,7 @@ import (
 	"logbook/engine/failure"
 	"logbook/engine/internal/browse"
 	"logbook/engine/internal/quantity"
-	"logbook/engine/internal/schedule"
+	"logbook/engine/internal/query"
 	"logbook/engine/record"
 	"logbook/engine/stream"
 	"logbook/engine/topic"
@@ -29,9 +29,7 @@ const (
 type partitionReader struct {
 	*consumeCmd
 	transport stream.Transport
-	bounds    browse.Range // the partition's offset range when the command started
-	start     int64
-	stop      int64
+	span      query.Span
 	fetched   bool // a fetch has succeeded, so epoch and topicID are set
 	epoch     int32
 	topicID   topic.ID
@@ -40,19 +38,22 @@ type partitionReader struct {
 // readPartitions reads the topics without a consumer group. It looks up every partition's end offset before it prints
 // the first record.
 func (c *consumeCmd) readPartitions(ctx context.Context, transport stream.Transport, topics []wire.Topic) error {
-	var readers []*partitionReader
-	for _, t := range topics {
-		if c.partition >= len(t.Partitions) {
-			return &wire.Error{Code: wire.UnknownPartition, Message: fmt.Sprintf("topic %q has partitions 0 to %d", t.Name, len(t.Partitions)-1)}
-		}
-		for id := range t.Partitions {
-			if c.partition < 0 || id == c.partition {
-				readers = append(readers, c.newReader(transport, t.Name, id))
-			}
-		}
-	}
-	if err := schedule.Each(len(readers), maxConcurrentRequests, func(i int) error { return readers[i].locate(ctx) }); err != nil {
+	partitions, err := c.listPartitions(topics)
+	if err != nil {
 		return err
+	}
+	spans, err := c.matcher.Locate(ctx, transport, partitions)
+	if err != nil {
+		return err
+	}
+	c.noteBlocked(ctx, transport, spans)
+	var readers []*partitionReader
+	for _, span := range spans {
+		if !c.follow {
+			span.Stop = min(span.Stop, span.Bounds.End)
+		}
+		readers = append(readers, &partitionReader{consumeCmd: c, transport: transport, span: span})
+		c.progress.total += span.Range().End - span.Range().Start
 	}
 	if err := c.checkStarts(readers); err != nil {
 		return err
@@ -79,8 +80,41 @@ func (c *consumeCmd) readPartitions(ctx context.Context, transport stream.Transp
 	return group.Wait()
 }
 
-func (c *consumeCmd) newReader(transport stream.Transport, name string, id int) *partitionReader {
-	return &partitionReader{consumeCmd: c, transport: transport, bounds: browse.Range{Partition: stream.Partition{Topic: name, ID: id}}, stop: math.MaxInt64}
+// listPartitions returns the partitions that --partition selects.
+func (c *consumeCmd) listPartitions(topics []wire.Topic) (partitions []stream.Partition, err error) {
+	for _, t := range topics {
+		if c.partition >= len(t.Partitions) {
+			return nil, &wire.Error{Code: wire.UnknownPartition, Message: fmt.Sprintf("topic %q has partitions 0 to %d", t.Name, len(t.Partitions)-1)}
+		}
+		for id := range t.Partitions {
+			if c.partition < 0 || id == c.partition {
+				partitions = append(partitions, stream.Partition{Topic: t.Name, ID: id})
+			}
+		}
+	}
+	return partitions, nil
+}
+
+// noteBlocked names the open transactions that hide a part of the spans.
+func (c *consumeCmd) noteBlocked(ctx context.Context, transport stream.Transport, spans []query.Span) {
+	advice := "--follow waits for the transaction to end"
+	if c.follow || c.group != "" {
+		advice = "waiting for the transaction to end"
+	}
+	for _, note := range query.BlockedNotes(ctx, transport, spans) {
+		c.blocked = true
+		c.notef("%s; %s", note, advice)
+	}
+}
+
+// noteOpenTransactions tells a group member why it may stall. It ignores errors, which joining the group reports.
+func (c *consumeCmd) noteOpenTransactions(ctx context.Context, transport stream.Transport, topics []wire.Topic) {
+	ctx, cancel := context.WithTimeout(ctx, followWait) // an offline partition must not delay reading the others
+	defer cancel()
+	partitions, _ := c.listPartitions(topics)
+	if spans, err := query.NewMatcher(query.Query{}).Locate(ctx, transport, partitions); err == nil {
+		c.noteBlocked(ctx, transport, spans)
+	}
 }
 
 // checkStarts warns about partitions that do not contain the --from offset. It fails if that offset is beyond the end
@@ -89,10 +123,10 @@ func (c *consumeCmd) checkStarts(readers []*partitionReader) error {
 	var short, trimmed []wire.TopicPartition
 	var longest int64
 	for _, r := range readers {
-		p := wire.TopicPartition{Topic: r.bounds.Partition.Topic, Partition: r.bounds.Partition.ID}
-		if longest = max(longest, r.bounds.End); c.begin.Kind == "offset" && r.start > r.bounds.End {
+		p := wire.TopicPartition{Topic: r.span.Bounds.Partition.Topic, Partition: r.span.Bounds.Partition.ID}
+		if longest = max(longest, r.span.HighWatermark); c.begin.Kind == "offset" && r.span.Start > r.span.HighWatermark {
 			short = append(short, p)
-		} else if r.start < r.bounds.Start {
+		} else if r.span.Start < r.span.Bounds.Start {
 			trimmed = append(trimmed, p)
 		}
 	}
@@ -122,7 +156,8 @@ func (c *consumeCmd) watchPartitions(ctx context.Context, transport stream.Trans
 		// Start a reader for each new partition. A failed lookup is ignored here, because the existing readers report
 		// lasting errors.
 		for ; err == nil && known < now[0].Partitions; known++ {
-			r := c.newReader(transport, t.Name, known)
+			span := query.Span{Bounds: browse.Range{Partition: stream.Partition{Topic: t.Name, ID: known}}, Stop: math.MaxInt64}
+			r := &partitionReader{consumeCmd: c, transport: transport, span: span}
 			group.Go(func() error { return r.run(ctx) })
 		}
 	}
@@ -140,41 +175,13 @@ func (c *consumeCmd) timeLeft() time.Duration {
 	return math.MaxInt64
 }
 
-// inTimeWindow reports whether a record's timestamp is between --from and --until. Every record must be checked,
-// because timestamps can be out of order in a log.
-func (c *consumeCmd) inTimeWindow(r record.Record) bool {
-	ms := r.Timestamp.UnixMilli()
-	return (c.begin.Kind != "time" || ms >= c.begin.At.UnixMilli()) && (c.end.Kind != "time" || ms < c.end.At.UnixMilli())
-}
-
-func (r *partitionReader) locate(ctx context.Context) (err error) {
-	// Read the high watermark before the last stable offset. In the other order, records appended between the two
-	// requests would be mistaken for an open transaction.
-	written, writtenErr := r.transport.Offset(ctx, r.bounds.Partition, stream.HighWatermark, time.Time{})
-	if r.bounds, err = browse.Bounds(ctx, r.transport, r.bounds.Partition); err != nil {
-		return err
-	}
-	if r.start, err = resolveOffset(ctx, r.transport, r.begin, r.bounds); err != nil {
-		return err
-	}
-	if r.until != "" && r.end.Kind != "time" {
-		r.stop, err = resolveOffset(ctx, r.transport, r.end, r.bounds)
-	}
-	if !r.follow && r.stop > r.bounds.End {
-		if r.stop = r.bounds.End; writtenErr == nil && written > r.stop {
-			r.notef("%v has an open transaction, so offsets %d to %d cannot be read yet; --follow waits for it", r.bounds.Partition, r.stop, written-1)
-		}
-	}
-	return err
-}
-
 func (r *partitionReader) run(ctx context.Context) error {
-	for offset := min(r.start, r.bounds.End); max(offset, r.start) < r.stop; {
+	for offset := min(r.span.Start, r.span.Bounds.End); max(offset, r.span.Start) < r.span.Stop; {
 		wait := min(followWait, r.timeLeft())
 		f, err := r.fetch(ctx, offset, wait)
 		if errors.Is(err, stream.ErrTopicRecreated) && r.follow {
-			r.notef("%v was deleted and recreated; reading it from the start", r.bounds.Partition)
-			offset, r.start = f.LogStartOffset, 0
+			r.notef("%v was deleted and recreated; reading it from the start", r.span.Bounds.Partition)
+			offset, r.span.Start = f.LogStartOffset, 0
 			continue
 		}
 		if e, ok := errors.AsType[*failure.Error](err); ok && e.Code == failure.OutOfRange && !r.fetched && offset < e.LogStartOffset {
@@ -182,16 +189,16 @@ func (r *partitionReader) run(ctx context.Context) error {
 			continue
 		}
 		if err != nil {
-			return fmt.Errorf("fetching from %v: %w", r.bounds.Partition, err)
+			return fmt.Errorf("fetching from %v: %w", r.span.Bounds.Partition, err)
 		}
-		if err := r.printAll(f.Records); err != nil {
+		if err := r.printAll(ctx, f.Records, min(f.NextOffset, r.span.Stop)-offset); err != nil {
 			return err
 		}
 		if wait == 0 && r.follow {
 			// The --until time has passed. Read up to the current high watermark, then stop following.
-			r.stop = min(r.stop, f.HighWatermark)
+			r.span.Stop = min(r.span.Stop, f.HighWatermark)
 		} else if wait == 0 && f.NextOffset <= offset {
-			r.notef("%v cannot be read beyond offset %d yet; --follow waits for the rest", r.bounds.Partition, offset)
+			r.notef("%v cannot be read beyond offset %d yet; --follow waits for the rest", r.span.Bounds.Partition, offset)
 			return nil
 		}
 		offset = max(offset, f.NextOffset)
@@ -199,15 +206,22 @@ func (r *partitionReader) run(ctx context.Context) error {
 	return nil
 }
 
-func (r *partitionReader) printAll(records []record.Record) error {
-	for _, rec := range records {
-		if rec.Offset >= r.start && rec.Offset < r.stop && r.inTimeWindow(rec) {
-			if err := r.print(r.bounds.Partition.Topic, r.bounds.Partition.ID, toWire(rec)); err != nil {
+// printAll prints the matches among the records of one fetch, which covered a number of offsets.
+func (r *partitionReader) printAll(ctx context.Context, records []record.Record, offsets int64) error {
+	var candidate query.Record
+	for _, stored := range records {
+		if stored.Offset >= r.span.Start && stored.Offset < r.span.Stop {
+			candidate = query.NewRecord(r.span.Bounds.Partition, stored)
+			if err := r.printIfMatch(ctx, &candidate); err != nil {
 				return err
 			}
 		}
 	}
-	return r.flush()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	err := r.out.Flush()
+	r.progress.add(offsets)
+	return err
 }
 
 // fetch reads records starting at offset. If the topic was deleted and recreated since the previous fetch, it returns
@@ -242,7 +256,7 @@ func (r *partitionReader) isFromNewTopic(f stream.Fetched) bool {
 // the new topic lacks this partition, it waits indefinitely for it, unless the user selected that partition.
 func (r *partitionReader) fetchWhenPresent(ctx context.Context, offset int64, wait time.Duration) (stream.Fetched, error) {
 	for missing := time.Duration(0); ; missing += followInterval {
-		f, err := r.fetchRecords(ctx, stream.Fetch{Partition: r.bounds.Partition, Offset: offset, MaxWait: wait})
+		f, err := r.fetchRecords(ctx, stream.Fetch{Partition: r.span.Bounds.Partition, Offset: offset, MaxWait: wait})
 		if hasCode(err, failure.UnknownPartition) && r.partition < 0 {
 			missing = 0
 		} else if !hasCode(err, failure.UnknownTopic) {

@@ -27,6 +27,7 @@ var flagConflicts = slices.Concat([]flagRule{
 	{"consume", "json", []string{"format", "encoding", "key-separator"}, "JSON output has a fixed format"},
 	{"consume", "kcat-json", []string{"format", "encoding", "key-separator"}, "JSON output has a fixed format"},
 	{"consume", "format", []string{"key-separator"}, "use %k in the format to print the key"},
+	{"consume", "schema", []string{"schema-registry"}, "both supply the schema"},
 	{"consume", "exit", []string{"follow", "group"}, "--exit stops at the end of the log instead of waiting"},
 	{"topic create", "partitioner", []string{"router"}, "--router is an alias of --partitioner"},
 	{"bench", "json", []string{"plot"}, "the JSON output already includes the percentiles"},

@@ -116,7 +116,7 @@ var nonEmptyFlags = map[string][]string{
 	"access allow":  {"host"}, // an empty host matches every host
 	"access deny":   {"host"},
 	"access remove": {"host"},
-	"consume":       {"format", "group", "topic", "until"},
+	"consume":       {"columns", "field", "format", "group", "key", "schema", "text", "topic", "until"},
 	"produce":       {"key-field", "time-field", "time-zone", "topic"},
 	"copy":          {"group", "topic"},
 	"import":        {"offsets", "topic"},

@@ -66,7 +66,7 @@ func TestArgumentVariants(t *testing.T) {
 		{"consume flights --until 2001-01-31T12:00Z", "", "no records between"},
 		{"consume flights --from 1_day -c 1", "a\n", ""},
 		{"consume flights -p 10 -o -0", "", "no records at or after -0"},
-		{"consume flights -p 10 -c 1 --format csv", "csv", "prints no record data"},
+		{"consume flights -p 10 -c 1 --format tsv", "tsv", "prints no record data"},
 		{"consume flights -p 10 -c 1 --format 100%%", "100%", "prints no record data"},
 		{"consume flights --from 1d_2h --timeout 1_min -c 1", "a\n", ""},
 		{"consume flights -c 1 --encoding HEX", "61\n", ""},

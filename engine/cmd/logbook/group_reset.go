@@ -12,6 +12,7 @@ import (
 
 	"logbook/engine/internal/browse"
 	"logbook/engine/internal/quantity"
+	"logbook/engine/internal/query"
 	"logbook/engine/internal/schedule"
 	"logbook/engine/stream"
 	"logbook/engine/wire"
@@ -141,7 +142,7 @@ func (r *resetCmd) plan(ctx context.Context, c logClient, group string, wanted [
 			return err
 		}
 		if x.Offset = x.Before + r.shift; !r.relative {
-			if x.Offset, err = resolveOffset(ctx, transport, at, bounds); err != nil {
+			if x.Offset, err = query.Resolve(ctx, transport, at, bounds); err != nil {
 				return err
 			}
 		}

@@ -176,6 +176,7 @@ func parseField(r *record.Record, field string, text json.RawMessage) error {
 		}
 		r.Timestamp = timeOf(ms)
 	case "topic", "partition", "offset", "tstype", "broker": // ignore the fields that describe where the record was originally read
+	case "decoded_key", "decoded_value", "decode_error": // ignore what consume derived from the stored bytes
 	default:
 		return errors.New("unknown field; a record has key, value, headers and timestamp_ms (to store plain JSON as values, use --format documents)")
 	}

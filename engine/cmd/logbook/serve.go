@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"logbook/engine/schema"
 	"logbook/engine/server"
 	"logbook/engine/web"
 )
@@ -140,5 +141,10 @@ func loadSettings(flags *pflag.FlagSet) (server.Settings, error) {
 		}
 		return value, ok
 	})
+	if s.SchemaRegistry != "" {
+		if _, err := schema.OpenRegistry(s.SchemaRegistry); err != nil {
+			problems = append(problems, fmt.Errorf("LOGBOOK_SCHEMA_REGISTRY: %w", err))
+		}
+	}
 	return s, errors.Join(append(problems, err)...)
 }

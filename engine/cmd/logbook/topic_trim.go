@@ -11,6 +11,7 @@ import (
 
 	"logbook/engine/internal/browse"
 	"logbook/engine/internal/quantity"
+	"logbook/engine/internal/query"
 	"logbook/engine/internal/schedule"
 	"logbook/engine/stream"
 	"logbook/engine/wire"
@@ -83,7 +84,7 @@ func planTrim(ctx context.Context, t stream.Transport, p wire.TopicPartition, at
 	if at.Kind == "latest" && writtenErr == nil {
 		bounds.End = written // "--before end" deletes up to the high watermark, not just the last stable offset
 	}
-	start, err := resolveOffset(ctx, t, at, bounds)
+	start, err := query.Resolve(ctx, t, at, bounds)
 	if err == nil && at.Kind == "offset" && start > bounds.End {
 		err = fmt.Errorf("offset %d is beyond the end of %v, which is %d; nothing was deleted", start, bounds.Partition, bounds.End)
 	}

@@ -4,6 +4,7 @@ import {bytesOf, formats, isText, summary, viewer} from "./content.js";
 import {isJSON} from "./json.js";
 import {produce} from "./produce.js";
 
+const pageSize = 50;
 const maxRows = 1000; // the live tail drops older rows
 
 const orders = [
@@ -23,7 +24,7 @@ function save(name, c) {
 }
 
 async function detail(topic, r, open, shownAs) {
-  const cut = [r.key, r.value, ...(r.headers || []).map(h => h.value)].some(c => c && c.cut);
+  const cut = [r.key, r.value, r.decoded_key, r.decoded_value, ...(r.headers || []).map(h => h.value)].some(c => c && c.cut);
   if (cut || r.headers?.length >= previewHeaders) r = await request("record", {query: {topic, partition: r.partition, offset: r.offset}});
   const part = (title, c, none) => [
     el("h3", {}, title, " ", dim(c ? bytes(c.size || 0) : none)),
@@ -40,6 +41,9 @@ async function detail(topic, r, open, shownAs) {
   return el(
     "div",
     {className: "detail"},
+    r.decode_error && el("p", {className: "error"}, "Not decoded: " + r.decode_error),
+    r.decoded_value && [el("h3", {textContent: "Decoded value"}), viewer("decoded value", r.decoded_value)],
+    r.decoded_key && [el("h3", {textContent: "Decoded key"}), viewer("decoded key", r.decoded_key)],
     part("Value", r.value, "null (a tombstone, which deletes the key in a compacted topic)"),
     part("Key", r.key, "none"),
     r.headers && [
@@ -92,7 +96,12 @@ function row(topic, r, produceIt, shownAs) {
     el("td", {className: "key", data: {head: "key"}}),
     el("td", {className: "value", data: {head: "value"}}),
   );
-  line.redraw = () => ["key", "value"].forEach(name => line.querySelector("." + name).replaceChildren(summary(r[name], shownAs[name])));
+  const cell = name => {
+    const decoded = (!shownAs[name] || shownAs[name] === "json") && r["decoded_" + name];
+    const undecodable = name === "value" && r.decode_error && !r.decoded_value;
+    return undecodable ? [dim(r.decode_error + ": "), summary(r.value, shownAs.value)] : [summary(decoded || r[name], shownAs[name])];
+  };
+  line.redraw = () => ["key", "value"].forEach(name => line.querySelector("." + name).replaceChildren(...cell(name)));
   line.redraw();
   return [line, more];
 }
@@ -105,10 +114,12 @@ export function recordsView(topic, state, signal) {
     partition: state.get("partition") || "-1",
     key: state.get("key") || "",
     text: state.get("text") || "",
+    field: state.get("field") || "",
   };
   const produceIt = r => produce(topic, () => load(), r);
   const rows = el("tbody"),
     status = el("p", {className: "dim", role: "status"}),
+    notes = el("div", {role: "status"}),
     foot = el("div", {className: "buttons start"});
   const list = el(
     "table",
@@ -145,6 +156,7 @@ export function recordsView(topic, state, signal) {
   const when = el("input", {type: "datetime-local", step: 1, value: local((selected.order === "time" && Date.parse(selected.from)) || Date.now() - 3600000)});
   const key = el("input", {type: "search", value: selected.key, autocomplete: "off", spellcheck: "false"});
   const text = el("input", {type: "search", value: selected.text, autocomplete: "off", spellcheck: "false"});
+  const condition = el("input", {type: "search", value: selected.field, placeholder: "path=value", autocomplete: "off", spellcheck: "false"});
   const offsetField = field("Offset", offset),
     whenField = field("Time", when);
   const toggleFields = () => {
@@ -165,6 +177,7 @@ export function recordsView(topic, state, signal) {
           partition: partition.value,
           key: key.value,
           text: text.value,
+          field: condition.value,
           from: orderMenu.value === "offset" ? offset.value : orderMenu.value === "time" && when.value ? new Date(when.value).toISOString() : "",
         };
         const set = new URLSearchParams(
@@ -181,6 +194,7 @@ export function recordsView(topic, state, signal) {
     field("Partition", partition),
     field("Key is", key),
     field("Text contains", text),
+    field("Field equals", condition),
     el("button", {className: "primary", textContent: "Search"}),
     formatMenu("Keys as", "key"),
     formatMenu("Values as", "value"),
@@ -199,11 +213,13 @@ export function recordsView(topic, state, signal) {
     rows.replaceChildren();
     list.hidden = true;
     foot.replaceChildren();
+    notes.replaceChildren();
     const query = {
       topic: topic.name,
       partition: selected.partition,
       key: selected.key,
       text: selected.text,
+      field: selected.field,
       order: selected.order === "newest" ? "newest" : "oldest",
       from: selected.from,
     };
@@ -213,26 +229,53 @@ export function recordsView(topic, state, signal) {
       if (err.name !== "AbortError") replace(status, failure(err));
     }
   }
+  // showNotes adds a response's notes. One that differs from a shown note only in its numbers replaces it.
+  const showNotes = (texts = []) => {
+    for (const text of texts) {
+      const kind = text.replace(/(?<![/\d])\d[\d.hms]*/g, "").slice(0, 60);
+      const note = [...notes.children].find(p => p.dataset.kind === kind) || notes.appendChild(el("p", {className: "warn", data: {kind}}));
+      note.textContent = "Note: " + text + ".";
+    }
+  };
+  // browse adds one page. A request returns after a few seconds, so a search of a large topic takes several.
   async function browse(query, loadSignal, seen, found) {
+    const filtered = query.key || query.text || query.field;
+    const progress = () => `${pluralize(found, "record")} found, ${num(seen)} scanned`;
+    let page,
+      stopped = false;
     status.textContent = "Reading…";
     foot.replaceChildren();
-    const page = await request("records", {query, signal: loadSignal});
-    add(page.records);
-    seen += page.scanned;
-    found += page.records.length;
-    const filtered = query.key || query.text;
+    for (let wanted = pageSize; ; ) {
+      page = await request("records", {query: {...query, limit: wanted}, signal: loadSignal});
+      add(page.records);
+      showNotes(page.notes);
+      query = {...query, at: page.next};
+      seen += page.scanned;
+      found += page.records.length;
+      wanted -= page.records.length;
+      if (!page.more || !wanted || stopped) break;
+      status.textContent = `Searching: ${progress()} so far…`;
+      if (!foot.firstChild)
+        foot.append(
+          button("Stop", () => {
+            stopped = true;
+            status.textContent = "Stopping…";
+          }),
+        );
+    }
     status.textContent =
       !found && !page.more
         ? filtered
           ? `No matches in ${pluralize(seen, "record")}.`
           : "No records."
         : filtered
-          ? `${pluralize(found, "record")} found, ${num(seen)} scanned${page.more ? " so far" : ""}.`
+          ? `${progress()}${page.more ? " so far" : ""}.`
           : pluralize(found, "record") + (page.more ? "" : "; end of results") + ".";
+    foot.replaceChildren();
     if (page.more)
-      foot.replaceChildren(
+      foot.append(
         button(filtered ? "Continue search" : "Show more", () =>
-          browse({...query, at: page.next}, loadSignal, seen, found).catch(err => err.name !== "AbortError" && replace(status, failure(err))),
+          browse(query, loadSignal, seen, found).catch(err => err.name !== "AbortError" && replace(status, failure(err))),
         ),
       );
   }
@@ -255,6 +298,8 @@ export function recordsView(topic, state, signal) {
         const page = await request("records", {query: {...query, wait_ms: query.at ? 15000 : 0, limit: 200}, signal: loadSignal});
         query.at = page.next;
         add(page.records, true);
+        notes.replaceChildren();
+        showNotes(page.notes);
         while (rows.childElementCount > 2 * maxRows) rows.lastChild.remove();
         found += page.records.length;
         if (found) status.replaceChildren(el("span", {className: "pulse"}), `${pluralize(found, "record")} since ${time(began).slice(11, 19)}`);
@@ -272,7 +317,7 @@ export function recordsView(topic, state, signal) {
     "section",
     {"aria-label": "Records"},
     topic.may.read
-      ? [form, status, list, foot]
+      ? [form, status, notes, list, foot]
       : el("p", {className: "empty"}, "You do not have permission to read this topic. A super user can grant it with logbook access allow."),
   );
 }

@@ -1,25 +1,12 @@
-package web
+package query
 
 import (
 	"bytes"
 	"encoding/json"
 	"regexp"
 	"slices"
-
-	"logbook/engine/wire"
+	"unicode/utf8"
 )
-
-// matcher returns the filter for a search, or nil if every record matches.
-func matcher(key, text string) func(*wire.Record) bool {
-	if key == "" && text == "" {
-		return nil
-	}
-	s := newTextSearch([]byte(text))
-	inHeader := func(h wire.Header) bool { return s.matches([]byte(h.Key)) || s.matches(h.Value) }
-	return func(r *wire.Record) bool {
-		return (key == "" || string(r.Key) == key) && (text == "" || s.matches(r.Key) || s.matches(r.Value) || slices.ContainsFunc(r.Headers, inHeader))
-	}
-}
 
 // textSearch is a case-insensitive substring search. In JSON data it also ignores escapes and the white space between
 // tokens.
@@ -37,23 +24,56 @@ func newTextSearch(text []byte) textSearch {
 	return s
 }
 
+func (s textSearch) matchesRecord(r *Record) bool {
+	for _, h := range r.Headers {
+		if s.matches([]byte(h.Key)) || s.matches(h.Value) {
+			return true
+		}
+	}
+	return s.matches(r.DecodedKey) || s.matches(r.DecodedValue) || s.matches(r.Key) || s.matches(r.Value)
+}
+
 func (s textSearch) matches(data []byte) bool {
-	if bytes.Contains(bytes.ToLower(data), s.forms[0]) {
-		return true
-	}
-	if len(data) > 5 && data[0] == 0 { // skip the 5-byte Schema Registry prefix (magic byte and schema ID)
-		data = data[5:]
-	}
-	if len(s.forms) == 1 && bytes.IndexByte(data, '\\') < 0 || !json.Valid(data) {
+	if len(data) == 0 {
 		return false
 	}
-	decoded := bytes.ToLower(unescapeJSON(compactFragment(data, false)))
-	return slices.ContainsFunc(s.forms, func(form []byte) bool { return bytes.Contains(decoded, form) })
+	var buffer [1024]byte
+	lower := toLower(buffer[:0], data)
+	if bytes.Contains(lower, s.forms[0]) {
+		return true
+	}
+	escapes := bytes.IndexByte(data, '\\') >= 0
+	if len(s.forms) == 1 && !escapes {
+		return false
+	}
+	if len(data) > framingBytes && data[0] == 0 {
+		data = data[framingBytes:]
+	}
+	decoded := compactFragment(data, false)
+	if escapes {
+		decoded = unescapeJSON(decoded)
+	}
+	lower = toLower(lower[:0], decoded)
+	return slices.ContainsFunc(s.forms, func(form []byte) bool { return bytes.Contains(lower, form) }) && json.Valid(data)
+}
+
+// toLower is like bytes.ToLower, but does not allocate for ASCII text that fits in out, which must be empty.
+func toLower(out, text []byte) []byte {
+	out = append(out, text...)
+	for i, c := range out {
+		if c >= utf8.RuneSelf {
+			return append(out[:i], bytes.ToLower(text[i:])...)
+		}
+		if c-'A' <= 'Z'-'A' {
+			out[i] = c + ('a' - 'A')
+		}
+	}
+	return out
 }
 
 // compactFragment removes the white space outside strings from a piece of JSON.
-func compactFragment(text []byte, inString bool) (out []byte) {
-	escaped := false
+func compactFragment(text []byte, inString bool) []byte {
+	out, escaped := make([]byte, 0, len(text)), false
 	for _, c := range text {
 		if c == '"' && !escaped {
 			inString = !inString

@@ -1,0 +1,100 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+	"golang.org/x/term"
+
+	"logbook/engine/internal/query"
+	"logbook/engine/schema"
+)
+
+// filterFlags are the flags with which consume selects and decodes records.
+type filterFlags struct {
+	key, text   string
+	fields      []string
+	columns     []string
+	maxLateness time.Duration
+	registry    string
+	schemaFiles []string
+}
+
+func (f *filterFlags) register(flags *pflag.FlagSet) {
+	flags.StringVar(&f.key, "key", "", "only records with this key")
+	flags.StringVar(&f.text, "text", "", "only records with this text in the key, the value or a header, ignoring case")
+	flags.StringArrayVar(&f.fields, "field", nil, "only records in which a field has a value, as PATH=VALUE; repeatable")
+	flags.StringSliceVar(&f.columns, "columns", nil, "fields to print as csv or jsonl (default: partition, offset, timestamp, key, value, headers)")
+	durationVar(flags, &f.maxLateness, "max-lateness", 0, "how far timestamps can be out of order; stops reading this long after an --until time")
+	// The variable is not the flag's default, because --help would print its password.
+	flags.StringVar(&f.registry, "schema-registry", "", "decode with the schema registry at http[s]://[USER:PASSWORD@]HOST:PORT (LOGBOOK_SCHEMA_REGISTRY)")
+	flags.StringArrayVar(&f.schemaFiles, "schema", nil, "decode values with this .avsc, .proto or JSON Schema file; repeat it for the files that it refers to")
+}
+
+// registryAddress returns the flag's value, or the variable's if the flag is absent. An empty flag turns decoding off.
+func (f *filterFlags) registryAddress(cmd *cobra.Command) string {
+	if cmd.Flags().Changed("schema-registry") {
+		return strings.TrimSpace(f.registry)
+	}
+	return os.Getenv("LOGBOOK_SCHEMA_REGISTRY")
+}
+
+func (f *filterFlags) decodes(cmd *cobra.Command) bool {
+	return len(f.schemaFiles) > 0 || f.registryAddress(cmd) != ""
+}
+
+func (f *filterFlags) parse(cmd *cobra.Command) (q query.Query, err error) {
+	q = query.Query{Key: f.key, Text: f.text, MaxLateness: f.maxLateness}
+	for _, field := range f.fields {
+		c, err := query.ParseCondition(field)
+		if err != nil {
+			return q, err
+		}
+		q.Fields = append(q.Fields, c)
+	}
+	switch {
+	case len(f.schemaFiles) > 0:
+		q.Decoder, err = schema.OpenFile(f.schemaFiles[0], f.schemaFiles[1:]...)
+	case f.decodes(cmd):
+		q.Decoder, err = schema.OpenRegistry(f.registryAddress(cmd))
+	}
+	return q, err
+}
+
+// searchProgress is a status line for a search, which may print nothing for a long time. It appears on a terminal after
+// a second without output.
+type searchProgress struct {
+	terminal    io.Writer // nil if there is no status line
+	done, total int64     // offsets
+	due         time.Time
+	visible     bool
+}
+
+func (p *searchProgress) start(w io.Writer, wanted bool) {
+	if f, ok := w.(*os.File); ok && wanted && term.IsTerminal(int(f.Fd())) {
+		p.terminal, p.due = w, time.Now().Add(time.Second)
+	}
+}
+
+func (p *searchProgress) add(offsets int64) {
+	if p.done += offsets; p.terminal != nil && time.Now().After(p.due) {
+		fmt.Fprintf(p.terminal, "\r\x1b[Ksearched %d of %d offsets", p.done, p.total)
+		p.visible, p.due = true, time.Now().Add(200*time.Millisecond)
+	}
+}
+
+// clear erases the line before other output.
+func (p *searchProgress) clear() {
+	if p.terminal == nil {
+		return
+	}
+	if p.visible {
+		fmt.Fprint(p.terminal, "\r\x1b[K")
+	}
+	p.visible, p.due = false, time.Now().Add(time.Second)
+}

@@ -1,0 +1,186 @@
+package query
+
+import (
+	"errors"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// Column names a part of a record: partition, offset, timestamp, key, value, headers, topic or decode_error; key.PATH,
+// value.PATH or headers.NAME; or just the path of a field in the value, such as customer.id.
+type Column struct {
+	Name string
+
+	source source
+	nested bool // path is set; a field's name may be empty
+	path   string
+}
+
+type source uint8
+
+const (
+	fromValue source = iota
+	fromKey
+	fromHeaders
+	fromTopic
+	fromPartition
+	fromOffset
+	fromTimestamp
+	fromError
+)
+
+// ErrorColumn is the name of the column that says why a record could not be decoded.
+const ErrorColumn = "decode_error"
+
+var sources = map[string]source{
+	"value": fromValue, "key": fromKey, "headers": fromHeaders, "topic": fromTopic, "partition": fromPartition, "offset": fromOffset,
+	"timestamp": fromTimestamp, ErrorColumn: fromError,
+}
+
+// NewColumn returns the column with exactly this name.
+func NewColumn(name string) Column {
+	first, rest, nested := strings.Cut(name, ".")
+	if s, ok := sources[first]; ok && (!nested || s <= fromHeaders) {
+		return Column{Name: name, source: s, nested: nested, path: rest}
+	}
+	return Column{Name: name, nested: true, path: name}
+}
+
+// ParseColumns returns the columns that a user named. It ignores surrounding white space and repeated names.
+func ParseColumns(names ...string) (columns []Column, err error) {
+	for _, name := range names {
+		c := NewColumn(strings.TrimSpace(name))
+		if c.Name == "" {
+			return nil, errors.New("a column name is empty; name a field, such as customer.id, or key, value, partition, offset, timestamp or headers.NAME")
+		}
+		if !slices.Contains(columns, c) {
+			columns = append(columns, c)
+		}
+	}
+	return columns, nil
+}
+
+// RecordColumns returns the columns that hold a whole record.
+func RecordColumns() []Column {
+	columns, _ := ParseColumns("partition", "offset", "timestamp", "key", "value", "headers")
+	return columns
+}
+
+// timeLayout is RFC 3339 with a fixed width, so that exported timestamps sort as text.
+const timeLayout = "2006-01-02T15:04:05.000Z"
+
+// appendValues appends the column's values in r, which are several if its path crosses an array or a header repeats.
+// They count only if isValid reports true.
+func (c Column) appendValues(out []Value, r *Record) []Value {
+	switch c.source {
+	case fromTopic:
+		return append(out, Value{String, []byte(r.Topic)})
+	case fromPartition:
+		return append(out, Value{Number, strconv.AppendInt(nil, int64(r.Partition), 10)})
+	case fromOffset:
+		return append(out, Value{Number, strconv.AppendInt(nil, r.Offset, 10)})
+	case fromTimestamp:
+		return append(out, Value{String, r.Timestamp.UTC().AppendFormat(nil, timeLayout)})
+	case fromError:
+		if r.Err != nil {
+			out = append(out, Value{String, []byte(r.Err.Error())})
+		}
+		return out
+	case fromHeaders:
+		return c.appendHeaders(out, r)
+	}
+	p := c.part(r)
+	if !c.nested {
+		return append(out, p.whole())
+	}
+	if doc := p.document(); len(doc) > 0 {
+		return appendFields(out, doc, c.path, 0)
+	}
+	return out
+}
+
+func (c Column) appendHeaders(out []Value, r *Record) []Value {
+	var object []byte
+	for _, h := range r.Headers {
+		if !c.nested {
+			object = bytesValue(h.Value).AppendJSON(append(appendQuoted(append(object, ','), h.Key), ':'))
+		} else if h.Key == c.path {
+			out = append(out, bytesValue(h.Value))
+		}
+	}
+	if object != nil {
+		object[0] = '{'
+		out = append(out, Value{JSON, append(object, '}')})
+	}
+	return out
+}
+
+func (c Column) part(r *Record) part {
+	if c.source == fromKey {
+		return r.keyPart()
+	}
+	return r.valuePart()
+}
+
+// isValid reports false if the column is a field of a key or value that is not valid JSON.
+func (c Column) isValid(r *Record) bool {
+	return !c.nested || c.source == fromHeaders || c.part(r).isValid()
+}
+
+// Value returns the column's value in a decoded record. Several values become an array.
+func (c Column) Value(r *Record) Value {
+	values := c.appendValues(make([]Value, 0, 1), r)
+	switch {
+	case len(values) == 0 || !c.isValid(r):
+		return Value{}
+	case len(values) == 1:
+		return values[0]
+	}
+	var array []byte
+	for _, v := range values {
+		array = v.AppendJSON(append(array, ','))
+	}
+	array[0] = '['
+	return Value{JSON, append(array, ']')}
+}
+
+// Field is a field of a record's value. Name is a valid column name for it.
+type Field struct {
+	Name  string
+	Value Value
+}
+
+// Fields returns the fields of a value that is a JSON object, replacing nested objects by their own fields, down to a
+// depth. It returns nil for any other value, and if two fields have the same name, because a column holds one value.
+func (r *Record) Fields(depth int) []Field {
+	v := r.valuePart().whole()
+	if v.Kind != JSON || v.Data[0] != '{' {
+		return nil
+	}
+	fields := flatten(nil, "", v.Data, min(depth, maxDepth))
+	seen := make(map[string]bool, len(fields))
+	for i, f := range fields {
+		if seen[f.Name] {
+			return nil
+		}
+		seen[f.Name] = true
+		if c := NewColumn(f.Name); c.source != fromValue || c.path != f.Name {
+			fields[i].Name = "value." + f.Name
+		}
+	}
+	return fields
+}
+
+func flatten(out []Field, prefix string, object []byte, depth int) []Field {
+	for m := (members{data: object}); m.next(); {
+		name, before := prefix+string(m.name), len(out)
+		if m.value[0] == '{' && depth > 1 {
+			out = flatten(out, name+".", m.value, depth-1)
+		}
+		if len(out) == before {
+			out = append(out, Field{name, jsonValue(m.value)})
+		}
+	}
+	return out
+}

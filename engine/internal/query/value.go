@@ -1,0 +1,116 @@
+package query
+
+import (
+	"bytes"
+	"encoding/hex"
+	"encoding/json"
+	"math/big"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+)
+
+// Kind is the type of a Value.
+type Kind uint8
+
+// The values of Kind.
+const (
+	Missing Kind = iota // the record has no such field or header
+	Null
+	String
+	Number
+	JSON // true, false, an object or an array
+	Binary
+)
+
+// Value is the content of one column in one record. Data may share memory with the record.
+type Value struct {
+	Kind Kind
+	Data []byte
+}
+
+// String returns the value as text: a string without quotes, compact JSON, or binary data as 0x and hex digits.
+func (v Value) String() string {
+	switch v.Kind {
+	case Null:
+		return "null"
+	case JSON:
+		return string(v.AppendJSON(nil))
+	case Binary:
+		return "0x" + hex.EncodeToString(v.Data)
+	}
+	return string(v.Data)
+}
+
+// AppendJSON appends the value as JSON on one line. A missing value is null, and binary data is a string, as in String.
+func (v Value) AppendJSON(out []byte) []byte {
+	switch v.Kind {
+	case Missing, Null:
+		return append(out, "null"...)
+	case Number:
+		return append(out, v.Data...)
+	case JSON:
+		b := bytes.NewBuffer(out)
+		_ = json.Compact(b, v.Data) // the data has been validated
+		return b.Bytes()
+	case Binary:
+		return append(hex.AppendEncode(append(out, `"0x`...), v.Data), '"')
+	}
+	return appendQuoted(out, string(v.Data))
+}
+
+// appendQuoted appends a JSON string. Unlike json.Marshal, it leaves <, > and & alone.
+func appendQuoted(out []byte, s string) []byte {
+	out = append(out, '"')
+	for _, r := range s {
+		switch {
+		case r == '"' || r == '\\':
+			out = append(out, '\\', byte(r))
+		case r == '\n':
+			out = append(out, `\n`...)
+		case r < ' ':
+			out = hex.AppendEncode(append(out, `\u00`...), []byte{byte(r)})
+		default:
+			out = utf8.AppendRune(out, r)
+		}
+	}
+	return append(out, '"')
+}
+
+// equals reports whether the value is what a user means by want: its text, the same number in any notation, or an array
+// with such an element.
+func (v Value) equals(want string) bool {
+	switch v.Kind {
+	case Missing:
+		return false
+	case Null:
+		return want == "null"
+	case String:
+		return string(v.Data) == want
+	case Number:
+		return string(v.Data) == want || isSameNumber(string(v.Data), want)
+	case Binary:
+		return string(v.Data) == want || (len(want) == 2+2*len(v.Data) && strings.EqualFold(v.String(), want))
+	}
+	if v.Data[0] == '[' {
+		for m := (members{data: v.Data}); m.next(); {
+			if m.value[0] != '[' && jsonValue(m.value).equals(want) {
+				return true
+			}
+		}
+	}
+	return want != "" && want[0] == v.Data[0] && v.String() == string(compactFragment([]byte(want), false))
+}
+
+// isSameNumber compares numbers beyond the precision of float64, which would confuse neighboring 64-bit IDs.
+func isSameNumber(a, b string) bool {
+	x, errX := strconv.ParseFloat(a, 64)
+	y, errY := strconv.ParseFloat(b, 64)
+	if errX != nil || errY != nil || x != y {
+		return false
+	}
+	const bits = 256
+	p, _, errP := big.ParseFloat(a, 10, bits, big.ToNearestEven)
+	q, _, errQ := big.ParseFloat(b, 10, bits, big.ToNearestEven)
+	return errP == nil && errQ == nil && p.Cmp(q) == 0
+}

@@ -1,0 +1,65 @@
+package workbench
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"os"
+	"strings"
+
+	"logbook/engine/internal/query"
+	"logbook/engine/stream"
+)
+
+// Record is a record that a query selected. Its Key and Value are JSON if the query's Decoder converted them.
+type Record struct {
+	stream.Delivered
+	Err error // why the key or value could not be decoded
+
+	source *query.Record
+}
+
+// Field returns the value of a column, such as "customer.id" or "headers.trace", as text. Query describes the names. It
+// returns "" if the record has no such field.
+func (r Record) Field(column string) string {
+	if r.source == nil {
+		r.source = new(query.NewRecord(stream.Partition{Topic: r.Topic, ID: r.Partition}, r.Record))
+	}
+	return query.NewColumn(column).Value(r.source).String()
+}
+
+// ErrIncomplete is wrapped by the last error of Records if an open transaction hides records that the query covers, or
+// if retention deleted some during the query. Every record that could be read has been delivered.
+var ErrIncomplete = errors.New("the result is incomplete")
+
+// Records iterates over the records that a query selects, up to the end that the topic had when the iteration started.
+// Partitions are merged by timestamp, and each stays in offset order. The caller may keep the records.
+//
+// An error ends the iteration. Notes other than ErrIncomplete, such as a field that no record has, go to standard error.
+func Records(ctx context.Context, log Log, topic string, q Query) iter.Seq2[Record, error] {
+	return func(yield func(Record, error) bool) {
+		fail := func(err error) { yield(Record{}, fmt.Errorf("workbench: %w", err)) }
+		s, err := startSearch(ctx, log, topic, q)
+		if err != nil {
+			fail(err)
+			return
+		}
+		defer s.progress.clear()
+		for r, err := range s.rows(ctx, q.Limit, q.Last) {
+			if err != nil {
+				fail(err)
+				return
+			}
+			if !yield(Record{Delivered: stream.Delivered{Topic: r.Topic, Partition: r.Partition, Record: r.Decoded()}, Err: r.Err, source: r}, nil) {
+				return
+			}
+		}
+		for _, note := range s.scan.Matcher.Notes() {
+			fmt.Fprintln(os.Stderr, "note:", escapeControls(note))
+		}
+		if gaps := s.scan.Gaps(ctx); len(gaps) > 0 {
+			fail(fmt.Errorf("%w: %s", ErrIncomplete, strings.Join(gaps, "; ")))
+		}
+	}
+}
