@@ -9,11 +9,11 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"logbook/engine/lab"
 	"logbook/engine/opener"
-	"logbook/engine/record"
 	"logbook/engine/stream"
 	"logbook/engine/workbench"
 	"logbook/tutorials/weave/cell"
@@ -33,15 +33,15 @@ partition  offset  timestamp            key  date              origin  destinati
 2          1       2001-01-01 01:24:00  LAS  2001/01/01 01:24  LAS     OAK          -5     407
 2          2       2001-01-01 01:39:00  LAS  2001/01/01 01:39  LAS     PHX          4      256
 5          1       2001-01-01 06:02:00  MHT  2001/01/01 06:02  MHT     BWI          -6     377`},
-		{Number: 5, Body: cell05, Source: "README.md:107", Want: `flights: last 3 matching records
+		{Number: 5, Body: cell05, Source: "README.md:105", Want: `flights: last 3 matching records
 partition  offset  timestamp            key  date              origin  destination  delay  distance
 2          3076    2001-03-30 16:00:00  HNL  2001/03/30 16:00  HNL     OGG          12     100
 2          3104    2001-03-31 15:00:00  HNL  2001/03/31 15:00  HNL     LIH          8      102
 2          3105    2001-03-31 15:49:00  HNL  2001/03/31 15:49  HNL     SFO          -6     2399`},
-		{Number: 6, Body: cell06, Source: "README.md:127", Want: `flights: records per day
-20,000 records from 2001-01-01 00:47:00 to 2001-03-31 22:27:00; peak 256
+		{Number: 6, Body: cell06, Source: "README.md:124", Want: `flights: records per day
+20,000 records from 2001-01-01 00:47:00 to 2001-03-31 22:27:00; peak 256 at 2001-01-03
 ▇▇█▇▇▇███▇██▆▇▇▇▇▇█▇▇█████▇▇███▇█▆▇▇█▆█▇▇▇█▇█▆▇▆██▇▇▇▇▇▇█▇▇▇█▇▇▇████▇▇█████▇███▇█████▇███▇`},
-		{Number: 7, Body: cell07, Source: "README.md:150", Want: `flights: records per partition
+		{Number: 7, Body: cell07, Source: "README.md:147", Want: `flights: records per partition
 20,000 records; partition 1 has 1.66 times the mean
 0   ███████████████ 2,186
 1   ████████████████████████████████████████ 5,539
@@ -49,7 +49,33 @@ partition  offset  timestamp            key  date              origin  destinati
 3   █████████████████████████████████ 4,574
 4   ████████████████ 2,343
 5   ████████████████ 2,242`},
-		{Number: 8, Body: cell08, Source: "README.md:187", Want: `notebook: lag 19,000, 0 members
+		{Number: 8, Body: cell08, Source: "README.md:188", Want: "loaded 14,400 records into orders"},
+		{Number: 9, Body: cell09, Source: "README.md:219", Want: `orders: 1 matching record
+partition  offset  timestamp              key    payment.provider  payment.status
+5          862     2024-03-01 12:51:00.5  c-973  south             failed`},
+		{Number: 10, Body: cell10, Source: "README.md:243", Want: `orders: matching records per minute
+308 records from 2024-03-01 12:00:00 to 2024-03-01 13:59:34; peak 41 at 12:50
+▁▁ ▁ ▁ ▁▁ ▁ ▁ ▁▁ ▁ ▁ ▁▁ ▁ ▁ ▁▁ ▁ ▁ ▁▁ ▁ ▁ ▁▁ ▁ ▁ ▁██████▁ ▁▁ ▁ ▁ ▁▁ ▁ ▁ ▁▁ ▁ ▁ ▁▁ ▁ ▁ ▁▁ ▁ ▁ ▁▁ ▁ ▁ ▁▁ ▁ ▁ ▁ ▁▁ ▁ ▁ ▁▁ ▁`},
+		{Number: 11, Body: cell11, Source: "README.md:273", Want: `orders: 242 matching records, 3 values of payment.provider
+payment.provider  records  share
+south             240      99.2%
+north             1        0.4%
+west              1        0.4%`},
+		{Number: 12, Body: cell12, Source: "README.md:292", Want: `orders: 14,400 records, 6 values of partition; top 3
+partition  records  share
+2          4,854    33.7%
+1          2,053    14.3%
+5          2,032    14.1%
+orders: 14,400 records, 998 values of key; top 3
+key          records  share
+c-wholesale  2,880    20.0%
+c-0          12       0.1%
+c-1          12       0.1%`},
+		{Number: 13, Body: cell13, Source: "README.md:319", Want: `exported 242 records to retry.csv
+retry o-6010
+retry o-6025
+retry o-6040`},
+		{Number: 14, Body: cell14, Source: "README.md:349", Want: `notebook: lag 19,000, 0 members
 partition  committed  end   lag
 flights/0  1000       2186  1186
 flights/1  none       5539  5539
@@ -57,7 +83,7 @@ flights/2  none       3116  3116
 flights/3  none       4574  4574
 flights/4  none       2343  2343
 flights/5  none       2242  2242`},
-		{Number: 9, Body: cell09, Source: "README.md:217", Want: `00000000000000000000.log: 229,891 bytes; showing 2 of 2 batches
+		{Number: 15, Body: cell15, Source: "README.md:379", Want: `00000000000000000000.log: 229,891 bytes; showing 2 of 2 batches
 position  bytes   offsets    records  max timestamp        epoch  compression   kind
 0         160995  0-1530     1531     2001-03-06 12:02:00  0      uncompressed  data
 160995    68896   1531-2185  655      2001-03-31 22:27:00  0      uncompressed  data
@@ -122,38 +148,134 @@ func cell04() {
 func TestLookAtTheRecords(t *testing.T) { cell.Run(t, 4) }
 
 func cell05() {
-//line README.md:107
+//line README.md:105
 	log := lab.Must(opener.Open(address))
 	defer log.Close()
-	fromHonolulu := func(r record.Record) bool { return string(r.Key) == "HNL" }
-	lab.Check(workbench.ShowRecords(ctx, log, name, workbench.Query{Where: fromHonolulu, Last: true, Limit: 3}))
+	lab.Check(workbench.ShowRecords(ctx, log, name, workbench.Query{Key: "HNL", Last: true, Limit: 3}))
 }
 
-//line README.md:107
+//line README.md:105
 func TestLookAtTheRecords2(t *testing.T) { cell.Run(t, 5) }
 
 func cell06() {
-//line README.md:127
+//line README.md:124
 	log := lab.Must(opener.Open(address))
 	defer log.Close()
 	lab.Check(workbench.ShowTimeline(ctx, log, name))
 }
 
-//line README.md:127
+//line README.md:124
 func TestChartThem(t *testing.T) { cell.Run(t, 6) }
 
 func cell07() {
-//line README.md:150
+//line README.md:147
 	log := lab.Must(opener.Open(address))
 	defer log.Close()
 	lab.Check(workbench.ShowSkew(ctx, log, name))
 }
 
-//line README.md:150
+//line README.md:147
 func TestChartThem2(t *testing.T) { cell.Run(t, 7) }
 
+//line README.md:185
+var shop = lab.File("25-shop")
+
 func cell08() {
-//line README.md:187
+//line README.md:188
+	var orders []byte
+	for i := range 14_400 {
+		at := time.Date(2024, 3, 1, 12, 0, 0, 0, time.UTC).Add(time.Duration(i) * 500 * time.Millisecond)
+		customer, provider, status := fmt.Sprint("c-", i*7%997), []string{"north", "south", "west"}[i%3], "paid"
+		if i%5 == 0 {
+			customer = "c-wholesale"
+		}
+		if i%211 == 0 || (provider == "south" && i >= 6000 && i < 6720) {
+			status = "failed"
+		}
+		orders = fmt.Appendf(orders, `{"id":"o-%d","at":%d,"customer":%q,"payment":{"provider":%q,"status":%q}}`+"\n",
+			i, at.UnixMilli(), customer, provider, status)
+	}
+	lab.Check(os.WriteFile(lab.File("orders.jsonl"), orders, 0o644))
+	lab.Check(os.RemoveAll(shop))
+	log := lab.Must(opener.Open(shop))
+	defer log.Close()
+	keyed := workbench.LoadOptions{Key: "customer", Time: "at", Partitions: 6}
+	fmt.Println(lab.Must(workbench.Load(ctx, log, "orders", lab.File("orders.jsonl"), keyed)))
+}
+
+//line README.md:188
+func TestInvestigateAnIncident(t *testing.T) { cell.Run(t, 8) }
+
+func cell09() {
+//line README.md:219
+	log := lab.Must(opener.Open(shop))
+	defer log.Close()
+	lab.Check(workbench.ShowRecords(ctx, log, "orders", workbench.Query{
+		Fields:  map[string]string{"id": "o-6121"},
+		Columns: []string{"partition", "offset", "timestamp", "key", "payment.provider", "payment.status"},
+	}))
+}
+
+//line README.md:219
+func TestFindOneRecord(t *testing.T) { cell.Run(t, 9) }
+
+//line README.md:240
+var failed = map[string]string{"payment.status": "failed"}
+
+func cell10() {
+//line README.md:243
+	log := lab.Must(opener.Open(shop))
+	defer log.Close()
+	lab.Check(workbench.ShowTimelineOf(ctx, log, "orders", workbench.Query{Fields: failed}))
+}
+
+//line README.md:243
+func TestFindTheBurst(t *testing.T) { cell.Run(t, 10) }
+
+//line README.md:270
+var burst = workbench.Query{From: "2024-03-01 12:50", Until: "2024-03-01 12:56", Fields: failed}
+
+func cell11() {
+//line README.md:273
+	log := lab.Must(opener.Open(shop))
+	defer log.Close()
+	lab.Check(workbench.ShowCounts(ctx, log, "orders", "payment.provider", burst))
+}
+
+//line README.md:273
+func TestFindTheBurst2(t *testing.T) { cell.Run(t, 11) }
+
+func cell12() {
+//line README.md:292
+	log := lab.Must(opener.Open(shop))
+	defer log.Close()
+	lab.Check(workbench.ShowCounts(ctx, log, "orders", "partition", workbench.Query{Limit: 3}))
+	lab.Check(workbench.ShowCounts(ctx, log, "orders", "key", workbench.Query{Limit: 3}))
+}
+
+//line README.md:292
+func TestFindTheHotKey(t *testing.T) { cell.Run(t, 12) }
+
+func cell13() {
+//line README.md:319
+	log := lab.Must(opener.Open(shop))
+	defer log.Close()
+	q := burst
+	q.Columns = []string{"timestamp", "id", "customer"}
+	fmt.Println(lab.Must(workbench.Export(ctx, log, "orders", lab.File("retry.csv"), q)))
+
+	q.Key, q.Limit = "c-wholesale", 3
+	for r, err := range workbench.Records(ctx, log, "orders", q) {
+		lab.Check(err)
+		fmt.Println("retry", r.Field("id"))
+	}
+}
+
+//line README.md:319
+func TestExportTheResult(t *testing.T) { cell.Run(t, 13) }
+
+func cell14() {
+//line README.md:349
 	log := lab.Must(opener.Open(address))
 	defer log.Close()
 	reader := lab.Must(log.Consumer(ctx, stream.ConsumerOptions{ID: "notebook", Topic: name, Partition: 0}))
@@ -163,11 +285,11 @@ func cell08() {
 	lab.Check(workbench.ShowLag(ctx, log, "notebook"))
 }
 
-//line README.md:187
-func TestSeeAGroupsLag(t *testing.T) { cell.Run(t, 8) }
+//line README.md:349
+func TestSeeAGroupsLag(t *testing.T) { cell.Run(t, 14) }
 
-func cell09() {
-//line README.md:217
+func cell15() {
+//line README.md:379
 	if strings.Contains(address, "://") {
 		fmt.Println("The segment files are on the broker's disk.")
 		return
@@ -176,10 +298,10 @@ func cell09() {
 	lab.Check(workbench.ShowSegment(partition, workbench.SegmentQuery{From: 0, Limit: 3}))
 }
 
-//line README.md:217
-func TestOpenASegmentFile(t *testing.T) { cell.Run(t, 9) }
+//line README.md:379
+func TestOpenASegmentFile(t *testing.T) { cell.Run(t, 15) }
 
-//line README.md:253
+//line README.md:415
 func TestL25_ABadRowStoresNothing(t *testing.T) {
 	bad := filepath.Join(t.TempDir(), "bad.csv")
 	lab.Check(os.WriteFile(bad, []byte("origin,delay\nDTW,66\nHNL\n"), 0o644))
