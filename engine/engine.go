@@ -7,9 +7,11 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"logbook/engine/commitlog"
+	_ "logbook/engine/record/compression" // a directory may hold batches in any codec
 	"logbook/engine/replica"
 	"logbook/engine/service"
 	"logbook/engine/stream"
@@ -27,7 +29,7 @@ type Options struct {
 	// Log holds the options for every partition's log. The engine overrides FS, Now, Logger and Committer.
 	Log commitlog.Options
 	// ManualMaintenance disables automatic retention and compaction; call Engine.Maintain to run them. By default they
-	// run every 30 seconds and in Close.
+	// run every 30 seconds and in Close, once the program has appended a record or changed a topic's settings.
 	ManualMaintenance bool
 }
 
@@ -43,7 +45,8 @@ type Engine struct {
 	*stream.Client
 	service *service.Service
 	logger  *slog.Logger
-	manual  bool // retention and compaction run only when Maintain is called
+	manual  bool        // retention and compaction run only when Maintain is called
+	written atomic.Bool // the program has written to the directory; see writeTracker
 	quit    chan struct{}
 	ticking sync.WaitGroup
 }
@@ -66,16 +69,14 @@ func Open(dir string, opt Options) (*Engine, error) {
 	}
 	config := service.Config{
 		ID: 1, Data: dir, Controller: "manual", Acks: replica.OnLeader, GroupPartitions: 1, Log: log, Wake: clock.Wake,
-	}
-	if opt.ManualMaintenance {
-		config.MaintainEvery = disabledInterval
+		SkipMaintenance: e.skipsMaintenance,
 	}
 	var err error
 	if e.service, err = service.Open(config); err != nil {
 		return nil, fmt.Errorf("engine: %w", err)
 	}
 	local := &localTransport{s: e.service, format: log.Format}
-	e.Client = stream.New(local)
+	e.Client = stream.New(writeTracker{local, &e.written})
 	e.ticking.Go(func() { clock.Run(e.service, e.quit) })
 	e.service.Start()
 	local.awaitLeadership(context.Background())
@@ -86,8 +87,9 @@ func Open(dir string, opt Options) (*Engine, error) {
 	return e, nil
 }
 
-// disabledInterval is an interval long enough to disable periodic maintenance.
-const disabledInterval = 100 * 365 * 24 * time.Hour
+// skipsMaintenance reports whether automatic retention and compaction are off. They are for a program that only reads,
+// which must not erase an old backup by opening it.
+func (e *Engine) skipsMaintenance() bool { return e.manual || !e.written.Load() }
 
 // Maintain runs retention and compaction on all topics, and returns when they are done.
 func (e *Engine) Maintain() error {
@@ -101,8 +103,9 @@ func (e *Engine) Maintain() error {
 	return err
 }
 
-// Close closes group members, flushes producers and waits for the engine's goroutines to exit. It also runs retention
-// and compaction, because a short-lived program may exit before their first periodic run.
+// Close closes group members, flushes producers and waits for the engine's goroutines to exit. If the program has
+// written, Close also runs retention and compaction, because a short-lived program may exit before their first periodic
+// run.
 func (e *Engine) Close() error {
 	if e == nil || e.service == nil { // tolerate a deferred Close after Open has failed
 		return ErrClosed
@@ -111,7 +114,7 @@ func (e *Engine) Close() error {
 	if errors.Is(err, ErrClosed) {
 		return err
 	}
-	if !e.manual {
+	if !e.skipsMaintenance() {
 		// A retention or compaction failure loses no records, so Close only logs it.
 		if err := e.Maintain(); err != nil {
 			e.logger.Error("retention or compaction failed", "error", err)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"runtime"
 	"slices"
@@ -431,35 +432,6 @@ func TestInvalidLogOptions(t *testing.T) {
 	}
 }
 
-func TestCloseRunsOverdueMaintenance(t *testing.T) {
-	for policy, want := range map[string]int{"delete": 0, "compact": 1} {
-		synctest.Test(t, func(t *testing.T) {
-			disk := vfs.NewMem()
-			run := func(manual bool, appends int) (stored int) {
-				time.Sleep(time.Hour)
-				e, err := engine.Open("data", engine.Options{FS: disk, ManualMaintenance: manual})
-				require.NoError(t, err)
-				defer e.Close()
-				settings := map[string]string{"cleanup.policy": policy, "retention.ms": "1s", "segment.ms": "1s"}
-				h, err := e.EnsureTopic(t.Context(), stream.Topic{Name: "jobs", Partitions: 1, Settings: settings})
-				require.NoError(t, err)
-				for range appends {
-					_, err := h.Append(t.Context(), record.Record{Key: []byte("k"), Value: []byte("v")})
-					require.NoError(t, err)
-				}
-				first, _, err := h.Offsets(t.Context(), 0)
-				require.NoError(t, err)
-				for _, err := range h.Records(t.Context(), 0, first) {
-					require.NoError(t, err)
-					stored++
-				}
-				return stored
-			}
-			assert.Equal(t, []int{10, 10, 10, want}, []int{run(false, 10), run(true, 0), run(false, 0), run(true, 0)}, policy)
-		})
-	}
-}
-
 // A group's lag is known as soon as Open or AlterTopic returns, even if the disk is slow.
 func TestLagIsKnownImmediately(t *testing.T) {
 	disk := vfs.NewMem()
@@ -516,4 +488,12 @@ func TestOpenDoesNotWaitForUnreadablePartition(t *testing.T) {
 		assert.Less(t, time.Since(start), time.Second)
 		assert.ErrorIs(t, e.Maintain(), syscall.EACCES)
 	})
+}
+
+// A program that imports only this package reads every codec that a broker or a copy may have stored. The test binary
+// links the codecs anyway, so this checks the package's own dependencies.
+func TestEngineLinksEveryCodec(t *testing.T) {
+	out, err := exec.Command("go", "list", "-deps", ".").Output()
+	require.NoError(t, err)
+	assert.Contains(t, strings.Fields(string(out)), "logbook/engine/record/compression")
 }

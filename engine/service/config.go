@@ -61,6 +61,9 @@ type Config struct {
 	InitialRebalanceDelay time.Duration
 	// MaintainEvery is the interval of retention and compaction. The default is 30 s.
 	MaintainEvery time.Duration
+	// SkipMaintenance, if set, is called before each periodic run. If it returns true, that run deletes no records and no
+	// committed offsets.
+	SkipMaintenance func() bool
 
 	HealthEvery time.Duration // interval of heartbeats between brokers; default 500 ms
 	FailAfter   int           // consecutive missed heartbeats after which a broker is considered dead; default 3

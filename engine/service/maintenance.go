@@ -14,6 +14,10 @@ import (
 func (s *Service) maintain() {
 	s.runAsync(func() {
 		s.hooks.LoadAll()
+		if s.cfg.SkipMaintenance != nil && s.cfg.SkipMaintenance() {
+			s.after(s.maintainEvery(), s.maintain)
+			return
+		}
 		s.maintainPartitions(func(p Partition, err error) {
 			if !errors.Is(err, node.ErrClosed) {
 				s.logger.Error("retention or compaction failed", "partition", p, "error", err)
