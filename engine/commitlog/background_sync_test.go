@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"fmt"
 	"math/rand/v2"
+	"sync"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -223,4 +225,40 @@ func TestSyncIntervalSurvivesPowerFailure(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A background fsync fails while an append holds the write lock, so it cannot poison the log yet. The append's own fsync
+// would succeed although earlier records were lost, and it must not be acknowledged.
+func TestAppendDuringFailingBackgroundSync(t *testing.T) {
+	disk, limits := vfs.NewMem(), commitlog.Unsynced{Records: 2, Age: time.Hour}
+	var syncInBackground, underWriteLock func()
+	l := open(t, "log", commitlog.Options{
+		FS: disk,
+		Unsynced: func() commitlog.Unsynced {
+			if underWriteLock != nil {
+				underWriteLock()
+			}
+			return limits
+		},
+		AfterFunc: func(_ time.Duration, f func()) interface{ Stop() bool } {
+			syncInBackground = f
+			return time.NewTimer(time.Hour)
+		},
+	})
+	appendN(t, l, 1)
+	failing, release, done := make(chan struct{}), make(chan struct{}), make(chan struct{})
+	failed := disk.Ops() + 1
+	disk.Inject(vfs.FailNth(failed, syscall.EIO))
+	disk.After = func(op vfs.Op) {
+		if op.N == failed {
+			close(failing)
+			<-release
+		}
+	}
+	go func() { defer close(done); syncInBackground() }()
+	<-failing
+	underWriteLock = sync.OnceFunc(func() { close(release) })
+	_, err := l.Append(record.Record{Value: []byte("x")})
+	assert.ErrorIs(t, err, syscall.EIO)
+	<-done
 }

@@ -105,3 +105,38 @@ func TestCompactionOnAFullDisk(t *testing.T) {
 	assert.Empty(t, unfinished(killed), "Open removes a killed process's temporary files")
 	assert.Equal(t, 1, l.Recovery().Leftovers)
 }
+
+// A tombstone stays until the pass that maps its key, even if it has expired. The deleted value would otherwise return.
+func TestTombstoneOutlivesItsValueInEveryPass(t *testing.T) {
+	l := open(t, "log", commitlog.Options{FS: vfs.NewMem(), CompactionBytes: 1}) // the offset map holds 48 keys
+	records := []record.Record{keyed("deleted", "v")}
+	for i := range 200 {
+		records = append(records, keyed(fmt.Sprint(i), "v"))
+	}
+	_, err := l.Append(append(records, record.Record{Key: []byte("deleted")})...)
+	require.NoError(t, err)
+	_, err = l.Roll(0)
+	require.NoError(t, err)
+	_, err = l.Compact(0)
+	require.NoError(t, err)
+	assert.NotContains(t, readValues(t, l), int64(0))
+}
+
+// The keys of a transaction that was open during one compaction are compacted by the next.
+func TestCompactionReturnsToAnOpenTransaction(t *testing.T) {
+	l := open(t, "log", commitlog.Options{FS: vfs.NewMem(), Now: tickingClock()})
+	compact := func() {
+		_, err := l.Roll(0)
+		require.NoError(t, err)
+		_, err = l.CompactRipe(time.Hour, 0, l.EndOffset())
+		require.NoError(t, err)
+	}
+	_, err := l.Append(keyed("k", "old"))
+	require.NoError(t, err)
+	appendTransactional(t, l, 7, keyed("k", "new"))
+	compact()
+	require.Equal(t, "old", readValues(t, l)[0])
+	appendMarker(t, l, 7, true)
+	compact()
+	assert.NotContains(t, readValues(t, l), int64(0))
+}

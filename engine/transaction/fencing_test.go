@@ -63,3 +63,36 @@ func TestExhaustedEpochsYieldANewProducerID(t *testing.T) {
 		assert.Equal(t, transaction.Producer{ID: 8}, x.Producer)
 	}
 }
+
+// A replaced producer is fenced at every step of its successor's start, whether or not it had a transaction open.
+func TestReplacedProducerStaysFenced(t *testing.T) {
+	old, partitions := producer(0), []transaction.Partition{flights(0)}
+	requireFenced := func(x transaction.Transaction) {
+		t.Helper()
+		_, err := x.Init(start, old, 99, time.Minute, maxTimeout)
+		require.ErrorIs(t, err, transaction.ErrFenced, "%+v", x)
+		_, err = x.EndAndBump(start, old, false, 99)
+		require.ErrorIs(t, err, transaction.ErrFenced, "%+v", x)
+		require.ErrorIs(t, x.Covers(old, flights(0)), transaction.ErrFenced, "%+v", x)
+		require.ErrorIs(t, x.CoversGroup(old, "g"), transaction.ErrFenced, "%+v", x)
+	}
+	for _, open := range []bool{false, true} {
+		x := initialized(t)
+		var err error
+		if open {
+			x, err = x.Add(start, old, partitions)
+			require.NoError(t, err)
+			x, err = x.Init(start, nobody, 99, time.Minute, maxTimeout)
+			require.ErrorIs(t, err, transaction.ErrBusy)
+			requireFenced(x)
+			x = x.Finish(start)
+			requireFenced(x)
+		}
+		x, err = x.Init(start, nobody, 99, time.Minute, maxTimeout)
+		require.NoError(t, err)
+		requireFenced(x)
+		x, err = x.Add(start, x.Producer, partitions, "g")
+		require.NoError(t, err)
+		requireFenced(x)
+	}
+}

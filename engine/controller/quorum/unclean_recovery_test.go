@@ -68,9 +68,7 @@ func TestRecoveryElectsMostCompleteLog(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			w := restartLastISRMember(t)
 			w.logs = c.logs
-			w.kill(2)
-			w.isolate(2, false)
-			w.startAndAwaitUnfenced(2)
+			w.restartEligibleReplica()
 			w.runFor(2 * session)
 			assert.Equal(t, c.want, w.assignment(flights).Leader)
 			assert.Zero(t, w.active().machine.Quorum().UncleanElections)
@@ -110,4 +108,39 @@ func TestSnapshotRaisesNoFalseUncleanElection(t *testing.T) {
 	w.startAndAwaitUnfenced(3)
 	assert.Zero(t, w.all[3].machine.Quorum().UncleanElections)
 	assert.Empty(t, w.all[3].warnings)
+}
+
+// restartEligibleReplica restarts broker 2 after restartLastISRMember, so that the logs must be compared.
+func (w *testCluster) restartEligibleReplica() {
+	w.kill(2)
+	w.isolate(2, false)
+	w.startAndAwaitUnfenced(2)
+}
+
+// No leader is elected while a replica's answer is missing, and the replica that lost records then leaves the ISR.
+func TestRecoveryWaitsForEveryLog(t *testing.T) {
+	w := restartLastISRMember(t)
+	w.logs = map[replica.BrokerID]controller.ReportReply{1: {LogEndOffset: 1}, 2: {LogEndOffset: 3}}
+	w.drop = func(to replica.BrokerID, m controller.Message) bool {
+		_, asks := m.(controller.AskReport)
+		return asks && to == 2
+	}
+	w.restartEligibleReplica()
+	w.runFor(20 * session)
+	require.Equal(t, replica.None, w.assignment(flights).Leader)
+	w.drop = nil
+	assert.EqualValues(t, 2, w.awaitLeader())
+	assert.Equal(t, []replica.BrokerID{2}, w.assignment(flights).ISR)
+}
+
+// If only an out-of-sync replica is readable, its election is unclean even though every replica answered.
+func TestRecoveryWithoutACompleteLogIsUnclean(t *testing.T) {
+	w := restartLastISRMember(t)
+	w.logs = map[replica.BrokerID]controller.ReportReply{1: {Err: "corrupt"}, 2: {Err: "corrupt"}}
+	w.restartEligibleReplica()
+	w.runFor(2 * session)
+	w.setFlights("unclean.leader.election.enable", "true")
+	w.awaitLeader()
+	a := w.assignment(flights)
+	assert.Equal(t, a.LeaderEpoch, a.UncleanEpoch)
 }

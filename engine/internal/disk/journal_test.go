@@ -542,3 +542,23 @@ func FuzzReplayJournal(f *testing.F) {
 		assert.Equal(t, "there", string(got))
 	})
 }
+
+// An fsync does not cover a write that races with it, so the next flush must.
+func TestWriteDuringSyncIsFlushed(t *testing.T) {
+	disk, j, flusher := openJournal(t, journalOptions)
+	f, err := j.Create("data/f")
+	require.NoError(t, err)
+	require.NoError(t, j.SyncDir("data"))
+	disk.After = func(vfs.Op) {
+		disk.After = nil
+		_, err := f.WriteAt([]byte("acknowledged"), 0)
+		require.NoError(t, err)
+	}
+	require.NoError(t, f.Sync())
+	require.NoError(t, flusher.Flush([]vfs.File{f}))
+	crashed := disk.LosePower()
+	require.NoError(t, vfs.ReplayJournal(crashed, "data"))
+	got, err := vfs.ReadFile(crashed, "data/f", 100)
+	require.NoError(t, err)
+	assert.Equal(t, "acknowledged", string(got))
+}
