@@ -4,8 +4,13 @@ package lesson
 
 import (
 	"context"
+	"encoding/binary"
 	"fmt"
 	"hash/fnv"
+	"io"
+	"net"
+	"os"
+	"slices"
 	"testing"
 	"time"
 
@@ -17,6 +22,7 @@ import (
 	"logbook/engine/replica"
 	"logbook/engine/wire"
 	"logbook/tutorials/grade"
+	"logbook/tutorials/setup"
 	"logbook/tutorials/weave/cell"
 )
 
@@ -36,8 +42,18 @@ assume that the others are dead: false
   broker 1 believes that broker 3 leads
   broker 2 believes that broker 3 leads
   broker 3 waits`},
-		{Number: 5, Body: cell05, Source: "README.md:184", Want: "all three are in sync; the old leader leads again: false"},
-		{Number: 6, Body: cell06, Source: "README.md:228", Want: "NOT STARTED: write place"},
+		{Number: 5, Body: cell05, Source: "README.md:232", Want: `replicas: [3 1 2]
+a consumer reads [DTW-ATL LAX-SJC]
+the killed broker is a follower with 2 records`},
+		{Number: 6, Body: cell06, Source: "README.md:279", Want: `leader:  {…"value":"RFRXLUFUTA=="…}
+other:   {…"not_leader"…}
+command: DTW-ATL`},
+		{Number: 8, Body: cell08, Source: "README.md:335", Want: `partitions of DTW: [1, 1, 1]
+TypeError: keys and values must be bytes, not str; encode text first
+consumed: [b'DTW-ATL']
+partitions of one member: 2
+after the rebalance: 1 and 1`},
+		{Number: 9, Body: cell09, Source: "README.md:387", Want: "NOT STARTED: write place"},
 	})
 }
 
@@ -128,46 +144,152 @@ func cell04() {
 //line README.md:134
 func TestDeadUntilProvenAlive(t *testing.T) { cell.Run(t, 4) }
 
-func cell05() {
-//line README.md:184
+//line README.md:185
+var ctx = context.Background()
+
+// withProcesses starts three brokers, writes a record and waits until all have it. Then it calls f, and kills them.
+//
+//line README.md:187
+func withProcesses(f func(c *client.Client, addresses []string, leader int)) {
+	lab.Check(os.Setenv("LOGBOOK_CONTROLLER", "first-alive")) // the brokers inherit it
 	addresses := lab.StartBrokers("12-processes", 3)
-	defer lab.StopBrokers("12-processes", 3)
-	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
-	defer cancel()
+	for id := 1; id <= 3; id++ {
+		defer lab.KillBroker(lab.OneOf("12-processes", id))
+	}
 	c := lab.Must(client.New(client.Options{Brokers: addresses}))
 	defer c.Close()
 	lab.Must(c.CreateTopic(ctx, wire.CreateTopic{Name: "flights", Partitions: 1, Replication: 3}))
-	lab.Must(c.Produce(ctx, "flights", 0, "quorum", wire.Record{Value: []byte("DTW-ATL")}))
-
-	old := lab.Must(c.Status(ctx, "flights", 0)).Leader
-	lab.KillBroker(lab.OneOf("12-processes", int(old)))
-	lab.Must(c.Produce(ctx, "flights", 0, "quorum", wire.Record{Value: []byte("LAX-SJC")})) // waits for the failover
-	lab.RestartBroker(lab.OneOf("12-processes", int(old)))
-
-	var status wire.StatusReply
-	for ; len(status.ISR) < 3; time.Sleep(20 * time.Millisecond) {
-		status = lab.Must(c.Status(ctx, "flights", 0))
-	}
-	fmt.Println("all three are in sync; the old leader leads again:", status.Leader == old)
+	replicated(c, 0) // the other brokers learn of the topic from heartbeats
+	lab.Must(c.Produce(ctx, "flights", 0, "leader", wire.Record{Value: []byte("DTW-ATL")}))
+	f(c, addresses, int(replicated(c, 1).Leader))
 }
 
-//line README.md:184
+// replicated waits until three in-sync replicas have n records.
+//
+//line README.md:202
+func replicated(c *client.Client, n int64) wire.StatusReply {
+	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
+		s, err := c.Status(ctx, "flights", 0)
+		behind := func(r wire.ReplicaStatus) bool { return !r.InSync || r.LogEndOffset < n }
+		if err == nil && s.HighWatermark >= n && !slices.ContainsFunc(s.Replicas, behind) {
+			return s
+		}
+	}
+	panic("the replicas did not catch up within a minute")
+}
+
+// killLeader returns the state of the killed broker after its return, and what a consumer reads.
+//
+//line README.md:214
+func killLeader(c *client.Client, old int) (returned wire.ReplicaStatus, read []string) {
+	process := lab.OneOf("12-processes", old) // the name of one broker of the cluster
+	lab.KillBroker(process)
+	lab.Must(c.Produce(ctx, "flights", 0, "leader", wire.Record{Value: []byte("LAX-SJC")})) // waits for the failover
+	lab.RestartBroker(process)
+	for _, r := range replicated(c, 2).Replicas {
+		if int(r.Broker) == old {
+			returned = r
+		}
+	}
+	for _, r := range lab.Must(c.Fetch(ctx, "flights", 0, 0, 0, 0)).Records {
+		read = append(read, string(r.Value))
+	}
+	return returned, read
+}
+
+func cell05() {
+//line README.md:232
+	withProcesses(func(c *client.Client, _ []string, leader int) {
+		fmt.Println("replicas:", lab.Must(c.Topic(ctx, "flights")).Partitions[0].Replicas)
+		returned, read := killLeader(c, leader)
+		fmt.Println("a consumer reads", read)
+		fmt.Printf("the killed broker is a %s with %d records\n", returned.Role, returned.LogEndOffset)
+	})
+}
+
+//line README.md:232
 func TestRealProcesses(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:223
+//line README.md:268
+func fetchJSON(address string) string {
+	conn := lab.Must(net.Dial("tcp", address))
+	defer conn.Close()
+	request := `{"type":"fetch","payload":{"topic":"flights","partition":0,"offset":0}}`
+	lab.Must(conn.Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(request))), request...)))
+	var length uint32
+	lab.Check(binary.Read(conn, binary.BigEndian, &length))
+	return string(lab.Must(io.ReadAll(io.LimitReader(conn, int64(length)))))
+}
+
+func cell06() {
+//line README.md:279
+	withProcesses(func(_ *client.Client, addresses []string, leader int) {
+		other := addresses[leader%3]
+		fmt.Println("leader: ", fetchJSON(addresses[leader-1]))
+		fmt.Println("other:  ", fetchJSON(other))
+		fmt.Print("command: ", setup.Logbook("", "consume", "flights", "--broker", other))
+	})
+}
+
+//line README.md:279
+func TestFindingTheLeader(t *testing.T) { cell.Run(t, 6) }
+
+//line README.md:315
+func TestL12_ClientsFollowTheLeaderThroughAKill(t *testing.T) {
+	withProcesses(func(c *client.Client, addresses []string, leader int) {
+		require.Contains(t, fetchJSON(addresses[leader%3]), addresses[leader-1], "a follower redirects")
+		require.NotContains(t, fetchJSON(addresses[leader-1]), "not_leader", "control: before the kill, the leader serves the fetch")
+		returned, read := killLeader(c, leader)
+		require.Equal(t, []string{"DTW-ATL", "LAX-SJC"}, read)
+		require.Equal(t, "follower", returned.Role)
+		require.Contains(t, fetchJSON(addresses[leader-1]), "not_leader")
+	})
+}
+
+func cell08() {
+//line README.md:335
+	withProcesses(func(_ *client.Client, addresses []string, leader int) {
+		lab.Python(fmt.Sprintf("broker = %q", addresses[leader%3]) + `
+import time
+from logbook_client import Consumer, GroupConsumer, Producer
+
+with Producer(broker) as producer:
+    producer.client.create_topic("gates", partitions=2)
+    print("partitions of DTW:", [producer.send("gates", b"B7", key=b"DTW", partition=-1).partition for _ in range(3)])
+    try:
+        producer.send("gates", "B7")
+    except TypeError as error:
+        print("TypeError:", error)
+with Consumer(broker, "flights") as consumer:
+    print("consumed:", [r.value for r in consumer.fetch(wait=10)])
+
+with GroupConsumer(broker, "screens", "gates", session_timeout=6) as first:
+    print("partitions of one member:", len(first.assignment))
+    with GroupConsumer(broker, "screens", "gates") as second:
+        while first.generation != second.generation:
+            time.sleep(0.05)
+        print("after the rebalance:", len(first.assignment), "and", len(second.assignment))
+`)
+	})
+}
+
+//line README.md:335
+func TestAClientInPython(t *testing.T) { cell.Run(t, 8) }
+
+//line README.md:382
 func place(topic string, partition, replicas int, brokers []int) []int {
 	panic(lab.YourTurn("write place"))
 }
 
-func cell06() {
-//line README.md:228
+func cell09() {
+//line README.md:387
 	lab.Grade(func() error { return grade.ReplicaPlacement(place) })
 }
 
-//line README.md:228
-func TestExercisePlaceReplicasWithoutAController(t *testing.T) { cell.Run(t, 6) }
+//line README.md:387
+func TestExercisePlaceReplicasWithoutAController(t *testing.T) { cell.Run(t, 9) }
 
-//line README.md:255
+//line README.md:414
 func placeByHash(topic string, partition, replicas int, brokers []int) (ids []int) {
 	h := fnv.New32a()
 	h.Write([]byte(topic))
@@ -177,5 +299,5 @@ func placeByHash(topic string, partition, replicas int, brokers []int) (ids []in
 	return ids
 }
 
-//line README.md:264
+//line README.md:423
 func TestAnswer(t *testing.T) { require.NoError(t, grade.ReplicaPlacement(placeByHash)) }

@@ -4,11 +4,10 @@ package lesson
 
 import (
 	"context"
-	"encoding/binary"
 	"fmt"
-	"io"
-	"net"
 	"os/exec"
+	"slices"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -16,11 +15,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
-	"logbook/engine/client"
 	"logbook/engine/kafkatest"
 	"logbook/engine/lab"
-	"logbook/engine/server/servertest"
-	"logbook/engine/wire"
 	"logbook/tutorials/grade/kafkagrade"
 	"logbook/tutorials/setup"
 	"logbook/tutorials/weave/cell"
@@ -30,19 +26,16 @@ func TestMain(m *testing.M) {
 	cell.Main(m, []*cell.Cell{
 		{Number: 1, Body: cell01, Source: "README.md:36", Want: `franz-go: 0 DTW delayed gate=B7
 kcat:     …`},
-		{Number: 2, Body: cell02, Source: "README.md:126", Want: `power failure      topic [a b c], error <nil>
+		{Number: 2, Body: cell02, Source: "README.md:115", Want: "[ApiVersions Metadata InitProducerID Produce]"},
+		{Number: 3, Body: cell03, Source: "README.md:175", Want: `power failure      topic [a b c], error <nil>
 network partition  topic [a b c], error <nil>
 full disk          topic [a b c], error <nil>`},
-		{Number: 3, Body: cell03, Source: "README.md:158", Want: `with:    [a b c]
+		{Number: 4, Body: cell04, Source: "README.md:207", Want: `with:    [a b c]
 without: […b b…]`},
-		{Number: 5, Body: cell05, Source: "README.md:235", Want: "worker 2 gets a"},
-		{Number: 7, Body: cell07, Source: "README.md:298", Want: `leader:  {…"value":"ZGVsYXllZA=="…}
-other:   {…"not_leader"…}
-command: delayed`},
-		{Number: 9, Body: cell09, Source: "README.md:345", Want: `consumed: [b'delayed', b'on time']
-partitions of one member: 2
-after the rebalance: 1 and 1`},
-		{Number: 10, Body: cell10, Source: "README.md:393", Want: "NOT STARTED: write respond"},
+		{Number: 6, Body: cell06, Source: "README.md:282", Want: "worker 2 gets a"},
+		{Number: 8, Body: cell08, Source: "README.md:385", Want: "NOT STARTED: write respond"},
+		{Number: 9, Changes: 6, Fails: false, Body: cellBodyChange1, Source: "README.md:329", Want: "worker 2 gets c"},
+		{Number: 10, Changes: 2, Fails: false, Body: cellBodyChange2, Source: "README.md:348", Want: "[ApiVersions Metadata Produce]"},
 	})
 }
 
@@ -86,13 +79,47 @@ func cell01() {
 //line README.md:36
 func TestTwoClientsOneProtocol(t *testing.T) { cell.Run(t, 1) }
 
-//line README.md:89
+// requestLog notes each type of request the first time that a client gets a response to it.
+//
+//line README.md:92
+type requestLog struct {
+	sync.Mutex
+	types []string
+}
+
+//line README.md:98
+func (l *requestLog) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
+	l.Lock()
+	defer l.Unlock()
+	if name := kmsg.NameForKey(key); !slices.Contains(l.types, name) {
+		l.types = append(l.types, name)
+	}
+}
+
+//line README.md:106
+func requestsToProduce(t testing.TB, opts ...kgo.Opt) []string {
+	c, log := kafkatest.Start(t, kafkatest.Options{Topics: map[string]int{"flights": 1}}), &requestLog{}
+	producer := connect(c.Addrs(), append(opts, kgo.WithHooks(log), kgo.DisableClientMetrics())...)
+	lab.Check(producer.ProduceSync(ctx, kgo.StringRecord("a")).FirstErr())
+	producer.Close()
+	return log.types
+}
+
+func cell02() {
+//line README.md:115
+	setup.WithTB(func(t testing.TB) { fmt.Println(requestsToProduce(t)) })
+}
+
+//line README.md:115
+func TestWhatAClientSends(t *testing.T) { cell.Run(t, 2) }
+
+//line README.md:138
 type fault func(c *kafkatest.Cluster, leader int)
 
-//line README.md:91
+//line README.md:140
 func powerFailure(c *kafkatest.Cluster, leader int) { c.Crash(leader) }
 
-//line README.md:93
+//line README.md:142
 func networkPartition(c *kafkatest.Cluster, leader int) {
 	for other := 1; other <= 3; other++ {
 		if other != leader {
@@ -101,7 +128,7 @@ func networkPartition(c *kafkatest.Cluster, leader int) {
 	}
 }
 
-//line README.md:101
+//line README.md:150
 func fullDisk(c *kafkatest.Cluster, leader int) {
 	c.FailDisk(leader, syscall.ENOSPC)
 	time.AfterFunc(time.Second, func() { c.FailDisk(leader, nil) })
@@ -109,7 +136,7 @@ func fullDisk(c *kafkatest.Cluster, leader int) {
 
 // produceThrough returns the topic's contents, and the error that the producer reported.
 //
-//line README.md:106
+//line README.md:155
 func produceThrough(t testing.TB, inject fault, opts ...kgo.Opt) ([]string, error) {
 	c := kafkatest.Start(t, kafkatest.Options{Brokers: 3, Topics: map[string]int{"flights": 1}})
 	producer := connect(c.Addrs(), append(opts, kgo.ProduceRequestTimeout(2*time.Second))...)
@@ -128,8 +155,8 @@ func produceThrough(t testing.TB, inject fault, opts ...kgo.Opt) ([]string, erro
 	return c.Values("flights"), err
 }
 
-func cell02() {
-//line README.md:126
+func cell03() {
+//line README.md:175
 	names := []string{"power failure", "network partition", "full disk"}
 	for i, inject := range []fault{powerFailure, networkPartition, fullDisk} {
 		setup.WithTB(func(t testing.TB) {
@@ -139,33 +166,31 @@ func cell02() {
 	}
 }
 
-//line README.md:126
-func TestBreakingTheCluster(t *testing.T) { cell.Run(t, 2) }
+//line README.md:175
+func TestBreakingTheCluster(t *testing.T) { cell.Run(t, 3) }
 
-//line README.md:155
+//line README.md:204
 func lostResponse(c *kafkatest.Cluster, _ int) { c.DropResponses(kafkatest.Requests{Type: "Produce"}) }
 
-func cell03() {
-//line README.md:158
+func cell04() {
+//line README.md:207
 	setup.WithTB(func(t testing.TB) {
 		fmt.Println("with:   ", lab.Must(produceThrough(t, lostResponse)))
 		fmt.Println("without:", lab.Must(produceThrough(t, lostResponse, kgo.DisableIdempotentWrite())))
 	})
 }
 
-//line README.md:158
-func TestThePriceOfARetry(t *testing.T) { cell.Run(t, 3) }
+//line README.md:207
+func TestThePriceOfARetry(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:192
+//line README.md:241
 func TestL15_IdempotenceMakesRetriesSafe(t *testing.T) {
 	require.Equal(t, []string{"a", "b", "c"}, lab.Must(produceThrough(t, lostResponse)))
 	plain := lab.Must(produceThrough(t, lostResponse, kgo.DisableIdempotentWrite()))
 	require.Contains(t, fmt.Sprint(plain), "b b", "control: without idempotence the retry is a duplicate")
 }
 
-// nextJob returns worker 2's first record, after worker 1 has given its verdict on a and accepted b.
-//
-//line README.md:208
+//line README.md:256
 func nextJob(t testing.TB, verdict kgo.AckStatus) string {
 	c := kafkatest.Start(t, kafkatest.Options{Topics: map[string]int{"flights": 1}})
 	c.Produce("flights", "a", "b")
@@ -191,106 +216,34 @@ func nextJob(t testing.TB, verdict kgo.AckStatus) string {
 	return string(second.PollFetches(ctx).Records()[0].Value)
 }
 
-func cell05() {
-//line README.md:235
+func cell06() {
+//line README.md:282
 	setup.WithTB(func(t testing.TB) { fmt.Println("worker 2 gets", nextJob(t, kgo.AckRelease)) })
 }
 
-//line README.md:235
-func TestAQueueOnTopOfALog(t *testing.T) { cell.Run(t, 5) }
+//line README.md:282
+func TestAQueueOnTopOfALog(t *testing.T) { cell.Run(t, 6) }
 
-//line README.md:252
+//line README.md:299
 func TestL15_AReleasedRecordIsRedelivered(t *testing.T) {
 	require.Equal(t, "a", nextJob(t, kgo.AckRelease))
 	require.Equal(t, "c", nextJob(t, kgo.AckAccept), "control: an accepted record is not delivered again")
 }
 
-// startCluster starts three brokers with one record, and returns the addresses of the leader and of another broker.
-//
-//line README.md:275
-func startCluster(t testing.TB) (leader, other string) {
-	brokers := lab.Must(servertest.Start(lab.Fresh("15-cluster"), 3, nil))
-	t.Cleanup(func() { brokers.Close() })
-	c := lab.Must(client.New(client.Options{Brokers: brokers.Addresses()}))
-	defer c.Close()
-	lab.Must(c.CreateTopic(ctx, wire.CreateTopic{Name: "flights", Partitions: 1, Replication: 3}))
-	lab.Must(c.Produce(ctx, "flights", 0, "all", wire.Record{Value: []byte("delayed")}))
-	id := lab.Must(c.Status(ctx, "flights", 0)).Leader
-	return brokers.Address(id), brokers.Address(id%3 + 1)
-}
-
-//line README.md:287
-func fetchJSON(address string) string {
-	conn := lab.Must(net.Dial("tcp", address))
-	defer conn.Close()
-	request := `{"type":"fetch","payload":{"topic":"flights","partition":0,"offset":0}}`
-	lab.Must(conn.Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(request))), request...)))
-	var length uint32
-	lab.Check(binary.Read(conn, binary.BigEndian, &length))
-	return string(lab.Must(io.ReadAll(io.LimitReader(conn, int64(length)))))
-}
-
-func cell07() {
-//line README.md:298
-	setup.WithTB(func(t testing.TB) {
-		leader, other := startCluster(t)
-		fmt.Println("leader: ", fetchJSON(leader))
-		fmt.Println("other:  ", fetchJSON(other))
-		fmt.Print("command: ", setup.Logbook("", "consume", "flights", "--broker", other))
-	})
-}
-
-//line README.md:298
-func TestLogbooksOwnProtocol(t *testing.T) { cell.Run(t, 7) }
-
-//line README.md:334
-func TestL15_AFollowerRedirectsToTheLeader(t *testing.T) {
-	leader, other := startCluster(t)
-	require.Contains(t, fetchJSON(other), leader)
-	require.NotContains(t, fetchJSON(leader), "not_leader", "control: the leader serves the fetch")
-}
-
-func cell09() {
-//line README.md:345
-	setup.WithTB(func(t testing.TB) {
-		_, other := startCluster(t)
-		lab.Python(fmt.Sprintf("broker = %q", other) + `
-import time
-from logbook_client import Consumer, GroupConsumer, Producer
-
-with Producer(broker) as producer:
-    producer.send("flights", b"on time")
-    producer.client.create_topic("gates", partitions=2)
-with Consumer(broker, "flights") as consumer:
-    print("consumed:", [r.value for r in consumer.fetch(wait=10)])
-
-with GroupConsumer(broker, "screens", "gates", session_timeout=6) as first:
-    print("partitions of one member:", len(first.assignment))
-    with GroupConsumer(broker, "screens", "gates") as second:
-        while first.generation != second.generation:
-            time.sleep(0.05)
-        print("after the rebalance:", len(first.assignment), "and", len(second.assignment))
-`)
-	})
-}
-
-//line README.md:345
-func TestLogbooksOwnProtocol2(t *testing.T) { cell.Run(t, 9) }
-
-//line README.md:388
+//line README.md:380
 func respond(key, version int16, correlationID, port int32) lab.Message {
 	panic(lab.YourTurn("write respond"))
 }
 
-func cell10() {
-//line README.md:393
+func cell08() {
+//line README.md:385
 	lab.Grade(func() error { return kafkagrade.Handshake(respond) })
 }
 
-//line README.md:393
-func TestExerciseBeABroker(t *testing.T) { cell.Run(t, 10) }
+//line README.md:385
+func TestExerciseBeABroker(t *testing.T) { cell.Run(t, 8) }
 
-//line README.md:418
+//line README.md:410
 func respondAnswer(key, version int16, correlationID, port int32) lab.Message {
 	m := lab.Message{}.Int32(correlationID)
 	switch {
@@ -311,5 +264,21 @@ func respondAnswer(key, version int16, correlationID, port int32) lab.Message {
 	return nil
 }
 
-//line README.md:438
+//line README.md:430
 func TestAnswer(t *testing.T) { require.NoError(t, kafkagrade.Handshake(respondAnswer)) }
+
+//line README.md:281
+func cellBodyChange1() {
+	setup.WithTB(func(t testing.TB) { fmt.Println("worker 2 gets", nextJob(t, kgo.AckReject)) })
+}
+
+//line README.md:329
+func TestChange1(t *testing.T) { cell.Run(t, 9) }
+
+//line README.md:114
+func cellBodyChange2() {
+	setup.WithTB(func(t testing.TB) { fmt.Println(requestsToProduce(t, kgo.DisableIdempotentWrite())) })
+}
+
+//line README.md:348
+func TestChange2(t *testing.T) { cell.Run(t, 10) }

@@ -4,20 +4,15 @@ package lesson
 
 import (
 	"context"
-	"encoding/json"
+	"encoding/binary"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
-	"path/filepath"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 	"logbook/engine"
-	"logbook/engine/consumer"
-	"logbook/engine/consumer/offsettest"
 	"logbook/engine/foreign"
 	"logbook/engine/lab"
 	"logbook/engine/mirror"
@@ -26,6 +21,8 @@ import (
 	"logbook/engine/stream"
 	"logbook/engine/topic"
 	"logbook/engine/vfs"
+	"logbook/tutorials/grade"
+	"logbook/tutorials/plug"
 	"logbook/tutorials/setup"
 	"logbook/tutorials/weave/cell"
 )
@@ -46,11 +43,22 @@ without offsets: DTW to LAS
 000c  0d 93 a7 c7 a6 4e 28 00                          timestamp_ns    2001-01-01T00:47:00Z
 0014  00 00 00 0a                                      payload_length  10
 0018  44 54 57 20 74 6f 20 4c 41 53                    payload         "DTW to LAS"`},
-		{Number: 4, Body: cell04, Source: "README.md:192", Want: `truncated: …log.bin…
+		{Number: 4, Body: cell04, Source: "README.md:179", Want: `TOPIC    PARTITION  RECORDS  ALREADY COPIED
+flights  0          4        0
+
+GROUP      PARTITION  COMMITTED  TRANSLATED
+dashboard  flights/0  3          3
+
+verified: the same records up to the source's high watermark, with at least the source's retention
+the dashboard reads: LAS to PHX`},
+		{Number: 5, Body: cell05, Source: "README.md:210", Want: `truncated: …log.bin…
 flipped:   ["DTW to LAS" "HNL to SFO" "LAS to OAK" "LAS to PHY"]`},
-		{Number: 6, Body: cell06, Source: "README.md:264", Want: `imported topic: partition 2
+		{Number: 7, Body: cell07, Source: "README.md:282", Want: `imported topic: partition 2
 new topic with murmur2: partition 1`},
-		{Number: 8, Body: cell08, Source: "README.md:314", Want: "NOT STARTED: write openStore"},
+		{Number: 9, Body: cell09, Source: "README.md:328", Want: "NOT STARTED: write readLog"},
+		{Number: 10, Body: cell10, Source: "README.md:387", Want: "NOT STARTED: write readLog, then run this cell again"},
+		{Number: 11, Changes: 10, Fails: false, Body: cellBodyChange1, Source: "README.md:409", Want: "offset 3, 1970-01-01: \"LAS to PHX\", new to the dashboard: true"},
+		{Number: 12, Changes: 3, Fails: false, Body: cellBodyChange2, Source: "README.md:434", Want: "with offsets:    HNL to SFO"},
 	})
 }
 
@@ -162,7 +170,17 @@ func cell03() {
 //line README.md:153
 func TestConsumersMustResume(t *testing.T) { cell.Run(t, 3) }
 
-//line README.md:182
+func cell04() {
+//line README.md:179
+	dir := pystream(format0(flights...))
+	fmt.Print(setup.Logbook("", "import", "pystream", dir+"/data", dir+"/imported", "--offsets", dir+"/offsets", "--verify"))
+	fmt.Print("the dashboard reads: ", setup.Logbook("", "consume", "flights", "--group", "dashboard", "--count", "1", "--broker", dir+"/imported"))
+}
+
+//line README.md:179
+func TestConsumersMustResume2(t *testing.T) { cell.Run(t, 4) }
+
+//line README.md:200
 func importLog(log []byte) ([]string, error) {
 	e, err := importDir(foreign.PyStream, pystream(log)+"/data", foreign.Options{})
 	if err != nil {
@@ -172,8 +190,8 @@ func importLog(log []byte) ([]string, error) {
 	return lab.Texts(readAll(e, "flights")), nil
 }
 
-func cell04() {
-//line README.md:192
+func cell05() {
+//line README.md:210
 	log := format0(flights...)
 	_, err := importLog(log[:len(log)-1])
 	fmt.Println("truncated:", err)
@@ -181,16 +199,16 @@ func cell04() {
 	fmt.Printf("flipped:   %q\n", lab.Must(importLog(log)))
 }
 
-//line README.md:192
-func TestCorruptFiles(t *testing.T) { cell.Run(t, 4) }
+//line README.md:210
+func TestCorruptFiles(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:225
+//line README.md:243
 func TestL24_AConsumerResumesAfterTheImport(t *testing.T) {
 	require.Equal(t, "LAS to PHX", nextFlight(true))
 	require.Equal(t, "DTW to LAS", nextFlight(false), "control: without its offset it starts over")
 }
 
-//line README.md:230
+//line README.md:248
 func TestL24_ATruncatedLogIsRejected(t *testing.T) {
 	log := format0(flights...)
 	_, err := importLog(log[:len(log)-1])
@@ -200,7 +218,7 @@ func TestL24_ATruncatedLogIsRejected(t *testing.T) {
 
 // nextPartitions appends a DTW record to an imported topic, and to a new topic with the given partitioner.
 //
-//line README.md:247
+//line README.md:265
 func nextPartitions(partitioner topic.Partitioner) (imported, created int) {
 	dtw := lab.Departures(0, 1)
 	dir := setup.Files("24-kafka-lite", map[string][]byte{
@@ -216,109 +234,131 @@ func nextPartitions(partitioner topic.Partitioner) (imported, created int) {
 	return imported, created
 }
 
-func cell06() {
-//line README.md:264
+func cell07() {
+//line README.md:282
 	imported, created := nextPartitions(topic.Murmur2)
 	fmt.Printf("imported topic: partition %d\nnew topic with murmur2: partition %d\n", imported, created)
 }
 
-//line README.md:264
-func TestKeysMustStayInTheirPartitions(t *testing.T) { cell.Run(t, 6) }
+//line README.md:282
+func TestKeysMustStayInTheirPartitions(t *testing.T) { cell.Run(t, 7) }
 
-//line README.md:283
+//line README.md:301
 func TestL24_AnImportedTopicKeepsItsPartitioner(t *testing.T) {
 	imported, created := nextPartitions(topic.Murmur2)
 	require.Equal(t, 2, imported)
 	require.NotEqual(t, 2, created, "control: with another partitioner the key moves")
 }
 
-// A consumer.OffsetKey has the fields Consumer, Topic and Partition. A consumer.OffsetStore has three methods:
-//
-//	Committed(key consumer.OffsetKey) (offset int64, ok bool, err error)
-//	Commit(key consumer.OffsetKey, offset int64) error
-//	Close() error
-//
-// Use vfs.ReadFile(fsys, name, maxBytes), vfs.WriteFileAtomic(fsys, name, data), fsys.MkdirAll and fsys.SyncDir.
-//
-//line README.md:302
-func openStore(fsys vfs.FS, dir string) (consumer.OffsetStore, error) {
-	panic(lab.YourTurn("write openStore"))
+//line README.md:323
+func readLog(data []byte) ([]record.Record, error) {
+	panic(lab.YourTurn("write readLog"))
 }
 
-func cell08() {
-//line README.md:314
-	lab.Grade(func() error { return offsettest.TestStore(openStore) })
+func cell09() {
+//line README.md:328
+	lab.Grade(func() error { return grade.Importer(readLog) })
 }
 
-//line README.md:314
-func TestExerciseYourOwnOffsetStore(t *testing.T) { cell.Run(t, 8) }
+//line README.md:328
+func TestExerciseWriteAnImporter(t *testing.T) { cell.Run(t, 9) }
 
-//line README.md:349
-type oneFile struct {
-	mu   sync.Mutex
-	fs   vfs.FS
-	file string
+func cell10() {
+//line README.md:387
+	plug.Run(func() {
+		records := plug.Call("readLog", func() []record.Record { return lab.Must(readLog(format0(flights...))) })
+		e := lab.Must(engine.Open("data", engine.Options{FS: vfs.NewMem()}))
+		defer e.Close()
+		target := lab.Must(e.CreateTopic(ctx, "flights", 1, nil))
+		for _, r := range records {
+			lab.Must(target.Append(ctx, r))
+		}
+		for _, r := range readAll(e, "flights") {
+			fmt.Printf("offset %d, %s: %q, new to the dashboard: %v\n", r.Offset, r.Timestamp.UTC().Format(time.DateOnly), r.Value, r.Offset >= 3)
+		}
+	})
 }
 
-//line README.md:355
-func openAnswer(fsys vfs.FS, dir string) (consumer.OffsetStore, error) {
-	s := &oneFile{fs: fsys, file: filepath.Join(dir, "offsets.json")}
-	// The previous process may have died between the rename and the directory fsync.
-	return s, errors.Join(fsys.MkdirAll(dir), fsys.SyncDir(dir))
+//line README.md:387
+func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 10) }
+
+//line README.md:358
+func readLogAnswer(data []byte) (records []record.Record, err error) {
+	be := binary.BigEndian
+	for len(data) > 0 {
+		if len(data) < 24 {
+			return nil, errors.New("the last header is incomplete")
+		}
+		length, payload := int64(be.Uint32(data)), int64(be.Uint32(data[20:]))
+		if length != payload+20 || 4+length > int64(len(data)) || be.Uint64(data[4:]) != uint64(len(records)) {
+			return nil, fmt.Errorf("frame %d is corrupt", len(records))
+		}
+		records = append(records, record.Record{Value: data[24 : 4+length], Timestamp: time.Unix(0, int64(be.Uint64(data[12:])))})
+		data = data[4+length:]
+	}
+	return records, nil
 }
 
-//line README.md:361
-func (s *oneFile) load() (map[string]int64, error) {
-	offsets := map[string]int64{}
-	data, err := vfs.ReadFile(s.fs, s.file, 1<<20)
-	if errors.Is(err, fs.ErrNotExist) {
-		return offsets, nil
+//line README.md:374
+func TestAnswer(t *testing.T) { require.NoError(t, grade.Importer(readLogAnswer)) }
+
+//line README.md:323
+func readLogChange1(data []byte) ([]record.Record, error) {
+	var records []record.Record
+	for len(data) > 0 {
+		frame := lab.Must(record.V0.Parse(data))
+		records = append(records, record.Record{Value: lab.Must(frame.Records())[0].Value, Timestamp: time.Unix(0, 0)})
+		data = data[len(frame.Bytes):]
 	}
-	if err != nil {
-		return nil, err
-	}
-	if err := json.Unmarshal(data, &offsets); err != nil {
-		return nil, &consumer.OffsetCorruptionError{File: s.file, Reason: "invalid JSON", Err: err}
-	}
-	return offsets, nil
+	return records, nil
 }
 
-//line README.md:376
-func (s *oneFile) Committed(p consumer.OffsetKey) (int64, bool, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	offsets, err := s.load()
-	offset, ok := offsets[p.String()]
-	return offset, ok, err
+//line README.md:386
+func cellBodyChange1() {
+	plug.Run(func() {
+		records := plug.Call("readLog", func() []record.Record { return lab.Must(readLogChange1(format0(flights...))) })
+		e := lab.Must(engine.Open("data", engine.Options{FS: vfs.NewMem()}))
+		defer e.Close()
+		target := lab.Must(e.CreateTopic(ctx, "flights", 1, nil))
+		for _, r := range records {
+			lab.Must(target.Append(ctx, r))
+		}
+		for _, r := range readAll(e, "flights") {
+			fmt.Printf("offset %d, %s: %q, new to the dashboard: %v\n", r.Offset, r.Timestamp.UTC().Format(time.DateOnly), r.Value, r.Offset >= 3)
+		}
+	})
 }
 
-//line README.md:384
-func (s *oneFile) Commit(p consumer.OffsetKey, offset int64) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if err := errors.Join(topic.CheckName("consumer", p.Consumer), topic.CheckName("topic", p.Topic)); err != nil {
-		return err
-	}
-	offsets, err := s.load()
-	if err != nil {
-		return err
-	}
-	if old, ok := offsets[p.String()]; ok && offset < old {
-		return &consumer.OffsetRegressionError{Key: p, Committed: old, Wanted: offset}
-	}
-	if offset < 0 || p.Partition < 0 {
-		return errors.New("negative offset or partition")
-	}
-	offsets[p.String()] = offset
-	data, err := json.Marshal(offsets)
-	if err != nil {
-		return err
-	}
-	return vfs.WriteFileAtomic(s.fs, s.file, data)
+//line README.md:409
+func TestChange1(t *testing.T) { cell.Run(t, 11) }
+
+//line README.md:133
+func pystreamChange2(log []byte) (dir string) {
+	return setup.Files("24-pystream", map[string][]byte{
+		"data/flights/topic.meta":                           []byte(`{"version":1,"name":"flights","partition_count":1}`),
+		"data/flights/partition-000000/log.bin":             log,
+		"offsets/dashboard/flights/partition-000000.offset": []byte(`{"version":1,"offset":1}`),
+	})
 }
 
-//line README.md:408
-func (s *oneFile) Close() error { return nil }
+//line README.md:141
+func nextFlightChange2(withOffsets bool) string {
+	dir, opt := pystreamChange2(format0(flights...)), foreign.Options{}
+	if withOffsets {
+		opt.Offsets = dir + "/offsets"
+	}
+	e := lab.Must(importDir(foreign.PyStream, dir+"/data", opt))
+	defer e.Close()
+	dashboard := lab.Must(e.Consumer(ctx, stream.ConsumerOptions{ID: "dashboard", Topic: "flights"}))
+	return string(lab.Must(dashboard.Fetch(ctx, 1))[0].Value)
+}
 
-//line README.md:410
-func TestAnswer(t *testing.T) { require.NoError(t, offsettest.TestStore(openAnswer)) }
+//line README.md:152
+func cellBodyChange2() {
+	fmt.Println("with offsets:   ", nextFlightChange2(true))
+	fmt.Println("without offsets:", nextFlightChange2(false))
+	lab.ShowFrame(record.V0, format0(flights[0]))
+}
+
+//line README.md:434
+func TestChange2(t *testing.T) { cell.Run(t, 12) }
