@@ -161,7 +161,7 @@ func runTestServer(ctx context.Context, opt kafkatest.Options, controlPort int, 
 		for r := bufio.NewReader(in); ; {
 			line, err := readLine(r)
 			if len(line) > 0 { // respond to every line, even a blank one
-				_ = answers.Encode(s.respond(strings.Fields(string(line))))
+				_ = answers.Encode(s.respondToLine(string(line)))
 			}
 			if err != nil {
 				break

@@ -93,6 +93,53 @@ func (s *testServer) respond(words []string) controlResponse {
 	return controlResponse{OK: true, Result: result}
 }
 
+// respondToLine runs a command from standard input.
+func (s *testServer) respondToLine(line string) controlResponse {
+	words, err := splitCommand(line)
+	if err != nil {
+		return controlResponse{Error: err.Error()}
+	}
+	return s.respond(words)
+}
+
+var closingBrackets = map[byte]string{'"': `"`, '\'': "'", '{': "}", '[': "]"}
+
+// splitCommand splits a line at white space. An argument that contains white space is a JSON object or array, which is
+// kept as it is, or is in quotes, which are removed. Any other argument is taken literally, quotes included.
+func splitCommand(line string) (words []string, err error) {
+	for line = strings.TrimSpace(line); line != ""; {
+		word := strings.Fields(line)[0]
+		size := len(word)
+		if closing := closingBrackets[line[0]]; closing != "" {
+			var value json.RawMessage
+			if json.NewDecoder(strings.NewReader(line)).Decode(&value) != nil && closing == "'" {
+				value = []byte(line[:strings.Index(line[1:], closing)+2])
+			}
+			rest := line[len(value):]
+			switch {
+			case len(value) > size && (rest == "" || strings.TrimSpace(rest[:1]) == ""):
+				word, size = unquoteArgument(value), len(value)
+			case len(value) != size && !strings.HasSuffix(word[1:], closing) && strings.Contains(line[size:], closing):
+				return nil, fmt.Errorf(`cannot tell where the argument %.40s ends; write it as valid JSON, or as a JSON string such as "a b"`, word)
+			}
+		}
+		words, line = append(words, word), strings.TrimSpace(line[size:])
+	}
+	return words, nil
+}
+
+// unquoteArgument removes the quotes from a JSON string or from text in single quotes.
+func unquoteArgument(value []byte) string {
+	var text string
+	switch {
+	case value[0] == '\'':
+		return string(value[1 : len(value)-1])
+	case json.Unmarshal(value, &text) == nil:
+		return text
+	}
+	return string(value)
+}
+
 // ServeHTTP handles POST /COMMAND/ARGUMENT/….
 func (s *testServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "application/json")

@@ -48,3 +48,18 @@ func TestTestServerCommands(t *testing.T) {
 		assert.Contains(t, response.Body.String(), step[1], step[0])
 	}
 }
+
+func TestSplitCommand(t *testing.T) {
+	for line, want := range map[string][]string{
+		" a  b\r\n":                   {"a", "b"},
+		`"x" 'y' {"a":1} {broken ' [`: {`"x"`, "'y'", `{"a":1}`, "{broken", "'", "["},
+		`"x \"y\"\n" 'x y' z`:         {"x \"y\"\n", "x y", "z"},
+		`{"id": "s"} [1, 2]`:          {`{"id": "s"}`, "[1, 2]"},
+		`{'id': 's'}`:                 nil,
+		`"x y"z`:                      nil,
+	} {
+		got, err := splitCommand(line)
+		assert.Equal(t, want, got, line)
+		assert.Equal(t, want == nil, err != nil, line)
+	}
+}
