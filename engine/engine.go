@@ -75,7 +75,7 @@ func Open(dir string, opt Options) (*Engine, error) {
 	if e.service, err = service.Open(config); err != nil {
 		return nil, fmt.Errorf("engine: %w", err)
 	}
-	local := &localTransport{s: e.service, format: log.Format}
+	local := &localTransport{s: e.service, format: log.Format, maxKeyBytes: log.MaxKeyBytes}
 	e.Client = stream.New(writeTracker{local, &e.written})
 	e.ticking.Go(func() { clock.Run(e.service, e.quit) })
 	e.service.Start()

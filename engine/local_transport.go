@@ -13,6 +13,7 @@ import (
 	"logbook/engine/controller"
 	"logbook/engine/failure"
 	"logbook/engine/group"
+	"logbook/engine/internal/defaults"
 	"logbook/engine/internal/fault"
 	"logbook/engine/metadata"
 	"logbook/engine/node"
@@ -24,9 +25,13 @@ import (
 
 // localTransport implements stream.Transport by calling the embedded broker directly.
 type localTransport struct {
-	s      *service.Service
-	format record.Format // format of new batches; nil means record.V2
+	s           *service.Service
+	format      record.Format // format of new batches; nil means record.V2
+	maxKeyBytes int           // 0 means the default
 }
+
+// MaxKeyBytes returns the size limit of a key.
+func (l *localTransport) MaxKeyBytes() int { return cmp.Or(l.maxKeyBytes, defaults.MaxKeyBytes) }
 
 // retryTimeout limits retries of transient errors. They occur at startup, while the embedded broker is still loading
 // its partitions and groups.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"logbook/engine/failure"
+	"logbook/engine/internal/defaults"
 	"logbook/engine/record"
 	"logbook/engine/stream"
 	"logbook/engine/wire"
@@ -286,3 +287,6 @@ func fromGroupOffsets(offsets []wire.GroupOffset) (out []stream.GroupOffset) {
 	}
 	return out
 }
+
+// MaxKeyBytes returns a broker's default limit on keys sent over Logbook's own protocol.
+func (*transport) MaxKeyBytes() int { return defaults.MaxKeyBytes }

@@ -37,8 +37,12 @@ type LoadOptions struct {
 	Append bool
 
 	// Format is "csv", "documents" (JSON values, or the elements of an array), "jsonl" (JSON values, with arrays kept
-	// whole) or "file" (the file is one record). By default it is detected from the file's name and content.
+	// whole), "lines" (each line of text) or "file" (the file is one record). By default it is detected from the file's
+	// name and content.
 	Format string
+	// Charset names a single-byte encoding, such as "windows-1250". By default text is UTF-8, or UTF-16 with a byte-order
+	// mark, and a CSV file may also be Windows-1252.
+	Charset string
 	// Delimiter separates CSV fields. By default a comma, semicolon, tab or | is detected.
 	Delimiter string
 	// HeaderLine is the 1-based line number of the CSV header. By default the first line is used, after skipping any
@@ -49,6 +53,11 @@ type LoadOptions struct {
 	// Numbers sets the decimal separator of CSV numbers: "point" (1.5) or "comma" (1,5). "text" stores every field as a
 	// string. The default is like "point", but also reports fields that seem to use a decimal comma.
 	Numbers string
+	// Types sets CSV columns to "text" or "number", by name. By default a column is numeric if all its values are. In a
+	// column that is set to "number", markers such as NA become null.
+	Types map[string]string
+	// NoQuotes makes quotes in a CSV file ordinary characters.
+	NoQuotes bool
 
 	// Progress, if set, replaces the built-in progress line. It is called as records are acknowledged.
 	Progress func(stored, total int64)
@@ -59,15 +68,18 @@ type LoadResult struct {
 	Topic   string
 	Records int64    // number of records acknowledged; also set if Load fails partway
 	Notes   []string // warnings about input that was skipped or may be misread
+	// Earliest and Latest are the range of the timestamps in the file. They are zero unless LoadOptions.Time is set.
+	Earliest, Latest time.Time
 }
 
 // String returns a summary, followed by a line for each note.
 func (r LoadResult) String() string {
-	return strings.Join(append([]string{"loaded " + formatCount(r.Records, "record") + " into " + r.Topic}, r.Notes...), "\nnote: ")
+	summary := "loaded " + formatCount(r.Records, "record") + " into " + r.Topic + fileimport.Span{Earliest: r.Earliest, Latest: r.Latest}.Clause()
+	return strings.Join(append([]string{summary}, r.Notes...), "\nnote: ")
 }
 
-// Load stores a CSV, JSON or JSON Lines file, optionally gzipped, in a topic. Each CSV row becomes a JSON object. If
-// the topic does not exist, Load creates it with unlimited retention, so that records with old timestamps are kept.
+// Load stores a CSV, JSON, JSON Lines or log file, optionally gzipped, in a topic. Each CSV row becomes a JSON object.
+// If the topic does not exist, Load creates it with unlimited retention, so that records with old timestamps are kept.
 //
 // Load checks the whole file first: a mistake in it gives an error with the line, and stores nothing. A failure while
 // sending leaves part of the file in the topic. Memory use does not grow with the file.
@@ -86,12 +98,9 @@ type loadJob struct {
 	progress *progressLine
 	file     *io.SectionReader // limited to the file's initial size, so that validation and loading see the same rows if the file grows
 	limits   fileimport.Limits
+	format   fileimport.Options
 	total    int64
 	result   LoadResult
-}
-
-var formatByExtension = map[string]string{
-	".csv": fileimport.CSV, ".tsv": fileimport.CSV, ".json": fileimport.Documents, ".jsonl": fileimport.JSONLines, ".ndjson": fileimport.JSONLines,
 }
 
 func (j *loadJob) run(ctx context.Context, path string) error {
@@ -111,7 +120,12 @@ func (j *loadJob) run(ctx context.Context, path string) error {
 	}
 	defer f.Close()
 	j.file = io.NewSectionReader(f, 0, stat.Size())
-	j.opt.Format = cmp.Or(strings.ToLower(j.opt.Format), formatByExtension[filepath.Ext(strings.TrimSuffix(strings.ToLower(path), ".gz"))])
+	o := j.opt
+	j.format = fileimport.Options{
+		File: path, Format: strings.ToLower(o.Format), Charset: o.Charset, Key: o.Key, Time: o.Time, TimeFormat: o.TimeFormat, Location: o.Location,
+		Delimiter: o.Delimiter, HeaderLine: o.HeaderLine, Columns: o.Columns, Numbers: o.Numbers, Types: o.Types, NoQuotes: o.NoQuotes,
+		Limits: &j.limits, Note: func(note string) { j.result.Notes = append(j.result.Notes, note) },
+	}
 	client := stream.New(j.log.Transport())
 	defer client.Close()
 	target, err := j.prepare(ctx, client)
@@ -130,20 +144,30 @@ func (j *loadJob) prepare(ctx context.Context, client *stream.Client) (*stream.T
 	if err != nil {
 		return nil, err
 	}
-	now, hasFuture := time.Now(), false
+	if j.format, err = fileimport.Survey(ctx, j.open, j.format); err != nil {
+		return nil, err
+	}
+	now := time.Now()
+	var span fileimport.Span
 	j.limits = fileimport.NewLimits(settings, func() time.Time { return now })
+	j.limits.MaxKeyBytes = browse.MaxKeyBytes(client)
 	err = j.readFile(ctx, func(r record.Record) error {
-		hasFuture = hasFuture || r.Timestamp.After(now)
-		if j.total++; j.total%progressRecords == 0 && j.opt.Progress == nil {
+		span.Add(r.Timestamp)
+		j.total++
+		if j.total%progressRecords == 0 && j.opt.Progress == nil {
 			j.progress.update("checked " + formatCount(j.total, "record"))
 		}
 		return nil
 	})
-	if err != nil || target != nil {
-		return target, err
+	if err != nil {
+		return nil, err
+	}
+	j.result.Earliest, j.result.Latest = span.Earliest, span.Latest
+	if target != nil {
+		return target, nil
 	}
 	settings = topic.Settings{"retention.ms": "-1", "retention.bytes": "-1"}
-	if hasFuture {
+	if span.Latest.After(now) {
 		settings["message.timestamp.after.max.ms"] = strconv.FormatInt(math.MaxInt64, 10)
 	}
 	return client.Create(ctx, stream.Topic{Name: j.result.Topic, Partitions: cmp.Or(j.opt.Partitions, 1), Settings: settings})
@@ -176,15 +200,12 @@ func (j *loadJob) findTopic(ctx context.Context, client *stream.Client) (*stream
 	return target, settings, err
 }
 
+func (j *loadJob) open() io.Reader { return io.NewSectionReader(j.file.Outer()) }
+
 // readFile calls visit for each record, from the start of the file.
 func (j *loadJob) readFile(ctx context.Context, visit func(record.Record) error) error {
-	o := j.opt
 	j.result.Notes = nil
-	rows, err := fileimport.NewReader(io.NewSectionReader(j.file.Outer()), fileimport.Options{
-		Format: o.Format, Key: o.Key, Time: o.Time, TimeFormat: o.TimeFormat, Location: o.Location,
-		Delimiter: o.Delimiter, HeaderLine: o.HeaderLine, Columns: o.Columns, Numbers: o.Numbers,
-		Note: func(note string) { j.result.Notes = append(j.result.Notes, note) },
-	})
+	rows, err := fileimport.NewReader(j.open(), j.format)
 	if err != nil {
 		return err
 	}
@@ -195,9 +216,6 @@ func (j *loadJob) readFile(ctx context.Context, visit func(record.Record) error)
 		}
 		if err != nil {
 			return err
-		}
-		if err := j.limits.Check(row.Record); err != nil {
-			return fmt.Errorf("line %d: %w", row.Line, err)
 		}
 		if err := visit(row.Record); err != nil {
 			return err

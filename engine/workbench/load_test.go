@@ -60,6 +60,23 @@ func TestInterruptedLoadReportsWhatWasStored(t *testing.T) {
 	assert.Equal(t, result.Records+2, ranges[0].End)
 }
 
+func TestLoadRefusesALongKeyBeforeStoring(t *testing.T) {
+	log := openMemory(t)
+	result, err := Load(t.Context(), log, "t", writeFile(t, "f.csv", "k,v\na,1\n"+strings.Repeat("k", 70_000)+",2\n"), LoadOptions{Key: "k"})
+	require.ErrorContains(t, err, "line 3: the key has 70000 bytes")
+	assert.Zero(t, result.Records)
+}
+
+func TestLoadReportsTheTimeRange(t *testing.T) {
+	log := openMemory(t)
+	result, err := Load(t.Context(), log, "t", writeFile(t, "f.csv", "id,at\n1,2024-03-01\n2,2023-12-31\n3,2024-01-15\n"), LoadOptions{Time: "at"})
+	require.NoError(t, err)
+	assert.Equal(t, "loaded 3 records into t, dated 2023-12-31T00:00:00Z to 2024-03-01T00:00:00Z", result.String())
+	result, err = Load(t.Context(), log, "app", writeFile(t, "app.log", "Jan 10 host: started\nJan 10 host: stopped\n"), LoadOptions{})
+	require.NoError(t, err)
+	assert.Equal(t, "loaded 2 records into app", result.String())
+}
+
 // BenchmarkLoad loads a million rows of five fields into six partitions.
 func BenchmarkLoad(b *testing.B) {
 	addresses := listAddresses(b)

@@ -62,7 +62,7 @@ func TestEveryKindOfLog(t *testing.T) {
 			path, opt := writeFile(t, "f.csv", flightsCSV), LoadOptions{Key: "origin", Time: "date", Partitions: 4}
 			result, err := Load(ctx, log, name, path, opt)
 			require.NoError(t, err)
-			assert.Equal(t, "loaded 4 records into "+name, result.String())
+			assert.Equal(t, "loaded 4 records into "+name+", dated 2001-01-01T00:00:00Z to 2001-03-01T00:00:00Z", result.String())
 			_, err = Load(ctx, log, name, path, opt)
 			require.ErrorContains(t, err, "already has records")
 			created, err := log.Topic(ctx, name)

@@ -25,7 +25,7 @@ func TestMain(m *testing.M) {
 2001/01/01 00:47,DTW,LAS,66,1750
 2001/01/01 01:10,HNL,SFO,95,2399
 2001/01/01 01:24,LAS,OAK,-5,407`},
-		{Number: 3, Body: cell03, Source: "README.md:66", Want: "loaded 20,000 records into flights"},
+		{Number: 3, Body: cell03, Source: "README.md:66", Want: "loaded 20,000 records into flights, dated 2001-01-01T00:47:00Z to 2001-03-31T22:27:00Z"},
 		{Number: 4, Body: cell04, Source: "README.md:86", Want: `flights: first 5 records
 partition  offset  timestamp            key  date              origin  destination  delay  distance
 5          0       2001-01-01 00:47:00  DTW  2001/01/01 00:47  DTW     LAS          66     1750
@@ -49,7 +49,7 @@ partition  offset  timestamp            key  date              origin  destinati
 3   █████████████████████████████████ 4,574
 4   ████████████████ 2,343
 5   ████████████████ 2,242`},
-		{Number: 8, Body: cell08, Source: "README.md:188", Want: "loaded 14,400 records into orders"},
+		{Number: 8, Body: cell08, Source: "README.md:188", Want: "loaded 14,400 records into orders, dated 2024-03-01T12:00:00Z to 2024-03-01T13:59:59Z"},
 		{Number: 9, Body: cell09, Source: "README.md:219", Want: `orders: 1 matching record
 partition  offset  timestamp              key    payment.provider  payment.status
 5          862     2024-03-01 12:51:00.5  c-973  south             failed`},

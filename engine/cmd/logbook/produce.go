@@ -40,13 +40,17 @@ type produceCmd struct {
 	encoding  encoding
 	load      fileimport.Options
 	zone      string
+	keyFlag   string
 
-	settings topic.Settings // effective settings of the target topic
-	fixed    []record.Header
+	settings    topic.Settings // effective settings of the target topic
+	fixed       []record.Header
+	key         []byte // from --key; nil without it
+	maxKeyBytes int
+	surveyed    map[*os.File]fileimport.Options // how to read each input that is a regular file
 }
 
 func produceCommand(o *globalFlags) *cobra.Command {
-	p := produceCmd{o: o, encoding: "text"}
+	p := produceCmd{o: o, encoding: "text", surveyed: map[*os.File]fileimport.Options{}}
 	cmd := &cobra.Command{
 		Use: "produce TOPIC [FILE...]", Short: "Send lines, CSV, JSON or whole files to a topic", Args: checkArgs(requireTopic),
 		SuggestFor: []string{"write", "send", "publish"},
@@ -84,6 +88,7 @@ there stores nothing. After a later failure, the error lists the lines that were
 	f := cmd.Flags()
 	addKcatTopicFlag(f, &p.topics)
 	f.StringVarP(&p.separator, "key-separator", "K", "", `separator between key and value, such as : or \t (default: no keys)`)
+	f.StringVarP(&p.keyFlag, "key", "k", "", "the key of every record, for example of a file sent with --format file")
 	p.addFormatFlags(f)
 	f.Var(&p.encoding, "encoding", "encoding of the keys and values in each line: text, hex or base64")
 	f.IntVarP(&p.partition, "partition", "p", client.AnyPartition, "target partition; -1 chooses by key, or round-robin without one")
@@ -108,6 +113,13 @@ func (p *produceCmd) parseFlags(cmd *cobra.Command) error {
 	}
 	if p.separator = unescape(p.separator); p.separator == "" && cmd.Flag("key-separator").Changed {
 		fmt.Fprintln(cmd.ErrOrStderr(), "note: --key-separator is empty: the records have no keys")
+	}
+	if cmd.Flag("key").Changed {
+		key, err := p.encoding.decode([]byte(p.keyFlag))
+		if err != nil {
+			return usageError{fmt.Errorf("--key is not %s-encoded: %w", p.encoding, err)}
+		}
+		p.key = append([]byte{}, key...)
 	}
 	p.fixed = nil
 	for _, h := range p.headers {
@@ -209,6 +221,7 @@ func (p *produceCmd) run(cmd *cobra.Command, name string, names []string) error 
 		if p.settings, err = browse.Settings(cmd.Context(), s, name); err != nil {
 			return err
 		}
+		p.maxKeyBytes = browse.MaxKeyBytes(s)
 		for i, in := range inputs {
 			if f := asRegularFile(in); f != nil {
 				if err := p.validateFile(cmd.Context(), f); err != nil {
@@ -222,8 +235,9 @@ func (p *produceCmd) run(cmd *cobra.Command, name string, names []string) error 
 		}
 		bar := newProgressBar(cmd.ErrOrStderr(), total, "sending")
 		sent := int64(0)
+		var span fileimport.Span
 		for i, in := range inputs {
-			out := &sender{producer: producer, partition: p.partition}
+			out := &sender{producer: producer, partition: p.partition, span: &span}
 			err = p.sendInput(cmd, in, out, bar)
 			sent += out.sent
 			if err = out.finish(err); err != nil {
@@ -239,7 +253,11 @@ func (p *produceCmd) run(cmd *cobra.Command, name string, names []string) error 
 		if p.o.json {
 			_ = json.NewEncoder(cmd.OutOrStdout()).Encode(map[string]any{"topic": name, "records": stored, "read": sent})
 		} else if err == nil || errors.Is(err, context.Canceled) {
-			fmt.Fprintf(cmd.ErrOrStderr(), "%s sent to %s\n", pluralize(stored, "record"), name)
+			summary := pluralize(stored, "record") + " sent to " + name
+			if p.load.Time != "" {
+				summary += span.Clause()
+			}
+			fmt.Fprintln(cmd.ErrOrStderr(), summary)
 		}
 		return err
 	})
@@ -341,7 +359,7 @@ func readAhead(ctx context.Context, from <-chan input) (held []input, err error)
 
 // parseLine splits a line into key and value and decodes both.
 func (p *produceCmd) parseLine(line []byte) (record.Record, error) {
-	r := record.Record{Value: line}
+	r := record.Record{Key: p.key, Value: line}
 	var err error
 	if p.separator != "" {
 		key, value, ok := bytes.Cut(line, []byte(p.separator))

@@ -2,11 +2,14 @@ package main
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"maps"
+	"math"
+	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -22,6 +25,7 @@ import (
 var loaderFlags = map[string]string{
 	"Format": "--format", "Key": "--key-field", "Time": "--time-field", "TimeFormat": "--time-format", "Location": "--time-zone",
 	"Delimiter": "--delimiter", "HeaderLine": "--header-line", "Columns": "--columns", "Numbers": "--numbers",
+	"Types": "--types", "NoQuotes": "--no-quotes", "Charset": "--charset",
 }
 
 func (p *produceCmd) addFormatFlags(f *pflag.FlagSet) {
@@ -34,9 +38,15 @@ func (p *produceCmd) addFormatFlags(f *pflag.FlagSet) {
 	f.IntVar(&p.load.HeaderLine, "header-line", 0, "line number of the CSV header; detected by default")
 	f.StringSliceVar(&p.load.Columns, "columns", nil, "column names for a CSV file without a header")
 	f.StringVar(&p.load.Numbers, "numbers", "", "how CSV numbers are written: point (1.5) or comma (1,5); text stores every field as a string")
+	f.StringToStringVar(&p.load.Types, "types", nil, "types of CSV columns, such as zip=text,total=number; by default a column is numeric if all its values are")
+	f.BoolVar(&p.load.NoQuotes, "no-quotes", false, "treat quotes in CSV as ordinary characters")
+	f.StringVar(&p.load.Charset, "charset", "", "a single-byte encoding to convert from, such as windows-1250; UTF-8, UTF-16 and Windows-1252 are detected")
 }
 
-func (p *produceCmd) usesLoader() bool { return slices.Contains(fileimport.Formats, p.format) }
+// usesLoader reports whether package fileimport reads the input. Lines have their own reader, for the key separator.
+func (p *produceCmd) usesLoader() bool {
+	return p.format != fileimport.Lines && slices.Contains(fileimport.Formats, p.format)
+}
 
 // parseFormatFlags validates --format, and rejects flags that do not apply to the chosen input format.
 func (p *produceCmd) parseFormatFlags(f *pflag.FlagSet) (err error) {
@@ -47,6 +57,14 @@ func (p *produceCmd) parseFormatFlags(f *pflag.FlagSet) (err error) {
 		if p.format != "lines" && f.Changed(name) {
 			return fmt.Errorf("--%s is for lines of text (--format lines) and cannot be used with --format %s", name, p.format)
 		}
+	}
+	for _, name := range []string{"key-separator", "key-field"} {
+		if f.Changed("key") && f.Changed(name) {
+			return fmt.Errorf("--key and --%s both set the key; give only one", name)
+		}
+	}
+	if f.Changed("key") && p.format == "json" {
+		return errors.New("--key cannot be used with --format json, whose documents have their own keys")
 	}
 	if !p.usesLoader() {
 		for _, flag := range slices.Sorted(maps.Values(loaderFlags)) {
@@ -66,28 +84,37 @@ func (p *produceCmd) parseFormatFlags(f *pflag.FlagSet) (err error) {
 }
 
 // loaderSource reads records from CSV, JSON documents, JSON Lines or a whole file, using package fileimport.
-type loaderSource struct {
-	rows   *fileimport.Reader
-	limits fileimport.Limits
+type loaderSource struct{ rows *fileimport.Reader }
+
+// surveyFile lets the loader decide from all of a file, which starts at the given offset, how to read it.
+func (p *produceCmd) surveyFile(ctx context.Context, f *os.File, at int64) (err error) {
+	if !p.usesLoader() {
+		return nil
+	}
+	opt := p.load
+	opt.File = f.Name()
+	p.surveyed[f], err = fileimport.Survey(ctx, func() io.Reader { return io.NewSectionReader(f, at, math.MaxInt64-at) }, opt)
+	return err
 }
 
 func (p *produceCmd) openLoader(in io.Reader, note func(string)) source {
-	opt := p.load
-	opt.Note = note
+	opt, ok := p.surveyed[asRegularFile(in)]
+	if !ok {
+		opt = p.load
+	}
+	limits := fileimport.NewLimits(p.settings, time.Now)
+	opt.Note, opt.Limits, opt.FixedKey = note, &limits, p.key
 	rows, err := fileimport.NewReader(in, opt)
 	if err != nil {
 		return errorSource{err}
 	}
-	return &loaderSource{rows: rows, limits: fileimport.NewLimits(p.settings, time.Now)}
+	return &loaderSource{rows: rows}
 }
 
 func (s *loaderSource) next() input {
 	row, err := s.rows.Next()
 	if err != nil {
 		return input{err: err}
-	}
-	if err := s.limits.Check(row.Record); err != nil {
-		return input{err: fmt.Errorf("line %d: %w", row.Line, err)}
 	}
 	return input{record: row.Record, line: row.Line, size: row.Size}
 }

@@ -1,6 +1,9 @@
 package main
 
 import (
+	"os"
+	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -39,4 +42,31 @@ func TestLinesWarnAboutStructuredInput(t *testing.T) {
 		assert.Contains(t, notes, c.want)
 		assert.Equal(t, c.want == "", notes == "", notes)
 	}
+}
+
+func TestProduceDecidesFromTheWholeFile(t *testing.T) {
+	t.Parallel()
+	a := startBroker(t)
+	a.must("", "topic", "create", "t")
+	write := func(name, text string) string {
+		path := filepath.Join(t.TempDir(), name)
+		require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
+		return path
+	}
+
+	long := write("keys.csv", "k,v\na,1\n"+strings.Repeat("k", 70_000)+",2\n")
+	_, stderr, code := run(t, "", "produce", "t", long, "--format=csv", "--key-field=k", "-b", a.address)
+	assert.Equal(t, exitFailed, code)
+	assert.Regexp(t, "line 3: the key has 70000 bytes.*nothing was stored", stderr)
+
+	late := write("orders.tsv", "zip\tat\tn\n"+strings.Repeat("10001\t1/5/2024\t007\n", 200)+"02134\t1/13/2024\tNA\n")
+	_, stderr, code = run(t, "", "produce", "t", late, "--format=csv", "--time-field=at", "--types=n=number", "-k", "orders", "-b", a.address)
+	require.Zero(t, code, stderr)
+	assert.Contains(t, stderr, "201 records sent to t, dated 2024-01-05T00:00:00Z to 2024-01-13T00:00:00Z")
+	assert.Equal(t, strings.Repeat(`orders {"zip":"10001","at":"1/5/2024","n":7}`, 200)+`orders {"zip":"02134","at":"1/13/2024","n":null}`,
+		a.must("", "consume", "t", "--format", "%k %s"))
+
+	a.must("", "topic", "create", "images", "--set", "cleanup.policy=compact")
+	a.must("\x89PNG", "produce", "images", "--format=file", "--key=logo")
+	assert.Equal(t, "logo=\x89PNG", a.must("", "consume", "images", "--format", "%k=%s"))
 }

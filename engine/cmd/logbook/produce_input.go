@@ -258,6 +258,9 @@ func (p *produceCmd) validateFile(ctx context.Context, f *os.File) error {
 	if err != nil {
 		return err
 	}
+	if err := p.surveyFile(ctx, f, at); err != nil {
+		return fmt.Errorf("%w; %w", err, errNothingStored)
+	}
 	s := p.openSource(f, func(string) {})
 	for ctx.Err() == nil {
 		i := p.prepareRecord(s.next())
@@ -287,6 +290,9 @@ func (p *produceCmd) prepareRecord(i input) input {
 	size := int64(r.Size())
 	if p.settings.Compacts() && r.Key == nil {
 		i.err = fmt.Errorf("line %d: the record has no key, which a compacted topic requires; see --key-separator", i.line)
+	}
+	if p.maxKeyBytes > 0 && len(r.Key) > p.maxKeyBytes {
+		i.err = fmt.Errorf("line %d: the key has %d bytes, over the limit of %d; choose a shorter key", i.line, len(r.Key), p.maxKeyBytes)
 	}
 	limit, ok := p.settings.Number("max.message.bytes")
 	if !ok || limit == defaultMessageBytes {

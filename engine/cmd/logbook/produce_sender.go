@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"logbook/engine/internal/fileimport"
 	"logbook/engine/stream"
 )
 
@@ -17,6 +18,7 @@ const lingerFor = 20 * time.Millisecond
 type sender struct {
 	producer  *stream.Producer
 	partition int
+	span      *fileimport.Span // the timestamps sent
 	sent      int64
 	failed    int64
 	last      int64 // line number of the last record sent
@@ -58,6 +60,7 @@ func (s *sender) send(ctx context.Context, i input) error {
 		return fmt.Errorf("cannot send line %d: %w", i.line, err)
 	}
 	s.sent, s.last = s.sent+1, i.line
+	s.span.Add(i.record.Timestamp)
 	s.pending = append(s.pending, inFlightRecord{p, i.line})
 	return nil
 }

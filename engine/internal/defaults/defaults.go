@@ -14,4 +14,5 @@ const (
 	IdleTimeout        = 10 * time.Minute       // idle connections are closed after this time
 	MaxConnections     = 4096
 	MaxMemory          = 256 << 20 // bytes of in-flight requests and responses across all connections
+	MaxKeyBytes        = 64 << 10  // size of a key, except over the Kafka protocol
 )

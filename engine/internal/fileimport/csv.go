@@ -3,11 +3,10 @@ package fileimport
 import (
 	"bufio"
 	"bytes"
-	"encoding/csv"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -20,247 +19,242 @@ import (
 type csvReader struct {
 	opt     *Options
 	layout  csvLayout
-	in      *csvInput
-	rows    *csv.Reader
-	line    int64    // line number of the last row read
+	rows    csvScanner
 	header  []string // the header row, verbatim
-	names   []string // column names; "" for an unnamed column
+	columns []column // an unnamed column has the name ""
 	origin  string   // where the column names came from, for error messages
 	scratch []byte
-	kinds   []columnKinds
-	noted   struct{ header, comma bool }
+	merged  bool // a row looked like several rows joined by stray quotes
+	noted   struct{ header, comma, literal, spans bool }
 }
 
-// columnKinds records whether numbers, text or both have been seen in a CSV column.
-type columnKinds struct{ number, text bool }
-
 func newCSVReader(in *bufio.Reader, opt *Options) (*csvReader, error) {
-	sample, err := readSample(in, sampleLines+opt.HeaderLine)
+	lines, sample, err := newLineScanner(in, sampleLines+opt.HeaderLine)
 	if err != nil {
 		return nil, err
 	}
-	r := &csvReader{opt: opt, in: &csvInput{budget: MaxBytes}}
-	if at := bytes.IndexAny(sample, "\r\n"); at >= 0 && sample[at] == '\r' && !bytes.HasPrefix(sample[at:], []byte("\r\n")) {
-		r.in.bareCR, sample = true, bytes.ReplaceAll(sample, []byte("\r"), []byte("\n"))
-	}
+	r := &csvReader{opt: opt}
 	if r.layout, err = detectLayout(sample, opt); err != nil {
 		return nil, err
 	}
-	for line := 1; line < r.layout.firstLine && len(sample) > 0; line++ {
-		_, sample, _ = bytes.Cut(sample, []byte("\n"))
-	}
-	if opt.HeaderLine > 0 && len(sample) == 0 {
+	if opt.HeaderLine > 0 && len(skipLines(sample, r.layout.firstLine-1)) == 0 {
 		return nil, fmt.Errorf("header line %d (set by %s) was not found in the first MiB of the CSV file", opt.HeaderLine, opt.name("HeaderLine"))
+	}
+	for range r.layout.firstLine - 1 {
+		if _, err := lines.next(); err != nil && err != io.EOF {
+			return nil, err
+		}
 	}
 	if r.layout.skipped {
 		opt.notef("line %d is the header; the text above it was skipped", r.layout.firstLine)
 	}
-	r.in.in = io.MultiReader(bytes.NewReader(sample), in)
-	r.rows = csv.NewReader(r.in)
-	r.rows.Comma, r.rows.TrimLeadingSpace, r.rows.FieldsPerRecord, r.rows.ReuseRecord = r.layout.delimiter, r.layout.padded, -1, true
-	if err := r.readHeader(); err != nil && err != io.EOF {
+	r.rows = csvScanner{lines: lines, delimiter: string(r.layout.delimiter), trim: r.layout.padded, noQuotes: opt.NoQuotes}
+	switch err := r.readHeader(); {
+	case err == io.EOF:
+		return r, nil
+	case err != nil:
 		return nil, err
 	}
-	return r, nil
+	return r, r.setTypes()
 }
 
 var datePrefix = regexp.MustCompile(`^\d{1,4}[-/.]\d\d?[-/.]\d{1,4}`)
 
+// indexColumn is the name given to an unnamed first column, which is how pandas and R export row labels.
+const indexColumn = "_index"
+
 func (r *csvReader) readHeader() error {
-	names := r.opt.Columns
+	names := slices.Clone(r.opt.Columns)
 	r.origin = r.opt.name("Columns")
 	if len(names) == 0 || r.opt.HeaderLine > 0 {
 		cells, err := r.readRow()
 		if err != nil {
 			return err
 		}
-		if r.header = slices.Clone(cells); len(names) == 0 {
-			names, r.origin = r.header, fmt.Sprintf("the header in line %d", r.line)
+		r.header = slices.Clone(cells)
+		if len(names) == 0 {
+			names, r.origin = slices.Clone(cells), fmt.Sprintf("the header in line %d", r.rows.start)
 		}
+	}
+	taken := map[string]bool{}
+	for i := range names {
+		names[i] = strings.TrimSpace(names[i])
+		taken[names[i]] = true
 	}
 	guessed := len(r.opt.Columns) == 0 && r.opt.HeaderLine == 0
-	seen := map[string]bool{}
+	repeats := map[string]int{}
+	var renamed []string
 	for i, name := range names {
-		switch name = strings.TrimSpace(name); {
+		repeats[name]++
+		switch {
 		case guessed && (isNumber(name) || datePrefix.MatchString(name)):
 			return fmt.Errorf("line %d: expected a header, but %.40q looks like data; name the columns with %s, or set %s to the line of the header",
-				r.line, name, r.opt.name("Columns"), r.opt.name("HeaderLine"))
-		case name != "" && seen[name]:
-			return fmt.Errorf("%s has two columns named %.40q; rename one", r.origin, name)
-		case name == "" && i == 0 && !slices.Contains(names, indexColumn):
+				r.rows.start, name, r.opt.name("Columns"), r.opt.name("HeaderLine"))
+		case name == "" && i == 0 && !taken[indexColumn]:
 			name = indexColumn
+		case name == "" || repeats[name] == 1:
+		case len(r.opt.Columns) > 0:
+			return fmt.Errorf("%s has two columns named %.40q; rename one", r.origin, name)
+		default:
+			for taken[fmt.Sprintf("%s_%d", name, repeats[name])] {
+				repeats[name]++
+			}
+			name = fmt.Sprintf("%s_%d", name, repeats[name])
+			taken[name] = true
+			renamed = append(renamed, name)
 		}
-		seen[name] = true
-		r.names = append(r.names, name)
+		r.columns = append(r.columns, column{name: name})
 	}
-	for len(r.names) > 1 && r.names[len(r.names)-1] == "" {
-		r.names = r.names[:len(r.names)-1]
+	if len(renamed) > 0 {
+		r.opt.notef("%s repeats column names; the repeats are stored as %.200s", r.origin, quoteAll(renamed))
 	}
-	r.kinds = make([]columnKinds, len(r.names))
+	for len(r.columns) > 1 && r.columns[len(r.columns)-1].name == "" {
+		r.columns = r.columns[:len(r.columns)-1]
+	}
 	return nil
 }
 
-// indexColumn is the name given to an unnamed first column, which is how pandas and R export row labels.
-const indexColumn = "_index"
+// setTypes gives each column the type that the options or the survey chose.
+func (r *csvReader) setTypes() error {
+	var names []string
+	for i := range r.columns {
+		c := &r.columns[i]
+		names = append(names, c.name)
+		if r.opt.Numbers == textType {
+			c.kind, c.forced = textType, true
+		} else if i < len(r.opt.survey.kinds) {
+			c.kind = r.opt.survey.kinds[i]
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(r.opt.Types)) {
+		wanted := strings.TrimSpace(name)
+		i := slices.Index(names, wanted)
+		if i < 0 {
+			i = slices.IndexFunc(names, func(n string) bool { return strings.EqualFold(n, wanted) })
+		}
+		if i < 0 {
+			return fmt.Errorf("%s names the column %q; the columns are %.400s", r.opt.name("Types"), name, quoteAll(names))
+		}
+		r.columns[i].kind, r.columns[i].forced = parseType(r.opt.Types[name]), true
+	}
+	return nil
+}
 
 // readRow returns the next row that is not blank.
 func (r *csvReader) readRow() ([]string, error) {
-	above := r.layout.firstLine - 1
 	for {
-		r.in.budget = MaxBytes
-		cells, err := r.rows.Read()
-		if err == io.EOF {
-			return nil, err
-		}
-		if e, ok := errors.AsType[*csv.ParseError](err); ok {
-			return nil, fmt.Errorf("line %d: %w; enclose the field in quotes, and double each quote inside it", above+e.StartLine, e.Err)
+		cells, err := r.rows.next()
+		if errors.Is(err, errQuote) {
+			return nil, fmt.Errorf("%w; double each quote inside a quoted field, or set %s if quotes are ordinary characters", err, r.opt.name("NoQuotes"))
 		}
 		if err != nil {
-			return nil, fmt.Errorf("after line %d: %w", r.line, err)
+			return nil, err
 		}
-		line, _ := r.rows.FieldPos(0)
-		r.line = int64(above + line)
 		if slices.ContainsFunc(cells, func(s string) bool { return !utf8.ValidString(s) }) {
-			return nil, fmt.Errorf("line %d: %w", r.line, errNotUTF8)
+			return nil, r.opt.notUTF8(r.rows.start)
 		}
+		r.noteQuotes()
 		if countFilled(cells) > 0 {
 			return cells, nil
 		}
 	}
 }
 
-func (r *csvReader) next() (Row, error) {
-	from := r.rows.InputOffset()
+// noteQuotes warns once about each use of quotes in the last row that may not mean what the scanner took it for.
+func (r *csvReader) noteQuotes() {
+	if r.rows.literal != "" && !r.noted.literal {
+		r.noted.literal = true
+		r.opt.notef("line %d: the field %.40s is only partly in quotes, so they are kept", r.rows.start, r.rows.literal)
+	}
+	merged := r.rows.looksMerged()
+	r.merged = r.merged || merged
+	if (merged || (r.rows.spansLines() && r.layout.delimiter == '\t')) && !r.noted.spans {
+		r.noted.spans = true
+		r.opt.notef("lines %d to %d are one record, because a quoted field spans them; if quotes are ordinary characters, set %s",
+			r.rows.start, r.rows.lines.line, r.opt.name("NoQuotes"))
+	}
+}
+
+// readData returns the next row that is neither blank nor a copy of the header. It has a cell for every column.
+func (r *csvReader) readData() ([]string, error) {
 	cells, err := r.readRow()
 	for ; err == nil && r.repeatsHeader(cells); cells, err = r.readRow() {
 		if !r.noted.header {
 			r.noted.header = true
-			r.opt.notef("line %d repeats the header; such lines are skipped", r.line)
+			r.opt.notef("line %d repeats the header; such lines are skipped", r.rows.start)
 		}
 	}
-	if err != nil {
-		return Row{}, err
+	if err == nil && (len(cells) < len(r.columns) || countFilled(cells[len(r.columns):]) > 0) {
+		err = fmt.Errorf("line %d: wrong number of fields: found %d separated by %q, but %s has %d; fix the row, or set %s or %s",
+			r.rows.start, len(cells), r.layout.delimiter, r.origin, len(r.columns), r.opt.name("Delimiter"), r.opt.name("HeaderLine"))
 	}
-	value, err := r.encodeRow(cells)
-	if err != nil {
-		return Row{}, fmt.Errorf("line %d: %w", r.line, err)
-	}
-	return Row{Record: record.Record{Value: value}, Line: r.line, Size: int(r.rows.InputOffset() - from)}, nil
+	return cells, err
 }
 
 func (r *csvReader) repeatsHeader(cells []string) bool {
 	return len(r.header) > 1 && strings.TrimPrefix(cells[0], "\ufeff") == r.header[0] && slices.Equal(cells[1:], r.header[1:])
 }
 
-func (r *csvReader) encodeRow(cells []string) (_ []byte, err error) {
-	if len(cells) < len(r.names) || countFilled(cells[len(r.names):]) > 0 {
-		return nil, fmt.Errorf("wrong number of fields: found %d separated by %q, but %s has %d; fix the row, or set %s or %s",
-			len(cells), r.layout.delimiter, r.origin, len(r.names), r.opt.name("Delimiter"), r.opt.name("HeaderLine"))
+func (r *csvReader) next() (Row, error) {
+	from := r.rows.lines.offset
+	cells, err := r.readData()
+	if err != nil {
+		return Row{}, err
 	}
+	value, err := r.encodeRow(cells)
+	if err != nil {
+		return Row{}, fmt.Errorf("line %d: %w", r.rows.start, err)
+	}
+	return Row{Record: record.Record{Value: value}, Line: r.rows.start, Size: int(r.rows.lines.offset - from)}, nil
+}
+
+func (r *csvReader) encodeRow(cells []string) (_ []byte, err error) {
 	out := append(r.scratch[:0], '{')
-	for i, name := range r.names {
-		if (name == "" || name == indexColumn) && strings.TrimSpace(cells[i]) == "" {
+	for i := range r.columns {
+		c := &r.columns[i]
+		if (c.name == "" || c.name == indexColumn) && strings.TrimSpace(cells[i]) == "" {
 			continue
 		}
-		if name == "" {
+		if c.name == "" {
 			return nil, fmt.Errorf("column %d contains %.40q, but has no name in %s; give it one", i+1, cells[i], r.origin)
 		}
 		if len(out) > 1 {
 			out = append(out, ',')
 		}
-		if out, err = r.appendCell(append(appendString(out, name), ':'), cells[i]); err != nil {
-			return nil, fmt.Errorf("column %q: %w", name, err)
+		out = append(appendString(out, c.name), ':')
+		if err = r.checkDecimalComma(c, cells[i]); err == nil {
+			out, err = c.appendCell(out, cells[i], r.rows.start, r.opt)
 		}
-		if cells[i] != "" {
-			r.noteMixedColumn(i, cells[i], out[len(out)-1] == '"')
+		if err != nil {
+			return nil, fmt.Errorf("column %q: %w", c.name, err)
 		}
 	}
 	r.scratch = append(out, '}')
 	return bytes.Clone(r.scratch), nil
 }
 
-// noteMixedColumn warns once about a column with both numbers and text, such as "n/a" or "(5.25)" among amounts.
-func (r *csvReader) noteMixedColumn(column int, cell string, isText bool) {
-	before := r.kinds[column]
-	now := columnKinds{number: before.number || !isText, text: before.text || isText}
-	if r.kinds[column] = now; now != before && now.number && now.text {
-		r.opt.notef("line %d: with %.40q, column %q has both numbers and text; to store every field as a string, set %s to text",
-			r.line, cell, r.names[column], r.opt.name("Numbers"))
+// checkDecimalComma reports a cell such as 1,5, unless the options say how to read it. With semicolons as delimiters it
+// is almost certainly a number, so storing it as text would be a mistake.
+func (r *csvReader) checkDecimalComma(c *column, cell string) error {
+	if r.opt.Numbers != "" || r.noted.comma || (c.forced && c.kind == textType) || !strings.Contains(cell, ",") {
+		return nil
 	}
+	s := strings.TrimSpace(cell)
+	if !commaNumber.MatchString(s) {
+		return nil
+	}
+	if r.layout.delimiter == ';' || c.forced {
+		return fmt.Errorf(`%.40q may have a decimal comma; set %s to comma (read it as a number) or point (keep it as text)`, s, r.opt.name("Numbers"))
+	}
+	r.noted.comma = true
+	r.opt.notef("line %d: %.40q is stored as text; if that is a decimal comma, set %s to comma", r.rows.start, s, r.opt.name("Numbers"))
+	return nil
 }
 
-var commaNumber = regexp.MustCompile(`^-?(0|[1-9]\d*|[1-9]\d{0,2}(\.\d{3})+)(,\d+)?([eE][-+]?\d+)?$`)
-
-// appendCell appends a cell as a JSON number, string or null. A number keeps its digits exactly.
-func (r *csvReader) appendCell(out []byte, cell string) ([]byte, error) {
-	switch s := strings.TrimSpace(cell); {
-	case r.opt.Numbers == "text":
-	case cell == "":
-		return append(out, "null"...), nil
-	case r.opt.Numbers == "comma" && strings.ContainsAny(s, ".,"):
-		if commaNumber.MatchString(s) {
-			return append(out, strings.Replace(strings.ReplaceAll(s, ".", ""), ",", ".", 1)...), nil
-		}
-	case isNumber(s):
-		return append(out, s...), nil
-	case r.opt.Numbers == "" && !r.noted.comma && strings.Contains(s, ",") && commaNumber.MatchString(s):
-		if r.layout.delimiter == ';' {
-			return nil, fmt.Errorf(`%.40q may have a decimal comma; set %s to comma (read it as a number) or point (keep it as text)`, s, r.opt.name("Numbers"))
-		}
-		r.noted.comma = true
-		r.opt.notef("line %d: %.40q is stored as text; if that is a decimal comma, set %s to comma", r.line, s, r.opt.name("Numbers"))
+func quoteAll(names []string) string {
+	quoted := make([]string, len(names))
+	for i, name := range names {
+		quoted[i] = fmt.Sprintf("%q", name)
 	}
-	return appendString(out, cell), nil
-}
-
-// isNumber reports whether s is a JSON number. Identifiers like 007 and +4930123 are not.
-func isNumber(s string) bool {
-	digitsOnly := true
-	for i := range len(s) {
-		if c := s[i]; c == '+' || c == '-' || c == '.' || c == 'e' || c == 'E' {
-			digitsOnly = false
-		} else if c < '0' || c > '9' {
-			return false
-		}
-	}
-	return s != "" && (digitsOnly && s[0] != '0' || json.Valid([]byte(s)))
-}
-
-// appendString appends valid UTF-8 as a JSON string.
-func appendString(out []byte, s string) []byte {
-	out = append(out, '"')
-	for i := range len(s) {
-		switch c := s[i]; {
-		case c == '"' || c == '\\':
-			out = append(out, '\\', c)
-		case c == '\n':
-			out = append(out, `\n`...)
-		case c == '\t':
-			out = append(out, `\t`...)
-		case c < ' ':
-			out = fmt.Appendf(out, `\u%04x`, c)
-		default:
-			out = append(out, c)
-		}
-	}
-	return append(out, '"')
-}
-
-// csvInput wraps a reader to limit the size of a CSV row and to convert CR line endings to LF.
-type csvInput struct {
-	in     io.Reader
-	budget int
-	bareCR bool
-}
-
-func (c *csvInput) Read(b []byte) (int, error) {
-	if c.budget <= 0 {
-		return 0, fmt.Errorf("the next row has more than %d bytes; look for a quote that is not closed", MaxBytes)
-	}
-	n, err := c.in.Read(b)
-	c.budget -= n
-	if c.bareCR {
-		copy(b, bytes.ReplaceAll(b[:n], []byte("\r"), []byte("\n")))
-	}
-	return n, err
+	return strings.Join(quoted, ", ")
 }

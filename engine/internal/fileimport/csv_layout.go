@@ -11,13 +11,16 @@ import (
 	"strings"
 )
 
-// sampleLines is how many lines are examined to find the delimiter and the header.
-const sampleLines = 100
+// The delimiter and the header are found in the first sampleLines lines, or about maxSample bytes.
+const (
+	sampleLines = 100
+	maxSample   = 1 << 20
+)
 
 // readSample reads the first lines of the input.
 func readSample(in *bufio.Reader, lines int) ([]byte, error) {
 	var sample []byte
-	for lines > 0 && len(sample) < 16*bufferSize {
+	for lines > 0 && len(sample) < maxSample {
 		part, err := in.ReadSlice('\n')
 		sample = append(sample, part...)
 		switch err {
@@ -53,9 +56,16 @@ type sampleRow struct {
 // sepLine matches a first line such as "sep=;", with which Excel declares a CSV file's delimiter.
 var sepLine = regexp.MustCompile(`^"?(?i:sep)=([^"\r\n])"?[,;\t]*\r?(\n|$)`)
 
-// detectLayout picks the delimiter that gives the most rows with the same number of columns as the header.
+// detectLayout picks the delimiter that gives the most rows with the same number of columns as the header. In a tie it
+// prefers more columns, then the file extension's delimiter, and then the delimiter that is rarer in text.
 func detectLayout(sample []byte, opt *Options) (csvLayout, error) {
-	delimiters, start := ",;\t|", max(1, opt.HeaderLine)
+	delimiters, start := "\t|;,", max(1, opt.HeaderLine)
+	if opt.extension() == ".csv" {
+		delimiters = ",\t|;"
+	}
+	if opt.NoQuotes {
+		sample = bytes.ReplaceAll(sample, []byte(`"`), []byte("'"))
+	}
 	if m := sepLine.FindSubmatch(sample); m != nil {
 		delimiters, start = string(m[1]), max(2, start)
 	}
@@ -63,7 +73,7 @@ func detectLayout(sample []byte, opt *Options) (csvLayout, error) {
 		delimiters = opt.Delimiter
 	}
 	explicit := opt.HeaderLine > 0 || len(opt.Columns) > 0
-	var best csvLayout
+	var best, second csvLayout
 	for _, delimiter := range delimiters {
 		rows := parseSample(sample, delimiter, start)
 		header := 0
@@ -74,17 +84,31 @@ func detectLayout(sample []byte, opt *Options) (csvLayout, error) {
 			continue
 		}
 		l := measureLayout(rows, header, delimiter)
-		if l.width < 2 || l.skipped && l.matching <= max(1, l.others) {
+		if l.width < 2 || (l.skipped && l.matching <= max(1, l.others)) {
 			continue // wrong delimiter: it does not split enough rows into a consistent set of columns
 		}
-		if l.matching > best.matching || l.matching == best.matching && l.width > best.width {
-			best = l
+		if delimiter == '\t' && opt.isTabFile() {
+			return l, nil
 		}
+		if l.matching > best.matching || (l.matching == best.matching && l.width > best.width) {
+			l, best = best, l
+		}
+		if l.matching > second.matching {
+			second = l
+		}
+	}
+	if best.matching > 1 && second.matching == best.matching {
+		opt.notef("fields are split at %q, but %q fits every row as well; if that is the delimiter, set %s", best.delimiter, second.delimiter, opt.name("Delimiter"))
 	}
 	if best.width > 0 {
 		return best, nil
 	}
-	best = csvLayout{delimiter: []rune(delimiters)[0], firstLine: start}
+	best = csvLayout{delimiter: ',', firstLine: start}
+	if only := []rune(delimiters); len(only) == 1 {
+		best.delimiter = only[0]
+	} else if opt.isTabFile() {
+		best.delimiter = '\t'
+	}
 	if rows := parseSample(sample, best.delimiter, start); !explicit && len(rows) > 1 && rows[1].afterBlank {
 		return best, fmt.Errorf("line %d: cannot tell whether this is a title or the CSV header row; set %s", rows[0].line, opt.name("HeaderLine"))
 	}
@@ -108,10 +132,7 @@ func measureLayout(rows []sampleRow, header int, delimiter rune) csvLayout {
 // parseSample returns the sample's non-blank rows, beginning at line number start. It tolerates bad quoting, which
 // csvReader reports later.
 func parseSample(sample []byte, delimiter rune, start int) (rows []sampleRow) {
-	for line := 1; line < start && len(sample) > 0; line++ {
-		_, sample, _ = bytes.Cut(sample, []byte("\n"))
-	}
-	r := csv.NewReader(bytes.NewReader(sample))
+	r := csv.NewReader(bytes.NewReader(skipLines(sample, start-1)))
 	r.Comma, r.FieldsPerRecord, r.LazyQuotes = delimiter, -1, true
 	for next := 1; ; {
 		cells, err := r.Read()
@@ -123,6 +144,13 @@ func parseSample(sample []byte, delimiter rune, start int) (rows []sampleRow) {
 			next = line + 1 + strings.Count(strings.Join(cells, ""), "\n")
 		}
 	}
+}
+
+func skipLines(text []byte, n int) []byte {
+	for ; n > 0 && len(text) > 0; n-- {
+		_, text, _ = bytes.Cut(text, []byte("\n"))
+	}
+	return text
 }
 
 // findHeader returns the index of the CSV header row. It skips titles, which are rows with text only in the first

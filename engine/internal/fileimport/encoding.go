@@ -7,7 +7,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
+	"unicode/utf8"
 
+	"golang.org/x/text/encoding/charmap"
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
 )
@@ -77,4 +80,79 @@ func decodeText(raw io.Reader) (*bufio.Reader, error) {
 		return nil, errors.New("line 1: found zero bytes (NUL), which suggest UTF-32, or UTF-16 without a byte-order mark; save the file as UTF-8")
 	}
 	return in, nil
+}
+
+// defaultCharset is what Excel on Western Windows systems saves as plain CSV.
+const defaultCharset = "windows-1252"
+
+var errNotUTF8 = errors.New("the text is not UTF-8")
+
+func (o *Options) notUTF8(line int64) error {
+	return fmt.Errorf("line %d: %w; set %s to the file's encoding, such as %s, or save the file as UTF-8", line, errNotUTF8, o.name("Charset"), defaultCharset)
+}
+
+// charsetAliases turns the usual spellings of a charset's name into one.
+var charsetAliases = strings.NewReplacer(" ", "", "-", "", "_", "", "ibm code page", "", "windows code page", "", "windows", "", "cp", "", "ibm", "",
+	"latin-1", "1252", "latin1", "1252", "ansi", "1252", "macroman", "macintosh")
+
+// findCharset returns the single-byte charset with the given name, or nil for UTF-8.
+func findCharset(name string) (_ *charmap.Charmap, ok bool) {
+	key := charsetAliases.Replace(strings.ToLower(name))
+	if key == "iso88591" {
+		key = "1252" // it differs only in control characters, so files with this label are nearly always Windows-1252
+	}
+	for _, e := range charmap.All {
+		if c, ok := e.(*charmap.Charmap); ok && charsetAliases.Replace(strings.ToLower(c.String())) == key {
+			return c, true
+		}
+	}
+	return nil, key == "" || key == "utf8"
+}
+
+// convertCharset returns the text as UTF-8.
+func convertCharset(text *bufio.Reader, name string) *bufio.Reader {
+	if c, _ := findCharset(name); c != nil {
+		return bufio.NewReaderSize(transform.NewReader(text, c.NewDecoder()), bufferSize)
+	}
+	return text
+}
+
+// findWindows1252 reports whether the input is plausibly Windows-1252, and returns its first word that is not ASCII. The
+// input must not have any UTF-8 character, which would mean that it is damaged or mixed, nor the long runs of high bytes
+// that other scripts have.
+func findWindows1252(raw io.Reader) (example string, ok bool) {
+	in, err := decodeText(raw)
+	if err != nil {
+		return "", false
+	}
+	var word []rune
+	for run, high := 0, false; ; {
+		r, size, err := in.ReadRune()
+		if size > 1 {
+			return "", false
+		}
+		if r == utf8.RuneError {
+			_ = in.UnreadRune()
+			b, _ := in.ReadByte()
+			r, high = charmap.Windows1252.DecodeByte(b), true
+			run++
+			if run > 3 || r == utf8.RuneError {
+				return "", false
+			}
+		} else {
+			run = 0
+		}
+		switch {
+		case example != "":
+		case r >= 'A' && r != '|':
+			word = append(word[max(0, len(word)-39):], r)
+		case high:
+			example = string(word)
+		default:
+			word = word[:0]
+		}
+		if err != nil {
+			return example, err == io.EOF
+		}
+	}
 }

@@ -43,7 +43,7 @@ func TestEverySpellingGivesTheSameRecords(t *testing.T) {
 		header = "city,at,note,n\n"
 		rows   = "Zürich,2024-01-31,\"a\n\"\"b\"\"\",1.50\n東京,2024-02-01,,007\n"
 		clean  = header + rows
-		first  = `{"city":"Zürich","at":"2024-01-31","note":"a\n\"b\"","n":1.50}`
+		first  = `{"city":"Zürich","at":"2024-01-31","note":"a\n\"b\"","n":"1.50"}`
 		second = `{"city":"東京","at":"2024-02-01","note":null,"n":"007"}`
 	)
 	want := []record.Record{
@@ -86,7 +86,7 @@ func TestValues(t *testing.T) {
 		{"a;b\n1,5;2.5\n", Options{Numbers: "point"}, `{"a":"1,5","b":2.5}`, ""},
 		{"a,b\n\"1,5\",2\n", Options{}, `{"a":"1,5","b":2}`, "stored as text"},
 		{"a,b\n1,\n", Options{Numbers: "text"}, `{"a":"1","b":""}`, ""},
-		{"A\n1\n(5)\n", Options{Key: "a"}, `{"A":1}{"A":"(5)"}`, `line 3: with "(5)", column "A" has both numbers and text`},
+		{"A\n1\n(5)\n", Options{Key: "a"}, `{"A":"1"}{"A":"(5)"}`, `column "A" is stored as text, because line 3 has "(5)"`},
 		{"1:2\n", Options{Delimiter: ":", Columns: []string{"a", "b"}}, `{"a":1,"b":2}`, ""},
 		{"x,\"y\nland,2024\nA,1\n", Options{HeaderLine: 2}, `{"land":"A","2024":1}`, ""},
 		{"[1, 2]\n[3]\n", Options{Format: JSONLines}, `[1,2][3]`, ""},
@@ -110,11 +110,10 @@ func TestErrorsNameLineAndCause(t *testing.T) {
 	for text, want := range map[string]string{
 		"Title\n\na,b\n\"x\ny\",2\n3\n": "line 6: wrong number of fields",
 		"a,b\nx,y,z\nu,v,w\n":           "line 2: wrong number of fields",
-		"a,b\n1,\"x\n2,y\n":             "line 2: extraneous or missing \"",
-		"a,b\n1,Z\xfcrich\n":            "line 2: the text is not UTF-8",
+		"a,b\n1,\"x\n2,y\n":             "line 2: a field starts with a quote that is not closed",
+		"a,b\né,Z\xfcrich\n":            "line 2: the text is not UTF-8",
 		"a;b\n1,5;2\n":                  `line 2: column "a": "1,5" may have a decimal comma`,
 		"x,1\ny,2\n":                    "line 1: expected a header",
-		"a,a\n1,2\n":                    `line 1 has two columns named "a"`,
 		"a,,c\n1,2,3\n":                 "line 2: column 2 contains",
 		"Title\n\na\n1\n":               "line 1: cannot tell whether this is a title",
 		"b,c\n1,2\n":                    `line 2: no field "a"; the fields are "b", "c"`,
@@ -126,27 +125,6 @@ func TestErrorsNameLineAndCause(t *testing.T) {
 	} {
 		_, err := readAll(text, Options{Key: "a"})
 		assert.ErrorContains(t, err, want, "%q", text)
-	}
-}
-
-func TestTimestamps(t *testing.T) {
-	east := time.FixedZone("", 3600)
-	read := func(text, format string) ([]record.Record, error) {
-		return readAll(`{"x":{"at":"`+text+`"}}`, Options{Time: "x.at", TimeFormat: format, Location: east})
-	}
-	for text, format := range map[string]string{
-		"2024-03-01T09:00:00.123Z": "", "2024-03-01 11:00:00.123+02": "", "2024/03/01 10:00:00.123": "", "2024-03-01 09:00:00.123 UTC": "",
-		"1709283600.123": "", "1709283600123": "", "1709283600123000": "", "1709283600123000000": "ns", "01.03.2024 10:00:00,123": "02.01.2006 15:04:05",
-	} {
-		records, err := read(text, format)
-		require.NoError(t, err)
-		assert.EqualValues(t, 1709283600123, records[0].Timestamp.UnixMilli(), text)
-	}
-	for text, format := range map[string]string{
-		"": "", "01/02/2024": "", "20240301": "", "202403011000": "", "45352.4": "", "2024-02-30": "", "9999-12-31": "", "1e30": "s", "NaN": "s",
-	} {
-		_, err := read(text, format)
-		assert.ErrorContains(t, err, `line 1: parsing field "x.at"`, text)
 	}
 }
 

@@ -105,7 +105,7 @@ func (r *jsonReader) next() (Row, error) {
 	}
 	value := row.Record.Value
 	if !utf8.Valid(value) {
-		return row, fmt.Errorf("line %d: %w", row.Line, errNotUTF8)
+		return row, r.opt.notUTF8(row.Line)
 	}
 	if r.scanner.arrays > 1 && value[0] != '{' {
 		return row, fmt.Errorf("line %d: found a second top-level array; to store each array as one record, set %s to jsonl", row.Line, r.opt.name("Format"))
@@ -137,12 +137,19 @@ func (r *jsonReader) noteWrappedArray() {
 	if bytes.HasPrefix(r.first, []byte("[{")) {
 		r.opt.notef("the input is one array and becomes one record; for a record per element, set %s to documents", r.opt.name("Format"))
 	}
-	for name, value := range Fields(r.first) {
+	if advice := unwrapAdvice(r.first); advice != "" {
+		r.opt.notef("the input is one document and becomes one record; %s", advice)
+	}
+}
+
+// unwrapAdvice says how to get a record per element if the object contains an array of objects, and otherwise returns "".
+func unwrapAdvice(object []byte) string {
+	for name, value := range Fields(object) {
 		if bytes.HasPrefix(value, []byte("[{")) {
-			r.opt.notef("the input is one document and becomes one record; for a record per element of %q, extract that array first, for example with jq", name)
-			return
+			return fmt.Sprintf("for a record per element of %q, extract that array first, for example with jq", name)
 		}
 	}
+	return ""
 }
 
 // lineCounter wraps a reader to map byte offsets to line numbers. It also enforces the size limit of a document.
@@ -158,7 +165,7 @@ type lineCounter struct {
 func (c *lineCounter) Read(b []byte) (int, error) {
 	room := c.limit - c.from - int64(len(c.text))
 	if room <= 0 {
-		c.err = fmt.Errorf("the JSON document has more than %d bytes, the limit for one record", MaxBytes)
+		c.err = fmt.Errorf("the JSON document has more than %d bytes, the limit for one record; if it wraps an array of records, extract that array first", MaxBytes)
 		return 0, c.err
 	}
 	n, err := c.in.Read(b[:min(int64(len(b)), room)])

@@ -95,7 +95,7 @@ func fieldText(object []byte, path string) ([]byte, error) {
 	}
 	var names []string
 	for name := range Fields(object) {
-		names = append(names, fmt.Sprintf("%q", name))
+		names = append(names, string(name))
 	}
 	if object[0] == '[' {
 		return nil, fmt.Errorf(`no field %q, because the JSON value is an array; use the "documents" format to read each element as a record`, path)
@@ -103,5 +103,5 @@ func fieldText(object []byte, path string) ([]byte, error) {
 	if len(names) == 0 {
 		return nil, fmt.Errorf("no field %q in the JSON value %.40s", path, object)
 	}
-	return nil, fmt.Errorf("no field %q; the fields are %.400s", path, strings.Join(names, ", "))
+	return nil, fmt.Errorf("no field %q; the fields are %.400s", path, quoteAll(names))
 }

@@ -17,6 +17,7 @@ const BatchOverhead = 80
 // Limits predicts which records a topic would reject or delete, so that a file can be checked before any of it is sent.
 type Limits struct {
 	MaxBatchBytes int
+	MaxKeyBytes   int // 0 if only the batch size limits a key
 
 	now                         func() time.Time
 	needsKey                    bool
@@ -46,7 +47,9 @@ func NewLimits(settings topic.Settings, now func() time.Time) Limits {
 func (l *Limits) Check(r record.Record) error {
 	switch age := l.now().UnixMilli() - r.Timestamp.UnixMilli(); {
 	case r.Size()+BatchOverhead > l.MaxBatchBytes:
-		return fmt.Errorf("the record has %d bytes and does not fit in a batch of %d bytes; raise the topic's max.message.bytes", r.Size(), l.MaxBatchBytes)
+		return &sizeError{size: r.Size(), limit: l.MaxBatchBytes}
+	case l.MaxKeyBytes > 0 && len(r.Key) > l.MaxKeyBytes:
+		return fmt.Errorf("the key has %d bytes, over the limit of %d; choose a shorter key", len(r.Key), l.MaxKeyBytes)
 	case l.needsKey && r.Key == nil:
 		return errors.New("the record has no key, which a compacted topic requires")
 	case r.Timestamp.IsZero():
@@ -60,6 +63,17 @@ func (l *Limits) Check(r record.Record) error {
 		return fmt.Errorf("timestamp %s is too far in the future for the topic; raise its message.timestamp.after.max.ms", formatUTC(r.Timestamp))
 	}
 	return nil
+}
+
+// sizeError means that a record does not fit in a batch.
+type sizeError struct {
+	size, limit int
+	advice      string // another remedy than raising the limit
+}
+
+func (e *sizeError) Error() string {
+	return fmt.Sprintf("the record has %d bytes and does not fit in a batch of %d bytes; %s",
+		e.size, e.limit, strings.TrimPrefix(e.advice+", or raise the topic's max.message.bytes", ", or "))
 }
 
 func formatUTC(t time.Time) string { return t.UTC().Format(time.RFC3339) }

@@ -5,72 +5,191 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 )
 
-// layouts are the time formats that are detected automatically. Ambiguous ones, such as 01/02/2024, are deliberately
-// absent.
-var layouts = func() []string {
-	all := []string{time.RFC3339, time.RFC1123Z, "Mon, 02 Jan 2006 15:04:05 GMT", "02/Jan/2006:15:04:05 -0700"}
-	dates := []string{"2006-1-2", "2006/1/2", "2006.1.2", "Jan 2 2006", "Jan 2, 2006", "January 2, 2006", "2 Jan 2006", "2 January 2006", "2-Jan-2006"}
+// layouts are the time formats that have only one reading. They have no zone names; see cutZone.
+var layouts = append([]string{time.RFC3339, "02/Jan/2006:15:04:05 -0700", time.ANSIC, time.RubyDate, "Jan _2 15:04:05 2006"},
+	withClocks("2006-1-2", "2006/1/2", "2006.1.2", "Jan 2 2006", "Jan 2, 2006", "January 2, 2006", "2 Jan 2006", "2 January 2006", "2-Jan-2006",
+		"Mon, 2 Jan 2006", "Mon Jan 2 2006", "Mon 2 Jan 2006", "Monday, January 2, 2006")...)
+
+// compactLayouts are suggested but never detected, because their values could also be Unix times.
+var compactLayouts = []string{
+	"20060102", "2006010215", "200601021504", "20060102150405", "20060102T150405Z07", "20060102T150405", "20060102 150405", "2006", "2006-01",
+}
+
+// withClocks returns each date layout alone, and with each way to write a time and an offset.
+func withClocks(dates ...string) (all []string) {
 	for _, date := range dates {
 		all = append(all, date)
-		for _, clock := range []string{" 15:04:05", " 15:04", "T15:04:05", "T15:04", " 3:04:05 PM", " 3:04 PM"} {
-			for _, zone := range []string{"", "Z07:00", "Z0700", "Z07", " Z07:00", " Z0700", " -0700 MST", " UTC"} {
+		for _, clock := range []string{" 15:04:05", " 15:04", "T15:04:05", "T15:04", ", 15:04:05", ", 15:04", " 3:04:05 PM", " 3:04 PM", ", 3:04:05 PM", ", 3:04 PM"} {
+			for _, zone := range []string{"", "Z07:00", "Z0700", "Z07", " Z07:00", " Z0700", " -0700 MST"} {
 				all = append(all, date+clock+zone)
 			}
 		}
 	}
 	return all
-}()
+}
 
 var epochUnits = map[string]time.Duration{"s": time.Second, "ms": time.Millisecond, "us": time.Microsecond, "ns": time.Nanosecond}
 
 type timeParser struct {
-	opt  *Options
-	last string // the most recently matched time layout, which is tried first
+	opt    *Options
+	orders []order // the orders that fit every date so far; nil before the first
+	// The most recently matched layouts, which are tried first.
+	last        string
+	lastByOrder [len(orderLayouts)]string
+	named       *time.Location // the zone that a timestamp last named
+	noted       struct{ order, future bool }
 }
 
-func (p *timeParser) parse(s string) (t time.Time, err error) {
+// parse returns the time that s stands for. line is for notes.
+func (p *timeParser) parse(s string, line int64) (t time.Time, err error) {
 	unit, isUnit := epochUnits[p.opt.TimeFormat]
 	switch {
 	case s == "":
 		return t, errors.New("the timestamp is empty")
-	case isUnit || p.opt.TimeFormat == "" && isNumber(s):
+	case isUnit || (p.opt.TimeFormat == "" && isNumber(s)):
 		t, err = p.parseEpoch(s, unit)
 	case p.opt.TimeFormat != "":
-		if t, err = p.parseLayout(p.opt.TimeFormat, s); err != nil {
-			err = fmt.Errorf("%.60q does not match %s %q, a Go layout such as \"02/01/2006 15:04\"", s, p.opt.name("TimeFormat"), p.opt.TimeFormat)
-		}
+		t, err = p.parseText(s, []string{p.opt.TimeFormat}, &p.last)
+	case s[0] <= '9' && len(s) > 2 && strings.ContainsAny(s[1:3], "-/.") && numericDate.MatchString(s):
+		t, err = p.parseNumericDate(s, line)
 	default:
-		t, err = p.parseAnyLayout(s)
+		t, err = p.parseText(s, layouts, &p.last)
 	}
-	if err == nil && !time.Unix(0, t.UnixNano()).Equal(t) {
-		err = fmt.Errorf("the timestamp %.60q is outside the years 1678 to 2262", s)
+	switch {
+	case errors.Is(err, errNoLayout) && p.opt.TimeFormat != "":
+		return t, fmt.Errorf("%.60q does not match %s; set it to %s", s, p.opt.name("TimeFormat"), suggestLayouts(s))
+	case errors.Is(err, errNoLayout):
+		return t, fmt.Errorf("%.60q is not a valid time in a known format; fix it, or set %s to %s", s, p.opt.name("TimeFormat"), suggestLayouts(s))
+	case err != nil:
+		return t, err
+	case !time.Unix(0, t.UnixNano()).Equal(t):
+		return t, fmt.Errorf("the timestamp %.60q is outside the years 1678 to 2262", s)
 	}
-	return t, err
+	p.noteFuture(s, t, line)
+	return t, nil
 }
 
-func (p *timeParser) parseLayout(layout, s string) (time.Time, error) {
-	if strings.HasSuffix(layout, "UTC") || strings.HasSuffix(layout, "GMT") {
-		return time.ParseInLocation(layout, s, time.UTC)
+// noteFuture warns once about a time that is further ahead than a wrong time zone could explain.
+func (p *timeParser) noteFuture(s string, t time.Time, line int64) {
+	if p.noted.future || t.Sub(p.opt.started) < 24*time.Hour {
+		return
 	}
-	return time.ParseInLocation(layout, s, cmp.Or(p.opt.Location, time.UTC))
+	p.noted.future = true
+	advice := "check " + p.opt.name("TimeFormat")
+	if p.opt.TimeFormat == "" && isNumber(s) {
+		advice = "set " + p.opt.name("TimeFormat") + " to " + suggestLayouts(s)
+	}
+	p.opt.notef("line %d: %.60q is read as %s, which is in the future; if that is wrong, %s", line, s, formatUTC(t), advice)
 }
 
-func (p *timeParser) parseAnyLayout(s string) (time.Time, error) {
-	if t, err := p.parseLayout(p.last, s); err == nil {
-		return t, nil
+var errNoLayout = errors.New("no layout fits")
+
+// parseText parses s with the first layout that fits, starting with the one in last, and applies the zone that s names.
+func (p *timeParser) parseText(s string, layouts []string, last *string) (time.Time, error) {
+	text, zone := cutZone(s)
+	layout, ok := matchLayout(text, zone != "", layouts, last)
+	if !ok {
+		return time.Time{}, errNoLayout
 	}
-	for _, p.last = range layouts {
-		if t, err := p.parseLayout(p.last, s); err == nil {
-			return t, nil
+	in := cmp.Or(p.opt.Location, time.UTC)
+	hasOffset := strings.Contains(layout, "Z07") || strings.Contains(layout, "-07")
+	switch {
+	case hasOffset:
+		return time.Parse(layout, text)
+	case zone == "" && strings.HasSuffix(layout, "Z"):
+		in = time.UTC
+	case zone != "" || strings.Contains(layout, "MST"):
+		wall, _ := time.ParseInLocation(layout, text, time.UTC) // matchLayout has parsed it
+		name, _ := wall.Zone()
+		return p.inZone(wall.UTC(), cmp.Or(zone, name))
+	}
+	return time.ParseInLocation(layout, text, in)
+}
+
+// matchLayout returns the first layout that fits text, without its zone name if the text has lost its own.
+func matchLayout(text string, zoneCut bool, layouts []string, last *string) (fitting string, ok bool) {
+	fits := func(layout string) bool {
+		fitting = layout
+		if zoneCut {
+			fitting, _ = cutZone(layout)
+		}
+		_, err := time.Parse(fitting, text)
+		return err == nil
+	}
+	if *last != "" && fits(*last) {
+		return fitting, true
+	}
+	if i := slices.IndexFunc(layouts, fits); i >= 0 {
+		*last = layouts[i]
+		return fitting, true
+	}
+	return "", false
+}
+
+// narrow returns the remaining orders that fit the date s. Unless there is none, it forgets the others.
+func (p *timeParser) narrow(s string) []order {
+	if p.orders == nil {
+		p.orders = allOrders
+	}
+	text, zone := cutZone(s)
+	fitting := slices.DeleteFunc(slices.Clone(p.orders), func(o order) bool {
+		_, ok := matchLayout(text, zone != "", orderLayouts[o], &p.lastByOrder[o])
+		return !ok
+	})
+	if len(fitting) > 0 {
+		p.orders = fitting
+	}
+	return fitting
+}
+
+// parseNumericDate parses a date such as 01/02/2024, if every order that remains gives the same time.
+func (p *timeParser) parseNumericDate(s string, line int64) (t time.Time, err error) {
+	fitting := p.narrow(s)
+	if len(fitting) == 0 && len(p.orders) == 1 {
+		return t, fmt.Errorf("%.60q is not a valid time with the %s, as in the other rows; fix the row", s, p.orders[0])
+	}
+	if len(fitting) == 0 {
+		return t, errNoLayout
+	}
+	for i, o := range fitting {
+		reading, err := p.parseText(s, orderLayouts[o], &p.lastByOrder[o])
+		if err != nil {
+			return t, err
+		}
+		if i > 0 && !reading.Equal(t) {
+			return t, fmt.Errorf("%.60q is ambiguous, and no other row settles the order; set %s to %s", s, p.opt.name("TimeFormat"), suggestLayouts(s))
+		}
+		t = reading
+	}
+	if len(fitting) == 1 && !p.noted.order {
+		p.noted.order = true
+		p.opt.notef("dates are read with the %s: %.60q in line %d is %s", fitting[0], s, line, t.Format("2 January 2006"))
+	}
+	return t, nil
+}
+
+// suggestLayouts returns advice that names the layouts that fit s.
+func suggestLayouts(s string) string {
+	text, zone := cutZone(s)
+	var found []string
+	for _, o := range allOrders {
+		if layout, ok := matchLayout(text, zone != "", orderLayouts[o], new(string)); ok {
+			found = append(found, fmt.Sprintf("%q (%s)", layout, o))
 		}
 	}
-	return time.Time{}, fmt.Errorf("%.60q is not a valid, unambiguous time; write it like 2024-01-31 12:00:00, or set %s to a Go layout "+
-		`such as "02/01/2006 15:04" (day first) or "01/02/2006 15:04" (month first)`, s, p.opt.name("TimeFormat"))
+	if layout, ok := matchLayout(text, zone != "", slices.Concat(layouts, compactLayouts), new(string)); ok {
+		found = append(found, strconv.Quote(layout))
+	}
+	if len(found) == 0 {
+		return "a Go layout, which writes the time 2006-01-02 15:04:05 as the file would"
+	}
+	return "the Go layout " + strings.Join(found, " or ")
 }
 
 // parseEpoch parses a Unix timestamp. If unit is 0, it picks the unit that gives a date from 1985 to 2096. Numbers
@@ -86,8 +205,8 @@ func (p *timeParser) parseEpoch(s string, unit time.Duration) (time.Time, error)
 		}
 	}
 	if unit == 0 {
-		return time.Time{}, fmt.Errorf(`ambiguous timestamp %.60s; set %s to s, ms, us or ns since 1970, or to a Go layout such as "20060102"`,
-			s, p.opt.name("TimeFormat"))
+		return time.Time{}, fmt.Errorf(`ambiguous timestamp %.60s; set %s to s, ms, us or ns since 1970, or to %s`,
+			s, p.opt.name("TimeFormat"), suggestLayouts(s))
 	}
 	if math.Abs(f*float64(unit)) >= math.MaxInt64 {
 		return time.Time{}, fmt.Errorf("the timestamp %.60q is outside the years 1678 to 2262", s)

@@ -1,0 +1,187 @@
+package fileimport
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// The values of Options.Types.
+const (
+	textType   = "text"
+	numberType = "number"
+)
+
+// column is a CSV column. All its values have one JSON type, or are null.
+type column struct {
+	name   string
+	kind   string // textType, numberType, or "" while every cell has been blank
+	forced bool   // the options set the type
+	noted  bool
+	first  [shapes]example // the first cell of each shape
+}
+
+// example is a cell and its line, which is 0 if there is none.
+type example struct {
+	text string
+	line int64
+}
+
+// shape is what a cell looks like.
+type shape int
+
+const (
+	blank    shape = iota
+	integer        // 42
+	decimal        // 1.5, 2e+5
+	doubtful       // 45E1234 or .22: a number among decimals, and otherwise more likely a code
+	other
+	shapes
+)
+
+var (
+	commaNumber   = regexp.MustCompile(`^-?(0|[1-9]\d*|[1-9]\d{0,2}(\.\d{3})+)(,\d+)?([eE][-+]?\d+)?$`)
+	relaxedNumber = regexp.MustCompile(`^(?:\+|(-))?0*(\d*)(?:(\.\d+)|\.)?([eE][-+]?\d+)?$`)
+)
+
+// classify returns a cell's shape and, unless that is blank or other, its value as a JSON number with the same digits.
+func classify(cell string, decimalComma bool) (shape, string) {
+	s := strings.TrimSpace(cell)
+	if decimalComma && strings.ContainsAny(s, ".,") {
+		if !commaNumber.MatchString(s) {
+			return other, ""
+		}
+		s = strings.Replace(strings.ReplaceAll(s, ".", ""), ",", ".", 1)
+	}
+	digits := strings.TrimPrefix(s, "-")
+	switch {
+	case s == "":
+		return blank, ""
+	case strings.HasPrefix(digits, ".") && isNumber("0"+digits):
+		return doubtful, strings.TrimSuffix(s, digits) + "0" + digits
+	case !isNumber(s):
+		return other, ""
+	case !strings.ContainsAny(s, ".eE"):
+		return integer, s
+	}
+	if _, err := strconv.ParseFloat(s, 64); err != nil {
+		return other, "" // too large for any consumer
+	}
+	if !strings.ContainsAny(s, ".+-") {
+		return doubtful, s
+	}
+	return decimal, s
+}
+
+// isNumber reports whether s is a JSON number. Identifiers like 007 and +4930123 are not.
+func isNumber(s string) bool {
+	digitsOnly := true
+	for i := range len(s) {
+		if c := s[i]; c == '+' || c == '-' || c == '.' || c == 'e' || c == 'E' {
+			digitsOnly = false
+		} else if c < '0' || c > '9' {
+			return false
+		}
+	}
+	return s != "" && ((digitsOnly && s[0] != '0') || json.Valid([]byte(s)))
+}
+
+// observe adds a cell to the evidence for the column's type.
+func (c *column) observe(cell string, line int64, opt *Options) {
+	if s, _ := classify(cell, opt.Numbers == "comma"); c.first[s].line == 0 {
+		c.first[s] = example{strings.Clone(cell), line}
+	}
+}
+
+// decide returns the type that fits all observed cells, and a note if a reader may expect another.
+func (c *column) decide(opt *Options) (kind, note string) {
+	has := func(s shape) bool { return c.first[s].line > 0 }
+	var cause example
+	switch {
+	case has(other) && !has(integer) && !has(decimal):
+		return textType, ""
+	case has(other):
+		cause = c.first[other]
+	case has(doubtful) && !has(decimal):
+		cause = c.first[doubtful]
+	case has(integer) || has(decimal):
+		return numberType, ""
+	default:
+		return "", ""
+	}
+	return textType, fmt.Sprintf("column %q is stored as text, because line %d has %.40q; for numbers, set its type to number in %s",
+		c.name, cause.line, cause.text, opt.name("Types"))
+}
+
+// missingValues are the ways in which programs export a missing number, in lower case.
+var missingValues = []string{"na", "n/a", "#n/a", "nan", "null", "none", "nil", `\n`, "-", "--", ".", "?"}
+
+// appendCell appends a cell as a JSON number, string or null.
+func (c *column) appendCell(out []byte, cell string, line int64, opt *Options) ([]byte, error) {
+	switch {
+	case cell == "" && (opt.Numbers != textType || c.kind == numberType):
+		return append(out, "null"...), nil
+	case c.kind == textType:
+		return appendString(out, cell), nil
+	}
+	s, number := classify(cell, opt.Numbers == "comma")
+	if c.kind == "" && s != blank { // the sample of a pipe had no value in this column
+		c.observe(cell, line, opt)
+		c.kind, _ = c.decide(opt)
+		return c.appendCell(out, cell, line, opt)
+	}
+	switch {
+	case s == blank:
+		return append(out, "null"...), nil
+	case s != other:
+		return append(out, number...), nil
+	case c.forced:
+		return appendForcedNumber(out, cell, opt)
+	case !c.noted:
+		c.noted = true
+		opt.notef("line %d: %.40q is stored as text, but earlier rows made column %q numeric; for one type, load a file instead of a pipe, or set %s",
+			line, cell, c.name, opt.name("Types"))
+	}
+	return appendString(out, cell), nil
+}
+
+// appendForcedNumber appends a cell that is not a JSON number, such as 007, +5 or NA, to a column of numbers.
+func appendForcedNumber(out []byte, cell string, opt *Options) ([]byte, error) {
+	s := strings.TrimSpace(cell)
+	if slices.Contains(missingValues, strings.ToLower(s)) {
+		return append(out, "null"...), nil
+	}
+	if opt.Numbers == "comma" {
+		s = strings.NewReplacer(",", ".", ".", ",").Replace(s)
+	}
+	_, err := strconv.ParseFloat(s, 64)
+	m := relaxedNumber.FindStringSubmatch(s)
+	if err != nil || m == nil {
+		return nil, fmt.Errorf("%.40q is not a number; fix the field, or remove the column from %s", cell, opt.name("Types"))
+	}
+	return append(out, m[1]+cmp.Or(m[2], "0")+m[3]+m[4]...), nil
+}
+
+// appendString appends valid UTF-8 as a JSON string.
+func appendString(out []byte, s string) []byte {
+	out = append(out, '"')
+	for i := range len(s) {
+		switch c := s[i]; {
+		case c == '"' || c == '\\':
+			out = append(out, '\\', c)
+		case c == '\n':
+			out = append(out, `\n`...)
+		case c == '\t':
+			out = append(out, `\t`...)
+		case c < ' ':
+			out = fmt.Appendf(out, `\u%04x`, c)
+		default:
+			out = append(out, c)
+		}
+	}
+	return append(out, '"')
+}

@@ -1,0 +1,138 @@
+package fileimport
+
+import (
+	"fmt"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+	"unicode/utf8"
+)
+
+// The input formats.
+const (
+	CSV       = "csv"       // each row becomes a JSON object
+	Documents = "documents" // one record per JSON document, or per element of a top-level array
+	JSONLines = "jsonl"     // one record per JSON document; arrays are not split
+	Lines     = "lines"     // each line becomes a record
+	File      = "file"      // the whole input becomes one record, byte for byte
+)
+
+// Formats lists the input formats.
+var Formats = []string{CSV, Documents, JSONLines, Lines, File}
+
+// Options configure how a file is parsed. The fields without a comment are documented in workbench.LoadOptions.
+type Options struct {
+	Format     string
+	Key        string
+	Time       string
+	TimeFormat string
+	Location   *time.Location
+	Delimiter  string
+	HeaderLine int
+	Columns    []string
+	Numbers    string
+	Types      map[string]string
+	NoQuotes   bool
+	Charset    string
+
+	File     string  // the input's name, if it has one; its extension helps to choose the format and the delimiter
+	FixedKey []byte  // the key of every record, unless Key names a field
+	Limits   *Limits // if set, Reader.Next rejects a record that the topic would reject
+	// Names maps each field of Options to the name used for it in error messages, such as "Key" to "--key-field". The
+	// default name has the form "LoadOptions.Key".
+	Names map[string]string
+	// Note is called with warnings about input that was skipped or may be misread. It may be nil.
+	Note func(string)
+
+	survey  survey
+	started time.Time // when reading began
+}
+
+func (o *Options) name(field string) string {
+	if name, ok := o.Names[field]; ok {
+		return name
+	}
+	return "LoadOptions." + field
+}
+
+func (o *Options) notef(format string, args ...any) {
+	if o.Note != nil {
+		o.Note(fmt.Sprintf(format, args...))
+	}
+}
+
+// Validate rejects invalid options, and options that the format would ignore.
+func (o *Options) Validate() error {
+	for column, kind := range o.Types {
+		if parseType(kind) == "" {
+			return fmt.Errorf(`%s gives the column %q the type %q; use "text" or "number"`, o.name("Types"), column, kind)
+		}
+	}
+	switch _, knownCharset := findCharset(o.Charset); {
+	case !knownCharset:
+		return fmt.Errorf("%s is %q; use utf-8 or a single-byte charset such as windows-1252, iso-8859-2 or macintosh, or convert the file with iconv",
+			o.name("Charset"), o.Charset)
+	case o.Format == File && o.Charset != "":
+		return fmt.Errorf("a file that is stored as one record is not converted; omit %s", o.name("Charset"))
+	case o.Format == Lines && o.Key+o.Time != "":
+		return fmt.Errorf("lines of text have no fields to take a key or timestamp from; omit %s and %s", o.name("Key"), o.name("Time"))
+	case o.Format != "" && !slices.Contains(Formats, o.Format):
+		return fmt.Errorf("%s is %q; use one of %s", o.name("Format"), o.Format, strings.Join(Formats, ", "))
+	case o.Format == File && o.Key+o.Time != "":
+		return fmt.Errorf("a file that is stored as one record has no fields to take a key or timestamp from; omit %s and %s", o.name("Key"), o.name("Time"))
+	case o.Format != "" && o.Format != CSV && o.usesCSV():
+		return fmt.Errorf("the options %s, %s, %s, %s, %s and %s apply only to CSV",
+			o.name("Delimiter"), o.name("HeaderLine"), o.name("Columns"), o.name("Numbers"), o.name("Types"), o.name("NoQuotes"))
+	case o.Time == "" && (o.TimeFormat != "" || o.Location != nil):
+		return fmt.Errorf("the options %s and %s require %s", o.name("TimeFormat"), o.name("Location"), o.name("Time"))
+	case utf8.RuneCountInString(o.Delimiter) > 1 || strings.ContainsAny(o.Delimiter, "\"\r\n\x00\ufffd"):
+		return fmt.Errorf("%s is %q; it must be one character, and not a quote or a line break", o.name("Delimiter"), o.Delimiter)
+	case o.HeaderLine < 0:
+		return fmt.Errorf("%s is %d; lines count from 1", o.name("HeaderLine"), o.HeaderLine)
+	case !slices.Contains([]string{"", "point", "comma", "text"}, o.Numbers):
+		return fmt.Errorf(`%s is %q; use "point" (1.5), "comma" (1,5) or "text" (keep numbers as strings)`, o.name("Numbers"), o.Numbers)
+	}
+	return nil
+}
+
+// parseType returns textType or numberType, or "" if name is not a type.
+func parseType(name string) string {
+	switch strings.ToLower(strings.TrimSpace(name)) {
+	case textType, "string":
+		return textType
+	case numberType:
+		return numberType
+	}
+	return ""
+}
+
+func (o *Options) usesCSV() bool {
+	return o.Delimiter+o.Numbers != "" || o.HeaderLine != 0 || len(o.Columns)+len(o.Types) > 0 || o.NoQuotes
+}
+
+// usesFields reports whether an option requires records that have fields.
+func (o *Options) usesFields() bool { return o.Key+o.Time != "" || o.usesCSV() }
+
+var formatByExtension = map[string]string{".csv": CSV, ".tsv": CSV, ".tab": CSV, ".json": Documents, ".jsonl": JSONLines, ".ndjson": JSONLines}
+
+// extension returns the file's extension in lower case, ignoring ".gz".
+func (o *Options) extension() string {
+	return filepath.Ext(strings.TrimSuffix(strings.ToLower(o.File), ".gz"))
+}
+
+func (o *Options) isTabFile() bool { return o.extension() == ".tsv" || o.extension() == ".tab" }
+
+// logName matches names like app.log, app.log.1, access_log-20240131.gz and syslog.
+var logName = regexp.MustCompile(`(?i)([._]log|^syslog|\.out)([-._]\d[-\d._]*)?(\.gz)?$`)
+
+func (o *Options) isLogFile() bool { return logName.MatchString(filepath.Base(o.File)) }
+
+// explain adds to a parse error that the format may have been guessed wrongly.
+func (o *Options) explain(err error) error {
+	if !o.survey.guessed || o.Format == Lines || o.usesFields() || isInterruption(err) {
+		return err
+	}
+	return fmt.Errorf("%w; if the file is plain text, set %s to lines", err, o.name("Format"))
+}

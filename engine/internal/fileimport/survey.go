@@ -1,0 +1,220 @@
+package fileimport
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+)
+
+// survey holds the decisions that need more than one row.
+type survey struct {
+	done    bool
+	guessed bool     // the format was guessed from the content
+	kinds   []string // the type of each CSV column
+	orders  []order  // the orders of day, month and year that fit every date; nil if no date needed one
+	notes   []string
+}
+
+// Survey reads the whole input, which open returns from its start each time. It returns opt with the decisions that
+// must hold for every record: the format, the charset, the meaning of quotes, each column's type and the order of day and
+// month. Without a survey, NewReader decides from the first lines.
+func Survey(ctx context.Context, open func() io.Reader, opt Options) (Options, error) {
+	if err := opt.Validate(); err != nil {
+		return opt, err
+	}
+	s := surveyor{opt: opt, open: func() io.Reader { return contextReader{ctx, open()} }}
+	err := s.run()
+	return s.opt, err
+}
+
+// surveySample surveys the first lines of a CSV input that cannot be read twice. It returns a reader for all the input.
+func surveySample(in *bufio.Reader, opt *Options) (*bufio.Reader, error) {
+	sample, err := readSample(in, sampleLines+opt.HeaderLine)
+	if err != nil {
+		return nil, err
+	}
+	whole := sample
+	if len(sample) >= maxSample {
+		whole = sample[:bytes.LastIndexAny(sample, "\r\n")+1]
+	}
+	partial := len(sample) >= maxSample || bytes.Count(sample, []byte("\n")) >= sampleLines
+	s := surveyor{opt: *opt, open: func() io.Reader { return bytes.NewReader(whole) }, partial: partial}
+	// Ignore an error: the sample may end inside a row, and the Reader reports a real one when it gets there.
+	_ = s.run()
+	*opt = s.opt
+	return bufio.NewReaderSize(io.MultiReader(bytes.NewReader(sample), in), bufferSize), nil
+}
+
+type surveyor struct {
+	opt     Options
+	open    func() io.Reader
+	partial bool // the input is only a sample
+}
+
+func (s *surveyor) notef(format string, args ...any) {
+	s.opt.survey.notes = append(s.opt.survey.notes, fmt.Sprintf(format, args...))
+}
+
+func (s *surveyor) run() error {
+	note := s.opt.Note
+	defer func() { s.opt.Note = note }()
+	s.opt.Note, s.opt.survey = nil, survey{done: true}
+	if s.opt.Format == "" {
+		if err := s.chooseFormat(); err != nil {
+			return err
+		}
+	}
+	switch {
+	case s.opt.Format == CSV:
+		return s.surveyCSV()
+	case s.opt.Time != "" && s.opt.TimeFormat == "":
+		return s.surveyDates()
+	}
+	return nil
+}
+
+// chooseFormat picks the format from the file's name or, failing that, its content.
+func (s *surveyor) chooseFormat() error {
+	s.opt.Format = formatByExtension[s.opt.extension()]
+	if s.opt.Format != "" {
+		return nil
+	}
+	text, err := decodeText(s.open())
+	if err != nil {
+		return err
+	}
+	s.opt.Format, s.opt.survey.guessed = detectFormat(text), true
+	if !s.opt.isLogFile() || s.opt.usesFields() {
+		return nil
+	}
+	head, _ := text.Peek(1024)
+	if !bytes.HasPrefix(bytes.TrimSpace(head), []byte("{")) {
+		s.opt.Format = Lines
+		return nil
+	}
+	err = s.eachRow(func(Row) bool { return true })
+	if err != nil && !isInterruption(err) {
+		s.opt.Format = Lines
+		s.notef("each line is stored as text, because the file is not all JSON: %v", cmp.Or(errors.Unwrap(err), err))
+		return nil
+	}
+	return err
+}
+
+// eachRow calls visit with each row, without a key or timestamp, until it returns false.
+func (s *surveyor) eachRow(visit func(Row) bool) error {
+	r, err := NewReader(s.open(), s.opt)
+	if err != nil {
+		return err
+	}
+	for {
+		row, err := r.next()
+		if err == io.EOF {
+			return nil
+		}
+		if err != nil {
+			return s.opt.explain(err)
+		}
+		if !visit(row) {
+			return nil
+		}
+	}
+}
+
+func (s *surveyor) surveyCSV() error {
+	r, err := s.scanCSV()
+	if errors.Is(err, errNotUTF8) && s.opt.Charset == "" {
+		if example, ok := findWindows1252(s.open()); ok {
+			s.opt.Charset = defaultCharset
+			s.notef("the file is not UTF-8 and is read as %s, which gives %.40q; if that is wrong, set %s", defaultCharset, example, s.opt.name("Charset"))
+			r, err = s.scanCSV()
+		}
+	}
+	// In the registered format for tab-separated values, a quote is an ordinary character. Spreadsheets quote as in CSV.
+	if r != nil && r.layout.delimiter == '\t' && (r.merged || (errors.Is(err, errQuote) && !s.partial)) {
+		s.opt.NoQuotes = true
+		if plain, plainErr := s.scanCSV(); plainErr == nil {
+			r, err = plain, nil
+			s.notef("quotes are stored as ordinary characters, because they do not pair up and every line is a whole row")
+		} else {
+			s.opt.NoQuotes = false
+		}
+	}
+	if r == nil {
+		return err
+	}
+	if s.opt.survey.guessed && len(r.columns) == 1 && len(s.opt.Columns) == 0 && s.opt.HeaderLine == 0 {
+		if strings.Count(r.columns[0].name, " ") >= 3 && !s.opt.usesFields() {
+			s.opt.Format, s.opt.survey.notes = Lines, nil
+			s.notef("each line is stored as text, because the file has no delimiter; if line 1 names a column, set %s to csv", s.opt.name("Format"))
+			return nil
+		}
+		s.notef("the file is read as CSV with the one column %.40q; to store every line as it is, set %s to lines", r.columns[0].name, s.opt.name("Format"))
+	}
+	for i := range r.columns {
+		kind, note := r.columns[i].decide(&s.opt)
+		s.opt.survey.kinds = append(s.opt.survey.kinds, kind)
+		if note != "" && !r.columns[i].forced {
+			s.notef("%s", note)
+		}
+	}
+	if err == nil && s.opt.Time != "" && s.opt.TimeFormat == "" {
+		return s.surveyDates()
+	}
+	return err
+}
+
+// scanCSV collects the evidence for each column's type. After an error in a row, it still returns the reader.
+func (s *surveyor) scanCSV() (*csvReader, error) {
+	reader, err := NewReader(s.open(), s.opt)
+	if err != nil {
+		return nil, err
+	}
+	r := reader.csv
+	for {
+		cells, err := r.readData()
+		if err == io.EOF {
+			return r, nil
+		}
+		if err != nil {
+			return r, s.opt.explain(err)
+		}
+		for i := range r.columns {
+			r.columns[i].observe(cells[i], r.rows.start, &s.opt)
+		}
+	}
+}
+
+// surveyDates finds the order of day, month and year. It stops at the first row that settles it or needs none. Mistakes
+// in a timestamp are left for the Reader to report.
+func (s *surveyor) surveyDates() error {
+	dates := dateSurvey{parser: timeParser{opt: &s.opt}}
+	err := s.eachRow(func(row Row) bool {
+		text, err := fieldText(row.Record.Value, s.opt.Time)
+		return err == nil && dates.observe(strings.TrimSpace(string(text)))
+	})
+	s.opt.survey.orders = dates.decide()
+	return err
+}
+
+func isInterruption(err error) bool {
+	return errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)
+}
+
+// contextReader stops reading when its context ends.
+type contextReader struct {
+	ctx context.Context
+	in  io.Reader
+}
+
+func (r contextReader) Read(b []byte) (int, error) {
+	if err := r.ctx.Err(); err != nil {
+		return 0, err
+	}
+	return r.in.Read(b)
+}
