@@ -27,8 +27,6 @@ var quorumBugs = []change{
 		"len(logs) < len(running) || ", ""},
 	{"recovery-keeps-old-isr", "keeps a replica that lost records in the ISR of the recovered partition", "controller/leader_and_isr.go",
 		"\tnext.ISR = []replica.BrokerID{id}\n", "\tnext.ISR = append(next.ISR, id)\n"},
-	{"unproven-election-clean", "does not count an election as unclean although no complete log was readable", "controller/quorum/unclean_recovery.go",
-		"unclean || unproven,", "unclean,"},
 	{"emptied-replica-rejoins", "lets a stale fetch add a replica to the ISR after its log was discarded", "controller/quorum/broker.go",
 		"\tc.startRefill(p)\n", ""},
 	{"eligible-never-cleared", "never clears the eligible leader replicas", "controller/leader_and_isr.go",

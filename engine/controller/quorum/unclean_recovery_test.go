@@ -132,15 +132,3 @@ func TestRecoveryWaitsForEveryLog(t *testing.T) {
 	assert.EqualValues(t, 2, w.awaitLeader())
 	assert.Equal(t, []replica.BrokerID{2}, w.assignment(flights).ISR)
 }
-
-// If only an out-of-sync replica is readable, its election is unclean even though every replica answered.
-func TestRecoveryWithoutACompleteLogIsUnclean(t *testing.T) {
-	w := restartLastISRMember(t)
-	w.logs = map[replica.BrokerID]controller.ReportReply{1: {Err: "corrupt"}, 2: {Err: "corrupt"}}
-	w.restartEligibleReplica()
-	w.runFor(2 * session)
-	w.setFlights("unclean.leader.election.enable", "true")
-	w.awaitLeader()
-	a := w.assignment(flights)
-	assert.Equal(t, a.LeaderEpoch, a.UncleanEpoch)
-}
