@@ -42,7 +42,7 @@ func ConsumerLoop(loop func(c *stream.Consumer, handle func(record.Record))) err
 
 // checkCommitProgress runs loop over a longer log and compares each record it handles with the committed offset.
 func checkCommitProgress(client *stream.Client, loop func(*stream.Consumer, func(record.Record))) error {
-	const total, maxRepeated = 250, 100
+	const total, maxRepeated = 1237, 100 // a prime, so that every batch size leaves a remainder
 	ctx := context.Background()
 	events, err := client.CreateTopic(ctx, "events", 1, nil)
 	if err != nil {
@@ -66,6 +66,9 @@ func checkCommitProgress(client *stream.Client, loop func(*stream.Consumer, func
 	})
 	if err == nil && handled != total {
 		err = fmt.Errorf("without any crash, the loop handled %d records of a log that has %d", handled, total)
+	}
+	if committed, _ := c.Committed(); err == nil && committed != total {
+		err = fmt.Errorf("the loop handled all %d records, but a restart would resume at %d and repeat some", total, committed)
 	}
 	return err
 }

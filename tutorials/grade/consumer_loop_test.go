@@ -29,6 +29,9 @@ func TestConsumerLoop(t *testing.T) {
 					reach("after record")
 				}
 				reach("after batch")
+				if len(records) == batchSize || c.Position() < int64(batchSize) {
+					reach("after a full or only batch")
+				}
 			}
 		}
 	}
@@ -36,9 +39,10 @@ func TestConsumerLoop(t *testing.T) {
 		"committing each batch": loop(100, "after batch"),
 		"one record at a time":  loop(1, "after record"),
 	}, map[string]wrong[answer]{
-		"never committing":           {loop(3, "never"), "instead of resuming"},
-		"committing first":           {loop(3, "before batch"), "record 0 was never handled"},
-		"committing inside a batch":  {loop(3, "after record"), "record 1 was never handled"},
-		"committing only at the end": {loop(3, "end"), "repeat more than 100"},
+		"never committing":             {loop(3, "never"), "instead of resuming"},
+		"not committing the remainder": {loop(50, "after a full or only batch"), "would resume at 1200"},
+		"committing first":             {loop(3, "before batch"), "record 0 was never handled"},
+		"committing inside a batch":    {loop(3, "after record"), "record 1 was never handled"},
+		"committing only at the end":   {loop(3, "end"), "repeat more than 100"},
 	})
 }

@@ -14,6 +14,13 @@ func TestDecoder(t *testing.T) {
 	type answer = func([]byte) (recordtest.Decoded, error)
 	decoder := func(mistake string) answer {
 		return func(data []byte) (d recordtest.Decoded, err error) {
+			if mistake == "recover" {
+				defer func() {
+					if recover() != nil {
+						err = io.ErrUnexpectedEOF
+					}
+				}()
+			}
 			d.Size = 16
 			for _, field := range []*[]byte{&d.Key, &d.Value} {
 				if len(data) < d.Size+4 && mistake != "short header" {
@@ -26,7 +33,7 @@ func TestDecoder(t *testing.T) {
 				case "allocate":
 					*field = make([]byte, n)
 				}
-				if d.Size += 4; n > len(data)-d.Size && mistake != "unchecked" {
+				if d.Size += 4; n > len(data)-d.Size && mistake != "unchecked" && mistake != "recover" {
 					return d, io.ErrUnexpectedEOF
 				}
 				*field = data[d.Size : d.Size+n]
@@ -58,6 +65,7 @@ func TestDecoder(t *testing.T) {
 		"an unchecked length":     {decoder("unchecked"), "key length says 67108864 panics"},
 		"an unchecked header":     {decoder("short header"), "truncated to 0 of"},
 		"a signed length":         {decoder("signed"), "a length of 2147483648"},
+		"relying on recover":      {decoder("recover"), "reads past len(data)"},
 		"allocating first":        {decoder("allocate"), "allocates"},
 		"counting trailing bytes": {decoder("size"), "does not round-trip"},
 	})

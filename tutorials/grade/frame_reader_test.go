@@ -30,6 +30,8 @@ func TestFrameReader(t *testing.T) {
 				fill = io.Reader.Read
 			case "exclusive limit":
 				limit--
+			case "fixed limit":
+				limit = 10
 			case "no limit":
 				limit = n
 			}
@@ -64,6 +66,7 @@ func TestFrameReader(t *testing.T) {
 		"a signed length":      {reader("signed"), `after reading "\xff\xff\xff\xff"`},
 		"a single Read":        {reader("short read"), "one byte per Read"},
 		"an exclusive limit":   {reader("exclusive limit"), "valid 10-byte frame"},
+		"a fixed limit":        {reader("fixed limit"), "valid frame of 300 bytes"},
 		"no limit":             {reader("no limit"), "reads 11 more bytes"},
 		"EOF after the length": {reader("EOF"), "ends inside a frame"},
 		"reading ahead":        {reader("buffer"), "call 2"},

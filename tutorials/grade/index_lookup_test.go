@@ -30,6 +30,7 @@ func TestIndexLookup(t *testing.T) {
 		"the following entry": {func(e []logtest.Entry, offset int64) int64 {
 			return append(e, logtest.Entry{})[firstAbove(e, offset)].Position
 		}, "past the"},
+		"32-bit offsets":  {func(e []logtest.Entry, offset int64) int64 { return linear(e, int64(int32(offset))) }, "shortest forward scan"},
 		"an index":        {func(e []logtest.Entry, offset int64) int64 { return int64(firstAbove(e, offset)) }, "is neither"},
 		"no bounds check": {func(e []logtest.Entry, offset int64) int64 { return e[firstAbove(e, offset)-1].Position }, "offset 0 in [] panics"},
 	})

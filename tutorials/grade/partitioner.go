@@ -28,7 +28,8 @@ type partitionFunc func(key []byte, n int) int
 func (partitionFunc) Name() string                      { return "partitionFor" }
 func (f partitionFunc) Partition(key []byte, n int) int { return f(key, n) }
 
-// Partitioner grades lesson 05's partitioner. It must pass topictest.TestPartitioner and give the same results after a restart.
+// Partitioner grades lesson 05's partitioner. It must pass topictest.TestPartitioner, spread similar keys over many
+// partitions, and give the same results after a restart.
 //
 // To check the latter, Partitioner runs the current program again with restartArgs. That process must reach the same
 // call, where it reports its results and exits. A cell needs no arguments; a test passes a -test.run flag for itself.
@@ -51,10 +52,14 @@ func Partitioner(partition func(key []byte, n int) int, restartArgs ...string) e
 		os.Exit(0)
 	}
 	err := catchPanic(func(trace func(string, ...any)) error {
-		return topictest.TestPartitioner(partitionFunc(func(key []byte, n int) int {
+		traced := partitionFunc(func(key []byte, n int) int {
 			trace("partitioning key %q among %d partitions", key, n)
 			return partition(key, n)
-		}))
+		})
+		if err := topictest.TestPartitioner(traced); err != nil {
+			return err
+		}
+		return checkLargeTopics(traced)
 	})
 	if err != nil {
 		return err
@@ -67,6 +72,30 @@ func Partitioner(partition func(key []byte, n int) int, restartArgs ...string) e
 	for i, before := range sample() {
 		if before != after[i] {
 			return fmt.Errorf("key %q goes to partition %d of %d, but to partition %d after a restart", keys[i], before, partitions, after[i])
+		}
+	}
+	return nil
+}
+
+// checkLargeTopics requires each of many partitions to get from a quarter to twice its share of keys that differ in only
+// three letters. A sum of bytes fails, as does a hash of part of the key.
+func checkLargeTopics(partition partitionFunc) error {
+	const keys = 26 * 26 * 26
+	for _, pattern := range []string{"%s", "airport/%s/departures"} {
+		for _, n := range []int{16, 64, 100, 300} {
+			load := make([]int, n)
+			for i := range keys {
+				key := fmt.Sprintf(pattern, []byte{'A' + byte(i/26/26), 'A' + byte(i/26%26), 'A' + byte(i%26)})
+				p := partition([]byte(key), n)
+				if p < 0 || p >= n {
+					return fmt.Errorf("key %q goes to partition %d, outside 0 to %d", key, p, n-1)
+				}
+				load[p]++
+			}
+			if low, high := slices.Min(load), slices.Max(load); low < keys/n/4 || high > 2*keys/n {
+				return fmt.Errorf("the %d keys from %q to %q are spread unevenly over %d partitions: one gets %d and another %d, where %d is fair",
+					keys, fmt.Sprintf(pattern, "AAA"), fmt.Sprintf(pattern, "ZZZ"), n, low, high, keys/n)
+			}
 		}
 	}
 	return nil

@@ -13,7 +13,24 @@ func TestPartitioner(t *testing.T) {
 	seed, calls := maphash.MakeSeed(), 0
 	crc := func(key []byte, n int) int { return int(crc32.ChecksumIEEE(key) % uint32(n)) }
 	grader := func(f answer) error { return Partitioner(f, "-test.run=^TestPartitioner$") }
-	checkGrader(t, grader, map[string]answer{"CRC-32": crc, "murmur2": topic.Murmur2.Partition}, map[string]wrong[answer]{
+	polynomial := func(factor uint32, key []byte, n int) int {
+		var hash uint32
+		for _, b := range key {
+			hash = hash*factor + uint32(b)
+		}
+		return int(hash % uint32(n))
+	}
+	// The restarted process finds an answer by the name of its function, so each needs a literal of its own.
+	checkGrader(t, grader, map[string]answer{
+		"CRC-32":                 crc,
+		"murmur2":                topic.Murmur2.Partition,
+		"FNV-1a":                 func(key []byte, n int) int { return topic.FNV1a.Partition(key, n) },
+		"Java's String.hashCode": func(key []byte, n int) int { return polynomial(31, key, n) },
+		"djb2":                   func(key []byte, n int) int { return polynomial(33, key, n) },
+	}, map[string]wrong[answer]{
+		"a sum of bytes":      {func(key []byte, n int) int { return polynomial(1, key, n) }, "spread unevenly"},
+		"one byte of a hash":  {func(key []byte, n int) int { return int(byte(crc32.ChecksumIEEE(key))) % n }, "over 300 partitions"},
+		"the end of the key":  {func(key []byte, n int) int { return crc(key[max(0, len(key)-8):], n) }, "airport/AAA"},
 		"a random seed":       {func(key []byte, n int) int { return int(maphash.Bytes(seed, key) % uint64(n)) }, "after a restart"},
 		"an unused partition": {func(key []byte, n int) int { return crc(key, max(1, n-1)) }, "sends 0 of"},
 		"a signed hash":       {func(key []byte, n int) int { return int(int32(crc32.ChecksumIEEE(key))) % n }, "partition -1"},

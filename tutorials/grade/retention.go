@@ -1,13 +1,29 @@
 package grade
 
-import "logbook/engine/commitlog/logtest"
+import (
+	"fmt"
 
-// Retention grades lesson 04's retention policy with logtest.TestRetention.
+	"logbook/engine/commitlog/logtest"
+)
+
+// Retention grades lesson 04's retention policy with logtest.TestRetention, first in bytes and then in gibibytes.
 func Retention(expired func(sizes []int64, keep int64) int) error {
 	return catchPanic(func(trace func(string, ...any)) error {
-		return logtest.TestRetention(func(sizes []int64, keep int64) int {
-			trace("expired(%v, %d)", sizes, keep)
-			return expired(sizes, keep)
-		})
+		check := func(unit int64) error {
+			return logtest.TestRetention(func(sizes []int64, keep int64) int {
+				for i := range sizes {
+					sizes[i] *= unit
+				}
+				trace("expired(%v, %d)", sizes, keep*unit)
+				return expired(sizes, keep*unit)
+			})
+		}
+		if err := check(1); err != nil {
+			return err
+		}
+		if err := check(1 << 30); err != nil {
+			return fmt.Errorf("with all sizes in GiB: %w", err)
+		}
+		return nil
 	})
 }

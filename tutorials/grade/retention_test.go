@@ -33,6 +33,7 @@ func TestRetention(t *testing.T) {
 	}, map[string]wrong[answer]{
 		"deleting the active segment": {fromFront(0, enoughLeft), "active segment"},
 		"treating keep as a maximum":  {fromFront(1, func(total, _, keep int64) bool { return total > keep }), "leaves only"},
+		"a 32-bit total":              {fromFront(1, func(total, size, keep int64) bool { return int64(int32(total-size)) >= keep }), "in GiB"},
 		"a strict comparison":         {fromFront(1, func(total, size, keep int64) bool { return total-size > keep }), "not needed"},
 	})
 }

@@ -35,6 +35,9 @@ func TestTailRecovery(t *testing.T) {
 			return keep
 		}
 	}
+	reslicing := func(file []byte) int {
+		return scan(func(base, next, _ int64) bool { return base == next })(file[:cap(file)])
+	}
 	checkGrader(t, TailRecovery, map[string]answer{
 		"Parse":            scan(func(base, next, _ int64) bool { return base == next }),
 		"decoding by hand": byHand(true),
@@ -43,6 +46,7 @@ func TestTailRecovery(t *testing.T) {
 		"allowing gaps":         {scan(func(base, next, _ int64) bool { return base >= next }), "skips ahead"},
 		"allowing repeats":      {scan(func(base, next, _ int64) bool { return base <= next }), "stale batch"},
 		"one offset per batch":  {scan(func(base, _, frames int64) bool { return base == frames }), "loses acknowledged records"},
+		"reading past the end":  {reslicing, "bytes of a batch"},
 		"ignoring the checksum": {byHand(false), "flipped bit"},
 	})
 }

@@ -79,6 +79,14 @@ func checkTails(recover func(file []byte) (keep int)) error {
 					keep, len(file), problem, n*batchSize, batchSize, tail.name)
 			}
 		}
+		// Cut the next batch at every byte, leaving the rest of it in the slice's capacity.
+		for size := range len(batches[n]) {
+			file := slices.Concat(valid, batches[n])[:len(valid)+size]
+			if keep := recover(file); keep != len(valid) {
+				return fmt.Errorf("wrong truncation point: recovery kept %d of %d bytes (the file has %d valid records, then the first %d bytes of a batch)",
+					keep, len(file), n*batchSize, size)
+			}
+		}
 	}
 	return nil
 }

@@ -21,7 +21,8 @@ type Decoded struct {
 }
 
 // TestV1Decoder checks a function that decodes the format 1 frame at the start of data and ignores any bytes after it.
-// For a truncated frame or an impossible length, the function must return an error and must not panic.
+// For a truncated frame or an impossible length, the function must return an error. It must not panic,
+// or read beyond len(data).
 func TestV1Decoder(decode func(data []byte) (Decoded, error)) error {
 	records := []record.Record{
 		{Offset: 0, Timestamp: time.Unix(0, 1), Value: []byte("x")},
@@ -45,12 +46,8 @@ func TestV1Decoder(decode func(data []byte) (Decoded, error)) error {
 				return fmt.Errorf("a frame followed by %d other bytes does not round-trip:\nencoded %s\ndecoded %s", len(after), formatDecoded(want), formatDecoded(got))
 			}
 		}
-		for n := range min(len(frame), 400) {
-			if _, err := callDecoder(decode, frame[:n:n]); err == nil {
-				return fmt.Errorf("a frame truncated to %d of its %d bytes still decodes without an error", n, len(frame))
-			} else if p, ok := errors.AsType[*panicError](err); ok {
-				return fmt.Errorf("a frame truncated to %d of its %d bytes must be rejected with an error, but %w", n, len(frame), p)
-			}
+		if err := checkTruncated(decode, frame); err != nil {
+			return err
 		}
 	}
 	corrupt := make([]byte, 64)
@@ -65,6 +62,25 @@ func TestV1Decoder(decode func(data []byte) (Decoded, error)) error {
 			} else if p, ok := errors.AsType[*panicError](err); ok {
 				return fmt.Errorf("a corrupt frame that declares a length of %d (at byte %d) must be rejected with an error, but %w", n, at, p)
 			}
+		}
+	}
+	return nil
+}
+
+// checkTruncated decodes the shortest and the longest prefixes of a frame.
+func checkTruncated(decode func([]byte) (Decoded, error), frame []byte) error {
+	for n := range len(frame) {
+		if n >= 400 && n < len(frame)-8 {
+			continue
+		}
+		if _, err := callDecoder(decode, frame[:n:n]); err == nil {
+			return fmt.Errorf("a frame truncated to %d of its %d bytes still decodes without an error", n, len(frame))
+		} else if p, ok := errors.AsType[*panicError](err); ok {
+			return fmt.Errorf("a frame truncated to %d of its %d bytes must be rejected with an error, but %w", n, len(frame), p)
+		}
+		// Slicing past the length does not panic within the capacity, so a decoder that relies on recover fails only here.
+		if _, err := callDecoder(decode, frame[:n]); err == nil {
+			return fmt.Errorf("frame[:%d] of a %d-byte frame decodes without an error: the decoder reads past len(data), into the slice's capacity", n, len(frame))
 		}
 	}
 	return nil

@@ -92,8 +92,11 @@ func Frames(t *testing.T, encode func(Frame) []byte, decode func(data []byte) (f
 		for _, f := range samples[:3] {
 			whole := encode(f)
 			for n := range whole {
-				if got, _, err := decode(bytes.Clone(whole[:n:n])); err == nil {
+				if got, _, err := decode(bytes.Clone(whole)[:n:n]); err == nil {
 					return fmt.Errorf("your Decode accepts the first %d of %d bytes of %v, and returns %v", n, len(whole), f, got)
+				}
+				if _, _, err := decode(bytes.Clone(whole)[:n]); err == nil {
+					return fmt.Errorf("your Decode accepts frame[:%d] of a %d-byte frame: it reads past len(data), into the slice's capacity", n, len(whole))
 				}
 			}
 		}
