@@ -1,6 +1,10 @@
 package lab
 
-import "logbook/engine/record"
+import (
+	"fmt"
+
+	"logbook/engine/record"
+)
 
 // Must returns value, or panics if err is not nil. It keeps lesson code short:
 //
@@ -25,6 +29,9 @@ func Departures(from, to int) []record.Record {
 	var out []record.Record
 	for f := range Flights(to) {
 		out = append(out, record.Record{Timestamp: f.Time(), Key: []byte(f.Origin), Value: f.JSON})
+	}
+	if from < 0 || from > len(out) {
+		panic(fmt.Sprintf("lab: Departures(%d, %d) is out of range; the flights are numbered from 0 to 19999, and from may not exceed to", from, to))
 	}
 	return out[from:]
 }

@@ -2,6 +2,9 @@
 //
 // A cell wraps its experiment in [Run]. The adapter that hands the answer to the engine wraps each call in [Call], and
 // rejects a result that the engine cannot use with [Stop]. Both work on any goroutine, including the engine's own.
+//
+// The experiments of lessons 01 to 04 and 08 are in this package. Others are in packages of their own, so that a cell
+// links only what it needs.
 package plug
 
 import (
@@ -29,12 +32,16 @@ var running atomic.Pointer[chan error]
 // Run runs an experiment and, if it could not finish, prints why. The cell succeeds in any case, so that "Run all"
 // continues past an unsolved exercise. The line starts with "NOT STARTED:" for a placeholder, and otherwise with "STOPPED:".
 func Run(experiment func()) {
-	switch err := Try(experiment); {
-	case errors.Is(err, ErrNotStarted):
-		fmt.Printf("%v, then run this cell again\n", err)
-	case err != nil:
-		fmt.Println("STOPPED:", err)
+	if err := Try(experiment); err != nil {
+		fmt.Println(explain(err))
 	}
+}
+
+func explain(err error) string {
+	if errors.Is(err, ErrNotStarted) {
+		return err.Error() + ", then run this cell again"
+	}
+	return "STOPPED: " + err.Error()
 }
 
 // Try is like [Run], but returns the reason instead of printing it. Only one experiment may run at a time.
