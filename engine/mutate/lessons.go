@@ -3,16 +3,8 @@ package main
 // lessonBugs are deliberate bugs that the tutorials' tests must catch. In each entry, claim names the test that must
 // fail.
 var lessonBugs = []mutant{
-	{claim: "TestL01_OurBatchMatchesTheEnginesByteForByte", change: change{"lesson-no-zigzag", "writes record lengths without zigzag encoding",
-		"record/format_v2_records.go", "binary.AppendVarint(dst, int64(size))", "binary.AppendUvarint(dst, uint64(size))"}},
-	{claim: "TestL02_TheIndexIsRebuiltFromTheLog", change: change{"lesson-index-required", "does not rebuild a missing index", "commitlog/tail_recovery.go",
-		"x, err := l.loadIndex(s, s.allocated)", "x, err := l.loadIndex(s, s.allocated)\n\tif err != nil && s.allocated > 0 {\n\t\treturn err\n\t}"}},
-	{claim: "TestL04_ASegmentExpiresWithItsNewestRecord", change: change{"lesson-oldest-expires", "expires a segment by its oldest record",
-		"commitlog/retention.go", "return newest < deadline, nil", "oldest, err := l.Read(s.base)\nreturn oldest.Timestamp.UnixNano() < deadline, err"}},
-	{claim: "TestL05_CorruptTopicMetadataIsReportedNotRewritten", change: change{"lesson-count-unchecked", "trusts a wrong partition count",
+	{claim: "TestL23_CorruptTopicMetadataIsReportedNotRewritten", change: change{"lesson-count-unchecked", "trusts a wrong partition count",
 		"foreign/directory.go", "err == nil && len(logs) != meta.Partitions", "false"}},
-	{claim: "TestL08_AnOversizedFrameIsRejectedBeforeItsBodyArrives", change: change{"lesson-unbounded-request", "accepts requests of any size",
-		"kafka/conn.go", "n < 8 || n > c.f.cfg.MaxRequest", "n < 8"}},
 	{claim: "TestL09_CommittedRecordsSurviveTheLeader", change: change{"lesson-commit-alone", "commits without waiting for the ISR",
 		"replica/leader.go", "lowest = min(lowest, p.end)", "_ = p.end"}},
 	{claim: "TestL09_TheNextFetchConfirmsAWrite", change: change{"lesson-early-ack", "acknowledges acks=all before the commit",

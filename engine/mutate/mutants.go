@@ -20,7 +20,8 @@ type change struct {
 	old, new string // the text to replace, which must occur exactly once in the file, and its replacement
 }
 
-var mutants = slices.Concat(toMutants(0, "", logBugs), toMutants(0, "", storageBugs), toMutants(0, "", coordinatorBugs), lessonBugs,
+var mutants = slices.Concat(toMutants(0, "", logBugs), toMutants(0, "", storageBugs), toMutants(0, "", coordinatorBugs),
+	earlyLessonBugs, lessonBugs,
 	toMutants(2000, "TestPromises", replicationBugs), toMutants(quorumSeeds, "TestPromises", quorumBugs), toMutants(300, "TestTransactions", transactionBugs))
 
 // quorumSeeds is how many random runs the simulator gets to find a bug injected into the Raft controller.

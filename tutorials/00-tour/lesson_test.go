@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"logbook/engine/client"
 	"logbook/engine/lab"
+	"logbook/engine/lab/film"
 	"logbook/engine/record"
 	"logbook/engine/stream"
 	"logbook/tutorials/weave/cell"
@@ -17,31 +18,35 @@ import (
 
 func TestMain(m *testing.M) {
 	cell.Main(m, []*cell.Cell{
-		{Number: 1, Body: cell01, Source: "README.md:52", Want: "stored at offsets [0 1 2]"},
-		{Number: 2, Body: cell02, Source: "README.md:80", Want: `board:   ["DTW to LAS" "HNL to SFO" "LAS to OAK"]
+		{Number: 1, Body: cell01, Source: "README.md:54", Want: "stored at offsets [0 1 2]"},
+		{Number: 2, Body: cell02, Source: "README.md:82", Want: `board:   ["DTW to LAS" "HNL to SFO" "LAS to OAK"]
 billing: ["HNL to SFO" "LAS to OAK"]`},
-		{Number: 3, Body: cell03, Source: "README.md:105", Want: `after the restart: ["DTW to LAS" "HNL to SFO" "LAS to OAK"]
+		{Number: 3, Body: cell03, Source: "README.md:107", Want: `after the restart: ["DTW to LAS" "HNL to SFO" "LAS to OAK"]
 new records get offsets [3 4 5]`},
+		{Number: 5, Body: cell05, Source: "README.md:254", Want: "Playground: sandbox"},
+		{Number: 6, Changes: 2, Fails: false, Body: cellBodyChange1, Source: "README.md:198", Want: "billing: []"},
+		{Number: 7, Changes: 3, Fails: false, Body: cellBodyChange2, Source: "README.md:217", Want: `after the restart: []
+new records get offsets [0 1 2]`},
 	})
 }
 
-//line README.md:31
+//line README.md:33
 var ctx = context.Background()
 
 // openFlights connects to a broker and opens the topic "flights", creating it if needed.
 //
-//line README.md:33
+//line README.md:35
 func openFlights(address string) *stream.TopicHandle {
 	conn := lab.Must(client.Dial(client.Options{Brokers: []string{address}}))
 	return lab.Must(conn.OpenTopic(ctx, "flights", 1, nil)) // one log, default settings
 }
 
-//line README.md:39
+//line README.md:41
 var departures = []string{"DTW to LAS", "HNL to SFO", "LAS to OAK"}
 
 // produce appends the departures and returns the offsets that the broker assigned.
 //
-//line README.md:41
+//line README.md:43
 func produce(address string) (offsets []int64) {
 	flights := openFlights(address)
 	for _, text := range departures {
@@ -52,16 +57,16 @@ func produce(address string) (offsets []int64) {
 }
 
 func cell01() {
-//line README.md:52
+//line README.md:54
 	address := lab.StartBroker("00-tour") // a separate process, with an empty data directory
 	defer lab.StopBroker("00-tour")
 	fmt.Println("stored at offsets", produce(address))
 }
 
-//line README.md:52
+//line README.md:54
 func TestWriteThreeRecords(t *testing.T) { cell.Run(t, 1) }
 
-//line README.md:71
+//line README.md:73
 func consume(address string, offset int64) (values []string) {
 	for r, err := range openFlights(address).Records(ctx, 0, offset) { // 0 is the topic's only log
 		lab.Check(err)
@@ -71,7 +76,7 @@ func consume(address string, offset int64) (values []string) {
 }
 
 func cell02() {
-//line README.md:80
+//line README.md:82
 	address := lab.StartBroker("00-tour")
 	defer lab.StopBroker("00-tour")
 	produce(address)
@@ -79,11 +84,11 @@ func cell02() {
 	fmt.Printf("billing: %q\n", consume(address, 1))
 }
 
-//line README.md:80
+//line README.md:82
 func TestReadThem(t *testing.T) { cell.Run(t, 2) }
 
 func cell03() {
-//line README.md:105
+//line README.md:107
 	address := lab.StartBroker("00-tour")
 	defer lab.StopBroker("00-tour")
 	produce(address)
@@ -95,10 +100,10 @@ func cell03() {
 	fmt.Println("new records get offsets", produce(address))
 }
 
-//line README.md:105
+//line README.md:107
 func TestKillTheBroker(t *testing.T) { cell.Run(t, 3) }
 
-//line README.md:139
+//line README.md:143
 func TestL00_RecordsSurviveAKilledBroker(t *testing.T) {
 	produce(lab.StartBroker("00-test"))
 	defer lab.StopBroker("00-test")
@@ -107,3 +112,48 @@ func TestL00_RecordsSurviveAKilledBroker(t *testing.T) {
 
 	require.Empty(t, consume(lab.StartBroker("00-test"), 0), "control: without its files")
 }
+
+//line README.md:152
+func TestL00_ReadingRemovesNothing(t *testing.T) {
+	address := lab.StartBroker("00-test")
+	defer lab.StopBroker("00-test")
+	produce(address)
+	require.Equal(t, departures, consume(address, 0), "the first reader")
+	require.Equal(t, departures, consume(address, 0), "the second reader")
+}
+
+func cell05() {
+//line README.md:254
+	film.Playground("sandbox")
+}
+
+//line README.md:254
+func TestTheRoadAhead(t *testing.T) { cell.Run(t, 5) }
+
+//line README.md:81
+func cellBodyChange1() {
+	address := lab.StartBroker("00-tour")
+	defer lab.StopBroker("00-tour")
+	produce(address)
+	fmt.Printf("board:   %q\n", consume(address, 0))
+	fmt.Printf("billing: %q\n", consume(address, 3))
+}
+
+//line README.md:198
+func TestChange1(t *testing.T) { cell.Run(t, 6) }
+
+//line README.md:106
+func cellBodyChange2() {
+	address := lab.StartBroker("00-tour")
+	defer lab.StopBroker("00-tour")
+	produce(address)
+
+	lab.KillBroker("00-tour")
+	address = lab.StartBroker("00-tour")
+
+	fmt.Printf("after the restart: %q\n", consume(address, 0))
+	fmt.Println("new records get offsets", produce(address))
+}
+
+//line README.md:217
+func TestChange2(t *testing.T) { cell.Run(t, 7) }

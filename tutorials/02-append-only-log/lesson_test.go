@@ -20,25 +20,34 @@ import (
 	"logbook/engine/record"
 	"logbook/engine/vfs"
 	"logbook/tutorials/grade"
+	"logbook/tutorials/plug"
 	"logbook/tutorials/weave/cell"
 )
 
 func TestMain(m *testing.M) {
 	cell.Main(m, []*cell.Cell{
-		{Number: 1, Body: cell01, Source: "README.md:64", Want: `byte positions: [0 14 28]
+		{Number: 1, Body: cell01, Source: "README.md:67", Want: `byte positions: [0 14 28]
 log end offset: 2
 record 1:       HNL to SFO`},
-		{Number: 2, Body: cell02, Source: "README.md:121", Want: `fsync false  kill -9: 5 records  power failure: 0 records
+		{Number: 2, Body: cell02, Source: "README.md:124", Want: `fsync false  kill -9: 5 records  power failure: 0 records
 fsync true   kill -9: 5 records  power failure: 5 records`},
-		{Number: 4, Body: cell04, Source: "README.md:234", Want: `groups of up to  1: … ms, fsyncs: 64
+		{Number: 4, Body: cell04, Source: "README.md:237", Want: `groups of up to  1: … ms, fsyncs: 64
 groups of up to 64: … ms, fsyncs: …`},
-		{Number: 6, Body: cell06, Source: "README.md:286", Want: `writers:  1, records: 256, fsyncs: …, time: … ms
-writers: 64, records: 256, fsyncs: …, time: … ms`},
-		{Number: 7, Body: cell07, Source: "README.md:337", Want: "NOT STARTED: write Find"},
-		{Number: 8, Body: cell08, Source: "README.md:400", Want: `offset 42: {"date":"2001/01/01 09:23","delay":-7,"distance":267,"origin":"PHL","destination":"PIT"}
+		{Number: 5, Body: cell05, Source: "README.md:286", Want: `1 writer, 256 records:      fsyncs: 256
+64 writers, 4 records each: fsyncs: …`},
+		{Number: 7, Body: cell07, Source: "README.md:344", Want: "NOT STARTED: write Find"},
+		{Number: 8, Body: cell08, Source: "README.md:398", Want: `Find
+  NOT STARTED: write Find, then run this cell again
+estimate
+  the log has 161207 bytes, and its index 38 entries
+  offset 1: byte 161 is in the middle of a frame
+  DAMAGE: 998 of 1000 stored flights cannot be read`},
+		{Number: 9, Body: cell09, Source: "README.md:437", Want: `offset 42: {"date":"2001/01/01 09:23","delay":-7,"distance":267,"origin":"PHL","destination":"PIT"}
 error: <nil>`},
-		{Number: 10, Body: cell10, Source: "README.md:435", Want: `record 0: "LAS\x00\x00\x00\x00\x00\x00\x00"
+		{Number: 11, Body: cell11, Source: "README.md:483", Want: `record 0: "LAS\x00\x00\x00\x00\x00\x00\x00"
 record 1: "ORD to LGA"`},
+		{Number: 12, Changes: 2, Fails: false, Body: cellBodyChange1, Source: "README.md:545", Want: "fsync true   kill -9: 5 records  power failure: 4 records"},
+		{Number: 13, Changes: 8, Fails: false, Body: cellBodyChange2, Source: "README.md:567", Want: "  DAMAGE: every flight is found, but … reads start too early; the average read scans 80… bytes"},
 	})
 }
 
@@ -87,13 +96,16 @@ func (l *Log) Append(value string) (offset int) {
 
 //line README.md:57
 func (l *Log) Read(offset int) string {
+	if offset < 0 || offset >= l.EndOffset() {
+		return "out of range"
+	}
 	frame := make([]byte, l.starts[offset+1]-l.starts[offset])
 	lab.Must(l.file.ReadAt(frame, l.starts[offset]))
 	return string(frame[4:])
 }
 
 func cell01() {
-//line README.md:64
+//line README.md:67
 	file := lab.Must(os.Create(lab.File("small.log")))
 	defer file.Close()
 	log := Open(file)
@@ -106,10 +118,10 @@ func cell01() {
 	fmt.Println("record 1:      ", log.Read(1))
 }
 
-//line README.md:64
+//line README.md:67
 func TestASmallLog(t *testing.T) { cell.Run(t, 1) }
 
-//line README.md:99
+//line README.md:102
 func newFile(disk *vfs.Mem) File {
 	lab.Check(disk.MkdirAll("data"))
 	file := lab.Must(disk.Create("data/small.log"))
@@ -117,7 +129,7 @@ func newFile(disk *vfs.Mem) File {
 	return file
 }
 
-//line README.md:106
+//line README.md:109
 func survivors(fsync bool) (afterKill, afterPowerFailure int) {
 	disk := vfs.NewMem()
 	log := Open(newFile(disk))
@@ -133,17 +145,17 @@ func survivors(fsync bool) (afterKill, afterPowerFailure int) {
 }
 
 func cell02() {
-//line README.md:121
+//line README.md:124
 	for _, fsync := range []bool{false, true} {
 		killed, unplugged := survivors(fsync)
 		fmt.Printf("fsync %-5v  kill -9: %d records  power failure: %d records\n", fsync, killed, unplugged)
 	}
 }
 
-//line README.md:121
+//line README.md:124
 func TestAKilledProcessAndAPowerFailure(t *testing.T) { cell.Run(t, 2) }
 
-//line README.md:154
+//line README.md:157
 func engineSurvivors(policy commitlog.SyncPolicy, crash func(*vfs.Mem) *vfs.Mem) int {
 	disk := vfs.NewMem()
 	log := lab.Must(commitlog.Open("log", commitlog.Options{FS: disk, Sync: policy}))
@@ -151,25 +163,25 @@ func engineSurvivors(policy commitlog.SyncPolicy, crash func(*vfs.Mem) *vfs.Mem)
 	return int(lab.Must(commitlog.Open("log", commitlog.Options{FS: crash(disk)})).EndOffset())
 }
 
-//line README.md:161
+//line README.md:164
 func TestL02_FsyncedRecordsSurviveAPowerFailure(t *testing.T) {
 	require.Equal(t, 5, engineSurvivors(commitlog.SyncAlways, (*vfs.Mem).LosePower))
 	require.Zero(t, engineSurvivors(commitlog.SyncOS, (*vfs.Mem).LosePower), "control: without fsync")
 }
 
-//line README.md:166
+//line README.md:169
 func TestL02_ThePageCacheSurvivesAKill(t *testing.T) {
 	require.Equal(t, 5, engineSurvivors(commitlog.SyncOS, (*vfs.Mem).Kill))
 	require.Zero(t, engineSurvivors(commitlog.SyncOS, (*vfs.Mem).LosePower), "control: without the page cache")
 }
 
-//line README.md:186
+//line README.md:189
 type request struct {
 	value string
 	ack   chan int // receives the offset once the record is durable
 }
 
-//line README.md:191
+//line README.md:194
 func commitLoop(log *Log, queue chan request, maxGroup int) (fsyncs int) {
 	for first := range queue {
 		waiting := []request{first}
@@ -192,7 +204,7 @@ func commitLoop(log *Log, queue chan request, maxGroup int) (fsyncs int) {
 
 // inParallel calls write from n goroutines and waits for them.
 //
-//line README.md:211
+//line README.md:214
 func inParallel(n int, write func()) {
 	var writers sync.WaitGroup
 	for range n {
@@ -201,12 +213,12 @@ func inParallel(n int, write func()) {
 	writers.Wait()
 }
 
-//line README.md:220
-func fsyncsFor64Writers(maxGroup int) int {
-	queue := make(chan request, 64)
+//line README.md:223
+func fsyncsFor(writers, maxGroup int) int {
+	queue := make(chan request, writers)
 	go func() {
 		defer close(queue)
-		inParallel(64, func() {
+		inParallel(writers, func() {
 			ack := make(chan int)
 			queue <- request{"DTW to LAS", ack}
 			<-ack
@@ -216,64 +228,85 @@ func fsyncsFor64Writers(maxGroup int) int {
 }
 
 func cell04() {
-//line README.md:234
+//line README.md:237
 	for _, maxGroup := range []int{1, 64} {
 		start := time.Now()
-		fsyncs := fsyncsFor64Writers(maxGroup)
+		fsyncs := fsyncsFor(64, maxGroup)
 		fmt.Printf("groups of up to %2d: %3d ms, fsyncs: %d\n",
 			maxGroup, time.Since(start).Milliseconds(), fsyncs)
 	}
 }
 
-//line README.md:234
+//line README.md:237
 func TestManyWritersOneDisk(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:272
+//line README.md:274
+func engineFsyncs(disk vfs.FS, dir string, writers, each int) int64 {
+	log := lab.Must(commitlog.Open(dir, commitlog.Options{FS: disk}))
+	defer log.Close()
+	inParallel(writers, func() {
+		for range each {
+			lab.Must(log.Append(lab.Values("DTW to LAS")...))
+		}
+	})
+	return log.Stats().Syncs
+}
+
+func cell05() {
+//line README.md:286
+	fmt.Println("1 writer, 256 records:      fsyncs:", engineFsyncs(vfs.OS, lab.Fresh("02-log"), 1, 256))
+	fmt.Println("64 writers, 4 records each: fsyncs:", engineFsyncs(vfs.OS, lab.Fresh("02-log"), 64, 4))
+}
+
+//line README.md:286
+func TestManyWritersOneDisk2(t *testing.T) { cell.Run(t, 5) }
+
+//line README.md:311
 func TestL02_ConcurrentWritersShareAnFsync(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { // a fake clock, so the machine's speed does not matter
-		require.LessOrEqual(t, fsyncsFor64Writers(64), 2)
-		require.Equal(t, 64, fsyncsFor64Writers(1), "control: without group commit")
+		require.LessOrEqual(t, fsyncsFor(64, 64), 2, "our log")
+		require.Equal(t, 64, fsyncsFor(64, 1), "control: without group commit")
+
+		slow := vfs.NewMem()
+		slow.After = func(vfs.Op) { time.Sleep(5 * time.Millisecond) }
+		require.LessOrEqual(t, engineFsyncs(slow, "log", 64, 1), int64(2), "the engine")
 	})
 }
-
-func cell06() {
-//line README.md:286
-	for _, writers := range []int{1, 64} {
-		log := lab.Must(commitlog.Open(lab.Fresh("02-log"), commitlog.Options{}))
-		start := time.Now()
-		inParallel(writers, func() {
-			for range 256 / writers {
-				lab.Must(log.Append(record.Record{Value: []byte("DTW to LAS")}))
-			}
-		})
-		fmt.Printf("writers: %2d, records: %d, fsyncs: %3d, time: %d ms\n",
-			writers, log.EndOffset(), log.Stats().Syncs, time.Since(start).Milliseconds())
-		lab.Check(log.Close())
-	}
-}
-
-//line README.md:286
-func TestManyWritersOneDisk2(t *testing.T) { cell.Run(t, 6) }
 
 // logtest.Entry has these fields:
 //
 //	Base     int64 // the offset of a frame's first record
 //	Position int64 // the byte at which that frame starts
 //
-//line README.md:328
+//line README.md:335
 func Find(entries []logtest.Entry, offset int64) int64 {
 	panic(lab.YourTurn("write Find"))
 }
 
 func cell07() {
-//line README.md:337
+//line README.md:344
 	lab.Grade(func() error { return grade.IndexLookup(Find) })
 }
 
-//line README.md:337
+//line README.md:344
 func TestExerciseASparseIndex(t *testing.T) { cell.Run(t, 7) }
 
-//line README.md:382
+// estimate relies on a flight's frame taking about 161 bytes.
+//
+//line README.md:394
+func estimate(_ []logtest.Entry, offset int64) int64 { return 161 * offset }
+
+func cell08() {
+//line README.md:398
+	const indexBytes = 4096 // the distance between entries
+	plug.IndexLookup(Find, indexBytes)
+	plug.IndexLookup(estimate, indexBytes)
+}
+
+//line README.md:398
+func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 8) }
+
+//line README.md:419
 func readAfterDeleting(extension string) (record.Record, error) {
 	options := commitlog.Options{FS: vfs.NewMem()}
 	log := lab.Must(commitlog.Open("log", options))
@@ -291,16 +324,16 @@ func readAfterDeleting(extension string) (record.Record, error) {
 	return log.Read(42)
 }
 
-func cell08() {
-//line README.md:400
+func cell09() {
+//line README.md:437
 	r, err := readAfterDeleting(".index")
 	fmt.Printf("offset %d: %s\nerror: %v\n", r.Offset, r.Value, err)
 }
 
-//line README.md:400
-func TestExerciseASparseIndex2(t *testing.T) { cell.Run(t, 8) }
+//line README.md:437
+func TestTheIndexIsACache(t *testing.T) { cell.Run(t, 9) }
 
-//line README.md:419
+//line README.md:456
 func TestL02_TheIndexIsRebuiltFromTheLog(t *testing.T) {
 	require.Equal(t, lab.Departures(42, 43)[0].Value, lab.Must(readAfterDeleting(".index")).Value)
 
@@ -308,8 +341,20 @@ func TestL02_TheIndexIsRebuiltFromTheLog(t *testing.T) {
 	require.ErrorAs(t, err, new(*commitlog.CorruptionError), "control: without the log file")
 }
 
-func cell10() {
-//line README.md:435
+//line README.md:463
+func TestL02_ALogHasOneWriter(t *testing.T) {
+	options := commitlog.Options{FS: vfs.NewMem()}
+	first := lab.Must(commitlog.Open("log", options))
+	_, err := commitlog.Open("log", options)
+	require.ErrorAs(t, err, new(*commitlog.LockedError), "two writers would assign the same offsets")
+
+	require.NoError(t, first.Close())
+	_, err = commitlog.Open("log", options)
+	require.NoError(t, err, "control: without the first writer")
+}
+
+func cell11() {
+//line README.md:483
 	file := newFile(vfs.NewMem())
 	lab.Must(file.WriteAt([]byte("\x00\x00\x00\x0aLAS"), 0))
 	log := Open(file)
@@ -319,10 +364,10 @@ func cell10() {
 	}
 }
 
-//line README.md:435
-func TestOneBugLeft(t *testing.T) { cell.Run(t, 10) }
+//line README.md:483
+func TestOneBugLeft(t *testing.T) { cell.Run(t, 11) }
 
-//line README.md:364
+//line README.md:371
 func findAnswer(entries []logtest.Entry, offset int64) int64 {
 	i := sort.Search(len(entries), func(i int) bool { return entries[i].Base > offset })
 	if i == 0 {
@@ -331,5 +376,47 @@ func findAnswer(entries []logtest.Entry, offset int64) int64 {
 	return entries[i-1].Position
 }
 
-//line README.md:372
-func TestAnswer(t *testing.T) { require.NoError(t, grade.IndexLookup(findAnswer)) }
+//line README.md:379
+func TestAnswer(t *testing.T) {
+	require.NoError(t, grade.IndexLookup(findAnswer))
+	require.True(t, plug.IndexLookup(findAnswer, 4096).OK())
+}
+
+//line README.md:109
+func survivorsChange1(fsync bool) (afterKill, afterPowerFailure int) {
+	disk := vfs.NewMem()
+	log := Open(newFile(disk))
+	for i := range 5 {
+		log.Append("DTW to LAS")
+		if fsync && i%2 == 1 {
+			lab.Check(log.file.Sync())
+		}
+		// A broker would acknowledge the record here.
+	}
+	count := func(d *vfs.Mem) int { return Open(lab.Must(d.Open("data/small.log"))).EndOffset() }
+	return count(disk.Kill()), count(disk.LosePower())
+}
+
+//line README.md:123
+func cellBodyChange1() {
+	for _, fsync := range []bool{false, true} {
+		killed, unplugged := survivorsChange1(fsync)
+		fmt.Printf("fsync %-5v  kill -9: %d records  power failure: %d records\n", fsync, killed, unplugged)
+	}
+}
+
+//line README.md:545
+func TestChange1(t *testing.T) { cell.Run(t, 12) }
+
+//line README.md:395
+func estimateChange2(_ []logtest.Entry, offset int64) int64 { return 0 }
+
+//line README.md:397
+func cellBodyChange2() {
+	const indexBytes = 4096 // the distance between entries
+	plug.IndexLookup(Find, indexBytes)
+	plug.IndexLookup(estimateChange2, indexBytes)
+}
+
+//line README.md:567
+func TestChange2(t *testing.T) { cell.Run(t, 13) }

@@ -17,19 +17,29 @@ import (
 	"logbook/engine/record"
 	"logbook/engine/vfs"
 	"logbook/tutorials/grade"
+	"logbook/tutorials/plug"
 	"logbook/tutorials/weave/cell"
 )
 
 func TestMain(m *testing.M) {
 	cell.Main(m, []*cell.Cell{
-		{Number: 1, Body: cell01, Source: "README.md:44", Want: `writing 100 of the sixth frame's 162 bytes
+		{Number: 1, Body: cell01, Source: "README.md:48", Want: `writing 100 of the next frame's 162 bytes
 format 2, log start offset 0, log end offset 5
 00000000000000000000.log  offsets 0 to 4      806 bytes  active, durable to byte 806, 100 bytes after the last whole frame`},
-		{Number: 2, Body: cell02, Source: "README.md:82", Want: "NOT STARTED: write recoverTail"},
-		{Number: 3, Body: cell03, Source: "README.md:149", Want: `after the crash: 906 bytes
+		{Number: 2, Body: cell02, Source: "README.md:87", Want: "NOT STARTED: write recoverTail"},
+		{Number: 3, Body: cell03, Source: "README.md:150", Want: `recoverTail
+  NOT STARTED: write recoverTail, then run this cell again
+trustLengths
+  a whole batch        keeps 968 of 968 bytes: 6 records
+  part of a batch      keeps 806 of 906 bytes: 5 records
+  zeros                keeps 806 of 906 bytes: 5 records
+  a batch with a hole  keeps 968 of 968 bytes: CorruptionError at byte 806
+  a stale batch        keeps 967 of 967 bytes: CorruptionError at byte 806
+  DAMAGE: after 2 of 5 power failures, the log does not open`},
+		{Number: 4, Body: cell04, Source: "README.md:190", Want: `after the crash: 906 bytes
 Strict:          906 bytes, CorruptionError at byte 806
 TruncateTail:    806 bytes, 5 records`},
-		{Number: 5, Body: cell05, Source: "README.md:204", Want: `[ zeros ][ zeros ][ zeros ] -> 5 records
+		{Number: 6, Body: cell06, Source: "README.md:245", Want: `[ zeros ][ zeros ][ zeros ] -> 5 records
 [written][ zeros ][ zeros ] -> 5 records
 [ zeros ][written][ zeros ] -> 5 records
 [written][written][ zeros ] -> 5 records
@@ -37,35 +47,46 @@ TruncateTail:    806 bytes, 5 records`},
 [written][ zeros ][written] -> 5 records
 [ zeros ][written][written] -> 5 records
 [written][written][written] -> 6 records`},
-		{Number: 7, Body: cell07, Source: "README.md:305", Want: `with the sync mark: CorruptionError at byte 645
+		{Number: 8, Body: cell08, Source: "README.md:347", Want: `with the sync mark: CorruptionError at byte 645
 without it:         4 records`},
-		{Number: 9, Body: cell09, Source: "README.md:351", Want: `fsync the file:                   exists = false
+		{Number: 10, Body: cell10, Source: "README.md:393", Want: `fsync the file:                   exists = false
 fsync the file and its directory: exists = true`},
-		{Number: 10, Body: cell10, Source: "README.md:388", Want: `first fsync:  sync data/new.log: input/output error
+		{Number: 11, Body: cell11, Source: "README.md:430", Want: `first fsync:  sync data/new.log: input/output error
 second fsync: <nil>
 page cache:   "DTW to LAS"
 disk:         ""`},
+		{Number: 13, Changes: 3, Fails: false, Body: cellBodyChange1, Source: "README.md:541", Want: "  part of a batch … keeps 805 of 906 bytes: CorruptionError at byte 645; acknowledged records are gone"},
+		{Number: 14, Changes: 8, Fails: false, Body: cellBodyChange2, Source: "README.md:560", Want: `with the sync mark: CorruptionError at byte 485
+without it:         3 records`},
 	})
 }
 
 //line README.md:23
 const logFile = "/00000000000000000000.log"
 
+//line README.md:24
+const stored = 5
+
 // frameAt returns the bytes that the log writes for the flight at an offset.
 //
-//line README.md:25
+//line README.md:26
 func frameAt(offset int) []byte {
 	flight := lab.Departures(offset, offset+1)
 	return lab.Must(record.V2.AppendFrames(nil, flight, record.Encoding{BaseOffset: int64(offset)}))
 }
 
-// crashedLog returns the directory of a log with five acknowledged flights, followed by tail.
+// torn returns the first n bytes of the next frame.
 //
-//line README.md:31
+//line README.md:32
+func torn(n int) []byte { return frameAt(stored)[:min(n, len(frameAt(stored)))] }
+
+// crashedLog returns the directory of a log with the acknowledged flights, followed by tail.
+//
+//line README.md:35
 func crashedLog(tail []byte) string {
 	dir := lab.Fresh("03-crashes")
 	log := lab.Must(commitlog.Open(dir, commitlog.Options{}))
-	for _, flight := range lab.Departures(0, 5) {
+	for _, flight := range lab.Departures(0, stored) {
 		lab.Must(log.Append(flight))
 	}
 	lab.Check(log.Close())
@@ -74,12 +95,13 @@ func crashedLog(tail []byte) string {
 }
 
 func cell01() {
-//line README.md:44
-	fmt.Println("writing 100 of the sixth frame's", len(frameAt(5)), "bytes")
-	lab.ShowLog(crashedLog(frameAt(5)[:100]))
+//line README.md:48
+	tail := torn(100)
+	fmt.Println("writing", len(tail), "of the next frame's", len(frameAt(stored)), "bytes")
+	lab.ShowLog(crashedLog(tail))
 }
 
-//line README.md:44
+//line README.md:48
 func TestATornTail(t *testing.T) { cell.Run(t, 1) }
 
 // record.V2.Parse(data) returns (record.Frame, error) for the batch at the start of data.
@@ -89,22 +111,44 @@ func TestATornTail(t *testing.T) { cell.Run(t, 1) }
 //	BaseOffset   int64  // the offset of its first record
 //	NextOffset() int64  // the offset after its last record
 //
-//line README.md:71
+//line README.md:76
 func recoverTail(file []byte) (keep int) {
 	panic(lab.YourTurn("write recoverTail"))
 }
 
 func cell02() {
-//line README.md:82
+//line README.md:87
 	lab.Grade(func() error { return grade.TailRecovery(recoverTail) })
 }
 
-//line README.md:82
+//line README.md:87
 func TestExerciseRecoverATail(t *testing.T) { cell.Run(t, 2) }
+
+// trustLengths keeps every frame that is as long as its length field says.
+//
+//line README.md:138
+func trustLengths(file []byte) (keep int) {
+	for {
+		size, err := record.V2.FrameSize(file[keep:])
+		if err != nil || size > len(file)-keep {
+			return keep
+		}
+		keep += size
+	}
+}
+
+func cell03() {
+//line README.md:150
+	plug.TailRecovery(recoverTail)
+	plug.TailRecovery(trustLengths)
+}
+
+//line README.md:150
+func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 3) }
 
 // reopen runs recovery and describes the result.
 //
-//line README.md:132
+//line README.md:173
 func reopen(dir string, options commitlog.Options) string {
 	log, err := commitlog.Open(dir, options)
 	var corrupt *commitlog.CorruptionError
@@ -116,15 +160,15 @@ func reopen(dir string, options commitlog.Options) string {
 	return fmt.Sprint(log.EndOffset(), " records")
 }
 
-//line README.md:144
+//line README.md:185
 func fileSize(dir string) int { return len(lab.Must(os.ReadFile(dir + logFile))) }
 
-//line README.md:146
+//line README.md:187
 var strict = commitlog.Options{Recovery: commitlog.Strict}
 
-func cell03() {
-//line README.md:149
-	dir := crashedLog(frameAt(5)[:100])
+func cell04() {
+//line README.md:190
+	dir := crashedLog(torn(100))
 	fmt.Printf("after the crash: %d bytes\n", fileSize(dir))
 	result := reopen(dir, strict)
 	fmt.Printf("Strict:          %d bytes, %s\n", fileSize(dir), result)
@@ -132,34 +176,34 @@ func cell03() {
 	fmt.Printf("TruncateTail:    %d bytes, %s\n", fileSize(dir), result)
 }
 
-//line README.md:149
-func TestWhatTheEngineDoes(t *testing.T) { cell.Run(t, 3) }
+//line README.md:190
+func TestWhatTheEngineDoes(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:179
+//line README.md:220
 func TestL03_RecoveryTruncatesAnInvalidTailUnlessStrict(t *testing.T) {
 	valid := fileSize(crashedLog(nil))
 	for name, tail := range map[string][]byte{
-		"incomplete":      frameAt(5)[:100],
+		"incomplete":      torn(100),
 		"malformed":       []byte("this is not a frame"),
-		"not consecutive": frameAt(2),
+		"not consecutive": frameAt(stored + 1),
 	} {
 		dir := crashedLog(tail)
 		require.Contains(t, reopen(dir, strict), "CorruptionError", name)
 		require.Equal(t, valid+len(tail), fileSize(dir), "control: Strict leaves the %s tail alone", name)
 
-		require.Equal(t, "5 records", reopen(dir, commitlog.Options{}), name)
+		require.Equal(t, fmt.Sprint(stored, " records"), reopen(dir, commitlog.Options{}), name)
 		require.Equal(t, valid, fileSize(dir), name)
 	}
 }
 
-func cell05() {
-//line README.md:204
-	for outcome := range 8 {
-		frame := frameAt(5)
-		blockSize := len(frame) / 3
-		for block := range 3 {
+func cell06() {
+//line README.md:245
+	const blocks = 3
+	for outcome := range 1 << blocks {
+		frame := frameAt(stored)
+		for block := range blocks {
 			if outcome&(1<<block) == 0 {
-				clear(frame[block*blockSize:][:blockSize])
+				clear(frame[block*len(frame)/blocks : (block+1)*len(frame)/blocks])
 				fmt.Print("[ zeros ]")
 			} else {
 				fmt.Print("[written]")
@@ -169,13 +213,13 @@ func cell05() {
 	}
 }
 
-//line README.md:204
-func TestEveryWayToTearAWrite(t *testing.T) { cell.Run(t, 5) }
+//line README.md:245
+func TestEveryWayToTearAWrite(t *testing.T) { cell.Run(t, 6) }
 
-// fewestSurvivors acknowledges three records, crashes during a fourth, and returns the worst case.
+// survivorCounts acknowledges three records, loses power during a fourth, and returns each possible log length.
 //
-//line README.md:250
-func fewestSurvivors(policy commitlog.SyncPolicy) int64 {
+//line README.md:291
+func survivorCounts(policy commitlog.SyncPolicy) []int64 {
 	disk := vfs.NewMem()
 	disk.BlockSize = 64 // small, so that a frame spans several blocks
 
@@ -191,49 +235,50 @@ func fewestSurvivors(policy commitlog.SyncPolicy) int64 {
 		}
 	}
 	lab.Must(log.Append(lab.Values("ORD")...))
-	return slices.Min(survivors)
+	slices.Sort(survivors)
+	return slices.Compact(survivors)
 }
 
-//line README.md:270
+//line README.md:312
 func TestL03_AcknowledgedRecordsSurviveEveryPowerFailure(t *testing.T) {
-	require.EqualValues(t, 3, fewestSurvivors(commitlog.SyncAlways))
-	require.Zero(t, fewestSurvivors(commitlog.SyncOS), "control: without fsync")
+	require.Equal(t, []int64{3, 4}, survivorCounts(commitlog.SyncAlways))
+	require.Contains(t, survivorCounts(commitlog.SyncOS), int64(0), "control: without fsync")
 }
 
-//line README.md:287
+//line README.md:329
 func loseLastFrame(updateMark bool) string {
 	disk := vfs.NewMem()
 	log := lab.Must(commitlog.Open("log", commitlog.Options{FS: disk}))
 	initialMark := lab.Must(vfs.ReadFile(disk, "log/mark", 1<<20)) // read at most 1 MiB
-	for _, flight := range lab.Departures(0, 5) {
+	for _, flight := range lab.Departures(0, stored) {
 		lab.Must(log.Append(flight))
 	}
-	fourFrames := int(log.Bytes()) - len(frameAt(4))
+	lastFrame := int(log.Bytes()) - len(frameAt(stored-1)) // where it starts
 
 	disk = disk.Kill()
-	disk.Edit("log"+logFile, func(file []byte) []byte { return file[:fourFrames] })
+	disk.Edit("log"+logFile, func(file []byte) []byte { return file[:lastFrame] })
 	if !updateMark {
 		disk.Edit("log/mark", func([]byte) []byte { return initialMark })
 	}
 	return reopen("log", commitlog.Options{FS: disk})
 }
 
-func cell07() {
-//line README.md:305
+func cell08() {
+//line README.md:347
 	fmt.Println("with the sync mark:", loseLastFrame(true))
 	fmt.Println("without it:        ", loseLastFrame(false))
 }
 
-//line README.md:305
-func TestTornTailOrLostData(t *testing.T) { cell.Run(t, 7) }
+//line README.md:347
+func TestTornTailOrLostData(t *testing.T) { cell.Run(t, 8) }
 
-//line README.md:326
+//line README.md:368
 func TestL03_TheSyncMarkExposesLostRecords(t *testing.T) {
 	require.Contains(t, loseLastFrame(true), "CorruptionError")
-	require.Equal(t, "4 records", loseLastFrame(false), "control: without the sync mark")
+	require.Equal(t, fmt.Sprint(stored-1, " records"), loseLastFrame(false), "control: without the sync mark")
 }
 
-//line README.md:337
+//line README.md:379
 func newFileSurvives(syncDirectory bool) bool {
 	disk := vfs.NewMem()
 	lab.Check(disk.MkdirAll("data"))
@@ -247,18 +292,18 @@ func newFileSurvives(syncDirectory bool) bool {
 	return err == nil
 }
 
-func cell09() {
-//line README.md:351
+func cell10() {
+//line README.md:393
 	fmt.Println("fsync the file:                   exists =", newFileSurvives(false))
 	fmt.Println("fsync the file and its directory: exists =", newFileSurvives(true))
 }
 
-//line README.md:351
-func TestTwoTrapsInFsync(t *testing.T) { cell.Run(t, 9) }
+//line README.md:393
+func TestTwoTrapsInFsync(t *testing.T) { cell.Run(t, 10) }
 
 // failNextFsync makes one fsync fail. Later ones succeed.
 //
-//line README.md:376
+//line README.md:418
 func failNextFsync(disk *vfs.Mem) {
 	disk.Before = func(op vfs.Op) error {
 		if op.Kind != vfs.OpSync {
@@ -269,8 +314,8 @@ func failNextFsync(disk *vfs.Mem) {
 	}
 }
 
-func cell10() {
-//line README.md:388
+func cell11() {
+//line README.md:430
 	disk := vfs.NewMem()
 	lab.Check(disk.MkdirAll("data"))
 	file := lab.Must(disk.Create("data/new.log"))
@@ -283,16 +328,20 @@ func cell10() {
 	fmt.Printf("disk:         %q\n", lab.Must(vfs.ReadFile(disk.LosePower(), "data/new.log", 1<<20)))
 }
 
-//line README.md:388
-func TestTwoTrapsInFsync2(t *testing.T) { cell.Run(t, 10) }
+//line README.md:430
+func TestTwoTrapsInFsync2(t *testing.T) { cell.Run(t, 11) }
 
-//line README.md:421
+//line README.md:463
 func TestL03_ANewFileNeedsADirectoryFsync(t *testing.T) {
 	require.True(t, newFileSurvives(true))
 	require.False(t, newFileSurvives(false), "control: without the directory fsync")
+
+	disk := vfs.NewMem()
+	lab.Must(lab.Must(commitlog.Open("log", commitlog.Options{FS: disk})).Append(lab.Values("DTW")...))
+	require.Equal(t, "1 records", reopen("log", commitlog.Options{FS: disk.LosePower()}), "the engine's new file")
 }
 
-//line README.md:426
+//line README.md:472
 func TestL03_AFailedFsyncStopsTheLog(t *testing.T) {
 	disk := vfs.NewMem()
 	appendAfterFailure := func(log logtest.Log) error {
@@ -309,7 +358,7 @@ func TestL03_AFailedFsyncStopsTheLog(t *testing.T) {
 	require.NoError(t, appendAfterFailure(naive), "control: a log that forgets the failure")
 }
 
-//line README.md:107
+//line README.md:112
 func recoverAnswer(file []byte) (keep int) {
 	for next := int64(0); ; {
 		frame, err := record.V2.Parse(file[keep:])
@@ -321,5 +370,55 @@ func recoverAnswer(file []byte) (keep int) {
 	}
 }
 
-//line README.md:118
-func TestAnswer(t *testing.T) { require.NoError(t, grade.TailRecovery(recoverAnswer)) }
+//line README.md:123
+func TestAnswer(t *testing.T) {
+	require.NoError(t, grade.TailRecovery(recoverAnswer))
+	require.True(t, plug.TailRecovery(recoverAnswer).OK())
+}
+
+//line README.md:139
+func trustLengthsChange1(file []byte) (keep int) {
+	for {
+		size, err := record.V2.FrameSize(file[keep:])
+		if err != nil || size > len(file)-keep {
+			return keep - 1
+		}
+		keep += size
+	}
+}
+
+//line README.md:149
+func cellBodyChange1() {
+	plug.TailRecovery(recoverTail)
+	plug.TailRecovery(trustLengthsChange1)
+}
+
+//line README.md:541
+func TestChange1(t *testing.T) { cell.Run(t, 13) }
+
+//line README.md:329
+func loseLastFrameChange2(updateMark bool) string {
+	disk := vfs.NewMem()
+	log := lab.Must(commitlog.Open("log", commitlog.Options{FS: disk}))
+	initialMark := lab.Must(vfs.ReadFile(disk, "log/mark", 1<<20)) // read at most 1 MiB
+	for _, flight := range lab.Departures(0, stored) {
+		lab.Must(log.Append(flight))
+	}
+	lastFrame := int(log.Bytes()) - len(frameAt(stored-1)) // where it starts
+
+	disk = disk.Kill()
+	disk.Edit("log"+logFile, func(file []byte) []byte { file[lastFrame-10] ^= 1; return file })
+	if !updateMark {
+		disk.Edit("log/mark", func([]byte) []byte { return initialMark })
+	}
+	return reopen("log", commitlog.Options{FS: disk})
+}
+
+//line README.md:346
+func cellBodyChange2() {
+	fmt.Println("with the sync mark:", loseLastFrameChange2(true))
+	fmt.Println("without it:        ", loseLastFrameChange2(false))
+}
+
+//line README.md:560
+func TestChange2(t *testing.T) { cell.Run(t, 14) }

@@ -17,32 +17,40 @@ import (
 	"logbook/engine/lab"
 	"logbook/engine/record"
 	"logbook/tutorials/grade"
+	"logbook/tutorials/plug"
 	"logbook/tutorials/weave/cell"
 )
 
 func TestMain(m *testing.M) {
 	cell.Main(m, []*cell.Cell{
-		{Number: 1, Body: cell01, Source: "README.md:84", Want: `00000000000000000000.log [DTW HNL LAS]
+		{Number: 1, Body: cell01, Source: "README.md:85", Want: `00000000000000000000.log [DTW HNL LAS]
 00000000000000000003.log [MHT MDT ORD]
 00000000000000000006.log [BOS SFO]
 after deleting the first file: offset 1 is out of range, offset 4 is MDT`},
-		{Number: 2, Body: cell02, Source: "README.md:120", Want: "NOT STARTED: write expired"},
-		{Number: 3, Body: cell03, Source: "README.md:181", Want: `format 2, log start offset 0, log end offset 600
+		{Number: 2, Body: cell02, Source: "README.md:121", Want: "NOT STARTED: write expired"},
+		{Number: 3, Body: cell03, Source: "README.md:178", Want: `expired
+  NOT STARTED: write expired, then run this cell again
+keepTwo
+  4 of 6 segments are deleted; offsets 404 to 599 remain, in 31592 bytes
+  DAMAGE: a consumer at offset 352 is within the 40000 bytes, but 52 of its records are gone`},
+		{Number: 4, Body: cell04, Source: "README.md:210", Want: `format 2, log start offset 0, log end offset 600
 00000000000000000000.log  offsets 0 to 100      16290 bytes  closed
 00000000000000000101.log  offsets 101 to 201    16287 bytes  closed
 00000000000000000202.log  offsets 202 to 302    16291 bytes  closed
 00000000000000000303.log  offsets 303 to 403    16268 bytes  closed
 00000000000000000404.log  offsets 404 to 504    16287 bytes  closed
 00000000000000000505.log  offsets 505 to 599    15305 bytes  active, durable to byte 15305`},
-		{Number: 4, Body: cell04, Source: "README.md:206", Want: `deleted 3 segments, 47860 bytes remain
+		{Number: 5, Body: cell05, Source: "README.md:235", Want: `deleted 3 segments, 47860 bytes remain
 format 2, log start offset 303, log end offset 600
 00000000000000000303.log  offsets 303 to 403    16268 bytes  closed
 00000000000000000404.log  offsets 404 to 504    16287 bytes  closed
 00000000000000000505.log  offsets 505 to 599    15305 bytes  active, durable to byte 15305`},
-		{Number: 6, Body: cell06, Source: "README.md:275", Want: `first flight from noon on: offset 309
+		{Number: 7, Body: cell07, Source: "README.md:310", Want: `first flight from noon on: offset 309
 oldest remaining flight:   offset 303 on Jan 2 11:34`},
-		{Number: 8, Body: cell08, Source: "README.md:329", Want: `delete every file: the next offset is 0
+		{Number: 9, Body: cell09, Source: "README.md:366", Want: `delete every file: the next offset is 0
 roll, then delete: the next offset is 8`},
+		{Number: 11, Changes: 5, Fails: false, Body: cellBodyChange1, Source: "README.md:442", Want: "deleted 5 segments, 15305 bytes remain"},
+		{Number: 12, Changes: 7, Fails: false, Body: cellBodyChange2, Source: "README.md:461", Want: "oldest remaining flight:   offset 300 on Jan 2 …"},
 	})
 }
 
@@ -64,12 +72,13 @@ func (l Log) bases() (bases []int) {
 
 //line README.md:41
 func (l Log) records(base int) []string {
-	return strings.Fields(string(lab.Must(os.ReadFile(l.path(base)))))
+	lines := strings.Split(string(lab.Must(os.ReadFile(l.path(base)))), "\n")
+	return lines[:len(lines)-1] // nothing follows the last newline
 }
 
 // active returns the active segment's base offset and the log end offset.
 //
-//line README.md:45
+//line README.md:46
 func (l Log) active() (base, end int) {
 	if len(l.bases()) == 0 {
 		return 0, 0
@@ -78,7 +87,7 @@ func (l Log) active() (base, end int) {
 	return base, base + len(l.records(base))
 }
 
-//line README.md:54
+//line README.md:55
 func (l Log) Append(value string) (offset int) {
 	base, end := l.active()
 	if end-base == 3 {
@@ -90,7 +99,7 @@ func (l Log) Append(value string) (offset int) {
 	return end
 }
 
-//line README.md:65
+//line README.md:66
 func (l Log) Read(offset int) string {
 	_, end := l.active()
 	for _, base := range slices.Backward(l.bases()) {
@@ -101,17 +110,17 @@ func (l Log) Read(offset int) string {
 	return "out of range"
 }
 
-//line README.md:75
+//line README.md:76
 func eightRecords() Log {
 	log := Log{lab.Fresh("04-small")}
-	for _, airport := range strings.Fields("DTW HNL LAS MHT MDT ORD BOS SFO") {
+	for _, airport := range []string{"DTW", "HNL", "LAS", "MHT", "MDT", "ORD", "BOS", "SFO"} {
 		log.Append(airport)
 	}
 	return log
 }
 
 func cell01() {
-//line README.md:84
+//line README.md:85
 	log := eightRecords()
 	for _, base := range log.bases() {
 		fmt.Println(filepath.Base(log.path(base)), log.records(base))
@@ -120,26 +129,39 @@ func cell01() {
 	fmt.Printf("after deleting the first file: offset 1 is %s, offset 4 is %s\n", log.Read(1), log.Read(4))
 }
 
-//line README.md:84
+//line README.md:85
 func TestASmallSegmentedLog(t *testing.T) { cell.Run(t, 1) }
 
-//line README.md:115
+//line README.md:116
 func expired(sizes []int64, keep int64) int {
 	panic(lab.YourTurn("write expired"))
 }
 
 func cell02() {
-//line README.md:120
+//line README.md:121
 	lab.Grade(func() error { return grade.Retention(expired) })
 }
 
-//line README.md:120
+//line README.md:121
 func TestExerciseRetentionBySize(t *testing.T) { cell.Run(t, 2) }
 
-//line README.md:169
+//line README.md:175
+func keepTwo(sizes []int64, _ int64) int { return max(0, len(sizes)-2) }
+
+func cell03() {
+//line README.md:178
+	const keep = 40_000
+	plug.Retention(expired, keep)
+	plug.Retention(keepTwo, keep)
+}
+
+//line README.md:178
+func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 3) }
+
+//line README.md:198
 const small, large = 16 << 10, 1 << 20
 
-//line README.md:171
+//line README.md:200
 func flights(segmentBytes int64) *commitlog.Log {
 	options := commitlog.Options{SegmentBytes: segmentBytes, Sync: commitlog.SyncOS}
 	log := lab.Must(commitlog.Open(lab.Fresh("04-segments"), options))
@@ -149,18 +171,18 @@ func flights(segmentBytes int64) *commitlog.Log {
 	return log
 }
 
-func cell03() {
-//line README.md:181
+func cell04() {
+//line README.md:210
 	log := flights(small)
 	lab.Check(log.Close())
 	lab.ShowLog(log.Dir())
 }
 
-//line README.md:181
-func TestDeleteBySize(t *testing.T) { cell.Run(t, 3) }
+//line README.md:210
+func TestDeleteBySize(t *testing.T) { cell.Run(t, 4) }
 
-func cell04() {
-//line README.md:206
+func cell05() {
+//line README.md:235
 	log := flights(small)
 	deleted := lab.Must(log.Retain(commitlog.Retention{Bytes: 40_000}))
 	fmt.Printf("deleted %d segments, %d bytes remain\n", deleted, log.Bytes())
@@ -168,34 +190,42 @@ func cell04() {
 	lab.ShowLog(log.Dir())
 }
 
-//line README.md:206
-func TestDeleteBySize2(t *testing.T) { cell.Run(t, 4) }
+//line README.md:235
+func TestDeleteBySize2(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:243
+//line README.md:275
 func TestL04_WholeSegmentsGoFromTheFront(t *testing.T) {
-	startAfterRetention := func(segmentBytes int64) int64 {
-		log := flights(segmentBytes)
-		defer log.Close()
-		lab.Must(log.Retain(commitlog.Retention{Bytes: 40_000}))
-		return log.StartOffset()
-	}
-	require.EqualValues(t, 303, startAfterRetention(small), "the base offset of the fourth segment")
-	require.Zero(t, startAfterRetention(large), "control: without rolling, nothing can be deleted")
+	log := flights(small)
+	defer log.Close()
+	require.Positive(t, lab.Must(log.Retain(commitlog.Retention{Bytes: 40_000})), "segments deleted")
+	require.GreaterOrEqual(t, log.Bytes(), int64(40_000))
+	require.Less(t, log.Bytes(), int64(40_000+small))
+	require.FileExists(t, Log{log.Dir()}.path(int(log.StartOffset())), "the log starts where a segment does")
+
+	lab.Must(log.Retain(commitlog.Retention{Age: time.Second}))
+	require.Positive(t, log.Bytes(), "the active segment stays, although it has expired")
 }
 
-//line README.md:266
+//line README.md:287
+func TestL04_OneSegmentCannotBeTrimmed(t *testing.T) {
+	log := flights(large)
+	defer log.Close()
+	require.Zero(t, lab.Must(log.Retain(commitlog.Retention{Bytes: 40_000})), "control: without rolling")
+}
+
+//line README.md:301
 var noon = time.Date(2001, 1, 2, 12, 0, 0, 0, time.UTC)
 
 // expireBefore applies retention by age and returns the oldest remaining record.
 //
-//line README.md:268
+//line README.md:303
 func expireBefore(log *commitlog.Log, cutoff time.Time) record.Record {
 	lab.Must(log.Retain(commitlog.Retention{Age: time.Since(cutoff)}))
 	return lab.Must(log.Read(log.StartOffset()))
 }
 
-func cell06() {
-//line README.md:275
+func cell07() {
+//line README.md:310
 	log := flights(small)
 	defer log.Close()
 	fmt.Println("first flight from noon on: offset", lab.Must(log.OffsetForTime(noon.UnixNano())))
@@ -204,20 +234,20 @@ func cell06() {
 		"on", oldest.Timestamp.UTC().Format("Jan 2 15:04"))
 }
 
-//line README.md:275
-func TestDeleteByAge(t *testing.T) { cell.Run(t, 6) }
+//line README.md:310
+func TestDeleteByAge(t *testing.T) { cell.Run(t, 7) }
 
-//line README.md:298
+//line README.md:335
 func TestL04_ASegmentExpiresWithItsNewestRecord(t *testing.T) {
 	log := flights(small)
 	defer log.Close()
-	newest := lab.Must(log.Read(403)).Timestamp // of the segment with offsets 303 to 403
-	require.EqualValues(t, 303, expireBefore(log, newest.Add(-time.Minute)).Offset)
-	require.EqualValues(t, 404, expireBefore(log, newest.Add(time.Minute)).Offset,
+	first := lab.Must(commitlog.Inspect(nil, log.Dir())).Segments[0]
+	require.Zero(t, expireBefore(log, first.Newest.Add(-30*time.Second)).Offset)
+	require.Equal(t, first.Next, expireBefore(log, first.Newest.Add(30*time.Second)).Offset,
 		"control: without an unexpired record, the segment is deleted")
 }
 
-//line README.md:315
+//line README.md:352
 func offsetAfterDeletingAll(rollFirst bool) int {
 	log := eightRecords()
 	old := log.bases()
@@ -231,31 +261,33 @@ func offsetAfterDeletingAll(rollFirst bool) int {
 	return log.Append("JFK")
 }
 
-func cell08() {
-//line README.md:329
+func cell09() {
+//line README.md:366
 	fmt.Println("delete every file: the next offset is", offsetAfterDeletingAll(false))
 	fmt.Println("roll, then delete: the next offset is", offsetAfterDeletingAll(true))
 }
 
-//line README.md:329
-func TestDeleteEverything(t *testing.T) { cell.Run(t, 8) }
+//line README.md:366
+func TestDeleteEverything(t *testing.T) { cell.Run(t, 9) }
 
-//line README.md:350
+//line README.md:387
 func TestL04_OffsetsContinueAfterEverythingIsDeleted(t *testing.T) {
-	require.Equal(t, 8, offsetAfterDeletingAll(true))
+	_, next := eightRecords().active()
+	require.Equal(t, next, offsetAfterDeletingAll(true))
 	require.Zero(t, offsetAfterDeletingAll(false), "control: without rolling first")
 
 	log := flights(small)
-	require.NoError(t, log.AdvanceLogStart(600)) // delete every record below offset 600
+	end := log.EndOffset()
+	require.NoError(t, log.AdvanceLogStart(end)) // delete every record
 	require.NoError(t, log.Close())
 	log = lab.Must(commitlog.Open(log.Dir(), commitlog.Options{}))
 	defer log.Close()
-	require.EqualValues(t, 600, lab.Must(log.Append(lab.Values("JFK")...)).BaseOffset)
+	require.Equal(t, end, lab.Must(log.Append(lab.Values("JFK")...)).BaseOffset)
 	_, err := log.Read(0)
 	require.ErrorAs(t, err, new(*commitlog.OffsetOutOfRangeError))
 }
 
-//line README.md:145
+//line README.md:146
 func expiredAnswer(sizes []int64, keep int64) (n int) {
 	var total int64
 	for _, size := range sizes {
@@ -268,5 +300,38 @@ func expiredAnswer(sizes []int64, keep int64) (n int) {
 	return n
 }
 
-//line README.md:157
-func TestAnswer(t *testing.T) { require.NoError(t, grade.Retention(expiredAnswer)) }
+//line README.md:158
+func TestAnswer(t *testing.T) {
+	require.NoError(t, grade.Retention(expiredAnswer))
+	for _, keep := range []int64{0, 40_000, 1 << 20} {
+		require.True(t, plug.Retention(expiredAnswer, keep).OK())
+	}
+}
+
+//line README.md:234
+func cellBodyChange1() {
+	log := flights(small)
+	deleted := lab.Must(log.Retain(commitlog.Retention{Bytes: 1}))
+	fmt.Printf("deleted %d segments, %d bytes remain\n", deleted, log.Bytes())
+	lab.Check(log.Close())
+	lab.ShowLog(log.Dir())
+}
+
+//line README.md:442
+func TestChange1(t *testing.T) { cell.Run(t, 11) }
+
+//line README.md:198
+const smallChange2, largeChange2 = 2 << 10, 1 << 20
+
+//line README.md:309
+func cellBodyChange2() {
+	log := flights(smallChange2)
+	defer log.Close()
+	fmt.Println("first flight from noon on: offset", lab.Must(log.OffsetForTime(noon.UnixNano())))
+	oldest := expireBefore(log, noon)
+	fmt.Println("oldest remaining flight:   offset", oldest.Offset,
+		"on", oldest.Timestamp.UTC().Format("Jan 2 15:04"))
+}
+
+//line README.md:461
+func TestChange2(t *testing.T) { cell.Run(t, 12) }

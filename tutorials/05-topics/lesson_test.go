@@ -4,24 +4,25 @@ package lesson
 
 import (
 	"context"
+	"crypto/sha256"
 	"fmt"
 	"hash/crc32"
+	"hash/fnv"
 	"maps"
-	"os"
+	"math/big"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	"logbook/engine"
-	"logbook/engine/foreign"
 	"logbook/engine/lab"
 	"logbook/engine/record"
 	"logbook/engine/stream"
 	"logbook/engine/topic"
 	"logbook/engine/vfs"
 	"logbook/tutorials/grade"
+	"logbook/tutorials/plug/streamplug"
 	"logbook/tutorials/weave/cell"
 )
 
@@ -35,18 +36,35 @@ keyed: true
   partition 0 [AA56:boarding AA56:departed AA56:landed]
   partition 1 [NW12:boarding UA34:boarding NW12:departed UA34:departed NW12:landed UA34:landed]
   the board shows map[AA56:landed NW12:landed UA34:landed]`},
-		{Number: 3, Body: cell03, Source: "README.md:147", Want: "backward jumps: 3 overall, 0 within an airport"},
-		{Number: 5, Body: cell05, Source: "README.md:189", Want: ` 4 partitions: the busiest has 861 records; the key CA alone has 747
-16 partitions: the busiest has 754 records; the key CA alone has 747
-64 partitions: the busiest has 747 records; the key CA alone has 747`},
-		{Number: 6, Body: cell06, Source: "README.md:229", Want: "NOT STARTED: write partitionFor"},
-		{Number: 7, Body: cell07, Source: "README.md:303", Want: "98 of 124 airports move, such as [\"ABQ 3->2\" \"ALB 1->2\" \"AMA 2->0\"]"},
-		{Number: 9, Body: cell09, Source: "README.md:363", Want: `{"version":1,"name":"flights","partition_count":
-  error: …topic.meta…
-  file unchanged: true
-{"version":1,"name":"flights","partition_count":2}
-  error: …topic.meta…
-  file unchanged: true`},
+		{Number: 3, Body: cell03, Source: "README.md:107", Want: ` 4 partitions: the busiest has 861 records; the hottest key alone has 747
+16 partitions: the busiest has 754 records; the hottest key alone has 747
+64 partitions: the busiest has 747 records; the hottest key alone has 747`},
+		{Number: 4, Body: cell04, Source: "README.md:146", Want: "NOT STARTED: write partitionFor"},
+		{Number: 5, Body: cell05, Source: "README.md:200", Want: `partitionFor
+  NOT STARTED: write partitionFor, then run this cell again
+takeTurns
+  partition 0:  333 flights from  88 airports █████████
+  partition 1:  334 flights from  86 airports █████████
+  partition 2:  334 flights from  81 airports █████████
+  partition 3:  333 flights from  95 airports █████████
+  partition 4:  333 flights from  86 airports █████████
+  partition 5:  333 flights from  90 airports █████████
+  DAMAGE: the board shows an outdated flight for 82 of 150 airports`},
+		{Number: 6, Body: cell06, Source: "README.md:253", Want: `DTW:       [1 1 1]
+empty key: [1 1 1]
+no key:    [0 1 2]
+after a restart
+DTW:       [1 1 1]
+no key:    [0 1 2]`},
+		{Number: 7, Body: cell07, Source: "README.md:331", Want: `         [ABQ ALB AMA ANC ATL AUS]  same as murmur2
+murmur2  [  3   1   2   0   3   2]  100%
+crc32    [  0   0   3   0   2   2]   25%
+sha256   [  1   2   2   3   2   0]   21%
+fnv1a    [  1   2   2   3   0   0]   27%`},
+		{Number: 8, Body: cell08, Source: "README.md:370", Want: "80% of the airports move"},
+		{Number: 10, Changes: 3, Fails: false, Body: cellBodyChange1, Source: "README.md:483", Want: " 4 partitions: the busiest has 4… records; the hottest key alone has …"},
+		{Number: 11, Changes: 8, Fails: false, Body: cellBodyChange2, Source: "README.md:502", Want: "47% of the airports move"},
+		{Number: 12, Changes: 8, Fails: true, Body: cellBodyChange3, Source: "README.md:521", Want: "panic: …topic \"flights\" has 4 partitions and cannot shrink to 3"},
 	})
 }
 
@@ -103,188 +121,252 @@ func cell02() {
 //line README.md:58
 func TestASmallTopic(t *testing.T) { cell.Run(t, 2) }
 
-//line README.md:111
-var ctx = context.Background()
-
-// newTopic creates the topic "flights" with four partitions on a simulated disk.
-//
-//line README.md:113
-func newTopic() (*engine.Engine, *stream.TopicHandle) {
-	e := lab.Must(engine.Open("data", engine.Options{FS: vfs.NewMem()}))
-	return e, lab.Must(e.CreateTopic(ctx, "flights", 4, topic.Murmur2))
-}
-
-//line README.md:119
-func backwardJumps(keyed bool) (overall, withinAirport int) {
-	e, flights := newTopic()
-	defer e.Close()
-	for _, r := range lab.Departures(0, 200) {
-		r.Value = r.Key // we only need the airport
-		if !keyed {
-			r.Key = nil
-		}
-		lab.Must(flights.Append(ctx, r))
-	}
-	var previous time.Time
-	previousAt := map[string]time.Time{}
-	for p := range flights.Partitions() {
-		for r, err := range flights.Records(ctx, p, 0) {
-			lab.Check(err)
-			if r.Timestamp.Before(previous) {
-				overall++
-			}
-			if r.Timestamp.Before(previousAt[string(r.Value)]) {
-				withinAirport++
-			}
-			previous, previousAt[string(r.Value)] = r.Timestamp, r.Timestamp
-		}
-	}
-	return overall, withinAirport
-}
-
 func cell03() {
-//line README.md:147
-	overall, withinAirport := backwardJumps(true)
-	fmt.Printf("backward jumps: %d overall, %d within an airport\n", overall, withinAirport)
-}
-
-//line README.md:147
-func TestTheEnginesTopics(t *testing.T) { cell.Run(t, 3) }
-
-//line README.md:171
-func TestL05_RecordsWithTheSameKeyStayInOrder(t *testing.T) {
-	overall, withinAirport := backwardJumps(true)
-	require.Zero(t, withinAirport)
-	require.Positive(t, overall, "there is no order across partitions")
-
-	_, withinAirport = backwardJumps(false)
-	require.Positive(t, withinAirport, "control: without keys")
-}
-
-func cell05() {
-//line README.md:189
+//line README.md:107
 	for _, partitions := range []int{4, 16, 64} {
-		load, california := make([]int, partitions), 0
+		load, perKey := make([]int, partitions), map[string]int{}
 		for quake := range lab.Earthquakes() {
-			load[topic.Murmur2.Partition([]byte(quake.Region()), partitions)]++
-			if quake.Region() == "CA" {
-				california++
-			}
+			key := quake.Region()
+			load[topic.Murmur2.Partition([]byte(key), partitions)]++
+			perKey[key]++
 		}
-		fmt.Printf("%2d partitions: the busiest has %d records; the key CA alone has %d\n",
-			partitions, slices.Max(load), california)
+		fmt.Printf("%2d partitions: the busiest has %d records; the hottest key alone has %d\n",
+			partitions, slices.Max(load), slices.Max(slices.Collect(maps.Values(perKey))))
 	}
 }
 
-//line README.md:189
-func TestIsTheLoadEven(t *testing.T) { cell.Run(t, 5) }
+//line README.md:107
+func TestIsTheLoadEven(t *testing.T) { cell.Run(t, 3) }
 
-//line README.md:224
+//line README.md:141
 func partitionFor(key []byte, n int) int {
 	panic(lab.YourTurn("write partitionFor"))
 }
 
-func cell06() {
-//line README.md:229
+func cell04() {
+//line README.md:146
 	lab.Grade(func() error { return grade.Partitioner(partitionFor) })
 }
 
-//line README.md:229
-func TestExerciseAPartitioner(t *testing.T) { cell.Run(t, 6) }
+//line README.md:146
+func TestExerciseAPartitioner(t *testing.T) { cell.Run(t, 4) }
 
-// movedAirports appends a record per airport before and after resizing the topic.
+//line README.md:192
+var sent int
+
+//line README.md:194
+func takeTurns(_ []byte, n int) int {
+	sent++
+	return sent % n
+}
+
+func cell05() {
+//line README.md:200
+	const partitions = 6
+	streamplug.Partitioner(partitionFor, partitions)
+	streamplug.Partitioner(takeTurns, partitions)
+}
+
+//line README.md:200
+func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 5) }
+
+//line README.md:234
+var ctx = context.Background()
+
+// openTopic opens an engine on a simulated disk, and its topic "flights", which it creates if needed.
 //
-//line README.md:278
-func movedAirports(partitions int) (moved []string, total int) {
-	e, flights := newTopic()
-	defer e.Close()
-	send := func(airport string) int {
-		return lab.Must(flights.Append(ctx, record.Record{Key: []byte(airport)})).Partition
-	}
-	before := map[string]int{}
-	for flight := range lab.Flights(1000) {
-		if _, seen := before[flight.Origin]; !seen {
-			before[flight.Origin] = send(flight.Origin)
-		}
-	}
+//line README.md:236
+func openTopic(disk *vfs.Mem, partitions int, p topic.Partitioner) (*engine.Engine, *stream.TopicHandle) {
+	e := lab.Must(engine.Open("data", engine.Options{FS: disk}))
+	return e, lab.Must(e.OpenTopic(ctx, "flights", partitions, p))
+}
 
-	lab.Check(e.AlterTopic(ctx, "flights", stream.TopicChange{Partitions: partitions}))
-	lab.Check(flights.Refresh(ctx))
-	for _, airport := range slices.Sorted(maps.Keys(before)) {
-		if after := send(airport); after != before[airport] {
-			moved = append(moved, fmt.Sprintf("%s %d->%d", airport, before[airport], after))
+// route appends a record for each key, and returns the partitions that they went to.
+//
+//line README.md:242
+func route(flights *stream.TopicHandle, keys ...[]byte) (partitions []int) {
+	for _, key := range keys {
+		partitions = append(partitions, lab.Must(flights.Append(ctx, record.Record{Key: key})).Partition)
+	}
+	return partitions
+}
+
+//line README.md:250
+var dtw, empty = []byte("DTW"), []byte{}
+
+func cell06() {
+//line README.md:253
+	const partitions = 4
+	disk := vfs.NewMem()
+	e, flights := openTopic(disk, partitions, topic.Murmur2)
+	fmt.Println("DTW:      ", route(flights, dtw, dtw, dtw))
+	fmt.Println("empty key:", route(flights, empty, empty, empty))
+	fmt.Println("no key:   ", route(flights, nil, nil, nil))
+	lab.Check(e.Close())
+
+	e, flights = openTopic(disk, partitions, topic.Murmur2)
+	defer e.Close()
+	fmt.Println("after a restart")
+	fmt.Println("DTW:      ", route(flights, dtw, dtw, dtw))
+	fmt.Println("no key:   ", route(flights, nil, nil, nil))
+}
+
+//line README.md:253
+func TestTheEnginesRouting(t *testing.T) { cell.Run(t, 6) }
+
+//line README.md:301
+func airports() (keys [][]byte) {
+	seen := map[string]bool{}
+	for flight := range lab.Flights(1000) {
+		seen[flight.Origin] = true
+	}
+	for _, airport := range slices.Sorted(maps.Keys(seen)) {
+		keys = append(keys, []byte(airport))
+	}
+	return keys
+}
+
+// routeAirports returns where a new topic puts each airport.
+//
+//line README.md:312
+func routeAirports(partitions int, p topic.Partitioner) []int {
+	e, flights := openTopic(vfs.NewMem(), partitions, p)
+	defer e.Close()
+	return route(flights, airports()...)
+}
+
+// agreement returns the percentage of keys that have the same partition in both lists.
+//
+//line README.md:319
+func agreement(a, b []int) int {
+	same := 0
+	for i := range a {
+		if a[i] == b[i] {
+			same++
 		}
 	}
-	return moved, len(before)
+	return 100 * same / len(a)
 }
 
 func cell07() {
-//line README.md:303
-	moved, total := movedAirports(5)
-	fmt.Printf("%d of %d airports move, such as %q\n", len(moved), total, moved[:min(3, len(moved))])
+//line README.md:331
+	const partitions = 4
+	java := routeAirports(partitions, topic.Murmur2)
+	fmt.Printf("%-8s %s  same as murmur2\n", "", airports()[:6])
+	for _, p := range []topic.Partitioner{topic.Murmur2, topic.CRC32, topic.SHA256, topic.FNV1a} {
+		routes := routeAirports(partitions, p)
+		fmt.Printf("%-8s %3d  %3d%%\n", p.Name(), routes[:6], agreement(java, routes))
+	}
 }
 
-//line README.md:303
-func TestAddAPartition(t *testing.T) { cell.Run(t, 7) }
+//line README.md:331
+func TestWhoseHash(t *testing.T) { cell.Run(t, 7) }
 
-//line README.md:323
+//line README.md:361
+func stayAfterResizing(from, to int) int {
+	e, flights := openTopic(vfs.NewMem(), from, topic.Murmur2)
+	defer e.Close()
+	before := route(flights, airports()...)
+	lab.Check(e.AlterTopic(ctx, "flights", stream.TopicChange{Partitions: to}))
+	return agreement(before, route(flights, airports()...))
+}
+
+func cell08() {
+//line README.md:370
+	fmt.Printf("%d%% of the airports move\n", 100-stayAfterResizing(4, 5))
+}
+
+//line README.md:370
+func TestAddAPartition(t *testing.T) { cell.Run(t, 8) }
+
+//line README.md:398
+func TestL05_RecordsWithTheSameKeyStayInOrder(t *testing.T) {
+	e, flights := openTopic(vfs.NewMem(), 4, topic.Murmur2)
+	defer e.Close()
+	first := lab.Must(flights.Append(ctx, record.Record{Key: dtw}))
+	second := lab.Must(flights.Append(ctx, record.Record{Key: dtw}))
+	require.Equal(t, first.Partition, second.Partition)
+	require.Equal(t, []int64{0, 1}, []int64{first.Offset, second.Offset})
+
+	require.Equal(t, []int{0, 1, 2, 3, 0}, route(flights, nil, nil, nil, nil, nil), "control: without a key")
+	require.Len(t, slices.Compact(route(flights, empty, empty, empty)), 1, "an empty key is a key")
+}
+
+//line README.md:410
+func TestL05_ARestartKeepsTheHashButNotTheCounter(t *testing.T) {
+	disk := vfs.NewMem()
+	e, flights := openTopic(disk, 7, topic.SHA256)
+	route(flights, nil, nil)
+	require.NoError(t, e.Close())
+
+	e = lab.Must(engine.Open("data", engine.Options{FS: disk}))
+	defer e.Close()
+	flights = lab.Must(e.Topic(ctx, "flights"))
+	require.Equal(t, []int{0}, route(flights, nil))
+	for _, key := range airports() {
+		digest := sha256.Sum256(key)
+		n := new(big.Int).SetBytes(digest[:])
+		require.EqualValues(t, n.Mod(n, big.NewInt(7)).Int64(), route(flights, key)[0], "%s", key)
+	}
+}
+
+//line README.md:427
+func TestL05_FNV1aIsUnsigned(t *testing.T) {
+	routes := routeAirports(7, topic.FNV1a)
+	for i, key := range airports() {
+		hash := fnv.New32a()
+		hash.Write(key)
+		require.EqualValues(t, hash.Sum32()%7, routes[i], "%s", key)
+	}
+}
+
+//line README.md:436
 func TestL05_AddingAPartitionMovesMostKeys(t *testing.T) {
-	moved, total := movedAirports(5)
-	require.InDelta(t, 0.8, float64(len(moved))/float64(total), 0.1)
-
-	moved, _ = movedAirports(4)
-	require.Empty(t, moved, "control: without a change in the partition count")
+	require.InDelta(t, 20, stayAfterResizing(4, 5), 10)
+	require.Equal(t, 100, stayAfterResizing(4, 4), "control: without a change in the partition count")
+	require.Panics(t, func() { stayAfterResizing(4, 3) }, "a topic cannot shrink")
 }
 
-//line README.md:345
-const intactMeta = `{"version":1,"name":"flights","partition_count":3}`
-
-//line README.md:347
-var corruptMetas = []string{strings.TrimSuffix(intactMeta, "3}"), strings.Replace(intactMeta, "3", "2", 1)}
-
-// openWithMeta opens a three-partition topic, and reports whether topic.meta was left unchanged.
-//
-//line README.md:349
-func openWithMeta(meta string) (unchanged bool, err error) {
-	dir := lab.Fresh("05-meta")
-	for p := range 3 {
-		partition := fmt.Sprintf("%s/flights/partition-%06d", dir, p)
-		lab.Check(os.MkdirAll(partition, 0o755))
-		lab.Check(os.WriteFile(partition+"/log.bin", nil, 0o644))
-	}
-	lab.Check(os.WriteFile(dir+"/flights/topic.meta", []byte(meta), 0o644))
-	_, err = foreign.Open(foreign.PyStream, dir, foreign.Options{})
-	return string(lab.Must(os.ReadFile(dir+"/flights/topic.meta"))) == meta, err
-}
-
-func cell09() {
-//line README.md:363
-	for _, meta := range corruptMetas {
-		unchanged, err := openWithMeta(meta)
-		fmt.Printf("%s\n  error: %v\n  file unchanged: %v\n", meta, err, unchanged)
-	}
-}
-
-//line README.md:363
-func TestThePartitionCountIsDataToo(t *testing.T) { cell.Run(t, 9) }
-
-//line README.md:403
-func TestL05_CorruptTopicMetadataIsReportedNotRewritten(t *testing.T) {
-	for _, meta := range corruptMetas {
-		unchanged, err := openWithMeta(meta)
-		require.ErrorAs(t, err, new(*foreign.LayoutError), meta)
-		require.True(t, unchanged)
-	}
-	_, err := openWithMeta(intactMeta)
-	require.NoError(t, err, "control: without corruption")
-}
-
-//line README.md:256
+//line README.md:173
 func partitionAnswer(key []byte, n int) int {
 	return int(crc32.ChecksumIEEE(key) % uint32(n))
 }
 
-//line README.md:260
+//line README.md:177
 func TestAnswer(t *testing.T) {
 	require.NoError(t, grade.Partitioner(partitionAnswer, "-test.run=^TestAnswer$"))
+	require.True(t, streamplug.Partitioner(partitionAnswer, 6).OK())
 }
+
+//line README.md:106
+func cellBodyChange1() {
+	for _, partitions := range []int{4, 16, 64} {
+		load, perKey := make([]int, partitions), map[string]int{}
+		for quake := range lab.Earthquakes() {
+			key := quake.Place
+			load[topic.Murmur2.Partition([]byte(key), partitions)]++
+			perKey[key]++
+		}
+		fmt.Printf("%2d partitions: the busiest has %d records; the hottest key alone has %d\n",
+			partitions, slices.Max(load), slices.Max(slices.Collect(maps.Values(perKey))))
+	}
+}
+
+//line README.md:483
+func TestChange1(t *testing.T) { cell.Run(t, 10) }
+
+//line README.md:369
+func cellBodyChange2() {
+	fmt.Printf("%d%% of the airports move\n", 100-stayAfterResizing(4, 8))
+}
+
+//line README.md:502
+func TestChange2(t *testing.T) { cell.Run(t, 11) }
+
+//line README.md:369
+func cellBodyChange3() {
+	fmt.Printf("%d%% of the airports move\n", 100-stayAfterResizing(4, 3))
+}
+
+//line README.md:521
+func TestChange3(t *testing.T) { cell.Run(t, 12) }

@@ -19,18 +19,20 @@ import (
 	"logbook/engine/stream"
 	"logbook/engine/vfs"
 	"logbook/tutorials/grade"
+	"logbook/tutorials/plug/streamplug"
 	"logbook/tutorials/weave/cell"
 )
 
 func TestMain(m *testing.M) {
 	cell.Main(m, []*cell.Cell{
-		{Number: 1, Body: cell01, Source: "README.md:56", Want: `batches, waiting for each record: 300
+		{Number: 1, Body: cell01, Source: "README.md:37", Want: "topic flights, partition 0, offset 3, timestamp …"},
+		{Number: 2, Body: cell02, Source: "README.md:78", Want: `batches, waiting for each record: 300
 batches, waiting only at the end: 1`},
-		{Number: 3, Body: cell03, Source: "README.md:139", Want: `board reads       [0 1 2]
+		{Number: 4, Body: cell04, Source: "README.md:170", Want: `board reads       [0 1 2]
 board reads       [3 4 5]
 after the restart [3 4 5]
 billing reads     [0 1 2]`},
-		{Number: 4, Body: cell04, Source: "README.md:185", Want: `round  log end  committed  lag
+		{Number: 5, Body: cell05, Source: "README.md:216", Want: `round  log end  committed  lag
     1        7          3    4 ████
     2       14          6    8 ████████
     3       21          9   12 ████████████
@@ -41,25 +43,37 @@ billing reads     [0 1 2]`},
     8       26         24    2 ██
     9       27         27    0 
    10       28         28    0 `},
-		{Number: 5, Body: cell05, Source: "README.md:235", Want: "NOT STARTED: write consumeAll"},
-		{Number: 6, Body: cell06, Source: "README.md:309", Want: `handle, then commit: [0 1 2 3 3 4 5 6 7 8]
+		{Number: 6, Body: cell06, Source: "README.md:268", Want: "NOT STARTED: write consumeAll"},
+		{Number: 7, Body: cell07, Source: "README.md:330", Want: `consumeAll
+  NOT STARTED: write consumeAll, then run this cell again
+commitOnce
+  starts at offset 0, bills 130 flights, and is killed
+  starts at offset 0, bills 475 flights, and is killed
+  starts at offset 0, bills 990 flights, and is killed
+  starts at offset 0, bills 1000 flights, and returns
+  DAMAGE: 990 flights are billed more than once, 990 of them after one restart`},
+		{Number: 8, Body: cell08, Source: "README.md:377", Want: `handle, then commit: [0 1 2 3 3 4 5 6 7 8]
 commit, then handle: [0 1 2 3 6 7 8]`},
-		{Number: 8, Body: cell08, Source: "README.md:379", Want: `                              default       earliest   latest
+		{Number: 10, Body: cell10, Source: "README.md:447", Want: `                              default       earliest   latest
 never committed               9 records     9 records  0 records
 committed 0                   9 records     9 records  9 records
 committed 0, 0 to 5 deleted   out of range  3 records  0 records`},
-		{Number: 9, Body: cell09, Source: "README.md:423", Want: `position: 3
+		{Number: 11, Body: cell11, Source: "README.md:491", Want: `position: 3
 a restart resumes at: 9
 committing the position: …9…`},
+		{Number: 13, Changes: 5, Fails: false, Body: cellBodyChange1, Source: "README.md:607", Want: `    3       21          3   18 …
+   10       28         10   18 …`},
+		{Number: 14, Changes: 7, Fails: false, Body: cellBodyChange2, Source: "README.md:627", Want: `  starts at offset 1000, bills 0 flights, and returns
+  DAMAGE: 870 of 1000 flights are never billed`},
 	})
 }
 
-//line README.md:25
+//line README.md:24
 var ctx = context.Background()
 
 // newEngine returns an engine on a simulated disk, with n flights in a one-partition topic.
 //
-//line README.md:27
+//line README.md:26
 func newEngine(n int) *engine.Engine {
 	e := lab.Must(engine.Open("data", engine.Options{FS: vfs.NewMem()}))
 	flights := lab.Must(e.CreateTopic(ctx, "flights", 1, nil))
@@ -69,7 +83,21 @@ func newEngine(n int) *engine.Engine {
 	return e
 }
 
+func cell01() {
 //line README.md:37
+	e := newEngine(3)
+	defer e.Close()
+	p := lab.Must(e.Producer(ctx, "flights", stream.ProducerOptions{}))
+	defer p.Close()
+	ack := lab.Must(p.Send(ctx, record.Record{Key: []byte("DTW"), Value: []byte("DTW to LAS")}))
+	fmt.Printf("topic %s, partition %d, offset %d, timestamp %s\n",
+		ack.Topic, ack.Partition, ack.Offset, ack.Timestamp.UTC().Format(time.DateTime))
+}
+
+//line README.md:37
+func TestWhatAProducerGetsBack(t *testing.T) { cell.Run(t, 1) }
+
+//line README.md:59
 func batchesSent(waitForEach bool) int64 {
 	e := newEngine(0)
 	defer e.Close()
@@ -88,29 +116,43 @@ func batchesSent(waitForEach bool) int64 {
 	return p.Stats().Batches
 }
 
-func cell01() {
-//line README.md:56
+func cell02() {
+//line README.md:78
 	fmt.Println("batches, waiting for each record:", batchesSent(true))
 	fmt.Println("batches, waiting only at the end:", batchesSent(false))
 }
 
-//line README.md:56
-func TestAProducerMakesBatches(t *testing.T) { cell.Run(t, 1) }
+//line README.md:78
+func TestAProducerMakesBatches(t *testing.T) { cell.Run(t, 2) }
 
-//line README.md:83
+//line README.md:105
+func TestL06_TheAcknowledgementLocatesTheRecord(t *testing.T) {
+	e := newEngine(3)
+	defer e.Close()
+	p := lab.Must(e.Producer(ctx, "flights", stream.ProducerOptions{}))
+	ack := lab.Must(p.Send(ctx, record.Record{Value: []byte("DTW to LAS")}))
+	require.NoError(t, p.Close(), "the topic outlives its producer")
+
+	at := stream.Partition{Topic: ack.Topic, ID: ack.Partition}
+	f := lab.Must(e.Transport().Fetch(ctx, stream.Fetch{Partition: at, Offset: ack.Offset}))
+	require.Equal(t, []string{"DTW to LAS"}, lab.Texts(f.Records))
+	require.Equal(t, ack.Timestamp.UnixMilli(), f.Records[0].Timestamp.UnixMilli())
+}
+
+//line README.md:118
 func TestL06_AsynchronousSendsShareABatch(t *testing.T) {
 	require.EqualValues(t, 1, batchesSent(false))
 	require.EqualValues(t, 300, batchesSent(true), "control: without buffering")
 }
 
-//line README.md:104
+//line README.md:135
 type Consumer struct {
 	name             string
 	flights, commits *stream.TopicHandle
 	position         int64
 }
 
-//line README.md:110
+//line README.md:141
 func NewConsumer(e *engine.Engine, name string) *Consumer {
 	c := &Consumer{name: name, flights: lab.Must(e.Topic(ctx, "flights"))}
 	c.commits = lab.Must(e.OpenTopic(ctx, "commits", 1, nil))
@@ -125,7 +167,7 @@ func NewConsumer(e *engine.Engine, name string) *Consumer {
 
 // Fetch reads up to n records and returns their offsets.
 //
-//line README.md:122
+//line README.md:153
 func (c *Consumer) Fetch(n int) (offsets []int64) {
 	for r, err := range c.flights.Records(ctx, 0, c.position) {
 		lab.Check(err)
@@ -137,13 +179,13 @@ func (c *Consumer) Fetch(n int) (offsets []int64) {
 	return offsets
 }
 
-//line README.md:134
+//line README.md:165
 func (c *Consumer) Commit() {
 	lab.Must(c.commits.Append(ctx, record.Record{Key: []byte(c.name), Value: fmt.Append(nil, c.position)}))
 }
 
-func cell03() {
-//line README.md:139
+func cell04() {
+//line README.md:170
 	e := newEngine(9)
 	defer e.Close()
 	c := NewConsumer(e, "board")
@@ -155,30 +197,32 @@ func cell03() {
 	fmt.Println("billing reads    ", NewConsumer(e, "billing").Fetch(3))
 }
 
-//line README.md:139
-func TestASmallConsumer(t *testing.T) { cell.Run(t, 3) }
+//line README.md:170
+func TestASmallConsumer(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:175
+//line README.md:206
 func board(e *engine.Engine) *stream.Consumer {
 	return lab.Must(e.Consumer(ctx, stream.ConsumerOptions{ID: "board", Topic: "flights"}))
 }
 
 // boardLag asks the engine for the lag, as a monitoring tool would.
 //
-//line README.md:179
+//line README.md:210
 func boardLag(e *engine.Engine) int {
 	return int(lab.Must(e.DescribeGroup(ctx, "board")).Offsets[0].Lag)
 }
 
-func cell04() {
-//line README.md:185
+func cell05() {
+//line README.md:216
 	e := newEngine(0)
 	defer e.Close()
 	flights, c := lab.Must(e.Topic(ctx, "flights")), board(e)
 	fmt.Println("round  log end  committed  lag")
 	end := 0
 	for round, produced := range []int{7, 7, 7, 1, 1, 1, 1, 1, 1, 1} {
-		lab.Must(flights.AppendTo(ctx, 0, lab.Departures(end, end+produced)...))
+		for _, flight := range lab.Departures(end, end+produced) {
+			lab.Must(flights.Append(ctx, flight))
+		}
 		end += produced
 		lab.Must(c.Fetch(ctx, 3))
 		lab.Check(c.Commit(ctx))
@@ -187,31 +231,50 @@ func cell04() {
 	}
 }
 
-//line README.md:185
-func TestLag(t *testing.T) { cell.Run(t, 4) }
+//line README.md:216
+func TestLag(t *testing.T) { cell.Run(t, 5) }
 
 // c.Fetch(ctx, n) returns ([]record.Record, error): up to n records, or none at the end of the log.
 // It moves the position past all of them. c.Commit(ctx) saves the position and returns an error.
 //
-//line README.md:228
+//line README.md:261
 func consumeAll(c *stream.Consumer, handle func(record.Record)) {
 	panic(lab.YourTurn("write consumeAll"))
 }
 
-func cell05() {
-//line README.md:235
+func cell06() {
+//line README.md:268
 	lab.Grade(func() error { return grade.ConsumerLoop(consumeAll) })
 }
 
-//line README.md:235
-func TestExerciseALoopThatLosesNothing(t *testing.T) { cell.Run(t, 5) }
+//line README.md:268
+func TestExerciseALoopThatLosesNothing(t *testing.T) { cell.Run(t, 6) }
 
-//line README.md:283
+//line README.md:321
+func commitOnce(c *stream.Consumer, handle func(record.Record)) {
+	records := lab.Must(c.Fetch(ctx, 1000))
+	for _, r := range records {
+		handle(r)
+	}
+	lab.Check(c.Commit(ctx))
+}
+
+func cell07() {
+//line README.md:330
+	killAt := []int64{130, 475, 990}
+	streamplug.ConsumerLoop(consumeAll, killAt...)
+	streamplug.ConsumerLoop(commitOnce, killAt...)
+}
+
+//line README.md:330
+func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 7) }
+
+//line README.md:351
 func handledWithCrash(commitFirst bool) (handled []int64) {
 	e := newEngine(9)
 	defer e.Close()
 	run := func(crashAt int64) {
-		for c := board(e); c.Position() < 9; {
+		for c := board(e); lab.Must(c.Lag(ctx)) > 0; {
 			records := lab.Must(c.Fetch(ctx, 3))
 			if commitFirst {
 				lab.Check(c.Commit(ctx))
@@ -232,22 +295,22 @@ func handledWithCrash(commitFirst bool) (handled []int64) {
 	return handled
 }
 
-func cell06() {
-//line README.md:309
+func cell08() {
+//line README.md:377
 	fmt.Println("handle, then commit:", handledWithCrash(false))
 	fmt.Println("commit, then handle:", handledWithCrash(true))
 }
 
-//line README.md:309
-func TestCommitBeforeOrAfter(t *testing.T) { cell.Run(t, 6) }
+//line README.md:377
+func TestCommitBeforeOrAfter(t *testing.T) { cell.Run(t, 8) }
 
-//line README.md:330
+//line README.md:398
 func TestL06_CommittingAfterHandlingLosesNothing(t *testing.T) {
 	require.Equal(t, []int64{0, 1, 2, 3, 3, 4, 5, 6, 7, 8}, handledWithCrash(false))
 	require.Equal(t, []int64{0, 1, 2, 3, 6, 7, 8}, handledWithCrash(true), "control: committing first")
 }
 
-//line README.md:335
+//line README.md:403
 func TestL06_LagFallsWithCommitsNotFetches(t *testing.T) {
 	e := newEngine(9)
 	defer e.Close()
@@ -259,13 +322,13 @@ func TestL06_LagFallsWithCommitsNotFetches(t *testing.T) {
 	require.Equal(t, 3, boardLag(e))
 }
 
-//line README.md:356
+//line README.md:424
 type history struct {
 	commitZero bool  // the consumer committed offset 0 before it stopped
 	logStart   int64 // records below this offset have since been deleted
 }
 
-//line README.md:361
+//line README.md:429
 func firstFetch(h history, policy stream.Reset) string {
 	e := newEngine(9)
 	defer e.Close()
@@ -283,8 +346,8 @@ func firstFetch(h history, policy stream.Reset) string {
 	return fmt.Sprint(len(records), " records")
 }
 
-func cell08() {
-//line README.md:379
+func cell10() {
+//line README.md:447
 	const row = "%-29s %-13s %-10s %s\n"
 	fmt.Printf(row, "", "default", "earliest", "latest")
 	show := func(name string, h history) {
@@ -296,10 +359,10 @@ func cell08() {
 	show("committed 0, 0 to 5 deleted", history{commitZero: true, logStart: 6})
 }
 
-//line README.md:379
-func TestWhereDoesAConsumerStart(t *testing.T) { cell.Run(t, 8) }
+//line README.md:447
+func TestWhereDoesAConsumerStart(t *testing.T) { cell.Run(t, 10) }
 
-//line README.md:413
+//line README.md:481
 func replay(e *engine.Engine) *stream.Consumer {
 	c := board(e)
 	lab.Must(c.Fetch(ctx, 9))
@@ -309,8 +372,8 @@ func replay(e *engine.Engine) *stream.Consumer {
 	return c
 }
 
-func cell09() {
-//line README.md:423
+func cell11() {
+//line README.md:491
 	e := newEngine(9)
 	defer e.Close()
 	c := replay(e)
@@ -319,23 +382,23 @@ func cell09() {
 	fmt.Println("committing the position:", c.Commit(ctx))
 }
 
-//line README.md:423
-func TestReplay(t *testing.T) { cell.Run(t, 9) }
+//line README.md:491
+func TestReplay(t *testing.T) { cell.Run(t, 11) }
 
-//line README.md:461
+//line README.md:531
 func TestL06_NoCommitDiffersFromCommittingZero(t *testing.T) {
 	require.Equal(t, "9 records", firstFetch(history{commitZero: true}, stream.ResetToLatest))
 	require.Equal(t, "0 records", firstFetch(history{}, stream.ResetToLatest), "control: without the commit")
 }
 
-//line README.md:466
+//line README.md:536
 func TestL06_ADeletedOffsetIsAnError(t *testing.T) {
 	tooLate := history{commitZero: true, logStart: 6}
 	require.Equal(t, "out of range", firstFetch(tooLate, stream.ResetError))
 	require.Equal(t, "3 records", firstFetch(tooLate, stream.ResetToEarliest), "control: with a reset")
 }
 
-//line README.md:472
+//line README.md:542
 func TestL06_ReplayingDoesNotRewindTheCommittedOffset(t *testing.T) {
 	e := newEngine(9)
 	defer e.Close()
@@ -350,7 +413,7 @@ func TestL06_ReplayingDoesNotRewindTheCommittedOffset(t *testing.T) {
 	require.Empty(t, lab.Must(c.Fetch(ctx, 1)), "a position past the end has no records yet")
 }
 
-//line README.md:260
+//line README.md:293
 func consumeAnswer(c *stream.Consumer, handle func(record.Record)) {
 	for {
 		records := lab.Must(c.Fetch(ctx, 50))
@@ -364,5 +427,50 @@ func consumeAnswer(c *stream.Consumer, handle func(record.Record)) {
 	}
 }
 
-//line README.md:273
-func TestAnswer(t *testing.T) { require.NoError(t, grade.ConsumerLoop(consumeAnswer)) }
+//line README.md:306
+func TestAnswer(t *testing.T) {
+	require.NoError(t, grade.ConsumerLoop(consumeAnswer))
+	require.True(t, streamplug.ConsumerLoop(consumeAnswer, 130, 475, 990).OK())
+}
+
+//line README.md:215
+func cellBodyChange1() {
+	e := newEngine(0)
+	defer e.Close()
+	flights, c := lab.Must(e.Topic(ctx, "flights")), board(e)
+	fmt.Println("round  log end  committed  lag")
+	end := 0
+	for round, produced := range []int{7, 7, 7, 1, 1, 1, 1, 1, 1, 1} {
+		for _, flight := range lab.Departures(end, end+produced) {
+			lab.Must(flights.Append(ctx, flight))
+		}
+		end += produced
+		lab.Must(c.Fetch(ctx, 1))
+		lab.Check(c.Commit(ctx))
+		lag := boardLag(e)
+		fmt.Printf("%5d %8d %10d %4d %s\n", round+1, end, c.Position(), lag, strings.Repeat("█", lag))
+	}
+}
+
+//line README.md:607
+func TestChange1(t *testing.T) { cell.Run(t, 13) }
+
+//line README.md:321
+func commitOnceChange2(c *stream.Consumer, handle func(record.Record)) {
+	records := lab.Must(c.Fetch(ctx, 1000))
+	lab.Check(c.Commit(ctx))
+	for _, r := range records {
+		handle(r)
+	}
+	lab.Check(c.Commit(ctx))
+}
+
+//line README.md:330
+func cellBodyChange2() {
+	killAt := []int64{130, 475, 990}
+	streamplug.ConsumerLoop(consumeAll, killAt...)
+	streamplug.ConsumerLoop(commitOnceChange2, killAt...)
+}
+
+//line README.md:627
+func TestChange2(t *testing.T) { cell.Run(t, 14) }

@@ -8,21 +8,22 @@ import (
 	"maps"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
-	"logbook/engine"
 	"logbook/engine/group"
 	"logbook/engine/lab"
 	"logbook/engine/stream"
-	"logbook/engine/vfs"
 	"logbook/tutorials/grade"
+	"logbook/tutorials/livegroup"
+	"logbook/tutorials/plug/kafkaplug"
 	"logbook/tutorials/weave/cell"
 )
 
 func TestMain(m *testing.M) {
 	cell.Main(m, []*cell.Cell{
-		{Number: 2, Body: cell02, Source: "README.md:78", Want: `b is removed at second 10
+		{Number: 2, Body: cell02, Source: "README.md:80", Want: `b is removed at second 10
 generation 1: a joins
   a        flights/0 flights/1 flights/2 flights/3
 generation 2: b joins
@@ -35,19 +36,11 @@ generation 3: c joins
 generation 4: b times out
   a        flights/0 flights/2
   c        flights/1 flights/3`},
-		{Number: 3, Body: cell03, Source: "README.md:160", Want: `check generation false  committed offset 50, b's error: <nil>
+		{Number: 3, Body: cell03, Source: "README.md:164", Want: `check generation false  committed offset 50, b's error: <nil>
 check generation true   committed offset 80, b's error: stale generation 2 (current: 3)`},
-		{Number: 5, Body: cell05, Source: "README.md:243", Want: "NOT STARTED: write assign"},
-		{Number: 6, Body: cell06, Source: "README.md:318", Want: `round-robin moves 4
+		{Number: 5, Body: cell05, Source: "README.md:250", Want: `round-robin moves 4
 cooperative-sticky moves 2
-generation 2: roundrobin, at the start
-  a        flights/0 flights/2 flights/4
-  b        flights/1 flights/3 flights/5
-generation 3: c joins
-  a        flights/0 flights/3
-  b        flights/1 flights/4
-  c        flights/2 flights/5
-generation 3: cooperative-sticky, at the start
+generation 3: at the start
   a        flights/0 flights/1 flights/2
   b        flights/3 flights/4 flights/5
 generation 4: c joins
@@ -58,8 +51,34 @@ generation 5: revoked partitions are assigned
   a        flights/0 flights/1
   b        flights/3 flights/4
   c        flights/2 flights/5`},
-		{Number: 8, Body: cell08, Source: "README.md:411", Want: `a new member of board starts at   4
-a new member of billing starts at 0`},
+		{Number: 6, Body: cell06, Source: "README.md:322", Want: `a reads map[0:[0 1] 1:[0 1] 2:[0 1] 3:[0 1]]
+a reads map[0:[2 3] 2:[2 3]]
+b reads map[1:[2 3] 3:[2 3]]
+b -> coordinator: JoinGroup
+a -> coordinator: Heartbeat
+a <- coordinator: rebalance in progress
+a -> coordinator: JoinGroup
+a <- coordinator: generation 2
+b <- coordinator: generation 2
+a -> coordinator: SyncGroup
+a <- coordinator: partitions [0 2]
+b -> coordinator: SyncGroup
+b <- coordinator: partitions [1 3]`},
+		{Number: 7, Body: cell07, Source: "README.md:391", Want: `a's commit: the member left group "board" because processing exceeded the HandlingTimeout of 200ms; call Fetch to rejoin
+b reads map[0:[0 1 2 3 4]]`},
+		{Number: 9, Body: cell09, Source: "README.md:472", Want: "NOT STARTED: write assign"},
+		{Number: 10, Body: cell10, Source: "README.md:544", Want: `assign
+  NOT STARTED: write assign, then run this cell again
+equalShares
+  a reads  25 records from [flights/0]
+  b reads  25 records from [flights/1]
+  c reads  25 records from [flights/2]
+  DAMAGE: nobody reads the 75 records in [delays/0 delays/1 flights/3], and there is no error`},
+		{Number: 11, Changes: 6, Fails: false, Body: cellBodyChange1, Source: "README.md:607", Want: `b <- coordinator: partitions []
+b <- coordinator: partitions [2 3]`},
+		{Number: 12, Changes: 7, Fails: false, Body: cellBodyChange2, Source: "README.md:627", Want: `a's commit: <nil>
+b reads map[]`},
+		{Number: 13, Changes: 10, Fails: false, Body: cellBodyChange3, Source: "README.md:647", Want: "  DAMAGE: a member is idle, while another reads 150 of the 150 records"},
 	})
 }
 
@@ -71,17 +90,19 @@ type Coordinator struct {
 	now        int
 	lastHeard  map[string]int // when each member last sent a heartbeat
 	generation int32
-	committed  [partitions]int64
+	committed  map[int]int64    // by partition
 	history    []lab.Generation // the assignment in each generation
 }
 
 //line README.md:34
-func NewCoordinator() *Coordinator { return &Coordinator{lastHeard: map[string]int{}} }
-
-//line README.md:36
-func (c *Coordinator) members() []string { return slices.Sorted(maps.Keys(c.lastHeard)) }
+func NewCoordinator() *Coordinator {
+	return &Coordinator{lastHeard: map[string]int{}, committed: map[int]int64{}}
+}
 
 //line README.md:38
+func (c *Coordinator) members() []string { return slices.Sorted(maps.Keys(c.lastHeard)) }
+
+//line README.md:40
 func (c *Coordinator) rebalance(reason string) {
 	c.generation++
 	members, owners := c.members(), map[string][]group.Partition{}
@@ -96,7 +117,7 @@ func (c *Coordinator) rebalance(reason string) {
 
 // Heartbeat adds the member if it is new. The response tells it the current generation.
 //
-//line README.md:50
+//line README.md:52
 func (c *Coordinator) Heartbeat(member string) (generation int32) {
 	_, known := c.lastHeard[member]
 	c.lastHeard[member] = c.now
@@ -108,7 +129,7 @@ func (c *Coordinator) Heartbeat(member string) (generation int32) {
 
 // Tick advances the clock by one second and removes members whose session has expired.
 //
-//line README.md:60
+//line README.md:62
 func (c *Coordinator) Tick() {
 	c.now++
 	for _, member := range c.members() {
@@ -120,31 +141,35 @@ func (c *Coordinator) Tick() {
 }
 
 func cell02() {
-//line README.md:78
+//line README.md:80
 	c := NewCoordinator()
 	for _, member := range []string{"a", "b", "c"} {
 		c.Heartbeat(member)
 	}
-	for len(c.members()) == 3 {
-		c.Heartbeat("a")
-		c.Heartbeat("c")
+	const crashed = "b"
+	for slices.Contains(c.members(), crashed) {
+		for _, member := range c.members() {
+			if member != crashed {
+				c.Heartbeat(member)
+			}
+		}
 		c.Tick()
 	}
-	fmt.Println("b is removed at second", c.now)
+	fmt.Println(crashed, "is removed at second", c.now)
 	lab.ShowGenerations(c.history)
 }
 
-//line README.md:78
+//line README.md:80
 func TestASmallCoordinator(t *testing.T) { cell.Run(t, 2) }
 
-//line README.md:131
+//line README.md:135
 type Commit struct {
 	Generation int32 // the latest generation that the sender knows of
 	Partition  int
 	Offset     int64
 }
 
-//line README.md:137
+//line README.md:141
 func (c *Coordinator) Commit(r Commit, checkGeneration bool) error {
 	if checkGeneration && r.Generation != c.generation {
 		return fmt.Errorf("stale generation %d (current: %d)", r.Generation, c.generation)
@@ -153,7 +178,7 @@ func (c *Coordinator) Commit(r Commit, checkGeneration bool) error {
 	return nil
 }
 
-//line README.md:145
+//line README.md:149
 func zombieCommit(checkGeneration bool) (committed int64, err error) {
 	c := NewCoordinator()
 	c.Heartbeat("a")
@@ -169,17 +194,17 @@ func zombieCommit(checkGeneration bool) (committed int64, err error) {
 }
 
 func cell03() {
-//line README.md:160
+//line README.md:164
 	for _, check := range []bool{false, true} {
 		committed, err := zombieCommit(check)
 		fmt.Printf("check generation %-5v  committed offset %d, b's error: %v\n", check, committed, err)
 	}
 }
 
-//line README.md:160
+//line README.md:164
 func TestAZombie(t *testing.T) { cell.Run(t, 3) }
 
-//line README.md:192
+//line README.md:196
 func TestL07_GenerationsFenceZombies(t *testing.T) {
 	committed, _ := zombieCommit(true)
 	require.EqualValues(t, 80, committed)
@@ -187,16 +212,16 @@ func TestL07_GenerationsFenceZombies(t *testing.T) {
 	require.EqualValues(t, 50, committed, "control: without the generation check")
 
 	const stale, current, partition, offset = 1, 2, 0, 50
-	g := lab.PlayGroup(partitions, group.RoundRobin)
+	g := lab.PlayGroup(4, group.RoundRobin)
 	g.Join("a", "b") // generations 1 and 2
 	require.ErrorAs(t, g.Commit("a", stale, partition, offset), new(*group.StaleGenerationError))
 	require.NoError(t, g.Commit("a", current, partition, offset))
 }
 
-//line README.md:205
+//line README.md:209
 func TestL07_HeartbeatsKeepAMemberInTheGroup(t *testing.T) {
 	const generation, partition, offset = 2, 1, 50
-	g := lab.PlayGroup(partitions, group.RoundRobin)
+	g := lab.PlayGroup(4, group.RoundRobin)
 	g.Join("a", "b")
 	g.Wait(time.Minute)
 	require.NoError(t, g.Commit("b", generation, partition, offset))
@@ -207,25 +232,7 @@ func TestL07_HeartbeatsKeepAMemberInTheGroup(t *testing.T) {
 		"control: without heartbeats")
 }
 
-// group.Subscriber is struct{ Member string; Topics []string; Owned []Partition }; you can ignore Owned.
-// group.Partition is struct{ Topic string; ID int }.
-// members is sorted by name, and counts has each topic's number of partitions.
-// The result maps a member's name to its partitions.
-//
-//line README.md:234
-func assign(members []group.Subscriber, counts map[string]int) map[string][]group.Partition {
-	panic(lab.YourTurn("write assign"))
-}
-
-func cell05() {
-//line README.md:243
-	lab.Grade(func() error { return grade.Assignor(assign) })
-}
-
-//line README.md:243
-func TestExerciseAnAssignor(t *testing.T) { cell.Run(t, 5) }
-
-//line README.md:299
+//line README.md:231
 func addThirdMember(assignor group.Assignor) (history []lab.Generation, moved int) {
 	g := lab.PlayGroup(6, assignor)
 	g.Join("a", "b")
@@ -240,69 +247,164 @@ func addThirdMember(assignor group.Assignor) (history []lab.Generation, moved in
 			}
 		}
 	}
-	history[0].What = assignor.Name() + ", at the start"
+	history[0].What = "at the start"
 	return history, moved
 }
 
-func cell06() {
-//line README.md:318
-	roundRobin, moved := addThirdMember(group.RoundRobin)
+func cell05() {
+//line README.md:250
+	_, moved := addThirdMember(group.RoundRobin)
 	fmt.Println("round-robin moves", moved)
 	sticky, moved := addThirdMember(group.CooperativeSticky)
 	fmt.Println("cooperative-sticky moves", moved)
-	lab.ShowGenerations(roundRobin)
 	lab.ShowGenerations(sticky)
 }
 
-//line README.md:318
-func TestMoveAsLittleAsPossible(t *testing.T) { cell.Run(t, 6) }
+//line README.md:250
+func TestMoveAsLittleAsPossible(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:367
+//line README.md:305
+var ctx = context.Background()
+
+// catchUp reads and commits until the member has no lag. It returns the offsets that it read, by partition.
+//
+//line README.md:307
+func catchUp(g *livegroup.Group, m *stream.Member) map[int][]int64 {
+	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
+	defer cancel()
+	read := map[int][]int64{}
+	for g.Lag(m) > 0 {
+		for _, r := range lab.Must(m.Fetch(ctx, 10)) {
+			read[r.Partition] = append(read[r.Partition], r.Offset)
+		}
+		lab.Check(m.Commit(ctx))
+	}
+	return read
+}
+
+func cell06() {
+//line README.md:322
+	g := livegroup.Start(4)
+	defer g.Close()
+	options := stream.MemberOptions{Assignor: "roundrobin"}
+	a := g.Join("a", options)
+	g.Produce(2) // records per partition
+	fmt.Println("a reads", catchUp(g, a))
+
+	b := g.Join("b", options)
+	g.Produce(2)
+	fmt.Println("a reads", catchUp(g, a))
+	fmt.Println("b reads", catchUp(g, b))
+	g.ShowRebalance()
+}
+
+//line README.md:322
+func TestTwoLiveConsumers(t *testing.T) { cell.Run(t, 6) }
+
+//line README.md:376
+func slowConsumer(limit time.Duration, perFetch int) (commitErr error, readByB map[int][]int64) {
+	g := livegroup.Start(1)
+	defer g.Close()
+	a := g.Join("a", stream.MemberOptions{HandlingTimeout: limit})
+	b := g.Join("b", stream.MemberOptions{})
+	g.Produce(5)
+
+	for range lab.Must(a.Fetch(ctx, perFetch)) {
+		time.Sleep(100 * time.Millisecond) // handle the record
+	}
+	g.Settle() // let any rebalance finish
+	return a.Commit(ctx), catchUp(g, b)
+}
+
+func cell07() {
+//line README.md:391
+	err, read := slowConsumer(200*time.Millisecond, 5)
+	fmt.Println("a's commit:", err)
+	fmt.Println("b reads", read)
+}
+
+//line README.md:391
+func TestASlowConsumer(t *testing.T) { cell.Run(t, 7) }
+
+//line README.md:415
 func TestL07_AStickyAssignorMovesOnlyTheNewMembersShare(t *testing.T) {
-	_, moved := addThirdMember(group.CooperativeSticky)
+	history, moved := addThirdMember(group.CooperativeSticky)
 	require.Equal(t, 2, moved)
+	require.Empty(t, history[1].Owners["c"], "c waits until the old owners have revoked")
 	_, moved = addThirdMember(group.RoundRobin)
 	require.Equal(t, 4, moved, "control: without stickiness")
 }
 
-// nextMemberStartsAt returns the first offset that a new member of the named group reads.
+//line README.md:423
+func TestL07_TheNextOwnerResumesAtTheCommittedOffset(t *testing.T) {
+	g := livegroup.Start(2)
+	defer g.Close()
+	a := g.Join("a", stream.MemberOptions{})
+	g.Produce(2)
+	catchUp(g, a)
+	b := g.Join("b", stream.MemberOptions{})
+	require.EqualValues(t, 2, a.Generation(), "one rebalance, which waited for a")
+	g.Produce(1)
+	require.Equal(t, map[int][]int64{0: {2}}, catchUp(g, a))
+	require.Equal(t, map[int][]int64{1: {2}}, catchUp(g, b))
+
+	other := lab.Must(g.Engine.JoinGroup(ctx, "billing", stream.MemberOptions{Topics: []string{"flights"}}))
+	require.Zero(t, lab.Must(other.Fetch(ctx, 1))[0].Offset, "control: without a shared group")
+}
+
+//line README.md:439
+func TestL07_ASlowMemberLosesItsPartitions(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) { // a fake clock
+		err, read := slowConsumer(200*time.Millisecond, 5)
+		require.Error(t, err)
+		require.Equal(t, map[int][]int64{0: {0, 1, 2, 3, 4}}, read)
+
+		err, read = slowConsumer(200*time.Millisecond, 1)
+		require.NoError(t, err, "control: without the large fetch")
+		require.Empty(t, read)
+	})
+}
+
+// group.Subscriber is struct{ Member string; Topics []string; Owned []Partition }; you can ignore Owned.
+// group.Partition is struct{ Topic string; ID int }.
+// members is sorted by name, and counts has each topic's number of partitions.
+// The result maps a member's name to its partitions.
 //
-//line README.md:390
-func nextMemberStartsAt(name string) int64 {
-	ctx := context.Background()
-	e := lab.Must(engine.Open("data", engine.Options{FS: vfs.NewMem()}))
-	defer e.Close()
-	flights := lab.Must(e.CreateTopic(ctx, "flights", 1, nil))
-	lab.Must(flights.AppendTo(ctx, 0, lab.Departures(0, 10)...))
-	subscription := stream.MemberOptions{Topics: []string{"flights"}}
-
-	first := lab.Must(e.JoinGroup(ctx, "board", subscription))
-	lab.Must(first.Fetch(ctx, 4))
-	lab.Check(first.Commit(ctx))
-	lab.Must(first.Fetch(ctx, 6))
-	first.Close() // leaves the group
-
-	next := lab.Must(e.JoinGroup(ctx, name, subscription))
-	defer next.Close()
-	return lab.Must(next.Fetch(ctx, 1))[0].Offset
+//line README.md:463
+func assign(members []group.Subscriber, counts map[string]int) map[string][]group.Partition {
+	panic(lab.YourTurn("write assign"))
 }
 
-func cell08() {
-//line README.md:411
-	fmt.Println("a new member of board starts at  ", nextMemberStartsAt("board"))
-	fmt.Println("a new member of billing starts at", nextMemberStartsAt("billing"))
+func cell09() {
+//line README.md:472
+	lab.Grade(func() error { return grade.Assignor(assign) })
 }
 
-//line README.md:411
-func TestHandingOver(t *testing.T) { cell.Run(t, 8) }
+//line README.md:472
+func TestExerciseAnAssignor(t *testing.T) { cell.Run(t, 9) }
 
-//line README.md:432
-func TestL07_TheNextOwnerResumesAtTheGroupsCommittedOffset(t *testing.T) {
-	require.EqualValues(t, 4, nextMemberStartsAt("board"))
-	require.Zero(t, nextMemberStartsAt("billing"), "control: without a shared group")
+//line README.md:532
+func equalShares(members []group.Subscriber, counts map[string]int) map[string][]group.Partition {
+	out := map[string][]group.Partition{}
+	for topic, n := range counts {
+		for id := range n - n%len(members) {
+			owner := members[id%len(members)].Member
+			out[owner] = append(out[owner], group.Partition{Topic: topic, ID: id})
+		}
+	}
+	return out
 }
 
-//line README.md:268
+func cell10() {
+//line README.md:544
+	kafkaplug.Assignor(assign)
+	kafkaplug.Assignor(equalShares)
+}
+
+//line README.md:544
+func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 10) }
+
+//line README.md:497
 func assignAnswer(members []group.Subscriber, counts map[string]int) map[string][]group.Partition {
 	out := map[string][]group.Partition{}
 	for _, topic := range slices.Sorted(maps.Keys(counts)) {
@@ -321,5 +423,58 @@ func assignAnswer(members []group.Subscriber, counts map[string]int) map[string]
 	return out
 }
 
-//line README.md:286
-func TestAnswer(t *testing.T) { require.NoError(t, grade.Assignor(assignAnswer)) }
+//line README.md:515
+func TestAnswer(t *testing.T) {
+	require.NoError(t, grade.Assignor(assignAnswer))
+	require.True(t, kafkaplug.Assignor(assignAnswer).OK())
+}
+
+//line README.md:321
+func cellBodyChange1() {
+	g := livegroup.Start(4)
+	defer g.Close()
+	options := stream.MemberOptions{Assignor: "cooperative-sticky"}
+	a := g.Join("a", options)
+	g.Produce(2) // records per partition
+	fmt.Println("a reads", catchUp(g, a))
+
+	b := g.Join("b", options)
+	g.Produce(2)
+	fmt.Println("a reads", catchUp(g, a))
+	fmt.Println("b reads", catchUp(g, b))
+	g.ShowRebalance()
+}
+
+//line README.md:607
+func TestChange1(t *testing.T) { cell.Run(t, 11) }
+
+//line README.md:390
+func cellBodyChange2() {
+	err, read := slowConsumer(time.Minute, 5)
+	fmt.Println("a's commit:", err)
+	fmt.Println("b reads", read)
+}
+
+//line README.md:627
+func TestChange2(t *testing.T) { cell.Run(t, 12) }
+
+//line README.md:532
+func equalSharesChange3(members []group.Subscriber, counts map[string]int) map[string][]group.Partition {
+	out := map[string][]group.Partition{}
+	for topic, n := range counts {
+		for id := range n {
+			owner := "c"
+			out[owner] = append(out[owner], group.Partition{Topic: topic, ID: id})
+		}
+	}
+	return out
+}
+
+//line README.md:543
+func cellBodyChange3() {
+	kafkaplug.Assignor(assign)
+	kafkaplug.Assignor(equalSharesChange3)
+}
+
+//line README.md:647
+func TestChange3(t *testing.T) { cell.Run(t, 13) }

@@ -4,32 +4,29 @@ package lesson
 
 import (
 	"bytes"
-	"context"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"hash/crc32"
 	"io"
 	"net"
-	"os"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
-	"logbook/engine/client"
 	"logbook/engine/kafkatest"
 	"logbook/engine/lab"
 	"logbook/engine/record"
 	"logbook/engine/server"
-	"logbook/engine/stream"
 	"logbook/tutorials/grade"
+	"logbook/tutorials/plug"
+	"logbook/tutorials/rawkafka"
 	"logbook/tutorials/weave/cell"
 )
 
 func TestMain(m *testing.M) {
 	cell.Main(m, []*cell.Cell{
-		{Number: 2, Body: cell02, Source: "README.md:128", Want: `version 99: error code 35
+		{Number: 2, Body: cell02, Source: "README.md:62", Want: `version 99: UNSUPPORTED_VERSION
 0000  00 00 00 0c                                      length          12
 0004  00 12                                            api_key         18
 0006  00 00                                            api_version     0
@@ -45,7 +42,7 @@ func TestMain(m *testing.M) {
 0014  00 01                                            api_key         1
 0016  00 04                                            min_version     4
 0018  00 10                                            max_version     16`},
-		{Number: 3, Body: cell03, Source: "README.md:223", Want: `0000  00 00 00 48                                      length                72
+		{Number: 3, Body: cell03, Source: "README.md:141", Want: `0000  00 00 00 48                                      length                72
 0004  00 00 00 07                                      correlation_id        7
 0008  00 00 00 01                                      broker_count          1
 000c  00 00 00 01                                      broker_id             1
@@ -58,14 +55,14 @@ func TestMain(m *testing.M) {
 0032  00 00                                            partition_error_code  0
 0034  00 00 00 00                                      partition             0
 0038  00 00 00 01                                      leader_id             1`},
-		{Number: 4, Body: cell04, Source: "README.md:299", Want: `0000  00 00 00 7b                                      length            123
+		{Number: 4, Body: cell04, Source: "README.md:204", Want: `0000  00 00 00 7b                                      length            123
 0004  00 00                                            api_key           0
 0006  00 03                                            api_version       3
 0008  00 00 00 07                                      correlation_id    7
 000c  00 02 6d 65                                      client_id         me
 0010  ff ff                                            transactional_id  -1
 0012  00 01                                            acks              1
-0014  00 00 3a 98                                      timeout_ms        15000
+0014  00 00 27 10                                      timeout_ms        10000
 0018  00 00 00 01                                      topic_count       1
 001c  00 07 66 6c 69 67 68 74 73                       topic             flights
 0025  00 00 00 01                                      partition_count   1
@@ -76,455 +73,383 @@ func TestMain(m *testing.M) {
 005d  ff ff ff ff ff ff ff ff ff ff ff ff ff 00 00 00
 006d  01 20 00 00 00 01 14 44 54 57 20 74 6f 20 4c 41
 007d  53 00
-0000  00 00 00 2f                                      length            47
-0004  00 00 00 07                                      correlation_id    7
-0008  00 00 00 01                                      topic_count       1
-000c  00 07 66 6c 69 67 68 74 73                       topic             flights
-0015  00 00 00 01                                      partition_count   1
-0019  00 00 00 00                                      partition         0
-001d  00 00                                            error_code        0
-001f  00 00 00 00 00 00 00 00                          base_offset       0
-0027  ff ff ff ff ff ff ff ff                          log_append_time   -1
-002f  00 00 00 00                                      throttle_time_ms  0`},
-		{Number: 5, Body: cell05, Source: "README.md:359", Want: `broker 1 at … says the leader is …
+0000  00 00 00 2f                                      length           47
+0004  00 00 00 07                                      correlation_id   7
+0008  00 00 00 01                                      topic_count      1
+000c  00 07 66 6c 69 67 68 74 73                       topic            flights
+0015  00 00 00 01                                      partition_count  1
+0019  00 00 00 00                                      partition        0
+001d  00 00                                            error_code       0
+001f  00 00 00 00 00 00 00 00                          base_offset      0`},
+		{Number: 5, Body: cell05, Source: "README.md:249", Want: `broker 1 at … says the leader is …
   Produce error: …
 broker 2 at … says the leader is …
   Produce error: …
 broker 3 at … says the leader is …
   Produce error: …`},
-		{Number: 7, Body: cell07, Source: "README.md:477", Want: `sent 78 bytes, fetched 78
+		{Number: 6, Body: cell06, Source: "README.md:322", Want: `sent 78 bytes, fetched 78 after … ms, error NONE
 base_offset changed from 00 00 00 00 00 00 00 00 to 00 00 00 00 00 00 00 01`},
-		{Number: 8, Body: cell08, Source: "README.md:537", Want: `flipped bit:       CORRUPT_MESSAGE
+		{Number: 7, Body: cell07, Source: "README.md:372", Want: `offsetAt
+  NOT STARTED: write offsetAt, then run this cell again`},
+		{Number: 8, Body: cell08, Source: "README.md:432", Want: `flipped bit:       CORRUPT_MESSAGE
 Kafka port, 1 GiB: connection closed
 JSON port, 1 GiB:  {"v":1,"id":0,"type":"error","payload":{"code":"too_large","message":"…"}}
 JSON port, hello:  {"v":1,"id":7,"type":"hello","payload":{"broker":1,"version":1}}`},
-		{Number: 10, Body: cell10, Source: "README.md:617", Want: "NOT STARTED: write readFrame"},
+		{Number: 9, Body: cell09, Source: "README.md:481", Want: "NOT STARTED: write readFrame"},
+		{Number: 10, Body: cell10, Source: "README.md:544", Want: `readFrame
+  NOT STARTED: write readFrame, then run this cell again
+oneRead
+  DAMAGE: the consumer loses its place after 0 flights: the read of response 1 does not end where the frame does`},
+		{Number: 12, Changes: 6, Fails: false, Body: cellBodyChange1, Source: "README.md:664", Want: "sent 78 bytes, fetched 0 after … ms, error NONE"},
+		{Number: 13, Changes: 4, Fails: true, Body: cellBodyChange2, Source: "README.md:683", Want: "panic: the broker closed the connection…"},
 	})
 }
 
-//line README.md:36
-type Message struct {
-	data   []byte
-	at     int // the end of the last field written or read
-	fields []record.Field
-}
-
-// label names the next size bytes and moves past them.
-//
-//line README.md:42
-func (m *Message) label(name string, size int, value any) {
-	field := record.Field{Name: name, Start: m.at, End: m.at + size, Value: fmt.Sprint(value)}
-	m.fields = append(m.fields, field)
-	m.at += size
-}
-
-//line README.md:49
-func (m *Message) show() { lab.ShowFields(m.data, m.fields) }
-
-//line README.md:51
-var be = binary.BigEndian
-
-//line README.md:53
-func (m *Message) put(name string, value any) {
-	switch v := value.(type) {
-	case string:
-		m.data = append(be.AppendUint16(m.data, uint16(len(v))), v...)
-	case []byte:
-		m.data = append(be.AppendUint32(m.data, uint32(len(v))), v...)
-		value = fmt.Sprint(len(v), " bytes")
-	default: // int8, int16, int32 or int64
-		m.data = lab.Must(binary.Append(m.data, be, v))
-	}
-	m.label(name, len(m.data)-m.at, value)
-}
-
-//line README.md:66
-func get[T int8 | int16 | int32 | int64](m *Message, name string) (value T) {
-	size := lab.Must(binary.Decode(m.data[m.at:], be, &value))
-	m.label(name, size, value)
-	return value
-}
-
-//line README.md:72
-func getString(m *Message, name string) string {
-	length := max(0, int(int16(be.Uint16(m.data[m.at:])))) // null reads as ""
-	value := string(m.data[m.at+2:][:length])
-	m.label(name, 2+length, value)
-	return value
-}
-
-//line README.md:79
+//line README.md:32
 const apiProduce, apiFetch, apiMetadata, apiVersions = 0, 1, 3, 18
 
-//line README.md:81
-func newRequest(apiKey, version int16) *Message {
-	m := &Message{}
-	m.put("length", int32(0)) // send fills this in
-	m.put("api_key", apiKey)
-	m.put("api_version", version)
-	m.put("correlation_id", int32(7)) // any number; a real client counts up
-	m.put("client_id", "me")
+//line README.md:34
+func newRequest(apiKey, version int16) *rawkafka.Message {
+	m := &rawkafka.Message{}
+	m.Put("length", int32(0)) // Send fills this in
+	m.Put("api_key", apiKey)
+	m.Put("api_version", version)
+	m.Put("correlation_id", int32(7)) // any number; a real client counts up
+	m.Put("client_id", "me")
 	return m
 }
 
-//line README.md:91
-func dial(address string) net.Conn {
-	conn := lab.Must(net.Dial("tcp", address))
-	lab.Check(conn.SetDeadline(time.Now().Add(20 * time.Second)))
-	return conn
-}
+//line README.md:44
+const topic = "flights"
 
-// send returns the response, positioned after its header. A real client would reuse the connection.
+// startBroker starts a broker process with an empty topic, and returns the address of its Kafka port.
 //
-//line README.md:97
-func send(address string, request *Message) *Message {
-	conn := dial(address)
-	defer conn.Close()
-	be.PutUint32(request.data, uint32(len(request.data)-4))
-	request.fields[0].Value = fmt.Sprint(len(request.data) - 4)
-	lab.Must(conn.Write(request.data))
-
-	r := &Message{data: make([]byte, 4)}
-	lab.Must(io.ReadFull(conn, r.data))
-	r.data = append(r.data, make([]byte, get[int32](r, "length"))...)
-	lab.Must(io.ReadFull(conn, r.data[4:]))
-	get[int32](r, "correlation_id")
-	return r
-}
-
-//line README.md:122
+//line README.md:46
 func startBroker() string {
 	lab.StartBroker("08-wire")
+	rawkafka.CreateTopic(lab.KafkaBroker("08-wire"), topic)
 	return lab.KafkaBroker("08-wire")
 }
 
 func cell02() {
-//line README.md:128
+//line README.md:62
 	broker := startBroker()
 	defer lab.StopBroker("08-wire")
-	fmt.Println("version 99: error code", get[int16](send(broker, newRequest(apiVersions, 99)), "error_code"))
+	fmt.Println("version 99:", rawkafka.Send(broker, newRequest(apiVersions, 99)).ErrorCode("error_code"))
 
 	request := newRequest(apiVersions, 0) // version 0 has no body
-	r := send(broker, request)
-	get[int16](r, "error_code") // 0 means success
-	get[int32](r, "api_count")
-	for range 2 { // the rest of the list looks the same
-		get[int16](r, "api_key")
-		get[int16](r, "min_version")
-		get[int16](r, "max_version")
+	r := rawkafka.Send(broker, request)
+	r.ErrorCode("error_code")                // 0 means success
+	for range min(2, r.Int32("api_count")) { // the rest of the list looks the same
+		r.Int16("api_key")
+		r.Int16("min_version")
+		r.Int16("max_version")
 	}
-	request.show()
-	r.show()
+	request.Show()
+	r.Show()
 }
 
-//line README.md:128
+//line README.md:62
 func TestApiVersionsAgreeOnALayout(t *testing.T) { cell.Run(t, 2) }
 
-//line README.md:179
-func metadata(bootstrap string) (leader string, r *Message) {
-	request := newRequest(apiMetadata, 0)
-	request.put("topic_count", int32(1))
-	request.put("topic", "flights")
-
-	r = send(bootstrap, request)
-	addresses := map[int32]string{}
-	for range get[int32](r, "broker_count") {
-		id := get[int32](r, "broker_id")
-		host := getString(r, "host")
-		port := get[int32](r, "port")
-		addresses[id] = net.JoinHostPort(host, fmt.Sprint(port))
-	}
-	get[int32](r, "topic_count")
-	if get[int16](r, "topic_error_code") != 0 {
-		return "", r
-	}
-	getString(r, "topic")
-	get[int32](r, "partition_count")
-	get[int16](r, "partition_error_code")
-	get[int32](r, "partition")
-	return addresses[get[int32](r, "leader_id")], r // two lists follow, which lesson 09 explains
-}
-
-// retry calls try every 20 ms until it succeeds, for up to 1,000 attempts.
+// metadata returns the address of the leader of partition 0, and the response that names it.
 //
-//line README.md:203
-func retry(goal string, try func() bool) {
-	for range 1000 {
-		if try() {
-			return
-		}
-		time.Sleep(20 * time.Millisecond)
-	}
-	panic("timed out trying to " + goal)
-}
+//line README.md:113
+func metadata(bootstrap string) (leader string, r *rawkafka.Message) {
+	request := newRequest(apiMetadata, 0)
+	request.Put("topic_count", int32(1))
+	request.Put("topic", topic)
 
-//line README.md:214
-func findLeader(bootstrap string) (leader string) {
-	retry("find the leader", func() bool {
-		leader, _ = metadata(bootstrap)
-		return leader != ""
+	rawkafka.Retry(func() string { // a new topic takes a moment to get a leader
+		r = rawkafka.Send(bootstrap, request)
+		addresses := map[int32]string{}
+		for range r.Int32("broker_count") {
+			id, host, port := r.Int32("broker_id"), r.Text("host"), r.Int32("port")
+			addresses[id] = net.JoinHostPort(host, fmt.Sprint(port))
+		}
+		r.Int32("topic_count")
+		if err := r.ErrorCode("topic_error_code"); err != "NONE" {
+			return err
+		}
+		r.Text("topic")
+		r.Int32("partition_count")
+		err := r.ErrorCode("partition_error_code")
+		r.Int32("partition")
+		leader = addresses[r.Int32("leader_id")] // two lists follow, which lesson 09 explains
+		return err
 	})
-	return leader
+	return leader, r
 }
 
 func cell03() {
-//line README.md:223
-	broker := startBroker()
+//line README.md:141
+	_, response := metadata(startBroker())
 	defer lab.StopBroker("08-wire")
-	findLeader(broker) // this broker creates a topic when first asked about it, which takes a moment
-	_, response := metadata(broker)
-	response.show()
+	response.Show()
 }
 
-//line README.md:223
+//line README.md:141
 func TestMetadataFindTheLeader(t *testing.T) { cell.Run(t, 3) }
 
-//line README.md:253
+//line README.md:175
 func batch(value string) []byte {
 	r := record.Record{Timestamp: time.Date(2001, 1, 1, 0, 47, 0, 0, time.UTC), Value: []byte(value)}
 	return lab.Must(record.V2.AppendFrames(nil, []record.Record{r}, record.Encoding{}))
 }
 
-//line README.md:258
-func produceRequest(batch []byte) *Message {
+//line README.md:180
+func produceRequest(batch []byte) *rawkafka.Message {
 	m := newRequest(apiProduce, 3)
-	m.put("transactional_id", int16(-1)) // a null string: no transaction (lesson 18)
-	m.put("acks", int16(1))              // respond once the leader has stored it (lesson 09)
-	m.put("timeout_ms", int32(15_000))
-	m.put("topic_count", int32(1))
-	m.put("topic", "flights")
-	m.put("partition_count", int32(1))
-	m.put("partition", int32(0))
-	m.put("records", batch)
+	m.Put("transactional_id", int16(-1)) // a null string: no transaction (lesson 18)
+	m.Put("acks", int16(1))              // respond once the leader has stored it (lesson 09)
+	m.Put("timeout_ms", int32(10_000))
+	m.Put("topic_count", int32(1))
+	m.Put("topic", topic)
+	m.Put("partition_count", int32(1))
+	m.Put("partition", int32(0))
+	m.Put("records", batch)
 	return m
-}
-
-//line README.md:271
-var errorNames = map[int16]string{0: "NONE", 2: "CORRUPT_MESSAGE", 6: "NOT_LEADER_OR_FOLLOWER"}
-
-// produceError decodes a Produce response and returns the name of its error code.
-//
-//line README.md:273
-func produceError(r *Message) string {
-	get[int32](r, "topic_count")
-	getString(r, "topic")
-	get[int32](r, "partition_count")
-	get[int32](r, "partition")
-	code := get[int16](r, "error_code")
-	get[int64](r, "base_offset")
-	get[int64](r, "log_append_time")  // -1: the producer's timestamps were kept
-	get[int32](r, "throttle_time_ms") // how long the client is asked to slow down for
-	if name, ok := errorNames[code]; ok {
-		return name
-	}
-	return fmt.Sprint("error ", code)
 }
 
 // produce is the core of a producer: find the leader, send, and start over after an error.
 //
-//line README.md:289
-func produce(bootstrap string, request *Message) (response *Message) {
-	retry("produce", func() bool {
-		response = send(findLeader(bootstrap), request)
-		return produceError(response) == "NONE"
+//line README.md:193
+func produce(bootstrap string, request *rawkafka.Message) (response *rawkafka.Message) {
+	rawkafka.Retry(func() string {
+		leader, _ := metadata(bootstrap)
+		response = rawkafka.Send(leader, request)
+		return response.PartitionError()
 	})
 	return response
 }
 
 func cell04() {
-//line README.md:299
-	broker := startBroker()
-	defer lab.StopBroker("08-wire")
+//line README.md:204
 	request := produceRequest(batch("DTW to LAS"))
-	response := produce(broker, request)
-	request.show()
-	response.show()
+	response := produce(startBroker(), request)
+	defer lab.StopBroker("08-wire")
+	response.Int64("base_offset") // a timestamp and a throttle time follow
+	request.Show()
+	response.Show()
 }
 
-//line README.md:299
+//line README.md:204
 func TestProduceAppendABatch(t *testing.T) { cell.Run(t, 4) }
 
-// createFlights creates the topic with a single copy of one partition, using Logbook's own client.
-//
-//line README.md:350
-func createFlights(address string) {
-	admin := lab.Must(client.Dial(client.Options{Brokers: []string{address}}))
-	defer admin.Close()
-	flights := stream.Topic{Name: "flights", Partitions: 1, Replication: 1}
-	lab.Must(admin.EnsureTopic(context.Background(), flights))
-}
-
 func cell05() {
-//line README.md:359
-	createFlights(lab.StartBrokers("08-cluster", 3)[0])
-	defer lab.StopBrokers("08-cluster", 3)
+//line README.md:249
+	const brokers = 3
+	lab.StartBrokers("08-cluster", brokers)
+	defer lab.StopBrokers("08-cluster", brokers)
+	address := func(id int) string { return lab.KafkaBroker(lab.OneOf("08-cluster", id)) }
+	rawkafka.CreateTopic(address(1), topic)
 	request := produceRequest(batch("DTW to LAS"))
-	produce(lab.KafkaBroker(lab.OneOf("08-cluster", 1)), request) // waits until the cluster is ready
-	for id := 1; id <= 3; id++ {
-		broker := lab.KafkaBroker(lab.OneOf("08-cluster", id))
-		fmt.Printf("broker %d at %s says the leader is %s\n", id, broker, findLeader(broker))
-		fmt.Println("  Produce error:", produceError(send(broker, request)))
+	produce(address(1), request) // waits until the leader is ready
+	for id := 1; id <= brokers; id++ {
+		leader, _ := metadata(address(id))
+		fmt.Printf("broker %d at %s says the leader is %s\n", id, address(id), leader)
+		fmt.Println("  Produce error:", rawkafka.Send(address(id), request).PartitionError())
 	}
 }
 
-//line README.md:359
+//line README.md:249
 func TestProduceAppendABatch2(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:416
-func TestL08_MetadataLeadsTheClientToTheLeader(t *testing.T) {
-	cluster := kafkatest.Start(t, kafkatest.Options{Brokers: 3})
-	createFlights(cluster.Server(1).Address())
-	request := produceRequest(batch("DTW to LAS"))
-	var direct []string
-	for _, bootstrap := range cluster.Addrs() {
-		require.NotPanics(t, func() { produce(bootstrap, request) })
-		direct = append(direct, produceError(send(bootstrap, request)))
-	}
-	require.Contains(t, direct, "NOT_LEADER_OR_FOLLOWER", "control: without the leader lookup")
-}
-
-//line README.md:428
-func TestL08_ApiVersionsAnswersAnUnknownVersion(t *testing.T) {
-	broker := kafkatest.Start(t, kafkatest.Options{}).Addrs()[0]
-	r := send(broker, newRequest(apiVersions, 99))
-	require.EqualValues(t, 35, get[int16](r, "error_code"), "UNSUPPORTED_VERSION")
-	require.PanicsWithError(t, "EOF", func() { send(broker, newRequest(apiMetadata, 99)) },
-		"control: without the fallback, the connection is closed")
-}
-
-//line README.md:446
-func fetch(leader string, offset int64) (batches []byte) {
+//line README.md:305
+func fetch(leader string, offset int64) (batches []byte, errorName string) {
 	m := newRequest(apiFetch, 4)
-	m.put("replica_id", int32(-1)) // -1: a consumer, not another broker
-	m.put("max_wait_ms", int32(5000))
-	m.put("min_bytes", int32(1))
-	m.put("max_bytes", int32(1<<20))
-	m.put("isolation_level", int8(0)) // ignore transactions (lesson 18)
-	m.put("topic_count", int32(1))
-	m.put("topic", "flights")
-	m.put("partition_count", int32(1))
-	m.put("partition", int32(0))
-	m.put("fetch_offset", offset)
-	m.put("partition_max_bytes", int32(1<<20))
-
-	r := send(leader, m)
-	get[int32](r, "throttle_time_ms")
-	get[int32](r, "topic_count")
-	getString(r, "topic")
-	get[int32](r, "partition_count")
-	get[int32](r, "partition")
-	if code := get[int16](r, "error_code"); code != 0 {
-		panic(fmt.Sprint("Fetch failed with error code ", code))
-	}
-	get[int64](r, "high_watermark")            // where the readable records end (lesson 09)
-	get[int64](r, "last_stable_offset")        // lesson 18
-	get[int32](r, "aborted_transaction_count") // lesson 18; none at this isolation level
-	get[int32](r, "records_length")
-	return r.data[r.at:]
+	m.Put("replica_id", int32(-1)) // -1: a consumer, not another broker
+	m.Put("max_wait_ms", int32(500))
+	m.Put("min_bytes", int32(1))
+	m.Put("max_bytes", int32(1<<20))
+	m.Put("isolation_level", int8(0)) // ignore transactions (lesson 18)
+	m.Put("topic_count", int32(1))
+	m.Put("topic", topic)
+	m.Put("partition_count", int32(1))
+	m.Put("partition", int32(0))
+	m.Put("fetch_offset", offset)
+	m.Put("partition_max_bytes", int32(1<<20))
+	return rawkafka.Send(leader, m).FetchedBatches()
 }
 
-func cell07() {
-//line README.md:477
+func cell06() {
+//line README.md:322
 	broker := startBroker()
 	defer lab.StopBroker("08-wire")
 	sent := batch("HNL to SFO")
 	produce(broker, produceRequest(batch("DTW to LAS")))
 	produce(broker, produceRequest(sent))
 
-	fetched := fetch(findLeader(broker), 1)
-	fmt.Printf("sent %d bytes, fetched %d\n", len(sent), len(fetched))
+	start := time.Now()
+	fetched, err := fetch(broker, 1)
+	fmt.Printf("sent %d bytes, fetched %d after %d ms, error %s\n",
+		len(sent), len(fetched), time.Since(start).Milliseconds(), err)
 	for _, f := range record.V2.Annotate(sent) {
-		if before, after := sent[f.Start:f.End], fetched[f.Start:f.End]; !bytes.Equal(before, after) {
-			fmt.Printf("%s changed from % x to % x\n", f.Name, before, after)
+		if len(fetched) == len(sent) && !bytes.Equal(sent[f.Start:f.End], fetched[f.Start:f.End]) {
+			fmt.Printf("%s changed from % x to % x\n", f.Name, sent[f.Start:f.End], fetched[f.Start:f.End])
 		}
 	}
 }
 
-//line README.md:477
-func TestFetchReadItBack(t *testing.T) { cell.Run(t, 7) }
+//line README.md:322
+func TestFetchReadItBack(t *testing.T) { cell.Run(t, 6) }
 
-//line README.md:516
+//line README.md:367
+func offsetAt(leader, topic string, timestamp int64) int64 {
+	panic(lab.YourTurn("write offsetAt"))
+}
+
+func cell07() {
+//line README.md:372
+	plug.ListOffsets(offsetAt, startBroker())
+	lab.StopBroker("08-wire")
+}
+
+//line README.md:372
+func TestExerciseARequestOfYourOwn(t *testing.T) { cell.Run(t, 7) }
+
+//line README.md:423
 func corruptBatch() []byte {
-	return bytes.Replace(batch("DTW to LAS"), []byte("LAS"), []byte("DAS"), 1)
+	b := batch("DTW to LAS")
+	b[len(b)-3] ^= 0b1000
+	return b
 }
 
-// sendRaw sends a length and a body, and returns the body of the response.
-//
-//line README.md:520
-func sendRaw(address string, length int, body string) string {
-	conn := dial(address)
-	defer conn.Close()
-	lab.Must(conn.Write(append(be.AppendUint32(nil, uint32(length)), body...)))
-	var size uint32
-	if err := binary.Read(conn, be, &size); errors.Is(err, os.ErrDeadlineExceeded) {
-		return "still waiting"
-	} else if err != nil {
-		return "connection closed"
-	}
-	return string(lab.Must(io.ReadAll(io.LimitReader(conn, int64(size)))))
-}
-
-//line README.md:534
+//line README.md:429
 const hello = `{"v":1,"id":7,"type":"hello","payload":{"client":"me"}}`
 
 func cell08() {
-//line README.md:537
+//line README.md:432
 	broker := startBroker()
 	defer lab.StopBroker("08-wire")
 	produce(broker, produceRequest(batch("DTW to LAS"))) // the intact batch is accepted
 	jsonPort := lab.Broker("08-wire")
-	fmt.Println("flipped bit:      ", produceError(send(broker, produceRequest(corruptBatch()))))
-	fmt.Println("Kafka port, 1 GiB:", sendRaw(broker, 1<<30, ""))
-	fmt.Println("JSON port, 1 GiB: ", sendRaw(jsonPort, 1<<30, ""))
-	fmt.Println("JSON port, hello: ", sendRaw(jsonPort, len(hello), hello))
+	fmt.Println("flipped bit:      ", rawkafka.Send(broker, produceRequest(corruptBatch())).PartitionError())
+	fmt.Println("Kafka port, 1 GiB:", rawkafka.SendFrame(broker, 1<<30, ""))
+	fmt.Println("JSON port, 1 GiB: ", rawkafka.SendFrame(jsonPort, 1<<30, ""))
+	fmt.Println("JSON port, hello: ", rawkafka.SendFrame(jsonPort, len(hello), hello))
 }
 
-//line README.md:537
+//line README.md:432
 func TestBreakIt(t *testing.T) { cell.Run(t, 8) }
 
-//line README.md:573
-func TestL08_TheProducersChecksumProtectsABatchEndToEnd(t *testing.T) {
-	broker := kafkatest.Start(t, kafkatest.Options{}).Addrs()[0]
-	sent, bad := batch("DTW to LAS"), corruptBatch()
-	produce(broker, produceRequest(sent))
-	require.Equal(t, "CORRUPT_MESSAGE", produceError(send(broker, produceRequest(bad))))
-	const crcStart, crcEnd = 0x11, 0x15 // see the hexdump in lesson 01
-	require.Equal(t, sent[crcStart:], fetch(broker, 0)[crcStart:], "only the intact batch is stored")
+//line README.md:474
+var be = binary.BigEndian
 
-	be.PutUint32(bad[crcStart:], crc32.Checksum(bad[crcEnd:], crc32.MakeTable(crc32.Castagnoli)))
-	require.Equal(t, "NONE", produceError(send(broker, produceRequest(bad))),
-		"control: without the original checksum")
-}
-
-//line README.md:586
-func TestL08_AnOversizedFrameIsRejectedBeforeItsBodyArrives(t *testing.T) {
-	start := func(jsonLimit int) *kafkatest.Cluster {
-		return kafkatest.Start(t, kafkatest.Options{
-			Configure: func(_ int, c *server.Config) { c.MaxFrame = jsonLimit },
-		})
-	}
-	body := hello + strings.Repeat(" ", 1<<16)
-	strict, lenient := start(len(body)-1), start(len(body))
-	require.Equal(t, "connection closed", sendRaw(strict.Addrs()[0], 1<<30, ""))
-	require.Contains(t, sendRaw(strict.Server(1).Address(), len(body), ""), "too_large")
-	require.Contains(t, sendRaw(lenient.Server(1).Address(), len(body), body), `"type":"hello"`,
-		"control: with a higher limit")
-}
-
-//line README.md:612
+//line README.md:476
 func readFrame(r io.Reader, limit int) ([]byte, error) {
 	panic(lab.YourTurn("write readFrame"))
 }
 
-func cell10() {
-//line README.md:617
+func cell09() {
+//line README.md:481
 	lab.Grade(func() error { return grade.FrameReader(readFrame) })
 }
 
-//line README.md:617
-func TestExerciseReadAFrame(t *testing.T) { cell.Run(t, 10) }
+//line README.md:481
+func TestExerciseReadAFrame(t *testing.T) { cell.Run(t, 9) }
 
-//line README.md:642
+//line README.md:537
+func oneRead(r io.Reader, limit int) ([]byte, error) {
+	buffer := make([]byte, 4+limit)
+	n, err := r.Read(buffer)
+	return buffer[min(4, n):n], err
+}
+
+func cell10() {
+//line README.md:544
+	broker := startBroker()
+	defer lab.StopBroker("08-wire")
+	plug.FrameReader(readFrame, broker)
+	plug.FrameReader(oneRead, broker)
+}
+
+//line README.md:544
+func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 10) }
+
+//line README.md:605
+func TestL08_ApiVersionsAnswersAnUnknownVersion(t *testing.T) {
+	broker := kafkatest.Start(t, kafkatest.Options{}).Addrs()[0]
+	require.Equal(t, "UNSUPPORTED_VERSION", rawkafka.Send(broker, newRequest(apiVersions, 99)).ErrorCode("error_code"))
+	require.PanicsWithValue(t, rawkafka.ErrClosed, func() { rawkafka.Send(broker, newRequest(apiMetadata, 99)) },
+		"control: without the fallback")
+}
+
+//line README.md:612
+func TestL08_OnlyTheLeaderAcceptsRecords(t *testing.T) {
+	brokers := kafkatest.Start(t, kafkatest.Options{Brokers: 3}).Addrs()
+	rawkafka.CreateTopic(brokers[0], topic)
+	request := produceRequest(batch("DTW to LAS"))
+	var direct []string
+	for _, bootstrap := range brokers {
+		require.NotPanics(t, func() { produce(bootstrap, request) })
+		direct = append(direct, rawkafka.Send(bootstrap, request).PartitionError())
+	}
+	require.ElementsMatch(t, []string{"NONE", "NOT_LEADER_OR_FOLLOWER", "NOT_LEADER_OR_FOLLOWER"}, direct,
+		"control: without the leader lookup")
+}
+
+//line README.md:625
+func TestL08_AnIntactBatchIsStoredAsItArrived(t *testing.T) {
+	broker := kafkatest.Start(t, kafkatest.Options{}).Addrs()[0]
+	sent, bad := batch("DTW to LAS"), corruptBatch()
+	produce(broker, produceRequest(sent))
+	require.Equal(t, "CORRUPT_MESSAGE", rawkafka.Send(broker, produceRequest(bad)).PartitionError())
+	const crcStart, crcEnd = 0x11, 0x15 // see the hexdump in lesson 01
+	fetched, _ := fetch(broker, 0)
+	require.Equal(t, sent[crcStart:], fetched[crcStart:])
+
+	be.PutUint32(bad[crcStart:], crc32.Checksum(bad[crcEnd:], crc32.MakeTable(crc32.Castagnoli)))
+	require.Equal(t, "NONE", rawkafka.Send(broker, produceRequest(bad)).PartitionError(),
+		"control: without the original checksum")
+}
+
+//line README.md:639
+func TestL08_AFetchAtTheEndWaits(t *testing.T) {
+	broker := kafkatest.Start(t, kafkatest.Options{}).Addrs()[0]
+	produce(broker, produceRequest(batch("DTW to LAS")))
+	start := time.Now()
+	fetched, _ := fetch(broker, 1)
+	require.Empty(t, fetched)
+	require.Greater(t, time.Since(start), 400*time.Millisecond, "max_wait_ms is 500")
+}
+
+//line README.md:648
+func TestL08_AnOversizedFrameIsRejectedBeforeItsBodyArrives(t *testing.T) {
+	body := hello + strings.Repeat(" ", 1<<16)
+	cluster := kafkatest.Start(t, kafkatest.Options{
+		Configure: func(_ int, c *server.Config) { c.MaxFrame = len(body) },
+	})
+	jsonPort := cluster.Server(1).Address()
+	require.Equal(t, "connection closed", rawkafka.SendFrame(cluster.Addrs()[0], 1<<30, ""))
+	require.Contains(t, rawkafka.SendFrame(jsonPort, len(body)+1, ""), "too_large")
+	require.Contains(t, rawkafka.SendFrame(jsonPort, len(body), body), `"type":"hello"`, "control: within the limit")
+}
+
+//line README.md:392
+func offsetAtAnswer(leader, topic string, timestamp int64) int64 {
+	m := newRequest(2, 1)
+	m.Put("replica_id", int32(-1))
+	m.Put("topic_count", int32(1))
+	m.Put("topic", topic)
+	m.Put("partition_count", int32(1))
+	m.Put("partition", int32(0))
+	m.Put("timestamp", timestamp)
+
+	r := rawkafka.Send(leader, m)
+	if err := r.PartitionError(); err != "NONE" {
+		panic(err)
+	}
+	r.Int64("timestamp")
+	return r.Int64("offset")
+}
+
+//line README.md:409
+func TestListOffsetsAnswer(t *testing.T) {
+	require.True(t, plug.ListOffsets(offsetAtAnswer, kafkatest.Start(t, kafkatest.Options{}).Addrs()[0]).OK())
+}
+
+//line README.md:506
 func readFrameAnswer(r io.Reader, limit int) ([]byte, error) {
 	var prefix [4]byte
 	if _, err := io.ReadFull(r, prefix[:]); err != nil {
@@ -542,5 +467,57 @@ func readFrameAnswer(r io.Reader, limit int) ([]byte, error) {
 	return body, err
 }
 
-//line README.md:659
-func TestAnswer(t *testing.T) { require.NoError(t, grade.FrameReader(readFrameAnswer)) }
+//line README.md:523
+func TestAnswer(t *testing.T) {
+	require.NoError(t, grade.FrameReader(readFrameAnswer))
+	require.True(t, plug.FrameReader(readFrameAnswer, kafkatest.Start(t, kafkatest.Options{}).Addrs()[0]).OK())
+}
+
+//line README.md:321
+func cellBodyChange1() {
+	broker := startBroker()
+	defer lab.StopBroker("08-wire")
+	sent := batch("HNL to SFO")
+	produce(broker, produceRequest(batch("DTW to LAS")))
+	produce(broker, produceRequest(sent))
+
+	start := time.Now()
+	fetched, err := fetch(broker, 2)
+	fmt.Printf("sent %d bytes, fetched %d after %d ms, error %s\n",
+		len(sent), len(fetched), time.Since(start).Milliseconds(), err)
+	for _, f := range record.V2.Annotate(sent) {
+		if len(fetched) == len(sent) && !bytes.Equal(sent[f.Start:f.End], fetched[f.Start:f.End]) {
+			fmt.Printf("%s changed from % x to % x\n", f.Name, sent[f.Start:f.End], fetched[f.Start:f.End])
+		}
+	}
+}
+
+//line README.md:664
+func TestChange1(t *testing.T) { cell.Run(t, 12) }
+
+//line README.md:180
+func produceRequestChange2(batch []byte) *rawkafka.Message {
+	m := newRequest(apiProduce, 3)
+	m.Put("transactional_id", int16(-1)) // a null string: no transaction (lesson 18)
+	m.Put("acks", int32(1))              // respond once the leader has stored it (lesson 09)
+	m.Put("timeout_ms", int32(10_000))
+	m.Put("topic_count", int32(1))
+	m.Put("topic", topic)
+	m.Put("partition_count", int32(1))
+	m.Put("partition", int32(0))
+	m.Put("records", batch)
+	return m
+}
+
+//line README.md:203
+func cellBodyChange2() {
+	request := produceRequestChange2(batch("DTW to LAS"))
+	response := produce(startBroker(), request)
+	defer lab.StopBroker("08-wire")
+	response.Int64("base_offset") // a timestamp and a throttle time follow
+	request.Show()
+	response.Show()
+}
+
+//line README.md:683
+func TestChange2(t *testing.T) { cell.Run(t, 13) }
