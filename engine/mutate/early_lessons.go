@@ -44,7 +44,8 @@ var earlyLessonBugs = []mutant{
 		"commitlog/tail_recovery.go", "if err := l.checkDurable(s, x, t, end, tornErr); err != nil {", "if err := error(nil); err != nil {"}},
 	{claim: "TestL03_ANewFileNeedsADirectoryFsync", change: change{"lesson-no-directory-fsync", "never fsyncs a log's directory",
 		"commitlog/log.go", "func Open(dir string, opt Options) (*Log, error) {",
-		"type noSyncDir struct{ vfs.FS }\nfunc (noSyncDir) SyncDir(string) error { return nil }\nfunc Open(dir string, opt Options) (*Log, error) {\nopt.FS = noSyncDir{orOS(opt.FS)}"}},
+		"type noSyncDir struct{ vfs.FS }\nfunc (noSyncDir) SyncDir(string) error { return nil }\n" +
+			"func Open(dir string, opt Options) (*Log, error) {\nopt.FS = noSyncDir{orOS(opt.FS)}"}},
 	{claim: "TestL03_AFailedFsyncStopsTheLog", change: change{"lesson-no-poison", "keeps appending after a failed fsync",
 		"commitlog/append.go", "if l.poisonErr == nil && !errors.As(err, &p) {", "if false && !errors.As(err, &p) {"}},
 
