@@ -1,15 +1,19 @@
 package lab
 
 import (
+	"cmp"
 	"fmt"
+	"os"
 	"strings"
 )
 
 // StartBrokers starts a cluster of n broker processes and returns their addresses. To kill one of them, such as broker
-// 2, call KillBroker(OneOf(lesson, 2)). The broker session timeout is 5 s, so that a busy machine causes no failover.
+// 2, call KillBroker(OneOf(lesson, 2)). The broker session timeout is 5 s, so that a busy machine causes no failover,
+// unless LOGBOOK_HEALTH_EVERY is set.
 func StartBrokers(lesson string, n int) (addresses []string) {
 	StopBrokers(lesson, n)
 	buildCommand()
+	healthEvery := cmp.Or(os.Getenv("LOGBOOK_HEALTH_EVERY"), "2500ms")
 	var peers []string
 	for id := 1; id <= n; id++ {
 		addresses = append(addresses, freeAddress())
@@ -18,7 +22,7 @@ func StartBrokers(lesson string, n int) (addresses []string) {
 	for id, address := range addresses {
 		name := OneOf(lesson, id+1)
 		Fresh(name)
-		startBroker(name, address, freeAddress(), "--broker-id", fmt.Sprint(id+1), "--peers", strings.Join(peers, ","), "--health-every", "2500ms")
+		startBroker(name, address, freeAddress(), "--broker-id", fmt.Sprint(id+1), "--peers", strings.Join(peers, ","), "--health-every", healthEvery)
 	}
 	return addresses
 }

@@ -42,18 +42,18 @@ assume that the others are dead: false
   broker 1 believes that broker 3 leads
   broker 2 believes that broker 3 leads
   broker 3 waits`},
-		{Number: 5, Body: cell05, Source: "README.md:232", Want: `replicas: [3 1 2]
+		{Number: 5, Body: cell05, Source: "README.md:233", Want: `replicas: [3 1 2]
 a consumer reads [DTW-ATL LAX-SJC]
 the killed broker is a follower with 2 records`},
-		{Number: 6, Body: cell06, Source: "README.md:279", Want: `leader:  {…"value":"RFRXLUFUTA=="…}
+		{Number: 6, Body: cell06, Source: "README.md:280", Want: `leader:  {…"value":"RFRXLUFUTA=="…}
 other:   {…"not_leader"…}
 command: DTW-ATL`},
-		{Number: 8, Body: cell08, Source: "README.md:335", Want: `partitions of DTW: [1, 1, 1]
+		{Number: 8, Body: cell08, Source: "README.md:336", Want: `partitions of DTW: [1, 1, 1]
 TypeError: keys and values must be bytes, not str; encode text first
 consumed: [b'DTW-ATL']
 partitions of one member: 2
 after the rebalance: 1 and 1`},
-		{Number: 9, Body: cell09, Source: "README.md:387", Want: "NOT STARTED: write place"},
+		{Number: 9, Body: cell09, Source: "README.md:388", Want: "NOT STARTED: write place"},
 	})
 }
 
@@ -151,7 +151,8 @@ var ctx = context.Background()
 //
 //line README.md:187
 func withProcesses(f func(c *client.Client, addresses []string, leader int)) {
-	lab.Check(os.Setenv("LOGBOOK_CONTROLLER", "first-alive")) // the brokers inherit it
+	lab.Check(os.Setenv("LOGBOOK_CONTROLLER", "first-alive")) // the brokers inherit these settings
+	lab.Check(os.Setenv("LOGBOOK_HEALTH_EVERY", "750ms"))
 	addresses := lab.StartBrokers("12-processes", 3)
 	for id := 1; id <= 3; id++ {
 		defer lab.KillBroker(lab.OneOf("12-processes", id))
@@ -166,7 +167,7 @@ func withProcesses(f func(c *client.Client, addresses []string, leader int)) {
 
 // replicated waits until three in-sync replicas have n records.
 //
-//line README.md:202
+//line README.md:203
 func replicated(c *client.Client, n int64) wire.StatusReply {
 	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
 		s, err := c.Status(ctx, "flights", 0)
@@ -180,7 +181,7 @@ func replicated(c *client.Client, n int64) wire.StatusReply {
 
 // killLeader returns the state of the killed broker after its return, and what a consumer reads.
 //
-//line README.md:214
+//line README.md:215
 func killLeader(c *client.Client, old int) (returned wire.ReplicaStatus, read []string) {
 	process := lab.OneOf("12-processes", old) // the name of one broker of the cluster
 	lab.KillBroker(process)
@@ -198,7 +199,7 @@ func killLeader(c *client.Client, old int) (returned wire.ReplicaStatus, read []
 }
 
 func cell05() {
-//line README.md:232
+//line README.md:233
 	withProcesses(func(c *client.Client, _ []string, leader int) {
 		fmt.Println("replicas:", lab.Must(c.Topic(ctx, "flights")).Partitions[0].Replicas)
 		returned, read := killLeader(c, leader)
@@ -207,10 +208,10 @@ func cell05() {
 	})
 }
 
-//line README.md:232
+//line README.md:233
 func TestRealProcesses(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:268
+//line README.md:269
 func fetchJSON(address string) string {
 	conn := lab.Must(net.Dial("tcp", address))
 	defer conn.Close()
@@ -222,7 +223,7 @@ func fetchJSON(address string) string {
 }
 
 func cell06() {
-//line README.md:279
+//line README.md:280
 	withProcesses(func(_ *client.Client, addresses []string, leader int) {
 		other := addresses[leader%3]
 		fmt.Println("leader: ", fetchJSON(addresses[leader-1]))
@@ -231,10 +232,10 @@ func cell06() {
 	})
 }
 
-//line README.md:279
+//line README.md:280
 func TestFindingTheLeader(t *testing.T) { cell.Run(t, 6) }
 
-//line README.md:315
+//line README.md:316
 func TestL12_ClientsFollowTheLeaderThroughAKill(t *testing.T) {
 	withProcesses(func(c *client.Client, addresses []string, leader int) {
 		require.Contains(t, fetchJSON(addresses[leader%3]), addresses[leader-1], "a follower redirects")
@@ -247,7 +248,7 @@ func TestL12_ClientsFollowTheLeaderThroughAKill(t *testing.T) {
 }
 
 func cell08() {
-//line README.md:335
+//line README.md:336
 	withProcesses(func(_ *client.Client, addresses []string, leader int) {
 		lab.Python(fmt.Sprintf("broker = %q", addresses[leader%3]) + `
 import time
@@ -273,23 +274,23 @@ with GroupConsumer(broker, "screens", "gates", session_timeout=6) as first:
 	})
 }
 
-//line README.md:335
+//line README.md:336
 func TestAClientInPython(t *testing.T) { cell.Run(t, 8) }
 
-//line README.md:382
+//line README.md:383
 func place(topic string, partition, replicas int, brokers []int) []int {
 	panic(lab.YourTurn("write place"))
 }
 
 func cell09() {
-//line README.md:387
+//line README.md:388
 	lab.Grade(func() error { return grade.ReplicaPlacement(place) })
 }
 
-//line README.md:387
+//line README.md:388
 func TestExercisePlaceReplicasWithoutAController(t *testing.T) { cell.Run(t, 9) }
 
-//line README.md:414
+//line README.md:415
 func placeByHash(topic string, partition, replicas int, brokers []int) (ids []int) {
 	h := fnv.New32a()
 	h.Write([]byte(topic))
@@ -299,5 +300,5 @@ func placeByHash(topic string, partition, replicas int, brokers []int) (ids []in
 	return ids
 }
 
-//line README.md:423
+//line README.md:424
 func TestAnswer(t *testing.T) { require.NoError(t, grade.ReplicaPlacement(placeByHash)) }
