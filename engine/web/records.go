@@ -309,7 +309,8 @@ func (a *api) produce(ctx context.Context, c *client.Client, q *produceQuery) (w
 }
 
 func recordRoutes(h huma.API, a *api) {
-	registerWithClient(h, a, http.MethodGet, "records", apiPath+"records", "Reads a page of records, forward or backward, filtered by key, text or field", a.records)
+	registerWithClient(h, a, http.MethodGet, "records", apiPath+"records",
+		"Reads a page of records, forward or backward, filtered by key, text or field", a.records)
 	registerWithClient(h, a, http.MethodGet, "record", apiPath+"record", "Reads one complete record", a.record)
 	registerWithClient(h, a, http.MethodPost, "produce", apiPath+"records", "Produces a record", a.produce)
 }

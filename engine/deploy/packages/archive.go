@@ -113,7 +113,8 @@ func buildDeb(architecture string, files []file, when time.Time) ([]byte, error)
 	if err != nil {
 		return nil, err
 	}
-	described := strings.NewReplacer("VERSION", debianVersion(release.Version), "ARCHITECTURE", architecture, "SIZE", fmt.Sprint((size+1023)/1024)).Replace(string(control))
+	fields := strings.NewReplacer("VERSION", debianVersion(release.Version), "ARCHITECTURE", architecture, "SIZE", fmt.Sprint((size+1023)/1024))
+	described := fields.Replace(string(control))
 	about := []file{
 		{"control", 0o644, []byte(described)},
 		{"md5sums", 0o644, []byte(sums.String())},

@@ -5,4 +5,6 @@ package main
 
 import "log"
 
-func main() { log.Fatal("pause: only Linux is supported, because child processes are found through /proc") }
+func main() {
+	log.Fatal("pause: only Linux is supported, because child processes are found through /proc")
+}
