@@ -16,11 +16,18 @@ SEQUENCE_MODULUS = 2**31
 MAX_PRODUCER_ID = 10**18 - 1
 
 
+def new_producer_id() -> int:
+    """Return a random ID. The random module would repeat IDs in seeded programs, whose batches would be dropped as duplicates."""
+    return 1 + secrets.randbelow(MAX_PRODUCER_ID)
+
+
 class Sequence:
     """Numbers the batches that one producer ID writes to one partition, one batch at a time."""
 
     def __init__(self) -> None:
-        self._renew()
+        self._id = new_producer_id()
+        self._epoch = 0
+        self._next = 0
         self._unacknowledged = False  # the last batch failed or was interrupted
 
     def send(self, count: int, produce: Callable[[dict[str, int]], dict[str, Any]]) -> dict[str, Any]:
@@ -47,13 +54,7 @@ class Sequence:
         """Restart at 0 in a new epoch, so that the next batch is not taken for a retry of one that failed."""
         self._epoch, self._next = self._epoch + 1, 0
         if self._epoch == MAX_EPOCH:
-            self._renew()
-
-    def _renew(self) -> None:
-        # Not the random module: two programs that seed it alike would have their batches dropped as duplicates.
-        self._id: int = 1 + secrets.randbelow(MAX_PRODUCER_ID)
-        self._epoch: int = 0
-        self._next: int = 0
+            self._id, self._epoch = new_producer_id(), 0
 
 
 class SequencePool:
