@@ -91,6 +91,9 @@ type transport struct {
 	polls     *kgo.Client // for long-poll fetches; created on first use
 	leaders   leaderCache
 	fetching  atomic.Int64 // number of long-poll fetches in flight
+
+	offsetsDropped atomic.Int64 // number of times that offsets was replaced
+	offsetsRetry   sync.Mutex   // serializes the retries of Committed
 }
 
 // newClient creates a franz-go client with the transport's options.

@@ -119,7 +119,16 @@ func (t *transport) SetOffsets(ctx context.Context, name string, offsets map[str
 }
 
 func (t *transport) Committed(ctx context.Context, name string) (map[stream.Partition]int64, error) {
-	return retry(ctx, t, func(ctx context.Context) (map[stream.Partition]int64, error) { return t.committed(ctx, name) })
+	attempts := 0
+	return retry(ctx, t, func(ctx context.Context) (map[stream.Partition]int64, error) {
+		// Retries take turns. Among concurrent ones, one would always ask a dead seed, and close the client under the others.
+		attempts++
+		if attempts > 1 {
+			t.offsetsRetry.Lock()
+			defer t.offsetsRetry.Unlock()
+		}
+		return t.committed(ctx, name)
+	})
 }
 
 func (t *transport) committed(ctx context.Context, name string) (map[stream.Partition]int64, error) {
@@ -202,15 +211,17 @@ func (t *transport) Decided(ctx context.Context, name string, ps []stream.Partit
 
 // offsetsClient returns the franz-go client reserved for OffsetFetch and DescribeGroups. It is separate so that it can
 // be replaced after a network error. Otherwise, franz-go would keep sending these requests to the unreachable
-// coordinator.
+// coordinator. A new client asks only its first seed for the coordinator, so each replacement starts with the next one.
 func (t *transport) offsetsClient() (*kgo.Client, error) {
-	return t.lazyClient(&t.offsets)
+	first := t.offsetsDropped.Load() % int64(len(t.opt.Brokers))
+	return t.lazyClient(&t.offsets, kgo.SeedBrokers(slices.Concat(t.opt.Brokers[first:], t.opt.Brokers[:first])...))
 }
 
 func (t *transport) dropOffsetsClient(c *kgo.Client) {
 	t.mu.Lock()
 	if t.offsets == c {
 		t.offsets = nil
+		t.offsetsDropped.Add(1)
 	}
 	t.mu.Unlock()
 	c.Close()

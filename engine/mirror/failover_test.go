@@ -18,7 +18,7 @@ import (
 
 // A copy finishes, with every record once and every group, although the partition's leader crashes on either side.
 func TestCopySurvivesFailover(t *testing.T) {
-	for _, protocol := range []string{"logbook"} {
+	for _, protocol := range []string{"logbook", "kafka"} {
 		for _, side := range []string{"source", "target"} {
 			t.Run(protocol+" "+side, func(t *testing.T) {
 				cluster := kafkatest.Start(t, kafkatest.Options{Brokers: 3})
@@ -40,9 +40,6 @@ func TestCopySurvivesFailover(t *testing.T) {
 					require.NoError(t, err)
 					require.NoError(t, from.SetOffsets(t.Context(), fmt.Sprint("group", batch), map[stream.Partition]int64{{Topic: "t"}: 7}))
 				}
-				// Make the target create its internal topic while all its brokers are running.
-				_, err := to.Transport().Committed(t.Context(), "other")
-				require.NoError(t, err)
 				var once sync.Once
 				var crash sync.WaitGroup
 				report, err := mirror.Copy(t.Context(), from.Client, to.Client, mirror.Options{Copied: func(string, int) {
@@ -60,7 +57,7 @@ func TestCopySurvivesFailover(t *testing.T) {
 
 // A copy that starts just after a coordinator has crashed waits for its groups.
 func TestCopyFindsGroupsOfCrashedCoordinator(t *testing.T) {
-	for _, protocol := range []string{"logbook"} {
+	for _, protocol := range []string{"logbook", "kafka"} {
 		t.Run(protocol, func(t *testing.T) {
 			cluster := kafkatest.Start(t, kafkatest.Options{Brokers: 3, Topics: map[string]int{"t": 1}})
 			cluster.Produce("t", "a")
