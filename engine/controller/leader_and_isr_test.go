@@ -74,3 +74,19 @@ func scenarioRecords(t *testing.T, image *metadata.Image, words []string) ([]met
 	}
 	return nil, fmt.Errorf("unknown command %q", words[0])
 }
+
+// A leader of an earlier release proposes an ISR without the list of restarted replicas. The controller must keep that
+// list, or a later election would not wait for their logs.
+func TestISRChangeKeepsRestartedReplicas(t *testing.T) {
+	image := fourBrokers(t, 1, 2, 3)
+	var a replica.Assignment
+	for _, command := range []string{"set flush.messages 1000", "fence 3", "fence 2", "restart 2"} {
+		records, err := scenarioRecords(t, image, strings.Fields(command))
+		image, a = applyRecords(t, image, records, err)
+	}
+	require.Equal(t, []replica.BrokerID{2}, a.Restarted)
+	a.Version, a.Restarted = a.Version+1, nil
+	records, err := controller.ChangeISR(image, a.Leader, p0, a, func(replica.BrokerID) bool { return false }, 2)
+	_, a = applyRecords(t, image, records, err)
+	require.Equal(t, []replica.BrokerID{2}, a.Restarted)
+}
