@@ -46,15 +46,19 @@ func explain(err error) string {
 
 // Try is like [Run], but returns the reason instead of printing it. Only one experiment may run at a time.
 func Try(experiment func()) error {
-	stopped, ended := make(chan error, 1), make(chan error, 1)
+	stopped, ended := make(chan error, 1), make(chan struct{})
 	defer running.Store(running.Swap(&stopped))
-	go func() { ended <- guard(experimentTimeout, experiment) }()
+	var result error
+	go func() {
+		defer close(ended)
+		result = guard(experimentTimeout, experiment)
+	}()
 	select {
-	case err := <-ended:
+	case <-ended:
 		if len(stopped) > 0 {
 			return <-stopped
 		}
-		return err
+		return result
 	case err := <-stopped:
 		select {
 		case <-ended:
