@@ -71,7 +71,8 @@ func TestEveryKindOfLog(t *testing.T) {
 
 			assert.Equal(t, "T: first 2 records | partition offset timestamp key date origin delay | "+
 				"1 0 2001-01-01 00:00:00 DTW 2001-01-01 DTW 66 | 0 0 2001-01-02 00:00:00 LAS 2001-01-02 LAS -5", text(renderRecords(ctx, log, name, Query{Limit: 2})))
-			assert.Contains(t, text(renderTimeline(ctx, log, name, Query{})), "per day | 4 records from 2001-01-01 00:00:00 to 2001-03-01 00:00:00; peak 1 at 2001-01-01 | ██ █ █")
+			assert.Contains(t, text(renderTimeline(ctx, log, name, Query{})),
+				"per day | 4 records from 2001-01-01 00:00:00 to 2001-03-01 00:00:00; peak 1 at 2001-01-01 | ██ █ █")
 			require.NoError(t, log.SetOffsets(ctx, name, map[stream.Partition]int64{{Topic: name}: 1}))
 			assert.Equal(t, "T: lag 3, 0 members | partition committed end lag | T/0 1 3 2 | T/1 none 1 1 | T/2 none 0 0 | T/3 none 0 0",
 				text(renderLag(ctx, log, name)))
