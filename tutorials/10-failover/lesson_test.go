@@ -73,10 +73,11 @@ broker 3  follower  0:DTW-ATL  1:LAX-SJC
 high watermark 2`},
 		{Number: 11, Body: cell11, Source: "README.md:530", Want: `unclean=false  broker 3 is elected: false  in the end a consumer reads [DTW-ATL SEA-SFO]
 unclean=true   broker 3 is elected: true   in the end a consumer reads [DTW-ATL]`},
-		{Number: 13, Body: cell13, Source: "README.md:697", Want: "Playground: unclean-election"},
-		{Number: 14, Changes: 3, Fails: false, Body: cellBodyChange1, Source: "README.md:625", Want: "LOST: a consumer has read SEA-SFO at offset 1, but the new leader, broker 3, does not have it."},
-		{Number: 15, Changes: 7, Fails: false, Body: cellBodyChange2, Source: "README.md:650", Want: "3. Now a consumer reads [DTW-ATL BOS-DCA]"},
-		{Number: 16, Changes: 11, Fails: false, Body: cellBodyChange3, Source: "README.md:671", Want: `unclean=false … reads [DTW-ATL SEA-SFO]
+		{Number: 13, Body: cell13, Source: "README.md:698", Want: "Playground: unclean-election"},
+		{Number: 14, Changes: 3, Fails: false, Body: cellBodyChange1, Source: "README.md:625", Want: `LOST: a consumer has read SEA-SFO at offset 1,
+but the new leader, broker 3, does not have it.`},
+		{Number: 15, Changes: 7, Fails: false, Body: cellBodyChange2, Source: "README.md:651", Want: "3. Now a consumer reads [DTW-ATL BOS-DCA]"},
+		{Number: 16, Changes: 11, Fails: false, Body: cellBodyChange3, Source: "README.md:672", Want: `unclean=false … reads [DTW-ATL SEA-SFO]
 unclean=true … reads [DTW-ATL SEA-SFO]`},
 	})
 }
@@ -391,11 +392,11 @@ func TestL10_APartitionWaitsForAnInSyncReplica(t *testing.T) {
 }
 
 func cell13() {
-//line README.md:697
+//line README.md:698
 	film.Playground("unclean-election")
 }
 
-//line README.md:697
+//line README.md:698
 func TestTryItYourself(t *testing.T) { cell.Run(t, 13) }
 
 //line README.md:161
@@ -456,7 +457,7 @@ func cellBodyChange2() {
 	story.Show()
 }
 
-//line README.md:650
+//line README.md:651
 func TestChange2(t *testing.T) { cell.Run(t, 15) }
 
 //line README.md:512
@@ -485,5 +486,5 @@ func cellBodyChange3() {
 	}
 }
 
-//line README.md:671
+//line README.md:672
 func TestChange3(t *testing.T) { cell.Run(t, 16) }

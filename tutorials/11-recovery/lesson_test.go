@@ -111,11 +111,12 @@ JFK-MIA is acknowledged at offset 2
 LAX-SJC is acknowledged at offset 3
 -- heal the network, and restart the old leader
 a consumer reads [DTW-ATL BOS-DCA JFK-MIA LAX-SJC]`},
-		{Number: 16, Body: cell16, Source: "README.md:787", Want: "Playground: kip-101"},
-		{Number: 17, Changes: 4, Fails: false, Body: cellBodyChange1, Source: "README.md:719", Want: "LOST: a consumer has read BOS-DCA at offset 1, but the new leader, broker 2, has LAX-SJC there."},
-		{Number: 18, Changes: 5, Fails: false, Body: cellBodyChange2, Source: "README.md:738", Want: `LOST: … of 40 random schedules end this way. In the shortest,
+		{Number: 16, Body: cell16, Source: "README.md:788", Want: "Playground: kip-101"},
+		{Number: 17, Changes: 4, Fails: false, Body: cellBodyChange1, Source: "README.md:719", Want: `LOST: a consumer has read BOS-DCA at offset 1,
+but the new leader, broker 2, has LAX-SJC there.`},
+		{Number: 18, Changes: 5, Fails: false, Body: cellBodyChange2, Source: "README.md:739", Want: `LOST: … of 40 random schedules end this way. In the shortest,
 … fetches once, and truncates to offset 0`},
-		{Number: 19, Changes: 8, Fails: false, Body: cellBodyChange3, Source: "README.md:758", Want: `broker 1 → broker 2: fetch 4, last epoch 0
+		{Number: 19, Changes: 8, Fails: false, Body: cellBodyChange3, Source: "README.md:759", Want: `broker 1 → broker 2: fetch 4, last epoch 0
 broker 2 → broker 1: epoch 0 ends at 1
 broker 1  truncates to 1`},
 	})
@@ -472,11 +473,11 @@ func TestL11_AcksAllLosesNothingInAFailover(t *testing.T) {
 }
 
 func cell16() {
-//line README.md:787
+//line README.md:788
 	film.Playground("kip-101")
 }
 
-//line README.md:787
+//line README.md:788
 func TestTryItYourself(t *testing.T) { cell.Run(t, 16) }
 
 //line README.md:189
@@ -514,7 +515,7 @@ func cellBodyChange2() {
 	trial.Truncation(truncateToChange2).Search(40).Show()
 }
 
-//line README.md:738
+//line README.md:739
 func TestChange2(t *testing.T) { cell.Run(t, 18) }
 
 //line README.md:356
@@ -542,5 +543,5 @@ func cellBodyChange3() {
 	s.ShowRecords()
 }
 
-//line README.md:758
+//line README.md:759
 func TestChange3(t *testing.T) { cell.Run(t, 19) }

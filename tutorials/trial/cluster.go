@@ -283,7 +283,7 @@ func (c *cluster) findLoss() string {
 			}
 			fate = fmt.Sprintf("has %s there", log[offset])
 		}
-		return fmt.Sprintf("a consumer has read %s at offset %d, but the new leader, broker %d, %s.", value, offset, leader, fate)
+		return fmt.Sprintf("a consumer has read %s at offset %d,\nbut the new leader, broker %d, %s.", value, offset, leader, fate)
 	}
 	return ""
 }
