@@ -40,5 +40,6 @@ var lessonBugs = []mutant{
 	{claim: "TestL19_ASecondCopyResumes", change: change{"lesson-no-resume", "copies from the start although the target has records",
 		"mirror/resume.go", "c.targetEnd = c.initialEnd", "if c.targetEnd = c.initialEnd; true {\nreturn nil\n}"}},
 	{claim: "TestL25_ABadRowStoresNothing", change: change{"lesson-load-unchecked", "starts loading a file that failed validation",
-		"workbench/load.go", "err != nil || target != nil", "target != nil"}},
+		"workbench/load.go", "j.open, j.format); err != nil {\n\t\treturn nil, err",
+		"j.open, j.format); err != nil {\n\t\treturn client.Create(ctx, stream.Topic{Name: j.result.Topic, Partitions: 1})"}},
 }
