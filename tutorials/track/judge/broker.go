@@ -92,7 +92,9 @@ func (s *brokerHarness) start() (err error) {
 		return err
 	}
 	s.ended = make(chan error, 1)
+	ln := s.ln
 	go func() {
+		defer ln.Close() // if Serve exits early, this fails the request below instead of letting it time out
 		defer func() {
 			switch v := recover().(type) {
 			case nil:
@@ -102,7 +104,7 @@ func (s *brokerHarness) start() (err error) {
 				s.ended <- panicError(v)
 			}
 		}()
-		s.ended <- s.serve(s.ln, s.disk, "events")
+		s.ended <- s.serve(ln, s.disk, "events")
 	}()
 	var asked error
 	for range 200 { // until it responds or exits
