@@ -43,13 +43,35 @@ func ReadArchive(archive string) ([]File, error) {
 		if err != nil {
 			return nil, fmt.Errorf("reading test archive %s: %w", archive, err)
 		}
-		data := make([]byte, h.Size)
-		if _, err := io.ReadFull(r, data); err != nil {
+		data, err := readTrimmed(r)
+		if err != nil {
 			return nil, fmt.Errorf("reading a file in test archive %s: %w", archive, err)
 		}
 		all = append(all, File{
 			Name: filepath.Clean(filepath.FromSlash(h.Name)), Mode: h.FileInfo().Mode(), Written: h.ModTime, Size: h.Size,
-			Data: bytes.TrimRight(data, "\x00"),
+			Data: data,
 		})
 	}
+}
+
+var zeros [64 << 10]byte
+
+// readTrimmed returns a file's content without trailing zero bytes. It never holds those in memory, since a killed
+// broker leaves hundreds of megabytes of preallocated space.
+func readTrimmed(r io.Reader) (data []byte, err error) {
+	chunk := make([]byte, len(zeros))
+	for skipped := 0; err == nil; {
+		var n int
+		n, err = r.Read(chunk)
+		if bytes.Equal(chunk[:n], zeros[:n]) {
+			skipped += n
+			continue
+		}
+		data = append(append(data, make([]byte, skipped)...), chunk[:n]...)
+		skipped = 0
+	}
+	if err != io.EOF {
+		return nil, err
+	}
+	return bytes.TrimRight(data, "\x00"), nil
 }

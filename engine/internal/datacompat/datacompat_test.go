@@ -21,6 +21,7 @@ import (
 	"logbook/engine/cluster"
 	"logbook/engine/commitlog"
 	"logbook/engine/internal/datacompat"
+	"logbook/engine/internal/stall"
 	"logbook/engine/record"
 	"logbook/engine/server"
 	"logbook/engine/server/servertest"
@@ -115,8 +116,10 @@ func (g *golden) logs(t *testing.T) {
 
 func (g *golden) serve(t *testing.T, name string, n int, configure func(*server.Config)) (*servertest.Network, *client.Client) {
 	t.Helper()
+	clock := stall.NewClock()
+	t.Cleanup(clock.Stop)
 	w, err := servertest.Start(g.path(name), n, func(c *server.Config) {
-		c.Now = g.now
+		c.Now, c.LivenessClock = g.now, clock.Now
 		configure(c)
 	})
 	require.NoError(t, err)
@@ -145,10 +148,11 @@ func openTransactions(s *service.Service) string {
 // time out.
 func TestLayout2(t *testing.T) {
 	t.Parallel()
-	g := unpack(t, "LAYOUT-2")
-	t.Run("logs", g.logs)
+	t.Run("logs", unpack(t, "LAYOUT-2").logs)
+	// Each parallel subtest unpacks its own copy, so that the time it waits for its turn does not expire the transaction.
 	t.Run("embedded", func(t *testing.T) {
 		t.Parallel()
+		g := unpack(t, "LAYOUT-2")
 		e, err := engine.Open(g.path("embedded"), engine.Options{Now: g.now})
 		require.NoError(t, err)
 		g.requireDump(t, "embedded", func(w io.Writer) error { return datacompat.Log(t.Context(), w, e.Client) })
@@ -157,6 +161,7 @@ func TestLayout2(t *testing.T) {
 	for name, brokers := range map[string]int{"broker": 1, "cluster": 3} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
+			g := unpack(t, "LAYOUT-2")
 			w, c := g.serve(t, name, brokers, func(*server.Config) {})
 			g.requireDump(t, name, func(out io.Writer) error {
 				datacompat.Broker(out, w.Server(1).Service())
