@@ -10,7 +10,7 @@ import (
 
 var (
 	docLink     = regexp.MustCompile(`\]\(\.\./([^)#]*)(#[^)]*)?\)`)
-	lessonPage  = regexp.MustCompile(`^tutorials/([0-9a-z-]+)/README\.md$`)
+	lessonPage  = regexp.MustCompile(`^tutorials/(\d\d-[0-9a-z-]+)/README\.md$`)
 	generatedBy = regexp.MustCompile(`(?m)^<!-- .* -->\n`)
 )
 
