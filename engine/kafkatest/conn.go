@@ -10,12 +10,15 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"logbook/engine/metadata"
 )
 
 // faultyListener applies request faults to the connections that a broker accepts.
 type faultyListener struct {
 	net.Listener
 	faults *faults
+	image  func() *metadata.Image
 }
 
 func (l *faultyListener) Accept() (net.Conn, error) {
@@ -23,7 +26,7 @@ func (l *faultyListener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &faultyConn{Conn: conn, faults: l.faults, in: bufio.NewReader(conn), closed: make(chan struct{})}, nil
+	return &faultyConn{Conn: conn, faults: l.faults, image: l.image, in: bufio.NewReader(conn), closed: make(chan struct{})}, nil
 }
 
 // faultyConn is the broker's end of a client connection. It passes requests and responses through unchanged unless
@@ -31,6 +34,7 @@ func (l *faultyListener) Accept() (net.Conn, error) {
 type faultyConn struct {
 	net.Conn
 	faults    *faults
+	image     func() *metadata.Image
 	closed    chan struct{}
 	closeOnce sync.Once
 	edits     sync.Map // maps a correlation ID to the responseEdit to apply to that response
@@ -38,15 +42,20 @@ type faultyConn struct {
 	in       *bufio.Reader
 	unread   int          // remaining bytes of the current request, to be passed to the broker unchanged
 	injected bytes.Buffer // what the broker reads in place of an intercepted request
+	hangUp   bool         // the connection ends after the injected bytes
+	session  fetchSession
 
-	header    []byte // the first bytes of a response, buffered until its correlation ID can be read
-	unwritten int    // bytes left of the current response
-	discard   bool   // the current response does not reach the client
+	header    []byte              // the first bytes of a response, buffered until its correlation ID can be read
+	unwritten int                 // bytes left of the current response
+	discard   bool                // the current response does not reach the client
+	rewrite   func([]byte) []byte // if set, the current response is collected in held, and then rewritten
+	held      []byte
 }
 
 // responseEdit describes how to alter a response. The zero value drops it.
 type responseEdit struct {
 	replacement []byte
+	rewrite     func(frame []byte) []byte // computes the replacement from the broker's response
 	disconnect  bool
 }
 
@@ -76,6 +85,9 @@ func (c *faultyConn) Read(p []byte) (int, error) {
 
 // startRequest peeks at the next request, and either lets it pass or applies the fault that matches it.
 func (c *faultyConn) startRequest() error {
+	if c.hangUp {
+		return io.EOF
+	}
 	head, err := c.in.Peek(4)
 	if err != nil {
 		return err
@@ -88,7 +100,8 @@ func (c *faultyConn) startRequest() error {
 	if head, err = c.in.Peek(6); err != nil {
 		return err
 	}
-	if !c.faults.has(kmsg.Key(binary.BigEndian.Uint16(head[4:]))) {
+	// A fault may be injected in the middle of a fetch session, so every fetch is decoded.
+	if key := kmsg.Key(binary.BigEndian.Uint16(head[4:])); key != kmsg.Fetch && key != kmsg.ShareFetch && !c.faults.has(key) {
 		c.unread = size
 		return nil
 	}
@@ -97,16 +110,19 @@ func (c *faultyConn) startRequest() error {
 		return err
 	}
 	if r, ok := parseRequest(frame); ok {
-		frame, err = c.applyFault(c.faults.take(r), r, frame)
+		r.expanded = c.session.expand(r.body)
+		if faults := c.faults.take(r, c.image()); len(faults) > 0 {
+			frame, err = c.applyFaults(faults, r, frame)
+		}
 	}
 	c.injected.Write(frame)
 	return err
 }
 
-// applyFault applies a fault to a request, and returns the bytes that the broker receives instead of the original
+// applyFaults applies faults to a request, and returns the bytes that the broker receives instead of the original
 // request.
-func (c *faultyConn) applyFault(f fault, r request, frame []byte) ([]byte, error) {
-	switch f.action {
+func (c *faultyConn) applyFaults(faults []fault, r request, frame []byte) ([]byte, error) {
+	switch f := faults[0]; f.action {
 	case dropResponse:
 		c.edits.Store(r.correlationID, responseEdit{disconnect: true})
 	case duplicateRequest:
@@ -115,12 +131,18 @@ func (c *faultyConn) applyFault(f fault, r request, frame []byte) ([]byte, error
 		}
 		return append(frame, frame...), nil
 	case failRequest:
+		if f.failsPartly(r) {
+			forward, rewrite := r.failPartly(faults)
+			c.edits.Store(r.correlationID, responseEdit{rewrite: rewrite})
+			c.hangUp = !r.hasResponse()
+			return forward, nil
+		}
 		if !r.hasResponse() { // Kafka reports a failed Produce with acks=0 by disconnecting
 			return nil, io.EOF
 		}
 		// Fail the request without letting the broker execute it. The broker gets a harmless ApiVersions request instead,
 		// and the client gets the error in place of the ApiVersions response. This keeps the responses in order.
-		c.edits.Store(r.correlationID, responseEdit{replacement: r.errorResponse(f.code)})
+		c.edits.Store(r.correlationID, responseEdit{replacement: r.errorResponse(f)})
 		return kmsg.NewRequestFormatter().AppendRequest(nil, kmsg.NewPtrApiVersionsRequest(), r.correlationID), nil
 	case delayRequest:
 		select {
@@ -141,7 +163,12 @@ func (c *faultyConn) Write(p []byte) (int, error) {
 			if !c.discard {
 				out = append(out, rest[:n])
 			}
-			rest, c.unwritten = rest[n:], c.unwritten-n
+			if c.rewrite != nil {
+				c.held = append(c.held, rest[:n]...)
+			}
+			if rest, c.unwritten = rest[n:], c.unwritten-n; c.unwritten == 0 && c.rewrite != nil {
+				out, c.rewrite, c.held = append(out, c.rewrite(c.held)), nil, nil
+			}
 			continue
 		}
 		if c.header, rest = append(c.header, rest[0]), rest[1:]; len(c.header) < 4 {
@@ -152,6 +179,7 @@ func (c *faultyConn) Write(p []byte) (int, error) {
 		// Kafka header and can be shorter than one.
 		if len(c.header) == min(size, responseHeaderSize) {
 			edit, c.discard = c.takeEdit(c.header)
+			c.rewrite, c.held = edit.rewrite, c.header
 			out, c.unwritten, c.header = append(out, edit.replacement), size-len(c.header), nil
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"reflect"
 
 	"github.com/twmb/franz-go/pkg/kbin"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -13,6 +14,7 @@ type request struct {
 	correlationID int32
 	clientID      string
 	body          kmsg.Request
+	expanded      kmsg.Request // body, with the partitions that its fetch session implies
 }
 
 // parseRequest decodes a frame, including its size prefix.
@@ -44,11 +46,30 @@ var failable = []kmsg.Key{
 	kmsg.InitProducerID, kmsg.AddPartitionsToTxn, kmsg.AddOffsetsToTxn, kmsg.TxnOffsetCommit, kmsg.EndTxn,
 }
 
-// errorResponse returns an encoded response that has the error code for every group, topic and partition in the
-// request.
-func (r request) errorResponse(code int16) []byte {
-	response := r.body.ResponseKind()
-	fillErrors(reflect.ValueOf(response).Elem(), reflect.ValueOf(r.body).Elem(), code)
+// errorResponse returns the encoded response to a request that fails as a whole.
+func (r request) errorResponse(f fault) []byte {
+	response := newErrorResponse(r.body, f.code)
+	switch response := response.(type) {
+	case *kmsg.FetchResponse:
+		if isSessionError(f.code) {
+			response.ErrorCode, response.Topics = f.code, nil
+		}
+	case *kmsg.AddPartitionsToTxnResponse: // as in Kafka, no partition is added if one fails
+		for _, t := range response.Topics {
+			for i := range t.Partitions {
+				if f.topic != "" && t.Topic != f.topic {
+					t.Partitions[i].ErrorCode = kerr.OperationNotAttempted.Code
+				}
+			}
+		}
+	}
+	return r.encodeResponse(response)
+}
+
+// newErrorResponse returns a response that has the error code for every group, topic and partition in the request.
+func newErrorResponse(body kmsg.Request, code int16) kmsg.Response {
+	response := body.ResponseKind()
+	fillErrors(reflect.ValueOf(response).Elem(), reflect.ValueOf(body).Elem(), code)
 	switch response := response.(type) {
 	case *kmsg.FetchResponse:
 		// Clear the top-level error code, which Fetch reserves for fetch session errors. Each partition still carries the
@@ -57,10 +78,14 @@ func (r request) errorResponse(code int16) []byte {
 			response.ErrorCode = 0
 		}
 	case *kmsg.FindCoordinatorResponse:
-		for _, key := range r.body.(*kmsg.FindCoordinatorRequest).CoordinatorKeys {
+		for _, key := range body.(*kmsg.FindCoordinatorRequest).CoordinatorKeys {
 			response.Coordinators = append(response.Coordinators, kmsg.FindCoordinatorResponseCoordinator{Key: key, NodeID: -1, ErrorCode: code})
 		}
 	}
+	return response
+}
+
+func (r request) encodeResponse(response kmsg.Response) []byte {
 	frame := kbin.AppendInt32(make([]byte, 4), r.correlationID)
 	if response.IsFlexible() {
 		frame = append(frame, 0) // no tagged fields

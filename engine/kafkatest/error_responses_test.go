@@ -27,7 +27,7 @@ func TestErrorResponsesOfEveryVersion(t *testing.T) {
 		populate(reflect.ValueOf(body).Elem())
 		for version := range body.MaxVersion() + 1 {
 			body.SetVersion(version)
-			frame, response := request{body: body}.errorResponse(29)[responseHeaderSize:], body.ResponseKind()
+			frame, response := request{body: body}.errorResponse(fault{code: 29})[responseHeaderSize:], body.ResponseKind()
 			if response.IsFlexible() {
 				frame = frame[1:]
 			}

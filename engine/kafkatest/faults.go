@@ -2,6 +2,9 @@ package kafkatest
 
 import (
 	"cmp"
+	"errors"
+	"fmt"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -10,14 +13,25 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"logbook/engine/metadata"
+	"logbook/engine/topic"
 )
 
 // Requests specifies which Kafka requests an injected fault affects: the next Count requests of one type, on any
-// broker. If a request matches several faults, only the one that was injected first applies.
+// broker. If a request matches several faults, only the one that was injected first applies, except that FailRequests
+// can fail several of its topics or groups.
 type Requests struct {
 	Type     string // as in Kafka's protocol guide, such as "Produce" or "OffsetCommit"
 	Count    int    // number of requests to affect; 0 means 1, and a negative value means all until Heal is called
 	ClientID string // if set, only the requests of this client.id
+	// Topic, if set, selects the requests that name this topic or its ID, or read it in their fetch session. The topic need
+	// not exist yet. It fails the test if requests of this Type name no topics.
+	Topic string
+	// Group, if set, selects the requests that name this group. It fails the test if requests of this Type name no groups.
+	Group string
+	// Skip is the number of matching requests to let pass first. Those that another fault affects count too.
+	Skip int
 }
 
 // DropResponses lets the broker apply the matching requests, and then closes the connection before it responds. The
@@ -29,6 +43,8 @@ func (c *Cluster) DropResponses(r Requests) {
 
 // FailRequests answers the requests with a Kafka error, without applying them. The error is a name, such as
 // "NOT_ENOUGH_REPLICAS", or a number. It works for the requests of producers, consumers and transactions.
+//
+// If r selects a topic or group, the other topics or groups in the same request are served as usual.
 func (c *Cluster) FailRequests(r Requests, kafkaError string) {
 	c.t.Helper()
 	code, ok := parseErrorCode(kafkaError)
@@ -38,7 +54,8 @@ func (c *Cluster) FailRequests(r Requests, kafkaError string) {
 	c.inject(r, fault{action: failRequest, code: code})
 }
 
-// DelayRequests holds the requests back for a time, or until Heal. Later requests on the same connection wait too.
+// DelayRequests holds the requests back for a time, or until Heal. Later requests on the same connection wait too. A
+// request that is held back is still applied if its client exits.
 func (c *Cluster) DelayRequests(r Requests, delay time.Duration) {
 	c.t.Helper()
 	c.inject(r, fault{action: delayRequest, delay: delay})
@@ -72,14 +89,37 @@ func (c *Cluster) inject(r Requests, f fault) {
 	if f.action == failRequest && !slices.Contains(failable, key) {
 		c.t.Fatalf("kafkatest: cannot build an error response to %s; drop its response instead", key.Name())
 	}
-	f.key, f.clientID, f.remaining = key, r.ClientID, cmp.Or(r.Count, 1)
+	if err := r.checkSelectors(key); err != nil {
+		c.t.Fatalf("kafkatest: the fault can never match: %v", err)
+	}
+	f.key, f.clientID, f.remaining, f.skip = key, r.ClientID, cmp.Or(r.Count, 1), r.Skip
+	f.selector = selector{topic: r.Topic, group: r.Group}
 	c.faults.add(f)
 }
+
+func (r Requests) checkSelectors(key kmsg.Key) error {
+	body := reflect.TypeOf(key.Request()).Elem()
+	switch {
+	case r.Skip < 0:
+		return fmt.Errorf("cannot skip %d requests; use 0 or more", r.Skip)
+	case r.Group != "" && !hasField(body, groupFields):
+		return fmt.Errorf("%s requests name no group; select them by client ID instead of group %q", key.Name(), r.Group)
+	case r.Topic != "" && !hasField(body, topicFields):
+		return fmt.Errorf("%s requests name no topic; select them by client ID instead of topic %q", key.Name(), r.Topic)
+	case r.Topic != "" && r.Group != "" && hasField(body, []string{"ResourceName"}):
+		return fmt.Errorf("a resource in a %s request is a topic or a group; select only one", key.Name())
+	case r.Topic != "":
+		return topic.CheckName("topic", r.Topic)
+	}
+	return nil
+}
+
+var errEncrypted = errors.New("kafkatest: request faults and the topic and group helpers need brokers without TLS")
 
 func (c *Cluster) requirePlaintext() {
 	c.t.Helper()
 	if c.encrypted.Load() {
-		c.t.Fatal("kafkatest: request faults and the topic and group helpers need brokers without TLS")
+		c.t.Fatal(errEncrypted)
 	}
 }
 
@@ -114,9 +154,11 @@ const (
 )
 
 type fault struct {
+	selector
 	action    action
 	key       kmsg.Key
 	clientID  string
+	skip      int
 	remaining int
 	code      int16
 	delay     time.Duration
@@ -155,20 +197,39 @@ func (fs *faults) has(key kmsg.Key) bool {
 	return slices.ContainsFunc(fs.pending, func(f fault) bool { return f.key == key })
 }
 
-// take returns the first fault that matches a request and decrements its count. It returns the zero fault if none
-// matches.
-func (fs *faults) take(r request) fault {
+// take returns the faults that apply to a request, and decrements their counts. There is more than one only if they
+// fail different parts of it.
+func (fs *faults) take(r request, image *metadata.Image) (taken []fault) {
+	if r.clientID == helperClientID {
+		return nil
+	}
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
-	i := slices.IndexFunc(fs.pending, func(f fault) bool {
-		return f.key.Int16() == r.body.Key() && (f.clientID == "" || f.clientID == r.clientID) && (f.action != dropResponse || r.hasResponse())
-	})
-	if i < 0 || r.clientID == helperClientID {
-		return fault{}
+	for i := range fs.pending {
+		f := &fs.pending[i]
+		f.selector = f.resolve(image)
+		excludes := func(earlier fault) bool {
+			return !earlier.failsPartly(r) || !f.failsPartly(r) || !f.disjoint(earlier.selector)
+		}
+		switch {
+		case !f.appliesTo(r):
+		case f.skip > 0:
+			f.skip--
+		case !slices.ContainsFunc(taken, excludes):
+			f.remaining--
+			taken = append(taken, *f)
+		}
 	}
-	f := fs.pending[i]
-	if fs.pending[i].remaining--; f.remaining == 1 {
-		fs.pending = slices.Delete(fs.pending, i, i+1)
+	fs.pending = slices.DeleteFunc(fs.pending, func(f fault) bool { return f.remaining == 0 })
+	return taken
+}
+
+func (f fault) appliesTo(r request) bool {
+	if f.key.Int16() != r.body.Key() || (f.clientID != "" && f.clientID != r.clientID) || (f.action == dropResponse && !r.hasResponse()) {
+		return false
 	}
-	return f
+	if fetch, ok := r.expanded.(*kmsg.FetchRequest); ok && f.failsPartly(r) && len(fetch.Topics) == 0 {
+		return false // no partition could carry the error
+	}
+	return f.matches(reflect.ValueOf(f.expand(r.expanded)).Elem())
 }

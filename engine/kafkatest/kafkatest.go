@@ -193,7 +193,7 @@ func (c *Cluster) startBroker(b *broker, peer, kafka net.Listener) error {
 	if cfg.ServerTLS != nil {
 		c.encrypted.Store(true)
 	} else {
-		kafka = &faultyListener{Listener: kafka, faults: &c.faults}
+		kafka = &faultyListener{Listener: kafka, faults: &c.faults, image: s.Service().Image}
 	}
 	s.ServeKafka(kafka)
 	ctx, stop := context.WithCancel(context.Background())

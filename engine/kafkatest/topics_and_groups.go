@@ -27,13 +27,9 @@ const (
 func (c *Cluster) withClient(what string, operation func(context.Context, *stream.Client) error) {
 	c.t.Helper()
 	c.requirePlaintext()
-	opt := client.Options{Name: helperClientID, Token: c.opt.Token, Dial: c.Dial}
-	for _, b := range c.brokers {
-		opt.Brokers = append(opt.Brokers, b.peer)
-	}
 	ctx, cancel := context.WithTimeout(context.Background(), helperTimeout)
 	defer cancel()
-	log, err := client.Dial(opt)
+	log, err := c.dialClient()
 	if err == nil {
 		defer log.Close()
 		err = operation(ctx, log.Client)
@@ -41,6 +37,14 @@ func (c *Cluster) withClient(what string, operation func(context.Context, *strea
 	if err != nil {
 		c.t.Fatalf("kafkatest: cannot %s: %v", what, err)
 	}
+}
+
+func (c *Cluster) dialClient() (*client.Stream, error) {
+	opt := client.Options{Name: helperClientID, Token: c.opt.Token, Dial: c.Dial}
+	for _, b := range c.brokers {
+		opt.Brokers = append(opt.Brokers, b.peer)
+	}
+	return client.Dial(opt)
 }
 
 // CreateTopic creates a topic with up to three replicas, and returns when its leaders serve it. settings may be nil.
