@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bufio"
 	"context"
 	"encoding/json"
 	"errors"
@@ -44,7 +43,10 @@ percent-encoded arguments. Each is answered by a line of JSON with "ok", and "re
 
 ` + controlHelp() + `
 TYPE is a Kafka request, such as Produce or OffsetCommit. A fault hits the next such request; the
-options count=N or count=all select more, and client=ID only those of one client.id.`,
+options count=N or count=all select more, and skip=N lets N pass first. client=ID, topic=NAME and
+group=NAME select only the requests of one client.id, topic or group.
+
+wait-for-group gives up after 30s, or after timeout=DURATION, and names the partitions that lag.`,
 		Example: `  logbook test-server --brokers 3 --port 9092 --control-port 9099 --topic orders:6
   curl -X POST http://127.0.0.1:9099/crash/1
   curl -X POST http://127.0.0.1:9099/fail-request/Produce/NOT_ENOUGH_REPLICAS/count=3`,
@@ -158,15 +160,7 @@ func runTestServer(ctx context.Context, opt kafkatest.Options, controlPort int, 
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	go func() {
-		for r := bufio.NewReader(in); ; {
-			line, err := readLine(r)
-			if len(line) > 0 { // respond to every line, even a blank one
-				_ = answers.Encode(s.respondToLine(string(line)))
-			}
-			if err != nil {
-				break
-			}
-		}
+		s.serveLines(in, answers)
 		if f, ok := in.(*os.File); ok {
 			if info, err := f.Stat(); err == nil && info.Mode()&(os.ModeNamedPipe|os.ModeSocket) != 0 {
 				stop() // the process that started this server has closed standard input

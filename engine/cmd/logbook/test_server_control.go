@@ -1,8 +1,12 @@
 package main
 
 import (
+	"bufio"
+	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"net/url"
 	"slices"
@@ -71,6 +75,7 @@ var controlCommands = []controlCommand{
 	{"records TOPIC", "list the committed records, with bytes in base64", nil, (*testServer).records},
 	{"leader TOPIC PARTITION", "name the leader; 0 if there is none", nil, func(s *testServer, a []string) any { return s.c.Leader(a[0], s.number(a[1])) }},
 	{"members GROUP", "list the member ids", nil, func(s *testServer, a []string) any { return append([]string{}, s.c.Members(a[0])...) }},
+	{"wait-for-group GROUP [TOPIC…]", "wait until it has committed past every record", nil, (*testServer).waitForGroup},
 	{"pending", "count the request faults that have not hit yet", nil, func(s *testServer, _ []string) any { return s.c.PendingFaults() }},
 }
 
@@ -93,6 +98,28 @@ func (s *testServer) respond(words []string) controlResponse {
 	return controlResponse{OK: true, Result: result}
 }
 
+// serveLines responds to every line, even a blank one, until the input ends.
+func (s *testServer) serveLines(in io.Reader, answers *json.Encoder) {
+	for r := bufio.NewReader(in); ; {
+		var line []byte
+		err := bufio.ErrBufferFull
+		for errors.Is(err, bufio.ErrBufferFull) {
+			var part []byte
+			if part, err = r.ReadSlice('\n'); len(line) <= maxLine { // drop the rest of a line that is too long
+				line = append(line, part...)
+			}
+		}
+		if len(line) > maxLine {
+			_ = answers.Encode(controlResponse{Error: fmt.Sprintf("the line exceeds the limit of %d bytes", maxLine)})
+		} else if len(line) > 0 {
+			_ = answers.Encode(s.respondToLine(string(line)))
+		}
+		if err != nil {
+			return
+		}
+	}
+}
+
 // respondToLine runs a command from standard input.
 func (s *testServer) respondToLine(line string) controlResponse {
 	words, err := splitCommand(line)
@@ -112,11 +139,16 @@ func splitCommand(line string) (words []string, err error) {
 		size := len(word)
 		if closing := closingBrackets[line[0]]; closing != "" {
 			var value json.RawMessage
-			if json.NewDecoder(strings.NewReader(line)).Decode(&value) != nil && closing == "'" {
+			err := json.NewDecoder(strings.NewReader(line)).Decode(&value)
+			if err != nil && closing == "'" {
 				value = []byte(line[:strings.Index(line[1:], closing)+2])
 			}
 			rest := line[len(value):]
 			switch {
+			case len(value) > size && closing == `"` && !utf8.Valid(value):
+				return nil, fmt.Errorf("the JSON string %.40q is not UTF-8; put it in single quotes, or send it percent-encoded over HTTP", value)
+			case errors.Is(err, io.ErrUnexpectedEOF) && len(line) > size:
+				return nil, fmt.Errorf("the argument %.40s has no closing %s; to send it as it is, put it in single quotes", line, closing)
 			case len(value) > size && (rest == "" || strings.TrimSpace(rest[:1]) == ""):
 				word, size = unquoteArgument(value), len(value)
 			case len(value) != size && !strings.HasSuffix(word[1:], closing) && strings.Contains(line[size:], closing):
@@ -195,6 +227,27 @@ func (s *testServer) heal([]string) {
 	}
 }
 
+func (s *testServer) waitForGroup(a []string) any {
+	timeout := 30 * time.Second
+	var topics []string
+	for _, word := range a[1:] {
+		if value, ok := strings.CutPrefix(word, "timeout="); ok {
+			timeout = s.duration(value)
+		} else {
+			topics = append(topics, word)
+		}
+	}
+	if timeout == 0 {
+		s.t.Fatalf("the timeout must be longer than 0, as in timeout=10s")
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	defer cancel()
+	if err := s.c.WaitForGroupContext(ctx, a[0], topics...); err != nil {
+		s.t.Fatal(err)
+	}
+	return nil
+}
+
 func (s *testServer) values(a []string) any {
 	values := append([]string{}, s.c.Values(a[0])...)
 	if slices.ContainsFunc(values, func(value string) bool { return !utf8.ValidString(value) }) {
@@ -256,8 +309,19 @@ func (s *testServer) pairs(words []string) map[string]string {
 
 func (s *testServer) requests(kind string, options []string) kafkatest.Requests {
 	r := kafkatest.Requests{Type: kind}
-	for name, value := range s.pairs(options) {
+	pairs := s.pairs(options)
+	for _, option := range options {
+		name, value, _ := strings.Cut(option, "=")
 		switch {
+		case (name == "topic" || name == "group") && value != pairs[name]:
+			s.t.Fatalf("%s= is given twice; inject one fault for each %[1]s", name)
+		case value != pairs[name]: // the last value counts
+		case name == "topic" && value != "":
+			r.Topic = value
+		case name == "group" && value != "":
+			r.Group = value
+		case name == "skip":
+			r.Skip = s.number(value)
 		case name == "client":
 			r.ClientID = value
 		case name == "count" && value == "all":
@@ -265,7 +329,7 @@ func (s *testServer) requests(kind string, options []string) kafkatest.Requests 
 		case name == "count" && s.number(value) > 0:
 			r.Count = s.number(value)
 		default:
-			s.t.Fatalf("invalid option %s=%s; use count=N with N of at least 1, count=all or client=ID", name, value)
+			s.t.Fatalf("invalid option %s=%s; use count=N with N of at least 1, count=all, skip=N, client=ID, topic=NAME or group=NAME", name, value)
 		}
 	}
 	return r

@@ -1,9 +1,11 @@
 package main
 
 import (
+	"encoding/json"
 	"net/http"
 	"net/http/httptest"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -38,8 +40,18 @@ func TestTestServerCommands(t *testing.T) {
 		{"drop-response/Publish", "unknown request type"},
 		{"drop-response/Produce/count=0", "invalid option"},
 		{"drop-response/Produce?count=2", "without a query"},
+		{"drop-response/Produce/group=g", "name no group"},
+		{"drop-response/Heartbeat/topic=a", "name no topic"},
+		{"drop-response/Produce/topic=a,b", "can never match"},
+		{"drop-response/Produce/topic=a/topic=b", "given twice"},
+		{"drop-response/Produce/topic=", "invalid option"},
+		{"drop-response/Produce/skip=-1", "not a non-negative integer"},
+		{"drop-response/OffsetCommit/topic=a/group=g/skip=2", `"ok":true`},
+		{"wait-for-group/g/b", `"ok":true`},
+		{"wait-for-group/g/a/timeout=50ms", "has not caught up"},
+		{"wait-for-group/g/a/timout=1s", "cannot wait"},
 		{"evict/nobody", `"ok":false`},
-		{"pending", `"result":3`},
+		{"pending", `"result":4`},
 		{"heal", `"ok":true`},
 		{"pending", `"result":0`},
 	} {
@@ -49,6 +61,13 @@ func TestTestServerCommands(t *testing.T) {
 	}
 }
 
+func TestTestServerRefusesALongLineAndContinues(t *testing.T) {
+	var out strings.Builder
+	s := &testServer{t: &standaloneTB{}}
+	s.serveLines(strings.NewReader(strings.Repeat("x", maxLine+10000)+"\nnext"), json.NewEncoder(&out))
+	assert.Regexp(t, `^.*exceeds the limit.*\n.*unknown command ."next.*\n$`, out.String())
+}
+
 func TestSplitCommand(t *testing.T) {
 	for line, want := range map[string][]string{
 		" a  b\r\n":                   {"a", "b"},
@@ -56,6 +75,10 @@ func TestSplitCommand(t *testing.T) {
 		`"x \"y\"\n" 'x y' z`:         {"x \"y\"\n", "x y", "z"},
 		`{"id": "s"} [1, 2]`:          {`{"id": "s"}`, "[1, 2]"},
 		`{'id': 's'}`:                 nil,
+		`{"id": "s"`:                  nil,
+		`"x y`:                        nil,
+		"\"x \xff\"":                  nil,
+		`'{"id": "s"'`:                {`{"id": "s"`},
 		`"x y"z`:                      nil,
 	} {
 		got, err := splitCommand(line)
