@@ -71,7 +71,7 @@ lessons: ## show your progress
 	@$(BUILD_LESSONS)
 	@$(LESSONS)
 
-phase: ## run the tests of one phase of the course, for example: make phase N=4
+phase: ## run the tests of one phase of the course, for example: make phase N=4, or N=oncall
 	@$(BUILD_LESSONS)
 	@$(LESSONS) phase "$(N)"
 

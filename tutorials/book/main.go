@@ -130,8 +130,8 @@ func (b *book) writeFrontPage() error {
 		return err
 	}
 	var contents strings.Builder
-	for n, p := range course.Phases {
-		fmt.Fprintf(&contents, "```{toctree}\n:maxdepth: 1\n:caption: %q\n:hidden:\n\n", course.Heading(n))
+	for heading, p := range course.Parts() {
+		fmt.Fprintf(&contents, "```{toctree}\n:maxdepth: 1\n:caption: %q\n:hidden:\n\n", heading)
 		for _, l := range p.All() {
 			fmt.Fprintln(&contents, l.Name)
 		}

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"logbook/tutorials/internal/course"
+	"logbook/tutorials/internal/ipynb"
 )
 
 // Lesson describes a lesson and the state of its exercise.
@@ -38,7 +39,7 @@ func Lessons(root string) (out []Lesson, err error) {
 			continue
 		}
 		l := Lesson{Number: name[:2], Title: name[3:], Exercise: NotBegun, Path: filepath.ToSlash(filepath.Join(mine, name+".ipynb"))}
-		l.HasExercise = strings.Contains(string(data), "lab.YourTurn(")
+		l.HasExercise = strings.Contains(string(data), "lab.YourTurn(") || course.OnCall.Has(name)
 		if m := heading.FindSubmatch(data); m != nil {
 			l.Title = string(m[1])
 		}
@@ -47,6 +48,9 @@ func Lessons(root string) (out []Lesson, err error) {
 		}
 		if l.Exercise, err = readVerdict(filepath.Join(root, filepath.FromSlash(l.Path))); err != nil {
 			return nil, err
+		}
+		if l.Exercise == Failing && course.OnCall.Has(name) && !isEdited(filepath.Join(root, filepath.FromSlash(l.Path))) {
+			l.Exercise = NotBegun // an incident's service fails until the reader changes it
 		}
 		if former, ok := formerCopy(root, l.Number); ok && l.Exercise == NotBegun { // Start has not renamed it
 			l.Path = mine + "/" + former
@@ -59,6 +63,11 @@ func Lessons(root string) (out []Lesson, err error) {
 	out = append(out, Lesson{Number: bonusStep, Title: "(bonus build step of lesson 11)", Exercise: NotBegun})
 	slices.SortFunc(out, func(a, b Lesson) int { return strings.Compare(a.Number, b.Number) })
 	return out, nil
+}
+
+func isEdited(notebook string) bool {
+	data, err := os.ReadFile(notebook)
+	return err == nil && ipynb.Edited(data)
 }
 
 // readVerdict returns the last verdict in a notebook's saved outputs.

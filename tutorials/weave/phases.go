@@ -29,7 +29,7 @@ var phaseBlock = regexp.MustCompile(`(?s)<!-- generated: phases -->\n(.*?)<!-- e
 // weavePhases writes or checks the maps of the course.
 func (o *options) weavePhases() error {
 	titles := map[string]string{}
-	for _, p := range course.Phases {
+	for _, p := range course.Parts() {
 		for _, l := range p.All() {
 			data, err := os.ReadFile(filepath.Join(o.root, "tutorials", l.Name, "README.md"))
 			if err != nil {
@@ -67,7 +67,7 @@ func (o *options) weavePhases() error {
 	return nil
 }
 
-// phaseTable returns a table with one row per phase.
+// phaseTable returns a table with one row per part.
 func phaseTable(link func(course.Lesson) string) string {
 	list := func(lessons []course.Lesson) string {
 		var links []string
@@ -81,19 +81,22 @@ func phaseTable(link func(course.Lesson) string) string {
 	for n, p := range course.Phases {
 		fmt.Fprintf(&b, "| %d %s | %s | %s |\n", n, p.Title, list(p.Lessons), list(p.Extras))
 	}
+	fmt.Fprintf(&b, "| %s | %s | |\n", strings.ToLower(course.OnCall.Title), list(course.OnCall.Lessons))
 	return b.String()
 }
 
-// phaseSections returns a section for each phase, with the question of each lesson.
+// phaseSections returns a section for each part, with the question of each lesson.
 func phaseSections(link func(course.Lesson) string) string {
 	var sections []string
-	for n, p := range course.Phases {
+	for heading, p := range course.Parts() {
 		var b strings.Builder
-		fmt.Fprintf(&b, "## %s\n\n", course.Heading(n))
+		fmt.Fprintf(&b, "## %s\n\n", heading)
 		for _, l := range p.Lessons {
 			fmt.Fprintf(&b, "- %s: %s\n", link(l), l.Question)
 		}
-		b.WriteString("- *Go deeper*\n")
+		if len(p.Extras) > 0 {
+			b.WriteString("- *Go deeper*\n")
+		}
 		for _, l := range p.Extras {
 			fmt.Fprintf(&b, "  - %s: %s\n", link(l), l.Question)
 		}

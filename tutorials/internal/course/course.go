@@ -4,6 +4,7 @@ package course
 
 import (
 	"fmt"
+	"iter"
 	"slices"
 )
 
@@ -91,8 +92,33 @@ var Phases = []Phase{
 	},
 }
 
+// OnCall is the last part of the course: incidents in programs that use Kafka. It has no number.
+var OnCall = Phase{
+	Title: "On call",
+	Lessons: []Lesson{
+		{Name: "26-billed-twice", Question: "Two orders were charged twice. Is it one bug or two?"},
+	},
+}
+
+// Parts iterates over the phases and then OnCall, with the heading of each.
+func Parts() iter.Seq2[string, Phase] {
+	return func(yield func(string, Phase) bool) {
+		for n, p := range Phases {
+			if !yield(Heading(n), p) {
+				return
+			}
+		}
+		yield(OnCall.Title, OnCall)
+	}
+}
+
 // Heading returns the number and title of phase n.
 func Heading(n int) string { return fmt.Sprintf("Phase %d: %s", n, Phases[n].Title) }
+
+// Has reports whether the phase has a lesson or an extra of that name.
+func (p Phase) Has(name string) bool {
+	return slices.ContainsFunc(p.All(), func(l Lesson) bool { return l.Name == name })
+}
 
 // All returns the phase's lessons, and then its extras.
 func (p Phase) All() []Lesson { return slices.Concat(p.Lessons, p.Extras) }

@@ -22,7 +22,7 @@ func TestEachLessonIsInOnePhase(t *testing.T) {
 			want = append(want, name)
 		}
 	}
-	for _, p := range Phases {
+	for _, p := range Parts() {
 		for _, l := range p.All() {
 			got = append(got, l.Name)
 		}

@@ -138,17 +138,21 @@ func list(ctx context.Context, root string, print printer) error {
 	return print(lessonsJSON(lessons, parts), func(w io.Writer) { describeLessons(w, lessons, parts) })
 }
 
-// testPhase runs the tests of a phase's lessons and engine packages.
+// testPhase runs the tests of a phase's lessons and engine packages. number may also be "oncall".
 func testPhase(ctx context.Context, root, number string) error {
-	n, err := strconv.Atoi(number)
-	if err != nil || n < 0 || n >= len(course.Phases) {
-		return noVerdict{fmt.Errorf("there is no phase %q; choose one from 0 to %d", number, len(course.Phases)-1)}
+	heading, phase := course.OnCall.Title, course.OnCall
+	if !strings.EqualFold(strings.NewReplacer("-", "", " ", "").Replace(number), "oncall") {
+		n, err := strconv.Atoi(number)
+		if err != nil || n < 0 || n >= len(course.Phases) {
+			return noVerdict{fmt.Errorf("there is no phase %q; choose one from 0 to %d, or oncall", number, len(course.Phases)-1)}
+		}
+		heading, phase = course.Heading(n), course.Phases[n]
 	}
-	cmd := exec.CommandContext(ctx, "go", append([]string{"test"}, course.Phases[n].TestedPackages()...)...)
+	cmd := exec.CommandContext(ctx, "go", append([]string{"test"}, phase.TestedPackages()...)...)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = root, os.Stdout, os.Stderr
-	fmt.Printf("%s\n%s\n", course.Heading(n), strings.Join(cmd.Args, " "))
+	fmt.Printf("%s\n%s\n", heading, strings.Join(cmd.Args, " "))
 	if err := cmd.Run(); err != nil {
-		return fmt.Errorf("testing phase %d: %w", n, err)
+		return fmt.Errorf("testing phase %s: %w", number, err)
 	}
 	return nil
 }

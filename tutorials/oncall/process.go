@@ -1,0 +1,276 @@
+package oncall
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"runtime"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// A process is one run of a service. It is really a goroutine, whose clients lose their connections when it is killed.
+type process struct {
+	in   *Incident
+	name string          // such as "billing-2"
+	ctx  context.Context // canceled by terminate and kill
+	opts []kgo.Opt       // for the service's clients
+	log  *slog.Logger
+
+	cancel, closeClients  context.CancelFunc
+	terminated, wasKilled atomic.Bool
+	disconnected, exited  atomic.Bool  // disconnected after a kill or an exit
+	acknowledged          atomic.Int64 // number of records
+	buffered              sync.Map     // the ID of each *kgo.Record that is being produced
+
+	mu      sync.Mutex
+	failure string // why the service ended, if it should not have
+	conns   []net.Conn
+	records []string      // the IDs of the records that it has produced or polled
+	polled  []*kgo.Record // those for which it has not sent a commit
+}
+
+// start runs a service. main passes p.ctx and p.opts to it.
+func (in *Incident) start(name string, main func(p *process) error) *process {
+	p := &process{in: in, name: name, log: in.logs.logger(name)}
+	var clients context.Context
+	clients, p.closeClients = context.WithCancel(context.Background())
+	p.ctx, p.cancel = context.WithCancel(context.Background())
+	p.opts = slices.Clip([]kgo.Opt{
+		kgo.SeedBrokers(in.Cluster.Addrs()...), kgo.ClientID(name), kgo.WithContext(clients), kgo.Dialer(p.dial),
+		kgo.WithLogger(clientLogger{p.log}), kgo.WithHooks(storyHooks{p}),
+		kgo.MetadataMinAge(tick), kgo.RetryBackoffFn(shortBackoff), kgo.FetchMaxWait(10 * tick),
+		kgo.HeartbeatInterval(10 * tick), kgo.AutoCommitInterval(10 * tick),
+	})
+	in.mu.Lock()
+	in.processes = append(in.processes, p)
+	in.mu.Unlock()
+	in.platform().Info("starting " + name)
+	go func() {
+		var err error
+		defer func() { p.exit(recover(), err) }()
+		err = main(p)
+	}()
+	return p
+}
+
+// exit records how the service ended. As with a real process, nothing that it left running reaches a broker afterward.
+func (p *process) exit(panicked any, err error) {
+	defer p.exited.Store(true)
+	if p.disconnected.Load() {
+		return
+	}
+	p.disconnect()
+	p.mu.Lock()
+	if panicked != nil {
+		p.failure = fmt.Sprintf("panicked: %v", panicked)
+	} else if err != nil && !p.terminated.Load() {
+		p.failure = fmt.Sprintf("exited with an error: %v", err)
+	}
+	p.mu.Unlock()
+	if err != nil && !errors.Is(err, context.Canceled) {
+		p.log.Error("exiting", "err", err)
+	}
+	p.in.platform().Info(p.name + " exited")
+	p.noteAll("%s exits.", p.name)
+}
+
+func (p *process) problem() string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.failure
+}
+
+// gone reports whether the service has exited or was killed.
+func (p *process) gone() bool {
+	return p.exited.Load() || (p.wasKilled.Load() && p.disconnected.Load())
+}
+
+// excuse returns the end of a verdict about missing work, if the service returned before it was told to.
+func (p *process) excuse() string {
+	if p.exited.Load() && !p.terminated.Load() && !p.wasKilled.Load() {
+		return fmt.Sprintf("; %s returned although its context was not canceled", p.name)
+	}
+	return ""
+}
+
+// terminate asks the service to exit, as SIGTERM does.
+func (p *process) terminate() {
+	if p.disconnected.Load() || p.terminated.Load() {
+		return
+	}
+	p.terminated.Store(true)
+	p.in.platform().Info("sending SIGTERM to " + p.name)
+	p.noteAll("%s gets SIGTERM.", p.name)
+	p.cancel()
+}
+
+// stop terminates the service and waits for it to exit. It ends the script if the service hangs.
+func (p *process) stop() {
+	p.terminate()
+	if !p.in.await(p.gone) {
+		p.in.failf(p.lastRecord(), "%s hangs: it did not return after its context was canceled", p.name)
+	}
+}
+
+// kill ends the service without warning. It does not wait for its goroutines, which can no longer have any effect.
+func (p *process) kill(reason string) {
+	p.wasKilled.Store(true)
+	p.noteAll("%s is killed (%s).", p.name, reason)
+	p.in.platform().Warn(p.name+" was killed", "reason", reason)
+	p.disconnect()
+}
+
+func (p *process) disconnect() {
+	p.mu.Lock()
+	for _, c := range p.conns {
+		c.Close()
+	}
+	p.disconnected.Store(true)
+	p.mu.Unlock()
+	p.closeClients()
+	p.cancel()
+}
+
+// exitIfKilled ends the calling goroutine if the process is gone. Every function that a script hands to a service
+// calls it first, and again after a kill.
+func (p *process) exitIfKilled() {
+	if p.disconnected.Load() {
+		runtime.Goexit()
+	}
+}
+
+func (p *process) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	conn, err := p.in.Cluster.Dial(ctx, network, address)
+	if err != nil {
+		return nil, err
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.disconnected.Load() {
+		return nil, errors.Join(net.ErrClosed, conn.Close())
+	}
+	p.conns = append(p.conns, conn)
+	return commitTap{conn, p}, nil
+}
+
+// note adds a step to the story of a record, which from then on also tells how the process ends.
+func (p *process) note(id, format string, args ...any) {
+	if p.disconnected.Load() {
+		return
+	}
+	p.mu.Lock()
+	p.records = append(slices.DeleteFunc(p.records, func(other string) bool { return other == id }), id)
+	p.mu.Unlock()
+	p.in.note(id, format, args...)
+}
+
+func (p *process) noteAll(format string, args ...any) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, id := range p.records {
+		p.in.note(id, format, args...)
+	}
+}
+
+// lastRecord returns the ID of the record that the process handled last, or "".
+func (p *process) lastRecord() string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if len(p.records) == 0 {
+		return ""
+	}
+	return p.records[len(p.records)-1]
+}
+
+// storyHooks notes what a process's clients do with each record.
+type storyHooks struct{ p *process }
+
+func (h storyHooks) OnProduceRecordBuffered(r *kgo.Record) {
+	h.p.note(recordID(r.Value), "%s puts it in the client's buffer.", h.p.name)
+	h.p.buffered.Store(r, recordID(r.Value))
+}
+
+// OnBrokerRead logs a lost Produce response, which franz-go logs only at the debug level.
+func (h storyHooks) OnBrokerRead(broker kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, err error) {
+	if err == nil || kmsg.Key(key) != kmsg.Produce || h.p.ctx.Err() != nil {
+		return
+	}
+	h.p.log.Warn("the connection closed before the response", "request", "Produce", "broker", broker.NodeID)
+	for _, id := range h.p.buffered.Range {
+		h.p.note(id.(string), "The client sends a Produce request, and the connection closes before the response.")
+	}
+}
+
+func (h storyHooks) OnProduceRecordUnbuffered(r *kgo.Record, err error) {
+	h.p.buffered.Delete(r)
+	if err != nil {
+		h.p.note(recordID(r.Value), "The client of %s gives up on it: %v.", h.p.name, err)
+		return
+	}
+	h.p.note(recordID(r.Value), "The client of %s reports success: %s/%d, offset %d.", h.p.name, r.Topic, r.Partition, r.Offset)
+	h.p.acknowledged.Add(1)
+}
+
+func (h storyHooks) OnFetchRecordUnbuffered(r *kgo.Record, polled bool) {
+	if !polled {
+		return
+	}
+	h.p.note(recordID(r.Value), "%s polls it from %s/%d, offset %d.", h.p.name, r.Topic, r.Partition, r.Offset)
+	h.p.mu.Lock()
+	defer h.p.mu.Unlock()
+	h.p.polled = append(h.p.polled, &kgo.Record{Topic: r.Topic, Partition: r.Partition, Offset: r.Offset, Value: r.Value})
+}
+
+// commitTap notes the commits that a client sends, for which franz-go has no hook. Each Write is one request.
+type commitTap struct {
+	net.Conn
+	p *process
+}
+
+func (c commitTap) Write(frame []byte) (int, error) {
+	for _, t := range parseCommit(frame) {
+		for _, partition := range t.Partitions {
+			c.p.noteCommit(t.Topic, partition.Partition, partition.Offset)
+		}
+	}
+	return c.Conn.Write(frame)
+}
+
+// parseCommit returns the offsets in an OffsetCommit request, or nil for any other request.
+func parseCommit(frame []byte) []kmsg.OffsetCommitRequestTopic {
+	const clientIDAt = 14 // after the size, API key, version, correlation ID and the client ID's length
+	if len(frame) < clientIDAt || kmsg.Key(binary.BigEndian.Uint16(frame[4:])) != kmsg.OffsetCommit {
+		return nil
+	}
+	request := kmsg.OffsetCommitRequest{Version: int16(binary.BigEndian.Uint16(frame[6:]))}
+	body := clientIDAt + int(binary.BigEndian.Uint16(frame[clientIDAt-2:]))
+	if request.IsFlexible() {
+		body++ // no tagged fields
+	}
+	if body > len(frame) || request.ReadFrom(frame[body:]) != nil {
+		return nil
+	}
+	return request.Topics
+}
+
+// noteCommit notes the first commit that passes each polled record. topic is "" in requests that have topic IDs.
+func (p *process) noteCommit(topic string, partition int32, offset int64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.polled = slices.DeleteFunc(p.polled, func(r *kgo.Record) bool {
+		passed := (topic == "" || topic == r.Topic) && r.Partition == partition && r.Offset < offset
+		if passed && !p.disconnected.Load() {
+			p.in.note(recordID(r.Value), "%s sends a commit of offset %d, which is past it.", p.name, offset)
+		}
+		return passed
+	})
+}
