@@ -7,6 +7,8 @@ type Recording struct {
 	Messages []Message `json:"messages"`
 	Events   []Event   `json:"events"`
 	End      float64   `json:"end"`
+
+	ClientMessages []ClientMessage `json:"clientMessages"`
 }
 
 // Frame is one frame of the animation: a snapshot of the cluster that is valid until the next frame's timestamp.
@@ -17,6 +19,23 @@ type Frame struct {
 	Writes   []Write           `json:"writes,omitempty"`
 	Consumed []string          `json:"consumed,omitempty"`
 	Settings map[string]string `json:"settings,omitempty"`
+
+	Controller *Controller `json:"controller,omitempty"`
+	Stall      *Stall      `json:"stall,omitempty"`
+}
+
+// Controller is the state of the controller quorum.
+type Controller struct {
+	State     string `json:"state"`     // "active", "electing" or "no quorum"
+	Active    int    `json:"active"`    // broker ID of the active controller, or 0
+	Reachable int    `json:"reachable"` // how many voters are running and not isolated
+	Voters    int    `json:"voters"`
+}
+
+// Stall explains why writes cannot succeed at the moment.
+type Stall struct {
+	Text  string `json:"text"`
+	Error string `json:"error,omitempty"` // the name of the Kafka error that a producer gets; empty if its requests only wait
 }
 
 // Broker is one broker's state in an animation frame: its log, and its own view of the partition's leader and ISR.
@@ -49,6 +68,7 @@ type Write struct {
 	Acks         string `json:"acks"`
 	State        string `json:"state"`
 	Acknowledged bool   `json:"acknowledged"`
+	Error        string `json:"error,omitempty"` // the name of the Kafka error that the producer got
 }
 
 // Message is a message between brokers, with its send and arrival times. When its state changes, the recording gets a
@@ -65,11 +85,22 @@ type Message struct {
 	Fate   string  `json:"fate,omitempty"` // "held" or "dropped" if the simulated network held back or dropped the message
 }
 
+// ClientMessage is a request from a client to a broker, or a response.
+type ClientMessage struct {
+	At      float64 `json:"at"`
+	Until   float64 `json:"until"`
+	Client  string  `json:"client"` // "producer" or "consumer"
+	Broker  int     `json:"broker"`
+	Request bool    `json:"request"`
+	Class   string  `json:"class"` // "produce", "ack", "error" or "read"
+	Text    string  `json:"text"`
+}
+
 // Event is a line of the event log.
 type Event struct {
 	At float64 `json:"at"`
-	// Kind is the event type, which determines its color on the page. The types "violation" (a guarantee was broken) and
-	// "solved" (the user solved a challenge) also show a banner.
+	// Kind is the event type, which determines its color on the page. Three types are verdicts: "violation" (a guarantee
+	// was broken), "solved" (the guarantee held, or the user solved a challenge) and "missed" (the user failed a challenge).
 	Kind string `json:"kind"`
 	Text string `json:"text"`
 }

@@ -1,6 +1,7 @@
 package playground
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -115,7 +116,7 @@ func (a action) String() string {
 func (s *Session) Play(script string) error {
 	var actions []action
 	total := s.now
-	for text := range strings.FieldsSeq(strings.ReplaceAll(script, "ACKS", s.rule.acks)) {
+	for text := range strings.FieldsSeq(strings.ReplaceAll(script, "ACKS", s.rule.Acks)) {
 		a, err := parseAction(text, len(s.brokers))
 		if err != nil {
 			return err
@@ -150,10 +151,7 @@ func (s *Session) apply(a action) error {
 	s.Recording.End = float64(s.now) + actionTimeShift
 	switch {
 	case a.verb == "produce":
-		if a.broker == 0 {
-			a.broker = s.leader
-		}
-		s.produce(a.broker, a.value)
+		s.produce(cmp.Or(a.broker, s.leader), a.value)
 	case a.verb == "set":
 		s.logEvent("write", "An administrator requests %s=%s", a.name, a.value)
 		s.changes = append(s.changes, s.stage.Configure(partition.Topic, a.name, a.value))
@@ -207,7 +205,7 @@ func (s *Session) applyToBroker(a action) {
 	}
 	switch a.verb {
 	case "kill":
-		b.Down = "killed"
+		b.Down = killed
 	case "poweroff":
 		b.Down = poweredOff
 	case "wipe":

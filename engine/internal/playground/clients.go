@@ -21,6 +21,9 @@ const (
 	lost         = "lost"      // the record was acknowledged or committed, but is now missing from the newest leader or from all disks
 )
 
+// producer is the producer's name in a ClientMessage.
+const producer = "producer"
+
 // write tracks a produce request. The producer never retries.
 type write struct {
 	animation.Write
@@ -37,6 +40,7 @@ func (s *Session) produce(broker int, acks string) {
 		mode = stage.AcksAll
 	}
 	s.logEvent("write", "The producer sends %s to broker %d with acks=%s", w.Value, broker, acks)
+	s.logClientMessage(animation.ClientMessage{Client: producer, Broker: broker, Request: true, Class: "produce", Text: w.Value})
 	w.response = s.stage.Send(stage.BrokerID(broker), partition, mode, w.Value)
 	s.stage.Advance(0)
 	s.writes = append(s.writes, w)
@@ -46,15 +50,20 @@ func (s *Session) trackResponse(w *write) {
 	switch {
 	case w.Acks == "0" || w.Acknowledged || w.failed:
 	case s.brokers[w.broker-1].Down != "":
-		w.failed = true
-		s.logEvent("doubt", "The producer gets no response for %s: broker %d is down", w.Value, w.broker)
+		s.failWrite(w, networkException)
 	case w.response.Err != nil:
-		w.failed = true
-		s.logEvent("doubt", "The producer gets an error for %s: %v", w.Value, w.response.Err)
+		s.failWrite(w, errorName(w.response.Err))
 	case w.response.Done:
 		w.Acknowledged = true
 		s.logEvent("acknowledged", "Broker %d acknowledges %s at offset %d", w.broker, w.Value, w.response.Offset)
+		s.logClientMessage(animation.ClientMessage{Client: producer, Broker: w.broker, Class: "ack", Text: "ack " + w.Value})
 	}
+}
+
+func (s *Session) failWrite(w *write, name string) {
+	w.failed, w.Error = true, name
+	s.logEvent("doubt", "The producer gets %s for %s from broker %d: %s", name, w.Value, w.broker, errorMeanings[name])
+	s.logClientMessage(animation.ClientMessage{Client: producer, Broker: w.broker, Class: "error", Text: name})
 }
 
 func (s *Session) trackWrite(w *write, hasLeader bool) {
@@ -155,10 +164,14 @@ func (s *Session) consume() {
 			return // the fetch failed; the consumer tries again on the next simulation tick
 		}
 		s.readAt = position
+		seen := len(s.consumed)
 		for r, err := range response[0].Records(0) {
 			if err == nil && !slices.Contains(s.consumed, string(r.Value)) {
 				s.consumed = append(s.consumed, string(r.Value))
 			}
+		}
+		if values := s.consumed[seen:]; len(values) > 0 {
+			s.logClientMessage(animation.ClientMessage{Client: "consumer", Broker: s.leader, Class: "read", Text: strings.Join(values, " ")})
 		}
 	})
 }

@@ -55,16 +55,16 @@ func (s *Session) exportActions() (code []string) {
 		case a.verb == "wait":
 			add("s.Advance(%s)", goDuration(a.n))
 		case a.verb == "produce":
-			value := s.writes[writes].Value
+			value, broker := s.writes[writes].Value, s.writes[writes].broker
 			writes++
 			switch a.value {
 			case "0":
 				add("// acks=0: the response is ignored.")
-				add("s.Send(%d, p, stage.AcksLeader, %q)", a.broker, value)
+				add("s.Send(%d, p, stage.AcksLeader, %q)", broker, value)
 			case "1":
-				add("write%d := s.Send(%d, p, stage.AcksLeader, %q)", writes, a.broker, value)
+				add("write%d := s.Send(%d, p, stage.AcksLeader, %q)", writes, broker, value)
 			default:
-				add("write%d := s.Send(%d, p, stage.AcksAll, %q)", writes, a.broker, value)
+				add("write%d := s.Send(%d, p, stage.AcksAll, %q)", writes, broker, value)
 			}
 			if i+1 == len(s.actions) || s.actions[i+1].verb != "wait" {
 				add("s.Advance(0)")

@@ -39,6 +39,30 @@ func summarize(f animation.Frame) string {
 	return strings.Join(logs, " ")
 }
 
+// afterEachStep describes the frame at the end of each step of the guide.
+func afterEachStep(s *Session, describe func(animation.Frame) string) []string {
+	states := make([]string, len(s.guide))
+	for i, step := range s.guide {
+		for _, f := range s.Recording.Frames {
+			if f.At <= step.End {
+				states[i] = describe(f)
+			}
+		}
+	}
+	return states
+}
+
+// eventTexts returns the texts of the run's events of one kind, one on a line.
+func eventTexts(s *Session, kind string) string {
+	var texts []string
+	for _, e := range s.Recording.Events {
+		if e.Kind == kind {
+			texts = append(texts, e.Text)
+		}
+	}
+	return strings.Join(texts, "\n")
+}
+
 // The playground's web page explains known Kafka failure scenarios step by step. Check every replica's log after each
 // step, so that those explanations stay true.
 func TestIncidents(t *testing.T) {
@@ -75,14 +99,7 @@ func TestIncidents(t *testing.T) {
 				for _, e := range s.Recording.Events {
 					t.Logf("%.0f %s", e.At, e.Text)
 				}
-				states := make([]string, len(s.guide))
-				for i, step := range s.guide {
-					for _, f := range s.Recording.Frames {
-						if f.At <= step.End {
-							states[i] = summarize(f)
-						}
-					}
-				}
+				states := afterEachStep(s, summarize)
 				if safe {
 					assert.Equal(t, want.safe, strings.Join(states, ", "))
 					assert.Empty(t, s.Violations())

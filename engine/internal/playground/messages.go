@@ -24,13 +24,16 @@ import (
 type flight struct {
 	message *stage.Message
 	shown   animation.Message
+	// replaced is true for a held fetch response once the follower has given up on it and fetched again.
+	replaced bool
 }
 
 func (s *Session) sampleMessages() {
 	current := s.stage.Messages()
 	for _, m := range current {
 		if !slices.ContainsFunc(s.flights, func(f *flight) bool { return f.message == m }) {
-			s.flights = append(s.flights, &flight{m, s.describeMessage(m)})
+			s.noteReplacedResponses(m)
+			s.flights = append(s.flights, &flight{message: m, shown: s.describeMessage(m)})
 		}
 	}
 	for _, f := range s.flights {
@@ -50,6 +53,19 @@ func (s *Session) sampleMessages() {
 		f.shown, s.Recording.Messages = next, append(s.Recording.Messages, next)
 	}
 	s.flights = slices.DeleteFunc(s.flights, func(f *flight) bool { return !slices.Contains(current, f.message) })
+}
+
+// noteReplacedResponses explains why holding a fetch response does not stop replication. m is a message just sent.
+func (s *Session) noteReplacedResponses(m *stage.Message) {
+	if m.Dropped || m.Kind() != "Fetch" {
+		return
+	}
+	for _, f := range s.flights {
+		if held := f.message; held.Held && !f.replaced && held.From == m.To && held.To == m.From && held.Kind() == "FetchResponse" {
+			f.replaced = true
+			s.logEvent("note", "Broker %d stops waiting for the held response and fetches again. To keep records from it, isolate it.", m.From)
+		}
+	}
 }
 
 // messageAction builds the playground script command that holds, releases or drops an in-flight message, as selected

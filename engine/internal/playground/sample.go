@@ -5,6 +5,7 @@ import (
 	"maps"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 
 	"logbook/engine/internal/animation"
@@ -15,6 +16,7 @@ import (
 
 // Labels shown in the playground UI to explain why a broker is down or why a record disappeared from a replica.
 const (
+	killed     = "killed"
 	poweredOff = "power lost"
 	wiped      = "disk wiped"
 	truncated  = "truncated"
@@ -30,6 +32,7 @@ func (s *Session) sample(reread bool) {
 	frame := animation.Frame{Settings: s.sampleSettings()}
 	s.unsynced = s.unsynced || frame.Settings[flushMessages] == neverFlush
 	active := int(s.stage.Active())
+	frame.Controller = s.sampleController(active)
 	for i := range s.brokers {
 		s.sampleBroker(i+1, reread)
 		s.brokers[i].Controller = active == i+1
@@ -43,25 +46,35 @@ func (s *Session) sample(reread bool) {
 		s.trackWrite(w, frame.Leader != 0)
 		frame.Writes = append(frame.Writes, w.Write)
 	}
-	if goal := s.Scenario.goal; goal != nil && !s.solved && slices.ContainsFunc(s.writes, goal) {
-		s.solved = true
-		s.logEvent("solved", "Solved in %d moves. %s", s.moves, s.Scenario.lesson)
-	}
-	frame.Brokers, frame.Consumed = slices.Clone(s.brokers), s.consumed
-	if len(s.Recording.Frames) > 0 {
-		if frame.At = s.lastFrame().At; reflect.DeepEqual(frame, s.lastFrame()) {
-			return
+	required, _ := strconv.Atoi(frame.Settings[minISR]) // one of settingValues
+	frame.Stall = s.trackStall(s.findStall(partition, frame.Leader, s.brokers[s.leader-1].ISR, required))
+	s.judgeChallenge()
+	frame.Consumed = s.consumed
+	s.addFrame(frame)
+}
+
+// addFrame completes a frame with the brokers and the time, and records it unless it repeats the last one.
+func (s *Session) addFrame(frame animation.Frame) {
+	frame.At, frame.Brokers = s.Recording.End, slices.Clone(s.brokers)
+	s.Recording.Frames = appendIfChanged(s.Recording.Frames, frame)
+}
+
+// appendIfChanged appends a frame unless it differs from the last one only in its time.
+func appendIfChanged(frames []animation.Frame, frame animation.Frame) []animation.Frame {
+	if len(frames) > 0 {
+		last := frames[len(frames)-1]
+		if last.At = frame.At; reflect.DeepEqual(frame, last) {
+			return frames
 		}
 	}
-	frame.At = s.Recording.End
-	s.Recording.Frames = append(s.Recording.Frames, frame)
+	return append(frames, frame)
 }
 
 // sampleSettings returns the newest topic settings that any broker has applied.
 func (s *Session) sampleSettings() map[string]string {
 	s.changes = slices.DeleteFunc(s.changes, func(c *stage.Change) bool {
 		if c.Err != nil {
-			s.logEvent("doubt", "The request to change a setting fails: %v", c.Err)
+			s.logEvent("doubt", "The request to change a setting fails: %s", s.explainAdminError(c.Err))
 		}
 		return c.Done
 	})

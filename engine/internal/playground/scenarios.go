@@ -10,8 +10,8 @@ import (
 	"logbook/engine/topic"
 )
 
-// Scenario is an entry in the playground's menu: a sandbox for free play, an incident (a scripted replay of a known
-// Kafka failure), or a challenge for the user to solve.
+// Scenario is an entry in the playground's menu: the tour, an incident (a scripted replay of a known failure), a
+// challenge for the user to solve, or a sandbox for free play.
 type Scenario struct {
 	Name    string `json:"name"`
 	Group   string `json:"group"`
@@ -23,20 +23,22 @@ type Scenario struct {
 	Unsafe  Rule   `json:"unsafe"` // the cluster configuration that reproduces the failure, or the scenario's only configuration
 	Safe    Rule   `json:"safe"`
 	Moves   int    `json:"moves"` // maximum number of actions that the user may take to solve a challenge
+	Next    string `json:"next"`  // the name of the scenario that this one leads to
 
 	brokers, replicas int
 	steps             []Step
-	goal              func(*write) bool // the challenge's win condition, tested on each write, such as "acknowledged but lost"
-	lesson            string            // the explanation shown when a challenge is solved
+	goal              func(*write) bool             // the challenge's win condition, tested on each write, such as "acknowledged but lost"
+	explainMiss       func(*Session, *write) string // says why a write does not meet the goal
+	success           string                        // the verdict when a challenge is solved, or when a script ends with no violation
 }
 
 // Rule is a cluster configuration for a scenario: replication behavior, topic settings and acks. A replay of a Kafka
 // failure has an unsafe Rule that reproduces the failure and a safe Rule that prevents it.
 type Rule struct {
 	Label    string `json:"label"`
+	Acks     string `json:"acks"` // the producer's acks setting, if the rule is about it
 	design   string // older Kafka replication protocol to simulate, such as "TruncateToHighWatermark"; empty for the current protocol
 	settings topic.Settings
-	acks     string
 }
 
 // Step is one step of a scripted failure replay: its actions, and the explanation shown to the user.
@@ -54,7 +56,39 @@ var designs = map[string]func() service.Design{
 	"ElectLastReplicaStanding": stage.ElectLastReplicaStanding,
 }
 
-var scenarios = slices.Concat(incidents, []*Scenario{
+// scenarios is the playground's menu, in the order in which each scenario leads to the next.
+var scenarios = chain(slices.Concat([]*Scenario{tour}, incidents, challenges, sandboxes))
+
+func chain(all []*Scenario) []*Scenario {
+	for i, next := range all[1:] {
+		all[i].Next = next.Name
+	}
+	return all
+}
+
+var tour = &Scenario{
+	Name: "tour", Group: "Start here", Title: "A record survives a crash", brokers: 3, replicas: 3,
+	Summary: "Kafka stores messages, called records, and copies them to several servers, called brokers. Watch one record survive a crash.",
+	success: "Record a survived the crash, because it was copied before the producer was told that it was safe.",
+	steps: []Step{{
+		script: "produce:1:all wait:5",
+		Text:   "The producer, an application that writes, sends record a to broker 1. That broker is the leader: it takes all writes.",
+	}, {
+		script: "wait:10",
+		Text:   "Brokers 2 and 3 are followers: they copy whatever the leader has. Now there are three copies of a.",
+	}, {
+		script: "wait:185",
+		Text:   "Only now does the leader acknowledge a: it tells the producer that a is safe. The consumer, an application that reads, gets a.",
+	}, {
+		script: "kill:1 wait:100",
+		Text:   "The leader crashes, and its copy is out of reach. For a moment, nobody can write or read.",
+	}, {
+		script: "wait:1400 produce:0:all wait:200",
+		Text:   "Broker 2 becomes the leader. It still has a, and the producer and the consumer carry on with b.",
+	}},
+}
+
+var sandboxes = []*Scenario{
 	{
 		Name: "sandbox", Group: "Sandbox", Title: "Three brokers", brokers: 3, replicas: 3,
 		Summary: "Produce a record, then break something. The brokers also form the controller quorum, so elections need two of the three.",
@@ -63,29 +97,7 @@ var scenarios = slices.Concat(incidents, []*Scenario{
 		Name: "sandbox-5", Group: "Sandbox", Title: "Five brokers", brokers: 5, replicas: 3,
 		Summary: "The partition has three replicas. All five brokers vote for the controller, so elections continue with two of them down.",
 	},
-	{
-		Name: "lose-acks-1", Group: "Challenges", Title: "Lose an acknowledged record in two moves", brokers: 3, replicas: 3, Moves: 2,
-		Summary: "Any acks setting is allowed. Time is free: make your moves, then press Play.",
-		Note:    "An isolated leader does not notice at once.",
-		goal:    func(w *write) bool { return w.Acknowledged && w.State == lost },
-		lesson:  "acks=1 promises one copy, on a broker that may be about to lose its leadership.",
-	},
-	{
-		Name: "ghost-write", Group: "Challenges", Title: "Commit a failed write in two moves", brokers: 3, replicas: 3, Moves: 2,
-		Summary: "The producer must see a failure, and the record must be committed anyway. Time is free: make your moves, then press Play.",
-		Note:    "Messages that have left a broker still arrive after it dies.",
-		goal:    func(w *write) bool { return w.failed && w.State == committed },
-		lesson:  "A failed request may have succeeded, which is why retries need an idempotent producer.",
-	},
-	{
-		Name: "lose-acks-all", Group: "Challenges", Title: "Lose an acks=all record in four moves", brokers: 3, replicas: 3, Moves: 4,
-		Unsafe:  Rule{settings: topic.Settings{flushMessages: neverFlush}},
-		Summary: "This topic acknowledges before fsync, as Kafka does by default. Wiping disks is not allowed. Time is free: press Play between moves.",
-		Note:    "What is the difference between Kill and Power off?",
-		goal:    func(w *write) bool { return w.Acknowledged && w.Acks == "all" && w.State == lost },
-		lesson:  "Replication replaces fsync only while replicas fail independently.",
-	},
-})
+}
 
 func findScenario(name string) (*Scenario, error) {
 	var names []string

@@ -2,18 +2,24 @@ package playground
 
 import (
 	"encoding/json"
+	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
-func TestTakingOverAGuidedRun(t *testing.T) {
+// newCaller returns a function that formats a request and sends it to one new Server.
+func newCaller(t *testing.T) func(format string, args ...any) response {
 	var server Server
-	call := func(request string) (r response) {
-		require.NoError(t, json.Unmarshal([]byte(server.Handle(request)), &r))
+	return func(format string, args ...any) (r response) {
+		require.NoError(t, json.Unmarshal([]byte(server.Handle(fmt.Sprintf(format, args...))), &r))
 		return r
 	}
+}
+
+func TestTakingOverAGuidedRun(t *testing.T) {
+	call := newCaller(t)
 	opened := call(`{"op": "open", "text": "acks-1/safe"}`)
 	require.Equal(t, "solved", opened.Added.Events[len(opened.Added.Events)-1].Kind)
 

@@ -7,6 +7,7 @@
 package playground
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -49,6 +50,10 @@ type Session struct {
 	moves   int    // the number of actions applied so far, not counting waits
 	guide   []Step // the steps of the scenario's script; nil once the user takes an action
 	changes []*stage.Change
+	opensAt float64 // the position on the timeline that the session's link asked for
+
+	controller animation.Controller
+	stall      stall
 
 	brokers  []animation.Broker
 	epoch    int32 // the highest leader epoch so far
@@ -63,6 +68,7 @@ type Session struct {
 	readAt   [2]int // the leader epoch and high watermark of the consumer's last successful fetch
 	diverged bool
 	solved   bool
+	missed   bool // the challenge's moves are used, and did not solve it
 }
 
 func newSession(scenario *Scenario, safe bool) *Session {
@@ -107,7 +113,7 @@ func Start(name string, safe bool) (*Session, error) {
 		guide = append(guide, step)
 	}
 	if s.guide = guide; guide != nil && len(s.Violations()) == 0 {
-		s.logEvent("solved", "No acknowledged or committed record was lost, and the in-sync replicas agree.")
+		s.logEvent("solved", "%s", cmp.Or(scenario.success, "No acknowledged or committed record was lost, and the copies agree."))
 	}
 	return s, nil
 }
@@ -152,6 +158,12 @@ func (s *Session) branch(at float64) (*Session, error) {
 
 func (s *Session) logEvent(kind, format string, args ...any) {
 	s.Recording.Events = append(s.Recording.Events, animation.Event{At: s.Recording.End, Kind: kind, Text: fmt.Sprintf(format, args...)})
+}
+
+// logClientMessage records a message between a client and a broker, which the page draws for one network latency.
+func (s *Session) logClientMessage(m animation.ClientMessage) {
+	m.At, m.Until = s.Recording.End, s.Recording.End+latency
+	s.Recording.ClientMessages = append(s.Recording.ClientMessages, m)
 }
 
 // Violations returns the explanation of each guarantee that the run broke.

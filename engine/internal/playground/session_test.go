@@ -19,10 +19,11 @@ func playRandomly(t *testing.T, seed uint64, safeOnly bool) *Session {
 	t.Helper()
 	rng := rand.New(rand.NewPCG(seed, 0))
 	pick := func(from ...string) string { return from[rng.IntN(len(from))] }
-	scenario, acks := scenarios[int(seed)%(len(incidents)+2)], []string{"0", "1", "all"}
+	all := slices.Concat(incidents, sandboxes)
+	scenario, acks := all[int(seed)%len(all)], []string{"0", "1", "all"}
 	verbs := []string{"kill", "poweroff", "isolate", "slow", "fast", "start", "start", "start", "start", "reconnect", "reconnect", "wipe"}
 	if safeOnly {
-		scenario, acks, verbs = scenarios[len(incidents)+int(seed%2)], acks[2:], verbs[:len(verbs)-1]
+		scenario, acks, verbs = sandboxes[seed%2], acks[2:], verbs[:len(verbs)-1]
 	}
 	s := newSession(scenario, false)
 	for range 40 {
@@ -83,5 +84,6 @@ func TestSettingsTakeEffect(t *testing.T) {
 	assert.Equal(t, "3", f.Settings[minISR])
 	assert.Equal(t, 1, f.Brokers[0].Unsynced)
 	assert.Equal(t, []string{committed, failed}, []string{f.Writes[0].State, f.Writes[1].State})
+	assert.Equal(t, notEnoughReplicas, f.Writes[1].Error)
 	assert.Equal(t, []string{"a"}, f.Consumed)
 }

@@ -20,8 +20,10 @@ func ExampleOldLeaderReturns() {
 	//   0.020 s  Broker 1 acknowledges a at offset 0
 	//   0.020 s  Record a is committed: the high watermark is 1
 	//   0.200 s  Broker 1 is isolated from the other brokers
+	//   0.200 s  There is no active controller, but enough brokers to elect one
 	//   0.200 s  The producer sends b to broker 1 with acks=1
 	//   0.200 s  Broker 1 acknowledges b at offset 1
+	//   0.430 s  Broker 2 becomes the active controller
 	//   0.825 s  Broker 2 becomes leader in epoch 1, with ISR [2 3]
 	//   0.825 s  Record b was acknowledged with acks=1 and is lost: broker 2 became leader before it had fetched the record.
 	//   1.700 s  The producer sends c to broker 2 with acks=all

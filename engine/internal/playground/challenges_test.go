@@ -1,0 +1,63 @@
+package playground
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"logbook/engine/internal/testmode"
+)
+
+func TestChallenges(t *testing.T) {
+	for _, c := range []struct{ name, solution, nearMiss string }{
+		{"lose-acks-1", "isolate:1 produce:0:1 wait:2000", "isolate:1 produce:0:all wait:2000"},
+		{"ghost-write", "produce:0:all kill:1 wait:2000", "produce:0:all wait:100 kill:1 wait:2000"},
+		{"lose-acks-all", "produce:0:all wait:3000 poweroff:1 poweroff:2 poweroff:3", "produce:0:all wait:100 poweroff:1 poweroff:2 kill:3"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			s := start(t, c.name, false)
+			assert.ErrorContains(t, s.Play("wipe:1"), "not allowed")
+			require.NoError(t, s.Play(c.solution))
+			assert.True(t, s.solved)
+
+			s = start(t, c.name, false)
+			require.NoError(t, s.Play(c.nearMiss))
+			assert.False(t, s.solved)
+			assert.ErrorContains(t, s.Play("kill:2"), "moves are used")
+		})
+	}
+}
+
+func TestMissedChallengeIsExplained(t *testing.T) {
+	for _, c := range []struct{ name, moves, reason string }{
+		{"lose-acks-1", "produce:0:1 kill:1", "survives on brokers 1, 2 and 3. The leader sent it to its followers at once"},
+		{"lose-acks-1", "isolate:1 produce:0:all", "never acknowledged"},
+		{"lose-acks-1", "kill:1 kill:2", "No record was produced"},
+		{"ghost-write", "produce:0:all wait:100 kill:1", "saw no failure"},
+		{"ghost-write", "kill:1 produce:1:all", "NETWORK_EXCEPTION, but a was never committed"},
+		{"lose-acks-all", "produce:0:1 wait:200 poweroff:1 poweroff:2 poweroff:3", "needs acks=all"},
+		{"lose-acks-all", "produce:0:all wait:100 poweroff:1 poweroff:2 kill:3", "survives on broker 3. Killing a process"},
+	} {
+		s := start(t, c.name, false)
+		require.NoError(t, s.Play(c.moves+" wait:1000"))
+		assert.Empty(t, eventTexts(s, "missed"), "%s: the verdict waits for the moves' effects", c.moves)
+		require.NoError(t, s.Play("wait:2000"))
+		assert.Regexp(t, "^Not solved[^\n]*"+c.reason+"[^\n]*$", eventTexts(s, "missed"), c.moves)
+	}
+}
+
+func TestEveryAttemptGetsOneVerdict(t *testing.T) {
+	testmode.SkipUnlessExhaustive(t, "many simulations")
+	for _, name := range []string{"lose-acks-1", "ghost-write"} {
+		for _, produce := range []string{"produce:0:1", "produce:0:all"} {
+			for _, fault := range []string{"kill:1", "kill:2", "poweroff:1", "isolate:1", "isolate:2", "isolate:3", "slow:1"} {
+				for _, moves := range []string{produce + " " + fault, fault + " " + produce} {
+					s := start(t, name, false)
+					require.NoError(t, s.Play(moves+" wait:6000"))
+					assert.NotEqual(t, s.solved, s.missed, "%s: %s", name, moves)
+				}
+			}
+		}
+	}
+}
