@@ -43,12 +43,19 @@ type Options struct {
 // An Engine is safe for concurrent use. Only one process can open a directory at a time.
 type Engine struct {
 	*stream.Client
-	service *service.Service
+	service maintainer
 	logger  *slog.Logger
 	manual  bool        // retention and compaction run only when Maintain is called
 	written atomic.Bool // the program has written to the directory; see writeTracker
 	quit    chan struct{}
 	ticking sync.WaitGroup
+}
+
+// maintainer is the part of service.Service that an open Engine uses. With the concrete type, every package that uses
+// Engine would compile the generic types in the broker's fields again, which doubles a notebook cell's compile time.
+type maintainer interface {
+	Maintain() error
+	Close() error
 }
 
 // Open opens the engine in a directory, or creates it. It removes any consumer group members left by a previous
@@ -71,14 +78,15 @@ func Open(dir string, opt Options) (*Engine, error) {
 		ID: 1, Data: dir, Controller: "manual", Acks: replica.OnLeader, GroupPartitions: 1, Log: log, Wake: clock.Wake,
 		SkipMaintenance: e.skipsMaintenance,
 	}
-	var err error
-	if e.service, err = service.Open(config); err != nil {
+	s, err := service.Open(config)
+	if err != nil {
 		return nil, fmt.Errorf("engine: %w", err)
 	}
-	local := &localTransport{s: e.service, format: log.Format, maxKeyBytes: log.MaxKeyBytes}
+	e.service = s
+	local := &localTransport{s: s, format: log.Format, maxKeyBytes: log.MaxKeyBytes}
 	e.Client = stream.New(writeTracker{local, &e.written})
-	e.ticking.Go(func() { clock.Run(e.service, e.quit) })
-	e.service.Start()
+	e.ticking.Go(func() { clock.Run(s, e.quit) })
+	s.Start()
 	local.awaitLeadership(context.Background())
 	// Open succeeds even if this cleanup fails, because stale group members are also removed when their sessions expire.
 	if err := local.removeStaleMembers(context.Background()); err != nil {

@@ -1,8 +1,8 @@
 package grade
 
 import (
+	"logbook/engine/conformance"
 	"logbook/engine/group"
-	"logbook/engine/group/grouptest"
 )
 
 type assignFunc func(members []group.Subscriber, counts map[string]int) map[string][]group.Partition
@@ -13,10 +13,10 @@ func (f assignFunc) Assign(members []group.Subscriber, counts map[string]int) ma
 	return f(members, counts)
 }
 
-// Assignor grades lesson 07's assignor with grouptest.TestAssignor.
+// Assignor grades lesson 07's assignor with the checks of grouptest.TestAssignor.
 func Assignor(assign func(members []group.Subscriber, counts map[string]int) map[string][]group.Partition) error {
 	return catchPanic(func(trace func(string, ...any)) error {
-		return grouptest.TestAssignor(assignFunc(func(members []group.Subscriber, counts map[string]int) map[string][]group.Partition {
+		return conformance.Assignor(assignFunc(func(members []group.Subscriber, counts map[string]int) map[string][]group.Partition {
 			trace("assigning partitions %v to members %+v", counts, members)
 			return assign(members, counts)
 		}))

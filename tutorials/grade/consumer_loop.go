@@ -7,9 +7,9 @@ import (
 
 	"logbook/engine"
 	"logbook/engine/commitlog"
+	"logbook/engine/conformance"
 	"logbook/engine/record"
 	"logbook/engine/stream"
-	"logbook/engine/streamtest"
 	"logbook/engine/vfs"
 )
 
@@ -30,7 +30,7 @@ func ConsumerLoop(loop func(c *stream.Consumer, handle func(record.Record))) err
 		engines = append(engines, e)
 		return e.Client, nil
 	}
-	if err := streamtest.TestLoop(open, loop); err != nil {
+	if err := conformance.Loop(open, loop); err != nil {
 		return err
 	}
 	client, err := open()

@@ -1,6 +1,7 @@
 package grade
 
 import (
+	"os/exec"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -26,5 +27,14 @@ func checkGrader[F any](t *testing.T, grader func(F) error, right map[string]F, 
 			require.ErrorContains(t, err, mistake.want)
 			t.Log(err)
 		})
+	}
+}
+
+// Every exercise cell links this package, so it must stay light.
+func TestDependencies(t *testing.T) {
+	out, err := exec.Command("go", "list", "-deps").Output()
+	require.NoError(t, err)
+	for _, heavy := range []string{"/engine/sim\n", "go.etcd.io/raft", "github.com/stretchr/testify", "net/http\n"} {
+		require.NotContains(t, string(out), heavy)
 	}
 }
