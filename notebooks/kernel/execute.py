@@ -1,15 +1,28 @@
-"""Execute a notebook in its kernel, all cells even if one fails, and write the result.
+"""Execute a notebook in its kernel, all cells even if one fails, and write the result. Each cell's metadata has its time, as "seconds".
 
 usage: execute.py NOTEBOOK RESULT
 """
 
+import os
 import sys
+import time
+from typing import Any
 
 import nbformat
 from nbclient import NotebookClient
 
+
+def start_clock(cell: Any, **_: object) -> None:
+    cell.metadata["seconds"] = -time.monotonic()
+
+
+def stop_clock(cell: Any, **_: object) -> None:
+    cell.metadata["seconds"] += time.monotonic()
+
+
 source, result = sys.argv[1:]
+os.environ["LOGBOOK_HEADLESS"] = "1"  # see bin/gopls
 notebook = nbformat.read(source, as_version=4)
-client = NotebookClient(notebook, timeout=180, allow_errors=True, record_timing=False)
+client = NotebookClient(notebook, timeout=180, allow_errors=True, record_timing=False, on_cell_execute=start_clock, on_cell_executed=stop_clock)
 client.execute()
 nbformat.write(notebook, result)

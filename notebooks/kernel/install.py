@@ -228,10 +228,10 @@ def later_parts() -> list[Part]:
     playground = sorted({*ROOT.glob("engine/internal/animation/*.*"), *ROOT.glob("engine/internal/playground/*.*"), *ROOT.glob("engine/**/*.go")})
     return [
         Part("packages of the first lesson", "bin/.first", modules, lambda part: compile_lessons(part, "./tutorials/01-...")),
+        Part("the playground", "bin/.playground", modules + playground, lambda part: part.command("go", "run", "./engine/internal/playground/build")),
         Part("completion", "bin/.gopls", TOOLS, lambda part: install_tools(part, "golang.org/x/tools/gopls")),
         Part("the logbook command", "bin/.command", modules, lambda part: part.command(ROOT / "tools" / "bin" / "logbook", "version")),
         Part("packages of all lessons", "bin/.warm", modules, lambda part: compile_lessons(part, "./tutorials/...")),
-        Part("the playground", "bin/.playground", modules + playground, lambda part: part.command("go", "run", "./engine/internal/playground/build")),
     ]
 
 

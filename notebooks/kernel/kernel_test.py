@@ -169,6 +169,7 @@ class KernelTest(unittest.TestCase):
     def test_contents_open_the_playground(self):
         self.start()
         (cell,) = [c for c in nbformat.read(ROOT / "notebooks" / "contents.ipynb", as_version=4).cells if c.cell_type == "code"]
+        self.assertIn("<iframe", str(cell.outputs), "no stored output; run: go run ./tutorials/weave -run contents")
         self.assertIn("<iframe", self.execute(cell.source, displays=True))
 
     def test_completion(self):

@@ -19,6 +19,9 @@ def main() -> None:
     copy = subprocess.run(["go", "run", "./tutorials/track/cmd/lessons", "start"], env={**variables, "GOWORK": "off"}, stdout=subprocess.DEVNULL)
     if copy.returncode != 0:
         sys.exit(f"could not copy the lessons to {ROOT / 'mine'}; see the error above")
+    # Jupyter runs the script that loads the playground only in a trusted notebook. The signature is of the contents, so it
+    # also covers the copy in mine, unless that differs.
+    subprocess.run([PYTHON, "-m", "nbformat.sign", ROOT / "notebooks" / "contents.ipynb"], env=variables, stdout=subprocess.DEVNULL)
     print("Your copies of the notebooks are in the folder mine, which git ignores.", flush=True)
     if not all(part.done() for part in later_parts()):
         print("JupyterLab opens now. Tab completion and the playground follow in a few minutes; see .build/install.log.", flush=True)

@@ -173,7 +173,8 @@ func (f starterFile) content() ([]byte, error) {
 	data, err := os.ReadFile(f.from)
 	generated := !ipynb.Edited(data)
 	data = []byte(f.edit.Replace(string(data)))
-	if err != nil || filepath.Ext(f.to) != ".ipynb" {
+	// The contents notebook keeps its output, which is the playground.
+	if err != nil || filepath.Ext(f.to) != ".ipynb" || f.to == "contents.ipynb" {
 		return data, err
 	}
 	if data, err = ipynb.ClearOutputs(data, generated); err != nil {

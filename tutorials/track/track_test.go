@@ -117,6 +117,18 @@ func TestStartUpdatesOnlyUneditedNotebooks(t *testing.T) {
 	assert.Contains(t, start("v4", "v4"), "answered in the tracked notebook")
 }
 
+// Jupyter trusts the copy of the contents only if it is identical to the notebook that was signed.
+func TestStartCopiesTheContentsWithTheirOutput(t *testing.T) {
+	dir := t.TempDir()
+	require.NoError(t, os.Mkdir(filepath.Join(dir, "notebooks"), 0o755))
+	book, err := os.ReadFile("../../notebooks/contents.ipynb")
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "notebooks", "contents.ipynb"), book, 0o644))
+	_, err = Start(dir)
+	require.NoError(t, err)
+	assert.Equal(t, string(book), readFile(t, dir, mine, "contents.ipynb"))
+}
+
 // Lessons 02 to 04 extend one file. Resetting one restores the snapshot of the step before it.
 func TestResetTouchesOnlyItsOwnLesson(t *testing.T) {
 	dir := newProject(t)

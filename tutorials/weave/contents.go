@@ -5,17 +5,18 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 )
 
 // contentsName is the notebook that JupyterLab opens first.
 const contentsName = "contents"
 
-// bookOnly matches the lists of pages and the markers that only the web book needs.
-var bookOnly = regexp.MustCompile("(?s)\n" + fence + "\\{toctree\\}.*?\n" + fence + "\n|<!-- (generated: phases|end|the lessons) -->\n")
+// bookOnly matches the picture, the lists of pages and the markers that only the web book needs.
+var bookOnly = regexp.MustCompile("(?s)\n" + fence + "\\{toctree\\}.*?\n" + fence + "\n|\n!\\[[^\n]*\n|<!-- (generated: phases|end|the phases|the lessons) -->\n")
 
 // playgroundCell replaces the book's link to the playground.
-const playgroundCell = "import \"logbook/engine/lab/film\"\n\n%%\n\tfilm.Playground(\"sandbox\") // press Shift+Enter"
+const playgroundCell = "import \"logbook/engine/lab/film\"\n\n%%\n\tfilm.Playground(\"sandbox\")"
 
 // readContents converts the front page of the web book to the contents notebook, with one cell per section.
 func (o *options) readContents() (*lesson, error) {
@@ -24,7 +25,7 @@ func (o *options) readContents() (*lesson, error) {
 	if err != nil {
 		return nil, err
 	}
-	text := strings.NewReplacer("](manual/", "](../docs/", "](#break-", "](#Break-").Replace(bookOnly.ReplaceAllString(string(page), ""))
+	text := strings.NewReplacer("](manual/", "](../docs/", "](#the-course)", "](#The-course)").Replace(bookOnly.ReplaceAllString(string(page), ""))
 	if !strings.Contains(text, ".ipynb)") {
 		return nil, fmt.Errorf("%s links to no lesson", source)
 	}
@@ -44,8 +45,9 @@ func (o *options) readContents() (*lesson, error) {
 	return l, nil
 }
 
-// weaveContents writes or checks the maps of the course, and the contents notebook.
-func (o *options) weaveContents() error {
+// weaveContents writes or checks the maps of the course, and the contents notebook. With run, it executes the notebook,
+// whose stored output shows the playground as soon as the reader opens it.
+func (o *options) weaveContents(run bool) error {
 	if err := o.weavePhases(); err != nil {
 		return err
 	}
@@ -53,11 +55,22 @@ func (o *options) weaveContents() error {
 	if err != nil {
 		return err
 	}
-	n := l.weaveNotebook(nil)
-	for i := range n.Cells {
-		n.Cells[i].ExecutionCount = nil // it has no stored outputs
+	stored, err := o.readNotebook(contentsName)
+	if err != nil {
+		return err
 	}
-	book, err := n.encode()
+	if run && !o.check {
+		if stored, err = o.runNBClient(l); err != nil {
+			return err
+		}
+		for i, c := range stored.Cells {
+			stored.Cells[i].Outputs = normalize(c.Outputs)
+			if slices.ContainsFunc(c.Outputs, func(out nbOutput) bool { return out.Type == "error" }) {
+				return fmt.Errorf("%s: cell failed in the kernel:\n%s", o.notebookFile(contentsName), textOf(c.Outputs))
+			}
+		}
+	}
+	book, err := l.weaveNotebook(stored).encode()
 	if err != nil {
 		return err
 	}

@@ -9,9 +9,11 @@
 //	go run ./tutorials/weave -from-notebook  update the sources from edited notebooks
 //	go run ./tutorials/weave -terms          link the first use of each glossary term
 //	go run ./tutorials/weave -prose          list each lesson's size
+//	go run ./tutorials/weave -times          list each cell's time in the kernel, for make bench
 //
 // Lesson names after the flags select those lessons. Weave never overwrites a notebook whose cells were edited in
-// Jupyter. It also generates the contents notebook and the maps of the course, from the phases in internal/course.
+// Jupyter. It also generates the contents notebook and the maps of the course, from the phases in internal/course;
+// the name "contents" selects that notebook for -run.
 //
 // # Source format
 //

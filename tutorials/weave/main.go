@@ -28,6 +28,7 @@ func main() {
 	flag.BoolVar(&o.fromNotebook, "from-notebook", false, "write the sources from the notebooks")
 	flag.BoolVar(&o.terms, "terms", false, "link the first use of each glossary term in the sources")
 	flag.BoolVar(&o.sizes, "prose", false, "list the size of each lesson; write nothing")
+	flag.BoolVar(&o.times, "times", false, "execute the lessons one at a time and list each cell's time; write nothing")
 	flag.Parse()
 	if err := o.main(flag.Args()); err != nil {
 		fmt.Fprintln(os.Stderr, "weave:", err)
@@ -38,7 +39,7 @@ func main() {
 type options struct {
 	root                             string
 	check, run, accept, fromNotebook bool
-	terms, sizes                     bool
+	terms, sizes, times              bool
 	test                             bool
 }
 
@@ -59,12 +60,17 @@ func (o *options) main(names []string) error {
 			lessons = append(lessons, d.Name())
 		}
 	}
-	if len(lessons) == 0 {
+	contents := len(names) == 0 || slices.Contains(names, contentsName)
+	if len(lessons) == 0 && !contents {
 		return fmt.Errorf("no lesson of that name in tutorials/: %s", strings.Join(names, ", "))
 	}
-	if o.sizes {
+	if o.sizes || o.times {
+		report := o.printSize
+		if o.times {
+			report = o.printTimes
+		}
 		for _, name := range lessons {
-			if err := o.printSize(name); err != nil {
+			if err := report(name); err != nil {
 				return err
 			}
 		}
@@ -83,7 +89,7 @@ func (o *options) main(names []string) error {
 	}
 	problems := make([]error, len(lessons)+1)
 	if !o.fromNotebook && !o.test {
-		problems[len(lessons)] = o.weaveContents()
+		problems[len(lessons)] = o.weaveContents(o.run && contents)
 	}
 	var group sync.WaitGroup
 	slots := make(chan struct{}, parallelism)
