@@ -78,3 +78,24 @@ func TestSources(t *testing.T) {
 		assert.Contains(t, string(index), want)
 	}
 }
+
+// The website hides an output for every prediction, and the EPUB hides nothing.
+func TestOnlyTheWebsiteHidesAnswers(t *testing.T) {
+	t.Chdir("../..")
+	web, epub := &book{src: t.TempDir(), pages: map[string]bool{}}, &book{src: t.TempDir(), epub: true, pages: map[string]bool{}}
+	lessons, err := filepath.Glob("notebooks/0[1-9]-*.ipynb")
+	require.NoError(t, err)
+	require.NotEmpty(t, lessons)
+	for _, file := range lessons {
+		read := func(b *book) string {
+			require.NoError(t, b.copyLesson(file))
+			data, err := os.ReadFile(filepath.Join(b.src, filepath.Base(file)))
+			require.NoError(t, err)
+			return strings.NewReplacer(`\u003c`, "<", `\u003e`, ">").Replace(string(data))
+		}
+		page := read(web)
+		assert.GreaterOrEqual(t, strings.Count(page, `"hide-output"`), strings.Count(page, "**Predict:**"), file)
+		assert.Equal(t, strings.Count(page, "<details"), strings.Count(page, "</details>"), file)
+		assert.NotRegexp(t, `"hide-(output|cell)"|<details>`, read(epub), file)
+	}
+}

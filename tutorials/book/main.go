@@ -18,8 +18,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-
-	"logbook/tutorials/internal/course"
 )
 
 //go:embed conf.py style.css index.md
@@ -37,15 +35,15 @@ func main() {
 }
 
 func run(sphinx, playground, out string) error {
-	src := filepath.Join(out, "src")
-	if err := os.RemoveAll(src); err != nil {
-		return err
-	}
-	b := &book{src: src, pages: map[string]bool{}}
-	if err := b.prepare(); err != nil {
+	if err := os.RemoveAll(filepath.Join(out, "src")); err != nil {
 		return err
 	}
 	for _, builder := range []string{"html", "epub"} {
+		src := filepath.Join(out, "src", builder)
+		b := &book{src: src, epub: builder == "epub", pages: map[string]bool{}}
+		if err := b.prepare(); err != nil {
+			return err
+		}
 		// -W makes warnings, such as broken links, errors.
 		cmd := exec.Command(sphinx, "-q", "-W", "--keep-going", "-b", builder, src, filepath.Join(out, builder))
 		cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
@@ -58,6 +56,7 @@ func run(sphinx, playground, out string) error {
 		if err != nil {
 			return err
 		}
+		page = bytes.Replace(page, []byte(`data-lessons="tutorials/NAME/README.md"`), []byte(`data-lessons="NAME.html"`), 1)
 		// The lesson pages load the playground into an iframe, by a relative URL.
 		if err := os.WriteFile(filepath.Join(out, "html", "playground.html"), page, 0o644); err != nil {
 			return err
@@ -70,6 +69,7 @@ func run(sphinx, playground, out string) error {
 // book writes the source directory for Sphinx.
 type book struct {
 	src   string
+	epub  bool            // the EPUB hides nothing, and has no playground
 	pages map[string]bool // the source files and directories that have a page, by path
 }
 
@@ -123,24 +123,6 @@ func (b *book) prepare() error {
 	return b.writeCodeIndex()
 }
 
-// writeFrontPage adds the link to the playground and a table of contents for each phase to index.md.
-func (b *book) writeFrontPage() error {
-	page, err := assets.ReadFile("index.md")
-	if err != nil {
-		return err
-	}
-	var contents strings.Builder
-	for heading, p := range course.Parts() {
-		fmt.Fprintf(&contents, "```{toctree}\n:maxdepth: 1\n:caption: %q\n:hidden:\n\n", heading)
-		for _, l := range p.All() {
-			fmt.Fprintln(&contents, l.Name)
-		}
-		contents.WriteString("```\n\n")
-	}
-	r := strings.NewReplacer("<!-- the lessons -->\n\n", contents.String(), "<!-- the playground -->", `<p><a href="playground.html">Open the playground</a></p>`)
-	return b.write("index.md", []byte(r.Replace(string(page))))
-}
-
 var toLesson = regexp.MustCompile(`\]\(([0-9a-z-]+)/README\.md\)`)
 
 // copyGlossary copies the glossary and points its links at the notebooks.
@@ -163,17 +145,25 @@ func (b *book) copyLesson(file string) error {
 		return err
 	}
 	nb["metadata"].(map[string]any)["language_info"].(map[string]any)["pygments_lexer"] = "go"
+	var cells []map[string]any
 	for _, c := range nb["cells"].([]any) {
 		cell := c.(map[string]any)
+		cells = append(cells, cell)
 		if cell["cell_type"] == "markdown" {
 			text, err := b.relink(joinLines(cell["source"]))
 			if err != nil {
 				return err
 			}
+			if b.epub {
+				text = openFolds(text)
+			}
 			cell["source"] = text
 			continue
 		}
 		addAltText(cell)
+	}
+	if !b.epub {
+		nb["cells"] = foldAnswers(cells)
 	}
 	if data, err = json.Marshal(nb); err != nil {
 		return err
@@ -206,7 +196,7 @@ func addAltText(cell map[string]any) {
 		if len(alt) > 500 {
 			alt = strings.ToValidUTF8(alt[:500], "") + " …"
 		}
-		cell["metadata"] = map[string]any{"mystnb": map[string]any{"image": map[string]any{"alt": alt}}}
+		renderOptions(cell)["image"] = map[string]any{"alt": alt}
 	}
 }
 
@@ -232,6 +222,9 @@ func (b *book) relink(s string) (string, error) {
 	return strings.ReplaceAll(s, "](#Build-it)", "](#build-it)"), failed
 }
 
+// noSearch is the front matter that keeps a page out of the search index.
+const noSearch = "---\nno-search: true\n---\n\n"
+
 // addCodePage creates the page for a source file, or for a directory and its files.
 func (b *book) addCodePage(target string) error {
 	if b.pages[target] {
@@ -250,7 +243,7 @@ func (b *book) addCodePage(target string) error {
 		return err
 	}
 	var page bytes.Buffer
-	fmt.Fprintf(&page, "# %s\n\n", target)
+	fmt.Fprintf(&page, noSearch+"# %s\n\n", target)
 	for _, e := range entries {
 		name := path.Join(target, e.Name())
 		if e.IsDir() || strings.HasSuffix(name, "_test.go") || !readable(name) {
@@ -282,7 +275,7 @@ func (b *book) writeFilePage(target string) error {
 		data = append(data[:most:most], "\n… (truncated)\n"...)
 	}
 	fence := "````````"
-	page := fmt.Sprintf("# %s\n\n%s{code-block} %s\n:linenos:\n\n%s\n%s\n",
+	page := fmt.Sprintf(noSearch+"# %s\n\n%s{code-block} %s\n:linenos:\n\n%s\n%s\n",
 		target, fence, cmp.Or(lexers[path.Ext(target)], "text"), strings.TrimRight(string(data), "\n"), fence)
 	return b.write("code/"+target+".md", []byte(page))
 }
@@ -295,7 +288,7 @@ func (b *book) writeCodeIndex() error {
 	}
 	slices.Sort(pages)
 	var s strings.Builder
-	s.WriteString("# The code\n\nThe files that lessons point to.\n\n```{toctree}\n:maxdepth: 1\n\n")
+	s.WriteString(noSearch + "# The code\n\nThe files that lessons point to.\n\n```{toctree}\n:maxdepth: 1\n\n")
 	for _, p := range pages {
 		fmt.Fprintf(&s, "code/%s.md\n", p)
 	}

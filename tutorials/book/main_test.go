@@ -1,6 +1,7 @@
 package main
 
 import (
+	"os"
 	"path/filepath"
 	"testing"
 
@@ -14,7 +15,9 @@ func TestRelink(t *testing.T) {
 	got, err := b.relink("[a](../tutorials/glossary.md#High-watermark) [b](../engine/doc.go) [c](#Build-it)")
 	require.NoError(t, err)
 	assert.Equal(t, "[a](glossary.md#high-watermark) [b](code/engine/doc.go.md) [c](#build-it)", got)
-	assert.FileExists(t, filepath.Join(b.src, "code", "engine", "doc.go.md"))
+	listing, err := os.ReadFile(filepath.Join(b.src, "code", "engine", "doc.go.md"))
+	require.NoError(t, err)
+	assert.Regexp(t, "^---\nno-search: true\n---\n", string(listing))
 	_, err = b.relink("[a](../engine/absent.go)")
 	assert.ErrorContains(t, err, "absent.go")
 }

@@ -46,7 +46,7 @@ func (b *book) copyManual() error {
 		if failed != nil {
 			return failed
 		}
-		text = strings.Replace(text, "<!-- link to the playground -->", `<p><a href="../playground.html">Open the playground</a></p>`, 1)
+		text = strings.Replace(text, "<!-- link to the playground -->", b.playgroundLink("../playground.html"), 1)
 		if err := b.write("manual/"+filepath.Base(file), []byte(generatedBy.ReplaceAllString(strings.ReplaceAll(text, "\r", ""), ""))); err != nil {
 			return err
 		}

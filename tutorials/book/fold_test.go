@@ -1,0 +1,66 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+)
+
+func TestFoldAnswers(t *testing.T) {
+	const (
+		predict = "**Predict:** how many?"
+		explain = "<details>\n<summary>Explanation</summary>\n\nThree.\n\n</details>"
+		run     = "%%\nrun()"
+		test    = "%test\nfunc TestThree(t *testing.T) {}"
+		fold    = "<details>\n<summary>Show this section, which gives away the answer</summary>\n\n"
+	)
+	for _, tt := range []struct {
+		name        string
+		cells, want []string // a code cell starts with %, and is shown as its tags
+	}{
+		{"no prediction", []string{"## A", run, test}, []string{"## A", "<nil>", "<nil>"}},
+		{
+			"every output before the explanation, and the test",
+			[]string{predict, run, "And then:", run, explain, run, test},
+			[]string{predict, "[hide-output]", "And then:", "[hide-output]", explain, "<nil>", "[hide-cell]"},
+		},
+		{
+			"a prediction right after an explanation",
+			[]string{predict, run, explain + predict, run},
+			[]string{predict, "[hide-output]", explain + predict, "[hide-output]"},
+		},
+		{"a prediction ends with its section", []string{predict, run, "## B", run, test}, []string{predict, "[hide-output]", "## B", "<nil>", "<nil>"}},
+		{
+			"a collapsed section",
+			[]string{"## Fix it\n\n<!-- collapsed -->\n\nJupyterLab hides this.\n\n" + predict, run, "### The rule", "## Next", "### Open"},
+			[]string{"## Fix it\n\n" + fold + "\n\n" + predict, "[hide-output]", "**The rule**", "</details>", "## Next", "### Open"},
+		},
+		{
+			"a collapsed last section",
+			[]string{"## Fix it\n\n<!-- collapsed -->\n\nThe rule:", run},
+			[]string{"## Fix it\n\n" + fold + "The rule:", "<nil>", "</details>"},
+		},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			var cells []map[string]any
+			for i, source := range tt.cells {
+				cell := map[string]any{"cell_type": "markdown", "id": fmt.Sprint(i), "metadata": map[string]any{}, "source": source}
+				if strings.HasPrefix(source, "%") {
+					cell["cell_type"] = "code"
+				}
+				cells = append(cells, cell)
+			}
+			var got []string
+			for _, cell := range foldAnswers(cells) {
+				if cell["cell_type"] == "code" {
+					got = append(got, fmt.Sprint(cell["metadata"].(map[string]any)["tags"]))
+				} else {
+					got = append(got, joinLines(cell["source"]))
+				}
+			}
+			assert.Equal(t, tt.want, got)
+		})
+	}
+}
