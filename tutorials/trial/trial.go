@@ -9,8 +9,10 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"html"
 	"slices"
 
+	"logbook/engine/lab"
 	"logbook/engine/lab/stage"
 	"logbook/tutorials/plug"
 	"logbook/tutorials/storyboard"
@@ -47,15 +49,17 @@ type Result struct {
 
 // Show prints the verdict and draws the schedule.
 func (r Result) Show() {
+	verdict := fmt.Sprintf("%s: %s", r.Verdict, r.Detail)
 	switch {
 	case errors.Is(r.Err, plug.ErrNotStarted):
 		fmt.Printf("%v, then run this cell again\n", r.Err)
 	case r.Err != nil:
 		fmt.Println("STOPPED:", r.Err)
+	case r.story == nil:
+		fmt.Println(verdict)
 	default:
-		fmt.Printf("%s: %s\n", r.Verdict, r.Detail)
-	}
-	if r.story != nil {
+		// Standard output reaches the notebook through another pipe than the picture, and could arrive after it.
+		lab.ShowHTML(`<pre style="margin: 0 0 0.5em">`+html.EscapeString(verdict)+"</pre>", verdict)
 		r.story.Show()
 	}
 }
