@@ -7,9 +7,11 @@ import (
 	"io"
 	"net"
 	"os"
+	"slices"
 	"time"
 
 	"logbook/engine/lab"
+	"logbook/engine/record"
 )
 
 // timeout bounds a connection's lifetime, and the attempts of Retry.
@@ -34,9 +36,12 @@ func (m *Message) Frame() []byte {
 
 // Send sends a request on a new connection and returns the response, positioned after its header.
 func Send(address string, request *Message) *Message {
+	if slices.ContainsFunc(request.fields, func(f record.Field) bool { return f.Name == "acks" && f.Value == "0" }) {
+		panic("a broker never responds to a Produce request with acks=0, so Send has nothing to return; use 1, or -1 for all replicas")
+	}
 	body, err := exchange(address, request.Frame())
 	if errors.Is(err, os.ErrDeadlineExceeded) {
-		panic(fmt.Sprintf("no response within %v; a Produce request with acks=0 never gets one", timeout))
+		panic(fmt.Sprintf("no response within %v; check the request's timeouts, such as max_wait_ms", timeout))
 	}
 	if err != nil {
 		panic(ErrClosed)
