@@ -98,8 +98,10 @@ func (g *Group) Produce(n int) {
 	}
 }
 
-// Lag returns the number of records after the committed offsets in a member's partitions.
+// Lag returns the number of records after the committed offsets in a member's partitions. It first lets any rebalance
+// finish, since that can change which partitions those are.
 func (g *Group) Lag(m *stream.Member) (lag int64) {
+	g.Settle()
 	ctx := context.Background()
 	for _, p := range m.Assignment() {
 		committed, _, err := g.Engine.Committed(ctx, groupName, p.Topic, p.ID)
