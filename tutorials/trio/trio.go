@@ -10,6 +10,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -49,12 +50,13 @@ type Cluster struct {
 	admin       *kgo.Client
 	controller  *client.Client
 	leader      int32
+	warnings    io.Writer
 }
 
 // Run starts a cluster in fresh scratch directories, creates the topic, calls experiment and kills the brokers. The
 // experiment's context expires after a minute.
 func Run(name, topic string, experiment func(context.Context, *Cluster) error) error {
-	c := &Cluster{name: name, topic: topic, leader: 2}
+	c := &Cluster{name: name, topic: topic, leader: 2, warnings: os.Stderr}
 	defer c.stop()
 	c.start()
 	ctx, cancel := context.WithTimeout(context.Background(), runTimeout)
@@ -140,6 +142,9 @@ func (c *Cluster) describe(ctx context.Context, broker kmsg.Requestor) (*kmsg.Me
 // AwaitFullISR waits until every broker reports a leader and three in-sync replicas.
 // Asking one would not be enough, since a broker that has just restarted has stale metadata.
 func (c *Cluster) AwaitFullISR(ctx context.Context) {
+	if id := c.network.isolated.Load(); id != 0 {
+		c.warnf("broker %d is still isolated, and cannot rejoin the ISR until Heal", id)
+	}
 	c.await(ctx, "three in-sync replicas", func() error {
 		for _, broker := range c.admin.SeedBrokers() {
 			p, err := c.describe(ctx, broker)
@@ -154,8 +159,18 @@ func (c *Cluster) AwaitFullISR(ctx context.Context) {
 	})
 }
 
-// Isolate drops all traffic between a broker and the other two. Clients still reach it.
-func (c *Cluster) Isolate(id int32) { c.network.isolated.Store(id) }
+// Isolate drops all traffic between a broker and the other two. Clients still reach it. Isolating a follower
+// blocks every commit, so Isolate warns of that.
+func (c *Cluster) Isolate(id int32) {
+	c.network.isolated.Store(id)
+	if id != c.leader {
+		c.warnf("broker %d is a follower, and without a lag timeout it stays in the ISR: nothing is committed until Heal", id)
+	}
+}
+
+func (c *Cluster) warnf(format string, args ...any) {
+	fmt.Fprintf(c.warnings, "trio: "+format+"\n", args...)
+}
 
 // Heal ends the network partition.
 func (c *Cluster) Heal() { c.network.isolated.Store(0) }

@@ -5,6 +5,7 @@ package trio
 import (
 	"context"
 	"io"
+	"strings"
 	"testing"
 	"time"
 
@@ -21,6 +22,25 @@ func TestRunCallsTheExperimentOnce(t *testing.T) {
 		return io.EOF
 	}), io.EOF)
 	require.Equal(t, 1, calls)
+}
+
+func TestWaitsThatCannotEndAreExplained(t *testing.T) {
+	t.Setenv("LOGBOOK_LAB", t.TempDir())
+	require.NoError(t, Run("trio", "flights", func(ctx context.Context, c *Cluster) error {
+		var warnings strings.Builder
+		c.warnings = &warnings
+		c.Isolate(c.Leader())
+		require.Empty(t, warnings.String())
+
+		c.Isolate(3)
+		require.Contains(t, warnings.String(), "broker 3 is a follower")
+		c.Kill(3)
+		expired, cancel := context.WithCancel(ctx)
+		cancel()
+		require.Panics(t, func() { c.AwaitFullISR(expired) })
+		require.Contains(t, warnings.String(), "broker 3 is still isolated")
+		return nil
+	}))
 }
 
 // The pause outlasts the failure detector, which would end the lease of a leader under the default controller.
