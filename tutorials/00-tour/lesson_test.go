@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"logbook/engine/client"
@@ -18,35 +19,36 @@ import (
 
 func TestMain(m *testing.M) {
 	cell.Main(m, []*cell.Cell{
-		{Number: 1, Body: cell01, Source: "README.md:54", Want: "stored at offsets [0 1 2]"},
-		{Number: 2, Body: cell02, Source: "README.md:82", Want: `board:   ["DTW to LAS" "HNL to SFO" "LAS to OAK"]
+		{Number: 1, Body: cell01, Source: "README.md:56", Want: "stored at offsets [0 1 2]"},
+		{Number: 2, Body: cell02, Source: "README.md:84", Want: `board:   ["DTW to LAS" "HNL to SFO" "LAS to OAK"]
 billing: ["HNL to SFO" "LAS to OAK"]`},
-		{Number: 3, Body: cell03, Source: "README.md:107", Want: `after the restart: ["DTW to LAS" "HNL to SFO" "LAS to OAK"]
+		{Number: 3, Body: cell03, Source: "README.md:109", Want: `after the restart: ["DTW to LAS" "HNL to SFO" "LAS to OAK"]
 new records get offsets [3 4 5]`},
-		{Number: 5, Body: cell05, Source: "README.md:254", Want: "Playground: sandbox"},
-		{Number: 6, Changes: 2, Fails: false, Body: cellBodyChange1, Source: "README.md:198", Want: "billing: []"},
-		{Number: 7, Changes: 3, Fails: false, Body: cellBodyChange2, Source: "README.md:217", Want: `after the restart: []
+		{Number: 5, Body: cell05, Source: "README.md:256", Want: "Playground: sandbox"},
+		{Number: 6, Changes: 2, Fails: false, Body: cellBodyChange1, Source: "README.md:200", Want: "billing: []"},
+		{Number: 7, Changes: 3, Fails: false, Body: cellBodyChange2, Source: "README.md:219", Want: `after the restart: []
 new records get offsets [0 1 2]`},
 	})
 }
 
-//line README.md:33
+//line README.md:34
 var ctx = context.Background()
 
 // openFlights connects to a broker and opens the topic "flights", creating it if needed.
 //
-//line README.md:35
+//line README.md:36
 func openFlights(address string) *stream.TopicHandle {
-	conn := lab.Must(client.Dial(client.Options{Brokers: []string{address}}))
+	options := client.Options{Brokers: []string{address}, Patience: 5 * time.Second} // how long to retry
+	conn := lab.Must(client.Dial(options))
 	return lab.Must(conn.OpenTopic(ctx, "flights", 1, nil)) // one log, default settings
 }
 
-//line README.md:41
+//line README.md:43
 var departures = []string{"DTW to LAS", "HNL to SFO", "LAS to OAK"}
 
 // produce appends the departures and returns the offsets that the broker assigned.
 //
-//line README.md:43
+//line README.md:45
 func produce(address string) (offsets []int64) {
 	flights := openFlights(address)
 	for _, text := range departures {
@@ -57,16 +59,16 @@ func produce(address string) (offsets []int64) {
 }
 
 func cell01() {
-//line README.md:54
+//line README.md:56
 	address := lab.StartBroker("00-tour") // a separate process, with an empty data directory
 	defer lab.StopBroker("00-tour")
 	fmt.Println("stored at offsets", produce(address))
 }
 
-//line README.md:54
+//line README.md:56
 func TestWriteThreeRecords(t *testing.T) { cell.Run(t, 1) }
 
-//line README.md:73
+//line README.md:75
 func consume(address string, offset int64) (values []string) {
 	for r, err := range openFlights(address).Records(ctx, 0, offset) { // 0 is the topic's only log
 		lab.Check(err)
@@ -76,7 +78,7 @@ func consume(address string, offset int64) (values []string) {
 }
 
 func cell02() {
-//line README.md:82
+//line README.md:84
 	address := lab.StartBroker("00-tour")
 	defer lab.StopBroker("00-tour")
 	produce(address)
@@ -84,11 +86,11 @@ func cell02() {
 	fmt.Printf("billing: %q\n", consume(address, 1))
 }
 
-//line README.md:82
+//line README.md:84
 func TestReadThem(t *testing.T) { cell.Run(t, 2) }
 
 func cell03() {
-//line README.md:107
+//line README.md:109
 	address := lab.StartBroker("00-tour")
 	defer lab.StopBroker("00-tour")
 	produce(address)
@@ -100,10 +102,10 @@ func cell03() {
 	fmt.Println("new records get offsets", produce(address))
 }
 
-//line README.md:107
+//line README.md:109
 func TestKillTheBroker(t *testing.T) { cell.Run(t, 3) }
 
-//line README.md:143
+//line README.md:145
 func TestL00_RecordsSurviveAKilledBroker(t *testing.T) {
 	produce(lab.StartBroker("00-test"))
 	defer lab.StopBroker("00-test")
@@ -113,7 +115,7 @@ func TestL00_RecordsSurviveAKilledBroker(t *testing.T) {
 	require.Empty(t, consume(lab.StartBroker("00-test"), 0), "control: without its files")
 }
 
-//line README.md:152
+//line README.md:154
 func TestL00_ReadingRemovesNothing(t *testing.T) {
 	address := lab.StartBroker("00-test")
 	defer lab.StopBroker("00-test")
@@ -123,14 +125,14 @@ func TestL00_ReadingRemovesNothing(t *testing.T) {
 }
 
 func cell05() {
-//line README.md:254
+//line README.md:256
 	film.Playground("sandbox")
 }
 
-//line README.md:254
+//line README.md:256
 func TestTheRoadAhead(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:81
+//line README.md:83
 func cellBodyChange1() {
 	address := lab.StartBroker("00-tour")
 	defer lab.StopBroker("00-tour")
@@ -139,10 +141,10 @@ func cellBodyChange1() {
 	fmt.Printf("billing: %q\n", consume(address, 3))
 }
 
-//line README.md:198
+//line README.md:200
 func TestChange1(t *testing.T) { cell.Run(t, 6) }
 
-//line README.md:106
+//line README.md:108
 func cellBodyChange2() {
 	address := lab.StartBroker("00-tour")
 	defer lab.StopBroker("00-tour")
@@ -155,5 +157,5 @@ func cellBodyChange2() {
 	fmt.Println("new records get offsets", produce(address))
 }
 
-//line README.md:217
+//line README.md:219
 func TestChange2(t *testing.T) { cell.Run(t, 7) }

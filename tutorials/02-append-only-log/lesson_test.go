@@ -26,28 +26,28 @@ import (
 
 func TestMain(m *testing.M) {
 	cell.Main(m, []*cell.Cell{
-		{Number: 1, Body: cell01, Source: "README.md:67", Want: `byte positions: [0 14 28]
+		{Number: 1, Body: cell01, Source: "README.md:69", Want: `byte positions: [0 14 28]
 log end offset: 2
 record 1:       HNL to SFO`},
-		{Number: 2, Body: cell02, Source: "README.md:124", Want: `fsync false  kill -9: 5 records  power failure: 0 records
+		{Number: 2, Body: cell02, Source: "README.md:126", Want: `fsync false  kill -9: 5 records  power failure: 0 records
 fsync true   kill -9: 5 records  power failure: 5 records`},
-		{Number: 4, Body: cell04, Source: "README.md:237", Want: `groups of up to  1: … ms, fsyncs: 64
+		{Number: 4, Body: cell04, Source: "README.md:239", Want: `groups of up to  1: … ms, fsyncs: 64
 groups of up to 64: … ms, fsyncs: …`},
-		{Number: 5, Body: cell05, Source: "README.md:286", Want: `1 writer, 256 records:      fsyncs: 256
+		{Number: 5, Body: cell05, Source: "README.md:288", Want: `1 writer, 256 records:      fsyncs: 256
 64 writers, 4 records each: fsyncs: …`},
-		{Number: 7, Body: cell07, Source: "README.md:344", Want: "NOT STARTED: write Find"},
-		{Number: 8, Body: cell08, Source: "README.md:398", Want: `Find
+		{Number: 7, Body: cell07, Source: "README.md:346", Want: "NOT STARTED: write Find"},
+		{Number: 8, Body: cell08, Source: "README.md:400", Want: `Find
   NOT STARTED: write Find, then run this cell again
 estimate
   the log has 161207 bytes, and its index 38 entries
   offset 1: byte 161 is in the middle of a frame
   DAMAGE: 998 of 1000 stored flights cannot be read`},
-		{Number: 9, Body: cell09, Source: "README.md:437", Want: `offset 42: {"date":"2001/01/01 09:23","delay":-7,"distance":267,"origin":"PHL","destination":"PIT"}
+		{Number: 9, Body: cell09, Source: "README.md:439", Want: `offset 42: {"date":"2001/01/01 09:23","delay":-7,"distance":267,"origin":"PHL","destination":"PIT"}
 error: <nil>`},
-		{Number: 11, Body: cell11, Source: "README.md:483", Want: `record 0: "LAS\x00\x00\x00\x00\x00\x00\x00"
+		{Number: 11, Body: cell11, Source: "README.md:485", Want: `record 0: "LAS\x00\x00\x00\x00\x00\x00\x00"
 record 1: "ORD to LGA"`},
-		{Number: 12, Changes: 2, Fails: false, Body: cellBodyChange1, Source: "README.md:545", Want: "fsync true   kill -9: 5 records  power failure: 4 records"},
-		{Number: 13, Changes: 8, Fails: false, Body: cellBodyChange2, Source: "README.md:567", Want: "  DAMAGE: every flight is found, but … reads start too early; the average read scans 80… bytes"},
+		{Number: 12, Changes: 2, Fails: false, Body: cellBodyChange1, Source: "README.md:547", Want: "fsync true   kill -9: 5 records  power failure: 4 records"},
+		{Number: 13, Changes: 8, Fails: false, Body: cellBodyChange2, Source: "README.md:569", Want: "  DAMAGE: every flight is found, but … reads start too early; the average read scans 80… bytes"},
 	})
 }
 
@@ -100,12 +100,14 @@ func (l *Log) Read(offset int) string {
 		return "out of range"
 	}
 	frame := make([]byte, l.starts[offset+1]-l.starts[offset])
-	lab.Must(l.file.ReadAt(frame, l.starts[offset]))
+	if n, err := l.file.ReadAt(frame, l.starts[offset]); err != nil {
+		return fmt.Sprintf("only %d of the frame's %d bytes can be read: %v", n, len(frame), err)
+	}
 	return string(frame[4:])
 }
 
 func cell01() {
-//line README.md:67
+//line README.md:69
 	file := lab.Must(os.Create(lab.File("small.log")))
 	defer file.Close()
 	log := Open(file)
@@ -118,10 +120,10 @@ func cell01() {
 	fmt.Println("record 1:      ", log.Read(1))
 }
 
-//line README.md:67
+//line README.md:69
 func TestASmallLog(t *testing.T) { cell.Run(t, 1) }
 
-//line README.md:102
+//line README.md:104
 func newFile(disk *vfs.Mem) File {
 	lab.Check(disk.MkdirAll("data"))
 	file := lab.Must(disk.Create("data/small.log"))
@@ -129,7 +131,7 @@ func newFile(disk *vfs.Mem) File {
 	return file
 }
 
-//line README.md:109
+//line README.md:111
 func survivors(fsync bool) (afterKill, afterPowerFailure int) {
 	disk := vfs.NewMem()
 	log := Open(newFile(disk))
@@ -145,17 +147,17 @@ func survivors(fsync bool) (afterKill, afterPowerFailure int) {
 }
 
 func cell02() {
-//line README.md:124
+//line README.md:126
 	for _, fsync := range []bool{false, true} {
 		killed, unplugged := survivors(fsync)
 		fmt.Printf("fsync %-5v  kill -9: %d records  power failure: %d records\n", fsync, killed, unplugged)
 	}
 }
 
-//line README.md:124
+//line README.md:126
 func TestAKilledProcessAndAPowerFailure(t *testing.T) { cell.Run(t, 2) }
 
-//line README.md:157
+//line README.md:159
 func engineSurvivors(policy commitlog.SyncPolicy, crash func(*vfs.Mem) *vfs.Mem) int {
 	disk := vfs.NewMem()
 	log := lab.Must(commitlog.Open("log", commitlog.Options{FS: disk, Sync: policy}))
@@ -163,25 +165,25 @@ func engineSurvivors(policy commitlog.SyncPolicy, crash func(*vfs.Mem) *vfs.Mem)
 	return int(lab.Must(commitlog.Open("log", commitlog.Options{FS: crash(disk)})).EndOffset())
 }
 
-//line README.md:164
+//line README.md:166
 func TestL02_FsyncedRecordsSurviveAPowerFailure(t *testing.T) {
 	require.Equal(t, 5, engineSurvivors(commitlog.SyncAlways, (*vfs.Mem).LosePower))
 	require.Zero(t, engineSurvivors(commitlog.SyncOS, (*vfs.Mem).LosePower), "control: without fsync")
 }
 
-//line README.md:169
+//line README.md:171
 func TestL02_ThePageCacheSurvivesAKill(t *testing.T) {
 	require.Equal(t, 5, engineSurvivors(commitlog.SyncOS, (*vfs.Mem).Kill))
 	require.Zero(t, engineSurvivors(commitlog.SyncOS, (*vfs.Mem).LosePower), "control: without the page cache")
 }
 
-//line README.md:189
+//line README.md:191
 type request struct {
 	value string
 	ack   chan int // receives the offset once the record is durable
 }
 
-//line README.md:194
+//line README.md:196
 func commitLoop(log *Log, queue chan request, maxGroup int) (fsyncs int) {
 	for first := range queue {
 		waiting := []request{first}
@@ -204,7 +206,7 @@ func commitLoop(log *Log, queue chan request, maxGroup int) (fsyncs int) {
 
 // inParallel calls write from n goroutines and waits for them.
 //
-//line README.md:214
+//line README.md:216
 func inParallel(n int, write func()) {
 	var writers sync.WaitGroup
 	for range n {
@@ -213,7 +215,7 @@ func inParallel(n int, write func()) {
 	writers.Wait()
 }
 
-//line README.md:223
+//line README.md:225
 func fsyncsFor(writers, maxGroup int) int {
 	queue := make(chan request, writers)
 	go func() {
@@ -228,7 +230,7 @@ func fsyncsFor(writers, maxGroup int) int {
 }
 
 func cell04() {
-//line README.md:237
+//line README.md:239
 	for _, maxGroup := range []int{1, 64} {
 		start := time.Now()
 		fsyncs := fsyncsFor(64, maxGroup)
@@ -237,10 +239,10 @@ func cell04() {
 	}
 }
 
-//line README.md:237
+//line README.md:239
 func TestManyWritersOneDisk(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:274
+//line README.md:276
 func engineFsyncs(disk vfs.FS, dir string, writers, each int) int64 {
 	log := lab.Must(commitlog.Open(dir, commitlog.Options{FS: disk}))
 	defer log.Close()
@@ -253,15 +255,15 @@ func engineFsyncs(disk vfs.FS, dir string, writers, each int) int64 {
 }
 
 func cell05() {
-//line README.md:286
+//line README.md:288
 	fmt.Println("1 writer, 256 records:      fsyncs:", engineFsyncs(vfs.OS, lab.Fresh("02-log"), 1, 256))
 	fmt.Println("64 writers, 4 records each: fsyncs:", engineFsyncs(vfs.OS, lab.Fresh("02-log"), 64, 4))
 }
 
-//line README.md:286
+//line README.md:288
 func TestManyWritersOneDisk2(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:311
+//line README.md:313
 func TestL02_ConcurrentWritersShareAnFsync(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { // a fake clock, so the machine's speed does not matter
 		require.LessOrEqual(t, fsyncsFor(64, 64), 2, "our log")
@@ -278,35 +280,35 @@ func TestL02_ConcurrentWritersShareAnFsync(t *testing.T) {
 //	Base     int64 // the offset of a frame's first record
 //	Position int64 // the byte at which that frame starts
 //
-//line README.md:335
+//line README.md:337
 func Find(entries []logtest.Entry, offset int64) int64 {
 	panic(lab.YourTurn("write Find"))
 }
 
 func cell07() {
-//line README.md:344
+//line README.md:346
 	lab.Grade(func() error { return grade.IndexLookup(Find) })
 }
 
-//line README.md:344
+//line README.md:346
 func TestExerciseASparseIndex(t *testing.T) { cell.Run(t, 7) }
 
 // estimate relies on a flight's frame taking about 161 bytes.
 //
-//line README.md:394
+//line README.md:396
 func estimate(_ []logtest.Entry, offset int64) int64 { return 161 * offset }
 
 func cell08() {
-//line README.md:398
+//line README.md:400
 	const indexBytes = 4096 // the distance between entries
 	plug.IndexLookup(Find, indexBytes)
 	plug.IndexLookup(estimate, indexBytes)
 }
 
-//line README.md:398
+//line README.md:400
 func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 8) }
 
-//line README.md:419
+//line README.md:421
 func readAfterDeleting(extension string) (record.Record, error) {
 	options := commitlog.Options{FS: vfs.NewMem()}
 	log := lab.Must(commitlog.Open("log", options))
@@ -325,15 +327,15 @@ func readAfterDeleting(extension string) (record.Record, error) {
 }
 
 func cell09() {
-//line README.md:437
+//line README.md:439
 	r, err := readAfterDeleting(".index")
 	fmt.Printf("offset %d: %s\nerror: %v\n", r.Offset, r.Value, err)
 }
 
-//line README.md:437
+//line README.md:439
 func TestTheIndexIsACache(t *testing.T) { cell.Run(t, 9) }
 
-//line README.md:456
+//line README.md:458
 func TestL02_TheIndexIsRebuiltFromTheLog(t *testing.T) {
 	require.Equal(t, lab.Departures(42, 43)[0].Value, lab.Must(readAfterDeleting(".index")).Value)
 
@@ -341,7 +343,7 @@ func TestL02_TheIndexIsRebuiltFromTheLog(t *testing.T) {
 	require.ErrorAs(t, err, new(*commitlog.CorruptionError), "control: without the log file")
 }
 
-//line README.md:463
+//line README.md:465
 func TestL02_ALogHasOneWriter(t *testing.T) {
 	options := commitlog.Options{FS: vfs.NewMem()}
 	first := lab.Must(commitlog.Open("log", options))
@@ -354,7 +356,7 @@ func TestL02_ALogHasOneWriter(t *testing.T) {
 }
 
 func cell11() {
-//line README.md:483
+//line README.md:485
 	file := newFile(vfs.NewMem())
 	lab.Must(file.WriteAt([]byte("\x00\x00\x00\x0aLAS"), 0))
 	log := Open(file)
@@ -364,10 +366,10 @@ func cell11() {
 	}
 }
 
-//line README.md:483
+//line README.md:485
 func TestOneBugLeft(t *testing.T) { cell.Run(t, 11) }
 
-//line README.md:371
+//line README.md:373
 func findAnswer(entries []logtest.Entry, offset int64) int64 {
 	i := sort.Search(len(entries), func(i int) bool { return entries[i].Base > offset })
 	if i == 0 {
@@ -376,13 +378,13 @@ func findAnswer(entries []logtest.Entry, offset int64) int64 {
 	return entries[i-1].Position
 }
 
-//line README.md:379
+//line README.md:381
 func TestAnswer(t *testing.T) {
 	require.NoError(t, grade.IndexLookup(findAnswer))
 	require.True(t, plug.IndexLookup(findAnswer, 4096).OK())
 }
 
-//line README.md:109
+//line README.md:111
 func survivorsChange1(fsync bool) (afterKill, afterPowerFailure int) {
 	disk := vfs.NewMem()
 	log := Open(newFile(disk))
@@ -397,7 +399,7 @@ func survivorsChange1(fsync bool) (afterKill, afterPowerFailure int) {
 	return count(disk.Kill()), count(disk.LosePower())
 }
 
-//line README.md:123
+//line README.md:125
 func cellBodyChange1() {
 	for _, fsync := range []bool{false, true} {
 		killed, unplugged := survivorsChange1(fsync)
@@ -405,18 +407,18 @@ func cellBodyChange1() {
 	}
 }
 
-//line README.md:545
+//line README.md:547
 func TestChange1(t *testing.T) { cell.Run(t, 12) }
 
-//line README.md:395
+//line README.md:397
 func estimateChange2(_ []logtest.Entry, offset int64) int64 { return 0 }
 
-//line README.md:397
+//line README.md:399
 func cellBodyChange2() {
 	const indexBytes = 4096 // the distance between entries
 	plug.IndexLookup(Find, indexBytes)
 	plug.IndexLookup(estimateChange2, indexBytes)
 }
 
-//line README.md:567
+//line README.md:569
 func TestChange2(t *testing.T) { cell.Run(t, 13) }

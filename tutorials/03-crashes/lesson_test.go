@@ -75,7 +75,7 @@ func frameAt(offset int) []byte {
 	return lab.Must(record.V2.AppendFrames(nil, flight, record.Encoding{BaseOffset: int64(offset)}))
 }
 
-// torn returns the first n bytes of the next frame.
+// torn returns the first n bytes of the next frame. The first seven are zeros, and alone look like unused space.
 //
 //line README.md:32
 func torn(n int) []byte { return frameAt(stored)[:min(n, len(frameAt(stored)))] }

@@ -26,13 +26,13 @@ import (
 func TestMain(m *testing.M) {
 	cell.Main(m, []*cell.Cell{
 		{Number: 1, Body: cell01, Source: "README.md:37", Want: "topic flights, partition 0, offset 3, timestamp …"},
-		{Number: 2, Body: cell02, Source: "README.md:78", Want: `batches, waiting for each record: 300
+		{Number: 2, Body: cell02, Source: "README.md:80", Want: `batches, waiting for each record: 300
 batches, waiting only at the end: 1`},
-		{Number: 4, Body: cell04, Source: "README.md:170", Want: `board reads       [0 1 2]
+		{Number: 4, Body: cell04, Source: "README.md:172", Want: `board reads       [0 1 2]
 board reads       [3 4 5]
 after the restart [3 4 5]
 billing reads     [0 1 2]`},
-		{Number: 5, Body: cell05, Source: "README.md:216", Want: `round  log end  committed  lag
+		{Number: 5, Body: cell05, Source: "README.md:218", Want: `round  log end  committed  lag
     1        7          3    4 ████
     2       14          6    8 ████████
     3       21          9   12 ████████████
@@ -43,27 +43,27 @@ billing reads     [0 1 2]`},
     8       26         24    2 ██
     9       27         27    0 
    10       28         28    0 `},
-		{Number: 6, Body: cell06, Source: "README.md:268", Want: "NOT STARTED: write consumeAll"},
-		{Number: 7, Body: cell07, Source: "README.md:330", Want: `consumeAll
+		{Number: 6, Body: cell06, Source: "README.md:270", Want: "NOT STARTED: write consumeAll"},
+		{Number: 7, Body: cell07, Source: "README.md:332", Want: `consumeAll
   NOT STARTED: write consumeAll, then run this cell again
 commitOnce
   starts at offset 0, bills 130 flights, and is killed
   starts at offset 0, bills 475 flights, and is killed
   starts at offset 0, bills 990 flights, and is killed
   starts at offset 0, bills 1000 flights, and returns
-  DAMAGE: 990 flights are billed more than once, 990 of them after one restart`},
-		{Number: 8, Body: cell08, Source: "README.md:377", Want: `handle, then commit: [0 1 2 3 3 4 5 6 7 8]
+  DAMAGE: a single restart bills 990 flights again, and the limit is 100`},
+		{Number: 8, Body: cell08, Source: "README.md:379", Want: `handle, then commit: [0 1 2 3 3 4 5 6 7 8]
 commit, then handle: [0 1 2 3 6 7 8]`},
-		{Number: 10, Body: cell10, Source: "README.md:447", Want: `                              default       earliest   latest
+		{Number: 10, Body: cell10, Source: "README.md:449", Want: `                              default       earliest   latest
 never committed               9 records     9 records  0 records
 committed 0                   9 records     9 records  9 records
 committed 0, 0 to 5 deleted   out of range  3 records  0 records`},
-		{Number: 11, Body: cell11, Source: "README.md:491", Want: `position: 3
+		{Number: 11, Body: cell11, Source: "README.md:493", Want: `position: 3
 a restart resumes at: 9
 committing the position: …9…`},
-		{Number: 13, Changes: 5, Fails: false, Body: cellBodyChange1, Source: "README.md:607", Want: `    3       21          3   18 …
+		{Number: 13, Changes: 5, Fails: false, Body: cellBodyChange1, Source: "README.md:609", Want: `    3       21          3   18 …
    10       28         10   18 …`},
-		{Number: 14, Changes: 7, Fails: false, Body: cellBodyChange2, Source: "README.md:627", Want: `  starts at offset 1000, bills 0 flights, and returns
+		{Number: 14, Changes: 7, Fails: false, Body: cellBodyChange2, Source: "README.md:629", Want: `  starts at offset 1000, bills 0 flights, and returns
   DAMAGE: 870 of 1000 flights are never billed`},
 	})
 }
@@ -106,8 +106,10 @@ func batchesSent(waitForEach bool) int64 {
 		Linger:       time.Minute, // so that timing plays no part; a few milliseconds is typical
 	}))
 	defer p.Close()
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	defer cancel()
 	for _, flight := range lab.Departures(0, 300) {
-		lab.Must(p.SendAsync(ctx, flight))
+		lab.Must(p.SendAsync(ctx, flight)) // Send would time out here, waiting for the linger time
 		if waitForEach {
 			lab.Check(p.Flush(ctx)) // send the buffer and wait for the acknowledgement
 		}
@@ -117,15 +119,15 @@ func batchesSent(waitForEach bool) int64 {
 }
 
 func cell02() {
-//line README.md:78
+//line README.md:80
 	fmt.Println("batches, waiting for each record:", batchesSent(true))
 	fmt.Println("batches, waiting only at the end:", batchesSent(false))
 }
 
-//line README.md:78
+//line README.md:80
 func TestAProducerMakesBatches(t *testing.T) { cell.Run(t, 2) }
 
-//line README.md:105
+//line README.md:107
 func TestL06_TheAcknowledgementLocatesTheRecord(t *testing.T) {
 	e := newEngine(3)
 	defer e.Close()
@@ -139,20 +141,20 @@ func TestL06_TheAcknowledgementLocatesTheRecord(t *testing.T) {
 	require.Equal(t, ack.Timestamp.UnixMilli(), f.Records[0].Timestamp.UnixMilli())
 }
 
-//line README.md:118
+//line README.md:120
 func TestL06_AsynchronousSendsShareABatch(t *testing.T) {
 	require.EqualValues(t, 1, batchesSent(false))
 	require.EqualValues(t, 300, batchesSent(true), "control: without buffering")
 }
 
-//line README.md:135
+//line README.md:137
 type Consumer struct {
 	name             string
 	flights, commits *stream.TopicHandle
 	position         int64
 }
 
-//line README.md:141
+//line README.md:143
 func NewConsumer(e *engine.Engine, name string) *Consumer {
 	c := &Consumer{name: name, flights: lab.Must(e.Topic(ctx, "flights"))}
 	c.commits = lab.Must(e.OpenTopic(ctx, "commits", 1, nil))
@@ -167,7 +169,7 @@ func NewConsumer(e *engine.Engine, name string) *Consumer {
 
 // Fetch reads up to n records and returns their offsets.
 //
-//line README.md:153
+//line README.md:155
 func (c *Consumer) Fetch(n int) (offsets []int64) {
 	for r, err := range c.flights.Records(ctx, 0, c.position) {
 		lab.Check(err)
@@ -179,13 +181,13 @@ func (c *Consumer) Fetch(n int) (offsets []int64) {
 	return offsets
 }
 
-//line README.md:165
+//line README.md:167
 func (c *Consumer) Commit() {
 	lab.Must(c.commits.Append(ctx, record.Record{Key: []byte(c.name), Value: fmt.Append(nil, c.position)}))
 }
 
 func cell04() {
-//line README.md:170
+//line README.md:172
 	e := newEngine(9)
 	defer e.Close()
 	c := NewConsumer(e, "board")
@@ -197,23 +199,23 @@ func cell04() {
 	fmt.Println("billing reads    ", NewConsumer(e, "billing").Fetch(3))
 }
 
-//line README.md:170
+//line README.md:172
 func TestASmallConsumer(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:206
+//line README.md:208
 func board(e *engine.Engine) *stream.Consumer {
 	return lab.Must(e.Consumer(ctx, stream.ConsumerOptions{ID: "board", Topic: "flights"}))
 }
 
 // boardLag asks the engine for the lag, as a monitoring tool would.
 //
-//line README.md:210
+//line README.md:212
 func boardLag(e *engine.Engine) int {
 	return int(lab.Must(e.DescribeGroup(ctx, "board")).Offsets[0].Lag)
 }
 
 func cell05() {
-//line README.md:216
+//line README.md:218
 	e := newEngine(0)
 	defer e.Close()
 	flights, c := lab.Must(e.Topic(ctx, "flights")), board(e)
@@ -231,26 +233,26 @@ func cell05() {
 	}
 }
 
-//line README.md:216
+//line README.md:218
 func TestLag(t *testing.T) { cell.Run(t, 5) }
 
 // c.Fetch(ctx, n) returns ([]record.Record, error): up to n records, or none at the end of the log.
 // It moves the position past all of them. c.Commit(ctx) saves the position and returns an error.
 //
-//line README.md:261
+//line README.md:263
 func consumeAll(c *stream.Consumer, handle func(record.Record)) {
 	panic(lab.YourTurn("write consumeAll"))
 }
 
 func cell06() {
-//line README.md:268
+//line README.md:270
 	lab.Grade(func() error { return grade.ConsumerLoop(consumeAll) })
 }
 
-//line README.md:268
+//line README.md:270
 func TestExerciseALoopThatLosesNothing(t *testing.T) { cell.Run(t, 6) }
 
-//line README.md:321
+//line README.md:323
 func commitOnce(c *stream.Consumer, handle func(record.Record)) {
 	records := lab.Must(c.Fetch(ctx, 1000))
 	for _, r := range records {
@@ -260,16 +262,16 @@ func commitOnce(c *stream.Consumer, handle func(record.Record)) {
 }
 
 func cell07() {
-//line README.md:330
+//line README.md:332
 	killAt := []int64{130, 475, 990}
 	streamplug.ConsumerLoop(consumeAll, killAt...)
 	streamplug.ConsumerLoop(commitOnce, killAt...)
 }
 
-//line README.md:330
+//line README.md:332
 func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 7) }
 
-//line README.md:351
+//line README.md:353
 func handledWithCrash(commitFirst bool) (handled []int64) {
 	e := newEngine(9)
 	defer e.Close()
@@ -296,21 +298,21 @@ func handledWithCrash(commitFirst bool) (handled []int64) {
 }
 
 func cell08() {
-//line README.md:377
+//line README.md:379
 	fmt.Println("handle, then commit:", handledWithCrash(false))
 	fmt.Println("commit, then handle:", handledWithCrash(true))
 }
 
-//line README.md:377
+//line README.md:379
 func TestCommitBeforeOrAfter(t *testing.T) { cell.Run(t, 8) }
 
-//line README.md:398
+//line README.md:400
 func TestL06_CommittingAfterHandlingLosesNothing(t *testing.T) {
 	require.Equal(t, []int64{0, 1, 2, 3, 3, 4, 5, 6, 7, 8}, handledWithCrash(false))
 	require.Equal(t, []int64{0, 1, 2, 3, 6, 7, 8}, handledWithCrash(true), "control: committing first")
 }
 
-//line README.md:403
+//line README.md:405
 func TestL06_LagFallsWithCommitsNotFetches(t *testing.T) {
 	e := newEngine(9)
 	defer e.Close()
@@ -322,13 +324,13 @@ func TestL06_LagFallsWithCommitsNotFetches(t *testing.T) {
 	require.Equal(t, 3, boardLag(e))
 }
 
-//line README.md:424
+//line README.md:426
 type history struct {
 	commitZero bool  // the consumer committed offset 0 before it stopped
 	logStart   int64 // records below this offset have since been deleted
 }
 
-//line README.md:429
+//line README.md:431
 func firstFetch(h history, policy stream.Reset) string {
 	e := newEngine(9)
 	defer e.Close()
@@ -347,7 +349,7 @@ func firstFetch(h history, policy stream.Reset) string {
 }
 
 func cell10() {
-//line README.md:447
+//line README.md:449
 	const row = "%-29s %-13s %-10s %s\n"
 	fmt.Printf(row, "", "default", "earliest", "latest")
 	show := func(name string, h history) {
@@ -359,10 +361,10 @@ func cell10() {
 	show("committed 0, 0 to 5 deleted", history{commitZero: true, logStart: 6})
 }
 
-//line README.md:447
+//line README.md:449
 func TestWhereDoesAConsumerStart(t *testing.T) { cell.Run(t, 10) }
 
-//line README.md:481
+//line README.md:483
 func replay(e *engine.Engine) *stream.Consumer {
 	c := board(e)
 	lab.Must(c.Fetch(ctx, 9))
@@ -373,7 +375,7 @@ func replay(e *engine.Engine) *stream.Consumer {
 }
 
 func cell11() {
-//line README.md:491
+//line README.md:493
 	e := newEngine(9)
 	defer e.Close()
 	c := replay(e)
@@ -382,23 +384,23 @@ func cell11() {
 	fmt.Println("committing the position:", c.Commit(ctx))
 }
 
-//line README.md:491
+//line README.md:493
 func TestReplay(t *testing.T) { cell.Run(t, 11) }
 
-//line README.md:531
+//line README.md:533
 func TestL06_NoCommitDiffersFromCommittingZero(t *testing.T) {
 	require.Equal(t, "9 records", firstFetch(history{commitZero: true}, stream.ResetToLatest))
 	require.Equal(t, "0 records", firstFetch(history{}, stream.ResetToLatest), "control: without the commit")
 }
 
-//line README.md:536
+//line README.md:538
 func TestL06_ADeletedOffsetIsAnError(t *testing.T) {
 	tooLate := history{commitZero: true, logStart: 6}
 	require.Equal(t, "out of range", firstFetch(tooLate, stream.ResetError))
 	require.Equal(t, "3 records", firstFetch(tooLate, stream.ResetToEarliest), "control: with a reset")
 }
 
-//line README.md:542
+//line README.md:544
 func TestL06_ReplayingDoesNotRewindTheCommittedOffset(t *testing.T) {
 	e := newEngine(9)
 	defer e.Close()
@@ -413,7 +415,7 @@ func TestL06_ReplayingDoesNotRewindTheCommittedOffset(t *testing.T) {
 	require.Empty(t, lab.Must(c.Fetch(ctx, 1)), "a position past the end has no records yet")
 }
 
-//line README.md:293
+//line README.md:295
 func consumeAnswer(c *stream.Consumer, handle func(record.Record)) {
 	for {
 		records := lab.Must(c.Fetch(ctx, 50))
@@ -427,13 +429,13 @@ func consumeAnswer(c *stream.Consumer, handle func(record.Record)) {
 	}
 }
 
-//line README.md:306
+//line README.md:308
 func TestAnswer(t *testing.T) {
 	require.NoError(t, grade.ConsumerLoop(consumeAnswer))
 	require.True(t, streamplug.ConsumerLoop(consumeAnswer, 130, 475, 990).OK())
 }
 
-//line README.md:215
+//line README.md:217
 func cellBodyChange1() {
 	e := newEngine(0)
 	defer e.Close()
@@ -452,10 +454,10 @@ func cellBodyChange1() {
 	}
 }
 
-//line README.md:607
+//line README.md:609
 func TestChange1(t *testing.T) { cell.Run(t, 13) }
 
-//line README.md:321
+//line README.md:323
 func commitOnceChange2(c *stream.Consumer, handle func(record.Record)) {
 	records := lab.Must(c.Fetch(ctx, 1000))
 	lab.Check(c.Commit(ctx))
@@ -465,12 +467,12 @@ func commitOnceChange2(c *stream.Consumer, handle func(record.Record)) {
 	lab.Check(c.Commit(ctx))
 }
 
-//line README.md:330
+//line README.md:332
 func cellBodyChange2() {
 	killAt := []int64{130, 475, 990}
 	streamplug.ConsumerLoop(consumeAll, killAt...)
 	streamplug.ConsumerLoop(commitOnceChange2, killAt...)
 }
 
-//line README.md:627
+//line README.md:629
 func TestChange2(t *testing.T) { cell.Run(t, 14) }

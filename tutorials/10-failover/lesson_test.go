@@ -356,7 +356,7 @@ func loseTheISR(unclean bool) (leader stage.BrokerID, read []string) {
 	leader = s.Leader(flights)
 	s.Start(2)
 	s.Run(5 * time.Second)
-	return leader, s.Read(flights)
+	return leader, s.Read(flights) // empty if there is still no leader to read from
 }
 
 func cell11() {
@@ -475,7 +475,7 @@ func loseTheISRChange3(unclean bool) (leader stage.BrokerID, read []string) {
 	leader = s.Leader(flights)
 	s.Start(2)
 	s.Run(5 * time.Second)
-	return leader, s.Read(flights)
+	return leader, s.Read(flights) // empty if there is still no leader to read from
 }
 
 //line README.md:529

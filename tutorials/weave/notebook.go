@@ -161,8 +161,10 @@ func (n *notebook) updateDigest() {
 }
 
 // toNotebook rewrites the relative links in a lesson's prose for the notebooks directory, and points links to other
-// lessons at their notebooks. It also capitalizes anchors, since JupyterLab preserves the case of headings.
+// lessons at their notebooks. It also capitalizes anchors, since JupyterLab preserves the case of headings, and moves the
+// second word of a code fence's tag to a comment, since JupyterLab highlights a block only if the whole tag names a language.
 func toNotebook(text string) string {
+	text = sourceFence.ReplaceAllString(text, "<!-- go $1 -->\n"+fence+"go")
 	text = sourceLink.ReplaceAllString(text, "]($1.ipynb")
 	text = pageAnchor.ReplaceAllStringFunc(text, func(s string) string { return s[:len(s)-1] + strings.ToUpper(s[len(s)-1:]) })
 	return strings.NewReplacer("](../../notebooks/", "](", "](../../", "](../", "](#build-it)", "](#Build-it)").Replace(text)
@@ -170,6 +172,7 @@ func toNotebook(text string) string {
 
 // toSource is the inverse of toNotebook.
 func toSource(text string) string {
+	text = notebookFence.ReplaceAllString(text, fence+"go $1")
 	text = strings.NewReplacer("](../", "](../../", "](images/", "](../../notebooks/images/", "](#Build-it)", "](#build-it)").Replace(text)
 	text = pageAnchor.ReplaceAllStringFunc(text, strings.ToLower)
 	return notebookLink.ReplaceAllString(text, "](../../tutorials/$1/README.md")
@@ -179,6 +182,9 @@ var (
 	pageAnchor   = regexp.MustCompile(`(glossary|reading-the-code)\.md#[A-Za-z]`)
 	sourceLink   = regexp.MustCompile(`\]\(\.\./\.\./tutorials/([0-9][^/)]*)/README\.md`)
 	notebookLink = regexp.MustCompile(`\]\(([0-9][^/)]*)\.ipynb`)
+
+	sourceFence   = regexp.MustCompile("(?m)^" + fence + "go (answer|quote)$")
+	notebookFence = regexp.MustCompile("(?m)^<!-- go (answer|quote) -->\n" + fence + "go$")
 )
 
 // splitAtHeadings splits prose before each level 1 or 2 heading outside code fences, so that Jupyter can fold and list

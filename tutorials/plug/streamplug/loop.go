@@ -49,7 +49,7 @@ func ConsumerLoop(loop Loop, killAt ...int64) plug.Verdict {
 		case missed > 0:
 			return plug.Damage("%d of %d flights are never billed", missed, billedFlights)
 		case mostRepeated > maxRepeated:
-			return plug.Damage("%d flights are billed more than once, %d of them after one restart", repeated, mostRepeated)
+			return plug.Damage("a single restart bills %d flights again, and the limit is %d", mostRepeated, maxRepeated)
 		}
 		if again := b.run(name, loop, -1); again.handled > 0 {
 			return plug.Damage("every restart after the last run bills %d flights again", again.handled)
