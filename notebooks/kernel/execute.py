@@ -21,7 +21,7 @@ def stop_clock(cell: Any, **_: object) -> None:
 
 
 source, result = sys.argv[1:]
-os.environ["LOGBOOK_HEADLESS"] = "1"  # see bin/gopls
+os.environ["NOTEBOOK_HEADLESS"] = "1"  # for bin/gopls; a broker would reject a name that starts with LOGBOOK_
 notebook = nbformat.read(source, as_version=4)
 client = NotebookClient(notebook, timeout=180, allow_errors=True, record_timing=False, on_cell_execute=start_clock, on_cell_executed=stop_clock)
 client.execute()
