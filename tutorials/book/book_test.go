@@ -83,7 +83,7 @@ func TestSources(t *testing.T) {
 func TestOnlyTheWebsiteHidesAnswers(t *testing.T) {
 	t.Chdir("../..")
 	web, epub := &book{src: t.TempDir(), pages: map[string]bool{}}, &book{src: t.TempDir(), epub: true, pages: map[string]bool{}}
-	lessons, err := filepath.Glob("notebooks/0[1-9]-*.ipynb")
+	lessons, err := filepath.Glob("notebooks/[0-9]*.ipynb")
 	require.NoError(t, err)
 	require.NotEmpty(t, lessons)
 	for _, file := range lessons {
@@ -96,6 +96,6 @@ func TestOnlyTheWebsiteHidesAnswers(t *testing.T) {
 		page := read(web)
 		assert.GreaterOrEqual(t, strings.Count(page, `"hide-output"`), strings.Count(page, "**Predict:**"), file)
 		assert.Equal(t, strings.Count(page, "<details"), strings.Count(page, "</details>"), file)
-		assert.NotRegexp(t, `"hide-(output|cell)"|<details>`, read(epub), file)
+		assert.NotRegexp(t, `"hide-(output|cell)"|<details>|<iframe`, read(epub), file)
 	}
 }

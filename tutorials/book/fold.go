@@ -70,7 +70,7 @@ func renderOptions(cell map[string]any) map[string]any {
 	return metadata["mystnb"].(map[string]any)
 }
 
-// openFolds opens the explanations and solutions in a lesson's text, since many EPUB readers cannot.
+// openFolds opens the folds in a lesson's text, such as explanations and solutions, since many EPUB readers cannot.
 func openFolds(text string) string {
 	return strings.ReplaceAll(collapsedMarker.ReplaceAllString(text, ""), "<details>", `<details open="open">`)
 }

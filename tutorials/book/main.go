@@ -161,6 +161,9 @@ func (b *book) copyLesson(file string) error {
 			continue
 		}
 		addAltText(cell)
+		if b.epub {
+			removeFrames(cell)
+		}
 	}
 	if !b.epub {
 		nb["cells"] = foldAnswers(cells)
@@ -197,6 +200,18 @@ func addAltText(cell map[string]any) {
 			alt = strings.ToValidUTF8(alt[:500], "") + " …"
 		}
 		renderOptions(cell)["image"] = map[string]any{"alt": alt}
+	}
+}
+
+var frame = regexp.MustCompile(`(?s)<iframe .*?</iframe>`)
+
+// removeFrames leaves only the static part of a cell's interactive outputs. Their frames are not well-formed XHTML.
+func removeFrames(cell map[string]any) {
+	outputs, _ := cell["outputs"].([]any)
+	for _, o := range outputs {
+		if data, _ := o.(map[string]any)["data"].(map[string]any); data["text/html"] != nil {
+			data["text/html"] = openFolds(frame.ReplaceAllString(joinLines(data["text/html"]), ""))
+		}
 	}
 }
 
