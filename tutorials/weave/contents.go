@@ -16,7 +16,7 @@ const contentsName = "contents"
 var bookOnly = regexp.MustCompile("(?s)\n" + fence + "\\{toctree\\}.*?\n" + fence + "\n|\n!\\[[^\n]*\n|<!-- (generated: phases|end|the phases|the lessons) -->\n")
 
 // playgroundCell replaces the book's link to the playground.
-const playgroundCell = "import \"logbook/engine/lab/film\"\n\n%%\n\tfilm.Playground(\"sandbox\")"
+const playgroundCell = "import \"logbook/engine/lab/film\"\n\n%%\n\tfilm.Playground(\"tour\")"
 
 // readContents converts the front page of the web book to the contents notebook, with one cell per section.
 func (o *options) readContents() (*lesson, error) {
