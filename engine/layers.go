@@ -61,6 +61,7 @@ package engine
 //	internal/takeover     replaces an Apache Kafka broker, using its server.properties and data directory
 //	web                   the web UI, HTTP API and metrics
 //	check                 checks client histories against the log's guarantees
+//	internal/simclient    deterministic producers and consumers for simulated clusters
 //	internal/animation    the web view of a recorded run
 //	sim                   the deterministic simulator
 //	lab                   pictures and scratch directories for the lessons

@@ -22,6 +22,45 @@ type Frame struct {
 
 	Controller *Controller `json:"controller,omitempty"`
 	Stall      *Stall      `json:"stall,omitempty"`
+	App        *App        `json:"app,omitempty"`
+}
+
+// App is the state of an application's topic and consumer group. A frame that has one shows no replicas.
+type App struct {
+	Coordinator int         `json:"coordinator"` // broker ID of the group coordinator, or 0
+	LosingAck   bool        `json:"losingAck"`   // the next acknowledgment will be dropped
+	Partitions  []Partition `json:"partitions"`
+	Consumers   []Consumer  `json:"consumers"`
+}
+
+// Partition is a partition as a consumer group sees it.
+type Partition struct {
+	Leader    int     `json:"leader"`
+	Owner     int     `json:"owner"` // the number of the consumer that it is assigned to, or 0
+	Committed int     `json:"committed"`
+	Lag       int     `json:"lag"`
+	Log       []Entry `json:"log"` // the records below the high watermark
+}
+
+// Entry is a record in a Partition.
+type Entry struct {
+	Value     string `json:"value"`
+	Processed int    `json:"processed"`         // how many times
+	Problem   string `json:"problem,omitempty"` // "duplicate", "skipped" or "repeated"
+}
+
+// Consumer is a member of the application's consumer group.
+type Consumer struct {
+	State      string   `json:"state"` // such as "working" or "crashed"
+	Partitions []int    `json:"partitions"`
+	Batch      []string `json:"batch"` // polled and not yet processed
+	Processed  []Work   `json:"processed"`
+}
+
+// Work is a value that a Consumer has processed.
+type Work struct {
+	Value string `json:"value"`
+	Again bool   `json:"again,omitempty"` // some consumer had processed the value before
 }
 
 // Controller is the state of the controller quorum.
@@ -68,7 +107,8 @@ type Write struct {
 	Acks         string `json:"acks"`
 	State        string `json:"state"`
 	Acknowledged bool   `json:"acknowledged"`
-	Error        string `json:"error,omitempty"` // the name of the Kafka error that the producer got
+	Error        string `json:"error,omitempty"`    // the name of the Kafka error that the producer got
+	Attempts     int    `json:"attempts,omitempty"` // how many times a producer that retries has sent it
 }
 
 // Message is a message between brokers, with its send and arrival times. When its state changes, the recording gets a
@@ -87,13 +127,15 @@ type Message struct {
 
 // ClientMessage is a request from a client to a broker, or a response.
 type ClientMessage struct {
-	At      float64 `json:"at"`
-	Until   float64 `json:"until"`
-	Client  string  `json:"client"` // "producer" or "consumer"
-	Broker  int     `json:"broker"`
-	Request bool    `json:"request"`
-	Class   string  `json:"class"` // "produce", "ack", "error" or "read"
-	Text    string  `json:"text"`
+	At        float64 `json:"at"`
+	Until     float64 `json:"until"`
+	Client    string  `json:"client"` // "producer", "consumer", or a member of a group such as "consumer-1"
+	Partition *int    `json:"partition,omitempty"`
+	Broker    int     `json:"broker"`
+	Request   bool    `json:"request"`
+	Class     string  `json:"class"` // "produce", "ack", "error", "read", "commit" or "group"
+	Text      string  `json:"text"`
+	Fate      string  `json:"fate,omitempty"` // "dropped" if the message was lost
 }
 
 // Event is a line of the event log.

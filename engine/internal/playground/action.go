@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"logbook/engine/internal/simclient"
 	"logbook/engine/lab/stage"
 )
 
@@ -20,14 +21,23 @@ import (
 //	set:SETTING:VALUE
 //	VERB:BROKER               acts on a broker, as in kill:1
 //	VERB:FROM:TO:KIND:INDEX   holds, releases or drops a message in flight
+//
+// An application incident has these instead of produce, set and the message verbs:
+//
+//	order, order:PARTITION    sends the next order
+//	lose-ack                  drops the next acknowledgment
+//	VERB:CONSUMER             crashes or launches a consumer, as in crash:1
 type action struct {
 	verb       string
 	broker, to int
 	name       string // the name of the setting to change, or the kind of message to act on
 	value      string // the setting's new value, or the acks of a produce request
-	n          int    // how many milliseconds to wait, or which of the matching in-flight messages to act on
+	n          int    // the milliseconds to wait, an order's partition, a consumer, or which of the matching in-flight messages to act on
 	at         int    // the virtual time at which the action was applied, in milliseconds
 }
+
+// inTurn is the partition of an order that names none. Such orders go to the partitions in turn.
+const inTurn = -1
 
 // brokerVerbs defines the actions that a user can apply to a broker. Each has a function that performs it, the
 // equivalent Go statement for generated tests, and a line for the event log.
@@ -43,7 +53,7 @@ var brokerVerbs = map[string]struct {
 	"reconnect": {(*stage.Stage).Reconnect, "s.Reconnect(%d)", "Broker %d is reconnected"},
 	"slow": {
 		func(s *stage.Stage, id stage.BrokerID) { s.Slow(id, slowDelay*time.Millisecond) },
-		"s.Slow(%d, " + goDuration(slowDelay) + ")", "Broker %d's network becomes slow",
+		"s.Slow(%d, " + strconv.Itoa(slowDelay) + "*time.Millisecond)", "Broker %d's network becomes slow",
 	},
 	"fast": {func(s *stage.Stage, id stage.BrokerID) { s.Slow(id, 0) }, "s.Slow(%d, 0)", "Broker %d's network is fast again"},
 }
@@ -83,6 +93,13 @@ func parseAction(text string, brokers int) (action, error) {
 		a.broker, a.value = number(1, 0, brokers), parts[2] // broker ID 0 means "send to the last known leader"
 	case a.verb == "set" && len(parts) == 3 && slices.Contains(settingValues[parts[1]], parts[2]):
 		a.name, a.value = parts[1], parts[2]
+	case text == "lose-ack":
+	case text == "order":
+		a.n = inTurn
+	case a.verb == "order" && len(parts) == 2:
+		a.n = number(1, 0, 1<<20)
+	case (a.verb == "crash" || a.verb == "launch" || a.verb == "await-work") && len(parts) == 2:
+		a.n = number(1, 1, consumerCount)
 	case brokerVerbs[a.verb].do != nil && len(parts) == 2:
 		a.broker = number(1, 1, brokers)
 	case (messageVerbs[a.verb].do != nil || a.verb == "await") && len(parts) == 5:
@@ -98,8 +115,10 @@ func parseAction(text string, brokers int) (action, error) {
 
 func (a action) String() string {
 	switch {
-	case a.verb == "wait":
-		return fmt.Sprint("wait:", a.n)
+	case a.verb == "lose-ack":
+		return a.verb
+	case a.verb == "wait" || isAppVerb(a.verb):
+		return fmt.Sprint(a.verb, ":", a.n)
 	case a.verb == "produce":
 		return fmt.Sprintf("produce:%d:%s", a.broker, a.value)
 	case a.verb == "set":
@@ -112,7 +131,7 @@ func (a action) String() string {
 
 // Play runs a script of space-separated actions, such as "kill:1 wait:500". The placeholder ACKS is replaced by the
 // session's acks setting. The action "await:FROM:TO:KIND:INDEX" waits until a matching inter-broker message is in
-// flight.
+// flight, and "await-work:CONSUMER" until that consumer is processing a batch.
 func (s *Session) Play(script string) error {
 	var actions []action
 	total := s.now
@@ -137,11 +156,15 @@ func (s *Session) Play(script string) error {
 }
 
 func (s *Session) apply(a action) error {
-	switch a.verb {
-	case "wait":
+	switch {
+	case a.verb == "wait":
 		return s.advance(a.n)
-	case "await":
-		return s.awaitMessage(a)
+	case isAppVerb(a.verb) && s.app == nil:
+		return fmt.Errorf("%q is a move only in an application incident", a.verb)
+	case a.verb == "await":
+		return s.await(fmt.Sprintf("broker %d sent no %.40q message to broker %d", a.broker, a.name, a.to), func() bool { return a.n < len(s.candidates(a)) })
+	case a.verb == "await-work":
+		return s.await(fmt.Sprintf("consumer %d got no work", a.n), func() bool { return s.app.group.Status(a.n).State == simclient.Working })
 	}
 	if err := s.checkAllowed(a); err != nil {
 		return err
@@ -150,6 +173,8 @@ func (s *Session) apply(a action) error {
 	s.moves++
 	s.Recording.End = float64(s.now) + actionTimeShift
 	switch {
+	case isAppVerb(a.verb):
+		a = s.app.apply(a)
 	case a.verb == "produce":
 		s.produce(cmp.Or(a.broker, s.leader), a.value)
 	case a.verb == "set":
@@ -170,6 +195,8 @@ func (s *Session) checkAllowed(a action) error {
 	switch {
 	case s.moves >= maxMoves:
 		return fmt.Errorf("a run is limited to %d moves; rewind or reset it", maxMoves)
+	case s.app != nil:
+		return s.app.checkAllowed(a)
 	case s.Scenario.Moves > 0 && !s.solved && s.moves >= s.Scenario.Moves:
 		return fmt.Errorf("all of this challenge's %d moves are used; let the run continue, or rewind or reset it", s.Scenario.Moves)
 	case s.Scenario.Moves > 0 && !s.solved && a.verb == "wipe":
@@ -186,10 +213,11 @@ func (s *Session) candidates(a action) []*stage.Message {
 	return s.stage.InFlight(stage.BrokerID(a.broker), stage.BrokerID(a.to), a.name)
 }
 
-func (s *Session) awaitMessage(a action) error {
-	for deadline := s.now + 5000; a.n >= len(s.candidates(a)); {
+// await runs the cluster until done is true. After 5 s, it returns an error that begins with failure.
+func (s *Session) await(failure string, done func() bool) error {
+	for deadline := s.now + 5000; !done(); {
 		if s.now >= deadline {
-			return fmt.Errorf("broker %d sent no %.40q message to broker %d within 5 s", a.broker, a.name, a.to)
+			return fmt.Errorf("%s within 5 s", failure)
 		}
 		if err := s.advance(tick); err != nil {
 			return err

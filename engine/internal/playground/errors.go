@@ -6,6 +6,7 @@ import (
 
 	"logbook/engine/failure"
 	"logbook/engine/internal/fault"
+	"logbook/engine/internal/simclient"
 )
 
 // The names of Kafka's errors, as they appear in a client's log.
@@ -18,6 +19,8 @@ const (
 	storageError        = "KAFKA_STORAGE_ERROR"
 	requestTimedOut     = "REQUEST_TIMED_OUT"
 	networkException    = "NETWORK_EXCEPTION"
+	unknownMember       = "UNKNOWN_MEMBER_ID"
+	rebalanceInProgress = "REBALANCE_IN_PROGRESS"
 	unknownError        = "UNKNOWN_SERVER_ERROR"
 )
 
@@ -30,6 +33,8 @@ var errorMeanings = map[string]string{
 	storageError:        "that broker cannot use its copy of the log",
 	requestTimedOut:     "no response came in time, so the record may or may not be stored",
 	networkException:    "that broker is down, so the record may or may not be stored",
+	unknownMember:       "it is no longer a member of the group",
+	rebalanceInProgress: "the group has moved on to a new assignment",
 	unknownError:        "the broker failed unexpectedly",
 }
 
@@ -48,12 +53,20 @@ var (
 		failure.Replication:      notEnoughAfterWrite,
 		failure.UnknownTopic:     unknownPartition,
 		failure.UnknownPartition: unknownPartition,
+		failure.UnknownMember:    unknownMember,
+		failure.Rejoin:           rebalanceInProgress,
 		failure.Damaged:          storageError,
 	}
 )
 
 // errorName returns the name of the error that a Kafka client would get for err.
 func errorName(err error) string {
+	switch {
+	case errors.Is(err, simclient.ErrTimeout):
+		return requestTimedOut
+	case errors.Is(err, simclient.ErrDisconnected):
+		return networkException
+	}
 	code, number := fault.Of(err)
 	if e, ok := errors.AsType[*failure.Error](err); ok {
 		code = e.Code

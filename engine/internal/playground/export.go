@@ -32,8 +32,10 @@ func (s *Session) exportTest() string {
 	if settings != nil {
 		line("\toptions.Settings = map[string]string{%s}", strings.Join(settings, ", "))
 	}
-	line("\ts, p := stage.Open(options), stage.Partition{Topic: %q}", partition.Topic)
-	line("\ts.CreateTopic(p.Topic, 1, %d)\n\ts.Advance(%s)\n", s.Scenario.replicas, goDuration(warmUp))
+	for _, statement := range s.exportSetup() {
+		line("\t%s", statement)
+	}
+	line("\ts.Advance(%s)\n", goDuration(warmUp))
 	for _, statement := range s.exportActions() {
 		line("\t%s", statement)
 	}
@@ -47,6 +49,21 @@ func (s *Session) exportTest() string {
 	return b.String()
 }
 
+func (s *Session) exportSetup() (code []string) {
+	add := func(format string, args ...any) { code = append(code, fmt.Sprintf(format, args...)) }
+	if s.app == nil {
+		add("s, p := stage.Open(options), stage.Partition{Topic: %q}", partition.Topic)
+		add("s.CreateTopic(p.Topic, 1, %d)", s.Scenario.replicas)
+		return code
+	}
+	add("s := stage.Open(options)")
+	add("s.CreateTopic(%q, %d, %d)", ordersTopic, s.Scenario.partitions, s.Scenario.replicas)
+	for id := range s.Scenario.partitions {
+		add("p%d := stage.Partition{Topic: %q, ID: %[1]d}", id, ordersTopic)
+	}
+	return append(code, s.app.exportClients()...)
+}
+
 func (s *Session) exportActions() (code []string) {
 	add := func(format string, args ...any) { code = append(code, fmt.Sprintf(format, args...)) }
 	writes := 0
@@ -54,6 +71,15 @@ func (s *Session) exportActions() (code []string) {
 		switch {
 		case a.verb == "wait":
 			add("s.Advance(%s)", goDuration(a.n))
+		case a.verb == "order":
+			add(`producer.Send(p%d, "%c")`, a.n, valueNames[writes])
+			writes++
+		case a.verb == "lose-ack":
+			add("producer.DropNextAck()")
+		case a.verb == "crash":
+			add("consumers.Kill(%d)", a.n)
+		case a.verb == "launch":
+			add("consumers.Start(%d)", a.n)
 		case a.verb == "produce":
 			value, broker := s.writes[writes].Value, s.writes[writes].broker
 			writes++
@@ -81,6 +107,9 @@ func (s *Session) exportActions() (code []string) {
 }
 
 func (s *Session) exportAssertions() (code []string) {
+	if s.app != nil {
+		return s.app.exportAssertions()
+	}
 	add := func(format string, args ...any) { code = append(code, fmt.Sprintf(format, args...)) }
 	for _, text := range s.Violations() {
 		add("// %s", text)
@@ -102,13 +131,17 @@ func (s *Session) exportAssertions() (code []string) {
 		for _, r := range b.Log {
 			values = append(values, r.Value)
 		}
-		if values == nil {
-			add("require.Empty(t, s.Held(%d, p))", i+1)
-		} else {
-			add("require.Equal(t, %#v, s.Held(%d, p))", values, i+1)
-		}
+		add("%s", requireValues(values, fmt.Sprintf("s.Held(%d, p)", i+1)))
 	}
 	return code
+}
+
+// requireValues returns an assertion that a Go expression has the given values.
+func requireValues(values []string, expression string) string {
+	if len(values) == 0 {
+		return fmt.Sprintf("require.Empty(t, %s)", expression)
+	}
+	return fmt.Sprintf("require.Equal(t, %#v, %s)", values, expression)
 }
 
 func goDuration(ms int) string { return fmt.Sprintf("%d * time.Millisecond", ms) }

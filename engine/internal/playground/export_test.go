@@ -2,6 +2,7 @@ package playground
 
 import (
 	"fmt"
+	"go/format"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -25,6 +26,26 @@ func runExported(t *testing.T, sources ...string) {
 	out, err := exec.Command("go", args...).CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	require.Equal(t, tests, strings.Count(string(out), "--- PASS"), "%s", out)
+}
+
+func TestExportedTests(t *testing.T) {
+	testmode.SkipUnlessExhaustive(t, "runs the Go compiler")
+	runs := []*Session{start(t, "tour", false), playRandomly(t, 3, false)}
+	for _, incident := range appIncidents {
+		runs = append(runs, start(t, incident.Name, false), start(t, incident.Name, true), newSession(incident, false))
+	}
+	for seed := range uint64(6) {
+		runs = append(runs, playAppRandomly(t, seed, seed > 2))
+	}
+	var sources []string
+	for i, s := range runs {
+		source := "package replay_test\n\n" + strings.Replace(s.exportTest(), "func Test", fmt.Sprint("func TestRun", i), 1)
+		formatted, err := format.Source([]byte(source))
+		require.NoError(t, err, source)
+		require.Equal(t, string(formatted), source)
+		sources = append(sources, source)
+	}
+	runExported(t, sources...)
 }
 
 func TestTestsExportedByRelease12(t *testing.T) {

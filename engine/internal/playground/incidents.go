@@ -1,6 +1,10 @@
 package playground
 
-import "logbook/engine/topic"
+import (
+	"slices"
+
+	"logbook/engine/topic"
+)
 
 const kafkaWiki = "https://cwiki.apache.org/confluence/display/KAFKA/"
 
@@ -13,7 +17,11 @@ const (
 
 var firstWrite = Step{script: "produce:1:all wait:200", Text: "Broker 1 leads. Record a is copied to both followers, acknowledged and read."}
 
-var incidents = []*Scenario{
+// incidents lists the scenarios that have an unsafe and a safe rule. The application's mistakes follow acks=1, which
+// ends with a producer that must retry.
+var incidents = slices.Concat(replicationIncidents[:1], appIncidents, replicationIncidents[1:])
+
+var replicationIncidents = []*Scenario{
 	{
 		Name: "acks-1", Group: applicationMistakes, Title: "Acknowledged too early (acks=1)", brokers: 3, replicas: 3,
 		Summary: "With acks=1, the leader tells the producer that a record is safe before anyone has copied it. What if the leader then crashes?",

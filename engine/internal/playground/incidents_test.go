@@ -92,7 +92,7 @@ func TestIncidents(t *testing.T) {
 			"a was acknowledged with acks=all and is lost: broker 1 lost power",
 		},
 	}
-	for _, incident := range incidents {
+	for _, incident := range replicationIncidents {
 		for _, safe := range []bool{false, true} {
 			t.Run(fmt.Sprintf("%s/safe=%v", incident.Name, safe), func(t *testing.T) {
 				s, want := start(t, incident.Name, safe), want[incident.Name]

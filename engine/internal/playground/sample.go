@@ -28,14 +28,18 @@ const (
 // Sampling must have no side effects on the cluster, so that a run behaves the same without it. Slices must be copied
 // before they are changed, because earlier snapshots share them.
 func (s *Session) sample(reread bool) {
+	if s.app != nil {
+		frame := animation.Frame{Controller: s.sampleController()}
+		s.app.sample(&frame)
+		s.addFrame(frame)
+		return
+	}
 	s.sampleMessages()
 	frame := animation.Frame{Settings: s.sampleSettings()}
 	s.unsynced = s.unsynced || frame.Settings[flushMessages] == neverFlush
-	active := int(s.stage.Active())
-	frame.Controller = s.sampleController(active)
+	frame.Controller = s.sampleController()
 	for i := range s.brokers {
 		s.sampleBroker(i+1, reread)
-		s.brokers[i].Controller = active == i+1
 	}
 	if b := s.brokers[s.leader-1]; b.Role == string(replica.Leader) && b.Epoch == s.epoch {
 		frame.Leader = s.leader

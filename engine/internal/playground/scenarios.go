@@ -22,9 +22,12 @@ type Scenario struct {
 	URL     string `json:"url"`
 	Unsafe  Rule   `json:"unsafe"` // the cluster configuration that reproduces the failure, or the scenario's only configuration
 	Safe    Rule   `json:"safe"`
-	Moves   int    `json:"moves"` // maximum number of actions that the user may take to solve a challenge
-	Next    string `json:"next"`  // the name of the scenario that this one leads to
+	Moves   int    `json:"moves"`  // maximum number of actions that the user may take to solve a challenge
+	Next    string `json:"next"`   // the name of the scenario that this one leads to
+	Lesson  string `json:"lesson"` // the lesson about the same failure, such as "26-billed-twice"
+	App     bool   `json:"app"`    // the scenario runs an application, and shows its partitions and consumers instead of replicas
 
+	partitions        int // of an application's topic
 	brokers, replicas int
 	steps             []Step
 	goal              func(*write) bool             // the challenge's win condition, tested on each write, such as "acknowledged but lost"
@@ -32,13 +35,15 @@ type Scenario struct {
 	success           string                        // the verdict when a challenge is solved, or when a script ends with no violation
 }
 
-// Rule is a cluster configuration for a scenario: replication behavior, topic settings and acks. A replay of a Kafka
-// failure has an unsafe Rule that reproduces the failure and a safe Rule that prevents it.
+// Rule is a cluster configuration for a scenario: replication behavior, topic settings and client settings. A replay of
+// a failure has an unsafe Rule that reproduces the failure and a safe Rule that prevents it.
 type Rule struct {
 	Label    string `json:"label"`
 	Acks     string `json:"acks"` // the producer's acks setting, if the rule is about it
 	design   string // older Kafka replication protocol to simulate, such as "TruncateToHighWatermark"; empty for the current protocol
 	settings topic.Settings
+	producer stage.ProducerOptions
+	group    stage.GroupOptions
 }
 
 // Step is one step of a scripted failure replay: its actions, and the explanation shown to the user.

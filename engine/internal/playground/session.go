@@ -54,6 +54,7 @@ type Session struct {
 
 	controller animation.Controller
 	stall      stall
+	app        *app // nil unless the scenario is an application incident
 
 	brokers  []animation.Broker
 	epoch    int32 // the highest leader epoch so far
@@ -82,7 +83,12 @@ func newSession(scenario *Scenario, safe bool) *Session {
 		opt.Design = designs[s.rule.design]()
 	}
 	s.stage = stage.Open(opt)
-	s.stage.CreateTopic(partition.Topic, 1, scenario.replicas)
+	if scenario.App {
+		s.stage.CreateTopic(ordersTopic, scenario.partitions, scenario.replicas)
+		s.app = newApp(s)
+	} else {
+		s.stage.CreateTopic(partition.Topic, 1, scenario.replicas)
+	}
 	s.stage.Advance(warmUp * time.Millisecond)
 	s.origin = s.stage.Now()
 	s.brokers = make([]animation.Broker, scenario.brokers)
@@ -113,9 +119,16 @@ func Start(name string, safe bool) (*Session, error) {
 		guide = append(guide, step)
 	}
 	if s.guide = guide; guide != nil && len(s.Violations()) == 0 {
-		s.logEvent("solved", "%s", cmp.Or(scenario.success, "No acknowledged or committed record was lost, and the copies agree."))
+		s.logEvent("solved", "%s", s.describeSuccess())
 	}
 	return s, nil
+}
+
+func (s *Session) describeSuccess() string {
+	if s.app != nil {
+		return s.app.describeSuccess()
+	}
+	return cmp.Or(s.Scenario.success, "No acknowledged or committed record was lost, and the copies agree.")
 }
 
 // advance runs the cluster for ms milliseconds, which must be a multiple of tick.

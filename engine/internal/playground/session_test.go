@@ -19,7 +19,7 @@ func playRandomly(t *testing.T, seed uint64, safeOnly bool) *Session {
 	t.Helper()
 	rng := rand.New(rand.NewPCG(seed, 0))
 	pick := func(from ...string) string { return from[rng.IntN(len(from))] }
-	all := slices.Concat(incidents, sandboxes)
+	all := slices.Concat(replicationIncidents, sandboxes)
 	scenario, acks := all[int(seed)%len(all)], []string{"0", "1", "all"}
 	verbs := []string{"kill", "poweroff", "isolate", "slow", "fast", "start", "start", "start", "start", "reconnect", "reconnect", "wipe"}
 	if safeOnly {

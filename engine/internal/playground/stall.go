@@ -18,11 +18,12 @@ const (
 	noQuorum = "no quorum"
 )
 
-// sampleController returns the state of the controller quorum, and logs its changes. active is the broker that a
-// majority takes for the controller, or 0.
-func (s *Session) sampleController(active int) *animation.Controller {
+// sampleController returns the state of the controller quorum, and logs its changes.
+func (s *Session) sampleController() *animation.Controller {
+	active := int(s.stage.Active())
 	c := animation.Controller{State: elected, Active: active, Voters: len(s.brokers)}
 	for id := 1; id <= c.Voters; id++ {
+		s.brokers[id-1].Controller = id == active
 		if s.isReachable(id) {
 			c.Reachable++
 		}

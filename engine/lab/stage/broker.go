@@ -22,6 +22,7 @@ type broker struct {
 	up          bool
 	disk        *vfs.Mem
 	service     *service.Service
+	requests    []*clientRequest
 }
 
 func (s *Stage) broker(id BrokerID) *broker {
@@ -89,6 +90,10 @@ func (s *Stage) stop(id BrokerID, disk *vfs.Mem) {
 	b.incarnation++
 	s.raft.d.Add(int(id)-1, spacetime.Stop, "dies")
 	b.disk = disk
+	for _, request := range b.requests {
+		s.after(s.opt.Latency, request.onLost)
+	}
+	b.requests = nil
 	for _, m := range s.messages {
 		if m.To == id {
 			m.Drop()

@@ -24,12 +24,17 @@ func (s *Stage) Now() time.Duration { return s.now.Sub(s.began) }
 // schedule calls fn after a delay, unless the broker has stopped or restarted by then.
 func (s *Stage) schedule(b *broker, after time.Duration, fn func()) {
 	incarnation := b.incarnation
-	s.seq++
-	s.events = append(s.events, event{s.now.Add(after), s.seq, func() {
+	s.after(after, func() {
 		if b.incarnation == incarnation && (b.up || after == 0) {
 			fn()
 		}
-	}})
+	})
+}
+
+// after calls fn after a delay.
+func (s *Stage) after(delay time.Duration, fn func()) {
+	s.seq++
+	s.events = append(s.events, event{s.now.Add(delay), s.seq, fn})
 }
 
 // afterFunc returns a replacement for time.AfterFunc that uses the virtual clock. The broker's flush.ms timer uses it.
