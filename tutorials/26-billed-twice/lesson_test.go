@@ -60,7 +60,7 @@ billing: lag 0, 0 members
 partition  committed  end  lag
 orders/0   6          6    0
 orders/1   3          3    0`},
-		{Number: 4, Body: cell04, Source: "README.md:202", Want: `FAILING: order o-1003 is in the topic 2 times
+		{Number: 4, Body: cell04, Source: "README.md:204", Want: `FAILING: order o-1003 is in the topic 2 times
   What happened to o-1003:
   1. Customer c-42 places the order.
   2. checkout-1 puts it in the client's buffer.
@@ -68,7 +68,7 @@ orders/1   3          3    0`},
   4. The client of checkout-1 reports success: orders/0, offset 2.
   5. checkout-1 exits.
   6. The topic has it at orders/0, offset 1 and at orders/0, offset 2.`},
-		{Number: 5, Body: cell05, Source: "README.md:347", Want: `FAIL: after a lost response, the order must be in the topic once
+		{Number: 5, Body: cell05, Source: "README.md:349", Want: `FAIL: after a lost response, the order must be in the topic once
 FAIL: an order that is delivered twice must be charged once`},
 	})
 }
@@ -176,17 +176,17 @@ func cell03() {
 func TestTheEvidence2(t *testing.T) { cell.Run(t, 3) }
 
 func cell04() {
-//line README.md:202
+//line README.md:204
 	lab.Grade(func() error { return oncall.GradeBilledTwice(checkout, billing) })
 }
 
-//line README.md:202
+//line README.md:204
 func TestFixIt(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:304
+//line README.md:306
 const oneOrder = `{"id":"o-1","customer":"c-1","cents":500}`
 
-//line README.md:306
+//line README.md:308
 func checkStoredOnce(t testing.TB, checkout func(context.Context, []kgo.Opt, iter.Seq2[string, []byte]) error) {
 	c := kafkatest.Start(t, kafkatest.Options{Topics: map[string]int{"orders": 1}})
 	opts := []kgo.Opt{kgo.SeedBrokers(c.Addrs()...), kgo.MetadataMinAge(10 * time.Millisecond)}
@@ -198,26 +198,26 @@ func checkStoredOnce(t testing.TB, checkout func(context.Context, []kgo.Opt, ite
 
 // fakePayments stops the service as soon as it is called.
 //
-//line README.md:315
+//line README.md:317
 type fakePayments struct {
 	requests map[string]bool
 	stop     func()
 }
 
-//line README.md:321
+//line README.md:323
 func (f fakePayments) Charge(_ context.Context, requestID, _ string, _ int) error {
 	f.requests[requestID] = true
 	f.stop()
 	return nil
 }
 
-//line README.md:327
+//line README.md:329
 func (f fakePayments) Charged(context.Context, string) (bool, error) {
 	f.stop()
 	return len(f.requests) > 0, nil
 }
 
-//line README.md:332
+//line README.md:334
 func checkChargedOnce(t testing.TB, billing func(context.Context, []kgo.Opt, Payments) error) {
 	c := kafkatest.Start(t, kafkatest.Options{Topics: map[string]int{"orders": 1}})
 	c.Produce("orders", oneOrder)
@@ -233,15 +233,15 @@ func checkChargedOnce(t testing.TB, billing func(context.Context, []kgo.Opt, Pay
 }
 
 func cell05() {
-//line README.md:347
+//line README.md:349
 	oncall.RunTest(func(t testing.TB) { checkStoredOnce(t, checkout) })
 	oncall.RunTest(func(t testing.TB) { checkChargedOnce(t, billing) })
 }
 
-//line README.md:347
+//line README.md:349
 func TestTheTestToTakeHome(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:236
+//line README.md:238
 func checkoutAnswer(ctx context.Context, opts []kgo.Opt, orders iter.Seq2[string, []byte]) error {
 	client, err := kgo.NewClient(append(opts, kgo.DefaultProduceTopic("orders"), kgo.ProducerLinger(0))...)
 	if err != nil {
@@ -256,7 +256,7 @@ func checkoutAnswer(ctx context.Context, opts []kgo.Opt, orders iter.Seq2[string
 	return nil
 }
 
-//line README.md:250
+//line README.md:252
 func billingAnswer(ctx context.Context, opts []kgo.Opt, payments Payments) error {
 	client, err := kgo.NewClient(append(opts, kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit())...)
 	if err != nil {
@@ -283,7 +283,7 @@ func billingAnswer(ctx context.Context, opts []kgo.Opt, payments Payments) error
 	}
 }
 
-//line README.md:276
+//line README.md:278
 func TestL26_RepeatsAreHarmlessWithIdempotence(t *testing.T) {
 	require.NoError(t, oncall.GradeBilledTwice(checkoutAnswer, billingAnswer))
 	require.ErrorContains(t, oncall.GradeBilledTwice(checkoutAnswer, billing), "o-1006 was charged 2 times",

@@ -106,7 +106,6 @@ func placeOrders(in *Incident, checkout checkoutService, refuse bool) {
 	if !in.await(p.exited.Load) {
 		in.failf(p.lastRecord(), "%s hangs: it did not write the orders and return", p.name)
 	}
-	in.Cluster.Heal()
 }
 
 func requireStoredOnce(in *Incident, records []stream.Delivered) {

@@ -118,18 +118,21 @@ func (in *Incident) check(err error) {
 	}
 }
 
-// note adds a step to the story of a record.
+// note adds a step to the story of a record, unless it repeats the last one.
 func (in *Incident) note(id, format string, args ...any) {
+	step := fmt.Sprintf(format, args...)
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	in.stories[id] = append(in.stories[id], fmt.Sprintf(format, args...))
+	if steps := in.stories[id]; len(steps) == 0 || steps[len(steps)-1] != step {
+		in.stories[id] = append(steps, step)
+	}
 }
 
 // failf ends the script with a verdict, followed by the story of the record id, if it has one.
 func (in *Incident) failf(id, format string, args ...any) {
 	const maxSteps = 20
 	in.mu.Lock()
-	steps := slices.Compact(slices.Clone(in.stories[id]))
+	steps := slices.Clone(in.stories[id])
 	in.mu.Unlock()
 	var b strings.Builder
 	fmt.Fprintf(&b, format, args...)

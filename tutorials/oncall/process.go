@@ -80,6 +80,9 @@ func (p *process) exit(panicked any, err error) {
 		p.log.Error("exiting", "err", err)
 	}
 	p.in.platform().Info(p.name + " exited")
+	for _, id := range p.buffered.Range {
+		p.in.note(id.(string), "It is still in the buffer, without an acknowledgement.")
+	}
 	p.noteAll("%s exits.", p.name)
 }
 
@@ -211,6 +214,9 @@ func (h storyHooks) OnBrokerRead(broker kgo.BrokerMetadata, key int16, _ int, _,
 }
 
 func (h storyHooks) OnProduceRecordUnbuffered(r *kgo.Record, err error) {
+	if errors.Is(err, kgo.ErrClientClosed) {
+		return // this call may come after the exit, so exit tells the story
+	}
 	h.p.buffered.Delete(r)
 	if err != nil {
 		h.p.note(recordID(r.Value), "The client of %s gives up on it: %v.", h.p.name, err)
@@ -239,6 +245,7 @@ type commitTap struct {
 func (c commitTap) Write(frame []byte) (int, error) {
 	for _, t := range parseCommit(frame) {
 		for _, partition := range t.Partitions {
+			c.p.log.Info("sending OffsetCommit", "partition", partition.Partition, "offset", partition.Offset)
 			c.p.noteCommit(t.Topic, partition.Partition, partition.Offset)
 		}
 	}

@@ -31,6 +31,7 @@ func runTest(test func(t testing.TB)) (result string) {
 			text = rest
 		}
 	}
+	text, _, _ = strings.Cut(text, "\tTest: ")
 	return "FAIL: " + strings.Join(strings.Fields(text), " ")
 }
 

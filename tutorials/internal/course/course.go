@@ -97,6 +97,8 @@ var OnCall = Phase{
 	Title: "On call",
 	Lessons: []Lesson{
 		{Name: "26-billed-twice", Question: "Two orders were charged twice. Is it one bug or two?"},
+		{Name: "27-vanished-orders", Question: "Four confirmed orders never shipped, and the lag is 0. Where are they?"},
+		{Name: "28-endless-rebalance", Question: "You added an instance to clear a backlog. Why has all progress stopped?"},
 	},
 }
 

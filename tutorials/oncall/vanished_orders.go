@@ -1,0 +1,239 @@
+package oncall
+
+import (
+	"context"
+	"fmt"
+	"iter"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"logbook/engine/kafkatest"
+	"logbook/engine/stream"
+)
+
+// The services of lesson 27.
+type (
+	storefrontService = func(ctx context.Context, opts []kgo.Opt, orders iter.Seq[[]byte], confirm func(order []byte)) error
+	shippingService   = func(ctx context.Context, opts []kgo.Opt, ship func(ctx context.Context, order []byte) error) error
+)
+
+// VanishedOrders replays the incident of lesson 27, a deploy of both services. storefront writes orders to the topic
+// "orders" and confirms them, and shipping ships them as the group "shipping". The topics "confirmations" and
+// "shipments" list what they did.
+func VanishedOrders(storefront storefrontService, shipping shippingService) *Incident {
+	return replay(shippingCluster, func(in *Incident) {
+		confirmed := deployStorefront(in, storefront, 0)
+		w := &warehouse{terminateAt: "o-2004"}
+		w.run(in, shipping, in.Cluster.Records("orders"))
+		for topic, ids := range map[string][]string{"confirmations": confirmed, "shipments": w.shipped.list()} {
+			for _, id := range ids {
+				in.Cluster.Produce(topic, fmt.Sprintf(`{"id":%q}`, id))
+			}
+		}
+	})
+}
+
+// GradeVanishedOrders checks that every confirmed order is shipped, although storefront is terminated while the broker
+// refuses writes, and shipping is terminated during one order and killed during another.
+func GradeVanishedOrders(storefront storefrontService, shipping shippingService) error {
+	return grade(shippingCluster, func(in *Incident) {
+		confirmed := deployStorefront(in, storefront, exitDelay(in, storefront))
+		records := in.Cluster.Records("orders")
+		for _, id := range confirmed {
+			if !slices.ContainsFunc(records, func(r stream.Delivered) bool { return recordID(r.Value) == id }) {
+				in.failf(id, "order %s was confirmed, but is not in the topic \"orders\"", id)
+			}
+		}
+		w := &warehouse{terminateAt: "o-2004", killAt: "o-2008"}
+		last := w.run(in, shipping, records)
+		for _, id := range confirmed {
+			if !slices.Contains(w.shipped.list(), id) {
+				if len(in.uncommitted("shipping", "orders", records)) == 0 {
+					in.note(id, "The group's lag is 0, so no member will read it again.")
+				}
+				in.failf(id, "order %s is in the topic, but was never shipped%s", id, last.excuse())
+			}
+		}
+		in.requireCommitted("shipping", "orders", records)
+	})
+}
+
+var shippingCluster = kafkatest.Options{Topics: map[string]int{"orders": 1, "confirmations": 1, "shipments": 1}}
+
+const (
+	ordersBeforeOutage = 10
+	ordersDuringOutage = 2
+	// hold is how many ticks a fault lasts if the service is waiting for it to end. A service that does not wait needs
+	// only a few to make its mistake.
+	hold = 50
+)
+
+// idList is a set of record IDs that is safe for concurrent use.
+type idList struct {
+	mu  sync.Mutex
+	ids []string
+}
+
+func (l *idList) add(id string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if i, found := slices.BinarySearch(l.ids, id); !found {
+		l.ids = slices.Insert(l.ids, i, id)
+	}
+}
+
+func (l *idList) list() []string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.Clone(l.ids)
+}
+
+// exitDelay returns how long storefront takes to exit when it has nothing to send. An outage that is longer by any
+// margin defeats a service that only sleeps before it exits, however long it sleeps.
+func exitDelay(in *Incident, storefront storefrontService) time.Duration {
+	began := time.Now()
+	in.start("storefront-0", func(p *process) error {
+		return storefront(p.ctx, p.opts, func(func([]byte) bool) { <-p.ctx.Done() }, func([]byte) {})
+	}).stop()
+	return time.Since(began)
+}
+
+// deployStorefront runs storefront, terminates it during an outage that lasts for delay and a little longer, and
+// returns the orders that it confirmed.
+func deployStorefront(in *Incident, storefront storefrontService, delay time.Duration) []string {
+	var confirmed idList
+	var offered atomic.Int64
+	outage := make(chan struct{})
+	id := func(n int) string { return fmt.Sprint("o-", 2001+n) }
+	p := in.start("storefront-1", func(p *process) error {
+		orders := func(yield func([]byte) bool) {
+			for n := range ordersBeforeOutage + ordersDuringOutage {
+				if n == ordersBeforeOutage {
+					select {
+					case <-outage:
+					case <-p.ctx.Done():
+					}
+				}
+				if p.ctx.Err() != nil {
+					return
+				}
+				p.note(id(n), "A customer places the order.")
+				if n >= ordersBeforeOutage {
+					p.note(id(n), "The broker is refusing writes for a moment, with NOT_ENOUGH_REPLICAS.")
+				}
+				if !yield(order{id(n), fmt.Sprint("c-", 10+n*7%30), 500 + n*250}.encode()) {
+					return
+				}
+				offered.Add(1)
+			}
+			<-p.ctx.Done()
+		}
+		return storefront(p.ctx, p.opts, orders, func(order []byte) {
+			if !p.disconnected.Load() { // not exitIfKilled, since this may be one of the client's goroutines
+				p.note(recordID(order), "%s confirms it to the customer.", p.name)
+				confirmed.add(recordID(order))
+			}
+		})
+	})
+	in.await(func() bool {
+		return p.gone() || (len(confirmed.list()) >= ordersBeforeOutage && p.acknowledged.Load() >= ordersBeforeOutage)
+	})
+	for n := range ordersBeforeOutage {
+		if !slices.Contains(confirmed.list(), id(n)) {
+			in.failf(id(n), "order %s was not confirmed, although the broker was healthy%s", id(n), p.excuse())
+		}
+	}
+
+	in.Cluster.FailRequests(kafkatest.Requests{Type: "Produce", Count: -1}, "NOT_ENOUGH_REPLICAS")
+	in.platform().Warn("broker maintenance: writes are refused for a moment")
+	close(outage)
+	within(hold, func() bool { return offered.Load() == ordersBeforeOutage+ordersDuringOutage })
+	p.log.Info("metrics", "acknowledged_records", p.acknowledged.Load(), "buffered_records", count(p.buffered.Range))
+	p.terminate()
+	terminated := time.Now()
+	within(patience, func() bool { return p.gone() || time.Since(terminated) > delay })
+	if !within(hold, p.gone) {
+		in.Cluster.Heal() // otherwise the fault stays, since the broker may not have read the process's last request yet
+	}
+	in.platform().Info("broker maintenance is over")
+	p.stop()
+	return confirmed.list()
+}
+
+func count(entries iter.Seq2[any, any]) (n int) {
+	for range entries {
+		n++
+	}
+	return n
+}
+
+// warehouse ships orders. The first request for terminateAt or killAt is slow, and its caller is terminated or killed
+// meanwhile.
+type warehouse struct {
+	terminateAt, killAt string
+	interrupted         sync.Map // the IDs of those two orders, once they have been requested
+	shipped             idList
+}
+
+// run runs shipping until its group has caught up, starts it again after each interruption, and returns the last process.
+func (w *warehouse) run(in *Incident, shipping shippingService, records []stream.Delivered) *process {
+	for n := 1; ; n++ {
+		var busy atomic.Int64
+		p := in.start(fmt.Sprint("shipping-", n), func(p *process) error {
+			return shipping(p.ctx, p.opts, func(ctx context.Context, order []byte) error {
+				busy.Add(1)
+				defer busy.Add(-1)
+				return w.ship(ctx, p, recordID(order), records)
+			})
+		})
+		caughtUp := func() bool { return len(in.uncommitted("shipping", "orders", records)) == 0 }
+		in.await(func() bool { return p.ctx.Err() != nil || caughtUp() })
+		// The commit may have come before the work, so let that finish.
+		within(2*hold, func() bool {
+			return p.ctx.Err() != nil || (busy.Load() == 0 && w.hasShipped(records[max(0, len(records)-1):]))
+		})
+		interrupted := p.terminated.Load() || p.wasKilled.Load()
+		p.stop()
+		if !interrupted {
+			return p
+		}
+		in.expireSessions("shipping")
+	}
+}
+
+func (w *warehouse) hasShipped(records []stream.Delivered) bool {
+	return !slices.ContainsFunc(records, func(r stream.Delivered) bool { return !slices.Contains(w.shipped.list(), recordID(r.Value)) })
+}
+
+func (w *warehouse) ship(ctx context.Context, p *process, id string, records []stream.Delivered) error {
+	p.exitIfKilled()
+	if err := ctx.Err(); err != nil {
+		p.note(id, "%s calls ship, which fails: %v.", p.name, err)
+		return err
+	}
+	if id != "" && (id == w.terminateAt || id == w.killAt) {
+		if _, again := w.interrupted.LoadOrStore(id, true); !again {
+			p.note(id, "%s calls ship, which takes a while.", p.name)
+			record := slices.DeleteFunc(slices.Clone(records), func(r stream.Delivered) bool { return recordID(r.Value) != id })
+			within(hold, func() bool { return len(p.in.uncommitted("shipping", "orders", record)) == 0 }) // time for an autocommit
+			p.exitIfKilled()
+			if id == w.killAt {
+				p.kill("its machine was shut down")
+				p.exitIfKilled()
+			}
+			p.terminate()
+			if err := ctx.Err(); err != nil {
+				p.note(id, "ship fails: %v.", err)
+				return err
+			}
+		}
+	}
+	w.shipped.add(id)
+	p.log.Info("shipped " + id)
+	p.note(id, "%s ships it.", p.name)
+	return nil
+}

@@ -1,0 +1,147 @@
+//go:build exhaustive
+
+package oncall
+
+import (
+	"context"
+	"iter"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+type (
+	sendFunc = func(ctx context.Context, client *kgo.Client, r *kgo.Record, confirm func())
+	shipFunc = func(ctx context.Context, order []byte) error
+)
+
+func storefrontWith(send sendFunc, exit func(ctx context.Context, client *kgo.Client), more ...kgo.Opt) storefrontService {
+	return func(ctx context.Context, opts []kgo.Opt, orders iter.Seq[[]byte], confirm func([]byte)) error {
+		client, err := kgo.NewClient(append(opts, more...)...)
+		if err != nil {
+			return err
+		}
+		defer client.Close()
+		for order := range orders {
+			send(ctx, client, &kgo.Record{Topic: "orders", Value: order}, func() { confirm(order) })
+		}
+		if exit != nil {
+			exit(ctx, client)
+		}
+		return nil
+	}
+}
+
+func shippingWith(handle func(ctx context.Context, client *kgo.Client, batch []*kgo.Record, ship shipFunc) error, more ...kgo.Opt) shippingService {
+	return func(ctx context.Context, opts []kgo.Opt, ship shipFunc) error {
+		client, err := kgo.NewClient(append(append(opts, kgo.ConsumerGroup("shipping"), kgo.ConsumeTopics("orders")), more...)...)
+		if err != nil {
+			return err
+		}
+		defer client.Close()
+		for ctx.Err() == nil {
+			if err := handle(ctx, client, client.PollRecords(ctx, 5).Records(), ship); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+}
+
+func shipAll(ctx context.Context, _ *kgo.Client, batch []*kgo.Record, ship shipFunc) error {
+	for _, r := range batch {
+		if err := ship(ctx, r.Value); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func TestGradeVanishedOrders(t *testing.T) {
+	t.Parallel()
+	cases := subtests{t: t}
+	defer cases.Wait()
+	background, manual := context.Background(), kgo.DisableAutoCommit()
+	async := func(_ context.Context, client *kgo.Client, r *kgo.Record, confirm func()) {
+		client.Produce(background, r, nil)
+		confirm()
+	}
+	flush := func(_ context.Context, client *kgo.Client) { _ = client.Flush(background) }
+	flushing := storefrontWith(async, flush)
+	commitAfter := shippingWith(func(ctx context.Context, client *kgo.Client, batch []*kgo.Record, ship shipFunc) error {
+		if err := shipAll(ctx, client, batch, ship); err != nil {
+			return err
+		}
+		return client.CommitRecords(ctx, batch...)
+	}, manual)
+	const notStored = "o-2011 was confirmed, but is not in the topic"
+	for _, c := range []struct {
+		name       string
+		storefront storefrontService
+		shipping   shippingService
+		want       string
+	}{
+		{"flush, and commit after the work", flushing, commitAfter, ""},
+		{"waiting for each order", storefrontWith(func(ctx context.Context, client *kgo.Client, r *kgo.Record, confirm func()) {
+			if client.ProduceSync(ctx, r).FirstErr() == nil {
+				confirm()
+			}
+		}, nil), commitAfter, ""},
+		{"confirming in the callback", storefrontWith(func(ctx context.Context, client *kgo.Client, r *kgo.Record, confirm func()) {
+			client.Produce(ctx, r, func(_ *kgo.Record, err error) {
+				if err == nil {
+					confirm()
+				}
+			})
+		}, nil), commitAfter, ""},
+		{"the default autocommit", flushing, shippingWith(shipAll), ""},
+		{"marking after the work", flushing, shippingWith(func(ctx context.Context, client *kgo.Client, batch []*kgo.Record, ship shipFunc) error {
+			for _, r := range batch {
+				if err := ship(ctx, r.Value); err != nil {
+					return err
+				}
+				client.MarkCommitRecords(r)
+			}
+			return nil
+		}, kgo.AutoCommitMarks()), ""},
+
+		{"no linger", storefrontWith(async, nil, kgo.ProducerLinger(0)), commitAfter, notStored},
+		{"a sleep", storefrontWith(async, func(context.Context, *kgo.Client) { time.Sleep(2 * time.Second) }), commitAfter, notStored},
+		{"flush with the canceled context", storefrontWith(async, func(ctx context.Context, client *kgo.Client) { _ = client.Flush(ctx) }), commitAfter, notStored},
+		{"produce with the canceled context", storefrontWith(func(ctx context.Context, client *kgo.Client, r *kgo.Record, confirm func()) {
+			client.Produce(ctx, r, nil)
+			confirm()
+		}, flush), commitAfter, "(?s)" + notStored + ".*context canceled"},
+		{"ignoring the error", storefrontWith(func(ctx context.Context, client *kgo.Client, r *kgo.Record, confirm func()) {
+			client.ProduceSync(ctx, r)
+			confirm()
+		}, nil), commitAfter, notStored},
+		{"never confirming", storefrontWith(func(ctx context.Context, client *kgo.Client, r *kgo.Record, _ func()) {
+			client.ProduceSync(ctx, r)
+		}, nil), commitAfter, "o-2001 was not confirmed"},
+		{"committing first", flushing, shippingWith(func(ctx context.Context, client *kgo.Client, batch []*kgo.Record, ship shipFunc) error {
+			_ = client.CommitRecords(ctx, batch...)
+			return shipAll(ctx, client, batch, ship)
+		}, manual), "(?s)o-2004 is in the topic, but was never shipped.*sends a commit.*SIGTERM"},
+		{"committing first, and finishing the batch", flushing, shippingWith(func(ctx context.Context, client *kgo.Client, batch []*kgo.Record, ship shipFunc) error {
+			_ = client.CommitRecords(ctx, batch...)
+			return shipAll(background, client, batch, ship)
+		}, manual), "(?s)o-2008 is in the topic, but was never shipped.*is killed"},
+		{"committing after a failure", flushing, shippingWith(func(ctx context.Context, client *kgo.Client, batch []*kgo.Record, ship shipFunc) error {
+			_ = shipAll(ctx, client, batch, ship)
+			return client.CommitRecords(background, batch...)
+		}, manual), "o-2004 is in the topic, but was never shipped"},
+		{"greedy autocommit", flushing, shippingWith(shipAll, kgo.GreedyAutoCommit()), "o-2004 is in the topic, but was never shipped"},
+		{"shipping in the background", flushing, shippingWith(func(ctx context.Context, client *kgo.Client, batch []*kgo.Record, ship shipFunc) error {
+			go func() { _ = shipAll(ctx, client, batch, ship) }()
+			return nil
+		}), "never shipped"},
+		{"never committing", flushing, shippingWith(shipAll, manual), "still has a lag of 12"},
+		{"nothing", flushing, func(context.Context, []kgo.Opt, shipFunc) error { return nil }, "never shipped; shipping-1 returned although"},
+	} {
+		cases.run(c.name, func(t *testing.T) {
+			requireVerdict(t, c.want, GradeVanishedOrders(c.storefront, c.shipping))
+		})
+	}
+}
