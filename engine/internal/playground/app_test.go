@@ -63,6 +63,7 @@ func TestAppIncidents(t *testing.T) {
 			assert.Equal(t, c.states, afterEachStep(s, summarizeApp))
 			assert.Equal(t, c.safe, len(s.Violations()) == 0)
 			assert.Contains(t, eventTexts(s, "violation")+eventTexts(s, "solved"), c.verdict)
+			assert.DirExists(t, "../../../tutorials/"+s.Scenario.Lesson)
 		})
 	}
 }
