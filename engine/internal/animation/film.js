@@ -47,6 +47,13 @@ function showPartition(source, partition) {
   timeline.draw();
 }
 
+hooks.drawCaption = () => {
+  const past = timeline.recording.events.filter((e) => e.at <= timeline.now);
+  const text = past.findLast((e) => !isVerdict(e))?.text ?? "Press Play. Each row shows one broker's own view of the partition.";
+  update(byId("narration"), text, () => prose(text));
+  drawVerdicts(past.filter(isVerdict).slice(-1));
+};
+
 if ("frames" in film) {
   timeline.append(film, true);
 } else {
@@ -57,7 +64,7 @@ if ("frames" in film) {
   select.append(...source.partitions.map((name) => new Option(name, name, false, focus?.text.includes(name))));
   select.onchange = () => showPartition(source, select.selectedIndex);
   byId("header").append(select);
-  byId("producer").hidden = byId("consumer").hidden = true;
+  byId("picture").classList.add("no-clients");
   showPartition(source, select.selectedIndex);
 }
 // A URL fragment such as #t=1.5 opens the recording at that second.

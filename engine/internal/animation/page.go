@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-//go:embed page.html style.css view.js timeline.js film.js
+//go:embed page.html style.css *.js
 var assets embed.FS
 
 func asset(name string) string {
@@ -23,11 +23,15 @@ func asset(name string) string {
 // Page returns an HTML page that contains the animation player. The script argument is JavaScript that supplies the
 // data to animate, and panel is the HTML of any extra controls.
 func Page(title, panel, script string) string {
+	var player strings.Builder
+	for _, name := range []string{"dom.js", "terms.js", "view.js", "group.js", "network.js", "inspector.js", "timeline.js"} {
+		player.WriteString(asset(name))
+	}
 	return strings.NewReplacer(
 		"{{title}}", html.EscapeString(title),
 		"{{style}}", asset("style.css"),
 		"{{panel}}", panel,
-		"{{script}}", asset("view.js")+asset("timeline.js")+script,
+		"{{script}}", player.String()+script,
 	).Replace(asset("page.html"))
 }
 

@@ -1,8 +1,8 @@
 // Moves a cursor over a recording: play, pause, step and seek.
 
 class Timeline {
-  /** @type {Recording} */
-  recording = { frames: [], messages: [], events: [], end: 0 };
+  /** @type {Required<Recording>} */
+  recording = { frames: [], messages: [], clientMessages: [], events: [], end: 0 };
   now = 0;
   playing = false;
   /** Set when the user has paused, so that injecting a fault or producing does not resume playback. */
@@ -16,7 +16,7 @@ class Timeline {
 
   /** @param {Recording} added @param {boolean} reset whether to discard what was recorded before */
   append(added, reset) {
-    if (reset) this.recording = { frames: [], messages: [], events: [], end: 0 };
+    if (reset) this.recording = { frames: [], messages: [], clientMessages: [], events: [], end: 0 };
     const r = this.recording;
     for (const m of added.messages ?? []) {
       const replaced = m.id <= r.messages.length && r.messages.findLast((old) => old.id === m.id);
@@ -24,6 +24,7 @@ class Timeline {
       r.messages.push(m);
     }
     for (const frame of added.frames ?? []) r.frames.push(frame);
+    for (const m of added.clientMessages ?? []) if (m.class !== "group") r.clientMessages.push(m);
     for (const event of added.events ?? []) r.events.push(event);
     r.end = added.end;
   }
@@ -40,13 +41,13 @@ class Timeline {
     if (frame !== this.#drawn) drawFrame(frame);
     this.#drawn = frame;
     const messages = this.#upcoming().filter((m) => m.at <= this.now);
-    drawNetwork(frame, messages, this.now);
+    hooks.drawCaption(frame);
+    drawNetwork(frame, this.recording, messages, this.now);
     drawMessageList(messages.filter((m) => !this.playing || m.class !== "idle" || m.fate === "held"));
     drawEvents(this.recording, this.now);
     Object.assign(input("scrub"), { max: this.recording.end, value: this.now, ariaValueText: formatTime(this.now) });
     byId("clock").textContent = formatTime(this.now);
-    update(byId("play"), this.playing, () => [this.playing ? "Pause" : "Play"]);
-    hooks.afterDraw(frame);
+    setText("play", this.playing ? "Pause" : "Play");
   }
 
   stop() {
@@ -68,9 +69,9 @@ class Timeline {
 
   /** Returns the times at which something other than idle traffic happens. */
   #changeTimes() {
-    const { frames, events, messages } = this.recording;
+    const { frames, events, messages, clientMessages } = this.recording;
     const all = input("show-controller").checked;
-    return [...frames, ...events, ...messages.filter((m) => m.class !== "idle" && (all || m.class !== "controller"))].map((x) => x.at);
+    return [...frames, ...events, ...clientMessages, ...messages.filter((m) => m.class !== "idle" && (all || m.class !== "controller"))].map((x) => x.at);
   }
 
   /**
@@ -93,8 +94,9 @@ class Timeline {
 
   /** Returns a speed at which every message takes at least half a second, and quiet stretches pass quickly. */
   #automaticSpeed() {
-    const moving = this.#upcoming().filter((m) => m.at <= this.now && m.class !== "idle" && m.fate !== "held");
-    return Math.min(this.extend ? 1 : 3, ...moving.map((m) => Math.max(2, m.until - m.at) / 500));
+    const moving = this.#upcoming().filter((m) => m.at <= this.now && m.class !== "idle" && m.fate !== "held" && isDrawn(m));
+    const requests = this.recording.clientMessages.filter((m) => m.at <= this.now && this.now < m.until);
+    return Math.min(this.extend ? 1 : 3, ...[...moving, ...requests].map((m) => Math.max(2, m.until - m.at) / 500));
   }
 
   /** Plays until the time that stopAt returns. */
@@ -140,14 +142,19 @@ byId("back").onclick = () => timeline.stepBack();
 byId("step").onclick = () => timeline.stepForward();
 byId("scrub").oninput = () => timeline.seek(Number(input("scrub").value));
 byId("show-controller").onchange = () => timeline.draw();
-addEventListener("resize", () => timeline.draw());
+new ResizeObserver(() => timeline.draw()).observe(byId("picture"));
+// A button that the mouse pressed gives up the focus, so that Space plays instead of pressing it again.
+addEventListener("click", (e) => {
+  const focused = document.activeElement;
+  if (e.detail > 0 && focused instanceof HTMLButtonElement && !focused.closest("dialog")) focused.blur();
+});
 addEventListener("keydown", (e) => {
-  const handledBy = e.key === " " ? "select, textarea, button, summary, [type=checkbox]" : "select, textarea";
-  if (e.altKey || e.ctrlKey || e.metaKey || (e.target instanceof Element && e.target.matches(handledBy))) return;
+  const handledBy = e.key === " " ? "select, dialog, button, summary, [type=checkbox]" : "select, dialog";
+  if (e.altKey || e.ctrlKey || e.metaKey || (e.target instanceof Element && e.target.closest(handledBy))) return;
   const command = {
     " ": () => byId("play").click(),
-    ArrowLeft: () => timeline.stepBack(),
-    ArrowRight: () => timeline.stepForward(),
+    ArrowLeft: () => byId("back").click(),
+    ArrowRight: () => byId("step").click(),
     Home: () => timeline.seek(0),
     End: () => timeline.seek(timeline.recording.end),
   }[e.key];

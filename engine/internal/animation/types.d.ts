@@ -3,6 +3,7 @@
 interface Recording {
   frames: Frame[];
   messages: Message[];
+  clientMessages?: ClientMessage[];
   events: LogEvent[];
   end: number;
 }
@@ -13,6 +14,28 @@ interface Frame {
   writes?: Write[];
   consumed?: string[];
   settings?: Record<string, string>;
+  controller?: { state: "active" | "electing" | "no quorum"; active: number; reachable: number; voters: number };
+  stall?: { text: string; error?: string };
+  app?: App;
+}
+interface App {
+  coordinator: number;
+  losingAck: boolean;
+  partitions: AppPartition[];
+  consumers: AppConsumer[];
+}
+interface AppPartition {
+  leader: number;
+  owner: number;
+  committed: number;
+  lag: number;
+  log: { value: string; processed: number; problem?: "duplicate" | "skipped" | "repeated" }[];
+}
+interface AppConsumer {
+  state: "off" | "crashed" | "joining" | "polling" | "working" | "committing" | "evicted";
+  partitions: number[];
+  batch: string[];
+  processed: { value: string; again?: boolean }[];
 }
 interface Broker {
   down?: string;
@@ -42,6 +65,19 @@ interface Write {
   acks: string;
   state: string;
   acknowledged: boolean;
+  error?: string;
+  attempts?: number;
+}
+interface ClientMessage {
+  at: number;
+  until: number;
+  client: string;
+  broker: number;
+  partition?: number;
+  request: boolean;
+  class: "produce" | "ack" | "error" | "read" | "commit" | "group";
+  text: string;
+  fate?: "dropped";
 }
 interface Message {
   id: number;

@@ -9,20 +9,59 @@ const { chromium } = require("playwright-core");
 const dir = process.argv[2];
 const address = (file) => pathToFileURL(path.join(dir, file)).href;
 
+const laptop = { width: 1366, height: 657 };
+const book = { width: 736, height: 600 };
+const phone = { width: 390, height: 664 };
+
+/** Runs in the page. Returns what a reader cannot see without scrolling: whatever is off screen, clipped or covered. */
+function findUnseen() {
+  timeline.draw();
+  const unseen = [];
+  const wanted = "#narration, #verdict p, .primary, .name, .record, .item b, .note, .tag, .election, .bookmark > span";
+  for (const e of document.querySelectorAll(wanted)) {
+    if (!e.checkVisibility()) continue;
+    const { left, right, top, bottom } = e.getBoundingClientRect();
+    const [x, y] = [(left + right) / 2, (top + bottom) / 2];
+    const points = [
+      [left + 2, y],
+      [right - 2, y],
+      [x, top + 2],
+      [x, bottom - 2],
+    ];
+    if (!points.every((point) => e.contains(document.elementFromPoint(...point)))) unseen.push(`${e.className || e.id}: ${e.textContent}`);
+  }
+  for (const id of ["story", "producer", "rows", "consumers"]) if (!byId(id).clientHeight) unseen.push(id);
+  if (document.documentElement.scrollWidth > innerWidth) unseen.push("the right edge");
+  if (document.documentElement.offsetHeight > innerHeight) unseen.push(`the bottom edge, at ${document.documentElement.offsetHeight} px`);
+  const primaries = [...document.querySelectorAll(".primary")].filter((e) => e.checkVisibility()).length;
+  return primaries === 1 ? unseen : [...unseen, `${primaries} primary buttons`];
+}
+
 test("playground", async (t) => {
   const browser = await chromium.launch({ executablePath: process.env.CHROMIUM, args: ["--disable-gpu", "--disable-quic", "--disable-background-networking"] });
   t.after(() => browser.close());
-  const page = await browser.newPage({ offline: true, viewport: { width: 1280, height: 1400 } });
+  const page = await browser.newPage({ offline: true, viewport: laptop, reducedMotion: "reduce" });
   page.setDefaultTimeout(90_000);
   const errors = [];
   page.on("pageerror", (error) => errors.push(error.stack));
 
   const idle = () => page.waitForSelector("body[aria-busy=false]");
   const text = (selector) => page.textContent(selector);
-  const log = (id) => page.locator(`[aria-label="Broker ${id}"] .record:not(.removed) b`).allTextContents();
+  const texts = (selector) => page.locator(selector).allTextContents();
+  const log = (id) => texts(`[aria-label="Broker ${id}"] .record:not(.removed) b`);
+  const hash = () => page.evaluate(() => location.hash.slice(1));
   async function press(selector) {
     await page.press(selector, "Enter");
     await idle();
+  }
+  async function choose(item) {
+    await page.press("#menu summary", "Enter");
+    await press(item);
+  }
+  async function actOn(part, label) {
+    const name = `[aria-label="${part}"] button.name`;
+    if ((await page.getAttribute(name, "aria-pressed")) !== "true") await page.press(name, "Enter");
+    await press(`#tools >> text='${label}'`);
   }
   async function open(link) {
     await page.evaluate(
@@ -36,44 +75,170 @@ test("playground", async (t) => {
     );
     await idle();
   }
+  /** Runs the cluster for a virtual time, and leaves it paused. */
+  async function advance(ms) {
+    await page.evaluate(async (ms) => {
+      timeline.pause();
+      await timeline.extend(timeline.recording.end + ms);
+      timeline.seek(timeline.recording.end);
+    }, ms);
+    await idle();
+  }
+  async function assertFits(what) {
+    for (const size of [phone, book, laptop]) {
+      await page.setViewportSize(size);
+      assert.deepEqual(await page.evaluate(findUnseen), [], `${what} at ${size.width} px`);
+    }
+  }
   let exported = 0;
-  async function exportTest() {
-    await press("#copy-test");
-    const source = await page.inputValue("#shared");
+  function saveTest(source) {
     fs.writeFileSync(path.join(dir, `run${++exported}_test.go`), source.replace("func Test", `func TestRun${exported}`));
     return source;
   }
+  async function copy(item) {
+    await choose(item);
+    const copied = await page.inputValue("#shared");
+    await press("#close-share");
+    return copied;
+  }
+  const exportTest = async () => saveTest(await copy("#copy-test"));
 
   await page.goto(address("playground.html"));
   await idle();
 
+  await t.test("the tour opens first, draws the clients' messages and leads on", async () => {
+    assert.equal(await page.inputValue("#scenario"), "tour");
+    assert.match(await text("#position"), /^Step 1 /);
+    const messages = [];
+    for (; ; await press("#next")) {
+      messages.push(...(await texts(".note")));
+      if ((await text("#next")) !== "Next") break;
+    }
+    assert.deepEqual(messages, ["write a", "ack a", "read a", "write b", "ack b", "read b"]);
+    assert.deepEqual(await log(2), ["a", "b"]);
+    assert.match(await text("#verdict .solved"), /survived/);
+    await press("#next");
+    assert.equal(await page.inputValue("#scenario"), "acks-1");
+  });
+
+  await t.test("terms are defined on hover and focus", async () => {
+    await open("acks-1/unsafe/step=1");
+    await page.hover(".marker .term");
+    assert.match(await page.innerText("#definition:visible"), /^The high watermark/);
+    await page.focus(".belief .term");
+    assert.match(await page.innerText("#definition:visible"), /^The in-sync replicas \(ISR\)/);
+    await page.keyboard.press("Escape");
+    assert.ok(await page.isHidden("#definition"));
+    await page.mouse.move(0, 0);
+  });
+
   await t.test("KIP-101 loses a record only under the old rule", async () => {
-    await page.selectOption("#speed", "4");
+    await page.emulateMedia({ reducedMotion: "no-preference" });
+    await open("kip-101");
+    await page.evaluate(() => Object.assign(input("speed"), { value: "4" }));
     for (const safe of [false, true]) {
       for (let step = 1; step <= 5; step++) {
         await page.click("#next");
-        await page.waitForSelector("#play:text-is('Play')");
-        assert.match(await text("#narration"), new RegExp(`^${step}/5`));
+        await page.waitForFunction(() => !timeline.playing);
+        assert.equal(await text("#position"), `Step ${step} of 5`);
       }
       assert.deepEqual(await log(2), safe ? ["a", "b", "c"] : ["a", "c"]);
-      assert.match(await text("#banners"), safe ? /^No acknowledged or committed record was lost/ : /b was acknowledged with acks=all and is lost/);
+      assert.match(await text("#verdict"), safe ? /^✓ / : /b was acknowledged with acks=all and is lost/);
       assert.equal((await exportTest()).includes("TruncateToHighWatermark"), !safe);
+      await page.emulateMedia({ reducedMotion: "reduce" });
       await press("#next");
     }
+    await page.mouse.move(0, 0);
   });
 
-  await t.test("WebAssembly records the same traces as native code", async () => {
+  await t.test("WebAssembly records the same traces as native code, and every step of a guide fits the window", async () => {
+    const unseen = [];
     for (const link of JSON.parse(fs.readFileSync(path.join(dir, "links.json")))) {
       await open(link);
-      await press("#copy-link");
-      assert.equal((await page.inputValue("#shared")).split("#")[1], link);
-      await exportTest();
+      const response = await page.evaluate(() => send({ op: "export" }));
+      assert.equal(response.link, link);
+      saveTest(`package replay_test\n\n${response.test}`);
+      for (const size of response.guide ? [phone, book, laptop] : []) {
+        await page.setViewportSize(size);
+        const steps = await page.evaluate(`[0, ...run.guide.map((step) => step.end)].map((end) => (timeline.seek(end), (${findUnseen})()))`);
+        unseen.push(...steps.flatMap((names, step) => names.map((name) => `${link}, step ${step}, ${size.width} px: ${name}`)));
+      }
     }
+    assert.deepEqual(unseen, []);
+  });
+
+  await t.test("an application incident shows offsets and lag, and the reader can take over", async () => {
+    await open("vanished-orders/unsafe/step=4");
+    assert.match(await text("[aria-label='Partition 0']"), /lag 0.*bskippedcskippedcommitted offset 3/);
+    assert.equal(await page.getAttribute("#lesson", "href"), "tutorials/27-vanished-orders/README.md");
+    await page.evaluate(() => timeline.pause());
+    await actOn("Consumer 2", "Crash");
+    await press("#produce");
+    await advance(200);
+    assert.match(await text("[aria-label='Partition 0']"), /lag 1/);
+    await assertFits("an application under the reader's control");
+  });
+
+  await t.test("a missed challenge is explained and can be tried again", async () => {
+    await open("lose-acks-1");
+    await assertFits("a challenge");
+    await page.selectOption("#acks", "1");
+    await press("#produce");
+    await actOn("Broker 1", "Kill");
+    await page.waitForSelector("#verdict .missed");
+    await advance(0);
+    assert.match(await text("#verdict"), /Record a survives/);
+    await assertFits("a missed challenge");
+    await press("#next:text-is('Try again')");
+    assert.equal(await text("#position"), "0 of 2 moves used");
+    await page.selectOption("#acks", "1");
+    await page.selectOption("#scenario", "lose-acks-all");
+    await idle();
+    assert.equal(await page.inputValue("#acks"), "all");
+  });
+
+  await t.test("a lost quorum is explained, and Space plays after a click", async () => {
+    await open("sandbox");
+    await advance(0);
+    await actOn("Broker 2", "Kill");
+    await advance(2000);
+    await page.click("[aria-label='Broker 3'] .name");
+    await page.click("#tools >> text='Kill'");
+    await idle();
+    await page.keyboard.press("Space");
+    assert.equal(await text("#play"), "Pause");
+    await page.mouse.move(0, 0);
+    await advance(3000);
+    assert.match(await text("[aria-label='Broker 3']"), /crashed/);
+    assert.match(await text("#quorum"), /no quorum \(1 of 3\)/);
+    assert.match(await text("#verdict"), /controller quorum.*[A-Z]+_[A-Z]+/);
+    await assertFits("a stalled sandbox");
+  });
+
+  await t.test("the rule switch and a reload keep the step and the moves", async () => {
+    await open("kip-101/unsafe/step=2");
+    await press("#safe");
+    assert.match(await hash(), /^v\d\/kip-101\/safe\/guide\/.*\/step=2$/);
+    await press("#unsafe");
+    await page.evaluate(() => timeline.pause());
+    await actOn("Broker 2", "Kill");
+    await advance(50);
+    await actOn("Broker 2", "Restart");
+    await advance(50);
+    await press("#safe");
+    await assertFits("replayed moves");
+    const link = await hash();
+    assert.match(link, /\/safe\/.*kill:2,wait:50,start:2/);
+    await page.reload();
+    await idle();
+    assert.equal((await copy("#copy-link")).split("#")[1], link);
+    assert.deepEqual(await log(2), ["a", "b"]);
   });
 
   await t.test("hold, drop, rewind and branch by keyboard", async () => {
     await open("sandbox");
     await page.press("#play", "Home");
+    await press("#show-events");
     await press("#produce");
     await press("#messages .bar:has-text('1 → 2: a') >> text=Hold");
     await press("#messages .bar:has-text('1 → 3: a') >> text=Drop");
@@ -83,18 +248,18 @@ test("playground", async (t) => {
     assert.deepEqual(await log(3), []);
     await page.press("#play", "ArrowLeft");
     assert.deepEqual(await log(2), []);
-    await press("[aria-label='Broker 2'] >> text='Kill'");
+    await actOn("Broker 2", "Kill");
     await press("#play");
-    await page.waitForSelector("#writes :text('a: committed')");
+    await page.waitForSelector("#producer .acknowledged");
     assert.deepEqual(await log(2), []);
     assert.match(await exportTest(), /Hold.*Drop.*Release.*KillProcess\(2\)/s);
   });
 
   await t.test("a pasted link may be wrapped", async () => {
-    await press("#paste-link");
+    await choose("#paste-link");
     await page.fill("#shared", " elsewhere/playground.html#acks-1/\nsafe\n");
     await press("#open-link");
-    assert.equal(await text("[aria-pressed=true]"), "Safe: acks=all");
+    assert.equal(await text("#rules [aria-pressed=true]"), "Safe: acks=all");
   });
 
   await t.test("a bad link gets an error", async () => {
@@ -111,7 +276,7 @@ test("playground", async (t) => {
     await page.evaluate(async () => {
       for (let i = 0, seed = 1; i < 120; i++) {
         seed = (seed * 48271) % 2147483647;
-        const buttons = document.querySelectorAll([".actions button", "#produce, #back, #messages button"][i % 2]);
+        const buttons = document.querySelectorAll(["button.name[aria-pressed=false]", "#tools button", "#produce, #back, #messages button"][i % 3]);
         buttons[seed % buttons.length].click();
         await commands;
         if (seed % 3 === 0) await timeline.stepForward();
@@ -120,26 +285,27 @@ test("playground", async (t) => {
     await exportTest();
   });
 
-  await t.test("it fits a phone", async () => {
-    await page.setViewportSize({ width: 390, height: 800 });
-    await open("kip-279");
-    await page.press("#play", "End");
-    assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= 390));
-  });
-
-  await t.test("the loader replaces the static picture", async () => {
+  await t.test("the loader replaces the static picture with a frame that keeps its step", async () => {
+    const frame = page.frameLocator("iframe");
     await page.goto(address("embedded.html"));
-    await page.frameLocator("iframe").locator("#title:has-text('KIP-966')").waitFor();
+    await frame.locator("#next:text-is('Start')").press("Enter");
+    await frame.locator("body[aria-busy=false] #position:has-text('Step 1 ')").waitFor();
     await page.waitForSelector("table", { state: "hidden" });
+    await page.goto(address("embedded.html"));
+    await frame.locator("#position:has-text('Step 1 ')").waitFor();
+    assert.equal(await frame.locator("#scenario").inputValue(), "kip-966");
+    await page.waitForFunction(() => document.querySelector("iframe").offsetHeight > 400);
+    assert.ok((await page.locator("iframe").boundingBox()).height <= 600);
   });
 
   await t.test("films use the same view", async () => {
     await page.goto(`${address("film.html")}#t=3`);
-    assert.match(await text("[aria-label='Broker 2']"), /down/);
+    assert.match(await text("[aria-label='Broker 2']"), /crashed/);
     assert.deepEqual(await log(2), ["v1"]);
     await page.goto(`${address("recording.html")}#t=9`);
     assert.equal(await text("h1"), "<b>title</b>");
     assert.deepEqual(await log(1), ["a", "c"]);
+    assert.match(await text("#verdict"), /is lost/);
   });
 
   assert.deepEqual(errors, []);

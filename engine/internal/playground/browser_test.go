@@ -34,13 +34,14 @@ func TestBrowser(t *testing.T) {
 	t.Logf("the page is %d bytes gzipped", packed.Len())
 	require.LessOrEqual(t, packed.Len(), 6_000_000)
 
-	var links []string
+	links := []string{start(t, tour.Name, false).Link()}
 	for _, incident := range incidents {
 		links = append(links, start(t, incident.Name, false).Link(), start(t, incident.Name, true).Link())
 	}
 	for seed := range uint64(8) {
 		links = append(links, playRandomly(t, seed, false).Link())
 	}
+	links = append(links, playAppRandomly(t, 0, false).Link(), playAppRandomly(t, 1, true).Link())
 	linksJSON, err := json.Marshal(links)
 	require.NoError(t, err)
 	film, _, err := sim.Record(sim.Schedule{Config: sim.Config{Controller: "quorum", Acks: "quorum", Length: 4 * time.Second}, Steps: []sim.Step{

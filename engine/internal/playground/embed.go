@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"html"
 	"strings"
+
+	"logbook/engine/internal/animation"
 )
 
 //go:embed loader.js
@@ -14,7 +16,7 @@ var loaderScript string
 var epochColors = []string{"#cfe3ff", "#d6f5d6", "#ffe9b8", "#f3d3f5", "#d2f2f0", "#ffd9cc", "#e3dcff", "#eef0c0"}
 
 // Embed returns HTML that shows the named scenario in a Jupyter notebook. If the notebook allows JavaScript, the HTML
-// loads the interactive playground. Otherwise it shows each broker's log in a table; JupyterLab would strip an SVG
+// loads the interactive playground. Otherwise it shows the logs in a table; JupyterLab would strip an SVG
 // picture from an untrusted notebook.
 func Embed(name string) (string, error) {
 	s, err := Start(name, false)
@@ -28,19 +30,37 @@ func Embed(name string) (string, error) {
 	fmt.Fprintf(&b, `<div><iframe title="Logbook playground" name="logbook:%s" style="display:none" onload="%s"></iframe>`,
 		name, html.EscapeString(loaderScript+"loadPlayground(this)"))
 	fmt.Fprintf(&b, `<div><p><b>%s.</b> %s</p><table>`, html.EscapeString(s.Scenario.Title), html.EscapeString(s.Scenario.Summary))
-	for i, broker := range s.brokers[:s.Scenario.replicas] {
-		fmt.Fprintf(&b, `<tr><th style="text-align:left">broker %d, %s</th>`, i+1, broker.Down+broker.Role)
-		for _, r := range broker.Log {
-			fmt.Fprintf(&b, `<td style="background-color:%s;color:#111;padding:8px"><b>%s</b> (epoch %d)</td>`,
-				epochColors[int(r.Epoch)%len(epochColors)], r.Value, r.Epoch)
-		}
-		for _, r := range broker.Removed {
-			fmt.Fprintf(&b, `<td style="color:#d33;padding:8px"><del>%s</del> %s</td>`, r.Value, r.Cause)
-		}
-		b.WriteString("</tr>")
+	if app := s.lastFrame().App; app != nil {
+		writePartitionRows(&b, app.Partitions)
+	} else {
+		writeReplicaRows(&b, s.brokers[:s.Scenario.replicas])
 	}
 	fmt.Fprintf(&b, `</table><p>%s</p><p><i>This is a static picture. Run the cell to open the live playground. `+
 		`It is built in the background after the first start of the lessons, or by <code>make playground</code>.</i></p></div></div>`,
 		html.EscapeString(strings.Join(s.Violations(), " ")))
 	return b.String(), nil
+}
+
+func writeReplicaRows(b *strings.Builder, brokers []animation.Broker) {
+	for i, broker := range brokers {
+		fmt.Fprintf(b, `<tr><th style="text-align:left">broker %d, %s</th>`, i+1, broker.Down+broker.Role)
+		for _, r := range broker.Log {
+			fmt.Fprintf(b, `<td style="background-color:%s;color:#111;padding:8px"><b>%s</b> (epoch %d)</td>`,
+				epochColors[int(r.Epoch)%len(epochColors)], r.Value, r.Epoch)
+		}
+		for _, r := range broker.Removed {
+			fmt.Fprintf(b, `<td style="color:#d33;padding:8px"><del>%s</del> %s</td>`, r.Value, r.Cause)
+		}
+		b.WriteString("</tr>")
+	}
+}
+
+func writePartitionRows(b *strings.Builder, partitions []animation.Partition) {
+	for i, p := range partitions {
+		fmt.Fprintf(b, `<tr><th style="text-align:left">partition %d, committed offset %d, lag %d</th>`, i, p.Committed, p.Lag)
+		for _, r := range p.Log {
+			fmt.Fprintf(b, `<td style="background-color:%s;color:#111;padding:8px"><b>%s</b> %s</td>`, epochColors[0], r.Value, r.Problem)
+		}
+		b.WriteString("</tr>")
+	}
 }

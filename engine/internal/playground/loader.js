@@ -17,7 +17,18 @@ async function loadPlayground(frame) {
     frame.src = "playground.html";
     return;
   }
-  // Jupyter sandboxes the pages that it serves, which would block the clipboard and links.
-  const response = await fetch(`${JSON.parse(jupyter).baseUrl}files/playground.html`);
-  if (response.ok) frame.srcdoc = await response.text();
+  const status = document.createElement("p");
+  status.style.fontWeight = "bold";
+  frame.nextElementSibling?.prepend(status);
+  for (const deadline = Date.now() + 30 * 60_000; Date.now() < deadline; ) {
+    const response = await fetch(`${JSON.parse(jupyter).baseUrl}files/playground.html`).catch(() => undefined);
+    if (response?.ok) {
+      // Jupyter sandboxes the pages that it serves, which would block the clipboard and links.
+      frame.srcdoc = await response.text();
+      return;
+    }
+    status.textContent = "The playground is still being built. It appears here in a few minutes.";
+    await new Promise((resolve) => setTimeout(resolve, 10_000));
+  }
+  status.textContent = "The playground has not been built. Run “make playground”, and then reload this page.";
 }

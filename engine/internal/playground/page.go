@@ -1,22 +1,30 @@
 package playground
 
 import (
-	_ "embed"
+	"embed"
 
 	"logbook/engine/internal/animation"
 )
 
-var (
-	//go:embed panel.html
-	panelHTML string
-	//go:embed app.js
-	appScript string
-	//go:embed worker.js
-	workerScript string
-)
+//go:embed panel.html panel.css engine.js share.js tools.js app.js worker.js
+var assets embed.FS
+
+// concatAssets returns the contents of the named files, one after the other.
+func concatAssets(names ...string) (text string) {
+	for _, name := range names {
+		data, err := assets.ReadFile(name)
+		if err != nil {
+			panic(err) // unreachable: callers name only embedded files
+		}
+		text += string(data)
+	}
+	return text
+}
 
 // Page returns the playground as one HTML file, given Go's wasm_exec.js and the gzipped WebAssembly module.
 func Page(runtime string, module []byte) string {
-	constants := animation.Constant("scenarios", scenarios) + animation.Constant("workerSource", runtime+workerScript) + animation.Constant("packedModule", module)
-	return animation.Page("Logbook playground", panelHTML, constants+appScript)
+	panel := "<style>\n" + concatAssets("panel.css") + "</style>\n" + concatAssets("panel.html")
+	constants := animation.Constant("scenarios", scenarios) + animation.Constant("workerSource", runtime+concatAssets("worker.js")) +
+		animation.Constant("packedModule", module)
+	return animation.Page("Logbook playground", panel, constants+concatAssets("engine.js", "share.js", "tools.js", "app.js"))
 }

@@ -8,18 +8,24 @@ interface Scenario {
   note: string;
   source: string;
   url: string;
-  unsafe: { label: string };
-  safe: { label: string };
+  unsafe: { label: string; acks: string };
+  safe: { label: string; acks: string };
   moves: number;
+  next: string;
+  lesson?: string;
+  app?: boolean;
 }
 interface EngineRequest {
-  op: "open" | "advance" | "act" | "export";
+  op: "open" | "advance" | "act" | "switch" | "link" | "export";
+  safe?: boolean;
   text?: string;
   at?: number;
   message?: number;
 }
 interface EngineResponse {
   error?: string;
+  notice?: string;
+  at?: number;
   reset: boolean;
   added: Recording;
   scenario: string;

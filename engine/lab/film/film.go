@@ -13,7 +13,7 @@ import (
 )
 
 // height is the initial height of the player's iframe, in pixels.
-const height = 860
+const height = 560
 
 // grow is JavaScript that enlarges the iframe whenever its content no longer fits.
 const grow = `const f=this,d=f.contentDocument.documentElement;` +
