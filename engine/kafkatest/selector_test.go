@@ -51,7 +51,9 @@ func TestProduceToSeveralTopicsFailsOnlyTheSelected(t *testing.T) {
 		send := func(value string) map[string]error {
 			results := make(chan kgo.ProduceResult, 3)
 			for _, topic := range []string{"a", "b", "c"} {
-				p.Produce(t.Context(), &kgo.Record{Topic: topic, Value: []byte(value)}, func(r *kgo.Record, err error) { results <- kgo.ProduceResult{Record: r, Err: err} })
+				p.Produce(t.Context(), &kgo.Record{Topic: topic, Value: []byte(value)}, func(r *kgo.Record, err error) {
+					results <- kgo.ProduceResult{Record: r, Err: err}
+				})
 			}
 			require.NoError(t, p.Flush(t.Context()))
 			errs := map[string]error{}
@@ -70,6 +72,23 @@ func TestProduceToSeveralTopicsFailsOnlyTheSelected(t *testing.T) {
 		assert.ErrorIs(t, errs["c"], kerr.TopicAuthorizationFailed)
 		assert.Equal(t, [][]string{{"first"}, {"first", "second"}, {"first"}}, [][]string{c.Values("a"), c.Values("b"), c.Values("c")})
 	}
+}
+
+func TestUnacknowledgedProduceFailsOnlyTheSelected(t *testing.T) {
+	c := startTwoTopics(t)
+	p := client(t, c, kgo.DisableIdempotentWrite(), kgo.RequiredAcks(kgo.NoAck()), kgo.ManualFlushing())
+	send := func(value string, want int) {
+		for _, topic := range []string{"a", "b"} {
+			p.Produce(t.Context(), &kgo.Record{Topic: topic, Value: []byte(value)}, nil)
+		}
+		require.NoError(t, p.Flush(t.Context()))
+		require.Eventually(t, func() bool { return len(c.Values("b")) == want }, 30*time.Second, time.Millisecond)
+	}
+	send("first", 1)
+	require.Eventually(t, func() bool { return len(c.Values("a")) == 1 }, 30*time.Second, time.Millisecond)
+	c.FailRequests(kafkatest.Requests{Type: "Produce", Topic: "a"}, "INVALID_RECORD")
+	send("second", 2)
+	assert.Equal(t, []string{"first"}, c.Values("a"))
 }
 
 func TestFetchErrorReachesAnIdleConsumer(t *testing.T) {
