@@ -99,6 +99,9 @@ var OnCall = Phase{
 		{Name: "26-billed-twice", Question: "Two orders were charged twice. Is it one bug or two?"},
 		{Name: "27-vanished-orders", Question: "Four confirmed orders never shipped, and the lag is 0. Where are they?"},
 		{Name: "28-endless-rebalance", Question: "You added an instance to clear a backlog. Why has all progress stopped?"},
+		{Name: "29-growing-lag", Question: "Two partitions are falling behind. Would more instances help?"},
+		{Name: "30-stopped-consumers", Question: "Every write succeeds, and the consumer is healthy. Why does it get nothing?"},
+		{Name: "31-rolling-restart", Question: "One broker of five is down. Why do some orders fail?"},
 	},
 }
 

@@ -1,0 +1,232 @@
+package oncall
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"logbook/engine/kafkatest"
+	"logbook/engine/record"
+	"logbook/engine/server"
+)
+
+// The services of lesson 30.
+type (
+	payrollJob = func(ctx context.Context, opts []kgo.Opt, run string, salaries iter.Seq2[string, []byte],
+		accountOf func(employee string) (string, error)) error
+	balancesService = func(ctx context.Context, opts []kgo.Opt, apply func(entry []byte)) error
+)
+
+// StoppedConsumers replays the incident of lesson 30. payroll and a card system write to the topic "ledger", which
+// balances reads as the group "balances".
+func StoppedConsumers(payroll payrollJob, balances balancesService) *Incident {
+	return replay(kafkatest.Options{Topics: map[string]int{"ledger": ledgerPartitions}}, func(in *Incident) {
+		b := openBank(in, payroll, balances)
+		b.runPayroll(payrollRun{month: "may", unknown: "eve"})
+		b.payByCard()
+		b.runPayroll(payrollRun{month: "may"})
+		b.payByCard()
+		if len(b.transactions("Ongoing")) == 0 {
+			b.requireFlowing("the second run")
+		}
+	})
+}
+
+// GradeStoppedConsumers checks that a payroll run is applied completely or not at all, and that balances keeps going
+// after a run that fails, and after a run that is killed and repeated.
+func GradeStoppedConsumers(payroll payrollJob, balances balancesService) error {
+	// The broker's clock stands still, so no transaction times out, however short its timeout and however slow the machine.
+	now := time.Now()
+	stopClock := func(_ int, c *server.Config) { c.Now, c.LivenessClock = func() time.Time { return now }, time.Now }
+	return grade(kafkatest.Options{Topics: map[string]int{"ledger": ledgerPartitions}, Configure: stopClock}, func(in *Incident) {
+		b := openBank(in, payroll, balances)
+		name, err := b.runPayroll(payrollRun{month: "may", unknown: "eve"})
+		b.requireFlowing(name + " failed")
+		b.requirePaid("may", 0)
+		if err == nil {
+			in.failf(salaryID("may", "eve"), "%s reported success, although it paid nobody", name)
+		}
+		b.requireSuccess(payrollRun{month: "may"})
+		b.requireFlowing("a successful run")
+		b.requirePaid("may", 1)
+
+		name, _ = b.runPayroll(payrollRun{month: "june", kill: true})
+		b.requireSuccess(payrollRun{month: "june"})
+		b.requireFlowing(name + " was killed and the run was repeated")
+		b.requirePaid("june", 1)
+		b.balances.stop()
+	})
+}
+
+const ledgerPartitions = 2
+
+var employees = []string{"ada", "bo", "cy", "dee", "eve", "flo"}
+
+func salaryID(month, employee string) string { return month + "-" + employee }
+
+// bank runs the services of lesson 30.
+type bank struct {
+	in          *Incident
+	payroll     payrollJob
+	balances    *process
+	runs, cards int
+
+	mu      sync.Mutex
+	applied map[string]int // how often balances has applied each entry
+}
+
+// openBank starts balances, and waits until it is reading.
+func openBank(in *Incident, payroll payrollJob, balances balancesService) *bank {
+	b := &bank{in: in, payroll: payroll, applied: map[string]int{}}
+	b.balances = in.start("balances-1", func(p *process) error {
+		return balances(p.ctx, p.opts, func(entry []byte) {
+			p.exitIfKilled()
+			p.note(recordID(entry), "%s applies it.", p.name)
+			b.mu.Lock()
+			defer b.mu.Unlock()
+			b.applied[recordID(entry)]++
+		})
+	})
+	b.payByCard()
+	b.requireFlowing("the services start")
+	records := in.Cluster.Records("ledger")
+	in.await(func() bool { return len(in.uncommitted("balances", "ledger", records)) == 0 })
+	in.requireCommitted("balances", "ledger", records)
+	return b
+}
+
+func (b *bank) timesApplied(id string) int {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.applied[id]
+}
+
+// payByCard writes an entry to each partition, outside any transaction, and returns their IDs.
+func (b *bank) payByCard() (ids []string) {
+	for partition := range ledgerPartitions {
+		b.cards++
+		id, account := fmt.Sprint("card-", b.cards), keysOfPartition("a-", partition, ledgerPartitions, 1)[0]
+		b.in.note(id, "The card system writes it to ledger/%d, and the broker acknowledges it.", partition)
+		b.in.Cluster.ProduceRecords("ledger", record.Record{Key: []byte(account), Value: fmt.Appendf(nil, `{"id":%q,"cents":%d}`, id, -450*b.cards)})
+		ids = append(ids, id)
+	}
+	return ids
+}
+
+type payrollRun struct {
+	month   string
+	unknown string // an employee who has no account
+	kill    bool   // kill the job when its first record is acknowledged
+}
+
+// runPayroll runs the job to its end, and returns its name and result.
+func (b *bank) runPayroll(run payrollRun) (string, error) {
+	b.runs++
+	id, result := fmt.Sprint(40+b.runs), make(chan error, 1)
+	p := b.in.start("payroll-"+id, func(p *process) error {
+		salaries := func(yield func(string, []byte) bool) {
+			for i, employee := range employees {
+				if !yield(employee, fmt.Appendf(nil, `{"id":%q,"cents":%d}`, salaryID(run.month, employee), 310000+12500*i)) {
+					return
+				}
+			}
+		}
+		accountOf := func(employee string) (string, error) {
+			p.exitIfKilled()
+			i := slices.Index(employees, employee)
+			if i < 0 || employee == run.unknown {
+				p.noteAll("%s finds no account for %s.", p.name, employee)
+				p.note(salaryID(run.month, employee), "%s finds no account for %s.", p.name, employee)
+				return "", errors.New("no account for " + employee)
+			}
+			return keysOfPartition("a-", i%ledgerPartitions, ledgerPartitions, len(employees))[i], nil
+		}
+		opts := p.opts
+		if run.kill {
+			opts = slices.Clip(append(opts, kgo.WithHooks(killAtFirstAck{p})))
+		}
+		err := b.payroll(p.ctx, opts, id, salaries, accountOf)
+		if err != nil {
+			p.log.Error("run failed", "err", err)
+		} else {
+			p.log.Info("run succeeded")
+		}
+		result <- err
+		return nil // the script expects some runs to fail
+	})
+	if !b.in.await(p.gone) {
+		b.in.failf(p.lastRecord(), "%s hangs: it neither finished nor returned an error", p.name)
+	}
+	b.in.await(func() bool { return len(b.transactions("PrepareCommit", "PrepareAbort")) == 0 }) // the markers are written
+	select {
+	case err := <-result:
+		return p.name, err
+	default:
+		return p.name, errors.New("killed")
+	}
+}
+
+type killAtFirstAck struct{ p *process }
+
+func (k killAtFirstAck) OnProduceRecordUnbuffered(_ *kgo.Record, err error) {
+	if err == nil && !k.p.wasKilled.Load() {
+		k.p.kill("out of memory")
+	}
+}
+
+// transactions returns the transactional IDs that are in one of the states.
+func (b *bank) transactions(states ...string) []string {
+	listed, err := b.in.Admin.ListTransactions(context.Background(), nil, states)
+	b.in.check(err)
+	return listed.TransactionalIDs()
+}
+
+func (b *bank) requireSuccess(run payrollRun) {
+	if name, err := b.runPayroll(run); err != nil {
+		b.in.failf(salaryID(run.month, employees[0]), "%s failed, although its input is valid: %v", name, err)
+	}
+}
+
+// requireFlowing ends the script unless balances applies new card payments. after names the last event.
+func (b *bank) requireFlowing(after string) {
+	open, ids := b.transactions("Ongoing"), b.payByCard()
+	waiting := func() int { return slices.IndexFunc(ids, func(id string) bool { return b.timesApplied(id) == 0 }) }
+	if len(open) == 0 {
+		b.in.await(func() bool { return waiting() < 0 || b.balances.gone() })
+	} else if within(patience/6, func() bool { return waiting() < 0 }) {
+		return // balances reads past the open transaction, so requirePaid will find its records applied
+	}
+	i := waiting()
+	if i < 0 {
+		return
+	}
+	if len(open) > 0 {
+		b.in.note(ids[i], "It is behind the records of the transaction %s, which is still open.", strings.Join(open, " and "))
+	}
+	b.in.note(ids[i], "%s does not apply it.", b.balances.name)
+	b.in.failf(ids[i], "card payments are not applied after %s%s", after, b.balances.excuse())
+}
+
+// requirePaid ends the script unless each salary of a month was applied the given number of times. It follows
+// requireFlowing, so balances has passed them all.
+func (b *bank) requirePaid(month string, want int) {
+	for _, employee := range employees {
+		id := salaryID(month, employee)
+		switch got := b.timesApplied(id); {
+		case got == want:
+		case want == 0:
+			b.in.failf(id, "salary %s was paid by a run that could not pay everyone", id)
+		case got == 0:
+			b.in.failf(id, "salary %s was never paid, although its run reported success", id)
+		default:
+			b.in.failf(id, "salary %s was paid %d times", id, got)
+		}
+	}
+}

@@ -1,0 +1,121 @@
+//go:build exhaustive
+
+package oncall
+
+import (
+	"context"
+	"iter"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// payrollSpec describes a payroll job. The zero value is the lesson's.
+type payrollSpec struct {
+	stableID, lookUpFirst, noTransaction, commitEach bool
+	onError                                          string // "abort", "commit", "skip" or "hide"
+	timeout                                          time.Duration
+}
+
+func (s payrollSpec) run(ctx context.Context, opts []kgo.Opt, run string, salaries iter.Seq2[string, []byte], accountOf func(string) (string, error)) error {
+	if s.stableID {
+		run = ""
+	}
+	if !s.noTransaction {
+		opts = append(opts, kgo.TransactionalID("payroll-"+run))
+	}
+	if s.timeout > 0 {
+		opts = append(opts, kgo.TransactionTimeout(s.timeout))
+	}
+	client, err := kgo.NewClient(opts...)
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	for employee := range salaries {
+		if !s.lookUpFirst {
+			break
+		}
+		if _, err := accountOf(employee); err != nil {
+			return err
+		}
+	}
+	_ = client.BeginTransaction() // fails without a transactional ID
+	for employee, entry := range salaries {
+		account, err := accountOf(employee)
+		if err != nil {
+			if s.onError == "skip" {
+				continue
+			}
+			if s.onError != "" {
+				_ = client.EndTransaction(ctx, s.onError == "commit")
+			}
+			if s.onError == "hide" {
+				return nil
+			}
+			return err
+		}
+		if err := client.ProduceSync(ctx, &kgo.Record{Topic: "ledger", Key: []byte(account), Value: entry}).FirstErr(); err != nil {
+			return err
+		}
+		if s.commitEach {
+			_ = client.EndTransaction(ctx, kgo.TryCommit)
+			_ = client.BeginTransaction()
+		}
+	}
+	return client.EndTransaction(ctx, kgo.TryCommit)
+}
+
+func balancesWith(isolation kgo.IsolationLevel) balancesService {
+	return func(ctx context.Context, opts []kgo.Opt, apply func([]byte)) error {
+		client, err := kgo.NewClient(append(opts, kgo.ConsumerGroup("balances"), kgo.ConsumeTopics("ledger"), kgo.FetchIsolationLevel(isolation))...)
+		if err != nil {
+			return err
+		}
+		defer client.Close()
+		for ctx.Err() == nil {
+			client.PollFetches(ctx).EachRecord(func(r *kgo.Record) { apply(r.Value) })
+		}
+		return nil
+	}
+}
+
+func TestGradeStoppedConsumers(t *testing.T) {
+	t.Parallel()
+	committed, uncommitted := balancesWith(kgo.ReadCommitted()), balancesWith(kgo.ReadUncommitted())
+	const (
+		afterFailure = "(?s)not applied after payroll-41 failed.*still open"
+		afterKill    = "(?s)after payroll-43 was killed.*still open"
+		partial      = "may-ada was paid by a run"
+	)
+	for name, c := range map[string]struct {
+		payroll  payrollSpec
+		balances balancesService
+		want     string
+	}{
+		"aborting":            {payrollSpec{stableID: true, onError: "abort"}, committed, ""},
+		"looking up first":    {payrollSpec{stableID: true, lookUpFirst: true}, committed, ""},
+		"and a short timeout": {payrollSpec{stableID: true, onError: "abort", timeout: 5 * time.Second}, committed, ""},
+
+		"no change":                   {payrollSpec{}, committed, afterFailure},
+		"only a short timeout":        {payrollSpec{timeout: time.Second}, committed, afterFailure},
+		"only a stable ID":            {payrollSpec{stableID: true}, committed, afterFailure},
+		"only aborting":               {payrollSpec{onError: "abort"}, committed, afterKill},
+		"aborting, and a timeout":     {payrollSpec{onError: "abort", timeout: time.Second}, committed, afterKill},
+		"only looking up first":       {payrollSpec{lookUpFirst: true}, committed, afterKill},
+		"read_uncommitted":            {payrollSpec{}, uncommitted, partial},
+		"read_uncommitted with a fix": {payrollSpec{stableID: true, lookUpFirst: true}, uncommitted, "june-ada was paid 2 times"},
+		"committing what there is":    {payrollSpec{stableID: true, onError: "commit"}, committed, partial},
+		"skipping the employee":       {payrollSpec{stableID: true, onError: "skip"}, committed, partial},
+		"hiding the error":            {payrollSpec{stableID: true, onError: "hide"}, committed, "reported success"},
+		"a transaction per salary":    {payrollSpec{stableID: true, commitEach: true}, committed, partial},
+		"no transaction":              {payrollSpec{noTransaction: true, lookUpFirst: true}, committed, "(?s)june-ada was paid 2 times.*is killed"},
+		"a consumer that returns":     {payrollSpec{}, func(context.Context, []kgo.Opt, func([]byte)) error { return nil }, "not applied.*returned although"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			requireVerdict(t, c.want, GradeStoppedConsumers(c.payroll.run, c.balances))
+		})
+	}
+}
