@@ -50,7 +50,7 @@ const glossary = [
   ["truncat(?:e[ds]?|ion)", "To delete records from the end of a log, usually to match the leader's."],
   ["fsync(?:ed)?", "Forcing data from memory onto the disk. Until then, a power failure erases it."],
   ["page caches?", "Memory in which the operating system keeps written data until it reaches the disk."],
-  ["fetch(?:e[ds])?", "A request for the next records of a log. Followers and consumers both send them."],
+  ["fetche[ds]|fetch", "A request for the next records of a log. Followers and consumers both send them."],
   ["polls?", "The call with which an application takes its next batch of records."],
   ["producer", "An application that writes records, such as orders or payments."],
   ["consumers?", "An application that reads the records in order and acts on them."],
