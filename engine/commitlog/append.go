@@ -37,6 +37,8 @@ type commitGroup struct {
 	base    int64         // offset of the first record; assigned when the group commit starts
 	done    chan struct{} // closed when the group commit has succeeded or failed
 	err     error
+	// alone means that the log writes the group without its Committer, because there is no fsync to share.
+	alone bool
 	// borrowed means that the caller owns the buffers, so they must not be recycled.
 	borrowed bool
 	gaps     bool // compaction on the leader left offset gaps between these records (legacy record format only)
@@ -131,6 +133,7 @@ func (l *Log) Begin(b *Batch) (Pending, error) {
 		return Pending{}, fmt.Errorf("commitlog: cannot append a batch in record format v%d: the log in %s accepts only record format v%d",
 			b.format.Version(), l.dir, l.format.Version())
 	}
+	needsNoSync := l.neverWaitsForSync(b.frames)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if err := l.checkWritable(); err != nil {
@@ -142,6 +145,9 @@ func (l *Log) Begin(b *Batch) (Pending, error) {
 			l.dir, end, int64(maxOffset))
 	}
 	p := Pending{log: l, group: group, before: group.records, records: b.records, timestamp: b.timestamp}
+	if group.appends == 0 {
+		group.alone = needsNoSync
+	}
 	group.records += b.records
 	group.appends++
 	size := len(b.buf)
@@ -152,7 +158,9 @@ func (l *Log) Begin(b *Batch) (Pending, error) {
 		r.next += p.before
 		group.frames = append(group.frames, r)
 	}
-	l.opt.Committer.enqueue(l, size)
+	if !group.alone {
+		l.opt.Committer.enqueue(l, size)
+	}
 	return p, nil
 }
 
@@ -170,7 +178,11 @@ func (p Pending) Ready() bool {
 //
 // Errors: *PoisonedError. The batch may or may not have been stored; reopen the log to find out.
 func (p Pending) Wait() (Appended, error) {
-	if !p.Ready() {
+	switch {
+	case p.Ready():
+	case p.group.alone:
+		p.commitAlone()
+	default:
 		_ = p.log.opt.Committer.commit(p.group) // the same error is stored in p.group.err, which is checked next
 	}
 	if p.group.err != nil {
@@ -178,6 +190,17 @@ func (p Pending) Wait() (Appended, error) {
 	}
 	base := p.group.base + p.before
 	return Appended{BaseOffset: base, LastOffset: base + p.records - 1, Timestamp: p.timestamp}, nil
+}
+
+// commitAlone commits the append's group on the calling goroutine, unless another caller does so first.
+func (p Pending) commitAlone() {
+	l := p.log
+	l.writeMu.Lock()
+	if p.Ready() {
+		l.writeMu.Unlock()
+		return
+	}
+	l.endRound(l.beginRound(true), false)
 }
 
 // checkWritable returns an error if the log is closed, or poisoned by a failed write or fsync. l.mu must be held.
@@ -204,7 +227,9 @@ func (l *Log) beginRound(ownFsync bool) *commitGroup {
 	l.mu.Lock()
 	group := l.queue
 	l.queue = l.newGroup()
-	l.opt.Committer.recordDequeued(group.appends, group.bytes)
+	if !group.alone {
+		l.opt.Committer.recordDequeued(group.appends, group.bytes)
+	}
 	err := l.poisonErr
 	l.mu.Unlock()
 	if err == nil && len(group.frames) > 0 {
@@ -236,7 +261,9 @@ func (l *Log) endRound(group *commitGroup, flushed bool) {
 	l.stats.rounds.Add(1)
 	l.stats.frames.Add(int64(len(group.frames)))
 	l.publishView()
-	l.opt.Committer.recordCommitted(group.appends)
+	if !group.alone {
+		l.opt.Committer.recordCommitted(group.appends)
+	}
 	close(group.done)
 	l.recycleGroup(group)
 }

@@ -43,16 +43,26 @@ type backgroundSync struct {
 	err error // result of the last background fsync, kept because the kernel reports a failure only once
 }
 
-// canDeferSync reports whether frames may be acknowledged before they are fsynced. A transaction marker never may,
-// because losing it would leave the transaction open forever. l.writeMu must be held.
+// canDeferSync reports whether frames may be acknowledged before they are fsynced. l.writeMu must be held.
 func (l *Log) canDeferSync(frames []frameRef) bool {
+	limit := l.unsyncedLimit(frames)
+	return limit > 0 && l.unsyncedRecords() < limit
+}
+
+// neverWaitsForSync reports whether frames may be acknowledged before an fsync, however many records are unsynced.
+func (l *Log) neverWaitsForSync(frames []frameRef) bool { return l.unsyncedLimit(frames) == NoLimit }
+
+// unsyncedLimit returns the number of unsynced records at which frames must wait for an fsync. It is 0 for a transaction
+// marker, because losing one would leave the transaction open forever.
+func (l *Log) unsyncedLimit(frames []frameRef) int64 {
 	if l.opt.Unsynced == nil || l.opt.Sync != SyncAlways || l.format != record.V2 {
-		return false
+		return 0
 	}
-	if u := l.opt.Unsynced(); u.Age <= 0 || l.unsyncedRecords() >= u.Records {
-		return false
+	u := l.opt.Unsynced()
+	if u.Age <= 0 || slices.ContainsFunc(frames, func(f frameRef) bool { return f.txn != nil && f.txn.kind != txnBegin }) {
+		return 0
 	}
-	return !slices.ContainsFunc(frames, func(f frameRef) bool { return f.txn != nil && f.txn.kind != txnBegin })
+	return u.Records
 }
 
 // unsyncedRecords returns an upper bound on the number of records that await an fsync. l.writeMu must be held.

@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -115,6 +117,63 @@ func TestTransactionMarkerIsAlwaysSynced(t *testing.T) {
 	after, err := commitlog.Open("log", commitlog.Options{FS: disk.LosePower()})
 	require.NoError(t, err)
 	assert.EqualValues(t, 2, after.EndOffset())
+}
+
+// Logs that share a committer but no fsync do not wait for each other's writes.
+func TestUnsyncedLogsWriteIndependently(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		disk := vfs.NewMem()
+		opt := unsyncedOptions(disk, commitlog.Unsynced{Records: commitlog.NoLimit, Age: commitlog.NoLimit})
+		opt.Committer = commitlog.NewCommitter()
+		slow, fast := open(t, "slow", opt), open(t, "fast", opt)
+		resume := make(chan struct{})
+		disk.After = func(op vfs.Op) {
+			if strings.HasPrefix(op.Name, "slow") {
+				<-resume
+			}
+		}
+		for _, l := range []*commitlog.Log{slow, fast} {
+			go func() {
+				_, err := l.Append(record.Record{Value: []byte("x")})
+				assert.NoError(t, err)
+			}()
+			synctest.Wait()
+		}
+		assert.Equal(t, []int64{0, 1}, []int64{slow.EndOffset(), fast.EndOffset()})
+		close(resume)
+		synctest.Wait()
+		assert.EqualValues(t, 1, slow.EndOffset())
+	})
+}
+
+// Every append gets its own offset while the flush policy changes, and with it the way that appends are committed.
+func TestAppendsWhileTheFlushPolicyChanges(t *testing.T) {
+	const writers, each = 8, 200
+	var calls atomic.Int64
+	opt := commitlog.Options{FS: vfs.NewMem(), SegmentBytes: 7000, Committer: commitlog.NewCommitter(), Unsynced: func() commitlog.Unsynced {
+		if calls.Add(1)/7%2 == 0 {
+			return commitlog.Unsynced{}
+		}
+		return commitlog.Unsynced{Records: commitlog.NoLimit, Age: commitlog.NoLimit}
+	}}
+	logs := []*commitlog.Log{open(t, "a", opt), open(t, "b", opt), open(t, "c", opt)}
+	var all sync.WaitGroup
+	for w := range writers {
+		all.Go(func() {
+			for i := range each * len(logs) {
+				l, value := logs[i%len(logs)], fmt.Append(nil, w, "-", i)
+				at, err := l.Append(record.Record{Value: value})
+				assert.NoError(t, err)
+				r, err := l.Read(at.BaseOffset)
+				assert.NoError(t, err)
+				assert.Equal(t, value, r.Value)
+			}
+		})
+	}
+	all.Wait()
+	for _, l := range logs {
+		assert.EqualValues(t, writers*each, l.EndOffset())
+	}
 }
 
 // After a failed background fsync the log must reject writes, because the next fsync would succeed although data was

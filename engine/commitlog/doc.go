@@ -34,7 +34,8 @@
 //  5. publishes a new view to readers and wakes the writers.
 //
 // Before a round, the committer lingers briefly for the writers of the previous one. [Log.AppendReplica] bypasses the
-// committer: it runs steps 2 to 5 for its own log, keeping the leader's offsets.
+// committer: it runs steps 2 to 5 for its own log, keeping the leader's offsets. So do appends that never wait for an
+// fsync (Unsynced.Records is NoLimit), which lets several logs copy to the page cache in parallel.
 //
 // Step 3 uses the first method that applies:
 //
