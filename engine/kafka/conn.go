@@ -35,7 +35,6 @@ type conn struct {
 	scram          *scram.ServerConversation // state of a SCRAM exchange in progress
 	listener       string                    // name of the listener that accepted the connection; selects the advertised addresses
 	raw            syscall.RawConn           // for sendfile and non-blocking writes; nil unless the connection is plain TCP
-	local          bool                      // the client connected over loopback
 	session        *fetchSession
 	lastShare      shareDelivery
 	borrowed       []service.Fetched // fetch results whose buffers must stay valid until the current response is written

@@ -110,27 +110,20 @@ const writeChunkSize = 256 << 10
 // sendfileChunkSize is the maximum size of one sendfile call.
 const sendfileChunkSize = 1 << 20
 
-// rawTCPConn returns the raw socket for sendfile, or nil if nc is not plain TCP. It also reports whether the client
-// connected over loopback.
-func rawTCPConn(nc net.Conn) (raw syscall.RawConn, isLoopback bool) {
+// rawTCPConn returns the raw socket for sendfile, or nil if nc is not plain TCP.
+func rawTCPConn(nc net.Conn) syscall.RawConn {
 	tcp, ok := nc.(*net.TCPConn)
 	if !ok {
-		return nil, false
+		return nil
 	}
-	if a, ok := nc.RemoteAddr().(*net.TCPAddr); ok {
-		isLoopback = a.IP.IsLoopback()
-	}
-	raw, err := tcp.SyscallConn()
-	if err != nil {
-		return nil, isLoopback
-	}
-	return raw, isLoopback
+	raw, _ := tcp.SyscallConn() // nil after an error
+	return raw
 }
 
-// writeBuffer writes one buffer of a response. It uses sendfile for large record batches, except on loopback
-// connections. There it has no measurable advantage: a normal write leaves the data in the CPU cache for the client.
+// writeBuffer writes one buffer of a response. Large record batches have already been read to verify them, but sending
+// them from the file with sendfile saves a second copy.
 func (c *conn) writeBuffer(w *bufio.Writer, b []byte, borrowed []service.Fetched) error {
-	if c.raw != nil && !c.local && len(b) >= minSendfileBytes {
+	if c.raw != nil && len(b) >= minSendfileBytes {
 		for i := range borrowed {
 			if f := borrowed[i].Frames; len(f) == 0 || &f[0] != &b[0] {
 				continue

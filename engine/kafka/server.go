@@ -144,9 +144,8 @@ func (f *Front) handleConn(nc net.Conn, name string) {
 	if cfg != nil {
 		nc = tls.Server(nc, cfg)
 	}
-	files, local := rawTCPConn(nc)
 	c := &conn{
-		f: f, net: nc, raw: files, local: local, listener: name, in: bufio.NewReaderSize(nc, 64<<10),
+		f: f, net: nc, raw: rawTCPConn(nc), listener: name, in: bufio.NewReaderSize(nc, 64<<10),
 		inFlight: admission.NewMemory(maxInFlightBytes), authenticated: f.cfg.Token == "" && !f.requiresAuth(name),
 	}
 	if c.slot = f.slots.Enter(host, func() { nc.Close() }); c.slot == nil {

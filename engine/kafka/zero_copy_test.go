@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/binary"
 	"math/rand/v2"
-	"net"
 	"testing"
 	"time"
 
@@ -17,28 +16,10 @@ import (
 	"logbook/engine/vfs"
 )
 
-// nonLoopbackAddress returns a local address for which the broker treats clients as remote.
-func nonLoopbackAddress(t *testing.T) string {
-	all, err := net.InterfaceAddrs()
-	require.NoError(t, err)
-	for _, a := range all {
-		if n, ok := a.(*net.IPNet); ok && !n.IP.IsLoopback() && n.IP.To4() != nil {
-			return net.JoinHostPort(n.IP.String(), "0")
-		}
-	}
-	t.Skip("this machine has only loopback addresses")
-	return ""
-}
-
 // Fetched records arrive intact with and without sendfile, across segment boundaries and with mixed partition sizes.
 func TestFetchFromFiles(t *testing.T) {
-	t.Run("loopback", func(t *testing.T) { testFetchFromFiles(t, "127.0.0.1:0") })
-	t.Run("sendfile", func(t *testing.T) { testFetchFromFiles(t, nonLoopbackAddress(t)) })
-}
-
-func testFetchFromFiles(t *testing.T, address string) {
 	b := &broker{t: t, disk: vfs.NewMem(), dir: t.TempDir()}
-	b.open(address)
+	b.open("127.0.0.1:0")
 	t.Cleanup(b.close)
 	c := b.client(kgo.ConsumeTopics("t"), kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.FetchMaxWait(100e6))
