@@ -102,8 +102,15 @@ func (lz4Codec) Decompress(dst, src []byte, limit int) ([]byte, error) {
 	r := lz4Readers.Get().(*lz4.Reader)
 	defer lz4Readers.Put(r)
 	r.Reset(bytes.NewReader(src))
+	// The reader saves a copy if there is room for a block of the maximum size. That pays off only for a reused buffer.
+	if cap(dst) >= minReusedBuffer {
+		dst = slices.Grow(dst, int(lz4.Block4Mb))
+	}
 	return record.ReadLimited(dst, r, limit)
 }
+
+// minReusedBuffer is the capacity from which a buffer is assumed to be reused for many large batches.
+const minReusedBuffer = 256 << 10
 
 type zstdCodec struct {
 	enc *zstd.Encoder // EncodeAll is safe for concurrent use
