@@ -45,6 +45,7 @@ func run() error {
 	})
 	flag.TextVar(&only, "only", regexp.MustCompile(""), "run only the workloads with a row that matches this regular expression")
 	replicated := flag.Bool("cluster", false, "run the three-broker workloads instead of the single-broker ones")
+	remote := flag.Bool("remote", false, "consume from a second network namespace instead; run brokerbench in a namespace of its own, with unshare(1)")
 	flag.IntVar(&b.rounds, "rounds", 3, "number of rounds; the median is reported")
 	flag.DurationVar(&b.load.duration, "duration", 10*time.Second, "minimum duration of each measurement")
 	flag.IntVar(&b.load.records, "records", 500_000, "number of records in a consumed topic; the other data sizes scale with it")
@@ -54,8 +55,11 @@ func run() error {
 		return errors.New("-logbook is missing; set it to the path of the logbook binary")
 	}
 	size, workloads := 1, singleBrokerWorkloads()
-	if *replicated {
+	switch {
+	case *replicated:
 		size, workloads = 3, clusterWorkloads()
+	case *remote:
+		workloads = remoteWorkloads()
 	}
 	b.workloads = slices.DeleteFunc(workloads, func(w workload) bool {
 		return !slices.ContainsFunc(w.rows, func(r row) bool { return only.MatchString(r.name) })
@@ -71,6 +75,12 @@ func run() error {
 		return err
 	}
 	defer p.stop()
+	if *remote {
+		p.host = brokerHost
+		if p.dial, err = newRemoteDialer(); err != nil {
+			return err
+		}
+	}
 	if err := p.startLogbook(ctx, ours, *logbook, size); err != nil {
 		return err
 	}

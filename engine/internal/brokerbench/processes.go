@@ -14,16 +14,24 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 )
 
+// The two ends of the veth pair of -remote. The addresses are from a range that is reserved for benchmarks (RFC 2544).
+const (
+	brokerHost = "198.18.0.1"
+	clientHost = "198.18.0.2"
+)
+
 // processes starts and stops the brokers under test.
 type processes struct {
 	dir     string
+	host    string // the address that the brokers listen on
+	dial    dialFunc
 	targets []target
 	started []*exec.Cmd
 }
 
 func newProcesses(parentDir string) (*processes, error) {
 	dir, err := os.MkdirTemp(parentDir, "brokerbench-")
-	return &processes{dir: dir}, err
+	return &processes{dir: dir, host: "127.0.0.1"}, err
 }
 
 // addKafka adds the Apache Kafka cluster that the with-kafka script has started, if any.
@@ -32,13 +40,20 @@ func (p *processes) addKafka() error {
 	if addresses == "" {
 		return nil
 	}
-	text, err := os.ReadFile(filepath.Join(os.Getenv("LOGBOOK_TEST_KAFKA_DATA"), "..", "pid-1"))
-	if err != nil {
-		return err
+	t := target{name: apache, product: apache, addresses: strings.Split(addresses, ","), dial: p.dial}
+	for i := range t.addresses {
+		text, err := os.ReadFile(filepath.Join(os.Getenv("LOGBOOK_TEST_KAFKA_DATA"), "..", fmt.Sprintf("pid-%d", i+1)))
+		if err != nil {
+			return err
+		}
+		pid, err := strconv.Atoi(strings.TrimSpace(string(text)))
+		if err != nil {
+			return err
+		}
+		t.pids = append(t.pids, pid)
 	}
-	pid, err := strconv.Atoi(strings.TrimSpace(string(text)))
-	p.targets = append(p.targets, target{name: apache, product: apache, addresses: strings.Split(addresses, ","), pid: pid})
-	return err
+	p.targets = append(p.targets, t)
+	return nil
 }
 
 func (p *processes) startBare(ctx context.Context) error {
@@ -50,7 +65,7 @@ func (p *processes) startBare(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	address := "127.0.0.1:" + ports[0]
+	address := net.JoinHostPort(p.host, ports[0])
 	return p.start(ctx, target{name: bare, product: bare, addresses: []string{address}}, exec.Command(self, "bare", filepath.Join(p.dir, "bare"), address))
 }
 
@@ -67,14 +82,14 @@ func (p *processes) startLogbook(ctx context.Context, name, program string, brok
 	t := target{name: name, product: ours}
 	var commands []*exec.Cmd
 	for i, port := range kafkaPorts {
-		c := exec.Command(program, "serve", "--data", filepath.Join(p.dir, port), "--host", "127.0.0.1",
+		c := exec.Command(program, "serve", "--data", filepath.Join(p.dir, port), "--host", p.host,
 			"--kafka-port", port, "--broker-port", peerPorts[i], "--port", "0", "--log-level", "error")
 		if brokers > 1 {
 			c.Args = append(c.Args, "--broker-id", strconv.Itoa(i+1), "--peers", strings.Join(peers, ","))
 		} else {
 			c.Args = append(c.Args, "--maintain-every", "300ms")
 		}
-		t.addresses, commands = append(t.addresses, "127.0.0.1:"+port), append(commands, c)
+		t.addresses, commands = append(t.addresses, net.JoinHostPort(p.host, port)), append(commands, c)
 	}
 	return p.start(ctx, t, commands...)
 }
@@ -100,8 +115,9 @@ func (p *processes) start(ctx context.Context, t target, brokers ...*exec.Cmd) e
 			return err
 		}
 		p.started = append(p.started, c)
+		t.pids = append(t.pids, c.Process.Pid)
 	}
-	t.pid = brokers[0].Process.Pid
+	t.dial = p.dial
 	p.targets = append(p.targets, t)
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -10,6 +11,7 @@ import (
 // row is one measured quantity in the result table.
 type row struct {
 	name          string
+	label         string // shown instead of name, if set
 	unit          string
 	lowerIsBetter bool
 }
@@ -30,7 +32,7 @@ func (b *bench) table() string {
 	writeLine(append([]string{"---", "---"}, slices.Repeat([]string{"---:"}, len(header)-2)...))
 	for _, w := range b.workloads {
 		for _, r := range w.rows {
-			line := []string{r.name, r.unit}
+			line := []string{cmp.Or(r.label, r.name), r.unit}
 			for _, t := range b.targets {
 				line = append(line, formatSamples(b.samples[cell{r.name, t.name}]))
 			}

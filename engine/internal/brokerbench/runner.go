@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"net"
 	"os"
 	"time"
 )
@@ -20,7 +21,22 @@ type target struct {
 	name      string // column heading in the result table
 	product   string
 	addresses []string
-	pid       int // process ID of the first broker
+	pids      []int    // the brokers' process IDs
+	dial      dialFunc // nil for an ordinary connection
+}
+
+type dialFunc = func(ctx context.Context, network, address string) (net.Conn, error)
+
+// cpuTime returns the total CPU time that the brokers have used.
+func (t target) cpuTime() (total time.Duration, err error) {
+	for _, pid := range t.pids {
+		d, err := cpuTime(pid)
+		if err != nil {
+			return 0, fmt.Errorf("reading the CPU time of process %d: %w", pid, err)
+		}
+		total += d
+	}
+	return total, nil
 }
 
 // load sets the size of a workload.

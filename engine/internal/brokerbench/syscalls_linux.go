@@ -3,6 +3,8 @@ package main
 import (
 	"syscall"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // flushPageCache writes back dirty pages, so that one broker's writes do not slow the next measurement.
@@ -13,4 +15,12 @@ func sleepUntil(t time.Time) {
 	for d := time.Until(t); d > 0; d = time.Until(t) {
 		_ = syscall.Nanosleep(new(syscall.NsecToTimespec(int64(d))), nil)
 	}
+}
+
+// cpuTime returns the user and system CPU time of a process, from the clock that clock_getcpuclockid(3) would return.
+func cpuTime(pid int) (time.Duration, error) {
+	const schedulerClock = 2
+	var t unix.Timespec
+	err := unix.ClockGettime(int32(^pid<<3|schedulerClock), &t)
+	return time.Duration(t.Nano()), err
 }

@@ -12,8 +12,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// measureThroughput runs several clients concurrently and returns their total rate in MB of record values per second.
-func measureThroughput(clients int, d time.Duration, runClient func(i int, deadline time.Time) (records int, err error)) ([]float64, error) {
+// measureThroughput runs several clients concurrently and returns their total rate in MB of record values per second,
+// and the brokers' CPU seconds per GB.
+func (t target) measureThroughput(clients int, d time.Duration, runClient func(i int, deadline time.Time) (records int, err error)) ([]float64, error) {
+	cpuBefore, err := t.cpuTime()
+	if err != nil {
+		return nil, err
+	}
 	var running sync.WaitGroup
 	var total atomic.Int64
 	errs, start := make([]error, clients), time.Now()
@@ -25,7 +30,9 @@ func measureThroughput(clients int, d time.Duration, runClient func(i int, deadl
 		})
 	}
 	running.Wait()
-	return []float64{float64(total.Load()) * valueBytes / 1e6 / time.Since(start).Seconds()}, errors.Join(errs...)
+	bytes, elapsed := float64(total.Load())*valueBytes, time.Since(start)
+	cpu, err := t.cpuTime()
+	return []float64{bytes / 1e6 / elapsed.Seconds(), (cpu - cpuBefore).Seconds() / (bytes / 1e9)}, errors.Join(append(errs, err)...)
 }
 
 // produce measures the maximum produce throughput of a topic that is replicated to all brokers.
@@ -50,10 +57,10 @@ func produce(producers, partitions int, newValue func(*rand.Rand) []byte, option
 				}
 				return n, failure.err
 			}
-			if _, err := measureThroughput(producers, t.duration/50, send); err != nil { // open the connections before timing starts
+			if _, err := t.measureThroughput(producers, t.duration/50, send); err != nil { // open the connections before timing starts
 				return err
 			}
-			result, err = measureThroughput(producers, t.duration, send)
+			result, err = t.measureThroughput(producers, t.duration, send)
 			return err
 		})
 		return result, err
@@ -68,7 +75,7 @@ func withPeakMemory(m measurement) measurement {
 			defer close(done)
 			result, err = m(ctx, t)
 		}()
-		peak, memoryErr := peakMemory(t.pid, done)
+		peak, memoryErr := peakMemory(t.pids[0], done)
 		<-done
 		return append(result, peak), errors.Join(err, memoryErr)
 	}
@@ -93,7 +100,7 @@ func consume(consumers int) measurement {
 				return err
 			}
 			t.quiesce()
-			result, err = measureThroughput(consumers, t.duration, func(_ int, deadline time.Time) (int, error) {
+			result, err = t.measureThroughput(consumers, t.duration, func(_ int, deadline time.Time) (int, error) {
 				c, err := t.connect(kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: {0: kgo.NewOffset().AtStart()}}))
 				if err != nil {
 					return 0, err
@@ -160,7 +167,7 @@ func consumeInGroup(ctx context.Context, t trial) (result []float64, err error) 
 		if err != nil {
 			return err
 		}
-		result, err = measureThroughput(members, t.duration, func(i int, deadline time.Time) (int, error) {
+		result, err = t.measureThroughput(members, t.duration, func(i int, deadline time.Time) (int, error) {
 			c := clients[i]
 			return readRepeatedly(c, deadline, func() (kgo.Fetches, error) { return c.PollRecords(ctx, 500), c.CommitUncommittedOffsets(ctx) })
 		})

@@ -31,8 +31,11 @@ var (
 	unsyncedWithoutBare = topicSettings{apache: nil, ours: kafkaDefaults}
 )
 
-func throughputRow(name string) []row { return []row{{name: name, unit: "MB/s"}} }
-func costRow(name, unit string) row   { return row{name: name, unit: unit, lowerIsBetter: true} }
+func throughputRows(name string) []row {
+	return []row{{name: name, unit: "MB/s"}, {name: name + ": broker CPU", label: "↳ broker CPU", unit: "s/GB", lowerIsBetter: true}}
+}
+
+func costRow(name, unit string) row { return row{name: name, unit: unit, lowerIsBetter: true} }
 
 func singleBrokerWorkloads() []workload {
 	onePartition, manyPartitions := produce(1, 1, randomValue), produce(8, 64, randomValue)
@@ -40,16 +43,16 @@ func singleBrokerWorkloads() []workload {
 		return produce(1, 1, jsonValue, kgo.ProducerBatchCompression(codec))
 	}
 	return []workload{
-		{compressed(kgo.Lz4Compression()), syncedWithoutBare, throughputRow("1 producer of lz4-compressed JSON, with fsync")},
-		{compressed(kgo.ZstdCompression()), syncedWithoutBare, throughputRow("1 producer of zstd-compressed JSON, with fsync")},
-		{onePartition, synced, throughputRow("1 producer on 1 partition, with fsync")},
-		{onePartition, unsynced, throughputRow("1 producer on 1 partition, no fsync")},
-		{manyPartitions, synced, throughputRow("8 producers on 64 partitions, with fsync")},
-		{withPeakMemory(manyPartitions), unsynced, append(throughputRow("8 producers on 64 partitions, no fsync"),
-			costRow("peak resident memory of the broker in that run", "MB"))},
-		{consume(1), unsynced, throughputRow("1 consumer")},
-		{consume(8), unsynced, throughputRow("8 independent consumers of 1 partition")},
-		{consumeInGroup, unsyncedWithoutBare, throughputRow("a group of 10 consumers that commit every 500 records")},
+		{compressed(kgo.Lz4Compression()), syncedWithoutBare, throughputRows("1 producer of lz4-compressed JSON, with fsync")},
+		{compressed(kgo.ZstdCompression()), syncedWithoutBare, throughputRows("1 producer of zstd-compressed JSON, with fsync")},
+		{onePartition, synced, throughputRows("1 producer on 1 partition, with fsync")},
+		{onePartition, unsynced, throughputRows("1 producer on 1 partition, no fsync")},
+		{manyPartitions, synced, throughputRows("8 producers on 64 partitions, with fsync")},
+		{withPeakMemory(manyPartitions), unsynced, append(throughputRows("8 producers on 64 partitions, no fsync"),
+			costRow("↳ peak resident memory of the broker", "MB"))},
+		{consume(1), unsynced, throughputRows("1 consumer")},
+		{consume(8), unsynced, throughputRows("8 independent consumers of 1 partition")},
+		{consumeInGroup, unsyncedWithoutBare, throughputRows("a group of 10 consumers that commit every 500 records")},
 		{roundTrip, synced, []row{costRow("median produce latency, one record in flight, with fsync", "µs")}},
 		{latencyDuringCleanup, syncedWithoutBare, []row{
 			costRow("p99 produce latency, undisturbed, with fsync", "ms"),
@@ -62,9 +65,13 @@ func singleBrokerWorkloads() []workload {
 	}
 }
 
+func remoteWorkloads() []workload {
+	return []workload{{consume(1), unsynced, throughputRows("1 consumer on another host")}}
+}
+
 func clusterWorkloads() []workload {
 	return []workload{
-		{produce(1, 1, randomValue), topicSettings{apache: minISR2, ours: minISR2}, throughputRow("1 producer, 3 replicas, defaults (only Logbook fsyncs)")},
+		{produce(1, 1, randomValue), topicSettings{apache: minISR2, ours: minISR2}, throughputRows("1 producer, 3 replicas, defaults (only Logbook fsyncs)")},
 		{latencyDuringCatchUp, syncedWithoutBare, []row{
 			costRow("p99 produce latency, 2 replicas, undisturbed, with fsync", "ms"),
 			costRow("p99 produce latency while a third replica catches up, with fsync", "ms"),

@@ -25,10 +25,10 @@ func TestWorkloads(t *testing.T) {
 	require.NoError(t, err)
 	defer l.Close()
 	go newBareBroker(t.TempDir(), l).serve(l)
-	baseline := target{name: bare, product: bare, addresses: []string{l.Addr().String()}, pid: os.Getpid()}
+	baseline := target{name: bare, product: bare, addresses: []string{l.Addr().String()}, pids: []int{os.Getpid()}}
 
 	for brokers, workloads := range map[int][]workload{1: singleBrokerWorkloads(), 3: clusterWorkloads()} {
-		p := &processes{dir: t.TempDir()}
+		p := &processes{dir: t.TempDir(), host: "127.0.0.1"}
 		defer p.stop()
 		require.NoError(t, p.startLogbook(t.Context(), ours, program, brokers))
 		b := bench{
