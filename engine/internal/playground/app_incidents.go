@@ -51,11 +51,11 @@ var appIncidents = []*Scenario{
 			Text:   "Three orders are stored in Kafka, waiting to be billed.",
 		}, {
 			script:   "launch:1 await-work:1 wait:20",
-			Text:     "Consumer 1 reads all three and commits at once. Its bookmark now says that they are done, but none is billed yet.",
+			Text:     "Consumer 1 reads all three and commits at once. Its bookmark, the committed offset, says that they are done, but none is billed.",
 			safeText: "Consumer 1 reads all three and starts billing. It leaves its bookmark where it is until it has finished.",
 		}, {
 			script:   "wait:350 crash:1 wait:50",
-			Text:     "It bills a, and crashes. Orders b and c were only in its memory.",
+			Text:     "It bills a, and crashes before it gets to b and c.",
 			safeText: "It bills a, and crashes. The bookmark still says that all three are waiting.",
 		}, {
 			script:   "launch:2 wait:2500",

@@ -40,7 +40,7 @@ var replicationIncidents = []*Scenario{
 			safeText: "Broker 1 crashes, and broker 2 takes over. The producer gets an error, so it knows that it must send b again.",
 		}, {
 			script:   "produce:2:all wait:200 reconnect:1 start:1 wait:1200",
-			Text:     "Broker 1 returns and deletes the only copy of b, to match the new leader. The producer is never told.",
+			Text:     "Broker 1 returns and deletes the only copy of b, to match the new leader. No error ever reaches the producer.",
 			safeText: "Broker 1 returns and deletes b, to match the new leader. Nobody was told that b was safe.",
 		}},
 	},

@@ -36,7 +36,7 @@ function listActions({ app, brokers }) {
 /** @param {Frame} frame */
 function drawTools(frame) {
   const actions = listActions(frame);
-  const hint = `Select a ${frame.app ? "client" : "broker"} to ${run.guide ? "take over and " : ""}break it.`;
+  const hint = `Select a ${frame.app ? "client" : "broker"} to break it${run.guide ? " yourself" : ""}.`;
   for (const name of byId("picture").querySelectorAll("button.name")) {
     name.ariaPressed = `${name.closest("[data-part]")?.getAttribute("data-part") === selected}`;
   }
