@@ -9,7 +9,7 @@ import (
 func TestTable(t *testing.T) {
 	b := bench{
 		targets:   []target{{name: ours}, {name: apache}, {name: bare}},
-		workloads: []workload{{rows: []row{{"produce", "MB/s", false}, {"latency", "ms", true}}}},
+		workloads: []workload{{rows: []row{{name: "produce", unit: "MB/s"}, costRow("latency", "ms")}}},
 		samples: map[cell][]float64{
 			{"produce", ours}: {400, 200}, {"produce", apache}: {100, 900, 200}, {"produce", bare}: {400},
 			{"latency", ours}: {2.5}, {"latency", apache}: {1.25},
