@@ -9,6 +9,7 @@ import (
 	"net"
 	"runtime"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -30,6 +31,7 @@ type process struct {
 	disconnected, exited  atomic.Bool  // disconnected after a kill or an exit
 	acknowledged          atomic.Int64 // number of records
 	buffered              sync.Map     // the ID of each *kgo.Record that is being produced
+	committed             idList       // the polled records for which it has sent a commit
 
 	mu      sync.Mutex
 	failure string // why the service ended, if it should not have
@@ -219,7 +221,7 @@ func (h storyHooks) OnProduceRecordUnbuffered(r *kgo.Record, err error) {
 	}
 	h.p.buffered.Delete(r)
 	if err != nil {
-		h.p.note(recordID(r.Value), "The client of %s gives up on it: %v.", h.p.name, err)
+		h.p.note(recordID(r.Value), "The client of %s gives up on it: %s.", h.p.name, strings.TrimSuffix(err.Error(), "."))
 		return
 	}
 	h.p.note(recordID(r.Value), "The client of %s reports success: %s/%d, offset %d.", h.p.name, r.Topic, r.Partition, r.Offset)
@@ -277,6 +279,7 @@ func (p *process) noteCommit(topic string, partition int32, offset int64) {
 		passed := (topic == "" || topic == r.Topic) && r.Partition == partition && r.Offset < offset
 		if passed && !p.disconnected.Load() {
 			p.in.note(recordID(r.Value), "%s sends a commit of offset %d, which is past it.", p.name, offset)
+			p.committed.add(recordID(r.Value))
 		}
 		return passed
 	})

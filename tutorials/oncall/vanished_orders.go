@@ -58,6 +58,9 @@ func GradeVanishedOrders(storefront storefrontService, shipping shippingService)
 				in.failf(id, "order %s is in the topic, but was never shipped%s", id, last.excuse())
 			}
 		}
+		if w.spared != "" {
+			in.failf(w.spared, "a commit went past order %s before it was shipped, so a crash at that moment would lose it", w.spared)
+		}
 		in.requireCommitted("shipping", "orders", records)
 	})
 }
@@ -177,6 +180,7 @@ type warehouse struct {
 	terminateAt, killAt string
 	interrupted         sync.Map // the IDs of those two orders, once they have been requested
 	shipped             idList
+	spared              string // the first order that an early commit would have lost, had that commit been the last
 }
 
 // run runs shipping until its group has caught up, starts it again after each interruption, and returns the last process.
@@ -201,7 +205,20 @@ func (w *warehouse) run(in *Incident, shipping shippingService, records []stream
 		if !interrupted {
 			return p
 		}
+		w.noteSpared(p, records)
 		in.expireSessions("shipping")
+	}
+}
+
+// noteSpared looks for an order that p committed without shipping it, and that the group will read again all the same.
+// With concurrent commits, that depends on which one arrives last, and the verdict must not.
+func (w *warehouse) noteSpared(p *process, records []stream.Delivered) {
+	for _, r := range p.in.uncommitted("shipping", "orders", records) {
+		id := recordID(r.Value)
+		if w.spared == "" && slices.Contains(p.committed.list(), id) && !slices.Contains(w.shipped.list(), id) {
+			w.spared = id
+			p.in.note(id, "By luck, the last commit to reach the broker is a lower one, so the group will read it again.")
+		}
 	}
 }
 

@@ -5,6 +5,7 @@ package oncall
 import (
 	"context"
 	"iter"
+	"sync"
 	"testing"
 	"time"
 
@@ -137,6 +138,31 @@ func TestGradeVanishedOrders(t *testing.T) {
 			go func() { _ = shipAll(ctx, client, batch, ship) }()
 			return nil
 		}), "never shipped"},
+		{"a commit from each worker", flushing, shippingWith(func(ctx context.Context, client *kgo.Client, batch []*kgo.Record, ship shipFunc) error {
+			var workers sync.WaitGroup
+			for _, r := range batch {
+				workers.Go(func() {
+					if ship(ctx, r.Value) == nil {
+						_ = client.CommitRecords(background, r)
+					}
+				})
+			}
+			workers.Wait()
+			return nil
+		}, manual), "never shipped|before it was shipped"},
+		{"an early commit that a lower one replaces", flushing, shippingWith(func(ctx context.Context, client *kgo.Client, batch []*kgo.Record, ship shipFunc) error {
+			if len(batch) == 0 {
+				return nil
+			}
+			_ = client.CommitRecords(ctx, batch...)
+			previous := *batch[0]
+			previous.Offset--
+			_ = client.CommitRecords(ctx, &previous)
+			if err := shipAll(ctx, client, batch, ship); err != nil {
+				return err
+			}
+			return client.CommitRecords(ctx, batch...)
+		}, manual), "(?s)past order o-2004 before it was shipped.*By luck"},
 		{"never committing", flushing, shippingWith(shipAll, manual), "still has a lag of 12"},
 		{"nothing", flushing, func(context.Context, []kgo.Opt, shipFunc) error { return nil }, "never shipped; shipping-1 returned although"},
 	} {
