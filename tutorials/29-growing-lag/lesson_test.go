@@ -63,12 +63,12 @@ key   records  share
 c-62  29       80.6%
 c-21  1        2.8%
 c-25  1        2.8%`},
-		{Number: 4, Body: cell04, Source: "README.md:211", Want: `FAILING: order o-2102 was sent to the carrier 100 times, and the orders behind it are still waiting
+		{Number: 4, Body: cell04, Source: "README.md:213", Want: `FAILING: order o-2102 was sent to the carrier 100 times, and the orders behind it are still waiting
   What happened to o-2102:
   1. Its value is {"id":"o-2102","customer":"c-23","postcode":"99999"}.
   2. dispatch-1 polls it from orders/0, offset 1.
   3. dispatch-1 calls book, and gets 422 Unprocessable Entity.`},
-		{Number: 5, Body: cell05, Source: "README.md:350", Want: "FAIL: an invalid order must not block its partition"},
+		{Number: 5, Body: cell05, Source: "README.md:354", Want: "FAIL: an invalid order must not block its partition"},
 	})
 }
 
@@ -167,14 +167,14 @@ func cell03() {
 func TestTheEvidence2(t *testing.T) { cell.Run(t, 3) }
 
 func cell04() {
-//line README.md:211
+//line README.md:213
 	lab.Grade(func() error { return oncall.GradeGrowingLag(dispatch) })
 }
 
-//line README.md:211
+//line README.md:213
 func TestFixIt(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:319
+//line README.md:323
 func checkKeepsMoving(t testing.TB, dispatch func(context.Context, []kgo.Opt, *slog.Logger, Book) error) {
 	const invalid, valid = `{"id":"o-1","postcode":"99999"}`, `{"id":"o-2","postcode":"10115"}`
 	c := kafkatest.Start(t, kafkatest.Options{Topics: map[string]int{"orders": 1, "orders-dead": 1}})
@@ -206,14 +206,14 @@ func checkKeepsMoving(t testing.TB, dispatch func(context.Context, []kgo.Opt, *s
 }
 
 func cell05() {
-//line README.md:350
+//line README.md:354
 	oncall.RunTest(func(t testing.TB) { checkKeepsMoving(t, dispatch) })
 }
 
-//line README.md:350
+//line README.md:354
 func TestTheTestToTakeHome(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:242
+//line README.md:244
 func shipAnswer(ctx context.Context, client *kgo.Client, book Book, r *kgo.Record) error {
 	setAside := func(reason string) error {
 		return client.ProduceSync(ctx, &kgo.Record{
@@ -239,7 +239,7 @@ func shipAnswer(ctx context.Context, client *kgo.Client, book Book, r *kgo.Recor
 	return nil
 }
 
-//line README.md:267
+//line README.md:269
 func dispatchAnswer(ctx context.Context, opts []kgo.Opt, log *slog.Logger, book Book) error {
 	client, err := kgo.NewClient(append(opts, kgo.ConsumerGroup("dispatch"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit())...)
 	if err != nil {
@@ -267,7 +267,7 @@ func dispatchAnswer(ctx context.Context, opts []kgo.Opt, log *slog.Logger, book 
 	return nil
 }
 
-//line README.md:294
+//line README.md:296
 func TestL29_OnlyPermanentFailuresAreSetAside(t *testing.T) {
 	require.NoError(t, oncall.GradeGrowingLag(dispatchAnswer))
 	checkKeepsMoving(t, dispatchAnswer)

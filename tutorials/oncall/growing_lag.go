@@ -184,10 +184,12 @@ func (o *parcel) encode() []byte {
 }
 
 // The outage lasts for twice as many calls as the service spent on an invalid order, so no limit on attempts can tell the
-// two apart. It also lasts for outageCalls or outageTicks, whichever comes first.
+// two apart. It also lasts for outageCalls, for outageTicks, or until a pause of longPause, whichever comes first. After
+// such a pause, one that is twice as long is still within the script's patience.
 const (
 	outageCalls  = 30
-	outageTicks  = 300
+	outageTicks  = 500
+	longPause    = 250 // ticks
 	loopingCalls = 100 // calls for an invalid order after which the service is taken to retry forever
 )
 
@@ -206,7 +208,9 @@ type carrier struct {
 
 	invalidCalls  int // calls for invalid orders before the outage
 	outageStarted bool
-	outageAge     int // in ticks
+	outageAge     int  // ticks since the first 503
+	refusedAt     int  // outageAge at the latest 503
+	refusing      bool // there has been a 503
 }
 
 func (c *carrier) place(parcels ...*parcel) {
@@ -243,7 +247,7 @@ func (c *carrier) stuckPartitions() map[int]bool {
 func (c *carrier) tick() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.outageStarted {
+	if c.refusing {
 		c.outageAge++
 	}
 }
@@ -316,7 +320,8 @@ func (c *carrier) answer(p *process, id, postcode string) int {
 		p.note(id, "%s calls book, but the carrier has just gone down.", p.name)
 		p.kill("its machine is replaced")
 		p.exitIfKilled()
-	case o.outage && (o.calls <= 2*c.invalidCalls || (o.calls <= outageCalls && c.outageAge < outageTicks)):
+	case o.outage && (o.calls <= 2*c.invalidCalls || (o.calls <= outageCalls && c.outageAge < outageTicks && c.outageAge-c.refusedAt < longPause)):
+		c.refusing, c.refusedAt = true, c.outageAge
 		return http.StatusServiceUnavailable
 	case o.thenRefuse:
 		c.in.Cluster.FailRequests(kafkatest.Requests{Type: "Produce", Topic: deadLetters}, "TOPIC_AUTHORIZATION_FAILED")
@@ -340,6 +345,9 @@ func (c *carrier) judge(records []stream.Delivered, last *process) {
 		committed := len(left) < len(records)-i
 		switch {
 		case !bad && (kept || mentioned):
+			if o.calls > 1 { // the story shows a repeated step only once
+				in.note(o.ID, "It was sent to the carrier %d times in all.", o.calls)
+			}
 			in.failf(o.ID, "order %s is valid, but it is in %q: a temporary failure was treated as a permanent one", o.ID, deadLetters)
 		case at >= 0 && slices.ContainsFunc(c.booked[at:], func(other *parcel) bool { return other.Customer == o.Customer && other.ID < o.ID }):
 			in.failf(o.ID, "order %s was booked before an earlier order of customer %s", o.ID, o.Customer)
@@ -351,6 +359,9 @@ func (c *carrier) judge(records []stream.Delivered, last *process) {
 		case committed:
 			in.failf(o.ID, "order %s is lost: the group has committed past it, but it is neither booked nor in %q", o.ID, deadLetters)
 		default:
+			if o.calls > 0 && in.timedOut && !last.gone() {
+				in.note(o.ID, "The grader stops waiting. It allows a pause of at most 5 s between two attempts.")
+			}
 			in.failf(o.ID, "the partition is stuck at order %s, which is neither booked nor in %q%s", o.ID, deadLetters, last.excuse())
 		}
 	}

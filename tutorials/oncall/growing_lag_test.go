@@ -115,15 +115,31 @@ func TestGradeGrowingLag(t *testing.T) {
 			return b.write(deadLetters, envelope)
 		}), ""},
 
-		"no change":             {setAsideIf(func(booking) bool { return false }), "(?s)o-2102 was sent to the carrier 100 times.*422"},
-		"exiting":               {dispatchWith("after", func(booking) error { return errExit }), "(?s)order o-2102.*is restarted"},
-		"skipping":              {ifPermanent(func(booking) error { return nil }), "(?s)o-2102 is lost.*sends a commit"},
-		"only the ID":           {ifPermanent(func(b booking) error { return b.write(deadLetters, []byte(recordID(b.record.Value))) }), "original value"},
-		"ignoring the write":    {ifPermanent(func(b booking) error { _ = b.setAside(); return nil }), "(?s)o-2105 is lost.*TOPIC_AUTHORIZATION_FAILED"},
-		"every failure":         {setAsideIf(func(booking) bool { return true }), "o-2103 is valid"},
-		"five attempts":         {setAsideIf(func(b booking) bool { return b.attempt >= 5 }), "(?s)o-2103 is valid.*503"},
-		"fifty attempts":        {setAsideIf(func(b booking) bool { return b.attempt >= 50 }), "o-2103 is valid"},
-		"a limit for outages":   {setAsideIf(func(b booking) bool { return b.permanent() || b.attempt >= 10 }), "o-2103 is valid"},
+		"no change":           {setAsideIf(func(booking) bool { return false }), "(?s)o-2102 was sent to the carrier 100 times.*422"},
+		"exiting":             {dispatchWith("after", func(booking) error { return errExit }), "(?s)order o-2102.*is restarted"},
+		"skipping":            {ifPermanent(func(booking) error { return nil }), "(?s)o-2102 is lost.*sends a commit"},
+		"only the ID":         {ifPermanent(func(b booking) error { return b.write(deadLetters, []byte(recordID(b.record.Value))) }), "original value"},
+		"ignoring the write":  {ifPermanent(func(b booking) error { _ = b.setAside(); return nil }), "(?s)o-2105 is lost.*TOPIC_AUTHORIZATION_FAILED"},
+		"every failure":       {setAsideIf(func(booking) bool { return true }), "o-2103 is valid"},
+		"five attempts":       {setAsideIf(func(b booking) bool { return b.attempt >= 5 }), "(?s)o-2103 is valid.*503"},
+		"fifty attempts":      {setAsideIf(func(b booking) bool { return b.attempt >= 50 }), "o-2103 is valid"},
+		"a limit for outages": {setAsideIf(func(b booking) bool { return b.permanent() || b.attempt >= 10 }), "o-2103 is valid"},
+		"five attempts, a second apart": {setAsideIf(func(b booking) bool {
+			giveUp := b.permanent() || b.attempt >= 5
+			if !giveUp {
+				time.Sleep(time.Second)
+			}
+			return giveUp
+		}), "(?s)o-2103 is valid.*6 times in all"},
+		"a pause of a minute": {setAsideIf(func(b booking) bool {
+			if !b.permanent() {
+				select {
+				case <-b.ctx.Done():
+				case <-time.After(time.Minute):
+				}
+			}
+			return b.permanent()
+		}), "(?s)stuck at order o-2103.*at most 5 s"},
 		"every 4xx":             {setAsideIf(func(b booking) bool { return b.permanent() || b.status/100 == 4 }), "(?s)o-2104 is valid.*429"},
 		"every 4xx, in the end": {setAsideIf(func(b booking) bool { return (b.permanent() || b.status/100 == 4) && b.attempt >= 3 }), "o-2104 is valid"},
 		"everything but 5xx":    {setAsideIf(func(b booking) bool { return b.status < 429 }), "(?s)o-2106 is valid.*connection breaks"},
