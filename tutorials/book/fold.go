@@ -21,7 +21,8 @@ func foldAnswers(cells []map[string]any) []map[string]any {
 	var predicted, unexplained, collapsed bool // of the current section
 	endSection := func() {
 		if collapsed {
-			out = append(out, map[string]any{"cell_type": "markdown", "id": "end-" + out[len(out)-1]["id"].(string), "metadata": map[string]any{}, "source": "</details>"})
+			id := "end-" + out[len(out)-1]["id"].(string)
+			out = append(out, map[string]any{"cell_type": "markdown", "id": id, "metadata": map[string]any{}, "source": "</details>"})
 		}
 		predicted, unexplained, collapsed = false, false, false
 	}

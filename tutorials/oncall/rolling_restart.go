@@ -66,7 +66,7 @@ func GradeRollingRestart(provision provisionFunc, intake intakeService) error {
 	})
 }
 
-// The script stops brokers only cleanly, so long timeouts cost no time, and a busy machine changes no ISR.
+// fiveBrokers has long timeouts, so that a busy machine changes no ISR. They cost no time, because brokers stop cleanly.
 var fiveBrokers = kafkatest.Options{Brokers: 5, NoAutoCreate: true, Configure: func(_ int, c *server.Config) {
 	c.FailAfter, c.LagTimeout = 31, 30*time.Second
 }}

@@ -29,9 +29,9 @@ type (
 func StoppedConsumers(payroll payrollJob, balances balancesService) *Incident {
 	return replay(kafkatest.Options{Topics: map[string]int{"ledger": ledgerPartitions}}, func(in *Incident) {
 		b := openBank(in, payroll, balances)
-		b.runPayroll(payrollRun{month: "may", unknown: "eve"})
+		_, _ = b.runPayroll(payrollRun{month: "may", unknown: "eve"}) // the results are in the logs
 		b.payByCard()
-		b.runPayroll(payrollRun{month: "may"})
+		_, _ = b.runPayroll(payrollRun{month: "may"})
 		b.payByCard()
 		if len(b.transactions("Ongoing")) == 0 {
 			b.requireFlowing("the second run")

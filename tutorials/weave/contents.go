@@ -13,7 +13,8 @@ import (
 const contentsName = "contents"
 
 // bookOnly matches the picture, the lists of pages and the markers that only the web book needs.
-var bookOnly = regexp.MustCompile("(?s)\n" + fence + "\\{toctree\\}.*?\n" + fence + "\n|\n!\\[[^\n]*\n|<!-- (generated: phases|end|the phases|the lessons) -->\n")
+var bookOnly = regexp.MustCompile("(?s)\n" + fence + "\\{toctree\\}.*?\n" + fence + "\n|\n!\\[[^\n]*\n|" +
+	"<!-- (generated: phases|end|the phases|the lessons) -->\n")
 
 // playgroundCell replaces the book's link to the playground.
 const playgroundCell = "import \"logbook/engine/lab/film\"\n\n%%\n\tfilm.Playground(\"tour\")"

@@ -32,7 +32,7 @@ func (t target) measureThroughput(clients int, d time.Duration, runClient func(i
 	running.Wait()
 	bytes, elapsed := float64(total.Load())*valueBytes, time.Since(start)
 	cpu, err := t.cpuTime()
-	return []float64{bytes / 1e6 / elapsed.Seconds(), (cpu - cpuBefore).Seconds() / (bytes / 1e9)}, errors.Join(append(errs, err)...)
+	return []float64{bytes / 1e6 / elapsed.Seconds(), (cpu - cpuBefore).Seconds() / (bytes / 1e9)}, errors.Join(errors.Join(errs...), err)
 }
 
 // produce measures the maximum produce throughput of a topic that is replicated to all brokers.
