@@ -124,9 +124,9 @@ test("playground", async (t) => {
   await t.test("terms are defined on hover and focus", async () => {
     await open("acks-1/unsafe/step=1");
     await page.hover(".marker .term");
-    assert.match(await page.innerText("#definition:visible"), /^The high watermark/);
+    assert.match(await page.textContent("#definition:visible"), /^The high watermark/);
     await page.focus(".belief .term");
-    assert.match(await page.innerText("#definition:visible"), /^The in-sync replicas \(ISR\)/);
+    assert.match(await page.textContent("#definition:visible"), /^The in-sync replicas \(ISR\)/);
     await page.keyboard.press("Escape");
     assert.ok(await page.isHidden("#definition"));
     await page.mouse.move(0, 0);
