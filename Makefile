@@ -190,7 +190,7 @@ compare: ## compare the benchmarks of PKG that match BENCH with commit BASE
 	@tools/compare "$(BASE)" "$(PKG)" "$(BENCH)"
 
 crash: ## test the log at every crash point, disk error, bit flip and truncation
-	LOGBOOK_CRASH=all go test -tags exhaustive -count=1 -timeout 120m -run 'TestCrashEnumeration|TestEveryFlipAndCut|TestEveryFailingOperation|TestRepairKeepsEveryIntactRecord' -v ./engine/commitlog | grep -v '^=== '
+	LOGBOOK_CRASH=all go test -tags exhaustive -count=1 -timeout 120m -run 'TestCrashEnumeration|TestEveryFlipAndCut|TestEveryFailingOperation|TestRepairKeepsEveryIntactRecord' -v ./engine/commitlog
 
 mutants: ## mutation testing: inject bugs and check that the tests catch each
 	$(GO) run ./engine/mutate
