@@ -6,7 +6,9 @@ import (
 	"maps"
 	"math/rand/v2"
 	"path/filepath"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -34,6 +36,7 @@ import (
 type contents struct {
 	start, end int64
 	values     map[int64]string
+	tornTail   bool // the start discarded a torn write
 }
 
 // startAndRead starts as a broker does and reads each log from every offset, so that it also gets the records behind a
@@ -51,7 +54,7 @@ func startAndRead(disk *vfs.Mem, dirs []string, opt commitlog.Options) (map[stri
 			problems = append(problems, err)
 			continue
 		}
-		c := contents{l.StartOffset(), l.EndOffset(), map[int64]string{}}
+		c := contents{l.StartOffset(), l.EndOffset(), map[int64]string{}, l.Recovery().CutBytes > 0}
 		for from := c.start; from < c.end; from++ {
 			for r, err := range l.Records(from) {
 				if err != nil {
@@ -121,8 +124,13 @@ func (c *repairCheck) checkState(crashed *vfs.Mem) error {
 	}
 	for dir, r := range got {
 		w := want[dir]
-		if c.opt.Format != record.V2 && r.end > w.end { // records that were fsynced before the sync mark was torn
+		// A repair may keep more in two cases. In a legacy format, records were fsynced before the sync mark was torn. In V2,
+		// an intact batch follows a missing block of this disk. That is less than a real sector, so a repair takes it for
+		// corruption; TestRepairOfTornTailWithIntactBatches covers a missing sector.
+		subSector := c.opt.Format == record.V2 && w.tornTail && len(r.values) > len(w.values)
+		if (c.opt.Format != record.V2 || subSector) && r.end > w.end {
 			maps.DeleteFunc(r.values, func(offset int64, _ string) bool { return offset >= w.end })
+			maps.DeleteFunc(r.lost, func(offset int64, _ bool) bool { return subSector && offset >= w.end })
 			r.end = w.end
 		}
 		if len(r.lost) > 0 || r.start != w.start || r.end != w.end || !maps.Equal(r.values, w.values) {
@@ -163,6 +171,9 @@ func (c *repairCheck) corrupt(disk *vfs.Mem) string {
 	at := c.rng.IntN(used)
 	// Without checksums, a flipped bit changes a record undetectably, so the legacy formats get only truncations.
 	if kind == 1 || (c.opt.Format != record.V2 && filepath.Ext(name) == ".log") {
+		if c.opt.Format != record.V2 && isCompactingTo(disk, name, at) {
+			return "" // the result could not be told from the compacted segment
+		}
 		disk.Edit(name, func(b []byte) []byte { return b[:at] })
 		return fmt.Sprintf("%s truncated to %d bytes", name, at)
 	}
@@ -173,6 +184,19 @@ func (c *repairCheck) corrupt(disk *vfs.Mem) string {
 	disk.Edit(name, func(b []byte) []byte { b[at] ^= mask; return b })
 	return fmt.Sprintf("%s has the bits %#x flipped at byte %d", name, mask, at)
 }
+
+// isCompactingTo reports whether the checkpoint announces a compacted replacement of the given size for a segment file.
+func isCompactingTo(disk *vfs.Mem, name string, size int) bool {
+	data, _ := vfs.ReadFile(disk, filepath.Join(filepath.Dir(name), "checkpoint"), 1<<20) // without one, there is no compaction
+	for _, m := range announcedSize.FindAllStringSubmatch(string(data), -1) {
+		if base, _ := strconv.ParseInt(m[1], 10, 64); filepath.Base(name) == commitlog.SegmentName(base)+".log" {
+			return m[2] == strconv.Itoa(size)
+		}
+	}
+	return false
+}
+
+var announcedSize = regexp.MustCompile(`"base_offset":\s*(\d+),[^}]*"compacted_bytes":\s*(\d+)`)
 
 // checkCorrupted checks the repair of a corrupted copy of intact, whose logs hold the records in written.
 func (c *repairCheck) checkCorrupted(disk, intact *vfs.Mem, written map[string]contents, mayRefuse bool) error {
