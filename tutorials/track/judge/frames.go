@@ -180,7 +180,8 @@ func checkInvalidLengths(whole []byte, decode func(data []byte) (Frame, int, err
 		if at+4 > len(whole) {
 			return errors.New("your Encode returns too few bytes to hold all fields of a frame")
 		}
-		for _, invalid := range [][]byte{{0x7f, 255, 255, 255}, {0x80, 0, 0, 0}, {255, 255, 255, 254}, {0, 0, 1, 0}, {0, 0, 0, 0}} {
+		// 64 MiB comes first, so that allocating it is reported before a longer length exceeds the check's memory limit.
+		for _, invalid := range [][]byte{{4, 0, 0, 0}, {0x7f, 255, 255, 255}, {0x80, 0, 0, 0}, {255, 255, 255, 254}, {0, 0, 1, 0}, {0, 0, 0, 0}} {
 			bad := bytes.Clone(whole)
 			copy(bad[at:], invalid)
 			for range 2 {
@@ -189,11 +190,11 @@ func checkInvalidLengths(whole []byte, decode func(data []byte) (Frame, int, err
 				}
 				binary.BigEndian.PutUint32(bad, crc32.Checksum(bad[4:], crc32.MakeTable(crc32.Castagnoli)))
 			}
+			runtime.ReadMemStats(&after)
+			if spent := after.TotalAlloc - before.TotalAlloc; spent > 16<<20 {
+				return fmt.Errorf("decoding corrupt frames of %d bytes allocated %d MiB: validate a length before you allocate", len(whole), spent>>20)
+			}
 		}
-	}
-	runtime.ReadMemStats(&after)
-	if spent := after.TotalAlloc - before.TotalAlloc; spent > 16<<20 {
-		return fmt.Errorf("decoding 30 corrupt frames of %d bytes allocated %d MiB: validate a length before you allocate", len(whole), spent>>20)
 	}
 	return nil
 }
