@@ -120,6 +120,7 @@ func (g *golden) serve(t *testing.T, name string, n int, configure func(*server.
 	t.Cleanup(clock.Stop)
 	w, err := servertest.Start(g.path(name), n, func(c *server.Config) {
 		c.Now, c.LivenessClock = g.now, clock.Now
+		c.FailAfter, c.LagTimeout = 60, 30*time.Second // no broker fails here, so a slow disk should not get one fenced
 		configure(c)
 	})
 	require.NoError(t, err)
