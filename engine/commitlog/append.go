@@ -133,7 +133,6 @@ func (l *Log) Begin(b *Batch) (Pending, error) {
 		return Pending{}, fmt.Errorf("commitlog: cannot append a batch in record format v%d: the log in %s accepts only record format v%d",
 			b.format.Version(), l.dir, l.format.Version())
 	}
-	needsNoSync := l.neverWaitsForSync(b.frames)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if err := l.checkWritable(); err != nil {
@@ -146,7 +145,7 @@ func (l *Log) Begin(b *Batch) (Pending, error) {
 	}
 	p := Pending{log: l, group: group, before: group.records, records: b.records, timestamp: b.timestamp}
 	if group.appends == 0 {
-		group.alone = needsNoSync
+		group.alone = l.sync.background.unlimited.Load() && !endsTransaction(b.frames)
 	}
 	group.records += b.records
 	group.appends++
@@ -227,9 +226,7 @@ func (l *Log) beginRound(ownFsync bool) *commitGroup {
 	l.mu.Lock()
 	group := l.queue
 	l.queue = l.newGroup()
-	if !group.alone {
-		l.opt.Committer.recordDequeued(group.appends, group.bytes)
-	}
+	l.opt.Committer.recordDequeued(group)
 	err := l.poisonErr
 	l.mu.Unlock()
 	if err == nil && len(group.frames) > 0 {
@@ -261,9 +258,7 @@ func (l *Log) endRound(group *commitGroup, flushed bool) {
 	l.stats.rounds.Add(1)
 	l.stats.frames.Add(int64(len(group.frames)))
 	l.publishView()
-	if !group.alone {
-		l.opt.Committer.recordCommitted(group.appends)
-	}
+	l.opt.Committer.recordCommitted(group)
 	close(group.done)
 	l.recycleGroup(group)
 }

@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"logbook/engine/record"
@@ -28,13 +29,18 @@ const (
 	nearlyFullSyncBytes = 16 << 20
 )
 
-// backgroundSync tracks fsyncs that run after the acknowledgment. Log.writeMu guards all fields except err.
+// backgroundSync tracks fsyncs that run after the acknowledgment. Log.writeMu guards all fields except err and
+// unlimited.
 type backgroundSync struct {
 	synced      int64         // offsets below this are durable
 	truncations int64         // value of Log.truncations when synced was set; a mismatch means that synced is stale
 	position    int64         // byte position in the active segment up to which the latest fsync was requested
 	timer       stopper       // starts an fsync after Unsynced.Age or Options.SyncEvery; nil if not armed
 	timerDelay  time.Duration // the delay with which timer was armed
+
+	// unlimited is true if Unsynced.Records was NoLimit in the last commit. It only selects who commits the next
+	// appends: that commit reads the limits again.
+	unlimited atomic.Bool
 
 	running bool // a background fsync is in flight
 	rerun   bool // another fsync became due while one was in flight
@@ -45,24 +51,18 @@ type backgroundSync struct {
 
 // canDeferSync reports whether frames may be acknowledged before they are fsynced. l.writeMu must be held.
 func (l *Log) canDeferSync(frames []frameRef) bool {
-	limit := l.unsyncedLimit(frames)
-	return limit > 0 && l.unsyncedRecords() < limit
-}
-
-// neverWaitsForSync reports whether frames may be acknowledged before an fsync, however many records are unsynced.
-func (l *Log) neverWaitsForSync(frames []frameRef) bool { return l.unsyncedLimit(frames) == NoLimit }
-
-// unsyncedLimit returns the number of unsynced records at which frames must wait for an fsync. It is 0 for a transaction
-// marker, because losing one would leave the transaction open forever.
-func (l *Log) unsyncedLimit(frames []frameRef) int64 {
 	if l.opt.Unsynced == nil || l.opt.Sync != SyncAlways || l.format != record.V2 {
-		return 0
+		return false
 	}
 	u := l.opt.Unsynced()
-	if u.Age <= 0 || slices.ContainsFunc(frames, func(f frameRef) bool { return f.txn != nil && f.txn.kind != txnBegin }) {
-		return 0
-	}
-	return u.Records
+	l.sync.background.unlimited.Store(u.Age > 0 && u.Records == NoLimit)
+	return u.Age > 0 && l.unsyncedRecords() < u.Records && !endsTransaction(frames)
+}
+
+// endsTransaction reports whether frames include a transaction marker. A marker always waits for an fsync, because
+// losing it would leave the transaction open forever.
+func endsTransaction(frames []frameRef) bool {
+	return slices.ContainsFunc(frames, func(f frameRef) bool { return f.txn != nil && f.txn.kind != txnBegin })
 }
 
 // unsyncedRecords returns an upper bound on the number of records that await an fsync. l.writeMu must be held.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"math/rand/v2"
+	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -126,6 +127,10 @@ func TestUnsyncedLogsWriteIndependently(t *testing.T) {
 		opt := unsyncedOptions(disk, commitlog.Unsynced{Records: commitlog.NoLimit, Age: commitlog.NoLimit})
 		opt.Committer = commitlog.NewCommitter()
 		slow, fast := open(t, "slow", opt), open(t, "fast", opt)
+		for _, l := range []*commitlog.Log{slow, fast} { // a log learns its policy from its first commit
+			_, err := l.Append(record.Record{Value: []byte("x")})
+			require.NoError(t, err)
+		}
 		resume := make(chan struct{})
 		disk.After = func(op vfs.Op) {
 			if strings.HasPrefix(op.Name, "slow") {
@@ -139,11 +144,47 @@ func TestUnsyncedLogsWriteIndependently(t *testing.T) {
 			}()
 			synctest.Wait()
 		}
-		assert.Equal(t, []int64{0, 1}, []int64{slow.EndOffset(), fast.EndOffset()})
+		assert.Equal(t, []int64{1, 2}, []int64{slow.EndOffset(), fast.EndOffset()})
 		close(resume)
 		synctest.Wait()
-		assert.EqualValues(t, 1, slow.EndOffset())
+		assert.EqualValues(t, 2, slow.EndOffset())
 	})
+}
+
+// Options.Unsynced needs no lock of its own, however many goroutines append.
+func TestFlushPolicyIsReadByOneGoroutineAtATime(t *testing.T) {
+	var reading atomic.Bool
+	l := open(t, "log", commitlog.Options{FS: vfs.NewMem(), Unsynced: func() commitlog.Unsynced {
+		assert.False(t, reading.Swap(true))
+		runtime.Gosched()
+		reading.Store(false)
+		return commitlog.Unsynced{Records: commitlog.NoLimit, Age: commitlog.NoLimit}
+	}})
+	var all sync.WaitGroup
+	for range 8 {
+		all.Go(func() {
+			for range 50 {
+				_, err := l.Append(record.Record{Value: []byte("x")})
+				assert.NoError(t, err)
+			}
+		})
+	}
+	all.Wait()
+}
+
+// The first append after a change to a stricter flush policy is durable.
+func TestStricterFlushPolicyAppliesAtOnce(t *testing.T) {
+	disk := vfs.NewMem()
+	policy := commitlog.Unsynced{Records: commitlog.NoLimit, Age: commitlog.NoLimit}
+	l := open(t, "log", commitlog.Options{FS: disk, Unsynced: func() commitlog.Unsynced { return policy }})
+	for i := range 3 {
+		if i == 2 {
+			policy = commitlog.Unsynced{}
+		}
+		_, err := l.Append(record.Record{Value: []byte("x")})
+		require.NoError(t, err)
+	}
+	assert.EqualValues(t, 3, open(t, "log", commitlog.Options{FS: disk.LosePower()}).EndOffset())
 }
 
 // Every append gets its own offset while the flush policy changes, and with it the way that appends are committed.

@@ -80,23 +80,29 @@ func (g *lingerState) addAppend(bytes int) {
 
 // recordDequeued subtracts the appends that a group commit has taken from one log from the queue totals. They include
 // any appends that arrived after collectLogs returned.
-func (c *Committer) recordDequeued(appends, bytes int) {
+func (c *Committer) recordDequeued(group *commitGroup) {
+	if group.alone {
+		return
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.queued -= appends
-	c.bytes -= bytes
-	if appends > 1 {
+	c.queued -= group.appends
+	c.bytes -= group.bytes
+	if group.appends > 1 {
 		c.roundStart = time.Now()
 	}
 }
 
 // recordCommitted updates the average commit duration and the number of appends that the next group commit waits for.
 // It assumes that each writer in this commit will append again.
-func (c *Committer) recordCommitted(appends int) {
+func (c *Committer) recordCommitted(group *commitGroup) {
+	if group.alone {
+		return
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.expected = max(c.expected, c.queued) + appends
-	if appends > 1 {
+	c.expected = max(c.expected, c.queued) + group.appends
+	if group.appends > 1 {
 		c.avgRound = (7*c.avgRound + time.Since(c.roundStart)) / 8
 	}
 }

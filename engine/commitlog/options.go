@@ -47,7 +47,7 @@ type Options struct {
 	// SyncEvery is the longest that written bytes stay unsynced under SyncInterval; the default is 100 ms.
 	SyncEvery time.Duration
 	// Unsynced, if set, returns how much data may be acknowledged before it is fsynced, like Kafka's flush.messages and
-	// flush.ms. It is called on every write and must not call the log.
+	// flush.ms. It is called on every write, by one goroutine at a time, and must not call the log.
 	//
 	// It applies only to a log of v2 record batches with the SyncAlways policy. Transaction markers always wait for the
 	// fsync.

@@ -46,8 +46,8 @@ estimate
 error: <nil>`},
 		{Number: 11, Body: cell11, Source: "README.md:485", Want: `record 0: "LAS\x00\x00\x00\x00\x00\x00\x00"
 record 1: "ORD to LGA"`},
-		{Number: 12, Changes: 2, Fails: false, Body: cellBodyChange1, Source: "README.md:549", Want: "fsync true   kill -9: 5 records  power failure: 4 records"},
-		{Number: 13, Changes: 8, Fails: false, Body: cellBodyChange2, Source: "README.md:571", Want: "  DAMAGE: every flight is found, but … reads start too early; the average read scans 80… bytes"},
+		{Number: 12, Changes: 2, Fails: false, Body: cellBodyChange1, Source: "README.md:547", Want: "fsync true   kill -9: 5 records  power failure: 4 records"},
+		{Number: 13, Changes: 8, Fails: false, Body: cellBodyChange2, Source: "README.md:569", Want: "  DAMAGE: every flight is found, but … reads start too early; the average read scans 80… bytes"},
 	})
 }
 
@@ -407,7 +407,7 @@ func cellBodyChange1() {
 	}
 }
 
-//line README.md:549
+//line README.md:547
 func TestChange1(t *testing.T) { cell.Run(t, 12) }
 
 //line README.md:397
@@ -420,5 +420,5 @@ func cellBodyChange2() {
 	plug.IndexLookup(estimateChange2, indexBytes)
 }
 
-//line README.md:571
+//line README.md:569
 func TestChange2(t *testing.T) { cell.Run(t, 13) }
