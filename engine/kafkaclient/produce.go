@@ -60,7 +60,8 @@ func (t *transport) producer(config producerConfig) (*producer, error) {
 	if p := t.producers[config]; p != nil {
 		return p, nil
 	}
-	var opts []kgo.Opt
+	// The leader lookup has already shown that TLS and SASL are right, so a connection that closes early is a broker failure.
+	opts := []kgo.Opt{kgo.AlwaysRetryEOF()}
 	if config.acks == stream.AcksLeader {
 		opts = append(opts, kgo.RequiredAcks(kgo.LeaderAck()), kgo.DisableIdempotentWrite())
 	}
