@@ -42,7 +42,7 @@ func TestGroupSurvivesCoordinatorCrash(t *testing.T) {
 	k,
 		err := kgo.NewClient(kgo.SeedBrokers(c.Addrs()...), kgo.ConsumerGroup("dashboards"), kgo.ConsumeTopics("flights"),
 		kgo.DisableAutoCommit(), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
-		kgo.MetadataMinAge(50*time.Millisecond),
+		kgo.MetadataMinAge(50*time.Millisecond), kgo.AlwaysRetryEOF(),
 		kgo.OnPartitionsLost(func(context.Context, *kgo.Client, map[string][]int32) { lost = true }))
 	require.NoError(t, err)
 	defer k.Close()

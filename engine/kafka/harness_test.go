@@ -30,7 +30,7 @@ func client(t *testing.T, c *kafkatest.Cluster, opts ...kgo.Opt) *kgo.Client {
 	t.Helper()
 	k, err := kgo.NewClient(append([]kgo.Opt{
 		kgo.SeedBrokers(c.Addrs()...), kgo.AllowAutoTopicCreation(), kgo.RetryBackoffFn(func(int) time.Duration { return 20 * time.Millisecond }),
-		kgo.MetadataMinAge(20 * time.Millisecond), kgo.UnknownTopicRetries(-1), kgo.Dialer(c.Dial), stopWithTest(t),
+		kgo.MetadataMinAge(20 * time.Millisecond), kgo.UnknownTopicRetries(-1), kgo.AlwaysRetryEOF(), kgo.Dialer(c.Dial), stopWithTest(t),
 	}, opts...)...)
 	require.NoError(t, err)
 	t.Cleanup(k.Close)

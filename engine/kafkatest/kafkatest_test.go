@@ -21,7 +21,7 @@ func client(t *testing.T, c *kafkatest.Cluster, opts ...kgo.Opt) *kgo.Client {
 	t.Helper()
 	k, err := kgo.NewClient(append([]kgo.Opt{
 		kgo.SeedBrokers(c.Addrs()...), kgo.AllowAutoTopicCreation(), kgo.RetryBackoffFn(func(int) time.Duration { return 20 * time.Millisecond }),
-		kgo.MetadataMinAge(20 * time.Millisecond), kgo.UnknownTopicRetries(-1),
+		kgo.MetadataMinAge(20 * time.Millisecond), kgo.UnknownTopicRetries(-1), kgo.AlwaysRetryEOF(),
 		kgo.DisableFetchSessions(), // avoids a data race in franz-go between Close and an active fetch session
 	}, opts...)...)
 	require.NoError(t, err)

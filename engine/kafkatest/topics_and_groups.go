@@ -149,7 +149,7 @@ func (c *Cluster) Values(topic string) []string {
 func (c *Cluster) kafkaClient() *kgo.Client {
 	c.t.Helper()
 	c.requirePlaintext()
-	opts := []kgo.Opt{kgo.SeedBrokers(c.Addrs()...), kgo.ClientID(helperClientID), kgo.Dialer(c.Dial)}
+	opts := []kgo.Opt{kgo.SeedBrokers(c.Addrs()...), kgo.ClientID(helperClientID), kgo.Dialer(c.Dial), kgo.AlwaysRetryEOF()}
 	if c.opt.Token != "" {
 		opts = append(opts, kgo.SASL(plain.Auth{User: helperClientID, Pass: c.opt.Token}.AsMechanism()))
 	}

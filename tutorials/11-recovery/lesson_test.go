@@ -88,7 +88,7 @@ broker 2 → broker 1: offset 1
 broker 1  log end offset 2
 broker 1 → broker 2: fetch 2, last epoch 1`},
 		{Number: 9, Body: cell09, Source: "README.md:439", Want: "[6 6 6 6 1 1 1 1 1 1 1 1 1 1 1 1 1 1 1 1 1 1 1 1 1]"},
-		{Number: 12, Body: cell12, Source: "README.md:604", Want: `DTW-ATL is acknowledged at offset 0
+		{Number: 12, Body: cell12, Source: "README.md:605", Want: `DTW-ATL is acknowledged at offset 0
 -- isolate the leader
 BOS-DCA is acknowledged at offset 1
 JFK-MIA is acknowledged at offset 2
@@ -96,14 +96,14 @@ JFK-MIA is acknowledged at offset 2
 LAX-SJC is acknowledged at offset 1
 -- heal the network, and restart the old leader
 a consumer reads [DTW-ATL LAX-SJC]`},
-		{Number: 13, Body: cell13, Source: "README.md:635", Want: `before recovery: 225 bytes
+		{Number: 13, Body: cell13, Source: "README.md:636", Want: `before recovery: 225 bytes
   byte   0  offset 0  epoch 0  DTW-ATL
   byte  75  offset 1  epoch 0  BOS-DCA
   byte 150  offset 2  epoch 0  JFK-MIA
 after recovery: 150 bytes
   byte   0  offset 0  epoch 0  DTW-ATL
   byte  75  offset 1  epoch 1  LAX-SJC`},
-		{Number: 14, Body: cell14, Source: "README.md:668", Want: `DTW-ATL is acknowledged at offset 0
+		{Number: 14, Body: cell14, Source: "README.md:669", Want: `DTW-ATL is acknowledged at offset 0
 -- isolate the leader
 -- kill -9 the leader
 BOS-DCA is acknowledged at offset 1
@@ -111,12 +111,12 @@ JFK-MIA is acknowledged at offset 2
 LAX-SJC is acknowledged at offset 3
 -- heal the network, and restart the old leader
 a consumer reads [DTW-ATL BOS-DCA JFK-MIA LAX-SJC]`},
-		{Number: 16, Body: cell16, Source: "README.md:792", Want: "Playground: kip-101"},
-		{Number: 17, Changes: 4, Fails: false, Body: cellBodyChange1, Source: "README.md:723", Want: `LOST: a consumer has read BOS-DCA at offset 1,
+		{Number: 16, Body: cell16, Source: "README.md:793", Want: "Playground: kip-101"},
+		{Number: 17, Changes: 4, Fails: false, Body: cellBodyChange1, Source: "README.md:724", Want: `LOST: a consumer has read BOS-DCA at offset 1,
 but the new leader, broker 2, has LAX-SJC there.`},
-		{Number: 18, Changes: 5, Fails: false, Body: cellBodyChange2, Source: "README.md:743", Want: `LOST: … of 40 random schedules end this way. In the shortest,
+		{Number: 18, Changes: 5, Fails: false, Body: cellBodyChange2, Source: "README.md:744", Want: `LOST: … of 40 random schedules end this way. In the shortest,
 … fetches once, and truncates to offset 0`},
-		{Number: 19, Changes: 8, Fails: false, Body: cellBodyChange3, Source: "README.md:763", Want: `broker 1 → broker 2: fetch 4, last epoch 0
+		{Number: 19, Changes: 8, Fails: false, Body: cellBodyChange3, Source: "README.md:764", Want: `broker 1 → broker 2: fetch 4, last epoch 0
 broker 2 → broker 1: epoch 0 ends at 1
 broker 1  truncates to 1`},
 	})
@@ -383,6 +383,7 @@ func finale(acks kgo.Acks) (o Outcome) {
 			kgo.DisableIdempotentWrite(),                      // lesson 18; it would require acks=all
 			kgo.MetadataMinAge(100*time.Millisecond),          // how soon it may ask again who leads
 			kgo.ProducerBatchCompression(kgo.NoCompression()), // keep the segment readable
+			kgo.AlwaysRetryEOF(),                              // even if a broker dies before its first response
 		))
 		defer producer.Close()
 		send := func(values ...string) {
@@ -427,17 +428,17 @@ func finale(acks kgo.Acks) (o Outcome) {
 }
 
 func cell12() {
-//line README.md:604
+//line README.md:605
 	o := finale(kgo.LeaderAck())
 	lab.Check(os.WriteFile(lab.File("11-before.log"), o.Before, 0o644)) // for the next cell
 	lab.Check(os.WriteFile(lab.File("11-after.log"), o.After, 0o644))
 }
 
-//line README.md:604
+//line README.md:605
 func TestFinaleThreeProcessesAndAKafkaClient(t *testing.T) { cell.Run(t, 12) }
 
 func cell13() {
-//line README.md:635
+//line README.md:636
 	for _, when := range []string{"before", "after"} {
 		segment := lab.Must(os.ReadFile(lab.File("11-" + when + ".log")))
 		fmt.Printf("%s recovery: %d bytes\n", when, len(segment))
@@ -450,18 +451,18 @@ func cell13() {
 	}
 }
 
-//line README.md:635
+//line README.md:636
 func TestFinaleThreeProcessesAndAKafkaClient2(t *testing.T) { cell.Run(t, 13) }
 
 func cell14() {
-//line README.md:668
+//line README.md:669
 	finale(kgo.AllISRAcks())
 }
 
-//line README.md:668
+//line README.md:669
 func TestFinaleThreeProcessesAndAKafkaClient3(t *testing.T) { cell.Run(t, 14) }
 
-//line README.md:692
+//line README.md:693
 func TestL11_AKilledLeaderEndsWithTheNewLeadersBytes(t *testing.T) {
 	o := finale(kgo.LeaderAck())
 	require.Contains(t, string(o.Before), "BOS-DCA", "control: without recovery the record stays on disk")
@@ -469,7 +470,7 @@ func TestL11_AKilledLeaderEndsWithTheNewLeadersBytes(t *testing.T) {
 	require.Equal(t, []string{"DTW-ATL", "LAX-SJC"}, o.Consumed)
 }
 
-//line README.md:699
+//line README.md:700
 func TestL11_AcksAllLosesNothingInAFailover(t *testing.T) {
 	o := finale(kgo.AllISRAcks())
 	require.Equal(t, o.NewLeader, o.After)
@@ -477,11 +478,11 @@ func TestL11_AcksAllLosesNothingInAFailover(t *testing.T) {
 }
 
 func cell16() {
-//line README.md:792
+//line README.md:793
 	film.Playground("kip-101")
 }
 
-//line README.md:792
+//line README.md:793
 func TestTryItYourself(t *testing.T) { cell.Run(t, 16) }
 
 //line README.md:189
@@ -506,7 +507,7 @@ func cellBodyChange1() {
 	trial.Truncation(truncateToChange1).Replay().Show()
 }
 
-//line README.md:723
+//line README.md:724
 func TestChange1(t *testing.T) { cell.Run(t, 17) }
 
 //line README.md:158
@@ -519,7 +520,7 @@ func cellBodyChange2() {
 	trial.Truncation(truncateToChange2).Search(40).Show()
 }
 
-//line README.md:743
+//line README.md:744
 func TestChange2(t *testing.T) { cell.Run(t, 18) }
 
 //line README.md:356
@@ -547,5 +548,5 @@ func cellBodyChange3() {
 	s.ShowRecords()
 }
 
-//line README.md:763
+//line README.md:764
 func TestChange3(t *testing.T) { cell.Run(t, 19) }

@@ -24,18 +24,18 @@ import (
 
 func TestMain(m *testing.M) {
 	cell.Main(m, []*cell.Cell{
-		{Number: 1, Body: cell01, Source: "README.md:36", Want: `franz-go: 0 DTW delayed gate=B7
+		{Number: 1, Body: cell01, Source: "README.md:37", Want: `franz-go: 0 DTW delayed gate=B7
 kcat:     …`},
-		{Number: 2, Body: cell02, Source: "README.md:115", Want: "[ApiVersions Metadata InitProducerID Produce]"},
-		{Number: 3, Body: cell03, Source: "README.md:175", Want: `power failure      topic [a b c], error <nil>
+		{Number: 2, Body: cell02, Source: "README.md:116", Want: "[ApiVersions Metadata InitProducerID Produce]"},
+		{Number: 3, Body: cell03, Source: "README.md:176", Want: `power failure      topic [a b c], error <nil>
 network partition  topic [a b c], error <nil>
 full disk          topic [a b c], error <nil>`},
-		{Number: 4, Body: cell04, Source: "README.md:207", Want: `with:    [a b c]
+		{Number: 4, Body: cell04, Source: "README.md:208", Want: `with:    [a b c]
 without: […b b…]`},
-		{Number: 6, Body: cell06, Source: "README.md:282", Want: "worker 2 gets a"},
-		{Number: 8, Body: cell08, Source: "README.md:385", Want: "NOT STARTED: write respond"},
-		{Number: 9, Changes: 6, Fails: false, Body: cellBodyChange1, Source: "README.md:329", Want: "worker 2 gets c"},
-		{Number: 10, Changes: 2, Fails: false, Body: cellBodyChange2, Source: "README.md:348", Want: "[ApiVersions Metadata Produce]"},
+		{Number: 6, Body: cell06, Source: "README.md:283", Want: "worker 2 gets a"},
+		{Number: 8, Body: cell08, Source: "README.md:386", Want: "NOT STARTED: write respond"},
+		{Number: 9, Changes: 6, Fails: false, Body: cellBodyChange1, Source: "README.md:330", Want: "worker 2 gets c"},
+		{Number: 10, Changes: 2, Fails: false, Body: cellBodyChange2, Source: "README.md:349", Want: "[ApiVersions Metadata Produce]"},
 	})
 }
 
@@ -50,11 +50,12 @@ func connect(bootstrap []string, opts ...kgo.Opt) *kgo.Client {
 		kgo.SeedBrokers(bootstrap...), kgo.DefaultProduceTopic("flights"),
 		kgo.AllowAutoTopicCreation(), kgo.UnknownTopicRetries(-1),
 		kgo.MetadataMinAge(50*time.Millisecond), // look for a new leader without delay
+		kgo.AlwaysRetryEOF(),                    // even if a broker dies before its first response
 	)...))
 }
 
 func cell01() {
-//line README.md:36
+//line README.md:37
 	lab.StartBroker("15-real-clients")
 	defer lab.StopBroker("15-real-clients")
 	address := lab.KafkaBroker("15-real-clients")
@@ -76,18 +77,18 @@ func cell01() {
 	fmt.Println("kcat:    ", setup.Command("", "kcat", "-b", address, "-C", "-t", "flights", "-c", "1", "-f", "%o %k %s %h"))
 }
 
-//line README.md:36
+//line README.md:37
 func TestTwoClientsOneProtocol(t *testing.T) { cell.Run(t, 1) }
 
 // requestLog notes each type of request the first time that a client gets a response to it.
 //
-//line README.md:92
+//line README.md:93
 type requestLog struct {
 	sync.Mutex
 	types []string
 }
 
-//line README.md:98
+//line README.md:99
 func (l *requestLog) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
 	l.Lock()
 	defer l.Unlock()
@@ -96,7 +97,7 @@ func (l *requestLog) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, _ t
 	}
 }
 
-//line README.md:106
+//line README.md:107
 func requestsToProduce(t testing.TB, opts ...kgo.Opt) []string {
 	c, log := kafkatest.Start(t, kafkatest.Options{Topics: map[string]int{"flights": 1}}), &requestLog{}
 	producer := connect(c.Addrs(), append(opts, kgo.WithHooks(log), kgo.DisableClientMetrics())...)
@@ -106,20 +107,20 @@ func requestsToProduce(t testing.TB, opts ...kgo.Opt) []string {
 }
 
 func cell02() {
-//line README.md:115
+//line README.md:116
 	setup.WithTB(func(t testing.TB) { fmt.Println(requestsToProduce(t)) })
 }
 
-//line README.md:115
+//line README.md:116
 func TestWhatAClientSends(t *testing.T) { cell.Run(t, 2) }
 
-//line README.md:138
+//line README.md:139
 type fault func(c *kafkatest.Cluster, leader int)
 
-//line README.md:140
+//line README.md:141
 func powerFailure(c *kafkatest.Cluster, leader int) { c.Crash(leader) }
 
-//line README.md:142
+//line README.md:143
 func networkPartition(c *kafkatest.Cluster, leader int) {
 	for other := 1; other <= 3; other++ {
 		if other != leader {
@@ -128,7 +129,7 @@ func networkPartition(c *kafkatest.Cluster, leader int) {
 	}
 }
 
-//line README.md:150
+//line README.md:151
 func fullDisk(c *kafkatest.Cluster, leader int) {
 	c.FailDisk(leader, syscall.ENOSPC)
 	time.AfterFunc(time.Second, func() { c.FailDisk(leader, nil) })
@@ -136,7 +137,7 @@ func fullDisk(c *kafkatest.Cluster, leader int) {
 
 // produceThrough returns the topic's contents, and the error that the producer reported.
 //
-//line README.md:155
+//line README.md:156
 func produceThrough(t testing.TB, inject fault, opts ...kgo.Opt) ([]string, error) {
 	c := kafkatest.Start(t, kafkatest.Options{Brokers: 3, Topics: map[string]int{"flights": 1}})
 	producer := connect(c.Addrs(), append(opts, kgo.ProduceRequestTimeout(2*time.Second))...)
@@ -156,7 +157,7 @@ func produceThrough(t testing.TB, inject fault, opts ...kgo.Opt) ([]string, erro
 }
 
 func cell03() {
-//line README.md:175
+//line README.md:176
 	names := []string{"power failure", "network partition", "full disk"}
 	for i, inject := range []fault{powerFailure, networkPartition, fullDisk} {
 		setup.WithTB(func(t testing.TB) {
@@ -166,31 +167,31 @@ func cell03() {
 	}
 }
 
-//line README.md:175
+//line README.md:176
 func TestBreakingTheCluster(t *testing.T) { cell.Run(t, 3) }
 
-//line README.md:204
+//line README.md:205
 func lostResponse(c *kafkatest.Cluster, _ int) { c.DropResponses(kafkatest.Requests{Type: "Produce"}) }
 
 func cell04() {
-//line README.md:207
+//line README.md:208
 	setup.WithTB(func(t testing.TB) {
 		fmt.Println("with:   ", lab.Must(produceThrough(t, lostResponse)))
 		fmt.Println("without:", lab.Must(produceThrough(t, lostResponse, kgo.DisableIdempotentWrite())))
 	})
 }
 
-//line README.md:207
+//line README.md:208
 func TestThePriceOfARetry(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:241
+//line README.md:242
 func TestL15_IdempotenceMakesRetriesSafe(t *testing.T) {
 	require.Equal(t, []string{"a", "b", "c"}, lab.Must(produceThrough(t, lostResponse)))
 	plain := lab.Must(produceThrough(t, lostResponse, kgo.DisableIdempotentWrite()))
 	require.Contains(t, fmt.Sprint(plain), "b b", "control: without idempotence the retry is a duplicate")
 }
 
-//line README.md:256
+//line README.md:257
 func nextJob(t testing.TB, verdict kgo.AckStatus) string {
 	c := kafkatest.Start(t, kafkatest.Options{Topics: map[string]int{"flights": 1}})
 	c.Produce("flights", "a", "b")
@@ -217,33 +218,33 @@ func nextJob(t testing.TB, verdict kgo.AckStatus) string {
 }
 
 func cell06() {
-//line README.md:282
+//line README.md:283
 	setup.WithTB(func(t testing.TB) { fmt.Println("worker 2 gets", nextJob(t, kgo.AckRelease)) })
 }
 
-//line README.md:282
+//line README.md:283
 func TestAQueueOnTopOfALog(t *testing.T) { cell.Run(t, 6) }
 
-//line README.md:299
+//line README.md:300
 func TestL15_AReleasedRecordIsRedelivered(t *testing.T) {
 	require.Equal(t, "a", nextJob(t, kgo.AckRelease))
 	require.Equal(t, "c", nextJob(t, kgo.AckAccept), "control: an accepted record is not delivered again")
 }
 
-//line README.md:380
+//line README.md:381
 func respond(key, version int16, correlationID, port int32) lab.Message {
 	panic(lab.YourTurn("write respond"))
 }
 
 func cell08() {
-//line README.md:385
+//line README.md:386
 	lab.Grade(func() error { return kafkagrade.Handshake(respond) })
 }
 
-//line README.md:385
+//line README.md:386
 func TestExerciseBeABroker(t *testing.T) { cell.Run(t, 8) }
 
-//line README.md:410
+//line README.md:411
 func respondAnswer(key, version int16, correlationID, port int32) lab.Message {
 	m := lab.Message{}.Int32(correlationID)
 	switch {
@@ -264,21 +265,21 @@ func respondAnswer(key, version int16, correlationID, port int32) lab.Message {
 	return nil
 }
 
-//line README.md:430
+//line README.md:431
 func TestAnswer(t *testing.T) { require.NoError(t, kafkagrade.Handshake(respondAnswer)) }
 
-//line README.md:281
+//line README.md:282
 func cellBodyChange1() {
 	setup.WithTB(func(t testing.TB) { fmt.Println("worker 2 gets", nextJob(t, kgo.AckReject)) })
 }
 
-//line README.md:329
+//line README.md:330
 func TestChange1(t *testing.T) { cell.Run(t, 9) }
 
-//line README.md:114
+//line README.md:115
 func cellBodyChange2() {
 	setup.WithTB(func(t testing.TB) { fmt.Println(requestsToProduce(t, kgo.DisableIdempotentWrite())) })
 }
 
-//line README.md:348
+//line README.md:349
 func TestChange2(t *testing.T) { cell.Run(t, 10) }

@@ -50,7 +50,7 @@ func (in *Incident) start(name string, main func(p *process) error) *process {
 		kgo.SeedBrokers(in.Cluster.Addrs()...), kgo.ClientID(name), kgo.WithContext(clients), kgo.Dialer(p.dial),
 		kgo.WithLogger(clientLogger{p.log}), kgo.WithHooks(storyHooks{p}),
 		kgo.MetadataMinAge(tick), kgo.RetryBackoffFn(shortBackoff), kgo.FetchMaxWait(10 * tick),
-		kgo.HeartbeatInterval(10 * tick), kgo.AutoCommitInterval(10 * tick),
+		kgo.HeartbeatInterval(10 * tick), kgo.AutoCommitInterval(10 * tick), kgo.AlwaysRetryEOF(),
 	})
 	in.mu.Lock()
 	in.processes = append(in.processes, p)

@@ -48,7 +48,7 @@ func TestIsolatedLeaderLeadsUntilItIsKilled(t *testing.T) {
 	t.Setenv("LOGBOOK_LAB", t.TempDir())
 	require.NoError(t, Run("trio", "flights", func(ctx context.Context, c *Cluster) error {
 		producer, err := kgo.NewClient(kgo.SeedBrokers(c.Addresses...), kgo.DefaultProduceTopic("flights"), kgo.RequiredAcks(kgo.LeaderAck()),
-			kgo.DisableIdempotentWrite(), kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.MetadataMinAge(100*time.Millisecond))
+			kgo.DisableIdempotentWrite(), kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.MetadataMinAge(100*time.Millisecond), kgo.AlwaysRetryEOF())
 		require.NoError(t, err)
 		defer producer.Close()
 		send := func(value string) { require.NoError(t, producer.ProduceSync(ctx, kgo.StringRecord(value)).FirstErr()) }
