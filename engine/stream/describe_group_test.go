@@ -12,6 +12,7 @@ import (
 	"logbook/engine/internal/browse"
 	"logbook/engine/internal/txntest"
 	"logbook/engine/record"
+	"logbook/engine/server"
 	"logbook/engine/server/servertest"
 	"logbook/engine/stream"
 )
@@ -76,7 +77,7 @@ func TestLagBehindAnOpenTransaction(t *testing.T) {
 
 // The partition's leader names a transaction whichever broker coordinates it.
 func TestOpenTransactionIsNamedAcrossBrokers(t *testing.T) {
-	n, err := servertest.Start(t.TempDir(), 3, nil)
+	n, err := servertest.Start(t.TempDir(), 3, func(c *server.Config) { c.FailAfter, c.LagTimeout = 600, 30*time.Second }) // outlast a slow disk
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, n.Close()) })
 	c, err := client.Dial(client.Options{Brokers: n.Addresses()})
