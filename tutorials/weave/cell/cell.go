@@ -12,6 +12,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"logbook/engine/lab"
 )
 
 // Cell is a code cell with a main body.
@@ -56,8 +58,18 @@ func Main(m *testing.M, lesson []*Cell) {
 	}
 	os.Setenv(scratchEnv, dir)
 	code := m.Run()
+	stopBrokers(dir)
 	os.RemoveAll(dir)
 	os.Exit(code)
+}
+
+// stopBrokers stops the broker processes that the lesson left running. In a notebook, the kernel does that when it exits.
+func stopBrokers(scratch string) {
+	for _, entry := range lab.Must(os.ReadDir(scratch)) {
+		if name, ok := strings.CutSuffix(entry.Name(), ".broker"); ok {
+			lab.StopBroker(name)
+		}
+	}
 }
 
 // Run runs cell n in a child process and checks its output. Earlier cells that have not run yet run first, since they
