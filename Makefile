@@ -122,7 +122,7 @@ lint-js: ## type-check and lint the JavaScript (needs Node.js 20)
 	"$(BUILD)/js/node_modules/.bin/biome" check --error-on-warnings --config-path tools/js $$(tools/sources js)
 
 check: need-gcc ## gofmt, vet and the race detector on PKG, without Jupyter
-	@test -z "$$(gofmt -l engine tutorials)" || { gofmt -l engine tutorials; echo "run: gofmt -w engine tutorials"; exit 1; }
+	@test -z "$$(gofmt -l engine internal tutorials)" || { gofmt -l engine internal tutorials; echo "run: gofmt -w engine internal tutorials"; exit 1; }
 	$(GO) vet $(PKG)
 	$(GO) test -race $(PKG)
 

@@ -196,7 +196,7 @@ func TestRenamingTheModule(t *testing.T) {
 	packages := runOffline(t, dir, "go", "list", "-deps", "-test", "./...")
 	assert.Contains(t, packages, "example.org/logbook/engine/commitlog\n")
 	assert.NotRegexp(t, `(?m)^logbook/`, packages)
-	assert.Empty(t, runOffline(t, dir, "gofmt", "-l", "engine", "tutorials"))
+	assert.Empty(t, runOffline(t, dir, "gofmt", "-l", "engine", "internal", "tutorials"))
 	runOffline(t, dir, "go", "run", "./tutorials/weave", "-check")
 	runOffline(t, dir, "go", "vet", "./engine/record", "./engine/topic", "./tutorials/01-framing-bytes")
 }

@@ -44,7 +44,6 @@ package engine
 //	admission             limits on clients' memory and connections
 //	kafka                 the Kafka protocol, for unmodified clients
 //	stream                producers, consumers and consumer groups, over any transport
-//	conformance           the checks that grouptest and streamtest share with the lessons' graders
 //	internal/browse       ranges of records and the lag of groups, over any transport
 //	internal/query        selects, counts and formats records, for the workbench, consume and the web UI
 //	schema                decodes Avro and Protobuf records, with a schema registry or a file

@@ -24,7 +24,7 @@ import (
 var unlisted = map[string]string{
 	"transcript": "", "record/recordtest": "record", "commitlog/logtest": "commitlog", "topic/topictest": "topic", "consumer/offsettest": "consumer",
 	"group/grouptest": "sim", "controller/controllertest": "controller", "replica/replicatest": "sim", "server/servertest": "server",
-	"kafkatest": "server", "streamtest": "conformance", "mutate": "", "internal/apicompat": "cmd/logbook", "internal/release": "",
+	"kafkatest": "server", "streamtest": "stream", "mutate": "", "internal/apicompat": "cmd/logbook", "internal/release": "",
 	"internal/docgen": "", "internal/apicompat/list": "", "chaos": "cmd/logbook",
 	"internal/legacydata": "controller", "internal/datacompat": "stream", "internal/systemd": "",
 	"internal/testmode": "", "internal/pipenet": "", "examples": "", "deploy/packages": "", "internal/brokerbench": "vfs",

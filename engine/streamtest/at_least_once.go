@@ -1,9 +1,9 @@
 package streamtest
 
 import (
-	"logbook/engine/conformance"
 	"logbook/engine/record"
 	"logbook/engine/stream"
+	"logbook/internal/conformance"
 )
 
 // TestLoop checks that a consumer loop processes every record at least once, despite crashes.

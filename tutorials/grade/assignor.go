@@ -1,8 +1,8 @@
 package grade
 
 import (
-	"logbook/engine/conformance"
 	"logbook/engine/group"
+	"logbook/internal/conformance"
 )
 
 type assignFunc func(members []group.Subscriber, counts map[string]int) map[string][]group.Partition

@@ -7,10 +7,10 @@ import (
 
 	"logbook/engine"
 	"logbook/engine/commitlog"
-	"logbook/engine/conformance"
 	"logbook/engine/record"
 	"logbook/engine/stream"
 	"logbook/engine/vfs"
+	"logbook/internal/conformance"
 )
 
 // ConsumerLoop grades lesson 06's consumer loop. It must pass streamtest.TestLoop, and a crash at any point must not make

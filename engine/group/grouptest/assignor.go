@@ -3,8 +3,8 @@
 package grouptest
 
 import (
-	"logbook/engine/conformance"
 	"logbook/engine/group"
+	"logbook/internal/conformance"
 )
 
 // TestAssignor checks an assignor on hundreds of groups. Each partition of a subscribed topic must have exactly one

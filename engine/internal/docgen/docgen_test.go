@@ -231,7 +231,7 @@ func TestManualLinks(t *testing.T) {
 func TestTopLevelIsShort(t *testing.T) {
 	entries, err := os.ReadDir("../../..")
 	require.NoError(t, err)
-	allowed := strings.Fields("go.mod go.sum pyproject.toml README.md LICENSE CHANGELOG.md Makefile engine notebooks tutorials testdata docs tools " +
+	allowed := strings.Fields("go.mod go.sum pyproject.toml README.md LICENSE CHANGELOG.md Makefile engine internal notebooks tutorials testdata docs tools " +
 		"mine playground.html")
 	for _, e := range entries {
 		if !strings.HasPrefix(e.Name(), ".") {

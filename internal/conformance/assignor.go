@@ -1,5 +1,5 @@
-// Package conformance (implementation detail) holds the checks that packages grouptest and streamtest share with the
-// lessons' graders. Unlike those packages it links neither the simulator nor testify, so an exercise compiles quickly.
+// Package conformance holds the checks that packages grouptest and streamtest share with the lessons' graders.
+// Unlike those packages it links neither the simulator nor testify, so an exercise compiles quickly.
 package conformance
 
 import (
