@@ -11,6 +11,7 @@ package engine
 //	internal/idempotence  the sequence numbers of Logbook's own producers
 //	topic                 topic and partition names, settings and partitioners
 //	internal/quantity     parses sizes and durations
+//	internal/freeport     reserves ports for brokers that start later or restart
 //	internal/loglimit     rate-limits log lines
 //	internal/audit        logs authentication failures, denials and administrative changes
 //	internal/topicconfig  resolves a topic's settings, with the source of each value

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -15,6 +14,7 @@ import (
 	"time"
 
 	"logbook/engine/client"
+	"logbook/engine/internal/freeport"
 )
 
 // cluster is a cluster of broker processes.
@@ -23,6 +23,7 @@ type cluster struct {
 	binaries    []string
 	o           options
 	ports       [][3]int // each broker's ports: Logbook's JSON protocol, Kafka protocol, HTTP
+	reserved    freeport.Pool
 	procs       []*exec.Cmd
 	proxy       *proxy // carries inter-broker traffic
 	logs        *os.File
@@ -33,17 +34,14 @@ type cluster struct {
 
 func newCluster(program string, o options) (*cluster, error) {
 	t := &cluster{binaries: slices.Repeat([]string{program}, o.brokers), o: o, ports: make([][3]int, o.brokers), procs: make([]*exec.Cmd, o.brokers)}
+	var err error
 	for i := range t.ports {
 		for k := range t.ports[i] {
-			ln, err := net.Listen("tcp", "127.0.0.1:0")
-			if err != nil {
+			if t.ports[i][k], err = t.reserved.Reserve(); err != nil {
 				return nil, err
 			}
-			defer ln.Close()
-			t.ports[i][k] = ln.Addr().(*net.TCPAddr).Port
 		}
 	}
-	var err error
 	if t.proxy, err = newProxy(t.addresses(0)); err != nil {
 		return nil, err
 	}
@@ -266,5 +264,6 @@ func (t *cluster) close() {
 		d.unmount()
 	}
 	t.proxy.close()
+	t.reserved.Release()
 	t.logs.Close()
 }

@@ -18,6 +18,7 @@ import (
 
 	"logbook/engine/commitlog"
 	"logbook/engine/group"
+	"logbook/engine/internal/freeport"
 	"logbook/engine/internal/pipenet"
 	"logbook/engine/kafka"
 	"logbook/engine/kafkatest"
@@ -123,6 +124,13 @@ func (b *broker) open(address string) {
 func (b *broker) listen(address string) (ln net.Listener) {
 	if b.pipes != nil {
 		return b.pipes
+	}
+	if address == "127.0.0.1:0" { // keep the port through restarts
+		var ports freeport.Pool
+		port, err := ports.Reserve()
+		require.NoError(b.t, err)
+		b.t.Cleanup(ports.Release)
+		address = fmt.Sprint("127.0.0.1:", port)
 	}
 	require.EventuallyWithT(b.t, func(t *assert.CollectT) { // retry listening, because the port may still be in use after a restart
 		var err error

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -19,6 +18,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"logbook/engine/controller"
+	"logbook/engine/internal/freeport"
 	"logbook/engine/metadata"
 )
 
@@ -76,7 +76,7 @@ cluster.`,
 			if !cmd.Flags().Changed("http-first-port") && first > 0 {
 				web = first + 1000
 			}
-			defer t.releasePorts()
+			defer t.reserved.Release()
 			if err := t.assignPorts(n+controllers, first, web, kafka); err != nil {
 				return err
 			}
@@ -103,7 +103,7 @@ type localCluster struct {
 	brokers, controllers  int    // number of brokers and of dedicated controllers; brokers get the lower IDs
 	out                   io.Writer
 	ports, web, kafka     []int
-	releases              []func() // each function releases one reserved port
+	reserved              freeport.Pool
 
 	mu      sync.Mutex
 	running map[int]*exec.Cmd
@@ -120,11 +120,10 @@ func (t *localCluster) assignPorts(n, first, web, kafka int) error {
 		}{{&t.ports, first}, {&t.web, web}, {&t.kafka, kafka}} {
 			port := x.first + i
 			if x.first == 0 {
-				free, release, err := reservePort()
-				if err != nil {
+				var err error
+				if port, err = t.reserved.Reserve(); err != nil {
 					return err
 				}
-				port, t.releases = free, append(t.releases, release)
 			}
 			if port < 1 || port > 65535 {
 				return usageError{fmt.Errorf("broker %d would get port %d, but ports are from 1 to 65535; see --first-port, --http-first-port and --kafka-first-port",
@@ -134,32 +133,6 @@ func (t *localCluster) assignPorts(n, first, web, kafka int) error {
 		}
 	}
 	return nil
-}
-
-// reservePort picks a free loopback port and keeps an idle connection open on it. Until release is called, the kernel
-// does not hand the port out again, but a broker can still listen on it, also after a restart.
-func reservePort() (port int, release func(), err error) {
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		return 0, nil, err
-	}
-	defer ln.Close()
-	dialed, err := net.Dial("tcp", ln.Addr().String())
-	if err != nil {
-		return 0, nil, err
-	}
-	accepted, err := ln.Accept()
-	if err != nil {
-		dialed.Close()
-		return 0, nil, err
-	}
-	return ln.Addr().(*net.TCPAddr).Port, func() { dialed.Close(); accepted.Close() }, nil
-}
-
-func (t *localCluster) releasePorts() {
-	for _, release := range t.releases {
-		release()
-	}
 }
 
 // joinLoopbackAddresses formats ports as a bootstrap list.

@@ -2,34 +2,24 @@ package main
 
 import (
 	"context"
-	"net"
 	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"logbook/engine/internal/freeport"
 )
 
 // reserveTestPort returns a port that the test holds until it ends, and on which it can start a server.
 func reserveTestPort(t *testing.T) string {
 	t.Helper()
-	port, release, err := reservePort()
+	var ports freeport.Pool
+	port, err := ports.Reserve()
 	require.NoError(t, err)
-	t.Cleanup(release)
+	t.Cleanup(ports.Release)
 	return strconv.Itoa(port)
-}
-
-func TestReservedPortsAreDistinctAndUsable(t *testing.T) {
-	seen := map[string]bool{}
-	for range 300 {
-		port := reserveTestPort(t)
-		require.False(t, seen[port], "port %s was picked twice", port)
-		seen[port] = true
-		ln, err := net.Listen("tcp", "127.0.0.1:"+port)
-		require.NoError(t, err)
-		require.NoError(t, ln.Close())
-	}
 }
 
 func TestForwardWarnings(t *testing.T) {

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+
+	"logbook/engine/internal/freeport"
 )
 
 // The two ends of the veth pair of -remote. The addresses are from a range that is reserved for benchmarks (RFC 2544).
@@ -22,11 +24,12 @@ const (
 
 // processes starts and stops the brokers under test.
 type processes struct {
-	dir     string
-	host    string // the address that the brokers listen on
-	dial    dialFunc
-	targets []target
-	started []*exec.Cmd
+	dir      string
+	host     string // the address that the brokers listen on
+	dial     dialFunc
+	targets  []target
+	started  []*exec.Cmd
+	reserved freeport.Pool
 }
 
 func newProcesses(parentDir string) (*processes, error) {
@@ -61,7 +64,7 @@ func (p *processes) startBare(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	ports, err := freePorts(1)
+	ports, err := p.freePorts(1)
 	if err != nil {
 		return err
 	}
@@ -70,7 +73,7 @@ func (p *processes) startBare(ctx context.Context) error {
 }
 
 func (p *processes) startLogbook(ctx context.Context, name, program string, brokers int) error {
-	ports, err := freePorts(2 * brokers)
+	ports, err := p.freePorts(2 * brokers)
 	if err != nil {
 		return err
 	}
@@ -94,14 +97,13 @@ func (p *processes) startLogbook(ctx context.Context, name, program string, brok
 	return p.start(ctx, t, commands...)
 }
 
-func freePorts(n int) (ports []string, err error) {
+func (p *processes) freePorts(n int) (ports []string, err error) {
 	for range n {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
+		port, err := p.reserved.Reserve()
 		if err != nil {
 			return nil, err
 		}
-		defer l.Close() // keep all listeners open until the end, so that the ports differ
-		ports = append(ports, strconv.Itoa(l.Addr().(*net.TCPAddr).Port))
+		ports = append(ports, strconv.Itoa(port))
 	}
 	return ports, nil
 }
@@ -133,6 +135,7 @@ func (p *processes) stop() {
 	for _, c := range p.started {
 		_ = c.Wait()
 	}
+	p.reserved.Release()
 	_ = os.RemoveAll(p.dir)
 }
 

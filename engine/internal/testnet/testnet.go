@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"logbook/engine/internal/freeport"
 	"logbook/engine/internal/pipenet"
 	"logbook/engine/internal/stall"
 )
@@ -21,8 +22,9 @@ type Network struct {
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 
 	listen func(network, address string) (net.Listener, error)
-	clock  *stall.Clock // nil in memory
-	delay  atomic.Int64 // a time.Duration
+	clock  *stall.Clock   // nil in memory
+	ports  *freeport.Pool // nil in memory
+	delay  atomic.Int64   // a time.Duration
 
 	mu     sync.Mutex
 	owners map[string]int // the broker that listens at each address
@@ -42,15 +44,17 @@ func New(inMemory bool) *Network {
 		pipes := &pipenet.Network{}
 		n.listen, n.Dial = pipes.Listen, pipes.Dial
 	} else {
-		n.listen, n.Dial, n.clock = net.Listen, (&net.Dialer{}).DialContext, stall.NewClock()
+		n.listen, n.Dial = net.Listen, (&net.Dialer{}).DialContext
+		n.clock, n.ports = stall.NewClock(), &freeport.Pool{}
 	}
 	return n
 }
 
-// Close stops the clock. It leaves listeners and connections to their owners.
+// Close stops the clock and releases the ports. It leaves listeners and connections to their owners.
 func (n *Network) Close() {
 	if n.clock != nil {
 		n.clock.Stop()
+		n.ports.Release()
 	}
 }
 
@@ -63,8 +67,15 @@ func (n *Network) Now() time.Time {
 	return n.clock.Now()
 }
 
-// Listen opens a listener for a broker on a loopback port. Port 0 picks a free one.
+// Listen opens a listener for a broker on a loopback port. Port 0 picks a free one, and keeps other processes from
+// being given it while the broker is down.
 func (n *Network) Listen(broker, port int) (net.Listener, error) {
+	if port == 0 && n.ports != nil {
+		var err error
+		if port, err = n.ports.Reserve(); err != nil {
+			return nil, err
+		}
+	}
 	ln, err := n.listen("tcp", fmt.Sprintf("127.0.0.1:%d", port))
 	if err != nil {
 		return nil, err

@@ -26,13 +26,17 @@ PROGRAM = os.environ["LOGBOOK"]
 WORK = pathlib.Path(os.environ["WORK"])
 
 
+_reservations: list[socket.socket] = []
+
+
 def free_ports(count: int) -> list[int]:
-    """Return unused local ports."""
-    with contextlib.ExitStack() as stack:
-        sockets = [stack.enter_context(socket.socket()) for _ in range(count)]
-        for s in sockets:
-            s.bind(("127.0.0.1", 0))
-        return [s.getsockname()[1] for s in sockets]
+    """Return unused local ports. An idle connection on each keeps the kernel from handing it out while its server is down."""
+    ports = []
+    for _ in range(count):
+        with socket.create_server(("127.0.0.1", 0)) as listener:
+            _reservations.extend([socket.create_connection(listener.getsockname()), listener.accept()[0]])
+            ports.append(listener.getsockname()[1])
+    return ports
 
 
 class Brokers(Cluster):
