@@ -44,6 +44,7 @@ func generateValues(one func(*rand.Rand) []byte) [][]byte {
 func (t target) connect(options ...kgo.Opt) (*kgo.Client, error) {
 	return kgo.NewClient(append([]kgo.Opt{
 		kgo.SeedBrokers(t.addresses...), kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.MetadataMinAge(50 * time.Millisecond), kgo.Dialer(t.dial),
+		kgo.UnknownTopicRetries(600), // a broker can take seconds to open the partitions of a new topic
 	}, options...)...)
 }
 
