@@ -180,7 +180,7 @@ book: playground ## build the lessons and the manual as a website and an EPUB, i
 	@tools/venv "$(BUILD)/book/venv" tutorials/book/requirements.txt --quiet
 	$(GO) run ./tutorials/book -sphinx "$(BUILD)/book/venv/bin/sphinx-build" -playground playground.html -o "$(BUILD)/book"
 
-bench: kernel ## benchmark against Apache Kafka and update docs/benchmarks.md (40 minutes)
+bench: kernel ## benchmark against Apache Kafka and update docs/benchmarks.md (40 to 50 minutes)
 	@tools/bench docs/benchmarks.md
 
 # For example: make compare BASE=main PKG=./engine/record BENCH=Parse
