@@ -106,12 +106,12 @@ func TestManyPartitions(t *testing.T) {
 	m, err := k.JoinGroup(t.Context(), "g", stream.MemberOptions{Topics: []string{"flights"}, Reset: stream.ResetToEarliest})
 	require.NoError(t, err)
 	require.Len(t, m.Assignment(), n)
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second) // far less than the 100 s that polling each idle partition in turn would take
-	defer cancel()
 	for p := range n {
-		_, err := h.AppendTo(ctx, p, record.Record{Value: []byte("a")})
+		_, err := h.AppendTo(t.Context(), p, record.Record{Value: []byte("a")})
 		require.NoError(t, err)
 	}
+	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second) // far less than the 100 s that polling each idle partition in turn would take
+	defer cancel()
 	for got := 0; got < n; {
 		records, err := m.Fetch(ctx, 1)
 		require.NoError(t, err)
