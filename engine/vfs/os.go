@@ -124,11 +124,11 @@ func (osFS) Lock(name string) (io.Closer, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := lockFile(f); err != nil {
+	lock, err := lockFile(f)
+	if err != nil {
 		f.Close()
-		return nil, err
 	}
-	return f, nil
+	return lock, err
 }
 
 type osFile struct {

@@ -2,8 +2,11 @@ package vfs_test
 
 import (
 	"io/fs"
+	"os"
+	"os/exec"
 	"path/filepath"
 	"runtime"
+	"sync"
 	"syscall"
 	"testing"
 
@@ -86,5 +89,24 @@ func TestMkdirAllBelowReadOnlyDirectory(t *testing.T) {
 		err := mkdirAll(filepath.Join(top, "data"), failIn(filepath.Dir(top)))
 		assert.Equal(t, tolerated, err == nil, "%v: %v", cause, err)
 		assert.ErrorIs(t, mkdirAll(filepath.Join(top, "new"), failIn(top)), cause)
+	}
+}
+
+// A child process holds a copy of every open file between fork and exec, which must not keep a closed lock held.
+func TestLockIsReleasedWhileProcessesStart(t *testing.T) {
+	name := filepath.Join(t.TempDir(), "lock")
+	require.NoError(t, os.WriteFile(name, nil, 0o600))
+	var locking sync.WaitGroup
+	t.Cleanup(locking.Wait)
+	locking.Go(func() {
+		for t.Context().Err() == nil {
+			lock, err := vfs.OS.Lock(name)
+			if !assert.NoError(t, err) || !assert.NoError(t, lock.Close()) {
+				return
+			}
+		}
+	})
+	for range 20 {
+		require.NoError(t, exec.Command(os.Args[0], "-test.list=^$").Run())
 	}
 }
