@@ -4,6 +4,7 @@ package freeport
 import (
 	"net"
 	"sync"
+	"time"
 )
 
 // Pool holds reserved ports. The zero value is ready to use, and it is safe for concurrent use.
@@ -19,7 +20,7 @@ func (p *Pool) Reserve() (port int, err error) {
 	if err != nil {
 		return 0, err
 	}
-	defer ln.Close()
+	defer closeListener(ln)
 	dialed, err := net.Dial("tcp", ln.Addr().String())
 	if err != nil {
 		return 0, err
@@ -33,6 +34,20 @@ func (p *Pool) Reserve() (port int, err error) {
 	defer p.mu.Unlock()
 	p.conns = append(p.conns, dialed, accepted)
 	return ln.Addr().(*net.TCPAddr).Port, nil
+}
+
+// closeListener closes ln and waits until its port refuses connections. A child process that is just being started holds
+// a copy of every socket until it calls exec, and the port is in use until then.
+func closeListener(ln net.Listener) {
+	ln.Close()
+	for {
+		c, err := net.Dial("tcp", ln.Addr().String())
+		if err != nil {
+			return
+		}
+		c.Close()
+		time.Sleep(time.Millisecond)
+	}
 }
 
 // Release ends all reservations.
