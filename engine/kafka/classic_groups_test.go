@@ -2,9 +2,8 @@ package kafka_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"syscall"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -38,14 +37,10 @@ func TestGroupSurvivesCoordinatorCrash(t *testing.T) {
 		}
 	}
 	write(0)
-	lost := false
-	k,
-		err := kgo.NewClient(kgo.SeedBrokers(c.Addrs()...), kgo.ConsumerGroup("dashboards"), kgo.ConsumeTopics("flights"),
+	var lost atomic.Bool
+	k := client(t, c, kgo.ConsumerGroup("dashboards"), kgo.ConsumeTopics("flights"),
 		kgo.DisableAutoCommit(), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
-		kgo.MetadataMinAge(50*time.Millisecond), kgo.AlwaysRetryEOF(),
-		kgo.OnPartitionsLost(func(context.Context, *kgo.Client, map[string][]int32) { lost = true }))
-	require.NoError(t, err)
-	defer k.Close()
+		kgo.OnPartitionsLost(func(context.Context, *kgo.Client, map[string][]int32) { lost.Store(true) }))
 	next := 0
 	read := func(to int) {
 		for next < to {
@@ -61,18 +56,12 @@ func TestGroupSurvivesCoordinatorCrash(t *testing.T) {
 	for range 2 {
 		victim := coordinator(t, ctx, writer, "dashboards")
 		c.Crash(victim)
-		// franz-go can give up with a dial error if it keeps picking the crashed broker for its coordinator lookup. Retry
-		// only that error: any error from a broker fails the test.
-		err := k.CommitUncommittedOffsets(ctx)
-		for errors.Is(err, syscall.ECONNREFUSED) && ctx.Err() == nil {
-			err = k.CommitUncommittedOffsets(ctx)
-		}
-		require.NoError(t, err, "commit of records consumed before the crash")
+		require.NoError(t, k.CommitUncommittedOffsets(ctx), "commit of records consumed before the crash")
 		write(next)
 		read(next + 10)
 		c.Restart(victim)
 	}
-	assert.False(t, lost)
+	assert.False(t, lost.Load())
 	offsets, err := kadm.NewClient(writer).FetchOffsets(ctx, "dashboards")
 	require.NoError(t, err)
 	at, _ := offsets.Lookup("flights", 0)

@@ -181,7 +181,7 @@ func (b *broker) client(opts ...kgo.Opt) *kgo.Client {
 	}
 	c, err := kgo.NewClient(append([]kgo.Opt{
 		kgo.SeedBrokers(b.address), kgo.AllowAutoTopicCreation(), kgo.RetryBackoffFn(func(int) time.Duration { return 10 * time.Millisecond }),
-		kgo.MetadataMinAge(20 * time.Millisecond), stopWithTest(b.t),
+		kgo.MetadataMinAge(20 * time.Millisecond), kgo.AlwaysRetryEOF(), stopWithTest(b.t),
 	}, opts...)...)
 	require.NoError(b.t, err)
 	b.t.Cleanup(c.Close)

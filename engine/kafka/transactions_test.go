@@ -181,7 +181,7 @@ func copyInTransactions(ctx context.Context, t *testing.T, c *kafkatest.Cluster,
 	s, err := kgo.NewGroupTransactSession(
 		kgo.SeedBrokers(c.Addrs()...), kgo.TransactionalID(id), kgo.DefaultProduceTopic("to"), kgo.ConsumerGroup("copiers"), kgo.ConsumeTopics("from"),
 		readCommitted, kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchMaxWait(100*time.Millisecond),
-		kgo.SessionTimeout(6*time.Second), kgo.HeartbeatInterval(200*time.Millisecond), kgo.AlwaysRetryEOF(),
+		kgo.SessionTimeout(6*time.Second), kgo.HeartbeatInterval(200*time.Millisecond), kgo.AlwaysRetryEOF(), kgo.Dialer(c.Dial),
 	)
 	require.NoError(t, err)
 	defer s.Close()

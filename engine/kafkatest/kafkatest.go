@@ -22,6 +22,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -241,9 +242,21 @@ func (c *Cluster) Addrs() []string {
 }
 
 // Dial connects a client to a broker's address. It fits kgo.Dialer, and is required with Options.InMemory.
+//
+// The error for a broker that is down is temporary, so franz-go keeps trying. With its own dialer, it fails a request
+// that any broker could answer if it happens to pick the same stopped broker twice in a row.
 func (c *Cluster) Dial(ctx context.Context, network, address string) (net.Conn, error) {
-	return c.net.Dial(ctx, network, address)
+	conn, err := c.net.Dial(ctx, network, address)
+	if errno, ok := errors.AsType[syscall.Errno](err); ok {
+		err = &net.OpError{Op: "dial", Net: network, Err: temporaryError{fmt.Errorf("%s: %w", address, errno)}}
+	}
+	return conn, err
 }
+
+type temporaryError struct{ error }
+
+func (temporaryError) Temporary() bool { return true }
+func (e temporaryError) Unwrap() error { return e.error }
 
 // Bootstrap returns Addrs as a comma-separated string.
 func (c *Cluster) Bootstrap() string { return strings.Join(c.Addrs(), ",") }

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"logbook/engine/kafkatest"
 )
@@ -21,7 +22,7 @@ func client(t *testing.T, c *kafkatest.Cluster, opts ...kgo.Opt) *kgo.Client {
 	t.Helper()
 	k, err := kgo.NewClient(append([]kgo.Opt{
 		kgo.SeedBrokers(c.Addrs()...), kgo.AllowAutoTopicCreation(), kgo.RetryBackoffFn(func(int) time.Duration { return 20 * time.Millisecond }),
-		kgo.MetadataMinAge(20 * time.Millisecond), kgo.UnknownTopicRetries(-1), kgo.AlwaysRetryEOF(),
+		kgo.MetadataMinAge(20 * time.Millisecond), kgo.UnknownTopicRetries(-1), kgo.AlwaysRetryEOF(), kgo.Dialer(c.Dial),
 		kgo.DisableFetchSessions(), // avoids a data race in franz-go between Close and an active fetch session
 	}, opts...)...)
 	require.NoError(t, err)
@@ -159,4 +160,27 @@ func TestBrokerIsReadyAfterStart(t *testing.T) {
 	c := kafkatest.Start(t, kafkatest.Options{})
 	require.NoError(t, client(t, c).Ping(t.Context()))
 	t.Logf("one broker was up and answered after %s", time.Since(began))
+}
+
+// Concurrent requests share franz-go's rotation through the brokers, so one of them can pick a stopped broker twice.
+func TestRequestsAvoidStoppedBroker(t *testing.T) {
+	t.Parallel()
+	c := kafkatest.Start(t, kafkatest.Options{Brokers: 3})
+	k := client(t, c, kgo.RetryBackoffFn(func(int) time.Duration { return 0 }), kgo.RequestRetries(1000))
+	require.NoError(t, k.Ping(t.Context()))
+	c.Crash(1)
+	_, err := c.Dial(t.Context(), "tcp", c.Addrs()[0])
+	require.ErrorIs(t, err, syscall.ECONNREFUSED)
+	require.ErrorContains(t, err, c.Addrs()[0])
+	require.True(t, kgo.IsRetryableBrokerErr(err))
+	var requests sync.WaitGroup
+	for range 8 {
+		requests.Go(func() {
+			for range 50 {
+				_, err := kmsg.NewPtrMetadataRequest().RequestWith(t.Context(), k)
+				assert.NoError(t, err)
+			}
+		})
+	}
+	requests.Wait()
 }

@@ -81,7 +81,8 @@ func stage(opt kafkatest.Options, run script) (*Incident, error) {
 		in.Log, err = opener.Open("kafka://" + in.Cluster.Bootstrap())
 		in.check(err)
 		in.t.Cleanup(func() { _ = in.Log.Close() })
-		in.Admin, err = kadm.NewOptClient(kgo.SeedBrokers(in.Cluster.Addrs()...), kgo.MetadataMinAge(tick), kgo.RetryBackoffFn(shortBackoff), kgo.AlwaysRetryEOF())
+		in.Admin, err = kadm.NewOptClient(kgo.SeedBrokers(in.Cluster.Addrs()...), kgo.Dialer(in.Cluster.Dial), kgo.AlwaysRetryEOF(),
+			kgo.MetadataMinAge(tick), kgo.RetryBackoffFn(shortBackoff))
 		in.check(err)
 		in.t.Cleanup(in.Admin.Close)
 		run(in)
