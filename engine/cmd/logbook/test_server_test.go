@@ -30,14 +30,18 @@ func TestTestServer(t *testing.T) {
 	}
 	must("", "topic", "create", "t")
 	must("a\n", "produce", "t")
-	for line, ok := range map[string]bool{
-		"crash 2": true, "delay 1ms": true, "cut 1 3": true, "heal": true, "crash 9": false, "burn 1": false, "cut 1": false, "": false, "CRASH one": false,
-	} {
+	send := func(line string) (r controlResponse) {
 		_, err := in.Write([]byte(line + "\n"))
 		require.NoError(t, err)
-		var a controlResponse
-		require.NoError(t, responses.Decode(&a))
-		assert.Equal(t, ok, a.OK, "%s: %s", line, a.Error)
+		require.NoError(t, responses.Decode(&r))
+		return r
+	}
+	for _, line := range []string{"crash 2", "delay 1ms", "cut 1 3", "heal"} {
+		r := send(line)
+		assert.True(t, r.OK, "%s: %s", line, r.Error)
+	}
+	for _, line := range []string{"crash 9", "burn 1", "cut 1", "", "CRASH one"} {
+		assert.False(t, send(line).OK, line)
 	}
 	res, err := http.Post(addresses.Control+"/restart/2", "", nil)
 	require.NoError(t, err)
