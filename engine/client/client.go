@@ -237,7 +237,7 @@ func retry[R any](ctx context.Context, c *Client, a destination, kind string, re
 	deadline := began.Add(c.opt.Patience)
 	redirects := 0
 	var lastErr error // the previous attempt's error, which is added to the context's error on cancellation
-	for pause := 20 * time.Millisecond; ; pause = min(2*pause, time.Second) {
+	for pause := 20 * time.Millisecond; ; pause = min(2*pause, maxBackoff) {
 		address, err := a.address(ctx)
 		if err == nil {
 			var reply R
@@ -271,6 +271,9 @@ func retry[R any](ctx context.Context, c *Client, a destination, kind string, re
 		} else {
 			redirects = 0
 		}
+		if pause == maxBackoff && a.failedOver != nil {
+			c.preferNextBroker() // the one that names the leader or coordinator may be cut off, with stale metadata
+		}
 		lastErr = err
 		select { // back off with jitter
 		case <-time.After(pause/2 + rand.N(pause)):
@@ -279,6 +282,8 @@ func retry[R any](ctx context.Context, c *Client, a destination, kind string, re
 		}
 	}
 }
+
+const maxBackoff = time.Second
 
 // newTopicDelay is the time allowed for a new topic's metadata to reach all brokers.
 const newTopicDelay = time.Second
@@ -338,12 +343,16 @@ func (c *Client) anyBroker() destination {
 		},
 		redirect: func(address string) {
 			if to = address; to == "" {
-				c.mu.Lock()
-				defer c.mu.Unlock()
-				c.preferred++
+				c.preferNextBroker()
 			}
 		},
 	}
+}
+
+func (c *Client) preferNextBroker() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.preferred++
 }
 
 // Metadata describes the brokers and the named topics; without names, all topics.

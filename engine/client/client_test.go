@@ -21,6 +21,8 @@ import (
 
 	"logbook/engine/client"
 	"logbook/engine/record"
+	"logbook/engine/server"
+	"logbook/engine/server/servertest"
 	"logbook/engine/wire"
 )
 
@@ -229,4 +231,27 @@ func TestALargeRecordIsRead(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, r.Records, 1)
 	assert.Len(t, r.Records[0].Value, len(large[0].Value))
+}
+
+// A leader that is cut off from the other brokers keeps responding, and its metadata keeps naming it as the leader.
+func TestLeaderCutOffFromTheCluster(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, err := servertest.StartInMemory(t.TempDir(), 3, func(c *server.Config) { c.Controller = "quorum" })
+		require.NoError(t, err)
+		defer w.Close()
+		admin := dial(t, client.Options{Dial: w.Dial}, w.Addresses()...)
+		_, err = admin.CreateTopic(t.Context(), wire.CreateTopic{Name: "t", Partitions: 1, Replication: 3})
+		require.NoError(t, err)
+		_, err = admin.Produce(t.Context(), "t", 0, "all", wire.Record{Value: []byte("a")})
+		require.NoError(t, err)
+		m, err := admin.Metadata(t.Context(), "t")
+		require.NoError(t, err)
+		leader := m.Topics[0].Partitions[0].Leader
+
+		w.Cut(leader)
+		time.Sleep(time.Minute)
+		at, err := dial(t, client.Options{Dial: w.Dial}, w.Address(leader)).Produce(t.Context(), "t", 0, "all", wire.Record{Value: []byte("b")})
+		require.NoError(t, err)
+		assert.EqualValues(t, 1, at.Offset)
+	})
 }

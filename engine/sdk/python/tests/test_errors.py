@@ -67,6 +67,14 @@ class Errors(unittest.TestCase):
         self.addCleanup(f.close)
         return f
 
+    def test_leader_cut_off_from_the_cluster(self) -> None:
+        old, new = self.fake(), self.fake()
+        old.responses["metadata"]["brokers"].append({"id": 2, "address": new.address, "alive": True})
+        old.responses["list_offsets"] = {"code": "unavailable", "message": "broker 1 has lost contact with the controller"}
+        new.responses["list_offsets"] = {"offset": 7}
+        with Client(old.address) as c:
+            self.assertEqual(c.on_leader("t", 0, "list_offsets", {})["offset"], 7)
+
     def test_addresses(self) -> None:
         self.assertEqual(addresses("a:1, b:2"), ["a:1", "b:2"])
         self.assertEqual(addresses("a:1,"), ["a:1"])

@@ -92,6 +92,9 @@ def check_seconds(what: str, value: object) -> None:
 # Maximum long-poll time of a fetch, in seconds. It adds to the time needed to detect a hung broker.
 MAX_FETCH_WAIT = 5.0
 
+# The longest pause between retries, in seconds.
+MAX_BACKOFF = 1.0
+
 # Replaces an infinite timeout, which sockets do not accept. In seconds.
 MAX_TIMEOUT = 1e6
 
@@ -362,10 +365,13 @@ class Client:
         def moved(to: Optional[str]) -> None:
             state["to"] = to
             if not to:
-                with self._lock:
-                    self._preferred += 1  # skip the failed broker on the next call
+                self._prefer_next_broker()
 
-        return self._retry(kind, payload, address, moved)
+        return self._retry(kind, payload, address, moved, looked_up=False)
+
+    def _prefer_next_broker(self) -> None:
+        with self._lock:
+            self._preferred += 1
 
     def on_leader(self, topic: str, partition: int, kind: str, payload: Any, extra: float = 0.0) -> dict[str, Any]:
         """Send a request to a partition's leader."""
@@ -480,9 +486,10 @@ class Client:
         address: Callable[[], str],
         moved: Callable[[Optional[str]], None],
         extra: float = 0.0,
+        looked_up: bool = True,
     ) -> dict[str, Any]:
         with self._timed_call() as began:
-            return self._retry_since(began, kind, payload, address, moved, extra)
+            return self._retry_since(began, kind, payload, address, moved, extra, looked_up)
 
     def _retry_since(
         self,
@@ -492,6 +499,7 @@ class Client:
         address: Callable[[], str],
         moved: Callable[[Optional[str]], None],
         extra: float,
+        looked_up: bool,
     ) -> dict[str, Any]:
         pause, redirects = 0.02, 0
         error: Optional[LogbookError] = None
@@ -518,9 +526,11 @@ class Client:
                 left = self.patience - (time.monotonic() - began)
                 if pause > left:
                     raise error
+                if looked_up and pause == MAX_BACKOFF:
+                    self._prefer_next_broker()  # the one that names the leader or coordinator may be cut off, with stale metadata
                 redirects = redirects + 1 if redirected else 0
                 if redirects != 1:  # follow the first redirect immediately; back off after that, in case of a loop
                     self._closed.wait(min(left, pause / 2 + random.uniform(0, pause)))  # with jitter
-                pause = min(2 * pause, 1.0)
+                pause = min(2 * pause, MAX_BACKOFF)
         finally:
             error = None  # break the reference cycle between the exception's traceback and this frame
