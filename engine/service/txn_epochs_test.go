@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -93,6 +94,39 @@ func TestNextTransactionWaitsForThePreviousMarker(t *testing.T) {
 	open, err := b.all[2].OpenTransactions(remote)
 	require.NoError(t, err)
 	assert.Equal(t, map[int64]int64{p.ID: 2}, open)
+}
+
+func TestCommitWaitsForMarkersAcrossAStall(t *testing.T) {
+	var sendMarker func() error
+	b := start(t, 2, func(c *service.Config) {
+		send := c.Send
+		c.Send = func(to service.BrokerID, m service.PeerMessage) error {
+			if _, marker := m.(service.TransactionEnd); marker {
+				sendMarker = func() error { return send(to, m) }
+				return nil
+			}
+			return send(to, m)
+		}
+	})
+	b.awaitCoordinator()
+	b.createTopic("flights", 2, 1)
+	remote := flights
+	if b.leader(1, remote) == 1 {
+		remote.ID = 1
+	}
+	p, err := b.beginProducer("p")
+	require.NoError(t, err)
+	require.NoError(t, b.produceInTransaction(p, remote, 0))
+	finished := false
+	b.all[1].FinishTransaction("p", p, true, func(err error) { finished = assert.NoError(t, err) })
+	b.runUntil("the marker is sent", func() bool { return sendMarker != nil && len(b.queue) == 0 })
+
+	b.now = b.now.Add(600 * time.Millisecond)
+	b.all[1].Tick()
+	b.runUntil("the timers have run", func() bool { return len(b.queue) == 0 })
+	require.False(t, finished, "the marker is not stored")
+	require.NoError(t, sendMarker())
+	b.runUntil("the commit returns", func() bool { return finished })
 }
 
 func TestTransactionEpochsWaitForTheRollingUpgrade(t *testing.T) {

@@ -319,8 +319,13 @@ func (s *Coordinator) FinishTransaction(id string, p Producer, commit bool, done
 	})
 }
 
-// awaitMarkers calls done when a prepared transaction has completed, or after markerWait.
+// awaitMarkers calls done when a prepared transaction has completed, or after markerWait has passed twice. A stall of
+// this process can use up one wait without giving the markers any time.
 func (s *Coordinator) awaitMarkers(id string, done func()) {
+	s.awaitMarkersOnce(id, func() { s.awaitMarkersOnce(id, done) })
+}
+
+func (s *Coordinator) awaitMarkersOnce(id string, done func()) {
 	s.shards.withShard(s.groupPartition(id), func(sh *shard, err error) {
 		if err != nil || sh.producers[id] == nil || !sh.producers[id].current.Ending() {
 			done() // no need to wait: the transaction is complete, or has moved to another coordinator
