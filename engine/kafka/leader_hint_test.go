@@ -144,34 +144,52 @@ func (u *lostResponses) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, 
 	}
 }
 
+func (u *lostResponses) OnBrokerWrite(b kgo.BrokerMetadata, key int16, n int, wait, took time.Duration, err error) {
+	u.OnBrokerRead(b, key, n, wait, took, err)
+}
+
+// distantConn delays each write, as a long network path does.
+type distantConn struct {
+	net.Conn
+	latency time.Duration
+}
+
+func (c distantConn) Write(p []byte) (int, error) {
+	time.Sleep(c.latency)
+	return c.Conn.Write(p)
+}
+
 func TestGracefulShutdownRespondsToEveryProduce(t *testing.T) {
-	c := kafkatest.Start(t, kafkatest.Options{Brokers: 3})
-	lost := &lostResponses{}
-	k := client(t, c)
-	require.NoError(t, k.ProduceSync(t.Context(), &kgo.Record{Topic: "t", Value: []byte("v")}).FirstErr())
-	image := func() bool {
-		i := c.Server(1).Service().Image()
-		return i.Usable(1) && i.Usable(2) && i.Usable(3) && len(i.Topic("t").Partitions[0].ISR) > 1
-	}
-	require.Eventually(t, image, 20*time.Second, 5*time.Millisecond)
-	ctx, stop := context.WithCancel(t.Context())
-	var writers sync.WaitGroup
-	for range 8 {
-		k := client(t, c, kgo.WithHooks(lost))
-		require.NoError(t, k.ProduceSync(ctx, &kgo.Record{Topic: "t", Value: []byte("v")}).FirstErr())
-		writers.Go(func() {
-			for ctx.Err() == nil {
-				records := make([]*kgo.Record, 100)
-				for i := range records {
-					records[i] = &kgo.Record{Topic: "t", Value: make([]byte, 10_000)}
+	synctest.Test(t, func(t *testing.T) {
+		c := kafkatest.Start(t, kafkatest.Options{Brokers: 3, InMemory: true})
+		lost := &lostResponses{}
+		k := client(t, c)
+		require.NoError(t, k.ProduceSync(t.Context(), &kgo.Record{Topic: "t", Value: []byte("v")}).FirstErr())
+		image := func() bool {
+			i := c.Server(1).Service().Image()
+			return i.Usable(1) && i.Usable(2) && i.Usable(3) && len(i.Topic("t").Partitions[0].ISR) > 1
+		}
+		require.Eventually(t, image, 20*time.Second, 5*time.Millisecond)
+		c.Slow(5 * time.Millisecond) // keeps the writers' requests in flight
+		ctx, stop := context.WithCancel(t.Context())
+		var writers sync.WaitGroup
+		for i := range 8 {
+			k := client(t, c, kgo.WithHooks(lost), kgo.Dialer(func(ctx context.Context, network, address string) (net.Conn, error) {
+				conn, err := c.Dial(ctx, network, address)
+				return distantConn{conn, time.Duration(i) * 20 * time.Millisecond}, err
+			}))
+			require.NoError(t, k.ProduceSync(ctx, &kgo.Record{Topic: "t", Value: []byte("v")}).FirstErr())
+			writers.Go(func() {
+				for ctx.Err() == nil {
+					assert.NoError(t, k.ProduceSync(context.Background(), &kgo.Record{Topic: "t", Value: []byte("v")}).FirstErr())
+					time.Sleep(time.Millisecond)
 				}
-				assert.NoError(t, k.ProduceSync(context.Background(), records...).FirstErr())
-			}
-		})
-	}
-	c.Stop(c.Leader("t", 0))
-	require.NoError(t, k.ProduceSync(t.Context(), &kgo.Record{Topic: "t", Value: []byte("v")}).FirstErr())
-	stop()
-	writers.Wait()
-	assert.Zero(t, lost.n.Load())
+			})
+		}
+		c.Stop(c.Leader("t", 0))
+		require.NoError(t, k.ProduceSync(t.Context(), &kgo.Record{Topic: "t", Value: []byte("v")}).FirstErr())
+		stop()
+		writers.Wait()
+		assert.Zero(t, lost.n.Load())
+	})
 }
