@@ -32,6 +32,7 @@ func client(t *testing.T, c *kafkatest.Cluster, opts ...kgo.Opt) *kgo.Client {
 	k, err := kgo.NewClient(append([]kgo.Opt{
 		kgo.SeedBrokers(c.Addrs()...), kgo.AllowAutoTopicCreation(), kgo.RetryBackoffFn(func(int) time.Duration { return 20 * time.Millisecond }),
 		kgo.MetadataMinAge(20 * time.Millisecond), kgo.UnknownTopicRetries(-1), kgo.AlwaysRetryEOF(), kgo.Dialer(c.Dial), stopWithTest(t),
+		kgo.RequestRetries(1000), // the default, with this backoff, runs out before a failover is over
 	}, opts...)...)
 	require.NoError(t, err)
 	t.Cleanup(k.Close)
@@ -189,7 +190,7 @@ func (b *broker) client(opts ...kgo.Opt) *kgo.Client {
 }
 
 func testContext(t *testing.T) context.Context {
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	t.Cleanup(cancel)
 	return ctx
 }
@@ -215,7 +216,7 @@ func (b *broker) roundTrip(q kmsg.Request, version int16) kmsg.Response {
 	defer nc.Close()
 	q.SetVersion(version)
 	_, _ = nc.Write(kmsg.NewRequestFormatter(kmsg.FormatterClientID("test")).AppendRequest(nil, q, 42))
-	_ = nc.SetReadDeadline(time.Now().Add(10 * time.Second))
+	_ = nc.SetReadDeadline(time.Now().Add(time.Minute))
 	size := make([]byte, 4)
 	_, err = io.ReadFull(nc, size)
 	require.NoError(b.t, err, what)

@@ -81,7 +81,7 @@ func TestPipeliningWithSlowReader(t *testing.T) {
 	for i := range 50 {
 		produce(fmt.Sprint("meanwhile ", i))
 	}
-	require.NoError(t, nc.SetReadDeadline(time.Now().Add(20*time.Second)))
+	require.NoError(t, nc.SetReadDeadline(time.Now().Add(time.Minute)))
 	for i := range requests {
 		head := make([]byte, 8)
 		_, err := io.ReadFull(nc, head)

@@ -23,6 +23,7 @@ func client(t *testing.T, c *kafkatest.Cluster, opts ...kgo.Opt) *kgo.Client {
 	k, err := kgo.NewClient(append([]kgo.Opt{
 		kgo.SeedBrokers(c.Addrs()...), kgo.AllowAutoTopicCreation(), kgo.RetryBackoffFn(func(int) time.Duration { return 20 * time.Millisecond }),
 		kgo.MetadataMinAge(20 * time.Millisecond), kgo.UnknownTopicRetries(-1), kgo.AlwaysRetryEOF(), kgo.Dialer(c.Dial),
+		kgo.RequestRetries(1000), // the default, with this backoff, runs out before a failover is over
 		kgo.DisableFetchSessions(), // avoids a data race in franz-go between Close and an active fetch session
 	}, opts...)...)
 	require.NoError(t, err)
@@ -166,7 +167,7 @@ func TestBrokerIsReadyAfterStart(t *testing.T) {
 func TestRequestsAvoidStoppedBroker(t *testing.T) {
 	t.Parallel()
 	c := kafkatest.Start(t, kafkatest.Options{Brokers: 3})
-	k := client(t, c, kgo.RetryBackoffFn(func(int) time.Duration { return 0 }), kgo.RequestRetries(1000))
+	k := client(t, c, kgo.RetryBackoffFn(func(int) time.Duration { return 0 }))
 	require.NoError(t, k.Ping(t.Context()))
 	c.Crash(1)
 	_, err := c.Dial(t.Context(), "tcp", c.Addrs()[0])

@@ -36,15 +36,13 @@ func TestStartReturnsAReadyCluster(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				opt.InMemory, opt.Topics = true, map[string]int{"t": 3}
-				if opt.Configure != nil {
-					opt.Topics = nil // CreateTopic would wait for broker 4 to learn of the topic
-				}
+				opt.InMemory = true
 				c := kafkatest.Start(t, opt)
 				assert.Empty(t, c.Server(1).Problems())
-				for name := range opt.Topics {
-					c.Produce(name, "a", "b", "c")
-					assert.ElementsMatch(t, []string{"a", "b", "c"}, c.Values(name))
+				if opt.Configure == nil { // CreateTopic would wait for broker 4 to learn of the topic
+					c.CreateTopic("t", 3, nil)
+					c.Produce("t", "a", "b", "c")
+					assert.ElementsMatch(t, []string{"a", "b", "c"}, c.Values("t"))
 				}
 			})
 		})

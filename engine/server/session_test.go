@@ -277,7 +277,7 @@ func TestPipelinedRequests(t *testing.T) {
 
 // A connection can have more long polls than the pipelining limit and still send other requests.
 func TestManyLongPolls(t *testing.T) {
-	c := dial(t, startBroker(t, nil))
+	c := dial(t, startBroker(t, func(c *server.Config) { c.TransferTimeout = time.Minute })) // all responses are one transfer
 	require.NoError(t, c.SetDeadline(time.Now().Add(30*time.Second)))
 	require.NoError(t, wire.Write(c, 1, "create_topic", wire.CreateTopic{Name: "t", Partitions: 1}))
 	in := bufio.NewReader(c)

@@ -77,8 +77,10 @@ func TestChart(t *testing.T) {
 func TestFlame(t *testing.T) {
 	sum, data := uint32(0), make([]byte, 1<<20)
 	f, err := measure.Profile(func() {
-		for began := time.Now(); time.Since(began) < 300*time.Millisecond; {
-			sum = crc32.Update(sum, crc32.IEEETable, data)
+		for range 300 { // a stall shortens only one of these steps
+			for began := time.Now(); time.Since(began) < time.Millisecond; {
+				sum = crc32.Update(sum, crc32.IEEETable, data)
+			}
 		}
 	})
 	require.NoError(t, err)
