@@ -86,12 +86,12 @@ test: kernel ## go test ./..., then the notebooks of the core course in the kern
 
 test-all: lint test-race test-exhaustive test-kernel ## lint, the race detector, exhaustive and packaging tests, all notebooks
 
-# By default the race detector makes each process sleep for a second before it exits.
+# These two leave go vet to make test and make lint. By default the race detector makes each process sleep for a second before it exits.
 test-race: need-gcc ## go test ./... under the race detector
-	GORACE=atexit_sleep_ms=0 go test -race -timeout 20m -p $(PACKAGES) ./...
+	GORACE=atexit_sleep_ms=0 go test -race -vet=off -timeout 20m -p $(PACKAGES) ./...
 
 test-exhaustive: need-go ## go test with the long enumerations, simulations and packaging tests
-	$(GO) test -tags exhaustive -timeout 20m -p $(PACKAGES) ./...
+	$(GO) test -tags exhaustive -vet=off -timeout 20m -p $(PACKAGES) ./...
 
 # For example: make test-stalls PKG=./engine/server PAUSE="-for 3s -within 500ms"
 PAUSE ?=
