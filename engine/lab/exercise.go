@@ -7,6 +7,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"logbook/internal/race"
 )
 
 // YourTurn is the panic value of an exercise's placeholder code. Its text tells the learner what to implement.
@@ -21,7 +23,7 @@ type T interface {
 }
 
 // exerciseTimeout limits how long an exercise's check may run, so that an infinite loop is reported as a failure.
-const exerciseTimeout = 30 * time.Second
+const exerciseTimeout = race.Slowdown * 30 * time.Second
 
 // Exercise runs a test function against a learner's solution and prints a verdict: NOT STARTED if the stub is still in
 // place, FAILING with the first failure, or PASSED. A test that panics or takes over 30 seconds fails.

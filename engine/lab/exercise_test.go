@@ -2,14 +2,17 @@ package lab_test
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"logbook/engine/lab"
+	"logbook/internal/race"
 )
 
 func TestExerciseVerdicts(t *testing.T) {
@@ -39,5 +42,5 @@ func TestExerciseThatNeverReturnsFails(t *testing.T) {
 	out := captureStdout(t, func() {
 		synctest.Test(t, func(*testing.T) { lab.Exercise(func(t lab.T) { <-t.Context().Done() }) })
 	})
-	require.Contains(t, out, "FAILING: timed out after 30s")
+	require.Contains(t, out, fmt.Sprint("FAILING: timed out after ", race.Slowdown*30*time.Second))
 }

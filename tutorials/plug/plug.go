@@ -15,11 +15,12 @@ import (
 	"time"
 
 	"logbook/engine/lab"
+	"logbook/internal/race"
 )
 
 const (
 	callTimeout       = 10 * time.Second // for one call of an answer
-	experimentTimeout = 2 * time.Minute
+	experimentTimeout = race.Slowdown * 2 * time.Minute
 	cleanupTimeout    = 3 * time.Second // for the deferred calls of a stopped experiment
 )
 

@@ -11,6 +11,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"logbook/internal/race"
 )
 
 // YourTurn is the panic value of a function that is not implemented yet. It says what to write.
@@ -30,7 +32,7 @@ var stopped sync.Map
 func parentTest(t *testing.T) string { return t.Name()[:strings.LastIndexByte(t.Name(), '/')] }
 
 const (
-	checkTimeout = timeoutFactor * 10 * time.Second // the solutions take at most half a second per check
+	checkTimeout = race.Slowdown * 10 * time.Second // the solutions take at most half a second per check
 	memoryLimit  = 1 << 30                          // bytes of memory that a check may use
 )
 

@@ -1,6 +1,0 @@
-//go:build race
-
-package judge
-
-// timeoutFactor extends the timeout of checks under the race detector.
-const timeoutFactor = 5
