@@ -86,9 +86,12 @@ test: kernel ## go test ./..., then the notebooks of the core course in the kern
 
 test-all: lint test-race test-exhaustive test-kernel ## lint, the race detector, exhaustive and packaging tests, all notebooks
 
-# These two leave go vet to make test and make lint. By default the race detector makes each process sleep for a second before it exits.
-test-race: need-gcc ## go test ./... under the race detector
-	GORACE=atexit_sleep_ms=0 go test -race -vet=off -timeout 20m -p $(PACKAGES) ./...
+# These tests spend minutes of a race run in simulations that have one goroutine. Those of engine/sim stand for them.
+SEQUENTIAL = engine/internal/playground|engine/lab/stage|tutorials/17-chaos-lab|tutorials/trial
+
+# The next two targets leave go vet to make test and make lint. By default the race detector makes each process sleep for a second before it exits.
+test-race: need-gcc ## go test under the race detector
+	GORACE=atexit_sleep_ms=0 go test -race -vet=off -timeout 20m -p $(PACKAGES) $$(go list ./... | grep -Ev '/($(SEQUENTIAL))$$')
 
 test-exhaustive: need-go ## go test with the long enumerations, simulations and packaging tests
 	$(GO) test -tags exhaustive -vet=off -timeout 20m -p $(PACKAGES) ./...
