@@ -23,7 +23,7 @@ func client(t *testing.T, c *kafkatest.Cluster, opts ...kgo.Opt) *kgo.Client {
 	k, err := kgo.NewClient(append([]kgo.Opt{
 		kgo.SeedBrokers(c.Addrs()...), kgo.AllowAutoTopicCreation(), kgo.RetryBackoffFn(func(int) time.Duration { return 20 * time.Millisecond }),
 		kgo.MetadataMinAge(20 * time.Millisecond), kgo.UnknownTopicRetries(-1), kgo.AlwaysRetryEOF(), kgo.Dialer(c.Dial),
-		kgo.RequestRetries(1000), // the default, with this backoff, runs out before a failover is over
+		kgo.RequestRetries(1000),   // the default, with this backoff, runs out before a failover is over
 		kgo.DisableFetchSessions(), // avoids a data race in franz-go between Close and an active fetch session
 	}, opts...)...)
 	require.NoError(t, err)
