@@ -11,6 +11,7 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
@@ -277,26 +278,31 @@ func TestPipelinedRequests(t *testing.T) {
 
 // A connection can have more long polls than the pipelining limit and still send other requests.
 func TestManyLongPolls(t *testing.T) {
-	c := dial(t, startBroker(t, func(c *server.Config) { c.TransferTimeout = time.Minute })) // all responses are one transfer
-	require.NoError(t, c.SetDeadline(time.Now().Add(30*time.Second)))
-	require.NoError(t, wire.Write(c, 1, "create_topic", wire.CreateTopic{Name: "t", Partitions: 1}))
-	in := bufio.NewReader(c)
-	_, err := wire.Read(in, 10_000)
-	require.NoError(t, err)
-	const n = 1000
-	var all []byte
-	for i := range n {
-		all, _ = wire.Append(all, uint64(100+i), "fetch", wire.Fetch{Topic: "t", WaitMS: 60_000})
-	}
-	all, _ = wire.Append(all, 2, "produce", wire.Produce{Topic: "t", Records: []wire.Record{value("a")}})
-	_, err = c.Write(all)
-	require.NoError(t, err)
-	answered := map[uint64]bool{}
-	for range n + 1 {
-		e, err := wire.Read(in, 10_000)
+	synctest.Test(t, func(t *testing.T) {
+		w := newVirtualNetwork(t, 1, nil)
+		c, err := w.Dial(t.Context(), "tcp", w.Address(1))
 		require.NoError(t, err)
-		require.NotEqual(t, "error", e.Type, string(e.Payload))
-		answered[e.ID] = true
-	}
-	assert.Len(t, answered, n+1)
+		defer c.Close()
+		require.NoError(t, c.SetDeadline(time.Now().Add(30*time.Second)))
+		require.NoError(t, wire.Write(c, 1, "create_topic", wire.CreateTopic{Name: "t", Partitions: 1}))
+		in := bufio.NewReader(c)
+		_, err = wire.Read(in, 10_000)
+		require.NoError(t, err)
+		const n = 1000
+		var all []byte
+		for i := range n {
+			all, _ = wire.Append(all, uint64(100+i), "fetch", wire.Fetch{Topic: "t", WaitMS: 60_000})
+		}
+		all, _ = wire.Append(all, 2, "produce", wire.Produce{Topic: "t", Records: []wire.Record{value("a")}})
+		_, err = c.Write(all)
+		require.NoError(t, err)
+		answered := map[uint64]bool{}
+		for range n + 1 {
+			e, err := wire.Read(in, 10_000)
+			require.NoError(t, err)
+			require.NotEqual(t, "error", e.Type, string(e.Payload))
+			answered[e.ID] = true
+		}
+		assert.Len(t, answered, n+1)
+	})
 }

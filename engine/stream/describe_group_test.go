@@ -3,6 +3,7 @@ package stream_test
 import (
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
@@ -12,7 +13,6 @@ import (
 	"logbook/engine/internal/browse"
 	"logbook/engine/internal/txntest"
 	"logbook/engine/record"
-	"logbook/engine/server"
 	"logbook/engine/server/servertest"
 	"logbook/engine/stream"
 )
@@ -77,22 +77,24 @@ func TestLagBehindAnOpenTransaction(t *testing.T) {
 
 // The partition's leader names a transaction whichever broker coordinates it.
 func TestOpenTransactionIsNamedAcrossBrokers(t *testing.T) {
-	n, err := servertest.Start(t.TempDir(), 3, func(c *server.Config) { c.FailAfter, c.LagTimeout = 600, 30*time.Second }) // outlast a slow disk
-	require.NoError(t, err)
-	t.Cleanup(func() { require.NoError(t, n.Close()) })
-	c, err := client.Dial(client.Options{Brokers: n.Addresses()})
-	require.NoError(t, err)
-	defer c.Close()
-	const partitions = 6
-	_, err = c.CreateTopic(t.Context(), "orders", partitions, nil)
-	require.NoError(t, err)
-	p := txntest.Start(t, c.Transport(), "billing", time.Minute)
-	for id := range partitions {
-		p.Append(stream.Partition{Topic: "orders", ID: id}, record.Record{})
-	}
-	for id := range partitions {
-		end, err := browse.FindEnd(t.Context(), c.Transport(), stream.Partition{Topic: "orders", ID: id})
+	synctest.Test(t, func(t *testing.T) {
+		n, err := servertest.StartInMemory(t.TempDir(), 3, nil)
 		require.NoError(t, err)
-		assert.Contains(t, end.Explain(time.Now()), fmt.Sprintf(`orders/%d has an open transaction (transactional ID "billing", open for`, id))
-	}
+		t.Cleanup(func() { require.NoError(t, n.Close()) })
+		c, err := client.Dial(client.Options{Brokers: n.Addresses(), Dial: n.Dial})
+		require.NoError(t, err)
+		defer c.Close()
+		const partitions = 6
+		_, err = c.CreateTopic(t.Context(), "orders", partitions, nil)
+		require.NoError(t, err)
+		p := txntest.Start(t, c.Transport(), "billing", time.Minute)
+		for id := range partitions {
+			p.Append(stream.Partition{Topic: "orders", ID: id}, record.Record{})
+		}
+		for id := range partitions {
+			end, err := browse.FindEnd(t.Context(), c.Transport(), stream.Partition{Topic: "orders", ID: id})
+			require.NoError(t, err)
+			assert.Contains(t, end.Explain(time.Now()), fmt.Sprintf(`orders/%d has an open transaction (transactional ID "billing", open for`, id))
+		}
+	})
 }

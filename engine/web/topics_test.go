@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"logbook/engine/server"
+	"logbook/engine/vfs"
 	"logbook/engine/wire"
 )
 
@@ -67,7 +68,9 @@ func TestATopicOverHTTP(t *testing.T) {
 
 // A broker can describe, read and write partitions that it has no replica of.
 func TestRemotePartitions(t *testing.T) {
-	s := startSite(t, 3, func(c *server.Config) { c.FailAfter, c.LagTimeout = 600, 30*time.Second }, nil) // outlast a slow disk
+	s := startSite(t, 3, func(c *server.Config) {
+		c.Log.FS, c.FailAfter, c.LagTimeout = vfs.NewMem(), 600, 30*time.Second // a slow fsync would depose the controller
+	}, nil)
 	_, err := s.client.CreateTopic(t.Context(), wire.CreateTopic{Name: "spread", Partitions: 3, Replication: 1})
 	require.NoError(t, err)
 	for p := range 3 {

@@ -248,9 +248,11 @@ func startShareGroup(t *testing.T, address, group, topic string) {
 	q := kmsg.NewPtrAlterShareGroupOffsetsRequest()
 	q.GroupID = group
 	q.Topics = []kmsg.AlterShareGroupOffsetsRequestTopic{{Topic: topic, Partitions: make([]kmsg.AlterShareGroupOffsetsRequestTopicPartition, 1)}}
-	r, err := q.RequestWith(t.Context(), c)
-	require.NoError(t, err)
-	require.Zero(t, r.ErrorCode)
+	require.EventuallyWithT(t, func(collect *assert.CollectT) { // franz-go does not retry this request while the coordinator loads
+		r, err := q.RequestWith(t.Context(), c)
+		require.NoError(collect, err)
+		require.Zero(collect, r.ErrorCode)
+	}, time.Minute, 10*time.Millisecond)
 }
 
 func TestShareGroupsAreNamedInBothDirections(t *testing.T) {
