@@ -108,7 +108,7 @@ func TestProduceResponseDoesNotWaitForLaterRequest(t *testing.T) {
 	require.NoError(t, err)
 	require.Eventually(t, func() bool { return b.front.Requests()["Fetch"] > fetches }, 10*time.Second, time.Millisecond)
 	free()
-	require.NoError(t, nc.SetReadDeadline(time.Now().Add(time.Minute)))
+	require.NoError(t, nc.SetReadDeadline(time.Now().Add(10*time.Second)))
 	head := make([]byte, 8)
 	_, err = io.ReadFull(nc, head)
 	require.NoError(t, err)

@@ -69,7 +69,7 @@ func (s *scriptClient) roundTrip(conn string, q kmsg.Request, sent chan struct{}
 	if p, ok := q.(*kmsg.ProduceRequest); ok && p.Acks == 0 {
 		return nil
 	}
-	_ = nc.SetReadDeadline(time.Now().Add(time.Minute))
+	_ = nc.SetReadDeadline(time.Now().Add(10 * time.Second))
 	size := make([]byte, 4)
 	if _, err := io.ReadFull(nc, size); err != nil {
 		return end()

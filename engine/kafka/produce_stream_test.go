@@ -158,7 +158,7 @@ func TestBrokenLargeProduceRequests(t *testing.T) {
 		require.NoError(t, err)
 		_, _ = nc.Write(request)
 		_ = nc.(*net.TCPConn).CloseWrite()
-		_ = nc.SetReadDeadline(time.Now().Add(time.Minute))
+		_ = nc.SetReadDeadline(time.Now().Add(20 * time.Second))
 		reply, err := io.ReadAll(nc)
 		if len(reply) >= 4 && err == nil {
 			assert.Equal(t, len(reply)-4, int(binary.BigEndian.Uint32(reply)), "the response is complete")

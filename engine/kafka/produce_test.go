@@ -38,7 +38,7 @@ func TestFailedAcksZeroProduceClosesConnection(t *testing.T) {
 		f := kmsg.NewRequestFormatter()
 		_, err = nc.Write(append(f.AppendRequest(nil, q, 1), f.AppendRequest(nil, alive, 2)...))
 		require.NoError(t, err)
-		_ = nc.SetReadDeadline(time.Now().Add(time.Minute))
+		_ = nc.SetReadDeadline(time.Now().Add(10 * time.Second))
 		_, err = io.ReadFull(nc, make([]byte, 4))
 		if taken {
 			assert.NoError(t, err, topic)

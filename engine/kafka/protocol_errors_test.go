@@ -37,7 +37,7 @@ func TestProtocolErrorsAreLogged(t *testing.T) {
 			require.NoError(t, err)
 			_, err = io.WriteString(nc, c.sent)
 			require.NoError(t, err)
-			require.NoError(t, nc.SetReadDeadline(time.Now().Add(time.Minute)))
+			require.NoError(t, nc.SetReadDeadline(time.Now().Add(10*time.Second)))
 			answer, _ := io.ReadAll(nc)
 			assert.Empty(t, answer)
 			nc.Close()

@@ -39,7 +39,7 @@ func TestMalformedRequests(t *testing.T) {
 		nc, err := net.Dial("tcp", b.address)
 		require.NoError(t, err)
 		_, _ = nc.Write(bytes)
-		_ = nc.SetReadDeadline(time.Now().Add(time.Minute))
+		_ = nc.SetReadDeadline(time.Now().Add(10 * time.Second))
 		_, err = io.ReadAll(nc)
 		assert.False(t, errors.Is(err, context.DeadlineExceeded), name)
 		nc.Close()
