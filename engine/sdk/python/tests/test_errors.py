@@ -27,13 +27,15 @@ class FakeBroker:
         self.requests: list[str] = []
         self._listener = socket.create_server(("127.0.0.1", 0))
         self.address = f"127.0.0.1:{self._listener.getsockname()[1]}"
-        threading.Thread(target=self._accept, daemon=True).start()
+        self._closed = False
+        self._acceptor = threading.Thread(target=self._accept, daemon=True)
+        self._acceptor.start()
 
     def _accept(self) -> None:
         while True:
-            try:
-                c, _ = self._listener.accept()
-            except OSError:
+            c, _ = self._listener.accept()
+            if self._closed:
+                c.close()
                 return
             threading.Thread(target=self._serve, args=(c,), daemon=True).start()
 
@@ -52,6 +54,11 @@ class FakeBroker:
             c.sendall(encode_frame(request["id"], kind, payload))
 
     def close(self) -> None:
+        # Closing the listener does not end a blocked accept. When a paused process continues, the kernel restarts that
+        # call on whichever socket has the same file descriptor by then, which may be the next test's listener.
+        self._closed = True
+        with socket.create_connection(self._listener.getsockname()):
+            self._acceptor.join()
         self._listener.close()
 
 
