@@ -155,7 +155,7 @@ var logBugs = []change{
 	{"journal-reused-too-early", "reuses journal space before it is checkpointed", "internal/disk/journal_checkpoint.go",
 		"if t.inPart[part] && t.needsCheckpoint {", "if false && t.inPart[part] && t.needsCheckpoint {"},
 	{"journal-half-not-invalidated", "overwrites one half of the write-ahead journal without invalidating it first", "internal/disk/journal_write.go",
-		"if err := j.writeRecord(beginRecord(nil)); err != nil {", "if err := error(nil); err != nil {"},
+		"j.writeRecord(beginRecord(nil))", "j.writeRecord(j.buf)"},
 	{"journal-replayed-out-of-order", "replays the newer half of the write-ahead journal first", "internal/disk/journal_replay.go",
 		"{&parts[1-j.newest], &parts[j.newest]}", "{&parts[j.newest], &parts[1-j.newest]}"},
 	{"journal-corruption-ignored", "silently stops replaying the write-ahead journal at a corrupt record", "internal/disk/journal_corruption.go",
