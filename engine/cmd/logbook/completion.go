@@ -42,7 +42,11 @@ func (o *globalFlags) complete(list func(context.Context, *client.Client) ([]str
 		if len(a) > 0 {
 			return nil, cobra.ShellCompDirectiveDefault
 		}
-		ctx, cancel := context.WithTimeout(cmd.Context(), time.Second) // keep the shell responsive
+		timeout := time.Second // keep the shell responsive
+		if isFlagGiven(cmd, "timeout") {
+			timeout = o.timeout
+		}
+		ctx, cancel := context.WithTimeout(cmd.Context(), timeout)
 		defer cancel()
 		var out []string
 		err := o.withClient(func(c *client.Client) error {

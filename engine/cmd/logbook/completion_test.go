@@ -21,7 +21,7 @@ func TestNamesAreCompleted(t *testing.T) {
 		{[]string{"group", "reset", ""}, "dashboards\n:4\n"},
 		{[]string{"topic", "create", ""}, ":0\n"},
 	} {
-		out, errOut, code := run(t, "", append([]string{"__complete", "--broker", a.address}, c.typed...)...)
+		out, errOut, code := run(t, "", append([]string{"__complete", "--broker", a.address, "--timeout", "1m"}, c.typed...)...)
 		assert.Zero(t, code, errOut)
 		assert.Equal(t, c.want, out, "%v", c.typed)
 	}

@@ -80,10 +80,14 @@ func isUnknownTopic(err error) bool {
 	return ok && we.Code == wire.UnknownTopic
 }
 
+// suggestionTimeout limits the lookup of existing names. A broker has just responded, so it expires only if another broker
+// is down or the machine stalls.
+const suggestionTimeout = 5 * time.Second
+
 // suggestName adds the closest existing name to an unknown topic or unknown group error.
 func suggestName(c *client.Client, err error) error {
 	if g, ok := errors.AsType[*unknownGroupError](err); ok && g.near == "" {
-		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), suggestionTimeout)
 		defer cancel()
 		if names, gerr := c.Groups(ctx); gerr == nil {
 			g.near = closestName(g.name, names)
@@ -101,7 +105,7 @@ func suggestName(c *client.Client, err error) error {
 	annotated := *we
 	// Remove the broker's advice to create the topic, which makes no sense for commands such as "topic delete".
 	annotated.Message = strings.TrimSuffix(we.Message, "; create it first")
-	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), suggestionTimeout)
 	defer cancel()
 	if m, merr := c.Metadata(ctx); merr == nil {
 		var names []string
