@@ -42,11 +42,7 @@ func (o *globalFlags) complete(list func(context.Context, *client.Client) ([]str
 		if len(a) > 0 {
 			return nil, cobra.ShellCompDirectiveDefault
 		}
-		timeout := time.Second // keep the shell responsive
-		if isFlagGiven(cmd, "timeout") {
-			timeout = o.timeout
-		}
-		ctx, cancel := context.WithTimeout(cmd.Context(), timeout)
+		ctx, cancel := context.WithTimeout(cmd.Context(), o.timeoutOr(cmd, time.Second)) // keep the shell responsive
 		defer cancel()
 		var out []string
 		err := o.withClient(func(c *client.Client) error {

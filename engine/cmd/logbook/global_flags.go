@@ -240,3 +240,11 @@ func pluralize(n int64, noun string) string {
 	}
 	return fmt.Sprintf("%d %ss", n, noun)
 }
+
+// timeoutOr returns --timeout if it was given, and otherwise the command's own default.
+func (o *globalFlags) timeoutOr(cmd *cobra.Command, ownDefault time.Duration) time.Duration {
+	if isFlagGiven(cmd, "timeout") {
+		return o.timeout
+	}
+	return ownDefault
+}

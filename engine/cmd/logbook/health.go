@@ -20,10 +20,7 @@ func healthCommand(o *globalFlags) *cobra.Command {
 		Use: "health", Short: "Check the health of the local broker", Args: checkArgs(cobra.NoArgs),
 		Long: "Health requests GET /api/health at LOGBOOK_HOST and LOGBOOK_PORT, and exits with 0 if the broker is healthy.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			timeout := 3 * time.Second
-			if cmd.Flag("timeout").Changed {
-				timeout = o.timeout
-			}
+			timeout := o.timeoutOr(cmd, 3*time.Second)
 			s, err := server.LoadSettings(os.LookupEnv)
 			if err != nil {
 				return usageError{err}
