@@ -1,11 +1,10 @@
 package kafka_test
 
 import (
-	"context"
 	"encoding/binary"
-	"errors"
 	"io"
 	"net"
+	"os"
 	"testing"
 	"time"
 
@@ -41,7 +40,7 @@ func TestMalformedRequests(t *testing.T) {
 		_, _ = nc.Write(bytes)
 		_ = nc.SetReadDeadline(time.Now().Add(10 * time.Second))
 		_, err = io.ReadAll(nc)
-		assert.False(t, errors.Is(err, context.DeadlineExceeded), name)
+		assert.NotErrorIs(t, err, os.ErrDeadlineExceeded, name)
 		nc.Close()
 		require.NoError(t, c.Ping(testContext(t)), name)
 	}
