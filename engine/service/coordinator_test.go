@@ -2,6 +2,7 @@ package service_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -10,11 +11,13 @@ import (
 
 	"logbook/engine/controller"
 	"logbook/engine/group"
+	"logbook/engine/internal/defaults"
 	"logbook/engine/metadata"
 	"logbook/engine/node"
 	"logbook/engine/replica"
 	"logbook/engine/service"
 	"logbook/engine/transaction"
+	"logbook/engine/vfs"
 )
 
 // A restarted coordinator must not expose an unreplicated commit in its log, because the next coordinator might not have it.
@@ -59,6 +62,75 @@ func TestCoordinatorServesOnlyReplicatedOffsets(t *testing.T) {
 		return err == nil
 	})
 	assert.Equal(t, map[service.Partition]int64{flights: 3}, committed)
+}
+
+// readHookFS calls onRead before each read from a file.
+type readHookFS struct {
+	vfs.FS
+	onRead func(name string)
+}
+
+func (h readHookFS) Open(name string) (vfs.File, error) {
+	f, err := h.FS.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	return readHookFile{f, func() { h.onRead(name) }}, nil
+}
+
+type readHookFile struct {
+	vfs.File
+	onRead func()
+}
+
+func (f readHookFile) ReadAt(p []byte, at int64) (int, error) {
+	f.onRead()
+	return f.File.ReadAt(p, at)
+}
+
+// A coordinator finishes loading even if that takes longer than the write timeout. Until then, requests fail after that
+// timeout with a retriable error.
+func TestCoordinatorLoadsFromASlowDisk(t *testing.T) {
+	var onRead func() // called once, by the next read from the groups topic
+	b := start(t, 1, func(c *service.Config) {
+		c.Log.FS = readHookFS{c.Log.FS, func(name string) {
+			if f := onRead; f != nil && strings.Contains(name, service.GroupsTopic) {
+				onRead = nil
+				f()
+			}
+		}}
+	})
+	b.createTopic("flights", 1, 1)
+	_, err := b.produce(1, flights, "a", "b", "c")
+	require.NoError(t, err)
+	_, err = await(b, "the coordinator", func(done func(service.BrokerID, error)) { b.all[1].FindCoordinator("dashboards", done) })
+	require.NoError(t, err)
+	b.runUntil("the coordinator is ready", func() bool { return len(b.queue) == 0 })
+	want := map[service.Partition]int64{flights: 2}
+	_, err = await(b, "a commit", func(done func(struct{}, error)) {
+		b.all[1].SetOffsets("dashboards", want, false, func(err error) { done(struct{}{}, err) })
+	})
+	require.NoError(t, err)
+	require.NoError(t, b.close(1))
+	b.open(1)
+	b.runUntil("the broker has opened its logs", func() bool { return len(b.queue) == 0 })
+
+	ask := func(done func(map[service.Partition]int64, error)) { b.all[1].Committed("dashboards", 0, done) }
+	var last reply[map[service.Partition]int64]
+	onRead = func() {
+		for range 3 {
+			began := b.now
+			_, err := await(b, "an error while the read lasts", ask)
+			assert.Equal(t, service.Unavailable, requireFailure(t, err).Code)
+			assert.ErrorContains(t, err, "still loading")
+			assert.Equal(t, defaults.WriteTimeout, b.now.Sub(began))
+		}
+		ask(last.set)
+	}
+	ask(func(map[service.Partition]int64, error) {}) // starts the load
+	b.runUntil("the last request is answered", func() bool { return last.done > 0 })
+	require.NoError(t, last.err)
+	assert.Equal(t, want, last.value)
 }
 
 // Membership and committed offsets survive a coordinator failover.

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"logbook/engine/controller"
@@ -243,7 +244,8 @@ type shard struct {
 	loaded    bool
 	closeErr  error // why this partition was unloaded; nil while it is in use
 	waiting   []func(*shard, error)
-	loadTimer *schedule.Timer
+	loadTimer atomic.Pointer[schedule.Timer] // atomic, like replaying, because load runs outside the event loop
+	replaying atomic.Bool
 	groups    map[string]*hostedGroup
 	producers map[string]*txnEntry // by transactional id
 	// completed holds the serial number of the last completed transaction for each group and producer. It is used to
@@ -282,12 +284,8 @@ func (sh *shard) close(err error) {
 	}
 	sh.closeErr = err
 	sh.s.shards.remove(sh)
-	sh.s.timers.Stop(sh.loadTimer)
-	waiting := sh.waiting
-	sh.waiting = nil
-	for _, f := range waiting {
-		f(nil, err)
-	}
+	sh.s.timers.Stop(sh.loadTimer.Load())
+	sh.releaseWaiting(nil, err)
 	for _, name := range slices.Sorted(maps.Keys(sh.groups)) {
 		sh.groups[name].close(err)
 	}
@@ -303,13 +301,7 @@ func (sh *shard) load(logStart, logEnd int64) {
 		sh.loop.Do(func() { sh.restore(newStoredState()) })
 		return
 	}
-	sh.loadTimer = sh.s.after(sh.s.cfg.WriteTimeout, func() {
-		sh.loop.Do(func() {
-			if !sh.loaded {
-				sh.close(fault.Unavailable("timed out waiting for the ISR to replicate the group state; try again"))
-			}
-		})
-	})
+	sh.startLoadTimer()
 	sh.s.node.Watch(sh.p, logEnd-1, false, func() {
 		sh.s.host.Work(func() {
 			look, err := sh.s.node.Look(sh.p)
@@ -318,6 +310,7 @@ func (sh *shard) load(logStart, logEnd int64) {
 			}
 			var stored storedState
 			if err == nil {
+				sh.replaying.Store(true)
 				stored, err = replayLog(sh.s.node.Own(sh.p))
 			}
 			sh.loop.Do(func() {
@@ -331,6 +324,32 @@ func (sh *shard) load(logStart, logEnd int64) {
 			})
 		})
 	})
+}
+
+// startLoadTimer limits how long requests wait for the shard to load. A replay in progress continues, because a log that
+// takes longer than the timeout to read would otherwise never load.
+func (sh *shard) startLoadTimer() {
+	sh.loadTimer.Store(sh.s.after(sh.s.cfg.WriteTimeout, func() {
+		sh.loop.Do(func() {
+			switch {
+			case sh.loaded || sh.closeErr != nil:
+			case sh.replaying.Load():
+				sh.startLoadTimer()
+				sh.releaseWaiting(nil, sh.s.shards.notCoordinator(sh.p, nil))
+			default:
+				sh.close(fault.Unavailable("timed out waiting for the ISR to replicate the group state; try again"))
+			}
+		})
+	}))
+}
+
+// releaseWaiting passes the loaded shard, or an error, to the requests that wait for it.
+func (sh *shard) releaseWaiting(loaded *shard, err error) {
+	waiting := sh.waiting
+	sh.waiting = nil
+	for _, f := range waiting {
+		f(loaded, err)
+	}
 }
 
 // restore installs the replayed groups and transactions, and runs the requests that were waiting for them.
@@ -359,7 +378,7 @@ func (sh *shard) restore(stored storedState) {
 		sh.ensureTxn(id).enterState(stored.producers[id])
 	}
 	sh.loaded, sh.size = true, stored.size
-	sh.s.timers.Stop(sh.loadTimer)
+	sh.s.timers.Stop(sh.loadTimer.Load())
 	sh.purgeDeletedTopics()
 	for _, name := range slices.Sorted(maps.Keys(sh.groups)) {
 		h := sh.groups[name]
@@ -370,11 +389,7 @@ func (sh *shard) restore(stored storedState) {
 		sh.s.logger.Info("coordinating groups", "broker", sh.s.cfg.ID, "partition", sh.p, "epoch", sh.epoch,
 			"groups", len(stored.groups), "transactional producers", len(stored.producers))
 	}
-	waiting := sh.waiting
-	sh.waiting = nil
-	for _, f := range waiting {
-		f(sh, nil)
-	}
+	sh.releaseWaiting(sh, nil)
 }
 
 // ensureGroup returns the named group, creating it if necessary.
