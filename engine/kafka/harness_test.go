@@ -172,6 +172,9 @@ func (b *broker) close() {
 func (b *broker) restart() {
 	b.close()
 	b.disk = b.disk.Kill()
+	if b.pipes != nil {
+		b.pipes = pipenet.Listen()
+	}
 	b.open(b.address)
 }
 
