@@ -14,6 +14,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/klauspost/compress/s2"
 	"github.com/klauspost/compress/zstd"
@@ -132,11 +133,21 @@ func newZstd() *zstdCodec {
 	}}}
 }
 
+// forCaller returns c, or a new codec inside a testing/synctest bubble. Encoders and decoders contain channels, and
+// using a channel outside the bubble that created it is a fatal error.
+func (c *zstdCodec) forCaller() *zstdCodec {
+	if now := time.Now(); now == now.Round(0) { //nolint:staticcheck // == sees the monotonic reading, which a bubble's clock lacks
+		return newZstd()
+	}
+	return c
+}
+
 func (c *zstdCodec) Compress(dst, src []byte) ([]byte, error) {
-	return c.enc.EncodeAll(src, dst), nil
+	return c.forCaller().enc.EncodeAll(src, dst), nil
 }
 
 func (c *zstdCodec) Decompress(dst, src []byte, limit int) ([]byte, error) {
+	c = c.forCaller()
 	d := c.dec.Get().(*zstd.Decoder)
 	defer c.dec.Put(d)
 	if err := d.Reset(bytes.NewReader(src)); err != nil {
