@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
@@ -21,7 +22,6 @@ import (
 	"logbook/engine/cluster"
 	"logbook/engine/commitlog"
 	"logbook/engine/internal/datacompat"
-	"logbook/engine/internal/stall"
 	"logbook/engine/record"
 	"logbook/engine/server"
 	"logbook/engine/server/servertest"
@@ -114,18 +114,25 @@ func (g *golden) logs(t *testing.T) {
 	}
 }
 
+// runInVirtualTime runs f as a parallel subtest under testing/synctest.
+func runInVirtualTime(t *testing.T, name string, f func(*testing.T)) {
+	t.Helper()
+	t.Run(name, func(t *testing.T) {
+		t.Parallel()
+		synctest.Test(t, f)
+	})
+}
+
+// serve starts n brokers on an in-memory network. The test must run in virtual time.
 func (g *golden) serve(t *testing.T, name string, n int, configure func(*server.Config)) (*servertest.Network, *client.Client) {
 	t.Helper()
-	clock := stall.NewClock()
-	t.Cleanup(clock.Stop)
-	w, err := servertest.Start(g.path(name), n, func(c *server.Config) {
-		c.Now, c.LivenessClock = g.now, clock.Now
-		c.FailAfter, c.LagTimeout = 60, 30*time.Second // no broker fails here, so a slow disk should not get one fenced
+	w, err := servertest.StartInMemory(g.path(name), n, func(c *server.Config) {
+		c.Now = g.now
 		configure(c)
 	})
 	require.NoError(t, err)
 	t.Cleanup(func() { assert.NoError(t, w.Close()) })
-	c, err := client.New(client.Options{Brokers: w.Addresses()})
+	c, err := client.New(client.Options{Brokers: w.Addresses(), Dial: w.Dial})
 	require.NoError(t, err)
 	t.Cleanup(func() { c.Close() })
 	return w, c
@@ -150,9 +157,7 @@ func openTransactions(s *service.Service) string {
 func TestLayout2(t *testing.T) {
 	t.Parallel()
 	t.Run("logs", unpack(t, "LAYOUT-2").logs)
-	// Each parallel subtest unpacks its own copy, so that the time it waits for its turn does not expire the transaction.
-	t.Run("embedded", func(t *testing.T) {
-		t.Parallel()
+	runInVirtualTime(t, "embedded", func(t *testing.T) {
 		g := unpack(t, "LAYOUT-2")
 		e, err := engine.Open(g.path("embedded"), engine.Options{Now: g.now})
 		require.NoError(t, err)
@@ -160,8 +165,7 @@ func TestLayout2(t *testing.T) {
 		require.NoError(t, e.Close())
 	})
 	for name, brokers := range map[string]int{"broker": 1, "cluster": 3} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+		runInVirtualTime(t, name, func(t *testing.T) {
 			g := unpack(t, "LAYOUT-2")
 			w, c := g.serve(t, name, brokers, func(*server.Config) {})
 			g.requireDump(t, name, func(out io.Writer) error {
@@ -190,8 +194,7 @@ func TestLayout2(t *testing.T) {
 			assert.True(t, ask(), "offset commit metadata is preserved")
 		})
 	}
-	t.Run("later", func(t *testing.T) {
-		t.Parallel()
+	runInVirtualTime(t, "later", func(t *testing.T) {
 		g := unpack(t, "LAYOUT-2")
 		_, c := g.serve(t, "broker", 1, func(c *server.Config) {
 			c.Now = func() time.Time { return g.now().Add(time.Hour) }
@@ -228,8 +231,7 @@ func TestLayout1(t *testing.T) {
 	t.Parallel()
 	g := unpack(t, "LAYOUT-1")
 	t.Run("logs", g.logs)
-	t.Run("embedded", func(t *testing.T) {
-		t.Parallel()
+	runInVirtualTime(t, "embedded", func(t *testing.T) {
 		for range 2 {
 			e, err := engine.Open(g.path("embedded"), engine.Options{})
 			require.NoError(t, err)
@@ -246,8 +248,7 @@ func TestLayout1(t *testing.T) {
 		name, controller string
 		brokers          int
 	}{{"broker", "", 1}, {"cluster", "first-alive", 3}, {"manual", "manual", 3}, {"cluster", "quorum", 3}, {"manual", "quorum", 3}} {
-		t.Run(x.name+" "+x.controller, func(t *testing.T) {
-			t.Parallel()
+		runInVirtualTime(t, x.name+" "+x.controller, func(t *testing.T) {
 			g := unpack(t, "LAYOUT-1")
 			if x.brokers == 1 {
 				require.NoError(t, os.Mkdir(g.path("alone"), 0o700))
@@ -267,12 +268,14 @@ func TestLayout1(t *testing.T) {
 // A broker can serve a data directory that an earlier release wrote while running as an embedded library.
 func TestABrokerServesAnEmbeddedLog(t *testing.T) {
 	t.Parallel()
-	g := unpack(t, "LAYOUT-1")
-	require.NoError(t, os.Mkdir(g.path("alone"), 0o700))
-	require.NoError(t, os.Rename(g.path("embedded"), g.path("alone/broker-1")))
-	_, c := g.serve(t, "alone", 1, func(*server.Config) {})
-	require.NoError(t, os.Rename(g.path("embedded.txt"), g.path("alone.txt")))
-	g.requireDump(t, "alone", func(out io.Writer) error { return datacompat.Log(t.Context(), out, c.Stream()) })
+	synctest.Test(t, func(t *testing.T) {
+		g := unpack(t, "LAYOUT-1")
+		require.NoError(t, os.Mkdir(g.path("alone"), 0o700))
+		require.NoError(t, os.Rename(g.path("embedded"), g.path("alone/broker-1")))
+		_, c := g.serve(t, "alone", 1, func(*server.Config) {})
+		require.NoError(t, os.Rename(g.path("embedded.txt"), g.path("alone.txt")))
+		g.requireDump(t, "alone", func(out io.Writer) error { return datacompat.Log(t.Context(), out, c.Stream()) })
+	})
 }
 
 // checkPrivate checks that a directory's contents have no group or other permissions.
@@ -314,8 +317,7 @@ func TestLayout1LocalCluster(t *testing.T) {
 // Data written by release 1.1 opens without loss, accepts a write, and opens again.
 func TestRelease11(t *testing.T) {
 	t.Parallel()
-	t.Run("embedded", func(t *testing.T) {
-		t.Parallel()
+	runInVirtualTime(t, "embedded", func(t *testing.T) {
 		g := unpack(t, "RELEASE-1.1")
 		for run := range 2 {
 			e, err := engine.Open(g.path("embedded"), engine.Options{Now: g.now})
@@ -325,8 +327,7 @@ func TestRelease11(t *testing.T) {
 		}
 	})
 	for _, name := range []string{"broker", "killed"} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+		runInVirtualTime(t, name, func(t *testing.T) {
 			g := unpack(t, "RELEASE-1.1")
 			require.NoError(t, os.Mkdir(g.path("alone"), 0o700))
 			require.NoError(t, os.Rename(g.path(name), g.path("alone/broker-1")))

@@ -23,8 +23,7 @@ import (
 // Data written by release 1.2 opens without loss, accepts writes, and opens again.
 func TestRelease12(t *testing.T) {
 	t.Parallel()
-	t.Run("embedded", func(t *testing.T) {
-		t.Parallel()
+	runInVirtualTime(t, "embedded", func(t *testing.T) {
 		g := unpack(t, "RELEASE-1.2")
 		for run := range 2 {
 			e, err := engine.Open(g.path("embedded"), engine.Options{Now: g.now})
@@ -34,8 +33,7 @@ func TestRelease12(t *testing.T) {
 		}
 	})
 	for name, dirs := range map[string][]string{"broker": {"broker"}, "killed": {"killed"}, "cluster": {"cluster/1", "cluster/2", "cluster/3"}} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+		runInVirtualTime(t, name, func(t *testing.T) {
 			g := unpack(t, "RELEASE-1.2")
 			require.NoError(t, os.Mkdir(g.path("served"), 0o700))
 			for i, dir := range dirs {
@@ -44,7 +42,7 @@ func TestRelease12(t *testing.T) {
 			for run := range 2 {
 				w, _ := g.serve(t, "served", len(dirs), func(c *server.Config) { c.Authenticate, c.SuperUsers = true, []string{"alice"} })
 				login := func(user, password string) *stream.Client {
-					c, err := client.New(client.Options{Brokers: w.Addresses(), User: user, Token: password})
+					c, err := client.New(client.Options{Brokers: w.Addresses(), Dial: w.Dial, User: user, Token: password})
 					require.NoError(t, err)
 					t.Cleanup(func() { c.Close() })
 					return c.Stream()
