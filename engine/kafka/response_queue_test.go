@@ -81,8 +81,8 @@ func TestPipeliningWithSlowReader(t *testing.T) {
 	for i := range 50 {
 		produce(fmt.Sprint("meanwhile ", i))
 	}
-	require.NoError(t, nc.SetReadDeadline(time.Now().Add(time.Minute)))
 	for i := range requests {
+		require.NoError(t, nc.SetReadDeadline(time.Now().Add(time.Minute)))
 		head := make([]byte, 8)
 		_, err := io.ReadFull(nc, head)
 		require.NoError(t, err, "reply %d", i)

@@ -257,55 +257,57 @@ func TestMaxTransactionTimeout(t *testing.T) {
 
 // The coordinator rejects offsets and groups that would make a transaction too large to persist, and keeps working.
 func TestTransactionSizeLimits(t *testing.T) {
-	c := kafkatest.Start(t, kafkatest.Options{})
-	k := client(t, c)
-	const partitions = 1000
-	_, err := kadm.NewClient(k).CreateTopics(t.Context(), partitions, 1, nil, "wide")
-	require.NoError(t, err)
-	begin := kmsg.NewPtrInitProducerIDRequest()
-	begin.TransactionalID, begin.TransactionTimeoutMillis = kmsg.StringPtr("p"), 60_000
-	p, err := begin.RequestWith(t.Context(), k)
-	require.NoError(t, err)
-	add := func(group string) error {
-		q := kmsg.NewPtrAddOffsetsToTxnRequest()
-		q.TransactionalID, q.ProducerID, q.ProducerEpoch, q.Group = "p", p.ProducerID, p.ProducerEpoch, group
-		r, err := q.RequestWith(t.Context(), k)
+	synctest.Test(t, func(t *testing.T) {
+		c := kafkatest.Start(t, kafkatest.Options{InMemory: true})
+		k := client(t, c)
+		const partitions = 1000
+		_, err := kadm.NewClient(k).CreateTopics(t.Context(), partitions, 1, nil, "wide")
 		require.NoError(t, err)
-		return kerr.ErrorForCode(r.ErrorCode)
-	}
-	require.NoError(t, add("large"))
-	commit := func(from, n int32) error {
-		q := kmsg.NewPtrTxnOffsetCommitRequest()
-		q.TransactionalID, q.ProducerID, q.ProducerEpoch, q.Group, q.Generation = "p", p.ProducerID, p.ProducerEpoch, "large", -1
-		topic := kmsg.NewTxnOffsetCommitRequestTopic()
-		topic.Topic = "wide"
-		for id := range n {
-			p := kmsg.NewTxnOffsetCommitRequestTopicPartition()
-			// Control characters make the stored offset metadata large, because JSON escapes each one as six bytes.
-			p.Partition, p.Offset, p.Metadata = from+id, 0, kmsg.StringPtr(strings.Repeat("\x01", 4000))
-			topic.Partitions = append(topic.Partitions, p)
+		begin := kmsg.NewPtrInitProducerIDRequest()
+		begin.TransactionalID, begin.TransactionTimeoutMillis = kmsg.StringPtr("p"), 60_000
+		p, err := begin.RequestWith(t.Context(), k)
+		require.NoError(t, err)
+		add := func(group string) error {
+			q := kmsg.NewPtrAddOffsetsToTxnRequest()
+			q.TransactionalID, q.ProducerID, q.ProducerEpoch, q.Group = "p", p.ProducerID, p.ProducerEpoch, group
+			r, err := q.RequestWith(t.Context(), k)
+			require.NoError(t, err)
+			return kerr.ErrorForCode(r.ErrorCode)
 		}
-		q.Topics = append(q.Topics, topic)
-		r, err := q.RequestWith(t.Context(), k)
-		require.NoError(t, err)
-		return kerr.ErrorForCode(r.Topics[0].Partitions[0].ErrorCode)
-	}
-	for from := int32(0); err == nil && from < partitions; from += 100 {
-		err = commit(from, 100)
-	}
-	assert.Equal(t, kerr.InvalidCommitOffsetSize, err)
-	require.NoError(t, commit(0, 1), "the coordinator still works")
+		require.NoError(t, add("large"))
+		commit := func(from, n int32) error {
+			q := kmsg.NewPtrTxnOffsetCommitRequest()
+			q.TransactionalID, q.ProducerID, q.ProducerEpoch, q.Group, q.Generation = "p", p.ProducerID, p.ProducerEpoch, "large", -1
+			topic := kmsg.NewTxnOffsetCommitRequestTopic()
+			topic.Topic = "wide"
+			for id := range n {
+				p := kmsg.NewTxnOffsetCommitRequestTopicPartition()
+				// Control characters make the stored offset metadata large, because JSON escapes each one as six bytes.
+				p.Partition, p.Offset, p.Metadata = from+id, 0, kmsg.StringPtr(strings.Repeat("\x01", 4000))
+				topic.Partitions = append(topic.Partitions, p)
+			}
+			q.Topics = append(q.Topics, topic)
+			r, err := q.RequestWith(t.Context(), k)
+			require.NoError(t, err)
+			return kerr.ErrorForCode(r.Topics[0].Partitions[0].ErrorCode)
+		}
+		for from := int32(0); err == nil && from < partitions; from += 100 {
+			err = commit(from, 100)
+		}
+		assert.Equal(t, kerr.InvalidCommitOffsetSize, err)
+		require.NoError(t, commit(0, 1), "the coordinator still works")
 
-	err = nil
-	for i := 0; err == nil && i < 1000; i++ {
-		err = add(fmt.Sprint(i, strings.Repeat("x", 200)))
-	}
-	assert.Error(t, err)
-	end := kmsg.NewPtrEndTxnRequest()
-	end.TransactionalID, end.ProducerID, end.ProducerEpoch, end.Commit = "p", p.ProducerID, p.ProducerEpoch, true
-	r, err := end.RequestWith(t.Context(), k)
-	require.NoError(t, err)
-	assert.Zero(t, r.ErrorCode)
+		err = nil
+		for i := 0; err == nil && i < 1000; i++ {
+			err = add(fmt.Sprint(i, strings.Repeat("x", 200)))
+		}
+		assert.Error(t, err)
+		end := kmsg.NewPtrEndTxnRequest()
+		end.TransactionalID, end.ProducerID, end.ProducerEpoch, end.Commit = "p", p.ProducerID, p.ProducerEpoch, true
+		r, err := end.RequestWith(t.Context(), k)
+		require.NoError(t, err)
+		assert.Zero(t, r.ErrorCode)
+	})
 }
 
 // A transaction completes, and does not block consumers, even if its topics are deleted or recreated while it is open.
