@@ -231,7 +231,8 @@ func TestLayout1(t *testing.T) {
 	t.Parallel()
 	g := unpack(t, "LAYOUT-1")
 	t.Run("logs", g.logs)
-	runInVirtualTime(t, "embedded", func(t *testing.T) {
+	t.Run("embedded", func(t *testing.T) {
+		t.Parallel()
 		for range 2 {
 			e, err := engine.Open(g.path("embedded"), engine.Options{})
 			require.NoError(t, err)
