@@ -313,47 +313,49 @@ func TestTransactionSizeLimits(t *testing.T) {
 // A transaction completes, and does not block consumers, even if its topics are deleted or recreated while it is open.
 func TestTopicDeletedDuringTransaction(t *testing.T) {
 	t.Parallel()
-	c := kafkatest.Start(t, kafkatest.Options{Brokers: 3})
-	ctx, cancel := context.WithTimeout(t.Context(), 40*time.Second)
-	defer cancel()
-	a := kadm.NewClient(client(t, c))
-	topics := []string{"gone", "again", "short", "stays"}
-	_, err := a.CreateTopics(ctx, 1, 3, nil, topics...)
-	require.NoError(t, err)
-	write := func(value string, opts ...kgo.Opt) *kgo.Client { // each call creates a new client, to avoid cached topic metadata
-		p := client(t, c, opts...)
-		if len(opts) > 0 {
-			require.NoError(t, p.BeginTransaction())
+	synctest.Test(t, func(t *testing.T) {
+		c := kafkatest.Start(t, kafkatest.Options{Brokers: 3, InMemory: true})
+		ctx, cancel := context.WithTimeout(t.Context(), 40*time.Second)
+		defer cancel()
+		a := kadm.NewClient(client(t, c))
+		topics := []string{"gone", "again", "short", "stays"}
+		_, err := a.CreateTopics(ctx, 1, 3, nil, topics...)
+		require.NoError(t, err)
+		write := func(value string, opts ...kgo.Opt) *kgo.Client { // each call creates a new client, to avoid cached topic metadata
+			p := client(t, c, opts...)
+			if len(opts) > 0 {
+				require.NoError(t, p.BeginTransaction())
+			}
+			for _, topic := range topics {
+				require.NoError(t, p.ProduceSync(ctx, &kgo.Record{Topic: topic, Value: []byte(value)}).FirstErr(), "to %s", topic)
+			}
+			return p
 		}
+		for _, end := range []kgo.TransactionEndTry{kgo.TryCommit, kgo.TryAbort} {
+			p := write(fmt.Sprint("in ", end), kgo.TransactionalID("p"))
+			_, err := a.DeleteTopics(ctx, "gone", "again")
+			require.NoError(t, err)
+			ends, err := a.ListEndOffsets(ctx, "short")
+			require.NoError(t, err)
+			_, err = a.DeleteRecords(ctx, ends.Offsets())
+			require.NoError(t, err)
+			_, err = a.CreateTopic(ctx, 1, 3, nil, "again")
+			require.NoError(t, err)
+			require.NoError(t, p.EndTransaction(ctx, end))
+			_, err = a.CreateTopic(ctx, 1, 3, nil, "gone")
+			require.NoError(t, err)
+		}
+		write("after").Close()
+		p := write("last", kgo.TransactionalID("p"))
+		require.NoError(t, p.EndTransaction(ctx, kgo.TryCommit))
 		for _, topic := range topics {
-			require.NoError(t, p.ProduceSync(ctx, &kgo.Record{Topic: topic, Value: []byte(value)}).FirstErr(), "to %s", topic)
+			want := []string{"after", "last"}
+			if topic == "stays" {
+				want = []string{"in true", "after", "last"}
+			}
+			assert.Equal(t, want, consumeValues(t, c, topic, len(want), readCommitted), "%s", topic)
 		}
-		return p
-	}
-	for _, end := range []kgo.TransactionEndTry{kgo.TryCommit, kgo.TryAbort} {
-		p := write(fmt.Sprint("in ", end), kgo.TransactionalID("p"))
-		_, err := a.DeleteTopics(ctx, "gone", "again")
-		require.NoError(t, err)
-		ends, err := a.ListEndOffsets(ctx, "short")
-		require.NoError(t, err)
-		_, err = a.DeleteRecords(ctx, ends.Offsets())
-		require.NoError(t, err)
-		_, err = a.CreateTopic(ctx, 1, 3, nil, "again")
-		require.NoError(t, err)
-		require.NoError(t, p.EndTransaction(ctx, end))
-		_, err = a.CreateTopic(ctx, 1, 3, nil, "gone")
-		require.NoError(t, err)
-	}
-	write("after").Close()
-	p := write("last", kgo.TransactionalID("p"))
-	require.NoError(t, p.EndTransaction(ctx, kgo.TryCommit))
-	for _, topic := range topics {
-		want := []string{"after", "last"}
-		if topic == "stays" {
-			want = []string{"in true", "after", "last"}
-		}
-		assert.Equal(t, want, consumeValues(t, c, topic, len(want), readCommitted), "%s", topic)
-	}
+	})
 }
 
 // If a partition gets both a transactional and a non-transactional offset commit, the one sent later wins, even after
