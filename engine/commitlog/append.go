@@ -215,6 +215,12 @@ func (l *Log) checkWritable() error {
 
 // commitQueued locks l.writeMu and commits this log's queued appends, independently of the other logs.
 func (l *Log) commitQueued() {
+	l.mu.Lock()
+	empty := len(l.queue.frames) == 0
+	l.mu.Unlock()
+	if empty { // the previous round took the appends, and Close may now hold the lock
+		return
+	}
 	l.writeMu.Lock()
 	l.endRound(l.beginRound(true), false)
 }

@@ -94,6 +94,36 @@ func TestEachSyncServesAllWriters(t *testing.T) {
 	})
 }
 
+// An append that arrives while a round is starting joins it, and leaves the next round with nothing to do. That round
+// must not wait for Close's lock: under synctest, waiting for a mutex stops the clock, so this test would hang.
+func TestEmptyRoundDoesNotWaitForClose(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		disk := vfs.NewMem()
+		options := commitlog.Options{FS: disk, Committer: commitlog.NewCommitter()}
+		first, second := open(t, "first", options), open(t, "second", options)
+		begin := func(l *commitlog.Log) commitlog.Pending {
+			b, err := commitlog.NewBatch(l.Format(), []record.Record{{Value: value(0)}}, record.Encoding{Timestamp: time.Now()}, commitlog.Limits{})
+			require.NoError(t, err)
+			p, err := l.Begin(b)
+			require.NoError(t, err)
+			return p
+		}
+		early := begin(first)
+		begin(second)
+		var late sync.Once
+		disk.After = func(op vfs.Op) {
+			late.Do(func() { begin(second) }) // while the round writes the first log
+			if op.Kind == vfs.OpSync {
+				time.Sleep(5 * time.Millisecond)
+			}
+		}
+		_, err := early.Wait()
+		require.NoError(t, err)
+		assert.Equal(t, int64(2), second.EndOffset())
+		require.NoError(t, second.Close())
+	})
+}
+
 // A group commit normally lingers to collect more appends. It must start at once if a large batch is already queued.
 func TestLargeBatchesDoNotLinger(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
