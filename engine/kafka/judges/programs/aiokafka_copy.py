@@ -14,6 +14,14 @@ RECORDS = 90_000
 GROUP = "copy"
 
 
+async def stop(consumer: AIOKafkaConsumer) -> None:
+    """Stop a consumer. aiokafka 0.15 raises CancelledError from stop() if a failed fetch is waiting to retry."""
+    stopping = asyncio.create_task(consumer.stop())  # a separate task, so that cancelling the caller still works
+    await asyncio.wait([stopping])
+    if not stopping.cancelled():
+        stopping.result()
+
+
 async def write(address: str) -> None:
     async with AIOKafkaProducer(bootstrap_servers=address, enable_idempotence=True, acks="all", linger_ms=5) as producer:
         for begin in range(0, RECORDS, 500):
@@ -41,15 +49,19 @@ async def copy(address: str, partition: int) -> None:
         except KafkaError:
             copied = 0
         finally:
-            await consumer.stop()
+            await stop(consumer)
             await producer.stop()
 
 
 async def read(address: str, found: set[bytes]) -> None:
-    async with AIOKafkaConsumer("out", bootstrap_servers=address, group_id="read", isolation_level="read_committed", auto_offset_reset="earliest") as member:
+    member = AIOKafkaConsumer("out", bootstrap_servers=address, group_id="read", isolation_level="read_committed", auto_offset_reset="earliest")
+    try:
+        await member.start()
         while len(found) < RECORDS:
             for records in (await member.getmany(timeout_ms=500)).values():
                 found.update(r.value for r in records)
+    finally:
+        await stop(member)
 
 
 async def work(address: str) -> None:
