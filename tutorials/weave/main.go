@@ -92,8 +92,9 @@ func (o *options) main(names []string) error {
 		problems[len(lessons)] = o.weaveContents(o.run && contents)
 	}
 	var group sync.WaitGroup
-	slots := make(chan struct{}, parallelism)
-	for i, name := range lessons {
+	slots := make(chan struct{}, o.parallelism())
+	// Later lessons take longer. Starting with them keeps every slot busy until the end.
+	for i, name := range slices.Backward(lessons) {
 		slots <- struct{}{}
 		group.Go(func() {
 			defer func() { <-slots }()
@@ -104,8 +105,14 @@ func (o *options) main(names []string) error {
 	return errors.Join(problems...)
 }
 
-// parallelism is the number of lessons processed concurrently. A kernel is idle about half of the time.
-const parallelism = 2
+// parallelism returns the number of lessons to process concurrently. A kernel is idle for part of the time. A run that
+// stores its outputs uses fewer kernels, because some outputs are timings.
+func (o *options) parallelism() int {
+	if o.test {
+		return 3
+	}
+	return 2
+}
 
 // projectRoot returns the nearest ancestor of the working directory that contains go.mod and this tool.
 func projectRoot() (string, error) {
