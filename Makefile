@@ -27,6 +27,9 @@ PYTHON_SOURCE = engine/sdk/python/src $(filter-out %_test.py,$(wildcard notebook
 SYSTEMS ?=
 # How many packages are tested at a time: more than there are cores, since many tests wait for timers and disks.
 PACKAGES ?= $(shell echo $$(($$(getconf _NPROCESSORS_ONLN) + 2)))
+# The compiler, vet and the linker are faster without garbage collection. The flag reaches neither the tests nor the
+# keys of the build cache.
+TOOLEXEC = -toolexec 'env GOGC=off GOMEMLIMIT=1GiB'
 # How many seeds make simulate runs for each row of the guarantee table.
 SEEDS ?= 2000
 # How long make chaos runs each cluster.
@@ -80,8 +83,11 @@ reset: ## restore lesson N and back up your version, for example: make reset N=0
 	@$(BUILD_LESSONS)
 	@$(LESSONS) reset $(N)
 
+# The first command compiles every package. Otherwise the tests that run the go command would compile the same packages
+# as go test, at the same time. go vet, which would analyze every dependency too, runs in make lint and test-exhaustive.
 test: kernel ## go test ./..., then the notebooks of the core course in the kernel
-	$(GO) test -p $(PACKAGES) ./...
+	$(GO) list $(TOOLEXEC) -export ./... > /dev/null
+	$(GO) test $(TOOLEXEC) -vet=off -p $(PACKAGES) ./...
 	$(GO) run ./tutorials/weave -test $(COURSE)
 
 test-all: lint test-race test-exhaustive test-kernel ## lint, the race detector, exhaustive and packaging tests, all notebooks
@@ -89,12 +95,12 @@ test-all: lint test-race test-exhaustive test-kernel ## lint, the race detector,
 # These tests spend minutes of a race run in simulations that have one goroutine. Those of engine/sim stand for them.
 SEQUENTIAL = engine/internal/playground|engine/lab/stage|tutorials/17-chaos-lab|tutorials/trial
 
-# The next two targets leave go vet to make test and make lint. By default the race detector makes each process sleep for a second before it exits.
+# By default the race detector makes each process sleep for a second before it exits.
 test-race: need-gcc ## go test under the race detector
-	GORACE=atexit_sleep_ms=0 go test -race -vet=off -timeout 20m -p $(PACKAGES) $$(go list ./... | grep -Ev '/($(SEQUENTIAL))$$')
+	GORACE=atexit_sleep_ms=0 go test $(TOOLEXEC) -race -vet=off -timeout 20m -p $(PACKAGES) $$(go list ./... | grep -Ev '/($(SEQUENTIAL))$$')
 
 test-exhaustive: need-go ## go test with the long enumerations, simulations and packaging tests
-	$(GO) test -tags exhaustive -vet=off -timeout 20m -p $(PACKAGES) ./...
+	$(GO) test $(TOOLEXEC) -tags exhaustive -timeout 20m -p $(PACKAGES) ./...
 
 # For example: make test-stalls PKG=./engine/server PAUSE="-for 3s -within 500ms"
 PAUSE ?=

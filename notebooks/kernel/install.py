@@ -136,7 +136,8 @@ class Part(threading.Thread):
                 compiled += 1
                 self.state = f"{compiled} of {total} packages"
 
-        self.command("go", verb, "-v", *flags, *packages, cwd=cwd, each=count, **variables)
+        # The compiler and the linker are faster without garbage collection.
+        self.command("go", verb, "-v", *flags, *packages, cwd=cwd, each=count, GOGC="off", GOMEMLIMIT="1GiB", **variables)
 
 
 class PythonPart(Part):
