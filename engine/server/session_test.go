@@ -161,11 +161,14 @@ func TestMemoryUnderManyConnections(t *testing.T) {
 	assert.Less(t, grown, int64(64<<20), "the announced 250 MiB must not be allocated")
 }
 
+// heapInUse returns the size of the live heap and the stacks. It leaves out what is allocated during the call: the
+// collector keeps that whether it is garbage or not, and the amount depends on how long the call takes.
 func heapInUse() int64 {
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
 	runtime.GC()
-	var m runtime.MemStats
-	runtime.ReadMemStats(&m)
-	return int64(m.HeapInuse + m.StackInuse)
+	runtime.ReadMemStats(&after)
+	return int64(after.HeapInuse+after.StackInuse) - int64(after.TotalAlloc-before.TotalAlloc)
 }
 
 // At the connection limit, idle connections are evicted and those with a request in flight are kept.
