@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"runtime"
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -13,6 +14,10 @@ import (
 
 // Consecutive requests reuse buffers, even across garbage collections, and a small request does not take a large buffer.
 func TestRequestsReuseBuffers(t *testing.T) {
+	synctest.Test(t, testRequestsReuseBuffers) // on the real clock, a stall would empty the pool
+}
+
+func testRequestsReuseBuffers(t *testing.T) {
 	m := admission.NewMemory(1 << 30)
 	sent := make([]byte, 16<<20)
 	read := func(n int) {
