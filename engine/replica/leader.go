@@ -59,6 +59,16 @@ type progress struct {
 	verified bool
 }
 
+// These values of progress.failed mean that the follower has been told to truncate or reset its log.
+const (
+	logDiverges      = "log diverges from the leader's"
+	offsetOutOfRange = "fetch offset is out of range"
+)
+
+func (p *progress) mustTruncate() bool {
+	return p.failed == logDiverges || p.failed == offsetOutOfRange
+}
+
 func newLeaderState(r *Replica) *leaderState {
 	l := &leaderState{followers: map[BrokerID]*progress{}}
 	for _, id := range r.assignment.Replicas {
@@ -147,10 +157,10 @@ func (r *Replica) validateFetchOffset(p *progress, m Message) bool {
 	case ok:
 		p.end, p.verified = m.Offset, m.Verified
 	case m.Offset < r.log.FirstOffset || m.LastEpoch < 0 || end < r.log.LogStartOffset:
-		p.failed = "fetch offset is out of range"
+		p.failed = offsetOutOfRange
 		r.rejectRequest(m, OutOfRange, "")
 	default:
-		p.failed = "log diverges from the leader's"
+		p.failed = logDiverges
 		r.emit(Send{Message{
 			Kind: Diverging, From: r.cfg.ID, To: m.From, LeaderEpoch: r.assignment.LeaderEpoch, Seq: m.Seq, LastEpoch: epoch,
 			EpochEnd: end, LogStartOffset: r.log.LogStartOffset, LogEndOffset: r.log.LogEndOffset,

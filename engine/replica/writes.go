@@ -12,7 +12,7 @@ type Acks int
 const (
 	// AllInSync is a fail-fast variant of Kafka's acks=all. It acknowledges once every in-sync replica has the record and
 	// min.insync.replicas is met. If a replica fails, the write fails with a *ReplicationError instead of waiting for the
-	// ISR to shrink.
+	// ISR to shrink. A follower that is truncating its log has not failed.
 	AllInSync Acks = iota
 	// OnLeader acknowledges once the leader has stored the record, like Kafka's acks=1. A failover may lose it.
 	OnLeader
@@ -156,6 +156,9 @@ func (r *Replica) followersMissing(w *Write) (failed map[BrokerID]string, waitin
 		case p == nil || (p.matches && p.end >= w.NextOffset):
 		case p.failed != "":
 			failed[id] = p.failed
+			if p.mustTruncate() && !r.cfg.Explicit { // the follower truncates on its own, and then fetches again
+				waiting = true
+			}
 		default:
 			failed[id] = "no response yet"
 			waiting = true
