@@ -248,9 +248,12 @@ func (l *Log) EndOffset() int64 { return l.view.Load().end }
 
 // publishView makes the current state visible to readers and wakes them. l.writeMu must be held, except during Open.
 func (l *Log) publishView() {
+	l.mu.Lock()
+	failed := l.poisonErr != nil
+	l.mu.Unlock()
 	// If a write has failed, reuse the previous snapshot, so that readers never see the failed appends. Update only its
 	// start, which retention can still advance.
-	if before := l.view.Load(); before != nil && l.Usable() != nil {
+	if before := l.view.Load(); before != nil && failed {
 		v := *before
 		v.start, v.first = l.start, min(l.first, l.start)
 		for v.segments[0].base < l.segments[0].base {

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -84,6 +86,37 @@ func TestReopenResumesAtLogEnd(t *testing.T) {
 			require.NoError(t, l.Close())
 		}
 	})
+}
+
+// Close waits for an operation in progress, which must still publish its result.
+func TestCloseDuringOperation(t *testing.T) {
+	for name, c := range map[string]struct {
+		run        func(*commitlog.Log) error
+		start, end int64
+	}{
+		"reset":    {func(l *commitlog.Log) error { return l.Reset(9) }, 9, 9},
+		"truncate": {func(l *commitlog.Log) error { _, err := l.Truncate(2); return err }, 0, 2},
+		"append":   {func(l *commitlog.Log) error { _, err := l.Append(record.Record{}); return err }, 0, 6},
+	} {
+		t.Run(name, func(t *testing.T) {
+			disk := vfs.NewMem()
+			l := open(t, "log", commitlog.Options{FS: disk})
+			appendN(t, l, 5)
+			closed := make(chan error, 1)
+			startClosing := sync.OnceFunc(func() {
+				go func() { closed <- l.Close() }()
+				for l.Usable() == nil {
+					runtime.Gosched()
+				}
+			})
+			disk.Inject(func(vfs.Op) error { startClosing(); return nil })
+			require.NoError(t, c.run(l))
+			require.NoError(t, <-closed)
+			for _, l := range []*commitlog.Log{l, open(t, "log", commitlog.Options{FS: disk})} {
+				assert.Equal(t, []int64{c.start, c.end}, []int64{l.StartOffset(), l.EndOffset()})
+			}
+		})
+	}
 }
 
 func TestClosedLog(t *testing.T) {
