@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"logbook/engine/metadata"
+	"logbook/engine/topic"
 )
 
 // change is a metadata change that is waiting to be written to the metadata log.
@@ -132,7 +133,12 @@ func (m *Manual) applyChange(c *change) {
 		m.health.Hurry(m.now)
 	}
 	for _, r := range c.records {
-		if p := r.Partition; p != nil && m.image.Topic(p.Topic) != nil {
+		p := r.Partition
+		if p == nil {
+			continue
+		}
+		// Later records of the same change may have deleted or recreated the topic.
+		if t := m.image.Topic(p.Topic); t != nil && (p.TopicID == t.ID || p.TopicID == topic.ID{}) {
 			m.deliverAssignment(Partition{Topic: p.Topic, ID: p.Partition}, p.Assignment)
 		}
 	}
