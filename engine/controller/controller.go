@@ -138,11 +138,9 @@ type (
 		ID         uint64
 		Topic      string
 		Partitions []int
-		// Version is the topic's metadata version once these partitions are added, or 0 if unknown. It matters only if the
-		// broker's metadata already lists one of the partitions:
-		//
-		//   - If that topic has an older version, it has been deleted, and the broker waits until it learns of that.
-		//   - Otherwise a concurrent request has created the partition, and the broker reports a BusyError.
+		// Version is the topic's metadata version once these partitions are added, or 0 if unknown. The broker waits until
+		// it has applied the version before this one. If its metadata then lists one of the partitions, a concurrent
+		// request has created it, and the broker reports a BusyError.
 		Version int64
 	}
 	// RemoveReplicas asks the broker to delete local replicas. The deletion must finish before the broker carries out any

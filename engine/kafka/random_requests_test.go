@@ -128,6 +128,12 @@ func TestConcurrentRandomRequests(t *testing.T) {
 	for _, request := range requests {
 		assert.Positive(t, successful[request.name], "%s: %v", request.name, refused[request.name])
 	}
+	// A broker that has not applied the last changes would report partitions that no longer exist, or too few.
+	require.EventuallyWithT(t, func(t *assert.CollectT) {
+		for id := 2; id <= 3; id++ {
+			assert.Equal(t, c.Server(1).Service().Image().Records(), c.Server(id).Service().Image().Records())
+		}
+	}, time.Minute, 10*time.Millisecond)
 	k := client(t, c, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.RecordDeliveryTimeout(10*time.Second))
 	topics, err := kadm.NewClient(k).ListTopics(t.Context())
 	require.NoError(t, err)

@@ -34,17 +34,18 @@ func (s *Service) applyEffects(effects []controller.Effect) {
 		case controller.MakeReplicas:
 			s.createReplicas(e, s.now().Add(s.cfg.RequestTimeout))
 		case controller.RemoveReplicas:
-			s.replicas.Do(func() {
+			parts := toPartitions(e.Topic, e.Partitions)
+			s.replicas.Do(parts, func() {
 				remove := s.node.Remove
 				if e.Moved {
 					remove = s.node.Release
 				}
-				if err := remove(toPartitions(e.Topic, e.Partitions)...); err != nil && !errors.Is(err, node.ErrClosed) {
+				if err := remove(parts...); err != nil && !errors.Is(err, node.ErrClosed) {
 					s.logger.Error("cannot remove the files of a deleted topic; will retry at the next start", "topic", e.Topic, "error", err)
 				}
 			})
 		case controller.Remake:
-			s.replicas.Do(func() { s.recreateReplica(e.Partition, e.Assignment) })
+			s.replicas.Do([]Partition{e.Partition}, func() { s.recreateReplica(e.Partition, e.Assignment) })
 		case controller.Lease:
 			s.lease.Store(&e.Until)
 			if e.Until.After(s.livenessNow()) {
@@ -67,24 +68,22 @@ func (s *Service) applyEffects(effects []controller.Effect) {
 	}
 }
 
-// deletionRetry is the polling interval while createReplicas waits for a topic deletion.
-const deletionRetry = 5 * time.Millisecond
-
-// createReplicas creates the replicas of new partitions. It first waits until this broker has applied the deletion of
-// any earlier topic with the same name, so that the old replicas are not mistaken for the new ones. It runs on the
-// controller's event loop.
+// createReplicas creates the replicas of new partitions. It first waits until this broker has applied every change to
+// the topic that the controller knew of. Otherwise the deletion of an earlier topic with the same name would remove the
+// new replicas. It runs on the controller's event loop.
 func (s *Service) createReplicas(e controller.MakeReplicas, until time.Time) {
 	made := func(err error) {
 		s.stepController(func(now time.Time) []controller.Effect { return s.controller.ReplicasMade(now, e.ID, err) })
 	}
 	t := s.Image().Topic(e.Topic)
 	known := t != nil && slices.ContainsFunc(e.Partitions, func(id int) bool { return id < len(t.Partitions) })
+	behind := controller.NextVersion(s.Image(), e.Topic) < e.Version
 	switch {
-	case known && t.Version < e.Version && s.now().Before(until):
-		s.after(deletionRetry, func() {
+	case behind && s.now().Before(until) && !s.isClosed():
+		s.after(applyPoll, func() {
 			s.stepController(func(time.Time) []controller.Effect { s.createReplicas(e, until); return nil })
 		})
-	case known && e.Version > 0:
+	case behind || known && e.Version > 0:
 		made(&controller.BusyError{Topic: e.Topic})
 	default:
 		s.replicas.Create(toPartitions(e.Topic, e.Partitions), made)
@@ -125,18 +124,22 @@ func toPartitions(name string, ids []int) []Partition {
 
 // applyAssignment passes a new leader and ISR to the local replica, the coordinator and the share groups.
 func (s *Service) applyAssignment(p Partition, a replica.Assignment) {
-	if s.node.Has(p) {
+	assign := func() {
 		s.node.Assign(p, a)
 		if t := s.Image().Topic(p.Topic); t != nil {
 			s.configureLog(p, s.topicConfig(t))
 		}
+	}
+	// A replica that is waiting to be removed or replaced must not take the assignment, which is meant for its successor.
+	if !s.replicas.Pending(p) && s.node.Has(p) {
+		assign()
 	} else {
-		s.replicas.Do(func() {
+		s.replicas.Do([]Partition{p}, func() {
 			if s.Image().Check(p) != nil {
 				return // the topic was deleted meanwhile
 			}
 			s.node.OpenReplicas(p)
-			s.node.Assign(p, a)
+			assign()
 		})
 	}
 	if p.Topic == GroupsTopic {

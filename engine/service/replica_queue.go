@@ -13,8 +13,9 @@ type replicaQueue struct {
 	schedule.Serial
 	create func(...Partition) []error
 
-	mu   sync.Mutex
-	next *creationBatch // the batch that is still accepting partitions, or nil
+	mu      sync.Mutex
+	next    *creationBatch    // the batch that is still accepting partitions, or nil
+	pending map[Partition]int // number of unfinished Do calls for each partition
 }
 
 // creationBatch is a set of replicas that are created together.
@@ -23,10 +24,34 @@ type creationBatch struct {
 	callbacks []func([]error) // completion callbacks, one for each request in the batch
 }
 
-// Do runs f after all previously queued work.
-func (w *replicaQueue) Do(f func()) {
+// Do runs f, which changes the replicas of the given partitions, after all previously queued work.
+func (w *replicaQueue) Do(parts []Partition, f func()) {
 	w.closeBatch(nil)
-	w.Serial.Do(f)
+	w.addPending(parts, 1)
+	w.Serial.Do(func() {
+		f()
+		w.addPending(parts, -1)
+	})
+}
+
+// Pending reports whether a Do call for p is unfinished.
+func (w *replicaQueue) Pending(p Partition) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.pending[p] > 0
+}
+
+func (w *replicaQueue) addPending(parts []Partition, n int) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.pending == nil {
+		w.pending = map[Partition]int{}
+	}
+	for _, p := range parts {
+		if w.pending[p] += n; w.pending[p] == 0 {
+			delete(w.pending, p)
+		}
+	}
 }
 
 // Create queues the creation of replicas and calls done with the first error, if any.

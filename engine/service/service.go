@@ -1,7 +1,6 @@
 package service
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -131,7 +130,11 @@ func Open(cfg Config) (*Service, error) {
 		return nil, err
 	}
 	image := s.controller.Image()
-	if err := cmp.Or(s.checkMetadataPresent(image), checkOwner(cfg.Log.FS, cfg.Data, cfg.ID, image)); err != nil {
+	err = s.checkMetadataPresent(image)
+	if err == nil && !cfg.kind.Journal { // a Raft journal names its owner, which the controller has checked
+		err = checkOwner(cfg.Log.FS, cfg.Data, cfg.ID, image)
+	}
+	if err != nil {
 		return nil, errors.Join(err, s.store.Close())
 	}
 	s.writeIdentity()

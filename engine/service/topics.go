@@ -89,24 +89,23 @@ func (s *Service) CreateTopic(spec controller.TopicSpec, done func(*metadata.Top
 	s.createTopic(spec, done)
 }
 
-// AutoCreateTopic creates a topic on first use. The topic ID is derived from the name, so that concurrent calls on
-// different brokers create the same topic.
+// AutoCreateTopic creates a topic on first use. Concurrent calls on different brokers create one topic.
 //
 // It fails with the same errors as CreateTopic.
 func (s *Service) AutoCreateTopic(name string, partitions int, done func(error)) {
-	if IsInternal(name) {
-		done(internalTopicError(name))
+	spec, created := controller.TopicSpec{Name: name, Partitions: partitions}, func(_ *metadata.Topic, err error) { done(err) }
+	if s.cfg.kind.Agrees || IsInternal(name) {
+		s.CreateTopic(spec, created)
 		return
 	}
-	s.autoCreate(name, partitions, func(_ *metadata.Topic, err error) { done(err) })
-}
-
-func (s *Service) autoCreate(name string, partitions int, done func(*metadata.Topic, error)) {
+	// Without a central controller, every broker must choose the same ID, so derive it from the name. Other
+	// controllers use a random ID, because a broker with stale metadata would derive that of a deleted topic.
 	seed := name
 	if gone := s.Image().Predecessor(name); gone != nil {
 		seed = string(gone.ID[:]) + name // mix in the deleted topic's ID, so that the recreated topic gets a different one
 	}
-	s.createTopic(controller.TopicSpec{Name: name, ID: deriveTopicID(seed), Partitions: partitions}, done)
+	spec.ID = deriveTopicID(seed)
+	s.createTopic(spec, created)
 }
 
 // createTopic creates a user or internal topic. It calls done once this broker's replicas of the topic have become

@@ -189,3 +189,42 @@ func TestAutoCreateThroughAnyBroker(t *testing.T) {
 		}
 	}
 }
+
+// A broker that has missed a topic's creation and deletion creates it again, with a new ID and with its own replica.
+func TestAutoCreateWithStaleMetadata(t *testing.T) {
+	stale := replica.None
+	b := start(t, 3, func(c *service.Config) {
+		c.Controller, c.HealthEvery, c.RequestTimeout = "quorum", 5*time.Second, 20*time.Second
+		send := c.Send
+		c.Send = func(to service.BrokerID, m service.PeerMessage) error {
+			wrapped, _ := m.(service.ControllerMessage)
+			if _, raft := wrapped.Message.(controller.RaftMessage); raft && to == stale {
+				return nil
+			}
+			return send(to, m)
+		}
+	})
+	b.advance(30 * time.Second)
+	active := b.all[b.all[1].ControllerID()]
+	slow := active.ID()%3 + 1
+	run := func(begin func(func(error))) {
+		_, err := await(b, "a response", func(done func(int, error)) { begin(func(err error) { done(0, err) }) })
+		require.NoError(t, err)
+	}
+	stale = slow
+	run(func(done func(error)) { active.AutoCreateTopic("flights", 1, done) })
+	deleted := active.Image().Topic("flights").ID
+	run(func(done func(error)) {
+		active.ChangeTopic(controller.TopicChange{Name: "flights", Delete: true}, done)
+	})
+	run(func(done func(error)) {
+		b.all[slow].AutoCreateTopic("flights", 1, done)
+		b.advance(time.Millisecond)
+		stale = replica.None
+	})
+	b.awaitMetadata("all brokers know the topic", func(i *metadata.Image) bool { return i.Topic("flights") != nil })
+	assert.NotEqual(t, deleted, active.Image().Topic("flights").ID)
+	for id, s := range b.all {
+		assert.NoError(t, s.Problem(flights), "broker %d", id)
+	}
+}
