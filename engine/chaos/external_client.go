@@ -43,7 +43,8 @@ func newExternalClients(t *cluster) []*externalClient {
 	if t.o.java != "" {
 		const topic = "audit-java"
 		java := func(args ...string) *exec.Cmd {
-			return exec.Command("java", append([]string{"-Xmx256m", "-XX:+UseSerialGC", "-cp", t.o.java + "/*", "engine/chaos/Client.java"}, args...)...)
+			options := []string{"-Xmx256m", "-XX:+UseSerialGC", "-Dorg.slf4j.simpleLogger.defaultLogLevel=off", "-cp", t.o.java + "/*", "engine/chaos/Client.java"}
+			return exec.Command("java", append(options, args...)...)
 		}
 		out = append(out, &externalClient{name: topic, produce: java("produce", brokers, topic), consume: []*exec.Cmd{
 			java("consume", brokers, topic, "classic"), java("consume", brokers, topic, "consumer"),
