@@ -13,6 +13,7 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -35,9 +36,9 @@ group commit: … at 1, … at 4, … at 16, … at 64`},
 		{Number: 3, Body: cell03, Source: "README.md:152", Want: `one writer: 64
 64 writers: …
 one batch:  1`},
-		{Number: 5, Body: cell05, Source: "README.md:236", Want: `zero-copy: the consumer receives "gate B6"
+		{Number: 5, Body: cell05, Source: "README.md:239", Want: `zero-copy: the consumer receives "gate B6"
 read first: corruption detected: true`},
-		{Number: 7, Body: cell07, Source: "README.md:271", Want: `… %  …
+		{Number: 7, Body: cell07, Source: "README.md:274", Want: `… %  …
 … %  …
 … %  …
 … %  …
@@ -49,7 +50,7 @@ read first: corruption detected: true`},
 … %  …
 … %  …
 … %  …`},
-		{Number: 8, Body: cell08, Source: "README.md:337", Want: "NOT STARTED: write group"},
+		{Number: 8, Body: cell08, Source: "README.md:340", Want: "NOT STARTED: write group"},
 	})
 }
 
@@ -139,16 +140,18 @@ func cell03() {
 //line README.md:152
 func TestBatches(t *testing.T) { cell.Run(t, 3) }
 
-//line README.md:191
+//line README.md:192
 func TestL16_WritersAndBatchesShareFsyncs(t *testing.T) {
-	require.Less(t, countFsyncs(64, 1), 64/5)
-	require.Equal(t, 1, countFsyncs(1, 64))
-	require.Equal(t, 64, countFsyncs(1, 1), "control: without concurrency or batching, each record needs an fsync")
+	synctest.Test(t, func(t *testing.T) { // a fake clock, so the machine's speed does not matter
+		require.LessOrEqual(t, countFsyncs(64, 1), 2)
+		require.Equal(t, 1, countFsyncs(1, 64))
+		require.Equal(t, 64, countFsyncs(1, 1), "control: without concurrency or batching, each record needs an fsync")
+	})
 }
 
 // fetchBothWays stores a record, flips the bits of mask in its value, and fetches it with and without sendfile.
 //
-//line README.md:214
+//line README.md:217
 func fetchBothWays(mask byte) (received []byte, readErr error) {
 	log := open(vfs.OS)
 	defer log.Close()
@@ -170,16 +173,16 @@ func fetchBothWays(mask byte) (received []byte, readErr error) {
 }
 
 func cell05() {
-//line README.md:236
+//line README.md:239
 	received, err := fetchBothWays(1)
 	fmt.Printf("zero-copy: the consumer receives %.7q\n", received[bytes.Index(received, []byte("gate")):])
 	fmt.Println("read first: corruption detected:", errors.As(err, new(*commitlog.CorruptionError)))
 }
 
-//line README.md:236
+//line README.md:239
 func TestZeroCopyReads(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:256
+//line README.md:259
 func TestL16_OnlyAReadDetectsCorruption(t *testing.T) {
 	received, err := fetchBothWays(1)
 	require.ErrorAs(t, err, new(*commitlog.CorruptionError))
@@ -187,7 +190,7 @@ func TestL16_OnlyAReadDetectsCorruption(t *testing.T) {
 }
 
 func cell07() {
-//line README.md:271
+//line README.md:274
 	log := open(vfs.OS)
 	flame := lab.Must(measure.Profile(func() {
 		measure.Loop(64, time.Second, func(int) { lab.Must(log.Append(small)) })
@@ -195,26 +198,26 @@ func cell07() {
 	flame.Show()
 }
 
-//line README.md:271
+//line README.md:274
 func TestWhatACPUProfileShows(t *testing.T) { cell.Run(t, 7) }
 
-//line README.md:332
+//line README.md:335
 func group(flush func()) (commit func()) {
 	panic(lab.YourTurn("write group"))
 }
 
 func cell08() {
-//line README.md:337
+//line README.md:340
 	lab.Grade(func() error { return logtest.TestGroupCommit(group) })
 }
 
-//line README.md:337
+//line README.md:340
 func TestExerciseWriteAGroupCommit(t *testing.T) { cell.Run(t, 8) }
 
-//line README.md:371
+//line README.md:374
 type round struct{ flushed bool }
 
-//line README.md:373
+//line README.md:376
 func groupAnswer(flush func()) func() {
 	var joining, flushing sync.Mutex
 	open := &round{}
@@ -235,5 +238,5 @@ func groupAnswer(flush func()) func() {
 	}
 }
 
-//line README.md:393
+//line README.md:396
 func TestAnswer(t *testing.T) { require.NoError(t, logtest.TestGroupCommit(groupAnswer)) }
