@@ -12,6 +12,7 @@ package engine
 //	topic                 topic and partition names, settings and partitioners
 //	internal/quantity     parses sizes and durations
 //	internal/freeport     reserves ports for brokers that start later or restart
+//	internal/stall        clocks and timeouts that leave out stalls of the process
 //	internal/loglimit     rate-limits log lines
 //	internal/audit        logs authentication failures, denials and administrative changes
 //	internal/topicconfig  resolves a topic's settings, with the source of each value

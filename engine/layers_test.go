@@ -28,7 +28,7 @@ var unlisted = map[string]string{
 	"internal/docgen": "", "internal/apicompat/list": "", "chaos": "cmd/logbook",
 	"internal/legacydata": "controller", "internal/datacompat": "stream", "internal/systemd": "",
 	"internal/testmode": "", "internal/pipenet": "", "examples": "", "deploy/packages": "", "internal/brokerbench": "vfs",
-	"internal/stall": "", "internal/stall/pause": "", "internal/testnet": "internal/freeport", "internal/playground/build": "internal/playground",
+	"internal/stall/pause": "", "internal/testnet": "internal/stall", "internal/playground/build": "internal/playground",
 	"internal/txntest": "stream",
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"logbook/engine/internal/audit"
+	"logbook/engine/internal/stall"
 	"logbook/engine/metadata"
 	"logbook/engine/replica"
 	"logbook/engine/service"
@@ -101,10 +102,15 @@ const metadataWaitTimeout = 2 * time.Second
 
 // awaitTopics delays a request for all topics until the metadata is loaded, because the response cannot mark the list as incomplete.
 func (c *conn) awaitTopics(all bool) {
-	for until := time.Now().Add(metadataWaitTimeout); all && !c.f.svc.Informed() && time.Now().Before(until); {
+	if !all || c.f.svc.Informed() {
+		return
+	}
+	ctx, cancel := stall.WithTimeout(c.f.drain, metadataWaitTimeout)
+	defer cancel()
+	for !c.f.svc.Informed() {
 		select {
 		case <-time.After(5 * time.Millisecond):
-		case <-c.f.drain.Done():
+		case <-ctx.Done():
 			return
 		}
 	}

@@ -17,6 +17,7 @@ import (
 
 	"logbook/engine/failure"
 	"logbook/engine/group"
+	"logbook/engine/internal/stall"
 	"logbook/engine/stream"
 )
 
@@ -148,7 +149,7 @@ func (t *transport) abortJoin(name, member string) {
 	t.leaving.RLock()
 	go func() {
 		defer t.leaving.RUnlock()
-		ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
+		ctx, cancel := stall.WithTimeout(context.Background(), 2*time.Second)
 		defer cancel()
 		_ = t.Leave(ctx, name, stream.Membership{Member: member}) // if LeaveGroup fails, the broker removes the member after the session timeout
 	}()

@@ -1,6 +1,7 @@
 package web
 
 import (
+	"context"
 	"log/slog"
 	"slices"
 	"strconv"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"logbook/engine/internal/stall"
 	"logbook/engine/service"
 )
 
@@ -65,6 +67,8 @@ func (f *groupMetrics) requestSnapshot() *groupSnapshot {
 // collect emits the group metrics and logbook_groups_incomplete.
 func (f *groupMetrics) collect(emit func(*prometheus.Desc, prometheus.ValueType, float64, ...string)) {
 	q, why := f.requestSnapshot(), "the coordinator did not respond within a second"
+	ctx, cancel := stall.WithTimeout(context.Background(), time.Second)
+	defer cancel()
 	select {
 	case <-q.ready:
 		f.mu.Lock()
@@ -73,7 +77,7 @@ func (f *groupMetrics) collect(emit func(*prometheus.Desc, prometheus.ValueType,
 		}
 		f.mu.Unlock()
 		why = q.report(emit)
-	case <-time.After(time.Second): // a stalled disk can block the coordinator, but must not block the other metrics
+	case <-ctx.Done(): // a hung disk can block the coordinator, but must not block the other metrics
 	}
 	missing := 0.0
 	if why != "" {

@@ -14,6 +14,7 @@ import (
 	"logbook/engine/client"
 	"logbook/engine/internal/browse"
 	"logbook/engine/internal/schedule"
+	"logbook/engine/internal/stall"
 	"logbook/engine/metadata"
 	"logbook/engine/service"
 	"logbook/engine/wire"
@@ -63,7 +64,7 @@ func summarize(name string, g wire.DescribeGroupReply) groupSummary {
 // groupSummaries lists the consumer groups that the caller may see. It fetches state and lag for at most limit groups,
 // and returns only the names of the rest.
 func (a *api) groupSummaries(ctx context.Context, limit int, who service.Caller) []groupSummary {
-	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
+	ctx, cancel := stall.WithTimeout(ctx, 3*time.Second)
 	defer cancel()
 	names, _ := groupNames(ctx, a.b) // ignore the error: if the lookup times out, the list is empty
 	names = slices.DeleteFunc(names, func(name string) bool {

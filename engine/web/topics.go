@@ -12,6 +12,7 @@ import (
 
 	"logbook/engine/client"
 	"logbook/engine/internal/quantity"
+	"logbook/engine/internal/stall"
 	"logbook/engine/metadata"
 	"logbook/engine/service"
 	"logbook/engine/topic"
@@ -81,7 +82,7 @@ func (a *api) storage(ctx context.Context, c *client.Client) map[wire.BrokerID]w
 		reports := map[wire.BrokerID]wire.BrokerStorage{}
 		var mu sync.Mutex
 		var asked sync.WaitGroup
-		ctx, cancel := context.WithTimeout(ctx, time.Second)
+		ctx, cancel := stall.WithTimeout(ctx, time.Second)
 		defer cancel()
 		for _, b := range a.b.Brokers() {
 			if b.Alive && b.ID != wire.BrokerID(a.b.ID()) {

@@ -24,6 +24,7 @@ import (
 	"github.com/swaggest/swgui/v5emb"
 
 	"logbook/engine/internal/daemon"
+	"logbook/engine/internal/stall"
 	"logbook/engine/server"
 	"logbook/engine/service"
 	"logbook/engine/wire"
@@ -228,7 +229,7 @@ type TopicOverview struct {
 const overviewLimit = 200
 
 func overview(ctx context.Context, b *server.Server, app string) Overview {
-	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
+	ctx, cancel := stall.WithTimeout(ctx, 3*time.Second)
 	defer cancel()
 	o := Overview{
 		Service: app, Broker: wire.BrokerID(b.ID()), Controller: b.Service().Controller(), Brokers: b.Brokers(), Topics: []TopicOverview{},

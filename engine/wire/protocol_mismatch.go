@@ -10,6 +10,8 @@ import (
 	"fmt"
 	"io"
 	"time"
+
+	"logbook/engine/internal/stall"
 )
 
 // StrangerError reports a protocol mismatch: the server is not a Logbook broker, or the TLS settings are incompatible.
@@ -67,7 +69,7 @@ func certificateAdvice(err error) string {
 
 // speaksKafka reports whether the server at address responds to a Kafka ApiVersions request.
 func (d Dialer) speaksKafka(ctx context.Context, address string) bool {
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	ctx, cancel := stall.WithTimeout(ctx, time.Second)
 	defer cancel()
 	nc, err := d.open(ctx, address)
 	if err != nil {

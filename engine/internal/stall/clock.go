@@ -1,5 +1,5 @@
-// Package stall keeps a stall of the test process, as on a busy machine or at a breakpoint, from looking like a failure
-// of the brokers inside it.
+// Package stall keeps a stall of this process, as on a busy machine or at a breakpoint, from looking like a failure of
+// a broker.
 package stall
 
 import (
