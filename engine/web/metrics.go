@@ -7,6 +7,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"logbook/engine/internal/stall"
 	"logbook/engine/replica"
 	"logbook/engine/server"
 	"logbook/engine/service"
@@ -71,11 +72,16 @@ var (
 // connection count, which is always present.
 func (collector) Describe(ch chan<- *prometheus.Desc) { ch <- connections }
 
-// collectCluster emits the equivalents of Kafka's controller metrics.
+// collectCluster emits the equivalents of Kafka's controller metrics. It omits the counts if the cluster's status does
+// not arrive in time, because zeros would describe a healthy cluster.
 func (c collector) collectCluster(emit func(*prometheus.Desc, prometheus.ValueType, float64, ...string)) {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	ctx, cancel := stall.WithTimeout(context.Background(), time.Second)
 	defer cancel()
 	r := describeCluster(ctx, c.b)
+	if len(r.Brokers) == 0 && ctx.Err() != nil {
+		emit(active, prometheus.GaugeValue, 0)
+		return
+	}
 	fenced, isActive := 0, 0.0
 	for _, b := range r.Brokers {
 		if b.Fenced {

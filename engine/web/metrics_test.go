@@ -2,14 +2,21 @@ package web_test
 
 import (
 	"encoding/json"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"os/exec"
 	"regexp"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"logbook/engine/kafkatest"
+	"logbook/engine/server"
 	"logbook/engine/web"
 )
 
@@ -31,6 +38,33 @@ func TestAlertsAndDashboardUseExistingMetrics(t *testing.T) {
 	data, err := os.ReadFile("../deploy/grafana.json")
 	require.NoError(t, err)
 	assert.True(t, json.Valid(data))
+}
+
+// A broker that waits in vain for the active controller must not report that no partition is unhealthy.
+func TestClusterMetricsWithoutAResponse(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster := kafkatest.Start(t, kafkatest.Options{Brokers: 3, InMemory: true, Configure: func(_ int, c *server.Config) { c.HealthEvery = 2 * time.Second }})
+		follower := int(cluster.Server(1).Service().ControllerID())%3 + 1
+		handler := web.Handler(cluster.Server(follower), server.DefaultSettings(), slog.New(slog.DiscardHandler))
+		scrape := func() string {
+			response := httptest.NewRecorder()
+			handler.ServeHTTP(response, httptest.NewRequest(http.MethodGet, "http://127.0.0.1/metrics", nil))
+			require.Equal(t, http.StatusOK, response.Code)
+			return response.Body.String()
+		}
+		counts := []string{"offline_partitions", "under_replicated_partitions", "under_min_isr_partitions", "fenced_brokers"}
+		for _, name := range counts {
+			assert.Contains(t, scrape(), "\nlogbook_"+name+" 0\n")
+		}
+		cluster.Slow(2 * time.Second)
+		metrics := scrape()
+		cluster.Heal()
+		for _, name := range counts {
+			assert.NotContains(t, metrics, "logbook_"+name)
+		}
+		assert.Contains(t, metrics, "\nlogbook_active_controller 0\n")
+		assert.Contains(t, metrics, "\nlogbook_connections ")
+	})
 }
 
 func TestAlertRules(t *testing.T) {
