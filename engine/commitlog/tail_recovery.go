@@ -196,6 +196,9 @@ func (l *Log) discardTornTail(s *segment, x *index, end int64, cause error) erro
 
 // countIntactBatches counts the batches with a valid CRC that follow a torn write, and returns the position of the
 // first. Such batches can exist because disk blocks may be written out of order.
+//
+// The search stops at the last non-zero byte, so it leaves out a last batch that ends in a zero. Counting that batch
+// would reject crash states of a vfs.Mem with blocks smaller than a sector, which programs expect to open.
 func (l *Log) countIntactBatches(s *segment, from, to, expected int64) (count int, first int64, err error) {
 	const maxBytes = 8 << 20 // bounds the search in a long tail
 	if l.format != record.V2 {
