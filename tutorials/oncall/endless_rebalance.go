@@ -136,7 +136,7 @@ func (r *invoiceRun) begin(in *Incident, invoicer invoicerService, busyPartition
 	r.in = in
 	in.logs.setClock(r.clock)
 	go func() {
-		for in.t.ctx.Err() == nil {
+		for in.t.Context().Err() == nil {
 			time.Sleep(tick)
 			r.drift.Add(int64(tick / 5))
 		}
@@ -147,7 +147,7 @@ func (r *invoiceRun) begin(in *Incident, invoicer invoicerService, busyPartition
 	var offsets kadm.Offsets // the group has run before
 	offsets.AddOffset("jobs", 0, 0, -1)
 	offsets.AddOffset("jobs", 1, 0, -1)
-	in.check(in.Admin.CommitAllOffsets(in.t.ctx, "invoicer", offsets))
+	in.check(in.Admin.CommitAllOffsets(in.t.Context(), "invoicer", offsets))
 	first := r.start(invoicer)
 	if !in.await(func() bool { return first.gone() || first.rendering.Load() != nil }) || first.gone() {
 		first.stop()
@@ -168,9 +168,9 @@ func (r *invoiceRun) addBacklog(partition int) {
 	for i := range backlog {
 		jobs = append(jobs, record.Record{Value: fmt.Appendf(nil, `{"id":"j-%02d"}`, len(r.jobs)+i+1)})
 	}
-	topic, err := r.in.Log.Topic(r.in.t.ctx, "jobs")
+	topic, err := r.in.Log.Topic(r.in.t.Context(), "jobs")
 	r.in.check(err)
-	_, err = topic.AppendTo(r.in.t.ctx, partition, jobs...)
+	_, err = topic.AppendTo(r.in.t.Context(), partition, jobs...)
 	r.in.check(err)
 	r.jobs = r.in.Cluster.Records("jobs")
 }
@@ -206,7 +206,7 @@ func (r *invoiceRun) render(ctx context.Context, i *instance, id string) error {
 	case <-ctx.Done():
 		i.exitIfKilled()
 		return ctx.Err()
-	case <-r.in.t.ctx.Done():
+	case <-r.in.t.Context().Done():
 		i.exitIfKilled()
 	}
 	i.note(id, "%s has rendered it at %s.", i.name, r.clock())
@@ -259,7 +259,7 @@ func (r *invoiceRun) resetHeartbeats() {
 func (r *invoiceRun) observe() (state string) {
 	r.observing.Lock()
 	defer r.observing.Unlock()
-	groups, err := r.in.Admin.DescribeGroups(r.in.t.ctx, "invoicer")
+	groups, err := r.in.Admin.DescribeGroups(r.in.t.Context(), "invoicer")
 	if err != nil || groups["invoicer"].Err != nil {
 		return ""
 	}

@@ -25,6 +25,7 @@ import (
 	"logbook/engine/kafkatest"
 	"logbook/engine/opener"
 	"logbook/engine/stream"
+	"logbook/internal/faketb"
 )
 
 // Waits are counted in ticks instead of elapsed time, so that a stall of the process uses up only one.
@@ -41,7 +42,7 @@ type Incident struct {
 	Log     *opener.Log  // for package workbench
 	Admin   *kadm.Client // for group state, offsets and settings
 
-	t    *tb
+	t    *faketb.TB
 	logs logs
 
 	mu        sync.Mutex
@@ -73,9 +74,9 @@ func grade(opt kafkatest.Options, run script) error {
 }
 
 func stage(opt kafkatest.Options, run script) (*Incident, error) {
-	in := &Incident{t: newTB(), stories: map[string][]string{}}
+	in := &Incident{t: faketb.New("incident"), stories: map[string][]string{}}
 	opt.Logger = in.logs.logger("broker")
-	return in, catchFailure(func() {
+	return in, faketb.Catch(func() {
 		in.Cluster = kafkatest.Start(in.t, opt)
 		var err error
 		in.Log, err = opener.Open("kafka://" + in.Cluster.Bootstrap())
@@ -96,7 +97,7 @@ func (in *Incident) Close() {
 	for _, p := range in.started() {
 		p.disconnect()
 	}
-	in.t.close()
+	in.t.Close()
 }
 
 // Grep prints the lines in the logs of the services, their clients and the brokers that match a regular expression.

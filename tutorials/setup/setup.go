@@ -5,40 +5,32 @@ package setup
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"logbook/engine/lab"
+	"logbook/internal/faketb"
 )
 
-// WithTB calls f with the part of testing.TB that package kafkatest needs, so that an ordinary cell can start a test
-// cluster. A failure panics. Cleanup functions run when f returns.
+// WithTB calls f with a testing.TB, so that an ordinary cell can start a test cluster. A failure panics. Cleanup
+// functions run when f returns.
 func WithTB(f func(t testing.TB)) {
-	t := &cellTB{}
-	defer func() {
-		for _, cleanup := range slices.Backward(t.cleanups) {
-			cleanup()
+	t := faketb.New("cell")
+	defer t.Close()
+	defer faketb.Recover(func(err error) {
+		if !errors.Is(err, faketb.ErrSkipped) {
+			panic(err.Error())
 		}
-	}()
+		fmt.Println(err)
+	})
 	f(t)
 }
-
-type cellTB struct {
-	testing.TB
-	cleanups []func()
-}
-
-func (*cellTB) Helper()                           {}
-func (*cellTB) Fatal(args ...any)                 { panic(fmt.Sprint(args...)) }
-func (*cellTB) Fatalf(format string, args ...any) { panic(fmt.Sprintf(format, args...)) }
-func (*cellTB) Errorf(format string, args ...any) { panic(fmt.Sprintf(format, args...)) }
-func (t *cellTB) Cleanup(f func())                { t.cleanups = append(t.cleanups, f) }
 
 // Logbook runs this checkout's logbook command with the given standard input, and returns its standard output.
 func Logbook(stdin string, args ...string) string {

@@ -3,21 +3,19 @@ package main
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
 	"os"
-	"slices"
 	"strconv"
 	"strings"
-	"testing"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"logbook/engine/kafkatest"
+	"logbook/internal/faketb"
 )
 
 // testServerJSON holds the addresses that test-server prints at startup.
@@ -94,49 +92,11 @@ func parseInitialTopics(specs []string, defaultPartitions int) (map[string]int, 
 	return topics, nil
 }
 
-// standaloneTB implements testing.TB, so that package kafkatest can run outside "go test". Its Fatal method panics,
-// and catchFatal turns that panic into an error.
-type standaloneTB struct {
-	testing.TB
-	cleanups []func()
-}
-
-type testFailure struct{ error }
-
-func (f *standaloneTB) Helper() {}
-
-func (f *standaloneTB) Fatal(args ...any) { panic(testFailure{errors.New(fmt.Sprint(args...))}) }
-
-func (f *standaloneTB) Fatalf(format string, args ...any) {
-	panic(testFailure{fmt.Errorf(format, args...)})
-}
-
-func (f *standaloneTB) Cleanup(fn func()) { f.cleanups = append(f.cleanups, fn) }
-
-// catchFatal runs fn. If fn calls Fatal or Fatalf, the message is returned as an error.
-func (f *standaloneTB) catchFatal(fn func()) (err error) {
-	defer func() {
-		switch r := recover().(type) {
-		case nil:
-		case testFailure:
-			err = r.error
-		default:
-			panic(r)
-		}
-	}()
-	fn()
-	return nil
-}
-
 func runTestServer(ctx context.Context, opt kafkatest.Options, controlPort int, in io.Reader, out io.Writer) error {
-	t := &standaloneTB{}
-	defer func() {
-		for _, fn := range slices.Backward(t.cleanups) {
-			fn()
-		}
-	}()
+	t := faketb.New("test-server")
+	defer t.Close()
 	var c *kafkatest.Cluster
-	if err := t.catchFatal(func() { c = kafkatest.Start(t, opt) }); err != nil {
+	if err := faketb.Catch(func() { c = kafkatest.Start(t, opt) }); err != nil {
 		return err
 	}
 	s := &testServer{t: t, c: c, brokers: opt.Brokers}

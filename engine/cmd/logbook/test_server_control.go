@@ -21,12 +21,13 @@ import (
 	"logbook/engine/kafkatest"
 	"logbook/engine/record"
 	"logbook/engine/wire"
+	"logbook/internal/faketb"
 )
 
 // testServer executes the control commands of "logbook test-server", such as "crash 1", on an in-memory cluster. The
 // commands use the test helpers of package kafkatest, so they report errors through t.Fatalf.
 type testServer struct {
-	t       *standaloneTB
+	t       *faketb.TB
 	c       *kafkatest.Cluster
 	brokers int
 	mu      sync.Mutex // serializes the commands that modify the cluster
@@ -92,7 +93,7 @@ func (s *testServer) respond(words []string) controlResponse {
 		words = []string{""}
 	}
 	var result any
-	if err := s.t.catchFatal(func() { result = s.execute(words[0], words[1:]) }); err != nil {
+	if err := faketb.Catch(func() { result = s.execute(words[0], words[1:]) }); err != nil {
 		return controlResponse{Error: err.Error()}
 	}
 	return controlResponse{OK: true, Result: result}

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"net/http"
 	"net/http/httptest"
-	"slices"
 	"strings"
 	"testing"
 
@@ -12,18 +11,15 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"logbook/engine/kafkatest"
+	"logbook/internal/faketb"
 )
 
 func TestTestServerCommands(t *testing.T) {
 	topics, err := parseInitialTopics([]string{"a", " b:2"}, 1)
 	require.NoError(t, err)
-	s := &testServer{t: &standaloneTB{}, brokers: 1}
+	s := &testServer{t: faketb.New(t.Name()), brokers: 1}
 	s.c = kafkatest.Start(s.t, kafkatest.Options{Topics: topics})
-	defer func() {
-		for _, cleanup := range slices.Backward(s.t.cleanups) {
-			cleanup()
-		}
-	}()
+	defer s.t.Close()
 	for _, step := range [][2]string{
 		{"leader/b/1", `"result":1`},
 		{"values/a", `"result":[]`},
@@ -63,7 +59,7 @@ func TestTestServerCommands(t *testing.T) {
 
 func TestTestServerRefusesALongLineAndContinues(t *testing.T) {
 	var out strings.Builder
-	s := &testServer{t: &standaloneTB{}}
+	s := &testServer{t: faketb.New(t.Name())}
 	s.serveLines(strings.NewReader(strings.Repeat("x", maxLine+10000)+"\nnext"), json.NewEncoder(&out))
 	assert.Regexp(t, `^.*exceeds the limit.*\n.*unknown command ."next.*\n$`, out.String())
 }
