@@ -8,6 +8,10 @@
 //	…
 //	c.Crash(1) // simulates a power failure
 //	c.Restart(1)
+//
+// Use this package to test a program that speaks Kafka's protocol. For one log without a broker, use package
+// [logbook/engine]. To step through crashes, elections and network partitions, as in a notebook, use
+// [logbook/engine/lab/stage].
 package kafkatest
 
 import (
@@ -18,6 +22,7 @@ import (
 	"log/slog"
 	"maps"
 	"net"
+	"reflect"
 	"slices"
 	"strings"
 	"sync"
@@ -79,8 +84,9 @@ type broker struct {
 }
 
 // Start starts a cluster and waits until it is ready for clients. It fails the test if that takes more than 30 seconds.
-// The cluster stops when the test ends.
+// The cluster stops when the test ends. It panics if t is nil.
 func Start(t testing.TB, opt Options) *Cluster {
+	requireTest(t, "Start")
 	t.Helper()
 	opt.Brokers = cmp.Or(opt.Brokers, 1)
 	c := &Cluster{t: t, opt: opt, net: testnet.New(opt.InMemory)}
@@ -122,6 +128,14 @@ func Start(t testing.TB, opt Options) *Cluster {
 		c.CreateTopic(name, opt.Topics[name], nil)
 	}
 	return c
+}
+
+// requireTest panics with advice if t is nil, which is all that a notebook's %% cell has to offer.
+func requireTest(t testing.TB, function string) {
+	if v := reflect.ValueOf(t); t == nil || (v.Kind() == reflect.Pointer && v.IsNil()) {
+		panic("kafkatest." + function + " needs a running test, but its testing.TB is nil. In a notebook, call it from func TestName(t *testing.T) " +
+			"in a %test cell. To try out broker failures in a %% cell, use package logbook/engine/lab/stage.")
+	}
 }
 
 // awaitReady polls checkReady for up to helperTimeout, and returns its last result.

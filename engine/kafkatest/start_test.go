@@ -25,6 +25,15 @@ func TestStartFailsIfTheClusterIsNotReady(t *testing.T) {
 	})
 }
 
+func TestStartWithoutATestSaysWhereToGo(t *testing.T) {
+	for _, tb := range []testing.TB{nil, (*testing.T)(nil), (*testing.B)(nil)} {
+		func() {
+			defer func() { assert.Regexp(t, "%test cell.*lab/stage", recover()) }()
+			kafkatest.Start(tb, kafkatest.Options{})
+		}()
+	}
+}
+
 func TestStartReturnsAReadyCluster(t *testing.T) {
 	for name, opt := range map[string]kafkatest.Options{
 		"one broker":            {},
