@@ -3,7 +3,7 @@
 // never removed. testdata has a directory per release, with the names that it added and an archive of its Go API (see
 // ./list). The directory is written once, at release time:
 //
-//	go test ./engine/internal/apicompat ./engine/cmd/logbook -run Offered -release 1.3
+//	go test ./engine/internal/apicompat ./engine/cmd/logbook -run Offered -release 1.4
 package apicompat
 
 import (
@@ -17,7 +17,7 @@ import (
 	"testing"
 )
 
-var release = flag.String("release", "", "record the current public surface as this release, for example 1.3")
+var release = flag.String("release", "", "record the current public surface as this release, for example 1.4")
 
 // Dir returns the folder of this package's testdata.
 func Dir() string {

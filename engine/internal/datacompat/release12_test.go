@@ -23,18 +23,25 @@ import (
 // Data written by release 1.2 opens without loss, accepts writes, and opens again.
 func TestRelease12(t *testing.T) {
 	t.Parallel()
+	testRelease(t, "RELEASE-1.2", func(*testing.T, string, *stream.Client) {})
+}
+
+// testRelease opens each data directory of an archive from release 1.2 or later twice. checkMore checks what the release
+// added to the directory with the given name.
+func testRelease(t *testing.T, archive string, checkMore func(t *testing.T, name string, c *stream.Client)) {
 	runInVirtualTime(t, "embedded", func(t *testing.T) {
-		g := unpack(t, "RELEASE-1.2")
+		g := unpack(t, archive)
 		for run := range 2 {
 			e, err := engine.Open(g.path("embedded"), engine.Options{Now: g.now})
 			require.NoError(t, err)
 			checkRelease12(t, e.Client, run, "readers")
+			checkMore(t, "embedded", e.Client)
 			require.NoError(t, e.Close())
 		}
 	})
 	for name, dirs := range map[string][]string{"broker": {"broker"}, "killed": {"killed"}, "cluster": {"cluster/1", "cluster/2", "cluster/3"}} {
 		runInVirtualTime(t, name, func(t *testing.T) {
-			g := unpack(t, "RELEASE-1.2")
+			g := unpack(t, archive)
 			require.NoError(t, os.Mkdir(g.path("served"), 0o700))
 			for i, dir := range dirs {
 				require.NoError(t, os.Rename(g.path(dir), g.path(fmt.Sprint("served/broker-", i+1))))
@@ -55,6 +62,7 @@ func TestRelease12(t *testing.T) {
 					checkRelease12(t, alice, run, "readers", "readers848")
 					assert.Len(t, readTopic(t, alice, "wide"), 40, "records written through the journal")
 				}
+				checkMore(t, name, alice)
 
 				assert.Len(t, readTopic(t, bob, "flights"), 300)
 				_, err := bob.Transport().Fetch(t.Context(), stream.Fetch{Partition: stream.Partition{Topic: "tx"}})

@@ -2,7 +2,7 @@
 // compiles as long as every exported constant, variable, function, type, field and method keeps its type.
 // Run it from the top of the checkout at release time, and commit the archive:
 //
-//	go run ./engine/internal/apicompat/list engine/internal/apicompat/testdata/1.3/api.zip
+//	go run ./engine/internal/apicompat/list engine/internal/apicompat/testdata/1.4/api.zip
 package main
 
 import (
