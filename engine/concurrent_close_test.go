@@ -67,7 +67,8 @@ func TestCloseDuringConcurrentUse(t *testing.T) {
 						return
 					}
 					mu.Lock()
-					if acknowledged[value] = u < 2; len(acknowledged) == 1000 {
+					acknowledged[value] = u < 2
+					if len(acknowledged) == 1000 {
 						close(enough)
 					}
 					mu.Unlock()

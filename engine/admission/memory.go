@@ -166,7 +166,8 @@ func (m *Memory) Read(ctx context.Context, r io.Reader, n int64, timeout time.Du
 			}
 			return nil, held, err
 		}
-		if body = grown; size == n {
+		body = grown
+		if size == n {
 			return body, held, nil
 		}
 	}

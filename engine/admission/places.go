@@ -119,7 +119,8 @@ func (p *Places) releaseSlot(q *Place) {
 		p.operator = nil
 	}
 	delete(p.all, q)
-	if p.perAddress[q.address]--; p.perAddress[q.address] == 0 {
+	p.perAddress[q.address]--
+	if p.perAddress[q.address] == 0 {
 		delete(p.perAddress, q.address)
 	}
 }

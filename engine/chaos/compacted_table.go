@@ -77,7 +77,8 @@ func (c *compactedTable) write(ctx, writeCtx context.Context) error {
 		if err := producer.EndTransaction(ctx, kgo.TransactionEndTry(commit)); err != nil {
 			return err
 		}
-		if c.transactions++; commit {
+		c.transactions++
+		if commit {
 			c.records += len(records)
 			for _, r := range records {
 				applyRecord(c.values, string(r.Key), string(r.Value))
@@ -90,7 +91,8 @@ func (c *compactedTable) write(ctx, writeCtx context.Context) error {
 }
 
 func applyRecord(values map[string]string, key, value string) {
-	if values[key] = value; value == "" {
+	values[key] = value
+	if value == "" {
 		delete(values, key)
 	}
 }
@@ -115,7 +117,8 @@ func (c *compactedTable) verify(ctx context.Context) error {
 		if err == nil {
 			break
 		}
-		if wait(ctx, time.Second); ctx.Err() != nil {
+		wait(ctx, time.Second)
+		if ctx.Err() != nil {
 			return fmt.Errorf("verifying compacted topic %s: %w", compactedTopic, err)
 		}
 	}
@@ -168,7 +171,8 @@ func readCommitted(ctx context.Context, broker *kgo.Broker, t kadm.TopicDetail) 
 		}
 		options := kgo.ProcessFetchPartitionOpts{Offset: offset, IsolationLevel: kgo.ReadCommitted()}
 		fetched, next := kgo.ProcessFetchPartition(options, &response.Topics[0].Partitions[0], kgo.DefaultDecompressor(), nil)
-		if records = append(records, fetched.Records...); fetched.Err != nil || next >= fetched.HighWatermark {
+		records = append(records, fetched.Records...)
+		if fetched.Err != nil || next >= fetched.HighWatermark {
 			return records, fetched.Err
 		}
 		if next == offset {

@@ -32,7 +32,8 @@ func (t *cluster) slowDown(i int) string {
 			if int(r.Broker) != i+1 {
 				continue
 			}
-			switch hasReplica = true; {
+			hasReplica = true
+			switch {
 			case !r.Known:
 			case first < 0:
 				first = r.LogEndOffset

@@ -159,9 +159,10 @@ func (t *cluster) awaitFullISR(ctx context.Context, i int) (time.Duration, error
 		}
 		if m, err := c.Metadata(ctx); err != nil {
 			reason = err.Error()
-		} else if reason = ""; len(m.Topics) == 0 {
+		} else if len(m.Topics) == 0 {
 			reason = "there are no topics"
 		} else {
+			reason = ""
 			for _, topic := range m.Topics {
 				for p, state := range topic.Partitions {
 					if len(state.ISR) < len(state.Replicas) {

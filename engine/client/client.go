@@ -265,7 +265,8 @@ func retry[R any](ctx context.Context, c *Client, a destination, kind string, re
 		}
 		if redirected {
 			// Follow the first redirect immediately. Back off before further redirects, because they may form a loop.
-			if redirects++; redirects == 1 {
+			redirects++
+			if redirects == 1 {
 				continue
 			}
 		} else {

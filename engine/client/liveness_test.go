@@ -185,7 +185,8 @@ func TestMetadataLookupsAreDeduplicated(t *testing.T) {
 					asked++
 					return e.Type, m
 				case "list_offsets":
-					if waiting++; connection == 1 && waiting == n {
+					waiting++
+					if connection == 1 && waiting == n {
 						return "break", nil
 					}
 					if connection == 1 {

@@ -259,7 +259,8 @@ func TestScheduleMetadataWriteFailsMidway(t *testing.T) {
 				if !failing || !isMeta(op) {
 					return nil
 				}
-				if n++; n == k || n > k && !repaired {
+				n++
+				if n == k || n > k && !repaired {
 					return syscall.EIO
 				}
 				return nil

@@ -126,20 +126,23 @@ func (l *Log) syncInBackground() {
 	b.mu.Lock() // taken before writeMu is released, so that a roll, truncation or Close waits for this fsync
 	l.writeMu.Unlock()
 	err := s.file.Sync()
-	if b.err = err; err == nil && x != nil {
+	b.err = err
+	if err == nil && x != nil {
 		l.saveIndex(s, x)
 	}
 	b.mu.Unlock()
 
 	l.writeMu.Lock()
 	defer l.writeMu.Unlock()
-	if b.running = false; b.rerun {
+	b.running = false
+	if b.rerun {
 		b.rerun = false
 		go l.syncInBackground()
 	}
 	if err == nil && l.active == s && l.Usable() == nil && end > b.synced {
 		l.stats.syncs.Add(1)
-		if b.synced = end; x != nil {
+		b.synced = end
+		if x != nil {
 			l.sync.indexSavedAt = size
 		}
 		mark := syncMark{segment: s.base, position: size, next: end, unsyncedTail: l.allowsUnsyncedTail()}

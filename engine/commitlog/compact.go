@@ -135,7 +135,8 @@ func (c *compaction) run(n int) (Compacted, error) {
 	}
 	err := c.compact(c.closed[n-1].end)
 	for i, s := range c.closed {
-		if c.result.After += s.size; s != c.view.segments[i] {
+		c.result.After += s.size
+		if s != c.view.segments[i] {
 			c.result.Segments++
 		}
 	}
@@ -238,7 +239,8 @@ func (c *compaction) finish(end int64) error {
 		}
 	}
 	state := *l.compactionState.Load()
-	if state.Oldest = nil; !c.oldest.IsZero() {
+	state.Oldest = nil
+	if !c.oldest.IsZero() {
 		state.Rounds, state.Oldest = c.state.Rounds, new(c.oldest.UnixMilli())
 	}
 	if c.incremental {

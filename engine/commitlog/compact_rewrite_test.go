@@ -80,7 +80,8 @@ func TestLogChangesDuringCompaction(t *testing.T) {
 			appendOverwrites(t, l, 18)
 			seen := 0
 			fsys.hook = func() {
-				if seen++; seen == step {
+				seen++
+				if seen == step {
 					require.NoError(t, change(l))
 					appendOverwrites(t, l, 6)
 				}

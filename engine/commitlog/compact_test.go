@@ -84,7 +84,8 @@ func TestCompactionOnAFullDisk(t *testing.T) {
 		})
 		// Simulate a process kill right after compaction creates its temporary file.
 		m.After = func(op vfs.Op) {
-			if m.After = nil; killed == nil {
+			m.After = nil
+			if killed == nil {
 				killed = m.Kill()
 			}
 		}

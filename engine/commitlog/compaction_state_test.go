@@ -50,7 +50,8 @@ func TestTombstoneRetentionIgnoresRecordTimestamp(t *testing.T) {
 		_, err := l.CompactRipe(stays, 0, l.EndOffset())
 		require.NoError(t, err)
 		require.True(t, tombstone(), "after %d hours", hour)
-		if now = now.Add(time.Hour); hour%5 == 2 {
+		now = now.Add(time.Hour)
+		if hour%5 == 2 {
 			require.NoError(t, l.Close())
 			l = open(t, "log", opt)
 		}

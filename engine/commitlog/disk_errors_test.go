@@ -111,7 +111,8 @@ func TestFailedSyncIsNotRetried(t *testing.T) {
 	appendN(t, l, 5)
 	mem.Before = func(op vfs.Op) error {
 		if op.Kind == vfs.OpSync {
-			if syncs++; syncs == 1 {
+			syncs++
+			if syncs == 1 {
 				return syscall.EIO
 			}
 		}

@@ -82,7 +82,8 @@ func exerciseLog(disk *vfs.Mem) {
 		_ = l.Verify()
 		n := 0
 		for range l.Records(l.StartOffset()) {
-			if n++; n > 100_000 {
+			n++
+			if n > 100_000 {
 				panic("iteration does not terminate")
 			}
 		}

@@ -126,7 +126,8 @@ func (x *index) positionBefore(isPast func(indexEntry) bool) int64 {
 // rangeFor returns a frame-aligned byte range that contains offset. size is the readable size of the segment.
 func (x *index) rangeFor(offset, size int64) (from, to int64) {
 	i := sort.Search(len(x.entries), func(i int) bool { return x.entries[i].base > offset })
-	if to = size; i < len(x.entries) {
+	to = size
+	if i < len(x.entries) {
 		to = min(size, x.entries[i].position)
 	}
 	if i > 0 {

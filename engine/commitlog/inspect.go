@@ -133,7 +133,8 @@ func (l *Log) inspectSegment(base int64) (SegmentInfo, error) {
 			if zerr != nil {
 				return info, zerr
 			}
-			if info.UnusedZeros = info.Bytes - last; last > info.Used {
+			info.UnusedZeros = info.Bytes - last
+			if last > info.Used {
 				info.Damage = l.wrapScanError(s.path, info.Used, info.Next, err)
 			}
 			return info, nil

@@ -35,7 +35,8 @@ func (c *Committer) waitForWriters() {
 		if complete {
 			return
 		}
-		if idle++; queued > last {
+		idle++
+		if queued > last {
 			idle, last = 0, queued
 		}
 		runtime.Gosched()
@@ -72,7 +73,8 @@ func (g *lingerState) isReady() bool { return g.queued >= g.expected || g.bytes 
 // addAppend counts a queued append and wakes the waiting group commit if enough appends have now arrived.
 func (g *lingerState) addAppend(bytes int) {
 	g.bytes += bytes
-	if g.queued++; g.ready != nil && g.isReady() {
+	g.queued++
+	if g.ready != nil && g.isReady() {
 		close(g.ready)
 		g.ready = nil
 	}

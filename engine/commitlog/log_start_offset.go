@@ -98,7 +98,8 @@ func (l *Log) advanceStart(start int64) error {
 	l.first = start
 	l.transactions.pruneBelow(start)
 	l.publishView()
-	if l.updateFirstOffset(); l.first != start {
+	l.updateFirstOffset()
+	if l.first != start {
 		l.publishView()
 	}
 	if len(dropped) == 0 {

@@ -128,7 +128,8 @@ func TestExternalTruncationUnderAReader(t *testing.T) {
 			break
 		}
 		require.Equal(t, next, r.Offset)
-		if next++; next == 1000 {
+		next++
+		if next == 1000 {
 			require.NoError(t, os.Truncate(filepath.Join(dir, fmt.Sprintf("%020d.log", 0)), 1100<<10))
 		}
 	}

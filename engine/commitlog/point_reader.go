@@ -30,7 +30,8 @@ func (l *Log) Read(offset int64) (record.Record, error) {
 		if err != nil {
 			return record.Record{}, err
 		}
-		if p.it.Reset(*frame); p.it.SkipTo(offset) {
+		p.it.Reset(*frame)
+		if p.it.SkipTo(offset) {
 			return p.it.Record().Clone(), nil
 		}
 		if err := p.it.Err(); err != nil {

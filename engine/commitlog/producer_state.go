@@ -91,7 +91,8 @@ func (t producerTable) add(b producerEntry) {
 	if n := len(all); n > batchesPerProducer && !all[n-1].Marker || n > batchesPerProducer+1 {
 		all = slices.Delete(all, 0, 1)
 	}
-	if t[b.ID] = all; len(t) > 2*maxProducers {
+	t[b.ID] = all
+	if len(t) > 2*maxProducers {
 		t.evictIdle()
 	}
 }

@@ -240,7 +240,8 @@ func (w *randomRun) fillDisk() error {
 			full = w.append()
 		}
 	}
-	if retains = true; full != nil && w.rng.IntN(3) > 0 {
+	retains = true
+	if full != nil && w.rng.IntN(3) > 0 {
 		_ = w.retain() // ignore the error, because retention may also fail on the full disk
 		if err := w.check(); err != nil {
 			return fmt.Errorf("on the full disk: %w", err)
@@ -258,7 +259,8 @@ func (w *randomRun) fillDisk() error {
 			return err
 		}
 		// A failed append may still have been stored, so add any extra records to the expected ones.
-		if seen++; seen > len(w.records) {
+		seen++
+		if seen > len(w.records) {
 			w.records = append(w.records, r.Clone())
 		}
 	}

@@ -154,7 +154,8 @@ func (c *repairCheck) checkState(crashed *vfs.Mem) error {
 // corrupt damages a random file and describes the damage.
 func (c *repairCheck) corrupt(disk *vfs.Mem) string {
 	files := disk.Files(c.root)
-	if segments := slices.DeleteFunc(slices.Clone(files), func(f string) bool { return filepath.Ext(f) != ".log" }); c.rng.IntN(2) == 0 {
+	segments := slices.DeleteFunc(slices.Clone(files), func(f string) bool { return filepath.Ext(f) != ".log" })
+	if c.rng.IntN(2) == 0 {
 		files = segments
 	}
 	if len(files) == 0 {

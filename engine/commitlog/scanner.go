@@ -42,7 +42,8 @@ func (s *scanner) enableMappedReads() {
 
 func (s *scanner) readAt(b []byte, from int64) (int, error) {
 	if s.copyMapped != nil {
-		if s.copyDst = b; vfs.View(s.file, from, from+int64(len(b)), s.copyMapped) {
+		s.copyDst = b
+		if vfs.View(s.file, from, from+int64(len(b)), s.copyMapped) {
 			return len(b), nil
 		}
 	}

@@ -219,7 +219,8 @@ func (l *Log) countIntactBatches(s *segment, from, to, expected int64) (count in
 		}
 		budget -= size // limit the total number of bytes that this search checksums
 		if f, err := l.format.Parse(buf[at:]); err == nil && f.BaseOffset >= expected {
-			if count++; count == 1 {
+			count++
+			if count == 1 {
 				first = from + int64(at)
 			}
 			at += size

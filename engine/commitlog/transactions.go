@@ -53,7 +53,8 @@ func txnEventOf(f *record.Frame) *txnEvent {
 		if !ok {
 			return nil
 		}
-		if t.kind = txnAbort; m.Commit {
+		t.kind = txnAbort
+		if m.Commit {
 			t.kind = txnCommit
 		}
 	}

@@ -83,7 +83,8 @@ func (f *failover) handleReport(r Report) {
 			f.reports[i] = r
 		}
 	}
-	if f.pending--; f.pending == 0 {
+	f.pending--
+	if f.pending == 0 {
 		f.chooseLeader()
 	}
 }

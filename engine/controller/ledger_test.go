@@ -138,7 +138,8 @@ func TestDiskErrorOutcomeIsAccurate(t *testing.T) {
 		l := newLedger(t, disk)
 		n := 0
 		disk.Before = func(vfs.Op) error {
-			if n++; n == k {
+			n++
+			if n == k {
 				return syscall.EIO
 			}
 			return nil

@@ -119,7 +119,8 @@ func (m *Manual) Start(now time.Time) []Effect {
 func (m *Manual) registerSelf() {
 	m.retryAt = time.Time{}
 	m.registerBroker(m.cfg.ID, func(err error) {
-		if m.registerErr = err; err != nil {
+		m.registerErr = err
+		if err != nil {
 			m.emit(Warn{fmt.Sprintf("cannot bump leader epochs yet, so partitions led by this broker reject writes: %v", err)})
 			m.retryAt = m.now.Add(registerRetry)
 		}

@@ -224,7 +224,8 @@ func (c *Reckoning) Failed(peer replica.BrokerID) {
 	if peer == c.id || c.claims[peer] == nil {
 		return
 	}
-	if c.fails[peer]++; c.fails[peer] >= c.opt.FailAfter {
+	c.fails[peer]++
+	if c.fails[peer] >= c.opt.FailAfter {
 		c.alive[peer], c.heard[peer] = false, true
 		c.claims[peer] = map[Partition]LeadershipClaim{}
 	}

@@ -48,7 +48,8 @@ func withMetrics(all map[string]topic.Settings, name string, settings topic.Sett
 	if all == nil {
 		all = map[string]topic.Settings{}
 	}
-	if all[name] = settings; len(settings) == 0 {
+	all[name] = settings
+	if len(settings) == 0 {
 		delete(all, name)
 	}
 	return all

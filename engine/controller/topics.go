@@ -107,7 +107,8 @@ func (m *Manual) createAllReplicas(name string, firstPartition int, assignments 
 			if err != nil && firstErr == nil {
 				firstErr = fmt.Errorf("broker %d: creating replicas of %q: %w", b, name, err)
 			}
-			if left--; left == 0 {
+			left--
+			if left == 0 {
 				done(firstErr)
 			}
 		})
@@ -190,7 +191,8 @@ func (c TopicChange) Record(image *metadata.Image) (*metadata.TopicRecord, error
 	}
 	r := t.Record()
 	r.Version = NextVersion(image, c.Name)
-	if r.Deleted = c.Delete; c.Delete {
+	r.Deleted = c.Delete
+	if c.Delete {
 		for _, a := range t.Partitions {
 			r.Epoch = max(r.Epoch, a.LeaderEpoch)
 		}

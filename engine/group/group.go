@@ -171,7 +171,8 @@ func (g *Group) SetCounts(now time.Time, counts map[string]int) Output {
 			changed = changed || g.counts[t] != counts[t]
 		}
 	}
-	if g.counts = maps.Clone(counts); changed {
+	g.counts = maps.Clone(counts)
+	if changed {
 		g.prepareRebalance(now)
 	}
 	return g.finishStep(now)

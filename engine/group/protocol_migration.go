@@ -49,7 +49,8 @@ func (g *Consumer) JoinClassic(now time.Time, topics Topics, q ClassicJoin) Clas
 	}
 	id := q.Member
 	if id == "" {
-		if id = q.NewMember; q.TwoSteps && q.Instance == "" {
+		id = q.NewMember
+		if q.TwoSteps && q.Instance == "" {
 			return fail(ErrMemberIDRequired, id)
 		}
 	}

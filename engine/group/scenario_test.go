@@ -87,7 +87,8 @@ func (p *scenario) request(words []string) group.Request {
 	if kind == "new" || kind == "join" {
 		r = p.last[name]
 		r.Owned = nil
-		if r.Member = name; kind == "new" {
+		r.Member = name
+		if kind == "new" {
 			r.Member, r.NewMember = "", name
 		}
 		kind = "join"

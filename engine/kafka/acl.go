@@ -267,7 +267,8 @@ func (c *conn) handleDeleteACLs(q *kmsg.DeleteACLsRequest) *kmsg.DeleteACLsRespo
 	var change service.AccessChange
 	for _, x := range q.Filters {
 		rr := kmsg.NewDeleteACLsResponseResult()
-		if rr.ErrorCode, rr.ErrorMessage = code, reason; code == 0 {
+		rr.ErrorCode, rr.ErrorMessage = code, reason
+		if code == 0 {
 			f := aclFilter{x.ResourceType, x.ResourceName, x.ResourcePatternType, x.Principal, x.Host, x.Operation, x.PermissionType}
 			for _, rule := range rules.find(f) {
 				change.Remove = append(change.Remove, rule)

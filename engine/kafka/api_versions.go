@@ -126,7 +126,8 @@ func (c *conn) handleAPIVersions(q *kmsg.ApiVersionsRequest) *kmsg.ApiVersionsRe
 		supported, finalized := kmsg.NewApiVersionsResponseSupportedFeature(), kmsg.NewApiVersionsResponseFinalizedFeature()
 		supported.Name, supported.MaxVersion = f.name, f.level
 		finalized.Name, finalized.MaxVersionLevel, finalized.MinVersionLevel = f.name, f.level, f.level
-		if r.FinalizedFeatures = append(r.FinalizedFeatures, finalized); q.Version >= minVersionForFeatureLevelZero {
+		r.FinalizedFeatures = append(r.FinalizedFeatures, finalized)
+		if q.Version >= minVersionForFeatureLevelZero {
 			r.SupportedFeatures = append(r.SupportedFeatures, supported)
 		}
 	}

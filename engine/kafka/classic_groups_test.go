@@ -214,7 +214,8 @@ func TestCommitOnRecreatedTopicIsStoredOrRejected(t *testing.T) {
 				{Topic: "flights", Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{Offset: 7, LeaderEpoch: leaderEpoch}}},
 			}}, 2)
 		assert.Equal(t, code, r.(*kmsg.TxnOffsetCommitResponse).Topics[0].Partitions[0].ErrorCode)
-		if want[plain], want[txn] = 7, 7; code != 0 {
+		want[plain], want[txn] = 7, 7
+		if code != 0 {
 			want[plain], want[txn] = 0, 0
 		}
 	}

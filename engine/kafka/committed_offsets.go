@@ -233,7 +233,8 @@ func (c *conn) handleOffsetDelete(q *kmsg.OffsetDeleteRequest) *kmsg.OffsetDelet
 	})
 	deleted := slices.DeleteFunc(slices.Clone(wanted), func(p service.Partition) bool { return results[p] != nil })
 	c.logChange("delete_offsets", details{"group": q.Group, "partitions": deleted}, err)
-	if r.ErrorCode = coordinatorErrorCode(err); err != nil {
+	r.ErrorCode = coordinatorErrorCode(err)
+	if err != nil {
 		return r
 	}
 	for _, t := range q.Topics {

@@ -151,7 +151,8 @@ func flatten(r kmsg.Response) (out []string) {
 			// List elements are compared by name instead of by index, because brokers may return them in any order.
 			for i, x := range v {
 				at := elementName(x, i)
-				if seen[at]++; seen[at] > 1 {
+				seen[at]++
+				if seen[at] > 1 {
 					at += fmt.Sprint(" again ", seen[at])
 				}
 				walk(fmt.Sprintf("%s[%s]", path, at), x)

@@ -163,7 +163,8 @@ func (c *conn) topicConfigs(t *metadata.Topic) (out []configEntry) {
 			}
 			values = slices.Insert(values, 0, synonym{name: s.Name, source: kmsg.ConfigSourceDynamicTopicConfig})
 		}
-		if values[0].value = &s.Value; s.Name != "min.insync.replicas" {
+		values[0].value = &s.Value
+		if s.Name != "min.insync.replicas" {
 			values[0].source = configSources[s.Source]
 		}
 		out = append(out, configEntry{name: s.Name, kind: d.Kind, doc: d.Doc, synonyms: values})

@@ -54,7 +54,8 @@ func (c *conn) handleDescribeTopicPartitions(q *kmsg.DescribeTopicPartitionsRequ
 		rt.Topic = kmsg.StringPtr(name)
 		t := c.lookupTopic(name)
 		if rt.ErrorCode = c.authorizeTopic(metadata.Describe, name); rt.ErrorCode == 0 && t == nil {
-			if rt.ErrorCode = c.unknownTopicCode(); topic.CheckName("topic", name) != nil {
+			rt.ErrorCode = c.unknownTopicCode()
+			if topic.CheckName("topic", name) != nil {
 				rt.ErrorCode = kerr.InvalidTopicException.Code
 			}
 		}

@@ -65,7 +65,8 @@ func (c *conn) resolveSession(q *kmsg.FetchRequest) (session *fetchSession, incr
 	case q.SessionEpoch != s.nextEpoch:
 		return nil, false, kerr.InvalidFetchSessionEpoch.Code
 	}
-	if s.nextEpoch++; s.nextEpoch <= 0 {
+	s.nextEpoch++
+	if s.nextEpoch <= 0 {
 		s.nextEpoch = 1
 	}
 	before := len(s.order)
@@ -109,8 +110,9 @@ func (c *conn) createSession(q *kmsg.FetchRequest) {
 		id = c.f.sessions.lastID.Add(1) & 0x7fffffff
 	}
 	s := &fetchSession{id: id, nextEpoch: 1, parts: map[sessionKey]*sessionPartition{}}
+	s.updatePartitions(q)
 	// A request that lists a partition twice is served without a session.
-	if s.updatePartitions(q); len(s.order) < n {
+	if len(s.order) < n {
 		return
 	}
 	c.f.sessions.partitions.Add(int64(n))
@@ -178,7 +180,8 @@ func (s *fetchSession) trimResponse(r *kmsg.FetchResponse, incremental bool) {
 				parts = append(parts, rp)
 			}
 		}
-		if t.Partitions = parts; len(parts) > 0 {
+		t.Partitions = parts
+		if len(parts) > 0 {
 			topics = append(topics, t)
 		}
 	}

@@ -73,7 +73,8 @@ func TestConversations(t *testing.T) {
 		}
 		var out strings.Builder
 		for i, l := range lines {
-			if l.write(&out); l.differs() && (i == 0 || !strings.HasPrefix(lines[i-1].line, "#")) {
+			l.write(&out)
+			if l.differs() && (i == 0 || !strings.HasPrefix(lines[i-1].line, "#")) {
 				t.Errorf("%s\n\tthe responses differ, but no comment above explains why", l.line)
 			}
 		}

@@ -42,11 +42,13 @@ func (c *conn) handleDescribeGroups(q *kmsg.DescribeGroupsRequest) *kmsg.Describ
 		}
 		d, err := awaitErr(func(done func(service.ClassicGroup, error)) { c.f.svc.DescribeClassic(name, done) })
 		if err == nil && (!d.Known || d.Type != "classic") { // DescribeGroups treats consumer-protocol and share groups as nonexistent
-			if d = (service.ClassicGroup{}); q.Version >= groupNotFoundVersion {
+			d = (service.ClassicGroup{})
+			if q.Version >= groupNotFoundVersion {
 				err, rg.State = service.ErrNoGroup, stateName(d)
 			}
 		}
-		if rg.ErrorCode = coordinatorErrorCode(err); err == nil {
+		rg.ErrorCode = coordinatorErrorCode(err)
+		if err == nil {
 			rg.State, rg.ProtocolType, rg.Protocol = stateName(d), d.ProtocolType, d.Protocol
 			if d.Known && d.ProtocolType == "" {
 				rg.ProtocolType = "consumer" // a group that only stores committed offsets is reported as a consumer group

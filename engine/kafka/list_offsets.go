@@ -107,7 +107,8 @@ func (c *conn) listOffset(p service.Partition, at int64, known int32, committed 
 	if rp.ErrorCode = checkEpoch(known, f.state.LeaderEpoch); rp.ErrorCode != 0 {
 		return
 	}
-	if rp.Offset = f.offset; f.offset >= 0 { // report a leader epoch only if an offset was found
+	rp.Offset = f.offset
+	if f.offset >= 0 { // report a leader epoch only if an offset was found
 		rp.LeaderEpoch = f.state.LeaderEpoch
 	}
 }

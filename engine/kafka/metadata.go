@@ -71,7 +71,8 @@ func (c *conn) handleMetadata(q *kmsg.MetadataRequest) *kmsg.MetadataResponse {
 				found, code = c.autoCreate(*t.Topic, c.f.cfg.AutoCreate && (q.Version < 4 || q.AllowAutoTopicCreation))
 			}
 		default:
-			if found = image.TopicByID(topic.ID(t.TopicID)); c.f.svc.Informed() {
+			found = image.TopicByID(topic.ID(t.TopicID))
+			if c.f.svc.Informed() {
 				code = kerr.UnknownTopicID.Code
 			}
 		}

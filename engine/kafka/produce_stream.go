@@ -192,7 +192,8 @@ func (p *produceStream) readRecords() []byte {
 		return nil
 	}
 	b, held, err := p.c.readBytes(n)
-	if p.remaining -= n; err != nil {
+	p.remaining -= n
+	if err != nil {
 		p.c.f.cfg.Memory.Give(held)
 		p.fail(err)
 		return nil

@@ -152,7 +152,8 @@ func (c *conn) handleDescribeClientQuotas(q *kmsg.DescribeClientQuotasRequest) *
 		for _, kind := range quotaKinds {
 			if name := entityName(quota.Entity, kind); name != nil {
 				p := kmsg.NewDescribeClientQuotasResponseEntryEntity()
-				if p.Type = kind; *name != "" {
+				p.Type = kind
+				if *name != "" {
 					p.Name = name
 				}
 				x.Entity = append(x.Entity, p)
@@ -247,7 +248,8 @@ func (c *conn) handleAlterClientQuotas(q *kmsg.AlterClientQuotasRequest) *kmsg.A
 			}
 		}
 		for _, op := range entry.Ops {
-			if change.Limits[op.Key] = &op.Value; op.Remove {
+			change.Limits[op.Key] = &op.Value
+			if op.Remove {
 				change.Limits[op.Key] = nil
 			}
 		}

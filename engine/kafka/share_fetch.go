@@ -53,7 +53,8 @@ func (c *conn) acknowledge(who shareMember, all []shareAcks, renews bool) []int1
 				}
 			}
 		}
-		if out[i] = code; code != 0 {
+		out[i] = code
+		if code != 0 {
 			continue
 		}
 		wait.Add(1)
@@ -98,7 +99,8 @@ func (c *conn) authorizeShareMember(group, member *string) (shareMember, int16) 
 func (c *conn) handleShareFetch(q *kmsg.ShareFetchRequest) *kmsg.ShareFetchResponse {
 	r := q.ResponseKind().(*kmsg.ShareFetchResponse)
 	who, code := c.authorizeShareMember(q.GroupID, q.MemberID)
-	if r.ErrorCode = code; code != 0 {
+	r.ErrorCode = code
+	if code != 0 {
 		return r
 	}
 	var acks []shareAcks
@@ -106,7 +108,8 @@ func (c *conn) handleShareFetch(q *kmsg.ShareFetchRequest) *kmsg.ShareFetchRespo
 	for _, t := range q.Topics {
 		for _, p := range t.Partitions {
 			place := sharePartition{t.TopicID, p.Partition}
-			if add = append(add, place); len(p.AcknowledgementBatches) == 0 {
+			add = append(add, place)
+			if len(p.AcknowledgementBatches) == 0 {
 				continue
 			}
 			a := shareAcks{sharePartition: place}
@@ -135,7 +138,8 @@ func (c *conn) handleShareFetch(q *kmsg.ShareFetchRequest) *kmsg.ShareFetchRespo
 	if code == 0 && q.ShareSessionEpoch != -1 {
 		partitions, code = c.f.shares.updatePartitions(x, add, remove)
 	}
-	if r.ErrorCode = code; code != 0 {
+	r.ErrorCode = code
+	if code != 0 {
 		return r
 	}
 	r.AcquisitionLockTimeoutMillis = c.shareLockMillis(who.group)
@@ -276,7 +280,8 @@ func (c *conn) handleShareAcknowledge(q *kmsg.ShareAcknowledgeRequest) *kmsg.Sha
 	if code == 0 {
 		x, code = c.f.shares.advanceEpoch(who, q.ShareSessionEpoch)
 	}
-	if r.ErrorCode = code; code != 0 {
+	r.ErrorCode = code
+	if code != 0 {
 		return r
 	}
 	r.AcquisitionLockTimeoutMillis = c.shareLockMillis(who.group)

@@ -177,7 +177,8 @@ func (c *conn) handleAlterShareOffsets(q *kmsg.AlterShareGroupOffsetsRequest) *k
 		for _, p := range t.Partitions {
 			rp := kmsg.NewAlterShareGroupOffsetsResponseTopicPartition()
 			of := service.Partition{Topic: t.Topic, ID: int(p.Partition)}
-			switch rp.Partition, rp.ErrorCode = p.Partition, refused; {
+			rp.Partition, rp.ErrorCode = p.Partition, refused
+			switch {
 			case refused != 0:
 			case c.f.svc.Image().Check(of) != nil || service.IsInternal(t.Topic):
 				rp.ErrorCode = kerr.UnknownTopicOrPartition.Code
@@ -191,7 +192,8 @@ func (c *conn) handleAlterShareOffsets(q *kmsg.AlterShareGroupOffsetsRequest) *k
 		r.Topics = append(r.Topics, rt)
 	}
 	err := c.runAdmin("set_offsets", details{"group": q.GroupID, "topics": q.Topics}, func(done func(error)) { c.f.svc.SetShared(q.GroupID, offsets, done) })
-	if r.ErrorCode, r.ErrorMessage = groupErrorCode(err), errorMessage(err); err != nil {
+	r.ErrorCode, r.ErrorMessage = groupErrorCode(err), errorMessage(err)
+	if err != nil {
 		r.Topics = nil
 	}
 	return r

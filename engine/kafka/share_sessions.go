@@ -78,7 +78,8 @@ func (s *shareSessions) advanceEpoch(who shareMember, epoch int32) (*shareSessio
 	case epoch != x.nextEpoch:
 		return nil, kerr.InvalidShareSessionEpoch.Code
 	default:
-		if x.nextEpoch++; x.nextEpoch <= 0 {
+		x.nextEpoch++
+		if x.nextEpoch <= 0 {
 			x.nextEpoch = 1
 		}
 	}

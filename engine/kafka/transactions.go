@@ -137,7 +137,8 @@ func (c *conn) handleAddPartitionsToTxn(q *kmsg.AddPartitionsToTxnRequest) *kmsg
 			rp := kmsg.NewAddPartitionsToTxnResponseTopicPartition()
 			rp.Partition = id
 			p := service.Partition{Topic: t.Topic, ID: int(id)}
-			if rp.ErrorCode = forbidden; forbidden == 0 && (c.f.svc.Image().Check(p) != nil || service.IsInternal(t.Topic)) {
+			rp.ErrorCode = forbidden
+			if forbidden == 0 && (c.f.svc.Image().Check(p) != nil || service.IsInternal(t.Topic)) {
 				rp.ErrorCode = unknown
 			}
 			failed = failed || rp.ErrorCode != 0
@@ -271,7 +272,8 @@ func (c *conn) handleDescribeTransactions(q *kmsg.DescribeTransactionsRequest) *
 		x.TransactionalID = id
 		if x.ErrorCode = c.authorizeTransactionalID(metadata.Describe, id); x.ErrorCode == 0 {
 			t, err := awaitErr(func(done func(transaction.Transaction, error)) { c.f.svc.DescribeTransaction(id, done) })
-			if x.ErrorCode = txnErrorCode(err, 0, q.Version); err == nil {
+			x.ErrorCode = txnErrorCode(err, 0, q.Version)
+			if err == nil {
 				x.State, x.TimeoutMillis, x.ProducerID, x.ProducerEpoch = string(t.State), int32(t.Timeout.Milliseconds()), t.Producer.ID, t.Producer.Epoch
 				x.StartTimestamp = unixMillis(t.Began) // start time of the open transaction, or of the last completed one
 			}
@@ -344,7 +346,8 @@ func (c *conn) handleWriteTxnMarkers(q *kmsg.WriteTxnMarkersRequest) *kmsg.Write
 			for _, id := range t.Partitions {
 				rp := kmsg.NewWriteTxnMarkersResponseMarkerTopicPartition()
 				rp.Partition = id
-				if rp.ErrorCode = refused; refused == 0 {
+				rp.ErrorCode = refused
+				if refused == 0 {
 					end := node.End{
 						LeaderEpoch: node.AnyEpoch,
 						Marker:      record.Marker{ProducerID: m.ProducerID, ProducerEpoch: m.ProducerEpoch, Commit: m.Committed, CoordinatorEpoch: m.CoordinatorEpoch},

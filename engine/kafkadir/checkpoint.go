@@ -67,7 +67,8 @@ func (s *offsetCheckpoint) set(topic string, partition int, offset int64) error 
 		return nil
 	}
 	next := maps.Clone(s.offsets)
-	if next[name] = offset; offset == 0 {
+	next[name] = offset
+	if offset == 0 {
 		delete(next, name)
 	}
 	text := fmt.Sprintf("0\n%d\n", len(next))

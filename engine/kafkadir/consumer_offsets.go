@@ -92,7 +92,8 @@ func (d *Directory) readGroups() (map[string]*groupState, error) {
 		return nil, err
 	}
 	for _, t := range d.Topics {
-		if ids[t.Name] = t.ID; t.Name != offsetsTopic {
+		ids[t.Name] = t.ID
+		if t.Name != offsetsTopic {
 			continue
 		}
 		for _, p := range t.Partitions {

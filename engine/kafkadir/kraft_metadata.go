@@ -212,7 +212,8 @@ func (d *kraftMetadata) applyRecord(value []byte) error {
 			return c.err
 		}
 		if t := d.byName(resource); t != nil {
-			if delete(t.settings, name); set {
+			delete(t.settings, name)
+			if set {
 				t.settings[name] = setting
 			}
 		}

@@ -179,7 +179,8 @@ func readKafka(t *testing.T, client func(...kgo.Opt) *kgo.Client, admin *kadm.Cl
 				require.NoError(t, err)
 			}
 			fs.EachRecord(func(r *kgo.Record) {
-				if last = r.Offset; !r.Attrs.IsControl() {
+				last = r.Offset
+				if !r.Attrs.IsControl() {
 					out = append(out, recordSummary{int(p), r.Offset, string(r.Key), string(r.Value), r.Timestamp.UnixMilli(), len(r.Headers)})
 				}
 			})

@@ -32,7 +32,8 @@ func Properties(file string) (map[string]string, error) {
 		}
 		for hasContinuation(line) {
 			line = line[:len(line)-1]
-			if i++; i == len(lines) {
+			i++
+			if i == len(lines) {
 				break
 			}
 			line += strings.TrimLeft(lines[i], propertyWhitespace)

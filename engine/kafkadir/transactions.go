@@ -280,7 +280,8 @@ func (k *Keeper) writeTransaction(id string, t storedTransaction) error {
 	if err := k.append(transactionsTopic, coordinatorPartition(id, n), []record.Record{r}); err != nil {
 		return err
 	}
-	if k.transactions[id] = t; t.State == "" {
+	k.transactions[id] = t
+	if t.State == "" {
 		delete(k.transactions, id)
 	}
 	return nil

@@ -166,12 +166,14 @@ func (c *faultyConn) Write(p []byte) (int, error) {
 			if c.rewrite != nil {
 				c.held = append(c.held, rest[:n]...)
 			}
-			if rest, c.unwritten = rest[n:], c.unwritten-n; c.unwritten == 0 && c.rewrite != nil {
+			rest, c.unwritten = rest[n:], c.unwritten-n
+			if c.unwritten == 0 && c.rewrite != nil {
 				out, c.rewrite, c.held = append(out, c.rewrite(c.held)), nil, nil
 			}
 			continue
 		}
-		if c.header, rest = append(c.header, rest[0]), rest[1:]; len(c.header) < 4 {
+		c.header, rest = append(c.header, rest[0]), rest[1:]
+		if len(c.header) < 4 {
 			continue
 		}
 		size := 4 + int(binary.BigEndian.Uint32(c.header))

@@ -25,7 +25,8 @@ var (
 
 // resolve looks up the topic for each request anew, because a recreated topic has another ID.
 func (s selector) resolve(image *metadata.Image) selector {
-	if s.stored = image.Topic(s.topic); s.topic == service.OffsetsTopic {
+	s.stored = image.Topic(s.topic)
+	if s.topic == service.OffsetsTopic {
 		s.stored = image.Topic(service.GroupsTopic)
 	}
 	return s

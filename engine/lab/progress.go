@@ -16,7 +16,8 @@ func Progress(what string, n int) func() {
 	gonbui.DisplayHTML(fmt.Sprintf(`<div id="%s"></div>`, id))
 	return func() {
 		text := ""
-		if done++; done < n {
+		done++
+		if done < n {
 			text = fmt.Sprintf("%d of %d %s", done, n, what)
 		}
 		gonbui.UpdateHTML(id, text)

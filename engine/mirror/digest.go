@@ -109,7 +109,8 @@ func digestPartition(ctx context.Context, log stream.Transport, p stream.Partiti
 	d := Digest{Topic: p.Topic, Partition: p.ID, Records: -skipCount}
 	h := sha256.New()
 	_, err := scan(ctx, log, p, logStart, logEnd, func(r record.Record) error {
-		if d.Records++; d.Records > 0 {
+		d.Records++
+		if d.Records > 0 {
 			hashRecord(h, r)
 		}
 		return nil

@@ -146,7 +146,8 @@ func latestByKey(ctx context.Context, log stream.Transport, p stream.Partition) 
 	_, err := scan(ctx, log, p, logStart, logEnd, func(r record.Record) error {
 		key := sha256.Sum256(r.Key)
 		k := digest(key[:len(digest{})])
-		if out[k] = (&partitionCopy{}).digest(r); r.Value == nil {
+		out[k] = (&partitionCopy{}).digest(r)
+		if r.Value == nil {
 			delete(out, k)
 		}
 		return nil

@@ -78,7 +78,8 @@ func (w *pair) committedTable() map[string]string {
 			records, err := f.Records()
 			require.NoError(w.t, err)
 			for _, r := range records {
-				if table[string(r.Key)] = string(r.Value); r.Value == nil {
+				table[string(r.Key)] = string(r.Value)
+				if r.Value == nil {
 					delete(table, string(r.Key))
 				}
 			}
@@ -213,7 +214,8 @@ func TestReplicasAgreeAfterRandomCompactions(t *testing.T) {
 			leader := w.assignment.Leader
 			w.elect(leader, leader)
 			for i := range rng.IntN(20) {
-				switch key := fmt.Sprint(rng.IntN(5)); rng.IntN(4) {
+				key := fmt.Sprint(rng.IntN(5))
+				switch rng.IntN(4) {
 				case 0:
 					w.compact(1 + rng.IntN(2))
 				case 1:

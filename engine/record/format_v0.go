@@ -176,7 +176,8 @@ func (a *annotator) addInt(name string, size int) int64 {
 }
 
 func (a *annotator) addTimeNanos(name string) {
-	if v := a.addInt(name, 8); a.pos == len(a.data) || a.fields[len(a.fields)-1].Note == "" {
+	v := a.addInt(name, 8)
+	if a.pos == len(a.data) || a.fields[len(a.fields)-1].Note == "" {
 		a.fields[len(a.fields)-1].Value = time.Unix(0, v).UTC().Format(time.RFC3339Nano)
 	}
 }

@@ -389,7 +389,8 @@ func formatAttributes(at Attributes) string {
 }
 
 func (a *annotator) addTimeMillis(name string) {
-	if v := a.addInt(name, 8); a.pos == len(a.data) || a.fields[len(a.fields)-1].Note == "" {
+	v := a.addInt(name, 8)
+	if a.pos == len(a.data) || a.fields[len(a.fields)-1].Note == "" {
 		a.fields[len(a.fields)-1].Value = time.UnixMilli(v).UTC().Format("2006-01-02T15:04:05.000Z07:00")
 	}
 }

@@ -220,7 +220,8 @@ func (r *registry) fetchReferences(ctx context.Context, ref schemaRef, s sr.Sche
 		if seen[next] {
 			continue
 		}
-		if seen[next] = true; len(seen) > maxReferences {
+		seen[next] = true
+		if len(seen) > maxReferences {
 			return nil, fmt.Errorf("%v has more than %d references", ref, maxReferences)
 		}
 		found, err := r.client.SchemaByVersion(ctx, next.Subject, next.Version)

@@ -79,7 +79,8 @@ func TestLookupsAreCachedAndLimited(t *testing.T) {
 	var requests atomic.Int64
 	var down atomic.Bool
 	fake.Intercept(func(w http.ResponseWriter, _ *http.Request) bool {
-		if requests.Add(1); down.Load() {
+		requests.Add(1)
+		if down.Load() {
 			w.WriteHeader(http.StatusServiceUnavailable)
 		}
 		return down.Load()

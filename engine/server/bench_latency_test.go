@@ -67,7 +67,8 @@ func BenchmarkTail(b *testing.B) {
 						if err != nil {
 							return nil, err
 						}
-						if at = r.NextOffset; len(r.Records) > 0 {
+						at = r.NextOffset
+						if len(r.Records) > 0 {
 							return r.Records[0].Value, nil
 						}
 					}

@@ -38,7 +38,8 @@ func TestCountersOfBothProtocols(t *testing.T) {
 		read := 0
 		for _, err := range h.Records(t.Context(), 0, 0) {
 			require.NoError(t, err)
-			if read++; read == 6 {
+			read++
+			if read == 6 {
 				break
 			}
 		}

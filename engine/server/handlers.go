@@ -255,7 +255,8 @@ var handlers = map[string]handler{
 	"set_quota": newHandler(func(s *session, q wire.Quota, reply func(any, error)) {
 		change := service.QuotaChange{Entity: metadata.QuotaEntity{User: q.User, Client: q.Client}, Limits: map[string]*float64{}}
 		for name, limit := range map[string]int64{metadata.ProducerByteRate: q.Produce, metadata.ConsumerByteRate: q.Consume} {
-			if change.Limits[name] = nil; limit != 0 {
+			change.Limits[name] = nil
+			if limit != 0 {
 				change.Limits[name] = new(float64(limit))
 			}
 		}

@@ -30,7 +30,8 @@ func (g *workGroup) Done() {
 	defer g.wg.Done()
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.pending--; g.pending == 0 {
+	g.pending--
+	if g.pending == 0 {
 		g.lastDone = time.Now()
 	}
 }

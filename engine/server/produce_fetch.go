@@ -117,7 +117,8 @@ type longPoll struct {
 func (w *longPoll) complete() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.done = true; w.stop != nil {
+	w.done = true
+	if w.stop != nil {
 		w.stop()
 		w.s.pipeline.Use(requestWeight - 1)
 	}

@@ -179,7 +179,8 @@ var settings = []setting{
 		want:         "an IP address or a host name",
 		defaultValue: "127.0.0.1",
 		set: func(s *Settings, v string) bool {
-			if s.Host = v; strings.HasPrefix(v, "[") && strings.HasSuffix(v, "]") && strings.Contains(v, ":") {
+			s.Host = v
+			if strings.HasPrefix(v, "[") && strings.HasSuffix(v, "]") && strings.Contains(v, ":") {
 				s.Host = v[1 : len(v)-1] // strip the brackets from an IPv6 address
 			}
 			return v != "" && !strings.ContainsAny(s.Host, " /[]\t\n*<>$") && (net.ParseIP(s.Host) != nil || !strings.Contains(s.Host, ":"))

@@ -106,7 +106,8 @@ func CheckQuota(change QuotaChange) error {
 	r := metadata.QuotaRecord{Entity: change.Entity, Limits: map[string]float64{}}
 	for name, limit := range change.Limits {
 		// A nil limit means "remove this quota". Substitute a valid value, 1, so that the quota's name is still checked.
-		if r.Limits[name] = 1; limit != nil {
+		r.Limits[name] = 1
+		if limit != nil {
 			r.Limits[name] = *limit
 		}
 	}

@@ -49,7 +49,8 @@ func TestTopicLimitsApplyToProduce(t *testing.T) {
 				})
 				return err
 			}
-			if err = write(false); c.want == "" {
+			err = write(false)
+			if c.want == "" {
 				assert.NoError(t, err)
 			} else {
 				require.Error(t, err)

@@ -14,7 +14,8 @@ import (
 func TestSurvivorLogsClusterChanges(t *testing.T) {
 	var log strings.Builder
 	b := start(t, 3, func(c *service.Config) {
-		if c.Controller = "quorum"; c.ID == 3 {
+		c.Controller = "quorum"
+		if c.ID == 3 {
 			c.Log.Logger = slog.New(slog.NewTextHandler(&log, nil))
 		}
 	})

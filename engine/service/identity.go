@@ -126,7 +126,8 @@ func (s *Service) writeIdentity() {
 			id, _ := topic.NewID(rand.Reader) // reading from crypto/rand cannot fail
 			now.cluster = id.String()
 		}
-		if s.clusterID.Store(&now.cluster); now != stored {
+		s.clusterID.Store(&now.cluster)
+		if now != stored {
 			err = now.write(s.cfg.Log.FS, s.cfg.Data)
 		}
 	}

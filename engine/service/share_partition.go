@@ -168,7 +168,8 @@ func (v *sharePartition) close(err error) {
 	c := &v.s.shares
 	c.mu.Lock()
 	if of := c.partitions[v.p]; of[v.group] == v {
-		if delete(of, v.group); len(of) == 0 {
+		delete(of, v.group)
+		if len(of) == 0 {
 			delete(c.partitions, v.p)
 		}
 	}

@@ -168,7 +168,8 @@ func TestWritesAndClusterStatusAgreeOnMinISR(t *testing.T) {
 					b.setSetting(topic.SourceTopic, "min.insync.replicas", c.minISR)
 					b.advance(time.Second)
 				}
-				if _, err := b.produce(b.leader(1, flights), flights, "a"); c.writable {
+				_, err := b.produce(b.leader(1, flights), flights, "a")
+				if c.writable {
 					assert.NoError(t, err)
 				} else {
 					assert.Equal(t, service.NotEnough, requireFailure(t, err).Code)

@@ -167,7 +167,8 @@ func (p *Partition) Acquire(now time.Time, member string, fromOffset int64, batc
 				out = append(out, Acquired{s.Range, s.deliveries})
 			}
 		})
-		if next = last + 1; last < b.Last {
+		next = last + 1
+		if last < b.Last {
 			break // the record limit or the in-flight limit was reached within this batch
 		}
 	}

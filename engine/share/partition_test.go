@@ -107,7 +107,8 @@ func TestAgainstPerRecordModel(t *testing.T) {
 				exists[i] = true
 			}
 			batches = append(batches, b)
-			if o = b.Last + 1; r.IntN(4) == 0 {
+			o = b.Last + 1
+			if r.IntN(4) == 0 {
 				o += int64(r.IntN(10))
 			}
 		}

@@ -103,7 +103,8 @@ func (c *clients) send(x *write) {
 		return
 	}
 	again := func() {
-		if x.tries++; x.tries < 30 && !x.done {
+		x.tries++
+		if x.tries < 30 && !x.done {
 			c.w.runAfter(between(c.w.random(forClient+uint64(x.producer)), 50*time.Millisecond, 250*time.Millisecond), func() { c.send(x) })
 		}
 	}

@@ -74,7 +74,8 @@ func TestCheckerReportsViolations(t *testing.T) {
 			c.lastCommitAt = w.now.Add(time.Minute)
 			w.now = w.now.Add(time.Minute)
 			for q, h := range c.parts {
-				if h.latest = w.now; q == p {
+				h.latest = w.now
+				if q == p {
 					h.latest = w.zero
 				}
 			}

@@ -69,7 +69,8 @@ func (m *member) tick() {
 		return
 	}
 	m.read()
-	if m.beats++; m.beats%2 == 0 {
+	m.beats++
+	if m.beats%2 == 0 {
 		m.commit()
 		return
 	}

@@ -222,7 +222,8 @@ func (s *swarm) changeTopic(applied func(*metadata.Topic) bool, command func(*se
 			command(b, func(err error) { reply(nil, errors.Join(errTimeout, err)) })
 		}
 	}}, func(t *metadata.Topic) {
-		if s.topic = t; t != nil {
+		s.topic = t
+		if t != nil {
 			s.w.tracef("topic %v has %d partitions", t.ID, len(t.Partitions))
 		}
 		done()

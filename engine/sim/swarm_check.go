@@ -228,7 +228,8 @@ func (s *swarm) checkPartition(log *logModel) error {
 		if err != nil {
 			return err
 		}
-		if views, start = append(views, v), max(start, v.start); v.end != views[0].end {
+		views, start = append(views, v), max(start, v.start)
+		if v.end != views[0].end {
 			return fmt.Errorf("log ends differ: partition %s ends at offset %d on %s but at offset %d on %s",
 				log.partition, v.end, v.source, views[0].end, views[0].source)
 		}

@@ -231,7 +231,8 @@ type swarmConsumer struct{ rounds int64 }
 
 func (r *swarmConsumer) consume(c *swarmClient) {
 	forEach(c.pickLogs(2), func(log *logModel, next func()) { r.fetch(c, log, next) }, func() {
-		if r.rounds++; r.rounds%4 > 0 && !c.lastRound {
+		r.rounds++
+		if r.rounds%4 > 0 && !c.lastRound {
 			c.scheduleRound()
 			return
 		}

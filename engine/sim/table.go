@@ -82,7 +82,8 @@ func Table(first uint64, n, limit int, done Progress) ([]Cell, error) {
 			cells[i].Seeds += n
 		}
 		for _, r := range results {
-			if cells[i].Violated++; cells[i].Violated == 1 {
+			cells[i].Violated++
+			if cells[i].Violated == 1 {
 				cells[i].First, cells[i].Violations = r.Schedule.Config.Seed, r.Violations
 			}
 		}

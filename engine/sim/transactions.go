@@ -243,7 +243,8 @@ func (p *txnProducer) retry(to func() *broker, fn func(s *service.Service, reply
 			done = true
 			e, refused := errors.AsType[*service.Error](err)
 			passing := errors.Is(err, errTimeout) || refused && (e.Retriable() || e.Code == service.NotLeader || e.Code == service.NotCoordinator)
-			if tries++; passing && tries < 40 {
+			tries++
+			if passing && tries < 40 {
 				p.w.runAfter(between(p.w.random(forClient+uint64(30+p.n)), 50*time.Millisecond, 250*time.Millisecond), once)
 				return
 			}

@@ -70,7 +70,8 @@ func (f *followLoop) run(ctx context.Context, caughtUp func(), yield func(Delive
 				}
 			}
 			if end, ok := behind[b.p]; ok && b.next >= end {
-				if delete(behind, b.p); len(behind) == 0 && caughtUp != nil {
+				delete(behind, b.p)
+				if len(behind) == 0 && caughtUp != nil {
 					caughtUp()
 				}
 			}

@@ -35,7 +35,8 @@ func (n *recordingTransport) Fetch(ctx context.Context, q stream.Fetch) (stream.
 
 func (n *recordingTransport) Offset(ctx context.Context, p stream.Partition, where stream.Where, at time.Time) (int64, error) {
 	n.mu.Lock()
-	if n.asked++; n.asked == 2 {
+	n.asked++
+	if n.asked == 2 {
 		close(n.two)
 	}
 	n.mu.Unlock()

@@ -146,7 +146,8 @@ func (s *suite) follow(t *testing.T) {
 		require.NoError(t, err)
 	}) {
 		require.NoError(t, err)
-		if seen = append(seen, string(r.Value)); r.Partition == 2 {
+		seen = append(seen, string(r.Value))
+		if r.Partition == 2 {
 			break
 		}
 	}

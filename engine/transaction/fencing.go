@@ -31,7 +31,8 @@ func (t Transaction) Init(now time.Time, prevProducer Producer, unusedID int64, 
 	case t.State == Ongoing && prevProducer == t.Before && prevProducer != Nobody:
 		return t, ErrFenced // a producer with a newer epoch has already started a transaction
 	case t.State == Ongoing:
-		if next = t.abort(now); prevProducer == Nobody {
+		next = t.abort(now)
+		if prevProducer == Nobody {
 			next.Before = Nobody
 		}
 		return next, ErrBusy
@@ -40,7 +41,8 @@ func (t Transaction) Init(now time.Time, prevProducer Producer, unusedID int64, 
 	}
 	next = t
 	next.Before, next.State, next.Timeout, next.Changed = prevProducer, Empty, timeout, now
-	if next.Producer.Epoch++; t.Producer.Epoch >= math.MaxInt16-1 {
+	next.Producer.Epoch++
+	if t.Producer.Epoch >= math.MaxInt16-1 {
 		next.Producer = Producer{ID: unusedID}
 	}
 	return next, nil
@@ -77,7 +79,8 @@ func (t Transaction) EndAndBump(now time.Time, p Producer, commit bool, unusedID
 	case commit && t.State != Ongoing && !committed: // a commit must either end an open transaction or repeat a commit that already succeeded
 		return t, ErrState
 	}
-	if next = t.abort(now); commit {
+	next = t.abort(now)
+	if commit {
 		next.State = PrepareCommit
 	}
 	if next.Producer.Epoch == math.MaxInt16 {

@@ -60,7 +60,8 @@ func emitAll(dims []dimension, emit func([]int) bool) {
 	for emit(pick) {
 		i := 0
 		for ; i < len(dims); i++ {
-			if pick[i]++; pick[i] < len(dims[i].options) {
+			pick[i]++
+			if pick[i] < len(dims[i].options) {
 				break
 			}
 			pick[i] = 0
@@ -109,7 +110,8 @@ func emitSample(dims []dimension, extremes [2][]int, limit int, rng *rand.Rand, 
 		if seen[key] {
 			continue
 		}
-		if seen[key] = true; !emit(pick) {
+		seen[key] = true
+		if !emit(pick) {
 			return
 		}
 	}

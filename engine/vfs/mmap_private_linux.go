@@ -44,7 +44,8 @@ func (f osFile) lend(l *Loan, from, to int64) []byte {
 func (x *privateMapping) release() {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if x.inUse = false; x.closed {
+	x.inUse = false
+	if x.closed {
 		x.unmap()
 	}
 }
@@ -53,7 +54,8 @@ func (x *privateMapping) release() {
 func (x *privateMapping) close() {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if x.closed = true; !x.inUse {
+	x.closed = true
+	if !x.inUse {
 		x.unmap()
 	}
 }

@@ -51,7 +51,8 @@ func TestIncompleteGroupMetrics(t *testing.T) {
 				for scrape := range 3 {
 					n := map[*prometheus.Desc]int{}
 					f.collect(func(d *prometheus.Desc, _ prometheus.ValueType, v float64, _ ...string) {
-						if n[d]++; d == groupsIncomplete {
+						n[d]++
+						if d == groupsIncomplete {
 							assert.EqualValues(t, c.missing[scrape], v)
 						}
 					})

@@ -213,7 +213,8 @@ func (a *api) planReset(ctx context.Context, c *client.Client, q *planQuery) ([]
 		topics = append(topics, x.Topic)
 	}
 	slices.Sort(topics)
-	if topics = a.visibility(ctx).Topics(slices.Compact(topics)); q.Topic != "" {
+	topics = a.visibility(ctx).Topics(slices.Compact(topics))
+	if q.Topic != "" {
 		topics = []string{q.Topic}
 	}
 	for _, name := range topics {
@@ -254,7 +255,8 @@ func (a *api) planReset(ctx context.Context, c *client.Client, q *planQuery) ([]
 		if err != nil {
 			return err
 		}
-		if x.Offset = x.Before + q.Shift; !q.hasShift {
+		x.Offset = x.Before + q.Shift
+		if !q.hasShift {
 			if x.Offset, err = resolveOffset(ctx, c, to, p.Topic, p.Partition, first, end); err != nil {
 				return err
 			}

@@ -53,7 +53,8 @@ func (h *history) add(at time.Time, values map[seriesKey]int64) {
 			value = unknown
 		}
 		line = slices.Delete(append(line, value), 0, over)
-		if h.series[name] = line; !ok && !slices.ContainsFunc(line, func(v int64) bool { return v != unknown }) {
+		h.series[name] = line
+		if !ok && !slices.ContainsFunc(line, func(v int64) bool { return v != unknown }) {
 			delete(h.series, name)
 		}
 	}
@@ -175,7 +176,8 @@ func (a *api) topicExtents(ctx context.Context) map[string]logExtent {
 			has, ok := held[service.Partition{Topic: t.Name, ID: i}]
 			if !ok || p.Leader != own && !slices.Contains(p.ISR, own) {
 				has.end = unknown
-				if asked++; asked <= overviewLimit {
+				asked++
+				if asked <= overviewLimit {
 					has = a.leaderExtent(ctx, t.Name, i)
 				}
 			}

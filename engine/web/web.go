@@ -247,7 +247,8 @@ func overview(ctx context.Context, b *server.Server, app string) Overview {
 		}
 		to := TopicOverview{Name: t.Name, Partitioner: t.Partitioner, Partitions: []wire.StatusReply{}}
 		for i := range t.Partitions {
-			if left--; left < 0 {
+			left--
+			if left < 0 {
 				break
 			}
 			if s, err := partitionStatus(ctx, b, t.Name, i); err == nil {

@@ -14,7 +14,8 @@ import (
 func Unmarshal(data []byte, v any) error {
 	if to, ok := v.(*Produce); ok {
 		f, p := fastDecoder{b: data}, Produce{}
-		if f.readProduce(&p); f.done() {
+		f.readProduce(&p)
+		if f.done() {
 			*to = p
 			return nil
 		}

@@ -31,7 +31,8 @@ func renderLag(ctx context.Context, log Log, group string) (view, error) {
 	}
 	total, peak, qualifier := int64(0), int64(1), ""
 	for _, o := range g.Offsets {
-		if total, peak = total+max(0, o.Lag), max(peak, o.Lag); o.Lag < 0 {
+		total, peak = total+max(0, o.Lag), max(peak, o.Lag)
+		if o.Lag < 0 {
 			qualifier = "at least "
 		}
 	}

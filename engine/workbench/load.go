@@ -226,7 +226,8 @@ func (j *loadJob) readFile(ctx context.Context, visit func(record.Record) error)
 
 func (j *loadJob) send(ctx context.Context, target *stream.TopicHandle) error {
 	b := newBatcher(target, j.limits.MaxBatchBytes, func(stored int64) {
-		if j.result.Records = stored; j.opt.Progress != nil {
+		j.result.Records = stored
+		if j.opt.Progress != nil {
 			j.opt.Progress(stored, j.total)
 		} else {
 			j.progress.update("loaded " + formatNumber(stored) + " of " + formatCount(j.total, "record"))

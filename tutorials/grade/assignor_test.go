@@ -21,7 +21,8 @@ func TestAssignor(t *testing.T) {
 				}
 				for id := range count {
 					i := id % len(eligible)
-					switch dealt++; mistake {
+					dealt++
+					switch mistake {
 					case "map order":
 						i = dealt % len(eligible)
 					case "remainder":

@@ -326,7 +326,8 @@ func (c *carrier) answer(p *process, id, postcode string) int {
 	case o.thenRefuse:
 		c.in.Cluster.FailRequests(kafkatest.Requests{Type: "Produce", Topic: deadLetters}, "TOPIC_AUTHORIZATION_FAILED")
 	}
-	if c.booked = append(c.booked, o); c.quota != nil {
+	c.booked = append(c.booked, o)
+	if c.quota != nil {
 		c.quota[o.partition]--
 	}
 	return http.StatusCreated

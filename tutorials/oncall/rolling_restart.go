@@ -144,7 +144,8 @@ func (s *shop) reply(p *process, customer string, err error) {
 		return
 	}
 	o := s.purchases[i]
-	if o.answered, o.err = true, err; err != nil {
+	o.answered, o.err = true, err
+	if err != nil {
 		p.log.Error("order failed", "order", o.id, "err", err)
 		p.note(o.id, "%s shows the customer an error.", p.name)
 	} else {
@@ -190,7 +191,8 @@ func (s *shop) orderFromEachPartition() (placed []*purchase) {
 	for partition := range min(len(s.partitions()), fiveBrokers.Brokers) {
 		o := s.place(partition, "")
 		placed = append(placed, o)
-		if s.awaitReply(o); !s.status(o).answered {
+		s.awaitReply(o)
+		if !s.status(o).answered {
 			break
 		}
 	}

@@ -95,7 +95,8 @@ func (t *tangler) testName(heading string) string {
 		first, size := utf8.DecodeRuneInString(word)
 		name += string(unicode.ToUpper(first)) + word[size:]
 	}
-	if t.headings[name]++; t.headings[name] > 1 {
+	t.headings[name]++
+	if t.headings[name] > 1 {
 		name += strconv.Itoa(t.headings[name])
 	}
 	return name

@@ -141,7 +141,8 @@ func matchRules(rules []wire.Rule, r ruleArgs) (matches []wire.Rule) {
 		}
 	}
 	for _, rule := range rules {
-		if want.Deny = rule.Deny; r.typedHost == "" {
+		want.Deny = rule.Deny
+		if r.typedHost == "" {
 			want.Host = rule.Host
 		}
 		if rule == want {

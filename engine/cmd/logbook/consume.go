@@ -142,7 +142,8 @@ func (c *consumeCmd) parseFlags(cmd *cobra.Command, topics []string) error {
 	if err != nil {
 		return usageError{err}
 	}
-	if q.From, q.Until = c.begin, c.end; q.MaxLateness > 0 && q.Until.Kind != "time" {
+	q.From, q.Until = c.begin, c.end
+	if q.MaxLateness > 0 && q.Until.Kind != "time" {
 		return usageError{errors.New("--max-lateness requires a time in --until")}
 	}
 	if c.encoding != "text" && !q.HasFilter() { // only the stored bytes are needed

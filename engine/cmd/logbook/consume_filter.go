@@ -82,7 +82,8 @@ func (p *searchProgress) start(w io.Writer, wanted bool) {
 }
 
 func (p *searchProgress) add(offsets int64) {
-	if p.done += offsets; p.terminal != nil && time.Now().After(p.due) {
+	p.done += offsets
+	if p.terminal != nil && time.Now().After(p.due) {
 		fmt.Fprintf(p.terminal, "\r\x1b[Ksearched %d of %d offsets", p.done, p.total)
 		p.visible, p.due = true, time.Now().Add(200*time.Millisecond)
 	}

@@ -124,7 +124,8 @@ func (c *consumeCmd) checkStarts(readers []*partitionReader) error {
 	var longest int64
 	for _, r := range readers {
 		p := wire.TopicPartition{Topic: r.span.Bounds.Partition.Topic, Partition: r.span.Bounds.Partition.ID}
-		if longest = max(longest, r.span.HighWatermark); c.begin.Kind == "offset" && r.span.Start > r.span.HighWatermark {
+		longest = max(longest, r.span.HighWatermark)
+		if c.begin.Kind == "offset" && r.span.Start > r.span.HighWatermark {
 			short = append(short, p)
 		} else if r.span.Start < r.span.Bounds.Start {
 			trimmed = append(trimmed, p)

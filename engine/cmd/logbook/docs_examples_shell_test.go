@@ -162,7 +162,8 @@ func (s *exampleSession) start(name, command string) *exampleProcess {
 	s.processes[name] = p
 	s.t.Cleanup(func() {
 		p.stop(os.Interrupt)
-		if assert.NotContains(s.t, p.output(), "DATA RACE"); s.t.Failed() {
+		assert.NotContains(s.t, p.output(), "DATA RACE")
+		if s.t.Failed() {
 			s.t.Logf("%s\n%s", command, p.output())
 		}
 	})

@@ -23,7 +23,8 @@ func TestBoundGarbage(t *testing.T) {
 	percent := []metrics.Sample{{Name: "/gc/gogc:percent"}}
 	for range 1000 {
 		runtime.GC()
-		if metrics.Read(percent); percent[0].Value.Uint64() <= 50 {
+		metrics.Read(percent)
+		if percent[0].Value.Uint64() <= 50 {
 			break
 		}
 		runtime.Gosched()

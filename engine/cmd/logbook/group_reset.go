@@ -141,7 +141,8 @@ func (r *resetCmd) plan(ctx context.Context, c logClient, group string, wanted [
 		if err != nil {
 			return err
 		}
-		if x.Offset = x.Before + r.shift; !r.relative {
+		x.Offset = x.Before + r.shift
+		if !r.relative {
 			if x.Offset, err = query.Resolve(ctx, transport, at, bounds); err != nil {
 				return err
 			}

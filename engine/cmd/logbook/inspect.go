@@ -124,7 +124,8 @@ func inspectFrames(o *globalFlags, w io.Writer, in *commitlog.Inspection, from i
 			if f.LastOffset < from {
 				return true
 			}
-			if shown++; shown > limit {
+			shown++
+			if shown > limit {
 				return false
 			}
 			fields := in.Format.Annotate(f.Bytes)

@@ -79,7 +79,8 @@ there stores nothing. After a later failure, the error lists the lines that were
   logbook produce flights flights.csv --format csv --key-field origin --time-field date
   kcat -b 127.0.0.1:9092 -C -e -J -t flights | logbook produce flights-copy --format json`,
 		RunE: func(cmd *cobra.Command, a []string) error {
-			if a = append(p.topics, a...); len(p.topics) > 1 {
+			a = append(p.topics, a...)
+			if len(p.topics) > 1 {
 				return usageError{errors.New("produce accepts only one topic")}
 			}
 			return p.run(cmd, a[0], a[1:])
@@ -241,7 +242,8 @@ func (p *produceCmd) run(cmd *cobra.Command, name string, names []string) error 
 			err = p.sendInput(cmd, in, out, bar)
 			sent += out.sent
 			if err = out.finish(err); err != nil {
-				if err = withFileName(names, i, err); i+1 < len(inputs) {
+				err = withFileName(names, i, err)
+				if i+1 < len(inputs) {
 					err = fmt.Errorf("%w; the remaining files were not sent", err)
 				}
 				break
@@ -342,10 +344,12 @@ func readAhead(ctx context.Context, from <-chan input) (held []input, err error)
 			if i.err != nil && i.err != io.EOF {
 				return nil, i.err
 			}
-			if held = append(held, i); i.err != nil {
+			held = append(held, i)
+			if i.err != nil {
 				return held, nil
 			}
-			if size += i.size; enough == nil {
+			size += i.size
+			if enough == nil {
 				enough = time.After(readAheadTime)
 			}
 		case <-enough:

@@ -147,7 +147,8 @@ func (p *profileParser) readQuoted(rest string, quote byte) (string, error) {
 				return text + rest[:i], nil
 			}
 		}
-		if p.at++; p.at == len(p.lines) {
+		p.at++
+		if p.at == len(p.lines) {
 			return "", fmt.Errorf("the quoted value has no closing %c", quote)
 		}
 		text, rest = text+rest+"\n", p.lines[p.at]

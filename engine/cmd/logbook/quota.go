@@ -43,7 +43,8 @@ its quota is throttled. If several quotas match, the most specific one applies.`
   logbook quota set --user '' --consume 10485760      # default for every user
   logbook quota set --user alice                      # remove the quota`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if who = normalizeUser(who); cmd.Flags().Changed("user") {
+			who = normalizeUser(who)
+			if cmd.Flags().Changed("user") {
 				q.User = &who
 			}
 			if cmd.Flags().Changed("client") {

@@ -106,7 +106,8 @@ func (s *testServer) serveLines(in io.Reader, answers *json.Encoder) {
 		err := bufio.ErrBufferFull
 		for errors.Is(err, bufio.ErrBufferFull) {
 			var part []byte
-			if part, err = r.ReadSlice('\n'); len(line) <= maxLine { // drop the rest of a line that is too long
+			part, err = r.ReadSlice('\n')
+			if len(line) <= maxLine { // drop the rest of a line that is too long
 				line = append(line, part...)
 			}
 		}

@@ -110,7 +110,8 @@ func parseSettingChanges(set, unset []string) (map[string]*string, error) {
 	out := map[string]*string{}
 	for _, s := range set {
 		name, value, ok := strings.Cut(s, "=")
-		if name, value = strings.TrimSpace(name), strings.TrimSpace(value); !ok || name == "" {
+		name, value = strings.TrimSpace(name), strings.TrimSpace(value)
+		if !ok || name == "" {
 			return nil, usageError{fmt.Errorf("--set %q must be name=value", s)}
 		}
 		if err := checkSettingName(name); err != nil {
@@ -162,7 +163,8 @@ func checkSettingName(name string) error {
 	}
 	var names []string
 	for _, s := range topic.AllSettings() {
-		if names = append(names, s.Name); s.Broker == typed {
+		names = append(names, s.Name)
+		if s.Broker == typed {
 			typed = s.Name
 		}
 	}

@@ -142,7 +142,8 @@ func (s *suite) checkEveryCrash() error {
 		if err := s.appendSamples(l, i, i+1); err != nil {
 			return err
 		}
-		if acked = i + 1; found != nil {
+		acked = i + 1
+		if found != nil {
 			return found
 		}
 	}

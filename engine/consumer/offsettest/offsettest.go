@@ -215,7 +215,8 @@ func checkCrashes(open Opener) error {
 		if err := s.Commit(worker, offset); err != nil {
 			return err
 		}
-		if acked = offset; found != nil {
+		acked = offset
+		if found != nil {
 			return found
 		}
 	}

@@ -175,7 +175,8 @@ func (c *Controller) createPartitions(
 			} else if err != nil && problem == nil {
 				problem = fmt.Errorf("broker %d: creating replicas of %q: %w", b, name, err)
 			}
-			if left--; left > 0 {
+			left--
+			if left > 0 {
 				return
 			}
 			if problem == nil {

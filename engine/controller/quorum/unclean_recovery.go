@@ -61,7 +61,8 @@ func (c *Controller) compareLogs(p controller.Partition, a replica.Assignment, u
 			if r, ok := reply.(controller.ReportReply); ok {
 				logs[id] = r
 			}
-			if pending--; pending == 0 && c.active == o {
+			pending--
+			if pending == 0 && c.active == o {
 				delete(o.recovering, p)
 				c.proposeChange(elect, func(error) {})
 			}

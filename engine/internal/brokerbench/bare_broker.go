@@ -352,7 +352,8 @@ func (b *bareBroker) fetch(q *kmsg.FetchRequest) (*kmsg.FetchResponse, *fileRang
 					continue
 				}
 				part, end, more := p.findRange(at.FetchOffset, int64(at.PartitionMaxBytes))
-				if grown = more; part == nil {
+				grown = more
+				if part == nil {
 					continue
 				}
 				rp := kmsg.NewFetchResponseTopicPartition()

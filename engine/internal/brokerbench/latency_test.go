@@ -16,7 +16,8 @@ func TestStallCountsAgainstDelayedRequests(t *testing.T) {
 		sent := 0
 		sleep := func(until time.Time) { time.Sleep(time.Until(until)) }
 		latencies, err := sendAtFixedRate(sleep, func(elapsed time.Duration) bool { return elapsed >= time.Second }, func(done func(error)) {
-			if sent++; sent == 500 {
+			sent++
+			if sent == 500 {
 				time.Sleep(100 * time.Millisecond)
 				done(io.EOF)
 				return

@@ -240,8 +240,9 @@ func (h *hostedGroup) applyOutput(out group.Output) {
 	}
 	h.storing = storing
 	h.writeRecords(records, func(err error) {
+		h.storing = nil
 		// On failure there is nothing to send here: the coordinator unloads the group and fails all its pending requests.
-		if h.storing = nil; err == nil {
+		if err == nil {
 			maps.Copy(h.committed, storing)
 			h.sendReplies(out)
 		}

@@ -41,7 +41,8 @@ func (sh *shard) runLeaderCheck() {
 		if err == nil {
 			sh.compact() // each leadership check appends a record, so the log may need compaction
 		}
-		if c.busy = false; len(c.waiting) > 0 {
+		c.busy = false
+		if len(c.waiting) > 0 {
 			sh.runLeaderCheck()
 		}
 	})

@@ -51,7 +51,8 @@ func (g *storedGroup) applyMembership(m membership, at time.Time) error {
 	case m.Classic != nil:
 		g.classic, g.consumer = m.Classic, nil
 	case m.Consumer != nil:
-		if g.classic = nil; g.consumer == nil {
+		g.classic = nil
+		if g.consumer == nil {
 			g.consumer = group.NewConsumer(group.ConsumerOptions{})
 		}
 		return g.consumer.Restore(m.Consumer)

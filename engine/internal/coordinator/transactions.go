@@ -71,7 +71,8 @@ func producerRecord(id string, t transaction.Transaction) record.Record {
 func (x *txnEntry) transition(next transaction.Transaction, done func(error)) {
 	x.next = &next
 	x.persist([]record.Record{producerRecord(x.id, next)}, func(err error) {
-		if x.next = nil; err == nil {
+		x.next = nil
+		if err == nil {
 			x.enterState(next)
 		}
 		done(err)

@@ -76,7 +76,8 @@ func (s *Coordinator) EnlistPartition(id string, producer Producer, p Partition,
 				for _, added := range add.Partitions {
 					// Let the producer append to this partition. Report a failure only for p, the partition that the caller is
 					// writing to. Every other partition is checked again when its own batch is processed.
-					if failed := s.node.AdmitNewEpoch(added, leaderEpochs[added], producer.ID, producer.Epoch, number); added == p {
+					failed := s.node.AdmitNewEpoch(added, leaderEpochs[added], producer.ID, producer.Epoch, number)
+					if added == p {
 						err = failed
 					}
 				}

@@ -83,7 +83,8 @@ func (w *FDCache) addName(x *cachedFile) {
 
 // removeName removes x from the index of files by path. w.mu must be held.
 func (w *FDCache) removeName(x *cachedFile) {
-	if delete(w.byName[x.name], x); len(w.byName[x.name]) == 0 {
+	delete(w.byName[x.name], x)
+	if len(w.byName[x.name]) == 0 {
 		delete(w.byName, x.name)
 	}
 }

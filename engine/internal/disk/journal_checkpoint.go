@@ -13,7 +13,8 @@ func (j *Journal) releasePart(part int) {
 	defer j.mu.Unlock()
 	for _, t := range j.tracked {
 		t.mu.Lock()
-		if t.inPart[part] = false; !t.inPart[1-part] {
+		t.inPart[part] = false
+		if !t.inPart[1-part] {
 			t.journaledEnd = 0
 			j.untrackIfIdle(t)
 		}

@@ -146,12 +146,11 @@ func ReplayDamagedJournal(fsys FS, dir string, report func(*JournalDamageError) 
 		return removeJournal(fsys, dir, j.newest)
 	}
 	if report != nil {
-		err = report(j.corruption)
-	} else if err = nil; j.corruption.mayLoseData() {
-		err = j.corruption
-	}
-	if err != nil {
-		return err
+		if err := report(j.corruption); err != nil {
+			return err
+		}
+	} else if j.corruption.mayLoseData() {
+		return j.corruption
 	}
 	return quarantineJournal(fsys, dir, j.newest)
 }

@@ -111,7 +111,8 @@ func (r *jsonReader) next() (Row, error) {
 		return row, fmt.Errorf("line %d: found a second top-level array; to store each array as one record, set %s to jsonl", row.Line, r.opt.name("Format"))
 	}
 	row.Record.Value = compact(value)
-	if r.count++; r.count == 1 {
+	r.count++
+	if r.count == 1 {
 		r.first = row.Record.Value
 	}
 	return row, nil

@@ -158,7 +158,8 @@ func TestCrashDuringEmbeddedMigration(t *testing.T) {
 	}
 	rng, points, states := rand.New(rand.NewPCG(1, 1)), 0, 0
 	m.After = func(op vfs.Op) {
-		if points++; t.Failed() || points%stride != 0 && op.Kind != vfs.OpRemove {
+		points++
+		if t.Failed() || points%stride != 0 && op.Kind != vfs.OpRemove {
 			return
 		}
 		for c := range m.Crashes(limit, rng) {
@@ -183,7 +184,8 @@ func TestCrashDuringBrokerMigration(t *testing.T) {
 		if !strings.Contains(op.Name, metadata.LogName) && filepath.Base(op.Name) != "cluster.meta" || t.Failed() {
 			return
 		}
-		if tried++; tried%5 != 0 && op.Kind != vfs.OpRemove {
+		tried++
+		if tried%5 != 0 && op.Kind != vfs.OpRemove {
 			return
 		}
 		for c := range m.Crashes(1, rng) {

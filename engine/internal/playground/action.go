@@ -140,7 +140,8 @@ func (s *Session) Play(script string) error {
 		if err != nil {
 			return err
 		}
-		if actions = append(actions, a); a.verb == "wait" {
+		actions = append(actions, a)
+		if a.verb == "wait" {
 			total += a.n
 		}
 	}

@@ -47,7 +47,8 @@ func (s *Session) sampleMessages() {
 		if next.Class == "" || next == f.shown {
 			continue
 		}
-		if next.At = s.Recording.End; next.ID == 0 {
+		next.At = s.Recording.End
+		if next.ID == 0 {
 			next.ID = len(s.Recording.Messages) + 1
 		}
 		f.shown, s.Recording.Messages = next, append(s.Recording.Messages, next)
@@ -112,7 +113,8 @@ func describeReplication(m replica.Message) (class, text string, fields map[stri
 	switch m.Kind {
 	case replica.Fetch:
 		fields["fetch offset"], fields["last fetched epoch"] = m.Offset, m.LastEpoch
-		if text = fmt.Sprint("fetch ", m.Offset); m.LastEpoch >= 0 {
+		text = fmt.Sprint("fetch ", m.Offset)
+		if m.LastEpoch >= 0 {
 			text += fmt.Sprint(" e", m.LastEpoch)
 		}
 	case replica.Frames:

@@ -67,7 +67,8 @@ func (s *Session) addFrame(frame animation.Frame) {
 func appendIfChanged(frames []animation.Frame, frame animation.Frame) []animation.Frame {
 	if len(frames) > 0 {
 		last := frames[len(frames)-1]
-		if last.At = frame.At; reflect.DeepEqual(frame, last) {
+		last.At = frame.At
+		if reflect.DeepEqual(frame, last) {
 			return frames
 		}
 	}
@@ -161,7 +162,8 @@ func (s *Session) sampleLog(id int) {
 	} else if len(names) > 0 {
 		s.logEvent("cut", "Gone from broker %d (%s): %s", id, b.Down, strings.Join(names, ", "))
 	}
-	if b.Log, b.Removed = log, removed; s.unsynced {
+	b.Log, b.Removed = log, removed
+	if s.unsynced {
 		b.Unsynced = max(0, len(log)-len(s.stage.Fsynced(broker, partition)))
 	}
 }

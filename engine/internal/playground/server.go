@@ -163,7 +163,8 @@ func (v *Server) switchRule(q request, out *response) (err error) {
 	} else if q.at() < from.Recording.End {
 		at = min(at, q.at())
 	}
-	if v.beforeSwitch = from; v.crashed {
+	v.beforeSwitch = from
+	if v.crashed {
 		v.beforeSwitch = nil
 	}
 	v.session, v.crashed, out.At = to, false, &at

@@ -118,7 +118,8 @@ func Start(name string, safe bool) (*Session, error) {
 		step.End = s.Recording.End
 		guide = append(guide, step)
 	}
-	if s.guide = guide; guide != nil && len(s.Violations()) == 0 {
+	s.guide = guide
+	if guide != nil && len(s.Violations()) == 0 {
 		s.logEvent("solved", "%s", s.describeSuccess())
 	}
 	return s, nil

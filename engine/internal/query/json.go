@@ -35,7 +35,8 @@ func skipValue(data []byte, at int) int {
 	for depth := 0; at < len(data); {
 		switch data[at] {
 		case '"':
-			if at = skipString(data, at); depth == 0 {
+			at = skipString(data, at)
+			if depth == 0 {
 				return at
 			}
 			continue
@@ -45,7 +46,8 @@ func skipValue(data []byte, at int) int {
 			if depth == 0 {
 				return at
 			}
-			if depth--; depth == 0 {
+			depth--
+			if depth == 0 {
 				return at + 1
 			}
 		case ',', ' ', '\n', '\t', '\r':

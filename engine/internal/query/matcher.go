@@ -99,7 +99,8 @@ func (m *Matcher) decode(ctx context.Context, r *Record, s source) (err error) {
 	hadError := r.Err != nil
 	if (s == fromKey || s == fromError) && !r.key.decoded && r.Key != nil && m.Decoder != nil {
 		r.DecodedKey, err = m.Decoder.DecodeKey(ctx, r.Record)
-		if r.key = (payload{decoded: true, failed: err != nil}); err != nil {
+		r.key = (payload{decoded: true, failed: err != nil})
+		if err != nil {
 			r.DecodedKey, r.Err = nil, cmp.Or(r.Err, fmt.Errorf("key: %w", err))
 		}
 	}
@@ -107,9 +108,11 @@ func (m *Matcher) decode(ctx context.Context, r *Record, s source) (err error) {
 		return fatal
 	}
 	if (s == fromValue || s == fromError) && !r.value.decoded && r.Value != nil {
-		if r.value.decoded = true; m.Decoder != nil {
+		r.value.decoded = true
+		if m.Decoder != nil {
 			r.DecodedValue, err = m.Decoder.DecodeValue(ctx, r.Record)
-			if r.value = (payload{decoded: true, failed: err != nil}); err != nil {
+			r.value = (payload{decoded: true, failed: err != nil})
+			if err != nil {
 				r.DecodedValue, r.Err = nil, err
 			}
 		} else if !r.Reread && r.valuePart().looksFramed() {
@@ -124,7 +127,8 @@ func (m *Matcher) decode(ctx context.Context, r *Record, s source) (err error) {
 	if r.Err != nil && !hadError && !r.Reread {
 		m.mu.Lock()
 		defer m.mu.Unlock()
-		if m.undecodable++; m.undecodable == 1 {
+		m.undecodable++
+		if m.undecodable == 1 {
 			m.firstError = fmt.Sprintf("offset %d of %s/%d: %v", r.Offset, r.Topic, r.Partition, r.Err)
 		}
 	}

@@ -318,7 +318,8 @@ func (c *cursor) isFromNewTopic(f stream.Fetched) bool {
 }
 
 func (s *Scan) report(offsets int64) {
-	if s.done += offsets; s.Progress != nil {
+	s.done += offsets
+	if s.Progress != nil {
 		s.Progress(s.done, s.total)
 	}
 }

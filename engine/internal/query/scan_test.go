@@ -52,7 +52,8 @@ func (l *fakeLog) Offset(_ context.Context, p stream.Partition, where stream.Whe
 }
 
 func (l *fakeLog) Fetch(_ context.Context, q stream.Fetch) (stream.Fetched, error) {
-	if l.fetches++; q.Offset < l.start {
+	l.fetches++
+	if q.Offset < l.start {
 		return stream.Fetched{}, &failure.Error{Code: failure.OutOfRange, LogStartOffset: l.start}
 	}
 	if l.empty > 0 {

@@ -44,7 +44,8 @@ func BlockedNotes(ctx context.Context, t stream.Transport, spans []Span) (notes 
 		if !s.isBlocked() {
 			continue
 		}
-		if blocked++; blocked <= maxBlockedNotes {
+		blocked++
+		if blocked <= maxBlockedNotes {
 			notes = append(notes, s.describeBlock(ctx, t))
 		}
 	}

@@ -78,7 +78,8 @@ func compactFragment(text []byte, inString bool) []byte {
 		if c == '"' && !escaped {
 			inString = !inString
 		}
-		if escaped = c == '\\' && !escaped; inString || c > ' ' {
+		escaped = c == '\\' && !escaped
+		if inString || c > ' ' {
 			out = append(out, c)
 		}
 	}

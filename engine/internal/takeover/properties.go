@@ -110,7 +110,8 @@ func (p Properties) Apply(s *server.Settings, isFlagSet func(flag string) bool, 
 		}
 	}
 	if v := strings.ToLower(p.values["auto.create.topics.enable"]); v != "" && !isFlagSet("auto-create") {
-		if s.AutoCreate = v == "true"; v != "true" && v != "false" {
+		s.AutoCreate = v == "true"
+		if v != "true" && v != "false" {
 			return fmt.Errorf("%s: auto.create.topics.enable must be true or false, not %q", p.file, v)
 		}
 	}

@@ -143,7 +143,8 @@ func TestOpenTransactionAcrossARestart(t *testing.T) {
 			c.between(t, dir)
 			withClient(t, dir, func(k *stream.Client) {
 				want := []string{"first"}
-				if p.Transport = k.Transport(); c.survives {
+				p.Transport = k.Transport()
+				if c.survives {
 					p.Append(orders, value("after"))
 					p.End(true)
 					want = append(want, "before", "after")

@@ -93,7 +93,8 @@ func (w *workload) resume(c *stream.Client, h handover) {
 
 func (w *workload) step(n int) {
 	for range n {
-		if i := w.random.IntN(len(w.producers)); w.random.IntN(4) == 0 {
+		i := w.random.IntN(len(w.producers))
+		if w.random.IntN(4) == 0 {
 			w.end(i)
 		} else {
 			w.write(i)
@@ -138,7 +139,8 @@ func (w *workload) verify(c *stream.Client) {
 			continue
 		}
 		wantEvents = append(wantEvents, format(x.Record))
-		if wantTable[string(x.Key)] = string(x.Value); x.Value == nil {
+		wantTable[string(x.Key)] = string(x.Value)
+		if x.Value == nil {
 			delete(wantTable, string(x.Key))
 		}
 	}

@@ -96,7 +96,8 @@ func (c Chart) allPositive(coordinate func(Point) float64) bool {
 	any := false
 	for _, l := range c.Lines {
 		for _, p := range l.Points {
-			if any = true; coordinate(p) <= 0 {
+			any = true
+			if coordinate(p) <= 0 {
 				return false
 			}
 		}

@@ -110,7 +110,8 @@ func (s *Stage) stop(id BrokerID, disk *vfs.Mem) {
 func (s *Stage) KillAfter(id BrokerID, operations int) {
 	disk, left := s.broker(id).disk, operations
 	disk.After = func(vfs.Op) {
-		if left--; left == 0 {
+		left--
+		if left == 0 {
 			s.Kill(id)
 		}
 	}

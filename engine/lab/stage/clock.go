@@ -102,7 +102,10 @@ func (s *Stage) step(deadline time.Time) {
 func (s *Stage) advanceClock(to time.Time) {
 	if to.After(s.now) {
 		s.now, s.stalled = to, 0
-	} else if s.stalled++; s.stalled > maxStepsPerInstant {
+		return
+	}
+	s.stalled++
+	if s.stalled > maxStepsPerInstant {
 		panic(fmt.Sprintf("stage: the clock is stuck at %v: a broker has a timer that is always due; check Options.Design", s.Now()))
 	}
 }

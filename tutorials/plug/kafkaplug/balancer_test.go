@@ -19,7 +19,8 @@ func TestBrokenAnswersInARealGroup(t *testing.T) {
 		},
 		"a member is idle": func([]group.Subscriber, map[string]int) owners { return owners{"c": allPartitions()} },
 		"panic: in the leader": func([]group.Subscriber, map[string]int) owners {
-			if calls++; calls > 1 {
+			calls++
+			if calls > 1 {
 				panic("in the leader")
 			}
 			return nil

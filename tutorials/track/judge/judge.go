@@ -107,7 +107,8 @@ func panicError(v any) error {
 // heapExceeds reports whether the live heap is larger than maxHeap bytes.
 func heapExceeds(maxHeap uint64) bool {
 	heap := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
-	if metrics.Read(heap); heap[0].Value.Uint64() <= maxHeap {
+	metrics.Read(heap)
+	if heap[0].Value.Uint64() <= maxHeap {
 		return false
 	}
 	runtime.GC() // the first reading includes garbage
