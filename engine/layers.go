@@ -45,6 +45,7 @@ package engine
 //	peer                  the binary protocol between brokers
 //	admission             limits on clients' memory and connections
 //	kafka                 the Kafka protocol, for unmodified clients
+//	internal/fetcher      reads a range of offsets to its end, or fails
 //	stream                producers, consumers and consumer groups, over any transport
 //	internal/browse       ranges of records and the lag of groups, over any transport
 //	internal/query        selects, counts and formats records, for the workbench, consume and the web UI

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"logbook/engine/internal/browse"
 	"logbook/engine/record"
 	"logbook/engine/stream"
 	"logbook/engine/topic"
@@ -217,18 +218,13 @@ func (w *partitionRun) readAll(ctx context.Context) (map[int64]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	for next := int64(0); next < end; {
-		f, err := w.client.Fetch(ctx, stream.Fetch{Partition: w.p, Offset: next})
+	for f, err := range browse.NewReader(w.client.Fetch, w.p).Range(ctx, 0, end) {
 		if err != nil {
 			return nil, err
 		}
 		for _, r := range f.Records {
 			finalLog[r.Offset] = string(r.Value)
 		}
-		if f.NextOffset <= next {
-			return nil, fmt.Errorf("fetch made no progress at offset %d, although the partition ends at offset %d", next, end)
-		}
-		next = f.NextOffset
 	}
 	return finalLog, nil
 }

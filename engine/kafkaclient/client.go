@@ -92,6 +92,8 @@ type transport struct {
 	leaders   leaderCache
 	fetching  atomic.Int64 // number of long-poll fetches in flight
 
+	fetchesServed atomic.Int64 // number of fetches that made progress
+
 	offsetsDropped atomic.Int64 // number of times that offsets was replaced
 	offsetsRetry   sync.Mutex   // serializes the retries of Committed
 }

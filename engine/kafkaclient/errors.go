@@ -68,6 +68,11 @@ func withDetail(err error, detail string) error {
 	return err
 }
 
+func hasCode(err error, code failure.Code) bool {
+	e, ok := errors.AsType[*failure.Error](err)
+	return ok && e.Code == code
+}
+
 func badRequest(message string) error {
 	return &failure.Error{Code: failure.BadRequest, Message: message}
 }

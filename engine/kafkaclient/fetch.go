@@ -142,8 +142,41 @@ func (t *transport) fetchWithRetry(ctx context.Context, q stream.Fetch) (stream.
 	}
 }
 
+// fetch performs one fetch. It repeats a request that the broker refused because of a quota. Concurrent fetches share
+// the quota, so it returns an empty result only when none of them has been served for the retry timeout.
 func (t *transport) fetch(ctx context.Context, q stream.Fetch) (stream.Fetched, error) {
-	out := stream.Fetched{NextOffset: q.Offset}
+	deadline, served := time.Now().Add(t.opt.Patience), t.fetchesServed.Load()
+	for {
+		f, err := t.requestFetch(ctx, q)
+		if f.NextOffset > q.Offset {
+			t.fetchesServed.Add(1)
+		}
+		if f.emptyBelowEnd && t.isTrailingGap(ctx, q, f.HighWatermark) {
+			f.NextOffset = f.HighWatermark
+		}
+		if n := t.fetchesServed.Load(); n != served {
+			deadline, served = time.Now().Add(t.opt.Patience), n
+		}
+		if f.retryAfter == 0 || time.Now().After(deadline) {
+			return f.Fetched, err
+		}
+		select {
+		case <-ctx.Done():
+			return f.Fetched, ctx.Err()
+		case <-time.After(f.retryAfter):
+		}
+	}
+}
+
+// fetchResult is the outcome of one Fetch request.
+type fetchResult struct {
+	stream.Fetched
+	retryAfter    time.Duration // the throttle time, if the broker left the partition out because of a quota (KIP-219)
+	emptyBelowEnd bool          // the response was not throttled, and yet has no batch below the last stable offset
+}
+
+func (t *transport) requestFetch(ctx context.Context, q stream.Fetch) (fetchResult, error) {
+	out := fetchResult{Fetched: stream.Fetched{NextOffset: q.Offset}}
 	l, err := t.findLeader(ctx, q.Partition)
 	if err != nil {
 		return out, err
@@ -176,6 +209,7 @@ func (t *transport) fetch(ctx context.Context, q stream.Fetch) (stream.Fetched, 
 		return out, convertError(err)
 	}
 	if len(r.Topics) == 0 || len(r.Topics[0].Partitions) == 0 {
+		out.retryAfter = time.Duration(max(0, r.ThrottleMillis)) * time.Millisecond
 		return out, nil
 	}
 	got := &r.Topics[0].Partitions[0]
@@ -184,7 +218,9 @@ func (t *transport) fetch(ctx context.Context, q stream.Fetch) (stream.Fetched, 
 		t.invalidateLeader(q.Partition)
 		return out, t.addOffsetRange(ctx, q, convertError(err))
 	}
-	return out, decodePartition(got, q.Offset, &out)
+	out.emptyBelowEnd = r.ThrottleMillis == 0 && len(got.RecordBatches) == 0 && q.Offset < got.LastStableOffset
+	err = decodePartition(got, q.Offset, &out.Fetched)
+	return out, err
 }
 
 // addOffsetRange adds the log start and end offsets to an out-of-range error.

@@ -4,12 +4,11 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"hash"
 	"time"
 
-	"logbook/engine/failure"
+	"logbook/engine/internal/browse"
 	"logbook/engine/record"
 	"logbook/engine/stream"
 )
@@ -45,27 +44,16 @@ func scanWithCodec(
 	if end == logEnd || end > last {
 		end = last
 	}
-	for offset < end {
-		f, err := from.Fetch(ctx, stream.Fetch{Partition: p, Offset: offset})
-		if e, ok := errors.AsType[*failure.Error](err); ok && e.Code == failure.OutOfRange {
-			if first, ferr := from.Offset(ctx, p, stream.Earliest, noTime); ferr == nil && first > offset {
-				offset = first
-				continue
-			}
-		}
+	reader := browse.NewReader(from.Fetch, p)
+	reader.SkipDeleted = func(_, _ int64) bool { return true }
+	for f, err := range reader.Range(ctx, offset, end) {
 		if err != nil {
 			return offset, err
 		}
 		for _, r := range f.Records {
-			if r.Offset >= end {
-				return end, nil
-			}
 			if err := visit(r, f.Compression); err != nil {
 				return offset, err
 			}
-		}
-		if f.NextOffset <= offset {
-			return offset, fmt.Errorf("a fetch at offset %d returned no records, although the log end offset is %d", offset, end)
 		}
 		offset = f.NextOffset
 	}

@@ -7,7 +7,7 @@ var earlyLessonBugs = []mutant{
 		"commitlog/tail_recovery.go", "from := x.covered",
 		"_ = s.file.Truncate(0)\nx, t.durable, t.next, s.allocated = l.newIndex(s.base), 0, s.base, 0\nfrom := x.covered"}},
 	{claim: "TestL00_ReadingRemovesNothing", change: change{"lesson-reading-deletes", "deletes the records that a consumer has read",
-		"stream/client.go", "for end := int64(0); ; {", "defer t.c.t.DeleteRecords(ctx, q.Partition, math.MaxInt64)\nfor end := int64(0); ; {"}},
+		"stream/client.go", "for f, err := range reader.Range(", "defer t.c.t.DeleteRecords(ctx, reader.Partition, end)\nfor f, err := range reader.Range("}},
 
 	{claim: "TestL01_OurBatchMatchesTheEnginesByteForByte", change: change{"lesson-no-zigzag", "writes record lengths without zigzag encoding",
 		"record/format_v2_records.go", "binary.AppendVarint(dst, int64(size))", "binary.AppendUvarint(dst, uint64(size))"}},

@@ -355,6 +355,9 @@ func (s *Service) readPartition(q FetchPartition, maxBytes int) Fetched {
 		return r
 	}
 	r.Format, r.Frames, r.Next, r.chunk = r.Look.Format, c.Frames, max(q.Offset, c.Next), c
+	if maxBytes >= 0 && q.Committed && !r.Look.Copy && r.Next == q.Offset {
+		r.Next = max(q.Offset, r.Look.LastStableOffset) // the log has no batch in between: compaction left a trailing gap
+	}
 	return r
 }
 

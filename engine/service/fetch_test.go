@@ -1,9 +1,11 @@
 package service_test
 
 import (
+	"os"
 	"path/filepath"
 	"runtime"
 	"testing"
+	"testing/fstest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
@@ -97,4 +99,24 @@ func TestZeroCopyFetchNamesAbortedTransactions(t *testing.T) {
 		assert.Equal(t, []commitlog.Transaction{{ProducerID: 7, Last: 1, Aborted: true}}, f.Aborted)
 		f.Free()
 	}
+}
+
+// Apache Kafka's compaction can remove a log's last records without leaving an empty batch.
+func TestFetchMovesPastATrailingGap(t *testing.T) {
+	dir := t.TempDir()
+	b := start(t, 1, func(c *service.Config) { c.Data, c.Log.FS = dir, vfs.OS })
+	b.createTopic("flights", 1, 1)
+	require.NoError(t, b.close(1))
+	log := filepath.Join(dir, "topics/flights/partition-000000")
+	batch, err := record.V2.AppendFrames(nil, []record.Record{{Timestamp: b.now}}, record.Encoding{})
+	require.NoError(t, err)
+	require.NoError(t, os.RemoveAll(log))
+	require.NoError(t, os.CopyFS(log, fstest.MapFS{"00000000000000000000.log": {Data: batch}, "00000000000000000002.log": {}}))
+	require.NoError(t, commitlog.Adopt(vfs.OS, log, 0, 0))
+	b.open(1)
+	b.advance(time.Second)
+	f := b.fetch(1, service.Fetch{Partitions: []service.FetchPartition{{Partition: flights, Offset: 1, MaxBytes: 1 << 20, Committed: true}}})[0]
+	require.NoError(t, f.Err)
+	assert.Empty(t, f.Frames)
+	assert.EqualValues(t, 2, f.Next)
 }

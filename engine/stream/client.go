@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"iter"
 	"maps"
-	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -14,6 +13,7 @@ import (
 
 	"logbook/engine/failure"
 	"logbook/engine/internal/fault"
+	"logbook/engine/internal/fetcher"
 	"logbook/engine/internal/schedule"
 	"logbook/engine/record"
 	"logbook/engine/topic"
@@ -400,33 +400,31 @@ func (t *TopicHandle) Offsets(ctx context.Context, partition int) (first, next i
 }
 
 // Records iterates over a partition, starting at startOffset. It stops at the end offset as of the start of the loop,
-// so it does not return records appended later.
+// so it does not return records appended later. It reaches that offset or yields an error: if a broker holds records
+// back, as under a quota, it waits, and fails after 30 s without progress.
 //
-// Errors: failure.OutOfRange, failure.UnknownPartition, failure.Unavailable, failure.Damaged.
+// Errors: failure.OutOfRange, failure.UnknownPartition, failure.Unavailable, failure.Damaged, ErrTopicRecreated.
 func (t *TopicHandle) Records(ctx context.Context, partition int, startOffset int64) iter.Seq2[record.Record, error] {
 	return func(yield func(record.Record, error) bool) {
-		q := Fetch{Partition: Partition{Topic: t.name, ID: partition}, Offset: startOffset}
-		for end := int64(0); ; {
-			f, err := t.c.t.Fetch(ctx, q)
+		reader := fetcher.Reader{Fetch: fetchFunc(plainSession{t.c.t}), Partition: Partition{Topic: t.name, ID: partition}}
+		end, err := t.c.t.Offset(ctx, reader.Partition, Latest, time.Time{})
+		if err == nil && startOffset > end {
+			_, err = reader.Poll(ctx, startOffset, 0) // only the leader knows whether the offset is out of range
+		}
+		if err != nil {
+			yield(record.Record{}, t.c.mapClosed(err))
+			return
+		}
+		for f, err := range reader.Range(ctx, startOffset, end) {
 			if err != nil {
 				yield(record.Record{}, t.c.mapClosed(err))
 				return
 			}
-			if end == 0 {
-				if end = f.HighWatermark; end <= startOffset {
-					end = math.MaxInt64 // the reported high watermark is not past the start offset, so stop at the first empty fetch instead
-				}
-			}
 			for _, r := range f.Records {
-				if r.Offset >= end || !yield(r, nil) {
+				if !yield(r, nil) {
 					return
 				}
 			}
-			q.LeaderEpoch = max(q.LeaderEpoch, f.LeaderEpoch)
-			if f.NextOffset == q.Offset || f.NextOffset >= end {
-				return
-			}
-			q.Offset = f.NextOffset
 		}
 	}
 }

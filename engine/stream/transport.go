@@ -20,7 +20,8 @@ type Transport interface {
 
 	// Produce stores records in a partition as one batch.
 	Produce(ctx context.Context, p Partition, acks Acks, records []record.Record) (Appended, error)
-	// Fetch reads records from a partition, waiting up to q.MaxWait for the first.
+	// Fetch reads records from a partition, waiting up to q.MaxWait for the first. An empty response does not mean that
+	// the log ends there. NextOffset moves past offsets that hold no record, such as those that compaction removed.
 	Fetch(ctx context.Context, q Fetch) (Fetched, error)
 	// Offset looks up an offset in a partition, like Kafka's ListOffsets. The time argument is used only with AtTime.
 	Offset(ctx context.Context, p Partition, where Where, at time.Time) (int64, error)

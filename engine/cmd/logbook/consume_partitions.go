@@ -5,18 +5,17 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"logbook/engine/failure"
 	"logbook/engine/internal/browse"
+	"logbook/engine/internal/fetcher"
 	"logbook/engine/internal/quantity"
 	"logbook/engine/internal/query"
 	"logbook/engine/record"
 	"logbook/engine/stream"
-	"logbook/engine/topic"
 	"logbook/engine/wire"
 )
 
@@ -30,9 +29,6 @@ type partitionReader struct {
 	*consumeCmd
 	transport stream.Transport
 	span      query.Span
-	fetched   bool // a fetch has succeeded, so epoch and topicID are set
-	epoch     int32
-	topicID   topic.ID
 }
 
 // readPartitions reads the topics without a consumer group. It looks up every partition's end offset before it prints
@@ -177,30 +173,42 @@ func (c *consumeCmd) timeLeft() time.Duration {
 }
 
 func (r *partitionReader) run(ctx context.Context) error {
-	for offset := min(r.span.Start, r.span.Bounds.End); max(offset, r.span.Start) < r.span.Stop; {
-		wait := min(followWait, r.timeLeft())
-		f, err := r.fetch(ctx, offset, wait)
-		if errors.Is(err, stream.ErrTopicRecreated) && r.follow {
-			r.notef("%v was deleted and recreated; reading it from the start", r.span.Bounds.Partition)
-			offset, r.span.Start = f.LogStartOffset, 0
-			continue
+	p := r.span.Bounds.Partition
+	first := min(max(r.span.Start, r.span.Bounds.Start), r.span.Bounds.End)
+	reader := browse.NewReader(r.fetchWhenPresent, p)
+	// Retention may move the start before the first record is read. Later, it would leave a hole in the output.
+	reader.SkipDeleted = func(from, to int64) bool {
+		if from != first {
+			return false
 		}
-		if e, ok := errors.AsType[*failure.Error](err); ok && e.Code == failure.OutOfRange && !r.fetched && offset < e.LogStartOffset {
-			offset = e.LogStartOffset
+		r.notef("offsets %d to %d of %v were deleted before they could be read", from, to-1, p)
+		first = to
+		return true
+	}
+	following := r.follow
+	for offset := first; max(offset, r.span.Start) < r.span.Stop; {
+		var f fetcher.Response
+		var err error
+		switch wait := min(followWait, r.timeLeft()); {
+		case wait > 0:
+			f, err = reader.Poll(ctx, offset, wait)
+		case following: // the --until time has passed, so read up to the current end
+			var end int64
+			end, err = r.transport.Offset(ctx, p, stream.Latest, time.Time{})
+			r.span.Stop, following, f.NextOffset = min(r.span.Stop, end), false, offset
+		default:
+			f, err = reader.Read(ctx, offset, r.span.Stop)
+		}
+		if errors.Is(err, stream.ErrTopicRecreated) && r.follow {
+			r.notef("%v was deleted and recreated; reading it from the start", p)
+			offset, first, r.span.Start, following = f.LogStartOffset, f.LogStartOffset, 0, true
 			continue
 		}
 		if err != nil {
-			return fmt.Errorf("fetching from %v: %w", r.span.Bounds.Partition, err)
+			return fmt.Errorf("fetching from %v: %w", p, err)
 		}
-		if err := r.printAll(ctx, f.Records, min(f.NextOffset, r.span.Stop)-offset); err != nil {
+		if err := r.printAll(ctx, f.Records, max(0, min(f.NextOffset, r.span.Stop)-offset)); err != nil {
 			return err
-		}
-		if wait == 0 && r.follow {
-			// The --until time has passed. Read up to the current high watermark, then stop following.
-			r.span.Stop = min(r.span.Stop, f.HighWatermark)
-		} else if wait == 0 && f.NextOffset <= offset {
-			r.notef("%v cannot be read beyond offset %d yet; --follow waits for the rest", r.span.Bounds.Partition, offset)
-			return nil
 		}
 		offset = max(offset, f.NextOffset)
 	}
@@ -225,39 +233,11 @@ func (r *partitionReader) printAll(ctx context.Context, records []record.Record,
 	return err
 }
 
-// fetch reads records starting at offset. If the topic was deleted and recreated since the previous fetch, it returns
-// stream.ErrTopicRecreated and the new topic's log start offset.
-func (r *partitionReader) fetch(ctx context.Context, offset int64, wait time.Duration) (stream.Fetched, error) {
-	if !r.fetched {
-		// Do not long-poll on the first fetch. Its response supplies the topic ID and leader epoch, which are needed to
-		// detect that the topic was recreated.
-		wait = 0
-	}
-	f, err := r.fetchWhenPresent(ctx, offset, wait)
-	if e, ok := errors.AsType[*failure.Error](err); ok && e.Code == failure.OutOfRange {
-		if probe, probeErr := r.fetchWhenPresent(ctx, e.LogStartOffset, 0); probeErr == nil && r.isFromNewTopic(probe) {
-			f, err = probe, nil
-		}
-	}
-	if err != nil {
-		return f, err
-	}
-	if r.isFromNewTopic(f) {
-		err = stream.ErrTopicRecreated
-	}
-	r.fetched, r.epoch, r.topicID = true, max(r.epoch, f.LeaderEpoch), f.TopicID
-	return f, err
-}
-
-func (r *partitionReader) isFromNewTopic(f stream.Fetched) bool {
-	return r.fetched && (f.TopicEpoch > r.epoch || f.TopicID != r.topicID && !slices.Contains([]topic.ID{f.TopicID, r.topicID}, topic.ID{}))
-}
-
 // fetchWhenPresent fetches records. With --follow, it waits up to --timeout for a deleted topic to be recreated. If
 // the new topic lacks this partition, it waits indefinitely for it, unless the user selected that partition.
-func (r *partitionReader) fetchWhenPresent(ctx context.Context, offset int64, wait time.Duration) (stream.Fetched, error) {
+func (r *partitionReader) fetchWhenPresent(ctx context.Context, q stream.Fetch) (stream.Fetched, error) {
 	for missing := time.Duration(0); ; missing += followInterval {
-		f, err := r.fetchRecords(ctx, stream.Fetch{Partition: r.span.Bounds.Partition, Offset: offset, MaxWait: wait})
+		f, err := r.fetchRecords(ctx, q)
 		if hasCode(err, failure.UnknownPartition) && r.partition < 0 {
 			missing = 0
 		} else if !hasCode(err, failure.UnknownTopic) {

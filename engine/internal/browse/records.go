@@ -4,12 +4,10 @@ package browse
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"iter"
 	"time"
 
-	"logbook/engine/failure"
+	"logbook/engine/internal/fetcher"
 	"logbook/engine/record"
 	"logbook/engine/stream"
 )
@@ -32,47 +30,32 @@ func Bounds(ctx context.Context, t stream.Transport, p stream.Partition) (r Rang
 	return r, nil
 }
 
-// Records iterates over the committed records in the range. It stops at an open transaction, and skips records that
-// retention deletes meanwhile.
-func (r Range) Records(ctx context.Context, t stream.Transport) iter.Seq2[record.Record, error] {
-	return func(yield func(record.Record, error) bool) {
-		for offset := r.Start; offset < r.End; {
-			f, err := t.Fetch(ctx, stream.Fetch{Partition: r.Partition, Offset: offset})
-			if e, ok := errors.AsType[*failure.Error](err); ok && e.Code == failure.OutOfRange && offset < e.LogStartOffset {
-				offset = e.LogStartOffset
-				continue
-			}
-			if err != nil {
-				yield(record.Record{}, fmt.Errorf("fetching from partition %v: %w", r.Partition, err))
-				return
-			}
-			for _, rec := range f.Records {
-				if rec.Offset >= r.End || !yield(rec, nil) {
-					return
-				}
-			}
-			if f.NextOffset <= offset {
-				return
-			}
-			offset = f.NextOffset
-		}
-	}
+// NewReader returns a reader of a partition, given the Fetch method of a transport or a fetch session.
+func NewReader(fetch func(context.Context, stream.Fetch) (stream.Fetched, error), p stream.Partition) *fetcher.Reader {
+	return &fetcher.Reader{Partition: p, Fetch: func(ctx context.Context, q fetcher.Request) (fetcher.Response, error) {
+		f, err := fetch(ctx, stream.Fetch(q))
+		return fetcher.Response(f), err
+	}}
 }
 
 // Last narrows the range to the last n records that pass the filter; a nil filter accepts every record. It has to read
 // the log, because transaction markers, aborted records and compaction leave offsets without a record.
 func (r Range) Last(ctx context.Context, t stream.Transport, n int64, match func(record.Record) bool) (Range, error) {
 	const maxWindow = 1 << 20 // the most offsets scanned in one pass, which limits memory use
-	window := Range{Partition: r.Partition, Start: r.End}
+	reader := NewReader(t.Fetch, r.Partition)
+	reader.SkipDeleted = func(_, _ int64) bool { return true }
+	window := Range{Start: r.End}
 	for size := min(n, maxWindow); n > 0 && window.Start > r.Start; size = min(4*size, maxWindow) {
 		window.Start, window.End = max(r.Start, window.Start-size), window.Start
 		var offsets []int64
-		for rec, err := range window.Records(ctx, t) {
+		for f, err := range reader.Range(ctx, window.Start, window.End) {
 			if err != nil {
-				return r, err
+				return r, fmt.Errorf("fetching from partition %v: %w", r.Partition, err)
 			}
-			if match == nil || match(rec) {
-				offsets = append(offsets, rec.Offset)
+			for _, rec := range f.Records {
+				if match == nil || match(rec) {
+					offsets = append(offsets, rec.Offset)
+				}
 			}
 		}
 		if n -= int64(len(offsets)); n <= 0 {

@@ -7,14 +7,12 @@ import (
 	"slices"
 	"time"
 
-	"logbook/engine/failure"
 	"logbook/engine/internal/browse"
+	"logbook/engine/internal/fetcher"
 	"logbook/engine/stream"
-	"logbook/engine/topic"
 )
 
 const (
-	fetchBytes  = 1 << 20
 	bufferBytes = 64 << 20 // limit on the matches that a scan holds, shared by its partitions
 	windowBytes = 4 << 20  // target size of one step of a backward scan
 	maxWindow   = 100_000  // offsets in one step of a backward scan
@@ -52,10 +50,7 @@ type cursor struct {
 	browse.Range          // the offsets that remain to be read
 	found        []Record // matches that have been read but not returned, in the order of the scan
 	deleted      bool     // retention removed records before they were read
-
-	fetched bool // epoch and topicID are set
-	epoch   int32
-	topicID topic.ID
+	reader       *fetcher.Reader
 
 	// The remaining fields are for a backward scan.
 	window  int64     // number of offsets that the next step reads
@@ -72,7 +67,13 @@ func (s *Scan) init() {
 	}
 	for _, span := range s.Spans {
 		r := span.Range()
-		s.cursors = append(s.cursors, &cursor{Range: r, lowest: r.End, window: int64(max(8, min(s.Limit, 2*s.Limit/len(s.Spans))))})
+		c := &cursor{Range: r, lowest: r.End, window: int64(max(8, min(s.Limit, 2*s.Limit/len(s.Spans))))}
+		c.reader = browse.NewReader(s.Transport.Fetch, r.Partition)
+		c.reader.SkipDeleted = func(_, _ int64) bool {
+			c.deleted = true
+			return true
+		}
+		s.cursors = append(s.cursors, c)
 		s.total += r.End - r.Start
 	}
 }
@@ -179,15 +180,12 @@ func (s *Scan) fillForward(ctx context.Context, c *cursor) error {
 // readForward fetches once, and passes the matches to visit until it returns false.
 func (s *Scan) readForward(ctx context.Context, c *cursor, visit func(*Record) (more bool, err error)) error {
 	defer func(start int64) { s.report(c.Start - start) }(c.Start)
-	f, err := s.fetch(ctx, c, c.Start)
+	f, err := c.fetch(ctx, c.Start)
 	if err != nil {
 		return err
 	}
 	var r Record
 	for _, stored := range f.Records {
-		if stored.Offset >= c.End {
-			break
-		}
 		r, c.Start = NewRecord(c.Partition, stored), stored.Offset+1
 		s.Scanned++
 		match, err := s.Matcher.Match(ctx, &r)
@@ -201,7 +199,7 @@ func (s *Scan) readForward(ctx context.Context, c *cursor, visit func(*Record) (
 			return err
 		}
 	}
-	c.Start = min(f.NextOffset, c.End)
+	c.Start = f.NextOffset
 	return nil
 }
 
@@ -212,14 +210,11 @@ func (s *Scan) fillBackward(ctx context.Context, c *cursor) error {
 	var newest time.Time
 	var r Record
 	for from := low; from < c.End; {
-		f, err := s.fetch(ctx, c, from)
+		f, err := c.fetch(ctx, from)
 		if err != nil {
 			return err
 		}
 		for _, stored := range f.Records {
-			if stored.Offset >= c.End {
-				break
-			}
 			r, read = NewRecord(c.Partition, stored), read+stored.Size()
 			if r.Reread = stored.Offset >= c.lowest; !r.Reread {
 				s.Scanned++
@@ -273,48 +268,13 @@ func (s *Scan) lowerCeiling(ctx context.Context, c *cursor, newest time.Time) er
 	return nil
 }
 
-// fetch reads from an offset. The response's NextOffset is always beyond it.
-func (s *Scan) fetch(ctx context.Context, c *cursor, offset int64) (stream.Fetched, error) {
-	if err := ctx.Err(); err != nil {
-		return stream.Fetched{}, err
+// fetch reads the next part of the cursor's range, from an offset in it.
+func (c *cursor) fetch(ctx context.Context, offset int64) (fetcher.Response, error) {
+	f, err := c.reader.Read(ctx, offset, c.End)
+	if err != nil {
+		return f, fmt.Errorf("fetching from partition %v: %w", c.Partition, err)
 	}
-	for attempt := 0; ; attempt++ {
-		f, err := s.Transport.Fetch(ctx, stream.Fetch{Partition: c.Partition, Offset: offset, MaxBytes: fetchBytes, MaxWait: time.Duration(attempt) * catchUpWait})
-		if e, ok := errors.AsType[*failure.Error](err); ok && e.Code == failure.OutOfRange && offset < e.LogStartOffset {
-			c.deleted = true
-			return stream.Fetched{NextOffset: e.LogStartOffset}, nil
-		}
-		if err == nil && c.isFromNewTopic(f) {
-			err = stream.ErrTopicRecreated
-		}
-		if err == nil && f.NextOffset <= offset {
-			switch {
-			case attempt > 0 && f.HighWatermark >= c.End: // compaction has removed the rest
-				f.NextOffset = c.End
-			case attempt < maxEmptyFetches:
-				continue
-			default:
-				err = fmt.Errorf("the leader returns nothing at offset %d, although the log ended at %d when the query started; try again", offset, c.End)
-			}
-		}
-		if err != nil {
-			return f, fmt.Errorf("fetching from partition %v: %w", c.Partition, err)
-		}
-		c.fetched, c.epoch, c.topicID = true, max(c.epoch, f.LeaderEpoch), f.TopicID
-		return f, nil
-	}
-}
-
-// A fetch below the known end can be empty, while a new leader's high watermark catches up or a quota throttles the
-// reader. It is repeated with a wait that grows by catchUpWait.
-const (
-	catchUpWait     = time.Second
-	maxEmptyFetches = 4
-)
-
-func (c *cursor) isFromNewTopic(f stream.Fetched) bool {
-	var none topic.ID
-	return c.fetched && (f.TopicEpoch > c.epoch || (f.TopicID != c.topicID && f.TopicID != none && c.topicID != none))
+	return f, nil
 }
 
 func (s *Scan) report(offsets int64) {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
@@ -197,7 +198,9 @@ func TestScanBuffersBoundedMemory(t *testing.T) {
 	}
 }
 
-func TestLogChangesDuringAScan(t *testing.T) {
+func TestLogChangesDuringAScan(t *testing.T) { synctest.Test(t, testLogChangesDuringAScan) }
+
+func testLogChangesDuringAScan(t *testing.T) {
 	for name, c := range map[string]struct {
 		change  func(*fakeLog, context.CancelFunc)
 		records int
@@ -206,7 +209,7 @@ func TestLogChangesDuringAScan(t *testing.T) {
 		"retention":       {func(l *fakeLog, _ context.CancelFunc) { l.start = 90 }, 30, "deleted before they could be read"},
 		"recreated topic": {func(l *fakeLog, _ context.CancelFunc) { l.epoch++ }, 20, "deleted and recreated"},
 		"failover":        {func(l *fakeLog, _ context.CancelFunc) { l.empty = 2 }, 100, ""},
-		"truncation":      {func(l *fakeLog, _ context.CancelFunc) { l.empty = 100 }, 20, "the leader returns nothing at offset 20"},
+		"truncation":      {func(l *fakeLog, _ context.CancelFunc) { l.empty = 100 }, 20, "offsets 20 to 99 were not read"},
 		"interrupt":       {func(_ *fakeLog, cancel context.CancelFunc) { cancel() }, 20, "context canceled"},
 	} {
 		log := newFakeLog(1)

@@ -1,0 +1,50 @@
+package fetcher
+
+import (
+	"context"
+	"errors"
+
+	"logbook/engine/failure"
+	"logbook/engine/topic"
+)
+
+// ErrTopicRecreated is stream.ErrTopicRecreated.
+var ErrTopicRecreated = errors.New("stream: the topic was deleted and recreated")
+
+// Identity holds the topic ID and leader epoch that a reader last saw, to detect that the topic was deleted and
+// recreated.
+type Identity struct {
+	known bool
+	epoch int32 // the highest leader epoch seen
+	id    topic.ID
+}
+
+// Known reports whether a fetch has succeeded.
+func (i *Identity) Known() bool { return i.known }
+
+func (i *Identity) replacedBy(f Response) bool {
+	var none topic.ID
+	return i.known && (f.TopicEpoch > i.epoch || (f.TopicID != i.id && f.TopicID != none && i.id != none))
+}
+
+// Fetch reads a partition. If the topic was recreated, it returns ErrTopicRecreated and the new log start offset.
+func (i *Identity) Fetch(ctx context.Context, fetch Func, q Request) (Response, error) {
+	q.LeaderEpoch = i.epoch
+	f, err := fetch(ctx, q)
+	if e, ok := errors.AsType[*failure.Error](err); ok && e.Code == failure.OutOfRange && i.known {
+		// The offset may be out of range because the topic was recreated. Fetch at a valid offset to find out.
+		probe, probeErr := fetch(ctx, Request{Partition: q.Partition, Offset: e.LogEndOffset, MaxBytes: 1, LeaderEpoch: i.epoch})
+		if probeErr == nil && i.replacedBy(probe) {
+			f, err = probe, nil
+		}
+	}
+	if err != nil {
+		return f, err
+	}
+	replaced := i.replacedBy(f)
+	*i = Identity{known: true, epoch: max(i.epoch, f.LeaderEpoch), id: f.TopicID}
+	if replaced {
+		return Response{LogStartOffset: f.LogStartOffset}, ErrTopicRecreated
+	}
+	return f, nil
+}
