@@ -13,7 +13,8 @@ import (
 
 // A follower truncates records that its leader does not have. After a split brain, some of them may have been
 // acknowledged, so the follower first saves them to a backup file. The file holds the raw record batches for an
-// operator to inspect. The broker never restores them by itself.
+// operator to inspect. The broker never restores them by itself. Crash recovery saves a torn tail in the same way if it
+// holds an intact batch.
 
 const (
 	backupPrefix = "cut-"
@@ -44,6 +45,11 @@ func (l *Log) KeepAside(from int64) (string, error) {
 		}
 		frames, next = append(frames, c.Frames...), c.Next
 	}
+	return l.writeBackup(from, frames)
+}
+
+// writeBackup durably saves frames that start at the given offset, and returns the file's path.
+func (l *Log) writeBackup(from int64, frames []byte) (string, error) {
 	old, err := listBackups(l.fs, l.dir)
 	if err != nil {
 		return "", err
@@ -76,11 +82,11 @@ func listBackups(fsys vfs.FS, dir string) ([]string, error) {
 type Aside struct {
 	File    string
 	Frames  []record.Frame
-	Damage  error // parse error after the last valid frame, if any
+	Damage  error // the first parse error, if any; intact record batches after it are in Frames too
 	Records int
 }
 
-// Asides reads the backup files that Log.KeepAside wrote in dir, oldest first.
+// Asides reads the backup files that Log.KeepAside and crash recovery wrote in dir, oldest first.
 func Asides(fsys vfs.FS, dir string, format record.Format) ([]Aside, error) {
 	fsys = orOS(fsys)
 	names, err := listBackups(fsys, dir)
@@ -95,6 +101,15 @@ func Asides(fsys vfs.FS, dir string, format record.Format) ([]Aside, error) {
 			return nil, err
 		}
 		a.Frames, a.Damage = record.ParseAll(format, data)
+		if a.Damage != nil && (format == nil || format == record.V2) {
+			tail := invalidTail{data: data, size: len(data)}
+			tail.findIntactBatches()
+			a.Frames = nil
+			for _, s := range tail.intact {
+				f, _ := record.V2.Parse(data[s.from:s.to]) // the search has parsed it before
+				a.Frames = append(a.Frames, f)
+			}
+		}
 		for _, f := range a.Frames {
 			a.Records += f.Count
 		}

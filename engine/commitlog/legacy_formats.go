@@ -3,6 +3,7 @@ package commitlog
 import (
 	"io"
 
+	"logbook/engine/internal/disk"
 	"logbook/engine/record"
 )
 
@@ -74,6 +75,22 @@ func (l *Log) findPossiblyTorn(s *segment, t tailInfo, limit int64) (int64, erro
 		return last, nil
 	}
 	return limit, nil
+}
+
+// hasZeroedSector reports whether b, located at the given file position, contains a sector that a crash may have left
+// unwritten.
+func hasZeroedSector(b []byte, position int64) bool {
+	for at := 0; at < len(b); {
+		end := at + int(disk.SectorBytes-(position+int64(at))%disk.SectorBytes)
+		if end > len(b) {
+			return false // only part of the last sector is in b, so it cannot be checked
+		}
+		if trimZeros(b[at:end]) == 0 {
+			return true
+		}
+		at = end
+	}
+	return false
 }
 
 // verifiedPrefix is the number of leading bytes to skip, per format, when searching a record for the zeros left by a

@@ -78,7 +78,11 @@ func (r *ReadOnly) StartOffset() int64 { return r.log.StartOffset() }
 func (r *ReadOnly) EndOffset() int64 { return r.log.EndOffset() }
 
 // Recovery describes the crash recovery that OpenReadOnly performed in memory, without changing any file.
-func (r *ReadOnly) Recovery() Recovery { return r.log.Recovery() }
+func (r *ReadOnly) Recovery() Recovery {
+	recovery := r.log.Recovery()
+	recovery.CutBackup = "" // the tail is still in its segment
+	return recovery
+}
 
 // NewReader returns a reader positioned at the frame that contains fromOffset; see Log.NewReader.
 func (r *ReadOnly) NewReader(fromOffset int64) (*Reader, error) { return r.log.NewReader(fromOffset) }

@@ -30,6 +30,7 @@ type Recovery struct {
 	CutAt        int64  // byte position of the truncation
 	CutBytes     int64  // bytes discarded, excluding trailing zeros
 	CutBatches   int    // intact batches among the discarded bytes (record.V2 only)
+	CutBackup    string // file that keeps the discarded bytes if they hold an intact batch; see Asides
 	MarkDamage   string // set if one of the two stored copies of the sync mark is torn or corrupt
 	Leftovers    int    // segment files left by an interrupted retention, compaction or repair; deleted unless the policy is Strict
 }

@@ -40,7 +40,7 @@ func TestKnownFaultClasses(t *testing.T) {
 			return append(b[:tail(b)], "\x00\x00\x00\x00\x00\x00\x00\x0c\x7f\xff\xff\xff\x00\x00\x00\x00\x02"...)
 		}), "", 12, true},
 		{"a hole: the second of two unsynced writes persisted", edit(log(active), func(b []byte) []byte {
-			return append(append(b[:tail(b)], make([]byte, 70)...), batchAt(13, 0)...)
+			return append(append(b[:tail(b)], make([]byte, 512-tail(b))...), batchAt(13, 0)...)
 		}), "", 12, true},
 		{"stray byte after the end", edit(log(active), func(b []byte) []byte { return append(b[:tail(b)], 'x') }), "", 12, true},
 		{"acknowledged bytes zeroed", edit(log(active), func(b []byte) []byte { clear(b[tail(b)-40:]); return b }), "invalid frame", 0, false},

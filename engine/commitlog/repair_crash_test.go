@@ -36,7 +36,6 @@ import (
 type contents struct {
 	start, end int64
 	values     map[int64]string
-	tornTail   bool // the start discarded a torn write
 }
 
 // startAndRead starts as a broker does and reads each log from every offset, so that it also gets the records behind a
@@ -54,7 +53,7 @@ func startAndRead(disk *vfs.Mem, dirs []string, opt commitlog.Options) (map[stri
 			problems = append(problems, err)
 			continue
 		}
-		c := contents{l.StartOffset(), l.EndOffset(), map[int64]string{}, l.Recovery().CutBytes > 0}
+		c := contents{l.StartOffset(), l.EndOffset(), map[int64]string{}}
 		for from := c.start; from < c.end; from++ {
 			for r, err := range l.Records(from) {
 				if err != nil {
@@ -124,13 +123,9 @@ func (c *repairCheck) checkState(crashed *vfs.Mem) error {
 	}
 	for dir, r := range got {
 		w := want[dir]
-		// A repair may keep more in two cases. In a legacy format, records were fsynced before the sync mark was torn. In V2,
-		// an intact batch follows a missing block of this disk. That is less than a real sector, so a repair takes it for
-		// corruption; TestRepairOfTornTailWithIntactBatches covers a missing sector.
-		subSector := c.opt.Format == record.V2 && w.tornTail && len(r.values) > len(w.values)
-		if (c.opt.Format != record.V2 || subSector) && r.end > w.end {
+		// A repair may keep more in a legacy format, if records were fsynced before the sync mark was torn.
+		if c.opt.Format != record.V2 && r.end > w.end {
 			maps.DeleteFunc(r.values, func(offset int64, _ string) bool { return offset >= w.end })
-			maps.DeleteFunc(r.lost, func(offset int64, _ bool) bool { return subSector && offset >= w.end })
 			r.end = w.end
 		}
 		if len(r.lost) > 0 || r.start != w.start || r.end != w.end || !maps.Equal(r.values, w.values) {

@@ -237,6 +237,11 @@ func TestRepairRefusesStalePlan(t *testing.T) {
 			appendN(t, l, 1)
 			require.NoError(t, l.Close())
 		},
+		"appended without a roll": func(m *vfs.Mem) { // only the sync mark shows this
+			l := open(t, "log", commitlog.Options{FS: m, SegmentBytes: 4000})
+			appendN(t, l, 1)
+			require.NoError(t, l.Close())
+		},
 		"restored":          func(m *vfs.Mem) { flip(m, 100) },
 		"corrupted further": func(m *vfs.Mem) { flip(m, 260) },
 		"repaired":          func(m *vfs.Mem) { require.NoError(t, repair(t, m, "first").Close()) },

@@ -187,12 +187,14 @@ func (s *salvager) skipCorruption(p *segmentPlan, file vfs.File, at int64) (int6
 		return -1, err
 	}
 	torn := p.unsynced >= 0 && at >= p.unsynced
+	contents := fmt.Sprintf("offset %d", p.next)
 	if used > at {
 		resume, f, err := s.findNextFrame(p, file, at)
 		if f != nil && torn {
 			// Sectors reach the disk in any order, so intact batches may follow a torn one. Open discards them, and so must
 			// a repair: a replica would otherwise have a gap where its leader has records.
-			torn, err = mayBeTorn(file, at, resume)
+			torn, err = s.mayBeTorn(p, file, at, resume, used)
+			contents = fmt.Sprintf("offset %d, and an intact frame at offset %d", p.next, f.BaseOffset)
 		}
 		if err != nil {
 			return -1, err
@@ -216,7 +218,7 @@ func (s *salvager) skipCorruption(p *segmentPlan, file vfs.File, at int64) (int6
 	if used > at || (closed && p.fileSize > at) {
 		if torn {
 			s.tornTail = true
-			s.addProblem("%s at byte %d: %d bytes of a torn write (offset %d), which a normal start also discards", p.name, at, used-at, p.next)
+			s.addProblem("%s at byte %d: %d bytes of a torn write (%s), which a normal start also discards", p.name, at, used-at, contents)
 		} else {
 			s.addProblem("%s at byte %d: %d corrupt bytes (offset %d)", p.name, at, used-at, p.next)
 		}
@@ -224,6 +226,19 @@ func (s *salvager) skipCorruption(p *segmentPlan, file vfs.File, at int64) (int6
 		p.changed = true
 	}
 	return -1, nil
+}
+
+// mayBeTorn reports whether a crash can explain the invalid bytes [at, resume), which an intact frame follows. used is
+// the position after the file's last non-zero byte.
+func (s *salvager) mayBeTorn(p *segmentPlan, file vfs.File, at, resume, used int64) (bool, error) {
+	tail, err := readInvalidTail(file, at, used, p.fileSize, p.next)
+	switch {
+	case err != nil:
+		return false, err
+	case s.Format != record.V2:
+		return hasZeroedSector(tail.data[:min(int(resume-at), len(tail.data))], at), nil
+	}
+	return !tail.isCorrupt(s.epochAt(p.next)), nil
 }
 
 // reachedTruncation reports whether the intact frames, which end at the given file position, are all that an

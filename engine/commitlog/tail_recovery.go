@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
 
 	"logbook/engine/record"
 )
@@ -156,7 +155,7 @@ func (l *Log) checkDurable(s *segment, x *index, t tailInfo, end int64, tornErr 
 
 // discardTornTail discards a partial write that a crash left after the last valid batch. Trailing zeros are
 // preallocated space and are ignored. It returns a *CorruptionError if the bytes do not look like a partial write, or
-// if the recovery policy (Strict) forbids truncation.
+// if the recovery policy (Strict) forbids truncation. A tail that holds an intact batch is first saved to a backup file.
 func (l *Log) discardTornTail(s *segment, x *index, end int64, cause error) error {
 	last, err := lastNonZero(s.file, end, s.allocated)
 	if err != nil {
@@ -170,65 +169,38 @@ func (l *Log) discardTornTail(s *segment, x *index, end int64, cause error) erro
 		return &CorruptionError{File: s.path, Position: end, Offset: x.next, Remedy: remedyTail,
 			Reason: fmt.Sprintf("torn tail of %d bytes after the last complete frame: %s", last-end, ce.Reason), Err: ce.Err}
 	}
-	batches, first, err := l.countIntactBatches(s, end, last, x.next)
-	if err != nil {
-		return err
-	}
-	if batches > 0 {
-		if torn, err := mayBeTorn(s.file, end, first); err != nil {
-			return l.wrapScanError(s.path, end, x.next, err)
-		} else if !torn {
-			return &CorruptionError{File: s.path, Position: end, Offset: x.next, Remedy: remedyReplica, Err: cause,
-				Reason: fmt.Sprintf("not a torn write: no sector is missing and %d intact batches follow", batches)}
+	tail := &invalidTail{}
+	if l.format == record.V2 {
+		if tail, err = readInvalidTail(s.file, end, last, s.allocated, x.next); err != nil {
+			return err
 		}
 	}
-	// Strip the repair advice from the error before logging it, because a torn write needs no action from the operator.
+	if f, err := record.V2.Parse(tail.data); err == nil && l.checkFrame(&f, x.next) == nil {
+		s.allocated = end // the log is read-only, and its owner has appended since the scan
+		return nil
+	}
+	if tail.isCorrupt(l.epochAt(x.next)) {
+		return &CorruptionError{File: s.path, Position: end, Offset: x.next, Remedy: remedyReplica, Err: cause,
+			Reason: fmt.Sprintf("not a torn write: no sector is missing and %d intact batches follow", len(tail.intact))}
+	}
+	// Strip the repair advice from the error before logging it, because the log opens without an operator.
 	if ce, ok := errors.AsType[*CorruptionError](cause); ok {
 		cause = cmp.Or(ce.Err, errors.New(ce.Reason))
 	}
 	r := &l.recovery
-	r.CutFile, r.CutAt, r.CutBytes, r.CutBatches = s.path, end, last-end, batches
-	s.allocated = end // persistRecovery truncates the file to this size
-	l.opt.Logger.Warn("truncated a torn tail left by a crash",
-		"file", s.path, "at", end, "bytes", r.CutBytes, "intact batches in it", r.CutBatches, "next offset", x.next, "cause", cause)
-	return nil
-}
-
-// countIntactBatches counts the batches with a valid CRC that follow a torn write, and returns the position of the
-// first. Such batches can exist because disk blocks may be written out of order.
-//
-// The search stops at the last non-zero byte, so it leaves out a last batch that ends in a zero. Counting that batch
-// would reject crash states of a vfs.Mem with blocks smaller than a sector, which programs expect to open.
-func (l *Log) countIntactBatches(s *segment, from, to, expected int64) (count int, first int64, err error) {
-	const maxBytes = 8 << 20 // bounds the search in a long tail
-	if l.format != record.V2 {
-		return 0, 0, nil
-	}
-	buf := make([]byte, min(to-from, maxBytes))
-	if n, err := s.file.ReadAt(buf, from); err != nil && err != io.EOF {
-		return 0, 0, fmt.Errorf("commitlog: reading a torn tail: %w", err)
+	details := []any{"file", s.path, "at", end, "bytes", last - end, "intact batches in it", len(tail.intact), "next offset", x.next, "cause", cause}
+	if len(tail.intact) > 0 || tail.unsearched {
+		if r.CutBackup, err = l.writeBackup(x.next, tail.data); err != nil {
+			return fmt.Errorf("commitlog: saving a torn tail that holds intact batches: %w", err)
+		}
+		l.opt.Logger.Error("truncated a torn tail that holds intact batches; if the disk corrupted it, they may have been acknowledged",
+			append(details, "kept in", r.CutBackup)...)
 	} else {
-		buf = buf[:n]
+		l.opt.Logger.Warn("truncated a torn tail left by a crash", details...)
 	}
-	budget := 4 * len(buf)
-	for at := 0; at < len(buf) && budget > 0; {
-		size, err := l.format.FrameSize(buf[at:])
-		if err != nil || size > len(buf)-at {
-			at++
-			continue
-		}
-		budget -= size // limit the total number of bytes that this search checksums
-		if f, err := l.format.Parse(buf[at:]); err == nil && f.BaseOffset >= expected {
-			count++
-			if count == 1 {
-				first = from + int64(at)
-			}
-			at += size
-			continue
-		}
-		at++
-	}
-	return count, first, nil
+	r.CutFile, r.CutAt, r.CutBytes, r.CutBatches = s.path, end, last-end, len(tail.intact)
+	s.allocated = end // persistRecovery truncates the file to this size
+	return nil
 }
 
 // persistRecovery makes the recovered log durable before readers see it. After a kill or an I/O error, frames and

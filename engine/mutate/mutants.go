@@ -111,7 +111,7 @@ var logBugs = []change{
 		"\t\t\tout = append(out, assignmentRecord(image, p, next))\n",
 		"\t\t\tnext.LeaderEpoch = a.LeaderEpoch\n\t\t\tout = append(out, assignmentRecord(image, p, next))\n"},
 	{"corruption-truncated", "truncates bit rot as if it were a torn write", "commitlog/torn_write.go",
-		"\t\tif hasZeroedSector(buf[:whole], at) {", "\t\tif true {"},
+		"if !known && trimZeros(t.padded(from, to)) == 0 {", "if !known {"},
 	{"existing-log-treated-as-new", "treats a log without a checkpoint as new, although it has fsynced records", "commitlog/recover.go",
 		"if err != nil || m.seq <= 1 && m.next == 0 {", "if err != nil || m.seq <= 1 || true {"},
 	{"read-ahead-kept", "serves a stale read-ahead buffer after a truncation", "commitlog/read.go",

@@ -117,6 +117,16 @@ func (f *memFile) Size() (int64, error) {
 	return int64(len(f.node.current)), nil
 }
 
+// SectorSize returns Mem.BlockSize, unless a block consists of whole sectors of a real disk.
+func (f *memFile) SectorSize() int {
+	f.fs.mu.Lock()
+	defer f.fs.mu.Unlock()
+	if f.fs.BlockSize%disk.SectorBytes == 0 {
+		return disk.SectorBytes
+	}
+	return f.fs.BlockSize
+}
+
 // NextData implements File. It treats all-zero blocks as holes.
 func (f *memFile) NextData(from int64) (int64, error) {
 	f.fs.mu.Lock()

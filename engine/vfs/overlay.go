@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+
+	"logbook/engine/internal/disk"
 )
 
 // Aside is a copy-on-write overlay: it reads from an underlying file system and keeps all changes in memory. It never
@@ -95,6 +97,9 @@ func (a *Aside) Open(name string) (File, error) {
 	if size > maxCopyBytes {
 		return &overlayFile{lower: f, openedSize: size, fileChanges: a.trackChanges(name, &fileChanges{source: name})}, nil
 	}
+	a.upper.mu.Lock()
+	a.upper.BlockSize = disk.SectorSize(f) // the copy has the torn writes of the original
+	a.upper.mu.Unlock()
 	data, err := ReadFile(a.lower, name, maxCopyBytes)
 	if err := errors.Join(err, f.Close()); err != nil {
 		return nil, err

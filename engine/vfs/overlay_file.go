@@ -6,6 +6,8 @@ import (
 	"io"
 	"maps"
 	"sync"
+
+	"logbook/engine/internal/disk"
 )
 
 const overlayPageBytes = 4096
@@ -140,6 +142,8 @@ func (f *overlayFile) Truncate(size int64) error {
 	}
 	return nil
 }
+
+func (f *overlayFile) SectorSize() int { return disk.SectorSize(f.lower) }
 
 func (f *overlayFile) Sync() error { return nil }
 

@@ -40,6 +40,10 @@ type FS = interface {
 }
 
 // File is an open file. It is safe for concurrent use on non-overlapping ranges.
+//
+// A power failure keeps or loses unsynced data in sectors of 512 bytes. A file for which that unit differs states it
+// with the optional method SectorSize() int, so that recovery can tell a torn write from corruption. A wrapper should
+// pass the method on.
 type File = interface {
 	io.ReaderAt
 	io.WriterAt

@@ -49,15 +49,15 @@ TruncateTail:    806 bytes, 5 records`},
 [written][written][written] -> 6 records`},
 		{Number: 8, Body: cell08, Source: "README.md:347", Want: `with the sync mark: CorruptionError at byte 645
 without it:         4 records`},
-		{Number: 10, Body: cell10, Source: "README.md:393", Want: `fsync the file:                   exists = false
+		{Number: 10, Body: cell10, Source: "README.md:395", Want: `fsync the file:                   exists = false
 fsync the file and its directory: exists = true`},
-		{Number: 11, Body: cell11, Source: "README.md:430", Want: `first fsync:  sync data/new.log: input/output error
+		{Number: 11, Body: cell11, Source: "README.md:432", Want: `first fsync:  sync data/new.log: input/output error
 second fsync: <nil>
 page cache:   "DTW to LAS"
 disk:         ""`},
-		{Number: 13, Changes: 3, Fails: false, Body: cellBodyChange1, Source: "README.md:541", Want: "  part of a batch … keeps 805 of 906 bytes: CorruptionError at byte 645; acknowledged records are gone"},
-		{Number: 14, Changes: 8, Fails: false, Body: cellBodyChange2, Source: "README.md:560", Want: `with the sync mark: CorruptionError at byte 485
-without it:         3 records`},
+		{Number: 13, Changes: 3, Fails: false, Body: cellBodyChange1, Source: "README.md:543", Want: "  part of a batch … keeps 805 of 906 bytes: CorruptionError at byte 645; acknowledged records are gone"},
+		{Number: 14, Changes: 8, Fails: false, Body: cellBodyChange2, Source: "README.md:562", Want: `with the sync mark: CorruptionError at byte 485
+without it:         CorruptionError at byte 485`},
 	})
 }
 
@@ -272,13 +272,13 @@ func cell08() {
 //line README.md:347
 func TestTornTailOrLostData(t *testing.T) { cell.Run(t, 8) }
 
-//line README.md:368
+//line README.md:370
 func TestL03_TheSyncMarkExposesLostRecords(t *testing.T) {
 	require.Contains(t, loseLastFrame(true), "CorruptionError")
 	require.Equal(t, fmt.Sprint(stored-1, " records"), loseLastFrame(false), "control: without the sync mark")
 }
 
-//line README.md:379
+//line README.md:381
 func newFileSurvives(syncDirectory bool) bool {
 	disk := vfs.NewMem()
 	lab.Check(disk.MkdirAll("data"))
@@ -293,17 +293,17 @@ func newFileSurvives(syncDirectory bool) bool {
 }
 
 func cell10() {
-//line README.md:393
+//line README.md:395
 	fmt.Println("fsync the file:                   exists =", newFileSurvives(false))
 	fmt.Println("fsync the file and its directory: exists =", newFileSurvives(true))
 }
 
-//line README.md:393
+//line README.md:395
 func TestTwoTrapsInFsync(t *testing.T) { cell.Run(t, 10) }
 
 // failNextFsync makes one fsync fail. Later ones succeed.
 //
-//line README.md:418
+//line README.md:420
 func failNextFsync(disk *vfs.Mem) {
 	disk.Before = func(op vfs.Op) error {
 		if op.Kind != vfs.OpSync {
@@ -315,7 +315,7 @@ func failNextFsync(disk *vfs.Mem) {
 }
 
 func cell11() {
-//line README.md:430
+//line README.md:432
 	disk := vfs.NewMem()
 	lab.Check(disk.MkdirAll("data"))
 	file := lab.Must(disk.Create("data/new.log"))
@@ -328,10 +328,10 @@ func cell11() {
 	fmt.Printf("disk:         %q\n", lab.Must(vfs.ReadFile(disk.LosePower(), "data/new.log", 1<<20)))
 }
 
-//line README.md:430
+//line README.md:432
 func TestTwoTrapsInFsync2(t *testing.T) { cell.Run(t, 11) }
 
-//line README.md:463
+//line README.md:465
 func TestL03_ANewFileNeedsADirectoryFsync(t *testing.T) {
 	require.True(t, newFileSurvives(true))
 	require.False(t, newFileSurvives(false), "control: without the directory fsync")
@@ -341,7 +341,7 @@ func TestL03_ANewFileNeedsADirectoryFsync(t *testing.T) {
 	require.Equal(t, "1 records", reopen("log", commitlog.Options{FS: disk.LosePower()}), "the engine's new file")
 }
 
-//line README.md:472
+//line README.md:474
 func TestL03_AFailedFsyncStopsTheLog(t *testing.T) {
 	disk := vfs.NewMem()
 	appendAfterFailure := func(log logtest.Log) error {
@@ -393,7 +393,7 @@ func cellBodyChange1() {
 	plug.TailRecovery(trustLengthsChange1)
 }
 
-//line README.md:541
+//line README.md:543
 func TestChange1(t *testing.T) { cell.Run(t, 13) }
 
 //line README.md:329
@@ -420,5 +420,5 @@ func cellBodyChange2() {
 	fmt.Println("without it:        ", loseLastFrameChange2(false))
 }
 
-//line README.md:560
+//line README.md:562
 func TestChange2(t *testing.T) { cell.Run(t, 14) }

@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"net/url"
 	"os"
@@ -72,7 +73,8 @@ func (o *globalFlags) withDirectory(cmd *cobra.Command, f func(c logClient) erro
 	if cmd.CommandPath() != "logbook topic create" && !isDataDirectory(dir) {
 		return fmt.Errorf(`%s is not a Logbook data directory; to create one there, run "logbook topic create"`, dir)
 	}
-	log, err := opener.OpenWith(dir, engine.Options{ManualMaintenance: true}) // disable retention, so that reading a backup deletes nothing
+	// Disable retention, so that reading a backup deletes nothing.
+	log, err := opener.OpenWith(dir, engine.Options{ManualMaintenance: true, Logger: slog.New(recoveryNotes{cmd.ErrOrStderr()})})
 	if err != nil {
 		return err
 	}

@@ -365,6 +365,12 @@ func (x *cachedFile) Size() (n int64, err error) {
 	return n, err
 }
 
+// SectorSize returns that of the underlying file, or 0 if it cannot be reopened.
+func (x *cachedFile) SectorSize() (n int) {
+	_ = x.withFile(func(f File) error { n = SectorSize(f); return nil })
+	return n
+}
+
 // NextData skips a hole in a sparse file, like lseek with SEEK_DATA.
 func (x *cachedFile) NextData(from int64) (n int64, err error) {
 	err = x.withFile(func(f File) (err error) { n, err = f.NextData(from); return err })

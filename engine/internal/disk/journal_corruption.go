@@ -201,7 +201,7 @@ func correctSingleBit(data []byte) []byte {
 			be.PutUint32(record[4:], sum)
 			return record
 		}
-		if at, bit, found := findFlippedBit(sum^stored, len(record)-8); found {
+		if at, bit, found := FindFlippedBit(sum^stored, len(record)-8); found {
 			record[8+at] ^= 1 << bit
 			return record
 		}
@@ -214,8 +214,8 @@ func correctSingleBit(data []byte) []byte {
 	return nil
 }
 
-// findFlippedBit locates a single-bit error in n bytes, given the XOR of their stored and computed CRC-32C.
-func findFlippedBit(difference uint32, n int) (at int, bit uint, found bool) {
+// FindFlippedBit locates a single-bit error in n bytes, given the XOR of their stored and computed CRC-32C.
+func FindFlippedBit(difference uint32, n int) (at int, bit uint, found bool) {
 	var changes [8]uint32 // CRC difference caused by flipping each bit of the current byte
 	for b := range changes {
 		changes[b] = castagnoli[1<<b]

@@ -155,6 +155,9 @@ func (f *journalFile) Close() error {
 	return f.File.Close()
 }
 
+// SectorSize returns that of the underlying file.
+func (f *journalFile) SectorSize() int { return SectorSize(f.File) }
+
 // View implements Viewer.
 func (f *journalFile) View(from, to int64, fn func([]byte)) bool {
 	return View(f.File, from, to, fn)
