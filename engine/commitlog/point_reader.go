@@ -1,6 +1,7 @@
 package commitlog
 
 import (
+	"errors"
 	"io"
 	"sync"
 
@@ -8,7 +9,8 @@ import (
 	"logbook/engine/vfs"
 )
 
-// Read returns a copy of the record at offset, or of the next record if compaction removed it.
+// Read returns a copy of the record at offset, or of the next record if compaction removed it. A batch with a wrong
+// checksum does not keep it from reading the batches that follow.
 //
 // Errors: *OffsetOutOfRangeError (also at the log end offset), *CorruptionError, ErrClosed.
 func (l *Log) Read(offset int64) (record.Record, error) {
@@ -18,7 +20,7 @@ func (l *Log) Read(offset int64) (record.Record, error) {
 	}
 	p := pointReaders.Get().(*pointReader)
 	defer pointReaders.Put(p)
-	if p.readMapped(l, v, offset) {
+	if p.readRange(l, v, offset, vfs.View) {
 		return p.found, nil
 	}
 	p.Reader = Reader{log: l, next: offset, scan: scanner{buf: p.scan.buf[:0], window: pointWindow}}
@@ -26,6 +28,9 @@ func (l *Log) Read(offset int64) (record.Record, error) {
 		frame, err := p.nextFrame()
 		if err == io.EOF {
 			return record.Record{}, &OffsetOutOfRangeError{Offset: offset, Start: v.start, End: v.end}
+		}
+		if _, corrupt := errors.AsType[*CorruptionError](err); corrupt && p.readRange(l, v, offset, viewCopy) {
+			return p.found, nil // only an earlier batch is corrupt
 		}
 		if err != nil {
 			return record.Record{}, err
@@ -46,7 +51,7 @@ type pointReader struct {
 	it record.Iterator
 
 	findFunc func([]byte) // p.findRecord, bound once to avoid an allocation per read
-	format   record.Format
+	base     int64        // base offset of the first batch that findRecord is given
 	wanted   int64
 	found    record.Record
 	ok       bool
@@ -72,12 +77,11 @@ var pointReaders = sync.Pool{New: func() any {
 // entries, plus a typical batch.
 const pointWindow = 6 << 10
 
-// readMapped is the fast path of Log.Read. It looks for the record in the cached batch or the memory-mapped segment,
-// and stores it in p.found. On any problem, including corruption, it returns false and the caller falls back to
-// ordinary file reads.
-func (p *pointReader) readMapped(l *Log, v *view, offset int64) bool {
+// readRange looks for the record in the cached batch, or between the two index entries around it, and stores it in
+// p.found. With vfs.View, it is the fast path of Log.Read. On any problem, including corruption, it returns false.
+func (p *pointReader) readRange(l *Log, v *view, offset int64, show func(f vfs.File, from, to int64, use func([]byte)) bool) bool {
 	s, size, _ := v.segmentOf(offset)
-	p.format, p.wanted, p.ok = l.format, offset, false
+	p.log, p.wanted, p.ok = l, offset, false
 	if p.batchSegment != s {
 		p.batchSegment, p.batch, p.cached = s, record.Frame{}, false
 	}
@@ -88,32 +92,64 @@ func (p *pointReader) readMapped(l *Log, v *view, offset int64) bool {
 		return p.cloneWanted()
 	}
 	var from, to int64
-	if err := s.withIndex(l, size, func(x *index) { from, to = x.rangeFor(offset, size) }); err != nil {
+	err := s.withIndex(l, size, func(x *index) {
+		from, to = x.rangeFor(offset, size)
+		p.base = x.entryFor(offset).base
+	})
+	return err == nil && show(s.file, from, to, p.findFunc) && p.ok
+}
+
+// viewCopy is like vfs.View for a file that cannot be memory-mapped.
+func viewCopy(f vfs.File, from, to int64, use func([]byte)) bool {
+	data := make([]byte, max(0, to-from))
+	if n, _ := f.ReadAt(data, from); n < len(data) {
 		return false
 	}
-	return vfs.View(s.file, from, to, p.findFunc) && p.ok
+	use(data)
+	return true
 }
 
 // findRecord searches a sequence of encoded batches for the record at offset p.wanted, and stores it in p.found. It
-// verifies the checksum of the matching batch only.
+// verifies the checksum of the matching batch only, and its base offset against the batch before it.
 //
 // A large batch is first copied to p.buf for later reads. Copying also warms the CPU cache for the checksum.
 func (p *pointReader) findRecord(frames []byte) {
-	frames = frames[record.Find(p.format, frames, p.wanted):]
-	size, err := p.format.FrameSize(frames)
+	format := p.log.format
+	at := record.Find(format, frames, p.wanted)
+	expected, err := offsetAfter(format, frames[:at], p.base)
+	if err != nil {
+		return
+	}
+	frames = frames[at:]
+	size, err := format.FrameSize(frames)
 	p.cached = err == nil && size > pointWindow && size <= maxCachedBatch && size <= len(frames)
 	if p.cached {
 		p.buf = append(p.buf[:0], frames[:size]...)
 		frames = p.buf
 	}
-	f, err := p.format.Parse(frames)
-	if err != nil || f.BaseOffset > p.wanted {
+	f, err := format.Parse(frames)
+	p.batch = f
+	if err != nil || f.BaseOffset > p.wanted || p.log.checkFrame(&p.batch, expected) != nil {
 		p.cached = false
 		return
 	}
-	p.batch = f
 	p.it.Reset(f)
 	p.ok = p.cloneWanted()
+}
+
+// offsetAfter returns the offset that follows the last of the encoded batches, or base if there are none.
+func offsetAfter(format record.Format, frames []byte, base int64) (int64, error) {
+	if len(frames) == 0 {
+		return base, nil
+	}
+	for {
+		size, err := format.FrameSize(frames)
+		if err != nil || size >= len(frames) {
+			last, err := format.Describe(frames)
+			return last.NextOffset(), err
+		}
+		frames = frames[size:]
+	}
 }
 
 // cloneWanted advances the iterator to the requested offset and copies that record to p.found.

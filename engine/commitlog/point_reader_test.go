@@ -3,7 +3,6 @@ package commitlog_test
 import (
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
@@ -15,6 +14,7 @@ import (
 
 	"logbook/engine/commitlog"
 	"logbook/engine/record"
+	"logbook/engine/vfs"
 )
 
 func batchOf(n int, value string) []record.Record {
@@ -97,29 +97,47 @@ func TestReadAfterClose(t *testing.T) {
 	assert.ErrorIs(t, err, commitlog.ErrClosed)
 }
 
-// A point read detects corruption that happened after Open.
+// A point read detects corruption that happened after Open, whether or not the file system can map files.
 func TestReadReportsCorruption(t *testing.T) {
-	dir := t.TempDir()
-	l, err := commitlog.Open(dir, commitlog.Options{})
-	require.NoError(t, err)
-	defer l.Close()
-	for range 20 {
-		_, err = l.Append(batchOf(10, "a value")...)
-		require.NoError(t, err)
+	for system, fsys := range map[string]vfs.FS{"os": vfs.OS, "memory": vfs.NewMem()} {
+		for name, c := range map[string]struct {
+			at    int64 // position in the batch with offsets 110 to 119
+			value byte
+		}{
+			"record":             {at: 100, value: 0xff},
+			"lower base offset":  {at: 7, value: 108},
+			"higher base offset": {at: 7, value: 111},
+		} {
+			t.Run(system+"/"+name, func(t *testing.T) {
+				dir := t.TempDir()
+				l := open(t, dir, commitlog.Options{FS: fsys})
+				for range 20 {
+					_, err := l.Append(batchOf(10, "a value")...)
+					require.NoError(t, err)
+				}
+				_, err := l.Read(115)
+				require.NoError(t, err)
+				f, err := fsys.Open(filepath.Join(dir, commitlog.SegmentName(0)+".log"))
+				require.NoError(t, err)
+				defer f.Close()
+				size := l.Bytes() / 20
+				_, err = f.WriteAt([]byte{c.value}, 11*size+c.at)
+				require.NoError(t, err)
+
+				_, err = l.Read(115)
+				var corruption *commitlog.CorruptionError
+				require.ErrorAs(t, err, &corruption)
+				assert.Equal(t, 11*size, corruption.Position)
+				intact := []int64{105, 135}
+				if name == "record" {
+					intact = append(intact, 125) // its base offset is checked against the damaged batch's header
+				}
+				for _, offset := range intact {
+					r, err := l.Read(offset)
+					require.NoError(t, err, offset)
+					assert.Equal(t, offset, r.Offset)
+				}
+			})
+		}
 	}
-	_, err = l.Read(115)
-	require.NoError(t, err)
-	name := filepath.Join(dir, commitlog.SegmentName(0)+".log")
-	f, err := os.OpenFile(name, os.O_RDWR, 0)
-	require.NoError(t, err)
-	defer f.Close()
-	size := l.Bytes() / 20
-	_, err = f.WriteAt([]byte{0xff}, 11*size+size/2)
-	require.NoError(t, err)
-	_, err = l.Read(115)
-	var corruption *commitlog.CorruptionError
-	require.ErrorAs(t, err, &corruption)
-	assert.Equal(t, 11*size, corruption.Position)
-	_, err = l.Read(125)
-	assert.NoError(t, err, "the next batch is intact")
 }
