@@ -50,7 +50,7 @@ func BenchmarkOneWriter(b *testing.B) {
 				if _, err := f.WriteAt(frame, int64(i*len(frame))); err != nil {
 					b.Fatal(err)
 				}
-				if err := syscall.Fdatasync(int(f.Fd())); err != nil {
+				if err := rawSync(f); err != nil {
 					b.Fatal(err)
 				}
 			}
@@ -133,7 +133,7 @@ func (g *rawGroup) write(f *os.File, frame []byte) (err error) {
 		g.round++
 		g.synced.L.Unlock()
 		if _, err = f.WriteAt(b, g.end); err == nil {
-			err = syscall.Fdatasync(int(f.Fd()))
+			err = rawSync(f)
 		}
 		g.synced.L.Lock()
 		g.end += int64(len(b))
@@ -203,7 +203,7 @@ func BenchmarkBatches(b *testing.B) {
 			if _, err := f.WriteAt(data, at); err != nil {
 				b.Fatal(err)
 			}
-			if err := syscall.Fdatasync(int(f.Fd())); err != nil {
+			if err := rawSync(f); err != nil {
 				b.Fatal(err)
 			}
 		}
