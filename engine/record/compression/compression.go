@@ -14,7 +14,6 @@ import (
 	"fmt"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/klauspost/compress/s2"
 	"github.com/klauspost/compress/zstd"
@@ -113,47 +112,35 @@ func (lz4Codec) Decompress(dst, src []byte, limit int) ([]byte, error) {
 // minReusedBuffer is the capacity from which a buffer is assumed to be reused for many large batches.
 const minReusedBuffer = 256 << 10
 
+// zstdCodec has one encoder and one decoder, whose EncodeAll and DecodeAll are safe for concurrent use.
 type zstdCodec struct {
-	enc *zstd.Encoder // EncodeAll is safe for concurrent use
-	dec sync.Pool     // *zstd.Decoder; a decoder handles one stream at a time
+	enc *zstd.Encoder
+	dec *zstd.Decoder
 }
 
-func newZstd() *zstdCodec {
-	enc, err := zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1))
+// newZstd creates all the state that callers share. Created on first use, its channels would belong to the
+// testing/synctest bubble of that caller, if it has one, and fail everywhere else.
+func newZstd() zstdCodec {
+	enc, encErr := zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1))
+	dec, decErr := zstd.NewReader(nil, zstd.WithDecoderConcurrency(0), zstd.WithDecoderMaxMemory(record.MaxDecompressedBytes))
+	if err := errors.Join(encErr, decErr); err != nil {
+		panic(err) // only invalid options fail, and these are constant
+	}
+	enc.EncodeAll(nil, nil) // the encoder initializes itself on first use
+	return zstdCodec{enc: enc, dec: dec}
+}
+
+func (c zstdCodec) Compress(dst, src []byte) ([]byte, error) {
+	return c.enc.EncodeAll(src, dst), nil
+}
+
+func (c zstdCodec) Decompress(dst, src []byte, limit int) ([]byte, error) {
+	out, err := c.dec.DecodeAll(src, dst)
+	if errors.Is(err, zstd.ErrDecoderSizeExceeded) || len(out)-len(dst) > limit {
+		return dst, fmt.Errorf("%w: the batch decompresses to more than %d bytes", record.ErrTooLarge, limit)
+	}
 	if err != nil {
-		panic(err) // NewWriter fails only on invalid options, and these are constant
-	}
-	return &zstdCodec{enc: enc, dec: sync.Pool{New: func() any {
-		d, err := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(true),
-			zstd.WithDecoderMaxMemory(record.MaxDecompressedBytes))
-		if err != nil {
-			panic(err)
-		}
-		return d
-	}}}
-}
-
-// forCaller returns c, or a new codec inside a testing/synctest bubble. Encoders and decoders contain channels, and
-// using a channel outside the bubble that created it is a fatal error.
-func (c *zstdCodec) forCaller() *zstdCodec {
-	if now := time.Now(); now == now.Round(0) { //nolint:staticcheck // == sees the monotonic reading, which a bubble's clock lacks
-		return newZstd()
-	}
-	return c
-}
-
-func (c *zstdCodec) Compress(dst, src []byte) ([]byte, error) {
-	return c.forCaller().enc.EncodeAll(src, dst), nil
-}
-
-func (c *zstdCodec) Decompress(dst, src []byte, limit int) ([]byte, error) {
-	c = c.forCaller()
-	d := c.dec.Get().(*zstd.Decoder)
-	defer c.dec.Put(d)
-	if err := d.Reset(bytes.NewReader(src)); err != nil {
 		return dst, err
 	}
-	out, err := record.ReadLimited(dst, d, limit)
-	_ = d.Reset(nil) // release src, so that the pooled decoder does not keep it alive
-	return out, err
+	return out, nil
 }
