@@ -96,7 +96,7 @@ func TestNextTransactionWaitsForThePreviousMarker(t *testing.T) {
 	assert.Equal(t, map[int64]int64{p.ID: 2}, open)
 }
 
-func TestCommitWaitsForMarkersAcrossAStall(t *testing.T) {
+func TestCommitWaitsForSlowMarkers(t *testing.T) {
 	var sendMarker func() error
 	b := start(t, 2, func(c *service.Config) {
 		send := c.Send
@@ -121,7 +121,7 @@ func TestCommitWaitsForMarkersAcrossAStall(t *testing.T) {
 	b.all[1].FinishTransaction("p", p, true, func(err error) { finished = assert.NoError(t, err) })
 	b.runUntil("the marker is sent", func() bool { return sendMarker != nil && len(b.queue) == 0 })
 
-	b.now = b.now.Add(600 * time.Millisecond)
+	b.now = b.now.Add(1500 * time.Millisecond)
 	b.all[1].Tick()
 	b.runUntil("the timers have run", func() bool { return len(b.queue) == 0 })
 	require.False(t, finished, "the marker is not stored")

@@ -127,15 +127,21 @@ func (x *txnEntry) close(err error) {
 	x.waiters = nil
 }
 
-// markerWait is how long a request waits for a transaction's commit or abort markers to be written. Waiting on the
-// broker is faster than making the client back off and retry.
-const markerWait = 500 * time.Millisecond
+// How long a request waits for a transaction's commit or abort markers to be written.
+const (
+	// markerWait is for a request of the next transaction. Waiting on the broker is faster than making the client back off
+	// and retry.
+	markerWait = 500 * time.Millisecond
+	// finishWait is for the request that ends the transaction. It is longer because that request succeeds either way, and
+	// its caller expects to read the records next.
+	finishWait = 2 * time.Second
+)
 
-// afterCompletion runs op when the current transaction has completed, or after markerWait.
-func (x *txnEntry) afterCompletion(op queuedOp) {
+// afterCompletion runs op when the current transaction has completed, or after the timeout.
+func (x *txnEntry) afterCompletion(timeout time.Duration, op queuedOp) {
 	x.waiters = append(x.waiters, &op)
 	waiting := &op
-	x.sh.s.after(markerWait, func() {
+	x.sh.s.after(timeout, func() {
 		x.sh.loop.Do(func() {
 			if i := slices.Index(x.waiters, waiting); i >= 0 {
 				x.waiters = slices.Delete(x.waiters, i, i+1)
@@ -232,7 +238,7 @@ func (a *txnUpdate) finish(writeErr error) {
 		a.fail(writeErr)
 	case errors.Is(a.err, transaction.ErrBusy) && !a.retried:
 		a.retried = true
-		a.x.afterCompletion(queuedOp{run: a.start, fail: a.fail})
+		a.x.afterCompletion(markerWait, queuedOp{run: a.start, fail: a.fail})
 	default:
 		a.done(a.next, a.err)
 	}
@@ -320,19 +326,14 @@ func (s *Coordinator) FinishTransaction(id string, p Producer, commit bool, done
 	})
 }
 
-// awaitMarkers calls done when a prepared transaction has completed, or after markerWait has passed twice. A stall of
-// this process can use up one wait without giving the markers any time.
+// awaitMarkers calls done when a prepared transaction has completed, or after finishWait.
 func (s *Coordinator) awaitMarkers(id string, done func()) {
-	s.awaitMarkersOnce(id, func() { s.awaitMarkersOnce(id, done) })
-}
-
-func (s *Coordinator) awaitMarkersOnce(id string, done func()) {
 	s.shards.withShard(s.groupPartition(id), func(sh *shard, err error) {
 		if err != nil || sh.producers[id] == nil || !sh.producers[id].current.Ending() {
 			done() // no need to wait: the transaction is complete, or has moved to another coordinator
 			return
 		}
-		sh.producers[id].afterCompletion(queuedOp{run: done, fail: func(error) { done() }})
+		sh.producers[id].afterCompletion(finishWait, queuedOp{run: done, fail: func(error) { done() }})
 	})
 }
 
