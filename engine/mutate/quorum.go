@@ -29,6 +29,8 @@ var quorumBugs = []change{
 		"\tnext.ISR = []replica.BrokerID{id}\n", "\tnext.ISR = append(next.ISR, id)\n"},
 	{"isr-change-forgets-restart", "forgets a restarted replica, which may have the most complete log, on an ISR change", "controller/leader_and_isr.go",
 		"a.Restarted, a.UncleanEpoch = old.Restarted, old.UncleanEpoch", "a.UncleanEpoch = old.UncleanEpoch"},
+	{"unproven-election-clean", "does not count an election as unclean although no complete log was readable", "controller/quorum/unclean_recovery.go",
+		"unclean || unproven,", "unclean,"},
 	{"emptied-replica-rejoins", "lets a stale fetch add a replica to the ISR after its log was discarded", "controller/quorum/broker.go",
 		"\tc.startRefill(p)\n", ""},
 	{"eligible-never-cleared", "never clears the eligible leader replicas", "controller/leader_and_isr.go",

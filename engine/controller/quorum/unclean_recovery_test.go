@@ -132,3 +132,21 @@ func TestRecoveryWaitsForEveryLog(t *testing.T) {
 	assert.EqualValues(t, 2, w.awaitLeader())
 	assert.Equal(t, []replica.BrokerID{2}, w.assignment(flights).ISR)
 }
+
+// If only an out-of-sync replica is readable, its election is unclean even though every replica answered.
+func TestRecoveryWithoutACompleteLogIsUnclean(t *testing.T) {
+	w := newMinISRCluster(t)
+	w.setFlights("flush.messages", "1000")
+	w.setFlights("unclean.leader.election.enable", "true")
+	for _, id := range []replica.BrokerID{3, 2} {
+		w.killAndAwaitFenced(id)
+		w.startAndAwaitUnfenced(id)
+	}
+	require.Equal(t, []replica.BrokerID{2}, w.assignment(flights).Restarted)
+
+	w.logs = map[replica.BrokerID]controller.ReportReply{1: {Err: "corrupt"}, 2: {Err: "corrupt"}}
+	w.unusable[1] = []controller.Partition{flights}
+	w.runUntil("broker 3 leads", func() bool { return w.assignment(flights).Leader == 3 })
+	a := w.assignment(flights)
+	assert.Equal(t, a.LeaderEpoch, a.UncleanEpoch)
+}
