@@ -5,11 +5,12 @@ export JUPYTER_PATH := $(BUILD)/jupyter
 export JUPYTER_DATA_DIR := $(BUILD)/jupyter/data
 export JUPYTER_CONFIG_DIR := $(BUILD)/jupyter/config
 export JUPYTER_RUNTIME_DIR := $(BUILD)/jupyter/runtime
-# Prefer the Go in .build, which is installed if the system's is missing or too old.
-export PATH := $(BUILD)/go/bin:$(PATH)
+# Prefer the Go and the python3 in .build, which tools/need puts there if the system's are missing or too old.
+export PATH := $(BUILD)/go/bin:$(BUILD)/python/bin:$(PATH)
 unexport GOROOT
 # Make 3.81, which macOS ships, does not use that PATH for the commands it runs without a shell.
 GO := env go
+PYTHON3 := env python3
 # Keep IPython and npm out of the home directory.
 export IPYTHONDIR := $(BUILD)/jupyter/ipython
 export npm_config_cache := $(BUILD)/npm
@@ -27,6 +28,8 @@ PYTHON_SOURCE = engine/sdk/python/src $(filter-out %_test.py,$(wildcard notebook
 SYSTEMS ?=
 # How many packages are tested at a time: more than there are cores, since many tests wait for timers and disks.
 PACKAGES ?= $(shell echo $$(($$(getconf _NPROCESSORS_ONLN) + 2)))
+# The time limit for a package's tests. It allows for macOS, where an fsync can take 20 ms.
+TIMEOUT ?= 30m
 # The compiler, vet and the linker are faster without garbage collection. The flag reaches neither the tests nor the
 # keys of the build cache.
 TOOLEXEC = -toolexec 'env GOGC=off GOMEMLIMIT=1GiB'
@@ -36,8 +39,8 @@ SEEDS ?= 2000
 CHAOS ?= 10m
 
 .DEFAULT_GOAL := help
-.PHONY: help notebook phase start exercise broker lessons reset test test-all test-race test-exhaustive test-stalls test-kernel playground test-playground lint-js
-.PHONY: kernel need-go check cross packages book kafka lint pins need-gcc tools linter weave unweave
+.PHONY: help notebook phase start exercise broker lessons reset test test-all test-race test-exhaustive test-portable test-stalls test-kernel playground test-playground lint-js js-tools
+.PHONY: kernel need-go check vet-darwin cross packages book kafka lint pins need-gcc tools linter weave unweave
 .PHONY: bench compare crash mutants simulate chaos upgrade judges fuzz module clean
 
 help: ## list the targets
@@ -45,7 +48,7 @@ help: ## list the targets
 
 notebook: ## install what is missing and open the lessons in Jupyter
 	@tools/need python3
-	@python3 notebooks/kernel/lab.py $(JUPYTER_FLAGS)
+	@$(PYTHON3) notebooks/kernel/lab.py $(JUPYTER_FLAGS)
 
 # The lesson for make exercise and make reset, for example: make exercise N=04
 N ?=
@@ -84,10 +87,10 @@ reset: ## restore lesson N and back up your version, for example: make reset N=0
 	@$(LESSONS) reset $(N)
 
 # The first command compiles every package. Otherwise the tests that run the go command would compile the same packages
-# as go test, at the same time. go vet, which would analyze every dependency too, runs in make lint and test-exhaustive.
+# as go test, at the same time. go vet, which would analyze every dependency too, runs in make lint and vet-darwin.
 test: kernel ## go test ./..., then the notebooks of the core course in the kernel
 	$(GO) list $(TOOLEXEC) -export ./... > /dev/null
-	$(GO) test $(TOOLEXEC) -vet=off -p $(PACKAGES) ./...
+	$(GO) test $(TOOLEXEC) -vet=off -timeout $(TIMEOUT) -p $(PACKAGES) ./...
 	$(GO) run ./tutorials/weave -test $(COURSE)
 
 test-all: lint test-race test-exhaustive test-kernel ## lint, the race detector, exhaustive and packaging tests, all notebooks
@@ -97,17 +100,21 @@ SEQUENTIAL = engine/internal/playground|engine/lab/stage|tutorials/17-chaos-lab|
 
 # By default the race detector makes each process sleep for a second before it exits.
 test-race: need-gcc ## go test under the race detector
-	GORACE=atexit_sleep_ms=0 go test $(TOOLEXEC) -race -vet=off -timeout 20m -p $(PACKAGES) $$(go list ./... | grep -Ev '/($(SEQUENTIAL))$$')
+	GORACE=atexit_sleep_ms=0 go test $(TOOLEXEC) -race -vet=off -timeout $(TIMEOUT) -p $(PACKAGES) $$(go list ./... | grep -Ev '/($(SEQUENTIAL))$$')
 
+# The flags are those of make test, so a package that the tag does not change takes its result from the test cache.
 test-exhaustive: need-go ## go test with the long enumerations, simulations and packaging tests
-	$(GO) test $(TOOLEXEC) -tags exhaustive -timeout 20m -p $(PACKAGES) ./...
+	$(GO) test $(TOOLEXEC) -tags exhaustive -vet=off -timeout $(TIMEOUT) -p $(PACKAGES) ./...
+
+test-portable: need-go ## test the storage packages with their code for systems other than Linux
+	tools/portable -vet=off -timeout $(TIMEOUT) -p $(PACKAGES) ./engine/vfs ./engine/commitlog/... ./engine/internal/disk ./engine/topic/... ./engine/node
 
 # For example: make test-stalls PKG=./engine/server PAUSE="-for 3s -within 500ms"
 PAUSE ?=
 test-stalls: PKG = ./...
 test-stalls: need-go ## go test on PKG, while each test process is paused at random for 0.6 s (Linux)
 	$(GO) build -o "$(BUILD)/bin/pause" ./engine/internal/stall/pause
-	$(GO) test -count=1 -timeout 30m -p $(PACKAGES) -exec "'$(BUILD)/bin/pause' $(PAUSE)" $(PKG)
+	$(GO) test -count=1 -timeout $(TIMEOUT) -p $(PACKAGES) -exec "'$(BUILD)/bin/pause' $(PAUSE)" $(PKG)
 
 test-kernel: tools ## every notebook against its stored outputs, and the kernel's own tests
 	$(GO) run ./tutorials/weave -check -run
@@ -117,16 +124,18 @@ playground: need-go ## build playground.html: the brokers in a browser, as one f
 	$(GO) run ./engine/internal/playground/build -o playground.html
 
 CHROMIUM ?= $(shell command -v chromium || command -v chromium-browser || command -v google-chrome)
-test-playground: playground lint-js ## test the playground in Chromium, compare its traces with native ones, run its exported tests
+test-playground: playground js-tools ## test the playground in Chromium, compare its traces with native ones, run its exported tests
 	@test -n "$(CHROMIUM)" || { echo "Chromium was not found; install it, or run: make test-playground CHROMIUM=/path/to/chrome"; exit 1; }
 	CHROMIUM="$(CHROMIUM)" NODE_PATH="$(BUILD)/js/node_modules" LOGBOOK_PLAYGROUND="$(CURDIR)/playground.html" \
 		go test -count=1 -v -run TestBrowser ./engine/internal/playground
 
-lint-js: ## type-check and lint the JavaScript (needs Node.js 20)
+js-tools:
 	@command -v npm > /dev/null || { echo "npm was not found; install Node.js 20 or later"; exit 1; }
 	@cmp -s tools/js/package-lock.json "$(BUILD)/js/installed.json" || { \
 		mkdir -p "$(BUILD)/js" && cp tools/js/package*.json "$(BUILD)/js" && cd "$(BUILD)/js" && \
 		npm ci --ignore-scripts --no-audit --no-fund && cp package-lock.json installed.json; }
+
+lint-js: js-tools ## type-check and lint the JavaScript (needs Node.js 20)
 	"$(BUILD)/js/node_modules/.bin/tsc" -p tools/js
 	"$(BUILD)/js/node_modules/.bin/biome" check --error-on-warnings --config-path tools/js $$(tools/sources js)
 
@@ -135,15 +144,22 @@ check: need-gcc ## gofmt, vet and the race detector on PKG, without Jupyter
 	$(GO) vet $(PKG)
 	$(GO) test -race $(PKG)
 
-lint: linter ## golangci-lint, ruff, mypy --strict and shellcheck
+# actionlint is not in tools/go.mod, because it and golangci-lint need different versions of a YAML library.
+ACTIONLINT_VERSION = v1.7.12
+ACTIONLINT = "$(BUILD)/actionlint-$(ACTIONLINT_VERSION)/actionlint"
+lint: linter ## golangci-lint, ruff, mypy --strict, shellcheck and actionlint
 	@tools/need git shellcheck
 	shellcheck $$(tools/sources sh)
+	$(ACTIONLINT)
 	"$(BUILD)/bin/golangci-lint" run --build-tags exhaustive ./...
 	"$(BUILD)/mypy/bin/python" -m ruff check --no-cache .
 	"$(BUILD)/mypy/bin/python" -m mypy --strict --cache-dir "$(BUILD)/mypy/cache" $(PYTHON_SOURCE)
 
-cross: ## compile for every supported platform
-	@for t in linux/amd64 linux/arm64 darwin/arm64 windows/amd64; do echo "$$t"; GOOS=$${t%/*} GOARCH=$${t#*/} go build ./engine/... || exit 1; done
+vet-darwin: need-go ## go vet for macOS, which also type-checks the tests and lessons
+	GOOS=darwin GOARCH=arm64 go vet $(TOOLEXEC) ./...
+
+cross: vet-darwin ## compile for every supported platform
+	@for t in linux/amd64 linux/arm64 darwin/arm64 windows/amd64; do echo "$$t"; GOOS=$${t%/*} GOARCH=$${t#*/} go build $(TOOLEXEC) ./engine/... || exit 1; done
 
 packages: ## build release archives, Debian packages and Python wheels in .build/packages
 	@tools/need go python
@@ -156,20 +172,21 @@ need-go:
 
 kernel:
 	@tools/need python3
-	@python3 notebooks/kernel/install.py --headless
+	@$(PYTHON3) notebooks/kernel/install.py --headless
 
 need-gcc:
 	@tools/need go gcc
 
 tools: ## build the kernel and install Jupyter into .build
 	@tools/need python3
-	@python3 notebooks/kernel/install.py
+	@$(PYTHON3) notebooks/kernel/install.py
 
 linter:
 	@tools/need go python3
 	@test "$(BUILD)/bin/golangci-lint" -nt tools/go.mod || { \
 		echo "building the linter (a minute, once)"; \
 		cd tools && GOBIN="$(BUILD)/bin" go install tool && touch "$(BUILD)/bin/golangci-lint"; }
+	@test -x $(ACTIONLINT) || GOBIN="$(BUILD)/actionlint-$(ACTIONLINT_VERSION)" go install github.com/rhysd/actionlint/cmd/actionlint@$(ACTIONLINT_VERSION)
 	@tools/venv "$(BUILD)/mypy" tools/requirements.txt --quiet
 
 # Jupyter does not need rfc3987-syntax, which adds a second to every start.
@@ -186,6 +203,7 @@ unweave: ## update the lesson sources from edited notebooks
 	$(GO) run ./tutorials/weave
 
 book: playground ## build the lessons and the manual as a website and an EPUB, in .build/book
+	@tools/need python3
 	@tools/venv "$(BUILD)/book/venv" tutorials/book/requirements.txt --quiet
 	$(GO) run ./tutorials/book -sphinx "$(BUILD)/book/venv/bin/sphinx-build" -playground playground.html -o "$(BUILD)/book"
 

@@ -148,7 +148,7 @@ func testPhase(ctx context.Context, root, number string) error {
 		}
 		heading, phase = course.Heading(n), course.Phases[n]
 	}
-	cmd := exec.CommandContext(ctx, "go", append([]string{"test"}, phase.TestedPackages()...)...)
+	cmd := exec.CommandContext(ctx, "go", append([]string{"test", "-timeout", "30m"}, phase.TestedPackages()...)...)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = root, os.Stdout, os.Stderr
 	fmt.Printf("%s\n%s\n", heading, strings.Join(cmd.Args, " "))
 	if err := cmd.Run(); err != nil {

@@ -1,0 +1,22 @@
+name: Set up
+description: Installs Go and restores the caches of one stage of .ci/run.
+inputs:
+  stage:
+    description: The stage whose caches to use.
+    required: true
+runs:
+  using: composite
+  steps:
+    - uses: actions/setup-go@v6
+      with:
+        go-version-file: go.mod
+        cache: false # its one cache would hold only what the first job to finish had compiled
+    - uses: actions/cache@v4
+      with:
+        path: |
+          ~/go/pkg/mod
+          ~/.cache/go-build
+          ~/Library/Caches/go-build
+          ~/.m2/repository
+        key: ${{ runner.os }}-${{ inputs.stage }}-${{ hashFiles('**/go.mod', '**/go.sum', '**/pom.xml') }}
+        restore-keys: ${{ runner.os }}-${{ inputs.stage }}-
