@@ -27,6 +27,7 @@ import (
 	"logbook/engine/stream"
 	"logbook/engine/topic"
 	"logbook/engine/vfs"
+	"logbook/internal/testcache"
 )
 
 // Open must not create an empty log inside another system's data directory.
@@ -493,6 +494,7 @@ func TestOpenDoesNotWaitForUnreadablePartition(t *testing.T) {
 // A program that imports only this package reads every codec that a broker or a copy may have stored. The test binary
 // links the codecs anyway, so this checks the package's own dependencies.
 func TestEngineLinksEveryCodec(t *testing.T) {
+	testcache.DependOnCheckout()
 	out, err := exec.Command("go", "list", "-deps", ".").Output()
 	require.NoError(t, err)
 	assert.Contains(t, strings.Fields(string(out)), "logbook/engine/record/compression")

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"logbook/engine/internal/testmode"
+	"logbook/internal/testcache"
 )
 
 // runOffline runs a command in dir with the module proxy disabled.
@@ -25,6 +26,7 @@ func runOffline(t *testing.T, dir, name string, args ...string) string {
 // copies of the project share one build cache.
 func runWithEnv(t *testing.T, env []string, dir, name string, args ...string) string {
 	t.Helper()
+	testcache.DependOnCheckout()
 	cmd := exec.Command(name, args...)
 	cmd.Dir = dir
 	cmd.Env = append(append(os.Environ(), "GOFLAGS=-mod=mod -trimpath", "GOWORK=off"), env...)
@@ -149,6 +151,7 @@ func copyProject(t *testing.T, dir string) {
 
 func TestLessonCommandsInPathWithSpace(t *testing.T) {
 	testmode.SkipUnlessExhaustive(t, "it compiles the command again")
+	testcache.DependOnCheckout()
 	if _, err := exec.LookPath("make"); err != nil {
 		t.Skip("make is not installed")
 	}
@@ -170,6 +173,7 @@ func TestLessonCommandsInPathWithSpace(t *testing.T) {
 // The project, including the lessons, builds under a different module path.
 func TestRenamingTheModule(t *testing.T) {
 	testmode.SkipUnlessExhaustive(t, "it copies the project")
+	testcache.DependOnCheckout()
 	for _, program := range []string{"make", "getconf"} {
 		if _, err := exec.LookPath(program); err != nil {
 			t.Skipf("%s is not installed", program)

@@ -17,6 +17,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"logbook/internal/testcache"
 )
 
 // unlisted covers the packages that are missing from layers.go. It maps each one to the highest
@@ -68,6 +70,7 @@ type goPackage struct {
 }
 
 func enginePackages(t *testing.T) []goPackage {
+	testcache.DependOnCheckout()
 	out, err := exec.Command("go", "list", "-json=ImportPath,Name,Doc,Imports", "./...").Output()
 	require.NoError(t, err)
 	var packages []goPackage
@@ -117,6 +120,7 @@ func TestImportsPointUpTheList(t *testing.T) {
 
 // Some packages must not depend on certain others, even indirectly. Most of these rules keep binaries small.
 func TestForbiddenDependencies(t *testing.T) {
+	testcache.DependOnCheckout()
 	for name, heavy := range map[string][]string{
 		"client":      {"vfs", "commitlog", "replica", "node", "service"},
 		"stream":      {"vfs", "commitlog"},

@@ -18,10 +18,12 @@ import (
 	"logbook/engine/failure"
 	"logbook/engine/foreign"
 	"logbook/engine/stream"
+	"logbook/internal/testcache"
 )
 
 // generateFixtures creates data directories with a Python script that shares no code with this package.
 func generateFixtures(t testing.TB) (dir string, expected map[string][]string) {
+	testcache.DependOnCheckout()
 	python, err := exec.LookPath("python3")
 	if err != nil {
 		t.Skip("python3 is not installed")

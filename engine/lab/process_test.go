@@ -7,9 +7,11 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"logbook/engine/lab"
+	"logbook/internal/testcache"
 )
 
 func TestKillBrokerInANarrowTerminal(t *testing.T) {
+	testcache.DependOnCheckout()
 	t.Setenv("LOGBOOK_LAB", t.TempDir())
 	// The ps command truncates its output to COLUMNS. The broker process must be recognized even in a narrow terminal.
 	t.Setenv("COLUMNS", "20")

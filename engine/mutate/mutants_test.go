@@ -19,6 +19,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"logbook/engine/internal/testmode"
+	"logbook/internal/testcache"
 )
 
 // Each injected bug (mutant) is a search-and-replace on a source file. Its search text must still match after a
@@ -41,6 +42,7 @@ func TestEveryMutantStillFitsTheCode(t *testing.T) {
 // variable that has since been renamed.
 func TestEveryMutantTypeChecks(t *testing.T) {
 	testmode.SkipUnlessExhaustive(t, "it type-checks a package for each mutant")
+	testcache.DependOnCheckout()
 	if runtime.GOOS != "linux" {
 		t.Skip("some mutants change Linux-only files")
 	}

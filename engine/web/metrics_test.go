@@ -18,6 +18,7 @@ import (
 	"logbook/engine/kafkatest"
 	"logbook/engine/server"
 	"logbook/engine/web"
+	"logbook/internal/testcache"
 )
 
 // The alert rules and the dashboard use only metrics that exist.
@@ -68,6 +69,7 @@ func TestClusterMetricsWithoutAResponse(t *testing.T) {
 }
 
 func TestAlertRules(t *testing.T) {
+	testcache.DependOnCheckout()
 	promtool, err := exec.LookPath("promtool")
 	if err != nil {
 		t.Skip("promtool is not installed (Debian package: prometheus)")

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"logbook/internal/testcache"
 )
 
 // wrong is an incorrect answer, with a substring of the error that its grader must return.
@@ -32,6 +34,7 @@ func checkGrader[F any](t *testing.T, grader func(F) error, right map[string]F, 
 
 // Every exercise cell links this package, so it must stay light.
 func TestDependencies(t *testing.T) {
+	testcache.DependOnCheckout()
 	out, err := exec.Command("go", "list", "-deps").Output()
 	require.NoError(t, err)
 	for _, heavy := range []string{"/engine/sim\n", "go.etcd.io/raft", "github.com/stretchr/testify", "net/http\n"} {

@@ -14,6 +14,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"logbook/internal/testcache"
 )
 
 // An answer is a variation of a step's reference solution.
@@ -210,6 +212,7 @@ var answers = []answer{
 
 // All answers are compiled into one test binary, from files that exist only in a build overlay.
 func TestGraderVerdicts(t *testing.T) {
+	testcache.DependOnCheckout()
 	dir := t.TempDir()
 	project, err := filepath.Abs(root)
 	require.NoError(t, err)

@@ -16,11 +16,14 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"logbook/internal/testcache"
 )
 
 // newReader returns a checkout after "make start". Its directory mine is a module in a workspace with this project.
 func newReader(t *testing.T) string {
 	t.Helper()
+	testcache.DependOnCheckout()
 	dir := newProject(t)
 	_, err := Start(dir)
 	require.NoError(t, err)

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"logbook/internal/testcache"
 	"logbook/tutorials/internal/ipynb"
 )
 
@@ -31,6 +32,7 @@ func TestStartersAndSolutionsHaveTheSameJudges(t *testing.T) {
 // newProject creates a minimal checkout with only the files that Start copies.
 func newProject(t *testing.T) string {
 	t.Helper()
+	testcache.DependOnCheckout()
 	dir := t.TempDir()
 	for _, from := range []string{"tutorials/track/starter", "notebooks"} {
 		require.NoError(t, os.CopyFS(filepath.Join(dir, from), os.DirFS(filepath.Join(root, from))))

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"logbook/engine/lab"
+	"logbook/internal/testcache"
 	"logbook/tutorials/grade"
 	"logbook/tutorials/plug"
 )
@@ -145,6 +146,7 @@ func TestPlaceholdersAreNotStarted(t *testing.T) {
 
 // A rule enters a broker through service.Config.Design. In the logbook command, only the simulator sets that field.
 func TestServeCannotReachTheHooks(t *testing.T) {
+	testcache.DependOnCheckout()
 	out, err := exec.Command("go", "list", "-deps", "-f", `{{if and .Module .Module.Main}}{{range .GoFiles}}{{$.Dir}}/{{.}}{{"\n"}}{{end}}{{end}}`,
 		"../../engine/cmd/logbook").Output()
 	require.NoError(t, err)

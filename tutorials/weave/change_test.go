@@ -8,6 +8,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"logbook/internal/testcache"
 )
 
 const changedLesson = "# 90\n\n```go\n" + `import "fmt"
@@ -39,6 +41,7 @@ func prompt(args, diff, result string) string {
 }
 
 func TestChangesRun(t *testing.T) {
+	testcache.DependOnCheckout()
 	o := project(t, changedLesson+
 		prompt("", "-\"count\", count()\n+\"twice\", 2*count()", "twice 22")+
 		prompt(`run "Counting"`, "-const step = 1\n+const step = 5", "first\ncount 15")+

@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"logbook/engine/server"
+	"logbook/internal/testcache"
 )
 
 // testBroker is a running "logbook serve" process.
@@ -191,10 +192,13 @@ func TestEncodingsAndSeveralTopics(t *testing.T) {
 }
 
 func TestProfiles(t *testing.T) {
-	t.Parallel()
 	const secret = "a token of sixteen and more"
 	a := startBroker(t, "--token", secret)
-	dir := t.TempDir()
+	home := t.TempDir()
+	t.Setenv("HOME", home)
+	t.Setenv("XDG_CONFIG_HOME", home)
+	dir, err := os.UserConfigDir()
+	require.NoError(t, err)
 	require.NoError(t, os.MkdirAll(filepath.Join(dir, "logbook"), 0o700))
 	write := func(name, text string) {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, "logbook", name+".env"), []byte(text), 0o600))
@@ -204,15 +208,12 @@ func TestProfiles(t *testing.T) {
 	write("broken", "LOGBOOK_TOKEN\x00"+secret)
 	try := func(args ...string) (string, int) {
 		cmd := exec.Command(logbookBinary, args...)
-		cmd.Env = append(os.Environ(), "XDG_CONFIG_HOME="+dir, "HOME="+dir)
 		out, _ := cmd.CombinedOutput()
 		return string(out), cmd.ProcessState.ExitCode()
 	}
-	if custom, err := os.UserConfigDir(); err == nil && custom != "" && os.PathSeparator == '/' {
-		out, code := try("topic", "list", "--profile", "here")
-		assert.Zero(t, code, out)
-	}
-	out, code := try("topic", "list", "--profile="+filepath.Join(dir, "logbook", "here.env"))
+	out, code := try("topic", "list", "--profile", "here")
+	assert.Zero(t, code, out)
+	out, code = try("topic", "list", "--profile="+filepath.Join(dir, "logbook", "here.env"))
 	assert.Zero(t, code, out)
 	out, code = try("topic", "list", "--profile", filepath.Join(dir, "logbook", "here.env"), "--token", "another of sixteen characters")
 	assert.Equal(t, exitFailed, code, "a flag overrides the profile: %s", out)
@@ -312,6 +313,7 @@ func TestUserCommands(t *testing.T) {
 }
 
 func TestImportCommand(t *testing.T) {
+	testcache.DependOnCheckout()
 	t.Parallel()
 	python, err := exec.LookPath("python3")
 	if err != nil {

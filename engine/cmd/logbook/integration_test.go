@@ -22,6 +22,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"logbook/internal/testcache"
 )
 
 // These tests build the logbook binary and run it in separate processes.
@@ -32,6 +34,8 @@ var logbookBinary string
 var buildFlags []string
 
 func TestMain(m *testing.M) {
+	// Link all that the command runs into the test binary, so that a change to any of it outdates cached results.
+	runtime.KeepAlive(main)
 	dir, err := os.MkdirTemp("", "logbook-test-")
 	if err != nil {
 		panic(err)
@@ -206,6 +210,7 @@ func (w *testCluster) outputContains(want string, args ...string) bool {
 // runPython runs a Python script that can import the Logbook client. The Python variable "brokers" holds the cluster's
 // addresses.
 func (w *testCluster) runPython(script string) string {
+	testcache.DependOnCheckout()
 	w.t.Helper()
 	cmd := exec.Command("python3", "-c", fmt.Sprintf("brokers = %q.split(',')\n%s", w.brokers(), script))
 	cmd.Env = append(os.Environ(), "PYTHONPATH=../../sdk/python/src", "PYTHONDONTWRITEBYTECODE=1")
@@ -446,6 +451,7 @@ func TestServeShutsDownCleanly(t *testing.T) {
 
 // Runs the Python client's test suite against this binary.
 func TestPythonClient(t *testing.T) {
+	testcache.DependOnCheckout()
 	t.Parallel()
 	python, err := exec.LookPath("python3")
 	if err != nil {

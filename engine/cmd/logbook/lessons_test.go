@@ -10,11 +10,14 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"logbook/internal/testcache"
 )
 
 // "logbook lessons" builds and runs the tutorial tool from a source checkout, even if the logbook binary is installed
 // elsewhere.
 func TestLessonsCommand(t *testing.T) {
+	testcache.DependOnCheckout()
 	// Use a temporary copy of the tutorials, so that exercises solved in the developer's checkout do not affect the
 	// result.
 	project := t.TempDir()
@@ -40,6 +43,7 @@ func TestLessonsCommand(t *testing.T) {
 // The Python command logbook-lessons accepts its directory argument and flags in any order. It reports unused
 // arguments as errors.
 func TestLessonsLauncherArguments(t *testing.T) {
+	testcache.DependOnCheckout()
 	python, err := exec.LookPath("python3")
 	if err != nil {
 		t.Skip("python3 is not installed")
@@ -59,6 +63,7 @@ print(folder.name, only, flags)`}, strings.Fields(typed)...)...).CombinedOutput(
 
 // An update by logbook-lessons removes a renamed lesson's old directory, but keeps the reader's copies and edited files.
 func TestLessonsLauncherUpdatesRenamedLessons(t *testing.T) {
+	testcache.DependOnCheckout()
 	python, err := exec.LookPath("python3")
 	if err != nil {
 		t.Skip("python3 is not installed")

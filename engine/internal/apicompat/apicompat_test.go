@@ -30,11 +30,13 @@ import (
 	"logbook/engine/stream"
 	"logbook/engine/web"
 	"logbook/engine/wire"
+	"logbook/internal/testcache"
 )
 
 // For each release, testdata holds Go files that use all its exported names. If they no longer compile, the API has
 // had a breaking change.
 func TestOfferedGoNames(t *testing.T) {
+	testcache.DependOnCheckout()
 	archives, err := filepath.Glob("testdata/*/api.zip")
 	require.NoError(t, err)
 	require.NotEmpty(t, archives)
@@ -240,6 +242,7 @@ func (d document) walk(path string, s schema, seen []string) (out []string) {
 
 // The Python client keeps its public names and parameters.
 func TestOfferedPythonNames(t *testing.T) {
+	testcache.DependOnCheckout()
 	python, err := exec.LookPath("python3")
 	if err != nil {
 		t.Skip("python3 is not installed")

@@ -12,11 +12,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"logbook/engine/internal/testmode"
+	"logbook/internal/testcache"
 )
 
 // runExported runs test files from a directory outside the module, where they cannot import its internal packages.
 func runExported(t *testing.T, sources ...string) {
 	t.Helper()
+	testcache.DependOnCheckout()
 	dir, args, tests := t.TempDir(), []string{"test", "-v", "-count=1"}, 0
 	for i, source := range sources {
 		file := filepath.Join(dir, fmt.Sprintf("run%d_test.go", i))

@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"logbook/engine/lab"
+	"logbook/internal/testcache"
 )
 
 // Cell is a code cell with a main body.
@@ -76,6 +77,7 @@ func stopBrokers(scratch string) {
 // may create files that this one needs.
 func Run(t *testing.T, n int) {
 	t.Helper()
+	testcache.DependOnCheckout()
 	i := slices.IndexFunc(cells, func(c *Cell) bool { return c.Number == n })
 	if i < 0 {
 		t.Fatalf("no cell %d", n)
