@@ -96,7 +96,7 @@ func cell02() {
 //line README.md:78
 	s := open("quorum")
 	s.Watch()
-	s.Kill(s.Active())
+	s.PowerOff(s.Active())
 	s.Until(func() bool { return s.Active() != 0 })
 	s.ShowTalk()
 }
@@ -119,7 +119,7 @@ func electedInTerm2(fsyncVote bool) []stage.BrokerID {
 	if winner == 2 {
 		voter = 3
 	}
-	s.Kill(voter)
+	s.PowerOff(voter)
 	if !fsyncVote {
 		s.ForgetVote(voter)
 	}

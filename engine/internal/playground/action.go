@@ -46,7 +46,7 @@ var brokerVerbs = map[string]struct {
 	code, text string
 }{
 	"kill":      {(*stage.Stage).KillProcess, "s.KillProcess(%d)", "Broker %d is killed (kill -9)"},
-	"poweroff":  {(*stage.Stage).Kill, "s.Kill(%d) // power failure", "Broker %d loses power"},
+	"poweroff":  {(*stage.Stage).PowerOff, "s.PowerOff(%d)", "Broker %d loses power"},
 	"wipe":      {(*stage.Stage).Wipe, "s.Wipe(%d)", "Broker %d stops and its disk is wiped"},
 	"start":     {(*stage.Stage).Start, "s.Start(%d)", "Broker %d restarts"},
 	"isolate":   {(*stage.Stage).Cut, "s.Cut(%d) // network partition", "Broker %d is isolated from the other brokers"},

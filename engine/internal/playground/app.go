@@ -163,7 +163,11 @@ func (a *app) entryOf(r simclient.Record) *entry { return a.logs[r.Partition.ID]
 
 func (a *app) findStall(id int, leader stage.BrokerID) stall {
 	const required = 2 // the default min.insync.replicas, which no move changes
-	found := a.s.findStall(ordersPartition(id), int(leader), toInts(a.s.stage.ISR(ordersPartition(id))), required)
+	var isr []int
+	if leader != 0 {
+		isr = toInts(a.s.stage.ISR(ordersPartition(id)))
+	}
+	found := a.s.findStall(ordersPartition(id), int(leader), isr, required)
 	if found.Text != "" && len(a.logs) > 1 {
 		found.Text = fmt.Sprintf("Partition %d: %s", id, found.Text)
 	}

@@ -39,6 +39,9 @@ func NewGroup(cluster Cluster, name, topic string, opt GroupOptions) *Group {
 	}
 }
 
+// Cluster returns the cluster that NewGroup was given.
+func (g *Group) Cluster() Cluster { return g.cluster }
+
 // Observe makes the consumers report their events to fn.
 func (g *Group) Observe(fn func(Event)) { g.observe = fn }
 

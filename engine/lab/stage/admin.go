@@ -83,12 +83,13 @@ func (s *Stage) CreateTopic(name string, partitions, replication int) {
 			}
 		}
 		for p := range partitions {
-			if len(s.ISR(service.Partition{Topic: name, ID: p})) < replication {
+			if len(s.leaderStatus(Partition{Topic: name, ID: p}).ISR) < replication {
 				return false
 			}
 		}
 		return true
 	})
+	s.rememberTopics()
 	s.Run(20 * time.Millisecond) // let each follower's first fetch reach its leader
 }
 
@@ -100,6 +101,7 @@ type Change struct {
 
 // Configure asks the controller to change a topic setting, and does not wait for the response.
 func (s *Stage) Configure(topic, setting, value string) *Change {
+	s.warnIfUnknown(Partition{Topic: topic})
 	admin := s.adminService()
 	if !s.Up(admin.ID()) {
 		return &Change{Done: true, Err: fmt.Errorf("stage: cannot change %s: all brokers are down", setting)}
@@ -112,6 +114,7 @@ func (s *Stage) Configure(topic, setting, value string) *Change {
 // Failover requests a new leader for a partition whose leader has failed, and waits for the result. Use it when
 // Options.Controller is "manual", which has no automatic failover.
 func (s *Stage) Failover(p service.Partition) error {
+	s.warnIfUnknown(p)
 	done, err := false, error(nil)
 	s.adminService().Failover(p, func(_ controller.FailoverResult, e error) { done, err = true, e })
 	s.await("the failover", func() bool { return done }, p)
@@ -143,7 +146,17 @@ func (s *Stage) leaderStatus(p service.Partition) (best struct {
 
 // Leader returns a partition's leader, or 0 if there is none. If several running brokers claim to be the leader, the
 // highest leader epoch wins.
-func (s *Stage) Leader(p service.Partition) BrokerID { return s.leaderStatus(p).Leader }
+func (s *Stage) Leader(p service.Partition) BrokerID {
+	s.checkPartition(p)
+	return s.leaderStatus(p).Leader
+}
 
-// ISR returns a partition's in-sync replicas according to its leader.
-func (s *Stage) ISR(p service.Partition) []BrokerID { return s.leaderStatus(p).ISR }
+// ISR returns a partition's in-sync replicas according to its leader, or nil while it has no leader.
+func (s *Stage) ISR(p service.Partition) []BrokerID {
+	s.checkPartition(p)
+	st := s.leaderStatus(p)
+	if st.Leader == 0 && !s.polling {
+		s.warn("ISR is empty because %v has no leader to report it; wait for one with UntilLed", p)
+	}
+	return st.ISR
+}

@@ -36,7 +36,8 @@ func (s *Stage) broker(id BrokerID) *broker {
 	return s.brokers[id-1]
 }
 
-// Service gives direct access to a simulated broker's request handlers.
+// Service gives direct access to a simulated broker's request handlers. For a broker that is down, they show its state
+// at the time it stopped.
 func (s *Stage) Service(id BrokerID) *service.Service { return s.broker(id).service }
 
 // Up reports whether a broker is running.
@@ -74,9 +75,14 @@ func (s *Stage) Start(id BrokerID) {
 	svc.Start()
 }
 
-// Kill simulates a power failure: the broker stops, and loses everything that it has not fsynced. For kill -9, use
+// PowerOff simulates a power failure: the broker stops, and loses everything that it has not fsynced. For kill -9, use
 // [Stage.KillProcess].
-func (s *Stage) Kill(id BrokerID) { s.stop(id, s.broker(id).disk.LosePower()) }
+func (s *Stage) PowerOff(id BrokerID) { s.stop(id, s.broker(id).disk.LosePower()) }
+
+// Kill is the former name of [Stage.PowerOff].
+//
+// Deprecated: Use [Stage.PowerOff] for a power failure, or [Stage.KillProcess] for kill -9.
+func (s *Stage) Kill(id BrokerID) { s.PowerOff(id) }
 
 // KillProcess simulates kill -9: the broker stops, but its unsynced writes survive in the page cache.
 func (s *Stage) KillProcess(id BrokerID) { s.stop(id, s.broker(id).disk.Kill()) }
@@ -106,13 +112,16 @@ func (s *Stage) stop(id BrokerID, disk *vfs.Mem) {
 	}
 }
 
-// KillAfter makes a broker lose power after the given number of disk operations (writes, fsyncs, renames).
+// KillAfter calls [Stage.PowerOff] after the given number of disk operations (writes, fsyncs, renames).
 func (s *Stage) KillAfter(id BrokerID, operations int) {
 	disk, left := s.broker(id).disk, operations
+	if operations < 1 {
+		s.warn("KillAfter(%d, %d) never stops the broker; count operations from 1, or call PowerOff", id, operations)
+	}
 	disk.After = func(vfs.Op) {
 		left--
 		if left == 0 {
-			s.Kill(id)
+			s.PowerOff(id)
 		}
 	}
 }
@@ -121,9 +130,12 @@ func (s *Stage) KillAfter(id BrokerID, operations int) {
 // metadata log is a vote, ForgetVote removes it and returns true. The broker must be down.
 func (s *Stage) ForgetVote(id BrokerID) bool {
 	b := s.broker(id)
+	if b.up {
+		panic(fmt.Sprintf("stage: cannot edit the metadata log of broker %d while it is running; call PowerOff first", id))
+	}
 	l, err := commitlog.Open("data/"+metadata.LogName, commitlog.Options{FS: b.disk})
-	if b.up || err != nil {
-		panic(fmt.Sprintf("stage: cannot edit the metadata log of broker %d; call Kill first: %v", id, err))
+	if err != nil {
+		panic(fmt.Sprintf("stage: cannot edit the metadata log of broker %d: %v", id, err))
 	}
 	defer l.Close()
 	last, err := l.Read(l.EndOffset() - 1)

@@ -57,6 +57,7 @@ func (s *Stage) NewGroup(name, topic string, opt GroupOptions) *Group {
 	if opt.MaxPollRecords < 0 || opt.ProcessingTime < 0 || opt.MaxPollInterval < 0 || opt.MaxPollInterval > group.MaxSessionTimeout {
 		panic(fmt.Sprintf("stage: invalid GroupOptions %+v: none may be negative, and MaxPollInterval is at most %v", opt, group.MaxSessionTimeout))
 	}
+	s.warnIfUnknown(Partition{Topic: topic})
 	opt.MaxPollRecords = cmp.Or(opt.MaxPollRecords, 500)
 	opt.MaxPollInterval = cmp.Or(opt.MaxPollInterval, 5*time.Minute)
 	return (*Group)(simclient.NewGroup(clientNetwork{s}, name, topic, simclient.GroupOptions(opt)))
@@ -66,7 +67,14 @@ func (s *Stage) NewGroup(name, topic string, opt GroupOptions) *Group {
 func (g *Group) Start(consumer int) { (*simclient.Group)(g).Start(consumer) }
 
 // Kill crashes a consumer: it neither commits nor leaves the group.
-func (g *Group) Kill(consumer int) { (*simclient.Group)(g).Kill(consumer) }
+func (g *Group) Kill(consumer int) {
+	if (*simclient.Group)(g).Status(consumer).State == simclient.Off {
+		g.stage().warn("Kill(%d) does nothing, because that consumer of the group was never started", consumer)
+	}
+	(*simclient.Group)(g).Kill(consumer)
+}
+
+func (g *Group) stage() *Stage { return (*simclient.Group)(g).Cluster().(clientNetwork).Stage }
 
 // Processed returns the values that a consumer has processed, including those before its restarts.
 func (g *Group) Processed(consumer int) []string {
@@ -76,6 +84,7 @@ func (g *Group) Processed(consumer int) []string {
 // Committed returns the group's committed offset of a partition. It returns 0 if the group has committed none, and -1
 // while it has no coordinator.
 func (g *Group) Committed(p Partition) int64 {
+	g.stage().checkPartition(p)
 	if offset, ok := (*simclient.Group)(g).Committed(p); ok {
 		return offset
 	}
@@ -88,6 +97,12 @@ type clientNetwork struct{ *Stage }
 func (n clientNetwork) After(d time.Duration, fn func()) { n.after(d, fn) }
 
 func (clientNetwork) DropsResponse() bool { return false }
+
+// Leader lets a client retry until the partition is created.
+func (n clientNetwork) Leader(p Partition) BrokerID {
+	n.warnIfUnknown(p)
+	return n.leaderStatus(p).Leader
+}
 
 // AnyBroker prefers the active controller, whose metadata is current.
 func (n clientNetwork) AnyBroker() BrokerID {

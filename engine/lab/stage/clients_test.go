@@ -24,7 +24,7 @@ func TestProducerRetriesAcrossAFailover(t *testing.T) {
 		producer.Send(p, "b")
 		s.Advance(100 * time.Millisecond)
 		assert.Empty(t, producer.Acknowledged())
-		s.Kill(s.Leader(p))
+		s.PowerOff(s.Leader(p))
 		s.Until(func() bool { return len(producer.Acknowledged()) == 2 })
 		assert.Equal(t, want, s.Read(p))
 	}
@@ -40,7 +40,7 @@ func TestGroupResumesAtItsCommittedOffset(t *testing.T) {
 
 	group.Kill(1)
 	for id := range stage.BrokerID(3) {
-		s.Kill(id + 1)
+		s.PowerOff(id + 1)
 	}
 	assert.EqualValues(t, -1, group.Committed(p))
 	producer.Send(p, "b")

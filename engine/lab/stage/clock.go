@@ -1,7 +1,9 @@
 package stage
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -138,12 +140,27 @@ func (s *Stage) Run(d time.Duration) {
 
 // Until runs the cluster until the given condition is true. After a minute of virtual time it panics with the
 // cluster's state.
-func (s *Stage) Until(done func() bool) { s.await("the condition passed to Until", done) }
+func (s *Stage) Until(done func() bool) {
+	s.awaited = nil
+	s.await("the condition passed to Until", done)
+	awaited := s.awaited
+	s.awaited = nil
+	for _, p := range awaited {
+		s.checkPartition(p)
+	}
+}
+
+// poll evaluates the condition of a wait.
+func (s *Stage) poll(done func() bool) bool {
+	defer func(outer bool) { s.polling = outer }(s.polling)
+	s.polling = true
+	return done()
+}
 
 // await runs the cluster until the given condition is true. On a timeout it panics with a message that says what it
 // was waiting for and describes the given partitions.
 func (s *Stage) await(goal string, done func() bool, partitions ...Partition) {
-	for end := s.now.Add(waitLimit); !done(); s.step(end) {
+	for end := s.now.Add(waitLimit); !s.poll(done); s.step(end) {
 		if !s.now.Before(end) {
 			panic(s.timeoutMessage(goal, partitions...))
 		}
@@ -154,9 +171,15 @@ func (s *Stage) await(goal string, done func() bool, partitions ...Partition) {
 // cause.
 func (s *Stage) timeoutMessage(goal string, partitions ...Partition) string {
 	var causes []string
-	for _, p := range partitions {
+	for _, p := range slices.Concat(partitions, s.awaited) {
 		causes = append(causes, s.describePartition(p))
 	}
+	causes = append(causes, s.describeCluster()...)
+	return fmt.Sprintf("stage: timed out after %v of virtual time waiting for %s:\n- %s", waitLimit, goal, strings.Join(causes, "\n- "))
+}
+
+// describeCluster lists the reasons why the cluster may be unable to make progress.
+func (s *Stage) describeCluster() []string {
 	faults := s.describeFaults()
 	if len(faults) == 0 {
 		faults = []string{"all brokers are up and connected"}
@@ -168,19 +191,17 @@ func (s *Stage) timeoutMessage(goal string, partitions ...Partition) string {
 	case s.opt.Controller == "manual":
 		faults = append(faults, "the manual controller elects a leader only when you call Failover")
 	}
-	return fmt.Sprintf("stage: timed out after %v of virtual time waiting for %s:\n- %s", waitLimit, goal, strings.Join(append(causes, faults...), "\n- "))
+	return faults
 }
 
 func (s *Stage) describePartition(p Partition) string {
 	if st := s.leaderStatus(p); st.Leader != 0 {
 		return fmt.Sprintf("%v has leader %d, replicas %v and ISR %v", p, st.Leader, st.Replicas, st.ISR)
 	}
-	for _, b := range s.brokers {
-		if t := b.service.Image().Topic(p.Topic); t != nil && p.ID >= 0 && p.ID < len(t.Partitions) {
-			return fmt.Sprintf("%v has no leader", p)
-		}
+	if _, ok := s.newestAssignment(p); ok {
+		return fmt.Sprintf("%v has no leader", p)
 	}
-	return fmt.Sprintf("%v does not exist (see CreateTopic)", p)
+	return cmp.Or(s.describeUnknown(p), fmt.Sprintf("%v does not exist in any broker's metadata", p))
 }
 
 func (s *Stage) describeFaults() (faults []string) {

@@ -27,7 +27,7 @@ func TestImpossibleCallsNameTheCause(t *testing.T) {
 		{nil, func(s *stage.Stage) { s.UntilLed(stage.Partition{Topic: "typo"}, 1) }, `typo/0 does not exist`},
 		{nil, func(s *stage.Stage) { s.Cut(3); s.Until(func() bool { return false }) }, `brokers 1 and 3 cannot reach each other`},
 		{[]stage.BrokerID{1, 2, 3}, func(s *stage.Stage) { s.Until(func() bool { return false }) }, `Until.*broker 3 is down`},
-		{nil, func(s *stage.Stage) { s.Kill(4) }, `no broker 4.*1 to 3`},
+		{nil, func(s *stage.Stage) { s.PowerOff(4) }, `no broker 4.*1 to 3`},
 		{nil, func(s *stage.Stage) { s.Slow(2, -time.Second) }, `negative`},
 		{nil, func(s *stage.Stage) { s.Run(1000 * time.Hour) }, `the limit is 24h`},
 	} {
@@ -35,7 +35,7 @@ func TestImpossibleCallsNameTheCause(t *testing.T) {
 			s := stage.Open(stage.Options{})
 			s.CreateTopic("flights", 1, 3)
 			for _, id := range c.killed {
-				s.Kill(id)
+				s.PowerOff(id)
 			}
 			defer func() { assert.Regexp(t, "(?s)^stage: .*"+c.want, fmt.Sprint(recover())) }()
 			c.call(s)
@@ -47,7 +47,7 @@ func TestTimePassesWithAllBrokersDown(t *testing.T) {
 	s := stage.Open(stage.Options{})
 	s.CreateTopic("flights", 1, 3)
 	for id := range stage.BrokerID(3) {
-		s.Kill(id + 1)
+		s.PowerOff(id + 1)
 	}
 	before := s.Now()
 	s.Run(time.Second)

@@ -25,7 +25,7 @@ func TestLastISRMemberLosesPowerAfterDeferredFsyncEnds(t *testing.T) {
 	produceAcksAll(t, s, "a", "b")
 	changeSetting(t, s, "flush.messages", "1")
 	isolateFollowers(s)
-	s.Kill(1)
+	s.PowerOff(1)
 	s.Start(1)
 	s.Advance(3 * time.Second)
 	s.Heal()

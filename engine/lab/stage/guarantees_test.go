@@ -61,7 +61,7 @@ func TestClusterWidePowerFailure(t *testing.T) {
 			s := openFiveBrokers(t, tc.settings)
 			produceAcksAll(t, s, "a", "b", "c", "d", "e")
 			for id := range stage.BrokerID(5) {
-				s.Kill(id + 1)
+				s.PowerOff(id + 1)
 			}
 			for id := range stage.BrokerID(5) {
 				s.Start(id + 1)
@@ -81,7 +81,7 @@ func TestLastISRMemberFails(t *testing.T) {
 	}{
 		"disk loss":                         {nil, (*stage.Stage).Wipe},
 		"disk loss with deferred fsync":     {deferred, (*stage.Stage).Wipe},
-		"power failure with deferred fsync": {deferred, (*stage.Stage).Kill},
+		"power failure with deferred fsync": {deferred, (*stage.Stage).PowerOff},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := openFiveBrokers(t, tc.settings)

@@ -1,7 +1,10 @@
 package stage
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
+	"io/fs"
 	"iter"
 	"math"
 
@@ -14,13 +17,13 @@ import (
 // Held returns the record values that a broker's replica holds, including those above the high watermark. If the
 // broker is down, they are read from its disk.
 func (s *Stage) Held(id BrokerID, p Partition) []string {
-	log, _ := s.broker(id).readLog(p) // ignore the error: a broker without this replica has no values
+	log, _ := s.checkReplica(id, p).readLog(p) // ignore the error: a broker without this replica has no values
 	return log.values
 }
 
 // Fsynced returns the values in a broker's replica that would survive a power failure.
 func (s *Stage) Fsynced(id BrokerID, p Partition) []string {
-	log, _ := readDisk(s.broker(id).disk.LosePower(), p) // ignore the error: a broker without this replica has no values
+	log, _ := readDisk(s.checkReplica(id, p).disk.LosePower(), p) // ignore the error: a broker without this replica has no values
 	return log.values
 }
 
@@ -36,7 +39,10 @@ func (s *Stage) Epochs(id BrokerID, p Partition) (epochs []commitlog.EpochStart)
 
 // Sums returns a hash of each batch in a broker's replica, for checking that replicas hold the same bytes.
 func (s *Stage) Sums(id BrokerID, p Partition) []commitlog.FrameDigest {
-	log, err := s.broker(id).readLog(p)
+	log, err := s.checkReplica(id, p).readLog(p)
+	if errors.Is(err, fs.ErrNotExist) {
+		panic("stage: " + cmp.Or(s.describeUnknown(p), fmt.Sprintf("cannot read %v on broker %d, which has no replica of it on its disk", p, id)))
+	}
 	if err != nil {
 		panic(fmt.Sprintf("stage: cannot read %v on broker %d: %v", p, id, err))
 	}

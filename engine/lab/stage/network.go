@@ -2,6 +2,8 @@ package stage
 
 import (
 	"fmt"
+	"maps"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -12,7 +14,7 @@ import (
 
 // Cut isolates a broker: messages between it and the other brokers are silently dropped. Clients still reach it.
 func (s *Stage) Cut(id BrokerID) {
-	s.isolated[id] = true
+	s.isolated[s.broker(id).id] = true
 	for _, o := range s.brokers {
 		if o.id != id {
 			s.cut[[2]BrokerID{id, o.id}], s.cut[[2]BrokerID{o.id, id}] = true, true
@@ -20,8 +22,14 @@ func (s *Stage) Cut(id BrokerID) {
 	}
 }
 
+// isolatedFromAll reports whether a broker was cut off, and Join has restored none of its links.
+func (s *Stage) isolatedFromAll(b *broker) bool {
+	return s.isolated[b.id] && !slices.ContainsFunc(s.brokers, func(o *broker) bool { return o != b && !s.cut[[2]BrokerID{b.id, o.id}] })
+}
+
 // Join restores the link between two brokers.
 func (s *Stage) Join(a, b BrokerID) {
+	a, b = s.broker(a).id, s.broker(b).id
 	delete(s.cut, [2]BrokerID{a, b})
 	delete(s.cut, [2]BrokerID{b, a})
 }
@@ -48,7 +56,7 @@ func (s *Stage) Slow(id BrokerID, by time.Duration) {
 	if by < 0 {
 		panic(fmt.Sprintf("stage: the delay %v is negative; use 0 for none", by))
 	}
-	s.slow[id] = by
+	s.slow[s.broker(id).id] = by
 }
 
 // Message is a message in flight between two brokers. Its fields are read-only.
@@ -80,7 +88,7 @@ func (m *Message) Kind() string {
 			return "NewLeader"
 		}
 	}
-	_, name, _ := strings.Cut(fmt.Sprintf("%T", body), ".")
+	_, name, _ := strings.Cut(reflect.TypeOf(body).String(), ".")
 	return name
 }
 
@@ -121,6 +129,10 @@ func (s *Stage) Messages() []*Message {
 
 // InFlight returns the messages of one kind (see Message.Kind) on one link that can still arrive, oldest first.
 func (s *Stage) InFlight(from, to BrokerID, kind string) []*Message {
+	from, to = s.broker(from).id, s.broker(to).id
+	if !s.kinds[kind] {
+		s.warn("no message of kind %q has been sent; the kinds so far are %q", kind, slices.Sorted(maps.Keys(s.kinds)))
+	}
 	return slices.DeleteFunc(s.Messages(), func(m *Message) bool { return m.Dropped || m.From != from || m.To != to || m.Kind() != kind })
 }
 
@@ -141,6 +153,7 @@ func (s *Stage) send(from *broker, to BrokerID, body service.PeerMessage) error 
 		s.pruneMessages()
 	}
 	s.messages = append(s.messages, m)
+	s.kinds[m.Kind()] = true
 	m.deliverAfter(s.opt.Latency + s.slow[from.id] + s.slow[to])
 	return nil
 }

@@ -13,7 +13,8 @@ import (
 // Partition names a partition.
 type Partition = service.Partition
 
-// Values of the producer's acks setting.
+// Values of the producer's acks setting, as Kafka defines them. AcksAll is what Logbook's own protocol calls "quorum":
+// unlike stream.AcksAll, it succeeds if a follower leaves the ISR while the write waits.
 const (
 	AcksAll    = replica.Quorum   // acks=all: every in-sync replica has the record
 	AcksLeader = replica.OnLeader // acks=1: the leader has it
@@ -29,6 +30,7 @@ type Write struct {
 
 // Send sends a produce request to a broker and does not wait for the response.
 func (s *Stage) Send(at BrokerID, p Partition, acks replica.Acks, value string) *Write {
+	s.warnIfUnknown(p)
 	if !s.Up(at) {
 		return &Write{Done: true, Err: fmt.Errorf("stage: broker %d is down; start it, or send to another broker", at)}
 	}
@@ -52,35 +54,21 @@ func (s *Stage) Produce(at BrokerID, p service.Partition, acks replica.Acks, val
 	return w.Offset, w.Took, w.Err
 }
 
-// Read returns the values that a consumer gets from a partition's leader.
-func (s *Stage) Read(p Partition) (values []string) {
-	leader := s.Leader(p)
-	if leader == 0 {
-		return nil
-	}
-	var got []service.Fetched
-	s.Service(leader).Fetch(service.Fetch{Partitions: []service.FetchPartition{{Partition: p, MaxBytes: 1 << 20}}}, func(f []service.Fetched) { got = f })
-	s.await("a fetch response", func() bool { return got != nil }, p)
-	if got[0].Err != nil {
-		panic(fmt.Sprintf("stage: %v", got[0].Err))
-	}
-	for r, err := range got[0].Records(0) {
-		if err != nil {
-			panic(fmt.Sprintf("stage: %v", err))
-		}
-		values = append(values, string(r.Value))
-	}
-	return values
-}
-
 // UntilInSync runs the cluster until the ISR of a partition has n members.
 func (s *Stage) UntilInSync(p Partition, n int) {
-	s.await(fmt.Sprintf("an ISR of size %d", n), func() bool { return len(s.ISR(p)) == n }, p)
+	s.await(fmt.Sprintf("an ISR of size %d", n), func() bool { return len(s.leaderStatus(p).ISR) == n }, p)
+	s.checkPartition(p)
 }
 
 // UntilLed runs the cluster until p has a leader other than the given broker, and returns that leader. Pass 0 to accept
 // any leader.
 func (s *Stage) UntilLed(p Partition, not BrokerID) (leader BrokerID) {
-	s.await(fmt.Sprintf("a leader other than broker %d", not), func() bool { leader = s.Leader(p); return leader != 0 && leader != not }, p)
+	if not != 0 {
+		not = s.broker(not).id
+	}
+	s.await(fmt.Sprintf("a leader other than broker %d", not), func() bool {
+		leader = s.leaderStatus(p).Leader
+		return leader != 0 && leader != not
+	}, p)
 	return leader
 }

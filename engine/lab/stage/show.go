@@ -14,6 +14,7 @@ import (
 // it believes it has. A broker that is down is drawn with the records on its disk. Records that differ from the
 // leader's are marked as diverged.
 func (s *Stage) Show(p service.Partition) {
+	s.checkPartition(p)
 	st := s.leaderStatus(p)
 	var rows []lab.ReplicaRow
 	for _, b := range s.brokers {
@@ -50,15 +51,19 @@ func (s *Stage) describeRole(b *broker, p Partition) string {
 			own = st
 		}
 	}
-	connected := slices.ContainsFunc(s.brokers, func(o *broker) bool { return o != b && !s.cut[[2]BrokerID{b.id, o.id}] })
+	// A follower hears of a change to the ISR after its leader.
+	leader, isr := s.leaderStatus(p), own.Assignment.ISR
+	if leader.Leader != 0 {
+		isr = leader.ISR
+	}
 	switch {
-	case own.Role == replica.Leader && s.Leader(p) != b.id:
+	case own.Role == replica.Leader && leader.Leader != b.id:
 		return fmt.Sprint("stale leader, epoch ", own.Assignment.LeaderEpoch)
 	case own.Assignment.Leader == replica.None:
 		return "no leader"
-	case s.isolated[b.id] && !connected:
+	case s.isolatedFromAll(b):
 		return string(own.Role) + ", isolated"
-	case !slices.Contains(own.Assignment.ISR, b.id) || s.Leader(p) != 0 && !slices.Contains(s.ISR(p), b.id):
+	case !slices.Contains(isr, b.id):
 		return string(own.Role) + ", not in sync"
 	}
 	return string(own.Role)

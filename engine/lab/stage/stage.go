@@ -1,5 +1,10 @@
 // Package stage (teaching API) runs a cluster deterministically, in one goroutine and in virtual time.
 // The brokers are the real ones (package service). Their disks, network and clock are simulated, and the caller injects faults.
+// It is the place to start an experiment with failures, in a notebook or in a test.
+//
+// A method panics if it is given a broker or a partition that does not exist, except that a request for such a
+// partition fails or is retried, as a client's would be. That, and any other result that is easy to misread, such as an
+// empty read from a partition without a leader, is explained once on standard error.
 package stage
 
 import (
@@ -43,6 +48,12 @@ type Stage struct {
 	messages []*Message // in flight, oldest first
 	raft     *raftDiagram
 	records  *lab.Recorder
+
+	partitionCounts map[string]int  // of every topic that has existed
+	kinds           map[string]bool // the kinds of message that InFlight can ask for
+	polling         bool            // the condition of a wait is being evaluated
+	awaited         []Partition     // the unknown partitions that such a condition has named
+	warned          map[string]bool
 }
 
 type event struct {
@@ -66,9 +77,13 @@ func Open(opt Options) *Stage {
 	if opt.Latency < 0 {
 		panic("stage: Options.Latency is negative; use 0 for the default")
 	}
+	if opt.Brokers < 0 {
+		panic("stage: Options.Brokers is negative; use 0 for the default")
+	}
 	s := &Stage{
 		opt: opt, began: time.Unix(1_700_000_000, 0), records: lab.Record(opt.Brokers), raft: newRaftDiagram(opt.Brokers),
 		cut: map[[2]BrokerID]bool{}, isolated: map[BrokerID]bool{}, slow: map[BrokerID]time.Duration{},
+		partitionCounts: map[string]int{}, warned: map[string]bool{}, kinds: map[string]bool{"Fetch": true, "FetchResponse": true, "NewLeader": true},
 	}
 	s.now = s.began
 	for id := range BrokerID(opt.Brokers) {

@@ -74,11 +74,20 @@ func TestUnsyncedRecordsSurviveOnlyProcessKill(t *testing.T) {
 	s.Advance(10 * time.Millisecond)
 	require.Equal(t, []string{"a"}, s.Fsynced(1, flights))
 	s.KillProcess(1)
-	s.Kill(2)
+	s.PowerOff(2)
 	s.Wipe(3)
 	require.Equal(t, []string{"a", "b"}, s.Held(1, flights))
 	require.Equal(t, []string{"a"}, s.Held(2, flights))
 	require.Empty(t, s.Held(3, flights))
+}
+
+func TestKillIsStillAPowerFailure(t *testing.T) {
+	s := stage.Open(stage.Options{Settings: map[string]string{"flush.messages": "1000"}})
+	s.CreateTopic("flights", 1, 3)
+	produceAcksAll(t, s, "a")
+	s.Kill(1) //nolint:staticcheck // saved notebooks use the deprecated name
+	require.False(t, s.Up(1))
+	require.Empty(t, s.Held(1, flights))
 }
 
 func TestHoldReleaseAndDrop(t *testing.T) {
@@ -99,6 +108,21 @@ func TestHoldReleaseAndDrop(t *testing.T) {
 	require.NoError(t, w.Err, "broker 3 retries its fetch")
 }
 
+func ExampleStage_UntilInSync() {
+	s := stage.Open(stage.Options{})
+	s.CreateTopic("flights", 1, 3)
+	s.PowerOff(3)
+	s.UntilInSync(flights, 2)
+	s.Start(3)
+	s.UntilInSync(flights, 3)
+	s.Show(flights)
+	// Output:
+	// broker 1  leader
+	// broker 2  follower
+	// broker 3  follower
+	// high watermark 0
+}
+
 func ExampleStage_Show() {
 	s := stage.Open(stage.Options{})
 	s.CreateTopic("flights", 1, 3)
@@ -106,7 +130,7 @@ func ExampleStage_Show() {
 	s.Send(1, flights, stage.AcksLeader, "a")
 	s.Advance(3 * time.Second)
 	s.Show(flights)
-	s.Kill(1)
+	s.PowerOff(1)
 	s.Show(flights)
 	// Output:
 	// broker 1  stale leader, epoch 0  0:a
