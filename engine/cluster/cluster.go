@@ -37,7 +37,8 @@ type Options struct {
 	// LagTimeout, if nonzero, makes replicas recover automatically as in Kafka: they truncate divergent records, leave
 	// the ISR after lagging for this long, and rejoin it when they have caught up.
 	LagTimeout time.Duration
-	// Partitioner maps keys to partitions, and is stored in the metadata of each new topic. The default is topic.SHA256.
+	// Partitioner maps keys to partitions in Send, and is stored in the metadata of each new topic. The default is
+	// topic.SHA256.
 	Partitioner topic.Partitioner
 	// Choose picks the new leader in a failover. The default, controller.Longest, picks the in-sync replica with the
 	// longest log.
@@ -58,6 +59,7 @@ type Cluster struct {
 	opt        Options
 	controller *controller.Ledger
 	network    *network
+	turns      topic.Turns
 	queue      []func() // background tasks that have not run yet; used only if Options.Sequential is set
 
 	mu     sync.Mutex // serializes Start, Stop, Close and CreateTopic
@@ -268,6 +270,9 @@ func (c *Cluster) CreateTopic(name string, partitions, replication int) error {
 		return err
 	}
 	placed, err := controller.Place(image.Brokers(), partitions, replication)
+	if e, ok := errors.AsType[*controller.BrokerError](err); ok && replication > len(image.Brokers()) {
+		e.Reason += "; add brokers with Cluster.Start, or use package lab/stage, whose Open starts a cluster that fails over by itself"
+	}
 	if err != nil {
 		return err
 	}
@@ -292,7 +297,7 @@ func (c *Cluster) CreateTopic(name string, partitions, replication int) error {
 	return nil
 }
 
-// Appended is the result of Append.
+// Appended is the result of Append and Send.
 type Appended struct {
 	Partition Partition
 	Leader    BrokerID
@@ -301,7 +306,7 @@ type Appended struct {
 }
 
 // Append appends records through the partition's leader and returns when Options.Acks is satisfied. After an error,
-// the records may still be in the leader's log.
+// the records may still be in the leader's log. To choose the partition by key, use Send.
 //
 // Errors: *controller.UnknownPartitionError, *BrokerDownError (call Failover), and any error of node.Node.Append.
 func (c *Cluster) Append(ctx context.Context, p Partition, rs ...record.Record) (Appended, error) {
@@ -323,6 +328,26 @@ func (c *Cluster) Append(ctx context.Context, p Partition, rs ...record.Record) 
 	}
 	at, err := n.AppendAndWait(ctx, p, c.opt.Acks, b)
 	return Appended{Partition: p, Leader: n.ID(), Offset: at.BaseOffset, Timestamp: at.Timestamp}, err
+}
+
+// Send appends a record to the partition that its key maps to, under the partitioner that the topic was created with.
+// Records with a nil key go to the partitions in turn. The result names the partition even if the append fails, so that
+// the caller can pass it to Failover.
+//
+// Errors: *topic.UnknownError, and those of Append.
+func (c *Cluster) Send(ctx context.Context, topicName string, r record.Record) (Appended, error) {
+	t := c.controller.Image().Topic(topicName)
+	if t == nil {
+		return Appended{}, &topic.UnknownError{Name: topicName}
+	}
+	partitioner, err := topic.PartitionerByName(t.Partitioner)
+	if err != nil {
+		return Appended{}, err
+	}
+	p := Partition{Topic: topicName, ID: c.turns.Choose(topicName, partitioner, r.Key, len(t.Partitions))}
+	at, err := c.Append(ctx, p, r)
+	at.Partition = p
+	return at, err
 }
 
 // leader returns the node that leads a partition.

@@ -339,3 +339,61 @@ func TestElectionOfShorterLog(t *testing.T) {
 		})
 	}
 }
+
+func TestSendRoutesByTheTopicsPartitioner(t *testing.T) {
+	w := newTestCluster(t, 3, cluster.Options{Sequential: true})
+	require.NoError(t, w.CreateTopic("orders", 3, 2))
+	require.NoError(t, w.Close())
+	w.opt.Partitioner = topic.Murmur2 // applies only to new topics
+	w.open()
+	w.start(1, 2, 3)
+
+	want := map[int][]string{}
+	for i := range 12 {
+		r := record.Record{Value: fmt.Append(nil, i)}
+		id := i % 3 // the first records have no key
+		if i >= 4 {
+			r.Key = fmt.Append(nil, "user-", i%5)
+			id = topic.SHA256.Partition(r.Key, 3)
+		}
+		at, err := w.Send(t.Context(), "orders", r)
+		require.NoError(t, err)
+		assert.Equal(t, cluster.Partition{Topic: "orders", ID: id}, at.Partition)
+		assert.EqualValues(t, id+1, at.Leader)
+		assert.EqualValues(t, len(want[id]), at.Offset)
+		want[id] = append(want[id], string(r.Value))
+	}
+	for id, values := range want {
+		var got []string
+		for r, err := range w.Records(cluster.Partition{Topic: "orders", ID: id}, 0) {
+			require.NoError(t, err)
+			got = append(got, string(r.Value))
+		}
+		assert.Equal(t, values, got)
+	}
+
+	_, err := w.Send(t.Context(), "order", record.Record{})
+	assert.ErrorAs(t, err, new(*topic.UnknownError))
+}
+
+func TestSendNamesThePartitionToFailOver(t *testing.T) {
+	w := newTestCluster(t, 2, cluster.Options{Sequential: true})
+	r := record.Record{Key: []byte("DTW"), Value: []byte("delayed")}
+	w.stop(1)
+	at, err := w.Send(t.Context(), "flights", r)
+	require.ErrorAs(t, err, new(*cluster.BrokerDownError))
+	_, err = w.Failover(t.Context(), at.Partition)
+	require.NoError(t, err)
+	at, err = w.Send(t.Context(), "flights", r)
+	require.NoError(t, err)
+	assert.EqualValues(t, 2, at.Leader)
+}
+
+func TestCreateTopicWithoutBrokersSaysWhatToDo(t *testing.T) {
+	c, err := cluster.Open("root", cluster.Options{Log: commitlog.Options{FS: vfs.NewMem()}})
+	require.NoError(t, err)
+	defer c.Close()
+	err = c.CreateTopic("flights", 1, 3)
+	require.ErrorAs(t, err, new(*controller.BrokerError))
+	assert.Regexp(t, `Cluster\.Start.*lab/stage`, err.Error())
+}
