@@ -174,9 +174,11 @@ func (w *workload) read(t require.TestingT, c *stream.Client, p stream.Partition
 		bounds, err := browse.Bounds(w.t.Context(), c.Transport(), p)
 		require.NoError(t, err)
 		var records []record.Record
-		for r, err := range bounds.Records(w.t.Context(), c.Transport()) {
+		reader := browse.NewReader(c.Transport().Fetch, p)
+		reader.SkipDeleted = func(_, _ int64) bool { return true }
+		for f, err := range reader.Range(w.t.Context(), bounds.Start, bounds.End) {
 			require.NoError(t, err)
-			records = append(records, r)
+			records = append(records, f.Records...)
 		}
 		after, err := browse.Bounds(w.t.Context(), c.Transport(), p)
 		require.NoError(t, err)
