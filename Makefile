@@ -1,6 +1,7 @@
 # Two commands matter: make notebook and make test.
 
 BUILD := $(CURDIR)/.build
+USER_JUPYTER_DATA_DIR := $(value JUPYTER_DATA_DIR)
 export JUPYTER_PATH := $(BUILD)/jupyter
 export JUPYTER_DATA_DIR := $(BUILD)/jupyter/data
 export JUPYTER_CONFIG_DIR := $(BUILD)/jupyter/config
@@ -40,7 +41,7 @@ CHAOS ?= 10m
 
 .DEFAULT_GOAL := help
 .PHONY: help notebook phase start exercise broker lessons reset test test-all test-race test-exhaustive test-portable test-stalls test-kernel playground test-playground lint-js js-tools
-.PHONY: kernel need-go check vet-darwin cross packages book kafka lint pins need-gcc tools linter weave unweave
+.PHONY: kernel need-go check vet-darwin cross packages book kafka lint pins need-gcc tools install-kernel linter weave unweave
 .PHONY: bench compare crash mutants simulate chaos upgrade judges fuzz module clean
 
 help: ## list the targets
@@ -180,6 +181,11 @@ need-gcc:
 tools: ## build the kernel and install Jupyter into .build
 	@tools/need python3
 	@$(PYTHON3) notebooks/kernel/install.py
+
+install-kernel: export JUPYTER_DATA_DIR := $(USER_JUPYTER_DATA_DIR)
+install-kernel: ## register the kernel for your user, for VS Code and your own Jupyter
+	@tools/need python3
+	@$(PYTHON3) notebooks/kernel/install.py --user
 
 linter:
 	@tools/need go python3

@@ -1,17 +1,21 @@
 """Installs what the notebooks need into .build: Jupyter, the Go kernel and its tools. Outside .build it writes only Go's caches.
 
-    install.py [--headless]
+    install.py [--headless] [--user]
 
-It skips what is installed already. With --headless it installs only what executing a notebook needs.
+It skips what is installed already. With --headless it installs only what executing a notebook needs. With --user it also
+registers the kernel in the user's Jupyter data directory, where VS Code and any other Jupyter look for it.
 """
 
 from __future__ import annotations
 
+import argparse
 import collections
 import fcntl
 import hashlib
+import json
 import os
 import pathlib
+import shlex
 import shutil
 import subprocess
 import sys
@@ -23,6 +27,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 HERE = ROOT / "notebooks" / "kernel"
 BUILD = ROOT / ".build"
 PYTHON = BUILD / "venv" / "bin" / "python"
+KERNEL_NAME = "Logbook (Go)"
 
 # JupyterLab settings: turn off news and update checks, and raise the completion timeout, since the kernel can take
 # longer than the default allows.
@@ -201,14 +206,37 @@ def compile_lessons(part: Part, pattern: str) -> None:
     part.command("go", "test", "-run", "^$", pattern)
 
 
+def write_spec(spec: pathlib.Path, program: str) -> None:
+    """Write a kernel spec to the directory ``spec``. It keeps working if it is copied. Jupyter finds its script as ``program``."""
+    spec.mkdir(parents=True, exist_ok=True)
+    shutil.copy(HERE / "launch", spec / "kernel")
+    go = shutil.which("go")
+    (spec / "paths").write_bytes(os.fsencode(f"{ROOT}\n{os.path.dirname(go or '')}\n"))
+    settings = {"argv": [program, "--kernel", "{connection_file}"], "display_name": KERNEL_NAME, "language": "go", "interrupt_mode": "message"}
+    (spec / "kernel.json").write_text(json.dumps(settings, indent=1) + "\n")
+
+
 def register() -> None:
-    """Register the kernel with Jupyter."""
-    spec = BUILD / "jupyter" / "kernels" / "logbook"
-    for folder in (spec, BUILD / "jupyter" / "data", BUILD / "jupyter" / "config", BUILD / "jupyter" / "runtime"):
-        folder.mkdir(parents=True, exist_ok=True)
-    for name in ("kernel.json", "kernel"):
-        shutil.copy(HERE / name, spec / name)
+    """Register the kernel with the Jupyter in .build."""
+    write_spec(BUILD / "jupyter" / "kernels" / "logbook", "{resource_dir}/kernel")
+    for folder in ("data", "config", "runtime"):
+        (BUILD / "jupyter" / folder).mkdir(exist_ok=True)
     (BUILD / "jupyter" / "config" / "jupyter_server_config.py").write_text(SERVER_SETTINGS)
+
+
+def register_for_user() -> None:
+    """Register the kernel in the user's Jupyter data directory, in place of another checkout's."""
+    ask = "import os, sys, jupyter_core.paths as p; sys.stdout.buffer.write(os.fsencode(p.jupyter_data_dir()))"
+    spec = pathlib.Path(os.fsdecode(subprocess.check_output([PYTHON, "-c", ask])), "kernels", "logbook").absolute()
+    try:
+        if (spec / "kernel.json").exists() and KERNEL_NAME.encode() not in (spec / "kernel.json").read_bytes():
+            sys.exit(f"{spec} is another kernel with the name logbook; rename or remove it, and run the command again")
+        if spec.is_symlink():  # to a checkout's own spec, which must not change
+            spec.unlink()
+        write_spec(spec, str(spec / "kernel"))  # VS Code did not expand {resource_dir} before 2025
+    except OSError as e:
+        sys.exit(f"cannot register the kernel in {spec}: {e}; set JUPYTER_DATA_DIR to use another directory")
+    print(f'registered the kernel "{KERNEL_NAME}" for {ROOT}\nto remove it: rm -r {shlex.quote(str(spec))}')
 
 
 TOOLS = [HERE / "go.mod", HERE / "go.sum"]
@@ -290,10 +318,16 @@ def install_first() -> None:
 
 def main() -> None:
     """Install everything, or with --headless only Jupyter and the kernel."""
-    if sys.argv[1:] == ["--headless"]:
+    parser = argparse.ArgumentParser(usage=__doc__)
+    parser.add_argument("--headless", action="store_true")
+    parser.add_argument("--user", action="store_true")
+    flags = parser.parse_args()
+    if flags.headless:
         install_first()
-        return
-    install([first_parts(), *([part] for part in later_parts())], "This takes about five minutes on two cores and downloads 300 MB.")
+    else:
+        install([first_parts(), *([part] for part in later_parts())], "This takes about five minutes on two cores and downloads 300 MB.")
+    if flags.user:
+        register_for_user()
 
 
 if __name__ == "__main__":
