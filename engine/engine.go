@@ -33,8 +33,8 @@ type Options struct {
 	ManualMaintenance bool
 }
 
-// Engine is an embedded broker (package service) without network listeners. It has the methods of stream.Client, and
-// stores topics and consumer groups in one directory:
+// Engine is an embedded broker (package service) without network listeners. It has the methods of [stream.Client], such
+// as OpenTopic, Producer, Consumer and JoinGroup, and stores topics and consumer groups in one directory:
 //
 //	dir/__cluster_metadata/  the metadata log
 //	dir/topics/NAME/         each topic's partitions

@@ -10,6 +10,8 @@ import (
 // StartBrokers starts a cluster of n broker processes and returns their addresses. To kill one of them, such as broker
 // 2, call KillBroker(OneOf(lesson, 2)). The broker session timeout is 5 s, so that a busy machine causes no failover,
 // unless LOGBOOK_HEALTH_EVERY is set.
+//
+// For a failure that repeats exactly and takes no real time, use [logbook/engine/lab/stage].
 func StartBrokers(lesson string, n int) (addresses []string) {
 	StopBrokers(lesson, n)
 	buildCommand()

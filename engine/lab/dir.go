@@ -2,7 +2,8 @@
 // processes and scratch directories that persist between cells. It renders HTML and SVG in a notebook and equivalent
 // text elsewhere, so that a lesson's output can be tested.
 //
-// Only lessons import it. It panics on errors that a cell cannot handle, such as a missing data file.
+// It is for the lessons and for your own notebooks, and panics on errors that a cell cannot handle, such as a missing
+// data file. For a cluster whose brokers and network fail on command, see [logbook/engine/lab/stage].
 package lab
 
 import (

@@ -1,5 +1,6 @@
 // Package trio runs three broker processes on a network that can be partitioned, for the finale of lesson 11.
-// Like package lab, it panics on errors that a cell could not handle.
+// Like package lab, it panics on errors that a cell could not handle. For an experiment of your own, start with
+// [logbook/engine/lab/stage].
 //
 // An experiment has the same outcome however slowly it runs, because no election depends on a timeout. The brokers use the
 // manual controller, which runs on broker 1 and grants no leases, and [Cluster.Kill] tells it when the leader is dead.
