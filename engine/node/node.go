@@ -49,8 +49,9 @@ type Options struct {
 	// Unsynced, if set, returns a partition's limits on data that is acknowledged but not yet fsynced, like Kafka's
 	// flush.messages and flush.ms.
 	Unsynced func(Partition) commitlog.Unsynced
-	// Recreated, if set, reports whether a partition's topic may have replaced a deleted one, whose producers may still be
-	// running. It must not use the node.
+	// Recreated has no effect.
+	//
+	// Deprecated: A producer may continue its sequence in any partition that has never held a record.
 	Recreated func(Partition) bool
 	// Machine creates the state machine that runs the replication protocol for one replica. The default is replica.New.
 	Machine func(cfg replica.Config, log replica.Log, highWatermark int64) replica.Machine

@@ -4,6 +4,7 @@ import (
 	"container/list"
 	"fmt"
 	"math"
+	"slices"
 	"testing"
 
 	"logbook/engine/commitlog"
@@ -62,7 +63,7 @@ type producerState struct {
 	epoch    int16
 	lruEntry *list.Element    // element in producerCache.recent
 	batches  []*producerBatch // latest batches, oldest first
-	refused  int32            // lowest sequence number that checkFirstBatch has refused in this epoch, or 0
+	refused  []int32          // sequence numbers that checkFirstBatch has refused in this epoch, until a batch is accepted
 
 	inTxn bool // a transaction is open
 	// lastEndedTxn is used to drop duplicate transaction markers. A producer's transactions are numbered in order, and
@@ -89,7 +90,7 @@ func (s *producerCache) getOrCreate(id int64, epoch int16) *producerState {
 // setEpoch switches to a new producer epoch, which restarts the sequence at 0.
 func (st *producerState) setEpoch(epoch int16) {
 	if epoch != st.epoch {
-		st.epoch, st.batches, st.refused = epoch, nil, 0
+		st.epoch, st.batches, st.refused = epoch, nil, nil
 	}
 }
 
@@ -118,7 +119,7 @@ func (s *producerCache) checkBatch(p Partition, b commitlog.ProducerBatch) (dupl
 		return nil, ErrNoTransaction
 	case !b.Transactional && st != nil && st.inTxn:
 		return nil, ErrOutsideTransaction
-	case st == nil:
+	case st == nil || len(st.refused) > 0:
 		return nil, nil // an unknown producer may start at any sequence number, but see checkFirstBatch
 	case b.Epoch > st.epoch:
 		if b.First != 0 {
@@ -141,33 +142,32 @@ func (s *producerCache) checkBatch(p Partition, b commitlog.ProducerBatch) (dupl
 
 // errResendInOrder makes a producer retry, starting with its oldest unacknowledged batch.
 var errResendInOrder = fault.New(failure.Unavailable, fault.NotLeaderForPartition,
-	"node: the producer's first batch in this recreated topic does not start at sequence number 0; try again")
+	"node: the producer's first batch in this partition does not start at sequence number 0; try again")
+
+// maxRefusals is how often checkFirstBatch refuses a producer. One that retries its batches needs fewer attempts.
+const maxRefusals = 3 * batchesPerProducer
 
 // checkFirstBatch refuses a batch that may have overtaken its producer's first one, which would then be lost
 // (KAFKA-15591). This can be detected only if the partition has never held a record, because otherwise the producer's
 // state may have been evicted. d.mu must be held.
 //
-// In a recreated topic, the producer may instead be continuing its sequence from the deleted topic, and librdkafka treats
-// a sequence error for its oldest batch as fatal. So the refusal is retriable there. A client retries its oldest batch
-// first, so the lowest refused sequence number is accepted when it arrives again.
+// The earlier batches may also never come: they were rejected for good, or went to a deleted topic or a replaced cluster.
+// So the refusal is retriable. A client retries its oldest batch first, so a batch is accepted when it arrives again and is
+// the oldest of those that may be in flight.
 func (d *replicaDriver) checkFirstBatch(b commitlog.ProducerBatch) error {
 	st := d.producers.byID[b.ID]
-	started, refused := st != nil && len(st.batches) > 0, st != nil && st.refused > 0
+	started, refused := st != nil && len(st.batches) > 0, st != nil && len(st.refused) > 0
 	if b.First == 0 || started || (!refused && d.log.EndOffset() > 0) {
 		return nil
 	}
 	st = d.producers.getOrCreate(b.ID, b.Epoch)
-	recreated := d.node.opt.Recreated != nil && d.node.opt.Recreated(d.partition)
-	if recreated && refused && b.First == st.refused {
+	st.setEpoch(b.Epoch)
+	inFlight := st.refused[max(0, len(st.refused)-batchesPerProducer):]
+	if (len(inFlight) > 0 && b.First == slices.Min(inFlight)) || len(st.refused) == maxRefusals {
 		return nil
 	}
-	if !refused || b.First < st.refused {
-		st.refused = b.First
-	}
-	if recreated {
-		return errResendInOrder
-	}
-	return &SequenceError{Partition: d.partition, ProducerID: b.ID, Expected: 0, Got: b.First}
+	st.refused = append(st.refused, b.First)
+	return errResendInOrder
 }
 
 // addBatch updates a producer's state with a data batch or a transaction marker.
@@ -178,7 +178,7 @@ func (s *producerCache) addBatch(b commitlog.ProducerBatch, at commitlog.Appende
 		st.inTxn = false
 		return
 	}
-	st.inTxn = b.Transactional
+	st.inTxn, st.refused = b.Transactional, nil
 	st.batches = append(st.batches, &producerBatch{first: b.First, last: b.Last, at: at, append: a})
 	if len(st.batches) > batchesPerProducer {
 		st.batches = st.batches[1:]

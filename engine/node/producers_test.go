@@ -165,17 +165,17 @@ func TestLeastRecentlyUsedProducerIsEvicted(t *testing.T) {
 	require.NoError(t, w.produce("k", "v", sequenced(1, 9)), "an evicted producer may continue anywhere")
 }
 
+const resendInOrder = "does not start at sequence number 0; try again"
+
 // A batch that overtakes its producer's first one is refused (KAFKA-15591), even after another producer has written.
-func TestEmptyPartitionAcceptsOnlySequenceZero(t *testing.T) {
+func TestFirstBatchIsNotOvertaken(t *testing.T) {
 	w := newPair(t)
 	w.elect(1, 1, 2)
-	for range 2 {
-		require.ErrorAs(t, w.produce("k", "b", sequenced(7, 1)), new(*node.SequenceError))
-	}
+	require.ErrorContains(t, w.produce("k", "b", sequenced(7, 1)), resendInOrder)
 	w.elect(2, 1, 2)
-	require.ErrorAs(t, w.produce("k", "b", sequenced(7, 1)), new(*node.SequenceError), "after a failover")
+	require.ErrorContains(t, w.produce("k", "b", sequenced(7, 1)), resendInOrder, "after a failover")
 	require.NoError(t, w.produce("k", "x", sequenced(8, 0)))
-	require.ErrorAs(t, w.produce("k", "c", sequenced(7, 2)), new(*node.SequenceError))
+	require.ErrorContains(t, w.produce("k", "c", sequenced(7, 2)), resendInOrder)
 	for i, value := range []string{"a", "b", "c"} {
 		require.NoError(t, w.produce("k", value, sequenced(7, int32(i))))
 	}
@@ -186,13 +186,48 @@ func TestEmptyPartitionAcceptsOnlySequenceZero(t *testing.T) {
 	require.NoError(t, w.produce("k", "v", sequenced(9, 5)), "the partition is empty, but has held records")
 }
 
+// A producer whose first batches never arrive is refused only until it has had the chance to retry its oldest one.
+func TestProducerIsNotRefusedForever(t *testing.T) {
+	for name, attempts := range map[string][]int32{ // only the last attempt is accepted
+		"its first batch was rejected":        {1, 1},
+		"five batches in flight":              {5, 6, 7, 8, 9, 5},
+		"its oldest batch arrives late":       {6, 5, 6, 5},
+		"it gives up its oldest batch":        {1, 2, 2, 2, 2, 2, 2},
+		"it gives up with others in flight":   {1, 2, 3, 4, 2, 3, 4, 2},
+		"it gives up each batch at a refusal": {1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newPair(t)
+			w.elect(1, 1, 2)
+			last := attempts[len(attempts)-1]
+			for _, sequence := range attempts[:len(attempts)-1] {
+				require.ErrorContains(t, w.produce("k", "x", sequenced(7, sequence)), resendInOrder)
+			}
+			require.NoError(t, w.produce("k", "a", sequenced(7, last)))
+			require.NoError(t, w.produce("k", "a", sequenced(7, last)))
+			require.ErrorAs(t, w.produce("k", "x", sequenced(7, last+2)), new(*node.SequenceError))
+			require.NoError(t, w.produce("k", "b", sequenced(7, last+1)))
+			assert.Equal(t, "ab", w.localValues(2))
+		})
+	}
+}
+
+func TestRefusedProducerContinuesInNewEpoch(t *testing.T) {
+	w := newPair(t)
+	w.elect(1, 1, 2)
+	require.ErrorContains(t, w.produce("k", "x", sequenced(7, 1)), resendInOrder)
+	bumped := record.Encoding{Producer: &record.Producer{ID: 7, Epoch: 1, BaseSequence: 1}}
+	require.ErrorContains(t, w.produce("k", "a", bumped), resendInOrder)
+	require.NoError(t, w.produce("k", "a", bumped))
+}
+
 func TestEmptyPartitionChecksFirstTransactionalBatch(t *testing.T) {
 	x := &txnProducer{pair: newPair(t)}
 	x.elect(1, 1, 2)
 	require.NoError(t, x.admit(1))
 	second := sequenced(7, 1)
 	second.Transactional = true
-	require.ErrorAs(t, x.produce("k", "b", second), new(*node.SequenceError))
+	require.ErrorContains(t, x.produce("k", "b", second), resendInOrder)
 	require.NoError(t, x.write(0, "a"))
 	require.NoError(t, x.produce("k", "b", second))
 }

@@ -172,7 +172,7 @@ func (s *producerCache) checkMarker(p Partition, a *pendingAppend) error {
 		return nil
 	}
 	st.setEpoch(b.Epoch)
-	st.refused = 0
+	st.refused = nil
 	st.inTxn, st.lastEndedTxn, st.pendingMarker = false, max(st.lastEndedTxn, a.txnNumber), a
 	return nil
 }

@@ -33,12 +33,6 @@ func (s *Service) OpenTransactions(p Partition) (map[int64]int64, error) {
 	return out, s.wrapError(err)
 }
 
-// isRecreated reports whether p's topic may have replaced a deleted topic of the same name.
-func (s *Service) isRecreated(p Partition) bool {
-	t := s.Image().Topic(p.Topic)
-	return t != nil && t.Epoch > 0
-}
-
 // NewProducerID generates a random producer ID.
 //
 // Errors: Internal, if Config.Random fails.
