@@ -318,7 +318,7 @@ func (l *Log) writeActive(buf []byte, frames []frameRef) error {
 	err := l.active.write(buf, frames, l.preallocation())
 	if err == nil {
 		l.trackTransactions(frames)
-		l.producers.addFrames(frames)
+		l.producers.addFrames(frames, l.opt.Now)
 	}
 	return err
 }

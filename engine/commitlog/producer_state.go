@@ -57,6 +57,10 @@ type producerEntry struct {
 	ProducerBatch
 	base, last int64
 	millis     int64 // timestamp of the first record
+
+	seenAt int64 // when this process appended or loaded the batch, in Unix milliseconds
+	// copied is set if the batch was loaded or replicated. It may then have been produced long before seenAt.
+	copied bool
 }
 
 // producerEntryOf returns the entry for f, or nil if its producer is not idempotent.
@@ -125,7 +129,7 @@ type producerState struct {
 }
 
 // addFrames updates the producer state with newly written batches. Log.writeMu must be held.
-func (m *producerState) addFrames(frames []frameRef) {
+func (m *producerState) addFrames(frames []frameRef, now func() time.Time) {
 	for i := range frames {
 		r := &frames[i]
 		if r.producer == nil {
@@ -134,7 +138,7 @@ func (m *producerState) addFrames(frames []frameRef) {
 		m.mu.Lock()
 		if m.table != nil {
 			b := *r.producer
-			b.base, b.last = r.base, r.next-1
+			b.base, b.last, b.seenAt = r.base, r.next-1, now().UnixMilli()
 			m.table.add(b)
 		}
 		m.mu.Unlock()
@@ -174,6 +178,45 @@ func (l *Log) ProducerBatches(visit func(b ProducerBatch, at Appended)) error {
 	return nil
 }
 
+// minCopiedProducerIdle is how long a producer whose last batch was loaded or replicated is kept at least. Records may have
+// any timestamp, so this leaves time for a retry after a restart or a failover.
+const minCopiedProducerIdle = 15 * time.Minute
+
+// ExpireProducers forgets the idempotent producers that have no open transaction and have not written for the given time,
+// like Kafka's producer.id.expiration.ms. It returns their IDs. It does no I/O, and nothing if no producer state is loaded.
+//
+// A producer is idle from the append of its last batch. If that batch was loaded from disk or replicated, its timestamp
+// counts instead once 15 minutes have passed.
+func (l *Log) ExpireProducers(idle time.Duration) (expired []int64) {
+	m := &l.producers
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	now, limit := l.opt.Now().UnixMilli(), idle.Milliseconds()
+	isExpired := func(batches []producerEntry) bool {
+		b := &batches[len(batches)-1]
+		old := b.copied && b.millis <= now-limit && now-b.seenAt >= minCopiedProducerIdle.Milliseconds()
+		return (old || now-b.seenAt >= limit) && (!b.Transactional || b.Marker)
+	}
+	for id, batches := range m.table {
+		if isExpired(batches) {
+			expired = append(expired, id)
+		}
+	}
+	if len(expired) == 0 {
+		return nil
+	}
+	// Build a new table, because a map never shrinks, and a segment roll may be reading the old one.
+	kept := make(producerTable, len(m.table)-len(expired))
+	for id, batches := range m.table {
+		if !isExpired(batches) {
+			kept[id] = batches
+		}
+	}
+	m.table = kept
+	slices.Sort(expired)
+	return expired
+}
+
 // loadProducers loads the producer state if necessary. It blocks appends only at the end, to replay the batches that
 // arrived while it was loading.
 func (l *Log) loadProducers() error {
@@ -204,6 +247,10 @@ func (l *Log) installProducers(table producerTable, from, truncations int64) err
 	}
 	if _, err := l.replayProducers(table, from, l.view.Load().end); err != nil {
 		return err
+	}
+	for _, batches := range table {
+		last := &batches[len(batches)-1]
+		last.seenAt, last.copied = l.opt.Now().UnixMilli(), true
 	}
 	l.producers.mu.Lock()
 	defer l.producers.mu.Unlock()

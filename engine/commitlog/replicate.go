@@ -62,8 +62,12 @@ func (l *Log) newReplicaGroup(frames []byte, epoch int32) (*commitGroup, error) 
 		if next = f.NextOffset(); next > maxOffset {
 			return nil, &SequenceError{Dir: l.dir, What: fmt.Sprintf("offset %d exceeds the maximum offset %d", f.LastOffset, int64(maxOffset))}
 		}
+		producer := producerEntryOf(&f)
+		if producer != nil {
+			producer.copied = true
+		}
 		group.frames = append(group.frames, frameRef{
-			base: f.BaseOffset, next: next, size: len(f.Bytes), timestamp: maxTimestampOf(&f), txn: txnEventOf(&f), producer: producerEntryOf(&f),
+			base: f.BaseOffset, next: next, size: len(f.Bytes), timestamp: maxTimestampOf(&f), txn: txnEventOf(&f), producer: producer,
 		})
 		at += len(f.Bytes)
 	}

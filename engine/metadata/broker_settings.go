@@ -19,6 +19,8 @@ const (
 	OffsetsRetention = "offsets.retention.minutes"           // how long an empty group keeps its committed offsets
 	ReplicationRate  = "follower.replication.throttled.rate" // bytes per second for replicas outside the ISR
 	MaxTransaction   = "transaction.max.timeout.ms"          // maximum transaction timeout that a producer may request
+
+	ProducerExpiration = "producer.id.expiration.ms" // how long a partition keeps the state of an idle producer
 )
 
 // baseBrokerSettings lists the broker settings that every Logbook release accepts. Newer settings go in a separate
@@ -52,6 +54,8 @@ func readBrokerSettings(table string) (out []BrokerSetting) {
 		OffsetsRetention: "minutes until the committed offsets of an empty group expire; 2147483647 is never",
 		ReplicationRate:  "replication limit in bytes per second for replicas outside the ISR (LOGBOOK_CATCH_UP_RATE)",
 		MaxTransaction:   "maximum transaction.timeout.ms that a producer may request",
+
+		ProducerExpiration: "time in ms after which a partition forgets an idle idempotent producer; the default is one day",
 	}
 	for _, t := range topic.AllSettings() {
 		if t.Broker != "" {

@@ -66,6 +66,21 @@ func (n *Node) SnapshotProducers(p Partition) error {
 	return d.checkCorruption(d.log.SnapshotProducers())
 }
 
+// ExpireProducers makes a leader or follower forget its idle producers; see commitlog.Log.ExpireProducers. A producer that
+// returns may continue with any sequence number. It skips replicas whose log is not open.
+func (n *Node) ExpireProducers(p Partition, idle time.Duration) {
+	d, err := n.lookupOpen(p)
+	if err != nil {
+		return
+	}
+	d.mu.Lock() // keeps an append from completing between the two steps
+	defer d.mu.Unlock()
+	expired := d.log.ExpireProducers(idle)
+	if d.producers != nil {
+		d.producers.expire(expired)
+	}
+}
+
 // Compact compacts a replica's closed segments that are below the last stable offset and older than age.
 // tombstoneAge is the topic's delete.retention.ms. As in Kafka, each replica compacts independently.
 //

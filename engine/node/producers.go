@@ -3,6 +3,7 @@ package node
 import (
 	"container/list"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"testing"
@@ -85,6 +86,21 @@ func (s *producerCache) getOrCreate(id int64, epoch int16) *producerState {
 		delete(s.byID, s.recent.Remove(s.recent.Front()).(int64))
 	}
 	return st
+}
+
+// expire removes the producers that the log has forgotten, except those that have begun to write again.
+func (s *producerCache) expire(ids []int64) {
+	for _, id := range ids {
+		st := s.byID[id]
+		if st == nil || st.inTxn || st.pendingMarker != nil || slices.ContainsFunc(st.batches, func(b *producerBatch) bool { return b.append != nil }) {
+			continue
+		}
+		s.recent.Remove(st.lruEntry)
+		delete(s.byID, id)
+	}
+	if len(ids) > 0 {
+		s.byID = maps.Collect(maps.All(s.byID)) // a map never shrinks
+	}
 }
 
 // setEpoch switches to a new producer epoch, which restarts the sequence at 0.

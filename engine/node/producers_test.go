@@ -13,6 +13,7 @@ import (
 	"logbook/engine/node"
 	"logbook/engine/record"
 	"logbook/engine/replica"
+	"logbook/engine/vfs"
 )
 
 // A retry of an in-flight batch waits for replication like the original and gets the same offset.
@@ -163,6 +164,75 @@ func TestLeastRecentlyUsedProducerIsEvicted(t *testing.T) {
 	require.ErrorAs(t, w.produce("k", "v", sequenced(0, 9)), new(*node.SequenceError))
 	require.ErrorAs(t, w.produce("k", "v", sequenced(2, 9)), new(*node.SequenceError))
 	require.NoError(t, w.produce("k", "v", sequenced(1, 9)), "an evicted producer may continue anywhere")
+}
+
+// expireAfter advances the clock, expires the producers that have been idle for a day, and returns the leader's others.
+func (w *pair) expireAfter(d time.Duration) (ids []int64) {
+	w.elapsed += d
+	for _, n := range w.nodes[1:] {
+		n.ExpireProducers(p, 24*time.Hour)
+	}
+	all, err := w.nodes[w.assignment.Leader].Producers(p)
+	require.NoError(w.t, err)
+	for _, b := range all {
+		ids = append(ids, b.ID)
+	}
+	return ids
+}
+
+func TestIdleProducerExpires(t *testing.T) {
+	x := &txnProducer{pair: newPair(t)}
+	x.elect(1, 1, 2)
+	require.NoError(t, x.admit(1))
+	require.NoError(t, x.write(0, "open"))
+	require.NoError(t, x.produce("k", "v", sequenced(8, 0)))
+	require.NoError(t, x.produce("k", "v", sequenced(9, 0)))
+	require.Equal(t, []int64{7, 8, 9}, x.expireAfter(23*time.Hour))
+	require.NoError(t, x.produce("k", "v", sequenced(9, 1)))
+	require.Equal(t, []int64{7, 9}, x.expireAfter(time.Hour))
+	require.Equal(t, []int64{7, 9}, x.expireAfter(22*time.Hour), "the time of the append counts, not the record's timestamp")
+	require.ErrorAs(t, x.produce("k", "v", sequenced(9, 5)), new(*node.SequenceError))
+	require.Equal(t, []int64{7}, x.expireAfter(time.Hour), "an open transaction never expires")
+
+	require.NoError(t, x.end(1, 0, node.AnyEpoch, true))
+	require.Empty(t, x.expireAfter(24*time.Hour))
+	require.NoError(t, x.admit(2))
+	require.NoError(t, x.write(0, "returned"))
+	require.NoError(t, x.produce("k", "v", sequenced(9, 5)), "the leader has forgotten the sequence")
+	for sequence := range int32(2) {
+		require.NoError(t, x.produce("k", "v", sequenced(8, 1+sequence)))
+	}
+	x.requireNextSequence(3)
+}
+
+// A restart or a failover leaves time for a retry, but does not keep an idle producer for another day.
+func TestProducerExpiresAfterLeaderChange(t *testing.T) {
+	for name, change := range map[string]func(*pair){
+		"restart":  func(w *pair) { w.restart(1); w.elect(1, 1, 2) },
+		"failover": (*pair).failOver,
+	} {
+		w := newPair(t)
+		w.elect(1, 1, 2)
+		w.elapsed = 48 * time.Hour // the records have old timestamps
+		require.NoError(t, w.produce("k", "v", sequenced(8, 0)))
+		change(w)
+		require.NoError(t, w.produce("k", "v", sequenced(8, 0)))
+		require.Equal(t, []int64{8}, w.expireAfter(14*time.Minute), name)
+		require.Equal(t, "v", w.localValues(1), name)
+		require.Empty(t, w.expireAfter(time.Minute), name)
+	}
+}
+
+func TestProducerWithBatchInFlightDoesNotExpire(t *testing.T) {
+	w := newPair(t)
+	w.elect(1, 1, 2)
+	require.NoError(t, w.produce("k", "a", sequenced(8, 0)))
+	w.elapsed += 24 * time.Hour
+	w.disks[1].After = func(vfs.Op) { w.nodes[1].ExpireProducers(p, 24*time.Hour) }
+	require.NoError(t, w.produce("k", "b", sequenced(8, 1)))
+	w.disks[1].After = nil
+	require.NoError(t, w.produce("k", "b", sequenced(8, 1)))
+	assert.Equal(t, "ab", w.localValues(1))
 }
 
 const resendInOrder = "does not start at sequence number 0; try again"

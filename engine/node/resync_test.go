@@ -204,6 +204,38 @@ func TestTombstonesExpireDuringCopy(t *testing.T) {
 	}
 }
 
+// A follower that began a full copy may have another log by the next leader epoch, because it followed another leader.
+func TestFullCopyEndsWithItsLeaderEpoch(t *testing.T) {
+	w := openPair(&pair{t: t, rate: 10, maxBytes: 100})
+	w.elect(1, 1, 2)
+	w.put("deleted", "old")
+	w.isolateFollower()
+	withoutTombstone := w.disks[2].Kill()
+	for i := range 8 {
+		w.put(fmt.Sprint(i), "v")
+	}
+	w.put("deleted", "")
+	w.compact(1)
+	w.compact(1)
+	w.partitioned = false
+	w.elect(1, 1)
+	require.NotContains(t, w.localValues(2), "old", "the follower has begun a full copy")
+	require.Less(t, w.nodes[2].Report(p).LogEndOffset, w.nodes[1].Report(p).LogEndOffset)
+
+	require.NoError(t, w.nodes[2].Close())
+	w.disks[2] = withoutTombstone
+	w.elapsed += time.Second
+	w.open(2)
+	w.elect(1, 1)
+	for range 30 {
+		w.elapsed += time.Hour
+		w.nodes[2].Tick()
+		w.run()
+	}
+	w.failOver()
+	assert.NotContains(t, w.committedTable(), "deleted")
+}
+
 func TestReplicasAgreeAfterRandomCompactions(t *testing.T) {
 	for seed := range uint64(30) {
 		rng := rand.New(rand.NewPCG(seed, 0))

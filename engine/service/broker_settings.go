@@ -46,6 +46,13 @@ func (s *Service) maintainEvery() time.Duration {
 	return s.cfg.MaintainEvery
 }
 
+func (s *Service) producerExpiration() time.Duration {
+	if ms, ok := s.Image().BrokerSetting(s.cfg.ID, metadata.ProducerExpiration); ok {
+		return time.Duration(ms) * time.Millisecond
+	}
+	return 24 * time.Hour
+}
+
 func (s *Service) catchUpRate() int64 {
 	if v := s.view.Load(); v != nil { // there is no metadata snapshot yet while the broker opens its replicas at startup
 		if rate, ok := v.image.BrokerSetting(s.cfg.ID, metadata.ReplicationRate); ok {

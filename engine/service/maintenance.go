@@ -57,6 +57,7 @@ func (s *Service) maintainPartitions(onError func(Partition, error)) {
 
 func (s *Service) maintainPartition(p Partition, set *topicconfig.Config) error {
 	s.configureLog(p, set)
+	s.node.ExpireProducers(p, s.producerExpiration())
 	if IsInternal(p.Topic) {
 		return nil
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"logbook/engine/replica"
 	"logbook/engine/service"
 )
 
@@ -66,6 +67,30 @@ func TestFirstBatchInRecreatedTopic(t *testing.T) {
 			assert.Equal(t, c.want, b.read(flights))
 		})
 	}
+}
+
+func TestProducerExpirationSetting(t *testing.T) {
+	b := start(t, 1, nil)
+	b.createTopic("flights", 1, 1)
+	b.awaitLeader(flights, 1)
+	sequence := int32(0)
+	expiresAfter := func(idle time.Duration) {
+		_, err := b.produceIdempotent(1, flights, sequence, "x")
+		require.NoError(t, err)
+		sequence++
+		for _, want := range []int{1, 0} {
+			b.now = b.now.Add(idle * 2 / 3)
+			require.NoError(t, b.all[1].Maintain())
+			producers, err := b.all[1].Producers(flights)
+			require.NoError(t, err)
+			require.Len(t, producers, want)
+		}
+	}
+	expiresAfter(24 * time.Hour)
+	require.NoError(t, b.awaitErr("a setting", func(done func(error)) {
+		b.all[1].ChangeBroker(service.BrokerSettingsChange{Broker: replica.None, Settings: map[string]*string{"producer.id.expiration.ms": new("60000")}}, done)
+	}))
+	expiresAfter(time.Minute)
 }
 
 // Producer state is loaded from the latest snapshot, so corruption in an older segment does not stop idempotent writes.
