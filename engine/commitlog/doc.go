@@ -15,6 +15,7 @@
 //	cleaned                         compaction progress
 //	lock                            excludes other processes; see Options.Guard
 //	cut-*.frames                    backups of truncated records; see Log.KeepAside
+//	lost-records                    marks a log in which a repair gave up records; see Repair
 //	*.damaged                       quarantined files; see Repair and PutAside
 //
 // Indexes and producer snapshots are caches. If one is missing, stale or corrupt, it is rebuilt from the segments.

@@ -124,7 +124,7 @@ func (l *Log) openDir() error {
 	if isNew {
 		// A new log writes log.meta before the files listed here. If one of them exists, log.meta was lost and the log is
 		// corrupt.
-		for _, name := range []string{checkpointName, markName} {
+		for _, name := range []string{checkpointName, markName, disk.RepairMarker} {
 			if slices.Contains(names, name) {
 				return &CorruptionError{File: l.path(metaName), Position: -1, Offset: -1, Remedy: remedyReplica,
 					Reason: "the file is missing, although " + name + " shows that the directory held a log"}

@@ -22,6 +22,9 @@ import (
 //
 // A repair keeps every record that Open would recover, including those that only the broker's journal holds. It treats
 // a torn write at the end of the log as Open does, and does not count its unsynced records as lost.
+//
+// A repair that gives up records leaves a marker file. A broker with the quorum controller then copies a replicated
+// partition from another replica again.
 type Repair struct {
 	Dir    string
 	Format record.Format

@@ -8,6 +8,7 @@ import (
 	"reflect"
 	"strings"
 
+	"logbook/engine/internal/disk"
 	"logbook/engine/vfs"
 )
 
@@ -36,7 +37,14 @@ func (r *Repair) Apply() error {
 	if err := r.checkCurrent(); err != nil {
 		return err
 	}
-	if onlyTornTail := r.tornTail && len(r.Found) == 1; !onlyTornTail {
+	onlyTornTail := r.tornTail && len(r.Found) == 1
+	// Write the marker first, so that no crash leaves a repaired log that passes for a complete one.
+	if len(r.Lost) > 0 || (len(r.rewrites) > 0 && !onlyTornTail) {
+		if err := vfs.WriteFileAtomic(r.fs, l.path(disk.RepairMarker), nil); err != nil {
+			return err
+		}
+	}
+	if !onlyTornTail {
 		if err := r.removeCaches(); err != nil {
 			return err
 		}

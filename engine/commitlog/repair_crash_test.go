@@ -355,6 +355,7 @@ func TestCrashEnumerationDuringRepair(t *testing.T) {
 				require.NoError(t, again.Apply())
 				got, err := startAndRead(crash.FS, []string{"log"}, opt)
 				require.NoError(t, err, "after %s (on disk: %s)", op, crash.What)
+				require.Contains(t, crash.FS.Files("log"), "log/lost-records", "after %s (on disk: %s)", op, crash.What)
 				require.ElementsMatch(t, slices.Collect(maps.Keys(want)), slices.Collect(maps.Keys(got["log"].values)))
 			}
 		}

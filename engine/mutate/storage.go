@@ -77,6 +77,10 @@ var storageBugs = []change{
 		"if len(tail.intact) > 0 || tail.unsearched {", "if false {"},
 	{"stale-plan-lowers-mark", "applies a repair that was planned before the last appends", "commitlog/repair_apply.go",
 		" && now.mark == r.mark", ""},
+	{"repaired-replica-trusted", "lets a replica with the gaps of a repair rejoin the ISR", "node/read.go",
+		"return err == nil && !d.repaired.Load()", "return err == nil && d != nil"},
+	{"repaired-leader-serves-gaps", "lets a repaired leader serve before an intact replica can take over", "node/repaired.go",
+		"return at == nil || d.node.now().Before(*at)", "return at == nil"},
 	{"truncated-journal-ignored", "opens logs although the journal was truncated", "commitlog/journal_corruption.go",
 		"if corruption.Cut {", "if false {"},
 }

@@ -292,7 +292,11 @@ func (d *replicaDriver) checkWrite(acks replica.Acks) error {
 	case d.machine == nil:
 		return d.openErr
 	}
-	return d.machine.CheckWrite(acks)
+	err := d.machine.CheckWrite(acks)
+	if err == nil && d.withholdsRepaired() {
+		return &replica.NotLeaderError{Leader: replica.None, LeaderEpoch: d.machine.LeaderEpoch()}
+	}
+	return err
 }
 
 // checkAppend returns an error if the replica cannot accept the append, the caller has canceled it, or its leader

@@ -41,6 +41,9 @@ type replicaDriver struct {
 
 	producersCorrupt bool // corruption keeps the producer state from being loaded in the current leader epoch
 
+	repaired         atomic.Bool               // a repair gave up records that another replica may have; see repaired.go
+	repairedServesAt atomic.Pointer[time.Time] // when the repaired replica serves clients if it still leads, or nil if it has not led
+
 	corruption atomic.Pointer[error] // first corruption that a read found, or nil
 	hw         atomic.Int64
 	logOpen    atomic.Bool // log != nil, readable without mu
@@ -65,7 +68,11 @@ func (d *replicaDriver) openLog(create bool) {
 	if unsynced := d.node.opt.Unsynced; unsynced != nil {
 		opt.Unsynced = func() commitlog.Unsynced { return unsynced(d.partition) }
 	}
-	l, err := commitlog.Open(dir, opt)
+	var l *commitlog.Log
+	err := d.loadRepairMarker(dir)
+	if err == nil {
+		l, err = commitlog.Open(dir, opt)
+	}
 	if err != nil {
 		d.openErr = openError(d.partition, d.node.opt.ID, err)
 		if _, retriable := errors.AsType[*OpenReplicaError](d.openErr); retriable {
@@ -190,6 +197,7 @@ func (d *replicaDriver) applyAssignment(a replica.Assignment) []replica.Effect {
 	defer d.roleWaiters.Add(-1)
 	d.roleMu.Lock()
 	defer d.roleMu.Unlock()
+	a = d.limitRepaired(a)
 	d.mu.Lock()
 	if d.machine.LeaderEpoch() != a.LeaderEpoch {
 		d.producers, d.producersCorrupt = nil, false // reload the producer state, because another leader may have appended meanwhile
@@ -308,6 +316,9 @@ func (d *replicaDriver) prepareTruncation(what string, to, fromOffset int64) err
 }
 
 func (d *replicaDriver) send(m replica.Message) {
+	if m.Kind == replica.Frames && d.repaired.Load() {
+		m.LogStartOffset = 0 // the repair may have raised it, and the follower must keep the records below it
+	}
 	d.observe(Sent, Event{Message: m})
 	if err := d.node.opt.Send(d.partition, m); err != nil {
 		d.reportUnreachable(m.To, err.Error())
@@ -326,6 +337,11 @@ func (d *replicaDriver) observe(kind EventKind, e Event) {
 // sendFrames answers a follower's fetch with batches from the log.
 func (d *replicaDriver) sendFrames(e replica.SendFrames) {
 	m := e.Message
+	if d.withholdsRepaired() && m.Offset <= d.log.StartOffset() {
+		m.Kind, m.Reason, m.Detail = replica.Refused, replica.CannotRead, "the leader was repaired and waits for a replica that has more records"
+		d.send(m)
+		return
+	}
 	c, resync, err := d.readForFollower(m, e.Max)
 	if err != nil {
 		d.sendReadError(m, err)

@@ -53,6 +53,9 @@ type Options struct {
 	//
 	// Deprecated: A producer may continue its sequence in any partition that has never held a record.
 	Recreated func(Partition) bool
+	// CopyRepaired makes a replica unusable if a repair gave up some of its records and the partition has other replicas. Set
+	// it only if the controller replaces unusable replicas through Node.Remake.
+	CopyRepaired bool
 	// Machine creates the state machine that runs the replication protocol for one replica. The default is replica.New.
 	Machine func(cfg replica.Config, log replica.Log, highWatermark int64) replica.Machine
 	// Go runs a task asynchronously. The default uses a goroutine; the simulator queues the task instead.

@@ -78,7 +78,7 @@ func (d *replicaDriver) snapshot(allowFollower bool) (Look, error) {
 
 // servesFollowerReads reports whether consumers may fetch from this follower. d.mu must be held.
 func (d *replicaDriver) servesFollowerReads() bool {
-	return d.machine != nil && d.stopErr == nil && d.log != nil && d.machine.Follows()
+	return d.machine != nil && d.stopErr == nil && d.log != nil && d.machine.Follows() && !d.repaired.Load()
 }
 
 // Read returns whole record batches below the high watermark, starting at fromOffset: up to maxBytes, but at least one
@@ -281,6 +281,9 @@ func (n *Node) Status(p Partition) (replica.Status, error) {
 	}
 	s := d.machine.Status()
 	s.Problem = n.wrapError(p, s.Problem)
+	if d.repaired.Load() && (s.Role != replica.Leader || d.withholdsRepaired()) {
+		s.Problem = errRepaired
+	}
 	return s, nil
 }
 
@@ -297,10 +300,11 @@ func (n *Node) Report(p Partition) controller.Report {
 	return r
 }
 
-// Usable reports whether the local replica is online: its log is open, writable and not known to be corrupt.
+// Usable reports whether the local replica is online: its log is open, writable and not known to be corrupt. A replica that
+// must be copied again after a repair is not usable either; see Options.CopyRepaired.
 func (n *Node) Usable(p Partition) bool {
-	_, err := n.lookupUsable(p)
-	return err == nil
+	d, err := n.lookupUsable(p)
+	return err == nil && !d.repaired.Load()
 }
 
 // lookupUsable returns the local replica of p, or an error if it is missing or offline.

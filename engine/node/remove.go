@@ -172,7 +172,7 @@ func removeFiles(fsys vfs.FS, dir string) error {
 	return fsys.Remove(dir)
 }
 
-// Remake replaces a corrupt or missing log with an empty one and quarantines the old files in the same directory. Use
+// Remake replaces a corrupt, repaired or missing log with an empty one and quarantines the old files in the same directory. Use
 // it only for a replica that is outside the ISR and can be copied from another broker.
 func (n *Node) Remake(p Partition) error {
 	if n.Usable(p) {

@@ -14,6 +14,7 @@ import (
 
 	"logbook/engine/commitlog"
 	"logbook/engine/metadata"
+	"logbook/engine/node"
 	"logbook/engine/record"
 )
 
@@ -27,9 +28,11 @@ missing data with the planned fix. To carry it out, stop the broker and add --ap
 the plan includes the records that are only in the broker's journal.
 
 Every intact record keeps its offset. Corrupt records are lost, leaving a gap that consumers skip.
-The original of each modified file is kept with the suffix .damaged. If another broker has an
-in-sync replica, do not repair: move the partition directory away and run logbook recover to
-replicate it again.
+The original of each modified file is kept with the suffix .damaged.
+
+A partition with other replicas needs no repair: start the broker, and it copies a corrupt replica
+from the leader. It does the same with a replica that has lost records in a repair, before that
+replica rejoins the ISR. With a controller other than quorum, run logbook recover for it.
 
 The exit code is 1 if corruption remains.`,
 		Example: `  logbook repair data/broker-1
@@ -170,6 +173,19 @@ func describeRepair(w io.Writer, r *commitlog.Repair, applied bool) {
 			fmt.Fprintf(w, "  lost: offsets %d to %d\n", l.From, l.To-1)
 		}
 	}
+	if note := replicaNote(r); note != "" {
+		fmt.Fprintf(w, "  note: %s\n", note)
+	}
+}
+
+// replicaNote says how the lost records of a broker's partition come back. It returns "" for any other plan.
+func replicaNote(r *commitlog.Repair) string {
+	dir, err := filepath.Abs(r.Dir)
+	if err != nil || len(r.Lost) == 0 || filepath.Base(filepath.Dir(filepath.Dir(dir))) != node.TopicsDir {
+		return ""
+	}
+	return "if the partition has other replicas, this one copies the lost records from the leader before it rejoins the ISR " +
+		"(with a controller other than quorum, run logbook recover)"
 }
 
 // repairJSON is one log in the output of repair --json.
@@ -181,9 +197,10 @@ type repairJSON struct {
 	Do      []string                `json:"do"`
 	Lost    []commitlog.OffsetRange `json:"lost"`
 	Applied bool                    `json:"applied"`
+	Note    string                  `json:"note,omitempty"`
 	Error   string                  `json:"error,omitempty"`
 }
 
 func newRepairJSON(r *commitlog.Repair, applied bool) repairJSON {
-	return repairJSON{Dir: r.Dir, Start: r.Start, End: r.End, Found: r.Found, Do: r.Do, Lost: r.Lost, Applied: applied}
+	return repairJSON{Dir: r.Dir, Start: r.Start, End: r.End, Found: r.Found, Do: r.Do, Lost: r.Lost, Applied: applied, Note: replicaNote(r)}
 }

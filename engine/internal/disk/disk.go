@@ -42,6 +42,10 @@ var ErrRemoved = errors.New("the file was removed while it was open")
 // TempSuffix is the suffix of the temporary files that are used to replace a file atomically.
 const TempSuffix = ".tmp"
 
+// RepairMarker is an empty file in a log's directory. A repair that gives up records writes it, so that a broker knows that
+// other replicas may have more than this one.
+const RepairMarker = "lost-records"
+
 // IsReadOnly reports whether err means that the file system is mounted read-only or that permission is denied.
 func IsReadOnly(err error) bool {
 	return errors.Is(err, syscall.EROFS) || errors.Is(err, fs.ErrPermission)
