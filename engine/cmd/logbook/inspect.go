@@ -61,7 +61,7 @@ flights-0. --frames shows every field of each frame (record batch).`,
 					fmt.Fprintf(w, "%s\t%d to %d\t%d\t%d\t%d\t%s\n", filepath.Base(s.File), s.Base, s.Next-1, s.Frames, s.Records, s.Used, segmentState(s))
 				}
 				for _, a := range cut {
-					fmt.Fprintf(w, "%s holds data truncated after diverging from the leader: %s starting at offset %d\n",
+					fmt.Fprintf(w, "%s holds data truncated after a crash or after diverging from the leader: %s starting at offset %d\n",
 						filepath.Base(a.File), pluralize(int64(a.Records), "record"), a.Frames[0].BaseOffset)
 				}
 			})
