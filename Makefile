@@ -51,7 +51,7 @@ notebook: ## install what is missing and open the lessons in Jupyter
 	@tools/need python3
 	@$(PYTHON3) notebooks/kernel/lab.py $(JUPYTER_FLAGS)
 
-# The lesson for make exercise and make reset, for example: make exercise N=04
+# The lesson for make exercise, reset, weave and unweave, for example: make exercise N=04
 N ?=
 LESSONS = "$(BUILD)/bin/lessons"
 BUILD_LESSONS = $(GO) build -o $(LESSONS) ./tutorials/track/cmd/lessons
@@ -201,12 +201,12 @@ pins: ## pin the Python dependencies, with hashes (needs uv)
 		uv pip compile --quiet --universal --python-version $${f#*:} --generate-hashes --no-header --no-annotate --no-emit-package rfc3987-syntax -o $${f%:*}/requirements.txt $${f%:*}/requirements.in || exit 1; \
 	done
 
-weave: kernel ## generate notebooks and tests from the lesson sources, and execute them
-	$(GO) run ./tutorials/weave -run
+weave: kernel ## generate notebooks and tests from the lesson sources, and execute them; N=04 selects one
+	$(GO) run ./tutorials/weave -run $(N)
 
-unweave: ## update the lesson sources from edited notebooks
-	$(GO) run ./tutorials/weave -from-notebook
-	$(GO) run ./tutorials/weave
+unweave: ## update the lesson sources from edited or new notebooks; N=04 selects one
+	$(GO) run ./tutorials/weave -from-notebook $(N)
+	$(GO) run ./tutorials/weave $(N)
 
 book: playground ## build the lessons and the manual as a website and an EPUB, in .build/book
 	@tools/need python3

@@ -4,8 +4,22 @@ go 1.26.0
 
 toolchain go1.26.6
 
-// The reader's own work is not part of ./...
-ignore ./mine
+// The reader's exercises are not part of ./..., since their tests fail until they are solved. The rest of mine is, so
+// that go test ./... finds the tests of the reader's notebooks there.
+ignore (
+	./mine/broker
+	./mine/data
+	./mine/durable
+	./mine/frames
+	./mine/group
+	./mine/kept
+	./mine/log
+	./mine/offsets
+	./mine/old
+	./mine/replica
+	./mine/router
+	./mine/serve
+)
 
 // On Binder the checkout is the home directory, so the module cache is in it.
 ignore ./go
@@ -34,10 +48,12 @@ require (
 	github.com/twmb/franz-go/pkg/sr v1.9.0
 	github.com/xdg-go/scram v1.4.0
 	go.etcd.io/raft/v3 v3.6.0
+	golang.org/x/mod v0.41.0
 	golang.org/x/sync v0.23.0
 	golang.org/x/sys v0.50.0
 	golang.org/x/term v0.48.0
 	golang.org/x/text v0.42.0
+	golang.org/x/tools v0.49.0
 	gonum.org/v1/plot v0.17.0
 )
 

@@ -123,6 +123,6 @@ func (c codeCell) named(name string) bool { return c.heading == name || strings.
 
 // runs reports whether the cell has a main body or tests.
 func (c codeCell) runs() bool {
-	_, body, _, _ := c.split()
-	return c.isTest() || strings.TrimSpace(body) != ""
+	_, body, _, err := c.split() // the caller reports a cell that does not parse
+	return err != nil || c.isTest() || strings.TrimSpace(body) != ""
 }

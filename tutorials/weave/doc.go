@@ -11,15 +11,20 @@
 //	go run ./tutorials/weave -prose          list each lesson's size
 //	go run ./tutorials/weave -times          list each cell's time in the kernel, for make bench
 //
-// Lesson names after the flags select those lessons. Weave never overwrites a notebook whose cells were edited in
-// Jupyter. It also generates the contents notebook and the maps of the course, from the phases in internal/course;
-// the name "contents" selects that notebook for -run.
+// Lesson names or numbers after the flags select those lessons. Weave never overwrites a notebook whose cells were
+// edited in Jupyter. It also generates the contents notebook and the maps of the course, from the phases in
+// internal/course; the name "contents" selects that notebook for -run. The name "experiment" selects the starter
+// notebook, which has no source: -run checks its stored outputs and runs its test.
+//
+// For a notebook that is not a lesson, use "logbook notebook test". Both read cells with package internal/nbtest.
 //
 // # Source format
 //
-// A fenced block tagged "go" is a code cell: declarations, optionally followed by "%%" and a main body, or by "%test"
-// and tests. A block tagged "output" directly after it is the expected output, in which … matches any text within a
-// line. A block tagged "go answer" is an exercise's solution: it is not a cell, but it is compiled and tested.
+// A fenced block tagged "go" is a code cell: declarations, optionally followed by "%%" and a main body, by func
+// main, or by "%test" and tests. Missing imports are added, as in the kernel. A block tagged "output" directly after it
+// is the expected output, in which … matches any text within a line.
+//
+// A block tagged "go answer" is an exercise's solution: it is not a cell, but it is compiled and tested.
 // Everything else is prose.
 //
 // The markers <!-- one run --> and <!-- /one run --> after a cell or its output enclose a sample. -run fills it with

@@ -134,6 +134,16 @@ func (o *options) runNBClient(l *lesson) (*notebook, error) {
 	if err != nil {
 		return nil, err
 	}
+	data, err := o.runKernel(l.name, filepath.Join(o.root, "notebooks"), book)
+	if err != nil {
+		return nil, err
+	}
+	n := &notebook{}
+	return n, json.Unmarshal(data, n)
+}
+
+// runKernel executes the text of a notebook in dir, and returns it with the new outputs.
+func (o *options) runKernel(name, dir string, book []byte) ([]byte, error) {
 	tmp, err := os.CreateTemp("", "logbook-*.ipynb")
 	if err != nil {
 		return nil, err
@@ -149,7 +159,7 @@ func (o *options) runNBClient(l *lesson) (*notebook, error) {
 		python = "python3"
 	}
 	cmd := exec.Command(python, filepath.Join(o.root, "notebooks", "kernel", "execute.py"), tmp.Name(), tmp.Name())
-	cmd.Dir = filepath.Join(o.root, "notebooks")
+	cmd.Dir = dir
 	scratch, err := os.MkdirTemp("", "logbook-lesson-")
 	if err != nil {
 		return nil, err
@@ -164,14 +174,12 @@ func (o *options) runNBClient(l *lesson) (*notebook, error) {
 		"PYTHONDONTWRITEBYTECODE=", // allow bytecode caching, since pip did not precompile Jupyter's modules
 		"LOGBOOK_LAB="+scratch)
 	if out, err := cmd.CombinedOutput(); err != nil {
-		return nil, fmt.Errorf("%s: executing failed: %v\n%s\n(run: make tools, which builds the kernel and installs nbclient)", o.notebookFile(l.name), err, out)
+		return nil, fmt.Errorf("%s: executing failed: %v\n%s\n(run: make tools, which builds the kernel and installs nbclient)", o.notebookFile(name), err, out)
 	}
 	data, err := os.ReadFile(tmp.Name())
 	if err != nil {
 		return nil, err
 	}
 	// The scratch directory differs between runs, so keep its name out of the stored outputs.
-	data = bytes.ReplaceAll(data, []byte(scratch), []byte("…"))
-	n := &notebook{}
-	return n, json.Unmarshal(data, n)
+	return bytes.ReplaceAll(data, []byte(scratch), []byte("…")), nil
 }

@@ -9,13 +9,9 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
-	"runtime/debug"
 	"slices"
-	"strings"
 	"sync"
 
-	"logbook/tutorials/internal/course"
 	"logbook/tutorials/internal/ipynb"
 )
 
@@ -43,27 +39,16 @@ type options struct {
 	test                             bool
 }
 
-var lessonName = regexp.MustCompile(`^\d\d-[a-z0-9-]+$`)
-
 func (o *options) main(names []string) error {
 	var err error
 	if o.root, err = projectRoot(); err != nil {
 		return err
 	}
-	dirs, err := os.ReadDir(filepath.Join(o.root, "tutorials"))
+	lessons, err := o.selectLessons(names)
 	if err != nil {
 		return err
 	}
-	var lessons []string
-	for _, d := range dirs {
-		if lessonName.MatchString(d.Name()) && !course.Obsolete(d.Name()) && (len(names) == 0 || slices.Contains(names, d.Name())) {
-			lessons = append(lessons, d.Name())
-		}
-	}
-	contents := len(names) == 0 || slices.Contains(names, contentsName)
-	if len(lessons) == 0 && !contents {
-		return fmt.Errorf("no lesson of that name in tutorials/: %s", strings.Join(names, ", "))
-	}
+	selected := func(name string) bool { return len(names) == 0 || slices.Contains(names, name) }
 	if o.sizes || o.times {
 		report := o.printSize
 		if o.times {
@@ -87,9 +72,9 @@ func (o *options) main(names []string) error {
 			return err
 		}
 	}
-	problems := make([]error, len(lessons)+1)
+	problems := make([]error, len(lessons))
 	if !o.fromNotebook && !o.test {
-		problems[len(lessons)] = o.weaveContents(o.run && contents)
+		problems = append(problems, o.weaveContents(o.run && selected(contentsName)))
 	}
 	var group sync.WaitGroup
 	slots := make(chan struct{}, o.parallelism())
@@ -102,6 +87,12 @@ func (o *options) main(names []string) error {
 		})
 	}
 	group.Wait()
+	if o.run && selected(starterName) {
+		problems = append(problems, o.checkStarter())
+	}
+	if !o.fromNotebook && !o.test {
+		problems = append(problems, checkListed(lessons))
+	}
 	return errors.Join(problems...)
 }
 
@@ -134,21 +125,15 @@ func projectRoot() (string, error) {
 	}
 }
 
-// modulePath is the path of the project's module: "logbook", unless it was renamed.
-func modulePath() string {
-	if info, ok := debug.ReadBuildInfo(); ok && info.Main.Path != "" {
-		return info.Main.Path
-	}
-	return "logbook"
-}
-
 func (o *options) notebookFile(name string) string {
 	return filepath.Join("notebooks", name+".ipynb")
 }
 
 func (o *options) processLesson(name string) error {
 	l, err := readLesson(o.root, name)
-	if err != nil {
+	if o.fromNotebook && errors.Is(err, fs.ErrNotExist) { // a new lesson
+		l = &lesson{name: name, file: sourceFile(name)}
+	} else if err != nil {
 		return err
 	}
 	if !o.fromNotebook {
@@ -286,5 +271,8 @@ func (o *options) write(file string, data []byte) error {
 		return nil
 	}
 	fmt.Println("writing", file)
+	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+		return err
+	}
 	return os.WriteFile(path, data, 0o644)
 }

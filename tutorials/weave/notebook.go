@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"strings"
 
+	"logbook/internal/nbtest"
 	"logbook/tutorials/internal/ipynb"
 )
 
@@ -48,14 +49,7 @@ func (m multiline) MarshalJSON() ([]byte, error) {
 	return marshal(lines)
 }
 
-func (m *multiline) UnmarshalJSON(data []byte) error {
-	var lines []string
-	if err := json.Unmarshal(data, &lines); err == nil {
-		*m = multiline(strings.Join(lines, ""))
-		return nil
-	}
-	return json.Unmarshal(data, (*string)(m))
-}
+func (m *multiline) UnmarshalJSON(data []byte) error { return (*nbtest.Text)(m).UnmarshalJSON(data) }
 
 // collapsedMarker, below a heading, makes JupyterLab open that section collapsed.
 const collapsedMarker = "<!-- collapsed -->"

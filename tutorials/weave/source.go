@@ -5,6 +5,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"logbook/internal/nbtest"
 )
 
 // lesson is a lesson's parsed Markdown source.
@@ -54,8 +56,10 @@ func fenceKind(info string) kind {
 	return prose
 }
 
+func sourceFile(name string) string { return filepath.Join("tutorials", name, "README.md") }
+
 func readLesson(root, name string) (*lesson, error) {
-	l := &lesson{name: name, file: filepath.Join("tutorials", name, "README.md")}
+	l := &lesson{name: name, file: sourceFile(name)}
 	data, err := os.ReadFile(filepath.Join(root, l.file))
 	if err != nil {
 		return nil, err
@@ -161,7 +165,7 @@ func (l *lesson) cells() []codeCell {
 	heading := l.name
 	for i, b := range l.blocks {
 		if b.kind == prose {
-			heading = lastHeading(b.text, heading)
+			heading = nbtest.LastHeading(b.text, heading)
 		}
 		if b.kind != code {
 			continue
@@ -178,20 +182,6 @@ func (l *lesson) cells() []codeCell {
 		out = append(out, c)
 	}
 	return out
-}
-
-// lastHeading returns the last heading in text, or fallback if there is none.
-func lastHeading(text, fallback string) string {
-	inside := false
-	for line := range strings.Lines(text) {
-		if strings.HasPrefix(line, fence) {
-			inside = !inside
-		}
-		if level, heading, ok := strings.Cut(strings.TrimSpace(line), " "); ok && !inside && level != "" && strings.Trim(level, "#") == "" {
-			fallback = heading
-		}
-	}
-	return fallback
 }
 
 // codeCell is a code block with its expected output.
@@ -216,24 +206,16 @@ func (c codeCell) isTest() bool {
 	return false
 }
 
-// split returns the cell's declarations and main body, and the line of the body. A cell
-// without "%%" has no body.
+// split returns the cell's declarations and main body, and the line of the body. A cell without "%%" or func main has no body.
 func (c codeCell) split() (decls, body string, bodyLine int, err error) {
-	var d, b []string
-	inBody := false
-	for i, line := range strings.Split(c.text, "\n") {
-		switch {
-		case strings.TrimSpace(line) == "%%" && !inBody:
-			inBody, bodyLine = true, c.line+i+1
-		case strings.HasPrefix(line, "%test"):
-			d = append(d, "")
-		case strings.HasPrefix(line, "%"), strings.HasPrefix(line, "!"):
-			return "", "", 0, fmt.Errorf("line %d: %q is a kernel or shell command, which cannot be converted to a Go test", c.line+i, line)
-		case inBody:
-			b = append(b, line)
-		default:
-			d = append(d, line)
+	source := nbtest.Split(c.text)
+	for _, command := range source.Commands {
+		if text := strings.TrimSpace(command.Text); text != "%%" && !strings.HasPrefix(text, "%test") {
+			return "", "", 0, fmt.Errorf("line %d: %q is a kernel or shell command, which a lesson cannot have", c.line+command.Line-1, text)
 		}
 	}
-	return strings.Join(d, "\n"), strings.Join(b, "\n"), bodyLine, nil
+	if decls, body, bodyLine, err = source.CutMain(); err != nil {
+		return "", "", 0, fmt.Errorf("the cell's declarations do not parse: its %w", err)
+	}
+	return decls, body, c.line + bodyLine - 1, nil
 }

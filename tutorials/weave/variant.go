@@ -6,8 +6,9 @@ import (
 	"go/parser"
 	"go/token"
 	"slices"
-	"strconv"
 	"strings"
+
+	"logbook/internal/nbtest"
 )
 
 // A change runs in the lesson's own test binary, which saves linking a program for each. The test file gets a variant
@@ -74,7 +75,7 @@ func (t *tangler) addChange(n int, c change) error {
 		}
 	}
 	for _, path := range c.imports {
-		t.imports[strconv.Quote(path)] = true
+		t.imports = append(t.imports, nbtest.Import{Path: path})
 	}
 	body := variantName(bodyName, suffix)
 	if c.cells[c.run].isTest() {
@@ -85,7 +86,7 @@ func (t *tangler) addChange(n int, c change) error {
 		body += "}) }"
 	}
 	number, source := len(c.cells)+n, fmt.Sprintf("README.md:%d", c.line)
-	fmt.Fprintf(&t.cells, "{Number: %d, Changes: %d, Fails: %t, Body: %s, Source: %q, Want: %s},\n", number, c.run+1, c.fails, body, source, quote(c.want))
+	fmt.Fprintf(&t.cells, "{Number: %d, Changes: %d, Fails: %t, Body: %s, Source: %q, Want: %s},\n", number, c.run+1, c.fails, body, source, nbtest.Quote(c.want))
 	fmt.Fprintf(&t.decls, "//line %s\nfunc TestChange%d(t *testing.T) { cell.Run(t, %d) }\n\n", source, n, number)
 	return nil
 }
@@ -169,7 +170,7 @@ func (d *declaration) findIdentifiers(decl ast.Decl) {
 				member[name] = true
 			}
 			if len(f.Names) == 0 {
-				d.embedded = append(d.embedded, typeName(f.Type))
+				d.embedded = append(d.embedded, nbtest.TypeName(f.Type))
 			}
 		}
 	}

@@ -21,7 +21,7 @@ func (o *globalFlags) ignoredFlagNotes(cmd *cobra.Command) (notes []string) {
 	}
 	path := strings.TrimPrefix(cmd.CommandPath(), "logbook ")
 	switch family, _, _ := strings.Cut(path, " "); family {
-	case "inspect", "repair", "sim", "lessons", "version":
+	case "inspect", "repair", "sim", "lessons", "notebook", "version":
 		ignore("this command does not connect to a broker", append([]string{"broker", "timeout"}, credentialFlags...)...)
 	case "copy", "import", "check":
 		ignore("this command takes its addresses as arguments", "broker")

@@ -189,7 +189,7 @@ exits with 1 and prints no error.`,
 	}
 	root.AddCommand(
 		serveCommand(), clusterCommand(&o), topicCommand(&o), produceCommand(&o), consumeCommand(&o), groupCommand(&o), userCommand(&o), accessCommand(&o),
-		quotaCommand(&o),
+		quotaCommand(&o), notebookCommand(&o),
 		statusCommand(&o), failoverCommand(&o), recoverCommand(&o), inspectCommand(&o), repairCommand(&o), benchCommand(&o), copyCommand(&o), importCommand(&o),
 		checkCommand(&o), healthCommand(&o), doctorCommand(&o), versionCommand(&o), manPagesCommand(), testServerCommand(&o), simCommand(&o), lessonsCommand(&o),
 	)

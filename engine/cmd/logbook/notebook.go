@@ -1,0 +1,62 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+
+	"github.com/spf13/cobra"
+
+	"logbook/internal/nbtest"
+)
+
+func notebookCommand(o *globalFlags) *cobra.Command {
+	var check bool
+	test := &cobra.Command{
+		Use: "test NOTEBOOK.ipynb...", Short: "Turn GoNB notebooks into Go tests", Args: checkArgs(cobra.MinimumNArgs(1)),
+		Long: `Test writes a Go test for each notebook, in the directory NAME-test beside it. Run it with go test
+./..., which needs no Jupyter. Each cell runs as in "Run all", and must print what the saved notebook
+shows. If a cell's output varies between runs, add this line to the cell:
+
+  // test: output varies
+
+The notebook must be in a Go module. Cells that cannot run in a test, such as widgets, are listed and
+skipped. Only files that this command wrote are replaced.`,
+		RunE: func(cmd *cobra.Command, paths []string) error {
+			var problems []error
+			for _, path := range paths {
+				problems = append(problems, testNotebook(cmd, o, path, check))
+			}
+			return errors.Join(problems...)
+		},
+		ValidArgsFunction: cobra.FixedCompletions([]string{"ipynb"}, cobra.ShellCompDirectiveFilterFileExt),
+	}
+	test.Flags().BoolVar(&check, "check", false, "write nothing, and fail if a test is missing or does not match its notebook")
+	cmd := asParent(&cobra.Command{Use: "notebook", Short: "Work with Jupyter notebooks in Go"})
+	cmd.AddCommand(test)
+	return cmd
+}
+
+func testNotebook(cmd *cobra.Command, o *globalFlags, path string, check bool) (err error) {
+	var r nbtest.Result
+	if check {
+		r, err = nbtest.Check(path)
+	} else {
+		r, err = nbtest.Write(cmd.Context(), path)
+	}
+	if err != nil {
+		return err
+	}
+	for _, note := range r.Notes {
+		fmt.Fprintf(cmd.ErrOrStderr(), "note: %s: %s\n", path, note)
+	}
+	return o.print(cmd.OutOrStdout(), r, func(w io.Writer) {
+		dir := r.Directory + string(filepath.Separator)
+		if r.Changed {
+			fmt.Fprintf(w, "wrote %s; run it from the notebook's directory with: go test ./...\n", dir)
+		} else {
+			fmt.Fprintf(w, "%s is up to date\n", dir)
+		}
+	})
+}

@@ -1,0 +1,37 @@
+package main
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+func TestNotebookCommand(t *testing.T) {
+	t.Chdir(t.TempDir())
+	require.NoError(t, os.WriteFile("go.mod", []byte("module app\n\ngo 1.26\n"), 0o644))
+	require.NoError(t, os.WriteFile("a.ipynb", []byte(`{"nbformat": 4, "cells": [{"cell_type": "code", "source": "!true"}]}`), 0o644))
+	run := func(args ...string) (string, error) {
+		var out strings.Builder
+		root := rootCommand()
+		root.SetOut(&out)
+		root.SetErr(&out)
+		root.SetArgs(append([]string{"notebook", "test"}, args...))
+		err := root.ExecuteContext(t.Context())
+		return out.String(), err
+	}
+	_, err := run("--check", "a.ipynb")
+	require.ErrorContains(t, err, "has no test")
+	assert.NoDirExists(t, "a-test")
+
+	out, err := run("missing.ipynb", "a.ipynb")
+	require.ErrorContains(t, err, "missing.ipynb")
+	assert.Contains(t, out, "note: a.ipynb: no output is stored")
+	assert.Contains(t, out, "wrote a-test")
+
+	out, err = run("--check", "a.ipynb")
+	require.NoError(t, err)
+	assert.Contains(t, out, "is up to date")
+}

@@ -1,0 +1,332 @@
+package nbtest
+
+import (
+	"cmp"
+	"context"
+	_ "embed"
+	"errors"
+	"fmt"
+	"go/format"
+	"go/token"
+	"math"
+	"slices"
+	"strings"
+	"sync"
+	"unicode"
+	"unicode/utf8"
+)
+
+// The files that every test has.
+const (
+	testFile   = "notebook_test.go"
+	runnerFile = "runner_test.go"
+)
+
+//go:embed runner/runner.go
+var runnerSource string
+
+// runnerCode returns the runner without its package clause.
+func runnerCode() string {
+	_, code, _ := strings.Cut(strings.ReplaceAll(runnerSource, "\r\n", "\n"), "\npackage runner\n")
+	return code
+}
+
+var parsedRunner = sync.OnceValue(func() *syntax {
+	x, err := Split(runnerCode()).parse()
+	if err != nil {
+		panic(err)
+	}
+	return x
+})
+
+// runnerNames returns the meanings of the runner's top-level names and imports.
+func runnerNames() map[string]string {
+	meanings := map[string]string{}
+	for _, d := range parsedRunner().declarations(0) {
+		for _, name := range d.names {
+			meanings[name] = "runner"
+		}
+	}
+	for _, i := range Imports(parsedRunner().file) {
+		meanings[i.identifier()] = i.Path
+	}
+	return meanings
+}
+
+// generate returns the files of a notebook's test, without their first line, and notes for the user.
+func generate(ctx context.Context, n *notebook) (files map[string][]byte, notes []string, err error) {
+	m, leave, err := enterModule(ctx, n)
+	if err != nil {
+		return nil, nil, err
+	}
+	defer leave()
+	k := &kernel{notebook: n, module: m, memory: newMemory()}
+	var steps []*step
+	for _, c := range n.cells {
+		s, err := k.execute(c)
+		if err != nil {
+			return nil, nil, err
+		}
+		steps = append(steps, s)
+	}
+	// The kernel does not vet, and go test does. Each round moves the cells that it rejects to programs of their own.
+	for vetoed := map[int]bool{}; ; {
+		g := &generator{notebook: n, steps: steps, shared: share(steps, vetoed), files: map[string][]byte{}, names: map[string]bool{}}
+		if err := g.writeFiles(); err != nil {
+			return nil, nil, fmt.Errorf("%s: %w", n.path, err)
+		}
+		cells, err := m.vet(map[string][]byte{testFile: g.files[testFile], runnerFile: g.files[runnerFile]})
+		if err == nil {
+			return g.files, g.notes(m), nil
+		}
+		before := len(vetoed)
+		for _, s := range steps {
+			if slices.Contains(cells, s.number) || !slices.ContainsFunc(cells, g.sharesCodeOf) {
+				vetoed[s.number] = true
+			}
+		}
+		if len(vetoed) == before {
+			return nil, nil, fmt.Errorf("%s: checking the test: %w", n.path, err)
+		}
+	}
+}
+
+// A generator writes the files of a test.
+type generator struct {
+	notebook *notebook
+	steps    []*step
+	shared   *sharedPackage
+	files    map[string][]byte
+	code     strings.Builder // of testFile
+	tested   []string        // the variables of the cells that have a test
+	names    map[string]bool // of the tests so far
+}
+
+func (g *generator) sharesCodeOf(cell int) bool {
+	return g.shared.cells[cell] || slices.ContainsFunc(g.shared.declarations, func(d *declaration) bool { return d.cell == cell })
+}
+
+// needsTest reports whether the cell does anything that the compiler does not check.
+func (g *generator) needsTest(s *step) bool {
+	return s.commands != nil || s.skip != "" || s.fails != "" || (s.program != nil && (s.runs() || !g.shared.cells[s.number]))
+}
+
+func (g *generator) writeFiles() error {
+	onlyDeclares := !slices.ContainsFunc(g.steps, g.needsTest)
+	for _, s := range g.steps {
+		var own []*declaration
+		for _, d := range g.shared.declarations {
+			if d.cell == s.number {
+				own = append(own, d)
+			}
+		}
+		hasTest := g.needsTest(s) || (onlyDeclares && s.program != nil)
+		if own == nil && !hasTest {
+			continue
+		}
+		fmt.Fprintf(&g.code, "// %s\n\n", strings.TrimSuffix(fmt.Sprintf("Cell %d: %s", s.number, printable(s.heading)), ": "))
+		g.writeDeclarations(own)
+		if hasTest {
+			if err := g.writeTest(s); err != nil {
+				return err
+			}
+		}
+	}
+	if g.tested == nil {
+		return errors.New("no cell has code to test")
+	}
+	imports := append(slices.Clone(g.shared.imports), Import{Path: "os"}, Import{Path: "testing"})
+	cleanup := ""
+	if lab := ModulePath() + "/engine/lab"; slices.ContainsFunc(g.steps, func(s *step) bool {
+		return s.program != nil && s.program.compileError == "" && s.program.reaches(lab, "StartBroker", "StartBrokers")
+	}) {
+		cleanup = stopBrokers
+		imports = append(imports, Import{Name: "notebookLab", Path: lab}, Import{Path: "path/filepath"}, Import{Path: "strings"})
+	}
+	code := fmt.Sprintf("func TestMain(m *testing.M) {\n%srunNotebook(m, %q, %s)\n}\n\n%s", cleanup, g.notebook.name, strings.Join(g.tested, ", "), &g.code)
+	imports, err := FixImports(imports, code)
+	if err != nil {
+		return err
+	}
+	if err := g.addFile(testFile, "", ImportBlock(imports)+code); err != nil {
+		return err
+	}
+	return g.addFile(runnerFile, "// This file runs the cells as the kernel does. It is the same for every notebook.\n\n", runnerCode())
+}
+
+// stopBrokers is the cleanup of a notebook that starts broker processes, which leave the cells' process group.
+const stopBrokers = `notebookCleanup = func(scratch string) {
+	os.Setenv("LOGBOOK_LAB", scratch)
+	brokers, _ := filepath.Glob(filepath.Join(scratch, "*.broker"))
+	for _, file := range brokers {
+		notebookLab.StopBroker(strings.TrimSuffix(filepath.Base(file), ".broker"))
+	}
+}
+`
+
+func (g *generator) addFile(name, preamble, code string) (err error) {
+	if g.files[name], err = format.Source([]byte(preamble + "package main\n\n" + code)); err != nil {
+		return fmt.Errorf("the generated %s does not parse: %w", name, err)
+	}
+	return nil
+}
+
+// writeDeclarations writes declarations in the order of their cell, and then the tests in the order in which they run.
+func (g *generator) writeDeclarations(list []*declaration) {
+	place := func(d *declaration) int {
+		if d.isTest() {
+			return math.MaxInt
+		}
+		return d.line
+	}
+	slices.SortStableFunc(list, func(a, b *declaration) int { return cmp.Compare(place(a), place(b)) })
+	for _, d := range list {
+		if !d.isTest() {
+			g.code.WriteString(d.code(g.notebook))
+			continue
+		}
+		head, body := d.text[:d.bodyStart], strings.TrimLeft(d.text[d.bodyStart:], "\n")
+		line := d.line + strings.Count(d.text, "\n") - strings.Count(body, "\n")
+		fmt.Fprintf(&g.code, "%s%s%s\nif cell%d.delegate(%s) {\nreturn\n}\n%s%s\n\n",
+			d.doc, g.notebook.position(d.cell, d.line), head, d.cell, d.parameter, g.notebook.position(d.cell, line), body)
+	}
+}
+
+// writeTest writes the description of a cell for the runner, and the tests that refer to it.
+func (g *generator) writeTest(s *step) error {
+	variable := fmt.Sprint("cell", s.number)
+	g.tested = append(g.tested, variable)
+	p, isShared := s.program, g.shared.cells[s.number]
+	tests := []string{strings.TrimSuffix(fmt.Sprintf("TestCell%d_%s", s.number, CamelCase(s.heading)), "_")}
+	if p != nil && p.ownTests() != nil {
+		tests = p.ownTests()
+	}
+	for _, name := range tests {
+		if isShared && p.isTest {
+			break // writeDeclarations has written them
+		}
+		if _, taken := g.shared.meanings[name]; taken || g.names[name] || (p != nil && p.ownTests() != nil && generatedName.MatchString(name)) {
+			name += fmt.Sprint("_Cell", s.number)
+		}
+		g.names[name] = true
+		fmt.Fprintf(&g.code, "%sfunc %s(t *testing.T) { %s.check(t) }\n\n", g.notebook.position(s.number, 1), name, variable)
+	}
+	fmt.Fprintf(&g.code, "var %s = &notebookCell{\nnumber: %d,\n", variable, s.number)
+	text := func(field, value string) {
+		if value != "" {
+			fmt.Fprintf(&g.code, "%s: %s,\n", field, Quote(value))
+		}
+	}
+	list := func(field string, values []string) {
+		if len(values) > 0 {
+			fmt.Fprintf(&g.code, "%s: []string{%s},\n", field, quoteAll(values))
+		}
+	}
+	if s.commands != nil {
+		fmt.Fprintf(&g.code, "commands: func(k *notebookKernel) {\nk.%s\n},\n", strings.Join(s.commands, "\nk."))
+	}
+	switch {
+	case p == nil:
+	case isShared && p.isTest:
+		list("tests", p.ownTests())
+	case isShared:
+		fmt.Fprintf(&g.code, "main: func() {\n%s},\n", p.body(g.notebook))
+	default:
+		file := variable + ".go"
+		if p.isTest {
+			file = variable + "_test.go"
+		}
+		preamble := fmt.Sprintf("//go:build %s\n\n// Cell %d, with the declarations that the kernel remembers. The test builds it separately:\n// %s.\n\n",
+			variable, s.number, g.shared.rejected[s.number])
+		if err := g.addFile(file, preamble, ImportBlock(p.imports)+p.code(g.notebook)); err != nil {
+			return err
+		}
+		text("file", file)
+		list("goflags", p.goflags)
+		list("args", p.arguments())
+	}
+	text("skip", s.skip)
+	text("fails", s.fails)
+	if s.skip == "" && s.fails == "" {
+		text("anyOutput", s.stored.ignored)
+		text("stdout", s.stored.stdout)
+		if s.omitted == nil {
+			text("stderr", s.stored.stderr)
+		}
+		if s.printsDisplays() {
+			list("displays", s.stored.displays)
+		}
+	}
+	g.code.WriteString("}\n\n")
+	return nil
+}
+
+// printsDisplays reports whether the text versions of the cell's rich output are printed outside a notebook, as Logbook's are.
+func (s *step) printsDisplays() bool {
+	p := s.program
+	return p != nil && !p.reaches(gonbui, "SendData") && slices.ContainsFunc(p.imports, func(i Import) bool { return !i.isStandard() })
+}
+
+// notes returns what the user should know about the test.
+func (g *generator) notes(m *module) (notes []string) {
+	var imports []Import
+	var unrun []string
+	for _, s := range g.steps {
+		note := func(format string, args ...any) {
+			notes = append(notes, fmt.Sprintf("cell %d ", s.number)+fmt.Sprintf(format, args...))
+		}
+		p := s.program
+		if p != nil {
+			imports = append(imports, p.imports...)
+		}
+		switch {
+		case p != nil && p.compileError != "" && !p.unresolved:
+			note("does not compile, so its test fails: %s%s", p.compileError, m.undefinedAdvice(p))
+		case s.fails != "":
+			note("fails its test: %s", s.fails)
+		case s.skip != "":
+			note("is skipped: %s", s.skip)
+		case s.stored.ignored == neverRun && g.needsTest(s):
+			unrun = append(unrun, fmt.Sprint(s.number))
+		case p != nil && s.stored.richOnly != nil:
+			note("has rich output that is not compared: %s", strings.Join(s.stored.richOnly, ", "))
+		case p != nil && s.stored.displays != nil && !s.printsDisplays():
+			note("has rich output that is not compared")
+		}
+		for _, command := range s.omitted {
+			note("runs without: %s", command)
+		}
+	}
+	if unrun != nil {
+		notes = append(notes, "no output is stored, so none is compared, for cell "+strings.Join(unrun, ", ")+"; run the notebook and save it first")
+	}
+	if advice := m.advice(imports); advice != "" {
+		notes = append(notes, advice)
+	}
+	return notes
+}
+
+// undefinedAdvice returns advice if a program fails to compile because it uses a package that it does not import.
+func (m *module) undefinedAdvice(p *program) string {
+	_, name, _ := strings.Cut(p.compileError, "undefined: ")
+	if !token.IsIdentifier(name) {
+		return ""
+	}
+	for use := range p.reached() {
+		if strings.HasPrefix(use, name+".") && !m.hasLogbook() {
+			return "; if that is a package, import it in the cell, or add its module to go.mod (for Logbook: " + addLogbook() + ")"
+		} else if strings.HasPrefix(use, name+".") {
+			return "; if that is a package, import it in the cell"
+		}
+	}
+	return ""
+}
+
+// CamelCase turns a heading into a part of a test's name: "Torn writes" gives TornWrites.
+func CamelCase(heading string) (name string) {
+	for _, word := range strings.FieldsFunc(strings.ReplaceAll(heading, "'", ""), func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) }) {
+		first, size := utf8.DecodeRuneInString(word)
+		name += string(unicode.ToUpper(first)) + word[size:]
+	}
+	return name
+}

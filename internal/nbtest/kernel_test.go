@@ -1,0 +1,45 @@
+//go:build exhaustive
+
+package nbtest
+
+import (
+	"fmt"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// The notebooks in testdata store what GoNB printed, or that the cell failed. Their tests must agree, without being told
+// which cells fail.
+func TestCellsBehaveAsInTheKernel(t *testing.T) {
+	files, err := filepath.Glob("testdata/*.ipynb")
+	require.NoError(t, err)
+	require.NotEmpty(t, files)
+	for _, file := range files {
+		t.Run(filepath.Base(file), func(t *testing.T) {
+			n, err := readNotebook(file)
+			require.NoError(t, err)
+			text := readFile(t, file)
+			enterNewModule(t)
+			writeFile(t, n.name, strings.ReplaceAll(text, `"output_type": "error"`, `"output_type": "display_data"`))
+			write(t, n.name)
+			_, out := goTest("./...")
+			assert.NotContains(t, out, "differs from the notebook")
+			assert.NotContains(t, out, "--- SKIP")
+			for _, c := range n.cells {
+				where := fmt.Sprintf("%s, cell %d ", n.name, c.number)
+				if c.stored.failed {
+					assert.Contains(t, out, where+"failed")
+					continue
+				}
+				assert.NotContains(t, out, where+"failed")
+				if c.stored.stdout != "" {
+					assert.Contains(t, out, where+"printed")
+				}
+			}
+		})
+	}
+}

@@ -1,0 +1,235 @@
+package nbtest
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"go/version"
+	"io/fs"
+	"maps"
+	"os"
+	"os/exec"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"golang.org/x/mod/modfile"
+	gomodule "golang.org/x/mod/module"
+)
+
+// A module is the Go module that a notebook is in.
+type module struct {
+	ctx     context.Context
+	root    string
+	file    *modfile.File
+	goflags string // the user's own
+	scratch string
+}
+
+// minimumGo is the oldest language version in which the runner compiles.
+const minimumGo = "1.24"
+
+// enterModule makes the notebook's directory the working directory, which is how goimports learns the module. It also
+// points the go command at a copy of go.mod, to which it may add what the cells import, as it does in the kernel. The
+// function leave undoes both.
+func enterModule(ctx context.Context, n *notebook) (m *module, leave func(), err error) {
+	m = &module{ctx: ctx}
+	back, err := os.Getwd()
+	if err != nil {
+		return nil, nil, err
+	}
+	if m.scratch, err = os.MkdirTemp("", "notebook-"); err != nil {
+		return nil, nil, err
+	}
+	scratch, goflags := m.scratch, os.Getenv("GOFLAGS")
+	leave = func() {
+		_ = os.Chdir(back)
+		_ = os.Setenv("GOFLAGS", goflags)
+		os.RemoveAll(scratch)
+	}
+	if err := m.enter(n); err != nil {
+		leave()
+		return nil, nil, err
+	}
+	return m, leave, nil
+}
+
+func (m *module) enter(n *notebook) error {
+	if err := os.Chdir(n.dir); err != nil {
+		return err
+	}
+	var env struct{ GOMOD, GOWORK, GOFLAGS string }
+	out, err := m.run(nil, "env", "-json", "GOMOD", "GOWORK", "GOFLAGS")
+	if err != nil {
+		return err
+	}
+	if err := json.Unmarshal(out, &env); err != nil {
+		return err
+	}
+	if env.GOMOD == "" || env.GOMOD == os.DevNull {
+		return fmt.Errorf("%s is not in a Go module, since there is no go.mod in or above %s; in that directory, run: go mod init example.org/notebooks",
+			n.path, n.dir)
+	}
+	m.root, m.goflags = filepath.Dir(env.GOMOD), env.GOFLAGS
+	data, err := os.ReadFile(env.GOMOD)
+	if err != nil {
+		return err
+	}
+	if m.file, err = modfile.Parse(env.GOMOD, data, nil); err != nil {
+		return err
+	}
+	if m.file.Go == nil || version.Compare("go"+m.file.Go.Version, "go"+minimumGo) < 0 {
+		return fmt.Errorf("%s is for a Go older than %s, which the test needs; run: go mod edit -go=%[2]s", env.GOMOD, minimumGo)
+	}
+	if below, err := filepath.Rel(m.root, n.dir); err == nil && filepath.IsLocal(below) {
+		if err := gomodule.CheckImportPath(path.Join("module", filepath.ToSlash(below))); err != nil {
+			return fmt.Errorf("%s is in %q, which Go does not accept in the path of a package; rename that directory, or run go mod init in it", n.path, below)
+		}
+	}
+	if _, err := os.Stat(filepath.Join(m.root, "vendor")); err == nil || (env.GOWORK != "" && env.GOWORK != "off") {
+		return nil // the go command adds no requirements here
+	}
+	// Goimports sees only the modules that are required, and go mod tidy drops Logbook until a file imports it.
+	isLogbook := func(r *modfile.Require) bool { return r.Mod.Path == ModulePath() }
+	if m.replacesLogbook() && !slices.ContainsFunc(m.file.Require, isLogbook) {
+		data = fmt.Appendf(data, "\nrequire %s v0.0.0\n", ModulePath())
+	}
+	sums, err := os.ReadFile(filepath.Join(m.root, "go.sum"))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if _, err := m.write(map[string][]byte{"copy.mod": data, "copy.sum": sums}); err != nil {
+		return err
+	}
+	return os.Setenv("GOFLAGS", fmt.Sprintf(`%s -mod=mod "-modfile=%s"`, env.GOFLAGS, filepath.Join(m.scratch, "copy.mod")))
+}
+
+// write writes scratch files and returns their paths.
+func (m *module) write(files map[string][]byte) (paths []string, err error) {
+	for _, name := range slices.Sorted(maps.Keys(files)) {
+		paths = append(paths, filepath.Join(m.scratch, name))
+		err = errors.Join(err, os.WriteFile(filepath.Join(m.scratch, name), files[name], 0o600))
+	}
+	return paths, err
+}
+
+// run runs the go command.
+func (m *module) run(env []string, args ...string) ([]byte, error) {
+	cmd := exec.CommandContext(m.ctx, "go", args...)
+	cmd.Env = append(os.Environ(), env...)
+	var stderr bytes.Buffer
+	cmd.Stderr = &stderr
+	out, err := cmd.Output()
+	switch {
+	case errors.Is(err, exec.ErrNotFound):
+		return nil, errors.New("the go command is not in PATH; install Go: https://go.dev/dl")
+	case m.ctx.Err() != nil:
+		return nil, m.ctx.Err()
+	case err != nil:
+		return nil, fmt.Errorf("go %s: %w\n%s", args[0], err, bytes.TrimSpace(stderr.Bytes()))
+	}
+	return out, nil
+}
+
+type listedPackage struct {
+	ImportPath, Dir string
+	Error           *struct{ Err string }
+}
+
+// listErrors returns the packages that cannot be loaded or built, among those that args name and their dependencies.
+func (m *module) listErrors(env []string, args ...string) (failed []listedPackage, err error) {
+	out, err := m.run(env, append([]string{"list", "-e", "-deps", "-buildvcs=false", "-json=ImportPath,Dir,Error"}, args...)...)
+	for d := json.NewDecoder(bytes.NewReader(out)); err == nil && d.More(); {
+		var p listedPackage
+		err = d.Decode(&p)
+		if p.Error != nil {
+			failed = append(failed, p)
+		}
+	}
+	return failed, err
+}
+
+var cellPosition = regexp.MustCompile(`(?m)^.*#cell(\d+):(\d+)(:\d+)?: `)
+
+// compile compiles a program without linking it, and returns the first error. It is unresolved if a package is missing
+// that another module could provide.
+func (m *module) compile(code string, goflags []string) (message string, unresolved bool, err error) {
+	args := []string{"-export"}
+	for i, flag := range goflags {
+		if name := strings.TrimLeft(flag, "-"); strings.HasPrefix(name, "tags=") {
+			args = append(args, flag)
+		} else if name == "tags" && i+1 < len(goflags) {
+			args = append(args, flag, goflags[i+1])
+		}
+	}
+	paths, err := m.write(map[string][]byte{"main.go": []byte("package main\n\n" + code)})
+	if err != nil {
+		return "", false, err
+	}
+	failed, err := m.listErrors(nil, append(args, paths...)...)
+	if len(failed) == 0 {
+		return "", false, err
+	}
+	p := failed[0]
+	lines := slices.DeleteFunc(strings.Split(p.Error.Err, "\n"), func(line string) bool { return strings.HasPrefix(line, "# ") })
+	return cellPosition.ReplaceAllString(lines[0], "cell $1, line $2: "), p.Dir == "" && !(Import{Path: p.ImportPath}).isStandard(), err
+}
+
+// vet checks the files of a test as go test does, and returns the cells that it complains about.
+func (m *module) vet(files map[string][]byte) (cells []int, err error) {
+	paths, err := m.write(files)
+	if err != nil {
+		return nil, err
+	}
+	checks := "vet -atomic -bool -buildtags -directive -errorsas -ifaceassert -nilfunc -printf -slog -stringintconv -tests"
+	if _, err = m.run(nil, append(strings.Fields(checks), paths...)...); err == nil {
+		return nil, nil
+	}
+	for _, match := range cellPosition.FindAllStringSubmatch(err.Error(), -1) {
+		number, _ := strconv.Atoi(match[1])
+		cells = append(cells, number)
+	}
+	return cells, err
+}
+
+// advice returns what to do if the module's own go.mod and go.sum do not provide the imports, or "".
+func (m *module) advice(imports []Import) string {
+	var paths []string
+	for _, i := range imports {
+		if !i.isStandard() {
+			paths = append(paths, i.Path)
+		}
+	}
+	if paths == nil {
+		return ""
+	}
+	failed, err := m.listErrors([]string{"GOFLAGS=" + m.goflags + " "}, append([]string{"--"}, paths...)...)
+	if err == nil && failed == nil {
+		return ""
+	}
+	what, command := "a requirement", "go mod tidy"
+	if failed != nil {
+		what = "the module of " + failed[0].ImportPath
+	}
+	if slices.ContainsFunc(imports, Import.isLogbook) && !m.hasLogbook() {
+		what, command = "Logbook", addLogbook()+" && "+command
+	}
+	return fmt.Sprintf("go.mod or go.sum lacks %s; before go test, run in %s: %s", what, m.root, command)
+}
+
+func (m *module) hasLogbook() bool {
+	return (m.file.Module != nil && m.file.Module.Mod.Path == ModulePath()) || m.replacesLogbook()
+}
+
+func (m *module) replacesLogbook() bool {
+	return slices.ContainsFunc(m.file.Replace, func(r *modfile.Replace) bool { return r.Old.Path == ModulePath() })
+}
+
+func addLogbook() string {
+	return fmt.Sprintf("go mod edit -require %[1]s@v0.0.0 -replace %[1]s=/path/to/logbook", ModulePath())
+}

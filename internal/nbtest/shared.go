@@ -1,0 +1,135 @@
+package nbtest
+
+import (
+	"fmt"
+	"go/token"
+	"go/types"
+	"maps"
+	"regexp"
+	"slices"
+)
+
+// A sharedPackage is the test's own package. It takes a cell only if the cell behaves there as in its own program.
+type sharedPackage struct {
+	imports      []Import
+	declarations []*declaration
+	meanings     map[string]string // what each name stands for
+	cells        map[int]bool
+	rejected     map[int]string // why the other cells are not in it
+}
+
+// share divides the cells. The code of the cells in vetoed stays out.
+func share(steps []*step, vetoed map[int]bool) *sharedPackage {
+	sp := &sharedPackage{meanings: runnerNames(), cells: map[int]bool{}, rejected: map[int]string{}}
+	// The cells that only declare come last: a type may get its methods in a later cell, before anything runs.
+	for _, runs := range []bool{true, false} {
+		for _, s := range steps {
+			if s.program == nil || s.runs() != runs {
+				continue
+			}
+			why := s.unshareable(vetoed)
+			if why == "" && (runs || !sp.hasDeclarationsOf(s.program)) {
+				why = sp.add(s.program)
+			}
+			sp.cells[s.number] = why == ""
+			sp.rejected[s.number] = why
+		}
+	}
+	return sp
+}
+
+// runs reports whether the cell's Go code does more than declare.
+func (s *step) runs() bool {
+	return s.program.main != nil || s.program.isTest || s.stored.stdout != "" || s.stored.stderr != ""
+}
+
+var (
+	generatedName = regexp.MustCompile(`^(TestMain|cell\d+|TestCell\d+(_.*)?|Test.*_Cell\d+)$`)
+	printsTypes   = regexp.MustCompile(`%T|%#v|reflect\.`)
+)
+
+// unshareable returns why a cell needs a program of its own, whatever the other cells are, or "".
+func (s *step) unshareable(vetoed map[int]bool) string {
+	p := s.program
+	switch {
+	case p.compileError != "":
+		return "it did not compile when this test was generated"
+	case s.stored.failed:
+		return "it failed in the kernel"
+	case len(p.goflags) > 0:
+		return "it is built with %goflags"
+	case len(p.args) > 0:
+		return "it has arguments"
+	case p.isTest && p.ownTests() == nil:
+		return "it declares no test of its own"
+	case slices.ContainsFunc(p.imports, func(i Import) bool { return i.Name == "." || i.Path == "C" }):
+		return "it has an import that affects the whole file"
+	}
+	all := slices.Clone(p.declarations)
+	if p.main != nil {
+		all = append(all, p.main)
+	}
+	for _, d := range all {
+		switch {
+		case vetoed[d.cell]:
+			return fmt.Sprintf("go test would reject the code of cell %d, which the kernel accepts", d.cell)
+		case d.runsAtInit:
+			return fmt.Sprintf("an initializer or init function of cell %d runs when it starts", d.cell)
+		case d.uses["flag"] || d.uses["main"]:
+			return "it uses its process's flags or main function"
+		case d.generic && slices.ContainsFunc(all, func(d *declaration) bool { return printsTypes.MatchString(d.text) }):
+			return "the name of a generic type depends on its package"
+		case d.isForTesting() && (!slices.Contains(p.ownTests(), d.keys[0]) || d.parameter == "_"):
+			return "go test would run " + d.keys[0] + " differently"
+		}
+		for _, name := range d.names {
+			if types.Universe.Lookup(name) != nil || generatedName.MatchString(name) {
+				return name + " means something else in the test"
+			}
+		}
+	}
+	return ""
+}
+
+func (sp *sharedPackage) hasDeclarationsOf(p *program) bool {
+	return !slices.ContainsFunc(p.declarations, func(d *declaration) bool { return d.cell == p.cell && !sp.has(d) })
+}
+
+func (sp *sharedPackage) has(d *declaration) bool {
+	return slices.ContainsFunc(sp.declarations, func(other *declaration) bool { return other.text == d.text })
+}
+
+// add adds a program, or returns why it conflicts with the package.
+func (sp *sharedPackage) add(p *program) string {
+	meanings := map[string]string{"_": ""}
+	for _, i := range p.imports {
+		meanings[i.identifier()] = i.Path
+	}
+	for _, d := range p.declarations {
+		for _, name := range d.names {
+			meanings[name] += d.text
+			if d.isTest() {
+				meanings[name] += fmt.Sprint(d.cell)
+			}
+		}
+		if d.kind == token.FUNC && d.receiver != "" {
+			meanings[d.receiver] += d.text // a new method can change how a value prints, or which interfaces it has
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(meanings)) {
+		if old, ok := sp.meanings[name]; ok && old != meanings[name] {
+			if name == "_" {
+				return "it has another blank import than the rest of the test"
+			}
+			return name + " means something else in the rest of the test"
+		}
+	}
+	maps.Copy(sp.meanings, meanings)
+	sp.imports = append(sp.imports, p.imports...)
+	for _, d := range p.declarations {
+		if !sp.has(d) {
+			sp.declarations = append(sp.declarations, d)
+		}
+	}
+	return ""
+}
