@@ -44,8 +44,16 @@ CHAOS ?= 10m
 .PHONY: kernel need-go check vet-darwin cross packages book kafka lint pins need-gcc tools install-kernel linter weave unweave
 .PHONY: bench compare crash mutants simulate chaos upgrade judges fuzz module clean
 
+# The groups of make help. Every other target is for contributors.
+FOR_LEARNERS = notebook test start lessons exercise reset broker phase playground install-kernel clean help
+FOR_RELEASES = packages book bench upgrade chaos crash simulate judges pins module
 help: ## list the targets
-	@sed -n 's/^\([a-z-]*\):.*## \(.*\)/  make \1|\2/p' $(MAKEFILE_LIST) | awk -F'|' '{printf "%-23s %s\n", $$1, $$2}'
+	@awk -F ':.*## ' -v learners='$(FOR_LEARNERS)' -v releases='$(FOR_RELEASES)' ' \
+		function list(title, names,  n, name, i) { \
+			print title; n = split(names, name, " "); \
+			for (i = 1; i <= n; i++) printf "  make %-16s %s\n", name[i], text[name[i]] } \
+		/^[a-z-]+:.*## / { text[$$1] = $$2; if (!index(" " learners " " releases " ", " " $$1 " ")) others = others " " $$1 } \
+		END { list("For learners:", learners); list("\nFor contributors:", others); list("\nFor releases:", releases) }' $(MAKEFILE_LIST)
 
 notebook: ## install what is missing and open the lessons in Jupyter
 	@tools/need python3
