@@ -60,7 +60,7 @@ func TestEvictWithTheConsumerProtocolAndAToken(t *testing.T) {
 func TestTheManualShowsTheExamples(t *testing.T) {
 	manual, err := os.ReadFile("../../docs/testing-your-program.md")
 	require.NoError(t, err)
-	for _, name := range []string{"scenarios_test.go", "test_bugs.py"} {
+	for _, name := range []string{"billing_test.go", "scenarios_test.go", "test_bugs.py"} {
 		example, err := os.ReadFile(name)
 		require.NoError(t, err)
 		assert.True(t, bytes.Contains(manual, example), "copy %s into the manual", name)

@@ -9,6 +9,8 @@
 //	c.Crash(1) // simulates a power failure
 //	c.Restart(1)
 //
+// [Sweep] finds a bug without being told where it is: it runs a franz-go service once for each fault at each request.
+//
 // Use this package to test a program that speaks Kafka's protocol. For one log without a broker, use package
 // [logbook/engine]. To step through crashes, elections and network partitions, as in a notebook, use
 // [logbook/engine/lab/stage].

@@ -145,15 +145,20 @@ func (c *Cluster) Values(topic string) []string {
 	return values
 }
 
-// kafkaClient returns a Kafka client whose requests are exempt from fault injection.
-func (c *Cluster) kafkaClient() *kgo.Client {
-	c.t.Helper()
-	c.requirePlaintext()
-	opts := []kgo.Opt{kgo.SeedBrokers(c.Addrs()...), kgo.ClientID(helperClientID), kgo.Dialer(c.Dial), kgo.AlwaysRetryEOF()}
+// clientOpts returns the brokers' addresses and the credentials that they require.
+func (c *Cluster) clientOpts() []kgo.Opt {
+	opts := []kgo.Opt{kgo.SeedBrokers(c.Addrs()...)}
 	if c.opt.Token != "" {
 		opts = append(opts, kgo.SASL(plain.Auth{User: helperClientID, Pass: c.opt.Token}.AsMechanism()))
 	}
-	admin, err := kgo.NewClient(opts...)
+	return opts
+}
+
+// kafkaClient returns a Kafka client whose requests are exempt from fault injection.
+func (c *Cluster) kafkaClient(more ...kgo.Opt) *kgo.Client {
+	c.t.Helper()
+	c.requirePlaintext()
+	admin, err := kgo.NewClient(slices.Concat(c.clientOpts(), more, []kgo.Opt{kgo.ClientID(helperClientID), kgo.Dialer(c.Dial), kgo.AlwaysRetryEOF()})...)
 	if err != nil {
 		c.t.Fatal(err)
 	}

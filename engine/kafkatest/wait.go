@@ -31,23 +31,11 @@ func (c *Cluster) WaitForGroup(group string, topics ...string) {
 // WaitForGroupContext is like WaitForGroup, but waits until ctx ends, and returns an error instead of failing the test.
 // The error names the partitions that lag, and wraps the context's error.
 func (c *Cluster) WaitForGroupContext(ctx context.Context, group string, topics ...string) error {
-	if group == "" {
-		return errors.New("kafkatest: cannot wait for a group without a name")
-	}
-	for _, name := range topics {
-		if err := topic.CheckName("topic", name); err != nil {
-			return fmt.Errorf("kafkatest: cannot wait for group %q: %w", group, err)
-		}
-	}
-	if c.encrypted.Load() {
-		return errEncrypted
-	}
-	log, err := c.dialClient()
+	w, closeClient, err := c.newGroupWait(group, topics)
 	if err != nil {
-		return fmt.Errorf("kafkatest: cannot wait for group %q: %w", group, err)
+		return err
 	}
-	defer log.Close()
-	w := groupWait{c: c, log: log.Transport(), group: group, topics: topics, ends: map[partitionID]int64{}}
+	defer closeClient()
 	var behind []string
 	for {
 		found := w.check(ctx)
@@ -71,13 +59,33 @@ func hasEnded(ctx context.Context) bool {
 	return ctx.Err() != nil || (ok && !time.Now().Before(deadline))
 }
 
-// groupWait is the state of one call of WaitForGroupContext.
+// groupWait is the state of one wait for a group.
 type groupWait struct {
 	c      *Cluster
 	log    stream.Transport
 	group  string
 	topics []string
 	ends   map[partitionID]int64 // the high watermark of each partition when it was first seen
+}
+
+func (c *Cluster) newGroupWait(group string, topics []string) (w *groupWait, closeClient func(), err error) {
+	if group == "" {
+		return nil, nil, errors.New("kafkatest: cannot wait for a group without a name")
+	}
+	for _, name := range topics {
+		if err := topic.CheckName("topic", name); err != nil {
+			return nil, nil, fmt.Errorf("kafkatest: cannot wait for group %q: %w", group, err)
+		}
+	}
+	if c.encrypted.Load() {
+		return nil, nil, errEncrypted
+	}
+	log, err := c.dialClient()
+	if err != nil {
+		return nil, nil, fmt.Errorf("kafkatest: cannot wait for group %q: %w", group, err)
+	}
+	w = &groupWait{c: c, log: log.Transport(), group: group, topics: topics, ends: map[partitionID]int64{}}
+	return w, func() { log.Close() }, nil
 }
 
 // partitionID tells a partition from that of a deleted topic with the same name.

@@ -1,0 +1,192 @@
+package kafkatest
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"runtime/debug"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"logbook/internal/faketb"
+)
+
+// Sweep looks for a bug in a franz-go service by failing each thing that it does, once. It calls test without a fault,
+// and notes the points that the service passes: each record that it writes or commits, each step of a transaction, and
+// each [Process.Call]. Then it calls test again for each point and [Fault], with a new cluster each time.
+//
+// test sets up the input, runs the service with [Run.Consumer] or [Run.Job], and checks the outcome. It must keep its
+// state in its own variables, because runs on the real clock overlap.
+//
+// Each run with a fault is a subtest, such as "Produce-2/lost-response", which "go test -run" replays. Sweep stops at the
+// first run that fails, and logs what happened in it. It also fails if the service reached no point.
+//
+// With opt.InMemory, each run is in virtual time; do not call Sweep inside synctest.Test. If t is not a *testing.T, as in
+// a notebook's %% cell, there are no subtests, no virtual time and no check for leaked goroutines.
+func Sweep(t testing.TB, opt Options, test func(t testing.TB, r *Run)) {
+	requireTest(t, "Sweep")
+	t.Helper()
+	if opt.Port != 0 {
+		t.Fatalf("kafkatest: Options.Port is %d, but the runs of a sweep cannot share ports; leave it at 0", opt.Port)
+	}
+	s := &sweep{t: t, opt: opt, test: test}
+	s.parent, _ = t.(*testing.T)
+	s.opt.InMemory = opt.InMemory && s.parent != nil
+
+	baseline := &trial{}
+	s.try(baseline)
+	s.failOn(baseline)
+	if baseline.skipped {
+		t.Skip("kafkatest: the run without a fault was skipped")
+	}
+	var trials []*trial
+	for _, i := range baseline.run.trace.injections() {
+		trials = append(trials, &trial{injection: i})
+	}
+	if len(trials) == 0 {
+		t.Fatal("kafkatest: the service reached no point, so nothing was tested: it wrote no record, committed no offset and made no Process.Call. " +
+			"Give it input, start it with Run.Consumer or Run.Job, and pass Process.Opts to its clients after its own options")
+	}
+	s.tryAll(trials)
+	s.summarize(trials)
+}
+
+// sweep is one call of Sweep.
+type sweep struct {
+	t      testing.TB
+	parent *testing.T // t, or nil if it has another type
+	opt    Options
+	test   func(t testing.TB, r *Run)
+}
+
+// A trial is a planned run, and its result.
+type trial struct {
+	injection
+	run             *Run // nil if it was filtered out, or follows a failure
+	failed, skipped bool
+	err             error // the failure, unless a *testing.T has reported it
+}
+
+// overlappingRuns is how many runs on the real clock go on at once. They mostly wait, unlike those in virtual time.
+const overlappingRuns = 8
+
+// tryAll starts the trials in order, until one fails.
+func (s *sweep) tryAll(trials []*trial) {
+	slots := make(chan struct{}, overlappingRuns)
+	if s.opt.InMemory {
+		slots = make(chan struct{}, 1)
+	}
+	var failed atomic.Bool
+	var running sync.WaitGroup
+	defer running.Wait()
+	for _, tr := range trials {
+		slots <- struct{}{}
+		if failed.Load() {
+			return
+		}
+		running.Go(func() {
+			defer func() { <-slots }()
+			s.try(tr)
+			failed.CompareAndSwap(false, tr.failed)
+		})
+	}
+}
+
+func (s *sweep) try(tr *trial) {
+	switch {
+	case s.parent == nil:
+		s.tryOutsideGoTest(tr)
+	case tr.fault == "":
+		s.tryInTest(s.parent, tr) // not a subtest, since a replay needs it too
+	default:
+		s.parent.Run(tr.name(), func(t *testing.T) {
+			s.tryInTest(t, tr)
+			if !tr.failed && !tr.skipped && !tr.run.trace.injected() {
+				t.Skip("the service did not reach this point")
+			}
+		})
+	}
+}
+
+func (s *sweep) tryInTest(t *testing.T, tr *trial) {
+	defer func() {
+		tr.skipped = tr.run.skipped.Load()
+		if tr.failed = t.Failed(); tr.failed {
+			fmt.Fprintf(t.Output(), "%sreplay: go test -run %s\n", tr.run.trace.report(), replayPattern(t.Name()))
+		}
+	}()
+	opt := s.opt
+	if opt.InMemory {
+		tr.run = newRun(tr.injection, virtualTiming)
+		stuck := runInBubble(t, tr.run, func(t *testing.T) { tr.run.execute(t, s.opt, s.test) })
+		if !stuck {
+			return
+		}
+		t.Log("kafkatest: the virtual clock cannot advance while a goroutine waits for a mutex, so this run is repeated on the real clock")
+		opt.InMemory = false
+	}
+	tr.run = newRun(tr.injection, realTiming)
+	tr.run.execute(t, opt, s.test)
+}
+
+func (s *sweep) tryOutsideGoTest(tr *trial) {
+	tr.run = newRun(tr.injection, realTiming)
+	defer func() {
+		if v := recover(); v != nil {
+			tr.err = fmt.Errorf("panic: %v\n%s", v, debug.Stack())
+		}
+		tr.skipped = errors.Is(tr.err, faketb.ErrSkipped)
+		tr.failed = tr.err != nil && !tr.skipped
+	}()
+	tr.err = faketb.Run(s.t.Name(), func(t testing.TB) { tr.run.execute(t, s.opt, s.test) })
+}
+
+// failOn ends the test if a trial has failed.
+func (s *sweep) failOn(tr *trial) {
+	s.t.Helper()
+	switch {
+	case !tr.failed:
+	case tr.err != nil:
+		s.t.Fatalf("%v\n%s", tr.err, tr.run.trace.report())
+	default:
+		s.t.FailNow()
+	}
+}
+
+func (s *sweep) summarize(trials []*trial) {
+	s.t.Helper()
+	var passed, skipped, missed int
+	points, unreached := map[point]bool{}, map[point]bool{}
+	for _, tr := range trials {
+		s.failOn(tr)
+		points[tr.point] = true
+		switch {
+		case tr.run == nil:
+		case tr.skipped:
+			skipped++
+		case tr.run.trace.injected():
+			passed++
+		default:
+			missed++
+			unreached[tr.point] = true
+		}
+	}
+	summary := fmt.Sprintf("%d of %d runs passed (skipped: %d, without their fault: %d); points: %d (not reached: %d)",
+		passed, len(trials), skipped, missed, len(points), len(unreached))
+	switch {
+	case passed == 0 && missed > 0:
+		s.t.Fatalf("kafkatest: no fault was injected: %s. The service must do the same work in every run", summary)
+	case passed == 0 && skipped > 0:
+		s.t.Skip("kafkatest: " + summary)
+	case s.parent != nil || missed > 0:
+		s.t.Log("kafkatest: " + summary)
+	}
+}
+
+// replayPattern returns the argument of "go test -run" that selects only the named test, quoted for a shell.
+func replayPattern(name string) string {
+	pattern := "^" + strings.ReplaceAll(regexp.QuoteMeta(name), "/", "$/^") + "$"
+	return "'" + strings.ReplaceAll(pattern, "'", `'\''`) + "'"
+}

@@ -1,0 +1,250 @@
+package kafkatest_test
+
+import (
+	"context"
+	"errors"
+	"os"
+	"os/exec"
+	"regexp"
+	"runtime"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"logbook/engine/internal/testmode"
+	"logbook/engine/kafkatest"
+	"logbook/internal/faketb"
+)
+
+const pause = 100 * time.Millisecond
+
+var virtual = kafkatest.Options{InMemory: true}
+
+var correctServices = map[string]sweepFunc{
+	"shop":                 shop{}.sweep,
+	"billing":              biller{pause: pause}.sweep,
+	"billing-logs-commits": biller{pause: pause, commit: "log errors"}.sweep,
+	"billing-marks":        biller{pause: pause, commit: "mark"}.sweep,
+	"invoicing":            invoicer{}.sweep,
+	"payroll":              payroll{}.sweep,
+}
+
+func TestSweepPassesCorrectServices(t *testing.T) {
+	t.Parallel()
+	for name, sweep := range correctServices {
+		t.Run(name, func(t *testing.T) {
+			if name != "shop" && name != "payroll" { // TestBilling sweeps a consumer
+				testmode.SkipUnlessExhaustive(t, "it takes seconds")
+			}
+			sweep(t, virtual)
+		})
+	}
+}
+
+func TestSweepPassesOtherSetups(t *testing.T) {
+	testmode.SkipUnlessExhaustive(t, "it waits for outages on the real clock")
+	t.Parallel()
+	with := func(opts ...kgo.Opt) sweepFunc { return biller{pause: pause, opts: opts}.sweep }
+	for name, c := range map[string]struct {
+		sweep sweepFunc
+		opt   kafkatest.Options
+	}{
+		"autocommit":              {biller{pause: pause, commit: "auto"}.sweep, virtual},
+		"own client ID":           {with(kgo.ClientID("billing")), virtual},
+		"static member":           {with(kgo.InstanceID("billing-0")), virtual},
+		"server-side assignor":    {with(kgo.ServerSideBalancer()), virtual},
+		"blocked rebalances":      {with(kgo.BlockRebalanceOnPoll()), virtual},
+		"random transactional ID": {invoicer{randomID: true}.sweep, virtual},
+		"token":                   {payroll{}.sweep, kafkatest.Options{InMemory: true, Token: "secret"}},
+		"three brokers":           {invoicer{}.sweep, kafkatest.Options{InMemory: true, Brokers: 3}},
+	} {
+		t.Run(name, func(t *testing.T) { c.sweep(t, c.opt) })
+	}
+	for name, sweep := range correctServices {
+		t.Run(name+" on sockets", func(t *testing.T) {
+			t.Parallel()
+			sweep(t, kafkatest.Options{})
+		})
+	}
+}
+
+// job returns a sweep of a job that makes one call, and then calls after with its result.
+func job(after func(p *kafkatest.Process, err error) error) sweepFunc {
+	return func(t testing.TB, opt kafkatest.Options) {
+		kafkatest.Sweep(t, opt, func(_ testing.TB, r *kafkatest.Run) {
+			r.Job(func(p *kafkatest.Process) error { return after(p, p.Call(p.Ctx, "save", "x", nil)) })
+		})
+	}
+}
+
+func onError(f func()) sweepFunc {
+	return job(func(_ *kafkatest.Process, err error) error {
+		if err != nil {
+			f()
+		}
+		return err
+	})
+}
+
+// bugs maps a name to a sweep that must fail, and a pattern for its output.
+var bugs = map[string]struct {
+	sweep sweepFunc
+	want  string
+}{
+	"no-idempotence":       {shop{opts: []kgo.Opt{kgo.DisableIdempotentWrite()}}.sweep, `stored twice.*fault: Produce-1/lost-response`},
+	"no-acks":              {shop{opts: []kgo.Opt{kgo.DisableIdempotentWrite(), kgo.RequiredAcks(kgo.NoAck())}}.sweep, `is lost.*fault: Produce-1/lost-request`},
+	"limited-retries":      {shop{opts: []kgo.Opt{kgo.RecordRetries(20)}}.sweep, `is dropped.*fault: Produce-1/outage`},
+	"confirm-anyway":       {shop{confirmAnyway: true}.sweep, `is lost.*fault: Produce-1/permanent-error.*TOPIC_AUTHORIZATION_FAILED`},
+	"no-flush":             {shop{noFlush: true}.sweep, `is dropped`},
+	"flush-after-sigterm":  {shop{useCtx: true}.sweep, `is dropped.*fault: buffer-1/sigterm`},
+	"commit-first":         {biller{commit: "first", pause: pause}.sweep, `not charged once`},
+	"random-request-id":    {biller{randomID: true, pause: pause}.sweep, `not charged once.*fault: charge-1/crash-after.*process 2 starts`},
+	"commit-after-failure": {biller{attempts: 1}.sweep, `not charged once.*fault: (poll-1/sigterm|charge-1/lost-request)`},
+	"fifty-attempts":       {biller{attempts: 50, pause: time.Second}.sweep, `not charged once.*fault: charge-1/outage.*\(49 times\)`},
+	"skip-on-sigterm":      {biller{skipOnSigterm: true, pause: pause}.sweep, `not charged once.*fault: poll-1/sigterm`},
+	"work-in-background":   {biller{commit: "auto", inBackground: true, pause: pause}.sweep, `not charged once.*fault: charge-1/crash-before`},
+	"never-commit":         {biller{commit: "never"}.sweep, `orders/0: no committed offset.*process 1 hangs.*services_test.go:\d+.*fault: none`},
+	"commit-anyway":        {invoicer{commitAnyway: true}.sweep, `not one invoice.*fault: price-1/lost-request`},
+	"offsets-outside":      {invoicer{offsetsOutside: true}.sweep, `not one invoice.*fault: EndTxn-1/crash-after`},
+	"no-abort-after-write": {payroll{noAbortAfterWrite: true}.sweep, `left the transaction "payroll" open`},
+	"abort-after-sigterm":  {payroll{abortWithCtx: true}.sweep, `left the transaction "payroll" open.*/sigterm`},
+	"commit-after-sigterm": {payroll{commitWithCtx: true}.sweep, `left the transaction "payroll" open.*-3/sigterm`},
+
+	"manual": {func(t testing.TB, _ kafkatest.Options) {
+		billing = biller{randomID: true}.run
+		TestBilling(t.(*testing.T))
+	}, `must be charged once`},
+	"hang":  {onError(func() { select {} }), `process 1 hangs: it has made no progress.*sweep_test.go:\d+.*fault: save-1/lost-request`},
+	"leak":  {onError(func() { go func() { select {} }() }), `process 1 leaks a goroutine.*sweep_test.go:\d+.*fault: save-1/lost-request`},
+	"panic": {onError(func() { panic("oops") }), `process 1 panicked: oops.*fault: save-1/lost-request`},
+	"ignore-sigterm": {job(func(p *kafkatest.Process, err error) error {
+		for errors.Is(err, context.Canceled) {
+			time.Sleep(time.Second)
+		}
+		return err
+	}), `process 1 hangs: it has not returned.*fault: save-1/sigterm`},
+	"busy-loop": {job(func(p *kafkatest.Process, _ error) error {
+		for {
+			p.Call(p.Ctx, "save", "x", nil)
+		}
+	}), `process 1 hangs in a loop.*fault: none`},
+	"spin": {onError(func() {
+		for {
+			runtime.Gosched()
+		}
+	}), `the run hangs.*a loop must sleep.*sweep_test.go:\d+.*fault: save-1/lost-request`},
+	"never-succeed": {job(func(*kafkatest.Process, error) error { return os.ErrNotExist }), `not succeeded after 10 starts.*file does not exist`},
+	"no-point": {func(t testing.TB, opt kafkatest.Options) {
+		kafkatest.Sweep(t, opt, func(_ testing.TB, r *kafkatest.Run) { r.Job(func(*kafkatest.Process) error { return nil }) })
+	}, `reached no point`},
+	"only-the-first-run-works": {func(t testing.TB, opt kafkatest.Options) {
+		kafkatest.Sweep(t, opt, func(_ testing.TB, r *kafkatest.Run) {
+			if r.Fault == "" {
+				r.Job(func(p *kafkatest.Process) error { return p.Call(p.Ctx, "save", "x", nil) })
+			}
+		})
+	}, `no fault was injected: 0 of 6 runs.*points: 1 \(not reached: 1\)`},
+}
+
+// TestBug fails, so it runs only in the process that failingSweep starts.
+func TestBug(t *testing.T) {
+	bug, ok := bugs[os.Getenv("KAFKATEST_BUG")]
+	if !ok {
+		t.Skip("TestSweepFindsBugs runs this test")
+	}
+	bug.sweep(t, virtual)
+}
+
+func failingSweep(t *testing.T, bug, pattern string) string {
+	t.Helper()
+	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run", pattern, "-test.timeout=5m")
+	cmd.Env = append(os.Environ(), "KAFKATEST_BUG="+bug)
+	out, _ := cmd.CombinedOutput()
+	require.Equal(t, 1, cmd.ProcessState.ExitCode(), "the sweep must fail, and not panic:\n%s", out)
+	return string(out)
+}
+
+func TestSweepFindsBugs(t *testing.T) {
+	t.Parallel()
+	for name, bug := range bugs {
+		t.Run(name, func(t *testing.T) {
+			if name == "offsets-outside" || name == "commit-after-sigterm" || name == "spin" {
+				testmode.SkipUnlessExhaustive(t, "it takes seconds to fail")
+			}
+			assert.Regexp(t, "(?s)"+bug.want, failingSweep(t, name, "^TestBug$"))
+		})
+	}
+}
+
+func TestAFailedRunReplaysAlone(t *testing.T) {
+	t.Parallel()
+	out := failingSweep(t, "manual", "^TestBug$")
+	manual, err := os.ReadFile("../../docs/testing-your-program.md")
+	require.NoError(t, err)
+	assert.Contains(t, string(manual), out[strings.Index(out, "fault: "):strings.Index(out, "replay: ")])
+	replay := regexp.MustCompile(`replay: go test -run '(.*)'`).FindStringSubmatch(out)
+	require.NotNil(t, replay, out)
+	assert.Equal(t, "^TestBug$/^charge-1$/^crash-after$", replay[1])
+	assert.Contains(t, failingSweep(t, "manual", replay[1]), "--- FAIL: TestBug/charge-1/crash-after")
+}
+
+func TestSweepInjectsEachFaultOnceAtACall(t *testing.T) {
+	t.Parallel()
+	type outcome struct {
+		starts, effects int
+		failed, crashed bool
+	}
+	got := map[kafkatest.Fault]outcome{}
+	kafkatest.Sweep(t, virtual, func(_ testing.TB, r *kafkatest.Run) {
+		var o outcome
+		r.Job(func(p *kafkatest.Process) error {
+			p.Do(func() { o.starts++ })
+			err := p.Call(p.Ctx, "save", "x", func() { o.effects++ })
+			p.Do(func() { o.failed = o.failed || err != nil })
+			return err
+		})
+		o.crashed = r.Crashed()
+		got[r.Fault] = o
+	})
+	assert.Equal(t, map[kafkatest.Fault]outcome{
+		"":                     {1, 1, false, false},
+		kafkatest.LostRequest:  {2, 1, true, false},
+		kafkatest.LostResponse: {2, 2, true, false},
+		kafkatest.CrashBefore:  {2, 1, false, true},
+		kafkatest.CrashAfter:   {2, 2, false, true},
+		kafkatest.Sigterm:      {2, 1, true, false},
+		kafkatest.Outage:       {2, 1, true, false},
+	}, got)
+}
+
+func TestSweepSurvivesAMutexThatStopsTheVirtualClock(t *testing.T) {
+	t.Parallel()
+	finished := false
+	kafkatest.Sweep(t, virtual, func(_ testing.TB, r *kafkatest.Run) {
+		r.Job(func(p *kafkatest.Process) error {
+			if r.Fault == kafkatest.LostRequest {
+				var mu sync.Mutex
+				mu.Lock()
+				time.AfterFunc(time.Millisecond, mu.Unlock)
+				mu.Lock()
+				p.Do(func() { finished = true })
+			}
+			return p.Call(p.Ctx, "save", "x", nil)
+		})
+	})
+	assert.True(t, finished)
+}
+
+func TestSweepOutsideGoTest(t *testing.T) {
+	t.Parallel()
+	assert.NoError(t, faketb.Run("cell", func(t testing.TB) { onError(func() {})(t, virtual) }))
+	err := faketb.Run("cell", func(t testing.TB) { bugs["panic"].sweep(t, virtual) })
+	assert.Regexp(t, "(?s)"+bugs["panic"].want, err)
+	err = faketb.Run("cell", func(t testing.TB) { kafkatest.Sweep(t, kafkatest.Options{Port: 9092}, nil) })
+	assert.ErrorContains(t, err, "cannot share ports")
+}
