@@ -9,7 +9,6 @@ import (
 	"iter"
 	"maps"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -22,7 +21,7 @@ import (
 
 func TestMain(m *testing.M) {
 	cell.Main(m, []*cell.Cell{
-		{Number: 2, Body: cell02, Source: "README.md:101", Want: `charges: 10 records, 8 values of order; top 3
+		{Number: 2, Body: cell02, Source: "README.md:104", Want: `charges: 10 records, 8 values of order; top 3
 order   records  share
 o-1003  2        20.0%
 o-1006  2        20.0%
@@ -40,7 +39,7 @@ partition  offset  id      customer  cents
 1          0       o-1001  c-17      1250
 1          1       o-1007  c-17      3100
 1          2       o-1008  c-61      1999`},
-		{Number: 3, Body: cell03, Source: "README.md:137", Want: `platform   INFO  starting checkout-1
+		{Number: 3, Body: cell03, Source: "README.md:140", Want: `platform   INFO  starting checkout-1
 checkout-1 WARN  the connection closed before the response request=Produce broker=1
 platform   INFO  checkout-1 exited
 platform   INFO  starting billing-1
@@ -60,7 +59,7 @@ billing: lag 0, 0 members
 partition  committed  end  lag
 orders/0   6          6    0
 orders/1   3          3    0`},
-		{Number: 4, Body: cell04, Source: "README.md:204", Want: `FAILING: order o-1003 is in the topic 2 times
+		{Number: 4, Body: cell04, Source: "README.md:207", Want: `FAILING: order o-1003 is in the topic 2 times
   What happened to o-1003:
   1. Customer c-42 places the order.
   2. checkout-1 puts it in the client's buffer.
@@ -68,8 +67,10 @@ orders/1   3          3    0`},
   4. The client of checkout-1 reports success: orders/0, offset 2.
   5. checkout-1 exits.
   6. The topic has it at orders/0, offset 1 and at orders/0, offset 2.`},
-		{Number: 5, Body: cell05, Source: "README.md:349", Want: `FAIL: after a lost response, the order must be in the topic once
-FAIL: an order that is delivered twice must be charged once`},
+		{Number: 5, Body: cell05, Source: "README.md:362", Want: `FAIL: the order must be in the topic once
+fault: Produce-1/lost-response: the request was applied, but its response was lost
+FAIL: the order must be charged once
+fault: Charge-1/lost-response: the request was applied, but its response was lost`},
 	})
 }
 
@@ -130,6 +131,9 @@ func billing(ctx context.Context, opts []kgo.Opt, payments Payments) error {
 		if ctx.Err() != nil {
 			return nil
 		}
+		if err := fetches.Err(); err != nil {
+			return err
+		}
 		for _, r := range fetches.Records() {
 			var order Order
 			if err := json.Unmarshal(r.Value, &order); err != nil {
@@ -146,7 +150,7 @@ func billing(ctx context.Context, opts []kgo.Opt, payments Payments) error {
 }
 
 func cell02() {
-//line README.md:101
+//line README.md:104
 	ctx, in := context.Background(), oncall.BilledTwice(checkout, billing)
 	defer in.Close()
 	lab.Check(workbench.ShowCounts(ctx, in.Log, "charges", "order", workbench.Query{Limit: 3}))
@@ -158,11 +162,11 @@ func cell02() {
 	}
 }
 
-//line README.md:101
+//line README.md:104
 func TestTheEvidence(t *testing.T) { cell.Run(t, 2) }
 
 func cell03() {
-//line README.md:137
+//line README.md:140
 	ctx, in := context.Background(), oncall.BilledTwice(checkout, billing)
 	defer in.Close()
 	in.Grep(`^platform|^checkout.*(WARN|ERROR)`)
@@ -172,76 +176,74 @@ func cell03() {
 	lab.Check(workbench.ShowLag(ctx, in.Log, "billing"))
 }
 
-//line README.md:137
+//line README.md:140
 func TestTheEvidence2(t *testing.T) { cell.Run(t, 3) }
 
 func cell04() {
-//line README.md:204
+//line README.md:207
 	lab.Grade(func() error { return oncall.GradeBilledTwice(checkout, billing) })
 }
 
-//line README.md:204
+//line README.md:207
 func TestFixIt(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:306
+//line README.md:321
 const oneOrder = `{"id":"o-1","customer":"c-1","cents":500}`
 
-//line README.md:308
-func checkStoredOnce(t testing.TB, checkout func(context.Context, []kgo.Opt, iter.Seq2[string, []byte]) error) {
-	c := kafkatest.Start(t, kafkatest.Options{Topics: map[string]int{"orders": 1}})
-	opts := []kgo.Opt{kgo.SeedBrokers(c.Addrs()...), kgo.MetadataMinAge(10 * time.Millisecond)}
-	c.DropResponses(kafkatest.Requests{Type: "Produce"})
-	require.NoError(t, checkout(t.Context(), opts, maps.All(map[string][]byte{"c-1": []byte(oneOrder)})))
-	require.Zero(t, c.PendingFaults(), "no response was lost, so nothing was tested")
-	require.Len(t, c.Values("orders"), 1, "after a lost response, the order must be in the topic once")
-}
-
-// fakePayments stops the service as soon as it is called.
-//
-//line README.md:317
-type fakePayments struct {
-	requests map[string]bool
-	stop     func()
-}
-
 //line README.md:323
-func (f fakePayments) Charge(_ context.Context, requestID, _ string, _ int) error {
-	f.requests[requestID] = true
-	f.stop()
-	return nil
+var oneTopic = kafkatest.Options{InMemory: true, Topics: map[string]int{"orders": 1}}
+
+//line README.md:325
+func checkStoredOnce(t testing.TB, checkout func(context.Context, []kgo.Opt, iter.Seq2[string, []byte]) error) {
+	kafkatest.Sweep(t, oneTopic, func(t testing.TB, r *kafkatest.Run) {
+		r.Job(func(p *kafkatest.Process) error {
+			return checkout(p.Ctx, p.Opts, maps.All(map[string][]byte{"c-1": []byte(oneOrder)}))
+		})
+		if !r.Crashed() && r.Fault != kafkatest.Sigterm { // a job that is interrupted runs again
+			require.Len(t, r.Values("orders"), 1, "the order must be in the topic once")
+		}
+	})
 }
 
-//line README.md:329
-func (f fakePayments) Charged(context.Context, string) (bool, error) {
-	f.stop()
-	return len(f.requests) > 0, nil
+//line README.md:336
+type fakePayments struct {
+	p        *kafkatest.Process
+	requests map[string]bool
 }
 
-//line README.md:334
+//line README.md:341
+func (f fakePayments) Charge(ctx context.Context, requestID, orderID string, _ int) error {
+	return f.p.Call(ctx, "Charge", orderID, func() { f.requests[requestID] = true })
+}
+
+//line README.md:345
+func (f fakePayments) Charged(ctx context.Context, orderID string) (charged bool, err error) {
+	err = f.p.Call(ctx, "Charged", orderID, func() { charged = len(f.requests) > 0 })
+	return charged, err
+}
+
+//line README.md:350
 func checkChargedOnce(t testing.TB, billing func(context.Context, []kgo.Opt, Payments) error) {
-	c := kafkatest.Start(t, kafkatest.Options{Topics: map[string]int{"orders": 1}})
-	c.Produce("orders", oneOrder)
-	// No commit succeeds, so the second run gets the order again, as it would after a crash.
-	c.FailRequests(kafkatest.Requests{Type: "OffsetCommit", Count: -1}, "REBALANCE_IN_PROGRESS")
-	requests := map[string]bool{}
-	for range 2 {
-		ctx, stop := context.WithTimeout(t.Context(), 10*time.Second)
-		_ = billing(ctx, []kgo.Opt{kgo.SeedBrokers(c.Addrs()...)}, fakePayments{requests, stop}) // it may report the failed commit
-		stop()
-	}
-	require.Len(t, requests, 1, "an order that is delivered twice must be charged once")
+	kafkatest.Sweep(t, oneTopic, func(t testing.TB, r *kafkatest.Run) {
+		r.Produce("orders", oneOrder)
+		requests := map[string]bool{}
+		r.Consumer("billing", []string{"orders"}, func(p *kafkatest.Process) error {
+			return billing(p.Ctx, p.Opts, fakePayments{p, requests})
+		})
+		require.Len(t, requests, 1, "the order must be charged once")
+	})
 }
 
 func cell05() {
-//line README.md:349
+//line README.md:362
 	oncall.RunTest(func(t testing.TB) { checkStoredOnce(t, checkout) })
 	oncall.RunTest(func(t testing.TB) { checkChargedOnce(t, billing) })
 }
 
-//line README.md:349
+//line README.md:362
 func TestTheTestToTakeHome(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:238
+//line README.md:241
 func checkoutAnswer(ctx context.Context, opts []kgo.Opt, orders iter.Seq2[string, []byte]) error {
 	client, err := kgo.NewClient(append(opts, kgo.DefaultProduceTopic("orders"), kgo.ProducerLinger(0))...)
 	if err != nil {
@@ -256,7 +258,7 @@ func checkoutAnswer(ctx context.Context, opts []kgo.Opt, orders iter.Seq2[string
 	return nil
 }
 
-//line README.md:252
+//line README.md:255
 func billingAnswer(ctx context.Context, opts []kgo.Opt, payments Payments) error {
 	client, err := kgo.NewClient(append(opts, kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit())...)
 	if err != nil {
@@ -267,6 +269,9 @@ func billingAnswer(ctx context.Context, opts []kgo.Opt, payments Payments) error
 		fetches := client.PollFetches(ctx)
 		if ctx.Err() != nil {
 			return nil
+		}
+		if err := fetches.Err(); err != nil {
+			return err
 		}
 		for _, r := range fetches.Records() {
 			var order Order
@@ -283,7 +288,7 @@ func billingAnswer(ctx context.Context, opts []kgo.Opt, payments Payments) error
 	}
 }
 
-//line README.md:278
+//line README.md:284
 func TestL26_RepeatsAreHarmlessWithIdempotence(t *testing.T) {
 	require.NoError(t, oncall.GradeBilledTwice(checkoutAnswer, billingAnswer))
 	require.ErrorContains(t, oncall.GradeBilledTwice(checkoutAnswer, billing), "o-1006 was charged 2 times",

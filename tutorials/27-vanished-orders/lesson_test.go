@@ -6,7 +6,7 @@ import (
 	"context"
 	"fmt"
 	"iter"
-	"sync/atomic"
+	"slices"
 	"testing"
 	"time"
 
@@ -21,7 +21,7 @@ import (
 
 func TestMain(m *testing.M) {
 	cell.Main(m, []*cell.Cell{
-		{Number: 2, Body: cell02, Source: "README.md:80", Want: `confirmed  orders     shipments
+		{Number: 2, Body: cell02, Source: "README.md:84", Want: `confirmed  orders     shipments
 o-2001     offset 0   offset 0
 o-2002     offset 1   offset 1
 o-2003     offset 2   offset 2
@@ -37,7 +37,7 @@ o-2012     -          -
 shipping: lag 0, 0 members
 partition  committed  end  lag
 orders/0   10         10   0`},
-		{Number: 3, Body: cell03, Source: "README.md:121", Want: `platform   INFO  starting storefront-1
+		{Number: 3, Body: cell03, Source: "README.md:125", Want: `platform   INFO  starting storefront-1
 platform   WARN  broker maintenance: writes are refused for a moment
 storefront-1 INFO  metrics acknowledged_records=10 buffered_records=2
 platform   INFO  sending SIGTERM to storefront-1
@@ -59,7 +59,7 @@ shipping-2 INFO  shipped o-2009
 shipping-2 INFO  shipped o-2010
 platform   INFO  sending SIGTERM to shipping-2
 platform   INFO  shipping-2 exited`},
-		{Number: 4, Body: cell04, Source: "README.md:182", Want: `FAILING: order o-2011 was confirmed, but is not in the topic "orders"
+		{Number: 4, Body: cell04, Source: "README.md:186", Want: `FAILING: order o-2011 was confirmed, but is not in the topic "orders"
   What happened to o-2011:
   1. A customer places the order.
   2. The broker is refusing writes for a moment, with NOT_ENOUGH_REPLICAS.
@@ -68,8 +68,10 @@ platform   INFO  shipping-2 exited`},
   5. storefront-1 gets SIGTERM.
   6. It is still in the buffer, without an acknowledgement.
   7. storefront-1 exits.`},
-		{Number: 5, Body: cell05, Source: "README.md:332", Want: `FAIL: a confirmed order must be in the topic
-FAIL: an order that was interrupted must be delivered again`},
+		{Number: 5, Body: cell05, Source: "README.md:341", Want: `FAIL: a confirmed order must be in the topic
+fault: …
+FAIL: every order must be shipped
+fault: …`},
 	})
 }
 
@@ -108,10 +110,14 @@ func shipping(ctx context.Context, opts []kgo.Opt, ship Ship) error {
 	}
 	defer client.Close()
 	for {
-		batch := client.PollRecords(ctx, 5).Records()
+		fetches := client.PollRecords(ctx, 5)
 		if ctx.Err() != nil {
 			return nil
 		}
+		if err := fetches.Err(); err != nil {
+			return err
+		}
+		batch := fetches.Records()
 		if err := client.CommitRecords(ctx, batch...); err != nil {
 			return err
 		}
@@ -124,7 +130,7 @@ func shipping(ctx context.Context, opts []kgo.Opt, ship Ship) error {
 }
 
 func cell02() {
-//line README.md:80
+//line README.md:84
 	ctx, in := context.Background(), oncall.VanishedOrders(storefront, shipping)
 	defer in.Close()
 	find := func(topic, id string) string {
@@ -143,78 +149,69 @@ func cell02() {
 	lab.Check(workbench.ShowLag(ctx, in.Log, "shipping"))
 }
 
-//line README.md:80
+//line README.md:84
 func TestTheEvidence(t *testing.T) { cell.Run(t, 2) }
 
 func cell03() {
-//line README.md:121
+//line README.md:125
 	in := oncall.VanishedOrders(storefront, shipping)
 	defer in.Close()
 	in.Grep(`^platform|metrics|shipped|OffsetCommit`)
 }
 
-//line README.md:121
+//line README.md:125
 func TestTheEvidence2(t *testing.T) { cell.Run(t, 3) }
 
 func cell04() {
-//line README.md:182
+//line README.md:186
 	lab.Grade(func() error { return oncall.GradeVanishedOrders(storefront, shipping) })
 }
 
-//line README.md:182
+//line README.md:186
 func TestFixIt(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:292
+//line README.md:311
+var oneTopic = kafkatest.Options{InMemory: true, Topics: map[string]int{"orders": 1}}
+
+//line README.md:313
 func checkConfirmedIsStored(t testing.TB, storefront func(context.Context, []kgo.Opt, iter.Seq[[]byte], func([]byte)) error) {
-	c := kafkatest.Start(t, kafkatest.Options{Topics: map[string]int{"orders": 1}})
-	opts := []kgo.Opt{kgo.SeedBrokers(c.Addrs()...), kgo.MetadataMinAge(10 * time.Millisecond)}
-	// The order is stored only if the client lives long enough to try a third time.
-	c.FailRequests(kafkatest.Requests{Type: "Produce", Count: 2}, "NOT_ENOUGH_REPLICAS")
-	ctx, sigterm := context.WithCancel(t.Context())
-	defer sigterm()
-	orders := func(yield func([]byte) bool) {
-		yield([]byte("o-1"))
-		sigterm()
-	}
-	var confirmed atomic.Bool
-	_ = storefront(ctx, opts, orders, func([]byte) { confirmed.Store(true) }) // it may report the cancellation
-	if confirmed.Load() {
-		require.Equal(t, []string{"o-1"}, c.Values("orders"), "a confirmed order must be in the topic")
-	}
+	kafkatest.Sweep(t, oneTopic, func(t testing.TB, r *kafkatest.Run) {
+		waiting, confirmed := [][]byte{[]byte("o-1")}, []string{}
+		r.Job(func(p *kafkatest.Process) error {
+			orders := slices.Values(waiting)
+			waiting = nil // the customer does not try again
+			return storefront(p.Ctx, p.Opts, orders, func(order []byte) {
+				p.Do(func() { confirmed = append(confirmed, string(order)) })
+			})
+		})
+		require.Subset(t, r.Values("orders"), confirmed, "a confirmed order must be in the topic")
+	})
 }
 
-//line README.md:310
-func checkInterruptedIsRetried(t testing.TB, shipping func(context.Context, []kgo.Opt, Ship) error) {
-	c := kafkatest.Start(t, kafkatest.Options{Topics: map[string]int{"orders": 1}})
-	// firstOrder runs the service, interrupts the first order that it tries to ship, and returns that order.
-	firstOrder := func() string {
-		ctx, sigterm := context.WithTimeout(t.Context(), 10*time.Second)
-		defer sigterm()
-		var first atomic.Value
-		_ = shipping(ctx, []kgo.Opt{kgo.SeedBrokers(c.Addrs()...)}, func(_ context.Context, order []byte) error {
-			first.CompareAndSwap(nil, string(order))
-			sigterm()
-			return context.Canceled
+//line README.md:327
+func checkEveryOrderIsShipped(t testing.TB, shipping func(context.Context, []kgo.Opt, Ship) error) {
+	kafkatest.Sweep(t, oneTopic, func(t testing.TB, r *kafkatest.Run) {
+		r.Produce("orders", "o-1", "o-2")
+		shipped := map[string]bool{}
+		r.Consumer("shipping", []string{"orders"}, func(p *kafkatest.Process) error {
+			return shipping(p.Ctx, p.Opts, func(ctx context.Context, order []byte) error {
+				return p.Call(ctx, "ship", string(order), func() { shipped[string(order)] = true })
+			})
 		})
-		order, _ := first.Load().(string)
-		return order
-	}
-	c.Produce("orders", "o-1")
-	require.Equal(t, "o-1", firstOrder())
-	c.Produce("orders", "o-2")
-	require.Equal(t, "o-1", firstOrder(), "an order that was interrupted must be delivered again")
+		require.Len(t, shipped, 2, "every order must be shipped")
+	})
 }
 
 func cell05() {
-//line README.md:332
+//line README.md:341
 	oncall.RunTest(func(t testing.TB) { checkConfirmedIsStored(t, storefront) })
-	oncall.RunTest(func(t testing.TB) { checkInterruptedIsRetried(t, shipping) })
+	oncall.RunTest(func(t testing.TB) { checkEveryOrderIsShipped(t, shipping) })
 }
 
-//line README.md:332
+//line README.md:341
 func TestTheTestToTakeHome(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:217
+//line README.md:223
 func storefrontAnswer(ctx context.Context, opts []kgo.Opt, orders iter.Seq[[]byte], confirm func(order []byte)) error {
 	client, err := kgo.NewClient(append(opts, kgo.DefaultProduceTopic("orders"))...)
 	if err != nil {
@@ -233,7 +230,7 @@ func storefrontAnswer(ctx context.Context, opts []kgo.Opt, orders iter.Seq[[]byt
 	return client.Flush(grace)
 }
 
-//line README.md:235
+//line README.md:241
 func shippingAnswer(ctx context.Context, opts []kgo.Opt, ship Ship) error {
 	client, err := kgo.NewClient(append(opts, kgo.ConsumerGroup("shipping"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit())...)
 	if err != nil {
@@ -241,10 +238,14 @@ func shippingAnswer(ctx context.Context, opts []kgo.Opt, ship Ship) error {
 	}
 	defer client.Close()
 	for {
-		batch := client.PollRecords(ctx, 5).Records()
+		fetches := client.PollRecords(ctx, 5)
 		if ctx.Err() != nil {
 			return nil
 		}
+		if err := fetches.Err(); err != nil {
+			return err
+		}
+		batch := fetches.Records()
 		for _, r := range batch {
 			if err := ship(ctx, r.Value); err != nil {
 				return err
@@ -256,7 +257,7 @@ func shippingAnswer(ctx context.Context, opts []kgo.Opt, ship Ship) error {
 	}
 }
 
-//line README.md:257
+//line README.md:267
 func TestL27_NothingIsReportedDoneBeforeItIs(t *testing.T) {
 	t.Parallel()
 	require.NoError(t, oncall.GradeVanishedOrders(storefrontAnswer, shippingAnswer))
@@ -264,9 +265,9 @@ func TestL27_NothingIsReportedDoneBeforeItIs(t *testing.T) {
 		"control: a flush does not protect the consumer")
 }
 
-//line README.md:264
+//line README.md:274
 func TestL27_TheSolutionPassesTheRegressionTests(t *testing.T) {
 	t.Parallel()
 	checkConfirmedIsStored(t, storefrontAnswer)
-	checkInterruptedIsRetried(t, shippingAnswer)
+	checkEveryOrderIsShipped(t, shippingAnswer)
 }

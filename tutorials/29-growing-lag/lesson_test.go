@@ -9,7 +9,6 @@ import (
 	"log/slog"
 	"net/http"
 	"slices"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -24,7 +23,7 @@ import (
 
 func TestMain(m *testing.M) {
 	cell.Main(m, []*cell.Cell{
-		{Number: 2, Body: cell02, Source: "README.md:94", Want: `dispatch: lag 24, 0 members
+		{Number: 2, Body: cell02, Source: "README.md:100", Want: `dispatch: lag 24, 0 members
 partition  committed  end  lag
 orders/0   12         12   0
 orders/1   4          12   8
@@ -41,7 +40,7 @@ orders/2  09:00  5          9    4    3
 orders/2  09:01  10         18   8    3
 orders/2  09:02  15         27   12   3
 orders/2  09:03  20         36   16   3`},
-		{Number: 3, Body: cell03, Source: "README.md:129", Want: `dispatch   WARN  booking failed err=carrier: status 503
+		{Number: 3, Body: cell03, Source: "README.md:135", Want: `dispatch   WARN  booking failed err=carrier: status 503
 dispatch   WARN  booking failed err=carrier: status 422
 orders: first 3 matching records
 partition  offset  id      customer  postcode
@@ -63,12 +62,13 @@ key   records  share
 c-62  29       80.6%
 c-21  1        2.8%
 c-25  1        2.8%`},
-		{Number: 4, Body: cell04, Source: "README.md:213", Want: `FAILING: order o-2102 was sent to the carrier 100 times, and the orders behind it are still waiting
+		{Number: 4, Body: cell04, Source: "README.md:219", Want: `FAILING: order o-2102 was sent to the carrier 100 times, and the orders behind it are still waiting
   What happened to o-2102:
   1. Its value is {"id":"o-2102","customer":"c-23","postcode":"99999"}.
   2. dispatch-1 polls it from orders/0, offset 1.
   3. dispatch-1 calls book, and gets 422 Unprocessable Entity.`},
-		{Number: 5, Body: cell05, Source: "README.md:354", Want: "FAIL: an invalid order must not block its partition"},
+		{Number: 5, Body: cell05, Source: "README.md:375", Want: `FAIL: an invalid order must not block its partition
+fault: none`},
 	})
 }
 
@@ -111,8 +111,15 @@ func dispatch(ctx context.Context, opts []kgo.Opt, log *slog.Logger, book Book) 
 		return err
 	}
 	defer client.Close()
-	for ctx.Err() == nil {
-		for _, r := range client.PollFetches(ctx).Records() {
+	for {
+		fetches := client.PollFetches(ctx)
+		if ctx.Err() != nil {
+			return nil
+		}
+		if err := fetches.Err(); err != nil {
+			log.Warn("cannot poll", "err", err)
+		}
+		for _, r := range fetches.Records() {
 			for {
 				err := ship(ctx, book, r)
 				if ctx.Err() != nil {
@@ -129,11 +136,10 @@ func dispatch(ctx context.Context, opts []kgo.Opt, log *slog.Logger, book Book) 
 			}
 		}
 	}
-	return nil
 }
 
 func cell02() {
-//line README.md:94
+//line README.md:100
 	ctx, in := context.Background(), oncall.GrowingLag(dispatch)
 	defer in.Close()
 	lab.Check(workbench.ShowLag(ctx, in.Log, "dispatch"))
@@ -145,11 +151,11 @@ func cell02() {
 	}
 }
 
-//line README.md:94
+//line README.md:100
 func TestTheEvidence(t *testing.T) { cell.Run(t, 2) }
 
 func cell03() {
-//line README.md:129
+//line README.md:135
 	ctx, in := context.Background(), oncall.GrowingLag(dispatch)
 	defer in.Close()
 	in.Grep(`booking|restarting`)
@@ -163,57 +169,51 @@ func cell03() {
 	}
 }
 
-//line README.md:129
+//line README.md:135
 func TestTheEvidence2(t *testing.T) { cell.Run(t, 3) }
 
 func cell04() {
-//line README.md:213
+//line README.md:219
 	lab.Grade(func() error { return oncall.GradeGrowingLag(dispatch) })
 }
 
-//line README.md:213
+//line README.md:219
 func TestFixIt(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:323
+//line README.md:350
 func checkKeepsMoving(t testing.TB, dispatch func(context.Context, []kgo.Opt, *slog.Logger, Book) error) {
-	const invalid, valid = `{"id":"o-1","postcode":"99999"}`, `{"id":"o-2","postcode":"10115"}`
-	c := kafkatest.Start(t, kafkatest.Options{Topics: map[string]int{"orders": 1, "orders-dead": 1}})
-	c.Produce("orders", invalid, valid)
-	ctx, stop := context.WithTimeout(t.Context(), 30*time.Second)
-	defer stop()
-
-	var rejected, attempts atomic.Int32
-	book := func(_ context.Context, id, _ string) (int, error) {
-		if id == "o-1" {
-			if rejected.Add(1) == 20 {
-				stop() // no need to wait for the timeout
-			}
-			return http.StatusUnprocessableEntity, nil
-		}
-		if attempts.Add(1) <= 4 { // make this more than any limit on attempts in your service
-			return http.StatusServiceUnavailable, nil
-		}
-		return http.StatusCreated, nil
-	}
-	go func() {
-		for ctx.Err() == nil { // restart it, as the platform does
-			_ = dispatch(ctx, []kgo.Opt{kgo.SeedBrokers(c.Addrs()...)}, slog.New(slog.DiscardHandler), book)
-		}
-	}()
-	require.NoError(t, c.WaitForGroupContext(ctx, "dispatch", "orders"), "an invalid order must not block its partition")
-	require.Equal(t, []string{invalid}, slices.Compact(c.Values("orders-dead")), "only the invalid order must be set aside")
-	require.Greater(t, attempts.Load(), int32(4), "the valid order must be booked after the outage")
+	const valid, invalid = `{"id":"o-1","postcode":"10115"}`, `{"id":"o-2","postcode":"99999"}`
+	cluster := kafkatest.Options{InMemory: true, Topics: map[string]int{"orders": 1, "orders-dead": 1}}
+	kafkatest.Sweep(t, cluster, func(t testing.TB, r *kafkatest.Run) {
+		r.Produce("orders", valid, invalid)
+		calls := map[string]int{}
+		r.Consumer("dispatch", []string{"orders"}, func(p *kafkatest.Process) error {
+			return dispatch(p.Ctx, p.Opts, slog.New(slog.DiscardHandler), func(ctx context.Context, id, _ string) (int, error) {
+				status := http.StatusCreated
+				err := p.Call(ctx, "book", id, func() {
+					calls[id]++
+					if id == "o-2" && calls[id] < 20 { // gives in at last, so that the test ends
+						status = http.StatusUnprocessableEntity
+					}
+				})
+				return status, err
+			})
+		})
+		require.Less(t, calls["o-2"], 20, "an invalid order must not block its partition")
+		require.Equal(t, []string{invalid}, slices.Compact(r.Values("orders-dead")), "only the invalid order must be set aside")
+		require.NotZero(t, calls["o-1"], "the valid order must be booked")
+	})
 }
 
 func cell05() {
-//line README.md:354
+//line README.md:375
 	oncall.RunTest(func(t testing.TB) { checkKeepsMoving(t, dispatch) })
 }
 
-//line README.md:354
+//line README.md:375
 func TestTheTestToTakeHome(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:244
+//line README.md:250
 func shipAnswer(ctx context.Context, client *kgo.Client, book Book, r *kgo.Record) error {
 	setAside := func(reason string) error {
 		return client.ProduceSync(ctx, &kgo.Record{
@@ -239,15 +239,22 @@ func shipAnswer(ctx context.Context, client *kgo.Client, book Book, r *kgo.Recor
 	return nil
 }
 
-//line README.md:269
+//line README.md:275
 func dispatchAnswer(ctx context.Context, opts []kgo.Opt, log *slog.Logger, book Book) error {
 	client, err := kgo.NewClient(append(opts, kgo.ConsumerGroup("dispatch"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit())...)
 	if err != nil {
 		return err
 	}
 	defer client.Close()
-	for ctx.Err() == nil {
-		for _, r := range client.PollFetches(ctx).Records() {
+	for {
+		fetches := client.PollFetches(ctx)
+		if ctx.Err() != nil {
+			return nil
+		}
+		if err := fetches.Err(); err != nil {
+			log.Warn("cannot poll", "err", err)
+		}
+		for _, r := range fetches.Records() {
 			for {
 				err := shipAnswer(ctx, client, book, r)
 				if ctx.Err() != nil {
@@ -264,11 +271,16 @@ func dispatchAnswer(ctx context.Context, opts []kgo.Opt, log *slog.Logger, book 
 			}
 		}
 	}
-	return nil
 }
 
-//line README.md:296
+//line README.md:308
 func TestL29_OnlyPermanentFailuresAreSetAside(t *testing.T) {
+	t.Parallel()
 	require.NoError(t, oncall.GradeGrowingLag(dispatchAnswer))
+}
+
+//line README.md:313
+func TestL29_TheSolutionPassesTheRegressionTest(t *testing.T) {
+	t.Parallel()
 	checkKeepsMoving(t, dispatchAnswer)
 }

@@ -4,9 +4,9 @@ package lesson
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"iter"
+	"slices"
 	"testing"
 	"time"
 
@@ -22,7 +22,7 @@ import (
 
 func TestMain(m *testing.M) {
 	cell.Main(m, []*cell.Cell{
-		{Number: 2, Body: cell02, Source: "README.md:83", Want: `state: Stable members: 1
+		{Number: 2, Body: cell02, Source: "README.md:89", Want: `state: Stable members: 1
 ledger/0: committed 2, end 10, lag 8
 ledger/1: committed 2, end 10, lag 8
 platform   INFO  starting balances-1
@@ -32,19 +32,20 @@ platform   INFO  payroll-41 exited
 platform   INFO  starting payroll-42
 payroll-42 INFO  run succeeded
 platform   INFO  payroll-42 exited`},
-		{Number: 3, Body: cell03, Source: "README.md:112", Want: `payroll-41: Ongoing, CurrentTxnStartOffset 2
+		{Number: 3, Body: cell03, Source: "README.md:118", Want: `payroll-41: Ongoing, CurrentTxnStartOffset 2
 payroll-42: CompleteCommit, CurrentTxnStartOffset -1
 ledger: 2 matching records
 partition  offset  id      cents
 0          0       card-1  -450
 0          1       card-3  -1350
 note: ledger/0 has an open transaction (transactional ID "payroll-41", open for …), so offsets 2 to 9 cannot be read yet`},
-		{Number: 4, Body: cell04, Source: "README.md:180", Want: `FAILING: card payments are not applied after payroll-41 failed
+		{Number: 4, Body: cell04, Source: "README.md:186", Want: `FAILING: card payments are not applied after payroll-41 failed
   What happened to card-5:
   1. The card system writes it to ledger/0, and the broker acknowledges it.
   2. It is behind the records of the transaction payroll-41, which is still open.
   3. balances-1 does not apply it.`},
-		{Number: 5, Body: cell05, Source: "README.md:308", Want: `FAIL: a run that fails must leave no transaction open
+		{Number: 5, Body: cell05, Source: "README.md:327", Want: `FAIL: kafkatest: process 1 returned and left the transaction "payroll-1" open, which blocks read_committed consumers; …
+fault: accountOf-2/lost-request: the connection broke before the request arrived
 FAIL: a run must end the transaction that the one before it left open`},
 	})
 }
@@ -62,17 +63,23 @@ func balances(ctx context.Context, opts []kgo.Opt, apply func(entry []byte)) err
 		return err
 	}
 	defer client.Close()
-	for ctx.Err() == nil {
-		for _, r := range client.PollFetches(ctx).Records() {
+	for {
+		fetches := client.PollFetches(ctx)
+		if ctx.Err() != nil {
+			return nil
+		}
+		if err := fetches.Err(); err != nil {
+			return err
+		}
+		for _, r := range fetches.Records() {
 			apply(r.Value)
 		}
 	}
-	return nil
 }
 
 // payroll writes each employee's salary to the ledger, with the account as the key.
 //
-//line README.md:39
+//line README.md:45
 func payroll(ctx context.Context, opts []kgo.Opt, run string, salaries iter.Seq2[string, []byte],
 	accountOf func(employee string) (string, error)) error {
 	client, err := kgo.NewClient(append(opts,
@@ -100,7 +107,7 @@ func payroll(ctx context.Context, opts []kgo.Opt, run string, salaries iter.Seq2
 }
 
 func cell02() {
-//line README.md:83
+//line README.md:89
 	ctx, in := context.Background(), oncall.StoppedConsumers(payroll, balances)
 	defer in.Close()
 	group := lab.Must(in.Admin.Lag(ctx, "balances"))["balances"]
@@ -111,11 +118,11 @@ func cell02() {
 	in.Grep(`^platform|run (failed|succeeded)|^balances.*(WARN|ERROR)`)
 }
 
-//line README.md:83
+//line README.md:89
 func TestTheEvidence(t *testing.T) { cell.Run(t, 2) }
 
 func cell03() {
-//line README.md:112
+//line README.md:118
 	ctx, in := context.Background(), oncall.StoppedConsumers(payroll, balances)
 	defer in.Close()
 	for _, t := range lab.Must(in.Admin.ListTransactions(ctx, nil, nil)).Sorted() {
@@ -133,73 +140,71 @@ func cell03() {
 	}))
 }
 
-//line README.md:112
+//line README.md:118
 func TestTheEvidence2(t *testing.T) { cell.Run(t, 3) }
 
 func cell04() {
-//line README.md:180
+//line README.md:186
 	lab.Grade(func() error { return oncall.GradeStoppedConsumers(payroll, balances) })
 }
 
-//line README.md:180
+//line README.md:186
 func TestFixIt(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:267
+//line README.md:286
 type Job = func(context.Context, []kgo.Opt, string, iter.Seq2[string, []byte], func(string) (string, error)) error
 
-// runJob pays ada and bo. If unknown names one of them, that employee has no account.
-//
-//line README.md:269
-func runJob(t testing.TB, c *kafkatest.Cluster, job Job, run, unknown string) error {
-	salaries := func(yield func(string, []byte) bool) { _ = yield("ada", []byte("1")) && yield("bo", []byte("2")) }
-	return job(t.Context(), []kgo.Opt{kgo.SeedBrokers(c.Addrs()...)}, run, salaries, func(employee string) (string, error) {
-		if employee == unknown {
-			return "", errors.New("no account")
-		}
-		return employee, nil
+//line README.md:288
+func twoSalaries(yield func(string, []byte) bool) {
+	_ = yield("ada", []byte("1")) && yield("bo", []byte("2"))
+}
+
+//line README.md:292
+func checkAllOrNothing(t testing.TB, job Job) {
+	cluster := kafkatest.Options{InMemory: true, Topics: map[string]int{"ledger": 1}}
+	kafkatest.Sweep(t, cluster, func(t testing.TB, r *kafkatest.Run) {
+		run := 0
+		r.Job(func(p *kafkatest.Process) error {
+			run++
+			return job(p.Ctx, p.Opts, fmt.Sprint(run), twoSalaries, func(employee string) (string, error) {
+				return employee, p.Call(t.Context(), "accountOf", employee, nil)
+			})
+		})
+		ledger := r.Values("ledger") // a run that is interrupted after its commit is repeated
+		require.Equal(t, slices.Repeat([]string{"1", "2"}, max(len(ledger)/2, 1)), ledger, "a run must pay everyone or nobody")
 	})
 }
 
-//line README.md:280
-func openTransactions(t testing.TB, c *kafkatest.Cluster) []string {
-	admin, err := kadm.NewOptClient(kgo.SeedBrokers(c.Addrs()...))
+//line README.md:307
+func checkInterruptedRun(t testing.TB, job Job) {
+	c := kafkatest.Start(t, kafkatest.Options{Topics: map[string]int{"ledger": 1}})
+	opts := []kgo.Opt{kgo.SeedBrokers(c.Addrs()...)}
+	accountOf := func(employee string) (string, error) { return employee, nil }
+	// The first run can neither commit nor abort, as if it had been killed.
+	c.FailRequests(kafkatest.Requests{Type: "EndTxn", Count: -1}, "TRANSACTIONAL_ID_AUTHORIZATION_FAILED")
+	require.Error(t, job(t.Context(), opts, "1", twoSalaries, accountOf), "a run that cannot commit must fail")
+	c.Heal()
+	require.NoError(t, job(t.Context(), opts, "2", twoSalaries, accountOf))
+
+	admin, err := kadm.NewOptClient(opts...)
 	require.NoError(t, err)
 	defer admin.Close()
 	open, err := admin.ListTransactions(t.Context(), nil, []string{"Ongoing"})
 	require.NoError(t, err)
-	return open.TransactionalIDs()
-}
-
-//line README.md:289
-func checkFailedRun(t testing.TB, job Job) {
-	c := kafkatest.Start(t, kafkatest.Options{Topics: map[string]int{"ledger": 1}})
-	require.Error(t, runJob(t, c, job, "1", "bo"), "a run that cannot pay everyone must fail")
-	require.Empty(t, openTransactions(t, c), "a run that fails must leave no transaction open")
-	require.Empty(t, c.Values("ledger"), "a run that fails must pay nobody")
-}
-
-//line README.md:296
-func checkInterruptedRun(t testing.TB, job Job) {
-	c := kafkatest.Start(t, kafkatest.Options{Topics: map[string]int{"ledger": 1}})
-	// The first run can neither commit nor abort, as if it had been killed.
-	c.FailRequests(kafkatest.Requests{Type: "EndTxn", Count: -1}, "TRANSACTIONAL_ID_AUTHORIZATION_FAILED")
-	require.Error(t, runJob(t, c, job, "1", ""), "a run that cannot commit must fail")
-	c.Heal()
-	require.NoError(t, runJob(t, c, job, "2", ""))
-	require.Empty(t, openTransactions(t, c), "a run must end the transaction that the one before it left open")
+	require.Empty(t, open, "a run must end the transaction that the one before it left open")
 	require.ElementsMatch(t, []string{"1", "2"}, c.Values("ledger"), "everyone must be paid once")
 }
 
 func cell05() {
-//line README.md:308
-	oncall.RunTest(func(t testing.TB) { checkFailedRun(t, payroll) })
+//line README.md:327
+	oncall.RunTest(func(t testing.TB) { checkAllOrNothing(t, payroll) })
 	oncall.RunTest(func(t testing.TB) { checkInterruptedRun(t, payroll) })
 }
 
-//line README.md:308
+//line README.md:327
 func TestTheTestToTakeHome(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:211
+//line README.md:217
 func payrollAnswer(ctx context.Context, opts []kgo.Opt, _ string, salaries iter.Seq2[string, []byte],
 	accountOf func(employee string) (string, error)) error {
 	client, err := kgo.NewClient(append(opts,
@@ -214,11 +219,12 @@ func payrollAnswer(ctx context.Context, opts []kgo.Opt, _ string, salaries iter.
 	if err := client.BeginTransaction(); err != nil {
 		return err
 	}
-	defer func() {
+	end := func(how kgo.TransactionEndTry) error {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 10*time.Second)
 		defer cancel()
-		_ = client.EndTransaction(ctx, kgo.TryAbort) // does nothing after a commit; if it fails, the next run aborts
-	}()
+		return client.EndTransaction(ctx, how)
+	}
+	defer func() { _ = end(kgo.TryAbort) }() // does nothing after a commit; if it fails, the next run aborts
 	for employee, entry := range salaries {
 		account, err := accountOf(employee)
 		if err != nil {
@@ -228,12 +234,12 @@ func payrollAnswer(ctx context.Context, opts []kgo.Opt, _ string, salaries iter.
 			return err
 		}
 	}
-	return client.EndTransaction(ctx, kgo.TryCommit)
+	return end(kgo.TryCommit)
 }
 
-//line README.md:242
+//line README.md:249
 func TestL30_NoRunLeavesATransactionOpen(t *testing.T) {
 	require.NoError(t, oncall.GradeStoppedConsumers(payrollAnswer, balances))
-	checkFailedRun(t, payrollAnswer)
+	checkAllOrNothing(t, payrollAnswer)
 	checkInterruptedRun(t, payrollAnswer)
 }

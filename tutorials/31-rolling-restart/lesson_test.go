@@ -61,7 +61,7 @@ o-3011  1          2`},
   2. intake-1 puts it in the client's buffer.
   3. The client of intake-1 gives up on it: NOT_ENOUGH_REPLICAS: …
   4. intake-1 shows the customer an error.`},
-		{Number: 5, Body: cell05, Source: "README.md:271", Want: "FAIL: an order must be confirmed while one broker is down"},
+		{Number: 5, Body: cell05, Source: "README.md:282", Want: "FAIL: an order must be confirmed while one broker is down"},
 	})
 }
 
@@ -130,10 +130,10 @@ func cell04() {
 //line README.md:163
 func TestFixIt(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:230
+//line README.md:241
 type Intake = func(context.Context, []kgo.Opt, iter.Seq2[string, []byte], func(string, error)) error
 
-//line README.md:232
+//line README.md:243
 func checkRestart(t testing.TB, provision func(context.Context, *kadm.Client) error, intake Intake) {
 	c := kafkatest.Start(t, kafkatest.Options{Brokers: 5, NoAutoCreate: true})
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -173,11 +173,11 @@ func checkRestart(t testing.TB, provision func(context.Context, *kadm.Client) er
 }
 
 func cell05() {
-//line README.md:271
+//line README.md:282
 	oncall.RunTest(func(t testing.TB) { checkRestart(t, provision, intake) })
 }
 
-//line README.md:271
+//line README.md:282
 func TestTheTestToTakeHome(t *testing.T) { cell.Run(t, 5) }
 
 //line README.md:190

@@ -1,10 +1,12 @@
 package oncall
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
 	"iter"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -39,28 +41,52 @@ func BilledTwice(checkout checkoutService, billing billingService) *Incident {
 }
 
 // GradeBilledTwice checks that each order is stored once and charged once, although a response is lost, a request is
-// refused, and billing is killed just before one charge and just after another.
+// refused, and billing is killed just before one charge and just after another. Then it sweeps both services.
 func GradeBilledTwice(checkout checkoutService, billing billingService) error {
-	return grade(billingCluster, func(in *Incident) {
+	err := grade(billingCluster, func(in *Incident) {
 		placeOrders(in, checkout, true)
 		records := in.Cluster.Records("orders")
-		requireStoredOnce(in, records)
+		requireStoredOnce(in, billedOrders, records)
 		// A service that relies on its memory cannot tell these two kills apart, so it fails even if that memory is a
 		// package-level variable, which outlives a simulated kill.
 		provider := &provider{killAfter: "o-1006", killBefore: "o-1007"}
 		last := provider.bill(in, billing, records)
-		for _, o := range billedOrders {
-			charges := slices.DeleteFunc(provider.statement(), func(c charge) bool { return c.order != o.ID })
-			switch {
-			case len(charges) == 0:
-				in.failf(o.ID, "order %s was never charged%s", o.ID, last.excuse())
-			case len(charges) > 1:
-				in.failf(o.ID, "order %s was charged %d times", o.ID, len(charges))
-			case charges[0].cents != o.Cents:
-				in.failf(o.ID, "order %s was charged %d cents instead of %d", o.ID, charges[0].cents, o.Cents)
-			}
-		}
+		provider.requireChargedOnce(in, billedOrders, last)
 		in.requireCommitted("billing", "orders", records)
+	})
+	if err != nil {
+		return err
+	}
+	if err := sweepCheckout(checkout); err != nil {
+		return err
+	}
+	return sweepBilling(billing)
+}
+
+// sweepCheckout checks that checkout stores its order once, or reports an error. It is then asked again.
+func sweepCheckout(checkout checkoutService) error {
+	return sweep(map[string]int{"orders": 1}, func(tr *trial) {
+		if slices.Contains([]kafkatest.Fault{kafkatest.CrashBefore, kafkatest.CrashAfter, kafkatest.Sigterm}, tr.Fault) {
+			tr.t.Skip("a checkout that is interrupted cannot know whether the order is stored")
+		}
+		o := billedOrders[0]
+		tr.runJob("checkout", func(p *process, _ callFunc) error {
+			p.note(o.ID, "Customer %s places the order.", o.Customer)
+			return checkout(p.ctx, p.opts, maps.All(map[string][]byte{o.Customer: o.encode()}))
+		})
+		tr.note(o.ID, "%s has reported no error.", tr.last.name)
+		requireStoredOnce(tr.Incident, []order{o}, tr.Records("orders"))
+	})
+}
+
+func sweepBilling(billing billingService) error {
+	return sweep(map[string]int{"orders": 1}, func(tr *trial) {
+		orders, provider := billedOrders[:2], &provider{}
+		tr.Produce("orders", string(orders[0].encode()), string(orders[1].encode()))
+		tr.runConsumer("billing", "orders", func(p *process, call callFunc) error {
+			return billing(p.ctx, p.opts, sweptProvider{providerClient{provider, p}, call})
+		})
+		provider.requireChargedOnce(tr.Incident, orders, tr.last)
 	})
 }
 
@@ -108,8 +134,8 @@ func placeOrders(in *Incident, checkout checkoutService, refuse bool) {
 	}
 }
 
-func requireStoredOnce(in *Incident, records []stream.Delivered) {
-	for _, o := range billedOrders {
+func requireStoredOnce(in *Incident, orders []order, records []stream.Delivered) {
+	for _, o := range orders {
 		var places []string
 		for _, r := range records {
 			if recordID(r.Value) == o.ID {
@@ -144,6 +170,20 @@ func (pr *provider) statement() []charge {
 	return slices.Clone(pr.charges)
 }
 
+func (pr *provider) requireChargedOnce(in *Incident, orders []order, last *process) {
+	for _, o := range orders {
+		charges := slices.DeleteFunc(pr.statement(), func(c charge) bool { return c.order != o.ID })
+		switch {
+		case len(charges) == 0:
+			in.failf(o.ID, "order %s was never charged%s", o.ID, last.excuse())
+		case len(charges) > 1:
+			in.failf(o.ID, "order %s was charged %d times", o.ID, len(charges))
+		case charges[0].cents != o.Cents:
+			in.failf(o.ID, "order %s was charged %d cents instead of %d", o.ID, charges[0].cents, o.Cents)
+		}
+	}
+}
+
 // bill runs billing until its group has caught up, restarts it after each kill, and returns the last process.
 func (pr *provider) bill(in *Incident, billing billingService, records []stream.Delivered) *process {
 	for n := 1; ; n++ {
@@ -173,7 +213,7 @@ func (c providerClient) Charge(ctx context.Context, requestID, orderID string, c
 	if orderID != "" && orderID == c.killBefore {
 		c.killBefore = ""
 		c.p.note(orderID, "%s calls Charge, but the request has not left the machine yet.", c.p.name)
-		c.p.kill("out of memory")
+		c.p.os.Kill("out of memory")
 		c.p.exitIfKilled()
 	}
 	if i := slices.IndexFunc(c.charges, func(old charge) bool { return requestID != "" && old.request == requestID }); i >= 0 {
@@ -184,7 +224,7 @@ func (c providerClient) Charge(ctx context.Context, requestID, orderID string, c
 	}
 	if orderID != "" && orderID == c.killAfter {
 		c.killAfter = ""
-		c.p.kill("out of memory")
+		c.p.os.Kill("out of memory")
 		c.p.exitIfKilled()
 	}
 	return nil
@@ -195,4 +235,23 @@ func (c providerClient) Charged(ctx context.Context, orderID string) (bool, erro
 	charged := slices.ContainsFunc(c.statement(), func(old charge) bool { return old.order == orderID })
 	c.p.note(orderID, "%s calls Charged, which returns %t.", c.p.name, charged)
 	return charged, ctx.Err()
+}
+
+// sweptProvider makes each call of the provider a point of a sweep.
+type sweptProvider struct {
+	client providerClient
+	call   callFunc
+}
+
+func (s sweptProvider) Charge(ctx context.Context, requestID, orderID string, cents int) error {
+	var err error
+	callErr := s.call(ctx, "Charge", orderID, func() { err = s.client.Charge(ctx, requestID, orderID, cents) })
+	return cmp.Or(callErr, err)
+}
+
+func (s sweptProvider) Charged(ctx context.Context, orderID string) (charged bool, err error) {
+	if callErr := s.call(ctx, "Charged", orderID, func() { charged, err = s.client.Charged(ctx, orderID) }); callErr != nil {
+		return false, callErr
+	}
+	return charged, err
 }

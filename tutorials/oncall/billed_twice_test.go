@@ -10,6 +10,7 @@ import (
 	"iter"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -22,35 +23,44 @@ type subtests struct {
 
 func (s *subtests) run(name string, test func(t *testing.T)) { s.Go(func() { s.t.Run(name, test) }) }
 
-// checkoutWith returns a checkout that ignores errors, and flushes before it returns.
-func checkoutWith(wait bool, more ...kgo.Opt) checkoutService {
+// checkoutWith returns a checkout that flushes before it returns. mode is "sync", "async", or "careless", which ignores
+// errors.
+func checkoutWith(mode string, more ...kgo.Opt) checkoutService {
 	return func(ctx context.Context, opts []kgo.Opt, orders iter.Seq2[string, []byte]) error {
 		client, err := kgo.NewClient(append(opts, more...)...)
 		if err != nil {
 			return err
 		}
 		defer client.Close()
+		writes := kgo.AbortingFirstErrPromise(client)
 		for customer, order := range orders {
 			r := &kgo.Record{Topic: "orders", Key: []byte(customer), Value: order}
-			if wait {
-				client.ProduceSync(ctx, r)
-			} else {
-				client.Produce(ctx, r, nil)
+			if mode == "async" {
+				client.Produce(ctx, r, writes.Promise())
+			} else if err := client.ProduceSync(ctx, r).FirstErr(); err != nil && mode != "careless" {
+				return err
 			}
 		}
-		return client.Flush(ctx)
+		return writes.Err()
 	}
 }
 
 // A delivery is one record as a test's billing service sees it.
 type delivery struct {
 	order
-	record        *kgo.Record
-	charge        func(requestID string)
-	charged       func() bool
-	commit        func()
-	processMemory map[string]bool
-	packageMemory *sync.Map
+	record            *kgo.Record
+	charge, tryCharge func(requestID string) // charge retries, and tryCharge ignores an error
+	charged           func() bool
+	commit            func()
+	processMemory     map[string]bool
+	packageMemory     *sync.Map
+}
+
+// retry calls f until it succeeds or ctx ends.
+func retry(ctx context.Context, f func() error) {
+	for f() != nil && ctx.Err() == nil {
+		time.Sleep(tick)
+	}
 }
 
 func billingWith(handle func(d delivery), more ...kgo.Opt) billingService {
@@ -68,8 +78,17 @@ func billingWith(handle func(d delivery), more ...kgo.Opt) billingService {
 				if err := json.Unmarshal(r.Value, &d.order); err != nil {
 					return err
 				}
-				d.charge = func(requestID string) { _ = payments.Charge(ctx, requestID, d.ID, d.Cents) }
-				d.charged = func() bool { charged, _ := payments.Charged(ctx, d.ID); return charged }
+				d.tryCharge = func(requestID string) { _ = payments.Charge(ctx, requestID, d.ID, d.Cents) }
+				d.charge = func(requestID string) {
+					retry(ctx, func() error { return payments.Charge(ctx, requestID, d.ID, d.Cents) })
+				}
+				d.charged = func() (charged bool) {
+					retry(ctx, func() (err error) {
+						charged, err = payments.Charged(ctx, d.ID)
+						return err
+					})
+					return charged
+				}
 				d.commit = func() { _ = client.CommitRecords(ctx, r) }
 				handle(d)
 			}
@@ -87,7 +106,7 @@ func TestGradeBilledTwice(t *testing.T) {
 	}
 	keyed := func(key func(d delivery) string) billingService { return manual(func(d delivery) { d.charge(key(d)) }) }
 	byID := keyed(func(d delivery) string { return d.ID })
-	idempotent, plain := checkoutWith(true), kgo.DisableIdempotentWrite()
+	idempotent, plain := checkoutWith("sync"), kgo.DisableIdempotentWrite()
 	for _, c := range []struct {
 		name     string
 		checkout checkoutService
@@ -95,7 +114,7 @@ func TestGradeBilledTwice(t *testing.T) {
 		want     string
 	}{
 		{"the order's ID as the key", idempotent, byID, ""},
-		{"asynchronous writes", checkoutWith(false), byID, ""},
+		{"asynchronous writes", checkoutWith("async"), byID, ""},
 		{"the record's position as the key", idempotent, keyed(func(d delivery) string { return fmt.Sprint(d.record.Partition, "/", d.record.Offset) }), ""},
 		{"autocommit", idempotent, billingWith(func(d delivery) { d.charge(d.ID) }), ""},
 		{"asking first", idempotent, manual(func(d delivery) {
@@ -104,9 +123,12 @@ func TestGradeBilledTwice(t *testing.T) {
 			}
 		}), ""},
 
-		{"only acks=all", checkoutWith(true, plain), byID, "(?s)o-1003 is in the topic 2 times.*connection closes"},
-		{"no retries", checkoutWith(true, plain, kgo.RecordRetries(0)), byID, "o-100[35] is (not )?in the topic"},
-		{"acks=0", checkoutWith(true, plain, kgo.RequiredAcks(kgo.NoAck())), byID, "is not in the topic"},
+		{"only acks=all", checkoutWith("sync", plain), byID, "(?s)o-1003 is in the topic 2 times.*connection closes"},
+		{"no retries", checkoutWith("careless", plain, kgo.RecordRetries(0)), byID, "o-100[35] is (not )?in the topic"},
+		{"acks=0", checkoutWith("careless", plain, kgo.RequiredAcks(kgo.NoAck())), byID, "is not in the topic"},
+		{"ignoring a failed write", checkoutWith("careless"), byID, "(?s)o-1001 is not in the topic.*gives up on it.*Produce-1/permanent-error"},
+		{"ignoring a failed charge", idempotent, manual(func(d delivery) { d.tryCharge(d.ID) }),
+			"(?s)o-1001 was never charged.*error from Charge.*sends a commit.*Charge-1/lost-request"},
 		{"only the producer", idempotent, keyed(func(delivery) string { return rand.Text() }), "(?s)o-1006 was charged 2 times.*is killed.*billing-. polls it"},
 		{"the amount as the key", idempotent, keyed(func(d delivery) string { return fmt.Sprint(d.Customer, d.Cents) }), "(?s)o-1005 was never charged.*for o-1004"},
 		{"the customer as the key", idempotent, keyed(func(d delivery) string { return d.Customer }), "never charged"},

@@ -45,7 +45,7 @@ func EndlessRebalance(invoicer invoicerService) *Incident {
 
 // GradeEndlessRebalance checks that a second instance can join while the first has a backlog: no member is removed from
 // the group, no rebalance takes more than two minutes, every job is rendered before it is committed, and at
-// most twelve are rendered twice.
+// most twelve are rendered twice. Then it sweeps one instance.
 func GradeEndlessRebalance(invoicer invoicerService) error {
 	// Whichever partition moves to the second instance, one of the first two runs has the whole backlog in it.
 	for _, busyPartitions := range [][]int{{0}, {1}, {0, 1}} {
@@ -54,7 +54,8 @@ func GradeEndlessRebalance(invoicer invoicerService) error {
 			return err
 		}
 	}
-	return nil
+	return sweepWorker("invoicer", "jobs", "render", []string{"j-01", "j-02"}, "job %s was never rendered",
+		func(p *process, render workFunc) error { return invoicer(p.ctx, p.opts, p.log, render) })
 }
 
 const (
@@ -345,7 +346,7 @@ func (r *invoiceRun) judge(in *Incident, invoicer invoicerService, busyPartition
 		r.step()
 	}
 	for _, i := range r.instances {
-		i.terminate()
+		i.os.Terminate()
 	}
 	excuse := ""
 	for _, i := range r.instances {

@@ -19,6 +19,7 @@ type invoicerSpec struct {
 	commitEach, neverCommit bool
 	unblocked               bool // without BlockRebalanceOnPoll
 	yield                   bool // abandon the batch when a rebalance is waiting
+	ignoreErrors            bool // of render
 	background              bool // render on other goroutines, and commit at once
 	opts                    []kgo.Opt
 }
@@ -53,7 +54,7 @@ func (s invoicerSpec) run(ctx context.Context, opts []kgo.Opt, _ *slog.Logger, r
 				go func() { _ = render(ctx, r.Value) }()
 				continue
 			}
-			if err := render(ctx, r.Value); err != nil {
+			if err := render(ctx, r.Value); err != nil && !s.ignoreErrors {
 				return err
 			}
 			if s.commitEach {
@@ -94,6 +95,7 @@ func TestGradeEndlessRebalance(t *testing.T) {
 		{"dropping the rest of the batch", invoicerSpec{keep: 5}, "j-06 (was never|has not been) rendered"},
 		{"the newer group protocol", invoicerSpec{opts: []kgo.Opt{kgo.ServerSideBalancer()}}, removed},
 		{"rendering in the background", invoicerSpec{background: true}, "has not been rendered, but the group has committed past it"},
+		{"ignoring a failure", invoicerSpec{poll: 5, ignoreErrors: true}, "(?s)j-01 was never rendered.*error from render"},
 		{"never committing", invoicerSpec{poll: 5, neverCommit: true}, "still has a lag of 30|rendered twice"},
 	} {
 		cases.run(c.name, func(t *testing.T) {

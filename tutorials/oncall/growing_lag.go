@@ -61,7 +61,7 @@ func GrowingLag(dispatch dispatchService) *Incident {
 			}
 		}
 		for _, p := range in.started() {
-			p.terminate()
+			p.os.Terminate()
 		}
 		for _, p := range in.started() {
 			p.stop()
@@ -103,9 +103,10 @@ func keysOfPartition(prefix string, partition, partitions, n int) (keys []string
 }
 
 // GradeGrowingLag checks that every valid order is booked, in order for each customer, and that the others are kept in
-// the topic "orders-dead". The carrier has an outage, during which dispatch is killed, and one write is refused.
+// the topic "orders-dead". The carrier has an outage, during which dispatch is killed, and one write is refused. Then it
+// sweeps dispatch.
 func GradeGrowingLag(dispatch dispatchService) error {
-	return grade(kafkatest.Options{Topics: map[string]int{"orders": 1, deadLetters: 1}}, func(in *Incident) {
+	err := grade(kafkatest.Options{Topics: map[string]int{"orders": 1, deadLetters: 1}}, func(in *Incident) {
 		c := &carrier{in: in}
 		c.place(
 			&parcel{ID: "o-2101", Customer: "c-17", Postcode: "10115"},
@@ -138,8 +139,28 @@ func GradeGrowingLag(dispatch dispatchService) error {
 		if !c.isLooping() && !in.timedOut {
 			last.stop()
 		}
-		c.judge(records, last)
+		c.judge(len(records)-len(in.uncommitted("dispatch", "orders", records)), last)
 		in.requireCommitted("dispatch", "orders", records)
+	})
+	if err != nil {
+		return err
+	}
+	return sweepDispatch(dispatch)
+}
+
+func sweepDispatch(dispatch dispatchService) error {
+	return sweep(map[string]int{"orders": 1, deadLetters: 1}, func(tr *trial) {
+		c := &carrier{in: tr.Incident, outageStarted: true} // the sweep has its own outage
+		c.place(&parcel{ID: "o-2101", Customer: "c-17", Postcode: "10115"}, &parcel{ID: "o-2102", Customer: "c-23", Postcode: "99999", invalid: true})
+		tr.runConsumer("dispatch", "orders", func(p *process, call callFunc) error {
+			return dispatch(p.ctx, p.opts, p.log, func(ctx context.Context, id, postcode string) (status int, err error) {
+				if callErr := call(ctx, "book", id, func() { status, err = c.book(ctx, p, id, postcode) }); callErr != nil {
+					return 0, callErr
+				}
+				return status, err
+			})
+		})
+		c.judge(len(c.parcels), tr.last)
 	})
 }
 
@@ -318,7 +339,7 @@ func (c *carrier) answer(p *process, id, postcode string) int {
 	case o.outage && !c.outageStarted:
 		c.outageStarted = true
 		p.note(id, "%s calls book, but the carrier has just gone down.", p.name)
-		p.kill("its machine is replaced")
+		p.os.Kill("its machine is replaced")
 		p.exitIfKilled()
 	case o.outage && (o.calls <= 2*c.invalidCalls || (o.calls <= outageCalls && c.outageAge < outageTicks && c.outageAge-c.refusedAt < longPause)):
 		c.refusing, c.refusedAt = true, c.outageAge
@@ -333,17 +354,17 @@ func (c *carrier) answer(p *process, id, postcode string) int {
 	return http.StatusCreated
 }
 
-// judge ends the script at the first order that was not handled as it should be.
-func (c *carrier) judge(records []stream.Delivered, last *process) {
+// judge ends the script at the first order that was not handled as it should be. The group has committed past the first
+// few orders.
+func (c *carrier) judge(committed int, last *process) {
 	in := c.in
-	dead, left := in.Cluster.Records(deadLetters), in.uncommitted("dispatch", "orders", records)
+	dead := in.Cluster.Records(deadLetters)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for i, o := range c.parcels {
 		at, bad := slices.Index(c.booked, o), o.invalid || o.malformed
 		mentioned := slices.ContainsFunc(dead, func(r stream.Delivered) bool { return bytes.Contains(r.Value, []byte(o.ID)) })
 		kept := slices.ContainsFunc(dead, func(r stream.Delivered) bool { return holdsValue(r.Value, o.encode()) })
-		committed := len(left) < len(records)-i
 		switch {
 		case !bad && (kept || mentioned):
 			if o.calls > 1 { // the story shows a repeated step only once
@@ -357,7 +378,7 @@ func (c *carrier) judge(records []stream.Delivered, last *process) {
 		case at >= 0 || kept:
 		case mentioned:
 			in.failf(o.ID, "the record for order %s in %q does not hold the original value, so it cannot be replayed", o.ID, deadLetters)
-		case committed:
+		case i < committed:
 			in.failf(o.ID, "order %s is lost: the group has committed past it, but it is neither booked nor in %q", o.ID, deadLetters)
 		default:
 			if o.calls > 0 && in.timedOut && !last.gone() {

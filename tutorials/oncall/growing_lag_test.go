@@ -115,15 +115,22 @@ func TestGradeGrowingLag(t *testing.T) {
 			return b.write(deadLetters, envelope)
 		}), ""},
 
-		"no change":           {setAsideIf(func(booking) bool { return false }), "(?s)o-2102 was sent to the carrier 100 times.*422"},
-		"exiting":             {dispatchWith("after", func(booking) error { return errExit }), "(?s)order o-2102.*is restarted"},
-		"skipping":            {ifPermanent(func(booking) error { return nil }), "(?s)o-2102 is lost.*sends a commit"},
-		"only the ID":         {ifPermanent(func(b booking) error { return b.write(deadLetters, []byte(recordID(b.record.Value))) }), "original value"},
-		"ignoring the write":  {ifPermanent(func(b booking) error { _ = b.setAside(); return nil }), "(?s)o-2105 is lost.*TOPIC_AUTHORIZATION_FAILED"},
-		"every failure":       {setAsideIf(func(booking) bool { return true }), "o-2103 is valid"},
-		"five attempts":       {setAsideIf(func(b booking) bool { return b.attempt >= 5 }), "(?s)o-2103 is valid.*503"},
-		"fifty attempts":      {setAsideIf(func(b booking) bool { return b.attempt >= 50 }), "o-2103 is valid"},
-		"a limit for outages": {setAsideIf(func(b booking) bool { return b.permanent() || b.attempt >= 10 }), "o-2103 is valid"},
+		"no change":                {setAsideIf(func(booking) bool { return false }), "(?s)o-2102 was sent to the carrier 100 times.*422"},
+		"exiting":                  {dispatchWith("after", func(booking) error { return errExit }), "(?s)order o-2102.*is restarted"},
+		"skipping":                 {ifPermanent(func(booking) error { return nil }), "(?s)o-2102 is lost.*sends a commit"},
+		"only the ID":              {ifPermanent(func(b booking) error { return b.write(deadLetters, []byte(recordID(b.record.Value))) }), "original value"},
+		"ignoring the write":       {ifPermanent(func(b booking) error { _ = b.setAside(); return nil }), "(?s)o-2105 is lost.*TOPIC_AUTHORIZATION_FAILED"},
+		"every failure":            {setAsideIf(func(booking) bool { return true }), "o-2103 is valid"},
+		"five attempts":            {setAsideIf(func(b booking) bool { return b.attempt >= 5 }), "(?s)o-2103 is valid.*503"},
+		"fifty attempts":           {setAsideIf(func(b booking) bool { return b.attempt >= 50 }), "o-2103 is valid"},
+		"a limit for outages":      {setAsideIf(func(b booking) bool { return b.permanent() || b.attempt >= 10 }), "o-2103 is valid"},
+		"a high limit for outages": {setAsideIf(func(b booking) bool { return b.permanent() || b.attempt >= 50 }), "(?s)o-2101 is valid.*book-1/outage"},
+		"dropping after fifty attempts": {dispatchWith("after", func(b booking) error {
+			if b.attempt >= 50 {
+				return nil
+			}
+			return correct(b)
+		}), "(?s)o-2101 is lost.*sends a commit.*book-1/outage"},
 		"five attempts, a second apart": {setAsideIf(func(b booking) bool {
 			giveUp := b.permanent() || b.attempt >= 5
 			if !giveUp {

@@ -2,7 +2,8 @@
 //
 // Each incident has two functions, which take the reader's services. One, such as [BilledTwice], replays the incident
 // on a kafkatest cluster and returns the evidence. The other, such as [GradeBilledTwice], adds further faults and
-// judges the outcome. Its error tells what happened to one affected record.
+// judges the outcome, and then fails each request and call once, with [kafkatest.Sweep]. Its error tells what happened
+// to one affected record.
 //
 // A service is a function that runs until its context is canceled, which stands for SIGTERM. It passes the options that
 // it is given to kgo.NewClient. They name the brokers, collect the client's log, and shorten franz-go's intervals so
@@ -17,6 +18,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -42,8 +44,9 @@ type Incident struct {
 	Log     *opener.Log  // for package workbench
 	Admin   *kadm.Client // for group state, offsets and settings
 
-	t    *faketb.TB
-	logs logs
+	t       testing.TB
+	cleanUp func()
+	logs    logs
 
 	mu        sync.Mutex
 	processes []*process
@@ -74,7 +77,8 @@ func grade(opt kafkatest.Options, run script) error {
 }
 
 func stage(opt kafkatest.Options, run script) (*Incident, error) {
-	in := &Incident{t: faketb.New("incident"), stories: map[string][]string{}}
+	t := faketb.New("incident")
+	in := &Incident{t: t, cleanUp: t.Close, stories: map[string][]string{}}
 	opt.Logger = in.logs.logger("broker")
 	return in, faketb.Catch(func() {
 		in.Cluster = kafkatest.Start(in.t, opt)
@@ -95,9 +99,9 @@ func shortBackoff(int) time.Duration { return 2 * tick }
 // Close kills the services that are still running, and stops the cluster.
 func (in *Incident) Close() {
 	for _, p := range in.started() {
-		p.disconnect()
+		p.os.Exit()
 	}
-	in.t.Close()
+	in.cleanUp()
 }
 
 // Grep prints the lines in the logs of the services, their clients and the brokers that match a regular expression.

@@ -60,3 +60,19 @@ func TestServicesAndChecksAreSelfContained(t *testing.T) {
 		assert.GreaterOrEqual(t, checked, 2, "%s has a service and a regression test", l.Name)
 	}
 }
+
+// A notebook keeps the imports of earlier cells, but a file does not.
+func TestTheTestToTakeHomeImportsWhatItUses(t *testing.T) {
+	imports := regexp.MustCompile(`(?m)^(?:\t|import )"(?:.*/)?(\w+)"$`)
+	for _, l := range course.OnCall.Lessons {
+		source, err := os.ReadFile(filepath.Join("..", l.Name, "README.md"))
+		require.NoError(t, err)
+		_, section, _ := strings.Cut(string(source), "# The test to take home")
+		assert.Contains(t, section, "go mod edit", l.Name)
+		cell := regexp.MustCompile("(?s)```go\n(.*?)%%").FindStringSubmatch(section)[1]
+		for _, m := range imports.FindAllStringSubmatch(string(source), -1) {
+			used := regexp.MustCompile(`\b` + m[1] + `\.[A-Z]`).MatchString(cell)
+			assert.Equal(t, used, strings.Contains(cell, strings.TrimPrefix(m[0], "import ")), "%s: %s", l.Name, m[0])
+		}
+	}
+}

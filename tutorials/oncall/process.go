@@ -16,45 +16,38 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"logbook/internal/fakeproc"
 )
 
-// A process is one run of a service. It is really a goroutine, whose clients lose their connections when it is killed.
+// A process is one run of a service, and tells the stories of the records that it handles.
 type process struct {
 	in   *Incident
+	os   *fakeproc.Process
 	name string          // such as "billing-2"
-	ctx  context.Context // canceled by terminate and kill
+	ctx  context.Context // canceled by SIGTERM, and when the process is gone
 	opts []kgo.Opt       // for the service's clients
 	log  *slog.Logger
 
-	cancel, closeClients  context.CancelFunc
-	terminated, wasKilled atomic.Bool
-	disconnected, exited  atomic.Bool  // disconnected after a kill or an exit
-	acknowledged          atomic.Int64 // number of records
-	buffered              sync.Map     // the ID of each *kgo.Record that is being produced
-	committed             idList       // the polled records for which it has sent a commit
+	terminated, wasKilled, exited atomic.Bool
+	acknowledged                  atomic.Int64 // number of records
+	buffered                      sync.Map     // the ID of each *kgo.Record that is being produced
+	committed                     idList       // the polled records for which it has sent a commit
 
 	mu      sync.Mutex
-	failure string // why the service ended, if it should not have
-	conns   []net.Conn
+	failure string        // why the service ended, if it should not have
 	records []string      // the IDs of the records that it has produced or polled
 	polled  []*kgo.Record // those for which it has not sent a commit
 }
 
 // start runs a service. main passes p.ctx and p.opts to it.
 func (in *Incident) start(name string, main func(p *process) error) *process {
-	p := &process{in: in, name: name, log: in.logs.logger(name)}
-	var clients context.Context
-	clients, p.closeClients = context.WithCancel(context.Background())
-	p.ctx, p.cancel = context.WithCancel(context.Background())
-	p.opts = slices.Clip([]kgo.Opt{
-		kgo.SeedBrokers(in.Cluster.Addrs()...), kgo.ClientID(name), kgo.WithContext(clients), kgo.Dialer(p.dial),
-		kgo.WithLogger(clientLogger{p.log}), kgo.WithHooks(storyHooks{p}),
-		kgo.MetadataMinAge(tick), kgo.RetryBackoffFn(shortBackoff), kgo.FetchMaxWait(10 * tick),
-		kgo.HeartbeatInterval(10 * tick), kgo.AutoCommitInterval(10 * tick), kgo.AlwaysRetryEOF(),
-	})
-	in.mu.Lock()
-	in.processes = append(in.processes, p)
-	in.mu.Unlock()
+	os := fakeproc.New(in.Cluster.Dial)
+	p := in.attach(name, os, append(os.Opts(),
+		kgo.SeedBrokers(in.Cluster.Addrs()...), kgo.ClientID(name), kgo.WithLogger(clientLogger{in.logs.logger(name)}),
+		kgo.MetadataMinAge(tick), kgo.RetryBackoffFn(shortBackoff), kgo.FetchMaxWait(10*tick),
+		kgo.HeartbeatInterval(10*tick), kgo.AutoCommitInterval(10*tick),
+	))
 	in.platform().Info("starting " + name)
 	go func() {
 		var err error
@@ -64,13 +57,23 @@ func (in *Incident) start(name string, main func(p *process) error) *process {
 	return p
 }
 
-// exit records how the service ended. As with a real process, nothing that it left running reaches a broker afterward.
+// attach follows a process that has no client yet.
+func (in *Incident) attach(name string, os *fakeproc.Process, opts []kgo.Opt) *process {
+	p := &process{in: in, os: os, name: name, ctx: os.Context(), log: in.logs.logger(name)}
+	p.opts = slices.Clip(append(opts, kgo.WithHooks(storyHooks{p})))
+	os.Observe(p)
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	in.processes = append(in.processes, p)
+	return p
+}
+
+// exit records how the service ended.
 func (p *process) exit(panicked any, err error) {
 	defer p.exited.Store(true)
-	if p.disconnected.Load() {
+	if !p.os.Exit() {
 		return
 	}
-	p.disconnect()
 	p.mu.Lock()
 	if panicked != nil {
 		p.failure = fmt.Sprintf("panicked: %v", panicked)
@@ -82,6 +85,10 @@ func (p *process) exit(panicked any, err error) {
 		p.log.Error("exiting", "err", err)
 	}
 	p.in.platform().Info(p.name + " exited")
+	p.noteExit()
+}
+
+func (p *process) noteExit() {
 	for _, id := range p.buffered.Range {
 		p.in.note(id.(string), "It is still in the buffer, without an acknowledgement.")
 	}
@@ -96,7 +103,7 @@ func (p *process) problem() string {
 
 // gone reports whether the service has exited or was killed.
 func (p *process) gone() bool {
-	return p.exited.Load() || (p.wasKilled.Load() && p.disconnected.Load())
+	return p.exited.Load() || (p.wasKilled.Load() && p.os.Gone())
 }
 
 // excuse returns the end of a verdict about missing work, if the service returned before it was told to.
@@ -107,69 +114,42 @@ func (p *process) excuse() string {
 	return ""
 }
 
-// terminate asks the service to exit, as SIGTERM does.
-func (p *process) terminate() {
-	if p.disconnected.Load() || p.terminated.Load() {
-		return
-	}
+// Terminated implements fakeproc.Observer.
+func (p *process) Terminated() {
 	p.terminated.Store(true)
 	p.in.platform().Info("sending SIGTERM to " + p.name)
 	p.noteAll("%s gets SIGTERM.", p.name)
-	p.cancel()
 }
+
+// Killed implements fakeproc.Observer.
+func (p *process) Killed(reason string) {
+	p.wasKilled.Store(true)
+	p.noteAll("%s is killed (%s).", p.name, reason)
+	p.in.platform().Warn(p.name+" was killed", "reason", reason)
+}
+
+// Wrap implements fakeproc.Observer.
+func (p *process) Wrap(conn net.Conn) net.Conn { return commitTap{conn, p} }
 
 // stop terminates the service and waits for it to exit. It ends the script if the service hangs.
 func (p *process) stop() {
-	p.terminate()
+	p.os.Terminate()
 	if !p.in.await(p.gone) {
 		p.in.failf(p.lastRecord(), "%s hangs: it did not return after its context was canceled", p.name)
 	}
 }
 
-// kill ends the service without warning. It does not wait for its goroutines, which can no longer have any effect.
-func (p *process) kill(reason string) {
-	p.wasKilled.Store(true)
-	p.noteAll("%s is killed (%s).", p.name, reason)
-	p.in.platform().Warn(p.name+" was killed", "reason", reason)
-	p.disconnect()
-}
-
-func (p *process) disconnect() {
-	p.mu.Lock()
-	for _, c := range p.conns {
-		c.Close()
-	}
-	p.disconnected.Store(true)
-	p.mu.Unlock()
-	p.closeClients()
-	p.cancel()
-}
-
 // exitIfKilled ends the calling goroutine if the process is gone. Every function that a script hands to a service
 // calls it first, and again after a kill.
 func (p *process) exitIfKilled() {
-	if p.disconnected.Load() {
+	if p.os.Gone() {
 		runtime.Goexit()
 	}
 }
 
-func (p *process) dial(ctx context.Context, network, address string) (net.Conn, error) {
-	conn, err := p.in.Cluster.Dial(ctx, network, address)
-	if err != nil {
-		return nil, err
-	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.disconnected.Load() {
-		return nil, errors.Join(net.ErrClosed, conn.Close())
-	}
-	p.conns = append(p.conns, conn)
-	return commitTap{conn, p}, nil
-}
-
 // note adds a step to the story of a record, which from then on also tells how the process ends.
 func (p *process) note(id, format string, args ...any) {
-	if p.disconnected.Load() {
+	if p.os.Gone() {
 		return
 	}
 	p.mu.Lock()
@@ -277,7 +257,7 @@ func (p *process) noteCommit(topic string, partition int32, offset int64) {
 	defer p.mu.Unlock()
 	p.polled = slices.DeleteFunc(p.polled, func(r *kgo.Record) bool {
 		passed := (topic == "" || topic == r.Topic) && r.Partition == partition && r.Offset < offset
-		if passed && !p.disconnected.Load() {
+		if passed && !p.os.Gone() {
 			p.in.note(recordID(r.Value), "%s sends a commit of offset %d, which is past it.", p.name, offset)
 			p.committed.add(recordID(r.Value))
 		}

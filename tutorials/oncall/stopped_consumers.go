@@ -40,12 +40,12 @@ func StoppedConsumers(payroll payrollJob, balances balancesService) *Incident {
 }
 
 // GradeStoppedConsumers checks that a payroll run is applied completely or not at all, and that balances keeps going
-// after a run that fails, and after a run that is killed and repeated.
+// after a run that fails, and after a run that is killed and repeated. Then it sweeps payroll.
 func GradeStoppedConsumers(payroll payrollJob, balances balancesService) error {
 	// The broker's clock stands still, so no transaction times out, however short its timeout and however slow the machine.
 	now := time.Now()
 	stopClock := func(_ int, c *server.Config) { c.Now, c.LivenessClock = func() time.Time { return now }, time.Now }
-	return grade(kafkatest.Options{Topics: map[string]int{"ledger": ledgerPartitions}, Configure: stopClock}, func(in *Incident) {
+	err := grade(kafkatest.Options{Topics: map[string]int{"ledger": ledgerPartitions}, Configure: stopClock}, func(in *Incident) {
 		b := openBank(in, payroll, balances)
 		name, err := b.runPayroll(payrollRun{month: "may", unknown: "eve"})
 		b.requireFlowing(name + " failed")
@@ -63,6 +63,36 @@ func GradeStoppedConsumers(payroll payrollJob, balances balancesService) error {
 		b.requirePaid("june", 1)
 		b.balances.stop()
 	})
+	if err != nil {
+		return err
+	}
+	return sweepPayroll(payroll)
+}
+
+// sweepPayroll repeats payroll until it succeeds, and checks that each run has paid everyone or nobody. The sweep itself
+// checks that none leaves its transaction open.
+func sweepPayroll(payroll payrollJob) error {
+	return sweep(map[string]int{"ledger": 1}, func(tr *trial) {
+		staff := employees[:2]
+		tr.runJob("payroll", func(p *process, call callFunc) error {
+			return payroll(p.ctx, p.opts, fmt.Sprint(len(tr.started())), salaries("may", staff), func(employee string) (string, error) {
+				if err := call(context.Background(), "accountOf", salaryID("may", employee), nil); err != nil {
+					return "", err
+				}
+				return "a-" + employee, nil
+			})
+		})
+		paid, most := map[string]int{}, 1
+		for _, r := range tr.Records("ledger") {
+			paid[recordID(r.Value)]++
+			most = max(most, paid[recordID(r.Value)])
+		}
+		for _, employee := range staff {
+			if id := salaryID("may", employee); paid[id] < most {
+				tr.failf(id, "salary %s was left out by a run that paid others, or reported success", id)
+			}
+		}
+	})
 }
 
 const ledgerPartitions = 2
@@ -70,6 +100,16 @@ const ledgerPartitions = 2
 var employees = []string{"ada", "bo", "cy", "dee", "eve", "flo"}
 
 func salaryID(month, employee string) string { return month + "-" + employee }
+
+func salaries(month string, staff []string) iter.Seq2[string, []byte] {
+	return func(yield func(string, []byte) bool) {
+		for i, employee := range staff {
+			if !yield(employee, fmt.Appendf(nil, `{"id":%q,"cents":%d}`, salaryID(month, employee), 310000+12500*i)) {
+				return
+			}
+		}
+	}
+}
 
 // bank runs the services of lesson 30.
 type bank struct {
@@ -131,13 +171,6 @@ func (b *bank) runPayroll(run payrollRun) (string, error) {
 	b.runs++
 	id, result := fmt.Sprint(40+b.runs), make(chan error, 1)
 	p := b.in.start("payroll-"+id, func(p *process) error {
-		salaries := func(yield func(string, []byte) bool) {
-			for i, employee := range employees {
-				if !yield(employee, fmt.Appendf(nil, `{"id":%q,"cents":%d}`, salaryID(run.month, employee), 310000+12500*i)) {
-					return
-				}
-			}
-		}
 		accountOf := func(employee string) (string, error) {
 			p.exitIfKilled()
 			i := slices.Index(employees, employee)
@@ -152,7 +185,7 @@ func (b *bank) runPayroll(run payrollRun) (string, error) {
 		if run.kill {
 			opts = slices.Clip(append(opts, kgo.WithHooks(killAtFirstAck{p})))
 		}
-		err := b.payroll(p.ctx, opts, id, salaries, accountOf)
+		err := b.payroll(p.ctx, opts, id, salaries(run.month, employees), accountOf)
 		if err != nil {
 			p.log.Error("run failed", "err", err)
 		} else {
@@ -177,7 +210,7 @@ type killAtFirstAck struct{ p *process }
 
 func (k killAtFirstAck) OnProduceRecordUnbuffered(_ *kgo.Record, err error) {
 	if err == nil && !k.p.wasKilled.Load() {
-		k.p.kill("out of memory")
+		k.p.os.Kill("out of memory")
 	}
 }
 

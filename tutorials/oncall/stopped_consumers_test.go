@@ -15,6 +15,7 @@ import (
 type payrollSpec struct {
 	stableID, lookUpFirst, noTransaction, commitEach bool
 	onError                                          string // "abort", "commit", "skip" or "hide"
+	flaw                                             string // after a write or SIGTERM: "no abort", "ignore", "canceled abort" or "canceled commit"
 	timeout                                          time.Duration
 }
 
@@ -41,6 +42,12 @@ func (s payrollSpec) run(ctx context.Context, opts []kgo.Opt, run string, salari
 			return err
 		}
 	}
+	end := func(commit kgo.TransactionEndTry) error {
+		if (commit == kgo.TryCommit && s.flaw == "canceled commit") || (commit == kgo.TryAbort && s.flaw == "canceled abort") {
+			return client.EndTransaction(ctx, commit)
+		}
+		return client.EndTransaction(context.WithoutCancel(ctx), commit)
+	}
 	_ = client.BeginTransaction() // fails without a transactional ID
 	for employee, entry := range salaries {
 		account, err := accountOf(employee)
@@ -49,14 +56,17 @@ func (s payrollSpec) run(ctx context.Context, opts []kgo.Opt, run string, salari
 				continue
 			}
 			if s.onError != "" {
-				_ = client.EndTransaction(ctx, s.onError == "commit")
+				_ = end(s.onError == "commit")
 			}
 			if s.onError == "hide" {
 				return nil
 			}
 			return err
 		}
-		if err := client.ProduceSync(ctx, &kgo.Record{Topic: "ledger", Key: []byte(account), Value: entry}).FirstErr(); err != nil {
+		if err := client.ProduceSync(ctx, &kgo.Record{Topic: "ledger", Key: []byte(account), Value: entry}).FirstErr(); err != nil && s.flaw != "ignore" {
+			if s.flaw != "no abort" {
+				_ = end(kgo.TryAbort)
+			}
 			return err
 		}
 		if s.commitEach {
@@ -64,7 +74,7 @@ func (s payrollSpec) run(ctx context.Context, opts []kgo.Opt, run string, salari
 			_ = client.BeginTransaction()
 		}
 	}
-	return client.EndTransaction(ctx, kgo.TryCommit)
+	return end(kgo.TryCommit)
 }
 
 func balancesWith(isolation kgo.IsolationLevel) balancesService {
@@ -87,6 +97,7 @@ func TestGradeStoppedConsumers(t *testing.T) {
 	const (
 		afterFailure = "(?s)not applied after payroll-41 failed.*still open"
 		afterKill    = "(?s)after payroll-43 was killed.*still open"
+		leftOpen     = "(?s)payroll-1 returned and left the transaction.*What happened to may-"
 		partial      = "may-ada was paid by a run"
 	)
 	for name, c := range map[string]struct {
@@ -95,7 +106,7 @@ func TestGradeStoppedConsumers(t *testing.T) {
 		want     string
 	}{
 		"aborting":            {payrollSpec{stableID: true, onError: "abort"}, committed, ""},
-		"looking up first":    {payrollSpec{stableID: true, lookUpFirst: true}, committed, ""},
+		"looking up first":    {payrollSpec{stableID: true, lookUpFirst: true, onError: "abort"}, committed, ""},
 		"and a short timeout": {payrollSpec{stableID: true, onError: "abort", timeout: 5 * time.Second}, committed, ""},
 
 		"no change":                   {payrollSpec{}, committed, afterFailure},
@@ -111,6 +122,10 @@ func TestGradeStoppedConsumers(t *testing.T) {
 		"hiding the error":            {payrollSpec{stableID: true, onError: "hide"}, committed, "reported success"},
 		"a transaction per salary":    {payrollSpec{stableID: true, commitEach: true}, committed, partial},
 		"no transaction":              {payrollSpec{noTransaction: true, lookUpFirst: true}, committed, "(?s)june-ada was paid 2 times.*is killed"},
+		"no abort after a write":      {payrollSpec{stableID: true, onError: "abort", flaw: "no abort"}, committed, leftOpen},
+		"aborting after SIGTERM":      {payrollSpec{stableID: true, onError: "abort", flaw: "canceled abort"}, committed, leftOpen},
+		"committing after SIGTERM":    {payrollSpec{stableID: true, onError: "abort", flaw: "canceled commit"}, committed, leftOpen + ".*gets SIGTERM"},
+		"ignoring a failed write":     {payrollSpec{stableID: true, onError: "abort", flaw: "ignore"}, committed, "was left out"},
 		"a consumer that returns":     {payrollSpec{}, func(context.Context, []kgo.Opt, func([]byte)) error { return nil }, "not applied.*returned although"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -26,12 +26,12 @@ func runTest(test func(t testing.TB)) (result string) {
 	if errors.Is(err, faketb.ErrSkipped) {
 		return err.Error()
 	}
-	text := err.Error()
+	text, fault := splitReport(err.Error())
 	for _, label := range []string{"\tError: ", "\tMessages: "} { // leave out testify's stack trace, and prefer the test's own message
 		if _, rest, found := strings.Cut(text, label); found {
 			text = rest
 		}
 	}
 	text, _, _ = strings.Cut(text, "\tTest: ")
-	return "FAIL: " + strings.Join(strings.Fields(text), " ")
+	return "FAIL: " + strings.Join(strings.Fields(text), " ") + fault
 }

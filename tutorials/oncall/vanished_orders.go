@@ -38,16 +38,12 @@ func VanishedOrders(storefront storefrontService, shipping shippingService) *Inc
 }
 
 // GradeVanishedOrders checks that every confirmed order is shipped, although storefront is terminated while the broker
-// refuses writes, and shipping is terminated during one order and killed during another.
+// refuses writes, and shipping is terminated during one order and killed during another. Then it sweeps both services.
 func GradeVanishedOrders(storefront storefrontService, shipping shippingService) error {
-	return grade(shippingCluster, func(in *Incident) {
+	err := grade(shippingCluster, func(in *Incident) {
 		confirmed := deployStorefront(in, storefront, exitDelay(in, storefront))
 		records := in.Cluster.Records("orders")
-		for _, id := range confirmed {
-			if !slices.ContainsFunc(records, func(r stream.Delivered) bool { return recordID(r.Value) == id }) {
-				in.failf(id, "order %s was confirmed, but is not in the topic \"orders\"", id)
-			}
-		}
+		requireConfirmedIsStored(in, confirmed, records)
 		w := &warehouse{terminateAt: "o-2004", killAt: "o-2008"}
 		last := w.run(in, shipping, records)
 		for _, id := range confirmed {
@@ -63,6 +59,60 @@ func GradeVanishedOrders(storefront storefrontService, shipping shippingService)
 		}
 		in.requireCommitted("shipping", "orders", records)
 	})
+	if err != nil {
+		return err
+	}
+	if err := sweepStorefront(storefront); err != nil {
+		return err
+	}
+	return sweepShipping(shipping)
+}
+
+func requireConfirmedIsStored(in *Incident, confirmed []string, records []stream.Delivered) {
+	for _, id := range confirmed {
+		if !slices.ContainsFunc(records, func(r stream.Delivered) bool { return recordID(r.Value) == id }) {
+			in.failf(id, "order %s was confirmed, but is not in the topic \"orders\"", id)
+		}
+	}
+}
+
+// sweepStorefront gives storefront one order, and then terminates it.
+func sweepStorefront(storefront storefrontService) error {
+	return sweep(map[string]int{"orders": 1}, func(tr *trial) {
+		o, wait := order{"o-2001", "c-10", 500}, hold
+		if tr.Fault == "" {
+			wait = patience
+		}
+		var confirmed idList
+		tr.runJob("storefront", func(p *process, _ callFunc) error {
+			if len(tr.started()) > 1 { // the customer does not try again
+				return nil
+			}
+			orders := func(yield func([]byte) bool) {
+				p.note(o.ID, "A customer places the order.")
+				yield(o.encode())
+				within(wait, func() bool { return p.ctx.Err() != nil || (len(confirmed.list()) > 0 && p.acknowledged.Load() > 0) })
+				p.os.Terminate()
+			}
+			return storefront(p.ctx, p.opts, orders, confirmer(p, &confirmed))
+		})
+		requireConfirmedIsStored(tr.Incident, confirmed.list(), tr.Records("orders"))
+	})
+}
+
+// confirmer returns the function with which a process confirms orders.
+func confirmer(p *process, confirmed *idList) func(order []byte) {
+	return func(order []byte) {
+		if !p.os.Gone() { // not exitIfKilled, since this may be one of the client's goroutines
+			p.note(recordID(order), "%s confirms it to the customer.", p.name)
+			confirmed.add(recordID(order))
+		}
+	}
+}
+
+func sweepShipping(shipping shippingService) error {
+	return sweepWorker("shipping", "orders", "ship", []string{"o-2001", "o-2002"}, "order %s is in the topic, but was never shipped",
+		func(p *process, ship workFunc) error { return shipping(p.ctx, p.opts, ship) })
 }
 
 var shippingCluster = kafkatest.Options{Topics: map[string]int{"orders": 1, "confirmations": 1, "shipments": 1}}
@@ -135,12 +185,7 @@ func deployStorefront(in *Incident, storefront storefrontService, delay time.Dur
 			}
 			<-p.ctx.Done()
 		}
-		return storefront(p.ctx, p.opts, orders, func(order []byte) {
-			if !p.disconnected.Load() { // not exitIfKilled, since this may be one of the client's goroutines
-				p.note(recordID(order), "%s confirms it to the customer.", p.name)
-				confirmed.add(recordID(order))
-			}
-		})
+		return storefront(p.ctx, p.opts, orders, confirmer(p, &confirmed))
 	})
 	in.await(func() bool {
 		return p.gone() || (len(confirmed.list()) >= ordersBeforeOutage && p.acknowledged.Load() >= ordersBeforeOutage)
@@ -156,7 +201,7 @@ func deployStorefront(in *Incident, storefront storefrontService, delay time.Dur
 	close(outage)
 	within(hold, func() bool { return offered.Load() == ordersBeforeOutage+ordersDuringOutage })
 	p.log.Info("metrics", "acknowledged_records", p.acknowledged.Load(), "buffered_records", count(p.buffered.Range))
-	p.terminate()
+	p.os.Terminate()
 	terminated := time.Now()
 	within(patience, func() bool { return p.gone() || time.Since(terminated) > delay })
 	if !within(hold, p.gone) {
@@ -239,10 +284,10 @@ func (w *warehouse) ship(ctx context.Context, p *process, id string, records []s
 			within(hold, func() bool { return len(p.in.uncommitted("shipping", "orders", record)) == 0 }) // time for an autocommit
 			p.exitIfKilled()
 			if id == w.killAt {
-				p.kill("its machine was shut down")
+				p.os.Kill("its machine was shut down")
 				p.exitIfKilled()
 			}
-			p.terminate()
+			p.os.Terminate()
 			if err := ctx.Err(); err != nil {
 				p.note(id, "ship fails: %v.", err)
 				return err

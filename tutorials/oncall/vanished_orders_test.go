@@ -69,7 +69,16 @@ func TestGradeVanishedOrders(t *testing.T) {
 		confirm()
 	}
 	flush := func(_ context.Context, client *kgo.Client) { _ = client.Flush(background) }
-	flushing := storefrontWith(async, flush)
+	onResult := func(anyResult bool) sendFunc {
+		return func(_ context.Context, client *kgo.Client, r *kgo.Record, confirm func()) {
+			client.Produce(background, r, func(_ *kgo.Record, err error) {
+				if err == nil || anyResult {
+					confirm()
+				}
+			})
+		}
+	}
+	flushing := storefrontWith(onResult(false), flush)
 	commitAfter := shippingWith(func(ctx context.Context, client *kgo.Client, batch []*kgo.Record, ship shipFunc) error {
 		if err := shipAll(ctx, client, batch, ship); err != nil {
 			return err
@@ -107,6 +116,12 @@ func TestGradeVanishedOrders(t *testing.T) {
 			return nil
 		}, kgo.AutoCommitMarks()), ""},
 
+		{"only a flush", storefrontWith(async, flush), commitAfter, "(?s)o-2001 was confirmed, but is not in the topic.*permanent-error"},
+		{"confirming any result", storefrontWith(onResult(true), flush), commitAfter, "(?s)o-2001 was confirmed.*gives up on it.*confirms it"},
+		{"ignoring a failed shipment", flushing, shippingWith(func(ctx context.Context, client *kgo.Client, batch []*kgo.Record, ship shipFunc) error {
+			_ = shipAll(ctx, client, batch, ship)
+			return client.CommitRecords(ctx, batch...)
+		}, manual), "(?s)o-2001 is in the topic, but was never shipped.*error from ship"},
 		{"no linger", storefrontWith(async, nil, kgo.ProducerLinger(0)), commitAfter, notStored},
 		{"a sleep", storefrontWith(async, func(context.Context, *kgo.Client) { time.Sleep(2 * time.Second) }), commitAfter, notStored},
 		{"flush with the canceled context", storefrontWith(async, func(ctx context.Context, client *kgo.Client) { _ = client.Flush(ctx) }), commitAfter, notStored},
