@@ -1,194 +1,210 @@
 package schema
 
 import (
-	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
-	"maps"
-	"math"
-	"math/big"
 	"slices"
 	"strconv"
 	"strings"
-	"time"
-
-	"github.com/twmb/avro"
 
 	"logbook/engine/internal/query"
 )
 
+// avroType is the part of an Avro schema that determines the bytes and their meaning. Names, defaults, aliases and
+// documentation are not validated, because registries hold schemas that break those rules, and writers accept them.
+type avroType struct {
+	kind    string      // a primitive type, record, enum, fixed, array, map or union; empty for a reference
+	members []*avroType // the fields of a record, the branches of a union, or the elements of an array or a map
+	names   []string    // the fields of a record, or the symbols of an enum
+	size    int         // of a fixed
+	logical string      // the logical type; it is ignored on a kind that it does not apply to
+	scale   int         // of a decimal
+}
+
+var avroPrimitives = []string{"null", "boolean", "int", "long", "float", "double", "bytes", "string"}
+
 // compileAvro returns the codec of a schema. references may be in any order.
 func compileAvro(text string, references []source) (codec, error) {
-	var cache avro.SchemaCache
-	// Parse whichever references have their own references defined, until no more do. One that remains is either needed,
-	// which the schema's own error reports, or another version of a type that is already defined.
-	for pending, before := slices.Clone(references), -1; len(pending) != before; {
-		before = len(pending)
-		pending = slices.DeleteFunc(pending, func(s source) bool {
-			_, err := cache.Parse(s.text)
-			return err == nil
-		})
-	}
-	s, err := cache.Parse(text)
+	p := avroParser{named: map[string]*avroType{}}
+	root, err := p.parseText(text)
 	if err != nil {
-		// Some clients register a schema with its references inlined as well as listed.
-		alone, aloneErr := avro.Parse(text)
-		if aloneErr != nil {
-			return nil, err
-		}
-		s = alone
+		return nil, err
 	}
-	root, types := s.Root(), avroTypes{}
-	types.define(root)
-	return func(data, _ []byte) ([]byte, error) {
-		var v any
-		rest, err := s.Decode(data, &v, avro.TaggedUnions())
+	var invalid error
+	for _, s := range references {
+		if _, err := p.parseText(s.text); err != nil { // it matters only if the schema needs one of its types
+			invalid = fmt.Errorf("%s: %w", s.name, err)
+		}
+	}
+	if err := p.link(root, map[*avroType]bool{}); err != nil {
+		return nil, errors.Join(err, invalid)
+	}
+	return root.decode, nil
+}
+
+// avroParser parses a schema and its references.
+type avroParser struct {
+	named      map[string]*avroType    // by full name
+	references map[*avroType][2]string // the name with the enclosing namespace, and as written
+}
+
+func (p *avroParser) parseText(text string) (*avroType, error) {
+	valid, _, err := query.ReadJSON([]byte(text)) // a default can be NaN
+	if err != nil {
+		return nil, err
+	}
+	var schema any
+	d := json.NewDecoder(strings.NewReader(string(valid)))
+	d.UseNumber()
+	if err := d.Decode(&schema); err != nil {
+		return nil, err
+	}
+	return p.parse(schema, "")
+}
+
+func (p *avroParser) parse(schema any, namespace string) (*avroType, error) {
+	switch s := schema.(type) {
+	case string:
+		if slices.Contains(avroPrimitives, s) {
+			return &avroType{kind: s}, nil
+		}
+		t := &avroType{}
+		if p.references == nil {
+			p.references = map[*avroType][2]string{}
+		}
+		p.references[t] = [2]string{qualify(s, namespace), strings.TrimPrefix(s, ".")}
+		return t, nil
+	case []any:
+		t := &avroType{kind: "union"}
+		return t, p.addMembers(t, namespace, s...)
+	case map[string]any:
+		return p.parseObject(s, namespace)
+	}
+	return nil, fmt.Errorf("%.40v is not an Avro type", schema)
+}
+
+func (p *avroParser) addMembers(t *avroType, namespace string, schemas ...any) error {
+	for _, s := range schemas {
+		member, err := p.parse(s, namespace)
 		if err != nil {
-			return nil, err
+			return err
 		}
-		if len(rest) > 0 {
-			return nil, fmt.Errorf("%d bytes follow the Avro value", len(rest))
-		}
-		return types.appendJSON(nil, root, "", v), nil
-	}, nil
-}
-
-// avroTypes holds a schema's named types by their full names.
-type avroTypes map[string]*avro.SchemaNode
-
-func isNamed(n *avro.SchemaNode) bool {
-	return n.Type == "record" || n.Type == "error" || n.Type == "enum" || n.Type == "fixed"
-}
-
-func fullName(n *avro.SchemaNode) string {
-	if n.Namespace == "" || strings.Contains(n.Name, ".") {
-		return n.Name
+		t.members = append(t.members, member)
 	}
-	return n.Namespace + "." + n.Name
+	return nil
 }
 
-func (types avroTypes) define(n *avro.SchemaNode) {
-	if n == nil {
+func (p *avroParser) parseObject(s map[string]any, namespace string) (t *avroType, err error) {
+	kind, _ := s["type"].(string)
+	t = &avroType{kind: kind}
+	t.setLogicalType(s)
+	switch kind {
+	case "array":
+		return t, p.addMembers(t, namespace, s["items"])
+	case "map":
+		return t, p.addMembers(t, namespace, s["values"])
+	case "record", "error", "enum", "fixed":
+		return t, p.parseNamed(t, s, namespace)
+	}
+	if slices.Contains(avroPrimitives, kind) {
+		return t, nil
+	}
+	return p.parse(s["type"], namespace)
+}
+
+func (p *avroParser) parseNamed(t *avroType, s map[string]any, namespace string) error {
+	name, _ := s["name"].(string)
+	if own, ok := s["namespace"].(string); ok {
+		namespace = own
+	}
+	name = qualify(name, namespace)
+	namespace = name[:max(0, strings.LastIndexByte(name, '.'))]
+	if p.named[name] == nil { // a reference may repeat a type that the schema has inlined, or be another version of it
+		p.named[name] = t
+	}
+	var ok bool
+	switch t.kind {
+	case "fixed":
+		t.size, ok = toInt(s["size"])
+		if !ok || t.size < 0 {
+			t.kind = ""
+			return fmt.Errorf("the fixed type %q has no valid size", name)
+		}
+		return nil
+	case "enum":
+		symbols, _ := s["symbols"].([]any)
+		for _, symbol := range symbols {
+			t.names = append(t.names, fmt.Sprint(symbol))
+		}
+		return nil
+	}
+	t.kind = "" // until it is complete
+	fields, ok := s["fields"].([]any)
+	if !ok {
+		return fmt.Errorf("the record %q has no list of fields", name)
+	}
+	for _, f := range fields {
+		field, _ := f.(map[string]any)
+		t.names = append(t.names, fmt.Sprint(field["name"]))
+		if err := p.addMembers(t, namespace, field["type"]); err != nil {
+			return fmt.Errorf("field %v of %q: %w", field["name"], name, err)
+		}
+	}
+	t.kind = "record"
+	return nil
+}
+
+// maxScale limits the digits after a decimal's point.
+const maxScale = 1 << 16
+
+// setLogicalType ignores an invalid decimal, as the specification requires.
+func (t *avroType) setLogicalType(s map[string]any) {
+	t.logical, _ = s["logicalType"].(string)
+	if t.logical != "decimal" {
 		return
 	}
-	if isNamed(n) {
-		types[fullName(n)] = n
+	precision, _ := toInt(s["precision"])
+	scale, ok := toInt(s["scale"])
+	if precision < 1 || (!ok && s["scale"] != nil) || scale < 0 || scale > min(precision, maxScale) {
+		t.logical = ""
 	}
-	for i := range n.Fields {
-		types.define(&n.Fields[i].Type)
-	}
-	for i := range n.Branches {
-		types.define(&n.Branches[i])
-	}
-	types.define(n.Items)
-	types.define(n.Values)
+	t.scale = scale
 }
 
-// resolve replaces a reference by the type that it names. prefix is the enclosing namespace and a dot, or empty.
-func (types avroTypes) resolve(n *avro.SchemaNode, prefix string) *avro.SchemaNode {
-	if named := types[prefix+n.Type]; named != nil {
-		return named
-	}
-	if named := types[n.Type]; named != nil {
-		return named
-	}
-	return n
+// toInt accepts a number in quotes as well.
+func toInt(v any) (int, bool) {
+	n, err := strconv.Atoi(fmt.Sprint(v))
+	return n, err == nil
 }
 
-// appendJSON appends a decoded value as people expect to read it. Unlike in Avro's JSON encoding, a union is just its
-// value, and logical types are dates, times and decimals instead of their underlying integers and bytes.
-func (types avroTypes) appendJSON(out []byte, n *avro.SchemaNode, prefix string, v any) []byte {
-	n = types.resolve(n, prefix)
-	switch v := v.(type) {
-	case []any:
-		out = append(out, '[')
-		for _, item := range v {
-			out = append(types.appendJSON(out, n.Items, prefix, item), ',')
-		}
-		return append(bytes.TrimSuffix(out, []byte(",")), ']')
-	case map[string]any:
-		for i := range n.Branches {
-			branch := types.resolve(&n.Branches[i], prefix)
-			tag := branch.Type
-			if isNamed(branch) {
-				tag = fullName(branch)
-			}
-			if value, ok := v[tag]; ok {
-				return types.appendJSON(out, branch, prefix, value)
-			}
-		}
-		out = append(out, '{')
-		if n.Values != nil {
-			for _, key := range slices.Sorted(maps.Keys(v)) {
-				out = append(types.appendJSON(append(appendString(out, key), ':'), n.Values, prefix, v[key]), ',')
-			}
-		} else {
-			name := fullName(n)
-			prefix = name[:strings.LastIndexByte(name, '.')+1]
-			for i := range n.Fields {
-				f := &n.Fields[i]
-				out = append(types.appendJSON(append(appendString(out, f.Name), ':'), &f.Type, prefix, v[f.Name]), ',')
-			}
-		}
-		return append(bytes.TrimSuffix(out, []byte(",")), '}')
+func qualify(name, namespace string) string {
+	if namespace == "" || strings.Contains(name, ".") {
+		return strings.TrimPrefix(name, ".")
 	}
-	return appendScalar(out, n, v)
+	return namespace + "." + name
 }
 
-func appendScalar(out []byte, n *avro.SchemaNode, v any) []byte {
-	switch v := v.(type) {
-	case string:
-		return appendString(out, v)
-	case int32:
-		return strconv.AppendInt(out, int64(v), 10)
-	case int64:
-		return strconv.AppendInt(out, v, 10)
-	case float32:
-		if name := nonFiniteName(float64(v)); name != "" {
-			return appendString(out, name)
-		}
-	case float64:
-		if name := nonFiniteName(v); name != "" {
-			return appendString(out, name)
-		}
-	case *big.Rat:
-		digits, _ := v.FloatPrec()
-		return append(out, v.FloatString(max(digits, n.Scale))...)
-	case time.Time:
-		layout := time.RFC3339Nano
-		if n.LogicalType == "date" {
-			layout = time.DateOnly
-		} else if strings.HasPrefix(n.LogicalType, "local-") {
-			layout = "2006-01-02T15:04:05.999999999"
-		}
-		return appendString(out, v.UTC().Format(layout))
-	case time.Duration: // a time of day
-		if v < 0 || v >= 24*time.Hour {
-			return appendString(out, v.String())
-		}
-		return appendString(out, time.Time{}.Add(v).Format("15:04:05.999999"))
-	case [16]byte:
-		return fmt.Appendf(out, `"%x-%x-%x-%x-%x"`, v[:4], v[4:6], v[6:8], v[8:10], v[10:])
-	case avro.Duration:
-		return fmt.Appendf(out, `{"months":%d,"days":%d,"milliseconds":%d}`, v.Months, v.Days, v.Milliseconds)
+// link replaces the references that t depends on by the types that they name.
+func (p *avroParser) link(t *avroType, seen map[*avroType]bool) error {
+	if seen[t] {
+		return nil
 	}
-	text, _ := json.Marshal(v) // null, a boolean, a finite number, or bytes, which become base64
-	return append(out, text...)
-}
-
-// nonFiniteName returns the string that stands for a number that JSON lacks, as in Protobuf's JSON mapping.
-func nonFiniteName(f float64) string {
-	switch {
-	case math.IsNaN(f):
-		return "NaN"
-	case math.IsInf(f, 1):
-		return "Infinity"
-	case math.IsInf(f, -1):
-		return "-Infinity"
+	seen[t] = true
+	if names, ok := p.references[t]; ok {
+		named := p.named[names[0]]
+		if named == nil {
+			named = p.named[names[1]]
+		}
+		if named == nil || named.kind == "" {
+			return fmt.Errorf("unknown type %q", names[1])
+		}
+		*t = *named
 	}
-	return ""
-}
-
-func appendString(out []byte, s string) []byte {
-	return query.Value{Kind: query.String, Data: []byte(s)}.AppendJSON(out)
+	for _, member := range t.members {
+		if err := p.link(member, seen); err != nil {
+			return err
+		}
+	}
+	return nil
 }

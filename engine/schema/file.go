@@ -1,27 +1,36 @@
 package schema
 
 import (
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
+
+	"logbook/engine/internal/query"
 )
 
-// OpenFile returns a Decoder that decodes every value with the schema in a file, whatever schema ID the value has. A
-// .proto file is Protobuf. Any other file is Avro or JSON Schema, according to its content.
+// OpenFile returns a Decoder that decodes every value with the schema in a file, whatever schema ID the value has,
+// and also if it has none. A .proto file is Protobuf. Any other file is Avro or JSON Schema, according to its content.
 //
-// references are the files that define the Avro types or Protobuf imports that the schema uses. Imports are also
-// looked up in the file's directory and its parents.
+// A Protobuf value without a schema ID does not say which message it is. It is the only one in the file that no other
+// contains, or the one that follows the path, as in order.proto#Refund.
+//
+// references are the files that define the Avro types, Protobuf imports or contents of an Any that the schema uses.
+// Imports are also looked up in the file's directory and its parents.
 //
 // Avro data does not describe itself, so the file must be the version that the data was written with. Most mismatches
 // are reported, but not all can be detected.
 func OpenFile(path string, references ...string) (*Decoder, error) {
+	var message string
+	if m := messageSuffix.FindStringSubmatch(path); m != nil {
+		path, message = m[1], m[2]
+	}
 	var sources []source
 	for _, name := range append([]string{path}, references...) {
 		s, err := readSource(name)
@@ -30,12 +39,16 @@ func OpenFile(path string, references ...string) (*Decoder, error) {
 		}
 		sources = append(sources, s)
 	}
+	isProtobuf := strings.EqualFold(filepath.Ext(path), ".proto")
+	for i := 0; i < len(sources) && !isProtobuf; i++ {
+		sources[i].text = stringOrComment.ReplaceAllString(sources[i].text, "$1") // Java's Avro parser allows comments
+	}
 	var c codec
 	var err error
 	switch main := sources[0]; {
-	case strings.EqualFold(filepath.Ext(path), ".proto"):
-		c, err = compileProtobuf(context.Background(), main, nil, func(name string) (string, bool) { return findImport(name, sources) })
-	case !json.Valid([]byte(main.text)):
+	case isProtobuf:
+		c, err = compileProtoFile(filepath.Base(path), message, sources)
+	case !json.Valid([]byte(main.text)) && !query.IsJSON([]byte(main.text)):
 		err = errors.New("it is not JSON, as an Avro schema or a JSON Schema would be; a Protobuf file's name must end in .proto")
 	case isJSONSchema(main.text):
 		c = decodeJSON
@@ -47,6 +60,11 @@ func OpenFile(path string, references ...string) (*Decoder, error) {
 	}
 	return &Decoder{file: c}, nil
 }
+
+var (
+	messageSuffix   = regexp.MustCompile(`(?i)^(.*\.proto)#([\w.]+)$`)
+	stringOrComment = regexp.MustCompile(`(?s)("(?:[^"\\]|\\.)*")|/\*.*?\*/|//[^\n]*`)
+)
 
 // readSource reads a file in UTF-8, or in UTF-16 with a byte-order mark. The source's name is the absolute path.
 func readSource(path string) (source, error) {
@@ -64,20 +82,20 @@ func readSource(path string) (source, error) {
 	return source{filepath.ToSlash(path), string(data)}, err
 }
 
-// findImport returns the text of an imported Protobuf file. sources are the schema file and its references.
-func findImport(name string, sources []source) (string, bool) {
-	for _, s := range sources[1:] {
+// findImport returns the text of a Protobuf file that main imports.
+func findImport(name string, main source, references []source) (string, bool) {
+	for _, s := range references {
 		if strings.HasSuffix(s.name, "/"+name) {
 			return s.text, true
 		}
 	}
-	for path := sources[0].name; path != filepath.Dir(path); path = filepath.Dir(path) {
+	for path := main.name; path != filepath.Dir(path); path = filepath.Dir(path) {
 		if s, err := readSource(filepath.Join(filepath.Dir(path), name)); err == nil {
 			return s.text, true
 		}
 	}
-	for _, s := range sources[1:] {
-		if filepath.Base(s.name) == filepath.Base(name) {
+	for _, s := range references {
+		if s != main && filepath.Base(s.name) == filepath.Base(name) {
 			return s.text, true
 		}
 	}

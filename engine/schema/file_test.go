@@ -9,6 +9,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"golang.org/x/text/encoding/unicode"
+
+	"logbook/engine/record"
 )
 
 func TestSchemaFiles(t *testing.T) {
@@ -41,4 +43,52 @@ func TestSchemaFiles(t *testing.T) {
 	require.NoError(t, os.WriteFile(alone, []byte(strings.ReplaceAll(readFile(t, "shop/order.proto"), "shop/", "elsewhere/")), 0o600))
 	_, err = OpenFile(alone)
 	assert.ErrorContains(t, err, "elsewhere/customer.proto")
+}
+
+func TestValuesWithoutPrefix(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for name, text := range map[string]string{
+		"order.avsc": `/* license */ {"type":"record","name":"O","doc":"http://x", // comment
+			"fields":[{"name":"id","type":"int"},{"name":"status","type":"string"}]}`,
+		"order.proto":  `syntax = "proto3"; message Item { string sku = 1; } message Order { int32 id = 1; repeated Item items = 2; }`,
+		"events.proto": `syntax = "proto3"; package shop; message Placed { int32 paid = 1; } message Refunded { int32 refunded = 1; }`,
+		"nested.proto": `syntax = "proto3"; message M { map<string, string> m = 1; message A { int32 a = 1; } message B { int32 b = 1; } }`,
+		"any.proto":    `syntax = "proto3"; import "google/protobuf/any.proto"; message E { google.protobuf.Any payload = 1; }`,
+		"old.proto":    `syntax = "proto2"; message M { required int32 id = 1; optional int32 n = 2 [default = 5]; }`,
+	} {
+		require.NoError(t, os.WriteFile(name, []byte(text), 0o600))
+	}
+	for _, c := range []struct{ files, value, want, err string }{
+		{"order.avsc", "\x0e\x08paid", `{"id":7,"status":"paid"}`, ""},
+		{"order.avsc", "\x00\x08paid", `{"id":0,"status":"paid"}`, ""},
+		{"order.avsc", "\x00\x00\x00\x00\x01\x0e\x08paid", `{"id":7,"status":"paid"}`, ""},
+		{"order.avsc", `{"id":123456789012}`, "", ""}, // JSON that would also decode as Avro
+		{"order.avsc", "\x0e\x08pa", "", "does not match the schema file"},
+		{"order.proto", "\x08\x07\x12\x03\x0a\x01a", `{"id":7,"items":[{"sku":"a"}]}`, ""},
+		{"order.proto", "", `{"id":0,"items":[]}`, ""},
+		{"order.proto", "\x0a\x01a", "", "name one, as in order.proto#Item"},
+		{"order.proto#Item", "\x0a\x01a\x18\x01", `{"sku":"a"}`, ""},
+		{"order.proto#Item", "\x18\x01", "", "fields that message Item lacks"},
+		{"events.proto", "\x08\x07", "", "the messages shop.Placed, shop.Refunded"},
+		{"events.proto#shop.Refunded", "\x08\x07", `{"refunded":7}`, ""},
+		{"events.proto#Refunded", "\x00\x00\x00\x00\x01\x00\x08\x07", `{"paid":7}`, ""},
+		{"nested.proto", "\x00\x00\x00\x00\x01\x04\x00\x02\x08\x07", "", "can mean M.B or M.A"},
+		{"nested.proto#A", "\x00\x00\x00\x00\x01\x04\x00\x02\x08\x07", `{"a":7}`, ""},
+		{"nested.proto#B", "\x00\x00\x00\x00\x01\x04\x00\x02\x08\x07", `{"b":7}`, ""},
+		{"any.proto events.proto", "\x0a\x13\x0a\x0dx/shop.Placed\x12\x02\x08\x07", `{"payload":{"@type":"x/shop.Placed","paid":7}}`, ""},
+		{"old.proto", "\x10\x07", `{"n":7}`, ""},
+	} {
+		files := strings.Fields(c.files)
+		d, err := OpenFile(files[0], files[1:]...)
+		require.NoError(t, err)
+		got, err := d.DecodeValue(t.Context(), record.Record{Value: []byte(c.value)})
+		assert.Equal(t, c.want, string(got), "%s: %q", c.files, c.value)
+		if c.err == "" {
+			assert.NoError(t, err, "%s: %q", c.files, c.value)
+		} else {
+			assert.ErrorContains(t, err, c.err, "%s: %q", c.files, c.value)
+		}
+	}
+	_, err := OpenFile("events.proto#Paid")
+	assert.ErrorContains(t, err, `no message "Paid", but shop.Placed, shop.Refunded`)
 }

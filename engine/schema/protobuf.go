@@ -5,121 +5,202 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/bufbuild/protocompile"
-	"github.com/bufbuild/protocompile/linker"
-	"github.com/twmb/franz-go/pkg/sr"
-	"google.golang.org/protobuf/encoding/protojson"
+	"github.com/bufbuild/protocompile/parser"
+	"github.com/bufbuild/protocompile/reporter"
+	"github.com/bufbuild/protocompile/walk"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/reflect/protoregistry"
 	"google.golang.org/protobuf/types/descriptorpb"
-	"google.golang.org/protobuf/types/dynamicpb"
 )
 
-// compileProtobuf returns the codec of a file. Its imports come from references, from find, which may be nil, or from
-// the files that registries have built in.
-func compileProtobuf(ctx context.Context, main source, references []source, find func(name string) (string, bool)) (codec, error) {
-	sources := append([]source{main}, references...)
-	resolve := func(name string) (protocompile.SearchResult, error) {
-		if i := slices.IndexFunc(sources, func(s source) bool { return s.name == name }); i >= 0 {
-			return parseProtobuf(name, sources[i].text), nil
-		}
-		if find != nil {
-			if text, ok := find(name); ok {
-				return parseProtobuf(name, text), nil
-			}
-		}
-		if text, ok := builtinImport(name); ok {
-			return parseProtobuf(name, text), nil
-		}
-		return protocompile.SearchResult{}, fmt.Errorf("cannot find the import %q", name)
+// protoTypes holds the types of some compiled Protobuf files and their imports.
+type protoTypes struct {
+	files      map[protoreflect.FileDescriptor]bool
+	messages   map[protoreflect.FullName]protoreflect.MessageDescriptor
+	extensions map[extensionKey]protoreflect.FieldDescriptor
+
+	mu sync.Mutex // the compiler loads files concurrently
+	// mapEntries has the messages that a file declares with the option map_entry. A registry writes them when it turns a
+	// serializer's descriptor into text. The compiler refuses the option, and sets it only on the entries that it generates.
+	mapEntries map[protoreflect.FullName]bool
+}
+
+type extensionKey struct {
+	message protoreflect.FullName
+	number  protoreflect.FieldNumber
+}
+
+func newProtoTypes() *protoTypes {
+	return &protoTypes{
+		files: map[protoreflect.FileDescriptor]bool{}, messages: map[protoreflect.FullName]protoreflect.MessageDescriptor{},
+		extensions: map[extensionKey]protoreflect.FieldDescriptor{}, mapEntries: map[protoreflect.FullName]bool{},
 	}
-	compiler := protocompile.Compiler{Resolver: protocompile.WithStandardImports(protocompile.ResolverFunc(resolve))}
+}
+
+// compile adds a file. Its imports come from find, or from the files that registries have built in. An import that is
+// missing is an error only if a field needs it, because many define nothing but options.
+func (t *protoTypes) compile(ctx context.Context, main source, find func(name string) (string, bool)) (protoreflect.FileDescriptor, error) {
+	errMissing := errors.New("missing")
+	known := protocompile.WithStandardImports(protocompile.ResolverFunc(func(name string) (protocompile.SearchResult, error) {
+		text, ok := main.text, name == main.name
+		if !ok {
+			text, ok = find(name)
+		}
+		if !ok {
+			text, ok = builtinImport(name)
+		}
+		if !ok {
+			return protocompile.SearchResult{}, errMissing
+		}
+		file, err := t.parse(name, text)
+		return protocompile.SearchResult{Proto: file}, err
+	}))
+	var missing []string
+	compiler := protocompile.Compiler{Resolver: protocompile.ResolverFunc(func(name string) (protocompile.SearchResult, error) {
+		result, err := known.FindFileByPath(name)
+		if !errors.Is(err, errMissing) {
+			return result, err
+		}
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		missing = append(missing, name)
+		return protocompile.SearchResult{Proto: &descriptorpb.FileDescriptorProto{Name: &name}}, nil
+	})}
 	files, err := compiler.Compile(ctx, main.name)
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if err != nil && len(missing) > 0 {
+		return nil, fmt.Errorf("%w; cannot find the imports %q", err, slices.Sorted(slices.Values(missing)))
+	}
 	if err != nil {
 		return nil, err
 	}
-	types := linker.ResolverFromFile(files[0])
-	// Emit defaults, because proto3 does not store a field that is 0, false or an enum's first value.
-	toJSON := protojson.MarshalOptions{UseProtoNames: true, EmitDefaultValues: true, AllowPartial: true, Resolver: types}
-	return func(data, indexes []byte) ([]byte, error) {
-		var format sr.ConfluentHeader
-		var err error
-		path := []int{0}
-		if indexes == nil {
-			path, data, err = format.DecodeIndex(data, 0)
-		} else if len(indexes) > 0 {
-			path, _, err = format.DecodeIndex(indexes, 0)
-		}
-		if err != nil {
-			return nil, errors.New("the Protobuf message index is malformed")
-		}
-		descriptor := findMessage(files[0].Messages(), path)
-		if descriptor == nil {
-			return nil, fmt.Errorf("it has no Protobuf message with the index %v", path[:min(len(path), 10)])
-		}
-		message := dynamicpb.NewMessage(descriptor)
-		if err := (proto.UnmarshalOptions{Resolver: types}).Unmarshal(data, message); err != nil {
-			return nil, fmt.Errorf("message %s: %w", descriptor.FullName(), err)
-		}
-		text, err := toJSON.Marshal(message)
-		if err != nil {
-			return nil, fmt.Errorf("message %s: %w", descriptor.FullName(), err)
-		}
-		return decodeJSON(text, nil) // protojson varies its white space on purpose
-	}, nil
+	t.add(files[0])
+	return files[0], nil
 }
 
-// mapEntryOption appears in text that a registry generated from a descriptor, but is illegal in a source file. Without
-// it, the map is decoded as a list of keys and values.
-var mapEntryOption = regexp.MustCompile(`option\s+map_entry\s*=\s*true\s*;`)
+func (t *protoTypes) add(file protoreflect.FileDescriptor) {
+	if t.files[file] {
+		return
+	}
+	t.files[file] = true
+	_ = walk.Descriptors(file, func(d protoreflect.Descriptor) error { // fails only if this function does
+		if m, ok := d.(protoreflect.MessageDescriptor); ok && t.messages[m.FullName()] == nil {
+			t.messages[m.FullName()] = m
+		}
+		if f, ok := d.(protoreflect.FieldDescriptor); ok && f.IsExtension() {
+			t.extensions[extensionKey{f.ContainingMessage().FullName(), f.Number()}] = f
+		}
+		return nil
+	})
+	for i := range file.Imports().Len() {
+		t.add(file.Imports().Get(i).FileDescriptor)
+	}
+}
 
-// parseProtobuf accepts a file as source text or, as some clients register it, as a descriptor in base64.
-func parseProtobuf(name, text string) protocompile.SearchResult {
-	var file descriptorpb.FileDescriptorProto
-	if data, err := base64.StdEncoding.DecodeString(text); err == nil && proto.Unmarshal(data, &file) == nil {
+// parse accepts a file as source text or, as some registries return it, as a descriptor in base64. It removes the
+// services and options, which have no bearing on the bytes.
+func (t *protoTypes) parse(name, text string) (*descriptorpb.FileDescriptorProto, error) {
+	file := &descriptorpb.FileDescriptorProto{}
+	if data, err := base64.StdEncoding.DecodeString(text); err != nil || proto.Unmarshal(data, file) != nil {
+		handler := reporter.NewHandler(nil)
+		tree, err := parser.Parse(name, strings.NewReader(text), handler)
+		if err != nil {
+			return nil, err
+		}
+		result, err := parser.ResultFromAST(tree, false, handler)
+		if err != nil {
+			return nil, err
+		}
+		file = result.FileDescriptorProto()
+	} else {
 		file.Name = &name
-		setJSONNames(file.MessageType)
-		return protocompile.SearchResult{Proto: &file}
-	}
-	return protocompile.SearchResult{Source: strings.NewReader(mapEntryOption.ReplaceAllString(text, ""))}
-}
-
-// setJSONNames fills in the JSON names that Python's descriptors omit and the compiler requires. Output does not use them.
-func setJSONNames(messages []*descriptorpb.DescriptorProto) {
-	for _, m := range messages {
-		for _, f := range m.Field {
-			if f.JsonName == nil {
-				f.JsonName = f.Name
+		_ = walk.DescriptorProtos(file, func(name protoreflect.FullName, d proto.Message) error {
+			if m, ok := d.(*descriptorpb.DescriptorProto); ok && m.GetOptions().GetMapEntry() {
+				m.Options.MapEntry = nil
+				t.declareMapEntry(name)
 			}
-		}
-		setJSONNames(m.NestedType)
-	}
-}
-
-// findMessage follows a message index, which gives a message's position in its file and then in each enclosing message.
-func findMessage(messages protoreflect.MessageDescriptors, path []int) (found protoreflect.MessageDescriptor) {
-	for _, index := range path {
-		if index < 0 || index >= messages.Len() {
 			return nil
-		}
-		if found = messages.Get(index); found.IsMapEntry() {
-			// The writer counted only the messages in the source text, and not those that the compiler adds for maps.
-			var declared []protoreflect.MessageDescriptor
-			for i := range messages.Len() {
-				if m := messages.Get(i); !m.IsMapEntry() {
-					declared = append(declared, m)
-				}
-			}
-			if index >= len(declared) {
-				return nil
-			}
-			found = declared[index]
-		}
-		messages = found.Messages()
+		})
 	}
-	return found
+	file.Service = nil
+	dropOptions(file.Options)
+	return file, walk.DescriptorProtos(file, func(name protoreflect.FullName, d proto.Message) error {
+		switch d := d.(type) {
+		case *descriptorpb.DescriptorProto:
+			if slices.ContainsFunc(d.GetOptions().GetUninterpretedOption(), isMapEntryOption) {
+				t.declareMapEntry(name)
+			}
+			for _, r := range d.ExtensionRange {
+				r.Options = nil
+			}
+			dropOptions(d.Options)
+		case *descriptorpb.FieldDescriptorProto:
+			if d.JsonName == nil { // Python's descriptors omit it, and the compiler requires it
+				d.JsonName = d.Name
+			}
+			dropOptions(d.Options)
+		case *descriptorpb.EnumDescriptorProto:
+			dropOptions(d.Options)
+		case *descriptorpb.EnumValueDescriptorProto:
+			d.Options = nil
+		case *descriptorpb.OneofDescriptorProto:
+			d.Options = nil
+		}
+		return nil
+	})
+}
+
+func (t *protoTypes) declareMapEntry(name protoreflect.FullName) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.mapEntries[name] = true
+}
+
+func isMapEntryOption(o *descriptorpb.UninterpretedOption) bool {
+	return o.GetName()[0].GetNamePart() == "map_entry" && o.GetIdentifierValue() == "true"
+}
+
+// dropOptions removes the options that were parsed from text, except an edition's own features.
+func dropOptions(options proto.Message) {
+	m := options.ProtoReflect()
+	if !m.IsValid() {
+		return
+	}
+	list, kept := m.Mutable(m.Descriptor().Fields().ByName("uninterpreted_option")).List(), 0
+	for i := range list.Len() {
+		name := list.Get(i).Message().Interface().(*descriptorpb.UninterpretedOption).GetName()
+		if name[0].GetNamePart() == "features" && !slices.ContainsFunc(name, (*descriptorpb.UninterpretedOption_NamePart).GetIsExtension) {
+			list.Set(kept, list.Get(i))
+			kept++
+		}
+	}
+	list.Truncate(kept)
+}
+
+// isMap reports whether a field is a map, in either way to declare one.
+func (t *protoTypes) isMap(f protoreflect.FieldDescriptor) bool {
+	entry := f.Message()
+	if entry == nil || f.Cardinality() != protoreflect.Repeated || (!entry.IsMapEntry() && !t.mapEntries[entry.FullName()]) {
+		return false
+	}
+	key := entry.Fields().ByNumber(1)
+	return key != nil && key.Message() == nil && entry.Fields().ByNumber(2) != nil
+}
+
+// findByURL returns the type of a google.protobuf.Any, or nil. The well-known types need no import.
+func (t *protoTypes) findByURL(url string) protoreflect.MessageDescriptor {
+	name := protoreflect.FullName(url[strings.LastIndexByte(url, '/')+1:])
+	if m := t.messages[name]; m != nil || name.Parent() != wellKnownPackage {
+		return m
+	}
+	d, _ := protoregistry.GlobalFiles.FindDescriptorByName(name)
+	m, _ := d.(protoreflect.MessageDescriptor)
+	return m
 }

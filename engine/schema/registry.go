@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"regexp"
 	"strings"
 	"sync"
 	"time"
@@ -77,7 +78,8 @@ func parseAddress(address string) (u *url.URL, user *url.Userinfo, err error) {
 	if strings.Contains(rest, "://") {
 		return nil, nil, invalid
 	}
-	if at := strings.LastIndexByte(rest, '@'); at >= 0 {
+	beforeFiles := fileParameter.Split(rest, 2)[0] // a file's path can have an @ too
+	if at := strings.LastIndexByte(beforeFiles, '@'); at >= 0 {
 		name, password, _ := strings.Cut(rest[:at], ":")
 		user, rest = url.UserPassword(unescape(name), unescape(password)), rest[at+1:]
 	}
@@ -92,6 +94,8 @@ func parseAddress(address string) (u *url.URL, user *url.Userinfo, err error) {
 	}
 	return u, user, nil
 }
+
+var fileParameter = regexp.MustCompile(`\?(ca|cert|key)=`)
 
 func unescape(s string) string {
 	if plain, err := url.PathUnescape(s); err == nil {
@@ -111,9 +115,10 @@ type registry struct {
 	codecs map[schemaRef]codec
 	// failures holds the recent errors for keys (true) and values (false). Integer keys must not use up the values' limit.
 	failures map[bool]map[schemaRef]error
-	expiry   time.Time // when failures is cleared
-	outage   error     // the last error of the registry itself
-	outages  int       // number of such errors
+	subjects map[int][]string // by schema ID
+	expiry   time.Time        // when failures and subjects are cleared
+	outage   error            // the last error of the registry itself
+	outages  int              // number of such errors
 }
 
 func (r *registry) codec(ctx context.Context, ref schemaRef, isKey bool) (codec, error) {
@@ -162,13 +167,19 @@ func (r *registry) cached(ref schemaRef, isKey bool) (c codec, outages int, err 
 	if c := r.codecs[ref]; c != nil {
 		return c, r.outages, nil
 	}
-	if now := r.now(); !now.Before(r.expiry) {
-		r.failures, r.expiry = map[bool]map[schemaRef]error{false: {}, true: {}}, now.Add(retryInterval)
-	}
+	r.expire()
 	if err = r.failures[isKey][ref]; err == nil && len(r.failures[isKey]) >= maxFailures {
 		err = fmt.Errorf("%v was not looked up after %d others failed, and probably %w", ref, maxFailures, errUnknownSchema)
 	}
 	return nil, r.outages, err
+}
+
+// expire forgets the answers that can change, once in a while. The caller holds mu.
+func (r *registry) expire() {
+	if now := r.now(); !now.Before(r.expiry) {
+		r.failures, r.subjects = map[bool]map[schemaRef]error{false: {}, true: {}}, map[int][]string{}
+		r.expiry = now.Add(retryInterval)
+	}
 }
 
 // load fetches and compiles a schema. It returns a *failure.Error if the registry cannot be used.
@@ -198,7 +209,7 @@ func (r *registry) load(ctx context.Context, ref schemaRef) (c codec, err error)
 		return nil, err
 	}
 	if s.Type == sr.TypeProtobuf {
-		c, err = compileProtobuf(ctx, source{"registered schema.proto", s.Schema}, references, nil)
+		c, err = compileProtobuf(ctx, source{"registered schema.proto", s.Schema}, references)
 	} else {
 		c, err = compileAvro(s.Schema, references)
 	}

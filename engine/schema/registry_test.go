@@ -28,7 +28,7 @@ func TestCredentialsAndTLS(t *testing.T) {
 	fake := s.startRegistry(t, srfake.WithAuth("Basic "+base64.StdEncoding.EncodeToString([]byte("KEY:a/b+c@d"))))
 	secure := httptest.NewTLSServer(fake.Handler())
 	defer secure.Close()
-	ca := filepath.Join(t.TempDir(), "ca.pem")
+	ca := filepath.Join(t.TempDir(), "ca@3.pem")
 	require.NoError(t, os.WriteFile(ca, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: secure.Certificate().Raw}), 0o600))
 	host := strings.TrimPrefix(fake.URL(), "http://")
 	for _, address := range []string{

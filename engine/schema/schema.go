@@ -9,6 +9,7 @@ package schema
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -17,6 +18,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/sr"
 
+	"logbook/engine/failure"
 	"logbook/engine/internal/query"
 	"logbook/engine/record"
 )
@@ -37,8 +39,15 @@ type Decoder struct {
 	file     codec
 }
 
-// codec decodes the data of one schema. indexes is the rest of the header that named the schema, or nil if a prefix did.
-type codec func(data, indexes []byte) ([]byte, error)
+// codec converts the data of one schema to JSON.
+type codec func(payload) ([]byte, error)
+
+// payload is a key or value without its prefix.
+type payload struct {
+	data    []byte
+	framed  bool   // a prefix or a header names the schema
+	indexes []byte // the rest of that header, or nil for a prefix
+}
 
 // schemaRef is how a record names its schema: by ID, or by GUID.
 type schemaRef struct {
@@ -53,71 +62,131 @@ func (r schemaRef) String() string {
 	return "schema " + strconv.Itoa(r.id)
 }
 
-// DecodeValue returns a record's value as JSON, or nil if it does not name a schema.
+// DecodeValue returns a record's value as JSON. It returns nil for a null value, for JSON without a prefix, and, with a
+// registry, for any other value that does not name a schema.
+//
+// The JSON and the working memory are limited to 64 times the value's size, but at least 1 MiB and at most 32 MiB.
 //
 // Errors: failure.Unavailable if the registry cannot be used. Any other error concerns only this record.
 func (d *Decoder) DecodeValue(ctx context.Context, r record.Record) ([]byte, error) {
-	return d.decode(ctx, r.Value, r.Headers, false)
-}
-
-// DecodeKey is like DecodeValue for the key. It returns nil if the registry does not have the schema, because an integer
-// key can look like a schema ID. It always returns nil for a schema file, which describes values.
-func (d *Decoder) DecodeKey(ctx context.Context, r record.Record) ([]byte, error) {
-	if d.registry == nil {
+	ref, in := unframe(r.Value, r.Headers, false)
+	switch {
+	case d.registry == nil:
+		return d.decodeWithFile(ref, in, r.Value)
+	case !in.framed:
 		return nil, nil
 	}
-	out, err := d.decode(ctx, r.Key, r.Headers, true)
+	return d.decodeWithRegistry(ctx, ref, in, false)
+}
+
+// DecodeKey is like DecodeValue for the key. It always returns nil for a schema file, which describes values.
+//
+// An integer key can look like a schema ID. So DecodeKey returns nil if the registry does not have the schema, and it
+// decodes a key of 8 bytes only if it fits a schema that is registered under the topic's subject for keys.
+func (d *Decoder) DecodeKey(ctx context.Context, r record.Record) ([]byte, error) {
+	ref, in := unframe(r.Key, r.Headers, true)
+	if d.registry == nil || !in.framed {
+		return nil, nil
+	}
+	out, err := d.decodeWithRegistry(ctx, ref, in, true)
 	if errors.Is(err, errUnknownSchema) {
 		return nil, nil
 	}
-	return out, err
-}
-
-func (d *Decoder) decode(ctx context.Context, data []byte, headers []record.Header, isKey bool) (out []byte, err error) {
-	ref, data, indexes, ok := unframe(data, headers, isKey)
-	if !ok {
-		return nil, nil
+	if len(r.Key) != 8 || in.indexes != nil {
+		return out, err
 	}
-	decode := d.file
-	if d.registry != nil {
-		if decode, err = d.registry.codec(ctx, ref, isKey); err != nil {
-			return nil, err
-		}
+	if err != nil {
+		return nil, unavailable(ctx, err)
 	}
-	if out, err = decode(data, indexes); err != nil {
-		if d.registry == nil {
-			return nil, fmt.Errorf("the data, written with %v, does not match the schema file: %w", ref, err)
-		}
-		return nil, fmt.Errorf("the data does not match %v: %w", ref, err)
+	value, _ := unframe(r.Value, r.Headers, false)
+	if ok, err := d.registry.isKeySchema(ctx, ref.id, value.id); !ok || err != nil {
+		return nil, err
 	}
 	return out, nil
 }
 
-// unframe finds the schema that a key or value names. A header takes precedence over a prefix.
-func unframe(framed []byte, headers []record.Header, isKey bool) (ref schemaRef, data, indexes []byte, ok bool) {
+// unavailable returns nil for an error that concerns only one record or schema.
+func unavailable(ctx context.Context, err error) error {
+	if _, ok := errors.AsType[*failure.Error](err); ok {
+		return err
+	}
+	return ctx.Err()
+}
+
+func (d *Decoder) decodeWithRegistry(ctx context.Context, ref schemaRef, in payload, isKey bool) ([]byte, error) {
+	decode, err := d.registry.codec(ctx, ref, isKey)
+	if err != nil {
+		return nil, err
+	}
+	out, err := decode(in)
+	if err != nil {
+		return nil, mismatch(err, "the data does not match %v", ref)
+	}
+	return out, nil
+}
+
+// decodeWithFile decodes a value with or without a prefix. Plain Avro can start with a zero byte too, so such a value is
+// tried both ways, and as plain data first if its schema ID would be implausibly high.
+func (d *Decoder) decodeWithFile(ref schemaRef, in payload, value []byte) ([]byte, error) {
+	if value == nil || (!in.framed && query.IsJSON(value)) {
+		return nil, nil
+	}
+	attempts := []payload{in}
+	if plain := (payload{data: value}); in.framed && in.indexes == nil && ref.id < 1<<24 {
+		attempts = []payload{in, plain}
+	} else if in.framed && in.indexes == nil {
+		attempts = []payload{plain, in}
+	}
+	var first error
+	for _, attempt := range attempts {
+		out, err := d.file(attempt)
+		if err == nil {
+			return out, nil
+		}
+		first = cmp.Or(first, err)
+	}
+	if attempts[0].framed {
+		return nil, mismatch(first, "the data, written with %v, does not match the schema file", ref)
+	}
+	return nil, mismatch(first, "the data does not match the schema file")
+}
+
+// mismatch describes a codec's error, unless a limit caused it.
+func mismatch(err error, format string, args ...any) error {
+	if errors.Is(err, query.ErrTooLarge) {
+		return err
+	}
+	return fmt.Errorf("%s: %w", fmt.Sprintf(format, args...), err)
+}
+
+// unframe finds the schema that a key or value names, if any. A header takes precedence over a prefix.
+func unframe(stored []byte, headers []record.Header, isKey bool) (ref schemaRef, in payload) {
 	name := "__value_schema_id"
 	if isKey {
 		name = "__key_schema_id"
 	}
 	var format sr.ConfluentHeader
-	var err error
-	for i := len(headers) - 1; i >= 0 && framed != nil; i-- {
+	for i := len(headers) - 1; i >= 0 && stored != nil; i-- {
 		if headers[i].Key != name {
 			continue
 		}
-		if ref.id, ref.guid, indexes, err = format.DecodeIDOrGUID(headers[i].Value); err == nil {
-			return ref, framed, indexes, true
+		if id, guid, indexes, err := format.DecodeIDOrGUID(headers[i].Value); err == nil {
+			return schemaRef{id, guid}, payload{data: stored, framed: true, indexes: indexes}
 		}
 	}
-	id, data, err := format.DecodeID(framed)
-	return schemaRef{id: id}, data, nil, err == nil && id != 0 // registries count from 1
+	if id, data, err := format.DecodeID(stored); err == nil && id != 0 { // registries count from 1
+		return schemaRef{id: id}, payload{data: data, framed: true}
+	}
+	return schemaRef{}, payload{data: stored}
 }
 
 // decodeJSON is the codec of every JSON Schema. It does not validate the data against the schema.
-func decodeJSON(data, _ []byte) ([]byte, error) {
-	var out bytes.Buffer
-	if err := json.Compact(&out, data); err != nil {
-		return nil, fmt.Errorf("invalid JSON: %w", err)
+func decodeJSON(in payload) ([]byte, error) {
+	valid, _, err := query.ReadJSON(in.data)
+	if err != nil {
+		return nil, err
 	}
-	return out.Bytes(), nil
+	var out bytes.Buffer
+	err = json.Compact(&out, valid)
+	return out.Bytes(), err
 }

@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"encoding/binary"
 	"encoding/hex"
 	"encoding/json"
 	"net/http"
@@ -14,12 +15,16 @@ import (
 	"github.com/twmb/franz-go/pkg/sr/srfake"
 
 	"logbook/engine/failure"
+	"logbook/engine/internal/query"
 	"logbook/engine/record"
 )
 
 // serialized is the output of testdata/generate.py.
 type serialized struct {
-	Schemas []sr.SubjectSchema
+	Schemas []struct {
+		sr.SubjectSchema
+		Descriptor string // what a Protobuf serializer sent
+	}
 	Records map[string]struct{ Value, Header string }
 }
 
@@ -53,7 +58,7 @@ func (s serialized) startRegistry(t testing.TB, options ...srfake.Option) *srfak
 	for _, registered := range s.Schemas {
 		fake.SeedSchema(registered.Subject, registered.Version, registered.ID, registered.Schema)
 		fake.Intercept(func(w http.ResponseWriter, r *http.Request) bool {
-			return strings.HasSuffix(r.URL.Path, "/guids/"+registered.GUID) && json.NewEncoder(w).Encode(registered) == nil
+			return strings.HasSuffix(r.URL.Path, "/guids/"+registered.GUID) && json.NewEncoder(w).Encode(registered.SubjectSchema) == nil
 		})
 	}
 	return fake
@@ -85,9 +90,12 @@ var decoded = map[string]string{
 func TestDecodesConfluentSerializers(t *testing.T) {
 	s := readSerialized(t)
 	require.Len(t, s.Records, len(decoded))
-	for _, protobufAs := range []string{"descriptors", "text"} {
+	for _, protobufAs := range []string{"the registry's text", "descriptors", "source files"} {
 		for i, registered := range s.Schemas {
-			if protobufAs == "text" && registered.Type == sr.TypeProtobuf {
+			if protobufAs == "descriptors" && registered.Type == sr.TypeProtobuf {
+				s.Schemas[i].Schema.Schema = registered.Descriptor
+			}
+			if protobufAs == "source files" && registered.Type == sr.TypeProtobuf {
 				s.Schemas[i].Schema.Schema = readFile(t, "testdata/"+strings.Replace(registered.Subject, "protobuf-value", "shop/order.proto", 1))
 			}
 		}
@@ -131,6 +139,44 @@ func TestUndecodableValues(t *testing.T) {
 		assert.NoError(t, err)
 		assert.Nil(t, got, "%q names no schema", value)
 	}
+}
+
+func TestKeysOfEightBytes(t *testing.T) {
+	fake := srfake.New()
+	t.Cleanup(fake.Close)
+	const pair = `{"type":"record","name":"%s","fields":[{"name":"a","type":"int"},{"name":"b","type":"int"}]}`
+	for i, subject := range []string{"orders-value", "orders-key", "stock-value", "stock-key", "shop.Pair"} {
+		fake.SeedSchema(subject, 1, i+1, sr.Schema{Schema: strings.Replace(pair, "%s", "R"+string(rune('a'+i)), 1)})
+	}
+	d := mustOpenRegistry(t, fake.URL())
+	order := []byte("\x00\x00\x00\x00\x01\x02\x04")
+	for _, c := range []struct {
+		key   uint64
+		value []byte
+		want  string
+	}{
+		{2<<24 | 0x844524, order, `{"a":4418,"b":18}`},
+		{2<<24 | 0x844524, nil, `{"a":4418,"b":18}`},
+		{2<<24 | 0x020202, order, ""}, // it does not fit
+		{1<<24 | 0x844524, order, ""},
+		{3<<24 | 0x844524, nil, ""},
+		{4<<24 | 0x844524, order, ""},
+		{5<<24 | 0x844524, order, ""},
+	} {
+		got, err := d.DecodeKey(t.Context(), record.Record{Key: binary.BigEndian.AppendUint64(nil, c.key), Value: c.value})
+		require.NoError(t, err)
+		assert.Equal(t, c.want, string(got), "%#x", c.key)
+	}
+}
+
+// decodeWithin decodes data, and checks that the result is JSON within the stated limit.
+func decodeWithin(t testing.TB, decode codec, in payload) (string, error) {
+	out, err := decode(in)
+	if err == nil {
+		require.True(t, json.Valid(out), "%.200s", out)
+		require.LessOrEqual(t, len(out), query.MemoryLimit(len(in.data)))
+	}
+	return string(out), err
 }
 
 func FuzzDecodeValue(f *testing.F) {

@@ -1,14 +1,16 @@
-"""Writes serialized.json: records from confluent-kafka's serializers, and the schemas that they registered.
+"""Writes serialized.json: records from confluent-kafka's serializers, and the schemas as a registry returns them.
 
 Run it in this directory, with confluent-kafka[avro,json,protobuf] and grpcio-tools installed.
 """
 
+import base64
 import datetime
 import decimal
 import importlib
 import json
 import sys
 import tempfile
+import textwrap
 import uuid
 from pathlib import Path
 from typing import Any
@@ -35,6 +37,39 @@ schemas: dict[int, dict[str, Any]] = {}
 records: dict[str, dict[str, str]] = {}
 
 
+def message_text(m: descriptor_pb2.DescriptorProto) -> str:
+    """Prints a message as ProtobufSchemaUtils does: a map stays a list of entries, which are a nested message."""
+    fields = ""
+    for f in m.field:
+        label = "repeated " if f.label == f.LABEL_REPEATED else ""
+        scalar = f.Type.Name(f.type).removeprefix("TYPE_").lower()
+        fields += f"{label}{f.type_name or scalar} {f.name} = {f.number};\n"
+    option = "option map_entry = true;\n" if m.options.map_entry else ""
+    nested = "".join(map(message_text, m.nested_type))
+    for e in m.enum_type:
+        values = "".join(f"  {v.name} = {v.number};\n" for v in e.value)
+        nested += f"enum {e.name} {{\n{values}}}\n"
+    body = "\n".join(part for part in (option, fields, nested) if part)
+    return f"message {m.name} {{\n{textwrap.indent(body, '  ')}}}\n"
+
+
+def as_returned(schema: dict[str, Any]) -> dict[str, Any]:
+    """Rewrites a schema as Confluent's registry does, which the mock does not."""
+    if schema["schemaType"] != "PROTOBUF":
+        text = json.dumps(json.loads(schema["schema"]), separators=(",", ":"))
+        return {**schema, "schema": text}
+    file = descriptor_pb2.FileDescriptorProto.FromString(
+        base64.b64decode(schema["schema"])
+    )
+    parts = (
+        f'syntax = "{file.syntax}";\npackage {file.package};\n',
+        "".join(f'import "{name}";\n' for name in file.dependency),
+        "".join(map(message_text, file.message_type)),
+    )
+    text = "\n".join(part for part in parts if part)
+    return {**schema, "schema": text, "descriptor": schema["schema"]}
+
+
 class Registry(MockSchemaRegistryClient):
     """Registry keeps a copy of every schema that is registered."""
 
@@ -49,7 +84,7 @@ class Registry(MockSchemaRegistryClient):
             "guid": r.guid,
             "subject": r.subject,
             "version": r.version,
-            **schema.to_dict(),
+            **as_returned(schema.to_dict()),
         }
         return r
 
