@@ -1,7 +1,9 @@
 package query
 
 import (
+	"cmp"
 	"errors"
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -71,7 +73,6 @@ func RecordColumns() []Column {
 const timeLayout = "2006-01-02T15:04:05.000Z"
 
 // appendValues appends the column's values in r, which are several if its path crosses an array or a header repeats.
-// They count only if isValid reports true.
 func (c Column) appendValues(out []Value, r *Record) []Value {
 	switch c.source {
 	case fromTopic:
@@ -83,8 +84,8 @@ func (c Column) appendValues(out []Value, r *Record) []Value {
 	case fromTimestamp:
 		return append(out, Value{String, r.Timestamp.UTC().AppendFormat(nil, timeLayout)})
 	case fromError:
-		if r.Err != nil {
-			out = append(out, Value{String, []byte(r.Err.Error())})
+		if err := cmp.Or(r.Problem(), r.valuePart().malformed()); err != nil {
+			out = append(out, Value{String, []byte(err.Error())})
 		}
 		return out
 	case fromHeaders:
@@ -94,11 +95,26 @@ func (c Column) appendValues(out []Value, r *Record) []Value {
 	if !c.nested {
 		return append(out, p.whole())
 	}
-	if doc := p.document(); len(doc) > 0 {
-		return appendFields(out, doc, c.path, 0)
+	var err error
+	if doc := p.document(); doc != nil {
+		found := len(out)
+		out = appendFields(out, doc, c.path, 0)
+		if slices.ContainsFunc(out[found:], Value.isMissing) {
+			out, err = slices.DeleteFunc(out, Value.isMissing), errTooDeep
+		}
+	} else {
+		err = p.unreadable()
+	}
+	if err != nil && r.unreadable == nil {
+		r.unreadable = err
+		if c.source == fromKey {
+			r.unreadable = fmt.Errorf("key: %w", err)
+		}
 	}
 	return out
 }
+
+var errTooDeep = fmt.Errorf("the path leads through more than %d levels", maxDepth)
 
 func (c Column) appendHeaders(out []Value, r *Record) []Value {
 	var object []byte
@@ -123,16 +139,14 @@ func (c Column) part(r *Record) part {
 	return r.valuePart()
 }
 
-// isValid reports false if the column is a field of a key or value that is not valid JSON.
-func (c Column) isValid(r *Record) bool {
-	return !c.nested || c.source == fromHeaders || c.part(r).isValid()
-}
-
 // Value returns the column's value in a decoded record. Several values become an array.
 func (c Column) Value(r *Record) Value {
-	values := c.appendValues(make([]Value, 0, 1), r)
+	return joinValues(c.appendValues(make([]Value, 0, 1), r))
+}
+
+func joinValues(values []Value) Value {
 	switch {
-	case len(values) == 0 || !c.isValid(r):
+	case len(values) == 0:
 		return Value{}
 	case len(values) == 1:
 		return values[0]
@@ -143,44 +157,4 @@ func (c Column) Value(r *Record) Value {
 	}
 	array[0] = '['
 	return Value{JSON, append(array, ']')}
-}
-
-// Field is a field of a record's value. Name is a valid column name for it.
-type Field struct {
-	Name  string
-	Value Value
-}
-
-// Fields returns the fields of a value that is a JSON object, replacing nested objects by their own fields, down to a
-// depth. It returns nil for any other value, and if two fields have the same name, because a column holds one value.
-func (r *Record) Fields(depth int) []Field {
-	v := r.valuePart().whole()
-	if v.Kind != JSON || v.Data[0] != '{' {
-		return nil
-	}
-	fields := flatten(nil, "", v.Data, min(depth, maxDepth))
-	seen := make(map[string]bool, len(fields))
-	for i, f := range fields {
-		if seen[f.Name] {
-			return nil
-		}
-		seen[f.Name] = true
-		if c := NewColumn(f.Name); c.source != fromValue || c.path != f.Name {
-			fields[i].Name = "value." + f.Name
-		}
-	}
-	return fields
-}
-
-func flatten(out []Field, prefix string, object []byte, depth int) []Field {
-	for m := (members{data: object}); m.next(); {
-		name, before := prefix+string(m.name), len(out)
-		if m.value[0] == '{' && depth > 1 {
-			out = flatten(out, name+".", m.value, depth-1)
-		}
-		if len(out) == before {
-			out = append(out, Field{name, jsonValue(m.value)})
-		}
-	}
-	return out
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"iter"
 	"slices"
 	"strings"
 )
@@ -30,7 +31,7 @@ func (s *Scan) Count(ctx context.Context, by Column) (counts []Count, total int6
 func (s *Scan) count(ctx context.Context, by Column, maxValues, maxBytes int) (counts []Count, total int64, err error) {
 	type entry struct{ records, last int64 } // last identifies the last record that had the value
 	entries, size := map[Count]entry{}, 0
-	watched := &watchedColumn{Column: by}
+	watched := newWatchedColumn(by)
 	s.Matcher.watched = append(s.Matcher.watched, watched)
 	var values []Value
 	err = s.Each(ctx, func(r *Record) error {
@@ -38,14 +39,9 @@ func (s *Scan) count(ctx context.Context, by Column, maxValues, maxBytes int) (c
 			return err
 		}
 		total++
-		if values = by.appendValues(values[:0], r); len(values) == 0 || !by.isValid(r) {
-			values = append(values[:0], Value{})
-		}
-		s.Matcher.watch(watched, r, values[0].Kind != Missing)
-		if v := values[0]; by.nested && len(values) == 1 && v.Kind == JSON && v.Data[0] == '[' {
-			values = elementsOf(values[:0], v)
-		}
-		for _, v := range values {
+		values = s.Matcher.appendValues(values[:0], by, r)
+		s.Matcher.watch(ctx, watched, r, len(values) > 0)
+		for v := range countedValues(values, by.nested) {
 			key := Count{Kind: v.Kind, Text: v.String()}
 			if v.Kind == Number || v.Kind == JSON {
 				key.Kind = String
@@ -57,10 +53,10 @@ func (s *Scan) count(ctx context.Context, by Column, maxValues, maxBytes int) (c
 			if e.last != total {
 				entries[key] = entry{e.records + 1, total}
 			}
-		}
-		if len(entries) > maxValues || size > maxBytes {
-			return fmt.Errorf("%q has too many distinct values to count: the limit is %d values or %d MiB; narrow the query, or count by another column",
-				by.Name, maxValues, maxBytes>>20)
+			if len(entries) > maxValues || size > maxBytes {
+				return fmt.Errorf("%q has too many distinct values to count: the limit is %d values or %d MiB; narrow the query, or count by another column",
+					by.Name, maxValues, maxBytes>>20)
+			}
 		}
 		return nil
 	})
@@ -78,13 +74,21 @@ func (s *Scan) count(ctx context.Context, by Column, maxValues, maxBytes int) (c
 	return counts, total, nil
 }
 
-// elementsOf appends the elements of an array to an empty slice, or the array itself if it has none.
-func elementsOf(out []Value, array Value) []Value {
-	for m := (members{data: array.Data}); m.next(); {
-		out = append(out, jsonValue(m.value))
+// countedValues yields what a record counts for: a column's values, a missing value if it has none, or the elements of a
+// field that is an array and not empty.
+func countedValues(values []Value, isField bool) iter.Seq[Value] {
+	return func(yield func(Value) bool) {
+		switch {
+		case len(values) == 0:
+			yield(Value{})
+		case isField && len(values) == 1 && values[0].Kind == JSON && values[0].Data[0] == '[' && (&members{data: values[0].Data}).next():
+			for m := (members{data: values[0].Data}); m.next(); {
+				if !yield(jsonValue(m.value)) {
+					return
+				}
+			}
+		default:
+			slices.Values(values)(yield)
+		}
 	}
-	if len(out) == 0 {
-		return append(out, array)
-	}
-	return out
 }

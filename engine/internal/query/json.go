@@ -7,8 +7,7 @@ import (
 	"strings"
 )
 
-// The functions in this file find fields without parsing the rest of a document. They accept any bytes, but their
-// results mean something only for valid JSON.
+// The functions in this file find fields without parsing the rest of a document. The document must be valid.
 
 func skipSpace(data []byte, at int) int {
 	for at < len(data) && (data[at] == ' ' || data[at] == '\n' || data[at] == '\t' || data[at] == '\r') {
@@ -19,15 +18,20 @@ func skipSpace(data []byte, at int) int {
 
 // skipString returns the index after the string that starts at data[at].
 func skipString(data []byte, at int) int {
-	for at++; at < len(data); at++ {
-		switch data[at] {
-		case '"':
+	for start := at; ; {
+		n := bytes.IndexByte(data[at+1:], '"')
+		if n < 0 {
+			return len(data)
+		}
+		at += 1 + n
+		before := at
+		for before > start && data[before-1] == '\\' {
+			before--
+		}
+		if (at-before)%2 == 0 { // an odd number of backslashes escapes the quote
 			return at + 1
-		case '\\':
-			at++
 		}
 	}
-	return len(data)
 }
 
 // skipValue returns the index after the value that starts at data[at].
@@ -91,7 +95,7 @@ func unquote(quoted []byte) []byte {
 		return quoted[1 : len(quoted)-1]
 	}
 	var s string
-	_ = json.Unmarshal(quoted, &s) // fails only in an invalid document, whose fields are discarded
+	_ = json.Unmarshal(quoted, &s) // the document has been validated
 	return []byte(s)
 }
 
@@ -115,9 +119,13 @@ const maxDepth = 32
 
 // appendFields appends the values at a path in a JSON value. Dots separate the path's names, but may also be part of a
 // name. In an array, a number selects one element, as in items.0 or items[0], and a name applies to every element.
+// A missing value stands for a part that lies beyond maxDepth.
 func appendFields(out []Value, raw []byte, path string, depth int) []Value {
-	if depth == maxDepth || (raw[0] != '{' && raw[0] != '[') {
+	if raw[0] != '{' && raw[0] != '[' {
 		return out
+	}
+	if depth == maxDepth {
+		return append(out, Value{})
 	}
 	index, afterIndex := -1, ""
 	if raw[0] == '[' {

@@ -6,10 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
-	"strings"
 	"sync"
-	"sync/atomic"
 
 	"logbook/engine/failure"
 )
@@ -17,30 +14,26 @@ import (
 // Matcher applies a Query to records, and keeps track of those that it could not read. It is safe for concurrent use.
 type Matcher struct {
 	Query
+	// Paged holds back the count of the records that could not be read, until Settle.
+	Paged bool
+
 	text    textSearch
 	watched []*watchedColumn // the columns of Fields, in order, and then those of the output
 
-	mu          sync.Mutex
-	undecodable int64
-	firstError  string
-	framed      int64    // values that need a Decoder, if there is none
-	example     []string // field names of some record
+	mu      sync.Mutex
+	tallies [problemKinds]tally
+	pending []problem
+	example []string // field names of some record
 }
 
-// watchedColumn remembers whether any record had the column, to point out a misspelled name.
-type watchedColumn struct {
-	Column
-	looked, found atomic.Bool
-}
-
-// NewMatcher returns a Matcher for q. output lists the columns that the caller reads from matching records.
+// NewMatcher returns a Matcher for q. output lists the columns that the user chose to read from matching records.
 func NewMatcher(q Query, output ...Column) *Matcher {
 	m := &Matcher{Query: q, text: newTextSearch([]byte(q.Text))}
 	for _, c := range q.Fields {
-		m.watched = append(m.watched, &watchedColumn{Column: c.Column})
+		m.watched = append(m.watched, newWatchedColumn(c.Column))
 	}
 	for _, c := range output {
-		m.watched = append(m.watched, &watchedColumn{Column: c})
+		m.watched = append(m.watched, newWatchedColumn(c))
 	}
 	return m
 }
@@ -62,12 +55,14 @@ func (m *Matcher) Match(ctx context.Context, r *Record) (bool, error) {
 			return false, err
 		}
 		var buffer [4]Value
-		values := c.Column.appendValues(buffer[:0], r)
-		m.watch(m.watched[i], r, len(values) > 0)
-		// Comparing an object or array needs valid JSON. Other values are cheaper to compare than to validate.
-		equal := func(v Value) bool { return (v.Kind != JSON || c.Column.isValid(r)) && v.equals(c.Equals) }
-		if !slices.ContainsFunc(values, equal) || !c.Column.isValid(r) {
+		values := m.appendValues(buffer[:0], c.Column, r)
+		w := m.watched[i]
+		m.watch(ctx, w, r, len(values) > 0)
+		if !slices.ContainsFunc(values, func(v Value) bool { return v.equals(c.Equals) }) {
 			return false, nil
+		}
+		if !w.matched.Load() {
+			w.matched.Store(true)
 		}
 	}
 	if m.Text == "" && m.Where == nil {
@@ -83,56 +78,82 @@ func (m *Matcher) Match(ctx context.Context, r *Record) (bool, error) {
 //
 // Errors: *DecoderError, the context's error.
 func (m *Matcher) Decode(ctx context.Context, r *Record) error {
+	r.Reread = false // a record is returned only once, and what Match found has been counted
 	if err := m.decode(ctx, r, fromError); err != nil {
 		return err
 	}
 	for _, w := range m.watched[len(m.Fields):] {
-		if !w.found.Load() {
-			m.watch(w, r, w.Value(r).Kind != Missing)
-		}
+		var buffer [4]Value
+		m.watch(ctx, w, r, len(m.appendValues(buffer[:0], w.Column, r)) > 0)
 	}
 	return nil
 }
 
+// Value is like c.Value, and counts the record for Notes if the column is a field that could not be looked for.
+func (m *Matcher) Value(c Column, r *Record) Value {
+	return joinValues(m.appendValues(nil, c, r))
+}
+
+// CountUnsplit counts a decoded record for Notes if its value starts like a JSON object, but has no Fields because it is
+// invalid or too large.
+func (m *Matcher) CountUnsplit(r *Record, depth int) {
+	if err := r.valuePart().malformed(); err != nil {
+		m.report(r, unreadable, err)
+	} else if f := (flattener{room: maxFields}); len(r.valuePart().document()) > neverOversized && !f.flatten(r, depth) {
+		m.report(r, oversized, errTooManyFields)
+	}
+}
+
+func (m *Matcher) appendValues(out []Value, c Column, r *Record) []Value {
+	out = c.appendValues(out, r)
+	if r.unreadable != nil {
+		m.report(r, unreadable, r.unreadable)
+	}
+	return out
+}
+
 // decode decodes the parts of r that a column source depends on.
-func (m *Matcher) decode(ctx context.Context, r *Record, s source) (err error) {
-	hadError := r.Err != nil
+func (m *Matcher) decode(ctx context.Context, r *Record, s source) error {
 	if (s == fromKey || s == fromError) && !r.key.decoded && r.Key != nil && m.Decoder != nil {
+		var err error
 		r.DecodedKey, err = m.Decoder.DecodeKey(ctx, r.Record)
-		r.key = (payload{decoded: true, failed: err != nil})
+		r.key = payload{decoded: true, failed: err != nil}
 		if err != nil {
 			r.DecodedKey, r.Err = nil, cmp.Or(r.Err, fmt.Errorf("key: %w", err))
 		}
-	}
-	if fatal := fatalError(ctx, err); fatal != nil {
-		return fatal
+		if fatal := fatalError(ctx, err); fatal != nil {
+			return fatal
+		}
 	}
 	if (s == fromValue || s == fromError) && !r.value.decoded && r.Value != nil {
-		r.value.decoded = true
-		if m.Decoder != nil {
-			r.DecodedValue, err = m.Decoder.DecodeValue(ctx, r.Record)
-			r.value = (payload{decoded: true, failed: err != nil})
-			if err != nil {
-				r.DecodedValue, r.Err = nil, err
-			}
-		} else if !r.Reread && r.valuePart().looksFramed() {
-			m.mu.Lock()
-			m.framed++
-			m.mu.Unlock()
+		if err := m.decodeValue(ctx, r); err != nil {
+			return err
 		}
 	}
-	if fatal := fatalError(ctx, err); fatal != nil {
-		return fatal
-	}
-	if r.Err != nil && !hadError && !r.Reread {
-		m.mu.Lock()
-		defer m.mu.Unlock()
-		m.undecodable++
-		if m.undecodable == 1 {
-			m.firstError = fmt.Sprintf("offset %d of %s/%d: %v", r.Offset, r.Topic, r.Partition, r.Err)
-		}
+	if r.Err != nil {
+		m.report(r, undecodable, r.Err)
 	}
 	return nil
+}
+
+func (m *Matcher) decodeValue(ctx context.Context, r *Record) (err error) {
+	if m.Decoder == nil {
+		r.value.decoded = true
+		if r.valuePart().looksFramed() {
+			r.value.counted = true
+			m.report(r, needsDecoder, nil)
+		}
+		return nil
+	}
+	r.DecodedValue, err = m.Decoder.DecodeValue(ctx, r.Record)
+	r.value = payload{decoded: true, failed: err != nil}
+	if err != nil {
+		r.DecodedValue, r.Err = nil, err
+	} else if r.DecodedValue == nil && hasLongSchemaID(r.Value) {
+		r.value.counted = true
+		m.report(r, longSchemaID, nil)
+	}
+	return fatalError(ctx, err)
 }
 
 // fatalError returns the error that ends a query after a Decoder's error, or nil if only one record is affected.
@@ -144,56 +165,4 @@ func fatalError(ctx context.Context, err error) error {
 		return &DecoderError{e.Message}
 	}
 	return ctx.Err()
-}
-
-func (m *Matcher) watch(w *watchedColumn, r *Record, found bool) {
-	switch {
-	case w.found.Load():
-	case found:
-		w.found.Store(true)
-	case !w.looked.Swap(true):
-		m.mu.Lock()
-		defer m.mu.Unlock()
-		if m.example == nil {
-			for _, f := range r.Fields(maxDepth) {
-				m.example = append(m.example, f.Name)
-			}
-		}
-	}
-}
-
-// maxExampleFields is how many field names a note suggests.
-const maxExampleFields = 20
-
-// Notes explains what may be missing from the result so far: records that were not decoded, and fields that no record had.
-func (m *Matcher) Notes() (notes []string) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.undecodable > 0 {
-		notes = append(notes, fmt.Sprintf("%s could not be decoded, such as %s", countOf(m.undecodable, "record"), m.firstError))
-	}
-	if m.framed > 0 {
-		notes = append(notes, fmt.Sprintf("%s with a schema ID, probably Avro or Protobuf, cannot be decoded without a schema registry or a schema file",
-			countOf(m.framed, "value")))
-	}
-	for _, w := range m.watched {
-		if !w.nested || !w.looked.Load() || w.found.Load() {
-			continue
-		}
-		note := fmt.Sprintf("no record that was checked has %q", w.Name)
-		if w.source == fromValue && len(m.example) > 0 {
-			note += fmt.Sprintf("; one has the fields %.500q", strings.Join(m.example[:min(len(m.example), maxExampleFields)], ", "))
-		}
-		if !slices.Contains(notes, note) {
-			notes = append(notes, note)
-		}
-	}
-	return notes
-}
-
-func countOf(n int64, noun string) string {
-	if n != 1 {
-		noun += "s"
-	}
-	return strconv.FormatInt(n, 10) + " " + noun
 }

@@ -49,6 +49,11 @@ func TestFieldConditions(t *testing.T) {
 	assert.False(t, matches(t, fieldQuery(t, "a=1"), record.Record{Value: []byte(`{"a":1,"b":`)}), "invalid JSON has no fields")
 	assert.True(t, matches(t, fieldQuery(t, "value=null"), record.Record{}), "a tombstone")
 	assert.True(t, matches(t, Query{Key: "0x0001"}, record.Record{Key: []byte{0, 1}}))
+	assert.True(t, matches(t, Query{Key: "41"}, record.Record{Key: []byte{0, 0, 0, 0, 0, 0, 0, 41}}))
+	assert.True(t, matches(t, Query{Key: "-2"}, record.Record{Key: []byte{255, 255, 255, 254}}))
+	for fraction, want := range map[string]bool{".500Z": true, ".5Z": true, ".05Z": false, "Z": false, ".5": false} {
+		assert.Equal(t, want, matches(t, fieldQuery(t, "at=2024-02-29T12:00:02"+fraction), record.Record{Value: []byte(`{"at":"2024-02-29T12:00:02.5Z"}`)}), fraction)
+	}
 	assert.False(t, matches(t, Query{Key: "null"}, record.Record{}))
 	for _, condition := range []string{"status", "=x", "a!=1", "a>=1", "a==1"} {
 		_, err := ParseCondition(condition)

@@ -1,9 +1,10 @@
 package query
 
 import (
+	"bytes"
+	"cmp"
 	"encoding/binary"
-	"encoding/json"
-	"unicode/utf8"
+	"errors"
 
 	"logbook/engine/internal/printable"
 	"logbook/engine/record"
@@ -19,14 +20,20 @@ type Record struct {
 	Reread bool
 
 	key, value payload
+	unreadable error // why a field could not be looked for
+	reported   [problemKinds]bool
 }
 
-// payload caches what is known about a key or value, because validating JSON costs more than finding a field in it.
+// payload caches what is known about a key or value.
 type payload struct {
-	decoded   bool // the Decoder has been called
-	failed    bool // the Decoder returned an error
-	validated bool
-	valid     bool
+	decoded bool // the Decoder has been called
+	failed  bool // the Decoder returned an error
+	counted bool // a note says that it has a schema ID but was not decoded
+
+	parsed   bool   // the remaining fields are set
+	valid    bool   // it is JSON as it stands
+	repaired []byte // its JSON, if ReadJSON had to change it
+	invalid  error  // why it is not JSON, although it starts like it
 }
 
 // NewRecord returns a Record that has not been decoded.
@@ -49,6 +56,9 @@ func (r *Record) Decoded() record.Record {
 // Failed reports whether the Decoder rejected the key and the value.
 func (r *Record) Failed() (key, value bool) { return r.key.failed, r.value.failed }
 
+// Problem returns why the record could not be decoded, or why a field could not be looked for in it, or nil.
+func (r *Record) Problem() error { return cmp.Or(r.Err, r.unreadable) }
+
 // part is a record's key or value.
 type part struct {
 	*payload
@@ -61,36 +71,74 @@ func (r *Record) valuePart() part { return part{&r.value, r.Value, r.DecodedValu
 // framingBytes is the size of a schema registry's prefix: a zero byte and a schema ID.
 const framingBytes = 5
 
-// document returns the part's JSON, or nil. Stored bytes count only if they start like an object or an array, possibly
-// after a schema registry's prefix. The caller must check isValid before it relies on the content.
-func (p part) document() []byte {
+// text returns the bytes that may be JSON: the Decoder's result, or the stored bytes after any schema registry's prefix.
+func (p part) text() []byte {
 	data := p.stored
 	switch {
 	case p.json != nil:
-		return p.json[skipSpace(p.json, 0):]
+		data = p.json
 	case p.failed:
 		return nil
-	case len(data) > framingBytes && data[0] == 0:
+	case len(data) > framingBytes && data[0] == 0 && utf16Order(data) == nil:
 		data = data[framingBytes:]
 	}
-	if data = data[skipSpace(data, 0):]; len(data) > 0 && (data[0] == '{' || data[0] == '[') {
-		return data
+	return data
+}
+
+// document returns the part as valid JSON without leading white space, or nil. Stored bytes count only if they are an
+// object or an array.
+func (p part) document() []byte {
+	text := p.text()
+	if !p.parsed && (p.json != nil || startsLikeJSON(text)) {
+		doc, repaired, err := ReadJSON(text)
+		p.valid, p.invalid = err == nil && !repaired, err
+		if repaired {
+			p.repaired = doc
+		}
+	}
+	p.parsed = true
+	if !p.valid {
+		text = p.repaired
+	}
+	return text[skipSpace(text, 0):]
+}
+
+var (
+	errBinary   = errors.New("it is binary data, not JSON")
+	errEmbedded = errors.New("it contains JSON, but is not a JSON object")
+)
+
+// unreadable returns why a part without a document may still have fields. It returns nil for a null, for plain text, and
+// for a part that another note counts.
+func (p part) unreadable() error {
+	switch {
+	case p.failed || p.counted:
+		return nil
+	case p.invalid != nil:
+		return p.invalid
+	case bytesValue(p.stored).Kind == Binary:
+		return errBinary
+	case bytes.Contains(p.stored, []byte(`":`)):
+		return errEmbedded
 	}
 	return nil
 }
 
-func (p part) isValid() bool {
-	if !p.validated {
-		doc := p.document()
-		p.validated, p.valid = true, utf8.Valid(doc) && json.Valid(doc)
+// malformed returns why a part that starts like a JSON object is not one.
+func (p part) malformed() error {
+	if p.document() != nil || p.invalid == nil || p.counted {
+		return nil
 	}
-	return p.valid
+	if text := toUTF8(p.text()); !bytes.HasPrefix(text[skipSpace(text, 0):], []byte("{")) {
+		return nil // a line of a log often starts with a bracket
+	}
+	return p.invalid
 }
 
-// whole returns the part as one value.
+// whole returns the part as one value. Stored JSON that needs repair stays as it is, so that an export loses nothing.
 func (p part) whole() Value {
 	switch doc := p.document(); {
-	case doc != nil && p.isValid():
+	case p.valid || (doc != nil && p.json != nil):
 		return jsonValue(doc)
 	case p.failed && p.stored != nil:
 		return Value{Binary, p.stored}
@@ -113,4 +161,14 @@ func bytesValue(b []byte) Value {
 func (p part) looksFramed() bool {
 	data := p.stored
 	return len(data) > framingBytes && len(data) != 8 && data[0] == 0 && data[1] == 0 && binary.BigEndian.Uint32(data[1:]) != 0 && p.document() == nil
+}
+
+// hasLongSchemaID reports whether data starts with a zero byte and a small 8-byte schema ID, as in Apicurio Registry's
+// own format.
+func hasLongSchemaID(data []byte) bool {
+	if len(data) <= 9 || data[0] != 0 {
+		return false
+	}
+	id := binary.BigEndian.Uint64(data[1:])
+	return id > 0 && id < 1<<24
 }

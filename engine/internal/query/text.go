@@ -8,8 +8,8 @@ import (
 	"unicode/utf8"
 )
 
-// textSearch is a case-insensitive substring search. In JSON data it also ignores escapes and the white space between
-// tokens.
+// textSearch is a case-insensitive substring search. In JSON data it also ignores escapes, the white space between
+// tokens, and the encodings that ReadJSON converts.
 type textSearch struct {
 	forms [][]byte // lowercase variants of the search text: as typed, and as compact JSON without escapes
 }
@@ -42,6 +42,11 @@ func (s textSearch) matches(data []byte) bool {
 	if bytes.Contains(lower, s.forms[0]) {
 		return true
 	}
+	if !utf8.Valid(data) || utf16Order(data) != nil {
+		if doc := (part{payload: &payload{}, stored: data}).document(); doc != nil && s.matches(doc) {
+			return true
+		}
+	}
 	escapes := bytes.IndexByte(data, '\\') >= 0
 	if len(s.forms) == 1 && !escapes {
 		return false
@@ -54,7 +59,7 @@ func (s textSearch) matches(data []byte) bool {
 		decoded = unescapeJSON(decoded)
 	}
 	lower = toLower(lower[:0], decoded)
-	return slices.ContainsFunc(s.forms, func(form []byte) bool { return bytes.Contains(lower, form) }) && json.Valid(data)
+	return slices.ContainsFunc(s.forms, func(form []byte) bool { return bytes.Contains(lower, form) }) && (startsLikeJSON(data) || json.Valid(data))
 }
 
 // toLower is like bytes.ToLower, but does not allocate for ASCII text that fits in out, which must be empty.

@@ -2,9 +2,11 @@ package query
 
 import (
 	"bytes"
+	"encoding/binary"
 	"encoding/hex"
 	"encoding/json"
 	"math/big"
+	"regexp"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -28,6 +30,8 @@ type Value struct {
 	Kind Kind
 	Data []byte
 }
+
+func (v Value) isMissing() bool { return v.Kind == Missing }
 
 // String returns the value as text: a string without quotes, compact JSON, or binary data as 0x and hex digits.
 func (v Value) String() string {
@@ -77,8 +81,8 @@ func appendQuoted(out []byte, s string) []byte {
 	return append(out, '"')
 }
 
-// equals reports whether the value is what a user means by want: its text, the same number in any notation, or an array
-// with such an element.
+// equals reports whether the value is what a user means by want: its text, the same number or time in another
+// notation, or an array with such an element.
 func (v Value) equals(want string) bool {
 	switch v.Kind {
 	case Missing:
@@ -86,11 +90,11 @@ func (v Value) equals(want string) bool {
 	case Null:
 		return want == "null"
 	case String:
-		return string(v.Data) == want
+		return string(v.Data) == want || isSameTime(v.Data, want)
 	case Number:
 		return string(v.Data) == want || isSameNumber(string(v.Data), want)
 	case Binary:
-		return string(v.Data) == want || (len(want) == 2+2*len(v.Data) && strings.EqualFold(v.String(), want))
+		return string(v.Data) == want || (len(want) == 2+2*len(v.Data) && strings.EqualFold(v.String(), want)) || isInteger(v.Data, want)
 	}
 	if v.Data[0] == '[' {
 		for m := (members{data: v.Data}); m.next(); {
@@ -113,4 +117,29 @@ func isSameNumber(a, b string) bool {
 	p, _, errP := big.ParseFloat(a, 10, bits, big.ToNearestEven)
 	q, _, errQ := big.ParseFloat(b, 10, bits, big.ToNearestEven)
 	return errP == nil && errQ == nil && p.Cmp(q) == 0
+}
+
+// isInteger reports whether data is a decimal number in the form of Kafka's IntegerSerializer or LongSerializer.
+func isInteger(data []byte, decimal string) bool {
+	var buffer [20]byte
+	switch len(data) {
+	case 4:
+		return string(strconv.AppendInt(buffer[:0], int64(int32(binary.BigEndian.Uint32(data))), 10)) == decimal
+	case 8:
+		return string(strconv.AppendInt(buffer[:0], int64(binary.BigEndian.Uint64(data)), 10)) == decimal
+	}
+	return false
+}
+
+// timeParts matches a timestamp as in RFC 3339. Its groups leave out the zeros that end the fraction of a second.
+var timeParts = regexp.MustCompile(`^(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d)(?:\.(\d*?)0*)?(Z|[-+]\d\d:\d\d)?$`)
+
+// isSameTime reports whether two timestamps differ only in the number of digits after the seconds.
+func isSameTime(a []byte, b string) bool {
+	const seconds = len("2006-01-02T15:04:05")
+	if len(a) < seconds || len(b) < seconds || b[10] != 'T' || string(a[:seconds]) != b[:seconds] {
+		return false
+	}
+	x, y := timeParts.FindStringSubmatch(string(a)), timeParts.FindStringSubmatch(b)
+	return x != nil && y != nil && x[2] == y[2] && x[3] == y[3]
 }

@@ -1,0 +1,35 @@
+package query
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"golang.org/x/text/encoding/unicode"
+
+	"logbook/engine/record"
+)
+
+func TestAlmostJSONIsMatched(t *testing.T) {
+	const clean = `{"city":"Köln","note":"NaN \" NaN"}`
+	values := []string{
+		`{"a":NaN,"b":[Infinity,-Infinity],"city":"K\u00f6ln","note":"NaN \" NaN"}`, byteOrderMark + clean, clean + "\x00",
+		"{\"city\":\"K\xf6ln\",\"note\":\"NaN \\\" NaN\"}", "{\"raw\":\"a\n\tb\"," + clean[1:], "\x00\x00\x00\x00\x01" + byteOrderMark + clean,
+	}
+	for _, order := range []unicode.Endianness{unicode.LittleEndian, unicode.BigEndian} {
+		for _, mark := range []unicode.BOMPolicy{unicode.UseBOM, unicode.IgnoreBOM} {
+			value, err := unicode.UTF16(order, mark).NewEncoder().String(clean)
+			require.NoError(t, err)
+			values = append(values, value)
+		}
+	}
+	for _, value := range values {
+		r := record.Record{Key: []byte(value), Value: []byte(value)}
+		for _, q := range []Query{fieldQuery(t, "city=Köln"), fieldQuery(t, `key.note=NaN " NaN`), {Text: "KÖLN"}} {
+			assert.True(t, matches(t, q, r), "%q: %+v", value, q)
+		}
+		assert.NotEmpty(t, recordOf(value).Fields(1), "%q", value)
+		assert.Equal(t, value, string(NewColumn("value").Value(recordOf(value)).Data), "the whole value stays as stored")
+	}
+	assert.True(t, matches(t, fieldQuery(t, "b=-Infinity"), record.Record{Value: []byte(values[0])}))
+}
