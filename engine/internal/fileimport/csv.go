@@ -17,15 +17,16 @@ import (
 
 // csvReader converts each row to a JSON object.
 type csvReader struct {
-	opt     *Options
-	layout  csvLayout
-	rows    csvScanner
-	header  []string // the header row, verbatim
-	columns []column // an unnamed column has the name ""
-	origin  string   // where the column names came from, for error messages
-	scratch []byte
-	merged  bool // a row looked like several rows joined by stray quotes
-	noted   struct{ header, comma, literal, spans bool }
+	opt       *Options
+	layout    csvLayout
+	rows      csvScanner
+	header    []string // the header row, verbatim
+	columns   []column // an unnamed column has the name ""
+	origin    string   // where the column names came from, for error messages
+	scratch   []byte
+	merged    bool // a row looked like several rows joined by stray quotes
+	misquoted bool // a row with a quote after a backslash did not end as a row normally does
+	noted     struct{ header, comma, literal, spans bool }
 }
 
 func newCSVReader(in *bufio.Reader, opt *Options) (*csvReader, error) {
@@ -48,7 +49,10 @@ func newCSVReader(in *bufio.Reader, opt *Options) (*csvReader, error) {
 	if r.layout.skipped {
 		opt.notef("line %d is the header; the text above it was skipped", r.layout.firstLine)
 	}
-	r.rows = csvScanner{lines: lines, delimiter: string(r.layout.delimiter), trim: r.layout.padded, noQuotes: opt.NoQuotes}
+	if r.layout.doubtful {
+		opt.notef("line %d starts with #, and is read as the header; if it is a comment, set %s", r.layout.firstLine, opt.name("HeaderLine"))
+	}
+	r.rows = csvScanner{lines: lines, delimiter: string(r.layout.delimiter), trim: r.layout.padded, noQuotes: opt.NoQuotes, backslashes: opt.survey.backslashes}
 	switch err := r.readHeader(); {
 	case err == io.EOF:
 		return r, nil
@@ -87,7 +91,7 @@ func (r *csvReader) readHeader() error {
 	for i, name := range names {
 		repeats[name]++
 		switch {
-		case guessed && (isNumber(name) || datePrefix.MatchString(name)):
+		case guessed && looksLikeData(name):
 			return fmt.Errorf("line %d: expected a header, but %.40q looks like data; name the columns with %s, or set %s to the line of the header",
 				r.rows.start, name, r.opt.name("Columns"), r.opt.name("HeaderLine"))
 		case name == "" && i == 0 && !taken[indexColumn]:
@@ -140,10 +144,17 @@ func (r *csvReader) setTypes() error {
 	return nil
 }
 
+// backslashAdvice is for input in which only some rows, or only those after a pipe's first lines, escape quotes.
+const backslashAdvice = `it has a quote after a backslash (\"), which is an escape only if the whole file can be read that way; ` +
+	`double the quote instead (""), or load a file instead of a pipe`
+
 // readRow returns the next row that is not blank.
 func (r *csvReader) readRow() ([]string, error) {
 	for {
 		cells, err := r.rows.next()
+		if errors.Is(err, errQuote) && r.rows.escapedQuote {
+			return nil, fmt.Errorf("%w; %s", err, backslashAdvice)
+		}
 		if errors.Is(err, errQuote) {
 			return nil, fmt.Errorf("%w; double each quote inside a quoted field, or set %s if quotes are ordinary characters", err, r.opt.name("NoQuotes"))
 		}
@@ -164,8 +175,13 @@ func (r *csvReader) readRow() ([]string, error) {
 func (r *csvReader) noteQuotes() {
 	if r.rows.literal != "" && !r.noted.literal {
 		r.noted.literal = true
-		r.opt.notef("line %d: the field %.40s is only partly in quotes, so they are kept", r.rows.start, r.rows.literal)
+		note := fmt.Sprintf("line %d: the field %.40s is only partly in quotes, so they are kept", r.rows.start, r.rows.literal)
+		if r.rows.escapedQuote {
+			note += "; " + backslashAdvice
+		}
+		r.opt.notef("%s", note)
 	}
+	r.misquoted = r.misquoted || (r.rows.escapedQuote && (r.rows.literal != "" || r.rows.looksMerged()))
 	merged := r.rows.looksMerged()
 	r.merged = r.merged || merged
 	if (merged || (r.rows.spansLines() && r.layout.delimiter == '\t')) && !r.noted.spans {
@@ -184,11 +200,15 @@ func (r *csvReader) readData() ([]string, error) {
 			r.opt.notef("line %d repeats the header; such lines are skipped", r.rows.start)
 		}
 	}
-	if err == nil && (len(cells) < len(r.columns) || countFilled(cells[len(r.columns):]) > 0) {
-		err = fmt.Errorf("line %d: wrong number of fields: found %d separated by %q, but %s has %d; fix the row, or set %s or %s",
-			r.rows.start, len(cells), r.layout.delimiter, r.origin, len(r.columns), r.opt.name("Delimiter"), r.opt.name("HeaderLine"))
+	if err != nil || (len(cells) >= len(r.columns) && countFilled(cells[len(r.columns):]) == 0) {
+		return cells, err
 	}
-	return cells, err
+	advice := fmt.Sprintf("fix the row, or set %s or %s", r.opt.name("Delimiter"), r.opt.name("HeaderLine"))
+	if r.rows.escapedQuote {
+		advice = backslashAdvice
+	}
+	return cells, fmt.Errorf("line %d: wrong number of fields: found %d separated by %q, but %s has %d; %s",
+		r.rows.start, len(cells), r.layout.delimiter, r.origin, len(r.columns), advice)
 }
 
 func (r *csvReader) repeatsHeader(cells []string) bool {

@@ -41,6 +41,7 @@ type csvLayout struct {
 	delimiter rune
 	firstLine int  // line number of the header, or of the data if there is no header
 	skipped   bool // lines above firstLine, such as a title, were skipped
+	doubtful  bool // the header may be a comment
 	padded    bool // a space follows each delimiter of the header
 	width     int
 	matching  int // rows with as many columns as the header, including the header
@@ -73,19 +74,25 @@ func detectLayout(sample []byte, opt *Options) (csvLayout, error) {
 		delimiters = opt.Delimiter
 	}
 	explicit := opt.HeaderLine > 0 || len(opt.Columns) > 0
-	var best, second csvLayout
+	var best, second, short csvLayout
 	for _, delimiter := range delimiters {
 		rows := parseSample(sample, delimiter, start)
-		header := 0
+		comments, header, doubtful := 0, 0, false
 		if !explicit {
-			header = findHeader(rows)
+			comments, doubtful = skipComments(rows)
+			header = comments + findHeader(rows[comments:])
 		}
 		if header == len(rows) {
 			continue
 		}
 		l := measureLayout(rows, header, delimiter)
-		if l.width < 2 || (l.skipped && l.matching <= max(1, l.others)) {
+		l.doubtful = doubtful && header == comments
+		if l.width < 2 || (header > comments && l.matching <= max(1, l.others)) || (l.skipped && l.matching <= l.others) {
 			continue // wrong delimiter: it does not split enough rows into a consistent set of columns
+		}
+		if isColumn(rows[comments:header+1], l.matching) {
+			short = l
+			continue
 		}
 		if delimiter == '\t' && opt.isTabFile() {
 			return l, nil
@@ -109,7 +116,15 @@ func detectLayout(sample []byte, opt *Options) (csvLayout, error) {
 	} else if opt.isTabFile() {
 		best.delimiter = '\t'
 	}
-	if rows := parseSample(sample, best.delimiter, start); !explicit && len(rows) > 1 && rows[1].afterBlank {
+	rows := parseSample(sample, best.delimiter, start)
+	if comments, doubtful := skipComments(rows); !explicit && !opt.survey.guessed && len(rows) > 0 {
+		rows = rows[comments:]
+		best.firstLine, best.skipped, best.doubtful = rows[0].line, comments > 0, doubtful
+	}
+	if short.width > 0 {
+		opt.notef("the file is read as one column; if line %d is the header of a table, set %s", short.firstLine, opt.name("HeaderLine"))
+	}
+	if !explicit && len(rows) > 1 && rows[1].afterBlank {
 		return best, fmt.Errorf("line %d: cannot tell whether this is a title or the CSV header row; set %s", rows[0].line, opt.name("HeaderLine"))
 	}
 	return best, nil
@@ -166,6 +181,18 @@ func findHeader(rows []sampleRow) int {
 		}
 	}
 	return len(rows)
+}
+
+// isColumn reports whether the rows down to a supposed header are more likely the values of a single column than titles.
+// tableRows is the size of the supposed table.
+func isColumn(rows []sampleRow, tableRows int) bool {
+	titles := rows[:len(rows)-1]
+	if len(titles) < 2 || slices.ContainsFunc(rows[1:], func(r sampleRow) bool { return r.afterBlank }) ||
+		slices.ContainsFunc(titles, func(r sampleRow) bool { return len(r.cells) > 1 }) {
+		return false
+	}
+	words := !slices.ContainsFunc(titles, func(r sampleRow) bool { return strings.Contains(r.cells[0], " ") })
+	return len(titles) > tableRows || (words && len(titles) == tableRows)
 }
 
 func countFilled(cells []string) (n int) {

@@ -14,11 +14,14 @@ type csvScanner struct {
 	delimiter string
 	trim      bool // skip spaces before each cell
 	noQuotes  bool // quotes are ordinary characters
+	// backslashes selects the dialect of MySQL's exports: a backslash escapes a character in quotes, and \N is null.
+	backslashes bool
 
 	// These fields describe the last row.
-	cells   []string
-	start   int64  // the line on which it starts
-	literal string // a cell that starts with a quote, but is not enclosed in quotes
+	cells        []string
+	start        int64  // the line on which it starts
+	literal      string // a cell that starts with a quote, but is not enclosed in quotes
+	escapedQuote bool   // a quoted cell has \", and backslashes is not set
 }
 
 // errQuote means that a quoted cell does not end properly.
@@ -30,7 +33,7 @@ func (s *csvScanner) next() ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.cells, s.start, s.literal = s.cells[:0], s.lines.line, ""
+	s.cells, s.start, s.literal, s.escapedQuote = s.cells[:0], s.lines.line, "", false
 	limit := s.lines.offset - int64(len(text)) + MaxBytes
 	for rest, more := string(text), true; more; {
 		if s.trim {
@@ -39,6 +42,9 @@ func (s *csvScanner) next() ([]string, error) {
 		var cell string
 		if s.noQuotes || !strings.HasPrefix(rest, `"`) {
 			cell, rest, more = strings.Cut(rest, s.delimiter)
+			if s.backslashes && cell == `\N` {
+				cell = ""
+			}
 		} else {
 			if cell, rest, err = s.cutQuoted(rest, limit); err != nil {
 				return nil, err
@@ -56,7 +62,7 @@ func (s *csvScanner) cutQuoted(line string, limit int64) (cell, rest string, err
 	var content strings.Builder
 	first := s.lines.line
 	for rest = line[1:]; ; {
-		part, after, closed := strings.Cut(rest, `"`)
+		part, after, closed := s.cutAtQuote(rest)
 		content.WriteString(part)
 		if !closed {
 			text, err := s.lines.next()
@@ -88,6 +94,28 @@ func (s *csvScanner) cutQuoted(line string, limit int64) (cell, rest string, err
 	// Only a part of the cell is in quotes, as in: "Big" Apple.
 	s.literal, _, _ = strings.Cut(line, s.delimiter)
 	return s.literal, line[len(s.literal):], nil
+}
+
+// cutAtQuote is like strings.Cut for the first quote that is not escaped. It removes the escapes before that quote.
+func (s *csvScanner) cutAtQuote(text string) (before, after string, found bool) {
+	if !s.backslashes {
+		before, after, found = strings.Cut(text, `"`)
+		s.escapedQuote = s.escapedQuote || (found && strings.HasSuffix(before, `\`))
+		return before, after, found
+	}
+	var plain strings.Builder
+	for i := 0; i < len(text); i++ {
+		switch {
+		case text[i] == '"':
+			return plain.String(), text[i+1:], true
+		case text[i] == '\\' && i+1 == len(text): // it escapes the line break
+			continue
+		case text[i] == '\\' && (text[i+1] == '"' || text[i+1] == '\\'):
+			i++
+		}
+		plain.WriteByte(text[i])
+	}
+	return plain.String(), "", false
 }
 
 // spansLines reports whether a quoted cell of the last row contains a line break.

@@ -13,11 +13,12 @@ import (
 
 // survey holds the decisions that need more than one row.
 type survey struct {
-	done    bool
-	guessed bool     // the format was guessed from the content
-	kinds   []string // the type of each CSV column
-	orders  []order  // the orders of day, month and year that fit every date; nil if no date needed one
-	notes   []string
+	done        bool
+	guessed     bool     // the format was guessed from the content
+	kinds       []string // the type of each CSV column
+	orders      []order  // the orders of day, month and year that fit every date; nil if no date needed one
+	backslashes bool     // quotes in CSV are escaped with a backslash
+	notes       []string
 }
 
 // Survey reads the whole input, which open returns from its start each time. It returns opt with the decisions that
@@ -133,6 +134,15 @@ func (s *surveyor) surveyCSV() error {
 			s.opt.Charset = defaultCharset
 			s.notef("the file is not UTF-8 and is read as %s, which gives %.40q; if that is wrong, set %s", defaultCharset, example, s.opt.name("Charset"))
 			r, err = s.scanCSV()
+		}
+	}
+	if r != nil && (r.misquoted || (err != nil && r.rows.escapedQuote)) {
+		s.opt.survey.backslashes = true
+		if escaped, escapedErr := s.scanCSV(); escapedErr == nil && !escaped.noted.literal {
+			r, err = escaped, nil
+			s.notef(`a backslash in quotes is read as an escape, as in \" and \\, because the quotes do not pair up otherwise`)
+		} else {
+			s.opt.survey.backslashes = false
 		}
 	}
 	// In the registered format for tab-separated values, a quote is an ordinary character. Spreadsheets quote as in CSV.

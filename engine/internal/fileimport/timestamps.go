@@ -45,11 +45,13 @@ type timeParser struct {
 	last        string
 	lastByOrder [len(orderLayouts)]string
 	named       *time.Location // the zone that a timestamp last named
-	noted       struct{ order, future bool }
+	change      clockChange    // how the last timestamp relates to a change of the clocks
+	noted       struct{ order, future, repeated, skipped bool }
 }
 
 // parse returns the time that s stands for. line is for notes.
 func (p *timeParser) parse(s string, line int64) (t time.Time, err error) {
+	p.change = noChange
 	unit, isUnit := epochUnits[p.opt.TimeFormat]
 	switch {
 	case s == "":
@@ -74,6 +76,7 @@ func (p *timeParser) parse(s string, line int64) (t time.Time, err error) {
 		return t, fmt.Errorf("the timestamp %.60q is outside the years 1678 to 2262", s)
 	}
 	p.noteFuture(s, t, line)
+	p.noteClockChange(s, t, line)
 	return t, nil
 }
 
@@ -111,7 +114,8 @@ func (p *timeParser) parseText(s string, layouts []string, last *string) (time.T
 		name, _ := wall.Zone()
 		return p.inZone(wall.UTC(), cmp.Or(zone, name))
 	}
-	return time.ParseInLocation(layout, text, in)
+	wall, err := time.Parse(layout, text)
+	return p.inLocation(wall, in), err
 }
 
 // matchLayout returns the first layout that fits text, without its zone name if the text has lost its own.

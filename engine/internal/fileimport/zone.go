@@ -56,9 +56,7 @@ var zoneOffset = regexp.MustCompile(`^(?:(?i:UTC|GMT|UT)|[A-Za-z]*([-+])([01]?\d
 
 // inZone returns the instant at which the clocks of the named zone show the same time as wall does in UTC.
 func (p *timeParser) inZone(wall time.Time, zone string) (time.Time, error) {
-	in := func(l *time.Location) time.Time {
-		return time.Date(wall.Year(), wall.Month(), wall.Day(), wall.Hour(), wall.Minute(), wall.Second(), wall.Nanosecond(), l)
-	}
+	in := func(l *time.Location) time.Time { return atWallClock(wall, l) }
 	if m := zoneOffset.FindStringSubmatch(zone); m != nil {
 		hours, _ := strconv.Atoi(m[1] + m[2])
 		minutes, _ := strconv.Atoi(m[1] + m[3])
@@ -72,15 +70,17 @@ func (p *timeParser) inZone(wall time.Time, zone string) (time.Time, error) {
 			}
 			p.named = l
 		}
-		return in(p.named), nil
+		return p.inLocation(wall, p.named), nil
 	}
 	l := p.opt.Location
 	if l == nil {
 		return wall, fmt.Errorf("the abbreviation %s can mean several time zones; set %s to one that uses it, such as America/New_York for EST",
 			zone, p.opt.name("Location"))
 	}
-	if name, _ := in(l).Zone(); name == zone || (len(zone) == 2 && len(name) == 3 && name[0] == zone[0]) { // ET is EST or EDT
+	if name, _ := in(l).Zone(); name == zone {
 		return in(l), nil
+	} else if len(zone) == 2 && len(name) == 3 && name[0] == zone[0] { // ET is EST or EDT
+		return p.inLocation(wall, l), nil
 	}
 	const layout = "2006-01-02 15:04:05.999999999 "
 	if t, err := time.ParseInLocation(layout+"MST", wall.Format(layout)+zone, l); err == nil && t.Location() == l {
@@ -88,4 +88,51 @@ func (p *timeParser) inZone(wall time.Time, zone string) (time.Time, error) {
 	}
 	return wall, fmt.Errorf("the time zone %s does not use the abbreviation %s; set %s to one that does, or write offsets such as -05:00",
 		l, zone, p.opt.name("Location"))
+}
+
+// atWallClock returns an instant at which the clocks of a location show the same time as wall does.
+func atWallClock(wall time.Time, l *time.Location) time.Time {
+	return time.Date(wall.Year(), wall.Month(), wall.Day(), wall.Hour(), wall.Minute(), wall.Second(), wall.Nanosecond(), l)
+}
+
+// clockChange says whether a local time names exactly one instant.
+type clockChange uint8
+
+const (
+	noChange clockChange = iota
+	repeated             // the clocks go back, and show the time twice
+	skipped              // the clocks go forward, and never show it
+)
+
+// inLocation is like atWallClock, and sets p.change.
+func (p *timeParser) inLocation(wall time.Time, l *time.Location) time.Time {
+	t := atWallClock(wall, l)
+	offsetAt := func(t time.Time) time.Duration {
+		_, seconds := t.In(l).Zone()
+		return time.Duration(seconds) * time.Second
+	}
+	if !t.Add(offsetAt(t)).Equal(wall) {
+		p.change = skipped
+		return t
+	}
+	for _, near := range [...]time.Time{t.Add(-24 * time.Hour), t.Add(24 * time.Hour)} {
+		if other := offsetAt(near); other != offsetAt(t) && offsetAt(wall.Add(-other)) == other {
+			p.change = repeated
+		}
+	}
+	return t
+}
+
+// noteClockChange warns once about each kind of local time that does not name one instant.
+func (p *timeParser) noteClockChange(s string, t time.Time, line int64) {
+	switch {
+	case p.change == repeated && !p.noted.repeated:
+		p.noted.repeated = true
+		p.opt.notef("line %d: %.60q occurs twice in %s, because the clocks go back, and is read as %s both times; "+
+			"to keep such times apart, write them with an offset, as in %s", line, s, t.Location(), formatUTC(t), t.Format(time.RFC3339))
+	case p.change == skipped && !p.noted.skipped:
+		p.noted.skipped = true
+		p.opt.notef("line %d: %.60q does not exist in %s, because the clocks go forward, and is read as %s; check %s",
+			line, s, t.Location(), formatUTC(t), p.opt.name("Location"))
+	}
 }

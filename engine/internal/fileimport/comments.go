@@ -1,0 +1,64 @@
+package fileimport
+
+import (
+	"slices"
+	"strings"
+)
+
+// skipComments returns the index of the first row that is not a comment. A row above the table that starts with # is a
+// comment or, as NumPy and others write it, the header. doubtful reports that it was taken for the header without evidence.
+func skipComments(rows []sampleRow) (first int, doubtful bool) {
+	n := slices.IndexFunc(rows, func(r sampleRow) bool { return !strings.HasPrefix(strings.TrimSpace(r.cells[0]), "#") })
+	if n <= 0 {
+		return 0, false
+	}
+	below := rows[n]
+	fitting, header := -1, -1 // the last rows that have the table's width, and that also read like names
+	for i, r := range rows[:n] {
+		if len(r.cells) != len(below.cells) || slices.ContainsFunc(r.cells, looksLikeData) {
+			continue
+		}
+		fitting = i
+		if !isProse(r.cells, below.cells) {
+			header = i
+		}
+	}
+	switch hasData := slices.ContainsFunc(below.cells, looksLikeData); {
+	case hasData && header >= 0:
+		return header, false
+	case hasData && fitting >= 0:
+		return fitting, false
+	case header < 0 || namesData(below, rows[n+1:]):
+		return n, false
+	}
+	return header, strings.TrimSpace(rows[header].cells[0]) != "#"
+}
+
+// looksLikeData reports whether a cell is a number or a date, which a column's name is not.
+func looksLikeData(cell string) bool {
+	cell = strings.TrimSpace(cell)
+	return isNumber(cell) || datePrefix.MatchString(cell)
+}
+
+// isProse reports whether a row reads like a sentence: it starts with several words, or has a space after a delimiter
+// where the table's row has none.
+func isProse(cells, table []string) bool {
+	for i, cell := range cells[1:] {
+		if strings.HasPrefix(cell, " ") && !strings.HasPrefix(table[i+1], " ") {
+			return true
+		}
+	}
+	return len(strings.Fields(strings.TrimLeft(cells[0], "# "))) > 2
+}
+
+// namesData reports whether a row has a word above a column of numbers or dates.
+func namesData(row sampleRow, below []sampleRow) bool {
+	for i, cell := range row.cells {
+		name := strings.ToLower(strings.TrimSpace(cell))
+		isOther := func(r sampleRow) bool { return i >= len(r.cells) || !looksLikeData(r.cells[i]) }
+		if name != "" && !slices.Contains(missingValues, name) && len(below) > 0 && !slices.ContainsFunc(below, isOther) {
+			return true
+		}
+	}
+	return false
+}
