@@ -80,6 +80,9 @@ func export(ctx context.Context, log Log, topic, path string, q Query) (result E
 			if err != nil {
 				return err
 			}
+			if extension == ".csv" && s.columns == nil {
+				s.scan.Matcher.CountUnsplit(r, fieldDepth)
+			}
 			line = appendRow(line[:0], columns, r)
 			if _, err := w.Write(line); err != nil {
 				return err

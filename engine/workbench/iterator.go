@@ -17,16 +17,17 @@ type Record struct {
 	stream.Delivered
 	Err error // why the key or value could not be decoded
 
-	source *query.Record
+	source  *query.Record
+	matcher *query.Matcher // counts the records in which Field cannot look for a field
 }
 
 // Field returns the value of a column, such as "customer.id" or "headers.trace", as text. Query describes the names. It
-// returns "" if the record has no such field.
+// returns "" if the record has no such field. If that is because the record is not valid JSON, the notes of Records count it.
 func (r Record) Field(column string) string {
 	if r.source == nil {
-		r.source = new(query.NewRecord(stream.Partition{Topic: r.Topic, ID: r.Partition}, r.Record))
+		return query.NewColumn(column).Value(new(query.NewRecord(stream.Partition{Topic: r.Topic, ID: r.Partition}, r.Record))).String()
 	}
-	return query.NewColumn(column).Value(r.source).String()
+	return r.matcher.Value(query.NewColumn(column), r.source).String()
 }
 
 // ErrIncomplete is wrapped by the last error of Records if an open transaction hides records that the query covers, or
@@ -45,18 +46,21 @@ func Records(ctx context.Context, log Log, topic string, q Query) iter.Seq2[Reco
 			fail(err)
 			return
 		}
-		defer s.progress.clear()
+		defer func() { // also if the caller stops early
+			s.progress.clear()
+			for _, note := range s.scan.Matcher.Notes() {
+				fmt.Fprintln(os.Stderr, "note:", escapeControls(note))
+			}
+		}()
 		for r, err := range s.rows(ctx, q.Limit, q.Last) {
 			if err != nil {
 				fail(err)
 				return
 			}
-			if !yield(Record{Delivered: stream.Delivered{Topic: r.Topic, Partition: r.Partition, Record: r.Decoded()}, Err: r.Err, source: r}, nil) {
+			delivered := stream.Delivered{Topic: r.Topic, Partition: r.Partition, Record: r.Decoded()}
+			if !yield(Record{Delivered: delivered, Err: r.Err, source: r, matcher: s.scan.Matcher}, nil) {
 				return
 			}
-		}
-		for _, note := range s.scan.Matcher.Notes() {
-			fmt.Fprintln(os.Stderr, "note:", escapeControls(note))
 		}
 		if gaps := s.scan.Gaps(ctx); len(gaps) > 0 {
 			fail(fmt.Errorf("%w: %s", ErrIncomplete, strings.Join(gaps, "; ")))

@@ -200,3 +200,32 @@ func TestDecoderErrors(t *testing.T) {
 	require.NoError(t, err)
 	assert.Equal(t, "earlier export", string(data))
 }
+
+func TestEveryViewReportsUnreadableRecords(t *testing.T) {
+	log, err := opener.Open(t.TempDir())
+	require.NoError(t, err)
+	defer log.Close()
+	_, err = log.Create(t.Context(), stream.Topic{Name: "orders", Partitions: 1})
+	require.NoError(t, err)
+	_, err = log.Transport().Produce(t.Context(), stream.Partition{Topic: "orders"}, stream.AcksDefault, []record.Record{
+		{Value: []byte(`{"status":"failed","score":NaN}`)}, {Value: []byte(`{"status":"failed",`)}, {Value: []byte(`{"status":"paid"}`)},
+	})
+	require.NoError(t, err)
+	const note = "1 record could not be searched for fields, such as offset 1 of T/0: invalid JSON: it ends too early"
+	text := oneLine(t, "orders")
+	failed := Query{Fields: map[string]string{"status": "failed"}}
+	for _, q := range []Query{{}, {Last: true}, failed, {Columns: []string{"status"}}} {
+		table := text(renderRecords(t.Context(), log, "orders", q))
+		assert.Contains(t, table, note)
+		assert.Contains(t, table, " failed ")
+		assert.Contains(t, text(renderCounts(t.Context(), log, "orders", "status", q)), note)
+		result, err := Export(t.Context(), log, "orders", filepath.Join(t.TempDir(), "a.csv"), q)
+		require.NoError(t, err)
+		assert.Equal(t, []string{strings.Replace(note, "T/0", "orders/0", 1)}, result.Notes)
+	}
+	for r, err := range Records(t.Context(), log, "orders", Query{From: "1", Limit: 1}) {
+		require.NoError(t, err)
+		assert.Empty(t, r.Field("status"))
+		assert.Len(t, r.matcher.Notes(), 1)
+	}
+}

@@ -44,6 +44,9 @@ func renderRecords(ctx context.Context, log Log, topic string, q Query) (_ view,
 		if err != nil {
 			return view{}, err
 		}
+		if s.columns == nil {
+			s.scan.Matcher.CountUnsplit(r, fieldDepth)
+		}
 		rows = append(rows, r)
 	}
 	which := "first "
@@ -72,7 +75,7 @@ func tabulateRecords(caption string, records []*query.Record, columns []query.Co
 				row[f.Name] = valueCell(f.Value)
 			}
 		}
-		if len(row) == 0 || r.Err != nil {
+		if len(row) == 0 || r.Problem() != nil {
 			extra = append(extra, "value", query.ErrorColumn)
 		}
 		for _, name := range extra {
