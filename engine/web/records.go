@@ -39,6 +39,7 @@ type shown struct {
 	DecodedKey   *content `json:"decoded_key,omitempty" doc:"the key as JSON, if the broker's schema registry has its schema"`
 	DecodedValue *content `json:"decoded_value,omitempty" doc:"the value as JSON, if the broker's schema registry has its schema"`
 	DecodeError  string   `json:"decode_error,omitempty" doc:"why the key or value could not be decoded"`
+	Field        *content `json:"field,omitempty" doc:"the value, as text, of the field that the request's field parameter names"`
 }
 
 type headers struct {
@@ -94,13 +95,16 @@ func (c *content) decode(what string) ([]byte, error) {
 	return nil, huma.Error400BadRequest(fmt.Sprintf("the %s has neither text nor base64; omit it for null", what))
 }
 
-func shownOf(r *query.Record, limit int) shown {
+func shownOf(r *query.Record, conditions []query.Condition, limit int) shown {
 	out := shown{
 		Partition: r.Partition, Offset: r.Offset, Timestamp: r.Timestamp.UnixMilli(), Key: contentOf(r.Key, limit), Value: contentOf(r.Value, limit),
 		DecodedKey: contentOf(r.DecodedKey, limit), DecodedValue: contentOf(r.DecodedValue, limit),
 	}
 	if r.Err != nil {
 		out.DecodeError = r.Err.Error()
+	}
+	for _, c := range conditions {
+		out.Field = contentOf([]byte(c.Column.Value(r).String()), limit)
 	}
 	for i, h := range r.Headers {
 		if limit > 0 && i == previewHeaders {
@@ -142,7 +146,7 @@ type page struct {
 	Next    string   `json:"next" doc:"cursor for the next page; pass it as at"`
 	More    bool     `json:"more" doc:"more records remain to be scanned"`
 	Scanned int64    `json:"scanned" doc:"number of records scanned"`
-	Notes   []string `json:"notes,omitempty" doc:"what the result may leave out, such as the records behind an open transaction"`
+	Notes   []string `json:"notes,omitempty" doc:"what the result may leave out, such as the records behind an open transaction; a count is for this page"`
 }
 
 // maxScanPartitions is the maximum number of partitions in one scan.
@@ -194,7 +198,8 @@ func (a *api) readPage(ctx context.Context, c *client.Client, q recordsQuery, pa
 			return page{}, err
 		}
 		out.Next, out.More, out.Scanned = formatCursor(s), s.More(), out.Scanned+s.Scanned
-		if len(out.Records) > 0 || out.More || s.Backward || !time.Now().Before(until) || !a.awaitRecords(ctx, s, time.Until(until)) {
+		unread := settle(s)
+		if len(out.Records)+unread > 0 || out.More || s.Backward || !time.Now().Before(until) || !a.awaitRecords(ctx, s, time.Until(until)) {
 			s.Transport = callerTransport{s.Transport, a}
 			out.Notes = s.Notes(ctx)
 			return out, nil
@@ -237,11 +242,16 @@ type recordQuery struct {
 	Topic     string `query:"topic" required:"true" maxLength:"249"`
 	Partition int    `query:"partition" required:"true" minimum:"0"`
 	Offset    int64  `query:"offset" required:"true" minimum:"0"`
+	Field     string `query:"field" maxLength:"4096" doc:"a search's PATH=VALUE, to include that field"`
 }
 
 // record returns one record without truncation.
 func (a *api) record(ctx context.Context, c *client.Client, q *recordQuery) (shown, error) {
 	if err := a.authorize(ctx, "fetch", wire.Fetch{Topic: q.Topic}); err != nil {
+		return shown{}, err
+	}
+	filter, err := (&recordsQuery{Field: q.Field}).filter()
+	if err != nil {
 		return shown{}, err
 	}
 	r, err := c.Fetch(ctx, q.Topic, q.Partition, q.Offset, 1, 0)
@@ -255,7 +265,7 @@ func (a *api) record(ctx context.Context, c *client.Client, q *recordQuery) (sho
 	if err := query.NewMatcher(query.Query{Decoder: a.decoder}).Decode(ctx, &found); err != nil {
 		found.Err = err // the stored bytes are still useful
 	}
-	return shownOf(&found, 0), nil
+	return shownOf(&found, filter.Fields, 0), nil
 }
 
 type produceQuery struct {

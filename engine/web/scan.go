@@ -21,8 +21,9 @@ import (
 )
 
 const (
-	scanTime = 3 * time.Second // time budget, after which a scan returns what it has, and the client continues it
-	maxScans = 8               // limit on concurrent scans
+	scanTime    = 3 * time.Second // time budget, after which a scan returns what it has, and the client continues it
+	maxProblems = 50_000          // a scan also returns once it holds this many records that it could not read
+	maxScans    = 8               // limit on concurrent scans
 )
 
 // openRegistry returns the decoder for the operator's schema registry, or nil if there is none. No request can name another.
@@ -44,6 +45,7 @@ func newScan(ctx context.Context, c *client.Client, q *recordsQuery, partitions 
 	}
 	filter.Decoder = decoder
 	s := &query.Scan{Transport: c.Stream().Transport(), Matcher: query.NewMatcher(filter), Backward: q.Order != "oldest", Limit: q.Limit}
+	s.Matcher.Paged = true
 	var cursor map[int]int64
 	if q.At != "" {
 		if cursor, err = parseCursor(q.At); err != nil {
@@ -97,7 +99,7 @@ func (a *api) runScan(ctx context.Context, s *query.Scan) ([]shown, error) {
 		return nil, ctx.Err()
 	}
 	out, until := []shown{}, time.Now().Add(scanTime)
-	s.Pause = func() bool { return time.Now().After(until) }
+	s.Pause = func() bool { return time.Now().After(until) || s.Matcher.Pending() > maxProblems }
 	for len(out) < s.Limit {
 		r, err := s.Next(ctx)
 		if errors.Is(err, query.ErrPaused) || (r == nil && err == nil) {
@@ -106,9 +108,18 @@ func (a *api) runScan(ctx context.Context, s *query.Scan) ([]shown, error) {
 		if err != nil {
 			return nil, err
 		}
-		out = append(out, shownOf(r, previewBytes))
+		out = append(out, shownOf(r, s.Matcher.Fields, previewBytes))
 	}
 	return out, nil
+}
+
+// settle counts the records that could not be read, up to the position from which the next page continues.
+func settle(s *query.Scan) (problems int) {
+	next := map[int]int64{}
+	for i, offset := range s.Positions() {
+		next[s.Spans[i].Bounds.Partition.ID] = offset
+	}
+	return s.Matcher.Settle(func(partition int, offset int64) bool { return (offset < next[partition]) != s.Backward })
 }
 
 // callerTransport hides the transactional IDs that the HTTP caller may not describe. The brokers check the ACLs too, but

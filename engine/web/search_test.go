@@ -1,6 +1,7 @@
 package web_test
 
 import (
+	"fmt"
 	"net/http"
 	"strings"
 	"testing"
@@ -15,6 +16,7 @@ import (
 	_ "logbook/engine/schema"
 	"logbook/engine/server"
 	"logbook/engine/stream"
+	"logbook/engine/wire"
 )
 
 type decodedPage struct {
@@ -74,6 +76,67 @@ func TestDecodedSearchInABrowser(t *testing.T) {
 		await see("Note: 1 record could not be decoded");
 		document.querySelector(".opener").click();
 		await see('"status": "FAILED"');`)
+}
+
+// However a search is split into pages, their notes count each unreadable record once.
+func TestPagesCountUnreadableRecords(t *testing.T) {
+	s := startSite(t, 1, nil, nil)
+	s.createTopic("t", 2)
+	for i := range 30 {
+		s.produce("t", i%2, recordAt(int64(i), "k", []string{`{"a":[1,2],"b":NaN}`, `{"a":`, `{"a":3}`}[i%3]))
+	}
+	for _, order := range []string{"newest", "oldest"} {
+		matches, unreadable := 0, 0
+		for at, more := "", true; more; {
+			got := get[struct {
+				Records []struct{ Field content }
+				Next    string
+				More    bool
+				Notes   []string
+			}](s, "/api/v1/records", "topic", "t", "field", "a=1", "order", order, "limit", "3", "at", at)
+			for _, r := range got.Records {
+				assert.Equal(t, "[1,2]", *r.Field.Text)
+			}
+			for _, note := range got.Notes {
+				var n int
+				_, err := fmt.Sscanf(note, "%d record", &n)
+				require.NoError(t, err, note)
+				unreadable += n
+			}
+			matches, at, more = matches+len(got.Records), got.Next, got.More
+		}
+		assert.Equal(t, [2]int{10, 10}, [2]int{matches, unreadable}, order)
+	}
+}
+
+func TestSearchResultsInABrowser(t *testing.T) {
+	s := startSite(t, 1, nil, nil)
+	s.createTopic("t", 1)
+	long := strings.Repeat("x", 5000)
+	records := []wire.Record{recordAt(0, "k", "{"), recordAt(1, "=1+1", `{"id": 9007199254740993, "a": "<b>", "long": "`+long+`"}`)}
+	for i := range 50 {
+		records = append(records, recordAt(int64(2+i), "k", `{"a":"<b>"}`), recordAt(int64(2+i), "k", "{"))
+	}
+	s.produce("t", 0, records...)
+	runInBrowser(t, s, "#/topics/t/records?field=a%3D%3Cb%3E", `
+		await press("Continue search");
+		await see("Note: 51 records could not be searched for fields");
+		await until("the field's column", () => [...document.querySelectorAll(".matched")].map(e => e.textContent).join("") === "a" + "<b>".repeat(51));
+		let blob;
+		URL.createObjectURL = b => { blob = b; return "#"; };
+		HTMLAnchorElement.prototype.click = () => {};
+		for (const [format, want] of [
+			["JSON Lines", '"key":"=1+1","value":{"id":9007199254740993,"a":"<b>","long":"`+long+`"}}\n'],
+			["CSV", '"\'=1+1","{""id"":9007199254740993,""a"":""<b>"",""long"":""`+long+`""}","","","<b>"\n'],
+		]) {
+			blob = null;
+			await press("Download " + format);
+			const text = await (await until("a file", () => blob)).text();
+			if (!text.endsWith(want)) throw new Error(format + " ends in " + text.slice(-5200));
+		}
+		await fill("Show", "live");
+		await press("Search");
+		await until("Stop above the list", () => document.querySelector(".progress")?.textContent.includes("Stop"));`)
 }
 
 func TestSearchNamesAnOpenTransaction(t *testing.T) {

@@ -11,6 +11,8 @@ export function state(b, c) {
 
 const role = (b, c) => [b.role, b.id === c.decider ? "active controller" : b.voter ? "voter" : "", b.rack && "rack " + b.rack].filter(x => x).join(" · ");
 
+const internalLast = (a, b) => a.topic.startsWith("__") - b.topic.startsWith("__");
+
 export function problems(c) {
   const list = (partitions, what) =>
     partitions && partitions.length
@@ -18,7 +20,7 @@ export function problems(c) {
           "li",
           {},
           el("b", {textContent: `${pluralize(partitions.length, "partition")} ${what}: `}),
-          partitions.slice(0, 8).map((p, i) => [i ? ", " : "", link(topicLink(p.topic, "partitions"), `${p.topic}/${p.partition}`)]),
+          partitions.toSorted(internalLast).slice(0, 8).map((p, i) => [i ? ", " : "", link(topicLink(p.topic, "partitions"), `${p.topic}/${p.partition}`)]),
           partitions.length > 8 && ` and ${partitions.length - 8} more`,
         )
       : null;

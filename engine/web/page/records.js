@@ -1,6 +1,7 @@
 // The record browser: pagination, search and live tail.
 import {request, bytes, button, dim, el, failure, field, pluralize, num, replace, select, toast, time, topicLink} from "./dom.js";
 import {bytesOf, formats, isText, summary, viewer} from "./content.js";
+import {complete, download, saveFile} from "./download.js";
 import {isJSON} from "./json.js";
 import {produce} from "./produce.js";
 
@@ -15,17 +16,8 @@ const orders = [
   ["live", "Live"],
 ];
 
-const previewHeaders = 50; // the API truncates a listed record's headers to this many
-
-function save(name, c) {
-  const url = URL.createObjectURL(new Blob([bytesOf(c)]));
-  el("a", {href: url, download: name}).click();
-  setTimeout(() => URL.revokeObjectURL(url), 1000);
-}
-
 async function detail(topic, r, open, shownAs) {
-  const cut = [r.key, r.value, r.decoded_key, r.decoded_value, ...(r.headers || []).map(h => h.value)].some(c => c && c.cut);
-  if (cut || r.headers?.length >= previewHeaders) r = await request("record", {query: {topic, partition: r.partition, offset: r.offset}});
+  r = await complete(topic, r);
   const part = (title, c, none) => [
     el("h3", {}, title, " ", dim(c ? bytes(c.size || 0) : none)),
     c && viewer(title.toLowerCase(), c, shownAs[title.toLowerCase()]),
@@ -60,7 +52,7 @@ async function detail(topic, r, open, shownAs) {
       r.value && isText(r.value) && button("Copy the value", () => copy(r.value)),
       r.value &&
         button("Save the value", () =>
-          save(`${topic}-${r.partition}-${r.offset}` + (!isText(r.value) ? ".bin" : isJSON(r.value.text) ? ".json" : ".txt"), r.value),
+          saveFile(`${topic}-${r.partition}-${r.offset}` + (!isText(r.value) ? ".bin" : isJSON(r.value.text) ? ".json" : ".txt"), [bytesOf(r.value)]),
         ),
       button("Produce it again…", () => open(r)),
     ),
@@ -68,8 +60,8 @@ async function detail(topic, r, open, shownAs) {
 }
 
 // row returns a record's table row and its expandable detail row.
-function row(topic, r, produceIt, shownAs) {
-  const below = el("td", {colSpan: 5}),
+function row(topic, r, produceIt, shownAs, fieldName) {
+  const below = el("td", {colSpan: fieldName ? 6 : 5}),
     more = el("tr", {className: "more", hidden: true}, below);
   const opener = el(
     "button",
@@ -94,6 +86,7 @@ function row(topic, r, produceIt, shownAs) {
     el("td", {className: "n", data: {head: "partition"}}, String(r.partition)),
     el("td", {className: "n", data: {head: "offset"}}, num(r.offset)),
     el("td", {className: "key", data: {head: "key"}}),
+    fieldName && el("td", {className: "matched", data: {head: fieldName}}, summary(r.field, "text")),
     el("td", {className: "value", data: {head: "value"}}),
   );
   const cell = name => {
@@ -103,6 +96,7 @@ function row(topic, r, produceIt, shownAs) {
   };
   line.redraw = () => ["key", "value"].forEach(name => line.querySelector("." + name).replaceChildren(...cell(name)));
   line.redraw();
+  line.record = r;
   return [line, more];
 }
 
@@ -120,7 +114,23 @@ export function recordsView(topic, state, signal) {
   const rows = el("tbody"),
     status = el("p", {className: "dim", role: "status"}),
     notes = el("div", {role: "status"}),
+    controls = el("span"),
     foot = el("div", {className: "buttons start"});
+  // fieldName returns the path of the condition, unless the list has such a column anyway.
+  const fieldName = () => selected.field.split("=")[0].trim().replace(/^(partition|offset|timestamp|key|value)$/, "");
+  const fieldHead = el("th", {scope: "col", className: "matched"});
+  const saveAs = format => async event => {
+    const listed = [...rows.querySelectorAll("tr.record")].map(line => line.record);
+    event.target.disabled = true;
+    try {
+      await download(topic.name, listed, format, selected.field, fieldName());
+      toast(`Saved the ${pluralize(listed.length, "listed record")}.`);
+    } catch (err) {
+      toast("Nothing was saved: " + err.message);
+    }
+    event.target.disabled = false;
+  };
+  const downloads = el("span", {className: "downloads", hidden: true}, button("Download JSON Lines", saveAs("jsonl")), button("Download CSV", saveAs("csv")));
   const list = el(
     "table",
     {className: "records", hidden: true},
@@ -203,15 +213,19 @@ export function recordsView(topic, state, signal) {
   let aborter = new AbortController();
   signal.addEventListener("abort", () => aborter.abort());
   const add = (records, first) => {
-    list.hidden = !rows.childElementCount && !records.length;
-    for (const r of records) rows[first ? "prepend" : "append"](...row(topic.name, r, produceIt, shownAs));
+    list.hidden = downloads.hidden = !rows.childElementCount && !records.length;
+    for (const r of records) rows[first ? "prepend" : "append"](...row(topic.name, r, produceIt, shownAs, fieldName()));
   };
   async function load() {
     aborter.abort();
     aborter = new AbortController();
     const loadSignal = aborter.signal;
     rows.replaceChildren();
-    list.hidden = true;
+    list.hidden = downloads.hidden = true;
+    fieldHead.remove();
+    fieldHead.textContent = fieldHead.title = fieldName();
+    if (fieldName()) list.querySelector("th:last-child").before(fieldHead);
+    controls.replaceChildren();
     foot.replaceChildren();
     notes.replaceChildren();
     const query = {
@@ -226,15 +240,26 @@ export function recordsView(topic, state, signal) {
     try {
       await (selected.order === "live" ? follow(query, loadSignal) : browse(query, loadSignal, 0, 0));
     } catch (err) {
-      if (err.name !== "AbortError") replace(status, failure(err));
+      fail(err);
     }
   }
-  // showNotes adds a response's notes. One that differs from a shown note only in its numbers replaces it.
+  function fail(err) {
+    if (err.name === "AbortError") return;
+    replace(status, failure(err));
+    controls.replaceChildren();
+  }
+  // showNotes adds a response's notes. One that differs from a shown note only in its numbers replaces it. Counts of
+  // records that could not be read are for one response, so they are added up.
   const showNotes = (texts = []) => {
     for (const text of texts) {
-      const kind = text.replace(/(?<![/\d])\d[\d.hms]*/g, "").slice(0, 60);
+      const [, count, noun, what, example] = text.match(/^(\d+) (record|value)s? (.*?)(, such as .*)$/s) || [];
+      const kind = what || text.replace(/(?<![/\d])\d[\d.hms]*/g, "").slice(0, 60);
       const note = [...notes.children].find(p => p.dataset.kind === kind) || notes.appendChild(el("p", {className: "warn", data: {kind}}));
-      note.textContent = "Note: " + text + ".";
+      if (count) {
+        note.total = (note.total || 0) + Number(count);
+        note.example ||= example;
+      }
+      note.textContent = "Note: " + (count ? `${pluralize(note.total, noun)} ${what}${note.example}` : text) + ".";
     }
   };
   // browse adds one page. A request returns after a few seconds, so a search of a large topic takes several.
@@ -255,8 +280,8 @@ export function recordsView(topic, state, signal) {
       wanted -= page.records.length;
       if (!page.more || !wanted || stopped) break;
       status.textContent = `Searching: ${progress()} so far…`;
-      if (!foot.firstChild)
-        foot.append(
+      if (!controls.firstChild)
+        controls.append(
           button("Stop", () => {
             stopped = true;
             status.textContent = "Stopping…";
@@ -271,24 +296,22 @@ export function recordsView(topic, state, signal) {
         : filtered
           ? `${progress()}${page.more ? " so far" : ""}.`
           : pluralize(found, "record") + (page.more ? "" : "; end of results") + ".";
-    foot.replaceChildren();
+    controls.replaceChildren();
     if (page.more)
       foot.append(
-        button(filtered ? "Continue search" : "Show more", () =>
-          browse(query, loadSignal, seen, found).catch(err => err.name !== "AbortError" && replace(status, failure(err))),
-        ),
+        button(filtered ? "Continue search" : "Show more", () => browse(query, loadSignal, seen, found).catch(fail)),
       );
   }
   async function follow(query, loadSignal, found = 0) {
     const resume = () => {
       aborter = new AbortController();
-      follow(query, aborter.signal, found).catch(err => err.name !== "AbortError" && replace(status, failure(err)));
+      follow(query, aborter.signal, found).catch(fail);
     };
-    foot.replaceChildren(
+    controls.replaceChildren(
       button("Stop", () => {
         aborter.abort();
         status.textContent = `Stopped after ${pluralize(found, "record")}.`;
-        foot.replaceChildren(button("Resume", resume));
+        controls.replaceChildren(button("Resume", resume));
       }),
     );
     status.replaceChildren(el("span", {className: "pulse"}), "Waiting for new records…");
@@ -298,7 +321,7 @@ export function recordsView(topic, state, signal) {
         const page = await request("records", {query: {...query, wait_ms: query.at ? 15000 : 0, limit: 200}, signal: loadSignal});
         query.at = page.next;
         add(page.records, true);
-        notes.replaceChildren();
+        notes.replaceChildren(...[...notes.children].filter(note => note.total));
         showNotes(page.notes);
         while (rows.childElementCount > 2 * maxRows) rows.lastChild.remove();
         found += page.records.length;
@@ -317,7 +340,7 @@ export function recordsView(topic, state, signal) {
     "section",
     {"aria-label": "Records"},
     topic.may.read
-      ? [form, status, notes, list, foot]
+      ? [form, el("div", {className: "progress"}, status, controls, downloads), notes, list, foot]
       : el("p", {className: "empty"}, "You do not have permission to read this topic. A super user can grant it with logbook access allow."),
   );
 }
