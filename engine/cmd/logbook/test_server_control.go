@@ -177,10 +177,7 @@ func unquoteArgument(value []byte) string {
 // ServeHTTP handles POST /COMMAND/ARGUMENT/….
 func (s *testServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "application/json")
-	words := strings.FieldsFunc(r.URL.EscapedPath(), func(c rune) bool { return c == '/' })
-	for i, word := range words {
-		words[i], _ = url.PathUnescape(word) // cannot fail, because the word comes from URL.EscapedPath
-	}
+	words := splitPath(r.URL.EscapedPath())
 	a := controlResponse{Error: "use POST /COMMAND/ARGUMENT/…, such as /crash/1, without a query or a body; see logbook test-server --help"}
 	// Accept only POST requests without an Origin header, so that a web page cannot send commands.
 	if r.Method == http.MethodPost && len(words) > 0 && r.Header.Get("Origin") == "" {
@@ -194,6 +191,24 @@ func (s *testServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusBadRequest)
 	}
 	_ = json.NewEncoder(w).Encode(a) // fails only if the client has disconnected
+}
+
+// splitPath returns a command and its arguments. An empty segment is an empty key or value in the commands that produce,
+// and is ignored in the others. A slash at the end counts only if a required argument would be missing without it.
+func splitPath(escaped string) []string {
+	words := strings.Split(strings.TrimLeft(escaped, "/"), "/")
+	for i, word := range words {
+		words[i], _ = url.PathUnescape(word) // cannot fail, because the word comes from URL.EscapedPath
+	}
+	c, ok := findControlCommand(words[0])
+	if !ok || !strings.HasPrefix(c.name(), "produce") {
+		return slices.DeleteFunc(words, func(word string) bool { return word == "" })
+	}
+	required, _, _ := strings.Cut(c.usage, "[")
+	if last := len(words) - 1; words[last] == "" && last >= len(strings.Fields(required)) {
+		return words[:last]
+	}
+	return words
 }
 
 func (c controlCommand) variadic() bool { return strings.HasSuffix(c.usage, "]") }
