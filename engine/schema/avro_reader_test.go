@@ -22,7 +22,8 @@ func TestAvroValues(t *testing.T) {
 		{`{"type":"array","items":"int"}`, "\x03\x04\x02\x04\x02\x06\x00", `[1,2,3]`},
 		{`{"type":"bytes","logicalType":"big-decimal"}`, "\x06\x02\x85\x04", `-1.23`},
 		{`{"type":"fixed","name":"u","size":16,"logicalType":"uuid"}`, strings.Repeat("\xab", 16), `"abababab-abab-abab-abab-abababababab"`},
-		{`{"type":"fixed","name":"d","size":12,"logicalType":"duration"}`, "\x01\x00\x00\x00\x02\x00\x00\x00\x03\x00\x00\x00", `{"months":1,"days":2,"milliseconds":3}`},
+		{`{"type":"fixed","name":"d","size":12,"logicalType":"duration"}`, "\x01\x00\x00\x00\x02\x00\x00\x00\x03\x00\x00\x00",
+			`{"months":1,"days":2,"milliseconds":3}`},
 		{`{"type":"long","logicalType":"timestamp-nanos"}`, "\x01", `"1969-12-31T23:59:59.999999999Z"`},
 		{`{"type":"long","logicalType":"time-micros"}`, "\x01", `"-1µs"`},
 	} {

@@ -54,6 +54,8 @@ func TestValuesWithoutPrefix(t *testing.T) {
 		"events.proto": `syntax = "proto3"; package shop; message Placed { int32 paid = 1; } message Refunded { int32 refunded = 1; }`,
 		"nested.proto": `syntax = "proto3"; message M { map<string, string> m = 1; message A { int32 a = 1; } message B { int32 b = 1; } }`,
 		"any.proto":    `syntax = "proto3"; import "google/protobuf/any.proto"; message E { google.protobuf.Any payload = 1; }`,
+		"group.proto":  `syntax = "proto2"; message M { optional group G = 1 { optional int32 n = 2; } extensions 9; } extend M { optional bool x = 9; }`,
+		"new.proto":    `edition = "2023"; message M { int32 a = 1; int32 b = 2 [features.field_presence = IMPLICIT]; }`,
 		"old.proto":    `syntax = "proto2"; message M { required int32 id = 1; optional int32 n = 2 [default = 5]; }`,
 	} {
 		require.NoError(t, os.WriteFile(name, []byte(text), 0o600))
@@ -76,6 +78,8 @@ func TestValuesWithoutPrefix(t *testing.T) {
 		{"nested.proto#A", "\x00\x00\x00\x00\x01\x04\x00\x02\x08\x07", `{"a":7}`, ""},
 		{"nested.proto#B", "\x00\x00\x00\x00\x01\x04\x00\x02\x08\x07", `{"b":7}`, ""},
 		{"any.proto events.proto", "\x0a\x13\x0a\x0dx/shop.Placed\x12\x02\x08\x07", `{"payload":{"@type":"x/shop.Placed","paid":7}}`, ""},
+		{"group.proto", "\x48\x01\x0b\x10\x07\x0c", `{"G":{"n":7},"[x]":true}`, ""},
+		{"new.proto", "", `{"b":0}`, ""},
 		{"old.proto", "\x10\x07", `{"n":7}`, ""},
 	} {
 		files := strings.Fields(c.files)

@@ -125,30 +125,16 @@ func startSearch(ctx context.Context, log Log, topic string, q Query) (*search, 
 		return nil, err
 	}
 	if q.Group != "" {
-		return s, startAtCommits(ctx, log, q.Group, s.scan.Spans)
+		found, err := query.StartAtCommits(ctx, log.Transport(), q.Group, s.scan.Spans)
+		if err == nil && !found {
+			err = fmt.Errorf("group %q has no committed offset in topic %q; call Groups to list the existing groups", q.Group, topic)
+		}
+		return s, err
 	}
 	if !slices.ContainsFunc(s.scan.Spans, func(span query.Span) bool { return span.Start <= span.HighWatermark }) && parsed.From.Kind == "offset" {
 		return nil, fmt.Errorf("offset %d is beyond the end of every partition that the query reads; write a time as 2001-01-31 12:00", parsed.From.Offset)
 	}
 	return s, nil
-}
-
-// startAtCommits moves the spans to a group's committed offsets. A partition without a commit is read from its start.
-func startAtCommits(ctx context.Context, log Log, group string, spans []query.Span) error {
-	committed, err := log.Transport().Committed(ctx, group)
-	if err != nil {
-		return err
-	}
-	for i := range spans {
-		spans[i].Start = committed[spans[i].Bounds.Partition]
-	}
-	topic := spans[0].Bounds.Partition.Topic
-	for p := range committed {
-		if p.Topic == topic {
-			return nil
-		}
-	}
-	return fmt.Errorf("group %q has no committed offset in topic %q; call Groups to list the existing groups", group, topic)
 }
 
 // rows iterates over the first or last limit matches, merged by timestamp. A limit of 0 means all. It can be used once.

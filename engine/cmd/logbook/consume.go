@@ -28,6 +28,7 @@ type consumeCmd struct {
 	partition int
 	from      string
 	group     string
+	fromGroup string
 	reset     string
 	last      int64
 	until     string
@@ -70,7 +71,8 @@ JSON value, such as customer.id or items.0.sku, or one of key, key.PATH, headers
 offset and timestamp. With --schema-registry or --schema, Avro and Protobuf are read as JSON.
 
 With --group it joins a consumer group, resumes from the committed offsets, follows, and commits the
-records it has printed or filtered out.
+records it has printed or filtered out. To look at what a group has yet to read, use --from-group,
+which joins nothing and commits nothing.
 
 --format takes kcat's tokens: %s value, %k key, %o offset, %p partition, %t topic, %T timestamp in
 ms, %S value length, %K key length, %R value length as a 32-bit big-endian integer, %h headers, %% a
@@ -92,7 +94,8 @@ is the same as --json, which always includes the stored bytes.`,
 	f.StringVarP(&c.from, "from", "o", "earliest", "start position: "+positionHelp)
 	f.Int64VarP(&c.last, "last", "n", 0, "start with the last N records of each partition; 0 means all")
 	f.StringVar(&c.until, "until", "", "stop before this position (same syntax as --from)")
-	f.StringVarP(&c.group, "group", "g", "", "consumer group to join")
+	f.StringVarP(&c.group, "group", "g", "", "consumer group to join and commit for")
+	f.StringVar(&c.fromGroup, "from-group", "", "start at this group's committed offsets, without joining it or committing")
 	f.StringVar(&c.reset, "reset", "", "with --group: resume from earliest or latest if the committed offset is out of range")
 	f.BoolVarP(&c.follow, "follow", "f", false, "keep waiting for new records")
 	f.Int64VarP(&c.count, "count", "c", 0, "stop after this many records; 0 means no limit")
@@ -149,7 +152,11 @@ func (c *consumeCmd) parseFlags(cmd *cobra.Command, topics []string) error {
 	if c.encoding != "text" && !q.HasFilter() { // only the stored bytes are needed
 		q.Decoder = nil
 	}
-	c.matcher = query.NewMatcher(q, c.columns...)
+	var chosen []query.Column
+	if len(c.filter.columns) > 0 {
+		chosen = c.columns
+	}
+	c.matcher = query.NewMatcher(q, chosen...)
 	c.tokens, err = parseFormat(c.format)
 	return err
 }
@@ -266,6 +273,8 @@ func (c *consumeCmd) explainEmptyOutput(w io.Writer, names []string) {
 	switch {
 	case c.matcher.HasFilter():
 		fmt.Fprintf(w, "note: none of the records that were read from %s matches\n", what)
+	case c.fromGroup != "":
+		fmt.Fprintf(w, "note: %s has no records to read after the committed offsets of group %s\n", what, c.fromGroup)
 	case c.blocked && (c.last > 0 || c.begin.Kind == "earliest"): // the note about the open transaction explains it
 	case c.until != "":
 		fmt.Fprintf(w, "note: %s has no records between the start position and %s\n", what, c.until)
@@ -295,6 +304,9 @@ func (c *consumeCmd) noteLocked(text string) {
 
 // consumeInGroup reads as a member of a consumer group, and commits records after printing them.
 func (c *consumeCmd) consumeInGroup(ctx context.Context, cl logClient, topics []string) error {
+	if c.matcher.HasFilter() {
+		c.notef("--group also commits the records that do not match, so group %s will skip them; to look without committing, use --from-group %[1]s", c.group)
+	}
 	opt := stream.MemberOptions{Topics: topics}
 	switch {
 	case c.begin.Kind == "latest" || c.reset == "latest":
@@ -357,6 +369,11 @@ const maxDecodeNotes = 10
 
 func (c *consumeCmd) printIfMatch(ctx context.Context, r *query.Record) error {
 	if ok, err := c.matcher.Match(ctx, r); !ok {
+		if err == nil && r.Problem() != nil && (c.follow || c.group != "") { // the summary may be a long way off
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			c.noteProblemLocked(r)
+		}
 		return err
 	}
 	if err := c.matcher.Decode(ctx, r); err != nil {
@@ -369,15 +386,19 @@ func (c *consumeCmd) printIfMatch(ctx context.Context, r *query.Record) error {
 	}
 	c.seen++
 	c.progress.clear()
-	if r.Err != nil && c.undecodable < maxDecodeNotes {
-		c.undecodable++
-		c.noteLocked(fmt.Sprintf("cannot decode offset %d of %s/%d: %v", r.Offset, r.Topic, r.Partition, r.Err))
-	}
+	c.noteProblemLocked(r)
 	err := c.write(r)
 	if err == nil && c.seen == c.count {
 		err = errCountReached
 	}
 	return err
+}
+
+func (c *consumeCmd) noteProblemLocked(r *query.Record) {
+	if err := r.Problem(); err != nil && c.undecodable < maxDecodeNotes {
+		c.undecodable++
+		c.noteLocked(fmt.Sprintf("cannot decode offset %d of %s/%d: %v", r.Offset, r.Topic, r.Partition, err))
+	}
 }
 
 // timeOf converts Unix milliseconds to a time.

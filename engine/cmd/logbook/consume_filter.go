@@ -33,7 +33,8 @@ func (f *filterFlags) register(flags *pflag.FlagSet) {
 	durationVar(flags, &f.maxLateness, "max-lateness", 0, "how far timestamps can be out of order; stops reading this long after an --until time")
 	// The variable is not the flag's default, because --help would print its password.
 	flags.StringVar(&f.registry, "schema-registry", "", "decode with the schema registry at http[s]://[USER:PASSWORD@]HOST:PORT (LOGBOOK_SCHEMA_REGISTRY)")
-	flags.StringArrayVar(&f.schemaFiles, "schema", nil, "decode values with this .avsc, .proto or JSON Schema file; repeat it for the files that it refers to")
+	flags.StringArrayVar(&f.schemaFiles, "schema", nil,
+		"decode values with this .avsc, .proto or JSON Schema file, or FILE.proto#MESSAGE; repeat it for the files that it refers to")
 }
 
 // registryAddress returns the flag's value, or the variable's if the flag is absent. An empty flag turns decoding off.

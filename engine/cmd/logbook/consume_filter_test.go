@@ -42,7 +42,9 @@ func TestConsumeFilters(t *testing.T) {
 		{"--from 4 --format jsonl --columns key,payment", `{"key":"k0","payment":{"status":"paid"}}` + "\n", ""},
 		{"--field status=paid", "", `one has the fields "id, payment.status"`},
 		{"--key k9", "", "none of the records that were read from t matches"},
-		{"--group g --key k1 --count 1 --format %o,", "1,", ""},
+		{"--group g --key k1 --count 1 --format %o,", "1,", "group g will skip them; to look without committing, use --from-group g"},
+		{"--from-group g --key k1 --format %o,", "3,", ""},
+		{"--from-group g --until 4 --format %o,", "2,3,", ""},
 		{"--group g --count 1 --format %o,", "2,", ""},
 	} {
 		out, errOut, err := run("", strings.Fields("consume t "+c.flags)...)
@@ -53,6 +55,7 @@ func TestConsumeFilters(t *testing.T) {
 	}
 	for flags, want := range map[string]string{
 		"--field status": "PATH=VALUE", "--columns id --json": "requires --format csv", "--format csv --encoding hex": "cannot be combined",
+		"--from-group nobody": "has no committed offset", "--from-group g --group g": "only reads", "--from-group g --last 1": "both set the start",
 		"--max-lateness 1m": "requires a time", "--key=": "is empty", "--schema-registry ftp://alice:hunter2@h": "invalid schema registry address",
 	} {
 		_, _, err := run("", strings.Fields("consume t "+flags)...)

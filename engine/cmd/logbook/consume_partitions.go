@@ -42,6 +42,11 @@ func (c *consumeCmd) readPartitions(ctx context.Context, transport stream.Transp
 	if err != nil {
 		return err
 	}
+	if c.fromGroup != "" {
+		if err := c.startAtCommits(ctx, transport, spans); err != nil {
+			return err
+		}
+	}
 	c.noteBlocked(ctx, transport, spans)
 	var readers []*partitionReader
 	for _, span := range spans {
@@ -89,6 +94,24 @@ func (c *consumeCmd) listPartitions(topics []wire.Topic) (partitions []stream.Pa
 		}
 	}
 	return partitions, nil
+}
+
+// startAtCommits applies --from-group, and warns about committed offsets that are out of range.
+func (c *consumeCmd) startAtCommits(ctx context.Context, transport stream.Transport, spans []query.Span) error {
+	found, err := query.StartAtCommits(ctx, transport, c.fromGroup, spans)
+	if err != nil {
+		return err
+	}
+	if !found {
+		return fmt.Errorf(`group %q has no committed offset in the topics to read; "logbook group list" shows the groups`, c.fromGroup)
+	}
+	for i, s := range spans {
+		if start := min(max(s.Start, s.Bounds.Start), s.HighWatermark); start != s.Start {
+			c.notef("group %s has committed offset %d of %v, which is out of range; starting at %d", c.fromGroup, s.Start, s.Bounds.Partition, start)
+			spans[i].Start = start
+		}
+	}
+	return nil
 }
 
 // noteBlocked names the open transactions that hide a part of the spans.

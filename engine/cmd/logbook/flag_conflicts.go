@@ -22,6 +22,8 @@ var flagConflicts = slices.Concat([]flagRule{
 	{"consume", "group", []string{"partition"}, "the group assigns the partitions"},
 	{"consume", "group", []string{"until"}, "a group member commits everything it fetches; use --count to stop"},
 	{"consume", "group", []string{"last"}, "a group starts at its committed offset; logbook group reset moves it"},
+	{"consume", "from-group", []string{"group"}, "--group commits, and --from-group only reads"},
+	{"consume", "from-group", []string{"from", "last"}, "both set the start position"},
 	{"consume", "last", []string{"from"}, "both set the start position"},
 	{"consume", "from", []string{"reset"}, "both set the start position of a group without a valid committed offset"},
 	{"consume", "json", []string{"format", "encoding", "key-separator"}, "JSON output has a fixed format"},

@@ -146,8 +146,11 @@ func (m *Matcher) isShadowed(ctx context.Context, w *watchedColumn, r *Record) b
 		if w.sampled.Add(1) > maxSampled {
 			return false
 		}
-		p.payload = &payload{}
-		p.json, _ = m.Decoder.DecodeValue(ctx, r.Record) // the query does not depend on this value
+		decoded, err := m.Decoder.DecodeValue(ctx, r.Record)
+		if fatalError(ctx, err) != nil { // the query does not depend on this value, so it must not wait for the Decoder again
+			w.sampled.Store(maxSampled)
+		}
+		p.payload, p.json = &payload{}, decoded
 	}
 	if !bytes.Contains(p.stored, w.quotedName) && !bytes.Contains(p.json, w.quotedName) {
 		return false

@@ -25,13 +25,14 @@ func notesAfter(t *testing.T, m *Matcher, values ...string) string {
 func TestUnreadableRecordsAreCounted(t *testing.T) {
 	const unread = "2 records could not be searched for fields, such as offset 1 of t/0: "
 	for value, want := range map[string]string{
-		`{"a":1,"b":`:           unread + "invalid JSON: it ends too early",
-		`{"a":2,"b":`:           unread + "invalid JSON: it ends too early",
-		`{"a":2}{"a":1}`:        unread + `invalid JSON at "{\"a\":1}"`,
-		`{'a': 1}`:              unread + `invalid JSON at "'a': 1}"`,
-		`"{\"a\":1}"`:           unread + "it contains JSON, but is not a JSON object",
-		"\x1f\x8b\x08\x00":      unread + "it is binary data, not JSON",
-		"\x00\x00\x00\x00\x07a": "2 values with a schema ID, probably Avro or Protobuf, cannot be decoded without a schema registry or a schema file, such as offset 1 of t/0",
+		`{"a":1,"b":`:      unread + "invalid JSON: it ends too early",
+		`{"a":2,"b":`:      unread + "invalid JSON: it ends too early",
+		`{"a":2}{"a":1}`:   unread + `invalid JSON at "{\"a\":1}"`,
+		`{'a': 1}`:         unread + `invalid JSON at "'a': 1}"`,
+		`"{\"a\":1}"`:      unread + "it contains JSON, but is not a JSON object",
+		"\x1f\x8b\x08\x00": unread + "it is binary data, not JSON",
+		"\x00\x00\x00\x00\x07a": "2 values with a schema ID, probably Avro or Protobuf, cannot be decoded " +
+			"without a schema registry or a schema file, such as offset 1 of t/0",
 		strings.Repeat("[", 40) + `{"a":1}` + strings.Repeat("]", 40): unread + "the path leads through more than 32 levels",
 		"plain text": "",
 		"":           "",

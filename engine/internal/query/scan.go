@@ -166,7 +166,7 @@ func (c *cursor) keep(r *Record) int {
 }
 
 func (r *Record) memory() int {
-	return recordOverhead + r.Size() + len(r.DecodedKey) + len(r.DecodedValue)
+	return recordOverhead + r.Size() + len(r.DecodedKey) + len(r.DecodedValue) + len(r.key.repaired) + len(r.value.repaired)
 }
 
 func (s *Scan) fillForward(ctx context.Context, c *cursor) error {

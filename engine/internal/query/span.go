@@ -102,6 +102,26 @@ func (m *Matcher) locate(ctx context.Context, t stream.Transport, p stream.Parti
 	return s, err
 }
 
+// StartAtCommits moves spans to a group's committed offsets, without joining it. A partition without a commit keeps its
+// start. It reports whether the group has committed in any of the spans' topics.
+func StartAtCommits(ctx context.Context, t stream.Transport, group string, spans []Span) (found bool, err error) {
+	committed, err := t.Committed(ctx, group)
+	if err != nil {
+		return false, err
+	}
+	topics := map[string]bool{}
+	for i, s := range spans {
+		topics[s.Bounds.Partition.Topic] = true
+		if offset, ok := committed[s.Bounds.Partition]; ok {
+			spans[i].Start = offset
+		}
+	}
+	for p := range committed {
+		found = found || topics[p.Topic]
+	}
+	return found, nil
+}
+
 // resolve converts a position to an offset. "The last N records" counts those that pass the filters.
 func (m *Matcher) resolve(ctx context.Context, t stream.Transport, p quantity.Position, bounds browse.Range) (int64, error) {
 	if p.Kind != "last" || !m.HasFilter() {

@@ -11,7 +11,8 @@ import (
 
 func FuzzValidate(f *testing.F) {
 	for _, text := range []string{
-		order, "", " ", "-", "-0.5e+3", "01", "1.", "1e", `"\u12g4"`, `"\ud800"`, `"\x"`, "\"\t\"", "\"\xff\"", "\"\ufffd\"", `{"a" 1}`, `{"a":1,}`, `[1 2]`, `[]]`, "nul",
+		order, "", " ", "-", "-0.5e+3", "01", "1.", "1e", `"\u12g4"`, `"\ud800"`, `"\x"`, "\"\t\"", "\"\xff\"", "\"\ufffd\"",
+		`{"a" 1}`, `{"a":1,}`, `[1 2]`, `[]]`, "nul",
 		strings.Repeat("[", maxNesting) + strings.Repeat("]", maxNesting), strings.Repeat("[", maxNesting+1) + strings.Repeat("]", maxNesting+1),
 	} {
 		f.Add([]byte(text))
