@@ -68,6 +68,7 @@ type Client struct {
 
 	lookups   singleflight
 	sequences sequencePool
+	expansion expansionRatios
 }
 
 // cachedTopic is a topic's metadata and the time it was loaded.

@@ -1,7 +1,9 @@
 package client
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -50,18 +52,34 @@ func (c *Client) sendBatch(ctx context.Context, p wire.TopicPartition, acks stri
 	return Produced{Topic: p.Topic, Partition: r.Partition, Offset: r.Offset, Timestamp: time.UnixMilli(r.Timestamp)}, err
 }
 
+// defaultFetchBytes is what the protocol assumes for a fetch without a limit.
+const defaultFetchBytes = 1 << 20
+
 // fetch reads records from a partition. The caller owns the returned bytes.
 func (c *Client) fetch(
 	ctx context.Context, name string, partition int, offset int64, maxBytes int, wait time.Duration,
 ) (wire.FetchReply, []record.Record, error) {
+	maxBytes = cmp.Or(max(maxBytes, 0), defaultFetchBytes)
 	q := wire.Fetch{
-		Topic: name, Partition: partition, Offset: offset, MaxBytes: maxBytes, WaitMS: wait.Milliseconds(),
-		LeaderEpoch: c.observeEpoch(name, partition, 0), Batches: true,
+		Topic: name, Partition: partition, Offset: offset, MaxBytes: c.expansion.storedBytes(name, maxBytes), WaitMS: wait.Milliseconds(),
+		LeaderEpoch: c.observeEpoch(name, partition, 0), Batches: true, Codecs: knownCodecs(),
 	}
 	r, err := retry[wire.FetchReply](ctx, c, c.leader(name, partition), "fetch", q, wait)
 	c.observeEpoch(name, partition, r.LeaderEpoch)
 	if err != nil {
 		return r, nil, err
+	}
+	if r.Compression != "" && len(r.Batches) > 0 {
+		d, err := decompressBatches(r.Batches, offset, maxBytes)
+		if err != nil {
+			return wire.FetchReply{}, nil, &wire.Error{Code: wire.Damaged, Message: fmt.Sprintf("reading %s/%d from offset %d: %v", name, partition, offset, err)}
+		}
+		c.expansion.observe(name, d.ratio)
+		r.NextOffset, r.Batches = cmp.Or(d.rest, r.NextOffset), nil
+		return r, d.records, nil
+	}
+	if len(r.Batches)+len(r.Records) > 0 {
+		c.expansion.observe(name, 1)
 	}
 	records, err := decodeBatches(r.Batches, offset)
 	// The broker may return records as JSON instead of binary batches, so collect those too.
@@ -72,7 +90,7 @@ func (c *Client) fetch(
 	return r, records, err
 }
 
-// decodeBatches decodes record batches, skipping the records below minOffset. The returned records share memory with
+// decodeBatches decodes uncompressed record batches, skipping the records below minOffset. The returned records share memory with
 // data.
 func decodeBatches(data []byte, minOffset int64) ([]record.Record, error) {
 	frames, err := record.ParseAll(record.V2, data)
@@ -85,7 +103,7 @@ func decodeBatches(data []byte, minOffset int64) ([]record.Record, error) {
 	}
 	out := make([]record.Record, 0, n)
 	for _, f := range frames {
-		var it record.Iterator // one iterator per batch, because the decoded records can point into the iterator's buffer
+		var it record.Iterator
 		for it.Reset(f); it.Next(); {
 			if r := it.Record(); r.Offset >= minOffset {
 				r.Headers = slices.Clone(r.Headers)

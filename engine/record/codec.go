@@ -65,6 +65,9 @@ func init() { codecs[Gzip] = gzipCodec{} }
 // importing logbook/engine/record/compression registers snappy, lz4 and zstd.
 func RegisterCodec(c Compression, codec Codec) { codecs[c] = codec }
 
+// HasCodec reports whether the program can compress and decompress batches of this kind.
+func (c Compression) HasCodec() bool { return c > None && int(c) < len(codecs) && codecs[c] != nil }
+
 func codecFor(c Compression) (Codec, error) {
 	if c <= None || int(c) >= len(codecs) {
 		return nil, frameError(2, "attributes", v2AtAttributes, ErrMalformed, "unknown %s", c)

@@ -3,9 +3,12 @@ package server
 import (
 	"cmp"
 	"context"
+	"slices"
+	"strings"
 	"sync"
 	"time"
 
+	"logbook/engine/commitlog"
 	"logbook/engine/record"
 	"logbook/engine/replica"
 	"logbook/engine/service"
@@ -92,7 +95,7 @@ func handleFetch(s *session, q wire.Fetch, reply func(any, error)) {
 			epoch = t.Epoch
 		}
 		if q.Batches {
-			if r, ok := buildBatchReply(epoch, f); ok {
+			if r, ok := buildBatchReply(epoch, f, q.Codecs); ok {
 				reply(borrowedReply{r, f.Free}, nil)
 				return
 			}
@@ -135,26 +138,39 @@ func (w *longPoll) park(cancel func()) {
 	}
 }
 
-// buildBatchReply returns a fetch response that carries the batches exactly as stored. It reports false if Logbook's
-// own client could not read them: that client needs uncompressed batches in Kafka's v2 format, with no aborted
-// transactions.
-func buildBatchReply(epoch int32, f service.Fetched) (r wire.FetchReply, ok bool) {
-	if f.Format != record.V2 || len(f.Frames) == 0 || len(f.Aborted) > 0 {
-		return r, false
+// buildBatchReply returns a fetch response that carries the batches as stored, except those of aborted transactions. It
+// reports false if the client could not read them: it needs Kafka's v2 format, and one of the codecs that it lists.
+func buildBatchReply(epoch int32, f service.Fetched, codecs string) (_ wire.FetchReply, ok bool) {
+	if f.Format != record.V2 || len(f.Frames) == 0 {
+		return wire.FetchReply{}, false
 	}
 	frames, err := record.DescribeAll(f.Format, f.Frames)
 	if err != nil {
-		return r, false
+		return wire.FetchReply{}, false
 	}
+	r := wire.FetchReply{
+		Records: []wire.Record{}, NextOffset: f.Next, HighWatermark: f.Look.LastStableOffset,
+		LogStartOffset: f.Look.LogStartOffset, LeaderEpoch: f.Look.LeaderEpoch, TopicEpoch: epoch,
+	}
+	accepted := strings.Split(codecs, ",")
 	for _, frame := range frames {
-		if frame.Attributes.Compression() != record.None {
-			return r, false
+		if codec := frame.Attributes.Compression(); codec != record.None {
+			r.Compression = codec.String()
+			if !slices.Contains(accepted, r.Compression) {
+				return wire.FetchReply{}, false
+			}
 		}
 	}
-	return wire.FetchReply{
-		Records: []wire.Record{}, NextOffset: f.Next, HighWatermark: f.Look.LastStableOffset,
-		LogStartOffset: f.Look.LogStartOffset, LeaderEpoch: f.Look.LeaderEpoch, TopicEpoch: epoch, Batches: f.Frames,
-	}, true
+	if len(f.Aborted) == 0 {
+		r.Batches = f.Frames
+		return r, true
+	}
+	for _, frame := range frames {
+		if !slices.ContainsFunc(f.Aborted, func(t commitlog.Transaction) bool { return t.Covers(frame) }) {
+			r.Batches = append(r.Batches, frame.Bytes...)
+		}
+	}
+	return r, true
 }
 
 // buildRecordReply returns a fetch response with the decoded records, beginning at startOffset.

@@ -223,6 +223,8 @@ type Fetch struct {
 	WaitMS      int64  `json:"wait_ms,omitempty" doc:"how long to wait for the first record"`
 	LeaderEpoch int32  `json:"leader_epoch,omitempty" doc:"highest leader epoch that the client has seen; a leader with a lower epoch rejects the request"`
 	Batches     bool   `json:"batches,omitempty" doc:"the reply may have stored batches after its JSON, instead of records; the first may begin before the offset"`
+	// Codecs is ignored by brokers of release 1.3 and earlier.
+	Codecs string `json:"codecs,omitempty" doc:"with batches: the codecs that the client can decompress, as in gzip,snappy,lz4,zstd; others come as records"`
 }
 
 // FetchReply is the response to Fetch.
