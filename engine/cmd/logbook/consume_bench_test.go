@@ -74,7 +74,7 @@ func BenchmarkCompressed(b *testing.B) {
 	used := measureCPU(b, ways)
 	for _, name := range []string{"lz4", "zstd"} {
 		b.ReportMetric(float64(used["native-"+name])/float64(used["kafka-"+name]), name+"-native/kafka")
-		b.ReportMetric(float64(used["web-"+name])/float64(used["web-none"]), name+"-web/uncompressed")
+		b.ReportMetric(float64(used["web-"+name])/float64(used["web-uncompressed"]), name+"-web/uncompressed")
 	}
 }
 
