@@ -98,7 +98,7 @@ func (c Column) appendValues(out []Value, r *Record) []Value {
 	var err error
 	if doc := p.document(); doc != nil {
 		found := len(out)
-		out = appendFields(out, doc, c.path, 0)
+		out = appendFields(out, members{data: doc, lengths: p.lengths[:]}, c.path, 0)
 		if slices.ContainsFunc(out[found:], Value.isMissing) {
 			out, err = slices.DeleteFunc(out, Value.isMissing), errTooDeep
 		}

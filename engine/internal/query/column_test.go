@@ -2,7 +2,9 @@ package query
 
 import (
 	"encoding/json"
+	"strings"
 	"testing"
+	"unicode/utf8"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -33,19 +35,24 @@ func FuzzColumn(f *testing.F) {
 		f.Add(value, "a")
 		f.Add(value, "items[1].tags.0")
 	}
+	f.Add(`{"long":"`+strings.Repeat("x", 1<<16)+`","a":1}`, "a")
+	f.Add(strings.TrimPrefix(strings.TrimSuffix(wideObject(0, 40), "}"), `{"":`), "39")
 	f.Fuzz(func(t *testing.T, value, path string) {
 		r := recordOf(value)
 		line := AppendJSONLine(nil, append(RecordColumns(), NewColumn(path)), r)
 		require.True(t, json.Valid(line), "%s", line)
 		matches(t, Query{Fields: []Condition{{NewColumn(path), "1"}}}, r.Record)
 		var object map[string]any
-		if json.Unmarshal([]byte(value), &object) != nil {
+		if !utf8.ValidString(value) || json.Unmarshal([]byte(value), &object) != nil {
 			return
 		}
 		for _, field := range r.Fields(1) {
 			var got any
 			require.NoError(t, json.Unmarshal(field.Value.AppendJSON(nil), &got))
 			require.Equal(t, object[NewColumn(field.Name).path], got)
+			if !strings.ContainsAny(field.Name, ".[") {
+				require.Equal(t, field.Value, NewColumn(field.Name).Value(r))
+			}
 		}
 	})
 }

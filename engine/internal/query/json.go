@@ -10,7 +10,7 @@ import (
 // The functions in this file find fields without parsing the rest of a document. The document must be valid.
 
 func skipSpace(data []byte, at int) int {
-	for at < len(data) && (data[at] == ' ' || data[at] == '\n' || data[at] == '\t' || data[at] == '\r') {
+	for at < len(data) && data[at] <= ' ' && (data[at] == ' ' || data[at] == '\n' || data[at] == '\t' || data[at] == '\r') {
 		at++
 	}
 	return at
@@ -18,20 +18,15 @@ func skipSpace(data []byte, at int) int {
 
 // skipString returns the index after the string that starts at data[at].
 func skipString(data []byte, at int) int {
-	for start := at; ; {
-		n := bytes.IndexByte(data[at+1:], '"')
-		if n < 0 {
-			return len(data)
-		}
-		at += 1 + n
-		before := at
-		for before > start && data[before-1] == '\\' {
-			before--
-		}
-		if (at-before)%2 == 0 { // an odd number of backslashes escapes the quote
+	for at++; at < len(data); at++ {
+		switch data[at] {
+		case '"':
 			return at + 1
+		case '\\':
+			at++
 		}
 	}
+	return len(data)
 }
 
 // skipValue returns the index after the value that starts at data[at].
@@ -66,9 +61,10 @@ func skipValue(data []byte, at int) int {
 
 // members iterates over the fields of an object or the elements of an array.
 type members struct {
-	data        []byte // starts with { or [
-	at          int    // index of the punctuation before the next member
-	name, value []byte // name is nil in an array
+	data        []byte   // starts with { or [
+	at          int      // index of the punctuation before the next member
+	name, value []byte   // name is nil in an array
+	lengths     []uint16 // of the next values, as far as an outline has them
 }
 
 func (m *members) next() bool {
@@ -85,7 +81,13 @@ func (m *members) next() bool {
 		m.name = unquote(data[at:end])
 		at = skipSpace(data, min(skipSpace(data, end)+1, len(data)))
 	}
-	end := skipValue(data, at)
+	end := at
+	if len(m.lengths) > 0 {
+		end, m.lengths = at+int(m.lengths[0]), m.lengths[1:]
+	}
+	if end == at {
+		end = skipValue(data, at)
+	}
 	m.value, m.at = data[at:end], skipSpace(data, end)
 	return end > at
 }
@@ -120,7 +122,8 @@ const maxDepth = 32
 // appendFields appends the values at a path in a JSON value. Dots separate the path's names, but may also be part of a
 // name. In an array, a number selects one element, as in items.0 or items[0], and a name applies to every element.
 // A missing value stands for a part that lies beyond maxDepth.
-func appendFields(out []Value, raw []byte, path string, depth int) []Value {
+func appendFields(out []Value, m members, path string, depth int) []Value {
+	raw := m.data
 	if raw[0] != '{' && raw[0] != '[' {
 		return out
 	}
@@ -131,11 +134,11 @@ func appendFields(out []Value, raw []byte, path string, depth int) []Value {
 	if raw[0] == '[' {
 		index, afterIndex = cutIndex(path)
 	}
-	for m, i := (members{data: raw}), 0; m.next(); i++ {
+	for i := 0; m.next(); i++ {
 		var rest string
 		switch n := len(m.name); {
 		case raw[0] == '[' && index < 0:
-			out = appendFields(out, m.value, path, depth+1)
+			out = appendFields(out, members{data: m.value}, path, depth+1)
 			continue
 		case i == index:
 			rest = afterIndex
@@ -148,9 +151,9 @@ func appendFields(out []Value, raw []byte, path string, depth int) []Value {
 		case rest == "":
 			out = append(out, jsonValue(m.value))
 		case rest[0] == '.':
-			out = appendFields(out, m.value, rest[1:], depth+1)
+			out = appendFields(out, members{data: m.value}, rest[1:], depth+1)
 		case rest[0] == '[' && m.value[0] == '[':
-			out = appendFields(out, m.value, rest, depth+1)
+			out = appendFields(out, members{data: m.value}, rest, depth+1)
 		}
 	}
 	return out

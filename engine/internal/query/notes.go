@@ -156,7 +156,7 @@ func (m *Matcher) isShadowed(ctx context.Context, w *watchedColumn, r *Record) b
 		return false
 	}
 	doc := p.document()
-	return doc != nil && len(appendFields(nil, doc, w.Name, 0)) > 0
+	return doc != nil && len(appendFields(nil, members{data: doc}, w.Name, 0)) > 0
 }
 
 // operator matches what a user may expect a condition's value to support: a second condition, or a wildcard.

@@ -33,7 +33,8 @@ type payload struct {
 	parsed   bool   // the remaining fields are set
 	valid    bool   // it is JSON as it stands
 	repaired []byte // its JSON, if ReadJSON had to change it
-	invalid  error  // why it is not JSON, although it starts like it
+	lengths  outline
+	invalid  error // why it is not JSON, although it starts like it
 }
 
 // NewRecord returns a Record that has not been decoded.
@@ -90,7 +91,7 @@ func (p part) text() []byte {
 func (p part) document() []byte {
 	text := p.text()
 	if !p.parsed && (p.json != nil || startsLikeJSON(text)) {
-		doc, repaired, err := ReadJSON(text)
+		doc, repaired, err := readJSON(text, &p.lengths)
 		p.valid, p.invalid = err == nil && !repaired, err
 		if repaired {
 			p.repaired = doc

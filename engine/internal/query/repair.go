@@ -27,12 +27,17 @@ func TooLarge(storedBytes int) error {
 //   - NaN, Infinity and -Infinity become strings.
 //   - In a string, a control character is escaped, and a byte that is not UTF-8 is read as Latin-1.
 func ReadJSON(data []byte) (valid []byte, repaired bool, err error) {
-	if _, ok := validate(data); ok {
+	return readJSON(data, &outline{})
+}
+
+func readJSON(data []byte, lengths *outline) (valid []byte, repaired bool, err error) {
+	if _, ok := validate(data, lengths); ok {
 		return data, false, nil
 	}
 	limit := MemoryLimit(len(data))
 	fixed := repair(bytes.TrimRight(toUTF8(data), "\x00"), limit)
-	switch at, ok := validate(fixed); {
+	*lengths = outline{}
+	switch at, ok := validate(fixed, lengths); {
 	case len(fixed) > limit:
 		return nil, false, TooLarge(len(data))
 	case ok:

@@ -1,7 +1,8 @@
 package query
 
 import (
-	"bytes"
+	"encoding/binary"
+	"math/bits"
 	"strings"
 	"unicode/utf8"
 )
@@ -9,163 +10,169 @@ import (
 // maxNesting is the depth beyond which package encoding/json rejects a document.
 const maxNesting = 10_000
 
-// validate reports whether data is valid JSON in UTF-8, and if not, at which index it stops being so. A field filter
-// validates every record, for which json.Valid is too slow.
-func validate(data []byte) (at int, ok bool) {
-	v := validator{data: data}
-	ok = v.value(0) && v.at == len(data)
-	return v.at, ok
-}
+// outline has the lengths of the values of a document's first members, so that a search for a field need not scan them
+// again. A length that is unknown or too large is 0.
+type outline [32]uint16
 
-// validator has a method for each part of JSON's grammar, which consumes that part or reports false.
-type validator struct {
-	data []byte
-	at   int
-}
-
-func (v *validator) take(c byte) bool {
-	if v.at < len(v.data) && v.data[v.at] == c {
-		v.at++
-		return true
+// validate reports whether data is valid JSON in UTF-8, and if not, at which index it stops being so. It fills in lengths,
+// which may be nil. A field filter validates every record, for which json.Valid is too slow.
+func validate(data []byte, lengths *outline) (at int, ok bool) {
+	if at = validValue(data, skipSpace(data, 0), 0, lengths); at < 0 {
+		return ^at, false
 	}
-	return false
+	at = skipSpace(data, at)
+	return at, at == len(data)
 }
 
-func (v *validator) space() { v.at = skipSpace(v.data, v.at) }
+// The functions below return the index after the part of JSON's grammar that starts at data[at]. If it is invalid, they
+// return the bitwise complement of the index of the fault, which is negative.
 
-func (v *validator) value(depth int) (ok bool) {
-	v.space()
-	if v.at == len(v.data) {
-		return false
+func validValue(data []byte, at, depth int, lengths *outline) int {
+	if at == len(data) {
+		return ^at
 	}
-	switch v.data[v.at] {
+	switch data[at] {
 	case '"':
-		ok = v.text()
+		return validString(data, at)
 	case '{':
-		ok = v.container('}', depth)
+		return validContainer(data, at, '}', depth, lengths)
 	case '[':
-		ok = v.container(']', depth)
+		return validContainer(data, at, ']', depth, lengths)
 	case 't':
-		ok = v.word("true")
+		return validWord(data, at, "true")
 	case 'f':
-		ok = v.word("false")
+		return validWord(data, at, "false")
 	case 'n':
-		ok = v.word("null")
-	default:
-		ok = v.number()
+		return validWord(data, at, "null")
 	}
-	if ok {
-		v.space()
-	}
-	return ok
+	return validNumber(data, at)
 }
 
-func (v *validator) container(end byte, depth int) bool {
+func isAt(data []byte, at int, c byte) bool { return uint(at) < uint(len(data)) && data[at] == c }
+
+func validContainer(data []byte, at int, closing byte, depth int, lengths *outline) int {
 	if depth == maxNesting {
-		return false
+		return ^at
 	}
-	v.at++
-	v.space()
-	if v.take(end) {
-		return true
+	if at = skipSpace(data, at+1); isAt(data, at, closing) {
+		return at + 1
 	}
-	for {
-		if (end == '}' && !v.name()) || !v.value(depth+1) {
-			return false
+	for i := 0; ; i++ {
+		if closing == '}' {
+			if !isAt(data, at, '"') {
+				return ^at
+			}
+			if at = validString(data, at); at < 0 {
+				return at
+			}
+			if at = skipSpace(data, at); !isAt(data, at, ':') {
+				return ^at
+			}
+			at = skipSpace(data, at+1)
 		}
-		if !v.take(',') {
-			return v.take(end)
+		end := validValue(data, at, depth+1, nil)
+		if end < 0 {
+			return end
 		}
+		if lengths != nil && i < len(lengths) && end-at < 1<<16 {
+			lengths[i] = uint16(end - at)
+		}
+		if at = skipSpace(data, end); isAt(data, at, closing) {
+			return at + 1
+		}
+		if !isAt(data, at, ',') {
+			return ^at
+		}
+		at = skipSpace(data, at+1)
 	}
 }
 
-func (v *validator) name() bool {
-	v.space()
-	if !v.text() {
-		return false
+func validString(data []byte, at int) int {
+	for at++; at < len(data); {
+		if len(data)-at >= 8 {
+			special := specialBytes(binary.LittleEndian.Uint64(data[at:]))
+			if special == 0 {
+				at += 8
+				continue
+			}
+			at += bits.TrailingZeros64(special) / 8
+		}
+		switch c := data[at]; {
+		case c == '"':
+			return at + 1
+		case c == '\\':
+			if at = validEscape(data, at); at < 0 {
+				return at
+			}
+		case c >= ' ' && c < utf8.RuneSelf:
+			at++
+		default:
+			_, size := utf8.DecodeRune(data[at:])
+			if size < 2 { // a control character or invalid UTF-8
+				return ^at
+			}
+			at += size
+		}
 	}
-	v.space()
-	return v.take(':')
+	return ^at
 }
 
-// isPlain marks the bytes that stand for themselves in a string.
-var isPlain = func() (plain [256]bool) {
-	for c := ' '; c < utf8.RuneSelf; c++ {
-		plain[c] = c != '"' && c != '\\'
-	}
-	return plain
-}()
+// specialBytes looks at eight bytes at once. The lowest bit that it sets belongs to the first quote, backslash, control
+// character or byte beyond ASCII.
+func specialBytes(x uint64) uint64 {
+	const ones = 0x0101010101010101
+	return (((x ^ ones*'"') - ones) | ((x ^ ones*'\\') - ones) | (x - ones*' ') | x) & (ones * 0x80)
+}
 
-func (v *validator) text() bool {
-	if !v.take('"') {
-		return false
+func validEscape(data []byte, at int) int {
+	allowed, end := `"\/bfnrt`, at+2
+	if isAt(data, at+1, 'u') {
+		allowed, at, end = "0123456789abcdefABCDEF", at+1, at+6
 	}
-	for {
-		data, at := v.data, v.at
-		for at < len(data) && isPlain[data[at]] {
+	for at++; at < end; at++ {
+		if at == len(data) || strings.IndexByte(allowed, data[at]) < 0 {
+			return ^at
+		}
+	}
+	return end
+}
+
+func validWord(data []byte, at int, word string) int {
+	if end := at + len(word); end <= len(data) && string(data[at:end]) == word {
+		return end
+	}
+	return ^at
+}
+
+func validNumber(data []byte, at int) int {
+	if data[at] == '-' {
+		at++
+	}
+	if isAt(data, at, '0') {
+		at++
+	} else {
+		at = validDigits(data, at)
+	}
+	if isAt(data, at, '.') {
+		at = validDigits(data, at+1)
+	}
+	if isAt(data, at, 'e') || isAt(data, at, 'E') {
+		at++
+		if isAt(data, at, '+') || isAt(data, at, '-') {
 			at++
 		}
-		v.at = at
-		if v.take('"') {
-			return true
-		}
-		if v.take('\\') {
-			if !v.escape() {
-				return false
-			}
-			continue
-		}
-		_, size := utf8.DecodeRune(data[at:])
-		if size < 2 { // the end, a control character or invalid UTF-8
-			return false
-		}
-		v.at += size
+		at = validDigits(data, at)
 	}
+	return at
 }
 
-func (v *validator) escape() bool {
-	if !v.take('u') {
-		return v.oneOf(`"\/bfnrt`)
+func validDigits(data []byte, at int) int {
+	end := at
+	for end < len(data) && data[end]-'0' <= 9 {
+		end++
 	}
-	for range 4 {
-		if !v.oneOf("0123456789abcdefABCDEF") {
-			return false
-		}
+	if end == at {
+		return ^at
 	}
-	return true
-}
-
-func (v *validator) oneOf(set string) bool {
-	return v.at < len(v.data) && strings.IndexByte(set, v.data[v.at]) >= 0 && v.take(v.data[v.at])
-}
-
-func (v *validator) word(w string) bool {
-	if !bytes.HasPrefix(v.data[v.at:], []byte(w)) {
-		return false
-	}
-	v.at += len(w)
-	return true
-}
-
-func (v *validator) number() bool {
-	v.take('-')
-	if !v.take('0') && !v.digits() {
-		return false
-	}
-	if v.take('.') && !v.digits() {
-		return false
-	}
-	if v.take('e') || v.take('E') {
-		v.oneOf("+-")
-		return v.digits()
-	}
-	return true
-}
-
-func (v *validator) digits() bool {
-	start := v.at
-	for v.at < len(v.data) && v.data[v.at]-'0' <= 9 {
-		v.at++
-	}
-	return v.at > start
+	return end
 }

@@ -18,7 +18,7 @@ func FuzzValidate(f *testing.F) {
 		f.Add([]byte(text))
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
-		_, ok := validate(data)
+		_, ok := validate(data, nil)
 		require.Equal(t, json.Valid(data) && utf8.Valid(data), ok)
 		if fixed, _, err := ReadJSON(data); err == nil {
 			require.True(t, json.Valid(fixed) && utf8.Valid(fixed), "%q", fixed)
