@@ -54,7 +54,9 @@ func TestSources(t *testing.T) {
 		}
 		drawn, err := filepath.Glob(filepath.Join("tutorials", name, "pictures", "*.svg"))
 		require.NoError(t, err)
-		assert.Equal(t, len(drawn), pictures, "%s has the pictures that its source shows", name)
+		if name != "experiment" { // it has no Markdown source
+			assert.Equal(t, len(drawn), pictures, "%s has the pictures that its source shows", name)
+		}
 		index, err := os.ReadFile(filepath.Join(b.src, "index.md"))
 		require.NoError(t, err)
 		assert.Contains(t, string(index), "\n"+name+"\n", "the book's sections")

@@ -106,7 +106,7 @@ func (b *book) prepare() error {
 	if err != nil {
 		return err
 	}
-	for _, file := range lessons {
+	for _, file := range append([]string{"notebooks/experiment.ipynb"}, lessons...) {
 		if err := b.copyLesson(file); err != nil {
 			return fmt.Errorf("%s: %w", file, err)
 		}

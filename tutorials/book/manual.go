@@ -33,6 +33,8 @@ func (b *book) copyManual() error {
 				return "](../" + lesson[1] + ".ipynb" + anchor + ")"
 			}
 			switch target {
+			case "notebooks/experiment.ipynb":
+				return "](../experiment.ipynb)"
 			case "tutorials/glossary.md":
 				return "](../glossary.md" + anchor + ")"
 			case "tutorials/book/index.md", "tutorials/README.md", "README.md":

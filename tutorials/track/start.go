@@ -73,7 +73,7 @@ func Reset(root, lesson string, now time.Time) (restored []string, err error) {
 	step, isStep := StepOf(lesson)
 	known := false
 	for _, f := range starterFiles(root) {
-		own := strings.HasPrefix(f.to, lesson+"-")
+		own := strings.HasPrefix(f.to, lesson+"-") || f.to == lesson+".ipynb"
 		part := isStep && filepath.Dir(f.to) == step.Part
 		known = known || own
 		if part && !strings.HasSuffix(f.to, "_test.go") {

@@ -119,6 +119,26 @@ func TestStartUpdatesOnlyUneditedNotebooks(t *testing.T) {
 	assert.Contains(t, start("v4", "v4"), "answered in the tracked notebook")
 }
 
+func TestStartNeverReplacesTheReadersExperiment(t *testing.T) {
+	dir := newProject(t)
+	created, err := Start(dir)
+	require.NoError(t, err)
+	require.Contains(t, created, "mine/experiment.ipynb")
+	copied := readFile(t, dir, mine, "experiment.ipynb")
+
+	tracked := readFile(t, dir, "notebooks", "experiment.ipynb")
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "notebooks", "experiment.ipynb"), []byte(strings.ReplaceAll(tracked, "orders", "invoices")), 0o644))
+	created, err = Start(dir)
+	require.NoError(t, err)
+	assert.Empty(t, created, "even an unedited copy may have outputs that a test was generated from")
+
+	restored, err := Reset(dir, "experiment", time.Date(2026, 11, 30, 12, 0, 0, 0, time.UTC))
+	require.NoError(t, err)
+	assert.Equal(t, []string{"mine/experiment.ipynb"}, restored)
+	assert.Contains(t, readFile(t, dir, mine, "experiment.ipynb"), "invoices")
+	assert.Equal(t, copied, readFile(t, dir, mine, "old", "2026-11-30-120000", "experiment.ipynb"))
+}
+
 // Jupyter trusts the copy of the contents only if it is identical to the notebook that was signed.
 func TestStartCopiesTheContentsWithTheirOutput(t *testing.T) {
 	dir := t.TempDir()
