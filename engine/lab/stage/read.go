@@ -29,7 +29,7 @@ func (s *Stage) Read(p Partition) []string {
 	}
 	leader := s.leaderStatus(p).Leader
 	if leader == 0 {
-		s.explainRead(p, "is empty because the partition has no leader, not because its records are lost; Held shows what a broker has")
+		s.explainRead(p, "is empty because the partition has no leader; Held shows the records that each broker still has")
 		return nil
 	}
 	values := s.fetchAll(leader, p)
@@ -41,7 +41,7 @@ func (s *Stage) Read(p Partition) []string {
 
 func (s *Stage) explainRead(p Partition, text string) {
 	if !s.polling {
-		s.warn("Read of %v %s:\n- %s", p, text, strings.Join(s.describeCluster(), "\n- "))
+		s.warn("Read of %v %s. The state of the cluster:\n- %s", p, text, strings.Join(s.describeCluster(), "\n- "))
 	}
 }
 
