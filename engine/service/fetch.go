@@ -20,7 +20,7 @@ import (
 type Fetch struct {
 	Partitions []FetchPartition
 	// MaxBytes limits the total response size; 0 applies only the per-partition limits. Partitions beyond the limit report
-	// their offsets but no records. At least one batch is returned, however large.
+	// their offsets but no records. Only the first batch of the response may exceed it (KIP-74).
 	MaxBytes int
 	// MinBytes is the amount of data to wait for. Zero waits for one batch.
 	MinBytes int
@@ -39,7 +39,7 @@ type Fetch struct {
 type FetchPartition struct {
 	Partition Partition
 	Offset    int64
-	MaxBytes  int // the first batch is returned even if it is larger
+	MaxBytes  int // the first batch is returned even if it is larger, within Fetch.MaxBytes
 	// LeaderEpoch is the highest epoch that the client has seen. A leader with a lower epoch rejects the fetch.
 	LeaderEpoch int32
 	// Copies allows fetching from a follower's copy of the partition (KIP-392). An in-sync follower serves records up to
@@ -227,7 +227,7 @@ func (f *delayedFetch) readPartitions() (ready, starved bool) {
 			f.results[i] = Fetched{Partition: q.Partition, Next: q.Offset}
 		}
 	}
-	total := 0
+	total, full := 0, false
 	for i := range f.results {
 		total += f.results[i].size()
 	}
@@ -237,7 +237,7 @@ func (f *delayedFetch) readPartitions() (ready, starved bool) {
 		if f.q.MaxBytes > 0 {
 			room = min(room, f.q.MaxBytes-total)
 		}
-		if room <= 0 && total > 0 {
+		if full || (room <= 0 && total > 0) {
 			room = -1
 		}
 		q.Offset = was.Next
@@ -248,6 +248,9 @@ func (f *delayedFetch) readPartitions() (ready, starved bool) {
 		starved = starved || noMemory
 		if fault.Is[*node.OffsetNotAvailableError](r.Err) && !f.expired {
 			r.Err = nil // the leader was just elected and its high watermark is not current yet; wait instead of failing
+		}
+		if total > 0 && f.q.MaxBytes > 0 && r.size() > 0 && total+r.size() > f.q.MaxBytes {
+			r, full = f.discard(r, q.Offset), true // reading the other partitions would mostly find more batches to discard
 		}
 		total += r.size()
 		switch {
@@ -264,8 +267,17 @@ func (f *delayedFetch) readPartitions() (ready, starved bool) {
 		}
 		*was = r
 	}
-	ready = ready || total >= max(1, f.q.MinBytes) || (f.q.MaxBytes > 0 && total >= f.q.MaxBytes)
+	ready = ready || full || total >= max(1, f.q.MinBytes) || (f.q.MaxBytes > 0 && total >= f.q.MaxBytes)
 	return ready, starved && total == 0 && f.hasUnread()
+}
+
+// discard frees the batches that were read from an offset, and returns the result without them.
+func (f *delayedFetch) discard(r Fetched, offset int64) Fetched {
+	if f.q.Reserve != nil {
+		f.q.Release(int64(len(r.Frames)))
+	}
+	r.Free()
+	return Fetched{Partition: r.Partition, Look: r.Look, Format: r.Format, Next: offset}
 }
 
 // hasUnread reports whether any partition has readable records that were not fetched.

@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"strings"
 	"testing"
 	"testing/fstest"
 	"time"
@@ -119,4 +120,31 @@ func TestFetchMovesPastATrailingGap(t *testing.T) {
 	require.NoError(t, f.Err)
 	assert.Empty(t, f.Frames)
 	assert.EqualValues(t, 2, f.Next)
+}
+
+func TestOnlyTheFirstBatchMayExceedTheResponseLimit(t *testing.T) {
+	b := start(t, 1, nil)
+	b.createTopic("flights", 4, 1)
+	var q service.Fetch
+	for id, batches := range []int{0, 2, 1, 1} {
+		p := service.Partition{Topic: "flights", ID: id}
+		for range batches {
+			b.write(1, p, strings.Repeat("x", 900)) // a batch of almost 1,000 bytes
+		}
+		q.Partitions = append(q.Partitions, service.FetchPartition{Partition: p, MaxBytes: 1 << 20})
+	}
+	for limit, want := range map[int][]int64{1: {0, 1, 0, 0}, 1500: {0, 1, 0, 0}, 2500: {0, 2, 0, 0}, 3500: {0, 2, 1, 0}, 4500: {0, 2, 1, 1}} {
+		var reserved int64
+		q.Reserve, q.Release = func(n int64) int64 { reserved += n; return n }, func(n int64) { reserved -= n }
+		q.MaxBytes, q.MinBytes, q.MaxWait = limit, min(limit, 3500), time.Minute
+		began := b.now
+		for i, f := range b.fetch(1, q) {
+			assert.Len(t, values(t, f), int(want[i]), "limit %d, partition %d", limit, i)
+			assert.Equal(t, want[i], f.Next, "limit %d, partition %d", limit, i)
+			assert.Equal(t, i > 0, f.Look.HighWatermark > 0)
+			reserved -= int64(len(f.Frames))
+		}
+		assert.Zero(t, reserved, "only the returned batches hold memory")
+		assert.Less(t, b.now.Sub(began), time.Second, "a full response does not wait for MinBytes")
+	}
 }
