@@ -70,6 +70,9 @@ func (c *conn) serve() error {
 func (c *conn) readLoop() error {
 	for {
 		c.waitThrottle()
+		if c.isPastDrainLimit() {
+			return nil
+		}
 		c.resetReadDeadline(false)
 		h, held, err := c.readRequest()
 		if err != nil {

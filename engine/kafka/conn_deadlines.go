@@ -49,6 +49,15 @@ const (
 	activeWindow    = time.Second // a connection counts as active for this long after a request
 )
 
+// drainLimit is how long after the start of a shutdown a connection may begin to read a request. Without it, a busy client
+// would keep its connection after the others, such as the one to its group's coordinator, have closed.
+const drainLimit = time.Second
+
+func (c *conn) isPastDrainLimit() bool {
+	began := c.f.drainBegan.Load()
+	return began != nil && time.Since(*began) >= drainLimit
+}
+
 func (c *conn) setDrainDeadline() {
 	wait := drainWaitIdle
 	if time.Since(c.lastRequest) < activeWindow {

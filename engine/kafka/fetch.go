@@ -134,6 +134,10 @@ func (x *fetchRequest) fillResponse(got []service.Fetched) {
 		if rp.ErrorCode != 0 {
 			x.want.Release(int64(len(f.Frames)))
 			x.c.addFetchHint(x.q.Version, x.r, x.want.Partitions[i].Partition, rp)
+		} else if len(f.Frames) > 0 && x.c.f.drain.Err() != nil {
+			// The broker is closing its connections, so the consumer could not commit these records.
+			x.want.Release(int64(len(f.Frames)))
+			rp.ErrorCode = kerr.NotLeaderForPartition.Code
 		}
 		// As in Kafka, a partition whose read failed keeps the default value -1 in its offset fields.
 		if f.Err != nil {

@@ -65,6 +65,7 @@ type Front struct {
 	stop        context.CancelFunc
 	drain       context.Context // canceled when a graceful shutdown starts, so that long polls return early
 	cancelWaits context.CancelFunc
+	drainBegan  atomic.Pointer[time.Time]
 	counts      [128]atomic.Int64 // request counts by API key
 	// pendingProduces counts the Produce requests that are waiting for their appends.
 	pendingProduces atomic.Int64
@@ -215,8 +216,10 @@ func (f *Front) Connections() int {
 	return len(f.conns)
 }
 
-// Drain finishes the requests already sent and closes each connection when it goes idle. It returns when all are closed or ctx is done.
+// Drain finishes the requests already sent, but hands out no more records. It closes each connection when it goes idle,
+// and stops reading from a busy one after a second. It returns when all are closed or ctx is done.
 func (f *Front) Drain(ctx context.Context) {
+	f.drainBegan.Store(new(time.Now()))
 	f.cancelWaits()
 	f.mu.Lock()
 	f.closed = true

@@ -1,0 +1,57 @@
+package kafka_test
+
+import (
+	"context"
+	"encoding/binary"
+	"io"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// During a shutdown, a consumer that keeps fetching gets no records, which it could not commit, and is disconnected soon.
+func TestDrainStopsABusyConsumer(t *testing.T) { synctest.Test(t, testDrainStopsABusyConsumer) }
+
+func testDrainStopsABusyConsumer(t *testing.T) {
+	b := startInMemory(t, nil)
+	b.roundTrip(&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: new("t")}}}, 1)
+	time.Sleep(time.Second) // wait for the topic to be auto-created
+	partitions := []kmsg.ProduceRequestTopicPartition{{Records: encodeBatch(t, -1, -1, -1, "v")}}
+	b.roundTrip(&kmsg.ProduceRequest{Acks: -1, TimeoutMillis: 10_000, Topics: []kmsg.ProduceRequestTopic{{Topic: "t", Partitions: partitions}}}, 7)
+	nc, err := b.dial()
+	require.NoError(t, err)
+	defer nc.Close()
+	fetch := func() (p kmsg.FetchResponseTopicPartition, connected bool) {
+		q := &kmsg.FetchRequest{Version: 4, Topics: []kmsg.FetchRequestTopic{{Topic: "t", Partitions: []kmsg.FetchRequestTopicPartition{{CurrentLeaderEpoch: -1}}}}}
+		nc.Write(kmsg.NewRequestFormatter().AppendRequest(nil, q, 1))
+		var size uint32
+		if binary.Read(nc, binary.BigEndian, &size) != nil {
+			return p, false
+		}
+		body, r := make([]byte, size), &kmsg.FetchResponse{Version: 4}
+		_, err := io.ReadFull(nc, body)
+		require.NoError(t, err)
+		require.NoError(t, r.ReadFrom(body[4:]))
+		return r.Topics[0].Partitions[0], true
+	}
+	p, _ := fetch()
+	require.NotEmpty(t, p.RecordBatches)
+
+	began := time.Now()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	go b.front.Drain(ctx)
+	synctest.Wait()
+	for p, connected := fetch(); connected; p, connected = fetch() {
+		require.Empty(t, p.RecordBatches)
+		require.Equal(t, kerr.NotLeaderForPartition.Code, p.ErrorCode)
+		require.Less(t, time.Since(began), 2*time.Second)
+		time.Sleep(50 * time.Millisecond)
+	}
+	assert.GreaterOrEqual(t, time.Since(began), time.Second, "requests in transit are answered")
+}
