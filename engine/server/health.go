@@ -4,6 +4,14 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"slices"
+	"time"
+
+	"logbook/engine/commitlog"
+	"logbook/engine/internal/fault"
+	"logbook/engine/node"
+	"logbook/engine/replica"
+	"logbook/engine/service"
 )
 
 // Health is the response body of GET /api/health and GET /api/ready.
@@ -48,26 +56,82 @@ func (b *Server) replicaProblems() []string {
 
 // Health answers GET /api/health with 200 as long as the process runs.
 func (b *Server) Health(s Settings) http.Handler {
-	return s.healthHandler(b.publicProblems, http.StatusOK)
+	return s.healthHandler(func() ([]string, bool) { return b.publicProblems(), true })
 }
 
-// Ready answers GET /api/ready with 200 if the broker has no problems, and with 503 otherwise.
+// Ready answers GET /api/ready. The status is 503 if the broker has no controller, has a disk error, or has not caught up
+// with the other brokers since it started. Otherwise it is 200, even if the body lists a problem of some replica.
 func (b *Server) Ready(s Settings) http.Handler {
-	return s.healthHandler(b.publicProblems, http.StatusServiceUnavailable)
+	return s.healthHandler(func() ([]string, bool) {
+		problems, caughtUp := b.publicProblems(), b.checkCaughtUp()
+		controlled := b.service.ControllerProblem() == ""
+		if controlled && !caughtUp {
+			problems = append(problems, fmt.Sprintf("replicas that have not caught up since the broker started: %d", b.countLagging()))
+		}
+		return problems, controlled && caughtUp && !b.hasDiskError()
+	})
+}
+
+// hasDiskError reports whether an I/O error keeps a log from opening or accepting writes. Unlike corruption, it is likely
+// to affect the broker's other logs too.
+func (b *Server) hasDiskError() bool {
+	return slices.ContainsFunc(b.service.Unusable(), func(p service.Partition) bool {
+		err := b.service.Problem(p)
+		return fault.Is[*commitlog.PoisonedError](err) || fault.Is[*node.OpenReplicaError](err)
+	})
+}
+
+// checkCaughtUp reports whether the broker has been in sync with the others at some time since it started. Until then, a
+// rolling restart must not stop the next broker. Falling behind later is no reason to keep clients away.
+func (b *Server) checkCaughtUp() bool {
+	if !b.caughtUp.Load() && b.service.ControllerProblem() == "" && b.countLagging() == 0 {
+		b.caughtUp.Store(true)
+	}
+	return b.caughtUp.Load()
+}
+
+// awaitCaughtUp notices the moment at which the broker catches up, whether or not a probe asks then.
+func (b *Server) awaitCaughtUp() {
+	for !b.checkCaughtUp() {
+		select {
+		case <-time.After(250 * time.Millisecond):
+		case <-b.ctx.Done():
+			return
+		}
+	}
+}
+
+// countLagging counts the replicas that are not ready to take over from another broker. It omits a partition without a
+// leader, which may be waiting for a broker that starts only when this one is ready.
+func (b *Server) countLagging() (n int) {
+	manual := b.service.Controller() == "manual" // only an operator adds replicas to the ISR
+	for p, a := range b.service.Image().Assignments() {
+		adding := len(a.Target) > 0 && !slices.Contains(a.Origin, b.cfg.ID)
+		if !slices.Contains(a.Replicas, b.cfg.ID) || a.Leader == replica.None || len(a.Replicas) == 1 || adding {
+			continue
+		}
+		if b.service.Problem(p) != nil || (!manual && !slices.Contains(a.ISR, b.cfg.ID)) {
+			n++
+		}
+	}
+	return n
 }
 
 // Health returns the handler that serves GET /api/health during startup, before the broker has opened its logs.
 func (s Settings) Health() http.Handler {
-	return s.healthHandler(func() []string { return nil }, http.StatusOK)
+	return s.healthHandler(func() ([]string, bool) { return nil, true })
 }
 
-func (s Settings) healthHandler(problems func() []string, degradedStatus int) http.Handler {
+func (s Settings) healthHandler(check func() (problems []string, ok bool)) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		h := Health{Status: "ok", Service: s.AppName, Problems: problems()}
+		problems, ok := check()
+		h := Health{Status: "ok", Service: s.AppName, Problems: problems}
 		w.Header().Set("Content-Type", "application/json")
-		if len(h.Problems) > 0 {
+		if len(problems) > 0 || !ok {
 			h.Status = "degraded"
-			w.WriteHeader(degradedStatus)
+		}
+		if !ok {
+			w.WriteHeader(http.StatusServiceUnavailable)
 		}
 		_ = json.NewEncoder(w).Encode(h) // ignore the error: the client may have disconnected
 	})

@@ -7,6 +7,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"logbook/engine/admission"
@@ -40,6 +41,8 @@ type Server struct {
 	ctx   context.Context // canceled when the broker closes
 	stop  context.CancelFunc
 	tasks sync.WaitGroup
+
+	caughtUp atomic.Bool // see checkCaughtUp
 
 	linksMu      sync.RWMutex // guards links and linksStarted
 	linksStarted bool
@@ -219,6 +222,7 @@ func (b *Server) Serve(ctx context.Context, ln net.Listener) error {
 	peers := len(b.links)
 	b.linksMu.Unlock()
 	b.service.Start()
+	b.tasks.Go(b.awaitCaughtUp)
 	b.cfg.Logger.Info("broker is serving", "broker", b.cfg.ID, "address", ln.Addr().String(), "controller", b.service.Controller(), "peers", peers)
 	accepted := make(chan error, 1)
 	go func() { accepted <- b.accept(ln, "") }()
