@@ -30,9 +30,11 @@ type Keeper struct {
 	logger *slog.Logger
 
 	writeBackMarker string // path of a marker file, created once Logbook has written its topics to Kafka's metadata log
+	inheritedPath   string // path of inheritedFile
 
 	mu         sync.Mutex
 	saved      *metadata.Image
+	inherited  map[string]inheritance
 	groups     map[string]*groupState
 	staleUntil time.Time // Kafka's offset commits up to this time are stale and must not overwrite Logbook's offsets
 	logs       map[partitionPath]*commitlog.Log

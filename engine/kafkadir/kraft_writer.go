@@ -19,11 +19,20 @@ import (
 
 // SaveTopics appends the topic changes in image to Kafka's metadata log: creations, deletions, added partitions and
 // settings. It fails if Kafka's files cannot be opened or written.
-func (k *Keeper) SaveTopics(image *metadata.Image) error {
+func (k *Keeper) SaveTopics(image *metadata.Image) error { return k.SaveTopicsAndRetention(image, nil) }
+
+// SaveTopicsAndRetention is like SaveTopics, and also saves the retention that topics inherit from the broker, so that
+// Kafka does not apply its own. effective returns a topic's settings with their sources.
+func (k *Keeper) SaveTopicsAndRetention(image *metadata.Image, effective func(*metadata.Topic) []topic.EffectiveSetting) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if image == k.saved {
 		return nil
+	}
+	if effective != nil {
+		if err := k.saveInherited(image, effective); err != nil {
+			return err
+		}
 	}
 	kraft := k.dir.kraft
 	var out [][]byte
@@ -42,7 +51,10 @@ func (k *Keeper) SaveTopics(image *metadata.Image) error {
 		if err != nil {
 			return err
 		}
-		out = append(append(out, made...), k.encodeConfigChanges(name, t.ID, t.Settings)...)
+		settings := topic.Settings{}
+		maps.Copy(settings, k.inherited[t.ID.String()].Settings)
+		maps.Copy(settings, t.Settings)
+		out = append(append(out, made...), k.encodeConfigChanges(name, t.ID, settings)...)
 	}
 	if err := k.appendMetadata(out); err != nil {
 		return err

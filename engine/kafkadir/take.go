@@ -57,6 +57,10 @@ func TakeOver(d *Directory, data string, broker replica.BrokerID, logger *slog.L
 	}
 	f := NewFS(d.Path, data)
 	k := &Keeper{dir: d, files: f, broker: broker, logger: logger, logs: map[partitionPath]*commitlog.Log{}, undecided: map[node.Partition][]record.Marker{}}
+	k.inheritedPath = filepath.Join(data, inheritedFile)
+	if err := k.loadInherited(); err != nil {
+		return nil, nil, err
+	}
 	if k.groups, err = d.readGroups(); err != nil {
 		return nil, nil, err
 	}
@@ -91,6 +95,7 @@ func TakeOver(d *Directory, data string, broker replica.BrokerID, logger *slog.L
 		if left := d.Unknown[t.Name]; len(left) > 0 {
 			logger.Warn("ignoring unsupported topic settings", "topic", t.Name, "settings", strings.Join(left, ", "))
 		}
+		t.Settings = k.ownSettings(t)
 		topics = append(topics, t)
 	}
 	if err := errors.Join(k.endTransactions(time.Now()), k.adoptTopics(topics, epochs, data)); err != nil {

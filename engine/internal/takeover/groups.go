@@ -112,7 +112,7 @@ func warnAboutShareGroups(s *service.Service, logger *slog.Logger) {
 
 // writeBack saves topic and offset changes to Kafka's internal topics.
 func writeBack(ctx context.Context, s *service.Service, k *kafkadir.Keeper) error {
-	if err := k.SaveTopics(s.Image()); err != nil {
+	if err := k.SaveTopicsAndRetention(s.Image(), s.EffectiveSettingsOf); err != nil {
 		return err
 	}
 	names := map[string]bool{}

@@ -11,6 +11,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -30,6 +31,7 @@ import (
 	"logbook/engine/record"
 	"logbook/engine/server"
 	"logbook/engine/stream"
+	"logbook/engine/topic"
 )
 
 // unpackGolden extracts a data directory written by Apache Kafka 4.3.1.
@@ -271,4 +273,43 @@ func TestShareGroupsAreNamedInBothDirections(t *testing.T) {
 	assert.Regexp(t, `not imported from Kafka.* group=workers`, warnings)
 	assert.Regexp(t, `not written back to Kafka.* group=mailers`, warnings)
 	assert.NotContains(t, warnings, "group=deleted")
+}
+
+func TestKafkaKeepsTheRetentionOfLogbooksTopics(t *testing.T) {
+	dir := unpackGolden(t)
+	inKafka := func(name string) topic.Settings {
+		d, err := kafkadir.Read(dir)
+		require.NoError(t, err)
+		return d.Topics[slices.IndexFunc(d.Topics, func(x kafkadir.Topic) bool { return x.Name == name })].Settings
+	}
+	forever := topic.Settings{"cleanup.policy": "delete", "retention.bytes": "-1", "retention.ms": "-1"}
+	warnings := withClient(t, dir, func(c *stream.Client) {
+		_, err := c.CreateTopic(t.Context(), "history", 1, nil)
+		require.NoError(t, err)
+		_, err = c.Create(t.Context(), stream.Topic{Name: "daily", Partitions: 1, Settings: topic.Settings{"retention.ms": "86400000"}})
+		require.NoError(t, err)
+	})
+	assert.Equal(t, forever, inKafka("history"))
+	assert.Equal(t, "86400000", inKafka("daily")["retention.ms"])
+	assert.NotContains(t, inKafka("files-none"), "retention.ms", "Kafka's own topic returns to Kafka's default")
+	assert.Regexp(t, `retention.* topics=.*files-none`, warnings)
+
+	warnings = withClient(t, dir, func(c *stream.Client) {
+		config, err := c.TopicConfig(t.Context(), "history")
+		require.NoError(t, err)
+		assert.Empty(t, config.Overrides, "under Logbook, the topic still follows the broker's defaults")
+		require.NoError(t, c.AlterTopic(t.Context(), "daily", stream.TopicChange{Unset: []string{"retention.ms"}}))
+	})
+	assert.Equal(t, forever, inKafka("history"))
+	assert.Equal(t, forever, inKafka("daily"))
+	assert.NotContains(t, warnings, "history")
+
+	withLogbook(t, dir, func(k *kadm.Client) {
+		r, err := k.AlterBrokerConfigs(t.Context(), []kadm.AlterConfig{{Op: kadm.SetConfig, Name: "log.retention.ms", Value: new("9000000000000")}})
+		require.NoError(t, err)
+		require.NoError(t, r[0].Err)
+	})
+	for _, name := range []string{"history", "files-none"} {
+		assert.Equal(t, "9000000000000", inKafka(name)["retention.ms"], "the retention that the operator chose applies to %s", name)
+	}
 }
