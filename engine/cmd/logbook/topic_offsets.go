@@ -5,6 +5,7 @@ import (
 	"io"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -40,7 +41,11 @@ func describeOffsets(cmd *cobra.Command, o *globalFlags, c logClient, name strin
 	}
 	out := describedTopic{Topic: t, Partitions: make([]partitionJSON, len(t.Partitions))}
 	if err := schedule.Each(len(out.Partitions), maxConcurrentRequests, func(i int) error {
-		r, err := browse.Bounds(ctx, s.Transport(), stream.Partition{Topic: name, ID: i})
+		p := stream.Partition{Topic: name, ID: i}
+		r, err := browse.Bounds(ctx, s.Transport(), p)
+		if err == nil { // the readable range ends at an open transaction, below the high watermark
+			r.End, err = s.Transport().Offset(ctx, p, stream.HighWatermark, time.Time{})
+		}
 		out.Partitions[i] = partitionJSON{First: r.Start, End: r.End, Bytes: -1}
 		return err
 	}); err != nil {
