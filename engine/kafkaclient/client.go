@@ -87,7 +87,7 @@ type transport struct {
 	producers map[producerConfig]*producer
 	members   map[memberKey]memberState
 	offsets   *kgo.Client // for OffsetFetch and DescribeGroups; created on first use
-	txns      *kgo.Client // for transactions; created on first use
+	txns      *kgo.Client // for transactions and encoded batches; created on first use
 	polls     *kgo.Client // for long-poll fetches; created on first use
 	leaders   leaderCache
 	fetching  atomic.Int64 // number of long-poll fetches in flight

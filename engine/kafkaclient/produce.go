@@ -12,7 +12,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"logbook/engine/internal/idempotence"
 	"logbook/engine/record"
 	"logbook/engine/stream"
 )
@@ -105,6 +107,9 @@ func (t *transport) Produce(ctx context.Context, p stream.Partition, acks stream
 	if codec == record.None && !stream.IsCopying(ctx) {
 		codec = record.Snappy
 	}
+	if producer := idempotence.ProducerFrom(ctx); producer != nil {
+		return t.produceAs(ctx, p, records, record.Encoding{Timestamp: time.Now(), Compression: codec, Producer: producer})
+	}
 	for done := 0; done < len(records); {
 		config, n := producerConfig{acks: acks, codec: codec}, 0
 		for done+n < len(records) && records[done+n].Size() < largeRecord {
@@ -125,6 +130,63 @@ func (t *transport) Produce(ctx context.Context, p stream.Partition, acks stream
 		}
 	}
 	return at, nil
+}
+
+// sequenceErrors are the ways in which brokers refuse a batch's producer ID, epoch or sequence number.
+var sequenceErrors = []error{kerr.OutOfOrderSequenceNumber, kerr.DuplicateSequenceNumber, kerr.UnknownProducerID, kerr.InvalidProducerEpoch}
+
+// produceAs writes one batch whose producer ID and sequence number the caller has chosen, which franz-go's producer
+// cannot do.
+func (t *transport) produceAs(ctx context.Context, p stream.Partition, records []record.Record, encoding record.Encoding) (stream.Appended, error) {
+	at := stream.Appended{Topic: p.Topic, Partition: p.ID}
+	batch, err := record.V2.AppendFrames(nil, records, encoding)
+	if err != nil {
+		return at, badRequest(err.Error())
+	}
+	at.Offset, err = t.sendBatch(ctx, nil, p, batch)
+	if slices.ContainsFunc(sequenceErrors, func(refusal error) bool { return errors.Is(err, refusal) }) {
+		err = badRequest(err.Error())
+	}
+	return at, err
+}
+
+// sendBatch writes an encoded, idempotent batch with acks=all, and returns its base offset. It retries transient errors.
+func (t *transport) sendBatch(ctx context.Context, transactionalID *string, p stream.Partition, batch []byte) (int64, error) {
+	c, err := t.txnClient()
+	if err != nil {
+		return 0, err
+	}
+	return retry(ctx, t, func(ctx context.Context) (int64, error) {
+		l, err := t.findLeader(ctx, p)
+		if err != nil {
+			return 0, err
+		}
+		q := kmsg.NewPtrProduceRequest()
+		q.TransactionID, q.Acks, q.TimeoutMillis = transactionalID, -1, int32(t.opt.Patience.Milliseconds())
+		qt := kmsg.NewProduceRequestTopic()
+		qt.Topic, qt.TopicID = p.Topic, l.topic
+		qp := kmsg.NewProduceRequestTopicPartition()
+		qp.Partition, qp.Records = int32(p.ID), batch
+		qt.Partitions = append(qt.Partitions, qp)
+		q.Topics = append(q.Topics, qt)
+		r, err := q.RequestWith(ctx, c.Broker(int(l.broker)))
+		if err != nil {
+			t.invalidateLeader(p) // the leader may have changed
+			return 0, convertError(err)
+		}
+		if len(r.Topics) == 0 || len(r.Topics[0].Partitions) == 0 {
+			return 0, convertError(kerr.UnknownServerError)
+		}
+		got := r.Topics[0].Partitions[0]
+		err = kerr.ErrorForCode(got.ErrorCode)
+		if errors.Is(err, kerr.UnknownTopicOrPartition) { // the leader may not know a new topic yet, so let the metadata decide
+			err = kerr.NotLeaderForPartition
+		}
+		if kerr.IsRetriable(err) {
+			t.invalidateLeader(p)
+		}
+		return got.BaseOffset, convertError(err)
+	})
 }
 
 // produce writes records to a partition and returns those that were stored before the first failure.

@@ -2,6 +2,7 @@ package kafkaclient
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"time"
@@ -84,43 +85,11 @@ func (t *transport) AddToTransaction(ctx context.Context, by stream.ProducerID, 
 }
 
 func (t *transport) ProduceInTransaction(ctx context.Context, by stream.ProducerID, p stream.Partition, batch []byte) error {
-	c, err := t.txnClient()
-	if err != nil {
-		return err
-	}
 	batch = slices.Clone(batch) // copied because the request may outlive this call if ctx is cancelled
-	_, err = sendTxnRequest(ctx, t, func(ctx context.Context, _ kmsg.Requestor) (*kmsg.ProduceResponse, error) {
-		l, err := t.findLeader(ctx, p)
-		if err != nil {
-			return nil, err
-		}
-		q := kmsg.NewPtrProduceRequest()
-		q.TransactionID, q.Acks, q.TimeoutMillis = &by.Transactional, -1, int32(t.opt.Patience.Milliseconds())
-		qt := kmsg.NewProduceRequestTopic()
-		qt.Topic, qt.TopicID = p.Topic, l.topic
-		qp := kmsg.NewProduceRequestTopicPartition()
-		qp.Partition, qp.Records = int32(p.ID), batch
-		qt.Partitions = append(qt.Partitions, qp)
-		q.Topics = append(q.Topics, qt)
-		resp, err := c.Broker(int(l.broker)).Request(ctx, q)
-		if err != nil {
-			t.invalidateLeader(p) // the leader may have changed
-			return nil, err
-		}
-		return resp.(*kmsg.ProduceResponse), nil
-	}, func(r *kmsg.ProduceResponse) int16 {
-		if len(r.Topics) == 0 || len(r.Topics[0].Partitions) == 0 {
-			return kerr.UnknownServerError.Code
-		}
-		code := r.Topics[0].Partitions[0].ErrorCode
-		switch code {
-		case kerr.DuplicateSequenceNumber.Code: // an earlier attempt was stored, but its response was lost
-			return 0
-		case kerr.NotLeaderForPartition.Code, kerr.UnknownTopicOrPartition.Code:
-			t.invalidateLeader(p)
-		}
-		return code
-	})
+	_, err := t.sendBatch(ctx, &by.Transactional, p, batch)
+	if errors.Is(err, kerr.DuplicateSequenceNumber) { // an earlier attempt was stored, but its response was lost
+		return nil
+	}
 	return err
 }
 

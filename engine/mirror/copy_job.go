@@ -36,6 +36,7 @@ type topicCopy struct {
 	name       string
 	partitions []*partitionCopy
 	abandoned  bool
+	created    bool           // this run created the target topic, so no earlier run has written to it
 	overrides  topic.Settings // the source's topic-level overrides
 	source     topic.Settings // the source settings to copy: topic-level overrides and some broker defaults
 	target     topic.Settings // the target topic's effective settings, after the source's were applied
@@ -79,7 +80,7 @@ func (t *copyJob) addTopics(ctx context.Context, names []string) (aborted bool) 
 		return true
 	}
 	added := t.copies[before:]
-	return awaitQuiescence(ctx, added, t.errs) || forEachPartition(ctx, added, t.errs, (*partitionCopy).resume) ||
+	return forEachPartition(ctx, added, t.errs, (*partitionCopy).resume) ||
 		t.eachTopic(ctx, fresh, t.configure) || forEachPartition(ctx, added, t.errs, (*partitionCopy).start)
 }
 
@@ -126,6 +127,7 @@ func (t *copyJob) addPartitions(ctx context.Context, tc *topicCopy) error {
 	_, exists := slices.BinarySearch(t.existing, tc.name)
 	if !exists {
 		target, err = t.createTopic(ctx, source)
+		tc.created = tc.created || err == nil
 	}
 	if exists || hasCode(err, failure.TopicExists) {
 		target, err = t.to.Topic(ctx, tc.name)

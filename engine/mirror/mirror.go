@@ -71,7 +71,8 @@ type Report struct {
 	// Warnings lists problems that did not stop the copy, such as a topic setting that differs in the target, or copied
 	// records that are already past the target's retention.
 	Warnings []string `json:",omitempty"`
-	// ShareGroups names the source's share groups (KIP-932), which are not copied as such. Each also has a warning.
+	// ShareGroups names the source's share groups (KIP-932), of which at most the start offsets are copied. Each also
+	// has a warning.
 	ShareGroups []string `json:",omitempty"`
 }
 
@@ -153,12 +154,10 @@ func Copy(ctx context.Context, from, to *stream.Client, opt Options) (report Rep
 		c.reportRisks()
 	}
 	if !aborted {
-		report.ShareGroups = t.reportShareGroups(ctx, wanted)
+		report.ShareGroups = t.listShareGroups(ctx)
+		report.Offsets = t.storeOffsets(ctx, wanted, report.ShareGroups, complete)
 	}
-	report.Settings, report.Warnings = t.settings, slices.Sorted(slices.Values(t.warnings))
-	if !aborted {
-		report.Offsets = wanted.store(ctx, to, complete, errs)
-	}
+	report.Settings, report.Warnings = t.settings, slices.Compact(slices.Sorted(slices.Values(t.warnings)))
 	return report, errs.err()
 }
 
@@ -270,40 +269,4 @@ func resolveTopics(ctx context.Context, from *stream.Client, names []string) ([]
 		}
 	}
 	return unique, nil
-}
-
-// quiescePeriod is how long the target's end offsets must stay unchanged before a copy resumes. The wait lets
-// in-flight writes from a killed earlier run finish.
-const quiescePeriod = 300 * time.Millisecond
-
-// awaitQuiescence waits until the target's end offsets stop changing, so that in-flight writes from an earlier run can
-// finish. It returns true if an error or a cancellation aborts the copy.
-func awaitQuiescence(ctx context.Context, copies []*partitionCopy, errs *errorCollector) (aborted bool) {
-	var before []int64
-	for {
-		var ends []int64
-		sum := int64(0)
-		for _, c := range copies {
-			end, err := int64(0), error(nil)
-			if !c.failed {
-				end, err = c.to.Offset(ctx, c.p, stream.Latest, noTime)
-			}
-			if err != nil {
-				c.failed = true
-				if errs.addError(ctx, fmt.Errorf("mirror: copying %s: %w", c.p, err)) {
-					return true
-				}
-			}
-			ends, sum = append(ends, end), sum+end
-		}
-		if sum == 0 || slices.Equal(before, ends) {
-			return false
-		}
-		before = ends
-		select {
-		case <-time.After(quiescePeriod):
-		case <-ctx.Done():
-			return errs.addError(ctx, ctx.Err())
-		}
-	}
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sort"
 
+	"logbook/engine/failure"
 	"logbook/engine/internal/schedule"
 	"logbook/engine/record"
 	"logbook/engine/stream"
@@ -53,9 +54,16 @@ type shareGroupLister interface {
 	ShareGroups(ctx context.Context) ([]string, error)
 }
 
-// reportShareGroups returns the source's share groups and warns about each. Logbook's own transports report a share
-// group's start offsets as committed offsets, which are copied. The Kafka protocol does not.
-func (t *copyJob) reportShareGroups(ctx context.Context, copied groupOffsets) []string {
+// shareOffsetStore is implemented by the Kafka transport. Kafka keeps a share group's start offsets apart from committed
+// offsets, and a commit would create a consumer group whose name the share consumers could then not use.
+type shareOffsetStore interface {
+	ShareOffsets(ctx context.Context, group string) (map[stream.Partition]int64, error)
+	SetShareOffsets(ctx context.Context, group string, offsets map[stream.Partition]int64) error
+}
+
+// listShareGroups returns the source's share groups. Logbook's own transports report a share group's start offsets as
+// committed offsets, which are copied. The Kafka protocol does not.
+func (t *copyJob) listShareGroups(ctx context.Context) []string {
 	source, ok := t.from.Transport().(shareGroupLister)
 	if !ok {
 		return nil
@@ -67,14 +75,6 @@ func (t *copyJob) reportShareGroups(ctx context.Context, copied groupOffsets) []
 	}
 	if len(t.opt.Groups) > 0 {
 		names = slices.DeleteFunc(names, func(name string) bool { return !slices.Contains(t.opt.Groups, name) })
-	}
-	const advice = "set its start offsets with kafka-share-groups.sh --reset-offsets before you start its consumers"
-	for _, name := range names {
-		if len(copied[name]) > 0 {
-			t.warn("share group %q is copied as a consumer group, without its delivery counts; if the target is Apache Kafka, delete it there and %s", name, advice)
-		} else {
-			t.warn("share group %q is not copied, so its consumers would skip the records that are waiting for them; in the target, %s", name, advice)
-		}
 	}
 	return names
 }
@@ -93,8 +93,15 @@ func forEachGroup(groups []string, fn func(i int) error, onError func(i int, err
 	}) != nil
 }
 
-// store translates the offsets and commits them in the target. It never moves a group backward.
-func (o groupOffsets) store(ctx context.Context, to *stream.Client, copies []*partitionCopy, errs *errorCollector) []Offset {
+// storeOffsets translates the groups' offsets and stores them in the target. It warns about each share group.
+func (t *copyJob) storeOffsets(ctx context.Context, o groupOffsets, shareGroups []string, copies []*partitionCopy) []Offset {
+	const advice = "in the target, set its start offsets with kafka-share-groups.sh --reset-offsets before you start its consumers"
+	const notCopied = "is not copied, so its consumers would skip the records that are waiting for them"
+	for _, name := range shareGroups {
+		if len(o[name]) == 0 {
+			t.warn("share group %q %s; %s", name, notCopied, advice)
+		}
+	}
 	of := make(map[stream.Partition]*partitionCopy, len(copies))
 	for _, c := range copies {
 		of[c.p] = c
@@ -102,16 +109,33 @@ func (o groupOffsets) store(ctx context.Context, to *stream.Client, copies []*pa
 	groups := slices.Sorted(maps.Keys(o))
 	moved := make([][]Offset, len(groups))
 	forEachGroup(groups, func(i int) (err error) {
-		moved[i], err = o.storeGroup(ctx, groups[i], to, of)
+		name, get, set := groups[i], t.to.Transport().Committed, t.to.SetOffsets
+		shared := slices.Contains(shareGroups, name)
+		store, apart := t.to.Transport().(shareOffsetStore)
+		if shared && apart {
+			get, set = store.ShareOffsets, store.SetShareOffsets
+		}
+		moved[i], err = o.storeGroup(ctx, name, of, get, set)
+		switch {
+		case shared && err == nil:
+			t.warn("share group %q is copied with its start offsets, but without its delivery counts and the acknowledgements after those offsets", name)
+		case shared && apart && (hasCode(err, failure.BadRequest) || hasCode(err, failure.Unauthorized)):
+			t.warn("share group %q %s: %v; %s", name, notCopied, err, advice)
+			moved[i], err = nil, nil
+		}
 		return err
 	}, func(i int, err error) bool {
-		return errs.addError(ctx, fmt.Errorf("mirror: committing the offsets of group %q: %w", groups[i], err))
+		return t.errs.addError(ctx, fmt.Errorf("mirror: committing the offsets of group %q: %w", groups[i], err))
 	})
 	return slices.Concat(moved...)
 }
 
-func (o groupOffsets) storeGroup(ctx context.Context, name string, to *stream.Client, copies map[stream.Partition]*partitionCopy) (out []Offset, err error) {
-	there, err := to.Transport().Committed(ctx, name)
+// storeGroup stores one group's offsets with the target's get and put. It never moves the group backward.
+func (o groupOffsets) storeGroup(
+	ctx context.Context, name string, copies map[stream.Partition]*partitionCopy,
+	get func(context.Context, string) (map[stream.Partition]int64, error), put func(context.Context, string, map[stream.Partition]int64) error,
+) (out []Offset, err error) {
+	there, err := get(ctx, name)
 	if err != nil {
 		return nil, err
 	}
@@ -136,7 +160,7 @@ func (o groupOffsets) storeGroup(ctx context.Context, name string, to *stream.Cl
 	if len(set) == 0 {
 		return out, nil
 	}
-	return out, to.SetOffsets(ctx, name, set)
+	return out, put(ctx, name, set)
 }
 
 // translate converts a committed offset in the source partition to the equivalent offset in the target. If the source

@@ -2,6 +2,8 @@ package mirror_test
 
 import (
 	"context"
+	"os"
+	"strings"
 	"testing"
 	"time"
 
@@ -43,18 +45,32 @@ func TestShareGroupsAreReported(t *testing.T) {
 	}
 }
 
-func TestShareGroupResumesAfterCopyBetweenLogbookBrokers(t *testing.T) {
+func TestShareGroupResumesAfterCopy(t *testing.T) {
 	t.Parallel()
-	source, target := startShareGroup(t), kafkatest.Start(t, kafkatest.Options{})
-	from, to := open(t, "logbook://"+source.Server(1).Address()), open(t, "logbook://"+target.Server(1).Address())
-	_, err := mirror.Copy(t.Context(), from.Client, to.Client, mirror.Options{})
-	require.NoError(t, err)
-	worker, err := kgo.NewClient(kgo.SeedBrokers(target.Addrs()...), kgo.ShareGroup("workers"), kgo.ConsumeTopics("jobs"))
-	require.NoError(t, err)
-	defer worker.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
-	defer cancel()
-	records := worker.PollFetches(ctx).Records()
-	require.Len(t, records, 1)
-	assert.Equal(t, "waiting", string(records[0].Value))
+	from := open(t, "logbook://"+startShareGroup(t).Server(1).Address())
+	native, listener := kafkatest.Start(t, kafkatest.Options{}), kafkatest.Start(t, kafkatest.Options{})
+	targets := map[string]string{"logbook://" + native.Server(1).Address(): native.Bootstrap(), "kafka://" + listener.Bootstrap(): listener.Bootstrap()}
+	if address := os.Getenv("LOGBOOK_TEST_KAFKA"); address != "" { // set by "make kafka"
+		targets["kafka://"+address] = address
+	}
+	for address, bootstrap := range targets {
+		to := open(t, address)
+		defer to.DeleteTopic(t.Context(), "jobs")
+		defer to.DeleteGroup(t.Context(), "readers")
+		defer to.DeleteGroup(t.Context(), "workers")
+		for range 2 {
+			report, err := mirror.Copy(t.Context(), from.Client, to.Client, mirror.Options{})
+			require.NoError(t, err, address)
+			assert.Contains(t, strings.Join(report.Warnings, "\n"), `share group "workers" is copied with its start offsets`, address)
+		}
+		worker, err := kgo.NewClient(kgo.SeedBrokers(bootstrap), kgo.ShareGroup("workers"), kgo.ConsumeTopics("jobs"))
+		require.NoError(t, err)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		fetches := worker.PollFetches(ctx)
+		cancel()
+		worker.Close()
+		require.NoError(t, fetches.Err(), address)
+		require.Len(t, fetches.Records(), 1, address)
+		assert.Equal(t, "waiting", string(fetches.Records()[0].Value), address)
+	}
 }

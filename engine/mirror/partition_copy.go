@@ -2,6 +2,7 @@ package mirror
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -38,6 +39,9 @@ type partitionCopy struct {
 	pairs           []offsetPair
 	deletions       missedDeletions
 	started, failed bool
+	wrote           bool // this run has stored a batch
+	unnumbered      bool // the target refuses sequence numbers that follow its offsets; see copyProducerID
+	reported        int  // the number of records passed to Options.Copied
 
 	batch           []record.Record
 	bytes, maxBytes int
@@ -81,8 +85,28 @@ func (c *partitionCopy) setGoal(ctx context.Context) (err error) {
 	return err
 }
 
-// advance copies all currently readable source records.
+// maxRestarts limits how often advance looks for the resume point again.
+const maxRestarts = 3
+
+// advance copies all currently readable source records. If a late batch of an earlier run has moved the end of the target,
+// it resumes after that batch.
 func (c *partitionCopy) advance(ctx context.Context) error {
+	for restarts := 0; ; restarts++ {
+		if err := c.copyReadable(ctx); !errors.Is(err, errOvertaken) || restarts == maxRestarts {
+			return err
+		}
+		c.next, c.targetEnd, c.pairs, c.deletions = logStart, 0, nil, missedDeletions{}
+		c.batch, c.bytes, c.expired = nil, 0, 0
+		if err := c.resume(ctx); err != nil {
+			return err
+		}
+		if err := c.findMissedDeletions(ctx); err != nil {
+			return err
+		}
+	}
+}
+
+func (c *partitionCopy) copyReadable(ctx context.Context) error {
 	first, err := c.from.Offset(ctx, c.p, stream.Earliest, noTime)
 	if err != nil {
 		return err
@@ -134,12 +158,7 @@ func (c *partitionCopy) flush(ctx context.Context) error {
 			return ctx.Err()
 		}
 	}
-	// With the target's default acks, a failover could lose an acknowledged batch or fail the write.
-	at, err := c.to.Produce(stream.WithCompression(ctx, c.codec), c.p, stream.AcksQuorum, c.batch)
-	// If a single record is too large, retry it with gzip. The broker's limit applies to the compressed size.
-	if hasCode(err, failure.TooLarge) && len(c.batch) == 1 && c.codec != record.Gzip {
-		at, err = c.to.Produce(stream.WithCompression(ctx, record.Gzip), c.p, stream.AcksQuorum, c.batch)
-	}
+	err := c.appendBatch(ctx, c.targetEnd-int64(len(c.batch)))
 	switch {
 	case hasCode(err, failure.TooLarge):
 		return fmt.Errorf("the target rejected the %d-byte batch from source offset %d: %w; raise the topic's max.message.bytes in source and target",
@@ -149,16 +168,13 @@ func (c *partitionCopy) flush(ctx context.Context) error {
 	case err != nil:
 		return err
 	}
-	if want := c.targetEnd - int64(len(c.batch)); at.Offset != want {
-		reason := fmt.Sprintf("expected the batch at offset %d; either another producer writes to the target, or a record was stored twice", want)
-		return &ConflictError{Partition: c.p, Offset: at.Offset, Reason: reason}
-	}
 	c.reportProgress(len(c.batch))
 	c.batch, c.bytes = nil, 0
 	return nil
 }
 
 func (c *partitionCopy) reportProgress(records int) {
+	c.reported += records
 	if copied := c.task.opt.Copied; copied != nil {
 		copied(c.p.Topic, records)
 	}

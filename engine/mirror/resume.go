@@ -15,6 +15,11 @@ import (
 // copied records and searches the source for the same content. The result is at least the target's end offset.
 // If nothing shows that the source records before it were copied, resume fails with a *ConflictError.
 func (c *partitionCopy) resume(ctx context.Context) error {
+	if !c.topic.created {
+		if _, err := c.awaitCommitted(ctx); err != nil {
+			return err
+		}
+	}
 	first, err := c.to.Offset(ctx, c.p, stream.Earliest, noTime)
 	if err != nil {
 		return err
@@ -40,7 +45,7 @@ func (c *partitionCopy) resume(ctx context.Context) error {
 		return err
 	}
 	c.pairs = append(c.pairs, offsetPair{c.next, c.targetEnd})
-	c.reportProgress(int(c.initialEnd - first))
+	c.reportProgress(max(0, int(c.initialEnd-first)-c.reported))
 	oldest, err := c.translate(ctx, start)
 	if err != nil {
 		return err

@@ -320,6 +320,6 @@ func printReport(w io.Writer, r mirror.Report, verified bool) {
 		fmt.Fprintf(w, "\nverified: the same records up to the source's high watermark, with at least the source's retention\n")
 	}
 	if len(r.ShareGroups) > 0 {
-		fmt.Fprintf(w, "\nnot carried over as share groups, and not verified: %s\n", strings.Join(r.ShareGroups, ", "))
+		fmt.Fprintf(w, "\nshare groups, not verified and carried over with at most their start offsets: %s\n", strings.Join(r.ShareGroups, ", "))
 	}
 }

@@ -1,0 +1,51 @@
+package kafkaclient
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"logbook/engine/stream"
+)
+
+// ShareOffsets returns a share group's start offsets, for package mirror. It fails with failure.BadRequest if the cluster
+// could not set them.
+func (t *transport) ShareOffsets(ctx context.Context, name string) (map[stream.Partition]int64, error) {
+	return retry(ctx, t, func(ctx context.Context) (map[stream.Partition]int64, error) {
+		versions, err := kmsg.NewPtrApiVersionsRequest().RequestWith(ctx, t.c)
+		if err != nil {
+			return nil, convertError(err)
+		}
+		if !slices.ContainsFunc(versions.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool { return k.ApiKey == kmsg.AlterShareGroupOffsets.Int16() }) {
+			return nil, badRequest("the cluster cannot set the offsets of share groups")
+		}
+		g, err := describeShareGroup(ctx, t.admin, name)
+		if errors.Is(err, kerr.GroupIDNotFound) {
+			return nil, nil
+		}
+		return g.startOffsets, convertError(err)
+	})
+}
+
+// SetShareOffsets sets the start offsets of a share group without members, and creates the group if necessary.
+func (t *transport) SetShareOffsets(ctx context.Context, name string, offsets map[stream.Partition]int64) error {
+	var q kadm.Offsets
+	for p, offset := range offsets {
+		q.AddOffset(p.Topic, int32(p.ID), offset, -1)
+	}
+	_, err := retry(ctx, t, func(ctx context.Context) (struct{}, error) {
+		r, err := t.admin.AlterShareGroupOffsets(ctx, name, q)
+		if err == nil {
+			err = r.Error()
+		}
+		if errors.Is(err, kerr.GroupIDNotFound) {
+			return struct{}{}, withDetail(err, "if a consumer group has this name, delete it")
+		}
+		return struct{}{}, convertError(err)
+	})
+	return err
+}
