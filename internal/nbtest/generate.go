@@ -60,7 +60,7 @@ func generate(ctx context.Context, n *notebook) (files map[string][]byte, notes 
 		return nil, nil, err
 	}
 	defer leave()
-	k := &kernel{notebook: n, module: m, memory: newMemory()}
+	k := &kernel{notebook: n, module: m, memory: newMemory(), richFiles: map[string]bool{}}
 	var steps []*step
 	for _, c := range n.cells {
 		s, err := k.execute(c)
@@ -241,6 +241,7 @@ func (g *generator) writeTest(s *step) error {
 		if err := g.addFile(file, preamble, ImportBlock(p.imports)+p.code(g.notebook)); err != nil {
 			return err
 		}
+		list("tests", p.ownTests())
 		text("file", file)
 		list("goflags", p.goflags)
 		list("args", p.arguments())

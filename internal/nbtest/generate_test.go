@@ -31,6 +31,9 @@ func TestVerdicts(t *testing.T) {
 		unrun("%%\nos.Exit(1) // test: skip"),
 		unrun("!no-such-program"),
 		ran("!*go mod tidy\n%%\nprint()", ""),
+		ran("%test\nfunc TestExits(t *testing.T) { os.Exit(0) }", ""),
+		ran("%capture rich.txt\n%%\nprint()", "", display),
+		ran("!cat rich.txt", "{}"),
 	)
 	assert.Contains(t, write(t, "n.ipynb").Notes, "cell 9 is skipped: it reads the keyboard")
 	verdicts, out := goTest("./...")
@@ -39,6 +42,7 @@ func TestVerdicts(t *testing.T) {
 		"TestCell4_OtherCases": "FAIL", "TestCell5_OtherCases": "PASS", "TestCell6_OtherCases": "FAIL", "TestCell7_OtherCases": "FAIL",
 		"TestCell8_OtherCases": "FAIL", "TestCell9_OtherCases": "SKIP", "TestCell10_OtherCases": "PASS", "TestCell11_OtherCases": "SKIP",
 		"TestCell12_OtherCases": "SKIP", "TestCell13_OtherCases": "SKIP", "TestCell14_OtherCases": "SKIP", "TestCell15_OtherCases": "PASS",
+		"TestExits": "SKIP", "TestCell17_OtherCases": "PASS", "TestCell18_OtherCases": "SKIP",
 	}, verdicts, out)
 	for _, want := range []string{
 		"n.ipynb#cell3:3: one", "n.ipynb, cell 4: line 1 of the output differs", "add this line to the cell: // test: output varies",

@@ -16,10 +16,12 @@ type kernel struct {
 	module   *module
 	memory   memory
 	goflags  []string
+	// richFiles are the files into which %capture wrote rich output, which a test does not produce.
+	richFiles map[string]bool
 	// These last until a cell has Go code.
 	args    []string
 	wasm    bool
-	capture string
+	capture []string // the arguments of %capture
 }
 
 // A step is what the test does for a cell.
@@ -28,6 +30,7 @@ type step struct {
 	commands []string // calls of the runner's methods
 	acts     bool     // one of the commands does something
 	omitted  []string // the commands that cannot run in a test
+	captures string   // the file of %capture
 	program  *program // nil if the cell has no Go code to run
 	skip     string   // why the cell, or its Go code, cannot run in a test
 	fails    string   // why the test fails in any case
@@ -70,6 +73,11 @@ func (k *kernel) execute(c *cell) (*step, error) {
 		s.addCellMagic(words, input)
 	} else if err := k.executeGo(s); err != nil {
 		return nil, fmt.Errorf("%s, cell %d: %w", k.notebook.path, c.number, err)
+	}
+	for _, file := range slices.Sorted(maps.Keys(k.richFiles)) {
+		if k.richFiles[file] && file != s.captures && strings.Contains(c.text, file) {
+			s.skip = fmt.Sprintf("it uses %s, into which the kernel captured rich output", file)
+		}
 	}
 	switch {
 	case c.skipped:
@@ -173,11 +181,13 @@ func (k *kernel) executeGo(s *step) error {
 	if !source.hasGo && !isTest {
 		return nil
 	}
-	if k.capture != "" && !s.skipped {
-		s.call("capture", k.capture)
+	if file, mode, ok := fileArguments(k.capture); ok && !s.skipped {
+		s.call("capture", Quote(file), mode)
+		s.captures = file
+		k.richFiles[file] = s.stored.richOnly != nil || s.stored.displays != nil || (k.richFiles[file] && len(k.capture) > 1)
 	}
 	args, wasm := k.args, k.wasm
-	k.args, k.wasm, k.capture = nil, false, ""
+	k.args, k.wasm, k.capture = nil, false, nil
 	x, err := source.parse()
 	if err != nil {
 		s.fails = err.Error()
@@ -255,10 +265,8 @@ func (k *kernel) executeMagic(s *step, name string, args []string) bool {
 			k.memory.remove(key)
 		}
 	case "capture":
-		file, mode, ok := fileArguments(args)
-		if ok {
-			k.capture = Quote(file) + ", " + mode
-		}
+		k.capture = args
+		_, _, ok := fileArguments(args)
 		return ok
 	case "goworkfix":
 		s.omit("%goworkfix", "it is about the kernel's module, and the test uses your go.mod")

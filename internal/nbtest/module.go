@@ -86,7 +86,12 @@ func (m *module) enter(n *notebook) error {
 	if m.file.Go == nil || version.Compare("go"+m.file.Go.Version, "go"+minimumGo) < 0 {
 		return fmt.Errorf("%s is for a Go older than %s, which the test needs; run: go mod edit -go=%[2]s", env.GOMOD, minimumGo)
 	}
-	if below, err := filepath.Rel(m.root, n.dir); err == nil && filepath.IsLocal(below) {
+	root, rootErr := filepath.EvalSymlinks(m.root)
+	dir, err := filepath.EvalSymlinks(n.dir)
+	if err = errors.Join(rootErr, err); err != nil {
+		return err
+	}
+	if below, err := filepath.Rel(root, dir); err == nil && filepath.IsLocal(below) {
 		if err := gomodule.CheckImportPath(path.Join("module", filepath.ToSlash(below))); err != nil {
 			return fmt.Errorf("%s is in %q, which Go does not accept in the path of a package; rename that directory, or run go mod init in it", n.path, below)
 		}

@@ -143,7 +143,7 @@ func LastHeading(text, fallback string) string {
 var (
 	variesComment = regexp.MustCompile(`(?mi)(^|\s)(//|#) ?test: ?output varies\b`)
 	skipComment   = regexp.MustCompile(`(?mi)(^|\s)(//|#) ?test: ?skip\b`)
-	// The kernel's own messages, by the commands that print them.
+	// kernelMessages are the kernel's own messages, by the commands that print them.
 	kernelMessages = map[string]*regexp.Regexp{
 		"env":     regexp.MustCompile(`Set: .*="(.*)"\n`),
 		"cd":      regexp.MustCompile(`(Changed directory to|Current directory:) ".*"\n`),

@@ -52,7 +52,7 @@ func (o *options) selectLessons(names []string) ([]string, error) {
 	for _, name := range names {
 		found := slices.DeleteFunc(slices.Clone(all), func(l string) bool { return l != name && l[:2] != name && l[:2] != "0"+name })
 		if len(found) == 0 && name != contentsName && name != starterName {
-			return nil, fmt.Errorf("no lesson in tutorials/ has the name or number %q; for a notebook that is not a lesson, run: logbook notebook test NOTEBOOK.ipynb", name)
+			return nil, fmt.Errorf("no lesson in tutorials/ has the name or number %q; for another notebook, run: logbook notebook test NAME.ipynb", name)
 		}
 		selected = union(selected, found)
 	}

@@ -29,10 +29,9 @@ type notebookCell struct {
 	number   int                   // counts the code cells from 1, as "Run all" does
 	commands func(*notebookKernel) // the lines that start with % or !, which run before the Go code
 
-	// At most one of these is the cell's Go code.
-	main  func()   // its main function
-	tests []string // its tests, in this package
-	file  string   // a program of its own, or a test if the name ends in _test.go
+	main  func()
+	tests []string // the tests that a %test cell declares
+	file  string   // the cell's whole program, if its code is not in this package
 
 	goflags []string // for building file
 	args    []string // for running file
@@ -140,20 +139,24 @@ func (c *notebookCell) check(t *testing.T) {
 		printed += "\n"
 	}
 	printed += r.stderr.String()
-	verdict := func(word string) bool {
-		return strings.Contains(printed, "--- "+word+": "+strings.TrimSuffix(t.Name(), fmt.Sprint("_Cell", c.number))+" (")
-	}
+	// A test that the cell declares has its own verdict, although the cell's tests run together.
+	name := strings.TrimSuffix(t.Name(), fmt.Sprint("_Cell", c.number))
+	isOwn := slices.Contains(c.tests, name)
+	verdict := func(word, test string) bool { return strings.Contains(printed, "--- "+word+": "+test+" (") }
+	anotherFailed := isOwn && slices.ContainsFunc(c.tests, func(other string) bool { return other != name && verdict("FAIL", other) })
 	switch {
-	case c.isTest() && verdict("SKIP") && (r.err == nil || strings.Contains(printed, "--- FAIL: ")):
+	case anotherFailed && verdict("PASS", name):
+		return
+	case isOwn && verdict("SKIP", name) && (anotherFailed || (r.err == nil && c.fails == "")):
 		t.Skipf("%s:\n%s", where, NotebookText(printed, true))
-	case c.isTest() && r.err != nil && verdict("PASS") && strings.Contains(printed, "--- FAIL: "):
-		return // another test of the cell reports the failure
 	case r.err != nil:
 		t.Fatalf("%s failed: %v\n%s", where, r.err, printed)
 	case c.fails != "":
 		t.Fatalf("%s failed: %s", where, c.fails)
 	case c.skip != "":
 		t.Skipf("%s did not run: %s", where, c.skip)
+	case isOwn && !verdict("PASS", name):
+		t.Skipf("%s exited before %s had finished\n%s", where, name, printed)
 	case c.isTest() && strings.Contains(printed, "testing: warning: no tests to run"):
 		t.Skipf("%s has no tests to run", where)
 	case r.missing != "" && c.anyOutput != "":
@@ -282,8 +285,10 @@ func NotebookText(output string, isTest bool) string {
 	return strings.TrimRight(text.String(), "\n")
 }
 
-// NotebookLog is NotebookText for standard error, in which it also masks the timestamps of package log.
+// NotebookLog is NotebookText for standard error. It also masks the timestamps of package log, and removes the warning
+// of a program that was built with -cover, which depends on the flags of go test.
 func NotebookLog(output string) string {
+	output = strings.ReplaceAll(output, "warning: GOCOVERDIR not set, no coverage data emitted\n", "")
 	return notebookLogTime.ReplaceAllString(NotebookText(output, false), "YYYY/MM/DD hh:mm:ss")
 }
 
