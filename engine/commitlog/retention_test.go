@@ -134,8 +134,11 @@ func TestReadersInARemovedPartLearnTheBounds(t *testing.T) {
 func TestTruncate(t *testing.T) {
 	eachFormat(t, func(t *testing.T, f record.Format) {
 		for to := range 21 {
-			dir := t.TempDir()
-			l := open(t, dir, commitlog.Options{Format: f, SegmentBytes: 200})
+			dir, fsys := t.TempDir(), vfs.OS
+			if to%7 != 0 { // a real fsync is slow on macOS
+				fsys = vfs.NewMem()
+			}
+			l := open(t, dir, commitlog.Options{FS: fsys, Format: f, SegmentBytes: 200})
 			appendN(t, l, 20)
 			got, err := l.Truncate(int64(to))
 			require.NoError(t, err)
@@ -144,7 +147,7 @@ func TestTruncate(t *testing.T) {
 			appendN(t, l, 3)
 			requireValues(t, l, 0, to+3)
 			require.NoError(t, l.Close())
-			l = open(t, dir, commitlog.Options{Verify: true, Recovery: commitlog.Strict})
+			l = open(t, dir, commitlog.Options{FS: fsys, Verify: true, Recovery: commitlog.Strict})
 			requireValues(t, l, 0, to+3)
 		}
 		l := open(t, t.TempDir(), commitlog.Options{Format: f})

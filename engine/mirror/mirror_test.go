@@ -38,6 +38,7 @@ func fillTopic(t *testing.T, log *opener.Log, n int) {
 	h, err := log.CreateTopic(t.Context(), "flights", 3, nil)
 	require.NoError(t, err)
 	began := time.Date(2001, 1, 1, 0, 0, 0, 0, time.UTC)
+	var batches [3][]record.Record
 	for i := range n {
 		r := record.Record{Timestamp: began.Add(time.Duration(i) * time.Second), Value: fmt.Appendf(nil, "value %d", i)}
 		switch i % 4 {
@@ -48,8 +49,13 @@ func fillTopic(t *testing.T, log *opener.Log, n int) {
 		case 3:
 			r.Headers = []record.Header{{Key: "h", Value: []byte{0xff, 0}}, {Key: "h", Value: nil}}
 		}
-		_, err := h.AppendTo(t.Context(), i%3, r)
-		require.NoError(t, err)
+		p := i % 3
+		batches[p] = append(batches[p], r)
+		if len(batches[p]) > n/300 || i >= n-3 { // at most 300 fsyncs, which are slow on macOS
+			_, err := h.AppendTo(t.Context(), p, batches[p]...)
+			require.NoError(t, err)
+			batches[p] = nil
+		}
 	}
 	_, err = log.DeleteRecords(t.Context(), "flights", 1, 4)
 	require.NoError(t, err)
