@@ -105,7 +105,8 @@ func TestLateBatchIsNotStoredTwice(t *testing.T) {
 				var late func()
 				writes := 0
 				_, err := mirror.Copy(ctx, source.Client, intercept(target.Client, func(ctx context.Context, write writeFunc) (stream.Appended, error) {
-					if writes++; writes <= c.acknowledged {
+					writes++
+					if writes <= c.acknowledged {
 						return write(ctx)
 					}
 					late = func() { write(context.WithoutCancel(ctx)) }
@@ -120,7 +121,8 @@ func TestLateBatchIsNotStoredTwice(t *testing.T) {
 				reported := 0
 				opt.Copied = func(_ string, n int) { reported += n }
 				_, err = mirror.Copy(ctx, source.Client, intercept(target.Client, func(ctx context.Context, write writeFunc) (stream.Appended, error) {
-					if writes++; (writes == 1 && !c.last) || (writes == 2 && c.last) {
+					writes++
+					if (writes == 1 && !c.last) || (writes == 2 && c.last) {
 						late()
 					}
 					return write(ctx)

@@ -11,6 +11,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"logbook/internal/testcache"
 )
 
 // enterNewModule makes an empty module the working directory.
@@ -63,6 +65,7 @@ var verdictLine = regexp.MustCompile(`(?m)^--- (\w+): (\S+)`)
 
 // goTest runs go test, and returns the verdict of each test.
 func goTest(args ...string) (verdicts map[string]string, output string) {
+	testcache.DependOnCheckout()
 	out, _ := exec.Command("go", append([]string{"test", "-v"}, args...)...).CombinedOutput()
 	verdicts = map[string]string{}
 	for _, m := range verdictLine.FindAllStringSubmatch(string(out), -1) {
