@@ -107,7 +107,9 @@ func RestartBroker(lesson string) string {
 // buildCommand builds the logbook command, unless it is up to date, and returns its path.
 var buildCommand = sync.OnceValue(func() string {
 	binary := filepath.Join(projectRoot(), ".build", "bin", "logbook")
-	must(os.MkdirAll(filepath.Dir(binary), 0o755))
+	if os.MkdirAll(filepath.Dir(binary), 0o755) != nil { // the module cache is read-only
+		binary = scratchPath("logbook.bin")
+	}
 	// Build to a temporary path, since another lesson may be running the binary. The path starts as a hard link to the
 	// existing binary, so that "go build" can skip linking if nothing changed.
 	private := fmt.Sprintf("%s.%d", binary, os.Getpid())
