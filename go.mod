@@ -4,22 +4,8 @@ go 1.26.0
 
 toolchain go1.26.6
 
-// The reader's exercises are not part of ./..., since their tests fail until they are solved. The rest of mine is, so
-// that go test ./... finds the tests of the reader's notebooks there.
-ignore (
-	./mine/broker
-	./mine/data
-	./mine/durable
-	./mine/frames
-	./mine/group
-	./mine/kept
-	./mine/log
-	./mine/offsets
-	./mine/old
-	./mine/replica
-	./mine/router
-	./mine/serve
-)
+// The reader's own work is not part of ./...
+ignore ./mine
 
 // On Binder the checkout is the home directory, so the module cache is in it.
 ignore ./go

@@ -7,7 +7,6 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-	"golang.org/x/mod/modfile"
 )
 
 func TestSelectLessons(t *testing.T) {
@@ -42,22 +41,4 @@ func TestNewNotebookBecomesALesson(t *testing.T) {
 	}
 	assert.NoError(t, checkListed([]string{"04-segments"}))
 	assert.ErrorContains(t, checkListed([]string{"91-new"}), "tutorials/internal/course/course.go")
-}
-
-// In mine, go test ./... runs the tests of the reader's notebooks and not the unsolved exercises.
-func TestExercisesAreIgnored(t *testing.T) {
-	data, err := os.ReadFile("../../go.mod")
-	require.NoError(t, err)
-	module, err := modfile.Parse("go.mod", data, nil)
-	require.NoError(t, err)
-	var ignored []string
-	for _, i := range module.Ignore {
-		ignored = append(ignored, i.Path)
-	}
-	parts, err := os.ReadDir("../track/starter")
-	require.NoError(t, err)
-	for _, part := range parts {
-		assert.Contains(t, ignored, "./mine/"+part.Name())
-	}
-	assert.NotContains(t, ignored, "./mine")
 }

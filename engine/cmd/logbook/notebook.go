@@ -54,7 +54,7 @@ func testNotebook(cmd *cobra.Command, o *globalFlags, path string, check bool) (
 	return o.print(cmd.OutOrStdout(), r, func(w io.Writer) {
 		dir := r.Directory + string(filepath.Separator)
 		if r.Changed {
-			fmt.Fprintf(w, "wrote %s; run it from the notebook's directory with: go test ./...\n", dir)
+			fmt.Fprintf(w, "wrote %s; run it from the notebook's directory with: go test ./%s\n", dir, filepath.Base(r.Directory))
 		} else {
 			fmt.Fprintf(w, "%s is up to date\n", dir)
 		}

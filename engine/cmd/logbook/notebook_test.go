@@ -30,6 +30,7 @@ func TestNotebookCommand(t *testing.T) {
 	require.ErrorContains(t, err, "missing.ipynb")
 	assert.Contains(t, out, "note: a.ipynb: no output is stored")
 	assert.Contains(t, out, "wrote a-test")
+	assert.Contains(t, out, "go test ./a-test\n")
 
 	out, err = run("--check", "a.ipynb")
 	require.NoError(t, err)
