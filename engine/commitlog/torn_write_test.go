@@ -255,10 +255,13 @@ func TestCrashEnumerationWithFlippedBit(t *testing.T) {
 			disk.After = func(op vfs.Op) {
 				for crash := range disk.Crashes(limit, rng) {
 					states++
-					require.NoError(t, c.checkState(crash.FS, flips, rng), "after %s (on disk: %s)", op, crash.What)
+					// The hook runs under the log's lock, so it must not end the goroutine.
+					if t.Failed() || !assert.NoError(t, c.checkState(crash.FS, flips, rng), "after %s (on disk: %s)", op, crash.What) {
+						return
+					}
 				}
 			}
-			for range 8 {
+			for round := 0; round < 8 && c.ends[len(c.ends)-1] < 4500; round++ { // all batches must fit in the first segment
 				var frames []byte
 				for range 1 + rng.IntN(3) {
 					offset, at := len(c.ends)-1, c.ends[len(c.ends)-1]
@@ -311,6 +314,19 @@ func (c *flipCheck) checkState(crashed *vfs.Mem, flips int, rng *rand.Rand) erro
 	return nil
 }
 
+// holdsBatch reports whether a batch with a valid checksum starts anywhere in data.
+func holdsBatch(data []byte) bool {
+	for at := 0; at+16 < len(data); at++ {
+		if data[at+16] != 2 { // the magic byte
+			continue
+		}
+		if _, err := record.V2.Parse(data[at:]); err == nil {
+			return true
+		}
+	}
+	return false
+}
+
 func (c *flipCheck) checkFlip(m *vfs.Mem, plain *commitlog.Log, batch, at int) error {
 	data, err := vfs.ReadFile(m, firstSegment, 1<<20)
 	if err != nil {
@@ -318,7 +334,7 @@ func (c *flipCheck) checkFlip(m *vfs.Mem, plain *commitlog.Log, batch, at int) e
 	}
 	l, err := commitlog.Open("log", commitlog.Options{FS: m})
 	if _, corrupt := errors.AsType[*commitlog.CorruptionError](err); corrupt {
-		if int64(batch) >= plain.EndOffset() && plain.Recovery().CutBatches == 0 {
+		if end := int(plain.EndOffset()); batch >= end && !holdsBatch(data[c.ends[end]+1:c.ends[len(c.ends)-1]]) {
 			return fmt.Errorf("a flip in a torn write that no intact batch follows needs an operator: %w", err)
 		}
 		c.reported++
