@@ -15,9 +15,9 @@ import (
 	"logbook/engine/vfs"
 )
 
-// Kafka applies its own defaults to a topic that it takes back, and deletes after seven days what Logbook would keep
-// forever. So the retention that a topic inherits from Logbook is written to Kafka's metadata as a topic setting. This
-// file in Logbook's data directory lists those values, so that Logbook does not import them as the topic's own.
+// inheritedFile, in Logbook's data directory, lists the retention that topics inherit from Logbook. Kafka applies its own
+// defaults to a topic that it takes back, and deletes after seven days what Logbook would keep forever. So those values
+// are written to Kafka's metadata as topic settings, and the list keeps Logbook from importing them as the topic's own.
 const inheritedFile = "kafka-inherited-retention.json"
 
 var retentionSettings = []string{"cleanup.policy", "retention.bytes", "retention.ms"}

@@ -87,7 +87,7 @@ func (c *processConn) Write(frame []byte) (int, error) {
 		return c.Conn.Write(frame)
 	case LostRequest:
 		c.broken.Store(true)
-		return len(frame), c.Conn.Close()
+		return len(frame), c.Close()
 	case CrashBefore:
 		p.kill()
 		return 0, net.ErrClosed

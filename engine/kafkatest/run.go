@@ -54,7 +54,10 @@ var (
 const (
 	minPause  = 5 * time.Millisecond
 	maxStarts = 10
-	// A service that retries without a pause keeps the virtual clock still, so these limits count instead.
+)
+
+// A service that retries without a pause keeps the virtual clock still, so these limits count instead.
+const (
 	maxRefusals = 10_000 // in an outage
 	maxSteps    = 100_000
 )

@@ -72,21 +72,23 @@ func (o *options) main(names []string) error {
 			return err
 		}
 	}
-	problems := make([]error, len(lessons))
+	var problems []error
 	if !o.fromNotebook && !o.test {
 		problems = append(problems, o.weaveContents(o.run && selected(contentsName)))
 	}
 	var group sync.WaitGroup
+	results := make([]error, len(lessons))
 	slots := make(chan struct{}, o.parallelism())
 	// Later lessons take longer. Starting with them keeps every slot busy until the end.
 	for i, name := range slices.Backward(lessons) {
 		slots <- struct{}{}
 		group.Go(func() {
 			defer func() { <-slots }()
-			problems[i] = o.processLesson(name)
+			results[i] = o.processLesson(name)
 		})
 	}
 	group.Wait()
+	problems = append(problems, results...)
 	if o.run && selected(starterName) {
 		problems = append(problems, o.checkStarter())
 	}

@@ -85,7 +85,7 @@ func TestKillIsStillAPowerFailure(t *testing.T) {
 	s := stage.Open(stage.Options{Settings: map[string]string{"flush.messages": "1000"}})
 	s.CreateTopic("flights", 1, 3)
 	produceAcksAll(t, s, "a")
-	s.Kill(1) //nolint:staticcheck // saved notebooks use the deprecated name
+	s.Kill(1) // saved notebooks use the deprecated name
 	require.False(t, s.Up(1))
 	require.Empty(t, s.Held(1, flights))
 }
