@@ -22,7 +22,7 @@ import (
 
 func TestMain(m *testing.M) {
 	cell.Main(m, []*cell.Cell{
-		{Number: 2, Body: cell02, Source: "README.md:89", Want: `state: Stable members: 1
+		{Number: 2, Body: cell02, Source: "README.md:91", Want: `state: Stable members: 1
 ledger/0: committed 2, end 10, lag 8
 ledger/1: committed 2, end 10, lag 8
 platform   INFO  starting balances-1
@@ -32,19 +32,19 @@ platform   INFO  payroll-41 exited
 platform   INFO  starting payroll-42
 payroll-42 INFO  run succeeded
 platform   INFO  payroll-42 exited`},
-		{Number: 3, Body: cell03, Source: "README.md:118", Want: `payroll-41: Ongoing, CurrentTxnStartOffset 2
+		{Number: 3, Body: cell03, Source: "README.md:120", Want: `payroll-41: Ongoing, CurrentTxnStartOffset 2
 payroll-42: CompleteCommit, CurrentTxnStartOffset -1
 ledger: 2 matching records
 partition  offset  id      cents
 0          0       card-1  -450
 0          1       card-3  -1350
 note: ledger/0 has an open transaction (transactional ID "payroll-41", open for …), so offsets 2 to 9 cannot be read yet`},
-		{Number: 4, Body: cell04, Source: "README.md:186", Want: `FAILING: card payments are not applied after payroll-41 failed
+		{Number: 4, Body: cell04, Source: "README.md:188", Want: `FAILING: card payments are not applied after payroll-41 failed
   What happened to card-5:
   1. The card system writes it to ledger/0, and the broker acknowledges it.
   2. It is behind the records of the transaction payroll-41, which is still open.
   3. balances-1 does not apply it.`},
-		{Number: 5, Body: cell05, Source: "README.md:327", Want: `FAIL: kafkatest: process 1 returned and left the transaction "payroll-1" open, which blocks read_committed consumers; …
+		{Number: 5, Body: cell05, Source: "README.md:329", Want: `FAIL: kafkatest: process 1 returned and left the transaction "payroll-1" open, which blocks read_committed consumers; …
 fault: accountOf-2/lost-request: the connection broke before the request arrived
 FAIL: a run must end the transaction that the one before it left open`},
 	})
@@ -52,7 +52,7 @@ FAIL: a run must end the transaction that the one before it left open`},
 
 // balances applies entries until ctx is canceled.
 //
-//line README.md:20
+//line README.md:22
 func balances(ctx context.Context, opts []kgo.Opt, apply func(entry []byte)) error {
 	client, err := kgo.NewClient(append(opts,
 		kgo.ConsumerGroup("balances"),
@@ -79,7 +79,7 @@ func balances(ctx context.Context, opts []kgo.Opt, apply func(entry []byte)) err
 
 // payroll writes each employee's salary to the ledger, with the account as the key.
 //
-//line README.md:45
+//line README.md:47
 func payroll(ctx context.Context, opts []kgo.Opt, run string, salaries iter.Seq2[string, []byte],
 	accountOf func(employee string) (string, error)) error {
 	client, err := kgo.NewClient(append(opts,
@@ -107,7 +107,7 @@ func payroll(ctx context.Context, opts []kgo.Opt, run string, salaries iter.Seq2
 }
 
 func cell02() {
-//line README.md:89
+//line README.md:91
 	ctx, in := context.Background(), oncall.StoppedConsumers(payroll, balances)
 	defer in.Close()
 	group := lab.Must(in.Admin.Lag(ctx, "balances"))["balances"]
@@ -118,11 +118,11 @@ func cell02() {
 	in.Grep(`^platform|run (failed|succeeded)|^balances.*(WARN|ERROR)`)
 }
 
-//line README.md:89
+//line README.md:91
 func TestTheEvidence(t *testing.T) { cell.Run(t, 2) }
 
 func cell03() {
-//line README.md:118
+//line README.md:120
 	ctx, in := context.Background(), oncall.StoppedConsumers(payroll, balances)
 	defer in.Close()
 	for _, t := range lab.Must(in.Admin.ListTransactions(ctx, nil, nil)).Sorted() {
@@ -140,26 +140,26 @@ func cell03() {
 	}))
 }
 
-//line README.md:118
+//line README.md:120
 func TestTheEvidence2(t *testing.T) { cell.Run(t, 3) }
 
 func cell04() {
-//line README.md:186
+//line README.md:188
 	lab.Grade(func() error { return oncall.GradeStoppedConsumers(payroll, balances) })
 }
 
-//line README.md:186
+//line README.md:188
 func TestFixIt(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:286
+//line README.md:288
 type Job = func(context.Context, []kgo.Opt, string, iter.Seq2[string, []byte], func(string) (string, error)) error
 
-//line README.md:288
+//line README.md:290
 func twoSalaries(yield func(string, []byte) bool) {
 	_ = yield("ada", []byte("1")) && yield("bo", []byte("2"))
 }
 
-//line README.md:292
+//line README.md:294
 func checkAllOrNothing(t testing.TB, job Job) {
 	cluster := kafkatest.Options{InMemory: true, Topics: map[string]int{"ledger": 1}}
 	kafkatest.Sweep(t, cluster, func(t testing.TB, r *kafkatest.Run) {
@@ -175,7 +175,7 @@ func checkAllOrNothing(t testing.TB, job Job) {
 	})
 }
 
-//line README.md:307
+//line README.md:309
 func checkInterruptedRun(t testing.TB, job Job) {
 	c := kafkatest.Start(t, kafkatest.Options{Topics: map[string]int{"ledger": 1}})
 	opts := []kgo.Opt{kgo.SeedBrokers(c.Addrs()...)}
@@ -196,15 +196,15 @@ func checkInterruptedRun(t testing.TB, job Job) {
 }
 
 func cell05() {
-//line README.md:327
+//line README.md:329
 	oncall.RunTest(func(t testing.TB) { checkAllOrNothing(t, payroll) })
 	oncall.RunTest(func(t testing.TB) { checkInterruptedRun(t, payroll) })
 }
 
-//line README.md:327
+//line README.md:329
 func TestTheTestToTakeHome(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:217
+//line README.md:219
 func payrollAnswer(ctx context.Context, opts []kgo.Opt, _ string, salaries iter.Seq2[string, []byte],
 	accountOf func(employee string) (string, error)) error {
 	client, err := kgo.NewClient(append(opts,
@@ -237,7 +237,7 @@ func payrollAnswer(ctx context.Context, opts []kgo.Opt, _ string, salaries iter.
 	return end(kgo.TryCommit)
 }
 
-//line README.md:249
+//line README.md:251
 func TestL30_NoRunLeavesATransactionOpen(t *testing.T) {
 	require.NoError(t, oncall.GradeStoppedConsumers(payrollAnswer, balances))
 	checkAllOrNothing(t, payrollAnswer)

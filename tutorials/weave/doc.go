@@ -8,7 +8,7 @@
 //	go run ./tutorials/weave -test           execute the sources, ignoring the tracked notebooks
 //	go run ./tutorials/weave -from-notebook  update the sources from edited notebooks
 //	go run ./tutorials/weave -terms          link the first use of each glossary term
-//	go run ./tutorials/weave -prose          list each lesson's size
+//	go run ./tutorials/weave -prose          list each lesson's size and estimated time
 //	go run ./tutorials/weave -times          list each cell's time in the kernel, for make bench
 //
 // Lesson names or numbers after the flags select those lessons. Weave never overwrites a notebook whose cells were
@@ -31,6 +31,8 @@
 // the cell's variable output and pictures, for readers of the Markdown source. Samples are not checked, and are
 // omitted from the notebook.
 //
+// Weave keeps the number in "About 30 minutes", above the first section, up to date.
+//
 // The marker <!-- collapsed --> below a level 2 heading makes JupyterLab hide that section, from its first code cell
 // on, until the reader opens it.
 //
@@ -49,9 +51,9 @@
 //
 // # Changes
 //
-// A change is an edit that the lesson asks the reader to try:
+// A change is an edit that the lesson asks the reader to try. It goes below the cell that it edits or runs:
 //
-//	**Change this.** What if the cell in *Torn writes* does not sync?
+//	**Change this.** What if this cell does not sync?
 //
 //	<!-- change -->
 //	```diff

@@ -142,6 +142,9 @@ func (o *options) processLesson(name string) error {
 		if l, err = o.updateQuotes(l); err != nil {
 			return err
 		}
+		if l, err = o.updateTime(l); err != nil {
+			return err
+		}
 	}
 	if o.test {
 		_, err := o.runCells(l, &notebook{})
