@@ -19,7 +19,6 @@ type phaseMap struct {
 
 var phaseMaps = []phaseMap{
 	{"README.md", "tutorials/%s/README.md", phaseTable},
-	{"docs/lessons.md", "../tutorials/%s/README.md", phaseTable},
 	{"tutorials/README.md", "%s/README.md", phaseSections},
 	{"tutorials/book/index.md", "%s.ipynb", phaseSections},
 }
@@ -30,7 +29,7 @@ var phaseBlock = regexp.MustCompile(`(?s)<!-- generated: phases -->\n(.*?)<!-- e
 func (o *options) weavePhases() error {
 	titles := map[string]string{}
 	for _, p := range course.Parts() {
-		for _, l := range p.All() {
+		for _, l := range p.Lessons {
 			data, err := os.ReadFile(filepath.Join(o.root, "tutorials", l.Name, "README.md"))
 			if err != nil {
 				return err
@@ -67,38 +66,35 @@ func (o *options) weavePhases() error {
 	return nil
 }
 
-// phaseTable returns a table with one row per part.
+// phaseTable returns a table with one row for each part but the extras.
 func phaseTable(link func(course.Lesson) string) string {
-	list := func(lessons []course.Lesson) string {
+	var b strings.Builder
+	b.WriteString("| part | lessons |\n| --- | --- |\n")
+	for heading, p := range course.Parts() {
+		if heading == course.Extras.Title {
+			continue
+		}
 		var links []string
-		for _, l := range lessons {
+		for _, l := range p.Lessons {
 			links = append(links, link(l))
 		}
-		return strings.Join(links, ", ")
+		fmt.Fprintf(&b, "| %s | %s |\n", heading, strings.Join(links, ", "))
 	}
-	var b strings.Builder
-	b.WriteString("| phase | lessons | go deeper |\n| --- | --- | --- |\n")
-	for n, p := range course.Phases {
-		fmt.Fprintf(&b, "| %d %s | %s | %s |\n", n, p.Title, list(p.Lessons), list(p.Extras))
-	}
-	fmt.Fprintf(&b, "| %s | %s | |\n", strings.ToLower(course.OnCall.Title), list(course.OnCall.Lessons))
 	return b.String()
 }
 
-// phaseSections returns a section for each part, with the question of each lesson.
+// phaseSections returns a section for each part, with the question of each lesson and the prerequisite of each extra.
 func phaseSections(link func(course.Lesson) string) string {
 	var sections []string
 	for heading, p := range course.Parts() {
 		var b strings.Builder
 		fmt.Fprintf(&b, "## %s\n\n", heading)
 		for _, l := range p.Lessons {
-			fmt.Fprintf(&b, "- %s: %s\n", link(l), l.Question)
-		}
-		if len(p.Extras) > 0 {
-			b.WriteString("- *Go deeper*\n")
-		}
-		for _, l := range p.Extras {
-			fmt.Fprintf(&b, "  - %s: %s\n", link(l), l.Question)
+			after := ""
+			if l.After != "" {
+				after = fmt.Sprintf(" (after %s)", l.After)
+			}
+			fmt.Fprintf(&b, "- %s%s: %s\n", link(l), after, l.Question)
 		}
 		sections = append(sections, b.String())
 	}

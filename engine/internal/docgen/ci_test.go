@@ -25,7 +25,7 @@ func TestNoCIStageIsLeftOut(t *testing.T) {
 	gate, others, nightly := words(".ci/run", `^gate="(.*)"`), words(".ci/run", `^others="(.*)"`), words(".ci/run", `^nightly="(.*)"`)
 	stages := slices.Concat(gate, others, nightly)
 	assert.ElementsMatch(t, stages, words(".ci/run", `^\t(\w+)\) need`))
-	assert.ElementsMatch(t, stages, words("docs/how-it-is-tested.md", "^\\| `(\\w+)` \\| (?:gate|all|nightly) "))
+	assert.ElementsMatch(t, stages, words("docs/contributing.md", "^\\| `(\\w+)` \\| (?:gate|all|nightly) "))
 	assert.ElementsMatch(t, append(others, "gate"), words(".github/workflows/ci.yml", `stage: \[(.*)\]`))
 	assert.ElementsMatch(t, nightly, words(".github/workflows/nightly.yml", `stage: \[(.*)\]`))
 }

@@ -192,13 +192,15 @@ func anchors(t *testing.T, page string) map[string]bool {
 	return out
 }
 
-// Every link in the manual resolves, and the README links to every page.
+// Every link in the manual resolves, and its index links to every page.
 func TestManualLinks(t *testing.T) {
 	root := filepath.Dir(docgen.Dir())
 	pages, err := filepath.Glob(filepath.Join(docgen.Dir(), "*.md"))
 	require.NoError(t, err)
-	reached := map[string]bool{}
-	for _, page := range append(pages, filepath.Join(root, "README.md"), filepath.Join(root, "engine/README.md")) {
+	index := filepath.Join(docgen.Dir(), "README.md")
+	reached := map[string]bool{index: true}
+	others := []string{root + "/README.md", root + "/CHANGELOG.md", root + "/engine/README.md", root + "/tutorials/README.md"}
+	for _, page := range append(others, pages...) {
 		data, err := os.ReadFile(page)
 		require.NoError(t, err)
 		for _, m := range regexp.MustCompile(`\]\(([^)\s]+)\)`).FindAllStringSubmatch(regexp.MustCompile("`[^`\n]*`").ReplaceAllString(string(data), ""), -1) {
@@ -217,13 +219,13 @@ func TestManualLinks(t *testing.T) {
 			if strings.HasSuffix(target, ".md") {
 				assert.True(t, anchors(t, target)[anchor], "%s links to %s, which has no such heading", page, m[1])
 			}
-			if filepath.Base(page) == "README.md" {
+			if page == index {
 				reached[target] = true
 			}
 		}
 	}
 	for _, page := range pages {
-		assert.True(t, reached[page], "the README does not link to %s", page)
+		assert.True(t, reached[page], "docs/README.md does not link to %s", page)
 	}
 }
 

@@ -1,4 +1,4 @@
-// Package course defines the phases of the course and their lessons. The maps in the README, the manual, the contents
+// Package course defines the phases of the course and their lessons. The maps in the README, the course's page, the contents
 // notebook and the book are generated from it.
 package course
 
@@ -12,13 +12,14 @@ import (
 type Phase struct {
 	Title    string
 	Lessons  []Lesson // to be taken in order
-	Extras   []Lesson // optional, the most useful first
+	Extras   []string // the names of the extras that make phase also tests
 	Packages []string // the directories in engine that implement the phase
 }
 
 // A Lesson is a directory in tutorials.
 type Lesson struct {
 	Name        string
+	After       string // for an extra, the number of the last lesson that it needs
 	Question    string
 	Recommended bool // an extra that most users of Kafka need
 }
@@ -31,7 +32,7 @@ var Phases = []Phase{
 			{Name: "00-tour", Question: "What is a log for?"},
 			{Name: "01-framing-bytes", Question: "Two records are in one file. Where does the first end, and are its bytes intact?"},
 		},
-		Extras:   []Lesson{{Name: "22-running-a-broker", Question: "How do you configure, monitor and restart a broker?"}},
+		Extras:   []string{"22-running-a-broker"},
 		Packages: []string{"record", "server", "web"},
 	},
 	{
@@ -41,20 +42,13 @@ var Phases = []Phase{
 			{Name: "03-crashes", Question: "The power fails during an append. What can be on disk, and what may recovery truncate?"},
 			{Name: "04-segments", Question: "How do you delete old records from a file that you never rewrite?"},
 		},
-		Extras: []Lesson{
-			{Name: "20-compaction", Question: "You need only the newest record of each key. How do you delete the others?", Recommended: true},
-			{Name: "16-performance", Question: "What does an append wait for?"},
-			{Name: "23-corruption", Question: "A file is corrupt. When should a log refuse to open, and when should it repair itself?"},
-		},
+		Extras:   []string{"20-compaction", "16-performance", "23-corruption"},
 		Packages: []string{"commitlog"},
 	},
 	{
-		Title:   "topics and partitions",
-		Lessons: []Lesson{{Name: "05-topics", Question: "How do you split a stream and keep the order that you need?"}},
-		Extras: []Lesson{
-			{Name: "25-your-own-data", Question: "You have a file of events. How do you load it into a topic and see what is there?"},
-			{Name: "24-importing", Question: "Your records are in the files of another program. How do you import them?"},
-		},
+		Title:    "topics and partitions",
+		Lessons:  []Lesson{{Name: "05-topics", Question: "How do you split a stream and keep the order that you need?"}},
+		Extras:   []string{"25-your-own-data"},
 		Packages: []string{"topic", "metadata"},
 	},
 	{
@@ -64,17 +58,13 @@ var Phases = []Phase{
 			{Name: "07-consumer-groups", Question: "Who reads what, and what if a member only seemed dead?"},
 			{Name: "08-wire", Question: "Which bytes do a client and a broker exchange?"},
 		},
-		Extras: []Lesson{
-			{Name: "18-exactly-once", Question: "How can each record count once, when requests are sent twice and programs crash?", Recommended: true},
-			{Name: "15-real-clients", Question: "What does a Kafka client do when brokers fail, and can you be its broker?"},
-			{Name: "19-migration", Question: "How does a program move to Kafka without losing its offsets?"},
-		},
+		Extras:   []string{"18-exactly-once", "15-real-clients", "19-migration"},
 		Packages: []string{"stream", "consumer", "group", "kafka"},
 	},
 	{
 		Title:    "replication",
 		Lessons:  []Lesson{{Name: "09-replication", Question: "When is a record safe on several machines?"}},
-		Extras:   []Lesson{{Name: "21-manual-failover", Question: "What if replicas catch up and fail over only when you tell them to?"}},
+		Extras:   []string{"21-manual-failover"},
 		Packages: []string{"replica", "node"},
 	},
 	{
@@ -83,16 +73,12 @@ var Phases = []Phase{
 			{Name: "10-failover", Question: "The leader is gone. Who may take its place, and what is lost?"},
 			{Name: "11-recovery", Question: "The old leader returns with a record that was never committed. What must it truncate?"},
 		},
-		Extras: []Lesson{
-			{Name: "12-failure-detection", Question: "Is a silent broker dead, or just unreachable?"},
-			{Name: "14-raft-controller", Question: "Who replaces a dead controller?"},
-			{Name: "17-chaos-lab", Question: "How do you find a bug that appears once in a thousand runs?"},
-		},
+		Extras:   []string{"12-failure-detection", "14-raft-controller", "17-chaos-lab"},
 		Packages: []string{"controller", "replica", "cluster"},
 	},
 }
 
-// OnCall is the last part of the course: incidents in programs that use Kafka. It has no number.
+// OnCall follows the phases: incidents in programs that use Kafka. It has no number.
 var OnCall = Phase{
 	Title: "On call",
 	Lessons: []Lesson{
@@ -105,7 +91,26 @@ var OnCall = Phase{
 	},
 }
 
-// Parts iterates over the phases and then OnCall, with the heading of each.
+// Extras are the optional lessons.
+var Extras = Phase{
+	Title: "Extras",
+	Lessons: []Lesson{
+		{Name: "12-failure-detection", After: "10", Question: "Is a silent broker dead, or just unreachable?"},
+		{Name: "14-raft-controller", After: "10", Question: "Who replaces a dead controller?"},
+		{Name: "15-real-clients", After: "10", Question: "What does a Kafka client do when brokers fail, and can you be its broker?"},
+		{Name: "16-performance", After: "02", Question: "What does an append wait for?"},
+		{Name: "17-chaos-lab", After: "10", Question: "How do you find a bug that appears once in a thousand runs?"},
+		{Name: "18-exactly-once", After: "15", Question: "How can each record count once, when requests are sent twice and programs crash?", Recommended: true},
+		{Name: "19-migration", After: "07", Question: "How do you import another program's records, and move on to Kafka without losing offsets?"},
+		{Name: "20-compaction", After: "04", Question: "You need only the newest record of each key. How do you delete the others?", Recommended: true},
+		{Name: "21-manual-failover", After: "11", Question: "What if replicas catch up and fail over only when you tell them to?"},
+		{Name: "22-running-a-broker", After: "09", Question: "How do you configure, monitor and restart a broker?"},
+		{Name: "23-corruption", After: "06", Question: "A file is corrupt. When should a log refuse to open, and when should it repair itself?"},
+		{Name: "25-your-own-data", Question: "You have a file of events. How do you load it into a topic and see what is there?"},
+	},
+}
+
+// Parts iterates over the course in reading order: the phases, OnCall and Extras, with the heading of each.
 func Parts() iter.Seq2[string, Phase] {
 	return func(yield func(string, Phase) bool) {
 		for n, p := range Phases {
@@ -113,25 +118,27 @@ func Parts() iter.Seq2[string, Phase] {
 				return
 			}
 		}
-		yield(OnCall.Title, OnCall)
+		if yield(OnCall.Title, OnCall) {
+			yield(Extras.Title, Extras)
+		}
 	}
 }
 
 // Heading returns the number and title of phase n.
 func Heading(n int) string { return fmt.Sprintf("Phase %d: %s", n, Phases[n].Title) }
 
-// Has reports whether the phase has a lesson or an extra of that name.
+// Has reports whether the phase has a lesson of that name.
 func (p Phase) Has(name string) bool {
-	return slices.ContainsFunc(p.All(), func(l Lesson) bool { return l.Name == name })
+	return slices.ContainsFunc(p.Lessons, func(l Lesson) bool { return l.Name == name })
 }
 
-// All returns the phase's lessons, and then its extras.
-func (p Phase) All() []Lesson { return slices.Concat(p.Lessons, p.Extras) }
-
-// TestedPackages returns the arguments of go test that select the phase's lessons and engine packages.
+// TestedPackages returns the arguments of go test that select the phase's lessons, extras and engine packages.
 func (p Phase) TestedPackages() (args []string) {
-	for _, l := range p.All() {
+	for _, l := range p.Lessons {
 		args = append(args, "./tutorials/"+l.Name)
+	}
+	for _, name := range p.Extras {
+		args = append(args, "./tutorials/"+name)
 	}
 	for _, dir := range p.Packages {
 		args = append(args, "./engine/"+dir)
@@ -155,5 +162,8 @@ var Renamed = map[string]string{
 // Removed is the lesson that only pointed to others until release 1.2.
 const Removed = "13-what-a-quorum-is"
 
-// Obsolete reports whether name is that of a renamed or removed lesson. An upgrade keeps such a file if the reader edited it.
-func Obsolete(name string) bool { return Renamed[name] != "" || name == Removed }
+// Merged maps each lesson of release 1.3 that became a part of another to that lesson.
+var Merged = map[string]string{"24-importing": "19-migration"}
+
+// Obsolete reports whether name is that of a renamed, merged or removed lesson. An upgrade keeps such a file if the reader edited it.
+func Obsolete(name string) bool { return Renamed[name] != "" || Merged[name] != "" || name == Removed }

@@ -1,6 +1,7 @@
 package course
 
 import (
+	"cmp"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -23,7 +24,7 @@ func TestEachLessonIsInOnePhase(t *testing.T) {
 		}
 	}
 	for _, p := range Parts() {
-		for _, l := range p.All() {
+		for _, l := range p.Lessons {
 			got = append(got, l.Name)
 		}
 		for _, dir := range p.TestedPackages() {
@@ -32,20 +33,41 @@ func TestEachLessonIsInOnePhase(t *testing.T) {
 	}
 	assert.ElementsMatch(t, want, got)
 	for _, name := range Renamed {
-		assert.Contains(t, got, name)
+		assert.Contains(t, got, cmp.Or(Merged[name], name))
 	}
 }
 
-// Each test that a row of docs/phases.md names is in one of the lessons that the row links to.
-func TestPhasesPageNamesExistingTests(t *testing.T) {
-	page, err := os.ReadFile(root + "/docs/phases.md")
+// The paragraph that states a lesson's time links to the lessons that it needs.
+func TestLessonsFollowTheirPrerequisites(t *testing.T) {
+	var earlier []string
+	for _, p := range Parts() {
+		for _, l := range p.Lessons {
+			source, err := os.ReadFile(filepath.Join(root, "tutorials", l.Name, "README.md"))
+			require.NoError(t, err)
+			opening := regexp.MustCompile(`.*About \d+ minutes.*`).FindString(string(source))
+			last := ""
+			for _, link := range regexp.MustCompile(`/(\d\d)-[a-z-]+/README\.md`).FindAllStringSubmatch(opening, -1) {
+				assert.Contains(t, earlier, link[1], "%s needs a lesson that is listed after it", l.Name)
+				last = max(last, link[1])
+			}
+			if Extras.Has(l.Name) {
+				assert.Equal(t, last, l.After, "the After of %s must be the last lesson that its opening links to", l.Name)
+			}
+			earlier = append(earlier, l.Name[:2])
+		}
+	}
+}
+
+// Each test that a row of tutorials/README.md names is in one of the lessons that the row links to.
+func TestCoursePageNamesExistingTests(t *testing.T) {
+	page, err := os.ReadFile(root + "/tutorials/README.md")
 	require.NoError(t, err)
 	rows := regexp.MustCompile(`(?m)^\| \d .*`).FindAllString(string(page), -1)
 	require.GreaterOrEqual(t, len(rows), len(Phases)+5, "PyStream's phases and kafka-lite's five stages")
 	for _, row := range rows {
 		var sources strings.Builder
 		for _, link := range regexp.MustCompile(`\]\(([^)]+)\)`).FindAllStringSubmatch(row, -1) {
-			path := filepath.Join(root, "docs", link[1])
+			path := filepath.Join(root, "tutorials", link[1])
 			if filepath.Base(path) != "README.md" {
 				assert.DirExists(t, path)
 				continue
@@ -57,7 +79,7 @@ func TestPhasesPageNamesExistingTests(t *testing.T) {
 		tests := regexp.MustCompile("`(Test\\w+)`").FindAllStringSubmatch(row, -1)
 		assert.NotEmpty(t, tests, row)
 		for _, name := range tests {
-			assert.True(t, strings.Contains(sources.String(), "func "+name[1]+"("), "docs/phases.md names %s, which the row's lessons do not have", name[1])
+			assert.True(t, strings.Contains(sources.String(), "func "+name[1]+"("), "tutorials/README.md names %s, which the row's lessons do not have", name[1])
 		}
 	}
 }
