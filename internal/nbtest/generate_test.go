@@ -18,7 +18,7 @@ func TestVerdicts(t *testing.T) {
 		ran("!echo one > note\n%env WORD=two", "Set: WORD=\"two\"\n"),
 		ran("func note() string { b, _ := os.ReadFile(\"note\"); return string(b) }\n%%\nfmt.Print(note(), os.Getenv(\"WORD\"))", "one\ntwo", display),
 		ran("%test\nfunc TestGood(t *testing.T) {}\nfunc TestBad(t *testing.T) { t.Error(note()) }\nfunc TestLater(t *testing.T) { t.Skip() }", ""),
-		markdown("## Other cases"),
+		markdown("## Other [cases](https://example.org/cases)"),
 		ran("%%\nfmt.Println(os.Getpid())", "0\n"),
 		ran("// test: output varies\n%%\nfmt.Println(os.Getpid())", "0\n"),
 		unrun("func main() { panic(\"broken\") }"),
@@ -34,6 +34,7 @@ func TestVerdicts(t *testing.T) {
 		ran("%test\nfunc TestExits(t *testing.T) { os.Exit(0) }", ""),
 		ran("%capture rich.txt\n%%\nprint()", "", display),
 		ran("!cat rich.txt", "{}"),
+		ran("!echo $0\n!*echo $0", "/bin/bash\n/bin/bash\n"),
 	)
 	assert.Contains(t, write(t, "n.ipynb").Notes, "cell 9 is skipped: it reads the keyboard")
 	verdicts, out := goTest("./...")
@@ -42,7 +43,7 @@ func TestVerdicts(t *testing.T) {
 		"TestCell4_OtherCases": "FAIL", "TestCell5_OtherCases": "PASS", "TestCell6_OtherCases": "FAIL", "TestCell7_OtherCases": "FAIL",
 		"TestCell8_OtherCases": "FAIL", "TestCell9_OtherCases": "SKIP", "TestCell10_OtherCases": "PASS", "TestCell11_OtherCases": "SKIP",
 		"TestCell12_OtherCases": "SKIP", "TestCell13_OtherCases": "SKIP", "TestCell14_OtherCases": "SKIP", "TestCell15_OtherCases": "PASS",
-		"TestExits": "SKIP", "TestCell17_OtherCases": "PASS", "TestCell18_OtherCases": "SKIP",
+		"TestExits": "SKIP", "TestCell17_OtherCases": "PASS", "TestCell18_OtherCases": "SKIP", "TestCell19_OtherCases": "PASS",
 	}, verdicts, out)
 	for _, want := range []string{
 		"n.ipynb#cell3:3: one", "n.ipynb, cell 4: line 1 of the output differs", "add this line to the cell: // test: output varies",

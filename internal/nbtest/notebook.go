@@ -126,7 +126,9 @@ func readNotebook(path string) (*notebook, error) {
 	return n, nil
 }
 
-// LastHeading returns the last heading in Markdown text, or fallback if there is none.
+var markdownLink = regexp.MustCompile(`\[([^\]]*)\]\([^)]*\)`)
+
+// LastHeading returns the last heading in Markdown text, without the targets of its links, or fallback if there is none.
 func LastHeading(text, fallback string) string {
 	inside := false
 	for line := range strings.Lines(text) {
@@ -134,7 +136,7 @@ func LastHeading(text, fallback string) string {
 			inside = !inside
 		}
 		if level, heading, ok := strings.Cut(strings.TrimSpace(line), " "); ok && !inside && level != "" && strings.Trim(level, "#") == "" {
-			fallback = heading
+			fallback = markdownLink.ReplaceAllString(heading, "$1")
 		}
 	}
 	return fallback

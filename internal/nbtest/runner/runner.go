@@ -441,11 +441,17 @@ func notebookGroup(id int) *syscall.SysProcAttr {
 // The methods below are the kernel's commands. After one has failed, the rest of the cell does not run.
 
 // shell is a line that starts with !.
-func (k *notebookKernel) shell(line string) { k.runCommand(line, k.command("bash", "-c", line)) }
+func (k *notebookKernel) shell(line string) { k.runCommand(line, k.bash(line)) }
+
+func (k *notebookKernel) bash(line string) *exec.Cmd {
+	cmd := k.command("bash", "-c", line)
+	cmd.Args[0] = "/bin/bash" // as in the kernel, since bash puts this name in its error messages
+	return cmd
+}
 
 // shellInTemp is a line that starts with !*.
 func (k *notebookKernel) shellInTemp(line string) {
-	cmd := k.command("bash", "-c", line)
+	cmd := k.bash(line)
 	cmd.Dir = k.getenv("GONB_TMP_DIR")
 	k.runCommand(line, cmd)
 }
