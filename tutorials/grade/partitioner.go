@@ -1,8 +1,9 @@
 package grade
 
 import (
+	"cmp"
 	"context"
-	"errors"
+	"encoding/hex"
 	"fmt"
 	"os"
 	"os/exec"
@@ -21,6 +22,7 @@ import (
 const (
 	restartFuncEnv   = "LOGBOOK_GRADE_FUNC"   // name of the function being graded
 	restartOutputEnv = "LOGBOOK_GRADE_OUTPUT" // file that receives its results
+	restartWantEnv   = "LOGBOOK_GRADE_WANT"   // its results in the first process
 )
 
 type partitionFunc func(key []byte, n int) int
@@ -35,7 +37,8 @@ func (f partitionFunc) Partition(key []byte, n int) int { return f(key, n) }
 // call, where it reports its results and exits. A cell needs no arguments; a test passes a -test.run flag for itself.
 func Partitioner(partition func(key []byte, n int) int, restartArgs ...string) error {
 	const partitions = 12
-	keys := strings.Fields("ATL BOS DCA DEN DFW DTW HNL JFK LAS LAX LGA MIA ORD PHX SEA SFO")
+	// The last six are not in the sample flights, so an answer that remembers keys has not seen them earlier in the cell.
+	keys := strings.Fields("ATL BOS DCA DEN DFW DTW HNL JFK LAS LAX LGA MIA ORD PHX SEA SFO AMS CDG FRA LHR NRT SYD")
 	sample := func() (results []byte) {
 		for _, key := range keys {
 			results = append(results, byte(partition([]byte(key), partitions)))
@@ -43,13 +46,15 @@ func Partitioner(partition func(key []byte, n int) int, restartArgs ...string) e
 		return results
 	}
 	name := runtime.FuncForPC(reflect.ValueOf(partition).Pointer()).Name()
-	if output := os.Getenv(restartOutputEnv); output != "" {
-		if name != os.Getenv(restartFuncEnv) {
-			return errors.New("skipped: this process was started to grade a different function")
-		}
+	if name == os.Getenv(restartFuncEnv) {
 		slices.Reverse(keys) // exposes answers that depend on the order in which keys arrive
-		lab.Check(os.WriteFile(output, sample(), 0o600))
-		os.Exit(0)
+		results := sample()
+		slices.Reverse(results)
+		lab.Check(os.WriteFile(os.Getenv(restartOutputEnv), results, 0o600))
+		// Closures and method values can share a name, so after a mismatch a later call may be the one that is meant.
+		if hex.EncodeToString(results) == os.Getenv(restartWantEnv) {
+			os.Exit(0)
+		}
 	}
 	err := catchPanic(func(trace func(string, ...any)) error {
 		traced := partitionFunc(func(key []byte, n int) int {
@@ -61,17 +66,17 @@ func Partitioner(partition func(key []byte, n int) int, restartArgs ...string) e
 		}
 		return checkLargeTopics(traced)
 	})
-	if err != nil {
+	if restarted := os.Getenv(restartFuncEnv) != ""; err != nil || restarted {
 		return err
 	}
-	after, err := sampleAfterRestart(name, restartArgs)
+	before := sample()
+	after, err := sampleAfterRestart(name, before, restartArgs)
 	if err != nil {
 		return fmt.Errorf("running the partitioner in a second process: %w", err)
 	}
-	slices.Reverse(after)
-	for i, before := range sample() {
-		if before != after[i] {
-			return fmt.Errorf("key %q goes to partition %d of %d, but to partition %d after a restart", keys[i], before, partitions, after[i])
+	for i, key := range keys {
+		if before[i] != after[i] {
+			return fmt.Errorf("key %q goes to partition %d of %d, but to partition %d after a restart", key, before[i], partitions, after[i])
 		}
 	}
 	return nil
@@ -102,7 +107,7 @@ func checkLargeTopics(partition partitionFunc) error {
 }
 
 // sampleAfterRestart runs this program again and returns the results that it reports for the named function.
-func sampleAfterRestart(name string, args []string) ([]byte, error) {
+func sampleAfterRestart(name string, want []byte, args []string) ([]byte, error) {
 	program, err := os.Executable()
 	if err != nil {
 		return nil, err
@@ -117,9 +122,12 @@ func sampleAfterRestart(name string, args []string) ([]byte, error) {
 	output := filepath.Join(dir, "partitions")
 	cmd := exec.CommandContext(ctx, program, args...)
 	// The child must not write to the notebook, and it exits without removing its temporary files.
-	cmd.Env = append(os.Environ(), restartFuncEnv+"="+name, restartOutputEnv+"="+output, "GONB_PIPE=", "TMPDIR="+dir)
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return nil, fmt.Errorf("%w\n%s", err, out)
+	cmd.Env = append(os.Environ(), restartFuncEnv+"="+name, restartOutputEnv+"="+output, restartWantEnv+"="+hex.EncodeToString(want),
+		"GONB_PIPE=", "TMPDIR="+dir)
+	out, runErr := cmd.CombinedOutput()
+	results, err := os.ReadFile(output)
+	if err != nil {
+		return nil, fmt.Errorf("it did not reach the grader: %w\n%s", cmp.Or(runErr, err), out)
 	}
-	return os.ReadFile(output)
+	return results, nil
 }

@@ -20,11 +20,10 @@ func TestPartitioner(t *testing.T) {
 		}
 		return int(hash % uint32(n))
 	}
-	// The restarted process finds an answer by the name of its function, so each needs a literal of its own.
 	checkGrader(t, grader, map[string]answer{
 		"CRC-32":                 crc,
 		"murmur2":                topic.Murmur2.Partition,
-		"FNV-1a":                 func(key []byte, n int) int { return topic.FNV1a.Partition(key, n) },
+		"FNV-1a":                 topic.FNV1a.Partition,
 		"Java's String.hashCode": func(key []byte, n int) int { return polynomial(31, key, n) },
 		"djb2":                   func(key []byte, n int) int { return polynomial(33, key, n) },
 	}, map[string]wrong[answer]{

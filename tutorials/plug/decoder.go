@@ -5,11 +5,14 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"logbook/engine/commitlog"
 	"logbook/engine/lab"
 	"logbook/engine/record"
 	"logbook/engine/record/recordtest"
+	"logbook/tutorials/grade"
+	"logbook/tutorials/plug/internal/graded"
 )
 
 // firstSegment is the name of a new log's file.
@@ -17,7 +20,7 @@ var firstSegment = commitlog.SegmentName(0) + ".log"
 
 // Decoder has the engine write 100 flights and part of another in format 1, and reads the file with lesson 01's decoder.
 func Decoder(decode func(data []byte) (recordtest.Decoded, error)) Verdict {
-	return Judge(decode, func(name string) Verdict {
+	return Judge(decode, graded.Experiment(decode, grade.Decoder, func(name string) Verdict {
 		const stored = 100
 		flights, dir := lab.Departures(0, stored+1), lab.Fresh("01-decoder")
 		log := lab.Must(commitlog.Open(dir, commitlog.Options{Format: record.V1}))
@@ -51,16 +54,18 @@ func Decoder(decode func(data []byte) (recordtest.Decoded, error)) Verdict {
 			}
 			at += d.Size
 		}
-	})
+	}))
 }
 
-// printable returns up to 100 bytes of data, with a dot for each that is not printable ASCII.
+// printable returns up to 100 bytes of data, with an escape such as \x00 for each that is not printable ASCII.
 func printable(data []byte) string {
-	text := bytes.Clone(data[:min(len(data), 100)])
-	for i, b := range text {
+	var text strings.Builder
+	for _, b := range data[:min(len(data), 100)] {
 		if b < ' ' || b > '~' {
-			text[i] = '.'
+			fmt.Fprintf(&text, `\x%02x`, b)
+		} else {
+			text.WriteByte(b)
 		}
 	}
-	return string(text)
+	return text.String()
 }

@@ -9,6 +9,8 @@ import (
 
 	"logbook/engine/lab"
 	"logbook/engine/record"
+	"logbook/tutorials/grade"
+	"logbook/tutorials/plug/internal/graded"
 	"logbook/tutorials/rawkafka"
 )
 
@@ -23,7 +25,7 @@ func (p packets) Read(b []byte) (int, error) { return p.Reader.Read(b[:min(len(b
 // FrameReader uses lesson 08's function to read Fetch responses from the lone broker at address: ten on one connection,
 // one that is cut off, and one that is over the limit.
 func FrameReader(readFrame func(r io.Reader, limit int) ([]byte, error), address string) Verdict {
-	return Judge(readFrame, func(name string) Verdict {
+	return Judge(readFrame, graded.Experiment(readFrame, grade.FrameReader, func(name string) Verdict {
 		const topic, responses, perResponse = "frames", 10, 100
 		read := func(what string, r io.Reader, limit int) (body []byte, err error) {
 			body = Call(fmt.Sprintf("%s, reading %s", name, what), func() (body []byte) {
@@ -70,5 +72,5 @@ func FrameReader(readFrame func(r io.Reader, limit int) ([]byte, error), address
 			return Damage("a response of %d bytes is accepted despite a limit of 1000, so a peer can exhaust the consumer's memory", len(last)-4)
 		}
 		return OK("a broken connection and an oversized response are reported too")
-	})
+	}))
 }

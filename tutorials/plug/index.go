@@ -10,12 +10,14 @@ import (
 	"logbook/engine/lab"
 	"logbook/engine/record"
 	"logbook/engine/vfs"
+	"logbook/tutorials/grade"
+	"logbook/tutorials/plug/internal/graded"
 )
 
 // IndexLookup has the engine store 1,000 flights with an index entry every indexBytes. It then reads each flight by
 // searching the engine's index with lesson 02's lookup, and scanning the engine's log file from the result.
 func IndexLookup(find func(entries []logtest.Entry, offset int64) int64, indexBytes int64) Verdict {
-	return Judge(find, func(name string) Verdict {
+	return Judge(find, graded.Experiment(find, grade.IndexLookup, func(name string) Verdict {
 		const stored = 1000
 		disk := vfs.NewMem()
 		log := lab.Must(commitlog.Open("log", commitlog.Options{FS: disk, IndexBytes: indexBytes, Sync: commitlog.SyncOS, SegmentBytes: 1 << 20}))
@@ -52,7 +54,7 @@ func IndexLookup(find func(entries []logtest.Entry, offset int64) int64, indexBy
 			return Damage("every flight is found, but %d reads start too early; the average read scans %d bytes", detours, scanned/stored)
 		}
 		return OK("every flight is found; the average read scans %d bytes", scanned/stored)
-	})
+	}))
 }
 
 // scan parses batches until it has read the one with the offset. It returns the number of bytes read, or why it failed.

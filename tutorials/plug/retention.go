@@ -6,12 +6,14 @@ import (
 
 	"logbook/engine/commitlog"
 	"logbook/engine/lab"
+	"logbook/tutorials/grade"
+	"logbook/tutorials/plug/internal/graded"
 )
 
 // Retention has the engine delete the segments that lesson 04's function chooses, from a log of 600 flights in segments
 // of 16 KiB. A consumer that is keep bytes behind then tries to read its next record.
 func Retention(expired func(sizes []int64, keep int64) int, keep int64) Verdict {
-	return Judge(expired, func(name string) Verdict {
+	return Judge(expired, graded.Experiment(expired, grade.Retention, func(name string) Verdict {
 		dir := lab.Fresh("04-retention")
 		log := lab.Must(commitlog.Open(dir, commitlog.Options{SegmentBytes: 16 << 10, Sync: commitlog.SyncOS}))
 		defer log.Close()
@@ -46,5 +48,5 @@ func Retention(expired func(sizes []int64, keep int64) int, keep int64) Verdict 
 			return Damage("disk space is wasted: the engine's own retention deletes %d more", surplus)
 		}
 		return OK("a consumer at offset %d reads on, and no more segments could have been deleted", consumer)
-	})
+	}))
 }

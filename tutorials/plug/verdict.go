@@ -7,7 +7,8 @@ import (
 	"strings"
 )
 
-// Verdict is the last line of an experiment. It starts with OK, DAMAGE, STOPPED or NOT STARTED.
+// Verdict is the last line of an experiment. It starts with OK, DAMAGE, REJECTED, STOPPED or NOT STARTED. REJECTED
+// means that the experiment found no damage, but the exercise's grader has a counterexample.
 type Verdict string
 
 // OK returns the verdict for an answer that did no damage.
@@ -18,7 +19,7 @@ func Damage(format string, args ...any) Verdict {
 	return Verdict("DAMAGE: " + fmt.Sprintf(format, args...))
 }
 
-// OK reports whether the answer did no damage.
+// OK reports whether the answer did no damage and was not rejected.
 func (v Verdict) OK() bool { return strings.HasPrefix(string(v), "OK: ") }
 
 // Judge prints the name of the function answer, runs the experiment like [Run], and prints and returns its verdict.

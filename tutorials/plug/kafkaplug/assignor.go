@@ -17,7 +17,9 @@ import (
 
 	"logbook/engine/group"
 	"logbook/engine/lab"
+	"logbook/tutorials/grade"
 	"logbook/tutorials/plug"
+	"logbook/tutorials/plug/internal/graded"
 )
 
 // Assign is lesson 07's assignor.
@@ -40,7 +42,7 @@ var (
 // Assignor starts a broker and a group of three franz-go consumers, whose leader divides the partitions with lesson 07's
 // function. It then writes to every partition and counts what each member reads.
 func Assignor(assign Assign) plug.Verdict {
-	return plug.Judge(assign, func(name string) plug.Verdict {
+	return plug.Judge(assign, graded.Experiment(assign, grade.Assignor, func(name string) plug.Verdict {
 		callAssignor(name, assign, subscribers) // an unsolved or broken answer needs no broker
 		lab.StartBroker(brokerName)
 		defer lab.StopBroker(brokerName)
@@ -79,7 +81,7 @@ func Assignor(assign Assign) plug.Verdict {
 			plug.Notef("%s reads %3d records from %v", s.Member, n, owners[s.Member])
 		}
 		return judge(read, loads)
-	})
+	}))
 }
 
 func judge(read map[group.Partition]int, loads []int) plug.Verdict {

@@ -10,7 +10,9 @@ import (
 	"logbook/engine/record"
 	"logbook/engine/stream"
 	"logbook/engine/vfs"
+	"logbook/tutorials/grade"
 	"logbook/tutorials/plug"
+	"logbook/tutorials/plug/internal/graded"
 )
 
 // Loop is lesson 06's consumer loop.
@@ -24,7 +26,7 @@ const (
 // ConsumerLoop bills 1,000 flights with lesson 06's loop. The program, which embeds the engine, is killed when it is
 // about to handle each of the offsets killAt, and is restarted on the files that it left.
 func ConsumerLoop(loop Loop, killAt ...int64) plug.Verdict {
-	return plug.Judge(loop, func(name string) plug.Verdict {
+	return plug.Judge(loop, graded.Experiment(loop, grade.ConsumerLoop, func(name string) plug.Verdict {
 		ctx := context.Background()
 		b := &billing{disk: vfs.NewMem()}
 		e := openEngine(b.disk)
@@ -55,7 +57,7 @@ func ConsumerLoop(loop Loop, killAt ...int64) plug.Verdict {
 			return plug.Damage("every restart after the last run bills %d flights again", again.handled)
 		}
 		return plug.OK("every flight is billed, %d of them more than once", repeated)
-	})
+	}))
 }
 
 // billing is what outlives the program: its files, and how often it has billed each flight.

@@ -16,7 +16,7 @@ func TestConsumerLoop(t *testing.T) {
 			if commit == "deferred" {
 				defer func() { lab.Check(c.Commit(t.Context())) }()
 			}
-			for c.Position() < billedFlights {
+			for lab.Must(c.Lag(t.Context())) > 0 {
 				records := lab.Must(c.Fetch(t.Context(), 50))
 				if commit == "before" {
 					lab.Check(c.Commit(t.Context()))
@@ -33,9 +33,9 @@ func TestConsumerLoop(t *testing.T) {
 	for commit, want := range map[string]string{
 		"after":    "OK: every flight is billed, 20 of them more than once",
 		"before":   "DAMAGE: 30 of 1000 flights are never billed",
-		"deferred": "OK: every flight is billed, 70 of them more than once", // a kill runs no deferred calls
+		"deferred": "REJECTED: this run did no damage", // a kill runs no deferred calls, or flights would be missed
 		"never":    "DAMAGE: every restart after the last run bills 1000 flights again",
 	} {
-		assert.EqualValues(t, want, ConsumerLoop(loop(commit), 70), commit)
+		assert.Contains(t, ConsumerLoop(loop(commit), 70), want, commit)
 	}
 }

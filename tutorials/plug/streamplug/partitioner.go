@@ -6,6 +6,9 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"os"
+	"regexp"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"time"
@@ -15,7 +18,9 @@ import (
 	"logbook/engine/lab"
 	"logbook/engine/record"
 	"logbook/engine/vfs"
+	"logbook/tutorials/grade"
 	"logbook/tutorials/plug"
+	"logbook/tutorials/plug/internal/graded"
 )
 
 func openEngine(disk *vfs.Mem) *engine.Engine {
@@ -24,8 +29,12 @@ func openEngine(disk *vfs.Mem) *engine.Engine {
 
 // Partitioner routes 2,000 flights into a topic with lesson 05's function, keyed by airport. A departure board then
 // reads one partition after another, and shows the last flight that it has read for each airport.
+//
+// Before it approves an answer, it runs the current cell or test again in a second process, as [grade.Partitioner] does.
 func Partitioner(partitionFor func(key []byte, n int) int, partitions int) plug.Verdict {
-	return plug.Judge(partitionFor, func(name string) plug.Verdict {
+	args := restartArgs()
+	grader := func(answer func([]byte, int) int) error { return grade.Partitioner(answer, args...) }
+	return plug.Judge(partitionFor, graded.Experiment(partitionFor, grader, func(name string) plug.Verdict {
 		ctx, e := context.Background(), openEngine(vfs.NewMem())
 		defer e.Close()
 		topic := lab.Must(e.CreateTopic(ctx, "flights", partitions, nil))
@@ -70,5 +79,17 @@ func Partitioner(partitionFor func(key []byte, n int) int, partitions int) plug.
 			return plug.Damage("the load is uneven: partitions have from %d to %d airports, where %d is fair", slices.Min(keys), slices.Max(keys), share)
 		}
 		return plug.OK("the board shows the latest flight for all %d airports", len(latest))
-	})
+	}))
+}
+
+// testFrame matches a stack frame of a test or an example, or of a closure in one.
+var testFrame = regexp.MustCompile(`(?m)^\S+\.((?:Test|Example)\w*)[.(]`)
+
+// restartArgs returns the arguments with which a second run of this program reaches the caller.
+func restartArgs() []string {
+	args := slices.DeleteFunc(slices.Clone(os.Args[1:]), func(arg string) bool { return strings.HasPrefix(arg, "-test.") })
+	if test := testFrame.FindSubmatch(debug.Stack()); test != nil {
+		return slices.Insert(args, 0, fmt.Sprintf("-test.run=^%s$", test[1]))
+	}
+	return args
 }
