@@ -74,7 +74,7 @@ func codecFor(c Compression) (Codec, error) {
 	}
 	if codecs[c] == nil {
 		return nil, frameError(2, "attributes", v2AtAttributes, ErrUnsupported,
-			"no codec for %s; import logbook/engine/record/compression", c)
+			`no codec for %s; add the line: import _ "logbook/engine/record/compression"`, c)
 	}
 	return codecs[c], nil
 }
