@@ -100,6 +100,7 @@ func runStep(ctx context.Context, root string, s Step) (Result, error) {
 	if len(r.Checks) == 0 && !position.MatchString(r.Output) {
 		return r, fmt.Errorf("cannot run go test on %s/%s: %w\n%s", mine, s.Part, err, strings.TrimSpace(r.Output))
 	}
+	r.Output = abridge(r.Output)
 	switch held := r.Held(); {
 	case failed:
 		r.State = Failing
@@ -129,7 +130,7 @@ func (r *Result) read(from io.Reader) error {
 		var e event
 		if err := d.Decode(&e); errors.Is(err, io.EOF) {
 			if running != "" {
-				r.Checks = append(r.Checks, Check{strings.ReplaceAll(running, "_", " "), Failing, describeExit(output[running].String())})
+				r.Checks = append(r.Checks, Check{strings.ReplaceAll(running, "_", " "), Failing, abridge(describeExit(output[running].String()))})
 			}
 			return nil
 		} else if err != nil {
@@ -152,7 +153,7 @@ func (r *Result) read(from io.Reader) error {
 			state := map[string]State{"pass": Passed, "fail": Failing, "skip": NotBegun}[e.Action]
 			if isCheck {
 				running = ""
-				r.Checks = append(r.Checks, Check{strings.ReplaceAll(name, "_", " "), state, strings.TrimSpace(output[name].String())})
+				r.Checks = append(r.Checks, Check{strings.ReplaceAll(name, "_", " "), state, checkMessage(state, output[name].String())})
 			} else if state == Failing && len(r.Checks) == 0 {
 				r.Output = output[name].String()
 			}
