@@ -4,16 +4,13 @@ package lesson
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strconv"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 	"logbook/engine"
-	"logbook/engine/consumer"
 	"logbook/engine/lab"
 	"logbook/engine/record"
 	"logbook/engine/stream"
@@ -26,25 +23,14 @@ import (
 func TestMain(m *testing.M) {
 	cell.Main(m, []*cell.Cell{
 		{Number: 1, Body: cell01, Source: "README.md:37", Want: "topic flights, partition 0, offset 3, timestamp …"},
-		{Number: 2, Body: cell02, Source: "README.md:80", Want: `batches, waiting for each record: 300
-batches, waiting only at the end: 1`},
-		{Number: 4, Body: cell04, Source: "README.md:172", Want: `board reads       [0 1 2]
+		{Number: 2, Body: cell02, Source: "README.md:100", Want: `board reads       [0 1 2]
 board reads       [3 4 5]
 after the restart [3 4 5]
 billing reads     [0 1 2]`},
-		{Number: 5, Body: cell05, Source: "README.md:218", Want: `round  log end  committed  lag
-    1        7          3    4 ████
-    2       14          6    8 ████████
-    3       21          9   12 ████████████
-    4       22         12   10 ██████████
-    5       23         15    8 ████████
-    6       24         18    6 ██████
-    7       25         21    4 ████
-    8       26         24    2 ██
-    9       27         27    0 
-   10       28         28    0 `},
-		{Number: 6, Body: cell06, Source: "README.md:270", Want: "NOT STARTED: write consumeAll"},
-		{Number: 7, Body: cell07, Source: "README.md:332", Want: `consumeAll
+		{Number: 3, Body: cell03, Source: "README.md:143", Want: "NOT STARTED: write consumeAll"},
+		{Number: 4, Body: cell04, Source: "README.md:224", Want: `handle, then commit: [0 1 2 3 3 4 5 6 7 8]
+commit, then handle: [0 1 2 3 6 7 8]`},
+		{Number: 6, Body: cell06, Source: "README.md:273", Want: `consumeAll
   NOT STARTED: write consumeAll, then run this cell again
 commitOnce
   starts at offset 0, bills 130 flights, and is killed
@@ -52,18 +38,13 @@ commitOnce
   starts at offset 0, bills 990 flights, and is killed
   starts at offset 0, bills 1000 flights, and returns
   DAMAGE: a single restart bills 990 flights again, and the limit is 100`},
-		{Number: 8, Body: cell08, Source: "README.md:379", Want: `handle, then commit: [0 1 2 3 3 4 5 6 7 8]
-commit, then handle: [0 1 2 3 6 7 8]`},
-		{Number: 10, Body: cell10, Source: "README.md:449", Want: `                              default       earliest   latest
-never committed               9 records     9 records  0 records
-committed 0                   9 records     9 records  9 records
-committed 0, 0 to 5 deleted   out of range  3 records  0 records`},
-		{Number: 11, Body: cell11, Source: "README.md:493", Want: `position: 3
+		{Number: 7, Body: cell07, Source: "README.md:318", Want: `never committed: starts at 9
+committed 0:     starts at 0`},
+		{Number: 8, Body: cell08, Source: "README.md:348", Want: `position: 3
 a restart resumes at: 9
-committing the position: …9…`},
-		{Number: 13, Changes: 5, Fails: false, Body: cellBodyChange1, Source: "README.md:609", Want: `    3       21          3   18 …
-   10       28         10   18 …`},
-		{Number: 14, Changes: 7, Fails: false, Body: cellBodyChange2, Source: "README.md:629", Want: `  starts at offset 1000, bills 0 flights, and returns
+committing the position: consumer: cannot commit offset 3 for board in flights/0: it is below the committed offset 9; to replay, seek without committing
+records past the end: 0`},
+		{Number: 9, Changes: 6, Fails: false, Body: cellBodyChange1, Source: "README.md:291", Want: `  starts at offset 1000, bills 0 flights, and returns
   DAMAGE: 870 of 1000 flights are never billed`},
 	})
 }
@@ -97,64 +78,14 @@ func cell01() {
 //line README.md:37
 func TestWhatAProducerGetsBack(t *testing.T) { cell.Run(t, 1) }
 
-//line README.md:59
-func batchesSent(waitForEach bool) int64 {
-	e := newEngine(0)
-	defer e.Close()
-	p := lab.Must(e.Producer(ctx, "flights", stream.ProducerOptions{
-		BatchRecords: 500,
-		Linger:       time.Minute, // so that timing plays no part; a few milliseconds is typical
-	}))
-	defer p.Close()
-	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
-	defer cancel()
-	for _, flight := range lab.Departures(0, 300) {
-		lab.Must(p.SendAsync(ctx, flight)) // Send would time out here, waiting for the linger time
-		if waitForEach {
-			lab.Check(p.Flush(ctx)) // send the buffer and wait for the acknowledgement
-		}
-	}
-	lab.Check(p.Flush(ctx))
-	return p.Stats().Batches
-}
-
-func cell02() {
-//line README.md:80
-	fmt.Println("batches, waiting for each record:", batchesSent(true))
-	fmt.Println("batches, waiting only at the end:", batchesSent(false))
-}
-
-//line README.md:80
-func TestAProducerMakesBatches(t *testing.T) { cell.Run(t, 2) }
-
-//line README.md:107
-func TestL06_TheAcknowledgementLocatesTheRecord(t *testing.T) {
-	e := newEngine(3)
-	defer e.Close()
-	p := lab.Must(e.Producer(ctx, "flights", stream.ProducerOptions{}))
-	ack := lab.Must(p.Send(ctx, record.Record{Value: []byte("DTW to LAS")}))
-	require.NoError(t, p.Close(), "the topic outlives its producer")
-
-	at := stream.Partition{Topic: ack.Topic, ID: ack.Partition}
-	f := lab.Must(e.Transport().Fetch(ctx, stream.Fetch{Partition: at, Offset: ack.Offset}))
-	require.Equal(t, []string{"DTW to LAS"}, lab.Texts(f.Records))
-	require.Equal(t, ack.Timestamp.UnixMilli(), f.Records[0].Timestamp.UnixMilli())
-}
-
-//line README.md:120
-func TestL06_AsynchronousSendsShareABatch(t *testing.T) {
-	require.EqualValues(t, 1, batchesSent(false))
-	require.EqualValues(t, 300, batchesSent(true), "control: without buffering")
-}
-
-//line README.md:137
+//line README.md:65
 type Consumer struct {
 	name             string
 	flights, commits *stream.TopicHandle
 	position         int64
 }
 
-//line README.md:143
+//line README.md:71
 func NewConsumer(e *engine.Engine, name string) *Consumer {
 	c := &Consumer{name: name, flights: lab.Must(e.Topic(ctx, "flights"))}
 	c.commits = lab.Must(e.OpenTopic(ctx, "commits", 1, nil))
@@ -169,7 +100,7 @@ func NewConsumer(e *engine.Engine, name string) *Consumer {
 
 // Fetch reads up to n records and returns their offsets.
 //
-//line README.md:155
+//line README.md:83
 func (c *Consumer) Fetch(n int) (offsets []int64) {
 	for r, err := range c.flights.Records(ctx, 0, c.position) {
 		lab.Check(err)
@@ -181,13 +112,13 @@ func (c *Consumer) Fetch(n int) (offsets []int64) {
 	return offsets
 }
 
-//line README.md:167
+//line README.md:95
 func (c *Consumer) Commit() {
 	lab.Must(c.commits.Append(ctx, record.Record{Key: []byte(c.name), Value: fmt.Append(nil, c.position)}))
 }
 
-func cell04() {
-//line README.md:172
+func cell02() {
+//line README.md:100
 	e := newEngine(9)
 	defer e.Close()
 	c := NewConsumer(e, "board")
@@ -199,79 +130,31 @@ func cell04() {
 	fmt.Println("billing reads    ", NewConsumer(e, "billing").Fetch(3))
 }
 
-//line README.md:172
-func TestASmallConsumer(t *testing.T) { cell.Run(t, 4) }
-
-//line README.md:208
-func board(e *engine.Engine) *stream.Consumer {
-	return lab.Must(e.Consumer(ctx, stream.ConsumerOptions{ID: "board", Topic: "flights"}))
-}
-
-// boardLag asks the engine for the lag, as a monitoring tool would.
-//
-//line README.md:212
-func boardLag(e *engine.Engine) int {
-	return int(lab.Must(e.DescribeGroup(ctx, "board")).Offsets[0].Lag)
-}
-
-func cell05() {
-//line README.md:218
-	e := newEngine(0)
-	defer e.Close()
-	flights, c := lab.Must(e.Topic(ctx, "flights")), board(e)
-	fmt.Println("round  log end  committed  lag")
-	end := 0
-	for round, produced := range []int{7, 7, 7, 1, 1, 1, 1, 1, 1, 1} {
-		for _, flight := range lab.Departures(end, end+produced) {
-			lab.Must(flights.Append(ctx, flight))
-		}
-		end += produced
-		lab.Must(c.Fetch(ctx, 3))
-		lab.Check(c.Commit(ctx))
-		lag := boardLag(e)
-		fmt.Printf("%5d %8d %10d %4d %s\n", round+1, end, c.Position(), lag, strings.Repeat("█", lag))
-	}
-}
-
-//line README.md:218
-func TestLag(t *testing.T) { cell.Run(t, 5) }
+//line README.md:100
+func TestASmallConsumer(t *testing.T) { cell.Run(t, 2) }
 
 // c.Fetch(ctx, n) returns ([]record.Record, error): up to n records, or none at the end of the log.
 // It moves the position past all of them. c.Commit(ctx) saves the position and returns an error.
 //
-//line README.md:263
+//line README.md:136
 func consumeAll(c *stream.Consumer, handle func(record.Record)) {
 	panic(lab.YourTurn("write consumeAll"))
 }
 
-func cell06() {
-//line README.md:270
+func cell03() {
+//line README.md:143
 	lab.Grade(func() error { return grade.ConsumerLoop(consumeAll) })
 }
 
-//line README.md:270
-func TestExerciseALoopThatLosesNothing(t *testing.T) { cell.Run(t, 6) }
+//line README.md:143
+func TestExerciseALoopThatLosesNothing(t *testing.T) { cell.Run(t, 3) }
 
-//line README.md:323
-func commitOnce(c *stream.Consumer, handle func(record.Record)) {
-	records := lab.Must(c.Fetch(ctx, 1000))
-	for _, r := range records {
-		handle(r)
-	}
-	lab.Check(c.Commit(ctx))
+//line README.md:194
+func board(e *engine.Engine) *stream.Consumer {
+	return lab.Must(e.Consumer(ctx, stream.ConsumerOptions{ID: "board", Topic: "flights"}))
 }
 
-func cell07() {
-//line README.md:332
-	killAt := []int64{130, 475, 990}
-	streamplug.ConsumerLoop(consumeAll, killAt...)
-	streamplug.ConsumerLoop(commitOnce, killAt...)
-}
-
-//line README.md:332
-func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 7) }
-
-//line README.md:353
+//line README.md:198
 func handledWithCrash(commitFirst bool) (handled []int64) {
 	e := newEngine(9)
 	defer e.Close()
@@ -297,125 +180,73 @@ func handledWithCrash(commitFirst bool) (handled []int64) {
 	return handled
 }
 
-func cell08() {
-//line README.md:379
+func cell04() {
+//line README.md:224
 	fmt.Println("handle, then commit:", handledWithCrash(false))
 	fmt.Println("commit, then handle:", handledWithCrash(true))
 }
 
-//line README.md:379
-func TestCommitBeforeOrAfter(t *testing.T) { cell.Run(t, 8) }
+//line README.md:224
+func TestCommitBeforeOrAfter(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:400
+//line README.md:251
 func TestL06_CommittingAfterHandlingLosesNothing(t *testing.T) {
 	require.Equal(t, []int64{0, 1, 2, 3, 3, 4, 5, 6, 7, 8}, handledWithCrash(false))
 	require.Equal(t, []int64{0, 1, 2, 3, 6, 7, 8}, handledWithCrash(true), "control: committing first")
 }
 
-//line README.md:405
-func TestL06_LagFallsWithCommitsNotFetches(t *testing.T) {
+//line README.md:264
+func commitOnce(c *stream.Consumer, handle func(record.Record)) {
+	records := lab.Must(c.Fetch(ctx, 1000))
+	for _, r := range records {
+		handle(r)
+	}
+	lab.Check(c.Commit(ctx))
+}
+
+func cell06() {
+//line README.md:273
+	killAt := []int64{130, 475, 990}
+	streamplug.ConsumerLoop(consumeAll, killAt...)
+	streamplug.ConsumerLoop(commitOnce, killAt...)
+}
+
+//line README.md:273
+func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 6) }
+
+func cell07() {
+//line README.md:318
 	e := newEngine(9)
 	defer e.Close()
-	c := board(e)
-	require.NoError(t, c.Commit(ctx))
-	require.Len(t, lab.Must(c.Fetch(ctx, 6)), 6)
-	require.Equal(t, 9, boardLag(e), "control: without a commit")
-	require.NoError(t, c.Commit(ctx))
-	require.Equal(t, 3, boardLag(e))
+	latest := stream.ConsumerOptions{ID: "board", Topic: "flights", Reset: stream.ResetToLatest}
+	fmt.Println("never committed: starts at", lab.Must(e.Consumer(ctx, latest)).Position())
+	lab.Check(board(e).Commit(ctx)) // it has read nothing, so it commits 0
+	fmt.Println("committed 0:     starts at", lab.Must(e.Consumer(ctx, latest)).Position())
 }
 
-//line README.md:426
-type history struct {
-	commitZero bool  // the consumer committed offset 0 before it stopped
-	logStart   int64 // records below this offset have since been deleted
-}
+//line README.md:318
+func TestWhereDoesAConsumerStart(t *testing.T) { cell.Run(t, 7) }
 
-//line README.md:431
-func firstFetch(h history, policy stream.Reset) string {
+func cell08() {
+//line README.md:348
 	e := newEngine(9)
 	defer e.Close()
-	if h.commitZero {
-		lab.Check(board(e).Commit(ctx))
-	}
-	lab.Must(e.DeleteRecords(ctx, "flights", 0, h.logStart))
-
-	c := lab.Must(e.Consumer(ctx, stream.ConsumerOptions{ID: "board", Topic: "flights", Reset: policy}))
-	records, err := c.Fetch(ctx, 100)
-	if errors.As(err, new(*stream.OutOfRangeError)) {
-		return "out of range"
-	}
-	lab.Check(err)
-	return fmt.Sprint(len(records), " records")
-}
-
-func cell10() {
-//line README.md:449
-	const row = "%-29s %-13s %-10s %s\n"
-	fmt.Printf(row, "", "default", "earliest", "latest")
-	show := func(name string, h history) {
-		fmt.Printf(row, name, firstFetch(h, stream.ResetError),
-			firstFetch(h, stream.ResetToEarliest), firstFetch(h, stream.ResetToLatest))
-	}
-	show("never committed", history{})
-	show("committed 0", history{commitZero: true})
-	show("committed 0, 0 to 5 deleted", history{commitZero: true, logStart: 6})
-}
-
-//line README.md:449
-func TestWhereDoesAConsumerStart(t *testing.T) { cell.Run(t, 10) }
-
-//line README.md:483
-func replay(e *engine.Engine) *stream.Consumer {
 	c := board(e)
 	lab.Must(c.Fetch(ctx, 9))
 	lab.Check(c.Commit(ctx))
 	lab.Check(c.SeekTo(1))
 	lab.Must(c.Fetch(ctx, 2))
-	return c
-}
-
-func cell11() {
-//line README.md:493
-	e := newEngine(9)
-	defer e.Close()
-	c := replay(e)
 	fmt.Println("position:", c.Position())
 	fmt.Println("a restart resumes at:", board(e).Position())
 	fmt.Println("committing the position:", c.Commit(ctx))
+	lab.Check(c.SeekTo(1000))
+	fmt.Println("records past the end:", len(lab.Must(c.Fetch(ctx, 2))))
 }
 
-//line README.md:493
-func TestReplay(t *testing.T) { cell.Run(t, 11) }
+//line README.md:348
+func TestReplay(t *testing.T) { cell.Run(t, 8) }
 
-//line README.md:533
-func TestL06_NoCommitDiffersFromCommittingZero(t *testing.T) {
-	require.Equal(t, "9 records", firstFetch(history{commitZero: true}, stream.ResetToLatest))
-	require.Equal(t, "0 records", firstFetch(history{}, stream.ResetToLatest), "control: without the commit")
-}
-
-//line README.md:538
-func TestL06_ADeletedOffsetIsAnError(t *testing.T) {
-	tooLate := history{commitZero: true, logStart: 6}
-	require.Equal(t, "out of range", firstFetch(tooLate, stream.ResetError))
-	require.Equal(t, "3 records", firstFetch(tooLate, stream.ResetToEarliest), "control: with a reset")
-}
-
-//line README.md:544
-func TestL06_ReplayingDoesNotRewindTheCommittedOffset(t *testing.T) {
-	e := newEngine(9)
-	defer e.Close()
-	c := replay(e)
-	require.ErrorAs(t, c.Commit(ctx), new(*consumer.OffsetRegressionError))
-	require.EqualValues(t, 9, board(e).Position())
-
-	require.NoError(t, e.SetOffsets(ctx, "board", map[stream.Partition]int64{{Topic: "flights"}: 3}))
-	require.EqualValues(t, 3, board(e).Position(), "control: without the regression check")
-
-	require.NoError(t, c.SeekTo(1000))
-	require.Empty(t, lab.Must(c.Fetch(ctx, 1)), "a position past the end has no records yet")
-}
-
-//line README.md:295
+//line README.md:168
 func consumeAnswer(c *stream.Consumer, handle func(record.Record)) {
 	for {
 		records := lab.Must(c.Fetch(ctx, 50))
@@ -429,36 +260,14 @@ func consumeAnswer(c *stream.Consumer, handle func(record.Record)) {
 	}
 }
 
-//line README.md:308
+//line README.md:181
 func TestAnswer(t *testing.T) {
 	require.NoError(t, grade.ConsumerLoop(consumeAnswer))
 	require.True(t, streamplug.ConsumerLoop(consumeAnswer, 130, 475, 990).OK())
 }
 
-//line README.md:217
-func cellBodyChange1() {
-	e := newEngine(0)
-	defer e.Close()
-	flights, c := lab.Must(e.Topic(ctx, "flights")), board(e)
-	fmt.Println("round  log end  committed  lag")
-	end := 0
-	for round, produced := range []int{7, 7, 7, 1, 1, 1, 1, 1, 1, 1} {
-		for _, flight := range lab.Departures(end, end+produced) {
-			lab.Must(flights.Append(ctx, flight))
-		}
-		end += produced
-		lab.Must(c.Fetch(ctx, 1))
-		lab.Check(c.Commit(ctx))
-		lag := boardLag(e)
-		fmt.Printf("%5d %8d %10d %4d %s\n", round+1, end, c.Position(), lag, strings.Repeat("█", lag))
-	}
-}
-
-//line README.md:609
-func TestChange1(t *testing.T) { cell.Run(t, 13) }
-
-//line README.md:323
-func commitOnceChange2(c *stream.Consumer, handle func(record.Record)) {
+//line README.md:264
+func commitOnceChange1(c *stream.Consumer, handle func(record.Record)) {
 	records := lab.Must(c.Fetch(ctx, 1000))
 	lab.Check(c.Commit(ctx))
 	for _, r := range records {
@@ -467,12 +276,12 @@ func commitOnceChange2(c *stream.Consumer, handle func(record.Record)) {
 	lab.Check(c.Commit(ctx))
 }
 
-//line README.md:332
-func cellBodyChange2() {
+//line README.md:273
+func cellBodyChange1() {
 	killAt := []int64{130, 475, 990}
 	streamplug.ConsumerLoop(consumeAll, killAt...)
-	streamplug.ConsumerLoop(commitOnceChange2, killAt...)
+	streamplug.ConsumerLoop(commitOnceChange1, killAt...)
 }
 
-//line README.md:629
-func TestChange2(t *testing.T) { cell.Run(t, 14) }
+//line README.md:291
+func TestChange1(t *testing.T) { cell.Run(t, 9) }

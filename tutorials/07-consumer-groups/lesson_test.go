@@ -3,13 +3,10 @@
 package lesson
 
 import (
-	"context"
 	"fmt"
 	"maps"
 	"slices"
 	"testing"
-	"testing/synctest"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	"logbook/engine/group"
@@ -38,23 +35,7 @@ generation 4: b times out
   c        flights/1 flights/3`},
 		{Number: 3, Body: cell03, Source: "README.md:164", Want: `check generation false  committed offset 50, b's error: <nil>
 check generation true   committed offset 80, b's error: stale generation 2 (current: 3)`},
-		{Number: 5, Body: cell05, Source: "README.md:250", Want: `round-robin moves 4
-cooperative-sticky moves 2
-generation 3: at the start
-  a        flights/0 flights/1 flights/2
-  b        flights/3 flights/4 flights/5
-generation 4: c joins
-  a        flights/0 flights/1
-  b        flights/3 flights/4
-  c        
-generation 5: revoked partitions are assigned
-  a        flights/0 flights/1
-  b        flights/3 flights/4
-  c        flights/2 flights/5`},
-		{Number: 6, Body: cell06, Source: "README.md:322", Want: `a reads map[0:[0 1] 1:[0 1] 2:[0 1] 3:[0 1]]
-a reads map[0:[2 3] 2:[2 3]]
-b reads map[1:[2 3] 3:[2 3]]
-b -> coordinator: JoinGroup
+		{Number: 5, Body: cell05, Source: "README.md:224", Want: `b -> coordinator: JoinGroup
 a -> coordinator: Heartbeat
 a <- coordinator: rebalance in progress
 a -> coordinator: JoinGroup
@@ -64,21 +45,16 @@ a -> coordinator: SyncGroup
 a <- coordinator: partitions [0 2]
 b -> coordinator: SyncGroup
 b <- coordinator: partitions [1 3]`},
-		{Number: 7, Body: cell07, Source: "README.md:391", Want: `a's commit: the member left group "board" because processing exceeded the HandlingTimeout of 200ms; call Fetch to rejoin
-b reads map[0:[0 1 2 3 4]]`},
-		{Number: 9, Body: cell09, Source: "README.md:472", Want: "NOT STARTED: write assign"},
-		{Number: 10, Body: cell10, Source: "README.md:544", Want: `assign
+		{Number: 6, Body: cell06, Source: "README.md:304", Want: "NOT STARTED: write assign"},
+		{Number: 7, Body: cell07, Source: "README.md:376", Want: `assign
   NOT STARTED: write assign, then run this cell again
 equalShares
   a reads  25 records from [flights/0]
   b reads  25 records from [flights/1]
   c reads  25 records from [flights/2]
   DAMAGE: nobody reads the 75 records in [delays/0 delays/1 flights/3], and there is no error`},
-		{Number: 11, Changes: 6, Fails: false, Body: cellBodyChange1, Source: "README.md:607", Want: `b <- coordinator: partitions []
+		{Number: 8, Changes: 5, Fails: false, Body: cellBodyChange1, Source: "README.md:266", Want: `b <- coordinator: partitions []
 b <- coordinator: partitions [2 3]`},
-		{Number: 12, Changes: 7, Fails: false, Body: cellBodyChange2, Source: "README.md:627", Want: `a's commit: <nil>
-b reads map[]`},
-		{Number: 13, Changes: 10, Fails: false, Body: cellBodyChange3, Source: "README.md:647", Want: "  DAMAGE: a member is idle, while another reads 150 of the 150 records"},
 	})
 }
 
@@ -204,7 +180,7 @@ func cell03() {
 //line README.md:164
 func TestAZombie(t *testing.T) { cell.Run(t, 3) }
 
-//line README.md:196
+//line README.md:195
 func TestL07_GenerationsFenceZombies(t *testing.T) {
 	committed, _ := zombieCommit(true)
 	require.EqualValues(t, 80, committed)
@@ -218,172 +194,38 @@ func TestL07_GenerationsFenceZombies(t *testing.T) {
 	require.NoError(t, g.Commit("a", current, partition, offset))
 }
 
-//line README.md:209
-func TestL07_HeartbeatsKeepAMemberInTheGroup(t *testing.T) {
-	const generation, partition, offset = 2, 1, 50
-	g := lab.PlayGroup(4, group.RoundRobin)
-	g.Join("a", "b")
-	g.Wait(time.Minute)
-	require.NoError(t, g.Commit("b", generation, partition, offset))
-
-	g.Silence("b")
-	g.Wait(time.Minute)
-	require.ErrorIs(t, g.Commit("b", generation, partition, offset), group.ErrUnknownMember,
-		"control: without heartbeats")
-}
-
-//line README.md:231
-func addThirdMember(assignor group.Assignor) (history []lab.Generation, moved int) {
-	g := lab.PlayGroup(6, assignor)
-	g.Join("a", "b")
-	start := len(g.Generations()) - 1
-	g.Join("c")
-	history = g.Generations()[start:]
-	before, after := history[0].Owners, history[len(history)-1].Owners
-	for member, owned := range before {
-		for _, p := range owned {
-			if !slices.Contains(after[member], p) {
-				moved++
-			}
-		}
-	}
-	history[0].What = "at the start"
-	return history, moved
-}
-
 func cell05() {
-//line README.md:250
-	_, moved := addThirdMember(group.RoundRobin)
-	fmt.Println("round-robin moves", moved)
-	sticky, moved := addThirdMember(group.CooperativeSticky)
-	fmt.Println("cooperative-sticky moves", moved)
-	lab.ShowGenerations(sticky)
-}
-
-//line README.md:250
-func TestMoveAsLittleAsPossible(t *testing.T) { cell.Run(t, 5) }
-
-//line README.md:305
-var ctx = context.Background()
-
-// catchUp reads and commits until the member has no lag. It returns the offsets that it read, by partition.
-//
-//line README.md:307
-func catchUp(g *livegroup.Group, m *stream.Member) map[int][]int64 {
-	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
-	defer cancel()
-	read := map[int][]int64{}
-	for g.Lag(m) > 0 {
-		for _, r := range lab.Must(m.Fetch(ctx, 10)) {
-			read[r.Partition] = append(read[r.Partition], r.Offset)
-		}
-		lab.Check(m.Commit(ctx))
-	}
-	return read
-}
-
-func cell06() {
-//line README.md:322
+//line README.md:224
 	g := livegroup.Start(4)
 	defer g.Close()
 	options := stream.MemberOptions{Assignor: "roundrobin"}
-	a := g.Join("a", options)
-	g.Produce(2) // records per partition
-	fmt.Println("a reads", catchUp(g, a))
-
-	b := g.Join("b", options)
-	g.Produce(2)
-	fmt.Println("a reads", catchUp(g, a))
-	fmt.Println("b reads", catchUp(g, b))
+	g.Join("a", options)
+	g.Join("b", options)
 	g.ShowRebalance()
 }
 
-//line README.md:322
-func TestTwoLiveConsumers(t *testing.T) { cell.Run(t, 6) }
-
-//line README.md:376
-func slowConsumer(limit time.Duration, perFetch int) (commitErr error, readByB map[int][]int64) {
-	g := livegroup.Start(1)
-	defer g.Close()
-	a := g.Join("a", stream.MemberOptions{HandlingTimeout: limit})
-	b := g.Join("b", stream.MemberOptions{})
-	g.Produce(5)
-
-	for range lab.Must(a.Fetch(ctx, perFetch)) {
-		time.Sleep(100 * time.Millisecond) // handle the record
-	}
-	g.Settle() // let any rebalance finish
-	return a.Commit(ctx), catchUp(g, b)
-}
-
-func cell07() {
-//line README.md:391
-	err, read := slowConsumer(200*time.Millisecond, 5)
-	fmt.Println("a's commit:", err)
-	fmt.Println("b reads", read)
-}
-
-//line README.md:391
-func TestASlowConsumer(t *testing.T) { cell.Run(t, 7) }
-
-//line README.md:415
-func TestL07_AStickyAssignorMovesOnlyTheNewMembersShare(t *testing.T) {
-	history, moved := addThirdMember(group.CooperativeSticky)
-	require.Equal(t, 2, moved)
-	require.Empty(t, history[1].Owners["c"], "c waits until the old owners have revoked")
-	_, moved = addThirdMember(group.RoundRobin)
-	require.Equal(t, 4, moved, "control: without stickiness")
-}
-
-//line README.md:423
-func TestL07_TheNextOwnerResumesAtTheCommittedOffset(t *testing.T) {
-	g := livegroup.Start(2)
-	defer g.Close()
-	a := g.Join("a", stream.MemberOptions{})
-	g.Produce(2)
-	catchUp(g, a)
-	b := g.Join("b", stream.MemberOptions{})
-	require.EqualValues(t, 2, a.Generation(), "one rebalance, which waited for a")
-	g.Produce(1)
-	require.Equal(t, map[int][]int64{0: {2}}, catchUp(g, a))
-	require.Equal(t, map[int][]int64{1: {2}}, catchUp(g, b))
-
-	other := lab.Must(g.Engine.JoinGroup(ctx, "billing", stream.MemberOptions{Topics: []string{"flights"}}))
-	require.Zero(t, lab.Must(other.Fetch(ctx, 1))[0].Offset, "control: without a shared group")
-}
-
-//line README.md:439
-func TestL07_ASlowMemberLosesItsPartitions(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) { // a fake clock
-		err, read := slowConsumer(200*time.Millisecond, 5)
-		require.Error(t, err)
-		require.Equal(t, map[int][]int64{0: {0, 1, 2, 3, 4}}, read)
-
-		err, read = slowConsumer(200*time.Millisecond, 1)
-		require.NoError(t, err, "control: without the large fetch")
-		require.Empty(t, read)
-	})
-}
+//line README.md:224
+func TestTwoLiveConsumers(t *testing.T) { cell.Run(t, 5) }
 
 // group.Subscriber is struct{ Member string; Topics []string; Owned []Partition }; you can ignore Owned.
 // group.Partition is struct{ Topic string; ID int }.
 // members is sorted by name, and counts has each topic's number of partitions.
 // The result maps a member's name to its partitions.
 //
-//line README.md:463
+//line README.md:295
 func assign(members []group.Subscriber, counts map[string]int) map[string][]group.Partition {
 	panic(lab.YourTurn("write assign"))
 }
 
-func cell09() {
-//line README.md:472
+func cell06() {
+//line README.md:304
 	lab.Grade(func() error { return grade.Assignor(assign) })
 }
 
-//line README.md:472
-func TestExerciseAnAssignor(t *testing.T) { cell.Run(t, 9) }
+//line README.md:304
+func TestExerciseAnAssignor(t *testing.T) { cell.Run(t, 6) }
 
-//line README.md:532
+//line README.md:364
 func equalShares(members []group.Subscriber, counts map[string]int) map[string][]group.Partition {
 	out := map[string][]group.Partition{}
 	for topic, n := range counts {
@@ -395,16 +237,16 @@ func equalShares(members []group.Subscriber, counts map[string]int) map[string][
 	return out
 }
 
-func cell10() {
-//line README.md:544
+func cell07() {
+//line README.md:376
 	kafkaplug.Assignor(assign)
 	kafkaplug.Assignor(equalShares)
 }
 
-//line README.md:544
-func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 10) }
+//line README.md:376
+func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 7) }
 
-//line README.md:497
+//line README.md:329
 func assignAnswer(members []group.Subscriber, counts map[string]int) map[string][]group.Partition {
 	out := map[string][]group.Partition{}
 	for _, topic := range slices.Sorted(maps.Keys(counts)) {
@@ -423,58 +265,21 @@ func assignAnswer(members []group.Subscriber, counts map[string]int) map[string]
 	return out
 }
 
-//line README.md:515
+//line README.md:347
 func TestAnswer(t *testing.T) {
 	require.NoError(t, grade.Assignor(assignAnswer))
 	require.True(t, kafkaplug.Assignor(assignAnswer).OK())
 }
 
-//line README.md:321
+//line README.md:223
 func cellBodyChange1() {
 	g := livegroup.Start(4)
 	defer g.Close()
 	options := stream.MemberOptions{Assignor: "cooperative-sticky"}
-	a := g.Join("a", options)
-	g.Produce(2) // records per partition
-	fmt.Println("a reads", catchUp(g, a))
-
-	b := g.Join("b", options)
-	g.Produce(2)
-	fmt.Println("a reads", catchUp(g, a))
-	fmt.Println("b reads", catchUp(g, b))
+	g.Join("a", options)
+	g.Join("b", options)
 	g.ShowRebalance()
 }
 
-//line README.md:607
-func TestChange1(t *testing.T) { cell.Run(t, 11) }
-
-//line README.md:390
-func cellBodyChange2() {
-	err, read := slowConsumer(time.Minute, 5)
-	fmt.Println("a's commit:", err)
-	fmt.Println("b reads", read)
-}
-
-//line README.md:627
-func TestChange2(t *testing.T) { cell.Run(t, 12) }
-
-//line README.md:532
-func equalSharesChange3(members []group.Subscriber, counts map[string]int) map[string][]group.Partition {
-	out := map[string][]group.Partition{}
-	for topic, n := range counts {
-		for id := range n {
-			owner := "c"
-			out[owner] = append(out[owner], group.Partition{Topic: topic, ID: id})
-		}
-	}
-	return out
-}
-
-//line README.md:543
-func cellBodyChange3() {
-	kafkaplug.Assignor(assign)
-	kafkaplug.Assignor(equalSharesChange3)
-}
-
-//line README.md:647
-func TestChange3(t *testing.T) { cell.Run(t, 13) }
+//line README.md:266
+func TestChange1(t *testing.T) { cell.Run(t, 8) }

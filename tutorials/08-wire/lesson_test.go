@@ -6,10 +6,8 @@ import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
-	"hash/crc32"
 	"io"
 	"net"
-	"strings"
 	"testing"
 	"time"
 
@@ -17,7 +15,6 @@ import (
 	"logbook/engine/kafkatest"
 	"logbook/engine/lab"
 	"logbook/engine/record"
-	"logbook/engine/server"
 	"logbook/tutorials/grade"
 	"logbook/tutorials/plug"
 	"logbook/tutorials/rawkafka"
@@ -26,8 +23,7 @@ import (
 
 func TestMain(m *testing.M) {
 	cell.Main(m, []*cell.Cell{
-		{Number: 2, Body: cell02, Source: "README.md:62", Want: `version 99: UNSUPPORTED_VERSION
-0000  00 00 00 0c                                      length          12
+		{Number: 2, Body: cell02, Source: "README.md:53", Want: `0000  00 00 00 0c                                      length          12
 0004  00 12                                            api_key         18
 0006  00 00                                            api_version     0
 0008  00 00 00 07                                      correlation_id  7
@@ -38,42 +34,8 @@ func TestMain(m *testing.M) {
 000a  00 00 00 3f                                      api_count       63
 000e  00 00                                            api_key         0
 0010  00 00                                            min_version     0
-0012  00 0c                                            max_version     12
-0014  00 01                                            api_key         1
-0016  00 04                                            min_version     4
-0018  00 10                                            max_version     16`},
-		{Number: 3, Body: cell03, Source: "README.md:141", Want: `0000  00 00 00 48                                      length                72
-0004  00 00 00 07                                      correlation_id        7
-0008  00 00 00 01                                      broker_count          1
-000c  00 00 00 01                                      broker_id             1
-0010  00 09 31 32 37 2e 30 2e 30 2e 31                 host                  127.0.0.1
-001b  00 00 …                                      port                  …
-001f  00 00 00 01                                      topic_count           1
-0023  00 00                                            topic_error_code      0
-0025  00 07 66 6c 69 67 68 74 73                       topic                 flights
-002e  00 00 00 01                                      partition_count       1
-0032  00 00                                            partition_error_code  0
-0034  00 00 00 00                                      partition             0
-0038  00 00 00 01                                      leader_id             1`},
-		{Number: 4, Body: cell04, Source: "README.md:204", Want: `0000  00 00 00 7b                                      length            123
-0004  00 00                                            api_key           0
-0006  00 03                                            api_version       3
-0008  00 00 00 07                                      correlation_id    7
-000c  00 02 6d 65                                      client_id         me
-0010  ff ff                                            transactional_id  -1
-0012  00 01                                            acks              1
-0014  00 00 27 10                                      timeout_ms        10000
-0018  00 00 00 01                                      topic_count       1
-001c  00 07 66 6c 69 67 68 74 73                       topic             flights
-0025  00 00 00 01                                      partition_count   1
-0029  00 00 00 00                                      partition         0
-002d  00 00 00 4e 00 00 00 00 00 00 00 00 00 00 00 42  records           78 bytes
-003d  00 00 00 00 02 95 4c 4e 3e 00 00 00 00 00 00 00
-004d  00 00 e3 c7 d2 3b a0 00 00 00 e3 c7 d2 3b a0 ff
-005d  ff ff ff ff ff ff ff ff ff ff ff ff ff 00 00 00
-006d  01 20 00 00 00 01 14 44 54 57 20 74 6f 20 4c 41
-007d  53 00
-0000  00 00 00 2f                                      length           47
+0012  00 0c                                            max_version     12`},
+		{Number: 4, Body: cell04, Source: "README.md:158", Want: `0000  00 00 00 2f                                      length           47
 0004  00 00 00 07                                      correlation_id   7
 0008  00 00 00 01                                      topic_count      1
 000c  00 07 66 6c 69 67 68 74 73                       topic            flights
@@ -81,34 +43,21 @@ func TestMain(m *testing.M) {
 0019  00 00 00 00                                      partition        0
 001d  00 00                                            error_code       0
 001f  00 00 00 00 00 00 00 00                          base_offset      0`},
-		{Number: 5, Body: cell05, Source: "README.md:249", Want: `broker 1 at … says the leader is …
-  Produce error: …
-broker 2 at … says the leader is …
-  Produce error: …
-broker 3 at … says the leader is …
-  Produce error: …`},
-		{Number: 6, Body: cell06, Source: "README.md:322", Want: `sent 78 bytes, fetched 78 after … ms, error NONE
+		{Number: 6, Body: cell06, Source: "README.md:244", Want: `sent 78 bytes, fetched 78, error NONE
 base_offset changed from 00 00 00 00 00 00 00 00 to 00 00 00 00 00 00 00 01`},
-		{Number: 7, Body: cell07, Source: "README.md:372", Want: `offsetAt
-  NOT STARTED: write offsetAt, then run this cell again`},
-		{Number: 8, Body: cell08, Source: "README.md:432", Want: `flipped bit:       CORRUPT_MESSAGE
-Kafka port, 1 GiB: connection closed
-JSON port, 1 GiB:  {"v":1,"id":0,"type":"error","payload":{"code":"too_large","message":"…"}}
-JSON port, hello:  {"v":1,"id":7,"type":"hello","payload":{"broker":1,"version":1}}`},
-		{Number: 9, Body: cell09, Source: "README.md:481", Want: "NOT STARTED: write readFrame"},
-		{Number: 10, Body: cell10, Source: "README.md:544", Want: `readFrame
+		{Number: 7, Body: cell07, Source: "README.md:298", Want: "NOT STARTED: write readFrame"},
+		{Number: 8, Body: cell08, Source: "README.md:363", Want: `readFrame
   NOT STARTED: write readFrame, then run this cell again
 oneRead
   DAMAGE: the consumer loses its place after 0 flights: the read of response 1 does not end where the frame does`},
-		{Number: 12, Changes: 6, Fails: false, Body: cellBodyChange1, Source: "README.md:664", Want: "sent 78 bytes, fetched 0 after … ms, error NONE"},
-		{Number: 13, Changes: 4, Fails: true, Body: cellBodyChange2, Source: "README.md:683", Want: "panic: the broker closed the connection…"},
+		{Number: 9, Changes: 4, Fails: true, Body: cellBodyChange1, Source: "README.md:179", Want: "panic: the broker closed the connection…"},
 	})
 }
 
-//line README.md:32
-const apiProduce, apiFetch, apiMetadata, apiVersions = 0, 1, 3, 18
+//line README.md:25
+const apiProduce, apiMetadata, apiVersions = 0, 3, 18
 
-//line README.md:34
+//line README.md:27
 func newRequest(apiKey, version int16) *rawkafka.Message {
 	m := &rawkafka.Message{}
 	m.Put("length", int32(0)) // Send fills this in
@@ -119,12 +68,12 @@ func newRequest(apiKey, version int16) *rawkafka.Message {
 	return m
 }
 
-//line README.md:44
+//line README.md:37
 const topic = "flights"
 
 // startBroker starts a broker process with an empty topic, and returns the address of its Kafka port.
 //
-//line README.md:46
+//line README.md:39
 func startBroker() string {
 	lab.StartBroker("08-wire")
 	rawkafka.CreateTopic(lab.KafkaBroker("08-wire"), topic)
@@ -132,36 +81,33 @@ func startBroker() string {
 }
 
 func cell02() {
-//line README.md:62
+//line README.md:53
 	broker := startBroker()
 	defer lab.StopBroker("08-wire")
-	fmt.Println("version 99:", rawkafka.Send(broker, newRequest(apiVersions, 99)).ErrorCode("error_code"))
-
 	request := newRequest(apiVersions, 0) // version 0 has no body
 	r := rawkafka.Send(broker, request)
-	r.ErrorCode("error_code")                // 0 means success
-	for range min(2, r.Int32("api_count")) { // the rest of the list looks the same
-		r.Int16("api_key")
-		r.Int16("min_version")
-		r.Int16("max_version")
-	}
+	r.ErrorCode("error_code") // 0 means success
+	r.Int32("api_count")
+	r.Int16("api_key") // the first entry; the others look the same
+	r.Int16("min_version")
+	r.Int16("max_version")
 	request.Show()
 	r.Show()
 }
 
-//line README.md:62
+//line README.md:53
 func TestApiVersionsAgreeOnALayout(t *testing.T) { cell.Run(t, 2) }
 
-// metadata returns the address of the leader of partition 0, and the response that names it.
+// findLeader returns the address of the leader of partition 0.
 //
-//line README.md:113
-func metadata(bootstrap string) (leader string, r *rawkafka.Message) {
+//line README.md:90
+func findLeader(bootstrap string) (leader string) {
 	request := newRequest(apiMetadata, 0)
 	request.Put("topic_count", int32(1))
 	request.Put("topic", topic)
 
 	rawkafka.Retry(func() string { // a new topic takes a moment to get a leader
-		r = rawkafka.Send(bootstrap, request)
+		r := rawkafka.Send(bootstrap, request)
 		addresses := map[int32]string{}
 		for range r.Int32("broker_count") {
 			id, host, port := r.Int32("broker_id"), r.Text("host"), r.Int32("port")
@@ -178,26 +124,16 @@ func metadata(bootstrap string) (leader string, r *rawkafka.Message) {
 		leader = addresses[r.Int32("leader_id")] // two lists follow, which lesson 09 explains
 		return err
 	})
-	return leader, r
+	return leader
 }
 
-func cell03() {
-//line README.md:141
-	_, response := metadata(startBroker())
-	defer lab.StopBroker("08-wire")
-	response.Show()
-}
-
-//line README.md:141
-func TestMetadataFindTheLeader(t *testing.T) { cell.Run(t, 3) }
-
-//line README.md:175
+//line README.md:129
 func batch(value string) []byte {
 	r := record.Record{Timestamp: time.Date(2001, 1, 1, 0, 47, 0, 0, time.UTC), Value: []byte(value)}
 	return lab.Must(record.V2.AppendFrames(nil, []record.Record{r}, record.Encoding{}))
 }
 
-//line README.md:180
+//line README.md:134
 func produceRequest(batch []byte) *rawkafka.Message {
 	m := newRequest(apiProduce, 3)
 	m.Put("transactional_id", int16(-1)) // a null string: no transaction (lesson 18)
@@ -213,10 +149,10 @@ func produceRequest(batch []byte) *rawkafka.Message {
 
 // produce is the core of a producer: find the leader, send, and start over after an error.
 //
-//line README.md:193
+//line README.md:147
 func produce(bootstrap string, request *rawkafka.Message) (response *rawkafka.Message) {
 	rawkafka.Retry(func() string {
-		leader, _ := metadata(bootstrap)
+		leader := findLeader(bootstrap)
 		response = rawkafka.Send(leader, request)
 		return response.PartitionError()
 	})
@@ -224,66 +160,42 @@ func produce(bootstrap string, request *rawkafka.Message) (response *rawkafka.Me
 }
 
 func cell04() {
-//line README.md:204
-	request := produceRequest(batch("DTW to LAS"))
-	response := produce(startBroker(), request)
+//line README.md:158
+	response := produce(startBroker(), produceRequest(batch("DTW to LAS")))
 	defer lab.StopBroker("08-wire")
 	response.Int64("base_offset") // a timestamp and a throttle time follow
-	request.Show()
 	response.Show()
 }
 
-//line README.md:204
+//line README.md:158
 func TestProduceAppendABatch(t *testing.T) { cell.Run(t, 4) }
 
-func cell05() {
-//line README.md:249
-	const brokers = 3
-	lab.StartBrokers("08-cluster", brokers)
-	defer lab.StopBrokers("08-cluster", brokers)
-	address := func(id int) string { return lab.KafkaBroker(lab.OneOf("08-cluster", id)) }
-	rawkafka.CreateTopic(address(1), topic)
+//line README.md:211
+func TestL08_ASingleBrokerAcceptsTheBatch(t *testing.T) {
+	brokers := kafkatest.Start(t, kafkatest.Options{Brokers: 3}).Addrs()
+	rawkafka.CreateTopic(brokers[0], topic)
 	request := produceRequest(batch("DTW to LAS"))
-	produce(address(1), request) // waits until the leader is ready
-	for id := 1; id <= brokers; id++ {
-		leader, _ := metadata(address(id))
-		fmt.Printf("broker %d at %s says the leader is %s\n", id, address(id), leader)
-		fmt.Println("  Produce error:", rawkafka.Send(address(id), request).PartitionError())
+	for _, broker := range brokers {
+		produce(broker, request) // with the leader lookup, any broker will do
+		errorName := rawkafka.Send(broker, request).PartitionError()
+		isLeader := broker == findLeader(broker)
+		fmt.Printf("leader: %-5v  error: %s\n", isLeader, errorName)
+		require.Equal(t, isLeader, errorName == "NONE", "control: without the lookup, only the leader accepts it")
 	}
 }
 
-//line README.md:249
-func TestProduceAppendABatch2(t *testing.T) { cell.Run(t, 5) }
-
-//line README.md:305
-func fetch(leader string, offset int64) (batches []byte, errorName string) {
-	m := newRequest(apiFetch, 4)
-	m.Put("replica_id", int32(-1)) // -1: a consumer, not another broker
-	m.Put("max_wait_ms", int32(500))
-	m.Put("min_bytes", int32(1))
-	m.Put("max_bytes", int32(1<<20))
-	m.Put("isolation_level", int8(0)) // ignore transactions (lesson 18)
-	m.Put("topic_count", int32(1))
-	m.Put("topic", topic)
-	m.Put("partition_count", int32(1))
-	m.Put("partition", int32(0))
-	m.Put("fetch_offset", offset)
-	m.Put("partition_max_bytes", int32(1<<20))
-	return rawkafka.Send(leader, m).FetchedBatches()
-}
-
 func cell06() {
-//line README.md:322
+//line README.md:244
 	broker := startBroker()
 	defer lab.StopBroker("08-wire")
 	sent := batch("HNL to SFO")
 	produce(broker, produceRequest(batch("DTW to LAS")))
 	produce(broker, produceRequest(sent))
 
-	start := time.Now()
-	fetched, err := fetch(broker, 1)
-	fmt.Printf("sent %d bytes, fetched %d after %d ms, error %s\n",
-		len(sent), len(fetched), time.Since(start).Milliseconds(), err)
+	const offset = 1
+	request := rawkafka.FetchRequest(topic, offset) // built field by field, like produceRequest
+	fetched, errorName := rawkafka.Send(broker, request).FetchedBatches()
+	fmt.Printf("sent %d bytes, fetched %d, error %s\n", len(sent), len(fetched), errorName)
 	for _, f := range record.V2.Annotate(sent) {
 		if len(fetched) == len(sent) && !bytes.Equal(sent[f.Start:f.End], fetched[f.Start:f.End]) {
 			fmt.Printf("%s changed from % x to % x\n", f.Name, sent[f.Start:f.End], fetched[f.Start:f.End])
@@ -291,165 +203,46 @@ func cell06() {
 	}
 }
 
-//line README.md:322
+//line README.md:244
 func TestFetchReadItBack(t *testing.T) { cell.Run(t, 6) }
 
-//line README.md:367
-func offsetAt(leader, topic string, timestamp int64) int64 {
-	panic(lab.YourTurn("write offsetAt"))
-}
-
-func cell07() {
-//line README.md:372
-	plug.ListOffsets(offsetAt, startBroker())
-	lab.StopBroker("08-wire")
-}
-
-//line README.md:372
-func TestExerciseARequestOfYourOwn(t *testing.T) { cell.Run(t, 7) }
-
-//line README.md:423
-func corruptBatch() []byte {
-	b := batch("DTW to LAS")
-	b[len(b)-3] ^= 0b1000
-	return b
-}
-
-//line README.md:429
-const hello = `{"v":1,"id":7,"type":"hello","payload":{"client":"me"}}`
-
-func cell08() {
-//line README.md:432
-	broker := startBroker()
-	defer lab.StopBroker("08-wire")
-	produce(broker, produceRequest(batch("DTW to LAS"))) // the intact batch is accepted
-	jsonPort := lab.Broker("08-wire")
-	fmt.Println("flipped bit:      ", rawkafka.Send(broker, produceRequest(corruptBatch())).PartitionError())
-	fmt.Println("Kafka port, 1 GiB:", rawkafka.SendFrame(broker, 1<<30, ""))
-	fmt.Println("JSON port, 1 GiB: ", rawkafka.SendFrame(jsonPort, 1<<30, ""))
-	fmt.Println("JSON port, hello: ", rawkafka.SendFrame(jsonPort, len(hello), hello))
-}
-
-//line README.md:432
-func TestBreakIt(t *testing.T) { cell.Run(t, 8) }
-
-//line README.md:474
+//line README.md:291
 var be = binary.BigEndian
 
-//line README.md:476
+//line README.md:293
 func readFrame(r io.Reader, limit int) ([]byte, error) {
 	panic(lab.YourTurn("write readFrame"))
 }
 
-func cell09() {
-//line README.md:481
+func cell07() {
+//line README.md:298
 	lab.Grade(func() error { return grade.FrameReader(readFrame) })
 }
 
-//line README.md:481
-func TestExerciseReadAFrame(t *testing.T) { cell.Run(t, 9) }
+//line README.md:298
+func TestExerciseReadAFrame(t *testing.T) { cell.Run(t, 7) }
 
-//line README.md:537
+// oneRead assumes that each Read returns one whole message.
+//
+//line README.md:355
 func oneRead(r io.Reader, limit int) ([]byte, error) {
 	buffer := make([]byte, 4+limit)
 	n, err := r.Read(buffer)
 	return buffer[min(4, n):n], err
 }
 
-func cell10() {
-//line README.md:544
+func cell08() {
+//line README.md:363
 	broker := startBroker()
 	defer lab.StopBroker("08-wire")
 	plug.FrameReader(readFrame, broker)
 	plug.FrameReader(oneRead, broker)
 }
 
-//line README.md:544
-func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 10) }
+//line README.md:363
+func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 8) }
 
-//line README.md:605
-func TestL08_ApiVersionsAnswersAnUnknownVersion(t *testing.T) {
-	broker := kafkatest.Start(t, kafkatest.Options{}).Addrs()[0]
-	require.Equal(t, "UNSUPPORTED_VERSION", rawkafka.Send(broker, newRequest(apiVersions, 99)).ErrorCode("error_code"))
-	require.PanicsWithValue(t, rawkafka.ErrClosed, func() { rawkafka.Send(broker, newRequest(apiMetadata, 99)) },
-		"control: without the fallback")
-}
-
-//line README.md:612
-func TestL08_OnlyTheLeaderAcceptsRecords(t *testing.T) {
-	brokers := kafkatest.Start(t, kafkatest.Options{Brokers: 3}).Addrs()
-	rawkafka.CreateTopic(brokers[0], topic)
-	request := produceRequest(batch("DTW to LAS"))
-	var direct []string
-	for _, bootstrap := range brokers {
-		require.NotPanics(t, func() { produce(bootstrap, request) })
-		direct = append(direct, rawkafka.Send(bootstrap, request).PartitionError())
-	}
-	require.ElementsMatch(t, []string{"NONE", "NOT_LEADER_OR_FOLLOWER", "NOT_LEADER_OR_FOLLOWER"}, direct,
-		"control: without the leader lookup")
-}
-
-//line README.md:625
-func TestL08_AnIntactBatchIsStoredAsItArrived(t *testing.T) {
-	broker := kafkatest.Start(t, kafkatest.Options{}).Addrs()[0]
-	sent, bad := batch("DTW to LAS"), corruptBatch()
-	produce(broker, produceRequest(sent))
-	require.Equal(t, "CORRUPT_MESSAGE", rawkafka.Send(broker, produceRequest(bad)).PartitionError())
-	const crcStart, crcEnd = 0x11, 0x15 // see the hexdump in lesson 01
-	fetched, _ := fetch(broker, 0)
-	require.Equal(t, sent[crcStart:], fetched[crcStart:])
-
-	be.PutUint32(bad[crcStart:], crc32.Checksum(bad[crcEnd:], crc32.MakeTable(crc32.Castagnoli)))
-	require.Equal(t, "NONE", rawkafka.Send(broker, produceRequest(bad)).PartitionError(),
-		"control: without the original checksum")
-}
-
-//line README.md:639
-func TestL08_AFetchAtTheEndWaits(t *testing.T) {
-	broker := kafkatest.Start(t, kafkatest.Options{}).Addrs()[0]
-	produce(broker, produceRequest(batch("DTW to LAS")))
-	start := time.Now()
-	fetched, _ := fetch(broker, 1)
-	require.Empty(t, fetched)
-	require.Greater(t, time.Since(start), 400*time.Millisecond, "max_wait_ms is 500")
-}
-
-//line README.md:648
-func TestL08_AnOversizedFrameIsRejectedBeforeItsBodyArrives(t *testing.T) {
-	body := hello + strings.Repeat(" ", 1<<16)
-	cluster := kafkatest.Start(t, kafkatest.Options{
-		Configure: func(_ int, c *server.Config) { c.MaxFrame = len(body) },
-	})
-	jsonPort := cluster.Server(1).Address()
-	require.Equal(t, "connection closed", rawkafka.SendFrame(cluster.Addrs()[0], 1<<30, ""))
-	require.Contains(t, rawkafka.SendFrame(jsonPort, len(body)+1, ""), "too_large")
-	require.Contains(t, rawkafka.SendFrame(jsonPort, len(body), body), `"type":"hello"`, "control: within the limit")
-}
-
-//line README.md:392
-func offsetAtAnswer(leader, topic string, timestamp int64) int64 {
-	m := newRequest(2, 1)
-	m.Put("replica_id", int32(-1))
-	m.Put("topic_count", int32(1))
-	m.Put("topic", topic)
-	m.Put("partition_count", int32(1))
-	m.Put("partition", int32(0))
-	m.Put("timestamp", timestamp)
-
-	r := rawkafka.Send(leader, m)
-	if err := r.PartitionError(); err != "NONE" {
-		panic(err)
-	}
-	r.Int64("timestamp")
-	return r.Int64("offset")
-}
-
-//line README.md:409
-func TestListOffsetsAnswer(t *testing.T) {
-	require.True(t, plug.ListOffsets(offsetAtAnswer, kafkatest.Start(t, kafkatest.Options{}).Addrs()[0]).OK())
-}
-
-//line README.md:506
+//line README.md:323
 func readFrameAnswer(r io.Reader, limit int) ([]byte, error) {
 	var prefix [4]byte
 	if _, err := io.ReadFull(r, prefix[:]); err != nil {
@@ -467,36 +260,14 @@ func readFrameAnswer(r io.Reader, limit int) ([]byte, error) {
 	return body, err
 }
 
-//line README.md:523
+//line README.md:340
 func TestAnswer(t *testing.T) {
 	require.NoError(t, grade.FrameReader(readFrameAnswer))
 	require.True(t, plug.FrameReader(readFrameAnswer, kafkatest.Start(t, kafkatest.Options{}).Addrs()[0]).OK())
 }
 
-//line README.md:321
-func cellBodyChange1() {
-	broker := startBroker()
-	defer lab.StopBroker("08-wire")
-	sent := batch("HNL to SFO")
-	produce(broker, produceRequest(batch("DTW to LAS")))
-	produce(broker, produceRequest(sent))
-
-	start := time.Now()
-	fetched, err := fetch(broker, 2)
-	fmt.Printf("sent %d bytes, fetched %d after %d ms, error %s\n",
-		len(sent), len(fetched), time.Since(start).Milliseconds(), err)
-	for _, f := range record.V2.Annotate(sent) {
-		if len(fetched) == len(sent) && !bytes.Equal(sent[f.Start:f.End], fetched[f.Start:f.End]) {
-			fmt.Printf("%s changed from % x to % x\n", f.Name, sent[f.Start:f.End], fetched[f.Start:f.End])
-		}
-	}
-}
-
-//line README.md:664
-func TestChange1(t *testing.T) { cell.Run(t, 12) }
-
-//line README.md:180
-func produceRequestChange2(batch []byte) *rawkafka.Message {
+//line README.md:134
+func produceRequestChange1(batch []byte) *rawkafka.Message {
 	m := newRequest(apiProduce, 3)
 	m.Put("transactional_id", int16(-1)) // a null string: no transaction (lesson 18)
 	m.Put("acks", int32(1))              // respond once the leader has stored it (lesson 09)
@@ -509,15 +280,13 @@ func produceRequestChange2(batch []byte) *rawkafka.Message {
 	return m
 }
 
-//line README.md:203
-func cellBodyChange2() {
-	request := produceRequestChange2(batch("DTW to LAS"))
-	response := produce(startBroker(), request)
+//line README.md:157
+func cellBodyChange1() {
+	response := produce(startBroker(), produceRequestChange1(batch("DTW to LAS")))
 	defer lab.StopBroker("08-wire")
 	response.Int64("base_offset") // a timestamp and a throttle time follow
-	request.Show()
 	response.Show()
 }
 
-//line README.md:683
-func TestChange2(t *testing.T) { cell.Run(t, 13) }
+//line README.md:179
+func TestChange1(t *testing.T) { cell.Run(t, 9) }

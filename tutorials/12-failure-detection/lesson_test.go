@@ -4,11 +4,8 @@ package lesson
 
 import (
 	"context"
-	"encoding/binary"
 	"fmt"
 	"hash/fnv"
-	"io"
-	"net"
 	"os"
 	"slices"
 	"testing"
@@ -22,6 +19,7 @@ import (
 	"logbook/engine/replica"
 	"logbook/engine/wire"
 	"logbook/tutorials/grade"
+	"logbook/tutorials/rawkafka"
 	"logbook/tutorials/setup"
 	"logbook/tutorials/weave/cell"
 )
@@ -45,15 +43,11 @@ assume that the others are dead: false
 		{Number: 5, Body: cell05, Source: "README.md:233", Want: `replicas: [3 1 2]
 a consumer reads [DTW-ATL LAX-SJC]
 the killed broker is a follower with 2 records`},
-		{Number: 6, Body: cell06, Source: "README.md:280", Want: `leader:  {…"value":"RFRXLUFUTA=="…}
-other:   {…"not_leader"…}
-command: DTW-ATL`},
-		{Number: 8, Body: cell08, Source: "README.md:336", Want: `partitions of DTW: [1, 1, 1]
-TypeError: keys and values must be bytes, not str; encode text first
-consumed: [b'DTW-ATL']
-partitions of one member: 2
-after the rebalance: 1 and 1`},
-		{Number: 9, Body: cell09, Source: "README.md:388", Want: "NOT STARTED: write place"},
+		{Number: 6, Body: cell06, Source: "README.md:270", Want: `a length of 1 GiB: {…"code":"too_large"…}
+a fetch: {…"code":"not_leader"…"leader":…"address":…}
+the command reads DTW-ATL
+Python reads b'DTW-ATL'`},
+		{Number: 7, Body: cell07, Source: "README.md:303", Want: "NOT STARTED: write place"},
 	})
 }
 
@@ -211,86 +205,45 @@ func cell05() {
 //line README.md:233
 func TestRealProcesses(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:269
+//line README.md:264
 func fetchJSON(address string) string {
-	conn := lab.Must(net.Dial("tcp", address))
-	defer conn.Close()
-	request := `{"type":"fetch","payload":{"topic":"flights","partition":0,"offset":0}}`
-	lab.Must(conn.Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(request))), request...)))
-	var length uint32
-	lab.Check(binary.Read(conn, binary.BigEndian, &length))
-	return string(lab.Must(io.ReadAll(io.LimitReader(conn, int64(length)))))
+	const request = `{"type":"fetch","payload":{"topic":"flights","partition":0,"offset":0}}`
+	return rawkafka.SendFrame(address, len(request), request)
 }
 
 func cell06() {
-//line README.md:280
+//line README.md:270
 	withProcesses(func(_ *client.Client, addresses []string, leader int) {
-		other := addresses[leader%3]
-		fmt.Println("leader: ", fetchJSON(addresses[leader-1]))
-		fmt.Println("other:  ", fetchJSON(other))
-		fmt.Print("command: ", setup.Logbook("", "consume", "flights", "--broker", other))
+		follower := addresses[leader%3]
+		fmt.Println("a length of 1 GiB:", rawkafka.SendFrame(follower, 1<<30, ""))
+		fmt.Println("a fetch:", fetchJSON(follower))
+		fmt.Print("the command reads ", setup.Logbook("", "consume", "flights", "--broker", follower))
+		lab.Python(fmt.Sprintf(`
+from logbook_client import Consumer
+
+with Consumer(%q, "flights") as consumer:
+    print("Python reads", consumer.fetch(wait=10)[0].value)
+`, follower))
 	})
 }
 
-//line README.md:280
+//line README.md:270
 func TestFindingTheLeader(t *testing.T) { cell.Run(t, 6) }
 
-//line README.md:316
-func TestL12_ClientsFollowTheLeaderThroughAKill(t *testing.T) {
-	withProcesses(func(c *client.Client, addresses []string, leader int) {
-		require.Contains(t, fetchJSON(addresses[leader%3]), addresses[leader-1], "a follower redirects")
-		require.NotContains(t, fetchJSON(addresses[leader-1]), "not_leader", "control: before the kill, the leader serves the fetch")
-		returned, read := killLeader(c, leader)
-		require.Equal(t, []string{"DTW-ATL", "LAX-SJC"}, read)
-		require.Equal(t, "follower", returned.Role)
-		require.Contains(t, fetchJSON(addresses[leader-1]), "not_leader")
-	})
-}
-
-func cell08() {
-//line README.md:336
-	withProcesses(func(_ *client.Client, addresses []string, leader int) {
-		lab.Python(fmt.Sprintf("broker = %q", addresses[leader%3]) + `
-import time
-from logbook_client import Consumer, GroupConsumer, Producer
-
-with Producer(broker) as producer:
-    producer.client.create_topic("gates", partitions=2)
-    print("partitions of DTW:", [producer.send("gates", b"B7", key=b"DTW", partition=-1).partition for _ in range(3)])
-    try:
-        producer.send("gates", "B7")
-    except TypeError as error:
-        print("TypeError:", error)
-with Consumer(broker, "flights") as consumer:
-    print("consumed:", [r.value for r in consumer.fetch(wait=10)])
-
-with GroupConsumer(broker, "screens", "gates", session_timeout=6) as first:
-    print("partitions of one member:", len(first.assignment))
-    with GroupConsumer(broker, "screens", "gates") as second:
-        while first.generation != second.generation:
-            time.sleep(0.05)
-        print("after the rebalance:", len(first.assignment), "and", len(second.assignment))
-`)
-	})
-}
-
-//line README.md:336
-func TestAClientInPython(t *testing.T) { cell.Run(t, 8) }
-
-//line README.md:383
+//line README.md:298
 func place(topic string, partition, replicas int, brokers []int) []int {
 	panic(lab.YourTurn("write place"))
 }
 
-func cell09() {
-//line README.md:388
+func cell07() {
+//line README.md:303
 	lab.Grade(func() error { return grade.ReplicaPlacement(place) })
 }
 
-//line README.md:388
-func TestExercisePlaceReplicasWithoutAController(t *testing.T) { cell.Run(t, 9) }
+//line README.md:303
+func TestExercisePlaceReplicasWithoutAController(t *testing.T) { cell.Run(t, 7) }
 
-//line README.md:415
+//line README.md:330
 func placeByHash(topic string, partition, replicas int, brokers []int) (ids []int) {
 	h := fnv.New32a()
 	h.Write([]byte(topic))
@@ -300,5 +253,5 @@ func placeByHash(topic string, partition, replicas int, brokers []int) (ids []in
 	return ids
 }
 
-//line README.md:424
+//line README.md:339
 func TestAnswer(t *testing.T) { require.NoError(t, grade.ReplicaPlacement(placeByHash)) }

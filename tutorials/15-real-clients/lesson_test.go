@@ -18,6 +18,8 @@ import (
 	"logbook/engine/kafkatest"
 	"logbook/engine/lab"
 	"logbook/tutorials/grade/kafkagrade"
+	"logbook/tutorials/plug"
+	"logbook/tutorials/rawkafka"
 	"logbook/tutorials/setup"
 	"logbook/tutorials/weave/cell"
 )
@@ -27,15 +29,21 @@ func TestMain(m *testing.M) {
 		{Number: 1, Body: cell01, Source: "README.md:37", Want: `franz-go: 0 DTW delayed gate=B7
 kcat:     …`},
 		{Number: 2, Body: cell02, Source: "README.md:116", Want: "[ApiVersions Metadata InitProducerID Produce]"},
-		{Number: 3, Body: cell03, Source: "README.md:176", Want: `power failure      topic [a b c], error <nil>
+		{Number: 3, Body: cell03, Source: "README.md:195", Want: `power failure      topic [a b c], error <nil>
 network partition  topic [a b c], error <nil>
 full disk          topic [a b c], error <nil>`},
-		{Number: 4, Body: cell04, Source: "README.md:208", Want: `with:    [a b c]
+		{Number: 4, Body: cell04, Source: "README.md:227", Want: `with:    [a b c]
 without: […b b…]`},
-		{Number: 6, Body: cell06, Source: "README.md:283", Want: "worker 2 gets a"},
-		{Number: 8, Body: cell08, Source: "README.md:386", Want: "NOT STARTED: write respond"},
-		{Number: 9, Changes: 6, Fails: false, Body: cellBodyChange1, Source: "README.md:330", Want: "worker 2 gets c"},
-		{Number: 10, Changes: 2, Fails: false, Body: cellBodyChange2, Source: "README.md:349", Want: "[ApiVersions Metadata Produce]"},
+		{Number: 6, Body: cell06, Source: "README.md:302", Want: "worker 2 gets a"},
+		{Number: 8, Body: cell08, Source: "README.md:370", Want: `partitions of DTW: [1, 1, 1]
+TypeError: keys and values must be bytes, not str; encode text first
+partitions of two members: 1 and 1
+after one leaves: 2`},
+		{Number: 9, Body: cell09, Source: "README.md:435", Want: `offsetAt
+  NOT STARTED: write offsetAt, then run this cell again`},
+		{Number: 10, Body: cell10, Source: "README.md:500", Want: "NOT STARTED: write respond"},
+		{Number: 11, Changes: 2, Fails: false, Body: cellBodyChange1, Source: "README.md:132", Want: "[ApiVersions Metadata Produce]"},
+		{Number: 12, Changes: 6, Fails: false, Body: cellBodyChange2, Source: "README.md:318", Want: "worker 2 gets c"},
 	})
 }
 
@@ -114,13 +122,13 @@ func cell02() {
 //line README.md:116
 func TestWhatAClientSends(t *testing.T) { cell.Run(t, 2) }
 
-//line README.md:139
+//line README.md:158
 type fault func(c *kafkatest.Cluster, leader int)
 
-//line README.md:141
+//line README.md:160
 func powerFailure(c *kafkatest.Cluster, leader int) { c.Crash(leader) }
 
-//line README.md:143
+//line README.md:162
 func networkPartition(c *kafkatest.Cluster, leader int) {
 	for other := 1; other <= 3; other++ {
 		if other != leader {
@@ -129,7 +137,7 @@ func networkPartition(c *kafkatest.Cluster, leader int) {
 	}
 }
 
-//line README.md:151
+//line README.md:170
 func fullDisk(c *kafkatest.Cluster, leader int) {
 	c.FailDisk(leader, syscall.ENOSPC)
 	time.AfterFunc(time.Second, func() { c.FailDisk(leader, nil) })
@@ -137,7 +145,7 @@ func fullDisk(c *kafkatest.Cluster, leader int) {
 
 // produceThrough returns the topic's contents, and the error that the producer reported.
 //
-//line README.md:156
+//line README.md:175
 func produceThrough(t testing.TB, inject fault, opts ...kgo.Opt) ([]string, error) {
 	c := kafkatest.Start(t, kafkatest.Options{Brokers: 3, Topics: map[string]int{"flights": 1}})
 	producer := connect(c.Addrs(), append(opts, kgo.ProduceRequestTimeout(2*time.Second))...)
@@ -157,7 +165,7 @@ func produceThrough(t testing.TB, inject fault, opts ...kgo.Opt) ([]string, erro
 }
 
 func cell03() {
-//line README.md:176
+//line README.md:195
 	names := []string{"power failure", "network partition", "full disk"}
 	for i, inject := range []fault{powerFailure, networkPartition, fullDisk} {
 		setup.WithTB(func(t testing.TB) {
@@ -167,31 +175,31 @@ func cell03() {
 	}
 }
 
-//line README.md:176
+//line README.md:195
 func TestBreakingTheCluster(t *testing.T) { cell.Run(t, 3) }
 
-//line README.md:205
+//line README.md:224
 func lostResponse(c *kafkatest.Cluster, _ int) { c.DropResponses(kafkatest.Requests{Type: "Produce"}) }
 
 func cell04() {
-//line README.md:208
+//line README.md:227
 	setup.WithTB(func(t testing.TB) {
 		fmt.Println("with:   ", lab.Must(produceThrough(t, lostResponse)))
 		fmt.Println("without:", lab.Must(produceThrough(t, lostResponse, kgo.DisableIdempotentWrite())))
 	})
 }
 
-//line README.md:208
+//line README.md:227
 func TestThePriceOfARetry(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:242
+//line README.md:261
 func TestL15_IdempotenceMakesRetriesSafe(t *testing.T) {
 	require.Equal(t, []string{"a", "b", "c"}, lab.Must(produceThrough(t, lostResponse)))
 	plain := lab.Must(produceThrough(t, lostResponse, kgo.DisableIdempotentWrite()))
 	require.Contains(t, fmt.Sprint(plain), "b b", "control: without idempotence the retry is a duplicate")
 }
 
-//line README.md:257
+//line README.md:276
 func nextJob(t testing.TB, verdict kgo.AckStatus) string {
 	c := kafkatest.Start(t, kafkatest.Options{Topics: map[string]int{"flights": 1}})
 	c.Produce("flights", "a", "b")
@@ -218,33 +226,113 @@ func nextJob(t testing.TB, verdict kgo.AckStatus) string {
 }
 
 func cell06() {
-//line README.md:283
+//line README.md:302
 	setup.WithTB(func(t testing.TB) { fmt.Println("worker 2 gets", nextJob(t, kgo.AckRelease)) })
 }
 
-//line README.md:283
+//line README.md:302
 func TestAQueueOnTopOfALog(t *testing.T) { cell.Run(t, 6) }
 
-//line README.md:300
+//line README.md:338
 func TestL15_AReleasedRecordIsRedelivered(t *testing.T) {
 	require.Equal(t, "a", nextJob(t, kgo.AckRelease))
 	require.Equal(t, "c", nextJob(t, kgo.AckAccept), "control: an accepted record is not delivered again")
 }
 
-//line README.md:381
+func cell08() {
+//line README.md:370
+	lab.StartBroker("15-real-clients")
+	defer lab.StopBroker("15-real-clients")
+	lab.Python(fmt.Sprintf("broker = %q", lab.Broker("15-real-clients")) + `
+import time
+from logbook_client import GroupConsumer, Producer
+
+with Producer(broker) as producer:
+    producer.client.create_topic("gates", partitions=2)
+    print("partitions of DTW:", [producer.send("gates", b"B7", key=b"DTW", partition=-1).partition for _ in range(3)])
+    try:
+        producer.send("gates", "B7")
+    except TypeError as error:
+        print("TypeError:", error)
+
+with GroupConsumer(broker, "screens", "gates", session_timeout=6) as first:
+    with GroupConsumer(broker, "screens", "gates") as second:
+        while first.generation != second.generation:
+            time.sleep(0.05)
+        print("partitions of two members:", len(first.assignment), "and", len(second.assignment))
+        generation = first.generation
+    while first.generation <= generation:
+        time.sleep(0.05)
+    print("after one leaves:", len(first.assignment))
+`)
+}
+
+//line README.md:370
+func TestAClientInPython(t *testing.T) { cell.Run(t, 8) }
+
+//line README.md:420
+func newRequest(apiKey, version int16) *rawkafka.Message {
+	m := &rawkafka.Message{}
+	m.Put("length", int32(0)) // Send fills this in
+	m.Put("api_key", apiKey)
+	m.Put("api_version", version)
+	m.Put("correlation_id", int32(7)) // any number; a real client counts up
+	m.Put("client_id", "me")
+	return m
+}
+
+//line README.md:430
+func offsetAt(leader, topic string, timestamp int64) int64 {
+	panic(lab.YourTurn("write offsetAt"))
+}
+
+func cell09() {
+//line README.md:435
+	lab.StartBroker("15-real-clients")
+	defer lab.StopBroker("15-real-clients")
+	plug.ListOffsets(offsetAt, lab.KafkaBroker("15-real-clients"))
+}
+
+//line README.md:435
+func TestExerciseARequestOfYourOwn(t *testing.T) { cell.Run(t, 9) }
+
+//line README.md:495
 func respond(key, version int16, correlationID, port int32) lab.Message {
 	panic(lab.YourTurn("write respond"))
 }
 
-func cell08() {
-//line README.md:386
+func cell10() {
+//line README.md:500
 	lab.Grade(func() error { return kafkagrade.Handshake(respond) })
 }
 
-//line README.md:386
-func TestExerciseBeABroker(t *testing.T) { cell.Run(t, 8) }
+//line README.md:500
+func TestExerciseBeABroker(t *testing.T) { cell.Run(t, 10) }
 
-//line README.md:411
+//line README.md:456
+func offsetAtAnswer(leader, topic string, timestamp int64) int64 {
+	m := newRequest(2, 1)
+	m.Put("replica_id", int32(-1))
+	m.Put("topic_count", int32(1))
+	m.Put("topic", topic)
+	m.Put("partition_count", int32(1))
+	m.Put("partition", int32(0))
+	m.Put("timestamp", timestamp)
+
+	r := rawkafka.Send(leader, m)
+	if err := r.PartitionError(); err != "NONE" {
+		panic(err)
+	}
+	r.Int64("timestamp")
+	return r.Int64("offset")
+}
+
+//line README.md:473
+func TestListOffsetsAnswer(t *testing.T) {
+	require.True(t, plug.ListOffsets(offsetAtAnswer, kafkatest.Start(t, kafkatest.Options{}).Addrs()[0]).OK())
+}
+
+//line README.md:525
 func respondAnswer(key, version int16, correlationID, port int32) lab.Message {
 	m := lab.Message{}.Int32(correlationID)
 	switch {
@@ -265,21 +353,21 @@ func respondAnswer(key, version int16, correlationID, port int32) lab.Message {
 	return nil
 }
 
-//line README.md:431
+//line README.md:545
 func TestAnswer(t *testing.T) { require.NoError(t, kafkagrade.Handshake(respondAnswer)) }
 
-//line README.md:282
-func cellBodyChange1() {
-	setup.WithTB(func(t testing.TB) { fmt.Println("worker 2 gets", nextJob(t, kgo.AckReject)) })
-}
-
-//line README.md:330
-func TestChange1(t *testing.T) { cell.Run(t, 9) }
-
 //line README.md:115
-func cellBodyChange2() {
+func cellBodyChange1() {
 	setup.WithTB(func(t testing.TB) { fmt.Println(requestsToProduce(t, kgo.DisableIdempotentWrite())) })
 }
 
-//line README.md:349
-func TestChange2(t *testing.T) { cell.Run(t, 10) }
+//line README.md:132
+func TestChange1(t *testing.T) { cell.Run(t, 11) }
+
+//line README.md:301
+func cellBodyChange2() {
+	setup.WithTB(func(t testing.TB) { fmt.Println("worker 2 gets", nextJob(t, kgo.AckReject)) })
+}
+
+//line README.md:318
+func TestChange2(t *testing.T) { cell.Run(t, 12) }

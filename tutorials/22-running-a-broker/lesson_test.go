@@ -32,20 +32,20 @@ logbook: server: invalid settings: LOGBOOK_HOST is "two words", it must be an IP
 LOGBOOK_LOG_LEVEL is "loud", it must be debug, info, warning, error or critical
 LOGBOOK_PARTITIONS is "0", it must be a number from 1 to 10000
   run the command with --help for usage`},
-		{Number: 3, Body: cell03, Source: "README.md:121", Want: `{…"service":"tower"…}
+		{Number: 3, Body: cell03, Source: "README.md:142", Want: `{…"service":"tower"…}
 {"status":"ok","service":"tower"}
 logbook_offline_partitions 0
 /docs: 200`},
-		{Number: 4, Body: cell04, Source: "README.md:173", Want: `/api/health: 200 {"status":"degraded",…}
+		{Number: 4, Body: cell04, Source: "README.md:194", Want: `/api/health: 200 {"status":"degraded",…}
 /api/ready: 503 {"status":"degraded",…}`},
-		{Number: 6, Body: cell06, Source: "README.md:234", Want: `LOGBOOK_PEERS: 1=broker-1:9400,2=broker-2:9400,3=broker-3:9400
+		{Number: 6, Body: cell06, Source: "README.md:255", Want: `LOGBOOK_PEERS: 1=broker-1:9400,2=broker-2:9400,3=broker-3:9400
 skipped: set useDocker to true`},
-		{Number: 7, Body: cell07, Source: "README.md:286", Want: "… flights are left"},
-		{Number: 9, Body: cell09, Source: "README.md:334", Want: "NOT STARTED: write safeToStop"},
-		{Number: 10, Body: cell10, Source: "README.md:409", Want: "NOT STARTED: write safeToStop, then run this cell again"},
-		{Number: 11, Changes: 10, Fails: false, Body: cellBodyChange1, Source: "README.md:426", Want: `ISR [1 2], stop broker 1: you say safe=true; the write succeeds: false
+		{Number: 7, Body: cell07, Source: "README.md:307", Want: "… flights are left"},
+		{Number: 9, Body: cell09, Source: "README.md:355", Want: "NOT STARTED: write safeToStop"},
+		{Number: 10, Body: cell10, Source: "README.md:430", Want: "NOT STARTED: write safeToStop, then run this cell again"},
+		{Number: 11, Changes: 1, Fails: false, Body: cellBodyChange1, Source: "README.md:63", Want: "settings rejected: false"},
+		{Number: 12, Changes: 10, Fails: false, Body: cellBodyChange2, Source: "README.md:445", Want: `ISR [1 2], stop broker 1: you say safe=true; the write succeeds: false
 ISR [1 2], stop broker 4: you say safe=true; the write succeeds: true`},
-		{Number: 12, Changes: 1, Fails: false, Body: cellBodyChange2, Source: "README.md:446", Want: "settings rejected: false"},
 	})
 }
 
@@ -79,7 +79,7 @@ func cell01() {
 //line README.md:42
 func TestConfiguration(t *testing.T) { cell.Run(t, 1) }
 
-//line README.md:70
+//line README.md:91
 func TestL22_EveryInvalidSettingIsReported(t *testing.T) {
 	code, out := serveBriefly(mistakes)
 	require.Equal(t, 2, code)
@@ -90,7 +90,7 @@ func TestL22_EveryInvalidSettingIsReported(t *testing.T) {
 	require.NotContains(t, out, "invalid settings", "control: the example is valid")
 }
 
-//line README.md:93
+//line README.md:114
 func waitUntil(what string, done func() bool) {
 	for deadline := time.Now().Add(time.Minute); !done(); time.Sleep(50 * time.Millisecond) {
 		if time.Now().After(deadline) {
@@ -101,7 +101,7 @@ func waitUntil(what string, done func() bool) {
 
 // logged waits until a broker's log matches a pattern, and returns the match.
 //
-//line README.md:101
+//line README.md:122
 func logged(broker, pattern string) (match string) {
 	waitUntil("the log has "+pattern, func() bool {
 		match = regexp.MustCompile(pattern).FindString(string(lab.Must(os.ReadFile(lab.Dir(broker) + "/broker.log"))))
@@ -110,20 +110,20 @@ func logged(broker, pattern string) (match string) {
 	return match
 }
 
-//line README.md:110
+//line README.md:131
 func get(broker, path string) (status int, body string) {
 	response := lab.Must(http.Get(logged(broker, `http://[\d.]+:\d+`) + path))
 	defer response.Body.Close()
 	return response.StatusCode, string(lab.Must(io.ReadAll(response.Body)))
 }
 
-//line README.md:116
+//line README.md:137
 func waitForStatus(broker, path string, want int) {
 	waitUntil(fmt.Sprint(path, " returns ", want), func() bool { status, _ := get(broker, path); return status == want })
 }
 
 func cell03() {
-//line README.md:121
+//line README.md:142
 	lab.StartBroker("22-one", "--app-name", "tower", "--log-format", "json") // runs logbook serve in the background
 	defer lab.StopBroker("22-one")
 	waitForStatus("22-one", "/api/ready", 200)
@@ -136,10 +136,10 @@ func cell03() {
 	fmt.Println("/docs:", status)
 }
 
-//line README.md:121
+//line README.md:142
 func TestLogsHealthAndMetrics(t *testing.T) { cell.Run(t, 3) }
 
-//line README.md:161
+//line README.md:182
 func loseQuorum(t testing.TB) (survivor string) {
 	lab.StartBrokers("22-three", 3) // each with its own --broker-id, and the same --peers
 	survivor = lab.OneOf("22-three", 1)
@@ -152,7 +152,7 @@ func loseQuorum(t testing.TB) (survivor string) {
 }
 
 func cell04() {
-//line README.md:173
+//line README.md:194
 	setup.WithTB(func(t testing.TB) {
 		survivor := loseQuorum(t)
 		for _, path := range []string{"/api/health", "/api/ready"} {
@@ -162,10 +162,10 @@ func cell04() {
 	})
 }
 
-//line README.md:173
+//line README.md:194
 func TestLivenessAndReadiness(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:208
+//line README.md:229
 func TestL22_WithoutAQuorumABrokerIsAliveButNotReady(t *testing.T) {
 	survivor := loseQuorum(t) // control: it was ready with a quorum
 	status, _ := get(survivor, "/api/health")
@@ -178,17 +178,17 @@ func TestL22_WithoutAQuorumABrokerIsAliveButNotReady(t *testing.T) {
 	require.NotRegexp(t, `(src|href)="(https?:)?//`, docs, "the API documentation works offline")
 }
 
-//line README.md:226
+//line README.md:247
 const useDocker = false
 
-//line README.md:228
+//line README.md:249
 func compose(stdin string, args ...string) string {
 	options := []string{"compose", "--project-name", "logbook-lesson", "--file", lab.Source("engine/deploy/compose.yaml")}
 	return setup.Command(stdin, "docker", append(options, args...)...)
 }
 
 func cell06() {
-//line README.md:234
+//line README.md:255
 	fmt.Println(regexp.MustCompile(`LOGBOOK_PEERS.*`).FindString(string(lab.Must(os.ReadFile(lab.Source("engine/deploy/compose.yaml"))))))
 	if !useDocker {
 		fmt.Println("skipped: set useDocker to true")
@@ -202,15 +202,15 @@ func cell06() {
 	fmt.Print(compose("", "run", "--rm", "-T", "cli", "consume", "flights", "--timeout", "1m"))
 }
 
-//line README.md:234
+//line README.md:255
 func TestDockerCompose(t *testing.T) { cell.Run(t, 6) }
 
-//line README.md:266
+//line README.md:287
 var ctx = context.Background()
 
 // flightsLeft produces 100 flights to each of two topics, and waits for retention.
 //
-//line README.md:268
+//line README.md:289
 func flightsLeft() (limited, unlimited int64) {
 	c := lab.Must(client.New(client.Options{Brokers: []string{lab.StartBroker("22-full", "--maintain-every", "100ms")}}))
 	defer lab.StopBroker("22-full")
@@ -228,15 +228,15 @@ func flightsLeft() (limited, unlimited int64) {
 }
 
 func cell07() {
-//line README.md:286
+//line README.md:307
 	left, _ := flightsLeft()
 	fmt.Println(left, "flights are left")
 }
 
-//line README.md:286
+//line README.md:307
 func TestDiskSpace(t *testing.T) { cell.Run(t, 7) }
 
-//line README.md:314
+//line README.md:335
 func TestL22_RetentionKeepsAtLeastTheLimit(t *testing.T) {
 	limited, unlimited := flightsLeft()
 	require.GreaterOrEqual(t, limited, int64(32))
@@ -245,20 +245,20 @@ func TestL22_RetentionKeepsAtLeastTheLimit(t *testing.T) {
 
 // A grade.Partition has the fields Replicas and ISR ([]int, broker ids), and MinISR (int).
 //
-//line README.md:328
+//line README.md:349
 func safeToStop(broker int, partitions []grade.Partition) bool {
 	panic(lab.YourTurn("write safeToStop"))
 }
 
 func cell09() {
-//line README.md:334
+//line README.md:355
 	lab.Grade(func() error { return grade.SafeToStop(safeToStop) })
 }
 
-//line README.md:334
+//line README.md:355
 func TestExerciseIsItSafeToStop(t *testing.T) { cell.Run(t, 9) }
 
-//line README.md:384
+//line README.md:405
 func ids(brokers []stage.BrokerID) (out []int) {
 	for _, id := range brokers {
 		out = append(out, int(id))
@@ -268,7 +268,7 @@ func ids(brokers []stage.BrokerID) (out []int) {
 
 // stopAndWrite returns the partition's state before the broker is killed, and the result of a write afterwards.
 //
-//line README.md:391
+//line README.md:412
 func stopAndWrite(broker int) ([]grade.Partition, error) {
 	const minISR = 2
 	s, flights := stage.Open(stage.Options{Brokers: 5, MinInSync: minISR}), stage.Partition{Topic: "flights"}
@@ -286,7 +286,7 @@ func stopAndWrite(broker int) ([]grade.Partition, error) {
 }
 
 func cell10() {
-//line README.md:409
+//line README.md:430
 	plug.Run(func() {
 		for broker := 1; broker <= 5; broker++ {
 			before, err := stopAndWrite(broker)
@@ -296,10 +296,10 @@ func cell10() {
 	})
 }
 
-//line README.md:409
+//line README.md:430
 func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 10) }
 
-//line README.md:354
+//line README.md:375
 func safeToStopAnswer(broker int, partitions []grade.Partition) bool {
 	for _, p := range partitions {
 		if slices.Contains(p.ISR, broker) && len(p.ISR)-1 < p.MinISR {
@@ -309,7 +309,7 @@ func safeToStopAnswer(broker int, partitions []grade.Partition) bool {
 	return true
 }
 
-//line README.md:363
+//line README.md:384
 func TestAnswer(t *testing.T) {
 	require.NoError(t, grade.SafeToStop(safeToStopAnswer))
 	for broker := 1; broker <= 5; broker++ {
@@ -318,30 +318,25 @@ func TestAnswer(t *testing.T) {
 	}
 }
 
-//line README.md:329
-func safeToStopChange1(broker int, partitions []grade.Partition) bool {
-	return len(partitions[0].Replicas) > partitions[0].MinISR
+//line README.md:41
+func cellBodyChange1() {
+	code, out := serveBriefly("LOGBOOK_LOG_LEVEL=loud", "--log-level", "warning")
+	fmt.Printf("settings rejected: %v\n%s", code == 2, out)
 }
 
-//line README.md:408
-func cellBodyChange1() {
+//line README.md:63
+func TestChange1(t *testing.T) { cell.Run(t, 11) }
+
+//line README.md:429
+func cellBodyChange2() {
 	plug.Run(func() {
 		for broker := 1; broker <= 5; broker++ {
 			before, err := stopAndWrite(broker)
-			safe := plug.Call("safeToStop", func() bool { return safeToStopChange1(broker, before) })
+			safe := plug.Call("safeToStop", func() bool { return len(before[0].Replicas) > before[0].MinISR })
 			fmt.Printf("ISR %v, stop broker %d: you say safe=%v; the write succeeds: %v\n", before[0].ISR, broker, safe, err == nil)
 		}
 	})
 }
 
-//line README.md:426
-func TestChange1(t *testing.T) { cell.Run(t, 11) }
-
-//line README.md:41
-func cellBodyChange2() {
-	code, out := serveBriefly("LOGBOOK_LOG_LEVEL=loud", "--log-level", "warning")
-	fmt.Printf("settings rejected: %v\n%s", code == 2, out)
-}
-
-//line README.md:446
+//line README.md:445
 func TestChange2(t *testing.T) { cell.Run(t, 12) }

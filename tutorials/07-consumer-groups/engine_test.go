@@ -1,0 +1,114 @@
+package lesson
+
+import (
+	"context"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"logbook/engine/group"
+	"logbook/engine/lab"
+	"logbook/engine/stream"
+	"logbook/tutorials/livegroup"
+)
+
+var ctx = context.Background()
+
+func TestL07_HeartbeatsKeepAMemberInTheGroup(t *testing.T) {
+	const generation, partition, offset = 2, 1, 50
+	g := lab.PlayGroup(4, group.RoundRobin)
+	g.Join("a", "b")
+	g.Wait(time.Minute)
+	require.NoError(t, g.Commit("b", generation, partition, offset))
+
+	g.Silence("b")
+	g.Wait(time.Minute)
+	require.ErrorIs(t, g.Commit("b", generation, partition, offset), group.ErrUnknownMember,
+		"control: without heartbeats")
+}
+
+// addThirdMember returns the generations from just before c joins, and how many partitions moved.
+func addThirdMember(assignor group.Assignor) (history []lab.Generation, moved int) {
+	g := lab.PlayGroup(6, assignor)
+	g.Join("a", "b")
+	start := len(g.Generations()) - 1
+	g.Join("c")
+	history = g.Generations()[start:]
+	before, after := history[0].Owners, history[len(history)-1].Owners
+	for member, owned := range before {
+		for _, p := range owned {
+			if !slices.Contains(after[member], p) {
+				moved++
+			}
+		}
+	}
+	return history, moved
+}
+
+func TestL07_AStickyAssignorMovesOnlyTheNewMembersShare(t *testing.T) {
+	history, moved := addThirdMember(group.CooperativeSticky)
+	require.Equal(t, 2, moved)
+	require.Empty(t, history[1].Owners["c"], "c waits until the old owners have revoked")
+	_, moved = addThirdMember(group.RoundRobin)
+	require.Equal(t, 4, moved, "control: without stickiness")
+}
+
+// catchUp reads and commits until the member has no lag. It returns the offsets that it read, by partition.
+func catchUp(g *livegroup.Group, m *stream.Member) map[int][]int64 {
+	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
+	defer cancel()
+	read := map[int][]int64{}
+	for g.Lag(m) > 0 {
+		for _, r := range lab.Must(m.Fetch(ctx, 10)) {
+			read[r.Partition] = append(read[r.Partition], r.Offset)
+		}
+		lab.Check(m.Commit(ctx))
+	}
+	return read
+}
+
+func TestL07_TheNextOwnerResumesAtTheCommittedOffset(t *testing.T) {
+	g := livegroup.Start(2)
+	defer g.Close()
+	a := g.Join("a", stream.MemberOptions{})
+	g.Produce(2)
+	catchUp(g, a)
+	b := g.Join("b", stream.MemberOptions{})
+	require.EqualValues(t, 2, a.Generation(), "one rebalance, which waited for a")
+	g.Produce(1)
+	require.Equal(t, map[int][]int64{0: {2}}, catchUp(g, a))
+	require.Equal(t, map[int][]int64{1: {2}}, catchUp(g, b))
+
+	other := lab.Must(g.Engine.JoinGroup(ctx, "billing", stream.MemberOptions{Topics: []string{"flights"}}))
+	require.Zero(t, lab.Must(other.Fetch(ctx, 1))[0].Offset, "control: without a shared group")
+}
+
+func slowConsumer(perFetch int) (readByB map[int][]int64, commitErr error) {
+	g := livegroup.Start(1)
+	defer g.Close()
+	a := g.Join("a", stream.MemberOptions{HandlingTimeout: 200 * time.Millisecond})
+	b := g.Join("b", stream.MemberOptions{})
+	g.Produce(5)
+
+	for range lab.Must(a.Fetch(ctx, perFetch)) {
+		time.Sleep(100 * time.Millisecond) // handle the record
+	}
+	g.Settle() // let any rebalance finish
+	commitErr = a.Commit(ctx)
+	return catchUp(g, b), commitErr
+}
+
+func TestL07_ASlowMemberLosesItsPartitions(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) { // a fake clock
+		read, err := slowConsumer(5)
+		require.Error(t, err)
+		require.Equal(t, map[int][]int64{0: {0, 1, 2, 3, 4}}, read)
+
+		read, err = slowConsumer(1)
+		require.NoError(t, err, "control: without the large fetch")
+		require.Empty(t, read)
+	})
+}
