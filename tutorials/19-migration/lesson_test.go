@@ -9,13 +9,20 @@ import (
 	"os"
 	"sort"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
+	"logbook/engine"
+	"logbook/engine/foreign"
 	"logbook/engine/lab"
 	"logbook/engine/mirror"
 	"logbook/engine/opener"
+	"logbook/engine/record"
 	"logbook/engine/stream"
+	"logbook/engine/topic"
+	"logbook/engine/vfs"
 	"logbook/tutorials/grade"
+	"logbook/tutorials/setup"
 	"logbook/tutorials/weave/cell"
 )
 
@@ -26,6 +33,23 @@ copied 1700 records; committed offset 800 became 500
 target: resumes with flight 800, at offset 500`},
 		{Number: 4, Body: cell04, Source: "README.md:133", Want: "the target had 1700 records, and now has 1702"},
 		{Number: 6, Body: cell06, Source: "README.md:170", Want: "NOT STARTED: write translate"},
+		{Number: 7, Body: cell07, Source: "README.md:249", Want: `offset  0: 10 records
+offset 10: marker, commit=true
+offset 11: 10 records
+offset 21: marker, commit=false
+offset 22: 10 records
+offset 32: marker, commit=true
+imported 20 records, at offsets 0 to 19`},
+		{Number: 8, Body: cell08, Source: "README.md:312", Want: `with offsets:    LAS to PHX
+without offsets: DTW to LAS
+last byte missing: …log.bin is corrupt at position 102…
+0000  00 00 00 1e                                      record_length   30
+0004  00 00 00 00 00 00 00 00                          offset          0
+000c  0d 93 a7 c7 a6 4e 28 00                          timestamp_ns    2001-01-01T00:47:00Z
+0014  00 00 00 0a                                      payload_length  10
+0018  44 54 57 20 74 6f 20 4c 41 53                    payload         "DTW to LAS"`},
+		{Number: 9, Body: cell09, Source: "README.md:366", Want: `imported topic: partition 2
+new topic with murmur2: partition 1`},
 	})
 }
 
@@ -143,6 +167,135 @@ func cell06() {
 
 //line README.md:170
 func TestExerciseTranslateAnOffset(t *testing.T) { cell.Run(t, 6) }
+
+// importDir copies another system's directory into a new engine, as logbook import does.
+//
+//line README.md:216
+func importDir(kind foreign.Kind, dir string, opt foreign.Options, topics ...string) (*engine.Engine, error) {
+	source, err := opener.OpenForeign(kind, dir, opt)
+	if err != nil {
+		return nil, err
+	}
+	defer source.Close()
+	target := lab.Must(engine.Open("data", engine.Options{FS: vfs.NewMem()}))
+	_, err = mirror.Copy(ctx, source.Client, target.Client, mirror.Options{Topics: topics})
+	return target, err
+}
+
+//line README.md:228
+func readAll(e *engine.Engine, topic string) (records []record.Record) {
+	for r, err := range lab.Must(e.Topic(ctx, topic)).Records(ctx, 0, 0) {
+		lab.Check(err)
+		records = append(records, r)
+	}
+	return records
+}
+
+// importTransactions returns the batches in Kafka's segment, and the imported records.
+//
+//line README.md:236
+func importTransactions() (batches []record.Frame, imported []record.Record) {
+	dir := setup.KafkaData("19-kafka")
+	for data := lab.Must(os.ReadFile(dir + "/files-transactions-0/00000000000000000000.log")); len(data) > 0; {
+		batch := lab.Must(record.V2.Parse(data))
+		batches, data = append(batches, batch), data[len(batch.Bytes):]
+	}
+	e := lab.Must(importDir(foreign.Kafka, dir, foreign.Options{}, "files-transactions"))
+	defer e.Close()
+	return batches, readAll(e, "files-transactions")
+}
+
+func cell07() {
+//line README.md:249
+	batches, imported := importTransactions()
+	for _, batch := range batches {
+		if marker, ok := batch.Marker(); ok {
+			fmt.Printf("offset %2d: marker, commit=%v\n", batch.BaseOffset, marker.Commit)
+		} else {
+			fmt.Printf("offset %2d: %d records\n", batch.BaseOffset, len(lab.Must(batch.Records())))
+		}
+	}
+	fmt.Printf("imported %d records, at offsets 0 to %d\n", len(imported), imported[len(imported)-1].Offset)
+}
+
+//line README.md:249
+func TestImportingKafkasFiles(t *testing.T) { cell.Run(t, 7) }
+
+//line README.md:286
+var flights = lab.Values("DTW to LAS", "HNL to SFO", "LAS to OAK", "LAS to PHX")
+
+//line README.md:288
+func format0(records ...record.Record) []byte {
+	return lab.Must(record.V0.AppendFrames(nil, records, record.Encoding{Timestamp: time.Unix(978310020, 0)}))
+}
+
+//line README.md:292
+func pystream(log []byte) (dir string) {
+	return setup.Files("19-pystream", map[string][]byte{
+		"data/flights/topic.meta":                           []byte(`{"version":1,"name":"flights","partition_count":1}`),
+		"data/flights/partition-000000/log.bin":             log,
+		"offsets/dashboard/flights/partition-000000.offset": []byte(`{"version":1,"offset":3}`),
+	})
+}
+
+//line README.md:300
+func nextFlight(withOffsets bool) string {
+	dir, opt := pystream(format0(flights...)), foreign.Options{}
+	if withOffsets {
+		opt.Offsets = dir + "/offsets"
+	}
+	e := lab.Must(importDir(foreign.PyStream, dir+"/data", opt))
+	defer e.Close()
+	dashboard := lab.Must(e.Consumer(ctx, stream.ConsumerOptions{ID: "dashboard", Topic: "flights"}))
+	return string(lab.Must(dashboard.Fetch(ctx, 1))[0].Value)
+}
+
+func cell08() {
+//line README.md:312
+	fmt.Println("with offsets:   ", nextFlight(true))
+	fmt.Println("without offsets:", nextFlight(false))
+	log := format0(flights...)
+	_, err := importDir(foreign.PyStream, pystream(log[:len(log)-1])+"/data", foreign.Options{})
+	fmt.Println("last byte missing:", err)
+	lab.ShowFrame(record.V0, format0(flights[0]))
+}
+
+//line README.md:312
+func TestImportingCommittedOffsets(t *testing.T) { cell.Run(t, 8) }
+
+// nextPartitions appends a DTW record to an imported topic, and to a new topic with the given partitioner.
+//
+//line README.md:349
+func nextPartitions(partitioner topic.Partitioner) (imported, created int) {
+	dtw := lab.Departures(0, 1)
+	dir := setup.Files("19-kafka-lite", map[string][]byte{
+		"flights/0/00000000000000000000.log": nil,
+		"flights/1/00000000000000000000.log": nil,
+		"flights/2/00000000000000000000.log": lab.Must(record.V1.AppendFrames(nil, dtw, record.Encoding{})),
+		"flights/3/00000000000000000000.log": nil,
+	})
+	e := lab.Must(importDir(foreign.KafkaLite, dir, foreign.Options{}))
+	defer e.Close()
+	imported = lab.Must(lab.Must(e.Topic(ctx, "flights")).Append(ctx, dtw[0])).Partition
+	created = lab.Must(lab.Must(e.CreateTopic(ctx, "new", 4, partitioner)).Append(ctx, dtw[0])).Partition
+	return imported, created
+}
+
+func cell09() {
+//line README.md:366
+	imported, created := nextPartitions(topic.Murmur2)
+	fmt.Printf("imported topic: partition %d\nnew topic with murmur2: partition %d\n", imported, created)
+}
+
+//line README.md:366
+func TestKeysMustStayInTheirPartitions(t *testing.T) { cell.Run(t, 9) }
+
+//line README.md:385
+func TestL19_AnImportedTopicKeepsItsPartitioner(t *testing.T) {
+	imported, created := nextPartitions(topic.Murmur2)
+	require.Equal(t, 2, imported)
+	require.NotEqual(t, 2, created, "control: with another partitioner the key moves")
+}
 
 //line README.md:190
 func translateAnswer(source []int64, committed int64) int64 {
