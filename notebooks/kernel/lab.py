@@ -16,6 +16,7 @@ def main() -> None:
     install_first()
     os.chdir(ROOT)
     variables = environment()
+    # The command names outdated copies on stderr. Its stdout is about the build track.
     copy = subprocess.run(["go", "run", "./tutorials/track/cmd/lessons", "start"], env={**variables, "GOWORK": "off"}, stdout=subprocess.DEVNULL)
     if copy.returncode != 0:
         sys.exit(f"could not copy the lessons to {ROOT / 'mine'}; see the error above")

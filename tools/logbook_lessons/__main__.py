@@ -17,7 +17,8 @@ Copies the lessons of Logbook to FOLDER (logbook-lessons, if none is named) and 
 need is installed into FOLDER/.build the first time: it takes about two minutes and downloads 150 MB. Go is
 installed there too if this machine has none.
 
-If FOLDER already has the lessons, they are updated to this version. Files that you edited are kept.
+If FOLDER already has the lessons, they are updated to this version. Files that you edited are kept, and
+the outdated notebooks in FOLDER/mine are listed.
 
   logbook-lessons
   logbook-lessons ~/kafka --no-browser --port 9999
@@ -107,6 +108,8 @@ def main() -> None:
     if kept:
         print(f"You changed these files, so they stay as they are: {', '.join(kept)}", flush=True)
     if only:
+        if (folder / "mine").is_dir():
+            print("Your copies in mine were not updated. Run make start in that folder, which also lists the outdated ones.")
         return
     lab = folder / "notebooks" / "kernel" / "lab.py"
     os.execv(sys.executable, [sys.executable, str(lab), *flags])

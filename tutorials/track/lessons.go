@@ -29,6 +29,9 @@ func Lessons(root string) (out []Lesson, err error) {
 	if err != nil {
 		return nil, err
 	}
+	if out, err = mergedLessons(root); err != nil {
+		return nil, err
+	}
 	for _, source := range sources {
 		data, err := os.ReadFile(source)
 		if err != nil {

@@ -12,6 +12,7 @@ import (
 
 	"logbook/tutorials/internal/course"
 	"logbook/tutorials/internal/ipynb"
+	"logbook/tutorials/track/internal/merged"
 )
 
 // Root returns the root of the checkout that contains dir, or an error if there is none.
@@ -60,10 +61,14 @@ func Started(root string) bool {
 
 // Reset restores a lesson's notebook and part to their state before the lesson, and returns the restored files. A part
 // that earlier steps also extended is restored to the snapshot of the latest one that passed. Replaced files are moved
-// to mine/old.
+// to mine/old. If lesson is a notebook's name instead of a number, only the notebook is restored. A lesson that is now
+// part of another has nothing to restore: its copy is only moved.
 func Reset(root, lesson string, now time.Time) (restored []string, err error) {
 	if !Started(root) {
 		return nil, errors.New("the directory mine does not exist yet; run make start")
+	}
+	if merged.Into(lesson) != "" {
+		return nil, backUpMerged(root, lesson, now)
 	}
 	if name, ok := formerCopy(root, lesson); ok { // or Start would put it in place of the restored notebook
 		if err := backUp(root, name, now); err != nil {

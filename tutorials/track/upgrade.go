@@ -13,6 +13,7 @@ import (
 
 	"logbook/tutorials/internal/course"
 	"logbook/tutorials/internal/ipynb"
+	"logbook/tutorials/track/internal/merged"
 )
 
 // renameCopies gives the reader's copies of renamed lessons their current names. If a lesson exists under both names,
@@ -49,18 +50,18 @@ func renameCopies(root string, now time.Time) error {
 
 // formerCopy returns the name in mine that a lesson's copy had before it was renamed, if it still exists.
 func formerCopy(root, lesson string) (name string, ok bool) {
-	for old := range course.Renamed {
-		if _, err := os.Lstat(filepath.Join(root, mine, old+".ipynb")); err == nil && old[:2] == lesson {
+	for old, current := range course.Renamed {
+		if _, err := os.Lstat(filepath.Join(root, mine, old+".ipynb")); err == nil && (lesson == old[:2] || lesson == current) {
 			return old + ".ipynb", true
 		}
 	}
 	return "", false
 }
 
-// relativeLink matches a link from a notebook in mine to another lesson, or to a source file.
-var relativeLink = regexp.MustCompile(`\]\((\d\d-[a-z-]+\.ipynb|\.\./(engine|tutorials)/[\w./-]+)`)
+// relativeLink matches a link from a notebook in mine to another lesson, a page of the manual or a source file.
+var relativeLink = regexp.MustCompile(`\]\((\d\d-[a-z-]+\.ipynb|\.\./(docs|engine|tutorials)/[\w./-]+)`)
 
-// repairLinks updates the links in edited notebooks whose targets have moved. It keeps each original in mine/old.
+// repairLinks updates the links whose targets have moved, in the notebooks that Start does not replace. It keeps each original in mine/old.
 func repairLinks(root string, now time.Time) error {
 	entries, err := os.ReadDir(filepath.Join(root, mine))
 	if err != nil {
@@ -76,7 +77,8 @@ func repairLinks(root string, now time.Time) error {
 			return err
 		}
 		repaired := relativeLink.ReplaceAllFunc(data, func(link []byte) []byte { return []byte("](" + currentTarget(root, string(link[2:]))) })
-		if bytes.Equal(data, repaired) || !ipynb.Edited(data) {
+		replaceable := !ipynb.Edited(data) && !course.Obsolete(strings.TrimSuffix(e.Name(), ".ipynb"))
+		if bytes.Equal(data, repaired) || replaceable {
 			continue
 		}
 		// Copy the original before replacing it, so that an interruption leaves the notebook in place.
@@ -94,6 +96,9 @@ func repairLinks(root string, now time.Time) error {
 	return nil
 }
 
+// movedPages maps the pages that lessons linked to until release 1.3 to those that have their contents.
+var movedPages = map[string]string{"../docs/lessons.md": "../tutorials/README.md", "../docs/phases.md": "../tutorials/README.md"}
+
 // currentTarget returns where a link from mine should point. A source file that was renamed is replaced by its directory.
 func currentTarget(root, target string) string {
 	exists := func(name string) bool {
@@ -106,7 +111,11 @@ func currentTarget(root, target string) string {
 	case isLesson && name == course.Removed:
 		return "contents.ipynb"
 	case isLesson && course.Renamed[name] != "":
-		return course.Renamed[name] + ".ipynb"
+		return currentTarget(root, course.Renamed[name]+".ipynb")
+	case isLesson && merged.Into(name) != "":
+		return merged.Into(name) + ".ipynb"
+	case movedPages[target] != "":
+		return movedPages[target]
 	case !isLesson && exists(path.Dir(target)):
 		return path.Dir(target)
 	}

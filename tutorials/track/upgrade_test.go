@@ -32,7 +32,7 @@ func readFile(t *testing.T, path ...string) string {
 // projectWith returns a checkout with the given files in mine.
 func projectWith(t *testing.T, files map[string]string) string {
 	dir := newProject(t)
-	for _, name := range []string{"engine", "docs", "tutorials/glossary.md", "tutorials/21-manual-failover"} {
+	for _, name := range []string{"engine", "docs", "tutorials/README.md", "tutorials/glossary.md", "tutorials/21-manual-failover"} {
 		target, err := filepath.Abs(filepath.Join(root, name))
 		require.NoError(t, err)
 		require.NoError(t, os.Symlink(target, filepath.Join(dir, name)))
@@ -106,6 +106,13 @@ func TestProgressAndResetFindAFormerCopy(t *testing.T) {
 	require.NoError(t, err)
 	assert.NotContains(t, readFile(t, dir, mine, currentName), "my answer")
 	assert.Equal(t, []string{answered}, backups(t, dir))
+}
+
+func TestLinksToMergedLessonsAndPages(t *testing.T) {
+	dir := projectWith(t, map[string]string{"notes.ipynb": "[a](24-importing.ipynb) [b](24-from-another-system.ipynb) [c](../docs/phases.md)"})
+	_, err := Start(dir)
+	require.NoError(t, err)
+	assert.Equal(t, "[a](19-migration.ipynb) [b](19-migration.ipynb) [c](../tutorials/README.md)", readFile(t, dir, mine, "notes.ipynb"))
 }
 
 func TestLinksToMovedFiles(t *testing.T) {

@@ -16,13 +16,11 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
 	"syscall"
 	"text/tabwriter"
-	"time"
 
 	"logbook/tutorials/internal/course"
 	"logbook/tutorials/track"
@@ -79,23 +77,7 @@ func run(ctx context.Context, dir string, args []string, print printer) error {
 	case command == "" && len(args) == 0:
 		return list(ctx, root, print)
 	case command == "start" && len(args) == 1:
-		made, err := track.Start(root)
-		if err != nil {
-			return err
-		}
-		for old, current := range course.Renamed {
-			if _, err := os.Stat(filepath.Join(root, "mine", old+".ipynb")); err == nil {
-				fmt.Fprintf(os.Stderr, "mine/%s.ipynb and mine/%s.ipynb are the same lesson; you edited both, so both were kept\n", old, current)
-			}
-		}
-		return print(map[string]any{"made": made}, func(w io.Writer) {
-			files := "files"
-			if len(made) == 1 {
-				files = "file"
-			}
-			fmt.Fprintf(w, "created %d %s in mine; files that you edited were not changed\n", len(made), files)
-			fmt.Fprintln(w, "begin with mine/frames/frames.go, and run: make exercise N=01")
-		})
+		return start(root, print)
 	case command == "judge" && len(args) == 2:
 		return judge(ctx, root, lesson, print)
 	case command == "serve" && len(args) == 2:
@@ -103,18 +85,7 @@ func run(ctx context.Context, dir string, args []string, print printer) error {
 	case command == "phase" && len(args) == 2:
 		return testPhase(ctx, root, args[1])
 	case command == "reset" && len(args) == 2:
-		back, err := track.Reset(root, lesson, time.Now())
-		if err != nil {
-			return err
-		}
-		return print(map[string]any{"reset": back}, func(w io.Writer) {
-			if len(back) == 0 {
-				fmt.Fprintln(w, "nothing to reset: the lesson's files are unchanged")
-			}
-			for _, f := range back {
-				fmt.Fprintln(w, f)
-			}
-		})
+		return reset(root, lesson, print)
 	}
 	return noVerdict{errors.New("usage: lessons [-project DIR] [-json] [start | judge LESSON | reset LESSON | serve PORT | phase N]")}
 }

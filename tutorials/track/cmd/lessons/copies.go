@@ -1,0 +1,68 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"time"
+
+	"logbook/tutorials/internal/course"
+	"logbook/tutorials/track"
+	"logbook/tutorials/track/internal/merged"
+)
+
+// start creates or updates mine. Notices go to stderr, which is all that make notebook shows of this command.
+func start(root string, print printer) error {
+	made, err := track.Start(root)
+	if err != nil {
+		return err
+	}
+	for old, current := range course.Renamed {
+		if _, err := os.Stat(filepath.Join(root, "mine", old+".ipynb")); err == nil {
+			fmt.Fprintf(os.Stderr, "mine/%s.ipynb and mine/%s.ipynb are the same lesson; you edited both, so both were kept\n", old, current)
+		}
+	}
+	outdated := track.Outdated(root)
+	describeOutdated(os.Stderr, root, outdated)
+	return print(map[string]any{"made": made, "outdated": outdated}, func(w io.Writer) {
+		files := "files"
+		if len(made) == 1 {
+			files = "file"
+		}
+		fmt.Fprintf(w, "created %d %s in mine; files that you edited were not changed\n", len(made), files)
+		fmt.Fprintln(w, "begin with mine/frames/frames.go, and run: make exercise N=01")
+	})
+}
+
+func describeOutdated(w io.Writer, root string, names []string) {
+	if len(names) == 0 {
+		return
+	}
+	fmt.Fprintln(w, "These copies are outdated. They were kept, and you can go on using them:")
+	for _, name := range names {
+		reason := "has a newer version"
+		if into := merged.Into(name); into != "" {
+			reason = "is now part of " + into
+		}
+		fmt.Fprintf(w, "  mine/%s.ipynb %s: make reset N=%[1]s\n", name, reason)
+	}
+	fmt.Fprintf(w, "To switch to a current lesson, run its command in %s. Your notebook moves to mine/old, and your Go files stay.\n", root)
+}
+
+func reset(root, lesson string, print printer) error {
+	back, err := track.Reset(root, lesson, time.Now())
+	if err != nil {
+		return err
+	}
+	return print(map[string]any{"reset": back}, func(w io.Writer) {
+		if into := merged.Into(lesson); into != "" {
+			fmt.Fprintf(w, "lesson %s is now part of %s, which was not reset; if you had a copy of %[1]s, it is in mine/old\n", lesson, into)
+		} else if len(back) == 0 {
+			fmt.Fprintln(w, "nothing to reset: the lesson's files are unchanged")
+		}
+		for _, f := range back {
+			fmt.Fprintln(w, f)
+		}
+	})
+}

@@ -1,0 +1,52 @@
+package track
+
+import (
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"logbook/tutorials/internal/ipynb"
+)
+
+// Outdated returns the names, such as "09-replication", of the notebooks in mine that were copied from another version
+// of their lesson, or from a lesson that is now part of another. Editing a copy does not make it outdated. Given such
+// a name, Reset leaves the reader's code for the build track alone.
+func Outdated(root string) []string {
+	names := mergedCopies(root)
+	for _, f := range starterFiles(root) {
+		if name, ok := strings.CutSuffix(f.to, ".ipynb"); ok && f.outdates(filepath.Join(root, mine, f.to)) {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// outdates reports whether path is a copy, edited or not, of another version of the notebook f.
+func (f starterFile) outdates(path string) bool {
+	old, err := os.ReadFile(path)
+	if err != nil {
+		return false
+	}
+	current, err := f.content()
+	if err != nil {
+		return false
+	}
+	latest := version(current)
+	return latest != "" && version(old) != latest && !ipynb.SameCells(old, current)
+}
+
+// version returns the digest that a notebook had before any edits. It is empty for a notebook that was not generated,
+// such as the experiment, and for copies made before release 1.2.
+func version(notebook []byte) string {
+	var n struct {
+		Metadata map[string]any `json:"metadata"`
+	}
+	if err := json.Unmarshal(notebook, &n); err != nil {
+		return ""
+	}
+	digest, _ := n.Metadata[ipynb.DigestKey].(string)
+	return digest
+}
