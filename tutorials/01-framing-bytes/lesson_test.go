@@ -8,8 +8,6 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
-	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -24,36 +22,25 @@ import (
 
 func TestMain(m *testing.M) {
 	cell.Main(m, []*cell.Cell{
-		{Number: 1, Body: cell01, Source: "README.md:18", Want: `record 0: "DTW to LAS"
-record 1: "HNL to SFO"
-record 2: "now at gate 12"`},
-		{Number: 2, Body: cell02, Source: "README.md:71", Want: `0000  00 00 00 00 00 00 00 00                          offset        0
+		{Number: 1, Body: cell01, Source: "README.md:42", Want: `0000  00 00 00 00 00 00 00 00                          offset        0
 0008  0d 93 a7 c7 a6 4e 28 00                          timestamp_ns  2001-01-01T00:47:00Z
 0010  00 00 00 03                                      key_length    3
 0014  44 54 57                                         key           "DTW"
 0017  00 00 00 0a                                      value_length  10
 001b  44 54 57 20 74 6f 20 4c 41 53                    value         "DTW to LAS"`},
-		{Number: 3, Body: cell03, Source: "README.md:107", Want: "NOT STARTED: write DecodeV1"},
-		{Number: 4, Body: cell04, Source: "README.md:173", Want: `DecodeV1
+		{Number: 2, Body: cell02, Source: "README.md:78", Want: "NOT STARTED: write DecodeV1"},
+		{Number: 3, Body: cell03, Source: "README.md:144", Want: `DecodeV1
   NOT STARTED: write DecodeV1, then run this cell again
 sameSize
   written: LAS {"date":"2001/01/01 01:24","delay":-5,"distance":407,"origin":"LAS","destination":"OAK"}
-  read:    LAS {"date":"2001/01/01 01:24","delay":-5,"distance":407,"origin":"LAS","destination":"OAK"}.
+  read:    LAS {"date":"2001/01/01 01:24","delay":-5,"distance":407,"origin":"LAS","destination":"OAK"}\x00
   DAMAGE: record 2 is not the flight that was written, and there is no error`},
-		{Number: 5, Body: cell05, Source: "README.md:209", Want: `intact:      DTW to LAS
+		{Number: 4, Body: cell04, Source: "README.md:184", Want: `intact:      DTW to LAS
 incomplete:  rejected
 flipped bit: DTW to DAS`},
-		{Number: 7, Body: cell07, Source: "README.md:259", Want: `DTW to LAS  7e23f5fa
+		{Number: 5, Body: cell05, Source: "README.md:213", Want: `DTW to LAS  7e23f5fa
 DTW to DAS  4672cb3f`},
-		{Number: 8, Body: cell08, Source: "README.md:290", Want: `  0  hex 00     binary [00000000]
- -1  hex 01     binary [00000001]
-  1  hex 02     binary [00000010]
-  3  hex 06     binary [00000110]
- 10  hex 14     binary [00010100]
- 63  hex 7e     binary [01111110]
- 64  hex 80 01  binary [10000000 00000001]
-300  hex d8 04  binary [11011000 00000100]`},
-		{Number: 9, Body: cell09, Source: "README.md:360", Want: `0000  00 00 00 00 00 00 00 00                          base_offset               0
+		{Number: 6, Body: cell06, Source: "README.md:237", Want: `0000  00 00 00 00 00 00 00 00                          base_offset               0
 0008  00 00 00 45                                      batch_length              69
 000c  00 00 00 00                                      leader_epoch              0
 0010  02                                               magic                     2
@@ -75,42 +62,24 @@ DTW to DAS  4672cb3f`},
 0045  14                                               record 0 value_length     10
 0046  44 54 57 20 74 6f 20 4c 41 53                    record 0 value            "DTW to LAS"
 0050  00                                               record 0 header_count     0`},
-		{Number: 10, Body: cell10, Source: "README.md:409", Want: `81 bytes, 648 flips
+		{Number: 7, Body: cell07, Source: "README.md:312", Want: `81 bytes, 648 flips
 undetected: map[base_offset:63 leader_epoch:32]`},
-		{Number: 12, Body: cell12, Source: "README.md:472", Want: `key DTW, value {"date":"2001/01/01 00:47","delay":66,"distance":1750,"origin":"DTW","destination":"LAS"} (92 bytes together)
-batches of   1: 161 bytes per record, 177 with gzip
-batches of  10: 108 bytes per record,  46 with gzip
-batches of 100: 104 bytes per record,  26 with gzip`},
-		{Number: 14, Changes: 9, Fails: false, Body: cellBodyChange1, Source: "README.md:542", Want: `0011  21 1f f7 89 … crc …←…
+		{Number: 9, Changes: 6, Fails: false, Body: cellBodyChange1, Source: "README.md:271", Want: `0011  21 1f f7 89 … crc …←…
 0046  44 54 57 20 74 6f 20 4c 49 53 … "DTW to LIS"`},
-		{Number: 15, Changes: 9, Fails: false, Body: cellBodyChange2, Source: "README.md:562", Want: "0046  8c 01 … record 0 value_length     70"},
-		{Number: 16, Changes: 9, Fails: false, Body: cellBodyChange3, Source: "README.md:581", Want: "0041  01 … record 0 key_length       -1"},
 	})
 }
 
-func cell01() {
-//line README.md:18
-	written := []string{"DTW to LAS", "HNL to SFO\nnow at gate 12"}
-	file := strings.Join(written, "\n")
-	for i, value := range strings.Split(file, "\n") {
-		fmt.Printf("record %d: %q\n", i, value)
-	}
-}
-
-//line README.md:18
-func Test01FramingBytes(t *testing.T) { cell.Run(t, 1) }
-
-//line README.md:53
+//line README.md:24
 var flight = record.Record{
 	Timestamp: time.Date(2001, 1, 1, 0, 47, 0, 0, time.UTC),
 	Key:       []byte("DTW"),
 	Value:     []byte("DTW to LAS"),
 }
 
-//line README.md:59
+//line README.md:30
 var be = binary.BigEndian
 
-//line README.md:61
+//line README.md:32
 func encodeFrame(r record.Record) (b []byte) {
 	b = be.AppendUint64(b, uint64(r.Offset))
 	b = be.AppendUint64(b, uint64(r.Timestamp.UnixNano()))
@@ -120,13 +89,13 @@ func encodeFrame(r record.Record) (b []byte) {
 	return append(b, r.Value...)
 }
 
-func cell02() {
-//line README.md:71
+func cell01() {
+//line README.md:42
 	lab.ShowFrame(record.V1, encodeFrame(flight))
 }
 
-//line README.md:71
-func TestFrameARecordByHand(t *testing.T) { cell.Run(t, 2) }
+//line README.md:42
+func TestFrameARecordByHand(t *testing.T) { cell.Run(t, 1) }
 
 // recordtest.Decoded has these fields:
 //
@@ -134,37 +103,39 @@ func TestFrameARecordByHand(t *testing.T) { cell.Run(t, 2) }
 //	Key, Value    []byte
 //	Size          int // how many bytes of data the frame occupies
 //
-//line README.md:97
+//line README.md:68
 func DecodeV1(data []byte) (recordtest.Decoded, error) {
 	panic(lab.YourTurn("write DecodeV1"))
 }
 
-func cell03() {
-//line README.md:107
+func cell02() {
+//line README.md:78
 	lab.Grade(func() error { return grade.Decoder(DecodeV1) })
 }
 
-//line README.md:107
-func TestExerciseADecoder(t *testing.T) { cell.Run(t, 3) }
+//line README.md:78
+func TestExerciseADecoder(t *testing.T) { cell.Run(t, 2) }
 
 // sameSize assumes that every frame is laid out like the first.
 //
-//line README.md:166
+//line README.md:137
 func sameSize(data []byte) (recordtest.Decoded, error) {
 	offset, nanos := int64(be.Uint64(data)), int64(be.Uint64(data[8:]))
 	return recordtest.Decoded{Offset: offset, Nanos: nanos, Key: data[20:23], Value: data[27:116], Size: 116}, nil
 }
 
-func cell04() {
-//line README.md:173
+func cell03() {
+//line README.md:144
 	plug.Decoder(DecodeV1)
 	plug.Decoder(sameSize)
 }
 
-//line README.md:173
-func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 4) }
+//line README.md:144
+func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 3) }
 
-//line README.md:194
+// readValue describes what the engine's decoder makes of a frame.
+//
+//line README.md:168
 func readValue(format record.Format, data []byte) string {
 	frame, err := format.Parse(data)
 	if err != nil {
@@ -175,119 +146,54 @@ func readValue(format record.Format, data []byte) string {
 
 // corrupt flips one bit of the third byte from the end.
 //
-//line README.md:202
+//line README.md:177
 func corrupt(frame []byte) []byte {
 	frame[len(frame)-3] ^= 0b1000
 	return frame
 }
 
-func cell05() {
-//line README.md:209
+func cell04() {
+//line README.md:184
 	frame := encodeFrame(flight)
 	fmt.Println("intact:     ", readValue(record.V1, frame))
 	fmt.Println("incomplete: ", readValue(record.V1, frame[:len(frame)-3]))
 	fmt.Println("flipped bit:", readValue(record.V1, corrupt(frame)))
 }
 
-//line README.md:209
-func TestBreakIt(t *testing.T) { cell.Run(t, 5) }
+//line README.md:184
+func TestBreakIt(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:237
-func TestL01_LengthsDetectEveryIncompleteFrame(t *testing.T) {
-	frame := encodeFrame(flight)
-	for n := range len(frame) {
-		require.Equal(t, "rejected", readValue(record.V1, frame[:n]), "the first %d bytes", n)
-	}
-
-	header := frame[:len(frame)-len(flight.Value)]
-	be.PutUint32(header[len(header)-4:], 0) // change value_length to match what is left
-	require.Empty(t, readValue(record.V1, header), "control: without the true length")
-}
-
-//line README.md:254
+//line README.md:208
 func checksum(data []byte) uint32 {
 	return crc32.Checksum(data, crc32.MakeTable(crc32.Castagnoli))
 }
 
-func cell07() {
-//line README.md:259
+func cell05() {
+//line README.md:213
 	for _, value := range []string{"DTW to LAS", "DTW to DAS"} {
 		fmt.Printf("%s  %08x\n", value, checksum([]byte(value)))
 	}
 }
 
-//line README.md:259
-func TestBreakIt2(t *testing.T) { cell.Run(t, 7) }
+//line README.md:213
+func TestBreakIt2(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:278
-func appendVarint(b []byte, n int) []byte {
-	u := uint64(2 * n) // zigzag
-	if n < 0 {
-		u = uint64(-2*n - 1)
-	}
-	for ; u >= 0x80; u >>= 7 {
-		b = append(b, byte(u)|0x80) // seven bits, and more follow
-	}
-	return append(b, byte(u))
-}
-
-func cell08() {
-//line README.md:290
-	for _, n := range []int{0, -1, 1, 3, 10, 63, 64, 300} {
-		b := appendVarint(nil, n)
-		fmt.Printf("%3d  hex % -5x  binary %08b\n", n, b, b)
-	}
-}
-
-//line README.md:290
-func TestSmallNumbersInFewBytes(t *testing.T) { cell.Run(t, 8) }
-
-//line README.md:325
-func appendBytes(b, field []byte) []byte {
-	if field == nil {
-		return appendVarint(b, -1)
-	}
-	return append(appendVarint(b, len(field)), field...)
-}
-
-// encodeBatch encodes records, which must be in timestamp order, as one Kafka batch.
-//
-//line README.md:332
+//line README.md:232
 func encodeBatch(records ...record.Record) []byte {
-	first, last := records[0].Timestamp, records[len(records)-1].Timestamp
-	body := be.AppendUint16(nil, 0)                           // attributes: no compression
-	body = be.AppendUint32(body, uint32(len(records)-1))      // last offset delta
-	body = be.AppendUint64(body, uint64(first.UnixMilli()))   // base timestamp
-	body = be.AppendUint64(body, uint64(last.UnixMilli()))    // max timestamp
-	body = append(body, bytes.Repeat([]byte{0xff}, 8+2+4)...) // three producer fields, all -1 (lesson 18)
-	body = be.AppendUint32(body, uint32(len(records)))
-	for i, r := range records {
-		b := []byte{0}                                                  // attributes: unused
-		b = appendVarint(b, int(r.Timestamp.Sub(first).Milliseconds())) // timestamp delta
-		b = appendVarint(b, i)                                          // offset delta
-		b = appendBytes(b, r.Key)
-		b = appendBytes(b, r.Value)
-		b = appendVarint(b, 0) // number of record headers, which are optional name-value pairs
-		body = appendBytes(body, b)
-	}
-
-	head := be.AppendUint64(nil, 0)                       // base offset
-	head = be.AppendUint32(head, uint32(4+1+4+len(body))) // length of everything after this field
-	head = be.AppendUint32(head, 0)                       // leader epoch (lesson 10)
-	head = append(head, 2)                                // "magic": the format version
-	head = be.AppendUint32(head, checksum(body))
-	return append(head, body...)
+	return lab.Must(record.V2.AppendFrames(nil, records, record.Encoding{}))
 }
 
-func cell09() {
-//line README.md:360
+func cell06() {
+//line README.md:237
 	lab.ShowFrame(record.V2, encodeBatch(flight))
 }
 
-//line README.md:360
-func TestKafkasFormat(t *testing.T) { cell.Run(t, 9) }
+//line README.md:237
+func TestKafkasFormat(t *testing.T) { cell.Run(t, 6) }
 
-//line README.md:394
+// undetectedFlips counts, for each field, the single-bit flips that the decoder accepts.
+//
+//line README.md:296
 func undetectedFlips(format record.Format, frame []byte) map[string]int {
 	missed := map[string]int{}
 	for _, field := range format.Annotate(frame) {
@@ -302,17 +208,17 @@ func undetectedFlips(format record.Format, frame []byte) map[string]int {
 	return missed
 }
 
-func cell10() {
-//line README.md:409
+func cell07() {
+//line README.md:312
 	batch := encodeBatch(flight)
 	fmt.Printf("%d bytes, %d flips\n", len(batch), 8*len(batch))
 	fmt.Println("undetected:", undetectedFlips(record.V2, batch))
 }
 
-//line README.md:409
-func TestKafkasFormat2(t *testing.T) { cell.Run(t, 10) }
+//line README.md:312
+func TestWhatTheChecksumCovers(t *testing.T) { cell.Run(t, 7) }
 
-//line README.md:431
+//line README.md:340
 func TestL01_TheChecksumProtectsAllButTheBrokersFields(t *testing.T) {
 	missed := undetectedFlips(record.V2, encodeBatch(flight))
 	require.Equal(t, map[string]int{"base_offset": 63, "leader_epoch": 32}, missed)
@@ -321,59 +227,7 @@ func TestL01_TheChecksumProtectsAllButTheBrokersFields(t *testing.T) {
 	require.Equal(t, 8*len(flight.Value), missed["value"], "control: without a checksum")
 }
 
-//line README.md:439
-func TestL01_ANullKeyDiffersFromAnEmptyKey(t *testing.T) {
-	null, empty := flight, flight
-	null.Key, empty.Key = nil, []byte{}
-	batch := lab.Must(record.V2.AppendFrames(nil, []record.Record{null, empty}, record.Encoding{}))
-	require.Equal(t, encodeBatch(null, empty), batch)
-	decoded := lab.Must(lab.Must(record.V2.Parse(batch)).Records())
-	require.Nil(t, decoded[0].Key)
-	require.NotNil(t, decoded[1].Key)
-
-	require.Equal(t, encodeFrame(null), encodeFrame(empty), "control: without a length of -1")
-}
-
-// bytesPerRecord encodes 100 flights with the engine's encoder.
-//
-//line README.md:461
-func bytesPerRecord(batchSize int, codec record.Compression) int {
-	var file []byte
-	flights := lab.Departures(0, 100)
-	for batch := range slices.Chunk(flights, batchSize) {
-		file = lab.Must(record.V2.AppendFrames(file, batch, record.Encoding{Compression: codec}))
-	}
-	return len(file) / len(flights)
-}
-
-func cell12() {
-//line README.md:472
-	r := lab.Departures(0, 1)[0]
-	fmt.Printf("key %s, value %s (%d bytes together)\n", r.Key, r.Value, len(r.Key)+len(r.Value))
-	for _, n := range []int{1, 10, 100} {
-		fmt.Printf("batches of %3d: %3d bytes per record, %3d with gzip\n",
-			n, bytesPerRecord(n, record.None), bytesPerRecord(n, record.Gzip))
-	}
-}
-
-//line README.md:472
-func TestAHundredRecordsOneHeader(t *testing.T) { cell.Run(t, 12) }
-
-//line README.md:497
-func TestL01_CompressionNeedsBatches(t *testing.T) {
-	require.Less(t, bytesPerRecord(100, record.Gzip), bytesPerRecord(100, record.None)/3)
-	require.GreaterOrEqual(t, bytesPerRecord(1, record.Gzip), bytesPerRecord(1, record.None),
-		"control: without batching")
-}
-
-//line README.md:503
-func TestL01_OurBatchMatchesTheEnginesByteForByte(t *testing.T) {
-	flights := lab.Departures(0, 100)
-	require.Equal(t, lab.Must(record.V2.AppendFrames(nil, flights, record.Encoding{})), encodeBatch(flights...))
-	require.Equal(t, lab.Must(record.V1.AppendFrames(nil, flights[:1], record.Encoding{})), encodeFrame(flights[0]))
-}
-
-//line README.md:134
+//line README.md:105
 func decodeAnswer(data []byte) (d recordtest.Decoded, err error) {
 	d.Size = 16 // offset and timestamp
 	for _, field := range []*[]byte{&d.Key, &d.Value} {
@@ -391,46 +245,16 @@ func decodeAnswer(data []byte) (d recordtest.Decoded, err error) {
 	return d, nil
 }
 
-//line README.md:151
+//line README.md:122
 func TestAnswer(t *testing.T) {
 	require.NoError(t, grade.Decoder(decodeAnswer))
 	require.True(t, plug.Decoder(decodeAnswer).OK())
 }
 
-//line README.md:359
+//line README.md:236
 func cellBodyChange1() {
 	lab.ShowFrame(record.V2, corrupt(encodeBatch(flight)))
 }
 
-//line README.md:542
-func TestChange1(t *testing.T) { cell.Run(t, 14) }
-
-//line README.md:53
-var flightChange2 = record.Record{
-	Timestamp: time.Date(2001, 1, 1, 0, 47, 0, 0, time.UTC),
-	Key:       []byte("DTW"),
-	Value:     []byte(strings.Repeat("DTW to LAS", 7)),
-}
-
-//line README.md:359
-func cellBodyChange2() {
-	lab.ShowFrame(record.V2, encodeBatch(flightChange2))
-}
-
-//line README.md:562
-func TestChange2(t *testing.T) { cell.Run(t, 15) }
-
-//line README.md:53
-var flightChange3 = record.Record{
-	Timestamp: time.Date(2001, 1, 1, 0, 47, 0, 0, time.UTC),
-	Key:       nil,
-	Value:     []byte("DTW to LAS"),
-}
-
-//line README.md:359
-func cellBodyChange3() {
-	lab.ShowFrame(record.V2, encodeBatch(flightChange3))
-}
-
-//line README.md:581
-func TestChange3(t *testing.T) { cell.Run(t, 16) }
+//line README.md:271
+func TestChange1(t *testing.T) { cell.Run(t, 9) }

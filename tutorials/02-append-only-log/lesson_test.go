@@ -10,14 +10,12 @@ import (
 	"sort"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 	"logbook/engine/commitlog"
 	"logbook/engine/commitlog/logtest"
 	"logbook/engine/lab"
-	"logbook/engine/record"
 	"logbook/engine/vfs"
 	"logbook/tutorials/grade"
 	"logbook/tutorials/plug"
@@ -31,23 +29,18 @@ log end offset: 2
 record 1:       HNL to SFO`},
 		{Number: 2, Body: cell02, Source: "README.md:126", Want: `fsync false  kill -9: 5 records  power failure: 0 records
 fsync true   kill -9: 5 records  power failure: 5 records`},
-		{Number: 4, Body: cell04, Source: "README.md:239", Want: `groups of up to  1: … ms, fsyncs: 64
-groups of up to 64: … ms, fsyncs: …`},
-		{Number: 5, Body: cell05, Source: "README.md:288", Want: `1 writer, 256 records:      fsyncs: 256
-64 writers, 4 records each: fsyncs: …`},
-		{Number: 7, Body: cell07, Source: "README.md:346", Want: "NOT STARTED: write Find"},
-		{Number: 8, Body: cell08, Source: "README.md:400", Want: `Find
+		{Number: 4, Body: cell04, Source: "README.md:228", Want: `fsyncs for one writer: 64
+fsyncs for 64 writers: …`},
+		{Number: 5, Body: cell05, Source: "README.md:278", Want: "NOT STARTED: write Find"},
+		{Number: 6, Body: cell06, Source: "README.md:332", Want: `Find
   NOT STARTED: write Find, then run this cell again
 estimate
   the log has 161207 bytes, and its index 38 entries
   offset 1: byte 161 is in the middle of a frame
   DAMAGE: 998 of 1000 stored flights cannot be read`},
-		{Number: 9, Body: cell09, Source: "README.md:439", Want: `offset 42: {"date":"2001/01/01 09:23","delay":-7,"distance":267,"origin":"PHL","destination":"PIT"}
-error: <nil>`},
-		{Number: 11, Body: cell11, Source: "README.md:485", Want: `record 0: "LAS\x00\x00\x00\x00\x00\x00\x00"
+		{Number: 7, Body: cell07, Source: "README.md:385", Want: `record 0: "LAS\x00\x00\x00\x00\x00\x00\x00"
 record 1: "ORD to LGA"`},
-		{Number: 12, Changes: 2, Fails: false, Body: cellBodyChange1, Source: "README.md:547", Want: "fsync true   kill -9: 5 records  power failure: 4 records"},
-		{Number: 13, Changes: 8, Fails: false, Body: cellBodyChange2, Source: "README.md:569", Want: "  DAMAGE: every flight is found, but … reads start too early; the average read scans 80… bytes"},
+		{Number: 8, Changes: 2, Fails: false, Body: cellBodyChange1, Source: "README.md:148", Want: "fsync true   kill -9: 5 records  power failure: 4 records"},
 	})
 }
 
@@ -157,7 +150,7 @@ func cell02() {
 //line README.md:126
 func TestAKilledProcessAndAPowerFailure(t *testing.T) { cell.Run(t, 2) }
 
-//line README.md:159
+//line README.md:181
 func engineSurvivors(policy commitlog.SyncPolicy, crash func(*vfs.Mem) *vfs.Mem) int {
 	disk := vfs.NewMem()
 	log := lab.Must(commitlog.Open("log", commitlog.Options{FS: disk, Sync: policy}))
@@ -165,198 +158,74 @@ func engineSurvivors(policy commitlog.SyncPolicy, crash func(*vfs.Mem) *vfs.Mem)
 	return int(lab.Must(commitlog.Open("log", commitlog.Options{FS: crash(disk)})).EndOffset())
 }
 
-//line README.md:166
+//line README.md:188
 func TestL02_FsyncedRecordsSurviveAPowerFailure(t *testing.T) {
 	require.Equal(t, 5, engineSurvivors(commitlog.SyncAlways, (*vfs.Mem).LosePower))
 	require.Zero(t, engineSurvivors(commitlog.SyncOS, (*vfs.Mem).LosePower), "control: without fsync")
 }
 
-//line README.md:171
-func TestL02_ThePageCacheSurvivesAKill(t *testing.T) {
-	require.Equal(t, 5, engineSurvivors(commitlog.SyncOS, (*vfs.Mem).Kill))
-	require.Zero(t, engineSurvivors(commitlog.SyncOS, (*vfs.Mem).LosePower), "control: without the page cache")
-}
-
-//line README.md:191
-type request struct {
-	value string
-	ack   chan int // receives the offset once the record is durable
-}
-
-//line README.md:196
-func commitLoop(log *Log, queue chan request, maxGroup int) (fsyncs int) {
-	for first := range queue {
-		waiting := []request{first}
-		for len(queue) > 0 && len(waiting) < maxGroup {
-			waiting = append(waiting, <-queue)
-		}
-		base := log.EndOffset()
-		for _, r := range waiting {
-			log.Append(r.value)
-		}
-		lab.Check(log.file.Sync())
-		time.Sleep(5 * time.Millisecond) // the simulated disk is instant, so slow it down
-		fsyncs++
-		for i, r := range waiting {
-			r.ack <- base + i
-		}
-	}
-	return fsyncs
-}
-
-// inParallel calls write from n goroutines and waits for them.
-//
-//line README.md:216
-func inParallel(n int, write func()) {
-	var writers sync.WaitGroup
-	for range n {
-		writers.Go(write)
-	}
-	writers.Wait()
-}
-
-//line README.md:225
-func fsyncsFor(writers, maxGroup int) int {
-	queue := make(chan request, writers)
-	go func() {
-		defer close(queue)
-		inParallel(writers, func() {
-			ack := make(chan int)
-			queue <- request{"DTW to LAS", ack}
-			<-ack
-		})
-	}()
-	return commitLoop(Open(newFile(vfs.NewMem())), queue, maxGroup)
-}
-
-func cell04() {
-//line README.md:239
-	for _, maxGroup := range []int{1, 64} {
-		start := time.Now()
-		fsyncs := fsyncsFor(64, maxGroup)
-		fmt.Printf("groups of up to %2d: %3d ms, fsyncs: %d\n",
-			maxGroup, time.Since(start).Milliseconds(), fsyncs)
-	}
-}
-
-//line README.md:239
-func TestManyWritersOneDisk(t *testing.T) { cell.Run(t, 4) }
-
-//line README.md:276
-func engineFsyncs(disk vfs.FS, dir string, writers, each int) int64 {
-	log := lab.Must(commitlog.Open(dir, commitlog.Options{FS: disk}))
+//line README.md:210
+func countFsyncs(writers, recordsEach int) int64 {
+	disk := vfs.NewMem()
+	disk.After = func(vfs.Op) { time.Sleep(5 * time.Millisecond) } // the simulated disk is instant, so slow it down
+	log := lab.Must(commitlog.Open("log", commitlog.Options{FS: disk}))
 	defer log.Close()
-	inParallel(writers, func() {
-		for range each {
-			lab.Must(log.Append(lab.Values("DTW to LAS")...))
-		}
-	})
+	var running sync.WaitGroup
+	for range writers {
+		running.Go(func() {
+			for range recordsEach {
+				lab.Must(log.Append(lab.Values("DTW to LAS")...))
+			}
+		})
+	}
+	running.Wait()
 	return log.Stats().Syncs
 }
 
-func cell05() {
-//line README.md:288
-	fmt.Println("1 writer, 256 records:      fsyncs:", engineFsyncs(vfs.OS, lab.Fresh("02-log"), 1, 256))
-	fmt.Println("64 writers, 4 records each: fsyncs:", engineFsyncs(vfs.OS, lab.Fresh("02-log"), 64, 4))
+func cell04() {
+//line README.md:228
+	fmt.Println("fsyncs for one writer:", countFsyncs(1, 64))
+	fmt.Println("fsyncs for 64 writers:", countFsyncs(64, 1))
 }
 
-//line README.md:288
-func TestManyWritersOneDisk2(t *testing.T) { cell.Run(t, 5) }
-
-//line README.md:313
-func TestL02_ConcurrentWritersShareAnFsync(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) { // a fake clock, so the machine's speed does not matter
-		require.LessOrEqual(t, fsyncsFor(64, 64), 2, "our log")
-		require.Equal(t, 64, fsyncsFor(64, 1), "control: without group commit")
-
-		slow := vfs.NewMem()
-		slow.After = func(vfs.Op) { time.Sleep(5 * time.Millisecond) }
-		require.LessOrEqual(t, engineFsyncs(slow, "log", 64, 1), int64(2), "the engine")
-	})
-}
+//line README.md:228
+func TestManyWritersOneDisk(t *testing.T) { cell.Run(t, 4) }
 
 // logtest.Entry has these fields:
 //
 //	Base     int64 // the offset of a frame's first record
 //	Position int64 // the byte at which that frame starts
 //
-//line README.md:337
+//line README.md:269
 func Find(entries []logtest.Entry, offset int64) int64 {
 	panic(lab.YourTurn("write Find"))
 }
 
-func cell07() {
-//line README.md:346
+func cell05() {
+//line README.md:278
 	lab.Grade(func() error { return grade.IndexLookup(Find) })
 }
 
-//line README.md:346
-func TestExerciseASparseIndex(t *testing.T) { cell.Run(t, 7) }
+//line README.md:278
+func TestExerciseASparseIndex(t *testing.T) { cell.Run(t, 5) }
 
 // estimate relies on a flight's frame taking about 161 bytes.
 //
-//line README.md:396
+//line README.md:328
 func estimate(_ []logtest.Entry, offset int64) int64 { return 161 * offset }
 
-func cell08() {
-//line README.md:400
+func cell06() {
+//line README.md:332
 	const indexBytes = 4096 // the distance between entries
 	plug.IndexLookup(Find, indexBytes)
 	plug.IndexLookup(estimate, indexBytes)
 }
 
-//line README.md:400
-func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 8) }
+//line README.md:332
+func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 6) }
 
-//line README.md:421
-func readAfterDeleting(extension string) (record.Record, error) {
-	options := commitlog.Options{FS: vfs.NewMem()}
-	log := lab.Must(commitlog.Open("log", options))
-	for _, flight := range lab.Departures(0, 100) {
-		lab.Must(log.Append(flight))
-	}
-	lab.Check(log.Close())
-
-	lab.Check(options.FS.Remove("log/00000000000000000000" + extension)) // lesson 04 explains the name
-	log, err := commitlog.Open("log", options)
-	if err != nil {
-		return record.Record{}, err
-	}
-	defer log.Close()
-	return log.Read(42)
-}
-
-func cell09() {
-//line README.md:439
-	r, err := readAfterDeleting(".index")
-	fmt.Printf("offset %d: %s\nerror: %v\n", r.Offset, r.Value, err)
-}
-
-//line README.md:439
-func TestTheIndexIsACache(t *testing.T) { cell.Run(t, 9) }
-
-//line README.md:458
-func TestL02_TheIndexIsRebuiltFromTheLog(t *testing.T) {
-	require.Equal(t, lab.Departures(42, 43)[0].Value, lab.Must(readAfterDeleting(".index")).Value)
-
-	_, err := readAfterDeleting(".log")
-	require.ErrorAs(t, err, new(*commitlog.CorruptionError), "control: without the log file")
-}
-
-//line README.md:465
-func TestL02_ALogHasOneWriter(t *testing.T) {
-	options := commitlog.Options{FS: vfs.NewMem()}
-	first := lab.Must(commitlog.Open("log", options))
-	_, err := commitlog.Open("log", options)
-	require.ErrorAs(t, err, new(*commitlog.LockedError), "two writers would assign the same offsets")
-
-	require.NoError(t, first.Close())
-	_, err = commitlog.Open("log", options)
-	require.NoError(t, err, "control: without the first writer")
-}
-
-func cell11() {
-//line README.md:485
+func cell07() {
+//line README.md:385
 	file := newFile(vfs.NewMem())
 	lab.Must(file.WriteAt([]byte("\x00\x00\x00\x0aLAS"), 0))
 	log := Open(file)
@@ -366,10 +235,10 @@ func cell11() {
 	}
 }
 
-//line README.md:485
-func TestOneBugLeft(t *testing.T) { cell.Run(t, 11) }
+//line README.md:385
+func TestOneBugLeft(t *testing.T) { cell.Run(t, 7) }
 
-//line README.md:373
+//line README.md:305
 func findAnswer(entries []logtest.Entry, offset int64) int64 {
 	i := sort.Search(len(entries), func(i int) bool { return entries[i].Base > offset })
 	if i == 0 {
@@ -378,7 +247,7 @@ func findAnswer(entries []logtest.Entry, offset int64) int64 {
 	return entries[i-1].Position
 }
 
-//line README.md:381
+//line README.md:313
 func TestAnswer(t *testing.T) {
 	require.NoError(t, grade.IndexLookup(findAnswer))
 	require.True(t, plug.IndexLookup(findAnswer, 4096).OK())
@@ -407,18 +276,5 @@ func cellBodyChange1() {
 	}
 }
 
-//line README.md:547
-func TestChange1(t *testing.T) { cell.Run(t, 12) }
-
-//line README.md:397
-func estimateChange2(_ []logtest.Entry, offset int64) int64 { return 0 }
-
-//line README.md:399
-func cellBodyChange2() {
-	const indexBytes = 4096 // the distance between entries
-	plug.IndexLookup(Find, indexBytes)
-	plug.IndexLookup(estimateChange2, indexBytes)
-}
-
-//line README.md:569
-func TestChange2(t *testing.T) { cell.Run(t, 13) }
+//line README.md:148
+func TestChange1(t *testing.T) { cell.Run(t, 8) }

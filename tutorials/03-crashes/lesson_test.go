@@ -12,7 +12,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"logbook/engine/commitlog"
-	"logbook/engine/commitlog/logtest"
 	"logbook/engine/lab"
 	"logbook/engine/record"
 	"logbook/engine/vfs"
@@ -36,10 +35,7 @@ trustLengths
   a batch with a hole  keeps 968 of 968 bytes: CorruptionError at byte 806
   a stale batch        keeps 967 of 967 bytes: CorruptionError at byte 806
   DAMAGE: after 2 of 5 power failures, the log does not open`},
-		{Number: 4, Body: cell04, Source: "README.md:190", Want: `after the crash: 906 bytes
-Strict:          906 bytes, CorruptionError at byte 806
-TruncateTail:    806 bytes, 5 records`},
-		{Number: 6, Body: cell06, Source: "README.md:245", Want: `[ zeros ][ zeros ][ zeros ] -> 5 records
+		{Number: 4, Body: cell04, Source: "README.md:207", Want: `[ zeros ][ zeros ][ zeros ] -> 5 records
 [written][ zeros ][ zeros ] -> 5 records
 [ zeros ][written][ zeros ] -> 5 records
 [written][written][ zeros ] -> 5 records
@@ -47,17 +43,11 @@ TruncateTail:    806 bytes, 5 records`},
 [written][ zeros ][written] -> 5 records
 [ zeros ][written][written] -> 5 records
 [written][written][written] -> 6 records`},
-		{Number: 8, Body: cell08, Source: "README.md:347", Want: `with the sync mark: CorruptionError at byte 645
-without it:         4 records`},
-		{Number: 10, Body: cell10, Source: "README.md:395", Want: `fsync the file:                   exists = false
-fsync the file and its directory: exists = true`},
-		{Number: 11, Body: cell11, Source: "README.md:432", Want: `first fsync:  sync data/new.log: input/output error
+		{Number: 6, Body: cell06, Source: "README.md:306", Want: `first fsync:  sync data/new.log: input/output error
 second fsync: <nil>
 page cache:   "DTW to LAS"
 disk:         ""`},
-		{Number: 13, Changes: 3, Fails: false, Body: cellBodyChange1, Source: "README.md:543", Want: "  part of a batch … keeps 805 of 906 bytes: CorruptionError at byte 645; acknowledged records are gone"},
-		{Number: 14, Changes: 8, Fails: false, Body: cellBodyChange2, Source: "README.md:562", Want: `with the sync mark: CorruptionError at byte 485
-without it:         CorruptionError at byte 485`},
+		{Number: 7, Changes: 3, Fails: false, Body: cellBodyChange1, Source: "README.md:168", Want: "  part of a batch … keeps 805 of 906 bytes: CorruptionError at byte 645; acknowledged records are gone"},
 	})
 }
 
@@ -148,7 +138,7 @@ func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 3) }
 
 // reopen runs recovery and describes the result.
 //
-//line README.md:173
+//line README.md:194
 func reopen(dir string, options commitlog.Options) string {
 	log, err := commitlog.Open(dir, options)
 	var corrupt *commitlog.CorruptionError
@@ -160,44 +150,8 @@ func reopen(dir string, options commitlog.Options) string {
 	return fmt.Sprint(log.EndOffset(), " records")
 }
 
-//line README.md:185
-func fileSize(dir string) int { return len(lab.Must(os.ReadFile(dir + logFile))) }
-
-//line README.md:187
-var strict = commitlog.Options{Recovery: commitlog.Strict}
-
 func cell04() {
-//line README.md:190
-	dir := crashedLog(torn(100))
-	fmt.Printf("after the crash: %d bytes\n", fileSize(dir))
-	result := reopen(dir, strict)
-	fmt.Printf("Strict:          %d bytes, %s\n", fileSize(dir), result)
-	result = reopen(dir, commitlog.Options{})
-	fmt.Printf("TruncateTail:    %d bytes, %s\n", fileSize(dir), result)
-}
-
-//line README.md:190
-func TestWhatTheEngineDoes(t *testing.T) { cell.Run(t, 4) }
-
-//line README.md:220
-func TestL03_RecoveryTruncatesAnInvalidTailUnlessStrict(t *testing.T) {
-	valid := fileSize(crashedLog(nil))
-	for name, tail := range map[string][]byte{
-		"incomplete":      torn(100),
-		"malformed":       []byte("this is not a frame"),
-		"not consecutive": frameAt(stored + 1),
-	} {
-		dir := crashedLog(tail)
-		require.Contains(t, reopen(dir, strict), "CorruptionError", name)
-		require.Equal(t, valid+len(tail), fileSize(dir), "control: Strict leaves the %s tail alone", name)
-
-		require.Equal(t, fmt.Sprint(stored, " records"), reopen(dir, commitlog.Options{}), name)
-		require.Equal(t, valid, fileSize(dir), name)
-	}
-}
-
-func cell06() {
-//line README.md:245
+//line README.md:207
 	const blocks = 3
 	for outcome := range 1 << blocks {
 		frame := frameAt(stored)
@@ -213,12 +167,12 @@ func cell06() {
 	}
 }
 
-//line README.md:245
-func TestEveryWayToTearAWrite(t *testing.T) { cell.Run(t, 6) }
+//line README.md:207
+func TestEveryWayToTearAWrite(t *testing.T) { cell.Run(t, 4) }
 
 // survivorCounts acknowledges three records, loses power during a fourth, and returns each possible log length.
 //
-//line README.md:291
+//line README.md:256
 func survivorCounts(policy commitlog.SyncPolicy) []int64 {
 	disk := vfs.NewMem()
 	disk.BlockSize = 64 // small, so that a frame spans several blocks
@@ -239,71 +193,15 @@ func survivorCounts(policy commitlog.SyncPolicy) []int64 {
 	return slices.Compact(survivors)
 }
 
-//line README.md:312
+//line README.md:277
 func TestL03_AcknowledgedRecordsSurviveEveryPowerFailure(t *testing.T) {
 	require.Equal(t, []int64{3, 4}, survivorCounts(commitlog.SyncAlways))
 	require.Contains(t, survivorCounts(commitlog.SyncOS), int64(0), "control: without fsync")
 }
 
-//line README.md:329
-func loseLastFrame(updateMark bool) string {
-	disk := vfs.NewMem()
-	log := lab.Must(commitlog.Open("log", commitlog.Options{FS: disk}))
-	initialMark := lab.Must(vfs.ReadFile(disk, "log/mark", 1<<20)) // read at most 1 MiB
-	for _, flight := range lab.Departures(0, stored) {
-		lab.Must(log.Append(flight))
-	}
-	lastFrame := int(log.Bytes()) - len(frameAt(stored-1)) // where it starts
-
-	disk = disk.Kill()
-	disk.Edit("log"+logFile, func(file []byte) []byte { return file[:lastFrame] })
-	if !updateMark {
-		disk.Edit("log/mark", func([]byte) []byte { return initialMark })
-	}
-	return reopen("log", commitlog.Options{FS: disk})
-}
-
-func cell08() {
-//line README.md:347
-	fmt.Println("with the sync mark:", loseLastFrame(true))
-	fmt.Println("without it:        ", loseLastFrame(false))
-}
-
-//line README.md:347
-func TestTornTailOrLostData(t *testing.T) { cell.Run(t, 8) }
-
-//line README.md:370
-func TestL03_TheSyncMarkExposesLostRecords(t *testing.T) {
-	require.Contains(t, loseLastFrame(true), "CorruptionError")
-	require.Equal(t, fmt.Sprint(stored-1, " records"), loseLastFrame(false), "control: without the sync mark")
-}
-
-//line README.md:381
-func newFileSurvives(syncDirectory bool) bool {
-	disk := vfs.NewMem()
-	lab.Check(disk.MkdirAll("data"))
-	file := lab.Must(disk.Create("data/new.log"))
-	lab.Must(file.WriteAt([]byte("DTW to LAS"), 0))
-	lab.Check(file.Sync())
-	if syncDirectory {
-		lab.Check(disk.SyncDir("data"))
-	}
-	_, err := disk.LosePower().Open("data/new.log")
-	return err == nil
-}
-
-func cell10() {
-//line README.md:395
-	fmt.Println("fsync the file:                   exists =", newFileSurvives(false))
-	fmt.Println("fsync the file and its directory: exists =", newFileSurvives(true))
-}
-
-//line README.md:395
-func TestTwoTrapsInFsync(t *testing.T) { cell.Run(t, 10) }
-
 // failNextFsync makes one fsync fail. Later ones succeed.
 //
-//line README.md:420
+//line README.md:294
 func failNextFsync(disk *vfs.Mem) {
 	disk.Before = func(op vfs.Op) error {
 		if op.Kind != vfs.OpSync {
@@ -314,8 +212,8 @@ func failNextFsync(disk *vfs.Mem) {
 	}
 }
 
-func cell11() {
-//line README.md:432
+func cell06() {
+//line README.md:306
 	disk := vfs.NewMem()
 	lab.Check(disk.MkdirAll("data"))
 	file := lab.Must(disk.Create("data/new.log"))
@@ -328,35 +226,8 @@ func cell11() {
 	fmt.Printf("disk:         %q\n", lab.Must(vfs.ReadFile(disk.LosePower(), "data/new.log", 1<<20)))
 }
 
-//line README.md:432
-func TestTwoTrapsInFsync2(t *testing.T) { cell.Run(t, 11) }
-
-//line README.md:465
-func TestL03_ANewFileNeedsADirectoryFsync(t *testing.T) {
-	require.True(t, newFileSurvives(true))
-	require.False(t, newFileSurvives(false), "control: without the directory fsync")
-
-	disk := vfs.NewMem()
-	lab.Must(lab.Must(commitlog.Open("log", commitlog.Options{FS: disk})).Append(lab.Values("DTW")...))
-	require.Equal(t, "1 records", reopen("log", commitlog.Options{FS: disk.LosePower()}), "the engine's new file")
-}
-
-//line README.md:474
-func TestL03_AFailedFsyncStopsTheLog(t *testing.T) {
-	disk := vfs.NewMem()
-	appendAfterFailure := func(log logtest.Log) error {
-		failNextFsync(disk)
-		_, err := log.Append(lab.Values("DTW")...)
-		require.ErrorIs(t, err, syscall.EIO)
-		_, err = log.Append(lab.Values("HNL")...) // the disk works again
-		return err
-	}
-	log := lab.Must(commitlog.Open("log", commitlog.Options{FS: disk}))
-	require.ErrorIs(t, appendAfterFailure(log), syscall.EIO)
-
-	naive := lab.Must(logtest.Naive{NoPoison: true}.Open(disk, "naive"))
-	require.NoError(t, appendAfterFailure(naive), "control: a log that forgets the failure")
-}
+//line README.md:306
+func TestTwoTrapsInFsync(t *testing.T) { cell.Run(t, 6) }
 
 //line README.md:112
 func recoverAnswer(file []byte) (keep int) {
@@ -393,32 +264,5 @@ func cellBodyChange1() {
 	plug.TailRecovery(trustLengthsChange1)
 }
 
-//line README.md:543
-func TestChange1(t *testing.T) { cell.Run(t, 13) }
-
-//line README.md:329
-func loseLastFrameChange2(updateMark bool) string {
-	disk := vfs.NewMem()
-	log := lab.Must(commitlog.Open("log", commitlog.Options{FS: disk}))
-	initialMark := lab.Must(vfs.ReadFile(disk, "log/mark", 1<<20)) // read at most 1 MiB
-	for _, flight := range lab.Departures(0, stored) {
-		lab.Must(log.Append(flight))
-	}
-	lastFrame := int(log.Bytes()) - len(frameAt(stored-1)) // where it starts
-
-	disk = disk.Kill()
-	disk.Edit("log"+logFile, func(file []byte) []byte { file[lastFrame-10] ^= 1; return file })
-	if !updateMark {
-		disk.Edit("log/mark", func([]byte) []byte { return initialMark })
-	}
-	return reopen("log", commitlog.Options{FS: disk})
-}
-
-//line README.md:346
-func cellBodyChange2() {
-	fmt.Println("with the sync mark:", loseLastFrameChange2(true))
-	fmt.Println("without it:        ", loseLastFrameChange2(false))
-}
-
-//line README.md:562
-func TestChange2(t *testing.T) { cell.Run(t, 14) }
+//line README.md:168
+func TestChange1(t *testing.T) { cell.Run(t, 7) }

@@ -15,7 +15,6 @@ import (
 	"github.com/stretchr/testify/require"
 	"logbook/engine/commitlog"
 	"logbook/engine/lab"
-	"logbook/engine/record"
 	"logbook/tutorials/grade"
 	"logbook/tutorials/plug"
 	"logbook/tutorials/weave/cell"
@@ -33,24 +32,14 @@ after deleting the first file: offset 1 is out of range, offset 4 is MDT`},
 keepTwo
   4 of 6 segments are deleted; offsets 404 to 599 remain, in 31592 bytes
   DAMAGE: a consumer at offset 352 is within the 40000 bytes, but 52 of its records are gone`},
-		{Number: 4, Body: cell04, Source: "README.md:210", Want: `format 2, log start offset 0, log end offset 600
-00000000000000000000.log  offsets 0 to 100      16290 bytes  closed
-00000000000000000101.log  offsets 101 to 201    16287 bytes  closed
-00000000000000000202.log  offsets 202 to 302    16291 bytes  closed
-00000000000000000303.log  offsets 303 to 403    16268 bytes  closed
-00000000000000000404.log  offsets 404 to 504    16287 bytes  closed
-00000000000000000505.log  offsets 505 to 599    15305 bytes  active, durable to byte 15305`},
-		{Number: 5, Body: cell05, Source: "README.md:235", Want: `deleted 3 segments, 47860 bytes remain
+		{Number: 4, Body: cell04, Source: "README.md:212", Want: `deleted 3 segments, 47860 bytes remain
+reading offset 0: commitlog: offset 0 is below the log start offset 303 (the log end offset is 600)
 format 2, log start offset 303, log end offset 600
 00000000000000000303.log  offsets 303 to 403    16268 bytes  closed
 00000000000000000404.log  offsets 404 to 504    16287 bytes  closed
 00000000000000000505.log  offsets 505 to 599    15305 bytes  active, durable to byte 15305`},
-		{Number: 7, Body: cell07, Source: "README.md:310", Want: `first flight from noon on: offset 309
-oldest remaining flight:   offset 303 on Jan 2 11:34`},
-		{Number: 9, Body: cell09, Source: "README.md:366", Want: `delete every file: the next offset is 0
-roll, then delete: the next offset is 8`},
-		{Number: 11, Changes: 5, Fails: false, Body: cellBodyChange1, Source: "README.md:442", Want: "deleted 5 segments, 15305 bytes remain"},
-		{Number: 12, Changes: 7, Fails: false, Body: cellBodyChange2, Source: "README.md:461", Want: "oldest remaining flight:   offset 300 on Jan 2 …"},
+		{Number: 6, Body: cell06, Source: "README.md:293", Want: "oldest remaining flight: Jan 2 11:34"},
+		{Number: 7, Changes: 4, Fails: false, Body: cellBodyChange1, Source: "README.md:247", Want: "deleted 5 segments, 15305 bytes remain"},
 	})
 }
 
@@ -158,10 +147,10 @@ func cell03() {
 //line README.md:178
 func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 3) }
 
-//line README.md:198
+//line README.md:200
 const small, large = 16 << 10, 1 << 20
 
-//line README.md:200
+//line README.md:202
 func flights(segmentBytes int64) *commitlog.Log {
 	options := commitlog.Options{SegmentBytes: segmentBytes, Sync: commitlog.SyncOS}
 	log := lab.Must(commitlog.Open(lab.Fresh("04-segments"), options))
@@ -172,28 +161,20 @@ func flights(segmentBytes int64) *commitlog.Log {
 }
 
 func cell04() {
-//line README.md:210
-	log := flights(small)
-	lab.Check(log.Close())
-	lab.ShowLog(log.Dir())
-}
-
-//line README.md:210
-func TestDeleteBySize(t *testing.T) { cell.Run(t, 4) }
-
-func cell05() {
-//line README.md:235
+//line README.md:212
 	log := flights(small)
 	deleted := lab.Must(log.Retain(commitlog.Retention{Bytes: 40_000}))
 	fmt.Printf("deleted %d segments, %d bytes remain\n", deleted, log.Bytes())
+	_, err := log.Read(0)
+	fmt.Println("reading offset 0:", err)
 	lab.Check(log.Close())
 	lab.ShowLog(log.Dir())
 }
 
-//line README.md:235
-func TestDeleteBySize2(t *testing.T) { cell.Run(t, 5) }
+//line README.md:212
+func TestDeleteBySize(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:275
+//line README.md:274
 func TestL04_WholeSegmentsGoFromTheFront(t *testing.T) {
 	log := flights(small)
 	defer log.Close()
@@ -206,86 +187,18 @@ func TestL04_WholeSegmentsGoFromTheFront(t *testing.T) {
 	require.Positive(t, log.Bytes(), "the active segment stays, although it has expired")
 }
 
-//line README.md:287
-func TestL04_OneSegmentCannotBeTrimmed(t *testing.T) {
-	log := flights(large)
-	defer log.Close()
-	require.Zero(t, lab.Must(log.Retain(commitlog.Retention{Bytes: 40_000})), "control: without rolling")
-}
-
-//line README.md:301
-var noon = time.Date(2001, 1, 2, 12, 0, 0, 0, time.UTC)
-
-// expireBefore applies retention by age and returns the oldest remaining record.
-//
-//line README.md:303
-func expireBefore(log *commitlog.Log, cutoff time.Time) record.Record {
-	lab.Must(log.Retain(commitlog.Retention{Age: time.Since(cutoff)}))
-	return lab.Must(log.Read(log.StartOffset()))
-}
-
-func cell07() {
-//line README.md:310
+func cell06() {
+//line README.md:293
 	log := flights(small)
 	defer log.Close()
-	fmt.Println("first flight from noon on: offset", lab.Must(log.OffsetForTime(noon.UnixNano())))
-	oldest := expireBefore(log, noon)
-	fmt.Println("oldest remaining flight:   offset", oldest.Offset,
-		"on", oldest.Timestamp.UTC().Format("Jan 2 15:04"))
+	noon := time.Date(2001, 1, 2, 12, 0, 0, 0, time.UTC)
+	lab.Must(log.Retain(commitlog.Retention{Age: time.Since(noon)}))
+	oldest := lab.Must(log.Read(log.StartOffset()))
+	fmt.Println("oldest remaining flight:", oldest.Timestamp.UTC().Format("Jan 2 15:04"))
 }
 
-//line README.md:310
-func TestDeleteByAge(t *testing.T) { cell.Run(t, 7) }
-
-//line README.md:335
-func TestL04_ASegmentExpiresWithItsNewestRecord(t *testing.T) {
-	log := flights(small)
-	defer log.Close()
-	first := lab.Must(commitlog.Inspect(nil, log.Dir())).Segments[0]
-	require.Zero(t, expireBefore(log, first.Newest.Add(-30*time.Second)).Offset)
-	require.Equal(t, first.Next, expireBefore(log, first.Newest.Add(30*time.Second)).Offset,
-		"control: without an unexpired record, the segment is deleted")
-}
-
-//line README.md:352
-func offsetAfterDeletingAll(rollFirst bool) int {
-	log := eightRecords()
-	old := log.bases()
-	if rollFirst {
-		_, end := log.active()
-		lab.Check(os.WriteFile(log.path(end), nil, 0o644))
-	}
-	for _, base := range old {
-		lab.Check(os.Remove(log.path(base)))
-	}
-	return log.Append("JFK")
-}
-
-func cell09() {
-//line README.md:366
-	fmt.Println("delete every file: the next offset is", offsetAfterDeletingAll(false))
-	fmt.Println("roll, then delete: the next offset is", offsetAfterDeletingAll(true))
-}
-
-//line README.md:366
-func TestDeleteEverything(t *testing.T) { cell.Run(t, 9) }
-
-//line README.md:387
-func TestL04_OffsetsContinueAfterEverythingIsDeleted(t *testing.T) {
-	_, next := eightRecords().active()
-	require.Equal(t, next, offsetAfterDeletingAll(true))
-	require.Zero(t, offsetAfterDeletingAll(false), "control: without rolling first")
-
-	log := flights(small)
-	end := log.EndOffset()
-	require.NoError(t, log.AdvanceLogStart(end)) // delete every record
-	require.NoError(t, log.Close())
-	log = lab.Must(commitlog.Open(log.Dir(), commitlog.Options{}))
-	defer log.Close()
-	require.Equal(t, end, lab.Must(log.Append(lab.Values("JFK")...)).BaseOffset)
-	_, err := log.Read(0)
-	require.ErrorAs(t, err, new(*commitlog.OffsetOutOfRangeError))
-}
+//line README.md:293
+func TestDeleteByAge(t *testing.T) { cell.Run(t, 6) }
 
 //line README.md:146
 func expiredAnswer(sizes []int64, keep int64) (n int) {
@@ -308,30 +221,16 @@ func TestAnswer(t *testing.T) {
 	}
 }
 
-//line README.md:234
+//line README.md:211
 func cellBodyChange1() {
 	log := flights(small)
 	deleted := lab.Must(log.Retain(commitlog.Retention{Bytes: 1}))
 	fmt.Printf("deleted %d segments, %d bytes remain\n", deleted, log.Bytes())
+	_, err := log.Read(0)
+	fmt.Println("reading offset 0:", err)
 	lab.Check(log.Close())
 	lab.ShowLog(log.Dir())
 }
 
-//line README.md:442
-func TestChange1(t *testing.T) { cell.Run(t, 11) }
-
-//line README.md:198
-const smallChange2, largeChange2 = 2 << 10, 1 << 20
-
-//line README.md:309
-func cellBodyChange2() {
-	log := flights(smallChange2)
-	defer log.Close()
-	fmt.Println("first flight from noon on: offset", lab.Must(log.OffsetForTime(noon.UnixNano())))
-	oldest := expireBefore(log, noon)
-	fmt.Println("oldest remaining flight:   offset", oldest.Offset,
-		"on", oldest.Timestamp.UTC().Format("Jan 2 15:04"))
-}
-
-//line README.md:461
-func TestChange2(t *testing.T) { cell.Run(t, 12) }
+//line README.md:247
+func TestChange1(t *testing.T) { cell.Run(t, 7) }

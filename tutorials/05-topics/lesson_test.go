@@ -4,12 +4,8 @@ package lesson
 
 import (
 	"context"
-	"crypto/sha256"
 	"fmt"
 	"hash/crc32"
-	"hash/fnv"
-	"maps"
-	"math/big"
 	"slices"
 	"strings"
 	"testing"
@@ -36,11 +32,8 @@ keyed: true
   partition 0 [AA56:boarding AA56:departed AA56:landed]
   partition 1 [NW12:boarding UA34:boarding NW12:departed UA34:departed NW12:landed UA34:landed]
   the board shows map[AA56:landed NW12:landed UA34:landed]`},
-		{Number: 3, Body: cell03, Source: "README.md:107", Want: ` 4 partitions: the busiest has 861 records; the hottest key alone has 747
-16 partitions: the busiest has 754 records; the hottest key alone has 747
-64 partitions: the busiest has 747 records; the hottest key alone has 747`},
-		{Number: 4, Body: cell04, Source: "README.md:146", Want: "NOT STARTED: write partitionFor"},
-		{Number: 5, Body: cell05, Source: "README.md:200", Want: `partitionFor
+		{Number: 3, Body: cell03, Source: "README.md:111", Want: "NOT STARTED: write partitionFor"},
+		{Number: 4, Body: cell04, Source: "README.md:165", Want: `partitionFor
   NOT STARTED: write partitionFor, then run this cell again
 takeTurns
   partition 0:  333 flights from  88 airports █████████
@@ -50,21 +43,21 @@ takeTurns
   partition 4:  333 flights from  86 airports █████████
   partition 5:  333 flights from  90 airports █████████
   DAMAGE: the board shows an outdated flight for 82 of 150 airports`},
-		{Number: 6, Body: cell06, Source: "README.md:253", Want: `DTW:       [1 1 1]
+		{Number: 5, Body: cell05, Source: "README.md:218", Want: `DTW:       [1 1 1]
 empty key: [1 1 1]
 no key:    [0 1 2]
 after a restart
 DTW:       [1 1 1]
 no key:    [0 1 2]`},
-		{Number: 7, Body: cell07, Source: "README.md:331", Want: `         [ABQ ALB AMA ANC ATL AUS]  same as murmur2
-murmur2  [  3   1   2   0   3   2]  100%
-crc32    [  0   0   3   0   2   2]   25%
-sha256   [  1   2   2   3   2   0]   21%
-fnv1a    [  1   2   2   3   0   0]   27%`},
-		{Number: 8, Body: cell08, Source: "README.md:370", Want: "80% of the airports move"},
-		{Number: 10, Changes: 3, Fails: false, Body: cellBodyChange1, Source: "README.md:483", Want: " 4 partitions: the busiest has 4… records; the hottest key alone has …"},
-		{Number: 11, Changes: 8, Fails: false, Body: cellBodyChange2, Source: "README.md:502", Want: "47% of the airports move"},
-		{Number: 12, Changes: 8, Fails: true, Body: cellBodyChange3, Source: "README.md:521", Want: "panic: …topic \"flights\" has 4 partitions and cannot shrink to 3"},
+		{Number: 7, Body: cell07, Source: "README.md:293", Want: `crc32   with 4 partitions: 759 of 1000 keys move
+sha256  with 4 partitions: 747 of 1000 keys move
+fnv1a   with 4 partitions: 756 of 1000 keys move
+murmur2 with 5 partitions: 798 of 1000 keys move`},
+		{Number: 8, Body: cell08, Source: "README.md:340", Want: `flights.2001-01  valid: true
+..               valid: false
+../flights       valid: false
+xxxxxxxxxxxxxxx  valid: false`},
+		{Number: 9, Changes: 7, Fails: false, Body: cellBodyChange1, Source: "README.md:317", Want: "murmur2 with 8 partitions: 499 of 1000 keys move"},
 	})
 }
 
@@ -121,61 +114,44 @@ func cell02() {
 //line README.md:58
 func TestASmallTopic(t *testing.T) { cell.Run(t, 2) }
 
-func cell03() {
-//line README.md:107
-	for _, partitions := range []int{4, 16, 64} {
-		load, perKey := make([]int, partitions), map[string]int{}
-		for quake := range lab.Earthquakes() {
-			key := quake.Region()
-			load[topic.Murmur2.Partition([]byte(key), partitions)]++
-			perKey[key]++
-		}
-		fmt.Printf("%2d partitions: the busiest has %d records; the hottest key alone has %d\n",
-			partitions, slices.Max(load), slices.Max(slices.Collect(maps.Values(perKey))))
-	}
-}
-
-//line README.md:107
-func TestIsTheLoadEven(t *testing.T) { cell.Run(t, 3) }
-
-//line README.md:141
+//line README.md:106
 func partitionFor(key []byte, n int) int {
 	panic(lab.YourTurn("write partitionFor"))
 }
 
-func cell04() {
-//line README.md:146
+func cell03() {
+//line README.md:111
 	lab.Grade(func() error { return grade.Partitioner(partitionFor) })
 }
 
-//line README.md:146
-func TestExerciseAPartitioner(t *testing.T) { cell.Run(t, 4) }
+//line README.md:111
+func TestExerciseAPartitioner(t *testing.T) { cell.Run(t, 3) }
 
-//line README.md:192
+//line README.md:157
 var sent int
 
-//line README.md:194
+//line README.md:159
 func takeTurns(_ []byte, n int) int {
 	sent++
 	return sent % n
 }
 
-func cell05() {
-//line README.md:200
+func cell04() {
+//line README.md:165
 	const partitions = 6
 	streamplug.Partitioner(partitionFor, partitions)
 	streamplug.Partitioner(takeTurns, partitions)
 }
 
-//line README.md:200
-func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 5) }
+//line README.md:165
+func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:234
+//line README.md:199
 var ctx = context.Background()
 
 // openTopic opens an engine on a simulated disk, and its topic "flights", which it creates if needed.
 //
-//line README.md:236
+//line README.md:201
 func openTopic(disk *vfs.Mem, partitions int, p topic.Partitioner) (*engine.Engine, *stream.TopicHandle) {
 	e := lab.Must(engine.Open("data", engine.Options{FS: disk}))
 	return e, lab.Must(e.OpenTopic(ctx, "flights", partitions, p))
@@ -183,7 +159,7 @@ func openTopic(disk *vfs.Mem, partitions int, p topic.Partitioner) (*engine.Engi
 
 // route appends a record for each key, and returns the partitions that they went to.
 //
-//line README.md:242
+//line README.md:207
 func route(flights *stream.TopicHandle, keys ...[]byte) (partitions []int) {
 	for _, key := range keys {
 		partitions = append(partitions, lab.Must(flights.Append(ctx, record.Record{Key: key})).Partition)
@@ -191,11 +167,11 @@ func route(flights *stream.TopicHandle, keys ...[]byte) (partitions []int) {
 	return partitions
 }
 
-//line README.md:250
+//line README.md:215
 var dtw, empty = []byte("DTW"), []byte{}
 
-func cell06() {
-//line README.md:253
+func cell05() {
+//line README.md:218
 	const partitions = 4
 	disk := vfs.NewMem()
 	e, flights := openTopic(disk, partitions, topic.Murmur2)
@@ -211,75 +187,10 @@ func cell06() {
 	fmt.Println("no key:   ", route(flights, nil, nil, nil))
 }
 
-//line README.md:253
-func TestTheEnginesRouting(t *testing.T) { cell.Run(t, 6) }
+//line README.md:218
+func TestTheEnginesRouting(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:301
-func airports() (keys [][]byte) {
-	seen := map[string]bool{}
-	for flight := range lab.Flights(1000) {
-		seen[flight.Origin] = true
-	}
-	for _, airport := range slices.Sorted(maps.Keys(seen)) {
-		keys = append(keys, []byte(airport))
-	}
-	return keys
-}
-
-// routeAirports returns where a new topic puts each airport.
-//
-//line README.md:312
-func routeAirports(partitions int, p topic.Partitioner) []int {
-	e, flights := openTopic(vfs.NewMem(), partitions, p)
-	defer e.Close()
-	return route(flights, airports()...)
-}
-
-// agreement returns the percentage of keys that have the same partition in both lists.
-//
-//line README.md:319
-func agreement(a, b []int) int {
-	same := 0
-	for i := range a {
-		if a[i] == b[i] {
-			same++
-		}
-	}
-	return 100 * same / len(a)
-}
-
-func cell07() {
-//line README.md:331
-	const partitions = 4
-	java := routeAirports(partitions, topic.Murmur2)
-	fmt.Printf("%-8s %s  same as murmur2\n", "", airports()[:6])
-	for _, p := range []topic.Partitioner{topic.Murmur2, topic.CRC32, topic.SHA256, topic.FNV1a} {
-		routes := routeAirports(partitions, p)
-		fmt.Printf("%-8s %3d  %3d%%\n", p.Name(), routes[:6], agreement(java, routes))
-	}
-}
-
-//line README.md:331
-func TestWhoseHash(t *testing.T) { cell.Run(t, 7) }
-
-//line README.md:361
-func stayAfterResizing(from, to int) int {
-	e, flights := openTopic(vfs.NewMem(), from, topic.Murmur2)
-	defer e.Close()
-	before := route(flights, airports()...)
-	lab.Check(e.AlterTopic(ctx, "flights", stream.TopicChange{Partitions: to}))
-	return agreement(before, route(flights, airports()...))
-}
-
-func cell08() {
-//line README.md:370
-	fmt.Printf("%d%% of the airports move\n", 100-stayAfterResizing(4, 5))
-}
-
-//line README.md:370
-func TestAddAPartition(t *testing.T) { cell.Run(t, 8) }
-
-//line README.md:398
+//line README.md:261
 func TestL05_RecordsWithTheSameKeyStayInOrder(t *testing.T) {
 	e, flights := openTopic(vfs.NewMem(), 4, topic.Murmur2)
 	defer e.Close()
@@ -292,81 +203,57 @@ func TestL05_RecordsWithTheSameKeyStayInOrder(t *testing.T) {
 	require.Len(t, slices.Compact(route(flights, empty, empty, empty)), 1, "an empty key is a key")
 }
 
-//line README.md:410
-func TestL05_ARestartKeepsTheHashButNotTheCounter(t *testing.T) {
-	disk := vfs.NewMem()
-	e, flights := openTopic(disk, 7, topic.SHA256)
-	route(flights, nil, nil)
-	require.NoError(t, e.Close())
+//line README.md:281
+func printMoved(p topic.Partitioner, partitions int) {
+	moved := 0
+	for number := range 1000 {
+		key := fmt.Appendf(nil, "UA%d", number)
+		if p.Partition(key, partitions) != topic.Murmur2.Partition(key, 4) {
+			moved++
+		}
+	}
+	fmt.Printf("%-7s with %d partitions: %d of 1000 keys move\n", p.Name(), partitions, moved)
+}
 
-	e = lab.Must(engine.Open("data", engine.Options{FS: disk}))
-	defer e.Close()
-	flights = lab.Must(e.Topic(ctx, "flights"))
-	require.Equal(t, []int{0}, route(flights, nil))
-	for _, key := range airports() {
-		digest := sha256.Sum256(key)
-		n := new(big.Int).SetBytes(digest[:])
-		require.EqualValues(t, n.Mod(n, big.NewInt(7)).Int64(), route(flights, key)[0], "%s", key)
+func cell07() {
+//line README.md:293
+	printMoved(topic.CRC32, 4)
+	printMoved(topic.SHA256, 4)
+	printMoved(topic.FNV1a, 4)
+	printMoved(topic.Murmur2, 5)
+}
+
+//line README.md:293
+func TestWhenAKeyMoves(t *testing.T) { cell.Run(t, 7) }
+
+func cell08() {
+//line README.md:340
+	for _, name := range []string{"flights.2001-01", "..", "../flights", strings.Repeat("x", 250)} {
+		fmt.Printf("%-15.15s  valid: %v\n", name, topic.CheckName("topic", name) == nil)
 	}
 }
 
-//line README.md:427
-func TestL05_FNV1aIsUnsigned(t *testing.T) {
-	routes := routeAirports(7, topic.FNV1a)
-	for i, key := range airports() {
-		hash := fnv.New32a()
-		hash.Write(key)
-		require.EqualValues(t, hash.Sum32()%7, routes[i], "%s", key)
-	}
-}
+//line README.md:340
+func TestTopicNames(t *testing.T) { cell.Run(t, 8) }
 
-//line README.md:436
-func TestL05_AddingAPartitionMovesMostKeys(t *testing.T) {
-	require.InDelta(t, 20, stayAfterResizing(4, 5), 10)
-	require.Equal(t, 100, stayAfterResizing(4, 4), "control: without a change in the partition count")
-	require.Panics(t, func() { stayAfterResizing(4, 3) }, "a topic cannot shrink")
-}
-
-//line README.md:173
+//line README.md:138
 func partitionAnswer(key []byte, n int) int {
 	return int(crc32.ChecksumIEEE(key) % uint32(n))
 }
 
-//line README.md:177
+//line README.md:142
 func TestAnswer(t *testing.T) {
 	require.NoError(t, grade.Partitioner(partitionAnswer, "-test.run=^TestAnswer$"))
 	require.True(t, streamplug.Partitioner(partitionAnswer, 6).OK())
 }
 
-//line README.md:106
+//line README.md:292
 func cellBodyChange1() {
-	for _, partitions := range []int{4, 16, 64} {
-		load, perKey := make([]int, partitions), map[string]int{}
-		for quake := range lab.Earthquakes() {
-			key := quake.Place
-			load[topic.Murmur2.Partition([]byte(key), partitions)]++
-			perKey[key]++
-		}
-		fmt.Printf("%2d partitions: the busiest has %d records; the hottest key alone has %d\n",
-			partitions, slices.Max(load), slices.Max(slices.Collect(maps.Values(perKey))))
-	}
+	printMoved(topic.CRC32, 4)
+	printMoved(topic.SHA256, 4)
+	printMoved(topic.FNV1a, 4)
+	printMoved(topic.Murmur2, 8)
 }
 
-//line README.md:483
-func TestChange1(t *testing.T) { cell.Run(t, 10) }
-
-//line README.md:369
-func cellBodyChange2() {
-	fmt.Printf("%d%% of the airports move\n", 100-stayAfterResizing(4, 8))
-}
-
-//line README.md:502
-func TestChange2(t *testing.T) { cell.Run(t, 11) }
-
-//line README.md:369
-func cellBodyChange3() {
-	fmt.Printf("%d%% of the airports move\n", 100-stayAfterResizing(4, 3))
-}
-
-//line README.md:521
-func TestChange3(t *testing.T) { cell.Run(t, 12) }
+//line README.md:317
+func TestChange1(t *testing.T) { cell.Run(t, 9) }

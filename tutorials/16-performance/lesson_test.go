@@ -22,6 +22,7 @@ import (
 	"logbook/engine/lab"
 	"logbook/engine/lab/measure"
 	"logbook/engine/record"
+	_ "logbook/engine/record/compression"
 	"logbook/engine/vfs"
 	"logbook/tutorials/weave/cell"
 )
@@ -36,9 +37,13 @@ group commit: … at 1, … at 4, … at 16, … at 64`},
 		{Number: 3, Body: cell03, Source: "README.md:152", Want: `one writer: 64
 64 writers: …
 one batch:  1`},
-		{Number: 5, Body: cell05, Source: "README.md:239", Want: `zero-copy: the consumer receives "gate B6"
+		{Number: 5, Body: cell05, Source: "README.md:221", Want: `key DTW, value {"date":"2001/01/01 00:47","delay":66,"distance":1750,"origin":"DTW","destination":"LAS"} (92 bytes together)
+batches of   1: 161 bytes per record, 177 with gzip
+batches of  10: 108 bytes per record,  46 with gzip
+batches of 100: 104 bytes per record,  26 with gzip`},
+		{Number: 6, Body: cell06, Source: "README.md:302", Want: `zero-copy: the consumer receives "gate B6"
 read first: corruption detected: true`},
-		{Number: 7, Body: cell07, Source: "README.md:274", Want: `… %  …
+		{Number: 8, Body: cell08, Source: "README.md:337", Want: `… %  …
 … %  …
 … %  …
 … %  …
@@ -50,7 +55,9 @@ read first: corruption detected: true`},
 … %  …
 … %  …
 … %  …`},
-		{Number: 8, Body: cell08, Source: "README.md:340", Want: "NOT STARTED: write group"},
+		{Number: 9, Body: cell09, Source: "README.md:403", Want: "NOT STARTED: write group"},
+		{Number: 10, Changes: 5, Fails: false, Body: cellBodyChange1, Source: "README.md:246", Want: `batches of   1: 161 bytes per record, 1… with zstd
+batches of 100: 104 bytes per record,  2… with zstd`},
 	})
 }
 
@@ -149,9 +156,35 @@ func TestL16_WritersAndBatchesShareFsyncs(t *testing.T) {
 	})
 }
 
+// bytesPerRecord encodes 100 flights with the engine's encoder.
+//
+//line README.md:210
+func bytesPerRecord(batchSize int, codec record.Compression) int {
+	var file []byte
+	flights := lab.Departures(0, 100)
+	for batch := range slices.Chunk(flights, batchSize) {
+		file = lab.Must(record.V2.AppendFrames(file, batch, record.Encoding{Compression: codec}))
+	}
+	return len(file) / len(flights)
+}
+
+func cell05() {
+//line README.md:221
+	const codec = record.Gzip
+	r := lab.Departures(0, 1)[0]
+	fmt.Printf("key %s, value %s (%d bytes together)\n", r.Key, r.Value, len(r.Key)+len(r.Value))
+	for _, n := range []int{1, 10, 100} {
+		fmt.Printf("batches of %3d: %3d bytes per record, %3d with %s\n",
+			n, bytesPerRecord(n, record.None), bytesPerRecord(n, codec), codec)
+	}
+}
+
+//line README.md:221
+func TestCompression(t *testing.T) { cell.Run(t, 5) }
+
 // fetchBothWays stores a record, flips the bits of mask in its value, and fetches it with and without sendfile.
 //
-//line README.md:217
+//line README.md:280
 func fetchBothWays(mask byte) (received []byte, readErr error) {
 	log := open(vfs.OS)
 	defer log.Close()
@@ -172,25 +205,25 @@ func fetchBothWays(mask byte) (received []byte, readErr error) {
 	return lab.Must(io.ReadAll(consumer)), readErr
 }
 
-func cell05() {
-//line README.md:239
+func cell06() {
+//line README.md:302
 	received, err := fetchBothWays(1)
 	fmt.Printf("zero-copy: the consumer receives %.7q\n", received[bytes.Index(received, []byte("gate")):])
 	fmt.Println("read first: corruption detected:", errors.As(err, new(*commitlog.CorruptionError)))
 }
 
-//line README.md:239
-func TestZeroCopyReads(t *testing.T) { cell.Run(t, 5) }
+//line README.md:302
+func TestZeroCopyReads(t *testing.T) { cell.Run(t, 6) }
 
-//line README.md:259
+//line README.md:322
 func TestL16_OnlyAReadDetectsCorruption(t *testing.T) {
 	received, err := fetchBothWays(1)
 	require.ErrorAs(t, err, new(*commitlog.CorruptionError))
 	require.Contains(t, string(received), "gate B6", "control: without verification the wrong value is served")
 }
 
-func cell07() {
-//line README.md:274
+func cell08() {
+//line README.md:337
 	log := open(vfs.OS)
 	flame := lab.Must(measure.Profile(func() {
 		measure.Loop(64, time.Second, func(int) { lab.Must(log.Append(small)) })
@@ -198,26 +231,26 @@ func cell07() {
 	flame.Show()
 }
 
-//line README.md:274
-func TestWhatACPUProfileShows(t *testing.T) { cell.Run(t, 7) }
+//line README.md:337
+func TestWhatACPUProfileShows(t *testing.T) { cell.Run(t, 8) }
 
-//line README.md:335
+//line README.md:398
 func group(flush func()) (commit func()) {
 	panic(lab.YourTurn("write group"))
 }
 
-func cell08() {
-//line README.md:340
+func cell09() {
+//line README.md:403
 	lab.Grade(func() error { return logtest.TestGroupCommit(group) })
 }
 
-//line README.md:340
-func TestExerciseWriteAGroupCommit(t *testing.T) { cell.Run(t, 8) }
+//line README.md:403
+func TestExerciseWriteAGroupCommit(t *testing.T) { cell.Run(t, 9) }
 
-//line README.md:374
+//line README.md:437
 type round struct{ flushed bool }
 
-//line README.md:376
+//line README.md:439
 func groupAnswer(flush func()) func() {
 	var joining, flushing sync.Mutex
 	open := &round{}
@@ -238,5 +271,19 @@ func groupAnswer(flush func()) func() {
 	}
 }
 
-//line README.md:396
+//line README.md:459
 func TestAnswer(t *testing.T) { require.NoError(t, logtest.TestGroupCommit(groupAnswer)) }
+
+//line README.md:220
+func cellBodyChange1() {
+	const codec = record.Zstd
+	r := lab.Departures(0, 1)[0]
+	fmt.Printf("key %s, value %s (%d bytes together)\n", r.Key, r.Value, len(r.Key)+len(r.Value))
+	for _, n := range []int{1, 10, 100} {
+		fmt.Printf("batches of %3d: %3d bytes per record, %3d with %s\n",
+			n, bytesPerRecord(n, record.None), bytesPerRecord(n, codec), codec)
+	}
+}
+
+//line README.md:246
+func TestChange1(t *testing.T) { cell.Run(t, 10) }

@@ -8,12 +8,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
-	"path"
 	"path/filepath"
-	"strings"
 	"sync"
 	"testing"
 
@@ -34,76 +31,40 @@ import (
 
 func TestMain(m *testing.M) {
 	cell.Main(m, []*cell.Cell{
-		{Number: 1, Body: cell01, Source: "README.md:41", Want: `with a lock: commitlog: the log in flights is open elsewhere and locked; close it there first (inspecting a log needs no lock)
-without:     DTW got offset 0, LAS got offset 0, the log has LAS`},
-		{Number: 3, Body: cell03, Source: "README.md:123", Want: `[0:DTW] commitlog: flights/00000000000000000000.log at byte 71 (offset 1) is corrupt: invalid frame: format 2: crc at byte 17: stored 941ff2b7, computed 495a580f: checksum does not match; nothing was changed; restore the file from a replica or a backup, or run logbook repair to see what can be salvaged
+		{Number: 1, Body: cell01, Source: "README.md:67", Want: `[0:DTW] commitlog: flights/00000000000000000000.log at byte 71 (offset 1) is corrupt: invalid frame: format 2: crc at byte 17: stored 941ff2b7, computed 495a580f: checksum does not match; nothing was changed; restore the file from a replica or a backup, or run logbook repair to see what can be salvaged
 [0:DTW] commitlog: flights/00000000000000000000.log at byte 71 (offset 1) is corrupt: frame out of sequence: base offset is 9, expected 1; nothing was changed; restore the file from a replica or a backup, or run logbook repair to see what can be salvaged`},
-		{Number: 4, Body: cell04, Source: "README.md:147", Want: `the plan gives up offsets [1, 2)
+		{Number: 2, Body: cell02, Source: "README.md:110", Want: `no index    Strict: 4 records        TruncateTail: 4 records
+torn tail   Strict: CorruptionError  TruncateTail: 4 records
+lost frame  Strict: CorruptionError  TruncateTail: CorruptionError`},
+		{Number: 3, Body: cell03, Source: "README.md:144", Want: `the plan gives up offsets [1, 2)
 [0:DTW 2:LAS 3:MHT]`},
-		{Number: 6, Body: cell06, Source: "README.md:229", Want: `open:   …__cluster_metadata…
+		{Number: 5, Body: cell05, Source: "README.md:232", Want: `open:   …__cluster_metadata…
 commit: …partition-000000.offset…`},
-		{Number: 7, Body: cell07, Source: "README.md:293", Want: `file unchanged: true, error: …topic.meta says 2 partitions, but 3 were found…
+		{Number: 6, Body: cell06, Source: "README.md:296", Want: `file unchanged: true, error: …topic.meta says 2 partitions, but 3 were found…
 file unchanged: true, error: …cluster.meta…`},
-		{Number: 9, Body: cell09, Source: "README.md:355", Want: `flights.2001-01  directory data/topics/flights.2001-01  accepted: true
-..               directory data                         accepted: false
-../../flights    directory flights                      accepted: false
-two words        directory data/topics/two words        accepted: false
-Zürich           directory data/topics/Zürich           accepted: false
-xxxxxxxxxxxxxxx  directory data/topics/xxxxxxxxxxxxxxx  accepted: false`},
-		{Number: 10, Body: cell10, Source: "README.md:400", Want: "NOT STARTED: write openStore"},
+		{Number: 7, Body: cell07, Source: "README.md:346", Want: "NOT STARTED: write openStore"},
 	})
 }
 
-//line README.md:23
-type noLocks struct{ vfs.FS }
-
-//line README.md:25
-func (noLocks) Lock(string) (io.Closer, error) { return io.NopCloser(nil), nil }
-
-//line README.md:27
-func twoWriters(disk vfs.FS) (string, error) {
-	first := lab.Must(commitlog.Open("flights", commitlog.Options{FS: disk}))
-	defer first.Close()
-	second, err := commitlog.Open("flights", commitlog.Options{FS: disk})
-	if err != nil {
-		return "", err
-	}
-	defer second.Close()
-	a := lab.Must(first.Append(lab.Values("DTW")...))
-	b := lab.Must(second.Append(lab.Values("LAS")...))
-	return fmt.Sprintf("DTW got offset %d, LAS got offset %d, the log has %s", a.BaseOffset, b.BaseOffset, lab.Must(second.Read(0)).Value), nil
-}
-
-func cell01() {
-//line README.md:41
-	_, err := twoWriters(vfs.NewMem())
-	fmt.Println("with a lock:", err)
-	fmt.Println("without:    ", lab.Must(twoWriters(noLocks{vfs.NewMem()})))
-}
-
-//line README.md:41
-func TestTwoWriters(t *testing.T) { cell.Run(t, 1) }
-
-//line README.md:67
-func TestL23_ALogHasOneWriter(t *testing.T) {
-	_, err := twoWriters(vfs.NewMem())
-	require.ErrorAs(t, err, new(*commitlog.LockedError))
-	require.Contains(t, lab.Must(twoWriters(noLocks{vfs.NewMem()})), "LAS got offset 0", "control: without the lock an offset is reused")
-}
-
-//line README.md:87
+//line README.md:26
 var segment = "flights/" + commitlog.SegmentName(0) + ".log"
 
-// corrupt returns a disk with a log of four records, after applying edit to the second frame.
-//
-//line README.md:89
-func corrupt(edit func(frame []byte)) *vfs.Mem {
+//line README.md:28
+func fourRecords() *vfs.Mem {
 	disk := vfs.NewMem()
 	log := lab.Must(commitlog.Open("flights", commitlog.Options{FS: disk}))
 	for i, value := range []string{"DTW", "HNL", "LAS", "MHT"} {
 		lab.Must(log.Append(record.Record{Value: []byte(value), Timestamp: lab.Departures(i, i+1)[0].Timestamp}))
 	}
 	lab.Check(log.Close())
+	return disk
+}
+
+// corrupt returns a disk with a log of four records, after applying edit to the second frame.
+//
+//line README.md:38
+func corrupt(edit func(frame []byte)) *vfs.Mem {
+	disk := fourRecords()
 	disk.Edit(segment, func(file []byte) []byte {
 		edit(file[len(lab.Must(record.V2.Parse(file)).Bytes):])
 		return file
@@ -111,13 +72,13 @@ func corrupt(edit func(frame []byte)) *vfs.Mem {
 	return disk
 }
 
-//line README.md:104
+//line README.md:48
 func flipValue(frame []byte) { frame[bytes.Index(frame, []byte("HNL"))] ^= 1 }
 
-//line README.md:105
+//line README.md:49
 func changeOffset(frame []byte) { frame[7] = 9 }
 
-//line README.md:107
+//line README.md:51
 func readAll(disk vfs.FS) (records []string, err error) {
 	log, err := commitlog.Open("flights", commitlog.Options{FS: disk})
 	if err != nil {
@@ -133,17 +94,47 @@ func readAll(disk vfs.FS) (records []string, err error) {
 	return records, nil
 }
 
-func cell03() {
-//line README.md:123
+func cell01() {
+//line README.md:67
 	fmt.Println(readAll(corrupt(flipValue)))
 	fmt.Println(readAll(corrupt(changeOffset)))
 }
 
-//line README.md:123
-func TestCorruptionInTheMiddle(t *testing.T) { cell.Run(t, 3) }
+//line README.md:67
+func TestCorruptionInTheMiddle(t *testing.T) { cell.Run(t, 1) }
 
-func cell04() {
-//line README.md:147
+//line README.md:94
+func tryPolicies(name string, disk *vfs.Mem) {
+	open := func(options commitlog.Options) string {
+		options.FS = disk
+		log, err := commitlog.Open("flights", options)
+		if errors.As(err, new(*commitlog.CorruptionError)) {
+			return "CorruptionError"
+		}
+		lab.Check(err)
+		defer log.Close()
+		return fmt.Sprint(log.EndOffset(), " records")
+	}
+	strict := open(commitlog.Options{Recovery: commitlog.Strict})
+	fmt.Printf("%-10s  Strict: %-15s  TruncateTail: %s\n", name, strict, open(commitlog.Options{}))
+}
+
+func cell02() {
+//line README.md:110
+	noIndex, torn, short := fourRecords(), fourRecords(), fourRecords()
+	lab.Check(noIndex.Remove("flights/" + commitlog.SegmentName(0) + ".index"))
+	torn.Edit(segment, func(file []byte) []byte { return append(file, file[:40]...) })
+	short.Edit(segment, func(file []byte) []byte { return file[:len(file)*3/4] })
+	tryPolicies("no index", noIndex)
+	tryPolicies("torn tail", torn)
+	tryPolicies("lost frame", short)
+}
+
+//line README.md:110
+func TestTornTailOrLostData(t *testing.T) { cell.Run(t, 2) }
+
+func cell03() {
+//line README.md:144
 	disk := corrupt(flipValue)
 	plan := lab.Must(commitlog.PlanRepair(disk, "flights", nil))
 	for _, lost := range plan.Lost {
@@ -153,10 +144,10 @@ func cell04() {
 	fmt.Println(lab.Must(readAll(disk)))
 }
 
-//line README.md:147
-func TestRepair(t *testing.T) { cell.Run(t, 4) }
+//line README.md:144
+func TestRepair(t *testing.T) { cell.Run(t, 3) }
 
-//line README.md:171
+//line README.md:174
 func TestL23_OnlyAnExplicitRepairDiscardsRecords(t *testing.T) {
 	for _, edit := range []func([]byte){flipValue, changeOffset} {
 		disk := corrupt(edit)
@@ -170,12 +161,12 @@ func TestL23_OnlyAnExplicitRepairDiscardsRecords(t *testing.T) {
 	require.Equal(t, []string{"0:DTW", "2:LAS", "3:MHT"}, lab.Must(readAll(disk)), "control: after a repair the log is readable")
 }
 
-//line README.md:199
+//line README.md:202
 var ctx = context.Background()
 
 // reopen flips the bits of mask in the metadata log, and opens the engine again.
 //
-//line README.md:201
+//line README.md:204
 func reopen(mask byte) error {
 	disk := vfs.NewMem()
 	e := lab.Must(engine.Open("data", engine.Options{FS: disk}))
@@ -194,7 +185,7 @@ func reopen(mask byte) error {
 
 // commitOver commits offset 124 when the offset file has the given content.
 //
-//line README.md:218
+//line README.md:221
 func commitOver(content string) error {
 	disk := vfs.NewMem()
 	store := consumer.NewFileStore(disk, "offsets")
@@ -204,18 +195,18 @@ func commitOver(content string) error {
 	return store.Commit(dashboard, 124)
 }
 
-func cell06() {
-//line README.md:229
+func cell05() {
+//line README.md:232
 	fmt.Println("open:  ", reopen(1))
 	fmt.Println("commit:", commitOver(`{"version":1,"offset":"123"}`))
 }
 
-//line README.md:229
-func TestCorruptMetadataAndOffsets(t *testing.T) { cell.Run(t, 6) }
+//line README.md:232
+func TestCorruptMetadataAndOffsets(t *testing.T) { cell.Run(t, 5) }
 
 // openTopic opens three partitions whose topic.meta has the given count.
 //
-//line README.md:269
+//line README.md:272
 func openTopic(count int) (unchanged bool, err error) {
 	meta := fmt.Appendf(nil, `{"version":1,"name":"flights","partition_count":%d}`, count)
 	dir := setup.Files("23-meta", map[string][]byte{
@@ -231,7 +222,7 @@ func openTopic(count int) (unchanged bool, err error) {
 	return bytes.Equal(meta, lab.Must(os.ReadFile(dir+"/flights/topic.meta"))), err
 }
 
-//line README.md:285
+//line README.md:288
 func openCluster() (unchanged bool, err error) {
 	meta := []byte(`{"version": 1, "brokers": [1, 2`)
 	dir := setup.Files("23-meta", map[string][]byte{"cluster.meta": meta})
@@ -239,49 +230,16 @@ func openCluster() (unchanged bool, err error) {
 	return bytes.Equal(meta, lab.Must(os.ReadFile(dir+"/cluster.meta"))), err
 }
 
-func cell07() {
-//line README.md:293
+func cell06() {
+//line README.md:296
 	unchanged, err := openTopic(2)
 	fmt.Printf("file unchanged: %v, error: %v\n", unchanged, err)
 	unchanged, err = openCluster()
 	fmt.Printf("file unchanged: %v, error: %v\n", unchanged, err)
 }
 
-//line README.md:293
-func TestCorruptMetadataAndOffsets2(t *testing.T) { cell.Run(t, 7) }
-
-//line README.md:325
-func TestL23_CorruptTopicMetadataIsReportedNotRewritten(t *testing.T) {
-	unchanged, err := openTopic(2)
-	require.ErrorAs(t, err, new(*foreign.LayoutError))
-	require.True(t, unchanged)
-	unchanged, err = openCluster()
-	require.ErrorContains(t, err, "cluster.meta")
-	require.True(t, unchanged)
-	_, err = openTopic(3)
-	require.NoError(t, err, "control: the right count")
-}
-
-//line README.md:336
-func TestL23_CorruptStateIsNotGuessed(t *testing.T) {
-	require.ErrorAs(t, reopen(1), new(*commitlog.CorruptionError))
-	require.NoError(t, reopen(0), "control: intact metadata")
-	require.ErrorAs(t, commitOver(`{"version":1,"offset":"123"}`), new(*consumer.OffsetCorruptionError))
-	require.NoError(t, commitOver(`{"version":1,"offset":123}`), "control: an intact file")
-}
-
-func cell09() {
-//line README.md:355
-	e := lab.Must(engine.Open("data", engine.Options{FS: vfs.NewMem()}))
-	defer e.Close()
-	for _, name := range []string{"flights.2001-01", "..", "../../flights", "two words", "Zürich", strings.Repeat("x", 250)} {
-		_, err := e.CreateTopic(ctx, name, 1, nil)
-		fmt.Printf("%-15.15s  directory %-27.27s  accepted: %v\n", name, path.Join("data/topics", name), err == nil)
-	}
-}
-
-//line README.md:355
-func TestUnsafeNames(t *testing.T) { cell.Run(t, 9) }
+//line README.md:296
+func TestCorruptMetadataAndOffsets2(t *testing.T) { cell.Run(t, 6) }
 
 // A consumer.OffsetKey has the fields Consumer, Topic and Partition. A consumer.OffsetStore has three methods:
 //
@@ -291,34 +249,34 @@ func TestUnsafeNames(t *testing.T) { cell.Run(t, 9) }
 //
 // Use vfs.ReadFile(fsys, name, maxBytes), vfs.WriteFileAtomic(fsys, name, data), fsys.MkdirAll and fsys.SyncDir.
 //
-//line README.md:388
+//line README.md:334
 func openStore(fsys vfs.FS, dir string) (consumer.OffsetStore, error) {
 	panic(lab.YourTurn("write openStore"))
 }
 
-func cell10() {
-//line README.md:400
+func cell07() {
+//line README.md:346
 	lab.Grade(func() error { return offsettest.TestStore(openStore) })
 }
 
-//line README.md:400
-func TestExerciseYourOwnOffsetStore(t *testing.T) { cell.Run(t, 10) }
+//line README.md:346
+func TestExerciseYourOwnOffsetStore(t *testing.T) { cell.Run(t, 7) }
 
-//line README.md:435
+//line README.md:380
 type oneFile struct {
 	mu   sync.Mutex
 	fs   vfs.FS
 	file string
 }
 
-//line README.md:441
+//line README.md:386
 func openAnswer(fsys vfs.FS, dir string) (consumer.OffsetStore, error) {
 	s := &oneFile{fs: fsys, file: filepath.Join(dir, "offsets.json")}
 	// The previous process may have died between the rename and the directory fsync.
 	return s, errors.Join(fsys.MkdirAll(dir), fsys.SyncDir(dir))
 }
 
-//line README.md:447
+//line README.md:392
 func (s *oneFile) load() (map[string]int64, error) {
 	offsets := map[string]int64{}
 	data, err := vfs.ReadFile(s.fs, s.file, 1<<20)
@@ -334,7 +292,7 @@ func (s *oneFile) load() (map[string]int64, error) {
 	return offsets, nil
 }
 
-//line README.md:462
+//line README.md:407
 func (s *oneFile) Committed(p consumer.OffsetKey) (int64, bool, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -343,7 +301,7 @@ func (s *oneFile) Committed(p consumer.OffsetKey) (int64, bool, error) {
 	return offset, ok, err
 }
 
-//line README.md:470
+//line README.md:415
 func (s *oneFile) Commit(p consumer.OffsetKey, offset int64) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -368,8 +326,8 @@ func (s *oneFile) Commit(p consumer.OffsetKey, offset int64) error {
 	return vfs.WriteFileAtomic(s.fs, s.file, data)
 }
 
-//line README.md:494
+//line README.md:439
 func (s *oneFile) Close() error { return nil }
 
-//line README.md:496
+//line README.md:441
 func TestAnswer(t *testing.T) { require.NoError(t, offsettest.TestStore(openAnswer)) }
