@@ -45,6 +45,7 @@ var answers = []answer{
 		"switch from = from[4:]; {", "if n > 0 {\n\t\troom = make([]byte, n)\n\t}\n\tswitch from = from[4:]; {",
 		"func cutBytes(", "var room []byte\n\nfunc cutBytes(",
 	}, "before you allocate"},
+	{"01", "any negative length is nil", []string{"case n == -1:", "case n < 0:"}, "a key length of -2"},
 	{"01", "no minimum length", []string{"length < minimum", "false"}, "panic at frames.go"},
 	{"01", "returns slices of its input", []string{"append([]byte{}, from[:n]...)", "from[:n:n]"}, ""},
 

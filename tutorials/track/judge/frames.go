@@ -11,6 +11,12 @@ import (
 	"testing"
 )
 
+const (
+	headerSize  = 8  // checksum and length
+	minLength   = 24 // offset, time and two lengths
+	keyLengthAt = 24
+)
+
 // Frame is a decoded record.
 type Frame struct {
 	Offset     int64
@@ -113,17 +119,42 @@ func Frames(t *testing.T, encode func(Frame) []byte, decode func(data []byte) (f
 		}
 		return nil
 	})
-	check(t, "invalid lengths are rejected", func() error { return checkInvalidLengths(encode(samples[0]), decode) })
+	check(t, "invalid lengths are rejected", func() error {
+		if err := checkInvalidLengths(encode(samples[0]), decode); err != nil {
+			return err
+		}
+		return checkLengthsWithoutBytes(decode)
+	})
 	check(t, "a frame too short for its fields is rejected", func() error { return checkShortFrames(decode) })
+}
+
+// checkLengthsWithoutBytes decodes frames with no key or value bytes, in which one length is neither 0 nor -1. A decoder
+// that takes it for nil, or clamps it, has no leftover bytes to alert it.
+func checkLengthsWithoutBytes(decode func(data []byte) (Frame, int, error)) error {
+	for i, field := range []string{"key", "value"} {
+		for _, length := range []int32{-2, -3, -256, -1 << 31, 1, 256} {
+			data := make([]byte, headerSize+minLength)
+			binary.BigEndian.PutUint32(data[keyLengthAt+4*i:], uint32(length))
+			fillHeader(data)
+			if got, _, err := decode(data); err == nil {
+				return fmt.Errorf("your Decode accepts a %s length of %d and returns %v: only -1 means nil, and any other length counts bytes", field, length, got)
+			}
+		}
+	}
+	return nil
+}
+
+// fillHeader gives a frame the length and checksum that match its bytes.
+func fillHeader(frame []byte) {
+	binary.BigEndian.PutUint32(frame[4:], uint32(len(frame)-headerSize))
+	binary.BigEndian.PutUint32(frame, crc32.Checksum(frame[4:], crc32.MakeTable(crc32.Castagnoli)))
 }
 
 // checkShortFrames decodes frames whose length and checksum are consistent, but which end before the last fixed field.
 func checkShortFrames(decode func(data []byte) (Frame, int, error)) error {
-	const headerSize, minLength = 8, 24
 	for length := range minLength {
 		data := make([]byte, headerSize+length)
-		binary.BigEndian.PutUint32(data[4:], uint32(length))
-		binary.BigEndian.PutUint32(data, crc32.Checksum(data[4:], crc32.MakeTable(crc32.Castagnoli)))
+		fillHeader(data)
 		if got, _, err := decode(data); err == nil {
 			return fmt.Errorf("a frame of length %d has no room for all fields, but Decode accepts it and returns %v", length, got)
 		}
@@ -175,7 +206,7 @@ func checkInvalidLengths(whole []byte, decode func(data []byte) (Frame, int, err
 	for _, length := range []struct {
 		at    int
 		whose string
-	}{{4, "frame"}, {24, "key"}, {29, "value"}} {
+	}{{4, "frame"}, {keyLengthAt, "key"}, {29, "value"}} {
 		at := length.at
 		if at+4 > len(whole) {
 			return errors.New("your Encode returns too few bytes to hold all fields of a frame")
