@@ -17,6 +17,7 @@ type Story struct{ panels []panel }
 
 type panel struct {
 	caption  string
+	notes    []string
 	replicas []replica
 }
 
@@ -33,9 +34,11 @@ type replica struct {
 }
 
 // Add takes a snapshot of replicas. Each lesson declares its own replica type, so Add accepts any struct and reads the
-// exported fields ID, Log, HW, ISR, Epoch and Down by name. A replica with an ISR is drawn as a leader.
+// exported fields ID, Log, HW, ISR, Epoch and Down by name. A replica with an ISR is drawn as a leader. Further lines
+// of the caption are drawn as notes below its first.
 func (s *Story) Add(caption string, replicas ...any) {
-	p := panel{caption: fmt.Sprintf("%d. %s", len(s.panels)+1, caption)}
+	lines := strings.Split(caption, "\n")
+	p := panel{caption: fmt.Sprintf("%d. %s", len(s.panels)+1, lines[0]), notes: lines[1:]}
 	lab.Check(json.Unmarshal(lab.Must(json.Marshal(replicas)), &p.replicas))
 	s.panels = append(s.panels, p)
 }
@@ -61,6 +64,9 @@ func (s *Story) text() string {
 	var lines []string
 	for _, p := range s.panels {
 		lines = append(lines, p.caption)
+		for _, note := range p.notes {
+			lines = append(lines, "   "+note)
+		}
 		width := 0
 		for _, r := range p.replicas {
 			width = max(width, len(r.role()))
@@ -81,27 +87,33 @@ func (s *Story) text() string {
 
 // The layout, in pixels. Three records fit in minWidth, which is legible on a phone.
 const (
-	minWidth  = 480
-	logLeft   = 204
-	boxWidth  = 90
-	rowHeight = 38
+	minWidth   = 480
+	logLeft    = 204
+	boxWidth   = 90
+	rowHeight  = 38
+	lineHeight = 20
 )
 
 const (
 	textFormat = `<text x="%d" y="%d" fill="%s">%s</text>`
+	noteFormat = `<text x="26" y="%d" fill="#1546a0" xml:space="preserve">%s</text>`
 	markFormat = `<path d="M%d %dv%d" stroke="#0a7a3d" stroke-width="3"/>`
 	boxFormat  = `<rect x="%d" y="%d" width="%d" height="%d" rx="3" fill="%s" stroke="#456"/>`
 )
 
-var epochColors = []string{"#cfe2ff", "#d8f5dc", "#ffe3b3", "#ead9ff"}
+var epochColors = []string{"#cfe2ff", "#d8f5dc", "#ffe3b3", "#ead9ff", "#ffd6de", "#e2e2e2"}
 
 func (s *Story) svg() string {
 	var b strings.Builder
 	width, y := minWidth, 0
 	legend := map[int]string{}
 	for _, p := range s.panels {
-		fmt.Fprintf(&b, `<rect y="%d" width="100%%" height="26" fill="#eef1f5"/>`, y)
+		fmt.Fprintf(&b, `<rect y="%d" width="100%%" height="%d" fill="#eef1f5"/>`, y, 26+lineHeight*len(p.notes))
 		fmt.Fprintf(&b, textFormat, 10, y+18, "#111", html.EscapeString(p.caption))
+		for _, note := range p.notes {
+			y += lineHeight
+			fmt.Fprintf(&b, noteFormat, y+18, html.EscapeString(note))
+		}
 		y += 34
 		for _, r := range p.replicas {
 			r.draw(&b, y, legend)
@@ -111,9 +123,11 @@ func (s *Story) svg() string {
 	}
 	fmt.Fprintf(&b, markFormat+textFormat, 12, y+6, 16, 20, y+19, "#0a7a3d", "high watermark")
 	for i, epoch := range slices.Sorted(maps.Keys(legend)) {
-		x := 140 + 150*i
+		if i > 0 && i%2 == 0 {
+			y += lineHeight
+		}
+		x := 140 + 150*(i%2)
 		fmt.Fprintf(&b, boxFormat+textFormat, x, y+8, 12, 12, legend[epoch], x+18, y+19, "#555", fmt.Sprint("written in epoch ", epoch))
-		width = max(width, x+150)
 	}
 	return fmt.Sprintf(`<svg xmlns="http://www.w3.org/2000/svg" width="%[1]d" height="%[2]d" viewBox="0 0 %[1]d %[2]d" font-family="sans-serif" font-size="13">`+
 		`<rect width="%[1]d" height="%[2]d" fill="#fff"/>%[3]s</svg>`, width, y+30, b.String())

@@ -26,3 +26,15 @@ func TestSnapshotsAreCopiedAndEscaped(t *testing.T) {
 	require.NoError(t, xml.Unmarshal([]byte(s.svg()), &picture))
 	require.Equal(t, []string{"0: <a>", "0: b"}, picture.Records)
 }
+
+func TestFurtherLinesOfACaptionAreNotes(t *testing.T) {
+	var s Story
+	s.Add("step\nf(<a>)\ng()")
+
+	require.Equal(t, "1. step\n   f(<a>)\n   g()", s.text())
+	var picture struct {
+		Lines []string `xml:"text"`
+	}
+	require.NoError(t, xml.Unmarshal([]byte(s.svg()), &picture))
+	require.Equal(t, []string{"1. step", "f(<a>)", "g()", "high watermark"}, picture.Lines)
+}

@@ -30,6 +30,7 @@ type cluster struct {
 	passed    map[*stage.Message]bool
 	writes    []pendingWrite
 	committed []string // by offset: what the consumer has read
+	calls     callLog
 }
 
 type pendingWrite struct {
@@ -40,8 +41,8 @@ type pendingWrite struct {
 
 func (w pendingWrite) acknowledged() bool { return w.Done && w.Err == nil }
 
-// run runs a schedule on a new cluster, up to the first step that loses a record. It adds each step to film,
-// unless that is nil.
+// run runs a schedule on a new cluster, up to the first step that loses a record or leaves the partition offline
+// without need. It adds each step to film, unless that is nil.
 func (t Trial) run(steps schedule, film *film) (r Result) {
 	c := &cluster{allowed: map[stage.BrokerID]int{}, passed: map[*stage.Message]bool{}}
 	// Two spare brokers keep the controller's majority. As with the small replica, followers leave the ISR only when they are
@@ -62,10 +63,14 @@ func (t Trial) run(steps schedule, film *film) (r Result) {
 			r.steps = append(r.steps, s)
 		}
 		if film != nil {
-			film.add(s, caption+c.newAcknowledgements(s.value), c, t.epochs)
+			film.add(s, caption+c.newAcknowledgements(s.value)+c.calls.endStep(), c, t.epochs)
 		}
 		if loss := c.findLoss(); loss != "" {
 			r.Verdict, r.Detail = Lost, loss
+			return r
+		}
+		if outage := c.findOutage(); outage != "" {
+			r.Verdict, r.Detail = Stuck, outage
 			return r
 		}
 		if read := c.consume(); len(read) > len(c.committed) {
@@ -284,6 +289,16 @@ func (c *cluster) findLoss() string {
 			fate = fmt.Sprintf("has %s there", log[offset])
 		}
 		return fmt.Sprintf("a consumer has read %s at offset %d,\nbut the new leader, broker %d, %s.", value, offset, leader, fate)
+	}
+	return ""
+}
+
+// findOutage describes a safe leader, if the partition has been left without any.
+func (c *cluster) findOutage() string {
+	for _, id := range c.live() {
+		if a := c.status(id).Assignment; a.Leader == replica.None && slices.Contains(a.ISR, id) {
+			return fmt.Sprintf("the partition has no leader, so nobody can read or write,\nalthough broker %d is up and in the ISR.", id)
+		}
 	}
 	return ""
 }

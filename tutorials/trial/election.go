@@ -17,8 +17,10 @@ func Election(rule func([]grade.Candidate) int) Trial {
 		{commit("DTW-ATL"), write("BOS-DCA"), write("JFK-MIA"), killLeader, commit("LAX-SJC"), restart(1), killLeader},
 		{commit("DTW-ATL"), kill(3), commit("SEA-SFO"), restart(3), killLeader, killLeader},                      // the whole ISR is down
 		{commit("DTW-ATL"), write("BOS-DCA"), killLeader, commit("LAX-SJC"), restart(1), killLeader, killLeader}, // and the other log is as long
+		{killLeader, commit("DTW-ATL")}, // all logs are empty
 	}}
 	if rule != nil {
+		t.grade = func() error { return grade.Election(rule) }
 		t.install = func(c *cluster, options *stage.Options) {
 			e := &elector{cluster: c, rule: rule, history: map[int64]replica.Assignment{}}
 			options.Design.Amend = e.amend
@@ -69,5 +71,6 @@ func (e *elector) ask(a replica.Assignment) replica.BrokerID {
 	case !candidates[i].Alive:
 		plug.Stop("%s returned %d, but that broker is down", call, id)
 	}
+	e.cluster.calls.add(call, id, id != 0) // after a refusal, the controller keeps asking
 	return replica.BrokerID(id)
 }

@@ -11,16 +11,21 @@ import (
 	"fmt"
 	"html"
 	"slices"
+	"time"
 
 	"logbook/engine/lab"
 	"logbook/engine/lab/stage"
+	"logbook/internal/race"
 	"logbook/tutorials/plug"
 	"logbook/tutorials/storyboard"
 )
 
+const graderTimeout = race.Slowdown * 30 * time.Second // as in lab.Grade
+
 // A Trial is a rule, together with the failures that its lesson is about.
 type Trial struct {
 	install  func(*cluster, *stage.Options) // nil for the engine's own rule
+	grade    func() error                   // the exercise's grader, applied to the rule; nil for the engine's own
 	failures []schedule
 	rejoin   int  // see randomSchedule
 	epochs   bool // whether the pictures show leader epochs
@@ -31,9 +36,10 @@ type Verdict string
 
 // The verdicts, from best to worst.
 const (
-	Kept  Verdict = "KEPT"  // every committed record survived
-	Stuck Verdict = "STUCK" // nothing was lost, but the partition did not recover once the failures were over
-	Lost  Verdict = "LOST"  // a leader lacks a committed record
+	Kept     Verdict = "KEPT"     // every committed record survived
+	Rejected Verdict = "REJECTED" // the run did no damage, but the exercise's grader has a counterexample
+	Stuck    Verdict = "STUCK"    // nothing was lost, but the partition did not recover although it could have
+	Lost     Verdict = "LOST"     // a leader lacks a committed record
 )
 
 // A Result is the outcome of a trial. If the rule is not written yet, panics, hangs or returns a value that is out of
@@ -59,7 +65,7 @@ func (r Result) Show() {
 		fmt.Println(verdict)
 	default:
 		// Standard output reaches the notebook through another pipe than the picture, and could arrive after it.
-		lab.ShowHTML(`<pre style="margin: 0 0 0.5em">`+html.EscapeString(verdict)+"</pre>", verdict)
+		lab.ShowHTML(`<pre style="margin: 0 0 0.5em; white-space: pre-wrap">`+html.EscapeString(verdict)+"</pre>", verdict)
 		r.story.Show()
 	}
 }
@@ -67,7 +73,7 @@ func (r Result) Show() {
 // Replay runs the lesson's failure, and then a few variations of it. It returns the first one that loses a record, or
 // else the first that gets stuck, or else the lesson's own.
 func (t Trial) Replay() Result {
-	return guarded(func() Result {
+	return t.judge(func() Result {
 		var results []Result
 		for _, failure := range t.failures {
 			r := t.run(failure, nil)
@@ -83,7 +89,7 @@ func (t Trial) Replay() Result {
 // Search runs the random schedules with the seeds 1 to n. If some fail, it returns the shortest, with every step
 // removed that the failure does not need.
 func (t Trial) Search(n int) Result {
-	return guarded(func() Result {
+	return t.judge(func() Result {
 		if n < 1 {
 			plug.Stop("Search(%d): the number of schedules must be at least 1", n)
 		}
@@ -127,14 +133,31 @@ func (t Trial) draw(r Result) Result {
 }
 
 func compareVerdicts(a, b Result) int {
-	order := []Verdict{Kept, Stuck, Lost}
+	order := []Verdict{Kept, Rejected, Stuck, Lost}
 	return slices.Index(order, a.Verdict) - slices.Index(order, b.Verdict)
 }
 
-func guarded(experiment func() Result) Result {
+// judge runs an experiment so that a broken rule cannot break the notebook, and confirms its result.
+func (t Trial) judge(experiment func() Result) Result {
 	var r Result
-	if err := plug.Try(func() { r = experiment() }); err != nil {
+	if err := plug.Try(func() { r = t.confirm(experiment()) }); err != nil {
 		return Result{Err: err}
+	}
+	return r
+}
+
+// confirm lets Kept stand only if the grader agrees, since three replicas give a rule few of its possible inputs.
+func (t Trial) confirm(r Result) Result {
+	if r.Verdict != Kept || t.grade == nil {
+		return r
+	}
+	var counterexample error
+	err := lab.Guard(graderTimeout, func() { counterexample = t.grade() })
+	if err == nil {
+		err = counterexample
+	}
+	if err != nil {
+		return Result{Verdict: Rejected, Detail: fmt.Sprint("this run did no damage, but the grader still rejects the answer:\n", err)}
 	}
 	return r
 }

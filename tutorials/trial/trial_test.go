@@ -77,6 +77,9 @@ var answers = []struct {
 	}), Lost},
 	{"09 minimum minus one", HighWatermark(func(ends []int) int { return max(slices.Min(ends)-1, 0) }), Stuck},
 	{"09 nothing", HighWatermark(func([]int) int { return 0 }), Stuck},
+	{"09 first three", HighWatermark(func(ends []int) int { return slices.Min(ends[:min(3, len(ends))]) }), Rejected},
+	{"09 at most 1000", HighWatermark(func(ends []int) int { return min(slices.Min(ends), 1000) }), Rejected},
+	{"09 panics on four", HighWatermark(func(ends []int) int { return slices.Min(ends) + make([]int, 4)[len(ends)] }), Rejected},
 
 	{"10 engine", Election(nil), Kept},
 	{"10 first in sync", Election(best(func(c grade.Candidate) int { return ifInSync(c, 0, -1) })), Kept},
@@ -95,6 +98,17 @@ var answers = []struct {
 		return best(func(c grade.Candidate) int { return ifInSync(c, 100, c.LogEndOffset-shortest) })(candidates)
 	}), Lost},
 	{"10 nobody", Election(func([]grade.Candidate) int { return 0 }), Stuck},
+	{"10 not the last in sync", Election(func(candidates []grade.Candidate) int {
+		safe := slices.DeleteFunc(candidates, func(c grade.Candidate) bool { return !c.Alive || !c.InSync })
+		if len(safe) < 2 {
+			return 0
+		}
+		return safe[0].ID
+	}), Stuck},
+	{"10 skips empty logs", Election(best(func(c grade.Candidate) int { return ifInSync(c, c.LogEndOffset-1, -1) })), Stuck},
+	{"10 position, not ID", Election(func(candidates []grade.Candidate) int {
+		return slices.IndexFunc(candidates, func(c grade.Candidate) bool { return c.Alive && c.InSync }) + 1
+	}), Rejected},
 
 	{"11 engine", Truncation(nil), Kept},
 	{"11 earlier end", Truncation(func(epochs []int, epoch, end int) int { return min(upTo(epochs, epoch), end) }), Kept},
@@ -107,6 +121,21 @@ var answers = []struct {
 	{"11 last record", Truncation(func(epochs []int, _, _ int) int { return len(epochs) - 1 }), Lost},
 	{"11 nothing", Truncation(func(epochs []int, _, _ int) int { return len(epochs) }), Lost},
 	{"11 everything", Truncation(func([]int, int, int) int { return 0 }), Lost},
+	{"11 equal epoch, or nothing", Truncation(func(epochs []int, epoch, end int) int {
+		if !slices.Contains(epochs, epoch) {
+			return 0
+		}
+		return min(upTo(epochs, epoch), end)
+	}), Lost},
+	{"11 last epoch only", Truncation(func(epochs []int, epoch, end int) int {
+		return min(upTo(epochs, max(epoch, slices.Max(epochs)-1)), end)
+	}), Rejected},
+	{"11 ignores its log end", Truncation(func(epochs []int, epoch, end int) int {
+		if own := upTo(epochs, epoch); own < len(epochs) {
+			return min(own, end)
+		}
+		return end
+	}), Rejected},
 }
 
 func TestReplay(t *testing.T) {
@@ -115,6 +144,19 @@ func TestReplay(t *testing.T) {
 		assert.NoError(t, r.Err, a.name)
 		assert.Equal(t, a.want, r.Verdict, "%s: %s", a.name, r.Detail)
 	}
+}
+
+func TestSearchAsksTheGrader(t *testing.T) {
+	for _, a := range answers {
+		if a.want == Rejected {
+			assert.Equal(t, Rejected, a.trial.Search(1).Verdict, a.name)
+		}
+	}
+}
+
+func TestRejectionGivesTheCounterexample(t *testing.T) {
+	firstThree := func(ends []int) int { return slices.Min(ends[:min(3, len(ends))]) }
+	assert.Contains(t, HighWatermark(firstThree).Replay().Detail, grade.HighWatermark(firstThree).Error())
 }
 
 func TestBrokenAnswersAreReported(t *testing.T) {

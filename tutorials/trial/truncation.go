@@ -8,6 +8,7 @@ import (
 
 	"logbook/engine/lab/stage"
 	"logbook/engine/replica"
+	"logbook/tutorials/grade"
 	"logbook/tutorials/plug"
 )
 
@@ -23,11 +24,17 @@ func Truncation(rule func(epochs []int, epoch, end int) int) Trial {
 		{commit("DTW-ATL"), write("BOS-DCA"), fetch(3), killLeader, write("LAX-SJC"), killLeader, restart(2), catchUp(2), killLeader},
 		// More than one record has diverged.
 		{commit("DTW-ATL"), write("BOS-DCA"), write("JFK-MIA"), killLeader, commit("LAX-SJC"), commit("SEA-SFO"), restart(1), catchUp(1), killLeader},
+		// The leader names an epoch of which a follower in the ISR has no record.
+		{
+			commit("DTW-ATL"), killLeader, killLeader, restart(1), restart(2), catchUp(1), catchUp(2), write("ORD-LGA"), fetch(2), killLeader,
+			write("BOS-DCA"), restart(3), catchUp(3), killLeader, fetch(3), killLeader,
+		},
 	}}
 	if rule != nil {
-		t.install = func(_ *cluster, options *stage.Options) {
+		t.grade = func() error { return grade.Truncation(rule) }
+		t.install = func(c *cluster, options *stage.Options) {
 			options.Design.Machine = func(cfg replica.Config, log replica.Log, hw int64) replica.Machine {
-				return &truncator{Machine: replica.New(cfg, log, hw), rule: rule, log: log}
+				return &truncator{Machine: replica.New(cfg, log, hw), rule: rule, calls: &c.calls, log: log}
 			}
 		}
 	}
@@ -41,6 +48,7 @@ func Truncation(rule func(epochs []int, epoch, end int) int) Trial {
 type truncator struct {
 	replica.Machine
 	rule      func([]int, int, int) int
+	calls     *callLog
 	log       replica.Log
 	request   replica.Message // the latest fetch request
 	recovered *position       // where recovery ended
@@ -105,5 +113,6 @@ func (t *truncator) ask(response replica.Message) int64 {
 	if to < 0 || to > len(epochs) {
 		plug.Stop("%s returned %d, but the new log end offset must be between 0 and the old one, %d", call, to, len(epochs))
 	}
+	t.calls.add(call, to, true)
 	return int64(to)
 }

@@ -7,6 +7,7 @@ import (
 
 	"logbook/engine/lab/stage"
 	"logbook/engine/replica"
+	"logbook/tutorials/grade"
 	"logbook/tutorials/plug"
 )
 
@@ -21,9 +22,10 @@ func HighWatermark(rule func(ends []int) int) Trial {
 		{commit("DTW-ATL"), kill(3), write("ORD-LGA"), killLeader, commit("BOS-DCA")},   // smaller ISRs
 	}}
 	if rule != nil {
-		t.install = func(_ *cluster, options *stage.Options) {
+		t.grade = func() error { return grade.HighWatermark(rule) }
+		t.install = func(c *cluster, options *stage.Options) {
 			options.Design.Machine = func(cfg replica.Config, log replica.Log, hw int64) replica.Machine {
-				return &committer{Machine: replica.New(cfg, log, hw), rule: rule}
+				return &committer{Machine: replica.New(cfg, log, hw), rule: rule, calls: &c.calls}
 			}
 		}
 	}
@@ -35,6 +37,7 @@ func HighWatermark(rule func(ends []int) int) Trial {
 type committer struct {
 	replica.Machine
 	rule   func([]int) int
+	calls  *callLog
 	hw     int64
 	writes []replica.Write // not acknowledged yet
 }
@@ -113,5 +116,6 @@ func (c *committer) ask(s replica.Status) int64 {
 	if hw < 0 || hw > ends[0] {
 		plug.Stop("%s returned %d, but a high watermark must be between 0 and the leader's log end offset, %d", call, hw, ends[0])
 	}
+	c.calls.add(call, hw, int64(hw) > c.hw)
 	return int64(hw)
 }
