@@ -18,11 +18,12 @@ import (
 //
 //	wait:MILLISECONDS
 //	produce:BROKER:ACKS
+//	resend:BROKER             sends the last write again, after it has failed
 //	set:SETTING:VALUE
 //	VERB:BROKER               acts on a broker, as in kill:1
 //	VERB:FROM:TO:KIND:INDEX   holds, releases or drops a message in flight
 //
-// An application incident has these instead of produce, set and the message verbs:
+// An application incident has these instead of produce, resend, set and the message verbs:
 //
 //	order, order:PARTITION    sends the next order
 //	lose-ack                  drops the next acknowledgment
@@ -100,7 +101,7 @@ func parseAction(text string, brokers int) (action, error) {
 		a.n = number(1, 0, 1<<20)
 	case (a.verb == "crash" || a.verb == "launch" || a.verb == "await-work") && len(parts) == 2:
 		a.n = number(1, 1, consumerCount)
-	case brokerVerbs[a.verb].do != nil && len(parts) == 2:
+	case (brokerVerbs[a.verb].do != nil || a.verb == "resend") && len(parts) == 2:
 		a.broker = number(1, 1, brokers)
 	case (messageVerbs[a.verb].do != nil || a.verb == "await") && len(parts) == 5:
 		a.broker, a.to, a.name, a.n = number(1, 1, brokers), number(2, 1, brokers), parts[3], number(4, 0, 1<<20)
@@ -178,6 +179,8 @@ func (s *Session) apply(a action) error {
 		a = s.app.apply(a)
 	case a.verb == "produce":
 		s.produce(cmp.Or(a.broker, s.leader), a.value)
+	case a.verb == "resend":
+		s.resend(a.broker)
 	case a.verb == "set":
 		s.logEvent("write", "An administrator requests %s=%s", a.name, a.value)
 		s.changes = append(s.changes, s.stage.Configure(partition.Topic, a.name, a.value))
@@ -196,6 +199,8 @@ func (s *Session) checkAllowed(a action) error {
 	switch {
 	case s.moves >= maxMoves:
 		return fmt.Errorf("a run is limited to %d moves; rewind or reset it", maxMoves)
+	case a.verb == "resend" && (len(s.writes) == 0 || s.writes[len(s.writes)-1].State != failed):
+		return errors.New("the producer resends its last write only if that has failed")
 	case s.app != nil:
 		return s.app.checkAllowed(a)
 	case s.Scenario.Moves > 0 && !s.solved && s.moves >= s.Scenario.Moves:

@@ -1,6 +1,9 @@
 // Opens scenarios, applies the reader's moves, and draws the caption with its one primary button.
 
-let scenario = scenarios[0];
+const tour = scenarios[0];
+let scenario = tour;
+/** The step of the guide at which the reader took over. */
+let stepLeft = 0;
 
 /** Returns how many steps of the guide have begun. */
 const currentStep = () => (timeline.now === 0 || !run.guide ? 0 : 1 + run.guide.findIndex((step) => timeline.now <= step.end));
@@ -16,17 +19,17 @@ function showRun(at) {
   timeline.paused = scenario.moves > 0;
 }
 
-/** Opens a link. Without one, it opens the tour and plays its first step. @param {string} link */
+/** Opens a link. Without one, it opens the tour. @param {string} link */
 function openRun(link) {
   enqueue(async () => {
     timeline.stop();
-    const { error, reset, at = 0 } = await send({ op: "open", text: link || scenarios[0].name });
+    const { error, reset, at = 0 } = await send({ op: "open", text: link || tour.name });
     if (!reset) {
-      if (run || !(await send({ op: "open", text: scenarios[0].name })).reset) return;
+      if (run || !(await send({ op: "open", text: tour.name })).reset) return;
       showNotice(error);
     }
+    stepLeft = 0;
     showRun(at);
-    if (reset && (!link || link === scenarios[0].name)) nextStep();
   });
 }
 
@@ -45,6 +48,7 @@ function act(text, message) {
   enqueue(async () => {
     const wasPlaying = timeline.playing;
     timeline.stop();
+    if (run.guide) stepLeft = currentStep();
     const { error } = await send({ op: "act", text, message, at: requestTime() });
     if (!error) timeline.now = timeline.recording.end;
     timeline.draw();
@@ -64,7 +68,10 @@ function nextStep() {
 
 const previousStep = () => timeline.seek(endOfStep(currentStep() - 1));
 /** @param {boolean} safe */
-const restart = (safe) => openRun(`${scenario.name}/${safe ? "safe" : "unsafe"}`);
+const scenarioLink = (safe) => `${scenario.name}/${safe ? "safe" : "unsafe"}`;
+/** @param {boolean} safe */
+const restart = (safe) => openRun(scenarioLink(safe));
+const resumeGuide = () => openRun(`${scenarioLink(run.safe)}/step=${stepLeft}`);
 const openNext = () => openRun(scenario.next);
 
 function drawScenario() {
@@ -76,6 +83,7 @@ function drawScenario() {
   const [number, ...words] = lesson.split("-");
   byId("lesson").replaceChildren(`Lesson ${number}`, element("span", "", `: ${words.join(" ")}`));
   Object.assign(byId("lesson"), { href: lessonAddress(lesson), hidden: !lesson });
+  setText("resume", `Resume the ${scenario === tour ? "tour" : "guide"}`);
   byId("hint").hidden = !scenario.moves;
   byId("rules").hidden = !scenario.safe.label;
   byId("unsafe").replaceChildren(element("b", "", "Unsafe: "), scenario.unsafe.label);
@@ -100,11 +108,12 @@ function choosePrimary(verdict) {
 /** @param {string} [verdict] */
 function drawActions(verdict) {
   const [label = "", action = null] = choosePrimary(verdict);
-  const hadFocus = byId("actions").matches(":focus-within");
+  const hadFocus = byId("actions").matches(":focus-within") || (run.guide && byId("resume").matches(":focus"));
   setText("next", label);
   Object.assign(byId("next"), { hidden: !label, onclick: action });
   byId("produce-controls").hidden = Boolean(label);
   byId("previous").hidden = !run.guide || timeline.now === 0;
+  byId("resume").hidden = Boolean(run.guide) || (scenario !== tour && !scenario.fix);
   byId("onward").hidden = !scenario.next || !["Try the fix", "Try again"].includes(label);
   if (hadFocus && !byId("actions").querySelector(":focus")?.clientWidth) byId(label ? "next" : "produce").focus();
 }
@@ -118,7 +127,9 @@ function drawNarration(past) {
   setText("position", position);
   update(byId("dots"), [step, steps.length], () => steps.map((_, i) => element("i", i < step ? "reached" : "")));
   const latest = run.guide || scenario.moves || !run.moves ? undefined : past.findLast((e) => !isVerdict(e) && e.kind !== "stall");
-  const text = steps[step - 1]?.text ?? latest?.text ?? scenario.summary;
+  // A reader who takes over during the tour has not met this term yet.
+  const news = latest?.text.replace(/ ISR /, " ISR (the list of up-to-date brokers) ");
+  const text = steps[step - 1]?.text ?? news ?? (run.safe ? scenario.fix : scenario.summary);
   update(byId("narration"), text, () => prose(text));
 }
 
@@ -167,12 +178,14 @@ byId("reset").onclick = () => restart(run?.safe);
 byId("unsafe").onclick = () => switchRule(false);
 byId("safe").onclick = () => switchRule(true);
 byId("previous").onclick = previousStep;
+byId("resume").onclick = resumeGuide;
 byId("onward").onclick = openNext;
 byId("produce").onclick = () => act(scenario.app ? "order" : `produce:${input("target").value}:${input("acks").value}`);
 byId("explain").onclick = byId("hint").onclick = () => dialog("about").showModal();
 byId("inspect").onclick = byId("show-events").onclick = () => {
   byId("inspector").hidden = !byId("inspector").hidden;
   timeline.draw();
+  byId("events").scrollTop = byId("events").scrollHeight; // it could not scroll while it was hidden
 };
 // The arrow keys press these. While the timeline is hidden, they move by a whole step of the guide.
 const timelineShown = () => byId("transport").clientWidth > 0;

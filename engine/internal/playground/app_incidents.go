@@ -16,6 +16,7 @@ var appIncidents = []*Scenario{
 		Name: "billed-twice", Group: applicationMistakes, Title: "A retry bills an order twice", Lesson: "26-billed-twice",
 		App: true, brokers: 3, replicas: 3, partitions: 1,
 		Summary: "A producer that hears nothing back sends its record again. But what if the first attempt did arrive?",
+		Fix:     "The fix is idempotence: the producer now numbers its records, so the broker can recognize a repeat. The same acknowledgment gets lost.",
 		Source:  "Kafka's design documentation", URL: "https://kafka.apache.org/documentation/#semantics",
 		Note: "The request timeout is 500 ms here, and 30 s in Kafka's Java producer. Idempotence covers the producer's own retries, " +
 			"not an application that sends the same order again.",
@@ -41,6 +42,7 @@ var appIncidents = []*Scenario{
 		Name: "vanished-orders", Group: applicationMistakes, Title: "A commit before the work", Lesson: "27-vanished-orders",
 		App: true, brokers: 3, replicas: 3, partitions: 1,
 		Summary: "A consumer commits an offset, a bookmark that says \"done up to here\". What if it does that before the work, and then crashes?",
+		Fix:     "The fix is to swap two steps: the consumer now bills the orders first, and commits its offset afterwards. The same crash follows.",
 		Source:  "Kafka's design documentation", URL: "https://kafka.apache.org/documentation/#semantics",
 		Note: "Automatic commits have the same effect if records are handed to another thread. " +
 			"Committing after the work can repeat an order instead, so the work should be safe to repeat.",
@@ -67,6 +69,7 @@ var appIncidents = []*Scenario{
 		Name: "endless-rebalance", Group: applicationMistakes, Title: "A slow batch is repeated forever", Lesson: "28-endless-rebalance",
 		App: true, brokers: 3, replicas: 3, partitions: 2,
 		Summary: "Consumers share the work, and each must come back for more within a time limit: 1 s here. Billing one order takes 0.3 s.",
+		Fix:     "The fix is max.poll.records=2: a consumer now takes only as many orders as it can bill within the time limit. The same orders arrive.",
 		Source:  "Kafka's consumer settings", URL: "https://kafka.apache.org/documentation/#consumerconfigs",
 		Note: "The limit is max.poll.interval.ms, 5 minutes by default. Kafka's Java consumer reports the rejected commit as a CommitFailedException.",
 		Unsafe: Rule{Label: "max.poll.records=500", producer: idempotent,

@@ -17,7 +17,7 @@ const phone = { width: 390, height: 664 };
 function findUnseen() {
   timeline.draw();
   const unseen = [];
-  const wanted = "#narration, #verdict p, .primary, .name, .record, .item b, .note, .tag, .election, .bookmark > span";
+  const wanted = "#narration, #verdict p, .primary, #resume, #tools button, .name, .record, .item b, .note, .tag, .election, .bookmark > span";
   for (const e of document.querySelectorAll(wanted)) {
     if (!e.checkVisibility()) continue;
     const { left, right, top, bottom } = e.getBoundingClientRect();
@@ -108,7 +108,10 @@ test("playground", async (t) => {
 
   await t.test("the tour opens first, draws the clients' messages and leads on", async () => {
     assert.equal(await page.inputValue("#scenario"), "tour");
-    assert.match(await text("#position"), /^Step 1 /);
+    assert.match(await text("#narration"), /^Kafka .* real brokers/);
+    await page.keyboard.press("Tab");
+    assert.equal(await text(":focus"), "Start");
+    await press(":focus");
     const messages = [];
     for (; ; await press("#next")) {
       messages.push(...(await texts(".note")));
@@ -119,6 +122,66 @@ test("playground", async (t) => {
     assert.match(await text("#verdict .solved"), /survived/);
     await press("#next");
     assert.equal(await page.inputValue("#scenario"), "acks-1");
+  });
+
+  await t.test("the fix is introduced, and the producer resends what failed", async () => {
+    await open("acks-1/unsafe/step=4");
+    await press("#next:text-is('Try the fix')");
+    assert.match(await text("#narration"), /^The fix is acks=all/);
+    await page.keyboard.press("End");
+    assert.deepEqual(await log(1), ["a", "b", "c"]);
+    assert.match(await text("#producer"), /bsent twice/);
+  });
+
+  await t.test("a guide resumes at the step where the reader took over", async () => {
+    for (const link of ["tour/unsafe/step=3", "acks-1/safe/step=1"]) {
+      await open(link);
+      const before = await hash();
+      assert.ok(await page.isHidden("#resume"));
+      await page.evaluate(() => timeline.pause());
+      await actOn("Broker 2", "Kill");
+      await advance(1500);
+      assert.match(await text("#narration"), /up-to-date brokers.* to .1 3/);
+      await press("#produce");
+      await assertFits("a guide under the reader's control");
+      await press("#resume");
+      assert.equal(await hash(), before);
+      assert.equal(await text(":focus"), "Next");
+    }
+    await open("sandbox");
+    assert.ok(await page.isHidden("#resume"));
+  });
+
+  await t.test("selecting a broker on a phone keeps the caption", async () => {
+    for (const link of ["tour/unsafe/step=3", "kip-279/unsafe/step=6"]) {
+      await open(link);
+      await page.setViewportSize(phone);
+      await press("[aria-label='Broker 2'] button.name");
+      assert.ok(await page.isVisible("#narration"));
+      assert.doesNotMatch(`${await page.evaluate(findUnseen)}`, /narration|banner|Power off/);
+    }
+    await page.setViewportSize(laptop);
+  });
+
+  await t.test("a verdict clears the note about replayed moves", async () => {
+    await open("acks-1/safe/step=1");
+    await page.evaluate(() => timeline.pause());
+    await actOn("Broker 1", "Cut off");
+    await press("#produce");
+    await press("#unsafe");
+    await advance(50);
+    assert.match(await text("#notice"), /broken no guarantee/);
+    await advance(2000);
+    assert.match(await text("#verdict"), /is lost/);
+    assert.ok(await page.isHidden("#notice"));
+  });
+
+  await t.test("the events open at the newest", async () => {
+    await open("kip-279/unsafe/step=6");
+    await choose("#inspect");
+    const [above, below] = await page.locator("#events").evaluate((e) => [e.scrollTop, e.scrollHeight - e.clientHeight - e.scrollTop]);
+    assert.ok(above > 0 && below <= 1, `${above} px are hidden above, and ${below} px below`);
+    await choose("#inspect");
   });
 
   await t.test("terms are defined on hover and focus", async () => {
@@ -296,6 +359,17 @@ test("playground", async (t) => {
     assert.equal(await frame.locator("#scenario").inputValue(), "kip-966");
     await page.waitForFunction(() => document.querySelector("iframe").offsetHeight > 400);
     assert.ok((await page.locator("iframe").boundingBox()).height <= 600);
+  });
+
+  await t.test("in JupyterLab, a lesson opens in the folder that the reader works in", async () => {
+    const source = fs.readFileSync(path.join(dir, "playground.html"), "utf8").replaceAll("&", "&amp;").replaceAll('"', "&quot;");
+    const config = '<script id="jupyter-config-data" type="application/json">{"baseUrl": "/base/"}</script>';
+    for (const folder of ["lab/tree/mine", "lab/tree/notebooks"]) {
+      fs.mkdirSync(path.join(dir, folder), { recursive: true });
+      fs.writeFileSync(path.join(dir, folder, "lab.html"), `<meta charset="utf-8">${config}<iframe name="logbook:billed-twice" srcdoc="${source}"></iframe>`);
+      await page.goto(address(`${folder}/lab.html`));
+      assert.equal(await page.frameLocator("iframe").locator("#lesson[href]").getAttribute("href"), `/base/${folder}/26-billed-twice.ipynb`);
+    }
   });
 
   await t.test("films use the same view", async () => {

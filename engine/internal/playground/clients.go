@@ -24,26 +24,37 @@ const (
 // producer is the producer's name in a ClientMessage.
 const producer = "producer"
 
-// write tracks a produce request. The producer never retries.
+// write tracks a produce request. The producer retries only when a script tells it to.
 type write struct {
 	animation.Write
-	broker            int
-	response          *stage.Write
-	failed, committed bool
-	epoch             int32 // the receiving broker's leader epoch when the request was sent
+	firstBroker, broker int // where the first and the latest attempt went
+	response            *stage.Write
+	failed, committed   bool
+	epoch               int32 // the receiving broker's leader epoch when the request was sent
 }
 
 func (s *Session) produce(broker int, acks string) {
-	w := &write{Write: animation.Write{Value: string(valueNames[len(s.writes)]), Acks: acks}, broker: broker, epoch: s.brokers[broker-1].Epoch}
+	w := &write{Write: animation.Write{Value: string(valueNames[len(s.writes)]), Acks: acks}, firstBroker: broker}
+	s.send(w, broker)
+	s.writes = append(s.writes, w)
+}
+
+func (s *Session) resend(broker int) {
+	w := s.writes[len(s.writes)-1]
+	w.failed, w.Error, w.Attempts = false, "", max(w.Attempts, 1)+1
+	s.send(w, broker)
+}
+
+func (s *Session) send(w *write, broker int) {
+	w.broker, w.epoch = broker, s.brokers[broker-1].Epoch
 	mode := stage.AcksLeader
-	if acks == "all" {
+	if w.Acks == "all" {
 		mode = stage.AcksAll
 	}
-	s.logEvent("write", "The producer sends %s to broker %d with acks=%s", w.Value, broker, acks)
+	s.logEvent("write", "The producer sends %s to broker %d with acks=%s", w.Value, broker, w.Acks)
 	s.logClientMessage(animation.ClientMessage{Client: producer, Broker: broker, Request: true, Class: "produce", Text: w.Value})
 	w.response = s.stage.Send(stage.BrokerID(broker), partition, mode, w.Value)
 	s.stage.Advance(0)
-	s.writes = append(s.writes, w)
 }
 
 func (s *Session) trackResponse(w *write) {

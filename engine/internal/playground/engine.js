@@ -39,6 +39,7 @@ async function send(request) {
   clearTimeout(slow);
   if (response.error) showNotice(response.error);
   else if (!background) showNotice(response.notice, "pending");
+  else if (response.added.events?.some(isVerdict)) showNotice(); // it described the run before this verdict
   if (response.scenario) {
     run = response;
     timeline.append(response.added, response.reset);

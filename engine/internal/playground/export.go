@@ -81,20 +81,16 @@ func (s *Session) exportActions() (code []string) {
 		case a.verb == "launch":
 			add("consumers.Start(%d)", a.n)
 		case a.verb == "produce":
-			value, broker := s.writes[writes].Value, s.writes[writes].broker
+			w := s.writes[writes]
 			writes++
-			switch a.value {
-			case "0":
+			if w.Acks == "0" {
 				add("// acks=0: the response is ignored.")
-				add("s.Send(%d, p, stage.AcksLeader, %q)", broker, value)
-			case "1":
-				add("write%d := s.Send(%d, p, stage.AcksLeader, %q)", writes, broker, value)
-			default:
-				add("write%d := s.Send(%d, p, stage.AcksAll, %q)", writes, broker, value)
+				add("%s", exportSend(w, w.firstBroker))
+			} else {
+				add("write%d := %s", writes, exportSend(w, w.firstBroker))
 			}
-			if i+1 == len(s.actions) || s.actions[i+1].verb != "wait" {
-				add("s.Advance(0)")
-			}
+		case a.verb == "resend":
+			add("write%d = %s", writes, exportSend(s.writes[writes-1], a.broker))
 		case a.verb == "set":
 			add("s.Configure(p.Topic, %q, %q)", a.name, a.value)
 		case a.to != 0:
@@ -102,8 +98,19 @@ func (s *Session) exportActions() (code []string) {
 		default:
 			add(brokerVerbs[a.verb].code, a.broker)
 		}
+		if (a.verb == "produce" || a.verb == "resend") && (i+1 == len(s.actions) || s.actions[i+1].verb != "wait") {
+			add("s.Advance(0)")
+		}
 	}
 	return code
+}
+
+func exportSend(w *write, broker int) string {
+	mode := "AcksLeader"
+	if w.Acks == "all" {
+		mode = "AcksAll"
+	}
+	return fmt.Sprintf("s.Send(%d, p, stage.%s, %q)", broker, mode, w.Value)
 }
 
 func (s *Session) exportAssertions() (code []string) {

@@ -25,6 +25,7 @@ var replicationIncidents = []*Scenario{
 	{
 		Name: "acks-1", Group: applicationMistakes, Title: "Acknowledged too early (acks=1)", brokers: 3, replicas: 3,
 		Summary: "With acks=1, the leader tells the producer that a record is safe before anyone has copied it. What if the leader then crashes?",
+		Fix:     "The fix is acks=all: the leader now waits for its followers' copies before it says that a record is safe. The same crash follows.",
 		Source:  "Jack Vanlightly, How to Lose Messages on a Kafka Cluster",
 		URL:     "https://jack-vanlightly.com/blog/2018/9/14/how-to-lose-messages-on-a-kafka-cluster-part1",
 		Note:    "The source measures losses under load; this follows one record. It is not a bug: Kafka and Logbook both behave this way today.",
@@ -39,14 +40,16 @@ var replicationIncidents = []*Scenario{
 			Text:     "Broker 1 crashes, and broker 2 takes over. It never got b.",
 			safeText: "Broker 1 crashes, and broker 2 takes over. The producer gets an error, so it knows that it must send b again.",
 		}, {
-			script:   "produce:2:all wait:200 reconnect:1 start:1 wait:1200",
-			Text:     "Broker 1 returns and deletes the only copy of b, to match the new leader. No error ever reaches the producer.",
-			safeText: "Broker 1 returns and deletes b, to match the new leader. Nobody was told that b was safe.",
+			script:     "produce:2:all wait:200 reconnect:1 start:1 wait:1200",
+			Text:       "Broker 1 returns and deletes the only copy of b, to match the new leader. No error ever reaches the producer.",
+			safeScript: "resend:2 wait:200 produce:2:all wait:200 reconnect:1 start:1 wait:1200",
+			safeText:   "The producer sends b again, and then c. Broker 1 returns and copies the new leader's log, so all three have b.",
 		}},
 	},
 	{
 		Name: "unclean-election", Group: clusterSettings, Title: "An outdated broker takes over", brokers: 5, replicas: 3,
 		Summary: "Every broker with an up-to-date copy is down. The cluster can wait for one, or let an outdated broker lead: an unclean election.",
+		Fix:     "The fix is to turn unclean elections off: only a broker with an up-to-date copy may now lead. The same crashes follow.",
 		Source:  "Kafka's design documentation", URL: "https://kafka.apache.org/documentation/#design_uncleanleader",
 		Note:   "This is a setting, not a bug. It has been off by default since Kafka 0.11, and is off in Logbook.",
 		Unsafe: Rule{Label: "elect any replica", settings: topic.Settings{uncleanElection: "true"}},
@@ -67,6 +70,7 @@ var replicationIncidents = []*Scenario{
 	{
 		Name: "isolated-leader", Group: clusterSettings, Title: "acks=all with only one copy", brokers: 5, replicas: 3,
 		Summary: "acks=all waits only for the brokers that are keeping up: the in-sync replicas (ISR). That can be the leader alone.",
+		Fix:     "The fix is min.insync.replicas=2: the leader now refuses a write unless two brokers can store it. The same faults follow.",
 		Source:  "Kyle Kingsbury, Jepsen: Kafka", URL: "https://aphyr.com/posts/293-jepsen-kafka",
 		Note: "Jepsen tested a prerelease of Kafka 0.8, which had no minimum ISR and always allowed unclean elections. " +
 			"Unclean election is on under both rules here, and brokers 4 and 5 keep the controller available in place of ZooKeeper.",
@@ -92,6 +96,7 @@ var replicationIncidents = []*Scenario{
 	{
 		Name: "kip-101", Group: fixedBugs, Title: "KIP-101: a restart deletes too much", brokers: 3, replicas: 2,
 		Summary: "Before Kafka 0.11, a restarted follower deleted every record that it did not know to be committed. But followers learn that late.",
+		Fix:     "With the fix, a restarted follower first asks the leader where their logs differ, and deletes only from there. The same crashes follow.",
 		Source:  "KIP-101, scenario 1",
 		URL:     kafkaWiki + "KIP-101+-+Alter+Replication+Protocol+to+use+Leader+Epoch+rather+than+High+Watermark+for+Truncation",
 		Note: "In the KIP the restarted follower is still in the ISR. Logbook's controller removes it, " +
@@ -121,6 +126,7 @@ var replicationIncidents = []*Scenario{
 	{
 		Name: "kip-279", Group: fixedBugs, Title: "KIP-279: copies that disagree", brokers: 5, replicas: 3,
 		Summary: "Before Kafka 2.0, two quick changes of leader could leave brokers with different records at the same position, unnoticed.",
+		Fix:     "With the fix, a leader that tells a follower how much to keep also says which epoch that part ends in. The same faults follow.",
 		Source:  "KAFKA-6361, the fix for KIP-279", URL: "https://github.com/apache/kafka/pull/4882",
 		Note: "Kafka asked in a separate OffsetsForLeaderEpoch request; here the fetch asks, and the offset is sent only if there is something to truncate. " +
 			"The fix's own test uses unclean elections. This script needs only clean ones.",
@@ -148,6 +154,7 @@ var replicationIncidents = []*Scenario{
 	{
 		Name: "kip-966", Group: fixedBugs, Title: "KIP-966: the last replica standing", brokers: 5, replicas: 3,
 		Summary: "Kafka acknowledges records that are still only in memory. One power failure on the wrong broker could erase a record from all three.",
+		Fix:     "With the fix, the cluster remembers which brokers have every committed record, and prefers them to one that lost power. The same faults follow.",
 		Source:  "KIP-966, Eligible Leader Replicas", URL: kafkaWiki + "KIP-966%3A+Eligible+Leader+Replicas",
 		Note: "The topic acknowledges before fsync, as Kafka does by default and Logbook does not. " +
 			"Kafka now lets the ISR become empty; Logbook keeps the last member listed but does not elect it unchecked.",
@@ -170,4 +177,15 @@ var replicationIncidents = []*Scenario{
 			safeText: "The followers return. Broker 2 becomes leader, and broker 1 copies a from it.",
 		}},
 	},
+}
+
+// formerGuides holds the guides that have changed since a release, by the link that the release made for them.
+var formerGuides = map[string]*Scenario{"v1/acks-1/safe/guide/1e89e4d7": acks1WithoutResend()}
+
+func acks1WithoutResend() *Scenario {
+	former := *replicationIncidents[0]
+	former.steps = slices.Clone(former.steps)
+	last := &former.steps[len(former.steps)-1]
+	last.safeScript, last.safeText = "", "Broker 1 returns and deletes b, to match the new leader. Nobody was told that b was safe."
+	return &former
 }

@@ -68,7 +68,7 @@ func eventTexts(s *Session, kind string) string {
 func TestIncidents(t *testing.T) {
 	want := map[string]struct{ unsafe, safe, violation string }{
 		"acks-1": {
-			"a* a a, ab* a a, ab a* a, ac ac* ac", "a* a a, ab* a a, ab a* a, ac ac* ac",
+			"a* a a, ab* a a, ab a* a, ac ac* ac", "a* a a, ab* a a, ab a* a, abc abc* abc",
 			"b was acknowledged with acks=1 and is lost: broker 2 became leader before",
 		},
 		"isolated-leader": {
@@ -110,5 +110,20 @@ func TestIncidents(t *testing.T) {
 				assert.Regexp(t, want.violation, s.Violations()[0])
 			})
 		}
+	}
+}
+
+func TestEveryIncidentIntroducesItsFix(t *testing.T) {
+	for _, incident := range incidents {
+		assert.Contains(t, incident.Fix, "fix", incident.Name)
+	}
+}
+
+func TestFormerGuidesKeepTheirSteps(t *testing.T) {
+	for link := range formerGuides {
+		s, warning, err := openLink(link + "/step=2")
+		require.NoError(t, err)
+		assert.Empty(t, warning)
+		assert.Equal(t, link+"/step=2", s.linkAt(s.opensAt))
 	}
 }

@@ -1,6 +1,7 @@
 package playground
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -148,7 +149,7 @@ func replayLink(parts []string) (s *Session, warning string, err error) {
 		return nil, "", err
 	}
 	if safe := parts[2] == "safe"; parts[3] == "guide" {
-		s, err = Start(scenario.Name, safe)
+		s, err = playGuide(cmp.Or(formerGuides[strings.Join(parts, "/")], scenario), safe)
 	} else {
 		s = newSession(scenario, safe)
 		err = s.Play(strings.ReplaceAll(parts[3], ",", " "))

@@ -25,6 +25,8 @@ func TestInvalidLinks(t *testing.T) {
 		"v1/sandbox/safe/kill:1,wa":             "incomplete",
 		strings.Repeat("x", 1<<20):              "the limit is 16384",
 		run("kill:4"):                           "not a valid action",
+		run("resend:1"):                         "only if that has failed",
+		run("produce:1:all,resend:1"):           "only if that has failed",
 		run("wait:-5"):                          "not a valid action",
 		run("set:retention.ms:1"):               "not a valid action",
 		run("wait:100000,wait:100000"):          "limited to 180 s",

@@ -17,7 +17,7 @@ func (s *Session) underOtherRule() (other *Session, notice string, err error) {
 	followed, own := s.splitActions()
 	other = newSession(s.Scenario, !s.safe)
 	for _, step := range followed {
-		if err := other.Play(step.script); err != nil {
+		if err := other.Play(step.under(other.safe).script); err != nil {
 			return nil, "", err
 		}
 	}
@@ -50,7 +50,7 @@ func (s *Session) splitActions() (followed []Step, own []action) {
 	own = s.actions
 	script := newSession(s.Scenario, s.safe)
 	for i, step := range s.Scenario.steps {
-		if script.Play(step.script) != nil {
+		if script.Play(step.under(s.safe).script) != nil {
 			break
 		}
 		rest, ok := cutActions(s.actions, script.actions)

@@ -1,6 +1,7 @@
 package playground
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -17,6 +18,7 @@ type Scenario struct {
 	Group   string `json:"group"`
 	Title   string `json:"title"`
 	Summary string `json:"summary"`
+	Fix     string `json:"fix"`  // replaces Summary under the safe rule, and says what that rule changes
 	Note    string `json:"note"` // extra text for the user: a hint, or how the scenario differs from the real Kafka incident
 	Source  string `json:"source"`
 	URL     string `json:"url"`
@@ -48,10 +50,19 @@ type Rule struct {
 
 // Step is one step of a scripted failure replay: its actions, and the explanation shown to the user.
 type Step struct {
-	Text     string  `json:"text"`
-	End      float64 `json:"end"`
-	safeText string  // replaces Text when the user replays the scenario with the configuration that prevents the failure
-	script   string
+	Text       string  `json:"text"`
+	End        float64 `json:"end"`
+	safeText   string  // replaces Text when the user replays the scenario with the configuration that prevents the failure
+	script     string
+	safeScript string // replaces script under the safe rule, if a client reacts differently there
+}
+
+// under returns the step as it is played under the safe or the unsafe rule.
+func (s Step) under(safe bool) Step {
+	if safe {
+		s.Text, s.script = cmp.Or(s.safeText, s.Text), cmp.Or(s.safeScript, s.script)
+	}
+	return s
 }
 
 // designs maps names to the unsafe replication behaviors that Kafka had before KIP-101, KIP-279 and KIP-966.
@@ -73,7 +84,7 @@ func chain(all []*Scenario) []*Scenario {
 
 var tour = &Scenario{
 	Name: "tour", Group: "Start here", Title: "A record survives a crash", brokers: 3, replicas: 3,
-	Summary: "Kafka stores messages, called records, and copies them to several servers, called brokers. Watch one record survive a crash.",
+	Summary: "Kafka copies each message, or record, to several servers, called brokers. This playground runs three real brokers. Watch a record survive a crash.",
 	success: "Record a survived the crash, because it was copied before the producer was told that it was safe.",
 	steps: []Step{{
 		script: "produce:1:all wait:5",

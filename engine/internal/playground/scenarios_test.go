@@ -35,6 +35,7 @@ func TestTextsFitAPhone(t *testing.T) {
 	for _, s := range scenarios {
 		assert.LessOrEqual(t, len(s.Title), 40, s.Title)
 		assert.LessOrEqual(t, len(s.Summary), 150, s.Summary)
+		assert.LessOrEqual(t, len(s.Fix), 150, s.Fix)
 		assert.LessOrEqual(t, max(len(s.Unsafe.Label), len(s.Safe.Label)), 30, s.Name)
 		for _, step := range s.steps {
 			assert.LessOrEqual(t, max(len(step.Text), len(step.safeText)), 130, step.Text)

@@ -106,14 +106,16 @@ func Start(name string, safe bool) (*Session, error) {
 	if err != nil {
 		return nil, err
 	}
+	return playGuide(scenario, safe)
+}
+
+func playGuide(scenario *Scenario, safe bool) (*Session, error) {
 	s := newSession(scenario, safe)
 	var guide []Step
 	for _, step := range scenario.steps {
+		step = step.under(safe)
 		if err := s.Play(step.script); err != nil {
-			return nil, fmt.Errorf("playing the script of scenario %s: %w", name, err)
-		}
-		if safe && step.safeText != "" {
-			step.Text = step.safeText
+			return nil, fmt.Errorf("playing the script of scenario %s: %w", scenario.Name, err)
 		}
 		step.End = s.Recording.End
 		guide = append(guide, step)

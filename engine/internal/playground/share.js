@@ -36,7 +36,10 @@ function saveRun() {
 /** Returns the address of a lesson: its notebook inside Jupyter, and otherwise its page in the book or its source. @param {string} name */
 function lessonAddress(name) {
   const jupyter = window.frameElement?.ownerDocument.getElementById("jupyter-config-data")?.textContent;
-  return jupyter ? `${JSON.parse(jupyter).baseUrl}lab/tree/notebooks/${name}.ipynb` : (byId("parts").dataset.lessons ?? "").replace("NAME", name);
+  if (!jupyter) return (byId("parts").dataset.lessons ?? "").replace("NAME", name);
+  // A reader of the tracked notebooks, as on Binder, may have no copies.
+  const folder = parent.location.pathname.includes("/tree/notebooks/") ? "notebooks" : "mine";
+  return `${JSON.parse(jupyter).baseUrl}lab/tree/${folder}/${name}.ipynb`;
 }
 
 /** @param {string} id */

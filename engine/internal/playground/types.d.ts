@@ -5,6 +5,7 @@ interface Scenario {
   group: string;
   title: string;
   summary: string;
+  fix: string;
   note: string;
   source: string;
   url: string;
