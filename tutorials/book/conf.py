@@ -5,7 +5,7 @@ copyright = "the authors of Logbook"
 html_title = "Logbook"
 language = "en"
 
-extensions = ["myst_nb"]
+extensions = ["myst_nb", "sphinx.ext.githubpages"]  # the second writes .nojekyll
 nb_execution_mode = "off"  # the notebooks hold the outputs of a real run, which make test-all compares
 nb_ipywidgets_js = {}  # nothing is loaded from the network
 nb_merge_streams = True
@@ -16,6 +16,7 @@ suppress_warnings = ["mystnb.unknown_mime_type", "epub.unknown_project_files", "
 html_theme = "furo"
 html_static_path = ["_static"]
 html_css_files = ["style.css"]
+html_js_files = ["code.js"]
 html_show_sphinx = False
 html_copy_source = False
 pygments_style = "tango"

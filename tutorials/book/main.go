@@ -2,11 +2,12 @@
 // with MyST-NB. Source files that the lessons link to become pages, so the book is self-contained.
 //
 //	go run ./tutorials/book -sphinx .build/book/venv/bin/sphinx-build -o .build/book
+//
+// If BOOK_REPOSITORY holds the address of a GitHub repository, the pages link to it and to Binder.
 package main
 
 import (
 	"bytes"
-	"cmp"
 	"embed"
 	"encoding/json"
 	"flag"
@@ -16,11 +17,10 @@ import (
 	"path"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 )
 
-//go:embed conf.py style.css index.md
+//go:embed conf.py style.css code.js index.md
 var assets embed.FS
 
 func main() {
@@ -35,17 +35,24 @@ func main() {
 }
 
 func run(sphinx, playground, out string) error {
-	if err := os.RemoveAll(filepath.Join(out, "src")); err != nil {
+	repo, err := parseRepository(os.Getenv(repositoryVariable))
+	if err != nil {
 		return err
+	}
+	// Sphinx would keep the pages of lessons that no longer exist.
+	for _, dir := range []string{"src", "doctrees", "html", "epub"} {
+		if err := os.RemoveAll(filepath.Join(out, dir)); err != nil {
+			return err
+		}
 	}
 	for _, builder := range []string{"html", "epub"} {
 		src := filepath.Join(out, "src", builder)
-		b := &book{src: src, epub: builder == "epub", pages: map[string]bool{}}
+		b := &book{src: src, repository: repo, epub: builder == "epub", pages: map[string]bool{}}
 		if err := b.prepare(); err != nil {
 			return err
 		}
 		// -W makes warnings, such as broken links, errors.
-		cmd := exec.Command(sphinx, "-q", "-W", "--keep-going", "-b", builder, src, filepath.Join(out, builder))
+		cmd := exec.Command(sphinx, "-q", "-W", "--keep-going", "-b", builder, "-d", filepath.Join(out, "doctrees", builder), src, filepath.Join(out, builder))
 		cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
 		if err := cmd.Run(); err != nil {
 			return fmt.Errorf("%s: %w", builder, err)
@@ -68,9 +75,10 @@ func run(sphinx, playground, out string) error {
 
 // book writes the source directory for Sphinx.
 type book struct {
-	src   string
-	epub  bool            // the EPUB hides nothing, and has no playground
-	pages map[string]bool // the source files and directories that have a page, by path
+	src        string
+	repository repository
+	epub       bool            // the EPUB hides nothing, and has no playground
+	pages      map[string]bool // the source files and directories that have a page, by path
 }
 
 func (b *book) write(name string, data []byte) error {
@@ -82,21 +90,16 @@ func (b *book) write(name string, data []byte) error {
 }
 
 func (b *book) prepare() error {
-	conf, err := assets.ReadFile("conf.py")
-	if err == nil {
-		err = b.write("conf.py", conf)
-	}
-	if err != nil {
-		return err
+	for _, name := range []string{"conf.py", "_static/style.css", "_static/code.js"} {
+		data, err := assets.ReadFile(path.Base(name))
+		if err != nil {
+			return err
+		}
+		if err := b.write(name, data); err != nil {
+			return err
+		}
 	}
 	if err := b.writeFrontPage(); err != nil {
-		return err
-	}
-	style, err := assets.ReadFile("style.css")
-	if err == nil {
-		err = b.write("_static/style.css", style)
-	}
-	if err != nil {
 		return err
 	}
 	if err := os.CopyFS(filepath.Join(b.src, "images"), os.DirFS("notebooks/images")); err != nil {
@@ -114,24 +117,13 @@ func (b *book) prepare() error {
 	if err := b.copyManual(); err != nil {
 		return err
 	}
-	if err := b.copyGlossary(); err != nil {
+	if err := b.copyCoursePages(); err != nil {
 		return err
 	}
 	if err := b.writeIndex(lessons); err != nil {
 		return err
 	}
 	return b.writeCodeIndex()
-}
-
-var toLesson = regexp.MustCompile(`\]\(([0-9a-z-]+)/README\.md\)`)
-
-// copyGlossary copies the glossary and points its links at the notebooks.
-func (b *book) copyGlossary() error {
-	data, err := os.ReadFile("tutorials/glossary.md")
-	if err != nil {
-		return err
-	}
-	return b.write("glossary.md", toLesson.ReplaceAll(data, []byte("](${1}.ipynb)")))
 }
 
 // copyLesson copies a notebook and points its links at the book's pages.
@@ -150,7 +142,7 @@ func (b *book) copyLesson(file string) error {
 		cell := c.(map[string]any)
 		cells = append(cells, cell)
 		if cell["cell_type"] == "markdown" {
-			text, err := b.relink(joinLines(cell["source"]))
+			text, err := b.relink(joinLines(cell["source"]), "")
 			if err != nil {
 				return err
 			}
@@ -165,6 +157,8 @@ func (b *book) copyLesson(file string) error {
 			removeFrames(cell)
 		}
 	}
+	title, rest, _ := strings.Cut(joinLines(cells[0]["source"]), "\n")
+	cells[0]["source"] = title + "\n\n" + b.repository.lessonLinks(filepath.Base(file)) + "\n" + rest
 	if !b.epub {
 		nb["cells"] = foldAnswers(cells)
 	}
@@ -213,100 +207,4 @@ func removeFrames(cell map[string]any) {
 			data["text/html"] = openFolds(frame.ReplaceAllString(joinLines(data["text/html"]), ""))
 		}
 	}
-}
-
-var link = regexp.MustCompile(`\]\(\.\./([^)#]+)(#[^)]*)?\)`)
-
-// relink points links to source files at pages that list them, and creates those pages.
-func (b *book) relink(s string) (string, error) {
-	var failed error
-	s = link.ReplaceAllStringFunc(s, func(m string) string {
-		found := link.FindStringSubmatch(m)
-		target := path.Clean(found[1])
-		if target == "tutorials/glossary.md" { // see copyGlossary
-			return "](glossary.md" + strings.ToLower(found[2]) + ")"
-		}
-		if dir, page := path.Split(target); dir == "docs/" {
-			return "](manual/" + page + strings.ToLower(found[2]) + ")"
-		}
-		if err := b.addCodePage(target); err != nil && failed == nil {
-			failed = err
-		}
-		return "](code/" + target + ".md)"
-	})
-	return strings.ReplaceAll(s, "](#Build-it)", "](#build-it)"), failed
-}
-
-// noSearch is the front matter that keeps a page out of the search index.
-const noSearch = "---\nno-search: true\n---\n\n"
-
-// addCodePage creates the page for a source file, or for a directory and its files.
-func (b *book) addCodePage(target string) error {
-	if b.pages[target] {
-		return nil
-	}
-	b.pages[target] = true
-	info, err := os.Stat(filepath.FromSlash(target))
-	if err != nil {
-		return err
-	}
-	if !info.IsDir() {
-		return b.writeFilePage(target)
-	}
-	entries, err := os.ReadDir(filepath.FromSlash(target))
-	if err != nil {
-		return err
-	}
-	var page bytes.Buffer
-	fmt.Fprintf(&page, noSearch+"# %s\n\n", target)
-	for _, e := range entries {
-		name := path.Join(target, e.Name())
-		if e.IsDir() || strings.HasSuffix(name, "_test.go") || !readable(name) {
-			continue
-		}
-		if err := b.addCodePage(name); err != nil {
-			return err
-		}
-		fmt.Fprintf(&page, "- [%s](%s.md)\n", e.Name(), path.Join(path.Base(target), e.Name()))
-	}
-	return b.write("code/"+target+".md", page.Bytes())
-}
-
-// lexers maps file extensions to Pygments lexers.
-var lexers = map[string]string{
-	".go": "go", ".py": "python", ".md": "markdown", ".json": "json", ".yaml": "yaml", ".toml": "toml",
-	".txt": "text", ".tsv": "text", ".hex": "text", ".hash": "text",
-}
-
-func readable(name string) bool { return lexers[path.Ext(name)] != "" }
-
-func (b *book) writeFilePage(target string) error {
-	data, err := os.ReadFile(filepath.FromSlash(target))
-	if err != nil {
-		return err
-	}
-	const most = 200_000
-	if len(data) > most {
-		data = append(data[:most:most], "\n… (truncated)\n"...)
-	}
-	fence := "````````"
-	page := fmt.Sprintf(noSearch+"# %s\n\n%s{code-block} %s\n:linenos:\n\n%s\n%s\n",
-		target, fence, cmp.Or(lexers[path.Ext(target)], "text"), strings.TrimRight(string(data), "\n"), fence)
-	return b.write("code/"+target+".md", []byte(page))
-}
-
-// writeCodeIndex writes the table of contents for the source pages.
-func (b *book) writeCodeIndex() error {
-	var pages []string
-	for p := range b.pages {
-		pages = append(pages, p)
-	}
-	slices.Sort(pages)
-	var s strings.Builder
-	s.WriteString(noSearch + "# The code\n\nThe files that lessons point to.\n\n```{toctree}\n:maxdepth: 1\n\n")
-	for _, p := range pages {
-		fmt.Fprintf(&s, "code/%s.md\n", p)
-	}
-	s.WriteString("```\n")
-	return b.write("code.md", []byte(s.String()))
 }

@@ -12,9 +12,16 @@ import (
 // contentsName is the notebook that JupyterLab opens first.
 const contentsName = "contents"
 
-// bookOnly matches the picture, the lists of pages and the markers that only the web book needs.
-var bookOnly = regexp.MustCompile("(?s)\n" + fence + "\\{toctree\\}.*?\n" + fence + "\n|\n!\\[[^\n]*\n|" +
-	"<!-- (generated: phases|end|the phases|the lessons) -->\n")
+// bookOnly matches the picture and the markers that only the web book needs.
+var bookOnly = regexp.MustCompile(`\n!\[.*\n|<!-- (generated: phases|end|the phases) -->\n`)
+
+// bookToNotebook points the book's links at their sources, and replaces its instructions for opening the notebooks.
+var bookToNotebook = strings.NewReplacer(
+	"](manual/", "](../docs/",
+	"](course.md", "](../tutorials/README.md",
+	"](glossary.md", "](../tutorials/glossary.md",
+	"](#the-course)", "](#The-course)",
+	"<!-- the commands -->", "`make notebook` opens your own copies, in the directory `mine`. The kernel is GoNB: `%help` in a cell lists its commands.")
 
 // playgroundCell replaces the book's link to the playground.
 const playgroundCell = "import \"logbook/engine/lab/film\"\n\n%%\n\tfilm.Playground(\"tour\")"
@@ -26,12 +33,10 @@ func (o *options) readContents() (*lesson, error) {
 	if err != nil {
 		return nil, err
 	}
-	text := strings.NewReplacer("](manual/", "](../docs/", "](#the-course)", "](#The-course)").Replace(bookOnly.ReplaceAllString(string(page), ""))
+	text := bookToNotebook.Replace(bookOnly.ReplaceAllString(string(page), ""))
 	if !strings.Contains(text, ".ipynb)") {
 		return nil, fmt.Errorf("%s links to no lesson", source)
 	}
-	text += "\n## More\n\nThe [glossary](../tutorials/glossary.md) defines the terms, and the [README](../README.md) describes the engine. " +
-		"`make notebook` opens your own copies, in the directory `mine`. The kernel is GoNB: `%help` in a cell lists its commands.\n"
 	l := &lesson{name: contentsName, file: source}
 	for i, section := range strings.Split(text, "\n## ") {
 		if i > 0 {

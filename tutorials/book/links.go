@@ -1,0 +1,67 @@
+package main
+
+import (
+	"errors"
+	"path"
+	"regexp"
+	"strings"
+
+	"logbook/tutorials/internal/course"
+)
+
+var (
+	link        = regexp.MustCompile(`\]\(\.\./([^)#]+)(#[^)]*)?\)`)
+	lessonPage  = regexp.MustCompile(`^tutorials/(\d\d-[0-9a-z-]+)/README\.md$`)
+	notInAnchor = regexp.MustCompile(`[^\w -]`)
+)
+
+// relink points the links of a text from a top-level directory, such as docs, at the book's pages, and creates the pages
+// of source files. toRoot leads from the text's own page to the front page's directory.
+func (b *book) relink(text, toRoot string) (string, error) {
+	var failed error
+	text = link.ReplaceAllStringFunc(text, func(m string) string {
+		found := link.FindStringSubmatch(m)
+		page, err := b.pageFor(path.Clean(found[1]), strings.ToLower(found[2]))
+		failed = errors.Join(failed, err)
+		return "](" + toRoot + page + ")"
+	})
+	return strings.ReplaceAll(text, "](#Build-it)", "](#build-it)"), failed
+}
+
+// pageFor returns the place in the book that shows a file of the repository.
+func (b *book) pageFor(file, anchor string) (string, error) {
+	if lesson := lessonPage.FindStringSubmatch(file); lesson != nil {
+		return lesson[1] + ".ipynb" + anchor, nil
+	}
+	switch file {
+	case "README.md", "tutorials/book/index.md":
+		return "index.md", nil
+	case "notebooks/experiment.ipynb":
+		return "experiment.ipynb", nil
+	case "tutorials/glossary.md":
+		return "glossary.md" + anchor, nil
+	case "tutorials/README.md":
+		return courseSection(anchor), nil
+	}
+	if path.Dir(file) == "docs" && path.Ext(file) == ".md" {
+		return "manual/" + path.Base(file) + anchor, nil
+	}
+	return codePage(file), b.addCodePage(file)
+}
+
+// courseSection returns the place of a section of tutorials/README.md, whose map is on the front page.
+func courseSection(anchor string) string {
+	if anchor == "" {
+		return "index.md#the-course"
+	}
+	for heading := range course.Parts() {
+		if anchor == anchorOf(heading) {
+			return "index.md" + anchor
+		}
+	}
+	return "course.md" + anchor
+}
+
+func anchorOf(heading string) string {
+	return "#" + strings.ReplaceAll(notInAnchor.ReplaceAllString(strings.ToLower(heading), ""), " ", "-")
+}
