@@ -2,6 +2,7 @@ package schema
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -219,39 +220,20 @@ func (r *registry) load(ctx context.Context, ref schemaRef) (c codec, err error)
 	return c, nil
 }
 
-// source is the text of a schema, and the name by which other schemas refer to it.
-type source struct{ name, text string }
-
-// fetchReferences returns the schemas that s depends on, nearest first.
-func (r *registry) fetchReferences(ctx context.Context, ref schemaRef, s sr.Schema) (sources []source, err error) {
-	ctx = sr.WithParams(ctx, sr.ShowDeleted) // old records still need a version that was soft-deleted
-	seen := map[sr.SchemaReference]bool{}
-	for queue := s.References; len(queue) > 0; queue = queue[1:] {
-		next := queue[0]
-		if seen[next] {
-			continue
-		}
-		seen[next] = true
-		if len(seen) > maxReferences {
-			return nil, fmt.Errorf("%v has more than %d references", ref, maxReferences)
-		}
-		found, err := r.client.SchemaByVersion(ctx, next.Subject, next.Version)
-		if isNotFound(err) {
-			return nil, fmt.Errorf("%v refers to version %d of subject %q, which the schema registry does not have", ref, next.Version, next.Subject)
-		}
-		if err != nil {
-			return nil, r.unusable(err)
-		}
-		sources, queue = append(sources, source{next.Name, found.Schema.Schema}), append(queue, found.References...)
-	}
-	return sources, nil
-}
-
 // isNotFound reports whether a registry answered that it lacks a subject, version or schema. Any web server answers 404
 // to a wrong address, but only a registry adds a code from 40401 up.
 func isNotFound(err error) bool {
 	e, ok := errors.AsType[*sr.ResponseError](err)
 	return ok && e.ErrorCode/100 == http.StatusNotFound
+}
+
+// isWithheld reports whether a registry lacks an optional endpoint, or denies it to this user.
+func isWithheld(err error) bool {
+	if e, ok := errors.AsType[*sr.ResponseError](err); ok {
+		return e.StatusCode < 500 && e.StatusCode != http.StatusTooManyRequests
+	}
+	_, wrongShape := errors.AsType[*json.UnmarshalTypeError](err)
+	return wrongShape
 }
 
 // unusable describes a failed request. It leaves out the response's body, which may repeat the credentials.

@@ -3,9 +3,6 @@ package schema
 import (
 	"cmp"
 	"context"
-	"encoding/json"
-	"errors"
-	"net/http"
 	"slices"
 	"strings"
 
@@ -48,10 +45,7 @@ func (r *registry) subjectsOf(ctx context.Context, id int) ([]string, error) {
 		return subjects, nil
 	}
 	subjects, err := r.client.SubjectsByID(sr.WithParams(ctx, sr.ShowDeleted), id)
-	if e, ok := errors.AsType[*sr.ResponseError](err); ok && e.StatusCode < 500 && e.StatusCode != http.StatusTooManyRequests {
-		err = nil
-	}
-	if _, wrongShape := errors.AsType[*json.UnmarshalTypeError](err); wrongShape {
+	if isWithheld(err) {
 		subjects, err = nil, nil
 	}
 	if err != nil {
