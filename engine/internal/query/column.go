@@ -99,7 +99,9 @@ func (c Column) appendValues(out []Value, r *Record) []Value {
 	if doc := p.document(); doc != nil {
 		found := len(out)
 		out = appendFields(out, members{data: doc, lengths: p.lengths[:]}, c.path, 0)
-		if slices.ContainsFunc(out[found:], Value.isMissing) {
+		if len(out) > maxPathValues {
+			out, err = out[:found], errTooManyValues
+		} else if slices.ContainsFunc(out[found:], Value.isMissing) {
 			out, err = slices.DeleteFunc(out, Value.isMissing), errTooDeep
 		}
 	} else {
@@ -114,7 +116,10 @@ func (c Column) appendValues(out []Value, r *Record) []Value {
 	return out
 }
 
-var errTooDeep = fmt.Errorf("the path leads through more than %d levels", maxDepth)
+var (
+	errTooDeep       = fmt.Errorf("the path leads through more than %d levels", maxDepth)
+	errTooManyValues = fmt.Errorf("the path leads to more than %d values", maxPathValues)
+)
 
 func (c Column) appendHeaders(out []Value, r *Record) []Value {
 	var object []byte

@@ -119,9 +119,13 @@ func jsonValue(raw []byte) Value {
 // maxDepth limits how far a path is followed. Every level rescans the levels below it.
 const maxDepth = 32
 
+// maxPathValues limits the values at one path, each of which takes several times its size in the record. A record of 1 MiB
+// cannot reach it, but a compressed one can be 64 times as large.
+const maxPathValues = 250_000
+
 // appendFields appends the values at a path in a JSON value. Dots separate the path's names, but may also be part of a
 // name. In an array, a number selects one element, as in items.0 or items[0], and a name applies to every element.
-// A missing value stands for a part that lies beyond maxDepth.
+// A missing value stands for a part that lies beyond maxDepth. It stops once out has more than maxPathValues.
 func appendFields(out []Value, m members, path string, depth int) []Value {
 	raw := m.data
 	if raw[0] != '{' && raw[0] != '[' {
@@ -134,7 +138,7 @@ func appendFields(out []Value, m members, path string, depth int) []Value {
 	if raw[0] == '[' {
 		index, afterIndex = cutIndex(path)
 	}
-	for i := 0; m.next(); i++ {
+	for i := 0; len(out) <= maxPathValues && m.next(); i++ {
 		var rest string
 		switch n := len(m.name); {
 		case raw[0] == '[' && index < 0:

@@ -28,6 +28,8 @@ func TestUnreadableRecordsAreCounted(t *testing.T) {
 		`{"a":1,"b":`:      unread + "invalid JSON: it ends too early",
 		`{"a":2,"b":`:      unread + "invalid JSON: it ends too early",
 		`{"a":2}{"a":1}`:   unread + `invalid JSON at "{\"a\":1}"`,
+		`INFO {"a" : 1}`:   unread + "it contains JSON, but is not a JSON object",
+		`"{\"a\" : 1}"`:    unread + "it contains JSON, but is not a JSON object",
 		`{'a': 1}`:         unread + `invalid JSON at "'a': 1}"`,
 		`"{\"a\":1}"`:      unread + "it contains JSON, but is not a JSON object",
 		"\x1f\x8b\x08\x00": unread + "it is binary data, not JSON",
@@ -52,6 +54,21 @@ func TestUnreadableRecordsAreCounted(t *testing.T) {
 	}
 	assert.Empty(t, notesAfter(t, NewMatcher(Query{Text: "a"}), `{"a":`), "a text search needs no JSON")
 	assert.Contains(t, notesAfter(t, NewMatcher(Query{Decoder: prefixDecoder{new(int)}}), "\x00\x00\x00\x00\x00\x00\x00\x00\x07data"), "8-byte schema ID")
+}
+
+func TestValuesAtOnePathAreLimited(t *testing.T) {
+	for name, withValues := range map[string]func(int) string{
+		"an array":        func(n int) string { return "[" + strings.Repeat(`{"a":1},`, n) + "0]" },
+		"a repeated name": func(n int) string { return "{" + strings.Repeat(`"a":1,`, n) + `"b":0}` },
+	} {
+		a, over := NewColumn("a"), withValues(maxPathValues+10)
+		assert.Equal(t, maxPathValues, strings.Count(a.Value(recordOf(withValues(maxPathValues))).String(), "1"), name)
+		assert.Equal(t, Missing, a.Value(recordOf(over)).Kind, "%s: a part must not pass for the whole", name)
+		collected := len(appendFields(nil, members{data: []byte(over)}, "a", 0))
+		assert.Equal(t, maxPathValues+1, collected, name)
+		assert.Equal(t, "1 record could not be searched for fields, such as offset 1 of t/0: the path leads to more than 250000 values",
+			notesAfter(t, NewMatcher(fieldQuery(t, "a=1")), `{"a":1}`, over), name)
+	}
 }
 
 func TestPagesCountEachRecordOnce(t *testing.T) {

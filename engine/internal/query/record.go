@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"encoding/binary"
 	"errors"
+	"regexp"
 
 	"logbook/engine/internal/printable"
 	"logbook/engine/record"
@@ -109,6 +110,9 @@ var (
 	errEmbedded = errors.New("it contains JSON, but is not a JSON object")
 )
 
+// endOfName matches the end of a field's name in JSON. Jackson's pretty printer puts a space before the colon.
+var endOfName = regexp.MustCompile(`"\s*:`)
+
 // unreadable returns why a part without a document may still have fields. It returns nil for a null, for plain text, and
 // for a part that another note counts.
 func (p part) unreadable() error {
@@ -119,7 +123,7 @@ func (p part) unreadable() error {
 		return p.invalid
 	case bytesValue(p.stored).Kind == Binary:
 		return errBinary
-	case bytes.Contains(p.stored, []byte(`":`)):
+	case endOfName.Match(p.stored):
 		return errEmbedded
 	}
 	return nil
