@@ -1,15 +1,22 @@
 package fileimport
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 )
 
-// skipComments returns the index of the first row that is not a comment. A row above the table that starts with # is a
+// commentMarker omits %, with which the names of columns often start.
+var commentMarker = regexp.MustCompile(`^(#|//|--|/\*)`)
+
+// marker returns the comment marker with which the row starts, or "".
+func (r sampleRow) marker() string { return commentMarker.FindString(strings.TrimSpace(r.cells[0])) }
+
+// skipComments returns the index of the first row that is not a comment. A row above the table that starts with a marker is a
 // comment or, as NumPy and others write it, the header. doubtful reports that it was taken for the header without evidence.
 func skipComments(rows []sampleRow) (first int, doubtful bool) {
-	n := slices.IndexFunc(rows, func(r sampleRow) bool { return !strings.HasPrefix(strings.TrimSpace(r.cells[0]), "#") })
-	if n <= 0 {
+	n := slices.IndexFunc(rows, func(r sampleRow) bool { return r.marker() == "" || r.marker() != rows[0].marker() })
+	if n <= 0 || (strings.TrimSpace(rows[0].cells[0]) == "--" && len(rows[0].cells) > 1) { // "--" also stands for an empty cell
 		return 0, false
 	}
 	below := rows[n]
@@ -31,7 +38,7 @@ func skipComments(rows []sampleRow) (first int, doubtful bool) {
 	case header < 0 || namesData(below, rows[n+1:]):
 		return n, false
 	}
-	return header, strings.TrimSpace(rows[header].cells[0]) != "#"
+	return header, strings.TrimSpace(rows[header].cells[0]) != rows[header].marker()
 }
 
 // looksLikeData reports whether a cell is a number or a date, which a column's name is not.
@@ -48,7 +55,7 @@ func isProse(cells, table []string) bool {
 			return true
 		}
 	}
-	return len(strings.Fields(strings.TrimLeft(cells[0], "# "))) > 2
+	return len(strings.Fields(strings.TrimLeft(cells[0], "#/-* "))) > 2
 }
 
 // namesData reports whether a row has a word above a column of numbers or dates.

@@ -50,7 +50,7 @@ func newCSVReader(in *bufio.Reader, opt *Options) (*csvReader, error) {
 		opt.notef("line %d is the header; the text above it was skipped", r.layout.firstLine)
 	}
 	if r.layout.doubtful {
-		opt.notef("line %d starts with #, and is read as the header; if it is a comment, set %s", r.layout.firstLine, opt.name("HeaderLine"))
+		opt.notef("line %d starts like a comment, and is read as the header; if it is a comment, set %s", r.layout.firstLine, opt.name("HeaderLine"))
 	}
 	r.rows = csvScanner{lines: lines, delimiter: string(r.layout.delimiter), trim: r.layout.padded, noQuotes: opt.NoQuotes, backslashes: opt.survey.backslashes}
 	switch err := r.readHeader(); {

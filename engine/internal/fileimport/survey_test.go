@@ -72,6 +72,12 @@ func TestFiles(t *testing.T) {
 		{"a.csv", `a,b` + "\n" + `"C:\dir\","{""a"":""\""""}"`, Options{}, `{"a":"C:\\dir\\","b":"{\"a\":\"\\\"\"}"}`, ""},
 
 		{"a.csv", "# exported nightly, do not edit\na,b\nx,y\n", Options{}, `{"a":"x","b":"y"}`, "line 2 is the header"},
+		{"a.csv", "// exported nightly, do not edit\na,b\nx,y\n", Options{}, `{"a":"x","b":"y"}`, "line 2 is the header"},
+		{"a.csv", "--\n-- select a, b\n--\na,b\nx,y\n", Options{}, `{"a":"x","b":"y"}`, "line 4 is the header"},
+		{"a.csv", "/* source,crm */\na,b\nx,1\n", Options{}, `{"a":"x","b":1}`, "line 2 is the header"},
+		{"a.csv", "--,b\n--,y\nz,1\n", Options{Numbers: "text"}, `{"--":"--","b":"y"} {"--":"z","b":"1"}`, ""},
+		{"a.csv", "#,b\n//host,y\nz,w\n", Options{}, `{"#":"//host","b":"y"} {"#":"z","b":"w"}`, ""},
+		{"a.csv", "% of all sales,b\nx,y\n", Options{}, `{"% of all sales":"x","b":"y"}`, ""},
 		{"a.csv", "#source,crm\n# one, two, three\na,b\nx,1\n", Options{}, `{"a":"x","b":1}`, "line 3 is the header"},
 		{"a.csv", "# exported,2024-01-31\r\na,b\r\nx,y\r\n", Options{}, `{"a":"x","b":"y"}`, "line 2 is the header"},
 		{"a.csv", "# names, sorted\na\nx\n", Options{}, `{"a":"x"}`, "line 2 is the header"},
