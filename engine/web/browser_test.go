@@ -232,3 +232,12 @@ func TestLostQuorumInABrowser(t *testing.T) {
 	dom := runInBrowser(t, &site{t: t, base: srv.URL}, "#/brokers", `await see("No active controller")`)
 	assert.LessOrEqual(t, strings.Count(dom, ">up<"), 1, "only broker 1 is running")
 }
+
+func TestOutageBannerListsInternalPartitionsLastInABrowser(t *testing.T) {
+	runInBrowser(t, startSite(t, 1, nil, nil), "#/brokers", `
+		const {problems} = await import("/brokers.js");
+		const internal = Array.from({length: 8}, (_, partition) => ({topic: "__groups", partition}));
+		const cluster = await (await fetch("/api/v1/cluster")).json();
+		const text = problems({...cluster, under_replicated: [...internal, {topic: "orders", partition: 0}]}).textContent;
+		if (!text.includes("under-replicated: orders/0, __groups/0")) throw new Error(text);`)
+}
