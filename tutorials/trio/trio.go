@@ -33,9 +33,13 @@ import (
 var ErrTooSlow = errors.New("the write did not reach the isolated leader")
 
 const (
-	controllerID = 1
-	runTimeout   = time.Minute
+	controllerID     = 1
+	runTimeout       = time.Minute
+	isolationWarning = 10 * time.Second // how long a leader may be isolated before the experiment looks stuck
 )
+
+var errTimeout = fmt.Errorf("trio: the experiment did not finish in %v; an isolated broker blocks every commit until Kill or Heal: %w",
+	runTimeout, context.DeadlineExceeded)
 
 var brokerIDs = []int32{1, 2, 3}
 
@@ -45,22 +49,23 @@ type Cluster struct {
 	// Addresses are the brokers' Kafka listeners. Isolate does not affect them.
 	Addresses []string
 
-	ctx         context.Context
-	name, topic string
-	network     network
-	admin       *kgo.Client
-	controller  *client.Client
-	leader      int32
-	warnings    io.Writer
+	ctx            context.Context
+	name, topic    string
+	network        network
+	admin          *kgo.Client
+	controller     *client.Client
+	leader         int32
+	warnings       io.Writer
+	pendingWarning *time.Timer // runs while the leader is isolated
 }
 
 // Run starts a cluster in fresh scratch directories, creates the topic, calls experiment and kills the brokers. The
-// experiment's context expires after a minute.
+// experiment's context expires after a minute, and [context.Cause] then gives the likely reason.
 func Run(name, topic string, experiment func(context.Context, *Cluster) error) error {
 	c := &Cluster{name: name, topic: topic, leader: 2, warnings: os.Stderr}
 	defer c.stop()
 	c.start()
-	ctx, cancel := context.WithTimeout(context.Background(), runTimeout)
+	ctx, cancel := context.WithTimeoutCause(context.Background(), runTimeout, errTimeout)
 	defer cancel()
 	c.ctx = ctx
 	c.createTopic(ctx)
@@ -85,6 +90,7 @@ func (c *Cluster) start() {
 }
 
 func (c *Cluster) stop() {
+	c.cancelWarning()
 	if c.admin != nil {
 		c.admin.Close()
 		c.controller.Close()
@@ -161,11 +167,22 @@ func (c *Cluster) AwaitFullISR(ctx context.Context) {
 }
 
 // Isolate drops all traffic between a broker and the other two. Clients still reach it. Isolating a follower
-// blocks every commit, so Isolate warns of that.
+// blocks every commit, so Isolate warns of that. So does an isolated leader that is never killed; that warning comes after ten seconds.
 func (c *Cluster) Isolate(id int32) {
+	c.cancelWarning()
 	c.network.isolated.Store(id)
 	if id != c.leader {
 		c.warnf("broker %d is a follower, and without a lag timeout it stays in the ISR: nothing is committed until Heal", id)
+		return
+	}
+	c.pendingWarning = time.AfterFunc(isolationWarning, func() {
+		c.warnf("broker %d is isolated but still leads, since no timeout starts an election here: nothing is committed until Kill or Heal", id)
+	})
+}
+
+func (c *Cluster) cancelWarning() {
+	if c.pendingWarning != nil {
+		c.pendingWarning.Stop()
 	}
 }
 
@@ -174,7 +191,10 @@ func (c *Cluster) warnf(format string, args ...any) {
 }
 
 // Heal ends the network partition.
-func (c *Cluster) Heal() { c.network.isolated.Store(0) }
+func (c *Cluster) Heal() {
+	c.cancelWarning()
+	c.network.isolated.Store(0)
+}
 
 // Leader returns the partition's leader.
 func (c *Cluster) Leader() int32 { return c.leader }
@@ -189,6 +209,7 @@ func (c *Cluster) Kill(id int32) {
 	if id != c.leader {
 		return
 	}
+	c.cancelWarning()
 	c.await(c.ctx, "a new leader", func() error {
 		reply, err := c.controller.Failover(c.ctx, c.topic, 0)
 		if err == nil {
@@ -199,7 +220,12 @@ func (c *Cluster) Kill(id int32) {
 }
 
 // Restart starts a killed broker on its old data directory and ports.
-func (c *Cluster) Restart(id int32) { c.network.addresses.Store(id, lab.RestartBroker(c.process(id))) }
+func (c *Cluster) Restart(id int32) {
+	if _, running := c.network.addresses.Load(id); running {
+		c.warnf("broker %d was not stopped with Kill, so no other leader has been elected", id)
+	}
+	c.network.addresses.Store(id, lab.RestartBroker(c.process(id)))
+}
 
 func (c *Cluster) readSegment(id int32) ([]byte, error) {
 	return os.ReadFile(filepath.Join(lab.Dir(c.process(id)), "data", "topics", c.topic, "partition-000000", commitlog.SegmentName(0)+".log"))

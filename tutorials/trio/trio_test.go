@@ -7,6 +7,7 @@ import (
 	"io"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -45,6 +46,22 @@ func TestWaitsThatCannotEndAreExplained(t *testing.T) {
 		require.Contains(t, warnings.String(), "broker 3 is still isolated")
 		return nil
 	}))
+}
+
+func TestLeaderThatStaysIsolatedIsExplained(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var warnings strings.Builder
+		c := &Cluster{leader: 2, warnings: &warnings}
+		c.Isolate(2)
+		c.Heal()
+		time.Sleep(runTimeout)
+		require.Empty(t, warnings.String())
+
+		c.Isolate(2)
+		time.Sleep(isolationWarning)
+		synctest.Wait()
+		require.Contains(t, warnings.String(), "broker 2 is isolated but still leads")
+	})
 }
 
 // The pause outlasts the failure detector, which would end the lease of a leader under the default controller.
