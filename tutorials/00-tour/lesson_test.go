@@ -3,159 +3,67 @@
 package lesson
 
 import (
-	"context"
 	"fmt"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
-	"logbook/engine/client"
 	"logbook/engine/lab"
-	"logbook/engine/lab/film"
-	"logbook/engine/record"
-	"logbook/engine/stream"
+	"logbook/engine/lab/stage"
+	"logbook/engine/replica"
 	"logbook/tutorials/weave/cell"
 )
 
 func TestMain(m *testing.M) {
 	cell.Main(m, []*cell.Cell{
-		{Number: 1, Body: cell01, Source: "README.md:56", Want: "stored at offsets [0 1 2]"},
-		{Number: 2, Body: cell02, Source: "README.md:84", Want: `board:   ["DTW to LAS" "HNL to SFO" "LAS to OAK"]
-billing: ["HNL to SFO" "LAS to OAK"]`},
-		{Number: 3, Body: cell03, Source: "README.md:109", Want: `after the restart: ["DTW to LAS" "HNL to SFO" "LAS to OAK"]
-new records get offsets [3 4 5]`},
-		{Number: 5, Body: cell05, Source: "README.md:256", Want: "Playground: sandbox"},
-		{Number: 6, Changes: 2, Fails: false, Body: cellBodyChange1, Source: "README.md:200", Want: "billing: []"},
-		{Number: 7, Changes: 3, Fails: false, Body: cellBodyChange2, Source: "README.md:219", Want: `after the restart: []
-new records get offsets [0 1 2]`},
+		{Number: 1, Body: cell01, Source: "README.md:48", Want: `DTW-LAS is acknowledged at offset 0 after 0s
+HNL-SFO is acknowledged at offset 1 after 0s
+a consumer reads [DTW-LAS]
+broker 1  down      0:DTW-LAS  1:HNL-SFO
+broker 2  leader    0:DTW-LAS
+broker 3  follower  0:DTW-LAS
+high watermark 1`},
+		{Number: 3, Changes: 1, Fails: false, Body: cellBodyChange1, Source: "README.md:80", Want: "a consumer reads [DTW-LAS HNL-SFO]"},
 	})
 }
 
-//line README.md:34
-var ctx = context.Background()
+//line README.md:33
+var flights = stage.Partition{Topic: "flights"}
 
-// openFlights connects to a broker and opens the topic "flights", creating it if needed.
-//
-//line README.md:36
-func openFlights(address string) *stream.TopicHandle {
-	options := client.Options{Brokers: []string{address}, Patience: 5 * time.Second} // how long to retry
-	conn := lab.Must(client.Dial(options))
-	return lab.Must(conn.OpenTopic(ctx, "flights", 1, nil)) // one log, default settings
-}
-
-//line README.md:43
-var departures = []string{"DTW to LAS", "HNL to SFO", "LAS to OAK"}
-
-// produce appends the departures and returns the offsets that the broker assigned.
-//
-//line README.md:45
-func produce(address string) (offsets []int64) {
-	flights := openFlights(address)
-	for _, text := range departures {
-		stored := lab.Must(flights.Append(ctx, record.Record{Value: []byte(text)}))
-		offsets = append(offsets, stored.Offset)
+//line README.md:35
+func leaderFails(acks replica.Acks) *stage.Stage {
+	cluster := stage.Open(stage.Options{Brokers: 3})
+	cluster.CreateTopic("flights", 1, 3) // one log, three copies
+	for _, flight := range []string{"DTW-LAS", "HNL-SFO"} {
+		offset, took, err := cluster.Produce(1, flights, acks, flight) // to broker 1
+		lab.Check(err)
+		fmt.Println(flight, "is acknowledged at offset", offset, "after", took)
 	}
-	return offsets
+	cluster.PowerOff(1)
+	return cluster
 }
 
 func cell01() {
-//line README.md:56
-	address := lab.StartBroker("00-tour") // a separate process, with an empty data directory
-	defer lab.StopBroker("00-tour")
-	fmt.Println("stored at offsets", produce(address))
+//line README.md:48
+	cluster := leaderFails(stage.AcksLeader)
+	fmt.Println("a consumer reads", cluster.Read(flights))
+	cluster.Show(flights)
 }
 
-//line README.md:56
-func TestWriteThreeRecords(t *testing.T) { cell.Run(t, 1) }
+//line README.md:48
+func TestLoseARecord(t *testing.T) { cell.Run(t, 1) }
 
-//line README.md:75
-func consume(address string, offset int64) (values []string) {
-	for r, err := range openFlights(address).Records(ctx, 0, offset) { // 0 is the topic's only log
-		lab.Check(err)
-		values = append(values, string(r.Value))
-	}
-	return values
+//line README.md:112
+func TestL00_AcksAllKeepsAnAcknowledgedRecord(t *testing.T) {
+	require.Contains(t, leaderFails(stage.AcksAll).Read(flights), "HNL-SFO")
+	require.NotContains(t, leaderFails(stage.AcksLeader).Read(flights), "HNL-SFO", "control: without waiting it is lost")
 }
 
-func cell02() {
-//line README.md:84
-	address := lab.StartBroker("00-tour")
-	defer lab.StopBroker("00-tour")
-	produce(address)
-	fmt.Printf("board:   %q\n", consume(address, 0))
-	fmt.Printf("billing: %q\n", consume(address, 1))
-}
-
-//line README.md:84
-func TestReadThem(t *testing.T) { cell.Run(t, 2) }
-
-func cell03() {
-//line README.md:109
-	address := lab.StartBroker("00-tour")
-	defer lab.StopBroker("00-tour")
-	produce(address)
-
-	lab.KillBroker("00-tour")
-	lab.RestartBroker("00-tour")
-
-	fmt.Printf("after the restart: %q\n", consume(address, 0))
-	fmt.Println("new records get offsets", produce(address))
-}
-
-//line README.md:109
-func TestKillTheBroker(t *testing.T) { cell.Run(t, 3) }
-
-//line README.md:145
-func TestL00_RecordsSurviveAKilledBroker(t *testing.T) {
-	produce(lab.StartBroker("00-test"))
-	defer lab.StopBroker("00-test")
-	lab.KillBroker("00-test")
-	require.Equal(t, departures, consume(lab.RestartBroker("00-test"), 0))
-
-	require.Empty(t, consume(lab.StartBroker("00-test"), 0), "control: without its files")
-}
-
-//line README.md:154
-func TestL00_ReadingRemovesNothing(t *testing.T) {
-	address := lab.StartBroker("00-test")
-	defer lab.StopBroker("00-test")
-	produce(address)
-	require.Equal(t, departures, consume(address, 0), "the first reader")
-	require.Equal(t, departures, consume(address, 0), "the second reader")
-}
-
-func cell05() {
-//line README.md:256
-	film.Playground("sandbox")
-}
-
-//line README.md:256
-func TestTheRoadAhead(t *testing.T) { cell.Run(t, 5) }
-
-//line README.md:83
+//line README.md:47
 func cellBodyChange1() {
-	address := lab.StartBroker("00-tour")
-	defer lab.StopBroker("00-tour")
-	produce(address)
-	fmt.Printf("board:   %q\n", consume(address, 0))
-	fmt.Printf("billing: %q\n", consume(address, 3))
+	cluster := leaderFails(stage.AcksAll)
+	fmt.Println("a consumer reads", cluster.Read(flights))
+	cluster.Show(flights)
 }
 
-//line README.md:200
-func TestChange1(t *testing.T) { cell.Run(t, 6) }
-
-//line README.md:108
-func cellBodyChange2() {
-	address := lab.StartBroker("00-tour")
-	defer lab.StopBroker("00-tour")
-	produce(address)
-
-	lab.KillBroker("00-tour")
-	address = lab.StartBroker("00-tour")
-
-	fmt.Printf("after the restart: %q\n", consume(address, 0))
-	fmt.Println("new records get offsets", produce(address))
-}
-
-//line README.md:219
-func TestChange2(t *testing.T) { cell.Run(t, 7) }
+//line README.md:80
+func TestChange1(t *testing.T) { cell.Run(t, 3) }

@@ -12,7 +12,6 @@ import (
 	"logbook/engine/lab"
 	"logbook/engine/lab/film"
 	"logbook/engine/lab/stage"
-	"logbook/engine/replica"
 	"logbook/tutorials/grade"
 	"logbook/tutorials/storyboard"
 	"logbook/tutorials/trial"
@@ -30,9 +29,25 @@ func TestMain(m *testing.M) {
    broker 2  follower           HW 2  0:DTW-ATL  1:ORD-LGA
    broker 3  leader, ISR [2 3]  HW 1  0:DTW-ATL`},
 		{Number: 3, Body: cell03, Source: "README.md:180", Want: "NOT STARTED: write highWatermark"},
-		{Number: 4, Body: cell04, Source: "README.md:222", Want: "NOT STARTED: write highWatermark, then run this cell again"},
-		{Number: 5, Body: cell05, Source: "README.md:235", Want: "NOT STARTED: write highWatermark, then run this cell again"},
-		{Number: 6, Body: cell06, Source: "README.md:254", Want: `1. A consumer reads [DTW-ATL]
+		{Number: 4, Body: cell04, Source: "README.md:222", Want: `LOST: a consumer has read ORD-LGA at offset 1,
+but the new leader, broker 2, does not have it.
+1. Every live replica stores DTW-ATL, and it is acknowledged
+   highWatermark([1 0 0]) returned 1
+2. Broker 1 stores ORD-LGA, and it is acknowledged
+   highWatermark([2 1 1]) returned 2
+3. Broker 3 keeps fetching
+   highWatermark([2 1 2]) returned 2
+   broker 1  leader, ISR [1 2 3]  HW 2  0:DTW-ATL  1:ORD-LGA
+   broker 2  follower             HW 1  0:DTW-ATL
+   broker 3  follower             HW 2  0:DTW-ATL  1:ORD-LGA
+4. Broker 1 is killed. Broker 2 is elected
+   highWatermark([1 0]) returned 1
+   broker 1  down               HW 2  0:DTW-ATL  1:ORD-LGA
+   broker 2  leader, ISR [2 3]  HW 1  0:DTW-ATL
+   broker 3  follower           HW 2  0:DTW-ATL  1:ORD-LGA`},
+		{Number: 5, Body: cell05, Source: "README.md:277", Want: "NOT STARTED: write highWatermark, then run this cell again"},
+		{Number: 6, Body: cell06, Source: "README.md:286", Want: "NOT STARTED: write highWatermark, then run this cell again"},
+		{Number: 7, Body: cell07, Source: "README.md:305", Want: `1. A consumer reads [DTW-ATL]
    broker 1  leader, ISR [1 2 3]  HW 1  0:DTW-ATL  1:ORD-LGA
    broker 2  follower             HW 1  0:DTW-ATL  1:ORD-LGA
    broker 3  follower             HW 1  0:DTW-ATL
@@ -40,35 +55,16 @@ func TestMain(m *testing.M) {
    broker 1  down               HW 1  0:DTW-ATL  1:ORD-LGA
    broker 2  follower           HW 1  0:DTW-ATL  1:ORD-LGA
    broker 3  leader, ISR [2 3]  HW 1  0:DTW-ATL`},
-		{Number: 8, Body: cell08, Source: "README.md:344", Want: `acknowledged after 2ms
-broker 1  log end offset 1
-broker 1 → broker 2: offset 0
-broker 2  log end offset 1
-broker 1 → broker 3: offset 0
-broker 3  log end offset 1
-broker 2 → broker 1: fetch 1, last epoch 0
-broker 3 → broker 1: fetch 1, last epoch 0
-broker 1  acknowledges offset 0`},
-		{Number: 9, Body: cell09, Source: "README.md:398", Want: `a consumer reads [DTW-ATL]
-broker 1  leader              0:DTW-ATL  1:ORD-LGA
-broker 2  follower            0:DTW-ATL  1:ORD-LGA
-broker 3  follower, isolated  0:DTW-ATL
-high watermark 1`},
-		{Number: 11, Body: cell11, Source: "README.md:462", Want: `delay   0 ms: the write takes   2 ms, ISR [1 2 3]
+		{Number: 9, Body: cell09, Source: "README.md:403", Want: `delay   0 ms: the write takes   2 ms, ISR [1 2 3]
 delay 100 ms: the write takes 202 ms, ISR [1 2 3]
 delay 150 ms: the write takes 252 ms, ISR [1 2]
 delay 150 ms: the write takes   2 ms, ISR [1 2]
 after the network recovers: ISR [1 2 3]`},
-		{Number: 12, Body: cell12, Source: "README.md:508", Want: `min.insync.replicas=1: log [BOS-DCA], error: <nil>
+		{Number: 10, Body: cell10, Source: "README.md:449", Want: `min.insync.replicas=1: log [BOS-DCA], error: <nil>
 min.insync.replicas=2: log [], error: replica: not enough in-sync replicas: have 1 (ISR [1]), need 2; nothing was stored`},
-		{Number: 14, Body: cell14, Source: "README.md:666", Want: "Playground: sandbox"},
-		{Number: 15, Changes: 5, Fails: false, Body: cellBodyChange1, Source: "README.md:594", Want: `LOST: … of 40 random schedules end this way. In the shortest,
-… Broker 1 is killed. Broker 2 is elected`},
-		{Number: 16, Changes: 9, Fails: false, Body: cellBodyChange2, Source: "README.md:614", Want: `a consumer reads [DTW-ATL ORD-LGA]
-high watermark 2`},
-		{Number: 17, Changes: 8, Fails: false, Body: cellBodyChange3, Source: "README.md:634", Want: `acknowledged after 2ms
-broker 3 → broker 2: fetch 1, last epoch 1
-broker 2  acknowledges offset 0`},
+		{Number: 11, Body: cell11, Source: "README.md:510", Want: "Playground: sandbox"},
+		{Number: 12, Changes: 4, Fails: false, Body: cellBodyChange1, Source: "README.md:254", Want: `LOST: a consumer has read ORD-LGA at offset 1,
+…highWatermark([2 1 2]) returned 2`},
 	})
 }
 
@@ -209,33 +205,41 @@ func TestExerciseWhatIsSafeToCommit(t *testing.T) { cell.Run(t, 3) }
 
 func cell04() {
 //line README.md:222
-	trial.HighWatermark(highWatermark).Replay().Show()
+	trial.HighWatermark(leaderHasIt).Replay().Show()
 }
 
 //line README.md:222
 func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 4) }
 
 func cell05() {
-//line README.md:235
+//line README.md:277
+	trial.HighWatermark(highWatermark).Replay().Show()
+}
+
+//line README.md:277
+func TestYourCodeInTheEngine2(t *testing.T) { cell.Run(t, 5) }
+
+func cell06() {
+//line README.md:286
 	trial.HighWatermark(highWatermark).Search(40).Show()
 }
 
-//line README.md:235
-func TestYourCodeInTheEngine2(t *testing.T) { cell.Run(t, 5) }
+//line README.md:286
+func TestYourCodeInTheEngine3(t *testing.T) { cell.Run(t, 6) }
 
-//line README.md:251
+//line README.md:302
 func wholeISRHasIt(ends []int) int { return slices.Min(ends) }
 
-func cell06() {
-//line README.md:254
+func cell07() {
+//line README.md:305
 	_, _, story := leaderDies(wholeISRHasIt)
 	story.Show()
 }
 
-//line README.md:254
-func TestFixIt(t *testing.T) { cell.Run(t, 6) }
-
 //line README.md:305
+func TestFixIt(t *testing.T) { cell.Run(t, 7) }
+
+//line README.md:358
 func TestL09_CommittedRecordsSurviveTheLeader(t *testing.T) {
 	before, after, _ := leaderDies(wholeISRHasIt)
 	require.Equal(t, []string{"DTW-ATL"}, before)
@@ -252,12 +256,12 @@ func TestL09_CommittedRecordsSurviveTheLeader(t *testing.T) {
 	require.Equal(t, trial.Lost, trial.HighWatermark(majorityHasIt).Replay().Verdict, "control: real brokers lose it too")
 }
 
-//line README.md:333
+//line README.md:392
 var flights = stage.Partition{Topic: "flights", ID: 0}
 
 // open starts a cluster, of three brokers by default. The partition is on brokers 1, 2 and 3, and broker 1 leads.
 //
-//line README.md:335
+//line README.md:394
 func open(options stage.Options) *stage.Stage {
 	const partitions, replicationFactor = 1, 3
 	s := stage.Open(options)
@@ -265,65 +269,8 @@ func open(options stage.Options) *stage.Stage {
 	return s
 }
 
-func cell08() {
-//line README.md:344
-	s := open(stage.Options{})
-	s.Watch() // record messages from here on
-	_, took, err := s.Produce(s.Leader(flights), flights, stage.AcksAll, "DTW-ATL")
-	lab.Check(err)
-	fmt.Println("acknowledged after", took)
-	s.ShowRecords()
-}
-
-//line README.md:344
-func TestOneWriteMessageByMessage(t *testing.T) { cell.Run(t, 8) }
-
-//line README.md:388
-func isolateFollower(options stage.Options) *stage.Stage {
-	s := open(options)
-	s.Produce(s.Leader(flights), flights, stage.AcksAll, "DTW-ATL")
-	s.Cut(3)
-	s.Produce(s.Leader(flights), flights, stage.AcksLeader, "ORD-LGA") // acks=1
-	s.Run(20 * time.Millisecond)
-	return s
-}
-
 func cell09() {
-//line README.md:398
-	s := isolateFollower(stage.Options{})
-	fmt.Println("a consumer reads", s.Read(flights))
-	s.Show(flights)
-}
-
-//line README.md:398
-func TestOneWriteMessageByMessage2(t *testing.T) { cell.Run(t, 9) }
-
-//line README.md:431
-func TestL09_TheNextFetchConfirmsAWrite(t *testing.T) {
-	for _, acks := range []replica.Acks{stage.AcksAll, stage.AcksLeader} {
-		s := open(stage.Options{})
-		write := s.Send(1, flights, acks, "DTW-ATL") // like Produce, but does not wait
-		s.Until(func() bool { return len(s.Held(2, flights)) == 1 && len(s.Held(3, flights)) == 1 })
-		if acks == stage.AcksLeader {
-			require.True(t, write.Done, "control: without acks=all the leader does not wait")
-			continue
-		}
-		require.False(t, write.Done, "all three have the record, but the next fetches are still in flight")
-		s.Until(func() bool { return write.Done })
-		require.NoError(t, write.Err)
-	}
-}
-
-//line README.md:446
-func TestL09_ConsumersSeeOnlyCommittedRecords(t *testing.T) {
-	require.Equal(t, []string{"DTW-ATL"}, isolateFollower(stage.Options{}).Read(flights))
-
-	naive := stage.Options{Design: stage.ShowBelow(slices.Max[[]int64])} // the engine with leaderHasIt
-	require.Contains(t, isolateFollower(naive).Read(flights), "ORD-LGA", "control: without rule 1 it is visible")
-}
-
-func cell11() {
-//line README.md:462
+//line README.md:403
 	s := open(stage.Options{LagTimeout: 250 * time.Millisecond})
 	for _, delay := range []time.Duration{0, 100, 150, 150} {
 		s.Slow(3, delay*time.Millisecond)
@@ -336,65 +283,38 @@ func cell11() {
 	fmt.Println("after the network recovers: ISR", s.ISR(flights))
 }
 
-//line README.md:462
-func TestASlowFollower(t *testing.T) { cell.Run(t, 11) }
+//line README.md:403
+func TestASlowFollower(t *testing.T) { cell.Run(t, 9) }
 
-//line README.md:497
+//line README.md:438
 func writeAlone(minInSync int) ([]string, error) {
 	// The controller needs a majority of the brokers to be up, so this cluster has two spare ones.
 	s := open(stage.Options{Brokers: 5, MinInSync: minInSync})
-	s.KillProcess(2) // kill -9; s.Kill would simulate a power failure
+	s.KillProcess(2) // kill -9; s.PowerOff would simulate a power failure
 	s.KillProcess(3)
 	s.Until(func() bool { return len(s.ISR(flights)) == 1 })
 	_, _, err := s.Produce(1, flights, stage.AcksAll, "BOS-DCA")
 	return s.Held(1, flights), err
 }
 
-func cell12() {
-//line README.md:508
+func cell10() {
+//line README.md:449
 	for _, minInSync := range []int{1, 2} {
 		log, err := writeAlone(minInSync)
 		fmt.Printf("min.insync.replicas=%d: log %v, error: %v\n", minInSync, log, err)
 	}
 }
 
-//line README.md:508
-func TestHowSmallMayTheISRGet(t *testing.T) { cell.Run(t, 12) }
+//line README.md:449
+func TestHowSmallMayTheISRGet(t *testing.T) { cell.Run(t, 10) }
 
-//line README.md:529
-func TestL09_ASlowFollowerLeavesTheISRAndRejoins(t *testing.T) {
-	slowWrite := func(lagTimeout time.Duration) *stage.Stage {
-		s := open(stage.Options{LagTimeout: lagTimeout})
-		s.Slow(3, 150*time.Millisecond)
-		s.Produce(1, flights, stage.AcksAll, "DTW-ATL")
-		return s
-	}
-	s := slowWrite(250 * time.Millisecond)
-	require.Equal(t, []stage.BrokerID{1, 2}, s.ISR(flights))
-	s.Heal()
-	s.Run(2 * time.Second)
-	require.Len(t, s.ISR(flights), 3)
-
-	require.Len(t, slowWrite(time.Hour).ISR(flights), 3, "control: without the timeout the write waits for broker 3")
-}
-
-//line README.md:545
-func TestL09_MinInSyncRejectsASingleCopy(t *testing.T) {
-	log, err := writeAlone(2)
-	require.ErrorAs(t, err, new(*replica.NotEnoughReplicasError))
-	require.Empty(t, log)
-
-	_, err = writeAlone(1)
-	require.NoError(t, err, "control: without the minimum one copy is enough")
-}
-
-func cell14() {
-//line README.md:666
+func cell11() {
+//line README.md:510
 	film.Playground("sandbox")
 }
 
-//line README.md:666
-func TestTryItYourself(t *testing.T) { cell.Run(t, 14) }
+//line README.md:510
+func TestTryItYourself(t *testing.T) { cell.Run(t, 11) }
 
 //line README.md:205
 func smallestEnd(ends []int) int { return slices.Min(ends) }
@@ -402,51 +322,11 @@ func smallestEnd(ends []int) int { return slices.Min(ends) }
 //line README.md:207
 func TestAnswer(t *testing.T) { require.NoError(t, grade.HighWatermark(smallestEnd)) }
 
-//line README.md:175
-func highWatermarkChange1(ends []int) int {
-	return slices.Sorted(slices.Values(ends))[(len(ends)-1)/2]
-}
-
-//line README.md:234
+//line README.md:221
 func cellBodyChange1() {
-	trial.HighWatermark(highWatermarkChange1).Search(40).Show()
+	majority := func(ends []int) int { return slices.Sorted(slices.Values(ends))[(len(ends)-1)/2] }
+	trial.HighWatermark(majority).Replay().Show()
 }
 
-//line README.md:594
-func TestChange1(t *testing.T) { cell.Run(t, 15) }
-
-//line README.md:388
-func isolateFollowerChange2(options stage.Options) *stage.Stage {
-	s := open(options)
-	s.Produce(s.Leader(flights), flights, stage.AcksAll, "DTW-ATL")
-	s.Cut(3)
-	s.Produce(s.Leader(flights), flights, stage.AcksLeader, "ORD-LGA") // acks=1
-	s.Run(2 * time.Second)
-	return s
-}
-
-//line README.md:397
-func cellBodyChange2() {
-	s := isolateFollowerChange2(stage.Options{})
-	fmt.Println("a consumer reads", s.Read(flights))
-	s.Show(flights)
-}
-
-//line README.md:614
-func TestChange2(t *testing.T) { cell.Run(t, 16) }
-
-//line README.md:343
-func cellBodyChange3() {
-	s := open(stage.Options{})
-	s.KillProcess(1)
-	leader := s.UntilLed(flights, 1) // any leader but broker 1
-	s.Run(20 * time.Millisecond)
-	s.Watch()
-	_, took, err := s.Produce(leader, flights, stage.AcksAll, "DTW-ATL")
-	lab.Check(err)
-	fmt.Println("acknowledged after", took)
-	s.ShowRecords()
-}
-
-//line README.md:634
-func TestChange3(t *testing.T) { cell.Run(t, 17) }
+//line README.md:254
+func TestChange1(t *testing.T) { cell.Run(t, 12) }

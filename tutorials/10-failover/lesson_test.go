@@ -9,12 +9,9 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-	"logbook/engine/controller"
 	"logbook/engine/lab"
 	"logbook/engine/lab/film"
 	"logbook/engine/lab/stage"
-	"logbook/engine/replica"
-	"logbook/engine/service"
 	"logbook/tutorials/grade"
 	"logbook/tutorials/model"
 	"logbook/tutorials/storyboard"
@@ -24,7 +21,7 @@ import (
 
 func TestMain(m *testing.M) {
 	cell.Main(m, []*cell.Cell{
-		{Number: 1, Body: cell01, Source: "README.md:84", Want: `1. Broker 2 has committed [DTW-ATL LAX-SJC]
+		{Number: 1, Body: cell01, Source: "README.md:60", Want: `1. Broker 2 has committed [DTW-ATL LAX-SJC]
    broker 1  down                        HW 1  0:DTW-ATL(e0)  1:BOS-DCA(e0)  2:JFK-MIA(e0)
    broker 2  leader, ISR [2 3], epoch 1  HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
    broker 3  follower, epoch 1           HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
@@ -32,10 +29,34 @@ func TestMain(m *testing.M) {
    broker 1  leader, ISR [1 3], epoch 2  HW 3  0:DTW-ATL(e0)  1:BOS-DCA(e0)  2:JFK-MIA(e0)
    broker 2  down                        HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
    broker 3  follower, epoch 2           HW 3  0:DTW-ATL(e0)  1:LAX-SJC(e1)  2:JFK-MIA(e0)`},
-		{Number: 2, Body: cell02, Source: "README.md:135", Want: "NOT STARTED: write chooseLeader"},
-		{Number: 3, Body: cell03, Source: "README.md:183", Want: "NOT STARTED: write chooseLeader, then run this cell again"},
-		{Number: 4, Body: cell04, Source: "README.md:194", Want: "NOT STARTED: write chooseLeader, then run this cell again"},
-		{Number: 5, Body: cell05, Source: "README.md:222", Want: `1. Broker 2 has committed [DTW-ATL LAX-SJC]
+		{Number: 2, Body: cell02, Source: "README.md:111", Want: "NOT STARTED: write chooseLeader"},
+		{Number: 3, Body: cell03, Source: "README.md:168", Want: `LOST: a consumer has read LAX-SJC at offset 1,
+but the new leader, broker 1, has BOS-DCA there.
+1. Every live replica stores DTW-ATL, and it is acknowledged
+2. Broker 1 stores BOS-DCA
+3. Broker 1 stores JFK-MIA
+   broker 1  leader, ISR [1 2 3], epoch 0  HW 1  0:DTW-ATL(e0)  1:BOS-DCA(e0)  2:JFK-MIA(e0)
+   broker 2  follower, epoch 0             HW 1  0:DTW-ATL(e0)
+   broker 3  follower, epoch 0             HW 1  0:DTW-ATL(e0)
+4. Broker 1 is killed. Broker 2 is elected
+   chooseLeader([{ID:1 Alive:false InSync:true LogEndOffset:3}
+       {ID:2 Alive:true InSync:true LogEndOffset:1}
+       {ID:3 Alive:true InSync:true LogEndOffset:1}]) returned 2
+5. Every live replica stores LAX-SJC, and it is acknowledged
+6. Broker 1 restarts
+   broker 1  follower, epoch 1           HW 0  0:DTW-ATL(e0)  1:BOS-DCA(e0)  2:JFK-MIA(e0)
+   broker 2  leader, ISR [2 3], epoch 1  HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
+   broker 3  follower, epoch 1           HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
+7. Broker 2 is killed. Broker 1 is elected
+   chooseLeader([{ID:1 Alive:true InSync:false LogEndOffset:3}
+       {ID:2 Alive:false InSync:true LogEndOffset:2}
+       {ID:3 Alive:true InSync:true LogEndOffset:2}]) returned 1
+   broker 1  leader, ISR [1], epoch 2  HW 3  0:DTW-ATL(e0)  1:BOS-DCA(e0)  2:JFK-MIA(e0)
+   broker 2  down                      HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
+   broker 3  follower, epoch 2         HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)`},
+		{Number: 4, Body: cell04, Source: "README.md:210", Want: "NOT STARTED: write chooseLeader, then run this cell again"},
+		{Number: 5, Body: cell05, Source: "README.md:221", Want: "NOT STARTED: write chooseLeader, then run this cell again"},
+		{Number: 6, Body: cell06, Source: "README.md:249", Want: `1. Broker 2 has committed [DTW-ATL LAX-SJC]
    broker 1  down                        HW 1  0:DTW-ATL(e0)  1:BOS-DCA(e0)  2:JFK-MIA(e0)
    broker 2  leader, ISR [2 3], epoch 1  HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
    broker 3  follower, epoch 1           HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
@@ -43,7 +64,7 @@ func TestMain(m *testing.M) {
    broker 1  follower, epoch 2         HW 1  0:DTW-ATL(e0)  1:BOS-DCA(e0)  2:JFK-MIA(e0)
    broker 2  down                      HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
    broker 3  leader, ISR [3], epoch 2  HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)`},
-		{Number: 6, Body: cell06, Source: "README.md:278", Want: `1. The response from epoch 0 has reached broker 3
+		{Number: 7, Body: cell07, Source: "README.md:305", Want: `1. The response from epoch 0 has reached broker 3
    broker 1  down                        HW 1  0:DTW-ATL(e0)  1:BOS-DCA(e0)
    broker 2  leader, ISR [2 3], epoch 1  HW 1  0:DTW-ATL(e0)
    broker 3  follower, epoch 1           HW 1  0:DTW-ATL(e0)  1:BOS-DCA(e0)
@@ -53,36 +74,15 @@ func TestMain(m *testing.M) {
 3. Now a consumer reads [DTW-ATL BOS-DCA]
    broker 2  down                      HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
    broker 3  leader, ISR [3], epoch 2  HW 2  0:DTW-ATL(e0)  1:BOS-DCA(e0)`},
-		{Number: 7, Body: cell07, Source: "README.md:314", Want: `1. The response from epoch 0 has reached broker 3
-   broker 1  down                        HW 1  0:DTW-ATL(e0)  1:BOS-DCA(e0)
-   broker 2  leader, ISR [2 3], epoch 1  HW 1  0:DTW-ATL(e0)
-   broker 3  follower, epoch 1           HW 1  0:DTW-ATL(e0)
-2. Broker 2 has committed [DTW-ATL LAX-SJC]
-   broker 2  leader, ISR [2 3], epoch 1  HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
-   broker 3  follower, epoch 1           HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
-3. Now a consumer reads [DTW-ATL LAX-SJC]
-   broker 2  down                      HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
-   broker 3  leader, ISR [3], epoch 2  HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)`},
-		{Number: 8, Body: cell08, Source: "README.md:382", Want: `delivered in epoch 0: broker 3 has [DTW-ATL BOS-DCA]
-delivered in epoch 1: broker 3 has [DTW-ATL]`},
-		{Number: 10, Body: cell10, Source: "README.md:473", Want: `acks=all: BOS-DCA acknowledged: false - a consumer reads [DTW-ATL LAX-SJC]
-acks=1:   BOS-DCA acknowledged: true  - a consumer reads [DTW-ATL LAX-SJC]
-broker 1  down      0:DTW-ATL  1:BOS-DCA
-broker 2  leader    0:DTW-ATL  1:LAX-SJC
-broker 3  follower  0:DTW-ATL  1:LAX-SJC
-high watermark 2`},
-		{Number: 11, Body: cell11, Source: "README.md:530", Want: `unclean=false  broker 3 is elected: false  in the end a consumer reads [DTW-ATL SEA-SFO]
+		{Number: 8, Body: cell08, Source: "README.md:341", Want: "a consumer reads [DTW-ATL LAX-SJC]"},
+		{Number: 10, Body: cell10, Source: "README.md:444", Want: `unclean=false  broker 3 is elected: false  in the end a consumer reads [DTW-ATL SEA-SFO]
 unclean=true   broker 3 is elected: true   in the end a consumer reads [DTW-ATL]`},
-		{Number: 13, Body: cell13, Source: "README.md:698", Want: "Playground: unclean-election"},
-		{Number: 14, Changes: 3, Fails: false, Body: cellBodyChange1, Source: "README.md:625", Want: `LOST: a consumer has read SEA-SFO at offset 1,
-but the new leader, broker 3, does not have it.`},
-		{Number: 15, Changes: 7, Fails: false, Body: cellBodyChange2, Source: "README.md:651", Want: "3. Now a consumer reads [DTW-ATL BOS-DCA]"},
-		{Number: 16, Changes: 11, Fails: false, Body: cellBodyChange3, Source: "README.md:672", Want: `unclean=false … reads [DTW-ATL SEA-SFO]
-unclean=true … reads [DTW-ATL SEA-SFO]`},
+		{Number: 11, Body: cell11, Source: "README.md:507", Want: "Playground: unclean-election"},
+		{Number: 12, Changes: 8, Fails: false, Body: cellBodyChange1, Source: "README.md:353", Want: "a consumer reads [DTW-ATL BOS-DCA]"},
 	})
 }
 
-//line README.md:55
+//line README.md:31
 func longestLog(c *model.Controller) (best *model.Replica) {
 	for _, r := range c.Replicas {
 		if !r.Down && (best == nil || len(r.Log) > len(best.Log)) {
@@ -94,7 +94,7 @@ func longestLog(c *model.Controller) (best *model.Replica) {
 
 // twoFailovers returns what a consumer reads at the end.
 //
-//line README.md:64
+//line README.md:40
 func twoFailovers(choose func(*model.Controller) *model.Replica) (read []string, story storyboard.Story) {
 	c, b1, b2, b3 := model.NewCluster(model.Rules{})
 	b1.Append("BOS-DCA")
@@ -114,12 +114,12 @@ func twoFailovers(choose func(*model.Controller) *model.Replica) (read []string,
 }
 
 func cell01() {
-//line README.md:84
+//line README.md:60
 	_, story := twoFailovers(longestLog)
 	story.Show()
 }
 
-//line README.md:84
+//line README.md:60
 func TestElectTheLongestLog(t *testing.T) { cell.Run(t, 1) }
 
 // There is a grade.Candidate for every replica, including the dead leader:
@@ -131,36 +131,54 @@ func TestElectTheLongestLog(t *testing.T) { cell.Run(t, 1) }
 //		LogEndOffset int
 //	}
 //
-//line README.md:122
+//line README.md:98
 func chooseLeader(candidates []grade.Candidate) int {
 	panic(lab.YourTurn("write chooseLeader"))
 }
 
 func cell02() {
-//line README.md:135
+//line README.md:111
 	lab.Grade(func() error { return grade.Election(chooseLeader) })
 }
 
-//line README.md:135
+//line README.md:111
 func TestExerciseChooseTheLeader(t *testing.T) { cell.Run(t, 2) }
 
-func cell03() {
-//line README.md:183
-	trial.Election(chooseLeader).Replay().Show()
+//line README.md:158
+func firstAlive(candidates []grade.Candidate) int {
+	for _, c := range candidates {
+		if c.Alive {
+			return c.ID
+		}
+	}
+	return 0
 }
 
-//line README.md:183
+func cell03() {
+//line README.md:168
+	trial.Election(firstAlive).Replay().Show()
+}
+
+//line README.md:168
 func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 3) }
 
 func cell04() {
-//line README.md:194
+//line README.md:210
+	trial.Election(chooseLeader).Replay().Show()
+}
+
+//line README.md:210
+func TestYourCodeInTheEngine2(t *testing.T) { cell.Run(t, 4) }
+
+func cell05() {
+//line README.md:221
 	trial.Election(chooseLeader).Search(40).Show()
 }
 
-//line README.md:194
-func TestYourCodeInTheEngine2(t *testing.T) { cell.Run(t, 4) }
+//line README.md:221
+func TestYourCodeInTheEngine3(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:212
+//line README.md:239
 func firstInSync(c *model.Controller) *model.Replica {
 	for _, r := range c.Replicas {
 		if !r.Down && slices.Contains(c.ISR, r.ID) {
@@ -170,19 +188,19 @@ func firstInSync(c *model.Controller) *model.Replica {
 	return nil
 }
 
-func cell05() {
-//line README.md:222
+func cell06() {
+//line README.md:249
 	_, story := twoFailovers(firstInSync)
 	story.Show()
 }
 
-//line README.md:222
-func TestFixTheElection(t *testing.T) { cell.Run(t, 5) }
+//line README.md:249
+func TestFixTheElection(t *testing.T) { cell.Run(t, 6) }
 
-//line README.md:256
+//line README.md:283
 func anyEpoch(own, message int) bool { return true }
 
-//line README.md:258
+//line README.md:285
 func lateResponse(accept func(own, message int) bool) (read []string, story storyboard.Story) {
 	c, b1, b2, b3 := model.NewCluster(model.Rules{Accept: accept})
 	b1.Append("BOS-DCA")
@@ -202,71 +220,28 @@ func lateResponse(accept func(own, message int) bool) (read []string, story stor
 	return b3.Read(), story
 }
 
-func cell06() {
-//line README.md:278
+func cell07() {
+//line README.md:305
 	_, story := lateResponse(anyEpoch)
 	story.Show()
 }
 
-//line README.md:278
-func TestAMessageFromADeadLeader(t *testing.T) { cell.Run(t, 6) }
+//line README.md:305
+func TestAMessageFromADeadLeader(t *testing.T) { cell.Run(t, 7) }
 
-//line README.md:311
+//line README.md:338
 func sameEpoch(own, message int) bool { return message == own }
 
-func cell07() {
-//line README.md:314
-	_, story := lateResponse(sameEpoch)
-	story.Show()
-}
-
-//line README.md:314
-func TestAMessageFromADeadLeader2(t *testing.T) { cell.Run(t, 7) }
-
-//line README.md:352
-var flights = stage.Partition{Topic: "flights", ID: 0}
-
-// open returns a cluster that has committed DTW-ATL. The partition is on brokers 1, 2 and 3, and broker 1 leads.
-//
-//line README.md:354
-func open(options stage.Options) *stage.Stage {
-	const partitions, replicationFactor = 1, 3
-	s := stage.Open(options)
-	s.CreateTopic("flights", partitions, replicationFactor)
-	s.Produce(1, flights, stage.AcksAll, "DTW-ATL")
-	return s
-}
-
-// deliverLate returns broker 3's log just after a response with BOS-DCA has reached it.
-//
-//line README.md:363
-func deliverLate(afterElection bool) []string {
-	s := open(stage.Options{})
-	s.Send(1, flights, stage.AcksAll, "BOS-DCA")
-	s.Advance(0) // the leader responds to both followers
-	s.InFlight(1, 2, "FetchResponse")[0].Drop()
-	late := s.InFlight(1, 3, "FetchResponse")[0]
-	late.Hold()
-	s.Cut(1)
-	if afterElection {
-		s.UntilLed(flights, 1) // wait for a leader other than broker 1
-		s.Advance(10 * time.Millisecond)
-	}
-	late.Release()
-	s.Advance(time.Millisecond)
-	return s.Held(3, flights)
-}
-
 func cell08() {
-//line README.md:382
-	fmt.Println("delivered in epoch 0: broker 3 has", deliverLate(false))
-	fmt.Println("delivered in epoch 1: broker 3 has", deliverLate(true))
+//line README.md:341
+	read, _ := lateResponse(sameEpoch)
+	fmt.Println("a consumer reads", read)
 }
 
-//line README.md:382
-func TestTheSameInTheEngine(t *testing.T) { cell.Run(t, 8) }
+//line README.md:341
+func TestAMessageFromADeadLeader2(t *testing.T) { cell.Run(t, 8) }
 
-//line README.md:406
+//line README.md:383
 func TestL10_ElectingFromTheISRKeepsCommittedRecords(t *testing.T) {
 	read, _ := twoFailovers(firstInSync)
 	require.Equal(t, []string{"DTW-ATL", "LAX-SJC"}, read)
@@ -277,71 +252,31 @@ func TestL10_ElectingFromTheISRKeepsCommittedRecords(t *testing.T) {
 	require.Equal(t, trial.Kept, engine.Verdict, engine.Detail)
 }
 
-//line README.md:416
-func TestL10_EpochsFenceTheOldLeader(t *testing.T) {
+//line README.md:393
+func TestL10_FencingKeepsCommittedRecords(t *testing.T) {
 	read, _ := lateResponse(sameEpoch)
 	require.Equal(t, []string{"DTW-ATL", "LAX-SJC"}, read)
 	read, _ = lateResponse(anyEpoch)
 	require.NotContains(t, read, "LAX-SJC", "control: without rule 3 it is lost")
-
-	require.Equal(t, []string{"DTW-ATL"}, deliverLate(true))
-	require.Contains(t, deliverLate(false), "BOS-DCA", "control: without an election the response is applied")
 }
 
-//line README.md:426
-func TestL10_AFetchFromAnotherEpochCommitsNothing(t *testing.T) {
-	for epoch, commits := range []bool{false, true, false} {
-		s := open(stage.Options{})
-		s.KillProcess(1)
-		s.Run(2 * time.Second) // broker 2 leads in epoch 1
-		s.Cut(3)
-		write := s.Send(2, flights, stage.AcksAll, "LAX-SJC")
-		s.Advance(0)
-		fetch := replica.Message{Kind: replica.Fetch, From: 3, To: 2, LeaderEpoch: int32(epoch), Offset: 2, LastEpoch: 1, Seq: 1 << 63}
-		s.Service(2).Deliver(3, service.ReplicaMessage{Partition: flights, Message: fetch})
-		s.Advance(0)
-		require.Equal(t, commits, write.Done, "a fetch from epoch %d says that broker 3 has the record", epoch)
-	}
+//line README.md:414
+var flights = stage.Partition{Topic: "flights", ID: 0}
+
+// open returns a cluster that has committed DTW-ATL. The partition is on brokers 1, 2 and 3, and broker 1 leads.
+//
+//line README.md:416
+func open(options stage.Options) *stage.Stage {
+	const partitions, replicationFactor = 1, 3
+	s := stage.Open(options)
+	s.CreateTopic("flights", partitions, replicationFactor)
+	s.Produce(1, flights, stage.AcksAll, "DTW-ATL")
+	return s
 }
 
-//line README.md:441
-func TestL10_AReplacedLeaderCannotShrinkTheISR(t *testing.T) {
-	s := open(stage.Options{})
-	shrink, _ := s.Service(1).Image().Assignment(flights)
-	shrink.ISR, shrink.Version = []stage.BrokerID{1}, shrink.Version+1
-	propose := func() error { // an Image is the controller's decisions so far
-		_, err := controller.ChangeISR(s.Service(2).Image(), 1, flights, shrink, func(stage.BrokerID) bool { return false }, 1)
-		return err
-	}
-	require.NoError(t, propose(), "control: without an election it can")
-	s.Cut(1)
-	s.UntilLed(flights, 1)
-	require.ErrorAs(t, propose(), new(*controller.StaleError))
-}
-
-//line README.md:463
-func writeToIsolatedLeader(acks replica.Acks) (s *stage.Stage, acknowledged bool) {
-	s = open(stage.Options{})
-	s.Cut(1)
-	_, _, err := s.Produce(1, flights, acks, "BOS-DCA")
-	s.KillProcess(1)
-	s.Produce(s.UntilLed(flights, 1), flights, stage.AcksAll, "LAX-SJC")
-	return s, err == nil
-}
-
-func cell10() {
-//line README.md:473
-	s, acknowledged := writeToIsolatedLeader(stage.AcksAll)
-	fmt.Println("acks=all: BOS-DCA acknowledged:", acknowledged, "- a consumer reads", s.Read(flights))
-	s, acknowledged = writeToIsolatedLeader(stage.AcksLeader)
-	fmt.Println("acks=1:   BOS-DCA acknowledged:", acknowledged, " - a consumer reads", s.Read(flights))
-	s.Show(flights)
-}
-
-//line README.md:473
-func TestWhatTheProducerIsTold(t *testing.T) { cell.Run(t, 10) }
-
-//line README.md:512
+// loseTheISR returns the leader while only broker 3 is up (0 for none), and what a consumer reads in the end.
+//
+//line README.md:425
 func loseTheISR(unclean bool) (leader stage.BrokerID, read []string) {
 	s := open(stage.Options{
 		Brokers:  5, // two spare brokers keep the controller's majority
@@ -359,47 +294,26 @@ func loseTheISR(unclean bool) (leader stage.BrokerID, read []string) {
 	return leader, s.Read(flights) // empty if there is still no leader to read from
 }
 
-func cell11() {
-//line README.md:530
+func cell10() {
+//line README.md:444
 	for _, unclean := range []bool{false, true} {
 		leader, read := loseTheISR(unclean)
 		fmt.Printf("unclean=%-5v  broker 3 is elected: %-5v  in the end a consumer reads %v\n", unclean, leader == 3, read)
 	}
 }
 
-//line README.md:530
-func TestWhenTheWholeISRIsDown(t *testing.T) { cell.Run(t, 11) }
+//line README.md:444
+func TestWhenTheWholeISRIsDown(t *testing.T) { cell.Run(t, 10) }
 
-//line README.md:551
-func TestL10_AcksAllDoesNotAcknowledgeALostRecord(t *testing.T) {
-	s, acknowledged := writeToIsolatedLeader(stage.AcksAll)
-	require.Equal(t, []string{"DTW-ATL", "LAX-SJC"}, s.Read(flights))
-	require.False(t, acknowledged)
-
-	s, acknowledged = writeToIsolatedLeader(stage.AcksLeader)
-	require.NotContains(t, s.Read(flights), "BOS-DCA")
-	require.True(t, acknowledged, "control: without acks=all the lost record was acknowledged")
-}
-
-//line README.md:561
-func TestL10_APartitionWaitsForAnInSyncReplica(t *testing.T) {
-	leader, read := loseTheISR(false)
-	require.Zero(t, leader)
-	require.Equal(t, []string{"DTW-ATL", "SEA-SFO"}, read)
-
-	_, read = loseTheISR(true)
-	require.Equal(t, []string{"DTW-ATL"}, read, "control: without rule 2 a committed record is lost")
-}
-
-func cell13() {
-//line README.md:698
+func cell11() {
+//line README.md:507
 	film.Playground("unclean-election")
 }
 
-//line README.md:698
-func TestTryItYourself(t *testing.T) { cell.Run(t, 13) }
+//line README.md:507
+func TestTryItYourself(t *testing.T) { cell.Run(t, 11) }
 
-//line README.md:161
+//line README.md:137
 func anyInSync(candidates []grade.Candidate) int {
 	for _, c := range candidates {
 		if c.Alive && c.InSync {
@@ -409,30 +323,11 @@ func anyInSync(candidates []grade.Candidate) int {
 	return 0
 }
 
-//line README.md:170
+//line README.md:146
 func TestAnswer(t *testing.T) { require.NoError(t, grade.Election(anyInSync)) }
 
-//line README.md:130
-func chooseLeaderChange1(candidates []grade.Candidate) int {
-	best := grade.Candidate{}
-	for _, c := range candidates {
-		if c.Alive && !best.InSync {
-			best = c
-		}
-	}
-	return best.ID
-}
-
-//line README.md:182
-func cellBodyChange1() {
-	trial.Election(chooseLeaderChange1).Replay().Show()
-}
-
-//line README.md:625
-func TestChange1(t *testing.T) { cell.Run(t, 14) }
-
-//line README.md:258
-func lateResponseChange2(accept func(own, message int) bool) (read []string, story storyboard.Story) {
+//line README.md:285
+func lateResponseChange1(accept func(own, message int) bool) (read []string, story storyboard.Story) {
 	c, b1, b2, b3 := model.NewCluster(model.Rules{Accept: accept})
 	b1.Append("BOS-DCA")
 	inFlight := b1.HandleFetch(b3.Request())
@@ -451,40 +346,11 @@ func lateResponseChange2(accept func(own, message int) bool) (read []string, sto
 	return b3.Read(), story
 }
 
-//line README.md:313
-func cellBodyChange2() {
-	_, story := lateResponseChange2(sameEpoch)
-	story.Show()
+//line README.md:340
+func cellBodyChange1() {
+	read, _ := lateResponseChange1(sameEpoch)
+	fmt.Println("a consumer reads", read)
 }
 
-//line README.md:651
-func TestChange2(t *testing.T) { cell.Run(t, 15) }
-
-//line README.md:512
-func loseTheISRChange3(unclean bool) (leader stage.BrokerID, read []string) {
-	s := open(stage.Options{
-		Brokers:  5, // two spare brokers keep the controller's majority
-		Settings: map[string]string{"unclean.leader.election.enable": fmt.Sprint(unclean)},
-	})
-	s.KillProcess(3)
-	s.Produce(1, flights, stage.AcksAll, "SEA-SFO") // committed once broker 3 has left the ISR
-	s.KillProcess(1)
-	s.KillProcess(2)
-	s.Start(1)
-	s.Run(10 * time.Second)
-	leader = s.Leader(flights)
-	s.Start(2)
-	s.Run(5 * time.Second)
-	return leader, s.Read(flights) // empty if there is still no leader to read from
-}
-
-//line README.md:529
-func cellBodyChange3() {
-	for _, unclean := range []bool{false, true} {
-		leader, read := loseTheISRChange3(unclean)
-		fmt.Printf("unclean=%-5v  broker 3 is elected: %-5v  in the end a consumer reads %v\n", unclean, leader == 3, read)
-	}
-}
-
-//line README.md:672
-func TestChange3(t *testing.T) { cell.Run(t, 16) }
+//line README.md:353
+func TestChange1(t *testing.T) { cell.Run(t, 12) }

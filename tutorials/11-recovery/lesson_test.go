@@ -5,7 +5,6 @@ package lesson
 import (
 	"context"
 	"fmt"
-	"os"
 	"slices"
 	"sync"
 	"testing"
@@ -13,12 +12,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"logbook/engine/commitlog"
 	"logbook/engine/lab"
 	"logbook/engine/lab/film"
-	"logbook/engine/lab/stage"
-	"logbook/engine/record"
-	"logbook/engine/vfs"
 	"logbook/tutorials/grade"
 	"logbook/tutorials/model"
 	"logbook/tutorials/storyboard"
@@ -52,9 +47,34 @@ func TestMain(m *testing.M) {
    broker 2  leader, ISR [2 3], epoch 1  HW 1  0:DTW-ATL(e0)
    broker 3  follower, epoch 1           HW 1  0:DTW-ATL(e0)`},
 		{Number: 3, Body: cell03, Source: "README.md:163", Want: "NOT STARTED: write truncateTo"},
-		{Number: 4, Body: cell04, Source: "README.md:212", Want: "NOT STARTED: write truncateTo, then run this cell again"},
-		{Number: 5, Body: cell05, Source: "README.md:223", Want: "NOT STARTED: write truncateTo, then run this cell again"},
-		{Number: 6, Body: cell06, Source: "README.md:263", Want: `1. Broker 2 has committed [DTW-ATL LAX-SJC]
+		{Number: 4, Body: cell04, Source: "README.md:214", Want: `LOST: a consumer has read BOS-DCA at offset 1,
+but the new leader, broker 2, has LAX-SJC there.
+1. Every live replica stores DTW-ATL, and it is acknowledged
+2. Broker 1 stores BOS-DCA
+3. Broker 3 fetches once
+   broker 1  leader, ISR [1 2 3], epoch 0  HW 1  0:DTW-ATL(e0)  1:BOS-DCA(e0)
+   broker 2  follower, epoch 0             HW 1  0:DTW-ATL(e0)
+   broker 3  follower, epoch 0             HW 1  0:DTW-ATL(e0)  1:BOS-DCA(e0)
+4. Broker 1 is killed. Broker 2 is elected
+5. Broker 2 stores LAX-SJC
+   broker 1  down                        HW 1  0:DTW-ATL(e0)  1:BOS-DCA(e0)
+   broker 2  leader, ISR [2 3], epoch 1  HW 1  0:DTW-ATL(e0)  1:LAX-SJC(e1)
+   broker 3  follower, epoch 1           HW 1  0:DTW-ATL(e0)  1:BOS-DCA(e0)
+6. Broker 2 is killed. Broker 3 is elected
+7. Broker 2 restarts
+8. Broker 2 keeps fetching
+   truncateTo([0 1], 0, 2) returned 2
+   broker 1  down                        HW 1  0:DTW-ATL(e0)  1:BOS-DCA(e0)
+   broker 2  follower, epoch 2           HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
+   broker 3  leader, ISR [2 3], epoch 2  HW 2  0:DTW-ATL(e0)  1:BOS-DCA(e0)
+9. Broker 3 is killed. Broker 2 is elected
+   broker 1  down                      HW 1  0:DTW-ATL(e0)  1:BOS-DCA(e0)
+   broker 2  leader, ISR [2], epoch 3  HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
+   broker 3  down                      HW 2  0:DTW-ATL(e0)  1:BOS-DCA(e0)`},
+		{Number: 5, Body: cell05, Source: "README.md:256", Want: "NOT STARTED: write truncateTo, then run this cell again"},
+		{Number: 6, Body: cell06, Source: "README.md:265", Want: "NOT STARTED: write truncateTo, then run this cell again"},
+		{Number: 7, Body: cell07, Source: "README.md:305", Want: `after the follower's restart, a consumer reads [DTW-ATL ORD-LGA]
+1. Broker 2 has committed [DTW-ATL LAX-SJC]
    broker 1  down                        HW 1  0:DTW-ATL(e0)  1:BOS-DCA(e0)
    broker 2  leader, ISR [2 3], epoch 1  HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
    broker 3  follower, epoch 1           HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
@@ -64,31 +84,8 @@ func TestMain(m *testing.M) {
 3. It rejoins and is elected. A consumer reads [DTW-ATL LAX-SJC]
    broker 1  leader, ISR [1 3], epoch 2  HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
    broker 2  down                        HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
-   broker 3  follower, epoch 2           HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
-1. Broker 1 has committed [DTW-ATL ORD-LGA]
-   broker 1  leader, ISR [1 2 3], epoch 0  HW 2  0:DTW-ATL(e0)  1:ORD-LGA(e0)
-   broker 2  follower, epoch 0             HW 1  0:DTW-ATL(e0)  1:ORD-LGA(e0)
-   broker 3  follower, epoch 0             HW 1  0:DTW-ATL(e0)  1:ORD-LGA(e0)
-2. Broker 2 restarts and runs its recovery
-   broker 1  leader, ISR [1 2 3], epoch 0  HW 2  0:DTW-ATL(e0)  1:ORD-LGA(e0)
-   broker 2  follower, epoch 0             HW 1  0:DTW-ATL(e0)  1:ORD-LGA(e0)
-3. It is elected. A consumer reads [DTW-ATL ORD-LGA]
-   broker 1  down                        HW 2  0:DTW-ATL(e0)  1:ORD-LGA(e0)
-   broker 2  leader, ISR [2 3], epoch 1  HW 2  0:DTW-ATL(e0)  1:ORD-LGA(e0)
-   broker 3  follower, epoch 1           HW 2  0:DTW-ATL(e0)  1:ORD-LGA(e0)`},
-		{Number: 8, Body: cell08, Source: "README.md:369", Want: `broker 1  stale leader, epoch 0  0:DTW-ATL  1:BOS-DCA
-broker 2  leader                 0:DTW-ATL  1:LAX-SJC
-broker 3  follower               0:DTW-ATL  1:LAX-SJC
-high watermark 2
-broker 1 → broker 2: fetch 2, last epoch 0
-broker 2 → broker 1: epoch 0 ends at 1
-broker 1  truncates to 1
-broker 1 → broker 2: fetch 1, last epoch 0
-broker 2 → broker 1: offset 1
-broker 1  log end offset 2
-broker 1 → broker 2: fetch 2, last epoch 1`},
-		{Number: 9, Body: cell09, Source: "README.md:439", Want: "[6 6 6 6 1 1 1 1 1 1 1 1 1 1 1 1 1 1 1 1 1 1 1 1 1]"},
-		{Number: 12, Body: cell12, Source: "README.md:605", Want: `DTW-ATL is acknowledged at offset 0
+   broker 3  follower, epoch 2           HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)`},
+		{Number: 9, Body: cell09, Source: "README.md:505", Want: `DTW-ATL is acknowledged at offset 0
 -- isolate the leader
 BOS-DCA is acknowledged at offset 1
 JFK-MIA is acknowledged at offset 2
@@ -96,29 +93,10 @@ JFK-MIA is acknowledged at offset 2
 LAX-SJC is acknowledged at offset 1
 -- heal the network, and restart the old leader
 a consumer reads [DTW-ATL LAX-SJC]`},
-		{Number: 13, Body: cell13, Source: "README.md:636", Want: `before recovery: 225 bytes
-  byte   0  offset 0  epoch 0  DTW-ATL
-  byte  75  offset 1  epoch 0  BOS-DCA
-  byte 150  offset 2  epoch 0  JFK-MIA
-after recovery: 150 bytes
-  byte   0  offset 0  epoch 0  DTW-ATL
-  byte  75  offset 1  epoch 1  LAX-SJC`},
-		{Number: 14, Body: cell14, Source: "README.md:669", Want: `DTW-ATL is acknowledged at offset 0
--- isolate the leader
--- kill -9 the leader
+		{Number: 11, Body: cell11, Source: "README.md:568", Want: "Playground: kip-101"},
+		{Number: 12, Changes: 9, Fails: false, Body: cellBodyChange1, Source: "README.md:528", Want: `-- kill -9 the leader
 BOS-DCA is acknowledged at offset 1
-JFK-MIA is acknowledged at offset 2
-LAX-SJC is acknowledged at offset 3
--- heal the network, and restart the old leader
 a consumer reads [DTW-ATL BOS-DCA JFK-MIA LAX-SJC]`},
-		{Number: 16, Body: cell16, Source: "README.md:793", Want: "Playground: kip-101"},
-		{Number: 17, Changes: 4, Fails: false, Body: cellBodyChange1, Source: "README.md:724", Want: `LOST: a consumer has read BOS-DCA at offset 1,
-but the new leader, broker 2, has LAX-SJC there.`},
-		{Number: 18, Changes: 5, Fails: false, Body: cellBodyChange2, Source: "README.md:744", Want: `LOST: … of 40 random schedules end this way. In the shortest,
-… fetches once, and truncates to offset 0`},
-		{Number: 19, Changes: 8, Fails: false, Body: cellBodyChange3, Source: "README.md:764", Want: `broker 1 → broker 2: fetch 4, last epoch 0
-broker 2 → broker 1: epoch 0 ends at 1
-broker 1  truncates to 1`},
 	})
 }
 
@@ -205,23 +183,34 @@ func cell03() {
 //line README.md:163
 func TestExerciseTruncateByEpoch(t *testing.T) { cell.Run(t, 3) }
 
+//line README.md:211
+func leadersEnd(epochs []int, epoch, end int) int { return min(len(epochs), end) }
+
 func cell04() {
-//line README.md:212
-	trial.Truncation(truncateTo).Replay().Show()
+//line README.md:214
+	trial.Truncation(leadersEnd).Replay().Show()
 }
 
-//line README.md:212
+//line README.md:214
 func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 4) }
 
 func cell05() {
-//line README.md:223
+//line README.md:256
+	trial.Truncation(truncateTo).Replay().Show()
+}
+
+//line README.md:256
+func TestYourCodeInTheEngine2(t *testing.T) { cell.Run(t, 5) }
+
+func cell06() {
+//line README.md:265
 	trial.Truncation(truncateTo).Search(40).Show()
 }
 
-//line README.md:223
-func TestYourCodeInTheEngine2(t *testing.T) { cell.Run(t, 5) }
+//line README.md:265
+func TestYourCodeInTheEngine3(t *testing.T) { cell.Run(t, 6) }
 
-//line README.md:240
+//line README.md:282
 func epochEnd(r *model.Replica, limit int) (epoch, end int) {
 	epoch = -1
 	for offset, record := range r.Log {
@@ -232,7 +221,7 @@ func epochEnd(r *model.Replica, limit int) (epoch, end int) {
 	return epoch, end
 }
 
-//line README.md:250
+//line README.md:292
 func byEpoch(follower, leader *model.Replica) {
 	for len(follower.Log) > 0 {
 		last := follower.Log[len(follower.Log)-1].Epoch
@@ -245,18 +234,18 @@ func byEpoch(follower, leader *model.Replica) {
 	}
 }
 
-func cell06() {
-//line README.md:263
+func cell07() {
+//line README.md:305
+	read, _ := followerRestarts(byEpoch)
+	fmt.Println("after the follower's restart, a consumer reads", read)
 	_, story := oldLeaderReturns(byEpoch)
-	story.Show()
-	_, story = followerRestarts(byEpoch)
 	story.Show()
 }
 
-//line README.md:263
-func TestFixIt(t *testing.T) { cell.Run(t, 6) }
+//line README.md:305
+func TestFixIt(t *testing.T) { cell.Run(t, 7) }
 
-//line README.md:322
+//line README.md:352
 func TestL11_EpochsRemoveDivergedRecords(t *testing.T) {
 	read, _ := oldLeaderReturns(byEpoch)
 	require.Equal(t, []string{"DTW-ATL", "LAX-SJC"}, read)
@@ -265,7 +254,7 @@ func TestL11_EpochsRemoveDivergedRecords(t *testing.T) {
 	require.Equal(t, []string{"DTW-ATL", "BOS-DCA"}, read, "control: without epochs too little is truncated")
 }
 
-//line README.md:330
+//line README.md:360
 func TestL11_EpochsKeepCommittedRecords(t *testing.T) {
 	read, _ := followerRestarts(byEpoch)
 	require.Equal(t, []string{"DTW-ATL", "ORD-LGA"}, read)
@@ -279,83 +268,9 @@ func TestL11_EpochsKeepCommittedRecords(t *testing.T) {
 	require.Equal(t, trial.Lost, trial.Truncation(everything).Replay().Verdict, "control: real brokers can truncate too much")
 }
 
-//line README.md:353
-var flights = stage.Partition{Topic: "flights", ID: 0}
-
-// diverge returns a cluster whose first leader, broker 1, has been isolated and replaced.
-//
-//line README.md:355
-func diverge() *stage.Stage {
-	const partitions, replicationFactor = 1, 3
-	s := stage.Open(stage.Options{Brokers: 3})
-	s.CreateTopic("flights", partitions, replicationFactor)
-	old := s.Leader(flights)
-	s.Produce(old, flights, stage.AcksAll, "DTW-ATL")
-	s.Cut(old)
-	s.Produce(old, flights, stage.AcksLeader, "BOS-DCA")
-	s.Produce(s.UntilLed(flights, old), flights, stage.AcksAll, "LAX-SJC")
-	return s
-}
-
-func cell08() {
-//line README.md:369
-	s := diverge()
-	s.Show(flights)
-	s.Watch()
-	s.Heal()
-	s.Until(func() bool { return len(s.ISR(flights)) == 3 })
-	s.ShowRecords()
-}
-
-//line README.md:369
-func TestTheSameInTheEngine(t *testing.T) { cell.Run(t, 8) }
-
-//line README.md:418
-func interruptTruncation() (ends []int64) {
-	disk := vfs.NewMem()
-	log := lab.Must(commitlog.Open("flights", commitlog.Options{FS: disk, SegmentBytes: 150})) // two 75-byte batches
-	for range 6 {
-		lab.Must(log.Append(lab.Values("BOS-DCA")...))
-	}
-	var crashes []*vfs.Mem
-	disk.After = func(vfs.Op) { crashes = append(crashes, disk.LosePower()) } // a copy of what is durable now
-	lab.Must(log.Truncate(1))
-	disk.After = nil
-	lab.Check(log.Close())
-
-	for _, crashed := range crashes {
-		reopened := lab.Must(commitlog.Open("flights", commitlog.Options{FS: crashed}))
-		ends = append(ends, reopened.EndOffset())
-		lab.Check(reopened.Close())
-	}
-	return ends
-}
-
-func cell09() {
-//line README.md:439
-	fmt.Println(interruptTruncation())
-}
-
-//line README.md:439
-func TestTheSameInTheEngine2(t *testing.T) { cell.Run(t, 9) }
-
-//line README.md:458
-func TestL11_TheOldLeaderConvergesOnTheNewLog(t *testing.T) {
-	s := diverge()
-	require.Equal(t, []string{"DTW-ATL", "BOS-DCA"}, s.Held(1, flights))
-	s.Heal()
-	s.Until(func() bool { return len(s.ISR(flights)) == 3 })
-	require.Equal(t, []string{"DTW-ATL", "LAX-SJC"}, s.Held(1, flights))
-}
-
-//line README.md:466
-func TestL11_TruncationIsAtomic(t *testing.T) {
-	require.Equal(t, []int64{6, 1}, slices.Compact(interruptTruncation()))
-}
-
 // consumeThrough reads the topic from the beginning until it has seen the value last.
 //
-//line README.md:526
+//line README.md:432
 func consumeThrough(ctx context.Context, c *trio.Cluster, last string) (values []string) {
 	consumer := lab.Must(kgo.NewClient(kgo.SeedBrokers(c.Addresses...), kgo.ConsumeTopics("flights"), kgo.DisableFetchSessions()))
 	defer consumer.Close()
@@ -368,14 +283,14 @@ func consumeThrough(ctx context.Context, c *trio.Cluster, last string) (values [
 	return values
 }
 
-//line README.md:539
+//line README.md:445
 type Outcome struct {
 	Consumed      []string
 	Before, After []byte // the old leader's segment
 	NewLeader     []byte // the new leader's segment
 }
 
-//line README.md:545
+//line README.md:451
 func finale(acks kgo.Acks) (o Outcome) {
 	lab.Check(trio.Run("11-finale", "flights", func(ctx context.Context, c *trio.Cluster) error {
 		producer := lab.Must(kgo.NewClient(kgo.SeedBrokers(c.Addresses...), kgo.DefaultProduceTopic("flights"),
@@ -388,7 +303,9 @@ func finale(acks kgo.Acks) (o Outcome) {
 		defer producer.Close()
 		send := func(values ...string) {
 			for _, value := range values {
-				sent := lab.Must(producer.ProduceSync(ctx, kgo.StringRecord(value)).First())
+				sent, err := producer.ProduceSync(ctx, kgo.StringRecord(value)).First()
+				lab.Check(context.Cause(ctx)) // explains a timeout
+				lab.Check(err)
 				if acks == kgo.NoAck() {
 					fmt.Println(value, "is sent, and gets no response")
 					continue
@@ -427,42 +344,15 @@ func finale(acks kgo.Acks) (o Outcome) {
 	return o
 }
 
-func cell12() {
-//line README.md:605
-	o := finale(kgo.LeaderAck())
-	lab.Check(os.WriteFile(lab.File("11-before.log"), o.Before, 0o644)) // for the next cell
-	lab.Check(os.WriteFile(lab.File("11-after.log"), o.After, 0o644))
+func cell09() {
+//line README.md:505
+	finale(kgo.LeaderAck())
 }
 
-//line README.md:605
-func TestFinaleThreeProcessesAndAKafkaClient(t *testing.T) { cell.Run(t, 12) }
+//line README.md:505
+func TestFinaleThreeProcessesAndAKafkaClient(t *testing.T) { cell.Run(t, 9) }
 
-func cell13() {
-//line README.md:636
-	for _, when := range []string{"before", "after"} {
-		segment := lab.Must(os.ReadFile(lab.File("11-" + when + ".log")))
-		fmt.Printf("%s recovery: %d bytes\n", when, len(segment))
-		position := 0
-		for _, batch := range lab.Must(record.ParseAll(record.V2, segment)) {
-			value := lab.Must(batch.Records())[0].Value
-			fmt.Printf("  byte %3d  offset %d  epoch %d  %s\n", position, batch.BaseOffset, batch.LeaderEpoch, value)
-			position += len(batch.Bytes)
-		}
-	}
-}
-
-//line README.md:636
-func TestFinaleThreeProcessesAndAKafkaClient2(t *testing.T) { cell.Run(t, 13) }
-
-func cell14() {
-//line README.md:669
-	finale(kgo.AllISRAcks())
-}
-
-//line README.md:669
-func TestFinaleThreeProcessesAndAKafkaClient3(t *testing.T) { cell.Run(t, 14) }
-
-//line README.md:693
+//line README.md:552
 func TestL11_AKilledLeaderEndsWithTheNewLeadersBytes(t *testing.T) {
 	o := finale(kgo.LeaderAck())
 	require.Contains(t, string(o.Before), "BOS-DCA", "control: without recovery the record stays on disk")
@@ -470,20 +360,13 @@ func TestL11_AKilledLeaderEndsWithTheNewLeadersBytes(t *testing.T) {
 	require.Equal(t, []string{"DTW-ATL", "LAX-SJC"}, o.Consumed)
 }
 
-//line README.md:700
-func TestL11_AcksAllLosesNothingInAFailover(t *testing.T) {
-	o := finale(kgo.AllISRAcks())
-	require.Equal(t, o.NewLeader, o.After)
-	require.Equal(t, []string{"DTW-ATL", "BOS-DCA", "JFK-MIA", "LAX-SJC"}, o.Consumed)
-}
-
-func cell16() {
-//line README.md:793
+func cell11() {
+//line README.md:568
 	film.Playground("kip-101")
 }
 
-//line README.md:793
-func TestTryItYourself(t *testing.T) { cell.Run(t, 16) }
+//line README.md:568
+func TestTryItYourself(t *testing.T) { cell.Run(t, 11) }
 
 //line README.md:189
 func earlierEnd(epochs []int, epoch, end int) int {
@@ -497,56 +380,10 @@ func earlierEnd(epochs []int, epoch, end int) int {
 //line README.md:197
 func TestAnswer(t *testing.T) { require.NoError(t, grade.Truncation(earlierEnd)) }
 
-//line README.md:158
-func truncateToChange1(epochs []int, epoch, end int) int {
-	return min(len(epochs), end)
-}
-
-//line README.md:211
+//line README.md:504
 func cellBodyChange1() {
-	trial.Truncation(truncateToChange1).Replay().Show()
+	finale(kgo.AllISRAcks())
 }
 
-//line README.md:724
-func TestChange1(t *testing.T) { cell.Run(t, 17) }
-
-//line README.md:158
-func truncateToChange2(epochs []int, epoch, end int) int {
-	return 0
-}
-
-//line README.md:222
-func cellBodyChange2() {
-	trial.Truncation(truncateToChange2).Search(40).Show()
-}
-
-//line README.md:744
-func TestChange2(t *testing.T) { cell.Run(t, 18) }
-
-//line README.md:356
-func divergeChange3() *stage.Stage {
-	const partitions, replicationFactor = 1, 3
-	s := stage.Open(stage.Options{Brokers: 3})
-	s.CreateTopic("flights", partitions, replicationFactor)
-	old := s.Leader(flights)
-	s.Produce(old, flights, stage.AcksAll, "DTW-ATL")
-	s.Cut(old)
-	for _, value := range []string{"BOS-DCA", "JFK-MIA", "SEA-SFO"} {
-		s.Produce(old, flights, stage.AcksLeader, value)
-	}
-	s.Produce(s.UntilLed(flights, old), flights, stage.AcksAll, "LAX-SJC")
-	return s
-}
-
-//line README.md:370
-func cellBodyChange3() {
-	s := divergeChange3()
-	s.Show(flights)
-	s.Watch()
-	s.Heal()
-	s.Until(func() bool { return len(s.ISR(flights)) == 3 })
-	s.ShowRecords()
-}
-
-//line README.md:764
-func TestChange3(t *testing.T) { cell.Run(t, 19) }
+//line README.md:528
+func TestChange1(t *testing.T) { cell.Run(t, 12) }

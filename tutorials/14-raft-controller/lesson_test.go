@@ -110,7 +110,7 @@ func TestAnElection(t *testing.T) { cell.Run(t, 2) }
 func electedInTerm2(fsyncVote bool) []stage.BrokerID {
 	s := open("quorum")
 	for id := stage.BrokerID(1); id <= 3; id++ {
-		s.Cut(id)
+		s.Cut(id) // isolate it from the other brokers
 	}
 	s.Run(400 * time.Millisecond) // long enough for the controller of term 1 to step down
 	s.Join(2, 3)                  // reconnect only these two
