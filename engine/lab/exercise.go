@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"logbook/internal/flood"
 	"logbook/internal/race"
 )
 
@@ -27,8 +26,7 @@ type T interface {
 const exerciseTimeout = race.Slowdown * 30 * time.Second
 
 // Exercise runs a test function against a learner's solution and prints a verdict: NOT STARTED if the stub is still in
-// place, FAILING with the first failure, or PASSED. A test that panics or takes over 30 seconds fails. Outside go test,
-// only the first and last 50 lines that the solution prints to os.Stdout are shown.
+// place, FAILING with the first failure, or PASSED. A test that panics or takes over 30 seconds fails.
 func Exercise(check func(t T)) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
@@ -38,13 +36,9 @@ func Exercise(check func(t T)) {
 			fmt.Println("NOT STARTED:", todo)
 		}
 	}()
-	flood.Limit(func() bool {
-		err := Guard(exerciseTimeout, func() { check(e) })
-		if err != nil {
-			e.Errorf("%v", err)
-		}
-		return err != nil
-	})
+	if err := Guard(exerciseTimeout, func() { check(e) }); err != nil {
+		e.Errorf("%v", err)
+	}
 	if failure := e.failure.Load(); failure != nil {
 		fmt.Println("FAILING:", *failure)
 		return

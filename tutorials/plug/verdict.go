@@ -1,13 +1,10 @@
 package plug
 
 import (
-	"errors"
 	"fmt"
 	"reflect"
 	"runtime"
 	"strings"
-
-	"logbook/internal/flood"
 )
 
 // Verdict is the last line of an experiment. It starts with OK, DAMAGE, REJECTED, STOPPED or NOT STARTED. REJECTED
@@ -32,14 +29,11 @@ func Judge(answer any, experiment func(name string) Verdict) Verdict {
 	fmt.Println(name)
 	var verdict Verdict
 	finished := make(chan Verdict, 1)
-	flood.Limit(func() bool {
-		if err := Try(func() { finished <- experiment(name) }); err != nil {
-			verdict = Verdict(explain(err))
-			return !errors.Is(err, ErrNotStarted)
-		}
+	if err := Try(func() { finished <- experiment(name) }); err != nil {
+		verdict = Verdict(explain(err))
+	} else {
 		verdict = <-finished
-		return strings.HasPrefix(string(verdict), "REJECTED") // the grader may have timed out
-	})
+	}
 	Notef("%s", verdict)
 	return verdict
 }
