@@ -42,6 +42,7 @@ type Process struct {
 	reap     func()
 
 	succeeded, killed, commitRefused atomic.Bool
+	wroteWithoutAcks                 atomic.Bool
 	problem                          atomic.Pointer[string]
 	lateCalls                        atomic.Int64
 

@@ -74,6 +74,9 @@ func (c *processConn) Write(frame []byte) (int, error) {
 	if !isPoint {
 		return c.Conn.Write(frame)
 	}
+	if !q.hasResponse() {
+		p.wroteWithoutAcks.Store(true)
+	}
 	s := r.describe(q)
 	fault := Outage
 	if r.refuses(s.series) {

@@ -162,6 +162,9 @@ func (r *Run) supervise(main func(p *Process) error, caughtUp func() bool) *Proc
 		p.requireTransactionsEnded()
 		p.requireNoLeak()
 	}
+	if p.wroteWithoutAcks.Load() { // no response tells when the broker has stored the last write
+		r.await(nil, fixed(r.timing.settle), nil)
+	}
 	p.expire()
 	if r.trace.injected() {
 		r.setOutage(0) // the restart takes that long

@@ -248,3 +248,23 @@ func TestSweepOutsideGoTest(t *testing.T) {
 	err = faketb.Run("cell", func(t testing.TB) { kafkatest.Sweep(t, kafkatest.Options{Port: 9092}, nil) })
 	assert.ErrorContains(t, err, "cannot share ports")
 }
+
+func TestSweepWaitsForWritesWithoutAResponse(t *testing.T) {
+	t.Parallel()
+	kafkatest.Sweep(t, kafkatest.Options{InMemory: true, Topics: map[string]int{"orders": 1}}, func(t testing.TB, r *kafkatest.Run) {
+		if r.Fault == "" {
+			r.DelayRequests(kafkatest.Requests{Type: "Produce"}, pause)
+		}
+		r.Job(func(p *kafkatest.Process) error {
+			client, err := kgo.NewClient(append(p.Opts, kgo.DisableIdempotentWrite(), kgo.RequiredAcks(kgo.NoAck()))...)
+			if err != nil {
+				return err
+			}
+			defer client.Close()
+			return client.ProduceSync(p.Ctx, &kgo.Record{Topic: "orders", Value: []byte("a")}).FirstErr()
+		})
+		if r.Fault == "" || r.Fault == kafkatest.Sigterm { // the other faults may lose such a write
+			require.Contains(t, r.Values("orders"), "a")
+		}
+	})
+}
