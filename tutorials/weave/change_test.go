@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -84,5 +85,29 @@ func TestBadChanges(t *testing.T) {
 		"inside <details>":                        "\n<!-- change -->\n```diff\n-first\n+x\n```\n",
 	} {
 		assert.ErrorContains(t, project(t, changedLesson+text).processLesson("90-test"), want)
+	}
+}
+
+func TestChangesFollowTheirCellAndSpareTheExercise(t *testing.T) {
+	root, err := projectRoot()
+	require.NoError(t, err)
+	names, err := (&options{root: root}).selectLessons(nil)
+	require.NoError(t, err)
+	for _, name := range names {
+		l, err := readLesson(root, name)
+		require.NoError(t, err)
+		changes, err := l.changes()
+		require.NoError(t, err)
+		for _, c := range changes {
+			follows := false
+			for i, cell := range l.cells() {
+				edited := cell.text != c.cells[i].text
+				if cell.line < c.line {
+					follows = edited || i == c.run
+				}
+				assert.False(t, edited && strings.Contains(cell.text, "lab.YourTurn("), "%s:%d: the change edits the reader's solution", l.file, c.line)
+			}
+			assert.True(t, follows, "%s:%d: move the change below the cell that it edits or runs", l.file, c.line)
+		}
 	}
 }

@@ -69,7 +69,7 @@ func checkListed(lessons []string) error {
 		}
 		if !listed {
 			problems = append(problems, fmt.Errorf(
-				"%s is in no phase; add {Name: %[1]q, Question: \"...\"} to one in tutorials/internal/course/course.go, and run make weave again", name))
+				"%s is in no phase; add {Name: %[1]q, Question: \"...\"} to one, or to Extras, in tutorials/internal/course/course.go, and run make weave again", name))
 		}
 	}
 	return errors.Join(problems...)

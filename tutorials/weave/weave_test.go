@@ -128,6 +128,8 @@ func TestAllLessonsRoundTrip(t *testing.T) {
 		assert.Equal(t, string(data), unweave(l.weaveNotebook(nil), l), name)
 		_, err = o.updateQuotes(l)
 		assert.NoError(t, err)
+		_, err = o.updateTime(l)
+		assert.NoError(t, err)
 		test, err := l.tangle()
 		require.NoError(t, err)
 		assert.NoError(t, o.compare(l, filepath.Join("tutorials", name, "lesson_test.go"), test))
