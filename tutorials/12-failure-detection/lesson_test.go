@@ -63,9 +63,9 @@ func split(mode string, acks replica.Acks) (toOld, toNew *stage.Write, read []st
 	s.CreateTopic("flights", partitions, replicationFactor)
 	old := s.Leader(flights)
 	s.Produce(old, flights, stage.AcksAll, "DTW-ATL")
-	s.Cut(old)
-	next := s.UntilLed(flights, old)
-	s.UntilInSync(flights, 2) // wait for an ISR of two
+	s.Cut(old)                       // isolate it from the other brokers
+	next := s.UntilLed(flights, old) // wait for another leader
+	s.UntilInSync(flights, 2)        // wait for an ISR of two
 	toOld, toNew = s.Send(old, flights, acks, "BOS-DCA"), s.Send(next, flights, acks, "LAX-SJC")
 	s.Until(func() bool { return toOld.Done && toNew.Done })
 	s.Heal()

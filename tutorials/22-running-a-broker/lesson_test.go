@@ -42,9 +42,9 @@ logbook_offline_partitions 0
 skipped: set useDocker to true`},
 		{Number: 7, Body: cell07, Source: "README.md:307", Want: "… flights are left"},
 		{Number: 9, Body: cell09, Source: "README.md:355", Want: "NOT STARTED: write safeToStop"},
-		{Number: 10, Body: cell10, Source: "README.md:430", Want: "NOT STARTED: write safeToStop, then run this cell again"},
+		{Number: 10, Body: cell10, Source: "README.md:431", Want: "NOT STARTED: write safeToStop, then run this cell again"},
 		{Number: 11, Changes: 1, Fails: false, Body: cellBodyChange1, Source: "README.md:63", Want: "settings rejected: false"},
-		{Number: 12, Changes: 10, Fails: false, Body: cellBodyChange2, Source: "README.md:445", Want: `ISR [1 2], stop broker 1: you say safe=true; the write succeeds: false
+		{Number: 12, Changes: 10, Fails: false, Body: cellBodyChange2, Source: "README.md:446", Want: `ISR [1 2], stop broker 1: you say safe=true; the write succeeds: false
 ISR [1 2], stop broker 4: you say safe=true; the write succeeds: true`},
 	})
 }
@@ -281,12 +281,13 @@ func stopAndWrite(broker int) ([]grade.Partition, error) {
 		s.KillProcess(id)
 	}
 	s.Run(2 * time.Second)
-	_, _, err := s.Produce(s.UntilLed(flights, 0), flights, stage.AcksAll, "DTW-ATL")
+	leader := s.UntilLed(flights, 0) // wait until there is one
+	_, _, err := s.Produce(leader, flights, stage.AcksAll, "DTW-ATL")
 	return before, err
 }
 
 func cell10() {
-//line README.md:430
+//line README.md:431
 	plug.Run(func() {
 		for broker := 1; broker <= 5; broker++ {
 			before, err := stopAndWrite(broker)
@@ -296,7 +297,7 @@ func cell10() {
 	})
 }
 
-//line README.md:430
+//line README.md:431
 func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 10) }
 
 //line README.md:375
@@ -327,7 +328,7 @@ func cellBodyChange1() {
 //line README.md:63
 func TestChange1(t *testing.T) { cell.Run(t, 11) }
 
-//line README.md:429
+//line README.md:430
 func cellBodyChange2() {
 	plug.Run(func() {
 		for broker := 1; broker <= 5; broker++ {
@@ -338,5 +339,5 @@ func cellBodyChange2() {
 	})
 }
 
-//line README.md:445
+//line README.md:446
 func TestChange2(t *testing.T) { cell.Run(t, 12) }

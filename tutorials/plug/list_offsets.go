@@ -10,7 +10,7 @@ import (
 	"logbook/tutorials/rawkafka"
 )
 
-// ListOffsets stores 300 flights in a new topic of the lone broker at address, and uses lesson 08's ListOffsets client to
+// ListOffsets stores 300 flights in a new topic of the lone broker at address, and uses lesson 15's ListOffsets client to
 // decide where consumers start.
 func ListOffsets(offsetAt func(leader, topic string, timestamp int64) int64, address string) Verdict {
 	return Judge(offsetAt, func(name string) Verdict {

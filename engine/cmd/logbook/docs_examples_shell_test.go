@@ -69,7 +69,7 @@ func (s *exampleSession) writeFile(name, content string) {
 // hasTools reports whether the external programs in script are installed. If openssl is missing it skips the whole
 // test, because later examples need the secrets that openssl generates.
 func (s *exampleSession) hasTools(script string) bool {
-	for _, tool := range []string{"openssl", "curl", "kcat", "kafka-topics.sh"} {
+	for _, tool := range []string{"openssl", "curl", "kcat", "python3", "kafka-topics.sh"} {
 		if _, err := exec.LookPath(tool); err != nil && strings.Contains(script, tool+" ") {
 			if tool == "openssl" {
 				s.t.Skip("openssl is not installed")

@@ -95,7 +95,7 @@ var OnCall = Phase{
 var Extras = Phase{
 	Title: "Extras",
 	Lessons: []Lesson{
-		{Name: "12-failure-detection", After: "10", Question: "Is a silent broker dead, or just unreachable?"},
+		{Name: "12-failure-detection", After: "11", Question: "Is a silent broker dead, or just unreachable?"},
 		{Name: "14-raft-controller", After: "10", Question: "Who replaces a dead controller?"},
 		{Name: "15-real-clients", After: "10", Question: "What does a Kafka client do when brokers fail, and can you be its broker?"},
 		{Name: "16-performance", After: "02", Question: "What does an append wait for?"},
