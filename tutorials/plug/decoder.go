@@ -12,7 +12,7 @@ import (
 	"logbook/engine/record"
 	"logbook/engine/record/recordtest"
 	"logbook/tutorials/grade"
-	"logbook/tutorials/plug/internal/graded"
+	"logbook/tutorials/internal/graded"
 )
 
 // firstSegment is the name of a new log's file.

@@ -10,7 +10,7 @@ import (
 	"logbook/engine/lab"
 	"logbook/engine/record"
 	"logbook/tutorials/grade"
-	"logbook/tutorials/plug/internal/graded"
+	"logbook/tutorials/internal/graded"
 	"logbook/tutorials/rawkafka"
 )
 

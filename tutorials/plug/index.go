@@ -11,7 +11,7 @@ import (
 	"logbook/engine/record"
 	"logbook/engine/vfs"
 	"logbook/tutorials/grade"
-	"logbook/tutorials/plug/internal/graded"
+	"logbook/tutorials/internal/graded"
 )
 
 // IndexLookup has the engine store 1,000 flights with an index entry every indexBytes. It then reads each flight by

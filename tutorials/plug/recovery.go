@@ -10,7 +10,7 @@ import (
 	"logbook/engine/record"
 	"logbook/engine/vfs"
 	"logbook/tutorials/grade"
-	"logbook/tutorials/plug/internal/graded"
+	"logbook/tutorials/internal/graded"
 )
 
 // acknowledgedBatches is the length of the log that each power failure interrupts.

@@ -7,7 +7,7 @@ import (
 	"logbook/engine/commitlog"
 	"logbook/engine/lab"
 	"logbook/tutorials/grade"
-	"logbook/tutorials/plug/internal/graded"
+	"logbook/tutorials/internal/graded"
 )
 
 // Retention has the engine delete the segments that lesson 04's function chooses, from a log of 600 flights in segments

@@ -11,16 +11,13 @@ import (
 	"fmt"
 	"html"
 	"slices"
-	"time"
 
 	"logbook/engine/lab"
 	"logbook/engine/lab/stage"
-	"logbook/internal/race"
+	"logbook/tutorials/internal/graded"
 	"logbook/tutorials/plug"
 	"logbook/tutorials/storyboard"
 )
-
-const graderTimeout = race.Slowdown * 30 * time.Second // as in lab.Grade
 
 // A Trial is a rule, together with the failures that its lesson is about.
 type Trial struct {
@@ -151,12 +148,7 @@ func (t Trial) confirm(r Result) Result {
 	if r.Verdict != Kept || t.grade == nil {
 		return r
 	}
-	var counterexample error
-	err := lab.Guard(graderTimeout, func() { counterexample = t.grade() })
-	if err == nil {
-		err = counterexample
-	}
-	if err != nil {
+	if err := graded.Check(t.grade); err != nil {
 		return Result{Verdict: Rejected, Detail: fmt.Sprint("this run did no damage, but the grader still rejects the answer:\n", err)}
 	}
 	return r

@@ -18,8 +18,8 @@ import (
 	"logbook/engine/group"
 	"logbook/engine/lab"
 	"logbook/tutorials/grade"
+	"logbook/tutorials/internal/graded"
 	"logbook/tutorials/plug"
-	"logbook/tutorials/plug/internal/graded"
 )
 
 // Assign is lesson 07's assignor.

@@ -11,8 +11,8 @@ import (
 	"logbook/engine/stream"
 	"logbook/engine/vfs"
 	"logbook/tutorials/grade"
+	"logbook/tutorials/internal/graded"
 	"logbook/tutorials/plug"
-	"logbook/tutorials/plug/internal/graded"
 )
 
 // Loop is lesson 06's consumer loop.

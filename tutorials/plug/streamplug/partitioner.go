@@ -19,8 +19,8 @@ import (
 	"logbook/engine/record"
 	"logbook/engine/vfs"
 	"logbook/tutorials/grade"
+	"logbook/tutorials/internal/graded"
 	"logbook/tutorials/plug"
-	"logbook/tutorials/plug/internal/graded"
 )
 
 func openEngine(disk *vfs.Mem) *engine.Engine {

@@ -11,6 +11,15 @@ import (
 
 const graderTimeout = race.Slowdown * 30 * time.Second // as in lab.Grade
 
+// Check returns the grader's counterexample, or an error if the answer panics or does not return.
+func Check(grade func() error) error {
+	var counterexample error
+	if err := lab.Guard(graderTimeout, func() { counterexample = grade() }); err != nil {
+		return err
+	}
+	return counterexample
+}
+
 // verdict is plug.Verdict, whose package imports this one.
 type verdict interface {
 	~string
@@ -25,12 +34,7 @@ func Experiment[F any, V verdict](answer F, grader func(F) error, experiment fun
 		if !v.OK() {
 			return v
 		}
-		var counterexample error
-		err := lab.Guard(graderTimeout, func() { counterexample = grader(answer) })
-		if err == nil {
-			err = counterexample
-		}
-		if err != nil {
+		if err := Check(func() error { return grader(answer) }); err != nil {
 			return V(fmt.Sprint("REJECTED: this run did no damage, but the grader still rejects the answer: ", err))
 		}
 		return v

@@ -7,8 +7,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
+	"logbook/tutorials/internal/graded"
 	"logbook/tutorials/plug"
-	"logbook/tutorials/plug/internal/graded"
 )
 
 func TestOKNeedsTheGradersApproval(t *testing.T) {
