@@ -28,8 +28,9 @@ func TestReadersFinishUnderAKafkaQuota(t *testing.T) {
 		t.Skip("LOGBOOK_TEST_KAFKA is not set; make kafka runs this")
 	}
 	const rate, batches, perBatch = 200_000, 30, 100
+	const topic = "throttled" // the tests of other packages share this Kafka
 	ctx, target := t.Context(), openDirectory(t)
-	h, err := openKafka(t).CreateTopic(ctx, "orders", 1, nil)
+	h, err := openKafka(t).CreateTopic(ctx, topic, 1, nil)
 	require.NoError(t, err)
 	for range batches {
 		batch := make([]record.Record, perBatch)
@@ -42,17 +43,17 @@ func TestReadersFinishUnderAKafkaQuota(t *testing.T) {
 	}
 	readers := map[string]func(*stream.Client) (int64, error){
 		"records": func(log *stream.Client) (int64, error) {
-			h, err := log.Topic(ctx, "orders")
+			h, err := log.Topic(ctx, topic)
 			if err != nil {
 				return 0, err
 			}
 			return countAll(h.Records(ctx, 0, 0))
 		},
 		"query": func(log *stream.Client) (int64, error) {
-			return countAll(workbench.Records(ctx, log, "orders", workbench.Query{}))
+			return countAll(workbench.Records(ctx, log, topic, workbench.Query{}))
 		},
 		"last": func(log *stream.Client) (int64, error) {
-			all := browse.Range{Partition: stream.Partition{Topic: "orders"}, End: batches * perBatch}
+			all := browse.Range{Partition: stream.Partition{Topic: topic}, End: batches * perBatch}
 			last, err := all.Last(ctx, log.Transport(), all.End-1, nil)
 			return last.End - last.Start + 1, err
 		},
