@@ -230,8 +230,9 @@ BENCH ?= .
 compare: ## compare the benchmarks of PKG that match BENCH with commit BASE
 	@tools/compare "$(BASE)" "$(PKG)" "$(BENCH)"
 
+# These tests allocate much and keep little, so a larger heap saves over a third of their CPU time.
 crash: ## test the log at every crash point, disk error, bit flip and truncation
-	LOGBOOK_CRASH=all go test -tags exhaustive -count=1 -timeout 120m -run 'TestCrashEnumeration|TestEveryFlipAndCut|TestEveryFailingOperation|TestRepairKeepsEveryIntactRecord' -v ./engine/commitlog
+	LOGBOOK_CRASH=all go test -exec 'env GOGC=2000 GOMEMLIMIT=2GiB' -tags exhaustive -count=1 -timeout 120m -run 'TestCrashEnumeration|TestEveryFlipAndCut|TestEveryFailingOperation|TestRepairKeepsEveryIntactRecord' -v ./engine/commitlog
 
 mutants: ## mutation testing: inject bugs and check that the tests catch each
 	$(GO) run ./engine/mutate
