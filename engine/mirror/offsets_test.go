@@ -45,8 +45,8 @@ func TestShareGroupsAreReported(t *testing.T) {
 	}
 }
 
+// This test is not parallel: while its share group exists in Apache Kafka, every copy from there warns about it.
 func TestShareGroupResumesAfterCopy(t *testing.T) {
-	t.Parallel()
 	from := open(t, "logbook://"+startShareGroup(t).Server(1).Address())
 	native, listener := kafkatest.Start(t, kafkatest.Options{}), kafkatest.Start(t, kafkatest.Options{})
 	targets := map[string]string{"logbook://" + native.Server(1).Address(): native.Bootstrap(), "kafka://" + listener.Bootstrap(): listener.Bootstrap()}
