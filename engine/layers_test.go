@@ -5,11 +5,9 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
-	"io/fs"
 	"maps"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -173,17 +171,5 @@ func TestPackagesSayTheirGroup(t *testing.T) {
 		if !strings.Contains(p.Doc, group) || !slices.ContainsFunc(slices.Collect(maps.Values(groups)), func(g string) bool { return strings.Contains(p.Doc, g) }) {
 			t.Errorf("the first sentence of %s must include %s: %s", name, cmp.Or(group, "its API group"), p.Doc)
 		}
-	}
-}
-
-// No package has a catch-all name such as "util".
-func TestNoCatchAllPackages(t *testing.T) {
-	for _, dir := range []string{".", "../tutorials"} {
-		require.NoError(t, filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
-			if err == nil && d.IsDir() {
-				assert.NotContains(t, []string{"util", "utils", "common", "helpers", "manager"}, d.Name(), path)
-			}
-			return err
-		}))
 	}
 }

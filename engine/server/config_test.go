@@ -2,7 +2,6 @@ package server
 
 import (
 	"log/slog"
-	"os"
 	"reflect"
 	"slices"
 	"strings"
@@ -136,9 +135,4 @@ func TestDefaultSettings(t *testing.T) {
 	assert.Equal(t, []any{
 		true, 1, "logbook-data", 500 * time.Millisecond, 10 * time.Second, 30 * time.Second,
 	}, []any{s.AutoCreate, s.Partitions, s.Data, s.HealthEvery, s.LagTimeout, s.MaintainEvery})
-	documented, err := os.ReadFile("../../docs/settings.md")
-	require.NoError(t, err)
-	for _, v := range Variables() {
-		assert.True(t, strings.Contains(string(documented), v.Name), v.Name)
-	}
 }

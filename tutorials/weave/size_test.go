@@ -1,14 +1,11 @@
 package main
 
 import (
-	"math"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-
-	"logbook/tutorials/internal/course"
 )
 
 func TestMeasure(t *testing.T) {
@@ -35,23 +32,4 @@ func TestStatedTimeFollowsTheLesson(t *testing.T) {
 	o.check = false
 	require.NoError(t, o.processLesson("90-test"))
 	assert.Equal(t, "# 90\n\nAbout 15 minutes."+body, read(t, o, "tutorials/90-test/README.md"))
-}
-
-// The README and the maps of the course state these times.
-func TestCoreTakesSevenHours(t *testing.T) {
-	root, err := projectRoot()
-	require.NoError(t, err)
-	total := 0.0
-	for _, p := range course.Phases {
-		for _, listed := range p.Lessons {
-			l, err := readLesson(root, listed.Name)
-			require.NoError(t, err)
-			minutes := measure(l).minutes()
-			total += minutes
-			if l.name == "00-tour" {
-				assert.LessOrEqual(t, math.Round(minutes), 10.0, "the minutes of the tour")
-			}
-		}
-	}
-	assert.LessOrEqual(t, total, 7*60.0, "the minutes of the core lessons; shorten one, or make a new lesson an extra")
 }

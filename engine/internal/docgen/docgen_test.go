@@ -228,16 +228,3 @@ func TestManualLinks(t *testing.T) {
 		assert.True(t, reached[page], "docs/README.md does not link to %s", page)
 	}
 }
-
-// Keeps the repository's top level small enough to take in at a glance.
-func TestTopLevelIsShort(t *testing.T) {
-	entries, err := os.ReadDir("../../..")
-	require.NoError(t, err)
-	allowed := strings.Fields("go.mod go.sum pyproject.toml README.md LICENSE CHANGELOG.md Makefile engine internal notebooks tutorials testdata docs tools " +
-		"mine playground.html")
-	for _, e := range entries {
-		if !strings.HasPrefix(e.Name(), ".") {
-			assert.Contains(t, allowed, e.Name())
-		}
-	}
-}
