@@ -33,7 +33,7 @@ func upgradeCommand() *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error { return upgrade(cmd.Context(), &o) },
 	}
 	f := cmd.Flags()
-	f.StringVar(&o.from, "from", "0417805", "commit to upgrade from: 0417805 is release 1.0, 829ad1e is 1.1, 825c2cca is 1.2, and c42d91ce is 1.3")
+	f.StringVar(&o.from, "from", "0417805", "commit or tag to upgrade from; FROM in the Makefile lists the releases")
 	f.DurationVar(&o.soak, "soak", 10*time.Second, "time under load between broker restarts")
 	f.StringVar(&o.dir, "dir", "", "data directory (default: a temporary directory, removed at the end)")
 	f.BoolVar(&o.back, "back", true, "downgrade again afterwards")

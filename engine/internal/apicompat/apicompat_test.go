@@ -289,3 +289,13 @@ func TestVersionsAgree(t *testing.T) {
 	require.Contains(t, string(changes), "## Unreleased\n")
 	require.NotContains(t, string(changes), "## "+next+"\n", "this version has been released; raise release.Version")
 }
+
+// The test that release 1.4's "logbook notebook test" generated from its starter notebook still passes.
+func TestGeneratedNotebookTest(t *testing.T) {
+	t.Parallel()
+	testcache.DependOnCheckout()
+
+	out, err := exec.Command("go", "test", "-vet=off", "-v", "./testdata/1.4/experiment-test").CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	require.Contains(t, string(out), "--- PASS: TestCell")
+}

@@ -40,17 +40,21 @@ func main() {
 // results.
 var syntheticResult = regexp.MustCompile(`#rv\d+ `)
 
+// notOffered matches the packages that neither programs nor readers' copies of the lessons import.
+var notOffered = regexp.MustCompile(`/internal|/tutorials/(\d|weave/|track$|track/solutions/)`)
+
 type goPackage struct {
 	ImportPath, Name, Export string
 	DepOnly                  bool
 }
 
-// listPackages runs "go list" to find the engine's packages, their dependencies, and the files with their compiled
-// type information.
+// listPackages runs "go list" to find the packages of the engine and the lessons, their dependencies, and the files
+// with their compiled type information.
 func listPackages() (map[string]goPackage, error) {
-	out, err := exec.Command("go", "list", "-export", "-deps", "-json=ImportPath,Name,Export,DepOnly", "./engine/...").Output()
+	out, err := exec.Command("go", "list", "-export", "-deps", "-json=ImportPath,Name,Export,DepOnly",
+		"./engine/...", "./tutorials/...").Output()
 	if err != nil {
-		return nil, fmt.Errorf("listing the engine's packages: %w", err)
+		return nil, fmt.Errorf("listing the packages: %w", err)
 	}
 	all := map[string]goPackage{}
 	for d := json.NewDecoder(strings.NewReader(string(out))); ; {
@@ -77,7 +81,7 @@ func write(file string) error {
 	archive := zip.NewWriter(&packed)
 	for _, path := range slices.Sorted(maps.Keys(all)) {
 		p := all[path]
-		if p.DepOnly || p.Name == "main" || strings.Contains(path, "/internal") {
+		if p.DepOnly || p.Name == "main" || p.Export == "" || notOffered.MatchString(path) {
 			continue
 		}
 		pkg, err := from.Import(path)
