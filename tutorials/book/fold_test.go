@@ -14,7 +14,6 @@ func TestFoldAnswers(t *testing.T) {
 		explain = "<details>\n<summary>Explanation</summary>\n\nThree.\n\n</details>"
 		run     = "%%\nrun()"
 		test    = "%test\nfunc TestThree(t *testing.T) {}"
-		fold    = "<details>\n<summary>Show this section, which gives away the answer</summary>\n\n"
 	)
 	for _, tt := range []struct {
 		name        string
@@ -32,16 +31,6 @@ func TestFoldAnswers(t *testing.T) {
 			[]string{predict, "[hide-output]", explain + predict, "[hide-output]"},
 		},
 		{"a prediction ends with its section", []string{predict, run, "## B", run, test}, []string{predict, "[hide-output]", "## B", "<nil>", "<nil>"}},
-		{
-			"a collapsed section",
-			[]string{"## Fix it\n\n<!-- collapsed -->\n\nJupyterLab hides this.\n\n" + predict, run, "### The rule", "## Next", "### Open"},
-			[]string{"## Fix it\n\n" + fold + "\n\n" + predict, "[hide-output]", "**The rule**", "</details>", "## Next", "### Open"},
-		},
-		{
-			"a collapsed last section",
-			[]string{"## Fix it\n\n<!-- collapsed -->\n\nThe rule:", run},
-			[]string{"## Fix it\n\n" + fold + "The rule:", "<nil>", "</details>"},
-		},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			var cells []map[string]any
@@ -52,8 +41,9 @@ func TestFoldAnswers(t *testing.T) {
 				}
 				cells = append(cells, cell)
 			}
+			foldAnswers(cells)
 			var got []string
-			for _, cell := range foldAnswers(cells) {
+			for _, cell := range cells {
 				if cell["cell_type"] == "code" {
 					got = append(got, fmt.Sprint(cell["metadata"].(map[string]any)["tags"]))
 				} else {

@@ -160,7 +160,7 @@ func (b *book) copyLesson(file string) error {
 	title, rest, _ := strings.Cut(joinLines(cells[0]["source"]), "\n")
 	cells[0]["source"] = title + "\n\n" + b.repository.lessonLinks(filepath.Base(file)) + "\n" + rest
 	if !b.epub {
-		nb["cells"] = foldAnswers(cells)
+		foldAnswers(cells)
 	}
 	if data, err = json.Marshal(nb); err != nil {
 		return err

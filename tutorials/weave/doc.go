@@ -31,10 +31,8 @@
 // the cell's variable output and pictures, for readers of the Markdown source. Samples are not checked, and are
 // omitted from the notebook.
 //
-// Weave keeps the number in "About 30 minutes", above the first section, up to date.
-//
-// The marker <!-- collapsed --> below a level 2 heading makes JupyterLab hide that section, from its first code cell
-// on, until the reader opens it.
+// Weave keeps the number in "About 30 minutes", above the first section, up to date, and likewise "about eight hours"
+// on the pages that have a map of the course.
 //
 // A cell must print text before it displays rich output, because the two use different pipes.
 //
@@ -70,13 +68,22 @@
 //	</details>
 //
 // The generated test makes the edit, runs the edited cell, and requires the lines of the text block in its output, in
-// order. The diff's old text, which may be part of a line, must occur once in a cell above; the nearest such cell is
+// order. The diff's old lines, which are whole lines of a cell, must occur once in a cell above; the nearest such cell is
 // edited. A line that starts with a space is context, and an empty line starts another edit. The directive's options are:
 //
 //	in "CELL"      edit this cell: CELL is its heading or some of its text
 //	run "CELL"     run this cell, the first of that name from the edited one on; it may be a %test cell
 //	import "PATH"  the edit uses a package that no cell imports
 //	fails          the cell panics, exits with an error, or fails a test
+//
+// # Output with the solution
+//
+// A cell that runs the reader's function prints NOT STARTED. Below it, name that function and the solution's:
+//
+//	<!-- solved recoverTail recoverAnswer -->
+//
+// -run executes the cell with the solution instead, and adds the output, folded, and <!-- /solved -->. It omits the last
+// lines if both outputs share them. The generated test checks the output like that of a change, and -accept updates it.
 //
 // # Generated tests
 //

@@ -32,6 +32,12 @@ func (o *options) execute(l *lesson) error {
 	if l, err = o.writeSamples(l, results); err != nil {
 		return err
 	}
+	if l, err = o.writeSolved(l, results); err != nil {
+		return err
+	}
+	if l, err = o.updateTime(l); err != nil { // outputs count toward the time
+		return err
+	}
 	for i, c := range committed.Cells {
 		if r, ok := results[c.ID]; ok {
 			committed.Cells[i].Outputs = r.Outputs
@@ -86,9 +92,15 @@ func (o *options) checkCell(l *lesson, c codeCell, r nbCell, committed *notebook
 		return nil
 	}
 	if diff := cell.Diff(c.want, got); diff != "" && !o.accept {
-		return fmt.Errorf("%s:%d: unexpected cell output in the kernel: %s\n--- got:\n%s", l.file, c.line, diff, got)
+		return l.outputError(c.line, diff, got)
 	}
 	return nil
+}
+
+func (l *lesson) outputError(line int, diff, got string) error {
+	return fmt.Errorf("%s:%d: unexpected cell output in the kernel: %s\n--- got:\n%s\n"+
+		"--- if the new output is right, run: go run ./tutorials/weave -run -accept %s",
+		l.file, line, diff, got, l.name)
 }
 
 // acceptOutputs replaces the expected outputs in the source with the actual ones.
@@ -130,7 +142,13 @@ func (o *options) acceptOutputs(l *lesson, results map[string]nbCell) (*lesson, 
 
 // runNBClient executes a lesson with nbclient and returns the executed notebook.
 func (o *options) runNBClient(l *lesson) (*notebook, error) {
-	book, err := l.weaveNotebook(nil).encode()
+	source := l.weaveNotebook(nil)
+	if !o.check && !o.test && !o.times { // checking the solved cells is left to the generated test
+		if err := l.appendSolved(source); err != nil {
+			return nil, err
+		}
+	}
+	book, err := source.encode()
 	if err != nil {
 		return nil, err
 	}

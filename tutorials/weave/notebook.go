@@ -51,17 +51,12 @@ func (m multiline) MarshalJSON() ([]byte, error) {
 
 func (m *multiline) UnmarshalJSON(data []byte) error { return (*nbtest.Text)(m).UnmarshalJSON(data) }
 
-// collapsedMarker, below a heading, makes JupyterLab open that section collapsed.
-const collapsedMarker = "<!-- collapsed -->"
-
 // MarshalJSON writes execution_count and outputs for code cells only, as nbformat requires.
 func (c nbCell) MarshalJSON() ([]byte, error) {
 	fields := map[string]any{"cell_type": c.Type, "id": c.ID, "metadata": map[string]any{}, "source": c.Source}
 	if c.Type == "code" {
 		fields["execution_count"] = c.ExecutionCount
 		fields["outputs"] = append([]nbOutput{}, c.Outputs...)
-	} else if strings.Contains(string(c.Source), collapsedMarker) {
-		fields["metadata"] = map[string]any{"jp-MarkdownHeadingCollapsed": true}
 	}
 	return marshal(fields)
 }

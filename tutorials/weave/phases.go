@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -25,7 +26,7 @@ var phaseMaps = []phaseMap{
 
 var phaseBlock = regexp.MustCompile(`(?s)<!-- generated: phases -->\n(.*?)<!-- end -->`)
 
-// weavePhases writes or checks the maps of the course.
+// weavePhases writes or checks the maps of the course, and the time that their pages state.
 func (o *options) weavePhases() error {
 	titles := map[string]string{}
 	for _, p := range course.Parts() {
@@ -36,6 +37,10 @@ func (o *options) weavePhases() error {
 			}
 			titles[l.Name], _, _ = strings.Cut(strings.TrimPrefix(string(data), "# "), "\n")
 		}
+	}
+	hours, err := o.coreHours()
+	if err != nil {
+		return err
 	}
 	for _, m := range phaseMaps {
 		page, err := os.ReadFile(filepath.Join(o.root, m.file))
@@ -54,6 +59,9 @@ func (o *options) weavePhases() error {
 			return link
 		})
 		want := fmt.Appendf(nil, "%s\n%s\n%s", page[:at[2]], text, page[at[3]:])
+		if stated := statedHours.Find(want); stated != nil {
+			want = bytes.Replace(want, stated, []byte("about "+hours+" hours"), 1)
+		}
 		if o.check {
 			err = o.compare(&lesson{file: "tutorials/internal/course/course.go"}, m.file, want)
 		} else {

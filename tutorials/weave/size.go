@@ -6,7 +6,10 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strconv"
 	"strings"
+
+	"logbook/tutorials/internal/course"
 )
 
 // The assumed pace of a reader.
@@ -92,6 +95,29 @@ func (o *options) updateTime(l *lesson) (*lesson, error) {
 		return nil, err
 	}
 	return readLesson(o.root, l.name)
+}
+
+var statedHours = regexp.MustCompile(`about \w+ hours`)
+
+// coreHours returns the time of all phases to the nearest hour, spelled out if it is below ten.
+func (o *options) coreHours() (string, error) {
+	minutes := 0.0
+	for _, p := range course.Phases {
+		for _, listed := range p.Lessons {
+			l, err := readLesson(o.root, listed.Name)
+			if err != nil {
+				return "", err
+			}
+			minutes += measure(l).minutes()
+		}
+	}
+
+	hours := int(math.Round(minutes / 60))
+	numbers := strings.Fields("zero one two three four five six seven eight nine")
+	if hours < len(numbers) {
+		return numbers[hours], nil
+	}
+	return strconv.Itoa(hours), nil
 }
 
 func (o *options) printSize(name string) error {

@@ -40,6 +40,13 @@ func (l *lesson) tangle() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	solved, err := l.solvedCells()
+	if err != nil {
+		return nil, err
+	}
+	for _, s := range solved {
+		changes = append(changes, s.change)
+	}
 	for i, c := range changes {
 		if err := t.addChange(i+1, c); err != nil {
 			return nil, err

@@ -43,16 +43,6 @@ func lineOf(text string) int {
 	return strings.Count(source[:strings.Index(source, text)], "\n") + 1
 }
 
-func TestMarkedSectionIsCollapsed(t *testing.T) {
-	l := &lesson{name: "90-test", file: "README.md"}
-	require.NoError(t, l.parse(strings.Replace(source, "## Tests\n", "## Tests\n\n"+collapsedMarker+"\n", 1)))
-	for _, c := range l.weaveNotebook(nil).Cells {
-		data, err := c.MarshalJSON()
-		require.NoError(t, err)
-		assert.Equal(t, strings.HasPrefix(string(c.Source), "## Tests"), strings.Contains(string(data), `"jp-MarkdownHeadingCollapsed":true`), c.ID)
-	}
-}
-
 func TestParseCells(t *testing.T) {
 	l := &lesson{name: "90-test", file: "README.md"}
 	require.NoError(t, l.parse(source))
@@ -213,6 +203,7 @@ func TestExecutedCellsAreChecked(t *testing.T) {
 	assert.ErrorContains(t, o.checkCell(l, cells[0], printed("41\ntook 9ms\n"), none),
 		"README.md:6: unexpected cell output in the kernel: line 1 is \"41\", expected \"42\"")
 	assert.ErrorContains(t, o.checkCell(l, cells[0], printed("42\n"), none), "line 2 is missing")
+	assert.ErrorContains(t, o.checkCell(l, cells[0], printed("42\n"), none), "-run -accept 90-test")
 	assert.ErrorContains(t, o.checkCell(l, cells[0], nbCell{Outputs: []nbOutput{{Type: "error", ErrorText: "exit status 1"}}}, none), "README.md:6: cell failed")
 	assert.ErrorContains(t, o.checkCell(l, cells[1], printed("testing: warning: no tests to run\nPASS\n"), none), "ran no test")
 	old := &notebook{Cells: []nbCell{printed("--- PASS: TestL90 (0.00s)\nPASS\n")}}

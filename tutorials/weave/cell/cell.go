@@ -127,7 +127,9 @@ func (c *Cell) run(t *testing.T, compare bool) {
 		t.Fatalf("%s: cell failed: %v\n%s\n%s", c.Source, err, got, stderr.String())
 	}
 	if diff := Diff(c.Want, got); compare && diff != "" {
-		t.Errorf("%s: unexpected cell output: %s\n--- got:\n%s", c.Source, diff, got)
+		t.Errorf("%s: unexpected cell output: %s\n--- got:\n%s\n"+
+			"--- if the new output is right, run: go run ./tutorials/weave -run -accept LESSON",
+			c.Source, diff, got)
 	}
 }
 

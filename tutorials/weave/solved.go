@@ -1,0 +1,140 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"logbook/tutorials/weave/cell"
+)
+
+const (
+	solvedBegin = "<details>\n<summary>Output with the solution</summary>"
+	solvedEnd   = "<!-- /solved -->"
+)
+
+// A solvedCell is a cell that calls the reader's function, changed to call the solution instead.
+type solvedCell struct {
+	change
+	generated int // the number of generated lines below the directive
+}
+
+// solvedCells returns the cells that have a solved directive below them.
+func (l *lesson) solvedCells() ([]solvedCell, error) {
+	var out []solvedCell
+	for _, d := range l.directives("solved") {
+		s, err := parseSolved(d, l.cells())
+		if err != nil {
+			return nil, fmt.Errorf("%s:%d: %w", l.file, d.line, err)
+		}
+		out = append(out, s)
+	}
+	return out, nil
+}
+
+func parseSolved(d directive, cells []codeCell) (solvedCell, error) {
+	s := solvedCell{change: change{line: d.line, cells: cells, run: -1}}
+	names := strings.Fields(d.args)
+	if len(names) != 2 {
+		return s, errors.New("the directive needs two function names: solved EXERCISE SOLUTION")
+	}
+
+	for i, c := range cells {
+		if c.line < d.line {
+			s.run = i
+		}
+	}
+	exercise := regexp.MustCompile(`\b` + regexp.QuoteMeta(names[0]) + `\b`)
+	if s.run < 0 || !exercise.MatchString(cells[s.run].text) {
+		return s, fmt.Errorf("the cell above does not use %s", names[0])
+	}
+	cells[s.run].text = exercise.ReplaceAllLiteralString(cells[s.run].text, names[1])
+
+	text := strings.Join(d.after, "\n")
+	if !strings.HasPrefix(text, solvedBegin) {
+		return s, nil // a new directive has no text yet
+	}
+	s.generated = slices.Index(d.after, solvedEnd) + 1
+	result := resultBlock.FindStringSubmatch(text)
+	if s.generated == 0 || result == nil {
+		return s, fmt.Errorf("the output needs a block tagged text, and then %s", solvedEnd)
+	}
+	s.want = result[1]
+	return s, nil
+}
+
+func solvedID(i int) string { return fmt.Sprint("solved-", i) }
+
+// appendSolved adds the solutions and the solved cells to a notebook that is about to be executed.
+func (l *lesson) appendSolved(n *notebook) error {
+	solved, err := l.solvedCells()
+	if err != nil || len(solved) == 0 {
+		return err
+	}
+
+	add := func(id, text string) {
+		n.Cells = append(n.Cells, nbCell{Type: "code", ID: id, Source: multiline(text)})
+	}
+	for i, b := range l.answers() {
+		add(fmt.Sprint("solution-", i), b.text)
+	}
+	for i, s := range solved {
+		add(solvedID(i), s.cells[s.run].text)
+	}
+	return nil
+}
+
+// writeSolved stores the outputs of the solved cells in the source, and returns the updated lesson.
+func (o *options) writeSolved(l *lesson, results map[string]nbCell) (*lesson, error) {
+	solved, err := l.solvedCells()
+	if err != nil {
+		return nil, err
+	}
+	data, err := os.ReadFile(filepath.Join(o.root, l.file))
+	if err != nil {
+		return nil, err
+	}
+
+	lines := strings.Split(string(data), "\n")
+	for i, s := range slices.Backward(solved) { // in reverse, so that earlier line numbers stay valid
+		outputs := results[solvedID(i)].Outputs
+		failed := slices.ContainsFunc(outputs, func(x nbOutput) bool { return x.Type == "error" })
+		got := trimCommonTail(s.cells[s.run].want, textOf(outputs))
+		if failed || got == "" {
+			return nil, fmt.Errorf("%s:%d: with the solution, the cell fails or prints nothing new:\n%s",
+				l.file, s.line, textOf(outputs))
+		}
+
+		diff := cell.Diff(s.want, got)
+		if diff == "" {
+			continue
+		}
+		if s.generated > 0 && !o.accept {
+			return nil, l.outputError(s.line, diff, got)
+		}
+		lines = slices.Replace(lines, s.line, s.line+s.generated,
+			solvedBegin, "", fence+"text", got, fence, "", "</details>", "", solvedEnd)
+	}
+
+	if err := o.write(l.file, []byte(strings.Join(lines, "\n"))); err != nil {
+		return nil, err
+	}
+	return readLesson(o.root, l.name)
+}
+
+// trimCommonTail removes the last lines of solved as far as they repeat those of unsolved. They
+// come from the wrong answer that a cell runs for comparison, and are already on the page.
+func trimCommonTail(unsolved, solved string) string {
+	lines := strings.Split(solved, "\n")
+	for _, want := range slices.Backward(strings.Split(unsolved, "\n")) {
+		if len(lines) == 0 || !matches(want, lines[len(lines)-1]) {
+			break
+		}
+		lines = lines[:len(lines)-1]
+	}
+	return strings.Join(lines, "\n")
+}
