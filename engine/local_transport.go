@@ -166,7 +166,7 @@ func (l *localTransport) DeleteGroup(ctx context.Context, name string) error {
 }
 
 func (l *localTransport) Produce(ctx context.Context, p stream.Partition, acks stream.Acks, records []record.Record) (stream.Appended, error) {
-	q := service.Produce{Topic: p.Topic, Partition: p.ID, Copied: stream.IsCopying(ctx), Producer: idempotence.ProducerFrom(ctx)}
+	q := service.Produce{Topic: p.Topic, Partition: p.ID, Copied: stream.IsCopying(ctx), Producer: idempotence.ProducerFor(ctx, p, records)}
 	if acks != stream.AcksDefault {
 		a, err := replica.ParseAcks(string(acks))
 		if err != nil {

@@ -18,7 +18,7 @@ import (
 // produce writes records to a partition as one idempotent batch.
 func (c *Client) produce(ctx context.Context, name string, partition int, acks string, records []record.Record) (Produced, error) {
 	p := wire.TopicPartition{Topic: name, Partition: partition}
-	if producer := idempotence.ProducerFrom(ctx); producer != nil {
+	if producer := idempotence.ProducerFor(ctx, stream.Partition{Topic: name, ID: partition}, records); producer != nil {
 		return c.sendBatch(ctx, p, acks, records, producer)
 	}
 	sequence := c.sequences.take(p)

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"logbook/engine/failure"
 	"logbook/engine/internal/idempotence"
 	"logbook/engine/record"
 	"logbook/engine/stream"
@@ -107,7 +108,7 @@ func (t *transport) Produce(ctx context.Context, p stream.Partition, acks stream
 	if codec == record.None && !stream.IsCopying(ctx) {
 		codec = record.Snappy
 	}
-	if producer := idempotence.ProducerFrom(ctx); producer != nil {
+	if producer := idempotence.ProducerFor(ctx, p, records); producer != nil {
 		return t.produceAs(ctx, p, records, record.Encoding{Timestamp: time.Now(), Compression: codec, Producer: producer})
 	}
 	for done := 0; done < len(records); {
@@ -185,8 +186,21 @@ func (t *transport) sendBatch(ctx context.Context, transactionalID *string, p st
 		if kerr.IsRetriable(err) {
 			t.invalidateLeader(p)
 		}
-		return got.BaseOffset, convertError(err)
+		return got.BaseOffset, convertProduceError(err)
 	})
+}
+
+// convertProduceError is convertError for an idempotent batch, which is safe to send again even if
+// it may have been stored. An error that Kafka marks as retriable therefore never gets a code at
+// which retry stops. As in franz-go's producer, the exception is CORRUPT_MESSAGE, which the same
+// bytes would get again.
+func convertProduceError(err error) error {
+	converted := convertError(err)
+	e, ok := errors.AsType[*failure.Error](converted)
+	if ok && !e.Retriable() && kerr.IsRetriable(err) && !errors.Is(err, kerr.CorruptMessage) {
+		return err
+	}
+	return converted
 }
 
 // produce writes records to a partition and returns those that were stored before the first failure.

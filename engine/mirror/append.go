@@ -87,7 +87,8 @@ func (c *partitionCopy) appendBatch(ctx context.Context, offset int64) error {
 
 func (c *partitionCopy) produce(ctx context.Context, offset int64) (stream.Appended, error) {
 	if !c.unnumbered {
-		ctx = idempotence.WithProducer(ctx, record.Producer{ID: copyProducerID, BaseSequence: int32(offset & math.MaxInt32)})
+		producer := record.Producer{ID: copyProducerID, BaseSequence: int32(offset & math.MaxInt32)}
+		ctx = idempotence.WithProducer(ctx, c.p, c.batch, producer)
 	}
 	// With the target's default acks, a failover could lose an acknowledged batch or fail the write.
 	at, err := c.to.Produce(stream.WithCompression(ctx, c.codec), c.p, stream.AcksQuorum, c.batch)

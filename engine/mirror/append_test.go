@@ -6,12 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"logbook/engine/client"
 	"logbook/engine/kafkatest"
@@ -181,5 +183,81 @@ func TestResumeWaitsForAnUncommittedBatch(t *testing.T) {
 		require.NoError(t, err)
 		assert.EqualValues(t, 20, report.Partitions[0].Before)
 		requireNumbers(t, target.Client, "t", 20)
+	})
+}
+
+func TestCopyRetriesEveryRetriableError(t *testing.T) {
+	t.Parallel()
+	c := kafkatest.Start(t, kafkatest.Options{})
+	target := open(t, "kafka://"+c.Bootstrap())
+	source := directory(t)
+	h := createTopic(t, source.Client, "t", nil)
+
+	records := 0
+	for code := range int16(200) {
+		if !kerr.IsRetriable(kerr.ErrorForCode(code)) {
+			continue
+		}
+		appendNumbers(t, h, records, records+1)
+		records++
+
+		c.FailRequests(kafkatest.Requests{Type: "Produce"}, fmt.Sprint(code))
+		_, err := mirror.Copy(t.Context(), source.Client, target.Client, mirror.Options{})
+		require.NoError(t, err)
+		require.Zero(t, c.PendingFaults())
+		if errors.Is(kerr.ErrorForCode(code), kerr.CorruptMessage) {
+			// That batch was resent without numbering, which later runs would then not use.
+			require.NoError(t, target.DeleteTopic(t.Context(), "t"))
+		}
+	}
+	requireNumbers(t, target.Client, "t", records)
+}
+
+// auditedLog writes each batch to the topic "audit" as well, and then stores it in parts.
+type auditedLog struct {
+	stream.Transport
+	stream.Admin
+	partSize int
+}
+
+func (l auditedLog) Produce(
+	ctx context.Context, p stream.Partition, acks stream.Acks, records []record.Record,
+) (stream.Appended, error) {
+	if _, err := l.Transport.Produce(ctx, stream.Partition{Topic: "audit"}, acks, records); err != nil {
+		return stream.Appended{}, err
+	}
+
+	var parts []stream.Appended
+	for part := range slices.Chunk(records, l.partSize) {
+		at, err := l.Transport.Produce(ctx, p, acks, part)
+		if err != nil {
+			return at, err
+		}
+		parts = append(parts, at)
+	}
+	return parts[0], nil
+}
+
+func TestNumberingAppliesOnlyToItsBatch(t *testing.T) {
+	forEachTarget(t, func(t *testing.T, target *opener.Log) {
+		ctx := t.Context()
+		audit := createTopic(t, target.Client, "audit", nil)
+		defer target.DeleteTopic(ctx, "audit")
+
+		for _, partSize := range []int{4, 2, 1} {
+			source := directory(t)
+			h := createTopic(t, source.Client, rand.Text(), nil)
+			defer target.DeleteTopic(ctx, h.Name())
+			appendNumbers(t, h, 0, 4)
+
+			to := auditedLog{target.Transport(), target.Transport().(stream.Admin), partSize}
+			_, err := mirror.Copy(ctx, source.Client, stream.New(to), mirror.Options{})
+			require.NoError(t, err)
+			requireNumbers(t, target.Client, h.Name(), 4)
+		}
+
+		_, end, err := audit.Offsets(ctx, 0)
+		require.NoError(t, err)
+		assert.EqualValues(t, 12, end)
 	})
 }
