@@ -2,6 +2,7 @@ package mirror
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -121,7 +122,12 @@ func (t *copyJob) storeOffsets(ctx context.Context, o groupOffsets, shareGroups 
 			t.warn("share group %q is copied with its start offsets, but without its delivery counts and the acknowledgements after those offsets", name)
 		case shared && apart && (hasCode(err, failure.BadRequest) || hasCode(err, failure.Unauthorized)):
 			t.warn("share group %q %s: %v; %s", name, notCopied, err, advice)
-			moved[i], err = nil, nil
+			return nil
+		case shared && apart && errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil:
+			// Not wrapped: a timeout would be reported as an unreachable broker.
+			return fmt.Errorf("the target's share coordinator is not available: %v; check that Kafka's "+
+				"share.coordinator.state.topic.replication.factor (default 3) and share.coordinator.state.topic.min.isr "+
+				"(default 2) do not exceed the number of running brokers, and run the copy again", err)
 		}
 		return err
 	}, func(i int, err error) bool {
@@ -160,7 +166,10 @@ func (o groupOffsets) storeGroup(
 	if len(set) == 0 {
 		return out, nil
 	}
-	return out, put(ctx, name, set)
+	if err := put(ctx, name, set); err != nil {
+		return nil, err
+	}
+	return out, nil
 }
 
 // translate converts a committed offset in the source partition to the equivalent offset in the target. If the source

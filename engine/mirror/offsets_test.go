@@ -74,3 +74,26 @@ func TestShareGroupResumesAfterCopy(t *testing.T) {
 		assert.Equal(t, "waiting", string(fetches.Records()[0].Value), address)
 	}
 }
+
+// noShareCoordinator behaves like a Kafka cluster that cannot create its topic for share groups.
+type noShareCoordinator struct{ stream.Transport }
+
+func (noShareCoordinator) ShareOffsets(context.Context, string) (map[stream.Partition]int64, error) {
+	return nil, nil
+}
+
+func (noShareCoordinator) SetShareOffsets(context.Context, string, map[stream.Partition]int64) error {
+	return context.DeadlineExceeded
+}
+
+func TestTargetWithoutShareCoordinator(t *testing.T) {
+	t.Parallel()
+	from := open(t, "logbook://"+startShareGroup(t).Server(1).Address())
+	to := stream.New(noShareCoordinator{directory(t).Transport()})
+
+	report, err := mirror.Copy(t.Context(), from.Client, to, mirror.Options{})
+	assert.ErrorContains(t, err, "share.coordinator.state.topic.replication.factor")
+	assert.NotErrorIs(t, err, context.DeadlineExceeded)
+	require.Len(t, report.Offsets, 1, "only stored offsets are reported")
+	assert.Equal(t, "readers", report.Offsets[0].Group)
+}
