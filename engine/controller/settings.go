@@ -34,13 +34,26 @@ func (c BrokerSettingsChange) Record(image *metadata.Image) (*metadata.BrokerSet
 	}
 	if c.Metrics != "" {
 		r.Metrics = withMetrics(r.Metrics, c.Metrics, image.ClientMetrics(c.Metrics).With(c.Settings))
-		return r, r.Check()
+		return r, (&metadata.BrokerSettingsRecord{Metrics: r.Metrics}).Check()
 	}
 	r.Settings = r.Settings.With(c.Settings)
 	for name, v := range r.Settings {
 		r.Settings[name] = strings.TrimSpace(v) // Kafka trims values too
 	}
-	return r, r.Check()
+	requested := metadata.BrokerSettingsRecord{Settings: onlyChanged(r.Settings, c.Settings)}
+	return r, requested.Check()
+}
+
+// onlyChanged returns the settings that a request names. The others are not checked again,
+// because a later release may have stored them.
+func onlyChanged(all topic.Settings, changes map[string]*string) topic.Settings {
+	changed := topic.Settings{}
+	for name, value := range all {
+		if changes[name] != nil {
+			changed[name] = value
+		}
+	}
+	return changed
 }
 
 // withMetrics stores the settings of a client metrics subscription in the map. Empty settings delete the subscription.
@@ -84,7 +97,8 @@ type GroupSettingsChange struct {
 // Errors: *topic.SettingError.
 func (c GroupSettingsChange) Record(image *metadata.Image) (*metadata.GroupSettingsRecord, error) {
 	r := &metadata.GroupSettingsRecord{Group: c.Group, Settings: image.GroupSettings(c.Group).With(c.Settings)}
-	return r, r.Check()
+	requested := metadata.GroupSettingsRecord{Settings: onlyChanged(r.Settings, c.Settings)}
+	return r, requested.Check()
 }
 
 // Records returns the metadata records to commit for the change: one record, or none if no setting would change.

@@ -1,6 +1,7 @@
 package metadata
 
 import (
+	"cmp"
 	_ "embed"
 	"encoding/json"
 	"fmt"
@@ -173,6 +174,10 @@ var setElsewhere = map[string]string{
 
 // Check returns a *topic.SettingError if a setting is unknown, invalid or not dynamic.
 func (r *BrokerSettingsRecord) Check() error {
+	return cmp.Or(r.checkSubscriptions(), checkBrokerSettings(r.Settings))
+}
+
+func (r *BrokerSettingsRecord) checkSubscriptions() error {
 	for _, set := range r.Metrics {
 		for name, v := range set {
 			if err := checkMetrics(name, v); err != nil {
@@ -180,7 +185,11 @@ func (r *BrokerSettingsRecord) Check() error {
 			}
 		}
 	}
-	for name, v := range r.Settings {
+	return nil
+}
+
+func checkBrokerSettings(settings topic.Settings) error {
+	for name, v := range settings {
 		i, known := slices.BinarySearchFunc(brokerSettings, name, func(s BrokerSetting, name string) int { return strings.Compare(s.Name, name) })
 		if where := setElsewhere[name]; where != "" {
 			return &topic.SettingError{Name: name, Value: v, Want: where}

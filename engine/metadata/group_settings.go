@@ -72,8 +72,10 @@ type GroupSettingsRecord struct {
 }
 
 // Check returns a *topic.SettingError if a setting is unknown or invalid.
-func (r *GroupSettingsRecord) Check() error {
-	for name, v := range r.Settings {
+func (r *GroupSettingsRecord) Check() error { return checkGroupSettings(r.Settings) }
+
+func checkGroupSettings(settings topic.Settings) error {
+	for name, v := range settings {
 		i := slices.IndexFunc(groupSettings, func(s GroupSetting) bool { return s.Name == name })
 		if i < 0 {
 			return &topic.SettingError{Name: name}

@@ -32,6 +32,7 @@ type Topic struct {
 
 	unsynced         commitlog.Unsynced
 	hadDeferredFsync bool
+	ignored          topic.Settings // see TopicRecord
 }
 
 // Image is an immutable snapshot of the cluster metadata, safe for concurrent use. The zero value is an empty cluster.
@@ -248,12 +249,12 @@ func (i *Image) applyRecord(r Record, copied map[string]bool, own *copiedMaps) e
 		}
 		setCopyOnWrite(&i.quotas, &own.quotas, r.Quota.Entity.String(), r.Quota)
 	case r.BrokerSettings != nil:
-		if err := r.BrokerSettings.Check(); err != nil {
+		if err := cmp.Or(r.BrokerSettings.checkSubscriptions(), checkStored(r.BrokerSettings.Settings, checkBrokerSettings)); err != nil {
 			return err
 		}
 		setCopyOnWrite(&i.settings, &own.settings, r.BrokerSettings.ID, r.BrokerSettings)
 	case r.GroupSettings != nil:
-		if err := r.GroupSettings.Check(); err != nil {
+		if err := checkStored(r.GroupSettings.Settings, checkGroupSettings); err != nil {
 			return err
 		}
 		setCopyOnWrite(&i.groups, &own.groups, r.GroupSettings.Group, r.GroupSettings)
@@ -322,6 +323,7 @@ func (i *Image) applyTopic(r TopicRecord, copied map[string]bool, own *copiedMap
 		Name: r.Name, ID: r.ID, Partitioner: r.Partitioner, Replication: r.Replication,
 		Partitions: make([]replica.Assignment, r.Partitions), Settings: r.Settings, Typed: r.Typed, Acting: r.Acting,
 		Version: r.Version, Epoch: r.Epoch, unsynced: flushPolicy(r.Settings, r.Acting), hadDeferredFsync: r.HadDeferredFsync,
+		ignored: r.keptSettings(),
 	}
 	switch {
 	case old == nil:
@@ -361,8 +363,8 @@ func (r *TopicRecord) winsTie(old *TopicRecord) bool {
 	case r.ID != old.ID:
 		return bytes.Compare(r.ID[:], old.ID[:]) < 0
 	}
-	mine, _ := json.Marshal(r.Settings)
-	theirs, _ := json.Marshal(old.Settings)
+	mine, _ := json.Marshal(mergeSettings(r.keptSettings(), r.Settings))
+	theirs, _ := json.Marshal(mergeSettings(old.keptSettings(), old.Settings))
 	return bytes.Compare(mine, theirs) < 0
 }
 
@@ -455,6 +457,7 @@ func (t *Topic) Record() *TopicRecord {
 	return &TopicRecord{
 		Name: t.Name, ID: t.ID, Partitions: len(t.Partitions), Replication: t.Replication, Partitioner: t.Partitioner,
 		Settings: t.Settings, Typed: t.Typed, Acting: t.Acting, Version: t.Version, Epoch: t.Epoch, HadDeferredFsync: t.hadDeferredFsync,
+		ignored: t.ignored,
 	}
 }
 

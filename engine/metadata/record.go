@@ -112,6 +112,8 @@ type TopicRecord struct {
 	// Epoch is the leader epoch at which the topic's partitions start. For a deleted topic, it is instead the highest
 	// leader epoch that they reached, so that a recreated topic can start above it.
 	Epoch int32 `json:"leader_epoch,omitempty"`
+
+	ignored topic.Settings // stored by a later release, and only written back
 }
 
 // PartitionRecord sets a partition's assignment.

@@ -2,6 +2,7 @@ package metadata
 
 import (
 	"encoding/json"
+	"errors"
 	"maps"
 	"slices"
 
@@ -10,6 +11,9 @@ import (
 
 // Older brokers reject records with unknown settings or quotas, but ignore unknown JSON fields. To allow rolling
 // upgrades, a record therefore stores newer settings in a separate field.
+//
+// From 1.5 on, a broker also keeps and ignores the stored settings of a later release, so that
+// using a new setting does not prevent a rollback.
 
 // baseTopicSettings lists the topic settings that every Logbook release accepts.
 var baseTopicSettings = []string{
@@ -55,6 +59,7 @@ func (r TopicRecord) MarshalJSON() ([]byte, error) {
 		out.Later = out.Later.With(map[string]*string{"cleanup.policy": &policy})
 		delete(out.Settings, "cleanup.policy")
 	}
+	out.Later = mergeSettings(out.Later, r.keptSettings())
 	return json.Marshal(out)
 }
 
@@ -69,5 +74,45 @@ func (r *TopicRecord) UnmarshalJSON(data []byte) error {
 		return err
 	}
 	r.Settings = mergeSettings(r.Settings, in.Later)
+
+	r.ignored = nil
+	for name, value := range r.Settings {
+		setting := topic.Settings{name: value}
+		_, later := in.Later[name] // a new value of an old setting is stored there too
+		if err := setting.Check(); isUnknownSetting(err) || (later && err != nil) {
+			r.ignored = mergeSettings(r.ignored, setting)
+			delete(r.Settings, name)
+		}
+	}
+
+	// Any name in Acting defers fsync, so one that is ignored must not stay there.
+	r.Acting = slices.DeleteFunc(r.Acting, func(name string) bool {
+		_, ignored := r.ignored[name]
+		return ignored
+	})
+	return nil
+}
+
+// keptSettings returns the ignored settings, except those that have been given a new value.
+func (r *TopicRecord) keptSettings() topic.Settings {
+	kept := maps.Clone(r.ignored)
+	for name := range r.Settings {
+		delete(kept, name)
+	}
+	return kept
+}
+
+func isUnknownSetting(err error) bool {
+	e, ok := errors.AsType[*topic.SettingError](err)
+	return ok && e.Want == ""
+}
+
+// checkStored checks each of a broker's or a group's stored settings, and accepts unknown names.
+func checkStored(settings topic.Settings, check func(topic.Settings) error) error {
+	for name, value := range settings {
+		if err := check(topic.Settings{name: value}); err != nil && !isUnknownSetting(err) {
+			return err
+		}
+	}
 	return nil
 }
