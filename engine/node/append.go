@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"logbook/engine/commitlog"
 	"logbook/engine/failure"
@@ -31,6 +32,8 @@ type pendingAppend struct {
 	epoch int32 // required leader epoch, or AnyEpoch
 	batch *commitlog.Batch
 	done  func(commitlog.Appended, error)
+
+	inTimeOrder bool // see AppendInTimeOrder
 
 	pending   commitlog.Pending
 	stored    commitlog.Appended
@@ -65,6 +68,32 @@ const AnyEpoch = -1
 // error from commitlog.Log.Begin or commitlog.Pending.Wait.
 func (n *Node) Append(p Partition, acks replica.Acks, epoch int32, b *commitlog.Batch, done func(commitlog.Appended, error)) (cancel func()) {
 	return n.append(p, &pendingAppend{acks: acks, epoch: epoch, batch: b, done: done})
+}
+
+// AppendInTimeOrder is like Append for a topic with LogAppendTime. Among the stamped batches that
+// it appends to a partition in one leader epoch, timestamps never decrease.
+func (n *Node) AppendInTimeOrder(
+	p Partition, acks replica.Acks, epoch int32, b *commitlog.Batch, done func(commitlog.Appended, error),
+) (cancel func()) {
+	return n.append(p, &pendingAppend{acks: acks, epoch: epoch, batch: b, done: done, inTimeOrder: b.Stamped()})
+}
+
+// appendTime is the latest LogAppendTime of a leader epoch. It does not outlive the epoch, so a
+// change of leader ends the effect of a clock that was far ahead.
+type appendTime struct {
+	epoch  int32
+	latest time.Time
+}
+
+// order raises b's timestamp to the latest one, if another batch overtook b or the clock was set
+// back. Only then is a checksum computed under the partition's lock.
+func (t *appendTime) order(b *commitlog.Batch, epoch int32) {
+	_, stamp := b.Times()
+	if epoch == t.epoch && stamp.Before(t.latest) {
+		b.Stamp(t.latest)
+		return
+	}
+	*t = appendTime{epoch: epoch, latest: stamp}
 }
 
 func (n *Node) append(p Partition, a *pendingAppend) (cancel func()) {
@@ -187,6 +216,9 @@ func (d *replicaDriver) submitAppend(a *pendingAppend) {
 		a.err = d.checkProducer(a)
 	}
 	if a.err == nil && !a.duplicate {
+		if a.inTimeOrder {
+			d.lastStamp.order(a.batch, d.machine.LeaderEpoch())
+		}
 		if a.pending, a.err = d.log.Begin(a.batch); a.err != nil {
 			// The cached producer state already includes this failed batch. Drop the cache, so that it is reloaded from the
 			// log.

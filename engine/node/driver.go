@@ -34,6 +34,7 @@ type replicaDriver struct {
 	queued    []*pendingAppend // not yet submitted to the log
 	inFlight  []*pendingAppend // appends that the log is writing; roleMu stays read-locked until they complete, which blocks role changes
 	appending bool
+	lastStamp appendTime
 	joinable  bool // true while a new append can join the group commit in progress instead of being queued
 	watchers  []*watcher
 	producers *producerCache // idempotent producer state; nil until loaded in the current leader epoch

@@ -78,6 +78,45 @@ func TestLogAppendTime(t *testing.T) {
 	}
 }
 
+// Concurrent requests can reach the log in another order than they read the clock.
+func TestLogAppendTimeFollowsOffsetOrder(t *testing.T) {
+	for name, c := range map[string]struct {
+		settings topic.Settings
+		want     []int64
+	}{
+		"LogAppendTime": {topic.Settings{"message.timestamp.type": "LogAppendTime"}, []int64{20, 20, 40, 40, 50}},
+		"recompressed": {
+			topic.Settings{"message.timestamp.type": "LogAppendTime", "compression.type": "gzip"}, []int64{20, 20, 40, 40, 50},
+		},
+		"CreateTime": {nil, []int64{20, 10, 40, 30, 50}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := start(t, 1, nil)
+			_, err := await(b, "a topic", func(done func(*metadata.Topic, error)) {
+				b.all[1].CreateTopic(controller.TopicSpec{Name: "flights", Partitions: 1, Settings: c.settings}, done)
+			})
+			require.NoError(t, err)
+
+			began := b.now
+			var acknowledged, stored []int64
+			for _, ms := range []time.Duration{20, 10, 40, 30, 50} {
+				b.now = began.Add(ms * time.Millisecond)
+				at, err := b.produce(1, flights, "x")
+				require.NoError(t, err)
+				acknowledged = append(acknowledged, at.Timestamp.Sub(began).Milliseconds())
+			}
+			assert.Equal(t, c.want, acknowledged)
+
+			q := service.Fetch{Partitions: []service.FetchPartition{{Partition: flights, MaxBytes: 1 << 20}}}
+			for r, err := range b.fetch(1, q)[0].Records(0) {
+				require.NoError(t, err)
+				stored = append(stored, r.Timestamp.Sub(began).Milliseconds())
+			}
+			assert.Equal(t, c.want, stored)
+		})
+	}
+}
+
 // max.message.bytes limits the size of produced records, but not of records mirrored from another log.
 func TestLargeRecords(t *testing.T) {
 	b := start(t, 1, nil)

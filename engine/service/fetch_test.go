@@ -122,6 +122,27 @@ func TestFetchMovesPastATrailingGap(t *testing.T) {
 	assert.EqualValues(t, 2, f.Next)
 }
 
+// Records that a fetch had no memory for are not a trailing gap.
+func TestFetchWithoutMemorySkipsNothing(t *testing.T) {
+	b := start(t, 1, nil)
+	b.createTopic("flights", 1, 1)
+	b.write(1, flights, "a")
+
+	available := b.now.Add(100 * time.Millisecond)
+	f := b.fetch(1, service.Fetch{
+		Partitions: []service.FetchPartition{{Partition: flights, MaxBytes: 1 << 20, Committed: true}},
+		Reserve: func(n int64) int64 {
+			if b.now.Before(available) {
+				return 0
+			}
+			return n
+		},
+		Release: func(int64) {},
+	})[0]
+	assert.Equal(t, []string{"a"}, values(t, f))
+	assert.EqualValues(t, 1, f.Next)
+}
+
 func TestOnlyTheFirstBatchMayExceedTheResponseLimit(t *testing.T) {
 	b := start(t, 1, nil)
 	b.createTopic("flights", 4, 1)

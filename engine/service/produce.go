@@ -201,7 +201,12 @@ func (s *Service) Produce(q Produce, done func(Produced, error)) {
 	if q.Timeout > 0 {
 		limit = s.after(q.Timeout, func() { s.runAsync(func() { (<-cancel)() }) })
 	}
-	cancel <- s.node.Append(p, acks, node.AnyEpoch, q.Batch, func(at commitlog.Appended, err error) {
+
+	appendBatch := s.node.Append
+	if set.LogAppendTime && !q.Copied {
+		appendBatch = s.node.AppendInTimeOrder
+	}
+	cancel <- appendBatch(p, acks, node.AnyEpoch, q.Batch, func(at commitlog.Appended, err error) {
 		s.timers.Stop(limit)
 		if err == nil && acks == replica.OnLeader {
 			err = s.checkLease(p) // with acks=1, confirm that this broker is still the leader before acknowledging
