@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"logbook/engine/internal/topicconfig"
 	"logbook/engine/stream"
 	"logbook/engine/topic"
 )
@@ -30,11 +31,10 @@ const (
 // unknown.
 var keepEverything = topic.Settings{cleanupPolicy: "delete", "retention.ms": "-1", "retention.bytes": "-1"}
 
-// inheritedSettings lists the settings that decide which records a topic accepts and keeps. They are copied to the
-// target even if the source topic only has them as broker defaults.
-var inheritedSettings = []string{
-	cleanupPolicy, "retention.ms", "retention.bytes", "delete.retention.ms", "min.compaction.lag.ms", "max.compaction.lag.ms",
-	"max.message.bytes", "compression.type", timestampType, "message.timestamp.before.max.ms", "message.timestamp.after.max.ms",
+// isInherited reports whether a setting is copied even if the source topic only has it as a broker
+// default. That holds for those that decide which records a topic accepts and keeps.
+func isInherited(d topic.Setting) bool {
+	return topicconfig.HasEffect(d) && !affectsDurability(d.Name) && !strings.HasPrefix(d.Name, "segment.")
 }
 
 // duringCopy holds the temporary settings that make a target Kafka topic accept records of any date and keep their
@@ -61,9 +61,9 @@ func treatsCopiesAsWrites(log *stream.Client) bool {
 // sourceSettings returns the settings that a copy of a topic should have.
 func sourceSettings(config stream.TopicConfig) topic.Settings {
 	settings := maps.Clone(keepEverything)
-	for _, name := range inheritedSettings {
-		if value, ok := config.Effective[name]; ok {
-			settings[name] = value
+	for _, d := range topic.AllSettings() {
+		if value, ok := config.Effective[d.Name]; ok && isInherited(d) {
+			settings[d.Name] = value
 		}
 	}
 	maps.Copy(settings, config.Overrides)

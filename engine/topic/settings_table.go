@@ -9,10 +9,10 @@ import (
 )
 
 // noEffectSuffix is appended to the description of settings that are stored and reported only for Kafka compatibility. The web
-// UI matches on "without effect".
+// UI and topicconfig.HasEffect match on "without effect".
 const noEffectSuffix = "; accepted for Kafka compatibility, without effect"
 
-// allSettings lists Kafka's topic settings, sorted by name.
+// allSettings declares every topic setting, sorted by name.
 var allSettings = []Setting{
 	{
 		Name: "cleanup.policy", Broker: "log.cleanup.policy", Kind: "list", Default: "delete",
@@ -73,7 +73,7 @@ var allSettings = []Setting{
 	{
 		Name: "remote.storage.enable", Kind: "boolean", Default: "false", Want: "false: tiered storage is not supported",
 		check: func(v string) bool { return v == "false" },
-		Doc:   "enable tiered storage; not supported",
+		Doc:   "tiered storage, which cannot be enabled" + noEffectSuffix,
 	},
 	minSetting("retention.bytes", "long", "-1", -1, "size limit of a partition; -1 is unlimited").withBrokerDefault("log.retention.bytes"),
 	minSetting("retention.ms", "long", "-1", -1, "how long records are retained; -1 is forever").withBrokerDefault("log.retention.ms"),
@@ -89,7 +89,7 @@ var allSettings = []Setting{
 // flushDoc returns the documentation text for flush.messages or flush.ms.
 func flushDoc(unit string) string {
 	return "fsync after this many " + unit + ". Above the default, writes are acknowledged before fsync, and a power failure can lose them. " +
-		"If only one flush setting is set, the other is unlimited. A value that was copied, or stored before version 1.1, has no effect until it changes"
+		"If only one flush setting is set, the other is unlimited"
 }
 
 // forever is math.MaxInt64, which Kafka uses for "no limit".

@@ -125,13 +125,9 @@ func FilterForDisplay(all []topic.EffectiveSetting) []topic.EffectiveSetting {
 	return slices.DeleteFunc(slices.Clone(all), func(s topic.EffectiveSetting) bool { return s.Source != topic.SourceTopic && s.Note == noEffect })
 }
 
-// enforced lists the topic settings that the broker acts on. It accepts and stores the other settings only for
-// compatibility with Kafka's tools.
-var enforced = []string{
-	"cleanup.policy", "compression.type", "delete.retention.ms", "flush.messages", "flush.ms", "max.compaction.lag.ms", "max.message.bytes",
-	"message.timestamp.after.max.ms", "message.timestamp.before.max.ms", "message.timestamp.type", "min.compaction.lag.ms",
-	"min.insync.replicas", "retention.bytes", "retention.ms", "segment.bytes", "segment.ms", "unclean.leader.election.enable",
-}
+// HasEffect reports whether the broker acts on a setting. It stores the others only for
+// compatibility with Kafka's tools, as their descriptions say.
+func HasEffect(d topic.Setting) bool { return !strings.Contains(d.Doc, "without effect") }
 
 const noEffect = "no effect"
 
@@ -172,7 +168,7 @@ func (in Input) resolve(d topic.Setting) topic.EffectiveSetting {
 	s.Value, s.Source = in.lookup(d)
 	number := func() int64 { n, _ := strconv.ParseInt(s.Value, 10, 64); return n } // parsing cannot fail: the value was validated when set
 	switch {
-	case !slices.Contains(enforced, d.Name):
+	case !HasEffect(d):
 		s.Note = noEffect
 	case d.Name == "segment.bytes" && number() > MaxSegmentBytes:
 		s.Value, s.Note = strconv.Itoa(MaxSegmentBytes), "clamped from "+s.Value
