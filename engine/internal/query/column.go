@@ -137,6 +137,21 @@ func (c Column) appendHeaders(out []Value, r *Record) []Value {
 	return out
 }
 
+// stores reports whether the column is a whole key, value or header with the bytes that want gives.
+func (c Column) stores(r *Record, want string) bool {
+	switch {
+	case c.source == fromHeaders && c.nested:
+		for _, h := range r.Headers {
+			if h.Key == c.path && isStoredAs(h.Value, want) {
+				return true
+			}
+		}
+	case (c.source == fromKey || c.source == fromValue) && !c.nested:
+		return isStoredAs(c.part(r).stored, want)
+	}
+	return false
+}
+
 func (c Column) part(r *Record) part {
 	if c.source == fromKey {
 		return r.keyPart()

@@ -33,6 +33,7 @@ func (s *Scan) count(ctx context.Context, by Column, maxValues, maxBytes int) (c
 	entries, size := map[Count]entry{}, 0
 	watched := newWatchedColumn(by)
 	s.Matcher.watched = append(s.Matcher.watched, watched)
+	notations := map[string]string{} // the first notation of each number and time, by its normal form
 	var values []Value
 	err = s.Each(ctx, func(r *Record) error {
 		if err := s.Matcher.decode(ctx, r, by.source); err != nil {
@@ -46,6 +47,11 @@ func (s *Scan) count(ctx context.Context, by Column, maxValues, maxBytes int) (c
 			if v.Kind == Number || v.Kind == JSON {
 				key.Kind = String
 			}
+			if normal := v.normalForm(); normal != "" {
+				key.Text = cmp.Or(notations[normal], key.Text)
+				notations[normal] = key.Text
+			}
+
 			e := entries[key]
 			if e.records == 0 {
 				size += len(key.Text)
@@ -75,16 +81,18 @@ func (s *Scan) count(ctx context.Context, by Column, maxValues, maxBytes int) (c
 }
 
 // countedValues yields what a record counts for: a column's values, a missing value if it has none, or the elements of a
-// field that is an array and not empty.
+// field's arrays.
 func countedValues(values []Value, isField bool) iter.Seq[Value] {
 	return func(yield func(Value) bool) {
 		switch {
 		case len(values) == 0:
 			yield(Value{})
-		case isField && len(values) == 1 && values[0].Kind == JSON && values[0].Data[0] == '[' && (&members{data: values[0].Data}).next():
-			for m := (members{data: values[0].Data}); m.next(); {
-				if !yield(jsonValue(m.value)) {
-					return
+		case isField:
+			for _, v := range values {
+				for element := range v.elements() {
+					if !yield(element) {
+						return
+					}
 				}
 			}
 		default:

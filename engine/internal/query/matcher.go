@@ -45,7 +45,7 @@ func (m *Matcher) Match(ctx context.Context, r *Record) (bool, error) {
 	if !m.inTimeRange(r.Timestamp) {
 		return false, nil
 	}
-	if m.Key != "" && string(r.Key) != m.Key {
+	if m.Key != "" && !isStoredAs(r.Key, m.Key) {
 		if err := m.decode(ctx, r, fromKey); err != nil || r.Key == nil || !r.keyPart().whole().equals(m.Key) {
 			return false, err
 		}
@@ -58,7 +58,7 @@ func (m *Matcher) Match(ctx context.Context, r *Record) (bool, error) {
 		values := m.appendValues(buffer[:0], c.Column, r)
 		w := m.watched[i]
 		m.watch(ctx, w, r, len(values) > 0)
-		if !slices.ContainsFunc(values, func(v Value) bool { return v.equals(c.Equals) }) {
+		if !slices.ContainsFunc(values, func(v Value) bool { return v.equals(c.Equals) }) && !c.Column.stores(r, c.Equals) {
 			return false, nil
 		}
 		if !w.matched.Load() {

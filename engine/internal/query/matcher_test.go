@@ -61,6 +61,21 @@ func TestFieldConditions(t *testing.T) {
 	}
 }
 
+func TestIntegersMatchWhateverTheirBytesLookLike(t *testing.T) {
+	for stored, want := range map[string]string{
+		"eT?a": "1700020065", "[12]": "1529950813", "\x00\x00\x00\x00\x00[1]": "5976413", "abcd": "0x61626364",
+	} {
+		data := []byte(stored)
+		r := record.Record{Key: data, Value: data, Headers: []record.Header{{Key: "id", Value: data}}}
+		assert.True(t, matches(t, Query{Key: want}, r), stored)
+		for _, column := range []string{"key", "value", "headers.id"} {
+			assert.True(t, matches(t, fieldQuery(t, column+"="+want), r), "%s=%s", column, want)
+		}
+	}
+	assert.False(t, matches(t, fieldQuery(t, "a=1700020065"), record.Record{Value: []byte(`{"a":"eT?a"}`)}))
+	assert.False(t, matches(t, fieldQuery(t, "key="), record.Record{}))
+}
+
 // prefixDecoder decodes data that starts with "ok:". It rejects "bad", and is unavailable for "down".
 type prefixDecoder struct{ values *int }
 

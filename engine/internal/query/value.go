@@ -2,9 +2,11 @@ package query
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"encoding/hex"
 	"encoding/json"
+	"iter"
 	"math/big"
 	"regexp"
 	"strconv"
@@ -94,16 +96,85 @@ func (v Value) equals(want string) bool {
 	case Number:
 		return string(v.Data) == want || isSameNumber(string(v.Data), want)
 	case Binary:
-		return string(v.Data) == want || (len(want) == 2+2*len(v.Data) && strings.EqualFold(v.String(), want)) || isInteger(v.Data, want)
+		return isStoredAs(v.Data, want)
 	}
-	if v.Data[0] == '[' {
-		for m := (members{data: v.Data}); m.next(); {
-			if m.value[0] != '[' && jsonValue(m.value).equals(want) {
-				return true
-			}
-		}
+	if v.isArray() && v.hasElement(want) {
+		return true
 	}
 	return want != "" && want[0] == v.Data[0] && v.String() == string(compactFragment([]byte(want), false))
+}
+
+func (v Value) hasElement(want string) bool {
+	for element := range v.elements() {
+		if (element.isArray() && want == "[]") || (!element.isArray() && element.equals(want)) {
+			return true
+		}
+	}
+	return false
+}
+
+func (v Value) isArray() bool { return v.Kind == JSON && v.Data[0] == '[' }
+
+// elements yields what a filter compares and a count counts: the elements of an array and of the
+// arrays nested in it. Any other value, including an empty array, stands for itself.
+func (v Value) elements() iter.Seq[Value] {
+	return func(yield func(Value) bool) {
+		if !v.isArray() {
+			yield(v)
+			return
+		}
+
+		data := v.Data
+		for at := 0; at < len(data); at = skipSpace(data, at) {
+			opens := data[at] == '[' && data[skipSpace(data, at+1)] != ']'
+			if opens || data[at] == ',' || data[at] == ']' {
+				at++
+				continue
+			}
+
+			end := skipValue(data, at)
+			if !yield(jsonValue(data[at:end])) {
+				return
+			}
+			at = end
+		}
+	}
+}
+
+// normalForm returns a text that all notations of a number or a time share, or "" for any other
+// value.
+func (v Value) normalForm() string {
+	switch {
+	case v.Kind == Number:
+		return normalNumber(string(v.Data))
+	case v.Kind == String && len(v.Data) > 10 && v.Data[10] == 'T':
+		if parts := timeParts.FindStringSubmatch(string(v.Data)); parts != nil {
+			return strings.Join(parts[1:], " ")
+		}
+	}
+	return ""
+}
+
+// normalNumber rewrites a JSON number as its significant digits and an exponent: 12.50 is 125e-1.
+func normalNumber(number string) string {
+	mantissa, exponent, _ := strings.Cut(strings.ToLower(number), "e")
+	power, err := strconv.ParseInt(cmp.Or(exponent, "0"), 10, 32)
+	if err != nil {
+		return number
+	}
+
+	whole, fraction, _ := strings.Cut(mantissa, ".")
+	digits := strings.TrimLeft(whole+fraction, "-0")
+	significant := strings.TrimRight(digits, "0")
+	if significant == "" {
+		return "0"
+	}
+
+	power += int64(len(digits) - len(significant) - len(fraction))
+	if number[0] == '-' {
+		significant = "-" + significant
+	}
+	return significant + "e" + strconv.FormatInt(power, 10)
 }
 
 // isSameNumber compares numbers beyond the precision of float64, which would confuse neighboring 64-bit IDs.
@@ -117,6 +188,13 @@ func isSameNumber(a, b string) bool {
 	p, _, errP := big.ParseFloat(a, 10, bits, big.ToNearestEven)
 	q, _, errQ := big.ParseFloat(b, 10, bits, big.ToNearestEven)
 	return errP == nil && errQ == nil && p.Cmp(q) == 0
+}
+
+// isStoredAs reports whether want gives these bytes as text, in hex or as an integer. That does
+// not depend on how they are shown: the integer 1700020065 is also the text "eT?a".
+func isStoredAs(data []byte, want string) bool {
+	isHex := len(want) == 2+2*len(data) && want[0] == '0' && strings.EqualFold(Value{Binary, data}.String(), want)
+	return data != nil && (string(data) == want || isHex || isInteger(data, want))
 }
 
 // isInteger reports whether data is a decimal number in the form of Kafka's IntegerSerializer or LongSerializer.
