@@ -64,7 +64,12 @@ func TestValuesWithoutPrefix(t *testing.T) {
 		{"order.avsc", "\x0e\x08paid", `{"id":7,"status":"paid"}`, ""},
 		{"order.avsc", "\x00\x08paid", `{"id":0,"status":"paid"}`, ""},
 		{"order.avsc", "\x00\x00\x00\x00\x01\x0e\x08paid", `{"id":7,"status":"paid"}`, ""},
-		{"order.avsc", `{"id":123456789012}`, "", ""}, // JSON that would also decode as Avro
+		{"order.avsc", `{"id":123456789012}`, "", ""},                                     // JSON that would also decode as Avro
+		{"order.avsc", "\n [10,20,30,40,50]", `{"id":5,"status":"[10,20,30,40,50]"}`, ""}, // data that is also JSON
+		{"order.proto#Item", "\n [1000,2000,3000,4000,5000,60000]", `{"sku":"[1000,2000,3000,4000,5000,60000]"}`, ""},
+		{"order.proto#Item", "\n\t{\"id\":12}", `{"sku":"{\"id\":12}"}`, ""},
+		{"order.proto#Item", "\n\t{\"id\":123}", "", ""}, // indented JSON
+		{"order.proto", "\n\t{\"id\":12}", "", ""},
 		{"order.avsc", "\x0e\x08pa", "", "does not match the schema file"},
 		{"order.proto", "\x08\x07\x12\x03\x0a\x01a", `{"id":7,"items":[{"sku":"a"}]}`, ""},
 		{"order.proto", "", `{"id":0,"items":[]}`, ""},

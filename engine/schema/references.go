@@ -24,6 +24,7 @@ func (r *registry) fetchReferences(ctx context.Context, ref schemaRef, s sr.Sche
 	}
 	ctx = sr.WithParams(ctx, sr.ShowDeleted) // old records still need a version that was soft-deleted
 	seen := map[sr.SchemaReference]bool{}
+	size := 0
 	for queue := inContext(prefix, s.References); len(queue) > 0; queue = queue[1:] {
 		next := queue[0]
 		if seen[next] {
@@ -39,6 +40,11 @@ func (r *registry) fetchReferences(ctx context.Context, ref schemaRef, s sr.Sche
 		}
 		if err != nil {
 			return nil, r.unusable(err)
+		}
+
+		size += len(found.Schema.Schema)
+		if size > maxSchemaBytes {
+			return nil, fmt.Errorf("the references of %v exceed the limit of %d MiB", ref, maxSchemaBytes>>20)
 		}
 		sources = append(sources, source{next.Name, found.Schema.Schema})
 		queue = append(queue, inContext(contextPrefix.FindString(next.Subject), found.References)...)

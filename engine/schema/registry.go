@@ -26,6 +26,8 @@ const (
 	maxFailures   = 200
 	maxCodecs     = 10_000 // size of the cache
 	maxReferences = 1000   // direct and indirect references of one schema
+	// maxSchemaBytes limits a response, and also the sum of a schema's references.
+	maxSchemaBytes = 16 << 20
 )
 
 var errUnknownSchema = errors.New("is not in the schema registry")
@@ -52,7 +54,7 @@ func OpenRegistry(address string) (*Decoder, error) {
 	}
 	options := []sr.ClientOpt{sr.URLs(u.String()), sr.UserAgent("logbook"), sr.HTTPClient(&http.Client{
 		Timeout:   requestTimeout,
-		Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: config, IdleConnTimeout: time.Minute},
+		Transport: limitedTransport{&http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: config, IdleConnTimeout: time.Minute}},
 		// Talk only to the configured address.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	})}
@@ -65,6 +67,18 @@ func OpenRegistry(address string) (*Decoder, error) {
 		return nil, err
 	}
 	return &Decoder{registry: &registry{client: client, address: u.String(), now: time.Now, loading: make(chan struct{}, 1)}}, nil
+}
+
+// limitedTransport fails the read of a response that exceeds maxSchemaBytes after decompression.
+type limitedTransport struct{ http.RoundTripper }
+
+func (t limitedTransport) RoundTrip(q *http.Request) (*http.Response, error) {
+	response, err := t.RoundTripper.RoundTrip(q)
+	if err != nil {
+		return nil, err
+	}
+	response.Body = http.MaxBytesReader(nil, response.Body, maxSchemaBytes)
+	return response, nil
 }
 
 // parseAddress separates the credentials from a registry's address. They may be percent-encoded or not: generated
@@ -247,6 +261,8 @@ func (r *registry) unusable(err error) error {
 			advice = "try again"
 		}
 		message = fmt.Sprintf("the schema registry at %s answered %d %s; %s", r.address, e.StatusCode, http.StatusText(e.StatusCode), advice)
+	} else if e, ok := errors.AsType[*http.MaxBytesError](err); ok {
+		message = fmt.Sprintf("the response of the schema registry at %s exceeds the limit of %d MiB; check the address", r.address, e.Limit>>20)
 	} else if e, ok := errors.AsType[*url.Error](err); ok {
 		message = fmt.Sprintf("cannot reach the schema registry at %s: %v", r.address, e.Err)
 	} else {

@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"compress/gzip"
 	"encoding/base64"
 	"encoding/binary"
 	"encoding/pem"
@@ -54,6 +55,12 @@ func TestUnusableRegistry(t *testing.T) {
 		"404 Not Found; check the address": serve(http.NotFound),
 		"302 Found": serve(func(w http.ResponseWriter, r *http.Request) {
 			http.Redirect(w, r, working+r.URL.Path, http.StatusFound)
+		}),
+		"exceeds the limit of 16 MiB": serve(func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("Content-Encoding", "gzip")
+			z, _ := gzip.NewWriterLevel(w, gzip.BestSpeed)
+			z.Write(make([]byte, maxSchemaBytes+1))
+			z.Close()
 		}),
 		"does not answer like a schema": serve(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "<html>") }),
 		"has no schema":                 serve(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "{}") }),

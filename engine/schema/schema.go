@@ -128,9 +128,18 @@ func (d *Decoder) decodeWithRegistry(ctx context.Context, ref schemaRef, in payl
 // decodeWithFile decodes a value with or without a prefix. Plain Avro can start with a zero byte too, so such a value is
 // tried both ways, and as plain data first if its schema ID would be implausibly high.
 func (d *Decoder) decodeWithFile(ref schemaRef, in payload, value []byte) ([]byte, error) {
-	if value == nil || (!in.framed && query.IsJSON(value)) {
+	if value == nil {
 		return nil, nil
 	}
+	if !in.framed && query.IsJSON(value) {
+		if hasLengthPrefix(value) {
+			if out, err := d.file(in); err == nil {
+				return out, nil
+			}
+		}
+		return nil, nil
+	}
+
 	attempts := []payload{in}
 	if plain := (payload{data: value}); in.framed && in.indexes == nil && ref.id < 1<<24 {
 		attempts = []payload{in, plain}
@@ -149,6 +158,22 @@ func (d *Decoder) decodeWithFile(ref schemaRef, in payload, value []byte) ([]byt
 		return nil, mismatch(first, "the data, written with %v, does not match the schema file", ref)
 	}
 	return nil, mismatch(first, "the data does not match the schema file")
+}
+
+// hasLengthPrefix reports whether the white space before a JSON text can be the length of a string
+// that holds the text. In Protobuf, "\n " starts a field of 32 bytes. Avro doubles its lengths, so
+// " " starts one of 16.
+func hasLengthPrefix(value []byte) bool {
+	spaces := len(value) - len(bytes.TrimLeft(value, " \t\r\n"))
+	for i, length := range value[:spaces] {
+		rest := value[i+1:]
+		for _, n := range []int{int(length), int(length) / 2} {
+			if n <= len(rest) && query.IsJSON(rest[:n]) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // mismatch describes a codec's error, unless a limit caused it.
