@@ -131,6 +131,19 @@ class KernelTest(unittest.TestCase):
         self.assertEqual(self.execute(cell.format("manual")), "3\nmanual\n")
         self.assertEqual((ROOT / "go.mod").read_text(), pins)
 
+    def test_modules_that_dependencies_mention(self):
+        """These are in the module graph, but not in go.mod. The test downloads them."""
+        self.start(GOPROXY=subprocess.check_output(["go", "env", "GOPROXY"], text=True).strip())
+        for packages in (
+            ["github.com/google/uuid"],
+            ["gopkg.in/yaml.v3", "github.com/google/go-cmp/cmp", "github.com/dustin/go-humanize"],
+        ):
+            imports = "".join(f'import _ "{package}"\n' for package in packages)
+            self.assertEqual(self.execute(imports + HELLO), "3\n")
+
+        test = 'import "go.uber.org/goleak"\nfunc TestLeak(t *testing.T) { goleak.IgnoreCurrent() }\n%test'
+        self.assertIn("PASS", self.execute(test))
+
     def test_go_settings_for_other_projects_are_ignored(self):
         self.start(GOWORK="off", GO111MODULE="off", GOFLAGS="-mod=mod")
         self.assertEqual(self.execute(HELLO), "3\n")
