@@ -156,6 +156,13 @@ class PythonPart(Part):
         return version + super().fingerprint()
 
 
+class GoPart(Part):
+    """Tools that parse Go. They must be rebuilt to understand a newer Go's standard library."""
+
+    def fingerprint(self) -> str:
+        return self.command("go", "env", "GOVERSION", cwd=HERE) + super().fingerprint()
+
+
 def install_jupyter(part: Part) -> None:
     """Install Jupyter in a virtual environment. If that fails, fall back to the system's Jupyter."""
     venv = BUILD / "venv"
@@ -175,7 +182,8 @@ def install_jupyter(part: Part) -> None:
     except Failed as e:
         shutil.rmtree(venv, ignore_errors=True)
         if subprocess.run([sys.executable, "-c", "import jupyterlab, nbclient"], capture_output=True).returncode != 0:
-            packages = " ".join((ROOT / "notebooks" / "requirements.in").read_text().split())
+            lines = (ROOT / "notebooks" / "requirements.in").read_text().splitlines()
+            packages = " ".join(line.partition("#")[0].strip() for line in lines)
             raise Failed(
                 f"{e}\nJupyter could not be installed, and this Python does not already have it. You need either\n"
                 "  - access to PyPI, and the venv module of Python (Debian: apt-get install python3-venv), or\n"
@@ -247,7 +255,7 @@ def first_parts() -> list[Part]:
     tools = ["github.com/janpfeifer/gonb", "golang.org/x/tools/cmd/goimports"]
     return [
         PythonPart("Jupyter", "venv/.stamp", [ROOT / "notebooks" / "requirements.txt"], install_jupyter),
-        Part("Go kernel", "bin/.kernel", TOOLS, lambda part: install_tools(part, *tools)),
+        GoPart("Go kernel", "bin/.kernel", TOOLS, lambda part: install_tools(part, *tools)),
     ]
 
 
@@ -258,7 +266,7 @@ def later_parts() -> list[Part]:
     return [
         Part("packages of the first lesson", "bin/.first", modules, lambda part: compile_lessons(part, "./tutorials/01-...")),
         Part("the playground", "bin/.playground", modules + playground, lambda part: part.command("go", "run", "./engine/internal/playground/build")),
-        Part("completion", "bin/.gopls", TOOLS, lambda part: install_tools(part, "golang.org/x/tools/gopls")),
+        GoPart("completion", "bin/.gopls", TOOLS, lambda part: install_tools(part, "golang.org/x/tools/gopls")),
         Part("the logbook command", "bin/.command", modules, lambda part: part.command(ROOT / "tools" / "bin" / "logbook", "version")),
         Part("packages of all lessons", "bin/.warm", modules, lambda part: compile_lessons(part, "./tutorials/...")),
     ]

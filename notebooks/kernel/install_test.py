@@ -37,6 +37,14 @@ class InstallTest(unittest.TestCase):
                 self.assertTrue(part.done(), part.error)
                 subprocess.run([python, "--version"], check=True, capture_output=True)
 
+    def test_tools_are_rebuilt_for_another_go(self):
+        with tempfile.TemporaryDirectory() as directory:
+            part = install.GoPart("test", f"{directory}/stamp", [], lambda part: None)
+            part.run()
+            self.assertTrue(part.done(), part.error)
+            with mock.patch.object(part, "command", return_value="go1.99.0\n"):
+                self.assertFalse(part.done())
+
 
 class RegisterTest(unittest.TestCase):
     def setUp(self):
