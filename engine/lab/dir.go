@@ -11,7 +11,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"runtime"
 )
 
 // scratchEnv is the environment variable that overrides the root of the scratch directories. Tests set it.
@@ -48,16 +47,10 @@ func File(name string) string {
 	return file
 }
 
-// Source returns the absolute path of a file, given its path relative to the project root.
-func Source(name string) string { return filepath.Join(projectRoot(), filepath.FromSlash(name)) }
-
 // scratchPath joins a name to the root of the lessons' scratch directories. It panics if the result is the root itself
 // or lies outside it, even through a symbolic link.
 func scratchPath(name string) string {
-	base := os.Getenv(scratchEnv)
-	if base == "" {
-		base = filepath.Join(projectRoot(), ".build", "lab")
-	}
+	base := scratchRoot()
 	must(os.MkdirAll(base, 0o755))
 	root := Must(os.OpenRoot(base))
 	defer root.Close()
@@ -69,24 +62,25 @@ func scratchPath(name string) string {
 	return filepath.Join(base, clean)
 }
 
-// projectRoot returns the root directory of the logbook module. It searches upward from the current notebook or
-// working directory. If that fails, it searches upward from this source file.
-func projectRoot() string {
-	start := os.Getenv("GONB_DIR")
-	if start == "" {
-		start = Must(os.Getwd())
+// scratchRoot returns the parent of the scratch directories. It is in the checkout if there is a
+// writable one, and otherwise in the user's cache directory.
+func scratchRoot() string {
+	if dir := os.Getenv(scratchEnv); dir != "" {
+		return dir
 	}
-	_, source, _, _ := runtime.Caller(0)
-	for _, dir := range []string{start, filepath.Dir(source)} {
-		for ; filepath.Dir(dir) != dir; dir = filepath.Dir(dir) {
-			_, modErr := os.Stat(filepath.Join(dir, "go.mod"))
-			_, labErr := os.Stat(filepath.Join(dir, "engine", "lab"))
-			if modErr == nil && labErr == nil {
-				return dir
-			}
-		}
+	if dir, ok := buildDir("lab"); ok {
+		return dir
 	}
-	panic(fmt.Sprintf("lab: %s is not inside the logbook project; start Jupyter with: make notebook", start))
+
+	cache, err := os.UserCacheDir()
+	dir := filepath.Join(cache, "logbook", "lab")
+	if err == nil {
+		err = makeWritableDir(dir)
+	}
+	if err != nil {
+		panic(fmt.Sprintf("lab: no place for scratch directories: %v; set %s to one", err, scratchEnv))
+	}
+	return dir
 }
 
 func must(err error) {

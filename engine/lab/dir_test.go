@@ -32,3 +32,30 @@ func TestProjectFilesAreFoundFromAnyDirectory(t *testing.T) {
 	t.Setenv("GONB_DIR", t.TempDir())
 	assert.FileExists(t, lab.Source("engine/lab/dir.go"))
 }
+
+func TestScratchDirectoryWithoutAWritableCheckout(t *testing.T) {
+	t.Setenv("LOGBOOK_LAB", "")
+	t.Setenv("XDG_CACHE_HOME", "")
+	t.Setenv("HOME", t.TempDir())
+	cached := filepath.Join(lab.Must(os.UserCacheDir()), "logbook", "lab", "my-log")
+
+	enterProject := func(name string) string {
+		root := filepath.Join(t.TempDir(), name)
+		require.NoError(t, os.MkdirAll(filepath.Join(root, "engine", "lab"), 0o755))
+		require.NoError(t, os.WriteFile(filepath.Join(root, "go.mod"), nil, 0o644))
+		t.Setenv("GONB_DIR", root)
+		return filepath.Join(root, ".build")
+	}
+
+	build := enterProject("checkout")
+	assert.Equal(t, filepath.Join(build, "lab", "my-log"), lab.Fresh("my-log"))
+
+	build = enterProject("module@v1.5.0")
+	assert.Equal(t, cached, lab.Fresh("my-log"))
+	assert.NoDirExists(t, build)
+
+	// Unlike a file mode, a file in the way also stops root.
+	build = enterProject("unwritable")
+	require.NoError(t, os.WriteFile(build, nil, 0o644))
+	assert.Equal(t, cached, lab.Fresh("my-log"))
+}

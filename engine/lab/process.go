@@ -106,8 +106,9 @@ func RestartBroker(lesson string) string {
 
 // buildCommand builds the logbook command, unless it is up to date, and returns its path.
 var buildCommand = sync.OnceValue(func() string {
-	binary := filepath.Join(projectRoot(), ".build", "bin", "logbook")
-	if os.MkdirAll(filepath.Dir(binary), 0o755) != nil { // the module cache is read-only
+	dir, ok := buildDir("bin")
+	binary := filepath.Join(dir, "logbook")
+	if !ok {
 		binary = scratchPath("logbook.bin")
 	}
 	// Build to a temporary path, since another lesson may be running the binary. The path starts as a hard link to the
@@ -115,8 +116,8 @@ var buildCommand = sync.OnceValue(func() string {
 	private := fmt.Sprintf("%s.%d", binary, os.Getpid())
 	_ = os.Link(binary, private)
 	defer os.Remove(private)
-	build := exec.Command("go", "build", "-buildvcs=false", "-ldflags=-s", "-o", private, "./engine/cmd/logbook")
-	build.Dir = projectRoot()
+	build := exec.Command("go", "build", "-buildvcs=false", "-ldflags=-s", "-o", private, "logbook/engine/cmd/logbook")
+	build.Dir, _ = projectRoot() // or else the user's module, which may vendor the command as a tool
 	if out, err := build.CombinedOutput(); err != nil {
 		panic(fmt.Sprintf("lab: building the logbook command: %v\n%s", err, out))
 	}
@@ -254,7 +255,7 @@ func Python(script string) {
 	defer cancel()
 	cmd := exec.CommandContext(ctx, python, "-c", script)
 	cmd.WaitDelay = time.Second
-	cmd.Env = append(os.Environ(), "PYTHONPATH="+filepath.Join(projectRoot(), "engine", "sdk", "python", "src"), "PYTHONDONTWRITEBYTECODE=1")
+	cmd.Env = append(os.Environ(), "PYTHONPATH="+Source("engine/sdk/python/src"), "PYTHONDONTWRITEBYTECODE=1")
 	out, err := cmd.CombinedOutput()
 	fmt.Print(string(out))
 	if ctx.Err() != nil {

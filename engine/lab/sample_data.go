@@ -6,10 +6,10 @@ import (
 	"encoding/json"
 	"iter"
 	"math"
-	"os"
-	"path/filepath"
 	"strings"
 	"time"
+
+	"logbook/testdata/streams"
 )
 
 // Flight is a departure from testdata/streams/flights.jsonl.gz.
@@ -32,7 +32,7 @@ func (f Flight) Time() time.Time {
 
 // Flights iterates over the first n of 20,000 real departures from 2001, in chronological order.
 func Flights(n int) iter.Seq[Flight] {
-	return readEvents("flights.jsonl.gz", n, func(f *Flight, line []byte) { f.JSON = line })
+	return readEvents(streams.Flights, n, func(f *Flight, line []byte) { f.JSON = line })
 }
 
 // Earthquake is an event from testdata/streams/earthquakes.jsonl.gz.
@@ -51,16 +51,13 @@ func (e Earthquake) Region() string {
 
 // Earthquakes iterates over 1,707 real earthquakes from one week of 2018, in chronological order.
 func Earthquakes() iter.Seq[Earthquake] {
-	return readEvents("earthquakes.jsonl.gz", math.MaxInt, func(e *Earthquake, line []byte) { e.JSON = line })
+	return readEvents(streams.Earthquakes, math.MaxInt, func(e *Earthquake, line []byte) { e.JSON = line })
 }
 
 // readEvents iterates over the first n events of a gzipped JSON Lines file.
-func readEvents[E any](name string, n int, keep func(event *E, line []byte)) iter.Seq[E] {
+func readEvents[E any](gzipped string, n int, keep func(event *E, line []byte)) iter.Seq[E] {
 	return func(yield func(E) bool) {
-		file, err := os.Open(filepath.Join(projectRoot(), "testdata", "streams", name))
-		must(err)
-		defer file.Close()
-		z, err := gzip.NewReader(file)
+		z, err := gzip.NewReader(strings.NewReader(gzipped))
 		must(err)
 		lines := bufio.NewScanner(z)
 		for i := 0; i < n && lines.Scan(); i++ {

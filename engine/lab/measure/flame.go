@@ -170,7 +170,8 @@ func (f *frame) draw(b *strings.Builder, x, y, scale float64, rows int) {
 // frameColor returns different colors for Logbook's functions, system calls and the Go runtime.
 func frameColor(name string) string {
 	switch {
-	case strings.Contains(name, "logbook/"):
+	case strings.Contains(name, "logbook/engine"),
+		strings.Contains(name, "logbook/tutorials"):
 		return "#9cc9ef"
 	case strings.Contains(name, "syscall") || strings.HasPrefix(name, "internal/poll") || strings.HasPrefix(name, "os."):
 		return "#f7c59f"
