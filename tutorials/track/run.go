@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"time"
 )
 
 // Check is the result of testing one requirement.
@@ -45,6 +46,10 @@ func Judge(ctx context.Context, root string, steps ...Step) ([]Result, error) {
 	if !Started(root) {
 		return nil, errors.New("the directory mine does not exist yet; run make start")
 	}
+	if err := updateImports(root, time.Now(), ".go", ".go.txt"); err != nil {
+		return nil, err
+	}
+
 	results := make([]Result, len(steps))
 	for i, s := range steps {
 		var err error

@@ -5,7 +5,6 @@ package track
 import (
 	"bufio"
 	"context"
-	"fmt"
 	"io"
 	"os"
 	"os/exec"
@@ -20,20 +19,20 @@ import (
 	"logbook/internal/testcache"
 )
 
-// newReader returns a checkout after "make start". Its directory mine is a module in a workspace with this project.
+// newReader returns a checkout after "make start". It links to this project's sources, and has its own mine.
 func newReader(t *testing.T) string {
 	t.Helper()
 	testcache.DependOnCheckout()
-	dir := newProject(t)
-	_, err := Start(dir)
-	require.NoError(t, err)
 	project, err := filepath.Abs(root)
 	require.NoError(t, err)
-	module, err := os.ReadFile(filepath.Join(project, "go.mod"))
+
+	dir := t.TempDir()
+	for _, name := range []string{"go.mod", "go.sum", "engine", "internal", "testdata", "tutorials"} {
+		require.NoError(t, os.Symlink(filepath.Join(project, name), filepath.Join(dir, name)))
+	}
+
+	_, err = Start(dir)
 	require.NoError(t, err)
-	versions := strings.Join(regexp.MustCompile(`(?m)^(go|toolchain) .*\n`).FindAllString(string(module), -1), "")
-	require.NoError(t, os.WriteFile(filepath.Join(dir, "go.work"), fmt.Appendf(nil, "%suse %q\nuse ./mine\n", versions, project), 0o644))
-	require.NoError(t, os.WriteFile(filepath.Join(dir, mine, "go.mod"), []byte("module logbook/mine\n"+versions), 0o644))
 	return dir
 }
 

@@ -34,7 +34,7 @@ func Root(dir string) (string, error) {
 // Start copies what a reader begins with to the folder mine: starters of all parts, and the
 // lessons' notebooks without their outputs. It replaces an existing file only if that is an unedited
 // copy of a lesson that has since changed. Copies of renamed lessons get their current names, and links to
-// moved files are updated. It returns the files it created or replaced.
+// moved files and imports of a renamed module are updated. It returns the files it created or replaced.
 func Start(root string) (created []string, err error) {
 	now := time.Now()
 	if err := renameCopies(root, now); err != nil {
@@ -49,6 +49,9 @@ func Start(root string) (created []string, err error) {
 			return created, err
 		}
 		created = append(created, filepath.ToSlash(filepath.Join(mine, f.to)))
+	}
+	if err := updateImports(root, now, ".go", ".go.txt", ".ipynb"); err != nil {
+		return created, err
 	}
 	return created, repairLinks(root, now)
 }
@@ -162,16 +165,26 @@ func starterFiles(root string) (out []starterFile) {
 	parts, _ := filepath.Glob(filepath.Join(root, filepath.FromSlash(starters), "*", "*.go"))
 	for _, from := range parts {
 		rel, _ := filepath.Rel(filepath.Join(root, filepath.FromSlash(starters)), from)
-		out = append(out, starterFile{from, rel, strings.NewReplacer("logbook/"+starters+"/", "logbook/"+mine+"/")})
+		out = append(out, starterFile{from, rel, strings.NewReplacer("/"+starters+"/", "/"+mine+"/")})
 	}
 	books, _ := filepath.Glob(filepath.Join(root, "notebooks", "*.ipynb"))
 	for _, from := range books {
-		if course.Obsolete(strings.TrimSuffix(filepath.Base(from), ".ipynb")) {
+		if !isCourseNotebook(strings.TrimSuffix(filepath.Base(from), ".ipynb")) {
 			continue
 		}
 		out = append(out, starterFile{from, filepath.Base(from), strings.NewReplacer("](images/", "](../notebooks/images/")})
 	}
 	return out
+}
+
+// isCourseNotebook tells the project's notebooks from those that a reader saved next to them.
+func isCourseNotebook(name string) bool {
+	for _, part := range course.Parts() {
+		if part.Has(name) {
+			return true
+		}
+	}
+	return name == "contents" || name == "experiment"
 }
 
 func (f starterFile) content() ([]byte, error) {

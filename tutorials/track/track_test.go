@@ -34,10 +34,29 @@ func newProject(t *testing.T) string {
 	t.Helper()
 	testcache.DependOnCheckout()
 	dir := t.TempDir()
-	for _, from := range []string{"tutorials/track/starter", "notebooks"} {
-		require.NoError(t, os.CopyFS(filepath.Join(dir, from), os.DirFS(filepath.Join(root, from))))
+	for _, f := range starterFiles(root) {
+		name, err := filepath.Rel(root, f.from)
+		require.NoError(t, err)
+		writeFile(t, filepath.Join(dir, name), readFile(t, f.from))
 	}
+
+	const images = "notebooks/images"
+	require.NoError(t, os.CopyFS(filepath.Join(dir, images), os.DirFS(filepath.Join(root, images))))
 	return dir
+}
+
+func TestStartIgnoresOtherNotebooks(t *testing.T) {
+	dir := newProject(t)
+	others := []string{"Untitled.ipynb", "04-segments-Copy1.ipynb"}
+	for _, name := range others {
+		writeFile(t, filepath.Join(dir, "notebooks", name), "")
+	}
+
+	_, err := Start(dir)
+	require.NoError(t, err)
+	for _, name := range others {
+		assert.NoFileExists(t, filepath.Join(dir, mine, name))
+	}
 }
 
 func TestStartAndReset(t *testing.T) {

@@ -81,19 +81,28 @@ func repairLinks(root string, now time.Time) error {
 		if bytes.Equal(data, repaired) || replaceable {
 			continue
 		}
-		// Copy the original before replacing it, so that an interruption leaves the notebook in place.
-		backup, err := backupPath(root, e.Name(), now)
-		if err != nil {
-			return err
-		}
-		if err := errors.Join(os.WriteFile(backup, data, 0o644), os.WriteFile(backup+".new", repaired, 0o644)); err != nil {
-			return err
-		}
-		if err := os.Rename(backup+".new", file); err != nil {
+		if err := rewrite(root, e.Name(), data, repaired, now); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// rewrite replaces the contents of a file in mine. It first copies the original to mine/old, so that
+// an interruption leaves the file in place.
+func rewrite(root, name string, original, updated []byte, now time.Time) error {
+	backup, err := backupPath(root, name, now)
+	if err != nil {
+		return err
+	}
+	if err := os.WriteFile(backup, original, 0o644); err != nil {
+		return err
+	}
+
+	if err := os.WriteFile(backup+".new", updated, 0o644); err != nil {
+		return err
+	}
+	return os.Rename(backup+".new", filepath.Join(root, mine, name))
 }
 
 // movedPages maps the pages that lessons linked to until release 1.3 to those that have their contents.
