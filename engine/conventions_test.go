@@ -5,34 +5,34 @@ import (
 	"go/parser"
 	"go/token"
 	"go/types"
-	"io/fs"
 	"path/filepath"
 	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"logbook/internal/checkout"
 )
 
 // The statement before the condition of an if or switch declares variables, or assigns one that the condition tests.
 func TestConditionsHideNoSideEffects(t *testing.T) {
+	names, err := checkout.Files("..")
+	require.NoError(t, err)
+
 	fset := token.NewFileSet()
-	for _, dir := range []string{".", "../internal", "../tutorials"} {
-		require.NoError(t, filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
-			if err != nil || filepath.Ext(path) != ".go" {
-				return err
+	for _, name := range names {
+		if filepath.Ext(name) != ".go" || filepath.Dir(name) == "notebooks" {
+			continue
+		}
+		file, err := parser.ParseFile(fset, filepath.Join("..", name), nil, parser.SkipObjectResolution)
+		require.NoError(t, err)
+
+		for node := range ast.Preorder(file) {
+			if hidesSideEffect(node) {
+				t.Errorf("%s: move the statement before the semicolon to its own line", fset.Position(node.Pos()))
 			}
-			file, err := parser.ParseFile(fset, path, nil, parser.SkipObjectResolution)
-			if err != nil {
-				return err
-			}
-			for node := range ast.Preorder(file) {
-				if hidesSideEffect(node) {
-					t.Errorf("%s: move the statement before the semicolon to its own line", fset.Position(node.Pos()))
-				}
-			}
-			return nil
-		}))
+		}
 	}
 }
 

@@ -85,8 +85,7 @@ func TestSources(t *testing.T) {
 func TestOnlyTheWebsiteHidesAnswers(t *testing.T) {
 	t.Chdir("../..")
 	web, epub := &book{src: t.TempDir(), pages: map[string]bool{}}, &book{src: t.TempDir(), epub: true, pages: map[string]bool{}}
-	lessons, err := filepath.Glob("notebooks/[0-9]*.ipynb")
-	require.NoError(t, err)
+	lessons := lessonNotebooks()
 	require.NotEmpty(t, lessons)
 	for _, file := range lessons {
 		read := func(b *book) string {

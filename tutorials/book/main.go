@@ -17,7 +17,10 @@ import (
 	"path"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
+
+	"logbook/tutorials/internal/course"
 )
 
 //go:embed conf.py style.css code.js index.md
@@ -105,10 +108,7 @@ func (b *book) prepare() error {
 	if err := os.CopyFS(filepath.Join(b.src, "images"), os.DirFS("notebooks/images")); err != nil {
 		return err
 	}
-	lessons, err := filepath.Glob("notebooks/[0-9]*.ipynb")
-	if err != nil {
-		return err
-	}
+	lessons := lessonNotebooks()
 	for _, file := range append([]string{"notebooks/experiment.ipynb"}, lessons...) {
 		if err := b.copyLesson(file); err != nil {
 			return fmt.Errorf("%s: %w", file, err)
@@ -207,4 +207,15 @@ func removeFrames(cell map[string]any) {
 			data["text/html"] = openFolds(frame.ReplaceAllString(joinLines(data["text/html"]), ""))
 		}
 	}
+}
+
+// lessonNotebooks lists the course's notebooks by number. A reader may have saved others next to them.
+func lessonNotebooks() (files []string) {
+	for _, part := range course.Parts() {
+		for _, l := range part.Lessons {
+			files = append(files, "notebooks/"+l.Name+".ipynb")
+		}
+	}
+	slices.Sort(files)
+	return files
 }

@@ -16,7 +16,7 @@ var link = regexp.MustCompile(`\]\(([^)\s]+)\)`)
 // codeBlock matches fenced code, in which a generic call looks like a link.
 var codeBlock = regexp.MustCompile("(?ms)^" + fence + ".*?^" + fence)
 
-// Relative links must resolve both in the Markdown sources and in the generated notebooks.
+// Relative links must resolve in the generated notebooks. TestManualLinks checks their sources.
 func TestLinksResolve(t *testing.T) {
 	root, err := filepath.Abs("../..")
 	require.NoError(t, err)
@@ -34,17 +34,9 @@ func TestLinksResolve(t *testing.T) {
 			assert.False(t, strings.HasPrefix(rel, ".."), "%s links out of the project: %s", file, m[1])
 		}
 	}
-	pages, err := filepath.Glob(root + "/*.md")
-	require.NoError(t, err)
-	pages = append(pages, root+"/tutorials/README.md", root+"/tutorials/track/README.md", root+"/tutorials/STYLE.md", root+"/tutorials/glossary.md")
 	lessons, err := filepath.Glob(root + "/tutorials/[0-9]*/README.md")
 	require.NoError(t, err)
 	require.NotEmpty(t, lessons)
-	for _, file := range append(pages, lessons...) {
-		data, err := os.ReadFile(file)
-		require.NoError(t, err)
-		check(file, string(data))
-	}
 	// Weave the notebooks again, since a reader may have saved changes to the tracked ones.
 	o := &options{root: root}
 	contents, err := o.readContents()

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -11,6 +10,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"logbook/internal/checkout"
 )
 
 // runWithEnv runs the CLI with the given variables in place of any inherited LOGBOOK_* variables.
@@ -112,26 +113,23 @@ func TestProfileValidation(t *testing.T) {
 func TestRepositoryVariablesAreKnown(t *testing.T) {
 	t.Parallel()
 	name := regexp.MustCompile(`\bLOGBOOK_[A-Z0-9_]*[A-Z0-9]\b`)
-	root := os.DirFS("../../..")
-	require.NoError(t, fs.WalkDir(root, ".", func(path string, d fs.DirEntry, err error) error {
-		if err != nil {
-			return err
+	script := regexp.MustCompile(`(\.py|\.sh|\.ya?ml|_test\.go|Makefile|Dockerfile|/run)$`)
+	const root = "../../.."
+	files, err := checkout.Files(root)
+	require.NoError(t, err)
+
+	for _, path := range files {
+		dir := filepath.Dir(path)
+		if !script.MatchString(path) || dir == "engine/cmd/logbook" || dir == "notebooks" {
+			continue
 		}
-		if d.IsDir() && path != "." && (strings.HasPrefix(d.Name(), ".") && d.Name() != ".ci" && d.Name() != ".devcontainer" || d.Name() == "node_modules" ||
-			d.Name() == "mine") {
-			return fs.SkipDir
-		}
-		script := strings.HasSuffix(path, ".py") || strings.HasSuffix(path, ".sh") || strings.HasSuffix(path, ".yaml") || strings.HasSuffix(path, ".yml") ||
-			strings.HasSuffix(path, "_test.go") || d.Name() == "Makefile" || d.Name() == "Dockerfile" || d.Name() == "run"
-		if d.IsDir() || !script || strings.HasPrefix(path, "engine/cmd/logbook/") {
-			return nil
-		}
-		data, err := fs.ReadFile(root, path)
+		data, err := os.ReadFile(filepath.Join(root, path))
+		require.NoError(t, err)
+
 		for _, v := range name.FindAllString(string(data), -1) {
 			assert.True(t, isKnownVariable(v) || isServiceLink(v, ""), "%s uses %s: add it to toolVariables", path, v)
 		}
-		return err
-	}))
+	}
 }
 
 func TestExpandHome(t *testing.T) {

@@ -192,18 +192,27 @@ func anchors(t *testing.T, page string) map[string]bool {
 	return out
 }
 
-// Every link in the manual resolves, and its index links to every page.
+// Every link in the manual and the lessons resolves, and the manual's index links to every page.
 func TestManualLinks(t *testing.T) {
 	root := filepath.Dir(docgen.Dir())
 	pages, err := filepath.Glob(filepath.Join(docgen.Dir(), "*.md"))
 	require.NoError(t, err)
 	index := filepath.Join(docgen.Dir(), "README.md")
 	reached := map[string]bool{index: true}
-	others := []string{root + "/README.md", root + "/CHANGELOG.md", root + "/engine/README.md", root + "/tutorials/README.md"}
+	others, err := filepath.Glob(root + "/tutorials/*/README.md")
+	require.NoError(t, err)
+	for _, name := range []string{
+		"README.md", "CHANGELOG.md", "engine/README.md",
+		"tutorials/README.md", "tutorials/STYLE.md", "tutorials/glossary.md",
+	} {
+		others = append(others, filepath.Join(root, name))
+	}
+
+	codeSpan := regexp.MustCompile("(?ms)^```.*?^```|`[^`\n]*`")
 	for _, page := range append(others, pages...) {
 		data, err := os.ReadFile(page)
 		require.NoError(t, err)
-		for _, m := range regexp.MustCompile(`\]\(([^)\s]+)\)`).FindAllStringSubmatch(regexp.MustCompile("`[^`\n]*`").ReplaceAllString(string(data), ""), -1) {
+		for _, m := range regexp.MustCompile(`\]\(([^)\s]+)\)`).FindAllStringSubmatch(codeSpan.ReplaceAllString(string(data), ""), -1) {
 			if strings.Contains(m[1], "://") {
 				continue
 			}
