@@ -1,7 +1,6 @@
 package engine_test
 
 import (
-	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -13,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"logbook/engine/internal/testmode"
+	"logbook/internal/checkout"
 	"logbook/internal/testcache"
 )
 
@@ -117,36 +117,50 @@ func main() {
 	assert.Contains(t, runWithEnv(t, env, dir, "go", "run", "."), "opened <nil> <nil>")
 	module, err := os.ReadFile(filepath.Join(dir, "go.mod"))
 	require.NoError(t, err)
-	assert.Regexp(t, `logbook => example.org/you/logbook.git v0.0.0-\d{14}-[0-9a-f]{12}`, string(module), "go.mod pins the commit")
+	assert.Regexp(t, ` => example.org/you/logbook.git v0.0.0-\d{14}-[0-9a-f]{12}`, string(module), "go.mod pins the commit")
 }
 
 // copyProject copies the project's source files to dir.
 func copyProject(t *testing.T, dir string) {
 	t.Helper()
-	require.NoError(t, filepath.WalkDir("..", func(path string, d fs.DirEntry, err error) error {
-		rel, _ := filepath.Rel("..", path)
-		switch {
-		case err != nil:
-			return err
-		case rel == ".git" && !d.IsDir(): // in a linked git worktree, .git is a file
-			return nil
-		case d.IsDir() && (rel == ".git" || rel == ".build" || rel == "mine" || d.Name() == ".ipynb_checkpoints"):
-			return fs.SkipDir
-		case d.IsDir():
-			return os.MkdirAll(filepath.Join(dir, rel), 0o700)
-		case !d.Type().IsRegular():
-			return nil
-		}
-		data, err := os.ReadFile(path)
-		if err != nil {
-			return err
-		}
-		info, err := d.Info()
-		if err != nil {
-			return err
-		}
-		return os.WriteFile(filepath.Join(dir, rel), data, info.Mode())
-	}))
+	names, err := checkout.Files("..")
+	require.NoError(t, err)
+
+	for _, name := range names {
+		info, err := os.Stat(filepath.Join("..", name))
+		require.NoError(t, err)
+		data, err := os.ReadFile(filepath.Join("..", name))
+		require.NoError(t, err)
+
+		require.NoError(t, os.MkdirAll(filepath.Join(dir, filepath.Dir(name)), 0o700))
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name), data, info.Mode()))
+	}
+}
+
+// Scratch directories and sample data need no checkout.
+func TestVendoredLab(t *testing.T) {
+	testmode.SkipUnlessExhaustive(t, "it compiles the engine again")
+	t.Parallel()
+	project, err := filepath.Abs("..")
+	require.NoError(t, err)
+	module := strings.TrimSuffix(root, "/engine/")
+
+	dir := t.TempDir()
+	runOffline(t, project, "cp", "go.mod", "go.sum", dir)
+	runOffline(t, dir, "go", "mod", "edit", "-module", "example.com/program",
+		"-require", module+"@v0.0.0", "-replace", module+"="+project)
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "main.go"), []byte(`package main
+
+import "logbook/engine/lab"
+
+func main() { println(len(lab.Departures(0, 5)), lab.Fresh("my-log")) }
+`), 0o600))
+	runWithEnv(t, nil, dir, "go", "mod", "vendor")
+	runOffline(t, dir, "go", "build", "-mod=vendor", "-o", "program")
+
+	home := t.TempDir()
+	env := []string{"HOME=" + home, "XDG_CACHE_HOME=", "LOGBOOK_LAB=", "GONB_DIR="}
+	assert.Contains(t, runWithEnv(t, env, dir, "./program"), "5 "+home)
 }
 
 func TestLessonCommandsInPathWithSpace(t *testing.T) {
@@ -170,7 +184,7 @@ func TestLessonCommandsInPathWithSpace(t *testing.T) {
 	}
 }
 
-// The project, including the lessons, builds under a different module path.
+// The project, its recipes and a reader's earlier work all work under a different module path.
 func TestRenamingTheModule(t *testing.T) {
 	testmode.SkipUnlessExhaustive(t, "it copies the project")
 	testcache.DependOnCheckout()
@@ -193,14 +207,44 @@ func TestRenamingTheModule(t *testing.T) {
 	assert.NoDirExists(t, filepath.Join(dir, ".build"))
 
 	// Download the test dependencies now, because the remaining commands run offline.
-	fetched, err := exec.Command("go", "list", "-deps", "-test", "../...").CombinedOutput()
+	fetched, err := exec.Command("go", "list", "-deps", "-test", "./...", "../internal/...", "../tutorials/...").CombinedOutput()
 	require.NoError(t, err, "%s", fetched)
-	runOffline(t, dir, "make", "module", "PATH=example.org/logbook")
-	// Check that all imports resolve, the sources are formatted and the generated notebooks and tests are up to date.
-	packages := runOffline(t, dir, "go", "list", "-deps", "-test", "./...")
-	assert.Contains(t, packages, "example.org/logbook/engine/commitlog\n")
-	assert.NotRegexp(t, `(?m)^logbook/`, packages)
+
+	// The reader's work is elsewhere during the rename, as if it arrived with git pull.
+	const module = "example.net/Some-one/renamed.log"
+	runOffline(t, dir, "make", "start")
+	runOffline(t, dir, "mv", "mine", neighbour)
+	runOffline(t, dir, "make", "module", "PATH="+module)
+	runOffline(t, dir, "mv", filepath.Join(neighbour, "mine"), ".")
+
+	runOffline(t, dir, "make", "exercise", "N=01")
+	assert.Contains(t, runOffline(t, dir, "go", "list", "-deps", "./mine/serve"), module+"/mine/broker\n")
+
+	// All imports resolve, the sources are formatted, and the generated notebooks and tests are up to date.
+	packages := runOffline(t, dir, "go", "list", "-deps", "-test", "./engine/...", "./internal/...", "./tutorials/...")
+	assert.Contains(t, packages, module+"/engine/commitlog\n")
 	assert.Empty(t, runOffline(t, dir, "gofmt", "-l", "engine", "internal", "tutorials"))
 	runOffline(t, dir, "go", "run", "./tutorials/weave", "-check")
-	runOffline(t, dir, "go", "vet", "./engine/record", "./engine/topic", "./tutorials/01-framing-bytes")
+
+	checkPathIsGone(t, dir, strings.TrimSuffix(root, "/engine/"))
+	runOffline(t, dir, "go", "test", "-vet=off", "-run", "Start|Outdated|Copies|Imports|Version",
+		"./tutorials/track", "./engine/internal/release")
+}
+
+// checkPathIsGone checks that no source, page or recipe in dir still uses a module path.
+func checkPathIsGone(t *testing.T, dir, module string) {
+	t.Helper()
+	old := regexp.QuoteMeta(module)
+	use := regexp.MustCompile(`[^\w./-]` + old + `/\(?(engine|internal|tutorials|mine)|-(require|replace)\W+` + old + `[@=]`)
+	names, err := checkout.Files(dir)
+	require.NoError(t, err)
+
+	for _, name := range names {
+		if strings.HasPrefix(name, "testdata/stored/") || strings.HasPrefix(name, "tutorials/track/testdata/") {
+			continue // files of earlier releases
+		}
+		data, err := os.ReadFile(filepath.Join(dir, name))
+		require.NoError(t, err)
+		assert.Empty(t, string(use.Find(data)), name)
+	}
 }

@@ -82,7 +82,8 @@ type KindError struct{ Name string }
 
 func (e *KindError) Error() string {
 	if e.Name == "quorum" {
-		return "controller: the quorum controller is not linked into this program: import logbook/engine/controller/quorum, or choose " + KindNames()
+		return "controller: the quorum controller is not linked into this program: " +
+			"import logbook/engine/controller/quorum, or choose " + KindNames()
 	}
 	return fmt.Sprintf("controller: unknown controller %q; use %s", e.Name, KindNames())
 }

@@ -1,9 +1,7 @@
 // Package apicompat checks backward compatibility against a snapshot of each release's public surface: the Go API,
 // commands and flags, settings, HTTP responses, metrics, both protocols and the Python client. Names may be added but
 // never removed. testdata has a directory per release, with the names that it added and an archive of its Go API (see
-// ./list). The directory is written once, at release time:
-//
-//	go test ./engine/internal/apicompat ./engine/cmd/logbook -run Offered -release 1.4
+// ./list). The directory is written once, by the release procedure in docs/contributing.md.
 package apicompat
 
 import (
