@@ -54,18 +54,24 @@ try {
 fetch("/result", {method: "POST", body: JSON.stringify({failure, page: document.documentElement.outerHTML})});
 `
 
-// runInBrowser opens a path in Chromium, runs the script there, and returns the resulting HTML.
-func runInBrowser(t *testing.T, s *site, path, script string) string {
-	browser := ""
-	for _, name := range []string{"chromium", "chromium-browser", "google-chrome", "chrome"} {
+// findBrowser returns the program that CHROMIUM names, or else an installed browser. Chrome comes
+// first, because Ubuntu denies a sandbox to the Chromium on GitHub's runners.
+func findBrowser(t *testing.T) string {
+	if chosen := os.Getenv("CHROMIUM"); chosen != "" {
+		return chosen
+	}
+	for _, name := range []string{"google-chrome", "chromium", "chromium-browser", "chrome"} {
 		if found, err := exec.LookPath(name); err == nil {
-			browser = found
-			break
+			return found
 		}
 	}
-	if browser == "" {
-		t.Skip("Chromium or Chrome is not installed")
-	}
+	t.Skip("Chromium or Chrome is not installed")
+	return ""
+}
+
+// runInBrowser opens a path in Chromium, runs the script there, and returns the resulting HTML.
+func runInBrowser(t *testing.T, s *site, path, script string) string {
+	browser := findBrowser(t)
 	target, err := url.Parse(s.base)
 	require.NoError(t, err)
 	proxy := &httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(target) }}
@@ -116,13 +122,18 @@ func runInBrowser(t *testing.T, s *site, path, script string) string {
 	cmd := exec.CommandContext(ctx, browser, args...)
 	cmd.Stderr, cmd.WaitDelay = &output, time.Second
 	require.NoError(t, cmd.Start())
-	defer func() { stop(); _ = cmd.Wait() }() // the browser is killed, so Wait always fails
+	exited := make(chan error, 1)
+	go func() { exited <- cmd.Wait() }()
+
 	select {
 	case o := <-ended:
+		stop()
+		<-exited
 		require.Empty(t, o.Failure)
 		return o.Page
-	case <-ctx.Done():
-		require.FailNow(t, "the script timed out", output.String())
+	case err := <-exited:
+		require.NoError(t, ctx.Err(), "the script timed out\n%s", &output)
+		t.Fatalf("%s exited before the script ended (%v); set CHROMIUM to another browser\n%s", browser, err, &output)
 		return ""
 	}
 }
