@@ -176,7 +176,7 @@ type topicSetting struct {
 func (a *api) start(ctx context.Context) start {
 	c := callerOf(ctx)
 	out := start{
-		Service: a.settings.AppName, Version: release.Version, Broker: wire.BrokerID(a.b.ID()), User: a.user(c), ReadOnly: a.settings.WebReadOnly,
+		Service: a.settings.AppName, Version: release.Current(), Broker: wire.BrokerID(a.b.ID()), User: a.user(c), ReadOnly: a.settings.WebReadOnly,
 		Create: a.isAllowed(c, metadata.Create, metadata.ClusterResource, metadata.ClusterName), Look: a.mayDescribeCluster(ctx),
 	}
 	for _, s := range topic.AllSettings() {

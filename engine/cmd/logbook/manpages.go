@@ -20,7 +20,7 @@ func manPagesCommand() *cobra.Command {
 			}
 			root := cmd.Root()
 			root.DisableAutoGenTag = true
-			header := doc.GenManHeader{Section: "1", Source: "Logbook " + release.Version, Manual: "Logbook"}
+			header := doc.GenManHeader{Section: "1", Source: "Logbook " + release.Current(), Manual: "Logbook"}
 			if err := doc.GenManTree(root, &header, a[0]); err != nil {
 				return fmt.Errorf("generate man pages: %w", err)
 			}
