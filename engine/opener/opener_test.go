@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -80,9 +81,9 @@ func TestAddresses(t *testing.T) {
 		"kafka://a:1?tsl=true":                          `unknown setting "tsl"`,
 		"logbook://a:1?sasl=plain":                      `unknown setting "sasl" for logbook://`,
 		"kafka://a:1?tls=yes":                           "true or false",
-		"kafka://a:1?cert=/no/such.pem&key=/no/key":     "no such file",
+		"kafka://a:1?cert=/no/such.pem&key=/no/key":     syscall.ENOENT.Error(),
 		"kafka://u:" + secret + "@a:1?sasl=kerberos":    "sasl=kerberos",
-		"kafka://u:" + secret + "@a:1?ca=/no/such/file": "no such file",
+		"kafka://u:" + secret + "@a:1?ca=/no/such/file": syscall.ENOENT.Error(),
 		"kafka://u:" + secret + "@a b:1":                "not a valid URL",
 		"kafka://u:1/" + secret + "@a:1":                "percent-encode",
 		"kafka://u:" + secret + "?@a:1":                 "percent-encode",
@@ -155,7 +156,7 @@ func TestCloseAfterFailedOpen(t *testing.T) {
 func TestForeignDirectories(t *testing.T) {
 	for where, want := range map[string]string{
 		"pystream://" + t.TempDir():               "no topic",
-		"kafka-lite:///nowhere":                   "no such file",
+		"kafka-lite:///nowhere":                   syscall.ENOENT.Error(),
 		"pystream://x?compression=none":           `unknown setting "compression"`,
 		"pystream://" + t.TempDir() + "?offsets=": "no topic",
 	} {

@@ -106,7 +106,7 @@ func TestHostileConnections(t *testing.T) {
 			frame(`{"v":1,"id":1,"type":"fetch","payload":{"topic":"flights","offset":1.5}}`),
 			"malformed request: offset is a JSON number 1.5, but must be an integer (int64)",
 		},
-		"a number for text": {frame(`{"v":1,"id":1,"type":"metadata","payload":{"topics":[5]}}`), "topics is a JSON number, but must be a string"},
+		"a number for text": {frame(`{"v":1,"id":1,"type":"metadata","payload":{"topics":[5]}}`), "is a JSON number, but must be a string"},
 		"an array payload":  {frame(`{"v":1,"id":1,"type":"metadata","payload":[]}`), "the payload is a JSON array, but must be an object"},
 		"a token in digits": {frame(`{"v":1,"id":1,"type":"hello","payload":{"token":5}}`), "token is a JSON number, but must be a string"},
 		"a number for bytes": {

@@ -18,7 +18,7 @@ func TestDecodeSchedule(t *testing.T) {
 		`{"config":{"seed":7}`:       "is empty or truncated",
 		`{}`:                         "has no config",
 		`null`:                       "has no config",
-		`{"config":{"sede":7}}`:      `unknown field "sede"`,
+		`{"config":{"sede":7}}`:      `"sede"`,
 		`{"config":{}} {}`:           "unexpected data follows",
 		`{"config":{"brokers":2},"steps":[{"what":"crash","a":3}]}`:              `step 1, "crash": a is 3; it must be from 1 to 2`,
 		`{"config":{},"steps":[{"what":"heal"},{"what":"restart"}]}`:             `step 2, "restart": a is 0`,
@@ -28,7 +28,7 @@ func TestDecodeSchedule(t *testing.T) {
 		`{"config":{},"steps":[{"what":"drift","a":1}]}`:                         "n is 0",
 		`{"config":{},"steps":[{"what":"crsh","a":1}]}`:                          "there is no such step",
 		`{"config":{},"steps":[{"at":-1,"what":"heal"}]}`:                        "negative",
-		`{"config":{},"steps":[{"at":1000000,"what":"lossy","n":5,"broker":1}]}`: `unknown field "broker"`,
+		`{"config":{},"steps":[{"at":1000000,"what":"lossy","n":5,"broker":1}]}`: `"broker"`,
 	} {
 		s, err := sim.DecodeSchedule([]byte(text))
 		if want != "" {

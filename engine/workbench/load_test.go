@@ -3,6 +3,7 @@ package workbench
 import (
 	"bufio"
 	"context"
+	"encoding/csv"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -21,7 +22,7 @@ import (
 func TestLoadChecksBeforeStoring(t *testing.T) {
 	log, ctx := openMemory(t), t.Context()
 	_, err := Load(ctx, log, "new", writeFile(t, "f.csv", flightsCSV+"Total\n"), LoadOptions{})
-	require.ErrorContains(t, err, "line 6: wrong number of fields")
+	require.ErrorContains(t, err, "line 6: "+csv.ErrFieldCount.Error())
 	names, err := log.Topics(ctx)
 	require.NoError(t, err)
 	assert.Empty(t, names)

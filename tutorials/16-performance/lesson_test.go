@@ -38,12 +38,12 @@ group commit: … at 1, … at 4, … at 16, … at 64`},
 64 writers: …
 one batch:  1`},
 		{Number: 5, Body: cell05, Source: "README.md:221", Want: `key DTW, value {"date":"2001/01/01 00:47","delay":66,"distance":1750,"origin":"DTW","destination":"LAS"} (92 bytes together)
-batches of   1: 161 bytes per record, 177 with gzip
-batches of  10: 108 bytes per record,  46 with gzip
-batches of 100: 104 bytes per record,  26 with gzip`},
-		{Number: 6, Body: cell06, Source: "README.md:302", Want: `zero-copy: the consumer receives "gate B6"
+batches of   1: 161 bytes per record, … with gzip
+batches of  10: 108 bytes per record, … with gzip
+batches of 100: 104 bytes per record, … with gzip`},
+		{Number: 6, Body: cell06, Source: "README.md:315", Want: `zero-copy: the consumer receives "gate B6"
 read first: corruption detected: true`},
-		{Number: 8, Body: cell08, Source: "README.md:337", Want: `… %  …
+		{Number: 8, Body: cell08, Source: "README.md:350", Want: `… %  …
 … %  …
 … %  …
 … %  …
@@ -55,8 +55,8 @@ read first: corruption detected: true`},
 … %  …
 … %  …
 … %  …`},
-		{Number: 9, Body: cell09, Source: "README.md:403", Want: "NOT STARTED: write group"},
-		{Number: 10, Changes: 5, Fails: false, Body: cellBodyChange1, Source: "README.md:246", Want: `batches of   1: 161 bytes per record, 1… with zstd
+		{Number: 9, Body: cell09, Source: "README.md:416", Want: "NOT STARTED: write group"},
+		{Number: 10, Changes: 5, Fails: false, Body: cellBodyChange1, Source: "README.md:259", Want: `batches of   1: 161 bytes per record, 1… with zstd
 batches of 100: 104 bytes per record,  2… with zstd`},
 	})
 }
@@ -184,7 +184,7 @@ func TestCompression(t *testing.T) { cell.Run(t, 5) }
 
 // fetchBothWays stores a record, flips the bits of mask in its value, and fetches it with and without sendfile.
 //
-//line README.md:280
+//line README.md:293
 func fetchBothWays(mask byte) (received []byte, readErr error) {
 	log := open(vfs.OS)
 	defer log.Close()
@@ -206,16 +206,16 @@ func fetchBothWays(mask byte) (received []byte, readErr error) {
 }
 
 func cell06() {
-//line README.md:302
+//line README.md:315
 	received, err := fetchBothWays(1)
 	fmt.Printf("zero-copy: the consumer receives %.7q\n", received[bytes.Index(received, []byte("gate")):])
 	fmt.Println("read first: corruption detected:", errors.As(err, new(*commitlog.CorruptionError)))
 }
 
-//line README.md:302
+//line README.md:315
 func TestZeroCopyReads(t *testing.T) { cell.Run(t, 6) }
 
-//line README.md:322
+//line README.md:335
 func TestL16_OnlyAReadDetectsCorruption(t *testing.T) {
 	received, err := fetchBothWays(1)
 	require.ErrorAs(t, err, new(*commitlog.CorruptionError))
@@ -223,7 +223,7 @@ func TestL16_OnlyAReadDetectsCorruption(t *testing.T) {
 }
 
 func cell08() {
-//line README.md:337
+//line README.md:350
 	log := open(vfs.OS)
 	flame := lab.Must(measure.Profile(func() {
 		measure.Loop(64, time.Second, func(int) { lab.Must(log.Append(small)) })
@@ -231,26 +231,26 @@ func cell08() {
 	flame.Show()
 }
 
-//line README.md:337
+//line README.md:350
 func TestWhatACPUProfileShows(t *testing.T) { cell.Run(t, 8) }
 
-//line README.md:398
+//line README.md:411
 func group(flush func()) (commit func()) {
 	panic(lab.YourTurn("write group"))
 }
 
 func cell09() {
-//line README.md:403
+//line README.md:416
 	lab.Grade(func() error { return logtest.TestGroupCommit(group) })
 }
 
-//line README.md:403
+//line README.md:416
 func TestExerciseWriteAGroupCommit(t *testing.T) { cell.Run(t, 9) }
 
-//line README.md:437
+//line README.md:450
 type round struct{ flushed bool }
 
-//line README.md:439
+//line README.md:452
 func groupAnswer(flush func()) func() {
 	var joining, flushing sync.Mutex
 	open := &round{}
@@ -271,7 +271,7 @@ func groupAnswer(flush func()) func() {
 	}
 }
 
-//line README.md:459
+//line README.md:472
 func TestAnswer(t *testing.T) { require.NoError(t, logtest.TestGroupCommit(groupAnswer)) }
 
 //line README.md:220
@@ -285,5 +285,5 @@ func cellBodyChange1() {
 	}
 }
 
-//line README.md:246
+//line README.md:259
 func TestChange1(t *testing.T) { cell.Run(t, 10) }

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"net"
+	"syscall"
 	"testing"
 	"time"
 
@@ -33,7 +34,7 @@ func TestDoctor(t *testing.T) {
 	}{
 		{"port", "LOGBOOK_BROKER_PORT", []string{"--broker", refused}},
 		{"TLS", "does not use TLS", []string{"--broker", a.address, "--tls"}},
-		{"TLS files", "no such file", []string{"--broker", a.address, "--tls-ca", "/none.pem"}},
+		{"TLS files", syscall.ENOENT.Error(), []string{"--broker", a.address, "--tls-ca", "/none.pem"}},
 		{"user", "--user", []string{"--broker", a.address, "--user", "alice", "--token", "x"}},
 		{"protocol", "a Kafka protocol port", []string{"--broker", a.kafkaExternal}},
 		{"Kafka listener", "LOGBOOK_KAFKA_ADVERTISE", []string{"--broker", misadvertised.address, "--token", token}},

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -201,7 +202,7 @@ func TestProduceStoresAllOrNothing(t *testing.T) {
 		{"a:1\nb\n", []string{"-K", ":"}, `line 2: missing separator ":" between key and value; nothing was stored`},
 		{"{\"value\":\"a\"}\nb\n", []string{"--format", "json"}, "line 2: the input is not JSON"},
 		{"", []string{good, bad, "-K", `\t`}, "bad.tsv: line 2: "},
-		{"", []string{filepath.Join(dir, "none")}, "no such file"},
+		{"", []string{filepath.Join(dir, "none")}, syscall.ENOENT.Error()},
 		{"a=1", []string{"--format", "json", "-K", "="}, "--key-separator is for lines"},
 	} {
 		_, output, code := run(t, c.in, append(append([]string{"produce", "t"}, c.args...), "--broker", a.address)...)

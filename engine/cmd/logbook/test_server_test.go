@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"os/exec"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -74,8 +75,8 @@ func TestTestServerFixedPorts(t *testing.T) {
 	assert.Equal(t, "a\n", values, stderr)
 
 	for flags, want := range map[string]string{
-		"--port " + port:            "address already in use",
-		"--control-port " + control: "address already in use",
+		"--port " + port:            syscall.EADDRINUSE.Error(),
+		"--control-port " + control: syscall.EADDRINUSE.Error(),
 		"--port 65535 --brokers 2":  "from 0 to 65535",
 		"--control-port -1":         "from 0 to 65535",
 	} {

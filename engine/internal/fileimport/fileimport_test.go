@@ -3,6 +3,7 @@ package fileimport
 import (
 	"bytes"
 	"compress/gzip"
+	"encoding/csv"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -108,8 +109,8 @@ func TestValues(t *testing.T) {
 
 func TestErrorsNameLineAndCause(t *testing.T) {
 	for text, want := range map[string]string{
-		"Title\n\na,b\n\"x\ny\",2\n3\n": "line 6: wrong number of fields",
-		"a,b\nx,y,z\nu,v,w\n":           "line 2: wrong number of fields",
+		"Title\n\na,b\n\"x\ny\",2\n3\n": "line 6: " + csv.ErrFieldCount.Error(),
+		"a,b\nx,y,z\nu,v,w\n":           "line 2: " + csv.ErrFieldCount.Error(),
 		"a,b\n1,\"x\n2,y\n":             "line 2: a field starts with a quote that is not closed",
 		"a,b\né,Z\xfcrich\n":            "line 2: the text is not UTF-8",
 		"a;b\n1,5;2\n":                  `line 2: column "a": "1,5" may have a decimal comma`,
@@ -121,7 +122,7 @@ func TestErrorsNameLineAndCause(t *testing.T) {
 		"PK\x03\x04":                    "zip or Office",
 		"{\"a\":1}\n{\"a\":NaN}":        "line 2: the input is not JSON",
 		"[]\n[1]":                       "line 2: found a second top-level array",
-		compress("a\n1\n")[:20]:         "unexpected EOF",
+		compress("a\n1\n")[:20]:         io.ErrUnexpectedEOF.Error(),
 	} {
 		_, err := readAll(text, Options{Key: "a"})
 		assert.ErrorContains(t, err, want, "%q", text)

@@ -210,7 +210,7 @@ func testLogChangesDuringAScan(t *testing.T) {
 		"recreated topic": {func(l *fakeLog, _ context.CancelFunc) { l.epoch++ }, 20, "deleted and recreated"},
 		"failover":        {func(l *fakeLog, _ context.CancelFunc) { l.empty = 2 }, 100, ""},
 		"truncation":      {func(l *fakeLog, _ context.CancelFunc) { l.empty = 100 }, 20, "offsets 20 to 99 were not read"},
-		"interrupt":       {func(_ *fakeLog, cancel context.CancelFunc) { cancel() }, 20, "context canceled"},
+		"interrupt":       {func(_ *fakeLog, cancel context.CancelFunc) { cancel() }, 20, context.Canceled.Error()},
 	} {
 		log := newFakeLog(1)
 		for i := range int64(100) {
