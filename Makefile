@@ -19,6 +19,8 @@ export npm_config_cache := $(BUILD)/npm
 # For example: make notebook JUPYTER_FLAGS="--no-browser --port 9999"
 JUPYTER_FLAGS ?=
 
+# The project's packages. Unlike ./..., this leaves out a user's own programs and notebook tests.
+ALL = ./docs/... ./engine/... ./internal/... ./tutorials/...
 # The packages for make check, for example: make check PKG=./engine/replica
 PKG ?= ./engine/...
 # The lessons of the core course, whose notebooks make test executes.
@@ -40,13 +42,13 @@ SEEDS ?= 2000
 CHAOS ?= 10m
 
 .DEFAULT_GOAL := help
-.PHONY: help notebook phase start exercise broker lessons reset test test-all test-race test-exhaustive test-portable test-stalls test-kernel playground test-playground lint-js js-tools
+.PHONY: help notebook phase start exercise broker lessons reset test test-all test-race test-exhaustive test-portable test-stalls test-kernel test-newest playground test-playground lint-js js-tools
 .PHONY: kernel need-go check vet-darwin cross packages book kafka lint pins need-gcc tools install-kernel linter weave unweave
-.PHONY: bench compare crash mutants simulate chaos upgrade judges fuzz module clean
+.PHONY: bench compare crash mutants simulate swarm chaos upgrade judges fuzz module clean
 
 # The groups of make help. Every other target is for contributors.
 FOR_LEARNERS = notebook test start lessons exercise reset broker phase playground install-kernel clean help
-FOR_RELEASES = packages book bench upgrade chaos crash simulate judges pins module
+FOR_RELEASES = packages book bench upgrade chaos crash simulate swarm judges pins module
 help: ## list the targets
 	@awk -F ':.*## ' -v learners='$(FOR_LEARNERS)' -v releases='$(FOR_RELEASES)' ' \
 		function list(title, names,  n, name, i) { \
@@ -62,10 +64,9 @@ notebook: ## install what is missing and open the lessons in Jupyter
 # The lesson for make exercise, reset, weave and unweave, for example: make exercise N=04
 N ?=
 LESSONS = "$(BUILD)/bin/lessons"
-BUILD_LESSONS = $(GO) build -o $(LESSONS) ./tutorials/track/cmd/lessons
+BUILD_LESSONS = tools/need go && $(GO) build -o $(LESSONS) ./tutorials/track/cmd/lessons
 
 start: ## create mine/, with your copies of the notebooks and the starter code
-	@tools/need go
 	@echo "building the lessons command (up to a minute, the first time)"
 	@$(BUILD_LESSONS)
 	@$(LESSONS) start
@@ -97,9 +98,9 @@ reset: ## restore lesson N and back up your version, for example: make reset N=0
 
 # The first command compiles every package. Otherwise the tests that run the go command would compile the same packages
 # as go test, at the same time. go vet, which would analyze every dependency too, runs in make lint and vet-darwin.
-test: kernel ## go test ./..., then the notebooks of the core course in the kernel
-	$(GO) list $(TOOLEXEC) -export ./... > /dev/null
-	$(GO) test $(TOOLEXEC) -vet=off -timeout $(TIMEOUT) -p $(PACKAGES) ./...
+test: kernel ## run the Go tests, then the notebooks of the core course in the kernel
+	$(GO) list $(TOOLEXEC) -export $(ALL) > /dev/null
+	$(GO) test $(TOOLEXEC) -vet=off -timeout $(TIMEOUT) -p $(PACKAGES) $(ALL)
 	$(GO) run ./tutorials/weave -test $(COURSE)
 
 test-all: lint test-race test-exhaustive test-kernel ## lint, the race detector, exhaustive and packaging tests, all notebooks
@@ -109,18 +110,18 @@ SEQUENTIAL = engine/internal/playground|engine/lab/stage|tutorials/17-chaos-lab|
 
 # By default the race detector makes each process sleep for a second before it exits.
 test-race: need-gcc ## go test under the race detector
-	GORACE=atexit_sleep_ms=0 go test $(TOOLEXEC) -race -vet=off -timeout $(TIMEOUT) -p $(PACKAGES) $$(go list ./... | grep -Ev '/($(SEQUENTIAL))$$')
+	GORACE=atexit_sleep_ms=0 go test $(TOOLEXEC) -race -vet=off -timeout $(TIMEOUT) -p $(PACKAGES) $$(go list $(ALL) | grep -Ev '/($(SEQUENTIAL))$$')
 
 # The flags are those of make test, so a package that the tag does not change takes its result from the test cache.
 test-exhaustive: need-go ## go test with the long enumerations, simulations and packaging tests
-	$(GO) test $(TOOLEXEC) -tags exhaustive -vet=off -timeout $(TIMEOUT) -p $(PACKAGES) ./...
+	$(GO) test $(TOOLEXEC) -tags exhaustive -vet=off -timeout $(TIMEOUT) -p $(PACKAGES) $(ALL)
 
 test-portable: need-go ## test the storage packages with their code for systems other than Linux
 	tools/portable -vet=off -timeout $(TIMEOUT) -p $(PACKAGES) ./engine/vfs ./engine/commitlog/... ./engine/internal/disk ./engine/topic/... ./engine/node
 
 # For example: make test-stalls PKG=./engine/server PAUSE="-for 3s -within 500ms"
 PAUSE ?=
-test-stalls: PKG = ./...
+test-stalls: PKG = $(ALL)
 test-stalls: need-go ## go test on PKG, while each test process is paused at random for 0.6 s (Linux)
 	$(GO) build -o "$(BUILD)/bin/pause" ./engine/internal/stall/pause
 	$(GO) test -count=1 -timeout $(TIMEOUT) -p $(PACKAGES) -exec "'$(BUILD)/bin/pause' $(PAUSE)" $(PKG)
@@ -129,10 +130,15 @@ test-kernel: tools ## every notebook against its stored outputs, and the kernel'
 	$(GO) run ./tutorials/weave -check -run
 	"$(BUILD)/venv/bin/python" -m unittest discover -s notebooks/kernel -p '*_test.py'
 
+test-newest: need-go ## make test and test-kernel with the newest release of Go
+	version=$$(go list -m -f '{{.Version}}' go@latest) && export GOTOOLCHAIN="go$$version" && \
+		go version && $(MAKE) test test-kernel
+
 playground: need-go ## build playground.html: the brokers in a browser, as one file that works offline
 	$(GO) run ./engine/internal/playground/build -o playground.html
 
-CHROMIUM ?= $(shell command -v chromium || command -v chromium-browser || command -v google-chrome)
+# Chrome comes first, because Ubuntu denies a sandbox to the Chromium on GitHub's runners.
+CHROMIUM ?= $(shell command -v google-chrome || command -v chromium || command -v chromium-browser)
 test-playground: playground js-tools ## test the playground in Chromium, compare its traces with native ones, run its exported tests
 	@test -n "$(CHROMIUM)" || { echo "Chromium was not found; install it, or run: make test-playground CHROMIUM=/path/to/chrome"; exit 1; }
 	CHROMIUM="$(CHROMIUM)" NODE_PATH="$(BUILD)/js/node_modules" LOGBOOK_PLAYGROUND="$(CURDIR)/playground.html" \
@@ -160,17 +166,22 @@ lint: linter ## golangci-lint, ruff, mypy --strict, shellcheck and actionlint
 	@tools/need git shellcheck
 	shellcheck $$(tools/sources sh)
 	$(ACTIONLINT)
-	"$(BUILD)/bin/golangci-lint" run --build-tags exhaustive ./...
+	"$(BUILD)/bin/golangci-lint" run --build-tags exhaustive $(ALL)
+	for m in $$(git ls-files 'engine/*/go.mod' ':!*/testdata/*'); do (cd "$${m%/*}" && "$(BUILD)/bin/golangci-lint" run ./...) || exit 1; done
 	"$(BUILD)/mypy/bin/python" -m ruff check --no-cache .
 	"$(BUILD)/mypy/bin/python" -m mypy --strict --cache-dir "$(BUILD)/mypy/cache" $(PYTHON_SOURCE)
 
 vet-darwin: need-go ## go vet for macOS, which also type-checks the tests and lessons
-	GOOS=darwin GOARCH=arm64 go vet $(TOOLEXEC) ./...
+	GOOS=darwin GOARCH=arm64 go vet $(TOOLEXEC) $(ALL)
 
-cross: vet-darwin ## compile for every supported platform
+cross: vet-darwin ## check that the engine compiles for Linux, macOS and Windows
 	@for t in linux/amd64 linux/arm64 darwin/arm64 windows/amd64; do echo "$$t"; GOOS=$${t%/*} GOARCH=$${t#*/} go build $(TOOLEXEC) ./engine/... || exit 1; done
 
+VERSION = $(shell sed -n 's/^const Version = "\(.*\)"/\1/p' engine/internal/release/release.go)
+TAG = $(shell git describe --tags --exact-match --match 'v[0-9]*' 2> /dev/null)
 packages: ## build release archives, Debian packages and Python wheels in .build/packages
+	@test -z "$(TAG)" || test "$(TAG)" = "v$(VERSION)" || { \
+		echo "the tag is $(TAG), but the source says $(VERSION); set the version as in docs/contributing.md, and tag again"; exit 1; }
 	@tools/need go python
 	@"$(BUILD)/pip/bin/python" -m pip --version > /dev/null 2>&1 || python3 -m venv --clear "$(BUILD)/pip"
 	@for p in . engine/sdk/python; do "$(BUILD)/pip/bin/python" -m pip wheel --quiet --no-deps --no-cache-dir --wheel-dir "$(BUILD)/packages" "./$$p" || exit 1; done
@@ -203,11 +214,19 @@ linter:
 	@test -x $(ACTIONLINT) || GOBIN="$(BUILD)/actionlint-$(ACTIONLINT_VERSION)" go install github.com/rhysd/actionlint/cmd/actionlint@$(ACTIONLINT_VERSION)
 	@tools/venv "$(BUILD)/mypy" tools/requirements.txt --quiet
 
-# Jupyter does not need rfc3987-syntax, which adds a second to every start.
-pins: ## pin the Python dependencies, with hashes (needs uv)
-	@for f in notebooks:3.10 notebooks/kernel:3.10 tutorials/book:3.11 tools:3.10; do \
+# Jupyter does not need rfc3987-syntax, which adds a second to every start. The second step checks that Jupyter
+# installs without a compiler.
+pins: ## pin the Python dependencies and the Go toolchain, with hashes (needs uv)
+	@for f in notebooks:3.10 tutorials/book:3.11 tools:3.10; do \
 		uv pip compile --quiet --universal --python-version $${f#*:} --generate-hashes --no-header --no-annotate --no-emit-package rfc3987-syntax -o $${f%:*}/requirements.txt $${f%:*}/requirements.in || exit 1; \
 	done
+	@for p in x86_64-apple-darwin aarch64-apple-darwin x86_64-manylinux_2_28 aarch64-manylinux_2_28; do \
+		uv pip compile --quiet --no-deps --only-binary :all: --python-version 3.13 --python-platform $$p notebooks/requirements.txt > /dev/null || exit 1; \
+	done
+	@sums=$$(for p in darwin-amd64 darwin-arm64 linux-amd64 linux-arm64; do \
+		version=v0.0.1-$$(sed -n 's/^toolchain //p' go.mod).$$p; \
+		go -C / mod download -json golang.org/toolchain@$$version | sed -n "s|.*\"Sum\": \"\(.*\)\".*|golang.org/toolchain $$version \1|p" | grep . || exit 1; \
+	done) && echo "$$sums" > notebooks/kernel/toolchain.sum
 
 weave: kernel ## generate notebooks and tests from the lesson sources, and execute them; N=04 selects one
 	$(GO) run ./tutorials/weave -run $(N)
@@ -237,8 +256,14 @@ crash: ## test the log at every crash point, disk error, bit flip and truncation
 mutants: ## mutation testing: inject bugs and check that the tests catch each
 	$(GO) run ./engine/mutate
 
-simulate: ## regenerate the guarantee table with SEEDS seeds per row (hours for 2000)
+simulate: ## print the guarantee table, from SEEDS seeds per row (hours for 2000)
 	$(GO) run ./engine/cmd/logbook sim table --seeds $(SEEDS)
+
+# Each day has its own range of seeds. To repeat a run: make swarm FIRST=416000000
+SWARM = 20000
+FIRST = $(shell echo $$(($$(date +%s) / 86400 * $(SWARM))))
+swarm: need-go ## simulate SWARM random combinations of features and faults, with new seeds each day
+	$(GO) test ./engine/sim -v -timeout 110m -run 'TestSwarm$$' -swarm $(SWARM) -first $(FIRST)
 
 chaos: ## run three cluster layouts under kill -9, pauses and network partitions, each for CHAOS
 	$(GO) run ./engine/chaos --for $(CHAOS)

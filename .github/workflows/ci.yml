@@ -25,6 +25,8 @@ jobs:
         include:
           - os: macos-latest
             stage: test
+          - os: ubuntu-latest
+            stage: newest
     runs-on: ${{ matrix.os }}
     timeout-minutes: 60
     steps:

@@ -1,4 +1,4 @@
-# Publishes the book and the playground. docs/book.md has the one setting that the repository needs.
+# Publishes the book and the playground. docs/contributing.md has the one setting that the repository needs.
 name: Pages
 
 on:
@@ -26,7 +26,7 @@ jobs:
       - run: .ci/run book
         env:
           BOOK_REPOSITORY: ${{ github.server_url }}/${{ github.repository }}
-      - uses: actions/upload-pages-artifact@v4
+      - uses: actions/upload-pages-artifact@v5
         with:
           path: .build/book/html
 
@@ -42,4 +42,4 @@ jobs:
       url: ${{ steps.deploy.outputs.page_url }}
     steps:
       - id: deploy
-        uses: actions/deploy-pages@v4
+        uses: actions/deploy-pages@v5

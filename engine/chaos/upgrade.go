@@ -138,6 +138,10 @@ func buildAt(ctx context.Context, commit, program string) error {
 		}
 		return nil
 	}
+	if err := git("cat-file", "-e", commit+"^{commit}"); err != nil {
+		return fmt.Errorf("release %s is not in this clone's history; run git fetch --unshallow, "+
+			"or if the history was rewritten, list its releases in the Makefile's FROM: %w", commit, err)
+	}
 	if err := git("worktree", "add", "--detach", tree, commit); err != nil {
 		return err
 	}

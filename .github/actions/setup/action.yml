@@ -11,7 +11,7 @@ runs:
       with:
         go-version-file: go.mod
         cache: false # its one cache would hold only what the first job to finish had compiled
-    - uses: actions/cache@v4
+    - uses: actions/cache@v5
       with:
         path: |
           ~/go/pkg/mod
