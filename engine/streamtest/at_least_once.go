@@ -12,8 +12,8 @@ import (
 // name. It repeats this for each record. The check fails if a record is skipped, or if a restart after a complete run
 // processes any record again.
 //
-// The loop must call handle for each record and return at the end of the log. Its own panics propagate to the caller.
-// The open function must return a client for a log without topics.
+// The loop must call handle for each record, on any goroutine, and return at the end of the log. Its own panics
+// propagate to the caller. The open function must return a client for a log without topics.
 func TestLoop(open func() (*stream.Client, error), loop func(c *stream.Consumer, handle func(record.Record))) error {
 	return conformance.Loop(open, loop)
 }

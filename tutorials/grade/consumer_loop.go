@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 
 	"logbook/engine"
 	"logbook/engine/commitlog"
@@ -17,27 +18,31 @@ import (
 // it repeat more than 100 records.
 func ConsumerLoop(loop func(c *stream.Consumer, handle func(record.Record))) error {
 	var engines []*engine.Engine
-	defer func() {
-		for _, e := range engines {
-			e.Close()
-		}
-	}()
-	open := func() (*stream.Client, error) {
-		e, err := engine.Open("data", engine.Options{FS: vfs.NewMem(), Log: commitlog.Options{SegmentBytes: 4096}})
+	for range conformance.LoopRecords + 1 {
+		e, err := engine.Open("data", engine.Options{
+			FS: vfs.NewMem(), ManualMaintenance: true, Log: commitlog.Options{SegmentBytes: 4096},
+		})
 		if err != nil {
-			return nil, err
+			return err
 		}
 		engines = append(engines, e)
-		return e.Client, nil
 	}
-	if err := conformance.Loop(open, loop); err != nil {
+
+	// A failure leaves the engines, which are in memory, open. A wrong loop may have left goroutines
+	// behind, and one that panicked on a closed engine would end the cell before its verdict.
+	for crashAt, e := range engines[1:] {
+		if err := conformance.CrashAndResume(e.Client, loop, int64(crashAt)); err != nil {
+			return err
+		}
+	}
+	if err := checkCommitProgress(engines[0].Client, loop); err != nil {
 		return err
 	}
-	client, err := open()
-	if err != nil {
-		return err
+
+	for _, e := range engines {
+		e.Close()
 	}
-	return checkCommitProgress(client, loop)
+	return nil
 }
 
 // checkCommitProgress runs loop over a longer log and compares each record it handles with the committed offset.
@@ -53,17 +58,26 @@ func checkCommitProgress(client *stream.Client, loop func(*stream.Consumer, func
 	if err := errors.Join(appendErr, err); err != nil {
 		return err
 	}
+
+	var mu sync.Mutex // the loop may call handle from several goroutines
 	handled := 0
 	loop(c, func(r record.Record) {
+		mu.Lock()
+		defer mu.Unlock()
 		handled++
-		switch committed, _ := c.Committed(); {
+		switch committed, _, readErr := client.Committed(ctx, "worker", "events", 0); {
 		case err != nil:
+		case readErr != nil:
+			err = readErr
 		case committed > r.Offset:
 			err = fmt.Errorf("record %d is handled with offset %d already committed: a crash now would lose it", r.Offset, committed)
 		case r.Offset-committed > maxRepeated:
 			err = fmt.Errorf("after a crash at record %d the loop would resume at %d and repeat more than %d records", r.Offset, committed, maxRepeated)
 		}
 	})
+
+	mu.Lock()
+	defer mu.Unlock()
 	if err == nil && handled != total {
 		err = fmt.Errorf("without any crash, the loop handled %d records of a log that has %d", handled, total)
 	}

@@ -3,7 +3,6 @@ package streamplug
 import (
 	"context"
 	"fmt"
-	"runtime"
 	"sync"
 
 	"logbook/engine/lab"
@@ -82,20 +81,29 @@ func (r run) String() string {
 	return fmt.Sprintf("starts at offset %d, bills %d flights, and %s", r.start, r.handled, end)
 }
 
-func (b *billing) run(name string, loop Loop, killAt int64) (r run) {
-	e := openEngine(b.disk)
-	defer e.Close()
+func (b *billing) run(name string, loop Loop, killAt int64) run {
+	e := openEngine(b.disk) // never closed, since goroutines that the loop leaves behind may use it
 	c := lab.Must(e.Consumer(context.Background(), stream.ConsumerOptions{ID: "billing", Topic: "flights"}))
-	r.start = c.Position()
+	r := run{start: c.Position()}
+
+	// Goroutines cannot be killed, so the loop runs on, but to no effect: it bills nothing more, and
+	// the next run gets a copy of the files.
+	ended := false
+	end := func() {
+		if !ended {
+			b.disk = b.disk.Kill()
+			ended = true
+		}
+	}
 	handle := func(flight record.Record) {
 		b.mu.Lock()
 		defer b.mu.Unlock()
-		if flight.Offset == killAt && !r.killed {
-			// The next run gets a copy of the files, so that nothing that the loop defers has any effect.
-			b.disk, r.killed = b.disk.Kill(), true
+		if flight.Offset == killAt {
+			r.killed = true
+			end()
 		}
-		if r.killed {
-			runtime.Goexit()
+		if ended {
+			return
 		}
 		if b.billed[flight.Offset] > 0 {
 			r.repeated++
@@ -109,5 +117,6 @@ func (b *billing) run(name string, loop Loop, killAt int64) (r run) {
 	})
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	end()
 	return r
 }

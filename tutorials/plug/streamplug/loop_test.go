@@ -1,6 +1,7 @@
 package streamplug
 
 import (
+	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -8,6 +9,7 @@ import (
 	"logbook/engine/lab"
 	"logbook/engine/record"
 	"logbook/engine/stream"
+	"logbook/tutorials/grade"
 )
 
 func TestConsumerLoop(t *testing.T) {
@@ -37,5 +39,44 @@ func TestConsumerLoop(t *testing.T) {
 		"never":    "DAMAGE: every restart after the last run bills 1000 flights again",
 	} {
 		assert.Contains(t, ConsumerLoop(loop(commit), 70), want, commit)
+	}
+}
+
+func TestLoopsWithGoroutines(t *testing.T) {
+	type handler = func(record.Record)
+	// Each function starts handling the records, and returns a function that waits for that.
+	for name, start := range map[string]func([]record.Record, handler) func(){
+		"a goroutine for each record": func(records []record.Record, handle handler) func() {
+			var wg sync.WaitGroup
+			for _, r := range records {
+				wg.Go(func() { handle(r) })
+			}
+			return wg.Wait
+		},
+		"a worker that defers nothing": func(records []record.Record, handle handler) func() {
+			done := make(chan struct{})
+			go func() {
+				for _, r := range records {
+					handle(r)
+				}
+				close(done)
+			}()
+			return func() { <-done }
+		},
+	} {
+		loop := func(waitFirst bool) Loop {
+			return func(c *stream.Consumer, handle handler) {
+				for lab.Must(c.Lag(t.Context())) > 0 {
+					wait := start(lab.Must(c.Fetch(t.Context(), 50)), handle)
+					if waitFirst {
+						wait()
+					}
+					lab.Check(c.Commit(t.Context()))
+					wait()
+				}
+			}
+		}
+		assert.Contains(t, ConsumerLoop(loop(true), 70), "OK: ", name)
+		assert.Error(t, grade.ConsumerLoop(loop(false)), name)
 	}
 }
