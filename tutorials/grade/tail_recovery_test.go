@@ -38,15 +38,40 @@ func TestTailRecovery(t *testing.T) {
 	reslicing := func(file []byte) int {
 		return scan(func(base, next, _ int64) bool { return base == next })(file[:cap(file)])
 	}
+	// skipping steps over whatever skip selects, instead of stopping there.
+	skipping := func(skip func(f record.Frame, err error, next int64) bool) answer {
+		return func(file []byte) (keep int) {
+			for at, next := 0, int64(0); at < len(file); {
+				f, err := record.V2.Parse(file[at:])
+				switch {
+				case err == nil && f.BaseOffset == next:
+					at += len(f.Bytes)
+					keep = at
+					next = f.NextOffset()
+				case skip(f, err, next):
+					at += max(1, len(f.Bytes))
+				default:
+					return keep
+				}
+			}
+			return keep
+		}
+	}
+	stale := func(f record.Frame, err error, next int64) bool { return err == nil && f.BaseOffset < next }
+	ahead := func(f record.Frame, err error, next int64) bool { return err == nil && f.BaseOffset > next }
+	garbage := func(_ record.Frame, err error, _ int64) bool { return err != nil }
 	checkGrader(t, TailRecovery, map[string]answer{
 		"Parse":            scan(func(base, next, _ int64) bool { return base == next }),
 		"decoding by hand": byHand(true),
 	}, map[string]wrong[answer]{
-		"ignoring offsets":      {scan(func(_, _, _ int64) bool { return true }), "an intact batch"},
-		"allowing gaps":         {scan(func(base, next, _ int64) bool { return base >= next }), "skips ahead"},
-		"allowing repeats":      {scan(func(base, next, _ int64) bool { return base <= next }), "stale batch"},
-		"one offset per batch":  {scan(func(base, _, frames int64) bool { return base == frames }), "loses acknowledged records"},
-		"reading past the end":  {reslicing, "bytes of a batch"},
-		"ignoring the checksum": {byHand(false), "flipped bit"},
+		"skipping stale batches": {skipping(stale), "the expected offset"},
+		"skipping later batches": {skipping(ahead), "the expected offset"},
+		"skipping garbage":       {skipping(garbage), "the expected offset"},
+		"ignoring offsets":       {scan(func(_, _, _ int64) bool { return true }), "an intact batch"},
+		"allowing gaps":          {scan(func(base, next, _ int64) bool { return base >= next }), "skips ahead"},
+		"allowing repeats":       {scan(func(base, next, _ int64) bool { return base <= next }), "stale batch"},
+		"one offset per batch":   {scan(func(base, _, frames int64) bool { return base == frames }), "loses acknowledged records"},
+		"reading past the end":   {reslicing, "bytes of a batch"},
+		"ignoring the checksum":  {byHand(false), "flipped bit"},
 	})
 }

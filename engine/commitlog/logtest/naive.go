@@ -68,6 +68,11 @@ func checkTails(recover func(file []byte) (keep int)) error {
 		if n > 0 {
 			tails = append(tails, tail{"an intact but stale batch with base offset 0", batches[0]})
 		}
+		// Recovery must stop at an invalid tail, even if the log seems to continue after it.
+		for _, t := range tails[1:] {
+			name := t.name + ", then a batch with the expected offset"
+			tails = append(tails, tail{name, slices.Concat(t.data, batches[n])})
+		}
 		for _, tail := range tails {
 			file := slices.Concat(valid, tail.data)
 			if keep := recover(file); keep != len(valid) {
