@@ -5,6 +5,7 @@ package lesson
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"logbook/engine/lab"
@@ -15,55 +16,60 @@ import (
 
 func TestMain(m *testing.M) {
 	cell.Main(m, []*cell.Cell{
-		{Number: 1, Body: cell01, Source: "README.md:48", Want: `DTW-LAS is acknowledged at offset 0 after 0s
+		{Number: 1, Body: cell01, Source: "README.md:51", Want: `DTW-LAS is acknowledged at offset 0 after 0s
+  at that moment, broker 2 has []
 HNL-SFO is acknowledged at offset 1 after 0s
+  at that moment, broker 2 has [DTW-LAS]
 a consumer reads [DTW-LAS]
 broker 1  down      0:DTW-LAS  1:HNL-SFO
 broker 2  leader    0:DTW-LAS
 broker 3  follower  0:DTW-LAS
 high watermark 1`},
-		{Number: 3, Changes: 1, Fails: false, Body: cellBodyChange1, Source: "README.md:80", Want: "a consumer reads [DTW-LAS HNL-SFO]"},
+		{Number: 3, Changes: 1, Fails: false, Body: cellBodyChange1, Source: "README.md:85", Want: `  at that moment, broker 2 has [DTW-LAS HNL-SFO]
+a consumer reads [DTW-LAS HNL-SFO]`},
 	})
 }
 
-//line README.md:33
+//line README.md:34
 var flights = stage.Partition{Topic: "flights"}
 
-//line README.md:35
+//line README.md:36
 func leaderFails(acks replica.Acks) *stage.Stage {
 	cluster := stage.Open(stage.Options{Brokers: 3})
 	cluster.CreateTopic("flights", 1, 3) // one log, three copies
 	for _, flight := range []string{"DTW-LAS", "HNL-SFO"} {
+		cluster.Advance(time.Millisecond)                              // the time that one message takes between brokers
 		offset, took, err := cluster.Produce(1, flights, acks, flight) // to broker 1
 		lab.Check(err)
 		fmt.Println(flight, "is acknowledged at offset", offset, "after", took)
+		fmt.Println("  at that moment, broker 2 has", cluster.Held(2, flights))
 	}
 	cluster.PowerOff(1)
 	return cluster
 }
 
 func cell01() {
-//line README.md:48
+//line README.md:51
 	cluster := leaderFails(stage.AcksLeader)
 	fmt.Println("a consumer reads", cluster.Read(flights))
 	cluster.Show(flights)
 }
 
-//line README.md:48
+//line README.md:51
 func TestLoseARecord(t *testing.T) { cell.Run(t, 1) }
 
-//line README.md:112
+//line README.md:118
 func TestL00_AcksAllKeepsAnAcknowledgedRecord(t *testing.T) {
 	require.Contains(t, leaderFails(stage.AcksAll).Read(flights), "HNL-SFO")
 	require.NotContains(t, leaderFails(stage.AcksLeader).Read(flights), "HNL-SFO", "control: without waiting it is lost")
 }
 
-//line README.md:47
+//line README.md:50
 func cellBodyChange1() {
 	cluster := leaderFails(stage.AcksAll)
 	fmt.Println("a consumer reads", cluster.Read(flights))
 	cluster.Show(flights)
 }
 
-//line README.md:80
+//line README.md:85
 func TestChange1(t *testing.T) { cell.Run(t, 3) }

@@ -22,16 +22,7 @@ func TestL01_LengthsDetectEveryIncompleteFrame(t *testing.T) {
 	require.Empty(t, readValue(record.V1, header), "control: without the true length")
 }
 
-func appendVarint(b []byte, n int) []byte {
-	u := uint64(2 * n) // zigzag
-	if n < 0 {
-		u = uint64(-2*n - 1)
-	}
-	for ; u >= 0x80; u >>= 7 {
-		b = append(b, byte(u)|0x80) // seven bits, and more follow
-	}
-	return append(b, byte(u))
-}
+func appendVarint(b []byte, n int) []byte { return append(b, varint(int64(n))...) }
 
 func appendBytes(b, field []byte) []byte {
 	if field == nil {

@@ -29,18 +29,18 @@ func TestMain(m *testing.M) {
 0017  00 00 00 0a                                      value_length  10
 001b  44 54 57 20 74 6f 20 4c 41 53                    value         "DTW to LAS"`},
 		{Number: 2, Body: cell02, Source: "README.md:78", Want: "NOT STARTED: write DecodeV1"},
-		{Number: 3, Body: cell03, Source: "README.md:144", Want: `DecodeV1
+		{Number: 3, Body: cell03, Source: "README.md:141", Want: `DecodeV1
   NOT STARTED: write DecodeV1, then run this cell again
 sameSize
   written: LAS {"date":"2001/01/01 01:24","delay":-5,"distance":407,"origin":"LAS","destination":"OAK"}
   read:    LAS {"date":"2001/01/01 01:24","delay":-5,"distance":407,"origin":"LAS","destination":"OAK"}\x00
   DAMAGE: record 2 is not the flight that was written, and there is no error`},
-		{Number: 4, Body: cell04, Source: "README.md:184", Want: `intact:      DTW to LAS
+		{Number: 4, Body: cell04, Source: "README.md:194", Want: `intact:      DTW to LAS
 incomplete:  rejected
 flipped bit: DTW to DAS`},
-		{Number: 5, Body: cell05, Source: "README.md:213", Want: `DTW to LAS  7e23f5fa
+		{Number: 5, Body: cell05, Source: "README.md:223", Want: `DTW to LAS  7e23f5fa
 DTW to DAS  4672cb3f`},
-		{Number: 6, Body: cell06, Source: "README.md:237", Want: `0000  00 00 00 00 00 00 00 00                          base_offset               0
+		{Number: 6, Body: cell06, Source: "README.md:247", Want: `0000  00 00 00 00 00 00 00 00                          base_offset               0
 0008  00 00 00 45                                      batch_length              69
 000c  00 00 00 00                                      leader_epoch              0
 0010  02                                               magic                     2
@@ -62,10 +62,17 @@ DTW to DAS  4672cb3f`},
 0045  14                                               record 0 value_length     10
 0046  44 54 57 20 74 6f 20 4c 41 53                    record 0 value            "DTW to LAS"
 0050  00                                               record 0 header_count     0`},
-		{Number: 7, Body: cell07, Source: "README.md:312", Want: `81 bytes, 648 flips
+		{Number: 7, Body: cell07, Source: "README.md:320", Want: `  3 is 06     [more 0, bits 0000110]
+ -1 is 01     [more 0, bits 0000001]
+ 63 is 7e     [more 0, bits 1111110]
+ 64 is 80 01  [more 1, bits 0000000] [more 0, bits 0000001]
+300 is d8 04  [more 1, bits 1011000] [more 0, bits 0000100]`},
+		{Number: 8, Body: cell08, Source: "README.md:367", Want: `81 bytes, 648 flips
 undetected: map[base_offset:63 leader_epoch:32]`},
-		{Number: 9, Changes: 6, Fails: false, Body: cellBodyChange1, Source: "README.md:271", Want: `0011  21 1f f7 89 … crc …←…
+		{Number: 10, Changes: 6, Fails: false, Body: cellBodyChange1, Source: "README.md:279", Want: `0011  21 1f f7 89 … crc …←…
 0046  44 54 57 20 74 6f 20 4c 49 53 … "DTW to LIS"`},
+		{Number: 11, Changes: 3, Fails: false, Body: cellBodyChange2, Source: "README.md:154", Want: `decodeAnswer
+  OK: all 100 flights are read back, and the incomplete frame after them is rejected`},
 	})
 }
 
@@ -118,24 +125,24 @@ func TestExerciseADecoder(t *testing.T) { cell.Run(t, 2) }
 
 // sameSize assumes that every frame is laid out like the first.
 //
-//line README.md:137
+//line README.md:134
 func sameSize(data []byte) (recordtest.Decoded, error) {
 	offset, nanos := int64(be.Uint64(data)), int64(be.Uint64(data[8:]))
 	return recordtest.Decoded{Offset: offset, Nanos: nanos, Key: data[20:23], Value: data[27:116], Size: 116}, nil
 }
 
 func cell03() {
-//line README.md:144
+//line README.md:141
 	plug.Decoder(DecodeV1)
 	plug.Decoder(sameSize)
 }
 
-//line README.md:144
+//line README.md:141
 func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 3) }
 
 // readValue describes what the engine's decoder makes of a frame.
 //
-//line README.md:168
+//line README.md:178
 func readValue(format record.Format, data []byte) string {
 	frame, err := format.Parse(data)
 	if err != nil {
@@ -146,54 +153,82 @@ func readValue(format record.Format, data []byte) string {
 
 // corrupt flips one bit of the third byte from the end.
 //
-//line README.md:177
+//line README.md:187
 func corrupt(frame []byte) []byte {
 	frame[len(frame)-3] ^= 0b1000
 	return frame
 }
 
 func cell04() {
-//line README.md:184
+//line README.md:194
 	frame := encodeFrame(flight)
 	fmt.Println("intact:     ", readValue(record.V1, frame))
 	fmt.Println("incomplete: ", readValue(record.V1, frame[:len(frame)-3]))
 	fmt.Println("flipped bit:", readValue(record.V1, corrupt(frame)))
 }
 
-//line README.md:184
+//line README.md:194
 func TestBreakIt(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:208
+//line README.md:218
 func checksum(data []byte) uint32 {
 	return crc32.Checksum(data, crc32.MakeTable(crc32.Castagnoli))
 }
 
 func cell05() {
-//line README.md:213
+//line README.md:223
 	for _, value := range []string{"DTW to LAS", "DTW to DAS"} {
 		fmt.Printf("%s  %08x\n", value, checksum([]byte(value)))
 	}
 }
 
-//line README.md:213
+//line README.md:223
 func TestBreakIt2(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:232
+//line README.md:242
 func encodeBatch(records ...record.Record) []byte {
 	return lab.Must(record.V2.AppendFrames(nil, records, record.Encoding{}))
 }
 
 func cell06() {
-//line README.md:237
+//line README.md:247
 	lab.ShowFrame(record.V2, encodeBatch(flight))
 }
 
-//line README.md:237
+//line README.md:247
 func TestKafkasFormat(t *testing.T) { cell.Run(t, 6) }
+
+//line README.md:306
+func varint(n int64) (b []byte) {
+	zigzag := uint64(n) << 1
+	if n < 0 {
+		zigzag = ^zigzag
+	}
+
+	for zigzag >= 0x80 {
+		b = append(b, 0x80|byte(zigzag&0x7f)) // "more follows", and the lowest seven bits
+		zigzag >>= 7
+	}
+	return append(b, byte(zigzag))
+}
+
+func cell07() {
+//line README.md:320
+	for _, n := range []int64{3, -1, 63, 64, 300} {
+		fmt.Printf("%3d is % -5x ", n, varint(n))
+		for _, b := range varint(n) {
+			fmt.Printf(" [more %d, bits %07b]", b>>7, b&0x7f)
+		}
+		fmt.Println()
+	}
+}
+
+//line README.md:320
+func TestAVarintByteByByte(t *testing.T) { cell.Run(t, 7) }
 
 // undetectedFlips counts, for each field, the single-bit flips that the decoder accepts.
 //
-//line README.md:296
+//line README.md:351
 func undetectedFlips(format record.Format, frame []byte) map[string]int {
 	missed := map[string]int{}
 	for _, field := range format.Annotate(frame) {
@@ -208,17 +243,17 @@ func undetectedFlips(format record.Format, frame []byte) map[string]int {
 	return missed
 }
 
-func cell07() {
-//line README.md:312
+func cell08() {
+//line README.md:367
 	batch := encodeBatch(flight)
 	fmt.Printf("%d bytes, %d flips\n", len(batch), 8*len(batch))
 	fmt.Println("undetected:", undetectedFlips(record.V2, batch))
 }
 
-//line README.md:312
-func TestWhatTheChecksumCovers(t *testing.T) { cell.Run(t, 7) }
+//line README.md:367
+func TestWhatTheChecksumCovers(t *testing.T) { cell.Run(t, 8) }
 
-//line README.md:340
+//line README.md:395
 func TestL01_TheChecksumProtectsAllButTheBrokersFields(t *testing.T) {
 	missed := undetectedFlips(record.V2, encodeBatch(flight))
 	require.Equal(t, map[string]int{"base_offset": 63, "leader_epoch": 32}, missed)
@@ -246,15 +281,21 @@ func decodeAnswer(data []byte) (d recordtest.Decoded, err error) {
 }
 
 //line README.md:122
-func TestAnswer(t *testing.T) {
-	require.NoError(t, grade.Decoder(decodeAnswer))
-	require.True(t, plug.Decoder(decodeAnswer).OK())
-}
+func TestAnswer(t *testing.T) { require.NoError(t, grade.Decoder(decodeAnswer)) }
 
-//line README.md:236
+//line README.md:246
 func cellBodyChange1() {
 	lab.ShowFrame(record.V2, corrupt(encodeBatch(flight)))
 }
 
-//line README.md:271
-func TestChange1(t *testing.T) { cell.Run(t, 9) }
+//line README.md:279
+func TestChange1(t *testing.T) { cell.Run(t, 10) }
+
+//line README.md:140
+func cellBodyChange2() {
+	plug.Decoder(decodeAnswer)
+	plug.Decoder(sameSize)
+}
+
+//line README.md:154
+func TestChange2(t *testing.T) { cell.Run(t, 11) }

@@ -29,18 +29,29 @@ log end offset: 2
 record 1:       HNL to SFO`},
 		{Number: 2, Body: cell02, Source: "README.md:126", Want: `fsync false  kill -9: 5 records  power failure: 0 records
 fsync true   kill -9: 5 records  power failure: 5 records`},
-		{Number: 4, Body: cell04, Source: "README.md:228", Want: `fsyncs for one writer: 64
+		{Number: 4, Body: cell04, Source: "README.md:230", Want: `  queue: [DTW]
+fsync starts for [DTW]
+  queue: [HNL]
+  queue: [HNL LAS]
+  queue: [HNL LAS ORD]
+fsync returns: acknowledge [DTW]
+fsync starts for [HNL LAS ORD]
+fsync returns: acknowledge [HNL LAS ORD]`},
+		{Number: 5, Body: cell05, Source: "README.md:293", Want: `fsyncs for one writer: 64
 fsyncs for 64 writers: …`},
-		{Number: 5, Body: cell05, Source: "README.md:278", Want: "NOT STARTED: write Find"},
-		{Number: 6, Body: cell06, Source: "README.md:332", Want: `Find
+		{Number: 6, Body: cell06, Source: "README.md:343", Want: "NOT STARTED: write Find"},
+		{Number: 7, Body: cell07, Source: "README.md:394", Want: `Find
   NOT STARTED: write Find, then run this cell again
 estimate
   the log has 161207 bytes, and its index 38 entries
   offset 1: byte 161 is in the middle of a frame
   DAMAGE: 998 of 1000 stored flights cannot be read`},
-		{Number: 7, Body: cell07, Source: "README.md:385", Want: `record 0: "LAS\x00\x00\x00\x00\x00\x00\x00"
+		{Number: 8, Body: cell08, Source: "README.md:461", Want: `record 0: "LAS\x00\x00\x00\x00\x00\x00\x00"
 record 1: "ORD to LGA"`},
-		{Number: 8, Changes: 2, Fails: false, Body: cellBodyChange1, Source: "README.md:148", Want: "fsync true   kill -9: 5 records  power failure: 4 records"},
+		{Number: 9, Changes: 2, Fails: false, Body: cellBodyChange1, Source: "README.md:148", Want: "fsync true   kill -9: 5 records  power failure: 4 records"},
+		{Number: 10, Changes: 7, Fails: false, Body: cellBodyChange2, Source: "README.md:408", Want: `findAnswer
+  the log has 161207 bytes, and its index 38 entries
+  OK: every flight is found; the average read scans 2162 bytes`},
 	})
 }
 
@@ -164,7 +175,54 @@ func TestL02_FsyncedRecordsSurviveAPowerFailure(t *testing.T) {
 	require.Zero(t, engineSurvivors(commitlog.SyncOS, (*vfs.Mem).LosePower), "control: without fsync")
 }
 
-//line README.md:210
+//line README.md:207
+type Queue struct {
+	log     *Log
+	waiting []string
+}
+
+//line README.md:212
+func (q *Queue) Add(value string) {
+	q.waiting = append(q.waiting, value)
+	fmt.Println("  queue:", q.waiting)
+}
+
+//line README.md:217
+func (q *Queue) CommitGroup() {
+	group := q.waiting
+	q.waiting = nil // later arrivals form the next group
+
+	for _, value := range group {
+		q.log.Append(value)
+	}
+	fmt.Println("fsync starts for", group)
+	lab.Check(q.log.file.Sync())
+	fmt.Println("fsync returns: acknowledge", group)
+}
+
+func cell04() {
+//line README.md:230
+	disk := vfs.NewMem()
+	q := &Queue{log: Open(newFile(disk))}
+	disk.Before = func(op vfs.Op) error {
+		if op.Kind == vfs.OpSync && q.log.EndOffset() == 1 { // during the first fsync
+			q.Add("HNL")
+			q.Add("LAS")
+			q.Add("ORD")
+		}
+		return nil
+	}
+
+	q.Add("DTW")
+	for len(q.waiting) > 0 {
+		q.CommitGroup()
+	}
+}
+
+//line README.md:230
+func TestManyWritersOneDisk(t *testing.T) { cell.Run(t, 4) }
+
+//line README.md:275
 func countFsyncs(writers, recordsEach int) int64 {
 	disk := vfs.NewMem()
 	disk.After = func(vfs.Op) { time.Sleep(5 * time.Millisecond) } // the simulated disk is instant, so slow it down
@@ -182,50 +240,50 @@ func countFsyncs(writers, recordsEach int) int64 {
 	return log.Stats().Syncs
 }
 
-func cell04() {
-//line README.md:228
+func cell05() {
+//line README.md:293
 	fmt.Println("fsyncs for one writer:", countFsyncs(1, 64))
 	fmt.Println("fsyncs for 64 writers:", countFsyncs(64, 1))
 }
 
-//line README.md:228
-func TestManyWritersOneDisk(t *testing.T) { cell.Run(t, 4) }
+//line README.md:293
+func TestManyWritersOneDisk2(t *testing.T) { cell.Run(t, 5) }
 
 // logtest.Entry has these fields:
 //
 //	Base     int64 // the offset of a frame's first record
 //	Position int64 // the byte at which that frame starts
 //
-//line README.md:269
+//line README.md:334
 func Find(entries []logtest.Entry, offset int64) int64 {
 	panic(lab.YourTurn("write Find"))
 }
 
-func cell05() {
-//line README.md:278
+func cell06() {
+//line README.md:343
 	lab.Grade(func() error { return grade.IndexLookup(Find) })
 }
 
-//line README.md:278
-func TestExerciseASparseIndex(t *testing.T) { cell.Run(t, 5) }
+//line README.md:343
+func TestExerciseASparseIndex(t *testing.T) { cell.Run(t, 6) }
 
 // estimate relies on a flight's frame taking about 161 bytes.
 //
-//line README.md:328
+//line README.md:390
 func estimate(_ []logtest.Entry, offset int64) int64 { return 161 * offset }
 
-func cell06() {
-//line README.md:332
+func cell07() {
+//line README.md:394
 	const indexBytes = 4096 // the distance between entries
 	plug.IndexLookup(Find, indexBytes)
 	plug.IndexLookup(estimate, indexBytes)
 }
 
-//line README.md:332
-func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 6) }
+//line README.md:394
+func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 7) }
 
-func cell07() {
-//line README.md:385
+func cell08() {
+//line README.md:461
 	file := newFile(vfs.NewMem())
 	lab.Must(file.WriteAt([]byte("\x00\x00\x00\x0aLAS"), 0))
 	log := Open(file)
@@ -235,10 +293,10 @@ func cell07() {
 	}
 }
 
-//line README.md:385
-func TestOneBugLeft(t *testing.T) { cell.Run(t, 7) }
+//line README.md:461
+func TestOneBugLeft(t *testing.T) { cell.Run(t, 8) }
 
-//line README.md:305
+//line README.md:370
 func findAnswer(entries []logtest.Entry, offset int64) int64 {
 	i := sort.Search(len(entries), func(i int) bool { return entries[i].Base > offset })
 	if i == 0 {
@@ -247,11 +305,8 @@ func findAnswer(entries []logtest.Entry, offset int64) int64 {
 	return entries[i-1].Position
 }
 
-//line README.md:313
-func TestAnswer(t *testing.T) {
-	require.NoError(t, grade.IndexLookup(findAnswer))
-	require.True(t, plug.IndexLookup(findAnswer, 4096).OK())
-}
+//line README.md:378
+func TestAnswer(t *testing.T) { require.NoError(t, grade.IndexLookup(findAnswer)) }
 
 //line README.md:111
 func survivorsChange1(fsync bool) (afterKill, afterPowerFailure int) {
@@ -277,4 +332,14 @@ func cellBodyChange1() {
 }
 
 //line README.md:148
-func TestChange1(t *testing.T) { cell.Run(t, 8) }
+func TestChange1(t *testing.T) { cell.Run(t, 9) }
+
+//line README.md:393
+func cellBodyChange2() {
+	const indexBytes = 4096 // the distance between entries
+	plug.IndexLookup(findAnswer, indexBytes)
+	plug.IndexLookup(estimate, indexBytes)
+}
+
+//line README.md:408
+func TestChange2(t *testing.T) { cell.Run(t, 10) }

@@ -1,7 +1,6 @@
 package lesson
 
 import (
-	"os"
 	"testing"
 	"time"
 
@@ -12,8 +11,20 @@ import (
 	"logbook/engine/record"
 )
 
+func TestL04_WholeSegmentsGoFromTheFront(t *testing.T) {
+	log := flights(small)
+	defer log.Close()
+	require.Positive(t, lab.Must(log.Retain(commitlog.Retention{Bytes: 40_000})), "segments deleted")
+	require.GreaterOrEqual(t, log.Bytes(), int64(40_000))
+	require.Less(t, log.Bytes(), int64(40_000+small))
+	require.FileExists(t, Log{log.Dir()}.path(int(log.StartOffset())), "the log starts where a segment does")
+
+	lab.Must(log.Retain(commitlog.Retention{Age: time.Second}))
+	require.Positive(t, log.Bytes(), "the active segment stays until it rolls")
+}
+
 func TestL04_OneSegmentCannotBeTrimmed(t *testing.T) {
-	log := flights(large)
+	log := flights(1 << 20)
 	defer log.Close()
 	require.Zero(t, lab.Must(log.Retain(commitlog.Retention{Bytes: 40_000})), "control: without rolling")
 }
@@ -31,19 +42,6 @@ func TestL04_ASegmentExpiresWithItsNewestRecord(t *testing.T) {
 	require.Zero(t, expireBefore(log, first.Newest.Add(-30*time.Second)).Offset)
 	require.Equal(t, first.Next, expireBefore(log, first.Newest.Add(30*time.Second)).Offset,
 		"control: without an unexpired record, the segment is deleted")
-}
-
-func offsetAfterDeletingAll(rollFirst bool) int {
-	log := eightRecords()
-	old := log.bases()
-	if rollFirst {
-		_, end := log.active()
-		lab.Check(os.WriteFile(log.path(end), nil, 0o644))
-	}
-	for _, base := range old {
-		lab.Check(os.Remove(log.path(base)))
-	}
-	return log.Append("JFK")
 }
 
 func TestL04_OffsetsContinueAfterEverythingIsDeleted(t *testing.T) {

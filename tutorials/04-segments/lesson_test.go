@@ -32,14 +32,18 @@ after deleting the first file: offset 1 is out of range, offset 4 is MDT`},
 keepTwo
   4 of 6 segments are deleted; offsets 404 to 599 remain, in 31592 bytes
   DAMAGE: a consumer at offset 352 is within the 40000 bytes, but 52 of its records are gone`},
-		{Number: 4, Body: cell04, Source: "README.md:212", Want: `deleted 3 segments, 47860 bytes remain
+		{Number: 4, Body: cell04, Source: "README.md:232", Want: `oldest remaining flight: Jan 2 11:34
 reading offset 0: commitlog: offset 0 is below the log start offset 303 (the log end offset is 600)
 format 2, log start offset 303, log end offset 600
 00000000000000000303.log  offsets 303 to 403    16268 bytes  closed
 00000000000000000404.log  offsets 404 to 504    16287 bytes  closed
 00000000000000000505.log  offsets 505 to 599    15305 bytes  active, durable to byte 15305`},
-		{Number: 6, Body: cell06, Source: "README.md:293", Want: "oldest remaining flight: Jan 2 11:34"},
-		{Number: 7, Changes: 4, Fails: false, Body: cellBodyChange1, Source: "README.md:247", Want: "deleted 5 segments, 15305 bytes remain"},
+		{Number: 5, Body: cell05, Source: "README.md:309", Want: `delete:            the next offset is 0
+roll, then delete: the next offset is 8`},
+		{Number: 7, Changes: 4, Fails: false, Body: cellBodyChange1, Source: "README.md:270", Want: "format 2, log start offset 0, log end offset 600"},
+		{Number: 8, Changes: 3, Fails: false, Body: cellBodyChange2, Source: "README.md:191", Want: `expiredAnswer
+  3 of 6 segments are deleted; offsets 303 to 599 remain, in 47860 bytes
+  OK: a consumer at offset 352 reads on, and no more segments could have been deleted`},
 	})
 }
 
@@ -147,10 +151,10 @@ func cell03() {
 //line README.md:178
 func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 3) }
 
-//line README.md:200
-const small, large = 16 << 10, 1 << 20
+//line README.md:220
+const small = 16 << 10
 
-//line README.md:202
+//line README.md:222
 func flights(segmentBytes int64) *commitlog.Log {
 	options := commitlog.Options{SegmentBytes: segmentBytes, Sync: commitlog.SyncOS}
 	log := lab.Must(commitlog.Open(lab.Fresh("04-segments"), options))
@@ -161,44 +165,59 @@ func flights(segmentBytes int64) *commitlog.Log {
 }
 
 func cell04() {
-//line README.md:212
+//line README.md:232
 	log := flights(small)
-	deleted := lab.Must(log.Retain(commitlog.Retention{Bytes: 40_000}))
-	fmt.Printf("deleted %d segments, %d bytes remain\n", deleted, log.Bytes())
+	noon := time.Date(2001, 1, 2, 12, 0, 0, 0, time.UTC)
+	lab.Must(log.Retain(commitlog.Retention{Age: time.Since(noon)}))
+
+	oldest := lab.Must(log.Read(log.StartOffset()))
+	fmt.Println("oldest remaining flight:", oldest.Timestamp.UTC().Format("Jan 2 15:04"))
 	_, err := log.Read(0)
 	fmt.Println("reading offset 0:", err)
 	lab.Check(log.Close())
 	lab.ShowLog(log.Dir())
 }
 
-//line README.md:212
-func TestDeleteBySize(t *testing.T) { cell.Run(t, 4) }
+//line README.md:232
+func TestDeleteByAge(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:274
-func TestL04_WholeSegmentsGoFromTheFront(t *testing.T) {
-	log := flights(small)
-	defer log.Close()
-	require.Positive(t, lab.Must(log.Retain(commitlog.Retention{Bytes: 40_000})), "segments deleted")
-	require.GreaterOrEqual(t, log.Bytes(), int64(40_000))
-	require.Less(t, log.Bytes(), int64(40_000+small))
-	require.FileExists(t, Log{log.Dir()}.path(int(log.StartOffset())), "the log starts where a segment does")
+//line README.md:294
+func offsetAfterDeletingAll(rollFirst bool) int {
+	log := eightRecords()
+	old := log.bases()
+	if rollFirst {
+		_, end := log.active()
+		lab.Check(os.WriteFile(log.path(end), nil, 0o644)) // a new, empty active segment
+	}
 
-	lab.Must(log.Retain(commitlog.Retention{Age: time.Second}))
-	require.Positive(t, log.Bytes(), "the active segment stays, although it has expired")
+	for _, base := range old {
+		lab.Check(os.Remove(log.path(base)))
+	}
+	return log.Append("JFK")
 }
 
-func cell06() {
-//line README.md:293
-	log := flights(small)
-	defer log.Close()
-	noon := time.Date(2001, 1, 2, 12, 0, 0, 0, time.UTC)
-	lab.Must(log.Retain(commitlog.Retention{Age: time.Since(noon)}))
-	oldest := lab.Must(log.Read(log.StartOffset()))
-	fmt.Println("oldest remaining flight:", oldest.Timestamp.UTC().Format("Jan 2 15:04"))
+func cell05() {
+//line README.md:309
+	fmt.Println("delete:            the next offset is", offsetAfterDeletingAll(false))
+	fmt.Println("roll, then delete: the next offset is", offsetAfterDeletingAll(true))
 }
 
-//line README.md:293
-func TestDeleteByAge(t *testing.T) { cell.Run(t, 6) }
+//line README.md:309
+func TestWhenTheActiveSegmentExpires(t *testing.T) { cell.Run(t, 5) }
+
+//line README.md:336
+func TestL04_AnExpiredActiveSegmentRollsAndGoes(t *testing.T) {
+	const week = 7 * 24 * time.Hour // every flight is older
+	log := flights(small)
+	defer log.Close()
+	lab.Must(log.Retain(commitlog.Retention{Age: week}))
+	require.Positive(t, log.Bytes(), "control: without a roll, the active segment stays")
+
+	lab.Must(log.Roll(week))
+	lab.Must(log.Retain(commitlog.Retention{Age: week}))
+	require.Zero(t, log.Bytes())
+	require.EqualValues(t, 600, log.EndOffset())
+}
 
 //line README.md:146
 func expiredAnswer(sizes []int64, keep int64) (n int) {
@@ -221,16 +240,29 @@ func TestAnswer(t *testing.T) {
 	}
 }
 
-//line README.md:211
+//line README.md:231
 func cellBodyChange1() {
-	log := flights(small)
-	deleted := lab.Must(log.Retain(commitlog.Retention{Bytes: 1}))
-	fmt.Printf("deleted %d segments, %d bytes remain\n", deleted, log.Bytes())
+	log := flights(1 << 20)
+	noon := time.Date(2001, 1, 2, 12, 0, 0, 0, time.UTC)
+	lab.Must(log.Retain(commitlog.Retention{Age: time.Since(noon)}))
+
+	oldest := lab.Must(log.Read(log.StartOffset()))
+	fmt.Println("oldest remaining flight:", oldest.Timestamp.UTC().Format("Jan 2 15:04"))
 	_, err := log.Read(0)
 	fmt.Println("reading offset 0:", err)
 	lab.Check(log.Close())
 	lab.ShowLog(log.Dir())
 }
 
-//line README.md:247
+//line README.md:270
 func TestChange1(t *testing.T) { cell.Run(t, 7) }
+
+//line README.md:177
+func cellBodyChange2() {
+	const keep = 40_000
+	plug.Retention(expiredAnswer, keep)
+	plug.Retention(keepTwo, keep)
+}
+
+//line README.md:191
+func TestChange2(t *testing.T) { cell.Run(t, 8) }

@@ -32,8 +32,19 @@ keyed: true
   partition 0 [AA56:boarding AA56:departed AA56:landed]
   partition 1 [NW12:boarding UA34:boarding NW12:departed UA34:departed NW12:landed UA34:landed]
   the board shows map[AA56:landed NW12:landed UA34:landed]`},
-		{Number: 3, Body: cell03, Source: "README.md:111", Want: "NOT STARTED: write partitionFor"},
-		{Number: 4, Body: cell04, Source: "README.md:165", Want: `partitionFor
+		{Number: 3, Body: cell03, Source: "README.md:120", Want: `busiest of  4 partitions: 640 records keyed by airport, 278 keyed by flight
+busiest of 16 partitions: 535 records keyed by airport,  75 keyed by flight
+busiest of 64 partitions: 505 records keyed by airport,  25 keyed by flight`},
+		{Number: 4, Body: cell04, Source: "README.md:168", Want: `round-robin
+  send  [0] to partition 0  [1] to partition 1  [2] to partition 2
+  send  [3] to partition 0  [4] to partition 1  [5] to partition 2
+  send  [6] to partition 0  [7] to partition 1  [8] to partition 2
+sticky
+  send  [0 1 2] to partition 0
+  send  [3 4 5] to partition 1
+  send  [6 7 8] to partition 2`},
+		{Number: 5, Body: cell05, Source: "README.md:207", Want: "NOT STARTED: write partitionFor"},
+		{Number: 6, Body: cell06, Source: "README.md:261", Want: `partitionFor
   NOT STARTED: write partitionFor, then run this cell again
 takeTurns
   partition 0:  333 flights from  88 airports █████████
@@ -43,21 +54,22 @@ takeTurns
   partition 4:  333 flights from  86 airports █████████
   partition 5:  333 flights from  90 airports █████████
   DAMAGE: the board shows an outdated flight for 82 of 150 airports`},
-		{Number: 5, Body: cell05, Source: "README.md:218", Want: `DTW:       [1 1 1]
+		{Number: 7, Body: cell07, Source: "README.md:333", Want: `DTW:       [1 1 1]
 empty key: [1 1 1]
-no key:    [0 1 2]
-after a restart
-DTW:       [1 1 1]
 no key:    [0 1 2]`},
-		{Number: 7, Body: cell07, Source: "README.md:293", Want: `crc32   with 4 partitions: 759 of 1000 keys move
+		{Number: 9, Body: cell09, Source: "README.md:397", Want: `crc32   with 4 partitions: 759 of 1000 keys move
 sha256  with 4 partitions: 747 of 1000 keys move
 fnv1a   with 4 partitions: 756 of 1000 keys move
 murmur2 with 5 partitions: 798 of 1000 keys move`},
-		{Number: 8, Body: cell08, Source: "README.md:340", Want: `flights.2001-01  valid: true
-..               valid: false
-../flights       valid: false
-xxxxxxxxxxxxxxx  valid: false`},
-		{Number: 9, Changes: 7, Fails: false, Body: cellBodyChange1, Source: "README.md:317", Want: "murmur2 with 8 partitions: 499 of 1000 keys move"},
+		{Number: 10, Changes: 9, Fails: false, Body: cellBodyChange1, Source: "README.md:421", Want: "murmur2 with 8 partitions: 499 of 1000 keys move"},
+		{Number: 11, Changes: 6, Fails: false, Body: cellBodyChange2, Source: "README.md:279", Want: `partitionAnswer
+  partition 0:  357 flights from  21 airports █████████
+  partition 1:  312 flights from  23 airports ████████
+  partition 2:  509 flights from  36 airports █████████████
+  partition 3:  273 flights from  19 airports ███████
+  partition 4:  353 flights from  26 airports █████████
+  partition 5:  196 flights from  25 airports █████
+  OK: the board shows the latest flight for all 150 airports`},
 	})
 }
 
@@ -114,44 +126,106 @@ func cell02() {
 //line README.md:58
 func TestASmallTopic(t *testing.T) { cell.Run(t, 2) }
 
-//line README.md:106
+// busiest returns how many of 1,000 records go to the fullest partition.
+//
+//line README.md:101
+func busiest(partitions int, key func(flight int) string) int {
+	load := make([]int, partitions)
+	for flight := range 1000 {
+		load[topic.Murmur2.Partition([]byte(key(flight)), partitions)]++
+	}
+	return slices.Max(load)
+}
+
+//line README.md:110
+func byAirport(flight int) string {
+	if flight%2 == 0 {
+		return "ORD" // the hub
+	}
+	return fmt.Sprint("airport ", flight%200)
+}
+
+//line README.md:117
+func byFlight(flight int) string { return fmt.Sprint("UA", flight) }
+
+func cell03() {
+//line README.md:120
+	for _, n := range []int{4, 16, 64} {
+		fmt.Printf("busiest of %2d partitions: %d records keyed by airport, %3d keyed by flight\n",
+			n, busiest(n, byAirport), busiest(n, byFlight))
+	}
+}
+
+//line README.md:120
+func TestAHotKey(t *testing.T) { cell.Run(t, 3) }
+
+//line README.md:148
+func sendNine(rule string, choose func(record int) (partition int)) {
+	fmt.Println(rule)
+	batches := map[int][]int{} // the waiting records, by partition
+	for record := range 9 {
+		p := choose(record)
+		batches[p] = append(batches[p], record)
+		if record%3 == 2 {
+			fmt.Print("  send")
+			for p := range 3 {
+				if batches[p] != nil {
+					fmt.Printf("  %v to partition %d", batches[p], p)
+				}
+			}
+			fmt.Println()
+			clear(batches)
+		}
+	}
+}
+
+func cell04() {
+//line README.md:168
+	sendNine("round-robin", func(record int) int { return record % 3 })
+	sendNine("sticky", func(record int) int { return record / 3 })
+}
+
+//line README.md:168
+func TestRecordsWithoutAKey(t *testing.T) { cell.Run(t, 4) }
+
+//line README.md:202
 func partitionFor(key []byte, n int) int {
 	panic(lab.YourTurn("write partitionFor"))
 }
 
-func cell03() {
-//line README.md:111
+func cell05() {
+//line README.md:207
 	lab.Grade(func() error { return grade.Partitioner(partitionFor) })
 }
 
-//line README.md:111
-func TestExerciseAPartitioner(t *testing.T) { cell.Run(t, 3) }
+//line README.md:207
+func TestExerciseAPartitioner(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:157
+//line README.md:253
 var sent int
 
-//line README.md:159
+//line README.md:255
 func takeTurns(_ []byte, n int) int {
 	sent++
 	return sent % n
 }
 
-func cell04() {
-//line README.md:165
+func cell06() {
+//line README.md:261
 	const partitions = 6
 	streamplug.Partitioner(partitionFor, partitions)
 	streamplug.Partitioner(takeTurns, partitions)
 }
 
-//line README.md:165
-func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 4) }
+//line README.md:261
+func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 6) }
 
-//line README.md:199
+//line README.md:314
 var ctx = context.Background()
 
 // openTopic opens an engine on a simulated disk, and its topic "flights", which it creates if needed.
 //
-//line README.md:201
+//line README.md:316
 func openTopic(disk *vfs.Mem, partitions int, p topic.Partitioner) (*engine.Engine, *stream.TopicHandle) {
 	e := lab.Must(engine.Open("data", engine.Options{FS: disk}))
 	return e, lab.Must(e.OpenTopic(ctx, "flights", partitions, p))
@@ -159,7 +233,7 @@ func openTopic(disk *vfs.Mem, partitions int, p topic.Partitioner) (*engine.Engi
 
 // route appends a record for each key, and returns the partitions that they went to.
 //
-//line README.md:207
+//line README.md:322
 func route(flights *stream.TopicHandle, keys ...[]byte) (partitions []int) {
 	for _, key := range keys {
 		partitions = append(partitions, lab.Must(flights.Append(ctx, record.Record{Key: key})).Partition)
@@ -167,30 +241,23 @@ func route(flights *stream.TopicHandle, keys ...[]byte) (partitions []int) {
 	return partitions
 }
 
-//line README.md:215
+//line README.md:330
 var dtw, empty = []byte("DTW"), []byte{}
 
-func cell05() {
-//line README.md:218
+func cell07() {
+//line README.md:333
 	const partitions = 4
-	disk := vfs.NewMem()
-	e, flights := openTopic(disk, partitions, topic.Murmur2)
+	e, flights := openTopic(vfs.NewMem(), partitions, topic.Murmur2)
+	defer e.Close()
 	fmt.Println("DTW:      ", route(flights, dtw, dtw, dtw))
 	fmt.Println("empty key:", route(flights, empty, empty, empty))
 	fmt.Println("no key:   ", route(flights, nil, nil, nil))
-	lab.Check(e.Close())
-
-	e, flights = openTopic(disk, partitions, topic.Murmur2)
-	defer e.Close()
-	fmt.Println("after a restart")
-	fmt.Println("DTW:      ", route(flights, dtw, dtw, dtw))
-	fmt.Println("no key:   ", route(flights, nil, nil, nil))
 }
 
-//line README.md:218
-func TestTheEnginesRouting(t *testing.T) { cell.Run(t, 5) }
+//line README.md:333
+func TestTheEnginesRouting(t *testing.T) { cell.Run(t, 7) }
 
-//line README.md:261
+//line README.md:365
 func TestL05_RecordsWithTheSameKeyStayInOrder(t *testing.T) {
 	e, flights := openTopic(vfs.NewMem(), 4, topic.Murmur2)
 	defer e.Close()
@@ -203,7 +270,7 @@ func TestL05_RecordsWithTheSameKeyStayInOrder(t *testing.T) {
 	require.Len(t, slices.Compact(route(flights, empty, empty, empty)), 1, "an empty key is a key")
 }
 
-//line README.md:281
+//line README.md:385
 func printMoved(p topic.Partitioner, partitions int) {
 	moved := 0
 	for number := range 1000 {
@@ -215,39 +282,29 @@ func printMoved(p topic.Partitioner, partitions int) {
 	fmt.Printf("%-7s with %d partitions: %d of 1000 keys move\n", p.Name(), partitions, moved)
 }
 
-func cell07() {
-//line README.md:293
+func cell09() {
+//line README.md:397
 	printMoved(topic.CRC32, 4)
 	printMoved(topic.SHA256, 4)
 	printMoved(topic.FNV1a, 4)
 	printMoved(topic.Murmur2, 5)
 }
 
-//line README.md:293
-func TestWhenAKeyMoves(t *testing.T) { cell.Run(t, 7) }
+//line README.md:397
+func TestWhenAKeyMoves(t *testing.T) { cell.Run(t, 9) }
 
-func cell08() {
-//line README.md:340
-	for _, name := range []string{"flights.2001-01", "..", "../flights", strings.Repeat("x", 250)} {
-		fmt.Printf("%-15.15s  valid: %v\n", name, topic.CheckName("topic", name) == nil)
-	}
-}
-
-//line README.md:340
-func TestTopicNames(t *testing.T) { cell.Run(t, 8) }
-
-//line README.md:138
+//line README.md:234
 func partitionAnswer(key []byte, n int) int {
 	return int(crc32.ChecksumIEEE(key) % uint32(n))
 }
 
-//line README.md:142
+//line README.md:238
 func TestAnswer(t *testing.T) {
 	require.NoError(t, grade.Partitioner(partitionAnswer, "-test.run=^TestAnswer$"))
 	require.True(t, streamplug.Partitioner(partitionAnswer, 6).OK())
 }
 
-//line README.md:292
+//line README.md:396
 func cellBodyChange1() {
 	printMoved(topic.CRC32, 4)
 	printMoved(topic.SHA256, 4)
@@ -255,5 +312,15 @@ func cellBodyChange1() {
 	printMoved(topic.Murmur2, 8)
 }
 
-//line README.md:317
-func TestChange1(t *testing.T) { cell.Run(t, 9) }
+//line README.md:421
+func TestChange1(t *testing.T) { cell.Run(t, 10) }
+
+//line README.md:260
+func cellBodyChange2() {
+	const partitions = 6
+	streamplug.Partitioner(partitionAnswer, partitions)
+	streamplug.Partitioner(takeTurns, partitions)
+}
+
+//line README.md:279
+func TestChange2(t *testing.T) { cell.Run(t, 11) }

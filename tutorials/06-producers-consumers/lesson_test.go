@@ -6,6 +6,8 @@ import (
 	"context"
 	"fmt"
 	"strconv"
+	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -23,14 +25,17 @@ import (
 func TestMain(m *testing.M) {
 	cell.Main(m, []*cell.Cell{
 		{Number: 1, Body: cell01, Source: "README.md:37", Want: "topic flights, partition 0, offset 3, timestamp …"},
-		{Number: 2, Body: cell02, Source: "README.md:100", Want: `board reads       [0 1 2]
+		{Number: 2, Body: cell02, Source: "README.md:90", Want: `batches of   1: 300 requests, 300 fsyncs
+batches of  10:  30 requests,  30 fsyncs
+batches of 100:   3 requests,   3 fsyncs`},
+		{Number: 3, Body: cell03, Source: "README.md:156", Want: `board reads       [0 1 2]
 board reads       [3 4 5]
 after the restart [3 4 5]
 billing reads     [0 1 2]`},
-		{Number: 3, Body: cell03, Source: "README.md:143", Want: "NOT STARTED: write consumeAll"},
-		{Number: 4, Body: cell04, Source: "README.md:224", Want: `handle, then commit: [0 1 2 3 3 4 5 6 7 8]
+		{Number: 4, Body: cell04, Source: "README.md:199", Want: "NOT STARTED: write consumeAll"},
+		{Number: 5, Body: cell05, Source: "README.md:277", Want: `handle, then commit: [0 1 2 3 3 4 5 6 7 8]
 commit, then handle: [0 1 2 3 6 7 8]`},
-		{Number: 6, Body: cell06, Source: "README.md:273", Want: `consumeAll
+		{Number: 7, Body: cell07, Source: "README.md:326", Want: `consumeAll
   NOT STARTED: write consumeAll, then run this cell again
 commitOnce
   starts at offset 0, bills 130 flights, and is killed
@@ -38,14 +43,20 @@ commitOnce
   starts at offset 0, bills 990 flights, and is killed
   starts at offset 0, bills 1000 flights, and returns
   DAMAGE: a single restart bills 990 flights again, and the limit is 100`},
-		{Number: 7, Body: cell07, Source: "README.md:318", Want: `never committed: starts at 9
+		{Number: 8, Body: cell08, Source: "README.md:387", Want: `never committed: starts at 9
 committed 0:     starts at 0`},
-		{Number: 8, Body: cell08, Source: "README.md:348", Want: `position: 3
+		{Number: 9, Body: cell09, Source: "README.md:417", Want: `position: 3
 a restart resumes at: 9
 committing the position: consumer: cannot commit offset 3 for board in flights/0: it is below the committed offset 9; to replay, seek without committing
 records past the end: 0`},
-		{Number: 9, Changes: 6, Fails: false, Body: cellBodyChange1, Source: "README.md:291", Want: `  starts at offset 1000, bills 0 flights, and returns
+		{Number: 10, Changes: 7, Fails: false, Body: cellBodyChange1, Source: "README.md:361", Want: `  starts at offset 1000, bills 0 flights, and returns
   DAMAGE: 870 of 1000 flights are never billed`},
+		{Number: 11, Changes: 7, Fails: false, Body: cellBodyChange2, Source: "README.md:342", Want: `consumeAnswer
+  starts at offset 0, bills 130 flights, and is killed
+  starts at offset 100, bills 375 flights, and is killed
+  starts at offset 450, bills 540 flights, and is killed
+  starts at offset 950, bills 50 flights, and returns
+  OK: every flight is billed, 95 of them more than once`},
 	})
 }
 
@@ -78,14 +89,50 @@ func cell01() {
 //line README.md:37
 func TestWhatAProducerGetsBack(t *testing.T) { cell.Run(t, 1) }
 
-//line README.md:65
+//line README.md:64
+func sendInBatches(size int) {
+	var fsyncs atomic.Int64
+	disk := vfs.NewMem()
+	disk.After = func(op vfs.Op) { // count the fsyncs of this topic's segments
+		if op.Kind == vfs.OpSync && strings.Contains(op.Name, "flights") && strings.HasSuffix(op.Name, ".log") {
+			fsyncs.Add(1)
+		}
+	}
+	e := lab.Must(engine.Open("data", engine.Options{FS: disk}))
+	defer e.Close()
+	lab.Must(e.CreateTopic(ctx, "flights", 1, nil))
+
+	// A few milliseconds of linger are typical. With a minute, only Flush sends.
+	p := lab.Must(e.Producer(ctx, "flights", stream.ProducerOptions{Linger: time.Minute}))
+	defer p.Close()
+	fsyncs.Store(0)
+	for i, flight := range lab.Departures(0, 300) {
+		lab.Must(p.SendAsync(ctx, flight))
+		if (i+1)%size == 0 {
+			lab.Check(p.Flush(ctx))
+		}
+	}
+	fmt.Printf("batches of %3d: %3d requests, %3d fsyncs\n", size, p.Stats().Batches, fsyncs.Load())
+}
+
+func cell02() {
+//line README.md:90
+	for _, size := range []int{1, 10, 100} {
+		sendInBatches(size)
+	}
+}
+
+//line README.md:90
+func TestWhatBatchingBuys(t *testing.T) { cell.Run(t, 2) }
+
+//line README.md:121
 type Consumer struct {
 	name             string
 	flights, commits *stream.TopicHandle
 	position         int64
 }
 
-//line README.md:71
+//line README.md:127
 func NewConsumer(e *engine.Engine, name string) *Consumer {
 	c := &Consumer{name: name, flights: lab.Must(e.Topic(ctx, "flights"))}
 	c.commits = lab.Must(e.OpenTopic(ctx, "commits", 1, nil))
@@ -100,7 +147,7 @@ func NewConsumer(e *engine.Engine, name string) *Consumer {
 
 // Fetch reads up to n records and returns their offsets.
 //
-//line README.md:83
+//line README.md:139
 func (c *Consumer) Fetch(n int) (offsets []int64) {
 	for r, err := range c.flights.Records(ctx, 0, c.position) {
 		lab.Check(err)
@@ -112,13 +159,13 @@ func (c *Consumer) Fetch(n int) (offsets []int64) {
 	return offsets
 }
 
-//line README.md:95
+//line README.md:151
 func (c *Consumer) Commit() {
 	lab.Must(c.commits.Append(ctx, record.Record{Key: []byte(c.name), Value: fmt.Append(nil, c.position)}))
 }
 
-func cell02() {
-//line README.md:100
+func cell03() {
+//line README.md:156
 	e := newEngine(9)
 	defer e.Close()
 	c := NewConsumer(e, "board")
@@ -130,31 +177,31 @@ func cell02() {
 	fmt.Println("billing reads    ", NewConsumer(e, "billing").Fetch(3))
 }
 
-//line README.md:100
-func TestASmallConsumer(t *testing.T) { cell.Run(t, 2) }
+//line README.md:156
+func TestASmallConsumer(t *testing.T) { cell.Run(t, 3) }
 
 // c.Fetch(ctx, n) returns ([]record.Record, error): up to n records, or none at the end of the log.
 // It moves the position past all of them. c.Commit(ctx) saves the position and returns an error.
 //
-//line README.md:136
+//line README.md:192
 func consumeAll(c *stream.Consumer, handle func(record.Record)) {
 	panic(lab.YourTurn("write consumeAll"))
 }
 
-func cell03() {
-//line README.md:143
+func cell04() {
+//line README.md:199
 	lab.Grade(func() error { return grade.ConsumerLoop(consumeAll) })
 }
 
-//line README.md:143
-func TestExerciseALoopThatLosesNothing(t *testing.T) { cell.Run(t, 3) }
+//line README.md:199
+func TestExerciseALoopThatLosesNothing(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:194
+//line README.md:247
 func board(e *engine.Engine) *stream.Consumer {
 	return lab.Must(e.Consumer(ctx, stream.ConsumerOptions{ID: "board", Topic: "flights"}))
 }
 
-//line README.md:198
+//line README.md:251
 func handledWithCrash(commitFirst bool) (handled []int64) {
 	e := newEngine(9)
 	defer e.Close()
@@ -180,22 +227,22 @@ func handledWithCrash(commitFirst bool) (handled []int64) {
 	return handled
 }
 
-func cell04() {
-//line README.md:224
+func cell05() {
+//line README.md:277
 	fmt.Println("handle, then commit:", handledWithCrash(false))
 	fmt.Println("commit, then handle:", handledWithCrash(true))
 }
 
-//line README.md:224
-func TestCommitBeforeOrAfter(t *testing.T) { cell.Run(t, 4) }
+//line README.md:277
+func TestCommitBeforeOrAfter(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:251
+//line README.md:304
 func TestL06_CommittingAfterHandlingLosesNothing(t *testing.T) {
 	require.Equal(t, []int64{0, 1, 2, 3, 3, 4, 5, 6, 7, 8}, handledWithCrash(false))
 	require.Equal(t, []int64{0, 1, 2, 3, 6, 7, 8}, handledWithCrash(true), "control: committing first")
 }
 
-//line README.md:264
+//line README.md:317
 func commitOnce(c *stream.Consumer, handle func(record.Record)) {
 	records := lab.Must(c.Fetch(ctx, 1000))
 	for _, r := range records {
@@ -204,18 +251,18 @@ func commitOnce(c *stream.Consumer, handle func(record.Record)) {
 	lab.Check(c.Commit(ctx))
 }
 
-func cell06() {
-//line README.md:273
+func cell07() {
+//line README.md:326
 	killAt := []int64{130, 475, 990}
 	streamplug.ConsumerLoop(consumeAll, killAt...)
 	streamplug.ConsumerLoop(commitOnce, killAt...)
 }
 
-//line README.md:273
-func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 6) }
+//line README.md:326
+func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 7) }
 
-func cell07() {
-//line README.md:318
+func cell08() {
+//line README.md:387
 	e := newEngine(9)
 	defer e.Close()
 	latest := stream.ConsumerOptions{ID: "board", Topic: "flights", Reset: stream.ResetToLatest}
@@ -224,11 +271,11 @@ func cell07() {
 	fmt.Println("committed 0:     starts at", lab.Must(e.Consumer(ctx, latest)).Position())
 }
 
-//line README.md:318
-func TestWhereDoesAConsumerStart(t *testing.T) { cell.Run(t, 7) }
+//line README.md:387
+func TestWhereDoesAConsumerStart(t *testing.T) { cell.Run(t, 8) }
 
-func cell08() {
-//line README.md:348
+func cell09() {
+//line README.md:417
 	e := newEngine(9)
 	defer e.Close()
 	c := board(e)
@@ -243,10 +290,10 @@ func cell08() {
 	fmt.Println("records past the end:", len(lab.Must(c.Fetch(ctx, 2))))
 }
 
-//line README.md:348
-func TestReplay(t *testing.T) { cell.Run(t, 8) }
+//line README.md:417
+func TestReplay(t *testing.T) { cell.Run(t, 9) }
 
-//line README.md:168
+//line README.md:224
 func consumeAnswer(c *stream.Consumer, handle func(record.Record)) {
 	for {
 		records := lab.Must(c.Fetch(ctx, 50))
@@ -260,13 +307,10 @@ func consumeAnswer(c *stream.Consumer, handle func(record.Record)) {
 	}
 }
 
-//line README.md:181
-func TestAnswer(t *testing.T) {
-	require.NoError(t, grade.ConsumerLoop(consumeAnswer))
-	require.True(t, streamplug.ConsumerLoop(consumeAnswer, 130, 475, 990).OK())
-}
+//line README.md:237
+func TestAnswer(t *testing.T) { require.NoError(t, grade.ConsumerLoop(consumeAnswer)) }
 
-//line README.md:264
+//line README.md:317
 func commitOnceChange1(c *stream.Consumer, handle func(record.Record)) {
 	records := lab.Must(c.Fetch(ctx, 1000))
 	lab.Check(c.Commit(ctx))
@@ -276,12 +320,22 @@ func commitOnceChange1(c *stream.Consumer, handle func(record.Record)) {
 	lab.Check(c.Commit(ctx))
 }
 
-//line README.md:273
+//line README.md:326
 func cellBodyChange1() {
 	killAt := []int64{130, 475, 990}
 	streamplug.ConsumerLoop(consumeAll, killAt...)
 	streamplug.ConsumerLoop(commitOnceChange1, killAt...)
 }
 
-//line README.md:291
-func TestChange1(t *testing.T) { cell.Run(t, 9) }
+//line README.md:361
+func TestChange1(t *testing.T) { cell.Run(t, 10) }
+
+//line README.md:325
+func cellBodyChange2() {
+	killAt := []int64{130, 475, 990}
+	streamplug.ConsumerLoop(consumeAnswer, killAt...)
+	streamplug.ConsumerLoop(commitOnce, killAt...)
+}
+
+//line README.md:342
+func TestChange2(t *testing.T) { cell.Run(t, 11) }

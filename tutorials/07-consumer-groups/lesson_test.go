@@ -35,7 +35,13 @@ generation 4: b times out
   c        flights/1 flights/3`},
 		{Number: 3, Body: cell03, Source: "README.md:164", Want: `check generation false  committed offset 50, b's error: <nil>
 check generation true   committed offset 80, b's error: stale generation 2 (current: 3)`},
-		{Number: 5, Body: cell05, Source: "README.md:224", Want: `b -> coordinator: JoinGroup
+		{Number: 5, Body: cell05, Source: "README.md:241", Want: `barrier: false
+  b sends JoinGroup: a reads [0 1 2 3], b reads [1 3], waiting []
+  a sends JoinGroup: a reads [0 2], b reads [1 3], waiting []
+barrier: true
+  b sends JoinGroup: a reads [0 1 2 3], b reads [], waiting [b]
+  a sends JoinGroup: a reads [0 2], b reads [1 3], waiting []`},
+		{Number: 6, Body: cell06, Source: "README.md:285", Want: `b -> coordinator: JoinGroup
 a -> coordinator: Heartbeat
 a <- coordinator: rebalance in progress
 a -> coordinator: JoinGroup
@@ -45,16 +51,21 @@ a -> coordinator: SyncGroup
 a <- coordinator: partitions [0 2]
 b -> coordinator: SyncGroup
 b <- coordinator: partitions [1 3]`},
-		{Number: 6, Body: cell06, Source: "README.md:304", Want: "NOT STARTED: write assign"},
-		{Number: 7, Body: cell07, Source: "README.md:376", Want: `assign
+		{Number: 7, Body: cell07, Source: "README.md:365", Want: "NOT STARTED: write assign"},
+		{Number: 8, Body: cell08, Source: "README.md:434", Want: `assign
   NOT STARTED: write assign, then run this cell again
 equalShares
   a reads  25 records from [flights/0]
   b reads  25 records from [flights/1]
   c reads  25 records from [flights/2]
   DAMAGE: nobody reads the 75 records in [delays/0 delays/1 flights/3], and there is no error`},
-		{Number: 8, Changes: 5, Fails: false, Body: cellBodyChange1, Source: "README.md:266", Want: `b <- coordinator: partitions []
+		{Number: 9, Changes: 6, Fails: false, Body: cellBodyChange1, Source: "README.md:327", Want: `b <- coordinator: partitions []
 b <- coordinator: partitions [2 3]`},
+		{Number: 10, Changes: 8, Fails: false, Body: cellBodyChange2, Source: "README.md:448", Want: `assignAnswer
+  a reads  50 records from [flights/0 flights/2]
+  b reads  50 records from [flights/1 flights/3]
+  c reads  50 records from [delays/0 delays/1]
+  OK: each of the 150 records is read by exactly one member`},
 	})
 }
 
@@ -194,8 +205,48 @@ func TestL07_GenerationsFenceZombies(t *testing.T) {
 	require.NoError(t, g.Commit("a", current, partition, offset))
 }
 
+//line README.md:218
+type Handover struct {
+	reading map[string][]int // the partitions that each member believes it owns
+	waiting []string         // the members whose JoinGroup has no response yet
+}
+
+//line README.md:223
+func (h *Handover) JoinGroup(member string, barrier bool) {
+	h.reading[member] = nil
+	h.waiting = append(h.waiting, member)
+	if barrier && len(h.waiting) < len(h.reading) {
+		return // someone may still be reading
+	}
+
+	// Respond. Only the members that are waiting learn their new partitions.
+	members := slices.Sorted(maps.Keys(h.reading))
+	for p := range partitions {
+		if owner := members[p%len(members)]; slices.Contains(h.waiting, owner) {
+			h.reading[owner] = append(h.reading[owner], p)
+		}
+	}
+	h.waiting = nil
+}
+
 func cell05() {
-//line README.md:224
+//line README.md:241
+	for _, barrier := range []bool{false, true} {
+		fmt.Println("barrier:", barrier)
+		h := &Handover{reading: map[string][]int{"a": {0, 1, 2, 3}}}
+		for _, member := range []string{"b", "a"} { // a follows after its next heartbeat
+			h.JoinGroup(member, barrier)
+			fmt.Printf("  %s sends JoinGroup: a reads %v, b reads %v, waiting %v\n",
+				member, h.reading["a"], h.reading["b"], h.waiting)
+		}
+	}
+}
+
+//line README.md:241
+func TestTheBarrier(t *testing.T) { cell.Run(t, 5) }
+
+func cell06() {
+//line README.md:285
 	g := livegroup.Start(4)
 	defer g.Close()
 	options := stream.MemberOptions{Assignor: "roundrobin"}
@@ -204,28 +255,28 @@ func cell05() {
 	g.ShowRebalance()
 }
 
-//line README.md:224
-func TestTwoLiveConsumers(t *testing.T) { cell.Run(t, 5) }
+//line README.md:285
+func TestTwoLiveConsumers(t *testing.T) { cell.Run(t, 6) }
 
 // group.Subscriber is struct{ Member string; Topics []string; Owned []Partition }; you can ignore Owned.
 // group.Partition is struct{ Topic string; ID int }.
 // members is sorted by name, and counts has each topic's number of partitions.
 // The result maps a member's name to its partitions.
 //
-//line README.md:295
+//line README.md:356
 func assign(members []group.Subscriber, counts map[string]int) map[string][]group.Partition {
 	panic(lab.YourTurn("write assign"))
 }
 
-func cell06() {
-//line README.md:304
+func cell07() {
+//line README.md:365
 	lab.Grade(func() error { return grade.Assignor(assign) })
 }
 
-//line README.md:304
-func TestExerciseAnAssignor(t *testing.T) { cell.Run(t, 6) }
+//line README.md:365
+func TestExerciseAnAssignor(t *testing.T) { cell.Run(t, 7) }
 
-//line README.md:364
+//line README.md:422
 func equalShares(members []group.Subscriber, counts map[string]int) map[string][]group.Partition {
 	out := map[string][]group.Partition{}
 	for topic, n := range counts {
@@ -237,16 +288,16 @@ func equalShares(members []group.Subscriber, counts map[string]int) map[string][
 	return out
 }
 
-func cell07() {
-//line README.md:376
+func cell08() {
+//line README.md:434
 	kafkaplug.Assignor(assign)
 	kafkaplug.Assignor(equalShares)
 }
 
-//line README.md:376
-func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 7) }
+//line README.md:434
+func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 8) }
 
-//line README.md:329
+//line README.md:390
 func assignAnswer(members []group.Subscriber, counts map[string]int) map[string][]group.Partition {
 	out := map[string][]group.Partition{}
 	for _, topic := range slices.Sorted(maps.Keys(counts)) {
@@ -265,13 +316,10 @@ func assignAnswer(members []group.Subscriber, counts map[string]int) map[string]
 	return out
 }
 
-//line README.md:347
-func TestAnswer(t *testing.T) {
-	require.NoError(t, grade.Assignor(assignAnswer))
-	require.True(t, kafkaplug.Assignor(assignAnswer).OK())
-}
+//line README.md:408
+func TestAnswer(t *testing.T) { require.NoError(t, grade.Assignor(assignAnswer)) }
 
-//line README.md:223
+//line README.md:284
 func cellBodyChange1() {
 	g := livegroup.Start(4)
 	defer g.Close()
@@ -281,5 +329,14 @@ func cellBodyChange1() {
 	g.ShowRebalance()
 }
 
-//line README.md:266
-func TestChange1(t *testing.T) { cell.Run(t, 8) }
+//line README.md:327
+func TestChange1(t *testing.T) { cell.Run(t, 9) }
+
+//line README.md:433
+func cellBodyChange2() {
+	kafkaplug.Assignor(assignAnswer)
+	kafkaplug.Assignor(equalShares)
+}
+
+//line README.md:448
+func TestChange2(t *testing.T) { cell.Run(t, 10) }

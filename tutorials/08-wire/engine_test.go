@@ -34,20 +34,7 @@ func TestL08_OnlyTheLeaderAcceptsRecords(t *testing.T) {
 }
 
 func fetch(leader string, offset int64) (batches []byte, errorName string) {
-	const apiFetch = 1
-	m := newRequest(apiFetch, 4)
-	m.Put("replica_id", int32(-1)) // -1: a consumer, not another broker
-	m.Put("max_wait_ms", int32(500))
-	m.Put("min_bytes", int32(1))
-	m.Put("max_bytes", int32(1<<20))
-	m.Put("isolation_level", int8(0)) // ignore transactions (lesson 18)
-	m.Put("topic_count", int32(1))
-	m.Put("topic", topic)
-	m.Put("partition_count", int32(1))
-	m.Put("partition", int32(0))
-	m.Put("fetch_offset", offset)
-	m.Put("partition_max_bytes", int32(1<<20))
-	return rawkafka.Send(leader, m).FetchedBatches()
+	return rawkafka.Send(leader, fetchRequest(offset)).FetchedBatches()
 }
 
 func corruptBatch() []byte {

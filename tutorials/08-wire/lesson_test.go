@@ -23,7 +23,9 @@ import (
 
 func TestMain(m *testing.M) {
 	cell.Main(m, []*cell.Cell{
-		{Number: 2, Body: cell02, Source: "README.md:53", Want: `0000  00 00 00 0c                                      length          12
+		{Number: 2, Body: cell02, Source: "README.md:61", Want: `wrote 00 00 00 0c 00 12 00 00 00 00 00 07 00 02 6d 65
+read  00 00 01 84 00 00 00 07 00 00`},
+		{Number: 3, Body: cell03, Source: "README.md:91", Want: `0000  00 00 00 0c                                      length          12
 0004  00 12                                            api_key         18
 0006  00 00                                            api_version     0
 0008  00 00 00 07                                      correlation_id  7
@@ -35,7 +37,20 @@ func TestMain(m *testing.M) {
 000e  00 00                                            api_key         0
 0010  00 00                                            min_version     0
 0012  00 0c                                            max_version     12`},
-		{Number: 4, Body: cell04, Source: "README.md:158", Want: `0000  00 00 00 2f                                      length           47
+		{Number: 4, Body: cell04, Source: "README.md:155", Want: `0000  00 00 00 48                                      length                72
+0004  00 00 00 07                                      correlation_id        7
+0008  00 00 00 01                                      broker_count          1
+000c  00 00 00 01                                      broker_id             1
+0010  00 09 31 32 37 2e 30 2e 30 2e 31                 host                  127.0.0.1
+001b  00 00 …… ……                                      port                  …
+001f  00 00 00 01                                      topic_count           1
+0023  00 00                                            topic_error_code      0
+0025  00 07 66 6c 69 67 68 74 73                       topic                 flights
+002e  00 00 00 01                                      partition_count       1
+0032  00 00                                            partition_error_code  0
+0034  00 00 00 00                                      partition             0
+0038  00 00 00 01                                      leader_id             1`},
+		{Number: 5, Body: cell05, Source: "README.md:214", Want: `0000  00 00 00 2f                                      length           47
 0004  00 00 00 07                                      correlation_id   7
 0008  00 00 00 01                                      topic_count      1
 000c  00 07 66 6c 69 67 68 74 73                       topic            flights
@@ -43,24 +58,28 @@ func TestMain(m *testing.M) {
 0019  00 00 00 00                                      partition        0
 001d  00 00                                            error_code       0
 001f  00 00 00 00 00 00 00 00                          base_offset      0`},
-		{Number: 6, Body: cell06, Source: "README.md:244", Want: `sent 78 bytes, fetched 78, error NONE
+		{Number: 7, Body: cell07, Source: "README.md:317", Want: `error NONE, high watermark 2
+sent 78 bytes, fetched 78
 base_offset changed from 00 00 00 00 00 00 00 00 to 00 00 00 00 00 00 00 01`},
-		{Number: 7, Body: cell07, Source: "README.md:298", Want: "NOT STARTED: write readFrame"},
-		{Number: 8, Body: cell08, Source: "README.md:363", Want: `readFrame
+		{Number: 8, Body: cell08, Source: "README.md:379", Want: "NOT STARTED: write readFrame"},
+		{Number: 9, Body: cell09, Source: "README.md:441", Want: `readFrame
   NOT STARTED: write readFrame, then run this cell again
 oneRead
   DAMAGE: the consumer loses its place after 0 flights: the read of response 1 does not end where the frame does`},
-		{Number: 9, Changes: 4, Fails: true, Body: cellBodyChange1, Source: "README.md:179", Want: "panic: the broker closed the connection…"},
+		{Number: 10, Changes: 5, Fails: true, Body: cellBodyChange1, Source: "README.md:235", Want: "panic: the broker closed the connection…"},
+		{Number: 11, Changes: 9, Fails: false, Body: cellBodyChange2, Source: "README.md:454", Want: `readFrameAnswer
+  1000 flights arrive in 10 responses, and every checksum matches
+  OK: a broken connection and an oversized response are reported too`},
 	})
 }
 
 //line README.md:25
-const apiProduce, apiMetadata, apiVersions = 0, 3, 18
+const apiProduce, apiFetch, apiMetadata, apiVersions = 0, 1, 3, 18
 
 //line README.md:27
 func newRequest(apiKey, version int16) *rawkafka.Message {
 	m := &rawkafka.Message{}
-	m.Put("length", int32(0)) // Send fills this in
+	m.Put("length", int32(0)) // Frame fills this in
 	m.Put("api_key", apiKey)
 	m.Put("api_version", version)
 	m.Put("correlation_id", int32(7)) // any number; a real client counts up
@@ -81,10 +100,29 @@ func startBroker() string {
 }
 
 func cell02() {
-//line README.md:53
+//line README.md:61
+	conn := lab.Must(net.Dial("tcp", startBroker()))
+	defer lab.StopBroker("08-wire")
+	defer conn.Close()
+	lab.Check(conn.SetDeadline(time.Now().Add(15 * time.Second)))
+
+	request := newRequest(apiVersions, 0).Frame() // version 0 has no body
+	lab.Must(conn.Write(request))
+	fmt.Printf("wrote % x\n", request)
+
+	response := make([]byte, 10)
+	lab.Must(io.ReadFull(conn, response))
+	fmt.Printf("read  % x\n", response)
+}
+
+//line README.md:61
+func TestApiVersionsAgreeOnALayout(t *testing.T) { cell.Run(t, 2) }
+
+func cell03() {
+//line README.md:91
 	broker := startBroker()
 	defer lab.StopBroker("08-wire")
-	request := newRequest(apiVersions, 0) // version 0 has no body
+	request := newRequest(apiVersions, 0)
 	r := rawkafka.Send(broker, request)
 	r.ErrorCode("error_code") // 0 means success
 	r.Int32("api_count")
@@ -95,24 +133,23 @@ func cell02() {
 	r.Show()
 }
 
-//line README.md:53
-func TestApiVersionsAgreeOnALayout(t *testing.T) { cell.Run(t, 2) }
+//line README.md:91
+func TestApiVersionsAgreeOnALayout2(t *testing.T) { cell.Run(t, 3) }
 
-// findLeader returns the address of the leader of partition 0.
-//
-//line README.md:90
-func findLeader(bootstrap string) (leader string) {
+//line README.md:127
+func metadata(bootstrap string) (leader string, r *rawkafka.Message) {
 	request := newRequest(apiMetadata, 0)
 	request.Put("topic_count", int32(1))
 	request.Put("topic", topic)
 
-	rawkafka.Retry(func() string { // a new topic takes a moment to get a leader
-		r := rawkafka.Send(bootstrap, request)
+	rawkafka.Retry(func() string { // until the error is NONE: a new topic takes a moment to get a leader
+		r = rawkafka.Send(bootstrap, request)
 		addresses := map[int32]string{}
 		for range r.Int32("broker_count") {
 			id, host, port := r.Int32("broker_id"), r.Text("host"), r.Int32("port")
 			addresses[id] = net.JoinHostPort(host, fmt.Sprint(port))
 		}
+
 		r.Int32("topic_count")
 		if err := r.ErrorCode("topic_error_code"); err != "NONE" {
 			return err
@@ -124,19 +161,29 @@ func findLeader(bootstrap string) (leader string) {
 		leader = addresses[r.Int32("leader_id")] // two lists follow, which lesson 09 explains
 		return err
 	})
-	return leader
+	return leader, r
 }
 
-//line README.md:129
+func cell04() {
+//line README.md:155
+	_, response := metadata(startBroker())
+	defer lab.StopBroker("08-wire")
+	response.Show()
+}
+
+//line README.md:155
+func TestMetadataFindTheLeader(t *testing.T) { cell.Run(t, 4) }
+
+//line README.md:185
 func batch(value string) []byte {
 	r := record.Record{Timestamp: time.Date(2001, 1, 1, 0, 47, 0, 0, time.UTC), Value: []byte(value)}
 	return lab.Must(record.V2.AppendFrames(nil, []record.Record{r}, record.Encoding{}))
 }
 
-//line README.md:134
+//line README.md:190
 func produceRequest(batch []byte) *rawkafka.Message {
 	m := newRequest(apiProduce, 3)
-	m.Put("transactional_id", int16(-1)) // a null string: no transaction (lesson 18)
+	m.Put("transactional_id", int16(-1)) // a null string; unused until lesson 18
 	m.Put("acks", int16(1))              // respond once the leader has stored it (lesson 09)
 	m.Put("timeout_ms", int32(10_000))
 	m.Put("topic_count", int32(1))
@@ -149,28 +196,28 @@ func produceRequest(batch []byte) *rawkafka.Message {
 
 // produce is the core of a producer: find the leader, send, and start over after an error.
 //
-//line README.md:147
+//line README.md:203
 func produce(bootstrap string, request *rawkafka.Message) (response *rawkafka.Message) {
 	rawkafka.Retry(func() string {
-		leader := findLeader(bootstrap)
+		leader, _ := metadata(bootstrap)
 		response = rawkafka.Send(leader, request)
 		return response.PartitionError()
 	})
 	return response
 }
 
-func cell04() {
-//line README.md:158
+func cell05() {
+//line README.md:214
 	response := produce(startBroker(), produceRequest(batch("DTW to LAS")))
 	defer lab.StopBroker("08-wire")
-	response.Int64("base_offset") // a timestamp and a throttle time follow
+	response.Int64("base_offset") // we skip the last two fields
 	response.Show()
 }
 
-//line README.md:158
-func TestProduceAppendABatch(t *testing.T) { cell.Run(t, 4) }
+//line README.md:214
+func TestProduceAppendABatch(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:211
+//line README.md:267
 func TestL08_ASingleBrokerAcceptsTheBatch(t *testing.T) {
 	brokers := kafkatest.Start(t, kafkatest.Options{Brokers: 3}).Addrs()
 	rawkafka.CreateTopic(brokers[0], topic)
@@ -178,24 +225,48 @@ func TestL08_ASingleBrokerAcceptsTheBatch(t *testing.T) {
 	for _, broker := range brokers {
 		produce(broker, request) // with the leader lookup, any broker will do
 		errorName := rawkafka.Send(broker, request).PartitionError()
-		isLeader := broker == findLeader(broker)
+		leader, _ := metadata(broker)
+		isLeader := broker == leader
 		fmt.Printf("leader: %-5v  error: %s\n", isLeader, errorName)
 		require.Equal(t, isLeader, errorName == "NONE", "control: without the lookup, only the leader accepts it")
 	}
 }
 
-func cell06() {
-//line README.md:244
+//line README.md:300
+func fetchRequest(offset int64) *rawkafka.Message {
+	m := newRequest(apiFetch, 4)
+	m.Put("replica_id", int32(-1))    // -1 for a consumer; a follower sends its broker id
+	m.Put("max_wait_ms", int32(500))  // long polling: wait up to this long
+	m.Put("min_bytes", int32(1))      // for at least this much data
+	m.Put("max_bytes", int32(1<<20))  // the limit for all partitions together
+	m.Put("isolation_level", int8(0)) // unused until lesson 18
+	m.Put("topic_count", int32(1))
+	m.Put("topic", topic)
+	m.Put("partition_count", int32(1))
+	m.Put("partition", int32(0))
+	m.Put("fetch_offset", offset) // the consumer's position
+	m.Put("partition_max_bytes", int32(1<<20))
+	return m
+}
+
+func cell07() {
+//line README.md:317
 	broker := startBroker()
 	defer lab.StopBroker("08-wire")
 	sent := batch("HNL to SFO")
 	produce(broker, produceRequest(batch("DTW to LAS")))
 	produce(broker, produceRequest(sent))
 
-	const offset = 1
-	request := rawkafka.FetchRequest(topic, offset) // built field by field, like produceRequest
-	fetched, errorName := rawkafka.Send(broker, request).FetchedBatches()
-	fmt.Printf("sent %d bytes, fetched %d, error %s\n", len(sent), len(fetched), errorName)
+	r := rawkafka.Send(broker, fetchRequest(1))
+	r.Int32("throttle_time_ms") // how long a client that asks for too much must pause
+	errorName := r.PartitionError()
+	highWatermark := r.Int64("high_watermark") // how far consumers may read
+	r.Int64("last_stable_offset")              // this field and the next are for lesson 18
+	r.Int32("aborted_transaction_count")
+	fetched := r.Bytes("records")
+
+	fmt.Printf("error %s, high watermark %d\n", errorName, highWatermark)
+	fmt.Printf("sent %d bytes, fetched %d\n", len(sent), len(fetched))
 	for _, f := range record.V2.Annotate(sent) {
 		if len(fetched) == len(sent) && !bytes.Equal(sent[f.Start:f.End], fetched[f.Start:f.End]) {
 			fmt.Printf("%s changed from % x to % x\n", f.Name, sent[f.Start:f.End], fetched[f.Start:f.End])
@@ -203,46 +274,46 @@ func cell06() {
 	}
 }
 
-//line README.md:244
-func TestFetchReadItBack(t *testing.T) { cell.Run(t, 6) }
+//line README.md:317
+func TestFetchReadItBack(t *testing.T) { cell.Run(t, 7) }
 
-//line README.md:291
+//line README.md:372
 var be = binary.BigEndian
 
-//line README.md:293
+//line README.md:374
 func readFrame(r io.Reader, limit int) ([]byte, error) {
 	panic(lab.YourTurn("write readFrame"))
 }
 
-func cell07() {
-//line README.md:298
+func cell08() {
+//line README.md:379
 	lab.Grade(func() error { return grade.FrameReader(readFrame) })
 }
 
-//line README.md:298
-func TestExerciseReadAFrame(t *testing.T) { cell.Run(t, 7) }
+//line README.md:379
+func TestExerciseReadAFrame(t *testing.T) { cell.Run(t, 8) }
 
 // oneRead assumes that each Read returns one whole message.
 //
-//line README.md:355
+//line README.md:433
 func oneRead(r io.Reader, limit int) ([]byte, error) {
 	buffer := make([]byte, 4+limit)
 	n, err := r.Read(buffer)
 	return buffer[min(4, n):n], err
 }
 
-func cell08() {
-//line README.md:363
+func cell09() {
+//line README.md:441
 	broker := startBroker()
 	defer lab.StopBroker("08-wire")
 	plug.FrameReader(readFrame, broker)
 	plug.FrameReader(oneRead, broker)
 }
 
-//line README.md:363
-func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 8) }
+//line README.md:441
+func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 9) }
 
-//line README.md:323
+//line README.md:404
 func readFrameAnswer(r io.Reader, limit int) ([]byte, error) {
 	var prefix [4]byte
 	if _, err := io.ReadFull(r, prefix[:]); err != nil {
@@ -260,17 +331,14 @@ func readFrameAnswer(r io.Reader, limit int) ([]byte, error) {
 	return body, err
 }
 
-//line README.md:340
-func TestAnswer(t *testing.T) {
-	require.NoError(t, grade.FrameReader(readFrameAnswer))
-	require.True(t, plug.FrameReader(readFrameAnswer, kafkatest.Start(t, kafkatest.Options{}).Addrs()[0]).OK())
-}
+//line README.md:421
+func TestAnswer(t *testing.T) { require.NoError(t, grade.FrameReader(readFrameAnswer)) }
 
-//line README.md:134
+//line README.md:190
 func produceRequestChange1(batch []byte) *rawkafka.Message {
 	m := newRequest(apiProduce, 3)
-	m.Put("transactional_id", int16(-1)) // a null string: no transaction (lesson 18)
-	m.Put("acks", int32(1))              // respond once the leader has stored it (lesson 09)
+	m.Put("transactional_id", int16(-1)) // a null string; unused until lesson 18
+	m.Put("acks", int32(1))
 	m.Put("timeout_ms", int32(10_000))
 	m.Put("topic_count", int32(1))
 	m.Put("topic", topic)
@@ -280,13 +348,24 @@ func produceRequestChange1(batch []byte) *rawkafka.Message {
 	return m
 }
 
-//line README.md:157
+//line README.md:213
 func cellBodyChange1() {
 	response := produce(startBroker(), produceRequestChange1(batch("DTW to LAS")))
 	defer lab.StopBroker("08-wire")
-	response.Int64("base_offset") // a timestamp and a throttle time follow
+	response.Int64("base_offset") // we skip the last two fields
 	response.Show()
 }
 
-//line README.md:179
-func TestChange1(t *testing.T) { cell.Run(t, 9) }
+//line README.md:235
+func TestChange1(t *testing.T) { cell.Run(t, 10) }
+
+//line README.md:440
+func cellBodyChange2() {
+	broker := startBroker()
+	defer lab.StopBroker("08-wire")
+	plug.FrameReader(readFrameAnswer, broker)
+	plug.FrameReader(oneRead, broker)
+}
+
+//line README.md:454
+func TestChange2(t *testing.T) { cell.Run(t, 11) }

@@ -20,7 +20,17 @@ import (
 
 func TestMain(m *testing.M) {
 	cell.Main(m, []*cell.Cell{
-		{Number: 2, Body: cell02, Source: "README.md:137", Want: `1. A consumer reads [DTW-ATL ORD-LGA]
+		{Number: 1, Body: cell01, Source: "README.md:39", Want: `both brokers accept writes
+  broker 1 acknowledges DTW-ATL at offset 0
+  broker 2 acknowledges ORD-LGA at offset 0
+  broker 1 has [DTW-ATL ORD-LGA]
+  broker 2 has [ORD-LGA DTW-ATL]
+only broker 1 accepts writes
+  broker 1 acknowledges DTW-ATL at offset 0
+  broker 1 acknowledges ORD-LGA at offset 1
+  broker 1 has [DTW-ATL ORD-LGA]
+  broker 2 has [DTW-ATL ORD-LGA]`},
+		{Number: 3, Body: cell03, Source: "README.md:191", Want: `1. A consumer reads [DTW-ATL ORD-LGA]
    broker 1  leader, ISR [1 2 3]  HW 2  0:DTW-ATL  1:ORD-LGA
    broker 2  follower             HW 2  0:DTW-ATL  1:ORD-LGA
    broker 3  follower             HW 1  0:DTW-ATL
@@ -28,10 +38,10 @@ func TestMain(m *testing.M) {
    broker 1  down               HW 2  0:DTW-ATL  1:ORD-LGA
    broker 2  follower           HW 2  0:DTW-ATL  1:ORD-LGA
    broker 3  leader, ISR [2 3]  HW 1  0:DTW-ATL`},
-		{Number: 3, Body: cell03, Source: "README.md:180", Want: "NOT STARTED: write highWatermark"},
-		{Number: 4, Body: cell04, Source: "README.md:222", Want: `LOST: a consumer has read ORD-LGA at offset 1,
+		{Number: 4, Body: cell04, Source: "README.md:234", Want: "NOT STARTED: write highWatermark"},
+		{Number: 5, Body: cell05, Source: "README.md:276", Want: `LOST: a consumer has read ORD-LGA at offset 1,
 but the new leader, broker 2, does not have it.
-1. Every live replica stores DTW-ATL, and it is acknowledged
+1. Broker 1 stores and sends DTW-ATL, and it is acknowledged
    highWatermark([1 0 0]) returned 1
 2. Broker 1 stores ORD-LGA, and it is acknowledged
    highWatermark([2 1 1]) returned 2
@@ -45,9 +55,9 @@ but the new leader, broker 2, does not have it.
    broker 1  down               HW 2  0:DTW-ATL  1:ORD-LGA
    broker 2  leader, ISR [2 3]  HW 1  0:DTW-ATL
    broker 3  follower           HW 2  0:DTW-ATL  1:ORD-LGA`},
-		{Number: 5, Body: cell05, Source: "README.md:277", Want: "NOT STARTED: write highWatermark, then run this cell again"},
-		{Number: 6, Body: cell06, Source: "README.md:286", Want: "NOT STARTED: write highWatermark, then run this cell again"},
-		{Number: 7, Body: cell07, Source: "README.md:305", Want: `1. A consumer reads [DTW-ATL]
+		{Number: 6, Body: cell06, Source: "README.md:331", Want: "NOT STARTED: write highWatermark, then run this cell again"},
+		{Number: 7, Body: cell07, Source: "README.md:370", Want: "NOT STARTED: write highWatermark, then run this cell again"},
+		{Number: 8, Body: cell08, Source: "README.md:399", Want: `1. A consumer reads [DTW-ATL]
    broker 1  leader, ISR [1 2 3]  HW 1  0:DTW-ATL  1:ORD-LGA
    broker 2  follower             HW 1  0:DTW-ATL  1:ORD-LGA
    broker 3  follower             HW 1  0:DTW-ATL
@@ -55,26 +65,79 @@ but the new leader, broker 2, does not have it.
    broker 1  down               HW 1  0:DTW-ATL  1:ORD-LGA
    broker 2  follower           HW 1  0:DTW-ATL  1:ORD-LGA
    broker 3  leader, ISR [2 3]  HW 1  0:DTW-ATL`},
-		{Number: 9, Body: cell09, Source: "README.md:403", Want: `delay   0 ms: the write takes   2 ms, ISR [1 2 3]
+		{Number: 10, Body: cell10, Source: "README.md:504", Want: `delay   0 ms: the write takes   2 ms, ISR [1 2 3]
 delay 100 ms: the write takes 202 ms, ISR [1 2 3]
 delay 150 ms: the write takes 252 ms, ISR [1 2]
 delay 150 ms: the write takes   2 ms, ISR [1 2]
 after the network recovers: ISR [1 2 3]`},
-		{Number: 10, Body: cell10, Source: "README.md:449", Want: `min.insync.replicas=1: log [BOS-DCA], error: <nil>
+		{Number: 11, Body: cell11, Source: "README.md:550", Want: `min.insync.replicas=1: log [BOS-DCA], error: <nil>
 min.insync.replicas=2: log [], error: replica: not enough in-sync replicas: have 1 (ISR [1]), need 2; nothing was stored`},
-		{Number: 11, Body: cell11, Source: "README.md:510", Want: "Playground: sandbox"},
-		{Number: 12, Changes: 4, Fails: false, Body: cellBodyChange1, Source: "README.md:254", Want: `LOST: a consumer has read ORD-LGA at offset 1,
+		{Number: 12, Body: cell12, Source: "README.md:604", Want: "Playground: sandbox"},
+		{Number: 13, Changes: 5, Fails: false, Body: cellBodyChange1, Source: "README.md:308", Want: `LOST: a consumer has read ORD-LGA at offset 1,
 …highWatermark([2 1 2]) returned 2`},
+		{Number: 14, Changes: 6, Fails: false, Body: cellBodyChange2, Source: "README.md:338", Want: `KEPT: no committed record was lost. In the end a consumer reads [DTW-ATL ORD-LGA].
+1. Broker 1 stores and sends DTW-ATL, and it is acknowledged
+   highWatermark([1 1 1]) returned 1
+2. Broker 1 stores ORD-LGA
+   highWatermark([2 1 1]) returned 1
+3. Broker 3 keeps fetching
+   highWatermark([2 1 2]) returned 1
+   broker 1  leader, ISR [1 2 3]  HW 1  0:DTW-ATL  1:ORD-LGA
+   broker 2  follower             HW 1  0:DTW-ATL
+   broker 3  follower             HW 1  0:DTW-ATL  1:ORD-LGA
+4. Broker 1 is killed. Broker 2 is elected
+   highWatermark([1 0]) returned 0
+5. The producer has had no response, and sends ORD-LGA again
+   highWatermark([2 0]) returned 0
+6. All brokers are up, and fetch. ORD-LGA is acknowledged
+   highWatermark([2 2 2]) returned 2
+   broker 1  follower             HW 2  0:DTW-ATL  1:ORD-LGA
+   broker 2  leader, ISR [1 2 3]  HW 2  0:DTW-ATL  1:ORD-LGA
+   broker 3  follower             HW 2  0:DTW-ATL  1:ORD-LGA`},
+		{Number: 15, Changes: 7, Fails: false, Body: cellBodyChange3, Source: "README.md:377", Want: "KEPT: none of 40 random schedules lost a committed record. That is evidence, not proof."},
 	})
 }
 
-//line README.md:24
+// twoWrites sends one record to each of the given brokers, and returns the logs of brokers 1 and 2.
+//
+//line README.md:18
+func twoWrites(first, second int) map[int][]string {
+	logs := map[int][]string{}
+	inFlight := map[int][]string{} // the copies on their way to each broker
+	write := func(broker int, value string) {
+		fmt.Printf("  broker %d acknowledges %s at offset %d\n", broker, value, len(logs[broker]))
+		logs[broker] = append(logs[broker], value)
+		other := 3 - broker
+		inFlight[other] = append(inFlight[other], value)
+	}
+	write(first, "DTW-ATL")
+	write(second, "ORD-LGA")
+
+	for broker := 1; broker <= 2; broker++ { // the copies arrive
+		logs[broker] = append(logs[broker], inFlight[broker]...)
+		fmt.Printf("  broker %d has %v\n", broker, logs[broker])
+	}
+	return logs
+}
+
+func cell01() {
+//line README.md:39
+	fmt.Println("both brokers accept writes")
+	twoWrites(1, 2)
+	fmt.Println("only broker 1 accepts writes")
+	twoWrites(1, 1)
+}
+
+//line README.md:39
+func TestWhyAPartitionNeedsALeader(t *testing.T) { cell.Run(t, 1) }
+
+//line README.md:82
 type Record struct{ Value string }
 
-//line README.md:26
+//line README.md:84
 type FetchRequest struct{ From, Offset int }
 
-//line README.md:28
+//line README.md:86
 type FetchResponse struct {
 	Records []Record
 	HW      int
@@ -82,10 +145,10 @@ type FetchResponse struct {
 
 // A Rule computes the high watermark from the log end offsets of the ISR. The leader's comes first.
 //
-//line README.md:33
+//line README.md:91
 type Rule func(ends []int) int
 
-//line README.md:36
+//line README.md:94
 type Replica struct {
 	ID   int
 	Log  []Record
@@ -96,26 +159,26 @@ type Replica struct {
 	rule Rule
 }
 
-//line README.md:48
+//line README.md:106
 func (r *Replica) Lead(isr []int) {
 	r.ISR, r.ends = isr, map[int]int{}
 	r.advanceHW()
 }
 
-//line README.md:53
+//line README.md:111
 func (r *Replica) Append(value string) {
 	r.Log = append(r.Log, Record{value})
 	r.advanceHW()
 }
 
-//line README.md:58
+//line README.md:116
 func (r *Replica) HandleFetch(req FetchRequest) FetchResponse {
 	r.ends[req.From] = req.Offset // whoever asks for offset n has everything below n
 	r.advanceHW()
 	return FetchResponse{slices.Clone(r.Log[min(req.Offset, len(r.Log)):]), r.HW}
 }
 
-//line README.md:64
+//line README.md:122
 func (r *Replica) advanceHW() {
 	ends := []int{len(r.Log)}
 	for _, id := range r.ISR {
@@ -128,7 +191,7 @@ func (r *Replica) advanceHW() {
 
 // Read returns what a consumer sees.
 //
-//line README.md:74
+//line README.md:132
 func (r *Replica) Read() (values []string) {
 	for _, record := range r.Log[:r.HW] {
 		values = append(values, record.Value)
@@ -136,23 +199,23 @@ func (r *Replica) Read() (values []string) {
 	return values
 }
 
-//line README.md:84
+//line README.md:142
 func (r *Replica) FetchFrom(leader *Replica) {
 	r.Apply(leader.HandleFetch(FetchRequest{From: r.ID, Offset: len(r.Log)}))
 }
 
-//line README.md:88
+//line README.md:146
 func (r *Replica) Apply(resp FetchResponse) {
 	r.Log = append(r.Log, resp.Records...)
 	r.HW = min(resp.HW, len(r.Log))
 }
 
-//line README.md:107
+//line README.md:161
 func leaderHasIt(ends []int) int { return ends[0] }
 
 // replicate has each follower fetch three times: to get the new records, to report that, and to learn the HW.
 //
-//line README.md:109
+//line README.md:163
 func replicate(leader *Replica, followers ...*Replica) {
 	for range 3 {
 		for _, follower := range followers {
@@ -163,7 +226,7 @@ func replicate(leader *Replica, followers ...*Replica) {
 
 // leaderDies returns what a consumer reads from the old leader, and then from the new one.
 //
-//line README.md:118
+//line README.md:172
 func leaderDies(rule Rule) (before, after []string, story storyboard.Story) {
 	b1, b2, b3 := &Replica{ID: 1, rule: rule}, &Replica{ID: 2, rule: rule}, &Replica{ID: 3, rule: rule}
 	b1.Lead([]int{1, 2, 3})
@@ -181,65 +244,73 @@ func leaderDies(rule Rule) (before, after []string, story storyboard.Story) {
 	return before, after, story
 }
 
-func cell02() {
-//line README.md:137
+func cell03() {
+//line README.md:191
 	_, _, story := leaderDies(leaderHasIt)
 	story.Show()
 }
 
-//line README.md:137
-func TestTrustTheLeadersDisk(t *testing.T) { cell.Run(t, 2) }
+//line README.md:191
+func TestTrustTheLeadersDisk(t *testing.T) { cell.Run(t, 3) }
 
-//line README.md:175
+//line README.md:229
 func highWatermark(ends []int) int {
 	panic(lab.YourTurn("write highWatermark"))
 }
 
-func cell03() {
-//line README.md:180
+func cell04() {
+//line README.md:234
 	lab.Grade(func() error { return grade.HighWatermark(highWatermark) })
 }
 
-//line README.md:180
-func TestExerciseWhatIsSafeToCommit(t *testing.T) { cell.Run(t, 3) }
+//line README.md:234
+func TestExerciseWhatIsSafeToCommit(t *testing.T) { cell.Run(t, 4) }
 
-func cell04() {
-//line README.md:222
+func cell05() {
+//line README.md:276
 	trial.HighWatermark(leaderHasIt).Replay().Show()
 }
 
-//line README.md:222
-func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 4) }
+//line README.md:276
+func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 5) }
 
-func cell05() {
-//line README.md:277
+func cell06() {
+//line README.md:331
 	trial.HighWatermark(highWatermark).Replay().Show()
 }
 
-//line README.md:277
-func TestYourCodeInTheEngine2(t *testing.T) { cell.Run(t, 5) }
+//line README.md:331
+func TestYourCodeInTheEngine2(t *testing.T) { cell.Run(t, 6) }
 
-func cell06() {
-//line README.md:286
+func cell07() {
+//line README.md:370
 	trial.HighWatermark(highWatermark).Search(40).Show()
 }
 
-//line README.md:286
-func TestYourCodeInTheEngine3(t *testing.T) { cell.Run(t, 6) }
+//line README.md:370
+func TestYourCodeInTheEngine3(t *testing.T) { cell.Run(t, 7) }
 
-//line README.md:302
+//line README.md:396
 func wholeISRHasIt(ends []int) int { return slices.Min(ends) }
 
-func cell07() {
-//line README.md:305
+func cell08() {
+//line README.md:399
 	_, _, story := leaderDies(wholeISRHasIt)
 	story.Show()
 }
 
-//line README.md:305
-func TestFixIt(t *testing.T) { cell.Run(t, 7) }
+//line README.md:399
+func TestFixIt(t *testing.T) { cell.Run(t, 8) }
 
-//line README.md:358
+//line README.md:452
+func TestL09_OneLeaderGivesOneOrder(t *testing.T) {
+	logs := twoWrites(1, 1)
+	require.Equal(t, logs[1], logs[2])
+	logs = twoWrites(1, 2)
+	require.NotEqual(t, logs[1][0], logs[2][0], "control: without a leader")
+}
+
+//line README.md:459
 func TestL09_CommittedRecordsSurviveTheLeader(t *testing.T) {
 	before, after, _ := leaderDies(wholeISRHasIt)
 	require.Equal(t, []string{"DTW-ATL"}, before)
@@ -256,12 +327,12 @@ func TestL09_CommittedRecordsSurviveTheLeader(t *testing.T) {
 	require.Equal(t, trial.Lost, trial.HighWatermark(majorityHasIt).Replay().Verdict, "control: real brokers lose it too")
 }
 
-//line README.md:392
+//line README.md:493
 var flights = stage.Partition{Topic: "flights", ID: 0}
 
 // open starts a cluster, of three brokers by default. The partition is on brokers 1, 2 and 3, and broker 1 leads.
 //
-//line README.md:394
+//line README.md:495
 func open(options stage.Options) *stage.Stage {
 	const partitions, replicationFactor = 1, 3
 	s := stage.Open(options)
@@ -269,8 +340,8 @@ func open(options stage.Options) *stage.Stage {
 	return s
 }
 
-func cell09() {
-//line README.md:403
+func cell10() {
+//line README.md:504
 	s := open(stage.Options{LagTimeout: 250 * time.Millisecond})
 	for _, delay := range []time.Duration{0, 100, 150, 150} {
 		s.Slow(3, delay*time.Millisecond)
@@ -283,12 +354,12 @@ func cell09() {
 	fmt.Println("after the network recovers: ISR", s.ISR(flights))
 }
 
-//line README.md:403
-func TestASlowFollower(t *testing.T) { cell.Run(t, 9) }
+//line README.md:504
+func TestASlowFollower(t *testing.T) { cell.Run(t, 10) }
 
-//line README.md:438
+//line README.md:539
 func writeAlone(minInSync int) ([]string, error) {
-	// The controller needs a majority of the brokers to be up, so this cluster has two spare ones.
+	// The controller stores its decisions on a majority of the brokers, so we add two that stay up.
 	s := open(stage.Options{Brokers: 5, MinInSync: minInSync})
 	s.KillProcess(2) // kill -9; s.PowerOff would simulate a power failure
 	s.KillProcess(3)
@@ -297,36 +368,52 @@ func writeAlone(minInSync int) ([]string, error) {
 	return s.Held(1, flights), err
 }
 
-func cell10() {
-//line README.md:449
+func cell11() {
+//line README.md:550
 	for _, minInSync := range []int{1, 2} {
 		log, err := writeAlone(minInSync)
 		fmt.Printf("min.insync.replicas=%d: log %v, error: %v\n", minInSync, log, err)
 	}
 }
 
-//line README.md:449
-func TestHowSmallMayTheISRGet(t *testing.T) { cell.Run(t, 10) }
+//line README.md:550
+func TestHowSmallMayTheISRGet(t *testing.T) { cell.Run(t, 11) }
 
-func cell11() {
-//line README.md:510
+func cell12() {
+//line README.md:604
 	film.Playground("sandbox")
 }
 
-//line README.md:510
-func TestTryItYourself(t *testing.T) { cell.Run(t, 11) }
+//line README.md:604
+func TestTryItYourself(t *testing.T) { cell.Run(t, 12) }
 
-//line README.md:205
+//line README.md:259
 func smallestEnd(ends []int) int { return slices.Min(ends) }
 
-//line README.md:207
+//line README.md:261
 func TestAnswer(t *testing.T) { require.NoError(t, grade.HighWatermark(smallestEnd)) }
 
-//line README.md:221
+//line README.md:275
 func cellBodyChange1() {
 	majority := func(ends []int) int { return slices.Sorted(slices.Values(ends))[(len(ends)-1)/2] }
 	trial.HighWatermark(majority).Replay().Show()
 }
 
-//line README.md:254
-func TestChange1(t *testing.T) { cell.Run(t, 12) }
+//line README.md:308
+func TestChange1(t *testing.T) { cell.Run(t, 13) }
+
+//line README.md:330
+func cellBodyChange2() {
+	trial.HighWatermark(smallestEnd).Replay().Show()
+}
+
+//line README.md:338
+func TestChange2(t *testing.T) { cell.Run(t, 14) }
+
+//line README.md:369
+func cellBodyChange3() {
+	trial.HighWatermark(smallestEnd).Search(40).Show()
+}
+
+//line README.md:377
+func TestChange3(t *testing.T) { cell.Run(t, 15) }

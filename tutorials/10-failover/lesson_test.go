@@ -21,7 +21,11 @@ import (
 
 func TestMain(m *testing.M) {
 	cell.Main(m, []*cell.Cell{
-		{Number: 1, Body: cell01, Source: "README.md:60", Want: `1. Broker 2 has committed [DTW-ATL LAX-SJC]
+		{Number: 1, Body: cell01, Source: "README.md:53", Want: `1. Broker 2 leads. Broker 1 knows of epoch 0
+   broker 1  down                        HW 1  0:DTW-ATL(e0)
+   broker 2  leader, ISR [2 3], epoch 1  HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
+   broker 3  follower, epoch 1           HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)`},
+		{Number: 2, Body: cell02, Source: "README.md:122", Want: `1. Broker 2 has committed [DTW-ATL LAX-SJC]
    broker 1  down                        HW 1  0:DTW-ATL(e0)  1:BOS-DCA(e0)  2:JFK-MIA(e0)
    broker 2  leader, ISR [2 3], epoch 1  HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
    broker 3  follower, epoch 1           HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
@@ -29,10 +33,10 @@ func TestMain(m *testing.M) {
    broker 1  leader, ISR [1 3], epoch 2  HW 3  0:DTW-ATL(e0)  1:BOS-DCA(e0)  2:JFK-MIA(e0)
    broker 2  down                        HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
    broker 3  follower, epoch 2           HW 3  0:DTW-ATL(e0)  1:LAX-SJC(e1)  2:JFK-MIA(e0)`},
-		{Number: 2, Body: cell02, Source: "README.md:111", Want: "NOT STARTED: write chooseLeader"},
-		{Number: 3, Body: cell03, Source: "README.md:168", Want: `LOST: a consumer has read LAX-SJC at offset 1,
+		{Number: 3, Body: cell03, Source: "README.md:173", Want: "NOT STARTED: write chooseLeader"},
+		{Number: 4, Body: cell04, Source: "README.md:230", Want: `LOST: a consumer has read LAX-SJC at offset 1,
 but the new leader, broker 1, has BOS-DCA there.
-1. Every live replica stores DTW-ATL, and it is acknowledged
+1. Broker 1 stores and sends DTW-ATL, and it is acknowledged
 2. Broker 1 stores BOS-DCA
 3. Broker 1 stores JFK-MIA
    broker 1  leader, ISR [1 2 3], epoch 0  HW 1  0:DTW-ATL(e0)  1:BOS-DCA(e0)  2:JFK-MIA(e0)
@@ -42,7 +46,7 @@ but the new leader, broker 1, has BOS-DCA there.
    chooseLeader([{ID:1 Alive:false InSync:true LogEndOffset:3}
        {ID:2 Alive:true InSync:true LogEndOffset:1}
        {ID:3 Alive:true InSync:true LogEndOffset:1}]) returned 2
-5. Every live replica stores LAX-SJC, and it is acknowledged
+5. Broker 2 stores and sends LAX-SJC, and it is acknowledged
 6. Broker 1 restarts
    broker 1  follower, epoch 1           HW 0  0:DTW-ATL(e0)  1:BOS-DCA(e0)  2:JFK-MIA(e0)
    broker 2  leader, ISR [2 3], epoch 1  HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
@@ -54,9 +58,9 @@ but the new leader, broker 1, has BOS-DCA there.
    broker 1  leader, ISR [1], epoch 2  HW 3  0:DTW-ATL(e0)  1:BOS-DCA(e0)  2:JFK-MIA(e0)
    broker 2  down                      HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
    broker 3  follower, epoch 2         HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)`},
-		{Number: 4, Body: cell04, Source: "README.md:210", Want: "NOT STARTED: write chooseLeader, then run this cell again"},
-		{Number: 5, Body: cell05, Source: "README.md:221", Want: "NOT STARTED: write chooseLeader, then run this cell again"},
-		{Number: 6, Body: cell06, Source: "README.md:249", Want: `1. Broker 2 has committed [DTW-ATL LAX-SJC]
+		{Number: 5, Body: cell05, Source: "README.md:272", Want: "NOT STARTED: write chooseLeader, then run this cell again"},
+		{Number: 6, Body: cell06, Source: "README.md:318", Want: "NOT STARTED: write chooseLeader, then run this cell again"},
+		{Number: 7, Body: cell07, Source: "README.md:354", Want: `1. Broker 2 has committed [DTW-ATL LAX-SJC]
    broker 1  down                        HW 1  0:DTW-ATL(e0)  1:BOS-DCA(e0)  2:JFK-MIA(e0)
    broker 2  leader, ISR [2 3], epoch 1  HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
    broker 3  follower, epoch 1           HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
@@ -64,7 +68,7 @@ but the new leader, broker 1, has BOS-DCA there.
    broker 1  follower, epoch 2         HW 1  0:DTW-ATL(e0)  1:BOS-DCA(e0)  2:JFK-MIA(e0)
    broker 2  down                      HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
    broker 3  leader, ISR [3], epoch 2  HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)`},
-		{Number: 7, Body: cell07, Source: "README.md:305", Want: `1. The response from epoch 0 has reached broker 3
+		{Number: 8, Body: cell08, Source: "README.md:410", Want: `1. The response from epoch 0 has reached broker 3
    broker 1  down                        HW 1  0:DTW-ATL(e0)  1:BOS-DCA(e0)
    broker 2  leader, ISR [2 3], epoch 1  HW 1  0:DTW-ATL(e0)
    broker 3  follower, epoch 1           HW 1  0:DTW-ATL(e0)  1:BOS-DCA(e0)
@@ -74,15 +78,82 @@ but the new leader, broker 1, has BOS-DCA there.
 3. Now a consumer reads [DTW-ATL BOS-DCA]
    broker 2  down                      HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
    broker 3  leader, ISR [3], epoch 2  HW 2  0:DTW-ATL(e0)  1:BOS-DCA(e0)`},
-		{Number: 8, Body: cell08, Source: "README.md:341", Want: "a consumer reads [DTW-ATL LAX-SJC]"},
-		{Number: 10, Body: cell10, Source: "README.md:444", Want: `unclean=false  broker 3 is elected: false  in the end a consumer reads [DTW-ATL SEA-SFO]
+		{Number: 9, Body: cell09, Source: "README.md:446", Want: "a consumer reads [DTW-ATL LAX-SJC]"},
+		{Number: 11, Body: cell11, Source: "README.md:549", Want: `unclean=false  broker 3 is elected: false  in the end a consumer reads [DTW-ATL SEA-SFO]
 unclean=true   broker 3 is elected: true   in the end a consumer reads [DTW-ATL]`},
-		{Number: 11, Body: cell11, Source: "README.md:507", Want: "Playground: unclean-election"},
-		{Number: 12, Changes: 8, Fails: false, Body: cellBodyChange1, Source: "README.md:353", Want: "a consumer reads [DTW-ATL BOS-DCA]"},
+		{Number: 12, Body: cell12, Source: "README.md:614", Want: "Playground: unclean-election"},
+		{Number: 13, Changes: 9, Fails: false, Body: cellBodyChange1, Source: "README.md:458", Want: "a consumer reads [DTW-ATL BOS-DCA]"},
+		{Number: 14, Changes: 5, Fails: false, Body: cellBodyChange2, Source: "README.md:279", Want: `KEPT: no committed record was lost. In the end a consumer reads [DTW-ATL LAX-SJC].
+1. Broker 1 stores and sends DTW-ATL, and it is acknowledged
+2. Broker 1 stores BOS-DCA
+3. Broker 1 stores JFK-MIA
+   broker 1  leader, ISR [1 2 3], epoch 0  HW 1  0:DTW-ATL(e0)  1:BOS-DCA(e0)  2:JFK-MIA(e0)
+   broker 2  follower, epoch 0             HW 1  0:DTW-ATL(e0)
+   broker 3  follower, epoch 0             HW 1  0:DTW-ATL(e0)
+4. Broker 1 is killed. Broker 2 is elected
+   chooseLeader([{ID:1 Alive:false InSync:true LogEndOffset:3}
+       {ID:2 Alive:true InSync:true LogEndOffset:1}
+       {ID:3 Alive:true InSync:true LogEndOffset:1}]) returned 2
+5. Broker 2 stores and sends LAX-SJC, and it is acknowledged
+6. Broker 1 restarts
+   broker 1  follower, epoch 1           HW 0  0:DTW-ATL(e0)  1:BOS-DCA(e0)  2:JFK-MIA(e0)
+   broker 2  leader, ISR [2 3], epoch 1  HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
+   broker 3  follower, epoch 1           HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
+7. Broker 2 is killed. Broker 3 is elected
+   chooseLeader([{ID:1 Alive:true InSync:false LogEndOffset:3}
+       {ID:2 Alive:false InSync:true LogEndOffset:2}
+       {ID:3 Alive:true InSync:true LogEndOffset:2}]) returned 3
+8. All brokers are up, and fetch
+   broker 1  follower, epoch 2             HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
+   broker 2  follower, epoch 2             HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
+   broker 3  leader, ISR [1 2 3], epoch 2  HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)`},
+		{Number: 15, Changes: 6, Fails: false, Body: cellBodyChange3, Source: "README.md:325", Want: "KEPT: none of 40 random schedules lost a committed record. That is evidence, not proof."},
 	})
 }
 
-//line README.md:31
+//line README.md:28
+func elect(c *model.Controller, leader *model.Replica) {
+	// Decide: a new epoch, and an ISR without the dead brokers.
+	c.Epoch++
+	var isr []int
+	for _, r := range c.Replicas {
+		if r == leader || (!r.Down && slices.Contains(c.ISR, r.ID)) {
+			isr = append(isr, r.ID)
+		}
+	}
+	c.ISR = isr
+
+	// Tell the live brokers. Lead and Follow set the replica's Epoch.
+	leader.Lead(c.Epoch, c.ISR)
+	for _, r := range c.Replicas {
+		if r != leader && !r.Down {
+			r.Follow(leader)
+		}
+	}
+}
+
+//line README.md:48
+func write(leader *model.Replica, value string) {
+	leader.Log = append(leader.Log, model.Record{Value: value, Epoch: leader.Epoch})
+}
+
+func cell01() {
+//line README.md:53
+	c, b1, b2, b3 := model.NewCluster(model.Rules{})
+	b1.Down = true
+	elect(c, b2)
+	write(b2, "LAX-SJC")
+	model.Replicate(b2, b3)
+
+	var story storyboard.Story
+	story.Add(fmt.Sprint("Broker 2 leads. Broker 1 knows of epoch ", b1.Epoch), b1, b2, b3)
+	story.Show()
+}
+
+//line README.md:53
+func TestTheReplicaGetsAController(t *testing.T) { cell.Run(t, 1) }
+
+//line README.md:93
 func longestLog(c *model.Controller) (best *model.Replica) {
 	for _, r := range c.Replicas {
 		if !r.Down && (best == nil || len(r.Log) > len(best.Log)) {
@@ -94,33 +165,33 @@ func longestLog(c *model.Controller) (best *model.Replica) {
 
 // twoFailovers returns what a consumer reads at the end.
 //
-//line README.md:40
+//line README.md:102
 func twoFailovers(choose func(*model.Controller) *model.Replica) (read []string, story storyboard.Story) {
 	c, b1, b2, b3 := model.NewCluster(model.Rules{})
-	b1.Append("BOS-DCA")
-	b1.Append("JFK-MIA")
+	write(b1, "BOS-DCA")
+	write(b1, "JFK-MIA")
 	b1.Down = true
-	c.Elect(b2)
-	b2.Append("LAX-SJC")
+	elect(c, b2)
+	write(b2, "LAX-SJC")
 	model.Replicate(b2, b3)
 	story.Add(fmt.Sprint("Broker 2 has committed ", b2.Read()), b1, b2, b3)
 
 	b1.Down, b2.Down = false, true
 	leader := choose(c)
-	c.Elect(leader)
+	elect(c, leader)
 	model.Replicate(leader, b3)
 	story.Add(fmt.Sprint("Now a consumer reads ", leader.Read()), b1, b2, b3)
 	return leader.Read(), story
 }
 
-func cell01() {
-//line README.md:60
+func cell02() {
+//line README.md:122
 	_, story := twoFailovers(longestLog)
 	story.Show()
 }
 
-//line README.md:60
-func TestElectTheLongestLog(t *testing.T) { cell.Run(t, 1) }
+//line README.md:122
+func TestElectTheLongestLog(t *testing.T) { cell.Run(t, 2) }
 
 // There is a grade.Candidate for every replica, including the dead leader:
 //
@@ -131,20 +202,20 @@ func TestElectTheLongestLog(t *testing.T) { cell.Run(t, 1) }
 //		LogEndOffset int
 //	}
 //
-//line README.md:98
+//line README.md:160
 func chooseLeader(candidates []grade.Candidate) int {
 	panic(lab.YourTurn("write chooseLeader"))
 }
 
-func cell02() {
-//line README.md:111
+func cell03() {
+//line README.md:173
 	lab.Grade(func() error { return grade.Election(chooseLeader) })
 }
 
-//line README.md:111
-func TestExerciseChooseTheLeader(t *testing.T) { cell.Run(t, 2) }
+//line README.md:173
+func TestExerciseChooseTheLeader(t *testing.T) { cell.Run(t, 3) }
 
-//line README.md:158
+//line README.md:220
 func firstAlive(candidates []grade.Candidate) int {
 	for _, c := range candidates {
 		if c.Alive {
@@ -154,31 +225,31 @@ func firstAlive(candidates []grade.Candidate) int {
 	return 0
 }
 
-func cell03() {
-//line README.md:168
+func cell04() {
+//line README.md:230
 	trial.Election(firstAlive).Replay().Show()
 }
 
-//line README.md:168
-func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 3) }
+//line README.md:230
+func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 4) }
 
-func cell04() {
-//line README.md:210
+func cell05() {
+//line README.md:272
 	trial.Election(chooseLeader).Replay().Show()
 }
 
-//line README.md:210
-func TestYourCodeInTheEngine2(t *testing.T) { cell.Run(t, 4) }
+//line README.md:272
+func TestYourCodeInTheEngine2(t *testing.T) { cell.Run(t, 5) }
 
-func cell05() {
-//line README.md:221
+func cell06() {
+//line README.md:318
 	trial.Election(chooseLeader).Search(40).Show()
 }
 
-//line README.md:221
-func TestYourCodeInTheEngine3(t *testing.T) { cell.Run(t, 5) }
+//line README.md:318
+func TestYourCodeInTheEngine3(t *testing.T) { cell.Run(t, 6) }
 
-//line README.md:239
+//line README.md:344
 func firstInSync(c *model.Controller) *model.Replica {
 	for _, r := range c.Replicas {
 		if !r.Down && slices.Contains(c.ISR, r.ID) {
@@ -188,60 +259,60 @@ func firstInSync(c *model.Controller) *model.Replica {
 	return nil
 }
 
-func cell06() {
-//line README.md:249
+func cell07() {
+//line README.md:354
 	_, story := twoFailovers(firstInSync)
 	story.Show()
 }
 
-//line README.md:249
-func TestFixTheElection(t *testing.T) { cell.Run(t, 6) }
+//line README.md:354
+func TestFixTheElection(t *testing.T) { cell.Run(t, 7) }
 
-//line README.md:283
+//line README.md:388
 func anyEpoch(own, message int) bool { return true }
 
-//line README.md:285
+//line README.md:390
 func lateResponse(accept func(own, message int) bool) (read []string, story storyboard.Story) {
 	c, b1, b2, b3 := model.NewCluster(model.Rules{Accept: accept})
-	b1.Append("BOS-DCA")
+	write(b1, "BOS-DCA")
 	inFlight := b1.HandleFetch(b3.Request())
 	b1.Down = true
-	c.Elect(b2)
+	elect(c, b2)
 	b3.Apply(inFlight)
 	story.Add("The response from epoch 0 has reached broker 3", b1, b2, b3)
 
-	b2.Append("LAX-SJC")
+	write(b2, "LAX-SJC")
 	model.Replicate(b2, b3)
 	story.Add(fmt.Sprint("Broker 2 has committed ", b2.Read()), b2, b3)
 
 	b2.Down = true
-	c.Elect(b3)
+	elect(c, b3)
 	story.Add(fmt.Sprint("Now a consumer reads ", b3.Read()), b2, b3)
 	return b3.Read(), story
 }
 
-func cell07() {
-//line README.md:305
+func cell08() {
+//line README.md:410
 	_, story := lateResponse(anyEpoch)
 	story.Show()
 }
 
-//line README.md:305
-func TestAMessageFromADeadLeader(t *testing.T) { cell.Run(t, 7) }
+//line README.md:410
+func TestAMessageFromADeadLeader(t *testing.T) { cell.Run(t, 8) }
 
-//line README.md:338
+//line README.md:443
 func sameEpoch(own, message int) bool { return message == own }
 
-func cell08() {
-//line README.md:341
+func cell09() {
+//line README.md:446
 	read, _ := lateResponse(sameEpoch)
 	fmt.Println("a consumer reads", read)
 }
 
-//line README.md:341
-func TestAMessageFromADeadLeader2(t *testing.T) { cell.Run(t, 8) }
+//line README.md:446
+func TestAMessageFromADeadLeader2(t *testing.T) { cell.Run(t, 9) }
 
-//line README.md:383
+//line README.md:488
 func TestL10_ElectingFromTheISRKeepsCommittedRecords(t *testing.T) {
 	read, _ := twoFailovers(firstInSync)
 	require.Equal(t, []string{"DTW-ATL", "LAX-SJC"}, read)
@@ -252,7 +323,7 @@ func TestL10_ElectingFromTheISRKeepsCommittedRecords(t *testing.T) {
 	require.Equal(t, trial.Kept, engine.Verdict, engine.Detail)
 }
 
-//line README.md:393
+//line README.md:498
 func TestL10_FencingKeepsCommittedRecords(t *testing.T) {
 	read, _ := lateResponse(sameEpoch)
 	require.Equal(t, []string{"DTW-ATL", "LAX-SJC"}, read)
@@ -260,12 +331,12 @@ func TestL10_FencingKeepsCommittedRecords(t *testing.T) {
 	require.NotContains(t, read, "LAX-SJC", "control: without rule 3 it is lost")
 }
 
-//line README.md:414
+//line README.md:519
 var flights = stage.Partition{Topic: "flights", ID: 0}
 
 // open returns a cluster that has committed DTW-ATL. The partition is on brokers 1, 2 and 3, and broker 1 leads.
 //
-//line README.md:416
+//line README.md:521
 func open(options stage.Options) *stage.Stage {
 	const partitions, replicationFactor = 1, 3
 	s := stage.Open(options)
@@ -276,7 +347,7 @@ func open(options stage.Options) *stage.Stage {
 
 // loseTheISR returns the leader while only broker 3 is up (0 for none), and what a consumer reads in the end.
 //
-//line README.md:425
+//line README.md:530
 func loseTheISR(unclean bool) (leader stage.BrokerID, read []string) {
 	s := open(stage.Options{
 		Brokers:  5, // two spare brokers keep the controller's majority
@@ -294,26 +365,26 @@ func loseTheISR(unclean bool) (leader stage.BrokerID, read []string) {
 	return leader, s.Read(flights) // empty if there is still no leader to read from
 }
 
-func cell10() {
-//line README.md:444
+func cell11() {
+//line README.md:549
 	for _, unclean := range []bool{false, true} {
 		leader, read := loseTheISR(unclean)
 		fmt.Printf("unclean=%-5v  broker 3 is elected: %-5v  in the end a consumer reads %v\n", unclean, leader == 3, read)
 	}
 }
 
-//line README.md:444
-func TestWhenTheWholeISRIsDown(t *testing.T) { cell.Run(t, 10) }
+//line README.md:549
+func TestWhenTheWholeISRIsDown(t *testing.T) { cell.Run(t, 11) }
 
-func cell11() {
-//line README.md:507
+func cell12() {
+//line README.md:614
 	film.Playground("unclean-election")
 }
 
-//line README.md:507
-func TestTryItYourself(t *testing.T) { cell.Run(t, 11) }
+//line README.md:614
+func TestTryItYourself(t *testing.T) { cell.Run(t, 12) }
 
-//line README.md:137
+//line README.md:199
 func anyInSync(candidates []grade.Candidate) int {
 	for _, c := range candidates {
 		if c.Alive && c.InSync {
@@ -323,34 +394,50 @@ func anyInSync(candidates []grade.Candidate) int {
 	return 0
 }
 
-//line README.md:146
+//line README.md:208
 func TestAnswer(t *testing.T) { require.NoError(t, grade.Election(anyInSync)) }
 
-//line README.md:285
+//line README.md:390
 func lateResponseChange1(accept func(own, message int) bool) (read []string, story storyboard.Story) {
 	c, b1, b2, b3 := model.NewCluster(model.Rules{Accept: accept})
-	b1.Append("BOS-DCA")
+	write(b1, "BOS-DCA")
 	inFlight := b1.HandleFetch(b3.Request())
 	b1.Down = true
 	b3.Apply(inFlight)
-	c.Elect(b2)
+	elect(c, b2)
 	story.Add("The response from epoch 0 has reached broker 3", b1, b2, b3)
 
-	b2.Append("LAX-SJC")
+	write(b2, "LAX-SJC")
 	model.Replicate(b2, b3)
 	story.Add(fmt.Sprint("Broker 2 has committed ", b2.Read()), b2, b3)
 
 	b2.Down = true
-	c.Elect(b3)
+	elect(c, b3)
 	story.Add(fmt.Sprint("Now a consumer reads ", b3.Read()), b2, b3)
 	return b3.Read(), story
 }
 
-//line README.md:340
+//line README.md:445
 func cellBodyChange1() {
 	read, _ := lateResponseChange1(sameEpoch)
 	fmt.Println("a consumer reads", read)
 }
 
-//line README.md:353
-func TestChange1(t *testing.T) { cell.Run(t, 12) }
+//line README.md:458
+func TestChange1(t *testing.T) { cell.Run(t, 13) }
+
+//line README.md:271
+func cellBodyChange2() {
+	trial.Election(anyInSync).Replay().Show()
+}
+
+//line README.md:279
+func TestChange2(t *testing.T) { cell.Run(t, 14) }
+
+//line README.md:317
+func cellBodyChange3() {
+	trial.Election(anyInSync).Search(40).Show()
+}
+
+//line README.md:325
+func TestChange3(t *testing.T) { cell.Run(t, 15) }

@@ -5,10 +5,8 @@ package lesson
 import (
 	"context"
 	"fmt"
-	"slices"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -46,10 +44,13 @@ func TestMain(m *testing.M) {
    broker 1  down                        HW 2  0:DTW-ATL(e0)  1:ORD-LGA(e0)
    broker 2  leader, ISR [2 3], epoch 1  HW 1  0:DTW-ATL(e0)
    broker 3  follower, epoch 1           HW 1  0:DTW-ATL(e0)`},
-		{Number: 3, Body: cell03, Source: "README.md:163", Want: "NOT STARTED: write truncateTo"},
-		{Number: 4, Body: cell04, Source: "README.md:214", Want: `LOST: a consumer has read BOS-DCA at offset 1,
+		{Number: 3, Body: cell03, Source: "README.md:164", Want: `[0 0 0 0] names epoch 0, and hears: epoch 0 ends at 3
+[0 0]     names epoch 0, and hears: epoch 0 ends at 3
+[0 1 1]   names epoch 1, and hears: epoch 0 ends at 3`},
+		{Number: 4, Body: cell04, Source: "README.md:208", Want: "NOT STARTED: write truncateTo"},
+		{Number: 5, Body: cell05, Source: "README.md:259", Want: `LOST: a consumer has read BOS-DCA at offset 1,
 but the new leader, broker 2, has LAX-SJC there.
-1. Every live replica stores DTW-ATL, and it is acknowledged
+1. Broker 1 stores and sends DTW-ATL, and it is acknowledged
 2. Broker 1 stores BOS-DCA
 3. Broker 3 fetches once
    broker 1  leader, ISR [1 2 3], epoch 0  HW 1  0:DTW-ATL(e0)  1:BOS-DCA(e0)
@@ -71,9 +72,9 @@ but the new leader, broker 2, has LAX-SJC there.
    broker 1  down                      HW 1  0:DTW-ATL(e0)  1:BOS-DCA(e0)
    broker 2  leader, ISR [2], epoch 3  HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
    broker 3  down                      HW 2  0:DTW-ATL(e0)  1:BOS-DCA(e0)`},
-		{Number: 5, Body: cell05, Source: "README.md:256", Want: "NOT STARTED: write truncateTo, then run this cell again"},
-		{Number: 6, Body: cell06, Source: "README.md:265", Want: "NOT STARTED: write truncateTo, then run this cell again"},
-		{Number: 7, Body: cell07, Source: "README.md:305", Want: `after the follower's restart, a consumer reads [DTW-ATL ORD-LGA]
+		{Number: 6, Body: cell06, Source: "README.md:301", Want: "NOT STARTED: write truncateTo, then run this cell again"},
+		{Number: 7, Body: cell07, Source: "README.md:340", Want: "NOT STARTED: write truncateTo, then run this cell again"},
+		{Number: 8, Body: cell08, Source: "README.md:379", Want: `after the follower's restart, a consumer reads [DTW-ATL ORD-LGA]
 1. Broker 2 has committed [DTW-ATL LAX-SJC]
    broker 1  down                        HW 1  0:DTW-ATL(e0)  1:BOS-DCA(e0)
    broker 2  leader, ISR [2 3], epoch 1  HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
@@ -85,7 +86,7 @@ but the new leader, broker 2, has LAX-SJC there.
    broker 1  leader, ISR [1 3], epoch 2  HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
    broker 2  down                        HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
    broker 3  follower, epoch 2           HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)`},
-		{Number: 9, Body: cell09, Source: "README.md:505", Want: `DTW-ATL is acknowledged at offset 0
+		{Number: 10, Body: cell10, Source: "README.md:545", Want: `DTW-ATL is acknowledged at offset 0
 -- isolate the leader
 BOS-DCA is acknowledged at offset 1
 JFK-MIA is acknowledged at offset 2
@@ -93,10 +94,30 @@ JFK-MIA is acknowledged at offset 2
 LAX-SJC is acknowledged at offset 1
 -- heal the network, and restart the old leader
 a consumer reads [DTW-ATL LAX-SJC]`},
-		{Number: 11, Body: cell11, Source: "README.md:568", Want: "Playground: kip-101"},
-		{Number: 12, Changes: 9, Fails: false, Body: cellBodyChange1, Source: "README.md:528", Want: `-- kill -9 the leader
+		{Number: 12, Body: cell12, Source: "README.md:608", Want: "Playground: kip-101"},
+		{Number: 13, Changes: 10, Fails: false, Body: cellBodyChange1, Source: "README.md:568", Want: `-- kill -9 the leader
 BOS-DCA is acknowledged at offset 1
 a consumer reads [DTW-ATL BOS-DCA JFK-MIA LAX-SJC]`},
+		{Number: 14, Changes: 6, Fails: false, Body: cellBodyChange2, Source: "README.md:308", Want: `KEPT: no committed record was lost. In the end a consumer reads [DTW-ATL LAX-SJC].
+1. Broker 1 stores and sends DTW-ATL, and it is acknowledged
+2. Broker 1 stores BOS-DCA
+   broker 1  leader, ISR [1 2 3], epoch 0  HW 1  0:DTW-ATL(e0)  1:BOS-DCA(e0)
+   broker 2  follower, epoch 0             HW 1  0:DTW-ATL(e0)
+   broker 3  follower, epoch 0             HW 1  0:DTW-ATL(e0)
+3. Broker 1 is killed. Broker 2 is elected
+4. Broker 2 stores and sends LAX-SJC, and it is acknowledged
+5. Broker 1 restarts
+6. Broker 1 keeps fetching
+   truncateTo([0 0], 0, 1) returned 1
+   broker 1  follower, epoch 1             HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
+   broker 2  leader, ISR [1 2 3], epoch 1  HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
+   broker 3  follower, epoch 1             HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
+7. Broker 2 is killed. Broker 1 is elected
+8. All brokers are up, and fetch
+   broker 1  leader, ISR [1 2 3], epoch 2  HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
+   broker 2  follower, epoch 2             HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
+   broker 3  follower, epoch 2             HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)`},
+		{Number: 15, Changes: 7, Fails: false, Body: cellBodyChange3, Source: "README.md:347", Want: "KEPT: none of 40 random schedules lost a committed record. That is evidence, not proof."},
 	})
 }
 
@@ -168,49 +189,7 @@ func cell02() {
 //line README.md:110
 func TestSecondTryTruncateToTheHighWatermark(t *testing.T) { cell.Run(t, 2) }
 
-// epochs[i] is the epoch of the follower's record at offset i, for example [0 0 2]. It is never empty.
-//
-//line README.md:157
-func truncateTo(epochs []int, epoch, end int) int {
-	panic(lab.YourTurn("write truncateTo"))
-}
-
-func cell03() {
-//line README.md:163
-	lab.Grade(func() error { return grade.Truncation(truncateTo) })
-}
-
-//line README.md:163
-func TestExerciseTruncateByEpoch(t *testing.T) { cell.Run(t, 3) }
-
-//line README.md:211
-func leadersEnd(epochs []int, epoch, end int) int { return min(len(epochs), end) }
-
-func cell04() {
-//line README.md:214
-	trial.Truncation(leadersEnd).Replay().Show()
-}
-
-//line README.md:214
-func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 4) }
-
-func cell05() {
-//line README.md:256
-	trial.Truncation(truncateTo).Replay().Show()
-}
-
-//line README.md:256
-func TestYourCodeInTheEngine2(t *testing.T) { cell.Run(t, 5) }
-
-func cell06() {
-//line README.md:265
-	trial.Truncation(truncateTo).Search(40).Show()
-}
-
-//line README.md:265
-func TestYourCodeInTheEngine3(t *testing.T) { cell.Run(t, 6) }
-
-//line README.md:282
+//line README.md:153
 func epochEnd(r *model.Replica, limit int) (epoch, end int) {
 	epoch = -1
 	for offset, record := range r.Log {
@@ -221,7 +200,63 @@ func epochEnd(r *model.Replica, limit int) (epoch, end int) {
 	return epoch, end
 }
 
-//line README.md:292
+func cell03() {
+//line README.md:164
+	leader := &model.Replica{Log: []model.Record{{Epoch: 0}, {Epoch: 0}, {Epoch: 0}, {Epoch: 2}}}
+	for _, follower := range [][]int{{0, 0, 0, 0}, {0, 0}, {0, 1, 1}} {
+		last := follower[len(follower)-1]
+		epoch, end := epochEnd(leader, last)
+		fmt.Printf("%-9s names epoch %d, and hears: epoch %d ends at %d\n",
+			fmt.Sprint(follower), last, epoch, end)
+	}
+}
+
+//line README.md:164
+func TestThirdTryCompareEpochs(t *testing.T) { cell.Run(t, 3) }
+
+// epochs[i] is the epoch of the follower's record at offset i, for example [0 0 2]. It is never empty.
+//
+//line README.md:202
+func truncateTo(epochs []int, epoch, end int) int {
+	panic(lab.YourTurn("write truncateTo"))
+}
+
+func cell04() {
+//line README.md:208
+	lab.Grade(func() error { return grade.Truncation(truncateTo) })
+}
+
+//line README.md:208
+func TestExerciseTruncateByEpoch(t *testing.T) { cell.Run(t, 4) }
+
+//line README.md:256
+func leadersEnd(epochs []int, epoch, end int) int { return min(len(epochs), end) }
+
+func cell05() {
+//line README.md:259
+	trial.Truncation(leadersEnd).Replay().Show()
+}
+
+//line README.md:259
+func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 5) }
+
+func cell06() {
+//line README.md:301
+	trial.Truncation(truncateTo).Replay().Show()
+}
+
+//line README.md:301
+func TestYourCodeInTheEngine2(t *testing.T) { cell.Run(t, 6) }
+
+func cell07() {
+//line README.md:340
+	trial.Truncation(truncateTo).Search(40).Show()
+}
+
+//line README.md:340
+func TestYourCodeInTheEngine3(t *testing.T) { cell.Run(t, 7) }
+
+//line README.md:366
 func byEpoch(follower, leader *model.Replica) {
 	for len(follower.Log) > 0 {
 		last := follower.Log[len(follower.Log)-1].Epoch
@@ -234,18 +269,18 @@ func byEpoch(follower, leader *model.Replica) {
 	}
 }
 
-func cell07() {
-//line README.md:305
+func cell08() {
+//line README.md:379
 	read, _ := followerRestarts(byEpoch)
 	fmt.Println("after the follower's restart, a consumer reads", read)
 	_, story := oldLeaderReturns(byEpoch)
 	story.Show()
 }
 
-//line README.md:305
-func TestFixIt(t *testing.T) { cell.Run(t, 7) }
+//line README.md:379
+func TestFixIt(t *testing.T) { cell.Run(t, 8) }
 
-//line README.md:352
+//line README.md:426
 func TestL11_EpochsRemoveDivergedRecords(t *testing.T) {
 	read, _ := oldLeaderReturns(byEpoch)
 	require.Equal(t, []string{"DTW-ATL", "LAX-SJC"}, read)
@@ -254,7 +289,7 @@ func TestL11_EpochsRemoveDivergedRecords(t *testing.T) {
 	require.Equal(t, []string{"DTW-ATL", "BOS-DCA"}, read, "control: without epochs too little is truncated")
 }
 
-//line README.md:360
+//line README.md:434
 func TestL11_EpochsKeepCommittedRecords(t *testing.T) {
 	read, _ := followerRestarts(byEpoch)
 	require.Equal(t, []string{"DTW-ATL", "ORD-LGA"}, read)
@@ -268,53 +303,19 @@ func TestL11_EpochsKeepCommittedRecords(t *testing.T) {
 	require.Equal(t, trial.Lost, trial.Truncation(everything).Replay().Verdict, "control: real brokers can truncate too much")
 }
 
-// consumeThrough reads the topic from the beginning until it has seen the value last.
-//
-//line README.md:432
-func consumeThrough(ctx context.Context, c *trio.Cluster, last string) (values []string) {
-	consumer := lab.Must(kgo.NewClient(kgo.SeedBrokers(c.Addresses...), kgo.ConsumeTopics("flights"), kgo.DisableFetchSessions()))
-	defer consumer.Close()
-	for !slices.Contains(values, last) {
-		if ctx.Err() != nil {
-			panic(fmt.Sprint(last, " was never committed; the consumer has read ", values))
-		}
-		consumer.PollFetches(ctx).EachRecord(func(r *kgo.Record) { values = append(values, string(r.Value)) })
-	}
-	return values
-}
-
-//line README.md:445
+//line README.md:504
 type Outcome struct {
 	Consumed      []string
 	Before, After []byte // the old leader's segment
 	NewLeader     []byte // the new leader's segment
 }
 
-//line README.md:451
+//line README.md:510
 func finale(acks kgo.Acks) (o Outcome) {
 	lab.Check(trio.Run("11-finale", "flights", func(ctx context.Context, c *trio.Cluster) error {
-		producer := lab.Must(kgo.NewClient(kgo.SeedBrokers(c.Addresses...), kgo.DefaultProduceTopic("flights"),
-			kgo.RequiredAcks(acks),
-			kgo.DisableIdempotentWrite(),                      // lesson 18; it would require acks=all
-			kgo.MetadataMinAge(100*time.Millisecond),          // how soon it may ask again who leads
-			kgo.ProducerBatchCompression(kgo.NoCompression()), // keep the segment readable
-			kgo.AlwaysRetryEOF(),                              // even if a broker dies before its first response
-		))
-		defer producer.Close()
-		send := func(values ...string) {
-			for _, value := range values {
-				sent, err := producer.ProduceSync(ctx, kgo.StringRecord(value)).First()
-				lab.Check(context.Cause(ctx)) // explains a timeout
-				lab.Check(err)
-				if acks == kgo.NoAck() {
-					fmt.Println(value, "is sent, and gets no response")
-					continue
-				}
-				fmt.Println(value, "is acknowledged at offset", sent.Offset)
-			}
-		}
+		send := c.Sender(ctx, acks)
 		send("DTW-ATL")
-		consumeThrough(ctx, c, "DTW-ATL") // wait until it is committed
+		c.ConsumeThrough(ctx, "DTW-ATL") // wait until it is committed
 
 		old := c.Leader()
 		fmt.Println("-- isolate the leader")
@@ -336,7 +337,7 @@ func finale(acks kgo.Acks) (o Outcome) {
 		c.Heal()
 		c.Restart(old)
 		c.AwaitFullISR(ctx)
-		o.Consumed = consumeThrough(ctx, c, "LAX-SJC")
+		o.Consumed = c.ConsumeThrough(ctx, "LAX-SJC")
 		fmt.Println("a consumer reads", o.Consumed)
 		o.After, o.NewLeader = c.Segment(old), c.Segment(c.Leader())
 		return nil
@@ -344,15 +345,15 @@ func finale(acks kgo.Acks) (o Outcome) {
 	return o
 }
 
-func cell09() {
-//line README.md:505
+func cell10() {
+//line README.md:545
 	finale(kgo.LeaderAck())
 }
 
-//line README.md:505
-func TestFinaleThreeProcessesAndAKafkaClient(t *testing.T) { cell.Run(t, 9) }
+//line README.md:545
+func TestFinaleThreeProcessesAndAKafkaClient(t *testing.T) { cell.Run(t, 10) }
 
-//line README.md:552
+//line README.md:592
 func TestL11_AKilledLeaderEndsWithTheNewLeadersBytes(t *testing.T) {
 	o := finale(kgo.LeaderAck())
 	require.Contains(t, string(o.Before), "BOS-DCA", "control: without recovery the record stays on disk")
@@ -360,15 +361,15 @@ func TestL11_AKilledLeaderEndsWithTheNewLeadersBytes(t *testing.T) {
 	require.Equal(t, []string{"DTW-ATL", "LAX-SJC"}, o.Consumed)
 }
 
-func cell11() {
-//line README.md:568
+func cell12() {
+//line README.md:608
 	film.Playground("kip-101")
 }
 
-//line README.md:568
-func TestTryItYourself(t *testing.T) { cell.Run(t, 11) }
+//line README.md:608
+func TestTryItYourself(t *testing.T) { cell.Run(t, 12) }
 
-//line README.md:189
+//line README.md:234
 func earlierEnd(epochs []int, epoch, end int) int {
 	own := 0
 	for own < len(epochs) && epochs[own] <= epoch {
@@ -377,13 +378,29 @@ func earlierEnd(epochs []int, epoch, end int) int {
 	return min(own, end)
 }
 
-//line README.md:197
+//line README.md:242
 func TestAnswer(t *testing.T) { require.NoError(t, grade.Truncation(earlierEnd)) }
 
-//line README.md:504
+//line README.md:544
 func cellBodyChange1() {
 	finale(kgo.AllISRAcks())
 }
 
-//line README.md:528
-func TestChange1(t *testing.T) { cell.Run(t, 12) }
+//line README.md:568
+func TestChange1(t *testing.T) { cell.Run(t, 13) }
+
+//line README.md:300
+func cellBodyChange2() {
+	trial.Truncation(earlierEnd).Replay().Show()
+}
+
+//line README.md:308
+func TestChange2(t *testing.T) { cell.Run(t, 14) }
+
+//line README.md:339
+func cellBodyChange3() {
+	trial.Truncation(earlierEnd).Search(40).Show()
+}
+
+//line README.md:347
+func TestChange3(t *testing.T) { cell.Run(t, 15) }

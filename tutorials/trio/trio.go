@@ -14,6 +14,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -252,4 +253,50 @@ func (c *Cluster) Segment(id int32) []byte {
 		}
 		end += len(batch.Bytes)
 	}
+}
+
+// Sender starts a franz-go producer, which lasts until [Run] returns. The returned function
+// produces one value at a time, and prints each acknowledgement.
+func (c *Cluster) Sender(ctx context.Context, acks kgo.Acks) func(values ...string) {
+	producer := lab.Must(kgo.NewClient(
+		kgo.SeedBrokers(c.Addresses...),
+		kgo.DefaultProduceTopic(c.topic),
+		kgo.RequiredAcks(acks),
+		kgo.DisableIdempotentWrite(),                      // idempotence would require acks=all
+		kgo.MetadataMinAge(100*time.Millisecond),          // how soon it may ask again who leads
+		kgo.ProducerBatchCompression(kgo.NoCompression()), // keep the segment readable
+		kgo.AlwaysRetryEOF(),                              // even if a broker dies before its first response
+	))
+	context.AfterFunc(c.ctx, producer.Close)
+
+	return func(values ...string) {
+		for _, value := range values {
+			sent, err := producer.ProduceSync(ctx, kgo.StringRecord(value)).First()
+			lab.Check(context.Cause(ctx)) // explains a timeout
+			lab.Check(err)
+
+			if acks == kgo.NoAck() {
+				fmt.Println(value, "is sent, and gets no response")
+				continue
+			}
+			fmt.Println(value, "is acknowledged at offset", sent.Offset)
+		}
+	}
+}
+
+// ConsumeThrough reads the topic from the beginning until it has seen the value last.
+func (c *Cluster) ConsumeThrough(ctx context.Context, last string) (values []string) {
+	consumer := lab.Must(kgo.NewClient(
+		kgo.SeedBrokers(c.Addresses...), kgo.ConsumeTopics(c.topic), kgo.DisableFetchSessions()))
+	defer consumer.Close()
+
+	for !slices.Contains(values, last) {
+		if ctx.Err() != nil {
+			panic(fmt.Sprint(last, " was never committed; the consumer has read ", values))
+		}
+		for _, r := range consumer.PollFetches(ctx).Records() {
+			values = append(values, string(r.Value))
+		}
+	}
+	return values
 }
