@@ -11,6 +11,7 @@ import (
 
 	"logbook/engine/commitlog"
 	"logbook/engine/controller"
+	"logbook/engine/internal/schedule"
 	"logbook/engine/metadata"
 	"logbook/engine/node"
 	"logbook/engine/peer"
@@ -32,6 +33,7 @@ type broker struct {
 	incarnation int           // incremented at each start; messages to an earlier process are dropped
 	up          bool
 	paused      bool
+	stopping    bool     // a controlled shutdown is in progress
 	deferred    []func() // events to run when the paused process resumes
 	service     *service.Service
 	// These fields simulate clock drift. The broker's time is clockBase + (now - rateChangedAt) * rate/1000.
@@ -40,6 +42,11 @@ type broker struct {
 	clockBase     time.Time
 	waking        bool
 	tickAt        time.Time // when the broker's timers are next checked; zero if none is pending
+
+	// Only swarm tests use these fields.
+	crashPoints []*crashPoint
+	damaged     bool      // a fault may have destroyed data on this broker
+	noticedAt   time.Time // when the controller must have noticed that the broker is back
 }
 
 // The brokers' timeouts and intervals.
@@ -129,9 +136,28 @@ func (w *world) installDiskFaults(d *vfs.Mem, id int) {
 		}
 		return nil
 	}
+	d.After = func(op vfs.Op) { w.brokers[id-1].checkCrashPoints(op) }
+}
+
+// checkCrashPoints stops the broker if op, which has just completed, is to be its last. The code
+// that called op runs to the end of the event, but its writes and messages go nowhere.
+func (b *broker) checkCrashPoints(op vfs.Op) {
+	for i, p := range b.crashPoints {
+		if !b.up || !p.advance(op) {
+			continue
+		}
+		b.w.tracef("broker %d stops after %s %s", b.id, op.Kind, op.Name)
+		b.w.swarm.exercised[crashPoints] = true
+		b.crashPoints = slices.Delete(b.crashPoints, i, i+1)
+
+		p.stop()
+		b.w.runAfter(crashPointOutage, b.start)
+		return
+	}
 }
 
 func (b *broker) start() {
+	b.finishShutdown()
 	if b.up {
 		return
 	}
@@ -161,6 +187,7 @@ func (b *broker) start() {
 	if w.cfg.isSwarm() {
 		tuneForSwarm(&cfg)
 		cfg.Log.Logger = b.traceLogger()
+		cfg.Design.Amend = b.amend
 	}
 	s, err := service.Open(cfg)
 	if err != nil {
@@ -170,8 +197,80 @@ func (b *broker) start() {
 	b.up, b.paused, b.service, b.waking, b.tickAt = true, false, s, false, time.Time{}
 	w.tracef("broker %d starts", b.id)
 	w.draw.started(b.id)
+	b.noticeWithin(noticeStart)
+	if w.cfg.has(slowReplicaWork) {
+		schedule.ReplicaQueue(s).Run = b.delayReplicaWork
+	}
 	s.Start()
 	b.wake(incarnation)
+}
+
+// amend shows a swarm test each assignment that this broker proposes as the active controller.
+func (b *broker) amend(a replica.Assignment) replica.Assignment {
+	if b.w.design.Amend != nil {
+		a = b.w.design.Amend(a)
+	}
+	if b.w.swarm != nil {
+		b.w.swarm.elections.proposed(a)
+	}
+	return a
+}
+
+// delayReplicaWork creates or removes replicas late, as if behind those of many other partitions.
+func (b *broker) delayReplicaWork(work func()) bool {
+	var delay time.Duration
+	if b.w.swarm != nil {
+		b.w.swarm.exercised[slowReplicaWork] = true
+		rng := b.w.random(forDisk + uint64(b.id))
+		delay = between(rng, 0, 2*time.Second>>rng.IntN(4))
+	}
+	b.afterFunc(delay, work)
+	return true
+}
+
+func (b *broker) noticeWithin(d time.Duration) {
+	if at := b.w.now.Add(d); at.After(b.noticedAt) {
+		b.noticedAt = at
+	}
+}
+
+// isImpaired reports whether a fault may keep the running broker from reaching the controller.
+func (b *broker) isImpaired() bool {
+	w := b.w
+	return b.paused || b.failing || b.full || len(w.links)+len(w.slow)+w.messageLossPercent > 0
+}
+
+// mayBeUnreachable reports whether the controller has a reason to elect a leader without b.
+func (b *broker) mayBeUnreachable() bool {
+	return !b.up || b.stopping || b.isImpaired() || b.w.now.Before(b.noticedAt)
+}
+
+// beginShutdown starts a controlled shutdown.
+func (b *broker) beginShutdown() {
+	if !b.up || b.paused || b.stopping {
+		return
+	}
+	b.stopping = true
+	b.service.Leave()
+	b.pollShutdown()
+}
+
+func (b *broker) pollShutdown() {
+	if b.service.Left() {
+		b.finishShutdown()
+		return
+	}
+	b.afterFunc(20*time.Millisecond, b.pollShutdown)
+}
+
+// finishShutdown closes a broker that is shutting down, even if it still leads partitions.
+func (b *broker) finishShutdown() {
+	if !b.stopping {
+		return
+	}
+	err := b.service.Close()
+	b.w.tracef("broker %d closes (error: %v)", b.id, err)
+	b.kill()
 }
 
 // traceLogger returns a logger that writes the broker's log messages to the simulation's trace.
@@ -300,6 +399,9 @@ func (b *broker) schedule(incarnation int) {
 // is tested too.
 func (b *broker) send(id replica.BrokerID, m service.PeerMessage) error {
 	to := b.w.brokers[id-1]
+	if !b.up {
+		return nil // it has just hit a crash point
+	}
 	if !to.up {
 		return fmt.Errorf("broker %d is down", id)
 	}
@@ -374,6 +476,7 @@ func (b *broker) stop(remains func() *vfs.Mem) {
 		return
 	}
 	b.up = false
+	b.stopping = false
 	// If the broker was paused, release its queued requests. They now fail because it is down, so their clients stop
 	// waiting.
 	b.resume()
@@ -412,6 +515,10 @@ func (b *broker) restoreDisk() {
 }
 
 func (b *broker) observe(e node.Event) {
+	if b.w.swarm != nil && b.up && e.Kind == node.Leads {
+		b.w.tracef("broker %d leads %s in epoch %d from %d", b.id, e.Partition, e.LeaderEpoch, e.LogEndOffset)
+		b.w.swarm.elections.leads(b, e)
+	}
 	if b.w.checks.parts[e.Partition] == nil {
 		return // ignore events for partitions that the invariant checker does not track
 	}

@@ -67,7 +67,11 @@ func (w *world) roundTrip(client int, b *broker, onLost func(), fn func(s *servi
 		case b.paused:
 			b.deferred = append(b.deferred, come)
 		default:
-			fn(b.service, func(arrive func()) { w.runAfter(w.clientLatency(client), arrive) })
+			fn(b.service, func(arrive func()) {
+				if b.up { // otherwise it has just hit a crash point
+					w.runAfter(w.clientLatency(client), arrive)
+				}
+			})
 		}
 	}
 	w.runAfter(w.clientLatency(client), come)

@@ -129,7 +129,14 @@ func (c Config) withDefaults() (Config, replica.Acks, error) {
 //	move                        reassign a partition
 //	vote                        add or remove a Raft voter
 //
-// The actions "flip bit", "delete records", "add partition" and "recreate topic" require Config.Features to be set.
+// These actions require Config.Features to be set:
+//
+//	flip bit, repair            corrupt a broker's replica, or repair the replicas of a stopped broker
+//	stop                        shut a broker down gracefully
+//	crash during, kill during   stop a broker N disk operations into file operation B, and restart it
+//	move off and back           reassign partition N away from a broker, and then back to it
+//	recover, elect unclean      send a broker an operator's command for each partition
+//	delete records, add partition, recreate topic
 type Step struct {
 	At   time.Duration `json:"at"`
 	What string        `json:"what"`
@@ -204,7 +211,11 @@ func (s Schedule) validate() error {
 	most := map[string]int{"produce": math.MaxInt, "silence": memberCount, "speak": memberCount, "move": len(parts), "rot next": len(corruptible)}
 	global := []string{"heal", "lossy", "calm", "lose replies", "keep replies"}
 	if c.isSwarm() {
-		most = map[string]int{"flip bit": c.Brokers}
+		most = map[string]int{
+			"flip bit": c.Brokers, "repair": c.Brokers, "stop": c.Brokers,
+			"crash during": c.Brokers, "kill during": c.Brokers,
+			"recover": c.Brokers, "elect unclean": c.Brokers, "move off and back": swarmReplicas,
+		}
 		global = append(global, "delete records", "add partition", "recreate topic")
 	}
 	most["kill"], most["delay replication"] = c.Brokers, c.Brokers

@@ -2,7 +2,7 @@ package sim
 
 import (
 	"bytes"
-	"errors"
+	"fmt"
 	"math/rand/v2"
 	"runtime/debug"
 	"slices"
@@ -12,9 +12,9 @@ import (
 	"logbook/engine/controller"
 	"logbook/engine/internal/defaults"
 	"logbook/engine/metadata"
-	"logbook/engine/node"
 	"logbook/engine/service"
 	"logbook/engine/topic"
+	"logbook/engine/vfs"
 )
 
 // recoveryLimit is how long a swarm test waits for the cluster to start, and to recover after fault injection stops.
@@ -35,6 +35,7 @@ type swarm struct {
 	faultsEnd time.Time
 	draining  bool // fault injection has ended, and each client stops after one more unit of work
 	exercised map[string]bool
+	elections electionJudge
 }
 
 func (c Config) swarmSpec() controller.TopicSpec {
@@ -53,9 +54,14 @@ func tuneForSwarm(c *service.Config) {
 // replica.
 func (w *world) runSwarm(steps []Step) Result {
 	s := &swarm{w: w, logs: map[logID]*logModel{}, commits: map[string]offsetCommit{}, exercised: map[string]bool{}}
+	s.elections = electionJudge{swarm: s, reachable: map[int32][]*broker{}}
+	w.swarm = s
 	w.clients, w.draw.quiet = &clients{w: w}, true
 	w.tracef("features %v, topic settings %v", w.cfg.Features, w.cfg.topicSettings())
 	s.topic, s.faultsEnd = s.newestImage().Topic(swarmTopic), w.now.Add(w.cfg.Length)
+	if w.cfg.has(oldBackups) {
+		s.addOldBackups()
+	}
 	s.startClients()
 	for _, step := range steps {
 		w.runAfter(step.At, func() { s.step(step) })
@@ -81,6 +87,7 @@ func (s *swarm) run() {
 	}()
 	w.runFor(w.cfg.Length)
 	// Stop injecting faults, except for replication delays: followers must be able to catch up over a slow link.
+	s.noteImpaired()
 	w.endFaults()
 	s.draining = true
 	for deadline := w.now.Add(recoveryLimit); len(w.checks.found) == 0; {
@@ -114,16 +121,38 @@ func (s *swarm) newestImage() *metadata.Image {
 var faultFeatures = map[string]string{
 	"kill": longOutage, "crash": powerFailure, "lose disk": replacedDisk, "delay replication": slowLink,
 	"cut": networkFaults, "lossy": networkFaults, "slow": networkFaults, "pause": networkFaults,
+	"stop": gracefulStop, "disk error": diskErrors, "full disk": diskErrors, "recover": operatorCommands,
 }
 
 func (s *swarm) step(step Step) {
 	if f, ok := faultFeatures[step.What]; ok && (step.What == "lossy" || s.w.brokers[step.A-1].up) {
 		s.exercised[f] = true
 	}
+	s.noteImpaired()
 	s.w.step(step)
+	if !slices.ContainsFunc(s.w.brokers, func(b *broker) bool { return b.up }) {
+		s.exercised[clusterRestart] = true
+		s.exercised[lateBroker] = true
+	}
+
 	switch step.What {
 	case "lose disk":
 		s.replaced = s.w.brokers[step.A-1]
+		s.replaced.damaged = true
+	case "crash", "disk error", "full disk":
+		s.w.brokers[step.A-1].damaged = true
+	case "crash during", "kill during":
+		s.setCrashPoint(step)
+	case "stop":
+		s.w.brokers[step.A-1].beginShutdown()
+	case "repair":
+		s.repair(s.w.brokers[step.A-1])
+	case "recover":
+		s.recoverReplicas(s.w.brokers[step.A-1])
+	case "elect unclean":
+		s.electUnclean(s.w.brokers[step.A-1])
+	case "move off and back":
+		s.administer(func(done func()) { s.moveOffAndBack(step.N%2, service.BrokerID(step.A), done) })
 	case "flip bit":
 		s.flipBit(s.w.brokers[step.A-1])
 	case "delete records":
@@ -133,6 +162,38 @@ func (s *swarm) step(step Step) {
 	case "recreate topic":
 		s.administer(s.recreateTopic)
 	}
+}
+
+// addOldBackups gives the replicas as many truncation backups as a log keeps, so that the next
+// truncation has to delete one.
+func (s *swarm) addOldBackups() {
+	const kept = 8
+	dir := topic.PartitionDir("broker/topics/"+swarmTopic, 0)
+	for _, b := range s.w.brokers[:swarmReplicas] {
+		for i := range kept {
+			err := vfs.WriteNew(b.disk, fmt.Sprintf("%s/cut-%020d-%020d.frames", dir, i, 0), nil)
+			s.exercised[oldBackups] = err == nil
+		}
+	}
+}
+
+// noteImpaired gives the controller time to notice the brokers whose faults may be about to end.
+func (s *swarm) noteImpaired() {
+	for _, b := range s.w.brokers {
+		if b.isImpaired() {
+			b.noticeWithin(noticeRecovery)
+		}
+	}
+}
+
+func (s *swarm) setCrashPoint(step Step) {
+	b := s.w.brokers[step.A-1]
+	p := &crashPoint{trigger: step.B % len(crashTriggers), remaining: step.N, stop: b.kill}
+	if step.What == "crash during" {
+		p.stop = b.crash
+		b.damaged = true
+	}
+	b.crashPoints = append(b.crashPoints, p)
 }
 
 // flipBit corrupts a random segment of the topic.
@@ -150,103 +211,13 @@ func (s *swarm) flipBit(b *broker) {
 		if used := len(bytes.TrimRight(data, "\x00")); used > 0 {
 			at := int(position * float64(used))
 			data[at] ^= 1 << (at % 8)
+			b.damaged = true
 			s.exercised[bitFlip] = true
+			s.exercised[offlineDamage] = s.exercised[offlineDamage] || !b.up
 			s.w.tracef("byte %d of %d is corrupt in %s", at, used, name)
 		}
 		return data
 	})
-}
-
-// administer queues an administrative operation. Such operations run one at a time.
-func (s *swarm) administer(job func(done func())) {
-	var next func()
-	next = func() {
-		if s.adminJobs = s.adminJobs[1:]; len(s.adminJobs) > 0 {
-			s.adminJobs[0](next)
-		}
-	}
-	if s.adminJobs = append(s.adminJobs, job); len(s.adminJobs) == 1 {
-		job(next)
-	}
-}
-
-// deleteRecords deletes all acknowledged records of a partition, or all but a few.
-func (s *swarm) deleteRecords(done func()) {
-	c := s.admin
-	c.topic = s.topic
-	log := s.log(c.topic.ID, c.rng.IntN(len(c.topic.Partitions)))
-	below := max(0, log.end-c.rng.Int64N(2)*c.rng.Int64N(10))
-	log.deletedBelow = max(log.deletedBelow, below)
-	call(c, request[int64]{name: "DeleteRecords", to: c.leaderOf(log.partition), send: func(b *service.Service, reply func(int64, error)) {
-		b.DeleteRecords(log.partition, below, reply)
-	}}, func(start int64) {
-		s.w.tracef("%s starts at %d", log.partition, start)
-		s.exercised[deleteRecords] = s.exercised[deleteRecords] || start > 0
-		done()
-	})
-}
-
-func (s *swarm) addPartition(done func()) {
-	want := len(s.topic.Partitions) + 1
-	s.changeTopic(func(t *metadata.Topic) bool { return t != nil && len(t.Partitions) == want }, func(b *service.Service, reply func(error)) {
-		b.ChangeTopic(controller.TopicChange{Name: swarmTopic, Partitions: want}, reply)
-	}, done)
-}
-
-func (s *swarm) recreateTopic(done func()) {
-	s.topic = nil
-	s.changeTopic(func(t *metadata.Topic) bool { return t == nil }, func(b *service.Service, reply func(error)) {
-		b.ChangeTopic(controller.TopicChange{Name: swarmTopic, Delete: true}, reply)
-	}, func() {
-		s.changeTopic(func(t *metadata.Topic) bool { return t != nil }, func(b *service.Service, reply func(error)) {
-			b.CreateTopic(s.w.cfg.swarmSpec(), func(_ *metadata.Topic, err error) { reply(err) })
-		}, func() {
-			s.exercised[recreatedTopic] = true
-			done()
-		})
-	})
-}
-
-// changeTopic retries a topic change until it appears in the active controller's metadata, and then updates the
-// clients' view of the topic.
-func (s *swarm) changeTopic(applied func(*metadata.Topic) bool, command func(*service.Service, func(error)), done func()) {
-	c := s.admin
-	c.topic = nil
-	call(c, request[*metadata.Topic]{name: "topic change", to: c.activeController, send: func(b *service.Service, reply func(*metadata.Topic, error)) {
-		switch t := b.Image().Topic(swarmTopic); {
-		case b.ControllerID() != b.ID() || b.CutOff():
-			reply(nil, errTimeout)
-		case applied(t):
-			reply(t, nil)
-		default:
-			command(b, func(err error) { reply(nil, errors.Join(errTimeout, err)) })
-		}
-	}}, func(t *metadata.Topic) {
-		s.topic = t
-		if t != nil {
-			s.w.tracef("topic %v has %d partitions", t.ID, len(t.Partitions))
-		}
-		done()
-	})
-}
-
-// recoverEmptyPartitions simulates an administrator who runs "logbook recover" on empty, offline partitions. A new
-// partition ends up in that state if its only in-sync replica loses its disk before the first write.
-func (s *swarm) recoverEmptyPartitions() {
-	t := s.newestImage().Topic(swarmTopic)
-	if t == nil {
-		return
-	}
-	for id, a := range t.Partitions {
-		log, b := s.log(t.ID, id), s.w.brokers[a.ISR[0]-1]
-		if !b.up || b != s.replaced || log.end > 0 || len(slices.Compact(slices.Concat(a.ISR, a.Eligible, a.Restarted))) > 1 {
-			continue
-		}
-		if _, missing := errors.AsType[*node.MissingReplicaError](b.service.Problem(log.partition)); missing {
-			s.w.tracef("the operator recovers %s on broker %d", log.partition, b.id)
-			b.service.Recover(log.partition, func(error) {})
-		}
-	}
 }
 
 func (s *swarm) newClient(name string) *swarmClient {

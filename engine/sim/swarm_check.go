@@ -29,6 +29,16 @@ type logModel struct {
 	deletedBelow int64                 // the highest offset passed to DeleteRecords
 	consumed     int64                 // the consumer's position
 	leaderEpoch  int32                 // the highest leader epoch that the consumer has seen (KIP-320)
+	uncleanEpoch int32                 // the leader epoch of the last unclean election
+	lossAllowed  bool                  // an unclean election had to do without a replica; see electionJudge
+}
+
+// mayHaveExpired reports whether a later tombstone, whose outcome its producer never learned, may
+// have deleted x and expired before anyone read it.
+func (l *logModel) mayHaveExpired(x *keyedWrite) bool {
+	return slices.ContainsFunc(l.writes, func(y *keyedWrite) bool {
+		return y.offset < 0 && y.tombstone && y.key == x.key && y.committed() && y.id > x.id
+	})
 }
 
 // txnModel is the expected outcome of a transaction. Its records may be visible only after its producer has asked to
@@ -87,7 +97,7 @@ func (s *swarm) acknowledge(x *keyedWrite, offset int64) {
 
 // checkOffset checks that all clients see the same record at the given offset.
 func (s *swarm) checkOffset(x *keyedWrite, offset int64) {
-	if other := x.log.byOffset[offset]; other != nil && other != x {
+	if other := x.log.byOffset[offset]; other != nil && other != x && !x.log.lossAllowed {
 		s.w.checks.violation("offset reused: offset %d of %s was %v and is now %v", offset, x.log.partition, other, x)
 	}
 	x.log.byOffset[offset] = x
@@ -113,6 +123,8 @@ func (s *swarm) checkFetched(source string, log *logModel, f service.Fetched, fr
 		switch x := s.writes[id]; {
 		case x.log != log:
 			s.w.checks.violation("record of a deleted topic: %s serves %v at %d of %s", source, x, r.Offset, log.partition)
+		case log.lossAllowed: // transaction markers and producer state may be lost too
+			found[r.Offset] = x
 		case !x.committed():
 			s.w.checks.violation("uncommitted record visible: %s serves %v at %d of %s", source, x, r.Offset, log.partition)
 		case x.idempotent && x.offset >= 0 && x.offset != r.Offset && !s.mayBeDeleted(x):
@@ -193,7 +205,7 @@ func (s *swarm) readReplica(b *broker, log *logModel) (replicaView, error) {
 	v := replicaView{fmt.Sprint("broker ", b.id), status.LogStartOffset, status.LogEndOffset, map[int64]*keyedWrite{}}
 	for from := v.start; from < v.end; {
 		f := service.Fetched{Err: errTimeout}
-		q := service.FetchPartition{Partition: log.partition, Offset: from, MaxBytes: 1 << 14, Committed: true, Copies: true}
+		q := service.FetchPartition{Partition: log.partition, Offset: from, MaxBytes: 1 << 14, Committed: !log.lossAllowed, Copies: true}
 		b.service.Fetch(service.Fetch{Partitions: []service.FetchPartition{q}}, func(all []service.Fetched) { f = all[0] })
 		s.w.runFor(0)
 		if f.Err != nil || f.Next == from {
@@ -234,8 +246,13 @@ func (s *swarm) checkPartition(log *logModel) error {
 				log.partition, v.end, v.source, views[0].end, views[0].source)
 		}
 	}
+	if log.lossAllowed && s.w.cfg.has(compaction) {
+		return nil // a replica may have compacted a key's value away in favor of one that was then lost
+	}
 	for _, v := range views {
-		s.checkComplete(log, v)
+		if !log.lossAllowed {
+			s.checkComplete(log, v)
+		}
 		if got, want := v.values(start), views[0].values(start); !maps.Equal(got, want) {
 			s.w.checks.violation("replicas differ: %s is %v on %s and %v on %s", log.partition, got, v.source, want, views[0].source)
 		}
@@ -264,6 +281,7 @@ func (s *swarm) checkComplete(log *logModel, v replicaView) {
 			s.w.checks.violation("deleted key returned: %s serves %v in %s after %v", v.source, values[x.key], log.partition, x)
 		case s.w.cfg.has(tombstoneExpiry) && x.tombstone:
 			s.exercised[tombstoneExpiry] = true
+		case s.w.cfg.has(tombstoneExpiry) && log.mayHaveExpired(x):
 		default:
 			s.w.checks.violation("lost: %s lacks %v, acknowledged at %d of %s; its log is [%d, %d)", v.source, x, x.offset, log.partition, v.start, v.end)
 		}

@@ -25,6 +25,7 @@ type swarmClient struct {
 	round func(*swarmClient) // performs one unit of work, such as a transaction, and then calls scheduleRound
 
 	topic     *metadata.Topic // the topic in use; if it is deleted, the client abandons its current unit of work
+	log       *logModel       // the partition of the latest Produce or Fetch request
 	lastRound bool
 	finished  bool
 	request   string // the name of the last request attempted, for diagnostics
@@ -85,6 +86,10 @@ func call[T any](c *swarmClient, q request[T], then func(T)) {
 			then(result)
 		case isRetriable(err):
 			w.runAfter(between(c.rng, 50*time.Millisecond, 400*time.Millisecond), func() { call(c, q, then) })
+		case c.log != nil && c.log.lossAllowed:
+			// The client's offset or sequence number may lie in the lost part of the log.
+			w.tracef("%s gives up after an unclean election: %v", c.name, err)
+			c.finished = true
 		default:
 			w.checks.violation("fatal error in %s: %s: %v", q.name, c.name, err)
 		}

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -36,12 +37,45 @@ const (
 	delayedRequests    = "delayed-requests"
 	duplicatedRequests = "duplicated-requests"
 	separateController = "separate-controller"
+	clusterRestart     = "cluster-restart"
+	lateBroker         = "late-broker"
+	offlineDamage      = "offline-damage"
+	offlineRepair      = "repair"
+	uncleanElection    = "unclean-election"
+	slowReplicaWork    = "slow-replica-work"
+	gracefulStop       = "graceful-stop"
+	reassignment       = "reassignment"
+	operatorCommands   = "operator-commands"
+	diskErrors         = "disk-errors"
+	crashPoints        = "crash-points"
+	oldBackups         = "old-backups"
 )
 
 var swarmFeatures = []string{
 	compaction, tombstoneExpiry, retention, deleteRecords, tinySegments, idempotence, transactions, rejectedBatches, deferredFlush, topicMinISR,
 	addedPartitions, recreatedTopic, longOutage, powerFailure, replacedDisk, bitFlip, networkFaults, slowLink, delayedRequests, duplicatedRequests,
-	separateController,
+	separateController, clusterRestart, lateBroker, offlineDamage, offlineRepair, uncleanElection,
+	slowReplicaWork, gracefulStop, reassignment, operatorCommands, diskErrors, crashPoints, oldBackups,
+}
+
+// restartPercents is how often an even seed enables each feature. Some bugs need five of these at
+// once, which equal chances would combine in few seeds.
+var restartPercents = map[string]int{
+	clusterRestart: 100, offlineDamage: 80, offlineRepair: 70, slowReplicaWork: 70, deferredFlush: 55,
+	uncleanElection: 35, lateBroker: 30, gracefulStop: 30, reassignment: 30, crashPoints: 30,
+}
+
+// featurePercent returns the chance that a seed enables a feature.
+func featurePercent(seed uint64, feature string) int {
+	if seed%2 == 0 {
+		return cmp.Or(restartPercents[feature], 15)
+	}
+	switch feature {
+	case slowLink, recreatedTopic, retention, clusterRestart, uncleanElection, diskErrors:
+		// These hold up writes or delete records, which leaves the final checks less to verify.
+		return 25
+	}
+	return 45
 }
 
 const (
@@ -57,13 +91,7 @@ func SwarmConfig(seed uint64) Config {
 	c := Config{Seed: seed, Brokers: swarmReplicas, Controller: "quorum", Length: swarmLength}
 	for len(c.Features) == 0 {
 		for _, f := range swarmFeatures {
-			percent := 45
-			// Pick slow links, topic recreation and retention less often. Each slows writes or deletes records, which leaves
-			// the final checks less data to verify.
-			if f == slowLink || f == recreatedTopic || f == retention {
-				percent = 25
-			}
-			if rng.IntN(100) < percent {
+			if rng.IntN(100) < featurePercent(seed, f) {
 				c.Features = append(c.Features, f)
 			}
 		}
@@ -115,11 +143,15 @@ func (c Config) topicSettings() topic.Settings {
 	if c.has(deferredFlush) {
 		set[[]string{"flush.messages", "flush.ms"}[rng.IntN(2)]] = []string{"10", "5000"}[rng.IntN(2)]
 	}
+	if c.has(uncleanElection) {
+		set["unclean.leader.election.enable"] = "true"
+	}
 	if c.has(topicMinISR) {
 		// Use min.insync.replicas=1, unless this run's faults can destroy a replica's data. Acknowledged records then need
 		// more than one copy.
 		set["min.insync.replicas"] = "1"
-		if c.has(replacedDisk) || c.has(bitFlip) || c.has(deferredFlush) && c.has(powerFailure) {
+		losesUnsynced := c.has(deferredFlush) && (c.has(powerFailure) || c.has(diskErrors))
+		if losesUnsynced || c.has(replacedDisk) || c.has(bitFlip) || c.has(offlineDamage) {
 			set["min.insync.replicas"] = "3"
 		}
 	}
@@ -178,6 +210,7 @@ func planSwarm(c Config, rng *rand.Rand) []Step {
 	repeat(deleteRecords, 4, func(at time.Duration) { add(at, "delete records", 0) })
 	repeat(addedPartitions, 2, func(at time.Duration) { add(at, "add partition", 0) })
 	repeat(recreatedTopic, 2, func(at time.Duration) { add(at*2/3, "recreate topic", 0) })
+	steps = planOutages(c, steps, victim)
 	return slices.DeleteFunc(steps, func(s Step) bool { return s.At >= c.Length }) // drop steps that fall after fault injection has ended
 }
 

@@ -13,14 +13,14 @@ import (
 	"logbook/engine/sim"
 )
 
-var swarmSeeds = flag.Int("swarm", 0, "seeds of TestSwarm; 0 is 12, or 100 with the exhaustive tag")
+var swarmSeeds = flag.Int("swarm", 0, "seeds of TestSwarm; 0 is 12, or 2000 with the exhaustive tag")
 
 func TestSwarm(t *testing.T) {
 	n := 12
 	if *swarmSeeds > 0 {
 		n = *swarmSeeds
 	} else if testmode.Exhaustive {
-		n = 100
+		n = 2000
 	}
 	report, err := sim.RunSwarm(*first, n, nil)
 	require.NoError(t, err)

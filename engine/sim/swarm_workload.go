@@ -143,6 +143,7 @@ func (c *swarmClient) acknowledge(writes []*keyedWrite, offset int64) {
 // produce writes a batch.
 func (p *swarmProducer) produce(c *swarmClient, log *logModel, txn *txnModel, then func()) {
 	s, used, id := c.swarm, c.topic, p.id
+	c.log = log
 	encoding := record.Encoding{Timestamp: s.w.now, Transactional: txn != nil}
 	writes := c.newWrites(log, txn, p.topic != nil)
 	if p.topic != nil {
@@ -249,12 +250,13 @@ func (r *swarmConsumer) consume(c *swarmClient) {
 }
 
 func (r *swarmConsumer) fetch(c *swarmClient, log *logModel, then func()) {
+	c.log = log
 	from := log.consumed
 	call(c, request[service.Fetched]{name: "Fetch", to: c.leaderOf(log.partition), send: func(b *service.Service, reply func(service.Fetched, error)) {
 		q := service.FetchPartition{Partition: log.partition, Offset: from, MaxBytes: 1 << 14, Committed: true, LeaderEpoch: log.leaderEpoch}
 		b.Fetch(service.Fetch{Partitions: []service.FetchPartition{q}}, func(all []service.Fetched) {
 			f := all[0]
-			if f.Err != nil && from < f.Look.LogStartOffset {
+			if f.Err != nil && (from < f.Look.LogStartOffset || log.lossAllowed && from > 0) {
 				f = service.Fetched{Format: record.V2, Next: f.Look.LogStartOffset}
 			}
 			reply(f, f.Err)

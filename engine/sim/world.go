@@ -38,6 +38,7 @@ type world struct {
 	replyLossPercent   int // percentage of the group coordinator's responses dropped
 	corrupted          int // ID of the only broker that RotNext faults may corrupt; 0 until the first one picks it
 
+	swarm    *swarm // nil until a swarm test starts its workload
 	clients  *clients
 	txns     *txnChecker // nil unless the workload includes transactions
 	checks   *checker
@@ -391,6 +392,7 @@ func (w *world) endFaults() {
 	}
 	for _, b := range w.brokers {
 		b.failing, b.full = false, false
+		b.crashPoints = nil
 		if b.paused {
 			b.resume()
 		}
