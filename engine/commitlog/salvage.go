@@ -37,7 +37,8 @@ type segmentPlan struct {
 	patch      segmentPatch
 	changed    bool // the file must be rewritten
 
-	suspectAt int64 // byte position of a batch to drop because its offsets overlap those of the previous batch
+	suspectAt   int64 // byte position of a batch to drop because its offsets overlap those of the previous batch
+	unconfirmed int64 // offsets in the intact batches that the last search skipped; see confirmsBaseOffset
 }
 
 // planSegment scans one segment and plans its repair. The segment should hold the offsets [base, bound).
@@ -208,6 +209,16 @@ func (s *salvager) skipCorruption(p *segmentPlan, file vfs.File, at int64) (int6
 			}
 			return resume, s.replaceLost(p, f.BaseOffset)
 		}
+		if f == nil && torn && p.unconfirmed > 0 {
+			if torn, err = s.mayBeTorn(p, file, at, used, used); err != nil {
+				return -1, err
+			}
+			if !torn {
+				// These records may have been acknowledged. The corrupt batch held at least one more.
+				s.addProblem("%s at byte %d: corrupt bytes, and then batches whose offsets nothing confirms", p.name, at)
+				return -1, s.replaceLost(p, p.next+1+p.unconfirmed)
+			}
+		}
 	}
 	closed := !p.active
 	if closed && p.next != p.bound && !s.mayEndInGap(p, at) {
@@ -320,7 +331,7 @@ func readIntactFrame(sc *scanner) (*record.Frame, error) {
 // of the corrupt record, or through the index.
 func (s *salvager) findNextFrame(p *segmentPlan, file vfs.File, corruptAt int64) (int64, *record.Frame, error) {
 	if s.Format == record.V2 {
-		return s.findNextBatch(file, p.fileSize, max(corruptAt, p.suspectAt), p.next, p.bound)
+		return s.findConfirmedBatch(p, file, corruptAt)
 	}
 	var candidates []indexEntry
 	sc := scanner{window: pointWindow}
@@ -377,6 +388,59 @@ func (s *salvager) findNextBatch(file vfs.File, size, corruptAt, next, to int64)
 		}
 	}
 	return 0, nil, nil
+}
+
+// findConfirmedBatch is like findNextBatch, but skips batches whose base offset may be corrupt.
+func (s *salvager) findConfirmedBatch(p *segmentPlan, file vfs.File, corruptAt int64) (int64, *record.Frame, error) {
+	p.unconfirmed = 0
+	for after := max(corruptAt, p.suspectAt); ; {
+		at, f, err := s.findNextBatch(file, p.fileSize, after, p.next, p.bound)
+		if f == nil {
+			return 0, nil, err
+		}
+
+		confirmed, err := s.confirmsBaseOffset(p, file, corruptAt, at, f)
+		if err != nil {
+			return 0, nil, err
+		}
+		if confirmed {
+			return at, f, nil
+		}
+
+		p.unconfirmed += f.NextOffset() - f.BaseOffset
+		after = at + int64(len(f.Bytes)) - 1
+	}
+}
+
+// confirmsBaseOffset reports whether something else in the segment agrees with the base offset of
+// batch f, which no checksum covers. The bytes [corruptAt, at) before f are corrupt.
+func (s *salvager) confirmsBaseOffset(
+	p *segmentPlan, file vfs.File, corruptAt, at int64, f *record.Frame,
+) (bool, error) {
+	// Kafka's compaction leaves offset gaps, so in its logs only an upper bound can be checked.
+	endsAt := func(offset int64) bool {
+		return f.NextOffset() == offset || s.adopted && f.NextOffset() < offset
+	}
+
+	end := at + int64(len(f.Bytes))
+	switch {
+	case at < p.synced.position && f.NextOffset() > p.synced.next:
+		return false, nil
+	case end == p.synced.position:
+		return endsAt(p.synced.next), nil
+	case end == p.fileSize && endsAt(p.bound):
+		return true, nil
+	}
+
+	following, err := readRawHeader(file, end)
+	if err != nil {
+		return false, err
+	}
+	if endsAt(following.baseOffset) {
+		return true, nil
+	}
+
+	return spansOffsets(file, corruptAt, at, f.BaseOffset-p.next)
 }
 
 // hasValidEpoch reports whether f's leader epoch matches the epoch history in the checkpoint. It returns true if no

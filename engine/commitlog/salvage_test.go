@@ -57,3 +57,55 @@ func TestRepairReportsLossInCompactedLog(t *testing.T) {
 		}
 	}
 }
+
+// One batch is corrupt, and so is the base offset of the next, which no checksum covers.
+func TestRepairDoesNotTrustUnconfirmedBaseOffset(t *testing.T) {
+	const batches = 8
+	for _, state := range []string{"closed", "killed", "no mark", "rolled"} {
+		live := vfs.NewMem()
+		l, err := commitlog.Open("log", commitlog.Options{FS: live, SegmentBytes: 2000})
+		require.NoError(t, err)
+		for i := range batches {
+			_, err := l.Append(
+				record.Record{Value: fmt.Appendf(nil, "%02d", 2*i)},
+				record.Record{Value: fmt.Appendf(nil, "%02d", 2*i+1)})
+			require.NoError(t, err)
+		}
+		first, err := l.ReadChunk(0, 2, 1000)
+		require.NoError(t, err)
+		size := len(first.Frames)
+
+		if state == "rolled" {
+			_, err := l.Roll(time.Nanosecond)
+			require.NoError(t, err)
+		}
+		if state != "killed" {
+			require.NoError(t, l.Close())
+		}
+		if state == "no mark" {
+			require.NoError(t, live.Remove("log/mark"))
+		}
+
+		for batch := 1; batch < batches; batch++ {
+			for _, bit := range []int{0, 1, 2, 3, 16, 40} {
+				what := fmt.Sprintf("%s, batch %d, bit %d", state, batch, bit)
+				m := live.Kill()
+				m.Edit("log/"+commitlog.SegmentName(0)+".log", func(b []byte) []byte {
+					b[batch*size-2] ^= 1
+					b[batch*size+7-bit/8] ^= 1 << (bit % 8)
+					return b
+				})
+
+				want := map[int64]string{}
+				for offset := range 2 * batches {
+					if offset/2 != batch && offset/2 != batch-1 {
+						want[int64(offset)] = fmt.Sprintf("%02d", offset)
+					}
+				}
+				repaired := repair(t, m, what)
+				assert.Equal(t, want, readValues(t, repaired), what)
+				assert.LessOrEqual(t, repaired.EndOffset(), int64(2*batches), what)
+			}
+		}
+	}
+}
