@@ -375,6 +375,10 @@ func (d *replicaDriver) readForFollower(reply replica.Message, maxBytes int) (ch
 
 func (d *replicaDriver) sendDigests(e replica.SendDigests) {
 	m := e.Message
+	if d.repaired.Load() {
+		d.sendReadError(m, errRepaired) // the follower would truncate its log at the first gap
+		return
+	}
 	if m.Offset < m.LogEndOffset {
 		digests, err := d.log.FrameDigests(m.Offset, e.Max)
 		if err != nil {

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"container/list"
 	"fmt"
 	"maps"
@@ -243,7 +244,9 @@ func (d *replicaDriver) checkProducer(a *pendingAppend) error {
 	}
 	old, err := d.producers.checkBatch(d.partition, b)
 	if err != nil {
-		return err
+		// A leader with a failed disk may not know that it was replaced, and that the producer has
+		// moved on. The disk error makes the producer retry, where err would stop it.
+		return cmp.Or(d.log.Usable(), err)
 	}
 	if old != nil {
 		a.duplicate, a.original, a.stored = true, old.append, old.at

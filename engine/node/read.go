@@ -2,6 +2,7 @@ package node
 
 import (
 	"cmp"
+	"errors"
 	"iter"
 	"maps"
 	"slices"
@@ -237,8 +238,8 @@ func (n *Node) FrameDigests(p Partition, from int64, max int) ([]commitlog.Frame
 	return digests, d.checkCorruption(err)
 }
 
-// Records iterates from the given offset until it reaches the high watermark. A record is valid only until the next
-// iteration. It yields an error if this node is not the leader, the replica is offline or the log cannot be read.
+// Records iterates from the given offset until it reaches the high watermark.
+// It yields an error if this node is not the leader, the replica is offline or the log cannot be read.
 func (n *Node) Records(p Partition, from int64) iter.Seq2[record.Record, error] {
 	return func(yield func(record.Record, error) bool) {
 		d, _, err := n.snapshot(p, false)
@@ -312,6 +313,9 @@ func (n *Node) lookupUsable(p Partition) (*replicaDriver, error) {
 	d, err := n.lookupOpen(p)
 	if err == nil {
 		err = d.log.Usable()
+		if _, failed := errors.AsType[*commitlog.PoisonedError](err); failed {
+			n.scheduleReopen() // if background work hit the error, no append may follow to report it
+		}
 	}
 	if err == nil {
 		if corruption := d.corruption.Load(); corruption != nil {

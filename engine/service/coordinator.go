@@ -134,12 +134,15 @@ func (c Config) coordinatorConfig(s *Service) coordinator.Config {
 // coordinatorHost adapts a Service to the coordinator.Host interface.
 type coordinatorHost struct{ *Service }
 
-func (h coordinatorHost) Members() []BrokerID      { return h.view.Load().brokers }
-func (h coordinatorHost) Leased(p Partition) error { return h.checkLease(p) }
-func (h coordinatorHost) Closed() bool             { return h.isClosed() }
-func (h coordinatorHost) Run(f func()) bool        { return h.runAsync(f) }
-func (h coordinatorHost) Work(f func())            { h.runAlways(f) }
-func (h coordinatorHost) Fail(err error) error     { return h.wrapError(err) }
+func (h coordinatorHost) Members() []BrokerID  { return h.view.Load().brokers }
+func (h coordinatorHost) Closed() bool         { return h.isClosed() }
+func (h coordinatorHost) Run(f func()) bool    { return h.runAsync(f) }
+func (h coordinatorHost) Work(f func())        { h.runAlways(f) }
+func (h coordinatorHost) Fail(err error) error { return h.wrapError(err) }
+
+func (h coordinatorHost) Leased(p Partition) error {
+	return cmp.Or(h.checkLease(p), h.checkLogEndKnown(p))
+}
 
 func (h coordinatorHost) HasLegacyPeer() bool {
 	return slices.ContainsFunc(h.Members(), func(id BrokerID) bool {
