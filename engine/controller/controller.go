@@ -152,7 +152,7 @@ type (
 	}
 	// Remake asks the broker to give a replica an empty log, which then replicates from the leader. Any old files are
 	// moved aside. The controller requests this for a replica that is corrupt, missing or newly added by a reassignment,
-	// and only if the leader has all committed records.
+	// and only if the leader has all committed records. The broker keeps its files unless that leader answers.
 	Remake struct {
 		Partition  Partition
 		Assignment replica.Assignment

@@ -14,16 +14,16 @@ import (
 //	event                              leader                          ISR                     function
 //	broker starts, stops or times out  another ISR member, else an     without the broker      RegisterBroker, FenceBroker
 //	                                   eligible replica, else none
-//	broker's heartbeats resume         the broker, if there was none   unchanged               UnfenceBroker
+//	broker's heartbeats resume         the broker, if there was none   without fenced brokers  UnfenceBroker
 //	follower lags or catches up        unchanged                       as the leader proposes  ChangeISR
 //	replica is corrupt                 another replica, if possible    without the replica     GiveUpReplicas
 //	eligible replica is available      that replica                    at least the leader     ElectEligible
-//	only out-of-sync replicas remain   one of them, if the topic sets  only the leader         ElectUnclean
+//	only out-of-sync replicas remain   one of them, if the topic sets  only the leader         ElectRecovered
 //	                                   unclean.leader.election.enable
 //	periodically                       preferred leader, if in sync    unchanged               Balance
 //
-// A replica whose removal leaves the ISR below min.insync.replicas remains eligible to lead (KIP-966). If all such
-// replicas may have lost unsynced records, the active controller compares their logs (quorum/unclean_recovery.go).
+// A replica whose removal leaves the ISR below min.insync.replicas remains eligible to lead (KIP-966). Before it
+// elects one that may lack records, the active controller compares the logs (quorum/unclean_recovery.go).
 //
 // The parameter defaultMinISR is min.insync.replicas for topics that do not set it.
 
@@ -92,9 +92,6 @@ func fencingRecords(image *metadata.Image, r metadata.BrokerRecord, defaultMinIS
 		}
 		if !changed {
 			continue
-		}
-		if next.Leader == replica.None && image.Topic(p.Topic).Settings.Unclean() {
-			next = electUnclean(image, next, r.ID)
 		}
 		out = append(out, assignmentRecord(image, p, next))
 	}
@@ -189,7 +186,8 @@ func withUncleanLeader(a replica.Assignment, id replica.BrokerID) replica.Assign
 	return a
 }
 
-// ElectUnclean elects leaders for a topic's leaderless partitions if it sets unclean.leader.election.enable.
+// ElectUnclean elects leaders for a topic's leaderless partitions if it sets unclean.leader.election.enable. It
+// picks any unfenced replica. Package quorum compares the replicas' logs instead, and calls [ElectRecovered].
 func ElectUnclean(image *metadata.Image, name string) ([]metadata.Record, error) {
 	t := image.Topic(name)
 	if t == nil || !t.Settings.Unclean() {
@@ -212,8 +210,8 @@ func ElectUnclean(image *metadata.Image, name string) ([]metadata.Record, error)
 }
 
 // UnfenceBroker unfences a broker, and elects it in the leaderless partitions that it may lead. The unusable list
-// names its corrupt or missing replicas. These do not count as eligible leader replicas (KIP-966), but can still be
-// elected from the ISR or in an unclean election.
+// names its corrupt or missing replicas. Such a replica is elected only if no other one has every committed record,
+// so that it serves what it still can.
 func UnfenceBroker(image *metadata.Image, id replica.BrokerID, unusable []Partition, defaultMinISR int) ([]metadata.Record, error) {
 	r, known := image.Broker(id)
 	if !known || !r.Fenced {
@@ -225,26 +223,37 @@ func UnfenceBroker(image *metadata.Image, id replica.BrokerID, unusable []Partit
 		isUnusable[p] = true
 	}
 	for p, a := range image.Assignments() {
-		inSync := slices.Contains(a.ISR, id)
-		eligible := slices.Contains(a.Eligible, id) && !isUnusable[p]
-		may := inSync || eligible || (image.Topic(p.Topic).Settings.Unclean() && slices.Contains(a.Replicas, id))
-		if a.Leader != replica.None || !may || slices.Contains(a.Restarted, id) {
+		candidates := slices.Concat(a.ISR, a.Eligible)
+		if a.Leader != replica.None || !slices.Contains(candidates, id) || slices.Contains(a.Restarted, id) {
 			continue
 		}
-		next, err := withLeader(a, id)
+		if isUnusable[p] && len(candidates)+len(a.Restarted) > 1 {
+			continue
+		}
+		elected, err := electCandidate(image, p, id, defaultMinISR)
 		if err != nil {
 			return nil, err
 		}
-		switch {
-		case inSync:
-		case eligible:
-			next = shrinkISR(next, replica.None, partitionMinISR(image, p, defaultMinISR))
-		default:
-			next = withUncleanLeader(next, id)
-		}
-		out = append(out, assignmentRecord(image, p, next))
+		out = append(out, elected)
 	}
 	return out, nil
+}
+
+// electCandidate makes an in-sync or eligible replica the leader of a leaderless partition. The ISR
+// members that are fenced or may have lost records leave the ISR.
+func electCandidate(image *metadata.Image, p Partition, id replica.BrokerID, defaultMinISR int) (metadata.Record, error) {
+	a, _ := image.Assignment(p)
+	next, err := withLeader(a, id)
+	if err != nil {
+		return metadata.Record{}, err
+	}
+
+	next.Eligible = slices.Concat(a.ISR, a.Eligible)
+	next.ISR = slices.DeleteFunc(next.ISR, func(o replica.BrokerID) bool {
+		return o != id && (!image.Usable(o) || slices.Contains(a.Restarted, o))
+	})
+	next = shrinkISR(next, replica.None, partitionMinISR(image, p, defaultMinISR))
+	return assignmentRecord(image, p, next), nil
 }
 
 // withLeader returns a copy of the assignment with the given leader, and with its leader epoch and version
@@ -330,11 +339,11 @@ func ElectEligible(image *metadata.Image, isUnusable func(replica.BrokerID, Part
 		if id == replica.None {
 			continue
 		}
-		next, err := withLeader(a, id)
+		elected, err := electCandidate(image, p, id, defaultMinISR)
 		if err != nil {
 			return nil, err
 		}
-		out = append(out, assignmentRecord(image, p, shrinkISR(next, replica.None, partitionMinISR(image, p, defaultMinISR))))
+		out = append(out, elected)
 	}
 	return out, nil
 }

@@ -115,6 +115,8 @@ type (
 		// Role and Rack are the broker's process role and rack, which the controller stores when it registers the broker.
 		Role metadata.Role `json:"role,omitempty"`
 		Rack string        `json:"rack,omitempty"`
+		// Damaged lists the unusable replicas that the broker must replace with a copy from the leader.
+		Damaged []Partition `json:"damaged,omitempty"`
 	}
 	// BrokerHeartbeatAck grants a broker a lease, the right to lead partitions for a limited time. The controller sends
 	// it only after a majority has confirmed that it was still the active controller when the heartbeat arrived.
@@ -134,6 +136,7 @@ type (
 		LogEndOffset   int64  `json:"log_end"`
 		LastEpoch      int32  `json:"last_epoch"`
 		Err            string `json:"error,omitempty"`
+		Repaired       bool   `json:"repaired,omitempty"` // a repair has left gaps in the log
 	}
 	// AskDigests requests a hash of each batch in a range of a replica's log, so that replicas can be compared without
 	// transferring records.

@@ -332,7 +332,7 @@ func (r *Replica) handleRefused(m Message) {
 		switch {
 		case r.log.LogStartOffset == r.log.LogEndOffset:
 			r.resetLog(m.Offset)
-		case r.mayTruncate() && !slices.Contains(r.assignment.ISR, r.cfg.ID) && !slices.Contains(r.assignment.Eligible, r.cfg.ID):
+		case r.mayTruncate() && !r.assignment.isElectable(r.cfg.ID):
 			// The fetch offset is in the middle of one of the leader's batches, which compaction in Logbook 1.0 and 1.1 can
 			// cause. Discard the local log and replicate it again.
 			r.resetLog(m.LogStartOffset)

@@ -37,6 +37,11 @@ func (a Assignment) Clone() Assignment {
 // hasEligibleLeaders reports whether a replica outside the ISR may be elected.
 func (a Assignment) hasEligibleLeaders() bool { return len(a.Eligible)+len(a.Restarted) > 0 }
 
+// isElectable reports whether the controller counts on a replica for the committed records.
+func (a Assignment) isElectable(id BrokerID) bool {
+	return slices.Contains(slices.Concat(a.ISR, a.Eligible, a.Restarted), id)
+}
+
 // Wanted returns how many replicas the partition should have. During a reassignment, that is the size of the target
 // replica set.
 func (a Assignment) Wanted() int {

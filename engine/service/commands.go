@@ -34,6 +34,11 @@ type MoveTo struct {
 	Brokers   []BrokerID `json:"brokers"`
 }
 
+// elector is a controller that examines the replicas' logs in an administrator's election.
+type elector interface {
+	Elect(now time.Time, id uint64, e controller.Election) []controller.Effect
+}
+
 // applyTo passes the command to the controller's state machine.
 func (c Command) applyTo(m controller.Machine, now time.Time, id uint64) []controller.Effect {
 	switch {
@@ -58,6 +63,9 @@ func (c Command) applyTo(m controller.Machine, now time.Time, id uint64) []contr
 	case c.ChangeMember != nil:
 		return m.ChangeMember(now, id, *c.ChangeMember)
 	case c.Elect != nil:
+		if e, ok := m.(elector); ok {
+			return e.Elect(now, id, *c.Elect)
+		}
 		return m.Change(now, id, c.Elect.Records)
 	case c.AdoptTopic != nil:
 		return m.Change(now, id, c.AdoptTopic.Records)

@@ -134,3 +134,27 @@ func (s *Service) logOrphanedTopics(image *metadata.Image) {
 		}
 	}
 }
+
+// removePredecessors deletes the logs of deleted topics whose names are in use again. A crash leaves
+// them behind if the broker has stored both changes but not yet removed the files. Their leader
+// epochs are lower than any of the new topic.
+func (s *Service) removePredecessors(image *metadata.Image) error {
+	if !s.cfg.kind.Mends {
+		return nil // nothing would create the new topic's log
+	}
+
+	for _, p := range image.ReplicasOn(s.cfg.ID) {
+		a, _ := image.Assignment(p)
+		first := image.Topic(p.Topic).Epoch
+		log := s.node.Report(p)
+		if first == 0 || log.LogEndOffset == 0 || log.LastEpoch >= first || s.isElectable(a) {
+			continue
+		}
+
+		if err := s.node.Remove(p); err != nil {
+			return fmt.Errorf("service: removing the log of an earlier topic from %s: %w", p, err)
+		}
+		s.node.OpenReplicas(p)
+	}
+	return nil
+}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"logbook/engine/controller"
+	"logbook/engine/internal/fault"
 	"logbook/engine/node"
 	"logbook/engine/replica"
 )
@@ -45,7 +46,7 @@ func (s *Service) applyEffects(effects []controller.Effect) {
 				}
 			})
 		case controller.Remake:
-			s.replicas.Do([]Partition{e.Partition}, func() { s.recreateReplica(e.Partition, e.Assignment) })
+			s.replaceReplica(e.Partition, e.Assignment)
 		case controller.Lease:
 			s.lease.Store(&e.Until)
 			if e.Until.After(s.livenessNow()) {
@@ -98,11 +99,44 @@ func (s *Service) persist(e controller.Persist) error {
 	return s.store.Append(e.Records)
 }
 
+// replaceReplica queues the replacement of a replica. One that has files keeps them until the leader
+// has answered, because the metadata may name a leader that is down. If the leader does not, the
+// controller repeats its request. It runs on the controller's event loop.
+func (s *Service) replaceReplica(p Partition, a replica.Assignment) {
+	queue := func(a replica.Assignment) {
+		s.replicas.Do([]Partition{p}, func() { s.recreateReplica(p, a) })
+	}
+	if !s.node.Has(p) || fault.Is[*node.MissingReplicaError](s.Problem(p)) {
+		queue(a)
+		return
+	}
+	if a.Leader == replica.None {
+		return
+	}
+
+	s.requestReports(a.Leader, []Partition{p}, func(reports []ReplicaReport, err error) {
+		if err != nil || reports[0].Role != replica.Leader || !reports[0].Usable {
+			return
+		}
+		s.control.Do(func() {
+			now, _ := s.Image().Assignment(p)
+			if reports[0].LeaderEpoch == a.LeaderEpoch && now.LeaderEpoch == a.LeaderEpoch {
+				queue(now)
+			}
+		})
+	})
+}
+
 // recreateReplica replaces a corrupt or missing replica with an empty one, which then replicates from the leader.
 func (s *Service) recreateReplica(p Partition, a replica.Assignment) {
-	if s.Image().Check(p) != nil {
+	now, exists := s.Image().Assignment(p)
+	if !exists {
 		return // the topic was deleted meanwhile
 	}
+	if s.node.Has(p) && (now.LeaderEpoch != a.LeaderEpoch || s.isElectable(now)) {
+		return // the decision went stale in the queue, and the controller will make a new one
+	}
+
 	err := s.node.Remake(p)
 	if errors.Is(err, node.ErrClosed) {
 		return
@@ -112,6 +146,11 @@ func (s *Service) recreateReplica(p Partition, a replica.Assignment) {
 		return
 	}
 	s.node.Assign(p, a)
+}
+
+// isElectable reports whether the controller counts on this broker for a partition's records.
+func (s *Service) isElectable(a replica.Assignment) bool {
+	return slices.Contains(slices.Concat(a.ISR, a.Eligible, a.Restarted), s.cfg.ID)
 }
 
 func toPartitions(name string, ids []int) []Partition {

@@ -1,7 +1,11 @@
 package service
 
 import (
+	"cmp"
+	"slices"
+
 	"logbook/engine/controller"
+	"logbook/engine/replica"
 	"logbook/engine/topic"
 )
 
@@ -35,7 +39,34 @@ func (s *Service) CatchUp(p Partition, done func(error)) {
 //
 // Errors: NotLeader (this broker has no replica), Damaged (corrupt log), Unavailable.
 func (s *Service) Recover(p Partition, done func(error)) {
+	// Replicas compact independently, so a comparison would take committed records for divergent ones
+	// and truncate them. Under this controller a follower recovers by its leader epochs.
+	t := s.Image().Topic(p.Topic)
+	if s.cfg.kind.Mends && t != nil && s.topicConfig(t).Compact && s.isHealthyFollower(p) {
+		s.awaitISR(p, done)
+		return
+	}
 	s.runAlways(func() { s.node.Recover(p, func(err error) { done(s.wrapError(err)) }) })
+}
+
+func (s *Service) isHealthyFollower(p Partition) bool {
+	status, err := s.node.Status(p)
+	return err == nil && status.Role == replica.Follower && s.node.Usable(p)
+}
+
+// awaitISR calls done once the local follower is in the ISR, or has stopped replicating.
+func (s *Service) awaitISR(p Partition, done func(error)) {
+	status, err := s.node.Status(p)
+	switch {
+	case err != nil || status.Problem != nil:
+		done(s.wrapError(cmp.Or(err, status.Problem)))
+	case slices.Contains(status.Assignment.ISR, s.cfg.ID):
+		done(nil)
+	case !s.isHealthyFollower(p):
+		done(unavailable("broker %d has stopped replicating %s; try again", s.cfg.ID, p))
+	default:
+		s.after(s.cfg.HealthEvery, func() { s.awaitISR(p, done) })
+	}
 }
 
 // ErrNotMoving is returned when there is no reassignment to cancel.

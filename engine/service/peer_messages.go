@@ -197,12 +197,7 @@ func (s *Service) receiveController(from BrokerID, m controller.Message) {
 	}
 	switch q := m.(type) {
 	case controller.AskReport:
-		r := s.node.Report(q.Partition)
-		reply := controller.ReportReply{ID: q.ID, LogStartOffset: r.LogStartOffset, LogEndOffset: r.LogEndOffset, LastEpoch: r.LastEpoch}
-		if r.Err != nil {
-			reply.Err = r.Err.Error()
-		}
-		answer(reply)
+		answer(s.reportLog(q))
 	case controller.AskDigests:
 		s.runAlways(func() {
 			digests, err := s.node.FrameDigests(q.Partition, q.From, min(max(q.Max, 1), maxDigests))
@@ -214,6 +209,28 @@ func (s *Service) receiveController(from BrokerID, m controller.Message) {
 		})
 	default:
 		s.stepController(func(now time.Time) []controller.Effect { return s.controller.Step(now, from, m) })
+	}
+}
+
+// reportLog describes the local replica for an election, or for a follower that has lost records.
+func (s *Service) reportLog(q controller.AskReport) controller.ReportReply {
+	p := q.Partition
+	if s.cfg.kind.Mends && s.replicas.Pending(p) {
+		return controller.ReportReply{ID: q.ID, Err: "the replica is about to be replaced"}
+	}
+
+	r := s.node.Report(p)
+	if r.Err != nil {
+		status, _ := s.node.Status(p) // zero unless the log is open
+		return controller.ReportReply{ID: q.ID, LogEndOffset: status.LogEndOffset, Err: r.Err.Error()}
+	}
+
+	return controller.ReportReply{
+		ID:             q.ID,
+		LogStartOffset: r.LogStartOffset,
+		LogEndOffset:   r.LogEndOffset,
+		LastEpoch:      r.LastEpoch,
+		Repaired:       !s.node.Usable(p),
 	}
 }
 

@@ -169,6 +169,9 @@ func Open(cfg Config) (*Service, error) {
 			s.logger.Error("cannot remove the leftover files of a deleted topic", "topic", name, "error", err)
 		}
 	}
+	if err := s.removePredecessors(image); err != nil {
+		return nil, errors.Join(err, s.node.Close(), s.store.Close())
+	}
 	s.publishView()
 	return s, nil
 }

@@ -34,7 +34,17 @@ type activeController struct {
 	waiting          []func() // topic commands that wait for all brokers to register; see afterRegistration
 	members          membershipState
 
-	recovering map[controller.Partition]bool // leaderless partitions whose replicas' logs are being compared to elect a leader
+	coldStart    bool                               // this controller was elected as its own broker restarted; see fencing.go
+	brokerEpochs map[replica.BrokerID]uint64        // the highest epoch in each broker's heartbeats to this controller
+	recoveries   map[controller.Partition]*recovery // partitions whose logs must be compared to elect a leader
+}
+
+func (o *activeController) isFenced(id replica.BrokerID) bool { return !o.proposed.Usable(id) }
+
+// hasRestarted reports whether a broker sends heartbeats in an epoch that is not yet registered.
+func (o *activeController) hasRestarted(id replica.BrokerID) bool {
+	r, _ := o.proposed.Broker(id)
+	return o.brokerEpochs[id] > r.Life
 }
 
 // entryPayload is the payload of a Raft entry.
@@ -65,8 +75,10 @@ func (c *Controller) becomeActive(term uint64) {
 		sessions: map[replica.BrokerID]time.Time{}, lostLeadershipAt: map[replica.BrokerID]uint64{},
 		unusable:  map[replica.BrokerID][]controller.Partition{},
 		balanceAt: c.now.Add(balanceSessions * c.sessionTimeout()), reassigning: true, members: membershipState{removed: map[replica.BrokerID]time.Time{}},
-		recovering: map[controller.Partition]bool{},
+		brokerEpochs: map[replica.BrokerID]uint64{},
 	}
+	self, _ := c.image.Broker(c.cfg.ID)
+	o.coldStart = self.Life > 0 && !c.broker.registered
 	c.active = o
 	// Partition leaders may still hold leases from the previous controller, so no broker may be fenced until those
 	// expire. Wait one session timeout, less the election timeout if one has already elapsed. See "Why a lease is safe"
@@ -191,13 +203,18 @@ func (c *Controller) handleBrokerHeartbeat(from replica.BrokerID, q controller.B
 	}
 	// Errors from the metadata changes below can be ignored, because the broker's next heartbeat retries them.
 	ignore := func(error) {}
+	o.brokerEpochs[from] = max(o.brokerEpochs[from], q.Life)
 	if q.Life > r.Life {
+		o.sessions[from] = c.now.Add(c.sessionTimeout())
+		if c.mustDelayRegistration() {
+			return
+		}
+		c.fenceFailed(from)
 		c.proposeChange(func(image *metadata.Image) ([]metadata.Record, error) {
 			r, _ := image.Broker(from)
 			r.Life, r.Role, r.Rack = q.Life, q.Role, q.Rack
 			return controller.RegisterBroker(image, r, c.cfg.MinInSync)
 		}, ignore)
-		o.sessions[from] = c.now.Add(c.sessionTimeout())
 		return
 	}
 	slow := c.isTooSlow(from)
@@ -217,13 +234,14 @@ func (c *Controller) handleBrokerHeartbeat(from replica.BrokerID, q controller.B
 	case slow: // the broker responds too slowly to serve as a leader, so let its session expire
 		return
 	case r.Fenced && q.Fenced:
-		c.proposeChange(func(image *metadata.Image) ([]metadata.Record, error) {
-			return controller.UnfenceBroker(image, from, q.Unusable, c.cfg.MinInSync)
-		}, ignore)
+		c.unfence(from, q.Unusable)
 	}
 	if len(q.Unusable) > 0 {
 		c.proposeChange(func(image *metadata.Image) ([]metadata.Record, error) {
 			return controller.GiveUpReplicas(image, from, q.Unusable, c.cfg.MinInSync)
+		}, ignore)
+		c.proposeChange(func(image *metadata.Image) ([]metadata.Record, error) {
+			return dropRestarted(image, from, q.Damaged), nil
 		}, ignore)
 	}
 	// The broker has not yet learned that it lost a partition leadership. Do not renew its lease, or it would keep acting
@@ -234,6 +252,24 @@ func (c *Controller) handleBrokerHeartbeat(from replica.BrokerID, q controller.B
 	// Ask a Raft majority to confirm that this is still the active controller. Once it has, grantLease acknowledges the
 	// heartbeat.
 	c.node.ReadIndex(c.readContext(from, q))
+}
+
+// dropRestarted takes a broker's damaged replicas off the Restarted lists of partitions that have a
+// leader. They are about to be emptied, so a later election must not count on them.
+func dropRestarted(image *metadata.Image, id replica.BrokerID, damaged []controller.Partition) []metadata.Record {
+	var out []metadata.Record
+	for _, p := range damaged {
+		a, _ := image.Assignment(p)
+		i := slices.Index(a.Restarted, id)
+		if i < 0 || a.Leader == replica.None {
+			continue
+		}
+
+		a.Version++
+		a.Restarted = slices.Delete(slices.Clone(a.Restarted), i, i+1)
+		out = append(out, controller.Assigned(image.Topic(p.Topic).ID, p, a))
+	}
+	return out
 }
 
 // isTooSlow reports whether a broker responds too slowly to lead partitions. A leader holds a lease that each
@@ -286,13 +322,7 @@ func (c *Controller) tickActive() {
 	if o == nil {
 		return
 	}
-	for _, id := range o.proposed.Brokers() {
-		if c.active == o && o.proposed.Usable(id) && c.now.After(o.sessions[id]) {
-			c.proposeChange(func(image *metadata.Image) ([]metadata.Record, error) {
-				return controller.FenceBroker(image, id, c.cfg.MinInSync)
-			}, func(error) {})
-		}
-	}
+	c.fenceFailed(replica.None)
 	c.runWaiting()
 	c.tickMembers()
 	if o.reassigning {
@@ -302,7 +332,7 @@ func (c *Controller) tickActive() {
 	if !c.now.Before(o.electAt) {
 		o.electAt = c.now.Add(c.sessionTimeout() / 2)
 		c.proposeChange(func(image *metadata.Image) ([]metadata.Record, error) {
-			return controller.ElectEligible(image, c.isUnusable, c.cfg.MinInSync)
+			return controller.ElectEligible(image, c.mustNotLead, c.cfg.MinInSync)
 		}, func(error) {})
 		c.recoverPartitions()
 	}

@@ -41,7 +41,7 @@ func (c *Controller) tickBroker() {
 	}
 	b.heartbeatAt = c.now.Add(heartbeatTicks * c.tickInterval())
 	active := c.ControllerID()
-	unusable := c.checkReplicas()
+	unusable, damaged := c.checkReplicas()
 	if active == replica.None {
 		return
 	}
@@ -53,6 +53,7 @@ func (c *Controller) tickBroker() {
 	c.emit(controller.Send{To: active, Message: controller.BrokerHeartbeat{
 		Cluster: c.self.Cluster, Seq: b.seq, Life: c.self.Life, Applied: c.applied,
 		Fenced: b.registered && self.Fenced, Leaving: c.leaving, Unusable: unusable, Role: c.cfg.Role, Rack: c.cfg.Rack,
+		Damaged: damaged,
 	}})
 }
 
@@ -75,8 +76,8 @@ func (c *Controller) extendLease(from replica.BrokerID, q controller.BrokerHeart
 }
 
 // checkReplicas returns the partitions whose local replica has failed or may lack records, and so must not lead or be
-// in the ISR. When it is safe, it also replaces a corrupt or missing log with an empty one, to be replicated again.
-func (c *Controller) checkReplicas() (parts []controller.Partition) {
+// in the ISR. Those that are corrupt, repaired or missing are also listed in damaged, and replaced when that is safe.
+func (c *Controller) checkReplicas() (parts, damaged []controller.Partition) {
 	// Prune the set of replicas that are catching up after data loss: isRefilling removes those that are done or deleted.
 	for p := range c.broker.refills {
 		c.isRefilling(p)
@@ -93,18 +94,20 @@ func (c *Controller) checkReplicas() (parts []controller.Partition) {
 		s, _ := c.cfg.Standing(p)
 		parts = append(parts, p)
 		if a, decided := c.image.Assignment(p); decided && !s.Passing {
+			damaged = append(damaged, p)
 			c.rebuildReplica(p, a)
 		} else {
 			c.startRefillIfUnsynced(p)
 		}
 	}
-	return parts
+	return parts, damaged
 }
 
-// rebuildReplica replaces a replica with an empty one. To protect the last good copy, it acts only if the replica is
-// outside the ISR and another broker is the leader.
+// rebuildReplica replaces a replica with an empty one. To protect the last good copy, it acts only if the replica
+// cannot be elected and another broker is the leader.
 func (c *Controller) rebuildReplica(p controller.Partition, a replica.Assignment) {
-	if !c.broker.registered || a.Leader == replica.None || a.Leader == c.cfg.ID || slices.Contains(a.ISR, c.cfg.ID) || c.now.Before(c.broker.rebuildAfter[p]) {
+	expendable := a.Leader != replica.None && !slices.Contains(candidates(a), c.cfg.ID)
+	if !c.broker.registered || !expendable || c.now.Before(c.broker.rebuildAfter[p]) {
 		return
 	}
 	if c.broker.rebuildAfter == nil {

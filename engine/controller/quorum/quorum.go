@@ -305,6 +305,18 @@ func (c *Controller) sendRequest(
 	c.emit(controller.Send{To: to, Message: request(id)})
 }
 
+// askReport asks a broker where its log ends. ok is false if the broker does not answer.
+func (c *Controller) askReport(
+	to replica.BrokerID, p controller.Partition, done func(log controller.ReportReply, ok bool),
+) {
+	request := func(id uint64) controller.Message { return controller.AskReport{ID: id, Partition: p} }
+	timeout := max(c.sessionTimeout(), c.cfg.ProbeTimeout)
+	c.sendRequest(to, timeout, request, func(reply controller.Message, _ string) {
+		log, ok := reply.(controller.ReportReply)
+		done(log, ok)
+	})
+}
+
 // warnOnce emits a warning, unless the same text was emitted before.
 func (c *Controller) warnOnce(format string, args ...any) {
 	if text := fmt.Sprintf(format, args...); !c.warned[text] {

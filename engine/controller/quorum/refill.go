@@ -72,12 +72,13 @@ func (c *Controller) askRefillTarget(p controller.Partition) {
 		return
 	}
 	r.asking = true
-	request := func(id uint64) controller.Message { return controller.AskReport{ID: id, Partition: p} }
-	c.sendRequest(a.Leader, max(c.sessionTimeout(), c.cfg.ProbeTimeout), request, func(reply controller.Message, _ string) {
+	c.askReport(a.Leader, p, func(log controller.ReportReply, ok bool) {
 		r.asking = false
-		now, _ := c.image.Assignment(p)
-		if report, ok := reply.(controller.ReportReply); ok && report.Err == "" && now.LeaderEpoch == r.epoch {
-			r.target = report.LogEndOffset
+
+		// A corrupt leader knows its log end offset too, and needs a follower to take over.
+		known := ok && (log.Err == "" || log.LogEndOffset > 0)
+		if now, _ := c.image.Assignment(p); known && now.LeaderEpoch == r.epoch {
+			r.target = log.LogEndOffset
 		}
 	})
 }

@@ -35,3 +35,19 @@ func TestStaleProposalDoesNotAddReplicaThatLostRecords(t *testing.T) {
 		})
 	}
 }
+
+func TestFollowerRejoinsCorruptLeader(t *testing.T) {
+	w := newMinISRCluster(t)
+	w.logs = map[replica.BrokerID]controller.ReportReply{
+		1: {LogEndOffset: 89, Err: "corrupt"},
+		2: {LogEndOffset: 89},
+	}
+	w.setFlights("flush.messages", "1000")
+	w.killAndAwaitFenced(2)
+	w.startAndAwaitUnfenced(2)
+	w.runFor(2 * session)
+
+	w.expandISR(flights)
+	w.runFor(session)
+	assert.Contains(t, w.assignment(flights).ISR, replica.BrokerID(2))
+}

@@ -79,12 +79,7 @@ func (c *Controller) ChangeTopic(now time.Time, id uint64, change controller.Top
 		c.changeTopic(change, func(err error) {
 			if err == nil {
 				c.proposeChange(func(image *metadata.Image) ([]metadata.Record, error) {
-					settled, err := controller.Settle(image, change.Name, c.cfg.MinInSync)
-					if err != nil {
-						return nil, err
-					}
-					elected, err := controller.ElectUnclean(image, change.Name)
-					return append(settled, elected...), err
+					return controller.Settle(image, change.Name, c.cfg.MinInSync)
 				}, c.commandDone(id))
 				return
 			}

@@ -1,81 +1,221 @@
 package quorum
 
 import (
-	"cmp"
 	"slices"
+	"time"
 
 	"logbook/engine/controller"
+	"logbook/engine/failure"
+	"logbook/engine/internal/fault"
 	"logbook/engine/metadata"
 	"logbook/engine/replica"
 )
 
-// This file implements unclean recovery (KIP-966). It is needed when all replicas that could lead a partition have
-// restarted, and so may have lost records that were not fsynced. The active controller waits until they are all back,
-// asks the running replicas for their log end offsets, and elects the most complete log. No record is lost if one of
-// the restarted replicas kept its whole log. With unclean.leader.election.enable, the controller does not wait.
+// This file implements unclean recovery (KIP-966), the only way to elect a replica that is not known
+// to have every committed record. The active controller asks the running replicas where their logs
+// end, and elects the most complete one.
+//
+// It normally waits for every candidate. No record is then lost if one of them kept its whole log.
+// An unclean election does without the candidates that are down.
+//
+// Logs are also compared when several candidates return from a restart of the cluster. Each should be
+// complete, but corruption at the end of a log can pass for a torn write, which recovery truncates.
 
-// recoverPartitions elects leaders for partitions that have none because their eligible replicas restarted and may
-// have lost records. It waits until all those replicas are running, unless the topic allows unclean elections, and
-// then picks the most complete log.
+// patienceSessions is how many session timeouts an unclean election waits for a broker to finish
+// registering, or for followers that make no progress in copying a failed leader.
+const patienceSessions = 5
+
+var errElectionPending = fault.New(failure.Unavailable, 0,
+	"quorum: the election is waiting for a broker that is starting or slow to answer; try again")
+
+// recovery is the state of the election for one partition in one leader epoch.
+type recovery struct {
+	epoch     int32
+	comparing bool             // requests to the replicas are in flight
+	waitUntil time.Time        // see patienceSessions
+	copied    int64            // the log end offset of a failed leader's best follower
+	winner    replica.BrokerID // the ISR member or eligible replica with the most complete log
+}
+
+// candidates returns the replicas that had every committed record when they last replicated.
+func candidates(a replica.Assignment) []replica.BrokerID {
+	return slices.Concat(a.ISR, a.Eligible, a.Restarted)
+}
+
+// isContested reports whether a partition has no leader, and several candidates that are in contact.
+func (c *Controller) isContested(a replica.Assignment) bool {
+	if a.Leader != replica.None || !c.active.coldStart {
+		return false
+	}
+	inContact := slices.DeleteFunc(slices.Concat(a.ISR, a.Eligible), func(id replica.BrokerID) bool {
+		return c.now.After(c.active.sessions[id])
+	})
+	return len(inContact) > 1
+}
+
+// mustNotLead reports whether a candidate is unusable, or has yet to win a comparison of logs.
+func (c *Controller) mustNotLead(id replica.BrokerID, p controller.Partition) bool {
+	a, _ := c.active.proposed.Assignment(p)
+	r := c.active.recoveries[p]
+	won := r != nil && r.epoch == a.LeaderEpoch && r.winner == id
+	return c.isContested(a) && !won || c.isUnusable(id, p)
+}
+
+// recoverPartitions starts the elections that need a comparison of logs.
 func (c *Controller) recoverPartitions() {
 	o := c.active
+	previous := o.recoveries
+	o.recoveries = map[controller.Partition]*recovery{}
+
 	for p, a := range o.proposed.Assignments() {
-		if a.Leader != replica.None || len(a.Restarted) == 0 || o.recovering[p] {
+		if !c.needsRecovery(p, a) {
 			continue
 		}
-		incomplete := slices.ContainsFunc(slices.Concat(a.ISR, a.Eligible, a.Restarted), func(id replica.BrokerID) bool { return !o.proposed.Usable(id) })
-		if !incomplete || o.proposed.Topic(p.Topic).Settings.Unclean() {
-			c.compareLogs(p, a, incomplete)
+		r := previous[p]
+		if r == nil || r.epoch != a.LeaderEpoch {
+			r = &recovery{epoch: a.LeaderEpoch, waitUntil: c.patienceDeadline()}
+		}
+		o.recoveries[p] = r
+
+		if !r.comparing {
+			c.compareLogs(p, r, false, func(error) {})
 		}
 	}
 }
 
-// compareLogs asks the running replicas where their logs end, and elects the one with the most complete log. If a
-// replica does not answer, or the metadata of the partition or its brokers changes meanwhile, the election is
-// abandoned and retried later.
-func (c *Controller) compareLogs(p controller.Partition, a replica.Assignment, unclean bool) {
-	o, before := c.active, c.active.proposed
-	running := slices.DeleteFunc(slices.Clone(a.Replicas), func(id replica.BrokerID) bool { return !before.Usable(id) })
-	logs, pending := map[replica.BrokerID]controller.ReportReply{}, len(running)
-	elect := func(image *metadata.Image) ([]metadata.Record, error) {
-		now, _ := image.Assignment(p)
-		stale := now.Version != a.Version || now.LeaderEpoch != a.LeaderEpoch || slices.ContainsFunc(running, func(id replica.BrokerID) bool {
-			was, _ := before.Broker(id)
-			is, _ := image.Broker(id)
-			return was != is
-		})
-		readable := slices.DeleteFunc(slices.Clone(running), func(id replica.BrokerID) bool { return logs[id].Err != "" })
-		// a.Restarted lists the replicas that had every acknowledged record before they restarted. If none of their logs is
-		// readable, the new leader may lack such records, so the election counts as unclean.
-		unproven := !slices.ContainsFunc(a.Restarted, func(id replica.BrokerID) bool { return slices.Contains(readable, id) })
-		if stale || len(logs) < len(running) || len(readable) == 0 || unproven && !image.Topic(p.Topic).Settings.Unclean() {
-			return nil, nil
-		}
-		best := slices.MaxFunc(readable, func(x, y replica.BrokerID) int { return compareLogEnds(logs[x], logs[y]) })
-		return controller.ElectRecovered(image, p, best, unclean || unproven, c.cfg.MinInSync)
+func (c *Controller) patienceDeadline() time.Time {
+	return c.now.Add(patienceSessions * c.sessionTimeout())
+}
+
+func (c *Controller) needsRecovery(p controller.Partition, a replica.Assignment) bool {
+	o := c.active
+	unclean := o.proposed.Topic(p.Topic).Settings.Unclean()
+	switch {
+	case !slices.ContainsFunc(a.Replicas, o.proposed.Usable):
+		return false
+	case a.Leader != replica.None:
+		return unclean && len(a.ISR) == 1 && c.isUnusable(a.Leader, p)
 	}
-	request := func(id uint64) controller.Message { return controller.AskReport{ID: id, Partition: p} }
+	return unclean || c.isContested(a) || !slices.ContainsFunc(candidates(a), o.isFenced)
+}
+
+// Elect runs an administrator's election. An unclean one picks the most complete log among the
+// running replicas.
+func (c *Controller) Elect(now time.Time, id uint64, e controller.Election) []controller.Effect {
+	if c.active == nil || !e.Unclean {
+		return c.Change(now, id, e.Records)
+	}
+	c.beginInput(now)
+
+	done := c.commandDone(id)
+	if _, err := e.Records(c.active.proposed); err != nil {
+		done(err)
+	} else {
+		c.compareLogs(e.Partition, &recovery{waitUntil: c.patienceDeadline()}, true, done)
+	}
+	return c.takeEffects()
+}
+
+// compareLogs asks the running replicas, of which there must be one, where their logs end, and
+// elects the best. It fails if one does not answer, or if the metadata of the partition or its
+// brokers changes meanwhile. forced allows an unclean election whatever the topic's settings.
+func (c *Controller) compareLogs(p controller.Partition, r *recovery, forced bool, done func(error)) {
+	o := c.active
+	before := o.proposed
+	a, _ := before.Assignment(p)
+	running := slices.DeleteFunc(slices.Clone(a.Replicas), o.isFenced)
+	logs := logReports{}
+
+	elect := func(image *metadata.Image) ([]metadata.Record, error) {
+		if c.active != o || len(logs) < len(running) || hasChanged(before, image, p) {
+			return nil, errElectionPending
+		}
+		return c.electBest(p, r, logs, forced)
+	}
+
+	r.comparing = true
+	pending := len(running)
 	for _, id := range running {
-		o.recovering[p] = true
-		c.sendRequest(id, max(c.sessionTimeout(), c.cfg.ProbeTimeout), request, func(reply controller.Message, _ string) {
-			if r, ok := reply.(controller.ReportReply); ok {
-				logs[id] = r
+		c.askReport(id, p, func(log controller.ReportReply, ok bool) {
+			if ok {
+				logs[id] = log
 			}
 			pending--
-			if pending == 0 && c.active == o {
-				delete(o.recovering, p)
-				c.proposeChange(elect, func(error) {})
+			if pending == 0 {
+				r.comparing = false
+				c.proposeChange(elect, done)
 			}
 		})
 	}
 }
 
-// compareLogEnds orders logs as Raft does: by the leader epoch of the last record, then by log end offset. If either
-// log is empty, only the end offsets are compared. A log emptied by retention held only committed records, so it
-// cannot have diverged.
-func compareLogEnds(a, b controller.ReportReply) int {
-	if a.LastEpoch < 0 || b.LastEpoch < 0 {
-		return cmp.Compare(a.LogEndOffset, b.LogEndOffset)
+// hasChanged reports whether a partition or one of its brokers differs between two images.
+func hasChanged(before, after *metadata.Image, p controller.Partition) bool {
+	a, _ := before.Assignment(p)
+	b, exists := after.Assignment(p)
+	if !exists || a.Version != b.Version || a.LeaderEpoch != b.LeaderEpoch {
+		return true
 	}
-	return cmp.Or(cmp.Compare(a.LastEpoch, b.LastEpoch), cmp.Compare(a.LogEndOffset, b.LogEndOffset))
+	return slices.ContainsFunc(a.Replicas, func(id replica.BrokerID) bool {
+		was, _ := before.Broker(id)
+		is, _ := after.Broker(id)
+		return was != is
+	})
+}
+
+// electBest returns the records that elect the best of the logs, or an error if it is better to wait.
+func (c *Controller) electBest(
+	p controller.Partition, r *recovery, logs logReports, forced bool,
+) ([]metadata.Record, error) {
+	o := c.active
+	a, _ := o.proposed.Assignment(p)
+	best := logs.best(a)
+	if best == replica.None {
+		return nil, &controller.NoEligibleReplicaError{Partition: p, Reasons: logs.errors()}
+	}
+	if logs.isReadable(a.Leader) {
+		return nil, nil
+	}
+
+	trusted := slices.DeleteFunc(slices.Clone(a.Replicas), func(id replica.BrokerID) bool {
+		return !slices.Contains(candidates(a), id) || slices.Contains(a.Restarted, id) ||
+			!logs.isReadable(id) || logs[id].Repaired || c.isUnusable(id, p)
+	})
+	if len(trusted) > 0 {
+		if c.now.Before(r.waitUntil) && slices.ContainsFunc(candidates(a), c.isReturning) {
+			return nil, errElectionPending
+		}
+		// The next tick elects the winners of all partitions in one metadata change.
+		r.winner = slices.MaxFunc(trusted, logs.compare)
+		o.electAt = c.now
+		return nil, errElectionPending
+	}
+
+	unclean := slices.ContainsFunc(candidates(a), o.isFenced) ||
+		!slices.ContainsFunc(candidates(a), logs.isReadable)
+	if unclean && !forced && !o.proposed.Topic(p.Topic).Settings.Unclean() {
+		return nil, errElectionPending
+	}
+
+	// A corrupt leader may still be able to hand over its latest records.
+	copying := logs[a.Leader].LogEndOffset > 0
+	if copying && logs[best].LogEndOffset > r.copied {
+		r.copied = logs[best].LogEndOffset
+		r.waitUntil = c.patienceDeadline()
+	}
+	if unclean && c.now.Before(r.waitUntil) && (copying || slices.ContainsFunc(a.Replicas, c.isReturning)) {
+		return nil, errElectionPending
+	}
+
+	records, err := controller.ElectRecovered(o.proposed, p, best, unclean, c.cfg.MinInSync)
+	if err == nil && logs[best].Repaired {
+		// A repaired leader would step down for these replicas, and then win against them again.
+		records[0].Partition.Assignment.Restarted = nil
+	}
+	return records, err
+}
+
+// isReturning reports whether a fenced broker is in contact, and so may be about to be unfenced.
+func (c *Controller) isReturning(id replica.BrokerID) bool {
+	return c.active.isFenced(id) && !c.now.After(c.active.sessions[id])
 }

@@ -150,3 +150,66 @@ func TestRecoveryWithoutACompleteLogIsUnclean(t *testing.T) {
 	a := w.assignment(flights)
 	assert.Equal(t, a.LeaderEpoch, a.UncleanEpoch)
 }
+
+func TestRecoveryPrefersIntactLog(t *testing.T) {
+	type logs = map[replica.BrokerID]controller.ReportReply
+	repaired := controller.ReportReply{LogEndOffset: 5, Repaired: true}
+	for name, c := range map[string]struct {
+		logs logs
+		want replica.BrokerID
+	}{
+		"equally long":            {logs{1: repaired, 2: {LogEndOffset: 5}}, 2},
+		"shorter, but in sync":    {logs{1: repaired, 2: {LogEndOffset: 4}}, 2},
+		"empty":                   {logs{1: repaired, 2: {LastEpoch: -1}}, 1},
+		"shorter and out of sync": {logs{1: repaired, 2: {Err: "corrupt"}, 3: {LogEndOffset: 4}}, 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := restartLastISRMember(t)
+			w.logs = c.logs
+			w.rebuildFails = true
+			w.unusable[1] = []controller.Partition{flights}
+			w.restartEligibleReplica()
+			require.Equal(t, c.want, w.awaitLeader())
+
+			epoch := w.assignment(flights).LeaderEpoch
+			w.runFor(10 * session)
+			assert.Equal(t, epoch, w.assignment(flights).LeaderEpoch, "elections end")
+			assert.NotContains(t, w.assignment(flights).Restarted, replica.BrokerID(1))
+		})
+	}
+}
+
+func TestUncleanElectionsCompareLogs(t *testing.T) {
+	for name, allow := range map[string]func(*testCluster){
+		"setting": func(w *testCluster) { w.setFlights("unclean.leader.election.enable", "true") },
+		"command": func(w *testCluster) {
+			require.NoError(w.t, w.runCommand(func(m *quorum.Controller, id uint64) []controller.Effect {
+				return m.Elect(w.now, id, controller.Election{Partition: flights, Unclean: true})
+			}))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			for _, log := range []controller.ReportReply{{LastEpoch: -1}, {Err: "missing"}} {
+				w := restartLastISRMember(t)
+				w.logs = map[replica.BrokerID]controller.ReportReply{1: log, 3: {LogEndOffset: 2}}
+				allow(w)
+				assert.EqualValues(t, 3, w.awaitLeader())
+			}
+		})
+	}
+}
+
+func TestUncleanElectionWaitsWhileCorruptLeaderIsCopied(t *testing.T) {
+	w := restartLastISRMember(t)
+	w.setFlights("unclean.leader.election.enable", "true")
+	require.EqualValues(t, 1, w.awaitLeader())
+
+	w.unusable[1] = []controller.Partition{flights}
+	w.logs = map[replica.BrokerID]controller.ReportReply{1: {LogEndOffset: 99, Err: "corrupt"}}
+	for end := range int64(12) {
+		w.logs[3] = controller.ReportReply{LogEndOffset: end}
+		w.runFor(session)
+		require.EqualValues(t, 1, w.assignment(flights).Leader)
+	}
+	w.runUntil("the stalled follower takes over", func() bool { return w.assignment(flights).Leader == 3 })
+}

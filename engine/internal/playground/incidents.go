@@ -182,6 +182,13 @@ var replicationIncidents = []*Scenario{
 // formerGuides holds the guides that have changed since a release, by the link that the release made for them.
 var formerGuides = map[string]*Scenario{"v1/acks-1/safe/guide/1e89e4d7": acks1WithoutResend()}
 
+// retimedGuides lists earlier releases' links to guides that have the same steps and outcome now, but
+// another checksum: an unclean election takes a round trip to compare the logs.
+var retimedGuides = []string{
+	"v1/isolated-leader/unsafe/guide/3abad754",
+	"v1/unclean-election/unsafe/guide/9ae09d92",
+}
+
 func acks1WithoutResend() *Scenario {
 	former := *replicationIncidents[0]
 	former.steps = slices.Clone(former.steps)

@@ -157,7 +157,7 @@ func replayLink(parts []string) (s *Session, warning string, err error) {
 	if err != nil {
 		return nil, "", err
 	}
-	if s.checksum() != parts[4] {
+	if s.checksum() != parts[4] && !slices.Contains(retimedGuides, strings.Join(parts, "/")) {
 		warning = "This replay differs from the run that was shared: the link was edited, or comes from another version of Logbook."
 	}
 	return s, warning, nil

@@ -81,7 +81,10 @@ func TestLinksOfRelease12(t *testing.T) {
 			}
 			s, warning, err := openLink(lines[i])
 			require.NoError(t, err)
-			assert.Empty(t, warning)
+			// In this run a wiped replica gets its new log a heartbeat later than in 1.2, once it is
+			// no longer eligible to lead.
+			retimed := strings.HasSuffix(lines[i], "/895fbaa5")
+			assert.Equal(t, retimed, warning != "", warning)
 			var writes []string
 			for _, w := range s.writes {
 				writes = append(writes, w.Value+":"+w.State)
