@@ -32,6 +32,9 @@ func Write(ctx context.Context, path string) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
+	if err := n.checkKernel(); err != nil {
+		return Result{}, err
+	}
 	if len(d.foreign) > 0 && len(d.files) == 0 {
 		return Result{}, d.refuse(d.foreign[0])
 	}
@@ -61,8 +64,11 @@ func Check(path string) (Result, error) {
 	var problem string
 	switch {
 	case digests == nil:
+		if err := n.checkKernel(); err != nil {
+			return Result{}, err
+		}
 		problem = "has no test in " + d.path
-	case string(digests[1]) != n.digest():
+	case string(digests[1]) != n.digest() && string(digests[1]) != legacyDigest(n):
 		problem = "has changed since its test in " + d.path + " was generated"
 	case string(digests[2]) != digestFiles(d.files):
 		problem = "has a test in " + d.path + " whose files were edited or removed"

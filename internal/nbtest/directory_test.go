@@ -45,6 +45,15 @@ func ran(source, stdout string, others ...object) object {
 	return object{"cell_type": "code", "source": source, "execution_count": 1, "outputs": outputs}
 }
 
+func stderr(text string) object {
+	return object{"output_type": "stream", "name": "stderr", "text": text}
+}
+
+func tagged(tag string, cell object) object {
+	cell["metadata"] = object{"tags": []string{tag}}
+	return cell
+}
+
 func markdown(source string) object { return object{"cell_type": "markdown", "source": source} }
 
 func writeNotebook(t *testing.T, name string, cells ...object) {
@@ -77,7 +86,7 @@ func goTest(args ...string) (verdicts map[string]string, output string) {
 func TestCheck(t *testing.T) {
 	enterNewModule(t)
 	const name, test = "My notes.ipynb", "my-notes-test/notebook_test.go"
-	stderr := func(text string) object { return object{"output_type": "stream", "name": "stderr", "text": text} }
+	const byteOrderMark = "\uFEFF"
 	const first, last = "%%\nprintln(1)", "!logbook notebook test 'My notes.ipynb'"
 	writeNotebook(t, name, ran(first, "a\n", stderr("2025/01/01 10:00:00 b\n")), unrun(last))
 	_, err := Check(name)
@@ -142,6 +151,8 @@ func TestWriteRefuses(t *testing.T) {
 		`{"nbformat": 4}`: "has no code to test",
 		`{"nbformat": 4, "metadata": {"kernelspec": {"language": "python"}}}`: "in python, not in Go",
 		`{"nbformat": 4, "cells": [{"cell_type": "code", "source": "%ls"}]}`:  "no cell has code to test",
+
+		`{"nbformat": 4, "metadata": {"kernelspec": {"name": "gophernotes"}}, "cells": [{"cell_type": "code", "source": "1"}]}`: `"gophernotes"`,
 	} {
 		writeFile(t, "a.ipynb", text)
 		_, err := Write(t.Context(), "a.ipynb")

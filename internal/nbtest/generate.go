@@ -3,10 +3,11 @@ package nbtest
 import (
 	"cmp"
 	"context"
-	_ "embed"
+	"embed"
 	"errors"
 	"fmt"
 	"go/format"
+	"go/scanner"
 	"go/token"
 	"math"
 	"slices"
@@ -14,6 +15,8 @@ import (
 	"sync"
 	"unicode"
 	"unicode/utf8"
+
+	"logbook/internal/nbtest/runner"
 )
 
 // The files that every test has.
@@ -22,13 +25,25 @@ const (
 	runnerFile = "runner_test.go"
 )
 
-//go:embed runner/runner.go
-var runnerSource string
+//go:embed runner/runner.go runner/cell.go runner/coverage.go runner/files.go
+//go:embed runner/kernel.go runner/output.go runner/saved.go
+var runnerFiles embed.FS
 
-// runnerCode returns the runner without its package clause.
+// runnerCode returns the runner as one file, without a package clause.
 func runnerCode() string {
-	_, code, _ := strings.Cut(strings.ReplaceAll(runnerSource, "\r\n", "\n"), "\npackage runner\n")
-	return code
+	var imports []Import
+	var code strings.Builder
+	entries, _ := runnerFiles.ReadDir("runner") // embedded files can be read
+	for _, e := range entries {
+		data, _ := runnerFiles.ReadFile("runner/" + e.Name())
+		_, text, _ := strings.Cut(strings.ReplaceAll(string(data), "\r\n", "\n"), "\nimport (\n")
+		paths, declarations, _ := strings.Cut(text, "\n)\n")
+		for path := range strings.FieldsSeq(paths) {
+			imports = append(imports, Import{Path: strings.Trim(path, `"`)})
+		}
+		code.WriteString(declarations)
+	}
+	return ImportBlock(imports) + code.String()
 }
 
 var parsedRunner = sync.OnceValue(func() *syntax {
@@ -60,7 +75,7 @@ func generate(ctx context.Context, n *notebook) (files map[string][]byte, notes 
 		return nil, nil, err
 	}
 	defer leave()
-	k := &kernel{notebook: n, module: m, memory: newMemory(), richFiles: map[string]bool{}}
+	k := &kernel{notebook: n, module: m, memory: newMemory(), paths: newPathFinder(), richFiles: map[string]bool{}}
 	var steps []*step
 	for _, c := range n.cells {
 		s, err := k.execute(c)
@@ -71,7 +86,7 @@ func generate(ctx context.Context, n *notebook) (files map[string][]byte, notes 
 	}
 	// The kernel does not vet, and go test does. Each round moves the cells that it rejects to programs of their own.
 	for vetoed := map[int]bool{}; ; {
-		g := &generator{notebook: n, steps: steps, shared: share(steps, vetoed), files: map[string][]byte{}, names: map[string]bool{}}
+		g := &generator{kernel: k, steps: steps, shared: share(m, steps, vetoed), files: map[string][]byte{}, names: map[string]bool{}}
 		if err := g.writeFiles(); err != nil {
 			return nil, nil, fmt.Errorf("%s: %w", n.path, err)
 		}
@@ -93,13 +108,13 @@ func generate(ctx context.Context, n *notebook) (files map[string][]byte, notes 
 
 // A generator writes the files of a test.
 type generator struct {
-	notebook *notebook
-	steps    []*step
-	shared   *sharedPackage
-	files    map[string][]byte
-	code     strings.Builder // of testFile
-	tested   []string        // the variables of the cells that have a test
-	names    map[string]bool // of the tests so far
+	*kernel
+	steps  []*step
+	shared *sharedPackage
+	files  map[string][]byte
+	code   strings.Builder // of testFile
+	tested []string        // the variables of the cells that have a test
+	names  map[string]bool // of the tests so far
 }
 
 func (g *generator) sharesCodeOf(cell int) bool {
@@ -143,7 +158,7 @@ func (g *generator) writeFiles() error {
 		cleanup = stopBrokers
 		imports = append(imports, Import{Name: "notebookLab", Path: lab}, Import{Path: "path/filepath"}, Import{Path: "strings"})
 	}
-	code := fmt.Sprintf("func TestMain(m *testing.M) {\n%srunNotebook(m, %q, %s)\n}\n\n%s", cleanup, g.notebook.name, strings.Join(g.tested, ", "), &g.code)
+	code := fmt.Sprintf("func TestMain(m *testing.M) {\n%srunNotebook(m, %s)\n}\n\n%s", cleanup, g.describe(), &g.code)
 	imports, err := FixImports(imports, code)
 	if err != nil {
 		return err
@@ -152,6 +167,19 @@ func (g *generator) writeFiles() error {
 		return err
 	}
 	return g.addFile(runnerFile, "// This file runs the cells as the kernel does. It is the same for every notebook.\n\n", runnerCode())
+}
+
+// describe returns the runner's description of the notebook.
+func (g *generator) describe() string {
+	n := g.notebook
+	var b strings.Builder
+	fmt.Fprintf(&b, "notebookTest{\nname: %q,\ndigest: %q,\n", n.name, runner.NotebookDigest(n.file))
+	fmt.Fprintf(&b, "command: %q,\n", g.module.logbookCommand()+" notebook test "+shellQuote(n.name))
+	fmt.Fprintf(&b, "cells: []*notebookCell{%s},\n", strings.Join(g.tested, ", "))
+
+	reads, writes := g.paths.patterns()
+	fmt.Fprintf(&b, "mayRead: []string{%s},\nmayWrite: []string{%s},\n}", quoteAll(reads), quoteAll(writes))
+	return b.String()
 }
 
 // stopBrokers is the cleanup of a notebook that starts broker processes, which leave the cells' process group.
@@ -165,10 +193,28 @@ const stopBrokers = `notebookCleanup = func(scratch string) {
 `
 
 func (g *generator) addFile(name, preamble, code string) (err error) {
-	if g.files[name], err = format.Source([]byte(preamble + "package main\n\n" + code)); err != nil {
+	if g.files[name], err = format.Source([]byte(preamble + "package main\n\n" + hideDirectives(code))); err != nil {
 		return fmt.Errorf("the generated %s does not parse: %w", name, err)
 	}
 	return nil
+}
+
+// hideDirectives splits each raw string in which a line would be a command for go generate, which
+// does not parse Go. Values and line numbers stay the same.
+func hideDirectives(code string) string {
+	const directive = "\n//go:generate"
+	var s scanner.Scanner
+	s.Init(token.NewFileSet().AddFile("", -1, len(code)), []byte(code), nil, 0)
+	for {
+		_, kind, text := s.Scan()
+		if kind == token.EOF {
+			return code
+		}
+		if kind == token.STRING && strings.Contains(text, directive) {
+			split := strings.ReplaceAll(text, directive, "\n` + `"+directive[1:])
+			code = strings.Replace(code, text, "("+split+")", 1)
+		}
+	}
 }
 
 // writeDeclarations writes declarations in the order of their cell, and then the tests in the order in which they run.
@@ -201,7 +247,7 @@ func (g *generator) writeTest(s *step) error {
 	if p != nil && p.ownTests() != nil {
 		tests = p.ownTests()
 	}
-	for _, name := range tests {
+	for i, name := range tests {
 		if isShared && p.isTest {
 			break // writeDeclarations has written them
 		}
@@ -209,6 +255,7 @@ func (g *generator) writeTest(s *step) error {
 			name += fmt.Sprint("_Cell", s.number)
 		}
 		g.names[name] = true
+		tests[i] = name
 		fmt.Fprintf(&g.code, "%sfunc %s(t *testing.T) { %s.check(t) }\n\n", g.notebook.position(s.number, 1), name, variable)
 	}
 	fmt.Fprintf(&g.code, "var %s = &notebookCell{\nnumber: %d,\n", variable, s.number)
@@ -222,6 +269,13 @@ func (g *generator) writeTest(s *step) error {
 			fmt.Fprintf(&g.code, "%s: []string{%s},\n", field, quoteAll(values))
 		}
 	}
+	flag := func(field string, value bool) {
+		if value {
+			fmt.Fprintf(&g.code, "%s: true,\n", field)
+		}
+	}
+	magic, _ := cellMagic(s.text)
+	flag("isScript", magic != nil)
 	if s.commands != nil {
 		fmt.Fprintf(&g.code, "commands: func(k *notebookKernel) {\nk.%s\n},\n", strings.Join(s.commands, "\nk."))
 	}
@@ -242,6 +296,9 @@ func (g *generator) writeTest(s *step) error {
 			return err
 		}
 		list("tests", p.ownTests())
+		if p.isTest && !slices.Equal(tests, p.ownTests()) {
+			list("aliases", tests)
+		}
 		text("file", file)
 		list("goflags", p.goflags)
 		list("args", p.arguments())
@@ -249,13 +306,17 @@ func (g *generator) writeTest(s *step) error {
 	text("skip", s.skip)
 	text("fails", s.fails)
 	if s.skip == "" && s.fails == "" {
-		text("anyOutput", s.stored.ignored)
-		text("stdout", s.stored.stdout)
-		if s.omitted == nil {
-			text("stderr", s.stored.stderr)
-		}
+		text("anyOutput", s.stored.Ignored)
+		text("stdout", s.stored.Stdout)
+		text("stderr", s.stored.Stderr)
+		list("ignore", s.stored.Patterns)
+		flag("anyOrder", s.stored.AnyOrder)
+		flag("mayFail", s.mayFail())
+		flag("mustFail", s.stored.Failed)
+		flag("mayNotBuild", s.mayFail() && p != nil && p.compileError != "")
+		flag("grades", s.grades())
 		if s.printsDisplays() {
-			list("displays", s.stored.displays)
+			list("displays", s.stored.Displays)
 		}
 	}
 	g.code.WriteString("}\n\n")
@@ -272,6 +333,9 @@ func (s *step) printsDisplays() bool {
 func (g *generator) notes(m *module) (notes []string) {
 	var imports []Import
 	var unrun []string
+	if name := g.notebook.file.Metadata.KernelSpec.Name; !gonbKernel.MatchString(name) {
+		notes = append(notes, fmt.Sprintf("it is for the kernel %q; the test works only if that is GoNB", name))
+	}
 	for _, s := range g.steps {
 		note := func(format string, args ...any) {
 			notes = append(notes, fmt.Sprintf("cell %d ", s.number)+fmt.Sprintf(format, args...))
@@ -280,19 +344,31 @@ func (g *generator) notes(m *module) (notes []string) {
 		if p != nil {
 			imports = append(imports, p.imports...)
 		}
+		printed := "\n" + s.saved.Stored().Stdout
 		switch {
-		case p != nil && p.compileError != "" && !p.unresolved:
+		case p != nil && p.compileError != "" && !p.unresolved && !s.mayFail():
 			note("does not compile, so its test fails: %s%s", p.compileError, m.undefinedAdvice(p))
 		case s.fails != "":
 			note("fails its test: %s", s.fails)
 		case s.skip != "":
 			note("is skipped: %s", s.skip)
-		case s.stored.ignored == neverRun && g.needsTest(s):
+		case s.grades() && strings.Contains(printed, "\nFAILING: "):
+			note("fails its test: %s", runner.NotebookFailingExercise)
+		case !s.stored.Raises && strings.Contains(printed, "\nFAILING: "):
+			note("was saved with a line that starts with FAILING, which its test accepts")
+		case s.grades() && strings.Contains(printed, "\nNOT STARTED: "):
+			note("has an exercise that is NOT STARTED, which its test accepts")
+		case p != nil && p.isTest && p.reaches("fmt", "Print", "Printf", "Println"):
+			note("prints text that is not compared, since assertions decide a %%test cell")
+		case s.stored.Ignored == runner.NotebookNeverRun && g.needsTest(s):
 			unrun = append(unrun, fmt.Sprint(s.number))
-		case p != nil && s.stored.richOnly != nil:
-			note("has rich output that is not compared: %s", strings.Join(s.stored.richOnly, ", "))
-		case p != nil && s.stored.displays != nil && !s.printsDisplays():
+		case p != nil && s.stored.RichOnly != nil:
+			note("has rich output that is not compared: %s", strings.Join(s.stored.RichOnly, ", "))
+		case p != nil && s.stored.Displays != nil && !s.printsDisplays():
 			note("has rich output that is not compared")
+		}
+		for _, comment := range s.stored.Unknown {
+			note("has the comment %q, which is not a rule and has no effect; see logbook notebook test --help", comment)
 		}
 		for _, command := range s.omitted {
 			note("runs without: %s", command)

@@ -1,7 +1,7 @@
 package nbtest
 
 import (
-	"os"
+	"os/exec"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -43,10 +43,10 @@ func TestVerdicts(t *testing.T) {
 		"TestCell4_OtherCases": "FAIL", "TestCell5_OtherCases": "PASS", "TestCell6_OtherCases": "FAIL", "TestCell7_OtherCases": "FAIL",
 		"TestCell8_OtherCases": "FAIL", "TestCell9_OtherCases": "SKIP", "TestCell10_OtherCases": "PASS", "TestCell11_OtherCases": "SKIP",
 		"TestCell12_OtherCases": "SKIP", "TestCell13_OtherCases": "SKIP", "TestCell14_OtherCases": "SKIP", "TestCell15_OtherCases": "PASS",
-		"TestExits": "SKIP", "TestCell17_OtherCases": "PASS", "TestCell18_OtherCases": "SKIP", "TestCell19_OtherCases": "PASS",
+		"TestExits": "FAIL", "TestCell17_OtherCases": "PASS", "TestCell18_OtherCases": "SKIP", "TestCell19_OtherCases": "PASS",
 	}, verdicts, out)
 	for _, want := range []string{
-		"n.ipynb#cell3:3: one", "n.ipynb, cell 4: line 1 of the output differs", "add this line to the cell: // test: output varies",
+		"n.ipynb#cell3:3: one", "n.ipynb, cell 4: line 1 of the output differs", "add to the cell: // test: ignore pattern",
 		"n.ipynb, cell 6 failed: exit status 2", "cell 7: line 1 of the standard error differs", "cell 15 ran without: !*go mod tidy",
 	} {
 		assert.Contains(t, out, want)
@@ -54,9 +54,74 @@ func TestVerdicts(t *testing.T) {
 
 	// A test that runs alone sees what the cells above it did, and its result is never cached.
 	for range 2 {
-		require.NoError(t, os.Remove("note"))
+		assert.NoFileExists(t, "note")
 		verdicts, out = goTest("-run", "TestCell2_", "./n-test")
 		assert.Equal(t, map[string]string{"TestCell2_Files": "PASS"}, verdicts, out)
 		assert.NotContains(t, out, "(cached)")
 	}
+}
+
+func TestRules(t *testing.T) {
+	enterNewModule(t)
+	failure := object{"output_type": "error"}
+	writeFile(t, "input", "above\n")
+	cells := []object{
+		ran("%%bash\n# fixture for go test\ncat ../input | tee -a log >> $LOGBOOK_LAB\ncat log $LOGBOOK_LAB", "above\nabove\n"),
+		ran("!*go work use .\n%%\nfmt.Println(`a`)", "a\nb\n"),
+		ran("!*go get a\n%%\nprintln(`a`)", "", stderr("go: added a v1.0.0\na\nb\n")),
+		ran("!*go get a\n%%\nprintln(`a`)", "", stderr("go: added a v1.0.0\na\n")),
+		ran("%%\nfmt.Print(`x\n//go:generate false`[2:])", "//go:generate false"),
+		ran("%%\nlog.New(os.Stdout, ``, log.LstdFlags|log.Lshortfile).Print(1)", "2001/01/01 10:00:00 main.go:9: 1\n"),
+		ran("// test: ignore order\n// test: ignore pattern \\d+\n%%\nfmt.Print(\"b\\na \", os.Getpid())", "a 0\nb"),
+		ran("%%sh\necho b; echo a", "a\nb"),
+		tagged("skip-execution", unrun("func init() { panic(1) }")),
+		tagged("raises-exception", ran("%%\npanic(1)", "", stderr("panic: 1\n\ngoroutine 1\n"), failure)),
+		tagged("raises-exception", ran("%%\npanic(2)", "", stderr("panic: 1\n"), failure)),
+		tagged("raises-exception", ran("%%\nprint()", "", failure)),
+		ran("%test\nfunc TestS(t *testing.T) {\nt.Log(t.TempDir())\nt.Run(`a`, func(*testing.T) {})\nt.Run(`b`, (*testing.T).Fail)\n}", "other"),
+	}
+	writeNotebook(t, "sub/n.ipynb", cells...)
+	write(t, "sub/n.ipynb")
+	assert.NotContains(t, readFile(t, "sub/n-test/"+testFile), "\n//go:generate")
+
+	binary := t.TempDir() + "/n.test"
+	verdicts, out := goTest("-count=2", "-o", binary, "./...")
+	assert.Equal(t, map[string]string{
+		"TestCell1": "PASS", "TestCell2": "FAIL", "TestCell3": "FAIL", "TestCell4": "PASS", "TestCell5": "PASS",
+		"TestCell6": "PASS", "TestCell7": "PASS", "TestCell8": "FAIL", "TestCell9": "SKIP", "TestCell10": "PASS",
+		"TestCell11": "FAIL", "TestCell12": "FAIL", "TestS": "FAIL",
+	}, verdicts, out)
+	assert.Contains(t, out, " # test: ignore order\n")
+	assert.NoFileExists(t, "sub/log")
+
+	run := func(pattern string, passes bool) string {
+		cmd := exec.Command(binary, "-test.v", "-test.run", pattern)
+		cmd.Dir = "sub/n-test"
+		out, err := cmd.CombinedOutput()
+		assert.Equal(t, passes, err == nil, "%s", out)
+		return string(out)
+	}
+	assert.Contains(t, run("TestS/a", true), "--- PASS: TestS/a")
+
+	writeFile(t, "sub/log", "left\n")
+	assert.Regexp(t, `started with: log\s+Write to lab.Fresh`, run("TestCell1$", false))
+	assert.Equal(t, "left\n", readFile(t, "sub/log"))
+
+	writeNotebook(t, "sub/n.ipynb", append(cells, markdown("Prose."))...)
+	run("TestCell4", true)
+	writeNotebook(t, "sub/n.ipynb", cells[1:]...)
+	assert.Regexp(t, `has changed since.*logbook notebook test n.ipynb`, run("TestCell4", false))
+}
+
+func TestFailingExercise(t *testing.T) {
+	enterNewModule(t)
+	writeFile(t, "go.mod", "module "+ModulePath()+"\n\ngo "+minimumGo+"\n")
+	writeFile(t, "engine/lab/lab.go", "package lab\nimport \"fmt\"\nfunc Grade() { fmt.Println(`FAILING: lost`) }")
+	source := "import \"" + ModulePath() + "/engine/lab\"\n%%\nlab.Grade()"
+	const verdict = "FAILING: lost\n"
+	writeNotebook(t, "n.ipynb", ran(source, verdict), unrun(source), tagged("raises-exception", ran(source, verdict)))
+	assert.Contains(t, write(t, "n.ipynb").Notes[0], "cell 1 fails its test: its exercise is FAILING")
+
+	verdicts, out := goTest("./n-test")
+	assert.Equal(t, map[string]string{"TestCell1": "FAIL", "TestCell2": "FAIL", "TestCell3": "PASS"}, verdicts, out)
 }

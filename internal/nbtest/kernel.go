@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"logbook/internal/nbtest/runner"
 )
 
 // A kernel goes through the cells as GoNB does in "Run all", and records what each would do.
@@ -16,6 +18,7 @@ type kernel struct {
 	module   *module
 	memory   memory
 	goflags  []string
+	paths    *pathFinder
 	// richFiles are the files into which %capture wrote rich output, which a test does not produce.
 	richFiles map[string]bool
 	// These last until a cell has Go code.
@@ -37,8 +40,6 @@ type step struct {
 }
 
 var (
-	// testCommand matches a shell command that would generate or run the test from within it.
-	testCommand = regexp.MustCompile(`\b(notebook|go)\s+test\b`)
 	// moduleCommand matches a command that is about the kernel's temporary module, if it runs there.
 	moduleCommand  = regexp.MustCompile(`\bgo\s|\bgo\.(mod|sum|work)\b|\bmain(_test)?\.go\b`)
 	logbookCommand = regexp.MustCompile(`(?m)(^|[;&|(!]|\b(do|then))\s*logbook\s`)
@@ -69,25 +70,34 @@ func (c Command) magic() (name string, args []string) {
 
 func (k *kernel) execute(c *cell) (*step, error) {
 	s := &step{cell: c}
+	if c.stored.Excluded {
+		s.skip = "it has the tag skip-execution"
+		return s, nil
+	}
+	k.paths.addCell(c)
 	if words, input := cellMagic(c.text); words != nil {
 		s.addCellMagic(words, input)
 	} else if err := k.executeGo(s); err != nil {
 		return nil, fmt.Errorf("%s, cell %d: %w", k.notebook.path, c.number, err)
 	}
 	for _, file := range slices.Sorted(maps.Keys(k.richFiles)) {
-		if k.richFiles[file] && file != s.captures && strings.Contains(c.text, file) {
+		if k.richFiles[file] && file != s.captures && strings.Contains(runner.NotebookCode(strings.ReplaceAll(c.text, commentPrefix, "")), file) {
 			s.skip = fmt.Sprintf("it uses %s, into which the kernel captured rich output", file)
 		}
 	}
 	switch {
-	case c.skipped:
+	case c.stored.Skipped:
 		s.skip, s.fails = "it is marked to be skipped", ""
-	case c.stored.interrupted && c.stored.failed:
+	case c.stored.Interrupted && c.stored.Failed:
 		s.fails, s.program = "it was interrupted in the kernel, and may never end; to leave it out, add this line: // test: skip", nil
-	case c.stored.interrupted:
+	case c.stored.Interrupted:
 		s.skip = "its shell command was interrupted in the kernel, and may never end"
-	case c.stored.failed && s.fails == "":
-		s.fails = "the notebook stores an error for it; run the notebook again, save it, and regenerate this test"
+	case s.mayFail() && s.fails != "":
+		s.skip = "it has the tag raises-exception, and cannot be run: " + s.fails
+		s.fails = ""
+	case c.stored.Failed && !c.stored.Raises && s.fails == "":
+		s.fails = "the notebook stores an error for it; run the notebook again, save it, and regenerate this test, " +
+			"or give the cell the tag raises-exception"
 	case !s.acts && s.program == nil && s.omitted != nil:
 		s.skip = cmp.Or(s.skip, strings.Join(s.omitted, "; "))
 		s.commands, s.omitted = nil, nil
@@ -96,6 +106,22 @@ func (k *kernel) execute(c *cell) (*step, error) {
 		s.program = nil
 	}
 	return s, nil
+}
+
+// mayFail reports whether the tag raises-exception applies. It does not if the cell was saved
+// without an error.
+func (s *step) mayFail() bool {
+	return s.stored.Raises && (s.stored.Failed || s.saved.Count == nil)
+}
+
+// grades reports whether the cell checks an exercise that is meant to pass.
+func (s *step) grades() bool {
+	if s.program == nil || s.stored.Raises {
+		return false
+	}
+	isGrader := func(i Import) bool { return strings.HasPrefix(i.Path, ModulePath()+"/tutorials/") }
+	return s.program.reaches(ModulePath()+"/engine/lab", "Exercise", "Grade") ||
+		slices.ContainsFunc(s.program.imports, isGrader)
 }
 
 func (s *step) call(method string, args ...string) {
@@ -112,11 +138,11 @@ func (s *step) omit(command, why string) {
 // callShell adds a command that runs script, unless it must not run in a test.
 func (s *step) callShell(command, script, method string, args ...string) {
 	switch {
-	case s.skipped || s.stored.interrupted:
-	case testCommand.MatchString(script):
+	case s.stored.Skipped || s.stored.Interrupted:
+	case runner.NotebookStartsTest(script):
 		s.omit(command, "it would start a test from within this one")
 	default:
-		if logbookCommand.MatchString(script) {
+		if logbookCommand.MatchString(runner.NotebookCode(script)) {
 			s.call("install", Quote(ModulePath()+"/engine/cmd/logbook"))
 		}
 		s.call(method, args...)
@@ -129,7 +155,7 @@ func (s *step) addCellMagic(words []string, input string) {
 	case name == "%%gx":
 		s.skip = "it is in the language GX"
 	case name == "%%writefile" && ok:
-		if !s.skipped {
+		if !s.stored.Skipped {
 			s.call("writeFile", Quote(file), mode, Quote(input))
 		}
 	case name == "%%script" && len(args) > 0:
@@ -170,7 +196,7 @@ func (k *kernel) executeGo(s *step) error {
 		case prompts:
 			s.omit(c.Text, "it reads the keyboard")
 			prompts = false
-		case inTemp && moduleCommand.MatchString(script):
+		case inTemp && moduleCommand.MatchString(runner.NotebookCode(script)):
 			s.omit(c.Text, "it is about the kernel's module, and the test uses your go.mod")
 		case inTemp:
 			s.callShell(c.Text, script, "shellInTemp", Quote(script))
@@ -181,10 +207,10 @@ func (k *kernel) executeGo(s *step) error {
 	if !source.hasGo && !isTest {
 		return nil
 	}
-	if file, mode, ok := fileArguments(k.capture); ok && !s.skipped {
+	if file, mode, ok := fileArguments(k.capture); ok && !s.stored.Skipped {
 		s.call("capture", Quote(file), mode)
 		s.captures = file
-		k.richFiles[file] = s.stored.richOnly != nil || s.stored.displays != nil || (k.richFiles[file] && len(k.capture) > 1)
+		k.richFiles[file] = s.stored.RichOnly != nil || s.stored.Displays != nil || (k.richFiles[file] && len(k.capture) > 1)
 	}
 	args, wasm := k.args, k.wasm
 	k.args, k.wasm, k.capture = nil, false, nil
@@ -213,7 +239,7 @@ func (k *kernel) executeGo(s *step) error {
 		return err
 	}
 	// The kernel forgets a cell that does not compile. If a module is missing here, only the stored output can tell.
-	if p.compileError == "" || (p.unresolved && !s.stored.failed) {
+	if p.compileError == "" || (p.unresolved && !s.stored.Failed) {
 		k.memory = remembered
 	}
 	s.program = p

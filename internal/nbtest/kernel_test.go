@@ -31,12 +31,12 @@ func TestCellsBehaveAsInTheKernel(t *testing.T) {
 			assert.NotContains(t, out, "--- SKIP")
 			for _, c := range n.cells {
 				where := fmt.Sprintf("%s, cell %d ", n.name, c.number)
-				if c.stored.failed {
+				if c.stored.Failed {
 					assert.Contains(t, out, where+"failed")
 					continue
 				}
 				assert.NotContains(t, out, where+"failed")
-				if c.stored.stdout != "" {
+				if c.stored.Stdout != "" {
 					assert.Contains(t, out, where+"printed")
 				}
 			}

@@ -20,6 +20,8 @@ import (
 
 	"golang.org/x/mod/modfile"
 	gomodule "golang.org/x/mod/module"
+
+	"logbook/internal/nbtest/runner"
 )
 
 // A module is the Go module that a notebook is in.
@@ -100,8 +102,7 @@ func (m *module) enter(n *notebook) error {
 		return nil // the go command adds no requirements here
 	}
 	// Goimports sees only the modules that are required, and go mod tidy drops Logbook until a file imports it.
-	isLogbook := func(r *modfile.Require) bool { return r.Mod.Path == ModulePath() }
-	if m.replacesLogbook() && !slices.ContainsFunc(m.file.Require, isLogbook) {
+	if m.replacesLogbook() && !m.requiresLogbook() {
 		data = fmt.Appendf(data, "\nrequire %s v0.0.0\n", ModulePath())
 	}
 	sums, err := os.ReadFile(filepath.Join(m.root, "go.sum"))
@@ -165,12 +166,8 @@ var cellPosition = regexp.MustCompile(`(?m)^.*#cell(\d+):(\d+)(:\d+)?: `)
 // that another module could provide.
 func (m *module) compile(code string, goflags []string) (message string, unresolved bool, err error) {
 	args := []string{"-export"}
-	for i, flag := range goflags {
-		if name := strings.TrimLeft(flag, "-"); strings.HasPrefix(name, "tags=") {
-			args = append(args, flag)
-		} else if name == "tags" && i+1 < len(goflags) {
-			args = append(args, flag, goflags[i+1])
-		}
+	if tags := runner.NotebookTags(goflags); tags != "" {
+		args = append(args, "-tags="+tags)
 	}
 	paths, err := m.write(map[string][]byte{"main.go": []byte("package main\n\n" + code)})
 	if err != nil {
@@ -227,8 +224,34 @@ func (m *module) advice(imports []Import) string {
 	return fmt.Sprintf("go.mod or go.sum lacks %s; before go test, run in %s: %s", what, m.root, command)
 }
 
+// hasLogbook reports whether go.mod says where Logbook comes from.
 func (m *module) hasLogbook() bool {
-	return (m.file.Module != nil && m.file.Module.Mod.Path == ModulePath()) || m.replacesLogbook()
+	isLogbook := m.file.Module != nil && m.file.Module.Mod.Path == ModulePath()
+	return isLogbook || m.replacesLogbook() || (m.requiresLogbook() && isPublished())
+}
+
+// isPublished reports whether Logbook's module was renamed to a path that go get can resolve.
+func isPublished() bool { return gomodule.CheckPath(ModulePath()) == nil }
+
+func (m *module) requiresLogbook() bool {
+	return slices.ContainsFunc(m.file.Require, func(r *modfile.Require) bool { return r.Mod.Path == ModulePath() })
+}
+
+// isOwn reports whether a package is in this module, or in one that it replaces.
+func (m *module) isOwn(i Import) bool {
+	within := func(module string) bool { return strings.HasPrefix(i.Path+"/", module+"/") }
+	return (m.file.Module != nil && within(m.file.Module.Mod.Path)) ||
+		slices.ContainsFunc(m.file.Replace, func(r *modfile.Replace) bool { return within(r.Old.Path) })
+}
+
+// logbookCommand returns how to run logbook in this module.
+func (m *module) logbookCommand() string {
+	for _, tool := range m.file.Tool {
+		if tool.Path == ModulePath()+"/engine/cmd/logbook" {
+			return "go tool logbook"
+		}
+	}
+	return "logbook"
 }
 
 func (m *module) replacesLogbook() bool {
@@ -236,5 +259,8 @@ func (m *module) replacesLogbook() bool {
 }
 
 func addLogbook() string {
+	if isPublished() {
+		return "go get " + ModulePath()
+	}
 	return fmt.Sprintf("go mod edit -require %[1]s@v0.0.0 -replace %[1]s=/path/to/logbook", ModulePath())
 }

@@ -1,6 +1,7 @@
 package nbtest
 
 import (
+	"cmp"
 	"fmt"
 	"go/token"
 	"go/types"
@@ -19,8 +20,8 @@ type sharedPackage struct {
 }
 
 // share divides the cells. The code of the cells in vetoed stays out.
-func share(steps []*step, vetoed map[int]bool) *sharedPackage {
-	sp := &sharedPackage{meanings: runnerNames(), cells: map[int]bool{}, rejected: map[int]string{}}
+func share(m *module, steps []*step, vetoed map[int]bool) *sharedPackage {
+	sp := newSharedPackage()
 	// The cells that only declare come last: a type may get its methods in a later cell, before anything runs.
 	for _, runs := range []bool{true, false} {
 		for _, s := range steps {
@@ -35,12 +36,50 @@ func share(steps []*step, vetoed map[int]bool) *sharedPackage {
 			sp.rejected[s.number] = why
 		}
 	}
+
+	// A package of the user's may do anything when it is initialized, which must not affect the
+	// cells that do not import it.
+	if slices.ContainsFunc(sp.coverImports(m, steps), func(i Import) bool { return !i.isLogbook() }) {
+		rejected := sp.rejected
+		sp = newSharedPackage()
+		for number, why := range rejected {
+			sp.rejected[number] = cmp.Or(why, "the test imports a package that this cell does not")
+		}
+	}
+	sp.imports = append(sp.imports, sp.coverImports(m, steps)...)
 	return sp
+}
+
+func newSharedPackage() *sharedPackage {
+	return &sharedPackage{meanings: runnerNames(), cells: map[int]bool{}, rejected: map[int]string{}}
+}
+
+// coverImports returns blank imports of the user's and Logbook's packages that only separate cells
+// import. The go command reports coverage only for the dependencies of a test.
+func (sp *sharedPackage) coverImports(m *module, steps []*step) (imports []Import) {
+	for _, s := range steps {
+		if s.program == nil || s.program.compileError != "" {
+			continue
+		}
+		for _, i := range s.program.imports {
+			isShared := slices.ContainsFunc(sp.imports, func(other Import) bool { return other.Path == i.Path })
+			if isShared || (!i.isLogbook() && !m.isOwn(i)) {
+				continue
+			}
+			if len(s.program.goflags) > 0 { // the package may not build without them
+				if failed, err := m.listErrors(nil, "-export", i.Path); err != nil || failed != nil {
+					continue
+				}
+			}
+			imports = append(imports, Import{Name: "_", Path: i.Path})
+		}
+	}
+	return imports
 }
 
 // runs reports whether the cell's Go code does more than declare.
 func (s *step) runs() bool {
-	return s.program.main != nil || s.program.isTest || s.stored.stdout != "" || s.stored.stderr != ""
+	return s.program.main != nil || s.program.isTest || s.stored.Failed || s.stored.Stdout != "" || s.stored.Stderr != ""
 }
 
 var (
@@ -54,7 +93,7 @@ func (s *step) unshareable(vetoed map[int]bool) string {
 	switch {
 	case p.compileError != "":
 		return "it did not compile when this test was generated"
-	case s.stored.failed:
+	case s.stored.Failed && !s.stored.Raises:
 		return "it failed in the kernel"
 	case len(p.goflags) > 0:
 		return "it is built with %goflags"

@@ -14,19 +14,24 @@ import (
 func notebookCommand(o *globalFlags) *cobra.Command {
 	var check bool
 	test := &cobra.Command{
-		Use: "test NOTEBOOK.ipynb...", Short: "Turn GoNB notebooks into Go tests", Args: checkArgs(cobra.MinimumNArgs(1)),
+		Use: "test NOTEBOOK.ipynb|DIR|DIR/... ...", Short: "Turn GoNB notebooks into Go tests", Args: checkArgs(cobra.MinimumNArgs(1)),
 		Long: `Test writes a Go test for each notebook, in the directory NAME-test beside it. Run it with go test
 ./..., which needs no Jupyter. Each cell runs as in "Run all", and must print what the saved notebook
-shows. If a cell's output varies between runs, add this line to the cell:
+shows; assertions decide a %test cell. A directory stands for the GoNB notebooks in it, and ./...
+also for those below. These lines in a cell change its test:
 
-  // test: output varies
+  // test: ignore pattern REGEXP   do not compare the parts of lines that match
+  // test: ignore order            accept the lines in any order
+  // test: output varies           compare no output
+  // test: skip                    do not run the cell
+  // test: copy PATH               give the cells a copy of a file or directory, however large
 
 The notebook must be in a Go module. Cells that cannot run in a test, such as widgets, are listed and
 skipped. Only files that this command wrote are replaced.`,
 		RunE: func(cmd *cobra.Command, paths []string) error {
 			var problems []error
 			for _, path := range paths {
-				problems = append(problems, testNotebook(cmd, o, path, check))
+				problems = append(problems, testNotebooks(cmd, o, path, check))
 			}
 			return errors.Join(problems...)
 		},
@@ -36,6 +41,28 @@ skipped. Only files that this command wrote are replaced.`,
 	cmd := asParent(&cobra.Command{Use: "notebook", Short: "Work with Jupyter notebooks in Go"})
 	cmd.AddCommand(test)
 	return cmd
+}
+
+// testNotebooks handles one argument. A directory may also hold notebooks that cannot have a test.
+func testNotebooks(cmd *cobra.Command, o *globalFlags, pattern string, check bool) error {
+	paths, err := nbtest.Find(pattern)
+	if err != nil {
+		return err
+	}
+
+	var results []error
+	for _, path := range paths {
+		err := testNotebook(cmd, o, path, check)
+		if path != pattern && errors.Is(err, nbtest.ErrNoCode) {
+			fmt.Fprintf(cmd.ErrOrStderr(), "skipped: %v\n", err)
+			continue
+		}
+		results = append(results, err)
+	}
+	if len(results) == 0 {
+		return fmt.Errorf("%s has no GoNB notebook with code; name a notebook, its directory, or DIR/... for all below DIR", pattern)
+	}
+	return errors.Join(results...)
 }
 
 func testNotebook(cmd *cobra.Command, o *globalFlags, path string, check bool) (err error) {

@@ -35,4 +35,15 @@ func TestNotebookCommand(t *testing.T) {
 	out, err = run("--check", "a.ipynb")
 	require.NoError(t, err)
 	assert.Contains(t, out, "is up to date")
+
+	python := `{"nbformat": 4, "metadata": {"kernelspec": {"name": "python3", "language": "python"}}}`
+	require.NoError(t, os.WriteFile("b.ipynb", []byte(python), 0o644))
+	out, err = run("--check", "./...")
+	require.NoError(t, err)
+	assert.Regexp(t, `is up to date\nskipped: b.ipynb .*"python3"`, out)
+
+	_, err = run("b.ipynb")
+	require.ErrorContains(t, err, "python3")
+	_, err = run("a-test")
+	require.ErrorContains(t, err, "has no GoNB notebook")
 }

@@ -27,9 +27,16 @@ var commandsCell = &notebookCell{
 	displays: []string{"picture"},
 }
 
-var testsCell = &notebookCell{number: 2, tests: []string{"TestDelegate"}, stdout: "note", commands: func(k *notebookKernel) { k.omit("%widgets") }}
+var testsCell = &notebookCell{
+	number:    2,
+	tests:     []string{"TestDelegate"},
+	anyOutput: "assertions decide",
+	commands:  func(k *notebookKernel) { k.omit("%widgets") },
+}
 
-func TestMain(m *testing.M) { runNotebook(m, "runner.ipynb", commandsCell, testsCell) }
+func TestMain(m *testing.M) {
+	runNotebook(m, notebookTest{name: "runner.ipynb", cells: []*notebookCell{commandsCell, testsCell}})
+}
 
 func TestCommands(t *testing.T) {
 	commandsCell.check(t)
@@ -42,22 +49,5 @@ func TestDelegate(t *testing.T) {
 	if testsCell.delegate(t) {
 		return
 	}
-	t.Log(os.Getenv("NAME"))
-}
-
-func TestDifference(t *testing.T) {
-	c := &notebookCell{stdout: "a\n\nb", displays: []string{"one", "two"}}
-	for stdout, want := range map[string]string{
-		"one\na\n\ntwo\nb\n\n":   "",
-		"x\ra\r\n\nbone\ntwo\n":  "",
-		"two\none\na\n\nb":       "no longer displays:\ntwo",
-		"one\ntwo\na\nb":         "line 2 of the output",
-		"one\ntwo\na":            "got: nothing",
-		"one\ntwo\na\n\nb\nmore": "want: nothing",
-	} {
-		r := &notebookResult{}
-		r.stdout.WriteString(stdout)
-		assert.Contains(t, c.difference(r), want, stdout)
-		assert.Equal(t, want == "", c.difference(r) == "", stdout)
-	}
+	assert.Equal(t, "note", os.Getenv("NAME"))
 }

@@ -1,0 +1,79 @@
+package engine_test
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"go.yaml.in/yaml/v3"
+
+	"logbook/engine/internal/testmode"
+)
+
+// The manual's recipe for notebooks gives a repository whose workflow passes in another clone.
+func TestNotebookRecipe(t *testing.T) {
+	testmode.SkipUnlessExhaustive(t, "it compiles the command again")
+	if _, err := exec.LookPath("git"); err != nil {
+		t.Skip("git is not installed")
+	}
+	t.Parallel()
+
+	page, err := os.ReadFile("../docs/notebook-tests.md")
+	require.NoError(t, err)
+	blocks := regexp.MustCompile("(?s)```sh\n(.*?)```.*```yaml\n(.*?)```").FindSubmatch(page)
+	require.NotNil(t, blocks)
+	var workflow struct {
+		Jobs map[string]struct{ Steps []struct{ Run string } }
+	}
+	require.NoError(t, yaml.Unmarshal(blocks[2], &workflow))
+	require.NotEmpty(t, workflow.Jobs["test"].Steps)
+
+	// The proxy is asked only for what the module cache lacks: go mod tidy also loads the tests
+	// of dependencies.
+	out, err := exec.Command("go", "env", "GOMODCACHE", "GOPROXY").Output()
+	require.NoError(t, err)
+	cache, proxy, _ := strings.Cut(strings.TrimSpace(string(out)), "\n")
+	if proxy == "off" {
+		t.Skip("go mod tidy needs a module proxy")
+	}
+	repository := t.TempDir()
+	env := []string{
+		"GOPROXY=file://" + cache + "/cache/download," + proxy,
+		"GOMODCACHE=" + t.TempDir(),
+		"GOFLAGS=-modcacherw -trimpath",
+		"GOPRIVATE=example.org/you",
+		"GOSUMDB=off",
+		"GIT_ALLOW_PROTOCOL=file",
+		"GIT_CONFIG_COUNT=1",
+		"GIT_CONFIG_KEY_0=url.file://" + repository + ".insteadOf",
+		"GIT_CONFIG_VALUE_0=https://example.org/you/logbook",
+	}
+	shell := func(dir, script string) string { return runWithEnv(t, env, dir, "sh", "-ec", script) }
+	const commit = "git init -q -b main; git add -A; git -c user.name=a -c user.email=a@example.org commit -qm all"
+	copyProject(t, repository)
+	shell(repository, commit)
+
+	first := t.TempDir()
+	require.NoError(t, os.CopyFS(first, os.DirFS("../internal/nbtest/testdata/experiments")))
+	shell(first, strings.Replace(string(blocks[1]), "@main", ".git@main", 1))
+	shell(first, commit)
+
+	second := t.TempDir()
+	runWithEnv(t, env, second, "git", "clone", "-q", first, ".")
+	require.NoError(t, os.RemoveAll(first))
+	require.NoError(t, os.RemoveAll(repository))
+	for _, step := range workflow.Jobs["test"].Steps {
+		shell(second, step.Run)
+	}
+
+	report := shell(second, "go test -v -count=2 -cover ./...")
+	assert.Equal(t, 3, strings.Count(report, "\nok "), report)
+	assert.NotContains(t, report, "\n--- SKIP")
+	assert.Empty(t, shell(second, "git status --porcelain"))
+	assert.NoDirExists(t, filepath.Join(second, "data"))
+}

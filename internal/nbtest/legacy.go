@@ -1,0 +1,69 @@
+package nbtest
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"logbook/internal/nbtest/runner"
+)
+
+var (
+	legacyVaries      = regexp.MustCompile(`(?mi)(^|\s)(//|#) ?test: ?output varies\b`)
+	legacySkip        = regexp.MustCompile(`(?mi)(^|\s)(//|#) ?test: ?skip\b`)
+	legacyTestCommand = regexp.MustCompile(`\b(notebook|go)\s+test\b`)
+	legacyTestLog     = regexp.MustCompile(`(?m)^ +(\S+\.go|\S.*#cell\d+):\d+: `)
+	legacyLogTime     = regexp.MustCompile(`\d{4}/\d\d/\d\d \d\d:\d\d:\d\d(\.\d+)?`)
+	legacyTestReport  = regexp.MustCompile(`(?m)(=== (RUN|PAUSE|CONT|NAME) .*|^ *--- (PASS|SKIP|BENCH): .*|--- PASS: .*|^PASS|` +
+		`^(goos|goarch|pkg|cpu|coverage): .*|^Benchmark\S*(\s+\d+\s.*)?|^\s+\d+\s+[\d.]+ ns/op.*)\n`)
+)
+
+// legacyDigest returns the digest that release 1.4 stored in its tests, which Check still accepts.
+func legacyDigest(n *notebook) string {
+	h := sha256.New()
+	for _, c := range n.cells {
+		s, compared := legacyOutput(c)
+		if !compared {
+			s.NotebookOutput = runner.NotebookOutput{}
+		}
+		fmt.Fprintf(h, "%q %q %t %q %q %q %t %t %t\n",
+			c.heading, c.text, s.Skipped, s.Stdout, s.Stderr, s.Displays, s.Failed, s.Interrupted, compared)
+	}
+	return fmt.Sprintf("%.8x", h.Sum(nil))
+}
+
+func legacyOutput(c *cell) (s runner.NotebookSaved, compared bool) {
+	tags := c.saved.Metadata.Tags
+	if slices.Contains(tags, "skip-test") || legacySkip.MatchString(c.text) {
+		return runner.NotebookSaved{Skipped: true}, false
+	}
+
+	s = c.saved.Stored()
+	var isTest, startsTest bool
+	if magic, input := cellMagic(c.text); magic != nil {
+		startsTest = magic[0] != "%%writefile" && legacyTestCommand.MatchString(input)
+	} else {
+		for _, command := range Split(c.text).Commands {
+			name, _ := command.magic()
+			isTest = isTest || name == "test"
+			startsTest = startsTest || (command.Text[0] == '!' && legacyTestCommand.MatchString(command.Text))
+			if name != "goworkfix" {
+				s.RemoveMessages("%" + name)
+			}
+		}
+	}
+
+	if isTest {
+		s.Stdout = legacyTestReport.ReplaceAllString(s.Stdout, "")
+		s.Stdout = legacyTestLog.ReplaceAllString(s.Stdout, "")
+	}
+	s.Stdout = runner.NotebookText(s.Stdout)
+	s.Stderr = strings.ReplaceAll(s.Stderr, "warning: GOCOVERDIR not set, no coverage data emitted\n", "")
+	s.Stderr = legacyLogTime.ReplaceAllString(runner.NotebookText(s.Stderr), "YYYY/MM/DD hh:mm:ss")
+
+	varies := slices.Contains(tags, "output-varies") || legacyVaries.MatchString(c.text)
+	hasRun := c.saved.Count != nil || len(c.saved.Outputs) > 0
+	return s, hasRun && !s.Failed && !s.Interrupted && !startsTest && !varies
+}

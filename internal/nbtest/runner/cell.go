@@ -1,0 +1,301 @@
+package runner
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// A notebookCell is a code cell and the output that the notebook stores for it.
+type notebookCell struct {
+	number   int                   // counts the code cells from 1, as "Run all" does
+	commands func(*notebookKernel) // the lines that start with % or !, which run before the Go code
+	isScript bool                  // its comments start with #
+
+	main    func()
+	tests   []string // the tests that a %test cell declares
+	aliases []string // their names in this package, if any differs, or the one test for the cell
+	file    string   // the cell's whole program, if its code is not in this package
+
+	goflags []string // for building file
+	args    []string // for running file
+
+	stdout, stderr string
+	displays       []string // the text versions of rich output, which are printed outside a notebook
+	ignore         []string // regular expressions for the parts of lines that are not compared
+	anyOrder       bool
+	anyOutput      string // why the output is not compared
+
+	mayFail     bool   // it has the tag raises-exception, and was not saved without an error
+	mustFail    bool   // it has that tag, and was saved with an error
+	mayNotBuild bool   // that error is the compiler's
+	grades      bool   // it prints the verdict of an exercise
+	skip        string // why the Go code cannot run
+	fails       string // why the cell fails, whatever it does now
+}
+
+// A notebookResult is the outcome of running a cell.
+type notebookResult struct {
+	stdout, stderr bytes.Buffer
+	err            error
+	omitted        []string // the commands that did not run
+	missing        string   // a command whose program is not installed
+	capture        *os.File
+}
+
+func (r *notebookResult) printed() string {
+	text := r.stdout.String()
+	if text != "" && !strings.HasSuffix(text, "\n") {
+		text += "\n"
+	}
+	return text + r.stderr.String()
+}
+
+// id includes the executable, since a cell may start the test of another notebook.
+func (c *notebookCell) id() string {
+	executable, _ := os.Executable()
+	return fmt.Sprint(c.number, " ", executable)
+}
+
+// delegate runs the calling test in the cell's own process. In that process, it returns false.
+func (c *notebookCell) delegate(t *testing.T) bool {
+	t.Helper()
+	if notebookSession == nil {
+		return false
+	}
+	c.check(t)
+	return true
+}
+
+func (c *notebookCell) isTest() bool {
+	return c.tests != nil || strings.HasSuffix(c.file, "_test.go")
+}
+
+// check runs the cell, after those above it, and reports the result.
+func (c *notebookCell) check(t *testing.T) {
+	t.Helper()
+	k := notebookSession
+	where := fmt.Sprintf("%s, cell %d", k.name, c.number)
+	if slices.Contains(filepath.SplitList(os.Getenv(notebookActiveEnv)), k.digest) {
+		t.Skipf("%s: a cell of this notebook started its test again", where)
+	}
+
+	r := k.runThrough(t, c)
+	printed := c.withAliases(r.printed())
+	err := r.err
+	if c.expects(err) {
+		err = nil
+	} else if c.isTest() && c.fails == "" {
+		err = c.reportTest(t, where, printed, err)
+	}
+
+	switch {
+	case err != nil:
+		t.Fatalf("%s failed: %v\n%s%s", where, err, printed, k.files.advice())
+	case c.fails != "":
+		t.Fatalf("%s failed: %s", where, c.fails)
+	case c.skip != "":
+		t.Skipf("%s did not run: %s", where, c.skip)
+	case c.mustFail && r.err == nil:
+		t.Fatalf("%s has the tag raises-exception, but no longer fails\n%s", where, printed)
+	case c.grades && strings.Contains("\n"+printed, "\nFAILING: "):
+		t.Fatalf("%s failed: %s\n%s", where, NotebookFailingExercise, printed)
+	case r.missing != "" && c.anyOutput != "" && !c.isTest():
+		t.Skipf("%s: a program in %q is not installed\n%s", where, r.missing, printed)
+	}
+
+	if c.isTest() {
+		printed = notebookTestStatus.ReplaceAllString(printed, "")
+	}
+	if text := NotebookText(printed); text != "" {
+		t.Logf("%s printed:\n%s", where, text)
+	}
+	if c.anyOutput != "" {
+		t.Logf("%s: the output is not compared: %s", where, c.anyOutput)
+	} else if problem := c.compare(k, r); problem != "" {
+		t.Errorf("%s: %s", where, problem)
+	}
+	for _, command := range r.omitted {
+		t.Run("command", func(t *testing.T) { t.Skipf("%s ran without: %s", where, command) })
+	}
+}
+
+// NotebookFailingExercise explains why a cell that prints FAILING fails.
+const NotebookFailingExercise = "its exercise is FAILING; if that is intended, " +
+	"give the cell the tag raises-exception"
+
+// expects reports whether the tag raises-exception accounts for err.
+func (c *notebookCell) expects(err error) bool {
+	switch {
+	case err == nil || errors.Is(err, errNotebookTimeout):
+		return false
+	case errors.Is(err, errNotebookBuild):
+		return c.mayNotBuild
+	}
+	return c.mayFail
+}
+
+// compare returns how the output differs from the notebook's and what to do, or "".
+func (c *notebookCell) compare(k *notebookKernel, r *notebookResult) string {
+	want := NotebookOutput{Stdout: c.stdout, Stderr: c.stderr, Displays: c.displays}
+	got := NotebookOutput{Stdout: k.asInKernel(r.stdout.String()), Stderr: k.asInKernel(r.stderr.String())}
+	got = got.normalize(c.mustFail).mask(c.ignore)
+	if c.mustFail && want.Stderr == "" {
+		got.Stderr = ""
+	}
+	problem := want.difference(got, c.anyOrder)
+	if problem == "" {
+		return ""
+	}
+
+	problem += "\n" + k.files.advice()
+	if r.omitted != nil {
+		problem += "If a command that did not run printed the missing text, give it a cell of its own: " +
+			strings.Join(r.omitted, "; ") + "\n"
+	}
+
+	prefix := "// test: "
+	if c.isScript {
+		prefix = "# test: "
+	}
+	if rules := want.suggest(got, c.anyOrder); rules != nil {
+		return fmt.Sprintf("%sIf this varies between runs, add to the cell:\n%s%s\nThen save the notebook, and run: %s",
+			problem, prefix, strings.Join(rules, "\n"+prefix), k.command)
+	}
+	return fmt.Sprintf("%sIf the new output is right, run the notebook, save it, and run: %s\n"+
+		"If a part of it varies between runs, first add to the cell: %signore pattern REGEXP",
+		problem, k.command, prefix)
+}
+
+var (
+	notebookVerdict    = regexp.MustCompile(`--- (PASS|FAIL|SKIP): (\S+) \(`)
+	notebookTestStatus = regexp.MustCompile(`(?m)^ *(=== [A-Z]+ .*|--- [A-Z]+: .*|PASS|FAIL|coverage: .*)\n`)
+)
+
+// reportTest gives t the subtests and the verdict that it had in the cell's process, where the
+// cell's tests run together. It returns err, the error of that process, if it concerns t.
+func (c *notebookCell) reportTest(t *testing.T, where, printed string, err error) error {
+	t.Helper()
+	name := strings.TrimSuffix(t.Name(), fmt.Sprint("_Cell", c.number))
+	verdict := ""
+	anotherFailed := false
+	for _, match := range notebookVerdict.FindAllStringSubmatch(printed, -1) {
+		word, test := match[1], match[2]
+		subtest, isSubtest := strings.CutPrefix(test, name+"/")
+		switch {
+		case test == name:
+			verdict = word
+		case isSubtest:
+			t.Run(subtest, func(t *testing.T) {
+				switch word {
+				case "FAIL":
+					t.Fail()
+				case "SKIP":
+					t.SkipNow()
+				}
+			})
+		case word == "FAIL" && slices.Contains(c.tests, test):
+			anotherFailed = true
+		}
+	}
+
+	switch {
+	case verdict == "FAIL":
+		return cmp.Or(err, errors.New(name+" failed"))
+	case err != nil && (verdict == "" || !anotherFailed):
+		return err
+	case verdict == "SKIP":
+		t.Skipf("%s:\n%s", where, notebookTestStatus.ReplaceAllString(printed, ""))
+	case strings.Contains(printed, "testing: warning: no tests to run"):
+		t.Skipf("%s has no tests to run", where)
+	case verdict == "" && c.tests != nil:
+		return fmt.Errorf("it exited before %s had finished", name)
+	}
+	return nil
+}
+
+// withAliases corrects the go test commands in a cell's output, such as a sweep's replay line.
+func (c *notebookCell) withAliases(printed string) string {
+	const command = "go test -run '^"
+	for i, alias := range c.aliases {
+		if c.tests == nil {
+			return strings.ReplaceAll(printed, command, command+alias+"$/^")
+		}
+		printed = strings.ReplaceAll(printed, command+c.tests[i]+"$", command+alias+"$")
+	}
+	return printed
+}
+
+// testFlags returns the flags of go test for the process of a %test cell. A cell that -run does
+// not select runs whole, for the sake of the cells below it.
+func (c *notebookCell) testFlags() (flags []string) {
+	for _, name := range []string{"test.run", "test.skip"} {
+		if pattern := c.translate(flag.Lookup(name).Value.String()); pattern != "" {
+			flags = append(flags, "-"+name+"="+pattern)
+		}
+	}
+	if testing.Short() {
+		flags = append(flags, "-test.short")
+	}
+	return flags
+}
+
+// translate turns a pattern of -run or -skip into one that matches the same of the cell's tests
+// in its own process. It returns "" if there are none.
+func (c *notebookCell) translate(pattern string) string {
+	if pattern == "" {
+		return ""
+	}
+	names := c.aliases
+	if names == nil {
+		names = c.tests
+	}
+
+	var alternatives []string
+	for _, alternative := range notebookSplitPattern(pattern, '|') {
+		levels := notebookSplitPattern(alternative, '/')
+		for i, name := range names {
+			if matches, _ := regexp.MatchString(levels[0], name); !matches {
+				continue
+			}
+			inner := levels[1:]
+			if c.tests != nil {
+				inner = append([]string{"^" + c.tests[i] + "$"}, inner...)
+			}
+			alternatives = append(alternatives, strings.Join(inner, "/"))
+		}
+	}
+	return strings.Join(alternatives, "|")
+}
+
+// notebookSplitPattern splits a pattern outside brackets and parentheses, as package testing does.
+func notebookSplitPattern(pattern string, separator byte) (parts []string) {
+	var start, brackets, parentheses int
+	for i := 0; i < len(pattern); i++ {
+		switch b := pattern[i]; {
+		case b == '\\':
+			i++
+		case b == '[':
+			brackets++
+		case b == ']':
+			brackets = max(brackets-1, 0)
+		case brackets > 0:
+		case b == '(':
+			parentheses++
+		case b == ')':
+			parentheses--
+		case b == separator && parentheses == 0:
+			parts = append(parts, pattern[start:i])
+			start = i + 1
+		}
+	}
+	return append(parts, pattern[start:])
+}

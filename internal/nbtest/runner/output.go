@@ -1,0 +1,235 @@
+package runner
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// A NotebookOutput is the text that a cell printed.
+type NotebookOutput struct {
+	Stdout, Stderr string
+	Displays       []string // the text versions of rich output
+}
+
+// NotebookText returns output as Jupyter shows it, without trailing newlines.
+func NotebookText(output string) string { return strings.TrimRight(notebookRender(output), "\n") }
+
+// notebookRender applies carriage returns and backspaces.
+func notebookRender(output string) string {
+	var text strings.Builder
+	var line []rune
+	column := 0
+	for _, r := range output + "\n" {
+		switch {
+		case r == '\n':
+			text.WriteString(string(line) + "\n")
+			line, column = nil, 0
+		case r == '\r':
+			column = 0
+		case r == '\b':
+			column = max(column-1, 0)
+		case column < len(line):
+			line[column] = r
+			column++
+		default:
+			line = append(line, r)
+			column++
+		}
+	}
+	return strings.TrimSuffix(text.String(), "\n")
+}
+
+var (
+	notebookLogTime = regexp.MustCompile(`\d{4}/\d\d/\d\d \d\d:\d\d:\d\d(\.\d+)? `)
+	notebookLogFile = regexp.MustCompile(`(/\S*)?\bmain\.go:\d+: `)
+	notebookPanic   = regexp.MustCompile(`(?m)^(panic|fatal error): .*`)
+	// notebookGoMessage matches what depends on the module cache or the flags of go test.
+	notebookGoMessage = regexp.MustCompile(`(?m)^go: downloading .*\n|warning: GOCOVERDIR not set.*\n`)
+)
+
+func (o NotebookOutput) apply(change func(string) string) NotebookOutput {
+	changed := NotebookOutput{Stdout: change(o.Stdout), Stderr: change(o.Stderr)}
+	for _, text := range o.Displays {
+		changed.Displays = append(changed.Displays, change(text))
+	}
+	return changed
+}
+
+// normalize masks the prefixes of package log. Of the standard error of a cell that failed, it
+// keeps only the message of the panic.
+func (o NotebookOutput) normalize(failed bool) NotebookOutput {
+	o.Stderr = notebookGoMessage.ReplaceAllString(o.Stderr, "")
+	if failed {
+		o.Stderr = notebookPanic.FindString(o.Stderr)
+	}
+	return o.apply(func(text string) string {
+		text = notebookLogTime.ReplaceAllString(notebookRender(text), "YYYY/MM/DD hh:mm:ss ")
+		return notebookLogFile.ReplaceAllString(text, "FILE:LINE: ")
+	})
+}
+
+// mask replaces the matches of valid patterns. It works by line, so that it hides no missing line.
+func (o NotebookOutput) mask(patterns []string) NotebookOutput {
+	placeholder := func(match string) string {
+		if match == "" {
+			return ""
+		}
+		return "…"
+	}
+	for _, pattern := range patterns {
+		re := regexp.MustCompile(pattern)
+		o = o.apply(func(text string) string {
+			lines := strings.Split(text, "\n")
+			for i, line := range lines {
+				lines[i] = re.ReplaceAllStringFunc(line, placeholder)
+			}
+			return strings.Join(lines, "\n")
+		})
+	}
+	return o
+}
+
+// difference describes the first difference of got from the stored output o, or returns "".
+func (o NotebookOutput) difference(got NotebookOutput, anyOrder bool) string {
+	// Outside a notebook, displays are printed. Their place among the other lines is not known,
+	// because the kernel receives them through another pipe.
+	if anyOrder {
+		o.Stdout = strings.Join(append(slices.Clone(o.Displays), o.Stdout), "\n")
+		o.Displays = nil
+	}
+	before := ""
+	for _, text := range o.Displays {
+		at := strings.Index("\n"+got.Stdout, "\n"+text+"\n")
+		if at < 0 {
+			at = strings.Index(got.Stdout, text+"\n")
+		}
+		if at < 0 {
+			return "the cell no longer displays:\n" + text
+		}
+		before += got.Stdout[:at]
+		got.Stdout = got.Stdout[at+len(text)+1:]
+	}
+
+	return cmp.Or(
+		notebookDiff("the output", o.Stdout, before+got.Stdout, anyOrder),
+		notebookDiff("the standard error", o.Stderr, got.Stderr, anyOrder))
+}
+
+// notebookVariables are patterns for what commonly varies. Plain numbers are not among them, since
+// another count or offset is more likely a bug.
+var notebookVariables = []string{
+	`(/private)?(/tmp|/var/folders/[^/]+/[^/]+/T)/[\w.-]+`,
+	`[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}`,
+	`(\d{4}-\d\d-\d\d[T ])?\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d| [+-]\d{4} \S+( m=\S+)?)?`,
+	`(localhost|\d+(\.\d+){3}|\[[0-9a-f:]+\]):\d+`,
+	`0x[0-9a-f]{6,}`,
+	`\s*\b(\d+h)?(\d+m)?\d+(\.\d+)? ?(ns|µs|us|ms|s|seconds)\b\s*`,
+}
+
+// suggest returns the rules that would make got match the stored output o, or nil.
+func (o NotebookOutput) suggest(got NotebookOutput, anyOrder bool) (rules []string) {
+	matches := func(patterns []string, anyOrder bool) bool {
+		return o.mask(patterns).difference(got.mask(patterns), anyOrder) == ""
+	}
+	if !matches(notebookVariables, anyOrder) {
+		if !matches(notebookVariables, true) {
+			return nil
+		}
+		anyOrder = true
+		rules = append(rules, "ignore order")
+	}
+
+	var needed []string
+	for i, pattern := range notebookVariables {
+		if !matches(slices.Concat(needed, notebookVariables[i+1:]), anyOrder) {
+			needed = append(needed, pattern)
+			rules = append(rules, "ignore pattern "+pattern)
+		}
+	}
+	return rules
+}
+
+// notebookLines splits text. If order does not matter, it sorts the lines and drops empty ones.
+func notebookLines(text string, anyOrder bool) []string {
+	text = strings.TrimRight(text, "\n")
+	if text == "" {
+		return nil
+	}
+	lines := strings.Split(text, "\n")
+	if anyOrder {
+		lines = slices.DeleteFunc(lines, func(line string) bool { return line == "" })
+		slices.Sort(lines)
+	}
+	return lines
+}
+
+func notebookDiff(stream, wantText, gotText string, anyOrder bool) string {
+	want := notebookLines(wantText, anyOrder)
+	got := notebookLines(gotText, anyOrder)
+	if anyOrder {
+		want, got = notebookUnpaired(want, got)
+	}
+
+	quote := func(lines []string, i int) string {
+		if i >= len(lines) {
+			return "nothing"
+		}
+		return fmt.Sprintf("%q", lines[i])
+	}
+	for i := range max(len(want), len(got)) {
+		if i < min(len(want), len(got)) && notebookSameLine(want[i], got[i]) {
+			continue
+		}
+		line := fmt.Sprint("line ", i+1)
+		if anyOrder {
+			line = "a line"
+		}
+		return fmt.Sprintf("%s of %s differs from the notebook\n got: %s\nwant: %s",
+			line, stream, quote(got, i), quote(want, i))
+	}
+	return ""
+}
+
+// notebookUnpaired returns the lines of each sorted list that have no partner in the other.
+func notebookUnpaired(want, got []string) (missing, extra []string) {
+	for _, line := range want {
+		i, found := slices.BinarySearch(got, line)
+		extra = append(extra, got[:i]...)
+		got = got[i:]
+		if found {
+			got = got[1:]
+		} else {
+			missing = append(missing, line)
+		}
+	}
+	extra = append(extra, got...)
+
+	for len(missing) > 0 {
+		i := slices.IndexFunc(extra, func(line string) bool { return notebookSameLine(missing[0], line) })
+		if i < 0 {
+			break
+		}
+		missing = missing[1:]
+		extra = slices.Delete(extra, i, i+1)
+	}
+	return missing, extra
+}
+
+// notebookSameLine allows for a character that the kernel read in two parts, and so stored as one
+// U+FFFD for each byte.
+func notebookSameLine(stored, got string) bool {
+	for _, r := range got {
+		rest, ok := strings.CutPrefix(stored, string(r))
+		if size := len(string(r)); !ok && size > 1 {
+			rest, ok = strings.CutPrefix(stored, strings.Repeat("\uFFFD", size))
+		}
+		if !ok {
+			return false
+		}
+		stored = rest
+	}
+	return stored == ""
+}

@@ -1,0 +1,302 @@
+package runner
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// A NotebookFile is a notebook in nbformat 4.
+type NotebookFile struct {
+	Cells    []NotebookFileCell
+	NBFormat int
+	Metadata struct {
+		KernelSpec   struct{ Name, Language string }
+		LanguageInfo struct{ Name string } `json:"language_info"`
+	}
+}
+
+// A NotebookFileCell is a cell in nbformat 4.
+type NotebookFileCell struct {
+	Type     string `json:"cell_type"`
+	Count    *int   `json:"execution_count"`
+	Source   NotebookString
+	Metadata struct{ Tags []string }
+	Outputs  []struct {
+		Type string `json:"output_type"`
+		Name string
+		Text NotebookString
+		Data map[string]json.RawMessage
+	}
+}
+
+// A NotebookString is a string that a notebook may store as a list of lines.
+type NotebookString string
+
+// UnmarshalJSON accepts a string or a list of strings.
+func (s *NotebookString) UnmarshalJSON(data []byte) error {
+	var lines []string
+	if err := json.Unmarshal(data, &lines); err == nil {
+		*s = NotebookString(strings.Join(lines, ""))
+		return nil
+	}
+	return json.Unmarshal(data, (*string)(s))
+}
+
+// NotebookRead reads a notebook's file.
+func NotebookRead(name string) (*NotebookFile, error) {
+	data, err := os.ReadFile(name)
+	if err != nil {
+		return nil, err
+	}
+	if bytes.HasPrefix(data, []byte{0xff, 0xfe}) || bytes.HasPrefix(data, []byte{0xfe, 0xff}) {
+		return nil, fmt.Errorf("%s is in UTF-16; save it as UTF-8", name)
+	}
+
+	var file NotebookFile
+	if err := json.Unmarshal(bytes.TrimPrefix(data, []byte("\uFEFF")), &file); err != nil {
+		return nil, fmt.Errorf("%s is not a Jupyter notebook: %w", name, err)
+	}
+	return &file, nil
+}
+
+// NotebookDigest covers the code and what the test expects of it. Prose, execution counts and
+// ignored output do not affect it. It is stored in tests, so later releases must compute the same.
+func NotebookDigest(file *NotebookFile) string {
+	h := sha256.New()
+	for _, c := range file.Cells {
+		if !c.HasCode() {
+			continue
+		}
+		s := c.Expected()
+		flags := []bool{s.Skipped, s.Excluded, s.Raises, s.Failed, s.Interrupted, s.Ignored == ""}
+		fmt.Fprintf(h, "%q %q %q %q %v\n", c.Text(), s.Stdout, s.Stderr, s.Displays, flags)
+	}
+	return fmt.Sprintf("%.8x", h.Sum(nil))
+}
+
+// Text returns the cell's source, with Unix line endings and no byte order mark.
+func (c NotebookFileCell) Text() string {
+	return strings.ReplaceAll(strings.TrimPrefix(string(c.Source), "\uFEFF"), "\r\n", "\n")
+}
+
+// HasCode reports whether "Run all" gives the cell a number.
+func (c NotebookFileCell) HasCode() bool {
+	return c.Type == "code" && strings.TrimSpace(c.Text()) != ""
+}
+
+// NotebookSaved is the saved outcome of a cell, and the rules for comparing it.
+type NotebookSaved struct {
+	NotebookOutput
+	RichOnly    []string // the media types of rich output that has no text version
+	Failed      bool
+	Interrupted bool
+	Ignored     string // why the output is not compared
+
+	Skipped  bool // it does not run, but its declarations count
+	Excluded bool // by the tag skip-execution, so that not even they do
+	Raises   bool
+	AnyOrder bool
+	Patterns []string
+	Copies   []string // files that the cell writes without naming them
+	Unknown  []string // comments that start with "test:", but are not rules
+	Err      error    // about an invalid pattern or output
+}
+
+// NotebookNeverRun is a value of NotebookSaved.Ignored.
+const NotebookNeverRun = "the notebook stores none, since the cell has not been run"
+
+var notebookInterruption = regexp.MustCompile(`\^C\n(signal: |exit status )`)
+
+// Stored returns the cell's outputs, before any rule is applied.
+func (c NotebookFileCell) Stored() (s NotebookSaved) {
+	for _, o := range c.Outputs {
+		plain, hasText := o.Data["text/plain"]
+		switch {
+		case o.Type == "error":
+			s.Failed = true
+		case o.Name == "stdout":
+			s.Stdout += string(o.Text)
+		case o.Name == "stderr":
+			s.Stderr += string(o.Text)
+		case hasText:
+			var text NotebookString
+			s.Err = cmp.Or(s.Err, json.Unmarshal(plain, &text))
+			s.Displays = append(s.Displays, string(text))
+		default:
+			s.RichOnly = slices.AppendSeq(s.RichOnly, maps.Keys(o.Data))
+		}
+	}
+
+	s.Stderr = notebookOtherMessage.ReplaceAllString(s.Stderr, "")
+	slices.Sort(s.RichOnly)
+	s.RichOnly = slices.Compact(s.RichOnly)
+	s.Interrupted = notebookInterruption.MatchString(NotebookText(s.Stderr))
+	return s
+}
+
+// Expected returns the cell's outputs without what the test does not compare.
+func (c NotebookFileCell) Expected() NotebookSaved {
+	s := c.Stored()
+	text := strings.ReplaceAll("\n"+c.Text(), "\n//gonb:", "\n")[1:]
+	varies := s.readRules(text, c.Metadata.Tags)
+	commands, hasGo := notebookCommands(text)
+	for _, command := range commands {
+		s.RemoveMessages(command)
+	}
+
+	switch {
+	case s.Skipped:
+		return NotebookSaved{Skipped: true, Excluded: s.Excluded, Ignored: "the cell is skipped"}
+	case s.Failed && !s.Raises:
+		s.Ignored = "the cell failed in the kernel"
+	case s.Interrupted:
+		s.Ignored = "the cell was interrupted"
+	case slices.Contains(commands, "!test") && !hasGo:
+		s.Ignored = "it includes that of a test command"
+	case slices.Contains(commands, "%test"):
+		s.Ignored = "assertions decide a %test cell"
+	case varies:
+		s.Ignored = "it varies"
+	case c.Count == nil && len(c.Outputs) == 0:
+		s.Ignored = NotebookNeverRun
+	}
+	if s.Ignored != "" {
+		s.NotebookOutput = NotebookOutput{}
+		s.RichOnly = nil
+	}
+
+	s.NotebookOutput = s.normalize(s.Failed).mask(s.Patterns)
+	tidy := func(text string) string { return strings.Join(notebookLines(text, s.AnyOrder), "\n") }
+	s.Stdout = tidy(s.Stdout)
+	s.Stderr = tidy(s.Stderr)
+	if s.AnyOrder {
+		s.Displays = notebookLines(strings.Join(s.Displays, "\n"), true)
+	}
+	return s
+}
+
+var (
+	// notebookToken matches a string or a comment, in Go or in a shell.
+	notebookToken = regexp.MustCompile(`(?m)"(?:\\.|[^"\\\n])*"|'[^'\n]*'|\x60[^\x60]*\x60|` +
+		`(?:^|[ \t])/\*\s(?s:.*?)\*/|(?:^!?|[ \t;])(?://|#)(.*)`)
+
+	notebookRule        = regexp.MustCompile(`(?i)^\s*test:\s*(.*?)\s*$`)
+	notebookVariesRule  = regexp.MustCompile(`(?i)^output varies\b`)
+	notebookPatternRule = regexp.MustCompile(`(?i)^ignore pattern\s+`)
+	// notebookSkipRule accepts a reason, but not a sentence such as "Test: skip duplicates".
+	notebookSkipRule = regexp.MustCompile(`^\s*(test: ?skip\s|(?i:test: ?skip)(\s*$|[.,;:!]|\s+[^\w\s]))`)
+)
+
+// readRules reads the tags and the comments that start with "test:".
+func (s *NotebookSaved) readRules(text string, tags []string) (varies bool) {
+	s.Excluded = slices.Contains(tags, "skip-execution")
+	s.Skipped = s.Excluded || slices.Contains(tags, "skip-test")
+	s.Raises = slices.Contains(tags, "raises-exception")
+	varies = slices.Contains(tags, "output-varies")
+
+	for _, token := range notebookToken.FindAllStringSubmatch(text, -1) {
+		match := notebookRule.FindStringSubmatch(token[1])
+		if match == nil {
+			continue
+		}
+		switch rule := match[1]; {
+		case notebookSkipRule.MatchString(token[1]):
+			s.Skipped = true
+		case notebookVariesRule.MatchString(rule):
+			varies = true
+		case strings.EqualFold(rule, "ignore order"):
+			s.AnyOrder = true
+		case strings.HasPrefix(rule, "copy "):
+			s.Copies = append(s.Copies, strings.TrimSpace(rule[len("copy "):]))
+		case notebookPatternRule.MatchString(rule):
+			pattern := notebookPatternRule.ReplaceAllString(rule, "")
+			if _, err := regexp.Compile(pattern); err != nil {
+				s.Err = fmt.Errorf("test: %s: %w", rule, err)
+				continue
+			}
+			s.Patterns = append(s.Patterns, pattern)
+		default:
+			s.Unknown = append(s.Unknown, strings.TrimSpace(token[1]))
+		}
+	}
+	return varies
+}
+
+// NotebookCode returns Go code or a shell script without its comments.
+func NotebookCode(text string) string {
+	return notebookToken.ReplaceAllStringFunc(text, func(token string) string {
+		if strings.ContainsAny(token[:1], "\"'`") {
+			return token
+		}
+		return ""
+	})
+}
+
+var (
+	notebookEcho        = regexp.MustCompile(`\b(echo|printf)\s("[^"$]*"|'[^']*'|[^"';&|$\n])*`)
+	notebookTestCommand = regexp.MustCompile(`\b(notebook|go)[ \t]+test\b`)
+	notebookScript      = regexp.MustCompile(`^%%(bash|sh|script)\b`)
+)
+
+// NotebookStartsTest reports whether a script would generate or run the test from within it.
+func NotebookStartsTest(script string) bool {
+	return notebookTestCommand.MatchString(notebookEcho.ReplaceAllString(NotebookCode(script), ""))
+}
+
+// notebookCommands returns the kinds of commands in a cell: a name such as "%env", "!*" for a shell
+// command in the kernel's module, or "!test" for one that starts a test.
+func notebookCommands(text string) (commands []string, hasGo bool) {
+	switch isScript := notebookScript.MatchString(text); {
+	case isScript && NotebookStartsTest(text):
+		return []string{"!test"}, false
+	case isScript || strings.HasPrefix(text, "%%writefile"):
+		return nil, false
+	}
+
+	for line := range strings.Lines(strings.ReplaceAll(NotebookCode(text), "\\\n", " ")) {
+		switch {
+		case line[0] == '%':
+			commands = append(commands, strings.Fields(line)[0])
+		case line[0] != '!':
+			hasGo = hasGo || strings.TrimSpace(line) != ""
+		case NotebookStartsTest(line):
+			commands = append(commands, "!test")
+		case strings.HasPrefix(line, "!*"):
+			commands = append(commands, "!*")
+		}
+	}
+	return commands, hasGo
+}
+
+var (
+	// notebookMessages are what commands print in the kernel, but not in a test.
+	notebookMessages = map[string]*regexp.Regexp{
+		"%env":       regexp.MustCompile(`Set: .*="(.*)"\n`),
+		"%cd":        regexp.MustCompile(`(Changed directory to|Current directory:) ".*"\n`),
+		"%goflags":   regexp.MustCompile(`%goflags=\[.*\]\n`),
+		"%reset":     regexp.MustCompile(`\* State reset: all memorized declarations discarded\.\n`),
+		"%rm":        notebookRemoval,
+		"%remove":    notebookRemoval,
+		"%goworkfix": regexp.MustCompile(`(?m)^\t- .*[Rr]eplace rule for module .*\n`),
+		"!*":         regexp.MustCompile(`(?m)^go: .*\n(\tgo .*\n)*`),
+		"!test":      regexp.MustCompile(`(?m)^((ok|\?) +\t|note: .*\.ipynb: |wrote .*-test/;|.*-test/ is up to date).*\n`),
+	}
+	notebookRemoval      = regexp.MustCompile(`\. (removed (import|const|type|var|func) .*|key ".*" not found in any definition, not removed)\n`)
+	notebookOtherMessage = regexp.MustCompile(`"%\S*" unknown or not implemented yet\.|Cell contents (written|appended) to ".*"\.\n`)
+)
+
+// RemoveMessages removes the kernel's messages about a command.
+func (s *NotebookSaved) RemoveMessages(command string) {
+	if message := notebookMessages[command]; message != nil {
+		s.Stdout = message.ReplaceAllString(s.Stdout, "")
+		s.Stderr = message.ReplaceAllString(s.Stderr, "")
+	}
+}

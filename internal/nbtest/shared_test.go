@@ -1,0 +1,40 @@
+//go:build exhaustive
+
+package nbtest
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+)
+
+// The flags of go test reach the cells in the test's package, and those that are built separately.
+func TestFlagsReachEveryCell(t *testing.T) {
+	enterNewModule(t)
+	writeFile(t, "a/a.go", "package a\nvar Tag string\nfunc A() { print() }\nfunc B() { print() }\nfunc C() { print() }")
+	writeFile(t, "a/tag.go", "//go:build extra\npackage a\nfunc init() { Tag = `extra` }")
+	writeFile(t, "b/b.go", "package b\nimport \"fmt\"\nfunc init() { fmt.Println(`init`) }\nfunc D() { print() }")
+	cells := []object{
+		ran("import \"app/a\"\n%%\na.A()\nfmt.Print(a.Tag)", "extra"),
+		ran("var ctx = context.Background()\n%goflags -tags own\n%%\na.B()\nfmt.Print(a.Tag)", "extra"),
+		ran("%test\nfunc TestC(t *testing.T) { a.C() }", ""),
+	}
+	onlySeparate := ran("import \"app/b\"\n%%\nb.D()", "init")
+
+	for file, cells := range map[string][]object{"app/a/a.go": cells, "app/b/b.go": append(cells, onlySeparate)} {
+		writeNotebook(t, "n.ipynb", cells...)
+		write(t, "n.ipynb")
+		_, out := goTest("-tags=extra", "-coverpkg=./...", "-coverprofile=profile", "./n-test")
+		assert.Regexp(t, `\nok .*coverage: 100.0%`, out)
+		assert.Contains(t, readFile(t, "profile"), file)
+		assert.NotContains(t, readFile(t, "profile"), "cell")
+	}
+}
+
+func TestTimeoutPrintsGoroutines(t *testing.T) {
+	enterNewModule(t)
+	writeNotebook(t, "n.ipynb", tagged("raises-exception", unrun("%%\ntime.Sleep(time.Hour)")))
+	write(t, "n.ipynb")
+	_, out := goTest("-timeout=9s", "./n-test")
+	assert.Regexp(t, `(?s)cell 1 failed: it did not finish.*goroutine 1 .*n.ipynb#cell1:2`, out)
+}
