@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -95,13 +96,16 @@ func (t *TB) Cleanup(f func()) {
 
 func (t *TB) Fatal(args ...any) {
 	t.failed.Store(true)
-	panic(end{errors.New(fmt.Sprint(args...))})
+	panic(end{errors.New(formatLog(args))})
 }
 
 func (t *TB) Skip(args ...any) {
 	t.skipped.Store(true)
-	panic(end{fmt.Errorf("%w: %s", ErrSkipped, fmt.Sprint(args...))})
+	panic(end{fmt.Errorf("%w: %s", ErrSkipped, formatLog(args))})
 }
+
+// formatLog puts a space between any two operands, as package testing does.
+func formatLog(args []any) string { return strings.TrimSuffix(fmt.Sprintln(args...), "\n") }
 
 func (t *TB) Fatalf(format string, args ...any) { t.Fatal(fmt.Sprintf(format, args...)) }
 func (t *TB) Error(args ...any)                 { t.Fatal(args...) }

@@ -35,6 +35,9 @@ func TestRunReturnsTheFirstFailure(t *testing.T) {
 	for want, test := range map[string]func(t testing.TB){
 		"<nil>":              func(testing.TB) {},
 		"1 is odd":           func(t testing.TB) { t.Errorf("%d is odd", 1); t.Fatal("later") },
+		"charged 3 times":    func(t testing.TB) { t.Fatal("charged", 3, "times") },
+		"lost order a":       func(t testing.TB) { t.Error("lost order", "a") },
+		"skipped: 2 brokers": func(t testing.TB) { t.Skip(2, "brokers") },
 		"the test failed":    func(t testing.TB) { t.Fail() },
 		"skipped: no broker": func(t testing.TB) { t.Skip("no broker") },
 		"in the cleanup":     func(t testing.TB) { t.Cleanup(func() { t.Fatal("in the cleanup") }) },
