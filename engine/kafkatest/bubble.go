@@ -1,11 +1,14 @@
 package kafkatest
 
 import (
-	"fmt"
+	"os"
+	"os/signal"
 	"regexp"
 	"runtime"
 	"strings"
+	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -18,16 +21,41 @@ const (
 	maxBusy       = 20 * time.Second
 )
 
-// runInBubble runs test in virtual time. It abandons the bubble, and returns true, if a goroutine waits for a mutex whose
-// holder waits for the clock. That is no fault of the service.
-func runInBubble(t *testing.T, r *Run, test func(t *testing.T)) (stuck bool) {
+// An obstacle keeps a run from finishing in virtual time. It is no fault of the service.
+type obstacle string
+
+const (
+	mutexObstacle  obstacle = "the virtual clock cannot advance while a goroutine waits for a mutex"
+	socketObstacle obstacle = "the service or the test needs sockets"
+)
+
+// startSignalHandling makes the runtime create its channels for signals outside any bubble.
+// Otherwise a service that calls signal.Notify would crash the test binary.
+var startSignalHandling = sync.OnceFunc(func() {
+	c := make(chan os.Signal, 1)
+	signal.Notify(c, syscall.SIGALRM)
+	signal.Stop(c)
+})
+
+// runInBubble runs test in virtual time. If it meets an obstacle, it abandons the bubble.
+func runInBubble(t *testing.T, r *Run, test func(t *testing.T)) obstacle {
+	if currentBubble() != "" {
+		t.Fatal("kafkatest: cannot run in virtual time; do not call Sweep inside synctest.Test")
+	}
+	startSignalHandling()
+	defer r.abandoned.Store(true)
+
 	var bubble atomic.Value
+	var finished atomic.Bool
 	ended := make(chan any, 1)
 	go func() {
 		defer func() { ended <- recover() }()
 		synctest.Test(t, func(t *testing.T) {
 			bubble.Store(currentBubble())
-			t.Cleanup(func() { time.Sleep(virtualTiming.settle) }) // the clock stops when the test ends, so let timers fire first
+			t.Cleanup(func() {
+				time.Sleep(virtualTiming.settle) // the clock stops when the test ends, so let timers fire first
+				finished.Store(true)
+			})
 			test(t)
 		})
 	}()
@@ -38,8 +66,10 @@ func runInBubble(t *testing.T, r *Run, test func(t *testing.T)) (stuck bool) {
 	for {
 		select {
 		case panicked := <-ended:
-			reportBubblePanic(t, r, panicked)
-			return false
+			reportBubblePanic(t, panicked, finished.Load())
+			return ""
+		case <-r.needsSockets:
+			return socketObstacle
 		case <-ticker.C:
 		}
 		if now := r.waits.Load(); now != waits {
@@ -47,11 +77,13 @@ func runInBubble(t *testing.T, r *Run, test func(t *testing.T)) (stuck bool) {
 			continue
 		}
 		busy, blocked = busy+watchInterval, blocked+watchInterval
-		if id, _ := bubble.Load().(string); !waitsForMutex(id) {
+		id, _ := bubble.Load().(string)
+		found := findObstacle(id)
+		if found == "" {
 			blocked = 0
 		}
 		if blocked > 2*watchInterval { // the holder of the mutex is not just a goroutine outside the bubble
-			return true
+			return found
 		}
 		if busy > maxBusy {
 			where := ""
@@ -59,20 +91,17 @@ func runInBubble(t *testing.T, r *Run, test func(t *testing.T)) (stuck bool) {
 				where = p.goroutines()
 			}
 			t.Errorf("kafkatest: the run hangs: it has made no progress for %v of real time. In virtual time, a loop must sleep or block, "+
-				"and nothing may wait for a socket%s", maxBusy, where)
-			return false
+				"and nothing may wait for a socket; otherwise leave Options.InMemory off%s", maxBusy, where)
+			return ""
 		}
 	}
 }
 
-// reportBubblePanic turns the panic of synctest.Test, which would end the test binary, into a failure.
-func reportBubblePanic(t *testing.T, r *Run, panicked any) {
-	switch {
-	case panicked == nil:
-	case !strings.HasPrefix(fmt.Sprint(panicked), "deadlock:"):
-		t.Errorf("kafkatest: cannot run in virtual time: %v; do not call Sweep inside synctest.Test", panicked)
-	case !r.Crashed() && !t.Failed(): // a real crash would have ended the goroutines
-		t.Error("kafkatest: the test leaks a goroutine, which is still blocked after the run; stop the test's own goroutines and close its clients")
+// reportBubblePanic turns the panic of synctest.Test, which would end the test binary, into a
+// failure. Goroutines that outlive the run are none, since they would end with their process.
+func reportBubblePanic(t *testing.T, panicked any, finished bool) {
+	if panicked != nil && !finished {
+		t.Errorf("kafkatest: cannot finish the run in virtual time: %v", panicked)
 	}
 }
 
@@ -87,21 +116,34 @@ func currentBubble() string {
 	return ""
 }
 
-// waitsForMutex reports whether no goroutine of a bubble can run, and at least one waits for a mutex.
-func waitsForMutex(bubble string) (found bool) {
+// findObstacle returns what has stopped a bubble's clock, or "" if the bubble may go on by itself.
+func findObstacle(bubble string) obstacle {
 	stacks := make([]byte, 1<<20)
 	n := runtime.Stack(stacks, true)
 	for ; n == len(stacks); n = runtime.Stack(stacks, true) {
 		stacks = make([]byte, 2*n)
 	}
-	for _, m := range goroutineHeader.FindAllStringSubmatch(string(stacks[:n]), -1) {
-		switch state := m[1]; {
-		case m[2] != bubble || strings.Contains(state, "(durable)"):
-		case strings.Contains(state, "Mutex."):
-			found = true
+
+	var locks, listens, waits bool
+	for stack := range strings.SplitSeq(string(stacks[:n]), "\n\n") {
+		switch m := goroutineHeader.FindStringSubmatch(stack); {
+		case m == nil || m[2] != bubble || strings.Contains(m[1], "(durable)"):
+		case strings.Contains(m[1], "Mutex."):
+			locks = true
+		case !strings.Contains(m[1], "IO wait"):
+			return ""
+		case strings.Contains(stack, ").Accept("):
+			listens = true
 		default:
-			return false
+			waits = true
 		}
 	}
-	return found
+
+	switch {
+	case listens:
+		return socketObstacle
+	case locks && !waits:
+		return mutexObstacle
+	}
+	return ""
 }

@@ -19,6 +19,7 @@ type faultyListener struct {
 	net.Listener
 	faults *faults
 	image  func() *metadata.Image
+	run    *Run // nil outside a sweep
 }
 
 func (l *faultyListener) Accept() (net.Conn, error) {
@@ -26,7 +27,12 @@ func (l *faultyListener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &faultyConn{Conn: conn, faults: l.faults, image: l.image, in: bufio.NewReader(conn), closed: make(chan struct{})}, nil
+
+	c := &faultyConn{Conn: conn, faults: l.faults, image: l.image, in: bufio.NewReader(conn), closed: make(chan struct{})}
+	if l.run != nil {
+		c.watcher = &connWatcher{run: l.run, client: conn.RemoteAddr().String()}
+	}
+	return c, nil
 }
 
 // faultyConn is the broker's end of a client connection. It passes requests and responses through unchanged unless
@@ -35,6 +41,7 @@ type faultyConn struct {
 	net.Conn
 	faults    *faults
 	image     func() *metadata.Image
+	watcher   *connWatcher // nil outside a sweep
 	closed    chan struct{}
 	closeOnce sync.Once
 	edits     sync.Map // maps a correlation ID to the responseEdit to apply to that response
@@ -100,8 +107,12 @@ func (c *faultyConn) startRequest() error {
 	if head, err = c.in.Peek(6); err != nil {
 		return err
 	}
+	key := kmsg.Key(binary.BigEndian.Uint16(head[4:]))
+	if c.watcher != nil {
+		c.watcher.observe(key)
+	}
 	// A fault may be injected in the middle of a fetch session, so every fetch is decoded.
-	if key := kmsg.Key(binary.BigEndian.Uint16(head[4:])); key != kmsg.Fetch && key != kmsg.ShareFetch && !c.faults.has(key) {
+	if key != kmsg.Fetch && key != kmsg.ShareFetch && !c.faults.has(key) {
 		c.unread = size
 		return nil
 	}
@@ -144,6 +155,10 @@ func (c *faultyConn) applyFaults(faults []fault, r request, frame []byte) ([]byt
 		// and the client gets the error in place of the ApiVersions response. This keeps the responses in order.
 		c.edits.Store(r.correlationID, responseEdit{replacement: r.errorResponse(f)})
 		return kmsg.NewRequestFormatter().AppendRequest(nil, kmsg.NewPtrApiVersionsRequest(), r.correlationID), nil
+	case failPartition:
+		forward, rewrite := r.failPartition(f)
+		c.edits.Store(r.correlationID, responseEdit{rewrite: rewrite})
+		return forward, nil
 	case delayRequest:
 		select {
 		case <-time.After(f.delay):

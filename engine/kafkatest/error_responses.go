@@ -34,6 +34,12 @@ func parseRequest(frame []byte) (r request, ok bool) {
 	return r, in.Ok() && r.body.ReadFrom(in.Src) == nil
 }
 
+// encode is the inverse of parseRequest.
+func (r request) encode() []byte {
+	formatter := kmsg.NewRequestFormatter(kmsg.FormatterClientID(r.clientID))
+	return formatter.AppendRequest(nil, r.body, r.correlationID)
+}
+
 func (r request) hasResponse() bool {
 	produce, ok := r.body.(*kmsg.ProduceRequest)
 	return !ok || produce.Acks != 0

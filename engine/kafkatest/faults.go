@@ -151,6 +151,7 @@ const (
 	failRequest
 	delayRequest
 	duplicateRequest
+	failPartition // of a Produce request
 )
 
 type fault struct {
@@ -163,6 +164,10 @@ type fault struct {
 	code      int16
 	delay     time.Duration
 	healed    <-chan struct{}
+
+	// For failPartition.
+	batch batchIndex
+	last  bool // the error follows the other partitions in the response
 }
 
 // faults holds the request faults of a cluster.

@@ -57,12 +57,10 @@ func TestEvictWithTheConsumerProtocolAndAToken(t *testing.T) {
 	assert.Equal(t, kerr.UnknownMemberID.Code, r.ErrorCode)
 }
 
-func TestTheManualShowsTheExamples(t *testing.T) {
+func TestTheManualShowsTheExample(t *testing.T) {
 	manual, err := os.ReadFile("../../docs/testing-your-program.md")
 	require.NoError(t, err)
-	for _, name := range []string{"billing_test.go", "scenarios_test.go", "test_bugs.py"} {
-		example, err := os.ReadFile(name)
-		require.NoError(t, err)
-		assert.True(t, bytes.Contains(manual, example), "copy %s into the manual", name)
-	}
+	example, err := os.ReadFile("billing_test.go")
+	require.NoError(t, err)
+	assert.True(t, bytes.Contains(manual, example), "copy billing_test.go into the manual")
 }

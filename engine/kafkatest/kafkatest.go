@@ -9,7 +9,7 @@
 //	c.Crash(1) // simulates a power failure
 //	c.Restart(1)
 //
-// [Sweep] finds a bug without being told where it is: it runs a franz-go service once for each fault at each request.
+// [Sweep] finds a bug without being told where it is: it runs a Go service once for each fault at each request.
 //
 // Use this package to test a program that speaks Kafka's protocol. For one log without a broker, use package
 // [logbook/engine]. To step through crashes, elections and network partitions, as in a notebook, use
@@ -61,6 +61,9 @@ type Options struct {
 	// InMemory replaces the sockets with an in-memory network, so that the cluster can run in the virtual time of
 	// testing/synctest. Clients must connect with Cluster.Dial.
 	InMemory bool
+	// SweepOutage is how long the Outage of a Sweep lasts. To find a service that gives up, it must
+	// outlast the retries. The default is 5 minutes in virtual time, and 5 seconds on sockets.
+	SweepOutage time.Duration
 }
 
 // Cluster is a set of running brokers with IDs starting at 1. Its methods are safe for concurrent use.
@@ -70,6 +73,7 @@ type Cluster struct {
 	net       *testnet.Network
 	faults    faults
 	encrypted atomic.Bool // true if Options.Configure enabled TLS
+	run       *Run        // nil outside a sweep
 
 	mu      sync.Mutex
 	brokers []*broker
@@ -90,8 +94,14 @@ type broker struct {
 func Start(t testing.TB, opt Options) *Cluster {
 	requireTest(t, "Start")
 	t.Helper()
+	return start(t, opt, nil)
+}
+
+// start starts the cluster of a run, which may be nil.
+func start(t testing.TB, opt Options, run *Run) *Cluster {
+	t.Helper()
 	opt.Brokers = cmp.Or(opt.Brokers, 1)
-	c := &Cluster{t: t, opt: opt, net: testnet.New(opt.InMemory)}
+	c := &Cluster{t: t, opt: opt, net: testnet.New(opt.InMemory), run: run}
 	t.Cleanup(c.net.Close)
 	var listeners [][2]net.Listener
 	for i := range opt.Brokers {
@@ -103,6 +113,8 @@ func Start(t testing.TB, opt Options) *Cluster {
 		port := 0
 		if opt.Port != 0 {
 			port = opt.Port + i
+		} else if run != nil && i < len(run.ports) {
+			port = run.ports[i]
 		}
 		kafka, err := c.net.Listen(i+1, port)
 		if err != nil {
@@ -210,7 +222,7 @@ func (c *Cluster) startBroker(b *broker, peer, kafka net.Listener) error {
 	if cfg.ServerTLS != nil {
 		c.encrypted.Store(true)
 	} else {
-		kafka = &faultyListener{Listener: kafka, faults: &c.faults, image: s.Service().Image}
+		kafka = &faultyListener{Listener: kafka, faults: &c.faults, image: s.Service().Image, run: c.run}
 	}
 	s.ServeKafka(kafka)
 	ctx, stop := context.WithCancel(context.Background())

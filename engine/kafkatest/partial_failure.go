@@ -51,8 +51,54 @@ func (r request) failPartly(faults []fault) (forward []byte, rewrite func(frame 
 			}
 		}
 	}
-	forward = kmsg.NewRequestFormatter(kmsg.FormatterClientID(r.clientID)).AppendRequest(nil, r.body, r.correlationID)
-	return forward, func(frame []byte) []byte {
+	return r.encode(), r.rewriter(func(response kmsg.Response) {
+		for i, f := range faults {
+			f.copyErrors(response, failures[i])
+		}
+	})
+}
+
+// batchIndex locates a batch in the lists of a Produce request.
+type batchIndex struct{ topic, partition int }
+
+// failPartition is like failPartly, for one of the partitions of a Produce request.
+func (r request) failPartition(f fault) (forward []byte, rewrite func(frame []byte) []byte) {
+	q := r.body.(*kmsg.ProduceRequest)
+	failed := newErrorResponse(q, f.code).(*kmsg.ProduceResponse).Topics[f.batch.topic]
+	refusal := failed.Partitions[f.batch.partition]
+
+	topic := &q.Topics[f.batch.topic]
+	topic.Partitions = slices.Delete(topic.Partitions, f.batch.partition, f.batch.partition+1)
+	if len(topic.Partitions) == 0 {
+		q.Topics = slices.Delete(q.Topics, f.batch.topic, f.batch.topic+1)
+	}
+
+	return r.encode(), r.rewriter(func(body kmsg.Response) {
+		response := body.(*kmsg.ProduceResponse)
+		var accepted []kmsg.ProduceResponseTopicPartition
+		var others []kmsg.ProduceResponseTopic
+		for _, t := range response.Topics {
+			if t.Topic == failed.Topic && t.TopicID == failed.TopicID {
+				accepted = t.Partitions
+			} else {
+				others = append(others, t)
+			}
+		}
+
+		// Kafka promises no order, and a client may report its results in that of the response.
+		if f.last {
+			failed.Partitions = append(accepted, refusal)
+			response.Topics = append(others, failed)
+		} else {
+			failed.Partitions = slices.Insert(accepted, 0, refusal)
+			response.Topics = slices.Insert(others, 0, failed)
+		}
+	})
+}
+
+// rewriter returns a function that applies edit to the encoded response to the request.
+func (r request) rewriter(edit func(kmsg.Response)) func(frame []byte) []byte {
+	return func(frame []byte) []byte {
 		response, in := r.body.ResponseKind(), kbin.Reader{Src: frame[responseHeaderSize:]}
 		if response.IsFlexible() {
 			kmsg.SkipTags(&in)
@@ -60,9 +106,7 @@ func (r request) failPartly(faults []fault) (forward []byte, rewrite func(frame 
 		if response.ReadFrom(in.Src) != nil {
 			return frame
 		}
-		for i, f := range faults {
-			f.copyErrors(response, failures[i])
-		}
+		edit(response)
 		return r.encodeResponse(response)
 	}
 }

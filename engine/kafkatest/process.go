@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"net"
-	"os"
-	"runtime"
 	"runtime/debug"
 	"runtime/pprof"
 	"slices"
@@ -15,7 +13,6 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"testing"
 	"time"
 
@@ -31,7 +28,7 @@ import (
 type Process struct {
 	Ctx context.Context // canceled as by SIGTERM, and when the process is gone
 	// Opts are for every franz-go client of the service, which should pass them after its own. They connect the client
-	// through the sweep, and shorten its intervals.
+	// through the sweep, and shorten its intervals. Other clients use Dial or DialContext.
 	Opts []kgo.Opt
 
 	run      *Run
@@ -44,12 +41,19 @@ type Process struct {
 	succeeded, killed, commitRefused atomic.Bool
 	wroteWithoutAcks                 atomic.Bool
 	problem                          atomic.Pointer[string]
-	lateCalls                        atomic.Int64
+	calls                            calls
+
+	connected        atomic.Bool // through Opts or the dialer
+	usedDialer       atomic.Bool
+	doomed           atomic.Bool // it will be killed when the broker has applied a request
+	hasUnwiredClient atomic.Bool
+	unwiredRequest   atomic.Pointer[string] // the type of a point that anyone sent past the sweep
 
 	mu           sync.Mutex
 	clients      map[*kgo.Client]bool // those that are not closed
 	groups       map[string]bool
-	transactions map[string]bool // by transactional ID; true if it has written since its last EndTxn
+	transactions map[string]bool  // by transactional ID; true if it has written since its last EndTxn
+	startOffsets map[string]int64 // the lowest that it has fetched, by partition
 }
 
 var (
@@ -60,7 +64,7 @@ var (
 func (r *Run) startProcess(main func(p *Process) error) *Process {
 	r.starts++
 	p := &Process{run: r, name: fmt.Sprint("process ", r.starts), id: fmt.Sprint(processIDs.Add(1)), returned: make(chan struct{}),
-		clients: map[*kgo.Client]bool{}, groups: map[string]bool{}, transactions: map[string]bool{}}
+		clients: map[*kgo.Client]bool{}, groups: map[string]bool{}, transactions: map[string]bool{}, startOffsets: map[string]int64{}}
 	p.os = fakeproc.New(p.dial)
 	p.reap = sync.OnceFunc(p.closeClients)
 	p.Ctx = p.os.Context()
@@ -101,66 +105,63 @@ func (p *Process) kill() {
 	}
 }
 
+// DialContext connects a client that cannot take Opts to one of [Cluster.Addrs], through the sweep.
+// It fits kafka-go's Dialer.DialFunc and Transport.Dial.
+//
+// Such clients do not work in virtual time. With Options.InMemory, the first dial never returns,
+// and the run starts again on sockets.
+func (p *Process) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
+	r := p.run
+	if p.os.Gone() {
+		time.Sleep(r.timing.interval) // a client that was never closed may redial forever
+		return nil, errGone
+	}
+	if r.opt.InMemory {
+		r.requestSockets()
+		r.freezeIfAbandoned()
+	}
+
+	p.usedDialer.Store(true)
+	return p.os.Connect(ctx, network, address)
+}
+
+// Dial is DialContext without a context. With it, a Process fits sarama's Config.Net.Proxy.Dialer.
+func (p *Process) Dial(network, address string) (net.Conn, error) {
+	return p.DialContext(context.Background(), network, address)
+}
+
+// holdTime returns how long a call hangs before CrashBefore.
+func (p *Process) holdTime() time.Duration {
+	if p.usedDialer.Load() {
+		return dialerHold
+	}
+	return p.run.timing.hold
+}
+
+// fetchGap returns the time between two records that must arrive in different polls.
+func (p *Process) fetchGap() time.Duration {
+	if p.usedDialer.Load() {
+		return dialerFetchGap
+	}
+	return minPause
+}
+
+// isBusy reports whether stopping the process now would add a second fault, or forestall the first.
+func (p *Process) isBusy() bool { return p.doomed.Load() || p.calls.inFlight() }
+
 // Call is a point at which the service calls another system, such as a database. Use it in the fake that the test gives
 // to the service. name is the kind of call, and part of the subtests' names. detail tells the calls apart, such as an
 // order's ID: a call that repeats an earlier one does not count as progress.
 //
 // Call runs effect, which may be nil, unless the fault prevents it or ctx has ended. It returns the error that the fake
-// should return. As with a real system, an error does not tell whether the call had its effect.
+// should return. As with a real system, an error does not tell whether the call had its effect. A call takes about 2 ms,
+// unless it times out, with an error that matches [context.DeadlineExceeded].
 //
 // The effects of Call and Do run one at a time, so they need no lock, and must not use Call or Do themselves.
 func (p *Process) Call(ctx context.Context, name, detail string, effect func()) error {
-	r, s := p.run, series{name, callSeries}
 	text := strings.TrimSpace("calls " + name + " " + detail)
-	switch {
-	case p.os.Gone():
-		return p.refuseLateCall()
-	case ctx.Err() != nil:
-		r.trace.notef("%s: %v", text, ctx.Err())
-		return ctx.Err()
-	case r.refuses(s):
-		r.trace.notef("%s: connection refused", text)
-		return networkError(syscall.ECONNREFUSED)
-	}
-	fault := p.pass(step{series: s, faults: callFaults, text: text})
-	switch fault {
-	case LostRequest:
-		return networkError(syscall.ECONNRESET)
-	case Outage:
-		return networkError(syscall.ECONNREFUSED)
-	case CrashBefore:
-		select {
-		case <-time.After(r.timing.hold):
-		case <-p.os.Done():
-		}
-		p.kill()
-	}
-	if err := ctx.Err(); err != nil {
-		return err
-	}
-	if !p.apply(effect) {
-		return errGone
-	}
-	switch fault {
-	case LostResponse:
-		return networkError(syscall.ECONNRESET)
-	case CrashAfter:
-		p.kill()
-		return errGone
-	}
-	return nil
-}
-
-func networkError(errno syscall.Errno) error {
-	return &net.OpError{Op: "call", Net: "tcp", Err: os.NewSyscallError("injected fault", errno)}
-}
-
-// refuseLateCall returns an error, which lets most services unwind. It ends a goroutine that keeps trying.
-func (p *Process) refuseLateCall() error {
-	if p.lateCalls.Add(1) > 100 {
-		runtime.Goexit()
-	}
-	return errGone
+	c := &call{p: p, step: step{series: series{name, callSeries}, faults: callFaults, text: text}}
+	return c.execute(ctx, effect)
 }
 
 // Do runs an effect that cannot fail, such as taking the next input or confirming an order, unless the process is gone.
@@ -246,16 +247,29 @@ func (h processHooks) OnClientClosed(c *kgo.Client) {
 func (p *Process) closeClients() {
 	p.os.Exit()
 	settle := fixed(p.run.timing.settle)
-	p.run.await(p.returned, settle, nil)
+	_ = p.run.await(p.returned, settle, nil) // a process that was killed need not return
 	p.mu.Lock()
 	for c := range p.clients {
 		go c.CloseAllowingRebalance()
 	}
 	p.mu.Unlock()
-	p.run.await(p.returned, settle, nil)
+	_ = p.run.await(p.returned, settle, nil)
 }
 
-func (p *Process) requireNoLeak() {
+// requireWired fails the test if the service wrote or committed where no fault can reach it.
+func (p *Process) requireWired() {
+	r := p.run
+	r.t.Helper()
+	request := p.unwiredRequest.Load()
+	neverConnected := r.Fault == "" && !p.connected.Load()
+	if request != nil && (p.hasUnwiredClient.Load() || neverConnected) {
+		r.t.Fatalf("kafkatest: %s bypassed the sweep: no fault can reach the client that sent %s. %s. "+
+			"If the client belongs to the test, use it inside Process.Do", p.name, *request, wiringAdvice)
+	}
+}
+
+// logGoroutines logs the goroutines that outlive main. They would end with a real process.
+func (p *Process) logGoroutines() {
 	r := p.run
 	r.t.Helper()
 	if _, inGoTest := r.t.(*testing.T); !inGoTest {
@@ -266,8 +280,8 @@ func (p *Process) requireNoLeak() {
 		left = p.goroutines()
 		return left == ""
 	}
-	if !ended() && !r.await(nil, fixed(r.timing.patience), ended) {
-		r.t.Fatalf("kafkatest: %s leaks a goroutine, which is still running %v after the service returned%s", p.name, r.timing.patience, left)
+	if !ended() && r.await(nil, fixed(r.timing.settle), ended) != nil {
+		r.t.Logf("kafkatest: %s returned and left a goroutine running%s", p.name, left)
 	}
 }
 

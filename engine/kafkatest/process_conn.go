@@ -3,12 +3,11 @@ package kafkatest
 import (
 	"context"
 	"encoding/binary"
-	"encoding/hex"
-	"fmt"
 	"io"
+	"maps"
 	"net"
 	"slices"
-	"strings"
+	"sync"
 	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kbin"
@@ -29,12 +28,16 @@ var requestErrors = map[kmsg.Key]struct{ retriable, permanent string }{
 // faultyClientID replaces the client.id of the request that a fault must hit, since others may be in flight.
 const faultyClientID = "kafkatest-sweep"
 
-// processConn is a process's end of a connection. franz-go sends one whole request with each Write.
+// processConn is a process's end of a connection.
 type processConn struct {
 	net.Conn
 	p      *Process
 	broken atomic.Bool // by LostRequest
 	fatal  atomic.Bool // the process is killed when the connection closes
+
+	writeMu sync.Mutex
+	unsent  []byte // the start of a request
+	opaque  bool   // the client does not speak Kafka's protocol
 }
 
 func (p *Process) dial(ctx context.Context, network, address string) (net.Conn, error) {
@@ -42,6 +45,9 @@ func (p *Process) dial(ctx context.Context, network, address string) (net.Conn, 
 	if err != nil {
 		return nil, err
 	}
+
+	p.connected.Store(true)
+	p.run.wired.Store(conn.LocalAddr().String(), true)
 	return &processConn{Conn: conn, p: p}, nil
 }
 
@@ -57,60 +63,153 @@ func (c *processConn) Read(b []byte) (int, error) {
 	return n, err
 }
 
-func (c *processConn) Write(frame []byte) (int, error) {
-	if c.broken.Load() {
-		return len(frame), nil
+// Write collects whole requests, because kafka-go sends one in several parts.
+func (c *processConn) Write(b []byte) (int, error) {
+	c.writeMu.Lock()
+	defer c.writeMu.Unlock()
+	if c.opaque {
+		return c.Conn.Write(b)
 	}
-	if len(frame) < 4 {
-		return c.Conn.Write(frame)
+
+	c.unsent = append(c.unsent, b...)
+	for len(c.unsent) >= 4 {
+		size := 4 + int(min(binary.BigEndian.Uint32(c.unsent), maxInspectedRequest))
+		if size > maxInspectedRequest {
+			c.opaque = true
+			size = len(c.unsent)
+		}
+		if len(c.unsent) < size {
+			break
+		}
+
+		frame := c.unsent[:size]
+		c.unsent = c.unsent[size:]
+		if err := c.send(frame); err != nil {
+			return 0, err
+		}
+	}
+	return len(b), nil
+}
+
+func (c *processConn) send(frame []byte) error {
+	if c.broken.Load() {
+		return nil
 	}
 	q, ok := parseRequest(frame)
 	if !ok {
-		return c.Conn.Write(frame)
+		return c.forward(frame)
 	}
+
+	c.p.noteMembership(q.body)
+	if fetch, ok := q.body.(*kmsg.FetchRequest); ok {
+		c.noteFetch(fetch)
+		c.limitFetch(fetch)
+		return c.forward(q.encode())
+	}
+	if _, isPoint := requestErrors[kmsg.Key(q.body.Key())]; isPoint {
+		return c.sendPoint(q, frame)
+	}
+	return c.forward(frame)
+}
+
+func (c *processConn) forward(frame []byte) error {
+	_, err := c.Conn.Write(frame)
+	return err
+}
+
+// noteFetch keeps track of where the process starts to read. That is the group's committed offset,
+// or wherever the client goes without one.
+func (c *processConn) noteFetch(q *kmsg.FetchRequest) {
+	p := c.p
+	p.run.fetched.Store(true)
+
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, t := range q.Topics {
+		for _, partition := range t.Partitions {
+			name := partitionName(p.run.topicName(t.Topic, t.TopicID), partition.Partition)
+			if offset, ok := p.startOffsets[name]; !ok || partition.FetchOffset < offset {
+				p.startOffsets[name] = partition.FetchOffset
+			}
+		}
+	}
+}
+
+// limitFetch makes the broker answer sooner, or with less, as it is always free to.
+func (c *processConn) limitFetch(q *kmsg.FetchRequest) {
+	r := c.p.run
+	if c.p.usedDialer.Load() { // kafka-go's Close waits for the response, by default for 9 seconds
+		q.MaxWaitMillis = min(q.MaxWaitMillis, int32(r.timing.interval.Milliseconds()))
+	}
+	if r.trace.planned.severalPolls {
+		q.MaxBytes = 1 // the first batch is returned whatever its size
+	}
+}
+
+// sendPoint sends a request that is a point, with its fault.
+func (c *processConn) sendPoint(q request, frame []byte) error {
 	p, r, key := c.p, c.p.run, kmsg.Key(q.body.Key())
-	p.noteMembership(q.body)
-	errs, isPoint := requestErrors[key]
-	if !isPoint {
-		return c.Conn.Write(frame)
-	}
 	if !q.hasResponse() {
 		p.wroteWithoutAcks.Store(true)
 	}
-	s := r.describe(q)
+	p.mu.Lock()
+	startOffsets := maps.Clone(p.startOffsets)
+	p.mu.Unlock()
+
+	errs := requestErrors[key]
+	s := r.describe(q, startOffsets)
 	fault := Outage
 	if r.refuses(s.series) {
 		r.trace.notef("%s: %s", s.text, errs.retriable)
 	} else {
 		fault = p.pass(s)
 	}
+	if fault == "" || fault == Sigterm {
+		return c.forward(frame)
+	}
+
+	// Unlike franz-go, other clients may not retry a commit.
+	if key == kmsg.OffsetCommit && (fault == PermanentError || p.usedDialer.Load()) {
+		p.commitRefused.Store(true)
+	}
+
 	selected := Requests{Type: key.Name(), ClientID: faultyClientID}
 	switch fault {
-	case "", Sigterm:
-		return c.Conn.Write(frame)
 	case LostRequest:
 		c.broken.Store(true)
-		return len(frame), c.Close()
+		return c.Close()
 	case CrashBefore:
 		p.kill()
-		return 0, net.ErrClosed
-	case LostResponse, CrashAfter:
-		c.fatal.Store(fault == CrashAfter)
+		return net.ErrClosed
+	case LostResponse:
 		r.DropResponses(selected)
-		if fault == CrashAfter && !q.hasResponse() {
+	case CrashAfter:
+		c.fatal.Store(true)
+		p.doomed.Store(true)
+		r.DropResponses(selected)
+		if !q.hasResponse() {
 			defer p.kill()
 		}
 	case RetriableError, Outage:
 		r.FailRequests(selected, errs.retriable)
 	case PermanentError:
-		p.commitRefused.Store(key == kmsg.OffsetCommit)
 		r.trace.notef("the broker answers %s", errs.permanent)
 		r.FailRequests(selected, errs.permanent)
+	case partitionError, latePartitionError:
+		c.refusePartition(selected, errs.permanent)
 	}
-	if _, err := c.Conn.Write(replaceClientID(frame, q.clientID, faultyClientID)); err != nil {
-		return 0, err
-	}
-	return len(frame), nil
+	return c.forward(replaceClientID(frame, q.clientID, faultyClientID))
+}
+
+// refusePartition fails the batch that holds the record of the planned point.
+func (c *processConn) refusePartition(selected Requests, kafkaError string) {
+	r := c.p.run
+	batch := r.trace.plannedBatch
+	r.trace.notef("the broker answers %s for %s", kafkaError, batch.partition)
+
+	code, _ := parseErrorCode(kafkaError)
+	last := r.trace.planned.fault == latePartitionError
+	r.inject(selected, fault{action: failPartition, code: code, batch: batch.index, last: last})
 }
 
 func replaceClientID(frame []byte, old, id string) []byte {
@@ -142,80 +241,4 @@ func (p *Process) noteMembership(body kmsg.Request) {
 	case *kmsg.EndTxnRequest:
 		p.transactions[q.TransactionalID] = false
 	}
-}
-
-// describe returns a request that is a point as a step.
-func (r *Run) describe(q request) step {
-	name := kmsg.NameForKey(q.body.Key())
-	s := step{series: series{name, requestSeries}, faults: requestFaults}
-	var details []string
-	offsets := map[commitKey]int64{}
-	addOffset := func(group, topic string, partition int32, offset int64) {
-		key := commitKey{name, group, fmt.Sprintf("%s/%d", topic, partition)}
-		offsets[key], details = offset, append(details, fmt.Sprintf("%s, offset %d", key.partition, offset))
-	}
-	countCommitted := func(last int) int {
-		for key, offset := range offsets {
-			last += int(max(offset-r.trace.committed[key], 0))
-			r.trace.committed[key] = max(offset, r.trace.committed[key])
-		}
-		return last
-	}
-	// A transaction may hold any number of records, so its steps are numbered by the last record that was written.
-	countWritten := func(last int) int { return max(last+1, r.trace.counts[series{kmsg.Produce.Name(), requestSeries}]) }
-	switch body := q.body.(type) {
-	case *kmsg.ProduceRequest:
-		records := 0
-		for _, t := range body.Topics {
-			for _, p := range t.Partitions {
-				var batch kmsg.RecordBatch
-				_ = batch.ReadFrom(p.Records) // an old message set has no count, and counts as one record
-				records += max(int(batch.NumRecords), 1)
-				details = append(details, fmt.Sprintf("%d to %s/%d", batch.NumRecords, r.topicName(t.Topic, t.TopicID), p.Partition))
-			}
-		}
-		s.faults, s.covers = produceFaults, func(last int) int { return last + records }
-		if !q.hasResponse() {
-			s.faults = unansweredFaults
-		}
-	case *kmsg.OffsetCommitRequest:
-		for _, t := range body.Topics {
-			for _, p := range t.Partitions {
-				addOffset(body.Group, r.topicName(t.Topic, t.TopicID), p.Partition, p.Offset)
-			}
-		}
-		s.covers = countCommitted
-	case *kmsg.TxnOffsetCommitRequest:
-		for _, t := range body.Topics {
-			for _, p := range t.Partitions {
-				addOffset(body.Group, r.topicName(t.Topic, t.TopicID), p.Partition, p.Offset)
-			}
-		}
-		s.covers = countCommitted
-	case *kmsg.AddOffsetsToTxnRequest:
-		s.covers = countWritten
-	case *kmsg.EndTxnRequest:
-		s.covers, details = countWritten, []string{"abort"}
-		if body.Commit {
-			details[0] = "commit"
-		}
-	}
-	slices.Sort(details)
-	s.text = strings.TrimSuffix("sends "+name+": "+strings.Join(details, "; "), ": ")
-	return s
-}
-
-// topicName returns the name of a topic that a request gives by name or by ID.
-func (c *Cluster) topicName(name string, id [16]byte) string {
-	if name != "" {
-		return name
-	}
-	for _, b := range c.brokers {
-		if s := c.Server(b.id); s != nil {
-			if t := s.Service().Image().TopicByID(id); t != nil {
-				return t.Name
-			}
-		}
-	}
-	return hex.EncodeToString(id[:])
 }

@@ -1,6 +1,7 @@
 package kafkatest
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -12,49 +13,39 @@ import (
 
 // A Run is one call of a [Sweep]'s test function, with its own cluster and at most one fault.
 //
-// Consumer and Job fail the test if the service panics, hangs, leaves a goroutine running, or returns without trying to
+// Consumer and Job fail the test if the service panics, hangs, bypasses its Process, or returns without trying to
 // end its transaction. When a process is gone, they end its group memberships and transactions at once, in place of the
 // timeouts. A test may call them several times, one after another, from its own goroutine.
 type Run struct {
 	*Cluster
-	Fault Fault // "" in the run without a fault
+	// Fault is "" in a run without a fault. It is LostRequest in the run "timeout", Sigterm in
+	// "sigterm-after", and PermanentError in "partition-error" and "late-partition-error".
+	Fault Fault
 
 	timing  timing
 	trace   *trace
 	effects chan struct{} // a lock for the effects of Process.Call and Process.Do; a mutex would stop the virtual clock
 	starts  int
+	ports   []int    // for in-memory brokers
+	wired   sync.Map // the local addresses of the processes' connections
 
 	// These may be read from outside the run's synctest bubble.
 	current          atomic.Pointer[Process]
 	waits            atomic.Int64 // grows as long as the clock advances
 	crashed, skipped atomic.Bool
+	inputs           atomic.Int64 // records that the test has produced
+	fetched          atomic.Bool  // by the service
+	lagged           atomic.Bool  // the run failed because a consumer was idle
+	reachedDecoy     atomic.Bool
+	abandoned        atomic.Bool // the sweep has gone on without the bubble
+	needsSockets     chan struct{}
 
 	outageMu      sync.Mutex
 	outageEnd     time.Time
 	outageRefused int
 }
 
-// timing holds the durations of a run.
-type timing struct {
-	interval time.Duration // of the clients' autocommits and fetches
-	hold     time.Duration // how long a call hangs before CrashBefore, so that a commit can overtake it
-	outage   time.Duration
-	settle   time.Duration // for something that is not expected to take any time
-	patience time.Duration // for the service to make progress
-	maxPause time.Duration // between two looks at the service
-}
-
-var (
-	realTiming = timing{interval: 100 * time.Millisecond, hold: 400 * time.Millisecond, outage: 5 * time.Second,
-		settle: time.Second, patience: 10 * time.Second, maxPause: 50 * time.Millisecond}
-	virtualTiming = timing{interval: time.Second, hold: 15 * time.Second, outage: 5 * time.Minute,
-		settle: 15 * time.Second, patience: 10 * time.Minute, maxPause: time.Minute}
-)
-
-const (
-	minPause  = 5 * time.Millisecond
-	maxStarts = 10
-)
+const maxStarts = 10
 
 // A service that retries without a pause keeps the virtual clock still, so these limits count instead.
 const (
@@ -63,15 +54,48 @@ const (
 )
 
 func newRun(planned injection, t timing) *Run {
-	return &Run{Fault: planned.fault, timing: t, trace: newTrace(planned)}
+	return &Run{
+		Fault:        planned.fault.base(),
+		timing:       t,
+		trace:        newTrace(planned),
+		needsSockets: make(chan struct{}, 1),
+	}
 }
 
 func (r *Run) execute(t testing.TB, opt Options, test func(testing.TB, *Run)) {
 	defer func() { r.skipped.Store(t.Skipped()) }()
+	r.timing.outage = cmp.Or(opt.SweepOutage, r.timing.outage)
 	r.effects = make(chan struct{}, 1)
-	r.Cluster = Start(t, opt)
+	r.Cluster = start(t, opt, r)
 	r.requirePlaintext()
 	test(t, r)
+}
+
+func (r *Run) report() string { return r.trace.report(r.Crashed()) }
+
+// requestSockets abandons a run in virtual time, so that the sweep repeats it on sockets.
+func (r *Run) requestSockets() {
+	if !r.abandoned.Swap(true) {
+		r.needsSockets <- struct{}{}
+	}
+}
+
+// never belongs to no bubble, so a goroutine that waits for it stops its bubble's clock for good.
+var never = make(chan struct{})
+
+// freezeIfAbandoned keeps an abandoned run from using its test, which may have ended.
+func (r *Run) freezeIfAbandoned() {
+	if r.abandoned.Load() {
+		<-never
+	}
+}
+
+// startLimit returns how often a service may be started. One may return after each poll.
+func (r *Run) startLimit() int {
+	if r.trace.planned.severalPolls {
+		return maxStarts + int(r.inputs.Load())
+	}
+	return maxStarts
 }
 
 // Crashed reports whether the fault has killed a process, which then lost whatever it held in memory.
@@ -81,12 +105,14 @@ func (r *Run) Crashed() bool { return r.crashed.Load() }
 // it returns nil without any of them.
 func (r *Run) Job(main func(p *Process) error) {
 	r.t.Helper()
-	for range maxStarts {
+	starts := r.startLimit()
+	for range starts {
 		if p := r.supervise(main, nil); p.succeeded.Load() {
+			r.trace.endJob()
 			return
 		}
 	}
-	r.t.Fatalf("kafkatest: the job has not succeeded after %d starts", maxStarts)
+	r.t.Fatalf("kafkatest: the job has not succeeded after %d starts", starts)
 }
 
 // Consumer runs a service that works until Process.Ctx is canceled. It starts main again whenever it returns or
@@ -109,16 +135,18 @@ func (r *Run) Consumer(group string, topics []string, main func(p *Process) erro
 		lag = strings.Join(w.check(ctx), "; ")
 		return lag == ""
 	}
-	for range maxStarts {
+	starts := r.startLimit()
+	for range starts {
 		p := r.supervise(main, caughtUp)
 		if caughtUp() { // an idle service may commit when it exits
 			return
 		}
 		if p.stall != "" && !p.commitRefused.Load() {
+			r.lagged.Store(true)
 			r.t.Fatalf("kafkatest: group %q has not caught up (%s), and %s", group, lag, p.stall)
 		}
 	}
-	r.t.Fatalf("kafkatest: group %q has not caught up after %d starts: %s", group, maxStarts, lag)
+	r.t.Fatalf("kafkatest: group %q has not caught up after %d starts: %s", group, starts, lag)
 }
 
 // supervise runs one process until it is gone. It sends SIGTERM once caughtUp returns true, or the service is idle.
@@ -127,18 +155,19 @@ func (r *Run) supervise(main func(p *Process) error, caughtUp func() bool) *Proc
 	r.t.Helper()
 	p := r.startProcess(main)
 	defer p.reap()
-	patience := r.timing.patience
-	if r.Fault == Outage {
-		patience += r.timing.outage
-	}
+	patience := r.patience()
 	limit := func() time.Duration {
 		if caughtUp != nil && p.commitRefused.Load() { // the service may only log that, and wait for more records
 			return r.timing.settle
 		}
 		return patience
 	}
-	if !r.await(p.Ctx.Done(), limit, caughtUp) {
-		p.stall = fmt.Sprintf("%s hangs: it has made no progress for %v%s", p.name, limit(), p.goroutines())
+	canStop := func() bool { return caughtUp != nil && caughtUp() && !p.isBusy() }
+
+	err := r.await(p.Ctx.Done(), limit, canStop)
+	p.requireWired()
+	if err != nil {
+		p.stall = fmt.Sprintf("%s hangs: %v%s", p.name, err, p.goroutines())
 		if caughtUp == nil {
 			r.t.Fatal("kafkatest: " + p.stall)
 		}
@@ -147,10 +176,13 @@ func (r *Run) supervise(main func(p *Process) error, caughtUp func() bool) *Proc
 		r.trace.notef("%s is stopped", p.name)
 		p.os.Terminate()
 	}
-	if !r.await(p.os.Done(), fixed(patience), nil) {
-		r.t.Fatalf("kafkatest: %s hangs: it has not returned %v after its context was canceled%s", p.name, patience, p.goroutines())
+	if err := r.await(p.os.Done(), fixed(patience), nil); err != nil {
+		r.t.Fatalf("kafkatest: %s hangs: it has not returned since its context was canceled, and %v%s",
+			p.name, err, p.goroutines())
 	}
+
 	p.reap()
+	p.requireWired()
 	if problem := p.problem.Load(); problem != nil {
 		r.t.Fatalf("kafkatest: %s %s", p.name, *problem)
 	}
@@ -160,10 +192,10 @@ func (r *Run) supervise(main func(p *Process) error, caughtUp func() bool) *Proc
 	r.requireEffectsDone(p)
 	if !p.killed.Load() {
 		p.requireTransactionsEnded()
-		p.requireNoLeak()
+		p.logGoroutines()
 	}
 	if p.wroteWithoutAcks.Load() { // no response tells when the broker has stored the last write
-		r.await(nil, fixed(r.timing.settle), nil)
+		_ = r.await(nil, fixed(r.timing.settle), nil)
 	}
 	p.expire()
 	if r.trace.injected() {
@@ -172,31 +204,49 @@ func (r *Run) supervise(main func(p *Process) error, caughtUp func() bool) *Proc
 	return p
 }
 
+// patience returns how long the service may go without progress, given the run's fault.
+func (r *Run) patience() time.Duration {
+	switch r.trace.planned.fault {
+	case Outage: // a backoff that doubles can take as long again
+		return r.timing.patience + 2*r.timing.outage
+	case timeout:
+		return r.timing.patience + r.timing.maxDeadline
+	}
+	return r.timing.patience
+}
+
 func fixed(d time.Duration) func() time.Duration { return func() time.Duration { return d } }
 
-// await waits until done is closed or, if it is not nil, isDone returns true. It reports false if the service makes no
-// progress for the limit, or never ends. It adds up its pauses, so a stall of the test process counts as only one.
-func (r *Run) await(done <-chan struct{}, limit func() time.Duration, isDone func() bool) bool {
-	const maxLimits = 12
+// await waits until done is closed or, if it is not nil, isDone returns true. It returns an error
+// if the service makes no progress for the limit, or never ends. It adds up its pauses, so a stall
+// of the test process counts as only one.
+func (r *Run) await(done <-chan struct{}, limit func() time.Duration, isDone func() bool) error {
+	defer r.freezeIfAbandoned()
+	maxTotal := 12 * r.patience()
 	var idle, total time.Duration
 	_, seen := r.trace.progress()
-	for idle < limit() && total < maxLimits*r.timing.patience {
+	for idle < limit() {
+		r.freezeIfAbandoned()
+		if total >= maxTotal {
+			return fmt.Errorf("it is still working after %v, the limit for one process", maxTotal)
+		}
+
 		pause := min(max(idle/2, minPause), r.timing.maxPause)
 		select {
 		case <-done:
-			return true
+			return nil
 		case <-time.After(pause):
 		}
 		r.waits.Add(1)
 		if isDone != nil && isDone() {
-			return true
+			return nil
 		}
 		idle, total = idle+pause, total+pause
 		if _, advances := r.trace.progress(); advances != seen {
 			seen, idle = advances, 0
 		}
 	}
-	return false
+	return fmt.Errorf("it has made no progress for %v", limit())
 }
 
 // requireEffectsDone waits for an effect that began before the process was gone, so that the test may read its fakes.
@@ -211,7 +261,7 @@ func (r *Run) requireEffectsDone(p *Process) {
 			return false
 		}
 	}
-	if !isFree() && !r.await(nil, fixed(r.timing.patience), isFree) {
+	if !isFree() && r.await(nil, fixed(r.timing.patience), isFree) != nil {
 		r.t.Fatalf("kafkatest: an effect that %s passed to Call or Do does not return", p.name)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"regexp"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -13,52 +14,67 @@ import (
 	"logbook/internal/faketb"
 )
 
-// Sweep looks for a bug in a franz-go service by failing each thing that it does, once. It calls test without a fault,
+// Sweep looks for a bug in a Go service by failing each thing that it does, once. It calls test without a fault,
 // and notes the points that the service passes: each record that it writes or commits, each step of a transaction, and
-// each [Process.Call]. Then it calls test again for each point and [Fault], with a new cluster each time.
+// each [Process.Call]. Then it calls test again for each point and [Fault], with a new cluster each time. If the
+// service reads several records, the subtest "several-polls" does so again with one record in each poll.
 //
 // test sets up the input, runs the service with [Run.Consumer] or [Run.Job], and checks the outcome. It must keep its
 // state in its own variables, because runs on the real clock overlap.
 //
 // Each run with a fault is a subtest, such as "Produce-2/lost-response", which "go test -run" replays. Sweep stops at the
-// first run that fails, and logs what happened in it. It also fails if the service reached no point.
+// first run that fails, and logs what happened in it. It also fails if the service reached no point, or has a
+// client that writes or commits without Process.Opts, [Process.Dial] or [Process.DialContext].
 //
-// With opt.InMemory, each run is in virtual time; do not call Sweep inside synctest.Test. If t is not a *testing.T, as in
-// a notebook's %% cell, there are no subtests, no virtual time and no check for leaked goroutines.
+// With opt.InMemory, each run is in virtual time, unless it needs sockets; do not call Sweep inside synctest.Test. If t
+// is not a *testing.T, as in a notebook's %% cell, there are no subtests and no virtual time.
 func Sweep(t testing.TB, opt Options, test func(t testing.TB, r *Run)) {
 	requireTest(t, "Sweep")
 	t.Helper()
 	if opt.Port != 0 {
 		t.Fatalf("kafkatest: Options.Port is %d, but the runs of a sweep cannot share ports; leave it at 0", opt.Port)
 	}
-	s := &sweep{t: t, opt: opt, test: test}
+	if opt.SweepOutage < 0 {
+		t.Fatalf("kafkatest: Options.SweepOutage is %v; use a positive duration, or 0 for the default", opt.SweepOutage)
+	}
+
+	s := &sweep{t: t, opt: opt, test: test, virtual: virtualTiming, decoys: &decoys{}}
 	s.parent, _ = t.(*testing.T)
 	s.opt.InMemory = opt.InMemory && s.parent != nil
+	if s.opt.InMemory {
+		s.decoys.listen(max(opt.Brokers, 1))
+		defer s.decoys.close()
+	}
 
 	baseline := &trial{}
-	s.try(baseline)
-	s.failOn(baseline)
+	trials := s.plan(baseline)
 	if baseline.skipped {
 		t.Skip("kafkatest: the run without a fault was skipped")
 	}
-	var trials []*trial
-	for _, i := range baseline.run.trace.injections() {
-		trials = append(trials, &trial{injection: i})
-	}
 	if len(trials) == 0 {
 		t.Fatal("kafkatest: the service reached no point, so nothing was tested: it wrote no record, committed no offset and made no Process.Call. " +
-			"Give it input, start it with Run.Consumer or Run.Job, and pass Process.Opts to its clients after its own options")
+			"Give it input, and start it with Run.Consumer or Run.Job. " + wiringAdvice)
 	}
 	s.tryAll(trials)
+
+	// A consumer that skips its only poll merely lags. It takes a later poll to show the loss.
+	decided := slices.ContainsFunc(trials, func(tr *trial) bool {
+		return tr.failed && (s.parent == nil || !tr.run.lagged.Load())
+	})
+	if !decided && baseline.run.fetched.Load() && baseline.run.inputs.Load() > 1 {
+		trials = append(trials, s.trySeveralPolls()...)
+	}
 	s.summarize(trials)
 }
 
 // sweep is one call of Sweep.
 type sweep struct {
-	t      testing.TB
-	parent *testing.T // t, or nil if it has another type
-	opt    Options
-	test   func(t testing.TB, r *Run)
+	t       testing.TB
+	parent  *testing.T // t, or nil if it has another type
+	opt     Options
+	test    func(t testing.TB, r *Run)
+	virtual timing
+	decoys  *decoys
 }
 
 // A trial is a planned run, and its result.
@@ -67,6 +83,40 @@ type trial struct {
 	run             *Run // nil if it was filtered out, or follows a failure
 	failed, skipped bool
 	err             error // the failure, unless a *testing.T has reported it
+}
+
+// plan makes a run without a fault, and returns the trials for the points that it passes.
+func (s *sweep) plan(baseline *trial) (trials []*trial) {
+	s.t.Helper()
+	s.try(baseline)
+	s.failOn(baseline)
+	if baseline.skipped {
+		return nil
+	}
+
+	for _, i := range baseline.run.trace.injections() {
+		trials = append(trials, &trial{injection: i})
+	}
+	return trials
+}
+
+// trySeveralPolls repeats the sweep with one record in each poll, which may change the points.
+func (s *sweep) trySeveralPolls() (trials []*trial) {
+	s.t.Helper()
+	repeat := func(t testing.TB) {
+		sub := *s
+		sub.t = t
+		sub.parent, _ = t.(*testing.T)
+		trials = sub.plan(&trial{injection: injection{severalPolls: true}})
+		sub.tryAll(trials)
+	}
+
+	if s.parent == nil {
+		repeat(s.t)
+	} else if !s.parent.Run(severalPollsName, func(t *testing.T) { repeat(t) }) {
+		s.t.FailNow()
+	}
+	return trials
 }
 
 // overlappingRuns is how many runs on the real clock go on at once. They mostly wait, unlike those in virtual time.
@@ -114,21 +164,50 @@ func (s *sweep) tryInTest(t *testing.T, tr *trial) {
 	defer func() {
 		tr.skipped = tr.run.skipped.Load()
 		if tr.failed = t.Failed(); tr.failed {
-			fmt.Fprintf(t.Output(), "%sreplay: go test -run %s\n", tr.run.trace.report(), replayPattern(t.Name()))
+			fmt.Fprintf(t.Output(), "%sreplay: go test -run %s\n", tr.run.report(), replayPattern(t.Name()))
 		}
 	}()
 	opt := s.opt
 	if opt.InMemory {
-		tr.run = newRun(tr.injection, virtualTiming)
-		stuck := runInBubble(t, tr.run, func(t *testing.T) { tr.run.execute(t, s.opt, s.test) })
-		if !stuck {
+		found := s.tryInBubble(t, tr, s.virtual)
+		if found == "" {
 			return
 		}
-		t.Log("kafkatest: the virtual clock cannot advance while a goroutine waits for a mutex, so this run is repeated on the real clock")
+		t.Logf("kafkatest: %s, so this run is repeated on the real clock", found)
 		opt.InMemory = false
+		if found == socketObstacle && tr.fault == "" {
+			s.opt.InMemory = false // the other runs would find the same
+		}
 	}
 	tr.run = newRun(tr.injection, realTiming)
 	tr.run.execute(t, opt, s.test)
+}
+
+func (s *sweep) tryInBubble(t *testing.T, tr *trial, durations timing) obstacle {
+	r := newRun(tr.injection, durations)
+	r.ports = s.decoys.ports()
+	s.decoys.run.Store(r)
+	tr.run = r
+
+	opt := s.opt
+	found := runInBubble(t, r, func(t *testing.T) { r.execute(t, opt, s.test) })
+	if t.Failed() && r.reachedDecoy.Load() {
+		t.Log("kafkatest: a client opened a socket to a broker that is in memory; " +
+			"connect the test's own clients with Run.Dial, or leave Options.InMemory off")
+	}
+
+	// A service that holds a mutex during its calls can stay in virtual time if they take none.
+	p := r.current.Load()
+	inCall := p != nil && p.calls.delayed.Load() > 0
+	if found == mutexObstacle && inCall && durations.latency > 0 && tr.fault != CrashBefore {
+		t.Logf("kafkatest: %s, so this run is repeated with calls that take no time", found)
+		durations.callTiming = callTiming{}
+		if tr.fault == "" {
+			s.virtual = durations
+		}
+		return s.tryInBubble(t, tr, durations)
+	}
+	return found
 }
 
 func (s *sweep) tryOutsideGoTest(tr *trial) {
@@ -149,7 +228,7 @@ func (s *sweep) failOn(tr *trial) {
 	switch {
 	case !tr.failed:
 	case tr.err != nil:
-		s.t.Fatalf("%v\n%s", tr.err, tr.run.trace.report())
+		s.t.Fatalf("%v\n%s", tr.err, tr.run.report())
 	default:
 		s.t.FailNow()
 	}

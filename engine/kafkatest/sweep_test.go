@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"regexp"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -14,16 +15,21 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"logbook/engine/internal/testmode"
 	"logbook/engine/kafkatest"
 	"logbook/internal/faketb"
+	"logbook/internal/testcache"
 )
 
 const pause = 100 * time.Millisecond
 
-var virtual = kafkatest.Options{InMemory: true}
+var (
+	virtual  = kafkatest.Options{InMemory: true}
+	oneTopic = kafkatest.Options{InMemory: true, Topics: map[string]int{"orders": 1}}
+)
 
 var correctServices = map[string]sweepFunc{
 	"shop":                 shop{}.sweep,
@@ -32,6 +38,9 @@ var correctServices = map[string]sweepFunc{
 	"billing-marks":        biller{pause: pause, commit: "mark"}.sweep,
 	"invoicing":            invoicer{}.sweep,
 	"payroll":              payroll{}.sweep,
+	"indexer":              indexer{}.sweep,
+	"outbox":               outbox{}.sweep,
+	"outbox-two-topics":    outbox{twoTopics: true}.sweep,
 }
 
 func TestSweepPassesCorrectServices(t *testing.T) {
@@ -107,7 +116,7 @@ var bugs = map[string]struct {
 	"commit-after-failure": {biller{attempts: 1}.sweep, `not charged once.*fault: (poll-1/sigterm|charge-1/lost-request)`},
 	"fifty-attempts":       {biller{attempts: 50, pause: time.Second}.sweep, `not charged once.*fault: charge-1/outage.*\(49 times\)`},
 	"skip-on-sigterm":      {biller{skipOnSigterm: true, pause: pause}.sweep, `not charged once.*fault: poll-1/sigterm`},
-	"work-in-background":   {biller{commit: "auto", inBackground: true, pause: pause}.sweep, `not charged once.*fault: charge-1/crash-before`},
+	"work-in-background":   {biller{commit: "auto", inBackground: true, pause: pause}.sweep, `not charged once.*fault: charge-1/crash-before.*is killed`},
 	"never-commit":         {biller{commit: "never"}.sweep, `orders/0: no committed offset.*process 1 hangs.*services_test.go:\d+.*fault: none`},
 	"commit-anyway":        {invoicer{commitAnyway: true}.sweep, `not one invoice.*fault: price-1/lost-request`},
 	"offsets-outside":      {invoicer{offsetsOutside: true}.sweep, `not one invoice.*fault: EndTxn-1/crash-after`},
@@ -115,12 +124,27 @@ var bugs = map[string]struct {
 	"abort-after-sigterm":  {payroll{abortWithCtx: true}.sweep, `left the transaction "payroll" open.*/sigterm`},
 	"commit-after-sigterm": {payroll{commitWithCtx: true}.sweep, `left the transaction "payroll" open.*-3/sigterm`},
 
+	"ignore-timeouts":  {indexer{"ignore timeouts"}.sweep, `not indexed.*fault: index-1/timeout.*deadline exceeded`},
+	"stop-early":       {indexer{"stop early"}.sweep, `not indexed.*fault: index-1/sigterm-after`},
+	"concurrent-polls": {indexer{"concurrent polls"}.sweep, `not indexed.*fault: several-polls/index-1/crash-before.*is killed`},
+	"skip-poll":        {indexer{"skip poll"}.sweep, `not indexed.*fault: several-polls/index-1/lost-request`},
+	"first-result":     {outbox{trust: "first"}.sweep, `a row is lost.*/late-partition-error`},
+	"last-result":      {outbox{trust: "last"}.sweep, `a row is lost.*/partition-error`},
+	"result-by-index":  {outbox{trust: "index", twoTopics: true}.sweep, `a row is lost.*partition-error`},
+	"no-opts":          {sweepJob(writeWithoutOpts), `process 1 bypassed the sweep.*sent Produce`},
+	"second-client":    {sweepJob(writeWithSecondClient), `process 1 bypassed the sweep.*sent Produce`},
+	"endless-job": {job(func(p *kafkatest.Process, _ error) error {
+		for p.Call(p.Ctx, "save", time.Now().String(), nil) == nil {
+			time.Sleep(5 * time.Minute)
+		}
+		return nil
+	}), `still working after 2h0m0s`},
+
 	"manual": {func(t testing.TB, _ kafkatest.Options) {
 		billing = biller{randomID: true}.run
 		TestBilling(t.(*testing.T))
 	}, `must be charged once`},
 	"hang":  {onError(func() { select {} }), `process 1 hangs: it has made no progress.*sweep_test.go:\d+.*fault: save-1/lost-request`},
-	"leak":  {onError(func() { go func() { select {} }() }), `process 1 leaks a goroutine.*sweep_test.go:\d+.*fault: save-1/lost-request`},
 	"panic": {onError(func() { panic("oops") }), `process 1 panicked: oops.*fault: save-1/lost-request`},
 	"ignore-sigterm": {job(func(p *kafkatest.Process, err error) error {
 		for errors.Is(err, context.Canceled) {
@@ -148,7 +172,7 @@ var bugs = map[string]struct {
 				r.Job(func(p *kafkatest.Process) error { return p.Call(p.Ctx, "save", "x", nil) })
 			}
 		})
-	}, `no fault was injected: 0 of 6 runs.*points: 1 \(not reached: 1\)`},
+	}, `no fault was injected: 0 of 7 runs.*points: 1 \(not reached: 1\)`},
 }
 
 // TestBug fails, so it runs only in the process that failingSweep starts.
@@ -171,9 +195,13 @@ func failingSweep(t *testing.T, bug, pattern string) string {
 
 func TestSweepFindsBugs(t *testing.T) {
 	t.Parallel()
+	slow := []string{
+		"offsets-outside", "commit-after-sigterm", "spin", "endless-job", "skip-poll", "last-result",
+		"result-by-index", "concurrent-polls", "ignore-timeouts",
+	}
 	for name, bug := range bugs {
 		t.Run(name, func(t *testing.T) {
-			if name == "offsets-outside" || name == "commit-after-sigterm" || name == "spin" {
+			if slices.Contains(slow, name) {
 				testmode.SkipUnlessExhaustive(t, "it takes seconds to fail")
 			}
 			assert.Regexp(t, "(?s)"+bug.want, failingSweep(t, name, "^TestBug$"))
@@ -191,17 +219,21 @@ func TestAFailedRunReplaysAlone(t *testing.T) {
 	require.NotNil(t, replay, out)
 	assert.Equal(t, "^TestBug$/^charge-1$/^crash-after$", replay[1])
 	assert.Contains(t, failingSweep(t, "manual", replay[1]), "--- FAIL: TestBug/charge-1/crash-after")
+
+	const pattern = "^TestBug$/^several-polls$/^index-1$/^crash-before$"
+	assert.Contains(t, failingSweep(t, "concurrent-polls", pattern), "replay: go test -run '"+pattern)
 }
 
 func TestSweepInjectsEachFaultOnceAtACall(t *testing.T) {
 	t.Parallel()
 	type outcome struct {
+		fault           kafkatest.Fault
 		starts, effects int
 		failed, crashed bool
 	}
-	got := map[kafkatest.Fault]outcome{}
-	kafkatest.Sweep(t, virtual, func(_ testing.TB, r *kafkatest.Run) {
-		var o outcome
+	got := map[string]outcome{}
+	kafkatest.Sweep(t, virtual, func(t testing.TB, r *kafkatest.Run) {
+		o := outcome{fault: r.Fault}
 		r.Job(func(p *kafkatest.Process) error {
 			p.Do(func() { o.starts++ })
 			err := p.Call(p.Ctx, "save", "x", func() { o.effects++ })
@@ -209,17 +241,59 @@ func TestSweepInjectsEachFaultOnceAtACall(t *testing.T) {
 			return err
 		})
 		o.crashed = r.Crashed()
-		got[r.Fault] = o
+		got[runName(t)] = o
 	})
-	assert.Equal(t, map[kafkatest.Fault]outcome{
-		"":                     {1, 1, false, false},
-		kafkatest.LostRequest:  {2, 1, true, false},
-		kafkatest.LostResponse: {2, 2, true, false},
-		kafkatest.CrashBefore:  {2, 1, false, true},
-		kafkatest.CrashAfter:   {2, 2, false, true},
-		kafkatest.Sigterm:      {2, 1, true, false},
-		kafkatest.Outage:       {2, 1, true, false},
+	assert.Equal(t, map[string]outcome{
+		"":                     {"", 1, 1, false, false},
+		"save-1/lost-request":  {kafkatest.LostRequest, 2, 1, true, false},
+		"save-1/lost-response": {kafkatest.LostResponse, 2, 2, true, false},
+		"save-1/crash-before":  {kafkatest.CrashBefore, 2, 1, false, true},
+		"save-1/crash-after":   {kafkatest.CrashAfter, 2, 2, false, true},
+		"save-1/sigterm":       {kafkatest.Sigterm, 2, 1, true, false},
+		"save-1/outage":        {kafkatest.Outage, 2, 1, true, false},
+		"save-1/timeout":       {kafkatest.LostRequest, 2, 1, true, false},
 	}, got)
+}
+
+func TestCommitsCountFromTheStartingOffset(t *testing.T) {
+	t.Parallel()
+	for _, committed := range []bool{true, false} {
+		var commits int
+		kafkatest.Sweep(t, oneTopic, func(t testing.TB, r *kafkatest.Run) {
+			if r.Fault == kafkatest.RetriableError {
+				commits++
+			} else if r.Fault != "" {
+				t.Skip("one fault is enough")
+			}
+			r.Produce("orders", make([]string, 12)...)
+
+			var b biller
+			if committed {
+				admin, err := kadm.NewOptClient(kgo.SeedBrokers(r.Addrs()...), kgo.Dialer(r.Dial))
+				require.NoError(t, err)
+				defer admin.Close()
+				var offsets kadm.Offsets
+				offsets.AddOffset("orders", 0, 10, -1)
+				require.NoError(t, admin.CommitAllOffsets(t.Context(), "billing", offsets))
+			} else {
+				b.opts = []kgo.Opt{kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd().Relative(-2))}
+			}
+
+			r.Consumer("billing", []string{"orders"}, func(p *kafkatest.Process) error {
+				return b.run(p.Ctx, p.Opts, func(context.Context, string, string) error { return nil })
+			})
+		})
+		assert.Equal(t, 4, commits, "two records, in one poll and in several")
+	}
+}
+
+func TestSweepOtherClients(t *testing.T) {
+	testmode.SkipUnlessExhaustive(t, "it builds sarama, and waits on the real clock")
+	testcache.DependOnCheckout()
+	cmd := exec.CommandContext(t.Context(), "go", "test", "-C", "clienttest", "-count=1", "-vet=off")
+	cmd.Env = append(os.Environ(), "GOWORK=auto")
+	out, err := cmd.CombinedOutput()
+	require.NoError(t, err, "%s", out)
 }
 
 func TestSweepSurvivesAMutexThatStopsTheVirtualClock(t *testing.T) {
@@ -227,7 +301,7 @@ func TestSweepSurvivesAMutexThatStopsTheVirtualClock(t *testing.T) {
 	finished := false
 	kafkatest.Sweep(t, virtual, func(_ testing.TB, r *kafkatest.Run) {
 		r.Job(func(p *kafkatest.Process) error {
-			if r.Fault == kafkatest.LostRequest {
+			if r.Fault == kafkatest.LostResponse {
 				var mu sync.Mutex
 				mu.Lock()
 				time.AfterFunc(time.Millisecond, mu.Unlock)

@@ -93,6 +93,10 @@ func (c *Cluster) Produce(topic string, values ...string) {
 // ProduceRecords writes records, each to the partition of its key, and returns when they are acknowledged.
 func (c *Cluster) ProduceRecords(topic string, records ...record.Record) {
 	c.t.Helper()
+	if c.run != nil {
+		c.run.inputs.Add(int64(len(records)))
+	}
+
 	c.withClient("write to topic "+topic, func(ctx context.Context, log *stream.Client) error {
 		p, err := log.Producer(ctx, topic, stream.ProducerOptions{})
 		if err != nil {
@@ -101,6 +105,11 @@ func (c *Cluster) ProduceRecords(topic string, records ...record.Record) {
 		for _, r := range records {
 			if _, err := p.SendAsync(ctx, r); err != nil {
 				return err
+			}
+			if c.run != nil && c.run.trace.planned.severalPolls {
+				if err := p.Flush(ctx); err != nil {
+					return err
+				}
 			}
 		}
 		return p.Flush(ctx)

@@ -1,4 +1,4 @@
-// Package fakeproc treats the goroutines of a franz-go service as a process that can get SIGTERM or be killed.
+// Package fakeproc treats the goroutines of a service as a process that can get SIGTERM or be killed.
 //
 // Goroutines cannot be stopped. So a process that is gone is cut off instead: its connections close, it can open no
 // others, and its contexts end.
@@ -59,7 +59,7 @@ func (p *Process) Context() context.Context { return p.ctx }
 
 // Opts returns the options that tie a client to the process.
 func (p *Process) Opts() []kgo.Opt {
-	return []kgo.Opt{kgo.WithContext(p.alive), kgo.Dialer(p.connect), kgo.AlwaysRetryEOF()}
+	return []kgo.Opt{kgo.WithContext(p.alive), kgo.Dialer(p.Connect), kgo.AlwaysRetryEOF()}
 }
 
 // Done returns a channel that is closed when the process is gone.
@@ -107,7 +107,8 @@ func (p *Process) cutOff() {
 	p.cancelAlive()
 }
 
-func (p *Process) connect(ctx context.Context, network, address string) (net.Conn, error) {
+// Connect opens a connection that closes when the process is gone.
+func (p *Process) Connect(ctx context.Context, network, address string) (net.Conn, error) {
 	conn, err := p.dial(ctx, network, address)
 	if err != nil {
 		return nil, err
