@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"iter"
-	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -63,24 +62,44 @@ func GradeBilledTwice(checkout checkoutService, billing billingService) error {
 	return sweepBilling(billing)
 }
 
-// sweepCheckout checks that checkout stores its order once, or reports an error. It is then asked again.
+// sweepCheckout checks that checkout stores each order once, or reports an error. The orders go to
+// different partitions, so that either can fail alone.
 func sweepCheckout(checkout checkoutService) error {
-	return sweep(map[string]int{"orders": 1}, func(tr *trial) {
+	orders := slices.Clone(billedOrders[:2])
+	for i := range orders {
+		orders[i].Customer = keysOfPartition("c-", i, len(orders), 1)[0]
+	}
+
+	return sweep(map[string]int{"orders": len(orders)}, func(tr *trial) {
 		if slices.Contains([]kafkatest.Fault{kafkatest.CrashBefore, kafkatest.CrashAfter, kafkatest.Sigterm}, tr.Fault) {
 			tr.t.Skip("a checkout that is interrupted cannot know whether the order is stored")
 		}
-		o := billedOrders[0]
+
 		tr.runJob("checkout", func(p *process, _ callFunc) error {
-			p.note(o.ID, "Customer %s places the order.", o.Customer)
-			return checkout(p.ctx, p.opts, maps.All(map[string][]byte{o.Customer: o.encode()}))
+			stored := tr.Records("orders") // after an error, only the missing orders are placed again
+			return checkout(p.ctx, p.opts, func(yield func(string, []byte) bool) {
+				for _, o := range orders {
+					if hasRecord(stored, o.ID) {
+						continue
+					}
+					p.note(o.ID, "Customer %s places the order.", o.Customer)
+					if !yield(o.Customer, o.encode()) {
+						return
+					}
+				}
+			})
 		})
-		tr.note(o.ID, "%s has reported no error.", tr.last.name)
-		requireStoredOnce(tr.Incident, []order{o}, tr.Records("orders"))
+
+		for _, o := range orders {
+			tr.note(o.ID, "%s has reported no error.", tr.last.name)
+		}
+		requireStoredOnce(tr.Incident, orders, tr.Records("orders"))
 	})
 }
 
 func sweepBilling(billing billingService) error {
-	return sweep(map[string]int{"orders": 1}, func(tr *trial) {
+	opt := kafkatest.Options{Topics: map[string]int{"orders": 1}, SweepOutage: longOutage}
+	return sweepCluster(opt, func(tr *trial) {
 		orders, provider := billedOrders[:2], &provider{}
 		tr.Produce("orders", string(orders[0].encode()), string(orders[1].encode()))
 		tr.runConsumer("billing", "orders", func(p *process, call callFunc) error {

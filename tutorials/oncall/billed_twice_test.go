@@ -6,6 +6,7 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"iter"
 	"sync"
@@ -23,8 +24,8 @@ type subtests struct {
 
 func (s *subtests) run(name string, test func(t *testing.T)) { s.Go(func() { s.t.Run(name, test) }) }
 
-// checkoutWith returns a checkout that flushes before it returns. mode is "sync", "async", or "careless", which ignores
-// errors.
+// checkoutWith returns a checkout that flushes before it returns. mode is "sync", "async", "careless", which ignores
+// errors, or "forgetful", which returns only the last result.
 func checkoutWith(mode string, more ...kgo.Opt) checkoutService {
 	return func(ctx context.Context, opts []kgo.Opt, orders iter.Seq2[string, []byte]) error {
 		client, err := kgo.NewClient(append(opts, more...)...)
@@ -37,11 +38,13 @@ func checkoutWith(mode string, more ...kgo.Opt) checkoutService {
 			r := &kgo.Record{Topic: "orders", Key: []byte(customer), Value: order}
 			if mode == "async" {
 				client.Produce(ctx, r, writes.Promise())
+			} else if mode == "forgetful" {
+				err = client.ProduceSync(ctx, r).FirstErr()
 			} else if err := client.ProduceSync(ctx, r).FirstErr(); err != nil && mode != "careless" {
 				return err
 			}
 		}
-		return writes.Err()
+		return errors.Join(err, writes.Err())
 	}
 }
 
@@ -127,6 +130,7 @@ func TestGradeBilledTwice(t *testing.T) {
 		{"no retries", checkoutWith("careless", plain, kgo.RecordRetries(0)), byID, "o-100[35] is (not )?in the topic"},
 		{"acks=0", checkoutWith("careless", plain, kgo.RequiredAcks(kgo.NoAck())), byID, "is not in the topic"},
 		{"ignoring a failed write", checkoutWith("careless"), byID, "(?s)o-1001 is not in the topic.*gives up on it.*Produce-1/permanent-error"},
+		{"only the last error", checkoutWith("forgetful"), byID, "(?s)o-1001 is not in the topic.*permanent-error"},
 		{"ignoring a failed charge", idempotent, manual(func(d delivery) { d.tryCharge(d.ID) }),
 			"(?s)o-1001 was never charged.*error from Charge.*sends a commit.*Charge-1/lost-request"},
 		{"only the producer", idempotent, keyed(func(delivery) string { return rand.Text() }), "(?s)o-1006 was charged 2 times.*is killed.*billing-. polls it"},

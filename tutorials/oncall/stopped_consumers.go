@@ -72,14 +72,14 @@ func GradeStoppedConsumers(payroll payrollJob, balances balancesService) error {
 // sweepPayroll repeats payroll until it succeeds, and checks that each run has paid everyone or nobody. The sweep itself
 // checks that none leaves its transaction open.
 func sweepPayroll(payroll payrollJob) error {
-	return sweep(map[string]int{"ledger": 1}, func(tr *trial) {
+	return sweep(map[string]int{"ledger": ledgerPartitions}, func(tr *trial) {
 		staff := employees[:2]
 		tr.runJob("payroll", func(p *process, call callFunc) error {
 			return payroll(p.ctx, p.opts, fmt.Sprint(len(tr.started())), salaries("may", staff), func(employee string) (string, error) {
 				if err := call(context.Background(), "accountOf", salaryID("may", employee), nil); err != nil {
 					return "", err
 				}
-				return "a-" + employee, nil
+				return lookUpAccount(employee)
 			})
 		})
 		paid, most := map[string]int{}, 1
@@ -98,6 +98,15 @@ func sweepPayroll(payroll payrollJob) error {
 const ledgerPartitions = 2
 
 var employees = []string{"ada", "bo", "cy", "dee", "eve", "flo"}
+
+// lookUpAccount returns accounts that alternate between the ledger's partitions.
+func lookUpAccount(employee string) (string, error) {
+	i := slices.Index(employees, employee)
+	if i < 0 {
+		return "", errors.New("no account for " + employee)
+	}
+	return keysOfPartition("a-", i%ledgerPartitions, ledgerPartitions, len(employees))[i], nil
+}
 
 func salaryID(month, employee string) string { return month + "-" + employee }
 
@@ -173,13 +182,13 @@ func (b *bank) runPayroll(run payrollRun) (string, error) {
 	p := b.in.start("payroll-"+id, func(p *process) error {
 		accountOf := func(employee string) (string, error) {
 			p.exitIfKilled()
-			i := slices.Index(employees, employee)
-			if i < 0 || employee == run.unknown {
+			account, err := lookUpAccount(employee)
+			if err != nil || employee == run.unknown {
 				p.noteAll("%s finds no account for %s.", p.name, employee)
 				p.note(salaryID(run.month, employee), "%s finds no account for %s.", p.name, employee)
 				return "", errors.New("no account for " + employee)
 			}
-			return keysOfPartition("a-", i%ledgerPartitions, ledgerPartitions, len(employees))[i], nil
+			return account, nil
 		}
 		opts := p.opts
 		if run.kill {

@@ -17,6 +17,9 @@ type payrollSpec struct {
 	onError                                          string // "abort", "commit", "skip" or "hide"
 	flaw                                             string // after a write or SIGTERM: "no abort", "ignore", "canceled abort" or "canceled commit"
 	timeout                                          time.Duration
+
+	// checkBatch, if set, gets the results of writing all salaries at once.
+	checkBatch func(kgo.ProduceResults) error
 }
 
 func (s payrollSpec) run(ctx context.Context, opts []kgo.Opt, run string, salaries iter.Seq2[string, []byte], accountOf func(string) (string, error)) error {
@@ -49,6 +52,7 @@ func (s payrollSpec) run(ctx context.Context, opts []kgo.Opt, run string, salari
 		return client.EndTransaction(context.WithoutCancel(ctx), commit)
 	}
 	_ = client.BeginTransaction() // fails without a transactional ID
+	var batch []*kgo.Record
 	for employee, entry := range salaries {
 		account, err := accountOf(employee)
 		if err != nil {
@@ -63,7 +67,12 @@ func (s payrollSpec) run(ctx context.Context, opts []kgo.Opt, run string, salari
 			}
 			return err
 		}
-		if err := client.ProduceSync(ctx, &kgo.Record{Topic: "ledger", Key: []byte(account), Value: entry}).FirstErr(); err != nil && s.flaw != "ignore" {
+		r := &kgo.Record{Topic: "ledger", Key: []byte(account), Value: entry}
+		if s.checkBatch != nil {
+			batch = append(batch, r)
+			continue
+		}
+		if err := client.ProduceSync(ctx, r).FirstErr(); err != nil && s.flaw != "ignore" {
 			if s.flaw != "no abort" {
 				_ = end(kgo.TryAbort)
 			}
@@ -74,8 +83,17 @@ func (s payrollSpec) run(ctx context.Context, opts []kgo.Opt, run string, salari
 			_ = client.BeginTransaction()
 		}
 	}
+	if s.checkBatch != nil {
+		if err := s.checkBatch(client.ProduceSync(ctx, batch...)); err != nil {
+			_ = end(kgo.TryAbort)
+			return err
+		}
+	}
 	return end(kgo.TryCommit)
 }
+
+func firstResult(results kgo.ProduceResults) error { return results[0].Err }
+func lastResult(results kgo.ProduceResults) error  { return results[len(results)-1].Err }
 
 func balancesWith(isolation kgo.IsolationLevel) balancesService {
 	return func(ctx context.Context, opts []kgo.Opt, apply func([]byte)) error {
@@ -108,7 +126,10 @@ func TestGradeStoppedConsumers(t *testing.T) {
 		"aborting":            {payrollSpec{stableID: true, onError: "abort"}, committed, ""},
 		"looking up first":    {payrollSpec{stableID: true, lookUpFirst: true, onError: "abort"}, committed, ""},
 		"and a short timeout": {payrollSpec{stableID: true, onError: "abort", timeout: 5 * time.Second}, committed, ""},
+		"one batch":           {payrollSpec{stableID: true, checkBatch: kgo.ProduceResults.FirstErr}, committed, ""},
 
+		"only the first result":       {payrollSpec{stableID: true, checkBatch: firstResult}, committed, "was left out"},
+		"only the last result":        {payrollSpec{stableID: true, checkBatch: lastResult}, committed, "was left out"},
 		"no change":                   {payrollSpec{}, committed, afterFailure},
 		"only a short timeout":        {payrollSpec{timeout: time.Second}, committed, afterFailure},
 		"only a stable ID":            {payrollSpec{stableID: true}, committed, afterFailure},

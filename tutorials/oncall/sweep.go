@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"logbook/engine/kafkatest"
 	"logbook/internal/fakeproc"
@@ -22,8 +23,12 @@ type trial struct {
 
 // sweep runs a script once for each fault at each of a service's requests and calls, and returns the first verdict.
 func sweep(topics map[string]int, run func(tr *trial)) error {
+	return sweepCluster(kafkatest.Options{Topics: topics}, run)
+}
+
+func sweepCluster(opt kafkatest.Options, run func(tr *trial)) error {
 	err := faketb.Run("grader", func(t testing.TB) {
-		kafkatest.Sweep(quiet{t}, kafkatest.Options{Topics: topics}, func(t testing.TB, r *kafkatest.Run) {
+		kafkatest.Sweep(quiet{t}, opt, func(t testing.TB, r *kafkatest.Run) {
 			run(&trial{Incident: &Incident{Cluster: r.Cluster, t: t, stories: map[string][]string{}}, Run: r})
 		})
 	})
@@ -71,10 +76,15 @@ func (tr *trial) runConsumer(service, topic string, main serviceMain) {
 
 type workFunc = func(ctx context.Context, value []byte) error
 
+// longOutage outlasts a few retries with backoff, after which a wrong fix drops the record. It costs
+// no time if the service returns the error, since an outage ends with the process.
+const longOutage = 20 * time.Second
+
 // sweepWorker checks that a consumer does its work, the call of that name, at least once for each record. verdict has a
 // verb for the record's ID.
 func sweepWorker(service, topic, name string, ids []string, verdict string, main func(p *process, work workFunc) error) error {
-	return sweep(map[string]int{topic: 1}, func(tr *trial) {
+	opt := kafkatest.Options{Topics: map[string]int{topic: 1}, SweepOutage: longOutage}
+	return sweepCluster(opt, func(tr *trial) {
 		for _, id := range ids {
 			tr.Produce(topic, fmt.Sprintf(`{"id":%q}`, id))
 		}

@@ -70,10 +70,14 @@ func GradeVanishedOrders(storefront storefrontService, shipping shippingService)
 
 func requireConfirmedIsStored(in *Incident, confirmed []string, records []stream.Delivered) {
 	for _, id := range confirmed {
-		if !slices.ContainsFunc(records, func(r stream.Delivered) bool { return recordID(r.Value) == id }) {
+		if !hasRecord(records, id) {
 			in.failf(id, "order %s was confirmed, but is not in the topic \"orders\"", id)
 		}
 	}
+}
+
+func hasRecord(records []stream.Delivered, id string) bool {
+	return slices.ContainsFunc(records, func(r stream.Delivered) bool { return recordID(r.Value) == id })
 }
 
 // sweepStorefront gives storefront one order, and then terminates it.

@@ -4,6 +4,7 @@ package oncall
 
 import (
 	"context"
+	"errors"
 	"iter"
 	"sync"
 	"testing"
@@ -55,6 +56,41 @@ func shipAll(ctx context.Context, _ *kgo.Client, batch []*kgo.Record, ship shipF
 		if err := ship(ctx, r.Value); err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+// shippingEach returns a service that commits each order for which handle returns nil.
+func shippingEach(handle func(ctx context.Context, order []byte, ship shipFunc) error) shippingService {
+	return shippingWith(func(ctx context.Context, client *kgo.Client, batch []*kgo.Record, ship shipFunc) error {
+		for _, r := range batch {
+			if err := handle(ctx, r.Value, ship); err != nil {
+				return err
+			}
+		}
+		return client.CommitRecords(ctx, batch...)
+	}, kgo.DisableAutoCommit())
+}
+
+// shippingWithBackoff retries after 1, 2, 4 seconds and so on, and then drops the order.
+func shippingWithBackoff(retries int) shippingService {
+	return shippingEach(func(ctx context.Context, order []byte, ship shipFunc) error {
+		for n := 0; ship(ctx, order) != nil && n < retries; n++ {
+			select {
+			case <-time.After(time.Second << n):
+			case <-ctx.Done():
+				return ctx.Err()
+			}
+		}
+		return nil
+	})
+}
+
+func ignoreTimeout(ctx context.Context, order []byte, ship shipFunc) error {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	if err := ship(ctx, order); !errors.Is(err, context.DeadlineExceeded) {
+		return err
 	}
 	return nil
 }
@@ -115,7 +151,10 @@ func TestGradeVanishedOrders(t *testing.T) {
 			}
 			return nil
 		}, kgo.AutoCommitMarks()), ""},
+		{"retrying for years", flushing, shippingWithBackoff(30), ""},
 
+		{"giving up", flushing, shippingWithBackoff(4), "(?s)never shipped.*ship-1/outage"},
+		{"ignoring a timeout", flushing, shippingEach(ignoreTimeout), "(?s)never shipped.*ship-1/timeout"},
 		{"only a flush", storefrontWith(async, flush), commitAfter, "(?s)o-2001 was confirmed, but is not in the topic.*permanent-error"},
 		{"confirming any result", storefrontWith(onResult(true), flush), commitAfter, "(?s)o-2001 was confirmed.*gives up on it.*confirms it"},
 		{"ignoring a failed shipment", flushing, shippingWith(func(ctx context.Context, client *kgo.Client, batch []*kgo.Record, ship shipFunc) error {
@@ -128,7 +167,7 @@ func TestGradeVanishedOrders(t *testing.T) {
 		{"produce with the canceled context", storefrontWith(func(ctx context.Context, client *kgo.Client, r *kgo.Record, confirm func()) {
 			client.Produce(ctx, r, nil)
 			confirm()
-		}, flush), commitAfter, "(?s)" + notStored + ".*context canceled"},
+		}, flush), commitAfter, "(?s)" + notStored + ".*" + context.Canceled.Error()},
 		{"ignoring the error", storefrontWith(func(ctx context.Context, client *kgo.Client, r *kgo.Record, confirm func()) {
 			client.ProduceSync(ctx, r)
 			confirm()
