@@ -62,12 +62,12 @@ key   records  share
 c-62  29       80.6%
 c-21  1        2.8%
 c-25  1        2.8%`},
-		{Number: 4, Body: cell04, Source: "README.md:219", Want: `FAILING: order o-2102 was sent to the carrier 100 times, and the orders behind it are still waiting
+		{Number: 4, Body: cell04, Source: "README.md:217", Want: `FAILING: order o-2102 was sent to the carrier 100 times, and the orders behind it are still waiting
   What happened to o-2102:
   1. Its value is {"id":"o-2102","customer":"c-23","postcode":"99999"}.
   2. dispatch-1 polls it from orders/0, offset 1.
   3. dispatch-1 calls book, and gets 422 Unprocessable Entity.`},
-		{Number: 5, Body: cell05, Source: "README.md:375", Want: `FAIL: an invalid order must not block its partition
+		{Number: 5, Body: cell05, Source: "README.md:373", Want: `FAIL: an invalid order must not block its partition
 fault: none`},
 	})
 }
@@ -173,14 +173,14 @@ func cell03() {
 func TestTheEvidence2(t *testing.T) { cell.Run(t, 3) }
 
 func cell04() {
-//line README.md:219
+//line README.md:217
 	lab.Grade(func() error { return oncall.GradeGrowingLag(dispatch) })
 }
 
-//line README.md:219
+//line README.md:217
 func TestFixIt(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:350
+//line README.md:348
 func checkKeepsMoving(t testing.TB, dispatch func(context.Context, []kgo.Opt, *slog.Logger, Book) error) {
 	const valid, invalid = `{"id":"o-1","postcode":"10115"}`, `{"id":"o-2","postcode":"99999"}`
 	cluster := kafkatest.Options{InMemory: true, Topics: map[string]int{"orders": 1, "orders-dead": 1}}
@@ -206,14 +206,14 @@ func checkKeepsMoving(t testing.TB, dispatch func(context.Context, []kgo.Opt, *s
 }
 
 func cell05() {
-//line README.md:375
+//line README.md:373
 	oncall.RunTest(func(t testing.TB) { checkKeepsMoving(t, dispatch) })
 }
 
-//line README.md:375
+//line README.md:373
 func TestTheTestToTakeHome(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:250
+//line README.md:248
 func shipAnswer(ctx context.Context, client *kgo.Client, book Book, r *kgo.Record) error {
 	setAside := func(reason string) error {
 		return client.ProduceSync(ctx, &kgo.Record{
@@ -239,7 +239,7 @@ func shipAnswer(ctx context.Context, client *kgo.Client, book Book, r *kgo.Recor
 	return nil
 }
 
-//line README.md:275
+//line README.md:273
 func dispatchAnswer(ctx context.Context, opts []kgo.Opt, log *slog.Logger, book Book) error {
 	client, err := kgo.NewClient(append(opts, kgo.ConsumerGroup("dispatch"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit())...)
 	if err != nil {
@@ -273,13 +273,13 @@ func dispatchAnswer(ctx context.Context, opts []kgo.Opt, log *slog.Logger, book 
 	}
 }
 
-//line README.md:308
+//line README.md:306
 func TestL29_OnlyPermanentFailuresAreSetAside(t *testing.T) {
 	t.Parallel()
 	require.NoError(t, oncall.GradeGrowingLag(dispatchAnswer))
 }
 
-//line README.md:313
+//line README.md:311
 func TestL29_TheSolutionPassesTheRegressionTest(t *testing.T) {
 	t.Parallel()
 	checkKeepsMoving(t, dispatchAnswer)

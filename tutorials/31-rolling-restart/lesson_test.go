@@ -55,13 +55,13 @@ o-3006  2          1
 o-3009  2          2
 o-3010  0          1
 o-3011  1          2`},
-		{Number: 4, Body: cell04, Source: "README.md:163", Want: `FAILING: order o-3006 failed while broker 4 was restarting
+		{Number: 4, Body: cell04, Source: "README.md:161", Want: `FAILING: order o-3006 failed while broker 4 was restarting
   What happened to o-3006:
   1. Its key belongs to orders/2, which has replicas [3 4] and ISR [3].
   2. intake-1 puts it in the client's buffer.
   3. The client of intake-1 gives up on it: NOT_ENOUGH_REPLICAS: …
   4. intake-1 shows the customer an error.`},
-		{Number: 5, Body: cell05, Source: "README.md:282", Want: "FAIL: an order must be confirmed while one broker is down"},
+		{Number: 5, Body: cell05, Source: "README.md:280", Want: "FAIL: an order must be confirmed while one broker is down"},
 	})
 }
 
@@ -123,17 +123,17 @@ func cell03() {
 func TestTheEvidence2(t *testing.T) { cell.Run(t, 3) }
 
 func cell04() {
-//line README.md:163
+//line README.md:161
 	lab.Grade(func() error { return oncall.GradeRollingRestart(provision, intake) })
 }
 
-//line README.md:163
+//line README.md:161
 func TestFixIt(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:241
+//line README.md:239
 type Intake = func(context.Context, []kgo.Opt, iter.Seq2[string, []byte], func(string, error)) error
 
-//line README.md:243
+//line README.md:241
 func checkRestart(t testing.TB, provision func(context.Context, *kadm.Client) error, intake Intake) {
 	c := kafkatest.Start(t, kafkatest.Options{Brokers: 5, NoAutoCreate: true})
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -173,14 +173,14 @@ func checkRestart(t testing.TB, provision func(context.Context, *kadm.Client) er
 }
 
 func cell05() {
-//line README.md:282
+//line README.md:280
 	oncall.RunTest(func(t testing.TB) { checkRestart(t, provision, intake) })
 }
 
-//line README.md:282
+//line README.md:280
 func TestTheTestToTakeHome(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:190
+//line README.md:188
 func provisionAnswer(ctx context.Context, admin *kadm.Client) error {
 	if err := provision(ctx, admin); err != nil { // last week's topic
 		return err
@@ -196,7 +196,7 @@ func provisionAnswer(ctx context.Context, admin *kadm.Client) error {
 	return result.Error()
 }
 
-//line README.md:205
+//line README.md:203
 func TestL31_ASpareReplicaKeepsATopicWritable(t *testing.T) {
 	require.NoError(t, oncall.GradeRollingRestart(provisionAnswer, intake))
 	checkRestart(t, provisionAnswer, intake)
