@@ -459,6 +459,19 @@ func (b *broker) corruptPartition(p topic.Partition) {
 	})
 }
 
+// recoverableEnd returns the offset up to which the log in dir is intact or known to be corrupt, or
+// -1 if the broker is running or the log cannot be read.
+func (b *broker) recoverableEnd(dir string) int64 {
+	if b.up {
+		return -1
+	}
+	plan, err := commitlog.PlanRepair(b.disk, dir, nil)
+	if err != nil {
+		return -1
+	}
+	return plan.End
+}
+
 // crash simulates a power failure, which may lose unsynced writes.
 func (b *broker) crash() { b.stop(b.diskAfterCrash) }
 

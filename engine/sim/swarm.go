@@ -207,17 +207,28 @@ func (s *swarm) flipBit(b *broker) {
 	}
 	name := dir + "/" + names[rng.IntN(len(names))]
 	position := rng.Float64()
+
+	var original []byte
+	end := b.recoverableEnd(dir)
+	at, used := -1, 0
 	b.disk.Edit(name, func(data []byte) []byte {
-		if used := len(bytes.TrimRight(data, "\x00")); used > 0 {
-			at := int(position * float64(used))
+		original = slices.Clone(data)
+		if used = len(bytes.TrimRight(data, "\x00")); used > 0 {
+			at = int(position * float64(used))
 			data[at] ^= 1 << (at % 8)
-			b.damaged = true
-			s.exercised[bitFlip] = true
-			s.exercised[offlineDamage] = s.exercised[offlineDamage] || !b.up
-			s.w.tracef("byte %d of %d is corrupt in %s", at, used, name)
 		}
 		return data
 	})
+
+	// The guarantees assume that corruption does not pass for a torn write; see docs/guarantees.md.
+	if at < 0 || s.w.cfg.has(offlineDamage) && b.recoverableEnd(dir) < end {
+		b.disk.Edit(name, func([]byte) []byte { return original })
+		return
+	}
+	b.damaged = true
+	s.exercised[bitFlip] = true
+	s.exercised[offlineDamage] = s.exercised[offlineDamage] || !b.up
+	s.w.tracef("byte %d of %d is corrupt in %s", at, used, name)
 }
 
 func (s *swarm) newClient(name string) *swarmClient {
