@@ -96,6 +96,9 @@ func FinishReassignments(image *metadata.Image) ([]metadata.Record, error) {
 		if a.Target == nil || slices.ContainsFunc(a.Target, func(id replica.BrokerID) bool { return !slices.Contains(a.ISR, id) }) {
 			continue
 		}
+		if a.Leader == replica.None {
+			continue // the election may yet need the replicas that would be removed
+		}
 		records, err := endReassignment(image, p, a, a.Target, "")
 		if _, later := errors.AsType[*ReassignmentError](err); later {
 			continue // no target replica can lead yet

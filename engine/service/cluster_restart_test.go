@@ -239,3 +239,42 @@ func TestFailedLeaderDoesNotRejectSequence(t *testing.T) {
 	assert.NotEqual(t, service.BadRequest, requireFailure(t, err).Code)
 	b.advance(6 * time.Second)
 }
+
+func TestReplacementResumesAfterDiskError(t *testing.T) {
+	b := startRepairScenario(t, 3, 2, nil)
+	follower := b.successor(flights)
+	b.kill(follower)
+	damages["repaired"](b, follower)
+	b.open(follower)
+
+	b.disks[follower].Inject(func(op vfs.Op) error {
+		if op.Kind == vfs.OpCreate && strings.HasPrefix(op.Name, partitionDir+"/log.meta") {
+			return syscall.ENOSPC
+		}
+		return nil
+	})
+	b.advance(2 * time.Second)
+	require.ErrorIs(t, b.all[follower].Problem(flights), syscall.ENOSPC)
+
+	b.disks[follower].Inject(nil)
+	b.requireReplicasHold(b.written)
+}
+
+func TestReassignmentWaitsForALeader(t *testing.T) {
+	b := startRepairScenario(t, 3, 2, map[string]*string{"flush.ms": new("1000")})
+	b.killAll()
+	damages["missing"](b, 1)
+	b.open(1)
+	b.open(2)
+	b.advance(3 * time.Second)
+
+	_, err := await(b.brokers, "the reassignment", func(done func(bool, error)) {
+		b.all[1].Reassign(flights, []service.BrokerID{1}, func(err error) { done(true, err) })
+	})
+	require.NoError(t, err)
+	b.advance(time.Second)
+	require.Len(t, b.assignment().Replicas, 3)
+
+	b.open(3)
+	b.requireReplicasHold(b.written)
+}

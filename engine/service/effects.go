@@ -143,9 +143,8 @@ func (s *Service) recreateReplica(p Partition, a replica.Assignment) {
 	}
 	if err != nil {
 		s.logger.Error("cannot recreate a corrupt or missing replica", "partition", p, "error", err)
-		return
 	}
-	s.node.Assign(p, a)
+	s.node.Assign(p, a) // also after a disk error, because the node retries opening the new log
 }
 
 // isElectable reports whether the controller counts on this broker for a partition's records.

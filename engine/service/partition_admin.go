@@ -42,28 +42,23 @@ func (s *Service) Recover(p Partition, done func(error)) {
 	// Replicas compact independently, so a comparison would take committed records for divergent ones
 	// and truncate them. Under this controller a follower recovers by its leader epochs.
 	t := s.Image().Topic(p.Topic)
-	if s.cfg.kind.Mends && t != nil && s.topicConfig(t).Compact && s.isHealthyFollower(p) {
+	if s.cfg.kind.Mends && t != nil && s.topicConfig(t).Compact && s.Problem(p) == nil {
 		s.awaitISR(p, done)
 		return
 	}
 	s.runAlways(func() { s.node.Recover(p, func(err error) { done(s.wrapError(err)) }) })
 }
 
-func (s *Service) isHealthyFollower(p Partition) bool {
-	status, err := s.node.Status(p)
-	return err == nil && status.Role == replica.Follower && s.node.Usable(p)
-}
-
-// awaitISR calls done once the local follower is in the ISR, or has stopped replicating.
+// awaitISR calls done once the local replica is in the ISR, or has stopped replicating.
 func (s *Service) awaitISR(p Partition, done func(error)) {
 	status, err := s.node.Status(p)
 	switch {
 	case err != nil || status.Problem != nil:
 		done(s.wrapError(cmp.Or(err, status.Problem)))
+	case status.Role == replica.Idle:
+		done(unavailable("broker %d knows no leader of %s; try again", s.cfg.ID, p))
 	case slices.Contains(status.Assignment.ISR, s.cfg.ID):
 		done(nil)
-	case !s.isHealthyFollower(p):
-		done(unavailable("broker %d has stopped replicating %s; try again", s.cfg.ID, p))
 	default:
 		s.after(s.cfg.HealthEvery, func() { s.awaitISR(p, done) })
 	}
