@@ -58,6 +58,18 @@ func (c *swarmClient) scheduleRound() {
 	})
 }
 
+// timeout returns how long the client waits for a response. Slow links outlast the other faults, and
+// a request that needs three rounds of replication over one must then be able to succeed.
+func (c *swarmClient) timeout() time.Duration {
+	timeout := clientTimeout
+	if c.swarm.draining {
+		for _, b := range c.swarm.w.brokers {
+			timeout = max(timeout, 8*b.delay)
+		}
+	}
+	return timeout
+}
+
 // request is a call to a broker whose reply is a T.
 type request[T any] struct {
 	name string
@@ -108,7 +120,7 @@ func call[T any](c *swarmClient, q request[T], then func(T)) {
 			q.send(b, func(result T, err error) { back(func() { reply(result, err) }) })
 		})
 	}
-	w.runAfter(clientTimeout, func() { finish(none, errTimeout) })
+	w.runAfter(c.timeout(), func() { finish(none, errTimeout) })
 	sendLateCopy := func(feature string) bool {
 		if !q.unreliable || s.draining || !w.cfg.has(feature) || c.rng.IntN(8) > 0 {
 			return false
