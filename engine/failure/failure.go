@@ -3,8 +3,13 @@
 package failure
 
 // Code is a machine-readable error category. The Kafka protocol and Logbook's native protocol each map it to their own
-// error codes.
+// error codes. Test for one with errors.Is:
+//
+//	if errors.Is(err, failure.UnknownTopic) { … }
 type Code string
+
+// Error returns the code's name. It makes a Code a valid target for errors.Is.
+func (c Code) Error() string { return string(c) }
 
 // Error codes. The table in docs/errors.md is generated from these comments. See also Code.Retriable.
 const (
@@ -18,7 +23,7 @@ const (
 	OutOfRange       Code = "offset_out_of_range" // The offset was deleted or is not written yet. Reset to the range in the error: logbook group reset.
 	Replication      Code = "replication"         // The record is on the leader but not on the whole ISR. It may be lost, and a retry may duplicate it.
 	NotEnough        Code = "not_enough_replicas" // The ISR is smaller than min.insync.replicas, so the write failed. Start the brokers that are down.
-	Unavailable      Code = "unavailable"         // A leader or coordinator election is in progress, or a limit was reached. Try again.
+	Unavailable      Code = "unavailable"         // An outage, an election or a limit. Try again; a failed append may still be stored.
 	Damaged          Code = "damaged"             // The log is corrupt on this broker. See logbook cluster status and logbook repair.
 	Unauthorized     Code = "unauthorized"        // The client is not authenticated, or lacks permission. See logbook access list.
 	Rejoin           Code = "rejoin"              // Group: a rebalance is in progress, or the generation is stale. Rejoin; clients do this for you.
@@ -49,6 +54,9 @@ type Error struct {
 func (e *Error) Error() string { return e.Message }
 
 func (e *Error) Unwrap() error { return e.Err }
+
+// Is reports whether target is e's Code.
+func (e *Error) Is(target error) bool { return target == e.Code }
 
 // Retriable reports whether the request may succeed later or on another broker.
 func (e *Error) Retriable() bool { return e.Code.Retriable() }

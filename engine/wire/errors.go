@@ -49,5 +49,8 @@ type Error struct {
 
 func (e *Error) Error() string { return fmt.Sprintf("%s (%s)", e.Message, e.Code) }
 
+// Is reports whether target is e's Code.
+func (e *Error) Is(target error) bool { return target == e.Code }
+
 // Temporary reports whether a retry, possibly on another broker, may succeed.
 func (e *Error) Temporary() bool { return e.Code.Retriable() }
