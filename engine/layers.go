@@ -5,6 +5,7 @@ package engine
 //
 //	failure               error codes and fields of failed requests
 //	internal/fault        maps errors to Logbook's and Kafka's error codes
+//	internal/closing      Close methods that are safe to call concurrently and from callbacks
 //	internal/printable    decides whether bytes are shown as text or as hex
 //	record                records and batches, and their three binary formats
 //	record/compression    the codecs that are not in the standard library

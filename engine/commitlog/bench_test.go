@@ -246,7 +246,14 @@ func BenchmarkScan(b *testing.B) {
 				checksumSegments(b, dir, l.Bytes())
 			}
 		})
-		b.Run(fmt.Sprintf("batch=%d/log", size), func(b *testing.B) {
+		b.Run(fmt.Sprintf("batch=%d/reader", size), func(b *testing.B) {
+			b.SetBytes(l.Bytes())
+			b.ReportAllocs()
+			for b.Loop() {
+				require.Equal(b, records*1024, scanValues(b, l))
+			}
+		})
+		b.Run(fmt.Sprintf("batch=%d/records", size), func(b *testing.B) {
 			b.SetBytes(l.Bytes())
 			b.ReportAllocs()
 			for b.Loop() {
@@ -263,6 +270,24 @@ func BenchmarkScan(b *testing.B) {
 			}
 		})
 		require.NoError(b, l.Close())
+	}
+}
+
+// scanValues decodes every record without copying it, and returns the total size of the values.
+func scanValues(b *testing.B, l *commitlog.Log) (size int) {
+	r, err := l.NewReader(0)
+	require.NoError(b, err)
+
+	var it record.Iterator
+	for {
+		frame, err := r.Next()
+		if err != nil {
+			require.Equal(b, io.EOF, err)
+			return size
+		}
+		for it.Reset(frame); it.Next(); {
+			size += len(it.Record().Value)
+		}
 	}
 }
 

@@ -2,6 +2,9 @@
 // in segment files. A frame is the unit of storage: a Kafka record batch in format 2, the default, or a single
 // record in the legacy formats 0 and 1.
 //
+// Start with [Open], [Log.Append] and [Log.Records], as in the package's example. [Reader] reads without copying, and
+// [OpenReadOnly] reads a backup or a log that is in use.
+//
 // # Files
 //
 // A log owns a directory:

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"logbook/engine/internal/disk"
 	"logbook/engine/vfs"
 )
 
@@ -27,7 +28,7 @@ func (l *Log) acquireLock(names []string) error {
 	if !slices.Contains(names, LockName) {
 		f, err := l.fs.Create(l.path(LockName))
 		if err != nil && !errors.Is(err, fs.ErrExist) {
-			return fmt.Errorf("commitlog: creating the lock file: %w", err)
+			return lockError("creating the lock file", err)
 		}
 		if err == nil {
 			created = f
@@ -99,9 +100,16 @@ func (l *Log) lockFile(name string) (io.Closer, error) {
 		return nil, &LockedError{Dir: l.dir, Err: err}
 	}
 	if err != nil {
-		return nil, fmt.Errorf("commitlog: locking the log: %w", err)
+		return nil, lockError("locking the log", err)
 	}
 	return lock, nil
+}
+
+func lockError(action string, err error) error {
+	if disk.IsReadOnly(err) {
+		return fmt.Errorf("commitlog: %s: %w (if this is a backup, copy it to a writable directory)", action, err)
+	}
+	return fmt.Errorf("commitlog: %s: %w", action, err)
 }
 
 // readGuardPath returns the path of the shared lock (Options.Guard) that is stored in the log's lock file, or "" if

@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"logbook/engine/internal/closing"
+	"logbook/engine/internal/disk"
 	"logbook/engine/record"
 	"logbook/engine/vfs"
 )
@@ -40,6 +42,8 @@ type Log struct {
 	// adopted is true if the log uses the segment files of an existing Apache Kafka partition. Such a log may have offset
 	// gaps. It does not preallocate segments, because Kafka may be started on the same files again.
 	adopted bool
+
+	closeOnce closing.Once
 
 	// mu guards the append queue and the failure state. It is never held during disk I/O.
 	mu        sync.Mutex
@@ -133,6 +137,7 @@ func Open(dir string, opt Options) (*Log, error) {
 	if err != nil {
 		return nil, err
 	}
+	opt.FS = disk.Anchor(opt.FS, dir)
 	l := &Log{dir: dir, opt: opt, fs: opt.FS}
 	l.segmentBytes.Store(opt.SegmentBytes)
 	if err := l.open(); err != nil {
@@ -174,7 +179,8 @@ func (l *Log) closeFiles() error {
 }
 
 // Close waits for queued appends, fsyncs the log, records a clean shutdown and releases the files and the lock. If an
-// I/O error has made the log reject appends, it is closed without any writes. Later calls return ErrClosed.
+// I/O error has made the log reject appends, it is closed without any writes. Later calls wait for the first, and
+// return ErrClosed.
 func (l *Log) Close() error { return l.close((*Log).shutDownCleanly) }
 
 // Discard closes the log without fsyncing it, for a caller that is about to delete it. Later calls return ErrClosed.
@@ -186,11 +192,14 @@ func (l *Log) Discard() error {
 }
 
 func (l *Log) close(finish func(*Log) error) error {
-	l.mu.Lock()
-	if l.closed.Load() {
-		l.mu.Unlock()
+	if l == nil { // tolerate a deferred Close after Open has failed
 		return ErrClosed
 	}
+	return l.closeOnce.Do(nil, ErrClosed, func() error { return l.drainAndClose(finish) })
+}
+
+func (l *Log) drainAndClose(finish func(*Log) error) error {
+	l.mu.Lock()
 	l.closed.Store(true)
 	queued := l.queue
 	waiting := len(queued.frames) > 0
@@ -227,7 +236,7 @@ func (l *Log) shutDownCleanly() error {
 	return l.writeMark(true, true)
 }
 
-// Dir is the directory that the log owns.
+// Dir is the directory that the log owns, as passed to Open.
 func (l *Log) Dir() string { return l.dir }
 
 // Format returns the log's on-disk record format.

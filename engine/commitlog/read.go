@@ -42,7 +42,7 @@ func (l *Log) NewReader(fromOffset int64) (*Reader, error) {
 func (r *Reader) NextOffset() int64 { return r.next }
 
 // Next returns the next frame (record batch), whose bytes are valid until the next call. Batches are returned whole,
-// so the first may start before the requested offset.
+// so the first may start before the requested offset. A [record.Iterator] decodes it without copying.
 //
 // At the log end it returns io.EOF, and it can be called again after further appends. Other errors are
 // *OffsetOutOfRangeError if retention or truncation removed the reader's position, *CorruptionError and ErrClosed.
@@ -167,21 +167,44 @@ func (r *Reader) translateError(at int64, err error) error {
 	return r.log.wrapScanError(r.segment.path, at, r.next, err)
 }
 
-// Records iterates from the given offset until it catches up with the log end. A record is valid only until the next
-// iteration, and its memory may be unmapped afterwards, so Clone it to keep it. An error ends the iteration; see
-// Reader.Next.
+// Records iterates from the given offset to the log end as of the start of the loop. The caller
+// owns the records; [Reader.Next] reads several times faster because it does not copy them. An
+// error of Reader.Next ends the iteration.
 func (l *Log) Records(from int64) iter.Seq2[record.Record, error] {
 	return func(yield func(record.Record, error) bool) {
-		r, err := l.NewReader(from)
-		if err != nil {
+		if err := l.yieldRecords(from, yield); err != nil {
 			yield(record.Record{}, err)
-			return
-		}
-		// Do not mmap segments that are shared with Apache Kafka, which could truncate them while they are mapped.
-		r.scan.zeroCopy = l.format == record.V2 && !l.adopted
-		for r.yieldRecords(yield) {
 		}
 	}
+}
+
+func (l *Log) yieldRecords(from int64, yield func(record.Record, error) bool) error {
+	r, err := l.NewReader(from)
+	if err != nil {
+		return err
+	}
+
+	it := &r.scan.it
+	for end := l.EndOffset(); r.next < end; {
+		frame, err := r.nextFrame()
+		if err == io.EOF {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+
+		for it.Next() {
+			rec := it.Record()
+			if rec.Offset >= from && rec.Offset < end && !yield(rec.Clone(), nil) {
+				return nil
+			}
+		}
+		if err := it.Err(); err != nil {
+			return r.recordError(frame, err)
+		}
+	}
+	return nil
 }
 
 // recordError wraps an error from decoding the records of f, the frame that was read last.
@@ -195,6 +218,9 @@ func (l *Log) OffsetForTime(nanos int64) (int64, error) {
 	for {
 		v := l.view.Load()
 		offset, err := l.offsetForTime(v, nanos)
+		if l.closed.Load() {
+			return 0, ErrClosed
+		}
 		// If the lookup failed while the segment list was changing, loop and try again.
 		if err == nil || slices.Equal(v.segments, l.view.Load().segments) {
 			return offset, err
@@ -260,6 +286,8 @@ func (l *Log) Verify() error {
 		last := s == v.segments[len(v.segments)-1]
 		err := l.verifySegment(s, size, bound, last)
 		switch {
+		case l.closed.Load():
+			return ErrClosed
 		case err != nil && !l.contains(s): // the segment was compacted, truncated or deleted meanwhile, so retry
 		case err != nil || last:
 			return err

@@ -5,6 +5,7 @@ import (
 	"iter"
 	"slices"
 
+	"logbook/engine/internal/disk"
 	"logbook/engine/record"
 	"logbook/engine/vfs"
 )
@@ -18,7 +19,7 @@ type ReadOnly struct{ log *Log }
 //
 // Errors: *NotALogError, *CorruptionError.
 func OpenReadOnly(fsys vfs.FS, dir string, syncedOffset int64) (*ReadOnly, error) {
-	fsys = orOS(fsys)
+	fsys = disk.Anchor(orOS(fsys), dir)
 	names, err := fsys.ReadDir(dir)
 	if err != nil {
 		return nil, &NotALogError{Dir: dir, Reason: err.Error()}
@@ -65,8 +66,13 @@ func adoptInMemory(fsys vfs.FS, dir string) (vfs.FS, bool) {
 	return overlay, Adopt(overlay, dir, 0, 0) == nil
 }
 
-// Close closes the files.
-func (r *ReadOnly) Close() error { return r.log.closeFiles() }
+// Close closes the files. Later calls return ErrClosed.
+func (r *ReadOnly) Close() error {
+	if r == nil {
+		return ErrClosed
+	}
+	return r.log.Discard()
+}
 
 // Format returns the log's on-disk record format.
 func (r *ReadOnly) Format() record.Format { return r.log.Format() }

@@ -27,12 +27,6 @@ type scanner struct {
 	// not use it, because mapped pages would inflate the broker's resident memory.
 	copyMapped func([]byte)
 	copyDst    []byte // destination buffer for a copy from the mmapped file
-
-	// zeroCopy makes the scanner parse batches in place from an mmap of the file, after one ordinary read into its buffer.
-	// See mmap_scan.go.
-	zeroCopy bool
-	loan     vfs.Loan
-	savedBuf []byte // holds the heap buffer for reuse while the scanner reads directly from an mmap
 }
 
 // enableMappedReads makes the scanner copy from an mmap when the data is in the page cache.
@@ -52,7 +46,6 @@ func (s *scanner) readAt(b []byte, from int64) (int, error) {
 
 // reset points the scanner at [pos, limit) of a file. Its buffer is reused.
 func (s *scanner) reset(f vfs.File, format record.Format, pos, limit int64) {
-	s.restoreBuffer()
 	s.file, s.format, s.pos, s.limit, s.lo, s.hi = f, format, pos, limit, 0, 0
 }
 
@@ -78,7 +71,7 @@ func (s *scanner) next() (*record.Frame, error) {
 			if err := s.fill(need); err != nil {
 				return nil, err
 			}
-		} else if !s.fallBackToRead() {
+		} else {
 			return nil, err
 		}
 	}
@@ -94,9 +87,6 @@ func (s *scanner) hasBufferedFrame() bool {
 // fill reads until the buffer holds at least minBytes of unread data. minBytes never exceeds the rest of the scanned
 // range, which bounds the allocation.
 func (s *scanner) fill(minBytes int) error {
-	if s.zeroCopy && s.buf != nil && s.mapWindow(minBytes) {
-		return nil
-	}
 	if cap(s.buf)-s.lo < minBytes || s.lo == s.hi {
 		have := copy(s.buf[:cap(s.buf)], s.buf[s.lo:s.hi])
 		s.lo, s.hi = 0, have

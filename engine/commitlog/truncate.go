@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-
-	"logbook/engine/vfs"
 )
 
 // Truncate removes the records at and after offset and returns the new log end offset. If offset is inside a batch,
@@ -87,9 +85,6 @@ func (l *Log) truncate(to int64) error {
 	l.invalidateTransactions()
 	l.producers.reset(nil)
 	l.publishView()
-	if err := vfs.Detach(last.file, shrunk.size, last.size); err != nil {
-		return err
-	}
 	for _, s := range dropped {
 		s.file.Close()
 	}

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"syscall"
 
+	"logbook/engine/internal/disk"
 	"logbook/engine/vfs"
 )
 
@@ -31,7 +32,7 @@ func NewFileStore(fsys vfs.FS, root string) *FileStore {
 	if fsys == nil {
 		fsys = vfs.OS
 	}
-	return &FileStore{fs: fsys, root: root}
+	return &FileStore{fs: disk.Anchor(fsys, root), root: root}
 }
 
 func (s *FileStore) file(p OffsetKey) string {

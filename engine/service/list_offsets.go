@@ -96,13 +96,26 @@ func (s *Service) Newest(p Partition) (offset int64, at time.Time, err error) {
 	if err != nil {
 		return offset, at, err
 	}
-	for r, err := range s.node.Records(p, look.LogStartOffset) {
+	for from := look.LogStartOffset; from < look.HighWatermark; {
+		_, chunk, err := s.node.Read(p, from, 256<<10, look.LeaderEpoch, false)
 		if err != nil {
 			return -1, at, s.wrapError(err)
 		}
-		if offset < 0 || record.Nanos(r.Timestamp) > record.Nanos(at) {
-			offset, at = r.Offset, r.Timestamp
+		if chunk.Next <= from {
+			break
 		}
+
+		fetched := Fetched{Frames: chunk.Frames, Format: look.Format}
+		for r, err := range fetched.Records(from) {
+			if err != nil {
+				return -1, at, s.wrapError(err)
+			}
+			if offset < 0 || record.Nanos(r.Timestamp) > record.Nanos(at) {
+				offset, at = r.Offset, r.Timestamp
+			}
+		}
+		from = chunk.Next
+		chunk.Free()
 	}
 	return offset, at, nil
 }

@@ -21,7 +21,7 @@ type DoubtfulBytes = disk.DoubtfulBytes
 // Errors: errors.ErrUnsupported if the file system cannot sync many files at once (see Flusher), and any error from
 // ReplayJournal.
 func OpenJournal(base FS, dir string, opt JournalOptions) (*Journal, error) {
-	return disk.OpenJournal(orOS(base), dir, opt)
+	return disk.OpenJournal(disk.Anchor(orOS(base), dir), dir, opt)
 }
 
 // ReplayJournal applies the write-ahead journal in dir to its files, fsyncs them and removes the journal. The files

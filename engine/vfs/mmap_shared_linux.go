@@ -4,7 +4,6 @@ import (
 	"os"
 	"runtime/debug"
 	"sync"
-	"syscall"
 )
 
 // sharedMapping is a file's read-only mmap, created by the first View. It may extend past the end of the file to leave
@@ -57,7 +56,7 @@ func (m *sharedMapping) grow(f *os.File, to int64) bool {
 	if m.region.size() >= to {
 		return true
 	}
-	larger := mapFile(f, to, m.region.size(), syscall.PROT_READ, syscall.MAP_SHARED)
+	larger := mapFile(f, to, m.region.size())
 	if larger == nil {
 		return false
 	}

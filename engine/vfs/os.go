@@ -25,7 +25,32 @@ func orOS(fsys FS) FS {
 	return fsys
 }
 
-type osFS struct{}
+type osFS struct {
+	base string // the directory that relative names start from; "" is the working directory
+}
+
+// Anchored implements disk.Anchorer.
+func (o osFS) Anchored() FS {
+	if o.base != "" {
+		return o
+	}
+
+	wd, err := syscall.Getwd() // unlike os.Getwd, it has no symbolic link that could change
+	if err == nil {
+		_, err = os.Stat(wd)
+	}
+	if err != nil {
+		return o // only relative names reach this directory
+	}
+	return osFS{base: wd}
+}
+
+func (o osFS) path(name string) string {
+	if o.base == "" || name == "" || filepath.IsAbs(name) {
+		return name
+	}
+	return o.base + string(filepath.Separator) + name // Join would misread "link/.."
+}
 
 // Files and directories are accessible only to their owner, because records may be sensitive.
 const (
@@ -33,20 +58,20 @@ const (
 	dirMode  = 0o700
 )
 
-func (osFS) Create(name string) (File, error) {
-	return openOS(name, os.O_RDWR|os.O_CREATE|os.O_EXCL)
+func (o osFS) Create(name string) (File, error) {
+	return openOS(o.path(name), os.O_RDWR|os.O_CREATE|os.O_EXCL)
 }
 
-func (osFS) Open(name string) (File, error) { return openOS(name, os.O_RDWR) }
+func (o osFS) Open(name string) (File, error) { return openOS(o.path(name), os.O_RDWR) }
 
-func (osFS) OpenRead(name string) (File, error) { return openOS(name, os.O_RDONLY) }
+func (o osFS) OpenRead(name string) (File, error) { return openOS(o.path(name), os.O_RDONLY) }
 
 func openOS(name string, flag int) (File, error) {
 	f, err := os.OpenFile(name, flag, fileMode)
 	if err != nil {
 		return nil, err
 	}
-	return osFile{f, new(sharedMapping), new(privateMapping)}, nil
+	return osFile{f, new(sharedMapping)}, nil
 }
 
 // durableDirs is the set of directories whose entries this process has fsynced.
@@ -63,19 +88,19 @@ func (o osFS) MkdirAllWith(dir string, syncDir func(string) error) error {
 	if parent == dir {
 		return nil
 	}
-	info, err := os.Stat(dir)
+	info, err := os.Stat(o.path(dir))
 	if err == nil && !info.IsDir() {
 		return &fs.PathError{Op: "mkdir", Path: dir, Err: fs.ErrExist}
 	}
 	exists := err == nil
-	if _, known := durableDirs.Load(dir); exists && known {
+	if _, known := durableDirs.Load(o.path(dir)); exists && known {
 		return nil
 	}
 	if err := o.MkdirAllWith(parent, syncDir); err != nil {
 		return err
 	}
 	if !exists {
-		if err := os.Mkdir(dir, dirMode); err != nil && !os.IsExist(err) {
+		if err := os.Mkdir(o.path(dir), dirMode); err != nil && !os.IsExist(err) {
 			return err
 		}
 	}
@@ -84,12 +109,12 @@ func (o osFS) MkdirAllWith(dir string, syncDir func(string) error) error {
 	if err := syncDir(parent); err != nil && (!exists || !disk.IsReadOnly(err)) {
 		return err
 	}
-	durableDirs.Store(dir, true)
+	durableDirs.Store(o.path(dir), true)
 	return nil
 }
 
-func (osFS) ReadDir(dir string) ([]string, error) {
-	f, err := os.Open(dir)
+func (o osFS) ReadDir(dir string) ([]string, error) {
+	f, err := os.Open(o.path(dir))
 	if err != nil {
 		return nil, err
 	}
@@ -99,14 +124,14 @@ func (osFS) ReadDir(dir string) ([]string, error) {
 	return names, err
 }
 
-func (osFS) Rename(from, to string) error { return os.Rename(from, to) }
+func (o osFS) Rename(from, to string) error { return os.Rename(o.path(from), o.path(to)) }
 
-func (osFS) Remove(name string) error { return os.Remove(name) }
+func (o osFS) Remove(name string) error { return os.Remove(o.path(name)) }
 
 // SyncDir fsyncs a directory. It ignores EINVAL from file systems that do not support this, such as SquashFS and some
 // network and FUSE file systems.
-func (osFS) SyncDir(dir string) error {
-	f, err := os.Open(dir)
+func (o osFS) SyncDir(dir string) error {
+	f, err := os.Open(o.path(dir))
 	if err != nil {
 		return err
 	}
@@ -119,8 +144,8 @@ func (osFS) SyncDir(dir string) error {
 	return err
 }
 
-func (osFS) Lock(name string) (io.Closer, error) {
-	f, err := os.OpenFile(name, os.O_RDWR, fileMode)
+func (o osFS) Lock(name string) (io.Closer, error) {
+	f, err := os.OpenFile(o.path(name), os.O_RDWR, fileMode)
 	if err != nil {
 		return nil, err
 	}
@@ -133,13 +158,11 @@ func (osFS) Lock(name string) (io.Closer, error) {
 
 type osFile struct {
 	*os.File
-	shared  *sharedMapping
-	private *privateMapping
+	shared *sharedMapping
 }
 
 func (f osFile) Close() error {
 	f.shared.close()
-	f.private.close()
 	return f.File.Close()
 }
 

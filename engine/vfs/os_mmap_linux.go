@@ -25,7 +25,7 @@ type region struct {
 
 // mapFile maps at least the bytes [0, to) of f, or returns nil if it cannot. prevSize is the size of the previous
 // mapping.
-func mapFile(f *os.File, to, prevSize int64, prot, flags int) *region {
+func mapFile(f *os.File, to, prevSize int64) *region {
 	info, err := f.Stat()
 	if err != nil || to > info.Size() {
 		return nil
@@ -36,7 +36,7 @@ func mapFile(f *os.File, to, prevSize int64, prot, flags int) *region {
 		mappingCount.Add(-1)
 		return nil
 	}
-	data, err := syscall.Mmap(int(f.Fd()), 0, int(size), prot, flags)
+	data, err := syscall.Mmap(int(f.Fd()), 0, int(size), syscall.PROT_READ, syscall.MAP_SHARED)
 	if err != nil {
 		mappingCount.Add(-1)
 		return nil

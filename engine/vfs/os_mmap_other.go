@@ -10,14 +10,3 @@ type sharedMapping struct{}
 func (osFile) View(_, _ int64, _ func([]byte)) bool { return false }
 
 func (*sharedMapping) close() {}
-
-// privateMapping is a stub, because mmap is used only on Linux.
-type privateMapping struct{}
-
-func (osFile) lend(*Loan, int64, int64) []byte { return nil }
-
-func (osFile) detach(_, _ int64) error { return nil }
-
-func (*privateMapping) close() {}
-
-func (*privateMapping) release() {}

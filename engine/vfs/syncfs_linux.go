@@ -53,7 +53,8 @@ func kernelRelease() string {
 }
 
 // OpenFlusher returns a flusher that calls syncfs(2), where that is reliable.
-func (osFS) OpenFlusher(dir string) (Flusher, error) {
+func (o osFS) OpenFlusher(dir string) (Flusher, error) {
+	dir = o.path(dir)
 	var stat syscall.Statfs_t
 	if sysSyncfs == 0 || syscall.Statfs(dir, &stat) != nil || !syncfsReliable(uint32(stat.Type), kernelRelease()) {
 		return nil, errors.ErrUnsupported

@@ -5,13 +5,15 @@ import (
 	"os"
 	"path/filepath"
 
+	"logbook/engine/internal/disk"
 	"logbook/engine/vfs"
 )
 
 // restrictPermissions removes the group and world permissions that files had in the old layout. It applies only to the
 // real file system.
 func (d *Directory) restrictPermissions() {
-	if _, cached := d.Log.FS.(*vfs.Few); !cached && d.Log.FS != vfs.OS {
+	_, direct := d.Log.FS.(disk.Anchorer)
+	if _, cached := d.Log.FS.(*vfs.Few); !cached && !direct {
 		return
 	}
 	err := filepath.WalkDir(d.Path, func(name string, entry fs.DirEntry, err error) error {
