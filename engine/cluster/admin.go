@@ -74,6 +74,9 @@ func (c *Cluster) replicaStatus(p Partition, id BrokerID) (replica.Status, error
 // Errors: *node.ReplicaDivergenceError, *BrokerDownError, *node.NoReplicaError, *node.CorruptReplicaError,
 // *node.MissingReplicaError, and storage errors.
 func (c *Cluster) CatchUp(ctx context.Context, p Partition, follower BrokerID) error {
+	if err := c.checkChange(ctx); err != nil {
+		return err
+	}
 	n, err := c.follower(p, follower)
 	if err != nil {
 		return err
@@ -86,6 +89,9 @@ func (c *Cluster) CatchUp(ctx context.Context, p Partition, follower BrokerID) e
 //
 // It returns the same errors as Cluster.CatchUp, except that a divergent log is repaired instead of reported.
 func (c *Cluster) Recover(ctx context.Context, p Partition, id BrokerID) error {
+	if err := c.checkChange(ctx); err != nil {
+		return err
+	}
 	n, err := c.follower(p, id)
 	if err != nil {
 		return err
@@ -107,6 +113,9 @@ func (c *Cluster) follower(p Partition, id BrokerID) (*node.Node, error) {
 // *controller.UnknownPartitionError, and metadata write errors. The leader is unchanged after an error, but after
 // *metadata.UnsettledError the election may take effect when the cluster is reopened.
 func (c *Cluster) Failover(ctx context.Context, p Partition) (controller.FailoverResult, error) {
+	if err := c.checkChange(ctx); err != nil {
+		return controller.FailoverResult{}, err
+	}
 	f, err := c.controller.Failover(ctx, p, prober{c.network})
 	if d, ok := errors.AsType[*controller.DivergenceError](err); ok {
 		err = &node.ReplicaDivergenceError{Partition: p, Leader: d.First, Follower: d.Second, Offset: d.Offset, Err: err}
@@ -114,6 +123,7 @@ func (c *Cluster) Failover(ctx context.Context, p Partition) (controller.Failove
 	if a, ok := c.controller.Image().Assignment(p); ok && err == nil {
 		c.network.flushPartition(p, a)
 	}
+	f.ISR = slices.Clone(f.ISR)
 	return f, err
 }
 

@@ -8,10 +8,12 @@ import (
 	"iter"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"logbook/engine/commitlog"
 	"logbook/engine/controller"
+	"logbook/engine/internal/disk"
 	"logbook/engine/internal/legacydata"
 	"logbook/engine/metadata"
 	"logbook/engine/node"
@@ -62,20 +64,24 @@ type Cluster struct {
 	turns      topic.Turns
 	queue      []func() // background tasks that have not run yet; used only if Options.Sequential is set
 
-	mu     sync.Mutex // serializes Start, Stop, Close and CreateTopic
-	closed bool
+	mu     sync.Mutex  // serializes Start, Stop, Close and CreateTopic
+	closed atomic.Bool // set with mu held
 }
 
 // Open loads the cluster's metadata from dir, or creates a new cluster. Brokers are down until Start is called.
 //
 // Errors: *metadata.DamageError, *commitlog.LockedError.
 func Open(dir string, opt Options) (*Cluster, error) {
+	if dir == "" {
+		return nil, errors.New(`cluster: the directory path is empty; use "." for the working directory`)
+	}
 	if opt.Partitioner == nil {
 		opt.Partitioner = topic.SHA256
 	}
 	if opt.Log.FS == nil {
 		opt.Log.FS = vfs.OS
 	}
+	opt.Log.FS = disk.Anchor(opt.Log.FS, dir)
 	if err := legacydata.Migrate(legacydata.Directory{Path: dir, Log: opt.Log}); err != nil {
 		return nil, err
 	}
@@ -106,7 +112,7 @@ func (c *Cluster) deliverAssignment(p Partition, a replica.Assignment) {
 func (c *Cluster) Start(id BrokerID) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.closed {
+	if c.closed.Load() {
 		return ErrClosed
 	}
 	if c.network.node(id) != nil {
@@ -221,6 +227,9 @@ func (c *Cluster) brokerDir(id BrokerID) string {
 func (c *Cluster) Stop(id BrokerID) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if c.closed.Load() {
+		return ErrClosed
+	}
 	n := c.network.leave(id)
 	if n == nil {
 		return &BrokerDownError{id}
@@ -237,12 +246,15 @@ func (c *Cluster) Stop(id BrokerID) error {
 
 // Close stops every broker.
 func (c *Cluster) Close() error {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.closed {
+	if c == nil { // tolerate a deferred Close after Open has failed
 		return ErrClosed
 	}
-	c.closed = true
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.closed.Load() {
+		return ErrClosed
+	}
+	c.closed.Store(true)
 	var problems []error
 	for _, n := range c.network.all() {
 		c.network.leave(n.ID())
@@ -257,7 +269,7 @@ func (c *Cluster) Close() error {
 func (c *Cluster) CreateTopic(name string, partitions, replication int) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.closed {
+	if c.closed.Load() {
 		return ErrClosed
 	}
 	id, err := topic.NewID(rand.Reader)
@@ -310,6 +322,9 @@ type Appended struct {
 //
 // Errors: *controller.UnknownPartitionError, *BrokerDownError (call Failover), and any error of node.Node.Append.
 func (c *Cluster) Append(ctx context.Context, p Partition, rs ...record.Record) (Appended, error) {
+	if err := c.checkChange(ctx); err != nil {
+		return Appended{}, err
+	}
 	n, err := c.leader(p)
 	if err != nil {
 		return Appended{}, err
@@ -322,11 +337,19 @@ func (c *Cluster) Append(ctx context.Context, p Partition, rs ...record.Record) 
 	if format == nil {
 		format = record.V2
 	}
-	b, err := commitlog.NewBatch(format, rs, record.Encoding{Timestamp: now(), Compression: c.opt.Log.Compression}, commitlog.Limits{})
+	limits := commitlog.Limits{
+		MaxRecordBytes: c.opt.Log.MaxRecordBytes,
+		MaxKeyBytes:    c.opt.Log.MaxKeyBytes,
+		MaxBatchBytes:  c.opt.Log.MaxBatchBytes,
+	}
+	b, err := commitlog.NewBatch(format, rs, record.Encoding{Timestamp: now(), Compression: c.opt.Log.Compression}, limits)
 	if err != nil {
 		return Appended{}, err
 	}
 	at, err := n.AppendAndWait(ctx, p, c.opt.Acks, b)
+	if err != nil && c.closed.Load() {
+		err = fmt.Errorf("%w: %w", ErrClosed, err)
+	}
 	return Appended{Partition: p, Leader: n.ID(), Offset: at.BaseOffset, Timestamp: at.Timestamp}, err
 }
 
@@ -350,6 +373,14 @@ func (c *Cluster) Send(ctx context.Context, topicName string, r record.Record) (
 	return at, err
 }
 
+// checkChange returns an error if a call that changes something must not start.
+func (c *Cluster) checkChange(ctx context.Context) error {
+	if c.closed.Load() {
+		return ErrClosed
+	}
+	return ctx.Err()
+}
+
 // leader returns the node that leads a partition.
 func (c *Cluster) leader(p Partition) (*node.Node, error) {
 	a, ok := c.controller.Image().Assignment(p)
@@ -364,19 +395,26 @@ func (c *Cluster) Node(id BrokerID) (*node.Node, error) {
 	if n := c.network.node(id); n != nil {
 		return n, nil
 	}
+	if c.closed.Load() {
+		return nil, ErrClosed
+	}
 	return nil, &BrokerDownError{id}
 }
 
 // Assignment returns the leader and ISR of a partition.
 func (c *Cluster) Assignment(p Partition) (replica.Assignment, error) {
+	if c.closed.Load() {
+		return replica.Assignment{}, ErrClosed
+	}
 	a, ok := c.controller.Image().Assignment(p)
 	if !ok {
 		return a, &controller.UnknownPartitionError{Partition: p}
 	}
-	return a, nil
+	return a.Clone(), nil
 }
 
-// Records reads a partition through its leader, up to the high watermark; see node.Node.Records.
+// Records reads a partition through its leader, up to the high watermark. It does not return records that are appended
+// during the loop. The caller owns the records.
 func (c *Cluster) Records(p Partition, from int64) iter.Seq2[record.Record, error] {
 	n, err := c.leader(p)
 	if err != nil {
