@@ -155,7 +155,7 @@ func (s *Stage) Leader(p service.Partition) BrokerID {
 func (s *Stage) ISR(p service.Partition) []BrokerID {
 	s.checkPartition(p)
 	st := s.leaderStatus(p)
-	if st.Leader == 0 && !s.polling {
+	if st.Leader == 0 && !s.polling && s.describeUnknown(p) == "" {
 		s.warn("ISR is empty because %v has no leader to report it; wait for one with UntilLed", p)
 	}
 	return st.ISR

@@ -112,7 +112,8 @@ func (s *Stage) stop(id BrokerID, disk *vfs.Mem) {
 	}
 }
 
-// KillAfter calls [Stage.PowerOff] after the given number of disk operations (writes, fsyncs, renames).
+// KillAfter cuts a broker's power after the given number of disk operations (writes, fsyncs, renames). Despite its name,
+// it calls [Stage.PowerOff], so unsynced writes are lost.
 func (s *Stage) KillAfter(id BrokerID, operations int) {
 	disk, left := s.broker(id).disk, operations
 	if operations < 1 {

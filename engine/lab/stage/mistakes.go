@@ -19,16 +19,23 @@ func (s *Stage) warn(format string, args ...any) {
 	}
 }
 
-// checkPartition panics if p has never existed. The condition of Until may wait for a partition to be created, so
+// checkPartition warns if p has never existed. The condition of Until may wait for a partition to be created, so
 // there the check is left to the end of the wait.
 func (s *Stage) checkPartition(p Partition) {
 	problem := s.describeUnknown(p)
 	switch {
 	case problem == "":
 	case !s.polling:
-		panic("stage: " + problem)
+		s.warn("%s", problem)
 	case !slices.Contains(s.awaited, p):
 		s.awaited = append(s.awaited, p)
+	}
+}
+
+// warnIfNoBroker is for queries that only compare a broker's ID.
+func (s *Stage) warnIfNoBroker(id BrokerID) {
+	if !s.polling && (id < 1 || int(id) > len(s.brokers)) {
+		s.warn("there is no broker %d; the ids are 1 to %d", id, len(s.brokers))
 	}
 }
 

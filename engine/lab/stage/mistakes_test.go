@@ -46,52 +46,50 @@ func TestUnknownBrokerPanics(t *testing.T) {
 	s := openFlights(stage.Options{})
 	for name, call := range map[string]func(stage.BrokerID){
 		"Cut": s.Cut, "Reconnect": s.Reconnect, "Start": s.Start, "PowerOff": s.PowerOff, "KillProcess": s.KillProcess, "Wipe": s.Wipe,
-		"Epochs":        func(id stage.BrokerID) { s.Epochs(id, flights) },
-		"ForgetVote":    func(id stage.BrokerID) { s.ForgetVote(id) },
-		"Fsynced":       func(id stage.BrokerID) { s.Fsynced(id, flights) },
-		"Held":          func(id stage.BrokerID) { s.Held(id, flights) },
-		"InFlight from": func(id stage.BrokerID) { s.InFlight(id, 1, "Fetch") },
-		"InFlight to":   func(id stage.BrokerID) { s.InFlight(1, id, "Fetch") },
-		"Join a":        func(id stage.BrokerID) { s.Join(id, 1) },
-		"Join b":        func(id stage.BrokerID) { s.Join(1, id) },
-		"Journal":       func(id stage.BrokerID) { s.Journal(id) },
-		"KillAfter":     func(id stage.BrokerID) { s.KillAfter(id, 1) },
-		"Produce":       func(id stage.BrokerID) { s.Produce(id, flights, stage.AcksAll, "a") },
-		"Send":          func(id stage.BrokerID) { s.Send(id, flights, stage.AcksAll, "a") },
-		"Service":       func(id stage.BrokerID) { s.Service(id) },
-		"Slow":          func(id stage.BrokerID) { s.Slow(id, time.Second) },
-		"Sums":          func(id stage.BrokerID) { s.Sums(id, flights) },
-		"UntilLed":      func(id stage.BrokerID) { s.UntilLed(flights, id) },
-		"Up":            func(id stage.BrokerID) { s.Up(id) },
+		"Epochs":     func(id stage.BrokerID) { s.Epochs(id, flights) },
+		"ForgetVote": func(id stage.BrokerID) { s.ForgetVote(id) },
+		"Fsynced":    func(id stage.BrokerID) { s.Fsynced(id, flights) },
+		"Held":       func(id stage.BrokerID) { s.Held(id, flights) },
+		"Join a":     func(id stage.BrokerID) { s.Join(id, 1) },
+		"Join b":     func(id stage.BrokerID) { s.Join(1, id) },
+		"Journal":    func(id stage.BrokerID) { s.Journal(id) },
+		"KillAfter":  func(id stage.BrokerID) { s.KillAfter(id, 1) },
+		"Produce":    func(id stage.BrokerID) { s.Produce(id, flights, stage.AcksAll, "a") },
+		"Send":       func(id stage.BrokerID) { s.Send(id, flights, stage.AcksAll, "a") },
+		"Service":    func(id stage.BrokerID) { s.Service(id) },
+		"Slow":       func(id stage.BrokerID) { s.Slow(id, time.Second) },
+		"Sums":       func(id stage.BrokerID) { s.Sums(id, flights) },
+		"Up":         func(id stage.BrokerID) { s.Up(id) },
 	} {
 		assert.Contains(t, panicText(func() { call(4) }), "there is no broker 4", name)
 		assert.Contains(t, panicText(func() { call(-1) }), "there is no broker -1", name)
-		if name != "UntilLed" {
-			assert.Contains(t, panicText(func() { call(0) }), "no leader yet", name)
-		}
+		assert.Contains(t, panicText(func() { call(0) }), "no leader yet", name)
 	}
 }
 
-func TestUnknownPartitionPanics(t *testing.T) {
+func TestUnknownPartitionWarns(t *testing.T) {
 	s := openFlights(stage.Options{})
 	group := s.NewGroup("billing", "flights", stage.GroupOptions{})
 	for name, call := range map[string]func(stage.Partition){
 		"Committed":   func(p stage.Partition) { group.Committed(p) },
-		"Epochs":      func(p stage.Partition) { s.Epochs(1, p) },
-		"Fsynced":     func(p stage.Partition) { s.Fsynced(1, p) },
-		"Held":        func(p stage.Partition) { s.Held(1, p) },
-		"ISR":         func(p stage.Partition) { s.ISR(p) },
-		"Leader":      func(p stage.Partition) { s.Leader(p) },
-		"Read":        func(p stage.Partition) { s.Read(p) },
+		"Fsynced":     func(p stage.Partition) { assert.Empty(t, s.Fsynced(1, p)) },
+		"Held":        func(p stage.Partition) { assert.Empty(t, s.Held(1, p)) },
+		"ISR":         func(p stage.Partition) { assert.Empty(t, s.ISR(p)) },
+		"Leader":      func(p stage.Partition) { assert.Zero(t, s.Leader(p)) },
+		"Read":        func(p stage.Partition) { assert.Empty(t, s.Read(p)) },
 		"Show":        s.Show,
-		"Sums":        func(p stage.Partition) { s.Sums(1, p) },
 		"Until":       func(p stage.Partition) { s.Until(func() bool { return len(s.Held(1, p)) == 0 }) },
 		"UntilInSync": func(p stage.Partition) { s.UntilInSync(p, 0) },
 	} {
-		assert.Contains(t, panicText(func() { call(stage.Partition{Topic: "flight"}) }), `flight/0 does not exist; the topics are ["flights"]`, name)
-		for _, id := range []int{-1, 1} {
-			assert.Contains(t, panicText(func() { call(stage.Partition{Topic: "flights", ID: id}) }), `partitions of topic "flights" are 0 to 0`, name)
-		}
+		got := warnings(t, func() { call(stage.Partition{Topic: name}) })
+		assert.Contains(t, got, name+`/0 does not exist; the topics are ["flights"]`)
+	}
+	for _, id := range []int{-1, 1} {
+		p := stage.Partition{Topic: "flights", ID: id}
+		const want = `partitions of topic "flights" are 0 to 0`
+		assert.Contains(t, warnings(t, func() { s.Leader(p) }), want)
+		assert.Contains(t, panicText(func() { s.Sums(1, p) }), want)
+		assert.Contains(t, panicText(func() { s.Epochs(1, p) }), want)
 	}
 	assert.Regexp(t, "(?s)timed out.*flight/0 does not exist", panicText(func() {
 		s.Until(func() bool { return s.Leader(stage.Partition{Topic: "flight"}) != 0 })
@@ -132,6 +130,8 @@ func TestMisleadingResultsAreExplainedOnce(t *testing.T) {
 		{func(s *stage.Stage) { s.Held(4, flights) }, "broker 4 has no replica of flights/0; the replicas are on brokers [1 2 3]"},
 		{func(s *stage.Stage) { s.Fsynced(4, flights) }, "broker 4 has no replica"},
 		{func(s *stage.Stage) { s.InFlight(1, 2, "fetch") }, `no message of kind "fetch"`},
+		{func(s *stage.Stage) { s.InFlight(0, 1, "Fetch") }, "there is no broker 0"},
+		{func(s *stage.Stage) { s.UntilLed(flights, 5) }, "there is no broker 5"},
 		{func(s *stage.Stage) { s.KillAfter(1, 0) }, "never stops the broker"},
 		{func(s *stage.Stage) { s.PowerOff(1); s.ISR(flights) }, "flights/0 has no leader"},
 	} {
@@ -156,4 +156,15 @@ func TestCorrectUseIsSilent(t *testing.T) {
 		s.PowerOff(1)
 		s.Until(func() bool { return len(s.ISR(flights)) == 2 && len(s.Read(flights)) == 1 })
 	}))
+}
+
+func TestCallerOwnsResults(t *testing.T) {
+	s := openFlights(stage.Options{})
+	before := fmt.Sprint(s.ISR(flights), s.Elected())
+
+	clear(s.ISR(flights))
+	for _, ids := range s.Elected() {
+		clear(ids)
+	}
+	assert.Equal(t, before, fmt.Sprint(s.ISR(flights), s.Elected()))
 }

@@ -129,7 +129,8 @@ func (s *Stage) Messages() []*Message {
 
 // InFlight returns the messages of one kind (see Message.Kind) on one link that can still arrive, oldest first.
 func (s *Stage) InFlight(from, to BrokerID, kind string) []*Message {
-	from, to = s.broker(from).id, s.broker(to).id
+	s.warnIfNoBroker(from)
+	s.warnIfNoBroker(to)
 	if !s.kinds[kind] {
 		s.warn("no message of kind %q has been sent; the kinds so far are %q", kind, slices.Sorted(maps.Keys(s.kinds)))
 	}

@@ -40,7 +40,7 @@ func (s *Stage) Read(p Partition) []string {
 }
 
 func (s *Stage) explainRead(p Partition, text string) {
-	if !s.polling {
+	if !s.polling && s.describeUnknown(p) == "" {
 		s.warn("Read of %v %s. The state of the cluster:\n- %s", p, text, strings.Join(s.describeCluster(), "\n- "))
 	}
 }

@@ -13,8 +13,8 @@ import (
 // Partition names a partition.
 type Partition = service.Partition
 
-// Values of the producer's acks setting, as Kafka defines them. AcksAll is what Logbook's own protocol calls "quorum":
-// unlike stream.AcksAll, it succeeds if a follower leaves the ISR while the write waits.
+// Values of the producer's acks setting, as Kafka defines them. AcksAll is stream.AcksKafkaAll, which Logbook's own
+// protocol calls "quorum": it succeeds if a follower leaves the ISR while the write waits.
 const (
 	AcksAll    = replica.Quorum   // acks=all: every in-sync replica has the record
 	AcksLeader = replica.OnLeader // acks=1: the leader has it
@@ -64,7 +64,7 @@ func (s *Stage) UntilInSync(p Partition, n int) {
 // any leader.
 func (s *Stage) UntilLed(p Partition, not BrokerID) (leader BrokerID) {
 	if not != 0 {
-		not = s.broker(not).id
+		s.warnIfNoBroker(not)
 	}
 	s.await(fmt.Sprintf("a leader other than broker %d", not), func() bool {
 		leader = s.leaderStatus(p).Leader

@@ -83,4 +83,10 @@ func (s *Stage) ShowRecords() { s.records.Show() }
 func (s *Stage) ShowTalk() { lab.ShowDiagram(&s.raft.d) }
 
 // Elected returns the brokers that have sent messages as the Raft leader, by term.
-func (s *Stage) Elected() map[uint64][]BrokerID { return s.raft.elected }
+func (s *Stage) Elected() map[uint64][]BrokerID {
+	elected := map[uint64][]BrokerID{}
+	for term, ids := range s.raft.elected {
+		elected[term] = slices.Clone(ids)
+	}
+	return elected
+}

@@ -2,13 +2,15 @@
 // The brokers are the real ones (package service). Their disks, network and clock are simulated, and the caller injects faults.
 // It is the place to start an experiment with failures, in a notebook or in a test.
 //
-// A method panics if it is given a broker or a partition that does not exist, except that a request for such a
-// partition fails or is retried, as a client's would be. That, and any other result that is easy to misread, such as an
-// empty read from a partition without a leader, is explained once on standard error.
+// A method panics if it has to act on or look into a broker that does not exist. For an unknown partition, a query
+// returns an empty result (only Sums and Epochs panic), and a request fails or is retried, as a client's would be. That,
+// and any other result that is easy to misread, such as an empty read from a partition without a leader, is explained
+// once on standard error.
 package stage
 
 import (
 	"cmp"
+	"maps"
 	"time"
 
 	"logbook/engine/controller/quorum"
@@ -74,6 +76,7 @@ func Open(opt Options) *Stage {
 	opt.Controller = cmp.Or(opt.Controller, quorum.Name)
 	opt.LagTimeout = cmp.Or(opt.LagTimeout, time.Second)
 	opt.Latency = cmp.Or(opt.Latency, time.Millisecond)
+	opt.Settings = maps.Clone(opt.Settings)
 	if opt.Latency < 0 {
 		panic("stage: Options.Latency is negative; use 0 for the default")
 	}
