@@ -84,10 +84,6 @@ func TestCloseDuringConcurrentUse(t *testing.T) {
 		e, err = engine.Open("data", engine.Options{FS: disk})
 		require.NoError(t, err)
 		defer e.Close()
-		// Close may have left a transaction open, which would block readers. Reinitializing the producer aborts it.
-		_, err = e.TransactionalProducer(ctx, "payer", stream.TransactionOptions{})
-		require.NoError(t, err)
-		synctest.Wait()
 		flights, err = e.Topic(ctx, "flights")
 		require.NoError(t, err)
 		for p := range 2 {

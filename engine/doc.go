@@ -13,4 +13,28 @@
 //
 // client.Dial and kafkaclient.Dial provide the same API for a cluster. README.md in this directory lists all packages
 // by audience.
+//
+// # Rules
+//
+// These hold throughout the public API, and in packages cluster and stage.
+//
+//  1. What you get is yours, and what you pass may be reused once the call returns: records,
+//     headers and metadata. Only low-level calls that say so lend or take over memory. To read
+//     without copying, use [commitlog.Reader.Next].
+//
+//  2. When any Close returns, closing is finished. Later calls return ErrClosed. A producer's
+//     callback may call Close too, but that only starts closing, which has to wait for the callback.
+//
+//  3. A call that fails because its context was already canceled has done nothing, except that
+//     Transact rewinds its reader, as after any failure. Fetches keep their position and iterators
+//     stop; if a deadline has merely passed, a fetch still returns what is buffered. For SendAsync,
+//     SendTo, Flush and Wait, the context only limits waiting. Lookups may succeed, and a Commit may
+//     be stored despite the error, so give a final Commit a [context.WithoutCancel].
+//
+//  4. The three transports agree on error codes, which errors.Is can test. An outage that outlasts
+//     the retries is failure.Unavailable, wrapping its cause; an append may still be stored.
+//     opener.Capabilities lists the features that differ.
+//
+//  5. A directory stays the one that was opened, also after os.Chdir. (A vfs.FS of your own resolves
+//     paths itself.) [Open] can read a cleanly closed directory on a read-only file system.
 package engine

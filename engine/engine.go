@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"logbook/engine/commitlog"
+	"logbook/engine/internal/closing"
+	"logbook/engine/internal/disk"
 	_ "logbook/engine/record/compression" // a directory may hold batches in any codec
 	"logbook/engine/replica"
 	"logbook/engine/service"
@@ -49,6 +51,10 @@ type Engine struct {
 	written atomic.Bool // the program has written to the directory; see writeTracker
 	quit    chan struct{}
 	ticking sync.WaitGroup
+
+	readOnly  error // why changes are refused; nil if the directory is writable
+	closeOnce closing.Once
+	callbacks *closing.Callbacks
 }
 
 // maintainer is the part of service.Service that an open Engine uses. With the concrete type, every package that uses
@@ -59,7 +65,7 @@ type maintainer interface {
 }
 
 // Open opens the engine in a directory, or creates it. It removes any consumer group members left by a previous
-// process.
+// process. A read-only directory opens if it was closed cleanly, and every change then fails with failure.BadRequest.
 //
 // It returns a *commitlog.LockedError if another process has the directory open. It also fails if Options.Log is
 // invalid or the stored data cannot be loaded (see service.Open).
@@ -71,6 +77,7 @@ func Open(dir string, opt Options) (*Engine, error) {
 	clock := service.NewClock()
 	log := opt.Log
 	log.FS, log.Now, log.Logger, log.Committer = opt.FS, opt.Now, opt.Logger, commitlog.NewCommitter()
+	log.FS = disk.Anchor(cmp.Or(log.FS, vfs.OS), dir)
 	if err := log.Check(); err != nil {
 		return nil, fmt.Errorf("engine: invalid Options.Log: %w", err)
 	}
@@ -79,11 +86,17 @@ func Open(dir string, opt Options) (*Engine, error) {
 		SkipMaintenance: e.skipsMaintenance,
 	}
 	s, err := service.Open(config)
+	if disk.IsReadOnly(err) {
+		e.manual = true
+		e.readOnly = readOnlyError(dir)
+		s, err = openReadOnly(config, err)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("engine: %w", err)
 	}
 	e.service = s
-	local := &localTransport{s: s, format: log.Format, maxKeyBytes: log.MaxKeyBytes}
+	local := &localTransport{s: s, format: log.Format, maxKeyBytes: log.MaxKeyBytes, now: opt.Now, readOnly: e.readOnly}
+	e.callbacks = &local.Callbacks
 	e.Client = stream.New(writeTracker{local, &e.written})
 	e.ticking.Go(func() { clock.Run(s, e.quit) })
 	s.Start()
@@ -104,6 +117,9 @@ func (e *Engine) Maintain() error {
 	if e == nil || e.service == nil {
 		return ErrClosed
 	}
+	if e.readOnly != nil {
+		return e.readOnly
+	}
 	err := e.service.Maintain()
 	if errors.Is(err, service.ErrClosed) {
 		return ErrClosed
@@ -118,9 +134,13 @@ func (e *Engine) Close() error {
 	if e == nil || e.service == nil { // tolerate a deferred Close after Open has failed
 		return ErrClosed
 	}
+	return e.closeOnce.Do(e.callbacks, ErrClosed, e.close)
+}
+
+func (e *Engine) close() error {
 	err := e.Client.Close()
-	if errors.Is(err, ErrClosed) {
-		return err
+	if err == ErrClosed { // the program has closed the inner client
+		err = nil
 	}
 	if !e.skipsMaintenance() {
 		// A retention or compaction failure loses no records, so Close only logs it.

@@ -20,7 +20,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"logbook/engine"
+	"logbook/engine/cluster"
 	"logbook/engine/commitlog"
+	"logbook/engine/consumer"
 	"logbook/engine/group"
 	"logbook/engine/record"
 	"logbook/engine/service"
@@ -498,4 +500,59 @@ func TestEngineLinksEveryCodec(t *testing.T) {
 	out, err := exec.Command("go", "list", "-deps", ".").Output()
 	require.NoError(t, err)
 	assert.Contains(t, strings.Fields(string(out)), "logbook/engine/record/compression")
+}
+
+func TestOpenDirectoriesIgnoreChdir(t *testing.T) {
+	home, elsewhere := t.TempDir(), t.TempDir()
+	t.Chdir(home)
+	e, err := engine.Open("engine", engine.Options{})
+	require.NoError(t, err)
+	l, err := commitlog.Open("log", commitlog.Options{SegmentBytes: 1 << 10})
+	require.NoError(t, err)
+	c, err := cluster.Open("cluster", cluster.Options{})
+	require.NoError(t, err)
+	store := consumer.NewFileStore(nil, "offsets")
+
+	t.Chdir(elsewhere)
+	large := record.Record{Value: make([]byte, 1<<10)}
+	flights, err := e.CreateTopic(t.Context(), "flights", 3, nil)
+	require.NoError(t, err)
+	for range 3 {
+		_, err = flights.Append(t.Context(), large)
+		require.NoError(t, err)
+		_, err = l.Append(large)
+		require.NoError(t, err)
+	}
+	require.NoError(t, c.Start(1))
+	require.NoError(t, c.CreateTopic("flights", 1, 1))
+	require.NoError(t, store.Commit(consumer.OffsetKey{Consumer: "c", Topic: "flights"}, 1))
+	require.NoError(t, errors.Join(e.Close(), l.Close(), c.Close()))
+
+	strays, err := os.ReadDir(elsewhere)
+	require.NoError(t, err)
+	assert.Empty(t, strays)
+	assert.DirExists(t, filepath.Join(home, "engine", "topics", "flights"))
+	assert.Equal(t, "log", l.Dir())
+}
+
+func TestTransactionsUseTheEnginesClock(t *testing.T) {
+	ctx := t.Context()
+	now := time.UnixMilli(1_700_000_000_000)
+	e, err := engine.Open("data", engine.Options{FS: vfs.NewMem(), Now: func() time.Time { return now }})
+	require.NoError(t, err)
+	defer e.Close()
+	_, err = e.CreateTopic(ctx, "flights", 1, nil)
+	require.NoError(t, err)
+
+	p, err := e.TransactionalProducer(ctx, "p", stream.TransactionOptions{})
+	require.NoError(t, err)
+	require.NoError(t, p.Transact(ctx, func(tx *stream.Transaction) error {
+		return tx.Append(ctx, "flights", record.Record{})
+	}))
+
+	c, err := e.Consumer(ctx, stream.ConsumerOptions{ID: "c", Topic: "flights"})
+	require.NoError(t, err)
+	records, err := c.FetchWait(ctx, 1)
+	require.NoError(t, err)
+	assert.Equal(t, now, records[0].Timestamp)
 }

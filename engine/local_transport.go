@@ -13,6 +13,7 @@ import (
 	"logbook/engine/controller"
 	"logbook/engine/failure"
 	"logbook/engine/group"
+	"logbook/engine/internal/closing"
 	"logbook/engine/internal/defaults"
 	"logbook/engine/internal/fault"
 	"logbook/engine/internal/idempotence"
@@ -26,9 +27,25 @@ import (
 
 // localTransport implements stream.Transport by calling the embedded broker directly.
 type localTransport struct {
+	closing.Callbacks
 	s           *service.Service
-	format      record.Format // format of new batches; nil means record.V2
-	maxKeyBytes int           // 0 means the default
+	format      record.Format    // format of new batches; nil means record.V2
+	maxKeyBytes int              // 0 means the default
+	now         func() time.Time // nil means time.Now
+	readOnly    error            // if set, every change fails with it
+}
+
+// RecordTime returns the timestamp for records that package stream encodes itself.
+func (l *localTransport) RecordTime() time.Time {
+	if l.now == nil {
+		return time.Now()
+	}
+	return l.now()
+}
+
+// checkChange returns an error if a change to a topic or its records must not start.
+func (l *localTransport) checkChange(ctx context.Context) error {
+	return cmp.Or(ctx.Err(), l.readOnly)
 }
 
 // MaxKeyBytes returns the size limit of a key.
@@ -76,7 +93,7 @@ func callService[T any](ctx context.Context, begin func(done func(T, error))) (T
 }
 
 func fromTopic(t *metadata.Topic) stream.Topic {
-	return stream.Topic{Name: t.Name, Partitions: len(t.Partitions), Replication: t.Replication, Partitioner: t.Partitioner, Settings: t.Settings}
+	return stream.Topic{Name: t.Name, Partitions: len(t.Partitions), Replication: t.Replication, Partitioner: t.Partitioner, Settings: maps.Clone(t.Settings)}
 }
 
 func (l *localTransport) Topics(_ context.Context, names ...string) ([]stream.Topic, error) {
@@ -91,8 +108,11 @@ func (l *localTransport) Topics(_ context.Context, names ...string) ([]stream.To
 }
 
 func (l *localTransport) CreateTopic(ctx context.Context, t stream.Topic) (stream.Topic, error) {
+	if err := l.checkChange(ctx); err != nil {
+		return stream.Topic{}, err
+	}
 	spec := controller.TopicSpec{
-		Name: t.Name, Partitions: t.Partitions, Replication: t.Replication, Partitioner: t.Partitioner, Settings: t.Settings,
+		Name: t.Name, Partitions: t.Partitions, Replication: t.Replication, Partitioner: t.Partitioner, Settings: maps.Clone(t.Settings),
 		Copied: stream.IsCopying(ctx),
 	}
 	created, err := callService(ctx, func(done func(*metadata.Topic, error)) { l.s.CreateTopic(spec, done) })
@@ -131,7 +151,7 @@ func (l *localTransport) TopicConfig(ctx context.Context, name string) (stream.T
 		return stream.TopicConfig{}, err
 	}
 	effective, err := l.s.EffectiveSettings(name)
-	config := stream.TopicConfig{Overrides: maps.Clone(topics[0].Settings), Effective: map[string]string{}}
+	config := stream.TopicConfig{Overrides: topics[0].Settings, Effective: map[string]string{}}
 	for _, s := range effective {
 		config.Effective[s.Name] = s.Value
 	}
@@ -151,6 +171,9 @@ func (l *localTransport) DeleteTopic(ctx context.Context, name string) error {
 }
 
 func (l *localTransport) changeTopic(ctx context.Context, change service.TopicChange) error {
+	if err := l.checkChange(ctx); err != nil {
+		return err
+	}
 	_, err := callService(ctx, func(done func(struct{}, error)) {
 		l.s.ChangeTopic(change, func(err error) { done(struct{}{}, err) })
 	})
@@ -166,6 +189,9 @@ func (l *localTransport) DeleteGroup(ctx context.Context, name string) error {
 }
 
 func (l *localTransport) Produce(ctx context.Context, p stream.Partition, acks stream.Acks, records []record.Record) (stream.Appended, error) {
+	if err := l.checkChange(ctx); err != nil {
+		return stream.Appended{}, err
+	}
 	q := service.Produce{Topic: p.Topic, Partition: p.ID, Copied: stream.IsCopying(ctx), Producer: idempotence.ProducerFor(ctx, p, records)}
 	if acks != stream.AcksDefault {
 		a, err := replica.ParseAcks(string(acks))
@@ -243,6 +269,9 @@ func (l *localTransport) OldestTransaction(ctx context.Context, p stream.Partiti
 }
 
 func (l *localTransport) DeleteRecords(ctx context.Context, p stream.Partition, below int64) (int64, error) {
+	if err := l.checkChange(ctx); err != nil {
+		return 0, err
+	}
 	return callService(ctx, func(done func(int64, error)) { l.s.DeleteRecords(p, below, done) })
 }
 
@@ -277,7 +306,7 @@ func newGroupRequest(kind group.Kind, m stream.Membership) group.Request {
 
 func (l *localTransport) Sync(ctx context.Context, name string, m stream.Membership) ([]stream.Partition, error) {
 	r, err := l.sendGroupRequest(ctx, name, newGroupRequest(group.Sync, m))
-	return r.Partitions, err
+	return slices.Clone(r.Partitions), err
 }
 
 func (l *localTransport) Heartbeat(ctx context.Context, name string, m stream.Membership) error {
@@ -291,13 +320,17 @@ func (l *localTransport) Leave(ctx context.Context, name string, m stream.Member
 }
 
 func (l *localTransport) Commit(ctx context.Context, name string, m stream.Membership, offsets map[stream.Partition]int64) error {
+	if l.readOnly != nil {
+		return l.readOnly
+	}
 	r := newGroupRequest(group.Commit, m)
-	r.Offsets = offsets
+	r.Offsets = maps.Clone(offsets)
 	_, err := l.sendGroupRequest(ctx, name, r)
 	return err
 }
 
 func (l *localTransport) SetOffsets(ctx context.Context, name string, offsets map[stream.Partition]int64, reset bool) error {
+	offsets = maps.Clone(offsets) // the request may outlive this call if ctx ends
 	return l.runOnCoordinator(ctx, name, func(done func(error)) { l.s.SetOffsets(name, offsets, reset, done) })
 }
 
@@ -320,6 +353,9 @@ func toProducer(p stream.ProducerID) service.Producer {
 }
 
 func (l *localTransport) BeginProducer(ctx context.Context, p stream.ProducerID, timeout time.Duration) (stream.ProducerID, error) {
+	if l.readOnly != nil {
+		return p, l.readOnly
+	}
 	self, err := callCoordinator(ctx, l, p.Transactional, func(done func(service.Producer, error)) func() {
 		l.s.BeginProducer(p.Transactional, toProducer(p), timeout, done)
 		return nil
@@ -337,9 +373,12 @@ func (l *localTransport) AddToTransaction(ctx context.Context, by stream.Produce
 	})
 }
 
-// runOnCoordinator runs a request on the coordinator of a group or transactional ID, with retries. It is for requests
+// runOnCoordinator runs a request on the coordinator of a group or transactional ID, with retries. It is for changes
 // that return only an error.
 func (l *localTransport) runOnCoordinator(ctx context.Context, id string, begin func(done func(error))) error {
+	if l.readOnly != nil {
+		return l.readOnly
+	}
 	_, err := callCoordinator(ctx, l, id, func(done func(struct{}, error)) func() {
 		begin(func(err error) { done(struct{}{}, err) })
 		return nil
@@ -348,6 +387,9 @@ func (l *localTransport) runOnCoordinator(ctx context.Context, id string, begin 
 }
 
 func (l *localTransport) ProduceInTransaction(ctx context.Context, by stream.ProducerID, p stream.Partition, batch []byte) error {
+	if err := l.checkChange(ctx); err != nil {
+		return err
+	}
 	acks := replica.Quorum
 	_, err := callService(ctx, func(done func(service.Produced, error)) {
 		q := service.Produce{Topic: p.Topic, Partition: p.ID, Acks: &acks}
@@ -403,7 +445,7 @@ func (l *localTransport) DescribeGroup(ctx context.Context, name string) (stream
 	d, err := callCoordinator(ctx, l, name, func(done func(service.GroupDescription, error)) func() { l.s.DescribeGroup(name, done); return nil })
 	out := stream.Group{Name: name, State: string(d.State), Generation: d.Generation, Members: map[string][]stream.Partition{}}
 	for _, m := range d.Members {
-		out.Members[m.ID] = m.Partitions
+		out.Members[m.ID] = slices.Clone(m.Partitions)
 	}
 	for _, o := range d.Offsets {
 		out.Offsets = append(out.Offsets, stream.GroupOffset(o))
@@ -416,6 +458,9 @@ func (l *localTransport) DescribeGroup(ctx context.Context, name string) (stream
 
 // EndTransactionAndBump ends a transaction and returns the producer's next epoch.
 func (l *localTransport) EndTransactionAndBump(ctx context.Context, by stream.ProducerID, commit bool) (stream.ProducerID, error) {
+	if l.readOnly != nil {
+		return by, l.readOnly
+	}
 	next, err := callCoordinator(ctx, l, by.Transactional, func(done func(service.Producer, error)) func() {
 		l.s.FinishTransactionAndBump(by.Transactional, toProducer(by), commit, done)
 		return nil

@@ -12,6 +12,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"net"
 	"slices"
@@ -20,6 +21,7 @@ import (
 	"sync"
 	"time"
 
+	"logbook/engine/failure"
 	"logbook/engine/stream"
 	"logbook/engine/topic"
 	"logbook/engine/wire"
@@ -46,8 +48,8 @@ type Options struct {
 
 // Client sends requests to a cluster over one connection per broker. It is safe for concurrent use.
 //
-// Any request can fail with ErrClosed, the context's error, a net.Error if no broker was reachable
-// within Options.Patience, or a *wire.Error. Each method lists its specific codes. Unavailable, NotLeader and
+// Any request can fail with ErrClosed, the context's error, failure.Unavailable (wrapping a net.Error) if no broker was
+// reachable within Options.Patience, or a *wire.Error. Each method lists its specific codes. Unavailable, NotLeader and
 // NotCoordinator mean that retries were exhausted. Unauthorized means that Options.Token is wrong or the user lacks
 // permission.
 type Client struct {
@@ -75,6 +77,19 @@ type Client struct {
 type cachedTopic struct {
 	wire.Topic
 	loaded time.Time
+}
+
+// cloneTopic returns a deep copy of t, so that the cache shares nothing with callers.
+func cloneTopic(t wire.Topic) wire.Topic {
+	t.Settings = maps.Clone(t.Settings)
+	t.Effective = slices.Clone(t.Effective)
+	t.Partitions = slices.Clone(t.Partitions)
+	for i := range t.Partitions {
+		p := &t.Partitions[i]
+		p.Replicas = slices.Clone(p.Replicas)
+		p.ISR = slices.Clone(p.ISR)
+	}
+	return t
 }
 
 // metadataMaxAge is how long topic metadata is cached, so a producer notices added partitions within this time.
@@ -234,6 +249,15 @@ type destination struct {
 
 // retry sends a request until it succeeds, fails permanently or times out.
 func retry[R any](ctx context.Context, c *Client, a destination, kind string, request any, pollWait time.Duration) (R, error) {
+	// A final commit or leave is still sent, because programs make them with the context of a signal.
+	if err := ctx.Err(); err != nil && kind != "commit_offsets" && kind != "leave_group" {
+		var none R
+		if c.ctx.Err() != nil {
+			return none, ErrClosed
+		}
+		return none, fmt.Errorf("%s request was not sent: %w", kind, err)
+	}
+
 	began := time.Now()
 	deadline := began.Add(c.opt.Patience)
 	redirects := 0
@@ -262,7 +286,7 @@ func retry[R any](ctx context.Context, c *Client, a destination, kind string, re
 		case !retriable:
 			return none, err
 		case time.Now().Add(pause).After(deadline):
-			return none, fmt.Errorf("%s request timed out after %v; last attempt: %w", kind, c.opt.Patience, err)
+			return none, asOutage(fmt.Errorf("%s request timed out after %v; last attempt: %w", kind, c.opt.Patience, err))
 		}
 		if redirected {
 			// Follow the first redirect immediately. Back off before further redirects, because they may form a loop.
@@ -283,6 +307,16 @@ func retry[R any](ctx context.Context, c *Client, a destination, kind string, re
 		case <-c.ctx.Done():
 		}
 	}
+}
+
+// asOutage gives the error of exhausted retries the code Unavailable, unless a broker has refused
+// the request for a more specific reason.
+func asOutage(err error) error {
+	we, ok := errors.AsType[*wire.Error](err)
+	if ok && we.Code != wire.NotLeader && we.Code != wire.NotCoordinator {
+		return err
+	}
+	return &failure.Error{Code: failure.Unavailable, Message: err.Error(), Err: err}
 }
 
 const maxBackoff = time.Second
@@ -380,7 +414,7 @@ func (c *Client) cacheMetadata(m wire.MetadataReply) {
 		}
 	}
 	for _, t := range m.Topics {
-		c.topics[t.Name] = cachedTopic{t, time.Now()}
+		c.topics[t.Name] = cachedTopic{cloneTopic(t), time.Now()}
 		for i, p := range t.Partitions {
 			tp := wire.TopicPartition{Topic: t.Name, Partition: i}
 			if address := addresses[p.Leader]; address != "" && p.LeaderEpoch >= max(c.epochs[tp], c.leaders[tp].epoch) {

@@ -114,7 +114,7 @@ func (c *Client) Produce(ctx context.Context, name string, partition int, acks s
 
 // choosePartition returns the partition for key.
 func (c *Client) choosePartition(ctx context.Context, name string, key []byte) (int, error) {
-	t, err := c.Topic(ctx, name)
+	t, err := c.lookupTopic(ctx, name)
 	if err != nil {
 		return 0, err
 	}
@@ -132,6 +132,12 @@ func (c *Client) choosePartition(ctx context.Context, name string, key []byte) (
 //
 // Errors: wire.UnknownTopic, and those listed on the Client type.
 func (c *Client) Topic(ctx context.Context, name string) (wire.Topic, error) {
+	t, err := c.lookupTopic(ctx, name)
+	return cloneTopic(t), err
+}
+
+// lookupTopic is like Topic, but its result shares memory with the cache.
+func (c *Client) lookupTopic(ctx context.Context, name string) (wire.Topic, error) {
 	c.mu.Lock()
 	t, ok := c.topics[name]
 	c.mu.Unlock()
@@ -393,6 +399,9 @@ func (c *Client) Committed(ctx context.Context, group string, partitions ...wire
 // Errors: any error of Client.Group; wire.BadRequest (the group has members, or an offset is beyond the log end offset),
 // UnknownTopic, UnknownPartition.
 func (c *Client) ResetOffsets(ctx context.Context, group string, offsets ...wire.CommitOffset) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
 	_, err := retry[wire.Empty](ctx, c, c.coordinator(group), "commit_offsets", wire.CommitOffsets{Group: group, Offsets: offsets, Reset: true}, 0)
 	return err
 }

@@ -3,10 +3,10 @@ package client
 import (
 	"context"
 	"errors"
-	"maps"
 	"time"
 
 	"logbook/engine/failure"
+	"logbook/engine/internal/closing"
 	"logbook/engine/internal/defaults"
 	"logbook/engine/record"
 	"logbook/engine/stream"
@@ -26,7 +26,8 @@ func Dial(opt Options) (*Stream, error) {
 // Stream is a stream.Client that owns its broker connections.
 type Stream struct {
 	*stream.Client
-	c *Client
+	c         *Client
+	closeOnce closing.Once
 }
 
 // Close closes group members, flushes producers and closes all connections.
@@ -34,14 +35,23 @@ func (s *Stream) Close() error {
 	if s == nil || s.c == nil { // tolerate a deferred Close after Dial has failed
 		return stream.ErrClosed
 	}
-	return errors.Join(s.Client.Close(), s.c.Close())
+	return s.closeOnce.Do(closing.CallbacksOf(s.Transport()), stream.ErrClosed, func() error {
+		err := s.Client.Close()
+		if err == stream.ErrClosed { // the program has closed the inner client
+			err = nil
+		}
+		return errors.Join(err, s.c.Close())
+	})
 }
 
 // Stream returns a stream.Client that uses c. Closing it leaves c open.
-func (c *Client) Stream() *stream.Client { return stream.New(&transport{c}) }
+func (c *Client) Stream() *stream.Client { return stream.New(&transport{c: c}) }
 
 // transport implements stream.Transport over Logbook's own JSON protocol.
-type transport struct{ c *Client }
+type transport struct {
+	closing.Callbacks
+	c *Client
+}
 
 // convertError converts a broker error to a *failure.Error.
 func convertError(err error) error {
@@ -52,8 +62,12 @@ func convertError(err error) error {
 	if !ok {
 		return err
 	}
+	code := we.Code
+	if errors.Is(err, failure.Unavailable) { // also if the last attempt was only redirected
+		code = failure.Unavailable
+	}
 	return &failure.Error{
-		Code: we.Code, Message: err.Error(), Leader: int32(we.Leader), LeaderEpoch: we.LeaderEpoch, Offset: we.Offset,
+		Code: code, Message: err.Error(), Leader: int32(we.Leader), LeaderEpoch: we.LeaderEpoch, Offset: we.Offset,
 		LogStartOffset: we.LogStartOffset, LogEndOffset: we.LogEndOffset, Err: err,
 	}
 }
@@ -89,7 +103,7 @@ func (t *transport) TopicConfig(ctx context.Context, name string) (stream.TopicC
 		return stream.TopicConfig{}, err
 	}
 	effective, err := t.c.EffectiveSettings(ctx, name)
-	config := stream.TopicConfig{Overrides: maps.Clone(topics[0].Settings), Effective: map[string]string{}}
+	config := stream.TopicConfig{Overrides: topics[0].Settings, Effective: map[string]string{}}
 	for _, s := range effective {
 		config.Effective[s.Name] = s.Value
 	}

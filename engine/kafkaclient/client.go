@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl"
 
 	"logbook/engine/failure"
+	"logbook/engine/internal/closing"
 	_ "logbook/engine/record/compression" // registers all codecs
 	"logbook/engine/stream"
 )
@@ -34,7 +35,8 @@ type Options struct {
 // Client is a stream.Client that owns its connections to a Kafka cluster.
 type Client struct {
 	*stream.Client
-	t *transport
+	t         *transport
+	closeOnce closing.Once
 }
 
 // Dial validates the options and returns a client, which connects on its first request.
@@ -69,13 +71,19 @@ func (c *Client) Close() error {
 	if c == nil || c.t == nil { // Dial failed
 		return stream.ErrClosed
 	}
-	err := c.Client.Close()
-	c.t.close()
-	return err
+	return c.closeOnce.Do(&c.t.Callbacks, stream.ErrClosed, func() error {
+		err := c.Client.Close()
+		if err == stream.ErrClosed { // the program has closed the inner client
+			err = nil
+		}
+		c.t.close()
+		return err
+	})
 }
 
 // transport implements stream.Transport over the Kafka protocol.
 type transport struct {
+	closing.Callbacks
 	opt   Options
 	c     *kgo.Client // the default franz-go client
 	admin *kadm.Client
@@ -155,7 +163,7 @@ func (t *transport) close() {
 
 // withRetryTimeout returns a context that expires after the retry timeout (Options.Patience).
 func (t *transport) withRetryTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
-	return context.WithTimeout(ctx, t.opt.Patience)
+	return context.WithTimeoutCause(ctx, t.opt.Patience, errRetryTimeout)
 }
 
 // retry calls fn until it succeeds, fails permanently or times out. Transient errors are normal while a leader or
@@ -174,7 +182,7 @@ func retry[T any](ctx context.Context, t *transport, fn func(ctx context.Context
 			if !errors.Is(err, ctx.Err()) {
 				err = fmt.Errorf("%w (last attempt: %w)", ctx.Err(), err)
 			}
-			return v, err
+			return v, asOutage(ctx, err)
 		case <-time.After(pause):
 		}
 	}

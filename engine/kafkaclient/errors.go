@@ -3,11 +3,13 @@ package kafkaclient
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"logbook/engine/failure"
+	"logbook/engine/internal/fault"
 	"logbook/engine/stream"
 )
 
@@ -56,6 +58,21 @@ func convertError(err error) error {
 		code = failure.Internal
 	}
 	return &failure.Error{Code: code, Message: "kafka: " + ke.Message + ": " + ke.Description, Err: err}
+}
+
+// errRetryTimeout is the cause of a context that Options.Patience has ended.
+var errRetryTimeout = fmt.Errorf("the retry timeout elapsed: %w", context.DeadlineExceeded)
+
+// asOutage gives the final error of a request the code Unavailable, unless it has a code, the
+// client is closed or the caller's own context has ended.
+func asOutage(ctx context.Context, err error) error {
+	if err == nil || fault.Is[*failure.Error](err) || errors.Is(err, stream.ErrClosed) {
+		return err
+	}
+	if ctx.Err() != nil && context.Cause(ctx) != errRetryTimeout {
+		return err
+	}
+	return fault.Unavailable("the Kafka cluster is unavailable: %w", err)
 }
 
 // withDetail converts a Kafka error to Logbook's error type and appends detail, such as the broker's error message, to

@@ -131,7 +131,7 @@ func (t *transport) fetchWithRetry(ctx context.Context, q stream.Fetch) (stream.
 		e, ok := errors.AsType[*failure.Error](err)
 		moved := ok && (e.Code == failure.Unavailable || e.Code == failure.UnknownTopic && time.Since(began) < newTopicDelay)
 		if err == nil || !moved && ok || ctx.Err() != nil || errors.Is(err, stream.ErrClosed) || time.Now().After(deadline) {
-			return f, err
+			return f, asOutage(ctx, err)
 		}
 		t.invalidateLeader(q.Partition)
 		select {
@@ -402,7 +402,7 @@ func (t *transport) DeleteRecords(ctx context.Context, p stream.Partition, below
 
 func (t *transport) deleteRecords(ctx context.Context, p stream.Partition, below int64) (int64, error) {
 	var q kadm.Offsets
-	q.AddOffset(p.Topic, int32(p.ID), below, -1)
+	q.AddOffset(p.Topic, int32(p.ID), max(below, 0), -1) // Kafka reads the offset -1 as the high watermark
 	r, err := t.admin.DeleteRecords(ctx, q)
 	if err != nil {
 		return 0, convertError(err)

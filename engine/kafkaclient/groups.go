@@ -120,7 +120,7 @@ func (t *transport) join(
 		if ctx.Err() != nil && q.Member == "" && q.Instance == "" && req.MemberID != "" {
 			t.abortJoin(name, req.MemberID)
 		}
-		return stream.Joined{}, convertError(err)
+		return stream.Joined{}, asOutage(ctx, convertError(err))
 	}
 	j := memberState{c: c, protocol: assignor.Name(), isLeader: r.LeaderID == r.MemberID && r.LeaderID != "", owned: q.Owned}
 	for _, m := range r.Members {
@@ -193,7 +193,7 @@ func (t *transport) Sync(ctx context.Context, name string, m stream.Membership) 
 		err = kerr.ErrorForCode(r.ErrorCode)
 	}
 	if err != nil {
-		return nil, convertError(err)
+		return nil, asOutage(ctx, convertError(err))
 	}
 	var out []stream.Partition
 	if len(r.MemberAssignment) > 0 {
@@ -265,7 +265,7 @@ func (t *transport) partitionCounts(ctx context.Context, names []string) (map[st
 	}
 	r, err := q.RequestWith(ctx, interruptibleClient{t.c})
 	if err != nil {
-		return nil, convertError(err)
+		return nil, asOutage(ctx, convertError(err))
 	}
 	for _, d := range r.Topics {
 		err := convertError(kerr.ErrorForCode(d.ErrorCode))
@@ -316,7 +316,7 @@ func (t *transport) Heartbeat(ctx context.Context, name string, m stream.Members
 	if err == nil && t.partitionsChanged(ctx, j.counts) {
 		return &failure.Error{Code: failure.Rejoin, Message: "the partition count of a subscribed topic has changed"}
 	}
-	return convertError(err)
+	return asOutage(ctx, convertError(err))
 }
 
 // partitionsChanged reports whether a topic has been created or has a partition count that differs from counts. In the
@@ -348,7 +348,7 @@ func (t *transport) Leave(ctx context.Context, name string, m stream.Membership)
 	if err == nil && len(r.Members) > 0 {
 		err = kerr.ErrorForCode(r.Members[0].ErrorCode)
 	}
-	return convertError(err)
+	return asOutage(ctx, convertError(err))
 }
 
 func (t *transport) Groups(ctx context.Context) ([]string, error) {

@@ -223,7 +223,11 @@ func (t *transport) produce(ctx context.Context, config producerConfig, p stream
 		})
 		switch {
 		case err != nil && ctx.Err() != nil:
-			return stored, fmt.Errorf("kafkaclient: the append to %s was not acknowledged, and its outcome is unknown: %w", p, ctx.Err())
+			err = fmt.Errorf("kafkaclient: the append to %s was not acknowledged, and its outcome is unknown: %w", p, ctx.Err())
+			return stored, asOutage(ctx, err)
+		case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
+			// franz-go fails all of a partition's buffered records when the context of the first ends.
+			return stored, asOutage(ctx, err)
 		case err == nil || len(stored) > 0 || !isStaleMetadata(err):
 			return stored, convertError(err)
 		}

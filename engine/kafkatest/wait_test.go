@@ -24,7 +24,7 @@ func TestWaitForGroup(t *testing.T) {
 		require.NoError(t, err)
 		defer log.Close()
 		write := func(n int) {
-			_, err := log.Transport().Produce(ctx, first, stream.AcksAll, make([]record.Record, n))
+			_, err := log.Transport().Produce(ctx, first, stream.AcksFailFast, make([]record.Record, n))
 			require.NoError(t, err)
 		}
 		commit := func(offset int64) {

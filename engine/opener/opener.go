@@ -8,8 +8,10 @@ import (
 	"net"
 	"net/url"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"logbook/engine"
 	"logbook/engine/client"
@@ -29,7 +31,7 @@ type Log struct {
 
 // Tails returns the incomplete records (torn writes) at the ends of the log files in another system's data directory.
 // Readers skip them.
-func (l *Log) Tails() []foreign.Tail { return l.tails }
+func (l *Log) Tails() []foreign.Tail { return slices.Clone(l.tails) }
 
 // Kind is the type of a log's backend.
 type Kind string
@@ -190,5 +192,6 @@ func OpenForeign(kind foreign.Kind, dir string, opt foreign.Options) (*Log, erro
 		return nil, err
 	}
 	c := stream.New(d)
-	return &Log{Client: c, kind: Foreign, close: func() error { return errors.Join(c.Close(), d.Close()) }, tails: d.Tails()}, nil
+	closeFiles := sync.OnceValue(d.Close)
+	return &Log{Client: c, kind: Foreign, close: func() error { return errors.Join(c.Close(), closeFiles()) }, tails: d.Tails()}, nil
 }

@@ -57,9 +57,9 @@ func expandUnits(settings topic.Settings) topic.Settings {
 }
 
 // administer runs an operation that changes topics or groups.
-func (c *Client) administer(operation func(Admin) error) error {
-	if c.isClosed() {
-		return ErrClosed
+func (c *Client) administer(ctx context.Context, operation func(Admin) error) error {
+	if err := c.checkChange(ctx); err != nil {
+		return err
 	}
 	admin, ok := c.t.(Admin)
 	if !ok {
@@ -106,21 +106,21 @@ func (c *Client) AlterTopic(ctx context.Context, name string, change TopicChange
 		return nil
 	}
 	change.Set = expandUnits(change.Set)
-	return c.administer(func(a Admin) error { return a.AlterTopic(ctx, name, change) })
+	return c.administer(ctx, func(a Admin) error { return a.AlterTopic(ctx, name, change) })
 }
 
 // DeleteTopic deletes a topic and its records.
 //
 // Errors: failure.UnknownTopic, failure.BadRequest, failure.Unavailable, ErrClosed.
 func (c *Client) DeleteTopic(ctx context.Context, name string) error {
-	return c.administer(func(a Admin) error { return a.DeleteTopic(ctx, name) })
+	return c.administer(ctx, func(a Admin) error { return a.DeleteTopic(ctx, name) })
 }
 
 // DeleteGroup deletes a group and its committed offsets.
 //
 // Errors: failure.BadRequest (the group does not exist, or has members), failure.Unavailable, ErrClosed.
 func (c *Client) DeleteGroup(ctx context.Context, name string) error {
-	return c.administer(func(a Admin) error { return a.DeleteGroup(ctx, name) })
+	return c.administer(ctx, func(a Admin) error { return a.DeleteGroup(ctx, name) })
 }
 
 // EnsureTopic returns a topic, and creates it if it does not exist. If the topic exists, the given settings are

@@ -54,21 +54,33 @@ func (m *Member) runCallbacks(ctx context.Context) error {
 	m.mu.Lock()
 	revoked, assigned := drain(m.changes.revoked), drain(m.changes.assigned)
 	m.mu.Unlock()
+
+	// After an error or a panic, the next Fetch reports the assigned partitions again.
+	reported := len(assigned) == 0
+	defer func() {
+		if !reported {
+			m.requeueAssigned(assigned)
+		}
+	}()
+
 	if len(revoked) > 0 && m.opt.Revoked != nil {
 		m.opt.Revoked(revoked)
 	}
-	if len(assigned) == 0 || m.opt.Assigned == nil {
-		return nil
-	}
-	err := m.opt.Assigned(ctx, slices.Clone(assigned))
-	if err != nil {
-		m.mu.Lock()
-		defer m.mu.Unlock()
-		for _, p := range assigned {
-			if m.owned[p] != nil {
-				m.changes.assign(p)
-			}
+	if len(assigned) > 0 && m.opt.Assigned != nil {
+		if err := m.opt.Assigned(ctx, slices.Clone(assigned)); err != nil {
+			return err
 		}
 	}
-	return err
+	reported = true
+	return nil
+}
+
+func (m *Member) requeueAssigned(partitions []Partition) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, p := range partitions {
+		if m.owned[p] != nil {
+			m.changes.assign(p)
+		}
+	}
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"logbook/engine/failure"
+	"logbook/engine/internal/closing"
 	"logbook/engine/internal/fault"
 	"logbook/engine/internal/fetcher"
 	"logbook/engine/internal/schedule"
@@ -50,6 +51,9 @@ type Client struct {
 
 	topicChanges atomic.Int64 // counts topic changes made through this client; a new value makes every TopicHandle reload its metadata
 
+	closeOnce closing.Once
+	callbacks *closing.Callbacks // those of all producers
+
 	mu        sync.Mutex
 	closed    bool
 	resources map[resource]bool // open producers and members
@@ -62,7 +66,7 @@ type resource interface{ Close() error }
 
 // New returns a client over a transport. The caller closes the transport, after the client.
 func New(t Transport) *Client {
-	c := &Client{t: t, resources: map[resource]bool{}}
+	c := &Client{t: t, callbacks: closing.CallbacksOf(t), resources: map[resource]bool{}}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	return c
 }
@@ -87,6 +91,26 @@ func (c *Client) unregister(p resource) {
 	delete(c.resources, p)
 }
 
+// membersOf returns the client's open members of a group.
+func (c *Client) membersOf(group string) (members []*Member) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for r := range c.resources {
+		if m, ok := r.(*Member); ok && m.group == group {
+			members = append(members, m)
+		}
+	}
+	return members
+}
+
+// now returns the timestamp for a record that has none. An embedded engine has its own clock.
+func (c *Client) now() time.Time {
+	if t, ok := c.t.(interface{ RecordTime() time.Time }); ok {
+		return t.RecordTime()
+	}
+	return time.Now()
+}
+
 // deriveContext returns a child of ctx that is also cancelled when the client closes.
 func (c *Client) deriveContext(ctx context.Context) (context.Context, context.CancelFunc) {
 	inner, cancel := context.WithCancel(ctx)
@@ -96,6 +120,23 @@ func (c *Client) deriveContext(ctx context.Context) (context.Context, context.Ca
 
 // isClosed reports whether the client is closed or was not created by New.
 func (c *Client) isClosed() bool { return c == nil || c.t == nil || c.ctx.Err() != nil }
+
+// checkChange returns an error if a call that changes something must not start.
+func (c *Client) checkChange(ctx context.Context) error {
+	if c.isClosed() {
+		return ErrClosed
+	}
+	return ctx.Err()
+}
+
+// checkRead returns an error if buffered records must not be returned. A passed deadline is no
+// such reason, because polling with a short timeout has to make progress.
+func (c *Client) checkRead(ctx context.Context) error {
+	if err := c.checkChange(ctx); !errors.Is(err, context.DeadlineExceeded) {
+		return err
+	}
+	return nil
+}
 
 // mapClosed returns ErrClosed if the client is closed and err is nil or a context cancellation. In all other cases it
 // returns err.
@@ -111,11 +152,11 @@ func (c *Client) Close() error {
 	if c == nil || c.t == nil {
 		return ErrClosed
 	}
+	return c.closeOnce.Do(c.callbacks, ErrClosed, c.close)
+}
+
+func (c *Client) close() error {
 	c.mu.Lock()
-	if c.closed {
-		c.mu.Unlock()
-		return ErrClosed
-	}
 	c.closed = true
 	var parts []resource
 	for p := range c.resources {
@@ -123,16 +164,16 @@ func (c *Client) Close() error {
 	}
 	c.mu.Unlock()
 	problems := make([]error, len(parts))
-	var closing sync.WaitGroup
+	var wg sync.WaitGroup
 	// Close the producers and members concurrently, because each one may block on an unresponsive broker.
 	for i, p := range parts {
-		closing.Go(func() {
-			if err := p.Close(); !errors.Is(err, ErrClosed) {
+		wg.Go(func() {
+			if err := p.Close(); err != ErrClosed { // an error that wraps ErrClosed reports failed records
 				problems[i] = err
 			}
 		})
 	}
-	closing.Wait()
+	wg.Wait()
 	c.leaving.Wait()
 	c.cancel()
 	return errors.Join(problems...)
@@ -152,8 +193,8 @@ func (c *Client) CreateTopic(ctx context.Context, name string, partitions int, p
 // Create creates the topic that t describes, including its replication factor and settings. Settings for durations and
 // sizes may have units, as in "7d" or "1GiB".
 func (c *Client) Create(ctx context.Context, t Topic) (*TopicHandle, error) {
-	if c.isClosed() {
-		return nil, ErrClosed
+	if err := c.checkChange(ctx); err != nil {
+		return nil, err
 	}
 	t.Settings = expandUnits(t.Settings)
 	created, err := c.t.CreateTopic(ctx, t)
@@ -215,14 +256,14 @@ func (c *Client) Topics(ctx context.Context) ([]string, error) {
 
 // DeleteRecords deletes a partition's records below an offset and returns the new log start offset, which is lower
 // than requested if a replica lags. An offset beyond the log end deletes all records, except on Kafka, which rejects
-// it.
+// it. A negative offset deletes nothing.
 //
 // Errors: failure.OutOfRange (on a Kafka cluster), failure.UnknownTopic, failure.Unavailable.
 func (c *Client) DeleteRecords(ctx context.Context, topicName string, partition int, below int64) (int64, error) {
-	if c.isClosed() {
-		return 0, ErrClosed
+	if err := c.checkChange(ctx); err != nil {
+		return 0, err
 	}
-	start, err := c.t.DeleteRecords(ctx, Partition{Topic: topicName, ID: partition}, below)
+	start, err := c.t.DeleteRecords(ctx, Partition{Topic: topicName, ID: partition}, max(below, 0))
 	return start, c.mapClosed(err)
 }
 
@@ -244,8 +285,8 @@ func (c *Client) Committed(ctx context.Context, id, topicName string, partition 
 // Errors: failure.BadRequest (the group has members, or an offset is out of range), failure.UnknownTopic,
 // failure.UnknownPartition, failure.Unavailable.
 func (c *Client) SetOffsets(ctx context.Context, group string, offsets map[Partition]int64) error {
-	if c.isClosed() {
-		return ErrClosed
+	if err := c.checkChange(ctx); err != nil {
+		return err
 	}
 	return c.mapClosed(c.t.SetOffsets(ctx, group, offsets, true))
 }
@@ -362,6 +403,9 @@ func (t *TopicHandle) choosePartition(ctx context.Context, r record.Record) int 
 //
 // It returns the same errors as AppendTo.
 func (t *TopicHandle) Append(ctx context.Context, r record.Record) (Appended, error) {
+	if err := t.c.checkChange(ctx); err != nil {
+		return Appended{}, err
+	}
 	at, err := t.AppendTo(ctx, t.choosePartition(ctx, r), r)
 	// The topic may have been recreated with fewer partitions, so refresh the metadata and retry once.
 	if errorCode(err) == failure.UnknownPartition && t.Refresh(ctx) == nil {
@@ -370,13 +414,14 @@ func (t *TopicHandle) Append(ctx context.Context, r record.Record) (Appended, er
 	return at, err
 }
 
-// AppendTo stores records in one partition, as one batch. It returns the offset of the first.
+// AppendTo stores records in one partition, as one batch. It returns the offset of the first. After
+// failure.Unavailable or failure.Replication, or if ctx ends during the call, the batch may still be stored.
 //
 // Errors: failure.UnknownPartition, failure.TooLarge, failure.BadRequest, failure.NotEnough, failure.Replication,
 // failure.Unavailable, failure.Damaged, ErrClosed.
 func (t *TopicHandle) AppendTo(ctx context.Context, partition int, records ...record.Record) (Appended, error) {
-	if t.c.ctx.Err() != nil {
-		return Appended{}, ErrClosed
+	if err := t.c.checkChange(ctx); err != nil {
+		return Appended{}, err
 	}
 	if partition < 0 {
 		return Appended{}, &failure.Error{
@@ -406,6 +451,11 @@ func (t *TopicHandle) Offsets(ctx context.Context, partition int) (first, next i
 // Errors: failure.OutOfRange, failure.UnknownPartition, failure.Unavailable, failure.Damaged, ErrTopicRecreated.
 func (t *TopicHandle) Records(ctx context.Context, partition int, startOffset int64) iter.Seq2[record.Record, error] {
 	return func(yield func(record.Record, error) bool) {
+		if err := t.c.checkRead(ctx); err != nil {
+			yield(record.Record{}, err)
+			return
+		}
+
 		reader := fetcher.Reader{Fetch: fetchFunc(plainSession{t.c.t}), Partition: Partition{Topic: t.name, ID: partition}}
 		end, err := t.c.t.Offset(ctx, reader.Partition, Latest, time.Time{})
 		if err == nil && startOffset > end {
@@ -421,6 +471,10 @@ func (t *TopicHandle) Records(ctx context.Context, partition int, startOffset in
 				return
 			}
 			for _, r := range f.Records {
+				if err := t.c.checkRead(ctx); err != nil {
+					yield(record.Record{}, err)
+					return
+				}
 				if !yield(r, nil) {
 					return
 				}

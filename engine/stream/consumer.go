@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"sync/atomic"
 	"time"
 
 	"logbook/engine/failure"
@@ -77,7 +78,7 @@ type Consumer struct {
 	topic           topicIdentity
 	buffered        []record.Record // fetched but not yet returned
 	bufferEnd       int64           // the position after the buffered records
-	closed          bool
+	closed          atomic.Bool
 }
 
 // Consumer returns a consumer for one partition, positioned at the committed offset. If no offset is committed, it
@@ -120,6 +121,8 @@ func (c *Consumer) key() offsets.Key {
 	return offsets.Key{Consumer: c.opt.ID, Topic: c.p.Topic, Partition: c.p.ID}
 }
 
+func (c *Consumer) isClosed() bool { return c.closed.Load() || c.c.isClosed() }
+
 // Position returns the offset of the next record that Fetch returns.
 func (c *Consumer) Position() int64 { return c.position }
 
@@ -133,7 +136,7 @@ func (c *Consumer) Lag(ctx context.Context) (int64, error) {
 }
 
 // Fetch returns up to max records and advances the position past them. At the end of the log, it returns no
-// records instead of blocking.
+// records instead of blocking, unlike FetchWait and Member.Fetch.
 //
 // Errors: *OutOfRangeError (see Reset), failure.Damaged, failure.Unavailable, ErrClosed.
 func (c *Consumer) Fetch(ctx context.Context, max int) ([]record.Record, error) {
@@ -160,9 +163,16 @@ func (c *Consumer) FetchWait(ctx context.Context, max int) ([]record.Record, err
 const maxWait = 5 * time.Second
 
 func (c *Consumer) fetch(ctx context.Context, max int, wait time.Duration) ([]record.Record, error) {
+	if c.isClosed() {
+		return nil, ErrClosed
+	}
+	if err := c.c.checkRead(ctx); err != nil {
+		return nil, err
+	}
+
 	c.rewound = false
 	var out []record.Record
-	for !c.closed && len(out) < max {
+	for !c.closed.Load() && len(out) < max {
 		if len(c.buffered) == 0 {
 			more, err := c.fillBuffer(ctx, wait)
 			if err != nil && len(out) == 0 {
@@ -184,7 +194,7 @@ func (c *Consumer) fetch(ctx context.Context, max int, wait time.Duration) ([]re
 		}
 		wait = 0
 	}
-	if c.closed {
+	if c.closed.Load() {
 		return nil, ErrClosed
 	}
 	return out, nil
@@ -192,6 +202,9 @@ func (c *Consumer) fetch(ctx context.Context, max int, wait time.Duration) ([]re
 
 // fillBuffer fetches the next records and reports whether it made progress.
 func (c *Consumer) fillBuffer(ctx context.Context, wait time.Duration) (bool, error) {
+	if err := ctx.Err(); err != nil {
+		return false, err
+	}
 	f, err := c.topic.fetch(ctx, plainSession{c.c.t}, Fetch{Partition: c.p, Offset: c.position, MaxWait: wait})
 	if errors.Is(err, ErrTopicRecreated) {
 		c.rewindOffset, c.hasCommit = f.LogStartOffset, false
@@ -269,7 +282,7 @@ func (c *Consumer) moveTo(offset int64) {
 //
 // Errors: failure.BadRequest (wrapping *consumer.NegativeOffsetError), ErrClosed.
 func (c *Consumer) SeekTo(offset int64) error {
-	if c.closed {
+	if c.isClosed() {
 		return ErrClosed
 	}
 	if offset < 0 {
@@ -307,7 +320,7 @@ func (c *Consumer) seek(ctx context.Context, where Where, t time.Time) error {
 // With ConsumerOptions.Store, the first two wrap *consumer.OffsetRegressionError and *consumer.CommitBeyondEndError,
 // and a corrupt store gives *consumer.OffsetCorruptionError.
 func (c *Consumer) Commit(ctx context.Context) error {
-	if c.closed {
+	if c.isClosed() {
 		return ErrClosed
 	}
 	var err error
@@ -331,9 +344,8 @@ func (c *Consumer) Commit(ctx context.Context) error {
 
 // Close closes the consumer without committing.
 func (c *Consumer) Close() error {
-	if c == nil || c.closed {
+	if c == nil || c.closed.Swap(true) {
 		return ErrClosed
 	}
-	c.closed = true
 	return nil
 }

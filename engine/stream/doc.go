@@ -14,5 +14,6 @@
 //
 // # Errors
 //
-// Broker errors have type *failure.Error. Transports retry transient errors.
+// Broker errors have type *failure.Error; test their codes with errors.Is. Transports retry transient errors. Package
+// [logbook/engine] states the rules for memory, Close, contexts and outages.
 package stream

@@ -65,6 +65,9 @@ func (f *followLoop) run(ctx context.Context, caughtUp func(), yield func(Delive
 				return b.err
 			}
 			for _, r := range b.records {
+				if err := f.topic.c.checkRead(ctx); err != nil {
+					return err
+				}
 				if !yield(Delivered{Topic: b.p.Topic, Partition: b.p.ID, Record: r}, nil) {
 					return nil
 				}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"logbook/engine/failure"
+	"logbook/engine/internal/closing"
 	"logbook/engine/record"
 )
 
@@ -34,7 +35,7 @@ type MemberOptions struct {
 	LeaveTimeout time.Duration
 	// Assigned, if set, is called with newly assigned partitions before any of their records are returned. Use it to
 	// load their state, or to Seek. It runs inside Fetch, on the caller's goroutine, and must not call Fetch. If it
-	// fails, Fetch returns the error and the next Fetch calls it again.
+	// fails, Fetch returns the error. After an error or a panic, the next Fetch calls it again.
 	Assigned func(ctx context.Context, partitions []Partition) error
 	// Revoked, if set, is called inside Fetch with partitions that the member has lost. Use it to drop their state; it is
 	// too late to commit them. A partition that was lost and regained, or whose topic was recreated, is revoked and then
@@ -53,8 +54,10 @@ type Member struct {
 	work   sync.WaitGroup
 	ready  chan prefetchResult
 	rejoin chan struct{} // tells the heartbeat goroutine to rejoin the group after a processing timeout
+	poke   chan struct{} // tells the heartbeat goroutine to send a heartbeat now
 
-	session FetchSession
+	session   FetchSession
+	closeOnce closing.Once
 
 	mu         sync.Mutex
 	id         string
@@ -123,14 +126,15 @@ func (c *Client) JoinGroup(ctx context.Context, name string, opt MemberOptions) 
 	if opt.LeaveTimeout == 0 {
 		opt.LeaveTimeout = 2 * time.Second
 	}
-	if c.isClosed() {
-		return nil, ErrClosed
+	if err := c.checkChange(ctx); err != nil {
+		return nil, err
 	}
 	m := &Member{
 		c: c, group: name, opt: opt, ready: make(chan prefetchResult), rejoin: make(chan struct{}, 1),
 		owned: map[Partition]*partitionReader{}, delivered: map[Partition]*partitionReader{},
 		positions: map[Partition]int64{}, baseline: map[Partition]int64{},
 	}
+	m.poke = make(chan struct{}, 1)
 	m.changes = newAssignmentChanges()
 	var err error
 	if m.session, err = c.openFetchSession(); err != nil {
@@ -139,6 +143,7 @@ func (c *Client) JoinGroup(ctx context.Context, name string, opt MemberOptions) 
 	m.ctx, m.stop = context.WithCancel(c.ctx)
 	joining, cancel := c.deriveContext(ctx)
 	defer cancel()
+	go hurryRebalance(joining, c.membersOf(name))
 	if err := m.join(joining); err != nil {
 		m.abortJoin(ctx)
 		return nil, c.mapClosed(err)
@@ -149,6 +154,26 @@ func (c *Client) JoinGroup(ctx context.Context, name string, opt MemberOptions) 
 	}
 	m.work.Go(m.heartbeatLoop)
 	return m, nil
+}
+
+// hurryRebalance makes members send early heartbeats until ctx is done. A join waits for the
+// group's other members, which learn of it only from a heartbeat. One round is not enough,
+// because it may reach the coordinator before the join does.
+func hurryRebalance(ctx context.Context, members []*Member) {
+	for pause := 5 * time.Millisecond; len(members) > 0; pause *= 2 {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(pause):
+		}
+
+		for _, m := range members {
+			select {
+			case m.poke <- struct{}{}:
+			default:
+			}
+		}
+	}
 }
 
 // checkTimeout rejects a timeout below 1 ms, because requests carry timeouts in whole milliseconds. Zero is allowed
@@ -329,6 +354,8 @@ func (m *Member) heartbeatLoop() {
 			return
 		case <-m.rejoin:
 			err = m.join(m.ctx)
+		case <-m.poke:
+			err = m.heartbeat()
 		case <-t.C:
 			err = m.heartbeat()
 		}
@@ -432,18 +459,19 @@ func (m *Member) Close() error {
 	if m == nil { // tolerate a deferred Close after JoinGroup has failed
 		return ErrClosed
 	}
+	return m.closeOnce.Do(nil, ErrClosed, m.close)
+}
+
+func (m *Member) close() error {
+	defer m.c.unregister(m) // last, so that Client.Close keeps the transport open for the leave
+
 	m.mu.Lock()
-	if m.closed {
-		m.mu.Unlock()
-		return ErrClosed
-	}
 	m.closed = true
 	failed := m.err != nil
 	m.mu.Unlock()
 	m.stop()
 	m.work.Wait()
 	m.session.Close()
-	m.c.unregister(m)
 	if !failed {
 		m.leave()
 	}

@@ -1,6 +1,7 @@
 package stream
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -119,8 +120,8 @@ func (m *Member) moveTo(p Partition, offset int64) {
 	}
 }
 
-// Fetch returns up to max records from one of the assigned partitions, rotating among them. It blocks until a record
-// is available or ctx is done. The next Commit covers the returned records.
+// Fetch returns up to max records from one of the assigned partitions, rotating among them. Unlike Consumer.Fetch,
+// it blocks until a record is available or ctx is done. The next Commit covers the returned records.
 //
 // Errors: *OutOfRangeError (see Reset), failure.Fenced (another process has joined with this instance id),
 // failure.Unauthorized or failure.BadRequest (a rejoin was refused; the member keeps trying), failure.Damaged,
@@ -129,6 +130,10 @@ func (m *Member) Fetch(ctx context.Context, max int) ([]Delivered, error) {
 	if max < 0 {
 		max = 0
 	}
+	if err := cmp.Or(m.checkUsable(), m.c.checkRead(ctx)); err != nil {
+		return nil, err
+	}
+
 	m.recordPoll()
 	m.rewound.Store(false)
 	for {
@@ -230,6 +235,8 @@ func (m *Member) Seek(p Partition, offset int64) error {
 
 // Commit commits the offsets of all records that Fetch has returned. If a rebalance has revoked some of their
 // partitions, it commits the rest and returns failure.Rejoin. The new owners receive the uncommitted records again.
+//
+// If ctx is already done, the commit may or may not be stored. Use context.WithoutCancel for a final commit.
 //
 // Errors: failure.Rejoin, failure.UnknownMember, failure.Fenced, failure.Regression, failure.Unavailable, the
 // context's error, ErrClosed.

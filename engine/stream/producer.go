@@ -10,13 +10,14 @@ import (
 	"time"
 
 	"logbook/engine/failure"
+	"logbook/engine/internal/closing"
 	"logbook/engine/record"
 )
 
 // ProducerOptions configure a producer. With the zero value, records are sent immediately, and those that arrive while
 // a batch is in flight form the next batch.
 type ProducerOptions struct {
-	Acks         Acks
+	Acks         Acks          // also takes Kafka's numbers: "-1" is AcksKafkaAll, and "1" and "0" are AcksLeader
 	Linger       time.Duration // how long to wait for a batch to fill, like Kafka's linger.ms
 	BatchRecords int           // maximum records per batch; defaults to 1000
 	BatchBytes   int           // maximum batch size; defaults to 1 MiB
@@ -67,10 +68,13 @@ type Producer struct {
 	ctx      context.Context // cancelled when the client closes
 	stats    struct{ sent, acknowledged, failed, batches atomic.Int64 }
 
+	closeOnce closing.Once
+	callbacks closing.Callbacks
+	closed    atomic.Bool // set with mu held
+
 	mu         sync.Mutex
 	freeBytes  int           // free buffer space
 	freed      chan struct{} // closed when buffer space is freed; nil if there are no waiters
-	closed     bool
 	senders    sync.WaitGroup
 	parts      []*partitionQueue // indexed by partition; append-only
 	unreported *sendFailures     // failures that the next Flush or Close must report; nil if there are none
@@ -133,15 +137,33 @@ func (p *Pending) Wait(ctx context.Context) (Appended, error) {
 	}
 }
 
+// awaitDone waits until the send completes or ctx is done, and reports whether it has completed.
+func (p *Pending) awaitDone(ctx context.Context) bool {
+	select {
+	case <-p.done:
+	case <-ctx.Done():
+	}
+
+	select {
+	case <-p.done:
+		return true
+	default:
+		return false
+	}
+}
+
 // Producer returns a producer for a topic. Closing the client also closes the producer.
 //
-// Errors: failure.UnknownTopic, failure.BadRequest (a negative option), failure.Unavailable, ErrClosed.
+// Errors: failure.UnknownTopic, failure.BadRequest (an invalid option), failure.Unavailable, ErrClosed.
 func (c *Client) Producer(ctx context.Context, name string, opt ProducerOptions) (*Producer, error) {
 	t, err := c.Topic(ctx, name)
 	if err != nil {
 		return nil, err
 	}
 	if err := opt.validate(); err != nil {
+		return nil, err
+	}
+	if opt.Acks, err = opt.Acks.canonical(); err != nil {
 		return nil, err
 	}
 	opt.BatchRecords = cmp.Or(opt.BatchRecords, 1000)
@@ -155,9 +177,12 @@ func (c *Client) Producer(ctx context.Context, name string, opt ProducerOptions)
 // Send sends a record to its key's partition and waits for the acknowledgement. Records with a nil key are distributed
 // round-robin; an empty key is hashed like any other.
 //
-// If ctx ends first, the record may still be stored. Errors: ErrClosed, the context's error, and any error of
+// If ctx ends during the call, the record may still be stored. Errors: ErrClosed, the context's error, and any error of
 // TopicHandle.AppendTo.
 func (p *Producer) Send(ctx context.Context, r record.Record) (Appended, error) {
+	if err := p.topic.c.checkChange(ctx); err != nil {
+		return Appended{}, err
+	}
 	pending, err := p.SendAsync(ctx, r)
 	if err != nil {
 		return Appended{}, err
@@ -165,14 +190,13 @@ func (p *Producer) Send(ctx context.Context, r record.Record) (Appended, error) 
 	return pending.Wait(ctx)
 }
 
-// SendAsync sends a record without waiting for the acknowledgement. It blocks while the buffer is full. The record's
-// bytes must not be modified until it is acknowledged.
+// SendAsync sends a copy of a record without waiting for the acknowledgement. It blocks while the buffer is full, and
+// ctx limits only that wait.
 func (p *Producer) SendAsync(ctx context.Context, r record.Record) (*Pending, error) {
 	return p.SendTo(ctx, p.topic.choosePartition(ctx, r), r)
 }
 
-// SendTo sends a record to the given partition without waiting for the acknowledgement. It blocks while the buffer is
-// full. The record's bytes must not be modified until it is acknowledged.
+// SendTo is like SendAsync, but sends to the given partition.
 //
 // It returns failure.UnknownPartition if the partition does not exist.
 func (p *Producer) SendTo(ctx context.Context, partition int, r record.Record) (*Pending, error) {
@@ -184,7 +208,7 @@ func (p *Producer) SendTo(ctx context.Context, partition int, r record.Record) (
 	if count := p.topic.Partitions(); partition < 0 || partition >= count {
 		return nil, &failure.Error{Code: failure.UnknownPartition, Message: fmt.Sprintf("topic %q has partitions 0 to %d only", p.topic.Name(), count-1)}
 	}
-	pending := &Pending{record: r, size: r.Size() + 100, done: make(chan struct{})}
+	pending := &Pending{size: r.Size() + 100, done: make(chan struct{})}
 	if pending.size > p.opt.BufferBytes {
 		return nil, &failure.Error{
 			Code:    failure.TooLarge,
@@ -195,6 +219,7 @@ func (p *Producer) SendTo(ctx context.Context, partition int, r record.Record) (
 	if err != nil {
 		return nil, err
 	}
+	pending.record = r.Clone()
 	p.stats.sent.Add(1)
 	part.mu.Lock()
 	defer part.mu.Unlock()
@@ -204,6 +229,8 @@ func (p *Producer) SendTo(ctx context.Context, partition int, r record.Record) (
 	switch {
 	case part.sending: // sendLoop is already running and will pick up the record
 	case p.opt.Linger == 0 || len(part.queue) >= p.opt.BatchRecords || part.bytes >= p.opt.BatchBytes:
+		p.startSender(part)
+	case p.closed.Load(): // Close may have flushed this queue already
 		p.startSender(part)
 	case part.timer == nil:
 		part.timer = time.AfterFunc(p.opt.Linger, func() {
@@ -224,7 +251,7 @@ func (p *Producer) reserveBuffer(ctx context.Context, partition, size int) (*par
 	for {
 		p.mu.Lock()
 		switch {
-		case p.closed:
+		case p.closed.Load():
 			p.mu.Unlock()
 			return nil, ErrClosed
 		case size <= p.freeBytes:
@@ -349,7 +376,7 @@ type partialWrite interface {
 // the error goes to a caller blocked in Pending.Wait or, if there is none, to the next Flush or Close.
 func (p *Producer) reportFailure(pending *Pending) {
 	if p.opt.Failed != nil {
-		p.opt.Failed(pending.record, pending.err)
+		p.runCallback(func() { p.opt.Failed(pending.record, pending.err) })
 		return
 	}
 	pending.failed.Store(true)
@@ -363,6 +390,11 @@ func (p *Producer) reportFailure(pending *Pending) {
 	}
 	p.unreported.count.Add(1)
 	pending.unreported.Store(p.unreported)
+}
+
+// runCallback runs application code, which may close the producer or its client.
+func (p *Producer) runCallback(callback func()) {
+	closing.Call(callback, &p.callbacks, p.topic.c.callbacks)
 }
 
 // takeFailures returns an error for the failures that the program has not seen, and forgets them.
@@ -392,7 +424,7 @@ func (p *Producer) completeBatch(batch []*Pending, at Appended, err error) {
 		p.stats.batches.Add(1)
 		p.stats.acknowledged.Add(int64(len(batch)))
 		if p.opt.Acknowledged != nil {
-			p.opt.Acknowledged(at, len(batch))
+			p.runCallback(func() { p.opt.Acknowledged(at, len(batch)) })
 		}
 	} else {
 		p.stats.failed.Add(int64(len(batch)))
@@ -435,6 +467,7 @@ func (p *Producer) sendLingering() {
 // an error if ctx ends first or if any send failed. It leaves out failures that the application has already received
 // from Pending.Wait, ProducerOptions.Failed or an earlier Flush.
 func (p *Producer) Flush(ctx context.Context) error {
+	p.sendLingering() // start every partition, even if ctx ends the wait for the first
 	for _, part := range p.queues() {
 		part.mu.Lock()
 		last := part.last
@@ -442,12 +475,8 @@ func (p *Producer) Flush(ctx context.Context) error {
 			p.startSender(part)
 		}
 		part.mu.Unlock()
-		if last != nil {
-			select {
-			case <-last.done:
-			case <-ctx.Done():
-				return ctx.Err()
-			}
+		if last != nil && !last.awaitDone(ctx) {
+			return ctx.Err()
 		}
 	}
 	return p.takeFailures()
@@ -464,16 +493,17 @@ func (p *Producer) Close() error {
 		return ErrClosed
 	}
 	p.mu.Lock()
-	if p.closed {
-		p.mu.Unlock()
-		return ErrClosed
-	}
-	p.closed = true
+	p.closed.Store(true)
 	if p.freed != nil {
 		close(p.freed)
 		p.freed = nil
 	}
 	p.mu.Unlock()
+
+	return p.closeOnce.Do(&p.callbacks, ErrClosed, p.drain)
+}
+
+func (p *Producer) drain() error {
 	p.sendLingering()
 	p.senders.Wait()
 	p.topic.c.unregister(p)

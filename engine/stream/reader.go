@@ -40,7 +40,7 @@ func (c *Consumer) markRewindPoint() {
 }
 
 func (c *Consumer) pendingOffsets() (Membership, map[Partition]int64, error) {
-	if c.closed {
+	if c.isClosed() {
 		return Membership{}, nil, ErrClosed
 	}
 	if c.position == c.rewindOffset {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"logbook/engine/failure"
+	"logbook/engine/internal/closing"
 	"logbook/engine/record"
 	"logbook/engine/topic"
 )
@@ -47,6 +48,11 @@ type TransactionalProducer struct {
 	topics      map[string]*TopicHandle
 	closed      atomic.Bool
 	busy        atomic.Bool // a Transact call is in progress
+	closeOnce   closing.Once
+
+	// requests is a lock with which Close excludes the requests of a concurrent Transact. It is never
+	// held while application code runs.
+	requests chan struct{}
 
 	// abortDone is closed when the latest abort request has finished. Until then, only the aborting goroutine may access
 	// the producer's ID, sequence numbers and transaction state.
@@ -60,8 +66,8 @@ type TransactionalProducer struct {
 // Errors: failure.BadRequest (an invalid ID or timeout, or a reader with an external offset store),
 // failure.Unavailable, ErrClosed.
 func (c *Client) TransactionalProducer(ctx context.Context, id string, opt TransactionOptions) (*TransactionalProducer, error) {
-	if c.isClosed() {
-		return nil, ErrClosed
+	if err := c.checkChange(ctx); err != nil {
+		return nil, err
 	}
 	if err := topic.CheckName("transactional id", id); err != nil {
 		return nil, &failure.Error{Code: failure.BadRequest, Message: err.Error(), Err: err}
@@ -71,6 +77,7 @@ func (c *Client) TransactionalProducer(ctx context.Context, id string, opt Trans
 	}
 	opt.Timeout = cmp.Or(opt.Timeout, time.Minute)
 	p := &TransactionalProducer{c: c, opt: opt, self: ProducerID{Transactional: id, ID: -1, Epoch: -1}, topics: map[string]*TopicHandle{}}
+	p.requests = make(chan struct{}, 1)
 	if err := p.initProducer(ctx); err != nil {
 		return nil, c.mapClosed(err)
 	}
@@ -166,11 +173,7 @@ func (p *TransactionalProducer) Transact(ctx context.Context, f func(tx *Transac
 		}
 	}
 	defer p.busy.Store(false)
-	err := p.awaitAbort(ctx)
-	if err == nil && !p.initialized {
-		err = p.initProducer(ctx)
-	}
-	if err != nil {
+	if err := p.begin(ctx); err != nil {
 		p.rewindReader()
 		return p.c.mapClosed(err)
 	}
@@ -185,19 +188,64 @@ func (p *TransactionalProducer) Transact(ctx context.Context, f func(tx *Transac
 	return p.c.mapClosed(tx.commit(ctx))
 }
 
+// begin readies the producer for a transaction.
+func (p *TransactionalProducer) begin(ctx context.Context) error {
+	p.lock()
+	defer p.unlock()
+
+	if err := p.checkChange(ctx); err != nil {
+		return err
+	}
+	if err := p.awaitAbort(ctx); err != nil || p.initialized {
+		return err
+	}
+	return p.initProducer(ctx)
+}
+
+func (p *TransactionalProducer) lock()   { p.requests <- struct{}{} }
+func (p *TransactionalProducer) unlock() { <-p.requests }
+
+func (p *TransactionalProducer) checkChange(ctx context.Context) error {
+	if p.closed.Load() {
+		return ErrClosed
+	}
+	return ctx.Err()
+}
+
 func (p *TransactionalProducer) rewindReader() {
 	if p.opt.Reads != nil {
 		p.opt.Reads.rewind(nil)
 	}
 }
 
-// Close closes the producer, after waiting for any abort that is still in flight. Closing the client does so too.
+// Close closes the producer; closing the client does so too. It lets a commit in flight finish,
+// and aborts any other open transaction, whose Transact then returns ErrClosed. If the coordinator
+// does not respond within 5 s, the transaction is left to time out.
 func (p *TransactionalProducer) Close() error {
-	if p == nil || p.closed.Swap(true) {
+	if p == nil {
 		return ErrClosed
 	}
+	return p.closeOnce.Do(nil, ErrClosed, p.close)
+}
+
+func (p *TransactionalProducer) close() error {
 	defer p.c.unregister(p)
-	return p.awaitAbort(context.Background())
+	p.closed.Store(true)
+
+	ctx, cancel := context.WithTimeout(context.Background(), abortTimeout)
+	defer cancel()
+	select {
+	case p.requests <- struct{}{}:
+		defer p.unlock()
+	case <-ctx.Done():
+		return nil
+	}
+
+	if p.awaitAbort(ctx) == nil && p.maybeOpen {
+		err := p.c.t.EndTransaction(ctx, p.self, false)
+		p.maybeOpen = err != nil
+	}
+	return nil
 }
 
 // Transaction collects the records of one Transact call.
@@ -219,8 +267,7 @@ type unsentBatch struct {
 // transactionBatchBytes is the size at which a partition's records are sent before the transaction ends.
 const transactionBatchBytes = 512 << 10
 
-// Append adds records to the transaction, partitioned by key. Their bytes must not be modified until the transaction
-// ends.
+// Append adds copies of records to the transaction, partitioned by key.
 //
 // It can return any error of Client.Topic or TopicHandle.AppendTo. After an error the transaction cannot be committed.
 func (tx *Transaction) Append(ctx context.Context, topicName string, records ...record.Record) error {
@@ -228,6 +275,9 @@ func (tx *Transaction) Append(ctx context.Context, topicName string, records ...
 		return &failure.Error{Code: failure.BadRequest, Message: "the transaction has ended; append within the function that Transact calls"}
 	}
 	if tx.err != nil {
+		return tx.err
+	}
+	if tx.err = tx.p.checkChange(ctx); tx.err != nil {
 		return tx.err
 	}
 	t := tx.p.topics[topicName]
@@ -244,19 +294,32 @@ func (tx *Transaction) Append(ctx context.Context, topicName string, records ...
 		}
 		w, size := tx.buffered[p], r.Size()+100
 		if len(w.records) > 0 && w.bytes+size > transactionBatchBytes {
-			if err := tx.send(ctx, []Partition{p}, "", nil); err != nil {
+			if err := tx.flush(ctx, p); err != nil {
 				return err
 			}
 			w = &unsentBatch{}
 			tx.buffered[p] = w
 		}
-		w.records, w.bytes = append(w.records, r), w.bytes+size
+		w.records = append(w.records, r.Clone())
+		w.bytes += size
 	}
 	return nil
 }
 
+// flush writes the buffered records of one partition before the transaction ends.
+func (tx *Transaction) flush(ctx context.Context, p Partition) error {
+	tx.p.lock()
+	defer tx.p.unlock()
+
+	if tx.err = tx.p.checkChange(ctx); tx.err != nil {
+		return tx.err
+	}
+	return tx.send(ctx, []Partition{p}, "", nil)
+}
+
 // send writes the buffered records of the given partitions. It first registers the partitions and the consumer group,
-// if any, with the transaction coordinator. commitOffsets, if not nil, runs concurrently with the writes.
+// if any, with the transaction coordinator. commitOffsets, if not nil, runs concurrently with the writes. The
+// producer must be locked.
 func (tx *Transaction) send(ctx context.Context, ps []Partition, group string, commitOffsets func(context.Context) error) error {
 	if tx.err != nil {
 		return tx.err
@@ -268,6 +331,7 @@ func (tx *Transaction) send(ctx context.Context, ps []Partition, group string, c
 	fresh := slices.DeleteFunc(slices.Clone(ps), func(p Partition) bool { return tx.registered[p] })
 	if len(fresh) > 0 || group != "" {
 		tx.begun = true
+		tx.p.maybeOpen = true
 		if tx.err = t.AddToTransaction(ctx, self, fresh, group); tx.err != nil {
 			return tx.err
 		}
@@ -291,13 +355,14 @@ func (tx *Transaction) send(ctx context.Context, ps []Partition, group string, c
 	if commitOffsets != nil {
 		try(commitOffsets)
 	}
+	now := tx.p.c.now()
 	for _, p := range ps {
 		records, sequence := tx.buffered[p].records, tx.p.sequences[p]
 		tx.p.sequences[p] = nextSequence(sequence, len(records))
 		delete(tx.buffered, p)
 		try(func(ctx context.Context) error {
 			batch, err := record.V2.AppendFrames(nil, records, record.Encoding{
-				Timestamp: time.Now(), Transactional: true, Producer: &record.Producer{ID: self.ID, Epoch: self.Epoch, BaseSequence: sequence},
+				Timestamp: now, Transactional: true, Producer: &record.Producer{ID: self.ID, Epoch: self.Epoch, BaseSequence: sequence},
 			})
 			if err != nil {
 				return &failure.Error{Code: failure.BadRequest, Message: err.Error(), Err: err}
@@ -322,6 +387,9 @@ func (tx *Transaction) commit(ctx context.Context) error {
 		read   map[Partition]int64
 		commit func(context.Context) error
 	)
+	p.lock()
+	defer p.unlock()
+
 	if r := p.opt.Reads; r != nil {
 		if r.needsFetch() && (tx.begun || len(tx.buffered) > 0) {
 			return &failure.Error{Code: failure.BadRequest, Message: "the reader was rewound by a failed transaction or a new producer, " +
@@ -339,6 +407,9 @@ func (tx *Transaction) commit(ctx context.Context) error {
 			commit = func(ctx context.Context) error { return p.c.t.CommitInTransaction(ctx, p.self, group, by, offsets) }
 		}
 	}
+	if tx.begun || len(tx.buffered) > 0 || group != "" { // an empty transaction makes no request
+		tx.err = cmp.Or(tx.err, p.checkChange(ctx))
+	}
 	if err := tx.send(ctx, slices.SortedFunc(maps.Keys(tx.buffered), Partition.Compare), group, commit); err != nil {
 		return err
 	}
@@ -350,6 +421,7 @@ func (tx *Transaction) commit(ctx context.Context) error {
 			p.rewindReader()
 			return fmt.Errorf("stream: the outcome of the transaction is unknown; call Transact again to recover: %w", err)
 		}
+		p.maybeOpen = false
 	}
 	if p.opt.Reads != nil {
 		p.opt.Reads.markCommitted(read)
@@ -369,7 +441,10 @@ func (tx *Transaction) abort(ctx context.Context) {
 	}
 	tx.ended = true
 	clear(tx.p.topics) // drop the cached topic metadata, in case stale metadata caused the failure
-	if tx.begun {
+
+	tx.p.lock()
+	defer tx.p.unlock()
+	if tx.begun && tx.p.maybeOpen { // Close may have aborted it
 		done := make(chan struct{})
 		tx.p.abortDone.Store(&done)
 		go func() {

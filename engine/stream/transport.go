@@ -101,22 +101,6 @@ type Topic struct {
 	Settings topic.Settings
 }
 
-// Acks is the acknowledgement level of a write. The empty value selects the broker's default.
-type Acks string
-
-// The values of Acks.
-const (
-	AcksDefault Acks = ""
-	AcksLeader  Acks = "leader" // durable on the leader
-	// AcksAll waits for every in-sync replica and enforces min.insync.replicas. It is stricter than Kafka's acks=all: if
-	// a replica fails, the write fails with failure.Replication instead of waiting for the ISR to shrink. The Kafka
-	// protocol has no such level, so Kafka connections use plain acks=all.
-	AcksAll Acks = "all"
-	// AcksQuorum is Kafka's acks=all: despite the name, it waits for the whole ISR, and it enforces min.insync.replicas.
-	// If a replica fails, the write waits until that replica is removed from the ISR.
-	AcksQuorum Acks = "quorum"
-)
-
 // Appended identifies where records were stored.
 type Appended struct {
 	Topic     string

@@ -253,7 +253,9 @@ func (s *suite) cancelledJoin(t *testing.T) {
 	require.NoError(t, err)
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond) // cancels the second member's join while it waits for the rebalance
 	defer cancel()
-	_, err = c.JoinGroup(ctx, "workers", opt)
+	other := stream.New(c.Transport()) // a join through c would make the first member rejoin at once
+	defer other.Close()
+	_, err = other.JoinGroup(ctx, "workers", opt)
 	require.ErrorIs(t, err, context.DeadlineExceeded)
 	require.NoError(t, a.Close())
 	require.Eventually(t, func() bool {

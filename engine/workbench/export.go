@@ -134,15 +134,15 @@ func replaceFile(path string, write func(io.Writer) error) error {
 	if err != nil {
 		return err
 	}
+	defer os.Remove(f.Name()) // also if a query's callback panics; after the rename, it finds nothing
+	defer f.Close()
+
 	w := bufio.NewWriterSize(f, 256<<10)
-	if err = write(w); err == nil {
-		err = w.Flush()
+	if err := write(w); err != nil {
+		return err
 	}
-	if err = errors.Join(err, f.Close()); err == nil {
-		err = os.Rename(f.Name(), path)
+	if err := errors.Join(w.Flush(), f.Close()); err != nil {
+		return err
 	}
-	if err != nil {
-		_ = os.Remove(f.Name()) // the first error is the one to report
-	}
-	return err
+	return os.Rename(f.Name(), path)
 }

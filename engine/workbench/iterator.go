@@ -53,6 +53,9 @@ func Records(ctx context.Context, log Log, topic string, q Query) iter.Seq2[Reco
 			}
 		}()
 		for r, err := range s.rows(ctx, q.Limit, q.Last) {
+			if err == nil && errors.Is(ctx.Err(), context.Canceled) {
+				err = ctx.Err()
+			}
 			if err != nil {
 				fail(err)
 				return

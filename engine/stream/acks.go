@@ -1,0 +1,44 @@
+package stream
+
+import (
+	"strings"
+
+	"logbook/engine/internal/fault"
+)
+
+// Acks is the acknowledgement level of a write. The empty value selects the broker's default.
+type Acks string
+
+// The values of Acks.
+const (
+	AcksDefault Acks = ""
+	AcksLeader  Acks = "leader" // durable on the leader, like Kafka's acks=1
+	// AcksQuorum is Kafka's acks=all: despite the name, it waits for the whole ISR, and it enforces
+	// min.insync.replicas. If a replica fails, the write waits until it is removed from the ISR.
+	AcksQuorum Acks = "quorum"
+	// AcksKafkaAll is AcksQuorum under Kafka's name.
+	AcksKafkaAll Acks = AcksQuorum
+	// AcksFailFast is stricter than Kafka's acks=all: if an in-sync replica fails, the write fails
+	// with failure.Replication instead of waiting for the ISR to shrink. The Kafka protocol has no
+	// such level, so Kafka connections use plain acks=all.
+	AcksFailFast Acks = "all"
+	// AcksAll is the former name of AcksFailFast.
+	//
+	// Deprecated: This is not Kafka's acks=all. Use [AcksKafkaAll] for that, or [AcksFailFast] to
+	// keep the behavior.
+	AcksAll Acks = AcksFailFast
+)
+
+// canonical returns the constant that a stands for. It also accepts Kafka's numbers.
+func (a Acks) canonical() (Acks, error) {
+	switch level := Acks(strings.ToLower(strings.TrimSpace(string(a)))); level {
+	case AcksDefault, AcksLeader, AcksQuorum, AcksFailFast:
+		return level, nil
+	case "0", "1": // a producer always waits for the offset
+		return AcksLeader, nil
+	case "-1":
+		return AcksKafkaAll, nil
+	}
+	return a, fault.BadRequest(
+		"ProducerOptions.Acks is %q; use AcksKafkaAll, AcksLeader or AcksFailFast", a)
+}
