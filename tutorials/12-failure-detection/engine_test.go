@@ -6,15 +6,52 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"logbook/engine/client"
+	"logbook/engine/controller"
+	"logbook/engine/lab"
+	"logbook/engine/lab/stage"
+	"logbook/engine/replica"
+	"logbook/tutorials/rawkafka"
+	"logbook/tutorials/setup"
 )
+
+func TestL12_LocalGuessesProduceTwoLeaders(t *testing.T) {
+	toOld, toNew, _ := splitEngine("first-alive", stage.AcksLeader)
+	require.NoError(t, toOld.Err)
+	require.NoError(t, toNew.Err)
+	require.Equal(t, toOld.Offset, toNew.Offset)
+
+	toOld, _, _ = splitEngine("quorum", stage.AcksLeader)
+	require.Error(t, toOld.Err, "control: with the controller of lesson 10, the old leader has stopped by then")
+}
+
+func TestL12_StartingBrokersDoNotElectThemselves(t *testing.T) {
+	leaders := func(opt controller.ReckoningOptions) (ids []replica.BrokerID) {
+		brokers := []replica.BrokerID{1, 2, 3}
+		for _, id := range brokers {
+			view := lab.Must(controller.NewReckoning(id, brokers, opt))
+			view.AddTopic("flights", 1, 3, nil)
+			a, _ := view.Assignment(flights)
+			ids = append(ids, a.Leader)
+		}
+		return ids
+	}
+
+	// Broker 3 waits to hear from the others, in case one of them already leads.
+	require.Equal(t, []replica.BrokerID{3, 3, replica.None}, leaders(controller.ReckoningOptions{}))
+	require.Equal(t, []replica.BrokerID{1, 2, 3}, leaders(controller.ReckoningOptions{AssumeDead: true}),
+		"control: each leads if it assumes that the others are dead")
+}
 
 func TestL12_ClientsFollowTheLeaderThroughAKill(t *testing.T) {
 	withProcesses(func(c *client.Client, addresses []string, leader int) {
-		require.Contains(t, fetchJSON(addresses[leader%3]), addresses[leader-1], "a follower redirects")
-		require.NotContains(t, fetchJSON(addresses[leader-1]), "not_leader", "control: before the kill, the leader serves the fetch")
-		returned, read := killLeader(c, leader)
-		require.Equal(t, []string{"DTW-ATL", "LAX-SJC"}, read)
-		require.Equal(t, "follower", returned.Role)
-		require.Contains(t, fetchJSON(addresses[leader-1]), "not_leader")
+		old := addresses[leader-1]
+		follower := addresses[leader%3]
+		require.Contains(t, fetchJSON(follower), old, "a follower redirects")
+		require.NotContains(t, fetchJSON(old), "not_leader", "control: the leader serves the fetch")
+		require.Contains(t, rawkafka.SendFrame(follower, 1<<30, ""), "too_large")
+
+		killAndRestart(c, leader)
+		require.Contains(t, fetchJSON(old), "not_leader")
+		require.Equal(t, "DTW-ATL\nLAX-SJC\n", setup.Logbook("", "consume", "flights", "--broker", old))
 	})
 }

@@ -13,137 +13,166 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"logbook/engine/client"
-	"logbook/engine/controller"
 	"logbook/engine/lab"
 	"logbook/engine/lab/stage"
 	"logbook/engine/replica"
 	"logbook/engine/wire"
 	"logbook/tutorials/grade"
 	"logbook/tutorials/rawkafka"
-	"logbook/tutorials/setup"
 	"logbook/tutorials/weave/cell"
 )
 
 func TestMain(m *testing.M) {
 	cell.Main(m, []*cell.Cell{
-		{Number: 1, Body: cell01, Source: "README.md:41", Want: `BOS-DCA to the old leader: offset 1 error <nil>
-LAX-SJC to the new leader: offset 1 error <nil>
-a consumer reads [DTW-ATL LAX-SJC]`},
-		{Number: 2, Body: cell02, Source: "README.md:70", Want: `the old leader acknowledges: false
-the new leader acknowledges: true
-a consumer reads [DTW-ATL LAX-SJC]`},
-		{Number: 4, Body: cell04, Source: "README.md:134", Want: `assume that the others are dead: true
-  broker 1 believes that broker 1 leads
-  broker 2 believes that broker 2 leads
-  broker 3 believes that broker 3 leads
-assume that the others are dead: false
-  broker 1 believes that broker 3 leads
-  broker 2 believes that broker 3 leads
-  broker 3 waits`},
-		{Number: 5, Body: cell05, Source: "README.md:233", Want: `replicas: [3 1 2]
-a consumer reads [DTW-ATL LAX-SJC]
-the killed broker is a follower with 2 records`},
-		{Number: 6, Body: cell06, Source: "README.md:270", Want: `a length of 1 GiB: {…"code":"too_large"…}
-a fetch: {…"code":"not_leader"…"leader":…"address":…}
-the command reads DTW-ATL
-Python reads b'DTW-ATL'`},
-		{Number: 7, Body: cell07, Source: "README.md:303", Want: "NOT STARTED: write place"},
+		{Number: 2, Body: cell02, Source: "README.md:103", Want: `round 1: redirected to broker 1
+round 2: redirected to broker 1
+round 3: acknowledged at offset 1
+broker 2 believes that 2 leads, and has [DTW-ATL LAX-SJC]
+broker 3 believes that 2 leads, and has [DTW-ATL LAX-SJC]`},
+		{Number: 3, Body: cell03, Source: "README.md:145", Want: "NOT STARTED: write place"},
+		{Number: 5, Body: cell05, Source: "README.md:255", Want: `the old leader responds: {…"code":"not_leader"…"leader":…"address":…}
+Python reads [b'DTW-ATL', b'LAX-SJC']`},
+		{Number: 6, Body: cell06, Source: "README.md:313", Want: `BOS-DCA: acknowledged at offset 1
+LAX-SJC: acknowledged at offset 1
+broker 1 believes that 1 leads, and has [DTW-ATL BOS-DCA]
+broker 2 believes that 2 leads, and has [DTW-ATL LAX-SJC]
+broker 3 believes that 2 leads, and has [DTW-ATL LAX-SJC]`},
+		{Number: 7, Body: cell07, Source: "README.md:343", Want: `broker 1 believes that 1 leads, and has [DTW-ATL]
+broker 2 believes that 2 leads, and has [DTW-ATL]
+broker 3 believes that 3 leads, and has [DTW-ATL]`},
+		{Number: 8, Body: cell08, Source: "README.md:371", Want: `BOS-DCA: not enough copies
+LAX-SJC: acknowledged at offset 1
+broker 1 believes that 1 leads, and has [DTW-ATL BOS-DCA]
+broker 2 believes that 2 leads, and has [DTW-ATL LAX-SJC]
+broker 3 believes that 2 leads, and has [DTW-ATL LAX-SJC]`},
+		{Number: 10, Body: cell10, Source: "README.md:474", Want: `broker 1 believes that 1 leads, and has [DTW-ATL BOS-DCA]
+broker 2 believes that 1 leads, and has [DTW-ATL LAX-SJC]
+broker 3 believes that 1 leads, and has [DTW-ATL LAX-SJC]`},
+		{Number: 11, Changes: 8, Fails: false, Body: cellBodyChange1, Source: "README.md:393", Want: `BOS-DCA: acknowledged at offset 1
+LAX-SJC: acknowledged at offset 1`},
 	})
 }
 
-//line README.md:21
-var flights = stage.Partition{Topic: "flights", ID: 0}
+//line README.md:18
+const maxMissed = 3
 
-// split isolates the leader, writes to it and to its successor, and heals the network.
-//
-//line README.md:23
-func split(mode string, acks replica.Acks) (toOld, toNew *stage.Write, read []string) {
-	const partitions, replicationFactor = 1, 3
-	s := stage.Open(stage.Options{Controller: mode, MinInSync: 2})
-	s.CreateTopic("flights", partitions, replicationFactor)
-	old := s.Leader(flights)
-	s.Produce(old, flights, stage.AcksAll, "DTW-ATL")
-	s.Cut(old)                       // isolate it from the other brokers
-	next := s.UntilLed(flights, old) // wait for another leader
-	s.UntilInSync(flights, 2)        // wait for an ISR of two
-	toOld, toNew = s.Send(old, flights, acks, "BOS-DCA"), s.Send(next, flights, acks, "LAX-SJC")
-	s.Until(func() bool { return toOld.Done && toNew.Done })
-	s.Heal()
-	s.UntilInSync(flights, 3)
-	return toOld, toNew, s.Read(flights)
+//line README.md:20
+type Broker struct {
+	ID       int
+	Log      []string
+	Replicas []*Broker   // the partition's list, which includes this broker
+	Missed   map[int]int // by broker ID: the health checks that it has missed in a row
+	Down     bool
+	Side     int // brokers reach only those on the same side of the network
 }
 
-func cell01() {
-//line README.md:41
-	toOld, toNew, read := split("first-alive", stage.AcksLeader)
-	fmt.Println("BOS-DCA to the old leader: offset", toOld.Offset, "error", toOld.Err)
-	fmt.Println("LAX-SJC to the new leader: offset", toNew.Offset, "error", toNew.Err)
-	fmt.Println("a consumer reads", read)
-}
+//line README.md:29
+func (b *Broker) reaches(other *Broker) bool { return !other.Down && other.Side == b.Side }
 
-//line README.md:41
-func TestTwoLeaders(t *testing.T) { cell.Run(t, 1) }
-
-func cell02() {
-//line README.md:70
-	toOld, toNew, read := split("first-alive", stage.AcksAll)
-	fmt.Println("the old leader acknowledges:", toOld.Err == nil)
-	fmt.Println("the new leader acknowledges:", toNew.Err == nil)
-	fmt.Println("a consumer reads", read)
-}
-
-//line README.md:70
-func TestRequireTwoCopies(t *testing.T) { cell.Run(t, 2) }
-
-//line README.md:100
-func TestL12_LocalGuessesProduceTwoLeaders(t *testing.T) {
-	toOld, toNew, _ := split("first-alive", stage.AcksLeader)
-	require.NoError(t, toOld.Err)
-	require.NoError(t, toNew.Err)
-	require.Equal(t, toOld.Offset, toNew.Offset)
-
-	toOld, _, _ = split("quorum", stage.AcksLeader)
-	require.Error(t, toOld.Err, "control: with the controller of lesson 10, the old leader has stopped by then")
-}
-
-//line README.md:110
-func TestL12_TheMinorityCannotAcknowledgeAcksAll(t *testing.T) {
-	toOld, toNew, read := split("first-alive", stage.AcksAll)
-	require.Error(t, toOld.Err)
-	require.NoError(t, toNew.Err)
-	require.Equal(t, []string{"DTW-ATL", "LAX-SJC"}, read)
-
-	toOld, _, _ = split("first-alive", stage.AcksLeader)
-	require.NoError(t, toOld.Err, "control: without acks=all it acknowledges the write")
-}
-
-func cell04() {
-//line README.md:134
-	const partitions, replicationFactor = 1, 3
-	brokers := []replica.BrokerID{1, 2, 3}
-	for _, dead := range []bool{true, false} {
-		fmt.Println("assume that the others are dead:", dead)
-		for _, id := range brokers {
-			view := lab.Must(controller.NewReckoning(id, brokers, controller.ReckoningOptions{AssumeDead: dead}))
-			view.AddTopic("flights", partitions, replicationFactor, nil)
-			if a, _ := view.Assignment(flights); a.Leader == replica.None {
-				fmt.Printf("  broker %d waits\n", id)
-			} else {
-				fmt.Printf("  broker %d believes that broker %d leads\n", id, a.Leader)
-			}
+//line README.md:31
+func (b *Broker) CheckHealth() {
+	for _, r := range b.Replicas {
+		if b.reaches(r) {
+			b.Missed[r.ID] = 0
+		} else {
+			b.Missed[r.ID]++
 		}
 	}
 }
 
-//line README.md:134
-func TestDeadUntilProvenAlive(t *testing.T) { cell.Run(t, 4) }
+// Leader returns the first replica that this broker believes to be alive.
+//
+//line README.md:41
+func (b *Broker) Leader() int {
+	for _, r := range b.Replicas {
+		if r == b || b.Missed[r.ID] < maxMissed {
+			return r.ID
+		}
+	}
+	return 0
+}
 
-//line README.md:185
+// Produce acknowledges a record if at least minCopies replicas store it.
+//
+//line README.md:51
+func (b *Broker) Produce(value string, minCopies int) (response string) {
+	if b.Leader() != b.ID {
+		return fmt.Sprint("redirected to broker ", b.Leader())
+	}
+
+	offset := len(b.Log)
+	copies := 0
+	for _, r := range b.Replicas {
+		if b.reaches(r) && len(r.Log) == offset {
+			r.Log = append(r.Log, value)
+			copies++
+		}
+	}
+
+	if copies < minCopies {
+		return "not enough copies"
+	}
+	return fmt.Sprint("acknowledged at offset ", offset)
+}
+
+//line README.md:81
+func newCluster(n int) []*Broker {
+	brokers := make([]*Broker, n)
+	for i := range brokers {
+		brokers[i] = &Broker{ID: i + 1, Replicas: brokers, Missed: map[int]int{}}
+	}
+	brokers[0].Produce("DTW-ATL", 1)
+	return brokers
+}
+
+//line README.md:90
+func checkHealth(brokers []*Broker) {
+	for _, b := range brokers {
+		b.CheckHealth()
+	}
+}
+
+//line README.md:96
+func show(brokers []*Broker) {
+	for _, b := range brokers {
+		fmt.Printf("broker %d believes that %d leads, and has %v\n", b.ID, b.Leader(), b.Log)
+	}
+}
+
+func cell02() {
+//line README.md:103
+	brokers := newCluster(3)
+	brokers[0].Down = true
+	survivors := brokers[1:]
+	for round := 1; round <= maxMissed; round++ {
+		checkHealth(survivors)
+		fmt.Printf("round %d: %s\n", round, survivors[0].Produce("LAX-SJC", 1))
+	}
+	show(survivors)
+}
+
+//line README.md:103
+func TestTheLeaderDies(t *testing.T) { cell.Run(t, 2) }
+
+//line README.md:140
+func place(topic string, partition, replicas int, brokers []int) []int {
+	panic(lab.YourTurn("write place"))
+}
+
+func cell03() {
+//line README.md:145
+	lab.Grade(func() error { return grade.ReplicaPlacement(place) })
+}
+
+//line README.md:145
+func TestExercisePlaceReplicasWithoutAController(t *testing.T) { cell.Run(t, 3) }
+
+//line README.md:203
 var ctx = context.Background()
 
-// withProcesses starts three brokers, writes a record and waits until all have it. Then it calls f, and kills them.
+// withProcesses calls f with three brokers that have stored DTW-ATL, and then kills them.
 //
-//line README.md:187
+//line README.md:205
 func withProcesses(f func(c *client.Client, addresses []string, leader int)) {
 	lab.Check(os.Setenv("LOGBOOK_CONTROLLER", "first-alive")) // the brokers inherit these settings
 	lab.Check(os.Setenv("LOGBOOK_HEALTH_EVERY", "750ms"))
@@ -151,21 +180,22 @@ func withProcesses(f func(c *client.Client, addresses []string, leader int)) {
 	for id := 1; id <= 3; id++ {
 		defer lab.KillBroker(lab.OneOf("12-processes", id))
 	}
+
 	c := lab.Must(client.New(client.Options{Brokers: addresses}))
 	defer c.Close()
 	lab.Must(c.CreateTopic(ctx, wire.CreateTopic{Name: "flights", Partitions: 1, Replication: 3}))
-	replicated(c, 0) // the other brokers learn of the topic from heartbeats
+	replicated(c, 0)
 	lab.Must(c.Produce(ctx, "flights", 0, "leader", wire.Record{Value: []byte("DTW-ATL")}))
 	f(c, addresses, int(replicated(c, 1).Leader))
 }
 
 // replicated waits until three in-sync replicas have n records.
 //
-//line README.md:203
+//line README.md:222
 func replicated(c *client.Client, n int64) wire.StatusReply {
-	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
+	behind := func(r wire.ReplicaStatus) bool { return !r.InSync || r.LogEndOffset < n }
+	for start := time.Now(); time.Since(start) < time.Minute; time.Sleep(20 * time.Millisecond) {
 		s, err := c.Status(ctx, "flights", 0)
-		behind := func(r wire.ReplicaStatus) bool { return !r.InSync || r.LogEndOffset < n }
 		if err == nil && s.HighWatermark >= n && !slices.ContainsFunc(s.Replicas, behind) {
 			return s
 		}
@@ -173,77 +203,145 @@ func replicated(c *client.Client, n int64) wire.StatusReply {
 	panic("the replicas did not catch up within a minute")
 }
 
-// killLeader returns the state of the killed broker after its return, and what a consumer reads.
-//
-//line README.md:215
-func killLeader(c *client.Client, old int) (returned wire.ReplicaStatus, read []string) {
-	process := lab.OneOf("12-processes", old) // the name of one broker of the cluster
+//line README.md:240
+func killAndRestart(c *client.Client, leader int) {
+	process := lab.OneOf("12-processes", leader)
 	lab.KillBroker(process)
-	lab.Must(c.Produce(ctx, "flights", 0, "leader", wire.Record{Value: []byte("LAX-SJC")})) // waits for the failover
+	// The client follows redirects, and tries again until the failover is complete.
+	lab.Must(c.Produce(ctx, "flights", 0, "leader", wire.Record{Value: []byte("LAX-SJC")}))
 	lab.RestartBroker(process)
-	for _, r := range replicated(c, 2).Replicas {
-		if int(r.Broker) == old {
-			returned = r
-		}
-	}
-	for _, r := range lab.Must(c.Fetch(ctx, "flights", 0, 0, 0, 0)).Records {
-		read = append(read, string(r.Value))
-	}
-	return returned, read
+	replicated(c, 2)
 }
 
-func cell05() {
-//line README.md:233
-	withProcesses(func(c *client.Client, _ []string, leader int) {
-		fmt.Println("replicas:", lab.Must(c.Topic(ctx, "flights")).Partitions[0].Replicas)
-		returned, read := killLeader(c, leader)
-		fmt.Println("a consumer reads", read)
-		fmt.Printf("the killed broker is a %s with %d records\n", returned.Role, returned.LogEndOffset)
-	})
-}
-
-//line README.md:233
-func TestRealProcesses(t *testing.T) { cell.Run(t, 5) }
-
-//line README.md:264
+//line README.md:249
 func fetchJSON(address string) string {
 	const request = `{"type":"fetch","payload":{"topic":"flights","partition":0,"offset":0}}`
 	return rawkafka.SendFrame(address, len(request), request)
 }
 
-func cell06() {
-//line README.md:270
-	withProcesses(func(_ *client.Client, addresses []string, leader int) {
-		follower := addresses[leader%3]
-		fmt.Println("a length of 1 GiB:", rawkafka.SendFrame(follower, 1<<30, ""))
-		fmt.Println("a fetch:", fetchJSON(follower))
-		fmt.Print("the command reads ", setup.Logbook("", "consume", "flights", "--broker", follower))
+func cell05() {
+//line README.md:255
+	withProcesses(func(c *client.Client, addresses []string, leader int) {
+		killAndRestart(c, leader)
+		fmt.Println("the old leader responds:", fetchJSON(addresses[leader-1]))
 		lab.Python(fmt.Sprintf(`
 from logbook_client import Consumer
 
 with Consumer(%q, "flights") as consumer:
-    print("Python reads", consumer.fetch(wait=10)[0].value)
-`, follower))
+    print("Python reads", [record.value for record in consumer.fetch(wait=10)])
+`, addresses[leader-1]))
 	})
 }
 
-//line README.md:270
-func TestFindingTheLeader(t *testing.T) { cell.Run(t, 6) }
+//line README.md:255
+func TestKillARealLeader(t *testing.T) { cell.Run(t, 5) }
 
 //line README.md:298
-func place(topic string, partition, replicas int, brokers []int) []int {
-	panic(lab.YourTurn("write place"))
+func split(n, minCopies int) (brokers []*Broker, toOld, toNew string) {
+	brokers = newCluster(n)
+	for _, b := range brokers[:n/2] {
+		b.Side = 1
+	}
+	for range maxMissed {
+		checkHealth(brokers)
+	}
+
+	toOld = brokers[0].Produce("BOS-DCA", minCopies)
+	toNew = brokers[n/2].Produce("LAX-SJC", minCopies)
+	return brokers, toOld, toNew
 }
+
+func cell06() {
+//line README.md:313
+	brokers, toOld, toNew := split(3, 1)
+	fmt.Printf("BOS-DCA: %s\nLAX-SJC: %s\n", toOld, toNew)
+	show(brokers)
+}
+
+//line README.md:313
+func TestTheLeaderOnlySeemsDead(t *testing.T) { cell.Run(t, 6) }
 
 func cell07() {
-//line README.md:303
-	lab.Grade(func() error { return grade.ReplicaPlacement(place) })
+//line README.md:343
+	brokers := newCluster(3)
+	for _, b := range brokers {
+		b.Missed = map[int]int{1: maxMissed, 2: maxMissed, 3: maxMissed}
+	}
+	show(brokers)
 }
 
-//line README.md:303
-func TestExercisePlaceReplicasWithoutAController(t *testing.T) { cell.Run(t, 7) }
+//line README.md:343
+func TestTheLeaderOnlySeemsDead2(t *testing.T) { cell.Run(t, 7) }
 
-//line README.md:330
+func cell08() {
+//line README.md:371
+	brokers, toOld, toNew := split(3, 2)
+	fmt.Printf("BOS-DCA: %s\nLAX-SJC: %s\n", toOld, toNew)
+	show(brokers)
+}
+
+//line README.md:371
+func TestFixItRequireAMajority(t *testing.T) { cell.Run(t, 8) }
+
+//line README.md:423
+var flights = stage.Partition{Topic: "flights", ID: 0}
+
+// splitEngine isolates the leader, writes to it and to its successor, and heals the network.
+//
+//line README.md:425
+func splitEngine(mode string, acks replica.Acks) (toOld, toNew *stage.Write, read []string) {
+	const partitions, replicationFactor = 1, 3
+	s := stage.Open(stage.Options{Controller: mode, MinInSync: 2})
+	s.CreateTopic("flights", partitions, replicationFactor)
+	old := s.Leader(flights)
+	s.Produce(old, flights, stage.AcksAll, "DTW-ATL")
+
+	s.Cut(old)                       // isolate it from the other brokers
+	next := s.UntilLed(flights, old) // wait for another leader
+	s.UntilInSync(flights, 2)        // wait for an ISR of two
+	toOld = s.Send(old, flights, acks, "BOS-DCA")
+	toNew = s.Send(next, flights, acks, "LAX-SJC")
+	s.Until(func() bool { return toOld.Done && toNew.Done })
+
+	s.Heal()
+	s.UntilInSync(flights, 3)
+	return toOld, toNew, s.Read(flights)
+}
+
+//line README.md:447
+func TestL12_OnlyOneSideHasAMajority(t *testing.T) {
+	_, toOld, toNew := split(3, 2)
+	require.Equal(t, "not enough copies", toOld)
+	require.Equal(t, "acknowledged at offset 1", toNew)
+
+	_, toOld, toNew = split(3, 1)
+	require.Equal(t, toNew, toOld, "control: without a majority both acknowledge offset 1")
+}
+
+//line README.md:456
+func TestL12_TheMinorityCannotAcknowledgeAcksAll(t *testing.T) {
+	toOld, toNew, read := splitEngine("first-alive", stage.AcksAll)
+	require.Error(t, toOld.Err)
+	require.NoError(t, toNew.Err)
+	require.Equal(t, []string{"DTW-ATL", "LAX-SJC"}, read)
+
+	toOld, _, read = splitEngine("first-alive", stage.AcksLeader)
+	require.NoError(t, toOld.Err, "control: with acks=1 it acknowledges the write")
+	require.NotContains(t, read, "BOS-DCA", "control: and then loses it")
+}
+
+func cell10() {
+//line README.md:474
+	brokers, _, _ := split(3, 2)
+	brokers[0].Side = 0
+	checkHealth(brokers)
+	show(brokers)
+}
+
+//line README.md:474
+func TestWhatTheControllerWasFor(t *testing.T) { cell.Run(t, 10) }
+
+//line README.md:172
 func placeByHash(topic string, partition, replicas int, brokers []int) (ids []int) {
 	h := fnv.New32a()
 	h.Write([]byte(topic))
@@ -253,5 +351,15 @@ func placeByHash(topic string, partition, replicas int, brokers []int) (ids []in
 	return ids
 }
 
-//line README.md:339
+//line README.md:181
 func TestAnswer(t *testing.T) { require.NoError(t, grade.ReplicaPlacement(placeByHash)) }
+
+//line README.md:370
+func cellBodyChange1() {
+	brokers, toOld, toNew := split(4, 2)
+	fmt.Printf("BOS-DCA: %s\nLAX-SJC: %s\n", toOld, toNew)
+	show(brokers)
+}
+
+//line README.md:393
+func TestChange1(t *testing.T) { cell.Run(t, 11) }

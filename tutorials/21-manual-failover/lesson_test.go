@@ -4,57 +4,266 @@ package lesson
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 	"logbook/engine/cluster"
 	"logbook/engine/commitlog"
-	"logbook/engine/controller"
 	"logbook/engine/lab"
-	"logbook/engine/node"
 	"logbook/tutorials/grade"
+	"logbook/tutorials/plug"
 	"logbook/tutorials/weave/cell"
 )
 
 func TestMain(m *testing.M) {
 	cell.Main(m, []*cell.Cell{
-		{Number: 1, Body: cell01, Source: "README.md:51", Want: `routes 0 on brokers [1 2]
-routes 1 on brokers [2 3]
-routes 2 on brokers [3 1]
-node: flights/0: replica: offset 1 is stored on the leader but not on broker 3 (unreachable: cluster: broker 3 is down; start it); a failover may lose it
-lag of broker 3 while it is down: unknown
-lag of broker 3 after its restart: 1
-after CatchUp:
-broker 1  leader    0:DTW-ATL  1:ORD-LGA
-broker 2  follower  0:DTW-ATL  1:ORD-LGA
-broker 3  follower  0:DTW-ATL  1:ORD-LGA
+		{Number: 2, Body: cell02, Source: "README.md:89", Want: `ORD-LGA failed: not stored on brokers [3]
+SEA-SFO failed: not stored on brokers [3]
+  broker 1  leader    active=true   [DTW-ATL ORD-LGA SEA-SFO]
+  broker 2  follower  active=true   [DTW-ATL ORD-LGA SEA-SFO]
+  broker 3  follower  active=true   [DTW-ATL]
+JFK-MIA acknowledged at offset 3
+  broker 1  leader    active=true   [DTW-ATL ORD-LGA SEA-SFO JFK-MIA]
+  broker 2  follower  active=true   [DTW-ATL ORD-LGA SEA-SFO JFK-MIA]
+  broker 3  follower  active=true   [DTW-ATL ORD-LGA SEA-SFO JFK-MIA]`},
+		{Number: 3, Body: cell03, Source: "README.md:165", Want: `before the failover: failed: the leader is down
+after the failover: acknowledged at offset 1
+  broker 1  down      active=false  [DTW-ATL BOS-DCA]
+  broker 2  leader    active=true   [DTW-ATL LAX-SJC]
+  broker 3  follower  active=true   [DTW-ATL LAX-SJC]`},
+		{Number: 4, Body: cell04, Source: "README.md:232", Want: `  broker 1  leader    active=true   [DTW-ATL BOS-DCA]
+  broker 2  down      active=false  [DTW-ATL LAX-SJC]
+  broker 3  follower  active=true   [DTW-ATL LAX-SJC]`},
+		{Number: 5, Body: cell05, Source: "README.md:272", Want: "NOT STARTED: write commonPrefix"},
+		{Number: 6, Body: cell06, Source: "README.md:327", Want: `  broker 1  leader    active=true   [DTW-ATL LAX-SJC]
+  broker 2  down      active=false  [DTW-ATL LAX-SJC]
+  broker 3  follower  active=true   [DTW-ATL LAX-SJC]`},
+		{Number: 7, Body: cell07, Source: "README.md:394", Want: `lag of broker 1: 0
+CatchUp: node: flights/0: replica: the log of broker 1 diverges from leader 2 at offset 1: the batch digests differ; nothing was changed; run logbook recover
+broker 1  follower, not in sync  0:DTW-ATL  1:BOS-DCA
+broker 2  leader                 0:DTW-ATL  1:LAX-SJC
+broker 3  follower               0:DTW-ATL  1:LAX-SJC
 high watermark 2`},
-		{Number: 3, Body: cell03, Source: "README.md:145", Want: `broker 2 replaces broker 1 at offset 2; active replicas [2 3]
-a write without broker 1 succeeds: true
-controller: broker 2 still leads flights/0; failover only replaces a failed leader, so stop it first`},
-		{Number: 5, Body: cell05, Source: "README.md:232", Want: "NOT STARTED: write commonPrefix"},
-		{Number: 6, Body: cell06, Source: "README.md:280", Want: `catch up: node: flights/0: replica: the log of broker 1 diverges from leader 2 at offset 2: the batch digests differ; nothing was changed; run logbook recover
-recover:  <nil>
-broker 1  follower  0:DTW-ATL  1:ORD-LGA  2:LAX-SJC
-broker 2  leader    0:DTW-ATL  1:ORD-LGA  2:LAX-SJC
-broker 3  follower  0:DTW-ATL  1:ORD-LGA  2:LAX-SJC
-high watermark 3`},
-		{Number: 7, Body: cell07, Source: "README.md:325", Want: `broker 1: active true, leader false
-broker 2: active true, leader true
-broker 3: active true, leader false`},
+		{Number: 8, Body: cell08, Source: "README.md:434", Want: "NOT STARTED: write commonPrefix, then run this cell again"},
+		{Number: 9, Body: cell09, Source: "README.md:466", Want: `broker 1  follower  0:DTW-ATL  1:LAX-SJC
+broker 2  leader    0:DTW-ATL  1:LAX-SJC
+broker 3  follower  0:DTW-ATL  1:LAX-SJC
+high watermark 2`},
+		{Number: 11, Changes: 3, Fails: false, Body: cellBodyChange1, Source: "README.md:189", Want: "after the failover: failed: not stored on brokers [1]"},
+		{Number: 12, Changes: 8, Fails: false, Body: cellBodyChange2, Source: "README.md:446", Want: "broker 1 must truncate its log at offset 1"},
 	})
 }
 
-//line README.md:26
+//line README.md:16
+type Replica struct {
+	ID     int
+	Log    []string
+	Active bool
+	Down   bool
+}
+
+//line README.md:23
+type Cluster struct {
+	Replicas []*Replica
+	Leader   *Replica
+}
+
+//line README.md:28
+func (c *Cluster) Send(value string) (response string) {
+	if c.Leader.Down {
+		return "failed: the leader is down"
+	}
+
+	offset := len(c.Leader.Log)
+	var missing []int
+	for _, r := range c.Replicas {
+		if !r.Active {
+			continue
+		}
+		if r.Down || len(r.Log) != offset { // a record must get the same offset everywhere
+			missing = append(missing, r.ID)
+			continue
+		}
+		r.Log = append(r.Log, value)
+	}
+
+	if len(missing) > 0 {
+		return fmt.Sprint("failed: not stored on brokers ", missing)
+	}
+	return fmt.Sprint("acknowledged at offset ", offset)
+}
+
+//line README.md:52
+func (c *Cluster) Show() {
+	for _, r := range c.Replicas {
+		role := "follower"
+		if r.Down {
+			role = "down"
+		} else if r == c.Leader {
+			role = "leader"
+		}
+		fmt.Printf("  broker %d  %-8s  active=%-5v  %v\n", r.ID, role, r.Active, r.Log)
+	}
+}
+
+// newCluster returns three replicas that have stored DTW-ATL. Broker 1 leads.
+//
+//line README.md:64
+func newCluster() (c *Cluster, b1, b2, b3 *Replica) {
+	b1 = &Replica{ID: 1, Active: true}
+	b2 = &Replica{ID: 2, Active: true}
+	b3 = &Replica{ID: 3, Active: true}
+	c = &Cluster{Replicas: []*Replica{b1, b2, b3}, Leader: b1}
+	c.Send("DTW-ATL")
+	return c, b1, b2, b3
+}
+
+//line README.md:82
+func (c *Cluster) CatchUp(r *Replica) {
+	for len(r.Log) < len(c.Leader.Log) {
+		r.Log = append(r.Log, c.Leader.Log[len(r.Log)])
+	}
+}
+
+func cell02() {
+//line README.md:89
+	c, _, _, b3 := newCluster()
+	b3.Down = true
+	fmt.Println("ORD-LGA", c.Send("ORD-LGA"))
+	b3.Down = false
+	fmt.Println("SEA-SFO", c.Send("SEA-SFO"))
+	c.Show()
+
+	c.CatchUp(b3)
+	fmt.Println("JFK-MIA", c.Send("JFK-MIA"))
+	c.Show()
+}
+
+//line README.md:89
+func TestAFollowerRestarts(t *testing.T) { cell.Run(t, 2) }
+
+//line README.md:135
+func (c *Cluster) Failover() error {
+	if !c.Leader.Down {
+		return errors.New("the leader is still running")
+	}
+
+	var best *Replica
+	for _, r := range c.Replicas {
+		if r.Active && !r.Down && (best == nil || len(r.Log) > len(best.Log)) {
+			best = r
+		}
+	}
+	if best == nil {
+		return errors.New("no active replica is running")
+	}
+
+	c.Leader = best
+	for _, r := range c.Replicas {
+		r.Active = r.Active && !r.Down
+	}
+	return nil
+}
+
+//line README.md:157
+func leaderDies() (c *Cluster, old *Replica) {
+	c, old, _, _ = newCluster()
+	old.Log = append(old.Log, "BOS-DCA")
+	old.Down = true
+	return c, old
+}
+
+func cell03() {
+//line README.md:165
+	c, _ := leaderDies()
+	fmt.Println("before the failover:", c.Send("LAX-SJC"))
+	lab.Check(c.Failover())
+	fmt.Println("after the failover:", c.Send("LAX-SJC"))
+	c.Show()
+}
+
+//line README.md:165
+func TestTheLeaderDies(t *testing.T) { cell.Run(t, 3) }
+
+//line README.md:213
+func catchUpAndActivate(c *Cluster, r *Replica) {
+	c.CatchUp(r)
+	r.Active = true
+}
+
+//line README.md:218
+func oldLeaderReturns(rejoin func(*Cluster, *Replica)) *Cluster {
+	c, old := leaderDies()
+	lab.Check(c.Failover())
+	c.Send("LAX-SJC") // acknowledged at offset 1
+
+	old.Down = false
+	rejoin(c, old)
+
+	c.Leader.Down = true
+	lab.Check(c.Failover())
+	return c
+}
+
+func cell04() {
+//line README.md:232
+	oldLeaderReturns(catchUpAndActivate).Show()
+}
+
+//line README.md:232
+func TestTheOldLeaderReturns(t *testing.T) { cell.Run(t, 4) }
+
+// A commitlog.FrameDigest has these fields, among others:
+//
+//	BaseOffset int64  // of the batch's first record
+//	NextOffset int64  // the offset after its last record
+//	Hash       uint64
+//
+//line README.md:262
+func commonPrefix(a, b []commitlog.FrameDigest) int64 {
+	panic(lab.YourTurn("write commonPrefix"))
+}
+
+func cell05() {
+//line README.md:272
+	lab.Grade(func() error { return grade.CommonPrefix(commonPrefix) })
+}
+
+//line README.md:272
+func TestExerciseFindTheDivergence(t *testing.T) { cell.Run(t, 5) }
+
+//line README.md:315
+func (c *Cluster) Recover(r *Replica) {
+	same := 0
+	for same < min(len(r.Log), len(c.Leader.Log)) && r.Log[same] == c.Leader.Log[same] {
+		same++
+	}
+	r.Log = r.Log[:same]
+
+	c.CatchUp(r)
+	r.Active = slices.Equal(r.Log, c.Leader.Log) // verify the copy before relying on it
+}
+
+func cell06() {
+//line README.md:327
+	oldLeaderReturns((*Cluster).Recover).Show()
+}
+
+//line README.md:327
+func TestFixItCompareThenTruncate(t *testing.T) { cell.Run(t, 6) }
+
+//line README.md:358
 var ctx = context.Background()
 
-//line README.md:27
+//line README.md:359
 var flights = cluster.Partition{Topic: "flights", ID: 0}
 
 // open opens a cluster, and starts the given brokers.
 //
-//line README.md:29
+//line README.md:361
 func open(dir string, brokers ...cluster.BrokerID) *cluster.Cluster {
 	c := lab.Must(cluster.Open(dir, cluster.Options{Sequential: true}))
 	for _, id := range brokers {
@@ -63,210 +272,100 @@ func open(dir string, brokers ...cluster.BrokerID) *cluster.Cluster {
 	return c
 }
 
-//line README.md:38
+//line README.md:370
 func send(c *cluster.Cluster, value string) error {
 	_, err := c.Append(ctx, flights, lab.Values(value)...)
 	return err
 }
 
-//line README.md:43
-func lag(c *cluster.Cluster, id cluster.BrokerID) any {
-	if r := lab.Must(c.Status(flights)).Replicas[id-1]; r.HasLag {
-		return r.Lag
-	}
-	return "unknown"
-}
-
-func cell01() {
-//line README.md:51
-	c := open(lab.Fresh("21-manual-failover"), 1, 2, 3)
-	defer c.Close()
-	lab.Check(c.CreateTopic("routes", 3, 2))
-	for p := range 3 {
-		fmt.Println("routes", p, "on brokers", lab.Must(c.Assignment(cluster.Partition{Topic: "routes", ID: p})).Replicas)
-	}
-	lab.Check(c.CreateTopic("flights", 1, 3))
-	lab.Check(send(c, "DTW-ATL"))
-	lab.Check(c.Stop(3))
-	fmt.Println(send(c, "ORD-LGA"))
-	fmt.Println("lag of broker 3 while it is down:", lag(c, 3))
-	lab.Check(c.Start(3))
-	fmt.Println("lag of broker 3 after its restart:", lag(c, 3))
-	lab.Check(c.CatchUp(ctx, flights, 3))
-	fmt.Println("after CatchUp:")
-	lab.ShowReplicas(c, flights)
-}
-
-//line README.md:51
-func TestCatchUp(t *testing.T) { cell.Run(t, 1) }
-
-//line README.md:107
-func TestL21_ARecordIsCommittedOnlyWhenReplicated(t *testing.T) {
-	c := open(t.TempDir(), 1, 2, 3)
-	defer c.Close()
-	require.NoError(t, c.CreateTopic("flights", 1, 3))
-	require.NoError(t, c.Stop(2))
-	var incomplete *node.ReplicationError
-	require.ErrorAs(t, send(c, "DTW-ATL"), &incomplete)
-	require.Contains(t, incomplete.Failed, cluster.BrokerID(2))
-	s := lab.Must(c.Status(flights))
-	require.Equal(t, int64(1), s.Replicas[0].LogEndOffset)
-	require.False(t, s.Replicas[1].HasLag, "an unreachable replica has no lag")
-	require.Zero(t, s.HighWatermark, "consumers do not see it")
-	require.NoError(t, c.Start(2))
-	require.NoError(t, c.CatchUp(ctx, flights, 2))
-	require.EqualValues(t, 1, lab.Must(c.Status(flights)).HighWatermark, "control: replication commits it")
-}
-
-//line README.md:131
-func loseLeader() *cluster.Cluster {
-	dir := lab.Fresh("21-manual-failover")
+// diverge returns a cluster whose old leader has just returned with BOS-DCA.
+//
+//line README.md:375
+func diverge(dir string) *cluster.Cluster {
+	const partitions, replicationFactor = 1, 3
 	c := open(dir, 1, 2, 3)
-	lab.Check(c.CreateTopic("flights", 1, 3))
+	lab.Check(c.CreateTopic("flights", partitions, replicationFactor))
 	lab.Check(send(c, "DTW-ATL"))
-	lab.Check(send(c, "ORD-LGA"))
 	lab.Check(c.Stop(2))
 	lab.Check(c.Stop(3))
 	_ = send(c, "BOS-DCA") // fails, but stays in broker 1's log
 	lab.Check(c.Close())
-	return open(dir, 2, 3)
-}
 
-func cell03() {
-//line README.md:145
-	c := loseLeader()
-	defer c.Close()
-	f := lab.Must(c.Failover(ctx, flights))
-	fmt.Printf("broker %d replaces broker %d at offset %d; active replicas %v\n", f.New, f.Old, f.LogEndOffset, f.ISR)
-	fmt.Println("a write without broker 1 succeeds:", send(c, "LAX-SJC") == nil)
-	_, err := c.Failover(ctx, flights)
-	fmt.Println(err)
-}
-
-//line README.md:145
-func TestFailOver(t *testing.T) { cell.Run(t, 3) }
-
-//line README.md:177
-func TestL21_AReplicaThatIsNotInSyncNeverLeads(t *testing.T) {
-	c := open(t.TempDir(), 1, 2)
-	defer c.Close()
-	require.NoError(t, c.CreateTopic("flights", 1, 2))
-	require.NoError(t, c.Stop(1))
-	require.Equal(t, cluster.BrokerID(2), lab.Must(c.Failover(ctx, flights)).New)
-	require.NoError(t, send(c, "LAX-SJC"))
-	require.NoError(t, c.Stop(2))
-	require.NoError(t, c.Start(1))
-	_, err := c.Failover(ctx, flights)
-	var none *controller.NoEligibleReplicaError
-	require.ErrorAs(t, err, &none)
-	require.Equal(t, cluster.BrokerID(2), none.Leader, "the recorded leader stays")
-	require.NoError(t, c.Start(2))
-	require.NoError(t, c.Recover(ctx, flights, 1))
-	require.NoError(t, c.Stop(2))
-	require.EqualValues(t, 1, lab.Must(c.Failover(ctx, flights)).New, "control: back in the ISR, it is eligible")
-}
-
-//line README.md:196
-func TestL21_CandidatesThatDisagreeDoNotLead(t *testing.T) {
-	failover := func(logs map[int]string) error {
-		dir := t.TempDir()
-		c := open(dir, 1, 2, 3)
-		require.NoError(t, c.CreateTopic("flights", 1, 3))
-		require.NoError(t, c.Close())
-		for id, value := range logs {
-			log := lab.Must(commitlog.Open(fmt.Sprintf("%s/broker-%06d/topics/flights/partition-000000", dir, id), commitlog.Options{}))
-			flight := lab.Departures(0, 1)[0]
-			flight.Value = []byte(value)
-			lab.Must(log.Append(flight))
-			require.NoError(t, log.Close())
-		}
-		c = open(dir, 2, 3)
-		defer c.Close()
-		_, err := c.Failover(ctx, flights)
-		return err
-	}
-	require.ErrorContains(t, failover(map[int]string{2: "ORD-LGA", 3: "BOS-DCA"}), "at offset 0")
-	require.NoError(t, failover(map[int]string{2: "ORD-LGA", 3: "ORD-LGA"}), "control: identical logs")
-}
-
-// A commitlog.FrameDigest has the fields BaseOffset and NextOffset (int64), and Hash (uint64).
-//
-//line README.md:226
-func commonPrefix(a, b []commitlog.FrameDigest) int64 {
-	panic(lab.YourTurn("write commonPrefix"))
-}
-
-func cell05() {
-//line README.md:232
-	lab.Grade(func() error { return grade.CommonPrefix(commonPrefix) })
-}
-
-//line README.md:232
-func TestExerciseFindTheDivergence(t *testing.T) { cell.Run(t, 5) }
-
-//line README.md:271
-func diverge() *cluster.Cluster {
-	c := loseLeader()
+	c = open(dir, 2, 3)
 	lab.Must(c.Failover(ctx, flights))
 	lab.Check(send(c, "LAX-SJC"))
 	lab.Check(c.Start(1))
 	return c
 }
 
-func cell06() {
-//line README.md:280
-	c := diverge()
+func cell07() {
+//line README.md:394
+	c := diverge(lab.Fresh("21-manual-failover"))
 	defer c.Close()
-	fmt.Println("catch up:", c.CatchUp(ctx, flights, 1))
-	fmt.Println("recover: ", c.Recover(ctx, flights, 1))
+	fmt.Println("lag of broker 1:", lab.Must(c.Status(flights)).Replicas[0].Lag)
+	fmt.Println("CatchUp:", c.CatchUp(ctx, flights, 1))
 	lab.ShowReplicas(c, flights)
 }
 
-//line README.md:280
-func TestRecover(t *testing.T) { cell.Run(t, 6) }
+//line README.md:394
+func TestTheSameFailuresInTheEngine(t *testing.T) { cell.Run(t, 7) }
 
-//line README.md:315
-func restartAll() cluster.Status {
-	c := diverge()
+//line README.md:428
+func digests(c *cluster.Cluster, id cluster.BrokerID) []commitlog.FrameDigest {
+	const from, maxBatches = 0, 100
+	return lab.Must(lab.Must(c.Node(id)).FrameDigests(flights, from, maxBatches))
+}
+
+func cell08() {
+//line README.md:434
+	c := diverge(lab.Fresh("21-manual-failover"))
+	defer c.Close()
+	plug.Run(func() {
+		at := plug.Call("commonPrefix", func() int64 { return commonPrefix(digests(c, 1), digests(c, 2)) })
+		fmt.Println("broker 1 must truncate its log at offset", at)
+	})
+}
+
+//line README.md:434
+func TestTheSameFailuresInTheEngine2(t *testing.T) { cell.Run(t, 8) }
+
+func cell09() {
+//line README.md:466
+	dir := lab.Fresh("21-manual-failover")
+	c := diverge(dir)
 	lab.Check(c.Recover(ctx, flights, 1))
 	lab.Check(c.Close())
-	c = open(lab.Dir("21-manual-failover"), 1, 2, 3)
+
+	c = open(dir, 1, 2, 3)
 	defer c.Close()
-	return lab.Must(c.Status(flights))
+	lab.ShowReplicas(c, flights)
 }
 
-func cell07() {
-//line README.md:325
-	for _, r := range restartAll().Replicas {
-		fmt.Printf("broker %d: active %v, leader %v\n", r.Broker, r.InSync, r.Leader)
-	}
+//line README.md:466
+func TestTheSameFailuresInTheEngine3(t *testing.T) { cell.Run(t, 9) }
+
+//line README.md:507
+func TestL21_ComparingLogsKeepsAcknowledgedRecords(t *testing.T) {
+	c := oldLeaderReturns((*Cluster).Recover)
+	require.Equal(t, 1, c.Leader.ID)
+	require.Equal(t, []string{"DTW-ATL", "LAX-SJC"}, c.Leader.Log)
+
+	c = oldLeaderReturns(catchUpAndActivate)
+	require.NotContains(t, c.Leader.Log, "LAX-SJC", "control: without the comparison it is lost")
 }
 
-//line README.md:325
-func TestRecover2(t *testing.T) { cell.Run(t, 7) }
-
-//line README.md:346
-func TestL21_ARecoveredBrokerStaysAFollower(t *testing.T) {
-	replicas := restartAll().Replicas
-	require.True(t, replicas[0].InSync)
-	require.False(t, replicas[0].Leader)
-	require.True(t, replicas[1].Leader)
-}
-
-//line README.md:353
+//line README.md:516
 func TestL21_ARecoveredReplicaHasTheLeadersBytes(t *testing.T) {
-	c := diverge()
+	c := diverge(t.TempDir())
 	defer c.Close()
-	digests := func(id cluster.BrokerID) []commitlog.FrameDigest {
-		return lab.Must(lab.Must(c.Node(id)).FrameDigests(flights, 0, 100))
-	}
+
 	require.Error(t, c.CatchUp(ctx, flights, 1))
-	require.NotEqual(t, digests(2), digests(1), "control: without truncation the logs differ")
+	require.NotEqual(t, digests(c, 2), digests(c, 1), "control: without truncation the logs differ")
 	require.NoError(t, c.Recover(ctx, flights, 1))
-	require.Equal(t, digests(2), digests(1))
+	require.Equal(t, digests(c, 2), digests(c, 1))
 }
 
-//line README.md:250
+//line README.md:290
 func longestPrefix(a, b []commitlog.FrameDigest) int64 {
 	same := int64(0)
 	for i := range min(len(a), len(b)) {
@@ -278,5 +377,134 @@ func longestPrefix(a, b []commitlog.FrameDigest) int64 {
 	return same
 }
 
-//line README.md:261
+//line README.md:301
 func TestAnswer(t *testing.T) { require.NoError(t, grade.CommonPrefix(longestPrefix)) }
+
+//line README.md:23
+type ClusterChange1 struct {
+	Replicas []*Replica
+	Leader   *Replica
+}
+
+//line README.md:28
+func (c *ClusterChange1) Send(value string) (response string) {
+	if c.Leader.Down {
+		return "failed: the leader is down"
+	}
+
+	offset := len(c.Leader.Log)
+	var missing []int
+	for _, r := range c.Replicas {
+		if !r.Active {
+			continue
+		}
+		if r.Down || len(r.Log) != offset { // a record must get the same offset everywhere
+			missing = append(missing, r.ID)
+			continue
+		}
+		r.Log = append(r.Log, value)
+	}
+
+	if len(missing) > 0 {
+		return fmt.Sprint("failed: not stored on brokers ", missing)
+	}
+	return fmt.Sprint("acknowledged at offset ", offset)
+}
+
+//line README.md:52
+func (c *ClusterChange1) Show() {
+	for _, r := range c.Replicas {
+		role := "follower"
+		if r.Down {
+			role = "down"
+		} else if r == c.Leader {
+			role = "leader"
+		}
+		fmt.Printf("  broker %d  %-8s  active=%-5v  %v\n", r.ID, role, r.Active, r.Log)
+	}
+}
+
+//line README.md:65
+func newClusterChange1() (c *ClusterChange1, b1, b2, b3 *Replica) {
+	b1 = &Replica{ID: 1, Active: true}
+	b2 = &Replica{ID: 2, Active: true}
+	b3 = &Replica{ID: 3, Active: true}
+	c = &ClusterChange1{Replicas: []*Replica{b1, b2, b3}, Leader: b1}
+	c.Send("DTW-ATL")
+	return c, b1, b2, b3
+}
+
+//line README.md:82
+func (c *ClusterChange1) CatchUp(r *Replica) {
+	for len(r.Log) < len(c.Leader.Log) {
+		r.Log = append(r.Log, c.Leader.Log[len(r.Log)])
+	}
+}
+
+//line README.md:135
+func (c *ClusterChange1) Failover() error {
+	if !c.Leader.Down {
+		return errors.New("the leader is still running")
+	}
+
+	var best *Replica
+	for _, r := range c.Replicas {
+		if r.Active && !r.Down && (best == nil || len(r.Log) > len(best.Log)) {
+			best = r
+		}
+	}
+	if best == nil {
+		return errors.New("no active replica is running")
+	}
+
+	c.Leader = best
+	for _, r := range c.Replicas {
+		r.Active = true
+	}
+	return nil
+}
+
+//line README.md:157
+func leaderDiesChange1() (c *ClusterChange1, old *Replica) {
+	c, old, _, _ = newClusterChange1()
+	old.Log = append(old.Log, "BOS-DCA")
+	old.Down = true
+	return c, old
+}
+
+//line README.md:164
+func cellBodyChange1() {
+	c, _ := leaderDiesChange1()
+	fmt.Println("before the failover:", c.Send("LAX-SJC"))
+	lab.Check(c.Failover())
+	fmt.Println("after the failover:", c.Send("LAX-SJC"))
+	c.Show()
+}
+
+//line README.md:315
+func (c *ClusterChange1) Recover(r *Replica) {
+	same := 0
+	for same < min(len(r.Log), len(c.Leader.Log)) && r.Log[same] == c.Leader.Log[same] {
+		same++
+	}
+	r.Log = r.Log[:same]
+
+	c.CatchUp(r)
+	r.Active = slices.Equal(r.Log, c.Leader.Log) // verify the copy before relying on it
+}
+
+//line README.md:189
+func TestChange1(t *testing.T) { cell.Run(t, 11) }
+
+//line README.md:433
+func cellBodyChange2() {
+	c := diverge(lab.Fresh("21-manual-failover"))
+	defer c.Close()
+	plug.Run(func() {
+		at := plug.Call("longestPrefix", func() int64 { return longestPrefix(digests(c, 1), digests(c, 2)) })
+		fmt.Println("broker 1 must truncate its log at offset", at)
+	})
+}
+
+//line README.md:446
+func TestChange2(t *testing.T) { cell.Run(t, 12) }
