@@ -5,7 +5,6 @@ package lesson
 import (
 	"context"
 	"fmt"
-	"os/exec"
 	"slices"
 	"sync"
 	"syscall"
@@ -13,90 +12,149 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"logbook/engine/kafkatest"
 	"logbook/engine/lab"
+	"logbook/engine/record"
 	"logbook/tutorials/grade/kafkagrade"
-	"logbook/tutorials/plug"
-	"logbook/tutorials/rawkafka"
 	"logbook/tutorials/setup"
 	"logbook/tutorials/weave/cell"
 )
 
 func TestMain(m *testing.M) {
 	cell.Main(m, []*cell.Cell{
-		{Number: 1, Body: cell01, Source: "README.md:37", Want: `franz-go: 0 DTW delayed gate=B7
-kcat:     …`},
-		{Number: 2, Body: cell02, Source: "README.md:116", Want: "[ApiVersions Metadata InitProducerID Produce]"},
-		{Number: 3, Body: cell03, Source: "README.md:195", Want: `power failure      topic [a b c], error <nil>
-network partition  topic [a b c], error <nil>
-full disk          topic [a b c], error <nil>`},
-		{Number: 4, Body: cell04, Source: "README.md:227", Want: `with:    [a b c]
-without: […b b…]`},
-		{Number: 6, Body: cell06, Source: "README.md:302", Want: "worker 2 gets a"},
-		{Number: 8, Body: cell08, Source: "README.md:370", Want: `partitions of DTW: [1, 1, 1]
-TypeError: keys and values must be bytes, not str; encode text first
-partitions of two members: 1 and 1
-after one leaves: 2`},
-		{Number: 9, Body: cell09, Source: "README.md:435", Want: `offsetAt
-  NOT STARTED: write offsetAt, then run this cell again`},
-		{Number: 10, Body: cell10, Source: "README.md:500", Want: "NOT STARTED: write respond"},
-		{Number: 11, Changes: 2, Fails: false, Body: cellBodyChange1, Source: "README.md:132", Want: "[ApiVersions Metadata Produce]"},
-		{Number: 12, Changes: 6, Fails: false, Body: cellBodyChange2, Source: "README.md:318", Want: "worker 2 gets c"},
+		{Number: 2, Body: cell02, Source: "README.md:104", Want: `retries=0    acknowledged: false  topic [a]
+retries=100  acknowledged: true   topic [a b…]`},
+		{Number: 3, Body: cell03, Source: "README.md:141", Want: `retries=0    acknowledged: false  topic [a b]
+retries=100  acknowledged: true   topic [a b b]`},
+		{Number: 4, Body: cell04, Source: "README.md:199", Want: "[ApiVersions Metadata InitProducerID Produce]"},
+		{Number: 5, Body: cell05, Source: "README.md:251", Want: `power failure      topic [a b], error <nil>
+lost response      topic [a b], error <nil>
+network partition  topic [a b], error <nil>
+full disk          topic [a b], error <nil>`},
+		{Number: 7, Body: cell07, Source: "README.md:337", Want: "NOT STARTED: write respond"},
 	})
 }
 
-//line README.md:24
+//line README.md:27
 var ctx = context.Background()
+
+//line README.md:29
+func sendOnce(address, value string) error {
+	encoding := record.Encoding{Timestamp: time.Now()}
+	batch := lab.Must(record.V2.AppendFrames(nil, lab.Values(value), encoding))
+	request := kmsg.NewPtrProduceRequest()
+	request.Acks = -1 // all
+	request.Topics = []kmsg.ProduceRequestTopic{{
+		Topic:      "flights",
+		Partitions: []kmsg.ProduceRequestTopicPartition{{Records: batch}},
+	}}
+
+	client := lab.Must(kgo.NewClient(kgo.SeedBrokers(address)))
+	defer client.Close()
+	response, err := request.RequestWith(ctx, client.SeedBrokers()[0]) // to that address, once
+	if err != nil {
+		return err
+	}
+	return kerr.ErrorForCode(response.Topics[0].Partitions[0].ErrorCode)
+}
+
+// findLeader stands for a Metadata request. It waits while the partition has no leader.
+//
+//line README.md:48
+func findLeader(c *kafkatest.Cluster) int {
+	for {
+		if leader := c.Leader("flights", 0); leader != 0 {
+			return leader
+		}
+		time.Sleep(10 * time.Millisecond)
+	}
+}
+
+//line README.md:58
+func send(c *kafkatest.Cluster, leader int, value string, retries int) error {
+	for attempt := 0; ; attempt++ {
+		err := sendOnce(c.Addrs()[leader-1], value)
+		if err == nil || attempt == retries {
+			return err
+		}
+		time.Sleep(100 * time.Millisecond)
+		leader = findLeader(c)
+	}
+}
+
+//line README.md:82
+type fault func(c *kafkatest.Cluster, leader int)
+
+//line README.md:84
+func powerFailure(c *kafkatest.Cluster, leader int) { c.Crash(leader) }
+
+//line README.md:86
+func start(t testing.TB, brokers int) *kafkatest.Cluster {
+	partitions := map[string]int{"flights": 1}
+	return kafkatest.Start(t, kafkatest.Options{Brokers: brokers, Topics: partitions})
+}
+
+//line README.md:91
+func trySmallProducer(brokers int, inject fault, retries int) {
+	setup.WithTB(func(t testing.TB) {
+		c := start(t, brokers)
+		c.Produce("flights", "a")
+		leader := findLeader(c)
+
+		inject(c, leader)
+		err := send(c, leader, "b", retries)
+		fmt.Printf("retries=%-3d  acknowledged: %-5v  topic %v\n", retries, err == nil, c.Values("flights"))
+	})
+}
+
+func cell02() {
+//line README.md:104
+	trySmallProducer(3, powerFailure, 0)
+	trySmallProducer(3, powerFailure, 100)
+}
+
+//line README.md:104
+func TestTheLeaderLosesPower(t *testing.T) { cell.Run(t, 2) }
+
+//line README.md:136
+func lostResponse(c *kafkatest.Cluster, _ int) {
+	c.DropResponses(kafkatest.Requests{Type: "Produce"}) // only the next one
+}
+
+func cell03() {
+//line README.md:141
+	trySmallProducer(1, lostResponse, 0)
+	trySmallProducer(1, lostResponse, 100)
+}
+
+//line README.md:141
+func TestTheResponseIsLost(t *testing.T) { cell.Run(t, 3) }
 
 // connect returns a client that produces to the topic flights.
 //
-//line README.md:26
+//line README.md:173
 func connect(bootstrap []string, opts ...kgo.Opt) *kgo.Client {
 	return lab.Must(kgo.NewClient(append(opts,
-		kgo.SeedBrokers(bootstrap...), kgo.DefaultProduceTopic("flights"),
-		kgo.AllowAutoTopicCreation(), kgo.UnknownTopicRetries(-1),
+		kgo.SeedBrokers(bootstrap...),
+		kgo.DefaultProduceTopic("flights"),
 		kgo.MetadataMinAge(50*time.Millisecond), // look for a new leader without delay
-		kgo.AlwaysRetryEOF(),                    // even if a broker dies before its first response
+		kgo.UnknownTopicRetries(-1),             // retry if a broker does not know the topic yet
+		kgo.AlwaysRetryEOF(),                    // or if it dies before its first response
 	)...))
 }
 
-func cell01() {
-//line README.md:37
-	lab.StartBroker("15-real-clients")
-	defer lab.StopBroker("15-real-clients")
-	address := lab.KafkaBroker("15-real-clients")
-	producer := connect([]string{address})
-	defer producer.Close()
-	flight := kgo.KeyStringRecord("DTW", "delayed")
-	flight.Headers = []kgo.RecordHeader{{Key: "gate", Value: []byte("B7")}}
-	lab.Check(producer.ProduceSync(ctx, flight).FirstErr())
-
-	member := connect([]string{address}, kgo.ConsumerGroup("dashboards"), kgo.ConsumeTopics("flights"))
-	defer member.Close()
-	r := member.PollFetches(ctx).Records()[0]
-	fmt.Printf("franz-go: %d %s %s %s=%s\n", r.Offset, r.Key, r.Value, r.Headers[0].Key, r.Headers[0].Value)
-
-	if _, err := exec.LookPath("kcat"); err != nil {
-		fmt.Println("kcat:     skipped; install kcat to read the record with a second client")
-		return
-	}
-	fmt.Println("kcat:    ", setup.Command("", "kcat", "-b", address, "-C", "-t", "flights", "-c", "1", "-f", "%o %k %s %h"))
-}
-
-//line README.md:37
-func TestTwoClientsOneProtocol(t *testing.T) { cell.Run(t, 1) }
-
 // requestLog notes each type of request the first time that a client gets a response to it.
 //
-//line README.md:93
+//line README.md:184
 type requestLog struct {
 	sync.Mutex
 	types []string
 }
 
-//line README.md:99
+//line README.md:190
 func (l *requestLog) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
 	l.Lock()
 	defer l.Unlock()
@@ -105,30 +163,21 @@ func (l *requestLog) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, _ t
 	}
 }
 
-//line README.md:107
-func requestsToProduce(t testing.TB, opts ...kgo.Opt) []string {
-	c, log := kafkatest.Start(t, kafkatest.Options{Topics: map[string]int{"flights": 1}}), &requestLog{}
-	producer := connect(c.Addrs(), append(opts, kgo.WithHooks(log), kgo.DisableClientMetrics())...)
-	lab.Check(producer.ProduceSync(ctx, kgo.StringRecord("a")).FirstErr())
-	producer.Close()
-	return log.types
+func cell04() {
+//line README.md:199
+	setup.WithTB(func(t testing.TB) {
+		log := &requestLog{}
+		producer := connect(start(t, 1).Addrs(), kgo.WithHooks(log), kgo.DisableClientMetrics())
+		lab.Check(producer.ProduceSync(ctx, kgo.StringRecord("a")).FirstErr())
+		producer.Close()
+		fmt.Println(log.types)
+	})
 }
 
-func cell02() {
-//line README.md:116
-	setup.WithTB(func(t testing.TB) { fmt.Println(requestsToProduce(t)) })
-}
+//line README.md:199
+func TestFixItLetTheBrokerRecognizeARetry(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:116
-func TestWhatAClientSends(t *testing.T) { cell.Run(t, 2) }
-
-//line README.md:158
-type fault func(c *kafkatest.Cluster, leader int)
-
-//line README.md:160
-func powerFailure(c *kafkatest.Cluster, leader int) { c.Crash(leader) }
-
-//line README.md:162
+//line README.md:224
 func networkPartition(c *kafkatest.Cluster, leader int) {
 	for other := 1; other <= 3; other++ {
 		if other != leader {
@@ -137,37 +186,31 @@ func networkPartition(c *kafkatest.Cluster, leader int) {
 	}
 }
 
-//line README.md:170
+//line README.md:232
 func fullDisk(c *kafkatest.Cluster, leader int) {
 	c.FailDisk(leader, syscall.ENOSPC)
 	time.AfterFunc(time.Second, func() { c.FailDisk(leader, nil) })
 }
 
-// produceThrough returns the topic's contents, and the error that the producer reported.
+// produceThrough produces a, injects a fault, and produces b. It returns the topic's contents.
 //
-//line README.md:175
+//line README.md:237
 func produceThrough(t testing.TB, inject fault, opts ...kgo.Opt) ([]string, error) {
-	c := kafkatest.Start(t, kafkatest.Options{Brokers: 3, Topics: map[string]int{"flights": 1}})
+	c := start(t, 3)
 	producer := connect(c.Addrs(), append(opts, kgo.ProduceRequestTimeout(2*time.Second))...)
 	defer producer.Close()
 	lab.Check(producer.ProduceSync(ctx, kgo.StringRecord("a")).FirstErr())
-	leader := c.Leader("flights", 0)
-	for ; leader == 0; leader = c.Leader("flights", 0) {
-		time.Sleep(10 * time.Millisecond) // an election is in progress
-	}
-	inject(c, leader)
+
+	inject(c, findLeader(c))
 	err := producer.ProduceSync(ctx, kgo.StringRecord("b")).FirstErr()
-	if err == nil {
-		err = producer.ProduceSync(ctx, kgo.StringRecord("c")).FirstErr()
-	}
 	c.Heal()
 	return c.Values("flights"), err
 }
 
-func cell03() {
-//line README.md:195
-	names := []string{"power failure", "network partition", "full disk"}
-	for i, inject := range []fault{powerFailure, networkPartition, fullDisk} {
+func cell05() {
+//line README.md:251
+	names := []string{"power failure", "lost response", "network partition", "full disk"}
+	for i, inject := range []fault{powerFailure, lostResponse, networkPartition, fullDisk} {
 		setup.WithTB(func(t testing.TB) {
 			values, err := produceThrough(t, inject)
 			fmt.Printf("%-18s topic %v, error %v\n", names[i], values, err)
@@ -175,164 +218,31 @@ func cell03() {
 	}
 }
 
-//line README.md:195
-func TestBreakingTheCluster(t *testing.T) { cell.Run(t, 3) }
+//line README.md:251
+func TestFixItLetTheBrokerRecognizeARetry2(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:224
-func lostResponse(c *kafkatest.Cluster, _ int) { c.DropResponses(kafkatest.Requests{Type: "Produce"}) }
-
-func cell04() {
-//line README.md:227
-	setup.WithTB(func(t testing.TB) {
-		fmt.Println("with:   ", lab.Must(produceThrough(t, lostResponse)))
-		fmt.Println("without:", lab.Must(produceThrough(t, lostResponse, kgo.DisableIdempotentWrite())))
-	})
-}
-
-//line README.md:227
-func TestThePriceOfARetry(t *testing.T) { cell.Run(t, 4) }
-
-//line README.md:261
+//line README.md:283
 func TestL15_IdempotenceMakesRetriesSafe(t *testing.T) {
-	require.Equal(t, []string{"a", "b", "c"}, lab.Must(produceThrough(t, lostResponse)))
+	require.Equal(t, []string{"a", "b"}, lab.Must(produceThrough(t, lostResponse)))
+
 	plain := lab.Must(produceThrough(t, lostResponse, kgo.DisableIdempotentWrite()))
 	require.Contains(t, fmt.Sprint(plain), "b b", "control: without idempotence the retry is a duplicate")
 }
 
-//line README.md:276
-func nextJob(t testing.TB, verdict kgo.AckStatus) string {
-	c := kafkatest.Start(t, kafkatest.Options{Topics: map[string]int{"flights": 1}})
-	c.Produce("flights", "a", "b")
-
-	// A new share group starts at the end of the log, unless it is configured otherwise.
-	admin := connect(c.Addrs())
-	defer admin.Close()
-	lab.Must(admin.Request(ctx, &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
-		ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: "workers",
-		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "share.auto.offset.reset", Value: kmsg.StringPtr("earliest")}},
-	}}}))
-
-	first := connect(c.Addrs(), kgo.ShareGroup("workers"), kgo.ConsumeTopics("flights"))
-	jobs := first.PollFetches(ctx).Records()
-	jobs[0].Ack(verdict)
-	jobs[1].Ack(kgo.AckAccept)
-	lab.Check(first.FlushAcks(ctx))
-	first.Close()
-
-	c.Produce("flights", "c")
-	second := connect(c.Addrs(), kgo.ShareGroup("workers"), kgo.ConsumeTopics("flights"))
-	defer second.Close()
-	return string(second.PollFetches(ctx).Records()[0].Value)
-}
-
-func cell06() {
-//line README.md:302
-	setup.WithTB(func(t testing.TB) { fmt.Println("worker 2 gets", nextJob(t, kgo.AckRelease)) })
-}
-
-//line README.md:302
-func TestAQueueOnTopOfALog(t *testing.T) { cell.Run(t, 6) }
-
-//line README.md:338
-func TestL15_AReleasedRecordIsRedelivered(t *testing.T) {
-	require.Equal(t, "a", nextJob(t, kgo.AckRelease))
-	require.Equal(t, "c", nextJob(t, kgo.AckAccept), "control: an accepted record is not delivered again")
-}
-
-func cell08() {
-//line README.md:370
-	lab.StartBroker("15-real-clients")
-	defer lab.StopBroker("15-real-clients")
-	lab.Python(fmt.Sprintf("broker = %q", lab.Broker("15-real-clients")) + `
-import time
-from logbook_client import GroupConsumer, Producer
-
-with Producer(broker) as producer:
-    producer.client.create_topic("gates", partitions=2)
-    print("partitions of DTW:", [producer.send("gates", b"B7", key=b"DTW", partition=-1).partition for _ in range(3)])
-    try:
-        producer.send("gates", "B7")
-    except TypeError as error:
-        print("TypeError:", error)
-
-with GroupConsumer(broker, "screens", "gates", session_timeout=6) as first:
-    with GroupConsumer(broker, "screens", "gates") as second:
-        while first.generation != second.generation:
-            time.sleep(0.05)
-        print("partitions of two members:", len(first.assignment), "and", len(second.assignment))
-        generation = first.generation
-    while first.generation <= generation:
-        time.sleep(0.05)
-    print("after one leaves:", len(first.assignment))
-`)
-}
-
-//line README.md:370
-func TestAClientInPython(t *testing.T) { cell.Run(t, 8) }
-
-//line README.md:420
-func newRequest(apiKey, version int16) *rawkafka.Message {
-	m := &rawkafka.Message{}
-	m.Put("length", int32(0)) // Send fills this in
-	m.Put("api_key", apiKey)
-	m.Put("api_version", version)
-	m.Put("correlation_id", int32(7)) // any number; a real client counts up
-	m.Put("client_id", "me")
-	return m
-}
-
-//line README.md:430
-func offsetAt(leader, topic string, timestamp int64) int64 {
-	panic(lab.YourTurn("write offsetAt"))
-}
-
-func cell09() {
-//line README.md:435
-	lab.StartBroker("15-real-clients")
-	defer lab.StopBroker("15-real-clients")
-	plug.ListOffsets(offsetAt, lab.KafkaBroker("15-real-clients"))
-}
-
-//line README.md:435
-func TestExerciseARequestOfYourOwn(t *testing.T) { cell.Run(t, 9) }
-
-//line README.md:495
+//line README.md:332
 func respond(key, version int16, correlationID, port int32) lab.Message {
 	panic(lab.YourTurn("write respond"))
 }
 
-func cell10() {
-//line README.md:500
+func cell07() {
+//line README.md:337
 	lab.Grade(func() error { return kafkagrade.Handshake(respond) })
 }
 
-//line README.md:500
-func TestExerciseBeABroker(t *testing.T) { cell.Run(t, 10) }
+//line README.md:337
+func TestExerciseBeABroker(t *testing.T) { cell.Run(t, 7) }
 
-//line README.md:456
-func offsetAtAnswer(leader, topic string, timestamp int64) int64 {
-	m := newRequest(2, 1)
-	m.Put("replica_id", int32(-1))
-	m.Put("topic_count", int32(1))
-	m.Put("topic", topic)
-	m.Put("partition_count", int32(1))
-	m.Put("partition", int32(0))
-	m.Put("timestamp", timestamp)
-
-	r := rawkafka.Send(leader, m)
-	if err := r.PartitionError(); err != "NONE" {
-		panic(err)
-	}
-	r.Int64("timestamp")
-	return r.Int64("offset")
-}
-
-//line README.md:473
-func TestListOffsetsAnswer(t *testing.T) {
-	require.True(t, plug.ListOffsets(offsetAtAnswer, kafkatest.Start(t, kafkatest.Options{}).Addrs()[0]).OK())
-}
-
-//line README.md:525
+//line README.md:362
 func respondAnswer(key, version int16, correlationID, port int32) lab.Message {
 	m := lab.Message{}.Int32(correlationID)
 	switch {
@@ -353,21 +263,5 @@ func respondAnswer(key, version int16, correlationID, port int32) lab.Message {
 	return nil
 }
 
-//line README.md:545
+//line README.md:382
 func TestAnswer(t *testing.T) { require.NoError(t, kafkagrade.Handshake(respondAnswer)) }
-
-//line README.md:115
-func cellBodyChange1() {
-	setup.WithTB(func(t testing.TB) { fmt.Println(requestsToProduce(t, kgo.DisableIdempotentWrite())) })
-}
-
-//line README.md:132
-func TestChange1(t *testing.T) { cell.Run(t, 11) }
-
-//line README.md:301
-func cellBodyChange2() {
-	setup.WithTB(func(t testing.TB) { fmt.Println("worker 2 gets", nextJob(t, kgo.AckReject)) })
-}
-
-//line README.md:318
-func TestChange2(t *testing.T) { cell.Run(t, 12) }

@@ -9,62 +9,44 @@ import (
 	"os"
 	"sort"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
-	"logbook/engine"
 	"logbook/engine/foreign"
 	"logbook/engine/lab"
 	"logbook/engine/mirror"
 	"logbook/engine/opener"
 	"logbook/engine/record"
 	"logbook/engine/stream"
-	"logbook/engine/topic"
-	"logbook/engine/vfs"
 	"logbook/tutorials/grade"
+	"logbook/tutorials/plug"
 	"logbook/tutorials/setup"
 	"logbook/tutorials/weave/cell"
 )
 
 func TestMain(m *testing.M) {
 	cell.Main(m, []*cell.Cell{
-		{Number: 2, Body: cell02, Source: "README.md:59", Want: `source: processed up to flight 799, at offset 799
-copied 1700 records; committed offset 800 became 500
-target: resumes with flight 800, at offset 500`},
-		{Number: 4, Body: cell04, Source: "README.md:133", Want: "the target had 1700 records, and now has 1702"},
-		{Number: 6, Body: cell06, Source: "README.md:170", Want: "NOT STARTED: write translate"},
-		{Number: 7, Body: cell07, Source: "README.md:249", Want: `offset  0: 10 records
-offset 10: marker, commit=true
-offset 11: 10 records
-offset 21: marker, commit=false
-offset 22: 10 records
-offset 32: marker, commit=true
-imported 20 records, at offsets 0 to 19`},
-		{Number: 8, Body: cell08, Source: "README.md:312", Want: `with offsets:    LAS to PHX
-without offsets: DTW to LAS
-last byte missing: …log.bin is corrupt at position 102…
-0000  00 00 00 1e                                      record_length   30
-0004  00 00 00 00 00 00 00 00                          offset          0
-000c  0d 93 a7 c7 a6 4e 28 00                          timestamp_ns    2001-01-01T00:47:00Z
-0014  00 00 00 0a                                      payload_length  10
-0018  44 54 57 20 74 6f 20 4c 41 53                    payload         "DTW to LAS"`},
-		{Number: 9, Body: cell09, Source: "README.md:366", Want: `imported topic: partition 2
-new topic with murmur2: partition 1`},
+		{Number: 2, Body: cell02, Source: "README.md:97", Want: "the program resumes with flight 1100, at offset 800"},
+		{Number: 3, Body: cell03, Source: "README.md:137", Want: `source offsets: [0 1 2 3 4 5 6 7 8 9 22 23 24 25 26 27 28 29 30 31]
+target offsets: 0 to 19
+25 becomes 25`},
+		{Number: 4, Body: cell04, Source: "README.md:168", Want: "NOT STARTED: write translate"},
+		{Number: 5, Body: cell05, Source: "README.md:203", Want: "NOT STARTED: write translate, then run this cell again"},
+		{Number: 7, Body: cell07, Source: "README.md:283", Want: `copied 1700 records; committed offset 800 became 500
+copied 2 records; committed offset 900 became 600
+the program resumes with flight 900`},
+		{Number: 9, Changes: 5, Fails: false, Body: cellBodyChange1, Source: "README.md:210", Want: "the program resumes with flight 800, at offset 500"},
 	})
 }
 
-//line README.md:26
-var kafkaAddress = os.Getenv("LOGBOOK_TEST_KAFKA")
-
-//line README.md:28
+//line README.md:24
 var ctx = context.Background()
 
-//line README.md:29
+//line README.md:25
 var name = "lesson-19-" + rand.Text()
 
 // process consumes n flights, commits, and returns them.
 //
-//line README.md:31
+//line README.md:27
 func process(log *opener.Log, n int) (flights []stream.Delivered) {
 	member := lab.Must(log.JoinGroup(ctx, name, stream.MemberOptions{Topics: []string{name}}))
 	defer member.Close()
@@ -75,232 +57,201 @@ func process(log *opener.Log, n int) (flights []stream.Delivered) {
 	return flights
 }
 
-// openEmbedded returns a log of 2,000 flights, the first 300 of which have been deleted.
+// openSource returns a log with flights 300 to 1999, whose group has committed offset 800.
 //
-//line README.md:42
-func openEmbedded() *opener.Log {
-	log := lab.Must(opener.Open(lab.Fresh("19-embedded")))
+//line README.md:38
+func openSource() *opener.Log {
 	var values []string
 	for i := range 2000 {
 		values = append(values, fmt.Sprint("flight ", i))
 	}
-	lab.Must(lab.Must(log.CreateTopic(ctx, name, 1, nil)).AppendTo(ctx, 0, lab.Values(values...)...))
+
+	log := lab.Must(opener.Open(lab.Fresh("19-source")))
+	flights := lab.Must(log.CreateTopic(ctx, name, 1, nil))
+	lab.Must(flights.AppendTo(ctx, 0, lab.Values(values...)...))
 	lab.Must(log.DeleteRecords(ctx, name, 0, 300))
+	process(log, 500)
 	return log
 }
 
-func cell02() {
-//line README.md:59
-	source := openEmbedded()
-	defer source.Close()
-	last := process(source, 500)[499]
-	fmt.Printf("source: processed up to %s, at offset %d\n", last.Value, last.Offset)
+// A Rule returns the offset to commit in the target. source has the offsets of the copied records.
+//
+//line README.md:63
+type Rule func(source []int64, committed int64) int64
 
+//line README.md:66
+func sameNumber(source []int64, committed int64) int64 { return committed }
+
+// readFrom returns the records of partition 0 from an offset on, and their offsets.
+//
+//line README.md:68
+func readFrom(log *opener.Log, topic string, start int64) (records []record.Record, offsets []int64) {
+	for r, err := range lab.Must(log.Topic(ctx, topic)).Records(ctx, 0, start) {
+		lab.Check(err)
+		records = append(records, r)
+		offsets = append(offsets, r.Offset)
+	}
+	return records, offsets
+}
+
+// migrate returns the first record that the program gets from the target.
+//
+//line README.md:78
+func migrate(rule Rule) string {
+	source := openSource()
+	defer source.Close()
+	target := lab.Must(opener.Open(lab.Fresh("19-target")))
+	defer target.Close()
+
+	records, offsets := readFrom(source, name, 300)
+	flights := lab.Must(target.CreateTopic(ctx, name, 1, nil))
+	lab.Must(flights.AppendTo(ctx, 0, records...))
+
+	committed := map[stream.Partition]int64{{Topic: name}: rule(offsets, 800)}
+	lab.Check(target.SetOffsets(ctx, name, committed))
+
+	next := process(target, 1)[0]
+	return fmt.Sprintf("%s, at offset %d", next.Value, next.Offset)
+}
+
+func cell02() {
+//line README.md:97
+	fmt.Println("the program resumes with", migrate(sameNumber))
+}
+
+//line README.md:97
+func TestCopyEverything(t *testing.T) { cell.Run(t, 2) }
+
+//line README.md:127
+func subtractStart(source []int64, committed int64) int64 { return committed - source[0] }
+
+//line README.md:129
+func kafkaOffsets() []int64 {
+	source := lab.Must(opener.OpenForeign(foreign.Kafka, setup.KafkaData("19-kafka"), foreign.Options{}))
+	defer source.Close()
+	_, offsets := readFrom(source, "files-transactions", 0)
+	return offsets
+}
+
+func cell03() {
+//line README.md:137
+	offsets := kafkaOffsets()
+	fmt.Println("source offsets:", offsets)
+	fmt.Println("target offsets: 0 to", len(offsets)-1)
+	fmt.Println("25 becomes", subtractStart(offsets, 25))
+}
+
+//line README.md:137
+func TestSubtractTheStart(t *testing.T) { cell.Run(t, 3) }
+
+//line README.md:163
+func translate(source []int64, committed int64) int64 {
+	panic(lab.YourTurn("write translate"))
+}
+
+func cell04() {
+//line README.md:168
+	lab.Grade(func() error { return grade.Translation(translate) })
+}
+
+//line README.md:168
+func TestExerciseTranslateAnOffset(t *testing.T) { cell.Run(t, 4) }
+
+func cell05() {
+//line README.md:203
+	plug.Run(func() { fmt.Println("the program resumes with", migrate(translate)) })
+}
+
+//line README.md:203
+func TestExerciseTranslateAnOffset2(t *testing.T) { cell.Run(t, 5) }
+
+//line README.md:233
+func countRead(source []int64, committed int64) (read int64) {
+	for _, offset := range source {
+		if offset < committed {
+			read++
+		}
+	}
+	return read
+}
+
+//line README.md:244
+func TestL19_CountingFindsTheSameRecord(t *testing.T) {
+	require.Equal(t, "flight 800, at offset 500", migrate(countRead))
+	require.Equal(t, "flight 1100, at offset 800", migrate(sameNumber), "control: 300 are skipped")
+
+	offsets := kafkaOffsets()
+	require.EqualValues(t, 25, offsets[countRead(offsets, 25)])
+	require.Greater(t, subtractStart(offsets, 25), int64(len(offsets)), "control: it is beyond the end")
+}
+
+//line README.md:269
+var kafkaAddress = os.Getenv("LOGBOOK_TEST_KAFKA")
+
+//line README.md:271
+func copyTwice(source, target *opener.Log) []mirror.Report {
+	first := lab.Must(mirror.Copy(ctx, source.Client, target.Client, mirror.Options{}))
+
+	flights := lab.Must(source.Topic(ctx, name))
+	lab.Must(flights.AppendTo(ctx, 0, lab.Values("flight 2000", "flight 2001")...))
+	process(source, 100)
+
+	second := lab.Must(mirror.Copy(ctx, source.Client, target.Client, mirror.Options{}))
+	return []mirror.Report{first, second}
+}
+
+func cell07() {
+//line README.md:283
 	if kafkaAddress == "" {
 		lab.StartBroker("19-migration")
 		defer lab.StopBroker("19-migration")
 		kafkaAddress = lab.KafkaBroker("19-migration")
 	}
+	source := openSource()
+	defer source.Close()
 	target := lab.Must(opener.Open("kafka://" + kafkaAddress))
 	defer target.Close()
-	report := lab.Must(mirror.Copy(ctx, source.Client, target.Client, mirror.Options{}))
-	fmt.Printf("copied %d records; committed offset %d became %d\n", report.Partitions[0].Records, report.Offsets[0].From, report.Offsets[0].To)
 
-	next := process(target, 1)[0]
-	fmt.Printf("target: resumes with %s, at offset %d\n", next.Value, next.Offset)
+	for _, report := range copyTwice(source, target) {
+		copied := report.Partitions[0].Records - report.Partitions[0].Before
+		offset := report.Offsets[0]
+		fmt.Printf("copied %d records; committed offset %d became %d\n", copied, offset.From, offset.To)
+	}
+	fmt.Printf("the program resumes with %s\n", process(target, 1)[0].Value)
+
 	lab.Check(target.DeleteGroup(ctx, name))
 	lab.Check(target.DeleteTopic(ctx, name))
 }
 
-//line README.md:59
-func TestTheSameCodeOnAnyLog(t *testing.T) { cell.Run(t, 2) }
+//line README.md:283
+func TestTheRealMove(t *testing.T) { cell.Run(t, 7) }
 
-//line README.md:102
-func TestL19_CommittedOffsetsAreTranslated(t *testing.T) {
-	source, target := openEmbedded(), lab.Must(opener.Open(t.TempDir()))
-	defer source.Close()
-	defer target.Close()
-	process(source, 500)
-	lab.Must(mirror.Copy(ctx, source.Client, target.Client, mirror.Options{}))
-	require.Equal(t, "flight 800", string(process(target, 1)[0].Value))
-
-	require.NoError(t, target.SetOffsets(ctx, name, map[stream.Partition]int64{{Topic: name}: 800}))
-	require.Equal(t, "flight 1100", string(process(target, 1)[0].Value), "control: without translation 300 flights are skipped")
-}
-
-//line README.md:122
-func copyTwice() (second mirror.Partition, source, target []mirror.Digest) {
-	from, to := openEmbedded(), lab.Must(opener.Open(lab.Fresh("19-target")))
-	defer from.Close()
-	defer to.Close()
-	lab.Must(mirror.Copy(ctx, from.Client, to.Client, mirror.Options{}))
-	lab.Must(lab.Must(from.Topic(ctx, name)).AppendTo(ctx, 0, lab.Values("flight 2000", "flight 2001")...))
-	report := lab.Must(mirror.Copy(ctx, from.Client, to.Client, mirror.Options{}))
-	return report.Partitions[0], lab.Must(mirror.Digests(ctx, from.Client)), lab.Must(mirror.Digests(ctx, to.Client))
-}
-
-func cell04() {
-//line README.md:133
-	second, _, _ := copyTwice()
-	fmt.Printf("the target had %d records, and now has %d\n", second.Before, second.Records)
-}
-
-//line README.md:133
-func TestRunningTheCopyAgain(t *testing.T) { cell.Run(t, 4) }
-
-//line README.md:151
+//line README.md:320
 func TestL19_ASecondCopyResumes(t *testing.T) {
-	second, source, target := copyTwice()
-	require.EqualValues(t, 1700, second.Before)
-	require.Equal(t, source, target, "the same records, in the same order")
-}
-
-//line README.md:165
-func translate(source []int64, committed int64) int64 {
-	panic(lab.YourTurn("write translate"))
-}
-
-func cell06() {
-//line README.md:170
-	lab.Grade(func() error { return grade.Translation(translate) })
-}
-
-//line README.md:170
-func TestExerciseTranslateAnOffset(t *testing.T) { cell.Run(t, 6) }
-
-// importDir copies another system's directory into a new engine, as logbook import does.
-//
-//line README.md:216
-func importDir(kind foreign.Kind, dir string, opt foreign.Options, topics ...string) (*engine.Engine, error) {
-	source, err := opener.OpenForeign(kind, dir, opt)
-	if err != nil {
-		return nil, err
-	}
+	source := openSource()
 	defer source.Close()
-	target := lab.Must(engine.Open("data", engine.Options{FS: vfs.NewMem()}))
-	_, err = mirror.Copy(ctx, source.Client, target.Client, mirror.Options{Topics: topics})
-	return target, err
+	target := lab.Must(opener.Open(t.TempDir()))
+	defer target.Close()
+
+	copyTwice(source, target)
+	want, _ := readFrom(source, name, 300)
+	got, _ := readFrom(target, name, 0)
+	require.Equal(t, lab.Texts(want), lab.Texts(got), "each record once, in order")
+	require.Equal(t, "flight 900", string(process(target, 1)[0].Value))
 }
 
-//line README.md:228
-func readAll(e *engine.Engine, topic string) (records []record.Record) {
-	for r, err := range lab.Must(e.Topic(ctx, topic)).Records(ctx, 0, 0) {
-		lab.Check(err)
-		records = append(records, r)
-	}
-	return records
-}
-
-// importTransactions returns the batches in Kafka's segment, and the imported records.
-//
-//line README.md:236
-func importTransactions() (batches []record.Frame, imported []record.Record) {
-	dir := setup.KafkaData("19-kafka")
-	for data := lab.Must(os.ReadFile(dir + "/files-transactions-0/00000000000000000000.log")); len(data) > 0; {
-		batch := lab.Must(record.V2.Parse(data))
-		batches, data = append(batches, batch), data[len(batch.Bytes):]
-	}
-	e := lab.Must(importDir(foreign.Kafka, dir, foreign.Options{}, "files-transactions"))
-	defer e.Close()
-	return batches, readAll(e, "files-transactions")
-}
-
-func cell07() {
-//line README.md:249
-	batches, imported := importTransactions()
-	for _, batch := range batches {
-		if marker, ok := batch.Marker(); ok {
-			fmt.Printf("offset %2d: marker, commit=%v\n", batch.BaseOffset, marker.Commit)
-		} else {
-			fmt.Printf("offset %2d: %d records\n", batch.BaseOffset, len(lab.Must(batch.Records())))
-		}
-	}
-	fmt.Printf("imported %d records, at offsets 0 to %d\n", len(imported), imported[len(imported)-1].Offset)
-}
-
-//line README.md:249
-func TestImportingKafkasFiles(t *testing.T) { cell.Run(t, 7) }
-
-//line README.md:286
-var flights = lab.Values("DTW to LAS", "HNL to SFO", "LAS to OAK", "LAS to PHX")
-
-//line README.md:288
-func format0(records ...record.Record) []byte {
-	return lab.Must(record.V0.AppendFrames(nil, records, record.Encoding{Timestamp: time.Unix(978310020, 0)}))
-}
-
-//line README.md:292
-func pystream(log []byte) (dir string) {
-	return setup.Files("19-pystream", map[string][]byte{
-		"data/flights/topic.meta":                           []byte(`{"version":1,"name":"flights","partition_count":1}`),
-		"data/flights/partition-000000/log.bin":             log,
-		"offsets/dashboard/flights/partition-000000.offset": []byte(`{"version":1,"offset":3}`),
-	})
-}
-
-//line README.md:300
-func nextFlight(withOffsets bool) string {
-	dir, opt := pystream(format0(flights...)), foreign.Options{}
-	if withOffsets {
-		opt.Offsets = dir + "/offsets"
-	}
-	e := lab.Must(importDir(foreign.PyStream, dir+"/data", opt))
-	defer e.Close()
-	dashboard := lab.Must(e.Consumer(ctx, stream.ConsumerOptions{ID: "dashboard", Topic: "flights"}))
-	return string(lab.Must(dashboard.Fetch(ctx, 1))[0].Value)
-}
-
-func cell08() {
-//line README.md:312
-	fmt.Println("with offsets:   ", nextFlight(true))
-	fmt.Println("without offsets:", nextFlight(false))
-	log := format0(flights...)
-	_, err := importDir(foreign.PyStream, pystream(log[:len(log)-1])+"/data", foreign.Options{})
-	fmt.Println("last byte missing:", err)
-	lab.ShowFrame(record.V0, format0(flights[0]))
-}
-
-//line README.md:312
-func TestImportingCommittedOffsets(t *testing.T) { cell.Run(t, 8) }
-
-// nextPartitions appends a DTW record to an imported topic, and to a new topic with the given partitioner.
-//
-//line README.md:349
-func nextPartitions(partitioner topic.Partitioner) (imported, created int) {
-	dtw := lab.Departures(0, 1)
-	dir := setup.Files("19-kafka-lite", map[string][]byte{
-		"flights/0/00000000000000000000.log": nil,
-		"flights/1/00000000000000000000.log": nil,
-		"flights/2/00000000000000000000.log": lab.Must(record.V1.AppendFrames(nil, dtw, record.Encoding{})),
-		"flights/3/00000000000000000000.log": nil,
-	})
-	e := lab.Must(importDir(foreign.KafkaLite, dir, foreign.Options{}))
-	defer e.Close()
-	imported = lab.Must(lab.Must(e.Topic(ctx, "flights")).Append(ctx, dtw[0])).Partition
-	created = lab.Must(lab.Must(e.CreateTopic(ctx, "new", 4, partitioner)).Append(ctx, dtw[0])).Partition
-	return imported, created
-}
-
-func cell09() {
-//line README.md:366
-	imported, created := nextPartitions(topic.Murmur2)
-	fmt.Printf("imported topic: partition %d\nnew topic with murmur2: partition %d\n", imported, created)
-}
-
-//line README.md:366
-func TestKeysMustStayInTheirPartitions(t *testing.T) { cell.Run(t, 9) }
-
-//line README.md:385
-func TestL19_AnImportedTopicKeepsItsPartitioner(t *testing.T) {
-	imported, created := nextPartitions(topic.Murmur2)
-	require.Equal(t, 2, imported)
-	require.NotEqual(t, 2, created, "control: with another partitioner the key moves")
-}
-
-//line README.md:190
+//line README.md:188
 func translateAnswer(source []int64, committed int64) int64 {
 	return int64(sort.Search(len(source), func(i int) bool { return source[i] >= committed }))
 }
 
-//line README.md:194
+//line README.md:192
 func TestAnswer(t *testing.T) { require.NoError(t, grade.Translation(translateAnswer)) }
+
+//line README.md:202
+func cellBodyChange1() {
+	plug.Run(func() { fmt.Println("the program resumes with", migrate(translateAnswer)) })
+}
+
+//line README.md:210
+func TestChange1(t *testing.T) { cell.Run(t, 9) }

@@ -4,81 +4,63 @@ package lesson
 
 import (
 	"bytes"
-	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
-	"io/fs"
-	"os"
-	"path/filepath"
-	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
-	"logbook/engine"
-	"logbook/engine/cluster"
 	"logbook/engine/commitlog"
-	"logbook/engine/consumer"
-	"logbook/engine/consumer/offsettest"
-	"logbook/engine/foreign"
 	"logbook/engine/lab"
 	"logbook/engine/record"
-	"logbook/engine/topic"
 	"logbook/engine/vfs"
-	"logbook/tutorials/setup"
+	"logbook/tutorials/grade"
 	"logbook/tutorials/weave/cell"
 )
 
 func TestMain(m *testing.M) {
 	cell.Main(m, []*cell.Cell{
-		{Number: 1, Body: cell01, Source: "README.md:67", Want: `[0:DTW] commitlog: flights/00000000000000000000.log at byte 71 (offset 1) is corrupt: invalid frame: format 2: crc at byte 17: stored 941ff2b7, computed 495a580f: checksum does not match; nothing was changed; restore the file from a replica or a backup, or run logbook repair to see what can be salvaged
-[0:DTW] commitlog: flights/00000000000000000000.log at byte 71 (offset 1) is corrupt: frame out of sequence: base offset is 9, expected 1; nothing was changed; restore the file from a replica or a backup, or run logbook repair to see what can be salvaged`},
-		{Number: 2, Body: cell02, Source: "README.md:110", Want: `no index    Strict: 4 records        TruncateTail: 4 records
-torn tail   Strict: CorruptionError  TruncateTail: 4 records
-lost frame  Strict: CorruptionError  TruncateTail: CorruptionError`},
-		{Number: 3, Body: cell03, Source: "README.md:144", Want: `the plan gives up offsets [1, 2)
-[0:DTW 2:LAS 3:MHT]`},
-		{Number: 5, Body: cell05, Source: "README.md:232", Want: `open:   …__cluster_metadata…
-commit: …partition-000000.offset…`},
-		{Number: 6, Body: cell06, Source: "README.md:296", Want: `file unchanged: true, error: …topic.meta says 2 partitions, but 3 were found…
-file unchanged: true, error: …cluster.meta…`},
-		{Number: 7, Body: cell07, Source: "README.md:346", Want: "NOT STARTED: write openStore"},
+		{Number: 1, Body: cell01, Source: "README.md:62", Want: `[0:DTW]
+commitlog: flights/00000000000000000000.log at byte 71 (offset 1) is corrupt: invalid frame: format 2: crc at byte 17: stored 6f7c9953, computed b23933eb: checksum does not match; nothing was changed; restore the file from a replica or a backup, or run logbook repair to see what can be salvaged`},
+		{Number: 2, Body: cell02, Source: "README.md:124", Want: `the log has [0:DTW 1:ORD 2:SEA 3:BOS]
+the dashboard gets []`},
+		{Number: 3, Body: cell03, Source: "README.md:157", Want: "NOT STARTED: write intactFrames"},
+		{Number: 4, Body: cell04, Source: "README.md:220", Want: `the log has [0:DTW 2:LAS 3:MHT 4:ORD 5:SEA 6:BOS]
+the dashboard gets [ORD SEA BOS]`},
+		{Number: 5, Body: cell05, Source: "README.md:267", Want: `HNL is corrupt: the plan gives up offset 1
+  the log has [0:DTW 2:LAS 3:MHT 4:ORD]
+MHT is corrupt: the plan gives up offset 3
+  the log has [0:DTW 1:HNL 2:LAS 4:ORD]`},
+		{Number: 7, Changes: 4, Fails: false, Body: cellBodyChange1, Source: "README.md:239", Want: `the log has [0:DTW 1:HNL 2:LAS 3:ORD 4:SEA 5:BOS]
+the dashboard gets [SEA BOS]`},
 	})
 }
 
-//line README.md:26
+//line README.md:24
 var segment = "flights/" + commitlog.SegmentName(0) + ".log"
 
-//line README.md:28
-func fourRecords() *vfs.Mem {
-	disk := vfs.NewMem()
+//line README.md:26
+func appendAll(disk vfs.FS, values ...string) {
 	log := lab.Must(commitlog.Open("flights", commitlog.Options{FS: disk}))
-	for i, value := range []string{"DTW", "HNL", "LAS", "MHT"} {
-		lab.Must(log.Append(record.Record{Value: []byte(value), Timestamp: lab.Departures(i, i+1)[0].Timestamp}))
+	at := lab.Departures(0, 1)[0].Timestamp // fixed, so that every run writes the same bytes
+	for _, value := range values {
+		lab.Must(log.Append(record.Record{Value: []byte(value), Timestamp: at}))
 	}
 	lab.Check(log.Close())
-	return disk
 }
 
-// corrupt returns a disk with a log of four records, after applying edit to the second frame.
+// corrupt returns a disk with a log of four records, and a flipped bit in the given one.
 //
-//line README.md:38
-func corrupt(edit func(frame []byte)) *vfs.Mem {
-	disk := fourRecords()
+//line README.md:35
+func corrupt(value string) *vfs.Mem {
+	disk := vfs.NewMem()
+	appendAll(disk, "DTW", "HNL", "LAS", "MHT")
 	disk.Edit(segment, func(file []byte) []byte {
-		edit(file[len(lab.Must(record.V2.Parse(file)).Bytes):])
+		file[bytes.Index(file, []byte(value))] ^= 1
 		return file
 	})
 	return disk
 }
 
-//line README.md:48
-func flipValue(frame []byte) { frame[bytes.Index(frame, []byte("HNL"))] ^= 1 }
-
-//line README.md:49
-func changeOffset(frame []byte) { frame[7] = 9 }
-
-//line README.md:51
+//line README.md:46
 func readAll(disk vfs.FS) (records []string, err error) {
 	log, err := commitlog.Open("flights", commitlog.Options{FS: disk})
 	if err != nil {
@@ -95,239 +77,156 @@ func readAll(disk vfs.FS) (records []string, err error) {
 }
 
 func cell01() {
-//line README.md:67
-	fmt.Println(readAll(corrupt(flipValue)))
-	fmt.Println(readAll(corrupt(changeOffset)))
+//line README.md:62
+	records, err := readAll(corrupt("HNL"))
+	fmt.Println(records)
+	fmt.Println(err)
 }
 
-//line README.md:67
-func TestCorruptionInTheMiddle(t *testing.T) { cell.Run(t, 1) }
+//line README.md:62
+func TestOneFlippedBit(t *testing.T) { cell.Run(t, 1) }
 
-//line README.md:94
-func tryPolicies(name string, disk *vfs.Mem) {
-	open := func(options commitlog.Options) string {
-		options.FS = disk
-		log, err := commitlog.Open("flights", options)
-		if errors.As(err, new(*commitlog.CorruptionError)) {
-			return "CorruptionError"
+//line README.md:89
+type Repair func(file []byte) []record.Frame
+
+//line README.md:91
+func truncate(file []byte) (kept []record.Frame) {
+	for len(file) > 0 {
+		frame, err := record.V2.Parse(file)
+		if err != nil {
+			break
 		}
-		lab.Check(err)
-		defer log.Close()
-		return fmt.Sprint(log.EndOffset(), " records")
+		kept = append(kept, frame)
+		file = file[len(frame.Bytes):]
 	}
-	strict := open(commitlog.Options{Recovery: commitlog.Strict})
-	fmt.Printf("%-10s  Strict: %-15s  TruncateTail: %s\n", name, strict, open(commitlog.Options{}))
+	return kept
+}
+
+// resume repairs a log and appends three records. It returns the log, and what the dashboard gets.
+//
+//line README.md:103
+func resume(disk vfs.FS, repair Repair) (log, dashboard []string) {
+	var next int64 // the log end offset
+	for _, frame := range repair(lab.Must(vfs.ReadFile(disk, segment, 1<<20))) {
+		r := lab.Must(frame.Records())[0]
+		log = append(log, fmt.Sprintf("%d:%s", r.Offset, r.Value))
+		next = frame.NextOffset()
+	}
+
+	const committed = 4
+	for _, value := range []string{"ORD", "SEA", "BOS"} {
+		log = append(log, fmt.Sprintf("%d:%s", next, value))
+		if next >= committed {
+			dashboard = append(dashboard, value)
+		}
+		next++
+	}
+	return log, dashboard
 }
 
 func cell02() {
-//line README.md:110
-	noIndex, torn, short := fourRecords(), fourRecords(), fourRecords()
-	lab.Check(noIndex.Remove("flights/" + commitlog.SegmentName(0) + ".index"))
-	torn.Edit(segment, func(file []byte) []byte { return append(file, file[:40]...) })
-	short.Edit(segment, func(file []byte) []byte { return file[:len(file)*3/4] })
-	tryPolicies("no index", noIndex)
-	tryPolicies("torn tail", torn)
-	tryPolicies("lost frame", short)
+//line README.md:124
+	log, dashboard := resume(corrupt("HNL"), truncate)
+	fmt.Println("the log has", log)
+	fmt.Println("the dashboard gets", dashboard)
 }
 
-//line README.md:110
-func TestTornTailOrLostData(t *testing.T) { cell.Run(t, 2) }
+//line README.md:124
+func TestFirstTryTruncate(t *testing.T) { cell.Run(t, 2) }
+
+// record.V2.Parse(data) returns the frame at the start of data, or an error if there is no
+// intact one. The frame's size is len(frame.Bytes).
+//
+//line README.md:150
+func intactFrames(file []byte) []record.Frame {
+	panic(lab.YourTurn("write intactFrames"))
+}
 
 func cell03() {
-//line README.md:144
-	disk := corrupt(flipValue)
-	plan := lab.Must(commitlog.PlanRepair(disk, "flights", nil))
-	for _, lost := range plan.Lost {
-		fmt.Printf("the plan gives up offsets [%d, %d)\n", lost.From, lost.To)
+//line README.md:157
+	lab.Grade(func() error { return grade.Salvage(intactFrames) })
+}
+
+//line README.md:157
+func TestExerciseFindTheIntactFrames(t *testing.T) { cell.Run(t, 3) }
+
+//line README.md:206
+func skipDamage(file []byte) (kept []record.Frame) {
+	for len(file) > 0 {
+		frame, err := record.V2.Parse(file)
+		if err != nil {
+			file = file[1:]
+			continue
+		}
+		kept = append(kept, frame)
+		file = file[len(frame.Bytes):]
 	}
-	lab.Check(plan.Apply())
-	fmt.Println(lab.Must(readAll(disk)))
+	return kept
 }
 
-//line README.md:144
-func TestRepair(t *testing.T) { cell.Run(t, 3) }
-
-//line README.md:174
-func TestL23_OnlyAnExplicitRepairDiscardsRecords(t *testing.T) {
-	for _, edit := range []func([]byte){flipValue, changeOffset} {
-		disk := corrupt(edit)
-		before := lab.Must(vfs.ReadFile(disk, segment, 1<<20))
-		_, err := readAll(disk)
-		require.ErrorAs(t, err, new(*commitlog.CorruptionError))
-		require.Equal(t, before, lab.Must(vfs.ReadFile(disk, segment, 1<<20)), "the segment is untouched")
-	}
-	disk := corrupt(flipValue)
-	require.NoError(t, lab.Must(commitlog.PlanRepair(disk, "flights", nil)).Apply())
-	require.Equal(t, []string{"0:DTW", "2:LAS", "3:MHT"}, lab.Must(readAll(disk)), "control: after a repair the log is readable")
+func cell04() {
+//line README.md:220
+	log, dashboard := resume(corrupt("HNL"), skipDamage)
+	fmt.Println("the log has", log)
+	fmt.Println("the dashboard gets", dashboard)
 }
 
-//line README.md:202
-var ctx = context.Background()
-
-// reopen flips the bits of mask in the metadata log, and opens the engine again.
-//
-//line README.md:204
-func reopen(mask byte) error {
-	disk := vfs.NewMem()
-	e := lab.Must(engine.Open("data", engine.Options{FS: disk}))
-	lab.Must(e.CreateTopic(ctx, "flights", 4, nil))
-	lab.Check(e.Close())
-	disk.Edit("data/__cluster_metadata/"+commitlog.SegmentName(0)+".log", func(file []byte) []byte {
-		file[bytes.Index(file, []byte("flights"))] ^= mask
-		return file
-	})
-	e, err := engine.Open("data", engine.Options{FS: disk})
-	if err != nil {
-		return err
-	}
-	return e.Close()
-}
-
-// commitOver commits offset 124 when the offset file has the given content.
-//
-//line README.md:221
-func commitOver(content string) error {
-	disk := vfs.NewMem()
-	store := consumer.NewFileStore(disk, "offsets")
-	dashboard := consumer.OffsetKey{Consumer: "dashboard", Topic: "flights"}
-	lab.Check(store.Commit(dashboard, 123))
-	disk.Edit("offsets/dashboard/flights/partition-000000.offset", func([]byte) []byte { return []byte(content) })
-	return store.Commit(dashboard, 124)
-}
+//line README.md:220
+func TestFixItLeaveAGap(t *testing.T) { cell.Run(t, 4) }
 
 func cell05() {
-//line README.md:232
-	fmt.Println("open:  ", reopen(1))
-	fmt.Println("commit:", commitOver(`{"version":1,"offset":"123"}`))
-}
+//line README.md:267
+	for _, value := range []string{"HNL", "MHT"} {
+		disk := corrupt(value)
+		plan := lab.Must(commitlog.PlanRepair(disk, "flights", nil))
+		fmt.Printf("%s is corrupt: the plan gives up offset %d\n", value, plan.Lost[0].From)
 
-//line README.md:232
-func TestCorruptMetadataAndOffsets(t *testing.T) { cell.Run(t, 5) }
-
-// openTopic opens three partitions whose topic.meta has the given count.
-//
-//line README.md:272
-func openTopic(count int) (unchanged bool, err error) {
-	meta := fmt.Appendf(nil, `{"version":1,"name":"flights","partition_count":%d}`, count)
-	dir := setup.Files("23-meta", map[string][]byte{
-		"flights/topic.meta":               meta,
-		"flights/partition-000000/log.bin": nil,
-		"flights/partition-000001/log.bin": nil,
-		"flights/partition-000002/log.bin": nil,
-	})
-	source, err := foreign.Open(foreign.PyStream, dir, foreign.Options{})
-	if err == nil {
-		lab.Check(source.Close())
+		lab.Check(plan.Apply())
+		appendAll(disk, "ORD")
+		fmt.Println("  the log has", lab.Must(readAll(disk)))
 	}
-	return bytes.Equal(meta, lab.Must(os.ReadFile(dir+"/flights/topic.meta"))), err
 }
 
-//line README.md:288
-func openCluster() (unchanged bool, err error) {
-	meta := []byte(`{"version": 1, "brokers": [1, 2`)
-	dir := setup.Files("23-meta", map[string][]byte{"cluster.meta": meta})
-	_, err = cluster.Open(dir, cluster.Options{})
-	return bytes.Equal(meta, lab.Must(os.ReadFile(dir+"/cluster.meta"))), err
-}
+//line README.md:267
+func TestRepairInTheEngine(t *testing.T) { cell.Run(t, 5) }
 
-func cell06() {
-//line README.md:296
-	unchanged, err := openTopic(2)
-	fmt.Printf("file unchanged: %v, error: %v\n", unchanged, err)
-	unchanged, err = openCluster()
-	fmt.Printf("file unchanged: %v, error: %v\n", unchanged, err)
-}
+//line README.md:301
+func TestL23_ARepairReusesNoOffset(t *testing.T) {
+	for _, value := range []string{"DTW", "HNL", "LAS", "MHT"} {
+		disk := corrupt(value)
+		require.NoError(t, lab.Must(commitlog.PlanRepair(disk, "flights", nil)).Apply())
+		appendAll(disk, "ORD")
+		log := lab.Must(readAll(disk))
+		require.Len(t, log, 4, "only one of the five records is lost")
+		require.Subset(t, []string{"0:DTW", "1:HNL", "2:LAS", "3:MHT", "4:ORD"}, log)
 
-//line README.md:296
-func TestCorruptMetadataAndOffsets2(t *testing.T) { cell.Run(t, 6) }
-
-// A consumer.OffsetKey has the fields Consumer, Topic and Partition. A consumer.OffsetStore has three methods:
-//
-//	Committed(key consumer.OffsetKey) (offset int64, ok bool, err error)
-//	Commit(key consumer.OffsetKey, offset int64) error
-//	Close() error
-//
-// Use vfs.ReadFile(fsys, name, maxBytes), vfs.WriteFileAtomic(fsys, name, data), fsys.MkdirAll and fsys.SyncDir.
-//
-//line README.md:334
-func openStore(fsys vfs.FS, dir string) (consumer.OffsetStore, error) {
-	panic(lab.YourTurn("write openStore"))
-}
-
-func cell07() {
-//line README.md:346
-	lab.Grade(func() error { return offsettest.TestStore(openStore) })
-}
-
-//line README.md:346
-func TestExerciseYourOwnOffsetStore(t *testing.T) { cell.Run(t, 7) }
-
-//line README.md:380
-type oneFile struct {
-	mu   sync.Mutex
-	fs   vfs.FS
-	file string
-}
-
-//line README.md:386
-func openAnswer(fsys vfs.FS, dir string) (consumer.OffsetStore, error) {
-	s := &oneFile{fs: fsys, file: filepath.Join(dir, "offsets.json")}
-	// The previous process may have died between the rename and the directory fsync.
-	return s, errors.Join(fsys.MkdirAll(dir), fsys.SyncDir(dir))
-}
-
-//line README.md:392
-func (s *oneFile) load() (map[string]int64, error) {
-	offsets := map[string]int64{}
-	data, err := vfs.ReadFile(s.fs, s.file, 1<<20)
-	if errors.Is(err, fs.ErrNotExist) {
-		return offsets, nil
+		_, dashboard := resume(corrupt(value), truncate)
+		require.NotContains(t, dashboard, "ORD", "control: after truncating, a new record is missed")
 	}
-	if err != nil {
-		return nil, err
-	}
-	if err := json.Unmarshal(data, &offsets); err != nil {
-		return nil, &consumer.OffsetCorruptionError{File: s.file, Reason: "invalid JSON", Err: err}
-	}
-	return offsets, nil
 }
 
-//line README.md:407
-func (s *oneFile) Committed(p consumer.OffsetKey) (int64, bool, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	offsets, err := s.load()
-	offset, ok := offsets[p.String()]
-	return offset, ok, err
+//line README.md:182
+func intactFramesAnswer(file []byte) (kept []record.Frame) {
+	for at := 0; at < len(file); {
+		if frame, err := record.V2.Parse(file[at:]); err == nil {
+			kept = append(kept, frame)
+			at += len(frame.Bytes)
+		} else {
+			at++
+		}
+	}
+	return kept
 }
 
-//line README.md:415
-func (s *oneFile) Commit(p consumer.OffsetKey, offset int64) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if err := errors.Join(topic.CheckName("consumer", p.Consumer), topic.CheckName("topic", p.Topic)); err != nil {
-		return err
-	}
-	offsets, err := s.load()
-	if err != nil {
-		return err
-	}
-	if old, ok := offsets[p.String()]; ok && offset < old {
-		return &consumer.OffsetRegressionError{Key: p, Committed: old, Wanted: offset}
-	}
-	if offset < 0 || p.Partition < 0 {
-		return errors.New("negative offset or partition")
-	}
-	offsets[p.String()] = offset
-	data, err := json.Marshal(offsets)
-	if err != nil {
-		return err
-	}
-	return vfs.WriteFileAtomic(s.fs, s.file, data)
+//line README.md:194
+func TestAnswer(t *testing.T) { require.NoError(t, grade.Salvage(intactFramesAnswer)) }
+
+//line README.md:219
+func cellBodyChange1() {
+	log, dashboard := resume(corrupt("MHT"), skipDamage)
+	fmt.Println("the log has", log)
+	fmt.Println("the dashboard gets", dashboard)
 }
 
-//line README.md:439
-func (s *oneFile) Close() error { return nil }
-
-//line README.md:441
-func TestAnswer(t *testing.T) { require.NoError(t, offsettest.TestStore(openAnswer)) }
+//line README.md:239
+func TestChange1(t *testing.T) { cell.Run(t, 7) }
