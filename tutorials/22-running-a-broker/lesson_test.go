@@ -44,8 +44,13 @@ skipped: set useDocker to true`},
 		{Number: 9, Body: cell09, Source: "README.md:355", Want: "NOT STARTED: write safeToStop"},
 		{Number: 10, Body: cell10, Source: "README.md:431", Want: "NOT STARTED: write safeToStop, then run this cell again"},
 		{Number: 11, Changes: 1, Fails: false, Body: cellBodyChange1, Source: "README.md:63", Want: "settings rejected: false"},
-		{Number: 12, Changes: 10, Fails: false, Body: cellBodyChange2, Source: "README.md:446", Want: `ISR [1 2], stop broker 1: you say safe=true; the write succeeds: false
+		{Number: 12, Changes: 10, Fails: false, Body: cellBodyChange2, Source: "README.md:462", Want: `ISR [1 2], stop broker 1: you say safe=true; the write succeeds: false
 ISR [1 2], stop broker 4: you say safe=true; the write succeeds: true`},
+		{Number: 13, Changes: 10, Fails: false, Body: cellBodyChange3, Source: "README.md:444", Want: `ISR [1 2], stop broker 1: you say safe=false; the write succeeds: false
+ISR [1 2], stop broker 2: you say safe=false; the write succeeds: false
+ISR [1 2], stop broker 3: you say safe=true; the write succeeds: true
+ISR [1 2], stop broker 4: you say safe=true; the write succeeds: true
+ISR [1 2], stop broker 5: you say safe=true; the write succeeds: true`},
 	})
 }
 
@@ -333,11 +338,25 @@ func cellBodyChange2() {
 	plug.Run(func() {
 		for broker := 1; broker <= 5; broker++ {
 			before, err := stopAndWrite(broker)
-			safe := plug.Call("safeToStop", func() bool { return len(before[0].Replicas) > before[0].MinISR })
+			safe := len(before[0].Replicas) > before[0].MinISR
 			fmt.Printf("ISR %v, stop broker %d: you say safe=%v; the write succeeds: %v\n", before[0].ISR, broker, safe, err == nil)
 		}
 	})
 }
 
-//line README.md:446
+//line README.md:462
 func TestChange2(t *testing.T) { cell.Run(t, 12) }
+
+//line README.md:430
+func cellBodyChange3() {
+	plug.Run(func() {
+		for broker := 1; broker <= 5; broker++ {
+			before, err := stopAndWrite(broker)
+			safe := plug.Call("safeToStopAnswer", func() bool { return safeToStopAnswer(broker, before) })
+			fmt.Printf("ISR %v, stop broker %d: you say safe=%v; the write succeeds: %v\n", before[0].ISR, broker, safe, err == nil)
+		}
+	})
+}
+
+//line README.md:444
+func TestChange3(t *testing.T) { cell.Run(t, 13) }
