@@ -24,39 +24,39 @@ import (
 
 func TestMain(m *testing.M) {
 	cell.Main(m, []*cell.Cell{
-		{Number: 1, Body: cell01, Source: "README.md:53", Want: `sequence 0: offset 0
+		{Number: 1, Body: cell01, Source: "README.md:55", Want: `sequence 0: offset 0
 sequence 1: offset 1
 sequence 1: offset 1
 sequence 3: OUT_OF_ORDER_SEQUENCE_NUMBER
 sequence 2: offset 2`},
-		{Number: 3, Body: cell03, Source: "README.md:131", Want: "[\"late: DTW\" \"late: ATL\" \"late: DTW\" \"late: ATL\"]"},
-		{Number: 4, Body: cell04, Source: "README.md:185", Want: `read_committed: ["late: DTW" "late: ATL"]
+		{Number: 3, Body: cell03, Source: "README.md:133", Want: "[\"late: DTW\" \"late: ATL\" \"late: DTW\" \"late: ATL\"]"},
+		{Number: 4, Body: cell04, Source: "README.md:189", Want: `read_committed: ["late: DTW" "late: ATL"]
 offset 0, producer epoch 0: late: DTW (aborted)
 offset 1, producer epoch 0: late: ATL (aborted)
 offset 2, producer epoch 1: abort (marker)
 offset 3, producer epoch 2: late: DTW (committed)
 offset 4, producer epoch 2: late: ATL (committed)
 offset 5, producer epoch 3: commit (marker)`},
-		{Number: 6, Body: cell06, Source: "README.md:257", Want: `old process: PRODUCER_FENCED: There is a newer producer with the same transactionalId which fences the current one.
+		{Number: 6, Body: cell06, Source: "README.md:259", Want: `old process: PRODUCER_FENCED: There is a newer producer with the same transactionalId which fences the current one.
 alerts: ["from the new process"]`},
-		{Number: 8, Body: cell08, Source: "README.md:294", Want: "skipped: set runStreams to true"},
-		{Number: 9, Body: cell09, Source: "README.md:323", Want: "NOT STARTED: write committed"},
+		{Number: 8, Body: cell08, Source: "README.md:296", Want: "skipped: set runStreams to true"},
+		{Number: 9, Body: cell09, Source: "README.md:325", Want: "NOT STARTED: write committed"},
 	})
 }
 
-//line README.md:30
+//line README.md:32
 var ctx = context.Background()
 
 // start starts a broker with the topics flights and alerts.
 //
-//line README.md:32
+//line README.md:34
 func start(t testing.TB) *kafkatest.Cluster {
 	return kafkatest.Start(t, kafkatest.Options{Topics: map[string]int{"flights": 1, "alerts": 1}})
 }
 
 // send produces one record, and returns the broker's response. A nil producer is not idempotent.
 //
-//line README.md:37
+//line README.md:39
 func send(c *kafkatest.Cluster, producer *record.Producer) string {
 	client := lab.Must(kgo.NewClient(kgo.SeedBrokers(c.Addrs()...)))
 	defer client.Close()
@@ -72,7 +72,7 @@ func send(c *kafkatest.Cluster, producer *record.Producer) string {
 }
 
 func cell01() {
-//line README.md:53
+//line README.md:55
 	setup.WithTB(func(t testing.TB) {
 		c := start(t)
 		for _, sequence := range []int32{0, 1, 1, 3, 2} {
@@ -81,10 +81,10 @@ func cell01() {
 	})
 }
 
-//line README.md:53
+//line README.md:55
 func TestSentTwice(t *testing.T) { cell.Run(t, 1) }
 
-//line README.md:83
+//line README.md:85
 func TestL18_ARetryIsStoredOnceEvenAfterARestart(t *testing.T) {
 	retry := func(producer *record.Producer) []string {
 		c := start(t)
@@ -99,12 +99,12 @@ func TestL18_ARetryIsStoredOnceEvenAfterARestart(t *testing.T) {
 	require.Len(t, retry(nil), 2, "control: without a producer id the retry is a duplicate")
 }
 
-//line README.md:105
+//line README.md:107
 func options(c *kafkatest.Cluster, more ...kgo.Opt) []kgo.Opt {
 	return append(more, kgo.SeedBrokers(c.Addrs()...), kgo.DefaultProduceTopic("alerts"), kgo.MetadataMinAge(50*time.Millisecond))
 }
 
-//line README.md:109
+//line README.md:111
 func plain(c *kafkatest.Cluster, crash bool) {
 	client := lab.Must(kgo.NewClient(options(c, kgo.ConsumerGroup("alerter"), kgo.ConsumeTopics("flights"), kgo.DisableAutoCommit())...))
 	defer client.Close()
@@ -119,7 +119,7 @@ func plain(c *kafkatest.Cluster, crash bool) {
 
 // crashAndRestart runs a program twice. The first run crashes.
 //
-//line README.md:121
+//line README.md:123
 func crashAndRestart(t testing.TB, program func(c *kafkatest.Cluster, crash bool)) *kafkatest.Cluster {
 	c := start(t)
 	c.Produce("flights", "DTW", "ATL")
@@ -129,14 +129,14 @@ func crashAndRestart(t testing.TB, program func(c *kafkatest.Cluster, crash bool
 }
 
 func cell03() {
-//line README.md:131
+//line README.md:133
 	setup.WithTB(func(t testing.TB) { fmt.Printf("%q\n", crashAndRestart(t, plain).Values("alerts")) })
 }
 
-//line README.md:131
+//line README.md:133
 func TestProcessedTwice(t *testing.T) { cell.Run(t, 3) }
 
-//line README.md:154
+//line README.md:158
 func transactional(c *kafkatest.Cluster, crash bool) {
 	session := lab.Must(kgo.NewGroupTransactSession(
 		options(c, kgo.ConsumerGroup("alerter"), kgo.ConsumeTopics("flights"), kgo.TransactionalID("alerter"))...))
@@ -154,7 +154,7 @@ func transactional(c *kafkatest.Cluster, crash bool) {
 
 // storedBatches fetches the batches of alerts as they are in the log.
 //
-//line README.md:169
+//line README.md:173
 func storedBatches(c *kafkatest.Cluster) (batches []record.Frame) {
 	client := lab.Must(kgo.NewClient(options(c, kgo.MaxVersions(kversion.V2_8_0()))...)) // fetch by topic name
 	defer client.Close()
@@ -170,7 +170,7 @@ func storedBatches(c *kafkatest.Cluster) (batches []record.Frame) {
 }
 
 func cell04() {
-//line README.md:185
+//line README.md:189
 	setup.WithTB(func(t testing.TB) {
 		c := crashAndRestart(t, transactional)
 		fmt.Printf("read_committed: %q\n", c.Values("alerts"))
@@ -178,10 +178,10 @@ func cell04() {
 	})
 }
 
-//line README.md:185
+//line README.md:189
 func TestTransactions(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:222
+//line README.md:224
 func TestL18_ATransactionSurvivesBothCrashes(t *testing.T) {
 	alerts := func(program func(*kafkatest.Cluster, bool)) []string {
 		return crashAndRestart(t, func(c *kafkatest.Cluster, crash bool) {
@@ -194,7 +194,7 @@ func TestL18_ATransactionSurvivesBothCrashes(t *testing.T) {
 	require.Len(t, alerts(plain), 4, "control: without a transaction the alerts are duplicated")
 }
 
-//line README.md:240
+//line README.md:242
 func commitBoth(t testing.TB, oldID, newID string) (alerts []string, oldErr error) {
 	c := start(t)
 	begin := func(id, value string) *kgo.Client {
@@ -212,17 +212,17 @@ func commitBoth(t testing.TB, oldID, newID string) (alerts []string, oldErr erro
 }
 
 func cell06() {
-//line README.md:257
+//line README.md:259
 	setup.WithTB(func(t testing.TB) {
 		alerts, err := commitBoth(t, "alerter", "alerter")
 		fmt.Printf("old process: %v\nalerts: %q\n", err, alerts)
 	})
 }
 
-//line README.md:257
+//line README.md:259
 func TestZombies(t *testing.T) { cell.Run(t, 6) }
 
-//line README.md:278
+//line README.md:280
 func TestL18_AZombieIsFenced(t *testing.T) {
 	alerts, err := commitBoth(t, "alerter", "alerter")
 	require.Error(t, err)
@@ -230,11 +230,11 @@ func TestL18_AZombieIsFenced(t *testing.T) {
 	require.Len(t, lab.Must(commitBoth(t, "alerter-1", "alerter-2")), 2, "control: without a stable id both commit")
 }
 
-//line README.md:291
+//line README.md:293
 const runStreams = false
 
 func cell08() {
-//line README.md:294
+//line README.md:296
 	if runStreams {
 		fmt.Print(setup.Command("", lab.Source("engine/kafka/judges/run"), "streams"))
 	} else {
@@ -242,7 +242,7 @@ func cell08() {
 	}
 }
 
-//line README.md:294
+//line README.md:296
 func TestKafkaStreams(t *testing.T) { cell.Run(t, 8) }
 
 // For a batch f:
@@ -252,20 +252,20 @@ func TestKafkaStreams(t *testing.T) { cell.Run(t, 8) }
 //	f.Marker() (m record.Marker, ok bool)   ok if it is a marker; m.Commit is false for an abort
 //	lab.Texts(lab.Must(f.Records()))        its values
 //
-//line README.md:312
+//line README.md:314
 func committed(batches []record.Frame) []string {
 	panic(lab.YourTurn("write committed"))
 }
 
 func cell09() {
-//line README.md:323
+//line README.md:325
 	lab.Grade(func() error { return grade.ReadCommitted(committed) })
 }
 
-//line README.md:323
+//line README.md:325
 func TestExerciseReadCommitted(t *testing.T) { cell.Run(t, 9) }
 
-//line README.md:343
+//line README.md:345
 func committedAnswer(batches []record.Frame) (values []string) {
 	commits := map[int64]bool{} // each producer's next marker
 	for _, f := range slices.Backward(batches) {
@@ -281,5 +281,5 @@ func committedAnswer(batches []record.Frame) (values []string) {
 	return values
 }
 
-//line README.md:358
+//line README.md:360
 func TestAnswer(t *testing.T) { require.NoError(t, grade.ReadCommitted(committedAnswer)) }

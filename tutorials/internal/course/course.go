@@ -95,17 +95,17 @@ var OnCall = Phase{
 var Extras = Phase{
 	Title: "Extras",
 	Lessons: []Lesson{
-		{Name: "12-failure-detection", After: "11", Question: "Is a silent broker dead, or just unreachable?"},
+		{Name: "12-failure-detection", After: "11", Question: "Could brokers do without a controller, and each work out who leads?"},
 		{Name: "14-raft-controller", After: "10", Question: "Who replaces a dead controller?"},
-		{Name: "15-real-clients", After: "10", Question: "What does a Kafka client do when brokers fail, and can you be its broker?"},
+		{Name: "15-real-clients", After: "10", Question: "The connection breaks during a write. Should the client send it again?"},
 		{Name: "16-performance", After: "02", Question: "What does an append wait for?"},
 		{Name: "17-chaos-lab", After: "10", Question: "How do you find a bug that appears once in a thousand runs?"},
-		{Name: "18-exactly-once", After: "15", Question: "How can each record count once, when requests are sent twice and programs crash?", Recommended: true},
-		{Name: "19-migration", After: "07", Question: "How do you import another program's records, and move on to Kafka without losing offsets?"},
+		{Name: "18-exactly-once", After: "08", Question: "How can each record count once, when requests are sent twice and programs crash?", Recommended: true},
+		{Name: "19-migration", After: "07", Question: "How does a program move to Kafka without skipping or repeating records?"},
 		{Name: "20-compaction", After: "04", Question: "You need only the newest record of each key. How do you delete the others?", Recommended: true},
 		{Name: "21-manual-failover", After: "11", Question: "What if replicas catch up and fail over only when you tell them to?"},
 		{Name: "22-running-a-broker", After: "09", Question: "How do you configure, monitor and restart a broker?"},
-		{Name: "23-corruption", After: "06", Question: "A file is corrupt. When should a log refuse to open, and when should it repair itself?"},
+		{Name: "23-corruption", After: "06", Question: "A bit flips in an old record. How do you repair the log, and lose only that record?"},
 		{Name: "25-your-own-data", Question: "You have a file of events. How do you load it into a topic and see what is there?"},
 	},
 }
