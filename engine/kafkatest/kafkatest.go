@@ -129,6 +129,13 @@ func start(t testing.TB, opt Options, run *Run) *Cluster {
 		for _, b := range c.brokers {
 			c.stopBroker(b, func(s *server.Server) { _ = s.Close() }) // skip the controlled shutdown, since all brokers are stopping
 		}
+
+		// Free the disks, since a goroutine that a service left behind may refer to the cluster.
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		for _, b := range c.brokers {
+			b.disk = vfs.NewMem()
+		}
 	})
 	for i, b := range c.brokers {
 		if err := c.startBroker(b, listeners[i][0], listeners[i][1]); err != nil {

@@ -80,9 +80,21 @@ type sweep struct {
 // A trial is a planned run, and its result.
 type trial struct {
 	injection
-	run             *Run // nil if it was filtered out, or follows a failure
+	run             *Run // nil after tryAll, unless it has failed
+	ran             bool // false if it was filtered out, or follows a failure
+	injected        bool
 	failed, skipped bool
 	err             error // the failure, unless a *testing.T has reported it
+}
+
+// release keeps only the result of a run that needs no report. A sweep has hundreds of clusters.
+func (tr *trial) release() {
+	if tr.run == nil || tr.failed {
+		return
+	}
+	tr.ran = true
+	tr.injected = tr.run.trace.injected()
+	tr.run = nil
 }
 
 // plan makes a run without a fault, and returns the trials for the points that it passes.
@@ -139,6 +151,7 @@ func (s *sweep) tryAll(trials []*trial) {
 		running.Go(func() {
 			defer func() { <-slots }()
 			s.try(tr)
+			tr.release()
 			failed.CompareAndSwap(false, tr.failed)
 		})
 	}
@@ -242,10 +255,10 @@ func (s *sweep) summarize(trials []*trial) {
 		s.failOn(tr)
 		points[tr.point] = true
 		switch {
-		case tr.run == nil:
+		case !tr.ran:
 		case tr.skipped:
 			skipped++
-		case tr.run.trace.injected():
+		case tr.injected:
 			passed++
 		default:
 			missed++

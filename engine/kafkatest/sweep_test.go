@@ -12,6 +12,7 @@ import (
 	"sync"
 	"testing"
 	"time"
+	"weak"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -285,6 +286,20 @@ func TestCommitsCountFromTheStartingOffset(t *testing.T) {
 		})
 		assert.Equal(t, 4, commits, "two records, in one poll and in several")
 	}
+}
+
+func TestSweepReleasesFinishedRuns(t *testing.T) {
+	var first weak.Pointer[kafkatest.Cluster]
+	kafkatest.Sweep(t, virtual, func(t testing.TB, r *kafkatest.Run) {
+		r.Job(func(p *kafkatest.Process) error { return p.Call(p.Ctx, "save", "x", nil) })
+		switch runName(t) {
+		case "save-1/lost-request":
+			first = weak.Make(r.Cluster)
+		case "save-1/outage":
+			runtime.GC()
+			assert.True(t, first.Value() == nil, "the first run's cluster is still in memory")
+		}
+	})
 }
 
 func TestSweepOtherClients(t *testing.T) {
