@@ -9,8 +9,8 @@ package engine
 //	internal/printable    decides whether bytes are shown as text or as hex
 //	record                records and batches, and their three binary formats
 //	record/compression    the codecs that are not in the standard library
-//	internal/idempotence  the sequence numbers of Logbook's own producers
 //	topic                 topic and partition names, settings and partitioners
+//	internal/idempotence  the sequence numbers of Logbook's own producers
 //	internal/quantity     parses sizes and durations
 //	internal/freeport     reserves ports for brokers that start later or restart
 //	internal/stall        clocks and timeouts that leave out stalls of the process
