@@ -33,6 +33,17 @@ func TestProjectFilesAreFoundFromAnyDirectory(t *testing.T) {
 	assert.FileExists(t, lab.Source("engine/lab/dir.go"))
 }
 
+func TestProjectOfANotebookTestIsNotItsCopy(t *testing.T) {
+	original := lab.Source("go.mod")
+	copied := t.TempDir()
+	require.NoError(t, os.MkdirAll(filepath.Join(copied, "engine", "lab"), 0o755))
+	require.NoError(t, os.WriteFile(filepath.Join(copied, "go.mod"), nil, 0o644))
+
+	t.Setenv("GONB_DIR", copied)
+	t.Setenv("LOGBOOK_TEST_NOTEBOOKS", filepath.Join(filepath.Dir(original), "n-test"))
+	assert.Equal(t, original, lab.Source("go.mod"))
+}
+
 func TestScratchDirectoryWithoutAWritableCheckout(t *testing.T) {
 	t.Setenv("LOGBOOK_LAB", "")
 	t.Setenv("XDG_CACHE_HOME", "")

@@ -26,6 +26,10 @@ func projectRoot() (root string, ok bool) {
 	if start == "" {
 		start = Must(os.Getwd())
 	}
+	// A notebook's test runs in a temporary copy, where every build would miss Go's cache.
+	if running := filepath.SplitList(os.Getenv("LOGBOOK_TEST_NOTEBOOKS")); len(running) > 0 {
+		start = running[0]
+	}
 
 	_, source, _, _ := runtime.Caller(0)
 	for _, dir := range []string{start, filepath.Dir(source)} {
