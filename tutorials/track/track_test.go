@@ -109,12 +109,12 @@ func TestStartAndReset(t *testing.T) {
 func TestStartUpdatesOnlyUneditedNotebooks(t *testing.T) {
 	dir := t.TempDir()
 	require.NoError(t, os.Mkdir(filepath.Join(dir, "notebooks"), 0o755))
-	own := filepath.Join(dir, "mine", "01-a.ipynb")
+	own := filepath.Join(dir, "mine", "00-tour.ipynb")
 	// start publishes a lesson that was generated with one source and now has another, and returns the reader's copy.
 	start := func(generated, source string) string {
 		book := fmt.Appendf(nil, `{"metadata": {%q: %q}, "cells": [{"cell_type": "code", "source": %q, "outputs": ["spoiler"]}]}`,
 			ipynb.DigestKey, ipynb.Digest([]string{generated}), source)
-		require.NoError(t, os.WriteFile(filepath.Join(dir, "notebooks", "01-a.ipynb"), book, 0o644))
+		require.NoError(t, os.WriteFile(filepath.Join(dir, "notebooks", "00-tour.ipynb"), book, 0o644))
 		_, err := Start(dir)
 		require.NoError(t, err)
 		data, err := os.ReadFile(own)

@@ -241,7 +241,7 @@ func runSimulatorExamples(s *helpSession) {
 }
 
 func runLessonsExamples(s *helpSession) {
-	for _, name := range []string{"go.mod", "go.sum", "engine", "internal", "notebooks", "tutorials"} {
+	for _, name := range []string{"go.mod", "go.sum", "engine", "internal", "notebooks", "testdata", "tutorials"} {
 		s.mustRun("cp -R " + s.checkoutPath(name) + " .")
 	}
 	goEnv, err := exec.Command("go", "env", "GOCACHE", "GOMODCACHE").Output()
