@@ -40,6 +40,8 @@ type shown struct {
 	DecodedValue *content `json:"decoded_value,omitempty" doc:"the value as JSON, if the broker's schema registry has its schema"`
 	DecodeError  string   `json:"decode_error,omitempty" doc:"why the key or value could not be decoded"`
 	Field        *content `json:"field,omitempty" doc:"the value, as text, of the field that the request's field parameter names"`
+
+	Export *exported `json:"export,omitempty" doc:"set with export=true; a list omits it for a record of over 4 KiB or 50 headers"`
 }
 
 type headers struct {
@@ -95,13 +97,16 @@ func (c *content) decode(what string) ([]byte, error) {
 	return nil, huma.Error400BadRequest(fmt.Sprintf("the %s has neither text nor base64; omit it for null", what))
 }
 
-func shownOf(r *query.Record, conditions []query.Condition, limit int) shown {
+func shownOf(r *query.Record, conditions []query.Condition, limit int, export bool) shown {
 	out := shown{
 		Partition: r.Partition, Offset: r.Offset, Timestamp: r.Timestamp.UnixMilli(), Key: contentOf(r.Key, limit), Value: contentOf(r.Value, limit),
 		DecodedKey: contentOf(r.DecodedKey, limit), DecodedValue: contentOf(r.DecodedValue, limit),
 	}
 	if r.Err != nil {
 		out.DecodeError = r.Err.Error()
+	}
+	if export {
+		out.Export = exportOf(r, conditions, limit)
 	}
 	for _, c := range conditions {
 		out.Field = contentOf([]byte(c.Column.Value(r).String()), limit)
@@ -126,6 +131,7 @@ type recordsQuery struct {
 	Field     string `query:"field" maxLength:"4096" doc:"only records in which a JSON field has a value, as PATH=VALUE: payment.status=failed"`
 	Limit     int    `query:"limit" default:"50" minimum:"1" maximum:"500"`
 	WaitMS    int    `query:"wait_ms" minimum:"0" maximum:"20000" doc:"with order=oldest: how long to wait for new records"`
+	Export    bool   `query:"export" doc:"also return each record as a line of JSON Lines and of CSV"`
 }
 
 func (q *recordsQuery) filter() (query.Query, error) {
@@ -194,7 +200,7 @@ func (a *api) readPage(ctx context.Context, c *client.Client, q recordsQuery, pa
 		if err != nil {
 			return page{}, err
 		}
-		if out.Records, err = a.runScan(ctx, s); err != nil {
+		if out.Records, err = a.runScan(ctx, s, q.Export); err != nil {
 			return page{}, err
 		}
 		out.Next, out.More, out.Scanned = formatCursor(s), s.More(), out.Scanned+s.Scanned
@@ -243,6 +249,7 @@ type recordQuery struct {
 	Partition int    `query:"partition" required:"true" minimum:"0"`
 	Offset    int64  `query:"offset" required:"true" minimum:"0"`
 	Field     string `query:"field" maxLength:"4096" doc:"a search's PATH=VALUE, to include that field"`
+	Export    bool   `query:"export" doc:"also return the record as a line of JSON Lines and of CSV"`
 }
 
 // record returns one record without truncation.
@@ -265,7 +272,7 @@ func (a *api) record(ctx context.Context, c *client.Client, q *recordQuery) (sho
 	if err := query.NewMatcher(query.Query{Decoder: a.decoder}).Decode(ctx, &found); err != nil {
 		found.Err = err // the stored bytes are still useful
 	}
-	return shownOf(&found, filter.Fields, 0), nil
+	return shownOf(&found, filter.Fields, 0, q.Export), nil
 }
 
 type produceQuery struct {

@@ -89,7 +89,7 @@ func newScan(ctx context.Context, c *client.Client, q *recordsQuery, partitions 
 
 // runScan reads until the page is full, or no records are left, or time is up. It first waits if maxScans scans are
 // already running.
-func (a *api) runScan(ctx context.Context, s *query.Scan) ([]shown, error) {
+func (a *api) runScan(ctx context.Context, s *query.Scan, export bool) ([]shown, error) {
 	select {
 	case a.scans <- struct{}{}:
 		defer func() { <-a.scans }()
@@ -108,7 +108,7 @@ func (a *api) runScan(ctx context.Context, s *query.Scan) ([]shown, error) {
 		if err != nil {
 			return nil, err
 		}
-		out = append(out, shownOf(r, s.Matcher.Fields, previewBytes))
+		out = append(out, shownOf(r, s.Matcher.Fields, previewBytes, export))
 	}
 	return out, nil
 }

@@ -18,16 +18,16 @@ func TestScanConcurrencyLimit(t *testing.T) {
 		for range maxScans {
 			a.scans <- struct{}{}
 		}
-		_, err := a.runScan(t.Context(), &query.Scan{})
+		_, err := a.runScan(t.Context(), &query.Scan{}, false)
 		assert.ErrorContains(t, err, "8 concurrent searches")
 		time.AfterFunc(time.Second, func() { <-a.scans })
-		_, err = a.runScan(t.Context(), &query.Scan{})
+		_, err = a.runScan(t.Context(), &query.Scan{}, false)
 		assert.NoError(t, err)
 		assert.Len(t, a.scans, maxScans-1, "the slot is released")
 		a.scans <- struct{}{}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		_, err = a.runScan(ctx, &query.Scan{})
+		_, err = a.runScan(ctx, &query.Scan{}, false)
 		assert.ErrorIs(t, err, context.DeadlineExceeded)
 	})
 }

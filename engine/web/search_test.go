@@ -113,7 +113,7 @@ func TestSearchResultsInABrowser(t *testing.T) {
 	s := startSite(t, 1, nil, nil)
 	s.createTopic("t", 1)
 	long := strings.Repeat("x", 5000)
-	records := []wire.Record{recordAt(0, "k", "{"), recordAt(1, "=1+1", `{"id": 9007199254740993, "a": "<b>", "long": "`+long+`"}`)}
+	records := []wire.Record{recordAt(0, "k", "{"), recordAt(1, "=1+1", "\x00\x00\x01\x86\xa1"+`{"id": 9007199254740993, "a": "<b>", "long": "`+long+`"}`)}
 	for i := range 50 {
 		records = append(records, recordAt(int64(2+i), "k", `{"a":"<b>"}`), recordAt(int64(2+i), "k", "{"))
 	}
@@ -127,7 +127,7 @@ func TestSearchResultsInABrowser(t *testing.T) {
 		HTMLAnchorElement.prototype.click = () => {};
 		for (const [format, want] of [
 			["JSON Lines", '"key":"=1+1","value":{"id":9007199254740993,"a":"<b>","long":"`+long+`"}}\n'],
-			["CSV", '"\'=1+1","{""id"":9007199254740993,""a"":""<b>"",""long"":""`+long+`""}","","","<b>"\n'],
+			["CSV", ',\'=1+1,"{""id"":9007199254740993,""a"":""<b>"",""long"":""`+long+`""}",,,<b>\n'],
 		]) {
 			blob = null;
 			await press("Download " + format);

@@ -123,7 +123,7 @@ export function recordsView(topic, state, signal) {
     const listed = [...rows.querySelectorAll("tr.record")].map(line => line.record);
     event.target.disabled = true;
     try {
-      await download(topic.name, listed, format, selected.field, fieldName());
+      await download(topic.name, listed, format, selected.field);
       toast(`Saved the ${pluralize(listed.length, "listed record")}.`);
     } catch (err) {
       toast("Nothing was saved: " + err.message);
@@ -271,7 +271,7 @@ export function recordsView(topic, state, signal) {
     status.textContent = "Reading…";
     foot.replaceChildren();
     for (let wanted = pageSize; ; ) {
-      page = await request("records", {query: {...query, limit: wanted}, signal: loadSignal});
+      page = await request("records", {query: {...query, limit: wanted, export: true}, signal: loadSignal});
       add(page.records);
       showNotes(page.notes);
       query = {...query, at: page.next};
@@ -318,7 +318,7 @@ export function recordsView(topic, state, signal) {
     query.from = "latest";
     for (let pause = 0; !loadSignal.aborted;) {
       try {
-        const page = await request("records", {query: {...query, wait_ms: query.at ? 15000 : 0, limit: 200}, signal: loadSignal});
+        const page = await request("records", {query: {...query, wait_ms: query.at ? 15000 : 0, limit: 200, export: true}, signal: loadSignal});
         query.at = page.next;
         add(page.records, true);
         notes.replaceChildren(...[...notes.children].filter(note => note.total));
