@@ -57,8 +57,11 @@ var faultDescriptions = map[Fault]string{
 
 // The faults that apply to each kind of point.
 var (
-	requestFaults    = []Fault{LostRequest, LostResponse, RetriableError, PermanentError, CrashBefore, CrashAfter, Sigterm}
-	produceFaults    = []Fault{LostRequest, LostResponse, RetriableError, PermanentError, CrashBefore, CrashAfter, Sigterm, Outage, partitionError, latePartitionError}
+	requestFaults = []Fault{LostRequest, LostResponse, RetriableError, PermanentError, CrashBefore, CrashAfter, Sigterm}
+	produceFaults = []Fault{
+		LostRequest, LostResponse, RetriableError, PermanentError, CrashBefore, CrashAfter, Sigterm,
+		Outage, partitionError, latePartitionError,
+	}
 	unansweredFaults = []Fault{LostRequest, RetriableError, PermanentError, CrashBefore, CrashAfter, Sigterm, Outage} // acks=0
 	callFaults       = []Fault{LostRequest, LostResponse, CrashBefore, CrashAfter, Sigterm, Outage, timeout, sigtermAfter}
 	handoverFaults   = []Fault{Sigterm}
