@@ -88,7 +88,8 @@ func TestBadChanges(t *testing.T) {
 	}
 }
 
-func TestChangesFollowTheirCellAndSpareTheExercise(t *testing.T) {
+func allLessons(t *testing.T) (lessons []*lesson) {
+	t.Helper()
 	root, err := projectRoot()
 	require.NoError(t, err)
 	names, err := (&options{root: root}).selectLessons(nil)
@@ -96,6 +97,40 @@ func TestChangesFollowTheirCellAndSpareTheExercise(t *testing.T) {
 	for _, name := range names {
 		l, err := readLesson(root, name)
 		require.NoError(t, err)
+		lessons = append(lessons, l)
+	}
+	return lessons
+}
+
+// A reader applies a diff line by line, and would lose the rest of a line that it shows in part.
+func TestChangesShowWholeLines(t *testing.T) {
+	squeeze := func(line string) string { return strings.Join(strings.Fields(line), " ") }
+	for _, l := range allLessons(t) {
+		changes, err := l.changes()
+		require.NoError(t, err)
+		for i, d := range l.directives("change") {
+			whole := map[string]bool{}
+			for j, cell := range l.cells() {
+				if cell.text == changes[i].cells[j].text {
+					continue
+				}
+				for line := range strings.Lines(cell.text) {
+					whole[squeeze(line)] = true
+				}
+			}
+
+			diff := diffBlock.FindStringSubmatch(strings.Join(d.after, "\n"))[1]
+			for line := range strings.SplitSeq(diff, "\n") {
+				if line != "" && line[0] != '+' {
+					assert.True(t, whole[squeeze(line[1:])], "%s:%d: %q is only part of a line", l.file, d.line, line)
+				}
+			}
+		}
+	}
+}
+
+func TestChangesFollowTheirCellAndSpareTheExercise(t *testing.T) {
+	for _, l := range allLessons(t) {
 		changes, err := l.changes()
 		require.NoError(t, err)
 		for _, c := range changes {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -54,5 +55,23 @@ func TestBadSolvedDirectives(t *testing.T) {
 		solvedEnd:            "<!-- solved mine solution -->\n" + solvedBegin,
 	} {
 		assert.ErrorContains(t, project(t, unsolvedLesson+text).processLesson("90-test"), want)
+	}
+}
+
+func TestEngineCellsShowTheSolutionSucceed(t *testing.T) {
+	for _, l := range allLessons(t) {
+		solved, err := l.solvedCells()
+		require.NoError(t, err)
+		outputs := map[int]string{}
+		for _, s := range solved {
+			outputs[s.run] = s.want
+			assert.NotRegexp(t, `NOT STARTED|DAMAGE|REJECTED|STOPPED|LOST|STUCK`, s.want, "%s:%d", l.file, s.line)
+		}
+
+		for i, c := range l.cells() {
+			if strings.Contains(c.want, "then run this cell again") {
+				assert.NotEmpty(t, outputs[i], "%s:%d: add a solved directive below this cell", l.file, c.line)
+			}
+		}
 	}
 }
