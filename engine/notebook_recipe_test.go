@@ -48,7 +48,7 @@ func TestNotebookRecipe(t *testing.T) {
 		"GOFLAGS=-modcacherw -trimpath",
 		"GOPRIVATE=example.org/you",
 		"GOSUMDB=off",
-		"GIT_ALLOW_PROTOCOL=file",
+		"GIT_ALLOW_PROTOCOL=file:https",
 		"GIT_CONFIG_COUNT=1",
 		"GIT_CONFIG_KEY_0=url.file://" + repository + ".insteadOf",
 		"GIT_CONFIG_VALUE_0=https://example.org/you/logbook",

@@ -85,7 +85,7 @@ func TestRules(t *testing.T) {
 	assert.NotContains(t, readFile(t, "sub/n-test/"+testFile), "\n//go:generate")
 
 	binary := t.TempDir() + "/n.test"
-	verdicts, out := goTest("-count=2", "-o", binary, "./...")
+	verdicts, out := goTest("-count=2", "-cover", "-o", binary, "./...")
 	assert.Equal(t, map[string]string{
 		"TestCell1": "PASS", "TestCell2": "FAIL", "TestCell3": "FAIL", "TestCell4": "PASS", "TestCell5": "PASS",
 		"TestCell6": "PASS", "TestCell7": "PASS", "TestCell8": "FAIL", "TestCell9": "SKIP", "TestCell10": "PASS",

@@ -156,7 +156,7 @@ func (c *notebookCell) compare(k *notebookKernel, r *notebookResult) string {
 		return ""
 	}
 
-	problem += "\n" + k.files.advice()
+	problem += "\n"
 	if r.omitted != nil {
 		problem += "If a command that did not run printed the missing text, give it a cell of its own: " +
 			strings.Join(r.omitted, "; ") + "\n"
@@ -172,7 +172,7 @@ func (c *notebookCell) compare(k *notebookKernel, r *notebookResult) string {
 	}
 	return fmt.Sprintf("%sIf the new output is right, run the notebook, save it, and run: %s\n"+
 		"If a part of it varies between runs, first add to the cell: %signore pattern REGEXP",
-		problem, k.command, prefix)
+		problem+k.files.advice(), k.command, prefix)
 }
 
 var (

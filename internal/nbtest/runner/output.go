@@ -47,7 +47,8 @@ var (
 	notebookLogFile = regexp.MustCompile(`(/\S*)?\bmain\.go:\d+: `)
 	notebookPanic   = regexp.MustCompile(`(?m)^(panic|fatal error): .*`)
 	// notebookGoMessage matches what depends on the module cache or the flags of go test.
-	notebookGoMessage = regexp.MustCompile(`(?m)^go: downloading .*\n|warning: GOCOVERDIR not set.*\n`)
+	notebookGoMessage = regexp.MustCompile(`(?m)^go: downloading .*\n|` +
+		`warning: GOCOVERDIR not set.*\n|program not built with -cover\n`)
 )
 
 func (o NotebookOutput) apply(change func(string) string) NotebookOutput {
