@@ -1,11 +1,5 @@
 package stream
 
-import (
-	"strings"
-
-	"logbook/engine/internal/fault"
-)
-
 // Acks is the acknowledgement level of a write. The empty value selects the broker's default.
 type Acks string
 
@@ -29,16 +23,11 @@ const (
 	AcksAll Acks = AcksFailFast
 )
 
-// canonical returns the constant that a stands for. It also accepts Kafka's numbers.
-func (a Acks) canonical() (Acks, error) {
-	switch level := Acks(strings.ToLower(strings.TrimSpace(string(a)))); level {
-	case AcksDefault, AcksLeader, AcksQuorum, AcksFailFast:
-		return level, nil
-	case "0", "1": // a producer always waits for the offset
-		return AcksLeader, nil
-	case "-1":
-		return AcksKafkaAll, nil
+// canonical maps Kafka's numbers to acks=all, which satisfies each of them. Kafka connections do the
+// same with any value that is not a constant, and programs may rely on that durability.
+func (a Acks) canonical() Acks {
+	if a == "0" || a == "1" || a == "-1" {
+		return AcksKafkaAll
 	}
-	return a, fault.BadRequest(
-		"ProducerOptions.Acks is %q; use AcksKafkaAll, AcksLeader or AcksFailFast", a)
+	return a
 }

@@ -547,8 +547,6 @@ func numericAcks(t *testing.T, r *rig) {
 		p := r.producer(t, stream.ProducerOptions{Acks: acks})
 		assert.NoError(t, errOf(p.Send(t.Context(), record.Record{})), acks)
 	}
-	_, err := r.Producer(t.Context(), "t", stream.ProducerOptions{Acks: "most"})
-	assert.ErrorIs(t, err, failure.BadRequest)
 }
 
 func recoverFromPanic(t *testing.T, r *rig) {

@@ -17,7 +17,7 @@ import (
 // ProducerOptions configure a producer. With the zero value, records are sent immediately, and those that arrive while
 // a batch is in flight form the next batch.
 type ProducerOptions struct {
-	Acks         Acks          // also takes Kafka's numbers: "-1" is AcksKafkaAll, and "1" and "0" are AcksLeader
+	Acks         Acks          // Kafka's numbers all act as AcksKafkaAll; for acks=1, use AcksLeader
 	Linger       time.Duration // how long to wait for a batch to fill, like Kafka's linger.ms
 	BatchRecords int           // maximum records per batch; defaults to 1000
 	BatchBytes   int           // maximum batch size; defaults to 1 MiB
@@ -154,7 +154,7 @@ func (p *Pending) awaitDone(ctx context.Context) bool {
 
 // Producer returns a producer for a topic. Closing the client also closes the producer.
 //
-// Errors: failure.UnknownTopic, failure.BadRequest (an invalid option), failure.Unavailable, ErrClosed.
+// Errors: failure.UnknownTopic, failure.BadRequest (a negative option), failure.Unavailable, ErrClosed.
 func (c *Client) Producer(ctx context.Context, name string, opt ProducerOptions) (*Producer, error) {
 	t, err := c.Topic(ctx, name)
 	if err != nil {
@@ -163,9 +163,7 @@ func (c *Client) Producer(ctx context.Context, name string, opt ProducerOptions)
 	if err := opt.validate(); err != nil {
 		return nil, err
 	}
-	if opt.Acks, err = opt.Acks.canonical(); err != nil {
-		return nil, err
-	}
+	opt.Acks = opt.Acks.canonical()
 	opt.BatchRecords = cmp.Or(opt.BatchRecords, 1000)
 	opt.BatchBytes = cmp.Or(opt.BatchBytes, 1<<20)
 	opt.BufferBytes = cmp.Or(opt.BufferBytes, 32<<20)
