@@ -41,7 +41,7 @@ only broker 1 accepts writes
 		{Number: 4, Body: cell04, Source: "README.md:234", Want: "NOT STARTED: write highWatermark"},
 		{Number: 5, Body: cell05, Source: "README.md:276", Want: `LOST: a consumer has read ORD-LGA at offset 1,
 but the new leader, broker 2, does not have it.
-1. Broker 1 stores and sends DTW-ATL, and it is acknowledged
+1. Every live replica stores DTW-ATL, and it is acknowledged
    highWatermark([1 0 0]) returned 1
 2. Broker 1 stores ORD-LGA, and it is acknowledged
    highWatermark([2 1 1]) returned 2
@@ -76,7 +76,7 @@ min.insync.replicas=2: log [], error: replica: not enough in-sync replicas: have
 		{Number: 13, Changes: 5, Fails: false, Body: cellBodyChange1, Source: "README.md:308", Want: `LOST: a consumer has read ORD-LGA at offset 1,
 …highWatermark([2 1 2]) returned 2`},
 		{Number: 14, Changes: 6, Fails: false, Body: cellBodyChange2, Source: "README.md:338", Want: `KEPT: no committed record was lost. In the end a consumer reads [DTW-ATL ORD-LGA].
-1. Broker 1 stores and sends DTW-ATL, and it is acknowledged
+1. Every live replica stores DTW-ATL, and it is acknowledged
    highWatermark([1 1 1]) returned 1
 2. Broker 1 stores ORD-LGA
    highWatermark([2 1 1]) returned 1

@@ -36,7 +36,7 @@ func TestMain(m *testing.M) {
 		{Number: 3, Body: cell03, Source: "README.md:173", Want: "NOT STARTED: write chooseLeader"},
 		{Number: 4, Body: cell04, Source: "README.md:230", Want: `LOST: a consumer has read LAX-SJC at offset 1,
 but the new leader, broker 1, has BOS-DCA there.
-1. Broker 1 stores and sends DTW-ATL, and it is acknowledged
+1. Every live replica stores DTW-ATL, and it is acknowledged
 2. Broker 1 stores BOS-DCA
 3. Broker 1 stores JFK-MIA
    broker 1  leader, ISR [1 2 3], epoch 0  HW 1  0:DTW-ATL(e0)  1:BOS-DCA(e0)  2:JFK-MIA(e0)
@@ -46,7 +46,7 @@ but the new leader, broker 1, has BOS-DCA there.
    chooseLeader([{ID:1 Alive:false InSync:true LogEndOffset:3}
        {ID:2 Alive:true InSync:true LogEndOffset:1}
        {ID:3 Alive:true InSync:true LogEndOffset:1}]) returned 2
-5. Broker 2 stores and sends LAX-SJC, and it is acknowledged
+5. Every live replica stores LAX-SJC, and it is acknowledged
 6. Broker 1 restarts
    broker 1  follower, epoch 1           HW 0  0:DTW-ATL(e0)  1:BOS-DCA(e0)  2:JFK-MIA(e0)
    broker 2  leader, ISR [2 3], epoch 1  HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
@@ -84,7 +84,7 @@ unclean=true   broker 3 is elected: true   in the end a consumer reads [DTW-ATL]
 		{Number: 12, Body: cell12, Source: "README.md:614", Want: "Playground: unclean-election"},
 		{Number: 13, Changes: 9, Fails: false, Body: cellBodyChange1, Source: "README.md:458", Want: "a consumer reads [DTW-ATL BOS-DCA]"},
 		{Number: 14, Changes: 5, Fails: false, Body: cellBodyChange2, Source: "README.md:279", Want: `KEPT: no committed record was lost. In the end a consumer reads [DTW-ATL LAX-SJC].
-1. Broker 1 stores and sends DTW-ATL, and it is acknowledged
+1. Every live replica stores DTW-ATL, and it is acknowledged
 2. Broker 1 stores BOS-DCA
 3. Broker 1 stores JFK-MIA
    broker 1  leader, ISR [1 2 3], epoch 0  HW 1  0:DTW-ATL(e0)  1:BOS-DCA(e0)  2:JFK-MIA(e0)
@@ -94,7 +94,7 @@ unclean=true   broker 3 is elected: true   in the end a consumer reads [DTW-ATL]
    chooseLeader([{ID:1 Alive:false InSync:true LogEndOffset:3}
        {ID:2 Alive:true InSync:true LogEndOffset:1}
        {ID:3 Alive:true InSync:true LogEndOffset:1}]) returned 2
-5. Broker 2 stores and sends LAX-SJC, and it is acknowledged
+5. Every live replica stores LAX-SJC, and it is acknowledged
 6. Broker 1 restarts
    broker 1  follower, epoch 1           HW 0  0:DTW-ATL(e0)  1:BOS-DCA(e0)  2:JFK-MIA(e0)
    broker 2  leader, ISR [2 3], epoch 1  HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)

@@ -50,7 +50,7 @@ func TestMain(m *testing.M) {
 		{Number: 4, Body: cell04, Source: "README.md:208", Want: "NOT STARTED: write truncateTo"},
 		{Number: 5, Body: cell05, Source: "README.md:259", Want: `LOST: a consumer has read BOS-DCA at offset 1,
 but the new leader, broker 2, has LAX-SJC there.
-1. Broker 1 stores and sends DTW-ATL, and it is acknowledged
+1. Every live replica stores DTW-ATL, and it is acknowledged
 2. Broker 1 stores BOS-DCA
 3. Broker 3 fetches once
    broker 1  leader, ISR [1 2 3], epoch 0  HW 1  0:DTW-ATL(e0)  1:BOS-DCA(e0)
@@ -99,13 +99,13 @@ a consumer reads [DTW-ATL LAX-SJC]`},
 BOS-DCA is acknowledged at offset 1
 a consumer reads [DTW-ATL BOS-DCA JFK-MIA LAX-SJC]`},
 		{Number: 14, Changes: 6, Fails: false, Body: cellBodyChange2, Source: "README.md:308", Want: `KEPT: no committed record was lost. In the end a consumer reads [DTW-ATL LAX-SJC].
-1. Broker 1 stores and sends DTW-ATL, and it is acknowledged
+1. Every live replica stores DTW-ATL, and it is acknowledged
 2. Broker 1 stores BOS-DCA
    broker 1  leader, ISR [1 2 3], epoch 0  HW 1  0:DTW-ATL(e0)  1:BOS-DCA(e0)
    broker 2  follower, epoch 0             HW 1  0:DTW-ATL(e0)
    broker 3  follower, epoch 0             HW 1  0:DTW-ATL(e0)
 3. Broker 1 is killed. Broker 2 is elected
-4. Broker 2 stores and sends LAX-SJC, and it is acknowledged
+4. Every live replica stores LAX-SJC, and it is acknowledged
 5. Broker 1 restarts
 6. Broker 1 keeps fetching
    truncateTo([0 0], 0, 1) returned 1

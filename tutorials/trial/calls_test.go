@@ -15,7 +15,7 @@ chooseLeader([{ID:1 Alive:true InSync:false LogEndOffset:3}
     {ID:3 Alive:true InSync:true LogEndOffset:2}]) returned 1`
 	for want, trial := range map[string]Trial{
 		"Broker 1 stores ORD-LGA, and it is acknowledged\nhighWatermark([2 1 1]) returned 2": HighWatermark(func(ends []int) int { return ends[0] }),
-		"Broker 1 stores and sends DTW-ATL\nhighWatermark([1 1 1]) returned 0":               HighWatermark(func([]int) int { return 0 }),
+		"Every live replica stores DTW-ATL\nhighWatermark([1 1 1]) returned 0":               HighWatermark(func([]int) int { return 0 }),
 		election: Election(best(func(c grade.Candidate) int { return c.LogEndOffset })),
 		"Broker 2 keeps fetching\ntruncateTo([0 1], 0, 2) returned 2": Truncation(func(epochs []int, _, end int) int { return min(len(epochs), end) }),
 	} {

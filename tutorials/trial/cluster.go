@@ -100,7 +100,7 @@ func (c *cluster) apply(s step) string {
 	case s.action == actCommit && leader != 0:
 		c.produce(s.value)
 		c.replicate(fetchLimit, followers)
-		return fmt.Sprintf("Broker %d stores and sends %s", leader, s.value)
+		return fmt.Sprintf("Every live replica stores %s", s.value)
 	case s.action == actResend && leader != 0 && !c.writes[len(c.writes)-1].acknowledged():
 		value := c.writes[len(c.writes)-1].value
 		c.produce(value)
