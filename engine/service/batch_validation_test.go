@@ -99,8 +99,8 @@ func TestLogAppendTimeFollowsOffsetOrder(t *testing.T) {
 
 			began := b.now
 			var acknowledged, stored []int64
-			for _, ms := range []time.Duration{20, 10, 40, 30, 50} {
-				b.now = began.Add(ms * time.Millisecond)
+			for _, ms := range []int{20, 10, 40, 30, 50} {
+				b.now = began.Add(time.Duration(ms) * time.Millisecond)
 				at, err := b.produce(1, flights, "x")
 				require.NoError(t, err)
 				acknowledged = append(acknowledged, at.Timestamp.Sub(began).Milliseconds())

@@ -10,7 +10,6 @@ import (
 	"logbook/engine/vfs"
 )
 
-//nolint:staticcheck // tests the deprecated API
 func TestLentBytesOutliveTheFile(t *testing.T) {
 	f, err := vfs.OS.Create(filepath.Join(t.TempDir(), "f"))
 	require.NoError(t, err)
