@@ -80,7 +80,9 @@ func (c *Controller) ChangeTopic(now time.Time, id uint64, change controller.Top
 			if err == nil {
 				c.proposeChange(func(image *metadata.Image) ([]metadata.Record, error) {
 					return controller.Settle(image, change.Name, c.cfg.MinInSync)
-				}, c.commandDone(id))
+				}, func(err error) {
+					c.recoverTopic(change.Name, func() { c.commandDone(id)(err) })
+				})
 				return
 			}
 			c.commandDone(id)(err)

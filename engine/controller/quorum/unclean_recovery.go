@@ -83,6 +83,35 @@ func (c *Controller) recoverPartitions() {
 	}
 }
 
+// recoverTopic tries the unclean elections that a topic allows, and then calls done. An operator
+// can therefore turn the setting off again as soon as the command that turned it on has returned.
+func (c *Controller) recoverTopic(name string, done func()) {
+	pending := 1
+	finish := func(error) {
+		pending--
+		if pending == 0 {
+			done()
+		}
+	}
+	defer finish(nil)
+
+	if c.active == nil {
+		return
+	}
+	t := c.active.proposed.Topic(name)
+	if t == nil || !t.Settings.Unclean() {
+		return
+	}
+
+	for i, a := range t.Partitions {
+		p := controller.Partition{Topic: name, ID: i}
+		if c.needsRecovery(p, a) {
+			pending++
+			c.compareLogs(p, &recovery{waitUntil: c.patienceDeadline()}, false, finish)
+		}
+	}
+}
+
 func (c *Controller) patienceDeadline() time.Time {
 	return c.now.Add(patienceSessions * c.sessionTimeout())
 }

@@ -193,7 +193,7 @@ func TestUncleanElectionsCompareLogs(t *testing.T) {
 				w := restartLastISRMember(t)
 				w.logs = map[replica.BrokerID]controller.ReportReply{1: log, 3: {LogEndOffset: 2}}
 				allow(w)
-				assert.EqualValues(t, 3, w.awaitLeader())
+				assert.EqualValues(t, 3, w.assignment(flights).Leader, "elected before the command returns")
 			}
 		})
 	}
