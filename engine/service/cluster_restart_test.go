@@ -278,3 +278,19 @@ func TestReassignmentWaitsForALeader(t *testing.T) {
 	b.open(3)
 	b.requireReplicasHold(b.written)
 }
+
+func TestTopicIsRecreatedAfterFailedRemoval(t *testing.T) {
+	b := startRepairScenario(t, 3, 2, nil)
+	b.disks[3].Inject(func(op vfs.Op) error {
+		if op.Kind == vfs.OpRemove && strings.HasPrefix(op.Name, partitionDir) {
+			return syscall.EIO
+		}
+		return nil
+	})
+	require.NoError(t, b.changeTopic(service.TopicChange{Name: "flights", Delete: true}))
+	b.advance(time.Second)
+	b.disks[3].Inject(nil)
+
+	b.createTopic("flights", 1, 3)
+	b.requireReplicasHold(nil)
+}

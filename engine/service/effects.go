@@ -91,6 +91,25 @@ func (s *Service) createReplicas(e controller.MakeReplicas, until time.Time) {
 	}
 }
 
+// createLogs creates the logs of new partitions. If the records of a deleted topic are in the way,
+// because a disk error or a crash interrupted their removal, it removes them first.
+func (s *Service) createLogs(all ...Partition) []error {
+	errs := s.node.CreateEach(all...)
+	image := s.Image()
+	for i, p := range all {
+		deleted := image.Topic(p.Topic) == nil && image.Deleted(p.Topic) != nil
+		if errs[i] == nil || !s.cfg.kind.Mends || !deleted || s.node.Report(p).LogEndOffset == 0 {
+			continue
+		}
+
+		errs[i] = s.node.Remove(p)
+		if errs[i] == nil {
+			errs[i] = s.node.Create(p)
+		}
+	}
+	return errs
+}
+
 // persist writes the controller's records to the metadata log.
 func (s *Service) persist(e controller.Persist) error {
 	if e.Journal != nil {

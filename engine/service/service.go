@@ -114,7 +114,7 @@ func Open(cfg Config) (*Service, error) {
 		return nil, err
 	}
 	s := &Service{cfg: cfg, now: cfg.Log.Now, logger: cfg.Log.Logger, commands: map[uint64]func(controller.Done){}}
-	s.control.Run, s.replicas.Run, s.replicas.create = s.runAsync, s.runAsync, func(all ...Partition) []error { return s.node.CreateEach(all...) }
+	s.control.Run, s.replicas.Run, s.replicas.create = s.runAsync, s.runAsync, s.createLogs
 	s.calls.timers, s.calls.waiting = &s.timers, map[uint64]*peerCall{}
 	s.events = loglimit.New(s.logger, s.now)
 	s.timers.Wake = cfg.Wake
