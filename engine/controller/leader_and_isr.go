@@ -27,11 +27,19 @@ import (
 //
 // The parameter defaultMinISR is min.insync.replicas for topics that do not set it.
 
+// Fencing changes the state of a broker. It elects only replicas that have every committed record,
+// and leaves the other partitions to a controller that can compare their logs.
+type Fencing struct {
+	DefaultMinISR int
+
+	unclean bool // see fencing_compat.go
+}
+
 // RegisterBroker registers a new broker epoch. The broker is fenced until its heartbeat shows that it has applied the
 // registration. It loses its leaderships and leaves its ISRs, except in partitions that are left without a leader.
-func RegisterBroker(image *metadata.Image, r metadata.BrokerRecord, defaultMinISR int) ([]metadata.Record, error) {
+func (f Fencing) RegisterBroker(image *metadata.Image, r metadata.BrokerRecord) ([]metadata.Record, error) {
 	r.Fenced = true
-	out, err := fencingRecords(image, r, defaultMinISR)
+	out, err := f.records(image, r)
 	if err != nil {
 		return nil, err
 	}
@@ -73,25 +81,28 @@ func markRestarted(image *metadata.Image, id replica.BrokerID, records []metadat
 
 // FenceBroker fences a broker whose session has expired or that is shutting down, removing it from leadership and from
 // ISRs.
-func FenceBroker(image *metadata.Image, id replica.BrokerID, defaultMinISR int) ([]metadata.Record, error) {
+func (f Fencing) FenceBroker(image *metadata.Image, id replica.BrokerID) ([]metadata.Record, error) {
 	r, known := image.Broker(id)
 	if !known || r.Fenced {
 		return nil, nil
 	}
 	r.Fenced = true
-	return fencingRecords(image, r, defaultMinISR)
+	return f.records(image, r)
 }
 
-// fencingRecords returns the records that store a fenced broker and remove it from ISRs.
-func fencingRecords(image *metadata.Image, r metadata.BrokerRecord, defaultMinISR int) ([]metadata.Record, error) {
+// records returns the records that store a fenced broker and remove it from ISRs.
+func (f Fencing) records(image *metadata.Image, r metadata.BrokerRecord) ([]metadata.Record, error) {
 	out := []metadata.Record{{Broker: &r}}
 	for p, a := range image.Assignments() {
-		next, changed, err := removeFromISR(image, a, r.ID, partitionMinISR(image, p, defaultMinISR))
+		next, changed, err := removeFromISR(image, a, r.ID, partitionMinISR(image, p, f.DefaultMinISR))
 		if err != nil {
 			return nil, err
 		}
 		if !changed {
 			continue
+		}
+		if f.unclean && next.Leader == replica.None && image.Topic(p.Topic).Settings.Unclean() {
+			next = electUnclean(image, next, r.ID)
 		}
 		out = append(out, assignmentRecord(image, p, next))
 	}
@@ -212,7 +223,7 @@ func ElectUnclean(image *metadata.Image, name string) ([]metadata.Record, error)
 // UnfenceBroker unfences a broker, and elects it in the leaderless partitions that it may lead. The unusable list
 // names its corrupt or missing replicas. Such a replica is elected only if no other one has every committed record,
 // so that it serves what it still can.
-func UnfenceBroker(image *metadata.Image, id replica.BrokerID, unusable []Partition, defaultMinISR int) ([]metadata.Record, error) {
+func (f Fencing) UnfenceBroker(image *metadata.Image, id replica.BrokerID, unusable []Partition) ([]metadata.Record, error) {
 	r, known := image.Broker(id)
 	if !known || !r.Fenced {
 		return nil, nil
@@ -230,7 +241,7 @@ func UnfenceBroker(image *metadata.Image, id replica.BrokerID, unusable []Partit
 		if isUnusable[p] && len(candidates)+len(a.Restarted) > 1 {
 			continue
 		}
-		elected, err := electCandidate(image, p, id, defaultMinISR)
+		elected, err := electCandidate(image, p, id, f.DefaultMinISR)
 		if err != nil {
 			return nil, err
 		}

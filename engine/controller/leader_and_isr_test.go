@@ -90,3 +90,22 @@ func TestISRChangeKeepsRestartedReplicas(t *testing.T) {
 	_, a = applyRecords(t, image, records, err)
 	require.Equal(t, []replica.BrokerID{2}, a.Restarted)
 }
+
+func TestFencingElectsNoOutOfSyncReplica(t *testing.T) {
+	image := fourBrokers(t, 1, 2, 3)
+	for _, command := range []string{"set unclean.leader.election.enable true", "isr 1 2", "fence 2"} {
+		records, err := scenarioRecords(t, image, strings.Fields(command))
+		image, _ = applyRecords(t, image, records, err)
+	}
+	requireNoLeader := func(records []metadata.Record, err error) {
+		t.Helper()
+		var a replica.Assignment
+		image, a = applyRecords(t, image, records, err)
+		require.Equal(t, replica.None, a.Leader)
+	}
+
+	fencing := controller.Fencing{DefaultMinISR: 2}
+	requireNoLeader(fencing.FenceBroker(image, 1))
+	requireNoLeader(fencing.FenceBroker(image, 3))
+	requireNoLeader(fencing.UnfenceBroker(image, 3, nil))
+}

@@ -15,7 +15,7 @@ var quorumBugs = []change{
 	{"never-fences", "never fences a broker that sends no heartbeats", "controller/quorum/fencing.go",
 		"if c.now.After(o.sessions[id])", "if c.now.IsZero()"},
 	{"restarted-leader-stays", "lets a restarted broker keep its leadership", "controller/leader_and_isr.go",
-		"\tr.Fenced = true\n\tout, err := fencingRecords(image, r, defaultMinISR)",
+		"\tr.Fenced = true\n\tout, err := f.records(image, r)",
 		"\tr.Fenced = true\n\tout, err := []metadata.Record{{Broker: &r}}, error(nil)"},
 	{"commit-past-eligible-replica", "commits records that an eligible leader replica lacks", "replica/leader.go",
 		"\tif !r.assignment.hasEligibleLeaders() {", "\tif len(r.assignment.Eligible) < 100 {"},

@@ -213,7 +213,7 @@ func (c *Controller) handleBrokerHeartbeat(from replica.BrokerID, q controller.B
 		c.proposeChange(func(image *metadata.Image) ([]metadata.Record, error) {
 			r, _ := image.Broker(from)
 			r.Life, r.Role, r.Rack = q.Life, q.Role, q.Rack
-			return controller.RegisterBroker(image, r, c.cfg.MinInSync)
+			return c.fencing().RegisterBroker(image, r)
 		}, ignore)
 		return
 	}
@@ -225,7 +225,7 @@ func (c *Controller) handleBrokerHeartbeat(from replica.BrokerID, q controller.B
 	switch {
 	case q.Leaving:
 		c.proposeChange(func(image *metadata.Image) ([]metadata.Record, error) {
-			return controller.FenceBroker(image, from, c.cfg.MinInSync)
+			return c.fencing().FenceBroker(image, from)
 		}, func(error) {
 			if from == c.cfg.ID {
 				c.transferLeadership()

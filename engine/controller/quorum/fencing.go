@@ -13,6 +13,10 @@ import (
 // arbitrary one, perhaps down or damaged, as its last ISR member. So after such a cold start they
 // are fenced together, and a partition that loses its whole ISR keeps every member electable.
 
+func (c *Controller) fencing() controller.Fencing {
+	return controller.Fencing{DefaultMinISR: c.cfg.MinInSync}
+}
+
 // mustDelayRegistration reports whether the whole cluster may have restarted, but some broker has yet
 // to show whether it has. A new controller knows that within one session timeout.
 func (c *Controller) mustDelayRegistration() bool {
@@ -47,7 +51,7 @@ func (c *Controller) fenceFailed(registering replica.BrokerID) {
 			continue
 		}
 		c.proposeChange(func(image *metadata.Image) ([]metadata.Record, error) {
-			return controller.FenceBroker(image, id, c.cfg.MinInSync)
+			return c.fencing().FenceBroker(image, id)
 		}, func(error) {})
 	}
 }
@@ -86,6 +90,6 @@ func (c *Controller) unfence(id replica.BrokerID, unusable []controller.Partitio
 	}
 
 	c.proposeChange(func(image *metadata.Image) ([]metadata.Record, error) {
-		return controller.UnfenceBroker(image, id, excluded, c.cfg.MinInSync)
+		return c.fencing().UnfenceBroker(image, id, excluded)
 	}, func(error) {})
 }
