@@ -182,10 +182,21 @@ func TestRecoverKeepsRecordsOfCompactedTopic(t *testing.T) {
 	require.NoError(t, leader.Maintain())
 
 	follower := b.successor(flights)
-	_, err := await(b.brokers, "the recovery", func(done func(bool, error)) {
-		b.all[follower].Recover(flights, func(err error) { done(true, err) })
-	})
-	require.NoError(t, err)
+	recoverFollower := func() error {
+		_, err := await(b.brokers, "the recovery", func(done func(bool, error)) {
+			b.all[follower].Recover(flights, func(err error) { done(true, err) })
+		})
+		return err
+	}
+	require.NoError(t, recoverFollower())
+
+	keep := map[string]*string{"cleanup.policy": new("delete")}
+	require.NoError(t, b.changeTopic(service.TopicChange{Name: "flights", Settings: keep}))
+	b.advance(time.Second)
+	assert.ErrorContains(t, recoverFollower(), "is in the ISR and was not truncated")
+	b.advance(5 * time.Second)
+	assert.Contains(t, b.assignment().ISR, follower)
+
 	truncated, err := commitlog.Asides(b.disks[follower], partitionDir, nil)
 	require.NoError(t, err)
 	assert.Empty(t, truncated, "an ISR member could be elected without these records")

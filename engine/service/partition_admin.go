@@ -1,10 +1,12 @@
 package service
 
 import (
-	"cmp"
+	"errors"
+	"fmt"
 	"slices"
 
 	"logbook/engine/controller"
+	"logbook/engine/failure"
 	"logbook/engine/replica"
 	"logbook/engine/topic"
 )
@@ -37,31 +39,55 @@ func (s *Service) CatchUp(p Partition, done func(error)) {
 // Recover returns this broker's replica to the ISR. It truncates the log where it diverges from the leader's, and then
 // fetches and verifies the missing records.
 //
-// Errors: NotLeader (this broker has no replica), Damaged (corrupt log), Unavailable.
+// Under the quorum controller, a follower that is replicating or could be elected is truncated only
+// by its leader epochs. Replicas compact independently, so committed batches can differ too.
+//
+// Errors: NotLeader (this broker has no replica), Damaged (corrupt log), Diverged (an in-sync
+// replica differs from the leader), Unavailable.
 func (s *Service) Recover(p Partition, done func(error)) {
-	// Replicas compact independently, so a comparison would take committed records for divergent ones
-	// and truncate them. Under this controller a follower recovers by its leader epochs.
-	t := s.Image().Topic(p.Topic)
-	if s.cfg.kind.Mends && t != nil && s.topicConfig(t).Compact && s.Problem(p) == nil {
-		s.awaitISR(p, done)
+	status, err := s.node.Status(p)
+	stuck := status.Problem != nil && !s.isElectable(status.Assignment)
+	if s.cfg.kind.Mends && err == nil && s.Problem(p) == nil && !stuck {
+		s.verifyOnceInSync(p, done)
 		return
 	}
 	s.runAlways(func() { s.node.Recover(p, func(err error) { done(s.wrapError(err)) }) })
 }
 
-// awaitISR calls done once the local replica is in the ISR, or has stopped replicating.
-func (s *Service) awaitISR(p Partition, done func(error)) {
+// verifyOnceInSync waits for the local replica to join the ISR, unless it stops replicating.
+func (s *Service) verifyOnceInSync(p Partition, done func(error)) {
 	status, err := s.node.Status(p)
 	switch {
-	case err != nil || status.Problem != nil:
-		done(s.wrapError(cmp.Or(err, status.Problem)))
+	case err != nil:
+		done(s.wrapError(err))
 	case status.Role == replica.Idle:
 		done(unavailable("broker %d knows no leader of %s; try again", s.cfg.ID, p))
 	case slices.Contains(status.Assignment.ISR, s.cfg.ID):
-		done(nil)
+		s.verifyReplica(p, done)
+	case status.Problem != nil:
+		done(s.wrapError(status.Problem))
 	default:
-		s.after(s.cfg.HealthEvery, func() { s.awaitISR(p, done) })
+		s.after(s.cfg.HealthEvery, func() { s.verifyOnceInSync(p, done) })
 	}
+}
+
+// verifyReplica compares an in-sync replica with the leader's log, unless the topic is compacted.
+func (s *Service) verifyReplica(p Partition, done func(error)) {
+	if t := s.Image().Topic(p.Topic); t != nil && s.topicConfig(t).Compact {
+		done(nil)
+		return
+	}
+
+	s.CatchUp(p, func(err error) {
+		if d, ok := errors.AsType[*replica.DivergenceError](err); ok {
+			err = &failure.Error{Code: failure.Diverged, Err: d, Message: fmt.Sprintf(
+				"%s on broker %d is in the ISR and was not truncated, but differs from the leader "+
+					"at offset %d; that is normal if the topic was ever compacted; if not, stop "+
+					"the broker, move the partition's directory away and start it again",
+				p, s.cfg.ID, d.Offset)}
+		}
+		done(err)
+	})
 }
 
 // ErrNotMoving is returned when there is no reassignment to cancel.

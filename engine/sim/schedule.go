@@ -216,7 +216,7 @@ func (s Schedule) validate() error {
 			"crash during": c.Brokers, "kill during": c.Brokers,
 			"recover": c.Brokers, "elect unclean": c.Brokers, "move off and back": swarmReplicas,
 		}
-		global = append(global, "delete records", "add partition", "recreate topic")
+		global = append(global, "delete records", "add partition", "recreate topic", "stop compaction")
 	}
 	most["kill"], most["delay replication"] = c.Brokers, c.Brokers
 	for _, what := range []string{

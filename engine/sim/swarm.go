@@ -161,6 +161,8 @@ func (s *swarm) step(step Step) {
 		s.administer(s.addPartition)
 	case "recreate topic":
 		s.administer(s.recreateTopic)
+	case "stop compaction":
+		s.administer(s.stopCompaction)
 	}
 }
 

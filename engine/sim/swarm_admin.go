@@ -55,6 +55,22 @@ func (s *swarm) addPartition(done func()) {
 	}, done)
 }
 
+// stopCompaction changes the cleanup policy, which leaves each replica with its own offset gaps.
+func (s *swarm) stopCompaction(done func()) {
+	change := controller.TopicChange{
+		Name:     swarmTopic,
+		Settings: map[string]*string{"cleanup.policy": new("delete")},
+	}
+	applied := func(t *metadata.Topic) bool {
+		return t != nil && t.Settings["cleanup.policy"] == "delete"
+	}
+
+	s.exercised[stoppedCompaction] = true
+	s.changeTopic(applied, func(b *service.Service, reply func(error)) {
+		b.ChangeTopic(change, reply)
+	}, done)
+}
+
 func (s *swarm) recreateTopic(done func()) {
 	s.topic = nil
 	s.changeTopic(func(t *metadata.Topic) bool { return t == nil }, func(b *service.Service, reply func(error)) {

@@ -49,6 +49,7 @@ const (
 	diskErrors         = "disk-errors"
 	crashPoints        = "crash-points"
 	oldBackups         = "old-backups"
+	stoppedCompaction  = "stopped-compaction"
 )
 
 var swarmFeatures = []string{
@@ -56,6 +57,7 @@ var swarmFeatures = []string{
 	addedPartitions, recreatedTopic, longOutage, powerFailure, replacedDisk, bitFlip, networkFaults, slowLink, delayedRequests, duplicatedRequests,
 	separateController, clusterRestart, lateBroker, offlineDamage, offlineRepair, uncleanElection,
 	slowReplicaWork, gracefulStop, reassignment, operatorCommands, diskErrors, crashPoints, oldBackups,
+	stoppedCompaction,
 }
 
 // restartPercents is how often an even seed enables each feature. Some bugs need five of these at

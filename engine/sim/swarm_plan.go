@@ -24,6 +24,7 @@ func planOutages(c Config, steps []Step, victim int) []Step {
 	p.repeat(reassignment, 3, p.reassign)
 	p.repeat(diskErrors, 2, p.failDisk)
 	p.repeat(crashPoints, 6, p.setCrashPoint)
+	p.repeat(stoppedCompaction, 1, p.stopCompaction)
 	return p.steps
 }
 
@@ -107,6 +108,25 @@ func (p *outagePlan) runCommands() {
 			p.add(Step{At: s.At + p.upTo(2*time.Second), What: "elect unclean", A: s.A})
 		}
 	}
+}
+
+// stopCompaction also has the operator check two replicas just before the third one fails.
+func (p *outagePlan) stopCompaction() {
+	if !p.cfg.has(compaction) {
+		return
+	}
+	at := p.cfg.Length/4 + p.upTo(p.cfg.Length/2)
+	p.add(Step{At: at, What: "stop compaction"})
+	if !p.cfg.has(operatorCommands) {
+		return
+	}
+
+	at += time.Second
+	id := p.anyReplica()
+	p.add(Step{At: at, What: "recover", A: id%swarmReplicas + 1})
+	p.add(Step{At: at, What: "recover", A: (id+1)%swarmReplicas + 1})
+	p.add(Step{At: at + p.upTo(20*time.Millisecond), What: "kill", A: id})
+	p.add(Step{At: at + 2*time.Second, What: "restart", A: id})
 }
 
 func (p *outagePlan) reassign() {

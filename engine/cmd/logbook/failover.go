@@ -52,7 +52,8 @@ func recoverCommand(o *globalFlags) *cobra.Command {
 	cmd := partitionCommand("recover", "Bring a replica back into the ISR",
 		`Recover truncates a replica where it diverges from the leader, then copies and verifies the missing
 records. The truncated records were never acknowledged by the full ISR. With --catch-up it never
-truncates, and reports the offset of any divergence instead.`,
+truncates, and reports the offset of any divergence instead. The quorum controller's followers
+truncate by themselves, so there it waits for that and reports any difference that remains.`,
 		func(cmd *cobra.Command, topic string, p int) error {
 			if id <= 0 {
 				return usageError{fmt.Errorf("--replica is required: give the ID of the broker to recover")}
