@@ -22,8 +22,9 @@
 //     headers and metadata. Only low-level calls that say so lend or take over memory. To read
 //     without copying, use [commitlog.Reader.Next].
 //
-//  2. When any Close returns, closing is finished. Later calls return ErrClosed. A producer's
-//     callback may call Close too, but that only starts closing, which has to wait for the callback.
+//  2. When any Close returns, closing is finished. Later calls return ErrClosed, or nil on a
+//     client.Client or consumer.FileStore. A producer's callback may call Close too, but that only
+//     starts closing, which has to wait for the callback.
 //
 //  3. A call that fails because its context was already canceled has done nothing, except that
 //     Transact rewinds its reader, as after any failure. Fetches keep their position and iterators

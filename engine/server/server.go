@@ -13,6 +13,7 @@ import (
 	"logbook/engine/admission"
 	_ "logbook/engine/controller/quorum" // registers the quorum controller
 	"logbook/engine/internal/audit"
+	"logbook/engine/internal/closing"
 	"logbook/engine/kafka"
 	"logbook/engine/replica"
 	"logbook/engine/service"
@@ -41,6 +42,8 @@ type Server struct {
 	ctx   context.Context // canceled when the broker closes
 	stop  context.CancelFunc
 	tasks sync.WaitGroup
+
+	closeOnce closing.Once
 
 	caughtUp atomic.Bool // see checkCaughtUp
 
@@ -341,8 +344,11 @@ func (b *Server) totalRequests() (n int64) {
 	return n
 }
 
-// Close stops the broker immediately and waits for all of its goroutines to exit.
-func (b *Server) Close() error {
+// Close stops the broker immediately and waits for all of its goroutines to exit. Later calls
+// wait for the first, and return nil.
+func (b *Server) Close() error { return b.closeOnce.Do(nil, nil, b.close) }
+
+func (b *Server) close() error {
 	b.mu.Lock()
 	b.stop() // cancel while holding the lock, so that no background goroutine can start afterwards
 	var open []*session

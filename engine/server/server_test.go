@@ -11,8 +11,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"logbook/engine/client"
+	"logbook/engine/commitlog"
 	"logbook/engine/server"
 	"logbook/engine/stream"
+	"logbook/engine/vfs"
 	"logbook/engine/wire"
 )
 
@@ -35,6 +37,31 @@ func TestGracefulShutdown(t *testing.T) {
 	assert.Equal(t, []any{uint64(2), "fetch"}, []any{e.ID, e.Type})
 	_, err = wire.Read(c, 10_000)
 	assert.ErrorIs(t, err, io.EOF)
+}
+
+func TestSecondCloseWaitsForTheFirst(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		disk := vfs.NewMem()
+		b, err := server.Open(server.Config{ID: 1, Data: "data", Log: commitlog.Options{FS: disk}})
+		require.NoError(t, err)
+		synctest.Wait()
+
+		release := make(chan struct{})
+		disk.Inject(func(vfs.Op) error {
+			<-release
+			return nil
+		})
+		results := make(chan error, 2)
+		for range 2 {
+			go func() { results <- b.Close() }()
+			synctest.Wait()
+		}
+		assert.Empty(t, results, "Close returned while the logs were being flushed")
+
+		close(release)
+		assert.NoError(t, <-results)
+		assert.NoError(t, <-results)
+	})
 }
 
 func TestOneBroker(t *testing.T) {
