@@ -196,7 +196,7 @@ func TestCloseUnderAReader(t *testing.T) {
 	assert.ErrorIs(t, failed, commitlog.ErrClosed)
 }
 
-// External truncation of a mapped segment is reported as corruption and does not crash the process.
+// External truncation of a segment is reported as corruption and does not crash the process.
 func TestExternalTruncationUnderAReader(t *testing.T) {
 	dir := t.TempDir()
 	l := longLog(t, dir, record.V2)

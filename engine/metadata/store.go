@@ -98,7 +98,7 @@ func OpenJournal(dir string, opt commitlog.Options) (*Store, []record.Record, er
 				return fmt.Errorf("%w: it is not a Raft log; set LOGBOOK_CONTROLLER back to its previous value (manual or first-alive), or use another data directory",
 					ErrOtherController)
 			}
-			all = append(all, r.Clone())
+			all = append(all, r)
 		}
 		return nil
 	})
