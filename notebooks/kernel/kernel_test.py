@@ -219,7 +219,7 @@ class KernelTest(unittest.TestCase):
         self.start_stock_gonb(1)
         lesson = nbformat.read(ROOT / "notebooks" / "04-segments.ipynb", as_version=4)
         out = "".join(self.execute(cell.source) for cell in lesson.cells if cell.cell_type == "code")
-        self.assertIn("--- PASS: TestL04_WholeSegmentsGoFromTheFront", out)
+        self.assertIn("--- PASS: TestL04_AnExpiredActiveSegmentRollsAndGoes", out)
 
 
 if __name__ == "__main__":
