@@ -37,6 +37,11 @@ func (l logReports) best(a replica.Assignment) replica.BrokerID {
 		}
 	}
 
+	inDoubt := func(id replica.BrokerID) bool { return !slices.Contains(intact, id) }
+	if len(intact) > 0 && !slices.ContainsFunc(candidates(a), inDoubt) {
+		return slices.MaxFunc(intact, l.compare)
+	}
+
 	// A repaired log has gaps, so its length counts only if it may have committed records that the
 	// intact logs lack. It then leads just until one of them has caught up.
 	isCandidate := func(id replica.BrokerID) bool { return slices.Contains(candidates(a), id) }

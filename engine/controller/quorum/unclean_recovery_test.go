@@ -179,6 +179,17 @@ func TestRecoveryPrefersIntactLog(t *testing.T) {
 	}
 }
 
+func TestEmptyCandidatesWinOverRepairedReplica(t *testing.T) {
+	w := restartLastISRMember(t)
+	w.logs = map[replica.BrokerID]controller.ReportReply{
+		1: {LastEpoch: -1},
+		2: {LastEpoch: -1},
+		3: {LogEndOffset: 5, Repaired: true}, // never committed
+	}
+	w.restartEligibleReplica()
+	assert.EqualValues(t, 1, w.awaitLeader())
+}
+
 func TestUncleanElectionsCompareLogs(t *testing.T) {
 	for name, allow := range map[string]func(*testCluster){
 		"setting": func(w *testCluster) { w.setFlights("unclean.leader.election.enable", "true") },
