@@ -208,6 +208,7 @@ func TestManualLinks(t *testing.T) {
 		others = append(others, filepath.Join(root, name))
 	}
 
+	headings := map[string]map[string]bool{}
 	codeSpan := regexp.MustCompile("(?ms)^```.*?^```|`[^`\n]*`")
 	for _, page := range append(others, pages...) {
 		data, err := os.ReadFile(page)
@@ -226,7 +227,10 @@ func TestManualLinks(t *testing.T) {
 				continue
 			}
 			if strings.HasSuffix(target, ".md") {
-				assert.True(t, anchors(t, target)[anchor], "%s links to %s, which has no such heading", page, m[1])
+				if headings[target] == nil {
+					headings[target] = anchors(t, target)
+				}
+				assert.True(t, headings[target][anchor], "%s links to %s, which has no such heading", page, m[1])
 			}
 			if page == index {
 				reached[target] = true
