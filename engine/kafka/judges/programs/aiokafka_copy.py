@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 from importlib.metadata import version
 
 from aiokafka import AIOKafkaConsumer, AIOKafkaProducer, TopicPartition
-from aiokafka.errors import KafkaError
+from aiokafka.errors import CommitFailedError, KafkaError
 from brokers import Brokers, run_test
 from cluster import assert_exactly_once
 
@@ -54,12 +55,26 @@ async def copy(address: str, partition: int) -> None:
 
 
 async def read(address: str, found: set[bytes]) -> None:
-    member = AIOKafkaConsumer("out", bootstrap_servers=address, group_id="read", isolation_level="read_committed", auto_offset_reset="earliest")
+    # With auto-commit, stop() in aiokafka 0.15 never returns if the coordinator has just failed:
+    # it retries the last commit, but no longer looks for the new coordinator.
+    member = AIOKafkaConsumer(
+        "out",
+        bootstrap_servers=address,
+        group_id="read",
+        enable_auto_commit=False,
+        isolation_level="read_committed",
+        auto_offset_reset="earliest",
+    )
     try:
         await member.start()
         while len(found) < RECORDS:
-            for records in (await member.getmany(timeout_ms=500)).values():
+            batches = await member.getmany(timeout_ms=500)
+            for records in batches.values():
                 found.update(r.value for r in records)
+
+            if batches:
+                with contextlib.suppress(CommitFailedError):  # the new owner reads them again
+                    await member.commit()
     finally:
         await stop(member)
 
