@@ -2,7 +2,6 @@ package controller
 
 import (
 	"fmt"
-	"slices"
 
 	"logbook/engine/failure"
 	"logbook/engine/internal/fault"
@@ -44,7 +43,7 @@ func (e Election) Records(image *metadata.Image) ([]metadata.Record, error) {
 			return nil, &NoEligibleReplicaError{Partition: e.Partition}
 		}
 		return []metadata.Record{assignmentRecord(image, e.Partition, next)}, nil
-	case !slices.Contains(a.ISR, first) || !image.Usable(first):
+	case !canTakeOver(image, a, first):
 		return nil, &PreferredLeaderError{Partition: e.Partition, Broker: first}
 	}
 	next, err := withLeader(a, first)
@@ -54,7 +53,8 @@ func (e Election) Records(image *metadata.Image) ([]metadata.Record, error) {
 	return []metadata.Record{assignmentRecord(image, e.Partition, next)}, nil
 }
 
-// PreferredLeaderError reports that a partition's preferred leader is fenced or not in the ISR.
+// PreferredLeaderError reports that a partition's preferred leader is fenced or not in the ISR, or
+// that there is no leader to take over from.
 type PreferredLeaderError struct {
 	Partition Partition
 	Broker    replica.BrokerID

@@ -179,6 +179,12 @@ func nextLeader(image *metadata.Image, a replica.Assignment, exclude replica.Bro
 	return replica.None
 }
 
+// canTakeOver reports whether the leader can hand a partition to a replica. Without a leader, the
+// ISR only says who was in sync, and its members may have lost records since.
+func canTakeOver(image *metadata.Image, a replica.Assignment, id replica.BrokerID) bool {
+	return a.Leader != replica.None && slices.Contains(a.ISR, id) && image.Usable(id)
+}
+
 // electUnclean makes an unfenced replica the leader and sole ISR member. It prefers a replica in a.Restarted, which had
 // every committed record before its broker restarted. Acknowledged records may be lost, so the caller must check that
 // an unclean election is allowed.
@@ -375,7 +381,8 @@ func ElectRecovered(image *metadata.Image, p Partition, id replica.BrokerID, unc
 }
 
 // Settle clears the eligible leader replicas (KIP-966) of each of the topic's partitions whose ISR meets
-// min.insync.replicas. Call it after the topic's settings change.
+// min.insync.replicas. Call it after the topic's settings change. A partition without a leader
+// keeps them for its election.
 func Settle(image *metadata.Image, name string, defaultMinISR int) ([]metadata.Record, error) {
 	t := image.Topic(name)
 	if t == nil {
@@ -384,13 +391,10 @@ func Settle(image *metadata.Image, name string, defaultMinISR int) ([]metadata.R
 	var out []metadata.Record
 	for i, a := range t.Partitions {
 		p := Partition{Topic: name, ID: i}
-		if (len(a.Eligible) > 0 || (len(a.Restarted) > 0 && a.Leader != replica.None)) && len(a.ISR) >= partitionMinISR(image, p, defaultMinISR) {
-			next := a.Clone()
+		minISR := partitionMinISR(image, p, defaultMinISR)
+		if a.Leader != replica.None && len(a.Eligible)+len(a.Restarted) > 0 && len(a.ISR) >= minISR {
+			next := withEligible(a.Clone(), nil, minISR)
 			next.Version++
-			next.Eligible = nil
-			if a.Leader != replica.None {
-				next.Restarted = nil
-			}
 			out = append(out, Assigned(t.ID, p, next))
 		}
 	}
@@ -419,7 +423,7 @@ func Balance(image *metadata.Image) ([]metadata.Record, error) {
 	var out []metadata.Record
 	for p, a := range image.Assignments() {
 		first := a.Replicas[0]
-		if a.Leader == replica.None || a.Leader == first || !slices.Contains(a.ISR, first) || !image.Usable(first) {
+		if a.Leader == first || !canTakeOver(image, a, first) {
 			continue
 		}
 		next, err := withLeader(a, first)

@@ -134,7 +134,7 @@ type (
 		ID             uint64 `json:"id"`
 		LogStartOffset int64  `json:"log_start"`
 		LogEndOffset   int64  `json:"log_end"`
-		LastEpoch      int32  `json:"last_epoch"`
+		LastEpoch      int32  `json:"last_epoch"` // -1 if the log is empty or missing
 		Err            string `json:"error,omitempty"`
 		Repaired       bool   `json:"repaired,omitempty"` // a repair has left gaps in the log
 	}

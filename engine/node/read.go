@@ -293,6 +293,9 @@ func (n *Node) Report(p Partition) controller.Report {
 	r := controller.Report{Broker: n.opt.ID}
 	d, err := n.lookupUsable(p)
 	r.Err = err
+	if _, missing := errors.AsType[*MissingReplicaError](err); missing {
+		r.LastEpoch = -1 // as for an empty log, and unlike one that cannot be opened
+	}
 	if err != nil {
 		return r
 	}

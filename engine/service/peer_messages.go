@@ -222,7 +222,9 @@ func (s *Service) reportLog(q controller.AskReport) controller.ReportReply {
 	r := s.node.Report(p)
 	if r.Err != nil {
 		status, _ := s.node.Status(p) // zero unless the log is open
-		return controller.ReportReply{ID: q.ID, LogEndOffset: status.LogEndOffset, Err: r.Err.Error()}
+		return controller.ReportReply{
+			ID: q.ID, LogEndOffset: status.LogEndOffset, LastEpoch: r.LastEpoch, Err: r.Err.Error(),
+		}
 	}
 
 	return controller.ReportReply{

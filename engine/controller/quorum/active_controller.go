@@ -37,6 +37,7 @@ type activeController struct {
 	coldStart    bool                               // this controller was elected as its own broker restarted; see fencing.go
 	brokerEpochs map[replica.BrokerID]uint64        // the highest epoch in each broker's heartbeats to this controller
 	recoveries   map[controller.Partition]*recovery // partitions whose logs must be compared to elect a leader
+	unsettled    map[string]bool                    // topics for which settle has work left
 }
 
 func (o *activeController) isFenced(id replica.BrokerID) bool { return !o.proposed.Usable(id) }
@@ -76,6 +77,7 @@ func (c *Controller) becomeActive(term uint64) {
 		unusable:  map[replica.BrokerID][]controller.Partition{},
 		balanceAt: c.now.Add(balanceSessions * c.sessionTimeout()), reassigning: true, members: membershipState{removed: map[replica.BrokerID]time.Time{}},
 		brokerEpochs: map[replica.BrokerID]uint64{},
+		unsettled:    map[string]bool{},
 	}
 	self, _ := c.image.Broker(c.cfg.ID)
 	o.coldStart = self.Life > 0 && !c.broker.registered
@@ -325,8 +327,11 @@ func (c *Controller) tickActive() {
 	c.fenceFailed(replica.None)
 	c.runWaiting()
 	c.tickMembers()
+	for _, name := range slices.Sorted(maps.Keys(o.unsettled)) {
+		c.settle(name, func(error) {})
+	}
 	if o.reassigning {
-		c.proposeChange(controller.FinishReassignments, func(error) {})
+		c.proposeChange(c.finishReassignments, func(error) {})
 		o.reassigning = controller.Moving(o.proposed)
 	}
 	if !c.now.Before(o.electAt) {
@@ -347,6 +352,14 @@ func (c *Controller) isUnusable(id replica.BrokerID, p controller.Partition) boo
 	return slices.Contains(c.active.unusable[id], p)
 }
 
+// isHealthy reports whether a broker's heartbeats vouch for its replica of p. The metadata alone
+// does not: a new controller inherits leaders and ISR members that have failed.
+func (c *Controller) isHealthy(id replica.BrokerID, p controller.Partition) bool {
+	o := c.active
+	_, heard := o.unusable[id]
+	return heard && !o.isFenced(id) && !o.hasRestarted(id) && !c.isUnusable(id, p)
+}
+
 func (c *Controller) proposeISR(from replica.BrokerID, p controller.Partition, a replica.Assignment, done func(error)) {
 	c.proposeChange(func(image *metadata.Image) ([]metadata.Record, error) {
 		return controller.ChangeISR(image, from, p, a, func(id replica.BrokerID) bool { return c.isUnusable(id, p) }, c.cfg.MinInSync)
@@ -363,52 +376,10 @@ func (c *Controller) handleProposal(from replica.BrokerID, q controller.ProposeC
 	})
 }
 
-// Reassign starts moving partition p to the given replicas. An empty list cancels the reassignment in progress.
-func (c *Controller) Reassign(now time.Time, id uint64, p controller.Partition, replicas []replica.BrokerID) []controller.Effect {
-	c.beginInput(now)
-	c.proposeChange(func(image *metadata.Image) ([]metadata.Record, error) {
-		return controller.ReassignPartition(image, p, replicas)
-	}, c.commandDone(id))
-	return c.takeEffects()
-}
-
 // Change makes a generic metadata change. It calls buildRecords with the latest metadata, and proposes the returned
 // records to Raft.
 func (c *Controller) Change(now time.Time, id uint64, buildRecords func(*metadata.Image) ([]metadata.Record, error)) []controller.Effect {
 	c.beginInput(now)
 	c.proposeChange(buildRecords, c.commandDone(id))
-	return c.takeEffects()
-}
-
-// Failover rejects an admin's request for a manual leader election, because this controller elects leaders
-// automatically. The error names the current leader, or says why each replica cannot be elected.
-func (c *Controller) Failover(now time.Time, id uint64, p controller.Partition) []controller.Effect {
-	c.beginInput(now)
-	d := controller.Done{ID: id}
-	a, ok := c.image.Assignment(p)
-	switch {
-	case c.active == nil:
-		d.Err = &controller.NoControllerError{Known: c.ControllerID()}
-	case !ok:
-		d.Err = &controller.UnknownPartitionError{Partition: p}
-	case a.Leader != replica.None:
-		d.Err = &controller.LeaderStillAvailableError{Partition: p, Leader: a.Leader}
-	default:
-		reasons := map[replica.BrokerID]string{}
-		for _, r := range a.Replicas {
-			switch {
-			case slices.Contains(a.Restarted, r):
-				reasons[r] = "restarted, and may have lost records that were not fsynced"
-			case slices.Contains(a.ISR, r):
-				reasons[r] = "in the ISR, but sends no heartbeats"
-			case slices.Contains(a.Eligible, r):
-				reasons[r] = "has all acknowledged records, but sends no heartbeats"
-			default:
-				reasons[r] = "not in sync: it may lack acknowledged records"
-			}
-		}
-		d.Err = &controller.NoEligibleReplicaError{Partition: p, Leader: a.Leader, Reasons: reasons}
-	}
-	c.emit(d)
 	return c.takeEffects()
 }

@@ -16,20 +16,28 @@ func (l logReports) isReadable(id replica.BrokerID) bool {
 	return ok && log.Err == ""
 }
 
-func (l logReports) errors() map[replica.BrokerID]string {
-	errs := map[replica.BrokerID]string{}
-	for id, log := range l {
-		errs[id] = log.Err
-	}
-	return errs
+func (l logReports) hasAnswered(id replica.BrokerID) bool {
+	_, ok := l[id]
+	return ok
+}
+
+// holdsNothing reports whether a log is known to be empty or missing. One that cannot be opened
+// reports no offsets either, but may be full of records.
+func (l logReports) holdsNothing(id replica.BrokerID) bool {
+	return l[id].LogEndOffset == 0 && (l.isReadable(id) || l[id].LastEpoch < 0)
+}
+
+// needsRepair reports whether a running replica cannot read a log that may have records.
+func (l logReports) needsRepair(id replica.BrokerID) bool {
+	return l[id].Err != "" && !l.holdsNothing(id)
 }
 
 // best returns the replica with the most complete log, or None if no log is readable.
 func (l logReports) best(a replica.Assignment) replica.BrokerID {
 	var intact, repaired []replica.BrokerID
-	for _, id := range a.Replicas {
+	for _, id := range slices.Concat(a.Origin, a.Replicas) { // a move does not change who wins a tie
 		switch {
-		case !l.isReadable(id):
+		case !l.isReadable(id) || l.mayHaveDiverged(a, id):
 		case l[id].Repaired:
 			repaired = append(repaired, id)
 		default:
@@ -56,6 +64,21 @@ func (l logReports) best(a replica.Assignment) replica.BrokerID {
 		return replica.None
 	}
 	return slices.MaxFunc(all, l.compare)
+}
+
+// mayHaveDiverged reports whether a log that is not a candidate's would win by its epoch, although
+// a later leader may have committed older records that it lacks (figure 8 of the Raft paper). A
+// Raft leader prevents that by writing an entry in its own term; a partition's leader does not.
+func (l logReports) mayHaveDiverged(a replica.Assignment, id replica.BrokerID) bool {
+	newest := int32(-1)
+	for _, other := range candidates(a) {
+		if l.isReadable(other) && l[other].LogEndOffset > 0 {
+			newest = max(newest, l[other].LastEpoch)
+		}
+	}
+
+	lastLed := a.LeaderEpoch - 1 // the current epoch has no leader
+	return newest >= 0 && newest < l[id].LastEpoch && l[id].LastEpoch < lastLed
 }
 
 // compare orders logs as Raft does: by the leader epoch of the last record, then by log end offset. If either

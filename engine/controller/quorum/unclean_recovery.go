@@ -22,7 +22,7 @@ import (
 // complete, but corruption at the end of a log can pass for a torn write, which recovery truncates.
 
 // patienceSessions is how many session timeouts an unclean election waits for a broker to finish
-// registering, or for followers that make no progress in copying a failed leader.
+// registering.
 const patienceSessions = 5
 
 var errElectionPending = fault.New(failure.Unavailable, 0,
@@ -33,7 +33,6 @@ type recovery struct {
 	epoch     int32
 	comparing bool             // requests to the replicas are in flight
 	waitUntil time.Time        // see patienceSessions
-	copied    int64            // the log end offset of a failed leader's best follower
 	winner    replica.BrokerID // the ISR member or eligible replica with the most complete log
 }
 
@@ -123,46 +122,44 @@ func (c *Controller) needsRecovery(p controller.Partition, a replica.Assignment)
 	case !slices.ContainsFunc(a.Replicas, o.proposed.Usable):
 		return false
 	case a.Leader != replica.None:
-		return unclean && len(a.ISR) == 1 && c.isUnusable(a.Leader, p)
+		return unclean && c.hasFailedLeader(p, a)
 	}
 	return unclean || c.isContested(a) || !slices.ContainsFunc(candidates(a), o.isFenced)
 }
 
-// Elect runs an administrator's election. An unclean one picks the most complete log among the
-// running replicas.
-func (c *Controller) Elect(now time.Time, id uint64, e controller.Election) []controller.Effect {
-	if c.active == nil || !e.Unclean {
-		return c.Change(now, id, e.Records)
-	}
-	c.beginInput(now)
-
-	done := c.commandDone(id)
-	if _, err := e.Records(c.active.proposed); err != nil {
-		done(err)
-	} else {
-		c.compareLogs(e.Partition, &recovery{waitUntil: c.patienceDeadline()}, true, done)
-	}
-	return c.takeEffects()
+// hasFailedLeader reports whether a leader cannot use its log, and no follower is in sync.
+func (c *Controller) hasFailedLeader(p controller.Partition, a replica.Assignment) bool {
+	return len(a.ISR) == 1 && c.isUnusable(a.Leader, p)
 }
 
-// compareLogs asks the running replicas, of which there must be one, where their logs end, and
-// elects the best. It fails if one does not answer, or if the metadata of the partition or its
-// brokers changes meanwhile. forced allows an unclean election whatever the topic's settings.
+// compareLogs elects the best log among the running replicas. forced allows an unclean election
+// whatever the topic's settings.
 func (c *Controller) compareLogs(p controller.Partition, r *recovery, forced bool, done func(error)) {
+	r.comparing = true
+	c.askLogs(p, func(logs logReports, current bool) {
+		r.comparing = false
+		c.proposeChange(func(*metadata.Image) ([]metadata.Record, error) {
+			if !current {
+				return nil, errElectionPending
+			}
+			return c.electBest(p, r, logs, forced)
+		}, done)
+	})
+}
+
+// askLogs asks the running replicas where their logs end. The answers are current if all of them
+// arrived, and the metadata of the partition and its brokers did not change meanwhile.
+func (c *Controller) askLogs(p controller.Partition, done func(logs logReports, current bool)) {
 	o := c.active
 	before := o.proposed
 	a, _ := before.Assignment(p)
 	running := slices.DeleteFunc(slices.Clone(a.Replicas), o.isFenced)
-	logs := logReports{}
-
-	elect := func(image *metadata.Image) ([]metadata.Record, error) {
-		if c.active != o || len(logs) < len(running) || hasChanged(before, image, p) {
-			return nil, errElectionPending
-		}
-		return c.electBest(p, r, logs, forced)
+	if len(running) == 0 {
+		done(nil, true)
+		return
 	}
 
-	r.comparing = true
+	logs := logReports{}
 	pending := len(running)
 	for _, id := range running {
 		c.askReport(id, p, func(log controller.ReportReply, ok bool) {
@@ -171,8 +168,8 @@ func (c *Controller) compareLogs(p controller.Partition, r *recovery, forced boo
 			}
 			pending--
 			if pending == 0 {
-				r.comparing = false
-				c.proposeChange(elect, done)
+				stale := c.active != o || len(logs) < len(running) || hasChanged(before, o.proposed, p)
+				done(logs, !stale)
 			}
 		})
 	}
@@ -200,10 +197,11 @@ func (c *Controller) electBest(
 	a, _ := o.proposed.Assignment(p)
 	best := logs.best(a)
 	if best == replica.None {
-		return nil, &controller.NoEligibleReplicaError{Partition: p, Reasons: logs.errors()}
+		return nil, c.explainOutage(p, a, logs)
 	}
-	if logs.isReadable(a.Leader) {
-		return nil, nil
+	// A corrupt leader that is ahead has intact records that only a repair can save.
+	if logs.isReadable(a.Leader) || logs[a.Leader].LogEndOffset > logs[best].LogEndOffset {
+		return nil, c.explainOutage(p, a, logs)
 	}
 
 	trusted := slices.DeleteFunc(slices.Clone(a.Replicas), func(id replica.BrokerID) bool {
@@ -222,17 +220,15 @@ func (c *Controller) electBest(
 
 	unclean := slices.ContainsFunc(candidates(a), o.isFenced) ||
 		!slices.ContainsFunc(candidates(a), logs.isReadable)
-	if unclean && !forced && !o.proposed.Topic(p.Topic).Settings.Unclean() {
+	// Starting a move must not be what makes an unclean election possible.
+	onlyCopies := a.Target != nil &&
+		!slices.ContainsFunc(slices.Concat(a.Origin, candidates(a)), logs.isReadable)
+	// An empty log must not replace one that a repair can save.
+	erases := logs.holdsNothing(best) && slices.ContainsFunc(candidates(a), logs.needsRepair)
+	if unclean && !forced && (onlyCopies || erases || !o.proposed.Topic(p.Topic).Settings.Unclean()) {
 		return nil, errElectionPending
 	}
-
-	// A corrupt leader may still be able to hand over its latest records.
-	copying := logs[a.Leader].LogEndOffset > 0
-	if copying && logs[best].LogEndOffset > r.copied {
-		r.copied = logs[best].LogEndOffset
-		r.waitUntil = c.patienceDeadline()
-	}
-	if unclean && c.now.Before(r.waitUntil) && (copying || slices.ContainsFunc(a.Replicas, c.isReturning)) {
+	if unclean && c.now.Before(r.waitUntil) && slices.ContainsFunc(a.Replicas, c.isReturning) {
 		return nil, errElectionPending
 	}
 

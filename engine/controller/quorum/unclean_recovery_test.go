@@ -146,6 +146,10 @@ func TestRecoveryWithoutACompleteLogIsUnclean(t *testing.T) {
 
 	w.logs = map[replica.BrokerID]controller.ReportReply{1: {Err: "corrupt"}, 2: {Err: "corrupt"}}
 	w.unusable[1] = []controller.Partition{flights}
+	w.runFor(10 * session)
+	require.Equal(t, replica.None, w.assignment(flights).Leader, "broker 3 has no records")
+
+	w.logs[3] = controller.ReportReply{LogEndOffset: 1}
 	w.runUntil("broker 3 leads", func() bool { return w.assignment(flights).Leader == 3 })
 	a := w.assignment(flights)
 	assert.Equal(t, a.LeaderEpoch, a.UncleanEpoch)
@@ -210,7 +214,7 @@ func TestUncleanElectionsCompareLogs(t *testing.T) {
 	}
 }
 
-func TestUncleanElectionWaitsWhileCorruptLeaderIsCopied(t *testing.T) {
+func TestUncleanElectionKeepsCorruptLeaderThatIsAhead(t *testing.T) {
 	w := restartLastISRMember(t)
 	w.setFlights("unclean.leader.election.enable", "true")
 	require.EqualValues(t, 1, w.awaitLeader())
@@ -222,5 +226,6 @@ func TestUncleanElectionWaitsWhileCorruptLeaderIsCopied(t *testing.T) {
 		w.runFor(session)
 		require.EqualValues(t, 1, w.assignment(flights).Leader)
 	}
-	w.runUntil("the stalled follower takes over", func() bool { return w.assignment(flights).Leader == 3 })
+	w.runFor(10 * session)
+	assert.EqualValues(t, 1, w.assignment(flights).Leader, "it has intact records that broker 3 lacks")
 }
