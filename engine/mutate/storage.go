@@ -3,6 +3,10 @@ package main
 // storageBugs are the bugs to inject into compaction, producer state, fetching and the data directory. Unit tests must
 // catch them.
 var storageBugs = []change{
+	{"start-deletes-live-log", "takes a recreated topic's log for its predecessor's", "service/data_dir.go",
+		"log.LastEpoch >= first", "log.LastEpoch > first"},
+	{"copies-corrupt-leader", "gives up a replica's files although the leader is corrupt", "service/effects.go",
+		" || !reports[0].Usable", ""},
 	{"zero-copy-omits-aborts", "omits aborted transactions from a zero-copy fetch", "service/fetch.go",
 		"len(c.Frames)+c.Unread() > 0", "len(c.Frames) > 0"},
 	{"buffer-has-two-owners", "reuses a buffer that belongs to the caller", "commitlog/append.go",

@@ -171,11 +171,38 @@ func (d *replicaDriver) postStep(input func(replica.Machine) []replica.Effect) {
 // requests.
 func (d *replicaDriver) step(input func(replica.Machine) []replica.Effect) []replica.Effect {
 	d.mu.Lock()
+	before := d.hw.Load()
 	out := input(d.machine)
 	wake := d.afterStep()
+	lowered := d.hw.Load() < before
 	d.mu.Unlock()
+
+	if lowered {
+		d.logLoss(out, before)
+	}
 	wakeAll(wake)
 	return out
+}
+
+// logLoss logs an error if the effects discard records below the high watermark hw.
+func (d *replicaDriver) logLoss(effects []replica.Effect, hw int64) {
+	to := hw
+	for _, e := range effects {
+		switch e := e.(type) {
+		case replica.Truncate:
+			to = e.To
+		case replica.Reset:
+			// Without an unclean election, a reset only copies the same records again.
+			if a := d.assigned.Load(); a != nil && a.UncleanEpoch > max(0, d.logState().LastEpoch()) {
+				to = e.To
+			}
+		}
+	}
+
+	if to < hw {
+		d.node.logger.Error("truncating committed records", "broker", d.node.opt.ID,
+			"partition", d.partition, "to", to, "high watermark", hw)
+	}
 }
 
 // afterStep updates the cached high watermark and the replica's timer after the state machine has handled an event.

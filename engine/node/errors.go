@@ -39,8 +39,9 @@ type MissingReplicaError struct {
 }
 
 func (e *MissingReplicaError) Error() string {
-	return fmt.Sprintf("node: broker %d: the log of %s in %s is missing; restore it, or fail over and recover the replica from the new leader",
-		e.Broker, e.Partition, e.Dir)
+	return fmt.Sprintf("node: broker %d: the log of %s in %s is missing; restore it, or recover the "+
+		"replica once another one leads; `logbook failover %s %d` says what prevents that",
+		e.Broker, e.Partition, e.Dir, e.Partition.Topic, e.Partition.ID)
 }
 
 func (*MissingReplicaError) Fault() (failure.Code, fault.Number) { return failure.Damaged, 0 }

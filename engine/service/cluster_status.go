@@ -72,10 +72,35 @@ func (s *Service) localQuorum(done func(*controller.QuorumStatus)) {
 
 // Cluster calls done with a summary of the cluster's state.
 func (s *Service) Cluster(done func(ClusterStatus)) {
-	s.Quorum(func(q *controller.QuorumStatus) { done(s.clusterStatus(q)) })
+	s.Quorum(func(q *controller.QuorumStatus) {
+		s.failedLeaders(func(failed map[Partition]bool) { done(s.clusterStatus(q, failed)) })
+	})
 }
 
-func (s *Service) clusterStatus(q *controller.QuorumStatus) ClusterStatus {
+// failedLeaders finds the partitions that have a leader in name only. The quorum controller leaves
+// the last ISR member in place even if it cannot open its log.
+func (s *Service) failedLeaders(done func(map[Partition]bool)) {
+	if !s.cfg.kind.Mends || s.CutOff() {
+		done(nil)
+		return
+	}
+
+	var alone []Partition
+	for p, a := range s.Image().Assignments() {
+		if len(a.ISR) == 1 {
+			alone = append(alone, p)
+		}
+	}
+	s.leaderReports(alone, func(reports []ReplicaReport) {
+		failed := map[Partition]bool{}
+		for i, r := range reports {
+			failed[alone[i]] = r.Role != replica.Leader && r.Problem != ""
+		}
+		done(failed)
+	})
+}
+
+func (s *Service) clusterStatus(q *controller.QuorumStatus, failed map[Partition]bool) ClusterStatus {
 	image := s.Image()
 	c := ClusterStatus{Controller: s.Controller(), Active: s.ControllerID(), Quorum: q}
 	at := map[BrokerID]int{}
@@ -107,7 +132,7 @@ func (s *Service) clusterStatus(q *controller.QuorumStatus) ClusterStatus {
 					Partition: p, From: a.Origin, To: a.Target, Done: slices.DeleteFunc(slices.Clone(a.Target), func(id BrokerID) bool { return !slices.Contains(a.ISR, id) }),
 				})
 			}
-			if a.Leader == replica.None {
+			if a.Leader == replica.None || failed[p] {
 				c.Leaderless = append(c.Leaderless, p)
 			}
 			if len(a.ISR) < len(a.Replicas) {

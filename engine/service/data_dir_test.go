@@ -98,3 +98,25 @@ func TestFilesOfOtherPrograms(t *testing.T) {
 		require.NoError(t, s.Close())
 	}
 }
+
+// The first records of a recreated topic have exactly the topic's initial leader epoch.
+func TestStartKeepsLogOfRecreatedTopic(t *testing.T) {
+	b := startRepairScenario(t, 3, 2, nil)
+	require.NoError(t, b.changeTopic(service.TopicChange{Name: "flights", Delete: true}))
+	b.advance(time.Second)
+	b.createTopic("flights", 1, 3)
+	b.advance(time.Second)
+	b.writeNext()
+
+	id := b.assignment().Leader%3 + 1
+	b.all[id].Leave()
+	b.advance(2 * time.Second)
+	b.createTopic("later", 1, 1) // so that the broker stores its removal from the ISR as committed
+	b.advance(time.Second)
+	require.NotContains(t, b.assignment().ISR, id)
+
+	b.kill(id)
+	b.open(id)
+	require.NoError(t, b.all[id].Problem(flights))
+	assert.Positive(t, b.all[id].Size(flights))
+}

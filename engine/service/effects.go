@@ -97,8 +97,10 @@ func (s *Service) createLogs(all ...Partition) []error {
 	errs := s.node.CreateEach(all...)
 	image := s.Image()
 	for i, p := range all {
-		deleted := image.Topic(p.Topic) == nil && image.Deleted(p.Topic) != nil
-		if errs[i] == nil || !s.cfg.kind.Mends || !deleted || s.node.Report(p).LogEndOffset == 0 {
+		t := image.Topic(p.Topic)
+		deleted := t == nil && image.Deleted(p.Topic) != nil
+		recreated := t != nil && t.Epoch > 0 && p.ID >= len(t.Partitions)
+		if errs[i] == nil || !s.cfg.kind.Mends || !deleted && !recreated {
 			continue
 		}
 

@@ -110,3 +110,22 @@ func changeTopicsOnSlowBrokers(t *testing.T, kind string, random *rand.Rand) {
 		require.NoError(t, err)
 	}
 }
+
+func TestReplicaKeepsItsFilesWhileTheLeaderIsCorrupt(t *testing.T) {
+	b := startRepairScenario(t, 2, 1, nil)
+	leader := b.assignment().Leader
+	follower := b.successor(flights)
+	b.kill(follower)
+	b.advance(5 * time.Second)
+	b.corrupt(follower, flights)
+	b.repair(follower)
+
+	b.corrupt(leader, flights)
+	b.fetch(leader, service.Fetch{Partitions: []service.FetchPartition{{Partition: flights}}})
+	require.Error(t, b.all[leader].Problem(flights))
+
+	b.open(follower)
+	b.advance(10 * time.Second)
+	require.Equal(t, leader, b.assignment().Leader)
+	require.True(t, b.hasRepairedFiles(follower))
+}

@@ -7,7 +7,9 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
+	"logbook/engine/replica"
 	"logbook/engine/service"
 )
 
@@ -63,4 +65,39 @@ func TestReassignmentLogsNoLostReplica(t *testing.T) {
 	}
 	assert.Contains(t, log.String(), "creating a newly assigned replica")
 	assert.NotContains(t, log.String(), "missing")
+}
+
+func TestTruncatingCommittedRecordsIsAnError(t *testing.T) {
+	for _, committed := range []bool{true, false} {
+		var log strings.Builder
+		b := &repairScenario{brokers: startWithFailover(t, func(c *service.Config) {
+			c.Controller = "quorum"
+			c.MinInSync = 1
+			c.Acks = replica.OnLeader
+			c.Log.Logger = slog.New(slog.NewTextHandler(&log, nil))
+		})}
+		b.createTopic("flights", 1, 2)
+		unclean := map[string]*string{"unclean.leader.election.enable": new("true")}
+		require.NoError(t, b.changeTopic(service.TopicChange{Name: "flights", Settings: unclean}))
+		b.writeNext()
+		b.advance(time.Second)
+
+		leader := b.assignment().Leader
+		follower := b.successor(flights)
+		b.kill(follower)
+		b.writeNext()
+		if committed {
+			b.advance(5 * time.Second) // the follower leaves the ISR
+		}
+
+		b.kill(leader)
+		b.open(follower)
+		b.advance(10 * time.Second)
+		b.open(leader)
+		b.requireReplicasHold(b.written[:1])
+
+		assert.Contains(t, log.String(), `level=WARN msg="truncating the replica`)
+		isError := strings.Contains(log.String(), `level=ERROR msg="truncating committed records"`)
+		assert.Equal(t, committed, isError)
+	}
 }

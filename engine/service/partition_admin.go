@@ -1,13 +1,7 @@
 package service
 
 import (
-	"errors"
-	"fmt"
-	"slices"
-
 	"logbook/engine/controller"
-	"logbook/engine/failure"
-	"logbook/engine/replica"
 	"logbook/engine/topic"
 )
 
@@ -22,8 +16,8 @@ func (s *Service) Failover(p Partition, done func(controller.FailoverResult, err
 // Reassign starts moving a partition to the given brokers, preferred leader first. An empty list cancels a
 // reassignment. done is called when the move has started; the partition's assignment shows when it is complete.
 //
-// Errors: UnknownPartition, BadRequest (invalid brokers, nothing to cancel, or no support in the controller),
-// Unavailable.
+// Errors: UnknownPartition, BadRequest (invalid brokers, nothing to cancel, records at risk, or no
+// support in the controller), Unavailable.
 func (s *Service) Reassign(p Partition, to []BrokerID, done func(error)) {
 	s.submitCommand(Command{Reassign: &MoveTo{p, to}}, func(_ controller.FailoverResult, err error) { done(err) })
 }
@@ -34,60 +28,6 @@ func (s *Service) Reassign(p Partition, to []BrokerID, done func(error)) {
 // Unavailable.
 func (s *Service) CatchUp(p Partition, done func(error)) {
 	s.runAlways(func() { s.node.CatchUp(p, func(err error) { done(s.wrapError(err)) }) })
-}
-
-// Recover returns this broker's replica to the ISR. It truncates the log where it diverges from the leader's, and then
-// fetches and verifies the missing records.
-//
-// Under the quorum controller, a follower that is replicating or could be elected is truncated only
-// by its leader epochs. Replicas compact independently, so committed batches can differ too.
-//
-// Errors: NotLeader (this broker has no replica), Damaged (corrupt log), Diverged (an in-sync
-// replica differs from the leader), Unavailable.
-func (s *Service) Recover(p Partition, done func(error)) {
-	status, err := s.node.Status(p)
-	stuck := status.Problem != nil && !s.isElectable(status.Assignment)
-	if s.cfg.kind.Mends && err == nil && s.Problem(p) == nil && !stuck {
-		s.verifyOnceInSync(p, done)
-		return
-	}
-	s.runAlways(func() { s.node.Recover(p, func(err error) { done(s.wrapError(err)) }) })
-}
-
-// verifyOnceInSync waits for the local replica to join the ISR, unless it stops replicating.
-func (s *Service) verifyOnceInSync(p Partition, done func(error)) {
-	status, err := s.node.Status(p)
-	switch {
-	case err != nil:
-		done(s.wrapError(err))
-	case status.Role == replica.Idle:
-		done(unavailable("broker %d knows no leader of %s; try again", s.cfg.ID, p))
-	case slices.Contains(status.Assignment.ISR, s.cfg.ID):
-		s.verifyReplica(p, done)
-	case status.Problem != nil:
-		done(s.wrapError(status.Problem))
-	default:
-		s.after(s.cfg.HealthEvery, func() { s.verifyOnceInSync(p, done) })
-	}
-}
-
-// verifyReplica compares an in-sync replica with the leader's log, unless the topic is compacted.
-func (s *Service) verifyReplica(p Partition, done func(error)) {
-	if t := s.Image().Topic(p.Topic); t != nil && s.topicConfig(t).Compact {
-		done(nil)
-		return
-	}
-
-	s.CatchUp(p, func(err error) {
-		if d, ok := errors.AsType[*replica.DivergenceError](err); ok {
-			err = &failure.Error{Code: failure.Diverged, Err: d, Message: fmt.Sprintf(
-				"%s on broker %d is in the ISR and was not truncated, but differs from the leader "+
-					"at offset %d; that is normal if the topic was ever compacted; if not, stop "+
-					"the broker, move the partition's directory away and start it again",
-				p, s.cfg.ID, d.Offset)}
-		}
-		done(err)
-	})
 }
 
 // ErrNotMoving is returned when there is no reassignment to cancel.

@@ -116,6 +116,12 @@ type ReplicaStatus struct {
 	HasLag bool
 }
 
+// mayHoldRecords reports false only if the log is known to be empty or missing.
+func (r ReplicaStatus) mayHoldRecords() bool {
+	unopened := !r.Report.Usable && r.Report.LastEpoch >= 0
+	return !r.Known || unopened || r.Report.LogEndOffset > 0
+}
+
 // PartitionStatus collects a report from each replica of a partition.
 //
 // Errors: UnknownTopic, UnknownPartition.
@@ -194,6 +200,8 @@ func (s *Service) leaderReports(ps []Partition, done func([]ReplicaReport)) {
 			for k, i := range at[id] {
 				if err == nil && r[k].Role == replica.Leader {
 					reports[i] = r[k]
+				} else if err == nil {
+					reports[i].Problem = r[k].Problem
 				}
 			}
 			latch.CountDown(finish)
