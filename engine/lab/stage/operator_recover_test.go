@@ -1,0 +1,111 @@
+package stage
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"logbook/engine/failure"
+)
+
+// drillUnder returns a drill with the given controller, and its partition's leader and a follower.
+// Under the manual controller, neither is the controller.
+func drillUnder(t *testing.T, controller, kind string) (d *drill, leader, follower BrokerID) {
+	d = &drill{Stage: Open(Options{Controller: controller}), t: t}
+	d.Advance(2 * time.Second)
+	if controller == "first-alive" { // it places replicas by itself
+		d.opt.Settings = topicKinds[kind].With(map[string]*string{"segment.ms": new("10")})
+		d.CreateTopic("orders", 1, 2)
+	} else {
+		d.create(kind, layouts["rf2"])
+	}
+
+	ids := d.assignment().Replicas
+	d.fill(ids)
+	leader = d.Leader(drillPartition)
+	return d, leader, without(ids, leader)[0]
+}
+
+func (d *drill) removeLog(id BrokerID) {
+	d.KillProcess(id)
+	disk := d.broker(id).disk
+	for _, name := range disk.Files(drillDir) {
+		require.NoError(d.t, disk.Remove(name))
+	}
+	d.Start(id)
+	d.Advance(3 * HealthEvery)
+}
+
+func TestRecoverKeepsCompactedReplica(t *testing.T) {
+	for _, controller := range []string{"quorum", "manual", "first-alive"} {
+		t.Run(controller, func(t *testing.T) {
+			d, leader, follower := drillUnder(t, controller, "compact")
+			before := d.segments(follower)
+			require.NotEqual(t, d.segments(leader), before)
+
+			assert.NoError(t, d.call(recoverOn(follower)))
+			assert.Equal(t, before, d.segments(follower))
+			if controller == "first-alive" {
+				return
+			}
+
+			require.NoError(t, d.call(set("cleanup.policy", new("delete"))))
+			d.Advance(time.Second)
+			assert.ErrorIs(t, d.call(recoverOn(follower)), failure.Diverged)
+			assert.Equal(t, before, d.segments(follower))
+		})
+	}
+}
+
+func TestRecoverFillsGapsUnderManualController(t *testing.T) {
+	d, _, follower := drillUnder(t, "manual", "default")
+	d.KillProcess(follower)
+	d.damage(follower, "repaired")
+	d.Start(follower)
+	d.Advance(time.Second)
+
+	require.NoError(t, d.call(recoverOn(follower)))
+	assert.Equal(t, d.acked, d.storedOn(follower))
+}
+
+func TestRecoverCopiesMissingLog(t *testing.T) {
+	for _, controller := range []string{"quorum", "manual", "first-alive"} {
+		t.Run(controller, func(t *testing.T) {
+			d, _, follower := drillUnder(t, controller, "default")
+			d.removeLog(follower)
+			d.Until(d.Service(follower).Informed)
+
+			finished := false
+			d.Service(follower).Recover(drillPartition, func(err error) {
+				assert.NoError(t, err)
+				finished = true
+			})
+			d.Until(func() bool { return finished })
+			assert.Equal(t, d.acked, d.storedOn(follower))
+		})
+	}
+}
+
+func TestRecoverCreatesNoElectableLogUnderManualController(t *testing.T) {
+	t.Run("leader", func(t *testing.T) {
+		d, leader, _ := drillUnder(t, "manual", "default")
+		d.removeLog(leader)
+		assert.ErrorIs(t, d.call(recoverOn(leader)), failure.NoEligible)
+		assert.Empty(t, d.segments(leader))
+
+		require.NoError(t, d.call(failover))
+		d.Advance(time.Second)
+		require.NoError(t, d.call(recoverOn(leader)))
+		assert.Equal(t, d.acked, d.storedOn(leader))
+	})
+
+	t.Run("follower of a stopped leader", func(t *testing.T) {
+		d, leader, follower := drillUnder(t, "manual", "default")
+		d.KillProcess(leader)
+		d.removeLog(follower)
+		assert.ErrorContains(t, d.call(recoverOn(follower)), "broker 2, does not answer; start it")
+		assert.ErrorIs(t, d.call(failover), failure.NoEligible)
+	})
+}
