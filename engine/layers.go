@@ -42,6 +42,7 @@ package engine
 //	service               the broker's request handling, independent of the network and the clock
 //	spacetime             sequence diagrams
 //	cluster               several brokers' replicas and a controller in one process
+//	internal/failover     the request of "logbook failover"
 //	wire                  the JSON protocol: frames and messages
 //	peer                  the binary protocol between brokers
 //	admission             limits on clients' memory and connections

@@ -262,13 +262,7 @@ var handlers = map[string]handler{
 		}
 		s.b.service.ChangeQuota(change, replyEmpty(reply))
 	}),
-	"failover": newHandler(func(s *session, q wire.PartitionRequest, reply func(any, error)) {
-		s.b.service.Failover(partitionOf(q), func(f controller.FailoverResult, err error) {
-			reply(wire.FailoverReply{
-				Old: wire.BrokerID(f.Old), New: wire.BrokerID(f.New), LeaderEpoch: f.LeaderEpoch, LogEndOffset: f.LogEndOffset, ISR: toWireIDs(f.ISR),
-			}, err)
-		})
-	}),
+	"failover": newHandler(handleFailover),
 	"catch_up": newHandler(func(s *session, q wire.PartitionRequest, reply func(any, error)) {
 		s.b.service.CatchUp(partitionOf(q), replyEmpty(reply))
 	}),

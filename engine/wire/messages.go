@@ -1,6 +1,9 @@
 package wire
 
-import "logbook/engine/topic"
+import (
+	"logbook/engine/internal/failover"
+	"logbook/engine/topic"
+)
 
 // BrokerID identifies a broker. Valid IDs are positive; 0 means none.
 type BrokerID int32
@@ -59,7 +62,7 @@ var Messages = []Message{
 	{"change_rules", "Adds and removes ACLs.", ChangeRules{}, Empty{}},
 	{"list_quotas", "Lists the quotas of Kafka's clients.", Empty{}, ListQuotasReply{}},
 	{"set_quota", "Sets a quota for Kafka's clients. It replaces the earlier one for the same user and client id.", Quota{}, Empty{}},
-	{"failover", "Elects a new leader for a partition whose leader has failed.", PartitionRequest{}, FailoverReply{}},
+	{"failover", "Elects a new leader for a partition whose leader has failed.", failover.Request{}, FailoverReply{}},
 	{"catch_up", "Makes this broker's replica fetch the records that it is missing.", PartitionRequest{}, Empty{}},
 	{"recover", "Returns this broker's replica to the ISR, truncating its log where it diverges from the leader's.", PartitionRequest{}, Empty{}},
 }

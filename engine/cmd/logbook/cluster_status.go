@@ -43,12 +43,10 @@ func lacksController(r wire.ClusterReply) bool {
 
 // probeBrokers connects to each broker and updates its Alive field. This is needed when there is no active controller,
 // because the cluster metadata then keeps listing failed brokers as alive.
-func (o *globalFlags) probeBrokers(ctx context.Context, r wire.ClusterReply) (err error) {
-	dialer := wire.Dialer{Hello: wire.Hello{Client: "logbook command", User: normalizeUser(o.user), Token: o.token}}
-	if o.tls {
-		if dialer.TLS, err = o.clientTLS(); err != nil {
-			return err
-		}
+func (o *globalFlags) probeBrokers(ctx context.Context, r wire.ClusterReply) error {
+	dialer, err := o.dialer()
+	if err != nil {
+		return err
 	}
 	return schedule.Each(len(r.Brokers), maxConcurrentRequests, func(i int) error {
 		b := &r.Brokers[i]

@@ -1,12 +1,17 @@
 package main
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 	"io"
+	"slices"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"logbook/engine/client"
+	"logbook/engine/internal/failover"
 	"logbook/engine/wire"
 )
 
@@ -28,22 +33,69 @@ func partitionCommand(use, short, long string, run func(cmd *cobra.Command, topi
 }
 
 func failoverCommand(o *globalFlags) *cobra.Command {
-	return partitionCommand("failover", "Elect a new leader for a partition whose leader has failed",
+	var unclean bool
+	cmd := partitionCommand("failover", "Elect a new leader for a partition whose leader has failed",
 		`Failover elects a new leader in a cluster with the manual controller. It fails if the leader is
 alive, or if no replica can lead without losing acknowledged records. With the quorum controller,
-elections are automatic and this command only explains why the partition has no leader.`,
+elections are automatic: the command explains why the partition has no leader, and --unclean
+elects the most complete running replica.`,
 		func(cmd *cobra.Command, topic string, p int) error {
-			return o.withClient(func(c *client.Client) error {
-				f, err := c.Failover(cmd.Context(), topic, p)
+			return o.withClient(func(c *client.Client) (err error) {
+				var f wire.FailoverReply
+				if unclean {
+					f, err = electUnclean(cmd.Context(), o, c, topic, p)
+				} else {
+					f, err = c.Failover(cmd.Context(), topic, p)
+				}
 				if err != nil {
 					return err
 				}
+
 				return o.print(cmd.OutOrStdout(), f, func(w io.Writer) {
-					fmt.Fprintf(w, "broker %d leads %s/%d instead of %d, in epoch %d, from offset %d; in sync: %s\n",
-						f.New, topic, p, f.Old, f.LeaderEpoch, f.LogEndOffset, formatIDs(f.ISR))
+					fmt.Fprintf(w, "broker %d leads %s/%d", f.New, topic, p)
+					if f.Old != 0 {
+						fmt.Fprintf(w, " instead of %d", f.Old)
+					}
+					fmt.Fprintf(w, ", in epoch %d, from offset %d; in sync: %s\n",
+						f.LeaderEpoch, f.LogEndOffset, formatIDs(f.ISR))
 				})
 			})
 		})
+	cmd.Flags().BoolVar(&unclean, "unclean", false, "accept the loss of the records that the new leader lacks")
+	return cmd
+}
+
+// electUnclean sends its request once. A retry could lose records in a situation that the operator
+// has not seen.
+func electUnclean(
+	ctx context.Context, o *globalFlags, c *client.Client, topic string, p int,
+) (reply wire.FailoverReply, err error) {
+	cluster, err := c.Cluster(ctx)
+	if err != nil {
+		return reply, err
+	}
+	var address string
+	for _, b := range cluster.Brokers {
+		if b.ID == cluster.Broker {
+			address = b.Address
+		}
+	}
+
+	dialer, err := o.dialer()
+	if err != nil {
+		return reply, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, cmp.Or(o.timeout, 30*time.Second))
+	defer cancel()
+	conn, err := dialer.Connect(ctx, address)
+	if err != nil {
+		return reply, err
+	}
+	defer conn.Close()
+
+	request := failover.Request{Topic: topic, Partition: p, Unclean: true}
+	err = conn.Call(ctx, "failover", request, &reply)
+	return reply, err
 }
 
 func recoverCommand(o *globalFlags) *cobra.Command {
@@ -51,9 +103,9 @@ func recoverCommand(o *globalFlags) *cobra.Command {
 	var check bool
 	cmd := partitionCommand("recover", "Bring a replica back into the ISR",
 		`Recover truncates a replica where it diverges from the leader, then copies and verifies the missing
-records. The truncated records were never acknowledged by the full ISR. With --catch-up it never
-truncates, and reports the offset of any divergence instead. The quorum controller's followers
-truncate by themselves, so there it waits for that and reports any difference that remains.`,
+records. An in-sync replica that differs is normally only reported, because compaction causes that
+too. With --catch-up it never truncates. A missing log is copied from the leader; without a leader,
+it is replaced by an empty log if every replica is running and none has records.`,
 		func(cmd *cobra.Command, topic string, p int) error {
 			if id <= 0 {
 				return usageError{fmt.Errorf("--replica is required: give the ID of the broker to recover")}
@@ -67,6 +119,10 @@ truncate by themselves, so there it waits for that and reports any difference th
 					return err
 				}
 				return o.print(cmd.OutOrStdout(), map[string]any{"broker": id, "topic": topic, "partition": p}, func(w io.Writer) {
+					status, err := c.Status(cmd.Context(), topic, p)
+					if err == nil && !slices.ContainsFunc(status.Replicas, mayHoldRecords) {
+						fmt.Fprintf(cmd.ErrOrStderr(), "note: %s/%d is empty on every replica\n", topic, p)
+					}
 					fmt.Fprintf(w, "broker %d has caught up with the leader of %s/%d\n", id, topic, p)
 				})
 			})
@@ -75,3 +131,5 @@ truncate by themselves, so there it waits for that and reports any difference th
 	cmd.Flags().BoolVar(&check, "catch-up", false, "copy missing records without truncating")
 	return cmd
 }
+
+func mayHoldRecords(r wire.ReplicaStatus) bool { return !r.Known || r.LogEndOffset > 0 }

@@ -248,3 +248,12 @@ func (o *globalFlags) timeoutOr(cmd *cobra.Command, ownDefault time.Duration) ti
 	}
 	return ownDefault
 }
+
+// dialer connects to one broker, without a client's discovery and retries.
+func (o *globalFlags) dialer() (d wire.Dialer, err error) {
+	d.Hello = wire.Hello{Client: "logbook command", User: normalizeUser(o.user), Token: o.token}
+	if o.tls {
+		d.TLS, err = o.clientTLS()
+	}
+	return d, err
+}
