@@ -216,6 +216,9 @@ func (s Schedule) validate() error {
 			"crash during": c.Brokers, "kill during": c.Brokers,
 			"recover": c.Brokers, "elect unclean": c.Brokers, "move off and back": swarmReplicas,
 		}
+		for name := range swarmCommands {
+			most[name] = swarmReplicas
+		}
 		global = append(global, "delete records", "add partition", "recreate topic", "stop compaction")
 	}
 	most["kill"], most["delay replication"] = c.Brokers, c.Brokers

@@ -54,7 +54,12 @@ func tuneForSwarm(c *service.Config) {
 // replica.
 func (w *world) runSwarm(steps []Step) Result {
 	s := &swarm{w: w, logs: map[logID]*logModel{}, commits: map[string]offsetCommit{}, exercised: map[string]bool{}}
-	s.elections = electionJudge{swarm: s, reachable: map[int32][]*broker{}}
+	s.elections = electionJudge{
+		swarm:     s,
+		allowed:   w.cfg.has(uncleanElection),
+		requests:  map[topic.Partition]int{},
+		reachable: map[int32][]*broker{},
+	}
 	w.swarm = s
 	w.clients, w.draw.quiet = &clients{w: w}, true
 	w.tracef("features %v, topic settings %v", w.cfg.Features, w.cfg.topicSettings())
@@ -93,6 +98,7 @@ func (s *swarm) run() {
 	for deadline := w.now.Add(recoveryLimit); len(w.checks.found) == 0; {
 		w.runFor(500 * time.Millisecond)
 		s.recoverEmptyPartitions()
+		s.restoreReplicas()
 		err := s.checkRecovered()
 		if err == nil {
 			break
@@ -163,6 +169,8 @@ func (s *swarm) step(step Step) {
 		s.administer(s.recreateTopic)
 	case "stop compaction":
 		s.administer(s.stopCompaction)
+	default:
+		s.runCommand(step)
 	}
 }
 

@@ -108,21 +108,17 @@ func (s *swarm) changeTopic(applied func(*metadata.Topic) bool, command func(*se
 	})
 }
 
-// recoverEmptyPartitions simulates an administrator who runs "logbook recover" on empty, offline partitions. A new
-// partition ends up in that state if its only in-sync replica loses its disk before the first write.
+// recoverEmptyPartitions simulates an administrator who runs "logbook recover" for a lost log that
+// has no successor. A new partition needs that if its only ISR member loses its disk.
 func (s *swarm) recoverEmptyPartitions() {
-	t := s.newestImage().Topic(swarmTopic)
-	if t == nil {
-		return
-	}
-	for id, a := range t.Partitions {
-		log, b := s.log(t.ID, id), s.w.brokers[a.ISR[0]-1]
-		if !b.up || b != s.replaced || log.end > 0 || len(slices.Compact(slices.Concat(a.ISR, a.Eligible, a.Restarted))) > 1 {
+	for p, a := range s.newestImage().Assignments() {
+		b := s.w.brokers[a.ISR[0]-1]
+		if !b.up || b != s.replaced || len(slices.Compact(slices.Concat(a.ISR, a.Eligible, a.Restarted))) > 1 {
 			continue
 		}
-		if _, missing := errors.AsType[*node.MissingReplicaError](b.service.Problem(log.partition)); missing {
-			s.w.tracef("the operator recovers %s on broker %d", log.partition, b.id)
-			b.service.Recover(log.partition, func(error) {})
+		if _, missing := errors.AsType[*node.MissingReplicaError](b.service.Problem(p)); missing {
+			s.w.tracef("the operator recovers %s on broker %d", p, b.id)
+			b.service.Recover(p, func(error) {})
 		}
 	}
 }
@@ -148,15 +144,13 @@ func (s *swarm) repair(b *broker) {
 	}
 }
 
-// recoverReplicas runs "logbook recover" on a broker's open replicas. It repeats the command for a
+// recoverReplicas runs "logbook recover" on a broker's replicas. It repeats the command for a
 // moment, so that one can arrive before a starting follower has truncated its log by itself.
 func (s *swarm) recoverReplicas(b *broker) {
 	for delay := time.Duration(0); delay < 300*time.Millisecond; delay += 5 * time.Millisecond {
 		b.afterFunc(delay, func() {
 			for _, p := range initialPartitions {
-				if b.service.Problem(p) == nil {
-					b.service.Recover(p, func(error) {})
-				}
+				b.service.Recover(p, func(error) {})
 			}
 		})
 	}
@@ -166,7 +160,7 @@ func (s *swarm) recoverReplicas(b *broker) {
 func (s *swarm) electUnclean(b *broker) {
 	b.afterFunc(0, func() {
 		for _, p := range initialPartitions {
-			b.service.ElectLeader(p, true, func(error) {})
+			s.elections.force(b.service, p)
 		}
 	})
 }

@@ -50,6 +50,7 @@ const (
 	crashPoints        = "crash-points"
 	oldBackups         = "old-backups"
 	stoppedCompaction  = "stopped-compaction"
+	randomCommands     = "random-commands"
 )
 
 var swarmFeatures = []string{
@@ -57,7 +58,7 @@ var swarmFeatures = []string{
 	addedPartitions, recreatedTopic, longOutage, powerFailure, replacedDisk, bitFlip, networkFaults, slowLink, delayedRequests, duplicatedRequests,
 	separateController, clusterRestart, lateBroker, offlineDamage, offlineRepair, uncleanElection,
 	slowReplicaWork, gracefulStop, reassignment, operatorCommands, diskErrors, crashPoints, oldBackups,
-	stoppedCompaction,
+	stoppedCompaction, randomCommands,
 }
 
 // restartPercents is how often an even seed enables each feature. Some bugs need five of these at
@@ -65,6 +66,7 @@ var swarmFeatures = []string{
 var restartPercents = map[string]int{
 	clusterRestart: 100, offlineDamage: 80, offlineRepair: 70, slowReplicaWork: 70, deferredFlush: 55,
 	uncleanElection: 35, lateBroker: 30, gracefulStop: 30, reassignment: 30, crashPoints: 30,
+	randomCommands: 40,
 }
 
 // featurePercent returns the chance that a seed enables a feature.

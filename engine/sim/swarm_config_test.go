@@ -2,6 +2,7 @@ package sim_test
 
 import (
 	"flag"
+	"slices"
 	"testing"
 	"time"
 
@@ -101,4 +102,33 @@ func TestSwarmDetectsLostRecords(t *testing.T) {
 	require.NoError(t, err)
 	require.NotEmpty(t, r.Violations)
 	assert.Regexp(t, "^(offset reused|lost|fatal error in Produce):", r.Violations[0])
+}
+
+func TestSwarmRejectsUnrequestedUncleanElection(t *testing.T) {
+	design := sim.Design{Amend: func(a replica.Assignment) replica.Assignment {
+		a.UncleanEpoch = a.LeaderEpoch
+		return a
+	}}
+	steps := []sim.Step{step(1, "elect unclean", 1), step(2, "kill", 2)} // the request is refused
+	r, err := sim.RunDesign(scenario(1, steps, "operator-commands"), design)
+	require.NoError(t, err)
+	assert.Regexp(t, `nothing allowed broker \d to win events/`, r.Violations)
+}
+
+func TestSwarmRegressions(t *testing.T) {
+	for name, seed := range map[string]uint64{
+		"the only ISR member of a new partition loses its disk": 19077,
+		"the offsets topic needs the operator too":              416316693,
+		"a disk error interrupts the removal of a topic":        500744,
+		"its leftover is in the way of an added partition":      416318675,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := sim.SwarmConfig(seed)
+			c.Features = slices.DeleteFunc(c.Features, func(f string) bool { return f == "random-commands" })
+			r, err := sim.Run(sim.Plan(c))
+			require.NoError(t, err)
+			assert.Empty(t, r.Violations)
+		})
+	}
 }

@@ -1,12 +1,16 @@
 package sim
 
 import (
+	"errors"
 	"maps"
 	"slices"
 	"time"
 
+	"logbook/engine/failure"
 	"logbook/engine/node"
 	"logbook/engine/replica"
+	"logbook/engine/service"
+	"logbook/engine/topic"
 )
 
 // How long the controller may take to notice a broker that has started, and one that is back after
@@ -16,13 +20,26 @@ const (
 	noticeRecovery = 1500 * time.Millisecond
 )
 
-// electionJudge decides which unclean elections may lose records. One that takes place while every
-// broker is reachable may not, because some replica has them all.
+// electionJudge decides which unclean elections may take place, and which may lose records. One
+// at which every broker is reachable may lose none, because some replica has them all.
 type electionJudge struct {
-	swarm *swarm
+	swarm    *swarm
+	allowed  bool                    // the topic's settings allow unclean elections, or once did
+	requests map[topic.Partition]int // the operator's requests for one, less those that were refused
+
 	// reachable holds the brokers that the controller could ask in an unclean election, by the
 	// leader epoch that the election began.
 	reachable map[int32][]*broker
+}
+
+// force requests an unclean election.
+func (j *electionJudge) force(b *service.Service, p topic.Partition) {
+	j.requests[p]++
+	b.ElectLeader(p, true, func(err error) {
+		if errors.Is(err, failure.LeaderAvailable) || errors.Is(err, failure.NoEligible) {
+			j.requests[p]--
+		}
+	})
 }
 
 // proposed is called with each assignment that the active controller proposes.
@@ -44,9 +61,14 @@ func (j *electionJudge) leads(winner *broker, e node.Event) {
 	s := j.swarm
 	image := winner.service.Image()
 	a, _ := image.Assignment(e.Partition)
-	if e.Partition.Topic != swarmTopic || a.UncleanEpoch == 0 || a.UncleanEpoch > e.LeaderEpoch {
+	if a.UncleanEpoch == 0 || a.UncleanEpoch > e.LeaderEpoch {
 		return
 	}
+	if e.Partition.Topic != swarmTopic || !j.allowed && j.requests[e.Partition] == 0 {
+		s.w.checks.violation("unclean election: nothing allowed broker %d to win %s", winner.id, e.Partition)
+		return
+	}
+
 	log := s.log(image.Topic(swarmTopic).ID, e.Partition.ID)
 	if a.UncleanEpoch <= log.uncleanEpoch {
 		return

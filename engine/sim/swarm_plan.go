@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -25,6 +26,7 @@ func planOutages(c Config, steps []Step, victim int) []Step {
 	p.repeat(diskErrors, 2, p.failDisk)
 	p.repeat(crashPoints, 6, p.setCrashPoint)
 	p.repeat(stoppedCompaction, 1, p.stopCompaction)
+	p.repeat(randomCommands, 16, p.tryCommand)
 	return p.steps
 }
 
@@ -108,6 +110,41 @@ func (p *outagePlan) runCommands() {
 			p.add(Step{At: s.At + p.upTo(2*time.Second), What: "elect unclean", A: s.A})
 		}
 	}
+}
+
+// tryCommand adds any command, at any time. Half of them follow a restart, when the cluster is
+// most fragile.
+func (p *outagePlan) tryCommand() {
+	at := p.upTo(p.cfg.Length)
+	restarts := slices.DeleteFunc(slices.Clone(p.steps), func(s Step) bool { return s.What != "restart" })
+	if len(restarts) > 0 && p.rng.IntN(2) == 0 {
+		at = restarts[p.rng.IntN(len(restarts))].At + p.upTo(2500*time.Millisecond)
+	}
+
+	names := slices.Sorted(maps.Keys(swarmCommands))
+	step := Step{
+		At:   at,
+		What: names[p.rng.IntN(len(names))],
+		A:    p.anyReplica(),
+		B:    p.anyReplica(),
+		N:    p.rng.IntN(len(initialPartitions)),
+	}
+	if !swarmCommands[step.What].weakens || !p.losesDataAfter(at) {
+		p.add(step)
+	}
+}
+
+// losesDataAfter reports whether a broker may lose data that the cluster has not noticed by then.
+func (p *outagePlan) losesDataAfter(at time.Duration) bool {
+	return slices.ContainsFunc(p.steps, func(s Step) bool {
+		switch s.What {
+		case "flip bit", "crash during", "disk error", "full disk": // these can show at any later time
+			return true
+		case "crash", "lose disk":
+			return s.At+noticeRecovery > at
+		}
+		return false
+	})
 }
 
 // stopCompaction also has the operator check two replicas just before the third one fails.
