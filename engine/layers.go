@@ -32,6 +32,7 @@ package engine
 //	share                 which member of a share group has acquired which records of a partition, as a state machine
 //	transaction           the transaction coordinator's state machine
 //	replica               replication of one partition, as a state machine: leader, follower, high watermark, truncation
+//	internal/candidates   the replicas that an election relies on
 //	metadata              the metadata image, metadata records and the metadata log
 //	controller            leader election and ISR changes, as state machines: the two controllers without Raft
 //	controller/quorum     the Raft-based controller

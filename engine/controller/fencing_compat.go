@@ -3,6 +3,7 @@ package controller
 import (
 	"slices"
 
+	"logbook/engine/internal/candidates"
 	"logbook/engine/metadata"
 	"logbook/engine/replica"
 )
@@ -38,7 +39,7 @@ func UnfenceBroker(
 	for _, p := range image.ReplicasOn(id) {
 		a, _ := image.Assignment(p)
 		allowed := a.Leader == replica.None && image.Topic(p.Topic).Settings.Unclean()
-		outOfSync := !slices.Contains(slices.Concat(a.ISR, a.Eligible, a.Restarted), id)
+		outOfSync := !candidates.Has(a, id)
 		if !allowed || !outOfSync || slices.Contains(unusable, p) {
 			continue
 		}

@@ -3,6 +3,7 @@ package controller
 import (
 	"slices"
 
+	"logbook/engine/internal/candidates"
 	"logbook/engine/internal/topicconfig"
 	"logbook/engine/metadata"
 	"logbook/engine/replica"
@@ -22,8 +23,8 @@ import (
 //	                                   unclean.leader.election.enable
 //	periodically                       preferred leader, if in sync    unchanged               Balance
 //
-// A replica whose removal leaves the ISR below min.insync.replicas remains eligible to lead (KIP-966). Before it
-// elects one that may lack records, the active controller compares the logs (quorum/unclean_recovery.go).
+// A replica whose removal leaves the ISR below min.insync.replicas remains eligible to lead (KIP-966). The whole
+// rule for elections, including those that compare logs, is in quorum/election.go.
 //
 // The parameter defaultMinISR is min.insync.replicas for topics that do not set it.
 
@@ -64,7 +65,7 @@ func markRestarted(image *metadata.Image, id replica.BrokerID, records []metadat
 		if changed {
 			a = records[i].Partition.Assignment
 		}
-		if len(a.Replicas) == 1 || slices.Contains(a.Restarted, id) || (!slices.Contains(a.Eligible, id) && !slices.Contains(a.ISR, id)) {
+		if len(a.Replicas) == 1 || !slices.Contains(candidates.Trusted(a), id) {
 			continue
 		}
 		a.Restarted = append(slices.Clone(a.Restarted), id)
@@ -137,18 +138,18 @@ func removeFromISR(image *metadata.Image, a replica.Assignment, id replica.Broke
 // shrinkISR removes a broker from the ISR and updates the eligible leader replicas (KIP-966). If the leader was just
 // elected from outside the ISR, it becomes the sole ISR member.
 func shrinkISR(a replica.Assignment, id replica.BrokerID, minISR int) replica.Assignment {
-	candidates := slices.Concat(a.ISR, a.Eligible)
+	trusted := candidates.Trusted(a)
 	if !slices.Contains(a.ISR, a.Leader) {
 		a.ISR = []replica.BrokerID{a.Leader}
 	}
 	a.ISR = slices.DeleteFunc(a.ISR, func(o replica.BrokerID) bool { return o == id })
-	return withEligible(a, candidates, minISR)
+	return withEligible(a, trusted, minISR)
 }
 
-// withEligible recomputes the eligible leader replicas (KIP-966). While the ISR is smaller than minISR, the candidates
+// withEligible recomputes the eligible leader replicas (KIP-966). While the ISR is smaller than minISR, the trusted ones
 // outside the ISR are eligible. Replicas that may have lost records in a restart stay in the Restarted list instead.
 // Once the ISR reaches minISR, both lists are cleared.
-func withEligible(a replica.Assignment, candidates []replica.BrokerID, minISR int) replica.Assignment {
+func withEligible(a replica.Assignment, trusted []replica.BrokerID, minISR int) replica.Assignment {
 	restarted := a.Restarted
 	a.Eligible, a.Restarted = nil, nil
 	if len(a.ISR) >= minISR {
@@ -159,7 +160,7 @@ func withEligible(a replica.Assignment, candidates []replica.BrokerID, minISR in
 		case slices.Contains(a.ISR, id):
 		case slices.Contains(restarted, id):
 			a.Restarted = append(a.Restarted, id)
-		case slices.Contains(candidates, id):
+		case slices.Contains(trusted, id):
 			a.Eligible = append(a.Eligible, id)
 		}
 	}
@@ -240,11 +241,10 @@ func (f Fencing) UnfenceBroker(image *metadata.Image, id replica.BrokerID, unusa
 		isUnusable[p] = true
 	}
 	for p, a := range image.Assignments() {
-		candidates := slices.Concat(a.ISR, a.Eligible)
-		if a.Leader != replica.None || !slices.Contains(candidates, id) || slices.Contains(a.Restarted, id) {
+		if a.Leader != replica.None || !slices.Contains(candidates.Trusted(a), id) {
 			continue
 		}
-		if isUnusable[p] && len(candidates)+len(a.Restarted) > 1 {
+		if isUnusable[p] && len(candidates.All(a)) > 1 {
 			continue
 		}
 		elected, err := electCandidate(image, p, id, f.DefaultMinISR)
@@ -265,7 +265,7 @@ func electCandidate(image *metadata.Image, p Partition, id replica.BrokerID, def
 		return metadata.Record{}, err
 	}
 
-	next.Eligible = slices.Concat(a.ISR, a.Eligible)
+	next.Eligible = candidates.Trusted(a)
 	next.ISR = slices.DeleteFunc(next.ISR, func(o replica.BrokerID) bool {
 		return o != id && (!image.Usable(o) || slices.Contains(a.Restarted, o))
 	})
@@ -337,7 +337,7 @@ func ChangeISR(
 	a.ISR = slices.DeleteFunc(a.ISR, func(id replica.BrokerID) bool {
 		return !slices.Contains(old.ISR, id) && (!image.Usable(id) || isUnusable(id))
 	})
-	a = withEligible(a, slices.Concat(old.ISR, old.Eligible), partitionMinISR(image, p, defaultMinISR))
+	a = withEligible(a, candidates.Trusted(old), partitionMinISR(image, p, defaultMinISR))
 	return []metadata.Record{assignmentRecord(image, p, a)}, nil
 }
 

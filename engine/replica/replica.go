@@ -37,7 +37,8 @@ func (a Assignment) Clone() Assignment {
 // hasEligibleLeaders reports whether a replica outside the ISR may be elected.
 func (a Assignment) hasEligibleLeaders() bool { return len(a.Eligible)+len(a.Restarted) > 0 }
 
-// isElectable reports whether the controller counts on a replica for the committed records.
+// isElectable reports whether the controller counts on a replica for the committed records. It
+// repeats candidates.Has, whose package imports this one.
 func (a Assignment) isElectable(id BrokerID) bool {
 	return slices.Contains(slices.Concat(a.ISR, a.Eligible, a.Restarted), id)
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"logbook/engine/controller"
+	"logbook/engine/internal/candidates"
 	"logbook/engine/internal/fault"
 	"logbook/engine/node"
 	"logbook/engine/replica"
@@ -170,7 +171,7 @@ func (s *Service) recreateReplica(p Partition, a replica.Assignment) {
 
 // isElectable reports whether the controller counts on this broker for a partition's records.
 func (s *Service) isElectable(a replica.Assignment) bool {
-	return slices.Contains(slices.Concat(a.ISR, a.Eligible, a.Restarted), s.cfg.ID)
+	return candidates.Has(a, s.cfg.ID)
 }
 
 func toPartitions(name string, ids []int) []Partition {

@@ -7,6 +7,7 @@ import (
 
 	"logbook/engine/commitlog"
 	"logbook/engine/controller"
+	"logbook/engine/internal/candidates"
 	"logbook/engine/metadata"
 	"logbook/engine/node"
 	"logbook/engine/service"
@@ -113,7 +114,7 @@ func (s *swarm) changeTopic(applied func(*metadata.Topic) bool, command func(*se
 func (s *swarm) recoverEmptyPartitions() {
 	for p, a := range s.newestImage().Assignments() {
 		b := s.w.brokers[a.ISR[0]-1]
-		if !b.up || b != s.replaced || len(slices.Compact(slices.Concat(a.ISR, a.Eligible, a.Restarted))) > 1 {
+		if !b.up || b != s.replaced || len(candidates.All(a)) > 1 {
 			continue
 		}
 		if _, missing := errors.AsType[*node.MissingReplicaError](b.service.Problem(p)); missing {

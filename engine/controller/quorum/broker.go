@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"logbook/engine/controller"
+	"logbook/engine/internal/candidates"
 	"logbook/engine/metadata"
 	"logbook/engine/replica"
 )
@@ -106,7 +107,7 @@ func (c *Controller) checkReplicas() (parts, damaged []controller.Partition) {
 // rebuildReplica replaces a replica with an empty one. To protect the last good copy, it acts only if the replica
 // cannot be elected and another broker is the leader.
 func (c *Controller) rebuildReplica(p controller.Partition, a replica.Assignment) {
-	expendable := a.Leader != replica.None && !slices.Contains(candidates(a), c.cfg.ID)
+	expendable := a.Leader != replica.None && !candidates.Has(a, c.cfg.ID)
 	if !c.broker.registered || !expendable || c.now.Before(c.broker.rebuildAfter[p]) {
 		return
 	}

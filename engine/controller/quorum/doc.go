@@ -12,8 +12,8 @@
 // # Changes
 //
 // Each entry of the metadata log holds records that turn one metadata.Image into the next. The active controller
-// pipelines proposals by building each on the image that its pending entries will produce. The rules for leaders and
-// ISRs are in controller/leader_and_isr.go.
+// pipelines proposals by building each on the image that its pending entries will produce. election.go states who
+// becomes leader, and controller/leader_and_isr.go builds the records that change leaders and ISRs.
 //
 // # Fencing and leases
 //

@@ -8,6 +8,7 @@ import (
 
 	"logbook/engine/controller"
 	"logbook/engine/failure"
+	"logbook/engine/internal/candidates"
 	"logbook/engine/internal/disk"
 	"logbook/engine/replica"
 )
@@ -79,7 +80,7 @@ func (c *Controller) diagnose(p controller.Partition, a replica.Assignment, done
 func (c *Controller) explainOutage(
 	p controller.Partition, a replica.Assignment, logs logReports,
 ) error {
-	if logs.isReadable(a.Leader) && len(candidates(a)) == 1 {
+	if logs.isReadable(a.Leader) && len(candidates.All(a)) == 1 {
 		return &controller.LeaderStillAvailableError{Partition: p, Leader: a.Leader}
 	}
 
@@ -110,7 +111,7 @@ func describeReplica(a replica.Assignment, id replica.BrokerID, logs logReports)
 		return logs[id].Err
 	case logs[id].Repaired:
 		return "a repair gave up some of its records"
-	case !slices.Contains(candidates(a), id):
+	case !candidates.Has(a, id):
 		return "not in sync: it may lack acknowledged records"
 	case slices.Contains(a.Restarted, id):
 		return "restarted, and may have lost records that were not fsynced"
@@ -124,14 +125,14 @@ func describeReplica(a replica.Assignment, id replica.BrokerID, logs logReports)
 
 // advise names the brokers to start, and the step that ends an outage without them.
 func (c *Controller) advise(p controller.Partition, a replica.Assignment, logs logReports) string {
-	down := slices.DeleteFunc(candidates(a), logs.hasAnswered)
+	down := slices.DeleteFunc(candidates.All(a), logs.hasAnswered)
 	if len(down) == 0 {
 		down = slices.DeleteFunc(slices.Clone(a.Replicas), logs.hasAnswered)
 	}
 	slices.Sort(down)
 
 	var names []string
-	for _, id := range slices.Compact(down) {
+	for _, id := range down {
 		names = append(names, fmt.Sprint("broker ", id))
 	}
 	step := "to accept a loss of records, " + c.lastResort(p, a, logs)
@@ -143,7 +144,7 @@ func (c *Controller) advise(p controller.Partition, a replica.Assignment, logs l
 
 // lastResort returns the step that keeps the most records of the running replicas.
 func (c *Controller) lastResort(p controller.Partition, a replica.Assignment, logs logReports) string {
-	all := slices.Concat(candidates(a), a.Replicas)
+	all := slices.Concat(a.ISR, candidates.All(a), a.Replicas)
 	corrupt := slices.IndexFunc(all, logs.needsRepair)
 	best := logs.best(a)
 	recreate := fmt.Sprintf("run `logbook recover %s %d --replica %d`", p.Topic, p.ID, a.ISR[0])

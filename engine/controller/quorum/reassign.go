@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"logbook/engine/controller"
+	"logbook/engine/internal/candidates"
 	"logbook/engine/internal/fault"
 	"logbook/engine/metadata"
 	"logbook/engine/replica"
@@ -62,7 +63,7 @@ func (c *Controller) checkReassignment(
 	}
 
 	atRisk := slices.DeleteFunc(without(a.Replicas, next.Replicas), func(id replica.BrokerID) bool {
-		return logs.holdsNothing(id) && !slices.Contains(candidates(a), id)
+		return logs.holdsNothing(id) && !candidates.Has(a, id)
 	})
 	adds := len(without(next.Replicas, a.Replicas)) > 0
 	removes := next.Target != nil && len(next.Target) < len(next.Replicas)

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"logbook/engine/controller"
+	"logbook/engine/internal/candidates"
 	"logbook/engine/replica"
 	"logbook/engine/topic"
 )
@@ -47,7 +48,7 @@ func (c *Controller) isRefilling(p controller.Partition) bool {
 		return false
 	}
 	a, exists := c.image.Assignment(p)
-	trusted := slices.Contains(slices.Concat(a.ISR, a.Eligible), c.cfg.ID) && !slices.Contains(a.Restarted, c.cfg.ID)
+	trusted := slices.Contains(candidates.Trusted(a), c.cfg.ID)
 	own, usable := c.cfg.Standing(p)
 	switch {
 	case !exists || c.image.Topic(p.Topic).ID != r.topic:

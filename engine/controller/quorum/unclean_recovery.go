@@ -6,20 +6,14 @@ import (
 
 	"logbook/engine/controller"
 	"logbook/engine/failure"
+	"logbook/engine/internal/candidates"
 	"logbook/engine/internal/fault"
 	"logbook/engine/metadata"
 	"logbook/engine/replica"
 )
 
-// This file implements unclean recovery (KIP-966), the only way to elect a replica that is not known
-// to have every committed record. The active controller asks the running replicas where their logs
-// end, and elects the most complete one.
-//
-// It normally waits for every candidate. No record is then lost if one of them kept its whole log.
-// An unclean election does without the candidates that are down.
-//
-// Logs are also compared when several candidates return from a restart of the cluster. Each should be
-// complete, but corruption at the end of a log can pass for a torn write, which recovery truncates.
+// This file runs the elections that compare logs, like Kafka's unclean recovery (KIP-966). It asks
+// the running replicas where their logs end, and commits what election.go decides.
 
 // patienceSessions is how many session timeouts an unclean election waits for a broker to finish
 // registering.
@@ -34,11 +28,6 @@ type recovery struct {
 	comparing bool             // requests to the replicas are in flight
 	waitUntil time.Time        // see patienceSessions
 	winner    replica.BrokerID // the ISR member or eligible replica with the most complete log
-}
-
-// candidates returns the replicas that had every committed record when they last replicated.
-func candidates(a replica.Assignment) []replica.BrokerID {
-	return slices.Concat(a.ISR, a.Eligible, a.Restarted)
 }
 
 // isContested reports whether a partition has no leader, and several candidates that are in contact.
@@ -124,7 +113,7 @@ func (c *Controller) needsRecovery(p controller.Partition, a replica.Assignment)
 	case a.Leader != replica.None:
 		return unclean && c.hasFailedLeader(p, a)
 	}
-	return unclean || c.isContested(a) || !slices.ContainsFunc(candidates(a), o.isFenced)
+	return unclean || c.isContested(a) || !slices.ContainsFunc(candidates.All(a), o.isFenced)
 }
 
 // hasFailedLeader reports whether a leader cannot use its log, and no follower is in sync.
@@ -195,45 +184,37 @@ func (c *Controller) electBest(
 ) ([]metadata.Record, error) {
 	o := c.active
 	a, _ := o.proposed.Assignment(p)
-	best := logs.best(a)
-	if best == replica.None {
-		return nil, c.explainOutage(p, a, logs)
+	b := ballot{
+		assignment:   a,
+		logs:         logs,
+		forced:       forced,
+		allowUnclean: o.proposed.Topic(p.Topic).Settings.Unclean(),
 	}
-	// A corrupt leader that is ahead has intact records that only a repair can save.
-	if logs.isReadable(a.Leader) || logs[a.Leader].LogEndOffset > logs[best].LogEndOffset {
-		return nil, c.explainOutage(p, a, logs)
+	for _, id := range a.Replicas {
+		if c.isUnusable(id, p) {
+			b.unusable = append(b.unusable, id)
+		}
+		if c.isReturning(id) && c.now.Before(r.waitUntil) {
+			b.starting = append(b.starting, id)
+		}
 	}
 
-	trusted := slices.DeleteFunc(slices.Clone(a.Replicas), func(id replica.BrokerID) bool {
-		return !slices.Contains(candidates(a), id) || slices.Contains(a.Restarted, id) ||
-			!logs.isReadable(id) || logs[id].Repaired || c.isUnusable(id, p)
-	})
-	if len(trusted) > 0 {
-		if c.now.Before(r.waitUntil) && slices.ContainsFunc(candidates(a), c.isReturning) {
-			return nil, errElectionPending
-		}
+	verdict, winner := decide(b)
+	switch verdict {
+	case wait:
+		return nil, errElectionPending
+	case noBetterLog:
+		return nil, c.explainOutage(p, a, logs)
+	case electTrusted:
 		// The next tick elects the winners of all partitions in one metadata change.
-		r.winner = slices.MaxFunc(trusted, logs.compare)
+		r.winner = winner
 		o.electAt = c.now
 		return nil, errElectionPending
 	}
 
-	unclean := slices.ContainsFunc(candidates(a), o.isFenced) ||
-		!slices.ContainsFunc(candidates(a), logs.isReadable)
-	// Starting a move must not be what makes an unclean election possible.
-	onlyCopies := a.Target != nil &&
-		!slices.ContainsFunc(slices.Concat(a.Origin, candidates(a)), logs.isReadable)
-	// An empty log must not replace one that a repair can save.
-	erases := logs.holdsNothing(best) && slices.ContainsFunc(candidates(a), logs.needsRepair)
-	if unclean && !forced && (onlyCopies || erases || !o.proposed.Topic(p.Topic).Settings.Unclean()) {
-		return nil, errElectionPending
-	}
-	if unclean && c.now.Before(r.waitUntil) && slices.ContainsFunc(a.Replicas, c.isReturning) {
-		return nil, errElectionPending
-	}
-
-	records, err := controller.ElectRecovered(o.proposed, p, best, unclean, c.cfg.MinInSync)
-	if err == nil && logs[best].Repaired {
+	unclean := verdict == electUnclean
+	records, err := controller.ElectRecovered(o.proposed, p, winner, unclean, c.cfg.MinInSync)
+	if err == nil && logs[winner].Repaired {
 		// A repaired leader would step down for these replicas, and then win against them again.
 		records[0].Partition.Assignment.Restarted = nil
 	}

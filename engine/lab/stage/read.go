@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"logbook/engine/controller/quorum"
+	"logbook/engine/internal/candidates"
 	"logbook/engine/internal/fault"
 	"logbook/engine/node"
 	"logbook/engine/service"
@@ -81,7 +82,7 @@ func (s *Stage) canElect(p Partition) bool {
 	case unclean:
 		return slices.ContainsFunc(a.Replicas, s.Up)
 	}
-	return slices.ContainsFunc(slices.Concat(a.ISR, a.Eligible, a.Restarted), s.Up)
+	return slices.ContainsFunc(candidates.All(a), s.Up)
 }
 
 // fetchAll reads a partition from its start to the high watermark, which may take several fetches.
