@@ -290,12 +290,34 @@ func TestVersionsAgree(t *testing.T) {
 	require.NotContains(t, string(changes), "## "+next+"\n", "this version has been released; raise release.Version")
 }
 
-// The test that release 1.4's "logbook notebook test" generated from its starter notebook still passes.
+// The test that each release's "logbook notebook test" generated from its starter notebook still
+// passes.
 func TestGeneratedNotebookTest(t *testing.T) {
 	t.Parallel()
 	testcache.DependOnCheckout()
 
-	out, err := exec.Command("go", "test", "-vet=off", "-v", "./testdata/1.4/experiment-test").CombinedOutput()
-	require.NoError(t, err, "%s", out)
-	require.Contains(t, string(out), "--- PASS: TestCell")
+	for _, version := range []string{"1.4", "1.5"} {
+		t.Run(version, func(t *testing.T) {
+			// It runs in a module of its own, since 1.5's test fails if a file near it changes.
+			dir := t.TempDir()
+			require.NoError(t, os.CopyFS(dir, os.DirFS("testdata/"+version)))
+			require.NoError(t, os.WriteFile(filepath.Join(dir, "go.mod"), nil, 0o600))
+			if !strings.HasPrefix(reflect.TypeFor[record.Record]().PkgPath(), "logbook/") {
+				// "make module" has changed the notebook's imports, and so its digest.
+				require.NoError(t, os.Remove(filepath.Join(dir, "experiment.ipynb")))
+			}
+
+			binary := filepath.Join(t.TempDir(), "experiment.test")
+			pkg := "./testdata/" + version + "/experiment-test"
+			build := exec.Command("go", "test", "-vet=off", "-c", "-ldflags=-s", "-o", binary, pkg)
+			out, err := build.CombinedOutput()
+			require.NoError(t, err, "%s", out)
+
+			test := exec.Command(binary, "-test.v")
+			test.Dir = filepath.Join(dir, "experiment-test")
+			out, err = test.CombinedOutput()
+			require.NoError(t, err, "%s", out)
+			require.Contains(t, string(out), "--- PASS: TestCell")
+		})
+	}
 }
