@@ -61,6 +61,8 @@ func Check(path string) (Result, error) {
 		return Result{}, err
 	}
 	digests := digestLine.FindSubmatch(d.files[testFile])
+	command := logbookCommandIn(n.dir) + " notebook test " + shellQuote(path)
+
 	var problem string
 	switch {
 	case digests == nil:
@@ -72,10 +74,13 @@ func Check(path string) (Result, error) {
 		problem = "has changed since its test in " + d.path + " was generated"
 	case string(digests[2]) != digestFiles(d.files):
 		problem = "has a test in " + d.path + " whose files were edited or removed"
+	case isFromRelease15(d):
+		note := release15Warning + "; run: " + command
+		return Result{Notebook: path, Directory: d.path, Notes: []string{note}}, nil
 	default:
 		return Result{Notebook: path, Directory: d.path}, nil
 	}
-	return Result{}, fmt.Errorf("%s %s; run: logbook notebook test %s", path, problem, shellQuote(path))
+	return Result{}, fmt.Errorf("%s %s; run: %s", path, problem, command)
 }
 
 var plainWord = regexp.MustCompile(`^[\w./-]+$`)

@@ -26,7 +26,7 @@ const (
 )
 
 //go:embed runner/runner.go runner/cell.go runner/coverage.go runner/files.go
-//go:embed runner/kernel.go runner/output.go runner/saved.go
+//go:embed runner/kernel.go runner/output.go runner/plan.go runner/saved.go
 var runnerFiles embed.FS
 
 // runnerCode returns the runner as one file, without a package clause.
@@ -84,6 +84,15 @@ func generate(ctx context.Context, n *notebook) (files map[string][]byte, notes 
 		}
 		steps = append(steps, s)
 	}
+
+	links, err := runner.NotebookLinks(n.dir, k.paths.patterns())
+	if err != nil {
+		return nil, nil, err
+	}
+	if links != "" {
+		notes = append(notes, links)
+	}
+
 	// The kernel does not vet, and go test does. Each round moves the cells that it rejects to programs of their own.
 	for vetoed := map[int]bool{}; ; {
 		g := &generator{kernel: k, steps: steps, shared: share(m, steps, vetoed), files: map[string][]byte{}, names: map[string]bool{}}
@@ -92,7 +101,7 @@ func generate(ctx context.Context, n *notebook) (files map[string][]byte, notes 
 		}
 		cells, err := m.vet(map[string][]byte{testFile: g.files[testFile], runnerFile: g.files[runnerFile]})
 		if err == nil {
-			return g.files, g.notes(m), nil
+			return g.files, append(g.notes(m), notes...), nil
 		}
 		before := len(vetoed)
 		for _, s := range steps {
@@ -174,19 +183,19 @@ func (g *generator) describe() string {
 	n := g.notebook
 	var b strings.Builder
 	fmt.Fprintf(&b, "notebookTest{\nname: %q,\ndigest: %q,\n", n.name, runner.NotebookDigest(n.file))
-	fmt.Fprintf(&b, "command: %q,\n", g.module.logbookCommand()+" notebook test "+shellQuote(n.name))
+	fmt.Fprintf(&b, "command: %q,\n", logbookCommandIn(g.module.root)+" notebook test "+shellQuote(n.name))
 	fmt.Fprintf(&b, "cells: []*notebookCell{%s},\n", strings.Join(g.tested, ", "))
 
-	reads, writes := g.paths.patterns()
-	fmt.Fprintf(&b, "mayRead: []string{%s},\nmayWrite: []string{%s},\n}", quoteAll(reads), quoteAll(writes))
+	paths := g.paths.patterns()
+	fmt.Fprintf(&b, "paths: NotebookPaths{\nNamed: []string{%s},\n", quoteAll(paths.Named))
+	fmt.Fprintf(&b, "Copies: []string{%s},\n},\n}", quoteAll(paths.Copies))
 	return b.String()
 }
 
 // stopBrokers is the cleanup of a notebook that starts broker processes, which leave the cells' process group.
 const stopBrokers = `notebookCleanup = func(scratch string) {
 	os.Setenv("LOGBOOK_LAB", scratch)
-	brokers, _ := filepath.Glob(filepath.Join(scratch, "*.broker"))
-	for _, file := range brokers {
+	for _, file := range notebookGlob(scratch, "*.broker") {
 		notebookLab.StopBroker(strings.TrimSuffix(filepath.Base(file), ".broker"))
 	}
 }

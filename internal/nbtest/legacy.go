@@ -1,6 +1,7 @@
 package nbtest
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"fmt"
 	"regexp"
@@ -66,4 +67,11 @@ func legacyOutput(c *cell) (s runner.NotebookSaved, compared bool) {
 	varies := slices.Contains(tags, "output-varies") || legacyVaries.MatchString(c.text)
 	hasRun := c.saved.Count != nil || len(c.saved.Outputs) > 0
 	return s, hasRun && !s.Failed && !s.Interrupted && !startsTest && !varies
+}
+
+const release15Warning = "regenerate its test, which is from release 1.5 and can corrupt a log " +
+	"that a cell opens, because it copies some of the log's files and links to others"
+
+func isFromRelease15(d *directory) bool {
+	return bytes.Contains(d.files[runnerFile], []byte("func (f *notebookFiles) checkLinks("))
 }

@@ -19,3 +19,19 @@ func TestLegacyDigest(t *testing.T) {
 		assert.Equal(t, want, legacyDigest(n), file)
 	}
 }
+
+func TestCheckAcceptsEarlierReleases(t *testing.T) {
+	if ModulePath() != "logbook" {
+		t.Skip("make module has edited the tests")
+	}
+	const releases = "../../engine/internal/apicompat/testdata/"
+
+	r, err := Check(releases + "1.4/experiment.ipynb")
+	require.NoError(t, err)
+	assert.Empty(t, r.Notes)
+
+	r, err = Check(releases + "1.5/experiment.ipynb")
+	require.NoError(t, err)
+	require.Len(t, r.Notes, 1)
+	assert.Regexp(t, `regenerate.*can corrupt a log.*run: logbook notebook test`, r.Notes[0])
+}

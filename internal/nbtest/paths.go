@@ -4,6 +4,7 @@ import (
 	"go/ast"
 	"go/token"
 	"go/types"
+	"maps"
 	"path"
 	"regexp"
 	"slices"
@@ -13,12 +14,12 @@ import (
 	"logbook/internal/nbtest/runner"
 )
 
-// A pathFinder finds the files that cells may use, so that the test can copy a large output and link
-// to a large input. Any string may be a path, and counts as written unless it is evidently only
-// read: a needless copy costs only time. In a path, * stands for a part that is not known.
+// A pathFinder finds the files that cells may use, which the test copies before others. Any string
+// may be a path. In a path, * stands for a part that is not known.
 type pathFinder struct {
-	dirs          []string // the working directories, relative to the notebook's
-	reads, writes []string
+	dirs   []string // the working directories, relative to the notebook's
+	words  []string // of commands and scripts
+	copies []string // from the rule "test: copy"
 
 	calls     []*ast.CallExpr
 	values    map[string][]ast.Expr // of the variables, fields and function results with each name
@@ -30,21 +31,15 @@ func newPathFinder() *pathFinder {
 }
 
 var (
-	readingFunction = regexp.MustCompile(`^os\.(Open|Stat|Lstat|DirFS|MkdirAll)$|\.(Read|Load|Parse|Import|Walk|Glob)\w*$`)
-	// textFunction matches the functions whose arguments are not files beside the notebook.
-	textFunction = regexp.MustCompile(`^(fmt|errors|strings|filepath|path|flag|require|assert)\.|` +
-		`\.(Print|Log|Fatal|Error)(f|ln)?$|^lab\.(Fresh|Dir|File|Must|Values)$|^(\[\]byte|len|panic|print|println)$`)
-	formatVerb = regexp.MustCompile(`%[^a-zA-Z]*[a-zA-Z]`)
-
-	readingProgram = regexp.MustCompile(`^(cat|cmp|cut|diff|du|echo|file|grep|head|jq|ls|stat|tail|test|wc|zcat|\w+sum)$`)
-	shellToken     = regexp.MustCompile(`[;&|()\n<>]|("[^"]*"|'[^']*'|[^\s;&|()<>="'])+`)
-	shellVariable  = regexp.MustCompile(`\$\{?\w+\}?`)
+	formatVerb    = regexp.MustCompile(`%[^a-zA-Z]*[a-zA-Z]`)
+	shellToken    = regexp.MustCompile(`[;&|()\n<>]|("[^"]*"|'[^']*'|[^\s;&|()<>="'])+`)
+	shellVariable = regexp.MustCompile(`\$\{?\w+\}?`)
 )
 
 func (f *pathFinder) addCell(c *cell) {
-	f.writes = append(f.writes, c.stored.Copies...)
+	f.copies = append(f.copies, c.stored.Copies...)
 	if words, input := cellMagic(c.text); words != nil {
-		f.writes = append(f.writes, words[1:]...)
+		f.words = append(f.words, words[1:]...)
 		if words[0] != "%%writefile" {
 			f.addScript(input)
 		}
@@ -56,7 +51,7 @@ func (f *pathFinder) addCell(c *cell) {
 		if name, args := command.magic(); name == "cd" && len(args) == 1 {
 			f.dirs = append(f.dirs, path.Join(f.dirs[len(f.dirs)-1], args[0]))
 		} else if !strings.HasPrefix(command.Text, "!*") {
-			f.addScript(command.Text[1:])
+			f.addScript(strings.TrimPrefix(command.Text[1:], name))
 		}
 	}
 	if x, err := source.parse(); err == nil {
@@ -68,25 +63,21 @@ func (f *pathFinder) addScript(script string) {
 	if runner.NotebookStartsTest(script) {
 		return
 	}
-	var program, previous string
+	var program string
 	for _, word := range shellToken.FindAllString(runner.NotebookCode(script), -1) {
 		name := strings.NewReplacer(`"`, "", "'", "").Replace(word)
 		switch {
 		case strings.Contains(";&|()\n", word):
 			program = ""
 		case word == "<" || word == ">":
-		case previous == ">":
-			f.writes = append(f.writes, name)
-		case previous == "<" || readingProgram.MatchString(program):
-			f.reads = append(f.reads, name)
 		case program == "":
 			program = name
+			f.words = append(f.words, name)
 		case program == "cd":
 			f.dirs = slices.Insert(f.dirs, 0, path.Join(f.dirs[len(f.dirs)-1], name))
 		default:
-			f.writes = append(f.writes, name)
+			f.words = append(f.words, name)
 		}
-		previous = word
 	}
 }
 
@@ -133,8 +124,8 @@ func (f *pathFinder) assign(target, value ast.Expr) {
 	}
 }
 
-// patterns returns the paths that the cells may read and write, relative to the notebook.
-func (f *pathFinder) patterns() (reads, writes []string) {
+// patterns returns the paths that the cells may use.
+func (f *pathFinder) patterns() runner.NotebookPaths {
 	for _, call := range f.calls {
 		parameters := f.functions[types.ExprString(call.Fun)]
 		for i := range min(len(parameters), len(call.Args)) {
@@ -142,21 +133,21 @@ func (f *pathFinder) patterns() (reads, writes []string) {
 		}
 	}
 
-	reads = slices.Clone(f.reads)
-	writes = slices.Clone(f.writes)
+	names := slices.Concat(f.words, f.dirs)
 	known := map[string][]string{}
 	for _, call := range f.calls {
-		switch name := types.ExprString(call.Fun); {
-		case readingFunction.MatchString(name) || slices.ContainsFunc(call.Args, isReadOnlyFlag):
-			reads = append(reads, f.evaluate(known, call.Args...)...)
-		case f.functions[name] == nil && !textFunction.MatchString(name):
-			writes = append(writes, f.evaluate(known, call.Args...)...)
-		}
+		names = append(names, f.evaluate(known, call.Args...)...)
 	}
-	return f.resolve(reads), f.resolve(writes)
-}
+	for _, name := range slices.Sorted(maps.Keys(f.values)) {
+		names = append(names, f.evaluate(known, f.values[name]...)...)
+	}
 
-func isReadOnlyFlag(e ast.Expr) bool { return types.ExprString(e) == "os.O_RDONLY" }
+	paths := runner.NotebookPaths{Named: f.resolve(names), Copies: f.resolve(f.copies)}
+	if slices.Contains(f.copies, ".") { // resolve takes it for punctuation
+		paths.Copies = append(paths.Copies, ".")
+	}
+	return paths
+}
 
 // evaluate returns the strings that some expressions may be or contain. It caches names in known.
 func (f *pathFinder) evaluate(known map[string][]string, list ...ast.Expr) (values []string) {

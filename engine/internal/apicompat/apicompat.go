@@ -6,6 +6,7 @@ package apicompat
 
 import (
 	"flag"
+	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
@@ -28,7 +29,7 @@ func Dir() string {
 // flag, CheckNames also saves the new names.
 func CheckNames(t *testing.T, fileName string, currentNames []string) {
 	t.Helper()
-	names, err := filepath.Glob(filepath.Join(Dir(), "*", fileName))
+	names, err := fs.Glob(os.DirFS(Dir()), "*/"+fileName)
 	if err != nil || len(names) == 0 {
 		t.Fatalf("no release in testdata has a snapshot file named %s: %v", fileName, err)
 	}
@@ -38,16 +39,16 @@ func CheckNames(t *testing.T, fileName string, currentNames []string) {
 	}
 	added := maps.Clone(there)
 	for _, name := range names {
-		if filepath.Base(filepath.Dir(name)) == *release {
+		if filepath.Dir(name) == *release {
 			continue
 		}
-		data, err := os.ReadFile(name)
+		data, err := os.ReadFile(filepath.Join(Dir(), name))
 		if err != nil {
 			t.Fatal(err)
 		}
 		for line := range strings.Lines(string(data)) {
 			if line = strings.TrimSpace(line); !there[line] {
-				t.Errorf("release %s provided %q; removing it breaks compatibility", filepath.Base(filepath.Dir(name)), line)
+				t.Errorf("release %s provided %q; removing it breaks compatibility", filepath.Dir(name), line)
 			}
 			delete(added, line)
 		}

@@ -99,7 +99,7 @@ func (c *notebookCell) check(t *testing.T) {
 
 	switch {
 	case err != nil:
-		t.Fatalf("%s failed: %v\n%s%s", where, err, printed, k.files.advice())
+		t.Fatalf("%s failed: %v\n%s%s", where, err, printed, k.files.advice(k.paths.Named))
 	case c.fails != "":
 		t.Fatalf("%s failed: %s", where, c.fails)
 	case c.skip != "":
@@ -172,7 +172,7 @@ func (c *notebookCell) compare(k *notebookKernel, r *notebookResult) string {
 	}
 	return fmt.Sprintf("%sIf the new output is right, run the notebook, save it, and run: %s\n"+
 		"If a part of it varies between runs, first add to the cell: %signore pattern REGEXP",
-		problem+k.files.advice(), k.command, prefix)
+		problem+k.files.advice(k.paths.Named), k.command, prefix)
 }
 
 var (

@@ -73,7 +73,11 @@ func (cover *notebookCoverage) buildFlags(goflags []string) []string {
 func (cover *notebookCoverage) collect(dir string) error {
 	for _, file := range notebookGlob(dir, "cov*") {
 		name := strings.Replace(filepath.Base(file), ".", "."+cover.hash, 1)
-		err := notebookCopy(filepath.Join(notebookCoverDir(), name), file)
+		source, err := os.Open(file)
+		if err == nil {
+			err = notebookCopy(filepath.Join(notebookCoverDir(), name), source)
+			source.Close()
+		}
 		if err != nil && !errors.Is(err, fs.ErrExist) {
 			return fmt.Errorf("collecting coverage: %w", err)
 		}

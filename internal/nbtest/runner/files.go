@@ -5,209 +5,130 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 )
 
-// Beyond these limits, only what the cells may write is copied.
-const (
-	notebookMaxFiles     = 1000
-	notebookMaxBytes     = 64 << 20
-	notebookMaxFileBytes = 16 << 20
-)
-
 // notebookFiles is the view of the file system in which the cells run. The file /a/b appears as
-// root/a/b, so every relative path works. It is a copy if it is small and near the notebook, or if
-// the cells may write it. Everything else is a link, since there is no portable copy-on-write.
-//
-// The paths in its fields are those of the originals, without symbolic links.
+// root/a/b, so every relative path works. What the plan does not copy is reached through a symbolic
+// link, since there is no portable copy-on-write.
 type notebookFiles struct {
-	root     string
-	dir      string // of the notebook
-	mayWrite []string
-
-	dirs   map[string]bool // the directories that are not links
-	copied map[string]fs.FileInfo
-	linked map[string]fs.FileInfo // the large files
+	*notebookPlan
+	root    string                 // empty if the cells run in place
+	initial map[string]fs.FileInfo // of each regular file's copy, by the name of the original
 }
 
-func newNotebookFiles(root, dir string, mayRead, mayWrite []string) (*notebookFiles, error) {
-	dir, err := filepath.EvalSymlinks(dir)
-	if err != nil {
-		return nil, err
-	}
-	f := &notebookFiles{
-		root:     root,
-		dir:      dir,
-		mayWrite: mayWrite,
-		dirs:     map[string]bool{},
-		copied:   map[string]fs.FileInfo{},
-		linked:   map[string]fs.FileInfo{},
-	}
-	f.addDir(dir)
-
-	// A new file must not be created through a link to its directory.
-	for _, pattern := range mayWrite {
-		for ; pattern != filepath.Dir(pattern); pattern = filepath.Dir(pattern) {
-			for _, parent := range notebookGlob(dir, filepath.Dir(pattern)+"/") {
-				f.addDir(parent)
-			}
-		}
+func newNotebookFiles(root string, p *notebookPlan) (*notebookFiles, error) {
+	if p.base != p.dir && !p.isCopied(p.dir) {
+		return &notebookFiles{notebookPlan: p}, nil // its data directory is too large
 	}
 
-	const unlimited = 1 << 62
-	f.add(f.named(mayWrite), &notebookBudget{unlimited, unlimited, unlimited})
-	// Inputs get real directories, because filepath.WalkDir follows no links.
-	f.add(f.named(mayRead), &notebookBudget{files: unlimited})
-
-	budget := &notebookBudget{notebookMaxFiles, notebookMaxBytes, notebookMaxFileBytes}
-	for ; ; dir = filepath.Dir(dir) {
-		f.add([]string{dir}, budget)
-		if _, err := os.Stat(filepath.Join(dir, "go.mod")); err == nil || dir == filepath.Dir(dir) {
-			return f, f.create()
-		}
+	f := &notebookFiles{notebookPlan: p, root: root, initial: map[string]fs.FileInfo{}}
+	if err := f.create(); err != nil {
+		return nil, fmt.Errorf("copying the files around the notebook: %w; "+
+			"to copy them elsewhere, set TMPDIR", err)
 	}
+	return f, nil
 }
 
-// notebookGlob returns the matches of a pattern that is relative to dir, without symbolic links. A
-// pattern that ends in a slash matches only directories.
-func notebookGlob(dir, pattern string) (names []string) {
-	literal := strings.NewReplacer(`\`, `\\`, "[", `\[`, "?", `\?`)
-	dir = strings.ReplaceAll(literal.Replace(dir), "*", `\*`)
-	matches, _ := filepath.Glob(filepath.Join(dir, literal.Replace(pattern)))
-	for _, name := range matches {
-		if strings.HasSuffix(pattern, "/") {
-			name += "/."
-		}
-		if name, err := filepath.EvalSymlinks(name); err == nil {
-			names = append(names, name)
-		}
-	}
-	return names
-}
-
-// named returns what the patterns match, except for the directories that contain the notebook.
-func (f *notebookFiles) named(patterns []string) (names []string) {
-	for _, pattern := range patterns {
-		names = append(names, notebookGlob(f.dir, pattern)...)
-	}
-	return slices.DeleteFunc(names, func(name string) bool { return notebookContains(name, f.dir) })
-}
-
-func notebookContains(dir, name string) bool {
-	below, err := filepath.Rel(dir, name)
-	return err == nil && filepath.IsLocal(below)
-}
-
-func (f *notebookFiles) addDir(dir string) {
-	for ; !f.dirs[dir]; dir = filepath.Dir(dir) {
-		f.dirs[dir] = true
-	}
-}
-
-// A notebookBudget is how much may still be copied.
-type notebookBudget struct{ files, bytes, fileBytes int64 }
-
-// add plans the copies of some files and directories, breadth first. What it cannot read stays a
-// link, so that a cell gets the same error.
-func (f *notebookFiles) add(queue []string, budget *notebookBudget) {
-	seen := map[string]bool{}
-	for ; len(queue) > 0; queue = queue[1:] {
-		name := queue[0]
-		info, err := os.Lstat(name)
-		if err != nil || seen[name] || f.copied[name] != nil || info.Name() == ".git" {
-			continue
-		}
-		seen[name] = true
-
-		switch {
-		case info.Mode()&fs.ModeSymlink != 0:
-			if target, err := filepath.EvalSymlinks(name); err == nil && !notebookContains(target, f.dir) {
-				queue = append(queue, target)
-			}
-		case info.IsDir():
-			entries, err := os.ReadDir(name)
-			if err != nil || (!f.dirs[name] && int64(len(entries)) > budget.files) {
-				continue
-			}
-			f.addDir(name)
-			budget.files--
-			for _, e := range entries {
-				if child := filepath.Join(name, e.Name()); !notebookContains(child, f.dir) {
-					queue = append(queue, child)
-				}
-			}
-		case info.Mode().IsRegular():
-			f.addDir(filepath.Dir(name))
-			if budget.files <= 0 || info.Size() >= min(budget.bytes, budget.fileBytes) {
-				f.linked[name] = info
-				continue
-			}
-			budget.files--
-			budget.bytes -= info.Size()
-			f.copied[name] = info
-			delete(f.linked, name)
-		}
-	}
-}
-
-// create carries out the plan.
 func (f *notebookFiles) create() error {
-	for dir := range f.dirs {
+	names := slices.Sorted(maps.Keys(f.copied))
+
+	// Only the directories that lead to a copy get links. A file that has appeared in a copied
+	// directory since the plan was made is left out.
+	parents := map[string]bool{}
+	for _, name := range append([]string{f.base}, names...) {
+		for _, dir := range notebookAncestors(name) {
+			if !f.isCopied(dir) {
+				parents[dir] = true
+			}
+		}
+	}
+	for dir := range parents {
 		if err := os.MkdirAll(f.root+dir, 0o755); err != nil {
 			return err
 		}
 	}
-	for dir := range f.dirs {
+
+	// If case is ignored, a file may be in the plan under two spellings.
+	for _, name := range names {
+		if err := f.copy(name); err != nil && !errors.Is(err, fs.ErrExist) {
+			return err
+		}
+	}
+
+	for dir := range parents {
 		entries, _ := os.ReadDir(dir) // one above the module may be unreadable
 		for _, e := range entries {
-			// Another test may have removed the file. If case is ignored, it may be in f.dirs
-			// under another spelling.
-			err := f.createEntry(filepath.Join(dir, e.Name()))
-			if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrExist) {
-				return fmt.Errorf("copying the files around the notebook: %w", err)
+			name := filepath.Join(dir, e.Name())
+			if f.isCopied(name) {
+				continue
+			}
+			if err := f.link(name); err != nil && !errors.Is(err, fs.ErrExist) {
+				return err
 			}
 		}
 	}
 	return nil
 }
 
-func (f *notebookFiles) createEntry(name string) error {
-	switch {
-	case f.dirs[name]:
-		return nil
-	case f.copied[name] != nil:
-		if err := notebookCopy(f.root+name, name); !errors.Is(err, fs.ErrPermission) {
-			return err
-		}
-	case f.linked[name] != nil:
-		// A hard link looks like the file, but works only within a file system.
-		if err := os.Link(name, f.root+name); err == nil {
-			return nil
-		}
+// copy copies one file of the plan. If it is unreadable or gone, so is the copy, which fails only a
+// cell that uses it.
+func (f *notebookFiles) copy(name string) error {
+	mode := f.copied[name]
+	if !mode.IsDir() && !mode.IsRegular() {
+		return f.link(name)
 	}
 
+	source, err := os.Open(name)
+	if err == nil {
+		defer source.Close()
+	}
+	isDenied := errors.Is(err, fs.ErrPermission)
+	switch {
+	case mode.IsDir() && isDenied:
+		return os.Mkdir(f.root+name, 0)
+	case mode.IsDir():
+		return os.Mkdir(f.root+name, 0o755)
+	case isDenied:
+		return os.WriteFile(f.root+name, nil, 0)
+	case err != nil:
+		return nil
+	}
+
+	if err := notebookCopy(f.root+name, source); err != nil {
+		return err
+	}
+	if info, err := os.Stat(f.root + name); err == nil {
+		f.initial[name] = info
+	}
+	return nil
+}
+
+// link links to an original. If that is a symbolic link to a copied file, it links to the copy.
+func (f *notebookFiles) link(name string) error {
 	target, err := os.Readlink(name)
 	if err != nil {
-		target = name
-	} else if resolved, err := filepath.EvalSymlinks(name); err == nil {
-		target = f.root + resolved
+		return os.Symlink(name, f.root+name)
+	}
+
+	if resolved, err := filepath.EvalSymlinks(name); err == nil {
+		target = resolved
+		if f.isCopied(resolved) || f.isAbove(resolved) {
+			target = f.root + resolved
+		}
 	}
 	return os.Symlink(target, f.root+name)
 }
 
-// notebookCopy copies a file with its permissions and modification time. It replaces none.
-func notebookCopy(to, from string) error {
-	source, err := os.Open(from)
-	if err != nil {
-		return err
-	}
-	defer source.Close()
+// notebookCopy copies a regular file with its permissions and modification time. It replaces no
+// file, and does not follow one that grows.
+func notebookCopy(to string, source *os.File) error {
 	info, err := source.Stat()
-	if err != nil {
+	if err != nil || !info.Mode().IsRegular() {
 		return err
 	}
 
@@ -215,76 +136,37 @@ func notebookCopy(to, from string) error {
 	if err != nil {
 		return err
 	}
-	_, err = io.Copy(target, source)
+	_, err = io.Copy(target, io.LimitReader(source, info.Size()))
 	return errors.Join(err, target.Close(), os.Chtimes(to, time.Time{}, info.ModTime()))
 }
 
-// notebookChanged returns the files that are no longer as recorded, when looked up under root.
-func notebookChanged(root string, files map[string]fs.FileInfo) (names []string) {
-	for name, before := range files {
-		now, err := os.Stat(root + name)
+// advice names the files that may make a run differ from the kernel's, or returns "". It does not
+// say to delete any, since even a file that the cells changed may be the user's data.
+func (f *notebookFiles) advice(patterns []string) (text string) {
+	var changed, created []string
+	for name, before := range f.initial {
+		now, err := os.Stat(f.root + name)
 		if err != nil || now.Size() != before.Size() || !now.ModTime().Equal(before.ModTime()) {
-			names = append(names, name)
+			changed = append(changed, name)
 		}
 	}
-	return names
-}
-
-// checkLinks returns an error if the original of a large file has changed since the last call.
-func (f *notebookFiles) checkLinks() error {
-	changed := notebookChanged("", f.linked)
-	if changed == nil {
-		return nil
-	}
-	for _, name := range changed {
-		delete(f.linked, name)
-	}
-	return fmt.Errorf("the original of %s changed during the test, which had linked to it to save time; "+
-		"add this line to a cell: // test: copy %s", f.list(changed), f.list(changed[:1]))
-}
-
-// advice names the files through which one run in the kernel can affect the next, or returns "".
-func (f *notebookFiles) advice() string {
-	const remedy = `Write to lab.Fresh("name"), which is a new directory each time, ` +
-		"or delete these files before each run.\n"
-
-	existing := notebookChanged(f.root, f.copied)
-	for _, name := range f.named(f.mayWrite) {
-		if notebookGlob(name, "*.go") == nil { // a package may have the name of a topic
-			existing = append(existing, name)
-		}
-	}
-	if existing != nil {
-		return "An earlier run in the kernel may have left these files, which the test started with: " +
-			f.list(existing) + "\n" + remedy
-	}
-
-	var created []string
-	for _, pattern := range f.mayWrite {
+	for _, pattern := range patterns {
 		if notebookGlob(f.dir, pattern) == nil && notebookGlob(f.root+f.dir, pattern) != nil {
 			created = append(created, filepath.Join(f.dir, pattern))
 		}
 	}
-	if created != nil {
-		return "The saved output may depend on what an earlier run in the kernel left in: " +
-			f.list(created) + "\n" + remedy
-	}
-	return ""
-}
 
-// list formats some files for a message. A directory stands for the files in it.
-func (f *notebookFiles) list(names []string) string {
-	const limit = 10
-	var short []string
-	for _, name := range slices.Sorted(slices.Values(names)) {
-		name, _ = filepath.Rel(f.dir, name) // both are absolute
-		if slices.ContainsFunc(short, func(dir string) bool { return notebookContains(dir, name) }) {
-			continue
-		}
-		if len(short) == limit {
-			return strings.Join(short, ", ") + " and more"
-		}
-		short = append(short, name)
+	const remedy = "\nWrite to lab.Fresh(\"name\"), which is a new directory each time.\n"
+	if changed != nil {
+		text = "Each run in the kernel changes these files, which the test started with: " +
+			f.list(changed) + remedy
+	} else if created != nil {
+		text = "The saved output may depend on what an earlier run in the kernel left in: " +
+			f.list(created) + remedy
 	}
-	return strings.Join(short, ", ")
+
+	if links := f.describeLinks(); links != "" {
+		text += "Some files are " + links + "\n"
+	}
+	return text
 }

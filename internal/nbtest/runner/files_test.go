@@ -1,48 +1,63 @@
 package runner
 
 import (
+	"io/fs"
 	"os"
-	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
-func TestFiles(t *testing.T) {
-	top := t.TempDir()
-	dir := filepath.Join(top, "a [module]", "notes")
-	const large = notebookMaxFileBytes
-	sizes := map[string]int64{
-		"../go.mod": 1, "../sibling/small": 1, "data/0.log": large, "input": large,
-		"../../outside/named": 1, "../../elsewhere/target": 1,
+func TestFilesThatChangeDuringTheCopy(t *testing.T) {
+	dir := makeModule(t, "d/grows d/gone/a d/file d/dir/a")
+	plan := makePlan(t, dir, "", "")
+	for _, name := range []string{"gone", "file", "dir"} {
+		require.NoError(t, os.RemoveAll(dir+"/d/"+name))
 	}
-	for name, size := range sizes {
-		name = filepath.Join(dir, name)
-		require.NoError(t, os.MkdirAll(filepath.Dir(name), 0o755))
-		require.NoError(t, os.WriteFile(name, nil, 0o644))
-		require.NoError(t, os.Truncate(name, size))
+	for _, name := range []string{"grows", "new", "dir"} {
+		require.NoError(t, os.WriteFile(dir+"/d/"+name, []byte("more"), 0o644))
 	}
-	require.NoError(t, os.Symlink(filepath.Join(top, "elsewhere"), filepath.Join(dir, "link")))
+	require.NoError(t, os.Mkdir(dir+"/d/file", 0o755))
 
-	f, err := newNotebookFiles(t.TempDir(), dir, []string{"input"}, []string{"data", "input/x", "../../outside/named"})
+	f, err := newNotebookFiles(t.TempDir(), plan)
 	require.NoError(t, err)
-	write := func(name string) {
-		require.NoError(t, os.WriteFile(filepath.Join(f.root, f.dir, name), []byte("changed"), 0o644))
-	}
-	for _, name := range []string{"../sibling/small", "data/0.log", "../../outside/named", "link/target", "new"} {
-		write(name)
-	}
+	assert.FileExists(t, f.root+f.dir+"/d/grows")
+	assert.NoFileExists(t, f.root+f.dir+"/d/new", "a link would split the directory")
+	assert.Empty(t, f.advice(nil))
+}
 
-	for name, size := range sizes {
-		info, err := os.Stat(filepath.Join(dir, name))
-		require.NoError(t, err)
-		assert.Equal(t, size, info.Size(), name)
+func TestUnreadableFiles(t *testing.T) {
+	if os.Geteuid() == 0 {
+		t.Skip("root can read every file")
 	}
-	assert.NoFileExists(t, filepath.Join(dir, "new"))
-	assert.Contains(t, f.advice(), "with: data, ../sibling/small, ")
-	require.NoError(t, f.checkLinks())
+	dir := makeModule(t, "d/a d/file d/dir/a")
+	require.NoError(t, os.Chmod(dir+"/d/file", 0))
+	require.NoError(t, os.Chmod(dir+"/d/dir", 0))
+	defer os.Chmod(dir+"/d/dir", 0o755)
 
-	write("input")
-	assert.ErrorContains(t, f.checkLinks(), "// test: copy input")
+	f, err := newNotebookFiles(t.TempDir(), makePlan(t, dir, "", ""))
+	require.NoError(t, err)
+	for _, name := range []string{"/d/file", "/d/dir/a"} {
+		_, err := os.ReadFile(f.root + f.dir + name)
+		assert.ErrorIs(t, err, fs.ErrPermission)
+	}
+	require.NoError(t, os.Remove(f.root+f.dir+"/d/a"))
+	assert.FileExists(t, dir+"/d/a")
+}
+
+func TestAdviceNamesOnlyWhatTheRunChanged(t *testing.T) {
+	dir := makeModule(t, "d/input d/output")
+	f, err := newNotebookFiles(t.TempDir(), makePlan(t, dir, "", ""))
+	require.NoError(t, err)
+	named := []string{"d", "d/input", "n*", "result"}
+
+	require.NoError(t, os.WriteFile(dir+"/d/input", []byte("by another program"), 0o644))
+	assert.Empty(t, f.advice(named))
+
+	require.NoError(t, os.WriteFile(f.root+f.dir+"/result", nil, 0o644))
+	assert.Contains(t, f.advice(named), "left in: result\n")
+
+	require.NoError(t, os.WriteFile(f.root+f.dir+"/d/output", []byte("more"), 0o644))
+	assert.Contains(t, f.advice(named), "started with: d/output\n")
 }

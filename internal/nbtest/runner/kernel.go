@@ -77,9 +77,6 @@ func (k *notebookKernel) runThrough(t *testing.T, last *notebookCell) *notebookR
 			t.Logf("%s, cell %d, which runs first, failed: %v\n%s", k.name, c.number, r.err, r.printed())
 		}
 	}
-	if err := k.files.checkLinks(); err != nil {
-		t.Errorf("%s: %v", k.name, err)
-	}
 	return k.results[last]
 }
 
@@ -94,7 +91,12 @@ func (k *notebookKernel) restart() error {
 		return err
 	}
 	k.stopGroup = k.startGroup()
-	k.files, err = newNotebookFiles(filepath.Join(k.scratch, "files"), filepath.Dir(k.testDir), k.mayRead, k.mayWrite)
+
+	plan, err := newNotebookPlan(filepath.Dir(k.testDir), k.paths, notebookDefaultLimits)
+	if err != nil {
+		return err
+	}
+	k.files, err = newNotebookFiles(filepath.Join(k.scratch, "files"), plan)
 	if err != nil {
 		return err
 	}
@@ -296,19 +298,28 @@ func (k *notebookKernel) wait(cmd *exec.Cmd) error {
 	return err
 }
 
-// startGroup starts a process group for the cells, which is killed when stop is called or this process dies. So what a
-// cell leaves running ends with the test, as it ends with the kernel.
+// startGroup starts a process group for the cells, which is killed when stop is called or this
+// process dies. So what a cell leaves running ends with the test, as it ends with the kernel. The
+// scratch directory is then removed, even after Ctrl-C.
 func (k *notebookKernel) startGroup() (stop func()) {
 	leader := exec.Command("sh", "-c", "read line; kill -s KILL 0")
 	leader.SysProcAttr = notebookGroup(0)
-	pipe, err := leader.StdinPipe()
-	if leader.SysProcAttr == nil || err != nil || leader.Start() != nil {
+	pipe, inErr := leader.StdinPipe()
+	alive, outErr := leader.StdoutPipe()
+	if leader.SysProcAttr == nil || inErr != nil || outErr != nil || leader.Start() != nil {
 		return func() {}
 	}
 	k.group = leader.Process.Pid
+
+	remover := exec.Command("sh", "-c", `read line; rm -rf -- "$0"`, k.scratch)
+	remover.SysProcAttr = notebookGroup(0)
+	remover.Stdin = alive
+	_ = remover.Start() // a run that ends normally does not need it
+
 	return func() {
 		pipe.Close()
 		_ = leader.Wait() // it kills itself
+		_ = remover.Wait()
 	}
 }
 

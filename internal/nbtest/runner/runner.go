@@ -18,9 +18,7 @@ type notebookTest struct {
 	digest  string // see NotebookDigest
 	command string // regenerates the test
 	cells   []*notebookCell
-
-	// These are patterns for filepath.Glob, from the strings in the cells. Most match no file.
-	mayRead, mayWrite []string
+	paths   NotebookPaths
 }
 
 const (

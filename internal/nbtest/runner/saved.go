@@ -105,7 +105,7 @@ type NotebookSaved struct {
 	Raises   bool
 	AnyOrder bool
 	Patterns []string
-	Copies   []string // files that the cell writes without naming them
+	Copies   []string // files to copy, however large
 	Unknown  []string // comments that start with "test:", but are not rules
 	Err      error    // about an invalid pattern or output
 }
