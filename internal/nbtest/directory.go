@@ -15,6 +15,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"logbook/internal/nbtest/runner"
 )
 
 // Result describes the test of a notebook.
@@ -70,8 +72,11 @@ func Check(path string) (Result, error) {
 			return Result{}, err
 		}
 		problem = "has no test in " + d.path
-	case string(digests[1]) != n.digest() && string(digests[1]) != legacyDigest(n):
+	case string(digests[1]) != n.digest() && !matchesEarlierRelease(n, d, string(digests[1])):
 		problem = "has changed since its test in " + d.path + " was generated"
+		if !n.file.HasOutputs() {
+			problem += "; " + runner.NotebookNoOutputs
+		}
 	case string(digests[2]) != digestFiles(d.files):
 		problem = "has a test in " + d.path + " whose files were edited or removed"
 	case isFromRelease15(d):

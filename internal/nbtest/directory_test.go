@@ -113,7 +113,13 @@ func TestCheck(t *testing.T) {
 		writeNotebook(t, name, changed, unrun(last))
 		_, err = Check(name)
 		assert.ErrorContains(t, err, "has changed since")
+		assert.Equal(t, changed["outputs"] == nil, strings.Contains(err.Error(), "nbstripout"), err)
 	}
+
+	writeFile(t, "go.mod", "module app\n\ntool "+ModulePath()+"/engine/cmd/logbook\n")
+	writeNotebook(t, "sub/n.ipynb", unrun(first))
+	_, err = Check("sub/n.ipynb")
+	assert.ErrorContains(t, err, "run: go tool logbook notebook test sub/n.ipynb")
 }
 
 func TestWriteKeepsOtherFiles(t *testing.T) {

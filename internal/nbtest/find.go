@@ -11,32 +11,65 @@ import (
 // Find returns the notebooks that a pattern names: a file, those in a directory, or for DIR/...
 // also those below it. It leaves out hidden directories and others in which go test would not look.
 func Find(pattern string) (paths []string, err error) {
+	if isFile(pattern) {
+		return []string{pattern}, nil
+	}
+	err = walk(pattern, func(path string, e fs.DirEntry) {
+		if !e.IsDir() && strings.EqualFold(filepath.Ext(path), ".ipynb") && e.Name()[0] != '.' {
+			paths = append(paths, path)
+		}
+	})
+	return paths, err
+}
+
+// FindOrphans returns the tests whose notebooks are gone, in the directories that Find searches or
+// beside a file.
+func FindOrphans(pattern string) (orphans []Result, err error) {
+	if isFile(pattern) {
+		pattern = filepath.Dir(pattern)
+	}
+	err = walk(pattern, func(path string, e fs.DirEntry) {
+		if !e.IsDir() || !strings.HasSuffix(path, "-test") {
+			return
+		}
+		d, err := readDirectory(path)
+		if err != nil || d.owner == "" {
+			return
+		}
+		if notebook := filepath.Join(filepath.Dir(path), d.owner); !isFile(notebook) {
+			orphans = append(orphans, Result{Notebook: notebook, Directory: path})
+		}
+	})
+	return orphans, err
+}
+
+// walk visits the entries of a directory, or for DIR/... also those below it.
+func walk(pattern string, visit func(path string, e fs.DirEntry)) error {
 	root := pattern
 	recursive := filepath.Base(pattern) == "..."
 	if recursive {
 		root = filepath.Dir(filepath.Clean(pattern))
 	}
-	info, err := os.Stat(root)
-	if err != nil {
-		return nil, err
-	}
-	if !info.IsDir() {
-		return []string{pattern}, nil
+	if _, err := os.Stat(root); err != nil {
+		return err
 	}
 
 	root += string(filepath.Separator) // follows a symbolic link
-	err = filepath.WalkDir(root, func(path string, e fs.DirEntry, err error) error {
-		switch {
-		case err != nil || path == root:
+	return filepath.WalkDir(root, func(path string, e fs.DirEntry, err error) error {
+		if err != nil || path == root {
 			return err
-		case e.IsDir() && (!recursive || isIgnoredDir(path)):
+		}
+		visit(path, e)
+		if e.IsDir() && (!recursive || isIgnoredDir(path)) {
 			return fs.SkipDir
-		case !e.IsDir() && strings.EqualFold(filepath.Ext(path), ".ipynb") && e.Name()[0] != '.':
-			paths = append(paths, path)
 		}
 		return nil
 	})
-	return paths, err
+}
+
+func isFile(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && !info.IsDir()
 }
 
 func isIgnoredDir(dir string) bool {

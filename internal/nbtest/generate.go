@@ -26,7 +26,7 @@ const (
 )
 
 //go:embed runner/runner.go runner/cell.go runner/coverage.go runner/files.go
-//go:embed runner/kernel.go runner/output.go runner/plan.go runner/saved.go
+//go:embed runner/kernel.go runner/output.go runner/plan.go runner/saved.go runner/verdicts.go
 var runnerFiles embed.FS
 
 // runnerCode returns the runner as one file, without a package clause.
@@ -322,6 +322,8 @@ func (g *generator) writeTest(s *step) error {
 		flag("anyOrder", s.stored.AnyOrder)
 		flag("mayFail", s.mayFail())
 		flag("mustFail", s.stored.Failed)
+		list("passed", s.stored.PassedTests)
+		list("failed", s.stored.FailedTests)
 		flag("mayNotBuild", s.mayFail() && p != nil && p.compileError != "")
 		flag("grades", s.grades())
 		if s.printsDisplays() {

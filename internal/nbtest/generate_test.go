@@ -1,6 +1,7 @@
 package nbtest
 
 import (
+	"os"
 	"os/exec"
 	"testing"
 
@@ -61,6 +62,18 @@ func TestVerdicts(t *testing.T) {
 	}
 }
 
+const designs = `%test
+func TestBroken(t *testing.T) { t.Fail() }
+func TestFixed(t *testing.T) {}
+func TestNaive(t *testing.T) { t.Run("a", func(*testing.T) {}); t.Run("b", (*testing.T).Fail) }`
+
+const designsReport = `--- PASS: TestBroken (0.00s)
+--- PASS: TestFixed (0.00s)
+--- FAIL: TestNaive (0.00s)
+    --- PASS: TestNaive/a (0.00s)
+    --- FAIL: TestNaive/b (0.00s)
+`
+
 func TestRules(t *testing.T) {
 	enterNewModule(t)
 	failure := object{"output_type": "error"}
@@ -79,9 +92,13 @@ func TestRules(t *testing.T) {
 		tagged("raises-exception", ran("%%\npanic(2)", "", stderr("panic: 1\n"), failure)),
 		tagged("raises-exception", ran("%%\nprint()", "", failure)),
 		ran("%test\nfunc TestS(t *testing.T) {\nt.Log(t.TempDir())\nt.Run(`a`, func(*testing.T) {})\nt.Run(`b`, (*testing.T).Fail)\n}", "other"),
+		tagged("raises-exception", ran(designs, designsReport, failure)),
+		ran("!echo open $LOGBOOK_LAB/a: locked", "open /my course/.build/lab/a: locked"),
 	}
 	writeNotebook(t, "sub/n.ipynb", cells...)
-	write(t, "sub/n.ipynb")
+	writeFile(t, "var/large", "")
+	require.NoError(t, os.Truncate("var/large", 300<<20))
+	assert.Regexp(t, `too large to copy.*: \.\./var;`, write(t, "sub/n.ipynb").Notes)
 	assert.NotContains(t, readFile(t, "sub/n-test/"+testFile), "\n//go:generate")
 
 	binary := t.TempDir() + "/n.test"
@@ -90,6 +107,7 @@ func TestRules(t *testing.T) {
 		"TestCell1": "PASS", "TestCell2": "FAIL", "TestCell3": "FAIL", "TestCell4": "PASS", "TestCell5": "PASS",
 		"TestCell6": "PASS", "TestCell7": "PASS", "TestCell8": "FAIL", "TestCell9": "SKIP", "TestCell10": "PASS",
 		"TestCell11": "FAIL", "TestCell12": "FAIL", "TestS": "FAIL",
+		"TestBroken": "FAIL", "TestFixed": "PASS", "TestNaive": "PASS", "TestCell15": "PASS",
 	}, verdicts, out)
 	assert.Contains(t, out, " # test: ignore order\n")
 	assert.NoFileExists(t, "sub/log")
@@ -102,6 +120,9 @@ func TestRules(t *testing.T) {
 		return string(out)
 	}
 	assert.Contains(t, run("TestS/a", true), "--- PASS: TestS/a")
+	for _, pattern := range []string{"TestFixed", "TestNaive/a", "TestNaive/b"} {
+		run(pattern, true)
+	}
 
 	writeFile(t, "sub/log", "left\n")
 	assert.Regexp(t, `started with: log\s+Write to lab.Fresh`, run("TestCell1$", false))
@@ -111,6 +132,8 @@ func TestRules(t *testing.T) {
 	run("TestCell4", true)
 	writeNotebook(t, "sub/n.ipynb", cells[1:]...)
 	assert.Regexp(t, `has changed since.*logbook notebook test n.ipynb`, run("TestCell4", false))
+	writeNotebook(t, "sub/n.ipynb", unrun("!true"))
+	assert.Contains(t, run("TestCell4", false), "no saved outputs")
 }
 
 func TestFailingExercise(t *testing.T) {

@@ -21,6 +21,11 @@ var (
 		`^(goos|goarch|pkg|cpu|coverage): .*|^Benchmark\S*(\s+\d+\s.*)?|^\s+\d+\s+[\d.]+ ns/op.*)\n`)
 )
 
+// matchesEarlierRelease reports whether release 1.4 or 1.5 stored digest in d for the notebook.
+func matchesEarlierRelease(n *notebook, d *directory, digest string) bool {
+	return digest == legacyDigest(n) || (isFromRelease15(d) && digest == release15Digest(n))
+}
+
 // legacyDigest returns the digest that release 1.4 stored in its tests, which Check still accepts.
 func legacyDigest(n *notebook) string {
 	h := sha256.New()
@@ -74,4 +79,20 @@ const release15Warning = "regenerate its test, which is from release 1.5 and can
 
 func isFromRelease15(d *directory) bool {
 	return bytes.Contains(d.files[runnerFile], []byte("func (f *notebookFiles) checkLinks("))
+}
+
+// release15Digest returns the digest of release 1.5, which left out the verdicts of %test cells.
+func release15Digest(n *notebook) string {
+	old := notebook{cells: n.cells, file: &runner.NotebookFile{}}
+	for _, c := range n.cells {
+		saved := c.saved
+		if c.stored.PassedTests != nil || c.stored.FailedTests != nil {
+			saved.Outputs = slices.Clone(saved.Outputs)
+			for i := range saved.Outputs {
+				saved.Outputs[i].Text = ""
+			}
+		}
+		old.file.Cells = append(old.file.Cells, saved)
+	}
+	return old.digest()
 }

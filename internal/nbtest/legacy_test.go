@@ -35,3 +35,15 @@ func TestCheckAcceptsEarlierReleases(t *testing.T) {
 	require.Len(t, r.Notes, 1)
 	assert.Regexp(t, `regenerate.*can corrupt a log.*run: logbook notebook test`, r.Notes[0])
 }
+
+func TestRelease15Digest(t *testing.T) {
+	enterNewModule(t)
+	failure := object{"output_type": "error"}
+	writeNotebook(t, "n.ipynb", tagged("raises-exception", ran(designs, designsReport, failure)))
+	n, err := readNotebook("n.ipynb")
+	require.NoError(t, err)
+
+	const computedByRelease = "af399873c151478a"
+	assert.Equal(t, computedByRelease, release15Digest(n))
+	assert.NotEqual(t, computedByRelease, n.digest(), "the verdicts count")
+}

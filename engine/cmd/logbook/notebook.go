@@ -33,6 +33,7 @@ skipped. Only files that this command wrote are replaced.`,
 			for _, path := range paths {
 				problems = append(problems, testNotebooks(cmd, o, path, check))
 			}
+			noteOrphanedTests(cmd.ErrOrStderr(), paths)
 			return errors.Join(problems...)
 		},
 		ValidArgsFunction: cobra.FixedCompletions([]string{"ipynb"}, cobra.ShellCompDirectiveFilterFileExt),
@@ -41,6 +42,24 @@ skipped. Only files that this command wrote are replaced.`,
 	cmd := asParent(&cobra.Command{Use: "notebook", Short: "Work with Jupyter notebooks in Go"})
 	cmd.AddCommand(test)
 	return cmd
+}
+
+// noteOrphanedTests names the tests whose notebooks are gone. They are not errors, since a test may
+// be kept without its notebook.
+func noteOrphanedTests(w io.Writer, patterns []string) {
+	const note = "note: %s: the notebook is gone, but its test is still in %s; " +
+		"if you renamed or removed the notebook, remove that test\n"
+
+	noted := map[string]bool{}
+	for _, pattern := range patterns {
+		orphans, _ := nbtest.FindOrphans(pattern) // testNotebooks reports a bad pattern
+		for _, r := range orphans {
+			if !noted[r.Directory] {
+				fmt.Fprintf(w, note, r.Notebook, r.Directory)
+			}
+			noted[r.Directory] = true
+		}
+	}
 }
 
 // testNotebooks handles one argument. A directory may also hold notebooks that cannot have a test.

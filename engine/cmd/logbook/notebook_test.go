@@ -46,4 +46,12 @@ func TestNotebookCommand(t *testing.T) {
 	require.ErrorContains(t, err, "python3")
 	_, err = run("a-test")
 	require.ErrorContains(t, err, "has no GoNB notebook")
+
+	assert.NotContains(t, out, "is gone")
+	require.NoError(t, os.Rename("a.ipynb", "c.ipynb"))
+	for _, args := range [][]string{{"c.ipynb"}, {"--check", "./..."}, {"--check", ".", "."}} {
+		out, err = run(args...)
+		require.NoError(t, err)
+		assert.Equal(t, 1, strings.Count(out, "is gone, but its test is still in a-test"), out)
+	}
 }

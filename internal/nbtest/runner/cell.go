@@ -40,6 +40,8 @@ type notebookCell struct {
 	grades      bool   // it prints the verdict of an exercise
 	skip        string // why the Go code cannot run
 	fails       string // why the cell fails, whatever it does now
+
+	passed, failed []string // the saved verdicts of a %test cell that must fail
 }
 
 // A notebookResult is the outcome of running a cell.
@@ -92,7 +94,7 @@ func (c *notebookCell) check(t *testing.T) {
 	printed := c.withAliases(r.printed())
 	err := r.err
 	if c.expects(err) {
-		err = nil
+		err = c.checkVerdicts(c.testName(t), printed)
 	} else if c.isTest() && c.fails == "" {
 		err = c.reportTest(t, where, printed, err)
 	}
@@ -104,7 +106,7 @@ func (c *notebookCell) check(t *testing.T) {
 		t.Fatalf("%s failed: %s", where, c.fails)
 	case c.skip != "":
 		t.Skipf("%s did not run: %s", where, c.skip)
-	case c.mustFail && r.err == nil:
+	case c.mustFail && r.err == nil && c.runsFailure():
 		t.Fatalf("%s has the tag raises-exception, but no longer fails\n%s", where, printed)
 	case c.grades && strings.Contains("\n"+printed, "\nFAILING: "):
 		t.Fatalf("%s failed: %s\n%s", where, NotebookFailingExercise, printed)
@@ -146,11 +148,17 @@ func (c *notebookCell) expects(err error) bool {
 // compare returns how the output differs from the notebook's and what to do, or "".
 func (c *notebookCell) compare(k *notebookKernel, r *notebookResult) string {
 	want := NotebookOutput{Stdout: c.stdout, Stderr: c.stderr, Displays: c.displays}
-	got := NotebookOutput{Stdout: k.asInKernel(r.stdout.String()), Stderr: k.asInKernel(r.stderr.String())}
-	got = got.normalize(c.mustFail).mask(c.ignore)
+	printed := NotebookOutput{Stdout: r.stdout.String(), Stderr: r.stderr.String()}
+	printed = printed.apply(k.asInKernel).normalize(c.mustFail)
 	if c.mustFail && want.Stderr == "" {
-		got.Stderr = ""
+		printed.Stderr = ""
 	}
+
+	// The cell's own patterns may already cover the scratch directories.
+	if want.difference(printed.mask(c.ignore), c.anyOrder) == "" {
+		return ""
+	}
+	got := printed.withLabOf(want, filepath.Join(k.scratch, "lab")).mask(c.ignore)
 	problem := want.difference(got, c.anyOrder)
 	if problem == "" {
 		return ""
@@ -180,11 +188,16 @@ var (
 	notebookTestStatus = regexp.MustCompile(`(?m)^ *(=== [A-Z]+ .*|--- [A-Z]+: .*|PASS|FAIL|coverage: .*)\n`)
 )
 
+// testName returns the name that t has in the cell's process.
+func (c *notebookCell) testName(t *testing.T) string {
+	return strings.TrimSuffix(t.Name(), fmt.Sprint("_Cell", c.number))
+}
+
 // reportTest gives t the subtests and the verdict that it had in the cell's process, where the
 // cell's tests run together. It returns err, the error of that process, if it concerns t.
 func (c *notebookCell) reportTest(t *testing.T, where, printed string, err error) error {
 	t.Helper()
-	name := strings.TrimSuffix(t.Name(), fmt.Sprint("_Cell", c.number))
+	name := c.testName(t)
 	verdict := ""
 	anotherFailed := false
 	for _, match := range notebookVerdict.FindAllStringSubmatch(printed, -1) {

@@ -93,6 +93,32 @@ func (o NotebookOutput) mask(patterns []string) NotebookOutput {
 	return o
 }
 
+// notebookPathElement matches an element of an absolute path in text. It may contain spaces, but
+// does not end as the text before another path would.
+const notebookPathElement = `(?:/[^/\n\t:"]*[^/\s:"'=,(\[{<])`
+
+var notebookDefaultLab = regexp.MustCompile(
+	`(` + notebookPathElement + `*/(?:\.build|logbook)/lab)/`)
+
+// withLabOf replaces lab, the parent of the test's scratch directories, with the one in the stored
+// output. If LOGBOOK_LAB was set in the kernel, that is the path before the same name.
+func (o NotebookOutput) withLabOf(stored NotebookOutput, lab string) NotebookOutput {
+	name := regexp.MustCompile(regexp.QuoteMeta(lab) + `(/[\w-]+)`).FindStringSubmatch(o.all())
+	match := notebookDefaultLab.FindStringSubmatch(stored.all())
+	if match == nil && name != nil {
+		beforeName := regexp.MustCompile(`(` + notebookPathElement + `+?)` + name[1] + `([^\w-]|$)`)
+		match = beforeName.FindStringSubmatch(stored.all())
+	}
+	if match == nil {
+		return o
+	}
+	return o.apply(func(text string) string { return strings.ReplaceAll(text, lab, match[1]) })
+}
+
+func (o NotebookOutput) all() string {
+	return strings.Join(append([]string{o.Stdout, o.Stderr}, o.Displays...), "\n")
+}
+
 // difference describes the first difference of got from the stored output o, or returns "".
 func (o NotebookOutput) difference(got NotebookOutput, anyOrder bool) string {
 	// Outside a notebook, displays are printed. Their place among the other lines is not known,

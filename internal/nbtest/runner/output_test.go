@@ -57,3 +57,27 @@ func TestSuggest(t *testing.T) {
 		assert.Equal(t, c.rules > 0, saved.difference(got.mask(saved.Patterns), saved.AnyOrder) == "", c.stored)
 	}
 }
+
+func TestScratchDirectoriesMatch(t *testing.T) {
+	const lab = "/tmp/notebook-1/lab"
+	for _, root := range []string{
+		"/home/log/courses [2026]/logbook (1)/.build/lab",
+		"/Users/A B/Library/Caches/logbook/lab",
+		"/mnt/logbook/scratch",
+	} {
+		matches := func(saved, now string) bool {
+			want := NotebookOutput{Stderr: strings.ReplaceAll(saved, "@", root)}
+			got := NotebookOutput{Stderr: strings.ReplaceAll(now, "@", lab)}
+			return want.difference(got.withLabOf(want, lab), false) == ""
+		}
+		for _, text := range []string{
+			"@/log", "i/o error in @/log/0.log: bad", `dir="@/log"`, "mv /etc/a @/log @/b",
+			"1/2 [@/log/log]", "a\nfile://@/log\n@/b",
+		} {
+			assert.True(t, matches(text, text), "%s in %s", root, text)
+		}
+		assert.False(t, matches("@/log", "@/other"), root)
+		assert.False(t, matches("@/log/1", "@/log/2"), root)
+		assert.False(t, matches("/etc/a is not @/log", "@/log"), root)
+	}
+}

@@ -72,8 +72,12 @@ func (n *notebookTest) checkDigest(dir string) error {
 	case err != nil:
 		return err
 	case NotebookDigest(file) != n.digest:
-		return fmt.Errorf("%s has changed since this test was generated; to regenerate it, run in %s: %s",
-			n.name, dir, n.command)
+		problem := "has changed since this test was generated"
+		if !file.HasOutputs() {
+			problem += "; " + NotebookNoOutputs
+		}
+		return fmt.Errorf("%s %s; to regenerate the test, run in %s: %s",
+			n.name, problem, dir, n.command)
 	}
 	return nil
 }

@@ -68,7 +68,7 @@ func NotebookRead(name string) (*NotebookFile, error) {
 }
 
 // NotebookDigest covers the code and what the test expects of it. Prose, execution counts and
-// ignored output do not affect it. It is stored in tests, so later releases must compute the same.
+// ignored output do not affect it. It is stored in tests, so later releases must recognize it.
 func NotebookDigest(file *NotebookFile) string {
 	h := sha256.New()
 	for _, c := range file.Cells {
@@ -78,8 +78,20 @@ func NotebookDigest(file *NotebookFile) string {
 		s := c.Expected()
 		flags := []bool{s.Skipped, s.Excluded, s.Raises, s.Failed, s.Interrupted, s.Ignored == ""}
 		fmt.Fprintf(h, "%q %q %q %q %v\n", c.Text(), s.Stdout, s.Stderr, s.Displays, flags)
+		if s.PassedTests != nil || s.FailedTests != nil {
+			fmt.Fprintf(h, "%q %q\n", s.PassedTests, s.FailedTests)
+		}
 	}
 	return fmt.Sprintf("%.8x", h.Sum(nil))
+}
+
+// NotebookNoOutputs explains why a notebook without outputs does not match its test.
+const NotebookNoOutputs = "it has no saved outputs, so if they were cleared or stripped, " +
+	"as by nbstripout, first run all cells and commit it with its outputs"
+
+// HasOutputs reports whether any cell has a saved output.
+func (f *NotebookFile) HasOutputs() bool {
+	return slices.ContainsFunc(f.Cells, func(c NotebookFileCell) bool { return len(c.Outputs) > 0 })
 }
 
 // Text returns the cell's source, with Unix line endings and no byte order mark.
@@ -99,6 +111,8 @@ type NotebookSaved struct {
 	Failed      bool
 	Interrupted bool
 	Ignored     string // why the output is not compared
+
+	PassedTests, FailedTests []string // of a %test cell that is expected to fail
 
 	Skipped  bool // it does not run, but its declarations count
 	Excluded bool // by the tag skip-execution, so that not even they do
@@ -163,6 +177,9 @@ func (c NotebookFileCell) Expected() NotebookSaved {
 		s.Ignored = "it includes that of a test command"
 	case slices.Contains(commands, "%test"):
 		s.Ignored = "assertions decide a %test cell"
+		if s.Failed {
+			s.PassedTests, s.FailedTests = notebookSavedVerdicts(s.Stdout, !varies)
+		}
 	case varies:
 		s.Ignored = "it varies"
 	case c.Count == nil && len(c.Outputs) == 0:
