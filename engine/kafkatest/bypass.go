@@ -1,9 +1,14 @@
 package kafkatest
 
 import (
+	"fmt"
 	"io"
+	"maps"
 	"net"
+	"slices"
+	"sync"
 	"sync/atomic"
+	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -40,6 +45,40 @@ func (w *connWatcher) observe(key kmsg.Key) {
 	}
 	if _, isPoint := requestErrors[key]; isPoint {
 		p.unwiredRequest.Store(new(key.Name()))
+		r.bypasses.add(key)
+	}
+}
+
+// A bypassLog counts the writes and commits of a run that no fault could reach. That alone is no
+// failure, because they may be the test's own.
+type bypassLog struct {
+	printed *sync.Map // if runs share their output, the lines that it already has
+
+	mu     sync.Mutex
+	counts map[kmsg.Key]int
+}
+
+func (l *bypassLog) add(key kmsg.Key) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.counts == nil {
+		l.counts = map[kmsg.Key]int{}
+	}
+	l.counts[key]++
+}
+
+func (l *bypassLog) print(t testing.TB) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, key := range slices.Sorted(maps.Keys(l.counts)) {
+		line := fmt.Sprintf("%s requests that bypassed the sweep: %d", key.Name(), l.counts[key])
+		if l.printed != nil {
+			if _, repeated := l.printed.LoadOrStore(line, true); repeated {
+				continue
+			}
+		}
+		t.Logf("kafkatest: %s. If they are the service's, they are not tested: create its clients "+
+			"inside the process, with Process.Opts or the process's dialer", line)
 	}
 }
 

@@ -40,6 +40,44 @@ func writeWithSecondClient(r *kafkatest.Run, p *kafkatest.Process) error {
 	return writeOrder(p.Ctx, p.Opts...)
 }
 
+// sweepSharedClient lends the service a client of the test, for two of its four writes.
+func sweepSharedClient(t testing.TB, _ kafkatest.Options) {
+	kafkatest.Sweep(t, oneTopic, func(t testing.TB, r *kafkatest.Run) {
+		shared, err := kgo.NewClient(kgo.SeedBrokers(r.Addrs()...), kgo.Dialer(r.Dial))
+		require.NoError(t, err)
+		defer shared.Close()
+
+		// As in sarama, the goroutine that sends is as old as the client.
+		writes := make(chan chan struct{})
+		defer close(writes)
+		go func() {
+			for done := range writes {
+				shared.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"})
+				close(done)
+			}
+		}()
+		write := func() {
+			done := make(chan struct{})
+			writes <- done
+			<-done
+		}
+		write()
+
+		r.Job(func(p *kafkatest.Process) error {
+			own, err := kgo.NewClient(p.Opts...)
+			if err != nil {
+				return err
+			}
+			defer own.Close()
+
+			p.Do(write)
+			write()
+			write()
+			return own.Ping(p.Ctx)
+		})
+	})
+}
+
 func TestAFakeMayUseItsOwnClient(t *testing.T) {
 	t.Parallel()
 	sweepJob(func(r *kafkatest.Run, p *kafkatest.Process) error {

@@ -59,7 +59,8 @@ type Options struct {
 	// Topics are created at the start, with the given partition counts.
 	Topics map[string]int
 	// InMemory replaces the sockets with an in-memory network, so that the cluster can run in the virtual time of
-	// testing/synctest. Clients must connect with Cluster.Dial.
+	// testing/synctest. Clients must connect with Cluster.Dial. Leave it off in a Sweep that uses
+	// sarama or kafka-go.
 	InMemory bool
 	// SweepOutage is how long the Outage of a Sweep lasts. To find a service that gives up, it must
 	// outlast the retries. The default is 5 minutes in virtual time, and 5 seconds on sockets.

@@ -37,6 +37,7 @@ type Process struct {
 	returned chan struct{} // closed when main has returned
 	stall    string        // how it was found idle, if it was
 	reap     func()
+	killOnce sync.Once
 
 	succeeded, killed, commitRefused atomic.Bool
 	wroteWithoutAcks                 atomic.Bool
@@ -45,7 +46,8 @@ type Process struct {
 
 	connected        atomic.Bool // through Opts or the dialer
 	usedDialer       atomic.Bool
-	doomed           atomic.Bool // it will be killed when the broker has applied a request
+	doomed           atomic.Bool // it will be killed at a request that is in flight
+	held             atomic.Pointer[heldWrite]
 	hasUnwiredClient atomic.Bool
 	unwiredRequest   atomic.Pointer[string] // the type of a point that anyone sent past the sweep
 
@@ -87,6 +89,8 @@ func (r *Run) startProcess(main func(p *Process) error) *Process {
 func (p *Process) exit(panicked any, err error) {
 	switch {
 	case p.os.Gone():
+	case p.held.Load() != nil:
+		p.kill()
 	case panicked != nil:
 		p.problem.Store(new(fmt.Sprintf("panicked: %v\n%s", panicked, debug.Stack())))
 	default:
@@ -97,19 +101,22 @@ func (p *Process) exit(panicked any, err error) {
 }
 
 func (p *Process) kill() {
-	if !p.os.Gone() {
+	p.killOnce.Do(func() {
+		if p.os.Gone() {
+			return
+		}
 		p.killed.Store(true)
 		p.run.crashed.Store(true)
 		p.run.trace.notef("%s is killed", p.name)
 		p.os.Kill("out of memory")
-	}
+	})
 }
 
 // DialContext connects a client that cannot take Opts to one of [Cluster.Addrs], through the sweep.
 // It fits kafka-go's Dialer.DialFunc and Transport.Dial.
 //
-// Such clients do not work in virtual time. With Options.InMemory, the first dial never returns,
-// and the run starts again on sockets.
+// Such clients do not work in virtual time, so leave Options.InMemory off. With it, the first dial
+// never returns, and the run starts again on sockets while the first attempt keeps its locks.
 func (p *Process) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
 	r := p.run
 	if p.os.Gone() {
@@ -170,6 +177,11 @@ func (p *Process) Do(effect func()) { p.apply(effect) }
 
 // apply runs an effect, unless the process is gone.
 func (p *Process) apply(effect func()) bool {
+	if p.held.Load().isOverdue() {
+		<-p.os.Done()
+		return false
+	}
+
 	select {
 	case p.run.effects <- struct{}{}:
 	case <-p.os.Done():
@@ -267,6 +279,24 @@ func (p *Process) requireWired() {
 			"If the client belongs to the test, use it inside Process.Do", p.name, *request, wiringAdvice)
 	}
 }
+
+// explainLag returns a line of advice if the process began to read a lagging partition at its end.
+func (p *Process) explainLag(w *groupWait) string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, id := range w.lagging {
+		name := partitionName(id.Topic, int32(id.ID))
+		if end := w.ends[id]; end > 0 && p.startOffsets[name] == end {
+			return fmt.Sprintf("\nThe likely cause: %s started at the end of %s, after its input. %s",
+				p.name, name, startAdvice)
+		}
+	}
+	return ""
+}
+
+const startAdvice = "Start at the oldest offset: set Consumer.Offsets.Initial to " +
+	"sarama.OffsetOldest, or leave kafka-go's StartOffset and franz-go's ConsumeStartOffset and " +
+	"ConsumeResetOffset at their defaults"
 
 // logGoroutines logs the goroutines that outlive main. They would end with a real process.
 func (p *Process) logGoroutines() {

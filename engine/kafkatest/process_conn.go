@@ -9,6 +9,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -32,7 +33,7 @@ const faultyClientID = "kafkatest-sweep"
 type processConn struct {
 	net.Conn
 	p      *Process
-	broken atomic.Bool // by LostRequest
+	broken atomic.Bool // no more requests reach the broker
 	fatal  atomic.Bool // the process is killed when the connection closes
 
 	writeMu sync.Mutex
@@ -149,6 +150,11 @@ func (c *processConn) limitFetch(q *kmsg.FetchRequest) {
 // sendPoint sends a request that is a point, with its fault.
 func (c *processConn) sendPoint(q request, frame []byte) error {
 	p, r, key := c.p, c.p.run, kmsg.Key(q.body.Key())
+	if key != kmsg.OffsetCommit && p.held.Load().isOverdue() {
+		c.hang()
+		return nil
+	}
+
 	if !q.hasResponse() {
 		p.wroteWithoutAcks.Store(true)
 	}
@@ -179,6 +185,10 @@ func (c *processConn) sendPoint(q request, frame []byte) error {
 		c.broken.Store(true)
 		return c.Close()
 	case CrashBefore:
+		if r.fetched.Load() && canHold(q) {
+			c.holdWrite()
+			return nil
+		}
 		p.kill()
 		return net.ErrClosed
 	case LostResponse:
@@ -199,6 +209,21 @@ func (c *processConn) sendPoint(q request, frame []byte) error {
 		c.refusePartition(selected, errs.permanent)
 	}
 	return c.forward(replaceClientID(frame, q.clientID, faultyClientID))
+}
+
+// holdWrite makes the current request a heldWrite.
+func (c *processConn) holdWrite() {
+	p := c.p
+	p.doomed.Store(true)
+	p.held.Store(&heldWrite{since: time.Now()})
+	c.hang()
+	time.AfterFunc(min(p.holdTime(), maxWriteHold), p.kill)
+}
+
+// hang discards all further requests, and kills the process if its client stops waiting.
+func (c *processConn) hang() {
+	c.fatal.Store(true)
+	c.broken.Store(true)
 }
 
 // refusePartition fails the batch that holds the record of the planned point.

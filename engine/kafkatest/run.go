@@ -13,9 +13,10 @@ import (
 
 // A Run is one call of a [Sweep]'s test function, with its own cluster and at most one fault.
 //
-// Consumer and Job fail the test if the service panics, hangs, bypasses its Process, or returns without trying to
-// end its transaction. When a process is gone, they end its group memberships and transactions at once, in place of the
-// timeouts. A test may call them several times, one after another, from its own goroutine.
+// Consumer and Job fail the test if the service panics, hangs, is seen to bypass its Process, or
+// returns without trying to end its transaction. When a process is gone, they end its group
+// memberships and transactions at once, in place of the timeouts. A test may call them several
+// times, one after another, from its own goroutine.
 type Run struct {
 	*Cluster
 	// Fault is "" in a run without a fault. It is LostRequest in the run "timeout", Sigterm in
@@ -28,6 +29,8 @@ type Run struct {
 	starts  int
 	ports   []int    // for in-memory brokers
 	wired   sync.Map // the local addresses of the processes' connections
+
+	bypasses bypassLog
 
 	// These may be read from outside the run's synctest bubble.
 	current          atomic.Pointer[Process]
@@ -68,7 +71,15 @@ func (r *Run) execute(t testing.TB, opt Options, test func(testing.TB, *Run)) {
 	r.effects = make(chan struct{}, 1)
 	r.Cluster = start(t, opt, r)
 	r.requirePlaintext()
+
+	defer r.logBypasses()
 	test(t, r)
+}
+
+func (r *Run) logBypasses() {
+	if !r.abandoned.Load() { // otherwise its test may have ended
+		r.bypasses.print(r.t)
+	}
 }
 
 func (r *Run) report() string { return r.trace.report(r.Crashed()) }
@@ -136,17 +147,25 @@ func (r *Run) Consumer(group string, topics []string, main func(p *Process) erro
 		return lag == ""
 	}
 	starts := r.startLimit()
+	var cause string
 	for range starts {
 		p := r.supervise(main, caughtUp)
+		if p.held.Load() != nil && caughtUp() {
+			// The commit was right if the service has saved the write, as in an outbox.
+			until := r.net.Now().Add(r.timing.recovery)
+			p = r.supervise(main, func() bool { return r.net.Now().After(until) && caughtUp() })
+		}
 		if caughtUp() { // an idle service may commit when it exits
 			return
 		}
+
+		cause = p.explainLag(w)
 		if p.stall != "" && !p.commitRefused.Load() {
 			r.lagged.Store(true)
-			r.t.Fatalf("kafkatest: group %q has not caught up (%s), and %s", group, lag, p.stall)
+			r.t.Fatalf("kafkatest: group %q has not caught up (%s), and %s%s", group, lag, p.stall, cause)
 		}
 	}
-	r.t.Fatalf("kafkatest: group %q has not caught up after %d starts: %s", group, starts, lag)
+	r.t.Fatalf("kafkatest: group %q has not caught up after %d starts: %s%s", group, starts, lag, cause)
 }
 
 // supervise runs one process until it is gone. It sends SIGTERM once caughtUp returns true, or the service is idle.

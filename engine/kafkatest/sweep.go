@@ -23,11 +23,13 @@ import (
 // state in its own variables, because runs on the real clock overlap.
 //
 // Each run with a fault is a subtest, such as "Produce-2/lost-response", which "go test -run" replays. Sweep stops at the
-// first run that fails, and logs what happened in it. It also fails if the service reached no point, or has a
-// client that writes or commits without Process.Opts, [Process.Dial] or [Process.DialContext].
+// first run that fails, and logs what happened in it. It also fails if the service reached no point, or is seen
+// to write or commit without Process.Opts, [Process.Dial] or [Process.DialContext]. If such a
+// request may be the test's own, it is only logged.
 //
 // With opt.InMemory, each run is in virtual time, unless it needs sockets; do not call Sweep inside synctest.Test. If t
 // is not a *testing.T, as in a notebook's %% cell, there are no subtests and no virtual time.
+// Leave InMemory off if the service or the test uses sarama or kafka-go.
 func Sweep(t testing.TB, opt Options, test func(t testing.TB, r *Run)) {
 	requireTest(t, "Sweep")
 	t.Helper()
@@ -39,6 +41,7 @@ func Sweep(t testing.TB, opt Options, test func(t testing.TB, r *Run)) {
 	}
 
 	s := &sweep{t: t, opt: opt, test: test, virtual: virtualTiming, decoys: &decoys{}}
+	s.printed = &sync.Map{}
 	s.parent, _ = t.(*testing.T)
 	s.opt.InMemory = opt.InMemory && s.parent != nil
 	if s.opt.InMemory {
@@ -75,6 +78,7 @@ type sweep struct {
 	test    func(t testing.TB, r *Run)
 	virtual timing
 	decoys  *decoys
+	printed *sync.Map // for the bypassLog of runs without a subtest
 }
 
 // A trial is a planned run, and its result.
@@ -131,12 +135,14 @@ func (s *sweep) trySeveralPolls() (trials []*trial) {
 	return trials
 }
 
-// overlappingRuns is how many runs on the real clock go on at once. They mostly wait, unlike those in virtual time.
-const overlappingRuns = 8
+// overlappingBrokers is how many brokers run at once on the real clock, rounded up to whole
+// clusters. Those runs mostly wait, unlike the ones in virtual time.
+const overlappingBrokers = 8
 
 // tryAll starts the trials in order, until one fails.
 func (s *sweep) tryAll(trials []*trial) {
-	slots := make(chan struct{}, overlappingRuns)
+	brokers := max(s.opt.Brokers, 1)
+	slots := make(chan struct{}, (overlappingBrokers+brokers-1)/brokers)
 	if s.opt.InMemory {
 		slots = make(chan struct{}, 1)
 	}
@@ -206,7 +212,7 @@ func (s *sweep) tryInBubble(t *testing.T, tr *trial, durations timing) obstacle 
 	found := runInBubble(t, r, func(t *testing.T) { r.execute(t, opt, s.test) })
 	if t.Failed() && r.reachedDecoy.Load() {
 		t.Log("kafkatest: a client opened a socket to a broker that is in memory; " +
-			"connect the test's own clients with Run.Dial, or leave Options.InMemory off")
+			"leave Options.InMemory off, or, if it is the test's own franz-go client, give it Run.Dial")
 	}
 
 	// A service that holds a mutex during its calls can stay in virtual time if they take none.
@@ -225,6 +231,7 @@ func (s *sweep) tryInBubble(t *testing.T, tr *trial, durations timing) obstacle 
 
 func (s *sweep) tryOutsideGoTest(tr *trial) {
 	tr.run = newRun(tr.injection, realTiming)
+	tr.run.bypasses.printed = s.printed
 	defer func() {
 		if v := recover(); v != nil {
 			tr.err = fmt.Errorf("panic: %v\n%s", v, debug.Stack())

@@ -141,6 +141,19 @@ var bugs = map[string]struct {
 		return nil
 	}), `still working after 2h0m0s`},
 
+	"mark-then-write":     {sweepRelay(markThenWrite), `is lost.*fault: Produce-1/crash-before`},
+	"write-in-background": {sweepRelay(writeInBackground), `is lost.*fault: Produce-1/crash-before`},
+	"mark-in-transaction": {sweepRelay(markInTransaction), `is lost.*fault: EndTxn-1/crash-before`},
+	"stuck-partition":     {sweepStuckPartition, `lag 1.*process 2 hangs`},
+	"start-at-end": {
+		biller{opts: []kgo.Opt{kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd())}}.sweep,
+		`process 1 hangs.*started at the end of orders/0.*oldest offset`,
+	},
+	"shared-client": {
+		sweepSharedClient,
+		`Produce requests that bypassed the sweep: 2\..*reached no point`,
+	},
+
 	"manual": {func(t testing.TB, _ kafkatest.Options) {
 		billing = biller{randomID: true}.run
 		TestBilling(t.(*testing.T))
@@ -198,7 +211,7 @@ func TestSweepFindsBugs(t *testing.T) {
 	t.Parallel()
 	slow := []string{
 		"offsets-outside", "commit-after-sigterm", "spin", "endless-job", "skip-poll", "last-result",
-		"result-by-index", "concurrent-polls", "ignore-timeouts",
+		"result-by-index", "concurrent-polls", "ignore-timeouts", "stuck-partition",
 	}
 	for name, bug := range bugs {
 		t.Run(name, func(t *testing.T) {

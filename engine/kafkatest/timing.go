@@ -9,6 +9,7 @@ type timing struct {
 	hold     time.Duration // of a call before CrashBefore, so that a commit can overtake it
 	outage   time.Duration
 	settle   time.Duration // for something that is not expected to take any time
+	recovery time.Duration // for a restarted consumer without lag to repeat a heldWrite
 	patience time.Duration // for the service to make progress
 	maxPause time.Duration // between two looks at the service
 }
@@ -33,6 +34,7 @@ var realTiming = timing{
 	hold:     400 * time.Millisecond,
 	outage:   5 * time.Second,
 	settle:   time.Second,
+	recovery: 3 * time.Second,
 	patience: 10 * time.Second,
 	maxPause: 50 * time.Millisecond,
 }
@@ -49,6 +51,7 @@ var virtualTiming = timing{
 	hold:     15 * time.Second,
 	outage:   5 * time.Minute,
 	settle:   15 * time.Second,
+	recovery: time.Minute,
 	patience: 10 * time.Minute,
 	maxPause: time.Minute,
 }
@@ -59,4 +62,10 @@ const minPause = 5 * time.Millisecond
 const (
 	dialerHold     = 2 * time.Second       // sarama commits every second
 	dialerFetchGap = 50 * time.Millisecond // these clients fetch without waiting for a poll
+)
+
+// The durations of a heldWrite, on either clock.
+const (
+	maxWriteHold = 1500 * time.Millisecond // above a commit interval, and below most deadlines
+	writeGrace   = 100 * time.Millisecond  // for the work between an asynchronous write and a commit
 )

@@ -66,6 +66,8 @@ type groupWait struct {
 	group  string
 	topics []string
 	ends   map[partitionID]int64 // the high watermark of each partition when it was first seen
+
+	lagging []partitionID // at the last check
 }
 
 func (c *Cluster) newGroupWait(group string, topics []string) (w *groupWait, closeClient func(), err error) {
@@ -111,6 +113,7 @@ const checkTimeout = 2 * time.Second
 
 // check returns the reasons why the group has not caught up.
 func (w *groupWait) check(ctx context.Context) (behind []string) {
+	w.lagging = nil
 	names, err := w.listTopics(ctx)
 	if err != nil {
 		return []string{err.Error()}
@@ -135,7 +138,9 @@ func (w *groupWait) check(ctx context.Context) (behind []string) {
 			if !ok {
 				offset = -1
 			}
-			if err := w.checkPartition(ctx, partitionID{p, w.c.topicEpoch(name)}, offset); err != nil {
+			current := partitionID{p, w.c.topicEpoch(name)}
+			if err := w.checkPartition(ctx, current, offset); err != nil {
+				w.lagging = append(w.lagging, current)
 				behind = append(behind, fmt.Sprintf("%v: %v", p, err))
 			}
 		}

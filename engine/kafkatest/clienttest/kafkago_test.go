@@ -10,11 +10,16 @@ import (
 )
 
 func TestKafkaGo(t *testing.T) {
+	periodic := kafkaGoReader{commitInterval: time.Second}
+	early := kafkaGoReader{commitInterval: time.Second, flaw: "commit first"}
 	runCases(t, []sweepCase{
 		{"synchronous commits", shipsAll(kafkaGoReader{}), ""},
-		{"periodic commits", shipsAll(kafkaGoReader{commitInterval: time.Second}), ""},
+		{"periodic commits", shipsAll(periodic), ""},
 		{"acks=all", storesAll(kafkaGoWriter{}, false), ""},
+		{"relay", forwardsAll(periodic, kafkaGoWriter{batchSize: 1}), ""},
 
+		{"early relay", forwardsAll(early, kafkaGoWriter{batchSize: 1}), lostWrite},
+		{"newest offset", shipsAll(kafkaGoReader{flaw: "newest"}), "started at the end of orders/0"},
 		{"ReadMessage", shipsAll(kafkaGoReader{flaw: "commit first"}), "an order is lost"},
 		{"ignored error", shipsAll(kafkaGoReader{flaw: "ignore"}), "is lost.*ship-1/lost-request"},
 		{"asynchronous", storesAll(kafkaGoWriter{flaw: "async"}, false), "an event is lost"},
@@ -32,6 +37,9 @@ func (c kafkaGoReader) consume(p *kafkatest.Process, brokers []string, ship ship
 	config := kafka.ReaderConfig{Brokers: brokers, GroupID: "shipping", Topic: "orders"}
 	config.CommitInterval = c.commitInterval
 	config.Dialer = &kafka.Dialer{DialFunc: p.DialContext}
+	if c.flaw == "newest" {
+		config.StartOffset = kafka.LastOffset
+	}
 	reader := kafka.NewReader(config)
 	defer reader.Close()
 
@@ -57,7 +65,10 @@ func (c kafkaGoReader) consume(p *kafkatest.Process, brokers []string, ship ship
 	}
 }
 
-type kafkaGoWriter struct{ flaw string }
+type kafkaGoWriter struct {
+	batchSize int
+	flaw      string
+}
 
 func (w kafkaGoWriter) produce(p *kafkatest.Process, brokers, events []string) error {
 	transport := &kafka.Transport{Dial: p.DialContext}
@@ -67,6 +78,7 @@ func (w kafkaGoWriter) produce(p *kafkatest.Process, brokers, events []string) e
 	defer transport.CloseIdleConnections()
 
 	writer := &kafka.Writer{Addr: kafka.TCP(brokers...), Topic: "events", Transport: transport}
+	writer.BatchSize = w.batchSize
 	writer.Async = w.flaw == "async"
 	if w.flaw != "no acks" {
 		writer.RequiredAcks = kafka.RequireAll

@@ -17,7 +17,10 @@ func TestSarama(t *testing.T) {
 		{"manual commits", shipsAll(saramaConsumer{manual: true}), ""},
 		{"idempotent", storesAll(saramaProducer{}, true), ""},
 		{"transactional", storesAll(saramaProducer{transactional: true}, true), ""},
+		{"relay", forwardsAll(saramaConsumer{}, saramaProducer{}), ""},
 
+		{"early relay", forwardsAll(saramaConsumer{flaw: "mark first"}, saramaProducer{}), lostWrite},
+		{"newest offset", shipsAll(saramaConsumer{flaw: "newest"}), "started at the end of orders/0"},
 		{"marking first", shipsAll(saramaConsumer{flaw: "mark first"}), "is lost.*ship-1/crash-before"},
 		{"marking anyway", shipsAll(saramaConsumer{flaw: "mark anyway"}), "is lost.*ship-1/sigterm"},
 		{"no retry", shipsAll(saramaConsumer{flaw: "no retry"}), "is lost.*ship-1/lost-request"},
@@ -42,7 +45,9 @@ type saramaConsumer struct {
 
 func (c saramaConsumer) consume(p *kafkatest.Process, brokers []string, ship shipFunc) error {
 	config := newSaramaConfig(p)
-	config.Consumer.Offsets.Initial = sarama.OffsetOldest
+	if c.flaw != "newest" {
+		config.Consumer.Offsets.Initial = sarama.OffsetOldest
+	}
 	config.Consumer.Offsets.AutoCommit.Enable = !c.manual
 	group, err := sarama.NewConsumerGroup(brokers, "shipping", config)
 	if err != nil {

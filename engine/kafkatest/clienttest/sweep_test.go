@@ -12,7 +12,7 @@ import (
 	"logbook/internal/faketb"
 )
 
-// Each sweep has to find out by itself that it needs sockets.
+// InMemory gains these clients nothing. It is on to check that a sweep still moves to sockets.
 var cluster = kafkatest.Options{InMemory: true, Topics: map[string]int{"orders": 1, "events": 2}}
 
 type (
@@ -42,6 +42,24 @@ func shipsAll(c consumer) testFunc {
 		require.Len(t, shipped, 2, "an order is lost")
 	}
 }
+
+// forwardsAll checks a consumer that ships by writing an event, with only the fault CrashBefore.
+func forwardsAll(c consumer, w producer) testFunc {
+	return func(t testing.TB, r *kafkatest.Run) {
+		if r.Fault != "" && r.Fault != kafkatest.CrashBefore {
+			t.Skip("no other fault holds a write")
+		}
+		r.Produce("orders", "a", "b")
+		r.Consumer("shipping", []string{"orders"}, func(p *kafkatest.Process) error {
+			return c.consume(p, r.Addrs(), func(_ context.Context, order []byte) error {
+				return w.produce(p, r.Addrs(), []string{string(order)})
+			})
+		})
+		require.Subset(t, r.Values("events"), []string{"a", "b"}, "an event is lost")
+	}
+}
+
+const lostWrite = `is lost.*Produce-\d/crash-before`
 
 // storesAll checks that no event is lost and, with once, that only a restart repeats one.
 func storesAll(w producer, once bool) testFunc {
