@@ -287,7 +287,7 @@ func (p *Process) explainLag(w *groupWait) string {
 	for _, id := range w.lagging {
 		name := partitionName(id.Topic, int32(id.ID))
 		if end := w.ends[id]; end > 0 && p.startOffsets[name] == end {
-			return fmt.Sprintf("\nThe likely cause: %s started at the end of %s, after its input. %s",
+			return fmt.Sprintf("\nLikely cause: %s started at the end of %s, after its input. %s",
 				p.name, name, startAdvice)
 		}
 	}

@@ -162,10 +162,12 @@ func (r *Run) Consumer(group string, topics []string, main func(p *Process) erro
 		cause = p.explainLag(w)
 		if p.stall != "" && !p.commitRefused.Load() {
 			r.lagged.Store(true)
-			r.t.Fatalf("kafkatest: group %q has not caught up (%s), and %s%s", group, lag, p.stall, cause)
+			r.t.Fatalf("kafkatest: group %q has not caught up (%s), and %s%s",
+				group, lag, p.stall, cause)
 		}
 	}
-	r.t.Fatalf("kafkatest: group %q has not caught up after %d starts: %s%s", group, starts, lag, cause)
+	r.t.Fatalf("kafkatest: group %q has not caught up after %d starts: %s%s",
+		group, starts, lag, cause)
 }
 
 // supervise runs one process until it is gone. It sends SIGTERM once caughtUp returns true, or the service is idle.

@@ -23,9 +23,10 @@ func TestAnotherHangIsNotBlamedOnTheStartingOffset(t *testing.T) {
 func sweepStuckPartition(t testing.TB, opt kafkatest.Options) {
 	opt.Topics = map[string]int{"orders": 3}
 	kafkatest.Sweep(t, opt, func(t testing.TB, r *kafkatest.Run) {
+		charge := func(context.Context, string, string) error { return nil }
 		consume := func(b biller) {
 			r.Consumer("billing", []string{"orders"}, func(p *kafkatest.Process) error {
-				return b.run(p.Ctx, p.Opts, func(context.Context, string, string) error { return nil })
+				return b.run(p.Ctx, p.Opts, charge)
 			})
 		}
 		r.Produce("orders", "a", "b")

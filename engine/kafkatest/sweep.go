@@ -23,9 +23,9 @@ import (
 // state in its own variables, because runs on the real clock overlap.
 //
 // Each run with a fault is a subtest, such as "Produce-2/lost-response", which "go test -run" replays. Sweep stops at the
-// first run that fails, and logs what happened in it. It also fails if the service reached no point, or is seen
-// to write or commit without Process.Opts, [Process.Dial] or [Process.DialContext]. If such a
-// request may be the test's own, it is only logged.
+// first run that fails, and logs what happened in it. It also fails if the service reached no
+// point, or is seen to write or commit without Process.Opts, [Process.Dial] or
+// [Process.DialContext]. If such a request may be the test's own, it is only logged.
 //
 // With opt.InMemory, each run is in virtual time, unless it needs sockets; do not call Sweep inside synctest.Test. If t
 // is not a *testing.T, as in a notebook's %% cell, there are no subtests and no virtual time.
@@ -212,7 +212,7 @@ func (s *sweep) tryInBubble(t *testing.T, tr *trial, durations timing) obstacle 
 	found := runInBubble(t, r, func(t *testing.T) { r.execute(t, opt, s.test) })
 	if t.Failed() && r.reachedDecoy.Load() {
 		t.Log("kafkatest: a client opened a socket to a broker that is in memory; " +
-			"leave Options.InMemory off, or, if it is the test's own franz-go client, give it Run.Dial")
+			"leave Options.InMemory off, or give Run.Dial to the test's own franz-go clients")
 	}
 
 	// A service that holds a mutex during its calls can stay in virtual time if they take none.

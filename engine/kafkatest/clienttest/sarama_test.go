@@ -12,6 +12,7 @@ import (
 )
 
 func TestSarama(t *testing.T) {
+	early := saramaConsumer{flaw: "mark first"}
 	runCases(t, []sweepCase{
 		{"autocommit", shipsAll(saramaConsumer{}), ""},
 		{"manual commits", shipsAll(saramaConsumer{manual: true}), ""},
@@ -19,8 +20,8 @@ func TestSarama(t *testing.T) {
 		{"transactional", storesAll(saramaProducer{transactional: true}, true), ""},
 		{"relay", forwardsAll(saramaConsumer{}, saramaProducer{}), ""},
 
-		{"early relay", forwardsAll(saramaConsumer{flaw: "mark first"}, saramaProducer{}), lostWrite},
-		{"newest offset", shipsAll(saramaConsumer{flaw: "newest"}), "started at the end of orders/0"},
+		{"early relay", forwardsAll(early, saramaProducer{}), lostWrite},
+		{"newest offset", shipsAll(saramaConsumer{flaw: "newest"}), "at the end of orders/0"},
 		{"marking first", shipsAll(saramaConsumer{flaw: "mark first"}), "is lost.*ship-1/crash-before"},
 		{"marking anyway", shipsAll(saramaConsumer{flaw: "mark anyway"}), "is lost.*ship-1/sigterm"},
 		{"no retry", shipsAll(saramaConsumer{flaw: "no retry"}), "is lost.*ship-1/lost-request"},
