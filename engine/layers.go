@@ -11,6 +11,7 @@ package engine
 //	record/compression    the codecs that are not in the standard library
 //	topic                 topic and partition names, settings and partitioners
 //	internal/idempotence  the sequence numbers of Logbook's own producers
+//	internal/placement    the offsets of an append that a transport has split
 //	internal/quantity     parses sizes and durations
 //	internal/freeport     reserves ports for brokers that start later or restart
 //	internal/stall        clocks and timeouts that leave out stalls of the process

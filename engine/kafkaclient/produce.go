@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -16,6 +15,7 @@ import (
 
 	"logbook/engine/failure"
 	"logbook/engine/internal/idempotence"
+	"logbook/engine/internal/placement"
 	"logbook/engine/record"
 	"logbook/engine/stream"
 )
@@ -33,24 +33,6 @@ const largeRecord = 900_000
 
 var codecs = map[record.Compression]kgo.CompressionCodec{
 	record.Gzip: kgo.GzipCompression(), record.Snappy: kgo.SnappyCompression(), record.LZ4: kgo.Lz4Compression(), record.Zstd: kgo.ZstdCompression(),
-}
-
-// producer is a franz-go client and the ids of the topics that it has written to.
-type producer struct {
-	*kgo.Client
-	mu  sync.Mutex
-	ids map[string][16]byte
-}
-
-// adoptTopic records a topic's ID. If the ID has changed because the topic was recreated, it purges the topic from the
-// franz-go client, which would otherwise keep using the old ID.
-func (p *producer) adoptTopic(name string, id [16]byte) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if old, ok := p.ids[name]; ok && old != id {
-		p.PurgeTopicsFromClient(name)
-	}
-	p.ids[name] = id
 }
 
 // producer returns the client for a set of options, and creates it on first use.
@@ -80,7 +62,7 @@ func (t *transport) producer(config producerConfig) (*producer, error) {
 	if err != nil {
 		return nil, err
 	}
-	t.producers[config] = &producer{Client: c, ids: map[string][16]byte{}}
+	t.producers[config] = newProducer(c)
 	return t.producers[config], nil
 }
 
@@ -111,6 +93,10 @@ func (t *transport) Produce(ctx context.Context, p stream.Partition, acks stream
 	if producer := idempotence.ProducerFor(ctx, p, records); producer != nil {
 		return t.produceAs(ctx, p, records, record.Encoding{Timestamp: time.Now(), Compression: codec, Producer: producer})
 	}
+
+	// franz-go forms its own batches, so another writer's records may be stored between these.
+	offsets := make([]int64, 0, len(records))
+	defer func() { placement.Report(ctx, p, offsets) }()
 	for done := 0; done < len(records); {
 		config, n := producerConfig{acks: acks, codec: codec}, 0
 		for done+n < len(records) && records[done+n].Size() < largeRecord {
@@ -122,6 +108,9 @@ func (t *transport) Produce(ctx context.Context, p stream.Partition, acks stream
 		stored, err := t.produce(ctx, config, p, records[done:done+n])
 		if done == 0 && len(stored) > 0 {
 			at.Offset, at.Timestamp = stored[0].Offset, stored[0].Timestamp.Truncate(time.Millisecond)
+		}
+		for _, r := range stored {
+			offsets = append(offsets, r.Offset)
 		}
 		if done += len(stored); err != nil && done > 0 {
 			return at, &partialWriteError{stored: done, err: err}
@@ -219,14 +208,14 @@ func (t *transport) produce(ctx context.Context, config producerConfig, p stream
 		batch := toKafkaRecords(p, records)
 		stored, err := interruptible(ctx, func(ctx context.Context) ([]*kgo.Record, error) {
 			c.adoptTopic(p.Topic, l.topic)
-			return storedPrefix(batch, c.ProduceSync(ctx, batch...))
+			return c.send(ctx, p, batch)
 		})
 		switch {
 		case err != nil && ctx.Err() != nil:
 			err = fmt.Errorf("kafkaclient: the append to %s was not acknowledged, and its outcome is unknown: %w", p, ctx.Err())
 			return stored, asOutage(ctx, err)
 		case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
-			// franz-go fails all of a partition's buffered records when the context of the first ends.
+			// While a topic's metadata has an error, one partition's context can fail the others.
 			return stored, asOutage(ctx, err)
 		case err == nil || len(stored) > 0 || !isStaleMetadata(err):
 			return stored, convertError(err)

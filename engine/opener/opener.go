@@ -60,8 +60,8 @@ func (l *Log) Close() error {
 type Capabilities struct {
 	// Partitioners means that topics can use a partitioner other than murmur2.
 	Partitioners bool
-	// WholeBatches means that an append of any size is atomic. Without this capability, appends are atomic up to one
-	// megabyte.
+	// WholeBatches means that an append of any size is atomic. Without this capability, only an
+	// append of one record is; see stream.TopicHandle.AppendTo.
 	WholeBatches bool
 	// CommitsOnlyGrow means that a member's commit is rejected if it moves backward or beyond the log end offset.
 	CommitsOnlyGrow bool

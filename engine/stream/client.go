@@ -417,6 +417,10 @@ func (t *TopicHandle) Append(ctx context.Context, r record.Record) (Appended, er
 // AppendTo stores records in one partition, as one batch. It returns the offset of the first. After
 // failure.Unavailable or failure.Replication, or if ctx ends during the call, the batch may still be stored.
 //
+// Package kafkaclient may split the batch. Other records may then lie between its parts, and after
+// any error some parts may be stored. Use a transaction to store all or none, and a Producer to
+// learn each offset.
+//
 // Errors: failure.UnknownPartition, failure.TooLarge, failure.BadRequest, failure.NotEnough, failure.Replication,
 // failure.Unavailable, failure.Damaged, ErrClosed.
 func (t *TopicHandle) AppendTo(ctx context.Context, partition int, records ...record.Record) (Appended, error) {

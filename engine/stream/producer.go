@@ -11,6 +11,7 @@ import (
 
 	"logbook/engine/failure"
 	"logbook/engine/internal/closing"
+	"logbook/engine/internal/placement"
 	"logbook/engine/record"
 )
 
@@ -135,6 +136,14 @@ func (p *Pending) Wait(ctx context.Context) (Appended, error) {
 	default:
 		return Appended{}, ctx.Err()
 	}
+}
+
+// storedTime returns the record's timestamp as a log stores it, or batchTime if it has none.
+func (p *Pending) storedTime(batchTime time.Time) time.Time {
+	if p.record.Timestamp.IsZero() {
+		return batchTime
+	}
+	return p.record.Timestamp.Truncate(time.Millisecond)
 }
 
 // awaitDone waits until the send completes or ctx is done, and reports whether it has completed.
@@ -343,9 +352,17 @@ func (p *Producer) sendBatch(partition int, batch []*Pending) error {
 	for i, pending := range batch {
 		records[i] = pending.record
 	}
-	at, err := p.topic.c.t.Produce(p.ctx, Partition{Topic: p.topic.name, ID: partition}, p.opt.Acks, records)
+
+	ctx, placed := placement.Collect(p.ctx)
+	to := Partition{Topic: p.topic.name, ID: partition}
+	at, err := p.topic.c.t.Produce(ctx, to, p.opt.Acks, records)
+	if err == nil {
+		p.acknowledge(batch, at, placed)
+		return nil
+	}
+
 	if partial, ok := errors.AsType[partialWrite](err); ok { // the first records of the batch were stored, so do not resend them
-		p.completeBatch(batch[:partial.StoredRecords()], at, nil)
+		p.acknowledge(batch[:partial.StoredRecords()], at, placed)
 		batch = batch[partial.StoredRecords():]
 	}
 	if errorCode(err) == failure.UnknownPartition {
@@ -362,6 +379,37 @@ func (p *Producer) sendBatch(partition int, batch []*Pending) error {
 	}
 	p.completeBatch(batch, at, err)
 	return err
+}
+
+// acknowledge completes stored records, as one batch for each run of consecutive offsets.
+func (p *Producer) acknowledge(batch []*Pending, at Appended, placed *placement.Reports) {
+	if len(batch) > 0 && p.isLogAppendTime(batch[0].record.Timestamp, at.Timestamp) {
+		for _, pending := range batch {
+			pending.record.Timestamp = time.Time{}
+		}
+	}
+
+	offsets := placed.Offsets(Partition{Topic: at.Topic, ID: at.Partition}, at.Offset, len(batch))
+	start := 0
+	run := at
+	for i := 1; i < len(offsets); i++ {
+		if offsets[i] != offsets[i-1]+1 {
+			p.completeBatch(batch[start:i], run, nil)
+			start = i
+			run.Offset = offsets[i]
+			run.Timestamp = batch[i].storedTime(at.Timestamp)
+		}
+	}
+	p.completeBatch(batch[start:], run, nil)
+}
+
+// isLogAppendTime reports whether the broker has replaced a batch's timestamps, given those of its
+// first record. The topic's settings are the weaker evidence, because they omit broker defaults.
+func (p *Producer) isLogAppendTime(sent, stored time.Time) bool {
+	if sent.IsZero() {
+		return p.topic.state.Load().Settings["message.timestamp.type"] == "LogAppendTime"
+	}
+	return stored.UnixMilli() > 0 && stored.UnixMilli() != sent.UnixMilli()
 }
 
 // partialWrite is the error of a transport that split a batch and stored only its first records.
@@ -431,9 +479,7 @@ func (p *Producer) completeBatch(batch []*Pending, at Appended, err error) {
 	for i, pending := range batch {
 		pending.at, pending.err = at, p.topic.c.mapClosed(err)
 		pending.at.Offset += int64(i)
-		if ts := pending.record.Timestamp; !ts.IsZero() {
-			pending.at.Timestamp = ts.Truncate(time.Millisecond) // stored timestamps have millisecond precision
-		}
+		pending.at.Timestamp = pending.storedTime(at.Timestamp)
 		if err != nil {
 			p.reportFailure(pending)
 		}

@@ -18,7 +18,7 @@ type Transport interface {
 	Topics(ctx context.Context, names ...string) ([]Topic, error)
 	CreateTopic(ctx context.Context, t Topic) (Topic, error)
 
-	// Produce stores records in a partition as one batch.
+	// Produce stores records in a partition as one batch, except as noted at TopicHandle.AppendTo.
 	Produce(ctx context.Context, p Partition, acks Acks, records []record.Record) (Appended, error)
 	// Fetch reads records from a partition, waiting up to q.MaxWait for the first. An empty response does not mean that
 	// the log ends there. NextOffset moves past offsets that hold no record, such as those that compaction removed.
@@ -106,6 +106,8 @@ type Appended struct {
 	Topic     string
 	Partition int
 	Offset    int64 // offset of the first record
+	// Timestamp is that of the first record. Package kafkaclient reports the time that it sent,
+	// even if a topic with LogAppendTime has replaced it.
 	Timestamp time.Time
 }
 

@@ -1,0 +1,143 @@
+package kafkaclient
+
+import (
+	"context"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"logbook/engine/stream"
+)
+
+// producer is a franz-go client that concurrent appends share.
+type producer struct {
+	*kgo.Client
+
+	idsMu sync.Mutex
+	ids   map[string][16]byte // of the topics that the client has written to
+
+	mu       sync.Mutex
+	inFlight map[stream.Partition]*partitionAppends
+}
+
+// partitionAppends counts the appends that franz-go holds for one partition. When the context of
+// the first record ends, franz-go fails them all, even those that an earlier attempt has stored, so
+// a resend could duplicate them. They therefore share a context, which ends when no caller is left.
+type partitionAppends struct {
+	ctx       context.Context
+	cancel    context.CancelFunc
+	awaited   int
+	abandoned int           // appends whose callers have given up
+	settled   chan struct{} // closed when abandoned returns to 0
+}
+
+func newProducer(c *kgo.Client) *producer {
+	return &producer{
+		Client:   c,
+		ids:      map[string][16]byte{},
+		inFlight: map[stream.Partition]*partitionAppends{},
+	}
+}
+
+// adoptTopic records a topic's ID. If the ID has changed because the topic was recreated, it purges
+// the topic from the franz-go client, which would otherwise keep using the old ID.
+func (p *producer) adoptTopic(name string, id [16]byte) {
+	p.idsMu.Lock()
+	defer p.idsMu.Unlock()
+	if old, ok := p.ids[name]; ok && old != id {
+		p.PurgeTopicsFromClient(name)
+	}
+	p.ids[name] = id
+}
+
+// send writes records, and returns those that were stored before the first failure. It may outlast
+// ctx.
+func (p *producer) send(
+	ctx context.Context, to stream.Partition, records []*kgo.Record,
+) ([]*kgo.Record, error) {
+	a, err := p.admit(ctx, to)
+	if err != nil {
+		return nil, err
+	}
+
+	abandoned := make(chan struct{})
+	stop := context.AfterFunc(ctx, func() {
+		p.update(to, (*partitionAppends).abandon)
+		close(abandoned)
+	})
+	results := p.ProduceSync(a.ctx, records...)
+
+	if stop() {
+		p.update(to, (*partitionAppends).finishAwaited)
+	} else {
+		<-abandoned
+		p.update(to, (*partitionAppends).finishAbandoned)
+	}
+	return storedPrefix(records, results)
+}
+
+// admit counts a new append. It first waits for abandoned ones to finish. They would otherwise pile
+// up during an outage, and all be stored after it.
+func (p *producer) admit(ctx context.Context, to stream.Partition) (*partitionAppends, error) {
+	for ctx.Err() == nil {
+		p.mu.Lock()
+		a := p.inFlight[to]
+		if a == nil {
+			a = new(partitionAppends)
+			a.ctx, a.cancel = context.WithCancel(context.Background())
+			p.inFlight[to] = a
+		}
+		if a.abandoned == 0 {
+			a.awaited++
+			p.mu.Unlock()
+			return a, nil
+		}
+		settled := a.settled
+		p.mu.Unlock()
+
+		select {
+		case <-settled:
+		case <-ctx.Done():
+		}
+	}
+	return nil, ctx.Err()
+}
+
+// update changes a partition's counts, and cancels its appends if no caller is left.
+func (p *producer) update(to stream.Partition, change func(*partitionAppends)) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	a := p.inFlight[to]
+	change(a)
+
+	switch {
+	case a.awaited > 0:
+	case a.abandoned == 0:
+		a.cancel()
+		delete(p.inFlight, to)
+	case p.hasMetadata(to): // until then, franz-go would fail the records of the whole topic
+		a.cancel()
+	}
+}
+
+func (p *producer) hasMetadata(of stream.Partition) bool {
+	leader, _, err := p.PartitionLeader(of.Topic, int32(of.ID))
+	return leader >= 0 || err != nil
+}
+
+func (a *partitionAppends) abandon() {
+	if a.abandoned == 0 {
+		a.settled = make(chan struct{})
+	}
+	a.awaited--
+	a.abandoned++
+}
+
+func (a *partitionAppends) finishAwaited() { a.awaited-- }
+
+func (a *partitionAppends) finishAbandoned() {
+	a.abandoned--
+	if a.abandoned == 0 {
+		close(a.settled)
+	}
+}
