@@ -71,10 +71,11 @@ type Consumer struct {
 	sought          bool // the position was set by a seek and may be beyond the log end
 	committed       int64
 	hasCommit       bool
-	rewindOffset    int64 // offset to consume again from if the transaction aborts; valid if hasRewindOffset
+	rewindOffset    int64 // the position at the first fetch or Transact since the last commit; valid if hasRewindOffset
 	hasRewindOffset bool
-	fetched         bool // records were returned since the last commit
-	rewound         bool // the position was moved back after a failed transaction; cleared by the next fetch or seek
+	fetched         bool  // records were returned since the last commit
+	firstFetched    int64 // the position of the first of them
+	rewound         bool  // the position was moved back after a failed transaction; cleared by the next fetch or seek
 	topic           topicIdentity
 	buffered        []record.Record // fetched but not yet returned
 	bufferEnd       int64           // the position after the buffered records
@@ -184,7 +185,10 @@ func (c *Consumer) fetch(ctx context.Context, max int, wait time.Duration) ([]re
 			continue
 		}
 		c.markRewindPoint()
-		c.fetched = true
+		if !c.fetched {
+			c.fetched = true
+			c.firstFetched = c.position
+		}
 		n := min(max-len(out), len(c.buffered))
 		out = append(out, c.buffered[:n]...)
 		c.buffered = c.buffered[n:]
@@ -208,6 +212,7 @@ func (c *Consumer) fillBuffer(ctx context.Context, wait time.Duration) (bool, er
 	f, err := c.topic.fetch(ctx, plainSession{c.c.t}, Fetch{Partition: c.p, Offset: c.position, MaxWait: wait})
 	if errors.Is(err, ErrTopicRecreated) {
 		c.rewindOffset, c.hasCommit = f.LogStartOffset, false
+		c.firstFetched = f.LogStartOffset
 		c.moveTo(f.LogStartOffset)
 		return true, nil
 	}

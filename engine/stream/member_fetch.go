@@ -102,6 +102,7 @@ func (m *Member) restartPartition(o *partitionReader, p Partition, start int64, 
 	defer m.mu.Unlock()
 	if m.owned[p] == o {
 		m.baseline[p], o.topic = start, topic
+		delete(m.firstFetched, p)
 		m.changes.revoke(p)
 		m.changes.assign(p)
 		m.moveTo(p, start)
@@ -193,6 +194,9 @@ func (m *Member) deliver(max int) (out []Delivered, callbacksPending bool) {
 		m.redelivered = true
 	}
 	m.delivered[b.p] = b.reader
+	if _, ok := m.firstFetched[b.p]; !ok && n > 0 {
+		m.firstFetched[b.p] = b.records[b.taken].Offset
+	}
 	out = make([]Delivered, n)
 	for i := range out {
 		d := &out[i]

@@ -18,9 +18,10 @@ type Reader interface {
 	// rewind seeks each partition to its offset in committed, so that uncommitted records are fetched again. A partition
 	// that is not in the map returns to the first record fetched since the last commit.
 	rewind(committed map[Partition]int64)
-	// checkFetched reports two things: whether the application has fetched records since this consumer's last commit
-	// (fetched), and whether the group's committed offsets differ from the ones this consumer knows (stale).
-	checkFetched(committed map[Partition]int64) (fetched, stale bool)
+	// hasFetched reports whether the application has fetched records since the last commit.
+	hasFetched() bool
+	// isLastCommit reports whether offset is the committed offset that this consumer knows for p.
+	isLastCommit(p Partition, offset int64) bool
 	// needsFetch reports whether the application must discard the records it holds and fetch them again, because the
 	// consumer was rewound, for example by an aborted transaction. The next fetch or seek clears the condition.
 	needsFetch() bool
@@ -59,16 +60,19 @@ func (c *Consumer) markCommitted(offsets map[Partition]int64) {
 func (c *Consumer) rewind(committed map[Partition]int64) {
 	if offset, ok := committed[c.p]; ok {
 		c.moveTo(offset)
-	} else if c.hasRewindOffset {
+	} else if c.fetched {
+		c.moveTo(c.firstFetched)
+	} else if c.hasRewindOffset && c.position != c.rewindOffset {
 		c.moveTo(c.rewindOffset)
 	}
 	c.rewound = c.rewound || c.fetched
 	c.markCommitted(committed)
 }
 
-func (c *Consumer) checkFetched(committed map[Partition]int64) (fetched, stale bool) {
-	offset, ok := committed[c.p]
-	return c.fetched, ok && (!c.hasCommit || offset != c.committed)
+func (c *Consumer) hasFetched() bool { return c.fetched }
+
+func (c *Consumer) isLastCommit(p Partition, offset int64) bool {
+	return p == c.p && c.hasCommit && offset == c.committed
 }
 
 func (c *Consumer) needsFetch() bool { return c.rewound }
@@ -79,15 +83,17 @@ func (m *Member) groupAssignment() (string, []Partition, error) {
 
 func (m *Member) markRewindPoint() {} // no-op: a group member already tracks the offsets to return to if a transaction aborts
 
-func (m *Member) checkFetched(committed map[Partition]int64) (fetched, stale bool) {
+func (m *Member) hasFetched() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for p, baseline := range m.baseline {
-		if offset, ok := committed[p]; ok && offset != baseline {
-			stale = true
-		}
-	}
-	return len(m.delivered) > 0, stale
+	return len(m.delivered) > 0
+}
+
+func (m *Member) isLastCommit(p Partition, offset int64) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	baseline, ok := m.baseline[p]
+	return ok && offset == baseline
 }
 
 func (m *Member) needsFetch() bool { return m.rewound.Load() }
@@ -121,6 +127,7 @@ func (m *Member) markCommitted(offsets map[Partition]int64) {
 	for p, offset := range offsets {
 		if o := m.owned[p]; o != nil {
 			m.baseline[p], o.hasCommit = offset, true
+			delete(m.firstFetched, p)
 		}
 	}
 	m.clearDelivered()
@@ -145,10 +152,12 @@ func (m *Member) rewind(committed map[Partition]int64) {
 	for p, o := range m.owned {
 		if offset, ok := committed[p]; ok {
 			m.baseline[p] = offset
+			m.firstFetched[p] = offset
 		}
-		if m.positions[p] != m.baseline[p] {
+		if to, ok := m.firstFetched[p]; ok && to != m.positions[p] {
 			o.stop()
-			m.startReader(p, m.baseline[p])
+			m.startReader(p, to)
 		}
 	}
+	clear(m.firstFetched)
 }

@@ -50,6 +50,10 @@ type TransactionalProducer struct {
 	busy        atomic.Bool // a Transact call is in progress
 	closeOnce   closing.Once
 
+	// replayed holds those offsets of a commit with an unknown outcome that equal the previous
+	// commit's, as after a backward seek. The group's offsets cannot reveal that outcome.
+	replayed map[Partition]int64
+
 	// requests is a lock with which Close excludes the requests of a concurrent Transact. It is never
 	// held while application code runs.
 	requests chan struct{}
@@ -98,12 +102,9 @@ func (p *TransactionalProducer) initProducer(ctx context.Context) error {
 	}
 	// Abort any open transaction first, because Kafka fences a producer that reinitializes in the middle of one.
 	if p.maybeOpen {
-		err := p.c.t.EndTransaction(ctx, p.self, false)
-		// Ignore BadRequest and Fenced, which mean that the transaction has already ended.
-		if c := errorCode(err); err != nil && c != failure.BadRequest && c != failure.Fenced {
+		if err := p.endPrevious(ctx); err != nil {
 			return err
 		}
-		p.maybeOpen = false
 	}
 	self, err := p.c.t.BeginProducer(ctx, p.self, p.opt.Timeout)
 	if err != nil {
@@ -115,8 +116,22 @@ func (p *TransactionalProducer) initProducer(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		fetched, stale := p.opt.Reads.checkFetched(committed)
-		if first || !fetched || stale {
+
+		if !first { // keep the position, and so any seek, wherever nothing was committed
+			committed = maps.Clone(committed)
+			maps.DeleteFunc(committed, func(in Partition, offset int64) bool {
+				_, replayed := p.replayed[in]
+				return !replayed && p.opt.Reads.isLastCommit(in, offset)
+			})
+		}
+		p.replayed = nil
+
+		fetched := p.opt.Reads.hasFetched()
+		stale := slices.ContainsFunc(ps, func(in Partition) bool {
+			_, ok := committed[in]
+			return ok
+		})
+		if first || stale {
 			p.opt.Reads.rewind(committed)
 		}
 		if !first && fetched && stale {
@@ -126,6 +141,32 @@ func (p *TransactionalProducer) initProducer(ctx context.Context) error {
 	}
 	p.initialized = true
 	return nil
+}
+
+// endPrevious aborts the previous transaction if it is still open. It clears p.replayed unless that
+// transaction has committed.
+func (p *TransactionalProducer) endPrevious(ctx context.Context) error {
+	committed := false
+	err := p.c.t.EndTransaction(ctx, p.self, false)
+	if isAlreadyEnded(err) && len(p.replayed) > 0 {
+		// It has committed or timed out. Only in the first case can the commit be repeated.
+		err = p.endTransaction(ctx, true)
+		committed = err == nil
+	}
+	if err != nil && !isAlreadyEnded(err) {
+		return err
+	}
+
+	if !committed {
+		p.replayed = nil
+	}
+	p.maybeOpen = false
+	return nil
+}
+
+func isAlreadyEnded(err error) bool {
+	code := errorCode(err)
+	return code == failure.BadRequest || code == failure.Fenced
 }
 
 // awaitStableOffsets waits until no open transaction can change the group's committed offsets, and returns them.
@@ -147,7 +188,8 @@ func (c *Client) awaitStableOffsets(ctx context.Context, group string, ps []Part
 // The offsets cover every record fetched since the last commit, whether before the call or by f. If f or a request
 // fails, the transaction is aborted and the consumer rewinds to the first of those records. Discard them and fetch
 // again. Until that fetch, transactions that append are rejected, because they would commit output without the offsets
-// of its input.
+// of its input. The rewind keeps a seek that came before a partition's first record, and undoes a
+// later one.
 //
 // If the commit itself fails, the outcome may be unknown. The next call learns the outcome from the consumer's
 // committed offsets, and continues from there. Without an input consumer, the outcome stays unknown.
@@ -418,6 +460,10 @@ func (tx *Transaction) commit(ctx context.Context) error {
 	if tx.begun {
 		if err := p.endTransaction(ctx, true); err != nil {
 			p.initialized, p.maybeOpen = false, true
+			p.replayed = maps.Clone(read)
+			maps.DeleteFunc(p.replayed, func(in Partition, offset int64) bool {
+				return !p.opt.Reads.isLastCommit(in, offset)
+			})
 			p.rewindReader()
 			return fmt.Errorf("stream: the outcome of the transaction is unknown; call Transact again to recover: %w", err)
 		}
