@@ -37,8 +37,11 @@ type decompressed struct {
 }
 
 // decompressBatches decodes the records from minOffset on. Batches can expand without bound, so it stops at the end of
-// the batch that reaches twice maxBytes, or within a huge one.
-func decompressBatches(data []byte, minOffset int64, maxBytes int) (d decompressed, err error) {
+// the batch that reaches twice maxBytes, or within a huge one. If shared is set, a batch's records
+// share one allocation.
+func decompressBatches(
+	data []byte, minOffset int64, maxBytes int, shared bool,
+) (d decompressed, err error) {
 	frames, err := record.ParseAll(record.V2, data)
 	if err != nil {
 		return d, err
@@ -60,15 +63,16 @@ func decompressBatches(data []byte, minOffset int64, maxBytes int) (d decompress
 			case size+recordOverhead*len(d.records)-maxExcess > maxBytes:
 				d.rest = r.Offset
 			default:
-				r.Headers = slices.Clone(r.Headers)
-				d.records = append(d.records, r)
+				d.records = append(d.records, keepRecord(r, shared))
 				size += r.Size()
 			}
 		}
 		if err := it.Err(); err != nil {
 			return d, err
 		}
-		detach(d.records[first:], size-before)
+		if shared {
+			detach(d.records[first:], size-before)
+		}
 		stored += len(f.Bytes)
 		if d.rest != 0 {
 			break

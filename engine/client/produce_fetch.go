@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"logbook/engine/internal/fetcher"
 	"logbook/engine/internal/idempotence"
 	"logbook/engine/record"
 	"logbook/engine/stream"
@@ -72,8 +73,10 @@ func (c *Client) fetch(
 	if err != nil {
 		return r, nil, err
 	}
+
+	shared := fetcher.SharesBuffers(ctx)
 	if r.Compression != "" && len(r.Batches) > 0 {
-		d, err := decompressBatches(r.Batches, offset, maxBytes)
+		d, err := decompressBatches(r.Batches, offset, maxBytes, shared)
 		if err != nil {
 			return wire.FetchReply{}, nil, &wire.Error{Code: wire.Damaged, Message: fmt.Sprintf("reading %s/%d from offset %d: %v", name, partition, offset, err)}
 		}
@@ -84,7 +87,7 @@ func (c *Client) fetch(
 	if len(r.Batches)+len(r.Records) > 0 {
 		c.expansion.observe(name, 1)
 	}
-	records, err := decodeBatches(r.Batches, offset)
+	records, err := decodeBatches(r.Batches, offset, shared)
 	// The broker may return records as JSON instead of binary batches, so collect those too.
 	for _, rec := range r.Records {
 		records = append(records, rec.Record())
@@ -93,9 +96,9 @@ func (c *Client) fetch(
 	return r, records, err
 }
 
-// decodeBatches decodes uncompressed record batches, skipping the records below minOffset. The returned records share memory with
-// data.
-func decodeBatches(data []byte, minOffset int64) ([]record.Record, error) {
+// decodeBatches decodes uncompressed record batches, skipping the records below minOffset. If
+// shared is set, the records point into data.
+func decodeBatches(data []byte, minOffset int64, shared bool) ([]record.Record, error) {
 	frames, err := record.ParseAll(record.V2, data)
 	if err != nil {
 		return nil, err
@@ -109,8 +112,7 @@ func decodeBatches(data []byte, minOffset int64) ([]record.Record, error) {
 		var it record.Iterator
 		for it.Reset(f); it.Next(); {
 			if r := it.Record(); r.Offset >= minOffset {
-				r.Headers = slices.Clone(r.Headers)
-				out = append(out, r)
+				out = append(out, keepRecord(r, shared))
 			}
 		}
 		if err := it.Err(); err != nil {
@@ -118,4 +120,13 @@ func decodeBatches(data []byte, minOffset int64) ([]record.Record, error) {
 		}
 	}
 	return out, nil
+}
+
+// keepRecord copies an iterator's record. If shared is set, its bytes stay where they are.
+func keepRecord(r record.Record, shared bool) record.Record {
+	if !shared {
+		return r.Clone()
+	}
+	r.Headers = slices.Clone(r.Headers)
+	return r
 }

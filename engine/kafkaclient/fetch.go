@@ -311,7 +311,7 @@ func decodeLegacyMessages(got *kmsg.FetchResponseTopicPartition, minOffset int64
 		if r.Timestamp.UnixMilli() < 0 { // format v0 has no timestamps
 			one.Timestamp = time.UnixMilli(0)
 		}
-		out.Records = append(out.Records, one)
+		out.Records = append(out.Records, one.Clone())
 	}
 	out.NextOffset = max(out.NextOffset, next)
 	return rest, nil

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"logbook/engine/internal/fetcher"
 	"logbook/engine/record"
 	"logbook/engine/stream"
 )
@@ -115,8 +116,9 @@ func (s *session) Fetch(ctx context.Context, q stream.Fetch) (stream.Fetched, er
 		case batch := <-c.batches:
 			f := stream.Fetched{HighWatermark: batch.LastStableOffset, LogStartOffset: batch.LogStartOffset, TopicID: c.topicID}
 			f.Records = s.records.GetRecords(len(batch.Records))
+			shared := fetcher.SharesBuffers(ctx)
 			for _, r := range batch.Records {
-				addRecord(&f, r)
+				addRecord(&f, r, shared)
 				r.Recycle()
 			}
 			c.next = f.NextOffset
@@ -255,7 +257,8 @@ func (s *session) dispatch(ctx context.Context, t kgo.FetchTopic) {
 }
 
 // addRecord converts a franz-go record and appends it to the fetch result. A control record only advances the offset.
-func addRecord(out *stream.Fetched, r *kgo.Record) {
+// If shared is set, the record points into franz-go's response.
+func addRecord(out *stream.Fetched, r *kgo.Record, shared bool) {
 	out.NextOffset, out.LeaderEpoch = r.Offset+1, max(out.LeaderEpoch, r.LeaderEpoch)
 	if r.Attrs.IsControl() {
 		return
@@ -269,6 +272,9 @@ func addRecord(out *stream.Fetched, r *kgo.Record) {
 	}
 	for _, h := range r.Headers {
 		one.Headers = append(one.Headers, record.Header{Key: h.Key, Value: h.Value})
+	}
+	if !shared {
+		one = one.Clone()
 	}
 	out.Records = append(out.Records, one)
 }

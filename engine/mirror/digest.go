@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"logbook/engine/internal/browse"
+	"logbook/engine/internal/fetcher"
 	"logbook/engine/record"
 	"logbook/engine/stream"
 )
@@ -46,7 +47,7 @@ func scanWithCodec(
 	}
 	reader := browse.NewReader(from.Fetch, p)
 	reader.SkipDeleted = func(_, _ int64) bool { return true }
-	for f, err := range reader.Range(ctx, offset, end) {
+	for f, err := range reader.Range(fetcher.WithSharedBuffers(ctx), offset, end) {
 		if err != nil {
 			return offset, err
 		}

@@ -13,6 +13,7 @@ import (
 
 	"logbook/engine/failure"
 	"logbook/engine/internal/closing"
+	"logbook/engine/internal/fetcher"
 	"logbook/engine/record"
 )
 
@@ -143,6 +144,9 @@ func (c *Client) JoinGroup(ctx context.Context, name string, opt MemberOptions) 
 		return nil, c.mapClosed(err)
 	}
 	m.ctx, m.stop = context.WithCancel(c.ctx)
+	if fetcher.SharesBuffers(ctx) {
+		m.ctx = fetcher.WithSharedBuffers(m.ctx)
+	}
 	joining, cancel := c.deriveContext(ctx)
 	defer cancel()
 	go hurryRebalance(joining, c.membersOf(name))

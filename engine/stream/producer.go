@@ -484,6 +484,7 @@ func (p *Producer) completeBatch(batch []*Pending, at Appended, err error) {
 			p.reportFailure(pending)
 		}
 		freed += pending.size
+		pending.record = record.Record{} // the application may keep the Pending
 		close(pending.done)
 	}
 	p.mu.Lock()

@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"logbook/engine/failure"
+	"logbook/engine/internal/fetcher"
 	"logbook/engine/internal/quantity"
 	"logbook/engine/internal/query"
 	"logbook/engine/stream"
@@ -314,7 +315,7 @@ func (c *consumeCmd) consumeInGroup(ctx context.Context, cl logClient, topics []
 	case c.reset == "earliest":
 		opt.Reset = stream.ResetToEarliest
 	}
-	m, err := cl.Stream().JoinGroup(ctx, c.group, opt)
+	m, err := cl.Stream().JoinGroup(fetcher.WithSharedBuffers(ctx), c.group, opt)
 	if err != nil {
 		return err
 	}

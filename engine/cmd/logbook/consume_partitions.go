@@ -196,6 +196,7 @@ func (c *consumeCmd) timeLeft() time.Duration {
 }
 
 func (r *partitionReader) run(ctx context.Context) error {
+	ctx = fetcher.WithSharedBuffers(ctx)
 	p := r.span.Bounds.Partition
 	first := min(max(r.span.Start, r.span.Bounds.Start), r.span.Bounds.End)
 	reader := browse.NewReader(r.fetchWhenPresent, p)
