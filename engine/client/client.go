@@ -22,6 +22,7 @@ import (
 	"time"
 
 	"logbook/engine/failure"
+	"logbook/engine/internal/stall"
 	"logbook/engine/stream"
 	"logbook/engine/topic"
 	"logbook/engine/wire"
@@ -40,7 +41,7 @@ type Options struct {
 	// Timeout limits a single attempt, not counting the request's own wait time, such as a fetch's. The default is 10 s.
 	Timeout time.Duration
 	// Patience is the retry timeout: the total time for which transient errors are retried. The default is 30 s. The
-	// context can end retries earlier.
+	// context can end retries earlier. A pause of the process uses up at most a tenth of it.
 	Patience time.Duration
 	// Dial, if set, replaces net.Dialer.DialContext.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
@@ -259,7 +260,8 @@ func retry[R any](ctx context.Context, c *Client, a destination, kind string, re
 	}
 
 	began := time.Now()
-	deadline := began.Add(c.opt.Patience)
+	patience := stall.StartCountdown(c.opt.Patience, nil)
+	defer patience.Stop()
 	redirects := 0
 	var lastErr error // the previous attempt's error, which is added to the context's error on cancellation
 	for pause := 20 * time.Millisecond; ; pause = min(2*pause, maxBackoff) {
@@ -285,7 +287,9 @@ func retry[R any](ctx context.Context, c *Client, a destination, kind string, re
 			return none, fmt.Errorf("%s request did not complete: %w (last attempt: %w)", kind, ctx.Err(), err)
 		case !retriable:
 			return none, err
-		case time.Now().Add(pause).After(deadline):
+		case pollWait > 0 && address != "" && lastErr == nil:
+			// A long poll gets a second attempt, because its own wait can use up the retry timeout.
+		case pause > patience.Remaining():
 			return none, asOutage(fmt.Errorf("%s request timed out after %v; last attempt: %w", kind, c.opt.Patience, err))
 		}
 		if redirected {

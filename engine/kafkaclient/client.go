@@ -18,6 +18,7 @@ import (
 
 	"logbook/engine/failure"
 	"logbook/engine/internal/closing"
+	"logbook/engine/internal/stall"
 	_ "logbook/engine/record/compression" // registers all codecs
 	"logbook/engine/stream"
 )
@@ -29,6 +30,7 @@ type Options struct {
 	TLS     *tls.Config
 	SASL    sasl.Mechanism
 	// Patience is the retry timeout: the total time for which transient errors are retried. The default is 30 s.
+	// A pause of the process uses up at most a tenth of it.
 	Patience time.Duration
 }
 
@@ -163,7 +165,23 @@ func (t *transport) close() {
 
 // withRetryTimeout returns a context that expires after the retry timeout (Options.Patience).
 func (t *transport) withRetryTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
-	return context.WithTimeoutCause(ctx, t.opt.Patience, errRetryTimeout)
+	ctx, cancel := context.WithCancelCause(ctx)
+	patience := stall.StartCountdown(t.opt.Patience, func() { cancel(errRetryTimeout) })
+	return retryContext{ctx}, func() {
+		patience.Stop()
+		cancel(nil)
+	}
+}
+
+// retryContext reports the retry timeout as an exceeded deadline instead of a cancellation.
+type retryContext struct{ context.Context }
+
+func (c retryContext) Err() error {
+	err := c.Context.Err()
+	if err != nil && context.Cause(c.Context) == errRetryTimeout {
+		return context.DeadlineExceeded
+	}
+	return err
 }
 
 // retry calls fn until it succeeds, fails permanently or times out. Transient errors are normal while a leader or
@@ -204,6 +222,9 @@ func interruptible[T any](ctx context.Context, fn func(ctx context.Context) (T, 
 	}()
 	select {
 	case err := <-done:
+		if errors.Is(err, context.Canceled) && ctx.Err() != nil {
+			return value, ctx.Err() // the children of a retryContext see a cancellation
+		}
 		return value, err
 	case <-ctx.Done():
 		return none, ctx.Err()

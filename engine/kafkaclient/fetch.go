@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"logbook/engine/failure"
+	"logbook/engine/internal/stall"
 	"logbook/engine/record"
 	"logbook/engine/stream"
 )
@@ -125,12 +126,13 @@ const newTopicDelay = time.Second
 // fetchWithRetry performs one fetch, retrying after leader changes and network errors.
 func (t *transport) fetchWithRetry(ctx context.Context, q stream.Fetch) (stream.Fetched, error) {
 	began := time.Now()
-	deadline := began.Add(t.opt.Patience + q.MaxWait)
+	patience := stall.StartCountdown(t.opt.Patience+q.MaxWait, nil)
+	defer patience.Stop()
 	for pause := 10 * time.Millisecond; ; pause = min(2*pause, time.Second) {
 		f, err := interruptible(ctx, func(ctx context.Context) (stream.Fetched, error) { return t.fetch(ctx, q) })
 		e, ok := errors.AsType[*failure.Error](err)
 		moved := ok && (e.Code == failure.Unavailable || e.Code == failure.UnknownTopic && time.Since(began) < newTopicDelay)
-		if err == nil || !moved && ok || ctx.Err() != nil || errors.Is(err, stream.ErrClosed) || time.Now().After(deadline) {
+		if err == nil || !moved && ok || ctx.Err() != nil || errors.Is(err, stream.ErrClosed) || patience.Remaining() == 0 {
 			return f, asOutage(ctx, err)
 		}
 		t.invalidateLeader(q.Partition)
