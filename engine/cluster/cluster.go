@@ -134,6 +134,8 @@ func (c *Cluster) Start(id BrokerID) error {
 	if c.opt.Sequential {
 		opt.Go = func(f func()) { c.queue = append(c.queue, f) }
 		opt.Pump = c.drainQueue
+	} else if opt.Observe != nil {
+		opt.Observe = c.observeInGoroutine
 	}
 	if !cfg.Explicit {
 		cfg.Heartbeat, cfg.Retry = c.opt.LagTimeout/4, c.opt.LagTimeout/10
@@ -184,6 +186,14 @@ func (c *Cluster) observe(id BrokerID, kind node.EventKind) {
 	if c.opt.Observe != nil {
 		c.opt.Observe(node.Event{Kind: kind, Broker: id})
 	}
+}
+
+// observeInGoroutine calls Options.Observe and waits for it. A t.Fatal there would otherwise end
+// one of the broker's goroutines.
+func (c *Cluster) observeInGoroutine(e node.Event) {
+	var running sync.WaitGroup
+	running.Go(func() { c.opt.Observe(e) })
+	running.Wait()
 }
 
 // startTimers starts a goroutine that fires the node's timers, and returns a function that stops the goroutine.

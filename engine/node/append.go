@@ -174,6 +174,7 @@ func (d *replicaDriver) drainAppends() {
 // for the disk, new appends may go straight to the log to share the next fsync, unless a role change is waiting.
 func (d *replicaDriver) commitAppends(appends []*pendingAppend) {
 	d.roleMu.RLock()
+	defer d.roleMu.RUnlock()
 	d.mu.Lock()
 	if d.needsProducers() && d.checkLeader() == nil && slices.ContainsFunc(appends, func(a *pendingAppend) bool { return a.idempotent }) {
 		d.mu.Unlock()
@@ -207,7 +208,6 @@ func (d *replicaDriver) commitAppends(appends []*pendingAppend) {
 	}
 	d.joinable = false
 	d.mu.Unlock()
-	d.roleMu.RUnlock()
 }
 
 // submitAppend validates an append and queues it in the log. d.mu must be held and d.roleMu read-locked.
@@ -241,9 +241,25 @@ func (d *replicaDriver) completeAppends(appends []*pendingAppend) {
 			}
 		}
 	}
+
+	out, wake := d.stepAppended(appends)
+	wakeAll(wake)
+	d.runEffects(out)
+	for _, a := range appends {
+		if a.err != nil {
+			a.done(commitlog.Appended{}, d.node.wrapError(d.partition, a.err))
+		}
+	}
+}
+
+// stepAppended tells the state machine which appends are stored. It returns the effects to run and
+// the watchers to wake.
+func (d *replicaDriver) stepAppended(appends []*pendingAppend) ([]replica.Effect, []*watcher) {
+	d.mu.Lock()
+	defer d.mu.Unlock() // Options.Observe may panic
+
 	var writes []replica.Write
 	var abandoned []uint64
-	d.mu.Lock()
 	for _, a := range appends {
 		d.recordProducerOffsets(a)
 		switch {
@@ -271,15 +287,7 @@ func (d *replicaDriver) completeAppends(appends []*pendingAppend) {
 	for _, id := range abandoned {
 		out = append(out, d.machine.Abandon(d.node.now(), id)...)
 	}
-	wake := d.afterStep()
-	d.mu.Unlock()
-	wakeAll(wake)
-	d.runEffects(out)
-	for _, a := range appends {
-		if a.err != nil {
-			a.done(commitlog.Appended{}, d.node.wrapError(d.partition, a.err))
-		}
-	}
+	return out, d.afterStep()
 }
 
 // recordProducerOffsets saves a completed append's offsets in the producer state, for answering retries. d.mu must be

@@ -438,9 +438,12 @@ func (p *Producer) reportFailure(pending *Pending) {
 	pending.unreported.Store(p.unreported)
 }
 
-// runCallback runs application code, which may close the producer or its client.
+// runCallback runs application code, which may close the producer or its client. The code gets its
+// own goroutine, because t.Fatal ends the one that calls it.
 func (p *Producer) runCallback(callback func()) {
-	closing.Call(callback, &p.callbacks, p.topic.c.callbacks)
+	var running sync.WaitGroup
+	running.Go(func() { closing.Call(callback, &p.callbacks, p.topic.c.callbacks) })
+	running.Wait()
 }
 
 // takeFailures returns an error for the failures that the program has not seen, and forgets them.
