@@ -71,25 +71,29 @@ func (n *Node) Append(p Partition, acks replica.Acks, epoch int32, b *commitlog.
 }
 
 // AppendInTimeOrder is like Append for a topic with LogAppendTime. Among the stamped batches that
-// it appends to a partition in one leader epoch, timestamps never decrease.
+// it appends to a partition in one leader epoch, timestamps never decrease, unless the clock is set
+// back by more than a minute.
 func (n *Node) AppendInTimeOrder(
 	p Partition, acks replica.Acks, epoch int32, b *commitlog.Batch, done func(commitlog.Appended, error),
 ) (cancel func()) {
 	return n.append(p, &pendingAppend{acks: acks, epoch: epoch, batch: b, done: done, inTimeOrder: b.Stamped()})
 }
 
-// appendTime is the latest LogAppendTime of a leader epoch. It does not outlive the epoch, so a
-// change of leader ends the effect of a clock that was far ahead.
+// appendTime is the latest LogAppendTime of a leader epoch.
 type appendTime struct {
 	epoch  int32
 	latest time.Time
 }
 
+// maxTimeAhead is how far LogAppendTime may stay ahead of a clock that was set back. Beyond that,
+// the earlier reading is taken to be wrong.
+const maxTimeAhead = time.Minute
+
 // order raises b's timestamp to the latest one, if another batch overtook b or the clock was set
 // back. Only then is a checksum computed under the partition's lock.
-func (t *appendTime) order(b *commitlog.Batch, epoch int32) {
+func (t *appendTime) order(b *commitlog.Batch, epoch int32, now func() time.Time) {
 	_, stamp := b.Times()
-	if epoch == t.epoch && stamp.Before(t.latest) {
+	if epoch == t.epoch && stamp.Before(t.latest) && t.latest.Sub(now()) <= maxTimeAhead {
 		b.Stamp(t.latest)
 		return
 	}
@@ -217,7 +221,7 @@ func (d *replicaDriver) submitAppend(a *pendingAppend) {
 	}
 	if a.err == nil && !a.duplicate {
 		if a.inTimeOrder {
-			d.lastStamp.order(a.batch, d.machine.LeaderEpoch())
+			d.lastStamp.order(a.batch, d.machine.LeaderEpoch(), d.node.opt.Log.Now)
 		}
 		if a.pending, a.err = d.log.Begin(a.batch); a.err != nil {
 			// The cached producer state already includes this failed batch. Drop the cache, so that it is reloaded from the
