@@ -105,7 +105,9 @@ type LockedError struct {
 }
 
 func (e *LockedError) Error() string {
-	return fmt.Sprintf("commitlog: the log in %s is open elsewhere and locked; close it there first (inspecting a log needs no lock)", e.Dir)
+	return fmt.Sprintf("commitlog: the log in %s is open elsewhere and locked; close it there first "+
+		`(inspecting a log needs no lock); do not delete the file "lock", `+
+		"because two writers corrupt a log", e.Dir)
 }
 
 func (*LockedError) Fault() (failure.Code, fault.Number) { return failure.Internal, 0 }

@@ -186,6 +186,7 @@ func (l *Log) yieldRecords(from int64, yield func(record.Record, error) bool) er
 
 	it := &r.scan.it
 	for end := l.EndOffset(); r.next < end; {
+		from = r.next // after a truncation, the next batch may start below this offset
 		frame, err := r.nextFrame()
 		if err == io.EOF {
 			return nil

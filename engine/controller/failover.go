@@ -95,7 +95,7 @@ func (f *failover) chooseLeader() {
 		return
 	}
 	candidates, reasons := Candidates(f.old, f.reports)
-	chosen := f.m.cfg.Choose(f.old, f.reports)
+	chosen := f.m.cfg.Choose(f.old.Clone(), slices.Clone(f.reports))
 	if chosen == replica.None {
 		f.fail(&NoEligibleReplicaError{Partition: f.p, Leader: f.old.Leader, Reasons: reasons})
 		return

@@ -81,6 +81,10 @@ func (c *conn) listOffset(p service.Partition, at int64, known int32, committed 
 		var newest time.Time
 		if f, err = find(service.Safe, time.Time{}); err == nil {
 			if f.offset, newest, err = c.f.svc.Newest(p); err == nil && f.offset >= 0 {
+				if committed && f.offset >= f.state.LastStableOffset {
+					f.offset = -1
+					break
+				}
 				rp.Timestamp = newest.UnixMilli()
 			}
 		}

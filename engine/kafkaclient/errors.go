@@ -33,6 +33,7 @@ var failureCodes = map[*kerr.Error]failure.Code{
 	kerr.InvalidTxnState: failure.BadRequest, kerr.InvalidTransactionTimeout: failure.BadRequest, kerr.InvalidProducerIDMapping: failure.BadRequest,
 	kerr.GroupIDNotFound: failure.BadRequest, kerr.NonEmptyGroup: failure.BadRequest, kerr.InconsistentTopicID: failure.UnknownTopic,
 	kerr.PolicyViolation: failure.BadRequest, kerr.UnsupportedVersion: failure.BadRequest, kerr.GroupMaxSizeReached: failure.BadRequest,
+	kerr.InvalidTimestamp: failure.BadRequest,
 }
 
 // convertError converts a Kafka or franz-go error to Logbook's transport-independent error type.

@@ -403,6 +403,11 @@ func (t *transport) DeleteRecords(ctx context.Context, p stream.Partition, below
 }
 
 func (t *transport) deleteRecords(ctx context.Context, p stream.Partition, below int64) (int64, error) {
+	// Kafka's error does not tell a missing partition from a missing topic.
+	if _, err := t.findLeader(ctx, p); hasCode(err, failure.UnknownPartition) {
+		return 0, err
+	}
+
 	var q kadm.Offsets
 	q.AddOffset(p.Topic, int32(p.ID), max(below, 0), -1) // Kafka reads the offset -1 as the high watermark
 	r, err := t.admin.DeleteRecords(ctx, q)

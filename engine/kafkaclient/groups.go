@@ -84,8 +84,8 @@ func (t *transport) memberClient(name, id string) *kgo.Client {
 	return t.c
 }
 
-// releaseMember closes the client of a member that is no longer in the group.
-func (t *transport) releaseMember(name, id string) {
+// ReleaseMember closes the client of a member that is closed or no longer in the group.
+func (t *transport) ReleaseMember(name, id string) {
 	t.mu.Lock()
 	c := t.members[memberKey{name, id}].c
 	delete(t.members, memberKey{name, id})
@@ -311,7 +311,7 @@ func (t *transport) Heartbeat(ctx context.Context, name string, m stream.Members
 		err = kerr.ErrorForCode(r.ErrorCode)
 	}
 	if errors.Is(err, kerr.UnknownMemberID) || errors.Is(err, kerr.FencedInstanceID) {
-		t.releaseMember(name, m.Member)
+		t.ReleaseMember(name, m.Member)
 	}
 	if err == nil && t.partitionsChanged(ctx, j.counts) {
 		return &failure.Error{Code: failure.Rejoin, Message: "the partition count of a subscribed topic has changed"}
@@ -335,7 +335,7 @@ func (t *transport) partitionsChanged(ctx context.Context, counts map[string]int
 }
 
 func (t *transport) Leave(ctx context.Context, name string, m stream.Membership) error {
-	defer t.releaseMember(name, m.Member)
+	defer t.ReleaseMember(name, m.Member)
 	req := kmsg.NewPtrLeaveGroupRequest()
 	req.Group, req.MemberID = name, m.Member
 	lm := kmsg.NewLeaveGroupRequestMember()

@@ -48,6 +48,7 @@ func FuzzBatchRecords(f *testing.F) {
 			f.Add(data[61:], binary.BigEndian.Uint16(data[21:]), int32(len(g.records)))
 		}
 	}
+	f.Add([]byte("0"), uint16(101), int32(3)) // a control batch
 	f.Fuzz(func(t *testing.T, body []byte, attributes uint16, count int32) {
 		data := batchAround(body, attributes, count)
 		frame, err := record.V2.Parse(data)
@@ -59,7 +60,9 @@ func FuzzBatchRecords(f *testing.F) {
 		records, err := frame.Records()
 		runtime.ReadMemStats(&after)
 		require.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(4*record.MaxDecompressedBytes+100*len(data)))
-		if err == nil {
+		if frame.Attributes.Control() {
+			require.Empty(t, records)
+		} else if err == nil {
 			require.Len(t, records, frame.Count)
 		}
 	})

@@ -258,7 +258,8 @@ func (c *Client) Topics(ctx context.Context) ([]string, error) {
 // than requested if a replica lags. An offset beyond the log end deletes all records, except on Kafka, which rejects
 // it. A negative offset deletes nothing.
 //
-// Errors: failure.OutOfRange (on a Kafka cluster), failure.UnknownTopic, failure.Unavailable.
+// Errors: failure.OutOfRange (on a Kafka cluster), failure.UnknownTopic, failure.UnknownPartition,
+// failure.Unavailable.
 func (c *Client) DeleteRecords(ctx context.Context, topicName string, partition int, below int64) (int64, error) {
 	if err := c.checkChange(ctx); err != nil {
 		return 0, err
@@ -384,10 +385,17 @@ func (t *TopicHandle) refreshIfStale(ctx context.Context) {
 	}
 	renewed := *old
 	renewed.loaded, renewed.changes = time.Now(), changes
-	if t.state.CompareAndSwap(old, &renewed) {
-		ctx, cancel := context.WithTimeout(ctx, refreshTimeout)
-		defer cancel()
-		_ = t.Refresh(ctx) // ignore the error: if the topic is unreachable or deleted, the caller's write will report it
+	if !t.state.CompareAndSwap(old, &renewed) {
+		return
+	}
+
+	alreadyDone := ctx.Err() != nil
+	ctx, cancel := context.WithTimeout(ctx, refreshTimeout)
+	defer cancel()
+
+	// If the topic is unreachable or deleted, the caller's write will report it.
+	if err := t.Refresh(ctx); err != nil && alreadyDone {
+		t.state.CompareAndSwap(&renewed, old) // leave the refresh to the next caller
 	}
 }
 

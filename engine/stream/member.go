@@ -211,12 +211,15 @@ func (m *Member) abortJoin(ctx context.Context) {
 	}
 }
 
-// leave sends a LeaveGroup request. It does nothing for a static member or a member that has no ID yet.
+// leave sends a LeaveGroup request, except for a static member or a member that has no ID yet.
 func (m *Member) leave() {
 	m.mu.Lock()
 	id := cmp.Or(m.id, m.proposedID)
 	m.mu.Unlock()
 	if id == "" || m.opt.Instance != "" {
+		if t, ok := m.c.t.(memberReleaser); ok {
+			t.ReleaseMember(m.group, id)
+		}
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), m.opt.LeaveTimeout)

@@ -79,6 +79,10 @@ type FetchSession interface {
 // not use the slice afterwards, but records copied out of it stay valid.
 type recordRecycler interface{ RecycleRecords([]record.Record) }
 
+// memberReleaser is implemented by transports that hold connections for a member until it leaves,
+// which a static member never does.
+type memberReleaser interface{ ReleaseMember(group, member string) }
+
 // plainSession is the fallback for a Transport without fetch sessions. It passes each fetch directly to the Transport.
 type plainSession struct{ Transport }
 

@@ -76,16 +76,18 @@ func (s *Stage) CreateTopic(name string, partitions, replication int) {
 			panic(s.timeoutMessage(fmt.Sprintf("the controller, which cannot create topic %q (%v)", name, err)))
 		}
 	}
+	next := 0 // each check starts at the partition that failed the previous one
 	s.await(goal+" on every running broker, with all replicas in sync", func() bool {
 		for _, b := range s.brokers {
 			if b.up && b.service.Image().Topic(name) == nil {
 				return false
 			}
 		}
-		for p := range partitions {
-			if len(s.leaderStatus(Partition{Topic: name, ID: p}).ISR) < replication {
+		for range partitions {
+			if len(s.leaderStatus(Partition{Topic: name, ID: next}).ISR) < replication {
 				return false
 			}
+			next = (next + 1) % partitions
 		}
 		return true
 	})
