@@ -44,7 +44,10 @@ func (c *Consumer) pendingOffsets() (Membership, map[Partition]int64, error) {
 	if c.isClosed() {
 		return Membership{}, nil, ErrClosed
 	}
-	if c.position == c.rewindOffset {
+
+	// A replay up to the last commit commits it again, so that an unknown outcome can be learned.
+	replayed := c.fetched && c.firstFetched < c.position && c.isLastCommit(c.p, c.position)
+	if c.position == c.rewindOffset && !replayed {
 		return Membership{}, nil, nil
 	}
 	return Membership{}, map[Partition]int64{c.p: c.position}, nil
