@@ -24,9 +24,11 @@ import (
 type Query struct {
 	// Limit is the number of rows. In a table, 0 means 10, and the maximum is 1,000. In Records and Export, 0 means all.
 	Limit      int
-	Last       bool                     // take the last Limit records instead of the first; a Limit of 0 then means 10
-	Partitions []int                    // empty means all
-	Where      func(record.Record) bool // filter; sees decoded keys and values; may be called twice for the same record
+	Last       bool  // take the last Limit records instead of the first; a Limit of 0 then means 10
+	Partitions []int // empty means all
+	// Where is a filter. It sees decoded keys and values, and may be called twice for the same
+	// record. Clone a record to keep it without the rest of its fetch response.
+	Where func(record.Record) bool
 
 	// From and Until bound each partition; Until is exclusive. Each is an offset, a time ("2001-01-31 12:00" is in UTC), an
 	// age ("90m") or a number of records before the end ("-5").

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"logbook/engine/internal/browse"
+	"logbook/engine/internal/fetcher"
 	"logbook/engine/internal/quantity"
 	"logbook/engine/internal/schedule"
 	"logbook/engine/record"
@@ -128,7 +129,8 @@ func (m *Matcher) resolve(ctx context.Context, t stream.Transport, p quantity.Po
 		return Resolve(ctx, t, p, bounds)
 	}
 	var matchErr error
-	last, err := bounds.Last(ctx, t, p.Offset, func(stored record.Record) (ok bool) {
+	shared := fetcher.WithSharedBuffers(ctx)
+	last, err := bounds.Last(shared, t, p.Offset, func(stored record.Record) (ok bool) {
 		if matchErr == nil {
 			r := NewRecord(bounds.Partition, stored)
 			r.Reread = true
@@ -152,7 +154,7 @@ func Resolve(ctx context.Context, t stream.Transport, p quantity.Position, bound
 	case "time":
 		return t.Offset(ctx, bounds.Partition, stream.AtTime, p.At)
 	case "last":
-		last, err := bounds.Last(ctx, t, p.Offset, nil)
+		last, err := bounds.Last(fetcher.WithSharedBuffers(ctx), t, p.Offset, nil)
 		return last.Start, err
 	}
 	return p.Offset, nil
