@@ -19,8 +19,8 @@
 // These hold throughout the public API, and in packages cluster and stage.
 //
 //  1. What you get is yours, and what you pass may be reused once the call returns: records,
-//     headers and metadata. Only low-level calls that say so lend or take over memory. To read
-//     without copying, use [commitlog.Reader.Next].
+//     headers and metadata. A kept record holds only its own memory. Only calls that say so lend,
+//     share or take over memory. To read without copying, use [commitlog.Reader.Next].
 //
 //  2. When any Close returns, closing is finished. Later calls return ErrClosed, or nil on a
 //     client.Client or consumer.FileStore. A producer's callback may call Close too, but that only
@@ -34,8 +34,10 @@
 //
 //  4. The three transports agree on error codes, which errors.Is can test. An outage that outlasts
 //     the retries is failure.Unavailable, wrapping its cause; an append may still be stored.
-//     opener.Capabilities lists the features that differ.
+//     opener.Capabilities lists the features that differ, and [logbook/engine/kafkaclient] the
+//     exceptions on Kafka, where an append of several records is not atomic.
 //
 //  5. A directory stays the one that was opened, also after os.Chdir. (A vfs.FS of your own resolves
 //     paths itself.) [Open] can read a cleanly closed directory on a read-only file system.
+//     Nothing else may delete, replace or move an open directory or its files, including "lock".
 package engine

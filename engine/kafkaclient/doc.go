@@ -4,7 +4,15 @@
 //
 // Differences from Logbook's embedded engine and its native client:
 //
-//   - A member's commit can move an offset backward, and an append of several records may be split into several batches.
+//   - An append of several records is not atomic: other records may lie between them, and after an
+//     error some may be stored. A stream.Producer reports each offset, and a transaction is atomic.
+//   - A client's concurrent appends to a partition may share a batch, so a record that the broker
+//     rejects can fail them all. After a caller gives up, new ones wait until its append has ended.
+//   - stream.Appended has the timestamp that was sent, even on a topic with LogAppendTime.
+//   - By default, brokers reject a timestamp more than an hour ahead, with failure.BadRequest.
+//   - An append of no records succeeds, and so does creating a consumer with an empty ID.
+//   - DescribeGroup of an unknown group fails with failure.BadRequest.
+//   - A member's commit can move an offset backward.
 //   - The partitioner is always murmur2.
 //   - The broker assigns member IDs.
 //   - There is no coordinator epoch, so members rely on generations alone to detect stale state.

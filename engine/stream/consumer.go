@@ -319,7 +319,8 @@ func (c *Consumer) seek(ctx context.Context, where Where, t time.Time) error {
 }
 
 // Commit durably stores the current position as the committed offset. There is no automatic commit. Unlike in Kafka, a
-// commit cannot move the offset backwards.
+// commit cannot move the offset backwards. Only a fetch notices a recreated topic; until then,
+// Commit stores the position in the old one.
 //
 // Errors: failure.Regression, failure.BadRequest (the position is beyond the log end), failure.Unavailable, ErrClosed.
 // With ConsumerOptions.Store, the first two wrap *consumer.OffsetRegressionError and *consumer.CommitBeyondEndError,
