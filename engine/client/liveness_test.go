@@ -212,3 +212,27 @@ func TestMetadataLookupsAreDeduplicated(t *testing.T) {
 		assert.LessOrEqual(t, asked, 4, "requests for the topic's metadata")
 	})
 }
+
+func TestLongPollIsRetriedAfterTheRetryTimeout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := &fakeCluster{dials: map[string]int{}}
+		w.answer = map[string]func(int, wire.Envelope) (string, any){
+			"a:1": func(connection int, e wire.Envelope) (string, any) {
+				switch {
+				case e.Type == "hello":
+					return e.Type, wire.HelloReply{Version: wire.Version}
+				case e.Type == "metadata":
+					return e.Type, metadataWithLeader(1, 1)
+				case connection == 1:
+					time.Sleep(2 * time.Second)
+					return "break", nil
+				}
+				return e.Type, wire.FetchReply{NextOffset: 7}
+			},
+		}
+
+		got, err := w.client(t, time.Second, "a:1").Fetch(t.Context(), "t", 0, 0, 0, 5*time.Second)
+		require.NoError(t, err)
+		assert.EqualValues(t, 7, got.NextOffset)
+	})
+}

@@ -3,6 +3,9 @@ package cluster_test
 import (
 	"context"
 	"errors"
+	"runtime"
+	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -10,7 +13,10 @@ import (
 
 	"logbook/engine/cluster"
 	"logbook/engine/commitlog"
+	"logbook/engine/controller"
+	"logbook/engine/node"
 	"logbook/engine/record"
+	"logbook/engine/replica"
 	"logbook/engine/vfs"
 )
 
@@ -20,6 +26,13 @@ func TestHabits(t *testing.T) {
 	p := cluster.Partition{Topic: "t"}
 	errOf := func(_ any, err error) error { return err }
 	opt := cluster.Options{Log: commitlog.Options{FS: vfs.NewMem(), MaxRecordBytes: 4 << 20}}
+	opt.Choose = func(a replica.Assignment, reports []controller.Report) cluster.BrokerID {
+		chosen := controller.Longest(a, reports)
+		clear(a.Replicas)
+		clear(a.ISR)
+		clear(reports)
+		return chosen
+	}
 	c, err := cluster.Open("", opt)
 	require.ErrorContains(t, err, "path is empty")
 	require.ErrorIs(t, c.Close(), cluster.ErrClosed)
@@ -63,5 +76,32 @@ func TestHabits(t *testing.T) {
 		"Stop":     c.Stop(2),
 	} {
 		assert.ErrorIs(t, err, cluster.ErrClosed, name)
+	}
+}
+
+// t.Fatal ends its goroutine with runtime.Goexit, which runs the same deferred calls as a panic.
+func TestCloseAfterObserveFails(t *testing.T) {
+	for _, sequential := range []bool{true, false} {
+		for _, kind := range []node.EventKind{node.Stored, node.Sent, node.Received, node.Outcome} {
+			var armed atomic.Bool
+			c, err := cluster.Open("data", cluster.Options{
+				Sequential: sequential,
+				Log:        commitlog.Options{FS: vfs.NewMem()},
+				Observe: func(e node.Event) {
+					if e.Kind == kind && armed.CompareAndSwap(true, false) {
+						runtime.Goexit()
+					}
+				},
+			})
+			require.NoError(t, err)
+			require.NoError(t, errors.Join(c.Start(1), c.Start(2), c.CreateTopic("t", 1, 2)))
+
+			armed.Store(true)
+			var caller sync.WaitGroup
+			caller.Go(func() { c.Append(t.Context(), cluster.Partition{Topic: "t"}, record.Record{}) })
+			caller.Wait()
+			assert.False(t, armed.Load(), kind)
+			assert.NoError(t, c.Close(), kind)
+		}
 	}
 }

@@ -70,6 +70,7 @@ func TestSecondOwnerIsRefused(t *testing.T) {
 	var le *commitlog.LockedError
 	require.ErrorAs(t, err, &le)
 	assert.Equal(t, dir, le.Dir)
+	assert.ErrorContains(t, err, `do not delete the file "lock"`)
 	require.NoError(t, l.Close())
 	open(t, dir, commitlog.Options{})
 }

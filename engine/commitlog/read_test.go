@@ -267,3 +267,23 @@ func TestAppendDoesNotExtendRecords(t *testing.T) {
 	}
 	assert.EqualValues(t, 6, l.EndOffset())
 }
+
+func TestRecordsRepeatsNoOffsetAfterATruncation(t *testing.T) {
+	for to := range int64(4) {
+		l := open(t, t.TempDir(), commitlog.Options{})
+		appendN(t, l, 5)
+
+		var offsets []int64
+		for r, err := range l.Records(0) {
+			require.NoError(t, err)
+			offsets = append(offsets, r.Offset)
+			if len(offsets) == 3 {
+				_, err = l.Truncate(to)
+				require.NoError(t, err)
+				_, err = l.Append(make([]record.Record, 8)...)
+				require.NoError(t, err)
+			}
+		}
+		assert.Equal(t, []int64{0, 1, 2, 3, 4}, offsets, "truncated to %d", to)
+	}
+}

@@ -106,3 +106,16 @@ func TestCommitWithALeaderlessPartition(t *testing.T) {
 	require.ErrorAs(t, k.Transport().Commit(ctx, "g", stream.Membership{Generation: -1}, map[stream.Partition]int64{{Topic: "t", ID: 3}: 0}), &e)
 	assert.Equal(t, failure.UnknownPartition, e.Code)
 }
+
+func TestClosedStaticMemberReleasesItsClient(t *testing.T) {
+	t.Parallel()
+	c := kafkatest.Start(t, kafkatest.Options{Topics: map[string]int{"t": 1}})
+	k := dial(t, c.Addrs()...)
+	opt := stream.MemberOptions{Topics: []string{"t"}, Instance: "a", SessionTimeout: time.Minute}
+	m, err := k.JoinGroup(t.Context(), "g", opt)
+	require.NoError(t, err)
+
+	require.NoError(t, m.Close())
+	assert.Zero(t, k.MemberClients())
+	assert.Len(t, c.Members("g"), 1)
+}

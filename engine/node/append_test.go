@@ -121,3 +121,33 @@ func TestCompletedAppendsAreGarbageCollected(t *testing.T) {
 	assert.Zero(t, kept)
 	runtime.KeepAlive(w)
 }
+
+func TestAppendTimeFollowsACorrectedClock(t *testing.T) {
+	w := newPair(t)
+	w.assign(1, 1, 1, 2)
+	began := time.Unix(1e9, 0)
+	for _, c := range []struct {
+		name               string
+		clock, stamp, want time.Duration
+	}{
+		{"ahead", 10 * time.Minute, 10 * time.Minute, 10 * time.Minute},
+		{"overtaken during a long stall", 10 * time.Minute, 0, 10 * time.Minute},
+		{"set back a little", 9 * time.Minute, 9 * time.Minute, 10 * time.Minute},
+		{"corrected", time.Minute, time.Minute, time.Minute},
+		{"overtaken afterwards", time.Minute, time.Second, time.Minute},
+	} {
+		w.elapsed = c.clock
+		encoding := record.Encoding{Timestamp: began}
+		b, err := commitlog.NewBatch(record.V2, []record.Record{{}}, encoding, commitlog.Limits{})
+		require.NoError(t, err)
+		b.Stamp(began.Add(c.stamp))
+
+		var got time.Time
+		w.nodes[1].AppendInTimeOrder(p, replica.OnLeader, 1, b, func(at commitlog.Appended, err error) {
+			assert.NoError(t, err)
+			got = at.Timestamp
+		})
+		w.run()
+		assert.Equal(t, c.want, got.Sub(began), c.name)
+	}
+}

@@ -9,6 +9,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"sync"
 	"testing"
@@ -38,6 +39,8 @@ var habits = map[string]func(*testing.T, *rig){
 	"change metadata":                changeMetadata,
 	"close twice":                    closeTwice,
 	"close from a callback":          closeFromCallback,
+	"fail the test in a callback":    exitFromCallback,
+	"send with LogAppendTime":        sendWithLogAppendTime,
 	"close the inner client":         closeInnerClient,
 	"close during a transaction":     closeDuringTransaction,
 	"use after Close":                useAfterClose,
@@ -61,26 +64,30 @@ type rig struct {
 	dial       func(patience time.Duration) (*stream.Client, io.Closer)
 	stopBroker func() // nil for a directory
 	virtual    bool   // the test runs in testing/synctest
+	kafka      bool   // the exceptions in package kafkaclient's comment apply
 }
 
 func TestHabits(t *testing.T) {
 	for name, habit := range habits {
-		run := func(newRig func(*testing.T) *rig) func(*testing.T) {
-			return func(t *testing.T) {
-				r := newRig(t)
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			eachTransport(t, func(t *testing.T, r *rig) {
 				r.open(t, 0)
 				_, err := r.handle.AppendTo(t.Context(), 0, numberedRange(0, 10)...)
 				require.NoError(t, err)
 				habit(t, r)
-			}
-		}
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			t.Run("engine", func(t *testing.T) { synctest.Test(t, run(engineRig)) })
-			t.Run("client", func(t *testing.T) { synctest.Test(t, run(clientRig)) })
-			t.Run("kafkaclient", run(kafkaRig))
+			})
 		})
 	}
+}
+
+func eachTransport(t *testing.T, test func(*testing.T, *rig)) {
+	run := func(newRig func(*testing.T) *rig) func(*testing.T) {
+		return func(t *testing.T) { test(t, newRig(t)) }
+	}
+	t.Run("engine", func(t *testing.T) { synctest.Test(t, run(engineRig)) })
+	t.Run("client", func(t *testing.T) { synctest.Test(t, run(clientRig)) })
+	t.Run("kafkaclient", run(kafkaRig))
 }
 
 func engineRig(t *testing.T) *rig {
@@ -108,7 +115,7 @@ func clientRig(t *testing.T) *rig {
 
 func kafkaRig(t *testing.T) *rig {
 	k := kafkatest.Start(t, kafkatest.Options{})
-	r := &rig{stopBroker: func() { k.Crash(1) }}
+	r := &rig{kafka: true, stopBroker: func() { k.Crash(1) }}
 	r.dial = func(patience time.Duration) (*stream.Client, io.Closer) {
 		c, err := kafkaclient.Dial(kafkaclient.Options{Brokers: k.Addrs(), Patience: patience})
 		require.NoError(t, err)
@@ -346,6 +353,50 @@ func closeFromCallback(t *testing.T, r *rig) {
 	r.requireStored(t, 12)
 }
 
+func exitFromCallback(t *testing.T, r *rig) {
+	p := r.producer(t, stream.ProducerOptions{
+		BatchRecords: 1,
+		Acknowledged: func(stream.Appended, int) { runtime.Goexit() },
+		Failed:       func(record.Record, error) { runtime.Goexit() },
+	})
+	for _, rec := range []record.Record{numberedRecord(10), r.invalidRecord(t), numberedRecord(11)} {
+		require.NoError(t, errOf(p.SendAsync(t.Context(), rec)))
+	}
+
+	require.NoError(t, p.Close())
+	assert.EqualValues(t, 1, p.Stats().Failed)
+	r.requireStored(t, 12)
+}
+
+// invalidRecord limits the topic's timestamps, and returns a record that is beyond the limit.
+func (r *rig) invalidRecord(t *testing.T) record.Record {
+	change := stream.TopicChange{Set: topic.Settings{"message.timestamp.after.max.ms": "1h"}}
+	require.NoError(t, r.AlterTopic(t.Context(), "t", change))
+	return record.Record{Timestamp: time.Now().AddDate(1, 0, 0)}
+}
+
+func sendWithLogAppendTime(t *testing.T, r *rig) {
+	if r.kafka {
+		t.Skip("franz-go does not report the broker's time")
+	}
+	ctx := t.Context()
+	change := stream.TopicChange{Set: topic.Settings{"message.timestamp.type": "LogAppendTime"}}
+	require.NoError(t, r.AlterTopic(ctx, "t", change))
+	p := r.producer(t, stream.ProducerOptions{Linger: time.Hour, BatchRecords: 2})
+
+	old := record.Record{Timestamp: time.Now().Add(-time.Hour)}
+	for _, first := range []record.Record{old, {}} {
+		require.NoError(t, errOf(p.SendAsync(ctx, first)))
+		at, err := p.Send(ctx, old)
+		require.NoError(t, err)
+
+		q := stream.Fetch{Partition: stream.Partition{Topic: "t"}, Offset: at.Offset}
+		stored, err := r.Transport().Fetch(ctx, q)
+		require.NoError(t, err)
+		assert.Equal(t, stored.Records[0].Timestamp.UnixMilli(), at.Timestamp.UnixMilli())
+	}
+}
+
 func closeInnerClient(t *testing.T, r *rig) {
 	require.NoError(t, r.Close())
 	require.NoError(t, r.owner.Close())
@@ -477,18 +528,29 @@ func sendAfterCancel(t *testing.T, r *rig) {
 		require.NoError(t, errOf(pending.Wait(canceledContext())))
 	}
 	r.requireStored(t, 11)
+
+	// A canceled send does not keep the next from noticing new partitions.
+	require.NoError(t, r.AlterTopic(t.Context(), "t", stream.TopicChange{Partitions: 2}))
+	require.NoError(t, errOf(p.SendAsync(canceledContext(), record.Record{})))
+	for _, rec := range numberedRange(0, 8) {
+		at, err := p.Send(t.Context(), rec)
+		require.NoError(t, err)
+		assert.Equal(t, topic.Murmur2.Partition(rec.Key, 2), at.Partition)
+	}
 }
 
 func testErrorCode(t *testing.T, r *rig) {
 	ctx := t.Context()
 	for code, err := range map[failure.Code]error{
 		failure.UnknownTopic:     errOf(r.Topic(ctx, "u")),
+		failure.BadRequest:       errOf(r.handle.Append(ctx, r.invalidRecord(t))),
 		failure.TopicExists:      errOf(r.CreateTopic(ctx, "t", 1, nil)),
 		failure.UnknownPartition: errOf(r.handle.AppendTo(ctx, 1, record.Record{})),
 	} {
 		assert.ErrorIs(t, err, code)
 		assert.NotErrorIs(t, err, failure.Unavailable)
 	}
+	assert.ErrorIs(t, errOf(r.DeleteRecords(ctx, "t", 1, 0)), failure.UnknownPartition)
 }
 
 func loseBroker(t *testing.T, r *rig) {
@@ -520,6 +582,7 @@ func loseBroker(t *testing.T, r *rig) {
 		calls.Go(func() {
 			err := call()
 			assert.ErrorIs(t, err, failure.Unavailable, name)
+			assert.NotErrorIs(t, err, context.Canceled, name)
 			if e, ok := errors.AsType[*failure.Error](err); assert.True(t, ok, name) {
 				assert.Error(t, e.Err, name)
 			}

@@ -1,0 +1,23 @@
+package kafkaclient
+
+// Appends returns the numbers of appends that franz-go holds, with and without a waiting caller.
+func (c *Client) Appends() (awaited, abandoned int) {
+	c.t.mu.Lock()
+	defer c.t.mu.Unlock()
+	for _, p := range c.t.producers {
+		p.mu.Lock()
+		for _, a := range p.inFlight {
+			awaited += a.awaited
+			abandoned += a.abandoned
+		}
+		p.mu.Unlock()
+	}
+	return awaited, abandoned
+}
+
+// MemberClients returns the number of franz-go clients that group members hold.
+func (c *Client) MemberClients() int {
+	c.t.mu.Lock()
+	defer c.t.mu.Unlock()
+	return len(c.t.members)
+}

@@ -1,0 +1,60 @@
+package stream_test
+
+import (
+	"runtime"
+	"testing"
+	"testing/synctest"
+
+	"github.com/stretchr/testify/require"
+
+	"logbook/engine/record"
+	"logbook/engine/stream"
+)
+
+// The test measures the heap, so it must not run in parallel with others.
+func TestKeptResultsHoldLittleMemory(t *testing.T) {
+	eachTransport(t, func(t *testing.T, r *rig) {
+		r.open(t, 0)
+		large := record.Record{Value: make([]byte, 800<<10)}
+		var kept []any
+
+		m := r.member(t, stream.MemberOptions{})
+		for i := range 12 {
+			codec := []record.Compression{record.None, record.Snappy}[i%2]
+			ctx := stream.WithCompression(t.Context(), codec)
+			require.NoError(t, errOf(r.handle.AppendTo(ctx, 0, numberedRecord(i), large)))
+
+			got, err := m.Fetch(ctx, 1)
+			require.NoError(t, err)
+			kept = append(kept, got[0])
+			require.NoError(t, errOf(m.Fetch(ctx, 1)))
+		}
+
+		p := r.producer(t, stream.ProducerOptions{})
+		for range 6 {
+			pending, err := p.SendAsync(t.Context(), large)
+			require.NoError(t, err)
+			kept = append(kept, pending)
+		}
+		require.NoError(t, r.owner.Close())
+		if r.stopBroker != nil {
+			r.stopBroker()
+		}
+		if r.virtual {
+			synctest.Wait()
+		}
+
+		before := liveHeap()
+		runtime.KeepAlive(kept)
+		require.Less(t, before-liveHeap(), int64(2<<20))
+	})
+}
+
+func liveHeap() int64 {
+	runtime.GC()
+	runtime.GC() // a sync.Pool survives one collection
+
+	var stats runtime.MemStats
+	runtime.ReadMemStats(&stats)
+	return int64(stats.HeapAlloc)
+}
