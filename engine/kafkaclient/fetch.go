@@ -38,9 +38,7 @@ const noLeader = -1
 // findLeader returns a partition's leader, from the cache if possible. If the partition is only leaderless, the error
 // comes with noLeader and the topic's ID.
 func (t *transport) findLeader(ctx context.Context, p stream.Partition) (leader, error) {
-	t.leaders.mu.Lock()
-	l, ok := t.leaders.byPartition[p]
-	t.leaders.mu.Unlock()
+	l, ok := t.leaders.get(p)
 	if ok {
 		return l, nil
 	}
@@ -76,6 +74,21 @@ func (t *transport) findLeader(ctx context.Context, p stream.Partition) (leader,
 		return l, &failure.Error{Code: failure.UnknownPartition, Message: fmt.Sprintf("partition %s does not exist", p)}
 	}
 	return l, nil
+}
+
+// awaitLeader is findLeader with retries. A cached leader saves their goroutine and timer.
+func (t *transport) awaitLeader(ctx context.Context, p stream.Partition) (leader, error) {
+	if l, ok := t.leaders.get(p); ok && ctx.Err() == nil {
+		return l, nil
+	}
+	return retry(ctx, t, func(ctx context.Context) (leader, error) { return t.findLeader(ctx, p) })
+}
+
+func (x *leaderCache) get(p stream.Partition) (leader, bool) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	l, ok := x.byPartition[p]
+	return l, ok
 }
 
 func (x *leaderCache) put(p stream.Partition, l leader) {
@@ -132,7 +145,8 @@ func (t *transport) fetchWithRetry(ctx context.Context, q stream.Fetch) (stream.
 		f, err := interruptible(ctx, func(ctx context.Context) (stream.Fetched, error) { return t.fetch(ctx, q) })
 		e, ok := errors.AsType[*failure.Error](err)
 		moved := ok && (e.Code == failure.Unavailable || e.Code == failure.UnknownTopic && time.Since(began) < newTopicDelay)
-		if err == nil || !moved && ok || ctx.Err() != nil || errors.Is(err, stream.ErrClosed) || patience.Remaining() == 0 {
+		ended := ctx.Err() != nil || errors.Is(err, stream.ErrClosed) || patience.Remaining() == 0
+		if err == nil || !moved && ok || ended {
 			return f, asOutage(ctx, err)
 		}
 		t.invalidateLeader(q.Partition)

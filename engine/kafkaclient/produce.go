@@ -201,7 +201,7 @@ func (t *transport) produce(ctx context.Context, config producerConfig, p stream
 	ctx, cancel := t.withRetryTimeout(ctx)
 	defer cancel()
 	for {
-		l, err := retry(ctx, t, func(ctx context.Context) (leader, error) { return t.findLeader(ctx, p) })
+		l, err := t.awaitLeader(ctx, p)
 		if err != nil {
 			return nil, err
 		}
