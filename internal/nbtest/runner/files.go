@@ -19,6 +19,7 @@ type notebookFiles struct {
 	*notebookPlan
 	root    string                 // empty if the cells run in place
 	initial map[string]fs.FileInfo // of each regular file's copy, by the name of the original
+	began   time.Time              // on the clock of the file system
 }
 
 func newNotebookFiles(root string, p *notebookPlan) (*notebookFiles, error) {
@@ -30,6 +31,9 @@ func newNotebookFiles(root string, p *notebookPlan) (*notebookFiles, error) {
 	if err := f.create(); err != nil {
 		return nil, fmt.Errorf("copying the files around the notebook: %w; "+
 			"to copy them elsewhere, set TMPDIR", err)
+	}
+	if info, err := os.Stat(root); err == nil {
+		f.began = info.ModTime()
 	}
 	return f, nil
 }
@@ -138,6 +142,33 @@ func notebookCopy(to string, source *os.File) error {
 	}
 	_, err = io.Copy(target, io.LimitReader(source, info.Size()))
 	return errors.Join(err, target.Close(), os.Chtimes(to, time.Time{}, info.ModTime()))
+}
+
+// findMoved returns a file that a cell may have moved into the copy, from a directory that is
+// too large to copy, or "". Such a file is older than the run, and is not one of the copies.
+func (f *notebookFiles) findMoved() (found string) {
+	if f == nil || f.describeLinks() == "" {
+		return ""
+	}
+
+	copies := map[int64][]fs.FileInfo{} // by modification time, since a cell may rename one
+	for _, info := range f.initial {
+		at := info.ModTime().UnixNano()
+		copies[at] = append(copies[at], info)
+	}
+
+	_ = filepath.Walk(f.root, func(name string, info fs.FileInfo, _ error) error {
+		if info == nil || !info.Mode().IsRegular() || !info.ModTime().Before(f.began) {
+			return nil
+		}
+		isSame := func(other fs.FileInfo) bool { return os.SameFile(info, other) }
+		if slices.ContainsFunc(copies[info.ModTime().UnixNano()], isSame) {
+			return nil
+		}
+		found = name
+		return fs.SkipAll
+	})
+	return found
 }
 
 // advice names the files that may make a run differ from the kernel's, or returns "". It does not

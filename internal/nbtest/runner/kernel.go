@@ -125,10 +125,28 @@ func (k *notebookKernel) stop() {
 		return
 	}
 	notebookCleanup(filepath.Join(k.scratch, "lab"))
+	k.keepMovedFiles()
 	k.stopGroup()
 	os.RemoveAll(k.scratch)
 	k.scratch = ""
 	k.results = nil
+}
+
+// keepMovedFiles takes the copy out of the scratch directory if it may hold the user's only version
+// of a file.
+func (k *notebookKernel) keepMovedFiles() {
+	name := k.files.findMoved()
+	if name == "" {
+		return
+	}
+
+	kept := k.scratch + "-kept"
+	if err := os.Rename(k.files.root, kept); err != nil {
+		fmt.Fprintf(os.Stderr, "%s: cannot keep a file that a cell moved: %v\n", k.name, err)
+		return
+	}
+	fmt.Fprintf(os.Stderr, "%s: a cell may have moved an original into the test's copy, which is "+
+		"therefore kept: %s\n", k.name, kept+strings.TrimPrefix(name, k.files.root))
 }
 
 // asInKernel replaces the file names that a cell prints only in a test.
