@@ -130,9 +130,9 @@ func (m *Member) markCommitted(offsets map[Partition]int64) {
 	for p, offset := range offsets {
 		if o := m.owned[p]; o != nil {
 			m.baseline[p], o.hasCommit = offset, true
-			delete(m.firstFetched, p)
 		}
 	}
+	clear(m.firstFetched)
 	m.clearDelivered()
 }
 
