@@ -64,8 +64,9 @@ var replicationBugs = []change{
 	{"metadata-applied-before-stored", "applies a metadata record before it is stored", "controller/write_queue.go",
 		"\t\t\tm.emit(Persist{Records: persist})\n\t\t\treturn\n", "\t\t\tm.emit(Persist{Records: persist})\n\t\t\tm.applyChange(c)\n\t\t\treturn\n"},
 	{"failover-outside-isr", "elects a replica outside the ISR in a manual failover", "controller/failover.go",
-		"\tchosen := f.m.cfg.Choose(f.old, f.reports)\n",
-		"\tf.old.ISR = f.old.Replicas\n\tcandidates, reasons = Candidates(f.old, f.reports)\n\tchosen := f.m.cfg.Choose(f.old, f.reports)\n"},
+		"\tchosen := f.m.cfg.Choose(f.old.Clone(), slices.Clone(f.reports))\n",
+		"\tf.old.ISR = f.old.Replicas\n\tcandidates, reasons = Candidates(f.old, f.reports)\n" +
+			"\tchosen := f.m.cfg.Choose(f.old.Clone(), slices.Clone(f.reports))\n"},
 	{"isr-timeout-as-rejection", "treats an unanswered ISR change as rejected", "controller/manual.go",
 		"m.cfg.At, failed), true})", "m.cfg.At, failed), false})"},
 	{"log-end-as-watermark", "reports the log end offset as the high watermark", "node/read.go",

@@ -17,6 +17,7 @@ import (
 
 	"logbook/engine/client"
 	"logbook/engine/failure"
+	"logbook/engine/internal/fetcher"
 	"logbook/engine/opener"
 	"logbook/engine/record"
 	"logbook/engine/stream"
@@ -71,6 +72,7 @@ func (b *benchLogbook) write(ctx context.Context, partition int, values [][]byte
 }
 
 func (b *benchLogbook) read(ctx context.Context, from []int64, visit func([]byte)) error {
+	ctx = fetcher.WithSharedBuffers(ctx)
 	errs := make([]error, len(from))
 	var group sync.WaitGroup
 	for p, offset := range from {
