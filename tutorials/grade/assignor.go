@@ -14,11 +14,12 @@ func (f assignFunc) Assign(members []group.Subscriber, counts map[string]int) ma
 }
 
 // Assignor grades lesson 07's assignor with the checks of grouptest.TestAssignor.
-func Assignor(assign func(members []group.Subscriber, counts map[string]int) map[string][]group.Partition) error {
-	return catchPanic(func(trace func(string, ...any)) error {
-		return conformance.Assignor(assignFunc(func(members []group.Subscriber, counts map[string]int) map[string][]group.Partition {
-			trace("assigning partitions %v to members %+v", counts, members)
-			return assign(members, counts)
-		}))
-	})
+func Assignor(assign func(members []group.Subscriber, counts map[string]int) map[string][]group.Partition) (err error) {
+	var last lastCall
+	defer last.catch(&err)
+
+	return conformance.Assignor(assignFunc(func(members []group.Subscriber, counts map[string]int) map[string][]group.Partition {
+		last.trace("assigning partitions %v to members %+v", counts, members)
+		return assign(members, counts)
+	}))
 }

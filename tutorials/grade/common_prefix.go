@@ -10,7 +10,10 @@ import (
 
 // CommonPrefix checks that truncating log a at the returned offset keeps all the leading batches that it shares with
 // log b, and nothing else.
-func CommonPrefix(commonPrefix func(a, b []commitlog.FrameDigest) int64) error {
+func CommonPrefix(commonPrefix func(a, b []commitlog.FrameDigest) int64) (err error) {
+	var last lastCall
+	defer last.catch(&err)
+
 	random := rand.New(rand.NewPCG(21, 0))
 	generate := func(maxBatches int) (log []commitlog.FrameDigest, boundaries []int64) {
 		boundaries = []int64{0}
@@ -23,6 +26,7 @@ func CommonPrefix(commonPrefix func(a, b []commitlog.FrameDigest) int64) error {
 	for trial := range 5000 {
 		a, boundaries := generate(trial / 1000)
 		b, _ := generate(trial / 1000)
+		last.trace("commonPrefix(%+v, %+v)", a, b)
 		got := commonPrefix(slices.Clone(a), slices.Clone(b))
 		var problem string
 		switch kept := slices.Index(boundaries, got); {

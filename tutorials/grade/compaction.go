@@ -12,7 +12,10 @@ import (
 
 // Compaction checks that compact removes exactly the records that a later record below the offset active replaces,
 // and keeps the others unchanged and in order.
-func Compaction(compact func(records []record.Record, active int64) []record.Record) error {
+func Compaction(compact func(records []record.Record, active int64) []record.Record) (err error) {
+	var last lastCall
+	defer last.catch(&err)
+
 	random := rand.New(rand.NewPCG(20, 0))
 	for trial := range 400 {
 		var log []record.Record
@@ -25,6 +28,7 @@ func Compaction(compact func(records []record.Record, active int64) []record.Rec
 			log, next = append(log, r), next+1+random.Int64N(2)
 		}
 		active := random.Int64N(next + 1)
+		last.trace("compact(%v, %d)", formatKeyed(log), active)
 		got := compact(slices.Clone(log), active)
 		if err := checkCompacted(log, got, active); err != nil {
 			return fmt.Errorf("compact(%v, %d) = %v: %w", formatKeyed(log), active, formatKeyed(got), err)

@@ -16,7 +16,10 @@ import (
 
 // ConsumerLoop grades lesson 06's consumer loop. It must pass streamtest.TestLoop, and a crash at any point must not make
 // it repeat more than 100 records.
-func ConsumerLoop(loop func(c *stream.Consumer, handle func(record.Record))) error {
+func ConsumerLoop(loop func(c *stream.Consumer, handle func(record.Record))) (err error) {
+	var last lastCall
+	defer last.catch(&err)
+
 	var engines []*engine.Engine
 	for range conformance.LoopRecords + 1 {
 		e, err := engine.Open("data", engine.Options{
@@ -31,6 +34,8 @@ func ConsumerLoop(loop func(c *stream.Consumer, handle func(record.Record))) err
 	// A failure leaves the engines, which are in memory, open. A wrong loop may have left goroutines
 	// behind, and one that panicked on a closed engine would end the cell before its verdict.
 	for crashAt, e := range engines[1:] {
+		last.trace("with %d records and a crash at offset %d, the loop",
+			conformance.LoopRecords, crashAt)
 		if err := conformance.CrashAndResume(e.Client, loop, int64(crashAt)); err != nil {
 			return err
 		}
@@ -46,7 +51,10 @@ func ConsumerLoop(loop func(c *stream.Consumer, handle func(record.Record))) err
 }
 
 // checkCommitProgress runs loop over a longer log and compares each record it handles with the committed offset.
-func checkCommitProgress(client *stream.Client, loop func(*stream.Consumer, func(record.Record))) error {
+func checkCommitProgress(client *stream.Client, loop func(*stream.Consumer, func(record.Record))) (err error) {
+	var last lastCall
+	defer last.catch(&err)
+
 	const total, maxRepeated = 1237, 100 // a prime, so that every batch size leaves a remainder
 	ctx := context.Background()
 	events, err := client.CreateTopic(ctx, "events", 1, nil)
@@ -61,6 +69,7 @@ func checkCommitProgress(client *stream.Client, loop func(*stream.Consumer, func
 
 	var mu sync.Mutex // the loop may call handle from several goroutines
 	handled := 0
+	last.trace("with %d empty records and no crash, the loop", total)
 	loop(c, func(r record.Record) {
 		mu.Lock()
 		defer mu.Unlock()

@@ -48,7 +48,10 @@ func Election(choose func([]Candidate) int) error {
 	return nil
 }
 
-func checkElection(choose func([]Candidate) int, ids []int, replicas []candidateState, committed []string) error {
+func checkElection(choose func([]Candidate) int, ids []int, replicas []candidateState, committed []string) (err error) {
+	var last lastCall
+	defer last.catch(&err)
+
 	var candidates []Candidate
 	for i, r := range replicas {
 		candidates = append(candidates, Candidate{ids[i], r.alive, r.inSync, len(r.log)})
@@ -56,7 +59,8 @@ func checkElection(choose func([]Candidate) int, ids []int, replicas []candidate
 	safe := func(r candidateState) bool {
 		return r.alive && len(r.log) >= len(committed) && slices.Equal(r.log[:len(committed)], committed)
 	}
-	id := choose(candidates)
+	last.trace("chooseLeader(%+v)", candidates)
+	id := choose(slices.Clone(candidates))
 	var problem string
 	switch i := slices.Index(ids, id); {
 	case id == 0 && !slices.ContainsFunc(replicas, safe), i >= 0 && safe(replicas[i]):

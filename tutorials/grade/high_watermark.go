@@ -7,12 +7,16 @@ import (
 
 // HighWatermark grades lesson 09. Given the log end offsets of the ISR, the leader's first, rule must commit
 // every record that would survive any election, and no other.
-func HighWatermark(rule func(ends []int) int) error {
+func HighWatermark(rule func(ends []int) int) (err error) {
+	var last lastCall
+	defer last.catch(&err)
+
 	for _, size := range []int{3, 2, 1, 4, 5} {
 		for _, ends := range tuplesOf([]int{7, 8, 9, 0, 1 << 30}, size) {
 			if ends[0] != slices.Max(ends) {
 				continue // no follower is ahead of its leader
 			}
+			last.trace("highWatermark(%v)", ends)
 			hw := rule(slices.Clone(ends))
 			result := fmt.Sprintf("with log end offsets %v (brokers 1 to %d, broker 1 leads) your high watermark is %d", ends, size, hw)
 			behind := slices.IndexFunc(ends, func(end int) bool { return end < hw })

@@ -13,19 +13,22 @@ import (
 
 // Importer checks a parser for logs in format 0. It must return the values and timestamps of an intact log, and reject
 // every incomplete frame, wrong length and wrong offset.
-func Importer(readLog func(data []byte) ([]record.Record, error)) error {
+func Importer(readLog func(data []byte) ([]record.Record, error)) (err error) {
+	var last lastCall
+	defer last.catch(&err)
+
 	var log []byte
 	var want []record.Record
 	ends := []int{0} // the positions at which a log may end
 	for i, value := range []string{"DTW to LAS", "", string(make([]byte, 300)), "x"} {
 		r := record.Record{Value: []byte(value), Timestamp: time.Unix(978310020+int64(i), 123456789)}
-		var err error
 		if log, err = record.V0.AppendFrames(log, []record.Record{r}, record.Encoding{BaseOffset: int64(i)}); err != nil {
 			return err
 		}
 		want, ends = append(want, r), append(ends, len(log))
 	}
 	for size := range len(log) + 1 {
+		last.trace("reading the first %d bytes of a log whose frames end at %v", size, ends[1:])
 		got, err := readLog(slices.Clone(log)[:size]) // the rest stays within the capacity, as in a reused buffer
 		n := slices.Index(ends, size)
 		switch {
@@ -56,6 +59,7 @@ func Importer(readLog func(data []byte) ([]record.Record, error)) error {
 			for _, wrong := range []uint32{right + 1, right - 1, math.MaxUint32} {
 				corrupt := slices.Clone(log)
 				binary.BigEndian.PutUint32(corrupt[start+field.at:], wrong)
+				last.trace("reading a log whose frame %d has the %s %d", i, field.name, wrong)
 				if _, err := readLog(corrupt); err == nil {
 					return fmt.Errorf("a log was accepted whose frame %d has the %s %d instead of %d", i, field.name, wrong, right)
 				}

@@ -10,7 +10,10 @@ type Lookup = func(name string) (value string, ok bool)
 
 // Layered checks that a combined lookup returns the value of the first layer that has the setting. It tries every
 // combination of unset, empty and set in three layers.
-func Layered(layered func(layers ...Lookup) Lookup) error {
+func Layered(layered func(layers ...Lookup) Lookup) (err error) {
+	var last lastCall
+	defer last.catch(&err)
+
 	for combination := range 3 * 3 * 3 {
 		var contents []map[string]string
 		var layers []Lookup
@@ -20,8 +23,10 @@ func Layered(layered func(layers ...Lookup) Lookup) error {
 			contents = append(contents, settings)
 			layers = append(layers, func(name string) (string, bool) { value, ok := settings[name]; return value, ok })
 		}
+		last.trace("combining the layers %q", contents)
 		lookup := layered(slices.Clone(layers)...)
 		for _, name := range []string{"HOST", "PORT", "HOST"} {
+			last.trace("with the layers %q, lookup(%q)", contents, name)
 			value, ok := lookup(name)
 			first := slices.IndexFunc(layers, func(l Lookup) bool { _, ok := l(name); return ok })
 			call := fmt.Sprintf("with the layers %q, lookup(%q) = %q, %v", contents, name, value, ok)

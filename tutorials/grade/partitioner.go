@@ -35,13 +35,21 @@ func (f partitionFunc) Partition(key []byte, n int) int { return f(key, n) }
 //
 // To check the latter, Partitioner runs the current program again with restartArgs. That process must reach the same
 // call, where it reports its results and exits. A cell needs no arguments; a test passes a -test.run flag for itself.
-func Partitioner(partition func(key []byte, n int) int, restartArgs ...string) error {
+func Partitioner(partition func(key []byte, n int) int, restartArgs ...string) (err error) {
+	var last lastCall
+	defer last.catch(&err)
+
+	traced := partitionFunc(func(key []byte, n int) int {
+		last.trace("partitioning key %q among %d partitions", key, n)
+		return partition(key, n)
+	})
+
 	const partitions = 12
 	// The last six are not in the sample flights, so an answer that remembers keys has not seen them earlier in the cell.
 	keys := strings.Fields("ATL BOS DCA DEN DFW DTW HNL JFK LAS LAX LGA MIA ORD PHX SEA SFO AMS CDG FRA LHR NRT SYD")
 	sample := func() (results []byte) {
 		for _, key := range keys {
-			results = append(results, byte(partition([]byte(key), partitions)))
+			results = append(results, byte(traced([]byte(key), partitions)))
 		}
 		return results
 	}
@@ -56,16 +64,10 @@ func Partitioner(partition func(key []byte, n int) int, restartArgs ...string) e
 			os.Exit(0)
 		}
 	}
-	err := catchPanic(func(trace func(string, ...any)) error {
-		traced := partitionFunc(func(key []byte, n int) int {
-			trace("partitioning key %q among %d partitions", key, n)
-			return partition(key, n)
-		})
-		if err := topictest.TestPartitioner(traced); err != nil {
-			return err
-		}
-		return checkLargeTopics(traced)
-	})
+	err = topictest.TestPartitioner(traced)
+	if err == nil {
+		err = checkLargeTopics(traced)
+	}
 	if restarted := os.Getenv(restartFuncEnv) != ""; err != nil || restarted {
 		return err
 	}

@@ -13,13 +13,17 @@ import (
 )
 
 // ReadCommitted checks a read_committed consumer on generated logs with interleaved transactions.
-func ReadCommitted(committed func(batches []record.Frame) []string) error {
+func ReadCommitted(committed func(batches []record.Frame) []string) (err error) {
+	var last lastCall
+	defer last.catch(&err)
+
 	random := rand.New(rand.NewPCG(18, 0))
 	for trial := range 1000 {
 		log := transactionalLog{open: map[int64][]string{}}
 		for range trial / 100 {
 			log.appendBatch(random)
 		}
+		last.trace("reading the log %q", log.lines)
 		got := committed(log.batches)
 		if err := log.checkDelivered(got); err != nil {
 			return fmt.Errorf("for the log\n  %s\nyou returned %v: %w", strings.Join(log.lines, "\n  "), got, err)

@@ -8,7 +8,10 @@ import (
 
 // ReplicaPlacement grades lesson 12. place must return consecutive, distinct brokers, starting at the position that
 // the other brokers compute from the topic's hash and the partition.
-func ReplicaPlacement(place func(topic string, partition, replicas int, brokers []int) []int) error {
+func ReplicaPlacement(place func(topic string, partition, replicas int, brokers []int) []int) (err error) {
+	var last lastCall
+	defer last.catch(&err)
+
 	for _, brokers := range [][]int{{1, 2, 3}, {7}, {10, 20, 30, 40, 50}} {
 		for _, topic := range []string{"flights", "routes", "orders", "payments", "a", "clicks.v2"} {
 			h := fnv.New32a()
@@ -17,6 +20,7 @@ func ReplicaPlacement(place func(topic string, partition, replicas int, brokers 
 				first := int((uint64(h.Sum32()) + uint64(partition)) % uint64(len(brokers)))
 				ring := slices.Concat(brokers[first:], brokers[:first])
 				for _, replicas := range []int{2, 1, 3, 9} {
+					last.trace("place(%q, %d, %d, %v)", topic, partition, replicas, brokers)
 					got := place(topic, partition, replicas, slices.Clone(brokers))
 					call := fmt.Sprintf("place(%q, %d, %d, %v) returns %v", topic, partition, replicas, brokers, got)
 					switch {

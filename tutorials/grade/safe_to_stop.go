@@ -13,7 +13,10 @@ type Partition struct {
 
 // SafeToStop checks a rule for rolling restarts: a broker may stop unless it is in an ISR that would be left below its
 // minimum. It tries every ISR and minimum of one and of two partitions, on four brokers.
-func SafeToStop(safe func(broker int, partitions []Partition) bool) error {
+func SafeToStop(safe func(broker int, partitions []Partition) bool) (err error) {
+	var last lastCall
+	defer last.catch(&err)
+
 	states := func(replicas ...int) (all []Partition) {
 		for members := 1<<len(replicas) - 1; members > 0; members-- {
 			isr := slices.DeleteFunc(slices.Clone(replicas), func(id int) bool { return members>>slices.Index(replicas, id)&1 == 0 })
@@ -39,6 +42,7 @@ func SafeToStop(safe func(broker int, partitions []Partition) bool) error {
 				copies = append(copies, Partition{slices.Clone(p.Replicas), slices.Clone(p.ISR), p.MinISR})
 			}
 			needed := slices.IndexFunc(partitions, func(p Partition) bool { return slices.Contains(p.ISR, broker) && len(p.ISR) <= p.MinISR })
+			last.trace("safeToStop(%d, %+v)", broker, partitions)
 			switch got := safe(broker, copies); {
 			case got && needed >= 0:
 				return fmt.Errorf("safeToStop(%d, %+v) = true, but partition %d would have too few in-sync replicas", broker, partitions, needed)

@@ -35,7 +35,10 @@ func Salvage(intactFrames func(file []byte) []record.Frame) error {
 }
 
 // checkSalvage tries intactFrames on five frames of different sizes, some of them damaged.
-func checkSalvage(intactFrames func([]byte) []record.Frame, damaged []int64, damage func([]byte)) error {
+func checkSalvage(intactFrames func([]byte) []record.Frame, damaged []int64, damage func([]byte)) (err error) {
+	var last lastCall
+	defer last.catch(&err)
+
 	var file, wantBytes []byte
 	var want []int64
 	for offset := range int64(5) {
@@ -57,6 +60,7 @@ func checkSalvage(intactFrames func([]byte) []record.Frame, damaged []int64, dam
 
 	var got []int64
 	var gotBytes []byte
+	last.trace("salvaging these %d bytes", len(file))
 	for _, frame := range intactFrames(file) {
 		got = append(got, frame.BaseOffset)
 		gotBytes = append(gotBytes, frame.Bytes...)

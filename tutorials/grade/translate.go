@@ -7,7 +7,10 @@ import (
 
 // Translation checks that a group neither skips nor repeats a record after its committed offset is translated to a copy
 // of the log. It tries every subset of six offsets, with every committed offset around them.
-func Translation(translate func(source []int64, committed int64) int64) error {
+func Translation(translate func(source []int64, committed int64) int64) (err error) {
+	var last lastCall
+	defer last.catch(&err)
+
 	for subset := range 1 << 6 {
 		var source []int64
 		for i := range int64(6) {
@@ -16,6 +19,7 @@ func Translation(translate func(source []int64, committed int64) int64) error {
 			}
 		}
 		for committed := int64(8); committed < 19; committed++ {
+			last.trace("translate(%v, %d)", source, committed)
 			got, end := translate(slices.Clone(source), committed), int64(len(source))
 			call := fmt.Sprintf("translate(%v, %d) = %d", source, committed, got)
 			switch {

@@ -37,12 +37,16 @@ func sharedHistory(a, b []int) (shared int, possible bool) {
 	return shared, !slices.ContainsFunc(a[shared:], func(epoch int) bool { return slices.Contains(b[shared:], epoch) })
 }
 
-func checkTruncation(truncateTo func([]int, int, int) int, follower, leader []int, shared int) error {
+func checkTruncation(truncateTo func([]int, int, int) int, follower, leader []int, shared int) (err error) {
+	var last lastCall
+	defer last.catch(&err)
+
 	epoch := -1
 	end, _ := slices.BinarySearch(leader, slices.Max(follower)+1)
 	if end > 0 {
 		epoch = leader[end-1]
 	}
+	last.trace("truncateTo(%v, %d, %d)", follower, epoch, end)
 	to := truncateTo(slices.Clone(follower), epoch, end)
 	var problem string
 	switch {

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -22,6 +23,33 @@ type Responder = func(key, version int16, correlationID, port int32) lab.Message
 
 // Handshake checks a broker's ApiVersions and Metadata responses, first by decoding them and then with a real client.
 func Handshake(respond Responder) error {
+	type failure struct {
+		key, version int16
+		value        any
+	}
+	var first atomic.Pointer[failure] // the client's requests arrive on other goroutines
+
+	err := checkHandshake(func(key, version int16, id, port int32) lab.Message {
+		defer func() {
+			if v := recover(); v != nil {
+				first.CompareAndSwap(nil, &failure{key, version, v})
+			}
+		}()
+		return respond(key, version, id, port)
+	})
+
+	f := first.Load()
+	if f == nil {
+		return err
+	}
+	if todo, ok := f.value.(lab.YourTurn); ok {
+		panic(todo)
+	}
+	request := kmsg.NameForKey(f.key)
+	return fmt.Errorf("responding to %s version %d panics: %v", request, f.version, f.value)
+}
+
+func checkHandshake(respond Responder) error {
 	var supported, unsupported kmsg.ApiVersionsResponse
 	if err := errors.Join(decode(respond, 0, &supported), decode(respond, 3, &unsupported), decode(respond, 1, &kmsg.MetadataResponse{Version: 1})); err != nil {
 		return err

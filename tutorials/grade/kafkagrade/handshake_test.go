@@ -35,6 +35,12 @@ func TestHandshake(t *testing.T) {
 		"its metadata lists": func(k, v int16, id, _ int32) lab.Message { return right(k, v, id, 0) },
 		"match the layout":   func(k, v int16, id, port int32) lab.Message { return right(k, v, id, port).Int32(0) },
 		"that you advertise": responder(5, 1),
+		"Metadata version 5 panics: boom": func(k, v int16, id, port int32) lab.Message {
+			if k == 3 && v == 5 { // only the real client asks for this
+				panic("boom")
+			}
+			return responder(5, 5)(k, v, id, port)
+		},
 	} {
 		assert.ErrorContains(t, Handshake(wrong), want)
 	}
