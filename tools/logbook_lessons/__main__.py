@@ -35,6 +35,19 @@ def digest(data: bytes) -> str:
     return hashlib.sha256(data).hexdigest()
 
 
+def replace(file: pathlib.Path, data: bytes) -> None:
+    """Write a file whole or not at all. Half a file would pass for one that the reader edited."""
+    file = file.resolve()
+    new = file.with_name(f".{file.name}.new")
+    try:
+        new.write_bytes(data)
+        if data.startswith(b"#!"):
+            new.chmod(0o755)
+        new.replace(file)
+    finally:
+        new.unlink(missing_ok=True)
+
+
 def copy(project: pathlib.Path, folder: pathlib.Path) -> list[str]:
     """Copy a project's files to a folder. Return the files skipped because the reader edited them."""
     listed = folder / LIST
@@ -42,7 +55,9 @@ def copy(project: pathlib.Path, folder: pathlib.Path) -> list[str]:
         sys.exit(f"logbook-lessons: {folder} is a file; name a folder")
     if not listed.exists() and folder.exists() and any(folder.iterdir()):
         sys.exit(f"logbook-lessons: {folder} has other files in it; name a new folder, as in: logbook-lessons my-lessons")
-    before: dict[str, str] = json.loads(listed.read_text()) if listed.exists() else {}
+    folder.mkdir(parents=True, exist_ok=True)
+    listed.touch()  # so that an interrupted first copy can be resumed
+    before: dict[str, str] = json.loads(listed.read_text() or "{}")
     copied: dict[str, str] = {}
     kept = []
     for source in sorted(project.rglob("*")):
@@ -61,9 +76,7 @@ def copy(project: pathlib.Path, folder: pathlib.Path) -> list[str]:
                 copied[name] = before.get(name, "")
                 continue
         target.parent.mkdir(parents=True, exist_ok=True)
-        target.write_bytes(data)
-        if data.startswith(b"#!"):
-            target.chmod(0o755)
+        replace(target, data)
     for name in before.keys() - copied.keys():
         target = folder / name
         if not target.exists():
@@ -74,7 +87,7 @@ def copy(project: pathlib.Path, folder: pathlib.Path) -> list[str]:
         target.unlink()
         with contextlib.suppress(OSError):  # the folder has other files
             os.removedirs(target.parent)
-    listed.write_text(json.dumps(copied, indent=0))
+    replace(listed, json.dumps(copied, indent=0).encode())
     return kept
 
 
@@ -103,7 +116,10 @@ def main() -> None:
         print("logbook-lessons", importlib.metadata.version("logbook-lessons"))
         return
     folder, only, flags = arguments(given)
-    kept = copy(pathlib.Path(__file__).resolve().parent / "project", folder)
+    try:
+        kept = copy(pathlib.Path(__file__).resolve().parent / "project", folder)
+    except OSError as e:
+        sys.exit(f"logbook-lessons: copying to {folder}: {e}; correct that, and run the command again")
     print(f"The lessons are in {folder}", flush=True)
     if kept:
         print(f"You changed these files, so they stay as they are: {', '.join(kept)}", flush=True)

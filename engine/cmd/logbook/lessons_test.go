@@ -83,3 +83,29 @@ print(copy(top / "v2", top / "folder"), *sorted(p.name for p in (top / "folder")
 	require.NoError(t, err, "%s", out)
 	assert.Equal(t, "['old.ipynb'] mine new old.ipynb answer\n", string(out))
 }
+
+// A limit on the size of files stands for the full disk, in a first copy and in an update.
+func TestLessonsLauncherResumesAfterAFullDisk(t *testing.T) {
+	testcache.DependOnCheckout()
+	python, err := exec.LookPath("python3")
+	if err != nil {
+		t.Skip("python3 is not installed")
+	}
+
+	const script = `import pathlib, resource, sys; sys.path.insert(0, "../../../tools")
+from logbook_lessons.__main__ import copy
+project, folder = map(pathlib.Path, sys.argv[1:])
+limits = resource.getrlimit(resource.RLIMIT_FSIZE)
+for version in "12":
+    (project / "a").write_text(version)
+    (project / "b").write_text(version * 5000)
+    resource.setrlimit(resource.RLIMIT_FSIZE, (1000, limits[1]))
+    try:
+        copy(project, folder)
+    except OSError:
+        resource.setrlimit(resource.RLIMIT_FSIZE, limits)
+        print(copy(project, folder), (folder / "b").read_text().count(version))`
+	out, err := exec.Command(python, "-B", "-c", script, t.TempDir(), t.TempDir()).CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	assert.Equal(t, "[] 5000\n[] 5000\n", string(out))
+}
