@@ -5,5 +5,5 @@ import "embed"
 
 // Pages holds the Markdown files of the manual.
 //
-//go:embed *.md
+//go:embed [^.]*.md
 var Pages embed.FS

@@ -16,6 +16,7 @@ import (
 	"logbook/engine/commitlog"
 	"logbook/engine/record"
 	"logbook/engine/vfs"
+	"logbook/internal/glob"
 )
 
 // Most benchmarks also measure plain system calls, so that one run shows the log's overhead:
@@ -295,7 +296,7 @@ func scanValues(b *testing.B, l *commitlog.Log) (size int) {
 func checksumSegments(b *testing.B, dir string, size int64) {
 	buf := make([]byte, 256<<10)
 	sum := uint32(0)
-	names, err := filepath.Glob(filepath.Join(dir, "*.log"))
+	names, err := glob.In(dir, "*.log")
 	require.NoError(b, err)
 	for _, name := range names {
 		f, err := os.Open(name)

@@ -18,6 +18,7 @@ import (
 	"logbook/engine/record"
 	_ "logbook/engine/record/compression"
 	"logbook/engine/vfs"
+	"logbook/internal/glob"
 )
 
 // Compaction can make a segment span more than 2^32 offsets. The index's 32-bit relative offsets must not wrap around.
@@ -54,7 +55,7 @@ func TestIndexesAreCaches(t *testing.T) {
 			l := open(t, dir, commitlog.Options{Format: f, SegmentBytes: 600, IndexBytes: 100})
 			appendN(t, l, 60)
 			require.NoError(t, l.Close())
-			files, err := filepath.Glob(filepath.Join(dir, "*.index"))
+			files, err := glob.In(dir, "*.index")
 			require.NoError(t, err)
 			require.NotEmpty(t, files)
 			for _, file := range files {

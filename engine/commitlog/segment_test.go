@@ -13,6 +13,7 @@ import (
 	"logbook/engine/record"
 	_ "logbook/engine/record/compression"
 	"logbook/engine/vfs"
+	"logbook/internal/glob"
 )
 
 func TestSegmentsRollBySizeAndReadBackAcross(t *testing.T) {
@@ -20,7 +21,7 @@ func TestSegmentsRollBySizeAndReadBackAcross(t *testing.T) {
 		dir := t.TempDir()
 		l := open(t, dir, commitlog.Options{Format: f, SegmentBytes: 500})
 		appendN(t, l, 100)
-		files, err := filepath.Glob(filepath.Join(dir, "*.log"))
+		files, err := glob.In(dir, "*.log")
 		require.NoError(t, err)
 		assert.Greater(t, len(files), 5)
 		for _, from := range []int{0, 1, 37, 99, 100} {

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"logbook/engine/stream"
+	"logbook/internal/glob"
 )
 
 var brokerDir = regexp.MustCompile(`^broker-(\d{6,9})$`)
@@ -29,7 +30,7 @@ func (d *Directory) openCluster() error {
 			continue
 		}
 		broker, _ := strconv.Atoi(m[1])
-		found, err := filepath.Glob(filepath.Join(escapeGlob(filepath.Join(d.dir, e.Name(), "topics")), "*", "partition-*"))
+		found, err := glob.In(filepath.Join(d.dir, e.Name(), "topics"), "*/partition-*")
 		if err != nil {
 			return err
 		}
@@ -74,10 +75,6 @@ func (d *Directory) openCluster() error {
 		}
 	}
 	return nil
-}
-
-func escapeGlob(path string) string {
-	return strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`, `[`, `\[`).Replace(path)
 }
 
 // openReplicas opens a partition leader's log and checks that the in-sync ("active") replicas do not diverge from it.

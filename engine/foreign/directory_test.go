@@ -18,6 +18,7 @@ import (
 	"logbook/engine/failure"
 	"logbook/engine/foreign"
 	"logbook/engine/stream"
+	"logbook/internal/glob"
 	"logbook/internal/testcache"
 )
 
@@ -193,7 +194,7 @@ func TestCorruptionIsRejected(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			dir, _ := generateFixtures(t)
-			files, err := filepath.Glob(filepath.Join(dir, c.in, c.file))
+			files, err := glob.In(dir, filepath.Join(c.in, c.file))
 			require.NoError(t, err)
 			require.NotEmpty(t, files)
 			file := files[len(files)-1]

@@ -29,6 +29,7 @@ import (
 	"logbook/engine/replica"
 	"logbook/engine/server"
 	"logbook/engine/stream"
+	"logbook/internal/glob"
 )
 
 var update = flag.Bool("update", false, "update the golden files")
@@ -106,7 +107,7 @@ func TestSeveralDirectoriesOfOneBroker(t *testing.T) {
 	meta, err := os.ReadFile(filepath.Join(first, "meta.properties"))
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(filepath.Join(second, "meta.properties"), meta, 0o644))
-	moved, err := filepath.Glob(filepath.Join(first, "*-1"))
+	moved, err := glob.In(first, "*-1")
 	require.NoError(t, err)
 	for _, dir := range moved {
 		require.NoError(t, os.Rename(dir, filepath.Join(second, filepath.Base(dir))))

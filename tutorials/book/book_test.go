@@ -13,6 +13,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"logbook/internal/glob"
 )
 
 // Every link in the book resolves and every picture has alt text. The test reads the tracked notebooks, which a reader
@@ -21,7 +23,7 @@ func TestSources(t *testing.T) {
 	t.Chdir("../..")
 	b := &book{src: t.TempDir(), pages: map[string]bool{}}
 	require.NoError(t, b.prepare())
-	lessons, err := filepath.Glob(filepath.Join(b.src, "*.ipynb"))
+	lessons, err := glob.In(b.src, "*.ipynb")
 	require.NoError(t, err)
 	require.Greater(t, len(lessons), 15)
 	for _, file := range lessons {

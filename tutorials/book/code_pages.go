@@ -38,7 +38,8 @@ func (b *book) addCodePage(target string) error {
 	fmt.Fprintf(&page, noSearch+"# %s\n\n", target)
 	for _, e := range entries {
 		name := path.Join(target, e.Name())
-		if e.IsDir() || strings.HasSuffix(name, "_test.go") || !readable(name) {
+		hidden := strings.HasPrefix(e.Name(), ".")
+		if hidden || e.IsDir() || strings.HasSuffix(name, "_test.go") || !readable(name) {
 			continue
 		}
 		if err := b.addCodePage(name); err != nil {

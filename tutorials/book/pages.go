@@ -15,7 +15,7 @@ var (
 )
 
 func (b *book) copyManual() error {
-	pages, err := filepath.Glob("docs/*.md")
+	pages, err := filepath.Glob("docs/[^.]*.md")
 	if err != nil {
 		return err
 	}

@@ -20,7 +20,7 @@ func TestSidebarHasEveryPageOfTheManual(t *testing.T) {
 	t.Chdir("../..")
 	index, err := os.ReadFile(manualIndex)
 	require.NoError(t, err)
-	files, err := filepath.Glob("docs/*.md")
+	files, err := filepath.Glob("docs/[^.]*.md")
 	require.NoError(t, err)
 	var listed []string
 	for _, m := range regexp.MustCompile(`(?m)^manual/(.+)$`).FindAllStringSubmatch(sidebar(string(index)), -1) {

@@ -13,6 +13,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"logbook/internal/glob"
 )
 
 const (
@@ -79,9 +81,9 @@ func (o *options) renderQuote(d directive) ([]string, error) {
 func (o *options) findDeclaration(place, name string) (file string, lines []string, err error) {
 	pattern := place
 	if path.Ext(place) != ".go" {
-		pattern += "/*.go"
+		pattern += "/[^.]*.go"
 	}
-	files, err := filepath.Glob(filepath.Join(o.root, pattern))
+	files, err := glob.In(o.root, path.Clean(pattern))
 	if err != nil {
 		return "", nil, err
 	}

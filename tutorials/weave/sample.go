@@ -5,6 +5,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"logbook/internal/glob"
 )
 
 // A sample is an example of a cell's variable output and pictures, stored in the Markdown source for readers who do
@@ -34,7 +36,7 @@ func (o *options) writeSamples(l *lesson, results map[string]nbCell) (*lesson, e
 	}
 	b = append(b, lines[at:]...)
 	// Remove pictures orphaned by renumbered cells.
-	drawn, err := filepath.Glob(filepath.Join(o.root, "tutorials", l.name, "pictures", "*.svg"))
+	drawn, err := glob.In(filepath.Join(o.root, "tutorials", l.name), "pictures/*.svg")
 	if err != nil {
 		return nil, err
 	}

@@ -9,6 +9,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"logbook/internal/glob"
 )
 
 const source = "# 90 A lesson\n\nProse with a [link](../../engine/doc.go).\n\n" +
@@ -106,7 +108,7 @@ func TestAllLessonsRoundTrip(t *testing.T) {
 	root, err := projectRoot()
 	require.NoError(t, err)
 	o := &options{root: root, check: true}
-	files, err := filepath.Glob(filepath.Join(root, "tutorials", "[0-9]*", "README.md"))
+	files, err := glob.In(root, "tutorials/[0-9]*/README.md")
 	require.NoError(t, err)
 	require.NotEmpty(t, files)
 	for _, file := range files {

@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"logbook/engine/internal/docgen"
+	"logbook/internal/glob"
 )
 
 func flagTable(fs *pflag.FlagSet) string {
@@ -85,7 +86,7 @@ func TestManualCLIReference(t *testing.T) {
 
 // Every command line in the manual, including inline code and the --help examples, uses existing commands and flags.
 func TestManualNamesExistingCommands(t *testing.T) {
-	pages, err := filepath.Glob(filepath.Join(docgen.Dir(), "*.md"))
+	pages, err := glob.In(docgen.Dir(), "[^.]*.md")
 	require.NoError(t, err)
 	found := 0
 	for _, page := range pages {

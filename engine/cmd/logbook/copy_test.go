@@ -11,6 +11,7 @@ import (
 	"logbook/engine"
 	"logbook/engine/commitlog"
 	"logbook/engine/server/servertest"
+	"logbook/internal/glob"
 )
 
 // The copy and import commands reject a source that is not a data directory, or a target inside the source, without
@@ -56,7 +57,7 @@ func TestCopyRejectsClusterMemberDirectory(t *testing.T) {
 	cluster, err := servertest.Start(dir, 3, nil)
 	require.NoError(t, err)
 	require.NoError(t, cluster.Close())
-	brokers, err := filepath.Glob(filepath.Join(dir, "*", "__cluster_metadata"))
+	brokers, err := glob.In(dir, "*/__cluster_metadata")
 	require.NoError(t, err)
 	require.Len(t, brokers, 3)
 	root := rootCommand()

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"logbook/engine/record"
+	"logbook/internal/glob"
 )
 
 func TestCommandReportsIntactBatchesThatRecoveryDiscards(t *testing.T) {
@@ -24,7 +25,7 @@ func TestCommandReportsIntactBatchesThatRecoveryDiscards(t *testing.T) {
 
 	_, stderr, code = run(t, "", "consume", "flights", "-b", dir)
 	assert.Zero(t, code)
-	backups, err := filepath.Glob(filepath.Join(partition, "cut-*.frames"))
+	backups, err := glob.In(partition, "cut-*.frames")
 	require.NoError(t, err)
 	require.Len(t, backups, 1)
 	assert.Contains(t, stderr, "they are kept in "+backups[0])

@@ -24,6 +24,7 @@ import (
 	"time"
 
 	"logbook/engine/internal/release"
+	"logbook/internal/glob"
 )
 
 const program = "./engine/cmd/logbook"
@@ -194,7 +195,7 @@ func sharedFiles(ctx context.Context, when time.Time) ([]file, error) {
 		return nil, err
 	}
 	var files []file
-	found, err := filepath.Glob(filepath.Join(pages, "*.1"))
+	found, err := glob.In(pages, "*.1")
 	if err != nil {
 		return nil, err
 	}

@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-//go:embed page.html style.css *.js
+//go:embed page.html style.css [^.]*.js
 var assets embed.FS
 
 func asset(name string) string {

@@ -30,6 +30,7 @@ import (
 	"logbook/engine/server"
 	"logbook/engine/topic"
 	"logbook/engine/web"
+	"logbook/internal/glob"
 )
 
 func code(s string) string {
@@ -195,11 +196,11 @@ func anchors(t *testing.T, page string) map[string]bool {
 // Every link in the manual and the lessons resolves, and the manual's index links to every page.
 func TestManualLinks(t *testing.T) {
 	root := filepath.Dir(docgen.Dir())
-	pages, err := filepath.Glob(filepath.Join(docgen.Dir(), "*.md"))
+	pages, err := glob.In(docgen.Dir(), "[^.]*.md")
 	require.NoError(t, err)
 	index := filepath.Join(docgen.Dir(), "README.md")
 	reached := map[string]bool{index: true}
-	others, err := filepath.Glob(root + "/tutorials/*/README.md")
+	others, err := glob.In(root, "tutorials/*/README.md")
 	require.NoError(t, err)
 	for _, name := range []string{
 		"README.md", "CHANGELOG.md", "engine/README.md",

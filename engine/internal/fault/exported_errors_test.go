@@ -23,7 +23,7 @@ func TestEveryExportedErrorHasACode(t *testing.T) {
 		"topic", "record", "commitlog", "group", "share", "transaction", "replica",
 		"metadata", "controller", "node", "service", "internal/coordinator", "internal/offsets",
 	} {
-		files, err := filepath.Glob(filepath.Join("../..", name, "*.go"))
+		files, err := filepath.Glob(filepath.Join("../..", name, "[^.]*.go"))
 		require.NoError(t, err)
 		var source strings.Builder
 		for _, f := range files {

@@ -15,6 +15,7 @@ import (
 
 	"logbook/engine/internal/animation"
 	"logbook/engine/sim"
+	"logbook/internal/glob"
 	"logbook/internal/testcache"
 )
 
@@ -63,7 +64,7 @@ func TestBrowser(t *testing.T) {
 	require.NoError(t, err, "%s", out)
 	t.Logf("%s", out)
 
-	exported, err := filepath.Glob(filepath.Join(dir, "*_test.go"))
+	exported, err := glob.In(dir, "*_test.go")
 	require.NoError(t, err)
 	require.Len(t, exported, len(links)+4, "KIP-101 under both rules, a branch and the random clicks")
 	out, err = exec.Command("go", append([]string{"test", "-v", "-count=1"}, exported...)...).CombinedOutput()

@@ -19,6 +19,7 @@ import (
 	"logbook/engine/kafkadir"
 	"logbook/engine/record"
 	"logbook/engine/stream"
+	"logbook/internal/glob"
 )
 
 // readFrames returns the batches of a partition directory.
@@ -50,7 +51,7 @@ func appendFrames(t *testing.T, dir string, epochBump int32, frames ...[]byte) {
 	}
 	data := slices.Concat(frames...)
 	record.V2.Assign(data, next, epoch+epochBump)
-	segments, err := filepath.Glob(filepath.Join(dir, "*.log"))
+	segments, err := glob.In(dir, "*.log")
 	require.NoError(t, err)
 	f, err := os.OpenFile(segments[len(segments)-1], os.O_WRONLY|os.O_APPEND, 0)
 	require.NoError(t, err)
