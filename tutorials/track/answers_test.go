@@ -48,6 +48,14 @@ var answers = []answer{
 	{"01", "any negative length is nil", []string{"case n == -1:", "case n < 0:"}, "a key length of -2"},
 	{"01", "no minimum length", []string{"length < minimum", "false"}, "panic at frames.go"},
 	{"01", "returns slices of its input", []string{"append([]byte{}, from[:n]...)", "from[:n:n]"}, ""},
+	{"01", "time in 32 bits", []string{
+		"int64(binary.BigEndian.Uint64(body[8:]))",
+		"int64(int32(binary.BigEndian.Uint64(body[8:])))",
+	}, "decodes as"},
+	{"01", "lengths in 16 bits", []string{
+		"to, uint32(len(b)))", "to, uint32(uint16(len(b))))",
+	}, "decoding the encoding of"},
+	{"01", "header not measured", []string{"len(data) < head", "false"}, "in Decode of 0 bytes"},
 
 	{"02", "wrong last offset of a batch", []string{"base + int64(len(records)) - 1", "base"}, "got offsets 50 to 50"},
 	{"02", "off by one at the log end", []string{"offset >= l.EndOffset()", "offset > l.EndOffset()"}, "at log.go:"},
@@ -56,6 +64,19 @@ var answers = []answer{
 	}, "the log end offset is 0, want 20"},
 	{"02", "one offset for a whole batch", []string{"Offset: base + int64(i)", "Offset: base + int64(i-i)"}, "offset 50"},
 	{"02", "one file and no fsync yet", []string{"s.size() >= l.segmentBytes", "false", "err := s.file.Sync(); err != nil", "false"}, ""},
+	{"02", "iterator ignores yield", []string{
+		"!yield(r, err) || err != nil", "!yield(r, err) && err != nil",
+	}, "in Records(0)"},
+	{"02", "iterates from the start", []string{
+		"for ; from < l.EndOffset(); from++",
+		"for from -= from % max(1, l.EndOffset()); from < l.EndOffset(); from++",
+	}, "Records(1): record 1"},
+	{"02", "loads only 64 KiB", []string{
+		"to = size", "to = min(size, 64<<10)",
+	}, "and a restart: the log end offset"},
+	{"02", "a timestamp for each record", []string{
+		"now.UnixNano()", "now.UnixNano() + int64(i)",
+	}, "but Append returned"},
 
 	{"03", "no fsync", []string{"if err := s.file.Sync(); err != nil {", "if err := error(nil); err != nil {"}, "the record was never fsynced"},
 	{"03", "no directory fsync", []string{
@@ -93,6 +114,12 @@ var answers = []answer{
 	{"05", "no round-robin", []string{"r.next = p + 1", "r.next = p"}, "record 1 without a key goes to partition 0 of 2, want 1"},
 	{"05", "wrong hash", []string{"fnv.New32a()", "fnv.New32()"}, "32-bit FNV-1a"},
 	{"05", "counter that never wraps", []string{"r.next = p + 1", "r.next++"}, ""},
+	{"05", "hashes a prefix", []string{
+		"h.Write(key)", "h.Write(key[:min(len(key), 64)])",
+	}, "its FNV-1a hash gives"},
+	{"05", "indexes an empty key", []string{
+		"if key == nil {", "if key == nil || key[0] == 1 {",
+	}, "in Partition(\"\", 5)"},
 
 	{"06", "missing offset reported as 0", []string{"return offset, ok, nil", "return offset, true, nil"}, "want -1"},
 	{"06", "partitions share an offset", []string{
@@ -108,6 +135,13 @@ var answers = []answer{
 	{"06", "skips redundant commits", []string{
 		"if _, err := s.log.Append(", "if old, ok := s.committed[key(p)]; ok && old == offset {\nreturn nil\n}\nif _, err := s.log.Append(",
 	}, ""},
+	{"06", "names joined with a dash", []string{
+		"%s/%s/%d", "%s-%s-%d",
+	}, "before a restart, the offset of"},
+	{"06", "offsets in 32 bits", []string{
+		"uint64(offset)", "uint64(uint32(offset))",
+	}, "after a restart, the offset of"},
+	{"06", "no map", []string{", committed: map[string]int64{}}", "}"}, "in Commit("},
 
 	{"07", "generation not persisted", []string{
 		"if err := c.store.Commit(generationKey, c.generation+1); err != nil {", "if err := error(nil); err != nil {",
@@ -119,6 +153,13 @@ var answers = []answer{
 	}, "has not changed"},
 	{"07", "sessions never expire", []string{"now.Sub(c.seen[m]) > c.session", "now.IsZero()"}, "partitions have an owner"},
 	{"07", "range assignment in join order", []string{"p%len(c.members) == i", "p*len(c.members)/c.partitions == i", "slices.Sort(c.members)", ""}, ""},
+	{"07", "fixed session", []string{"> c.session", "> 10*time.Second"}, "a session of 4.5s"},
+	{"07", "offset 0 counts as none", []string{
+		"ok && err == nil", "ok && offset > 0 && err == nil",
+	}, "is 0 (ok=false), want 0 (ok=true)"},
+	{"07", "no map", []string{
+		", seen: map[string]time.Time{}}", "}",
+	}, "nil map\n          after these steps:"},
 
 	{"08", "correlation ID not echoed", []string{"q[4:8]...", "0, 0, 0, 0"}, "correlation ID 0"},
 	{"08", "disconnects newer clients", []string{"if key == kmsg.ApiVersions && version != want {", "if false {"}, "a newer client can retry"},
@@ -130,6 +171,22 @@ var answers = []answer{
 	{"08", "lists only the handshake requests", []string{
 		"kmsg.Metadata: 1, kmsg.Produce: 3, kmsg.Fetch: 4, kmsg.ListOffsets: 1}", "kmsg.Metadata: 1}",
 	}, ""},
+	{"08", "one Read for the body", []string{
+		"io.ReadFull(in, q)", "in.Read(q)",
+	}, "use io.ReadFull"},
+	{"08", "one Read for the length", []string{
+		"io.ReadFull(in, size[:])", "in.Read(size[:])",
+	}, "use io.ReadFull"},
+	{"08", "a new buffer for each request", []string{
+		"var size [4]byte", "in.Reset(c)\nvar size [4]byte",
+	}, "Keep the bytes that follow"},
+	{"08", "one byte of the correlation ID", []string{
+		"q[4:8]...", "0, 0, 0, q[7]",
+	}, "the response has correlation ID"},
+	{"08", "no host", []string{"\"127.0.0.1\"", "\"\""}, "clients connect to it"},
+	{"08", "partitions count from 1", []string{
+		"p.Leader, p.Replicas, p.ISR = 1,", "p.Partition, p.Leader, p.Replicas, p.ISR = 1, 1,",
+	}, "with partition 0"},
 
 	{"09", "commits without followers", []string{"safe = min(safe, r.ends[id])", "_ = id"}, "the follower has fetched nothing"},
 	{"09", "counts records as replicated when sent", []string{"max(r.ends[f.From], f.Offset)", "len(r.log)"}, "is in the ISR and lacks it"},
@@ -143,6 +200,7 @@ var answers = []answer{
 		"!r.leads || f.Epoch != r.epoch", "!r.leads",
 		"Epoch: r.epoch, Offset", "Offset",
 	}, ""},
+	{"09", "no map", []string{"inSync, map[int]int{}", "inSync, nil"}, "in Answer({From:1"},
 
 	{"10", "leader ignores the epoch", []string{"!r.leads || f.Epoch != r.epoch", "!r.leads"}, "the request or the leader is stale"},
 	{"10", "keeps follower offsets across epochs", []string{
@@ -159,6 +217,10 @@ var answers = []answer{
 	}, "after these steps"},
 	{"10", "follower ignores the epoch, but truncates", []string{"a.To != now", "a.To.Offset != now.Offset"}, "never had that record"},
 	{"10", "no truncation yet", []string{"epoch != f.LastEpoch || f.Offset > end", "false", "Epoch: r.epoch, Value", "Value"}, ""},
+	{"10", "offsets restart in each epoch", []string{
+		"return len(r.log) - 1, nil",
+		"_, start := r.epochEnd(r.epoch - 1)\nreturn len(r.log) - 1 - start, nil",
+	}, "returns offset 0, but the log is"},
 
 	{"11", "compares only lengths", []string{
 		"epoch != f.LastEpoch || f.Offset > end", "(epoch != f.LastEpoch || f.Offset > end) && f.Offset > len(r.log)",
@@ -189,6 +251,9 @@ var answers = []answer{
 	}, "power failure during Sync"},
 	{"12", "also deletes a segment that becomes empty", []string{"last.base > offset;", "last.base >= offset && last.base > 0;"}, ""},
 	{"12", "compares only lengths", []string{"entries[shared-1].Epoch != r.stored[shared-1].Epoch", "false"}, ""},
+	{"12", "epoch in one byte", []string{
+		"strconv.Itoa(e.Epoch)", "strconv.Itoa(e.Epoch % 256)",
+	}, "(epoch 44)"},
 
 	{"13", "ISR never shrinks", []string{
 		"if r.leads && epoch == r.epoch {", "if r.leads && epoch == r.epoch && len(inSync) >= len(r.inSync) {",
@@ -200,6 +265,10 @@ var answers = []answer{
 	}, "is in the ISR and lacks it"},
 	{"13", "follower ignores the epoch", []string{"a.To != now", "a.To.Offset != now.Offset"}, "check a.To.Epoch"},
 	{"13", "one record per response", []string{"r.log[f.Offset:]", "r.log[f.Offset:min(len(r.log), f.Offset+1)]"}, ""},
+	{"13", "high watermark beyond a limited response", []string{
+		"r.log[f.Offset:]", "r.log[f.Offset:min(len(r.log), f.Offset+100)]",
+		"min(a.HighWatermark, len(r.log))", "a.HighWatermark",
+	}, "but its log has 100 records"},
 
 	{"15", "correlation ID not echoed", []string{"q[4:8]...", "0, 0, 0, 0"}, "correlation ID 0"},
 	{"15", "checksum not verified", []string{"record.V2.Parse(batch)", "record.V2.Describe(batch)"}, "verify its checksum"},
@@ -209,6 +278,46 @@ var answers = []answer{
 		"p.Leader, p.Replicas, p.ISR = 1,", "p.Leader, p.Replicas, p.ISR = 0,",
 	}, "clients send records to the leader"},
 	{"15", "one record per fetch", []string{"len(records) == maxFetch", "len(records) == 1"}, ""},
+	{"15", "stores the first record of a batch", []string{
+		"Append(records...)", "Append(records[0])",
+	}, "the offset is 1, want 5"},
+	{"15", "returns the last offset of a batch", []string{
+		"at.BaseOffset", "at.LastOffset",
+	}, "base offset 4, want 0"},
+	{"15", "swaps start and end", []string{
+		"p.Timestamp == -2", "p.Timestamp == -1",
+	}, "the offset is 5, want 0"},
+	{"15", "always lists the start", []string{
+		"p.Timestamp == -2", "true",
+	}, "the offset is 0, want 5"},
+	{"15", "no high watermark", []string{
+		"= b.log.EndOffset(), b.log.EndOffset(), []byte{}", "= 0, b.log.EndOffset(), []byte{}",
+	}, "HighWatermark is 0"},
+	{"15", "no last stable offset", []string{
+		"= b.log.EndOffset(), b.log.EndOffset(), []byte{}", "= b.log.EndOffset(), -1, []byte{}",
+	}, ""},
+	{"15", "last stable offset stays 0", []string{
+		"b.log.EndOffset(), []byte{}", "0, []byte{}",
+	}, "LastStableOffset is 0"},
+	{"15", "the log ends with the response", []string{
+		"rp.RecordBatches = batch",
+		"rp.RecordBatches, rp.LastStableOffset = batch, offset+int64(len(records))",
+	}, "LastStableOffset is 1000"},
+	{"15", "null instead of no records", []string{"[]byte{}", "nil"}, "nil RecordBatches"},
+	{"15", "no offset is out of range", []string{
+		" || offset > b.log.EndOffset()", "",
+	}, "want 1 (OFFSET_OUT_OF_RANGE)"},
+	{"15", "requests of at most 64 KiB", []string{"8 << 20", "64 << 10"}, "bytes: "},
+	{"15", "appends without the lock", []string{
+		"b.mu.Lock()\n\tdefer b.mu.Unlock()\n\tat, err", "at, err",
+	}, "guard the log with a mutex"},
+	{"15", "requests of at most a million bytes", []string{"8 << 20", "1_000_000"}, ""},
+	{"15", "advertises localhost", []string{"\"127.0.0.1\"", "\"localhost\""}, ""},
+	{"15", "no long polling", []string{"found || time", "true || found || time"}, ""},
+	{"15", "batches start before the offset", []string{
+		"var records []record.Record",
+		"if offset < b.log.EndOffset() {\noffset -= offset % 10\n}\nvar records []record.Record",
+	}, ""},
 }
 
 // All answers are compiled into one test binary, from files that exist only in a build overlay.

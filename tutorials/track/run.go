@@ -131,11 +131,16 @@ var (
 func (r *Result) read(from io.Reader) error {
 	output := map[string]*strings.Builder{}
 	running := "" // the check in progress
+	sent := ""    // the last request to the reader's broker
 	for d := json.NewDecoder(from); ; {
 		var e event
 		if err := d.Decode(&e); errors.Is(err, io.EOF) {
 			if running != "" {
-				r.Checks = append(r.Checks, Check{strings.ReplaceAll(running, "_", " "), Failing, abridge(describeExit(output[running].String()))})
+				message := abridge(describeExit(output[running].String()))
+				if sent != "" {
+					message += "\nthe grader last sent " + sent
+				}
+				r.Checks = append(r.Checks, Check{strings.ReplaceAll(running, "_", " "), Failing, message})
 			}
 			return nil
 		} else if err != nil {
@@ -151,6 +156,10 @@ func (r *Result) read(from io.Reader) error {
 				running = name
 			}
 		case "output", "build-output":
+			if before, request, ok := strings.Cut(e.Output, "judge sends: "); ok {
+				e.Output = before
+				sent = strings.TrimSpace(request)
+			}
 			if !statusLine.MatchString(e.Output) {
 				output[name].WriteString(strings.TrimPrefix(location.ReplaceAllString(e.Output, ""), "        "))
 			}

@@ -36,6 +36,10 @@ func handshakeChecks(kinds ...kmsg.Key) []brokerCheck {
 		{"ApiVersions rejects an unsupported version", func(s *brokerHarness) error { return s.checkAPIVersions(kinds) }},
 		{"Metadata lists the broker and the partition's leader", (*brokerHarness).checkMetadata},
 		{"two clients are served at the same time", (*brokerHarness).checkConcurrentClients},
+		{"kcat's first requests are answered", withConn(func(c *brokerConn) error {
+			return c.checkOpening(kinds)
+		})},
+		{"requests may arrive together or in pieces", withConn((*brokerConn).checkFraming)},
 	}
 }
 
@@ -51,6 +55,9 @@ func Broker(t *testing.T, serve Serve) {
 		{"produced records can be fetched", (*brokerHarness).checkFetch},
 		{"a consumer at the log end receives new records", (*brokerHarness).checkTailing},
 		{"a restart loses nothing", (*brokerHarness).checkRestart},
+		{"a consumer finds the end of an empty log", withConn((*brokerConn).checkEmptyLog)},
+		{"batches of up to 1 MB are stored whole and found again", (*brokerHarness).checkBatches},
+		{"concurrent producers get distinct offsets", (*brokerHarness).checkConcurrentProducers},
 		{"an unknown topic is rejected", (*brokerHarness).checkUnknownTopic},
 		{"responses are sent in request order", (*brokerHarness).checkPipelining},
 		{"a corrupt batch is rejected", (*brokerHarness).checkCorruptBatch},
@@ -106,6 +113,7 @@ func (s *brokerHarness) start() (err error) {
 		}()
 		s.ended <- s.serve(ln, s.disk, "events")
 	}()
+	announce("ApiVersions v0, with a null client ID")
 	var asked error
 	for range 200 { // until it responds or exits
 		select {
@@ -136,6 +144,12 @@ func (s *brokerHarness) stop() {
 	}
 }
 
+func (s *brokerHarness) restart() error {
+	s.stop()
+	s.disk = s.disk.Kill()
+	return s.start()
+}
+
 func (s *brokerHarness) newClient(opts ...kgo.Opt) (*kgo.Client, error) {
 	return kgo.NewClient(append([]kgo.Opt{
 		kgo.SeedBrokers(s.ln.Addr().String()), kgo.DisableIdempotentWrite(), kgo.ProducerBatchCompression(kgo.NoCompression()),
@@ -157,6 +171,7 @@ func (s *brokerHarness) checkMetadata() error {
 	defer k.Close()
 	ctx, cancel := requestContext()
 	defer cancel()
+	announce("Metadata for all topics")
 	r, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, k)
 	if err != nil {
 		return err
@@ -206,6 +221,7 @@ func (s *brokerHarness) write(from, to int) error {
 	defer cancel()
 	for i := from; i < to; i++ {
 		r := numberedRecord(i)
+		announce(fmt.Sprintf("Produce of key %q and value %q", r.Key, r.Value))
 		if err := k.ProduceSync(ctx, r).FirstErr(); err != nil {
 			return fmt.Errorf("writing record %d: %w", i, err)
 		}
@@ -218,6 +234,7 @@ func (s *brokerHarness) write(from, to int) error {
 
 // read consumes n records starting at offset from, while meanwhile runs concurrently.
 func (s *brokerHarness) read(from, n int, meanwhile func() error) error {
+	announce(fmt.Sprintf("ListOffsets, and Fetch from offset %d on", from))
 	k, err := s.newClient(kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{"events": {0: kgo.NewOffset().At(int64(from))}}))
 	if err != nil {
 		return err
@@ -272,9 +289,7 @@ func (s *brokerHarness) checkRestart() error {
 	if err := s.write(0, 5); err != nil {
 		return err
 	}
-	s.stop()
-	s.disk = s.disk.Kill()
-	if err := s.start(); err != nil {
+	if err := s.restart(); err != nil {
 		return err
 	}
 	if err := s.write(5, 10); err != nil {
@@ -295,6 +310,7 @@ func (s *brokerHarness) checkUnknownTopic() error {
 	name, t := "nothing", kmsg.NewMetadataRequestTopic()
 	t.Topic = &name
 	q.Topics = append(q.Topics, t)
+	announce(fmt.Sprintf("Metadata for the topic %q", name))
 	r, err := q.RequestWith(ctx, k)
 	if err != nil {
 		return err
@@ -322,7 +338,7 @@ func readResponse(c net.Conn) (id int32, body []byte, err error) {
 		return 0, nil, err
 	}
 	n := binary.BigEndian.Uint32(head[:])
-	if n < 4 || n > 1<<20 {
+	if n < 4 || n > 50<<20 {
 		return 0, nil, fmt.Errorf("invalid response length %d", n)
 	}
 	body = make([]byte, n-4)
@@ -349,6 +365,7 @@ func (s *brokerHarness) roundTrip(key, version int16, body []byte) ([]byte, erro
 
 // checkAPIVersions sends an unsupported version, and expects an error response that still lists the given API keys.
 func (s *brokerHarness) checkAPIVersions(kinds []kmsg.Key) error {
+	announce("ApiVersions v99")
 	body, err := s.roundTrip(18, 99, nil)
 	if err != nil {
 		return fmt.Errorf("ApiVersions v99: %w; respond in v0 with error 35 (UNSUPPORTED_VERSION), so that a newer client can retry", err)
@@ -384,6 +401,7 @@ func (s *brokerHarness) checkPipelining() error {
 	for id := int32(2); id < 6; id++ {
 		all = append(all, encodeRequest(18, 0, id, nil)...)
 	}
+	announce("Fetch from an empty log, and four ApiVersions requests")
 	if _, err := c.Write(all); err != nil {
 		return err
 	}
@@ -411,6 +429,7 @@ func (s *brokerHarness) checkCorruptBatch() error {
 	t.Topic, p.Records = "events", batch
 	t.Partitions = append(t.Partitions, p)
 	q.Topics = append(q.Topics, t)
+	announce("Produce of a batch with a flipped bit")
 	body, err := s.roundTrip(0, 3, q.AppendTo(nil))
 	if err != nil {
 		return err
@@ -435,11 +454,16 @@ func (s *brokerHarness) checkMalformedRequests() error {
 		if err != nil {
 			return err
 		}
+		announce(fmt.Sprintf("the malformed request [% x]", bytes))
 		_, _ = c.Write(bytes)
 		_ = c.(*net.TCPConn).CloseWrite()
 		_ = c.SetReadDeadline(time.Now().Add(2 * time.Second))
 		_, _ = io.Copy(io.Discard, c) // wait for the broker to close the connection
 		c.Close()
+
+		if _, err := s.roundTrip(18, 0, nil); err != nil {
+			return fmt.Errorf("after the malformed request [% x], a new client fails: %w", bytes, err)
+		}
 	}
 	return s.write(0, 3)
 }

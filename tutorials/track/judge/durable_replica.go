@@ -38,6 +38,7 @@ func ReplicaPersists(t *testing.T, open OpenReplica) {
 		}
 		return nil
 	})
+	check(t, "any value and any epoch can be stored", open.checkEntries)
 	check(t, "a cluster recovers from its files", func() error { return runScripts(300, drawFrom(recoverySteps), open.runOnDisks) })
 }
 
@@ -51,6 +52,7 @@ func (open OpenReplica) openOn(disk *vfs.Mem, id int) (DurableReplica, error) {
 
 // syncAndVerify calls r.Sync, and verifies that a power failure would then leave exactly r's records on disk.
 func (open OpenReplica) syncAndVerify(r DurableReplica, disk *vfs.Mem) error {
+	defer nameCall("Sync and Open, with the records %v", r.Log())
 	if err := r.Sync(); err != nil {
 		return fmt.Errorf("calling Sync: %w", err)
 	}
@@ -80,6 +82,26 @@ func (open OpenReplica) writeOldLeader(disk *vfs.Mem) (DurableReplica, error) {
 		}
 	}
 	return r, nil
+}
+
+// checkEntries makes a follower store records that a careless encoding of the epoch would garble.
+func (open OpenReplica) checkEntries() error {
+	disk := vfs.NewMem()
+	r, err := open.openOn(disk, 0)
+	if err != nil {
+		return err
+	}
+
+	entries := []Entry{{1, ""}, {12, "3 a:b,c|d/e;f=g-h\ti\n"}, {300, "zürich"}, {70_000, "v4"}}
+	r.Follow(70_000, 1)
+	for _, e := range entries {
+		request, _ := r.Fetch()
+		r.Apply(Answer{To: request, Entries: []Entry{e}})
+		if err := open.syncAndVerify(r, disk); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // checkTruncation makes an old leader truncate to the offset shared and then copy a record from its successor.

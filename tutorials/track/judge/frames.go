@@ -46,12 +46,27 @@ func (f Frame) equal(g Frame) bool {
 // Frames grades lesson 01. encode returns a frame's bytes; decode parses the frame at the start of data and returns
 // its size in bytes.
 func Frames(t *testing.T, encode func(Frame) []byte, decode func(data []byte) (f Frame, size int, err error)) {
+	checkFrames(t, func(f Frame) []byte {
+		defer nameCall("Encode(%v)", f)
+		return encode(f)
+	}, func(data []byte) (Frame, int, error) {
+		defer nameCall("Decode of %d bytes that begin [% .40x]", len(data), data)
+		return decode(data)
+	})
+}
+
+func checkFrames(t *testing.T, encode func(Frame) []byte, decode func([]byte) (Frame, int, error)) {
 	samples := []Frame{
 		{Offset: 7, Nanos: 1_000_000_000, Key: []byte("k"), Value: []byte("value")},
 		{},
 		{Offset: 1 << 40, Nanos: -1, Key: []byte{}, Value: []byte{}},
 		{Offset: 3, Nanos: 5, Value: bytes.Repeat([]byte("long "), 5000)},
 		{Offset: 4, Nanos: 5, Key: []byte{0, 255}},
+		{
+			Nanos: 1_790_000_000_123_456_789,
+			Key:   bytes.Repeat([]byte("key"), 25_000),
+			Value: bytes.Repeat([]byte("large "), 150_000),
+		},
 	}
 	checkDecode := func(data []byte, want Frame) error {
 		got, size, err := decode(data)
@@ -62,13 +77,27 @@ func Frames(t *testing.T, encode func(Frame) []byte, decode func(data []byte) (f
 			return fmt.Errorf("nil and empty must stay distinct (store the length -1 for nil): %v decodes as %v", want, got)
 		case !got.equal(want):
 			return fmt.Errorf("%v decodes as %v", want, got)
-		case size <= 0 || size > len(data):
+		case size != len(data):
 			return fmt.Errorf("%v takes %d bytes, but Decode reports size %d", want, len(data), size)
 		}
 		return nil
 	}
 	check(t, "Encode follows the layout", func() error {
-		return checkLayout(samples[0], encode(samples[0]))
+		if err := checkLayout(samples[0], encode(samples[0])); err != nil {
+			return err
+		}
+
+		for _, f := range samples {
+			got := encode(f)
+			want := make([]byte, max(headerSize, len(got)))
+			copy(want, got)
+			fillHeader(want)
+			if !bytes.Equal(got, want) {
+				return fmt.Errorf("the checksum and length of %v are [% .8x], want [% .8x]",
+					f, got, want)
+			}
+		}
+		return nil
 	})
 	check(t, "frames survive a round trip", func() error {
 		for _, f := range samples {

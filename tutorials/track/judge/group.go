@@ -23,10 +23,20 @@ type Coordinator interface {
 // OpenCoordinator opens a coordinator whose state is stored in dir.
 type OpenCoordinator func(fsys vfs.FS, dir string, partitions int, session time.Duration) (Coordinator, error)
 
-const (
-	session       = 10 * time.Second
-	allPartitions = 5
-)
+// A groupSetup is the size and the settings of a group.
+type groupSetup struct {
+	members, partitions int
+	session             time.Duration
+	firstOffset         int64
+}
+
+func (g groupSetup) runScripts(open OpenCoordinator, scripts int, kinds []string) error {
+	run := func(script []groupStep) error { return g.run(open, script) }
+	if err := runScripts(scripts, g.drawStep(kinds), run); err != nil {
+		return fmt.Errorf("with %d partitions and a session of %s: %w", g.partitions, g.session, err)
+	}
+	return nil
+}
 
 // A groupStep is one event in a coordinator's script.
 type groupStep struct {
@@ -52,11 +62,11 @@ func (s groupStep) String() string {
 	return "the coordinator is killed and restarted"
 }
 
-func drawGroupStep(kinds ...string) func(rng *rand.Rand) groupStep {
+func (g groupSetup) drawStep(kinds []string) func(rng *rand.Rand) groupStep {
 	return func(rng *rand.Rand) groupStep {
 		return groupStep{
-			what: kinds[rng.IntN(len(kinds))], member: string(rune('A' + rng.IntN(3))),
-			partition: rng.IntN(allPartitions), wait: time.Duration(2+rng.IntN(5)) * time.Second,
+			what: kinds[rng.IntN(len(kinds))], member: string(rune('A' + rng.IntN(g.members))),
+			partition: rng.IntN(g.partitions), wait: time.Duration(2+rng.IntN(5)) * time.Second,
 		}
 	}
 }
@@ -75,13 +85,25 @@ func Group(t *testing.T, open OpenCoordinator) {
 		{"all events combined", []string{"join", "join", "beat", "beat", "commit", "commit", "leave", "wait", "restart"}},
 	} {
 		check(t, c.name, func() error {
-			return runScripts(400, drawGroupStep(c.kinds...), func(script []groupStep) error { return runGroup(open, script) })
+			usual := groupSetup{members: 3, partitions: 5, session: 10 * time.Second, firstOffset: 1}
+			crowded := groupSetup{members: 6, partitions: 2, session: 4500 * time.Millisecond}
+			wide := groupSetup{members: 4, partitions: 14, session: time.Minute, firstOffset: 1 << 40}
+
+			err := usual.runScripts(open, 400, c.kinds)
+			if err == nil {
+				err = crowded.runScripts(open, 50, c.kinds)
+			}
+			if err == nil {
+				err = wide.runScripts(open, 50, c.kinds)
+			}
+			return err
 		})
 	}
 }
 
 // groupModel is the state that a correct coordinator would have.
 type groupModel struct {
+	groupSetup
 	now        time.Time
 	epoch      int // counts membership changes
 	seen       map[string]time.Time
@@ -89,7 +111,7 @@ type groupModel struct {
 	generation map[int]int // the generation that Join returned in each epoch
 	highest    int         // highest generation seen so far
 	committed  map[int]int64
-	next       int64 // the offset that is committed next
+	offset     int64 // the offset of the latest commit
 }
 
 // A joinResult is the response to a member's latest Join.
@@ -98,13 +120,14 @@ type joinResult struct {
 	partitions        []int
 }
 
-func runGroup(open OpenCoordinator, script []groupStep) error {
+func (g groupSetup) run(open OpenCoordinator, script []groupStep) error {
 	disk := vfs.NewMem()
-	c, err := open(disk, "group", allPartitions, session)
+	c, err := open(disk, "group", g.partitions, g.session)
 	if err != nil {
 		return err
 	}
 	m := &groupModel{
+		groupSetup: g, offset: g.firstOffset - 1,
 		now: time.Unix(1_000_000, 0), seen: map[string]time.Time{}, joined: map[string]joinResult{},
 		generation: map[int]int{}, committed: map[int]int64{},
 	}
@@ -115,7 +138,7 @@ func runGroup(open OpenCoordinator, script []groupStep) error {
 		}
 		if s.what == "restart" {
 			disk = disk.Kill()
-			if c, err = open(disk, "group", allPartitions, session); err != nil {
+			if c, err = open(disk, "group", g.partitions, g.session); err != nil {
 				return fmt.Errorf("reopening the coordinator: %w", err)
 			}
 			m.seen = map[string]time.Time{}
@@ -131,7 +154,7 @@ func runGroup(open OpenCoordinator, script []groupStep) error {
 }
 
 func (m *groupModel) checkOffsets(c Coordinator) error {
-	for p := range allPartitions {
+	for p := range m.partitions {
 		want, there := m.committed[p]
 		if got, ok := c.Committed(p); ok != there || got != want {
 			return fmt.Errorf("the committed offset of partition %d is %d (ok=%t), want %d (ok=%t)", p, got, ok, want, there)
@@ -143,7 +166,7 @@ func (m *groupModel) checkOffsets(c Coordinator) error {
 // step applies s to both the model and the coordinator, and compares the results.
 func (m *groupModel) step(c Coordinator, s groupStep) error {
 	for name, at := range m.seen {
-		if m.now.Sub(at) > session {
+		if m.now.Sub(at) > m.session {
 			delete(m.seen, name)
 			m.epoch++
 		}
@@ -176,11 +199,11 @@ func (m *groupModel) step(c Coordinator, s groupStep) error {
 		}
 		return c.Leave(m.now, s.member)
 	}
-	m.next++
+	m.offset++
 	owner := current && slices.Contains(mine.partitions, s.partition)
-	err := c.Commit(m.now, s.member, mine.generation, s.partition, m.next)
+	err := c.Commit(m.now, s.member, mine.generation, s.partition, m.offset)
 	if owner {
-		m.seen[s.member], m.committed[s.partition] = m.now, m.next
+		m.seen[s.member], m.committed[s.partition] = m.now, m.offset
 	}
 	what := fmt.Sprintf("a commit by %s (generation %d, owner of %v) for partition %d", s.member, mine.generation, mine.partitions, s.partition)
 	return m.compare(owner, err, what, member)
@@ -208,7 +231,7 @@ func (m *groupModel) checkAssignment(name string) error {
 	}
 	m.generation[m.epoch], m.highest = mine.generation, max(m.highest, mine.generation)
 	owner := map[int]string{}
-	least, most, complete := allPartitions, 0, true
+	least, most, complete := m.partitions, 0, true
 	for other := range m.seen {
 		theirs := m.joined[other]
 		if theirs.epoch != m.epoch {
@@ -217,8 +240,8 @@ func (m *groupModel) checkAssignment(name string) error {
 		}
 		least, most = min(least, len(theirs.partitions)), max(most, len(theirs.partitions))
 		for _, p := range theirs.partitions {
-			if p < 0 || p >= allPartitions {
-				return fmt.Errorf("%s gets partition %d, but the topic has %d partitions", other, p, allPartitions)
+			if p < 0 || p >= m.partitions {
+				return fmt.Errorf("%s gets partition %d, but the topic has %d partitions", other, p, m.partitions)
 			}
 			if owner[p] != "" {
 				return fmt.Errorf("in generation %d, partition %d belongs to %s and to %s", mine.generation, p, owner[p], other)
@@ -227,9 +250,9 @@ func (m *groupModel) checkAssignment(name string) error {
 		}
 	}
 	switch {
-	case complete && len(owner) < allPartitions:
+	case complete && len(owner) < m.partitions:
 		return fmt.Errorf("all %d members have joined generation %d, but only %d of %d partitions have an owner",
-			len(m.seen), mine.generation, len(owner), allPartitions)
+			len(m.seen), mine.generation, len(owner), m.partitions)
 	case complete && most-least > 1:
 		return errors.New("the assignment is unbalanced: one member has at least two partitions more than another")
 	}

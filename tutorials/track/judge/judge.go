@@ -101,6 +101,9 @@ func runGuarded(run func() error, timeout time.Duration, maxHeap uint64) (stop s
 
 // panicError describes a panic and its location. It must be called from the deferred function that recovered v.
 func panicError(v any) error {
+	if p, ok := v.(callPanic); ok {
+		return fmt.Errorf("panic%s: %v, in %s", p.location, p.value, p.call)
+	}
 	return fmt.Errorf("panic%s: %v", userLocation(string(debug.Stack())), v)
 }
 

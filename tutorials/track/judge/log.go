@@ -2,13 +2,10 @@ package judge
 
 import (
 	"fmt"
-	"iter"
 	"math/rand/v2"
-	"runtime/debug"
 	"strings"
 	"testing"
 
-	"logbook/engine/commitlog"
 	"logbook/engine/commitlog/logtest"
 	"logbook/engine/record"
 	"logbook/engine/vfs"
@@ -28,40 +25,7 @@ const unlimitedSegment = 1 << 40
 
 func (open OpenLog) withSegmentBytes(segmentBytes int64) logtest.Opener {
 	return func(fsys vfs.FS, dir string) (logtest.Log, error) {
-		defer annotatePanic()
-		l, err := open(fsys, dir, segmentBytes)
-		return locatingLog{l}, err
-	}
-}
-
-// A locatingLog adds the source location to panics, because logtest converts them to errors and drops the stack.
-type locatingLog struct{ Log }
-
-// annotatePanic, when deferred, re-raises a panic with its location in the reader's code.
-func annotatePanic() {
-	switch v := recover().(type) {
-	case nil:
-	case YourTurn:
-		panic(v)
-	default:
-		panic(fmt.Errorf("%v%s", v, userLocation(string(debug.Stack()))))
-	}
-}
-
-func (l locatingLog) Append(records ...record.Record) (commitlog.Appended, error) {
-	defer annotatePanic()
-	return l.Log.Append(records...)
-}
-
-func (l locatingLog) Read(offset int64) (record.Record, error) {
-	defer annotatePanic()
-	return l.Log.Read(offset)
-}
-
-func (l locatingLog) Records(from int64) iter.Seq2[record.Record, error] {
-	return func(yield func(record.Record, error) bool) {
-		defer annotatePanic()
-		l.Log.Records(from)(yield)
+		return open(fsys, dir, segmentBytes)
 	}
 }
 
@@ -154,9 +118,13 @@ func (open OpenLog) ifImplemented(run func() error) func() error {
 // LogAppends grades lesson 02: a log without faults. The first check needs only Open and Append, and the second adds
 // Read.
 func LogAppends(t *testing.T, open OpenLog) {
+	open = open.traced()
 	check(t, "Append gives the offsets 0, 1 and 2", open.checkOffsets)
 	check(t, "Read returns the appended records", open.checkRead)
 	open.check(t, unlimitedSegment, false)
+	check(t, "large batches can be read from any offset", open.ifImplemented(func() error {
+		return open.checkBatches(unlimitedSegment, closeLog)
+	}))
 }
 
 // appendThree appends three records to a new log, one at a time.
@@ -201,6 +169,7 @@ func (open OpenLog) checkRead() error {
 
 // LogSurvives grades lesson 03: kills, power failures, torn writes and disk errors.
 func LogSurvives(t *testing.T, open OpenLog) {
+	open = open.traced()
 	open.check(t, unlimitedSegment, true)
 	for _, c := range open.recoveryChecks(unlimitedSegment) {
 		check(t, c.name, open.ifImplemented(open.withSyncHint(c.run)))
@@ -209,6 +178,7 @@ func LogSurvives(t *testing.T, open OpenLog) {
 
 // LogForgets grades lesson 04: segments and retention, and the earlier checks again.
 func LogForgets(t *testing.T, open OpenLog) {
+	open = open.traced()
 	check(t, "the log rolls when a segment is full", open.ifImplemented(open.checkRolling))
 	check(t, "retention deletes whole segments, oldest first", open.ifImplemented(open.checkRetention))
 	check(t, "start and end offsets survive a restart", open.ifImplemented(open.checkRestartAfterRetention))
@@ -313,6 +283,27 @@ func (open OpenLog) checkRetention() error {
 	if err != nil {
 		return err
 	}
+	if err := checkRetain(l, disk); err != nil {
+		return err
+	}
+
+	disk = vfs.NewMem()
+	if _, err := open.openFilled(disk, 100); err != nil {
+		return err
+	}
+	disk = disk.Kill()
+	l, err = open(disk, "log", segmentBytes)
+	if err == nil {
+		err = checkRetain(l, disk)
+	}
+	if err != nil {
+		return fmt.Errorf("in a reopened log: %w", err)
+	}
+	return nil
+}
+
+// checkRetain shrinks a log of 100 records, step by step.
+func checkRetain(l Log, disk *vfs.Mem) error {
 	for _, keep := range []int64{1 << 30, 5000, 3000, 3000, 0} {
 		before, err := segmentSizes(disk)
 		if err != nil {

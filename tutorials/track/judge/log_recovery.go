@@ -18,6 +18,9 @@ func (open OpenLog) recoveryChecks(segmentBytes int64) []logCheck {
 		{"after a failed fsync, Open rewrites the records it keeps", func() error { return open.checkFailedSync(segmentBytes) }},
 		{"a valid frame with the wrong offset ends the log", func() error { return open.checkStaleFrame(segmentBytes) }},
 		{"a file created by a killed process is made durable", func() error { return open.checkInheritedFile(segmentBytes) }},
+		{"large batches survive a power failure", func() error {
+			return open.checkBatches(segmentBytes, losePower)
+		}},
 	}
 }
 

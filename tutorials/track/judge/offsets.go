@@ -1,6 +1,9 @@
 package judge
 
 import (
+	"fmt"
+	"strings"
+	"sync"
 	"testing"
 
 	"logbook/engine/consumer"
@@ -10,6 +13,10 @@ import (
 
 // Offsets grades lesson 06: a store of committed offsets.
 func Offsets(t *testing.T, open offsettest.Opener) {
+	traced := func(fsys vfs.FS, dir string) (consumer.OffsetStore, error) {
+		s, err := open(fsys, dir)
+		return tracedStore{s}, err
+	}
 	titles := map[string]string{
 		"unset differs from 0": "no committed offset is distinct from offset 0",
 		"independence":         "each consumer, topic and partition has its own offset",
@@ -22,7 +29,7 @@ func Offsets(t *testing.T, open offsettest.Opener) {
 	}
 	for _, c := range offsettest.Checks {
 		check(t, titles[c.Name], func() error {
-			s, err := open(vfs.NewMem(), "offsets")
+			s, err := traced(vfs.NewMem(), "offsets")
 			if err == nil { // call the methods directly first, so that a YourTurn panic skips the check
 				_, _, err = s.Committed(consumer.OffsetKey{Consumer: "c", Topic: "t"})
 			}
@@ -30,7 +37,96 @@ func Offsets(t *testing.T, open offsettest.Opener) {
 				return err
 			}
 			_ = s.Commit(consumer.OffsetKey{Consumer: "c", Topic: "t"}, 1)
-			return c.Run(open)
+			return c.Run(traced)
 		})
 	}
+	check(t, "similar names and large numbers survive a restart", func() error {
+		return checkManyOffsets(traced)
+	})
+	check(t, "of concurrent commits to one partition, the highest stays", func() error {
+		return checkRacingCommits(traced)
+	})
+}
+
+// checkManyOffsets commits under keys that collide if their parts are joined carelessly.
+func checkManyOffsets(open offsettest.Opener) error {
+	keys := []consumer.OffsetKey{
+		{Consumer: "c", Topic: "t1", Partition: 1},
+		{Consumer: "c", Topic: "t", Partition: 11},
+		{Consumer: "c", Topic: "t", Partition: 11 + 256},
+		{Consumer: strings.Repeat("c", 200), Topic: strings.Repeat("t", 200)},
+	}
+	for _, separator := range []string{"", "-", ".", "_"} {
+		keys = append(keys,
+			consumer.OffsetKey{Consumer: "a" + separator + "b", Topic: "c"},
+			consumer.OffsetKey{Consumer: "a", Topic: "b" + separator + "c"})
+	}
+
+	disk := vfs.NewMem()
+	s, err := open(disk, "offsets")
+	if err != nil {
+		return err
+	}
+	for i, key := range keys {
+		if err := s.Commit(key, 1<<40+int64(i)); err != nil {
+			return fmt.Errorf("committing for %v: %w", key, err)
+		}
+	}
+
+	for i, key := range keys {
+		if err := expectCommitted(open, s, disk, key, 1<<40+int64(i)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func checkRacingCommits(open offsettest.Opener) error {
+	const writers = 8
+	disk := vfs.NewMem()
+	s, err := open(disk, "offsets")
+	if err != nil {
+		return err
+	}
+	disk.Inject(slowDisk)
+
+	for partition := range 3 {
+		key := consumer.OffsetKey{Consumer: "c", Topic: "t", Partition: partition}
+		if err := s.Commit(key, 0); err != nil {
+			return err
+		}
+
+		var wg sync.WaitGroup
+		for i := range int64(writers) {
+			wg.Go(func() { _ = s.Commit(key, writers-i) }) // all but the highest may be rejected
+		}
+		wg.Wait()
+
+		if err := expectCommitted(open, s, disk, key, writers); err != nil {
+			return fmt.Errorf("offsets 1 to %d were committed at once: %w", writers, err)
+		}
+	}
+	return nil
+}
+
+// expectCommitted verifies an offset in s, and in a store that is opened on a copy of its disk.
+func expectCommitted(
+	open offsettest.Opener, s consumer.OffsetStore, disk *vfs.Mem, key consumer.OffsetKey, want int64,
+) error {
+	restarted, err := open(disk.Kill(), "offsets")
+	if err != nil {
+		return fmt.Errorf("reopening the store: %w", err)
+	}
+
+	for i, store := range []consumer.OffsetStore{s, restarted} {
+		got, ok, err := store.Committed(key)
+		if err != nil {
+			return err
+		}
+		if !ok || got != want {
+			return fmt.Errorf("%s a restart, the offset of %v is %d (ok=%t), want %d",
+				[]string{"before", "after"}[i], key, got, ok, want)
+		}
+	}
+	return nil
 }

@@ -91,6 +91,7 @@ var (
 // ReplicaCopies grades lesson 09: one leader, two followers, and a network that loses, duplicates and delays messages.
 // The first check needs only New, Lead and Append, and the second needs no high watermark.
 func ReplicaCopies(t *testing.T, open NewReplica) {
+	open = open.traced()
 	check(t, "a leader gives its records the offsets 0 and 1", func() error {
 		_, err := newLeader(open)
 		return err
@@ -103,12 +104,14 @@ func ReplicaCopies(t *testing.T, open NewReplica) {
 
 // ReplicaFailsOver grades lesson 10: leaders change, and the old one may not know. The grader truncates diverged logs itself.
 func ReplicaFailsOver(t *testing.T, open NewReplica) {
+	open = open.traced()
 	checkEpochs(t, open)
 	simulate(t, "committed records survive a leader change", open, failoverSteps)
 }
 
 // ReplicaRecovers grades lesson 11: replicas crash and return with diverged logs.
 func ReplicaRecovers(t *testing.T, open NewReplica) {
+	open = open.traced()
 	check(t, "records and fetch requests carry their epochs", func() error { return checkEpochStamps(open) })
 	checkEpochs(t, open)
 	checkLateTruncations(t, open)
@@ -117,6 +120,7 @@ func ReplicaRecovers(t *testing.T, open NewReplica) {
 
 // ReplicaShrinks grades step 13, the bonus step of lesson 11: the ISR shrinks and expands.
 func ReplicaShrinks(t *testing.T, open NewReplica) {
+	open = open.traced()
 	checkEpochs(t, open)
 	checkLateTruncations(t, open)
 	simulate(t, "the high watermark follows the current ISR", open, isrSteps)
@@ -126,6 +130,26 @@ func simulate(t *testing.T, name string, open NewReplica, kinds []string) {
 	check(t, name, func() error {
 		return runScripts(6000, drawFrom(kinds), func(script []replicaStep) error { return newSimCluster(open, kinds).run(script) })
 	})
+	check(t, "a follower that is far behind catches up", func() error {
+		return checkBacklog(open, kinds)
+	})
+}
+
+// checkBacklog writes more records than random scripts do, before any follower fetches.
+func checkBacklog(open NewReplica, kinds []string) error {
+	const records = 300
+	var script []replicaStep
+	if slices.Contains(kinds, "shrink") {
+		script = append(script, replicaStep{what: "shrink", r: 2})
+	}
+	for _, s := range []replicaStep{{what: "append"}, {what: "copy", r: 1}, {what: "copy", r: 2}} {
+		script = append(script, slices.Repeat([]replicaStep{s}, records)...)
+	}
+
+	if err := newSimCluster(open, kinds).run(script); err != nil {
+		return fmt.Errorf("after %d writes, replicas 1 and 2 fetch in turn: %w", records, err)
+	}
+	return nil
 }
 
 // drawFrom returns a generator of random events of the given kinds.

@@ -2,6 +2,8 @@ package judge
 
 import (
 	"fmt"
+	"hash/fnv"
+	"strings"
 	"testing"
 
 	"logbook/engine/topic"
@@ -22,13 +24,17 @@ var _ topic.Partitioner = namedPartitioner{}
 
 // Router grades lesson 05: a partitioner.
 func Router(t *testing.T, open func() Partitioner) {
+	checkRouter(t, func() Partitioner { return tracedRouter{open()} })
+}
+
+func checkRouter(t *testing.T, open func() Partitioner) {
 	check(t, "keys are hashed with FNV-1a", func() error {
 		for key, want := range map[string]int{"k": 0, "flight": 2, "zürich": 4, "": 1} {
 			if got := open().Partition([]byte(key), 5); got != want {
 				return fmt.Errorf("key %q goes to partition %d of 5; its 32-bit FNV-1a hash, unsigned, modulo 5 is %d", key, got, want)
 			}
 		}
-		return nil
+		return checkHashes(open())
 	})
 	check(t, "keys are spread evenly and deterministically", func() error { return topictest.TestPartitioner(namedPartitioner{open()}) })
 	check(t, "an empty key is a key", func() error {
@@ -71,4 +77,22 @@ func Router(t *testing.T, open func() Partitioner) {
 		}
 		return nil
 	})
+}
+
+// checkHashes gives one router long and binary keys, and large topics.
+func checkHashes(r Partitioner) error {
+	long := []byte(strings.Repeat("airport/", 200) + "DTW")
+	for _, key := range [][]byte{[]byte(" Order 17\n"), {0, 255, 128, 0}, long} {
+		h := fnv.New32a()
+		h.Write(key)
+
+		for _, n := range []int{1, 12, 64, 1000, 100_003} {
+			want := int(h.Sum32() % uint32(n))
+			if got := r.Partition(key, n); got != want {
+				return fmt.Errorf("key %s goes to partition %d of %d; its FNV-1a hash gives %d",
+					formatBytes(key), got, n, want)
+			}
+		}
+	}
+	return nil
 }

@@ -15,6 +15,7 @@ const maxExtraSteps = 60
 
 // runScripts runs random scripts of increasing length. It shrinks the first one that fails, and reports its steps.
 func runScripts[S fmt.Stringer](scripts int, draw func(rng *rand.Rand) S, run func([]S) error) error {
+	run = catchPanics(run)
 	for seed := range scripts {
 		rng := rand.New(rand.NewPCG(uint64(seed), 7))
 		script := make([]S, 3+seed*maxExtraSteps/scripts)
@@ -37,6 +38,22 @@ func runScripts[S fmt.Stringer](scripts int, draw func(rng *rand.Rand) S, run fu
 		return fmt.Errorf("%w\n  after these steps:%s", err, b.String())
 	}
 	return nil
+}
+
+// catchPanics makes a panic a failure of the script, so that its steps are reported.
+func catchPanics[S any](run func([]S) error) func([]S) error {
+	return func(script []S) (err error) {
+		defer func() {
+			switch v := recover().(type) {
+			case nil:
+			case YourTurn:
+				panic(v)
+			default:
+				err = panicError(v)
+			}
+		}()
+		return run(script)
+	}
 }
 
 // shrink removes steps for as long as the script still fails.

@@ -1,6 +1,7 @@
 package judge
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 )
@@ -23,6 +24,7 @@ type simCluster struct {
 	// expandsISR lets followers rejoin the ISR. It is false for the steps before the reader implements InSync.
 	expandsISR bool
 	written    int
+	appendErr  error // a wrong result of the latest write
 }
 
 // A leaderView is what the controller has told a replica since it last started. Epoch 0 means nothing yet.
@@ -53,7 +55,7 @@ func newSimCluster(open NewReplica, kinds []string) *simCluster {
 func (t *simCluster) run(script []replicaStep) error {
 	for _, s := range script {
 		t.step(s)
-		if err := t.check(); err != nil {
+		if err := cmp.Or(t.appendErr, t.check()); err != nil {
 			return err
 		}
 	}
@@ -76,8 +78,7 @@ func (t *simCluster) step(s replicaStep) {
 	switch s.what {
 	case "append":
 		if r != nil && t.views[s.r].epoch > 0 && t.views[s.r].leader == s.r {
-			t.written++
-			_, _ = r.Append(fmt.Sprint("v", t.written))
+			t.appendErr = t.write(r)
 		}
 	case "copy":
 		if t.fetch(s.r) && t.answer(len(t.fetches)-1) {
@@ -122,6 +123,21 @@ func (t *simCluster) step(s replicaStep) {
 			t.alive[t.leader].InSync(t.epoch, slices.Clone(t.inSync))
 		}
 	}
+}
+
+// write appends a record on a replica that has been told to lead.
+func (t *simCluster) write(r Replica) error {
+	t.written++
+	value := fmt.Sprint("v", t.written)
+
+	offset, err := r.Append(value)
+	if err != nil {
+		return fmt.Errorf("a leader rejects a write: %w", err)
+	}
+	if log := r.Log(); offset < 0 || offset != len(log)-1 || log[offset].Value != value {
+		return fmt.Errorf("Append(%q) returns offset %d, but the log is %v", value, offset, log)
+	}
+	return nil
 }
 
 // leads reports whether a replica is the leader, and knows it.

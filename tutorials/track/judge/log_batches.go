@@ -1,0 +1,99 @@
+package judge
+
+import (
+	"fmt"
+	"slices"
+
+	"logbook/engine/record"
+	"logbook/engine/vfs"
+)
+
+// checkBatches uses a log as the broker of step 15 does. It appends batches, and reads from the
+// middle of them, before and after a restart on the disk that restart returns.
+func (open OpenLog) checkBatches(segmentBytes int64, restart restartLog) error {
+	disk := vfs.NewMem()
+	l, err := open(disk, "log", segmentBytes)
+	if err != nil {
+		return err
+	}
+
+	var want recordList
+	for _, batch := range realisticBatches(300) {
+		at, err := l.Append(slices.Clone(batch)...)
+		if err != nil {
+			return fmt.Errorf("appending %v: %w", batch, err)
+		}
+		first, last := int64(len(want)), int64(len(want)+len(batch)-1)
+		if at.BaseOffset != first || at.LastOffset != last {
+			return fmt.Errorf("appending %v returns the offsets %d to %d, want %d to %d",
+				batch, at.BaseOffset, at.LastOffset, first, last)
+		}
+
+		for _, r := range batch {
+			r.Timestamp = at.Timestamp
+			want = append(want, r)
+		}
+	}
+	if err := checkReads(l, want); err != nil {
+		return err
+	}
+
+	disk, err = restart(l, disk)
+	if err == nil {
+		l, err = open(disk, "log", segmentBytes)
+	}
+	if err == nil {
+		err = checkReads(l, want)
+	}
+	if err != nil {
+		return fmt.Errorf("after batches of up to 1 MB and a restart: %w", err)
+	}
+	return nil
+}
+
+// A restartLog ends a log's process, and returns the disk that the next one finds.
+type restartLog func(Log, *vfs.Mem) (*vfs.Mem, error)
+
+func closeLog(l Log, disk *vfs.Mem) (*vfs.Mem, error)  { return disk, l.Close() }
+func losePower(_ Log, disk *vfs.Mem) (*vfs.Mem, error) { return disk.LosePower(), nil }
+
+// checkReads compares a log with want, starting at several offsets.
+func checkReads(l Log, want recordList) error {
+	end := int64(len(want))
+	if l.EndOffset() != end {
+		return fmt.Errorf("the log end offset is %d, want %d", l.EndOffset(), end)
+	}
+
+	compare := func(r record.Record, offset int64, err error) error {
+		if err == nil {
+			err = checkRecord(r, want, offset)
+		}
+		if err == nil && !r.Timestamp.Equal(want[offset].Timestamp) {
+			err = fmt.Errorf("record %d has the timestamp %v, but Append returned %v",
+				offset, r.Timestamp, want[offset].Timestamp)
+		}
+		return err
+	}
+	for _, from := range []int64{1, end - 9, end - 3, end - 2} {
+		r, err := l.Read(from)
+		if err := compare(r, from, err); err != nil {
+			return fmt.Errorf("Read(%d): %w", from, err)
+		}
+
+		next := from
+		for r, err := range l.Records(from) {
+			if err := compare(r, next, err); err != nil {
+				return fmt.Errorf("Records(%d): %w", from, err)
+			}
+			next++
+		}
+		if next != end {
+			return fmt.Errorf("Records(%d) ends at offset %d, want %d", from, next, end)
+		}
+	}
+
+	for range l.Records(0) {
+		break // this panics if the iterator ignores the result of yield
+	}
+	return nil
+}
