@@ -9,6 +9,9 @@ export JUPYTER_RUNTIME_DIR := $(BUILD)/jupyter/runtime
 # Prefer the Go and the python3 in .build, which tools/need puts there if the system's are missing or too old.
 export PATH := $(BUILD)/go/bin:$(BUILD)/python/bin:$(PATH)
 unexport GOROOT
+ifeq ($(shell tools/foreign-workspace 2> /dev/null && echo yes),yes)
+export GOWORK := off
+endif
 # Make 3.81, which macOS ships, does not use that PATH for the commands it runs without a shell.
 GO := env go
 PYTHON3 := env python3
@@ -283,10 +286,10 @@ judges: ## run Kafka clients' own test suites against a broker (needs the intern
 
 fuzz: ## run every fuzz target for 30 seconds
 	@grep -rno 'func Fuzz[A-Za-z0-9]*' --include='*_test.go' engine | sed 's|\(.*\)/[^/]*:[0-9]*:func |./\1 |' | \
-	while read -r pkg target; do \
+	{ failed=; while read -r pkg target; do \
 		echo "$$pkg $$target"; \
-		go test -run - -fuzz "^$$target\$$" -fuzztime 30s -fuzzminimizetime 10x "$$pkg" < /dev/null || exit 1; \
-	done
+		go test -run - -fuzz "^$$target\$$" -fuzztime 30s -fuzzminimizetime 10x "$$pkg" < /dev/null || failed="$$failed $$target"; \
+	done; test -z "$$failed" || { echo "failed:$$failed"; exit 1; }; }
 
 # PATH on the command line is the module path, so the recipe restores the search path first.
 module: ## rename the module everywhere, as in: make module PATH=example.org/logbook

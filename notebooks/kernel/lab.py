@@ -16,6 +16,8 @@ def main() -> None:
     install_first()
     os.chdir(ROOT)
     variables = environment()
+    if subprocess.run([HERE.parents[1] / "tools" / "foreign-workspace"]).returncode == 0:
+        variables["GOWORK"] = "off"  # for Jupyter's terminal
     # The command names outdated copies on stderr. Its stdout is about the build track.
     copy = subprocess.run(["go", "run", "./tutorials/track/cmd/lessons", "start"], env={**variables, "GOWORK": "off"}, stdout=subprocess.DEVNULL)
     if copy.returncode != 0:

@@ -58,7 +58,7 @@ func updateImports(root string, now time.Time, suffixes ...string) error {
 }
 
 // readerSources returns the contents of the files in mine that have one of the suffixes, by name.
-// It leaves out backups, other modules and whatever cannot be read.
+// It leaves out backups, hidden files, other modules and whatever cannot be read.
 func readerSources(root string, suffixes []string) map[string]string {
 	files := map[string]string{}
 	dir := os.DirFS(filepath.Join(root, mine))
@@ -69,13 +69,13 @@ func readerSources(root string, suffixes []string) map[string]string {
 		}
 		if d.IsDir() {
 			_, err := fs.Stat(dir, path.Join(name, "go.mod"))
-			if err == nil || name == "old" || strings.HasPrefix(d.Name(), ".") {
+			if err == nil || name == "old" || isHidden(d) {
 				return fs.SkipDir
 			}
 		}
 
 		wanted := slices.ContainsFunc(suffixes, func(s string) bool { return strings.HasSuffix(name, s) })
-		if !wanted || !d.Type().IsRegular() {
+		if !wanted || isHidden(d) || !d.Type().IsRegular() {
 			return nil
 		}
 		if data, err := fs.ReadFile(dir, name); err == nil {
@@ -85,3 +85,5 @@ func readerSources(root string, suffixes []string) map[string]string {
 	})
 	return files
 }
+
+func isHidden(d fs.DirEntry) bool { return strings.HasPrefix(d.Name(), ".") }

@@ -8,6 +8,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"logbook/internal/glob"
 )
 
 func writeFile(t *testing.T, file, text string) {
@@ -47,7 +49,7 @@ func TestImportsFollowTheModulePath(t *testing.T) {
 		for name, text := range files {
 			assert.Equal(t, after.Replace(text), readFile(t, dir, mine, name))
 		}
-		saved, err := filepath.Glob(filepath.Join(dir, mine, "old", "*", "log", "log.go.txt"))
+		saved, err := glob.In(filepath.Join(dir, mine), "old/*/log/log.go.txt")
 		require.NoError(t, err)
 		require.Len(t, saved, 1)
 		assert.Equal(t, before.Replace(files["log/log.go"]), readFile(t, saved[0]))

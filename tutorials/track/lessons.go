@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"logbook/internal/glob"
 	"logbook/tutorials/internal/course"
 	"logbook/tutorials/internal/ipynb"
 )
@@ -25,7 +26,7 @@ var heading = regexp.MustCompile(`(?m)^# \d\d (.+)$`)
 
 // Lessons lists the lessons. The state of each exercise is the verdict saved in the reader's notebook.
 func Lessons(root string) (out []Lesson, err error) {
-	sources, err := filepath.Glob(filepath.Join(root, "tutorials", "[0-9][0-9]-*", "README.md"))
+	sources, err := glob.In(root, "tutorials/[0-9][0-9]-*/README.md")
 	if err != nil {
 		return nil, err
 	}
@@ -73,12 +74,17 @@ func isEdited(notebook string) bool {
 	return err == nil && ipynb.Edited(data)
 }
 
-// readVerdict returns the last verdict in a notebook's saved outputs.
+// readVerdict returns the last verdict in a notebook's saved outputs. A notebook that was cut
+// short, as by a full disk, has none.
 func readVerdict(path string) (State, error) {
 	data, err := os.ReadFile(path)
 	if err != nil {
 		return NotBegun, nil //nolint:nilerr // it was removed, or never copied: nothing was done in it
 	}
+	if !json.Valid(data) {
+		return NotBegun, nil
+	}
+
 	var book struct {
 		Cells []struct {
 			Outputs []struct {

@@ -29,3 +29,20 @@ func TestAnIncidentFailsOnlyOnceEdited(t *testing.T) {
 	require.NoError(t, os.WriteFile(notebook, []byte(strings.Replace(string(data), "ProducerLinger(0)", "ProducerLinger(1)", 1)), 0o644))
 	assert.Equal(t, Failing, incident().Exercise)
 }
+
+func TestDamagedCopiesAreKeptAndNamed(t *testing.T) {
+	const half = `{"cells": [{"source": "my answer`
+	dir := newProject(t)
+	writeFile(t, filepath.Join(dir, "tutorials", "00-tour", "README.md"), "# 00 Tour")
+	writeFile(t, filepath.Join(dir, mine, "00-tour.ipynb"), half)
+	writeFile(t, filepath.Join(dir, mine, "experiment.ipynb"), "")
+
+	_, err := Start(dir)
+	require.NoError(t, err)
+	assert.Equal(t, half, readFile(t, dir, mine, "00-tour.ipynb"))
+	assert.Equal(t, []string{"00-tour", "experiment"}, Outdated(dir))
+
+	all, err := Lessons(dir)
+	require.NoError(t, err)
+	assert.Equal(t, "Tour", all[0].Title)
+}

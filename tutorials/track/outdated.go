@@ -12,7 +12,8 @@ import (
 
 // Outdated returns the names, such as "09-replication", of the notebooks in mine that were copied from another version
 // of their lesson, or from a lesson that is now part of another. Editing a copy does not make it outdated. Given such
-// a name, Reset leaves the reader's code for the build track alone.
+// a name, Reset leaves the reader's code for the build track alone. Copies that were cut short
+// are included.
 func Outdated(root string) []string {
 	names := mergedCopies(root)
 	for _, f := range starterFiles(root) {
@@ -24,7 +25,8 @@ func Outdated(root string) []string {
 	return names
 }
 
-// outdates reports whether path is a copy, edited or not, of another version of the notebook f.
+// outdates reports whether path is a copy, edited or not, of another version of the notebook f,
+// or a damaged one.
 func (f starterFile) outdates(path string) bool {
 	old, err := os.ReadFile(path)
 	if err != nil {
@@ -34,6 +36,10 @@ func (f starterFile) outdates(path string) bool {
 	if err != nil {
 		return false
 	}
+	if !json.Valid(old) {
+		return true
+	}
+
 	latest := version(current)
 	return latest != "" && version(old) != latest && !ipynb.SameCells(old, current)
 }

@@ -5,6 +5,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"logbook/internal/glob"
 )
 
 // Several steps extend the same file. When a step passes, a snapshot of its part is saved in mine/kept/NN, so that the
@@ -39,7 +41,7 @@ func saveSnapshot(root string, r Result) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil || r.State != Passed {
 		return err
 	}
-	sources, err := filepath.Glob(filepath.Join(root, mine, r.Step.Part, "*.go"))
+	sources, err := glob.In(filepath.Join(root, mine, r.Step.Part), "[^.]*.go")
 	if err != nil {
 		return err
 	}
@@ -48,7 +50,7 @@ func saveSnapshot(root string, r Result) error {
 		if err != nil {
 			return err
 		}
-		if err := os.WriteFile(filepath.Join(dir, filepath.Base(source)+".txt"), data, 0o644); err != nil {
+		if err := replaceFile(filepath.Join(dir, filepath.Base(source)+".txt"), data); err != nil {
 			return err
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"logbook/internal/glob"
 	"logbook/tutorials/internal/course"
 	"logbook/tutorials/internal/ipynb"
 	"logbook/tutorials/track/internal/merged"
@@ -144,7 +145,7 @@ func backupPath(root, name string, now time.Time) (string, error) {
 }
 
 func lessonNumbers(root string) (out []string) {
-	books, _ := filepath.Glob(filepath.Join(root, "notebooks", "[0-9][0-9]-*.ipynb"))
+	books, _ := glob.In(root, "notebooks/[0-9][0-9]-*.ipynb")
 	for _, book := range books {
 		out = append(out, filepath.Base(book)[:2])
 	}
@@ -162,12 +163,12 @@ type starterFile struct {
 
 // starterFiles lists the stubs and notebooks, with the edits that fix their import paths and image links for mine.
 func starterFiles(root string) (out []starterFile) {
-	parts, _ := filepath.Glob(filepath.Join(root, filepath.FromSlash(starters), "*", "*.go"))
+	parts, _ := glob.In(root, starters+"/[^.]*/[^.]*.go")
 	for _, from := range parts {
 		rel, _ := filepath.Rel(filepath.Join(root, filepath.FromSlash(starters)), from)
 		out = append(out, starterFile{from, rel, strings.NewReplacer("/"+starters+"/", "/"+mine+"/")})
 	}
-	books, _ := filepath.Glob(filepath.Join(root, "notebooks", "*.ipynb"))
+	books, _ := glob.In(root, "notebooks/*.ipynb")
 	for _, from := range books {
 		if !isCourseNotebook(strings.TrimSuffix(filepath.Base(from), ".ipynb")) {
 			continue
@@ -219,7 +220,7 @@ func (f starterFile) copyTo(to string) error {
 	if err := os.MkdirAll(filepath.Dir(to), 0o755); err != nil {
 		return err
 	}
-	return os.WriteFile(to, data, 0o644)
+	return replaceFile(to, data)
 }
 
 func (f starterFile) same(as string) bool {

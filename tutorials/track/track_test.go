@@ -33,7 +33,7 @@ func TestStartersAndSolutionsHaveTheSameJudges(t *testing.T) {
 func newProject(t *testing.T) string {
 	t.Helper()
 	testcache.DependOnCheckout()
-	dir := t.TempDir()
+	dir := filepath.Join(t.TempDir(), "courses [2026]")
 	for _, f := range starterFiles(root) {
 		name, err := filepath.Rel(root, f.from)
 		require.NoError(t, err)
@@ -57,6 +57,24 @@ func TestStartIgnoresOtherNotebooks(t *testing.T) {
 	for _, name := range others {
 		assert.NoFileExists(t, filepath.Join(dir, mine, name))
 	}
+}
+
+func TestEditorsFilesAreIgnored(t *testing.T) {
+	dir := newProject(t)
+	const swap = `"](../docs/lessons.md)"`
+	writeFile(t, filepath.Join(dir, mine, ".~00-tour.ipynb"), swap)
+	for _, lock := range []string{starters + "/log/.#log.go", "mine/frames/.#frames.go"} {
+		lock = filepath.Join(dir, lock)
+		require.NoError(t, os.MkdirAll(filepath.Dir(lock), 0o755))
+		require.NoError(t, os.Symlink("reader@laptop.4242", lock))
+	}
+
+	_, err := Start(dir)
+	require.NoError(t, err)
+	assert.Equal(t, swap, readFile(t, dir, mine, ".~00-tour.ipynb"))
+
+	require.NoError(t, saveSnapshot(dir, Result{Step: Steps[0], State: Passed}))
+	assert.FileExists(t, filepath.Join(snapshotDir(dir, Steps[0]), "frames.go.txt"))
 }
 
 func TestStartAndReset(t *testing.T) {
@@ -268,6 +286,9 @@ func TestProcessExitFailsTheRunningCheck(t *testing.T) {
 		"panic: boom\n\t/home/ann/log book/mine/frames/frames.go:34 +0x25\n":                           "the process crashed: panic: boom, at frames.go:34",
 		"too deep\nfatal error: stack overflow\n\nruntime stack:\n\t/go/src/runtime/panic.go:1 +0x5\n": "the process crashed: fatal error: stack overflow",
 		"2026/12/23 22:59:56 bad\n": "the process exited during this check: does your code call os.Exit or log.Fatal?\n2026/12/23 22:59:56 bad",
+
+		"judge sends: A\njudge sends: B\npanic: boom\n": "the process crashed: panic: boom\n" +
+			"the grader last sent B",
 	} {
 		var r Result
 		var events strings.Builder

@@ -68,7 +68,7 @@ func repairLinks(root string, now time.Time) error {
 		return err
 	}
 	for _, e := range entries {
-		if !e.Type().IsRegular() || filepath.Ext(e.Name()) != ".ipynb" {
+		if isHidden(e) || !e.Type().IsRegular() || filepath.Ext(e.Name()) != ".ipynb" {
 			continue
 		}
 		file := filepath.Join(root, mine, e.Name())
@@ -95,14 +95,10 @@ func rewrite(root, name string, original, updated []byte, now time.Time) error {
 	if err != nil {
 		return err
 	}
-	if err := os.WriteFile(backup, original, 0o644); err != nil {
+	if err := replaceFile(backup, original); err != nil {
 		return err
 	}
-
-	if err := os.WriteFile(backup+".new", updated, 0o644); err != nil {
-		return err
-	}
-	return os.Rename(backup+".new", filepath.Join(root, mine, name))
+	return replaceFile(filepath.Join(root, mine, name), updated)
 }
 
 // movedPages maps the pages that lessons linked to until release 1.3 to those that have their contents.

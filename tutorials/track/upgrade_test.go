@@ -10,6 +10,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"logbook/internal/glob"
 )
 
 const formerName, currentName = "21-by-command.ipynb", "21-manual-failover.ipynb"
@@ -45,7 +47,7 @@ func projectWith(t *testing.T, files map[string]string) string {
 }
 
 func backups(t *testing.T, dir string) (texts []string) {
-	files, err := filepath.Glob(filepath.Join(dir, mine, "old", "*", "*"))
+	files, err := glob.In(filepath.Join(dir, mine), "old/*/*")
 	require.NoError(t, err)
 	for _, file := range files {
 		texts = append(texts, readFile(t, file))
@@ -74,7 +76,7 @@ func TestCopiesSurviveARename(t *testing.T) {
 			require.NoError(t, err)
 			assert.Empty(t, created)
 			assert.Equal(t, saved, backups(t, dir), "a second start changes nothing")
-			files, err := filepath.Glob(filepath.Join(dir, mine, "21-*"))
+			files, err := glob.In(filepath.Join(dir, mine), "21-*")
 			require.NoError(t, err)
 			assert.Len(t, files, len(c.after))
 			for file, want := range c.after {

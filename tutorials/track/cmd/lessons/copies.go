@@ -1,10 +1,13 @@
 package main
 
 import (
+	"cmp"
+	"encoding/json"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"logbook/tutorials/internal/course"
@@ -36,11 +39,20 @@ func start(root string, print printer) error {
 }
 
 func describeOutdated(w io.Writer, root string, names []string) {
-	if len(names) == 0 {
+	var usable []string
+	for _, name := range names {
+		if notice := damageNotice(root, "mine/"+name+".ipynb"); notice != "" {
+			fmt.Fprint(w, notice)
+		} else {
+			usable = append(usable, name)
+		}
+	}
+	if len(usable) == 0 {
 		return
 	}
+
 	fmt.Fprintln(w, "These copies are outdated. They were kept, and you can go on using them:")
-	for _, name := range names {
+	for _, name := range usable {
 		reason := "has a newer version"
 		if into := merged.Into(name); into != "" {
 			reason = "is now part of " + into
@@ -48,6 +60,23 @@ func describeOutdated(w io.Writer, root string, names []string) {
 		fmt.Fprintf(w, "  mine/%s.ipynb %s: make reset N=%[1]s\n", name, reason)
 	}
 	fmt.Fprintf(w, "To switch to a current lesson, run its command in %s. Your notebook moves to mine/old, and your Go files stay.\n", root)
+}
+
+// damageNotice returns a line that says how to restore a notebook that is not valid JSON, or else "".
+// The file may hold answers, so only the reader replaces it.
+func damageNotice(root, notebook string) string {
+	data, err := os.ReadFile(filepath.Join(root, notebook))
+	if err != nil || json.Valid(data) {
+		return ""
+	}
+
+	advice := "restore it from git"
+	if name, ok := strings.CutPrefix(notebook, "mine/"); ok {
+		name = strings.TrimSuffix(name, ".ipynb")
+		name = cmp.Or(course.Renamed[name], name)
+		advice = "to move it to mine/old and get a new copy: make reset N=" + name
+	}
+	return fmt.Sprintf("%s is damaged, perhaps by a full disk; %s\n", notebook, advice)
 }
 
 func reset(root, lesson string, print printer) error {

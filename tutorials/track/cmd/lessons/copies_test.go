@@ -1,8 +1,10 @@
 package main
 
 import (
+	"os"
 	"strings"
 	"testing"
+	"testing/fstest"
 
 	"github.com/stretchr/testify/assert"
 )
@@ -16,4 +18,15 @@ func TestDescribeOutdated(t *testing.T) {
 	assert.Contains(t, out.String(), "mine/09-replication.ipynb has a newer version: make reset N=09-replication\n")
 	assert.Contains(t, out.String(), "is now part of 19-migration: make reset N=24-from-another-system\n")
 	assert.Contains(t, out.String(), "in /lessons.")
+}
+
+func TestDamagedCopyIsNotCalledUsable(t *testing.T) {
+	for _, text := range []string{"", `{"cells": [`} {
+		dir := t.TempDir()
+		assert.NoError(t, os.CopyFS(dir, fstest.MapFS{"mine/00-tour.ipynb": {Data: []byte(text)}}))
+
+		var out strings.Builder
+		describeOutdated(&out, dir, []string{"00-tour"})
+		assert.Regexp(t, "^mine/00-tour.ipynb is damaged.*make reset N=00-tour\n$", out.String())
+	}
 }

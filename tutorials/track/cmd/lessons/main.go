@@ -73,6 +73,10 @@ func run(ctx context.Context, dir string, args []string, print printer) error {
 		}
 		return err
 	}
+	if err := leaveForeignWorkspace(ctx, root); err != nil {
+		return noVerdict{err}
+	}
+
 	switch {
 	case command == "" && len(args) == 0:
 		return list(ctx, root, print)
@@ -106,7 +110,12 @@ func list(ctx context.Context, root string, print printer) error {
 			parts[r.Step.Lesson] = r
 		}
 	}
-	return print(lessonsJSON(lessons, parts), func(w io.Writer) { describeLessons(w, lessons, parts) })
+	return print(lessonsJSON(lessons, parts), func(w io.Writer) {
+		describeLessons(w, lessons, parts)
+		for _, l := range lessons {
+			fmt.Fprint(w, damageNotice(root, l.Path))
+		}
+	})
 }
 
 // testPhase runs the tests of a phase's lessons and engine packages. number may also be "oncall".
