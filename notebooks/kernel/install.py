@@ -38,6 +38,8 @@ LAB_SETTINGS = """\
 # Hide the status bar's kernel state, which reads "Unknown" until a cell runs. The notebook toolbar also shows the
 # state.
 LAB_PAGE = '{"disabledExtensions": {"@jupyterlab/apputils-extension:kernel-status": true}}\n'
+# Without space below it, a closed fold reads as the heading of the next paragraph.
+LAB_STYLE = ".jp-RenderedMarkdown details { margin-bottom: 1em; }\n"
 # JupyterLab saves the kernel's language_info in each notebook. This hook resets it, so that git does not show every
 # opened lesson as modified.
 SERVER_SETTINGS = """\
@@ -55,6 +57,9 @@ def keep_language(model, **_):
 
 
 c.FileContentsManager.pre_save_hook = keep_language
+c.LabApp.custom_css = True
+# Jupyter finds its extensions with a glob, which fails below a folder such as "courses [2026]".
+c.ServerApp.jpserver_extensions.update({"jupyter_server_terminals": True})
 # A login shell would reset the PATH, which has logbook and go on it.
 c.ServerApp.terminado_settings = {"shell_command": [os.environ.get("SHELL") or "sh"]}
 """
@@ -227,9 +232,12 @@ def write_spec(spec: pathlib.Path, program: str) -> None:
 def register() -> None:
     """Register the kernel with the Jupyter in .build."""
     write_spec(BUILD / "jupyter" / "kernels" / "logbook", "{resource_dir}/kernel")
-    for folder in ("data", "config", "runtime"):
+    for folder in ("data", "config", "config/custom", "runtime"):
         (BUILD / "jupyter" / folder).mkdir(exist_ok=True)
     (BUILD / "jupyter" / "config" / "jupyter_server_config.py").write_text(SERVER_SETTINGS)
+    style = BUILD / "jupyter" / "config" / "custom" / "custom.css"
+    if not style.exists() or style.stat().st_size == 0:  # keep a reader's own
+        style.write_text(LAB_STYLE)
 
 
 def register_for_user() -> None:
@@ -262,7 +270,9 @@ def first_parts() -> list[Part]:
 def later_parts() -> list[Part]:
     """Optional parts, installed in the background. They run one at a time, since each uses every core."""
     modules = [ROOT / "go.mod"]
-    playground = sorted({*ROOT.glob("engine/internal/animation/*.*"), *ROOT.glob("engine/internal/playground/*.*"), *ROOT.glob("engine/**/*.go")})
+    # Leave out hidden files: an editor's lock is a dangling link.
+    sources = ("internal/animation/[!.]*.*", "internal/playground/[!.]*.*", "**/[!.]*.go")
+    playground = sorted({file for pattern in sources for file in (ROOT / "engine").glob(pattern)})
     return [
         Part("packages of the first lesson", "bin/.first", modules, lambda part: compile_lessons(part, "./tutorials/01-...")),
         Part("the playground", "bin/.playground", modules + playground, lambda part: part.command("go", "run", "./engine/internal/playground/build")),
