@@ -58,16 +58,16 @@ read  00 00 01 84 00 00 00 07 00 00`},
 0019  00 00 00 00                                      partition        0
 001d  00 00                                            error_code       0
 001f  00 00 00 00 00 00 00 00                          base_offset      0`},
-		{Number: 7, Body: cell07, Source: "README.md:317", Want: `error NONE, high watermark 2
+		{Number: 7, Body: cell07, Source: "README.md:325", Want: `error NONE, high watermark 2
 sent 78 bytes, fetched 78
 base_offset changed from 00 00 00 00 00 00 00 00 to 00 00 00 00 00 00 00 01`},
-		{Number: 8, Body: cell08, Source: "README.md:379", Want: "NOT STARTED: write readFrame"},
-		{Number: 9, Body: cell09, Source: "README.md:441", Want: `readFrame
+		{Number: 8, Body: cell08, Source: "README.md:387", Want: "NOT STARTED: write readFrame"},
+		{Number: 9, Body: cell09, Source: "README.md:449", Want: `readFrame
   NOT STARTED: write readFrame, then run this cell again
 oneRead
   DAMAGE: the consumer loses its place after 0 flights: the read of response 1 does not end where the frame does`},
 		{Number: 10, Changes: 5, Fails: true, Body: cellBodyChange1, Source: "README.md:235", Want: "panic: the broker closed the connection…"},
-		{Number: 11, Changes: 9, Fails: false, Body: cellBodyChange2, Source: "README.md:454", Want: `readFrameAnswer
+		{Number: 11, Changes: 9, Fails: false, Body: cellBodyChange2, Source: "README.md:462", Want: `readFrameAnswer
   1000 flights arrive in 10 responses, and every checksum matches
   OK: a broken connection and an oversized response are reported too`},
 	})
@@ -232,7 +232,7 @@ func TestL08_ASingleBrokerAcceptsTheBatch(t *testing.T) {
 	}
 }
 
-//line README.md:300
+//line README.md:308
 func fetchRequest(offset int64) *rawkafka.Message {
 	m := newRequest(apiFetch, 4)
 	m.Put("replica_id", int32(-1))    // -1 for a consumer; a follower sends its broker id
@@ -250,7 +250,7 @@ func fetchRequest(offset int64) *rawkafka.Message {
 }
 
 func cell07() {
-//line README.md:317
+//line README.md:325
 	broker := startBroker()
 	defer lab.StopBroker("08-wire")
 	sent := batch("HNL to SFO")
@@ -274,28 +274,28 @@ func cell07() {
 	}
 }
 
-//line README.md:317
+//line README.md:325
 func TestFetchReadItBack(t *testing.T) { cell.Run(t, 7) }
 
-//line README.md:372
+//line README.md:380
 var be = binary.BigEndian
 
-//line README.md:374
+//line README.md:382
 func readFrame(r io.Reader, limit int) ([]byte, error) {
 	panic(lab.YourTurn("write readFrame"))
 }
 
 func cell08() {
-//line README.md:379
+//line README.md:387
 	lab.Grade(func() error { return grade.FrameReader(readFrame) })
 }
 
-//line README.md:379
+//line README.md:387
 func TestExerciseReadAFrame(t *testing.T) { cell.Run(t, 8) }
 
 // oneRead assumes that each Read returns one whole message.
 //
-//line README.md:433
+//line README.md:441
 func oneRead(r io.Reader, limit int) ([]byte, error) {
 	buffer := make([]byte, 4+limit)
 	n, err := r.Read(buffer)
@@ -303,17 +303,17 @@ func oneRead(r io.Reader, limit int) ([]byte, error) {
 }
 
 func cell09() {
-//line README.md:441
+//line README.md:449
 	broker := startBroker()
 	defer lab.StopBroker("08-wire")
 	plug.FrameReader(readFrame, broker)
 	plug.FrameReader(oneRead, broker)
 }
 
-//line README.md:441
+//line README.md:449
 func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 9) }
 
-//line README.md:404
+//line README.md:412
 func readFrameAnswer(r io.Reader, limit int) ([]byte, error) {
 	var prefix [4]byte
 	if _, err := io.ReadFull(r, prefix[:]); err != nil {
@@ -331,7 +331,7 @@ func readFrameAnswer(r io.Reader, limit int) ([]byte, error) {
 	return body, err
 }
 
-//line README.md:421
+//line README.md:429
 func TestAnswer(t *testing.T) { require.NoError(t, grade.FrameReader(readFrameAnswer)) }
 
 //line README.md:190
@@ -359,7 +359,7 @@ func cellBodyChange1() {
 //line README.md:235
 func TestChange1(t *testing.T) { cell.Run(t, 10) }
 
-//line README.md:440
+//line README.md:448
 func cellBodyChange2() {
 	broker := startBroker()
 	defer lab.StopBroker("08-wire")
@@ -367,5 +367,5 @@ func cellBodyChange2() {
 	plug.FrameReader(oneRead, broker)
 }
 
-//line README.md:454
+//line README.md:462
 func TestChange2(t *testing.T) { cell.Run(t, 11) }
