@@ -71,6 +71,7 @@ func runLessons(cmd *cobra.Command, dir string, json bool, args ...string) error
 	}
 	build := exec.CommandContext(cmd.Context(), "go", "build", "-o", program, "./"+lessonsProgram)
 	build.Dir = root
+	build.Env = append(os.Environ(), "GOWORK=off") // an enclosing workspace may omit the checkout
 	if out, err := build.CombinedOutput(); errors.Is(err, exec.ErrNotFound) {
 		return &hintedError{errors.New("the lessons need the go command, which is not in PATH"), failed, "install Go: https://go.dev/dl"}
 	} else if err != nil {

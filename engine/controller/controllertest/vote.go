@@ -96,7 +96,10 @@ func (p *quorumModel) campaign(c *voter, reachable func(*voter) bool) (won bool,
 			Term: m.term, VotedFor: m.vote, LastTerm: m.lastTerm(), LastIndex: len(m.log),
 			Candidate: c.id, CandidateTerm: c.term, CandidateLastTerm: c.lastTerm(), CandidateLastIndex: len(c.log),
 		}
-		granted := p.grant(b)
+		granted, err := p.ask(b)
+		if err != nil {
+			return false, err
+		}
 		if c.term > m.term {
 			m.term, m.vote = c.term, replica.None
 		}
@@ -119,6 +122,21 @@ func (p *quorumModel) campaign(c *voter, reachable func(*voter) bool) (won bool,
 			c.id, c.term, c.log, p.committed, p.recentTrace())
 	}
 	return true, nil
+}
+
+// ask applies the voting rule. It reports a panic with its ballot, unless the value has a type of
+// its own, as that of an unwritten exercise does.
+func (p *quorumModel) ask(b Ballot) (granted bool, err error) {
+	defer func() {
+		switch v := recover().(type) {
+		case nil:
+		case error, string:
+			err = fmt.Errorf("grant(%+v) panics: %v", b, v)
+		default:
+			panic(v)
+		}
+	}()
+	return p.grant(b), nil
 }
 
 // replicateEntry appends an entry on leader l and replicates its log to a random subset of members.

@@ -92,8 +92,8 @@ func checkReads(l Log, want recordList) error {
 		}
 	}
 
-	for range l.Records(0) {
-		break // this panics if the iterator ignores the result of yield
+	for _, err := range l.Records(0) {
+		return err // this panics if the iterator ignores the result of yield
 	}
 	return nil
 }
