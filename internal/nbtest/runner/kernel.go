@@ -83,6 +83,11 @@ func (k *notebookKernel) runThrough(t *testing.T, last *notebookCell) *notebookR
 // restart begins a run that sees no file or process of the one before.
 func (k *notebookKernel) restart() error {
 	k.stop()
+	plan, err := newNotebookPlan(filepath.Dir(k.testDir), k.paths, notebookDefaultLimits)
+	if err != nil {
+		return err
+	}
+
 	scratch, err := os.MkdirTemp("", "notebook-")
 	if err != nil {
 		return err
@@ -90,12 +95,9 @@ func (k *notebookKernel) restart() error {
 	if k.scratch, err = filepath.EvalSymlinks(scratch); err != nil {
 		return err
 	}
-	k.stopGroup = k.startGroup()
 
-	plan, err := newNotebookPlan(filepath.Dir(k.testDir), k.paths, notebookDefaultLimits)
-	if err != nil {
-		return err
-	}
+	// A cell can move an original from a linked directory into the copy, and only stop checks that.
+	k.stopGroup = k.startGroup(plan.describeLinks() == "")
 	k.files, err = newNotebookFiles(filepath.Join(k.scratch, "files"), plan)
 	if err != nil {
 		return err
@@ -317,9 +319,9 @@ func (k *notebookKernel) wait(cmd *exec.Cmd) error {
 }
 
 // startGroup starts a process group for the cells, which is killed when stop is called or this
-// process dies. So what a cell leaves running ends with the test, as it ends with the kernel. The
-// scratch directory is then removed, even after Ctrl-C.
-func (k *notebookKernel) startGroup() (stop func()) {
+// process dies. So what a cell leaves running ends with the test, as it ends with the kernel. If
+// removeScratch is set, the scratch directory is then removed, even after Ctrl-C.
+func (k *notebookKernel) startGroup(removeScratch bool) (stop func()) {
 	leader := exec.Command("sh", "-c", "read line; kill -s KILL 0")
 	leader.SysProcAttr = notebookGroup(0)
 	pipe, inErr := leader.StdinPipe()
@@ -332,7 +334,9 @@ func (k *notebookKernel) startGroup() (stop func()) {
 	remover := exec.Command("sh", "-c", `read line; rm -rf -- "$0"`, k.scratch)
 	remover.SysProcAttr = notebookGroup(0)
 	remover.Stdin = alive
-	_ = remover.Start() // a run that ends normally does not need it
+	if removeScratch {
+		_ = remover.Start() // a run that ends normally does not need it
+	}
 
 	return func() {
 		pipe.Close()

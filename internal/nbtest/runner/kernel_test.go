@@ -15,7 +15,7 @@ func TestScratchEndsWithTheGroup(t *testing.T) {
 	k := &notebookKernel{scratch: t.TempDir()}
 	require.NoError(t, os.Symlink(dir, k.scratch+"/link"))
 
-	stop := k.startGroup()
+	stop := k.startGroup(true)
 	stop()
 	assert.NoDirExists(t, k.scratch)
 	assert.FileExists(t, dir+"/n.ipynb")
@@ -33,13 +33,35 @@ func TestMovedOriginalOutlivesTheRun(t *testing.T) {
 		require.NoError(t, os.Rename(f.root+f.dir+source, f.root+f.dir+"/moved"))
 
 		k := &notebookKernel{scratch: scratch, files: f}
-		k.stopGroup = k.startGroup()
+		k.stopGroup = k.startGroup(true)
 		k.stop()
 		if isOriginal {
 			assert.FileExists(t, scratch+"-kept"+f.dir+"/moved")
 		} else {
 			assert.FileExists(t, dir+source)
 			assert.NoDirExists(t, scratch+"-kept")
+		}
+	}
+}
+
+func TestInterruptedRunKeepsAMovedOriginal(t *testing.T) {
+	for source, isOriginal := range map[string]bool{"/big/a": true, "/small": false} {
+		dir := makeModule(t, "n-test/a big/a small")
+		if isOriginal {
+			require.NoError(t, os.Truncate(dir+source, 2<<30))
+		}
+		t.Setenv("TMPDIR", t.TempDir())
+		t.Chdir(dir) // undoes the change that restart makes
+
+		k := &notebookKernel{testDir: dir + "/n-test"}
+		require.NoError(t, k.restart())
+		require.NoError(t, os.Rename(k.dir+source, k.dir+"/moved"))
+
+		k.stopGroup()
+		if isOriginal {
+			assert.FileExists(t, k.dir+"/moved")
+		} else {
+			assert.NoDirExists(t, k.scratch)
 		}
 	}
 }
