@@ -19,7 +19,7 @@ type notebookFiles struct {
 	*notebookPlan
 	root    string                 // empty if the cells run in place
 	initial map[string]fs.FileInfo // of each regular file's copy, by the name of the original
-	began   time.Time              // on the clock of the file system
+	linked  []string               // the files that are too large to copy, or in a directory that is
 }
 
 func newNotebookFiles(root string, p *notebookPlan) (*notebookFiles, error) {
@@ -32,8 +32,15 @@ func newNotebookFiles(root string, p *notebookPlan) (*notebookFiles, error) {
 		return nil, fmt.Errorf("copying the files around the notebook: %w; "+
 			"to copy them elsewhere, set TMPDIR", err)
 	}
-	if info, err := os.Stat(root); err == nil {
-		f.began = info.ModTime()
+
+	for _, top := range p.links() {
+		top, _ = filepath.EvalSymlinks(top)
+		_ = filepath.WalkDir(top, func(name string, e fs.DirEntry, _ error) error {
+			if e != nil && !e.IsDir() {
+				f.linked = append(f.linked, name)
+			}
+			return nil
+		})
 	}
 	return f, nil
 }
@@ -144,31 +151,17 @@ func notebookCopy(to string, source *os.File) error {
 	return errors.Join(err, target.Close(), os.Chtimes(to, time.Time{}, info.ModTime()))
 }
 
-// findMoved returns a file that a cell may have moved into the copy, from a directory that is
-// too large to copy, or "". Such a file is older than the run, and is not one of the copies.
-func (f *notebookFiles) findMoved() (found string) {
-	if f == nil || f.describeLinks() == "" {
+// findMoved returns a linked file that is gone, or "". A cell may have moved it into the copy.
+func (f *notebookFiles) findMoved() string {
+	if f == nil {
 		return ""
 	}
-
-	copies := map[int64][]fs.FileInfo{} // by modification time, since a cell may rename one
-	for _, info := range f.initial {
-		at := info.ModTime().UnixNano()
-		copies[at] = append(copies[at], info)
+	for _, name := range f.linked {
+		if _, err := os.Lstat(name); errors.Is(err, fs.ErrNotExist) {
+			return name
+		}
 	}
-
-	_ = filepath.Walk(f.root, func(name string, info fs.FileInfo, _ error) error {
-		if info == nil || !info.Mode().IsRegular() || !info.ModTime().Before(f.began) {
-			return nil
-		}
-		isSame := func(other fs.FileInfo) bool { return os.SameFile(info, other) }
-		if slices.ContainsFunc(copies[info.ModTime().UnixNano()], isSame) {
-			return nil
-		}
-		found = name
-		return fs.SkipAll
-	})
-	return found
+	return ""
 }
 
 // advice names the files that may make a run differ from the kernel's, or returns "". It does not

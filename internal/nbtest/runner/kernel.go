@@ -97,7 +97,7 @@ func (k *notebookKernel) restart() error {
 	}
 
 	// A cell can move an original from a linked directory into the copy, and only stop checks that.
-	k.stopGroup = k.startGroup(plan.describeLinks() == "")
+	k.stopGroup = k.startGroup(plan.links() == nil)
 	k.files, err = newNotebookFiles(filepath.Join(k.scratch, "files"), plan)
 	if err != nil {
 		return err
@@ -147,8 +147,8 @@ func (k *notebookKernel) keepMovedFiles() {
 		fmt.Fprintf(os.Stderr, "%s: cannot keep a file that a cell moved: %v\n", k.name, err)
 		return
 	}
-	fmt.Fprintf(os.Stderr, "%s: a cell may have moved an original into the test's copy, which is "+
-		"therefore kept: %s\n", k.name, kept+strings.TrimPrefix(name, k.files.root))
+	fmt.Fprintf(os.Stderr, "%s: %s is gone; in case a cell moved it, the test's copy is kept in %s\n",
+		k.name, name, kept)
 }
 
 // asInKernel replaces the file names that a cell prints only in a test.

@@ -3,7 +3,6 @@ package runner
 import (
 	"os"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -25,7 +24,6 @@ func TestMovedOriginalOutlivesTheRun(t *testing.T) {
 	for source, isOriginal := range map[string]bool{"/big/a": true, "/small": false} {
 		dir := makeModule(t, "big/a small")
 		require.NoError(t, os.Truncate(dir+"/big/a", 2<<30))
-		require.NoError(t, os.Chtimes(dir+source, time.Time{}, time.Unix(1e9, 0)))
 
 		scratch := t.TempDir()
 		f, err := newNotebookFiles(scratch+"/files", makePlan(t, dir, "", ""))

@@ -236,16 +236,21 @@ func (p *notebookPlan) follow(tree *notebookTree, top, link string) {
 	tree.needs = append(tree.needs, p.enclose(target))
 }
 
-// describeLinks names the entries that did not fit, or returns "". It leaves out hidden ones, such
-// as .git, unless the cells name them.
-func (p *notebookPlan) describeLinks() string {
-	var names []string
+// links returns the entries that did not fit. It leaves out hidden ones, such as .git, unless the
+// cells name them.
+func (p *notebookPlan) links() (names []string) {
 	for name, isNamed := range p.entries {
 		_, err := os.Lstat(name)
 		if err == nil && !p.isCopied(name) && (isNamed || filepath.Base(name)[0] != '.') {
 			names = append(names, name)
 		}
 	}
+	return names
+}
+
+// describeLinks names the links, or returns "".
+func (p *notebookPlan) describeLinks() string {
+	names := p.links()
 	if names == nil {
 		return ""
 	}
