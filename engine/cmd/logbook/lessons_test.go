@@ -22,6 +22,7 @@ func TestLessonsCommand(t *testing.T) {
 	// result.
 	project := t.TempDir()
 	require.NoError(t, os.CopyFS(filepath.Join(project, "tutorials"), os.DirFS("../../../tutorials")))
+	require.NoError(t, os.CopyFS(filepath.Join(project, "internal"), os.DirFS("../../../internal")))
 	module, err := os.ReadFile("../../../go.mod")
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(filepath.Join(project, "go.mod"), module, 0o600))
