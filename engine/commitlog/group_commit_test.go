@@ -16,7 +16,7 @@ import (
 	"logbook/engine/vfs"
 )
 
-func TestConcurrentWritersShareSyncsAndGetDistinctOffsets(t *testing.T) {
+func TestConcurrentWritersGetDistinctOffsets(t *testing.T) {
 	dir := t.TempDir()
 	l := open(t, dir, commitlog.Options{SegmentBytes: 8 << 10})
 	const writers, each = 64, 20
@@ -57,12 +57,42 @@ func TestConcurrentWritersShareSyncsAndGetDistinctOffsets(t *testing.T) {
 	wg.Wait()
 	close(stop)
 	readers.Wait()
-	s := l.Stats()
-	assert.Equal(t, int64(writers*each), s.Frames)
-	assert.Less(t, s.Syncs, s.Frames/4, "64 writers share syncs")
+	assert.Equal(t, int64(writers*each), l.Stats().Frames)
 	require.NoError(t, l.Close())
 	l = open(t, dir, commitlog.Options{Verify: true, Recovery: commitlog.Strict})
 	assert.Equal(t, int64(writers*each), l.EndOffset())
+}
+
+// Appends that arrive during an fsync share the next one, also where they fill a segment.
+func TestConcurrentWritersShareSyncs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		disk := vfs.NewMem()
+		l := open(t, "log", commitlog.Options{FS: disk, SegmentBytes: 8 << 10})
+		release := make(chan struct{})
+		disk.After = func(op vfs.Op) {
+			if op.Kind == vfs.OpSync {
+				<-release
+			}
+		}
+
+		const writers = 256
+		var all sync.WaitGroup
+		for i := range writers {
+			all.Go(func() {
+				_, err := l.Append(record.Record{Value: value(i)})
+				assert.NoError(t, err)
+			})
+		}
+		synctest.Wait()
+		close(release)
+		all.Wait()
+
+		s := l.Stats()
+		assert.Equal(t, int64(writers), s.Frames)
+		assert.Positive(t, s.Syncs)
+		assert.Less(t, s.Syncs, s.Frames/16)
+		require.NoError(t, l.Close())
+	})
 }
 
 // Writers that append in a loop all share each fsync, instead of splitting into two alternating groups.
