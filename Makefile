@@ -39,6 +39,9 @@ TIMEOUT ?= 30m
 # The compiler, vet and the linker are faster without garbage collection. The flag reaches neither the tests nor the
 # keys of the build cache.
 TOOLEXEC = -toolexec 'env GOGC=off GOMEMLIMIT=1GiB'
+# Tests allocate much and keep little, so they are faster with a larger heap. These are environment variables because
+# -exec would disable the test cache. They override the GC tuning of logbook serve, which make test-race still runs.
+TEST_GC = GOGC=800 GOMEMLIMIT=1GiB
 # How many seeds make simulate runs for each row of the guarantee table.
 SEEDS ?= 2000
 # How long make chaos runs each cluster.
@@ -46,12 +49,12 @@ CHAOS ?= 10m
 
 .DEFAULT_GOAL := help
 .PHONY: help notebook phase start exercise broker lessons reset test test-all test-race test-exhaustive test-portable test-stalls test-kernel test-newest playground test-playground lint-js js-tools
-.PHONY: kernel need-go check vet-darwin cross packages book kafka lint pins need-gcc tools install-kernel linter weave unweave
+.PHONY: kernel need-go check vet-darwin cross packages book kafka lint pins pin-go need-gcc tools install-kernel linter weave unweave
 .PHONY: bench compare crash mutants simulate swarm chaos upgrade judges fuzz module clean
 
 # The groups of make help. Every other target is for contributors.
 FOR_LEARNERS = notebook test start lessons exercise reset broker phase playground install-kernel clean help
-FOR_RELEASES = packages book bench upgrade chaos crash simulate swarm judges pins module
+FOR_RELEASES = packages book bench upgrade chaos crash simulate swarm judges pins pin-go module
 help: ## list the targets
 	@awk -F ':.*## ' -v learners='$(FOR_LEARNERS)' -v releases='$(FOR_RELEASES)' ' \
 		function list(title, names,  n, name, i) { \
@@ -103,7 +106,7 @@ reset: ## restore lesson N and back up your version, for example: make reset N=0
 # as go test, at the same time. go vet, which would analyze every dependency too, runs in make lint and vet-darwin.
 test: kernel ## run the Go tests, then the notebooks of the core course in the kernel
 	$(GO) list $(TOOLEXEC) -export $(ALL) > /dev/null
-	$(GO) test $(TOOLEXEC) -vet=off -timeout $(TIMEOUT) -p $(PACKAGES) $(ALL)
+	$(TEST_GC) $(GO) test $(TOOLEXEC) -vet=off -timeout $(TIMEOUT) -p $(PACKAGES) $(ALL)
 	$(GO) run ./tutorials/weave -test $(COURSE)
 
 test-all: lint test-race test-exhaustive test-kernel ## lint, the race detector, exhaustive and packaging tests, all notebooks
@@ -117,7 +120,7 @@ test-race: need-gcc ## go test under the race detector
 
 # The flags are those of make test, so a package that the tag does not change takes its result from the test cache.
 test-exhaustive: need-go ## go test with the long enumerations, simulations and packaging tests
-	$(GO) test $(TOOLEXEC) -tags exhaustive -vet=off -timeout $(TIMEOUT) -p $(PACKAGES) $(ALL)
+	$(TEST_GC) $(GO) test $(TOOLEXEC) -tags exhaustive -vet=off -timeout $(TIMEOUT) -p $(PACKAGES) $(ALL)
 
 test-portable: need-go ## test the storage packages with their code for systems other than Linux
 	tools/portable -vet=off -timeout $(TIMEOUT) -p $(PACKAGES) ./engine/vfs ./engine/commitlog/... ./engine/internal/disk ./engine/topic/... ./engine/node
@@ -219,13 +222,16 @@ linter:
 
 # Jupyter does not need rfc3987-syntax, which adds a second to every start. The second step checks that Jupyter
 # installs without a compiler.
-pins: ## pin the Python dependencies and the Go toolchain, with hashes (needs uv)
+pins: pin-go ## pin the Python dependencies and the Go toolchain, with hashes (needs uv)
 	@for f in notebooks:3.10 tutorials/book:3.11 tools:3.10; do \
 		uv pip compile --quiet --universal --python-version $${f#*:} --generate-hashes --no-header --no-annotate --no-emit-package rfc3987-syntax -o $${f%:*}/requirements.txt $${f%:*}/requirements.in || exit 1; \
 	done
 	@for p in x86_64-apple-darwin aarch64-apple-darwin x86_64-manylinux_2_28 aarch64-manylinux_2_28; do \
 		uv pip compile --quiet --no-deps --only-binary :all: --python-version 3.13 --python-platform $$p notebooks/requirements.txt > /dev/null || exit 1; \
 	done
+
+pin-go: need-go ## pin the newest patch of the Go release in go.mod, with hashes
+	$(GO) get toolchain@patch
 	@sums=$$(for p in darwin-amd64 darwin-arm64 linux-amd64 linux-arm64; do \
 		version=v0.0.1-$$(sed -n 's/^toolchain //p' go.mod).$$p; \
 		go -C / mod download -json golang.org/toolchain@$$version | sed -n "s|.*\"Sum\": \"\(.*\)\".*|golang.org/toolchain $$version \1|p" | grep . || exit 1; \

@@ -2,7 +2,7 @@ module logbook
 
 go 1.26.0
 
-toolchain go1.26.6
+toolchain go1.26.12
 
 // The reader's own work is not part of ./...
 ignore ./mine

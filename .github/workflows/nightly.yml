@@ -1,4 +1,4 @@
-# Each job runs one of the long stages of .ci/run.
+# Runs the long stages of .ci/run, and looks for known vulnerabilities.
 name: Nightly
 
 on:
@@ -27,3 +27,16 @@ jobs:
         with:
           stage: ${{ matrix.stage }}
       - run: .ci/run ${{ matrix.stage }}
+
+  # This is not a stage of .ci/run, because it needs the vulnerability database on the internet.
+  govulncheck:
+    runs-on: ubuntu-latest
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: ./.github/actions/setup
+        with:
+          stage: govulncheck
+      - run: go run golang.org/x/vuln/cmd/govulncheck@v1.11.0 ./...
