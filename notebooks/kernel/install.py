@@ -290,10 +290,7 @@ def watch(parts: Sequence[Part]) -> None:
         part.start()
     shown = 0.0
     while any(part.is_alive() for part in parts):
-        try:
-            time.sleep(0.2)
-        except KeyboardInterrupt:
-            sys.exit("\ninterrupted; the next start resumes from here")
+        time.sleep(0.2)
         now = time.monotonic() - began
         if live or now - shown >= 10:
             shown = now
@@ -308,6 +305,13 @@ def watch(parts: Sequence[Part]) -> None:
 
 def install(groups: Sequence[Sequence[Part]], expected: str) -> None:
     """Install groups of parts, one group after the other. Only one process does so at a time."""
+    try:
+        install_missing(groups, expected)
+    except KeyboardInterrupt:
+        sys.exit("\ninterrupted; the next start resumes from here")
+
+
+def install_missing(groups: Sequence[Sequence[Part]], expected: str) -> None:
     BUILD.mkdir(exist_ok=True)
     register()
     if subprocess.run([ROOT / "tools" / "need", "go"], env={**environment(), "PYTHON": sys.executable}).returncode != 0:

@@ -14,6 +14,7 @@ import pathlib
 import platform
 import re
 import shutil
+import signal
 import ssl
 import sys
 import tempfile
@@ -25,6 +26,7 @@ import zipfile
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
 MODULE = "golang.org/toolchain"
+MEGABYTE = 1_000_000
 
 
 class Failed(Exception):
@@ -63,7 +65,8 @@ def fetch(address: str, target: pathlib.Path) -> None:
     """Download a file. A user and password in the address are sent, but never printed."""
     url = urllib.parse.urlsplit(address if "://" in address else "https://" + address)
     login, _, host = url.netloc.rpartition("@")
-    request = urllib.request.Request(url._replace(netloc=host).geturl())
+    path = url.path.replace(" ", "%20")
+    request = urllib.request.Request(url._replace(netloc=host, path=path).geturl())
     if login:
         secret = urllib.parse.unquote_to_bytes(f"{url.username}:{url.password or ''}")
         request.add_unredirected_header("Authorization", "Basic " + base64.b64encode(secret).decode())
@@ -74,13 +77,31 @@ def fetch(address: str, target: pathlib.Path) -> None:
 
     print(f"downloading the Go team's build (70 MB, once): {request.full_url}", flush=True)
     with urllib.request.urlopen(request, timeout=60, context=context) as response:
-        target.write_bytes(response.read())
+        save(response, target)
+
+
+def save(response: http.client.HTTPResponse, target: pathlib.Path) -> None:
+    """Write a response's body to a file. Show every megabyte on a terminal, or else every tenth."""
+    live = sys.stdout.isatty()
+    step = MEGABYTE if live else 10 * MEGABYTE
+    received = 0
+    with target.open("wb") as file:
+        while chunk := response.read(step):
+            file.write(chunk)
+            received += len(chunk)
+            print(f"{received // MEGABYTE:4} MB", end="\r" if live else "\n", flush=True)
+
+    # A read with a size does not report a connection that closed early.
+    expected = response.headers.get("Content-Length", "")
+    if expected.isdecimal() and received < int(expected):
+        raise OSError(f"the download ended after {received} of {expected} bytes")
 
 
 def download(proxies: str, version: str, target: pathlib.Path) -> None:
     """Try the proxies as Go does: after a comma if the module is absent, after | on any error."""
     problem = "downloads are turned off"
-    for proxy, separator in re.findall(r"([^,|\s]+)\s*([,|]?)", proxies):
+    for entry, separator in re.findall(r"([^,|\s][^,|]*)([,|]?)", proxies):
+        proxy = entry.rstrip()
         if proxy == "off":
             break
         base = "https://go.dev/dl/mod" if proxy == "direct" else proxy.rstrip("/")
@@ -143,6 +164,10 @@ def main() -> None:
         sys.exit(f"cannot install Go: {e}")
     except zipfile.BadZipFile as e:
         sys.exit(f"cannot install Go: the download is corrupt ({e}); check GOPROXY")
+    except KeyboardInterrupt:
+        # End by the signal, without a traceback. After an ordinary exit, bash would continue.
+        signal.signal(signal.SIGINT, signal.SIG_DFL)
+        signal.raise_signal(signal.SIGINT)
 
 
 if __name__ == "__main__":

@@ -1,7 +1,12 @@
 """Tests of Go's installation, from a module proxy in a directory. Run them with: make test-kernel"""
 
+import contextlib
+import io
 import os
 import pathlib
+import signal
+import subprocess
+import sys
 import tempfile
 import unittest
 import zipfile
@@ -37,6 +42,28 @@ class ToolchainTest(unittest.TestCase):
                 self.install(form.format(self.proxy))
                 self.assertTrue(os.access(self.goroot / "bin" / "go", os.X_OK))
                 self.assertEqual((self.goroot / "src" / "go.mod").read_text(), "module std")
+
+    def test_proxy_with_spaces(self):
+        self.install(f" , file://{self.dir}/absent , file://{self.dir}/proxy ")
+        self.assertEqual((self.goroot / "bin" / "go").read_text(), "the compiler")
+
+    def test_progress_of_a_download_that_ends_early(self):
+        response = io.BytesIO(bytes(12_000_000))
+        response.headers = {"Content-Length": "70000000"}
+
+        with contextlib.redirect_stdout(io.StringIO()) as out:
+            with self.assertRaisesRegex(OSError, "after 12000000 of 70000000 bytes"):
+                toolchain.save(response, self.dir / "go.zip")
+        self.assertEqual(out.getvalue(), "  10 MB\n  12 MB\n")
+
+    def test_interrupt_is_quiet(self):
+        program = (
+            "import toolchain, unittest.mock as mock;"
+            "toolchain.install = mock.Mock(side_effect=KeyboardInterrupt);"
+            "toolchain.main()"
+        )
+        p = subprocess.run([sys.executable, "-c", program], cwd=toolchain.HERE, capture_output=True)
+        self.assertEqual((p.returncode, p.stderr), (-signal.SIGINT, b""))
 
     def test_failure_changes_nothing(self):
         self.install(self.proxy)
