@@ -2,6 +2,8 @@ package playground
 
 import (
 	"embed"
+	"html"
+	"strings"
 
 	"logbook/engine/internal/animation"
 )
@@ -21,9 +23,12 @@ func concatAssets(names ...string) (text string) {
 	return text
 }
 
-// Page returns the playground as one HTML file, given Go's wasm_exec.js and the gzipped WebAssembly module.
-func Page(runtime string, module []byte) string {
+// Page returns the playground as one HTML file, given Go's wasm_exec.js, the gzipped WebAssembly
+// module, and the licences of the code in it.
+func Page(runtime string, module []byte, licences string) string {
 	panel := "<style>\n" + concatAssets("panel.css") + "</style>\n" + concatAssets("panel.html")
+	panel = strings.Replace(panel, "{{licences}}", html.EscapeString(licences), 1)
+
 	constants := animation.Constant("scenarios", scenarios) + animation.Constant("workerSource", runtime+concatAssets("worker.js")) +
 		animation.Constant("packedModule", module)
 	return animation.Page("Logbook playground", panel, constants+concatAssets("engine.js", "share.js", "tools.js", "app.js"))

@@ -4,6 +4,7 @@ package main
 import (
 	"bytes"
 	"compress/gzip"
+	"context"
 	"errors"
 	"flag"
 	"fmt"
@@ -13,7 +14,10 @@ import (
 	"strings"
 
 	"logbook/engine/internal/playground"
+	"logbook/internal/licences"
 )
+
+const program = "./engine/internal/playground/wasm"
 
 func main() {
 	out := flag.String("o", "playground.html", "the file to write")
@@ -25,7 +29,13 @@ func main() {
 }
 
 func build(out string) error {
-	module, err := compileModule()
+	env := append(os.Environ(), "GOOS=js", "GOARCH=wasm", "CGO_ENABLED=0")
+	notices, err := collectLicences(env)
+	if err != nil {
+		return err
+	}
+
+	module, err := compileModule(env)
 	if err != nil {
 		return err
 	}
@@ -43,7 +53,7 @@ func build(out string) error {
 	if err := errors.Join(err, w.Close()); err != nil {
 		return err
 	}
-	page := playground.Page(string(runtime), packed.Bytes())
+	page := playground.Page(string(runtime), packed.Bytes(), notices)
 	// Write a temporary file and rename it, so that readers never see a partly written page.
 	if err := os.WriteFile(out+".tmp", []byte(page), 0o644); err != nil {
 		return err
@@ -55,15 +65,28 @@ func build(out string) error {
 	return nil
 }
 
-func compileModule() ([]byte, error) {
+func collectLicences(env []string) (string, error) {
+	own, err := os.ReadFile("LICENSE")
+	if err != nil {
+		return "", err
+	}
+	linked, err := licences.Collect(context.Background(), env, program)
+	if err != nil {
+		return "", err
+	}
+	return licences.Section("Logbook", own) + linked, nil
+}
+
+func compileModule(env []string) ([]byte, error) {
 	dir, err := os.MkdirTemp("", "playground")
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
 	file := filepath.Join(dir, "playground.wasm")
-	cmd := exec.Command("go", "build", "-trimpath", "-buildvcs=false", "-ldflags=-s", "-o", file, "./engine/internal/playground/wasm")
-	cmd.Env, cmd.Stderr = append(os.Environ(), "GOOS=js", "GOARCH=wasm", "CGO_ENABLED=0"), os.Stderr
+	cmd := exec.Command("go", "build", "-trimpath", "-buildvcs=false", "-ldflags=-s", "-o", file, program)
+	cmd.Env = env
+	cmd.Stderr = os.Stderr
 	if err := cmd.Run(); err != nil {
 		return nil, fmt.Errorf("compiling the WebAssembly module: %w", err)
 	}
