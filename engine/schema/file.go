@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -25,7 +26,7 @@ import (
 // Imports are also looked up in the file's directory and its parents.
 //
 // Avro data does not describe itself, so the file must be the version that the data was written with. Most mismatches
-// are reported, but not all can be detected.
+// are reported, but not all can be detected. A file of more than 16 MiB is refused.
 func OpenFile(path string, references ...string) (*Decoder, error) {
 	var message string
 	if m := messageSuffix.FindStringSubmatch(path); m != nil {
@@ -71,7 +72,7 @@ func readSource(path string) (source, error) {
 	if home, err := os.UserHomeDir(); err == nil && strings.HasPrefix(path, "~/") {
 		path = filepath.Join(home, path[2:])
 	}
-	data, err := os.ReadFile(path)
+	data, err := readLimited(path)
 	if err != nil {
 		return source{}, err
 	}
@@ -82,24 +83,43 @@ func readSource(path string) (source, error) {
 	return source{filepath.ToSlash(path), string(data)}, err
 }
 
+const maxFileBytes = 16 << 20
+
+var errFileTooLarge = errors.New("the file is larger than 16 MiB; check that it is a schema")
+
+func readLimited(path string) ([]byte, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+
+	data, err := io.ReadAll(io.LimitReader(f, maxFileBytes+1))
+	if len(data) > maxFileBytes {
+		return nil, fmt.Errorf("%s: %w", path, errFileTooLarge)
+	}
+	return data, err
+}
+
 // findImport returns the text of a Protobuf file that main imports.
-func findImport(name string, main source, references []source) (string, bool) {
+func findImport(name string, main source, references []source) (string, error) {
 	for _, s := range references {
 		if strings.HasSuffix(s.name, "/"+name) {
-			return s.text, true
+			return s.text, nil
 		}
 	}
 	for path := main.name; path != filepath.Dir(path); path = filepath.Dir(path) {
-		if s, err := readSource(filepath.Join(filepath.Dir(path), name)); err == nil {
-			return s.text, true
+		s, err := readSource(filepath.Join(filepath.Dir(path), name))
+		if err == nil || errors.Is(err, errFileTooLarge) {
+			return s.text, err
 		}
 	}
 	for _, s := range references {
 		if s != main && filepath.Base(s.name) == filepath.Base(name) {
-			return s.text, true
+			return s.text, nil
 		}
 	}
-	return "", false
+	return "", errMissingImport
 }
 
 func isJSONSchema(text string) bool {

@@ -101,3 +101,23 @@ func TestValuesWithoutPrefix(t *testing.T) {
 	_, err := OpenFile("events.proto#Paid")
 	assert.ErrorContains(t, err, `no message "Paid", but shop.Placed, shop.Refunded`)
 }
+
+func TestFileSizeLimit(t *testing.T) {
+	t.Chdir(t.TempDir())
+	const order = `syntax = "proto3"; import "large.proto"; message Order {}`
+	require.NoError(t, os.WriteFile("order.proto", []byte(order), 0o600))
+	require.NoError(t, os.WriteFile("large.proto", make([]byte, maxFileBytes), 0o600))
+	_, err := readSource("large.proto")
+	require.NoError(t, err)
+
+	require.NoError(t, os.Truncate("large.proto", maxFileBytes+1))
+	for name, files := range map[string][]string{
+		"schema":    {"large.proto"},
+		"endless":   {"/dev/zero"},
+		"reference": {"order.proto", "large.proto"},
+		"import":    {"order.proto"},
+	} {
+		_, err := OpenFile(files[0], files[1:]...)
+		assert.ErrorContains(t, err, "larger than 16 MiB", name)
+	}
+}

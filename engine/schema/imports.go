@@ -1,6 +1,27 @@
 package schema
 
-import "strings"
+import (
+	"errors"
+	"strings"
+)
+
+var errMissingImport = errors.New("the import was not found")
+
+// importFinder returns the text of a Protobuf file, or errMissingImport if there is none.
+type importFinder func(name string) (string, error)
+
+// resolveImport returns the text of main, of a file that find knows, or else of a built-in one.
+func resolveImport(name string, main source, find importFinder) (string, error) {
+	if name == main.name {
+		return main.text, nil
+	}
+
+	text, err := find(name)
+	if builtin, ok := builtinImport(name); ok && errors.Is(err, errMissingImport) {
+		return builtin, nil
+	}
+	return text, err
+}
 
 // builtinImport returns a Protobuf file that registries know without a reference, so that serializers do not register it.
 func builtinImport(name string) (string, bool) {

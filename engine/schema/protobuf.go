@@ -45,18 +45,11 @@ func newProtoTypes() *protoTypes {
 
 // compile adds a file. Its imports come from find, or from the files that registries have built in. An import that is
 // missing is an error only if a field needs it, because many define nothing but options.
-func (t *protoTypes) compile(ctx context.Context, main source, find func(name string) (string, bool)) (protoreflect.FileDescriptor, error) {
-	errMissing := errors.New("missing")
+func (t *protoTypes) compile(ctx context.Context, main source, find importFinder) (protoreflect.FileDescriptor, error) {
 	known := protocompile.WithStandardImports(protocompile.ResolverFunc(func(name string) (protocompile.SearchResult, error) {
-		text, ok := main.text, name == main.name
-		if !ok {
-			text, ok = find(name)
-		}
-		if !ok {
-			text, ok = builtinImport(name)
-		}
-		if !ok {
-			return protocompile.SearchResult{}, errMissing
+		text, err := resolveImport(name, main, find)
+		if err != nil {
+			return protocompile.SearchResult{}, err
 		}
 		file, err := t.parse(name, text)
 		return protocompile.SearchResult{Proto: file}, err
@@ -64,7 +57,7 @@ func (t *protoTypes) compile(ctx context.Context, main source, find func(name st
 	var missing []string
 	compiler := protocompile.Compiler{Resolver: protocompile.ResolverFunc(func(name string) (protocompile.SearchResult, error) {
 		result, err := known.FindFileByPath(name)
-		if !errors.Is(err, errMissing) {
+		if !errors.Is(err, errMissingImport) {
 			return result, err
 		}
 		t.mu.Lock()

@@ -24,12 +24,12 @@ type protoSchema struct {
 
 // compileProtobuf returns the codec of a registered schema.
 func compileProtobuf(ctx context.Context, main source, references []source) (codec, error) {
-	s, err := newProtoSchema(ctx, main, func(name string) (string, bool) {
+	s, err := newProtoSchema(ctx, main, func(name string) (string, error) {
 		i := slices.IndexFunc(references, func(s source) bool { return s.name == name })
 		if i < 0 {
-			return "", false
+			return "", errMissingImport
 		}
-		return references[i].text, true
+		return references[i].text, nil
 	})
 	return s.decode, err
 }
@@ -37,12 +37,12 @@ func compileProtobuf(ctx context.Context, main source, references []source) (cod
 // compileProtoFile returns the codec of the first file. message is empty, or names the type of the values without a prefix.
 func compileProtoFile(path, message string, files []source) (codec, error) {
 	ctx := context.Background()
-	s, err := newProtoSchema(ctx, files[0], func(name string) (string, bool) { return findImport(name, files[0], files[1:]) })
+	s, err := newProtoSchema(ctx, files[0], func(name string) (string, error) { return findImport(name, files[0], files[1:]) })
 	if err != nil {
 		return nil, err
 	}
 	for _, file := range files[1:] { // a file that is not imported may define the content of an Any
-		_, _ = s.types.compile(ctx, file, func(name string) (string, bool) { return findImport(name, file, files) }) // or else it stays bytes
+		_, _ = s.types.compile(ctx, file, func(name string) (string, error) { return findImport(name, file, files) }) // or else it stays bytes
 	}
 	s.path, s.named = path, message != ""
 	if s.named {
@@ -53,7 +53,7 @@ func compileProtoFile(path, message string, files []source) (codec, error) {
 	return s.decode, err
 }
 
-func newProtoSchema(ctx context.Context, main source, find func(name string) (string, bool)) (*protoSchema, error) {
+func newProtoSchema(ctx context.Context, main source, find importFinder) (*protoSchema, error) {
 	types := newProtoTypes()
 	file, err := types.compile(ctx, main, find)
 	if err != nil {

@@ -68,7 +68,7 @@ func FuzzProtoReader(f *testing.F) {
 			oneof choice { uint64 p = 17; M q = 16; } optional uint32 r = 18; repeated double s = 19;
 			google.protobuf.Any t = 20; google.protobuf.Timestamp u = 21; google.protobuf.Duration v = 22; google.protobuf.Struct w = 23;
 			google.protobuf.Int64Value x = 24; google.protobuf.FieldMask y = 25; }
-		enum E { ZERO = 0; ONE = 1; }`}, func(string) (string, bool) { return "", false })
+		enum E { ZERO = 0; ONE = 1; }`}, func(string) (string, error) { return "", errMissingImport })
 	require.NoError(f, err)
 	descriptor := file.Messages().Get(0)
 	var resolver protoregistry.Types

@@ -55,7 +55,7 @@ func loadProfile(name string, fromFlag bool, notes io.Writer) (loaded loadedProf
 		}
 		path = filepath.Join(dir, "logbook", strings.TrimSuffix(name, ".env")+".env")
 	}
-	data, err := os.ReadFile(path)
+	data, err := readProfile(path)
 	if err != nil {
 		hint := "a profile is a file with lines such as LOGBOOK_BROKERS=host:9400"
 		if _, here := os.Stat(name); here == nil && !strings.ContainsRune(filepath.ToSlash(name), '/') {
@@ -88,6 +88,22 @@ func loadProfile(name string, fromFlag bool, notes io.Writer) (loaded loadedProf
 		}
 	}
 	return loaded, nil
+}
+
+const maxProfileBytes = 4 << 20
+
+func readProfile(path string) ([]byte, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+
+	data, err := io.ReadAll(io.LimitReader(f, maxProfileBytes+1))
+	if len(data) > maxProfileBytes {
+		return nil, fmt.Errorf("%s is larger than %d MiB", path, maxProfileBytes>>20)
+	}
+	return data, err
 }
 
 // loadedProfile holds the path of the loaded settings file and the number of settings in it. It is passed to commands

@@ -81,3 +81,16 @@ func TestBrokerReportsItsProfile(t *testing.T) {
 		assert.Regexp(t, want, stderr)
 	}
 }
+
+func TestProfileSizeLimit(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "large.env")
+	require.NoError(t, os.WriteFile(path, []byte(strings.Repeat("#", maxProfileBytes)), 0o600))
+	_, err := loadProfile(path, true, nil)
+	require.NoError(t, err)
+
+	require.NoError(t, os.Truncate(path, maxProfileBytes+1))
+	for _, name := range []string{path, "/dev/zero"} {
+		_, err := loadProfile(name, true, nil)
+		assert.ErrorContains(t, err, name+" is larger than 4 MiB")
+	}
+}
