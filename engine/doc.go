@@ -3,8 +3,10 @@
 // # Where to start
 //
 //   - For one log, use this package.
-//   - For failures, use [logbook/engine/lab/stage]: a cluster in virtual time, whose brokers you cut off or power off.
-//   - For Kafka clients, use [logbook/engine/kafkatest]: brokers that they can connect to, inside a test.
+//   - For failures, use [logbook/engine/lab/stage]: a cluster in virtual time,
+//     whose brokers you cut off or power off.
+//   - For Kafka clients, use [logbook/engine/kafkatest]: brokers that they can
+//     connect to, inside a test.
 //
 // # One log
 //
@@ -34,8 +36,9 @@
 //
 //  4. The three transports agree on error codes, which errors.Is can test. An outage that outlasts
 //     the retries is failure.Unavailable, wrapping its cause; an append may still be stored.
-//     opener.Capabilities lists the features that differ, and [logbook/engine/kafkaclient] the
-//     exceptions on Kafka, where an append of several records is not atomic.
+//     opener.Capabilities lists the features that differ, and
+//     [logbook/engine/kafkaclient] the exceptions on Kafka, where an append of
+//     several records is not atomic.
 //
 //  5. A directory stays the one that was opened, also after os.Chdir. (A vfs.FS of your own resolves
 //     paths itself.) [Open] can read a cleanly closed directory on a read-only file system.

@@ -7,6 +7,7 @@
 // Each broker is a node.Node, and messages go directly to the recipient's inbox, without a network. The controller
 // (controller.Ledger) is separate from the brokers and keeps running when they stop.
 //
-// For Kafka's automatic failover, with network partitions and power failures, use [logbook/engine/lab/stage]. For
-// brokers that Kafka clients can connect to, use [logbook/engine/kafkatest].
+// For Kafka's automatic failover, with network partitions and power failures, use
+// [logbook/engine/lab/stage]. For brokers that Kafka clients can connect to, use
+// [logbook/engine/kafkatest].
 package cluster

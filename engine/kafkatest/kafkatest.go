@@ -12,8 +12,8 @@
 // [Sweep] finds a bug without being told where it is: it runs a Go service once for each fault at each request.
 //
 // Use this package to test a program that speaks Kafka's protocol. For one log without a broker, use package
-// [logbook/engine]. To step through crashes, elections and network partitions, as in a notebook, use
-// [logbook/engine/lab/stage].
+// [logbook/engine]. To step through crashes, elections and network partitions,
+// as in a notebook, use [logbook/engine/lab/stage].
 package kafkatest
 
 import (
@@ -156,7 +156,8 @@ func start(t testing.TB, opt Options, run *Run) *Cluster {
 func requireTest(t testing.TB, function string) {
 	if v := reflect.ValueOf(t); t == nil || (v.Kind() == reflect.Pointer && v.IsNil()) {
 		panic("kafkatest." + function + " needs a running test, but its testing.TB is nil. In a notebook, call it from func TestName(t *testing.T) " +
-			"in a %test cell. To try out broker failures in a %% cell, use package logbook/engine/lab/stage.")
+			"in a %test cell. To try out broker failures in a %% cell, " +
+			"use package logbook/engine/lab/stage.")
 	}
 }
 

@@ -3,7 +3,8 @@
 // text elsewhere, so that a lesson's output can be tested.
 //
 // It is for the lessons and for your own notebooks, and panics on errors that a cell cannot handle, such as a missing
-// data file. For a cluster whose brokers and network fail on command, see [logbook/engine/lab/stage].
+// data file. For a cluster whose brokers and network fail on command, see
+// [logbook/engine/lab/stage].
 package lab
 
 import (

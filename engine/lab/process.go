@@ -116,7 +116,8 @@ var buildCommand = sync.OnceValue(func() string {
 	private := fmt.Sprintf("%s.%d", binary, os.Getpid())
 	_ = os.Link(binary, private)
 	defer os.Remove(private)
-	build := exec.Command("go", "build", "-buildvcs=false", "-ldflags=-s", "-o", private, "logbook/engine/cmd/logbook")
+	build := exec.Command("go", "build", "-buildvcs=false", "-ldflags=-s", "-o", private,
+		"logbook/engine/cmd/logbook")
 	build.Dir, _ = projectRoot() // or else the user's module, which may vendor the command as a tool
 	if out, err := build.CombinedOutput(); err != nil {
 		panic(fmt.Sprintf("lab: building the logbook command: %v\n%s", err, out))

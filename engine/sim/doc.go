@@ -3,7 +3,8 @@
 // duplicates, reorders and partitions. The workload has producers, consumers and a consumer group.
 //
 // A seed determines the faults, the fate of each message, and which unsynced bytes a crash loses.
-// The same seed gives the same trace, byte for byte. To choose each fault yourself, use [logbook/engine/lab/stage].
+// The same seed gives the same trace, byte for byte. To choose each fault yourself, use
+// [logbook/engine/lab/stage].
 //
 // Each run checks these guarantees: no acknowledged record is lost, only written records are read, all clients see the
 // same record at an offset, replicas agree below the high watermark, an epoch has one leader, a partition has one owner

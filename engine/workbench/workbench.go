@@ -16,7 +16,7 @@ import (
 
 	"logbook/engine/internal/browse"
 	"logbook/engine/internal/schedule"
-	_ "logbook/engine/record/compression" // registers all compression codecs, because other producers may have used any of them
+	_ "logbook/engine/record/compression" // other producers may use any codec
 	"logbook/engine/stream"
 )
 

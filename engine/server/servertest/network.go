@@ -1,7 +1,8 @@
 // Package servertest (public API) runs a cluster of brokers in one process over loopback sockets or in memory, and
 // can inject network partitions.
 //
-// To test a program that uses a Kafka client, start with [logbook/engine/kafkatest]. To step through one failure, use
+// To test a program that uses a Kafka client, start with
+// [logbook/engine/kafkatest]. To step through one failure, use
 // [logbook/engine/lab/stage].
 package servertest
 
