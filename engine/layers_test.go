@@ -109,7 +109,8 @@ func TestImportsPointUpTheList(t *testing.T) {
 				if !strings.HasPrefix(name, "lab/") {
 					assert.NotEqual(t, "lab", above, "%s imports lab, which is for lessons", name)
 				}
-			} else if !slices.Contains(mayUseModules, name) {
+			} else if !slices.Contains(mayUseModules, name) &&
+				!strings.HasPrefix(imported, "logbook/internal/") {
 				assert.NotContains(t, strings.Split(imported, "/")[0], ".", "%s imports %s", name, imported)
 			}
 		}
