@@ -126,7 +126,7 @@ func describeReplica(a replica.Assignment, id replica.BrokerID, logs logReports)
 // advise names the brokers to start, and the step that ends an outage without them.
 func (c *Controller) advise(p controller.Partition, a replica.Assignment, logs logReports) string {
 	down := slices.DeleteFunc(candidates.All(a), logs.hasAnswered)
-	if len(down) == 0 {
+	if len(down) == 0 || logs.best(a) == replica.None { // any replica is better than none
 		down = slices.DeleteFunc(slices.Clone(a.Replicas), logs.hasAnswered)
 	}
 	slices.Sort(down)
@@ -164,7 +164,7 @@ func (c *Controller) lastResort(p controller.Partition, a replica.Assignment, lo
 	case best != replica.None:
 		return fmt.Sprintf("run `logbook failover %s %d --unclean`", p.Topic, p.ID)
 	case len(logs) < len(a.Replicas):
-		return "start each lost broker with an empty data directory, and " + recreate
+		return "start those whose disks are gone with an empty data directory, and " + recreate
 	}
 	return recreate
 }

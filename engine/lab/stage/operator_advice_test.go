@@ -109,6 +109,14 @@ func TestRefusalsSayWhatToDo(t *testing.T) {
 	}
 }
 
+func TestAdviceNamesEveryReplicaIfNoneIsRunning(t *testing.T) {
+	d := newDrill(t, "default", "rf3")
+	for _, id := range []BrokerID{4, 3, 2} {
+		d.shutDown(id)
+	}
+	assert.ErrorContains(t, d.call(failover), "start broker 2 and broker 3 and broker 4;")
+}
+
 func TestHarmlessCommandsWorkInAnOutage(t *testing.T) {
 	for _, c := range []struct {
 		incident string
