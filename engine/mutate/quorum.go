@@ -71,7 +71,7 @@ var quorumBugs = []change{
 	{"unfenced-early", "unfences a broker before it has learned that it was fenced", "controller/quorum/active_controller.go",
 		"\tcase r.Fenced && q.Fenced:", "\tcase r.Fenced:"},
 	{"last-replica-discarded", "discards a corrupt replica that is the last ISR member", "controller/quorum/broker.go",
-		"a.Leader != replica.None && !candidates.Has(a, c.cfg.ID)", "true"},
+		"a.Leader != replica.None && !candidates.Has(a, c.cfg.ID)", "len(candidates.All(a)) >= 0"},
 	{"leads-from-old-broker-epoch", "resumes a leadership that was assigned before the broker restarted", "controller/quorum/broker.go",
 		"(c.broker.registered || a.Leader != c.cfg.ID)", "a.Leader != replica.None"},
 	{"leads-in-the-old-epoch", "changes the leader without bumping the leader epoch", "controller/leader_and_isr.go",
