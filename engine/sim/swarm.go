@@ -95,6 +95,7 @@ func (s *swarm) run() {
 	s.noteImpaired()
 	w.endFaults()
 	s.draining = true
+	repaired := false
 	for deadline := w.now.Add(recoveryLimit); len(w.checks.found) == 0; {
 		w.runFor(500 * time.Millisecond)
 		s.recoverEmptyPartitions()
@@ -103,7 +104,17 @@ func (s *swarm) run() {
 		if err == nil {
 			break
 		}
-		if w.now.After(deadline) {
+		if !w.now.After(deadline) {
+			continue
+		}
+
+		if b := s.leaderToRepair(); b != nil && !repaired {
+			b.kill()
+			s.repair(b)
+			b.start()
+			repaired = true
+			deadline = w.now.Add(recoveryLimit)
+		} else {
 			w.checks.violation("%v, %v after the faults stopped", err, recoveryLimit)
 		}
 	}

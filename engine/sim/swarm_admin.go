@@ -8,8 +8,10 @@ import (
 	"logbook/engine/commitlog"
 	"logbook/engine/controller"
 	"logbook/engine/internal/candidates"
+	"logbook/engine/internal/disk"
 	"logbook/engine/metadata"
 	"logbook/engine/node"
+	"logbook/engine/replica"
 	"logbook/engine/service"
 	"logbook/engine/topic"
 )
@@ -122,6 +124,26 @@ func (s *swarm) recoverEmptyPartitions() {
 			b.service.Recover(p, func(error) {})
 		}
 	}
+}
+
+// leaderToRepair returns a broker that was repaired, won an election and is corrupt again, or nil.
+// No follower can copy it, so the runbook calls for a second repair. The checks for lost records
+// still apply.
+func (s *swarm) leaderToRepair() *broker {
+	for _, p := range initialPartitions {
+		a, _ := s.newestImage().Assignment(p)
+		if a.Leader == replica.None || len(candidates.All(a)) > 1 {
+			continue
+		}
+
+		b := s.w.brokers[a.Leader-1]
+		names, _ := b.disk.ReadDir(topic.PartitionDir("broker/topics/"+p.Topic, p.ID))
+		_, corrupt := errors.AsType[*node.CorruptReplicaError](b.service.Problem(p))
+		if corrupt && slices.Contains(names, disk.RepairMarker) {
+			return b
+		}
+	}
+	return nil
 }
 
 // repair runs "logbook repair --apply" on the replicas of a stopped broker.

@@ -121,6 +121,7 @@ func TestSwarmRegressions(t *testing.T) {
 		"the offsets topic needs the operator too":              416316693,
 		"a disk error interrupts the removal of a topic":        500744,
 		"its leftover is in the way of an added partition":      416318675,
+		"a repaired leader is corrupted again":                  208157693,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
