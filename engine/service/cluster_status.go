@@ -91,7 +91,9 @@ func (s *Service) failedLeaders(done func(map[Partition]bool)) {
 			alone = append(alone, p)
 		}
 	}
-	s.leaderReports(alone, func(reports []ReplicaReport) {
+
+	// The wait is short, so that one unreachable leader does not cost a scrape its metrics.
+	s.leaderReports(s.cfg.HealthEvery, alone, func(reports []ReplicaReport) {
 		failed := map[Partition]bool{}
 		for i, r := range reports {
 			failed[alone[i]] = r.Role != replica.Leader && r.Problem != ""

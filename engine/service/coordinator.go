@@ -170,7 +170,9 @@ func (h coordinatorHost) Progress(id BrokerID, ps []Partition, done func([]coord
 }
 
 func (h coordinatorHost) LeadersProgress(ps []Partition, done func([]coordinator.Progress)) {
-	h.leaderReports(ps, func(reports []ReplicaReport) { done(toProgress(reports)) })
+	h.leaderReports(h.cfg.ProbeTimeout, ps, func(reports []ReplicaReport) {
+		done(toProgress(reports))
+	})
 }
 
 func toProgress(reports []ReplicaReport) []coordinator.Progress {

@@ -4,6 +4,7 @@ import (
 	"iter"
 	"maps"
 	"slices"
+	"time"
 
 	"logbook/engine/commitlog"
 	"logbook/engine/internal/schedule"
@@ -79,6 +80,12 @@ func (s *Service) Problem(p Partition) error { return s.node.Report(p).Err }
 // requestReports asks a broker, possibly this one, for the status of its replicas. The callback receives one report
 // per partition, in request order.
 func (s *Service) requestReports(id BrokerID, ps []Partition, done func([]ReplicaReport, error)) {
+	s.requestReportsWithin(s.cfg.ProbeTimeout, id, ps, done)
+}
+
+func (s *Service) requestReportsWithin(
+	limit time.Duration, id BrokerID, ps []Partition, done func([]ReplicaReport, error),
+) {
 	if id == s.cfg.ID {
 		out := make([]ReplicaReport, len(ps))
 		for i, p := range ps {
@@ -87,7 +94,9 @@ func (s *Service) requestReports(id BrokerID, ps []Partition, done func([]Replic
 		done(out, nil)
 		return
 	}
-	s.call(id, func(call uint64) PeerMessage { return ReportRequest{call, ps} }, func(m PeerMessage, err error) {
+
+	request := func(call uint64) PeerMessage { return ReportRequest{call, ps} }
+	s.callWithin(limit, id, request, func(m PeerMessage, err error) {
 		r, _ := m.(ReportResponse)
 		if err == nil && len(r.Reports) != len(ps) {
 			err = unavailable("broker %d returned %d replica reports, expected %d", id, len(r.Reports), len(ps))
@@ -169,7 +178,7 @@ func partitionStatus(a replica.Assignment, replicas []ReplicaStatus) PartitionSt
 // HighWatermarks gets the high watermark of each partition, with one request per leader. An unknown high watermark is
 // -1.
 func (s *Service) HighWatermarks(ps []Partition, done func([]int64)) {
-	s.leaderReports(ps, func(reports []ReplicaReport) {
+	s.leaderReports(s.cfg.ProbeTimeout, ps, func(reports []ReplicaReport) {
 		ends := make([]int64, len(ps))
 		for i, r := range reports {
 			ends[i] = r.HighWatermark
@@ -179,7 +188,7 @@ func (s *Service) HighWatermarks(ps []Partition, done func([]int64)) {
 }
 
 // leaderReports asks each partition's leader for a report. Without a leader, the report's HighWatermark is -1.
-func (s *Service) leaderReports(ps []Partition, done func([]ReplicaReport)) {
+func (s *Service) leaderReports(limit time.Duration, ps []Partition, done func([]ReplicaReport)) {
 	reports := make([]ReplicaReport, len(ps))
 	at := map[BrokerID][]int{} // for each leader, the indexes of its partitions in the request
 	for i, p := range ps {
@@ -196,7 +205,7 @@ func (s *Service) leaderReports(ps []Partition, done func([]ReplicaReport)) {
 		for _, i := range at[id] {
 			led = append(led, ps[i])
 		}
-		s.requestReports(id, led, func(r []ReplicaReport, err error) {
+		s.requestReportsWithin(limit, id, led, func(r []ReplicaReport, err error) {
 			for k, i := range at[id] {
 				if err == nil && r[k].Role == replica.Leader {
 					reports[i] = r[k]

@@ -117,6 +117,23 @@ func TestAdviceNamesEveryReplicaIfNoneIsRunning(t *testing.T) {
 	assert.ErrorContains(t, d.call(failover), "start broker 2 and broker 3 and broker 4;")
 }
 
+// A scrape of the metrics waits only a second for the status, and then omits it.
+func TestStatusWaitsBrieflyForAnUnreachableLeader(t *testing.T) {
+	d := newDrill(t, "default", "rf3")
+	require.NoError(t, d.call(move(2)))
+	d.Advance(time.Second)
+	d.cut[[2]BrokerID{3, 2}] = true
+
+	began := d.Now()
+	answered := false
+	d.Service(3).Cluster(func(status service.ClusterStatus) {
+		assert.Empty(t, status.Leaderless)
+		assert.Less(t, d.Now()-began, 2*HealthEvery)
+		answered = true
+	})
+	d.Until(func() bool { return answered })
+}
+
 func TestHarmlessCommandsWorkInAnOutage(t *testing.T) {
 	for _, c := range []struct {
 		incident string
