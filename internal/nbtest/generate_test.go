@@ -3,6 +3,7 @@ package nbtest
 import (
 	"os"
 	"os/exec"
+	"regexp"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -134,6 +135,26 @@ func TestRules(t *testing.T) {
 	assert.Regexp(t, `has changed since.*logbook notebook test n.ipynb`, run("TestCell4", false))
 	writeNotebook(t, "sub/n.ipynb", unrun("!true"))
 	assert.Contains(t, run("TestCell4", false), "no saved outputs")
+}
+
+func TestMovingAnOriginalIntoTheCopyFails(t *testing.T) {
+	enterNewModule(t)
+	t.Setenv("TMPDIR", t.TempDir())
+	for _, name := range []string{"large", "moved", "removed"} {
+		writeFile(t, "data/"+name, name)
+	}
+	require.NoError(t, os.Truncate("data/large", 2<<30))
+	writeNotebook(t, "n.ipynb", ran("!rm -f data/removed", ""), ran("!mv data/moved here", ""))
+	write(t, "n.ipynb")
+
+	_, out := goTest("-run", "TestCell1", "./n-test")
+	assert.NotContains(t, out, "FAIL")
+
+	_, out = goTest("./n-test")
+	assert.Contains(t, out, "FAIL")
+	match := regexp.MustCompile(`a cell moved \S+/data/moved .* (\S+/here),`).FindStringSubmatch(out)
+	require.NotNil(t, match, out)
+	assert.Equal(t, "moved", readFile(t, match[1]))
 }
 
 func TestFailingExercise(t *testing.T) {

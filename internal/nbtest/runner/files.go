@@ -19,7 +19,7 @@ type notebookFiles struct {
 	*notebookPlan
 	root    string                 // empty if the cells run in place
 	initial map[string]fs.FileInfo // of each regular file's copy, by the name of the original
-	linked  []string               // the files that are too large to copy, or in a directory that is
+	linked  map[string]fs.FileInfo // the files that are too large to copy, or in a directory that is
 }
 
 func newNotebookFiles(root string, p *notebookPlan) (*notebookFiles, error) {
@@ -33,11 +33,12 @@ func newNotebookFiles(root string, p *notebookPlan) (*notebookFiles, error) {
 			"to copy them elsewhere, set TMPDIR", err)
 	}
 
+	f.linked = map[string]fs.FileInfo{}
 	for _, top := range p.links() {
 		top, _ = filepath.EvalSymlinks(top)
-		_ = filepath.WalkDir(top, func(name string, e fs.DirEntry, _ error) error {
-			if e != nil && !e.IsDir() {
-				f.linked = append(f.linked, name)
+		_ = filepath.Walk(top, func(name string, info fs.FileInfo, _ error) error {
+			if info != nil && !info.IsDir() {
+				f.linked[name] = info
 			}
 			return nil
 		})
@@ -151,17 +152,43 @@ func notebookCopy(to string, source *os.File) error {
 	return errors.Join(err, target.Close(), os.Chtimes(to, time.Time{}, info.ModTime()))
 }
 
-// findMoved returns a linked file that is gone, or "". A cell may have moved it into the copy.
-func (f *notebookFiles) findMoved() string {
+// findMissing returns the linked files that are gone. A cell may have moved them into the copy.
+func (f *notebookFiles) findMissing() (names []string) {
 	if f == nil {
-		return ""
+		return nil
 	}
-	for _, name := range f.linked {
+	for name := range f.linked {
 		if _, err := os.Lstat(name); errors.Is(err, fs.ErrNotExist) {
-			return name
+			names = append(names, name)
 		}
 	}
-	return ""
+	slices.Sort(names)
+	return names
+}
+
+// findMoved looks below dir for one of the missing files, by the size and the time that a move
+// keeps. It returns the file's old and new name, or "".
+func (f *notebookFiles) findMoved(missing []string, dir string) (from, to string) {
+	type stamp struct{ size, modified int64 }
+	stampOf := func(info fs.FileInfo) stamp { return stamp{info.Size(), info.ModTime().UnixNano()} }
+
+	originals := map[stamp]string{}
+	for _, name := range missing {
+		originals[stampOf(f.linked[name])] = name
+	}
+	for _, info := range f.initial {
+		delete(originals, stampOf(info)) // an archive can give all its files one time
+	}
+
+	_ = filepath.Walk(dir, func(name string, info fs.FileInfo, _ error) error {
+		if info == nil || !info.Mode().IsRegular() || originals[stampOf(info)] == "" {
+			return nil
+		}
+		from = originals[stampOf(info)]
+		to = name
+		return fs.SkipAll
+	})
+	return from, to
 }
 
 // advice names the files that may make a run differ from the kernel's, or returns "". It does not

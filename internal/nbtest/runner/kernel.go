@@ -26,6 +26,8 @@ type notebookKernel struct {
 	coverage *notebookCoverage
 	grace    time.Duration // how long before the timeout of go test a cell is stopped
 
+	movedOriginal bool // some run has left one of the user's files in its copy
+
 	// These last for one run of the notebook.
 	scratch   string
 	files     *notebookFiles
@@ -135,10 +137,10 @@ func (k *notebookKernel) stop() {
 }
 
 // keepMovedFiles takes the copy out of the scratch directory if it may hold the user's only version
-// of a file.
+// of a file, and fails the test if it does.
 func (k *notebookKernel) keepMovedFiles() {
-	name := k.files.findMoved()
-	if name == "" {
+	missing := k.files.findMissing()
+	if missing == nil {
 		return
 	}
 
@@ -147,8 +149,16 @@ func (k *notebookKernel) keepMovedFiles() {
 		fmt.Fprintf(os.Stderr, "%s: cannot keep a file that a cell moved: %v\n", k.name, err)
 		return
 	}
-	fmt.Fprintf(os.Stderr, "%s: %s is gone; in case a cell moved it, the test's copy is kept in %s\n",
-		k.name, name, kept)
+
+	from, to := k.files.findMoved(missing, kept)
+	if from == "" {
+		fmt.Fprintf(os.Stderr, "%s: %s is gone; in case a cell moved it, the test's copy is kept in %s\n",
+			k.name, missing[0], kept)
+		return
+	}
+	k.movedOriginal = true
+	fmt.Fprintf(os.Stderr, "%s: a cell moved %s into the test's temporary copy; move it back from %s, "+
+		"with any others there, and add this line to the cell: // test: copy PATH\n", k.name, from, to)
 }
 
 // asInKernel replaces the file names that a cell prints only in a test.

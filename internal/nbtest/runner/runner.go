@@ -58,7 +58,12 @@ func runNotebook(m *testing.M, n notebookTest) {
 	}
 
 	notebookSession = &notebookKernel{notebookTest: n, testDir: testDir}
-	defer notebookSession.stop()
+	defer func() {
+		notebookSession.stop()
+		if notebookSession.movedOriginal {
+			os.Exit(1)
+		}
+	}()
 	m.Run()
 }
 
