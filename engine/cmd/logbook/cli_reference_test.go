@@ -47,7 +47,15 @@ func flagTable(fs *pflag.FlagSet) string {
 
 func writeCommandReference(w io.Writer, c *cobra.Command) {
 	fmt.Fprintf(w, "## %s\n\n%s.\n\n", strings.TrimPrefix(c.CommandPath(), "logbook "), c.Short)
-	fmt.Fprintf(w, "```text\n%s\n```\n\n", strings.TrimSpace(c.UseLine()+"\n\n"+c.Long))
+
+	usage := c.UseLine()
+	if usage == c.CommandPath() {
+		usage = "" // it would only repeat the heading
+	}
+	if text := strings.TrimSpace(usage + "\n\n" + c.Long); text != "" {
+		fmt.Fprintf(w, "```text\n%s\n```\n\n", text)
+	}
+
 	if c.Name() == "serve" {
 		fmt.Fprint(w, "The [configuration reference](settings.md#broker-settings) lists the settings.\n\n")
 	} else {
