@@ -23,6 +23,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"logbook/engine/internal/testmode"
 	"logbook/internal/testcache"
 )
 
@@ -243,6 +244,7 @@ func (w *testCluster) leader(topic, partition string) int {
 
 // Produces and consumes in a group through a leader failure, a stalled member and a crash of the whole cluster.
 func TestClusterSurvivesFailures(t *testing.T) {
+	testmode.SkipUnlessExhaustive(t, "it waits for sessions to expire")
 	t.Parallel()
 	dir := t.TempDir()
 	w := startCluster(t, "--data", dir)
