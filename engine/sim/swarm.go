@@ -95,7 +95,7 @@ func (s *swarm) run() {
 	s.noteImpaired()
 	w.endFaults()
 	s.draining = true
-	repaired := false
+	intervened := false
 	for deadline := w.now.Add(recoveryLimit); len(w.checks.found) == 0; {
 		w.runFor(500 * time.Millisecond)
 		s.recoverEmptyPartitions()
@@ -108,15 +108,11 @@ func (s *swarm) run() {
 			continue
 		}
 
-		if b := s.leaderToRepair(); b != nil && !repaired {
-			b.kill()
-			s.repair(b)
-			b.start()
-			repaired = true
-			deadline = w.now.Add(recoveryLimit)
-		} else {
+		if intervened || !s.followRunbooks() {
 			w.checks.violation("%v, %v after the faults stopped", err, recoveryLimit)
 		}
+		intervened = true
+		deadline = w.now.Add(recoveryLimit)
 	}
 }
 

@@ -126,6 +126,46 @@ func (s *swarm) recoverEmptyPartitions() {
 	}
 }
 
+// followRunbooks takes the steps for the outages that the cluster must not end by itself, and
+// reports whether there were any.
+func (s *swarm) followRunbooks() bool {
+	lost := s.lostUncleanLeaders()
+	for _, p := range lost {
+		s.w.tracef("the operator requests an unclean election for %s", p)
+		s.elections.force(s.w.brokers[0].service, p)
+	}
+	if len(lost) > 0 {
+		return true
+	}
+
+	b := s.leaderToRepair()
+	if b == nil {
+		return false
+	}
+	b.kill()
+	s.repair(b)
+	b.start()
+	return true
+}
+
+// lostUncleanLeaders returns the partitions whose only candidate won an unclean election and then
+// lost its log, if the topic's setting allows no further one.
+func (s *swarm) lostUncleanLeaders() (lost []topic.Partition) {
+	image := s.newestImage()
+	for p, a := range image.Assignments() {
+		allowed := image.Topic(p.Topic).Settings.Unclean()
+		if allowed || a.UncleanEpoch == 0 || len(candidates.All(a)) > 1 {
+			continue
+		}
+
+		b := s.w.brokers[a.ISR[0]-1]
+		if _, missing := errors.AsType[*node.MissingReplicaError](b.service.Problem(p)); missing {
+			lost = append(lost, p)
+		}
+	}
+	return lost
+}
+
 // leaderToRepair returns a broker that was repaired, won an election and is corrupt again, or nil.
 // No follower can copy it, so the runbook calls for a second repair. The checks for lost records
 // still apply.

@@ -115,6 +115,14 @@ func TestSwarmRejectsUnrequestedUncleanElection(t *testing.T) {
 	assert.Regexp(t, `nothing allowed broker \d to win events/`, r.Violations)
 }
 
+// The winner of an unclean election loses its disk, and the operator then unsets the setting.
+func TestSwarmOperatorFollowsTheRunbookForALostISR(t *testing.T) {
+	t.Parallel()
+	r, err := sim.Run(sim.Plan(sim.SwarmConfig(416305583)))
+	require.NoError(t, err)
+	assert.Empty(t, r.Violations)
+}
+
 func TestSwarmRegressions(t *testing.T) {
 	for name, seed := range map[string]uint64{
 		"the only ISR member of a new partition loses its disk": 19077,
