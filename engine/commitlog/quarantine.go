@@ -22,13 +22,31 @@ func PutAside(fsys vfs.FS, dir string) error {
 	if err != nil {
 		return fmt.Errorf("commitlog: quarantining the corrupt log's files: %w", err)
 	}
-	for _, name := range names {
-		if name == LockName || isQuarantined(name) || strings.HasSuffix(name, vfs.TempSuffix) {
-			continue
-		}
-		if err := fsys.Rename(filepath.Join(dir, name), filepath.Join(dir, quarantineName(names, name))); err != nil {
+
+	rename := func(name string) error {
+		to := quarantineName(names, name)
+		if err := fsys.Rename(filepath.Join(dir, name), filepath.Join(dir, to)); err != nil {
 			return fmt.Errorf("commitlog: quarantining the corrupt log's files: %w", err)
 		}
+		return nil
+	}
+	for _, name := range names {
+		stays := name == LockName || isQuarantined(name) || strings.HasSuffix(name, vfs.TempSuffix)
+		if stays || name == metaName {
+			continue
+		}
+		if err := rename(name); err != nil {
+			return err
+		}
+	}
+
+	// log.meta goes last. Without it, a file that a crash left behind would pass for another
+	// program's, and the directory would never be replaced.
+	if err := fsys.SyncDir(dir); err != nil || !slices.Contains(names, metaName) {
+		return err
+	}
+	if err := rename(metaName); err != nil {
+		return err
 	}
 	return fsys.SyncDir(dir)
 }
