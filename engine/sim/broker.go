@@ -45,7 +45,8 @@ type broker struct {
 
 	// Only swarm tests use these fields.
 	crashPoints []*crashPoint
-	damaged     bool      // a fault may have destroyed data on this broker
+	damaged     bool // a fault may have destroyed data on this broker
+	flips       []flip
 	noticedAt   time.Time // when the controller must have noticed that the broker is back
 }
 
@@ -160,6 +161,9 @@ func (b *broker) start() {
 	b.finishShutdown()
 	if b.up {
 		return
+	}
+	if b.w.cfg.has(clusterRestart) {
+		b.undoFlipsInTornTails()
 	}
 	b.incarnation++
 	incarnation := b.incarnation

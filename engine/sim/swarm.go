@@ -242,6 +242,7 @@ func (s *swarm) flipBit(b *broker) {
 		b.disk.Edit(name, func([]byte) []byte { return original })
 		return
 	}
+	b.flips = append(b.flips, flip{dir: dir, name: name, at: at, was: original[at]})
 	b.damaged = true
 	s.exercised[bitFlip] = true
 	s.exercised[offlineDamage] = s.exercised[offlineDamage] || !b.up

@@ -115,12 +115,20 @@ func TestSwarmRejectsUnrequestedUncleanElection(t *testing.T) {
 	assert.Regexp(t, `nothing allowed broker \d to win events/`, r.Violations)
 }
 
-// The winner of an unclean election loses its disk, and the operator then unsets the setting.
-func TestSwarmOperatorFollowsTheRunbookForALostISR(t *testing.T) {
-	t.Parallel()
-	r, err := sim.Run(sim.Plan(sim.SwarmConfig(416305583)))
-	require.NoError(t, err)
-	assert.Empty(t, r.Violations)
+func TestSwarmRegressionsWithAllFeatures(t *testing.T) {
+	for name, seed := range map[string]uint64{
+		"the winner of an unclean election loses its disk": 416305583,
+		"a crash follows a flip in the last batch":         416309347,
+		"a crash loses the sync mark that covered a flip":  416319229,
+		"a crash interrupts a quarantine":                  416313404,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r, err := sim.Run(sim.Plan(sim.SwarmConfig(seed)))
+			require.NoError(t, err)
+			assert.Empty(t, r.Violations)
+		})
+	}
 }
 
 func TestSwarmRegressions(t *testing.T) {
