@@ -15,8 +15,8 @@ import (
 // Recover returns this broker's replica to the ISR. It truncates the log where it diverges from the
 // leader's, and then fetches and verifies the missing records.
 //
-// A follower that is replicating or could be elected is normally truncated only by its leader
-// epochs. Replicas compact independently, so committed batches can differ too.
+// A follower is normally truncated only by its leader epochs. Replicas compact independently, so
+// committed batches can differ too, and even a paused follower can rejoin the ISR at any moment.
 //
 // A missing log is copied from the leader. Without one, it is replaced by an empty log only if no
 // replica has records.
@@ -26,22 +26,25 @@ import (
 func (s *Service) Recover(p Partition, done func(error)) {
 	problem := s.Problem(p)
 	status, _ := s.node.Status(p) // it fails only if there is a problem
-	stuck := status.Problem != nil && !s.isElectable(status.Assignment)
+	paused := status.Problem != nil && !s.isElectable(status.Assignment)
 
 	switch {
 	case fault.Is[*node.MissingReplicaError](problem):
 		s.recoverMissing(p, done)
 	case problem != nil:
 		done(s.wrapError(problem))
-	case s.cfg.kind.Mends && !stuck:
+	case s.cfg.kind.Mends && !paused:
 		s.verifyOnceInSync(p, done)
 	case status.Role != replica.Follower:
 		s.CatchUp(p, done) // for its error
 	default:
-		s.askLeader(p, status.Assignment.Leader, done, func(inSync bool) {
-			if stuck && !inSync || s.mayRewrite(p) {
+		s.askLeader(p, status.Assignment.Leader, done, func(bool) {
+			switch {
+			case s.mayRewrite(p):
 				s.recoverByContent(p, done)
-			} else {
+			case paused: // it retries within this time
+				s.after(s.cfg.HealthEvery, func() { s.verifyOnceInSync(p, done) })
+			default:
 				s.verifyOnceInSync(p, done)
 			}
 		})

@@ -121,6 +121,7 @@ func TestSwarmRegressionsWithAllFeatures(t *testing.T) {
 		"a crash follows a flip in the last batch":         416309347,
 		"a crash loses the sync mark that covered a flip":  416319229,
 		"a crash interrupts a quarantine":                  416313404,
+		"recover meets a follower that is rejoining":       416338967,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

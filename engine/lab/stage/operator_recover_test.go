@@ -59,6 +59,42 @@ func TestRecoverKeepsCompactedReplica(t *testing.T) {
 	}
 }
 
+// A follower outside the ISR rejoins by itself after any pause, and may be elected at once.
+func TestRecoverKeepsPausedFollower(t *testing.T) {
+	for _, controller := range []string{"quorum", "manual"} {
+		t.Run(controller, func(t *testing.T) {
+			d := &drill{Stage: Open(Options{Controller: controller, MinInSync: 2}), t: t}
+			d.Advance(2 * time.Second)
+			ids := []BrokerID{1, 2, 3}
+			d.create("compact", ids)
+			d.fill(ids)
+			require.NoError(t, d.call(set("cleanup.policy", new("delete"))))
+			d.Advance(time.Second)
+
+			const follower = BrokerID(3)
+			before := d.segments(follower)
+			d.KillProcess(follower)
+			d.Advance(3 * time.Second)
+			require.NotContains(t, d.assignment().ISR, follower)
+
+			// The follower learns that it is outside the ISR. A failed comparison then pauses it.
+			d.Start(follower)
+			ready := d.Now() + 2*time.Second
+			d.Until(func() bool {
+				for _, m := range d.InFlight(follower, 1, "Fetch") {
+					m.Drop()
+				}
+				return d.Now() > ready
+			})
+			require.ErrorIs(t, d.call(catchUpOn(follower)), failure.Diverged)
+			require.NotContains(t, d.assignment().ISR, follower)
+
+			assert.ErrorContains(t, d.call(recoverOn(follower)), "in the ISR and was not truncated")
+			assert.Equal(t, before, d.segments(follower))
+		})
+	}
+}
+
 func TestRecoverFillsGapsUnderManualController(t *testing.T) {
 	d, _, follower := drillUnder(t, "manual", "default")
 	d.KillProcess(follower)
