@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"logbook/engine/controller"
 	"logbook/engine/internal/candidates"
 	"logbook/engine/internal/disk"
+	"logbook/engine/internal/fault"
 	"logbook/engine/metadata"
 	"logbook/engine/node"
 	"logbook/engine/replica"
@@ -138,7 +140,7 @@ func (s *swarm) followRunbooks() bool {
 		return true
 	}
 
-	b := s.leaderToRepair()
+	b := cmp.Or(s.leaderToRepair(), s.followerToRepair())
 	if b == nil {
 		return false
 	}
@@ -181,6 +183,28 @@ func (s *swarm) leaderToRepair() *broker {
 		_, corrupt := errors.AsType[*node.CorruptReplicaError](b.service.Problem(p))
 		if corrupt && slices.Contains(names, disk.RepairMarker) {
 			return b
+		}
+	}
+	return nil
+}
+
+// followerToRepair returns a broker whose corrupt log keeps "logbook recover" from replacing the
+// missing log of a partition's only candidate, or nil. The refusal advises a repair.
+func (s *swarm) followerToRepair() *broker {
+	for _, p := range initialPartitions {
+		a, _ := s.newestImage().Assignment(p)
+		if len(candidates.All(a)) != 1 {
+			continue
+		}
+
+		problem := func(id replica.BrokerID) error { return s.w.brokers[id-1].service.Problem(p) }
+		if !fault.Is[*node.MissingReplicaError](problem(a.ISR[0])) {
+			continue
+		}
+		for _, id := range a.Replicas {
+			if fault.Is[*node.CorruptReplicaError](problem(id)) {
+				return s.w.brokers[id-1]
+			}
 		}
 	}
 	return nil

@@ -122,6 +122,7 @@ func TestSwarmRegressionsWithAllFeatures(t *testing.T) {
 		"a crash loses the sync mark that covered a flip":  416319229,
 		"a crash interrupts a quarantine":                  416313404,
 		"recover meets a follower that is rejoining":       416338967,
+		"a half-deleted log blocks an empty partition":     416327661,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
