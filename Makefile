@@ -272,7 +272,7 @@ simulate: ## print the guarantee table, from SEEDS seeds per row (hours for 2000
 SWARM = 20000
 FIRST = $(shell echo $$(($$(date +%s) / 86400 * $(SWARM))))
 swarm: need-go ## simulate SWARM random combinations of features and faults, with new seeds each day
-	$(GO) test ./engine/sim -v -timeout 110m -run 'TestSwarm$$' -swarm $(SWARM) -first $(FIRST)
+	$(TEST_GC) $(GO) test ./engine/sim -v -timeout 110m -run 'TestSwarm$$' -swarm $(SWARM) -first $(FIRST)
 
 chaos: ## run three cluster layouts under kill -9, pauses and network partitions, each for CHAOS
 	$(GO) run ./engine/chaos --for $(CHAOS)
