@@ -59,6 +59,13 @@ func TestProtobufMemoryIsLimited(t *testing.T) {
 // anyAsBytes matches an Any whose content does not fit its type.
 var anyAsBytes = regexp.MustCompile(`(M|Duration)","value":"[\w+/=]{4,}"`)
 
+// libraryAccepts decodes data into m. The library panics if a map entry repeats its key with the
+// wrong wire type.
+func libraryAccepts(data []byte, m proto.Message) (ok bool) {
+	defer func() { _ = recover() }()
+	return proto.Unmarshal(data, m) == nil
+}
+
 // The reader agrees with package protojson on every message that both accept.
 func FuzzProtoReader(f *testing.F) {
 	types := newProtoTypes()
@@ -90,6 +97,7 @@ func FuzzProtoReader(f *testing.F) {
 		f.Add(data)
 		f.Add(previous)
 	}
+	f.Add([]byte(protoField(15, "\x08\x01"+protoField(1, "")) + "\xff")) // see libraryAccepts
 	f.Fuzz(func(t *testing.T, data []byte) {
 		got, err := decodeWithin(t, func(in payload) ([]byte, error) {
 			out, _, err := types.decode(descriptor, in.data)
@@ -99,7 +107,7 @@ func FuzzProtoReader(f *testing.F) {
 			return // the library skips a field of the wrong type
 		}
 		m := dynamicpb.NewMessage(descriptor)
-		if proto.Unmarshal(data, m) != nil {
+		if !libraryAccepts(data, m) {
 			return
 		}
 		require.NoError(t, err)
