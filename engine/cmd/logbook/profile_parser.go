@@ -43,7 +43,7 @@ func parseProfile(data []byte) ([]assignment, error) {
 			continue
 		}
 		a := assignment{line: p.at + 1}
-		if a.name, a.value, err = p.parseAssignment(line); err != nil {
+		if a.name, a.value, err = p.parseAssignment(p.lines[p.at]); err != nil {
 			return nil, fmt.Errorf("line %d: %w", a.line, err)
 		}
 		if n := first[a.name]; n > 0 && p.above[a.name] != a.value {
@@ -112,7 +112,8 @@ func (p *profileParser) parseAssignment(line string) (name, value string, err er
 	}
 	switch quote := trimmed[0]; {
 	case quote == '\'' || quote == '"':
-		value, err = p.readQuoted(trimmed[1:], quote)
+		_, rest, _ := strings.Cut(value, trimmed[:1]) // unlike trimmed, with its trailing blanks
+		value, err = p.readQuoted(rest, quote)
 		if err == nil && quote == '"' {
 			value, err = p.expand(value, true)
 		}

@@ -42,6 +42,7 @@ func TestProfileLines(t *testing.T) {
 		"backslashes as they are":  {`T=Ab9\K7\\w`, `Ab9\K7\\w`, ""},
 		"a quote in quotes":        {`T="a\"b\\c"`, `a"b\c`, ""},
 		"several lines":            {"T=\"a\nb\"\nH=c", "a\nb", ""},
+		"blanks at line ends":      {" T= 'a \n b\t\n' \t", "a \n b\t\n", ""},
 		"no end":                   {"T=\"a\nb", "", `line 1: the quoted value has no closing "`},
 		"blanks":                   {" \t T \t=  a b \t ", "a b", ""},
 		"invisible whitespace":     {"\u200b\u00a0T=\u00a0a\u200b", "a", ""},
