@@ -1,6 +1,7 @@
 package stream_test
 
 import (
+	"math"
 	"runtime"
 	"testing"
 	"testing/synctest"
@@ -50,11 +51,22 @@ func TestKeptResultsHoldLittleMemory(t *testing.T) {
 	})
 }
 
+// liveHeap collects garbage until the heap has not shrunk for several cycles. A sync.Pool survives
+// one collection, and an object with a finalizer or cleanup survives until that has run.
 func liveHeap() int64 {
-	runtime.GC()
-	runtime.GC() // a sync.Pool survives one collection
+	const quietCycles, noise = 4, 64 << 10
 
-	var stats runtime.MemStats
-	runtime.ReadMemStats(&stats)
-	return int64(stats.HeapAlloc)
+	size := int64(math.MaxInt64)
+	for quiet := 0; quiet < quietCycles; quiet++ {
+		runtime.GC()
+		var stats runtime.MemStats
+		runtime.ReadMemStats(&stats)
+
+		now := int64(stats.HeapAlloc)
+		if now < size-noise {
+			quiet = 0
+		}
+		size = now
+	}
+	return size
 }
