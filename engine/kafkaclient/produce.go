@@ -233,9 +233,15 @@ func (t *transport) produce(ctx context.Context, config producerConfig, p stream
 // partitions after franz-go loaded its metadata. Two of the errors are matched by text, because franz-go does not
 // export them.
 func isStaleMetadata(err error) bool {
+	if errors.Is(err, errStoredAfterFailure) {
+		return false // it quotes the first failure, but must not be retried
+	}
 	return errors.Is(err, kerr.UnknownTopicID) || errors.Is(err, kerr.UnknownTopicOrPartition) ||
 		strings.Contains(err.Error(), "invalid record partitioning choice") || strings.Contains(err.Error(), "purged")
 }
+
+var errStoredAfterFailure = errors.New(
+	"a retry would duplicate the records stored after the first failure")
 
 // storedPrefix returns the records that precede the first failed record, and that record's error.
 func storedPrefix(batch []*kgo.Record, results kgo.ProduceResults) ([]*kgo.Record, error) {
@@ -251,8 +257,8 @@ func storedPrefix(batch []*kgo.Record, results kgo.ProduceResults) ([]*kgo.Recor
 	n := slices.IndexFunc(batch, func(r *kgo.Record) bool { return failures[r] != nil })
 	// If records after the first failure were stored, a retry would duplicate them. Return a non-retriable error.
 	if n+len(failures) < len(batch) {
-		return batch[:n], fmt.Errorf("kafkaclient: %d of %d records failed; a retry would duplicate the records stored after the first failure: %v",
-			len(failures), len(batch), failures[batch[n]])
+		return batch[:n], fmt.Errorf("kafkaclient: %d of %d records failed; %w: %v",
+			len(failures), len(batch), errStoredAfterFailure, failures[batch[n]])
 	}
 	return batch[:n], failures[batch[n]]
 }

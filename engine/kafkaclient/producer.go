@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"logbook/engine/stream"
@@ -55,6 +56,12 @@ func (p *producer) adoptTopic(name string, id [16]byte) {
 func (p *producer) send(
 	ctx context.Context, to stream.Partition, records []*kgo.Record,
 ) ([]*kgo.Record, error) {
+	// franz-go rejects the records for a partition that it does not know one at a time. If it learned
+	// of the partition meanwhile, it would store only the last ones.
+	if p.hasMetadata(stream.Partition{Topic: to.Topic}) && !p.hasMetadata(to) {
+		return nil, kerr.UnknownTopicOrPartition
+	}
+
 	a, err := p.admit(ctx, to)
 	if err != nil {
 		return nil, err

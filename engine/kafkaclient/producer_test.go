@@ -118,3 +118,42 @@ func TestAbandonedAppendIsNotRetried(t *testing.T) {
 	require.NoError(t, <-a.start(t.Context(), 0, "last"))
 	assert.Equal(t, []string{"first", "last"}, a.Values("t"))
 }
+
+// The short append refreshes franz-go's metadata while the long one is being handed to it.
+func TestConcurrentAppendsAfterTopicChange(t *testing.T) {
+	const long = 20_000
+	ctx := t.Context()
+	for name, grow := range map[string]func(other *kafkaclient.Client, partitions int) error{
+		"added partition": func(other *kafkaclient.Client, partitions int) error {
+			return other.AlterTopic(ctx, "t", stream.TopicChange{Partitions: partitions})
+		},
+		"recreated topic": func(other *kafkaclient.Client, partitions int) error {
+			if err := other.DeleteTopic(ctx, "t"); err != nil {
+				return err
+			}
+			_, err := other.Create(ctx, stream.Topic{Name: "t", Partitions: partitions})
+			return err
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			a := newAppender(t)
+			other := dial(t, a.Addrs()...)
+			require.NoError(t, <-a.start(ctx, 0, "loads the metadata"))
+
+			for added := 2; added < 7; added++ {
+				require.NoError(t, grow(other, added+1))
+				_, _, err := a.topic.Offsets(ctx, added)
+				require.NoError(t, err)
+
+				short := a.start(ctx, added, "short")
+				_, err = a.topic.AppendTo(ctx, added, make([]record.Record, long)...)
+				require.NoError(t, err)
+				require.NoError(t, <-short)
+
+				_, end, err := a.topic.Offsets(ctx, added)
+				require.NoError(t, err)
+				assert.EqualValues(t, long+1, end, "partition %d", added)
+			}
+		})
+	}
+}
