@@ -133,6 +133,23 @@ func TestRecoveryWaitsForEveryLog(t *testing.T) {
 	assert.Equal(t, []replica.BrokerID{2}, w.assignment(flights).ISR)
 }
 
+func TestUncleanElectionWaitsForEveryRunningReplica(t *testing.T) {
+	w := restartLastISRMember(t)
+	w.logs = map[replica.BrokerID]controller.ReportReply{1: {LogEndOffset: 1}, 3: {LogEndOffset: 3}}
+	w.drop = func(to replica.BrokerID, m controller.Message) bool {
+		_, asks := m.(controller.AskReport)
+		return asks && to == 3
+	}
+	require.NotSame(t, w.all[3], w.active(), "its own report cannot be dropped")
+
+	w.setFlights("unclean.leader.election.enable", "true")
+	w.runFor(20 * session)
+	require.Equal(t, replica.None, w.assignment(flights).Leader)
+
+	w.drop = nil
+	assert.EqualValues(t, 3, w.awaitLeader())
+}
+
 // If only an out-of-sync replica is readable, its election is unclean even though every replica answered.
 func TestRecoveryWithoutACompleteLogIsUnclean(t *testing.T) {
 	w := newMinISRCluster(t)
