@@ -24,7 +24,7 @@ class LabTest(unittest.TestCase):
     def test_outdated_copies_are_named(self):
         with tempfile.TemporaryDirectory() as directory:
             project = pathlib.Path(directory)
-            for name in ("go.mod", "go.sum", "notebooks", "tutorials"):
+            for name in ("go.mod", "go.sum", "internal", "notebooks", "tutorials"):
                 (project / name).symlink_to(ROOT / name)
             (project / "mine").mkdir()
             copy = project / "mine" / "21-by-command.ipynb"
