@@ -11,6 +11,7 @@ import (
 
 	"logbook/engine/commitlog"
 	"logbook/engine/controller"
+	"logbook/engine/internal/fault"
 	"logbook/engine/internal/schedule"
 	"logbook/engine/metadata"
 	"logbook/engine/node"
@@ -583,4 +584,12 @@ func (w *world) unreachable(leader replica.BrokerID) bool {
 func (w *world) hasUnusableLog(leader replica.BrokerID) bool {
 	o := w.brokers[leader-1]
 	return o.up && len(o.service.Unusable()) > 0
+}
+
+func (b *broker) hasLostLog(p topic.Partition) bool {
+	return fault.Is[*node.MissingReplicaError](b.service.Problem(p))
+}
+
+func (b *broker) hasCorruptLog(p topic.Partition) bool {
+	return fault.Is[*node.CorruptReplicaError](b.service.Problem(p))
 }

@@ -10,9 +10,7 @@ import (
 	"logbook/engine/controller"
 	"logbook/engine/internal/candidates"
 	"logbook/engine/internal/disk"
-	"logbook/engine/internal/fault"
 	"logbook/engine/metadata"
-	"logbook/engine/node"
 	"logbook/engine/replica"
 	"logbook/engine/service"
 	"logbook/engine/topic"
@@ -121,7 +119,7 @@ func (s *swarm) recoverEmptyPartitions() {
 		if !b.up || b != s.replaced || len(candidates.All(a)) > 1 {
 			continue
 		}
-		if _, missing := errors.AsType[*node.MissingReplicaError](b.service.Problem(p)); missing {
+		if b.hasLostLog(p) {
 			s.w.tracef("the operator recovers %s on broker %d", p, b.id)
 			b.service.Recover(p, func(error) {})
 		}
@@ -160,8 +158,7 @@ func (s *swarm) lostUncleanLeaders() (lost []topic.Partition) {
 			continue
 		}
 
-		b := s.w.brokers[a.ISR[0]-1]
-		if _, missing := errors.AsType[*node.MissingReplicaError](b.service.Problem(p)); missing {
+		if s.w.brokers[a.ISR[0]-1].hasLostLog(p) {
 			lost = append(lost, p)
 		}
 	}
@@ -180,8 +177,7 @@ func (s *swarm) leaderToRepair() *broker {
 
 		b := s.w.brokers[a.Leader-1]
 		names, _ := b.disk.ReadDir(topic.PartitionDir("broker/topics/"+p.Topic, p.ID))
-		_, corrupt := errors.AsType[*node.CorruptReplicaError](b.service.Problem(p))
-		if corrupt && slices.Contains(names, disk.RepairMarker) {
+		if b.hasCorruptLog(p) && slices.Contains(names, disk.RepairMarker) {
 			return b
 		}
 	}
@@ -193,17 +189,13 @@ func (s *swarm) leaderToRepair() *broker {
 func (s *swarm) followerToRepair() *broker {
 	for _, p := range initialPartitions {
 		a, _ := s.newestImage().Assignment(p)
-		if len(candidates.All(a)) != 1 {
+		if len(candidates.All(a)) != 1 || !s.w.brokers[a.ISR[0]-1].hasLostLog(p) {
 			continue
 		}
 
-		problem := func(id replica.BrokerID) error { return s.w.brokers[id-1].service.Problem(p) }
-		if !fault.Is[*node.MissingReplicaError](problem(a.ISR[0])) {
-			continue
-		}
 		for _, id := range a.Replicas {
-			if fault.Is[*node.CorruptReplicaError](problem(id)) {
-				return s.w.brokers[id-1]
+			if b := s.w.brokers[id-1]; b.hasCorruptLog(p) {
+				return b
 			}
 		}
 	}
