@@ -117,14 +117,18 @@ func (w *testCluster) restartEligibleReplica() {
 	w.startAndAwaitUnfenced(2)
 }
 
+func (w *testCluster) dropReportRequests(id replica.BrokerID) {
+	w.drop = func(to replica.BrokerID, m controller.Message) bool {
+		_, asks := m.(controller.AskReport)
+		return asks && to == id
+	}
+}
+
 // No leader is elected while a replica's answer is missing, and the replica that lost records then leaves the ISR.
 func TestRecoveryWaitsForEveryLog(t *testing.T) {
 	w := restartLastISRMember(t)
 	w.logs = map[replica.BrokerID]controller.ReportReply{1: {LogEndOffset: 1}, 2: {LogEndOffset: 3}}
-	w.drop = func(to replica.BrokerID, m controller.Message) bool {
-		_, asks := m.(controller.AskReport)
-		return asks && to == 2
-	}
+	w.dropReportRequests(2)
 	w.restartEligibleReplica()
 	w.runFor(20 * session)
 	require.Equal(t, replica.None, w.assignment(flights).Leader)
@@ -136,10 +140,7 @@ func TestRecoveryWaitsForEveryLog(t *testing.T) {
 func TestUncleanElectionWaitsForEveryRunningReplica(t *testing.T) {
 	w := restartLastISRMember(t)
 	w.logs = map[replica.BrokerID]controller.ReportReply{1: {LogEndOffset: 1}, 3: {LogEndOffset: 3}}
-	w.drop = func(to replica.BrokerID, m controller.Message) bool {
-		_, asks := m.(controller.AskReport)
-		return asks && to == 3
-	}
+	w.dropReportRequests(3)
 	require.NotSame(t, w.all[3], w.active(), "its own report cannot be dropped")
 
 	w.setFlights("unclean.leader.election.enable", "true")
