@@ -37,6 +37,9 @@ func Write(ctx context.Context, path string) (Result, error) {
 	if err := n.checkKernel(); err != nil {
 		return Result{}, err
 	}
+	if err := n.checkFileRules(); err != nil {
+		return Result{}, err
+	}
 	if len(d.foreign) > 0 && len(d.files) == 0 {
 		return Result{}, d.refuse(d.foreign[0])
 	}
@@ -79,8 +82,8 @@ func Check(path string) (Result, error) {
 		}
 	case string(digests[2]) != digestFiles(d.files):
 		problem = "has a test in " + d.path + " whose files were edited or removed"
-	case isFromRelease15(d):
-		note := release15Warning + "; run: " + command
+	case releaseWarning(d) != "":
+		note := releaseWarning(d) + "; run: " + command
 		return Result{Notebook: path, Directory: d.path, Notes: []string{note}}, nil
 	default:
 		return Result{Notebook: path, Directory: d.path}, nil

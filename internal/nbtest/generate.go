@@ -26,6 +26,7 @@ const (
 )
 
 //go:embed runner/runner.go runner/cell.go runner/coverage.go runner/files.go
+//go:embed runner/limits.go runner/names.go
 //go:embed runner/kernel.go runner/output.go runner/plan.go runner/saved.go runner/verdicts.go
 var runnerFiles embed.FS
 
@@ -85,12 +86,9 @@ func generate(ctx context.Context, n *notebook) (files map[string][]byte, notes 
 		steps = append(steps, s)
 	}
 
-	links, err := runner.NotebookLinks(n.dir, k.paths.patterns())
+	notes, err = runner.NotebookFileNotes(n.dir, k.paths.patterns())
 	if err != nil {
 		return nil, nil, err
-	}
-	if links != "" {
-		notes = append(notes, links)
 	}
 
 	// The kernel does not vet, and go test does. Each round moves the cells that it rejects to programs of their own.
@@ -187,6 +185,9 @@ func (g *generator) describe() string {
 	fmt.Fprintf(&b, "cells: []*notebookCell{%s},\n", strings.Join(g.tested, ", "))
 
 	paths := g.paths.patterns()
+	if paths.InPlace {
+		return b.String() + "paths: NotebookPaths{InPlace: true},\n}"
+	}
 	fmt.Fprintf(&b, "paths: NotebookPaths{\nNamed: []string{%s},\n", quoteAll(paths.Named))
 	fmt.Fprintf(&b, "Copies: []string{%s},\n},\n}", quoteAll(paths.Copies))
 	return b.String()

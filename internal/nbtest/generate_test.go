@@ -144,7 +144,8 @@ func TestMovingAnOriginalIntoTheCopyFails(t *testing.T) {
 		writeFile(t, "data/"+name, name)
 	}
 	require.NoError(t, os.Truncate("data/large", 2<<30))
-	writeNotebook(t, "n.ipynb", ran("!rm -f data/removed", ""), ran("!mv data/moved here", ""))
+	t.Setenv("INPUT", "data") // so that no cell names it
+	writeNotebook(t, "n.ipynb", ran("!rm -f $INPUT/removed", ""), ran("!mv $INPUT/moved here", ""))
 	write(t, "n.ipynb")
 
 	_, out := goTest("-run", "TestCell1", "./n-test")
@@ -155,6 +156,49 @@ func TestMovingAnOriginalIntoTheCopyFails(t *testing.T) {
 	match := regexp.MustCompile(`a cell moved \S+/data/moved .* (\S+/here),`).FindStringSubmatch(out)
 	require.NotNil(t, match, out)
 	assert.Equal(t, "moved", readFile(t, match[1]))
+}
+
+func TestRefusalAndWaysOut(t *testing.T) {
+	enterNewModule(t)
+	temp := t.TempDir()
+	t.Setenv("TMPDIR", temp)
+	writeFile(t, "data/out/a", "")
+	writeFile(t, "data/large", "")
+	require.NoError(t, os.Truncate("data/large", 11<<30))
+
+	for name, rule := range map[string]string{
+		"refused": "", "copied": "// test: copy data/out", "original": "// test: in place",
+	} {
+		touch := ran("!touch data/out/"+name, "")
+		writeNotebook(t, name+".ipynb", touch, ran("!echo a", "a\n"), ran(rule, ""))
+		notes := write(t, name+".ipynb").Notes
+		require.Len(t, notes, 1)
+
+		r, err := Check(name + ".ipynb")
+		require.NoError(t, err)
+		assert.Empty(t, r.Notes)
+
+		want := "PASS"
+		verdicts, out := goTest("./" + name + "-test")
+		if rule == "" {
+			const refusal = `(?s)not start: .* with data,.*// test: copy PATH.*// test: in place`
+			assert.Regexp(t, refusal, notes[0])
+			assert.Regexp(t, refusal, out)
+			want = "FAIL"
+		}
+		assert.Equal(t, map[string]string{"TestCell1": want, "TestCell2": want}, verdicts, out)
+	}
+	assert.NoFileExists(t, "data/out/refused")
+	assert.NoFileExists(t, "data/out/copied")
+	assert.FileExists(t, "data/out/original")
+
+	left, err := os.ReadDir(temp)
+	require.NoError(t, err)
+	assert.Empty(t, left)
+
+	writeNotebook(t, "both.ipynb", unrun("%%sh\n# test: in place"), unrun("// test: copy data"))
+	_, err = Write(t.Context(), "both.ipynb")
+	assert.ErrorContains(t, err, `cell 1 has "test: in place", which copies nothing, but cell 2`)
 }
 
 func TestFailingExercise(t *testing.T) {

@@ -74,8 +74,18 @@ func legacyOutput(c *cell) (s runner.NotebookSaved, compared bool) {
 	return s, hasRun && !s.Failed && !s.Interrupted && !startsTest && !varies
 }
 
-const release15Warning = "regenerate its test, which is from release 1.5 and can corrupt a log " +
-	"that a cell opens, because it copies some of the log's files and links to others"
+// releaseWarning says why a test that an earlier release generated is unsafe, or returns "".
+func releaseWarning(d *directory) string {
+	switch {
+	case isFromRelease15(d):
+		return "regenerate its test, which is from release 1.5 and can corrupt a log " +
+			"that a cell opens, because it copies some of the log's files and links to others"
+	case bytes.Contains(d.files[runnerFile], []byte("func NotebookLinks(")):
+		return "regenerate its test, which is from release 1.5.1 and can change your files or " +
+			"pass falsely, because it uses the originals once the cells name more than 1 GiB"
+	}
+	return ""
+}
 
 func isFromRelease15(d *directory) bool {
 	return bytes.Contains(d.files[runnerFile], []byte("func (f *notebookFiles) checkLinks("))

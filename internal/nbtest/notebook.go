@@ -78,6 +78,17 @@ func readNotebook(path string) (*notebook, error) {
 	return n, nil
 }
 
+// checkFileRules returns an error if the notebook asks both for a copy and for none.
+func (n *notebook) checkFileRules() error {
+	inPlace := slices.IndexFunc(n.cells, func(c *cell) bool { return c.stored.InPlace })
+	copies := slices.IndexFunc(n.cells, func(c *cell) bool { return c.stored.Copies != nil })
+	if inPlace < 0 || copies < 0 {
+		return nil
+	}
+	return fmt.Errorf(`%s: cell %d has "test: in place", which copies nothing, but cell %d has `+
+		`"test: copy"; remove one of them`, n.path, n.cells[inPlace].number, n.cells[copies].number)
+}
+
 // GoNB can be installed under any name, so a kernel that matches neither gets only a note.
 var (
 	gonbKernel    = regexp.MustCompile(`(?i)^$|gonb|logbook`)

@@ -17,9 +17,10 @@ import (
 // A pathFinder finds the files that cells may use, which the test copies before others. Any string
 // may be a path. In a path, * stands for a part that is not known.
 type pathFinder struct {
-	dirs   []string // the working directories, relative to the notebook's
-	words  []string // of commands and scripts
-	copies []string // from the rule "test: copy"
+	dirs    []string // the working directories, relative to the notebook's
+	words   []string // of commands and scripts
+	copies  []string // from the rule "test: copy"
+	inPlace bool
 
 	calls     []*ast.CallExpr
 	values    map[string][]ast.Expr // of the variables, fields and function results with each name
@@ -38,6 +39,7 @@ var (
 
 func (f *pathFinder) addCell(c *cell) {
 	f.copies = append(f.copies, c.stored.Copies...)
+	f.inPlace = f.inPlace || c.stored.InPlace
 	if words, input := cellMagic(c.text); words != nil {
 		f.words = append(f.words, words[1:]...)
 		if words[0] != "%%writefile" {
@@ -143,6 +145,7 @@ func (f *pathFinder) patterns() runner.NotebookPaths {
 	}
 
 	paths := runner.NotebookPaths{Named: f.resolve(names), Copies: f.resolve(f.copies)}
+	paths.InPlace = f.inPlace
 	if slices.Contains(f.copies, ".") { // resolve takes it for punctuation
 		paths.Copies = append(paths.Copies, ".")
 	}

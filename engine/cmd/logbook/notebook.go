@@ -25,6 +25,10 @@ also for those below. These lines in a cell change its test:
   // test: output varies           compare no output
   // test: skip                    do not run the cell
   // test: copy PATH               give the cells a copy of a file or directory, however large
+  // test: in place                copy nothing: the whole notebook uses the original files
+
+The cells run in a copy of the files that they name. Past 10 GiB, the test does not start without
+one of the last two lines.
 
 The notebook must be in a Go module. Cells that cannot run in a test, such as widgets, are listed and
 skipped. Only files that this command wrote are replaced.`,

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"syscall"
 	"time"
 )
 
@@ -22,15 +23,37 @@ type notebookFiles struct {
 	linked  map[string]fs.FileInfo // the files that are too large to copy, or in a directory that is
 }
 
-func newNotebookFiles(root string, p *notebookPlan) (*notebookFiles, error) {
-	if p.base != p.dir && !p.isCopied(p.dir) {
-		return &notebookFiles{notebookPlan: p}, nil // its data directory is too large
-	}
+// notebookPrepare makes the files for a run of the notebook in dir. If it fails, it leaves no root.
+func notebookPrepare(
+	root, dir string, paths NotebookPaths, limits notebookLimits,
+) (f *notebookFiles, err error) {
+	// Where "test: copy" selects a part of a directory, a full disk acts as a limit for the rest.
+	for _, limit := range []int64{limits.partial, limits.possible, 0} {
+		limits.partial = limit
+		p, planErr := newNotebookPlan(dir, paths, limits)
+		if planErr != nil {
+			return nil, planErr
+		}
+		if paths.InPlace {
+			return &notebookFiles{notebookPlan: p}, nil
+		}
 
+		f, err = newNotebookFiles(root, p)
+		if !p.hasParts || !notebookIsFull(err) {
+			break
+		}
+	}
+	return f, err
+}
+
+func newNotebookFiles(root string, p *notebookPlan) (*notebookFiles, error) {
 	f := &notebookFiles{notebookPlan: p, root: root, initial: map[string]fs.FileInfo{}}
 	if err := f.create(); err != nil {
-		return nil, fmt.Errorf("copying the files around the notebook: %w; "+
-			"to copy them elsewhere, set TMPDIR", err)
+		if err := os.RemoveAll(root); err != nil {
+			return nil, fmt.Errorf("removing an incomplete copy: %w", err)
+		}
+		return nil, fmt.Errorf("cannot copy %s, to %s: %w; set TMPDIR to another disk, or %s",
+			p.describeCopy(), os.TempDir(), err, notebookWaysOut)
 	}
 
 	f.linked = map[string]fs.FileInfo{}
@@ -47,6 +70,11 @@ func newNotebookFiles(root string, p *notebookPlan) (*notebookFiles, error) {
 }
 
 func (f *notebookFiles) create() error {
+	// Filling the disk, even briefly, would fail the writes of other programs.
+	if f.isLarge && f.totalBytes() > notebookFreeSpace(filepath.Dir(f.root)) {
+		return syscall.ENOSPC
+	}
+
 	names := slices.Sorted(maps.Keys(f.copied))
 
 	// Only the directories that lead to a copy get links. A file that has appeared in a copied

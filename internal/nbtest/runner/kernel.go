@@ -26,7 +26,8 @@ type notebookKernel struct {
 	coverage *notebookCoverage
 	grace    time.Duration // how long before the timeout of go test a cell is stopped
 
-	movedOriginal bool // some run has left one of the user's files in its copy
+	movedOriginal bool  // some run has left one of the user's files in its copy
+	startErr      error // why no run can start
 
 	// These last for one run of the notebook.
 	scratch   string
@@ -50,9 +51,13 @@ var (
 // runThrough runs each cell up to last that has not run yet, and returns the result of last.
 func (k *notebookKernel) runThrough(t *testing.T, last *notebookCell) *notebookResult {
 	t.Helper()
+	if k.startErr != nil {
+		t.Fatalf("%s did not start; see the first failure", k.name)
+	}
 	if k.results == nil || k.reported[t.Name()] { // go test -count repeats the tests
-		if err := k.restart(); err != nil {
-			t.Fatal(err)
+		k.startErr = k.restart()
+		if k.startErr != nil {
+			t.Fatalf("%s did not start: %v", k.name, k.startErr)
 		}
 	}
 	k.reported[t.Name()] = true
@@ -85,11 +90,6 @@ func (k *notebookKernel) runThrough(t *testing.T, last *notebookCell) *notebookR
 // restart begins a run that sees no file or process of the one before.
 func (k *notebookKernel) restart() error {
 	k.stop()
-	plan, err := newNotebookPlan(filepath.Dir(k.testDir), k.paths, notebookDefaultLimits)
-	if err != nil {
-		return err
-	}
-
 	scratch, err := os.MkdirTemp("", "notebook-")
 	if err != nil {
 		return err
@@ -98,11 +98,18 @@ func (k *notebookKernel) restart() error {
 		return err
 	}
 
-	// A cell can move an original from a linked directory into the copy, and only stop checks that.
-	k.stopGroup = k.startGroup(plan.links() == nil)
-	k.files, err = newNotebookFiles(filepath.Join(k.scratch, "files"), plan)
+	stopGroup, keepScratch := k.startGroup()
+	k.stopGroup = stopGroup
+
+	root := filepath.Join(k.scratch, "files")
+	k.files, err = notebookPrepare(root, filepath.Dir(k.testDir), k.paths, notebookDefaultLimits)
 	if err != nil {
 		return err
+	}
+
+	// A cell can move an original from a linked directory into the copy, and only stop checks that.
+	if k.files.links() != nil {
+		keepScratch()
 	}
 
 	const separator = string(filepath.ListSeparator)
@@ -329,30 +336,34 @@ func (k *notebookKernel) wait(cmd *exec.Cmd) error {
 }
 
 // startGroup starts a process group for the cells, which is killed when stop is called or this
-// process dies. So what a cell leaves running ends with the test, as it ends with the kernel. If
-// removeScratch is set, the scratch directory is then removed, even after Ctrl-C.
-func (k *notebookKernel) startGroup(removeScratch bool) (stop func()) {
+// process dies. So what a cell leaves running ends with the test, as it ends with the kernel. The
+// scratch directory is then removed, even after Ctrl-C, unless keepScratch has been called.
+func (k *notebookKernel) startGroup() (stop, keepScratch func()) {
 	leader := exec.Command("sh", "-c", "read line; kill -s KILL 0")
 	leader.SysProcAttr = notebookGroup(0)
 	pipe, inErr := leader.StdinPipe()
 	alive, outErr := leader.StdoutPipe()
 	if leader.SysProcAttr == nil || inErr != nil || outErr != nil || leader.Start() != nil {
-		return func() {}
+		return func() {}, func() {}
 	}
 	k.group = leader.Process.Pid
 
 	remover := exec.Command("sh", "-c", `read line; rm -rf -- "$0"`, k.scratch)
 	remover.SysProcAttr = notebookGroup(0)
 	remover.Stdin = alive
-	if removeScratch {
-		_ = remover.Start() // a run that ends normally does not need it
-	}
+	_ = remover.Start() // a run that ends normally does not need it
 
-	return func() {
+	stop = func() {
 		pipe.Close()
 		_ = leader.Wait() // it kills itself
 		_ = remover.Wait()
 	}
+	keepScratch = func() {
+		if remover.Process != nil {
+			_ = remover.Process.Kill()
+		}
+	}
+	return stop, keepScratch
 }
 
 // notebookGroup returns the attributes that put a process in a group, or nil on Windows, which lacks these fields.

@@ -14,7 +14,7 @@ func TestScratchEndsWithTheGroup(t *testing.T) {
 	k := &notebookKernel{scratch: t.TempDir()}
 	require.NoError(t, os.Symlink(dir, k.scratch+"/link"))
 
-	stop := k.startGroup(true)
+	stop, _ := k.startGroup()
 	stop()
 	assert.NoDirExists(t, k.scratch)
 	assert.FileExists(t, dir+"/n.ipynb")
@@ -31,7 +31,7 @@ func TestMovedOriginalOutlivesTheRun(t *testing.T) {
 		require.NoError(t, os.Rename(f.root+f.dir+source, f.root+f.dir+"/moved"))
 
 		k := &notebookKernel{scratch: scratch, files: f}
-		k.stopGroup = k.startGroup(true)
+		k.stopGroup, _ = k.startGroup()
 		k.stop()
 		if isOriginal {
 			assert.FileExists(t, scratch+"-kept"+f.dir+"/moved")

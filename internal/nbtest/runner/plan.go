@@ -2,6 +2,8 @@ package runner
 
 import (
 	"cmp"
+	"errors"
+	"fmt"
 	"io/fs"
 	"maps"
 	"math"
@@ -11,33 +13,30 @@ import (
 	"strings"
 )
 
-// notebookLimits bounds the bytes that are copied. What the cells name has a limit of its own, so
-// that other files cannot displace it.
-type notebookLimits struct{ named, others int64 }
-
-var notebookDefaultLimits = notebookLimits{named: 1 << 30, others: 256 << 20}
-
-// notebookMinSize is the least that a file counts for, so that the limits also bound their number.
-const notebookMinSize = 16 << 10
-
 // A notebookPlan says which files a run copies. It decides for each entry of the notebook's
 // directory, and of the directories above it, as a whole: a log with a copied lock and a linked
 // segment would have two writers.
 //
 // Its paths are those of the originals, and lead through no symbolic link.
 type notebookPlan struct {
-	dir     string          // of the notebook
-	base    string          // dir, or the parent of the outermost data directory that contains dir
-	entries map[string]bool // those that are copied if they fit; true if the cells name them
-	copied  map[string]fs.FileMode
+	dir  string // of the notebook
+	base string // dir, or the parent of the outermost data directory that contains dir
+
+	entries  map[string]notebookUse // those that are copied if they fit
+	copied   map[string]fs.FileMode
+	bytes    map[string]int64 // of each tree that is copied
+	isLarge  bool             // the copy exceeds notebookLargeCopy, even without unnamed entries
+	hasParts bool             // "test: copy" selects a part of a named entry
 }
 
 // NotebookPaths are patterns relative to the notebook, in which only * is special.
 type NotebookPaths struct {
-	Named  []string // from the strings in the cells, so most match no file
-	Copies []string // from the rule "test: copy"
+	Named   []string // from the strings in the cells, so most match no file
+	Copies  []string // from the rule "test: copy"
+	InPlace bool     // from the rule "test: in place"
 }
 
+// newNotebookPlan fails with errNotebookTooLarge if what the cells name exceeds its limit.
 func newNotebookPlan(
 	dir string, paths NotebookPaths, limits notebookLimits,
 ) (*notebookPlan, error) {
@@ -48,36 +47,76 @@ func newNotebookPlan(
 	p := &notebookPlan{
 		dir:     dir,
 		base:    dir,
-		entries: map[string]bool{},
+		entries: map[string]notebookUse{},
 		copied:  map[string]fs.FileMode{},
+		bytes:   map[string]int64{},
 	}
-	p.findEntries(slices.Concat(paths.Named, paths.Copies))
+	if paths.InPlace {
+		return p, nil
+	}
 
-	var required, named, others []string
-	for _, pattern := range paths.Copies {
-		names := notebookGlob(dir, pattern)
+	p.findEntries(slices.Concat(paths.Named, paths.Copies))
+	required := p.findRequired(paths.Copies)
+	p.add(required, math.MaxInt64)
+
+	var named, partial, possible, others []string
+	for _, name := range slices.Sorted(maps.Keys(p.entries)) {
+		switch use := p.entries[name]; {
+		case use == notebookUnnamed:
+			others = append(others, name)
+		case use == notebookPossible:
+			possible = append(possible, name)
+		case p.isCopiedInPart(name, required):
+			partial = append(partial, name)
+		default:
+			named = append(named, name)
+		}
+	}
+
+	if tooLarge := p.add(named, limits.named); tooLarge != nil {
+		return nil, fmt.Errorf("%w: with %s, they exceed %s or %d files; %s",
+			errNotebookTooLarge, p.list(tooLarge), notebookSize(limits.named),
+			limits.named/notebookMinSize, notebookWaysOut)
+	}
+	p.add(partial, limits.partial)
+	p.add(possible, limits.possible)
+	p.hasParts = partial != nil
+	p.isLarge = p.totalBytes() > notebookLargeCopy
+
+	p.add(others, limits.others)
+	return p, nil
+}
+
+// findRequired returns the trees that the patterns of "test: copy" select.
+func (p *notebookPlan) findRequired(patterns []string) (required []string) {
+	for _, pattern := range patterns {
+		names := notebookGlob(p.dir, pattern)
 		if names == nil {
-			names = []string{filepath.Join(dir, pattern)} // a cell may create it
+			names = []string{filepath.Join(p.dir, pattern)} // a cell may create it
 		}
 		for _, name := range names {
 			required = append(required, p.enclose(name))
 		}
 	}
-	if required != nil && p.base != dir {
-		required = append(required, p.enclose(dir)) // cells that run in place would see no copy
+	if required != nil && p.base != p.dir {
+		required = append(required, p.enclose(p.dir)) // or the cells would start in the original
 	}
-	for _, name := range slices.Sorted(maps.Keys(p.entries)) {
-		if p.entries[name] {
-			named = append(named, name)
-		} else {
-			others = append(others, name)
-		}
+	return required
+}
+
+// isCopiedInPart reports whether some of the required trees are parts of an entry. The rest of it
+// may then be linked, and so may a symbolic link into it, unless that would bypass a part's copy.
+func (p *notebookPlan) isCopiedInPart(entry string, required []string) bool {
+	hasPart := func(dir string) bool {
+		isBelow := func(part string) bool { return notebookContains(dir, part) }
+		return !p.isCopied(dir) && slices.ContainsFunc(required, isBelow)
 	}
 
-	p.add(required, math.MaxInt64)
-	p.add(named, limits.named)
-	p.add(others, limits.others)
-	return p, nil
+	target, err := filepath.EvalSymlinks(entry)
+	if err != nil || target == entry {
+		return hasPart(entry)
+	}
+	return hasPart(p.treeOf(target)) && !hasPart(target)
 }
 
 // findEntries sets base and entries. Above the module, only the named entries count.
@@ -97,28 +136,17 @@ func (p *notebookPlan) findEntries(patterns []string) {
 			continue
 		}
 		list, _ := os.ReadDir(dir) // one above the module may be unreadable
-		named := p.namedIn(dir, patterns)
+		uses := notebookUses(dir, p.dir, patterns)
 		for _, e := range list {
 			name := filepath.Join(dir, e.Name())
-			isNamed := named[name] || slices.Contains(dirs, name)
-			if !p.isAbove(name) && (isNamed || i <= module) {
-				p.entries[name] = isNamed
+			if slices.Contains(dirs, name) {
+				uses[name] = notebookNamed
+			}
+			if !p.isAbove(name) && (uses[name] != notebookUnnamed || i <= module) {
+				p.entries[name] = uses[name]
 			}
 		}
 	}
-}
-
-// namedIn returns the entries of dir that the patterns match, or lead through.
-func (p *notebookPlan) namedIn(dir string, patterns []string) map[string]bool {
-	named := map[string]bool{}
-	for _, pattern := range patterns {
-		below, _ := filepath.Rel(dir, filepath.Join(p.dir, pattern)) // both are absolute
-		first, _, _ := strings.Cut(filepath.ToSlash(below), "/")
-		for _, name := range notebookGlob(dir, first) {
-			named[name] = true
-		}
-	}
-	return named
 }
 
 // isAbove reports whether name is base or a directory above it, which are not copied as a whole.
@@ -148,13 +176,14 @@ func (p *notebookPlan) enclose(name string) string {
 
 // A notebookTree is a file, or a directory with everything below it.
 type notebookTree struct {
-	files map[string]fs.FileMode
-	size  int64
+	files map[string]fs.FileInfo
+	size  int64    // what it counts for in a limit
 	needs []string // the trees that must be copied with it
 }
 
-// add plans the copies of as many of the names as fit within limit, smallest first.
-func (p *notebookPlan) add(names []string, limit int64) {
+// add plans the copies of as many of the names as fit within limit, smallest first. It returns the
+// others, each with the largest tree that it needs.
+func (p *notebookPlan) add(names []string, limit int64) (tooLarge []string) {
 	trees := map[string]*notebookTree{}
 	gather := func(name string) (group map[string]*notebookTree, size int64) {
 		group = map[string]*notebookTree{}
@@ -182,18 +211,28 @@ func (p *notebookPlan) add(names []string, limit int64) {
 	for _, name := range names {
 		group, size := gather(name)
 		if size > limit {
+			bySize := func(a, b string) int { return cmp.Compare(group[a].size, group[b].size) }
+			largest := slices.MaxFunc(slices.Sorted(maps.Keys(group)), bySize)
+			tooLarge = append(tooLarge, name, largest)
 			continue
 		}
+
 		limit -= size
-		for _, tree := range group {
-			maps.Copy(p.copied, tree.files)
+		for top, tree := range group {
+			for file, info := range tree.files {
+				if !p.isCopied(file) { // trees may overlap
+					p.bytes[top] += info.Size()
+				}
+				p.copied[file] = info.Mode()
+			}
 		}
 	}
+	return tooLarge
 }
 
 // scan lists what is not yet planned of a tree. It stops once the size exceeds limit.
 func (p *notebookPlan) scan(top string, limit int64) *notebookTree {
-	tree := &notebookTree{files: map[string]fs.FileMode{}}
+	tree := &notebookTree{files: map[string]fs.FileInfo{}}
 	_ = filepath.Walk(top, func(name string, info fs.FileInfo, _ error) error {
 		switch {
 		case tree.size > limit:
@@ -202,7 +241,7 @@ func (p *notebookPlan) scan(top string, limit int64) *notebookTree {
 			return nil
 		}
 
-		tree.files[name] = info.Mode()
+		tree.files[name] = info
 		tree.size += max(info.Size(), notebookMinSize)
 		if info.Mode()&fs.ModeSymlink != 0 {
 			p.follow(tree, top, name)
@@ -226,22 +265,26 @@ func (p *notebookPlan) follow(tree *notebookTree, top, link string) {
 	if info, err := os.Stat(target); err != nil || (!info.IsDir() && !info.Mode().IsRegular()) {
 		return
 	}
+	tree.needs = append(tree.needs, p.treeOf(target))
+}
 
+// treeOf returns the tree that is copied for the target of a symbolic link.
+func (p *notebookPlan) treeOf(target string) string {
 	for _, name := range notebookAncestors(target) {
 		if _, isEntry := p.entries[name]; isEntry {
-			tree.needs = append(tree.needs, name)
-			return
+			return name
 		}
 	}
-	tree.needs = append(tree.needs, p.enclose(target))
+	return p.enclose(target)
 }
 
 // links returns the entries that did not fit. It leaves out hidden ones, such as .git, unless the
 // cells name them.
 func (p *notebookPlan) links() (names []string) {
-	for name, isNamed := range p.entries {
+	for name, use := range p.entries {
 		_, err := os.Lstat(name)
-		if err == nil && !p.isCopied(name) && (isNamed || filepath.Base(name)[0] != '.') {
+		isHidden := use == notebookUnnamed && filepath.Base(name)[0] == '.'
+		if err == nil && !p.isCopied(name) && !isHidden {
 			names = append(names, name)
 		}
 	}
@@ -258,13 +301,50 @@ func (p *notebookPlan) describeLinks() string {
 		"; if a cell changes or walks one, add this line to it: // test: copy PATH"
 }
 
-// NotebookLinks describes what the test of a notebook in dir would not copy, or returns "".
-func NotebookLinks(dir string, paths NotebookPaths) (string, error) {
-	p, err := newNotebookPlan(dir, paths, notebookDefaultLimits)
-	if err != nil {
-		return "", err
+func (p *notebookPlan) totalBytes() (total int64) {
+	for _, n := range p.bytes {
+		total += n
 	}
-	return p.describeLinks(), nil
+	return total
+}
+
+// describeCopy gives the size of the copy, and the trees that account for most of it.
+func (p *notebookPlan) describeCopy() string {
+	var most int64
+	for _, n := range p.bytes {
+		most = max(most, n)
+	}
+
+	var names []string
+	for name, n := range p.bytes {
+		if n >= most/10 {
+			names = append(names, name)
+		}
+	}
+	return notebookSize(p.totalBytes()) + ", mostly " + p.list(names)
+}
+
+// NotebookFileNotes returns what the user should know about the files of the test of a notebook in
+// dir, as they are now.
+func NotebookFileNotes(dir string, paths NotebookPaths) (notes []string, err error) {
+	p, err := newNotebookPlan(dir, paths, notebookDefaultLimits)
+	switch {
+	case errors.Is(err, errNotebookTooLarge):
+		return []string{"its test will not start: " + err.Error()}, nil
+	case err != nil:
+		return nil, err
+	case paths.InPlace:
+		return []string{"its test runs in place, so the cells change the original files"}, nil
+	}
+
+	if p.isLarge {
+		notes = append(notes, "each run of its test copies "+p.describeCopy()+
+			"; to let the cells use and change the originals, add this line to one: // test: in place")
+	}
+	if links := p.describeLinks(); links != "" {
+		notes = append(notes, links)
+	}
+	return notes, nil
 }
 
 // list formats some files for a message. A directory stands for the files in it.
@@ -272,7 +352,9 @@ func (p *notebookPlan) list(names []string) string {
 	const limit = 10
 	var short []string
 	for _, name := range slices.Sorted(slices.Values(names)) {
-		name, _ = filepath.Rel(p.dir, name) // both are absolute
+		if !notebookContains(name, p.dir) { // "." and ".." would be hard to see
+			name, _ = filepath.Rel(p.dir, name) // both are absolute
+		}
 		contains := func(dir string) bool { return notebookContains(dir, name) }
 		if slices.ContainsFunc(short, contains) {
 			continue
@@ -299,36 +381,4 @@ func notebookHas(dir string, names ...string) bool {
 		info, err := os.Stat(filepath.Join(dir, name))
 		return err == nil && info.Mode().IsRegular()
 	})
-}
-
-// notebookGlob returns the matches of a pattern that is relative to dir. Only * is special, and
-// only in the pattern.
-func notebookGlob(dir, pattern string) []string {
-	literal := strings.NewReplacer(`\`, `\\`, "[", `\[`, "?", `\?`)
-	pattern = filepath.ToSlash(filepath.Clean(pattern))
-	for strings.HasPrefix(pattern, "../") {
-		dir = filepath.Dir(dir)
-		pattern = pattern[len("../"):]
-	}
-
-	names, _ := fs.Glob(os.DirFS(dir), literal.Replace(pattern)) // the pattern is valid
-	for i, name := range names {
-		names[i] = filepath.Join(dir, name)
-	}
-	return names
-}
-
-// notebookAncestors returns name and the directories above it, nearest first.
-func notebookAncestors(name string) []string {
-	names := []string{name}
-	for name != filepath.Dir(name) {
-		name = filepath.Dir(name)
-		names = append(names, name)
-	}
-	return names
-}
-
-func notebookContains(dir, name string) bool {
-	below, err := filepath.Rel(dir, name)
-	return err == nil && filepath.IsLocal(below)
 }

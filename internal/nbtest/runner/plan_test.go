@@ -11,10 +11,15 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-var testLimits = notebookLimits{named: 64 * notebookMinSize, others: 16 * notebookMinSize}
+var testLimits = notebookLimits{
+	named:    64 * notebookMinSize,
+	partial:  64 * notebookMinSize,
+	possible: 48 * notebookMinSize,
+	others:   16 * notebookMinSize,
+}
 
 // makeModule returns the directory of a notebook, one below its module's, with some sparse files
-// and links (NAME>TARGET). A file "big" fits within neither of testLimits, and "mid" within one.
+// and links (NAME>TARGET). A file "big" exceeds all of testLimits, and "mid" only the least.
 func makeModule(t *testing.T, files string) string {
 	dir := filepath.Join(t.TempDir(), "a [module]*", "notes")
 	sizes := map[string]int64{"big": testLimits.named + 1, "mid": testLimits.named / 2}
@@ -46,20 +51,16 @@ func TestDirectoriesAreCopiedOrLinkedWhole(t *testing.T) {
 	for name, c := range map[string]struct{ copied, linked, links, named, copies string }{
 		"small":              {copied: "a d/lock d/e/0 ../sibling/a ../.git/index"},
 		"large":              {copied: "a z/a", linked: "d/index d/e/mid d/f/a"},
-		"large file":         {copied: "a", linked: "big", named: "big"},
+		"large file":         {copied: "a", linked: "big"},
 		"named":              {copied: "d/index d/e/mid", named: "d/new/file"},
 		"named by a pattern": {copied: "d[1]/mid", linked: "d1/mid", named: "../notes/d[*"},
-		"named in part":      {linked: "d/index d/e/big d/f/a", named: "d/index d/f d/new"},
-		"total":              {copied: "b/mid c/a", linked: "a/mid a/more", named: "a b"},
+		"vague patterns":     {copied: "logs/mid", linked: "videos/big", named: "*s v* */a */* %s"},
 		"many files":         {copied: "z/a", linked: "d/" + strings.Repeat("e/", 16) + "a"},
 		"outside":            {copied: "../../o/a ../../o/b", linked: "../../p/a", named: "../../o/a"},
-		"Kafka's":            {linked: "k/meta.properties k/big k.logbook/a", named: "k.logbook"},
+		"Kafka's":            {linked: "k/meta.properties k/big k.logbook/a"},
 
 		"in a small log":       {copied: "log.meta mid ../a"},
-		"in a large log":       {linked: "log.meta big mark"},
-		"in another store":     {linked: "LOCK index tables/big"},
 		"below a small broker": {copied: "a ../../__cluster_metadata/lock ../../topics/mid"},
-		"below a large broker": {linked: "a ../../__cluster_metadata/lock ../../topics/big"},
 		"below a stray lock":   {copied: "a lock/lock.go", linked: "big ../../lock"},
 
 		"link outside":      {copied: "../../o/d/a l/a", linked: "../../o/e/big", links: "l>../../o/d"},
@@ -77,12 +78,20 @@ func TestDirectoriesAreCopiedOrLinkedWhole(t *testing.T) {
 			links:  "d/up>.. d/loop>loop d/gone>none d/null>/dev/null d/e>../e e/d>../d",
 		},
 
-		"rule":                {copied: "v/d/big v/d/index", linked: "v/e/big", copies: "v/d/big"},
-		"rule in a broker":    {copied: broker, linked: "v/e/big", copies: "v/d/topics/a"},
-		"rule with a pattern": {copied: "d1/big", linked: "e/big", copies: "d*"},
-		"rule for all":        {copied: "big d/big", copies: "."},
-		"rule beside a log":   {copied: "log.meta big ../d/big", copies: "../d"},
-		"rule through a link": {copied: "d/big e/f/a d/l/f/a", links: "d/l>../e", copies: "d/l/f"},
+		"rule":                  {copied: "v/d/big v/d/index", linked: "v/e/big", copies: "v/d/big"},
+		"rule in a broker":      {copied: broker, linked: "v/e/big", copies: "v/d/topics/a"},
+		"rule with a pattern":   {copied: "d1/big", linked: "e/big", copies: "d*"},
+		"rule for all":          {copied: "big d/big", copies: "."},
+		"rule beside a log":     {copied: "log.meta big ../d/big", copies: "../d"},
+		"rule through a link":   {copied: "d/big e/f/a d/l/f/a", links: "d/l>../e", copies: "d/l/f"},
+		"rule within the limit": {copied: "d/o/a d/e/mid b/mid", named: "b d", copies: "d/o"},
+		"links around a rule": {
+			copied: "d/o/a l/a",
+			linked: "d/e/big m/big",
+			links:  "l>d/o m>d/e",
+			named:  "d l m",
+			copies: "d/o",
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			all := c.copied + " " + c.linked
@@ -101,7 +110,7 @@ func TestDirectoriesAreCopiedOrLinkedWhole(t *testing.T) {
 				assert.Equal(t, isLinked, reachesOriginal(file), file)
 
 				if strings.Trim(filepath.Dir(file), "./") == "" {
-					isLinked = c.copied == "" // new files here are real only if all files are
+					isLinked = false // the notebook's directory is always a new one
 				}
 				assert.Equal(t, isLinked, reachesOriginal(file+".new"), file+".new")
 			}
@@ -109,8 +118,52 @@ func TestDirectoriesAreCopiedOrLinkedWhole(t *testing.T) {
 	}
 }
 
-func TestDescribeLinks(t *testing.T) {
-	dir := makeModule(t, "a d/big .git/big .data/big ../../o/big")
-	assert.Contains(t, makePlan(t, dir, ".data", "").describeLinks(), "original: .data, d; ")
-	assert.Empty(t, makePlan(t, dir, "", "d").describeLinks())
+func TestPlanRefusesWhatIsNamedAndTooLarge(t *testing.T) {
+	for name, c := range map[string]struct{ files, named, copies, want string }{
+		"file":       {files: "a big", named: "a big", want: "big"},
+		"in part":    {files: "d/index d/e/big", named: "d/index", want: "d"},
+		"new file":   {files: "../d/big", named: "../d/new", want: "../d"},
+		"total":      {files: "a/mid a/more b/mid", named: "a b", want: "a"},
+		"many files": {files: "d/" + strings.Repeat("e/", 64) + "a", named: "d", want: "d"},
+		"hidden":     {files: ".d/big", named: ".d", want: ".d"},
+		"link":       {files: "d/a d/big l>d/a", named: "l", want: "d, l"},
+		"Kafka's":    {files: "k/meta.properties k/big k.logbook/a", named: "k.logbook", want: "k"},
+
+		"prefix":         {files: "output/big", named: "out*", want: "output"},
+		"short prefix":   {files: "v12/big videos/big", named: "v*", want: "v12"},
+		"file below any": {files: "d/a.csv d/big e/big", named: "*/a.csv", want: "d"},
+
+		"in a log":         {files: "log.meta big", want: "/.*/notes"},
+		"in another store": {files: "LOCK tables/big", want: "/.*/notes"},
+		"below a broker":   {files: "../../__cluster_metadata/big", want: "/.*"},
+
+		"rule for another": {files: "d/big e/big e/o/a", named: "d e", copies: "e/o", want: "d"},
+		"link past a rule": {files: "d/big d/o/a l>d", named: "l/o", copies: "d/o", want: "d, l"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			paths := NotebookPaths{Named: strings.Fields(c.named), Copies: strings.Fields(c.copies)}
+			_, err := newNotebookPlan(makeModule(t, c.files), paths, testLimits)
+			require.ErrorIs(t, err, errNotebookTooLarge)
+			assert.Regexp(t, "with "+c.want+"(, k.logbook)?, they exceed", err.Error())
+		})
+	}
+}
+
+func TestFileNotes(t *testing.T) {
+	dir := makeModule(t, "a d/e/a .git/a ../../o/a")
+	for _, name := range []string{"/d/e/a", "/.git/a", "/../../o/a"} {
+		require.NoError(t, os.Truncate(dir+name, 3<<30))
+	}
+
+	for want, paths := range map[string]NotebookPaths{
+		`^too large to copy.* original: d; `:          {Named: []string{"a"}},
+		`copies 3.0 GiB, mostly d; .*test: in place$`: {Named: []string{"a", "d/new"}},
+		`copies 3.0 GiB, mostly d`:                    {Copies: []string{"d", "d/e"}},
+		`runs in place`:                               {InPlace: true},
+	} {
+		notes, err := NotebookFileNotes(dir, paths)
+		require.NoError(t, err)
+		require.Len(t, notes, 1)
+		assert.Regexp(t, want, notes[0])
+	}
 }

@@ -118,6 +118,7 @@ type NotebookSaved struct {
 	Excluded bool // by the tag skip-execution, so that not even they do
 	Raises   bool
 	AnyOrder bool
+	InPlace  bool // the whole notebook runs on the original files
 	Patterns []string
 	Copies   []string // files to copy, however large
 	Unknown  []string // comments that start with "test:", but are not rules
@@ -231,6 +232,8 @@ func (s *NotebookSaved) readRules(text string, tags []string) (varies bool) {
 			varies = true
 		case strings.EqualFold(rule, "ignore order"):
 			s.AnyOrder = true
+		case strings.EqualFold(strings.Join(strings.Fields(rule), " "), "in place"):
+			s.InPlace = true
 		case strings.HasPrefix(rule, "copy "):
 			s.Copies = append(s.Copies, strings.TrimSpace(rule[len("copy "):]))
 		case notebookPatternRule.MatchString(rule):

@@ -1,0 +1,68 @@
+package runner
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"os/exec"
+	"regexp"
+	"strconv"
+	"syscall"
+)
+
+// notebookLimits bounds the bytes that are copied. Each kind of entry has a limit of its own, so
+// that the others cannot displace it. Past its limit, an entry is linked, unless it is named.
+type notebookLimits struct {
+	named    int64 // past this one, the test does not start
+	partial  int64 // for the rest of named entries of which "test: copy" selects a part
+	possible int64
+	others   int64
+}
+
+var notebookDefaultLimits = notebookLimits{
+	named:    10 << 30,
+	partial:  10 << 30,
+	possible: notebookLargeCopy,
+	others:   256 << 20,
+}
+
+const (
+	// notebookMinSize is the least that a file counts for, so that the limits bound their number too.
+	notebookMinSize = 16 << 10
+	// notebookLargeCopy is the size from which a copy is worth a note, and a look at the free space.
+	notebookLargeCopy = 1 << 30
+)
+
+var errNotebookTooLarge = errors.New("the files that the cells name are too large to copy")
+
+const notebookWaysOut = `add one of these lines to a cell, save it, and regenerate the test:
+  to copy only a subdirectory that the cells change or walk: // test: copy PATH
+  to let the cells use and change the originals:             // test: in place`
+
+// notebookAvailable matches the last numbers in the output of df -P.
+var notebookAvailable = regexp.MustCompile(`\s[1-9]\d*\s+\d+\s+(\d+)\s+\d+%\s`)
+
+// notebookFreeSpace returns the bytes that dir has room for, or math.MaxInt64 if that is unknown.
+// It asks df, since syscall.Statfs does not compile on every system.
+func notebookFreeSpace(dir string) int64 {
+	out, _ := exec.Command("df", "-Pk", dir).Output()
+	match := notebookAvailable.FindSubmatch(out)
+	if match == nil {
+		return math.MaxInt64
+	}
+
+	kib, _ := strconv.ParseInt(string(match[1]), 10, 64) // too many digits give the maximum
+	return min(kib, math.MaxInt64>>10) << 10
+}
+
+func notebookIsFull(err error) bool {
+	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) ||
+		errors.Is(err, syscall.EFBIG)
+}
+
+func notebookSize(n int64) string {
+	if n < 1<<30 {
+		return fmt.Sprintf("%.1f MiB", float64(n)/(1<<20))
+	}
+	return fmt.Sprintf("%.1f GiB", float64(n)/(1<<30))
+}

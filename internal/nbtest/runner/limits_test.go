@@ -1,0 +1,65 @@
+//go:build linux || darwin
+
+package runner
+
+import (
+	"math"
+	"os"
+	"syscall"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+func TestFreeSpace(t *testing.T) {
+	assert.Positive(t, notebookFreeSpace(t.TempDir()))
+	assert.Less(t, notebookFreeSpace(t.TempDir()), int64(math.MaxInt64))
+	assert.EqualValues(t, math.MaxInt64, notebookFreeSpace(t.TempDir()+"/missing"))
+}
+
+// reportLittleSpace puts a df on the PATH that finds 1 GiB.
+func reportLittleSpace(t *testing.T) {
+	const script = "#!/bin/sh\necho 'my disk 9000000 7951424 1048576 88% /'\n"
+	dir := t.TempDir()
+	require.NoError(t, os.WriteFile(dir+"/df", []byte(script), 0o755))
+	t.Setenv("PATH", dir)
+}
+
+// limitFileSize makes the copy of a large file fail after 64 MiB.
+func limitFileSize(t *testing.T) {
+	var old syscall.Rlimit
+	require.NoError(t, syscall.Getrlimit(syscall.RLIMIT_FSIZE, &old))
+	t.Cleanup(func() { assert.NoError(t, syscall.Setrlimit(syscall.RLIMIT_FSIZE, &old)) })
+
+	lower := syscall.Rlimit{Cur: 64 << 20, Max: old.Max}
+	require.NoError(t, syscall.Setrlimit(syscall.RLIMIT_FSIZE, &lower))
+}
+
+func TestCopyThatDoesNotFit(t *testing.T) {
+	for name, fill := range map[string]func(*testing.T){
+		"beforehand": reportLittleSpace, "midway": limitFileSize,
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir := makeModule(t, "data/out/a data/raw small/out/a small/b")
+			require.NoError(t, os.Truncate(dir+"/data/raw", 2<<30))
+			root := t.TempDir() + "/files"
+			fill(t)
+
+			paths := NotebookPaths{Named: []string{"data", "small"}}
+			_, err := notebookPrepare(root, dir, paths, notebookDefaultLimits)
+			require.ErrorContains(t, err, "cannot copy 2.0 GiB, mostly data, to ")
+			require.ErrorContains(t, err, notebookWaysOut)
+			assert.NoDirExists(t, root)
+
+			paths.Copies = []string{"data/out", "small/out"}
+			f, err := notebookPrepare(root, dir, paths, notebookDefaultLimits)
+			require.NoError(t, err)
+			assert.FileExists(t, root+f.dir+"/data/raw")
+			for _, name := range []string{"/data/out/a", "/small/b"} {
+				require.NoError(t, os.Remove(root+f.dir+name))
+				assert.FileExists(t, dir+name)
+			}
+		})
+	}
+}
