@@ -41,7 +41,8 @@ func Guard(timeout time.Duration, f func()) error {
 			}
 			return fmt.Errorf("panic%s: %v", o.location, o.panicked)
 		case <-deadline:
-			return fmt.Errorf("timed out after %v waiting for your code to return; look for an infinite loop or a deadlock", timeout)
+			return fmt.Errorf("timed out after %v waiting for your code to return; "+
+				"look for an infinite loop or a deadlock, and remove debugging prints", timeout)
 		case <-poll:
 			heap := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
 			metrics.Read(heap)

@@ -364,11 +364,11 @@ func (g *generator) notes(m *module) (notes []string) {
 			note("fails its test: %s", s.fails)
 		case s.skip != "":
 			note("is skipped: %s", s.skip)
-		case s.grades() && strings.Contains(printed, "\nFAILING: "):
+		case s.grades() && strings.Contains(printed, "FAILING: "):
 			note("fails its test: %s", runner.NotebookFailingExercise)
 		case !s.stored.Raises && strings.Contains(printed, "\nFAILING: "):
 			note("was saved with a line that starts with FAILING, which its test accepts")
-		case s.grades() && strings.Contains(printed, "\nNOT STARTED: "):
+		case s.grades() && strings.Contains(printed, "NOT STARTED: "):
 			note("has an exercise that is NOT STARTED, which its test accepts")
 		case p != nil && p.isTest && p.reaches("fmt", "Print", "Printf", "Println"):
 			note("prints text that is not compared, since assertions decide a %%test cell")

@@ -207,9 +207,15 @@ func TestFailingExercise(t *testing.T) {
 	writeFile(t, "engine/lab/lab.go", "package lab\nimport \"fmt\"\nfunc Grade() { fmt.Println(`FAILING: lost`) }")
 	source := "import \"" + ModulePath() + "/engine/lab\"\n%%\nlab.Grade()"
 	const verdict = "FAILING: lost\n"
-	writeNotebook(t, "n.ipynb", ran(source, verdict), unrun(source), tagged("raises-exception", ran(source, verdict)))
-	assert.Contains(t, write(t, "n.ipynb").Notes[0], "cell 1 fails its test: its exercise is FAILING")
+	writeNotebook(t, "n.ipynb", ran(source, verdict), unrun(source),
+		tagged("raises-exception", ran(source, verdict)),
+		ran("%%\nfmt.Print(24)\nlab.Grade()", "24"+verdict))
+	notes := write(t, "n.ipynb").Notes
+	assert.Contains(t, notes[0], "cell 1 fails its test: its exercise is FAILING")
+	assert.Contains(t, notes[1], "cell 4 fails its test: its exercise is FAILING")
 
 	verdicts, out := goTest("./n-test")
-	assert.Equal(t, map[string]string{"TestCell1": "FAIL", "TestCell2": "FAIL", "TestCell3": "PASS"}, verdicts, out)
+	assert.Equal(t, map[string]string{
+		"TestCell1": "FAIL", "TestCell2": "FAIL", "TestCell3": "PASS", "TestCell4": "FAIL",
+	}, verdicts, out)
 }

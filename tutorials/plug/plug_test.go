@@ -13,8 +13,9 @@ func TestTryReportsBrokenAnswers(t *testing.T) {
 	var none []int
 	for want, answer := range map[string]func(done <-chan int) int{
 		"NOT STARTED: write f": func(<-chan int) int { panic(lab.YourTurn("write f")) },
-		"f(3): panic: runtime error: index out of range [3] with length 0":                                   func(<-chan int) int { return none[3] },
-		"f(3): timed out after 10s waiting for your code to return; look for an infinite loop or a deadlock": func(done <-chan int) int { return <-done },
+		"f(3): panic: runtime error: index out of range [3] with length 0": func(<-chan int) int { return none[3] },
+		"f(3): timed out after 10s waiting for your code to return; look for an infinite loop " +
+			"or a deadlock, and remove debugging prints": func(done <-chan int) int { return <-done },
 		"f(3) returns -1": func(<-chan int) int { return -1 },
 	} {
 		for _, onEngineGoroutine := range []bool{false, true} {

@@ -33,6 +33,9 @@ var (
 	skipMessage = regexp.MustCompile(`not tried: .*`)
 )
 
+// slowOutput is the number of printed bytes from which a broker may miss a client's deadline.
+const slowOutput = 1 << 20
+
 // checkMessage returns what to show of a check's output. An abandoned loop goes on printing, so its lines can surround
 // the judge's message, and turn up in checks that never ran.
 func checkMessage(state State, output string) string {
@@ -41,6 +44,9 @@ func checkMessage(state State, output string) string {
 	}
 	if at := hangMessage.FindStringIndex(output); at != nil {
 		output = output[:at[1]]
+	} else if state == Failing && len(output) > slowOutput {
+		output = fmt.Sprintf("%s\nyour code printed %d MiB, which can cause a timeout: "+
+			"remove debugging prints", strings.TrimSpace(output), len(output)>>20)
 	}
 	return abridge(strings.TrimSpace(output))
 }

@@ -30,3 +30,12 @@ func TestJudgesMessageSurvivesAFlood(t *testing.T) {
 		assert.Equal(t, skip, checkMessage(NotBegun, flood+skip+"\n"+flood))
 	}
 }
+
+func TestFailureAfterMuchOutputNamesThePrints(t *testing.T) {
+	const failure, advice = "no response: i/o timeout", "remove debugging prints"
+	printed := strings.Repeat("decoding\n", slowOutput/4)
+
+	assert.Regexp(t, failure+"\n.* 2 MiB.*"+advice, checkMessage(Failing, printed+failure))
+	assert.NotContains(t, checkMessage(Failing, "decoding\n"+failure), advice)
+	assert.NotContains(t, checkMessage(Passed, printed), advice)
+}

@@ -1,8 +1,6 @@
 package track
 
 import (
-	"encoding/json"
-	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -72,38 +70,4 @@ func Lessons(root string) (out []Lesson, err error) {
 func isEdited(notebook string) bool {
 	data, err := os.ReadFile(notebook)
 	return err == nil && ipynb.Edited(data)
-}
-
-// readVerdict returns the last verdict in a notebook's saved outputs. A notebook that was cut
-// short, as by a full disk, has none.
-func readVerdict(path string) (State, error) {
-	data, err := os.ReadFile(path)
-	if err != nil {
-		return NotBegun, nil //nolint:nilerr // it was removed, or never copied: nothing was done in it
-	}
-	if !json.Valid(data) {
-		return NotBegun, nil
-	}
-
-	var book struct {
-		Cells []struct {
-			Outputs []struct {
-				Text json.RawMessage `json:"text"`
-			} `json:"outputs"`
-		} `json:"cells"`
-	}
-	if err := json.Unmarshal(data, &book); err != nil {
-		return "", fmt.Errorf("%s is not a valid notebook: %w", path, err)
-	}
-	state := NotBegun
-	for _, c := range book.Cells {
-		for _, o := range c.Outputs {
-			for _, s := range []State{Failing, Passed} {
-				if strings.Contains(string(o.Text), `"`+strings.ToUpper(string(s))) {
-					state = s
-				}
-			}
-		}
-	}
-	return state, nil
 }

@@ -108,7 +108,7 @@ func (c *notebookCell) check(t *testing.T) {
 		t.Skipf("%s did not run: %s", where, c.skip)
 	case c.mustFail && r.err == nil && c.runsFailure():
 		t.Fatalf("%s has the tag raises-exception, but no longer fails\n%s", where, printed)
-	case c.grades && strings.Contains("\n"+printed, "\nFAILING: "):
+	case c.grades && strings.Contains(printed, "FAILING: "): // a print may have begun the line
 		t.Fatalf("%s failed: %s\n%s", where, NotebookFailingExercise, printed)
 	case r.missing != "" && c.anyOutput != "" && !c.isTest():
 		t.Skipf("%s: a program in %q is not installed\n%s", where, r.missing, printed)

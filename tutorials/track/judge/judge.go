@@ -32,7 +32,7 @@ var stopped sync.Map
 func parentTest(t *testing.T) string { return t.Name()[:strings.LastIndexByte(t.Name(), '/')] }
 
 const (
-	checkTimeout = race.Slowdown * 10 * time.Second // the solutions take at most half a second per check
+	checkTimeout = race.Slowdown * 10 * time.Second // the solutions take at most two seconds per check
 	memoryLimit  = 1 << 30                          // bytes of memory that a check may use
 )
 
@@ -90,7 +90,9 @@ func runGuarded(run func() error, timeout time.Duration, maxHeap uint64) (stop s
 		case e := <-ended:
 			return e.stop, e.err
 		case <-late.C:
-			return skippedAfterHang, fmt.Errorf("timed out after %s%s: look for an infinite loop or a deadlock", timeout, userLocation(checkStack()))
+			return skippedAfterHang, fmt.Errorf("timed out after %s%s: "+
+				"look for an infinite loop or a deadlock, and remove debugging prints",
+				timeout, userLocation(checkStack()))
 		case <-look.C:
 			if heapExceeds(maxHeap) {
 				return skippedAfterHang, fmt.Errorf("used more than %d MiB of memory%s: look for an infinite loop that appends", maxHeap>>20, userLocation(checkStack()))

@@ -24,7 +24,8 @@ func TestRunGuarded(t *testing.T) {
 		{"wrong", func() error { return wrong }, "", "wrong"},
 		{"not written", func() error { panic(YourTurn("write it")) }, "", "your turn: write it"},
 		{"panics", func() error { panic("boom") }, NotTried, "panic: boom"},
-		{"hangs", func() error { <-free; return nil }, skippedAfterHang, "timed out after 10ms: look for an infinite loop or a deadlock"},
+		{"hangs", func() error { <-free; return nil }, skippedAfterHang, "timed out after 10ms: " +
+			"look for an infinite loop or a deadlock, and remove debugging prints"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			timeout := time.Minute

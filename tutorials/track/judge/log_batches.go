@@ -11,6 +11,22 @@ import (
 // checkBatches uses a log as the broker of step 15 does. It appends batches, and reads from the
 // middle of them, before and after a restart on the disk that restart returns.
 func (open OpenLog) checkBatches(segmentBytes int64, restart restartLog) error {
+	// The many records and the large ones get separate logs. A log may pass Decode the rest of its
+	// file for each record, and Decode may print that.
+	all := realisticBatches(300)
+	mixed, many, large, single := all[0], all[1], all[2], all[3]
+
+	for _, batches := range [][]recordList{{mixed, many, single}, {single, large, single}} {
+		if err := open.storeBatches(batches, segmentBytes, restart); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (open OpenLog) storeBatches(
+	batches []recordList, segmentBytes int64, restart restartLog,
+) error {
 	disk := vfs.NewMem()
 	l, err := open(disk, "log", segmentBytes)
 	if err != nil {
@@ -18,7 +34,7 @@ func (open OpenLog) checkBatches(segmentBytes int64, restart restartLog) error {
 	}
 
 	var want recordList
-	for _, batch := range realisticBatches(300) {
+	for _, batch := range batches {
 		at, err := l.Append(slices.Clone(batch)...)
 		if err != nil {
 			return fmt.Errorf("appending %v: %w", batch, err)
@@ -74,7 +90,7 @@ func checkReads(l Log, want recordList) error {
 		}
 		return err
 	}
-	for _, from := range []int64{1, end - 9, end - 3, end - 2} {
+	for _, from := range []int64{1, end - 2} {
 		r, err := l.Read(from)
 		if err := compare(r, from, err); err != nil {
 			return fmt.Errorf("Read(%d): %w", from, err)

@@ -1,0 +1,71 @@
+package track
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"os"
+	"regexp"
+	"strings"
+
+	"logbook/internal/nbtest/runner"
+)
+
+// readVerdict returns the last verdict in a notebook's saved outputs. A notebook that was cut
+// short, as by a full disk, has none.
+func readVerdict(path string) (State, error) {
+	data, err := os.ReadFile(path)
+	if err != nil {
+		return NotBegun, nil //nolint:nilerr // it was removed, or never copied: nothing was done in it
+	}
+	if !json.Valid(data) {
+		return NotBegun, nil
+	}
+
+	var book struct{ Cells []runner.NotebookFileCell }
+	if err := json.Unmarshal(data, &book); err != nil {
+		return "", fmt.Errorf("%s is not a valid notebook: %w", path, err)
+	}
+
+	state := NotBegun
+	for _, c := range book.Cells {
+		state = cmp.Or(cellVerdict(c), state)
+	}
+	return state, nil
+}
+
+var (
+	// verdictText matches what lab.Exercise prints, with the indented lines of a failure.
+	verdictText = regexp.MustCompile(`(?m)FAILING: .*(\n  .*)*|NOT STARTED: .*|PASSED$`)
+	gradeCall   = regexp.MustCompile(`\.(Grade|Exercise)\(`)
+)
+
+// cellVerdict returns Passed, Failing or "". A verdict may follow the answer's own output on the
+// same line. Other cells run the answer too, so there that counts only at the end of the output.
+func cellVerdict(c runner.NotebookFileCell) (state State) {
+	var stdout strings.Builder
+	for _, o := range c.Outputs {
+		if o.Name != "stderr" {
+			stdout.WriteString(string(o.Text))
+		}
+	}
+	text := "\n" + strings.TrimSpace(stdout.String())
+	grades := gradeCall.MatchString(c.Text())
+
+	for _, at := range verdictText.FindAllStringIndex(text, -1) {
+		start, end := at[0], at[1]
+		if !grades && text[start-1] != '\n' && end < len(text) {
+			continue
+		}
+
+		switch word, _, _ := strings.Cut(text[start:end], ":"); word {
+		case "PASSED":
+			state = Passed
+		case "FAILING":
+			state = Failing
+		default:
+			state = ""
+		}
+	}
+	return state
+}
