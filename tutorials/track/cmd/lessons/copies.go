@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -17,7 +18,7 @@ import (
 
 // start creates or updates mine. Notices go to stderr, which is all that make notebook shows of this command.
 func start(root string, print printer) error {
-	made, err := track.Start(root)
+	made, err := updateCopies(os.Stderr, root)
 	if err != nil {
 		return err
 	}
@@ -36,6 +37,30 @@ func start(root string, print printer) error {
 		fmt.Fprintf(w, "created %d %s in mine; files that you edited were not changed\n", len(made), files)
 		fmt.Fprintln(w, "begin with mine/frames/frames.go, and run: make exercise N=01")
 	})
+}
+
+// updateCopies calls track.Start, and names the notebooks that it replaced, even if it then failed.
+func updateCopies(w io.Writer, root string) (made []string, err error) {
+	existed := map[string]bool{}
+	entries, _ := os.ReadDir(filepath.Join(root, "mine")) // it is missing the first time
+	for _, e := range entries {
+		if name, ok := strings.CutSuffix(e.Name(), ".ipynb"); ok {
+			existed["mine/"+cmp.Or(course.Renamed[name], name)+".ipynb"] = true
+		}
+	}
+
+	made, err = track.Start(root)
+	replaced := slices.DeleteFunc(slices.Clone(made), func(name string) bool { return !existed[name] })
+	if len(replaced) == 0 {
+		return made, err
+	}
+
+	fmt.Fprintln(w, "These copies had no edits, and were replaced by their current versions:")
+	for _, name := range replaced {
+		fmt.Fprintf(w, "  %s\n", name)
+	}
+	fmt.Fprintln(w, "Their saved outputs are gone. If one has a test, run and save it, then regenerate that.")
+	return made, err
 }
 
 func describeOutdated(w io.Writer, root string, names []string) {

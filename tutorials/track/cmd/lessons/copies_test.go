@@ -7,6 +7,9 @@ import (
 	"testing/fstest"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"logbook/tutorials/internal/ipynb"
 )
 
 func TestDescribeOutdated(t *testing.T) {
@@ -29,4 +32,27 @@ func TestDamagedCopyIsNotCalledUsable(t *testing.T) {
 		describeOutdated(&out, dir, []string{"00-tour"})
 		assert.Regexp(t, "^mine/00-tour.ipynb is damaged.*make reset N=00-tour\n$", out.String())
 	}
+}
+
+func TestReplacedCopyIsNamed(t *testing.T) {
+	dir := t.TempDir()
+	require.NoError(t, os.Mkdir(dir+"/notebooks", 0o755))
+	release := func(name, from string) string {
+		data, err := os.ReadFile("../../../../notebooks/" + from + ".ipynb")
+		require.NoError(t, err)
+		if ipynb.Edited(data) {
+			t.Skipf("notebooks/%s.ipynb has been edited", from)
+		}
+		require.NoError(t, os.WriteFile(dir+"/notebooks/"+name+".ipynb", data, 0o644))
+
+		var out strings.Builder
+		_, err = updateCopies(&out, dir)
+		require.NoError(t, err)
+		return out.String()
+	}
+
+	assert.Empty(t, release("00-tour", "00-tour"))
+	assert.Empty(t, release("03-crashes", "03-crashes"))
+	assert.Contains(t, release("00-tour", "05-topics"), ":\n  mine/00-tour.ipynb\nTheir")
+	assert.Empty(t, release("00-tour", "05-topics"))
 }
