@@ -71,6 +71,12 @@ var answers = []answer{
 		"for ; from < l.EndOffset(); from++",
 		"for from -= from % max(1, l.EndOffset()); from < l.EndOffset(); from++",
 	}, "Records(1): record 1"},
+	{"02", "could not print 20 MB of input to Decode in time", []string{
+		"f, size, err := frames.Decode(",
+		"if l.printed += len(data) - int(s.size()); l.printed > 20e6 {\npanic(l.printed)\n}\n" +
+			"f, size, err := frames.Decode(",
+		"type Log struct {", "type Log struct {\nprinted int",
+	}, ""},
 	{"02", "loads only 64 KiB", []string{
 		"to = size", "to = min(size, 64<<10)",
 	}, "and a restart: the log end offset"},
@@ -141,6 +147,11 @@ var answers = []answer{
 	{"06", "offsets in 32 bits", []string{
 		"uint64(offset)", "uint64(uint32(offset))",
 	}, "after a restart, the offset of"},
+	{"06", "checks before it locks", []string{
+		"s.mu.Lock()\n\tdefer s.mu.Unlock()\n\tif old, ok := s.committed[key(p)];",
+		"if old, ok, _ := s.Committed(p);",
+		"if _, err := s.log.Append(", "s.mu.Lock()\ndefer s.mu.Unlock()\nif _, err := s.log.Append(",
+	}, "hold one lock"},
 	{"06", "no map", []string{", committed: map[string]int64{}}", "}"}, "in Commit("},
 
 	{"07", "generation not persisted", []string{
@@ -307,7 +318,7 @@ var answers = []answer{
 	{"15", "no offset is out of range", []string{
 		" || offset > b.log.EndOffset()", "",
 	}, "want 1 (OFFSET_OUT_OF_RANGE)"},
-	{"15", "requests of at most 64 KiB", []string{"8 << 20", "64 << 10"}, "bytes: "},
+	{"15", "requests of at most 64 KiB", []string{"8 << 20", "64 << 10"}, "must allow 1,000,000"},
 	{"15", "appends without the lock", []string{
 		"b.mu.Lock()\n\tdefer b.mu.Unlock()\n\tat, err", "at, err",
 	}, "guard the log with a mutex"},

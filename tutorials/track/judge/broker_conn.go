@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"net"
+	"os"
 	"slices"
 	"testing"
 	"time"
@@ -135,6 +137,12 @@ func (c *brokerConn) produce(batch recordList) (base int64, err error) {
 		base = p.BaseOffset
 		return checkPartition(r.Topics[0].Topic, p.Partition, p.ErrorCode)
 	})
+
+	_, isNetwork := errors.AsType[*net.OpError](err)
+	isClosed := errors.Is(err, io.EOF) || (isNetwork && !errors.Is(err, os.ErrDeadlineExceeded))
+	if isClosed && len(data) > 1<<10 {
+		return 0, fmt.Errorf("%w; a limit on a request's length must allow 1,000,000 bytes", err)
+	}
 	return base, err
 }
 

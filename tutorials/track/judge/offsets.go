@@ -5,6 +5,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"logbook/engine/consumer"
 	"logbook/engine/consumer/offsettest"
@@ -81,30 +82,50 @@ func checkManyOffsets(open offsettest.Opener) error {
 	return nil
 }
 
+// checkRacingCommits runs many rounds, since a race loses only some. A slow store gets fewer, so
+// that their number cannot make it time out.
 func checkRacingCommits(open offsettest.Opener) error {
+	const minRounds, maxRounds = 3, 30
+	start := time.Now()
+	for round := range maxRounds {
+		if round >= minRounds && time.Since(start) > checkTimeout/3 {
+			break
+		}
+		if err := raceCommits(open); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func raceCommits(open offsettest.Opener) error {
 	const writers = 8
 	disk := vfs.NewMem()
 	s, err := open(disk, "offsets")
 	if err != nil {
 		return err
 	}
+
+	key := consumer.OffsetKey{Consumer: "c", Topic: "t"}
+	if err := s.Commit(key, 0); err != nil {
+		return err
+	}
 	disk.Inject(slowDisk)
 
-	for partition := range 3 {
-		key := consumer.OffsetKey{Consumer: "c", Topic: "t", Partition: partition}
-		if err := s.Commit(key, 0); err != nil {
-			return err
-		}
+	var wg sync.WaitGroup
+	for i := range int64(writers) {
+		wg.Go(func() {
+			// An earlier commit makes the writers queue for the store's lock.
+			own := consumer.OffsetKey{Consumer: fmt.Sprint("w", i), Topic: "t"}
+			_ = s.Commit(own, 1)
+			_ = s.Commit(key, writers-i) // all but the highest may be rejected
+		})
+	}
+	wg.Wait()
 
-		var wg sync.WaitGroup
-		for i := range int64(writers) {
-			wg.Go(func() { _ = s.Commit(key, writers-i) }) // all but the highest may be rejected
-		}
-		wg.Wait()
-
-		if err := expectCommitted(open, s, disk, key, writers); err != nil {
-			return fmt.Errorf("offsets 1 to %d were committed at once: %w", writers, err)
-		}
+	if err := expectCommitted(open, s, disk, key, writers); err != nil {
+		return fmt.Errorf("offsets 1 to %d were committed at once: %w; "+
+			"hold one lock from checking an offset to storing it", writers, err)
 	}
 	return nil
 }

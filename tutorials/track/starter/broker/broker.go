@@ -15,6 +15,16 @@
 //	Fetch       4    encode a batch with record.V2.AppendFrames
 //	ListOffsets 1    timestamp -2 asks for the log start offset, -1 for the log end offset
 //
+// For step 15, kcat also needs these:
+//
+//   - Accept requests of up to 1,000,000 bytes.
+//   - In a Fetch response, set HighWatermark and LastStableOffset to the log end offset.
+//   - Without records, even after an error, send an empty RecordBatches, never nil.
+//   - Answer a Fetch beyond the log end offset with error 1.
+//
+// Step 15 does not grade compression. Nor does it check that you report a failed append, limit the
+// length of a request, or send no response for acks=0, although a real broker must do all three.
+//
 // Before you begin: clients send a request without waiting for the previous response. In which order
 // must you respond? What could go wrong if you trust a length from the network?
 package broker

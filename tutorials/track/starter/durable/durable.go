@@ -5,6 +5,8 @@
 //
 //	func (l *Log) Truncate(offset int64) error
 //
+// An epoch can exceed 65,535, and a value can be any string, even an empty one.
+//
 // Before you begin: your frames have no field for the leader epoch, so where will you store it? In which order must
 // Truncate delete segments, if the power can fail between any two deletions?
 package durable

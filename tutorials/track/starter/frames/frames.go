@@ -9,6 +9,8 @@
 //	key       4 + n    its length, -1 for nil, then its bytes
 //	value     4 + n    its length, -1 for nil, then its bytes
 //
+// A key and a value may have up to 1 MB together.
+//
 // Before you begin: the length is not needed by a decoder that trusts its bytes. What would go
 // wrong without it, and what would go wrong if the checksum did not cover it?
 package frames

@@ -33,6 +33,8 @@ func Open(fsys vfs.FS, dir string, segmentBytes int64) (*Log, error) {
 
 // Append stores records at the next offsets, all with the same timestamp, and returns the offsets and the timestamp.
 // From lesson 03 on, the records must be durable when it returns. Headers are not stored.
+//
+// It accepts a record or a batch of up to 1 MB, even if that is more than segmentBytes.
 func (l *Log) Append(records ...record.Record) (commitlog.Appended, error) {
 	panic(judge.YourTurn("write Append in log.go"))
 }

@@ -42,6 +42,7 @@ func (r *Replica) InSync(epoch int, inSync []int) {
 }
 
 // Append adds a record and returns its offset. It returns an error unless the replica is the leader.
+// A leader accepts it however small the ISR is: no step enforces min.insync.replicas.
 func (r *Replica) Append(value string) (offset int, err error) {
 	panic(judge.YourTurn("write Append in replica.go"))
 }
