@@ -90,7 +90,8 @@ type transport struct {
 	c     *kgo.Client // the default franz-go client
 	admin *kadm.Client
 
-	leaving sync.RWMutex // background LeaveGroup requests hold the read lock; close takes the write lock to wait for them
+	leaving  sync.RWMutex   // background LeaveGroup requests hold the read lock; close takes the write lock to wait for them
+	retiring sync.WaitGroup // replaced producers, which close with c at the latest
 
 	mu        sync.Mutex
 	closed    bool
@@ -161,6 +162,7 @@ func (t *transport) close() {
 		}
 	}
 	t.c.Close()
+	t.retiring.Wait()
 }
 
 // withRetryTimeout returns a context that expires after the retry timeout (Options.Patience).

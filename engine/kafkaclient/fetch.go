@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -20,91 +19,6 @@ import (
 	"logbook/engine/record"
 	"logbook/engine/stream"
 )
-
-// leaderCache caches partition leaders from metadata responses.
-type leaderCache struct {
-	mu          sync.Mutex
-	byPartition map[stream.Partition]leader
-}
-
-type leader struct {
-	broker int32
-	topic  [16]byte
-}
-
-// noLeader is the broker ID of a partition that exists but has no usable leader.
-const noLeader = -1
-
-// findLeader returns a partition's leader, from the cache if possible. If the partition is only leaderless, the error
-// comes with noLeader and the topic's ID.
-func (t *transport) findLeader(ctx context.Context, p stream.Partition) (leader, error) {
-	l, ok := t.leaders.get(p)
-	if ok {
-		return l, nil
-	}
-	q := kmsg.NewPtrMetadataRequest()
-	rt := kmsg.NewMetadataRequestTopic()
-	rt.Topic = kmsg.StringPtr(p.Topic)
-	q.Topics = append(q.Topics, rt)
-	r, err := q.RequestWith(ctx, t.c)
-	if err != nil {
-		return l, convertError(err)
-	}
-	for _, rt := range r.Topics {
-		if err := kerr.ErrorForCode(rt.ErrorCode); err != nil {
-			return l, convertError(err)
-		}
-		for _, rp := range rt.Partitions { // cache the leader of every partition in the response, to save later lookups
-			of := stream.Partition{Topic: p.Topic, ID: int(rp.Partition)}
-			problem := kerr.ErrorForCode(rp.ErrorCode)
-			if problem == nil && rp.Leader < 0 {
-				problem = kerr.LeaderNotAvailable
-			}
-			switch {
-			case problem == nil:
-				t.leaders.put(of, leader{broker: rp.Leader, topic: rt.TopicID})
-			case of == p:
-				return leader{broker: noLeader, topic: rt.TopicID}, convertError(problem)
-			}
-		}
-	}
-	t.leaders.mu.Lock()
-	defer t.leaders.mu.Unlock()
-	if l, ok = t.leaders.byPartition[p]; !ok {
-		return l, &failure.Error{Code: failure.UnknownPartition, Message: fmt.Sprintf("partition %s does not exist", p)}
-	}
-	return l, nil
-}
-
-// awaitLeader is findLeader with retries. A cached leader saves their goroutine and timer.
-func (t *transport) awaitLeader(ctx context.Context, p stream.Partition) (leader, error) {
-	if l, ok := t.leaders.get(p); ok && ctx.Err() == nil {
-		return l, nil
-	}
-	return retry(ctx, t, func(ctx context.Context) (leader, error) { return t.findLeader(ctx, p) })
-}
-
-func (x *leaderCache) get(p stream.Partition) (leader, bool) {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	l, ok := x.byPartition[p]
-	return l, ok
-}
-
-func (x *leaderCache) put(p stream.Partition, l leader) {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	if x.byPartition == nil {
-		x.byPartition = map[stream.Partition]leader{}
-	}
-	x.byPartition[p] = l
-}
-
-func (t *transport) invalidateLeader(p stream.Partition) {
-	t.leaders.mu.Lock()
-	defer t.leaders.mu.Unlock()
-	delete(t.leaders.byPartition, p)
-}
 
 // These constants limit how long one fetch request waits at the broker for records. A broker serves a connection's
 // requests in order, so the waits of concurrent fetches add up, even if their callers have given up. With n concurrent

@@ -214,9 +214,7 @@ func (t *transport) DeleteTopic(ctx context.Context, name string) error {
 		_, err := t.metadata(ctx, broker, []string{name})
 		return err != nil
 	})
-	t.leaders.mu.Lock()
-	defer t.leaders.mu.Unlock()
-	maps.DeleteFunc(t.leaders.byPartition, func(p stream.Partition, _ leader) bool { return p.Topic == name })
+	t.leaders.forget(name)
 	return nil
 }
 
