@@ -91,7 +91,7 @@ var earlyLessonBugs = []mutant{
 	{claim: "TestL06_NoCommitDiffersFromCommittingZero", change: change{"lesson-zero-is-none", "treats a committed offset of 0 as none",
 		"stream/consumer.go", "case r.hasCommit:", "case r.committed > 0:"}},
 	{claim: "TestL06_ADeletedOffsetIsAnError", change: change{"lesson-silent-reset", "skips deleted records without an error",
-		"stream/consumer.go", "case c.opt.Reset == ResetToEarliest:", "case c.opt.Reset != ResetToLatest:"}},
+		"stream/consumer.go", "case reset == ResetToEarliest:", "case reset != ResetToLatest:"}},
 	{claim: "TestL06_ReplayingDoesNotRewindTheCommittedOffset", change: change{"lesson-commit-rewinds", "lets a commit move the offset backwards",
 		"stream/consumer.go", "{c.p: c.position}, false))", "{c.p: c.position}, true))"}},
 
