@@ -94,7 +94,7 @@ func (c *Controller) startRaft(s *recoveredState) (err error) {
 // that this member has acknowledged.
 func (c *Controller) recoverRaftPanic(err *error) {
 	if p := recover(); p != nil {
-		*err = fmt.Errorf("quorum: the Raft log has lost acknowledged state: %v; remove the data directory so that the broker rejoins and replicates again", p)
+		*err = fmt.Errorf("quorum: the Raft log has lost acknowledged state: %v; %s", p, rollbackAdvice)
 	}
 }
 
