@@ -28,6 +28,7 @@ type broker struct {
 	id          int
 	snapshot    *vfs.Mem // the disk snapshot that restoreDisk reverts to
 	disk        *vfs.Mem
+	swapped     bool // the disk has been replaced by an empty one, or by the snapshot
 	failing     bool
 	full        bool          // the broker's simulated disk is out of space
 	delay       time.Duration // extra latency of the replication messages that this broker sends or receives
@@ -443,6 +444,7 @@ func (b *broker) loseDisk() {
 	b.crash()
 	if !b.up {
 		b.disk = b.w.newDisk(b.id)
+		b.swapped = true
 	}
 }
 
@@ -493,6 +495,7 @@ func (b *broker) stop(remains func() *vfs.Mem) {
 	if !b.up {
 		return
 	}
+	b.w.checks.checkRollback(b)
 	b.up = false
 	b.stopping = false
 	// If the broker was paused, release its queued requests. They now fail because it is down, so their clients stop
@@ -529,6 +532,7 @@ func (b *broker) restoreDisk() {
 	b.crash()
 	if !b.up && b.snapshot != nil {
 		b.disk, b.snapshot = b.snapshot, nil
+		b.swapped = true
 	}
 }
 

@@ -1,17 +1,13 @@
 package sim
 
 import (
-	"cmp"
 	"errors"
 	"slices"
 	"time"
 
 	"logbook/engine/commitlog"
 	"logbook/engine/controller"
-	"logbook/engine/internal/candidates"
-	"logbook/engine/internal/disk"
 	"logbook/engine/metadata"
-	"logbook/engine/replica"
 	"logbook/engine/service"
 	"logbook/engine/topic"
 )
@@ -109,97 +105,6 @@ func (s *swarm) changeTopic(applied func(*metadata.Topic) bool, command func(*se
 		}
 		done()
 	})
-}
-
-// recoverEmptyPartitions simulates an administrator who runs "logbook recover" for a lost log that
-// has no successor. A new partition needs that if its only ISR member loses its disk.
-func (s *swarm) recoverEmptyPartitions() {
-	for p, a := range s.newestImage().Assignments() {
-		b := s.w.brokers[a.ISR[0]-1]
-		if !b.up || b != s.replaced || len(candidates.All(a)) > 1 {
-			continue
-		}
-		if b.hasLostLog(p) {
-			s.w.tracef("the operator recovers %s on broker %d", p, b.id)
-			b.service.Recover(p, func(error) {})
-		}
-	}
-}
-
-// followRunbooks takes the steps for the outages that the cluster must not end by itself, and
-// reports whether there were any.
-func (s *swarm) followRunbooks() bool {
-	lost := s.lostUncleanLeaders()
-	for _, p := range lost {
-		s.w.tracef("the operator requests an unclean election for %s", p)
-		s.elections.force(s.w.brokers[0].service, p)
-	}
-	if len(lost) > 0 {
-		return true
-	}
-
-	b := cmp.Or(s.leaderToRepair(), s.followerToRepair())
-	if b == nil {
-		return false
-	}
-	b.kill()
-	s.repair(b)
-	b.start()
-	return true
-}
-
-// lostUncleanLeaders returns the partitions whose only candidate won an unclean election and then
-// lost its log, if the topic's setting allows no further one.
-func (s *swarm) lostUncleanLeaders() (lost []topic.Partition) {
-	image := s.newestImage()
-	for p, a := range image.Assignments() {
-		allowed := image.Topic(p.Topic).Settings.Unclean()
-		if allowed || a.UncleanEpoch == 0 || len(candidates.All(a)) > 1 {
-			continue
-		}
-
-		if s.w.brokers[a.ISR[0]-1].hasLostLog(p) {
-			lost = append(lost, p)
-		}
-	}
-	return lost
-}
-
-// leaderToRepair returns a broker that was repaired, won an election and is corrupt again, or nil.
-// No follower can copy it, so the runbook calls for a second repair. The checks for lost records
-// still apply.
-func (s *swarm) leaderToRepair() *broker {
-	for _, p := range initialPartitions {
-		a, _ := s.newestImage().Assignment(p)
-		if a.Leader == replica.None || len(candidates.All(a)) > 1 {
-			continue
-		}
-
-		b := s.w.brokers[a.Leader-1]
-		names, _ := b.disk.ReadDir(topic.PartitionDir("broker/topics/"+p.Topic, p.ID))
-		if b.hasCorruptLog(p) && slices.Contains(names, disk.RepairMarker) {
-			return b
-		}
-	}
-	return nil
-}
-
-// followerToRepair returns a broker whose corrupt log keeps "logbook recover" from replacing the
-// missing log of a partition's only candidate, or nil. The refusal advises a repair.
-func (s *swarm) followerToRepair() *broker {
-	for _, p := range initialPartitions {
-		a, _ := s.newestImage().Assignment(p)
-		if len(candidates.All(a)) != 1 || !s.w.brokers[a.ISR[0]-1].hasLostLog(p) {
-			continue
-		}
-
-		for _, id := range a.Replicas {
-			if b := s.w.brokers[id-1]; b.hasCorruptLog(p) {
-				return b
-			}
-		}
-	}
-	return nil
 }
 
 // repair runs "logbook repair --apply" on the replicas of a stopped broker.

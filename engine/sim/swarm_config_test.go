@@ -123,6 +123,7 @@ func TestSwarmRegressionsWithAllFeatures(t *testing.T) {
 		"a crash interrupts a quarantine":                  416313404,
 		"recover meets a follower that is rejoining":       416338967,
 		"a half-deleted log blocks an empty partition":     416327661,
+		"a rollback query of an earlier run arrives late":  9706481,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

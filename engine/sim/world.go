@@ -281,6 +281,10 @@ func runDesign(s Schedule, d Design, rec *recorder) (Result, error) {
 // result stops the simulation and returns its outcome.
 func (w *world) result(steps []Step) Result {
 	w.stopped = true
+	for _, b := range w.brokers {
+		w.checks.checkRollback(b)
+	}
+
 	h := fnv.New64a()
 	h.Write([]byte(w.trace.String()))
 	return Result{

@@ -1,0 +1,151 @@
+package sim
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"logbook/engine/controller"
+	"logbook/engine/internal/candidates"
+	"logbook/engine/internal/disk"
+	"logbook/engine/replica"
+	"logbook/engine/service"
+	"logbook/engine/topic"
+)
+
+// recoverEmptyPartitions simulates an administrator who runs "logbook recover" for a lost log that
+// has no successor. A new partition needs that if its only ISR member loses its disk.
+func (s *swarm) recoverEmptyPartitions() {
+	for p, a := range s.newestImage().Assignments() {
+		b := s.w.brokers[a.ISR[0]-1]
+		if !b.up || b != s.replaced || len(candidates.All(a)) > 1 {
+			continue
+		}
+		if b.hasLostLog(p) {
+			s.w.tracef("the operator recovers %s on broker %d", p, b.id)
+			b.service.Recover(p, func(error) {})
+		}
+	}
+}
+
+// followRunbooks takes the steps for the outages that the cluster must not end by itself, and
+// reports whether there were any. The checks for lost records still apply.
+func (s *swarm) followRunbooks() bool {
+	lost := s.lostUncleanLeaders()
+	for _, p := range lost {
+		s.w.tracef("the operator requests an unclean election for %s", p)
+		s.elections.force(s.w.brokers[0].service, p)
+	}
+	if len(lost) > 0 {
+		return true
+	}
+
+	if b := cmp.Or(s.candidateToRepair(), s.followerToRepair()); b != nil {
+		s.w.tracef("the operator repairs broker %d", b.id)
+		s.forbidUncleanElections()
+		b.kill()
+		s.repair(b)
+		b.start()
+		return true
+	}
+
+	if b := s.leaderToRestart(); b != nil {
+		s.w.tracef("the operator restarts broker %d", b.id)
+		s.forbidUncleanElections()
+		b.kill()
+		b.start()
+		return true
+	}
+	return false
+}
+
+// forbidUncleanElections keeps the stop of a broker from electing a replica with fewer records.
+func (s *swarm) forbidUncleanElections() {
+	if t := s.newestImage().Topic(swarmTopic); t == nil || !t.Settings.Unclean() {
+		return
+	}
+
+	change := controller.TopicChange{
+		Name:     swarmTopic,
+		Settings: map[string]*string{"unclean.leader.election.enable": nil},
+	}
+	s.w.sendToControllers(func(b *service.Service) { b.ChangeTopic(change, func(error) {}) })
+	s.w.runFor(time.Second)
+}
+
+// lostUncleanLeaders returns the partitions whose only candidate won an unclean election and then
+// lost its log, if the topic's setting allows no further one.
+func (s *swarm) lostUncleanLeaders() (lost []topic.Partition) {
+	image := s.newestImage()
+	for p, a := range image.Assignments() {
+		allowed := image.Topic(p.Topic).Settings.Unclean()
+		if allowed || a.UncleanEpoch == 0 || len(candidates.All(a)) > 1 {
+			continue
+		}
+
+		if s.w.brokers[a.ISR[0]-1].hasLostLog(p) {
+			lost = append(lost, p)
+		}
+	}
+	return lost
+}
+
+// candidateToRepair returns a broker with a corrupt log that a repair or an unclean election has
+// left as a partition's only candidate, or nil. No follower can copy it.
+func (s *swarm) candidateToRepair() *broker {
+	for _, p := range initialPartitions {
+		a, _ := s.newestImage().Assignment(p)
+		if len(candidates.All(a)) != 1 {
+			continue
+		}
+
+		b := s.w.brokers[a.ISR[0]-1]
+		names, _ := b.disk.ReadDir(topic.PartitionDir("broker/topics/"+p.Topic, p.ID))
+		leadsRepaired := a.Leader != replica.None && slices.Contains(names, disk.RepairMarker)
+		if b.hasCorruptLog(p) && (leadsRepaired || a.UncleanEpoch > 0) {
+			return b
+		}
+	}
+	return nil
+}
+
+// leaderToRestart returns a restarted broker that has been elected for a topic with deferred fsync,
+// and refuses to lead although its log is intact, or nil.
+func (s *swarm) leaderToRestart() *broker {
+	image := s.newestImage()
+	for p, a := range image.Assignments() {
+		if a.Leader == replica.None || !image.Topic(p.Topic).EverDeferredFsync() {
+			continue
+		}
+
+		b := s.w.brokers[a.Leader-1]
+		if !b.up || b.incarnation == 1 || b.service.Problem(p) != nil {
+			continue
+		}
+
+		own := maps.Collect(b.service.Replicas())[p].Assignment
+		if own.LeaderEpoch == a.LeaderEpoch && own.Leader == replica.None {
+			return b
+		}
+	}
+	return nil
+}
+
+// followerToRepair returns a broker whose corrupt log keeps "logbook recover" from replacing the
+// missing log of a partition's only candidate, or nil. The refusal advises a repair.
+func (s *swarm) followerToRepair() *broker {
+	for _, p := range initialPartitions {
+		a, _ := s.newestImage().Assignment(p)
+		if len(candidates.All(a)) != 1 || !s.w.brokers[a.ISR[0]-1].hasLostLog(p) {
+			continue
+		}
+
+		for _, id := range a.Replicas {
+			if b := s.w.brokers[id-1]; b.hasCorruptLog(p) {
+				return b
+			}
+		}
+	}
+	return nil
+}
