@@ -44,7 +44,10 @@ func (e *NoEligibleReplicaError) Error() string {
 			e.Partition, cmp.Or(strings.Join(why, ", "), "none of its brokers is running"))
 	}
 	if len(why) == 0 {
-		why = []string{"it has no other replica"}
+		return fmt.Sprintf("controller: no replica of %s can replace leader %d: it has no other replica; "+
+			"start that broker if it is down, and restore or repair its log; if the log is gone for good, "+
+			"`logbook recover %s %d --replica %[2]d` replaces it with an empty one",
+			e.Partition, e.Leader, e.Partition.Topic, e.Partition.ID)
 	}
 	return fmt.Sprintf("controller: no replica of %s can replace leader %d: %s; bring one of the in-sync replicas back",
 		e.Partition, e.Leader, strings.Join(why, ", "))

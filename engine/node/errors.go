@@ -40,7 +40,7 @@ type MissingReplicaError struct {
 
 func (e *MissingReplicaError) Error() string {
 	return fmt.Sprintf("node: broker %d: the log of %s in %s is missing; restore it, or recover the "+
-		"replica once another one leads; `logbook failover %s %d` says what prevents that",
+		"replica if another one leads; otherwise `logbook failover %s %d` names the next step",
 		e.Broker, e.Partition, e.Dir, e.Partition.Topic, e.Partition.ID)
 }
 

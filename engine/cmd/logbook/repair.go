@@ -30,9 +30,9 @@ the plan includes the records that are only in the broker's journal.
 Every intact record keeps its offset. Corrupt records are lost, leaving a gap that consumers skip.
 The original of each modified file is kept with the suffix .damaged.
 
-A partition with other replicas needs no repair: start the broker, and it copies a corrupt replica
-from the leader. It does the same with a replica that has lost records in a repair, before that
-replica rejoins the ISR. With a controller other than quorum, run logbook recover for it.
+A partition with other in-sync replicas needs no repair: start the broker, and it copies a corrupt
+replica from the leader. It does the same with a replica that has lost records in a repair, before
+that replica rejoins the ISR. With a controller other than quorum, run logbook recover for it.
 
 The exit code is 1 if corruption remains.`,
 		Example: `  logbook repair data/broker-1

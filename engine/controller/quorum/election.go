@@ -9,8 +9,10 @@ import (
 )
 
 // Who becomes leader. The candidates are the replicas that had every committed record when they
-// last replicated. A candidate is trusted unless a restart may have cost it unsynced writes. The
-// first line that applies decides:
+// last replicated. A candidate is trusted unless a restart may have cost it unsynced writes.
+//
+// A running leader stays if its log is readable, or is corrupt but ahead of the best readable one,
+// even if an operator forces an election. Otherwise the first line that applies decides:
 //
 //  1. A trusted candidate is running and intact: it leads.
 //  2. Every candidate is running, and one can read its log: the most complete log leads. Nothing
@@ -21,6 +23,15 @@ import (
 // Line 1 usually needs no look at the logs: nextLeader in controller/leader_and_isr.go takes the
 // first such replica, ISR members first. But after a restart of the whole cluster, corruption may
 // have passed for a torn write, so then the most complete trusted log leads.
+//
+// The most complete log has the latest epoch in its last record, and then the highest end offset.
+// Two kinds of log are left out first (see best). A repaired log yields to an intact one that has
+// any records, so 1 intact record beats 900 repaired ones, unless only the repaired log is a
+// candidate's. And a log that may have diverged is judged by its epochs alone, so it can lose even
+// to its own prefix (see mayHaveDiverged).
+//
+// The winner's broker can still veto: a replica that is refilling does not lead (refill.go), and a
+// repaired one serves no clients at first (node/repaired.go).
 
 // A ballot holds everything that an election depends on.
 type ballot struct {
