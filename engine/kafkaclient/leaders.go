@@ -3,6 +3,7 @@ package kafkaclient
 import (
 	"context"
 	"fmt"
+	"net"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -14,8 +15,9 @@ import (
 
 // leaderCache caches partition leaders from metadata responses.
 type leaderCache struct {
-	mu      sync.Mutex
-	byTopic map[string]topicLeaders
+	mu        sync.Mutex
+	byTopic   map[string]topicLeaders
+	addresses []string // of the brokers in the latest response
 }
 
 // topicLeaders holds the leaders for one ID of a topic. If partitions kept an earlier ID, appends
@@ -48,6 +50,7 @@ func (t *transport) findLeader(ctx context.Context, p stream.Partition) (leader,
 	if err != nil {
 		return l, convertError(err)
 	}
+	t.leaders.putBrokers(r.Brokers)
 	for _, rt := range r.Topics {
 		if err := kerr.ErrorForCode(rt.ErrorCode); err != nil {
 			return l, convertError(err)
@@ -110,6 +113,23 @@ func (x *leaderCache) put(p stream.Partition, l leader) {
 		x.byTopic[p.Topic] = topic
 	}
 	topic.brokers[p.ID] = l.broker
+}
+
+func (x *leaderCache) putBrokers(brokers []kmsg.MetadataResponseBroker) {
+	var addresses []string
+	for _, b := range brokers {
+		addresses = append(addresses, net.JoinHostPort(b.Host, fmt.Sprint(b.Port)))
+	}
+
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.addresses = addresses
+}
+
+func (x *leaderCache) brokers() []string {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return x.addresses
 }
 
 func (x *leaderCache) forget(topic string) {

@@ -42,6 +42,8 @@ func (t *transport) metadata(ctx context.Context, broker kmsg.Requestor, names [
 	if err != nil {
 		return nil, convertError(err)
 	}
+	t.leaders.putBrokers(r.Brokers)
+
 	var out []stream.Topic
 	for _, d := range r.Topics {
 		if d.Topic == nil || len(names) == 0 && (d.IsInternal || d.ErrorCode == kerr.UnknownTopicOrPartition.Code) {
