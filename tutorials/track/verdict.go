@@ -41,7 +41,7 @@ var (
 )
 
 // cellVerdict returns Passed, Failing or "". A verdict may follow the answer's own output on the
-// same line. Other cells run the answer too, so there that counts only at the end of the output.
+// same line. Other cells run the answer too, so that counts only in a cell that grades.
 func cellVerdict(c runner.NotebookFileCell) (state State) {
 	var stdout strings.Builder
 	for _, o := range c.Outputs {
@@ -49,20 +49,22 @@ func cellVerdict(c runner.NotebookFileCell) (state State) {
 			stdout.WriteString(string(o.Text))
 		}
 	}
-	text := "\n" + strings.TrimSpace(stdout.String())
+	text := "\n" + stdout.String()
 	grades := gradeCall.MatchString(c.Text())
 
 	for _, at := range verdictText.FindAllStringIndex(text, -1) {
-		start, end := at[0], at[1]
-		if !grades && text[start-1] != '\n' && end < len(text) {
-			continue
-		}
+		word, _, _ := strings.Cut(text[at[0]:at[1]], ":")
+		startsLine := text[at[0]-1] == '\n'
 
-		switch word, _, _ := strings.Cut(text[start:end], ":"); word {
-		case "PASSED":
-			state = Passed
-		case "FAILING":
+		switch {
+		case !grades && !startsLine:
+		case word == "FAILING":
 			state = Failing
+		case word == "PASSED" && startsLine:
+			state = Passed
+		case state == Failing: // an answer that has timed out goes on printing
+		case word == "PASSED":
+			state = Passed
 		default:
 			state = ""
 		}

@@ -21,15 +21,19 @@ func TestPrintsChangeNoVerdict(t *testing.T) {
 	}
 
 	for verdict, want := range map[string]State{
+		"crc FAILING: 1\nPASSED\n":         Passed,
+		"FAILING: timed out\ncrc PASSED\n": Failing,
+		"FAILING: a\nNOT STARTED: b\n":     Failing,
 		"PASSED\n":                         Passed,
 		"FAILING: got PASSED\n":            Failing,
 		"FAILING: unequal\n  got PASSED\n": Failing,
 		"NOT STARTED: write Decode\n":      NotBegun,
 	} {
-		for _, printed := range []string{"", "len 24 ", "  a\n  b", "PASSED\n", "crc FAILING: 1\n"} {
+		for _, printed := range []string{"", "len 24 ", "  a\n  b", "PASSED\n", "a PASSED\n"} {
 			data, err := json.Marshal(object{"cells": []object{
 				cell("lab.Grade(check)", printed+verdict[:3], verdict[3:], "done\n"),
-				cell("plug.Run(experiment)", "crc PASSED\ncrc FAILING: 1\nOK\n"),
+				cell("plug.Run(experiment)", "cases FAILING: 0\n"),
+				cell("Decode(data)", "crc PASSED\n"),
 			}})
 			require.NoError(t, err)
 			path := filepath.Join(t.TempDir(), "n.ipynb")
