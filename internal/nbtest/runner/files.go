@@ -27,8 +27,8 @@ type notebookFiles struct {
 func notebookPrepare(
 	root, dir string, paths NotebookPaths, limits notebookLimits,
 ) (f *notebookFiles, err error) {
-	// Where "test: copy" selects a part of a directory, a full disk acts as a limit for the rest.
-	for _, limit := range []int64{limits.partial, limits.possible, 0} {
+	// Where "test: copy" selects a part of a directory, a large rest is linked if it does not fit.
+	for _, limit := range []int64{limits.partial, notebookLargeCopy} {
 		limits.partial = limit
 		p, planErr := newNotebookPlan(dir, paths, limits)
 		if planErr != nil {

@@ -36,6 +36,16 @@ func limitFileSize(t *testing.T) {
 	require.NoError(t, syscall.Setrlimit(syscall.RLIMIT_FSIZE, &lower))
 }
 
+func TestFullDiskLinksNoSmallDirectory(t *testing.T) {
+	dir := makeModule(t, "data/out/a data/state")
+	require.NoError(t, os.Truncate(dir+"/data/state", 300<<20))
+	limitFileSize(t)
+
+	paths := NotebookPaths{Named: []string{"data/state"}, Copies: []string{"data/out"}}
+	_, err := notebookPrepare(t.TempDir()+"/files", dir, paths, notebookDefaultLimits)
+	require.ErrorIs(t, err, syscall.EFBIG)
+}
+
 func TestCopyThatDoesNotFit(t *testing.T) {
 	for name, fill := range map[string]func(*testing.T){
 		"beforehand": reportLittleSpace, "midway": limitFileSize,
