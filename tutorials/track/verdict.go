@@ -52,6 +52,7 @@ func cellVerdict(c runner.NotebookFileCell) (state State) {
 	text := "\n" + stdout.String()
 	grades := gradeCall.MatchString(c.Text())
 
+	isStub := false
 	for _, at := range verdictText.FindAllStringIndex(text, -1) {
 		word, _, _ := strings.Cut(text[at[0]:at[1]], ":")
 		startsLine := text[at[0]-1] == '\n'
@@ -63,10 +64,11 @@ func cellVerdict(c runner.NotebookFileCell) (state State) {
 		case word == "PASSED" && startsLine:
 			state = Passed
 		case state == Failing: // an answer that has timed out goes on printing
-		case word == "PASSED":
+		case word == "PASSED" && !isStub:
 			state = Passed
 		default:
 			state = ""
+			isStub = true
 		}
 	}
 	return state

@@ -21,6 +21,7 @@ func TestPrintsChangeNoVerdict(t *testing.T) {
 	}
 
 	for verdict, want := range map[string]State{
+		"NOT STARTED: a\ncache BYPASSED\n": NotBegun,
 		"crc FAILING: 1\nPASSED\n":         Passed,
 		"FAILING: timed out\ncrc PASSED\n": Failing,
 		"FAILING: a\nNOT STARTED: b\n":     Failing,
