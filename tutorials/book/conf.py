@@ -9,7 +9,7 @@ extensions = ["myst_nb", "sphinx.ext.githubpages"]  # the second writes .nojekyl
 nb_execution_mode = "off"  # the notebooks hold the outputs of a real run, which make test-all compares
 nb_ipywidgets_js = {}  # nothing is loaded from the network
 nb_merge_streams = True
-myst_heading_anchors = 3
+myst_heading_anchors = 4
 suppress_warnings = ["mystnb.unknown_mime_type", "epub.unknown_project_files", "misc.highlighting_failure",
                      "toc.not_included"]  # pages that are only linked to
 
