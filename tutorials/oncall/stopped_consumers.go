@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -28,7 +29,7 @@ type (
 // balances reads as the group "balances".
 func StoppedConsumers(payroll payrollJob, balances balancesService) *Incident {
 	return replay(kafkatest.Options{Topics: map[string]int{"ledger": ledgerPartitions}}, func(in *Incident) {
-		b := openBank(in, payroll, balances)
+		b := openBank(in, payroll, balances, func() {})
 		_, _ = b.runPayroll(payrollRun{month: "may", unknown: "eve"}) // the results are in the logs
 		b.payByCard()
 		_, _ = b.runPayroll(payrollRun{month: "may"})
@@ -42,11 +43,17 @@ func StoppedConsumers(payroll payrollJob, balances balancesService) *Incident {
 // GradeStoppedConsumers checks that a payroll run is applied completely or not at all, and that balances keeps going
 // after a run that fails, and after a run that is killed and repeated. Then it sweeps payroll.
 func GradeStoppedConsumers(payroll payrollJob, balances balancesService) error {
-	// The broker's clock stands still, so no transaction times out, however short its timeout and however slow the machine.
-	now := time.Now()
-	stopClock := func(_ int, c *server.Config) { c.Now, c.LivenessClock = func() time.Time { return now }, time.Now }
-	err := grade(kafkatest.Options{Topics: map[string]int{"ledger": ledgerPartitions}, Configure: stopClock}, func(in *Incident) {
-		b := openBank(in, payroll, balances)
+	// The broker's clock stands still while a transaction is open, so none times out, however
+	// short its timeout and however slow the machine.
+	began := time.Now()
+	var elapsed atomic.Int64
+	setClock := func(_ int, c *server.Config) {
+		c.Now = func() time.Time { return began.Add(time.Duration(elapsed.Load())) }
+		c.LivenessClock = time.Now
+	}
+
+	err := grade(kafkatest.Options{Topics: map[string]int{"ledger": ledgerPartitions}, Configure: setClock}, func(in *Incident) {
+		b := openBank(in, payroll, balances, func() { elapsed.Add(int64(tick)) })
 		name, err := b.runPayroll(payrollRun{month: "may", unknown: "eve"})
 		b.requireFlowing(name + " failed")
 		b.requirePaid("may", 0)
@@ -126,14 +133,15 @@ type bank struct {
 	payroll     payrollJob
 	balances    *process
 	runs, cards int
+	tickClock   func() // advances the broker's clock, unless it runs by itself
 
 	mu      sync.Mutex
 	applied map[string]int // how often balances has applied each entry
 }
 
 // openBank starts balances, and waits until it is reading.
-func openBank(in *Incident, payroll payrollJob, balances balancesService) *bank {
-	b := &bank{in: in, payroll: payroll, applied: map[string]int{}}
+func openBank(in *Incident, payroll payrollJob, balances balancesService, tickClock func()) *bank {
+	b := &bank{in: in, payroll: payroll, tickClock: tickClock, applied: map[string]int{}}
 	b.balances = in.start("balances-1", func(p *process) error {
 		return balances(p.ctx, p.opts, func(entry []byte) {
 			p.exitIfKilled()
@@ -241,7 +249,10 @@ func (b *bank) requireFlowing(after string) {
 	open, ids := b.transactions("Ongoing"), b.payByCard()
 	waiting := func() int { return slices.IndexFunc(ids, func(id string) bool { return b.timesApplied(id) == 0 }) }
 	if len(open) == 0 {
-		b.in.await(func() bool { return waiting() < 0 || b.balances.gone() })
+		b.in.await(func() bool {
+			b.tickClock() // a fetch that omits a partition may end only at its maximum wait
+			return waiting() < 0 || b.balances.gone()
+		})
 	} else if within(patience/6, func() bool { return waiting() < 0 }) {
 		return // balances reads past the open transaction, so requirePaid will find its records applied
 	}

@@ -155,3 +155,15 @@ func TestGradeStoppedConsumers(t *testing.T) {
 		})
 	}
 }
+
+// This consumer gets records only when a fetch reaches its maximum wait.
+func TestGradeStoppedConsumersExpiresFetches(t *testing.T) {
+	t.Parallel()
+	payroll := payrollSpec{stableID: true, onError: "abort"}
+	balances := func(ctx context.Context, opts []kgo.Opt, apply func([]byte)) error {
+		opts = append(opts, kgo.FetchMinBytes(1<<20))
+		return balancesWith(kgo.ReadCommitted())(ctx, opts, apply)
+	}
+
+	requireVerdict(t, "", GradeStoppedConsumers(payroll.run, balances))
+}
