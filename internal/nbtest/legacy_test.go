@@ -30,6 +30,10 @@ func TestCheckAcceptsEarlierReleases(t *testing.T) {
 	require.NoError(t, err)
 	assert.Empty(t, r.Notes)
 
+	r, err = Check(releases + "1.5.2/experiment.ipynb")
+	require.NoError(t, err)
+	assert.Empty(t, r.Notes)
+
 	r, err = Check(releases + "1.5/experiment.ipynb")
 	require.NoError(t, err)
 	require.Len(t, r.Notes, 1)

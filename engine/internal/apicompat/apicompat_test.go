@@ -296,7 +296,7 @@ func TestGeneratedNotebookTest(t *testing.T) {
 	t.Parallel()
 	testcache.DependOnCheckout()
 
-	for _, version := range []string{"1.4", "1.5", "1.5.1"} {
+	for _, version := range []string{"1.4", "1.5", "1.5.1", "1.5.2"} {
 		t.Run(version, func(t *testing.T) {
 			// It runs in a module of its own, since 1.5's test fails if a file near it changes.
 			dir := t.TempDir()
