@@ -1,6 +1,8 @@
 package stage
 
 import (
+	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -8,6 +10,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"logbook/engine/failure"
+	"logbook/engine/record"
+	"logbook/engine/replica"
+	"logbook/engine/service"
+	"logbook/engine/vfs"
 )
 
 // drillUnder returns a drill with the given controller, and its partition's leader and a follower.
@@ -104,6 +110,71 @@ func TestRecoverFillsGapsUnderManualController(t *testing.T) {
 
 	require.NoError(t, d.call(recoverOn(follower)))
 	assert.Equal(t, d.acked, d.storedOn(follower))
+}
+
+// The leader has purged a tombstone that the follower never fetched.
+func TestRecoverDropsDeletedKeyUnderManualController(t *testing.T) {
+	for _, log := range []string{"stale", "missing", "hidden by a failed write"} {
+		t.Run(log, func(t *testing.T) {
+			d, leader, follower := drillUnder(t, "manual", "compact")
+			require.NoError(t, d.call(set("delete.retention.ms", new("10"))))
+
+			switch log {
+			case "stale":
+				d.KillProcess(follower)
+			case "missing":
+				d.removeLog(follower)
+			default:
+				d.removeLog(follower)
+				d.Until(d.Service(follower).Informed)
+				d.fillDiskDuringAppend(follower)
+				require.ErrorContains(t, d.call(recoverOn(follower)), syscall.ENOSPC.Error())
+				require.Contains(t, d.storedOn(follower), d.acked[0])
+			}
+
+			d.purgeKey(leader, "1")
+			require.Equal(t, d.acked[1:], d.storedOn(leader))
+
+			d.broker(follower).disk.Inject(nil)
+			d.Start(follower)
+			d.Advance(time.Minute)
+			require.NoError(t, d.call(recoverOn(follower)))
+			d.UntilInSync(drillPartition, 2)
+			assert.Equal(t, d.acked[1:], d.storedOn(follower))
+		})
+	}
+}
+
+// fillDiskDuringAppend cuts the next append short, and fails all later writes.
+func (d *drill) fillDiskDuringAppend(id BrokerID) {
+	full := false
+	d.broker(id).disk.Inject(func(op vfs.Op) error {
+		switch {
+		case op.Kind != vfs.OpWrite:
+		case full:
+			return syscall.ENOSPC
+		case strings.HasPrefix(op.Name, drillDir) && strings.HasSuffix(op.Name, ".log"):
+			full = true
+			return &vfs.ShortWrite{N: op.Size - 1, Err: syscall.ENOSPC}
+		}
+		return nil
+	})
+}
+
+// purgeKey deletes a key, and compacts the leader until the tombstone is gone.
+func (d *drill) purgeKey(leader BrokerID, key string) {
+	s := d.Service(leader)
+	batch, err := s.NewBatch([]record.Record{{Key: []byte(key)}})
+	require.NoError(d.t, err)
+	require.NoError(d.t, d.call(func(_ *drill, done func(error)) {
+		q := service.Produce{Topic: "orders", Acks: new(replica.OnLeader), Batch: batch}
+		s.Produce(q, func(_ service.Produced, err error) { done(err) })
+	}))
+
+	for range 4 {
+		d.Advance(15 * time.Second)
+		require.NoError(d.t, s.Maintain())
+	}
 }
 
 func TestRecoverCopiesMissingLog(t *testing.T) {
