@@ -1,0 +1,243 @@
+package main
+
+import (
+	"bytes"
+	"compress/gzip"
+	"context"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"logbook/engine"
+	"logbook/engine/record"
+	"logbook/engine/stream"
+	"logbook/engine/vfs"
+)
+
+// A produceRun runs commands in this process, on a data directory with the topic "t".
+type produceRun struct {
+	t   *testing.T
+	dir string
+}
+
+func newProduceRun(t *testing.T) produceRun {
+	r := produceRun{t, t.TempDir()}
+	_, err := r.execute(t.Context(), nil, io.Discard, "topic create t")
+	require.NoError(t, err)
+	return r
+}
+
+func (r produceRun) execute(
+	ctx context.Context, stdin io.Reader, stderr io.Writer, args string,
+) (string, error) {
+	var stdout strings.Builder
+	root := rootCommand()
+	root.SetArgs(append(strings.Fields(args), "-b", r.dir))
+	root.SetIn(stdin)
+	root.SetOut(&stdout)
+	root.SetErr(stderr)
+
+	err := root.ExecuteContext(ctx)
+	return stdout.String(), err
+}
+
+func (r produceRun) stored() string {
+	out, err := r.execute(r.t.Context(), nil, io.Discard, "consume t")
+	require.NoError(r.t, err)
+	return out
+}
+
+func unfinishedGzip(text string) string {
+	var b bytes.Buffer
+	w := gzip.NewWriter(&b)
+	_, _ = io.WriteString(w, text)
+	_ = w.Flush()
+	return b.String()
+}
+
+func TestInterruptedPipeStoresCompleteRows(t *testing.T) {
+	const row = `{"a":"s","b":7}` + "\n"
+	many := func(s string) string { return strings.Repeat(s, 120) }
+
+	for name, c := range map[string]struct{ format, text, want string }{
+		"csv":             {"csv", "a,b\ns,7\ns,7\n", row + row},
+		"cut row":         {"csv", "a,b\ns,7\ncut,x", row},
+		"open quote":      {"csv", "a,b\ns,7\ncut,\"x\n", row},
+		"past the sample": {"csv", "a,b\n" + many("s,7\n") + "cut,1", many(row)},
+		"only a header":   {"csv", "a,b\n", ""},
+		"no input":        {"csv", "", ""},
+		"tsv":             {"csv", "a\tb\r\ns\t7\r\ncut\t1", row},
+		"gzip":            {"csv", unfinishedGzip("a,b\ns,7\ncut,1"), row},
+		"lines":           {"lines", "a\nb\ncut", "a\nb\n"},
+		"raw":             {"lines --raw --json", "a\ncut", "a\n"},
+		"numbers":         {"jsonl", "1\n2\n99", "1\n2\n"},
+		"documents":       {"documents", row + "{\"cut\":\n", row},
+		"json":            {"json", `{"value":"a"}` + "\n" + `{"value":"cut`, "a\n"},
+		"file":            {"file", "cut\n", ""},
+	} {
+		for _, when := range []string{"during read-ahead", "later", "after the writer"} {
+			t.Run(name+"/"+when, func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					r := newProduceRun(t)
+					ctx, interrupt := context.WithCancel(t.Context())
+					in, out := io.Pipe()
+					go func() {
+						_, _ = io.WriteString(out, c.text)
+						time.Sleep(readAheadTime / 2)
+
+						switch when {
+						case "later":
+							time.Sleep(readAheadTime)
+						case "after the writer":
+							out.Close()
+							time.Sleep(signalDelay / 2)
+						}
+						interrupt()
+					}()
+
+					var stderr strings.Builder
+					_, err := r.execute(ctx, in, &stderr, "produce t --format "+c.format)
+					assert.ErrorIs(t, err, context.Canceled)
+					assert.Contains(t, stderr.String(), "interrupted")
+					assert.Equal(t, c.want, r.stored())
+
+					out.Close()
+					time.Sleep(2 * signalDelay) // for the abandoned read
+				})
+			})
+		}
+	}
+}
+
+// endCounter counts the reads that reach the end. Each would need a Ctrl-D on a terminal.
+type endCounter struct {
+	io.Reader
+	ends int
+}
+
+func (r *endCounter) Read(b []byte) (int, error) {
+	n, err := r.Reader.Read(b)
+	if err == io.EOF {
+		r.ends++
+	}
+	return n, err
+}
+
+func TestFinishedPipeKeepsItsLastRow(t *testing.T) {
+	r := newProduceRun(t)
+	in := &endCounter{Reader: strings.NewReader("a,b\ns,7")}
+
+	var stderr strings.Builder
+	_, err := r.execute(t.Context(), in, &stderr, "produce t --format csv")
+	require.NoError(t, err)
+	assert.NotContains(t, stderr.String(), "interrupted")
+	assert.JSONEq(t, `{"a":"s","b":7}`, r.stored())
+	assert.Equal(t, 1, in.ends)
+}
+
+// noteInterrupter interrupts the command when it prints its first note.
+type noteInterrupter struct {
+	text      strings.Builder
+	interrupt func()
+}
+
+func (w *noteInterrupter) Write(b []byte) (int, error) {
+	defer w.interrupt()
+	return w.text.Write(b)
+}
+
+func TestInterruptedFileIsReported(t *testing.T) {
+	const lines = 2000
+	half := strings.Repeat("a\n", lines/2)
+	name := filepath.Join(t.TempDir(), "input")
+	require.NoError(t, os.WriteFile(name, []byte(half+"\n"+half), 0o600)) // a blank line has a note
+
+	for _, sending := range []bool{false, true} {
+		in, err := os.Open(name)
+		require.NoError(t, err)
+		defer in.Close()
+
+		ctx, interrupt := context.WithCancel(t.Context())
+		stderr := &noteInterrupter{interrupt: interrupt}
+		if !sending {
+			interrupt()
+		}
+
+		r := newProduceRun(t)
+		_, err = r.execute(ctx, in, stderr, "produce t")
+		assert.ErrorIs(t, err, context.Canceled)
+		assert.Contains(t, stderr.text.String(), "interrupted")
+
+		stored := strings.Count(r.stored(), "\n")
+		assert.Less(t, stored, lines)
+		assert.Equal(t, sending, stored > 0)
+	}
+}
+
+// slowLog delays every write.
+type slowLog struct {
+	stream.Transport
+	delay time.Duration
+}
+
+func (l slowLog) Produce(
+	ctx context.Context, p stream.Partition, acks stream.Acks, records []record.Record,
+) (stream.Appended, error) {
+	select {
+	case <-time.After(l.delay):
+		return l.Transport.Produce(ctx, p, acks, records)
+	case <-ctx.Done():
+		return stream.Appended{}, ctx.Err()
+	}
+}
+
+func TestDrainEndsOnlyIfTheBrokerHangs(t *testing.T) {
+	const timeout, batches = 10 * time.Second, 5
+	for name, c := range map[string]struct {
+		interrupted bool
+		delay, took time.Duration
+		want        error
+	}{
+		"hanging":         {true, time.Hour, timeout, context.DeadlineExceeded},
+		"slow":            {true, timeout / 2, batches * timeout / 2, nil},
+		"not interrupted": {false, 2 * timeout, batches * 2 * timeout, nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				e, err := engine.Open("data", engine.Options{FS: vfs.NewMem()})
+				require.NoError(t, err)
+				defer e.Close()
+				_, err = e.CreateTopic(t.Context(), "t", 1, nil)
+				require.NoError(t, err)
+
+				ctx, interrupt := context.WithCancel(t.Context())
+				defer interrupt()
+				log, stop := limitDrain(ctx, slowLog{e.Transport(), c.delay}, timeout)
+				defer stop()
+
+				p, err := stream.New(log).Producer(ctx, "t", stream.ProducerOptions{BatchRecords: 1})
+				require.NoError(t, err)
+				for range batches {
+					_, err := p.SendAsync(ctx, record.Record{})
+					require.NoError(t, err)
+				}
+				if c.interrupted {
+					interrupt()
+				}
+
+				began := time.Now()
+				err = p.Close()
+				assert.ErrorIs(t, err, c.want)
+				assert.NotErrorIs(t, err, context.Canceled)
+				assert.Equal(t, c.took, time.Since(began))
+			})
+		})
+	}
+}
