@@ -66,7 +66,7 @@ func Check(path string) (Result, error) {
 		return Result{}, err
 	}
 	digests := digestLine.FindSubmatch(d.files[testFile])
-	command := logbookCommandIn(n.dir) + " notebook test " + shellQuote(path)
+	command := cmp.Or(logbookCommandIn(n.dir, "."), runningCommand()) + " notebook test " + shellQuote(path)
 
 	var problem string
 	switch {

@@ -90,7 +90,8 @@ func TestCheck(t *testing.T) {
 	const first, last = "%%\nprintln(1)", "!logbook notebook test 'My notes.ipynb'"
 	writeNotebook(t, name, ran(first, "a\n", stderr("2025/01/01 10:00:00 b\n")), unrun(last))
 	_, err := Check(name)
-	require.EqualError(t, err, "My notes.ipynb has no test in my-notes-test; run: logbook notebook test 'My notes.ipynb'")
+	require.EqualError(t, err, "My notes.ipynb has no test in my-notes-test; run: "+
+		runningCommand()+" notebook test 'My notes.ipynb'")
 	require.True(t, write(t, name).Changed)
 	generated := readFile(t, test)
 

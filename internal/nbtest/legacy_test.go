@@ -37,12 +37,12 @@ func TestCheckAcceptsEarlierReleases(t *testing.T) {
 	r, err = Check(releases + "1.5/experiment.ipynb")
 	require.NoError(t, err)
 	require.Len(t, r.Notes, 1)
-	assert.Regexp(t, `regenerate.*can corrupt a log.*run: logbook notebook test`, r.Notes[0])
+	assert.Regexp(t, `regenerate.*can corrupt a log.*run: \S+/tools/bin/logbook notebook test`, r.Notes[0])
 
 	r, err = Check(releases + "1.5.1/experiment.ipynb")
 	require.NoError(t, err)
 	require.Len(t, r.Notes, 1)
-	assert.Regexp(t, `regenerate.*1\.5\.1.*run: logbook notebook test`, r.Notes[0])
+	assert.Regexp(t, `regenerate.*1\.5\.1.*run: \S+/tools/bin/logbook notebook test`, r.Notes[0])
 }
 
 func TestRelease15Digest(t *testing.T) {

@@ -244,22 +244,6 @@ func (m *module) isOwn(i Import) bool {
 		slices.ContainsFunc(m.file.Replace, func(r *modfile.Replace) bool { return within(r.Old.Path) })
 }
 
-// logbookCommandIn returns how to run logbook in dir. It does not need the go command.
-func logbookCommandIn(dir string) string {
-	data, err := os.ReadFile(filepath.Join(dir, "go.mod"))
-	if err != nil && dir != filepath.Dir(dir) {
-		return logbookCommandIn(filepath.Dir(dir))
-	}
-
-	file, err := modfile.Parse("go.mod", data, nil)
-	if err == nil && slices.ContainsFunc(file.Tool, isLogbookTool) {
-		return "go tool logbook"
-	}
-	return "logbook"
-}
-
-func isLogbookTool(t *modfile.Tool) bool { return t.Path == ModulePath()+"/engine/cmd/logbook" }
-
 func (m *module) replacesLogbook() bool {
 	return slices.ContainsFunc(m.file.Replace, func(r *modfile.Replace) bool { return r.Old.Path == ModulePath() })
 }

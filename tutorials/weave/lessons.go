@@ -40,7 +40,7 @@ func (o *options) selectLessons(names []string) ([]string, error) {
 			case isLesson(name):
 				all = union(all, []string{name})
 			case len(names) == 0:
-				fmt.Printf("%s is not a lesson, which needs a name like 32-my-title.ipynb; to test it as it is, run: logbook notebook test %[1]q\n",
+				fmt.Printf("%s is not a lesson, which needs a name like 32-my-title.ipynb; to test it as it is, run: tools/bin/logbook notebook test %[1]q\n",
 					o.notebookFile(name))
 			}
 		}
@@ -52,7 +52,7 @@ func (o *options) selectLessons(names []string) ([]string, error) {
 	for _, name := range names {
 		found := slices.DeleteFunc(slices.Clone(all), func(l string) bool { return l != name && l[:2] != name && l[:2] != "0"+name })
 		if len(found) == 0 && name != contentsName && name != starterName {
-			return nil, fmt.Errorf("no lesson in tutorials/ has the name or number %q; for another notebook, run: logbook notebook test NAME.ipynb", name)
+			return nil, fmt.Errorf("no lesson in tutorials/ has the name or number %q; for another notebook, run: tools/bin/logbook notebook test NAME.ipynb", name)
 		}
 		selected = union(selected, found)
 	}
