@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
 
 	"logbook/engine/kafka"
 	"logbook/engine/kafkatest"
@@ -91,6 +92,40 @@ func TestFencedProducer(t *testing.T) {
 	assert.Error(t, old.EndTransaction(ctx, kgo.TryCommit))
 	require.NoError(t, fresh.EndTransaction(ctx, kgo.TryCommit))
 	assert.Equal(t, []string{"new"}, consumeValues(t, c, "flights", 1, readCommitted))
+}
+
+// Before KIP-890, a partition's leader only asks the coordinator whether a write is allowed. The
+// coordinator confirms its leadership before it refuses, and the refusal must still arrive.
+func TestReplacedProducerIsRefusedInACluster(t *testing.T) {
+	t.Parallel()
+	c := kafkatest.Start(t, kafkatest.Options{Brokers: 3, Topics: map[string]int{"flights": 3}})
+	ctx := t.Context()
+
+	var want []string
+	for _, versions := range []*kversion.Versions{kversion.V3_6_0(), kversion.Stable()} {
+		for partition := range int32(3) { // with the coordinator as the leader, and without
+			write := func(p *kgo.Client, value string) error {
+				r := &kgo.Record{Topic: "flights", Partition: partition, Value: []byte(value)}
+				return p.ProduceSync(ctx, r).FirstErr()
+			}
+			begin := func(value string) *kgo.Client {
+				p := client(t, c, kgo.TransactionalID("p"), kgo.MaxVersions(versions),
+					kgo.RecordPartitioner(kgo.ManualPartitioner()))
+				require.NoError(t, p.BeginTransaction())
+				require.NoError(t, write(p, value))
+				return p
+			}
+
+			old := begin("old")
+			fresh := begin("new")
+			require.NoError(t, fresh.EndTransaction(ctx, kgo.TryCommit))
+			want = append(want, "new")
+
+			assert.ErrorIs(t, write(old, "late"), kerr.InvalidProducerEpoch)
+			assert.Error(t, old.EndTransaction(ctx, kgo.TryCommit))
+		}
+	}
+	assert.Equal(t, want, consumeValues(t, c, "flights", len(want), readCommitted))
 }
 
 // A transaction that times out is aborted and no longer blocks consumers.

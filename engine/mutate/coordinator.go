@@ -5,6 +5,8 @@ package main
 var coordinatorBugs = []change{
 	{"stale-init-fences-retry", "lets a waiting InitProducerId fence its own retry", "internal/coordinator/transactions.go",
 		"a.retried && x.current.Producer != a.next.Producer", "false"},
+	{"deposed-coordinator-fences", "refuses a transactional write without confirming its leadership",
+		"internal/coordinator/transactions.go", "cmp.Or(deposed, err)", "cmp.Or(err, deposed)"},
 	{"slow-load-abandoned", "discards a coordinator's replay when it outlasts the write timeout", "internal/coordinator/shard.go",
 		"sh.replaying.Store(true)", ""},
 	{"snapshot-without-group-members", "loses group members when __groups is compacted", "internal/coordinator/storage.go",

@@ -1,6 +1,7 @@
 package service_test
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -333,4 +334,41 @@ func TestWaitingInitDoesNotFenceItsRetry(t *testing.T) {
 		})
 		require.NoError(t, err, "retry after %d turns", turns)
 	}
+}
+
+// A coordinator that cannot replicate may have been deposed, and so may not know the newest epoch.
+func TestOnlyConfirmedCoordinatorRefusesAWrite(t *testing.T) {
+	b := start(t, 3, func(c *service.Config) {
+		c.LagTimeout = time.Hour // keep unreachable followers in the ISR
+		c.UnreachableTimeout = time.Hour
+	})
+	b.createTopic("flights", 1, 3)
+	id, err := await(b, "a coordinator", func(done func(service.BrokerID, error)) {
+		b.all[1].FindTransaction("payer", done)
+	})
+	require.NoError(t, err)
+
+	begin := func(done func(service.Producer, error)) {
+		b.all[id].BeginProducer("payer", transaction.Nobody, time.Minute, done)
+	}
+	replaced, err := await(b, "a producer", begin)
+	require.NoError(t, err)
+	_, err = await(b, "its replacement", begin)
+	require.NoError(t, err)
+
+	commit := func(done func(error)) {
+		by := group.ClassicRequest{Generation: -1}
+		offsets := map[service.Partition]service.NotedOffset{flights: {}}
+		b.all[id].CommitInTransaction("g", "payer", replaced, by, offsets, done)
+	}
+	require.ErrorIs(t, b.awaitErr("a refusal", commit), transaction.ErrFenced)
+
+	b.mute = true
+	err = b.awaitErr("a timeout", commit)
+	assert.True(t, requireFailure(t, err).Code.Retriable(), err)
+
+	b.mute = false
+	b.runUntil("the producer is fenced", func() bool {
+		return errors.Is(b.awaitErr("a refusal", commit), transaction.ErrFenced)
+	})
 }
