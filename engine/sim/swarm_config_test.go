@@ -124,6 +124,9 @@ func TestSwarmRegressionsWithAllFeatures(t *testing.T) {
 		"recover meets a follower that is rejoining":       416338967,
 		"a half-deleted log blocks an empty partition":     416327661,
 		"a rollback query of an earlier run arrives late":  9706481,
+		"a full disk hides the records of a follower":      52101447,
+		"a deposed coordinator checks a newer producer":    9951069,
+		"a half-deleted log has no segment to repair":      9951189,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
