@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -103,7 +104,12 @@ func (s *exampleSession) runDirective(directive string) {
 		s.awaitOutput(s.start("server", "logbook serve"), "broker is serving")
 		s.mustRun("logbook topic create flights && echo DTW:delayed | logbook produce flights -K :")
 	case "stop":
-		s.processes["server"].stop(os.Interrupt)
+		s.processes[cmp.Or(rest, "server")].stop(os.Interrupt)
+	case "rejoined": // wait until a broker is itself up to date, and a voter
+		require.EventuallyWithT(s.t, func(t *assert.CollectT) {
+			out, _ := s.run("logbook cluster status -b 10.0.0." + rest + ":9400")
+			assert.Regexp(t, `active controller.*\n.*\n(.* alive +yes +(0|unknown) .*\n){3}`, out)
+		}, exampleTimeout, examplePoll)
 	case "other-cluster": // start a second Logbook broker, which plays the Apache Kafka cluster in the examples
 		b := startBroker(s.t, "--kafka-port", s.ports["kafka-1:9092"])
 		b.must("", "topic", "create", "orders")
