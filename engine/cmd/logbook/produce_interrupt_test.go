@@ -205,8 +205,8 @@ func TestDrainEndsOnlyIfTheBrokerHangs(t *testing.T) {
 		delay, took time.Duration
 		want        error
 	}{
-		"hanging":         {true, time.Hour, timeout, context.DeadlineExceeded},
-		"slow":            {true, timeout / 2, batches * timeout / 2, nil},
+		"hanging":         {true, time.Hour, timeout + drainMargin, context.DeadlineExceeded},
+		"slow":            {true, timeout, batches * timeout, nil},
 		"not interrupted": {false, 2 * timeout, batches * 2 * timeout, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
