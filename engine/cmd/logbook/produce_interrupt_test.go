@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"compress/gzip"
 	"context"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -194,7 +195,7 @@ func (l slowLog) Produce(
 	case <-time.After(l.delay):
 		return l.Transport.Produce(ctx, p, acks, records)
 	case <-ctx.Done():
-		return stream.Appended{}, ctx.Err()
+		return stream.Appended{}, fmt.Errorf("%w (last attempt: refused)", ctx.Err())
 	}
 }
 
@@ -237,6 +238,9 @@ func TestDrainEndsOnlyIfTheBrokerHangs(t *testing.T) {
 				assert.ErrorIs(t, err, c.want)
 				assert.NotErrorIs(t, err, context.Canceled)
 				assert.Equal(t, c.took, time.Since(began))
+				if c.want != nil {
+					assert.ErrorContains(t, err, "last attempt: refused")
+				}
 			})
 		})
 	}
