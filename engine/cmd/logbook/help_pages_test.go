@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -31,6 +32,8 @@ func TestHelpTopicNames(t *testing.T) {
 		out, stderr, code := run(t, "", "help", name)
 		require.Zero(t, code, stderr)
 		assert.Regexp(t, "^"+title, out)
+
+		out = strings.ReplaceAll(out, "// test: ", "") // a notebook's rule, not a page's directive
 		assert.NotRegexp(t, "(?m)^(sh|console)$|test: ", out)
 	}
 }
