@@ -91,7 +91,7 @@ func TestCheck(t *testing.T) {
 	writeNotebook(t, name, ran(first, "a\n", stderr("2025/01/01 10:00:00 b\n")), unrun(last))
 	_, err := Check(name)
 	require.EqualError(t, err, "My notes.ipynb has no test in my-notes-test; run: "+
-		runningCommand()+" notebook test 'My notes.ipynb'")
+		"go run "+ModulePath()+"/engine/cmd/logbook notebook test 'My notes.ipynb'")
 	require.True(t, write(t, name).Changed)
 	generated := readFile(t, test)
 
