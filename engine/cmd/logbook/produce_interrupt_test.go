@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -141,6 +142,69 @@ func TestFinishedPipeKeepsItsLastRow(t *testing.T) {
 	assert.NotContains(t, stderr.String(), "interrupted")
 	assert.JSONEq(t, `{"a":"s","b":7}`, r.stored())
 	assert.Equal(t, 1, in.ends)
+}
+
+// slowNotes takes that long to print a note, which holds up the reading of the input.
+type slowNotes time.Duration
+
+func (d slowNotes) Write(b []byte) (int, error) {
+	if bytes.HasPrefix(b, []byte("note:")) {
+		time.Sleep(time.Duration(d))
+	}
+	return len(b), nil
+}
+
+func TestEndedFIFOAcceptsNoWriter(t *testing.T) {
+	for name, args := range map[string]string{
+		"named":                "fifo",
+		"standard input":       "",
+		"standard input twice": "- -",
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Chdir(t.TempDir())
+			require.NoError(t, syscall.Mkfifo("fifo", 0o600))
+
+			synctest.Test(t, func(t *testing.T) {
+				r := newProduceRun(t)
+				go func() { assert.NoError(t, os.WriteFile("fifo", []byte("first\r\n"), 0o600)) }()
+
+				var stdin io.Reader
+				if name != "named" {
+					f, err := os.Open("fifo")
+					require.NoError(t, err)
+					defer f.Close()
+					stdin = f
+				}
+
+				// The note about the CR makes the input last long enough for the full signalDelay.
+				done := make(chan error, 1)
+				go func() {
+					_, err := r.execute(t.Context(), stdin, slowNotes(time.Second), "produce t "+args)
+					done <- err
+				}()
+				time.Sleep(time.Second + signalDelay/2)
+				assert.Empty(t, done, "produce is waiting for a signal")
+
+				next, err := os.OpenFile("fifo", os.O_WRONLY|syscall.O_NONBLOCK, 0)
+				if !assert.ErrorIs(t, err, syscall.ENXIO, "the FIFO has no reader") {
+					next.Close()
+				}
+
+				require.NoError(t, <-done)
+				assert.Equal(t, "first\n", r.stored())
+			})
+		})
+	}
+}
+
+// A terminal can be read again after Ctrl-D. The null device is a character device too.
+func TestEndedDeviceStaysOpen(t *testing.T) {
+	in, err := os.Open(os.DevNull)
+	require.NoError(t, err)
+
+	_, err = newProduceRun(t).execute(t.Context(), in, io.Discard, "produce t")
+	require.NoError(t, err)
+	assert.NoError(t, in.Close())
 }
 
 // noteInterrupter interrupts the command when it prints its first note.
