@@ -22,6 +22,7 @@ import (
 	"time"
 
 	"logbook/engine/failure"
+	"logbook/engine/internal/defaults"
 	"logbook/engine/internal/stall"
 	"logbook/engine/stream"
 	"logbook/engine/topic"
@@ -120,7 +121,7 @@ func New(opt Options) (*Client, error) {
 		opt.Timeout = 10 * time.Second
 	}
 	if opt.Patience == 0 {
-		opt.Patience = 30 * time.Second
+		opt.Patience = defaults.RetryTimeout
 	}
 	if opt.Name == "" {
 		opt.Name = "logbook go client"

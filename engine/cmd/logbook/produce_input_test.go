@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"fmt"
 	"io"
 	"os"
@@ -230,35 +229,28 @@ func TestInteractiveInput(t *testing.T) {
 	assert.False(t, more)
 }
 
-// Piped input is buffered before sending, and an interrupt does not discard the buffered records.
+// Piped input is buffered and validated before sending.
 func TestReadAhead(t *testing.T) {
 	record := func(value string) input { return input{record: record.Record{Value: []byte(value)}, size: len(value)} }
 	synctest.Test(t, func(t *testing.T) {
 		from := make(chan input, 10)
 		from <- record("a")
 		began := time.Now()
-		held, err := readAhead(t.Context(), from)
+		held, err := readAhead(from)
 		require.NoError(t, err)
 		assert.Len(t, held, 1)
 		assert.Equal(t, readAheadTime, time.Since(began), "read-ahead times out while the pipe is open")
 
 		from <- record("b")
 		from <- input{err: io.EOF}
-		held, err = readAhead(t.Context(), from)
+		held, err = readAhead(from)
 		require.NoError(t, err)
 		assert.Len(t, held, 2)
 
 		from <- record("c")
 		from <- input{err: errHeaders}
-		_, err = readAhead(t.Context(), from)
+		_, err = readAhead(from)
 		assert.ErrorIs(t, err, errHeaders)
-
-		ctx, stop := context.WithCancel(t.Context())
-		time.AfterFunc(readAheadTime/2, stop)
-		from <- record("d")
-		held, err = readAhead(ctx, from)
-		require.NoError(t, err)
-		assert.Len(t, held, 1)
 	})
 }
 
