@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -18,10 +19,12 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"logbook/engine/client"
+	"logbook/engine/failure"
 	"logbook/engine/internal/docgen"
 	"logbook/engine/internal/testmode"
 	"logbook/engine/internal/tlsfiles"
 	"logbook/engine/internal/txntest"
+	"logbook/engine/opener"
 	"logbook/engine/record"
 	"logbook/engine/stream"
 )
@@ -57,6 +60,69 @@ func TestDocumentedExamples(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The manual's exactly-once loop resumes after a run that was killed just before its commit.
+func TestAlertsExampleRestarts(t *testing.T) {
+	testmode.SkipUnlessExhaustive(t, "it compiles programs")
+	t.Parallel()
+
+	examples := readExamples(t, "embed.md")
+	i := slices.IndexFunc(examples, func(e docgen.Example) bool {
+		return strings.HasPrefix(e.Text, "// Alerts ")
+	})
+	require.GreaterOrEqual(t, i, 0)
+
+	for name, address := range map[string]string{
+		"embedded":        "./data",
+		"native protocol": "logbook://127.0.0.1:9400",
+		"Kafka protocol":  "kafka://127.0.0.1:9092",
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := newExampleSession(t)
+			source := examples[i].Text
+			where := filepath.Join(s.dir, "data")
+			if name != "embedded" {
+				s.awaitOutput(s.start("server", "logbook serve"), "broker is serving")
+				where = s.toActual.Replace(address)
+				source = strings.NewReplacer(
+					`/engine"`, `/engine/opener"`,
+					`engine.Open("data", engine.Options{})`, fmt.Sprintf("opener.Open(%q)", where),
+				).Replace(source)
+			}
+
+			s.mustRun("export LOGBOOK_BROKERS=" + address)
+			s.mustRun("logbook topic create flights && logbook topic create alerts")
+			s.mustRun("echo DTW:delayed | logbook produce flights -K :")
+			abandonAlert(t, where)
+
+			s.runGo(source, "alerts committed: 1")
+			s.expectOutput("logbook consume alerts", "DTW is delayed")
+		})
+	}
+}
+
+// abandonAlert leaves a transaction of the Alerts example open, with an alert and its offset. It
+// outlasts exampleTimeout, so a program that waits for it fails the test.
+func abandonAlert(t *testing.T, where string) {
+	log, err := opener.Open(where)
+	require.NoError(t, err)
+
+	flights := stream.Partition{Topic: "flights"}
+	p := txntest.Start(t, log.Transport(), "alerting-1", 5*exampleTimeout)
+	p.Append(stream.Partition{Topic: "alerts"}, record.Record{Value: []byte("abandoned")})
+	p.AddOffsets("alerting", map[stream.Partition]int64{flights: 1})
+	require.NoError(t, log.Close())
+
+	log, err = opener.Open(where)
+	require.NoError(t, err)
+	defer log.Close()
+
+	_, err = log.Transport().Decided(t.Context(), "alerting", []stream.Partition{flights})
+	var refusal *failure.Error
+	require.ErrorAs(t, err, &refusal, "the transaction is still open")
+	require.Equal(t, failure.Undecided, refusal.Code)
 }
 
 func readExamples(t *testing.T, page string) []docgen.Example {

@@ -41,6 +41,14 @@ func (p *Producer) Append(to stream.Partition, records ...record.Record) {
 	p.sequences[to] += int32(len(records))
 }
 
+// AddOffsets adds a group's offsets to the transaction, and begins one if none is open.
+func (p *Producer) AddOffsets(group string, offsets map[stream.Partition]int64) {
+	p.t.Helper()
+	ctx := context.Background()
+	p.check(p.Transport.AddToTransaction(ctx, p.ID, nil, group))
+	p.check(p.Transport.CommitInTransaction(ctx, p.ID, group, stream.Membership{}, offsets))
+}
+
 // End commits or aborts the transaction.
 func (p *Producer) End(commit bool) {
 	p.t.Helper()
