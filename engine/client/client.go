@@ -22,7 +22,6 @@ import (
 	"time"
 
 	"logbook/engine/failure"
-	"logbook/engine/internal/defaults"
 	"logbook/engine/internal/stall"
 	"logbook/engine/stream"
 	"logbook/engine/topic"
@@ -121,7 +120,7 @@ func New(opt Options) (*Client, error) {
 		opt.Timeout = 10 * time.Second
 	}
 	if opt.Patience == 0 {
-		opt.Patience = defaults.RetryTimeout
+		opt.Patience = 30 * time.Second
 	}
 	if opt.Name == "" {
 		opt.Name = "logbook go client"

@@ -10,7 +10,7 @@ const (
 	MaintainEvery      = 30 * time.Second       // interval of retention and compaction
 	WriteTimeout       = 10 * time.Second       // maximum wait for followers to replicate a write
 	RequestTimeout     = 30 * time.Second       // maximum wait for a response from another broker
-	RetryTimeout       = 30 * time.Second       // total time for which a client retries a request
+	RetryTimeout       = 30 * time.Second       // must equal the Go clients' default Patience
 	TransferTimeout    = 30 * time.Second       // time limit for reading a request or writing a response
 	IdleTimeout        = 10 * time.Minute       // idle connections are closed after this time
 	MaxConnections     = 4096
