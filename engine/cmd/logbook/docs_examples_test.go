@@ -120,9 +120,7 @@ func abandonAlert(t *testing.T, where string) {
 	defer log.Close()
 
 	_, err = log.Transport().Decided(t.Context(), "alerting", []stream.Partition{flights})
-	var refusal *failure.Error
-	require.ErrorAs(t, err, &refusal, "the transaction is still open")
-	require.Equal(t, failure.Undecided, refusal.Code)
+	require.ErrorIs(t, err, failure.Undecided, "the transaction is still open")
 }
 
 func readExamples(t *testing.T, page string) []docgen.Example {
