@@ -45,6 +45,9 @@ func (b *Server) Inside(remote string) func(ctx context.Context, network, addres
 
 // InsideAddress returns this broker's address for clients inside the broker process. Dialing it with [Server.Inside]
 // opens an in-memory pipe instead of a network connection.
+//
+// Without Config.Advertise, the address changes when [Server.Serve] starts, and the earlier one
+// can no longer be dialed. Wait until [Server.Address] is not empty before you create a client.
 func (b *Server) InsideAddress() string {
 	address := b.Address()
 	if address == "" {

@@ -26,6 +26,8 @@ func testInProcessClient(t *testing.T) {
 	require.NoError(t, err)
 	w := newVirtualNetwork(t, 2, func(c *server.Config) { c.ServerTLS, c.PeerTLS = cfg.ServerTLS, cfg.PeerTLS })
 	b := w.Server(1)
+	w.eventually("the broker has its address", func() bool { return b.Address() != "" })
+
 	c, err := client.New(client.Options{Brokers: []string{b.InsideAddress()}, Dial: b.Inside("10.1.2.3:4567")})
 	require.NoError(t, err)
 	defer c.Close()
