@@ -64,9 +64,16 @@ func (s serialized) startRegistry(t testing.TB, options ...srfake.Option) *srfak
 	return fake
 }
 
+// mustOpenRegistry returns a Decoder whose requests do not time out. On a busy machine, a large
+// response can take longer than requestTimeout under the race detector.
 func mustOpenRegistry(t testing.TB, address string) *Decoder {
 	d, err := OpenRegistry(address)
 	require.NoError(t, err)
+
+	client := d.registry.client.OptValue(sr.HTTPClient).(*http.Client)
+	require.Equal(t, requestTimeout, client.Timeout)
+	client.Timeout = 0
+
 	return d
 }
 
