@@ -25,7 +25,7 @@ func TestSarama(t *testing.T) {
 		{"marking first", shipsAll(saramaConsumer{flaw: "mark first"}), "is lost.*ship-1/crash-before"},
 		{"marking anyway", shipsAll(saramaConsumer{flaw: "mark anyway"}), "is lost.*ship-1/sigterm"},
 		{"no retry", shipsAll(saramaConsumer{flaw: "no retry"}), "is lost.*ship-1/lost-request"},
-		{"workers", shipsAll(saramaConsumer{flaw: "workers"}), "is lost.*fault: ship-"},
+		{"workers", shipsAll(saramaConsumer{flaw: "workers"}), "is lost.*fault: (several-polls/)?ship-"},
 		{"no commit", shipsAll(saramaConsumer{manual: true, flaw: "no commit"}), "no committed offset"},
 		{"not idempotent", storesAll(saramaProducer{flaw: "plain"}, true), "repeated.*lost-response"},
 		{"no dialer", storesAll(saramaProducer{flaw: "no dialer"}, true), "bypassed.*Produce"},
