@@ -22,6 +22,7 @@ import (
 	"logbook/engine/internal/testmode"
 	"logbook/engine/kafkatest"
 	"logbook/internal/faketb"
+	"logbook/internal/race"
 	"logbook/internal/testcache"
 )
 
@@ -46,12 +47,18 @@ var correctServices = map[string]sweepFunc{
 
 func TestSweepPassesCorrectServices(t *testing.T) {
 	t.Parallel()
+	opt := virtual
+	if race.Slowdown > 1 {
+		// The retries of a full outage can take so long that the sweep reports a hang.
+		opt.SweepOutage = 10 * time.Second
+	}
+
 	for name, sweep := range correctServices {
 		t.Run(name, func(t *testing.T) {
 			if name != "shop" && name != "payroll" { // TestBilling sweeps a consumer
 				testmode.SkipUnlessExhaustive(t, "it takes seconds")
 			}
-			sweep(t, virtual)
+			sweep(t, opt)
 		})
 	}
 }
