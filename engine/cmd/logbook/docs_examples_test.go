@@ -169,10 +169,11 @@ func (s *exampleSession) runDirective(directive string) {
 		s.mustRun("logbook topic create flights && echo DTW:delayed | logbook produce flights -K :")
 	case "stop":
 		s.processes[cmp.Or(rest, "server")].stop(os.Interrupt)
-	case "rejoined": // wait until a broker is itself up to date, and a voter
+	case "await": // wait until a broker's row has the given STATE and VOTE
+		row := fmt.Sprintf(`(?m)^%s .* %s +%s `, args[0], args[1], args[2])
 		require.EventuallyWithT(s.t, func(t *assert.CollectT) {
-			out, _ := s.run("logbook cluster status -b 10.0.0." + rest + ":9400")
-			assert.Regexp(t, `active controller.*\n.*\n(.* alive +yes +(0|unknown) .*\n){3}`, out)
+			out, _ := s.run("logbook cluster status")
+			assert.Regexp(t, row, out)
 		}, exampleTimeout, examplePoll)
 	case "other-cluster": // start a second Logbook broker, which plays the Apache Kafka cluster in the examples
 		b := startBroker(s.t, "--kafka-port", s.ports["kafka-1:9092"])
