@@ -4,11 +4,16 @@ import (
 	"errors"
 	"log/slog"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"logbook/engine/kafkatest"
 	"logbook/engine/replica"
 	"logbook/engine/server"
 )
@@ -71,6 +76,53 @@ func TestDisplayedDefaultsMatch(t *testing.T) {
 	s, err := server.LoadSettings(environment(shown))
 	require.NoError(t, err)
 	assert.Equal(t, server.DefaultSettings(), s)
+}
+
+// The first join must outlast the 100 ms after which kafka-python fetches a topic's metadata.
+func TestFirstJoinWaitsForTheInitialRebalanceDelay(t *testing.T) {
+	load := func(vars map[string]string) func(int, *server.Config) {
+		s, err := server.LoadSettings(environment(vars))
+		require.NoError(t, err)
+		loaded, err := s.Config(nil)
+		require.NoError(t, err)
+
+		return func(_ int, c *server.Config) { c.InitialRebalanceDelay = loaded.InitialRebalanceDelay }
+	}
+
+	for name, c := range map[string]struct {
+		configure func(int, *server.Config)
+		want      time.Duration
+	}{
+		"default":   {load(nil), 200 * time.Millisecond},
+		"set":       {load(map[string]string{"LOGBOOK_INITIAL_REBALANCE_DELAY": "50ms"}), 50 * time.Millisecond},
+		"kafkatest": {nil, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				cluster := kafkatest.Start(t, kafkatest.Options{InMemory: true, Configure: c.configure})
+				client, err := kgo.NewClient(kgo.SeedBrokers(cluster.Addrs()...), kgo.Dialer(cluster.Dial))
+				require.NoError(t, err)
+				defer client.Close()
+
+				join := kmsg.NewPtrJoinGroupRequest()
+				join.Group = "g"
+				join.SessionTimeoutMillis = 10_000
+				join.RebalanceTimeoutMillis = 10_000
+				join.ProtocolType = "consumer"
+				join.Protocols = []kmsg.JoinGroupRequestProtocol{{Name: "range"}}
+				joined, err := join.RequestWith(t.Context(), client)
+				require.NoError(t, err)
+				require.Equal(t, kerr.MemberIDRequired.Code, joined.ErrorCode)
+
+				began := time.Now()
+				join.MemberID = joined.MemberID
+				joined, err = join.RequestWith(t.Context(), client)
+				require.NoError(t, err)
+				require.Zero(t, joined.ErrorCode)
+				assert.Equal(t, c.want, time.Since(began))
+			})
+		})
+	}
 }
 
 // Even an invalid token must not appear in an error.
