@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -193,6 +194,36 @@ func TestEndedFIFOAcceptsNoWriter(t *testing.T) {
 				require.NoError(t, <-done)
 				assert.Equal(t, "first\n", r.stored())
 			})
+		})
+	}
+}
+
+func TestSignalEndsTheWaitForAWriter(t *testing.T) {
+	for _, signal := range []os.Signal{os.Interrupt, syscall.SIGTERM} {
+		t.Run(signal.String(), func(t *testing.T) {
+			r := newProduceRun(t)
+			t.Chdir(t.TempDir())
+			require.NoError(t, syscall.Mkfifo("started", 0o600))
+			require.NoError(t, syscall.Mkfifo("fifo", 0o600))
+
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			var stderr strings.Builder
+			cmd := exec.CommandContext(ctx, logbookBinary, "produce", "t", "started", "fifo", "-b", r.dir)
+			cmd.Stderr = &stderr
+			require.NoError(t, cmd.Start())
+
+			// Once produce has opened its first input, it handles signals, and the second is next.
+			require.NoError(t, os.WriteFile("started", nil, 0o600))
+			require.NoError(t, cmd.Process.Signal(signal))
+			require.NoError(t, cmd.Wait(), "produce must exit although no writer comes")
+			assert.Equal(t, interruptedNote+"\n", stderr.String())
+
+			// The next writer's line goes to the next reader.
+			go func() { assert.NoError(t, os.WriteFile("fifo", []byte("next\n"), 0o600)) }()
+			_, err := r.execute(ctx, nil, io.Discard, "produce t fifo")
+			require.NoError(t, err)
+			assert.Equal(t, "next\n", r.stored())
 		})
 	}
 }
