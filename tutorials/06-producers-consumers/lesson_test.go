@@ -5,6 +5,7 @@ package lesson
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -25,17 +26,17 @@ import (
 func TestMain(m *testing.M) {
 	cell.Main(m, []*cell.Cell{
 		{Number: 1, Body: cell01, Source: "README.md:37", Want: "topic flights, partition 0, offset 3, timestamp …"},
-		{Number: 2, Body: cell02, Source: "README.md:90", Want: `batches of   1: 300 requests, 300 fsyncs
+		{Number: 2, Body: cell02, Source: "README.md:94", Want: `batches of   1: 300 requests, 300 fsyncs
 batches of  10:  30 requests,  30 fsyncs
 batches of 100:   3 requests,   3 fsyncs`},
-		{Number: 3, Body: cell03, Source: "README.md:156", Want: `board reads       [0 1 2]
+		{Number: 3, Body: cell03, Source: "README.md:160", Want: `board reads       [0 1 2]
 board reads       [3 4 5]
 after the restart [3 4 5]
 billing reads     [0 1 2]`},
-		{Number: 4, Body: cell04, Source: "README.md:199", Want: "NOT STARTED: write consumeAll"},
-		{Number: 5, Body: cell05, Source: "README.md:277", Want: `handle, then commit: [0 1 2 3 3 4 5 6 7 8]
+		{Number: 4, Body: cell04, Source: "README.md:203", Want: "NOT STARTED: write consumeAll"},
+		{Number: 5, Body: cell05, Source: "README.md:281", Want: `handle, then commit: [0 1 2 3 3 4 5 6 7 8]
 commit, then handle: [0 1 2 3 6 7 8]`},
-		{Number: 7, Body: cell07, Source: "README.md:326", Want: `consumeAll
+		{Number: 7, Body: cell07, Source: "README.md:330", Want: `consumeAll
   NOT STARTED: write consumeAll, then run this cell again
 commitOnce
   starts at offset 0, bills 130 flights, and is killed
@@ -43,15 +44,15 @@ commitOnce
   starts at offset 0, bills 990 flights, and is killed
   starts at offset 0, bills 1000 flights, and returns
   DAMAGE: a single restart bills 990 flights again, and the limit is 100`},
-		{Number: 8, Body: cell08, Source: "README.md:387", Want: `never committed: starts at 9
+		{Number: 8, Body: cell08, Source: "README.md:391", Want: `never committed: starts at 9
 committed 0:     starts at 0`},
-		{Number: 9, Body: cell09, Source: "README.md:417", Want: `position: 3
+		{Number: 9, Body: cell09, Source: "README.md:421", Want: `position: 3
 a restart resumes at: 9
 committing the position: consumer: cannot commit offset 3 for board in flights/0: it is below the committed offset 9; to replay, seek without committing
 records past the end: 0`},
-		{Number: 10, Changes: 7, Fails: false, Body: cellBodyChange1, Source: "README.md:361", Want: `  starts at offset 1000, bills 0 flights, and returns
+		{Number: 10, Changes: 7, Fails: false, Body: cellBodyChange1, Source: "README.md:365", Want: `  starts at offset 1000, bills 0 flights, and returns
   DAMAGE: 870 of 1000 flights are never billed`},
-		{Number: 11, Changes: 7, Fails: false, Body: cellBodyChange2, Source: "README.md:342", Want: `consumeAnswer
+		{Number: 11, Changes: 7, Fails: false, Body: cellBodyChange2, Source: "README.md:346", Want: `consumeAnswer
   starts at offset 0, bills 130 flights, and is killed
   starts at offset 100, bills 375 flights, and is killed
   starts at offset 450, bills 540 flights, and is killed
@@ -89,7 +90,7 @@ func cell01() {
 //line README.md:37
 func TestWhatAProducerGetsBack(t *testing.T) { cell.Run(t, 1) }
 
-//line README.md:64
+//line README.md:65
 func sendInBatches(size int) {
 	var fsyncs atomic.Int64
 	disk := vfs.NewMem()
@@ -102,37 +103,40 @@ func sendInBatches(size int) {
 	defer e.Close()
 	lab.Must(e.CreateTopic(ctx, "flights", 1, nil))
 
-	// A few milliseconds of linger are typical. With a minute, only Flush sends.
-	p := lab.Must(e.Producer(ctx, "flights", stream.ProducerOptions{Linger: time.Minute}))
-	defer p.Close()
 	fsyncs.Store(0)
-	for i, flight := range lab.Departures(0, 300) {
-		lab.Must(p.SendAsync(ctx, flight))
-		if (i+1)%size == 0 {
-			lab.Check(p.Flush(ctx))
+	var requests int64
+	for batch := range slices.Chunk(lab.Departures(0, 300), size) {
+		// For exact counts, each batch has a new producer that only Flush triggers.
+		// A real program keeps one producer, with a few milliseconds of linger.
+		p := lab.Must(e.Producer(ctx, "flights", stream.ProducerOptions{Linger: time.Minute}))
+		for _, flight := range batch {
+			lab.Must(p.SendAsync(ctx, flight))
 		}
+		lab.Check(p.Flush(ctx))
+		requests += p.Stats().Batches
+		lab.Check(p.Close())
 	}
-	fmt.Printf("batches of %3d: %3d requests, %3d fsyncs\n", size, p.Stats().Batches, fsyncs.Load())
+	fmt.Printf("batches of %3d: %3d requests, %3d fsyncs\n", size, requests, fsyncs.Load())
 }
 
 func cell02() {
-//line README.md:90
+//line README.md:94
 	for _, size := range []int{1, 10, 100} {
 		sendInBatches(size)
 	}
 }
 
-//line README.md:90
+//line README.md:94
 func TestWhatBatchingBuys(t *testing.T) { cell.Run(t, 2) }
 
-//line README.md:121
+//line README.md:125
 type Consumer struct {
 	name             string
 	flights, commits *stream.TopicHandle
 	position         int64
 }
 
-//line README.md:127
+//line README.md:131
 func NewConsumer(e *engine.Engine, name string) *Consumer {
 	c := &Consumer{name: name, flights: lab.Must(e.Topic(ctx, "flights"))}
 	c.commits = lab.Must(e.OpenTopic(ctx, "commits", 1, nil))
@@ -147,7 +151,7 @@ func NewConsumer(e *engine.Engine, name string) *Consumer {
 
 // Fetch reads up to n records and returns their offsets.
 //
-//line README.md:139
+//line README.md:143
 func (c *Consumer) Fetch(n int) (offsets []int64) {
 	for r, err := range c.flights.Records(ctx, 0, c.position) {
 		lab.Check(err)
@@ -159,13 +163,13 @@ func (c *Consumer) Fetch(n int) (offsets []int64) {
 	return offsets
 }
 
-//line README.md:151
+//line README.md:155
 func (c *Consumer) Commit() {
 	lab.Must(c.commits.Append(ctx, record.Record{Key: []byte(c.name), Value: fmt.Append(nil, c.position)}))
 }
 
 func cell03() {
-//line README.md:156
+//line README.md:160
 	e := newEngine(9)
 	defer e.Close()
 	c := NewConsumer(e, "board")
@@ -177,31 +181,31 @@ func cell03() {
 	fmt.Println("billing reads    ", NewConsumer(e, "billing").Fetch(3))
 }
 
-//line README.md:156
+//line README.md:160
 func TestASmallConsumer(t *testing.T) { cell.Run(t, 3) }
 
 // c.Fetch(ctx, n) returns ([]record.Record, error): up to n records, or none at the end of the log.
 // It moves the position past all of them. c.Commit(ctx) saves the position and returns an error.
 //
-//line README.md:192
+//line README.md:196
 func consumeAll(c *stream.Consumer, handle func(record.Record)) {
 	panic(lab.YourTurn("write consumeAll"))
 }
 
 func cell04() {
-//line README.md:199
+//line README.md:203
 	lab.Grade(func() error { return grade.ConsumerLoop(consumeAll) })
 }
 
-//line README.md:199
+//line README.md:203
 func TestExerciseALoopThatLosesNothing(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:247
+//line README.md:251
 func board(e *engine.Engine) *stream.Consumer {
 	return lab.Must(e.Consumer(ctx, stream.ConsumerOptions{ID: "board", Topic: "flights"}))
 }
 
-//line README.md:251
+//line README.md:255
 func handledWithCrash(commitFirst bool) (handled []int64) {
 	e := newEngine(9)
 	defer e.Close()
@@ -228,21 +232,21 @@ func handledWithCrash(commitFirst bool) (handled []int64) {
 }
 
 func cell05() {
-//line README.md:277
+//line README.md:281
 	fmt.Println("handle, then commit:", handledWithCrash(false))
 	fmt.Println("commit, then handle:", handledWithCrash(true))
 }
 
-//line README.md:277
+//line README.md:281
 func TestCommitBeforeOrAfter(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:304
+//line README.md:308
 func TestL06_CommittingAfterHandlingLosesNothing(t *testing.T) {
 	require.Equal(t, []int64{0, 1, 2, 3, 3, 4, 5, 6, 7, 8}, handledWithCrash(false))
 	require.Equal(t, []int64{0, 1, 2, 3, 6, 7, 8}, handledWithCrash(true), "control: committing first")
 }
 
-//line README.md:317
+//line README.md:321
 func commitOnce(c *stream.Consumer, handle func(record.Record)) {
 	records := lab.Must(c.Fetch(ctx, 1000))
 	for _, r := range records {
@@ -252,17 +256,17 @@ func commitOnce(c *stream.Consumer, handle func(record.Record)) {
 }
 
 func cell07() {
-//line README.md:326
+//line README.md:330
 	killAt := []int64{130, 475, 990}
 	streamplug.ConsumerLoop(consumeAll, killAt...)
 	streamplug.ConsumerLoop(commitOnce, killAt...)
 }
 
-//line README.md:326
+//line README.md:330
 func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 7) }
 
 func cell08() {
-//line README.md:387
+//line README.md:391
 	e := newEngine(9)
 	defer e.Close()
 	latest := stream.ConsumerOptions{ID: "board", Topic: "flights", Reset: stream.ResetToLatest}
@@ -271,11 +275,11 @@ func cell08() {
 	fmt.Println("committed 0:     starts at", lab.Must(e.Consumer(ctx, latest)).Position())
 }
 
-//line README.md:387
+//line README.md:391
 func TestWhereDoesAConsumerStart(t *testing.T) { cell.Run(t, 8) }
 
 func cell09() {
-//line README.md:417
+//line README.md:421
 	e := newEngine(9)
 	defer e.Close()
 	c := board(e)
@@ -290,10 +294,10 @@ func cell09() {
 	fmt.Println("records past the end:", len(lab.Must(c.Fetch(ctx, 2))))
 }
 
-//line README.md:417
+//line README.md:421
 func TestReplay(t *testing.T) { cell.Run(t, 9) }
 
-//line README.md:224
+//line README.md:228
 func consumeAnswer(c *stream.Consumer, handle func(record.Record)) {
 	for {
 		records := lab.Must(c.Fetch(ctx, 50))
@@ -307,10 +311,10 @@ func consumeAnswer(c *stream.Consumer, handle func(record.Record)) {
 	}
 }
 
-//line README.md:237
+//line README.md:241
 func TestAnswer(t *testing.T) { require.NoError(t, grade.ConsumerLoop(consumeAnswer)) }
 
-//line README.md:317
+//line README.md:321
 func commitOnceChange1(c *stream.Consumer, handle func(record.Record)) {
 	records := lab.Must(c.Fetch(ctx, 1000))
 	lab.Check(c.Commit(ctx))
@@ -320,22 +324,22 @@ func commitOnceChange1(c *stream.Consumer, handle func(record.Record)) {
 	lab.Check(c.Commit(ctx))
 }
 
-//line README.md:326
+//line README.md:330
 func cellBodyChange1() {
 	killAt := []int64{130, 475, 990}
 	streamplug.ConsumerLoop(consumeAll, killAt...)
 	streamplug.ConsumerLoop(commitOnceChange1, killAt...)
 }
 
-//line README.md:361
+//line README.md:365
 func TestChange1(t *testing.T) { cell.Run(t, 10) }
 
-//line README.md:325
+//line README.md:329
 func cellBodyChange2() {
 	killAt := []int64{130, 475, 990}
 	streamplug.ConsumerLoop(consumeAnswer, killAt...)
 	streamplug.ConsumerLoop(commitOnce, killAt...)
 }
 
-//line README.md:342
+//line README.md:346
 func TestChange2(t *testing.T) { cell.Run(t, 11) }
