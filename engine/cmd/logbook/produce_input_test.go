@@ -201,6 +201,8 @@ func TestProduceStoresAllOrNothing(t *testing.T) {
 		{"a:1\nb\n", []string{"-K", ":"}, `line 2: missing separator ":" between key and value; nothing was stored`},
 		{"{\"value\":\"a\"}\nb\n", []string{"--format", "json"}, "line 2: the input is not JSON"},
 		{"", []string{good, bad, "-K", `\t`}, "bad.tsv: line 2: "},
+		{"", []string{good, dir, good}, dir + " is a directory; nothing was stored"},
+		{"", []string{os.DevNull, dir}, dir + " is a directory; nothing was stored"},
 		{"", []string{filepath.Join(dir, "none")}, syscall.ENOENT.Error()},
 		{"a=1", []string{"--format", "json", "-K", "="}, "--key-separator is for lines"},
 	} {

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"os"
+	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -35,4 +37,24 @@ func TestAcksMinusOneSurvivesAFollowerFailure(t *testing.T) {
 	_, stderr, code := run(t, "second\n", "produce", "t", "--acks", "-1", "--timeout", "1m", "-b", c.Server(leader).Address())
 	require.Zero(t, code, stderr)
 	assert.Contains(t, stderr, "1 record sent")
+}
+
+func TestProduceSaysWhatPrecededAnInvalidPipe(t *testing.T) {
+	t.Parallel()
+	a := startBroker(t)
+
+	for name, c := range map[string]struct{ file, stored, message string }{
+		"empty": {"", "", "; nothing was stored"},
+		"rows":  {"a:1\nb:2\n", "1\n2\n", "; none of this input was stored, but the earlier ones were"},
+	} {
+		file := filepath.Join(t.TempDir(), name)
+		require.NoError(t, os.WriteFile(file, []byte(c.file), 0o600))
+		a.must("", "topic", "create", name)
+
+		args := []string{"produce", name, file, "-", file, "-K", ":", "-b", a.address}
+		_, stderr, code := run(t, "no key\n", args...)
+		assert.Equal(t, exitFailed, code)
+		assert.Contains(t, stderr, c.message+"; the remaining files were not sent")
+		assert.Equal(t, c.stored, a.must("", "consume", name))
+	}
 }
