@@ -78,6 +78,7 @@ func TestSwarmScenarios(t *testing.T) {
 				r, err := sim.Run(scenario(seed, c.steps, c.features...))
 				require.NoError(t, err)
 				assert.Empty(t, r.Violations, "seed %d", seed)
+				assert.False(t, neededLastResort(r), "seed %d", seed)
 				assert.Positive(t, r.Written)
 			}
 		})
@@ -133,6 +134,7 @@ func TestSwarmRegressionsWithAllFeatures(t *testing.T) {
 			r, err := sim.Run(sim.Plan(sim.SwarmConfig(seed)))
 			require.NoError(t, err)
 			assert.Empty(t, r.Violations)
+			assert.False(t, neededLastResort(r))
 		})
 	}
 }
@@ -152,6 +154,7 @@ func TestSwarmRegressions(t *testing.T) {
 			r, err := sim.Run(sim.Plan(c))
 			require.NoError(t, err)
 			assert.Empty(t, r.Violations)
+			assert.False(t, neededLastResort(r))
 		})
 	}
 }

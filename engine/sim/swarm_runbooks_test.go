@@ -11,12 +11,17 @@ import (
 	"logbook/engine/sim"
 )
 
+func neededLastResort(r sim.Result) bool {
+	return strings.Contains(r.Trace, "the operator's last resort is an unclean election")
+}
+
 func TestOperatorEndsDocumentedWaits(t *testing.T) {
 	for seed, step := range map[uint64]string{
 		8800336:   "repairs broker 2",
 		8802400:   "repairs broker 2", // the partition has no leader
 		9700306:   "repairs broker 1",
 		9711561:   "repairs broker 1",
+		13144498:  "repairs broker 2", // a repaired replica is corrupted before it leads
 		416308292: "restarts broker 3",
 	} {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -24,10 +29,29 @@ func TestOperatorEndsDocumentedWaits(t *testing.T) {
 			r, err := sim.Run(sim.Plan(sim.SwarmConfig(seed)))
 			require.NoError(t, err)
 			assert.Empty(t, r.Violations)
+			assert.False(t, neededLastResort(r))
 
 			_, after, found := strings.Cut(r.Trace, "the operator "+step)
 			assert.True(t, found, step)
 			assert.NotContains(t, after, "uncleanly", "the step must not excuse a loss")
+		})
+	}
+}
+
+func TestLastResortExcusesNoLoss(t *testing.T) {
+	for name, seed := range map[string]uint64{
+		"the last ISR member loses its disk": 12139369,
+		"a repair has not ended that wait":   615307053,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r, err := sim.Run(sim.Plan(sim.SwarmConfig(seed)))
+			require.NoError(t, err)
+			assert.Empty(t, r.Violations)
+
+			assert.True(t, neededLastResort(r))
+			assert.True(t, strings.Contains(r.Trace, "uncleanly; loss allowed: false"))
+			assert.False(t, strings.Contains(r.Trace, "loss allowed: true"))
 		})
 	}
 }
