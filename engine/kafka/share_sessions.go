@@ -87,6 +87,9 @@ func (s *shareSessions) advanceEpoch(who shareMember, epoch int32) (*shareSessio
 }
 
 // updatePartitions adds and removes partitions, and returns the session's new partition list.
+//
+// A partition in both lists is removed, as in Apache Kafka: a client that has lost a partition
+// names it only to acknowledge its records, and would discard any more.
 func (s *shareSessions) updatePartitions(x *shareSession, add, remove []sharePartition) ([]sharePartition, int16) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -100,7 +103,7 @@ func (s *shareSessions) updatePartitions(x *shareSession, add, remove []sharePar
 		known[p] = true
 	}
 	for _, p := range add {
-		if !known[p] {
+		if !known[p] && !gone[p] {
 			known[p] = true
 			x.order = append(x.order, p)
 		}

@@ -1,0 +1,82 @@
+package kafka_test
+
+import (
+	"testing"
+	"testing/synctest"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"logbook/engine/kafka"
+)
+
+// A member that has lost a partition acknowledges its last records and forgets it in one
+// request. It discards any record that it gets from that partition afterwards.
+func TestShareFetchAcknowledgesAndForgets(t *testing.T) {
+	t.Run("in the session", func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) { testAcknowledgeAndForget(t, false) })
+	})
+	t.Run("forgotten earlier", func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) { testAcknowledgeAndForget(t, true) })
+	})
+}
+
+func testAcknowledgeAndForget(t *testing.T, forgottenEarlier bool) {
+	b := startInMemory(t, func(c *kafka.Config) { c.Partitions = 1 })
+	c := b.client()
+	require.NoError(t, setGroup(t, c, "s", "share.auto.offset.reset", "earliest"))
+
+	job := &kgo.Record{Topic: "jobs", Value: []byte("v")}
+	require.NoError(t, c.ProduceSync(testContext(t), job).FirstErr())
+	topics, err := kadm.NewClient(b.client()).ListTopics(testContext(t), "jobs")
+	require.NoError(t, err)
+	id := topics["jobs"].ID
+
+	// A client looks up the coordinator before it fetches, which creates the groups' topic.
+	coordinators := kadm.NewClient(c).FindGroupCoordinators(testContext(t), "s")
+	require.NoError(t, coordinators.Error())
+
+	type acks = []kmsg.ShareFetchRequestTopicPartitionAcknowledgementBatch
+	add := func(batches acks) []kmsg.ShareFetchRequestTopic {
+		partitions := []kmsg.ShareFetchRequestTopicPartition{{AcknowledgementBatches: batches}}
+		return []kmsg.ShareFetchRequestTopic{{TopicID: id, Partitions: partitions}}
+	}
+	forget := []kmsg.ShareFetchRequestForgottenTopicsData{{TopicID: id, Partitions: []int32{0}}}
+
+	// fetch sends the member's next request, and returns the delivery count of each acquired range.
+	epochs := map[string]int32{}
+	fetch := func(member string, q kmsg.ShareFetchRequest) (deliveries []int16) {
+		q.GroupID = kmsg.StringPtr("s")
+		q.MemberID = &member
+		q.ShareSessionEpoch = epochs[member]
+		epochs[member]++
+
+		r, err := q.RequestWith(testContext(t), c.Broker(1))
+		require.NoError(t, err)
+		require.Zero(t, r.ErrorCode)
+
+		for _, topic := range r.Topics {
+			for _, p := range topic.Partitions {
+				require.Zero(t, p.ErrorCode)
+				require.Zero(t, p.AcknowledgeErrorCode)
+				for _, acquired := range p.AcquiredRecords {
+					deliveries = append(deliveries, acquired.DeliveryCount)
+				}
+			}
+		}
+		return deliveries
+	}
+
+	require.Equal(t, []int16{1}, fetch("old", kmsg.ShareFetchRequest{Topics: add(nil)}))
+	if forgottenEarlier {
+		require.Empty(t, fetch("old", kmsg.ShareFetchRequest{ForgottenTopicsData: forget}))
+	}
+
+	release := add(acks{{AcknowledgeTypes: []int8{int8(kgo.AckRelease)}}})
+	assert.Empty(t, fetch("old", kmsg.ShareFetchRequest{Topics: release, ForgottenTopicsData: forget}))
+	assert.Empty(t, fetch("old", kmsg.ShareFetchRequest{}))
+	assert.Equal(t, []int16{2}, fetch("new", kmsg.ShareFetchRequest{Topics: add(nil)}))
+}
