@@ -29,9 +29,26 @@ import (
 const pause = 100 * time.Millisecond
 
 var (
-	virtual  = kafkatest.Options{InMemory: true}
+	virtual  = kafkatest.Options{InMemory: true, SweepOutage: sweepOutage()}
 	oneTopic = kafkatest.Options{InMemory: true, Topics: map[string]int{"orders": 1}}
 )
+
+// sweepOutage shortens the outage under the race detector, where a producer's retries during a
+// full one can take so long that the sweep reports a hang.
+func sweepOutage() time.Duration {
+	if race.Slowdown > 1 {
+		return 10 * time.Second
+	}
+	return 0
+}
+
+// withFullOutage is for a service that gives up only after a shortened outage has ended.
+func withFullOutage(sweep sweepFunc) sweepFunc {
+	return func(t testing.TB, opt kafkatest.Options) {
+		opt.SweepOutage = 0
+		sweep(t, opt)
+	}
+}
 
 var correctServices = map[string]sweepFunc{
 	"shop":                 shop{}.sweep,
@@ -47,18 +64,12 @@ var correctServices = map[string]sweepFunc{
 
 func TestSweepPassesCorrectServices(t *testing.T) {
 	t.Parallel()
-	opt := virtual
-	if race.Slowdown > 1 {
-		// The retries of a full outage can take so long that the sweep reports a hang.
-		opt.SweepOutage = 10 * time.Second
-	}
-
 	for name, sweep := range correctServices {
 		t.Run(name, func(t *testing.T) {
 			if name != "shop" && name != "payroll" { // TestBilling sweeps a consumer
 				testmode.SkipUnlessExhaustive(t, "it takes seconds")
 			}
-			sweep(t, opt)
+			sweep(t, virtual)
 		})
 	}
 }
@@ -122,7 +133,7 @@ var bugs = map[string]struct {
 	"commit-first":         {biller{commit: "first", pause: pause}.sweep, `not charged once`},
 	"random-request-id":    {biller{randomID: true, pause: pause}.sweep, `not charged once.*fault: charge-1/crash-after.*process 2 starts`},
 	"commit-after-failure": {biller{attempts: 1}.sweep, `not charged once.*fault: (poll-1/sigterm|charge-1/lost-request)`},
-	"fifty-attempts":       {biller{attempts: 50, pause: time.Second}.sweep, `not charged once.*fault: charge-1/outage.*\(49 times\)`},
+	"fifty-attempts":       {withFullOutage(biller{attempts: 50, pause: time.Second}.sweep), `not charged once.*fault: charge-1/outage.*\(49 times\)`},
 	"skip-on-sigterm":      {biller{skipOnSigterm: true, pause: pause}.sweep, `not charged once.*fault: poll-1/sigterm`},
 	"work-in-background":   {biller{commit: "auto", inBackground: true, pause: pause}.sweep, `not charged once.*fault: charge-1/crash-before.*is killed`},
 	"never-commit":         {biller{commit: "never"}.sweep, `orders/0: no committed offset.*process 1 hangs.*services_test.go:\d+.*fault: none`},
