@@ -56,6 +56,9 @@ func (s shop) run(ctx context.Context, opts []kgo.Opt, next func() string, confi
 func (s shop) sweep(t testing.TB, opt kafkatest.Options) {
 	opt.Topics = map[string]int{"orders": 2}
 	kafkatest.Sweep(t, opt, func(t testing.TB, r *kafkatest.Run) {
+		// Without latency, the first order can be sent between a canceled Flush and Close.
+		r.DelayRequests(kafkatest.Requests{Type: "Metadata"}, time.Millisecond)
+
 		waiting, confirmed := orders, []string{}
 		r.Job(func(p *kafkatest.Process) error {
 			next := func() (order string) {
