@@ -31,13 +31,12 @@ func testAcknowledgeAndForget(t *testing.T, forgottenEarlier bool) {
 
 	job := &kgo.Record{Topic: "jobs", Value: []byte("v")}
 	require.NoError(t, c.ProduceSync(testContext(t), job).FirstErr())
-	topics, err := kadm.NewClient(b.client()).ListTopics(testContext(t), "jobs")
+	topics, err := kadm.NewClient(c).ListTopics(testContext(t), "jobs")
 	require.NoError(t, err)
 	id := topics["jobs"].ID
 
 	// A client looks up the coordinator before it fetches, which creates the groups' topic.
-	coordinators := kadm.NewClient(c).FindGroupCoordinators(testContext(t), "s")
-	require.NoError(t, coordinators.Error())
+	coordinator(t, testContext(t), c, "s")
 
 	type acks = []kmsg.ShareFetchRequestTopicPartitionAcknowledgementBatch
 	add := func(batches acks) []kmsg.ShareFetchRequestTopic {
