@@ -170,6 +170,8 @@ var logBugs = []change{
 		"\t\tif slices.Contains(m.partitions, p) {", "\t\tif true {"},
 	{"unread-taken-for-gap", "skips the records that a fetch had no memory for", "service/fetch.go",
 		"if maxBytes >= 0 && q.Committed &&", "if q.Committed &&"},
+	{"aborted-listed-twice", "lists an aborted transaction for each read of a fetch", "service/fetch.go",
+		"mergeAborted(was.Aborted, r.Aborted)", "slices.Concat(was.Aborted, r.Aborted)"},
 	{"append-time-unordered", "lets LogAppendTime decrease within a leader epoch", "service/produce.go",
 		"appendBatch = s.node.AppendInTimeOrder", "appendBatch = s.node.Append"},
 	{"share-answered-before-stored", "responds to a share acknowledgement before it is stored", "service/share_partition.go",

@@ -27,7 +27,8 @@ type Fetch struct {
 	// MaxWait limits the wait for MinBytes. It is capped at one minute.
 	MaxWait time.Duration
 	// Reserve and Release, if set, limit the memory that fetches use. Before each read, Reserve acquires up to n bytes
-	// and returns the amount acquired. If it returns 0, the fetch retries until RequestTimeout.
+	// and returns the amount acquired. If it returns 0, the fetch completes with the records that it has.
+	// If it has none, it retries until RequestTimeout.
 	//
 	// After the read, Release gives back the unused bytes; n is negative if the read exceeded its reservation. The caller
 	// must release the memory of the returned batches.
@@ -199,6 +200,10 @@ func (f *delayedFetch) tryComplete() {
 		f.done(f.results)
 	default:
 		for i, q := range f.q.Partitions {
+			// The unread records of a partition at its limit would wake the fetch at once.
+			if n := len(f.results[i].Frames); n > 0 && n >= q.MaxBytes {
+				continue
+			}
 			f.cancels = append(f.cancels, f.s.watch(q, f.results[i].Next, f.wake))
 		}
 	}
@@ -263,12 +268,24 @@ func (f *delayedFetch) readPartitions() (ready, starved bool) {
 			all := slices.Concat(was.Frames, r.Frames)
 			was.Free()
 			r.Free()
-			r.Frames, r.Aborted = all, slices.Concat(was.Aborted, r.Aborted) // listing an aborted transaction twice is harmless
+			r.Frames, r.Aborted = all, mergeAborted(was.Aborted, r.Aborted)
 		}
 		*was = r
 	}
+	full = full || (starved && total > 0) // waiting would only hold on to the memory
 	ready = ready || full || total >= max(1, f.q.MinBytes) || (f.q.MaxBytes > 0 && total >= f.q.MaxBytes)
 	return ready, starved && total == 0 && f.hasUnread()
+}
+
+// mergeAborted lists each transaction once, even if it overlaps both reads. librdkafka and franz-go
+// remove one entry per abort marker, so a second entry would make them drop the producer's later,
+// committed records.
+func mergeAborted(a, b []commitlog.Transaction) []commitlog.Transaction {
+	all := slices.Concat(a, b)
+	slices.SortStableFunc(all, func(x, y commitlog.Transaction) int {
+		return cmp.Compare(x.Last, y.Last)
+	})
+	return slices.CompactFunc(all, func(x, y commitlog.Transaction) bool { return x.Last == y.Last })
 }
 
 // discard frees the batches that were read from an offset, and returns the result without them.

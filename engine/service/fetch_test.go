@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"logbook/engine/admission"
 	"logbook/engine/commitlog"
 	"logbook/engine/record"
 	"logbook/engine/service"
@@ -167,5 +168,43 @@ func TestOnlyTheFirstBatchMayExceedTheResponseLimit(t *testing.T) {
 		}
 		assert.Zero(t, reserved, "only the returned batches hold memory")
 		assert.Less(t, b.now.Sub(began), time.Second, "a full response does not wait for MinBytes")
+	}
+}
+
+// Records that a waiting fetch cannot take must not keep waking it.
+func TestWaitingFetchDoesNotSpin(t *testing.T) {
+	for name, limit := range map[string]struct{ partition, memory int }{
+		"partition limit": {partition: 1, memory: 1 << 20},
+		"no more memory":  {partition: 1 << 20, memory: 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := start(t, 1, nil)
+			b.createTopic("flights", 2, 1)
+			b.write(1, flights, "a")
+			b.write(1, flights, "b")
+
+			reserve, release := admission.NewMemory(int64(limit.memory)).Reserver(1)
+			q := service.Fetch{MinBytes: 10_000, MaxWait: time.Second, Release: release}
+			q.Partitions = []service.FetchPartition{
+				{Partition: flights, MaxBytes: limit.partition},
+				{Partition: service.Partition{Topic: "flights", ID: 1}, MaxBytes: limit.partition},
+			}
+
+			var reads int
+			var cancel func()
+			q.Reserve = func(n int64) int64 {
+				reads++
+				if reads == 100 {
+					cancel() // the clock stands still during a busy loop
+				}
+				return reserve(n)
+			}
+
+			var got []service.Fetched
+			cancel = b.all[1].Fetch(q, func(f []service.Fetched) { got = f })
+			b.runUntil("a response", func() bool { return got != nil })
+			assert.Equal(t, []string{"a"}, values(t, got[0]))
+			assert.Less(t, reads, 10)
+		})
 	}
 }
