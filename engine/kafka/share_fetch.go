@@ -165,7 +165,7 @@ func (c *conn) acquireRecords(
 		Group: who.group, Member: who.member, Fresh: q.ShareSessionEpoch == 0, Limit: int64(q.MaxRecords),
 		Whole: q.ShareAcquireMode == 0, MaxBytes: min(int(q.MaxBytes), maxFetchBytes),
 	}
-	if want.Limit <= 0 {
+	if want.Limit <= 0 && want.Whole { // in record_limit mode, Java sends 0 to acquire nothing
 		want.Limit = 500
 	}
 	if want.MaxBytes <= 0 {

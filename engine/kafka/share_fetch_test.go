@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"logbook/engine/kafka"
+	"logbook/engine/service"
 )
 
 // setGroup sets group configs, given as alternating names and values.
@@ -167,4 +168,95 @@ func TestInvalidShareRequests(t *testing.T) {
 	a, err := alter.RequestWith(testContext(t), c)
 	require.NoError(t, err)
 	assert.Equal(t, kerr.UnknownTopicOrPartition.Code, a.Topics[0].Partitions[0].ErrorCode)
+}
+
+func TestShareGroupReadsCompactedTransactions(t *testing.T) {
+	for name, tc := range map[string]struct {
+		steps string
+		start int64
+		want  string
+	}{
+		"a marker after a removed batch": {"begin a commit roll begin ab commit roll", 0, "ab"},
+		"a marker after a removed tail":  {"begin ab commit roll begin bc commit roll", 1, "bc"},
+		"a marker after a removed abort": {"begin x abort roll begin ab commit", 0, "ab"},
+		"several such segments":          {"begin a commit roll begin a commit roll begin a commit roll", 0, "a"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				b := startInMemory(t, nil)
+				run := b.scriptedLog("compact", kgo.TransactionalID("p"))
+				run(tc.steps)
+
+				start := map[service.Partition]int64{{Topic: "t"}: tc.start}
+				b.svc.SetShared("s", start, func(err error) { assert.NoError(t, err) })
+				synctest.Wait()
+
+				c := b.client(kgo.ShareGroup("s"), kgo.ConsumeTopics("t"))
+				assert.Equal(t, tc.want, pollKeys(t, c))
+			})
+		})
+	}
+}
+
+// A worker that releases every poll with the bad record x still processes all the other records.
+func TestBadRecordReachesTheDeliveryLimitAlone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := startInMemory(t, nil)
+		run := b.scriptedLog("delete")
+		run("ab cxd ef")
+		require.NoError(t, setGroup(t, b.client(), "s", "share.auto.offset.reset", "earliest"))
+
+		var processed []string
+		c := b.client(kgo.ShareGroup("s"), kgo.ConsumeTopics("t"))
+		for ctx := testContext(t); ctx.Err() == nil; {
+			var keys []string
+			c.PollFetches(ctx).EachRecord(func(r *kgo.Record) { keys = append(keys, string(r.Key)) })
+			if slices.Contains(keys, "x") {
+				c.MarkAcks(kgo.AckRelease)
+			} else {
+				processed = append(processed, keys...)
+			}
+		}
+		assert.ElementsMatch(t, []string{"a", "b", "c", "d", "e", "f"}, processed)
+	})
+}
+
+func TestShareFetchRecordLimit(t *testing.T) {
+	const batchOptimized, recordLimit = 0, 1
+	for _, tc := range []struct {
+		mode       int8
+		maxRecords int32
+		want       int64
+	}{
+		{recordLimit, 0, 0},
+		{recordLimit, 1, 1},
+		{batchOptimized, 0, 4},
+		{batchOptimized, 1, 2},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			b := startInMemory(t, nil)
+			run := b.scriptedLog("delete")
+			run("ab cd")
+			require.NoError(t, setGroup(t, b.client(), "s", "share.auto.offset.reset", "earliest"))
+
+			q := &kmsg.ShareFetchRequest{
+				GroupID: new("s"), MemberID: new("m"), ShareAcquireMode: tc.mode, MaxRecords: tc.maxRecords,
+				Topics: []kmsg.ShareFetchRequestTopic{{
+					TopicID:    b.svc.Image().Topic("t").ID,
+					Partitions: []kmsg.ShareFetchRequestTopicPartition{{}},
+				}},
+			}
+			r := b.roundTrip(q, 2).(*kmsg.ShareFetchResponse)
+			require.Zero(t, r.ErrorCode)
+
+			var acquired int64
+			for _, topic := range r.Topics {
+				require.Zero(t, topic.Partitions[0].ErrorCode)
+				for _, a := range topic.Partitions[0].AcquiredRecords {
+					acquired += a.LastOffset - a.FirstOffset + 1
+				}
+			}
+			assert.Equal(t, tc.want, acquired, "%+v", tc)
+		})
+	}
 }

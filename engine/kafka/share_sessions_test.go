@@ -79,3 +79,57 @@ func testAcknowledgeAndForget(t *testing.T, forgottenEarlier bool) {
 	assert.Empty(t, fetch("old", kmsg.ShareFetchRequest{}))
 	assert.Equal(t, []int16{2}, fetch("new", kmsg.ShareFetchRequest{Topics: add(nil)}))
 }
+
+// A fetch that returns one partition's records must still fix the start offset of a new one.
+func TestShareFetchStartsEveryPartition(t *testing.T) {
+	t.Run("in a new session", func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) { testStartsEveryPartition(t, 0) })
+	})
+	t.Run("added to a session", func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) { testStartsEveryPartition(t, 1) })
+	})
+}
+
+func testStartsEveryPartition(t *testing.T, epoch int32) {
+	b := startInMemory(t, func(c *kafka.Config) { c.Partitions = 2 })
+	ctx := testContext(t)
+	c := b.client(kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	send := func(partition int32) {
+		job := &kgo.Record{Topic: "jobs", Partition: partition}
+		require.NoError(t, c.ProduceSync(ctx, job).FirstErr())
+	}
+
+	send(0)
+	topics, err := kadm.NewClient(c).ListTopics(ctx, "jobs")
+	require.NoError(t, err)
+	coordinator(t, ctx, c, "s")
+
+	// fetch adds partitions to the session, and returns those that delivered records.
+	fetch := func(epoch int32, add ...int32) (served []int32) {
+		jobs := kmsg.ShareFetchRequestTopic{TopicID: topics["jobs"].ID}
+		for _, p := range add {
+			jobs.Partitions = append(jobs.Partitions, kmsg.ShareFetchRequestTopicPartition{Partition: p})
+		}
+		q := kmsg.ShareFetchRequest{GroupID: new("s"), MemberID: new("m"), ShareSessionEpoch: epoch}
+		q.Topics = append(q.Topics, jobs)
+
+		r, err := q.RequestWith(ctx, c.Broker(1))
+		require.NoError(t, err)
+		require.Zero(t, r.ErrorCode)
+		for _, topic := range r.Topics {
+			for _, p := range topic.Partitions {
+				require.Zero(t, p.ErrorCode)
+				served = append(served, p.Partition)
+			}
+		}
+		return served
+	}
+
+	require.Empty(t, fetch(0, 0))
+	send(0)
+	require.Equal(t, []int32{0}, fetch(epoch, 0, 1))
+
+	synctest.Wait()
+	send(1)
+	assert.Equal(t, []int32{1}, fetch(epoch+1))
+}

@@ -16,7 +16,7 @@ type ShareFetch struct {
 	Group, Member string
 	Partitions    []Partition
 	Fresh         bool  // true for a new share session: reload the group's stored offsets, which an admin may have reset
-	Limit         int64 // how many records to acquire
+	Limit         int64 // how many records to acquire; 0 acquires none
 	Whole         bool  // acquire whole batches, even if that exceeds Limit
 	MaxBytes      int   // total size limit, but at least one batch is returned
 	MaxWait       time.Duration
@@ -46,6 +46,14 @@ type Shared struct {
 func (s *Service) FetchShared(q ShareFetch, done func([]Shared)) (cancel func()) {
 	f := &shareFetch{s: s, q: q, done: done}
 	f.loop.Run = s.runAsync
+
+	// Loading fixes a new group's start offset, so it cannot wait for a scan to reach the partition.
+	for _, p := range q.Partitions {
+		if q.Fresh || s.shares.find(q.Group, p) == nil {
+			s.shares.withPartition(q.Group, p, q.Fresh, func(*sharePartition, error) {})
+		}
+	}
+
 	f.loop.Do(func() {
 		if wait := min(q.MaxWait, maxFetchWait); wait > 0 {
 			f.timer = s.after(wait, f.expire)
@@ -111,7 +119,7 @@ func (f *shareFetch) scanNext() {
 		f.finishScan() // return the records already acquired instead of waiting for another partition to load
 		return
 	}
-	f.s.shares.withPartition(f.q.Group, p, f.q.Fresh, func(v *sharePartition, err error) {
+	f.s.shares.withPartition(f.q.Group, p, false, func(v *sharePartition, err error) {
 		r := Shared{Partition: p, Err: err}
 		if err == nil {
 			r = v.acquire(f)
@@ -130,7 +138,7 @@ func (f *shareFetch) scanNext() {
 // finishScan runs after each pass over the partitions. It completes the fetch if there are records or errors, or the
 // wait has expired. Otherwise it arranges another pass.
 func (f *shareFetch) finishScan() {
-	f.scanning, f.q.Fresh = false, false
+	f.scanning = false
 	ready := f.records > 0 || slices.ContainsFunc(f.results, func(r Shared) bool { return r.Err != nil })
 	switch {
 	case ready || f.expired:
@@ -151,6 +159,10 @@ func (f *shareFetch) finishScan() {
 	}
 }
 
+// maxShareRead limits one read from a partition. Clients allow 50 MiB, but acquire only a few
+// hundred records of it.
+const maxShareRead = 1 << 20
+
 // acquire acquires records for the fetching member. It runs on the share partition's event loop.
 func (v *sharePartition) acquire(f *shareFetch) Shared {
 	r := Shared{Partition: v.p}
@@ -170,7 +182,7 @@ func (v *sharePartition) acquire(f *shareFetch) Shared {
 			break
 		}
 		read, starved := v.s.readReserved(FetchPartition{Partition: v.p, Offset: from, Committed: r.committed},
-			max(1, f.q.MaxBytes-f.bytes), f.q.Reserve, f.q.Release)
+			min(max(1, f.q.MaxBytes-f.bytes), maxShareRead), f.q.Reserve, f.q.Release)
 		if read.Err != nil || starved {
 			r.Err, f.starved = read.Err, starved
 			break
@@ -181,15 +193,22 @@ func (v *sharePartition) acquire(f *shareFetch) Shared {
 			break
 		}
 		var batches []share.Range
+		tail := share.Range{First: from, Last: from - 1} // markers and aborted records after the last batch
 		for _, frame := range frames {
-			r := share.Range{First: frame.BaseOffset, Last: frame.LastOffset}
-			if frame.Attributes.Control() || read.isAborted(frame) {
-				v.state.Skip(r)
-			} else {
-				batches = append(batches, r)
+			tail.Last = frame.LastOffset
+			if !frame.Attributes.Control() && !read.isAborted(frame) {
+				batches = append(batches, share.Range{First: frame.BaseOffset, Last: frame.LastOffset})
+				tail.First = frame.LastOffset + 1
 			}
 		}
 		acquired := v.state.Acquire(v.s.now(), f.q.Member, from, batches, f.q.Limit-f.records, f.q.Whole)
+
+		// Acquire archives the offsets between batches. Skipping further ahead would grow the state
+		// with the backlog.
+		if next, _ := v.state.Next(); tail.First <= next && next <= tail.Last {
+			v.state.Skip(tail)
+		}
+
 		r.Frames, r.Acquired = trimToAcquired(read.Frames, frames, acquired), acquired
 		if f.q.Release != nil && len(r.Frames) < len(read.Frames) {
 			f.q.Release(int64(len(read.Frames) - len(r.Frames)))

@@ -126,7 +126,7 @@ func (p *Partition) Next() (int64, bool) {
 }
 
 // Acquire locks up to limit available records for a member. If wholeBatches is true, it may exceed the limit to finish
-// a batch.
+// a batch. A record's last attempt is delivered alone, so that it is not archived because of another record.
 //
 // batches lists the offset range of each batch in the log, in order, starting at fromOffset. Offsets between batches
 // have no records, so Acquire archives them.
@@ -151,6 +151,13 @@ func (p *Partition) Acquire(now time.Time, member string, fromOffset int64, batc
 		if !wholeBatches {
 			last = min(last, p.nthAvailable(b.First, limit))
 		}
+		if at, ok := p.firstOnLastAttempt(Range{b.First, last}); ok {
+			last = at
+			limit = 0
+			if len(out) > 0 || p.nthAvailable(b.First, 1) < at {
+				last-- // the record waits for a fetch of its own
+			}
+		}
 		if last < b.First {
 			break
 		}
@@ -174,6 +181,23 @@ func (p *Partition) Acquire(now time.Time, member string, fromOffset int64, batc
 	}
 	p.mergeSpans()
 	return out
+}
+
+// firstOnLastAttempt returns the first available offset in r that has one delivery left. It finds
+// none under a limit of two, where that would be every redelivery.
+func (p *Partition) firstOnLastAttempt(r Range) (int64, bool) {
+	if p.opt.Deliveries <= 2 {
+		return 0, false
+	}
+	for _, s := range p.spans {
+		if s.done || s.member != "" || s.deliveries < p.opt.Deliveries-1 {
+			continue
+		}
+		if at := max(s.First, r.First); at <= min(s.Last, r.Last) {
+			return at, true
+		}
+	}
+	return 0, false
 }
 
 // Skip archives a range of offsets that no member has acquired yet, because the log has no records there.
@@ -306,8 +330,8 @@ func (p *Partition) applyOutcome(now time.Time, s *span, o Outcome) {
 	s.done = o != Release || s.deliveries >= p.opt.Deliveries
 }
 
-// Leave releases all records that a departing member has acquired, and reports whether there were any. As in Apache
-// Kafka, these deliveries do not count toward the delivery limit, because the records may never have been processed.
+// Leave releases all records that a departing member has acquired, and reports whether there were any. Unlike in
+// Apache Kafka, these deliveries do not count toward the limit, because the records may never have been processed.
 func (p *Partition) Leave(member string) bool {
 	return p.releaseMatching(false, func(s *span) bool { return s.member == member })
 }

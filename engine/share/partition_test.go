@@ -60,6 +60,15 @@ func TestRecordsGoToOneMemberEach(t *testing.T) {
 	assert.Zero(t, p.Due())
 }
 
+func TestLastAttemptIsDeliveredAlone(t *testing.T) {
+	p, err := share.Restore(share.Options{}, 0, []byte("[[0,1,1],[2,3,4]]"))
+	require.NoError(t, err)
+	batches := []share.Range{{First: 0, Last: 2}, {First: 3, Last: 9}}
+	for _, want := range []string{"0-1#2", "2-2#5", "3-3#5", "4-9"} {
+		assert.Equal(t, want, formatAcquired(p.Acquire(t0, "a", 0, batches, 99, true)))
+	}
+}
+
 func TestInvalidAcknowledgements(t *testing.T) {
 	for name, acks := range map[string][]share.Ack{
 		"twice":            append(ack(0, 5, share.Accept), ack(5, 6, share.Accept)...),
