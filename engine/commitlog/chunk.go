@@ -67,7 +67,8 @@ func (l *Log) ReadChunk(fromOffset, limitOffset int64, maxBytes int) (Chunk, err
 }
 
 // ReadFrames is like [Log.ReadChunk], but reads for a consumer: from may not be below the log start offset, the frames
-// may span leader epochs, and leading empty batches are skipped. The first batch may start before from.
+// may span leader epochs, and leading batches with no record at or after from are skipped. The first batch may start
+// before from.
 func (l *Log) ReadFrames(from, limit int64, max int) (Chunk, error) {
 	return l.readChunk(from, limit, max, false)
 }
@@ -97,7 +98,7 @@ func (l *Log) readChunk(from, limit int64, max int, oneEpoch bool) (Chunk, error
 	if err != nil {
 		return c, err
 	}
-	if !oneEpoch && isEmptyBatch(f) {
+	if !oneEpoch && isEmptyFrom(f, from) {
 		if f, err = l.skipEmptyBatches(&r, f, limit, &c); f == nil {
 			return c, err
 		}
@@ -148,6 +149,18 @@ func isFiller(f *record.Frame) bool { return isEmptyBatch(f) && f.ProducerID < 0
 
 // isEmptyBatch reports whether compaction has removed all of a data batch's records.
 func isEmptyBatch(f *record.Frame) bool { return f.Count == 0 && !f.Attributes.Control() }
+
+// isEmptyFrom reports whether compaction has removed all of a data batch's records at or after
+// offset. Given only such a batch, kafka-go can fetch the same offset forever.
+func isEmptyFrom(f *record.Frame, offset int64) bool {
+	if f.BaseOffset >= offset || !hasGaps(f) {
+		return isEmptyBatch(f)
+	}
+
+	var it record.Iterator
+	it.Reset(*f)
+	return !it.SkipTo(offset) && it.Err() == nil
+}
 
 // skipEmptyBatches returns the next batch that has records, crossing segments if necessary. After several fetch
 // responses with only empty batches, librdkafka would conclude that its fetch size is too small and give up.

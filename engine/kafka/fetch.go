@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"logbook/engine/metadata"
+	"logbook/engine/record"
 	"logbook/engine/service"
 	"logbook/engine/topic"
 )
@@ -151,6 +152,10 @@ func (x *fetchRequest) fillResponse(got []service.Fetched) {
 		}
 		if rp.ErrorCode == 0 && f.Frames != nil {
 			rp.RecordBatches = f.Frames
+			if f.Format == record.V2 {
+				rp.RecordBatches = withoutEmptyBatches(f.Frames)
+			}
+			x.want.Release(int64(len(f.Frames) - len(rp.RecordBatches)))
 		}
 	}
 }

@@ -91,7 +91,7 @@ var logBugs = []change{
 	{"tombstone-expires-by-timestamp", "expires tombstones by record timestamp instead of by first compaction", "commitlog/compact.go",
 		"return r.Value != nil || c.isRetained(r.Offset)", "return r.Value != nil || !r.Timestamp.Before(c.deadline)"},
 	{"fetch-returns-only-empty-batches", "returns only empty compacted batches to a consumer", "commitlog/chunk.go",
-		"\tif !oneEpoch && isEmptyBatch(f) {", "\tif false && isEmptyBatch(f) {"},
+		"\tif !oneEpoch && isEmptyFrom(f, from) {", "\tif false && isEmptyFrom(f, from) {"},
 	{"stale-producer-snapshot", "loads a producer snapshot that a truncation has invalidated", "commitlog/producer_state.go",
 		"int32(be.Uint32(b[24:])) != epoch.Epoch || int64(be.Uint64(b[28:])) != epoch.Start", "false && epoch.Start < 0"},
 	{"topic-settings-ignored", "does not enforce topic settings on produce", "service/produce.go",
