@@ -2,10 +2,14 @@ package kafka_test
 
 import (
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"logbook/engine/kafkatest"
@@ -45,4 +49,69 @@ func TestCoordinatorRequestsBeforeTheMetadataArrives(t *testing.T) {
 	} {
 		assert.Equal(t, kerr.NotCoordinator, kerr.ErrorForCode(code), name)
 	}
+}
+
+// expireOffsetsAfter sets offsets.retention.minutes. The broker applies it every 30 seconds.
+func (b *broker) expireOffsetsAfter(minutes string) {
+	change := []kadm.AlterConfig{{Name: "offsets.retention.minutes", Value: &minutes}}
+	r, err := kadm.NewClient(b.client()).AlterBrokerConfigs(b.t.Context(), change)
+	require.NoError(b.t, err)
+	require.NoError(b.t, r[0].Err)
+}
+
+func TestBriefMembersKeepOffsets(t *testing.T) {
+	for name, opts := range map[string][]kgo.Opt{"classic": nil, "consumer": {kgo.ServerSideBalancer()}} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				b := startInMemory(t, nil)
+				b.expireOffsetsAfter("2")
+				run := b.scriptedLog("delete")
+				run("a")
+
+				admin := kadm.NewClient(b.client())
+				require.NoError(t, admin.CommitAllOffsets(t.Context(), "g", kadm.Offsets{"t": {0: {At: 1}}}))
+				committed := func() kadm.OffsetResponses {
+					offsets, err := admin.FetchOffsets(t.Context(), "g")
+					require.NoError(t, err)
+					return offsets
+				}
+
+				// Each member finds nothing to commit, and leaves before the next sweep.
+				time.Sleep(10 * time.Second)
+				for range 5 {
+					member := b.client(append(opts, kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t"))...)
+					time.Sleep(5 * time.Second)
+					member.Close()
+					time.Sleep(55 * time.Second)
+				}
+				assert.Len(t, committed(), 1)
+
+				time.Sleep(2 * time.Minute)
+				assert.Empty(t, committed())
+			})
+		})
+	}
+}
+
+func TestShareGroupOffsetsDoNotExpire(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := startInMemory(t, nil)
+		b.expireOffsetsAfter("2")
+		run := b.scriptedLog("delete")
+		work := func() string {
+			c := b.client(kgo.ShareGroup("s"), kgo.ConsumeTopics("t"))
+			defer c.Close()
+			return pollKeys(t, c)
+		}
+		require.Empty(t, work())
+
+		run("a")
+		time.Sleep(5 * time.Minute)
+		assert.Equal(t, "a", work())
+
+		run("b")
+		b.restart()
+		time.Sleep(5 * time.Minute)
+		assert.Equal(t, "b", work(), "after a restart")
+	})
 }

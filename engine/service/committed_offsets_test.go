@@ -115,6 +115,39 @@ func TestOffsetsExpire(t *testing.T) {
 	assert.Empty(t, names)
 }
 
+// Members of the native protocol keep their group's offsets, even if no sweep ever sees one.
+func TestBriefMembersKeepOffsets(t *testing.T) {
+	b := start(t, 1, nil)
+	b.createTopic("flights", 1, 1)
+	b.awaitCoordinator()
+	b.write(1, flights, "a")
+	b.commit("g", flights, 1)
+
+	change := service.BrokerSettingsChange{
+		Broker: replica.None, Settings: map[string]*string{"offsets.retention.minutes": new("2")},
+	}
+	err := b.awaitErr("a setting", func(done func(error)) { b.all[1].ChangeBroker(change, done) })
+	require.NoError(t, err)
+
+	b.advance(10 * time.Second) // the sweeps are 30 seconds apart
+	for range 5 {
+		joined, err := await(b, "a join", func(done func(service.GroupReply, error)) {
+			b.all[1].Join("g", group.Request{Topics: []string{"flights"}}, done)
+		})
+		require.NoError(t, err)
+
+		_, err = await(b, "a leave", func(done func(service.GroupReply, error)) {
+			b.all[1].Group("g", group.Request{Kind: group.Leave, Member: joined.Member}, done)
+		})
+		require.NoError(t, err)
+		b.advance(time.Minute)
+	}
+	assert.Equal(t, map[service.Partition]int64{flights: 1}, b.committed("g"))
+
+	b.advance(2 * time.Minute)
+	assert.Empty(t, b.committed("g"))
+}
+
 // A coordinator that is isolated by a network partition may have been replaced, so it must not serve offsets.
 func TestPartitionedCoordinatorServesNoOffsets(t *testing.T) {
 	b := start(t, 3, func(c *service.Config) { c.Acks, c.MinInSync = replica.Quorum, 2 })

@@ -227,6 +227,7 @@ func (h *hostedGroup) stepAt(r group.Request, ends map[Partition]int64, reply gr
 func (h *hostedGroup) applyOutput(out group.Output) {
 	var records []record.Record
 	if out.Save {
+		h.lastActive = h.sh.s.now()
 		records = append(records, stateRecord(h.name, h.machine.Snapshot()))
 	}
 	storing := map[Partition]committedOffset{}

@@ -34,7 +34,7 @@ type hostedGroup struct {
 	share          *group.Share // state of the share protocol
 	shareTimer     *schedule.Timer
 	shared         bool            // the group is a share group, even if it currently has no members or offsets
-	lastActive     time.Time       // when the group was last seen with members, for offset expiry
+	lastActive     time.Time       // when the group last had members, for offset expiry
 	emptyTimer     *schedule.Timer // removes the group after it has been empty for emptyGroupRetention
 	timer          *schedule.Timer
 	due            time.Time

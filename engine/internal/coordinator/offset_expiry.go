@@ -27,7 +27,7 @@ func (s *Coordinator) expireOffsets() {
 }
 
 // expireOffsets deletes offsets that were committed before the cutoff time. It skips groups that have had members
-// since the cutoff.
+// since the cutoff, and share groups, whose positions never expire in Apache Kafka.
 func (sh *shard) expireOffsets(before time.Time) {
 	for _, name := range slices.Sorted(maps.Keys(sh.groups)) {
 		h := sh.groups[name]
@@ -35,7 +35,7 @@ func (sh *shard) expireOffsets(before time.Time) {
 			h.lastActive = sh.s.now()
 			continue
 		}
-		if h.lastActive.Before(before) {
+		if h.lastActive.Before(before) && !h.isShared() {
 			h.enqueue(queuedOp{fail: func(error) {}, run: func() {
 				h.deleteOffsets(func(_ Partition, at committedOffset) bool { return at.commitTime.Before(before) })
 			}})
