@@ -264,7 +264,9 @@ func (b *Batch) scanFrames(parse func([]byte) (record.Frame, error), check func(
 			}
 		}
 		if at == 0 {
-			b.timestamp = f.BaseTimestamp
+			if !b.stamped { // a stamped batch's header still has the producer's base timestamp
+				b.timestamp = f.BaseTimestamp
+			}
 			b.producer, _ = producerBatch(f)
 		}
 		n := f.NextOffset() - f.BaseOffset

@@ -7,6 +7,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
@@ -176,5 +177,38 @@ func TestTopicCompression(t *testing.T) {
 	assert.Equal(t, want, read(t, b.client(kgo.ConsumeTopics("t")), len(want)))
 	for _, size := range b.svc.Sizes() {
 		assert.Less(t, size, int64(sent/3))
+	}
+}
+
+func TestProducerIsToldTheStoredAppendTime(t *testing.T) {
+	for _, codec := range []string{"producer", "uncompressed", "gzip", "snappy", "lz4"} {
+		synctest.Test(t, func(t *testing.T) {
+			b := startInMemory(t, nil)
+			ctx := testContext(t)
+			settings := map[string]*string{
+				"message.timestamp.type": new("LogAppendTime"), "compression.type": &codec,
+			}
+			_, err := kadm.NewClient(b.client()).CreateTopic(ctx, 1, 1, settings, "t")
+			require.NoError(t, err)
+			synctest.Wait()
+
+			now := time.Now().UnixMilli()
+			q := kmsg.NewPtrProduceRequest()
+			q.Acks = -1
+			q.Topics = []kmsg.ProduceRequestTopic{{
+				Topic:      "t",
+				Partitions: []kmsg.ProduceRequestTopicPartition{{Records: encodeBatch(t, 7, 0, 0, "a")}},
+			}}
+			for _, attempt := range []string{"first attempt", "retry"} {
+				r := b.roundTrip(q, 9).(*kmsg.ProduceResponse).Topics[0].Partitions[0]
+				require.Zero(t, r.ErrorCode)
+				assert.Equal(t, now, r.LogAppendTime, "%s, %s", codec, attempt)
+				time.Sleep(time.Second)
+			}
+
+			stored := b.client(kgo.ConsumeTopics("t")).PollFetches(ctx).Records()
+			require.Len(t, stored, 1)
+			assert.Equal(t, now, stored[0].Timestamp.UnixMilli(), codec)
+		})
 	}
 }
