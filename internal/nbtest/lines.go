@@ -45,9 +45,11 @@ func formatKeepingLines(source []byte) ([]byte, error) {
 }
 
 // statementPositions returns where the statements of a valid file start, as its directives say.
+// It omits examples, which do not run if a directive follows their Output comment.
 func statementPositions(source []byte) (positions []token.Position) {
 	fset := token.NewFileSet()
 	file, _ := parser.ParseFile(fset, "", source, parser.SkipObjectResolution)
+	file.Decls = slices.DeleteFunc(file.Decls, isExample)
 	for n := range ast.Preorder(file) {
 		_, isEmpty := n.(*ast.EmptyStmt) // gofmt removes it
 		if _, ok := n.(ast.Stmt); ok && !isEmpty {
@@ -56,4 +58,9 @@ func statementPositions(source []byte) (positions []token.Position) {
 	}
 	slices.SortStableFunc(positions, func(a, b token.Position) int { return a.Offset - b.Offset })
 	return positions
+}
+
+func isExample(decl ast.Decl) bool {
+	f, ok := decl.(*ast.FuncDecl)
+	return ok && f.Recv == nil && strings.HasPrefix(f.Name.Name, "Example")
 }

@@ -3,6 +3,7 @@ package nbtest
 import (
 	"fmt"
 	"go/ast"
+	"go/doc"
 	"go/format"
 	"go/parser"
 	"go/token"
@@ -66,5 +67,28 @@ func TestFormatKeepingLinesAddsNoNeedlessDirective(t *testing.T) {
 		got, err := formatKeepingLines(source)
 		require.NoError(t, err, name)
 		assert.Equal(t, string(want), string(got), name)
+	}
+}
+
+// go test runs an example only if its last comment gives the output.
+func TestFormatKeepingLinesKeepsExampleOutput(t *testing.T) {
+	for _, name := range []string{"Example", "Example_suffix", "ExampleLog_Append"} {
+		for _, body := range []string{
+			"if x { a() }\nb()\n// Output: 4",
+			"a()\n// Output: 4\nif x { b() }",
+			"// Output: 4\nfor range 1 { a() }",
+			"// Unordered output: 4\na(); b()",
+			"a()\n// Output: 4\n\n\n\ndefer func() { if x { b() } }()",
+		} {
+			source := "package main\n//line ../n.ipynb#cell1:1\nfunc " + name + "() {\n" + body + "\n}\n"
+			got, err := formatKeepingLines([]byte(source))
+			require.NoError(t, err)
+
+			file, err := parser.ParseFile(token.NewFileSet(), "", got, parser.ParseComments)
+			require.NoError(t, err)
+			examples := doc.Examples(file)
+			require.Len(t, examples, 1)
+			assert.Equal(t, "4\n", examples[0].Output, "%s", got)
+		}
 	}
 }
