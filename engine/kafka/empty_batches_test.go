@@ -16,19 +16,11 @@ import (
 	"logbook/engine/kafka"
 )
 
-// slowConn delays each request, so that virtual time passes even if the client fetches in a loop.
-type slowConn struct{ net.Conn }
-
-func (c slowConn) Write(b []byte) (int, error) {
-	time.Sleep(100 * time.Millisecond)
-	return c.Conn.Write(b)
-}
-
 // readWithKafkaGo returns the keys that kafka-go gets from topic "t" in 30 s of virtual time.
 func (b *broker) readWithKafkaGo(start int64, minBytes int) (keys string) {
 	dial := func(context.Context, string, string) (net.Conn, error) {
 		conn, err := b.dial()
-		return slowConn{conn}, err
+		return slowFetches{conn}, err
 	}
 	r := kafkago.NewReader(kafkago.ReaderConfig{
 		Brokers: []string{b.address}, Dialer: &kafkago.Dialer{DialFunc: dial},

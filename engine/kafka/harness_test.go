@@ -192,6 +192,17 @@ func (b *broker) client(opts ...kgo.Opt) *kgo.Client {
 	return c
 }
 
+// slowFetches delays each fetch, so that virtual time passes even if the client fetches in a loop.
+type slowFetches struct{ net.Conn }
+
+func (c slowFetches) Write(request []byte) (int, error) {
+	key := kmsg.Key(binary.BigEndian.Uint16(request[4:]))
+	if key == kmsg.Fetch || key == kmsg.ShareFetch {
+		time.Sleep(5 * time.Millisecond)
+	}
+	return c.Conn.Write(request)
+}
+
 func testContext(t *testing.T) context.Context {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	t.Cleanup(cancel)
