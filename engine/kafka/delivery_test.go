@@ -45,13 +45,13 @@ func TestDelivery(t *testing.T) {
 
 func deliverySeeds() (seeds []uint64) {
 	count := *seedCount
-	if count == 0 && !testmode.Exhaustive {
+	if count == 0 && *firstSeed == 1 && !testmode.Exhaustive {
 		// A change to the draws needs new seeds, which the mutants in these comments must fail.
 		return []uint64{
 			30, 49, 90, // aborted-listed-twice
 			7, 112, // empty-batches-sent
 			28, 53, 57, // fetch-returns-removed-tail
-			1, 2, 4, 6, 9, 11, 14, 15, 17, 20, 21, 26, 27, // each group, event and codec
+			1, 2, 4, 9, 15, 17, 20, 21, 26, 27, 45, 130, 254, 264, // each group, event and codec
 		}
 	}
 	if count == 0 {
@@ -88,9 +88,11 @@ type scenario struct {
 func pick[T any](rng *rand.Rand, choices ...T) T { return choices[rng.IntN(len(choices))] }
 
 func drawScenario(rng *rand.Rand) scenario {
+	// zstd is rarer, because it runs in real time.
+	codecs := []string{"none", "none", "none", "gzip", "gzip", "snappy", "snappy", "lz4", "lz4", "zstd"}
 	s := scenario{
 		Partitions:    pick(rng, 1, 2, 3),
-		Codec:         pick(rng, "none", "none", "none", "gzip", "gzip", "snappy", "snappy", "lz4", "lz4", "zstd"),
+		Codec:         pick(rng, codecs...),
 		SegmentBytes:  pick(rng, 1024, 1024, 4096, 1<<20),
 		Compact:       pick(rng, false, true),
 		Purge:         pick(rng, false, true),
@@ -110,17 +112,21 @@ func drawScenario(rng *rand.Rand) scenario {
 		Event: pick(rng, "none", "join", "leave", "restart", "failover"),
 	}
 	for range 1 + rng.IntN(4) {
-		s.Producers = append(s.Producers, pick(rng, "plain", "idempotent", "transactional", "transactional"))
+		kind := pick(rng, "plain", "idempotent", "transactional", "transactional")
+		s.Producers = append(s.Producers, kind)
 	}
 
+	if s.SegmentBytes == 1<<20 {
+		s.Compact = false // no segment fills up, so every record must remain
+	}
 	if s.Client == "kafka-go" {
 		s.Group = pick(rng, "none", "classic")   // it has no newer group protocol
 		s.Follower = false                       // it sends no rack
 		s.PartitionBytes = s.MaxBytes            // it has one setting for both
 		s.MinBytes = min(s.MinBytes, s.MaxBytes) // it refuses more
 	}
-	if s.Client == "kafka-go" && s.Committed && s.Live {
-		s.Purge = false // a known fault: the last record before an open transaction could be gone
+	if s.Client == "kafka-go" && s.Compact && s.Live {
+		s.Committed = false // a known fault: the last record before an open transaction can be gone
 	}
 	if s.Group == "share" {
 		s.Follower = false // only leaders serve ShareFetch
