@@ -62,5 +62,8 @@ func statementPositions(source []byte) (positions []token.Position) {
 
 func isExample(decl ast.Decl) bool {
 	f, ok := decl.(*ast.FuncDecl)
-	return ok && f.Recv == nil && strings.HasPrefix(f.Name.Name, "Example")
+	if !ok || f.Recv != nil {
+		return false
+	}
+	return testingName.MatchString(f.Name.Name) && strings.HasPrefix(f.Name.Name, "Example")
 }

@@ -29,6 +29,7 @@ func TestFormatKeepingLines(t *testing.T) {
 		"comments":      "if x { at(1) } // a\n// b\n/* c\n*/\nat(5)",
 		"raw string":    "if x { at(1) }\ns := `\n\n\n`\nat(6)",
 		"two cells":     "if x { at(1) }\n//line ../n.ipynb#cell2:7\nat(7)\nif x { at(8) }\nat(9)",
+		"no example":    "}\nfunc Examples() {\nif x { at(3) }\nat(4)",
 	} {
 		source := "package main\nfunc main() {\n//line ../n.ipynb#cell1:1\n" + body + "\n}\n"
 		got, err := formatKeepingLines([]byte(source))
