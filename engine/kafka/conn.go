@@ -29,6 +29,9 @@ type conn struct {
 	inFlight *admission.Memory // limits the total bytes of this connection's in-flight requests
 	clientID string            // from the most recent request header
 
+	// unverified holds the first sequence number of the batch that joinInOrder last refused.
+	unverified map[sequenceKey]int32
+
 	caller         service.Caller            // authenticated principal
 	throttledUntil time.Time                 // the client exceeded a quota, so no request is read before this time
 	mechanism      string                    // mechanism of the SASL exchange in progress

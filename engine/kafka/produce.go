@@ -132,7 +132,7 @@ func (x *produceRequest) appendBatch(b partitionBatch) {
 		err = validateBatch(parsed, b.Records)
 	}
 	if err == nil {
-		err = x.c.joinTransaction(x.q, parsed, service.Partition{Topic: b.topic.name, ID: int(b.Partition)})
+		err = x.c.joinInOrder(x.q, parsed, service.Partition{Topic: b.topic.name, ID: int(b.Partition)})
 	}
 	if err != nil {
 		x.setResult(b, service.Produced{}, err)

@@ -96,6 +96,8 @@ var logBugs = []change{
 		"return !it.SkipTo(offset) && it.Err() == nil", "return false"},
 	{"empty-batches-sent", "sends several empty batches in a row to a Kafka client", "kafka/fetch.go",
 		"withoutEmptyBatches(f.Frames)", "f.Frames"},
+	{"unverified-batch-overtaken", "stores a transaction's batch ahead of an unverified one",
+		"kafka/unverified.go", "ok && b.First > refused {", "false && ok && b.First > refused {"},
 	{"stale-producer-snapshot", "loads a producer snapshot that a truncation has invalidated", "commitlog/producer_state.go",
 		"int32(be.Uint32(b[24:])) != epoch.Epoch || int64(be.Uint64(b[28:])) != epoch.Start", "false && epoch.Start < 0"},
 	{"topic-settings-ignored", "does not enforce topic settings on produce", "service/produce.go",
