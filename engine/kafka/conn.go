@@ -3,6 +3,7 @@ package kafka
 import (
 	"bufio"
 	"cmp"
+	"crypto/tls"
 	"encoding/binary"
 	"errors"
 	"io"
@@ -41,7 +42,7 @@ type conn struct {
 	session        *fetchSession
 	lastShare      shareDelivery
 	borrowed       []service.Fetched // fetch results whose buffers must stay valid until the current response is written
-	sawRequest     bool              // at least one request was received
+	established    bool              // no TLS handshake is pending
 	authenticated  bool              // the client has authenticated, or the listener does not require it
 
 	deadlineMu  sync.Mutex // guards the read deadline and the fields below
@@ -62,6 +63,13 @@ const decodeExpansion = 25
 
 // serve reads requests until the connection ends.
 func (c *conn) serve() error {
+	if t, ok := c.net.(*tls.Conn); ok {
+		c.resetReadDeadline(false)
+		_ = t.Handshake() // the first read returns the same error
+	}
+	c.caller = service.CallerOf(c.net)
+	c.established = true
+
 	err := c.readLoop()
 	werr := c.out.waitEmpty()
 	if err == nil {
@@ -85,10 +93,7 @@ func (c *conn) readLoop() error {
 			}
 			return err
 		}
-		if !c.sawRequest {
-			c.caller = service.CallerOf(c.net)
-		}
-		c.clientID, c.sawRequest = h.client, true
+		c.clientID = h.client
 		c.f.countRequest(h.key)
 		if err := c.dispatch(h, held); err != nil {
 			return err

@@ -2,6 +2,7 @@ package kafka_test
 
 import (
 	"context"
+	"crypto/tls"
 	"encoding/binary"
 	"io"
 	"testing"
@@ -12,6 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"logbook/engine/kafka"
 )
 
 // During a shutdown, a consumer that keeps fetching gets no records, which it could not commit, and is disconnected soon.
@@ -54,4 +57,28 @@ func testDrainStopsABusyConsumer(t *testing.T) {
 		time.Sleep(50 * time.Millisecond)
 	}
 	assert.GreaterOrEqual(t, time.Since(began), time.Second, "requests in transit are answered")
+}
+
+// A client may connect long before its first request, unless it must authenticate or start TLS.
+func TestIdleBeforeFirstRequest(t *testing.T) {
+	for name, c := range map[string]struct {
+		edit func(*kafka.Config)
+		want time.Duration
+	}{
+		"open": {nil, 10 * time.Minute},
+		"SASL": {func(c *kafka.Config) { c.Authenticate = true }, 10 * time.Second},
+		"TLS":  {func(c *kafka.Config) { c.TLS = &tls.Config{} }, 10 * time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				nc, err := startInMemory(t, c.edit).dial()
+				require.NoError(t, err)
+				defer nc.Close()
+
+				began := time.Now()
+				_, _ = io.Copy(io.Discard, nc)
+				assert.Equal(t, c.want, time.Since(began))
+			})
+		})
+	}
 }

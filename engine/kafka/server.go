@@ -181,9 +181,11 @@ func (f *Front) handleConn(nc net.Conn, name string) {
 	}()
 }
 
-// idleTimeout returns how long c may be idle. The limit is short until the client has sent a request and authenticated.
+// idleTimeout returns how long c may be idle. The limit is short until any TLS handshake and SASL
+// exchange are over. It does not depend on a first request, because kafka-go's Dial sends none and
+// its Conn never reconnects.
 func (f *Front) idleTimeout(c *conn) time.Duration {
-	if c.authenticated && c.sawRequest {
+	if c.authenticated && c.established {
 		return f.cfg.IdleTimeout
 	}
 	return min(f.cfg.IdleTimeout, 10*time.Second)
