@@ -248,10 +248,15 @@ func (c *conn) handleTxnOffsetCommit(q *kmsg.TxnOffsetCommitRequest) *kmsg.TxnOf
 	return r
 }
 
-// txnCommitErrorCode maps PRODUCER_FENCED to INVALID_PRODUCER_EPOCH, which is how a group coordinator reports fencing.
+// txnCommitErrorCode maps an error to the one that a group coordinator reports for a transactional
+// commit. A stale member epoch is ILLEGAL_GENERATION, after which the Java producer can abort; it
+// takes STALE_MEMBER_EPOCH for fatal.
 func txnCommitErrorCode(n int16) int16 {
-	if n == kerr.ProducerFenced.Code {
+	switch n {
+	case kerr.ProducerFenced.Code:
 		return kerr.InvalidProducerEpoch.Code
+	case kerr.StaleMemberEpoch.Code:
+		return kerr.IllegalGeneration.Code
 	}
 	return n
 }
