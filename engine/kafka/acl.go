@@ -263,6 +263,13 @@ func (c *conn) handleCreateACLs(q *kmsg.CreateACLsRequest) *kmsg.CreateACLsRespo
 func (c *conn) handleDeleteACLs(q *kmsg.DeleteACLsRequest) *kmsg.DeleteACLsResponse {
 	r := q.ResponseKind().(*kmsg.DeleteACLsResponse)
 	code, reason := c.authorizeACLChange()
+
+	// The filters must see ACLs that were just created through another broker.
+	var behind error
+	if code == 0 {
+		behind = c.catchUp()
+	}
+
 	rules := c.newACLFinder()
 	var change service.AccessChange
 	for _, x := range q.Filters {
@@ -280,10 +287,15 @@ func (c *conn) handleDeleteACLs(q *kmsg.DeleteACLsRequest) *kmsg.DeleteACLsRespo
 		}
 		r.Results = append(r.Results, rr)
 	}
-	if len(change.Remove) == 0 {
-		return r
+
+	switch {
+	case behind != nil:
+		c.logChange("change_rules", change, behind)
+		code, reason = adminErrorCode(behind), errorMessage(behind)
+	case len(change.Remove) > 0:
+		code, reason = c.changeACLs(change)
 	}
-	if code, reason = c.changeACLs(change); code != 0 {
+	if code != 0 {
 		for i := range r.Results {
 			rr := &r.Results[i]
 			rr.ErrorCode, rr.ErrorMessage, rr.MatchingACLs = code, reason, nil

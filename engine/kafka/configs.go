@@ -265,6 +265,7 @@ func (c *conn) handleAlterConfigs(q *kmsg.AlterConfigsRequest) *kmsg.AlterConfig
 	for _, res := range q.Resources {
 		rr := kmsg.NewAlterConfigsResponseResource()
 		rr.ResourceType, rr.ResourceName = res.ResourceType, res.ResourceName
+		c.catchUpOnTopic(res.ResourceType, res.ResourceName, !q.ValidateOnly)
 		changes := map[string]*string{}
 		for name := range c.currentOverrides(res.ResourceType, res.ResourceName) {
 			changes[name] = nil // settings that the request leaves out go back to their defaults
@@ -305,6 +306,10 @@ func (c *conn) handleIncrementalAlterConfigs(q *kmsg.IncrementalAlterConfigsRequ
 			r.Resources = append(r.Resources, rr)
 			continue
 		}
+
+		editsList := slices.ContainsFunc(res.Configs, isListEdit)
+		c.catchUpOnTopic(res.ResourceType, res.ResourceName, editsList && !q.ValidateOnly)
+
 		set := c.currentOverrides(res.ResourceType, res.ResourceName)
 		changes := map[string]*string{}
 		refused := ""
@@ -335,6 +340,10 @@ func (c *conn) handleIncrementalAlterConfigs(q *kmsg.IncrementalAlterConfigsRequ
 		r.Resources = append(r.Resources, rr)
 	}
 	return r
+}
+
+func isListEdit(x kmsg.IncrementalAlterConfigsRequestResourceConfig) bool {
+	return x.Op == kmsg.IncrementalAlterConfigOpAppend || x.Op == kmsg.IncrementalAlterConfigOpSubtract
 }
 
 func missingValueMessage(name string) string {
