@@ -27,6 +27,7 @@ const maxOffsetsScanBytes = 8 << 20
 func (c *conn) fetchCommits(p int, from int64, rp *kmsg.FetchResponseTopicPartition) {
 	of := service.Partition{Topic: service.GroupsTopic, ID: p}
 	var commits []record.Record
+	var epoch int32
 	for scanned := 0; scanned < maxOffsetsScanBytes && len(commits) == 0; {
 		got := await(func(done func([]service.Fetched)) {
 			c.f.svc.Fetch(service.Fetch{Partitions: []service.FetchPartition{{Partition: of, Offset: from, MaxBytes: 1 << 20}}}, done)
@@ -35,6 +36,7 @@ func (c *conn) fetchCommits(p int, from int64, rp *kmsg.FetchResponseTopicPartit
 			return
 		}
 		rp.HighWatermark, rp.LastStableOffset, rp.LogStartOffset = got.Look.HighWatermark, got.Look.HighWatermark, got.Look.LogStartOffset
+		epoch = got.Look.LeaderEpoch
 		for r, err := range got.Records(from) {
 			if err != nil {
 				rp.ErrorCode = kerr.CorruptMessage.Code
@@ -55,7 +57,11 @@ func (c *conn) fetchCommits(p int, from int64, rp *kmsg.FetchResponseTopicPartit
 	if len(commits) == 0 {
 		return
 	}
-	frames, err := record.V2.AppendFrames(nil, commits, record.Encoding{KeepOffsets: true, LastOffset: from - 1})
+
+	// After a leader change, a client rewinds to the end of its last batch's epoch, if that is behind
+	// it. The current epoch never is.
+	encoding := record.Encoding{KeepOffsets: true, LastOffset: from - 1, LeaderEpoch: epoch}
+	frames, err := record.V2.AppendFrames(nil, commits, encoding)
 	if err != nil {
 		rp.ErrorCode = kerr.UnknownServerError.Code
 		return

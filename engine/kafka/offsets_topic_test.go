@@ -54,6 +54,21 @@ func TestCommittedOffsetsCanBeRead(t *testing.T) {
 	assert.Equal(t, []string{"0 note 0", "1 note 1", "0 note 2", "1 note 3", "0 note 4", "removed"}, got)
 }
 
+// A lag monitor must not take a new leader of __consumer_offsets for a truncation.
+func TestCommittedOffsetsAreReadOnceThroughRestarts(t *testing.T) {
+	b := start(t, nil)
+	c := b.client()
+	reader := b.client(kgo.ConsumeTopics("__consumer_offsets"))
+	require.NoError(t, c.ProduceSync(testContext(t), &kgo.Record{Topic: "t"}).FirstErr())
+
+	for range 3 {
+		b.restart()
+		offsets := kadm.Offsets{"t": {0: {At: 1, LeaderEpoch: -1}}}
+		require.NoError(t, kadm.NewClient(c).CommitAllOffsets(testContext(t), "g", offsets))
+		assert.Len(t, read(t, reader, 1), 1)
+	}
+}
+
 // DescribeProducers must work on __consumer_offsets, because "kafka-transactions find-hanging" queries every topic and
 // retries unknown ones forever.
 func TestProducersOfTheOffsetsTopic(t *testing.T) {
