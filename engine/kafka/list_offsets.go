@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"sort"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -114,7 +115,21 @@ func (c *conn) listOffset(p service.Partition, at int64, known int32, committed 
 	rp.Offset = f.offset
 	if f.offset >= 0 { // report a leader epoch only if an offset was found
 		rp.LeaderEpoch = f.state.LeaderEpoch
+		if at != -1 { // as in Kafka, the latest offset has the current epoch
+			rp.LeaderEpoch = c.epochAt(p, f.offset, f.state.LeaderEpoch)
+		}
 	}
+}
+
+// epochAt returns the leader epoch of the record at offset, or the current one at the log end.
+// Clients order positions by epoch first, so a later epoch would make them take the following
+// records for committed. An earlier one would make them see a truncation, so a failed lookup errs
+// toward a later one.
+func (c *conn) epochAt(p service.Partition, offset int64, current int32) int32 {
+	return int32(sort.Search(int(current), func(epoch int) bool {
+		found, end, err := c.f.svc.EpochEnd(p, int32(epoch))
+		return err == nil && found >= 0 && end > offset
+	}))
 }
 
 // timestampAt returns the timestamp of the record at offset, in Unix milliseconds.
