@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // scriptedLog creates the topic "t", and returns a function that runs steps on its partition. A
@@ -79,4 +80,29 @@ func TestWaitingFetchKeepsCommittedRecords(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A fetch can take no more from a partition at its limit, but must still end when it leaves.
+func TestWaitingFetchEndsWhenAFullPartitionLeaves(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := startInMemory(t, nil)
+		b.scriptedLog("delete")("a b")
+		admin := kadm.NewClient(b.client())
+		time.AfterFunc(time.Second, func() {
+			_, err := admin.DeleteTopic(t.Context(), "t")
+			assert.NoError(t, err)
+		})
+
+		p := kmsg.NewFetchRequestTopicPartition()
+		p.PartitionMaxBytes = 1
+		q := kmsg.NewPtrFetchRequest()
+		q.MinBytes = 10_000
+		q.MaxWaitMillis = 30_000
+		q.Topics = []kmsg.FetchRequestTopic{{Topic: "t", Partitions: []kmsg.FetchRequestTopicPartition{p}}}
+
+		began := time.Now()
+		b.roundTrip(q, 11)
+		assert.InDelta(t, 1, time.Since(began).Seconds(), 0.5)
+		time.Sleep(time.Second) // for the deletion's response
+	})
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"iter"
+	"math"
 	"slices"
 	"time"
 
@@ -200,11 +201,13 @@ func (f *delayedFetch) tryComplete() {
 		f.done(f.results)
 	default:
 		for i, q := range f.q.Partitions {
-			// The unread records of a partition at its limit would wake the fetch at once.
+			next := f.results[i].Next
+			// The unread records of a partition at its limit would wake the fetch at once. Only a new
+			// leader or a deletion should.
 			if n := len(f.results[i].Frames); n > 0 && n >= q.MaxBytes {
-				continue
+				next = math.MaxInt64
 			}
-			f.cancels = append(f.cancels, f.s.watch(q, f.results[i].Next, f.wake))
+			f.cancels = append(f.cancels, f.s.watch(q, next, f.wake))
 		}
 	}
 }
