@@ -2,6 +2,7 @@ package stream_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"testing"
 	"testing/synctest"
@@ -9,23 +10,20 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"logbook/engine/failure"
 	"logbook/engine/stream"
 )
 
 // oldLength is the length of a topic before it is recreated, and the position of its readers.
 const oldLength = 10
 
-// The manual's advice for a consumer of an idle topic: call Fetch once at the start.
-func TestFetchPreparesForARecreatedTopic(t *testing.T) {
+// The only poll before the topic is recreated ends sooner than a long poll would.
+func TestIdleConsumerReadsARecreatedTopic(t *testing.T) {
 	t.Parallel()
 	eachRecreation(t, func(t *testing.T, c *stream.Client, reset stream.Reset, length int) {
 		opt := stream.ConsumerOptions{ID: "g", Topic: "flights", Reset: reset}
 		r, err := c.Consumer(t.Context(), opt)
 		require.NoError(t, err)
-
-		got, err := r.Fetch(t.Context(), 1)
-		require.NoError(t, err)
-		require.Empty(t, got)
 
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
@@ -37,9 +35,32 @@ func TestFetchPreparesForARecreatedTopic(t *testing.T) {
 
 		ctx, cancel = context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		got, err = r.FetchWait(ctx, 2*length)
+		got, err := r.FetchWait(ctx, 2*length)
 		require.NoError(t, err)
 		requireNumbered(t, length, got)
+	})
+}
+
+func TestIdleMemberReadsARecreatedTopic(t *testing.T) {
+	t.Parallel()
+	eachRecreation(t, func(t *testing.T, c *stream.Client, reset stream.Reset, length int) {
+		opt := stream.MemberOptions{Topics: []string{"flights"}, Reset: reset}
+		m, err := c.JoinGroup(t.Context(), "g", opt)
+		require.NoError(t, err)
+		defer m.Close()
+		synctest.Wait() // for its prefetch
+
+		require.NoError(t, c.DeleteTopic(t.Context(), "flights"))
+		createFlights(t, c, length)
+
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		got, err := m.Fetch(ctx, 2*length)
+		if errors.Is(err, failure.UnknownTopic) { // from the moment without a topic
+			got, err = m.Fetch(ctx, 2*length)
+		}
+		require.NoError(t, err)
+		require.Len(t, got, length)
 	})
 }
 

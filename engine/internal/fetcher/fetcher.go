@@ -110,9 +110,6 @@ func (r *Reader) Poll(ctx context.Context, offset int64, wait time.Duration) (Re
 	if err := ctx.Err(); err != nil {
 		return Response{}, err
 	}
-	if !r.identity.Known() {
-		wait = 0 // learn the topic's identity first, so that it cannot be recreated unnoticed during the wait
-	}
 	f, err := r.identity.Fetch(ctx, r.Fetch, Request{Partition: r.Partition, Offset: offset, MaxWait: wait})
 	e, ok := errors.AsType[*failure.Error](err)
 	if ok && e.Code == failure.OutOfRange && offset < e.LogStartOffset && r.SkipDeleted != nil && r.SkipDeleted(offset, e.LogStartOffset) {

@@ -28,7 +28,11 @@ func (i *Identity) replacedBy(f Response) bool {
 }
 
 // Fetch reads a partition. If the topic was recreated, it returns ErrTopicRecreated and the new log start offset.
+// The first fetch does not wait, so that the topic cannot be recreated unnoticed meanwhile.
 func (i *Identity) Fetch(ctx context.Context, fetch Func, q Request) (Response, error) {
+	if !i.known {
+		q.MaxWait = 0
+	}
 	q.LeaderEpoch = i.epoch
 	f, err := fetch(ctx, q)
 	if e, ok := errors.AsType[*failure.Error](err); ok && e.Code == failure.OutOfRange && i.known {
