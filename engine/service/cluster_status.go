@@ -77,10 +77,11 @@ func (s *Service) Cluster(done func(ClusterStatus)) {
 	})
 }
 
-// failedLeaders finds the partitions that have a leader in name only. The quorum controller leaves
-// the last ISR member in place even if it cannot open its log.
+// failedLeaders finds the partitions that have a leader in name only. A controller leaves the last
+// ISR member in place even if it cannot open its log. first-alive is left out, because it removes a
+// topic's replicas before the topic.
 func (s *Service) failedLeaders(done func(map[Partition]bool)) {
-	if !s.cfg.kind.Mends || s.CutOff() {
+	if !s.cfg.kind.Agrees || s.CutOff() {
 		done(nil)
 		return
 	}
