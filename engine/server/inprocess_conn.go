@@ -10,6 +10,9 @@ import (
 // inProcessHost is the placeholder host that in-process clients use if the broker has no usable advertised address.
 const inProcessHost = "this-broker"
 
+// placeholderAddress reaches the broker from inside its process, even before it listens.
+const placeholderAddress = inProcessHost + ":1"
+
 // Inside returns a dial function (client.Options.Dial) for clients that run inside the broker process, such as the
 // HTTP API. It reaches this broker through an in-memory pipe, and other brokers over the network.
 //
@@ -17,7 +20,7 @@ const inProcessHost = "this-broker"
 // and ACLs apply as on any connection.
 func (b *Server) Inside(remote string) func(ctx context.Context, network, address string) (net.Conn, error) {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
-		if address == b.InsideAddress() {
+		if address == placeholderAddress || address == b.InsideAddress() {
 			near, far := net.Pipe()
 			b.startSession(&inProcessConn{Conn: far, remote: inProcessAddr(remote)}, "")
 			return near, nil
@@ -45,13 +48,10 @@ func (b *Server) Inside(remote string) func(ctx context.Context, network, addres
 
 // InsideAddress returns this broker's address for clients inside the broker process. Dialing it with [Server.Inside]
 // opens an in-memory pipe instead of a network connection.
-//
-// Without Config.Advertise, the address changes when [Server.Serve] starts, and the earlier one
-// can no longer be dialed. Wait until [Server.Address] is not empty before you create a client.
 func (b *Server) InsideAddress() string {
 	address := b.Address()
 	if address == "" {
-		return inProcessHost + ":1" // a placeholder address, because the broker is not listening yet
+		return placeholderAddress
 	}
 	if isWildcard(address) {
 		_, port, _ := net.SplitHostPort(address)
@@ -72,4 +72,4 @@ func (inProcessAddr) Network() string  { return "tcp" }
 func (a inProcessAddr) String() string { return string(a) }
 
 func (c *inProcessConn) RemoteAddr() net.Addr { return c.remote }
-func (c *inProcessConn) LocalAddr() net.Addr  { return inProcessAddr(inProcessHost + ":1") }
+func (c *inProcessConn) LocalAddr() net.Addr  { return inProcessAddr(placeholderAddress) }

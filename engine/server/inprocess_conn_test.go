@@ -1,6 +1,7 @@
 package server_test
 
 import (
+	"context"
 	"log/slog"
 	"testing"
 	"testing/synctest"
@@ -9,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"logbook/engine/client"
+	"logbook/engine/internal/testnet"
 	"logbook/engine/server"
 	"logbook/engine/wire"
 )
@@ -26,7 +28,6 @@ func testInProcessClient(t *testing.T) {
 	require.NoError(t, err)
 	w := newVirtualNetwork(t, 2, func(c *server.Config) { c.ServerTLS, c.PeerTLS = cfg.ServerTLS, cfg.PeerTLS })
 	b := w.Server(1)
-	w.eventually("the broker has its address", func() bool { return b.Address() != "" })
 
 	c, err := client.New(client.Options{Brokers: []string{b.InsideAddress()}, Dial: b.Inside("10.1.2.3:4567")})
 	require.NoError(t, err)
@@ -44,4 +45,29 @@ func testInProcessClient(t *testing.T) {
 		assert.NotEmpty(t, r.Replicas)
 		assert.Greater(t, r.DiskBytes, r.FreeBytes)
 	}
+}
+
+func TestInProcessClientCreatedBeforeServe(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := testnet.New(true)
+		ln, err := network.Listen(1, 0)
+		require.NoError(t, err)
+		b, err := server.Open(server.Config{ID: 1, Data: t.TempDir(), Dial: network.Dial})
+		require.NoError(t, err)
+		opt := client.Options{Brokers: []string{b.InsideAddress()}, Dial: b.Inside("10.1.2.3:4567")}
+		c, err := client.New(opt)
+		require.NoError(t, err)
+		defer c.Close()
+
+		ctx, stop := context.WithCancel(t.Context())
+		ended := make(chan error, 1)
+		go func() { ended <- b.Serve(ctx, ln) }()
+		defer func() { stop(); assert.NoError(t, <-ended) }()
+		synctest.Wait()
+
+		_, err = c.CreateTopic(t.Context(), wire.CreateTopic{Name: "t", Partitions: 1})
+		require.NoError(t, err)
+		_, err = c.Produce(t.Context(), "t", 0, "", value("x"))
+		require.NoError(t, err)
+	})
 }

@@ -9,7 +9,6 @@ import (
 	"net/http/httptest"
 	"net/url"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -32,10 +31,6 @@ func startSite(t *testing.T, brokers int, configure func(*server.Config), settin
 	n, err := servertest.Start(t.TempDir(), brokers, configure)
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, n.Close()) })
-
-	// The API dials Server.InsideAddress, which changes when the broker starts serving.
-	hasAddress := func() bool { return n.Server(1).Address() != "" }
-	require.Eventually(t, hasAddress, 30*time.Second, time.Millisecond)
 
 	s := server.DefaultSettings()
 	if settings != nil {
