@@ -29,7 +29,8 @@ var (
 	ErrFull = fault.New(failure.BadRequest, fault.GroupMaxSizeReached, fmt.Sprintf("group: reached the limit of %d members; use several groups", MaxMembers))
 	// ErrTooMany means that the coordinator has reached its limit on groups.
 	ErrTooMany = fault.New(failure.BadRequest, fault.GroupMaxSizeReached,
-		"group: too many groups; delete unused ones, or set offsets.retention.minutes on the brokers")
+		"group: too many groups; delete unused ones, or set offsets.retention.minutes "+
+			"on the brokers, which expires all but share groups")
 )
 
 // MaxMembers is the maximum size of a group.

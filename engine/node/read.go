@@ -193,7 +193,8 @@ func (n *Node) Size(p Partition) int64 {
 	return d.log.Bytes()
 }
 
-// Producers returns the latest batch of each idempotent producer, sorted by producer ID. It fails if this node is not
+// Producers returns the latest batch of each idempotent producer, sorted by producer ID. That is a marker only if the
+// producer has written nothing in its epoch, as after a transaction under KIP-890. It fails if this node is not
 // the leader, the replica is offline or the log cannot be read.
 func (n *Node) Producers(p Partition) ([]commitlog.ProducerBatch, error) {
 	d, _, err := n.snapshot(p, false)
@@ -203,7 +204,7 @@ func (n *Node) Producers(p Partition) ([]commitlog.ProducerBatch, error) {
 	last := map[int64]commitlog.ProducerBatch{}
 	err = d.log.ProducerBatches(func(b commitlog.ProducerBatch, at commitlog.Appended) {
 		b.Written = at.Timestamp
-		if !b.Marker {
+		if _, wrote := last[b.ID]; !b.Marker || !wrote {
 			last[b.ID] = b
 		}
 	})
