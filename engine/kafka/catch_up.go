@@ -25,17 +25,17 @@ func (c *conn) catchUp() error {
 	return err
 }
 
-// catchUpOnTopic catches up before a change that builds on a topic's current values, or whose topic
-// this broker does not know. Clients send config changes to any broker, even right after another.
-func (c *conn) catchUpOnTopic(kind kmsg.ConfigResourceType, name string, buildsOnValues bool) {
-	if kind != kmsg.ConfigResourceTypeTopic {
-		return
-	}
-	if !c.isAllowed(metadata.AlterConfigs, metadata.TopicResource, name) {
+// catchUpOnConfigs catches up before a change that builds on a resource's current values, or whose
+// topic this broker does not know. Clients send config changes to any broker, even right after
+// another change.
+func (c *conn) catchUpOnConfigs(kind kmsg.ConfigResourceType, name string, buildsOnValues bool) {
+	guard := aclResourceOf(kind, name)
+	if !c.isAllowed(metadata.AlterConfigs, guard.Kind, guard.Name) {
 		return
 	}
 
-	if buildsOnValues || c.f.svc.Image().Topic(name) == nil {
+	unknown := kind == kmsg.ConfigResourceTypeTopic && c.f.svc.Image().Topic(name) == nil
+	if buildsOnValues || unknown {
 		_ = c.catchUp() // without a controller, the change itself fails too
 	}
 }

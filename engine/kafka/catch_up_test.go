@@ -2,6 +2,7 @@ package kafka_test
 
 import (
 	"log/slog"
+	"maps"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -198,6 +199,42 @@ func TestListEditRightAfterSet(t *testing.T) {
 		require.NoError(t, c.append(cleanupPolicy("old", "compact")))
 		assert.Equal(t, "compact", c.image(c.other).Topic("old").Settings["cleanup.policy"])
 	})
+}
+
+func TestListEditOfClusterDefaultsRightAfterSet(t *testing.T) {
+	withLaggingCluster(t, func(t *testing.T, c *laggingCluster) {
+		change := configChange{kmsg.ConfigResourceTypeBroker, "", "log.cleanup.policy", "compact", false}
+		c.set(change)
+
+		change.value = "delete"
+		require.NoError(t, c.append(change))
+		assert.Equal(t, "compact,delete", c.image(c.other).BrokerSettings(0)[change.setting])
+	})
+}
+
+// AlterConfigs removes the settings that it leaves out, even one that was set a moment ago.
+func TestReplaceRightAfterSet(t *testing.T) {
+	for kind, x := range map[kmsg.ConfigResourceType]struct{ resource, first, second string }{
+		kmsg.ConfigResourceTypeTopic:         {"old", "retention.ms", "segment.ms"},
+		kmsg.ConfigResourceTypeBroker:        {"", "log.retention.ms", "log.roll.ms"},
+		kmsg.ConfigResourceTypeGroupConfig:   {"g", metadata.ShareLock, metadata.ShareSession},
+		kmsg.ConfigResourceTypeClientMetrics: {"m", "interval.ms", "metrics"},
+	} {
+		t.Run(kind.String(), func(t *testing.T) {
+			withLaggingCluster(t, func(t *testing.T, c *laggingCluster) {
+				c.set(configChange{kind, x.resource, x.first, "60000", false})
+				require.NoError(t, c.replace(configChange{kind, x.resource, x.second, "60000", false}))
+
+				image := c.image(c.controller)
+				all := map[string]string{}
+				maps.Copy(all, image.Topic("old").Settings)
+				maps.Copy(all, image.BrokerSettings(0))
+				maps.Copy(all, image.GroupSettings("g"))
+				maps.Copy(all, image.ClientMetrics("m"))
+				assert.Equal(t, map[string]string{x.second: "60000"}, all)
+			})
+		})
+	}
 }
 
 // A validation needs the controller only to look for an unknown topic.

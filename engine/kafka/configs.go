@@ -250,13 +250,19 @@ func (c *conn) brokerConfigs(clusterWide bool) (out []configEntry) {
 
 // authorizeConfigs checks access to a resource's configs and returns 0 or an error code.
 func (c *conn) authorizeConfigs(op metadata.Operation, kind kmsg.ConfigResourceType, name string) int16 {
+	guard := aclResourceOf(kind, name)
+	return c.authorize(op, guard.Kind, guard.Name)
+}
+
+// aclResourceOf returns the resource whose ACLs guard a set of configs.
+func aclResourceOf(kind kmsg.ConfigResourceType, name string) metadata.Resource {
 	switch kind {
 	case kmsg.ConfigResourceTypeTopic:
-		return c.authorizeTopic(op, name)
+		return metadata.Resource{Kind: metadata.TopicResource, Name: name}
 	case kmsg.ConfigResourceTypeGroupConfig:
-		return c.authorizeGroup(op, name)
+		return metadata.Resource{Kind: metadata.GroupResource, Name: name}
 	}
-	return c.authorizeCluster(op)
+	return metadata.Resource{Kind: metadata.ClusterResource, Name: metadata.ClusterName}
 }
 
 // handleAlterConfigs serves AlterConfigs (KIP-133), which replaces all configs of a resource.
@@ -265,7 +271,7 @@ func (c *conn) handleAlterConfigs(q *kmsg.AlterConfigsRequest) *kmsg.AlterConfig
 	for _, res := range q.Resources {
 		rr := kmsg.NewAlterConfigsResponseResource()
 		rr.ResourceType, rr.ResourceName = res.ResourceType, res.ResourceName
-		c.catchUpOnTopic(res.ResourceType, res.ResourceName, !q.ValidateOnly)
+		c.catchUpOnConfigs(res.ResourceType, res.ResourceName, !q.ValidateOnly)
 		changes := map[string]*string{}
 		for name := range c.currentOverrides(res.ResourceType, res.ResourceName) {
 			changes[name] = nil // settings that the request leaves out go back to their defaults
@@ -308,7 +314,7 @@ func (c *conn) handleIncrementalAlterConfigs(q *kmsg.IncrementalAlterConfigsRequ
 		}
 
 		editsList := slices.ContainsFunc(res.Configs, isListEdit)
-		c.catchUpOnTopic(res.ResourceType, res.ResourceName, editsList && !q.ValidateOnly)
+		c.catchUpOnConfigs(res.ResourceType, res.ResourceName, editsList && !q.ValidateOnly)
 
 		set := c.currentOverrides(res.ResourceType, res.ResourceName)
 		changes := map[string]*string{}
