@@ -2,8 +2,10 @@ package kafka_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -12,6 +14,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -27,11 +30,14 @@ type readers struct {
 	cancels []context.CancelFunc
 	running sync.WaitGroup
 
-	mu  sync.Mutex
-	got []delivered
+	mu      sync.Mutex
+	got     []delivered
+	paused  bool
+	resumed sync.Cond
 }
 
 func (r *readers) start(offsets []int64) {
+	r.resumed.L = &r.mu
 	r.offsets = offsets
 	if r.Group != "none" {
 		r.prepareGroup()
@@ -88,28 +94,50 @@ func (r *readers) join() {
 func (r *readers) leave() { r.cancels[0]() }
 
 func (r *readers) stop() {
+	r.resume()
 	for _, cancel := range r.cancels {
 		cancel()
 	}
 	r.running.Wait()
 }
 
-// process takes a moment, so that an event finds a reader in the middle of its backlog.
+// pause holds up every record but the very first, so that the event finds a backlog.
+func (r *readers) pause() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.paused = true
+}
+
+func (r *readers) resume() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.paused = false
+	r.resumed.Broadcast()
+}
+
+// process takes a moment, so that a rebalance finds a reader in the middle of its backlog.
 func (r *readers) process(d delivered) {
 	r.mu.Lock()
+	for r.paused && len(r.got) > 0 {
+		r.resumed.Wait()
+	}
 	r.got = append(r.got, d)
 	r.mu.Unlock()
+
 	time.Sleep(5 * time.Millisecond)
+}
+
+func (r *readers) received() []delivered {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.got
 }
 
 // await waits until the records so far satisfy done, or until the readers must have stalled. The
 // slowest settings read about 150 batches, each after a wait of 500 ms.
 func (r *readers) await(done func([]delivered) bool) {
 	for range 3 * time.Minute / (50 * time.Millisecond) {
-		r.mu.Lock()
-		got := r.got
-		r.mu.Unlock()
-		if done(got) {
+		if done(r.received()) {
 			return
 		}
 		time.Sleep(50 * time.Millisecond)
@@ -165,7 +193,7 @@ func (r *readers) runFranzGo(ctx context.Context, c *kgo.Client) {
 	defer c.Close()
 	for ctx.Err() == nil {
 		f := c.PollRecords(ctx, 10)
-		r.logError(ctx, f.Err())
+		f.EachError(func(_ string, _ int32, err error) { r.checkError(ctx, err) })
 		f.EachRecord(func(record *kgo.Record) { r.process(fromFranzGo(record)) })
 	}
 }
@@ -182,6 +210,7 @@ func (r *readers) runKafkaGo(ctx context.Context, group string, partition int) {
 		MaxWait:           time.Duration(r.WaitMillis) * time.Millisecond,
 		HeartbeatInterval: 200 * time.Millisecond, JoinGroupBackoff: 200 * time.Millisecond,
 		SessionTimeout: 6 * time.Second, ReadLagInterval: -1,
+		ErrorLogger: kafkago.LoggerFunc(r.checkKafkaGoLog),
 	}
 	if r.Committed {
 		config.IsolationLevel = kafkago.ReadCommitted
@@ -196,7 +225,7 @@ func (r *readers) runKafkaGo(ctx context.Context, group string, partition int) {
 	for ctx.Err() == nil {
 		m, err := c.FetchMessage(ctx)
 		if err != nil {
-			r.logError(ctx, err)
+			r.checkError(ctx, err)
 			continue
 		}
 
@@ -206,14 +235,33 @@ func (r *readers) runKafkaGo(ctx context.Context, group string, partition int) {
 			r.process(delivered{position{int32(m.Partition), m.Offset}, key, string(m.Value)})
 		}
 		if group != "" {
-			r.logError(ctx, c.CommitMessages(ctx, m))
+			r.checkError(ctx, c.CommitMessages(ctx, m))
 		}
 	}
 }
 
-// logError only logs, because a program polls again after an outage or a rebalance.
-func (r *readers) logError(ctx context.Context, err error) {
-	if err != nil && ctx.Err() == nil {
+// checkError fails the test if a client reports a truncation or lost data, which no event causes.
+// It only logs other errors, because a program polls again after an outage or a rebalance.
+func (r *readers) checkError(ctx context.Context, err error) {
+	_, truncated := errors.AsType[*kgo.ErrDataLoss](err)
+	outOfRange := errors.Is(err, kerr.OffsetOutOfRange) || errors.Is(err, kafkago.OffsetOutOfRange)
+
+	switch {
+	case truncated || outOfRange:
+		r.t.Errorf("the client reports lost data: %v", err)
+	case err != nil && ctx.Err() == nil:
 		r.t.Log(err)
+	}
+}
+
+// checkKafkaGoLog does the same for kafka-go, which only logs that its position is outside the log.
+func (r *readers) checkKafkaGoLog(format string, args ...any) {
+	line := fmt.Sprintf(format, args...)
+	truncated := strings.Contains(line, "passed the last offset")
+	skipped := strings.Contains(line, "skipping from offset")
+	outOfRange := strings.Contains(line, kafkago.OffsetOutOfRange.Title())
+
+	if truncated || ((skipped || outOfRange) && !r.DeleteRecords) {
+		r.t.Errorf("the client reports lost data: %s", line)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -30,7 +31,10 @@ func TestDelivery(t *testing.T) {
 			run := func(t *testing.T) {
 				// t.Log would be lost if a client panicked in a goroutine of its own.
 				fmt.Printf("TestDelivery -first %d -seeds 1: %+v\n", seed, s)
-				s.run(t, rng)
+				unread := s.run(t, rng)
+				if slices.Contains(fixedSeeds, seed) {
+					assert.Positive(t, unread, "the event came too late; choose another seed")
+				}
 			}
 
 			if s.needsRealTime() {
@@ -43,16 +47,19 @@ func TestDelivery(t *testing.T) {
 	}
 }
 
+// A change to the draws needs new seeds, which the mutants in these comments must fail.
+var fixedSeeds = []uint64{
+	30, 49, 90, // aborted-listed-twice
+	7, 112, // empty-batches-sent
+	28, 53, 57, // fetch-returns-removed-tail
+	9,                                                  // false-truncation
+	1, 2, 4, 15, 17, 20, 21, 26, 27, 45, 130, 254, 264, // each group, event and codec
+}
+
 func deliverySeeds() (seeds []uint64) {
 	count := *seedCount
 	if count == 0 && *firstSeed == 1 && !testmode.Exhaustive {
-		// A change to the draws needs new seeds, which the mutants in these comments must fail.
-		return []uint64{
-			30, 49, 90, // aborted-listed-twice
-			7, 112, // empty-batches-sent
-			28, 53, 57, // fetch-returns-removed-tail
-			1, 2, 4, 9, 15, 17, 20, 21, 26, 27, 45, 130, 254, 264, // each group, event and codec
-		}
+		return fixedSeeds
 	}
 	if count == 0 {
 		count = 300
@@ -146,7 +153,8 @@ func (s scenario) needsRealTime() bool {
 	return s.Codec == "zstd" || (s.Client == "kafka-go" && s.Group != "none" && s.Event == "failover")
 }
 
-func (s scenario) run(t *testing.T, rng *rand.Rand) {
+// run returns how many records were written but unread at the event.
+func (s scenario) run(t *testing.T, rng *rand.Rand) (unread int) {
 	c := s.startCluster(t)
 	m := &model{scenario: s, start: make([]int64, s.Partitions), deleted: make([]int64, s.Partitions)}
 	w := newWorkload(t, c, m, rng)
@@ -156,20 +164,32 @@ func (s scenario) run(t *testing.T, rng *rand.Rand) {
 	if s.Live {
 		w.write(20)
 		r.start(w.chooseStart())
-		w.write(40)
+		w.write(35)
+		r.pause()
+		w.write(5)
 		w.deleteRecords()
-		s.causeEvent(c, r, rng)
-		w.write(40)
-		w.finish()
 	} else {
 		w.write(60)
 		w.deleteRecords()
 		w.write(40)
 		w.finish()
 		time.Sleep(time.Second) // for compaction
+		r.pause()
 		r.start(w.chooseStart())
 		r.await(func(got []delivered) bool { return len(got) > 0 })
-		s.causeEvent(c, r, rng)
+	}
+
+	s.causeEvent(c, r, rng)
+	unread = len(m.missing(r.received()))
+	r.resume()
+
+	// A client may have buffered the whole log. New records make it fetch after the event.
+	if s.Live {
+		w.write(40)
+		w.finish()
+	} else if s.Event != "none" {
+		time.Sleep(300 * time.Millisecond) // for the heartbeat that starts a rebalance
+		w.endPartitions("after")
 	}
 
 	r.await(func(got []delivered) bool { return len(m.missing(got)) == 0 })
@@ -178,6 +198,7 @@ func (s scenario) run(t *testing.T, rng *rand.Rand) {
 
 	assert.Empty(t, m.missing(r.got), "the reader skipped these records, or stalled before them")
 	assert.NoError(t, m.check(r.got))
+	return unread
 }
 
 func (s scenario) startCluster(t *testing.T) *kafkatest.Cluster {

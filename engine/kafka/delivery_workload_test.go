@@ -115,15 +115,19 @@ func (w *workload) endTransaction(p *producer, how kgo.TransactionEndTry) {
 	p.open = nil
 }
 
-// finish ends the transactions, and each partition with a record that stays. A reader must then
-// pass all the others. This leaves out a known fault: kafka-go at a log whose last record is gone.
+// finish ends the transactions and the partitions.
 func (w *workload) finish() {
 	for _, p := range w.producers {
 		w.endTransaction(p, pick(w.rng, kgo.TryCommit, kgo.TryAbort))
 	}
+	w.endPartitions("last")
+}
 
+// endPartitions ends each partition with a record that stays. A reader must then pass all the
+// others. This leaves out a known fault: kafka-go at a log whose last record is gone.
+func (w *workload) endPartitions(name string) {
 	for partition := range int32(w.Partitions) {
-		last := kgo.KeyStringRecord(fmt.Sprint("last-", partition), "last")
+		last := kgo.KeyStringRecord(fmt.Sprint(name, "-", partition), name)
 		last.Partition = partition
 		w.send(w.producers[0], last)
 	}

@@ -96,6 +96,8 @@ var logBugs = []change{
 		"return !it.SkipTo(offset) && it.Err() == nil", "return false"},
 	{"empty-batches-sent", "sends several empty batches in a row to a Kafka client", "kafka/fetch.go",
 		"withoutEmptyBatches(f.Frames)", "f.Frames"},
+	{"false-truncation", "tells a consumer that an epoch ended a record early", "kafka/leader_epochs.go",
+		"c.f.svc.EpochEnd(p, epoch)\n", "c.f.svc.EpochEnd(p, epoch)\n\trp.EndOffset--\n"},
 	{"unverified-batch-overtaken", "stores a transaction's batch ahead of an unverified one",
 		"kafka/unverified.go", "ok && b.First > refused {", "false && ok && b.First > refused {"},
 	{"stale-producer-snapshot", "loads a producer snapshot that a truncation has invalidated", "commitlog/producer_state.go",
