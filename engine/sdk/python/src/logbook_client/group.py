@@ -326,7 +326,12 @@ class GroupConsumer:
             self._positions[topic, partition] = offset
 
     def commit(self) -> bool:
-        """Commit the current positions. Return ``False`` if a rebalance intervened; records may then be redelivered."""
+        """Commit the positions in the partitions that this member has now.
+
+        Return ``False`` if the member has timed out, or the coordinator refuses because of a rebalance.
+        ``True`` does not cover partitions that a finished rebalance has taken, even if it gave them
+        back. In both cases, the uncommitted records are delivered again.
+        """
         self._check_process()
         membership = self._membership()
         with self._lock:
