@@ -64,8 +64,9 @@ func TestCommitBeforeProcessing(t *testing.T) {
 func TestZombieConsumer(t *testing.T) {
 	checkInvoices(t, []string{"a", "a"}, func(c *kafkatest.Cluster, bug bool) {
 		billOne := func(id string, pause func()) {
-			worker, err := kgo.NewGroupTransactSession(
-				options(c, kgo.ClientID(id), kgo.TransactionalID(id), kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"))...)
+			worker, err := kgo.NewGroupTransactSession(options(c,
+				kgo.ClientID(id), kgo.TransactionalID(id), kgo.ConsumerGroup("billing"),
+				kgo.ConsumeTopics("orders"), kgo.FetchIsolationLevel(kgo.ReadCommitted()))...)
 			require.NoError(t, err)
 			defer worker.Close()
 			order := worker.PollRecords(t.Context(), 1).Records()[0]

@@ -179,7 +179,9 @@ func (v invoicer) run(ctx context.Context, opts []kgo.Opt, price func(order stri
 	if v.randomID {
 		id = rand.Text()
 	}
-	session, err := kgo.NewGroupTransactSession(append(opts, kgo.TransactionalID(id), kgo.ConsumerGroup("invoicer"), kgo.ConsumeTopics("orders"))...)
+	session, err := kgo.NewGroupTransactSession(append(opts,
+		kgo.TransactionalID(id), kgo.ConsumerGroup("invoicer"), kgo.ConsumeTopics("orders"),
+		kgo.FetchIsolationLevel(kgo.ReadCommitted()))...)
 	if err != nil {
 		return err
 	}

@@ -30,17 +30,17 @@ sequence 1: offset 1
 sequence 3: OUT_OF_ORDER_SEQUENCE_NUMBER
 sequence 2: offset 2`},
 		{Number: 3, Body: cell03, Source: "README.md:133", Want: "[\"late: DTW\" \"late: ATL\" \"late: DTW\" \"late: ATL\"]"},
-		{Number: 4, Body: cell04, Source: "README.md:189", Want: `read_committed: ["late: DTW" "late: ATL"]
+		{Number: 4, Body: cell04, Source: "README.md:190", Want: `read_committed: ["late: DTW" "late: ATL"]
 offset 0, producer epoch 0: late: DTW (aborted)
 offset 1, producer epoch 0: late: ATL (aborted)
 offset 2, producer epoch 1: abort (marker)
 offset 3, producer epoch 2: late: DTW (committed)
 offset 4, producer epoch 2: late: ATL (committed)
 offset 5, producer epoch 3: commit (marker)`},
-		{Number: 6, Body: cell06, Source: "README.md:259", Want: `old process: PRODUCER_FENCED: There is a newer producer with the same transactionalId which fences the current one.
+		{Number: 6, Body: cell06, Source: "README.md:260", Want: `old process: PRODUCER_FENCED: There is a newer producer with the same transactionalId which fences the current one.
 alerts: ["from the new process"]`},
-		{Number: 8, Body: cell08, Source: "README.md:296", Want: "skipped: set runStreams to true"},
-		{Number: 9, Body: cell09, Source: "README.md:325", Want: "NOT STARTED: write committed"},
+		{Number: 8, Body: cell08, Source: "README.md:297", Want: "skipped: set runStreams to true"},
+		{Number: 9, Body: cell09, Source: "README.md:326", Want: "NOT STARTED: write committed"},
 	})
 }
 
@@ -138,8 +138,9 @@ func TestProcessedTwice(t *testing.T) { cell.Run(t, 3) }
 
 //line README.md:158
 func transactional(c *kafkatest.Cluster, crash bool) {
-	session := lab.Must(kgo.NewGroupTransactSession(
-		options(c, kgo.ConsumerGroup("alerter"), kgo.ConsumeTopics("flights"), kgo.TransactionalID("alerter"))...))
+	session := lab.Must(kgo.NewGroupTransactSession(options(c,
+		kgo.ConsumerGroup("alerter"), kgo.ConsumeTopics("flights"), kgo.TransactionalID("alerter"),
+		kgo.FetchIsolationLevel(kgo.ReadCommitted()))...)) // skips aborted flights
 	defer session.Close()
 	flights := session.PollFetches(ctx).Records()
 	lab.Check(session.Begin())
@@ -154,7 +155,7 @@ func transactional(c *kafkatest.Cluster, crash bool) {
 
 // storedBatches fetches the batches of alerts as they are in the log.
 //
-//line README.md:173
+//line README.md:174
 func storedBatches(c *kafkatest.Cluster) (batches []record.Frame) {
 	client := lab.Must(kgo.NewClient(options(c, kgo.MaxVersions(kversion.V2_8_0()))...)) // fetch by topic name
 	defer client.Close()
@@ -170,7 +171,7 @@ func storedBatches(c *kafkatest.Cluster) (batches []record.Frame) {
 }
 
 func cell04() {
-//line README.md:189
+//line README.md:190
 	setup.WithTB(func(t testing.TB) {
 		c := crashAndRestart(t, transactional)
 		fmt.Printf("read_committed: %q\n", c.Values("alerts"))
@@ -178,10 +179,10 @@ func cell04() {
 	})
 }
 
-//line README.md:189
+//line README.md:190
 func TestTransactions(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:224
+//line README.md:225
 func TestL18_ATransactionSurvivesBothCrashes(t *testing.T) {
 	alerts := func(program func(*kafkatest.Cluster, bool)) []string {
 		return crashAndRestart(t, func(c *kafkatest.Cluster, crash bool) {
@@ -194,7 +195,7 @@ func TestL18_ATransactionSurvivesBothCrashes(t *testing.T) {
 	require.Len(t, alerts(plain), 4, "control: without a transaction the alerts are duplicated")
 }
 
-//line README.md:242
+//line README.md:243
 func commitBoth(t testing.TB, oldID, newID string) (alerts []string, oldErr error) {
 	c := start(t)
 	begin := func(id, value string) *kgo.Client {
@@ -212,17 +213,17 @@ func commitBoth(t testing.TB, oldID, newID string) (alerts []string, oldErr erro
 }
 
 func cell06() {
-//line README.md:259
+//line README.md:260
 	setup.WithTB(func(t testing.TB) {
 		alerts, err := commitBoth(t, "alerter", "alerter")
 		fmt.Printf("old process: %v\nalerts: %q\n", err, alerts)
 	})
 }
 
-//line README.md:259
+//line README.md:260
 func TestZombies(t *testing.T) { cell.Run(t, 6) }
 
-//line README.md:280
+//line README.md:281
 func TestL18_AZombieIsFenced(t *testing.T) {
 	alerts, err := commitBoth(t, "alerter", "alerter")
 	require.Error(t, err)
@@ -230,11 +231,11 @@ func TestL18_AZombieIsFenced(t *testing.T) {
 	require.Len(t, lab.Must(commitBoth(t, "alerter-1", "alerter-2")), 2, "control: without a stable id both commit")
 }
 
-//line README.md:293
+//line README.md:294
 const runStreams = false
 
 func cell08() {
-//line README.md:296
+//line README.md:297
 	if runStreams {
 		fmt.Print(setup.Command("", lab.Source("engine/kafka/judges/run"), "streams"))
 	} else {
@@ -242,7 +243,7 @@ func cell08() {
 	}
 }
 
-//line README.md:296
+//line README.md:297
 func TestKafkaStreams(t *testing.T) { cell.Run(t, 8) }
 
 // For a batch f:
@@ -252,20 +253,20 @@ func TestKafkaStreams(t *testing.T) { cell.Run(t, 8) }
 //	f.Marker() (m record.Marker, ok bool)   ok if it is a marker; m.Commit is false for an abort
 //	lab.Texts(lab.Must(f.Records()))        its values
 //
-//line README.md:314
+//line README.md:315
 func committed(batches []record.Frame) []string {
 	panic(lab.YourTurn("write committed"))
 }
 
 func cell09() {
-//line README.md:325
+//line README.md:326
 	lab.Grade(func() error { return grade.ReadCommitted(committed) })
 }
 
-//line README.md:325
+//line README.md:326
 func TestExerciseReadCommitted(t *testing.T) { cell.Run(t, 9) }
 
-//line README.md:345
+//line README.md:346
 func committedAnswer(batches []record.Frame) (values []string) {
 	commits := map[int64]bool{} // each producer's next marker
 	for _, f := range slices.Backward(batches) {
@@ -281,5 +282,5 @@ func committedAnswer(batches []record.Frame) (values []string) {
 	return values
 }
 
-//line README.md:360
+//line README.md:361
 func TestAnswer(t *testing.T) { require.NoError(t, grade.ReadCommitted(committedAnswer)) }

@@ -31,7 +31,8 @@ kafka = f"""
     'key.format' = 'raw', 'key.fields' = 'id', 'value.format' = 'raw', 'value.fields-include' = 'EXCEPT_KEY'"""
 tables.execute_sql(f"""
     CREATE TABLE source (id STRING, content STRING) WITH ({kafka},
-    'topic' = 'in', 'properties.group.id' = 'flink', 'scan.startup.mode' = 'earliest-offset')""")
+    'topic' = 'in', 'properties.group.id' = 'flink', 'scan.startup.mode' = 'earliest-offset',
+    'properties.isolation.level' = 'read_committed')""")
 tables.execute_sql(f"""
     CREATE TABLE copy (id STRING, content STRING) WITH ({kafka},
     'topic' = 'out', 'sink.delivery-guarantee' = 'exactly-once', 'sink.transactional-id-prefix' = 'copy',
