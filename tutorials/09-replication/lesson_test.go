@@ -32,12 +32,12 @@ only broker 1 accepts writes
   broker 2 has [DTW-ATL ORD-LGA]`},
 		{Number: 3, Body: cell03, Source: "README.md:191", Want: `1. A consumer reads [DTW-ATL ORD-LGA]
    broker 1  leader, ISR [1 2 3]  HW 2  0:DTW-ATL  1:ORD-LGA
-   broker 2  follower             HW 2  0:DTW-ATL  1:ORD-LGA
-   broker 3  follower             HW 1  0:DTW-ATL
-2. Broker 3 takes over. A consumer reads [DTW-ATL]
+   broker 2  follower             HW 1  0:DTW-ATL
+   broker 3  follower             HW 2  0:DTW-ATL  1:ORD-LGA
+2. Broker 2 takes over. A consumer reads [DTW-ATL]
    broker 1  down               HW 2  0:DTW-ATL  1:ORD-LGA
-   broker 2  follower           HW 2  0:DTW-ATL  1:ORD-LGA
-   broker 3  leader, ISR [2 3]  HW 1  0:DTW-ATL`},
+   broker 2  leader, ISR [2 3]  HW 1  0:DTW-ATL
+   broker 3  follower           HW 2  0:DTW-ATL  1:ORD-LGA`},
 		{Number: 4, Body: cell04, Source: "README.md:234", Want: "NOT STARTED: write highWatermark"},
 		{Number: 5, Body: cell05, Source: "README.md:276", Want: `LOST: a consumer has read ORD-LGA at offset 1,
 but the new leader, broker 2, does not have it.
@@ -59,12 +59,12 @@ but the new leader, broker 2, does not have it.
 		{Number: 7, Body: cell07, Source: "README.md:370", Want: "NOT STARTED: write highWatermark, then run this cell again"},
 		{Number: 8, Body: cell08, Source: "README.md:399", Want: `1. A consumer reads [DTW-ATL]
    broker 1  leader, ISR [1 2 3]  HW 1  0:DTW-ATL  1:ORD-LGA
-   broker 2  follower             HW 1  0:DTW-ATL  1:ORD-LGA
-   broker 3  follower             HW 1  0:DTW-ATL
-2. Broker 3 takes over. A consumer reads [DTW-ATL]
+   broker 2  follower             HW 1  0:DTW-ATL
+   broker 3  follower             HW 1  0:DTW-ATL  1:ORD-LGA
+2. Broker 2 takes over. A consumer reads [DTW-ATL]
    broker 1  down               HW 1  0:DTW-ATL  1:ORD-LGA
-   broker 2  follower           HW 1  0:DTW-ATL  1:ORD-LGA
-   broker 3  leader, ISR [2 3]  HW 1  0:DTW-ATL`},
+   broker 2  leader, ISR [2 3]  HW 1  0:DTW-ATL
+   broker 3  follower           HW 1  0:DTW-ATL  1:ORD-LGA`},
 		{Number: 10, Body: cell10, Source: "README.md:504", Want: `delay   0 ms: the write takes   2 ms, ISR [1 2 3]
 delay 100 ms: the write takes 202 ms, ISR [1 2 3]
 delay 150 ms: the write takes 252 ms, ISR [1 2]
@@ -233,14 +233,14 @@ func leaderDies(rule Rule) (before, after []string, story storyboard.Story) {
 	b1.Append("DTW-ATL")
 	replicate(b1, b2, b3)
 	b1.Append("ORD-LGA")
-	replicate(b1, b2)
+	replicate(b1, b3)
 	before = b1.Read()
 	story.Add(fmt.Sprint("A consumer reads ", before), b1, b2, b3)
 
 	b1.Down = true
-	b3.Lead([]int{2, 3})
-	after = b3.Read()
-	story.Add(fmt.Sprint("Broker 3 takes over. A consumer reads ", after), b1, b2, b3)
+	b2.Lead([]int{2, 3})
+	after = b2.Read()
+	story.Add(fmt.Sprint("Broker 2 takes over. A consumer reads ", after), b1, b2, b3)
 	return before, after, story
 }
 

@@ -105,7 +105,7 @@ var Extras = Phase{
 		{Name: "20-compaction", After: "04", Question: "You need only the newest record of each key. How do you delete the others?", Recommended: true},
 		{Name: "21-manual-failover", After: "11", Question: "What if replicas catch up and fail over only when you tell them to?"},
 		{Name: "22-running-a-broker", After: "09", Question: "How do you configure, monitor and restart a broker?"},
-		{Name: "23-corruption", After: "06", Question: "A bit flips in an old record. How do you repair the log, and lose only that record?"},
+		{Name: "23-corruption", After: "06", Question: "A bit flips in an old record. How do you repair the log, and lose as little as possible?"},
 		{Name: "25-your-own-data", Question: "You have a file of events. How do you load it into a topic and see what is there?"},
 	},
 }
