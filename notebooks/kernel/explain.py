@@ -91,7 +91,10 @@ def hint(errors: list[Error], directory: pathlib.Path) -> str:
             if member and is_package(name):
                 return f"no package {name} has {member[1]}. Is it spelt right?"
             if member:
-                return f"is {name} a package? Check its name. If it is a variable: variables declared below %% are local to their cell, so declare it in this one."
+                return (
+                    f"is {name} a package? Check its name. If a cell above declares it, run that cell first. "
+                    "Variables declared below %% are local to their cell."
+                )
             return f"if a cell above declares {name}, run that cell first (Run > Run All Above Selected Cell). Variables declared below %% are local to their cell."
     if (directory / CONFLICT).exists():
         return f"an earlier edit did not compile, so the kernel still remembers the version before it. {RESTART}"

@@ -25,6 +25,10 @@ class ExplainTest(unittest.TestCase):
     def test_misspelled_member_of_a_package(self):
         self.assertIn("no package fmt has Printx", self.explain("func main() {\n\tfmt.Printx()\n}\n", "./main.go:2:2: undefined: fmt\n")[-1])
 
+    def test_method_of_an_undefined_name(self):
+        got = self.explain("func main() {\n\torders.Follow()\n}\n", "./main.go:2:2: undefined: orders\n")
+        self.assertRegex(got[-1], "is orders a package.*run that cell first")
+
     def test_other_output_is_kept(self):
         self.assertEqual(self.explain("", "go: no such module\n../app/main.go:9:1: bad"), ["go: no such module", "../app/main.go:9:1: bad"])
 
