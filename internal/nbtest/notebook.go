@@ -31,6 +31,24 @@ type cell struct {
 	stored  runner.NotebookSaved // what the test expects
 }
 
+var shellLine = regexp.MustCompile(`(?m)^(` + commentPrefix + `)?(!|%%(bash|sh|script)\b)`)
+
+// interrupted reports whether the cell was saved after an interrupt. GoNB prints the ^C that
+// stored.Interrupted looks for only after a signal, and Jupyter sends Logbook's kernel a message.
+// That field is in the digest, so it cannot change.
+func (c *cell) interrupted() bool {
+	const status = "signal: interrupt\n"
+	stderr := c.saved.Stored().Stderr
+	if c.stored.Interrupted || (c.stored.Failed && strings.HasSuffix(stderr, status)) {
+		return true
+	}
+
+	// An interrupted shell command does not fail its cell, whose other commands go on. A command that
+	// reports its own child's end prints part of a line or, like go run, has an exit status too.
+	_, after, found := strings.Cut("\n"+stderr, "\n"+status)
+	return found && !strings.HasPrefix(after, "exit status ") && shellLine.MatchString(c.text)
+}
+
 // Text is a string that a notebook may store as a list of lines.
 type Text = runner.NotebookString
 
