@@ -152,6 +152,14 @@ var answers = []answer{
 		"if old, ok, _ := s.Committed(p);",
 		"if _, err := s.log.Append(", "s.mu.Lock()\ndefer s.mu.Unlock()\nif _, err := s.log.Append(",
 	}, "hold one lock"},
+	{"06", "unlocks before it updates the map", []string{
+		"s.committed[key(p)] = offset", "s.mu.Unlock()\ns.mu.Lock()\ns.committed[key(p)] = offset",
+	}, "hold one lock"},
+	{"06", "unlocks before it appends", []string{
+		"s.committed[key(p)] = offset\n", "",
+		"if _, err := s.log.Append(",
+		"s.committed[key(p)] = offset\ns.mu.Unlock()\ns.mu.Lock()\nif _, err := s.log.Append(",
+	}, "hold one lock"},
 	{"06", "no map", []string{", committed: map[string]int64{}}", "}"}, "in Commit("},
 
 	{"07", "generation not persisted", []string{

@@ -91,14 +91,16 @@ func checkRacingCommits(open offsettest.Opener) error {
 		if round >= minRounds && time.Since(start) > checkTimeout/3 {
 			break
 		}
-		if err := raceCommits(open); err != nil {
+		if err := raceCommits(open, int64(1+round%5)); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func raceCommits(open offsettest.Opener) error {
+// raceCommits commits to one partition from several goroutines. Every nth one makes an earlier
+// commit, so that the writers queue for the store's lock. Their order decides which race shows.
+func raceCommits(open offsettest.Opener, n int64) error {
 	const writers = 8
 	disk := vfs.NewMem()
 	s, err := open(disk, "offsets")
@@ -115,9 +117,9 @@ func raceCommits(open offsettest.Opener) error {
 	var wg sync.WaitGroup
 	for i := range int64(writers) {
 		wg.Go(func() {
-			// An earlier commit makes the writers queue for the store's lock.
-			own := consumer.OffsetKey{Consumer: fmt.Sprint("w", i), Topic: "t"}
-			_ = s.Commit(own, 1)
+			if i%n == 0 {
+				_ = s.Commit(consumer.OffsetKey{Consumer: fmt.Sprint("w", i), Topic: "t"}, 1)
+			}
 			_ = s.Commit(key, writers-i) // all but the highest may be rejected
 		})
 	}
