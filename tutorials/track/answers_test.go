@@ -299,16 +299,16 @@ var answers = []answer{
 	{"15", "one record per fetch", []string{"len(records) == maxFetch", "len(records) == 1"}, ""},
 	{"15", "stores the first record of a batch", []string{
 		"Append(records...)", "Append(records[0])",
-	}, "the offset is 1, want 5"},
+	}, "the offset is 1, want 2"},
 	{"15", "returns the last offset of a batch", []string{
 		"at.BaseOffset", "at.LastOffset",
-	}, "base offset 4, want 0"},
+	}, "base offset 1, want 0"},
 	{"15", "swaps start and end", []string{
 		"p.Timestamp == -2", "p.Timestamp == -1",
-	}, "the offset is 5, want 0"},
+	}, "the offset is 2, want 0"},
 	{"15", "always lists the start", []string{
 		"p.Timestamp == -2", "true",
-	}, "the offset is 0, want 5"},
+	}, "the offset is 0, want 2"},
 	{"15", "no high watermark", []string{
 		"= b.log.EndOffset(), b.log.EndOffset(), []byte{}", "= 0, b.log.EndOffset(), []byte{}",
 	}, "HighWatermark is 0"},
@@ -332,6 +332,12 @@ var answers = []answer{
 	}, "guard the log with a mutex"},
 	{"15", "requests of at most a million bytes", []string{"8 << 20", "1_000_000"}, ""},
 	{"15", "advertises localhost", []string{"\"127.0.0.1\"", "\"localhost\""}, ""},
+	{"15", "could not print 20 MB of input to Decode in time", []string{
+		"f, size, err := frames.Decode(",
+		"if l.printed += len(data) - int(s.size()); l.printed > 20e6 {\npanic(l.printed)\n}\n" +
+			"f, size, err := frames.Decode(",
+		"type Log struct {", "type Log struct {\nprinted int",
+	}, ""},
 	{"15", "no long polling", []string{"found || time", "true || found || time"}, ""},
 	{"15", "batches start before the offset", []string{
 		"var records []record.Record",
@@ -364,7 +370,7 @@ func TestGraderVerdicts(t *testing.T) {
 		require.NoError(t, err)
 		name := fmt.Sprintf("w%02d", i)
 		text := string(solution)
-		if step.Part == "durable" { // this step also extends the log, so its edits apply to both files
+		if step.Part == "durable" || step.Part == "broker" { // their edits also apply to the log
 			text = strings.Replace(text, "solutions/log", "wrong/"+name+"/log", 1) + fileSeparator + string(logSolution)
 		}
 		for k := 0; k < len(w.edits); k += 2 {

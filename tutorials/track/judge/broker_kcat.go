@@ -139,27 +139,35 @@ func (c *brokerConn) expectLog(log recordList, offsets ...int) error {
 
 func (c *brokerConn) checkEmptyLog() error { return c.expectLog(nil, 0, 100) }
 
-// checkBatches produces batches, and reads at their edges and within them, also after a restart.
-func (s *brokerHarness) checkBatches() error {
-	var log recordList
-	err := withConn(func(c *brokerConn) error {
-		for _, batch := range realisticBatches(1200) {
-			start := len(log)
-			log = append(log, batch...)
+// expectAppends adds batches to a broker that holds log, and reads at their edges and within them.
+func (c *brokerConn) expectAppends(log recordList, batches ...recordList) error {
+	for _, batch := range batches {
+		start := len(log)
+		log = append(log, batch...)
 
-			base, err := c.produce(batch)
-			if err != nil {
-				return err
-			}
-			if base != int64(start) {
-				return fmt.Errorf("a batch of %d records gets base offset %d, want %d",
-					len(batch), base, start)
-			}
-			if err := c.expectLog(log, 0, start, start+len(batch)/2, len(log)-1); err != nil {
-				return fmt.Errorf("after a batch of %d records: %w", len(batch), err)
-			}
+		base, err := c.produce(batch)
+		if err != nil {
+			return err
 		}
-		return nil
+		if base != int64(start) {
+			return fmt.Errorf("a batch of %d records gets base offset %d, want %d",
+				len(batch), base, start)
+		}
+		if err := c.expectLog(log, 0, start, start+len(batch)/2, len(log)-1); err != nil {
+			return fmt.Errorf("after a batch of %d records: %w", len(batch), err)
+		}
+	}
+	return nil
+}
+
+// checkBatches produces batches and reads them, also after a restart. A log that opens may pass
+// Decode the rest of its file for each record, and Decode may print that. So the large records
+// come first, and the many last.
+func (s *brokerHarness) checkBatches() error {
+	all := realisticBatches(1200)
+	mixed, many, large, single := all[0], all[1], all[2], all[3]
+	err := withConn(func(c *brokerConn) error {
+		return c.expectAppends(nil, large, mixed, single)
 	})(s)
 	if err != nil {
 		return err
@@ -169,11 +177,12 @@ func (s *brokerHarness) checkBatches() error {
 		return err
 	}
 	return withConn(func(c *brokerConn) error {
+		log := slices.Concat(large, mixed, single)
 		end := len(log)
-		if err := c.expectLog(log, 1, 3, end-3, end, end+1); err != nil {
+		if err := c.expectLog(log, 0, 1, end-3, end, end+1); err != nil {
 			return fmt.Errorf("after a restart: %w", err)
 		}
-		return nil
+		return c.expectAppends(log, many)
 	})(s)
 }
 
