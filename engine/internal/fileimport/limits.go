@@ -55,14 +55,31 @@ func (l *Limits) Check(r record.Record) error {
 	case r.Timestamp.IsZero():
 		return nil
 	case age > l.retention:
-		return fmt.Errorf("timestamp %s is older than the topic's retention, so the record would be deleted; set retention.ms=-1 on the topic",
-			formatUTC(r.Timestamp))
+		return &timeError{at: r.Timestamp, remedy: "set retention.ms=-1 on the topic",
+			problem: "older than the topic's retention, so the record would be deleted"}
 	case age > l.maxAge:
-		return fmt.Errorf("timestamp %s is too old for the topic; raise its message.timestamp.before.max.ms", formatUTC(r.Timestamp))
+		return &timeError{at: r.Timestamp, problem: "too old for the topic",
+			remedy: "raise the topic's message.timestamp.before.max.ms"}
 	case -age > l.maxAhead:
-		return fmt.Errorf("timestamp %s is too far in the future for the topic; raise its message.timestamp.after.max.ms", formatUTC(r.Timestamp))
+		return &timeError{at: r.Timestamp, problem: "too far in the future for the topic",
+			remedy: "raise the topic's message.timestamp.after.max.ms"}
 	}
 	return nil
+}
+
+// timeError means that a topic would not keep a record with this timestamp.
+type timeError struct {
+	at              time.Time
+	problem, remedy string
+	reread          string // the remedy if the timestamp was misread
+}
+
+func (e *timeError) Error() string {
+	text := fmt.Sprintf("timestamp %s is %s; ", formatUTC(e.at), e.problem)
+	if e.reread != "" {
+		return text + "if that time is wrong, " + e.reread + "; only if it is right, " + e.remedy
+	}
+	return text + "if that time is right, " + e.remedy
 }
 
 // sizeError means that a record does not fit in a batch.

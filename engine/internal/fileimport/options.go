@@ -1,12 +1,14 @@
 package fileimport
 
 import (
+	"encoding/csv"
 	"fmt"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"time"
+	"unicode"
 	"unicode/utf8"
 )
 
@@ -56,6 +58,33 @@ func (o *Options) name(field string) string {
 	}
 	return "LoadOptions." + field
 }
+
+func (o *Options) isFlag(field string) bool { return strings.HasPrefix(o.name(field), "--") }
+
+// spell returns an option with its value, as a user would type it in Go or, for a flag, in a shell.
+func (o *Options) spell(field string, value any) string {
+	name := o.name(field)
+	text := fmt.Sprint(value)
+	if list, ok := value.([]string); ok {
+		var row strings.Builder
+		_ = csv.NewWriter(&row).WriteAll([][]string{list}) // a Builder cannot fail
+		text = strings.TrimSuffix(row.String(), "\n")
+	}
+
+	_, isInteger := value.(int64)
+	switch {
+	case len(text) > maxSpelled || strings.ContainsFunc(text, unicode.IsControl):
+		return name + " with the names from the file"
+	case !o.isFlag(field):
+		return fmt.Sprintf("%s = %#v", name, value)
+	case isInteger:
+		return name + " " + text
+	}
+	return name + " '" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+}
+
+// maxSpelled limits the value that spell prints, in bytes.
+const maxSpelled = 2000
 
 func (o *Options) notef(format string, args ...any) {
 	if o.Note != nil {

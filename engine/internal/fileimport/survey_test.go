@@ -191,3 +191,18 @@ func TestSurveyCanBeInterrupted(t *testing.T) {
 	_, err := Survey(ctx, func() io.Reader { return strings.NewReader("a,b\n1,2\n") }, Options{Format: CSV})
 	assert.ErrorIs(t, err, context.Canceled)
 }
+
+// The tests of logbook produce follow each piece of advice, with the build tag exhaustive.
+func TestAdviceNamesTheOptions(t *testing.T) {
+	_, notes, err := readFile(t, "a,b\nm,s\n1,2\n", Options{})
+	require.NoError(t, err)
+	assert.Contains(t, notes, `LoadOptions.HeaderLine = 2 and LoadOptions.Columns = []string{"a", "b"}`)
+
+	_, _, err = readFile(t, `{"ts": {"$date": "2022-05-01T10:00:00Z"}}`, Options{Time: "ts"})
+	assert.ErrorContains(t, err, `LoadOptions.Time = "ts.$date"`)
+
+	now := func() time.Time { return time.Date(2024, 1, 1, 0, 0, 0, 0, time.UTC) }
+	limits := NewLimits(map[string]string{"message.timestamp.after.max.ms": "3600000"}, now)
+	_, _, err = readFile(t, "ts\n2023063022\n", Options{Time: "ts", Limits: &limits})
+	assert.ErrorContains(t, err, `set LoadOptions.TimeFormat to the Go layout "2006010215"`)
+}

@@ -40,6 +40,7 @@ var epochUnits = map[string]time.Duration{"s": time.Second, "ms": time.Milliseco
 
 type timeParser struct {
 	opt    *Options
+	first  string  // the first timestamp that was read, for advice
 	orders []order // the orders that fit every date so far; nil before the first
 	// The most recently matched layouts, which are tried first.
 	last        string
@@ -67,18 +68,26 @@ func (p *timeParser) parse(s string, line int64) (t time.Time, err error) {
 	}
 	switch {
 	case errors.Is(err, errNoLayout) && p.opt.TimeFormat != "":
-		return t, fmt.Errorf("%.60q does not match %s; set it to %s", s, p.opt.name("TimeFormat"), suggestLayouts(s))
+		return t, fmt.Errorf("%.60q does not match %s; %s",
+			s, p.opt.name("TimeFormat"), formatAdvice(s, p.first, p.opt))
 	case errors.Is(err, errNoLayout):
-		return t, fmt.Errorf("%.60q is not a valid time in a known format; fix it, or set %s to %s", s, p.opt.name("TimeFormat"), suggestLayouts(s))
+		return t, fmt.Errorf("%.60q is not a valid time in a known format; %s",
+			s, formatAdvice(s, p.first, p.opt))
 	case err != nil:
 		return t, err
-	case !time.Unix(0, t.UnixNano()).Equal(t):
+	case t.Year() == 0:
+		return t, fmt.Errorf("the timestamp %.60q has no year; add it to the file and to the layout", s)
+	case !isStorable(t):
 		return t, fmt.Errorf("the timestamp %.60q is outside the years 1678 to 2262", s)
 	}
+
+	p.first = cmp.Or(p.first, s)
 	p.noteFuture(s, t, line)
 	p.noteClockChange(s, t, line)
 	return t, nil
 }
+
+func isStorable(t time.Time) bool { return time.Unix(0, t.UnixNano()).Equal(t) }
 
 // noteFuture warns once about a time that is further ahead than a wrong time zone could explain.
 func (p *timeParser) noteFuture(s string, t time.Time, line int64) {
@@ -88,8 +97,9 @@ func (p *timeParser) noteFuture(s string, t time.Time, line int64) {
 	p.noted.future = true
 	advice := "check " + p.opt.name("TimeFormat")
 	if p.opt.TimeFormat == "" && isNumber(s) {
-		advice = "set " + p.opt.name("TimeFormat") + " to " + suggestLayouts(s)
+		advice = "set " + p.opt.name("TimeFormat") + " to " + suggestLayouts(s, "")
 	}
+	advice = cmp.Or(rereadAdvice(s, t, p.opt), advice)
 	p.opt.notef("line %d: %.60q is read as %s, which is in the future; if that is wrong, %s", line, s, formatUTC(t), advice)
 }
 
@@ -169,7 +179,8 @@ func (p *timeParser) parseNumericDate(s string, line int64) (t time.Time, err er
 			return t, err
 		}
 		if i > 0 && !reading.Equal(t) {
-			return t, fmt.Errorf("%.60q is ambiguous, and no other row settles the order; set %s to %s", s, p.opt.name("TimeFormat"), suggestLayouts(s))
+			return t, fmt.Errorf("%.60q is ambiguous, and no other row settles the order; %s",
+				s, formatAdvice(s, p.first, p.opt))
 		}
 		t = reading
 	}
@@ -180,39 +191,26 @@ func (p *timeParser) parseNumericDate(s string, line int64) (t time.Time, err er
 	return t, nil
 }
 
-// suggestLayouts returns advice that names the layouts that fit s.
-func suggestLayouts(s string) string {
-	text, zone := cutZone(s)
-	var found []string
-	for _, o := range allOrders {
-		if layout, ok := matchLayout(text, zone != "", orderLayouts[o], new(string)); ok {
-			found = append(found, fmt.Sprintf("%q (%s)", layout, o))
+// detectUnit returns the unit that makes a Unix timestamp a date from 1985 to 2096, or 0. Numbers
+// such as 2024, 20240131 and spreadsheet serial dates fall outside that range in every unit.
+func detectUnit(timestamp float64) time.Duration {
+	for unit := time.Second; unit > 0; unit /= 1000 {
+		if seconds := timestamp * unit.Seconds(); seconds >= 5e8 && seconds < 4e9 {
+			return unit
 		}
 	}
-	if layout, ok := matchLayout(text, zone != "", slices.Concat(layouts, compactLayouts), new(string)); ok {
-		found = append(found, strconv.Quote(layout))
-	}
-	if len(found) == 0 {
-		return "a Go layout, which writes the time 2006-01-02 15:04:05 as the file would"
-	}
-	return "the Go layout " + strings.Join(found, " or ")
+	return 0
 }
 
-// parseEpoch parses a Unix timestamp. If unit is 0, it picks the unit that gives a date from 1985 to 2096. Numbers
-// such as 2024, 20240131 and spreadsheet serial dates fall outside that range in every unit, so they are rejected.
+// parseEpoch parses a Unix timestamp. If unit is 0, it detects the unit.
 func (p *timeParser) parseEpoch(s string, unit time.Duration) (time.Time, error) {
 	f, err := strconv.ParseFloat(s, 64)
 	if err != nil || !isNumber(s) {
 		return time.Time{}, fmt.Errorf("the Unix timestamp %.60q is not a number", s)
 	}
-	for u := time.Second; unit == 0 && u > 0; u /= 1000 {
-		if seconds := f * u.Seconds(); seconds >= 5e8 && seconds < 4e9 {
-			unit = u
-		}
-	}
+	unit = cmp.Or(unit, detectUnit(f))
 	if unit == 0 {
-		return time.Time{}, fmt.Errorf(`ambiguous timestamp %.60s; set %s to s, ms, us or ns since 1970, or to %s`,
-			s, p.opt.name("TimeFormat"), suggestLayouts(s))
+		return time.Time{}, fmt.Errorf("ambiguous timestamp %.60s; %s", s, formatAdvice(s, p.first, p.opt))
 	}
 	if math.Abs(f*float64(unit)) >= math.MaxInt64 {
 		return time.Time{}, fmt.Errorf("the timestamp %.60q is outside the years 1678 to 2262", s)

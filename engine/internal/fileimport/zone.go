@@ -74,7 +74,8 @@ func (p *timeParser) inZone(wall time.Time, zone string) (time.Time, error) {
 	}
 	l := p.opt.Location
 	if l == nil {
-		return wall, fmt.Errorf("the abbreviation %s can mean several time zones; set %s to one that uses it, such as America/New_York for EST",
+		return wall, fmt.Errorf("the abbreviation %s can mean several time zones; set %s to one that uses it, "+
+			"such as America/New_York for EST, or write offsets such as -05:00",
 			zone, p.opt.name("Location"))
 	}
 	if name, _ := in(l).Zone(); name == zone {
@@ -128,8 +129,12 @@ func (p *timeParser) noteClockChange(s string, t time.Time, line int64) {
 	switch {
 	case p.change == repeated && !p.noted.repeated:
 		p.noted.repeated = true
+		example := t.Format(time.RFC3339)
+		if p.opt.TimeFormat != "" {
+			example += ", in every row, and omit " + p.opt.name("TimeFormat")
+		}
 		p.opt.notef("line %d: %.60q occurs twice in %s, because the clocks go back, and is read as %s both times; "+
-			"to keep such times apart, write them with an offset, as in %s", line, s, t.Location(), formatUTC(t), t.Format(time.RFC3339))
+			"to keep such times apart, write them with an offset, as in %s", line, s, t.Location(), formatUTC(t), example)
 	case p.change == skipped && !p.noted.skipped:
 		p.noted.skipped = true
 		p.opt.notef("line %d: %.60q does not exist in %s, because the clocks go forward, and is read as %s; check %s",
