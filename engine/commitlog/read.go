@@ -45,7 +45,10 @@ func (r *Reader) NextOffset() int64 { return r.next }
 // so the first may start before the requested offset. A [record.Iterator] decodes it without copying.
 //
 // At the log end it returns io.EOF, and it can be called again after further appends. Other errors are
-// *OffsetOutOfRangeError if retention or truncation removed the reader's position, *CorruptionError and ErrClosed.
+// *OffsetOutOfRangeError if the reader's position is outside the log, *CorruptionError and ErrClosed.
+//
+// If the log is truncated below that position and grows back to it, the reader continues there
+// without an error. It does not learn that records which it has returned were replaced.
 func (r *Reader) Next() (record.Frame, error) {
 	f, err := r.nextFrame()
 	if err != nil {

@@ -12,7 +12,8 @@ import (
 // tail.
 //
 // Truncate is crash-safe: it records its intent in the checkpoint first, and Open completes an interrupted truncation.
-// It blocks appends, and readers in the removed range get *OffsetOutOfRangeError.
+// It blocks appends. A reader in the removed range gets *OffsetOutOfRangeError only while its
+// position is beyond the log end; see [Reader.Next].
 //
 // Errors: *OffsetOutOfRangeError, ErrClosed, *PoisonedError. After an I/O error the log rejects writes.
 func (l *Log) Truncate(offset int64) (int64, error) {

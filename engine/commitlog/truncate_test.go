@@ -95,12 +95,11 @@ func TestReaderDoesNotServeTruncatedRecords(t *testing.T) {
 		_, err := l.Append(record.Record{Value: fmt.Append(nil, "new ", i)})
 		require.NoError(t, err)
 	}
-	f, err := r.Next() // either *OffsetOutOfRangeError or the new record is acceptable
-	if err == nil {
-		rs, err := f.Records()
-		require.NoError(t, err)
-		require.Equal(t, "new 5", string(rs[0].Value))
-	}
+	f, err := r.Next() // the log has grown past the reader's position again
+	require.NoError(t, err)
+	rs, err := f.Records()
+	require.NoError(t, err)
+	require.Equal(t, "new 5", string(rs[0].Value))
 }
 
 // A truncation is interrupted at each step and the log is reopened on a full disk. The remaining records are readable,

@@ -28,7 +28,7 @@ const (
 	Unauthorized     Code = "unauthorized"        // The client is not authenticated, or lacks permission. See logbook access list.
 	Rejoin           Code = "rejoin"              // Group: a rebalance is in progress, or the generation is stale. Rejoin; clients do this for you.
 	UnknownMember    Code = "unknown_member"      // Group: the member is unknown or its session expired. Join as a new member; clients do this for you.
-	Fenced           Code = "fenced"              // Another process uses the same group.instance.id or transactional.id. Stop one of them.
+	Fenced           Code = "fenced"              // A transaction timed out: repeat it. Or two processes share an instance or transactional ID: stop one.
 	Regression       Code = "offset_regression"   // Group: the offset is below the committed offset.
 	Undecided        Code = "undecided"           // Group: an open transaction has pending offsets. Fetch the offsets after it commits or aborts.
 	LeaderAvailable  Code = "leader_available"    // Failover: the leader is healthy, so no election is needed.

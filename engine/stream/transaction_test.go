@@ -278,3 +278,32 @@ func TestTransactDeadlineWithSlowAbort(t *testing.T) {
 		assert.Equal(t, []string{"committed", "after Close"}, keys)
 	})
 }
+
+// Both cases return failure.Fenced, but only a replaced producer must be closed.
+func TestTransactAfterFenced(t *testing.T) {
+	for _, open := range []func(*testing.T) *stream.Client{openDirectory, openBrokers} {
+		synctest.Test(t, func(t *testing.T) {
+			c := open(t)
+			createFlights(t, c, 1)
+			opt := stream.TransactionOptions{Timeout: 5 * time.Second}
+			p, err := c.TransactionalProducer(t.Context(), "id", opt)
+			require.NoError(t, err)
+
+			transact := func(pause time.Duration) error {
+				return p.Transact(t.Context(), func(tx *stream.Transaction) error {
+					defer time.Sleep(pause)
+					large := record.Record{Value: make([]byte, 600<<10)} // too much to buffer
+					return errors.Join(tx.Append(t.Context(), "flights", large),
+						tx.Append(t.Context(), "flights", large))
+				})
+			}
+			require.ErrorIs(t, transact(time.Minute), failure.Fenced)
+			require.NoError(t, transact(0))
+
+			_, err = c.TransactionalProducer(t.Context(), "id", opt)
+			require.NoError(t, err)
+			require.ErrorIs(t, transact(0), failure.Fenced)
+			require.ErrorIs(t, transact(0), failure.Fenced)
+		})
+	}
+}

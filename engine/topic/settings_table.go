@@ -75,7 +75,10 @@ var allSettings = []Setting{
 		check: func(v string) bool { return v == "false" },
 		Doc:   "tiered storage, which cannot be enabled" + noEffectSuffix,
 	},
-	minSetting("retention.bytes", "long", "-1", -1, "size limit of a partition; -1 is unlimited").withBrokerDefault("log.retention.bytes"),
+	minSetting("retention.bytes", "long", "-1", -1,
+		"bytes that a partition keeps; only whole closed segments beyond that are deleted, and only "+
+			"when retention runs, so it can exceed this by segment.bytes plus the writes since; "+
+			"-1 is unlimited").withBrokerDefault("log.retention.bytes"),
 	minSetting("retention.ms", "long", "-1", -1, "how long records are retained; -1 is forever").withBrokerDefault("log.retention.ms"),
 	minSetting("segment.bytes", "int", "67108864", 1024,
 		"size at which a segment is rolled; values above 1 GiB are clamped").withBrokerDefault("log.segment.bytes"),

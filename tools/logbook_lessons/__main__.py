@@ -14,8 +14,8 @@ HELP = """\
 usage: logbook-lessons [--copy] [FOLDER] [flags of JupyterLab]
 
 Copies the lessons of Logbook to FOLDER (logbook-lessons, if none is named) and opens them in JupyterLab. What the lessons
-need is installed into FOLDER/.build the first time: it takes about two minutes and downloads 150 MB. Go is
-installed there too if this machine has none.
+need is installed into FOLDER/.build the first time: it takes about a minute and a half and downloads 150 MB.
+Go is installed there too if this machine has none.
 
 If FOLDER already has the lessons, they are updated to this version. Files that you edited are kept, and
 the outdated notebooks in FOLDER/mine are listed.
