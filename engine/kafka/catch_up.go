@@ -25,17 +25,18 @@ func (c *conn) catchUp() error {
 	return err
 }
 
-// catchUpOnConfigs catches up before a change that builds on a resource's current values, or whose
-// topic this broker does not know. Clients send config changes to any broker, even right after
-// another change.
-func (c *conn) catchUpOnConfigs(kind kmsg.ConfigResourceType, name string, buildsOnValues bool) {
+// needsCatchUp reports whether a permitted config change builds on a resource's current values, or
+// has a topic that this broker does not know. Clients send config changes to any broker, even right
+// after another change.
+//
+// One catch-up serves a whole request. If it fails, the change is still tried, and reports the
+// missing controller itself.
+func (c *conn) needsCatchUp(kind kmsg.ConfigResourceType, name string, buildsOnValues bool) bool {
 	guard := aclResourceOf(kind, name)
 	if !c.isAllowed(metadata.AlterConfigs, guard.Kind, guard.Name) {
-		return
+		return false
 	}
 
 	unknown := kind == kmsg.ConfigResourceTypeTopic && c.f.svc.Image().Topic(name) == nil
-	if buildsOnValues || unknown {
-		_ = c.catchUp() // without a controller, the change itself fails too
-	}
+	return buildsOnValues || unknown
 }

@@ -1,6 +1,7 @@
 package kafka_test
 
 import (
+	"fmt"
 	"log/slog"
 	"maps"
 	"testing"
@@ -262,4 +263,26 @@ func TestValidateOnlyOnALaggingBroker(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestRequestCatchesUpOnce(t *testing.T) {
+	withLaggingCluster(t, func(t *testing.T, c *laggingCluster) {
+		replace := &kmsg.AlterConfigsRequest{}
+		edit := &kmsg.IncrementalAlterConfigsRequest{}
+		for i := range 100 {
+			const kind = kmsg.ConfigResourceTypeTopic
+			name := fmt.Sprint("missing-", i)
+			replace.Resources = append(replace.Resources,
+				kmsg.AlterConfigsRequestResource{ResourceType: kind, ResourceName: name})
+			edit.Resources = append(edit.Resources,
+				kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kind, ResourceName: name})
+		}
+
+		for _, q := range []kmsg.Request{replace, edit} {
+			began := time.Now()
+			_, err := c.client.Broker(c.other).Request(testContext(t), q)
+			require.NoError(t, err)
+			assert.Less(t, time.Since(began), 200*time.Millisecond, "a round trip takes 20 ms")
+		}
+	})
 }

@@ -268,10 +268,14 @@ func aclResourceOf(kind kmsg.ConfigResourceType, name string) metadata.Resource 
 // handleAlterConfigs serves AlterConfigs (KIP-133), which replaces all configs of a resource.
 func (c *conn) handleAlterConfigs(q *kmsg.AlterConfigsRequest) *kmsg.AlterConfigsResponse {
 	r := q.ResponseKind().(*kmsg.AlterConfigsResponse)
+	caughtUp := false
 	for _, res := range q.Resources {
 		rr := kmsg.NewAlterConfigsResponseResource()
 		rr.ResourceType, rr.ResourceName = res.ResourceType, res.ResourceName
-		c.catchUpOnConfigs(res.ResourceType, res.ResourceName, !q.ValidateOnly)
+		if !caughtUp && c.needsCatchUp(res.ResourceType, res.ResourceName, !q.ValidateOnly) {
+			caughtUp = c.catchUp() == nil
+		}
+
 		changes := map[string]*string{}
 		for name := range c.currentOverrides(res.ResourceType, res.ResourceName) {
 			changes[name] = nil // settings that the request leaves out go back to their defaults
@@ -304,6 +308,7 @@ func (c *conn) handleIncrementalAlterConfigs(q *kmsg.IncrementalAlterConfigsRequ
 		return fmt.Sprint(r.ResourceType, r.ResourceName)
 	}
 	named := countByName(q.Resources, kindAndName)
+	caughtUp := false
 	for _, res := range q.Resources {
 		rr := kmsg.NewIncrementalAlterConfigsResponseResource()
 		rr.ResourceType, rr.ResourceName = res.ResourceType, res.ResourceName
@@ -313,8 +318,10 @@ func (c *conn) handleIncrementalAlterConfigs(q *kmsg.IncrementalAlterConfigsRequ
 			continue
 		}
 
-		editsList := slices.ContainsFunc(res.Configs, isListEdit)
-		c.catchUpOnConfigs(res.ResourceType, res.ResourceName, editsList && !q.ValidateOnly)
+		editsList := !q.ValidateOnly && slices.ContainsFunc(res.Configs, isListEdit)
+		if !caughtUp && c.needsCatchUp(res.ResourceType, res.ResourceName, editsList) {
+			caughtUp = c.catchUp() == nil
+		}
 
 		set := c.currentOverrides(res.ResourceType, res.ResourceName)
 		changes := map[string]*string{}
