@@ -2,6 +2,7 @@ package fileimport
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -53,11 +54,16 @@ func suggestLayouts(s, earlier string) string {
 	return "the Go layout " + strings.Join(found, " or ")
 }
 
-// isDetected reports whether s is a time that needs no TimeFormat.
-func isDetected(s string) bool {
+// detectDate returns the date of a timestamp that is not a number and needs no TimeFormat, or "".
+func detectDate(s string) string {
 	text, zone := cutZone(s)
-	_, ok := matchLayout(text, zone != "", layouts, new(string))
-	return ok || unitName(s) != ""
+	layout, ok := matchLayout(text, zone != "", layouts, new(string))
+	if !ok {
+		return ""
+	}
+
+	t, _ := time.Parse(layout, text) // matchLayout has parsed it
+	return t.Format("2 January 2006")
 }
 
 // formatAdvice says what to do about a timestamp that cannot be read. first is the input's first
@@ -67,21 +73,21 @@ func formatAdvice(s, first string, opt *Options) string {
 	fits := len(fittingLayouts(s, first)) > 0
 	number, _ := strconv.ParseFloat(s, 64)
 
-	// Without a layout such as 2006010215, its times would be taken for Unix times.
-	mayOmit := opt.TimeFormat != "" && !isNumber(opt.TimeFormat) && (first == "" || isDetected(first))
-
 	switch {
-	case !fits && mayOmit && isDetected(s):
-		return "omit " + option
+	case !fits && opt.TimeFormat != "" && detectDate(s) != "" && detectDate(first) != "":
+		return fmt.Sprintf("fix it, or omit %s if it means %s", option, detectDate(s))
 	case isNumber(s) && unitName(first) != "" && opt.TimeFormat == "":
 		return fmt.Sprintf("fix it, or set %s to %s if it is a Unix time", option, unitName(first))
 	case first != "" && fits:
 		return fmt.Sprintf("fix it or, if all rows are like it, set %s to %s",
 			option, suggestLayouts(s, first))
+	case first != "" && len(fittingLayouts(s, "")) > 1:
+		return "no layout fits every row, so write the dates like 2024-01-31"
 	case first != "":
 		return fmt.Sprintf("write a valid time like the first timestamp, %.60q", first)
-	case !fits && isNumber(opt.TimeFormat) && unitName(s) != "":
-		return fmt.Sprintf("fix it, or set %s to %s if it is a Unix time", option, unitName(s))
+	case unitName(s) != "":
+		return fmt.Sprintf("fix it, or set %s to %s if it is a Unix time, and otherwise to %s",
+			option, unitName(s), suggestLayouts(s, first))
 	case isNumber(s):
 		advice := fmt.Sprintf("set %s to s, ms, us or ns since 1970, or to %s",
 			option, suggestLayouts(s, first))
@@ -95,11 +101,13 @@ func formatAdvice(s, first string, opt *Options) string {
 	return fmt.Sprintf("fix it or, if it has a year, set %s to %s", option, suggestLayouts(s, first))
 }
 
+var endsInOffset = regexp.MustCompile(`(Z|:[\d.,]+ ?[-+][\d:]+)$`)
+
 // rereadAdvice says how else to read s, whose reading t is implausible. It may return "".
 func rereadAdvice(s string, t time.Time, opt *Options) string {
 	_, isUnit := epochUnits[opt.TimeFormat]
 	if isUnit || (opt.TimeFormat == "" && isNumber(s)) {
-		if len(fittingLayouts(s, "")) > 0 {
+		if len(fittingLayouts(s, "")) > 0 || (!isUnit && time.Until(t) > 0) {
 			return "set " + opt.name("TimeFormat") + " to " + suggestLayouts(s, "")
 		}
 		if name := unitName(s); isUnit && name != "" && name != opt.TimeFormat {
@@ -109,8 +117,10 @@ func rereadAdvice(s string, t time.Time, opt *Options) string {
 	}
 
 	const maxZoneOffset = 14 * time.Hour
+	_, zone := cutZone(s)
+	isLocal := zone == "" && !endsInOffset.MatchString(s)
 	switch ahead := time.Until(t); {
-	case ahead > 0 && ahead <= maxZoneOffset:
+	case isLocal && ahead > 0 && ahead <= maxZoneOffset:
 		return "give local times their zone with " + opt.name("Location")
 	case t.Year() > time.Now().Year()+1 && !strings.Contains(s, strconv.Itoa(t.Year())):
 		return "write the year with four digits"
@@ -121,21 +131,24 @@ func rereadAdvice(s string, t time.Time, opt *Options) string {
 // maxTimeObject limits the JSON that findTime searches, in bytes.
 const maxTimeObject = 4 << 10
 
+// nanoseconds matches the name of a fraction, whose value can look like Unix seconds.
+var nanoseconds = regexp.MustCompile(`(?i)nano|nsec|^ns$`)
+
 // findTime returns the path of the first time inside the JSON value at path, or "".
 func findTime(value []byte, path string) string {
 	if len(value) > maxTimeObject {
 		return ""
 	}
 	if value[0] != '{' {
-		if s := string(Text(value)); isDetected(s) || datePrefix.MatchString(s) {
+		s := string(Text(value))
+		if detectDate(s) != "" || unitName(s) != "" || datePrefix.MatchString(s) {
 			return path
 		}
 		return ""
 	}
 
 	for name, field := range Fields(value) {
-		// Protobuf's nanoseconds can look like Unix seconds.
-		if strings.Contains(string(name), "nano") {
+		if nanoseconds.Match(name) {
 			continue
 		}
 		if found := findTime(field, path+"."+string(name)); found != "" {
