@@ -95,11 +95,7 @@ func (p *timeParser) noteFuture(s string, t time.Time, line int64) {
 		return
 	}
 	p.noted.future = true
-	advice := "check " + p.opt.name("TimeFormat")
-	if p.opt.TimeFormat == "" && isNumber(s) {
-		advice = "set " + p.opt.name("TimeFormat") + " to " + suggestLayouts(s, "")
-	}
-	advice = cmp.Or(rereadAdvice(s, t, p.opt), advice)
+	advice := cmp.Or(rereadAdvice(s, t, p.opt), "check "+p.opt.name("TimeFormat"))
 	p.opt.notef("line %d: %.60q is read as %s, which is in the future; if that is wrong, %s", line, s, formatUTC(t), advice)
 }
 
