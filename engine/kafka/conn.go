@@ -23,15 +23,13 @@ import (
 // conn is a client's connection.
 type conn struct {
 	f        *Front
+	id       uint64
 	net      net.Conn
 	slot     *admission.Place
 	in       *bufio.Reader
 	out      *responseQueue
 	inFlight *admission.Memory // limits the total bytes of this connection's in-flight requests
 	clientID string            // from the most recent request header
-
-	// unverified holds the first sequence number of the batch that joinInOrder last refused.
-	unverified map[sequenceKey]int32
 
 	caller         service.Caller            // authenticated principal
 	throttledUntil time.Time                 // the client exceeded a quota, so no request is read before this time

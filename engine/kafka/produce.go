@@ -79,17 +79,21 @@ func (x *produceRequest) addTopic(name string) produceTopic {
 
 // partitionBatch is one partition's batch and the index of its result in the response.
 type partitionBatch struct {
-	topic produceTopic
-	index int
+	topic    produceTopic
+	index    int
+	sequence sequence
 	kmsg.ProduceRequestTopicPartition
 }
 
 // submitBatch adds a partition to the response and starts appending its batch.
 func (x *produceRequest) submitBatch(to produceTopic, p kmsg.ProduceRequestTopicPartition) {
+	partition := service.Partition{Topic: to.name, ID: int(p.Partition)}
+	s := sequenceOf(x.c.id, x.q, partition, p.Records)
+
 	x.mu.Lock()
 	x.pending++
 	answers := &x.r.Topics[to.index].Partitions
-	b := partitionBatch{to, len(*answers), p}
+	b := partitionBatch{to, len(*answers), s, p}
 	*answers = append(*answers, kmsg.NewProduceResponseTopicPartition())
 	x.mu.Unlock()
 	if to.err != nil {
@@ -121,10 +125,15 @@ func (c *conn) checkProduce(q *kmsg.ProduceRequest, topic string) error {
 	return nil
 }
 
-// appendBatch validates a batch and starts appending it. It blocks only to consult the transaction coordinator.
+// appendBatch validates a batch and starts appending it. It blocks only to consult the transaction
+// coordinator or to load the producer state.
 func (x *produceRequest) appendBatch(b partitionBatch) {
 	var parsed *commitlog.Batch
-	err := x.c.f.svc.Image().Check(service.Partition{Topic: b.topic.name, ID: int(b.Partition)})
+	p := service.Partition{Topic: b.topic.name, ID: int(b.Partition)}
+	err := x.checkOrder(b.sequence)
+	if err == nil {
+		err = x.c.f.svc.Image().Check(p)
+	}
 	if err == nil {
 		parsed, err = x.parseBatch(b)
 	}
@@ -132,7 +141,7 @@ func (x *produceRequest) appendBatch(b partitionBatch) {
 		err = validateBatch(parsed, b.Records)
 	}
 	if err == nil {
-		err = x.c.joinInOrder(x.q, parsed, service.Partition{Topic: b.topic.name, ID: int(b.Partition)})
+		err = x.c.joinTransaction(x.q, parsed, p)
 	}
 	if err != nil {
 		x.setResult(b, service.Produced{}, err)
@@ -145,6 +154,22 @@ func (x *produceRequest) appendBatch(b partitionBatch) {
 	x.c.f.svc.Produce(service.Produce{
 		Topic: b.topic.name, Partition: int(b.Partition), Acks: &acks, Batch: parsed, Timeout: time.Duration(x.q.TimeoutMillis) * time.Millisecond,
 	}, func(out service.Produced, err error) { x.setResult(b, out, err) })
+}
+
+// checkOrder refuses a batch that would overtake a refused one, unless the partition has since
+// received the earlier batches through another connection or leader.
+func (x *produceRequest) checkOrder(s sequence) error {
+	if s.number < 0 {
+		return nil
+	}
+
+	f := x.c.f
+	err := f.refusals.check(s)
+	if err != nil && s.number <= f.svc.NextSequence(s.key.partition, s.key.producer) {
+		f.refusals.forget(s.key)
+		return nil
+	}
+	return err
 }
 
 // parseBatch validates a batch. Like Kafka, it repairs a header that has the wrong maximum timestamp or claims LogAppendTime.
@@ -165,6 +190,8 @@ func (x *produceRequest) parseBatch(b partitionBatch) (*commitlog.Batch, error) 
 
 // setResult stores the result of a batch in the response.
 func (x *produceRequest) setResult(b partitionBatch, out service.Produced, err error) {
+	x.c.f.refusals.remember(b.sequence, err)
+
 	rp := kmsg.NewProduceResponseTopicPartition()
 	rp.Partition, rp.BaseOffset, rp.LogAppendTime, rp.LogStartOffset = b.Partition, -1, -1, -1
 	rp.ErrorCode, rp.ErrorMessage, rp.ErrorRecords = produceErrorCode(err, x.q.Version), errorMessage(err), x.c.recordErrors(err, b.Records)

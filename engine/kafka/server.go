@@ -69,6 +69,8 @@ type Front struct {
 	counts      [128]atomic.Int64 // request counts by API key
 	// pendingProduces counts the Produce requests that are waiting for their appends.
 	pendingProduces atomic.Int64
+	refusals        refusals
+	lastConnID      atomic.Uint64
 	warnings        logLimiter
 	resets          logLimiter // rate-limits the audit log lines for offset resets
 	audit           audit.Log
@@ -153,6 +155,7 @@ func (f *Front) handleConn(nc net.Conn, name string) {
 		nc.Close()
 		return
 	}
+	c.id = f.lastConnID.Add(1)
 	c.out = newResponseQueue(c)
 	f.mu.Lock()
 	if f.closed {

@@ -125,6 +125,27 @@ func nextSequence(sequence int32) int32 {
 	return sequence + 1
 }
 
+// NextSequence returns the sequence number that p expects of a producer, or 0 if this node is not
+// its leader or knows no batch of that producer epoch. Batches in flight count. It may read the
+// log, and must not be called from an append's done callback.
+func (n *Node) NextSequence(p Partition, producer int64, epoch int16) int32 {
+	d, err := n.lookupDriver(p)
+	if err != nil || d.ensureProducers() != nil {
+		return 0
+	}
+
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.producers == nil || d.checkLeader() != nil {
+		return 0
+	}
+	st := d.producers.byID[producer]
+	if st == nil || st.epoch != epoch || len(st.batches) == 0 {
+		return 0
+	}
+	return nextSequence(st.batches[len(st.batches)-1].last)
+}
+
 // checkBatch validates a batch's epoch, transaction state and sequence number. If the batch is a retry, it returns the
 // original.
 func (s *producerCache) checkBatch(p Partition, b commitlog.ProducerBatch) (duplicate *producerBatch, err error) {
