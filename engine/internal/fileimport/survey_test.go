@@ -206,3 +206,23 @@ func TestAdviceNamesTheOptions(t *testing.T) {
 	_, _, err = readFile(t, "ts\n2023063022\n", Options{Time: "ts", Limits: &limits})
 	assert.ErrorContains(t, err, `set LoadOptions.TimeFormat to the Go layout "2006010215"`)
 }
+
+func TestAdviceAboutUnitsSkipsNoRecord(t *testing.T) {
+	opt := Options{File: "a.csv", Numbers: "comma", Names: map[string]string{"Columns": "--columns"}}
+	_, notes, err := readFile(t, "site;level\n-;m\nA;1,5\nB;2\n", opt)
+	require.NoError(t, err)
+	assert.Contains(t, notes, "if line 2 holds units")
+	assert.Contains(t, notes, "load a.csv alone")
+}
+
+func TestAdviceForFourDigitsOffersAUnit(t *testing.T) {
+	_, _, err := readFile(t, "ts\n1800\n3600\n", Options{Time: "ts"})
+	assert.ErrorContains(t, err, "since 1970")
+}
+
+// As Unix seconds, the date would be in 1970.
+func TestAdviceForACompactDateOffersNoUnit(t *testing.T) {
+	_, _, err := readFile(t, "ts\n20230630\n", Options{Time: "ts", TimeFormat: "YYYYMMDD"})
+	require.ErrorContains(t, err, `to the Go layout "20060102"`)
+	assert.NotContains(t, err.Error(), "since 1970")
+}

@@ -88,7 +88,7 @@ func formatAdvice(s, first string, opt *Options) string {
 	case unitName(s) != "":
 		return fmt.Sprintf("fix it, or set %s to %s if it is a Unix time, and otherwise to %s",
 			option, unitName(s), suggestLayouts(s, first))
-	case isNumber(s):
+	case isNumber(s) && (!fits || len(s) == len("2006")): // a count can look like a year
 		advice := fmt.Sprintf("set %s to s, ms, us or ns since 1970, or to %s",
 			option, suggestLayouts(s, first))
 		if 10_000 <= number && number < 100_000 {

@@ -1,7 +1,9 @@
 package fileimport
 
 import (
+	"cmp"
 	"fmt"
+	"regexp"
 	"strings"
 )
 
@@ -16,13 +18,16 @@ type unitRows struct {
 	ended       bool  // a row with data follows them
 }
 
+// figure matches values such as 1,5, 007, +2.5 and 10:00, which looksLikeData does not.
+var figure = regexp.MustCompile(`^\s*[-+]?\d[\d.,:]*\s*$`)
+
 func (u *unitRows) observe(cells []string, line int64) {
 	if u.ended || u.count > maxUnitRows {
 		return
 	}
 	for i, cell := range cells {
 		isRatio := i > 0 && u.count == 0 && strings.TrimSpace(cell) == "1" // a ratio's unit
-		if looksLikeData(cell) && !isRatio {
+		if (looksLikeData(cell) || figure.MatchString(cell)) && !isRatio {
 			u.ended = true
 			return
 		}
@@ -46,10 +51,12 @@ func (u *unitRows) advice(columns []column, opt *Options) string {
 		rows = fmt.Sprintf("lines %d and %d hold", u.first, u.last)
 	}
 
-	and := " and "
+	use, and := "use", " and "
 	if opt.isFlag("Columns") {
+		// Flags apply to every file, whatever its header.
+		use = "load " + cmp.Or(opt.File, "this input") + " alone, with"
 		and = " " // so that both can be pasted
 	}
 	options := opt.spell("HeaderLine", u.last) + and + opt.spell("Columns", columnNames(columns))
-	return fmt.Sprintf("if %s units and no record, use %s", rows, options)
+	return fmt.Sprintf("if %s units and no record, %s %s", rows, use, options)
 }
