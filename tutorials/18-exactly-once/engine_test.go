@@ -1,28 +1,41 @@
 package lesson
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/require"
-	"github.com/twmb/franz-go/pkg/kgo"
+
+	"logbook/engine/kafkatest"
 )
 
-// Readers copy the lesson's program, and its input may come from another transactional one.
-func TestL18_AbortedInputIsNotProcessed(t *testing.T) {
-	c := start(t)
-	upstream, err := kgo.NewClient(kgo.SeedBrokers(c.Addrs()...),
-		kgo.DefaultProduceTopic("flights"), kgo.TransactionalID("upstream"))
-	require.NoError(t, err)
-	defer upstream.Close()
+// Readers copy the lesson's programs, so they must also handle faults that no cell shows.
 
-	for _, outcome := range []kgo.TransactionEndTry{kgo.TryAbort, kgo.TryCommit} {
-		require.NoError(t, upstream.BeginTransaction())
-		sent := upstream.ProduceSync(t.Context(), kgo.StringRecord("DTW"), kgo.StringRecord("ATL"))
-		require.NoError(t, sent.FirstErr())
-		require.NoError(t, upstream.EndTransaction(t.Context(), outcome))
+func TestL18_AFetchErrorStopsTheProgram(t *testing.T) {
+	programs := map[string]func(*kafkatest.Cluster, bool){
+		"plain":         plain,
+		"transactional": transactional,
 	}
-	require.Equal(t, []string{"DTW", "ATL"}, c.Values("flights"))
+	for name, program := range programs {
+		t.Run(name, func(t *testing.T) {
+			const denied = "TOPIC_AUTHORIZATION_FAILED"
+			c := start(t)
+			c.Produce("flights", "DTW")
+			c.FailRequests(kafkatest.Requests{Type: "Fetch", Topic: "flights"}, denied)
+
+			defer func() { require.Contains(t, fmt.Sprint(recover()), denied) }()
+			program(c, false)
+		})
+	}
+}
+
+func TestL18_AnAbortedTransactionIsRepeated(t *testing.T) {
+	c := start(t)
+	c.Produce("flights", "DTW", "ATL")
+	c.FailRequests(kafkatest.Requests{Type: "TxnOffsetCommit"}, "ILLEGAL_GENERATION")
 
 	transactional(c, false)
+
+	require.Zero(t, c.PendingFaults())
 	require.Equal(t, []string{"late: DTW", "late: ATL"}, c.Values("alerts"))
 }

@@ -29,18 +29,20 @@ sequence 1: offset 1
 sequence 1: offset 1
 sequence 3: OUT_OF_ORDER_SEQUENCE_NUMBER
 sequence 2: offset 2`},
-		{Number: 3, Body: cell03, Source: "README.md:133", Want: "[\"late: DTW\" \"late: ATL\" \"late: DTW\" \"late: ATL\"]"},
-		{Number: 4, Body: cell04, Source: "README.md:190", Want: `read_committed: ["late: DTW" "late: ATL"]
+		{Number: 3, Body: cell03, Source: "README.md:135", Want: "[\"late: DTW\" \"late: ATL\" \"late: DTW\" \"late: ATL\"]"},
+		{Number: 4, Body: cell04, Source: "README.md:206", Want: `read_committed: ["late: DTW" "late: ATL"]
 offset 0, producer epoch 0: late: DTW (aborted)
 offset 1, producer epoch 0: late: ATL (aborted)
 offset 2, producer epoch 1: abort (marker)
 offset 3, producer epoch 2: late: DTW (committed)
 offset 4, producer epoch 2: late: ATL (committed)
 offset 5, producer epoch 3: commit (marker)`},
-		{Number: 6, Body: cell06, Source: "README.md:260", Want: `old process: PRODUCER_FENCED: There is a newer producer with the same transactionalId which fences the current one.
+		{Number: 6, Body: cell06, Source: "README.md:275", Want: `transactional: ["late: ATL"]
+control, plain: ["late: DTW" "late: ATL"]`},
+		{Number: 7, Body: cell07, Source: "README.md:315", Want: `old process: PRODUCER_FENCED: There is a newer producer with the same transactionalId which fences the current one.
 alerts: ["from the new process"]`},
-		{Number: 8, Body: cell08, Source: "README.md:297", Want: "skipped: set runStreams to true"},
-		{Number: 9, Body: cell09, Source: "README.md:326", Want: "NOT STARTED: write committed"},
+		{Number: 9, Body: cell09, Source: "README.md:352", Want: "skipped: set runStreams to true"},
+		{Number: 10, Body: cell10, Source: "README.md:381", Want: "NOT STARTED: write committed"},
 	})
 }
 
@@ -108,7 +110,9 @@ func options(c *kafkatest.Cluster, more ...kgo.Opt) []kgo.Opt {
 func plain(c *kafkatest.Cluster, crash bool) {
 	client := lab.Must(kgo.NewClient(options(c, kgo.ConsumerGroup("alerter"), kgo.ConsumeTopics("flights"), kgo.DisableAutoCommit())...))
 	defer client.Close()
-	for _, r := range client.PollFetches(ctx).Records() {
+	flights := client.PollFetches(ctx)
+	lab.Check(flights.Err())
+	for _, r := range flights.Records() {
 		lab.Check(client.ProduceSync(ctx, kgo.StringRecord("late: "+string(r.Value))).FirstErr())
 	}
 	if crash {
@@ -119,7 +123,7 @@ func plain(c *kafkatest.Cluster, crash bool) {
 
 // crashAndRestart runs a program twice. The first run crashes.
 //
-//line README.md:123
+//line README.md:125
 func crashAndRestart(t testing.TB, program func(c *kafkatest.Cluster, crash bool)) *kafkatest.Cluster {
 	c := start(t)
 	c.Produce("flights", "DTW", "ATL")
@@ -129,33 +133,47 @@ func crashAndRestart(t testing.TB, program func(c *kafkatest.Cluster, crash bool
 }
 
 func cell03() {
-//line README.md:133
+//line README.md:135
 	setup.WithTB(func(t testing.TB) { fmt.Printf("%q\n", crashAndRestart(t, plain).Values("alerts")) })
 }
 
-//line README.md:133
+//line README.md:135
 func TestProcessedTwice(t *testing.T) { cell.Run(t, 3) }
 
-//line README.md:158
+//line README.md:160
 func transactional(c *kafkatest.Cluster, crash bool) {
 	session := lab.Must(kgo.NewGroupTransactSession(options(c,
 		kgo.ConsumerGroup("alerter"), kgo.ConsumeTopics("flights"), kgo.TransactionalID("alerter"),
-		kgo.FetchIsolationLevel(kgo.ReadCommitted()))...)) // skips aborted flights
+		kgo.FetchIsolationLevel(kgo.ReadCommitted()),
+	)...))
 	defer session.Close()
-	flights := session.PollFetches(ctx).Records()
-	lab.Check(session.Begin())
-	for _, r := range flights {
-		lab.Check(session.ProduceSync(ctx, kgo.StringRecord("late: "+string(r.Value))).FirstErr())
+
+	for {
+		flights := session.PollFetches(ctx)
+		lab.Check(flights.Err())
+
+		lab.Check(session.Begin())
+		for _, r := range flights.Records() {
+			alert := kgo.StringRecord("late: " + string(r.Value))
+			lab.Check(session.ProduceSync(ctx, alert).FirstErr())
+		}
+		if crash {
+			return
+		}
+
+		// End commits the alerts and the offsets together. After a rebalance it can abort
+		// instead, without an error, and rewind the session so that the flights are read again.
+		didCommit, err := session.End(ctx, kgo.TryCommit)
+		lab.Check(err)
+		if didCommit {
+			return
+		}
 	}
-	if crash {
-		return
-	}
-	lab.Must(session.End(ctx, kgo.TryCommit)) // commits the alerts and the offsets together
 }
 
 // storedBatches fetches the batches of alerts as they are in the log.
 //
-//line README.md:174
+//line README.md:190
 func storedBatches(c *kafkatest.Cluster) (batches []record.Frame) {
 	client := lab.Must(kgo.NewClient(options(c, kgo.MaxVersions(kversion.V2_8_0()))...)) // fetch by topic name
 	defer client.Close()
@@ -171,7 +189,7 @@ func storedBatches(c *kafkatest.Cluster) (batches []record.Frame) {
 }
 
 func cell04() {
-//line README.md:190
+//line README.md:206
 	setup.WithTB(func(t testing.TB) {
 		c := crashAndRestart(t, transactional)
 		fmt.Printf("read_committed: %q\n", c.Values("alerts"))
@@ -179,10 +197,10 @@ func cell04() {
 	})
 }
 
-//line README.md:190
+//line README.md:206
 func TestTransactions(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:225
+//line README.md:241
 func TestL18_ATransactionSurvivesBothCrashes(t *testing.T) {
 	alerts := func(program func(*kafkatest.Cluster, bool)) []string {
 		return crashAndRestart(t, func(c *kafkatest.Cluster, crash bool) {
@@ -195,7 +213,34 @@ func TestL18_ATransactionSurvivesBothCrashes(t *testing.T) {
 	require.Len(t, alerts(plain), 4, "control: without a transaction the alerts are duplicated")
 }
 
-//line README.md:243
+//line README.md:259
+func alertsAfterAbort(t testing.TB, program func(c *kafkatest.Cluster, crash bool)) []string {
+	c := start(t)
+	upstream := lab.Must(kgo.NewClient(options(c, kgo.TransactionalID("upstream"))...))
+	defer upstream.Close()
+
+	flight := &kgo.Record{Topic: "flights", Value: []byte("DTW")}
+	lab.Check(upstream.BeginTransaction())
+	lab.Check(upstream.ProduceSync(ctx, flight).FirstErr())
+	lab.Check(upstream.EndTransaction(ctx, kgo.TryAbort))
+	c.Produce("flights", "ATL")
+
+	program(c, false)
+	return c.Values("alerts")
+}
+
+func cell06() {
+//line README.md:275
+	setup.WithTB(func(t testing.TB) {
+		fmt.Printf("transactional: %q\n", alertsAfterAbort(t, transactional))
+		fmt.Printf("control, plain: %q\n", alertsAfterAbort(t, plain))
+	})
+}
+
+//line README.md:275
+func TestAbortedInput(t *testing.T) { cell.Run(t, 6) }
+
+//line README.md:298
 func commitBoth(t testing.TB, oldID, newID string) (alerts []string, oldErr error) {
 	c := start(t)
 	begin := func(id, value string) *kgo.Client {
@@ -212,18 +257,18 @@ func commitBoth(t testing.TB, oldID, newID string) (alerts []string, oldErr erro
 	return c.Values("alerts"), oldErr
 }
 
-func cell06() {
-//line README.md:260
+func cell07() {
+//line README.md:315
 	setup.WithTB(func(t testing.TB) {
 		alerts, err := commitBoth(t, "alerter", "alerter")
 		fmt.Printf("old process: %v\nalerts: %q\n", err, alerts)
 	})
 }
 
-//line README.md:260
-func TestZombies(t *testing.T) { cell.Run(t, 6) }
+//line README.md:315
+func TestZombies(t *testing.T) { cell.Run(t, 7) }
 
-//line README.md:281
+//line README.md:336
 func TestL18_AZombieIsFenced(t *testing.T) {
 	alerts, err := commitBoth(t, "alerter", "alerter")
 	require.Error(t, err)
@@ -231,11 +276,11 @@ func TestL18_AZombieIsFenced(t *testing.T) {
 	require.Len(t, lab.Must(commitBoth(t, "alerter-1", "alerter-2")), 2, "control: without a stable id both commit")
 }
 
-//line README.md:294
+//line README.md:349
 const runStreams = false
 
-func cell08() {
-//line README.md:297
+func cell09() {
+//line README.md:352
 	if runStreams {
 		fmt.Print(setup.Command("", lab.Source("engine/kafka/judges/run"), "streams"))
 	} else {
@@ -243,8 +288,8 @@ func cell08() {
 	}
 }
 
-//line README.md:297
-func TestKafkaStreams(t *testing.T) { cell.Run(t, 8) }
+//line README.md:352
+func TestKafkaStreams(t *testing.T) { cell.Run(t, 9) }
 
 // For a batch f:
 //
@@ -253,20 +298,20 @@ func TestKafkaStreams(t *testing.T) { cell.Run(t, 8) }
 //	f.Marker() (m record.Marker, ok bool)   ok if it is a marker; m.Commit is false for an abort
 //	lab.Texts(lab.Must(f.Records()))        its values
 //
-//line README.md:315
+//line README.md:370
 func committed(batches []record.Frame) []string {
 	panic(lab.YourTurn("write committed"))
 }
 
-func cell09() {
-//line README.md:326
+func cell10() {
+//line README.md:381
 	lab.Grade(func() error { return grade.ReadCommitted(committed) })
 }
 
-//line README.md:326
-func TestExerciseReadCommitted(t *testing.T) { cell.Run(t, 9) }
+//line README.md:381
+func TestExerciseReadCommitted(t *testing.T) { cell.Run(t, 10) }
 
-//line README.md:346
+//line README.md:401
 func committedAnswer(batches []record.Frame) (values []string) {
 	commits := map[int64]bool{} // each producer's next marker
 	for _, f := range slices.Backward(batches) {
@@ -282,5 +327,5 @@ func committedAnswer(batches []record.Frame) (values []string) {
 	return values
 }
 
-//line README.md:361
+//line README.md:416
 func TestAnswer(t *testing.T) { require.NoError(t, grade.ReadCommitted(committedAnswer)) }
