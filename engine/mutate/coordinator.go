@@ -25,6 +25,10 @@ var coordinatorBugs = []change{
 		" && st.epoch >= producerEpoch", ""},
 	{"epoch-starts-at-any-sequence", "lets a transaction's second batch overtake its first", "node/transactions.go",
 		" || newEpoch && len(st.batches) == 0", ""},
+	{"aborted-batch-has-retries", "takes the next transaction's batch for a retry of an aborted one",
+		"node/transactions.go", "st.endTransaction()", "st.inTxn = false"},
+	{"loaded-batch-has-retries", "forgets at a restart or failover that a batch was aborted",
+		"node/producers.go", "st.endTransaction()", "st.inTxn = false"},
 	{"min-isr-only-raised", "ignores a topic's min.insync.replicas below the broker's", "internal/topicconfig/topicconfig.go",
 		"min(int(n), replicas)", "min(max(int(n), brokerDefault), replicas)"},
 }

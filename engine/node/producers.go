@@ -111,10 +111,22 @@ func (st *producerState) setEpoch(epoch int16) {
 	}
 }
 
+// endTransaction applies a commit or abort marker.
+func (st *producerState) endTransaction() {
+	st.inTxn = false
+	for _, b := range st.batches {
+		b.ended = true
+	}
+}
+
 type producerBatch struct {
 	first, last int32
 	at          commitlog.Appended
 	append      *pendingAppend // set while the batch is in flight
+
+	// ended is set once a marker follows the batch. A later transaction's batch with the same
+	// sequence numbers is then no retry: librdkafka reuses those of an unanswered, aborted batch.
+	ended bool
 }
 
 // nextSequence increments a sequence number, wrapping around to 0.
@@ -167,6 +179,9 @@ func (s *producerCache) checkBatch(p Partition, b commitlog.ProducerBatch) (dupl
 	}
 	for _, old := range st.batches {
 		if old.first == b.First && old.last == b.Last {
+			if old.ended {
+				return nil, errSequenceReused
+			}
 			return old, nil
 		}
 	}
@@ -177,6 +192,12 @@ func (s *producerCache) checkBatch(p Partition, b commitlog.ProducerBatch) (dupl
 	}
 	return nil, nil
 }
+
+// errSequenceReused has a code after which librdkafka can abort and bump its epoch. That of a
+// SequenceError would be fatal to it.
+var errSequenceReused = fault.New(failure.BadRequest, fault.UnknownProducerID,
+	"node: the batch reuses the sequence numbers of an ended transaction; "+
+		"abort and reinitialize the producer")
 
 // errResendInOrder makes a producer retry, starting with its oldest unacknowledged batch.
 var errResendInOrder = fault.New(failure.Unavailable, fault.NotLeaderForPartition,
@@ -213,7 +234,7 @@ func (s *producerCache) addBatch(b commitlog.ProducerBatch, at commitlog.Appende
 	st := s.getOrCreate(b.ID, b.Epoch)
 	st.setEpoch(b.Epoch)
 	if b.Marker {
-		st.inTxn = false
+		st.endTransaction()
 		return
 	}
 	st.inTxn, st.refused = b.Transactional, nil

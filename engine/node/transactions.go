@@ -173,6 +173,8 @@ func (s *producerCache) checkMarker(p Partition, a *pendingAppend) error {
 	}
 	st.setEpoch(b.Epoch)
 	st.refused = nil
-	st.inTxn, st.lastEndedTxn, st.pendingMarker = false, max(st.lastEndedTxn, a.txnNumber), a
+	st.endTransaction()
+	st.lastEndedTxn = max(st.lastEndedTxn, a.txnNumber)
+	st.pendingMarker = a
 	return nil
 }

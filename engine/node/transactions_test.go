@@ -133,3 +133,39 @@ func TestAdmitIsFencedByLeaderEpoch(t *testing.T) {
 	x.assign(1, 3, 1, 2)
 	assert.ErrorIs(t, x.nodes[1].Admit(p, epoch, 7, 0, 1), replica.ErrLeadershipLost)
 }
+
+// A batch that reuses the sequence numbers of an aborted one is not acknowledged as its retry.
+func TestAbortedBatchHasNoRetry(t *testing.T) {
+	x := &txnProducer{pair: newPair(t)}
+	x.assign(1, 1, 1, 2)
+	require.NoError(t, x.admit(1))
+	require.NoError(t, x.write(0, "a"))
+	require.NoError(t, x.end(1, 0, 1, false))
+	require.NoError(t, x.admit(2))
+
+	x.sequence = 0
+	require.ErrorContains(t, x.write(0, "b"), "reuses the sequence numbers")
+
+	for range 2 { // a retry within the transaction is still recognized
+		x.sequence = 1
+		require.NoError(t, x.write(0, "b"))
+	}
+	require.NoError(t, x.end(2, 0, 1, true))
+	got, _ := x.readCommitted(1)
+	assert.Equal(t, "b", got)
+}
+
+// A leader that loads the producer state from its log also knows that a batch was aborted.
+func TestAbortedBatchHasNoRetryInALaterLeaderEpoch(t *testing.T) {
+	x := &txnProducer{pair: newPair(t)}
+	x.assign(1, 1, 1, 2)
+	require.NoError(t, x.admit(1))
+	require.NoError(t, x.write(0, "a"))
+	require.NoError(t, x.end(1, 0, 1, false))
+
+	x.assign(1, 2, 1, 2)
+	require.NoError(t, x.admit(2))
+
+	x.sequence = 0
+	assert.ErrorContains(t, x.write(0, "b"), "reuses the sequence numbers")
+}

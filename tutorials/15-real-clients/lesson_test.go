@@ -34,7 +34,7 @@ retries=100  acknowledged: true   topic [a b b]`},
 lost response      topic [a b], error <nil>
 network partition  topic [a b], error <nil>
 full disk          topic [a b], error <nil>`},
-		{Number: 7, Body: cell07, Source: "README.md:337", Want: "NOT STARTED: write respond"},
+		{Number: 7, Body: cell07, Source: "README.md:340", Want: "NOT STARTED: write respond"},
 	})
 }
 
@@ -229,20 +229,20 @@ func TestL15_IdempotenceMakesRetriesSafe(t *testing.T) {
 	require.Contains(t, fmt.Sprint(plain), "b b", "control: without idempotence the retry is a duplicate")
 }
 
-//line README.md:332
+//line README.md:335
 func respond(key, version int16, correlationID, port int32) lab.Message {
 	panic(lab.YourTurn("write respond"))
 }
 
 func cell07() {
-//line README.md:337
+//line README.md:340
 	lab.Grade(func() error { return kafkagrade.Handshake(respond) })
 }
 
-//line README.md:337
+//line README.md:340
 func TestExerciseBeABroker(t *testing.T) { cell.Run(t, 7) }
 
-//line README.md:362
+//line README.md:365
 func respondAnswer(key, version int16, correlationID, port int32) lab.Message {
 	m := lab.Message{}.Int32(correlationID)
 	switch {
@@ -263,5 +263,5 @@ func respondAnswer(key, version int16, correlationID, port int32) lab.Message {
 	return nil
 }
 
-//line README.md:382
+//line README.md:385
 func TestAnswer(t *testing.T) { require.NoError(t, kafkagrade.Handshake(respondAnswer)) }

@@ -49,6 +49,7 @@ const (
 	TransactionalIDAuthorizationFailed Number = 53
 	SecurityDisabled                   Number = 54
 	KafkaStorageError                  Number = 56
+	UnknownProducerID                  Number = 59
 	NonEmptyGroup                      Number = 68
 	GroupIDNotFound                    Number = 69
 	UnknownLeaderEpoch                 Number = 75
