@@ -2,6 +2,7 @@ package kafka_test
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -140,6 +141,50 @@ func TestFirstBatchIsNotOvertaken(t *testing.T) {
 				assert.Equal(t, []string{"another producer's", "0", "1", "2"}, c.Values("t"))
 			})
 		})
+	}
+}
+
+// A broker remembers 100,000 refused first batches. The next one replaces them all.
+func TestRefusalsAreForgottenAtTheLimit(t *testing.T) {
+	const limit = 100_000
+
+	for remembered, want := range map[int]error{limit - 1: kerr.UnknownTopicOrPartition, limit: nil} {
+		t.Run(fmt.Sprint(remembered), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := kafkatest.Start(t, kafkatest.Options{InMemory: true})
+				to := client(t, c).Broker(1)
+				write := func(id int64, sequence int32) error {
+					return sendSequenced(t, to, record.Producer{ID: id, BaseSequence: sequence}, nil)
+				}
+
+				const oldest, newest = 7, 8
+				require.ErrorIs(t, write(oldest, 0), kerr.UnknownTopicOrPartition)
+				addRefusals(t, to, remembered-1)
+				require.ErrorIs(t, write(newest, 0), kerr.UnknownTopicOrPartition)
+				createOnBrokers(t, c, 1)
+				c.Produce("t", "another producer's")
+
+				assert.ErrorIs(t, write(oldest, 1), want)
+				assert.ErrorIs(t, write(newest, 1), kerr.UnknownTopicOrPartition)
+			})
+		})
+	}
+}
+
+// addRefusals sends a first batch to each of n partitions that do not exist.
+func addRefusals(t *testing.T, to *kgo.Broker, n int) {
+	batch := encodeBatch(t, 1, 0, 0, "first")
+	all := make([]kmsg.ProduceRequestTopicPartition, n)
+	for i := range all {
+		all[i] = kmsg.ProduceRequestTopicPartition{Partition: int32(i), Records: batch}
+	}
+
+	for partitions := range slices.Chunk(all, 1000) {
+		q := &kmsg.ProduceRequest{}
+		q.Topics = []kmsg.ProduceRequestTopic{{Topic: "missing", Partitions: partitions}}
+		r, err := q.RequestWith(testContext(t), to)
+		require.NoError(t, err)
+		require.Equal(t, kerr.UnknownTopicOrPartition.Code, r.Topics[0].Partitions[0].ErrorCode)
 	}
 }
 

@@ -104,6 +104,8 @@ var logBugs = []change{
 		"kafka/refusals.go", "connID: connID, ", ""},
 	{"refusal-never-ends", "refuses a producer forever if it gave up on its first batch",
 		"kafka/refusals.go", " || ahead.behind == maxBehind", ""},
+	{"refusals-unlimited", "remembers any number of refused first batches",
+		"kafka/refusals.go", " || len(r.latest) >= maxRefusals", ""},
 	{"refusal-ignores-log", "refuses a batch although the earlier ones have been stored",
 		"kafka/produce.go", "f.svc.NextSequence(s.key.partition, s.key.producer)", "0"},
 	{"next-sequence-of-any-epoch", "reports the sequence number of another producer epoch",
