@@ -81,7 +81,8 @@ func fetchErrorCode(err error) int16 {
 	return kerr.UnknownServerError.Code
 }
 
-// coordinatorErrorCode returns the Kafka error code for a failed request to a group coordinator.
+// coordinatorErrorCode returns the Kafka error code for a failed request to a group or transaction
+// coordinator.
 func coordinatorErrorCode(err error) int16 {
 	e, ok := errors.AsType[*failure.Error](err)
 	if ok && e.Code == failure.Unavailable || errors.Is(err, service.ErrClosed) || errors.Is(err, node.ErrClosed) {
@@ -93,7 +94,17 @@ func coordinatorErrorCode(err error) int16 {
 	if ok && e.Code == failure.TooLarge {
 		return kerr.InvalidCommitOffsetSize.Code
 	}
-	return errorCode(err)
+
+	// Clients do not expect a partition's errors from a coordinator. As in Kafka, those of its own
+	// log become codes that make them find the coordinator again and retry.
+	switch n := errorCode(err); n {
+	case kerr.NotLeaderForPartition.Code, kerr.KafkaStorageError.Code:
+		return kerr.NotCoordinator.Code
+	case kerr.NotEnoughReplicas.Code, kerr.NotEnoughReplicasAfterAppend.Code:
+		return kerr.CoordinatorNotAvailable.Code
+	default:
+		return n
+	}
 }
 
 // errorMessage returns err's message, or nil if err is nil.

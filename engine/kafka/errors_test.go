@@ -42,6 +42,29 @@ func TestFetchErrorsAreKnownToConsumers(t *testing.T) {
 	}
 }
 
+// A failure of the coordinator's own log must send a client back to FindCoordinator.
+func TestCoordinatorErrorCodes(t *testing.T) {
+	for err, want := range map[error]error{
+		&failure.Error{Code: failure.NotLeader}:   kerr.NotCoordinator,
+		&failure.Error{Code: failure.Damaged}:     kerr.NotCoordinator,
+		&node.NoReplicaError{}:                    kerr.NotCoordinator,
+		&commitlog.PoisonedError{}:                kerr.NotCoordinator,
+		replica.ErrLeadershipLost:                 kerr.NotCoordinator,
+		&failure.Error{Code: failure.NotEnough}:   kerr.CoordinatorNotAvailable,
+		&failure.Error{Code: failure.Replication}: kerr.CoordinatorNotAvailable,
+		&failure.Error{Code: failure.Unavailable}: kerr.CoordinatorNotAvailable,
+		service.ErrClosed:                         kerr.CoordinatorNotAvailable,
+
+		// These are about the request, and keep their codes.
+		&failure.Error{Code: failure.UnknownTopic}: kerr.UnknownTopicOrPartition,
+		transaction.ErrFenced:                      kerr.ProducerFenced,
+		transaction.ErrState:                       kerr.InvalidTxnState,
+		nil:                                        nil,
+	} {
+		assert.Equal(t, want, kerr.ErrorForCode(coordinatorErrorCode(err)), "%#v", err)
+	}
+}
+
 // Each engine error must map to the right Kafka error code, because clients use the code to decide how to recover.
 func TestErrorCodes(t *testing.T) {
 	for _, c := range []struct {
