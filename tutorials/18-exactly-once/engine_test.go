@@ -39,3 +39,14 @@ func TestL18_AnAbortedTransactionIsRepeated(t *testing.T) {
 	require.Zero(t, c.PendingFaults())
 	require.Equal(t, []string{"late: DTW", "late: ATL"}, c.Values("alerts"))
 }
+
+func TestL18_ALostGroupSessionIsSurvived(t *testing.T) {
+	c := start(t)
+	c.Produce("flights", "DTW", "ATL")
+	c.FailRequests(kafkatest.Requests{Type: "Heartbeat"}, "UNKNOWN_MEMBER_ID")
+
+	transactional(c, false)
+
+	require.Zero(t, c.PendingFaults())
+	require.Equal(t, []string{"late: DTW", "late: ATL"}, c.Values("alerts"))
+}

@@ -4,7 +4,9 @@ package lesson
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"log"
 	"slices"
 	"testing"
 	"time"
@@ -24,41 +26,42 @@ import (
 
 func TestMain(m *testing.M) {
 	cell.Main(m, []*cell.Cell{
-		{Number: 1, Body: cell01, Source: "README.md:55", Want: `sequence 0: offset 0
+		{Number: 1, Body: cell01, Source: "README.md:57", Want: `sequence 0: offset 0
 sequence 1: offset 1
 sequence 1: offset 1
 sequence 3: OUT_OF_ORDER_SEQUENCE_NUMBER
 sequence 2: offset 2`},
-		{Number: 3, Body: cell03, Source: "README.md:135", Want: "[\"late: DTW\" \"late: ATL\" \"late: DTW\" \"late: ATL\"]"},
-		{Number: 4, Body: cell04, Source: "README.md:206", Want: `read_committed: ["late: DTW" "late: ATL"]
-offset 0, producer epoch 0: late: DTW (aborted)
+		{Number: 3, Body: cell03, Source: "README.md:153", Want: "[\"late: DTW\" \"late: ATL\" \"late: DTW\" \"late: ATL\"]"},
+		{Number: 4, Body: cell04, Source: "README.md:206", Want: "read_committed: [\"late: DTW\" \"late: ATL\"]"},
+		{Number: 5, Body: cell05, Source: "README.md:237", Want: `offset 0, producer epoch 0: late: DTW (aborted)
 offset 1, producer epoch 0: late: ATL (aborted)
 offset 2, producer epoch 1: abort (marker)
 offset 3, producer epoch 2: late: DTW (committed)
 offset 4, producer epoch 2: late: ATL (committed)
 offset 5, producer epoch 3: commit (marker)`},
-		{Number: 6, Body: cell06, Source: "README.md:275", Want: `transactional: ["late: ATL"]
+		{Number: 7, Body: cell07, Source: "README.md:306", Want: `transactional: ["late: ATL"]
 control, plain: ["late: DTW" "late: ATL"]`},
-		{Number: 7, Body: cell07, Source: "README.md:315", Want: `old process: PRODUCER_FENCED: There is a newer producer with the same transactionalId which fences the current one.
+		{Number: 9, Body: cell09, Source: "README.md:376", Want: `old process: PRODUCER_FENCED: There is a newer producer with the same transactionalId which fences the current one.
 alerts: ["from the new process"]`},
-		{Number: 9, Body: cell09, Source: "README.md:352", Want: "skipped: set runStreams to true"},
-		{Number: 10, Body: cell10, Source: "README.md:381", Want: "NOT STARTED: write committed"},
+		{Number: 11, Body: cell11, Source: "README.md:413", Want: "skipped: set runStreams to true"},
+		{Number: 12, Body: cell12, Source: "README.md:442", Want: "NOT STARTED: write committed"},
+		{Number: 13, Changes: 7, Fails: false, Body: cellBodyChange1, Source: "README.md:326", Want: "transactional: [\"late: DTW\" \"late: ATL\"]"},
 	})
 }
 
-//line README.md:32
+//line README.md:34
 var ctx = context.Background()
 
 // start starts a broker with the topics flights and alerts.
 //
-//line README.md:34
+//line README.md:36
 func start(t testing.TB) *kafkatest.Cluster {
 	return kafkatest.Start(t, kafkatest.Options{Topics: map[string]int{"flights": 1, "alerts": 1}})
 }
 
 // send produces one record, and returns the broker's response. A nil producer is not idempotent.
 //
-//line README.md:39
+//line README.md:41
 func send(c *kafkatest.Cluster, producer *record.Producer) string {
 	client := lab.Must(kgo.NewClient(kgo.SeedBrokers(c.Addrs()...)))
 	defer client.Close()
@@ -74,7 +77,7 @@ func send(c *kafkatest.Cluster, producer *record.Producer) string {
 }
 
 func cell01() {
-//line README.md:55
+//line README.md:57
 	setup.WithTB(func(t testing.TB) {
 		c := start(t)
 		for _, sequence := range []int32{0, 1, 1, 3, 2} {
@@ -83,10 +86,10 @@ func cell01() {
 	})
 }
 
-//line README.md:55
+//line README.md:57
 func TestSentTwice(t *testing.T) { cell.Run(t, 1) }
 
-//line README.md:85
+//line README.md:87
 func TestL18_ARetryIsStoredOnceEvenAfterARestart(t *testing.T) {
 	retry := func(producer *record.Producer) []string {
 		c := start(t)
@@ -101,18 +104,36 @@ func TestL18_ARetryIsStoredOnceEvenAfterARestart(t *testing.T) {
 	require.Len(t, retry(nil), 2, "control: without a producer id the retry is a duplicate")
 }
 
-//line README.md:107
+//line README.md:109
 func options(c *kafkatest.Cluster, more ...kgo.Opt) []kgo.Opt {
 	return append(more, kgo.SeedBrokers(c.Addrs()...), kgo.DefaultProduceTopic("alerts"), kgo.MetadataMinAge(50*time.Millisecond))
 }
 
-//line README.md:111
+// poll waits for the next records. It survives a lost group session, as after a broker restart.
+//
+//line README.md:113
+func poll(client *kgo.Client) []*kgo.Record {
+	for {
+		fetches := client.PollFetches(ctx)
+		for _, failed := range fetches.Errors() {
+			if _, lost := errors.AsType[*kgo.ErrGroupSession](failed.Err); lost {
+				log.Print(failed.Err) // the client joins its group again by itself
+				continue
+			}
+			lab.Check(failed.Err)
+		}
+
+		if !fetches.Empty() {
+			return fetches.Records()
+		}
+	}
+}
+
+//line README.md:131
 func plain(c *kafkatest.Cluster, crash bool) {
 	client := lab.Must(kgo.NewClient(options(c, kgo.ConsumerGroup("alerter"), kgo.ConsumeTopics("flights"), kgo.DisableAutoCommit())...))
 	defer client.Close()
-	flights := client.PollFetches(ctx)
-	lab.Check(flights.Err())
-	for _, r := range flights.Records() {
+	for _, r := range poll(client) {
 		lab.Check(client.ProduceSync(ctx, kgo.StringRecord("late: "+string(r.Value))).FirstErr())
 	}
 	if crash {
@@ -123,7 +144,7 @@ func plain(c *kafkatest.Cluster, crash bool) {
 
 // crashAndRestart runs a program twice. The first run crashes.
 //
-//line README.md:125
+//line README.md:143
 func crashAndRestart(t testing.TB, program func(c *kafkatest.Cluster, crash bool)) *kafkatest.Cluster {
 	c := start(t)
 	c.Produce("flights", "DTW", "ATL")
@@ -133,14 +154,14 @@ func crashAndRestart(t testing.TB, program func(c *kafkatest.Cluster, crash bool
 }
 
 func cell03() {
-//line README.md:135
+//line README.md:153
 	setup.WithTB(func(t testing.TB) { fmt.Printf("%q\n", crashAndRestart(t, plain).Values("alerts")) })
 }
 
-//line README.md:135
+//line README.md:153
 func TestProcessedTwice(t *testing.T) { cell.Run(t, 3) }
 
-//line README.md:160
+//line README.md:176
 func transactional(c *kafkatest.Cluster, crash bool) {
 	session := lab.Must(kgo.NewGroupTransactSession(options(c,
 		kgo.ConsumerGroup("alerter"), kgo.ConsumeTopics("flights"), kgo.TransactionalID("alerter"),
@@ -149,11 +170,10 @@ func transactional(c *kafkatest.Cluster, crash bool) {
 	defer session.Close()
 
 	for {
-		flights := session.PollFetches(ctx)
-		lab.Check(flights.Err())
+		flights := poll(session.Client())
 
 		lab.Check(session.Begin())
-		for _, r := range flights.Records() {
+		for _, r := range flights {
 			alert := kgo.StringRecord("late: " + string(r.Value))
 			lab.Check(session.ProduceSync(ctx, alert).FirstErr())
 		}
@@ -171,9 +191,20 @@ func transactional(c *kafkatest.Cluster, crash bool) {
 	}
 }
 
+func cell04() {
+//line README.md:206
+	setup.WithTB(func(t testing.TB) {
+		c := crashAndRestart(t, transactional)
+		fmt.Printf("read_committed: %q\n", c.Values("alerts"))
+	})
+}
+
+//line README.md:206
+func TestTransactions(t *testing.T) { cell.Run(t, 4) }
+
 // storedBatches fetches the batches of alerts as they are in the log.
 //
-//line README.md:190
+//line README.md:221
 func storedBatches(c *kafkatest.Cluster) (batches []record.Frame) {
 	client := lab.Must(kgo.NewClient(options(c, kgo.MaxVersions(kversion.V2_8_0()))...)) // fetch by topic name
 	defer client.Close()
@@ -188,19 +219,18 @@ func storedBatches(c *kafkatest.Cluster) (batches []record.Frame) {
 	return batches
 }
 
-func cell04() {
-//line README.md:206
+func cell05() {
+//line README.md:237
 	setup.WithTB(func(t testing.TB) {
 		c := crashAndRestart(t, transactional)
-		fmt.Printf("read_committed: %q\n", c.Values("alerts"))
 		lab.ShowTransactions(storedBatches(c))
 	})
 }
 
-//line README.md:206
-func TestTransactions(t *testing.T) { cell.Run(t, 4) }
+//line README.md:237
+func TestTransactions2(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:241
+//line README.md:270
 func TestL18_ATransactionSurvivesBothCrashes(t *testing.T) {
 	alerts := func(program func(*kafkatest.Cluster, bool)) []string {
 		return crashAndRestart(t, func(c *kafkatest.Cluster, crash bool) {
@@ -213,7 +243,7 @@ func TestL18_ATransactionSurvivesBothCrashes(t *testing.T) {
 	require.Len(t, alerts(plain), 4, "control: without a transaction the alerts are duplicated")
 }
 
-//line README.md:259
+//line README.md:290
 func alertsAfterAbort(t testing.TB, program func(c *kafkatest.Cluster, crash bool)) []string {
 	c := start(t)
 	upstream := lab.Must(kgo.NewClient(options(c, kgo.TransactionalID("upstream"))...))
@@ -229,18 +259,25 @@ func alertsAfterAbort(t testing.TB, program func(c *kafkatest.Cluster, crash boo
 	return c.Values("alerts")
 }
 
-func cell06() {
-//line README.md:275
+func cell07() {
+//line README.md:306
 	setup.WithTB(func(t testing.TB) {
 		fmt.Printf("transactional: %q\n", alertsAfterAbort(t, transactional))
 		fmt.Printf("control, plain: %q\n", alertsAfterAbort(t, plain))
 	})
 }
 
-//line README.md:275
-func TestAbortedInput(t *testing.T) { cell.Run(t, 6) }
+//line README.md:306
+func TestAbortedInput(t *testing.T) { cell.Run(t, 7) }
 
-//line README.md:298
+//line README.md:347
+func TestL18_AbortedInputIsSkipped(t *testing.T) {
+	require.Equal(t, []string{"late: ATL"}, alertsAfterAbort(t, transactional))
+	require.Equal(t, []string{"late: DTW", "late: ATL"}, alertsAfterAbort(t, plain),
+		"control: without read_committed the aborted flight gets an alert")
+}
+
+//line README.md:359
 func commitBoth(t testing.TB, oldID, newID string) (alerts []string, oldErr error) {
 	c := start(t)
 	begin := func(id, value string) *kgo.Client {
@@ -257,18 +294,18 @@ func commitBoth(t testing.TB, oldID, newID string) (alerts []string, oldErr erro
 	return c.Values("alerts"), oldErr
 }
 
-func cell07() {
-//line README.md:315
+func cell09() {
+//line README.md:376
 	setup.WithTB(func(t testing.TB) {
 		alerts, err := commitBoth(t, "alerter", "alerter")
 		fmt.Printf("old process: %v\nalerts: %q\n", err, alerts)
 	})
 }
 
-//line README.md:315
-func TestZombies(t *testing.T) { cell.Run(t, 7) }
+//line README.md:376
+func TestZombies(t *testing.T) { cell.Run(t, 9) }
 
-//line README.md:336
+//line README.md:397
 func TestL18_AZombieIsFenced(t *testing.T) {
 	alerts, err := commitBoth(t, "alerter", "alerter")
 	require.Error(t, err)
@@ -276,11 +313,11 @@ func TestL18_AZombieIsFenced(t *testing.T) {
 	require.Len(t, lab.Must(commitBoth(t, "alerter-1", "alerter-2")), 2, "control: without a stable id both commit")
 }
 
-//line README.md:349
+//line README.md:410
 const runStreams = false
 
-func cell09() {
-//line README.md:352
+func cell11() {
+//line README.md:413
 	if runStreams {
 		fmt.Print(setup.Command("", lab.Source("engine/kafka/judges/run"), "streams"))
 	} else {
@@ -288,8 +325,8 @@ func cell09() {
 	}
 }
 
-//line README.md:352
-func TestKafkaStreams(t *testing.T) { cell.Run(t, 9) }
+//line README.md:413
+func TestKafkaStreams(t *testing.T) { cell.Run(t, 11) }
 
 // For a batch f:
 //
@@ -298,20 +335,20 @@ func TestKafkaStreams(t *testing.T) { cell.Run(t, 9) }
 //	f.Marker() (m record.Marker, ok bool)   ok if it is a marker; m.Commit is false for an abort
 //	lab.Texts(lab.Must(f.Records()))        its values
 //
-//line README.md:370
+//line README.md:431
 func committed(batches []record.Frame) []string {
 	panic(lab.YourTurn("write committed"))
 }
 
-func cell10() {
-//line README.md:381
+func cell12() {
+//line README.md:442
 	lab.Grade(func() error { return grade.ReadCommitted(committed) })
 }
 
-//line README.md:381
-func TestExerciseReadCommitted(t *testing.T) { cell.Run(t, 10) }
+//line README.md:442
+func TestExerciseReadCommitted(t *testing.T) { cell.Run(t, 12) }
 
-//line README.md:401
+//line README.md:462
 func committedAnswer(batches []record.Frame) (values []string) {
 	commits := map[int64]bool{} // each producer's next marker
 	for _, f := range slices.Backward(batches) {
@@ -327,5 +364,45 @@ func committedAnswer(batches []record.Frame) (values []string) {
 	return values
 }
 
-//line README.md:416
+//line README.md:477
 func TestAnswer(t *testing.T) { require.NoError(t, grade.ReadCommitted(committedAnswer)) }
+
+//line README.md:176
+func transactionalChange1(c *kafkatest.Cluster, crash bool) {
+	session := lab.Must(kgo.NewGroupTransactSession(options(c,
+		kgo.ConsumerGroup("alerter"), kgo.ConsumeTopics("flights"), kgo.TransactionalID("alerter"),
+	)...))
+	defer session.Close()
+
+	for {
+		flights := poll(session.Client())
+
+		lab.Check(session.Begin())
+		for _, r := range flights {
+			alert := kgo.StringRecord("late: " + string(r.Value))
+			lab.Check(session.ProduceSync(ctx, alert).FirstErr())
+		}
+		if crash {
+			return
+		}
+
+		// End commits the alerts and the offsets together. After a rebalance it can abort
+		// instead, without an error, and rewind the session so that the flights are read again.
+		didCommit, err := session.End(ctx, kgo.TryCommit)
+		lab.Check(err)
+		if didCommit {
+			return
+		}
+	}
+}
+
+//line README.md:305
+func cellBodyChange1() {
+	setup.WithTB(func(t testing.TB) {
+		fmt.Printf("transactional: %q\n", alertsAfterAbort(t, transactionalChange1))
+		fmt.Printf("control, plain: %q\n", alertsAfterAbort(t, plain))
+	})
+}
+
+//line README.md:326
+func TestChange1(t *testing.T) { cell.Run(t, 13) }
