@@ -8,7 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"logbook/engine/group"
+	"logbook/engine/internal/fault"
 	"logbook/engine/metadata"
+	"logbook/engine/replica"
 	"logbook/engine/service"
 )
 
@@ -192,6 +194,20 @@ func (c *conn) fetchOffsets(name string, wanted []service.Partition, all, requir
 		}
 		slices.SortFunc(wanted, service.Partition.Compare)
 	}
+
+	// Each partition repeats the group's error. Otherwise sarama and aiokafka would take its -1 for
+	// "nothing committed", and reset their position.
+	code := coordinatorErrorCode(err)
+	partitionCode := code
+	switch {
+	case offsets != nil && fault.Is[*replica.NotEnoughReplicasError](err):
+		// The coordinator has read the offsets, and lacks only the replicas to confirm its
+		// leadership. Those clients use them, and keep consuming.
+		partitionCode = 0
+	case code == kerr.CoordinatorNotAvailable.Code:
+		partitionCode = kerr.NotCoordinator.Code // which aiokafka and older sarama retry
+	}
+
 	var out []offsetResult
 	for _, p := range wanted {
 		if !c.isAllowed(metadata.Describe, metadata.TopicResource, p.Topic) {
@@ -208,9 +224,9 @@ func (c *conn) fetchOffsets(name string, wanted []service.Partition, all, requir
 		if !ok {
 			at = never
 		}
-		out = append(out, offsetResult{p, at, 0})
+		out = append(out, offsetResult{p, at, partitionCode})
 	}
-	return out, coordinatorErrorCode(err)
+	return out, code
 }
 
 // handleOffsetDelete serves OffsetDelete (KIP-496).

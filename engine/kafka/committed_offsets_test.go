@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
 
 	"logbook/engine/kafkatest"
 	"logbook/engine/server"
@@ -48,6 +49,65 @@ func TestCoordinatorRequestsBeforeTheMetadataArrives(t *testing.T) {
 		"AddPartitionsToTxn": b.roundTrip(add, 3).(*kmsg.AddPartitionsToTxnResponse).Topics[0].Partitions[0].ErrorCode,
 	} {
 		assert.Equal(t, kerr.NotCoordinator, kerr.ErrorForCode(code), name)
+	}
+}
+
+// A failed OffsetFetch must not look like "nothing committed" to a client that reads only the
+// partition's error code.
+func TestFailedOffsetFetchFailsEachPartition(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := kafkatest.Start(t, kafkatest.Options{Brokers: 3, InMemory: true})
+		c.CreateTopic("t", 1, nil)
+		k := client(t, c, kgo.MaxVersions(kversion.V2_8_0()))
+		found := kadm.NewClient(k).FindGroupCoordinators(testContext(t), "g")["g"]
+		require.NoError(t, found.Err)
+		time.Sleep(time.Second)
+
+		q := &kmsg.OffsetFetchRequest{Group: "g"}
+		q.Topics = []kmsg.OffsetFetchRequestTopic{{Topic: "t", Partitions: []int32{0}}}
+		r, err := q.RequestWith(testContext(t), k.Broker(int(found.NodeID)%3+1))
+		require.NoError(t, err)
+
+		assert.Equal(t, kerr.NotCoordinator.Code, r.ErrorCode)
+		assert.Equal(t, kerr.NotCoordinator.Code, r.Topics[0].Partitions[0].ErrorCode)
+	})
+}
+
+// With too few in-sync replicas, a partition has either its committed offset or an error.
+func TestOffsetFetchWithTooFewReplicas(t *testing.T) {
+	for name, moves := range map[string]bool{"same coordinator": false, "new coordinator": true} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				strict := func(_ int, cfg *server.Config) { cfg.MinInSync = 3 }
+				c := kafkatest.Start(t, kafkatest.Options{Brokers: 3, InMemory: true, Configure: strict})
+				c.CreateTopic("t", 1, nil)
+				k := client(t, c, kgo.MaxVersions(kversion.V2_8_0()), kgo.RequestTimeoutOverhead(time.Minute))
+				admin := kadm.NewClient(k)
+				offsets := kadm.Offsets{"t": {0: {Topic: "t", At: 5}}}
+				require.NoError(t, admin.CommitAllOffsets(testContext(t), "g", offsets))
+				stopped := int(admin.FindGroupCoordinators(testContext(t), "g")["g"].NodeID)
+				if !moves {
+					stopped = stopped%3 + 1
+				}
+				c.Stop(stopped)
+				time.Sleep(5 * time.Second)
+
+				found := admin.FindGroupCoordinators(testContext(t), "g")["g"]
+				require.NoError(t, found.Err)
+				q := &kmsg.OffsetFetchRequest{Group: "g"}
+				q.Topics = []kmsg.OffsetFetchRequestTopic{{Topic: "t", Partitions: []int32{0}}}
+				r, err := q.RequestWith(testContext(t), k.Broker(int(found.NodeID)))
+				require.NoError(t, err)
+
+				assert.Equal(t, kerr.CoordinatorNotAvailable.Code, r.ErrorCode)
+				if p := r.Topics[0].Partitions[0]; moves && p.Offset < 0 {
+					assert.Equal(t, kerr.NotCoordinator.Code, p.ErrorCode)
+				} else {
+					assert.Zero(t, p.ErrorCode)
+					assert.EqualValues(t, 5, p.Offset)
+				}
+			})
+		})
 	}
 }
 
