@@ -38,6 +38,7 @@ type conn struct {
 	listener       string                    // name of the listener that accepted the connection; selects the advertised addresses
 	raw            syscall.RawConn           // for sendfile and non-blocking writes; nil unless the connection is plain TCP
 	session        *fetchSession
+	gaps           gaps
 	lastShare      shareDelivery
 	borrowed       []service.Fetched // fetch results whose buffers must stay valid until the current response is written
 	established    bool              // no TLS handshake is pending

@@ -191,6 +191,9 @@ func (x *produceRequest) parseBatch(b partitionBatch) (*commitlog.Batch, error) 
 // setResult stores the result of a batch in the response.
 func (x *produceRequest) setResult(b partitionBatch, out service.Produced, err error) {
 	x.c.f.refusals.remember(b.sequence, err)
+	if err != nil && x.q.TransactionID == nil { // a transaction aborts instead of resending
+		err = x.c.gaps.explain(b.sequence, err)
+	}
 
 	rp := kmsg.NewProduceResponseTopicPartition()
 	rp.Partition, rp.BaseOffset, rp.LogAppendTime, rp.LogStartOffset = b.Partition, -1, -1, -1

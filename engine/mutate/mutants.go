@@ -111,6 +111,8 @@ var logBugs = []change{
 	{"failed-fetch-has-no-offsets", "answers a failed OffsetFetch as if nothing were committed",
 		"kafka/committed_offsets.go", "offsetResult{p, at, partitionCode}",
 		"offsetResult{p, at, 0 * partitionCode}"},
+	{"gap-out-of-order", "makes librdkafka resend stored batches in a new epoch after an outage",
+		"kafka/gaps.go", "err = errBehindGap", "_ = errBehindGap"},
 	{"next-sequence-of-any-epoch", "reports the sequence number of another producer epoch",
 		"node/producers.go", "st == nil || st.epoch != epoch ||", "st == nil ||"},
 	{"stale-producer-snapshot", "loads a producer snapshot that a truncation has invalidated", "commitlog/producer_state.go",
