@@ -19,7 +19,9 @@ import (
 func (c *conn) handleMetadata(q *kmsg.MetadataRequest) *kmsg.MetadataResponse {
 	r := q.ResponseKind().(*kmsg.MetadataResponse)
 	everything := q.Topics == nil || q.Version == 0 && len(q.Topics) == 0
-	c.awaitTopics(everything)
+	if everything {
+		c.awaitMetadata(c.lastRequest) // the response cannot mark the list as incomplete
+	}
 	alive := map[service.BrokerID]bool{}
 	for _, b := range c.advertisedBrokers() {
 		host, port, ok := c.endpoint(b.ID)
@@ -98,15 +100,16 @@ func (c *conn) unknownTopicCode() int16 {
 	return kerr.UnknownTopicOrPartition.Code
 }
 
-// metadataWaitTimeout limits how long a request for all topics waits for a starting broker to load the metadata.
+// metadataWaitTimeout limits how long a client waits for a starting broker to load the metadata.
 const metadataWaitTimeout = 2 * time.Second
 
-// awaitTopics delays a request for all topics until the metadata is loaded, because the response cannot mark the list as incomplete.
-func (c *conn) awaitTopics(all bool) {
-	if !all || c.f.svc.Informed() {
+// awaitMetadata waits until a starting broker has caught up with the cluster metadata, or until
+// metadataWaitTimeout has passed since the given time.
+func (c *conn) awaitMetadata(since time.Time) {
+	if c.f.svc.Informed() || time.Since(since) >= metadataWaitTimeout {
 		return
 	}
-	ctx, cancel := stall.WithTimeout(c.f.drain, metadataWaitTimeout)
+	ctx, cancel := stall.WithTimeout(c.f.drain, metadataWaitTimeout-time.Since(since))
 	defer cancel()
 	for !c.f.svc.Informed() {
 		select {

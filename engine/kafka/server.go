@@ -61,6 +61,7 @@ type Front struct {
 	cfg         Config
 	svc         *service.Service
 	slots       *admission.Places
+	started     time.Time
 	ctx         context.Context // canceled by Close
 	stop        context.CancelFunc
 	drain       context.Context // canceled when a graceful shutdown starts, so that long polls return early
@@ -99,6 +100,7 @@ func New(cfg Config) *Front {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
 	f := &Front{cfg: cfg, svc: cfg.Service, slots: admission.NewPlaces(cfg.MaxConnections, time.Now), conns: map[*conn]bool{}}
+	f.started = time.Now()
 	f.audit = audit.New(cfg.Logger, "kafka")
 	if cfg.Crowded != nil {
 		f.slots.Crowded(cfg.Crowded)

@@ -113,6 +113,8 @@ var logBugs = []change{
 		"offsetResult{p, at, 0 * partitionCode}"},
 	{"gap-out-of-order", "makes librdkafka resend stored batches in a new epoch after an outage",
 		"kafka/gaps.go", "err = errBehindGap", "_ = errBehindGap"},
+	{"starting-broker-answers", "answers Kafka clients before it has caught up with the metadata",
+		"kafka/conn.go", "c.awaitMetadata(c.f.started)", "_ = c.f.started"},
 	{"next-sequence-of-any-epoch", "reports the sequence number of another producer epoch",
 		"node/producers.go", "st == nil || st.epoch != epoch ||", "st == nil ||"},
 	{"stale-producer-snapshot", "loads a producer snapshot that a truncation has invalidated", "commitlog/producer_state.go",

@@ -57,7 +57,8 @@ func (s *Service) Informed() bool {
 	if !s.cfg.kind.Agrees || s.caughtUp.Load() {
 		return true
 	}
-	if s.lease.Load() != nil {
+	// The quorum controller sets the lease only in Start, and Kafka clients can connect before that.
+	if s.lease.Load() != nil || s.cfg.kind.Journal {
 		return false // the metadata counts as current only once the controller has granted this broker a lease
 	}
 	v := s.view.Load()
