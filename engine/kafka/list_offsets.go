@@ -43,6 +43,9 @@ func (c *conn) handleListOffsets(q *kmsg.ListOffsetsRequest) *kmsg.ListOffsetsRe
 						p.Timestamp, p.CurrentLeaderEpoch, q.IsolationLevel == readCommitted, &rp)
 				}
 			}
+			if rp.ErrorCode == kerr.OffsetNotAvailable.Code && q.Version < 5 {
+				rp.ErrorCode = kerr.LeaderNotAvailable.Code // older clients do not know the error (KIP-207)
+			}
 			rt.Partitions = append(rt.Partitions, rp)
 		}
 		r.Topics = append(r.Topics, rt)

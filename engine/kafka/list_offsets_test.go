@@ -8,8 +8,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
 
 	"logbook/engine/kafkatest"
 )
@@ -89,4 +91,38 @@ func testListOffsetsReturnsTheRecordsEpoch(t *testing.T) {
 		assert.Equal(t, want, position(admin.ListStartOffsets(ctx, "t")))
 	}
 	assert.Greater(t, position(admin.ListEndOffsets(ctx, "t")).Epoch, records[5].LeaderEpoch)
+}
+
+// Clients from before ListOffsets v5, such as aiokafka, do not retry OFFSET_NOT_AVAILABLE.
+func TestNewLeaderWithoutAHighWatermark(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := kafkatest.Start(t, kafkatest.Options{Brokers: 3, InMemory: true})
+		c.CreateTopic("t", 1, nil)
+		v4 := client(t, c, kgo.MaxVersions(kversion.V2_1_0()))
+		v5 := client(t, c, kgo.MaxVersions(kversion.V2_2_0()))
+		list := func(k *kgo.Client, id int) int16 {
+			p := kmsg.NewListOffsetsRequestTopicPartition()
+			p.Timestamp = -1
+			q := kmsg.NewPtrListOffsetsRequest()
+			q.Topics = []kmsg.ListOffsetsRequestTopic{
+				{Topic: "t", Partitions: []kmsg.ListOffsetsRequestTopicPartition{p}},
+			}
+			r, err := q.RequestWith(t.Context(), k.Broker(id))
+			require.NoError(t, err)
+			return r.Topics[0].Partitions[0].ErrorCode
+		}
+
+		old := c.Leader("t", 0)
+		next := old%3 + 1
+		list(v4, next) // connects
+		list(v5, next)
+		c.Slow(20 * time.Millisecond)
+		require.NoError(t, v5.ProduceSync(t.Context(), &kgo.Record{Topic: "t"}).FirstErr())
+		c.Crash(old)
+
+		require.Eventually(t, func() bool {
+			return list(v5, next) == kerr.OffsetNotAvailable.Code
+		}, 10*time.Second, time.Millisecond)
+		assert.Equal(t, kerr.LeaderNotAvailable.Code, list(v4, next))
+	})
 }
