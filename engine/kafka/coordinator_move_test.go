@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"logbook/engine/failure"
 	"logbook/engine/kafkatest"
 	"logbook/engine/server"
 	"logbook/engine/service"
@@ -20,7 +21,7 @@ import (
 )
 
 // A replica learns of a new leader later than its coordinator does. A request that arrives in
-// between makes the coordinator load its log again, which fails with the partition's error.
+// between makes the coordinator load its log again, which fails.
 func TestEndTxnWhileTheCoordinatorMoves(t *testing.T) {
 	for name, test := range map[string]struct {
 		commit bool
@@ -34,14 +35,7 @@ func TestEndTxnWhileTheCoordinatorMoves(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				disks := map[int]*slowDisk{}
-				configure := func(id int, cfg *server.Config) {
-					disks[id] = &slowDisk{FS: cfg.Log.FS}
-					cfg.Log.FS = disks[id]
-				}
-				c := kafkatest.Start(t, kafkatest.Options{Brokers: 3, InMemory: true, Configure: configure})
-				c.CreateTopic("t", 1, nil)
-
+				c, disks := startWithSlowDisks(t)
 				p := newManualProducer(t, c)
 				old := findTxnCoordinator(p)
 				move := prepareMove(t, c, old)
@@ -70,6 +64,45 @@ func TestEndTxnWhileTheCoordinatorMoves(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The native protocol and the verification of a batch take the coordinator's error as it is. They
+// would take "not leader" to mean the partition that the producer writes to.
+func TestDeposedCoordinatorNamesItsSuccessor(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, disks := startWithSlowDisks(t)
+		p := newManualProducer(t, c)
+		old := findTxnCoordinator(p)
+		move := prepareMove(t, c, old)
+		p.begin()
+
+		first := endAndStall(p, old, disks[old], true)
+		move()
+
+		result := make(chan error, 1)
+		producer := service.Producer{ID: p.id, Epoch: p.epoch}
+		c.Server(old).Service().AddToTransaction(p.txnID, producer,
+			[]service.Partition{{Topic: "t"}}, nil, func(err error) { result <- err })
+
+		var refusal *failure.Error
+		require.ErrorAs(t, <-result, &refusal)
+		assert.Equal(t, failure.NotCoordinator, refusal.Code)
+		assert.EqualValues(t, findTxnCoordinator(p), refusal.Leader)
+		assert.Error(t, <-first)
+	})
+}
+
+// startWithSlowDisks starts three brokers with topic t, and returns their disks by broker ID.
+func startWithSlowDisks(t *testing.T) (*kafkatest.Cluster, map[int]*slowDisk) {
+	disks := map[int]*slowDisk{}
+	configure := func(id int, cfg *server.Config) {
+		disks[id] = &slowDisk{FS: cfg.Log.FS}
+		cfg.Log.FS = disks[id]
+	}
+
+	c := kafkatest.Start(t, kafkatest.Options{Brokers: 3, InMemory: true, Configure: configure})
+	c.CreateTopic("t", 1, nil)
+	return c, disks
 }
 
 // endAndStall sends EndTxn, and stalls the coordinator's replica before a follower has the outcome.

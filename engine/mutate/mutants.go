@@ -205,9 +205,9 @@ var logBugs = []change{
 		"\tsh.s.node.Watch(sh.p, logEnd-1, false, func() {\n" +
 			"\t\tsh.s.host.Work(func() {\n" +
 			"\t\t\tlook, err := sh.s.node.Look(sh.p)\n" +
-			"\t\t\tif err == nil && (look.LeaderEpoch != sh.epoch || look.HighWatermark < logEnd) {",
+			"\t\t\tif err != nil || look.LeaderEpoch != sh.epoch || look.HighWatermark < logEnd {",
 		"\tfunc(f func()) { f() }(func() {\n" +
 			"\t\tsh.s.host.Work(func() {\n" +
 			"\t\t\tlook, err := sh.s.node.Look(sh.p)\n" +
-			"\t\t\tif err == nil && look.LeaderEpoch != sh.epoch {"},
+			"\t\t\tif err != nil || look.LeaderEpoch != sh.epoch {"},
 }

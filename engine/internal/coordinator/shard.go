@@ -305,8 +305,8 @@ func (sh *shard) load(logStart, logEnd int64) {
 	sh.s.node.Watch(sh.p, logEnd-1, false, func() {
 		sh.s.host.Work(func() {
 			look, err := sh.s.node.Look(sh.p)
-			if err == nil && (look.LeaderEpoch != sh.epoch || look.HighWatermark < logEnd) {
-				err = sh.s.shards.notCoordinator(sh.p, nil)
+			if err != nil || look.LeaderEpoch != sh.epoch || look.HighWatermark < logEnd {
+				err = sh.s.shards.notCoordinator(sh.p, err)
 			}
 			var stored storedState
 			if err == nil {
