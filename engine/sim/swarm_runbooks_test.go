@@ -55,3 +55,13 @@ func TestLastResortExcusesNoLoss(t *testing.T) {
 		})
 	}
 }
+
+func TestLastResortForTheGroupsTopic(t *testing.T) {
+	t.Parallel()
+	r, err := sim.Run(sim.Plan(sim.SwarmConfig(20819922)))
+	require.NoError(t, err)
+
+	assert.Empty(t, r.Violations)
+	assert.True(t, neededLastResort(r))
+	assert.False(t, strings.Contains(r.Trace, "loss allowed: true"))
+}
