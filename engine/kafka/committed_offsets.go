@@ -2,12 +2,14 @@ package kafka
 
 import (
 	"cmp"
+	"errors"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"logbook/engine/group"
+	"logbook/engine/internal/coordinator"
 	"logbook/engine/internal/fault"
 	"logbook/engine/metadata"
 	"logbook/engine/replica"
@@ -195,19 +197,7 @@ func (c *conn) fetchOffsets(name string, wanted []service.Partition, all, requir
 		slices.SortFunc(wanted, service.Partition.Compare)
 	}
 
-	// Each partition repeats the group's error. Otherwise sarama and aiokafka would take its -1 for
-	// "nothing committed", and reset their position.
-	code := coordinatorErrorCode(err)
-	partitionCode := code
-	switch {
-	case offsets != nil && fault.Is[*replica.NotEnoughReplicasError](err):
-		// The coordinator has read the offsets, and lacks only the replicas to confirm its
-		// leadership. Those clients use them, and keep consuming.
-		partitionCode = 0
-	case code == kerr.CoordinatorNotAvailable.Code:
-		partitionCode = kerr.NotCoordinator.Code // which aiokafka and older sarama retry
-	}
-
+	code, partitionCode := offsetFetchErrorCodes(err, offsets != nil)
 	var out []offsetResult
 	for _, p := range wanted {
 		if !c.isAllowed(metadata.Describe, metadata.TopicResource, p.Topic) {
@@ -227,6 +217,29 @@ func (c *conn) fetchOffsets(name string, wanted []service.Partition, all, requir
 		out = append(out, offsetResult{p, at, partitionCode})
 	}
 	return out, code
+}
+
+// offsetFetchErrorCodes returns the error codes for a group and for each of its partitions. read
+// reports whether the coordinator has read the group's offsets.
+//
+// A partition without its offset needs an error of its own. Otherwise sarama and aiokafka would
+// take its -1 for "nothing committed", and reset their position.
+//
+// A coordinator that lacks only replicas answers COORDINATOR_LOAD_IN_PROGRESS, which librdkafka
+// retries. After COORDINATOR_NOT_AVAILABLE, it would never ask again.
+func offsetFetchErrorCodes(err error, read bool) (code, partitionCode int16) {
+	code = coordinatorErrorCode(err)
+	switch {
+	case read && fault.Is[*replica.NotEnoughReplicasError](err):
+		// It cannot confirm its leadership. sarama and aiokafka use the offsets, and keep consuming.
+		return kerr.CoordinatorLoadInProgress.Code, 0
+	case errors.Is(err, coordinator.ErrLoadTimeout):
+		return kerr.CoordinatorLoadInProgress.Code, kerr.NotCoordinator.Code
+	case code == kerr.CoordinatorNotAvailable.Code:
+		return code, kerr.NotCoordinator.Code // which aiokafka and older sarama retry
+	default:
+		return code, code
+	}
 }
 
 // handleOffsetDelete serves OffsetDelete (KIP-496).

@@ -73,7 +73,34 @@ func TestFailedOffsetFetchFailsEachPartition(t *testing.T) {
 	})
 }
 
+// A broker without a controller may have been deposed, so its clients must look elsewhere.
+func TestOffsetFetchWithoutAController(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := kafkatest.Start(t, kafkatest.Options{Brokers: 3, InMemory: true})
+		c.CreateTopic("t", 1, nil)
+		k := client(t, c, kgo.MaxVersions(kversion.V2_8_0()))
+		found := kadm.NewClient(k).FindGroupCoordinators(testContext(t), "g")["g"]
+		require.NoError(t, found.Err)
+		time.Sleep(time.Second)
+
+		id := int(found.NodeID)
+		c.Cut(id, id%3+1)
+		c.Cut(id, (id+1)%3+1)
+		time.Sleep(10 * time.Second)
+
+		q := &kmsg.OffsetFetchRequest{Group: "g"}
+		q.Topics = []kmsg.OffsetFetchRequestTopic{{Topic: "t", Partitions: []int32{0}}}
+		k = client(t, c, kgo.MaxVersions(kversion.V2_8_0()), kgo.SeedBrokers(c.Addrs()[id-1]))
+		r, err := q.RequestWith(testContext(t), k.SeedBrokers()[0])
+		require.NoError(t, err)
+
+		assert.Equal(t, kerr.CoordinatorNotAvailable.Code, r.ErrorCode)
+		assert.Equal(t, kerr.NotCoordinator.Code, r.Topics[0].Partitions[0].ErrorCode)
+	})
+}
+
 // With too few in-sync replicas, a partition has either its committed offset or an error.
+// The group's error is one that librdkafka retries.
 func TestOffsetFetchWithTooFewReplicas(t *testing.T) {
 	for name, moves := range map[string]bool{"same coordinator": false, "new coordinator": true} {
 		t.Run(name, func(t *testing.T) {
@@ -99,7 +126,7 @@ func TestOffsetFetchWithTooFewReplicas(t *testing.T) {
 				r, err := q.RequestWith(testContext(t), k.Broker(int(found.NodeID)))
 				require.NoError(t, err)
 
-				assert.Equal(t, kerr.CoordinatorNotAvailable.Code, r.ErrorCode)
+				assert.Equal(t, kerr.CoordinatorLoadInProgress.Code, r.ErrorCode)
 				if p := r.Topics[0].Partitions[0]; moves && p.Offset < 0 {
 					assert.Equal(t, kerr.NotCoordinator.Code, p.ErrorCode)
 				} else {

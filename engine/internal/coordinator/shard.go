@@ -2,6 +2,7 @@ package coordinator
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"hash/fnv"
 	"maps"
@@ -326,6 +327,9 @@ func (sh *shard) load(logStart, logEnd int64) {
 	})
 }
 
+// ErrLoadTimeout means that this broker is the coordinator, but lacks the replicas to load its log.
+var ErrLoadTimeout = errors.New("timed out waiting for the ISR to replicate the group state")
+
 // startLoadTimer limits how long requests wait for the shard to load. A replay in progress continues, because a log that
 // takes longer than the timeout to read would otherwise never load.
 func (sh *shard) startLoadTimer() {
@@ -337,7 +341,7 @@ func (sh *shard) startLoadTimer() {
 				sh.startLoadTimer()
 				sh.releaseWaiting(nil, sh.s.shards.notCoordinator(sh.p, nil))
 			default:
-				sh.close(fault.Unavailable("timed out waiting for the ISR to replicate the group state; try again"))
+				sh.close(fault.Unavailable("%w; try again", ErrLoadTimeout))
 			}
 		})
 	}))
