@@ -268,7 +268,8 @@ func requestCases(t *testing.T) []requestCase {
 			}}
 		}))
 	}
-	change("a setting", kmsg.IncrementalAlterConfigOpSet, "retention.ms", id("5000000"))
+	// The retention must keep the records of encodeBatch, which are from 2001.
+	change("a setting", kmsg.IncrementalAlterConfigOpSet, "retention.ms", id("5000000000000"))
 	change("no value", kmsg.IncrementalAlterConfigOpSet, "retention.ms", nil)
 	change("an unknown setting", kmsg.IncrementalAlterConfigOpSet, "nonsense", id("1"))
 	change("an unknown setting is deleted", kmsg.IncrementalAlterConfigOpDelete, "nonsense", nil)
