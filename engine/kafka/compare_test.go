@@ -34,30 +34,64 @@ func TestSameAsApacheKafka(t *testing.T) {
 	them, us := &target{tcpDialer(address), map[string][16]byte{}}, &target{b.dial, map[string][16]byte{}}
 	them.awaitCoordinators(t)
 	us.awaitCoordinators(t)
-	theirs := map[int16][2]int16{}
-	for _, k := range them.roundTrip(kmsg.NewPtrApiVersionsRequest(), 0).(*kmsg.ApiVersionsResponse).ApiKeys {
-		theirs[k.ApiKey] = [2]int16{k.MinVersion, k.MaxVersion}
-	}
-	known := readDifferences(t)
-	asked := 0
+
+	c := newComparison(t, them, "", volatileFields)
 	for _, q := range requestCases(t) {
-		key := q.make(0).Key()
-		i := slices.IndexFunc(kafka.Keys(), func(k [3]int16) bool { return k[0] == key })
-		require.GreaterOrEqual(t, i, 0, "%s is not supported", kmsg.NameForKey(key))
-		served, there := kafka.Keys()[i], theirs[key]
-		for v := max(served[1], there[0], q.from); v <= min(served[2], there[1]); v++ {
-			what := fmt.Sprintf("%s %d, %s", kmsg.NameForKey(key), v, q.name)
-			want, got := flatten(them.roundTrip(q.make(v), v)), flatten(us.roundTrip(q.make(v), v))
-			asked++
-			for _, line := range differences(want, got) {
-				if line = what + ": " + line; !known.allows(line) {
-					t.Error(line)
-				}
-			}
+		for _, v := range c.versions(q) {
+			c.check(q, v, them.roundTrip(q.make(v), v), us.roundTrip(q.make(v), v))
 		}
 	}
-	t.Logf("%d requests; differences that are explained: %d", asked, known.seen())
-	assert.Empty(t, known.unseen(), "entries in differences.txt that matched nothing")
+	c.finish()
+}
+
+// comparison checks pairs of responses against the accepted differences.
+type comparison struct {
+	t       *testing.T
+	prefix  string         // of its lines in differences.txt
+	ignored *regexp.Regexp // field names
+	known   allowlist
+	theirs  map[int16][2]int16 // Apache Kafka's versions of each request
+	asked   int
+}
+
+func newComparison(t *testing.T, apache *target, prefix string, ignored *regexp.Regexp) *comparison {
+	theirs := map[int16][2]int16{}
+	r := apache.roundTrip(kmsg.NewPtrApiVersionsRequest(), 0).(*kmsg.ApiVersionsResponse)
+	for _, k := range r.ApiKeys {
+		theirs[k.ApiKey] = [2]int16{k.MinVersion, k.MaxVersion}
+	}
+
+	known := readDifferences(t, prefix == wrongBroker)
+	return &comparison{t: t, prefix: prefix, ignored: ignored, known: known, theirs: theirs}
+}
+
+// versions returns the versions of a case that both brokers serve.
+func (c *comparison) versions(q requestCase) (out []int16) {
+	key := q.make(0).Key()
+	i := slices.IndexFunc(kafka.Keys(), func(k [3]int16) bool { return k[0] == key })
+	require.GreaterOrEqual(c.t, i, 0, "%s is not supported", kmsg.NameForKey(key))
+
+	served, there := kafka.Keys()[i], c.theirs[key]
+	for v := max(served[1], there[0], q.from); v <= min(served[2], there[1]); v++ {
+		out = append(out, v)
+	}
+	return out
+}
+
+func (c *comparison) check(q requestCase, version int16, want, got kmsg.Response) {
+	c.asked++
+	name := kmsg.NameForKey(q.make(0).Key())
+	for _, line := range differences(flatten(want, c.ignored), flatten(got, c.ignored)) {
+		line = fmt.Sprintf("%s%s %d, %s: %s", c.prefix, name, version, q.name, line)
+		if !c.known.allows(line) {
+			c.t.Error(line)
+		}
+	}
+}
+
+func (c *comparison) finish() {
+	c.t.Logf("%s%d requests; differences that are explained: %d", c.prefix, c.asked, c.known.seen())
+	assert.Empty(c.t, c.known.unseen(), "entries in differences.txt that matched nothing")
 }
 
 // dialer opens a connection to a broker.
@@ -98,15 +132,19 @@ func (s *target) roundTrip(q kmsg.Request, version int16) kmsg.Response {
 		return nil
 	}
 	defer nc.Close()
+	return exchangeOn(nc, q, version)
+}
+
+func exchangeOn(nc net.Conn, q kmsg.Request, version int16) kmsg.Response {
 	q.SetVersion(version)
 	_, _ = nc.Write(kmsg.NewRequestFormatter(kmsg.FormatterClientID("compare")).AppendRequest(nil, q, 1))
 	_ = nc.SetReadDeadline(time.Now().Add(5 * time.Second))
 	size := make([]byte, 4)
-	if _, err = io.ReadFull(nc, size); err != nil {
+	if _, err := io.ReadFull(nc, size); err != nil {
 		return nil
 	}
 	body := make([]byte, binary.BigEndian.Uint32(size))
-	if _, err = io.ReadFull(nc, body); err != nil {
+	if _, err := io.ReadFull(nc, body); err != nil {
 		return nil
 	}
 	r := q.ResponseKind()
@@ -124,10 +162,10 @@ func (s *target) roundTrip(q kmsg.Request, version int16) kmsg.Response {
 // volatileFields matches the fields that vary between brokers and between runs.
 var volatileFields = regexp.MustCompile(`(Version|UnknownTags|ThrottleMillis|TopicID|ClusterID|Host|Port|Rack|MemberID|ProducerID|` +
 	`ProducerEpoch|Timestamp|LastTimestamp|RecordBatches|Dir|TotalBytes|UsableBytes|Size|Documentation|LeaderEpoch|CoordinatorEpoch|` +
-	`HighWatermark|LogEndOffset|StartTimestamp|FinalizedFeaturesEpoch|SessionID)$`)
+	`HighWatermark|LogEndOffset|StartTimestamp|FinalizedFeaturesEpoch|SessionID|ErrorMessage)$`)
 
 // flatten renders a response as lines like Topics[0].ErrorCode=3 (UNKNOWN_TOPIC_OR_PARTITION).
-func flatten(r kmsg.Response) (out []string) {
+func flatten(r kmsg.Response, ignored *regexp.Regexp) (out []string) {
 	if r == nil {
 		return []string{"no reply"}
 	}
@@ -142,7 +180,7 @@ func flatten(r kmsg.Response) (out []string) {
 		switch v := v.(type) {
 		case map[string]any:
 			for name, x := range v {
-				if !volatileFields.MatchString(name) {
+				if !ignored.MatchString(name) {
 					walk(path+"."+name, x)
 				}
 			}
@@ -166,9 +204,6 @@ func flatten(r kmsg.Response) (out []string) {
 				if e, ok := kerr.ErrorForCode(int16(v.(float64))).(*kerr.Error); ok {
 					text += " (" + e.Message + ")"
 				}
-			}
-			if strings.HasSuffix(path, "ErrorMessage") {
-				return
 			}
 			out = append(out, path+"="+text)
 		}
@@ -240,12 +275,14 @@ type allowlist []*struct {
 	times   int
 }
 
-func readDifferences(t *testing.T) (out allowlist) {
+// readDifferences returns either the patterns for requests to the wrong broker, or the others.
+func readDifferences(t *testing.T, wrong bool) (out allowlist) {
 	f, err := os.Open("testdata/differences.txt")
 	require.NoError(t, err)
 	defer f.Close()
 	for s := bufio.NewScanner(f); s.Scan(); {
-		if line := strings.TrimSpace(s.Text()); line != "" && line[0] != '#' {
+		line := strings.TrimSpace(s.Text())
+		if line != "" && line[0] != '#' && strings.HasPrefix(line, "^"+wrongBroker) == wrong {
 			out = append(out, &struct {
 				pattern *regexp.Regexp
 				times   int

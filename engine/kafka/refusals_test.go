@@ -190,15 +190,19 @@ func addRefusals(t *testing.T, to *kgo.Broker, n int) {
 
 // createOnBrokers creates topic t with one partition, which the first replica leads.
 func createOnBrokers(t *testing.T, c *kafkatest.Cluster, replicas ...int32) {
+	createAssigned(t, client(t, c), replicas...)
+	time.Sleep(time.Second)
+}
+
+func createAssigned(t *testing.T, k *kgo.Client, replicas ...int32) {
 	q := kmsg.NewPtrCreateTopicsRequest()
 	q.Topics = []kmsg.CreateTopicsRequestTopic{{
 		Topic: "t", NumPartitions: -1, ReplicationFactor: -1,
 		ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: replicas}},
 	}}
-	r, err := q.RequestWith(testContext(t), client(t, c))
+	r, err := q.RequestWith(testContext(t), k)
 	require.NoError(t, err)
 	require.NoError(t, kerr.ErrorForCode(r.Topics[0].ErrorCode))
-	time.Sleep(time.Second)
 }
 
 // sendSequenced sends topic t a batch of one record, whose value is its sequence number.
