@@ -42,7 +42,10 @@ def free_ports(count: int) -> list[int]:
 class Brokers(Cluster):
     """A local cluster of three broker processes."""
 
-    def __init__(self, name: str) -> None:
+    startup = 30  # seconds until all brokers must be up
+
+    def __init__(self, name: str, proxied: bool = False, min_in_sync: int = 2) -> None:
+        """With `proxied`, the brokers advertise other ports, and the caller serves `routes()`."""
         self.dir = WORK / name
         shutil.rmtree(self.dir, ignore_errors=True)
         self.dir.mkdir(parents=True)
@@ -51,18 +54,33 @@ class Brokers(Cluster):
         self._ports = {n: (ports[n - 1], ports[n + 2]) for n in (1, 2, 3)}
         self._processes: dict[int, subprocess.Popen[bytes]] = {}
         self.kills = 0
-        super().__init__(",".join(f"127.0.0.1:{kafka}" for _, kafka in self._ports.values()))
+        self._min_in_sync = min_in_sync
+        self._advertised = dict(zip(self._ports, free_ports(3) if proxied else ports[3:]))
+        super().__init__(",".join(f"127.0.0.1:{port}" for port in self._advertised.values()))
+
+    def routes(self) -> dict[int, int]:
+        """Return each broker's Kafka port, by the port that it advertises."""
+        return {self._advertised[n]: kafka for n, (_, kafka) in self._ports.items()}
+
+    def command(self, n: int) -> list[str]:
+        """Return the command line of a broker."""
+        own, kafka = self._ports[n]
+        return [
+            PROGRAM, "serve", "--broker-id", str(n), "--peers", self._peers,
+            "--broker-port", str(own), "--kafka-port", str(kafka), "--port", "0",
+            "--kafka-advertise", f"127.0.0.1:{self._advertised[n]}",
+            "--min-in-sync", str(self._min_in_sync), "--data", str(self.dir / f"data-{n}"),
+        ]
 
     def start(self, n: int) -> None:
         """Start a broker on its existing data directory."""
-        own, kafka = self._ports[n]
         with open(self.dir / f"broker-{n}.log", "ab") as log:
-            self._processes[n] = subprocess.Popen(
-                [PROGRAM, "serve", "--broker-id", str(n), "--peers", self._peers, "--broker-port", str(own), "--kafka-port", str(kafka), "--port", "0",
-                 "--data", str(self.dir / f"data-{n}")],
-                stdout=log,
-                stderr=log,
-            )
+            self._processes[n] = subprocess.Popen(self.command(n), stdout=log, stderr=log)
+
+    def stop(self, n: int) -> None:
+        """Shut a broker down with SIGTERM."""
+        self._processes[n].terminate()
+        self._processes[n].wait(120)
 
     def kill(self, n: int) -> None:
         """Kill a broker with SIGKILL."""
@@ -73,7 +91,7 @@ class Brokers(Cluster):
     def __enter__(self) -> Brokers:
         for n in self._ports:
             self.start(n)
-        deadline = time.monotonic() + 30
+        deadline = time.monotonic() + self.startup
         while True:
             try:
                 if len(self.admin().list_topics(timeout=2).brokers) == 3:
@@ -82,7 +100,7 @@ class Brokers(Cluster):
                 pass
             if time.monotonic() > deadline:
                 self.__exit__()
-                raise TimeoutError(f"three brokers did not start in 30 s; see {self.dir}/broker-1.log")
+                raise TimeoutError(f"three brokers did not start in {self.startup} s; see {self.dir}/broker-1.log")
 
     def __exit__(self, *_: object) -> None:
         for p in self._processes.values():

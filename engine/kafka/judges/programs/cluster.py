@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import collections
+import contextlib
 import time
 from collections.abc import Callable, Iterable, Mapping
 
@@ -42,6 +43,19 @@ class Cluster:
         found = admin.describe_configs([of])[of].result(20)
         return {name: c.value for name, c in found.items() if c.source == ckadmin.ConfigSource.DYNAMIC_TOPIC_CONFIG.value}
 
+    def configure(self, topics: Iterable[str], name: str, value: str) -> None:
+        """Set a config of several topics."""
+        entry = ckadmin.ConfigEntry(name, value, incremental_operation=ckadmin.AlterConfigOpType.SET)
+        changes = [ckadmin.ConfigResource("topic", t, incremental_configs=[entry]) for t in topics]
+        admin = self.admin()
+        for changed in admin.incremental_alter_configs(changes).values():
+            changed.result(30)
+
+    def isr_sizes(self) -> set[int]:
+        """Return the sizes of all partitions' ISRs."""
+        topics = self.admin().list_topics(timeout=3).topics
+        return {len(p.isrs) for t in topics.values() for p in t.partitions.values()}
+
     def produce(self, topic: str, records: Iterable[tuple[str, str]]) -> None:
         """Write keys and values, and wait until all are stored."""
         failed: list[ck.KafkaError] = []
@@ -75,11 +89,29 @@ class Cluster:
         consumer.close()
         return out
 
-    def commit(self, group: str, topic: str, offset: int) -> None:
-        """Commit an offset of partition 0, for a group without members."""
+    def values(self, topic: str, partitions: int) -> list[str]:
+        """Return a topic's values up to the end of each partition, however many there are."""
+        config = self.client(group_id="judge", enable_auto_commit=False, enable_partition_eof=True)
+        out = []
+        unfinished = set(range(partitions))
+        with contextlib.closing(ck.Consumer(config)) as consumer:
+            consumer.assign([ck.TopicPartition(topic, p, 0) for p in unfinished])
+            while unfinished:
+                m = consumer.poll(60)
+                assert m is not None, f"{topic}: partitions {unfinished} were not read to the end"
+                if not m.error():
+                    out.append(m.value().decode())
+                elif m.error().code() == ck.KafkaError._PARTITION_EOF:
+                    unfinished.discard(m.partition())
+        return out
+
+    def commit(self, group: str, topic: str, offset: int, partitions: int = 1) -> None:
+        """Commit an offset of the first partitions, for a group without members."""
         consumer = ck.Consumer(self.client(group_id=group))
-        consumer.commit(offsets=[ck.TopicPartition(topic, 0, offset)], asynchronous=False)
+        offsets = [ck.TopicPartition(topic, p, offset) for p in range(partitions)]
+        failed = [p for p in consumer.commit(offsets=offsets, asynchronous=False) if p.error]
         consumer.close()
+        assert not failed, f"group {group} could not commit {failed}"
 
     def committed(self, group: str, topic: str) -> int:
         """Return a group's committed offset of partition 0, or a negative number if there is none."""
