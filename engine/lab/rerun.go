@@ -26,6 +26,11 @@ func runHistoryFile(lesson string) string { return scratchPath(lesson) + ".ran" 
 // usedDirs is the set of lesson directories that this run of the notebook cell has already used.
 var usedDirs sync.Map
 
+// rerunWarning is HTML so that a notebook's test, which shows no warning, does not compare it.
+const rerunWarning = `<div class="alert alert-warning">This cell, or one with the same code, ` +
+	`has run before, and continues from the files it left. ` +
+	`To start over, run the notebook from the top.</div>`
+
 // warnIfRerun warns if the current notebook cell has run before, since files from that run may change its output.
 // Otherwise it records that the cell has run.
 func warnIfRerun(lesson string) {
@@ -42,7 +47,7 @@ func warnIfRerun(lesson string) {
 		return
 	}
 	if strings.Contains(string(ran), id) {
-		fmt.Fprintln(os.Stderr, "This cell has run before, and continues from the files it left. To start over, run the notebook from the top.")
+		gonbui.DisplayHTML(rerunWarning)
 		return
 	}
 	must(os.WriteFile(runHistoryFile(lesson), append(ran, id+"\n"...), 0o644))

@@ -9,6 +9,7 @@ import time
 import unittest
 import zipfile
 
+import nbclient
 import nbformat
 from install import BUILD, ROOT
 from jupyter_client import KernelManager
@@ -184,6 +185,38 @@ class KernelTest(unittest.TestCase):
         (cell,) = [c for c in nbformat.read(ROOT / "notebooks" / "contents.ipynb", as_version=4).cells if c.cell_type == "code"]
         self.assertIn("<iframe", str(cell.outputs), "no stored output; run: go run ./tutorials/weave -run contents")
         self.assertIn("<iframe", self.execute(cell.source, displays=True))
+
+    def test_identical_cells_pass_their_generated_test(self):
+        """Look, append, look: the last cell gets a warning, which its test must not expect."""
+        setup = """import (
+            "logbook/engine/commitlog"
+            "logbook/engine/lab"
+        )
+        func open() *commitlog.Log {
+            return lab.Must(commitlog.Open(lab.Dir("twins"), commitlog.Options{}))
+        }\n%%\nlab.Fresh("twins")"""
+        opened = "%%\nl := open()\ndefer l.Close()\n"
+        look = opened + "n := 0\nfor range l.Records(0) { n++ }\nfmt.Println(n)"
+        append = opened + 'lab.Must(l.Append(lab.Values("a")...))'
+        cells = [nbformat.v4.new_code_cell(code) for code in (setup, look, append, look)]
+        notebook = nbformat.v4.new_notebook(cells=cells)
+
+        # LOGBOOK_LAB would turn the warning off.
+        env = {**os.environ, "LOGBOOK_LAB": ""}
+        nbclient.NotebookClient(notebook, kernel_name="logbook", timeout=300).execute(cwd=self.dir, env=env)
+        warned = ["has run before" in str(cell.outputs) for cell in notebook.cells]
+        self.assertEqual(warned, [False, False, False, True])
+
+        nbformat.write(notebook, self.dir / "twins.ipynb")
+        env["GOWORK"] = ""
+        for command in (
+            ["go", "mod", "init", "twins"],
+            ["go", "work", "init", ".", ROOT],
+            [BUILD / "bin" / "logbook", "notebook", "test", "twins.ipynb"],
+            ["go", "test", "./twins-test"],
+        ):
+            done = subprocess.run(command, cwd=self.dir, env=env, capture_output=True, text=True)
+            self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
 
     def test_completion(self):
         self.start()
