@@ -61,7 +61,8 @@ func TestLoseARecord(t *testing.T) { cell.Run(t, 1) }
 //line README.md:118
 func TestL00_AcksAllKeepsAnAcknowledgedRecord(t *testing.T) {
 	require.Contains(t, leaderFails(stage.AcksAll).Read(flights), "HNL-SFO")
-	require.NotContains(t, leaderFails(stage.AcksLeader).Read(flights), "HNL-SFO", "control: without waiting it is lost")
+	require.NotContains(t, leaderFails(stage.AcksLeader).Read(flights), "HNL-SFO",
+		"control: without waiting it is lost")
 }
 
 //line README.md:50

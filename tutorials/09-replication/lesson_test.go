@@ -65,14 +65,14 @@ but the new leader, broker 2, does not have it.
    broker 1  down               HW 1  0:DTW-ATL  1:ORD-LGA
    broker 2  leader, ISR [2 3]  HW 1  0:DTW-ATL
    broker 3  follower           HW 1  0:DTW-ATL  1:ORD-LGA`},
-		{Number: 10, Body: cell10, Source: "README.md:504", Want: `delay   0 ms: the write takes   2 ms, ISR [1 2 3]
+		{Number: 10, Body: cell10, Source: "README.md:505", Want: `delay   0 ms: the write takes   2 ms, ISR [1 2 3]
 delay 100 ms: the write takes 202 ms, ISR [1 2 3]
 delay 150 ms: the write takes 252 ms, ISR [1 2]
 delay 150 ms: the write takes   2 ms, ISR [1 2]
 after the network recovers: ISR [1 2 3]`},
-		{Number: 11, Body: cell11, Source: "README.md:550", Want: `min.insync.replicas=1: log [BOS-DCA], error: <nil>
+		{Number: 11, Body: cell11, Source: "README.md:551", Want: `min.insync.replicas=1: log [BOS-DCA], error: <nil>
 min.insync.replicas=2: log [], error: replica: not enough in-sync replicas: have 1 (ISR [1]), need 2; nothing was stored`},
-		{Number: 12, Body: cell12, Source: "README.md:604", Want: "Playground: sandbox"},
+		{Number: 12, Body: cell12, Source: "README.md:605", Want: "Playground: sandbox"},
 		{Number: 13, Changes: 5, Fails: false, Body: cellBodyChange1, Source: "README.md:308", Want: `LOST: a consumer has read ORD-LGA at offset 1,
 …highWatermark([2 1 2]) returned 2`},
 		{Number: 14, Changes: 6, Fails: false, Body: cellBodyChange2, Source: "README.md:338", Want: `KEPT: no committed record was lost. In the end a consumer reads [DTW-ATL ORD-LGA].
@@ -324,15 +324,16 @@ func TestL09_CommittedRecordsSurviveTheLeader(t *testing.T) {
 
 	engine := trial.HighWatermark(nil).Replay() // nil keeps the engine's own rule
 	require.Equal(t, trial.Kept, engine.Verdict, engine.Detail)
-	require.Equal(t, trial.Lost, trial.HighWatermark(majorityHasIt).Replay().Verdict, "control: real brokers lose it too")
+	require.Equal(t, trial.Lost, trial.HighWatermark(majorityHasIt).Replay().Verdict,
+		"control: real brokers lose it too")
 }
 
-//line README.md:493
+//line README.md:494
 var flights = stage.Partition{Topic: "flights", ID: 0}
 
 // open starts a cluster, of three brokers by default. The partition is on brokers 1, 2 and 3, and broker 1 leads.
 //
-//line README.md:495
+//line README.md:496
 func open(options stage.Options) *stage.Stage {
 	const partitions, replicationFactor = 1, 3
 	s := stage.Open(options)
@@ -341,7 +342,7 @@ func open(options stage.Options) *stage.Stage {
 }
 
 func cell10() {
-//line README.md:504
+//line README.md:505
 	s := open(stage.Options{LagTimeout: 250 * time.Millisecond})
 	for _, delay := range []time.Duration{0, 100, 150, 150} {
 		s.Slow(3, delay*time.Millisecond)
@@ -354,10 +355,10 @@ func cell10() {
 	fmt.Println("after the network recovers: ISR", s.ISR(flights))
 }
 
-//line README.md:504
+//line README.md:505
 func TestASlowFollower(t *testing.T) { cell.Run(t, 10) }
 
-//line README.md:539
+//line README.md:540
 func writeAlone(minInSync int) ([]string, error) {
 	// The controller stores its decisions on a majority of the brokers, so we add two that stay up.
 	s := open(stage.Options{Brokers: 5, MinInSync: minInSync})
@@ -369,22 +370,22 @@ func writeAlone(minInSync int) ([]string, error) {
 }
 
 func cell11() {
-//line README.md:550
+//line README.md:551
 	for _, minInSync := range []int{1, 2} {
 		log, err := writeAlone(minInSync)
 		fmt.Printf("min.insync.replicas=%d: log %v, error: %v\n", minInSync, log, err)
 	}
 }
 
-//line README.md:550
+//line README.md:551
 func TestHowSmallMayTheISRGet(t *testing.T) { cell.Run(t, 11) }
 
 func cell12() {
-//line README.md:604
+//line README.md:605
 	film.Playground("sandbox")
 }
 
-//line README.md:604
+//line README.md:605
 func TestTryItYourself(t *testing.T) { cell.Run(t, 12) }
 
 //line README.md:259

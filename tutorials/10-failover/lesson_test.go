@@ -81,7 +81,7 @@ but the new leader, broker 1, has BOS-DCA there.
 		{Number: 9, Body: cell09, Source: "README.md:446", Want: "a consumer reads [DTW-ATL LAX-SJC]"},
 		{Number: 11, Body: cell11, Source: "README.md:549", Want: `unclean=false  broker 3 is elected: false  in the end a consumer reads [DTW-ATL SEA-SFO]
 unclean=true   broker 3 is elected: true   in the end a consumer reads [DTW-ATL]`},
-		{Number: 12, Body: cell12, Source: "README.md:614", Want: "Playground: unclean-election"},
+		{Number: 12, Body: cell12, Source: "README.md:615", Want: "Playground: unclean-election"},
 		{Number: 13, Changes: 9, Fails: false, Body: cellBodyChange1, Source: "README.md:458", Want: "a consumer reads [DTW-ATL BOS-DCA]"},
 		{Number: 14, Changes: 5, Fails: false, Body: cellBodyChange2, Source: "README.md:279", Want: `KEPT: no committed record was lost. In the end a consumer reads [DTW-ATL LAX-SJC].
 1. Every live replica stores DTW-ATL, and it is acknowledged
@@ -369,7 +369,8 @@ func cell11() {
 //line README.md:549
 	for _, unclean := range []bool{false, true} {
 		leader, read := loseTheISR(unclean)
-		fmt.Printf("unclean=%-5v  broker 3 is elected: %-5v  in the end a consumer reads %v\n", unclean, leader == 3, read)
+		fmt.Printf("unclean=%-5v  broker 3 is elected: %-5v  in the end a consumer reads %v\n",
+			unclean, leader == 3, read)
 	}
 }
 
@@ -377,11 +378,11 @@ func cell11() {
 func TestWhenTheWholeISRIsDown(t *testing.T) { cell.Run(t, 11) }
 
 func cell12() {
-//line README.md:614
+//line README.md:615
 	film.Playground("unclean-election")
 }
 
-//line README.md:614
+//line README.md:615
 func TestTryItYourself(t *testing.T) { cell.Run(t, 12) }
 
 //line README.md:199

@@ -86,7 +86,7 @@ but the new leader, broker 2, has LAX-SJC there.
    broker 1  leader, ISR [1 3], epoch 2  HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
    broker 2  down                        HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
    broker 3  follower, epoch 2           HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)`},
-		{Number: 10, Body: cell10, Source: "README.md:545", Want: `DTW-ATL is acknowledged at offset 0
+		{Number: 10, Body: cell10, Source: "README.md:546", Want: `DTW-ATL is acknowledged at offset 0
 -- isolate the leader
 BOS-DCA is acknowledged at offset 1
 JFK-MIA is acknowledged at offset 2
@@ -94,8 +94,8 @@ JFK-MIA is acknowledged at offset 2
 LAX-SJC is acknowledged at offset 1
 -- heal the network, and restart the old leader
 a consumer reads [DTW-ATL LAX-SJC]`},
-		{Number: 12, Body: cell12, Source: "README.md:608", Want: "Playground: kip-101"},
-		{Number: 13, Changes: 10, Fails: false, Body: cellBodyChange1, Source: "README.md:568", Want: `-- kill -9 the leader
+		{Number: 12, Body: cell12, Source: "README.md:609", Want: "Playground: kip-101"},
+		{Number: 13, Changes: 10, Fails: false, Body: cellBodyChange1, Source: "README.md:569", Want: `-- kill -9 the leader
 BOS-DCA is acknowledged at offset 1
 a consumer reads [DTW-ATL BOS-DCA JFK-MIA LAX-SJC]`},
 		{Number: 14, Changes: 6, Fails: false, Body: cellBodyChange2, Source: "README.md:308", Want: `KEPT: no committed record was lost. In the end a consumer reads [DTW-ATL LAX-SJC].
@@ -300,17 +300,18 @@ func TestL11_EpochsKeepCommittedRecords(t *testing.T) {
 	engine := trial.Truncation(nil).Replay() // nil keeps the engine's own rule
 	require.Equal(t, trial.Kept, engine.Verdict, engine.Detail)
 	everything := func([]int, int, int) int { return 0 }
-	require.Equal(t, trial.Lost, trial.Truncation(everything).Replay().Verdict, "control: real brokers can truncate too much")
+	require.Equal(t, trial.Lost, trial.Truncation(everything).Replay().Verdict,
+		"control: real brokers can truncate too much")
 }
 
-//line README.md:504
+//line README.md:505
 type Outcome struct {
 	Consumed      []string
 	Before, After []byte // the old leader's segment
 	NewLeader     []byte // the new leader's segment
 }
 
-//line README.md:510
+//line README.md:511
 func finale(acks kgo.Acks) (o Outcome) {
 	lab.Check(trio.Run("11-finale", "flights", func(ctx context.Context, c *trio.Cluster) error {
 		send := c.Sender(ctx, acks)
@@ -346,14 +347,14 @@ func finale(acks kgo.Acks) (o Outcome) {
 }
 
 func cell10() {
-//line README.md:545
+//line README.md:546
 	finale(kgo.LeaderAck())
 }
 
-//line README.md:545
+//line README.md:546
 func TestFinaleThreeProcessesAndAKafkaClient(t *testing.T) { cell.Run(t, 10) }
 
-//line README.md:592
+//line README.md:593
 func TestL11_AKilledLeaderEndsWithTheNewLeadersBytes(t *testing.T) {
 	o := finale(kgo.LeaderAck())
 	require.Contains(t, string(o.Before), "BOS-DCA", "control: without recovery the record stays on disk")
@@ -362,11 +363,11 @@ func TestL11_AKilledLeaderEndsWithTheNewLeadersBytes(t *testing.T) {
 }
 
 func cell12() {
-//line README.md:608
+//line README.md:609
 	film.Playground("kip-101")
 }
 
-//line README.md:608
+//line README.md:609
 func TestTryItYourself(t *testing.T) { cell.Run(t, 12) }
 
 //line README.md:234
@@ -381,12 +382,12 @@ func earlierEnd(epochs []int, epoch, end int) int {
 //line README.md:242
 func TestAnswer(t *testing.T) { require.NoError(t, grade.Truncation(earlierEnd)) }
 
-//line README.md:544
+//line README.md:545
 func cellBodyChange1() {
 	finale(kgo.AllISRAcks())
 }
 
-//line README.md:568
+//line README.md:569
 func TestChange1(t *testing.T) { cell.Run(t, 13) }
 
 //line README.md:300

@@ -47,7 +47,7 @@ first-alive: still accepts writes when it is replaced after 653ms`},
 disk error: <nil>
   failover succeeds: true, leader: broker 2 in epoch 1
   after a power failure: ["broker 1 in epoch 0" "broker 2 in epoch 1"]`},
-		{Number: 8, Body: cell08, Source: "README.md:350", Want: "NOT STARTED: write grant"},
+		{Number: 8, Body: cell08, Source: "README.md:352", Want: "NOT STARTED: write grant"},
 	})
 }
 
@@ -237,14 +237,16 @@ func cell06() {
 //line README.md:291
 	for _, writeError := range []error{syscall.EIO, nil} {
 		leader, afterCrash, err := failOver(vfs.NewMem(), writeError)
-		fmt.Printf("disk error: %v\n  failover succeeds: %v, leader: %s\n  after a power failure: %q\n", writeError, err == nil, leader, afterCrash)
+		fmt.Printf("disk error: %v\n", writeError)
+		fmt.Printf("  failover succeeds: %v, leader: %s\n", err == nil, leader)
+		fmt.Printf("  after a power failure: %q\n", afterCrash)
 	}
 }
 
 //line README.md:291
 func TestADecisionCountsOnceItIsOnDisk(t *testing.T) { cell.Run(t, 6) }
 
-//line README.md:318
+//line README.md:320
 func TestL14_ADecisionTakesEffectOnlyOnceStored(t *testing.T) {
 	old, _, err := failOver(vfs.NewMem(), syscall.EIO)
 	require.Error(t, err)
@@ -265,25 +267,27 @@ func TestL14_ADecisionTakesEffectOnlyOnceStored(t *testing.T) {
 //	CandidateTerm        the term that the candidate wants to win
 //	CandidateLastTerm, CandidateLastIndex
 //
-//line README.md:337
+//line README.md:339
 func grant(b controllertest.Ballot) bool {
 	panic(lab.YourTurn("write grant"))
 }
 
 func cell08() {
-//line README.md:350
+//line README.md:352
 	lab.Grade(func() error { return controllertest.TestVote(grant) })
 }
 
-//line README.md:350
+//line README.md:352
 func TestExerciseGrantAVote(t *testing.T) { cell.Run(t, 8) }
 
-//line README.md:375
+//line README.md:377
 func raftGrant(b controllertest.Ballot) bool {
-	available := b.CandidateTerm > b.Term || b.CandidateTerm == b.Term && (b.VotedFor == 0 || b.VotedFor == b.Candidate)
-	upToDate := b.CandidateLastTerm > b.LastTerm || b.CandidateLastTerm == b.LastTerm && b.CandidateLastIndex >= b.LastIndex
+	available := b.CandidateTerm > b.Term ||
+		b.CandidateTerm == b.Term && (b.VotedFor == 0 || b.VotedFor == b.Candidate)
+	upToDate := b.CandidateLastTerm > b.LastTerm ||
+		b.CandidateLastTerm == b.LastTerm && b.CandidateLastIndex >= b.LastIndex
 	return available && upToDate
 }
 
-//line README.md:381
+//line README.md:385
 func TestAnswer(t *testing.T) { require.NoError(t, controllertest.TestVote(raftGrant)) }

@@ -32,18 +32,18 @@ func TestMain(m *testing.M) {
 		{Number: 1, Body: cell01, Source: "README.md:34", Want: `an append takes … µs, a read … µs
 an append costs as much as … reads; in kafka-lite, 51
 a write takes … µs, an fsync … µs`},
-		{Number: 2, Body: cell02, Source: "README.md:77", Want: `Total throughput: appends per second by writers
+		{Number: 2, Body: cell02, Source: "README.md:78", Want: `Total throughput: appends per second by writers
 group commit: … at 1, … at 4, … at 16, … at 64`},
-		{Number: 3, Body: cell03, Source: "README.md:152", Want: `one writer: 64
+		{Number: 3, Body: cell03, Source: "README.md:156", Want: `one writer: 64
 64 writers: …
 one batch:  1`},
-		{Number: 5, Body: cell05, Source: "README.md:221", Want: `key DTW, value {"date":"2001/01/01 00:47","delay":66,"distance":1750,"origin":"DTW","destination":"LAS"} (92 bytes together)
+		{Number: 5, Body: cell05, Source: "README.md:225", Want: `key DTW, value {"date":"2001/01/01 00:47","delay":66,"distance":1750,"origin":"DTW","destination":"LAS"} (92 bytes together)
 batches of   1: 161 bytes per record, … with gzip
 batches of  10: 108 bytes per record, … with gzip
 batches of 100: 104 bytes per record, … with gzip`},
-		{Number: 6, Body: cell06, Source: "README.md:315", Want: `zero-copy: the consumer receives "gate B6"
+		{Number: 6, Body: cell06, Source: "README.md:319", Want: `zero-copy: the consumer receives "gate B6"
 read first: corruption detected: true`},
-		{Number: 8, Body: cell08, Source: "README.md:350", Want: `… %  …
+		{Number: 8, Body: cell08, Source: "README.md:354", Want: `… %  …
 … %  …
 … %  …
 … %  …
@@ -55,8 +55,8 @@ read first: corruption detected: true`},
 … %  …
 … %  …
 … %  …`},
-		{Number: 9, Body: cell09, Source: "README.md:416", Want: "NOT STARTED: write group"},
-		{Number: 10, Changes: 5, Fails: false, Body: cellBodyChange1, Source: "README.md:259", Want: `batches of   1: 161 bytes per record, 1… with zstd
+		{Number: 9, Body: cell09, Source: "README.md:420", Want: "NOT STARTED: write group"},
+		{Number: 10, Changes: 5, Fails: false, Body: cellBodyChange1, Source: "README.md:263", Want: `batches of   1: 161 bytes per record, 1… with zstd
 batches of 100: 104 bytes per record,  2… with zstd`},
 	})
 }
@@ -78,42 +78,46 @@ func cell01() {
 	spent := fs.Spent()
 	fmt.Printf("an append takes %.0f µs, a read %.1f µs\n", 1e6/appends, 1e6/reads)
 	fmt.Printf("an append costs as much as %.0f reads; in kafka-lite, %.0f\n", reads/appends, 614.0/12)
-	fmt.Printf("a write takes %d µs, an fsync %d µs\n", spent.Write.Microseconds()/spent.Writes, spent.Sync.Microseconds()/spent.Syncs)
+	fmt.Printf("a write takes %d µs, an fsync %d µs\n",
+		spent.Write.Microseconds()/spent.Writes, spent.Sync.Microseconds()/spent.Syncs)
 }
 
 //line README.md:34
 func TestOneAppend(t *testing.T) { cell.Run(t, 1) }
 
 func cell02() {
-//line README.md:77
+//line README.md:78
 	log := open(vfs.OS)
 	line := measure.Line{Name: "group commit"}
 	for _, writers := range []int{1, 4, 16, 64} {
 		perSecond := measure.Steady(writers, func() { lab.Must(log.Append(small)) })
 		line.Points = append(line.Points, measure.Point{X: float64(writers), Y: perSecond})
 	}
-	measure.Chart{Title: "Total throughput", X: "writers", Y: "appends per second", LogX: true, LogY: true, Lines: []measure.Line{line}}.Show()
+	measure.Chart{
+		Title: "Total throughput", X: "writers", Y: "appends per second",
+		LogX: true, LogY: true, Lines: []measure.Line{line},
+	}.Show()
 }
 
-//line README.md:77
+//line README.md:78
 func TestManyWriters(t *testing.T) { cell.Run(t, 2) }
 
-//line README.md:123
+//line README.md:127
 type slowDisk struct{ vfs.FS }
 
-//line README.md:124
+//line README.md:128
 type slowFile struct{ vfs.File }
 
-//line README.md:126
+//line README.md:130
 func (d slowDisk) Create(name string) (vfs.File, error) { return slow(d.FS.Create(name)) }
 
-//line README.md:127
+//line README.md:131
 func (d slowDisk) Open(name string) (vfs.File, error) { return slow(d.FS.Open(name)) }
 
-//line README.md:128
+//line README.md:132
 func slow(f vfs.File, err error) (vfs.File, error) { return slowFile{f}, err }
 
-//line README.md:130
+//line README.md:134
 func (f slowFile) Sync() error {
 	time.Sleep(10 * time.Millisecond)
 	return f.File.Sync()
@@ -121,7 +125,7 @@ func (f slowFile) Sync() error {
 
 // countFsyncs appends 64 records in all.
 //
-//line README.md:135
+//line README.md:139
 func countFsyncs(writers, batchSize int) int {
 	log := open(slowDisk{vfs.NewMem()})
 	defer log.Close()
@@ -138,16 +142,16 @@ func countFsyncs(writers, batchSize int) int {
 }
 
 func cell03() {
-//line README.md:152
+//line README.md:156
 	fmt.Println("one writer:", countFsyncs(1, 1))
 	fmt.Println("64 writers:", countFsyncs(64, 1))
 	fmt.Println("one batch: ", countFsyncs(1, 64))
 }
 
-//line README.md:152
+//line README.md:156
 func TestBatches(t *testing.T) { cell.Run(t, 3) }
 
-//line README.md:192
+//line README.md:196
 func TestL16_WritersAndBatchesShareFsyncs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { // a fake clock, so the machine's speed does not matter
 		require.LessOrEqual(t, countFsyncs(64, 1), 2)
@@ -158,7 +162,7 @@ func TestL16_WritersAndBatchesShareFsyncs(t *testing.T) {
 
 // bytesPerRecord encodes 100 flights with the engine's encoder.
 //
-//line README.md:210
+//line README.md:214
 func bytesPerRecord(batchSize int, codec record.Compression) int {
 	var file []byte
 	flights := lab.Departures(0, 100)
@@ -169,7 +173,7 @@ func bytesPerRecord(batchSize int, codec record.Compression) int {
 }
 
 func cell05() {
-//line README.md:221
+//line README.md:225
 	const codec = record.Gzip
 	r := lab.Departures(0, 1)[0]
 	fmt.Printf("key %s, value %s (%d bytes together)\n", r.Key, r.Value, len(r.Key)+len(r.Value))
@@ -179,12 +183,12 @@ func cell05() {
 	}
 }
 
-//line README.md:221
+//line README.md:225
 func TestCompression(t *testing.T) { cell.Run(t, 5) }
 
 // fetchBothWays stores a record, flips the bits of mask in its value, and fetches it with and without sendfile.
 //
-//line README.md:293
+//line README.md:297
 func fetchBothWays(mask byte) (received []byte, readErr error) {
 	log := open(vfs.OS)
 	defer log.Close()
@@ -206,16 +210,16 @@ func fetchBothWays(mask byte) (received []byte, readErr error) {
 }
 
 func cell06() {
-//line README.md:315
+//line README.md:319
 	received, err := fetchBothWays(1)
 	fmt.Printf("zero-copy: the consumer receives %.7q\n", received[bytes.Index(received, []byte("gate")):])
 	fmt.Println("read first: corruption detected:", errors.As(err, new(*commitlog.CorruptionError)))
 }
 
-//line README.md:315
+//line README.md:319
 func TestZeroCopyReads(t *testing.T) { cell.Run(t, 6) }
 
-//line README.md:335
+//line README.md:339
 func TestL16_OnlyAReadDetectsCorruption(t *testing.T) {
 	received, err := fetchBothWays(1)
 	require.ErrorAs(t, err, new(*commitlog.CorruptionError))
@@ -223,7 +227,7 @@ func TestL16_OnlyAReadDetectsCorruption(t *testing.T) {
 }
 
 func cell08() {
-//line README.md:350
+//line README.md:354
 	log := open(vfs.OS)
 	flame := lab.Must(measure.Profile(func() {
 		measure.Loop(64, time.Second, func(int) { lab.Must(log.Append(small)) })
@@ -231,26 +235,26 @@ func cell08() {
 	flame.Show()
 }
 
-//line README.md:350
+//line README.md:354
 func TestWhatACPUProfileShows(t *testing.T) { cell.Run(t, 8) }
 
-//line README.md:411
+//line README.md:415
 func group(flush func()) (commit func()) {
 	panic(lab.YourTurn("write group"))
 }
 
 func cell09() {
-//line README.md:416
+//line README.md:420
 	lab.Grade(func() error { return logtest.TestGroupCommit(group) })
 }
 
-//line README.md:416
+//line README.md:420
 func TestExerciseWriteAGroupCommit(t *testing.T) { cell.Run(t, 9) }
 
-//line README.md:450
+//line README.md:454
 type round struct{ flushed bool }
 
-//line README.md:452
+//line README.md:456
 func groupAnswer(flush func()) func() {
 	var joining, flushing sync.Mutex
 	open := &round{}
@@ -271,10 +275,10 @@ func groupAnswer(flush func()) func() {
 	}
 }
 
-//line README.md:472
+//line README.md:476
 func TestAnswer(t *testing.T) { require.NoError(t, logtest.TestGroupCommit(groupAnswer)) }
 
-//line README.md:220
+//line README.md:224
 func cellBodyChange1() {
 	const codec = record.Zstd
 	r := lab.Departures(0, 1)[0]
@@ -285,5 +289,5 @@ func cellBodyChange1() {
 	}
 }
 
-//line README.md:259
+//line README.md:263
 func TestChange1(t *testing.T) { cell.Run(t, 10) }

@@ -21,42 +21,43 @@ import (
 
 func TestMain(m *testing.M) {
 	cell.Main(m, []*cell.Cell{
-		{Number: 1, Body: cell01, Source: "README.md:30", Want: `seed 42: simulated 47s with 0 violations
+		{Number: 1, Body: cell01, Source: "README.md:31", Want: `seed 42: simulated 47s with 0 violations
 seed 42 again, same trace: true
 seed 43, same trace: false`},
-		{Number: 2, Body: cell02, Source: "README.md:66", Want: `of 32 steps, these remain:
+		{Number: 2, Body: cell02, Source: "README.md:67", Want: `of 32 steps, these remain:
  16.028s cut 2
  16.226s produce 1
 offset given twice: 0 of flights/1 to v1 and to v4, both acknowledged`},
-		{Number: 3, Body: cell03, Source: "README.md:96", Want: ` 16.028 s  broker 2 is isolated
+		{Number: 3, Body: cell03, Source: "README.md:97", Want: ` 16.028 s  broker 2 is isolated
  16.226 s  a client sends v1 to flights/1
  16.233 s  broker 2 acknowledges v1, at offset 0 of flights/1
  16.607 s  broker 1 leads flights/1 in epoch 1, from offset 0
  18.726 s  offset given twice: 0 of flights/1 to v1 and to v4, both acknowledged
  18.726 s  not linearizable: 15 appends and reads of flights/1 fit no order`},
-		{Number: 6, Body: cell06, Source: "README.md:202", Want: "NOT STARTED: write chooseFaults"},
+		{Number: 6, Body: cell06, Source: "README.md:203", Want: "NOT STARTED: write chooseFaults"},
 	})
 }
 
 //line README.md:25
 func run(seed uint64) sim.Result {
-	return lab.Must(sim.Run(sim.Plan(sim.Config{Seed: seed, Controller: "manual", Acks: "quorum", Faults: sim.AllFaults})))
+	config := sim.Config{Seed: seed, Controller: "manual", Acks: "quorum", Faults: sim.AllFaults}
+	return lab.Must(sim.Run(sim.Plan(config)))
 }
 
 func cell01() {
-//line README.md:30
+//line README.md:31
 	first := run(42)
 	fmt.Println("seed 42: simulated", first.Virtual, "with", len(first.Violations), "violations")
 	fmt.Println("seed 42 again, same trace:", run(42).Trace == first.Trace)
 	fmt.Println("seed 43, same trace:", run(43).Trace == first.Trace)
 }
 
-//line README.md:30
+//line README.md:31
 func TestABadMinute(t *testing.T) { cell.Run(t, 1) }
 
 // search returns the failing runs among the first n seeds, with network partitions as the only fault.
 //
-//line README.md:58
+//line README.md:59
 func search(acks string, n int) []sim.Result {
 	return lab.Must(sim.Seeds(func(seed uint64) sim.Config {
 		return sim.Config{Seed: seed, Controller: "manual", Acks: acks, Faults: []sim.Fault{sim.Cut}}
@@ -64,7 +65,7 @@ func search(acks string, n int) []sim.Result {
 }
 
 func cell02() {
-//line README.md:66
+//line README.md:67
 	failed := search("leader", 20)[0]
 	small := lab.Must(sim.Shrink(failed.Schedule))
 	fmt.Println("of", len(failed.Schedule.Steps), "steps, these remain:")
@@ -75,25 +76,25 @@ func cell02() {
 	lab.Check(os.WriteFile(lab.File("17-lost.json"), small.Schedule.Encode(), 0o644))
 }
 
-//line README.md:66
+//line README.md:67
 func TestShrinkAFailure(t *testing.T) { cell.Run(t, 2) }
 
 func cell03() {
-//line README.md:96
+//line README.md:97
 	film.Show(lab.Must(sim.DecodeSchedule(lab.Must(os.ReadFile(lab.File("17-lost.json"))))))
 }
 
-//line README.md:96
+//line README.md:97
 func TestShrinkAFailure2(t *testing.T) { cell.Run(t, 3) }
 
-//line README.md:129
+//line README.md:130
 func TestL17_TheSeedDeterminesTheRun(t *testing.T) {
 	trace := run(42).Trace
 	require.Equal(t, trace, run(42).Trace)
 	require.NotEqual(t, trace, run(43).Trace, "control: without the same seed the runs differ")
 }
 
-//line README.md:135
+//line README.md:136
 func TestL17_AcksAllKeepsItsGuarantees(t *testing.T) {
 	const firstSeed, seeds = 1000, 1 // a sample; "logbook sim table" runs many more
 	for _, p := range sim.Promises() {
@@ -104,7 +105,7 @@ func TestL17_AcksAllKeepsItsGuarantees(t *testing.T) {
 	require.NotEmpty(t, search("leader", 10), "control: without acks=all there are violations")
 }
 
-//line README.md:173
+//line README.md:174
 func TestCheckARunningCluster(t *testing.T) {
 	brokers := kafkatest.Start(t, kafkatest.Options{Brokers: 3})
 	log := lab.Must(opener.Open("kafka://" + brokers.Addrs()[0]))
@@ -122,21 +123,21 @@ func TestCheckARunningCluster(t *testing.T) {
 // A sim.Fault is a constant such as sim.Crash or sim.Cut; print sim.AllFaults for more.
 // Listing a fault twice makes it more frequent.
 //
-//line README.md:195
+//line README.md:196
 func chooseFaults() []sim.Fault {
 	panic(lab.YourTurn("write chooseFaults"))
 }
 
 func cell06() {
-//line README.md:202
+//line README.md:203
 	lab.Grade(func() error { return faults.Grade(chooseFaults()) })
 }
 
-//line README.md:202
+//line README.md:203
 func TestExerciseBreakFirstAlive(t *testing.T) { cell.Run(t, 6) }
 
-//line README.md:228
+//line README.md:229
 func crashAndIsolate() []sim.Fault { return []sim.Fault{sim.Crash, sim.Crash, sim.Cut} }
 
-//line README.md:230
+//line README.md:231
 func TestAnswer(t *testing.T) { require.NoError(t, faults.Grade(crashAndIsolate())) }

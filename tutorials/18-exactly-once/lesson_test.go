@@ -26,26 +26,26 @@ import (
 
 func TestMain(m *testing.M) {
 	cell.Main(m, []*cell.Cell{
-		{Number: 1, Body: cell01, Source: "README.md:57", Want: `sequence 0: offset 0
+		{Number: 1, Body: cell01, Source: "README.md:59", Want: `sequence 0: offset 0
 sequence 1: offset 1
 sequence 1: offset 1
 sequence 3: OUT_OF_ORDER_SEQUENCE_NUMBER
 sequence 2: offset 2`},
-		{Number: 3, Body: cell03, Source: "README.md:153", Want: "[\"late: DTW\" \"late: ATL\" \"late: DTW\" \"late: ATL\"]"},
-		{Number: 4, Body: cell04, Source: "README.md:206", Want: "read_committed: [\"late: DTW\" \"late: ATL\"]"},
-		{Number: 5, Body: cell05, Source: "README.md:237", Want: `offset 0, producer epoch 0: late: DTW (aborted)
+		{Number: 3, Body: cell03, Source: "README.md:158", Want: "[\"late: DTW\" \"late: ATL\" \"late: DTW\" \"late: ATL\"]"},
+		{Number: 4, Body: cell04, Source: "README.md:213", Want: "read_committed: [\"late: DTW\" \"late: ATL\"]"},
+		{Number: 5, Body: cell05, Source: "README.md:245", Want: `offset 0, producer epoch 0: late: DTW (aborted)
 offset 1, producer epoch 0: late: ATL (aborted)
 offset 2, producer epoch 1: abort (marker)
 offset 3, producer epoch 2: late: DTW (committed)
 offset 4, producer epoch 2: late: ATL (committed)
 offset 5, producer epoch 3: commit (marker)`},
-		{Number: 7, Body: cell07, Source: "README.md:306", Want: `transactional: ["late: ATL"]
+		{Number: 7, Body: cell07, Source: "README.md:316", Want: `transactional: ["late: ATL"]
 control, plain: ["late: DTW" "late: ATL"]`},
-		{Number: 9, Body: cell09, Source: "README.md:376", Want: `old process: PRODUCER_FENCED: There is a newer producer with the same transactionalId which fences the current one.
+		{Number: 9, Body: cell09, Source: "README.md:386", Want: `old process: PRODUCER_FENCED: There is a newer producer with the same transactionalId which fences the current one.
 alerts: ["from the new process"]`},
-		{Number: 11, Body: cell11, Source: "README.md:413", Want: "skipped: set runStreams to true"},
-		{Number: 12, Body: cell12, Source: "README.md:442", Want: "NOT STARTED: write committed"},
-		{Number: 13, Changes: 7, Fails: false, Body: cellBodyChange1, Source: "README.md:326", Want: "transactional: [\"late: DTW\" \"late: ATL\"]"},
+		{Number: 11, Body: cell11, Source: "README.md:423", Want: "skipped: set runStreams to true"},
+		{Number: 12, Body: cell12, Source: "README.md:452", Want: "NOT STARTED: write committed"},
+		{Number: 13, Changes: 7, Fails: false, Body: cellBodyChange1, Source: "README.md:336", Want: "transactional: [\"late: DTW\" \"late: ATL\"]"},
 	})
 }
 
@@ -65,10 +65,12 @@ func start(t testing.TB) *kafkatest.Cluster {
 func send(c *kafkatest.Cluster, producer *record.Producer) string {
 	client := lab.Must(kgo.NewClient(kgo.SeedBrokers(c.Addrs()...)))
 	defer client.Close()
-	batch := lab.Must(record.V2.AppendFrames(nil, lab.Values("DTW"), record.Encoding{Producer: producer, Timestamp: time.Now()}))
+	encoding := record.Encoding{Producer: producer, Timestamp: time.Now()}
+	batch := lab.Must(record.V2.AppendFrames(nil, lab.Values("DTW"), encoding))
 	request := kmsg.NewPtrProduceRequest()
 	request.Acks = -1 // all
-	request.Topics = []kmsg.ProduceRequestTopic{{Topic: "flights", Partitions: []kmsg.ProduceRequestTopicPartition{{Records: batch}}}}
+	partitions := []kmsg.ProduceRequestTopicPartition{{Records: batch}}
+	request.Topics = []kmsg.ProduceRequestTopic{{Topic: "flights", Partitions: partitions}}
 	response := lab.Must(request.RequestWith(ctx, client)).Topics[0].Partitions[0]
 	if response.ErrorCode != 0 {
 		return kerr.TypedErrorForCode(response.ErrorCode).Message
@@ -77,7 +79,7 @@ func send(c *kafkatest.Cluster, producer *record.Producer) string {
 }
 
 func cell01() {
-//line README.md:57
+//line README.md:59
 	setup.WithTB(func(t testing.TB) {
 		c := start(t)
 		for _, sequence := range []int32{0, 1, 1, 3, 2} {
@@ -86,10 +88,10 @@ func cell01() {
 	})
 }
 
-//line README.md:57
+//line README.md:59
 func TestSentTwice(t *testing.T) { cell.Run(t, 1) }
 
-//line README.md:87
+//line README.md:89
 func TestL18_ARetryIsStoredOnceEvenAfterARestart(t *testing.T) {
 	retry := func(producer *record.Producer) []string {
 		c := start(t)
@@ -104,14 +106,15 @@ func TestL18_ARetryIsStoredOnceEvenAfterARestart(t *testing.T) {
 	require.Len(t, retry(nil), 2, "control: without a producer id the retry is a duplicate")
 }
 
-//line README.md:109
+//line README.md:111
 func options(c *kafkatest.Cluster, more ...kgo.Opt) []kgo.Opt {
-	return append(more, kgo.SeedBrokers(c.Addrs()...), kgo.DefaultProduceTopic("alerts"), kgo.MetadataMinAge(50*time.Millisecond))
+	return append(more, kgo.SeedBrokers(c.Addrs()...), kgo.DefaultProduceTopic("alerts"),
+		kgo.MetadataMinAge(50*time.Millisecond))
 }
 
 // poll waits for the next records. It survives a lost group session, as after a broker restart.
 //
-//line README.md:113
+//line README.md:116
 func poll(client *kgo.Client) []*kgo.Record {
 	for {
 		fetches := client.PollFetches(ctx)
@@ -129,9 +132,11 @@ func poll(client *kgo.Client) []*kgo.Record {
 	}
 }
 
-//line README.md:131
+//line README.md:134
 func plain(c *kafkatest.Cluster, crash bool) {
-	client := lab.Must(kgo.NewClient(options(c, kgo.ConsumerGroup("alerter"), kgo.ConsumeTopics("flights"), kgo.DisableAutoCommit())...))
+	client := lab.Must(kgo.NewClient(options(c,
+		kgo.ConsumerGroup("alerter"), kgo.ConsumeTopics("flights"), kgo.DisableAutoCommit(),
+	)...))
 	defer client.Close()
 	for _, r := range poll(client) {
 		lab.Check(client.ProduceSync(ctx, kgo.StringRecord("late: "+string(r.Value))).FirstErr())
@@ -144,7 +149,7 @@ func plain(c *kafkatest.Cluster, crash bool) {
 
 // crashAndRestart runs a program twice. The first run crashes.
 //
-//line README.md:143
+//line README.md:148
 func crashAndRestart(t testing.TB, program func(c *kafkatest.Cluster, crash bool)) *kafkatest.Cluster {
 	c := start(t)
 	c.Produce("flights", "DTW", "ATL")
@@ -154,14 +159,14 @@ func crashAndRestart(t testing.TB, program func(c *kafkatest.Cluster, crash bool
 }
 
 func cell03() {
-//line README.md:153
+//line README.md:158
 	setup.WithTB(func(t testing.TB) { fmt.Printf("%q\n", crashAndRestart(t, plain).Values("alerts")) })
 }
 
-//line README.md:153
+//line README.md:158
 func TestProcessedTwice(t *testing.T) { cell.Run(t, 3) }
 
-//line README.md:176
+//line README.md:183
 func transactional(c *kafkatest.Cluster, crash bool) {
 	session := lab.Must(kgo.NewGroupTransactSession(options(c,
 		kgo.ConsumerGroup("alerter"), kgo.ConsumeTopics("flights"), kgo.TransactionalID("alerter"),
@@ -192,26 +197,27 @@ func transactional(c *kafkatest.Cluster, crash bool) {
 }
 
 func cell04() {
-//line README.md:206
+//line README.md:213
 	setup.WithTB(func(t testing.TB) {
 		c := crashAndRestart(t, transactional)
 		fmt.Printf("read_committed: %q\n", c.Values("alerts"))
 	})
 }
 
-//line README.md:206
+//line README.md:213
 func TestTransactions(t *testing.T) { cell.Run(t, 4) }
 
 // storedBatches fetches the batches of alerts as they are in the log.
 //
-//line README.md:221
+//line README.md:228
 func storedBatches(c *kafkatest.Cluster) (batches []record.Frame) {
 	client := lab.Must(kgo.NewClient(options(c, kgo.MaxVersions(kversion.V2_8_0()))...)) // fetch by topic name
 	defer client.Close()
 	partition := kmsg.NewFetchRequestTopicPartition()
 	partition.PartitionMaxBytes = 1 << 20
 	request := kmsg.NewPtrFetchRequest()
-	request.Topics = []kmsg.FetchRequestTopic{{Topic: "alerts", Partitions: []kmsg.FetchRequestTopicPartition{partition}}}
+	partitions := []kmsg.FetchRequestTopicPartition{partition}
+	request.Topics = []kmsg.FetchRequestTopic{{Topic: "alerts", Partitions: partitions}}
 	for data := lab.Must(request.RequestWith(ctx, client)).Topics[0].Partitions[0].RecordBatches; len(data) > 0; {
 		batch := lab.Must(record.V2.Parse(data))
 		batches, data = append(batches, batch), data[len(batch.Bytes):]
@@ -220,17 +226,17 @@ func storedBatches(c *kafkatest.Cluster) (batches []record.Frame) {
 }
 
 func cell05() {
-//line README.md:237
+//line README.md:245
 	setup.WithTB(func(t testing.TB) {
 		c := crashAndRestart(t, transactional)
 		lab.ShowTransactions(storedBatches(c))
 	})
 }
 
-//line README.md:237
+//line README.md:245
 func TestTransactions2(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:270
+//line README.md:278
 func TestL18_ATransactionSurvivesBothCrashes(t *testing.T) {
 	alerts := func(program func(*kafkatest.Cluster, bool)) []string {
 		return crashAndRestart(t, func(c *kafkatest.Cluster, crash bool) {
@@ -243,7 +249,7 @@ func TestL18_ATransactionSurvivesBothCrashes(t *testing.T) {
 	require.Len(t, alerts(plain), 4, "control: without a transaction the alerts are duplicated")
 }
 
-//line README.md:290
+//line README.md:300
 func alertsAfterAbort(t testing.TB, program func(c *kafkatest.Cluster, crash bool)) []string {
 	c := start(t)
 	upstream := lab.Must(kgo.NewClient(options(c, kgo.TransactionalID("upstream"))...))
@@ -260,24 +266,24 @@ func alertsAfterAbort(t testing.TB, program func(c *kafkatest.Cluster, crash boo
 }
 
 func cell07() {
-//line README.md:306
+//line README.md:316
 	setup.WithTB(func(t testing.TB) {
 		fmt.Printf("transactional: %q\n", alertsAfterAbort(t, transactional))
 		fmt.Printf("control, plain: %q\n", alertsAfterAbort(t, plain))
 	})
 }
 
-//line README.md:306
+//line README.md:316
 func TestAbortedInput(t *testing.T) { cell.Run(t, 7) }
 
-//line README.md:347
+//line README.md:357
 func TestL18_AbortedInputIsSkipped(t *testing.T) {
 	require.Equal(t, []string{"late: ATL"}, alertsAfterAbort(t, transactional))
 	require.Equal(t, []string{"late: DTW", "late: ATL"}, alertsAfterAbort(t, plain),
 		"control: without read_committed the aborted flight gets an alert")
 }
 
-//line README.md:359
+//line README.md:369
 func commitBoth(t testing.TB, oldID, newID string) (alerts []string, oldErr error) {
 	c := start(t)
 	begin := func(id, value string) *kgo.Client {
@@ -295,17 +301,17 @@ func commitBoth(t testing.TB, oldID, newID string) (alerts []string, oldErr erro
 }
 
 func cell09() {
-//line README.md:376
+//line README.md:386
 	setup.WithTB(func(t testing.TB) {
 		alerts, err := commitBoth(t, "alerter", "alerter")
 		fmt.Printf("old process: %v\nalerts: %q\n", err, alerts)
 	})
 }
 
-//line README.md:376
+//line README.md:386
 func TestZombies(t *testing.T) { cell.Run(t, 9) }
 
-//line README.md:397
+//line README.md:407
 func TestL18_AZombieIsFenced(t *testing.T) {
 	alerts, err := commitBoth(t, "alerter", "alerter")
 	require.Error(t, err)
@@ -313,11 +319,11 @@ func TestL18_AZombieIsFenced(t *testing.T) {
 	require.Len(t, lab.Must(commitBoth(t, "alerter-1", "alerter-2")), 2, "control: without a stable id both commit")
 }
 
-//line README.md:410
+//line README.md:420
 const runStreams = false
 
 func cell11() {
-//line README.md:413
+//line README.md:423
 	if runStreams {
 		fmt.Print(setup.Command("", lab.Source("engine/kafka/judges/run"), "streams"))
 	} else {
@@ -325,7 +331,7 @@ func cell11() {
 	}
 }
 
-//line README.md:413
+//line README.md:423
 func TestKafkaStreams(t *testing.T) { cell.Run(t, 11) }
 
 // For a batch f:
@@ -335,20 +341,20 @@ func TestKafkaStreams(t *testing.T) { cell.Run(t, 11) }
 //	f.Marker() (m record.Marker, ok bool)   ok if it is a marker; m.Commit is false for an abort
 //	lab.Texts(lab.Must(f.Records()))        its values
 //
-//line README.md:431
+//line README.md:441
 func committed(batches []record.Frame) []string {
 	panic(lab.YourTurn("write committed"))
 }
 
 func cell12() {
-//line README.md:442
+//line README.md:452
 	lab.Grade(func() error { return grade.ReadCommitted(committed) })
 }
 
-//line README.md:442
+//line README.md:452
 func TestExerciseReadCommitted(t *testing.T) { cell.Run(t, 12) }
 
-//line README.md:462
+//line README.md:472
 func committedAnswer(batches []record.Frame) (values []string) {
 	commits := map[int64]bool{} // each producer's next marker
 	for _, f := range slices.Backward(batches) {
@@ -364,10 +370,10 @@ func committedAnswer(batches []record.Frame) (values []string) {
 	return values
 }
 
-//line README.md:477
+//line README.md:487
 func TestAnswer(t *testing.T) { require.NoError(t, grade.ReadCommitted(committedAnswer)) }
 
-//line README.md:176
+//line README.md:183
 func transactionalChange1(c *kafkatest.Cluster, crash bool) {
 	session := lab.Must(kgo.NewGroupTransactSession(options(c,
 		kgo.ConsumerGroup("alerter"), kgo.ConsumeTopics("flights"), kgo.TransactionalID("alerter"),
@@ -396,7 +402,7 @@ func transactionalChange1(c *kafkatest.Cluster, crash bool) {
 	}
 }
 
-//line README.md:305
+//line README.md:315
 func cellBodyChange1() {
 	setup.WithTB(func(t testing.TB) {
 		fmt.Printf("transactional: %q\n", alertsAfterAbort(t, transactionalChange1))
@@ -404,5 +410,5 @@ func cellBodyChange1() {
 	})
 }
 
-//line README.md:326
+//line README.md:336
 func TestChange1(t *testing.T) { cell.Run(t, 13) }

@@ -25,10 +25,10 @@ func TestMain(m *testing.M) {
 		{Number: 1, Body: cell01, Source: "README.md:62", Want: `before: [0:DTW=A1 1:HNL=B2 2:LAS=C3 3:DTW=A4 4:LAS=C5 5:DTW=A6 6:LAS=C7]
 after:  [1:HNL=B2 4:LAS=C5 5:DTW=A6 6:LAS=C7]
 a read at offset 2 returns offset 4`},
-		{Number: 3, Body: cell03, Source: "README.md:136", Want: `kept for a day:  map[HNL:B2 LAS:C7]
+		{Number: 3, Body: cell03, Source: "README.md:137", Want: `kept for a day:  map[HNL:B2 LAS:C7]
 removed at once: map[DTW:A6 HNL:B2 LAS:C7]`},
-		{Number: 5, Body: cell05, Source: "README.md:176", Want: "log start offset: …"},
-		{Number: 6, Body: cell06, Source: "README.md:222", Want: "NOT STARTED: write compact"},
+		{Number: 5, Body: cell05, Source: "README.md:177", Want: "log start offset: …"},
+		{Number: 6, Body: cell06, Source: "README.md:223", Want: "NOT STARTED: write compact"},
 	})
 }
 
@@ -107,12 +107,13 @@ func TestL20_CompactionPreservesTheTable(t *testing.T) {
 	log := gates()
 	defer log.Close()
 	want := replay(map[string]string{}, log, 0)
-	require.NotEqual(t, want, replay(map[string]string{}, log, 3), "control: dropping the three oldest records loses HNL")
+	require.NotEqual(t, want, replay(map[string]string{}, log, 3),
+		"control: dropping the three oldest records loses HNL")
 	require.EqualValues(t, 3, lab.Must(log.Compact(24*time.Hour)).Removed)
 	require.Equal(t, want, replay(map[string]string{}, log, 0))
 }
 
-//line README.md:125
+//line README.md:126
 func catchUp(tombstoneRetention time.Duration) map[string]string {
 	log := gates()
 	defer log.Close()
@@ -124,22 +125,22 @@ func catchUp(tombstoneRetention time.Duration) map[string]string {
 }
 
 func cell03() {
-//line README.md:136
+//line README.md:137
 	fmt.Println("kept for a day: ", catchUp(24*time.Hour))
 	fmt.Println("removed at once:", catchUp(0))
 }
 
-//line README.md:136
+//line README.md:137
 func TestDeletingAKey(t *testing.T) { cell.Run(t, 3) }
 
-//line README.md:155
+//line README.md:156
 func TestL20_ATombstoneReachesALaggingConsumer(t *testing.T) {
 	require.NotContains(t, catchUp(24*time.Hour), "DTW")
 	require.Contains(t, catchUp(0), "DTW", "control: without tombstone retention the deletion is missed")
 }
 
 func cell05() {
-//line README.md:176
+//line README.md:177
 	ctx, disk := context.Background(), vfs.NewMem()
 	e := lab.Must(engine.Open("data", engine.Options{FS: disk}))
 	lab.Must(e.CreateTopic(ctx, "flights", 1, nil))
@@ -152,25 +153,25 @@ func cell05() {
 	fmt.Println("log start offset:", groups.Start)
 }
 
-//line README.md:176
+//line README.md:177
 func TestTheBrokersOwnUse(t *testing.T) { cell.Run(t, 5) }
 
 // A record.Record has the fields Offset int64, Key []byte and Value []byte. Offsets ascend, and may have gaps.
 //
-//line README.md:216
+//line README.md:217
 func compact(records []record.Record, active int64) []record.Record {
 	panic(lab.YourTurn("write compact"))
 }
 
 func cell06() {
-//line README.md:222
+//line README.md:223
 	lab.Grade(func() error { return grade.Compaction(compact) })
 }
 
-//line README.md:222
+//line README.md:223
 func TestExerciseCompactASlice(t *testing.T) { cell.Run(t, 6) }
 
-//line README.md:240
+//line README.md:241
 func compactAnswer(records []record.Record, active int64) (left []record.Record) {
 	last := map[string]int64{}
 	for _, r := range records {
@@ -186,5 +187,5 @@ func compactAnswer(records []record.Record, active int64) (left []record.Record)
 	return left
 }
 
-//line README.md:255
+//line README.md:256
 func TestAnswer(t *testing.T) { require.NoError(t, grade.Compaction(compactAnswer)) }

@@ -27,26 +27,26 @@ import (
 
 func TestMain(m *testing.M) {
 	cell.Main(m, []*cell.Cell{
-		{Number: 1, Body: cell01, Source: "README.md:42", Want: `exit code 2
+		{Number: 1, Body: cell01, Source: "README.md:43", Want: `exit code 2
 logbook: server: invalid settings: LOGBOOK_HOST is "two words", it must be an IP address or a host name
 LOGBOOK_LOG_LEVEL is "loud", it must be debug, info, warning, error or critical
 LOGBOOK_PARTITIONS is "0", it must be a number from 1 to 10000
   run the command with --help for usage`},
-		{Number: 3, Body: cell03, Source: "README.md:142", Want: `{…"service":"tower"…}
+		{Number: 3, Body: cell03, Source: "README.md:146", Want: `{…"service":"tower"…}
 {"status":"ok","service":"tower"}
 logbook_offline_partitions 0
 /docs: 200`},
-		{Number: 4, Body: cell04, Source: "README.md:194", Want: `/api/health: 200 {"status":"degraded",…}
+		{Number: 4, Body: cell04, Source: "README.md:198", Want: `/api/health: 200 {"status":"degraded",…}
 /api/ready: 503 {"status":"degraded",…}`},
-		{Number: 6, Body: cell06, Source: "README.md:255", Want: `LOGBOOK_PEERS: 1=broker-1:9400,2=broker-2:9400,3=broker-3:9400
+		{Number: 6, Body: cell06, Source: "README.md:260", Want: `LOGBOOK_PEERS: 1=broker-1:9400,2=broker-2:9400,3=broker-3:9400
 skipped: set useDocker to true`},
-		{Number: 7, Body: cell07, Source: "README.md:307", Want: "… flights are left"},
-		{Number: 9, Body: cell09, Source: "README.md:355", Want: "NOT STARTED: write safeToStop"},
-		{Number: 10, Body: cell10, Source: "README.md:431", Want: "NOT STARTED: write safeToStop, then run this cell again"},
-		{Number: 11, Changes: 1, Fails: false, Body: cellBodyChange1, Source: "README.md:63", Want: "settings rejected: false"},
-		{Number: 12, Changes: 10, Fails: false, Body: cellBodyChange2, Source: "README.md:462", Want: `ISR [1 2], stop broker 1: you say safe=true; the write succeeds: false
+		{Number: 7, Body: cell07, Source: "README.md:314", Want: "… flights are left"},
+		{Number: 9, Body: cell09, Source: "README.md:362", Want: "NOT STARTED: write safeToStop"},
+		{Number: 10, Body: cell10, Source: "README.md:438", Want: "NOT STARTED: write safeToStop, then run this cell again"},
+		{Number: 11, Changes: 1, Fails: false, Body: cellBodyChange1, Source: "README.md:64", Want: "settings rejected: false"},
+		{Number: 12, Changes: 10, Fails: false, Body: cellBodyChange2, Source: "README.md:470", Want: `ISR [1 2], stop broker 1: you say safe=true; the write succeeds: false
 ISR [1 2], stop broker 4: you say safe=true; the write succeeds: true`},
-		{Number: 13, Changes: 10, Fails: false, Body: cellBodyChange3, Source: "README.md:444", Want: `ISR [1 2], stop broker 1: you say safe=false; the write succeeds: false
+		{Number: 13, Changes: 10, Fails: false, Body: cellBodyChange3, Source: "README.md:452", Want: `ISR [1 2], stop broker 1: you say safe=false; the write succeeds: false
 ISR [1 2], stop broker 2: you say safe=false; the write succeeds: false
 ISR [1 2], stop broker 3: you say safe=true; the write succeeds: true
 ISR [1 2], stop broker 4: you say safe=true; the write succeeds: true
@@ -61,14 +61,15 @@ func serveBriefly(settings string, flags ...string) (int, string) {
 	setup.Logbook("", "version") // builds the command
 	example := lab.Must(os.ReadFile(lab.Source(".env.example")))
 	dir := setup.Files("22-settings", map[string][]byte{"broker.env": append(example, settings...)})
-	cmd := exec.Command(lab.Source(".build/bin/logbook"), "serve", "--profile", dir+"/broker.env", "--data", dir+"/data",
+	cmd := exec.Command(lab.Source(".build/bin/logbook"), "serve",
+		"--profile", dir+"/broker.env", "--data", dir+"/data",
 		"--port", "0", "--broker-port", "0", "--kafka-port", "0", "--lifetime", "200ms") // port 0 is any free port
 	cmd.Args = append(cmd.Args, flags...)
 	out, _ := cmd.CombinedOutput()
 	return cmd.ProcessState.ExitCode(), string(out)
 }
 
-//line README.md:35
+//line README.md:36
 const mistakes = `
 LOGBOOK_HOST="two words"
 LOGBOOK_LOG_LEVEL=loud
@@ -76,15 +77,15 @@ LOGBOOK_PARTITIONS=0
 `
 
 func cell01() {
-//line README.md:42
+//line README.md:43
 	code, out := serveBriefly(mistakes)
 	fmt.Printf("exit code %d\n%s", code, out)
 }
 
-//line README.md:42
+//line README.md:43
 func TestConfiguration(t *testing.T) { cell.Run(t, 1) }
 
-//line README.md:91
+//line README.md:92
 func TestL22_EveryInvalidSettingIsReported(t *testing.T) {
 	code, out := serveBriefly(mistakes)
 	require.Equal(t, 2, code)
@@ -95,7 +96,7 @@ func TestL22_EveryInvalidSettingIsReported(t *testing.T) {
 	require.NotContains(t, out, "invalid settings", "control: the example is valid")
 }
 
-//line README.md:114
+//line README.md:115
 func waitUntil(what string, done func() bool) {
 	for deadline := time.Now().Add(time.Minute); !done(); time.Sleep(50 * time.Millisecond) {
 		if time.Now().After(deadline) {
@@ -106,7 +107,7 @@ func waitUntil(what string, done func() bool) {
 
 // logged waits until a broker's log matches a pattern, and returns the match.
 //
-//line README.md:122
+//line README.md:123
 func logged(broker, pattern string) (match string) {
 	waitUntil("the log has "+pattern, func() bool {
 		match = regexp.MustCompile(pattern).FindString(string(lab.Must(os.ReadFile(lab.Dir(broker) + "/broker.log"))))
@@ -115,20 +116,23 @@ func logged(broker, pattern string) (match string) {
 	return match
 }
 
-//line README.md:131
+//line README.md:132
 func get(broker, path string) (status int, body string) {
 	response := lab.Must(http.Get(logged(broker, `http://[\d.]+:\d+`) + path))
 	defer response.Body.Close()
 	return response.StatusCode, string(lab.Must(io.ReadAll(response.Body)))
 }
 
-//line README.md:137
+//line README.md:138
 func waitForStatus(broker, path string, want int) {
-	waitUntil(fmt.Sprint(path, " returns ", want), func() bool { status, _ := get(broker, path); return status == want })
+	waitUntil(fmt.Sprint(path, " returns ", want), func() bool {
+		status, _ := get(broker, path)
+		return status == want
+	})
 }
 
 func cell03() {
-//line README.md:142
+//line README.md:146
 	lab.StartBroker("22-one", "--app-name", "tower", "--log-format", "json") // runs logbook serve in the background
 	defer lab.StopBroker("22-one")
 	waitForStatus("22-one", "/api/ready", 200)
@@ -141,10 +145,10 @@ func cell03() {
 	fmt.Println("/docs:", status)
 }
 
-//line README.md:142
+//line README.md:146
 func TestLogsHealthAndMetrics(t *testing.T) { cell.Run(t, 3) }
 
-//line README.md:182
+//line README.md:186
 func loseQuorum(t testing.TB) (survivor string) {
 	lab.StartBrokers("22-three", 3) // each with its own --broker-id, and the same --peers
 	survivor = lab.OneOf("22-three", 1)
@@ -157,7 +161,7 @@ func loseQuorum(t testing.TB) (survivor string) {
 }
 
 func cell04() {
-//line README.md:194
+//line README.md:198
 	setup.WithTB(func(t testing.TB) {
 		survivor := loseQuorum(t)
 		for _, path := range []string{"/api/health", "/api/ready"} {
@@ -167,10 +171,10 @@ func cell04() {
 	})
 }
 
-//line README.md:194
+//line README.md:198
 func TestLivenessAndReadiness(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:229
+//line README.md:233
 func TestL22_WithoutAQuorumABrokerIsAliveButNotReady(t *testing.T) {
 	survivor := loseQuorum(t) // control: it was ready with a quorum
 	status, _ := get(survivor, "/api/health")
@@ -183,18 +187,20 @@ func TestL22_WithoutAQuorumABrokerIsAliveButNotReady(t *testing.T) {
 	require.NotRegexp(t, `(src|href)="(https?:)?//`, docs, "the API documentation works offline")
 }
 
-//line README.md:247
+//line README.md:251
 const useDocker = false
 
-//line README.md:249
+//line README.md:253
 func compose(stdin string, args ...string) string {
-	options := []string{"compose", "--project-name", "logbook-lesson", "--file", lab.Source("engine/deploy/compose.yaml")}
+	file := lab.Source("engine/deploy/compose.yaml")
+	options := []string{"compose", "--project-name", "logbook-lesson", "--file", file}
 	return setup.Command(stdin, "docker", append(options, args...)...)
 }
 
 func cell06() {
-//line README.md:255
-	fmt.Println(regexp.MustCompile(`LOGBOOK_PEERS.*`).FindString(string(lab.Must(os.ReadFile(lab.Source("engine/deploy/compose.yaml"))))))
+//line README.md:260
+	yaml := lab.Must(os.ReadFile(lab.Source("engine/deploy/compose.yaml")))
+	fmt.Println(regexp.MustCompile(`LOGBOOK_PEERS.*`).FindString(string(yaml)))
 	if !useDocker {
 		fmt.Println("skipped: set useDocker to true")
 		return
@@ -207,17 +213,18 @@ func cell06() {
 	fmt.Print(compose("", "run", "--rm", "-T", "cli", "consume", "flights", "--timeout", "1m"))
 }
 
-//line README.md:255
+//line README.md:260
 func TestDockerCompose(t *testing.T) { cell.Run(t, 6) }
 
-//line README.md:287
+//line README.md:293
 var ctx = context.Background()
 
 // flightsLeft produces 100 flights to each of two topics, and waits for retention.
 //
-//line README.md:289
+//line README.md:295
 func flightsLeft() (limited, unlimited int64) {
-	c := lab.Must(client.New(client.Options{Brokers: []string{lab.StartBroker("22-full", "--maintain-every", "100ms")}}))
+	address := lab.StartBroker("22-full", "--maintain-every", "100ms")
+	c := lab.Must(client.New(client.Options{Brokers: []string{address}}))
 	defer lab.StopBroker("22-full")
 	defer c.Close()
 	for topic, limit := range map[string]string{"limited": "5120", "unlimited": "-1"} {
@@ -233,15 +240,15 @@ func flightsLeft() (limited, unlimited int64) {
 }
 
 func cell07() {
-//line README.md:307
+//line README.md:314
 	left, _ := flightsLeft()
 	fmt.Println(left, "flights are left")
 }
 
-//line README.md:307
+//line README.md:314
 func TestDiskSpace(t *testing.T) { cell.Run(t, 7) }
 
-//line README.md:335
+//line README.md:342
 func TestL22_RetentionKeepsAtLeastTheLimit(t *testing.T) {
 	limited, unlimited := flightsLeft()
 	require.GreaterOrEqual(t, limited, int64(32))
@@ -250,20 +257,20 @@ func TestL22_RetentionKeepsAtLeastTheLimit(t *testing.T) {
 
 // A grade.Partition has the fields Replicas and ISR ([]int, broker ids), and MinISR (int).
 //
-//line README.md:349
+//line README.md:356
 func safeToStop(broker int, partitions []grade.Partition) bool {
 	panic(lab.YourTurn("write safeToStop"))
 }
 
 func cell09() {
-//line README.md:355
+//line README.md:362
 	lab.Grade(func() error { return grade.SafeToStop(safeToStop) })
 }
 
-//line README.md:355
+//line README.md:362
 func TestExerciseIsItSafeToStop(t *testing.T) { cell.Run(t, 9) }
 
-//line README.md:405
+//line README.md:412
 func ids(brokers []stage.BrokerID) (out []int) {
 	for _, id := range brokers {
 		out = append(out, int(id))
@@ -273,7 +280,7 @@ func ids(brokers []stage.BrokerID) (out []int) {
 
 // stopAndWrite returns the partition's state before the broker is killed, and the result of a write afterwards.
 //
-//line README.md:412
+//line README.md:419
 func stopAndWrite(broker int) ([]grade.Partition, error) {
 	const minISR = 2
 	s, flights := stage.Open(stage.Options{Brokers: 5, MinInSync: minISR}), stage.Partition{Topic: "flights"}
@@ -292,20 +299,21 @@ func stopAndWrite(broker int) ([]grade.Partition, error) {
 }
 
 func cell10() {
-//line README.md:431
+//line README.md:438
 	plug.Run(func() {
 		for broker := 1; broker <= 5; broker++ {
 			before, err := stopAndWrite(broker)
 			safe := plug.Call("safeToStop", func() bool { return safeToStop(broker, before) })
-			fmt.Printf("ISR %v, stop broker %d: you say safe=%v; the write succeeds: %v\n", before[0].ISR, broker, safe, err == nil)
+			fmt.Printf("ISR %v, stop broker %d: you say safe=%v; the write succeeds: %v\n",
+				before[0].ISR, broker, safe, err == nil)
 		}
 	})
 }
 
-//line README.md:431
+//line README.md:438
 func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 10) }
 
-//line README.md:375
+//line README.md:382
 func safeToStopAnswer(broker int, partitions []grade.Partition) bool {
 	for _, p := range partitions {
 		if slices.Contains(p.ISR, broker) && len(p.ISR)-1 < p.MinISR {
@@ -315,7 +323,7 @@ func safeToStopAnswer(broker int, partitions []grade.Partition) bool {
 	return true
 }
 
-//line README.md:384
+//line README.md:391
 func TestAnswer(t *testing.T) {
 	require.NoError(t, grade.SafeToStop(safeToStopAnswer))
 	for broker := 1; broker <= 5; broker++ {
@@ -324,39 +332,41 @@ func TestAnswer(t *testing.T) {
 	}
 }
 
-//line README.md:41
+//line README.md:42
 func cellBodyChange1() {
 	code, out := serveBriefly("LOGBOOK_LOG_LEVEL=loud", "--log-level", "warning")
 	fmt.Printf("settings rejected: %v\n%s", code == 2, out)
 }
 
-//line README.md:63
+//line README.md:64
 func TestChange1(t *testing.T) { cell.Run(t, 11) }
 
-//line README.md:430
+//line README.md:437
 func cellBodyChange2() {
 	plug.Run(func() {
 		for broker := 1; broker <= 5; broker++ {
 			before, err := stopAndWrite(broker)
 			safe := len(before[0].Replicas) > before[0].MinISR
-			fmt.Printf("ISR %v, stop broker %d: you say safe=%v; the write succeeds: %v\n", before[0].ISR, broker, safe, err == nil)
+			fmt.Printf("ISR %v, stop broker %d: you say safe=%v; the write succeeds: %v\n",
+				before[0].ISR, broker, safe, err == nil)
 		}
 	})
 }
 
-//line README.md:462
+//line README.md:470
 func TestChange2(t *testing.T) { cell.Run(t, 12) }
 
-//line README.md:430
+//line README.md:437
 func cellBodyChange3() {
 	plug.Run(func() {
 		for broker := 1; broker <= 5; broker++ {
 			before, err := stopAndWrite(broker)
 			safe := plug.Call("safeToStopAnswer", func() bool { return safeToStopAnswer(broker, before) })
-			fmt.Printf("ISR %v, stop broker %d: you say safe=%v; the write succeeds: %v\n", before[0].ISR, broker, safe, err == nil)
+			fmt.Printf("ISR %v, stop broker %d: you say safe=%v; the write succeeds: %v\n",
+				before[0].ISR, broker, safe, err == nil)
 		}
 	})
 }
 
-//line README.md:444
+//line README.md:452
 func TestChange3(t *testing.T) { cell.Run(t, 13) }

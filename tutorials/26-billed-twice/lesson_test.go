@@ -59,7 +59,7 @@ billing: lag 0, 0 members
 partition  committed  end  lag
 orders/0   6          6    0
 orders/1   3          3    0`},
-		{Number: 4, Body: cell04, Source: "README.md:205", Want: `FAILING: order o-1003 is in the topic 2 times
+		{Number: 4, Body: cell04, Source: "README.md:206", Want: `FAILING: order o-1003 is in the topic 2 times
   What happened to o-1003:
   1. Customer c-42 places the order.
   2. checkout-1 puts it in the client's buffer.
@@ -67,7 +67,7 @@ orders/1   3          3    0`},
   4. The client of checkout-1 reports success: orders/0, offset 2.
   5. checkout-1 exits.
   6. The topic has it at orders/0, offset 1 and at orders/0, offset 2.`},
-		{Number: 5, Body: cell05, Source: "README.md:360", Want: `FAIL: the order must be in the topic once
+		{Number: 5, Body: cell05, Source: "README.md:365", Want: `FAIL: the order must be in the topic once
 fault: Produce-1/lost-response: the request was applied, but its response was lost
 FAIL: the order must be charged once
 fault: Charge-1/lost-response: the request was applied, but its response was lost`},
@@ -171,7 +171,8 @@ func cell03() {
 	defer in.Close()
 	in.Grep(`^platform|^checkout.*(WARN|ERROR)`)
 	for _, id := range []string{"o-1003", "o-1006"} {
-		lab.Check(workbench.ShowRecords(ctx, in.Log, "charges", workbench.Query{Text: id, Columns: []string{"order", "cents", "caller"}}))
+		query := workbench.Query{Text: id, Columns: []string{"order", "cents", "caller"}}
+		lab.Check(workbench.ShowRecords(ctx, in.Log, "charges", query))
 	}
 	lab.Check(workbench.ShowLag(ctx, in.Log, "billing"))
 }
@@ -180,20 +181,20 @@ func cell03() {
 func TestTheEvidence2(t *testing.T) { cell.Run(t, 3) }
 
 func cell04() {
-//line README.md:205
+//line README.md:206
 	lab.Grade(func() error { return oncall.GradeBilledTwice(checkout, billing) })
 }
 
-//line README.md:205
+//line README.md:206
 func TestFixIt(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:319
+//line README.md:324
 const oneOrder = `{"id":"o-1","customer":"c-1","cents":500}`
 
-//line README.md:321
+//line README.md:326
 var oneTopic = kafkatest.Options{InMemory: true, Topics: map[string]int{"orders": 1}}
 
-//line README.md:323
+//line README.md:328
 func checkStoredOnce(t testing.TB, checkout func(context.Context, []kgo.Opt, iter.Seq2[string, []byte]) error) {
 	kafkatest.Sweep(t, oneTopic, func(t testing.TB, r *kafkatest.Run) {
 		r.Job(func(p *kafkatest.Process) error {
@@ -205,24 +206,24 @@ func checkStoredOnce(t testing.TB, checkout func(context.Context, []kgo.Opt, ite
 	})
 }
 
-//line README.md:334
+//line README.md:339
 type fakePayments struct {
 	p        *kafkatest.Process
 	requests map[string]bool
 }
 
-//line README.md:339
+//line README.md:344
 func (f fakePayments) Charge(ctx context.Context, requestID, orderID string, _ int) error {
 	return f.p.Call(ctx, "Charge", orderID, func() { f.requests[requestID] = true })
 }
 
-//line README.md:343
+//line README.md:348
 func (f fakePayments) Charged(ctx context.Context, orderID string) (charged bool, err error) {
 	err = f.p.Call(ctx, "Charged", orderID, func() { charged = len(f.requests) > 0 })
 	return charged, err
 }
 
-//line README.md:348
+//line README.md:353
 func checkChargedOnce(t testing.TB, billing func(context.Context, []kgo.Opt, Payments) error) {
 	kafkatest.Sweep(t, oneTopic, func(t testing.TB, r *kafkatest.Run) {
 		r.Produce("orders", oneOrder)
@@ -235,15 +236,15 @@ func checkChargedOnce(t testing.TB, billing func(context.Context, []kgo.Opt, Pay
 }
 
 func cell05() {
-//line README.md:360
+//line README.md:365
 	oncall.RunTest(func(t testing.TB) { checkStoredOnce(t, checkout) })
 	oncall.RunTest(func(t testing.TB) { checkChargedOnce(t, billing) })
 }
 
-//line README.md:360
+//line README.md:365
 func TestTheTestToTakeHome(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:239
+//line README.md:240
 func checkoutAnswer(ctx context.Context, opts []kgo.Opt, orders iter.Seq2[string, []byte]) error {
 	client, err := kgo.NewClient(append(opts, kgo.DefaultProduceTopic("orders"), kgo.ProducerLinger(0))...)
 	if err != nil {
@@ -258,9 +259,11 @@ func checkoutAnswer(ctx context.Context, opts []kgo.Opt, orders iter.Seq2[string
 	return nil
 }
 
-//line README.md:253
+//line README.md:254
 func billingAnswer(ctx context.Context, opts []kgo.Opt, payments Payments) error {
-	client, err := kgo.NewClient(append(opts, kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit())...)
+	client, err := kgo.NewClient(append(opts,
+		kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit(),
+	)...)
 	if err != nil {
 		return err
 	}
@@ -288,7 +291,7 @@ func billingAnswer(ctx context.Context, opts []kgo.Opt, payments Payments) error
 	}
 }
 
-//line README.md:282
+//line README.md:285
 func TestL26_RepeatsAreHarmlessWithIdempotence(t *testing.T) {
 	require.NoError(t, oncall.GradeBilledTwice(checkoutAnswer, billingAnswer))
 	require.ErrorContains(t, oncall.GradeBilledTwice(checkoutAnswer, billing), "o-1006 was charged 2 times",

@@ -68,7 +68,7 @@ platform   INFO  shipping-2 exited`},
   5. storefront-1 gets SIGTERM.
   6. It is still in the buffer, without an acknowledgement.
   7. storefront-1 exits.`},
-		{Number: 5, Body: cell05, Source: "README.md:339", Want: `FAIL: a confirmed order must be in the topic
+		{Number: 5, Body: cell05, Source: "README.md:347", Want: `FAIL: a confirmed order must be in the topic
 fault: …
 FAIL: every order must be shipped
 fault: …`},
@@ -170,11 +170,14 @@ func cell04() {
 //line README.md:184
 func TestFixIt(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:309
+//line README.md:314
 var oneTopic = kafkatest.Options{InMemory: true, Topics: map[string]int{"orders": 1}}
 
-//line README.md:311
-func checkConfirmedIsStored(t testing.TB, storefront func(context.Context, []kgo.Opt, iter.Seq[[]byte], func([]byte)) error) {
+//line README.md:316
+func checkConfirmedIsStored(
+	t testing.TB,
+	storefront func(context.Context, []kgo.Opt, iter.Seq[[]byte], func([]byte)) error,
+) {
 	kafkatest.Sweep(t, oneTopic, func(t testing.TB, r *kafkatest.Run) {
 		waiting, confirmed := [][]byte{[]byte("o-1")}, []string{}
 		r.Job(func(p *kafkatest.Process) error {
@@ -188,7 +191,7 @@ func checkConfirmedIsStored(t testing.TB, storefront func(context.Context, []kgo
 	})
 }
 
-//line README.md:325
+//line README.md:333
 func checkEveryOrderIsShipped(t testing.TB, shipping func(context.Context, []kgo.Opt, Ship) error) {
 	kafkatest.Sweep(t, oneTopic, func(t testing.TB, r *kafkatest.Run) {
 		r.Produce("orders", "o-1", "o-2")
@@ -203,12 +206,12 @@ func checkEveryOrderIsShipped(t testing.TB, shipping func(context.Context, []kgo
 }
 
 func cell05() {
-//line README.md:339
+//line README.md:347
 	oncall.RunTest(func(t testing.TB) { checkConfirmedIsStored(t, storefront) })
 	oncall.RunTest(func(t testing.TB) { checkEveryOrderIsShipped(t, shipping) })
 }
 
-//line README.md:339
+//line README.md:347
 func TestTheTestToTakeHome(t *testing.T) { cell.Run(t, 5) }
 
 //line README.md:221
@@ -232,7 +235,9 @@ func storefrontAnswer(ctx context.Context, opts []kgo.Opt, orders iter.Seq[[]byt
 
 //line README.md:239
 func shippingAnswer(ctx context.Context, opts []kgo.Opt, ship Ship) error {
-	client, err := kgo.NewClient(append(opts, kgo.ConsumerGroup("shipping"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit())...)
+	client, err := kgo.NewClient(append(opts,
+		kgo.ConsumerGroup("shipping"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit(),
+	)...)
 	if err != nil {
 		return err
 	}
@@ -257,15 +262,16 @@ func shippingAnswer(ctx context.Context, opts []kgo.Opt, ship Ship) error {
 	}
 }
 
-//line README.md:265
+//line README.md:267
 func TestL27_NothingIsReportedDoneBeforeItIs(t *testing.T) {
 	t.Parallel()
 	require.NoError(t, oncall.GradeVanishedOrders(storefrontAnswer, shippingAnswer))
-	require.ErrorContains(t, oncall.GradeVanishedOrders(storefrontAnswer, shipping), "o-2004 is in the topic, but was never shipped",
+	require.ErrorContains(t, oncall.GradeVanishedOrders(storefrontAnswer, shipping),
+		"o-2004 is in the topic, but was never shipped",
 		"control: a flush does not protect the consumer")
 }
 
-//line README.md:272
+//line README.md:275
 func TestL27_TheSolutionPassesTheRegressionTests(t *testing.T) {
 	t.Parallel()
 	checkConfirmedIsStored(t, storefrontAnswer)

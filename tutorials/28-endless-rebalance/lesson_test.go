@@ -61,7 +61,7 @@ j-03  3        4.2%`},
   4. The broker removes invoicer-1 from the group at 09:01:00.
   5. invoicer-2 polls it from jobs/0, offset 0.
   6. invoicer-2 has rendered it at 09:01:05.`},
-		{Number: 5, Body: cell05, Source: "README.md:328", Want: "FAIL: a rebalance had to wait for 50 jobs"},
+		{Number: 5, Body: cell05, Source: "README.md:330", Want: "FAIL: a rebalance had to wait for 50 jobs"},
 	})
 }
 
@@ -172,7 +172,8 @@ func checkRebalanceIsPrompt(t testing.TB, invoicer func(context.Context, []kgo.O
 	// A second member joins during the first job. The test ends when that rebalance does.
 	join := sync.OnceFunc(func() {
 		running.Go(func() {
-			second, err := kgo.NewClient(kgo.SeedBrokers(c.Addrs()...), kgo.ConsumerGroup("invoicer"), kgo.ConsumeTopics("jobs"),
+			second, err := kgo.NewClient(kgo.SeedBrokers(c.Addrs()...),
+				kgo.ConsumerGroup("invoicer"), kgo.ConsumeTopics("jobs"),
 				kgo.Balancers(kgo.CooperativeStickyBalancer(), kgo.RangeBalancer()),
 				kgo.OnPartitionsAssigned(func(context.Context, *kgo.Client, map[string][]int32) { stop() }))
 			if err == nil {
@@ -203,15 +204,16 @@ func checkRebalanceIsPrompt(t testing.TB, invoicer func(context.Context, []kgo.O
 	stop()
 	running.Wait()
 	require.NotZero(t, jobs.Load(), "no job was rendered")
-	require.Less(t, time.Duration(jobs.Load())*slowestJob, longestRebalance, "a rebalance had to wait for %d jobs", jobs.Load())
+	require.Less(t, time.Duration(jobs.Load())*slowestJob, longestRebalance,
+		"a rebalance had to wait for %d jobs", jobs.Load())
 }
 
 func cell05() {
-//line README.md:328
+//line README.md:330
 	oncall.RunTest(func(t testing.TB) { checkRebalanceIsPrompt(t, invoicer) })
 }
 
-//line README.md:328
+//line README.md:330
 func TestTheTestToTakeHome(t *testing.T) { cell.Run(t, 5) }
 
 //line README.md:197

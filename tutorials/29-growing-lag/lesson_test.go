@@ -67,7 +67,7 @@ c-25  1        2.8%`},
   1. Its value is {"id":"o-2102","customer":"c-23","postcode":"99999"}.
   2. dispatch-1 polls it from orders/0, offset 1.
   3. dispatch-1 calls book, and gets 422 Unprocessable Entity.`},
-		{Number: 5, Body: cell05, Source: "README.md:373", Want: `FAIL: an invalid order must not block its partition
+		{Number: 5, Body: cell05, Source: "README.md:377", Want: `FAIL: an invalid order must not block its partition
 fault: none`},
 	})
 }
@@ -180,7 +180,7 @@ func cell04() {
 //line README.md:217
 func TestFixIt(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:348
+//line README.md:350
 func checkKeepsMoving(t testing.TB, dispatch func(context.Context, []kgo.Opt, *slog.Logger, Book) error) {
 	const valid, invalid = `{"id":"o-1","postcode":"10115"}`, `{"id":"o-2","postcode":"99999"}`
 	cluster := kafkatest.Options{InMemory: true, Topics: map[string]int{"orders": 1, "orders-dead": 1}}
@@ -188,7 +188,8 @@ func checkKeepsMoving(t testing.TB, dispatch func(context.Context, []kgo.Opt, *s
 		r.Produce("orders", valid, invalid)
 		calls := map[string]int{}
 		r.Consumer("dispatch", []string{"orders"}, func(p *kafkatest.Process) error {
-			return dispatch(p.Ctx, p.Opts, slog.New(slog.DiscardHandler), func(ctx context.Context, id, _ string) (int, error) {
+			log := slog.New(slog.DiscardHandler)
+			return dispatch(p.Ctx, p.Opts, log, func(ctx context.Context, id, _ string) (int, error) {
 				status := http.StatusCreated
 				err := p.Call(ctx, "book", id, func() {
 					calls[id]++
@@ -200,17 +201,18 @@ func checkKeepsMoving(t testing.TB, dispatch func(context.Context, []kgo.Opt, *s
 			})
 		})
 		require.Less(t, calls["o-2"], 20, "an invalid order must not block its partition")
-		require.Equal(t, []string{invalid}, slices.Compact(r.Values("orders-dead")), "only the invalid order must be set aside")
+		require.Equal(t, []string{invalid}, slices.Compact(r.Values("orders-dead")),
+			"only the invalid order must be set aside")
 		require.NotZero(t, calls["o-1"], "the valid order must be booked")
 	})
 }
 
 func cell05() {
-//line README.md:373
+//line README.md:377
 	oncall.RunTest(func(t testing.TB) { checkKeepsMoving(t, dispatch) })
 }
 
-//line README.md:373
+//line README.md:377
 func TestTheTestToTakeHome(t *testing.T) { cell.Run(t, 5) }
 
 //line README.md:248
@@ -241,7 +243,9 @@ func shipAnswer(ctx context.Context, client *kgo.Client, book Book, r *kgo.Recor
 
 //line README.md:273
 func dispatchAnswer(ctx context.Context, opts []kgo.Opt, log *slog.Logger, book Book) error {
-	client, err := kgo.NewClient(append(opts, kgo.ConsumerGroup("dispatch"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit())...)
+	client, err := kgo.NewClient(append(opts,
+		kgo.ConsumerGroup("dispatch"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit(),
+	)...)
 	if err != nil {
 		return err
 	}
@@ -273,13 +277,13 @@ func dispatchAnswer(ctx context.Context, opts []kgo.Opt, log *slog.Logger, book 
 	}
 }
 
-//line README.md:306
+//line README.md:308
 func TestL29_OnlyPermanentFailuresAreSetAside(t *testing.T) {
 	t.Parallel()
 	require.NoError(t, oncall.GradeGrowingLag(dispatchAnswer))
 }
 
-//line README.md:311
+//line README.md:313
 func TestL29_TheSolutionPassesTheRegressionTest(t *testing.T) {
 	t.Parallel()
 	checkKeepsMoving(t, dispatchAnswer)

@@ -39,12 +39,12 @@ partition  offset  id      cents
 0          0       card-1  -450
 0          1       card-3  -1350
 note: ledger/0 has an open transaction (transactional ID "payroll-41", open for …), so offsets 2 to 9 cannot be read yet`},
-		{Number: 4, Body: cell04, Source: "README.md:186", Want: `FAILING: card payments are not applied after payroll-41 failed
+		{Number: 4, Body: cell04, Source: "README.md:187", Want: `FAILING: card payments are not applied after payroll-41 failed
   What happened to card-5:
   1. The card system writes it to ledger/0, and the broker acknowledges it.
   2. It is behind the records of the transaction payroll-41, which is still open.
   3. balances-1 does not apply it.`},
-		{Number: 5, Body: cell05, Source: "README.md:327", Want: `FAIL: kafkatest: process 1 returned and left the transaction "payroll-1" open, which blocks read_committed consumers; …
+		{Number: 5, Body: cell05, Source: "README.md:329", Want: `FAIL: kafkatest: process 1 returned and left the transaction "payroll-1" open, which blocks read_committed consumers; …
 fault: accountOf-2/lost-request: the connection broke before the request arrived
 FAIL: a run must end the transaction that the one before it left open`},
 	})
@@ -127,7 +127,8 @@ func cell03() {
 	defer in.Close()
 	for _, t := range lab.Must(in.Admin.ListTransactions(ctx, nil, nil)).Sorted() {
 		fmt.Printf("%s: %s", t.TxnID, t.State)
-		for _, p := range lab.Must(in.Admin.DescribeProducers(ctx, kadm.TopicsSet{"ledger": {0: {}}})).SortedProducers() {
+		described := lab.Must(in.Admin.DescribeProducers(ctx, kadm.TopicsSet{"ledger": {0: {}}}))
+		for _, p := range described.SortedProducers() {
 			if p.ProducerID == t.ProducerID {
 				fmt.Printf(", CurrentTxnStartOffset %d", p.CurrentTxnStartOffset)
 			}
@@ -144,22 +145,22 @@ func cell03() {
 func TestTheEvidence2(t *testing.T) { cell.Run(t, 3) }
 
 func cell04() {
-//line README.md:186
+//line README.md:187
 	lab.Grade(func() error { return oncall.GradeStoppedConsumers(payroll, balances) })
 }
 
-//line README.md:186
+//line README.md:187
 func TestFixIt(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:286
+//line README.md:287
 type Job = func(context.Context, []kgo.Opt, string, iter.Seq2[string, []byte], func(string) (string, error)) error
 
-//line README.md:288
+//line README.md:289
 func twoSalaries(yield func(string, []byte) bool) {
 	_ = yield("ada", []byte("1")) && yield("bo", []byte("2"))
 }
 
-//line README.md:292
+//line README.md:293
 func checkAllOrNothing(t testing.TB, job Job) {
 	cluster := kafkatest.Options{InMemory: true, Topics: map[string]int{"ledger": 1}}
 	kafkatest.Sweep(t, cluster, func(t testing.TB, r *kafkatest.Run) {
@@ -171,11 +172,12 @@ func checkAllOrNothing(t testing.TB, job Job) {
 			})
 		})
 		ledger := r.Values("ledger") // a run that is interrupted after its commit is repeated
-		require.Equal(t, slices.Repeat([]string{"1", "2"}, max(len(ledger)/2, 1)), ledger, "a run must pay everyone or nobody")
+		require.Equal(t, slices.Repeat([]string{"1", "2"}, max(len(ledger)/2, 1)), ledger,
+			"a run must pay everyone or nobody")
 	})
 }
 
-//line README.md:307
+//line README.md:309
 func checkInterruptedRun(t testing.TB, job Job) {
 	c := kafkatest.Start(t, kafkatest.Options{Topics: map[string]int{"ledger": 1}})
 	opts := []kgo.Opt{kgo.SeedBrokers(c.Addrs()...)}
@@ -196,15 +198,15 @@ func checkInterruptedRun(t testing.TB, job Job) {
 }
 
 func cell05() {
-//line README.md:327
+//line README.md:329
 	oncall.RunTest(func(t testing.TB) { checkAllOrNothing(t, payroll) })
 	oncall.RunTest(func(t testing.TB) { checkInterruptedRun(t, payroll) })
 }
 
-//line README.md:327
+//line README.md:329
 func TestTheTestToTakeHome(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:217
+//line README.md:218
 func payrollAnswer(ctx context.Context, opts []kgo.Opt, _ string, salaries iter.Seq2[string, []byte],
 	accountOf func(employee string) (string, error)) error {
 	client, err := kgo.NewClient(append(opts,
@@ -237,7 +239,7 @@ func payrollAnswer(ctx context.Context, opts []kgo.Opt, _ string, salaries iter.
 	return end(kgo.TryCommit)
 }
 
-//line README.md:249
+//line README.md:250
 func TestL30_NoRunLeavesATransactionOpen(t *testing.T) {
 	require.NoError(t, oncall.GradeStoppedConsumers(payrollAnswer, balances))
 	checkAllOrNothing(t, payrollAnswer)

@@ -22,7 +22,7 @@ import (
 
 func TestMain(m *testing.M) {
 	cell.Main(m, []*cell.Cell{
-		{Number: 2, Body: cell02, Source: "README.md:57", Want: `intake-1   INFO  order confirmed order=o-3001
+		{Number: 2, Body: cell02, Source: "README.md:60", Want: `intake-1   INFO  order confirmed order=o-3001
 intake-1   INFO  order confirmed order=o-3002
 intake-1   INFO  order confirmed order=o-3003
 platform   INFO  stopping broker 1
@@ -40,7 +40,7 @@ intake-1   INFO  order confirmed order=o-3010
 intake-1   INFO  order confirmed order=o-3011
 intake-1   ERROR order failed order=o-3012 err=NOT_ENOUGH_REPLICAS: Messages are rejected since there are fewer in-sync replicas than required.
 platform   WARN  rolling restart paused by the operator`},
-		{Number: 3, Body: cell03, Source: "README.md:94", Want: `orders/0: leader 1, replicas [1 2], ISR [1 2]
+		{Number: 3, Body: cell03, Source: "README.md:97", Want: `orders/0: leader 1, replicas [1 2], ISR [1 2]
 orders/1: leader 3, replicas [2 3], ISR [2 3]
 orders/2: leader 3, replicas [3 4], ISR [3]
 min.insync.replicas=2
@@ -55,13 +55,13 @@ o-3006  2          1
 o-3009  2          2
 o-3010  0          1
 o-3011  1          2`},
-		{Number: 4, Body: cell04, Source: "README.md:161", Want: `FAILING: order o-3006 failed while broker 4 was restarting
+		{Number: 4, Body: cell04, Source: "README.md:165", Want: `FAILING: order o-3006 failed while broker 4 was restarting
   What happened to o-3006:
   1. Its key belongs to orders/2, which has replicas [3 4] and ISR [3].
   2. intake-1 puts it in the client's buffer.
   3. The client of intake-1 gives up on it: NOT_ENOUGH_REPLICAS: …
   4. intake-1 shows the customer an error.`},
-		{Number: 5, Body: cell05, Source: "README.md:280", Want: "FAIL: an order must be confirmed while one broker is down"},
+		{Number: 5, Body: cell05, Source: "README.md:285", Want: "FAIL: an order must be confirmed while one broker is down"},
 	})
 }
 
@@ -78,7 +78,10 @@ func provision(ctx context.Context, admin *kadm.Client) error {
 // intake writes orders, with the customer as the key. A reply without an error confirms the order.
 //
 //line README.md:29
-func intake(ctx context.Context, opts []kgo.Opt, orders iter.Seq2[string, []byte], reply func(customer string, err error)) error {
+func intake(
+	ctx context.Context, opts []kgo.Opt,
+	orders iter.Seq2[string, []byte], reply func(customer string, err error),
+) error {
 	client, err := kgo.NewClient(append(opts,
 		kgo.DefaultProduceTopic("orders"),
 		kgo.RequiredAcks(kgo.AllISRAcks()),
@@ -95,17 +98,17 @@ func intake(ctx context.Context, opts []kgo.Opt, orders iter.Seq2[string, []byte
 }
 
 func cell02() {
-//line README.md:57
+//line README.md:60
 	in := oncall.RollingRestart(provision, intake)
 	defer in.Close()
 	in.Grep(`^platform.*(broker|paused)|order (failed|confirmed)`)
 }
 
-//line README.md:57
+//line README.md:60
 func TestTheEvidence(t *testing.T) { cell.Run(t, 2) }
 
 func cell03() {
-//line README.md:94
+//line README.md:97
 	ctx, in := context.Background(), oncall.RollingRestart(provision, intake)
 	defer in.Close()
 	for _, p := range lab.Must(in.Admin.ListTopics(ctx, "orders"))["orders"].Partitions.Sorted() {
@@ -116,24 +119,25 @@ func cell03() {
 			fmt.Printf("%s=%s\n", c.Key, c.MaybeValue())
 		}
 	}
-	lab.Check(workbench.ShowRecords(ctx, in.Log, "orders", workbench.Query{Limit: 20, Columns: []string{"id", "partition", "offset"}}))
+	query := workbench.Query{Limit: 20, Columns: []string{"id", "partition", "offset"}}
+	lab.Check(workbench.ShowRecords(ctx, in.Log, "orders", query))
 }
 
-//line README.md:94
+//line README.md:97
 func TestTheEvidence2(t *testing.T) { cell.Run(t, 3) }
 
 func cell04() {
-//line README.md:161
+//line README.md:165
 	lab.Grade(func() error { return oncall.GradeRollingRestart(provision, intake) })
 }
 
-//line README.md:161
+//line README.md:165
 func TestFixIt(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:239
+//line README.md:243
 type Intake = func(context.Context, []kgo.Opt, iter.Seq2[string, []byte], func(string, error)) error
 
-//line README.md:241
+//line README.md:245
 func checkRestart(t testing.TB, provision func(context.Context, *kadm.Client) error, intake Intake) {
 	c := kafkatest.Start(t, kafkatest.Options{Brokers: 5, NoAutoCreate: true})
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -147,7 +151,8 @@ func checkRestart(t testing.TB, provision func(context.Context, *kadm.Client) er
 	defer admin.Close()
 	require.NoError(t, provision(ctx, admin))
 	order := func(ctx context.Context) (confirmed bool) {
-		_ = intake(ctx, opts, maps.All(map[string][]byte{"c-1": []byte("{}")}), func(_ string, err error) { confirmed = err == nil })
+		orders := maps.All(map[string][]byte{"c-1": []byte("{}")})
+		_ = intake(ctx, opts, orders, func(_ string, err error) { confirmed = err == nil })
 		return confirmed
 	}
 
@@ -173,14 +178,14 @@ func checkRestart(t testing.TB, provision func(context.Context, *kadm.Client) er
 }
 
 func cell05() {
-//line README.md:280
+//line README.md:285
 	oncall.RunTest(func(t testing.TB) { checkRestart(t, provision, intake) })
 }
 
-//line README.md:280
+//line README.md:285
 func TestTheTestToTakeHome(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:188
+//line README.md:192
 func provisionAnswer(ctx context.Context, admin *kadm.Client) error {
 	if err := provision(ctx, admin); err != nil { // last week's topic
 		return err
@@ -196,7 +201,7 @@ func provisionAnswer(ctx context.Context, admin *kadm.Client) error {
 	return result.Error()
 }
 
-//line README.md:203
+//line README.md:207
 func TestL31_ASpareReplicaKeepsATopicWritable(t *testing.T) {
 	require.NoError(t, oncall.GradeRollingRestart(provisionAnswer, intake))
 	checkRestart(t, provisionAnswer, intake)
