@@ -27,8 +27,9 @@ func runHistoryFile(lesson string) string { return scratchPath(lesson) + ".ran" 
 var usedDirs sync.Map
 
 // rerunWarning is HTML so that a notebook's test, which shows no warning, does not compare it.
-const rerunWarning = `<div class="alert alert-warning">This cell, or one with the same code, ` +
-	`has run before, and continues from the files it left. ` +
+// It sets its own colors, because those of JupyterLab's dark theme have too little contrast.
+const rerunWarning = `<div class="alert alert-warning" style="color:#111;background:#ffe0b2">` +
+	`This cell, or one with the same code, has run before, and continues from the files it left. ` +
 	`To start over, run the notebook from the top.</div>`
 
 // warnIfRerun warns if the current notebook cell has run before, since files from that run may change its output.
