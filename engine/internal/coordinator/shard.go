@@ -2,7 +2,6 @@ package coordinator
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"hash/fnv"
 	"maps"
@@ -328,7 +327,8 @@ func (sh *shard) load(logStart, logEnd int64) {
 }
 
 // ErrLoadTimeout means that this broker is the coordinator, but lacks the replicas to load its log.
-var ErrLoadTimeout = errors.New("timed out waiting for the ISR to replicate the group state")
+var ErrLoadTimeout = fault.New(failure.Unavailable, 0,
+	"timed out waiting for the ISR to replicate the group state")
 
 // startLoadTimer limits how long requests wait for the shard to load. A replay in progress continues, because a log that
 // takes longer than the timeout to read would otherwise never load.
