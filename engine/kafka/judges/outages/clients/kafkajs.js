@@ -3,12 +3,15 @@
 //   node kafkajs.js kafkajs|kafkajs-mixed produce|consume BROKERS
 //
 // ../workload.py describes the input and the output.
+const fs = require("node:fs");
 const readline = require("node:readline");
 const { setTimeout: sleep } = require("node:timers/promises");
+const { Worker, isMainThread, parentPort } = require("node:worker_threads");
 const { Kafka, logLevel } = require("kafkajs");
 
 const STAY_MS = 1000; // in the group, from a member's first record
 const AWAY_MS = 300; // between one member and the next
+const DISCONNECT_MS = 15000;
 
 const [name, role, brokers] = process.argv.slice(2);
 const kafka = new Kafka({ clientId: name, brokers: brokers.split(","), logLevel: logLevel.NOTHING });
@@ -41,7 +44,23 @@ async function produce() {
   }
 }
 
+// watch kills the process if disconnect() spins, as the manual advises. It needs its own thread,
+// because no timer of the main one fires then.
+function watch() {
+  const kill = () => {
+    fs.writeSync(2, "disconnect() did not return\n");
+    process.kill(process.pid, "SIGKILL");
+  };
+
+  let timer;
+  parentPort.on("message", (message) => {
+    clearTimeout(timer);
+    if (message === "start") timer = setTimeout(kill, DISCONNECT_MS);
+  });
+}
+
 async function consume() {
+  const watchdog = new Worker(__filename, { argv: [name, role, brokers] });
   for (;;) {
     const consumer = kafka.consumer({ groupId: name, sessionTimeout: 6000, heartbeatInterval: 1000 });
     consumer.on(consumer.events.CRASH, (event) => fail(event.payload.error));
@@ -57,10 +76,15 @@ async function consume() {
     });
     await sleep(STAY_MS);
 
+    watchdog.postMessage("start");
     await consumer.disconnect();
+    watchdog.postMessage("stop");
+
     console.log("left");
     await sleep(AWAY_MS);
   }
 }
 
-(role === "produce" ? produce() : consume()).catch(fail);
+if (!isMainThread) watch();
+else if (role === "produce") produce().catch(fail);
+else consume().catch(fail);
