@@ -70,7 +70,8 @@ def produce_confluent() -> None:
 def consume_confluent(member: Member) -> None:
     from confluent_kafka import Consumer, KafkaException
 
-    consumer = Consumer(dotted(CONSUMER))
+    # As the manual advises: a join whose Metadata request is lost waits for the next refresh.
+    consumer = Consumer(dotted(CONSUMER) | {"topic.metadata.refresh.interval.ms": 10_000})
     try:
         consumer.subscribe([NAME])
         while not member.done():
