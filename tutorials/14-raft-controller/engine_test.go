@@ -39,9 +39,15 @@ func TestL14_TwoMajoritiesOverlap(t *testing.T) {
 }
 
 func TestL14_TheGraderRejectsAllThreeTries(t *testing.T) {
-	for name, rule := range map[string]Rule{"oneVote": oneVote, "byLength": byLength, "byBoth": byBoth} {
-		require.Error(t, controllertest.TestVote(rule), name)
-	}
+	// Each report is one ballot, and names the failure that the lesson has shown.
+	const (
+		lost  = `^a member can be elected without a committed entry(.*\n){4}.*returns true$`
+		stuck = `^no member can be elected(.*\n){4}.*returns false$`
+	)
+	require.Regexp(t, lost, controllertest.TestVote(oneVote))
+	require.Regexp(t, lost, controllertest.TestVote(byLength))
+	require.Regexp(t, stuck, controllertest.TestVote(byBoth))
+
 	require.NoError(t, controllertest.TestVote(upToDate), "control: it accepts Raft's rule")
 }
 

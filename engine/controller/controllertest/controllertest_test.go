@@ -77,9 +77,9 @@ func TestWrongVotingRulesAreCaught(t *testing.T) {
 		rule func(controllertest.Ballot) bool
 		says string
 	}{
-		"everybody":       {func(controllertest.Ballot) bool { return true }, "were both elected"},
+		"everybody":       {func(controllertest.Ballot) bool { return true }, "both be elected"},
 		"nobody":          {func(controllertest.Ballot) bool { return false }, "no member can be elected"},
-		"twice in a term": {func(b controllertest.Ballot) bool { b.VotedFor = replica.None; return raftVote(b) }, "were both elected"},
+		"twice in a term": {func(b controllertest.Ballot) bool { b.VotedFor = replica.None; return raftVote(b) }, "both be elected"},
 		"ignores the log": {func(b controllertest.Ballot) bool {
 			b.CandidateLastTerm, b.CandidateLastIndex = b.LastTerm, b.LastIndex
 			return raftVote(b)

@@ -1,7 +1,6 @@
 package controllertest
 
 import (
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -28,10 +27,13 @@ type Ballot struct {
 //   - never elect a member that lacks a committed entry, and
 //   - elect an up-to-date candidate of a new term that reaches a majority, even a bare one.
 //
-// It also tries single ballots, with logs and terms that the histories do not reach. The error
-// starts with such a ballot if one fails, because it is easier to follow than a history.
+// It first tries single ballots, also with logs and terms that the histories do not reach. The
+// error describes one failure: a ballot if any fails, since that is easier to follow, or a history.
 func TestVote(grant func(Ballot) bool) error {
-	return errors.Join(checkBallots(grant), checkHistories(grant))
+	if err := checkBallots(grant); err != nil {
+		return err
+	}
+	return checkHistories(grant)
 }
 
 func checkHistories(grant func(Ballot) bool) error {

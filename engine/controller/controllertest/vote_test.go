@@ -18,10 +18,17 @@ func TestVoteNamesTheBallotOfAPanic(t *testing.T) {
 	})
 }
 
-func TestVoteShowsASmallBallotBeforeTheHistory(t *testing.T) {
+func TestVoteShowsOnlyASmallBallot(t *testing.T) {
 	err := controllertest.TestVote(func(b controllertest.Ballot) bool {
 		upToDate := b.CandidateLastTerm > b.LastTerm || b.CandidateLastIndex >= b.LastIndex
 		return b.CandidateTerm > b.Term && upToDate
 	})
-	assert.Regexp(t, `(?s)LastTerm 2, LastIndex 1\n.*CandidateLastTerm 1, .*recent events`, err)
+	assert.Regexp(t, `LastTerm 2, LastIndex 1\n.*CandidateLastTerm 1, .*\n.*returns true$`, err)
+}
+
+func TestVoteShowsAHistoryIfNoBallotFails(t *testing.T) {
+	err := controllertest.TestVote(func(b controllertest.Ballot) bool {
+		return raftVote(b) || b.Candidate == 5 // the ballots are for three members
+	})
+	assert.Regexp(t, `^voting rule failed the random test`, err)
 }
