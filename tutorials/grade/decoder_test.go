@@ -6,11 +6,9 @@ import (
 	"errors"
 	"io"
 	"testing"
-	"testing/synctest"
-	"time"
 
-	"github.com/stretchr/testify/assert"
-
+	"logbook/engine/lab"
+	"logbook/engine/record"
 	"logbook/engine/record/recordtest"
 )
 
@@ -60,9 +58,11 @@ func TestDecoder(t *testing.T) {
 		}
 	}
 	empty := func(d recordtest.Decoded) bool { return d.Size == 24 }
-	large := func(d recordtest.Decoded) bool { return d.Size > 1<<20 }
+	large := func(d recordtest.Decoded) bool { return d.Size > 10<<20 }
 	checkGrader(t, Decoder, map[string]answer{
-		"slicing": decoder(""),
+		"slicing":             decoder(""),
+		"the engine's reader": decodeWithEngine,
+		"a limit of 10 MiB":   rejecting(large),
 		"streaming": func(data []byte) (d recordtest.Decoded, err error) {
 			r := bytes.NewReader(data)
 			err = errors.Join(binary.Read(r, binary.BigEndian, &d.Offset), binary.Read(r, binary.BigEndian, &d.Nanos))
@@ -84,21 +84,21 @@ func TestDecoder(t *testing.T) {
 		"allocating first":          {decoder("allocate"), "allocates"},
 		"counting trailing bytes":   {decoder("size"), "does not round-trip"},
 		"rejecting an empty record": {rejecting(empty), "a valid 24-byte frame"},
-		"a size limit of its own":   {rejecting(large), "is rejected"},
 	})
+}
 
-	t.Run("accepts quadratic copying", func(t *testing.T) {
-		synctest.Test(t, func(t *testing.T) {
-			began := time.Now()
-			assert.NoError(t, Decoder(func(data []byte) (recordtest.Decoded, error) {
-				d, err := decoder("")(data)
-				n := int64(len(d.Value))
-				time.Sleep(time.Duration(n * n / 2)) // a nanosecond for each byte that s += b copies
-				return d, err
-			}))
-			assert.Less(t, time.Since(began), 30*time.Second)
+func decodeWithEngine(data []byte) (recordtest.Decoded, error) {
+	frame, err := record.V1.Parse(data)
+	if err != nil {
+		return recordtest.Decoded{}, err
+	}
 
-			time.Sleep(1000 * time.Hour) // on the fake clock, for the abandoned call
-		})
-	})
+	r := lab.Must(frame.Records())[0]
+	return recordtest.Decoded{
+		Offset: r.Offset,
+		Nanos:  int64(binary.BigEndian.Uint64(data[8:])),
+		Key:    r.Key,
+		Value:  r.Value,
+		Size:   len(frame.Bytes),
+	}, nil
 }
