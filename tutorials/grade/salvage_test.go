@@ -79,3 +79,22 @@ func TestSalvage(t *testing.T) {
 	}
 	assert.ErrorContains(t, Salvage(salvageBy(byPlausibleLength)), "a length of two frames")
 }
+
+func TestSalvageTriesALargeFrame(t *testing.T) {
+	err := Salvage(func(file []byte) []record.Frame {
+		return salvageBy(func([]byte) int { return 1 })(file[:min(len(file), 1<<16)])
+	})
+	assert.ErrorContains(t, err, "70 kB")
+}
+
+// An answer may print a line for each byte that it skips.
+func TestSalvageDamagesFewBytes(t *testing.T) {
+	skipped := 0
+	err := Salvage(salvageBy(func([]byte) int {
+		skipped++
+		return 1
+	}))
+
+	assert.NoError(t, err)
+	assert.Less(t, skipped, 12_000)
+}
