@@ -4,6 +4,8 @@ import (
 	"errors"
 	"os"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // deadlineIO reads and writes a connection, setting a new deadline for each chunk. One deadline for the whole message
@@ -56,6 +58,17 @@ const drainLimit = time.Second
 func (c *conn) isPastDrainLimit() bool {
 	began := c.f.drainBegan.Load()
 	return began != nil && time.Since(*began) >= drainLimit
+}
+
+const drainFetchDelay = 10 * time.Millisecond
+
+// delayFetchInDrain delays a fetch that arrives during a shutdown, but not past drainLimit. Long
+// polls then end at once, so the consumer would otherwise fetch in a busy loop.
+func (c *conn) delayFetchInDrain(key kmsg.Key) {
+	began := c.f.drainBegan.Load()
+	if began != nil && (key == kmsg.Fetch || key == kmsg.ShareFetch) {
+		time.Sleep(min(drainFetchDelay, drainLimit-time.Since(*began)))
+	}
 }
 
 func (c *conn) setDrainDeadline() {

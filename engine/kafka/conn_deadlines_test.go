@@ -59,6 +59,49 @@ func testDrainStopsABusyConsumer(t *testing.T) {
 	assert.GreaterOrEqual(t, time.Since(began), time.Second, "requests in transit are answered")
 }
 
+// Only fetches are delayed during a shutdown, which still ends after a second.
+func TestDrainDelaysFetches(t *testing.T) {
+	for name, c := range map[string]struct {
+		request kmsg.Request
+		delay   time.Duration
+	}{
+		"Fetch":      {&kmsg.FetchRequest{Version: 4}, 10 * time.Millisecond},
+		"ShareFetch": {&kmsg.ShareFetchRequest{Version: 1}, 10 * time.Millisecond},
+		"Metadata":   {&kmsg.MetadataRequest{Version: 1}, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				b := startInMemory(t, nil)
+				nc, err := b.dial()
+				require.NoError(t, err)
+				defer nc.Close()
+
+				roundTrip := func() (connected bool) {
+					nc.Write(kmsg.NewRequestFormatter().AppendRequest(nil, c.request, 1))
+					var size uint32
+					if binary.Read(nc, binary.BigEndian, &size) != nil {
+						return false
+					}
+					_, err := io.CopyN(io.Discard, nc, int64(size))
+					return err == nil
+				}
+				require.True(t, roundTrip())
+
+				limit := time.Now().Add(time.Second)
+				go b.front.Drain(t.Context())
+
+				for time.Now().Before(limit) {
+					time.Sleep(4 * time.Millisecond) // the last fetch arrives just before the limit
+					sent := time.Now()
+					require.True(t, roundTrip())
+					require.Equal(t, min(c.delay, limit.Sub(sent)), time.Since(sent))
+				}
+				assert.False(t, roundTrip())
+			})
+		})
+	}
+}
+
 // A client may connect long before its first request, unless it must authenticate or start TLS.
 func TestIdleBeforeFirstRequest(t *testing.T) {
 	for name, c := range map[string]struct {
