@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/fstest"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -41,12 +42,7 @@ func TestRepairFollowsTheBrokersLinks(t *testing.T) {
 			require.NoError(t, os.CopyFS("top/data", os.DirFS(source)))
 			require.NoError(t, os.Rename(c.moved, c.to))
 			require.NoError(t, os.Symlink(filepath.Join(dir, c.to), c.moved))
-
-			segment, err := os.OpenFile(partition+"/00000000000000000000.log", os.O_WRONLY, 0)
-			require.NoError(t, err)
-			_, err = segment.WriteAt([]byte("XXXX"), 40)
-			require.NoError(t, err)
-			require.NoError(t, segment.Close())
+			corruptFirstBatch(t, partition)
 
 			end := runCommand(t.Context(), nil, io.Discard, "repair "+c.arg)
 			assert.Contains(t, end.stderr, "found corruption in 1 of")
@@ -63,6 +59,58 @@ func TestRepairFollowsTheBrokersLinks(t *testing.T) {
 			assert.Contains(t, mustRunCommand(t, "", "repair "+c.arg), "no corruption found")
 		})
 	}
+}
+
+func TestRepairFromInsideALink(t *testing.T) {
+	source := newCopySource(t)
+
+	for _, moved := range []string{"topics", "topics/t", "topics/t/partition-000000"} {
+		t.Run(moved, func(t *testing.T) {
+			data := t.TempDir()
+			link := filepath.Join(data, moved)
+			target := filepath.Join(t.TempDir(), "disk")
+			require.NoError(t, os.CopyFS(data, os.DirFS(source)))
+			require.NoError(t, os.Rename(link, target))
+			require.NoError(t, os.Symlink(target, link))
+			corruptFirstBatch(t, data+"/topics/t/partition-000000")
+			t.Chdir(link)
+
+			e, err := engine.Open(data, engine.Options{})
+			require.NoError(t, err)
+			for _, arg := range []string{".", "..", "../" + filepath.Base(link)} {
+				end := runCommand(t.Context(), nil, io.Discard, "repair --apply "+arg)
+				assert.Equal(t, exitFailed, end.code, arg)
+				assert.NotContains(t, end.stdout, "did:", arg)
+			}
+			_ = e.Close()
+
+			assert.Contains(t, mustRunCommand(t, "", "repair --apply ."), "did:")
+		})
+	}
+}
+
+func TestRepairOfALinkedBrokerBesideStrayTopics(t *testing.T) {
+	data := newCopySource(t)
+	corruptFirstBatch(t, data+"/topics/t/partition-000000")
+
+	for _, stray := range []string{"topics", "topics/notes", "topics/t/notes"} {
+		dir := t.TempDir()
+		require.NoError(t, os.CopyFS(dir, fstest.MapFS{stray: {}}))
+		require.NoError(t, os.Symlink(data, dir+"/broker"))
+
+		end := runCommand(t.Context(), nil, io.Discard, "repair "+dir)
+		assert.Contains(t, end.stderr, "found corruption in 1 of", stray)
+	}
+}
+
+func corruptFirstBatch(t *testing.T, partition string) {
+	t.Helper()
+	segment, err := os.OpenFile(partition+"/00000000000000000000.log", os.O_WRONLY, 0)
+	require.NoError(t, err)
+
+	_, err = segment.WriteAt([]byte("XXXX"), 40)
+	require.NoError(t, err)
+	require.NoError(t, segment.Close())
 }
 
 func TestRepairOfOtherLinks(t *testing.T) {
