@@ -41,6 +41,7 @@ type notebookCell struct {
 	mayFail     bool   // it has the tag raises-exception, and was not saved without an error
 	mustFail    bool   // it has that tag, and was saved with an error
 	mayNotBuild bool   // that error is the compiler's
+	mustSucceed bool   // it is a script whose output varies, and was saved succeeding
 	grades      bool   // it prints the verdict of an exercise
 	skip        string // why the Go code cannot run
 	fails       string // why the cell fails, whatever it does now
@@ -54,6 +55,7 @@ type notebookResult struct {
 	err            error
 	omitted        []string // the commands that did not run
 	missing        string   // a command whose program is not installed
+	exit           error    // the status of the last shell command or script that failed
 	capture        *os.File
 }
 
@@ -116,6 +118,10 @@ func (c *notebookCell) check(t *testing.T) {
 		t.Fatalf("%s failed: %s\n%s", where, NotebookFailingExercise, printed)
 	case r.missing != "" && c.anyOutput != "" && !c.isTest():
 		t.Skipf("%s: a program in %q is not installed\n%s", where, r.missing, printed)
+	case c.mustSucceed && r.exit != nil:
+		t.Fatalf("%s failed: %v, but its script succeeded in the saved notebook\n%s%s"+
+			"If a shell command may fail, add || true to it. Then save the notebook, and run: %s",
+			where, r.exit, printed, k.files.advice(k.paths.Named), k.command)
 	}
 
 	if c.isTest() {

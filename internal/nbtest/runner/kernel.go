@@ -403,7 +403,8 @@ func (k *notebookKernel) script(input, name string, args ...string) {
 	k.runCommand(name, cmd)
 }
 
-// runCommand runs a shell command. As in the kernel, its exit status is printed and does not fail the cell.
+// runCommand runs a shell command. As in the kernel, a failure prints its status, and the cell
+// goes on.
 func (k *notebookKernel) runCommand(text string, cmd *exec.Cmd) {
 	r := k.current
 	if r.err != nil {
@@ -413,6 +414,7 @@ func (k *notebookKernel) runCommand(text string, cmd *exec.Cmd) {
 	var exit *exec.ExitError
 	if errors.As(r.err, &exit) {
 		fmt.Fprintln(&r.stderr, exit)
+		r.exit = exit
 		r.err = nil
 		if exit.ExitCode() == 127 {
 			r.missing = text
