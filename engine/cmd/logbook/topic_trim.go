@@ -31,7 +31,10 @@ func trimTopicCommand(o *globalFlags) *cobra.Command {
 		Use: "trim TOPIC[:PARTITION]", Short: "Delete a topic's oldest records, or empty it", Args: checkArgs(cobra.ExactArgs(1)),
 		SuggestFor: []string{"purge", "truncate", "clear", "empty", "delete-records"},
 		Long: `Trim deletes the records before a position in each partition. The topic keeps its settings,
-and offsets are not reused. It cannot be undone.`,
+and offsets are not reused. It cannot be undone.
+
+In a compacted topic, it also deletes the keys whose latest record is before that position.
+Apache Kafka refuses to trim a topic with cleanup.policy=compact, but Logbook does not.`,
 		Example: "  logbook topic trim flights --before end\n  logbook topic trim flights:0 --before 7d --dry-run",
 		RunE: func(cmd *cobra.Command, a []string) error {
 			if before == "" {
