@@ -4,17 +4,16 @@ import (
 	"slices"
 	"testing"
 
+	"logbook/engine/commitlog"
 	"logbook/engine/lab"
 	"logbook/engine/lab/measure"
 	"logbook/engine/record"
-	"logbook/engine/vfs"
 )
 
 // BenchmarkFsyncShare reports the fraction of an append that is spent in fsync.
 func BenchmarkFsyncShare(b *testing.B) {
 	fs := measure.NewTimed()
-	log := open(fs)
-	defer log.Close()
+	log := openLog(b, commitlog.Options{FS: fs})
 	fs.Spent()
 	for b.Loop() {
 		lab.Must(log.Append(small))
@@ -24,8 +23,7 @@ func BenchmarkFsyncShare(b *testing.B) {
 
 // BenchmarkSpeedup reports the throughput of 64 writers, and of batches of 1,000, relative to single appends.
 func BenchmarkSpeedup(b *testing.B) {
-	log := open(vfs.OS)
-	defer log.Close()
+	log := openLog(b, commitlog.Options{})
 	batch := slices.Repeat([]record.Record{small}, 1000)
 	for b.Loop() {
 		baseline := measure.Steady(1, func() { lab.Must(log.Append(small)) })

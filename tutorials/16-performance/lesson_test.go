@@ -3,258 +3,319 @@
 package lesson
 
 import (
-	"bytes"
-	"errors"
 	"fmt"
-	"io"
-	"net"
-	"os"
-	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"golang.org/x/sync/singleflight"
 	"logbook/engine/commitlog"
 	"logbook/engine/commitlog/logtest"
 	"logbook/engine/lab"
 	"logbook/engine/lab/measure"
 	"logbook/engine/record"
-	_ "logbook/engine/record/compression"
 	"logbook/engine/vfs"
+	"logbook/tutorials/plug"
 	"logbook/tutorials/weave/cell"
 )
 
 func TestMain(m *testing.M) {
 	cell.Main(m, []*cell.Cell{
-		{Number: 1, Body: cell01, Source: "README.md:34", Want: `an append takes … µs, a read … µs
-an append costs as much as … reads; in kafka-lite, 51
-a write takes … µs, an fsync … µs`},
-		{Number: 2, Body: cell02, Source: "README.md:78", Want: `Total throughput: appends per second by writers
-group commit: … at 1, … at 4, … at 16, … at 64`},
-		{Number: 3, Body: cell03, Source: "README.md:156", Want: `one writer: 64
-64 writers: …
-one batch:  1`},
-		{Number: 5, Body: cell05, Source: "README.md:225", Want: `key DTW, value {"date":"2001/01/01 00:47","delay":66,"distance":1750,"origin":"DTW","destination":"LAS"} (92 bytes together)
-batches of   1: 161 bytes per record, … with gzip
-batches of  10: 108 bytes per record, … with gzip
-batches of 100: 104 bytes per record, … with gzip`},
-		{Number: 6, Body: cell06, Source: "README.md:319", Want: `zero-copy: the consumer receives "gate B6"
-read first: corruption detected: true`},
-		{Number: 8, Body: cell08, Source: "README.md:354", Want: `… %  …
-… %  …
-… %  …
-… %  …
-… %  …
-… %  …
-… %  …
-… %  …
-… %  …
-… %  …
-… %  …
-… %  …`},
-		{Number: 9, Body: cell09, Source: "README.md:420", Want: "NOT STARTED: write group"},
-		{Number: 10, Changes: 5, Fails: false, Body: cellBodyChange1, Source: "README.md:263", Want: `batches of   1: 161 bytes per record, 1… with zstd
-batches of 100: 104 bytes per record,  2… with zstd`},
+		{Number: 1, Body: cell01, Source: "README.md:27", Want: `append … µs, read … µs (kafka-lite: 614 and 12)
+write … µs, fsync … µs
+appends per second: … with one writer, … with 64`},
+		{Number: 2, Body: cell02, Source: "README.md:112", Want: `80 a second:    800 appends, p50   10 ms, p99   10 ms, max   10 ms
+125 a second:  1250 appends, p50 1258 ms, p99 2484 ms, max 2508 ms`},
+		{Number: 3, Body: cell03, Source: "README.md:163", Want: `Ten seconds of load: p99 in ms by appends per second
+one fsync each: 10 at 50, 10 at 80, 10 at 100, 108 at 101, 504 at 105, 999 at 110, 2484 at 125, 4956 at 150, 9905 at 200,
+shared fsyncs: 10 at 50, 10 at 80, 10 at 100, 19 at 101, 20 at 105, 20 at 110, 20 at 125, 20 at 150, 20 at 200`},
+		{Number: 5, Body: cell05, Source: "README.md:262", Want: "acknowledged: 8, survived: …"},
+		{Number: 7, Body: cell07, Source: "README.md:316", Want: "NOT STARTED: write group"},
+		{Number: 8, Body: cell08, Source: "README.md:388", Want: "NOT STARTED: write group, then run this cell again"},
+		{Number: 9, Body: cell09, Source: "README.md:432", Want: `closed loop:    900 appends, p50   10 ms, p99   10 ms, max 1010 ms
+open loop:      800 appends, p50   10 ms, p99  990 ms, max 1010 ms
+open, shared:   800 appends, p50   10 ms, p99  920 ms, max 1010 ms`},
+		{Number: 11, Body: cell11, Source: "README.md:533", Want: `batch of   1, uncompressed: 162 bytes per record
+batch of   1, gzip: … bytes per record
+batch of 100, uncompressed: 104 bytes per record
+batch of 100, gzip: … bytes per record`},
+		{Number: 12, Changes: 2, Fails: false, Body: cellBodyChange1, Source: "README.md:131", Want: "125 a second:  1250 appends, p50   16 ms, p99   20 ms, max   20 ms"},
+		{Number: 13, Changes: 8, Fails: false, Body: cellBodyChange2, Source: "README.md:398", Want: "acknowledged: 8, survived: 8"},
 	})
+}
+
+//line README.md:24
+var small = record.Record{Value: make([]byte, 100)}
+
+func cell01() {
+//line README.md:27
+	disk := measure.NewTimed() // your disk, with a timer on each write and fsync
+	log := lab.Must(commitlog.Open(lab.Fresh("16-performance"), commitlog.Options{FS: disk}))
+	defer log.Close()
+	disk.Spent() // resets the timers
+
+	// Loop returns the calls per second of that many goroutines.
+	appends, _ := measure.Loop(1, time.Second/4, func(int) { lab.Must(log.Append(small)) })
+	reads, _ := measure.Loop(1, time.Second/4, func(int) { lab.Must(log.Read(0)) })
+	spent := disk.Spent()
+	fmt.Printf("append %.0f µs, read %.1f µs (kafka-lite: 614 and 12)\n", 1e6/appends, 1e6/reads)
+	fmt.Printf("write %d µs, fsync %d µs\n", spent.Write.Microseconds()/max(1, spent.Writes),
+		spent.Sync.Microseconds()/max(1, spent.Syncs))
+
+	together, _ := measure.Loop(64, time.Second/4, func(int) { lab.Must(log.Append(small)) })
+	fmt.Printf("appends per second: %.0f with one writer, %.0f with 64\n", appends, together)
 }
 
 //line README.md:27
-var small = record.Record{Value: make([]byte, 100)}
-
-//line README.md:29
-func open(fs vfs.FS) *commitlog.Log {
-	return lab.Must(commitlog.Open(lab.Fresh("16-performance"), commitlog.Options{FS: fs}))
-}
-
-func cell01() {
-//line README.md:34
-	fs := measure.NewTimed() // times each write and fsync
-	log := open(fs)
-	appends := measure.Steady(1, func() { lab.Must(log.Append(small)) }) // calls per second, with one goroutine
-	reads := measure.Steady(1, func() { lab.Must(log.Read(0)) })
-	spent := fs.Spent()
-	fmt.Printf("an append takes %.0f µs, a read %.1f µs\n", 1e6/appends, 1e6/reads)
-	fmt.Printf("an append costs as much as %.0f reads; in kafka-lite, %.0f\n", reads/appends, 614.0/12)
-	fmt.Printf("a write takes %d µs, an fsync %d µs\n",
-		spent.Write.Microseconds()/spent.Writes, spent.Sync.Microseconds()/spent.Syncs)
-}
-
-//line README.md:34
 func TestOneAppend(t *testing.T) { cell.Run(t, 1) }
 
-func cell02() {
-//line README.md:78
-	log := open(vfs.OS)
-	line := measure.Line{Name: "group commit"}
-	for _, writers := range []int{1, 4, 16, 64} {
-		perSecond := measure.Steady(writers, func() { lab.Must(log.Append(small)) })
-		line.Points = append(line.Points, measure.Point{X: float64(writers), Y: perSecond})
-	}
-	measure.Chart{
-		Title: "Total throughput", X: "writers", Y: "appends per second",
-		LogX: true, LogY: true, Lines: []measure.Line{line},
-	}.Show()
-}
-
-//line README.md:78
-func TestManyWriters(t *testing.T) { cell.Run(t, 2) }
-
-//line README.md:127
-type slowDisk struct{ vfs.FS }
-
-//line README.md:128
-type slowFile struct{ vfs.File }
-
-//line README.md:130
-func (d slowDisk) Create(name string) (vfs.File, error) { return slow(d.FS.Create(name)) }
-
-//line README.md:131
-func (d slowDisk) Open(name string) (vfs.File, error) { return slow(d.FS.Open(name)) }
-
-//line README.md:132
-func slow(f vfs.File, err error) (vfs.File, error) { return slowFile{f}, err }
-
-//line README.md:134
-func (f slowFile) Sync() error {
-	time.Sleep(10 * time.Millisecond)
-	return f.File.Sync()
-}
-
-// countFsyncs appends 64 records in all.
+// A Disk returns how long an fsync takes if it begins at start.
 //
-//line README.md:139
-func countFsyncs(writers, batchSize int) int {
-	log := open(slowDisk{vfs.NewMem()})
-	defer log.Close()
-	var wg sync.WaitGroup
-	for range writers {
-		wg.Go(func() {
-			for range 64 / writers / batchSize {
-				lab.Must(log.Append(slices.Repeat([]record.Record{small}, batchSize)...))
-			}
-		})
+//line README.md:80
+type Disk func(start time.Duration) time.Duration
+
+//line README.md:83
+func healthy(time.Duration) time.Duration { return 10 * time.Millisecond }
+
+// model returns the latencies of ten seconds of appends, at rate appends a second.
+//
+//line README.md:85
+func model(disk Disk, rate int, share bool) (latencies []time.Duration) {
+	var start, end time.Duration // of the last fsync in the queue
+	for i := range 10 * rate {
+		arrival := time.Duration(i) * time.Second / time.Duration(rate)
+		joins := share && arrival < start
+		if !joins { // queue another fsync
+			start = max(arrival, end)
+			end = start + disk(start)
+		}
+		latencies = append(latencies, end-arrival)
 	}
-	wg.Wait()
-	return int(log.Stats().Syncs)
+	return latencies
+}
+
+//line README.md:100
+func percentileMs(latencies []time.Duration, p int) int64 {
+	sorted := slices.Sorted(slices.Values(latencies))
+	rank := (len(sorted)*p + 99) / 100 // rounded up
+	return sorted[rank-1].Milliseconds()
+}
+
+//line README.md:106
+func report(label string, latencies []time.Duration) {
+	fmt.Printf("%-14s %4d appends, p50 %4d ms, p99 %4d ms, max %4d ms\n", label, len(latencies),
+		percentileMs(latencies, 50), percentileMs(latencies, 99), percentileMs(latencies, 100))
+}
+
+func cell02() {
+//line README.md:112
+	const share = false
+	report("80 a second:", model(healthy, 80, share))
+	report("125 a second:", model(healthy, 125, share))
+}
+
+//line README.md:112
+func TestTheQueue(t *testing.T) { cell.Run(t, 2) }
+
+//line README.md:153
+func curve(name string, share bool) measure.Line {
+	line := measure.Line{Name: name}
+	for _, rate := range []int{50, 80, 100, 101, 105, 110, 125, 150, 200} {
+		p99 := percentileMs(model(healthy, rate, share), 99)
+		line.Points = append(line.Points, measure.Point{X: float64(rate), Y: float64(p99)})
+	}
+	return line
 }
 
 func cell03() {
-//line README.md:156
-	fmt.Println("one writer:", countFsyncs(1, 1))
-	fmt.Println("64 writers:", countFsyncs(64, 1))
-	fmt.Println("one batch: ", countFsyncs(1, 64))
+//line README.md:163
+	measure.Chart{
+		Title: "Ten seconds of load", X: "appends per second", Y: "p99 in ms", LogY: true,
+		Lines: []measure.Line{curve("one fsync each", false), curve("shared fsyncs", true)},
+	}.Show()
 }
 
-//line README.md:156
-func TestBatches(t *testing.T) { cell.Run(t, 3) }
+//line README.md:163
+func TestLatencyAgainstLoad(t *testing.T) { cell.Run(t, 3) }
 
-//line README.md:196
-func TestL16_WritersAndBatchesShareFsyncs(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) { // a fake clock, so the machine's speed does not matter
-		require.LessOrEqual(t, countFsyncs(64, 1), 2)
-		require.Equal(t, 1, countFsyncs(1, 64))
-		require.Equal(t, 64, countFsyncs(1, 1), "control: without concurrency or batching, each record needs an fsync")
-	})
+//line README.md:192
+func TestL16_SharingLimitsTheWaitToTwoFsyncs(t *testing.T) {
+	require.LessOrEqual(t, slices.Max(model(healthy, 125, true)), 20*time.Millisecond)
+	require.Greater(t, slices.Max(model(healthy, 125, false)), 2*time.Second,
+		"control: with one fsync each, the queue grows")
 }
 
-// bytesPerRecord encodes 100 flights with the engine's encoder.
-//
-//line README.md:214
-func bytesPerRecord(batchSize int, codec record.Compression) int {
-	var file []byte
-	flights := lab.Departures(0, 100)
-	for batch := range slices.Chunk(flights, batchSize) {
-		file = lab.Must(record.V2.AppendFrames(file, batch, record.Encoding{Compression: codec}))
+//line README.md:213
+func joinRunning(flush func()) (commit func()) {
+	var flight singleflight.Group
+	return func() {
+		flight.Do("flush", func() (any, error) {
+			flush()
+			return nil, nil
+		})
 	}
-	return len(file) / len(flights)
+}
+
+// survivors counts the records that survive if the power fails just as they are acknowledged.
+//
+//line README.md:223
+func survivors(newCommit func(flush func()) func()) int64 {
+	var written, survived atomic.Int64
+	var durable [8]atomic.Bool // by offset: is the record on the disk?
+	var commit func()
+	write := func() {
+		offset := written.Add(1) - 1
+		commit() // when it returns, the record is acknowledged
+		if durable[offset].Load() {
+			survived.Add(1)
+		}
+	}
+
+	var writers sync.WaitGroup
+	startOthers := sync.OnceFunc(func() {
+		for range 7 {
+			writers.Go(write)
+		}
+	})
+	flush := func() {
+		covered := written.Load()
+		if covered > 0 {
+			startOthers() // they arrive during the first record's flush
+		}
+
+		time.Sleep(50 * time.Millisecond)
+		for offset := range covered {
+			durable[offset].Store(true)
+		}
+	}
+
+	commit = newCommit(flush)
+	write()
+	startOthers() // in case commit did not flush
+	writers.Wait()
+	return survived.Load()
 }
 
 func cell05() {
-//line README.md:225
-	const codec = record.Gzip
-	r := lab.Departures(0, 1)[0]
-	fmt.Printf("key %s, value %s (%d bytes together)\n", r.Key, r.Value, len(r.Key)+len(r.Value))
-	for _, n := range []int{1, 10, 100} {
-		fmt.Printf("batches of %3d: %3d bytes per record, %3d with %s\n",
-			n, bytesPerRecord(n, record.None), bytesPerRecord(n, codec), codec)
-	}
+//line README.md:262
+	fmt.Println("acknowledged: 8, survived:", survivors(joinRunning))
 }
 
-//line README.md:225
-func TestCompression(t *testing.T) { cell.Run(t, 5) }
+//line README.md:262
+func TestATemptingGroupCommit(t *testing.T) { cell.Run(t, 5) }
 
-// fetchBothWays stores a record, flips the bits of mask in its value, and fetches it with and without sendfile.
-//
-//line README.md:297
-func fetchBothWays(mask byte) (received []byte, readErr error) {
-	log := open(vfs.OS)
-	defer log.Close()
-	lab.Must(log.Append(record.Record{Value: []byte("gate B7")}))
-	segment := lab.Must(os.OpenFile(filepath.Join(log.Dir(), commitlog.SegmentName(0)+".log"), os.O_RDWR, 0))
-	defer segment.Close()
-	lab.Must(segment.WriteAt([]byte{'7' ^ mask}, log.Bytes()-2)) // the last byte is the number of headers
-
-	listener := lab.Must(net.Listen("tcp", "127.0.0.1:0"))
-	defer listener.Close()
-	consumer := lab.Must(net.Dial("tcp", listener.Addr().String()))
-	defer consumer.Close()
-	broker := lab.Must(listener.Accept())
-	lab.Must(io.CopyN(broker, segment, log.Bytes())) // sendfile
-	lab.Check(broker.Close())
-
-	_, readErr = log.Read(0)
-	return lab.Must(io.ReadAll(consumer)), readErr
+//line README.md:295
+func TestL16_ARecordNeedsAFlushThatStartsAfterIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ownFlush := func(flush func()) func() { return flush }
+		require.EqualValues(t, 8, survivors(ownFlush))
+		require.EqualValues(t, 1, survivors(joinRunning), "control: a running flush misses seven")
+	})
 }
 
-func cell06() {
-//line README.md:319
-	received, err := fetchBothWays(1)
-	fmt.Printf("zero-copy: the consumer receives %.7q\n", received[bytes.Index(received, []byte("gate")):])
-	fmt.Println("read first: corruption detected:", errors.As(err, new(*commitlog.CorruptionError)))
-}
-
-//line README.md:319
-func TestZeroCopyReads(t *testing.T) { cell.Run(t, 6) }
-
-//line README.md:339
-func TestL16_OnlyAReadDetectsCorruption(t *testing.T) {
-	received, err := fetchBothWays(1)
-	require.ErrorAs(t, err, new(*commitlog.CorruptionError))
-	require.Contains(t, string(received), "gate B6", "control: without verification the wrong value is served")
-}
-
-func cell08() {
-//line README.md:354
-	log := open(vfs.OS)
-	flame := lab.Must(measure.Profile(func() {
-		measure.Loop(64, time.Second, func(int) { lab.Must(log.Append(small)) })
-	}))
-	flame.Show()
-}
-
-//line README.md:354
-func TestWhatACPUProfileShows(t *testing.T) { cell.Run(t, 8) }
-
-//line README.md:415
+//line README.md:311
 func group(flush func()) (commit func()) {
 	panic(lab.YourTurn("write group"))
 }
 
-func cell09() {
-//line README.md:420
+func cell07() {
+//line README.md:316
 	lab.Grade(func() error { return logtest.TestGroupCommit(group) })
 }
 
-//line README.md:420
-func TestExerciseWriteAGroupCommit(t *testing.T) { cell.Run(t, 9) }
+//line README.md:316
+func TestExerciseWriteAGroupCommit(t *testing.T) { cell.Run(t, 7) }
 
-//line README.md:454
+func cell08() {
+//line README.md:388
+	plug.Run(func() {
+		survived := plug.Call("eight writers", func() int64 { return survivors(group) })
+		fmt.Println("acknowledged: 8, survived:", survived)
+	})
+}
+
+//line README.md:388
+func TestYourCodeInThePowerFailure(t *testing.T) { cell.Run(t, 8) }
+
+//line README.md:417
+func stalling(start time.Duration) time.Duration {
+	if start >= 5*time.Second && start < 6*time.Second {
+		return 6*time.Second - start + healthy(start)
+	}
+	return healthy(start)
+}
+
+//line README.md:424
+func closedLoop(disk Disk) (latencies []time.Duration) {
+	for now := time.Duration(0); now < 10*time.Second; now += disk(now) {
+		latencies = append(latencies, disk(now))
+	}
+	return latencies
+}
+
+func cell09() {
+//line README.md:432
+	report("closed loop:", closedLoop(stalling))
+	report("open loop:", model(stalling, 80, false))
+	report("open, shared:", model(stalling, 80, true))
+}
+
+//line README.md:432
+func TestTheDiskStalls(t *testing.T) { cell.Run(t, 9) }
+
+// appender opens the engine's log on disk, and returns a function that appends one record.
+//
+//line README.md:457
+func appender(t *testing.T, disk Disk) func() {
+	files := vfs.NewMem()
+	log := lab.Must(commitlog.Open("log", commitlog.Options{FS: files}))
+	t.Cleanup(func() { lab.Check(log.Close()) })
+
+	opened := time.Now()
+	files.After = func(op vfs.Op) {
+		if op.Kind == vfs.OpSync {
+			time.Sleep(disk(time.Since(opened)))
+		}
+	}
+	return func() { lab.Must(log.Append(small)) }
+}
+
+//line README.md:474
+func TestL16_TheEngineAgreesWithTheModel(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		open := measure.Schedule(80, 10*time.Second, appender(t, stalling))
+		report("open, shared:", open)
+		require.InDelta(t, percentileMs(model(stalling, 80, true), 99), percentileMs(open, 99), 2)
+
+		appendOne := appender(t, stalling)
+		_, closed := measure.Loop(1, 10*time.Second, func(int) { appendOne() })
+		report("closed loop:", closed)
+		require.EqualValues(t, 10, percentileMs(closed, 99), "control: waiting hides the stall")
+	})
+}
+
+func cell11() {
+//line README.md:533
+	for _, n := range []int{1, 100} {
+		for _, codec := range []record.Compression{record.None, record.Gzip} {
+			encoding := record.Encoding{Compression: codec}
+			batch := lab.Must(record.V2.AppendFrames(nil, lab.Departures(0, n), encoding))
+			fmt.Printf("batch of %3d, %s: %d bytes per record\n", n, codec, len(batch)/n)
+		}
+	}
+}
+
+//line README.md:533
+func TestCompression(t *testing.T) { cell.Run(t, 11) }
+
+//line README.md:350
 type round struct{ flushed bool }
 
-//line README.md:456
+//line README.md:352
 func groupAnswer(flush func()) func() {
 	var joining, flushing sync.Mutex
 	open := &round{}
@@ -262,32 +323,42 @@ func groupAnswer(flush func()) func() {
 		joining.Lock()
 		mine := open
 		joining.Unlock()
+
 		flushing.Lock()
 		defer flushing.Unlock()
 		if mine.flushed {
 			return
 		}
+
 		joining.Lock()
-		open = &round{}
+		open = &round{} // later callers need the next flush
 		joining.Unlock()
+
 		flush()
 		mine.flushed = true
 	}
 }
 
-//line README.md:476
+//line README.md:375
 func TestAnswer(t *testing.T) { require.NoError(t, logtest.TestGroupCommit(groupAnswer)) }
 
-//line README.md:224
+//line README.md:111
 func cellBodyChange1() {
-	const codec = record.Zstd
-	r := lab.Departures(0, 1)[0]
-	fmt.Printf("key %s, value %s (%d bytes together)\n", r.Key, r.Value, len(r.Key)+len(r.Value))
-	for _, n := range []int{1, 10, 100} {
-		fmt.Printf("batches of %3d: %3d bytes per record, %3d with %s\n",
-			n, bytesPerRecord(n, record.None), bytesPerRecord(n, codec), codec)
-	}
+	const share = true
+	report("80 a second:", model(healthy, 80, share))
+	report("125 a second:", model(healthy, 125, share))
 }
 
-//line README.md:263
-func TestChange1(t *testing.T) { cell.Run(t, 10) }
+//line README.md:131
+func TestChange1(t *testing.T) { cell.Run(t, 12) }
+
+//line README.md:387
+func cellBodyChange2() {
+	plug.Run(func() {
+		survived := plug.Call("eight writers", func() int64 { return survivors(groupAnswer) })
+		fmt.Println("acknowledged: 8, survived:", survived)
+	})
+}
+
+//line README.md:398
+func TestChange2(t *testing.T) { cell.Run(t, 13) }

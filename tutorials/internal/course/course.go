@@ -98,7 +98,10 @@ var Extras = Phase{
 		{Name: "12-failure-detection", After: "11", Question: "Could brokers do without a controller, and each work out who leads?"},
 		{Name: "14-raft-controller", After: "10", Question: "Who replaces a dead controller?"},
 		{Name: "15-real-clients", After: "10", Question: "The connection breaks during a write. Should the client send it again?"},
-		{Name: "16-performance", After: "02", Question: "What does an append wait for?"},
+		{
+			Name: "16-performance", After: "02",
+			Question: "The benchmark says that p99 is 10 ms, so why do users wait a second?",
+		},
 		{Name: "17-chaos-lab", After: "11", Question: "How do you find a bug that appears once in a thousand runs?"},
 		{Name: "18-exactly-once", After: "08", Question: "How can each record count once, when requests are sent twice and programs crash?", Recommended: true},
 		{Name: "19-migration", After: "07", Question: "How does a program move to Kafka without skipping or repeating records?"},
