@@ -41,15 +41,15 @@ partition  offset  id      cents
 0          0       card-1  -450
 0          1       card-3  -1350
 note: ledger/0 has an open transaction (transactional ID "payroll-41", open for …), so offsets 2 to 9 cannot be read yet`},
-		{Number: 4, Body: cell04, Source: "README.md:187", Want: `FAILING: card payments are not applied after payroll-41 failed
+		{Number: 4, Body: cell04, Source: "README.md:193", Want: `FAILING: card payments are not applied after payroll-41 failed
   What happened to card-5:
   1. The card system writes it to ledger/0, and the broker acknowledges it.
   2. It is behind the records of the transaction payroll-41, which is still open.
   3. balances-1 does not apply it.`},
-		{Number: 5, Body: cell05, Source: "README.md:331", Want: `FAIL: kafkatest: process 1 returned and left the transaction "payroll-1" open, which blocks read_committed consumers; …
+		{Number: 5, Body: cell05, Source: "README.md:360", Want: `FAIL: kafkatest: process 1 returned and left the transaction "payroll-1" open, which blocks read_committed consumers; …
 fault: accountOf-2/lost-request: the connection broke before the request arrived
 FAIL: a run must end the transaction that the one before it left open`},
-		{Number: 6, Body: cell06, Source: "README.md:402", Want: `entry 2025-05-ada  ada has 3100
+		{Number: 6, Body: cell06, Source: "README.md:431", Want: `entry 2025-05-ada  ada has 3100
 entry 2025-05-bo   bo  has 2500
 entry 2025-05-ada  ada has 6200
 entry 2025-05-bo   bo  has 5000`},
@@ -151,22 +151,22 @@ func cell03() {
 func TestTheEvidence2(t *testing.T) { cell.Run(t, 3) }
 
 func cell04() {
-//line README.md:187
+//line README.md:193
 	lab.Grade(func() error { return oncall.GradeStoppedConsumers(payroll, balances) })
 }
 
-//line README.md:187
+//line README.md:193
 func TestFixIt(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:289
+//line README.md:308
 type Job = func(context.Context, []kgo.Opt, string, iter.Seq2[string, []byte], func(string) (string, error)) error
 
-//line README.md:291
+//line README.md:310
 func twoSalaries(yield func(string, []byte) bool) {
 	_ = yield("ada", []byte("1")) && yield("bo", []byte("2"))
 }
 
-//line README.md:295
+//line README.md:314
 func checkAllOrNothing(t testing.TB, job Job) {
 	cluster := kafkatest.Options{InMemory: true, Topics: map[string]int{"ledger": 1}}
 	kafkatest.Sweep(t, cluster, func(t testing.TB, r *kafkatest.Run) {
@@ -183,12 +183,22 @@ func checkAllOrNothing(t testing.TB, job Job) {
 	})
 }
 
-//line README.md:311
+//line README.md:330
 func checkInterruptedRun(t testing.TB, job Job) {
 	c := kafkatest.Start(t, kafkatest.Options{Topics: map[string]int{"ledger": 1}})
 	opts := []kgo.Opt{kgo.SeedBrokers(c.Addrs()...)}
 	accountOf := func(employee string) (string, error) { return employee, nil }
-	// The first run can neither commit nor abort, as if it had been killed.
+
+	ctx, sigterm := context.WithCancel(t.Context())
+	defer sigterm()
+	cutShort := func(yield func(string, []byte) bool) {
+		yield("ada", []byte("1"))
+		sigterm()
+	}
+	require.Error(t, job(ctx, opts, "0", cutShort, accountOf),
+		"a run must fail if SIGTERM ends its salaries early")
+
+	// The next run can neither commit nor abort, as if it had been killed.
 	c.FailRequests(kafkatest.Requests{Type: "EndTxn", Count: -1}, "TRANSACTIONAL_ID_AUTHORIZATION_FAILED")
 	require.Error(t, job(t.Context(), opts, "1", twoSalaries, accountOf), "a run that cannot commit must fail")
 	c.Heal()
@@ -204,15 +214,15 @@ func checkInterruptedRun(t testing.TB, job Job) {
 }
 
 func cell05() {
-//line README.md:331
+//line README.md:360
 	oncall.RunTest(func(t testing.TB) { checkAllOrNothing(t, payroll) })
 	oncall.RunTest(func(t testing.TB) { checkInterruptedRun(t, payroll) })
 }
 
-//line README.md:331
+//line README.md:360
 func TestTheTestToTakeHome(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:371
+//line README.md:400
 type Entry struct {
 	ID, Account string
 	Cents       int
@@ -220,7 +230,7 @@ type Entry struct {
 
 // payday runs payroll, loses the responses to its commit, and runs it again.
 //
-//line README.md:376
+//line README.md:405
 func payday(t testing.TB) (committed []Entry) {
 	c := kafkatest.Start(t, kafkatest.Options{Topics: map[string]int{"ledger": 1}})
 	shortPause := func(int) time.Duration { return 5 * time.Millisecond }
@@ -246,7 +256,7 @@ func payday(t testing.TB) (committed []Entry) {
 }
 
 func cell06() {
-//line README.md:402
+//line README.md:431
 	setup.WithTB(func(t testing.TB) { // gives a cell the t that kafkatest needs
 		cents := map[string]int{}
 		for _, e := range payday(t) {
@@ -256,10 +266,10 @@ func cell06() {
 	})
 }
 
-//line README.md:402
+//line README.md:431
 func TestWhenTheOutcomeIsUnknown(t *testing.T) { cell.Run(t, 6) }
 
-//line README.md:429
+//line README.md:458
 type Database struct {
 	Cents   map[string]int  // by account
 	Applied map[string]bool // by entry ID
@@ -267,7 +277,7 @@ type Database struct {
 
 // applyOnce stands for one database transaction, which stores both changes or neither.
 //
-//line README.md:434
+//line README.md:463
 func applyOnce(db Database, e Entry) {
 	if db.Applied[e.ID] {
 		return
@@ -276,7 +286,7 @@ func applyOnce(db Database, e Entry) {
 	db.Cents[e.Account] += e.Cents
 }
 
-//line README.md:445
+//line README.md:474
 func TestL30_AnIDStoredWithTheBalancePaysOnce(t *testing.T) {
 	const salary = 310000
 	ledger := append(payday(t), Entry{ID: "2025-06-ada", Account: "ada", Cents: salary})
@@ -294,7 +304,7 @@ func TestL30_AnIDStoredWithTheBalancePaysOnce(t *testing.T) {
 	require.Equal(t, 3*salary, balance(false), "control: without stored IDs, May is paid twice")
 }
 
-//line README.md:218
+//line README.md:231
 func payrollAnswer(ctx context.Context, opts []kgo.Opt, _ string, salaries iter.Seq2[string, []byte],
 	accountOf func(employee string) (string, error)) error {
 	client, err := kgo.NewClient(append(opts,
@@ -324,10 +334,14 @@ func payrollAnswer(ctx context.Context, opts []kgo.Opt, _ string, salaries iter.
 			return err
 		}
 	}
+
+	if err := ctx.Err(); err != nil { // SIGTERM may have ended salaries early
+		return err
+	}
 	return end(kgo.TryCommit) // after an error, the salaries may be committed all the same
 }
 
-//line README.md:250
+//line README.md:267
 func TestL30_NoRunLeavesATransactionOpen(t *testing.T) {
 	require.NoError(t, oncall.GradeStoppedConsumers(payrollAnswer, balances))
 	checkAllOrNothing(t, payrollAnswer)

@@ -1,0 +1,101 @@
+//go:build exhaustive
+
+package lesson
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"iter"
+	"os"
+	"testing"
+	"testing/synctest"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"logbook/engine/kafkatest"
+	"logbook/engine/lab"
+	"logbook/internal/faketb"
+	"logbook/tutorials/oncall"
+)
+
+func startLedger(t *testing.T) (*kafkatest.Cluster, []kgo.Opt) {
+	c := kafkatest.Start(t, kafkatest.Options{InMemory: true, Topics: map[string]int{"ledger": 1}})
+	return c, []kgo.Opt{kgo.SeedBrokers(c.Addrs()...), kgo.Dialer(c.Dial)}
+}
+
+func TestTheSolutionPaysNobodyIfSigtermEndsTheSalaries(t *testing.T) {
+	accountOf := func(employee string) (string, error) { return employee, nil }
+	for yielded := range 3 {
+		synctest.Test(t, func(t *testing.T) {
+			c, opts := startLedger(t)
+			ctx, sigterm := context.WithCancel(t.Context())
+			salaries := func(yield func(string, []byte) bool) {
+				for i := range yielded {
+					require.True(t, yield(fmt.Sprint(i), []byte("1")))
+				}
+				sigterm()
+			}
+
+			require.ErrorIs(t, payrollAnswer(ctx, opts, "1", salaries, accountOf), context.Canceled)
+			require.Empty(t, c.Values("ledger"))
+		})
+	}
+}
+
+func TestTheCheckRejectsACommitAfterSigterm(t *testing.T) {
+	job := func(
+		ctx context.Context, opts []kgo.Opt, run string,
+		salaries iter.Seq2[string, []byte], accountOf func(string) (string, error),
+	) error {
+		return payrollAnswer(context.WithoutCancel(ctx), opts, run, salaries, accountOf)
+	}
+
+	err := faketb.Run("check", func(t testing.TB) { checkInterruptedRun(t, job) })
+	require.ErrorContains(t, err, "SIGTERM ends its salaries early")
+}
+
+func TestBalancesReturnsAtALostSession(t *testing.T) {
+	c, opts := startLedger(t)
+	c.Produce("ledger", "1")
+
+	err := balances(t.Context(), opts, func([]byte) { c.Evict("balances") })
+	require.ErrorAs(t, err, new(*kgo.ErrGroupSession))
+}
+
+func TestBalancesCommitsIfApplyReturnsAtSigterm(t *testing.T) {
+	c, opts := startLedger(t)
+	c.Produce("ledger", "1")
+	ctx, sigterm := context.WithCancel(t.Context())
+
+	require.NoError(t, balances(ctx, opts, func([]byte) { sigterm() }))
+	c.WaitForGroup("balances", "ledger")
+}
+
+func TestThePictureShowsTheIncidentsLog(t *testing.T) {
+	picture := string(lab.Must(os.ReadFile("../../notebooks/images/open-transaction.svg")))
+	in := oncall.StoppedConsumers(payroll, balances)
+	defer in.Close()
+
+	start := map[string]map[int32]kgo.Offset{"ledger": {0: kgo.NewOffset().At(0)}}
+	client := lab.Must(kgo.NewClient(
+		kgo.SeedBrokers(in.Cluster.Addrs()...),
+		kgo.Dialer(in.Cluster.Dial),
+		kgo.ConsumePartitions(start),
+		kgo.KeepControlRecords(),
+	))
+	defer client.Close()
+
+	for range 10 {
+		fetches := client.PollRecords(t.Context(), 1)
+		require.NoError(t, fetches.Err())
+
+		r := fetches.Records()[0]
+		entry := Entry{ID: "commit marker"}
+		if !r.Attrs.IsControl() {
+			require.NoError(t, json.Unmarshal(r.Value, &entry))
+		}
+		require.Regexp(t, fmt.Sprintf(">%d<.*>%s<", r.Offset, entry.ID), picture)
+	}
+}
