@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"logbook/engine/kafkatest"
 	"logbook/engine/lab"
+	"logbook/engine/lab/stage"
 	"logbook/engine/workbench"
 	"logbook/tutorials/oncall"
 	"logbook/tutorials/weave/cell"
@@ -64,6 +65,10 @@ o-3011  1          2`},
   3. The client of intake-1 gives up on it: NOT_ENOUGH_REPLICAS: …
   4. intake-1 shows the customer an error.`},
 		{Number: 5, Body: cell05, Source: "README.md:301", Want: "FAIL: an order must be confirmed while one broker is down"},
+		{Number: 6, Body: cell06, Source: "README.md:363", Want: `confirmed: [o-1 o-2]
+broker 2 is back with [o-1]
+the partition has a leader: false
+after an unclean election, consumers read [o-1]`},
 	})
 }
 
@@ -186,6 +191,70 @@ func cell05() {
 
 //line README.md:301
 func TestTheTestToTakeHome(t *testing.T) { cell.Run(t, 5) }
+
+//line README.md:333
+var orders0 = stage.Partition{Topic: "orders", ID: 0}
+
+//line README.md:335
+func loseLeaderDuringPatch(replicas int, minInSync string) (s *stage.Stage, confirmed []string) {
+	s = stage.Open(stage.Options{Brokers: 5, MinInSync: 2})
+	s.CreateTopic("orders", 1, replicas)
+	order := func(id string) {
+		if _, _, err := s.Produce(1, orders0, stage.AcksAll, id); err == nil {
+			confirmed = append(confirmed, id)
+		}
+	}
+	order("o-1")
+
+	s.KillProcess(2) // for its patch
+	s.UntilInSync(orders0, replicas-1)
+	s.Configure("orders", "min.insync.replicas", minInSync)
+	s.Run(time.Second)
+	order("o-2")
+
+	s.PowerOff(1) // for good
+	s.Start(2)
+	s.Run(5 * time.Second)
+	return s, confirmed
+}
+
+//line README.md:357
+func electUnclean(s *stage.Stage) {
+	s.Configure("orders", "unclean.leader.election.enable", "true")
+	s.UntilLed(orders0, 0)
+}
+
+func cell06() {
+//line README.md:363
+	s, confirmed := loseLeaderDuringPatch(2, "1")
+	fmt.Println("confirmed:", confirmed)
+	fmt.Println("broker 2 is back with", s.Held(2, orders0))
+	fmt.Println("the partition has a leader:", s.Leader(orders0) != 0)
+
+	electUnclean(s)
+	fmt.Println("after an unclean election, consumers read", s.Read(orders0))
+}
+
+//line README.md:363
+func TestWhatTheQuickFixCosts(t *testing.T) { cell.Run(t, 6) }
+
+//line README.md:391
+func TestL31_ThreeReplicasKeepTheOrdersAndALeader(t *testing.T) {
+	s, confirmed := loseLeaderDuringPatch(3, "2")
+	require.Equal(t, []string{"o-1", "o-2"}, confirmed)
+	require.NotZero(t, s.Leader(orders0))
+	require.Equal(t, confirmed, s.Read(orders0))
+
+	_, confirmed = loseLeaderDuringPatch(2, "2")
+	require.NotContains(t, confirmed, "o-2", "control: two replicas refuse the order")
+
+	s, confirmed = loseLeaderDuringPatch(2, "1")
+	require.Contains(t, confirmed, "o-2")
+	require.Zero(t, s.Leader(orders0), "control: after the quick fix, the partition is offline")
+
+	electUnclean(s)
+	require.Equal(t, []string{"o-1"}, s.Read(orders0), "control: or a confirmed order is lost")
+}
 
 //line README.md:198
 func provisionAnswer(ctx context.Context, admin *kadm.Client) error {
