@@ -3,6 +3,7 @@
 package lesson
 
 import (
+	"fmt"
 	"os"
 	"slices"
 	"strings"
@@ -19,21 +20,63 @@ import (
 	"logbook/tutorials/model"
 )
 
-func TestL17_AOneMinimalScheduleNeedNotBeShort(t *testing.T) {
+func TestL17_TheFilmShowsBothWritesAndTheLoss(t *testing.T) {
 	reversed := func(steps []sim.Step) []sim.Step {
 		steps = slices.Clone(steps)
 		slices.Reverse(steps)
 		return steps
 	}
-	fails := func(steps []sim.Step) bool { return reusesOffset(reversed(steps)) }
+	failsReversed := func(steps []sim.Step) bool { return reusesOffset(reversed(steps)) }
+	events := func(steps []sim.Step) string {
+		film, _, err := sim.Record(sim.Schedule{Config: config, Steps: append(steps, heal)})
+		require.NoError(t, err)
+		return fmt.Sprint(film.Events)
+	}
 
-	backward := reversed(shrinkAnswer(reversed(sim.Plan(config).Steps), fails))
-	require.Len(t, backward, 23)
-	require.False(t, reusesOffset(backward[2:]))
-	require.True(t, reusesOffset(backward[3:]), "three writes can go together")
+	all := sim.Plan(config).Steps
+	for name, steps := range map[string][]sim.Step{
+		"forward":  shrinkAnswer(all, reusesOffset),
+		"backward": reversed(shrinkAnswer(reversed(all), failsReversed)),
+	} {
+		require.Len(t, steps, 5, name)
 
-	engine := lab.Must(sim.Shrink(sim.Plan(config)))
-	require.Len(t, engine.Schedule.Steps, 2, "control: the engine's shrinker finds a shorter one")
+		shown := events(steps)
+		require.Contains(t, shown, "acknowledges v1, at offset 0 of flights/1", name)
+		require.Contains(t, shown, "acknowledges v4, at offset 0 of flights/1", name)
+		require.Contains(t, shown, "broker 2 truncates flights/1 to offset 0", name)
+	}
+
+	steps := lab.Must(sim.Shrink(sim.Plan(config))).Schedule.Steps
+	require.False(t, reusesOffset(steps))
+	require.NotContains(t, events(steps), "acknowledges v4", "control: sim.Shrink loses a write")
+}
+
+// byLeadersEnd is lesson 11's leadersEnd: it truncates to where the follower's last epoch ends in
+// the leader's log.
+func byLeadersEnd(follower, leader *model.Replica) {
+	epoch := follower.Log[len(follower.Log)-1].Epoch
+	end := 0
+	for end < len(leader.Log) && leader.Log[end].Epoch <= epoch {
+		end++
+	}
+	follower.Truncate(end)
+}
+
+func TestL17_LeadersEndFailsOnlyIfFollowersHearLate(t *testing.T) {
+	electQuietly := Action{"elect", func(c *Cluster, b *model.Replica) {
+		if b != c.Leader && !b.Down && slices.Contains(c.ISR, b.ID) {
+			c.Leader = b
+			c.Epoch++
+			b.Lead(c.Epoch, c.ISR)
+		}
+	}}
+	late := []Action{produce, fetch, fetch, fetch, restart, electQuietly}
+
+	require.Len(t, search(byLeadersEnd, late), 13)
+	require.Empty(t, search(byEpoch, late))
+
+	require.Empty(t, search(byLeadersEnd, basic), "control: followers hear at once")
+	require.Empty(t, search(byLeadersEnd, withKill), "control: or they leave the ISR")
 }
 
 func TestL17_FirstAliveLosesAcknowledgedRecords(t *testing.T) {

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
-	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"logbook/engine/lab"
@@ -56,28 +56,28 @@ the first is seed 8`},
    broker 3  down                        HW 1  0:DTW-ATL(e0)`},
 		{Number: 7, Body: cell07, Source: "README.md:345", Want: "NOT STARTED: write shrink"},
 		{Number: 8, Body: cell08, Source: "README.md:392", Want: "NOT STARTED: write shrink, then run this cell again"},
-		{Number: 9, Body: cell09, Source: "README.md:456", Want: `the engine's: [ 16.028s cut 2  16.226s produce 1]
-NOT STARTED: write shrink, then run this cell again
- 16.028 s  broker 2 is isolated
- 16.226 s  a client sends v1 to flights/1
- 16.233 s  broker 2 acknowledges v1, at offset 0 of flights/1
- 16.607 s  broker 1 leads flights/1 in epoch 1, from offset 0
- 18.726 s  offset given twice: 0 of flights/1 to v1 and to v4, both acknowledged
- 18.726 s  not linearizable: 15 appends and reads of flights/1 fit no order`},
+		{Number: 9, Body: cell09, Source: "README.md:474", Want: `NOT STARTED: write shrink, then run this cell again
+  1.189 s  broker 2 is isolated
+  2.800 s  broker 1 leads flights/1 in epoch 1, from offset 0
+ 17.994 s  a client sends v1 to flights/1
+ 17.998 s  broker 1 acknowledges v1, at offset 0 of flights/1
+ 18.138 s  a client sends v2 to routes/0
+ 18.143 s  broker 1 acknowledges v2, at offset 0 of routes/0
+ 18.908 s  a client sends v3 to flights/0
+ 18.914 s  broker 1 acknowledges v3, at offset 0 of flights/0
+ 19.945 s  a client sends v4 to flights/1
+ 19.948 s  broker 2 acknowledges v4, at offset 0 of flights/1
+ 19.948 s  offset given twice: 0 of flights/1 to v1 and to v4, both acknowledged
+ 20.000 s  the network partition heals
+ 20.000 s  all faults end
+ 20.016 s  broker 2 truncates flights/1 to offset 0
+ 22.500 s  lost: v4 was acknowledged at offset 0 of flights/1, which now holds "v1"
+ 22.500 s  not linearizable: 17 appends and reads of flights/1 fit no order`},
 		{Number: 10, Changes: 4, Fails: false, Body: cellBodyChange1, Source: "README.md:216", Want: `16 of 10000 seeds fail
 the first is seed 688`},
 		{Number: 11, Changes: 8, Fails: false, Body: cellBodyChange2, Source: "README.md:411", Want: `seed 8:   [produce(1) fetch(3) fetch(2) fetch(2) fetch(3) restart(2) elect(2)]
 seed 688: [produce(1) kill(1) elect(2) produce(2) fetch(3) fetch(3) restart(1) elect(1)]`},
-		{Number: 12, Changes: 9, Fails: false, Body: cellBodyChange3, Source: "README.md:479", Want: `the engine's: [ 16.028s cut 2  16.226s produce 1]
-yours:        [ 16.028s cut 2  18.406s produce 3]
- 16.028 s  broker 2 is isolated
- 16.607 s  broker 1 leads flights/1 in epoch 1, from offset 0
- 18.406 s  a client sends v1 to flights/1
- 18.410 s  broker 2 acknowledges v1, at offset 0 of flights/1
- 20.000 s  all faults end
- 20.016 s  broker 2 truncates flights/1 to offset 0
- 20.906 s  offset given twice: 0 of flights/1 to v1 and to v4, both acknowledged
- 20.906 s  not linearizable: 15 appends and reads of flights/1 fit no order`},
+		{Number: 12, Changes: 9, Fails: false, Body: cellBodyChange3, Source: "README.md:508", Want: "yours: [  1.189s cut 2  17.994s produce 1  18.138s produce 3  18.908s produce 3  19.945s produce 1]"},
 	})
 }
 
@@ -316,31 +316,53 @@ func cell08() {
 func TestExerciseShrinkAFailure2(t *testing.T) { cell.Run(t, 8) }
 
 //line README.md:447
-var config = sim.Config{Seed: 1, Controller: "manual", Acks: "leader", Faults: []sim.Fault{sim.Cut}}
-
-// reusesOffset asks for one kind of violation, or shrinking could drift to a different bug.
-//
-//line README.md:449
-func reusesOffset(steps []sim.Step) bool {
-	result := lab.Must(sim.Run(sim.Schedule{Config: config, Steps: steps}))
-	return strings.Contains(fmt.Sprint(result.Violations), "offset given twice")
+var config = sim.Config{
+	Seed: 21, Controller: "manual", Acks: "leader", Faults: []sim.Fault{sim.Cut},
 }
 
+// reusesOffset asks for one kind of violation, or shrinking could drift to a different bug.
+// Both writes must come from steps: every run ends with a few more, which the film omits.
+//
+//line README.md:451
+func reusesOffset(steps []sim.Step) bool {
+	writes := 0 // their values are v1, v2 and so on
+	for _, step := range steps {
+		if step.What == "produce" {
+			writes++
+		}
+	}
+
+	result := lab.Must(sim.Run(sim.Schedule{Config: config, Steps: steps}))
+	return slices.ContainsFunc(result.Violations, func(violation string) bool {
+		const format = "offset given twice: %d of %s to v%d and to v%d"
+		var first, second int
+		_, err := fmt.Sscanf(violation, format, new(int), new(string), &first, &second)
+		return err == nil && max(first, second) <= writes
+	})
+}
+
+// A film stops soon after its last step, so we add this one.
+//
+//line README.md:470
+var heal = sim.Step{At: 20 * time.Second, What: "heal"}
+
 func cell09() {
-//line README.md:456
-	small := lab.Must(sim.Shrink(sim.Plan(config))).Schedule
-	fmt.Println("the engine's:", small.Steps)
+//line README.md:474
+	all := sim.Plan(config).Steps
+	steps := []sim.Step{all[0], all[27], all[28], all[29], all[31]}
 	plug.Run(func() {
 		if grade.Shrinker(shrink) != nil {
 			plug.Stop("your answer does not pass the exercise yet")
 		}
-		small.Steps = shrink(sim.Plan(config).Steps, reusesOffset)
-		fmt.Println("yours:       ", small.Steps)
+		steps = shrink(all, reusesOffset)
+		fmt.Println("yours:", steps)
 	})
+
+	small := sim.Schedule{Config: config, Steps: append(steps, heal)}
 	film.Show(small)
 }
 
-//line README.md:456
+//line README.md:474
 func TestYourCodeOnTheRealSimulator(t *testing.T) { cell.Run(t, 9) }
 
 //line README.md:371
@@ -386,19 +408,21 @@ func cellBodyChange2() {
 //line README.md:411
 func TestChange2(t *testing.T) { cell.Run(t, 11) }
 
-//line README.md:455
+//line README.md:473
 func cellBodyChange3() {
-	small := lab.Must(sim.Shrink(sim.Plan(config))).Schedule
-	fmt.Println("the engine's:", small.Steps)
+	all := sim.Plan(config).Steps
+	steps := []sim.Step{all[0], all[27], all[28], all[29], all[31]}
 	plug.Run(func() {
 		if grade.Shrinker(shrinkAnswer) != nil {
 			plug.Stop("your answer does not pass the exercise yet")
 		}
-		small.Steps = shrinkAnswer(sim.Plan(config).Steps, reusesOffset)
-		fmt.Println("yours:       ", small.Steps)
+		steps = shrinkAnswer(all, reusesOffset)
+		fmt.Println("yours:", steps)
 	})
+
+	small := sim.Schedule{Config: config, Steps: append(steps, heal)}
 	film.Show(small)
 }
 
-//line README.md:479
+//line README.md:508
 func TestChange3(t *testing.T) { cell.Run(t, 12) }
