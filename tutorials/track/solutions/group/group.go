@@ -51,10 +51,16 @@ func (c *Coordinator) bumpGeneration() error {
 	return nil
 }
 
+// remove starts the generation first. If that fails, the member keeps its partitions, which would
+// otherwise have two owners in one generation.
 func (c *Coordinator) remove(member string) error {
+	if err := c.bumpGeneration(); err != nil {
+		return err
+	}
+
 	delete(c.seen, member)
 	c.members = slices.DeleteFunc(c.members, func(m string) bool { return m == member })
-	return c.bumpGeneration()
+	return nil
 }
 
 // expire removes the members whose sessions have timed out.

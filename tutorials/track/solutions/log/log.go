@@ -23,7 +23,7 @@ type Log struct {
 	dir          string
 	segmentBytes int64
 	segments     []*segment // in order; the last is active
-	failed       error      // set by a failed write or fsync, after which the file's contents are unknown
+	failed       error      // set by a failed change, after which the disk's contents are unknown
 }
 
 type segment struct {
@@ -108,7 +108,8 @@ func (s *segment) read(from, to int64) ([]byte, error) {
 }
 
 // recover truncates the torn tail of the last segment and makes the rest durable. It rewrites the data, because after
-// a failed fsync the page cache can hold bytes that a second fsync would not write.
+// a failed fsync the page cache can hold bytes that a second fsync would not write. It does so in place,
+// because the power can fail here too, and the file has the only copy of the records.
 func (l *Log) recover() error {
 	s := l.segments[len(l.segments)-1]
 	whole, err := s.read(0, s.size())
@@ -140,8 +141,8 @@ func (l *Log) roll(base int64) error {
 
 // Append stores records. They are on the disk when it returns.
 func (l *Log) Append(records ...record.Record) (commitlog.Appended, error) {
-	if l.failed != nil {
-		return commitlog.Appended{}, fmt.Errorf("the log must be reopened after a failed write: %w", l.failed)
+	if err := l.checkWritable(); err != nil {
+		return commitlog.Appended{}, err
 	}
 	now := time.Now().Round(0)
 	base, err := l.append(now, records)
@@ -150,6 +151,13 @@ func (l *Log) Append(records ...record.Record) (commitlog.Appended, error) {
 		return commitlog.Appended{}, err
 	}
 	return commitlog.Appended{BaseOffset: base, LastOffset: base + int64(len(records)) - 1, Timestamp: now}, nil
+}
+
+func (l *Log) checkWritable() error {
+	if l.failed != nil {
+		return fmt.Errorf("the log must be reopened after a failed write: %w", l.failed)
+	}
+	return nil
 }
 
 func (l *Log) append(now time.Time, records []record.Record) (base int64, err error) {
@@ -217,6 +225,10 @@ func (l *Log) EndOffset() int64 { return l.segments[len(l.segments)-1].end() }
 // Retain deletes the oldest segments as long as at least keep bytes would remain. It fsyncs the directory after each
 // one, so that a crash cannot leave a gap.
 func (l *Log) Retain(keep int64) error {
+	if err := l.checkWritable(); err != nil {
+		return err
+	}
+
 	left := int64(0)
 	for _, s := range l.segments {
 		left += s.size()
@@ -230,6 +242,8 @@ func (l *Log) Retain(keep int64) error {
 			err = l.fs.SyncDir(l.dir)
 		}
 		if err != nil {
+			// The file may still exist, so a retry that deleted the next one would leave a gap.
+			l.failed = err
 			return err
 		}
 	}
