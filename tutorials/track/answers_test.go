@@ -83,6 +83,16 @@ var answers = []answer{
 	{"02", "a timestamp for each record", []string{
 		"now.UnixNano()", "now.UnixNano() + int64(i)",
 	}, "but Append returned"},
+	{"02", "keeps the caller's offset", []string{
+		"Offset: base + int64(i)", "Offset: max(r.Offset, base+int64(i))",
+	}, "the log assigns both"},
+	{"02", "keeps the caller's timestamp", []string{
+		"for i, r := range records {",
+		"for i, r := range records {\nif !r.Timestamp.IsZero() {\nnow = r.Timestamp\n}",
+	}, "the log assigns both"},
+	{"02", "loads only 1 MiB", []string{
+		"to = size", "to = min(size, 1<<20)",
+	}, "and a restart: the log end offset"},
 
 	{"03", "no fsync", []string{"if err := s.file.Sync(); err != nil {", "if err := error(nil); err != nil {"}, "the record was never fsynced"},
 	{"03", "no directory fsync", []string{
@@ -96,17 +106,64 @@ var answers = []answer{
 	{"03", "torn tail not truncated", []string{"err = s.file.Truncate(s.size())", "err = nil"}, "stale records reappear"},
 	{"03", "no rewrite after a failed fsync", []string{"_, err = s.file.WriteAt(whole, 0)", "_ = whole"}, "must rewrite and fsync"},
 	{"03", "fsync error ignored", []string{"if err := s.file.Sync(); err != nil {", "if _ = s.file.Sync(); err != nil {"}, "Append returns no error"},
-	{"03", "appends after a failed write", []string{"l.failed = err\n", ""}, "the next append succe"},
+	{"03", "appends after a failed write", []string{
+		"l.failed = err\n\t\treturn commitlog", "return commitlog",
+	}, "the next append succe"},
 	{"03", "offsets not checked on recovery", []string{"f.Offset != s.end()", "f.Offset < 0"}, "a stale frame"},
 	{"03", "no directory fsync on reopening", []string{"err = fsys.SyncDir(dir)", "err = nil"}, "fsync the directory?"},
 	{"03", "fsyncs the directory on every append instead", []string{
 		"err = fsys.SyncDir(dir)", "err = nil",
 		"err := s.file.Sync();", "err := errors.Join(s.file.Sync(), l.fs.SyncDir(l.dir));",
 	}, ""},
+	{"03", "empties the file before it rewrites it", []string{
+		"s.file.Truncate(s.size())", "s.file.Truncate(0)",
+	}, "rewrite the rest in place"},
+	{"03", "no fsync in Open", []string{
+		"return s.file.Sync()", "return nil",
+	}, "must rewrite and fsync"},
+	{"03", "Open ignores a failed fsync", []string{
+		"return s.file.Sync()", "s.file.Sync()\nreturn nil",
+	}, "stop and return its error"},
+	{"03", "Open ignores a failed write", []string{
+		"_, err = s.file.WriteAt(whole, 0)", "s.file.WriteAt(whole, 0)",
+	}, "stop and return its error"},
+	{"03", "Open ignores a failed truncation", []string{
+		"err = s.file.Truncate(s.size())", "s.file.Truncate(s.size())",
+	}, "record c reappears"},
+	{"03", "Open takes a failed read for the tail", []string{
+		"data, err := s.read(0, -1)", "data, _ := s.read(0, -1)",
+	}, "disk error from Size"},
+	{"03", "Open ignores a failed directory fsync", []string{
+		"err = fsys.SyncDir(dir)", "fsys.SyncDir(dir)",
+	}, "stop and return its error"},
+	{"03", "Records ends at a failed read", []string{
+		"!yield(r, err) || err != nil", "err != nil || !yield(r, nil)",
+	}, "stop and return its error"},
+	{"03", "rewrites only the last frame", []string{
+		"_, err = s.file.WriteAt(whole, 0)",
+		"at := s.positions[max(0, len(s.positions)-2)]\n" +
+			"_, err = s.file.WriteAt(whole[at:], at)",
+	}, "must rewrite and fsync"},
+	{"03", "rewrites only the last 64 KiB", []string{
+		"_, err = s.file.WriteAt(whole, 0)",
+		"at := max(0, s.size()-64<<10)\n_, err = s.file.WriteAt(whole[at:], at)",
+	}, "must rewrite and fsync"},
+	{"03", "truncates only if there is a tail", []string{
+		"err = s.file.Truncate(s.size())",
+		"var n int64\nif n, err = s.file.Size(); n > s.size() {\n" +
+			"err = s.file.Truncate(s.size())\n}",
+	}, ""},
+	{"03", "rewrites by an atomic rename", []string{
+		"err = s.file.Truncate(s.size())",
+		"err = vfs.WriteFileAtomic(l.fs, l.segmentPath(s.base), whole)",
+		"_, err = s.file.WriteAt(whole, 0)",
+		"var f vfs.File\nif f, err = l.fs.Open(l.segmentPath(s.base)); err == nil {\n" +
+			"s.file = f\n}",
+	}, ""},
 
 	{"04", "no directory fsync between deletions", []string{
-		"err = l.fs.SyncDir(l.dir)\n\t\t}\n\t\tif err != nil {\n\t\t\treturn err", "err = nil\n\t\t}\n\t\tif err != nil {\n\t\t\treturn err",
-	}, "power failure after"},
+		"err = l.fs.SyncDir(l.dir)", "err = nil",
+	}, "fsync the directory after each"},
 	{"04", "deletes too much", []string{"left-l.segments[0].size() >= keep", "left >= keep"}, "leaves"},
 	{"04", "start offset not advanced", []string{"return l.segments[0].base", "return 0"}, "panic at log.go"},
 	{"04", "never rolls", []string{"s.size() >= l.segmentBytes", "s.size() >= 1<<40"}, "only 1 files"},
@@ -114,6 +171,40 @@ var answers = []answer{
 	{"04", "offsets not checked on recovery", []string{"f.Offset != s.end()", "f.Offset < 0"}, "a stale frame"},
 	{"04", "no directory fsync on reopening", []string{"err = fsys.SyncDir(dir)", "err = nil"}, "fsync the directory?"},
 	{"04", "rolls before a segment is full", []string{"s.size() >= l.segmentBytes", "s.size() > 0 && s.size()+100 > l.segmentBytes"}, ""},
+	{"04", "Retain ignores a failed deletion", []string{
+		"err == nil || errors.Is(err, fs.ErrNotExist)", "fs.ErrNotExist != nil",
+	}, "stop and return its error"},
+	{"04", "Retain ignores a failed directory fsync", []string{
+		"err = l.fs.SyncDir(l.dir)", "l.fs.SyncDir(l.dir)",
+	}, "gap in the log"},
+	{"04", "Retain stops silently", []string{
+		"l.failed = err\n\t\t\treturn err", "return nil",
+	}, "has not deleted"},
+	{"04", "rolls an empty segment", []string{
+		"s.size() >= l.segmentBytes", "s.size()+32+int64(len(records[0].Value)) > l.segmentBytes",
+	}, "never roll one"},
+	{"04", "takes the start from the first frame", []string{
+		"\tfor {\n",
+		"if len(l.segments) == 1 {\nf, _, _ := frames.Decode(data)\ns.base = f.Offset\n}\n" +
+			"for {\n",
+	}, "even if it is empty"},
+	{"04", "appends after a failed directory fsync", []string{
+		"l.failed = err\n\t\treturn commitlog",
+		"if !strings.Contains(err.Error(), \"sync log:\") {\nl.failed = err\n}\n" +
+			"return commitlog",
+	}, "Later calls must finish its work"},
+	{"04", "appends after a failed Create", []string{
+		"l.failed = err\n\t\treturn commitlog",
+		"if !strings.HasPrefix(err.Error(), \"create\") {\nl.failed = err\n}\n" +
+			"return commitlog",
+	}, ""},
+	{"04", "goes on after a failed Retain", []string{
+		"l.failed = err\n\t\t\treturn err", "return err",
+	}, ""},
+	{"04", "rolls as soon as a segment is full", []string{
+		"return base, nil",
+		"if s.size() >= l.segmentBytes {\nerr = l.roll(s.end())\n}\nreturn base, err",
+	}, ""},
 
 	{"05", "signed remainder", []string{"int(h.Sum32() % uint32(n))", "int(int32(h.Sum32())) % n"}, "unsigned"},
 	{"05", "empty key treated as nil", []string{"if key == nil {", "if len(key) == 0 {"}, "only nil means no key"},
@@ -161,6 +252,18 @@ var answers = []answer{
 		"s.committed[key(p)] = offset\ns.mu.Unlock()\ns.mu.Lock()\nif _, err := s.log.Append(",
 	}, "hold one lock"},
 	{"06", "no map", []string{", committed: map[string]int64{}}", "}"}, "in Commit("},
+	{"06", "updates the map first", []string{
+		"if _, err := s.log.Append(", "s.committed[key(p)] = offset\nif _, err := s.log.Append(",
+	}, "offset 5 was reported as committed"},
+	{"06", "Open stops at a failed read", []string{
+		"return nil, errors.Join(err, l.Close())", "break",
+	}, "stop and return its error"},
+	{"06", "deletes old segments", []string{
+		"s.committed[key(p)] = offset", "s.committed[key(p)] = offset\ns.log.Retain(1 << 20)",
+	}, "however old it is"},
+	{"06", "replays only the last commits", []string{
+		"l.StartOffset()", "max(0, l.EndOffset()-1000)",
+	}, "however old it is"},
 
 	{"07", "generation not persisted", []string{
 		"if err := c.store.Commit(generationKey, c.generation+1); err != nil {", "if err := error(nil); err != nil {",
@@ -179,6 +282,40 @@ var answers = []answer{
 	{"07", "no map", []string{
 		", seen: map[string]time.Time{}}", "}",
 	}, "nil map\n          after these steps:"},
+	{"07", "ignores a failure to store the generation", []string{
+		"err := c.store.Commit(generationKey, c.generation+1); err != nil",
+		"err := c.store.Commit(generationKey, c.generation+1); false",
+	}, "stop and return its error"},
+	{"07", "ignores a failure to store an offset", []string{
+		"offset); err != nil", "offset); false",
+	}, "stop and return its error"},
+	{"07", "Leave ignores a disk error", []string{
+		"return c.remove(member)", "c.remove(member)\nreturn nil",
+	}, "stop and return its error"},
+	{"07", "raises the generation before it stores it", []string{
+		"c.generation++", "",
+		"if err := c.store.Commit(generationKey, c.generation+1)",
+		"c.generation++\nif err := c.store.Commit(generationKey, c.generation)",
+	}, "memory must not be ahead of the disk"},
+	{"07", "never fsyncs", []string{
+		"offsets.Open(fsys, dir)", "offsets.Open(noSyncDir{fsys}, dir)",
+		"func offsetKey(",
+		"type noSyncDir struct{ vfs.FS }\n" +
+			"func (noSyncDir) SyncDir(string) error { return nil }\nfunc offsetKey(",
+	}, "make a generation durable"},
+	{"07", "trusts a member's latest Join", []string{
+		"type Coordinator struct {", "type Coordinator struct {\njoined [256]int64",
+		"return int(c.generation)",
+		"c.joined[member[0]] = c.generation\nreturn int(c.generation)",
+		"int64(generation) !=", "c.joined[member[0]] !=",
+	}, "has since joined"},
+	{"07", "no offset is -1", []string{
+		"return offset, ok &&", "if !ok {\noffset = -1\n}\nreturn offset, ok &&",
+	}, ""},
+	{"07", "generations start at 0", []string{
+		"int(c.generation),", "int(c.generation) - 1,",
+		"int64(generation) !=", "int64(generation)+1 !=",
+	}, ""},
 
 	{"08", "correlation ID not echoed", []string{"q[4:8]...", "0, 0, 0, 0"}, "correlation ID 0"},
 	{"08", "disconnects newer clients", []string{"if key == kmsg.ApiVersions && version != want {", "if false {"}, "a newer client can retry"},
@@ -220,6 +357,12 @@ var answers = []answer{
 		"Epoch: r.epoch, Offset", "Offset",
 	}, ""},
 	{"09", "no map", []string{"inSync, map[int]int{}", "inSync, nil"}, "in Answer({From:1"},
+	{"09", "a lone leader waits for a fetch", []string{
+		"r.advance()\n\treturn len", "return len",
+	}, "the whole ISR has reached offset 1"},
+	{"09", "waits for every replica", []string{
+		"_, id := range r.inSync", "id := range 3",
+	}, "Other replicas do not count"},
 
 	{"10", "leader ignores the epoch", []string{"!r.leads || f.Epoch != r.epoch", "!r.leads"}, "the request or the leader is stale"},
 	{"10", "keeps follower offsets across epochs", []string{
@@ -258,21 +401,49 @@ var answers = []answer{
 	{"11", "leader ignores the epoch", []string{"!r.leads || f.Epoch != r.epoch", "!r.leads"}, "the request or the leader is stale"},
 	{"11", "one record per response", []string{"r.log[f.Offset:]", "r.log[f.Offset:min(len(r.log), f.Offset+1)]"}, ""},
 	{"11", "no InSync yet", []string{"if r.leads && epoch == r.epoch {", `if panic("InSync belongs to step 13"); true {`}, ""},
+	{"11", "takes the high watermark from a divergence", []string{
+		"Diverged: true,", "Diverged: true, HighWatermark: r.hw,",
+		"min(r.hw, len(r.log))", "min(a.HighWatermark, len(r.log))",
+	}, "several rounds. Until"},
+	{"11", "counts a follower at its truncation point", []string{
+		"f.Offset > end {", "f.Offset > end {\nr.ends[f.From] = min(end, f.Offset)\nr.advance()",
+	}, "several rounds. Until"},
 
-	{"12", "epoch not stored", []string{"strconv.Itoa(e.Epoch)", `"0"`}, "has [v1 (epoch 0)] after a power failure"},
-	{"12", "truncates only in memory", []string{"r.log.Truncate(int64(shared))", "error(nil)"}, "when Sync returned"},
-	{"12", "rewrites the whole log", []string{"if shared < len(r.stored) {", "if shared < len(r.stored) {\nshared = 0"}, "during Sync leaves"},
+	{"12", "epoch not stored", []string{"strconv.Itoa(e.Epoch)", `"0"`}, `has "v1" (epoch 0) after a power failure`},
+	{"12", "truncates only in memory", []string{"r.log.Truncate(int64(shared))", "error(nil)"}, "but restarts with"},
+	{"12", "rewrites the whole log", []string{"if shared < len(r.stored) {", "if shared < len(r.stored) {\nshared = 0"}, "the records that both logs share"},
 	{"12", "stores its records again after a restart", []string{", stored: stored}", "}"}, "but restarts with"},
-	{"12", "truncation not fsynced", []string{"return last.file.Sync()", "return nil"}, "when Sync returned"},
+	{"12", "truncation not fsynced", []string{"return last.file.Sync()", "return nil"}, "but restarts with"},
 	{"12", "one directory fsync for all deletions", []string{
 		"(last.base)), l.fs.SyncDir(l.dir))", "(last.base)))",
 		"return last.file.Sync()", "return errors.Join(last.file.Sync(), l.fs.SyncDir(l.dir))",
-	}, "power failure during Sync"},
+	}, "gap in the log"},
 	{"12", "also deletes a segment that becomes empty", []string{"last.base > offset;", "last.base >= offset && last.base > 0;"}, ""},
 	{"12", "compares only lengths", []string{"entries[shared-1].Epoch != r.stored[shared-1].Epoch", "false"}, ""},
 	{"12", "epoch in one byte", []string{
 		"strconv.Itoa(e.Epoch)", "strconv.Itoa(e.Epoch % 256)",
 	}, "(epoch 44)"},
+	{"12", "truncates again in later calls", []string{
+		"r.stored = r.stored[:shared]", "",
+	}, "was synced at offset"},
+	{"12", "ignores a failed append", []string{
+		"Append(records...); err != nil", "Append(records...); false",
+	}, "stop and return its error"},
+	{"12", "ignores a failed truncation", []string{
+		"(int64(shared)); err != nil", "(int64(shared)); false",
+	}, "stop and return its error"},
+	{"12", "counts records as stored too early", []string{
+		"r.stored = append(r.stored, entries[shared:]...)", "",
+		"var records []", "r.stored = slices.Clone(entries)\nvar records []",
+	}, "a second Sync succeeds"},
+	{"12", "stores values as text", []string{
+		"[]byte(e.Value)", "[]byte(string([]rune(e.Value)))",
+	}, "whatever its bytes"},
+	{"12", "Open truncates only if there is a tail", []string{
+		"err = s.file.Truncate(s.size())",
+		"var n int64\nif n, err = s.file.Size(); n > s.size() {\n" +
+			"err = s.file.Truncate(s.size())\n}",
+	}, ""},
 
 	{"13", "ISR never shrinks", []string{
 		"if r.leads && epoch == r.epoch {", "if r.leads && epoch == r.epoch && len(inSync) >= len(r.inSync) {",
@@ -288,6 +459,11 @@ var answers = []answer{
 		"r.log[f.Offset:]", "r.log[f.Offset:min(len(r.log), f.Offset+100)]",
 		"min(a.HighWatermark, len(r.log))", "a.HighWatermark",
 	}, "but its log has 100 records"},
+	{"13", "assumes that a new member has caught up", []string{
+		"r.inSync = inSync\n",
+		"for _, id := range inSync {\nif !slices.Contains(r.inSync, id) {\n" +
+			"r.ends[id] = len(r.log)\n}\n}\nr.inSync = inSync\n",
+	}, "lacks offset 1"},
 
 	{"15", "correlation ID not echoed", []string{"q[4:8]...", "0, 0, 0, 0"}, "correlation ID 0"},
 	{"15", "checksum not verified", []string{"record.V2.Parse(batch)", "record.V2.Describe(batch)"}, "verify its checksum"},
@@ -342,6 +518,16 @@ var answers = []answer{
 	{"15", "batches start before the offset", []string{
 		"var records []record.Record",
 		"if offset < b.log.EndOffset() {\noffset -= offset % 10\n}\nvar records []record.Record",
+	}, ""},
+	{"15", "another error for a corrupt batch", []string{
+		"len(batch) {\n\t\treturn -1, kerr.CorruptMessage",
+		"len(batch) {\nreturn -1, kerr.InvalidRecord",
+	}, ""},
+	{"15", "disconnects at a corrupt batch", []string{
+		"r := b.produce(req)",
+		"r := b.produce(req)\n" +
+			"if len(r.Topics) > 0 && r.Topics[0].Partitions[0].ErrorCode == 2 {\n" +
+			"return nil, io.EOF\n}",
 	}, ""},
 }
 

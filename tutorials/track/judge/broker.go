@@ -431,17 +431,33 @@ func (s *brokerHarness) checkCorruptBatch() error {
 	q.Topics = append(q.Topics, t)
 	announce("Produce of a batch with a flipped bit")
 	body, err := s.roundTrip(0, 3, q.AppendTo(nil))
-	if err != nil {
-		return err
+	if err == nil {
+		err = checkRejected(body)
 	}
-	r := q.ResponseKind().(*kmsg.ProduceResponse)
+	if err != nil && !isClosed(err) {
+		return fmt.Errorf("a batch with a flipped bit: %w", err)
+	}
+
+	if err := s.write(0, 1); err != nil {
+		return fmt.Errorf("after a batch with a flipped bit, which must not be stored: %w", err)
+	}
+	return nil
+}
+
+// checkRejected verifies that a Produce response has an error code, whichever it is.
+func checkRejected(body []byte) error {
+	r := kmsg.ProduceResponse{Version: 3}
 	if err := r.ReadFrom(body); err != nil {
 		return err
 	}
-	if code := r.Topics[0].Partitions[0].ErrorCode; code != kerr.CorruptMessage.Code {
-		return fmt.Errorf("a batch with a flipped bit returned error %d, want %d: verify its checksum before you store it", code, kerr.CorruptMessage.Code)
+	if len(r.Topics) != 1 || len(r.Topics[0].Partitions) != 1 {
+		return errWrongPartition
 	}
-	return s.write(0, 1)
+	if r.Topics[0].Partitions[0].ErrorCode == 0 {
+		return errors.New("it is acknowledged; verify its checksum before you store it, " +
+			"and return an error code such as 2 (CORRUPT_MESSAGE)")
+	}
+	return nil
 }
 
 func (s *brokerHarness) checkMalformedRequests() error {

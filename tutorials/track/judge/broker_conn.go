@@ -138,12 +138,16 @@ func (c *brokerConn) produce(batch recordList) (base int64, err error) {
 		return checkPartition(r.Topics[0].Topic, p.Partition, p.ErrorCode)
 	})
 
-	_, isNetwork := errors.AsType[*net.OpError](err)
-	isClosed := errors.Is(err, io.EOF) || (isNetwork && !errors.Is(err, os.ErrDeadlineExceeded))
-	if isClosed && len(data) > 1<<10 {
+	if isClosed(err) && len(data) > 1<<10 {
 		return 0, fmt.Errorf("%w; a limit on a request's length must allow 1,000,000 bytes", err)
 	}
 	return base, err
+}
+
+// isClosed reports whether a request failed because the broker closed the connection.
+func isClosed(err error) bool {
+	_, isNetwork := errors.AsType[*net.OpError](err)
+	return errors.Is(err, io.EOF) || (isNetwork && !errors.Is(err, os.ErrDeadlineExceeded))
 }
 
 // expectOffset verifies the offset that ListOffsets returns for a timestamp.

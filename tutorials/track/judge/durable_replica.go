@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"logbook/engine/vfs"
@@ -19,25 +20,13 @@ type DurableReplica interface {
 // OpenReplica opens or creates a replica whose log is in dir.
 type OpenReplica func(fsys vfs.FS, dir string, segmentBytes int64, id int) (DurableReplica, error)
 
-const (
-	replicaSegmentBytes = 64 // about two records, so that truncations span segments
-	oldLeaderRecords    = 8  // the length of the log that writeOldLeader creates
-)
+// replicaSegmentBytes holds about two records, so that truncations span segments.
+const replicaSegmentBytes = 64
 
 // ReplicaPersists grades build step 12: replicas lose power, and restart with nothing but their files.
 func ReplicaPersists(t *testing.T, open OpenReplica) {
-	check(t, "records and their epochs survive a power failure", func() error {
-		_, err := open.writeOldLeader(vfs.NewMem())
-		return err
-	})
-	check(t, "truncation survives a power failure at any point", func() error {
-		for shared := oldLeaderRecords - 1; shared >= 0; shared-- {
-			if err := open.checkTruncation(shared); err != nil {
-				return fmt.Errorf("a follower with %d records must truncate to offset %d: %w", oldLeaderRecords, shared, err)
-			}
-		}
-		return nil
-	})
+	check(t, "records and their epochs survive a power failure", open.checkLeader)
+	check(t, "a power failure or a disk error at any point loses nothing", open.checkFaults)
 	check(t, "any value and any epoch can be stored", open.checkEntries)
 	check(t, "a cluster recovers from its files", func() error { return runScripts(300, drawFrom(recoverySteps), open.runOnDisks) })
 }
@@ -52,7 +41,7 @@ func (open OpenReplica) openOn(disk *vfs.Mem, id int) (DurableReplica, error) {
 
 // syncAndVerify calls r.Sync, and verifies that a power failure would then leave exactly r's records on disk.
 func (open OpenReplica) syncAndVerify(r DurableReplica, disk *vfs.Mem) error {
-	defer nameCall("Sync and Open, with the records %v", r.Log())
+	defer nameCall("Sync and Open, with %d records", len(r.Log()))
 	if err := r.Sync(); err != nil {
 		return fmt.Errorf("calling Sync: %w", err)
 	}
@@ -61,42 +50,35 @@ func (open OpenReplica) syncAndVerify(r DurableReplica, disk *vfs.Mem) error {
 		return fmt.Errorf("after Sync and a power failure: %w", err)
 	}
 	if !slices.Equal(restarted.Log(), r.Log()) {
-		return fmt.Errorf("the replica had %v when Sync returned, but has %v after a power failure", r.Log(), restarted.Log())
+		n := sharedPrefix(restarted.Log(), r.Log())
+		return fmt.Errorf("at offset %d, the replica had %s when Sync returned, but has %s after "+
+			"a power failure\n  rule: Sync must durably store each epoch and each value, whatever "+
+			"its bytes", n, formatEntry(r.Log(), n), formatEntry(restarted.Log(), n))
 	}
 	return nil
 }
 
-// writeOldLeader returns a replica that has stored oldLeaderRecords uncommitted records as the leader of epoch 1.
-func (open OpenReplica) writeOldLeader(disk *vfs.Mem) (DurableReplica, error) {
-	r, err := open.openOn(disk, 0)
-	if err != nil {
-		return nil, err
+func formatEntry(log []Entry, offset int) string {
+	if offset >= len(log) {
+		return "nothing"
 	}
-	r.Lead(1, []int{0, 1})
-	for i := range oldLeaderRecords {
-		if _, err := r.Append(fmt.Sprint("v", i+1)); err != nil {
-			return nil, fmt.Errorf("the leader rejects a write: %w", err)
-		}
-		if err := open.syncAndVerify(r, disk); err != nil {
-			return nil, err
-		}
-	}
-	return r, nil
+	e := log[offset]
+	return fmt.Sprintf("%s (epoch %d)", formatBytes([]byte(e.Value)), e.Epoch)
 }
 
-// checkEntries makes a follower store records that a careless encoding of the epoch would garble.
-func (open OpenReplica) checkEntries() error {
+// checkLeader makes a leader store enough records to fill several segments.
+func (open OpenReplica) checkLeader() error {
 	disk := vfs.NewMem()
 	r, err := open.openOn(disk, 0)
 	if err != nil {
 		return err
 	}
 
-	entries := []Entry{{1, ""}, {12, "3 a:b,c|d/e;f=g-h\ti\n"}, {300, "zürich"}, {70_000, "v4"}}
-	r.Follow(70_000, 1)
-	for _, e := range entries {
-		request, _ := r.Fetch()
-		r.Apply(Answer{To: request, Entries: []Entry{e}})
+	r.Lead(1, []int{0, 1})
+	for i := range 8 {
+		if _, err := r.Append(fmt.Sprint("v", i+1)); err != nil {
+			return fmt.Errorf("the leader rejects a write: %w", err)
+		}
 		if err := open.syncAndVerify(r, disk); err != nil {
 			return err
 		}
@@ -104,44 +86,28 @@ func (open OpenReplica) checkEntries() error {
 	return nil
 }
 
-// checkTruncation makes an old leader truncate to the offset shared and then copy a record from its successor.
-func (open OpenReplica) checkTruncation(shared int) error {
+// checkEntries makes a follower store records that a careless encoding would garble.
+func (open OpenReplica) checkEntries() error {
 	disk := vfs.NewMem()
-	r, err := open.writeOldLeader(disk)
+	r, err := open.openOn(disk, 0)
 	if err != nil {
 		return err
 	}
-	before := slices.Clone(r.Log())
-	r.Follow(2, 1)
-	request, _ := r.Fetch()
-	r.Apply(Answer{To: request, Diverged: true, DivergedEpoch: min(shared, 1), DivergedEnd: shared})
-	if len(r.Log()) != shared {
-		return fmt.Errorf("it has %d records after Apply, want %d; finish step 11 first", len(r.Log()), shared)
+
+	everyByte := make([]byte, 256)
+	for i := range everyByte {
+		everyByte[i] = byte(i)
 	}
-
-	var crashErr error
-	disk.After = func(vfs.Op) { crashErr = cmp.Or(crashErr, open.checkInterruptedSync(disk, before, shared)) }
-	err = open.syncAndVerify(r, disk)
-	disk.After = nil
-	if err := cmp.Or(err, crashErr); err != nil {
-		return err
+	entries := []Entry{
+		{1, ""}, {12, "3 a:b,c|d/e;f=g-h\ti\n"}, {300, "zürich"}, {300, "\x00a\xff\x00"},
+		{70_000, string(everyByte)}, {70_000, strings.Repeat("long ", 14_000)},
 	}
-
-	request, _ = r.Fetch()
-	r.Apply(Answer{To: request, Entries: []Entry{{Epoch: 2, Value: "w1"}}})
-	return open.syncAndVerify(r, disk)
-}
-
-// checkInterruptedSync verifies that any power failure now would leave a prefix of oldLog, at least minRecords long.
-// A partial truncation is harmless: the follower is told to truncate again when it next fetches.
-func (open OpenReplica) checkInterruptedSync(disk *vfs.Mem, oldLog []Entry, minRecords int) error {
-	for crash := range disk.Crashes(0, nil) {
-		r, err := open.openOn(crash.FS, 0)
-		if err != nil {
-			return fmt.Errorf("after a power failure during Sync: %w", err)
-		}
-		if log := r.Log(); len(log) < minRecords || !slices.Equal(log, oldLog[:min(len(log), len(oldLog))]) {
-			return fmt.Errorf("a power failure during Sync leaves %v; want the first %d or more of its old records", log, minRecords)
+	r.Follow(70_000, 1)
+	for _, e := range entries {
+		request, _ := r.Fetch()
+		r.Apply(Answer{To: request, Entries: []Entry{e}})
+		if err := open.syncAndVerify(r, disk); err != nil {
+			return err
 		}
 	}
 	return nil

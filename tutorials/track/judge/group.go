@@ -40,7 +40,7 @@ func (g groupSetup) runScripts(open OpenCoordinator, scripts int, kinds []string
 
 // A groupStep is one event in a coordinator's script.
 type groupStep struct {
-	what      string // "join", "beat", "leave", "commit", "wait", "restart"
+	what      string // "join", "beat", "leave", "commit", "late beat", "late commit", "wait", "restart"
 	member    string
 	partition int
 	wait      time.Duration
@@ -56,6 +56,11 @@ func (s groupStep) String() string {
 		return s.member + " leaves"
 	case "commit":
 		return fmt.Sprintf("%s commits in partition %d", s.member, s.partition)
+	case "late beat":
+		return s.member + "'s heartbeat from its previous generation arrives"
+	case "late commit":
+		return fmt.Sprintf("%s's commit in partition %d from its previous generation arrives",
+			s.member, s.partition)
 	case "wait":
 		return fmt.Sprintf("%s pass", s.wait)
 	}
@@ -71,7 +76,7 @@ func (g groupSetup) drawStep(kinds []string) func(rng *rand.Rand) groupStep {
 	}
 }
 
-// Group grades lesson 07 by comparing a coordinator with a model on random scripts.
+// Group grades lesson 07 by comparing a coordinator with a model on random scripts, and by a sweep.
 func Group(t *testing.T, open OpenCoordinator) {
 	for _, c := range []struct {
 		name  string
@@ -82,6 +87,9 @@ func Group(t *testing.T, open OpenCoordinator) {
 		{"a member is removed when its session times out", []string{"join", "beat", "beat", "wait", "wait"}},
 		{"only the owner commits, in its own generation", []string{"join", "join", "commit", "commit", "commit", "leave", "wait"}},
 		{"stale generations are rejected after a restart", []string{"join", "join", "commit", "commit", "beat", "restart"}},
+		{"a delayed request is rejected after its sender has rejoined", []string{
+			"join", "join", "join", "join", "late commit", "late commit", "late beat", "leave",
+		}},
 		{"all events combined", []string{"join", "join", "beat", "beat", "commit", "commit", "leave", "wait", "restart"}},
 	} {
 		check(t, c.name, func() error {
@@ -99,6 +107,7 @@ func Group(t *testing.T, open OpenCoordinator) {
 			return err
 		})
 	}
+	check(t, "a power failure or a disk error at any point loses nothing", open.checkFaults)
 }
 
 // groupModel is the state that a correct coordinator would have.
@@ -108,8 +117,9 @@ type groupModel struct {
 	epoch      int // counts membership changes
 	seen       map[string]time.Time
 	joined     map[string]joinResult
-	generation map[int]int // the generation that Join returned in each epoch
-	highest    int         // highest generation seen so far
+	previous   map[string]int // each member's generation before its latest one
+	generation map[int]int    // the generation that Join returned in each epoch
+	highest    int            // highest generation seen so far
 	committed  map[int]int64
 	offset     int64 // the offset of the latest commit
 }
@@ -129,7 +139,7 @@ func (g groupSetup) run(open OpenCoordinator, script []groupStep) error {
 	m := &groupModel{
 		groupSetup: g, offset: g.firstOffset - 1,
 		now: time.Unix(1_000_000, 0), seen: map[string]time.Time{}, joined: map[string]joinResult{},
-		generation: map[int]int{}, committed: map[int]int64{},
+		previous: map[string]int{}, generation: map[int]int{}, committed: map[int]int64{},
 	}
 	for _, s := range script {
 		if s.what == "wait" {
@@ -156,7 +166,7 @@ func (g groupSetup) run(open OpenCoordinator, script []groupStep) error {
 func (m *groupModel) checkOffsets(c Coordinator) error {
 	for p := range m.partitions {
 		want, there := m.committed[p]
-		if got, ok := c.Committed(p); ok != there || got != want {
+		if got, ok := c.Committed(p); ok != there || (ok && got != want) {
 			return fmt.Errorf("the committed offset of partition %d is %d (ok=%t), want %d (ok=%t)", p, got, ok, want, there)
 		}
 	}
@@ -172,7 +182,10 @@ func (m *groupModel) step(c Coordinator, s groupStep) error {
 		}
 	}
 	_, member := m.seen[s.member]
-	mine := m.joined[s.member]
+	mine, known := m.joined[s.member]
+	if !known {
+		mine.generation = m.highest // so that only the name is wrong
+	}
 	current := member && mine.epoch == m.epoch
 	switch s.what {
 	case "join":
@@ -184,8 +197,13 @@ func (m *groupModel) step(c Coordinator, s groupStep) error {
 		if err != nil {
 			return fmt.Errorf("%s cannot join: %w", s.member, err)
 		}
-		m.joined[s.member] = joinResult{m.epoch, generation, partitions}
+		if known && mine.generation != generation {
+			m.previous[s.member] = mine.generation
+		}
+		m.joined[s.member] = joinResult{m.epoch, generation, slices.Clone(partitions)}
 		return m.checkAssignment(s.member)
+	case "late beat", "late commit":
+		return m.deliverLate(c, s)
 	case "beat":
 		err := c.Heartbeat(m.now, s.member, mine.generation)
 		if current {
@@ -209,6 +227,28 @@ func (m *groupModel) step(c Coordinator, s groupStep) error {
 	return m.compare(owner, err, what, member)
 }
 
+// deliverLate delivers a request that a member sent before it last rejoined, if it has.
+func (m *groupModel) deliverLate(c Coordinator, s groupStep) error {
+	generation, rejoined := m.previous[s.member]
+	if !rejoined {
+		return nil
+	}
+
+	var err error
+	if s.what == "late beat" {
+		err = c.Heartbeat(m.now, s.member, generation)
+	} else {
+		m.offset++
+		err = c.Commit(m.now, s.member, generation, s.partition, m.offset)
+	}
+	if err == nil {
+		err = fmt.Errorf("a request from generation %d was accepted, although %s has since joined "+
+			"generation %d", generation, s.member, m.joined[s.member].generation)
+		return ruleError{err, "compare the generation in the request with the current one"}
+	}
+	return nil
+}
+
 func (m *groupModel) compare(right bool, err error, what string, member bool) error {
 	switch {
 	case right && err != nil:
@@ -226,10 +266,11 @@ func (m *groupModel) checkAssignment(name string) error {
 	mine := m.joined[name]
 	if known, ok := m.generation[m.epoch]; ok && known != mine.generation {
 		return fmt.Errorf("%s gets generation %d instead of %d, although the membership has not changed", name, mine.generation, known)
-	} else if !ok && mine.generation <= m.highest {
+	} else if !ok && len(m.generation) > 0 && mine.generation <= m.highest {
 		return fmt.Errorf("after a membership change %s gets generation %d, but generation %d was already used", name, mine.generation, m.highest)
 	}
-	m.generation[m.epoch], m.highest = mine.generation, max(m.highest, mine.generation)
+	m.generation[m.epoch] = mine.generation
+	m.highest = mine.generation
 	owner := map[int]string{}
 	least, most, complete := m.partitions, 0, true
 	for other := range m.seen {

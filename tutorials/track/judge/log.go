@@ -2,7 +2,7 @@ package judge
 
 import (
 	"fmt"
-	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 
@@ -29,7 +29,8 @@ func (open OpenLog) withSegmentBytes(segmentBytes int64) logtest.Opener {
 	}
 }
 
-// logCheckTitles maps the names of logtest's checks to the titles that readers see.
+// logCheckTitles maps the names of logtest's checks to the titles that readers see. A sweep takes
+// the place of the others.
 var logCheckTitles = map[string]string{
 	"offsets":       "offsets count records from 0",
 	"contents":      "records are read back unchanged",
@@ -38,16 +39,25 @@ var logCheckTitles = map[string]string{
 	"kill":          "a killed process loses nothing",
 	"power failure": "acknowledged records survive a power failure",
 	"torn tail":     "a torn tail is truncated",
-	"every crash":   "the log recovers from a crash at any point",
-	"failing disk":  "after a disk error, appends fail until the log is reopened",
 }
 
-func (open OpenLog) check(t *testing.T, segmentBytes int64, faults bool) {
-	for _, c := range logtest.Checks(open.withSegmentBytes(segmentBytes), logtest.Traits{NoHeaders: true}) {
-		if c.Faults == faults {
-			check(t, logCheckTitles[c.Name], open.ifImplemented(open.withSyncHint(c.Run)))
+// conformanceChecks returns logtest's checks that have faults, or those that have none.
+func (open OpenLog) conformanceChecks(segmentBytes int64, faults bool) (checks []logCheck) {
+	traits := logtest.Traits{NoHeaders: true}
+	for _, c := range logtest.Checks(open.withSegmentBytes(segmentBytes), traits) {
+		if title, ok := logCheckTitles[c.Name]; ok && c.Faults == faults {
+			checks = append(checks, logCheck{title, c.Run})
 		}
 	}
+	return checks
+}
+
+// appendChecks returns the checks of lesson 02 that need the whole log.
+func (open OpenLog) appendChecks(segmentBytes int64) []logCheck {
+	return append(open.conformanceChecks(segmentBytes, false),
+		logCheck{"records from another log get new offsets and one timestamp", func() error {
+			return open.checkCopiedRecords(segmentBytes)
+		}})
 }
 
 // withSyncHint wraps a check so that its error also names a missing fsync, if there is one.
@@ -121,7 +131,9 @@ func LogAppends(t *testing.T, open OpenLog) {
 	open = open.traced()
 	check(t, "Append gives the offsets 0, 1 and 2", open.checkOffsets)
 	check(t, "Read returns the appended records", open.checkRead)
-	open.check(t, unlimitedSegment, false)
+	for _, c := range open.appendChecks(unlimitedSegment) {
+		check(t, c.name, open.ifImplemented(c.run))
+	}
 	check(t, "large batches can be read from any offset", open.ifImplemented(func() error {
 		return open.checkBatches(unlimitedSegment, closeLog)
 	}))
@@ -170,7 +182,6 @@ func (open OpenLog) checkRead() error {
 // LogSurvives grades lesson 03: kills, power failures, torn writes and disk errors.
 func LogSurvives(t *testing.T, open OpenLog) {
 	open = open.traced()
-	open.check(t, unlimitedSegment, true)
 	for _, c := range open.recoveryChecks(unlimitedSegment) {
 		check(t, c.name, open.ifImplemented(open.withSyncHint(c.run)))
 	}
@@ -180,21 +191,18 @@ func LogSurvives(t *testing.T, open OpenLog) {
 func LogForgets(t *testing.T, open OpenLog) {
 	open = open.traced()
 	check(t, "the log rolls when a segment is full", open.ifImplemented(open.checkRolling))
+	check(t, "a batch may be larger than a segment", open.ifImplemented(open.checkOversizedBatch))
 	check(t, "retention deletes whole segments, oldest first", open.ifImplemented(open.checkRetention))
 	check(t, "start and end offsets survive a restart", open.ifImplemented(open.checkRestartAfterRetention))
-	check(t, "a crash during retention leaves no hole", open.ifImplemented(open.checkCrashDuringRetention))
+	check(t, "a power failure or a disk error in Retain leaves no hole",
+		open.ifImplemented(open.checkRetentionFaults))
 	check(t, "the checks of lessons 02 and 03 pass with segments", open.ifImplemented(open.checkEarlierSteps))
 }
 
 // checkEarlierSteps runs the checks of lessons 02 and 03 with small segments.
 func (open OpenLog) checkEarlierSteps() error {
-	for _, c := range logtest.Checks(open.withSegmentBytes(200), logtest.Traits{NoHeaders: true}) {
-		if err := open.withSyncHint(c.Run)(); err != nil {
-			return fmt.Errorf("%s: %w", logCheckTitles[c.Name], err)
-		}
-	}
-	for _, c := range open.recoveryChecks(200) {
-		if err := c.run(); err != nil {
+	for _, c := range slices.Concat(open.appendChecks(200), open.recoveryChecks(200)) {
+		if err := open.withSyncHint(c.run)(); err != nil {
 			return fmt.Errorf("%s: %w", c.name, err)
 		}
 	}
@@ -217,12 +225,15 @@ func (open OpenLog) openFilled(disk *vfs.Mem, n int64) (Log, error) {
 	return l, err
 }
 
+func segmentNames(disk *vfs.Mem) []string {
+	return slices.DeleteFunc(disk.Files("log"), func(name string) bool {
+		return !strings.HasSuffix(name, ".log")
+	})
+}
+
 // segmentSizes returns the sizes of the log's segment files, oldest first.
 func segmentSizes(disk *vfs.Mem) (out []int64, err error) {
-	for _, name := range disk.Files("log") {
-		if !strings.HasSuffix(name, ".log") {
-			continue
-		}
+	for _, name := range segmentNames(disk) {
 		f, err := disk.OpenRead(name)
 		if err != nil {
 			return nil, err
@@ -371,33 +382,4 @@ func (open OpenLog) checkRestartAfterRetention() error {
 		return fmt.Errorf("the record after offset 99 gets offset %d, want 100", at.BaseOffset)
 	}
 	return checkContents(l, 101)
-}
-
-// checkCrashDuringRetention simulates a power failure after each disk operation of Retain.
-func (open OpenLog) checkCrashDuringRetention() error {
-	disk := vfs.NewMem()
-	l, err := open.openFilled(disk, 60)
-	if err != nil {
-		return err
-	}
-	rng := rand.New(rand.NewPCG(3, 4))
-	var found error
-	disk.After = func(op vfs.Op) {
-		for c := range disk.Crashes(20, rng) {
-			if found != nil {
-				return
-			}
-			l, err := open(c.FS, "log", segmentBytes)
-			if err == nil {
-				err = checkContents(l, 60)
-			}
-			if err != nil {
-				found = fmt.Errorf("power failure after %s (%s): %w", op, c.What, err)
-			}
-		}
-	}
-	if err := l.Retain(600); err != nil {
-		return err
-	}
-	return found
 }

@@ -3,6 +3,7 @@ package judge
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"logbook/engine/record"
 	"logbook/engine/vfs"
@@ -16,10 +17,45 @@ func (open OpenLog) checkBatches(segmentBytes int64, restart restartLog) error {
 	all := realisticBatches(300)
 	mixed, many, large, single := all[0], all[1], all[2], all[3]
 
-	for _, batches := range [][]recordList{{mixed, many, single}, {single, large, single}} {
+	for _, batches := range [][]recordList{{mixed, many, single}, {large, single, large}} {
 		if err := open.storeBatches(batches, segmentBytes, restart); err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+// checkCopiedRecords appends records as a broker decodes them: with offsets and timestamps.
+func (open OpenLog) checkCopiedRecords(segmentBytes int64) error {
+	plain := recordList{{Value: []byte("a")}, {Value: []byte("b")}}
+	if err := open.storeBatches([]recordList{plain, plain}, segmentBytes, closeLog); err != nil {
+		return err // another mistake, which the rule below would not explain
+	}
+
+	batch := recordList{
+		{Offset: 7, Timestamp: time.Unix(1, 0), Value: []byte("a")},
+		{Offset: 8, Timestamp: time.Unix(2, 0), Value: []byte("b")},
+	}
+	if err := open.storeBatches([]recordList{batch, batch}, segmentBytes, closeLog); err != nil {
+		return fmt.Errorf("two records with the offsets 7 and 8 and different timestamps "+
+			"were appended twice: %w\n  rule: the log assigns both fields, and stores what "+
+			"Append returns", err)
+	}
+	return nil
+}
+
+// checkOversizedBatch starts a log with a batch that no segment has room for.
+func (open OpenLog) checkOversizedBatch() error {
+	l, err := open(vfs.NewMem(), "log", segmentBytes)
+	if err != nil {
+		return err
+	}
+
+	r := record.Record{Value: make([]byte, segmentBytes+1)}
+	if _, err := l.Append(r, r); err != nil {
+		return fmt.Errorf("a new log with segments of %d bytes rejects two records of %d: %w\n"+
+			"  rule: an empty segment takes a record of any size, so never roll one",
+			segmentBytes, len(r.Value), err)
 	}
 	return nil
 }
@@ -34,6 +70,7 @@ func (open OpenLog) storeBatches(
 	}
 
 	var want recordList
+	size := 0
 	for _, batch := range batches {
 		at, err := l.Append(slices.Clone(batch)...)
 		if err != nil {
@@ -48,6 +85,7 @@ func (open OpenLog) storeBatches(
 		for _, r := range batch {
 			r.Timestamp = at.Timestamp
 			want = append(want, r)
+			size += len(r.Key) + len(r.Value)
 		}
 	}
 	if err := checkReads(l, want); err != nil {
@@ -62,7 +100,8 @@ func (open OpenLog) storeBatches(
 		err = checkReads(l, want)
 	}
 	if err != nil {
-		return fmt.Errorf("after batches of up to 1 MB and a restart: %w", err)
+		return fmt.Errorf("after %d records, of %d bytes in all, and a restart: %w",
+			len(want), size, err)
 	}
 	return nil
 }

@@ -3,25 +3,26 @@ package judge
 import (
 	"errors"
 	"fmt"
-	"strings"
 	"syscall"
 
 	"logbook/engine/record"
 	"logbook/engine/vfs"
 )
 
-// recoveryChecks returns the checks for mistakes in Open's crash recovery. Most show only after another append and
-// restart.
+// recoveryChecks returns the checks of lesson 03. Those that name one mistake come before the sweep.
 func (open OpenLog) recoveryChecks(segmentBytes int64) []logCheck {
-	return []logCheck{
+	return append(open.conformanceChecks(segmentBytes, true), []logCheck{
 		{"truncated records do not reappear", func() error { return open.checkTornTailRemoved(segmentBytes) }},
 		{"after a failed fsync, Open rewrites the records it keeps", func() error { return open.checkFailedSync(segmentBytes) }},
 		{"a valid frame with the wrong offset ends the log", func() error { return open.checkStaleFrame(segmentBytes) }},
 		{"a file created by a killed process is made durable", func() error { return open.checkInheritedFile(segmentBytes) }},
+		{"a power failure or a disk error at any point loses nothing", func() error {
+			return open.checkFaults(segmentBytes)
+		}},
 		{"large batches survive a power failure", func() error {
 			return open.checkBatches(segmentBytes, losePower)
 		}},
-	}
+	}...)
 }
 
 type logCheck struct {
@@ -88,6 +89,15 @@ func (open OpenLog) checkAppendAfterCrash(disk *vfs.Mem, segmentBytes int64) err
 // checkFailedSync fails an fsync. The next process can still read those bytes from the page cache, although they are
 // not on disk.
 func (open OpenLog) checkFailedSync(segmentBytes int64) error {
+	for _, batch := range realisticBatches(100) {
+		if err := open.recoverFromFailedSync(batch, segmentBytes); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (open OpenLog) recoverFromFailedSync(batch recordList, segmentBytes int64) error {
 	l, disk, err := open.openWithOneRecord(segmentBytes)
 	if err != nil {
 		return err
@@ -100,7 +110,7 @@ func (open OpenLog) checkFailedSync(segmentBytes int64) error {
 		failed = true
 		return syscall.EIO
 	}
-	if _, err := l.Append(record.Record{Value: value(1)}); err == nil && failed {
+	if _, err := l.Append(batch...); err == nil && failed {
 		return errors.New("File.Sync failed, but Append returns no error: it acknowledges a record that may not be on disk")
 	}
 	disk = disk.Kill()
@@ -115,8 +125,9 @@ func (open OpenLog) checkFailedSync(segmentBytes int64) error {
 		return fmt.Errorf("reopening after a power failure: %w", err)
 	}
 	if l.EndOffset() != end+1 {
-		return fmt.Errorf("after a failed fsync the next process found %d records and appended one; a power failure then left %d of %d. "+
-			"Open may read bytes that are only in the page cache, so it must rewrite and fsync the records it keeps", end, l.EndOffset(), end+1)
+		return fmt.Errorf("the fsync of %v failed. The next process found %d records and "+
+			"appended one; a power failure then left %d of %d\n  rule: %s",
+			batch, end, l.EndOffset(), end+1, ruleRewrite)
 	}
 	return nil
 }
@@ -128,10 +139,8 @@ func (open OpenLog) checkStaleFrame(segmentBytes int64) error {
 		return err
 	}
 	disk = disk.Kill()
-	for _, name := range disk.Files("log") {
-		if strings.HasSuffix(name, ".log") {
-			disk.Edit(name, func(data []byte) []byte { return append(data, data...) })
-		}
+	for _, name := range segmentNames(disk) {
+		disk.Edit(name, func(data []byte) []byte { return append(data, data...) })
 	}
 	l, err := open(disk, "log", segmentBytes)
 	if err == nil {

@@ -1,7 +1,10 @@
 package judge
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -25,11 +28,9 @@ func Offsets(t *testing.T, open offsettest.Opener) {
 		"misuse":               "invalid names and negative numbers are rejected",
 		"restart":              "commits survive a restart",
 		"concurrent commits":   "concurrent commits are safe",
-		"every crash":          "the store recovers from a crash at any point",
-		"failing disk":         "an offset that was reported as committed survives a disk error",
 	}
-	for _, c := range offsettest.Checks {
-		check(t, titles[c.Name], func() error {
+	checkStore := func(name string, run func(offsettest.Opener) error) {
+		check(t, name, func() error {
 			s, err := traced(vfs.NewMem(), "offsets")
 			if err == nil { // call the methods directly first, so that a YourTurn panic skips the check
 				_, _, err = s.Committed(consumer.OffsetKey{Consumer: "c", Topic: "t"})
@@ -38,15 +39,19 @@ func Offsets(t *testing.T, open offsettest.Opener) {
 				return err
 			}
 			_ = s.Commit(consumer.OffsetKey{Consumer: "c", Topic: "t"}, 1)
-			return c.Run(traced)
+			return run(traced)
 		})
 	}
-	check(t, "similar names and large numbers survive a restart", func() error {
-		return checkManyOffsets(traced)
-	})
-	check(t, "of concurrent commits to one partition, the highest stays", func() error {
-		return checkRacingCommits(traced)
-	})
+
+	for _, c := range offsettest.Checks {
+		if title, ok := titles[c.Name]; ok { // a sweep takes the place of the others
+			checkStore(title, c.Run)
+		}
+	}
+	checkStore("a power failure or a disk error at any point loses nothing", checkStoreFaults)
+	checkStore("similar names and large numbers survive a restart", checkManyOffsets)
+	checkStore("of concurrent commits to one partition, the highest stays", checkRacingCommits)
+	checkStore("an old commit survives a long history", checkLongHistory)
 }
 
 // checkManyOffsets commits under keys that collide if their parts are joined carelessly.
@@ -68,18 +73,14 @@ func checkManyOffsets(open offsettest.Opener) error {
 	if err != nil {
 		return err
 	}
+	want := map[consumer.OffsetKey]int64{}
 	for i, key := range keys {
-		if err := s.Commit(key, 1<<40+int64(i)); err != nil {
+		want[key] = 1<<40 + int64(i)
+		if err := s.Commit(key, want[key]); err != nil {
 			return fmt.Errorf("committing for %v: %w", key, err)
 		}
 	}
-
-	for i, key := range keys {
-		if err := expectCommitted(open, s, disk, key, 1<<40+int64(i)); err != nil {
-			return err
-		}
-	}
-	return nil
+	return expectCommitted(open, s, disk, want)
 }
 
 // checkRacingCommits runs many rounds, since a race loses only some. A slow store gets fewer, so
@@ -125,30 +126,36 @@ func raceCommits(open offsettest.Opener, n int64) error {
 	}
 	wg.Wait()
 
-	if err := expectCommitted(open, s, disk, key, writers); err != nil {
+	want := map[consumer.OffsetKey]int64{key: writers}
+	if err := expectCommitted(open, s, disk, want); err != nil {
 		return fmt.Errorf("offsets 1 to %d were committed at once: %w; "+
 			"hold one lock from checking an offset to storing it", writers, err)
 	}
 	return nil
 }
 
-// expectCommitted verifies an offset in s, and in a store that is opened on a copy of its disk.
+// expectCommitted verifies offsets in s, and in a store that is opened on a copy of its disk.
 func expectCommitted(
-	open offsettest.Opener, s consumer.OffsetStore, disk *vfs.Mem, key consumer.OffsetKey, want int64,
+	open offsettest.Opener, s consumer.OffsetStore, disk *vfs.Mem, want map[consumer.OffsetKey]int64,
 ) error {
 	restarted, err := open(disk.Kill(), "offsets")
 	if err != nil {
 		return fmt.Errorf("reopening the store: %w", err)
 	}
 
+	keys := slices.SortedFunc(maps.Keys(want), func(a, b consumer.OffsetKey) int {
+		return cmp.Compare(want[a], want[b])
+	})
 	for i, store := range []consumer.OffsetStore{s, restarted} {
-		got, ok, err := store.Committed(key)
-		if err != nil {
-			return err
-		}
-		if !ok || got != want {
-			return fmt.Errorf("%s a restart, the offset of %v is %d (ok=%t), want %d",
-				[]string{"before", "after"}[i], key, got, ok, want)
+		for _, key := range keys {
+			got, ok, err := store.Committed(key)
+			if err != nil {
+				return err
+			}
+			if !ok || got != want[key] {
+				return fmt.Errorf("%s a restart, the offset of %v is %d (ok=%t), want %d",
+					[]string{"before", "after"}[i], key, got, ok, want[key])
+			}
 		}
 	}
 	return nil

@@ -99,6 +99,7 @@ func ReplicaCopies(t *testing.T, open NewReplica) {
 	check(t, "a follower copies them", func() error { return checkCopy(open) })
 	check(t, "only the leader accepts writes", func() error { return checkRoles(open) })
 	check(t, "the high watermark never moves back", func() error { return checkLateFetch(open) })
+	check(t, "the leader waits only for its ISR", func() error { return checkSmallISR(open) })
 	simulate(t, "committed records are on every replica", open, replicationSteps)
 }
 
@@ -115,6 +116,7 @@ func ReplicaRecovers(t *testing.T, open NewReplica) {
 	check(t, "records and fetch requests carry their epochs", func() error { return checkEpochStamps(open) })
 	checkEpochs(t, open)
 	checkLateTruncations(t, open)
+	check(t, "truncation may take several rounds", func() error { return checkDivergences(open) })
 	simulate(t, "diverged replicas converge on the leader's log", open, recoverySteps)
 }
 
@@ -123,6 +125,8 @@ func ReplicaShrinks(t *testing.T, open NewReplica) {
 	open = open.traced()
 	checkEpochs(t, open)
 	checkLateTruncations(t, open)
+	check(t, "truncation may take several rounds", func() error { return checkDivergences(open) })
+	check(t, "the leader waits for a new ISR member", func() error { return checkJoinBehind(open) })
 	simulate(t, "the high watermark follows the current ISR", open, isrSteps)
 }
 

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"strings"
 )
 
 // A script is a sequence of events applied to a part. Scripts are generated from fixed seeds, so failures are
@@ -26,16 +25,16 @@ func runScripts[S fmt.Stringer](scripts int, draw func(rng *rand.Rand) S, run fu
 			continue
 		}
 		script = shrink(script, run)
-		var b strings.Builder
-		for i, s := range script {
-			fmt.Fprintf(&b, "\n  %d. %s", i+1, s)
+		var s story
+		for _, event := range script {
+			s.tell(event.String())
 		}
 		err := run(script)
 		var later interface{ After() string }
 		if errors.As(err, &later) {
-			fmt.Fprintf(&b, "\n  %d. %s", len(script)+1, later.After())
+			s.tell(later.After())
 		}
-		return fmt.Errorf("%w\n  after these steps:%s", err, b.String())
+		return s.verdict(err)
 	}
 	return nil
 }

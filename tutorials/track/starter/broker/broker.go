@@ -21,6 +21,7 @@
 //   - In a Fetch response, set HighWatermark and LastStableOffset to the log end offset.
 //   - Without records, even after an error, send an empty RecordBatches, never nil.
 //   - Answer a Fetch beyond the log end offset with error 1.
+//   - Neither store nor acknowledge a corrupt batch. Kafka answers with error 2.
 //
 // Step 15 does not grade compression. Nor does it check that you report a failed append, limit the
 // length of a request, or send no response for acks=0, although a real broker must do all three.

@@ -5,7 +5,7 @@
 //
 //	func (l *Log) Truncate(offset int64) error
 //
-// An epoch can exceed 65,535, and a value can be any string, even an empty one.
+// An epoch can exceed 65,535, and a value can be any string, even an empty or a binary one.
 //
 // Before you begin: your frames have no field for the leader epoch, so where will you store it? In which order must
 // Truncate delete segments, if the power can fail between any two deletions?
@@ -28,6 +28,7 @@ func Open(fsys vfs.FS, dir string, segmentBytes int64, id int) (*Replica, error)
 
 // Sync durably updates the log on disk to match r.Log(). The grader calls it after every Append and Apply, before the
 // replica sends another message. A power failure during Sync must not lose the records that both logs already share.
+// If it fails, the grader may call it again; it must then finish the work, or fail again.
 func (r *Replica) Sync() error {
 	panic(judge.YourTurn("write Sync in durable.go"))
 }

@@ -17,6 +17,8 @@ type Coordinator struct{}
 
 // Open opens a coordinator. Committed offsets survive a restart, and generations are never reused; members have to
 // rejoin. A member is removed when more than session has passed since its last successful Join, Heartbeat or Commit.
+//
+// A restart may follow a power failure. A call that cannot store its change returns an error.
 func Open(fsys vfs.FS, dir string, partitions int, session time.Duration) (*Coordinator, error) {
 	panic(judge.YourTurn("write Open in group.go"))
 }

@@ -35,6 +35,7 @@ func Open(fsys vfs.FS, dir string, segmentBytes int64) (*Log, error) {
 // From lesson 03 on, the records must be durable when it returns. Headers are not stored.
 //
 // It accepts a record or a batch of up to 1 MB, even if that is more than segmentBytes.
+// It ignores the Offset and Timestamp that the records already have.
 func (l *Log) Append(records ...record.Record) (commitlog.Appended, error) {
 	panic(judge.YourTurn("write Append in log.go"))
 }

@@ -37,6 +37,7 @@ func (r *Replica) Follow(epoch, leader int) {
 }
 
 // InSync replaces the leader's ISR, which always includes the leader (step 13).
+// A new member may still lack the latest records.
 func (r *Replica) InSync(epoch int, inSync []int) {
 	panic(judge.YourTurn("write InSync in replica.go"))
 }
