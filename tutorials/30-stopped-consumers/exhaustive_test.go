@@ -38,7 +38,8 @@ func TestTheSolutionPaysNobodyIfSigtermEndsTheSalaries(t *testing.T) {
 				sigterm()
 			}
 
-			require.ErrorIs(t, payrollAnswer(ctx, opts, "1", salaries, accountOf), context.Canceled)
+			err := payrollAnswer(ctx, opts, "1", salaries, accountOf)
+			require.ErrorIs(t, err, context.Canceled)
 			require.Empty(t, c.Values("ledger"))
 		})
 	}

@@ -28,7 +28,7 @@ type Ballot struct {
 //   - elect an up-to-date candidate of a new term that reaches a majority, even a bare one.
 //
 // It first tries single ballots, also with logs and terms that the histories do not reach. The
-// error describes one failure: a ballot if any fails, since that is easier to follow, or a history.
+// error describes one failure: a ballot if any fails, which is easier to follow, or a history.
 func TestVote(grant func(Ballot) bool) error {
 	if err := checkBallots(grant); err != nil {
 		return err
