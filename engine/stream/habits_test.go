@@ -115,6 +115,12 @@ func clientRig(t *testing.T) *rig {
 
 func kafkaRig(t *testing.T) *rig {
 	k := kafkatest.Start(t, kafkatest.Options{})
+
+	// Otherwise a crashed broker's in-memory disk is freed seconds later, when a test may be
+	// measuring the heap.
+	broker := k.Server(1)
+	t.Cleanup(func() { runtime.KeepAlive(broker) })
+
 	r := &rig{kafka: true, stopBroker: func() { k.Crash(1) }}
 	r.dial = func(patience time.Duration) (*stream.Client, io.Closer) {
 		c, err := kafkaclient.Dial(kafkaclient.Options{Brokers: k.Addrs(), Patience: patience})

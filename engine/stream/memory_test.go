@@ -2,6 +2,8 @@ package stream_test
 
 import (
 	"math"
+	"os"
+	"os/exec"
 	"runtime"
 	"testing"
 	"testing/synctest"
@@ -12,8 +14,20 @@ import (
 	"logbook/engine/stream"
 )
 
-// The test measures the heap, so it must not run in parallel with others.
+// The test measures the heap in a process of its own, because the memory of earlier tests can be
+// freed at any time.
 func TestKeptResultsHoldLittleMemory(t *testing.T) {
+	const childEnv = "STREAM_TEST_MEASURE_HEAP"
+	if os.Getenv(childEnv) == "" {
+		t.Parallel()
+		child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$")
+		child.Env = append(os.Environ(), childEnv+"=1")
+
+		out, err := child.CombinedOutput()
+		require.NoError(t, err, "%s", out)
+		return
+	}
+
 	eachTransport(t, func(t *testing.T, r *rig) {
 		r.open(t, 0)
 		large := record.Record{Value: make([]byte, 800<<10)}
