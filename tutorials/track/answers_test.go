@@ -148,6 +148,9 @@ var answers = []answer{
 		"_, err = s.file.WriteAt(whole, 0)",
 		"at := max(0, s.size()-64<<10)\n_, err = s.file.WriteAt(whole[at:], at)",
 	}, "must rewrite and fsync"},
+	{"03", "expects no EOF from reading an empty file", []string{
+		"err != io.EOF || n < len(b)", "io.EOF != nil || n < len(b)",
+	}, ""},
 	{"03", "truncates only if there is a tail", []string{
 		"err = s.file.Truncate(s.size())",
 		"var n int64\nif n, err = s.file.Size(); n > s.size() {\n" +
@@ -261,6 +264,11 @@ var answers = []answer{
 	{"06", "deletes old segments", []string{
 		"s.committed[key(p)] = offset", "s.committed[key(p)] = offset\ns.log.Retain(1 << 20)",
 	}, "however old it is"},
+	{"06", "deletes old segments after the replay", []string{
+		"1<<20", "4096",
+		"return s, nil", "return s, l.Retain(8192)",
+	}, "however old it is"},
+	{"06", "an error without details", []string{", Committed: old, Wanted: offset", ""}, ""},
 	{"06", "replays only the last commits", []string{
 		"l.StartOffset()", "max(0, l.EndOffset()-1000)",
 	}, "however old it is"},
@@ -400,6 +408,9 @@ var answers = []answer{
 	{"11", "applies a duplicated divergence", []string{"a.To != now", "a.To.Offset != now.Offset || a.To.Epoch != now.Epoch"}, "check a.To.LastEpoch"},
 	{"11", "leader ignores the epoch", []string{"!r.leads || f.Epoch != r.epoch", "!r.leads"}, "the request or the leader is stale"},
 	{"11", "one record per response", []string{"r.log[f.Offset:]", "r.log[f.Offset:min(len(r.log), f.Offset+1)]"}, ""},
+	{"11", "truncates one record per response", []string{
+		"min(end, a.DivergedEnd)", "max(min(end, a.DivergedEnd), len(r.log)-1)",
+	}, ""},
 	{"11", "no InSync yet", []string{"if r.leads && epoch == r.epoch {", `if panic("InSync belongs to step 13"); true {`}, ""},
 	{"11", "takes the high watermark from a divergence", []string{
 		"Diverged: true,", "Diverged: true, HighWatermark: r.hw,",

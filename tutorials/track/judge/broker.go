@@ -111,7 +111,7 @@ func (s *brokerHarness) start() (err error) {
 				s.ended <- panicError(v)
 			}
 		}()
-		s.ended <- s.serve(ln, s.disk, "events")
+		s.ended <- s.serve(ln, wrapMem(s.disk), "events")
 	}()
 	announce("ApiVersions v0, with a null client ID")
 	var asked error

@@ -35,7 +35,7 @@ func nameCall(format string, args ...any) {
 func (open OpenLog) traced() OpenLog {
 	return func(fsys vfs.FS, dir string, segmentBytes int64) (Log, error) {
 		defer nameCall("Open(fsys, %q, %d)", dir, segmentBytes)
-		l, err := open(fsys, dir, segmentBytes)
+		l, err := open(wrapMem(fsys), dir, segmentBytes)
 		return tracedLog{l}, err
 	}
 }

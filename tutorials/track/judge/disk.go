@@ -59,6 +59,14 @@ func newFaultyDisk(mem *vfs.Mem) *faultyDisk {
 	return d
 }
 
+// wrapMem gives the disk of a check that is not a sweep the same files as a sweep has.
+func wrapMem(fsys vfs.FS) vfs.FS {
+	if mem, ok := fsys.(*vfs.Mem); ok {
+		return &faultyDisk{FS: mem, mem: mem}
+	}
+	return fsys
+}
+
 func (d *faultyDisk) watch(a *diskActivity) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -165,9 +173,14 @@ type faultyFile struct {
 	name string
 }
 
-func (f faultyFile) SectorSize() int { return f.disk.mem.BlockSize }
+func (f faultyFile) SectorSize() int {
+	return f.File.(interface{ SectorSize() int }).SectorSize()
+}
 
 func (f faultyFile) ReadAt(p []byte, at int64) (int, error) {
+	if len(p) == 0 {
+		return 0, nil // as a real file does, whereas a vfs.Mem can return io.EOF
+	}
 	if err := f.disk.inject("ReadAt", f.name); err != nil {
 		return 0, err
 	}

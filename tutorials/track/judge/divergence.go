@@ -71,6 +71,10 @@ func (p logPair) checkRepair(open NewReplica, epoch int, inSync []int) error {
 		if !slices.Equal(log, before) {
 			s.tell(fmt.Sprint("replica 1 fetches, and then has ", log))
 		}
+		if hw := follower.HighWatermark(); hw > len(log) {
+			s.rule = "a follower's high watermark must not exceed its own log end offset"
+			return s.verdict(fmt.Errorf("the high watermark of replica 1 is %d", hw))
+		}
 		for id, r := range []Replica{leader, follower} {
 			bound := id == 1 || len(inSync) == 2 // a leader that is alone commits its whole log
 			if n := sharedPrefix(log, p.leader); bound && r.HighWatermark() > n {

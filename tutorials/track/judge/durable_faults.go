@@ -107,7 +107,10 @@ func truncateTo(offset int) step[durableModel] {
 		if offset > 0 {
 			a.DivergedEpoch = r.Log()[offset-1].Epoch
 		}
-		r.Apply(a)
+		for n := len(r.Log()); n > offset && len(r.Log()) > offset; n-- { // it may take several rounds
+			a.To, _ = r.Fetch()
+			r.Apply(a)
+		}
 		if len(r.Log()) != offset {
 			err := fmt.Errorf("told to truncate to offset %d, Apply leaves %v", offset, r.Log())
 			return ruleError{err, "finish step 11 first"}

@@ -32,7 +32,7 @@ func ReplicaPersists(t *testing.T, open OpenReplica) {
 }
 
 func (open OpenReplica) openOn(disk *vfs.Mem, id int) (DurableReplica, error) {
-	r, err := open(disk, "log", replicaSegmentBytes, id)
+	r, err := open(wrapMem(disk), "log", replicaSegmentBytes, id)
 	if err != nil {
 		return nil, fmt.Errorf("opening the replica: %w", err)
 	}

@@ -132,7 +132,7 @@ type joinResult struct {
 
 func (g groupSetup) run(open OpenCoordinator, script []groupStep) error {
 	disk := vfs.NewMem()
-	c, err := open(disk, "group", g.partitions, g.session)
+	c, err := open(wrapMem(disk), "group", g.partitions, g.session)
 	if err != nil {
 		return err
 	}
@@ -148,7 +148,7 @@ func (g groupSetup) run(open OpenCoordinator, script []groupStep) error {
 		}
 		if s.what == "restart" {
 			disk = disk.Kill()
-			if c, err = open(disk, "group", g.partitions, g.session); err != nil {
+			if c, err = open(wrapMem(disk), "group", g.partitions, g.session); err != nil {
 				return fmt.Errorf("reopening the coordinator: %w", err)
 			}
 			m.seen = map[string]time.Time{}

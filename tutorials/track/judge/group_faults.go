@@ -88,8 +88,8 @@ func join(member string) step[coordinatorModel] {
 
 		t.tellResult(fmt.Sprint("generation ", generation))
 		if m.joined && (generation < m.generation || (changed && generation == m.generation)) {
-			return fmt.Errorf("%s gets generation %d, but generation %d was already used, "+
-				"so a stale request would be accepted", member, generation, m.generation)
+			return fmt.Errorf("%s gets generation %d, but generation %d was already used "+
+				"before the latest restart or membership change", member, generation, m.generation)
 		}
 		m.members += member
 		m.joined = true

@@ -6,7 +6,8 @@ import (
 )
 
 const ruleWatermark = "the high watermark rises to the smallest log end offset in the ISR, " +
-	"which a follower reports only by fetching. Other replicas do not count"
+	"so update it whenever the ISR or one of those offsets changes, the leader's own included. " +
+	"A follower reports its offset by fetching. Other replicas do not count"
 
 // An isrCluster is three replicas whose ISR a check chooses. Replica 0 leads in epoch 1.
 type isrCluster struct {

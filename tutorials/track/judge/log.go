@@ -203,7 +203,7 @@ func LogForgets(t *testing.T, open OpenLog) {
 func (open OpenLog) checkEarlierSteps() error {
 	for _, c := range slices.Concat(open.appendChecks(200), open.recoveryChecks(200)) {
 		if err := open.withSyncHint(c.run)(); err != nil {
-			return fmt.Errorf("%s: %w", c.name, err)
+			return fmt.Errorf("the check %q fails: %w", c.name, err)
 		}
 	}
 	return nil

@@ -17,8 +17,8 @@ const (
 		"a record: truncate just the torn tail, and rewrite the rest in place"
 	ruleRewrite = "Open may read bytes that are only in the page cache, " +
 		"so it must rewrite and fsync all the records that it keeps in that file"
-	ruleAppend = "fsync the records, and the directory of a new file, before Append returns. " +
-		"Open must cope with a torn tail and with an empty file"
+	ruleAppend = "fsync the records, and the directory of a new file, before Append returns " +
+		"or starts another file. Open must cope with a torn tail and with an empty file"
 	ruleTornTail      = "Open must truncate the file after the last valid record"
 	rulePoison        = "after a failed write or fsync, reject all appends until the log is reopened"
 	ruleRetain        = "delete the oldest segment first, and fsync the directory after each"
@@ -176,8 +176,8 @@ func (m *logModel) compare(start int64, records []record.Record) error {
 
 	last := len(m.acked) - 1
 	if end := int(start) + len(records); end <= last {
-		err := fmt.Errorf("record %c was acknowledged at offset %d, but the log now ends "+
-			"before it, at offset %d", m.acked[last], last, end)
+		err := fmt.Errorf("record %c was acknowledged at offset %d, but reading the log "+
+			"ends before it, at offset %d", m.acked[last], last, end)
 		if len(records) == 0 && m.maxStart > 0 {
 			return ruleError{err, ruleActiveSegment}
 		}

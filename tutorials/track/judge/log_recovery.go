@@ -67,7 +67,8 @@ func (open OpenLog) checkTornTailRemoved(segmentBytes int64) error {
 func (open OpenLog) checkAppendAfterCrash(disk *vfs.Mem, segmentBytes int64) error {
 	l, err := open(disk, "log", segmentBytes)
 	if err != nil {
-		return fmt.Errorf("reopening after a power failure: %w", err)
+		return fmt.Errorf("reopening after a power failure during an append of three records: "+
+			"%w\n  rule: %s", err, ruleAppend)
 	}
 	end := l.EndOffset()
 	if _, err := l.Append(record.Record{Value: value(end)}); err != nil {

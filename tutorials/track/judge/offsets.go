@@ -2,6 +2,7 @@ package judge
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -18,13 +19,12 @@ import (
 // Offsets grades lesson 06: a store of committed offsets.
 func Offsets(t *testing.T, open offsettest.Opener) {
 	traced := func(fsys vfs.FS, dir string) (consumer.OffsetStore, error) {
-		s, err := open(fsys, dir)
+		s, err := open(wrapMem(fsys), dir)
 		return tracedStore{s}, err
 	}
 	titles := map[string]string{
 		"unset differs from 0": "no committed offset is distinct from offset 0",
 		"independence":         "each consumer, topic and partition has its own offset",
-		"regression":           "a committed offset never decreases",
 		"misuse":               "invalid names and negative numbers are rejected",
 		"restart":              "commits survive a restart",
 		"concurrent commits":   "concurrent commits are safe",
@@ -44,14 +44,41 @@ func Offsets(t *testing.T, open offsettest.Opener) {
 	}
 
 	for _, c := range offsettest.Checks {
-		if title, ok := titles[c.Name]; ok { // a sweep takes the place of the others
+		if title, ok := titles[c.Name]; ok { // the checks below take the place of the others
 			checkStore(title, c.Run)
 		}
 	}
+	checkStore("a committed offset never decreases", checkRegression)
 	checkStore("a power failure or a disk error at any point loses nothing", checkStoreFaults)
 	checkStore("similar names and large numbers survive a restart", checkManyOffsets)
 	checkStore("of concurrent commits to one partition, the highest stays", checkRacingCommits)
 	checkStore("an old commit survives a long history", checkLongHistory)
+}
+
+// checkRegression lets the error's fields stay unset, since the starter does not name them.
+func checkRegression(open offsettest.Opener) error {
+	s, err := open(vfs.NewMem(), "offsets")
+	if err != nil {
+		return err
+	}
+	key := partitionKey(0)
+	for _, offset := range []int64{5, 5, 9} {
+		if err := s.Commit(key, offset); err != nil {
+			return fmt.Errorf("committing the offsets 5, 5 and 9: %w", err)
+		}
+	}
+
+	err = s.Commit(key, 8)
+	e, ok := errors.AsType[*consumer.OffsetRegressionError](err)
+	if !ok {
+		return fmt.Errorf("committing offset 8 after 9 returns %v, "+
+			"want a *consumer.OffsetRegressionError", err)
+	}
+	if cmp.Or(e.Committed, 9) != 9 || cmp.Or(e.Wanted, 8) != 8 {
+		return fmt.Errorf("the error for offset 8 after 9 has Committed %d and Wanted %d, "+
+			"want 9 and 8", e.Committed, e.Wanted)
+	}
+	return expectOffsets(s, "after a rejected commit", map[consumer.OffsetKey]int64{key: 9})
 }
 
 // checkManyOffsets commits under keys that collide if their parts are joined carelessly.
@@ -143,19 +170,24 @@ func expectCommitted(
 		return fmt.Errorf("reopening the store: %w", err)
 	}
 
+	if err := expectOffsets(s, "before a restart", want); err != nil {
+		return err
+	}
+	return expectOffsets(restarted, "after a restart", want)
+}
+
+func expectOffsets(s consumer.OffsetStore, when string, want map[consumer.OffsetKey]int64) error {
 	keys := slices.SortedFunc(maps.Keys(want), func(a, b consumer.OffsetKey) int {
 		return cmp.Compare(want[a], want[b])
 	})
-	for i, store := range []consumer.OffsetStore{s, restarted} {
-		for _, key := range keys {
-			got, ok, err := store.Committed(key)
-			if err != nil {
-				return err
-			}
-			if !ok || got != want[key] {
-				return fmt.Errorf("%s a restart, the offset of %v is %d (ok=%t), want %d",
-					[]string{"before", "after"}[i], key, got, ok, want[key])
-			}
+	for _, key := range keys {
+		got, ok, err := s.Committed(key)
+		if err != nil {
+			return err
+		}
+		if !ok || got != want[key] {
+			return fmt.Errorf("%s, the offset of %v is %d (ok=%t), want %d",
+				when, key, got, ok, want[key])
 		}
 	}
 	return nil

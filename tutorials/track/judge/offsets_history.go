@@ -12,51 +12,79 @@ import (
 	"logbook/internal/race"
 )
 
-// checkLongHistory buries one consumer's commit under another's: first many, then over 2 MiB.
+// A longHistory is a store in which one consumer's only commit is buried under those of others.
+type longHistory struct {
+	story
+	open    offsettest.Opener
+	disk    *vfs.Mem
+	store   consumer.OffsetStore
+	want    map[consumer.OffsetKey]int64
+	deleted atomic.Bool // whether the store has removed or replaced a file
+}
+
 func checkLongHistory(open offsettest.Opener) error {
-	disk := vfs.NewMem()
-	s, err := open(disk, "offsets")
-	if err != nil {
-		return err
-	}
-	quiet := consumer.OffsetKey{Consumer: "quiet", Topic: "t"}
-	if err := s.Commit(quiet, 5); err != nil {
-		return err
-	}
-
-	var deleted atomic.Bool
-	disk.Inject(func(op vfs.Op) error {
-		if op.Kind == vfs.OpRemove || op.Kind == vfs.OpRename || op.Kind == vfs.OpTruncate {
-			deleted.Store(true)
+	h := &longHistory{open: open, disk: vfs.NewMem(), want: map[consumer.OffsetKey]int64{}}
+	h.rule = "the latest commit of every key counts, however old it is, so keep it and replay it"
+	h.disk.After = func(op vfs.Op) {
+		if op.Kind == vfs.OpRemove || op.Kind == vfs.OpRename {
+			h.deleted.Store(true)
 		}
-		return nil
-	})
+	}
 
-	want := map[consumer.OffsetKey]int64{quiet: 5}
-	total := int64(0)
-	for i, busy := range []struct {
-		name    string
-		commits int64
-	}{{"b", 1100}, {strings.Repeat("b", 200), 5000}} {
-		key := consumer.OffsetKey{Consumer: busy.name, Topic: busy.name}
-		want[key], err = commitRepeatedly(s, key, busy.commits)
-		if err != nil {
+	if err := h.run(); err != nil {
+		return h.verdict(err)
+	}
+	return nil
+}
+
+// run makes many small commits, and then over 2 MiB of large ones. A print in Decode makes each
+// replay slow, so only the first is unconditional.
+func (h *longHistory) run() error {
+	for _, next := range []func() error{
+		h.restart,
+		func() error { return h.commit("quiet", 1) },
+		func() error { return h.commit("b", 1100) },
+		h.restart,
+		h.restartIfDeleted,
+		func() error { return h.commit(strings.Repeat("b", 200), 5000) },
+		h.restartIfDeleted,
+	} {
+		if err := next(); err != nil {
 			return err
 		}
-		total += want[key]
-
-		// A print in Decode would make replaying the large commits take minutes, so that is left
-		// out unless the store has deleted something.
-		if i > 0 && !deleted.Load() {
-			break
-		}
-		if err := expectCommitted(open, s, disk, want); err != nil {
-			return fmt.Errorf("one consumer committed once, and then others %d times: %w\n"+
-				"  rule: the latest commit of every key counts, however old it is, "+
-				"so keep it and replay it", total, err)
+		if err := expectOffsets(h.store, "in the end", h.want); err != nil {
+			return err
 		}
 	}
 	return nil
+}
+
+func (h *longHistory) commit(name string, n int64) (err error) {
+	h.deleted.Store(false)
+	key := consumer.OffsetKey{Consumer: name, Topic: name}
+	h.want[key], err = commitRepeatedly(h.store, key, n)
+	h.tell(fmt.Sprintf("consumer %s commits every offset up to %d",
+		formatBytes([]byte(name)), h.want[key]))
+	return err
+}
+
+func (h *longHistory) restart() (err error) {
+	if h.store != nil {
+		h.tell("the store is closed and reopened")
+		if err := h.store.Close(); err != nil {
+			return err
+		}
+	}
+
+	h.store, err = h.open(h.disk, "offsets")
+	return err
+}
+
+func (h *longHistory) restartIfDeleted() error {
+	if !h.deleted.Load() {
+		return nil
+	}
+	return h.restart()
 }
 
 // commitRepeatedly commits the offsets from 1 to n, and returns the last. A slow store gets fewer.
@@ -67,7 +95,7 @@ func commitRepeatedly(s consumer.OffsetStore, key consumer.OffsetKey, n int64) (
 		offset++
 		start := time.Now()
 		if err := s.Commit(key, offset); err != nil {
-			return 0, fmt.Errorf("commit %d of one consumer: %w", offset, err)
+			return offset, fmt.Errorf("commit %d of one consumer: %w", offset, err)
 		}
 		budget -= min(time.Since(start), 10*time.Millisecond) // a stall costs little
 	}

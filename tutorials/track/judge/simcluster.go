@@ -275,12 +275,17 @@ func (t *simCluster) check() error {
 	return nil
 }
 
-// needsRound reports whether the followers should fetch again. The argument few is the minimum number of rounds. Until
-// the log is committed, they get up to one more round per record, since a leader may return one record at a time.
-func (t *simCluster) needsRound(rounds, few int) bool {
+// needsRound reports whether the given replicas should fetch again. The argument few is the minimum
+// number of rounds. Until they all have the leader's log and it is committed, they get one more for
+// each record ever written, since a response may copy or truncate just one.
+func (t *simCluster) needsRound(rounds, few int, replicas ...int) bool {
+	if rounds < few || rounds >= few+t.written {
+		return rounds < few
+	}
+
 	leader := t.alive[t.leader]
-	end := len(leader.Log())
-	return rounds < few || rounds < few+end && leader.HighWatermark() < end
+	differs := func(r int) bool { return !slices.Equal(t.alive[r].Log(), leader.Log()) }
+	return leader.HighWatermark() < len(leader.Log()) || slices.ContainsFunc(replicas, differs)
 }
 
 // checkProgress verifies that fetches by the ISR alone commit the leader's whole log. It does nothing unless every
@@ -294,7 +299,7 @@ func (t *simCluster) checkProgress() error {
 			return nil
 		}
 	}
-	for n := 0; t.needsRound(n, 5); n++ {
+	for n := 0; t.needsRound(n, 5, t.inSync...); n++ {
 		for _, r := range t.inSync {
 			t.step(replicaStep{what: "copy", r: r})
 		}
@@ -336,7 +341,7 @@ func (t *simCluster) checkConvergence() error {
 		t.notify(r)
 	}
 	rounds := 0
-	for ; t.needsRound(rounds, 12); rounds++ {
+	for ; t.needsRound(rounds, 12, 0, 1, 2); rounds++ {
 		for r := range t.alive {
 			t.step(replicaStep{what: "copy", r: r})
 			t.step(replicaStep{what: "admit", r: r})
