@@ -99,7 +99,6 @@ func (c *conn) readLoop() error {
 		if h.key != int16(kmsg.ApiVersions) {
 			c.awaitMetadata(c.f.started)
 		}
-		c.delayFetchInDrain(kmsg.Key(h.key))
 		if err := c.dispatch(h, held); err != nil {
 			return err
 		}

@@ -4,8 +4,6 @@ import (
 	"errors"
 	"os"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // deadlineIO reads and writes a connection, setting a new deadline for each chunk. One deadline for the whole message
@@ -62,11 +60,10 @@ func (c *conn) isPastDrainLimit() bool {
 
 const drainFetchDelay = 10 * time.Millisecond
 
-// delayFetchInDrain delays a fetch that arrives during a shutdown, but not past drainLimit. Long
-// polls then end at once, so the consumer would otherwise fetch in a busy loop.
-func (c *conn) delayFetchInDrain(key kmsg.Key) {
-	began := c.f.drainBegan.Load()
-	if began != nil && (key == kmsg.Fetch || key == kmsg.ShareFetch) {
+// delayFetchInDrain delays a fetch during a shutdown, but not past drainLimit. Long polls
+// then end at once, so the consumer would otherwise fetch in a busy loop.
+func (c *conn) delayFetchInDrain() {
+	if began := c.f.drainBegan.Load(); began != nil {
 		time.Sleep(min(drainFetchDelay, drainLimit-time.Since(*began)))
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"encoding/binary"
 	"io"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -59,19 +60,33 @@ func testDrainStopsABusyConsumer(t *testing.T) {
 	assert.GreaterOrEqual(t, time.Since(began), time.Second, "requests in transit are answered")
 }
 
-// Only fetches are delayed during a shutdown, which still ends after a second.
+// During a shutdown, only fetches that get no records are delayed. It still ends after a second.
 func TestDrainDelaysFetches(t *testing.T) {
+	const delay = 10 * time.Millisecond
+	shareFetch := func(topics ...kmsg.ShareFetchRequestTopic) kmsg.Request {
+		return &kmsg.ShareFetchRequest{
+			Version: 2, GroupID: new("s"), MemberID: new("m"), Topics: topics,
+			ShareAcquireMode: 1, MaxRecords: 1,
+		}
+	}
+	backlog := []kmsg.ShareFetchRequestTopic{{Partitions: []kmsg.ShareFetchRequestTopicPartition{{}}}}
+
 	for name, c := range map[string]struct {
 		request kmsg.Request
 		delay   time.Duration
 	}{
-		"Fetch":      {&kmsg.FetchRequest{Version: 4}, 10 * time.Millisecond},
-		"ShareFetch": {&kmsg.ShareFetchRequest{Version: 1}, 10 * time.Millisecond},
-		"Metadata":   {&kmsg.MetadataRequest{Version: 1}, 0},
+		"Fetch":                   {&kmsg.FetchRequest{Version: 4}, delay},
+		"empty ShareFetch":        {shareFetch(), delay},
+		"ShareFetch with records": {shareFetch(backlog...), 0},
+		"Metadata":                {&kmsg.MetadataRequest{Version: 1}, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				b := startInMemory(t, nil)
+				b.scriptedLog("delete")(strings.Repeat("a", 300))
+				require.NoError(t, setGroup(t, b.client(), "s", "share.auto.offset.reset", "earliest"))
+				backlog[0].TopicID = b.svc.Image().Topic("t").ID
+
 				nc, err := b.dial()
 				require.NoError(t, err)
 				defer nc.Close()

@@ -153,6 +153,9 @@ func (c *conn) handleShareFetch(q *kmsg.ShareFetchRequest) *kmsg.ShareFetchRespo
 	case !q.IsRenewAck:
 		served := c.acquireRecords(q, who, partitions, len(acks) > 0, &reply)
 		c.f.shares.moveToBack(x, served)
+		if len(served) == 0 { // delayed records could arrive too late to be acknowledged
+			c.delayFetchInDrain()
+		}
 	}
 	return r
 }
