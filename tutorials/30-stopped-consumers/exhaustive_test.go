@@ -74,6 +74,24 @@ func TestBalancesCommitsIfApplyReturnsAtSigterm(t *testing.T) {
 	c.WaitForGroup("balances", "ledger")
 }
 
+func TestBeginTransactionEndsTheOutage(t *testing.T) {
+	in := oncall.StoppedConsumers(payroll, balances)
+	defer in.Close()
+
+	client := lab.Must(kgo.NewClient(
+		kgo.SeedBrokers(in.Cluster.Addrs()...),
+		kgo.Dialer(in.Cluster.Dial),
+		kgo.TransactionalID("payroll-41"),
+	))
+	require.NoError(t, client.BeginTransaction())
+	client.Close()
+
+	stable := lab.Must(in.Admin.ListCommittedOffsets(t.Context(), "ledger"))
+	for partition := range int32(2) {
+		require.EqualValues(t, 11, stable["ledger"][partition].Offset, "after the abort marker")
+	}
+}
+
 func TestThePictureShowsTheIncidentsLog(t *testing.T) {
 	picture := string(lab.Must(os.ReadFile("../../notebooks/images/open-transaction.svg")))
 	in := oncall.StoppedConsumers(payroll, balances)

@@ -65,10 +65,10 @@ o-3011  1          2`},
   3. The client of intake-1 gives up on it: NOT_ENOUGH_REPLICAS: …
   4. intake-1 shows the customer an error.`},
 		{Number: 5, Body: cell05, Source: "README.md:301", Want: "FAIL: an order must be confirmed while one broker is down"},
-		{Number: 6, Body: cell06, Source: "README.md:363", Want: `confirmed: [o-1 o-2]
+		{Number: 6, Body: cell06, Source: "README.md:364", Want: `confirmed: [o-1 o-2]
 broker 2 is back with [o-1]
 the partition has a leader: false
-after an unclean election, consumers read [o-1]`},
+with unclean elections allowed, consumers read [o-1]`},
 	})
 }
 
@@ -205,6 +205,7 @@ func loseLeaderDuringPatch(replicas int, minInSync string) (s *stage.Stage, conf
 		}
 	}
 	order("o-1")
+	s.Run(10 * time.Second)
 
 	s.KillProcess(2) // for its patch
 	s.UntilInSync(orders0, replicas-1)
@@ -218,27 +219,27 @@ func loseLeaderDuringPatch(replicas int, minInSync string) (s *stage.Stage, conf
 	return s, confirmed
 }
 
-//line README.md:357
+//line README.md:358
 func electUnclean(s *stage.Stage) {
 	s.Configure("orders", "unclean.leader.election.enable", "true")
 	s.UntilLed(orders0, 0)
 }
 
 func cell06() {
-//line README.md:363
+//line README.md:364
 	s, confirmed := loseLeaderDuringPatch(2, "1")
 	fmt.Println("confirmed:", confirmed)
 	fmt.Println("broker 2 is back with", s.Held(2, orders0))
 	fmt.Println("the partition has a leader:", s.Leader(orders0) != 0)
 
 	electUnclean(s)
-	fmt.Println("after an unclean election, consumers read", s.Read(orders0))
+	fmt.Println("with unclean elections allowed, consumers read", s.Read(orders0))
 }
 
-//line README.md:363
+//line README.md:364
 func TestWhatTheQuickFixCosts(t *testing.T) { cell.Run(t, 6) }
 
-//line README.md:391
+//line README.md:392
 func TestL31_ThreeReplicasKeepTheOrdersAndALeader(t *testing.T) {
 	s, confirmed := loseLeaderDuringPatch(3, "2")
 	require.Equal(t, []string{"o-1", "o-2"}, confirmed)
