@@ -31,8 +31,8 @@ appends per second: … with one writer, … with 64`},
 		{Number: 2, Body: cell02, Source: "README.md:112", Want: `80 a second:    800 appends, p50   10 ms, p99   10 ms, max   10 ms
 125 a second:  1250 appends, p50 1258 ms, p99 2484 ms, max 2508 ms`},
 		{Number: 3, Body: cell03, Source: "README.md:163", Want: `Ten seconds of load: p99 in ms by appends per second
-one fsync each: 10 at 50, 10 at 80, 10 at 100, 108 at 101, 504 at 105, 999 at 110, 2484 at 125, 4956 at 150, 9905 at 200, 14.85k at 250,
-shared fsyncs: 10 at 50, 10 at 80, 10 at 100, 19 at 101, 20 at 105, 20 at 110, 20 at 125, 20 at 150, 20 at 200, 20 at 250`},
+one fsync each: 10 at 50, 10 at 80, 10 at 100, 108 at 101, 504 at 105, 999 at 110, 2484 at 125, 4956 at 150, 10.89k at 210,
+shared fsyncs: 10 at 50, 10 at 80, 10 at 100, 19 at 101, 20 at 105, 20 at 110, 20 at 125, 20 at 150, 20 at 210`},
 		{Number: 5, Body: cell05, Source: "README.md:262", Want: "acknowledged: 8, survived: …"},
 		{Number: 7, Body: cell07, Source: "README.md:316", Want: "NOT STARTED: write group"},
 		{Number: 8, Body: cell08, Source: "README.md:388", Want: "NOT STARTED: write group, then run this cell again"},
@@ -124,7 +124,7 @@ func TestTheQueue(t *testing.T) { cell.Run(t, 2) }
 //line README.md:153
 func curve(name string, share bool) measure.Line {
 	line := measure.Line{Name: name}
-	for _, rate := range []int{50, 80, 100, 101, 105, 110, 125, 150, 200, 250} {
+	for _, rate := range []int{50, 80, 100, 101, 105, 110, 125, 150, 210} {
 		p99 := percentileMs(model(healthy, rate, share), 99)
 		line.Points = append(line.Points, measure.Point{X: float64(rate), Y: float64(p99)})
 	}
