@@ -83,6 +83,18 @@ func (t Trial) Replay() Result {
 	})
 }
 
+// Rerun runs the schedule that an earlier result draws, with this trial's rule. It shows whether
+// one rule survives the failure that broke another. If the earlier result draws no schedule, Err
+// says so.
+func (t Trial) Rerun(earlier Result) Result {
+	return t.judge(func() Result {
+		if earlier.story == nil {
+			plug.Stop("Rerun: the result has no schedule; pass a result that Show draws as numbered steps")
+		}
+		return t.draw(earlier)
+	})
+}
+
 // Search runs the random schedules with the seeds 1 to n. If some fail, it returns the shortest, with every step
 // removed that the failure does not need.
 func (t Trial) Search(n int) Result {

@@ -146,6 +146,45 @@ func TestReplay(t *testing.T) {
 	}
 }
 
+func TestRerun(t *testing.T) {
+	leadersEnd := Truncation(func(epochs []int, _, end int) int { return min(len(epochs), end) })
+	earlierEnd := Truncation(func(epochs []int, epoch, end int) int { return min(upTo(epochs, epoch), end) })
+	ownEnd := Truncation(func(epochs []int, epoch, _ int) int { return upTo(epochs, epoch) })
+	failure := leadersEnd.Replay()
+	require.Equal(t, Lost, failure.Verdict)
+
+	for _, right := range []Trial{earlierEnd, Truncation(nil)} {
+		r := right.Rerun(failure)
+		assert.Equal(t, Kept, r.Verdict)
+		assert.Equal(t, failure.steps, r.steps)
+		assert.Contains(t, r.Detail, "a consumer reads [DTW-ATL BOS-DCA]")
+	}
+
+	assert.Equal(t, failure, leadersEnd.Rerun(failure))
+	assert.Equal(t, Rejected, ownEnd.Rerun(failure).Verdict, "it survives this schedule, but is wrong")
+
+	placeholder := Truncation(func([]int, int, int) int { panic(lab.YourTurn("write it")) })
+	assert.ErrorIs(t, placeholder.Rerun(failure).Err, plug.ErrNotStarted)
+
+	for _, undrawn := range []Result{{}, placeholder.Replay(), earlierEnd.Search(1), ownEnd.Rerun(failure)} {
+		r := earlierEnd.Rerun(undrawn)
+		assert.ErrorContains(t, r.Err, "the result has no schedule")
+		assert.Empty(t, r.Verdict)
+	}
+}
+
+// Lessons 09 and 10 say that Replay shows a right rule on the schedule that broke their wrong one.
+func TestReplayDrawsTheSameScheduleInLessons09And10(t *testing.T) {
+	firstAlive := best(func(grade.Candidate) int { return 0 })
+	for _, pair := range []struct{ wrong, right Trial }{
+		{HighWatermark(func(ends []int) int { return ends[0] }), HighWatermark(nil)},
+		{Election(firstAlive), Election(nil)},
+	} {
+		failure := pair.wrong.Replay().steps
+		assert.Equal(t, failure, pair.right.Replay().steps[:len(failure)])
+	}
+}
+
 func TestSearchAsksTheGrader(t *testing.T) {
 	for _, a := range answers {
 		if a.want == Rejected {
