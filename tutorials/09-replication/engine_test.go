@@ -66,3 +66,38 @@ func TestL09_MinInSyncRejectsASingleCopy(t *testing.T) {
 	_, err = writeAlone(1)
 	require.NoError(t, err, "control: without the minimum one copy is enough")
 }
+
+func TestL09_AnotherBrokerReplacesTheController(t *testing.T) {
+	for _, fail := range []func(*stage.Stage, stage.BrokerID){(*stage.Stage).KillProcess, (*stage.Stage).Cut} {
+		s := open(stage.Options{})
+		old := s.Active()
+		fail(s, old)
+		s.Run(5 * time.Second)
+		require.NotContains(t, []stage.BrokerID{0, old}, s.Active())
+		require.NotContains(t, s.ISR(flights), old)
+
+		_, _, err := s.Produce(s.Leader(flights), flights, stage.AcksAll, "DTW-ATL")
+		require.NoError(t, err)
+	}
+}
+
+func TestL09_TwoFailuresNeedFiveBrokers(t *testing.T) {
+	killFollowers := func(brokers int) (*stage.Stage, error) {
+		s := open(stage.Options{Brokers: brokers, MinInSync: 1})
+		s.KillProcess(2)
+		s.KillProcess(3)
+		s.Run(5 * time.Second)
+		_, _, err := s.Produce(1, flights, stage.AcksLeader, "DTW-ATL")
+		return s, err
+	}
+
+	s, err := killFollowers(5)
+	require.NoError(t, err)
+	require.Equal(t, []stage.BrokerID{1}, s.ISR(flights))
+
+	s, err = killFollowers(3)
+	require.Error(t, err, "control: without a majority the leader stops serving")
+	require.Zero(t, s.Active())
+	stored, _ := s.Service(1).Image().Assignment(flights)
+	require.Len(t, stored.ISR, 3)
+}

@@ -91,3 +91,63 @@ func TestL10_APartitionWaitsForAnInSyncReplica(t *testing.T) {
 	_, read = loseTheISR(true)
 	require.Equal(t, []string{"DTW-ATL"}, read, "control: without rule 2 a committed record is lost")
 }
+
+// assignment returns the controller's latest decision about the partition.
+func assignment(s *stage.Stage) replica.Assignment {
+	a, _ := s.Service(s.Active()).Image().Assignment(flights)
+	return a
+}
+
+func TestL10_AnEligibleReplicaHasEveryCommittedRecord(t *testing.T) {
+	s := open(stage.Options{Brokers: 5, MinInSync: 2})
+	s.KillProcess(3)
+	s.Produce(1, flights, stage.AcksAll, "SEA-SFO")
+	s.KillProcess(2)
+	s.Run(5 * time.Second)
+	require.Equal(t, []stage.BrokerID{1}, assignment(s).ISR)
+	require.Equal(t, []stage.BrokerID{2}, assignment(s).Eligible)
+
+	_, _, err := s.Produce(1, flights, stage.AcksLeader, "BOS-DCA")
+	require.NoError(t, err)
+	committed := s.Read(flights)
+	require.Equal(t, []string{"DTW-ATL", "SEA-SFO"}, committed, "the high watermark has stopped")
+
+	s.Start(3)
+	s.KillProcess(1)
+	s.Run(5 * time.Second)
+	require.Zero(t, s.Leader(flights), "control: broker 3 left while the ISR was large enough")
+	require.Equal(t, []stage.BrokerID{1}, assignment(s).ISR, "the dead leader stays in the ISR")
+
+	s.Start(2)
+	s.Run(5 * time.Second)
+	require.EqualValues(t, 2, s.Leader(flights))
+	require.Equal(t, committed, s.Read(flights))
+	require.Zero(t, assignment(s).UncleanEpoch)
+	require.Empty(t, assignment(s).Eligible, "broker 3 has brought the ISR back to the minimum")
+}
+
+func TestL10_OnlyADeferredFsyncMakesARestartSuspect(t *testing.T) {
+	restartLastLeader := func(settings map[string]string) *stage.Stage {
+		s := open(stage.Options{Brokers: 5, MinInSync: 2, Settings: settings})
+		s.KillProcess(3)
+		s.Run(5 * time.Second)
+		s.KillProcess(2)
+		s.Run(5 * time.Second)
+		s.KillProcess(1)
+		s.Start(1)
+		s.Run(5 * time.Second)
+		return s
+	}
+
+	s := restartLastLeader(nil)
+	require.Empty(t, assignment(s).Restarted)
+	require.EqualValues(t, 1, s.Leader(flights))
+
+	s = restartLastLeader(map[string]string{"flush.messages": "100"})
+	require.Equal(t, []stage.BrokerID{1}, assignment(s).Restarted)
+	require.Zero(t, s.Leader(flights))
+
+	s.Start(2)
+	s.Run(5 * time.Second)
+	require.Equal(t, []string{"DTW-ATL"}, s.Read(flights), "both are back, so their logs can be compared")
+}

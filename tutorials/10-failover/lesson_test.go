@@ -58,9 +58,9 @@ but the new leader, broker 1, has BOS-DCA there.
    broker 1  leader, ISR [1], epoch 2  HW 3  0:DTW-ATL(e0)  1:BOS-DCA(e0)  2:JFK-MIA(e0)
    broker 2  down                      HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
    broker 3  follower, epoch 2         HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)`},
-		{Number: 5, Body: cell05, Source: "README.md:272", Want: "NOT STARTED: write chooseLeader, then run this cell again"},
-		{Number: 6, Body: cell06, Source: "README.md:318", Want: "NOT STARTED: write chooseLeader, then run this cell again"},
-		{Number: 7, Body: cell07, Source: "README.md:354", Want: `1. Broker 2 has committed [DTW-ATL LAX-SJC]
+		{Number: 5, Body: cell05, Source: "README.md:274", Want: "NOT STARTED: write chooseLeader, then run this cell again"},
+		{Number: 6, Body: cell06, Source: "README.md:320", Want: "NOT STARTED: write chooseLeader, then run this cell again"},
+		{Number: 7, Body: cell07, Source: "README.md:356", Want: `1. Broker 2 has committed [DTW-ATL LAX-SJC]
    broker 1  down                        HW 1  0:DTW-ATL(e0)  1:BOS-DCA(e0)  2:JFK-MIA(e0)
    broker 2  leader, ISR [2 3], epoch 1  HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
    broker 3  follower, epoch 1           HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
@@ -68,7 +68,7 @@ but the new leader, broker 1, has BOS-DCA there.
    broker 1  follower, epoch 2         HW 1  0:DTW-ATL(e0)  1:BOS-DCA(e0)  2:JFK-MIA(e0)
    broker 2  down                      HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
    broker 3  leader, ISR [3], epoch 2  HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)`},
-		{Number: 8, Body: cell08, Source: "README.md:410", Want: `1. The response from epoch 0 has reached broker 3
+		{Number: 8, Body: cell08, Source: "README.md:414", Want: `1. The response from epoch 0 has reached broker 3
    broker 1  down                        HW 1  0:DTW-ATL(e0)  1:BOS-DCA(e0)
    broker 2  leader, ISR [2 3], epoch 1  HW 1  0:DTW-ATL(e0)
    broker 3  follower, epoch 1           HW 1  0:DTW-ATL(e0)  1:BOS-DCA(e0)
@@ -78,12 +78,12 @@ but the new leader, broker 1, has BOS-DCA there.
 3. Now a consumer reads [DTW-ATL BOS-DCA]
    broker 2  down                      HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
    broker 3  leader, ISR [3], epoch 2  HW 2  0:DTW-ATL(e0)  1:BOS-DCA(e0)`},
-		{Number: 9, Body: cell09, Source: "README.md:446", Want: "a consumer reads [DTW-ATL LAX-SJC]"},
-		{Number: 11, Body: cell11, Source: "README.md:549", Want: `unclean=false  broker 3 is elected: false  in the end a consumer reads [DTW-ATL SEA-SFO]
+		{Number: 9, Body: cell09, Source: "README.md:450", Want: "a consumer reads [DTW-ATL LAX-SJC]"},
+		{Number: 11, Body: cell11, Source: "README.md:564", Want: `unclean=false  broker 3 is elected: false  in the end a consumer reads [DTW-ATL SEA-SFO]
 unclean=true   broker 3 is elected: true   in the end a consumer reads [DTW-ATL]`},
-		{Number: 12, Body: cell12, Source: "README.md:615", Want: "Playground: unclean-election"},
-		{Number: 13, Changes: 9, Fails: false, Body: cellBodyChange1, Source: "README.md:458", Want: "a consumer reads [DTW-ATL BOS-DCA]"},
-		{Number: 14, Changes: 5, Fails: false, Body: cellBodyChange2, Source: "README.md:279", Want: `KEPT: no committed record was lost. In the end a consumer reads [DTW-ATL LAX-SJC].
+		{Number: 12, Body: cell12, Source: "README.md:634", Want: "Playground: unclean-election"},
+		{Number: 13, Changes: 9, Fails: false, Body: cellBodyChange1, Source: "README.md:471", Want: "a consumer reads [DTW-ATL BOS-DCA]"},
+		{Number: 14, Changes: 5, Fails: false, Body: cellBodyChange2, Source: "README.md:281", Want: `KEPT: no committed record was lost. In the end a consumer reads [DTW-ATL LAX-SJC].
 1. Every live replica stores DTW-ATL, and it is acknowledged
 2. Broker 1 stores BOS-DCA
 3. Broker 1 stores JFK-MIA
@@ -107,7 +107,7 @@ unclean=true   broker 3 is elected: true   in the end a consumer reads [DTW-ATL]
    broker 1  follower, epoch 2             HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
    broker 2  follower, epoch 2             HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
    broker 3  leader, ISR [1 2 3], epoch 2  HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)`},
-		{Number: 15, Changes: 6, Fails: false, Body: cellBodyChange3, Source: "README.md:325", Want: "KEPT: none of 40 random schedules lost a committed record. That is evidence, not proof."},
+		{Number: 15, Changes: 6, Fails: false, Body: cellBodyChange3, Source: "README.md:327", Want: "KEPT: none of 40 random schedules lost a committed record. That is evidence, not proof."},
 	})
 }
 
@@ -234,22 +234,22 @@ func cell04() {
 func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 4) }
 
 func cell05() {
-//line README.md:272
+//line README.md:274
 	trial.Election(chooseLeader).Replay().Show()
 }
 
-//line README.md:272
+//line README.md:274
 func TestYourCodeInTheEngine2(t *testing.T) { cell.Run(t, 5) }
 
 func cell06() {
-//line README.md:318
+//line README.md:320
 	trial.Election(chooseLeader).Search(40).Show()
 }
 
-//line README.md:318
+//line README.md:320
 func TestYourCodeInTheEngine3(t *testing.T) { cell.Run(t, 6) }
 
-//line README.md:344
+//line README.md:346
 func firstInSync(c *model.Controller) *model.Replica {
 	for _, r := range c.Replicas {
 		if !r.Down && slices.Contains(c.ISR, r.ID) {
@@ -260,18 +260,18 @@ func firstInSync(c *model.Controller) *model.Replica {
 }
 
 func cell07() {
-//line README.md:354
+//line README.md:356
 	_, story := twoFailovers(firstInSync)
 	story.Show()
 }
 
-//line README.md:354
+//line README.md:356
 func TestFixTheElection(t *testing.T) { cell.Run(t, 7) }
 
-//line README.md:388
+//line README.md:392
 func anyEpoch(own, message int) bool { return true }
 
-//line README.md:390
+//line README.md:394
 func lateResponse(accept func(own, message int) bool) (read []string, story storyboard.Story) {
 	c, b1, b2, b3 := model.NewCluster(model.Rules{Accept: accept})
 	write(b1, "BOS-DCA")
@@ -292,27 +292,27 @@ func lateResponse(accept func(own, message int) bool) (read []string, story stor
 }
 
 func cell08() {
-//line README.md:410
+//line README.md:414
 	_, story := lateResponse(anyEpoch)
 	story.Show()
 }
 
-//line README.md:410
+//line README.md:414
 func TestAMessageFromADeadLeader(t *testing.T) { cell.Run(t, 8) }
 
-//line README.md:443
+//line README.md:447
 func sameEpoch(own, message int) bool { return message == own }
 
 func cell09() {
-//line README.md:446
+//line README.md:450
 	read, _ := lateResponse(sameEpoch)
 	fmt.Println("a consumer reads", read)
 }
 
-//line README.md:446
+//line README.md:450
 func TestAMessageFromADeadLeader2(t *testing.T) { cell.Run(t, 9) }
 
-//line README.md:488
+//line README.md:501
 func TestL10_ElectingFromTheISRKeepsCommittedRecords(t *testing.T) {
 	read, _ := twoFailovers(firstInSync)
 	require.Equal(t, []string{"DTW-ATL", "LAX-SJC"}, read)
@@ -323,7 +323,7 @@ func TestL10_ElectingFromTheISRKeepsCommittedRecords(t *testing.T) {
 	require.Equal(t, trial.Kept, engine.Verdict, engine.Detail)
 }
 
-//line README.md:498
+//line README.md:511
 func TestL10_FencingKeepsCommittedRecords(t *testing.T) {
 	read, _ := lateResponse(sameEpoch)
 	require.Equal(t, []string{"DTW-ATL", "LAX-SJC"}, read)
@@ -331,12 +331,12 @@ func TestL10_FencingKeepsCommittedRecords(t *testing.T) {
 	require.NotContains(t, read, "LAX-SJC", "control: without rule 3 it is lost")
 }
 
-//line README.md:519
+//line README.md:534
 var flights = stage.Partition{Topic: "flights", ID: 0}
 
 // open returns a cluster that has committed DTW-ATL. The partition is on brokers 1, 2 and 3, and broker 1 leads.
 //
-//line README.md:521
+//line README.md:536
 func open(options stage.Options) *stage.Stage {
 	const partitions, replicationFactor = 1, 3
 	s := stage.Open(options)
@@ -347,7 +347,7 @@ func open(options stage.Options) *stage.Stage {
 
 // loseTheISR returns the leader while only broker 3 is up (0 for none), and what a consumer reads in the end.
 //
-//line README.md:530
+//line README.md:545
 func loseTheISR(unclean bool) (leader stage.BrokerID, read []string) {
 	s := open(stage.Options{
 		Brokers:  5, // two spare brokers keep the controller's majority
@@ -366,7 +366,7 @@ func loseTheISR(unclean bool) (leader stage.BrokerID, read []string) {
 }
 
 func cell11() {
-//line README.md:549
+//line README.md:564
 	for _, unclean := range []bool{false, true} {
 		leader, read := loseTheISR(unclean)
 		fmt.Printf("unclean=%-5v  broker 3 is elected: %-5v  in the end a consumer reads %v\n",
@@ -374,15 +374,15 @@ func cell11() {
 	}
 }
 
-//line README.md:549
+//line README.md:564
 func TestWhenTheWholeISRIsDown(t *testing.T) { cell.Run(t, 11) }
 
 func cell12() {
-//line README.md:615
+//line README.md:634
 	film.Playground("unclean-election")
 }
 
-//line README.md:615
+//line README.md:634
 func TestTryItYourself(t *testing.T) { cell.Run(t, 12) }
 
 //line README.md:199
@@ -398,7 +398,7 @@ func anyInSync(candidates []grade.Candidate) int {
 //line README.md:208
 func TestAnswer(t *testing.T) { require.NoError(t, grade.Election(anyInSync)) }
 
-//line README.md:390
+//line README.md:394
 func lateResponseChange1(accept func(own, message int) bool) (read []string, story storyboard.Story) {
 	c, b1, b2, b3 := model.NewCluster(model.Rules{Accept: accept})
 	write(b1, "BOS-DCA")
@@ -418,27 +418,27 @@ func lateResponseChange1(accept func(own, message int) bool) (read []string, sto
 	return b3.Read(), story
 }
 
-//line README.md:445
+//line README.md:449
 func cellBodyChange1() {
 	read, _ := lateResponseChange1(sameEpoch)
 	fmt.Println("a consumer reads", read)
 }
 
-//line README.md:458
+//line README.md:471
 func TestChange1(t *testing.T) { cell.Run(t, 13) }
 
-//line README.md:271
+//line README.md:273
 func cellBodyChange2() {
 	trial.Election(anyInSync).Replay().Show()
 }
 
-//line README.md:279
+//line README.md:281
 func TestChange2(t *testing.T) { cell.Run(t, 14) }
 
-//line README.md:317
+//line README.md:319
 func cellBodyChange3() {
 	trial.Election(anyInSync).Search(40).Show()
 }
 
-//line README.md:325
+//line README.md:327
 func TestChange3(t *testing.T) { cell.Run(t, 15) }

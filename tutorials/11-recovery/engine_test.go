@@ -11,6 +11,7 @@ import (
 	"logbook/engine/lab"
 	"logbook/engine/lab/stage"
 	"logbook/engine/vfs"
+	"logbook/tutorials/trial"
 )
 
 var flights = stage.Partition{Topic: "flights", ID: 0}
@@ -64,4 +65,12 @@ func TestL11_AcksAllLosesNothingInAFailover(t *testing.T) {
 	o := finale(kgo.AllISRAcks())
 	require.Equal(t, o.NewLeader, o.After)
 	require.Equal(t, []string{"DTW-ATL", "BOS-DCA", "JFK-MIA", "LAX-SJC"}, o.Consumed)
+}
+
+func TestL11_TheLeadersEndIsEnoughForTheOldLeadersReturn(t *testing.T) {
+	easiest := trial.Truncation(nil).Replay()
+	require.Contains(t, easiest.Detail, "[DTW-ATL LAX-SJC]")
+
+	// The schedule does no damage, which leaves only the grader to object.
+	require.Equal(t, trial.Rejected, trial.Truncation(leadersEnd).Rerun(easiest).Verdict)
 }

@@ -22,7 +22,7 @@ import (
 
 func TestMain(m *testing.M) {
 	cell.Main(m, []*cell.Cell{
-		{Number: 1, Body: cell01, Source: "README.md:50", Want: `1. Broker 2 has committed [DTW-ATL LAX-SJC]
+		{Number: 1, Body: cell01, Source: "README.md:52", Want: `1. Broker 2 has committed [DTW-ATL LAX-SJC]
    broker 1  down                        HW 1  0:DTW-ATL(e0)  1:BOS-DCA(e0)
    broker 2  leader, ISR [2 3], epoch 1  HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
    broker 3  follower, epoch 1           HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
@@ -33,7 +33,7 @@ func TestMain(m *testing.M) {
    broker 1  leader, ISR [1 3], epoch 2  HW 2  0:DTW-ATL(e0)  1:BOS-DCA(e0)
    broker 2  down                        HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
    broker 3  follower, epoch 2           HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)`},
-		{Number: 2, Body: cell02, Source: "README.md:110", Want: `1. Broker 1 has committed [DTW-ATL ORD-LGA]
+		{Number: 2, Body: cell02, Source: "README.md:112", Want: `1. Broker 1 has committed [DTW-ATL ORD-LGA]
    broker 1  leader, ISR [1 2 3], epoch 0  HW 2  0:DTW-ATL(e0)  1:ORD-LGA(e0)
    broker 2  follower, epoch 0             HW 1  0:DTW-ATL(e0)  1:ORD-LGA(e0)
    broker 3  follower, epoch 0             HW 1  0:DTW-ATL(e0)  1:ORD-LGA(e0)
@@ -44,11 +44,12 @@ func TestMain(m *testing.M) {
    broker 1  down                        HW 2  0:DTW-ATL(e0)  1:ORD-LGA(e0)
    broker 2  leader, ISR [2 3], epoch 1  HW 1  0:DTW-ATL(e0)
    broker 3  follower, epoch 1           HW 1  0:DTW-ATL(e0)`},
-		{Number: 3, Body: cell03, Source: "README.md:164", Want: `[0 0 0 0] names epoch 0, and hears: epoch 0 ends at 3
+		{Number: 3, Body: cell03, Source: "README.md:170", Want: `[0 0 0 0] names epoch 0, and hears: epoch 0 ends at 3
 [0 0]     names epoch 0, and hears: epoch 0 ends at 3
 [0 1 1]   names epoch 1, and hears: epoch 0 ends at 3`},
-		{Number: 4, Body: cell04, Source: "README.md:208", Want: "NOT STARTED: write truncateTo"},
-		{Number: 5, Body: cell05, Source: "README.md:259", Want: `LOST: a consumer has read BOS-DCA at offset 1,
+		{Number: 4, Body: cell04, Source: "README.md:214", Want: "NOT STARTED: write truncateTo"},
+		{Number: 5, Body: cell05, Source: "README.md:269", Want: "NOT STARTED: write truncateTo, then run this cell again"},
+		{Number: 6, Body: cell06, Source: "README.md:314", Want: `LOST: a consumer has read BOS-DCA at offset 1,
 but the new leader, broker 2, has LAX-SJC there.
 1. Every live replica stores DTW-ATL, and it is acknowledged
 2. Broker 1 stores BOS-DCA
@@ -72,9 +73,9 @@ but the new leader, broker 2, has LAX-SJC there.
    broker 1  down                      HW 1  0:DTW-ATL(e0)  1:BOS-DCA(e0)
    broker 2  leader, ISR [2], epoch 3  HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
    broker 3  down                      HW 2  0:DTW-ATL(e0)  1:BOS-DCA(e0)`},
-		{Number: 6, Body: cell06, Source: "README.md:301", Want: "NOT STARTED: write truncateTo, then run this cell again"},
-		{Number: 7, Body: cell07, Source: "README.md:340", Want: "NOT STARTED: write truncateTo, then run this cell again"},
-		{Number: 8, Body: cell08, Source: "README.md:379", Want: `after the follower's restart, a consumer reads [DTW-ATL ORD-LGA]
+		{Number: 7, Body: cell07, Source: "README.md:362", Want: "NOT STARTED: write truncateTo, then run this cell again"},
+		{Number: 8, Body: cell08, Source: "README.md:411", Want: "NOT STARTED: write truncateTo, then run this cell again"},
+		{Number: 9, Body: cell09, Source: "README.md:450", Want: `after the follower's restart, a consumer reads [DTW-ATL ORD-LGA]
 1. Broker 2 has committed [DTW-ATL LAX-SJC]
    broker 1  down                        HW 1  0:DTW-ATL(e0)  1:BOS-DCA(e0)
    broker 2  leader, ISR [2 3], epoch 1  HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
@@ -86,7 +87,7 @@ but the new leader, broker 2, has LAX-SJC there.
    broker 1  leader, ISR [1 3], epoch 2  HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
    broker 2  down                        HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
    broker 3  follower, epoch 2           HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)`},
-		{Number: 10, Body: cell10, Source: "README.md:546", Want: `DTW-ATL is acknowledged at offset 0
+		{Number: 11, Body: cell11, Source: "README.md:621", Want: `DTW-ATL is acknowledged at offset 0
 -- isolate the leader
 BOS-DCA is acknowledged at offset 1
 JFK-MIA is acknowledged at offset 2
@@ -94,11 +95,11 @@ JFK-MIA is acknowledged at offset 2
 LAX-SJC is acknowledged at offset 1
 -- heal the network, and restart the old leader
 a consumer reads [DTW-ATL LAX-SJC]`},
-		{Number: 12, Body: cell12, Source: "README.md:609", Want: "Playground: kip-101"},
-		{Number: 13, Changes: 10, Fails: false, Body: cellBodyChange1, Source: "README.md:569", Want: `-- kill -9 the leader
+		{Number: 13, Body: cell13, Source: "README.md:684", Want: "Playground: kip-101"},
+		{Number: 14, Changes: 11, Fails: false, Body: cellBodyChange1, Source: "README.md:644", Want: `-- kill -9 the leader
 BOS-DCA is acknowledged at offset 1
 a consumer reads [DTW-ATL BOS-DCA JFK-MIA LAX-SJC]`},
-		{Number: 14, Changes: 6, Fails: false, Body: cellBodyChange2, Source: "README.md:308", Want: `KEPT: no committed record was lost. In the end a consumer reads [DTW-ATL LAX-SJC].
+		{Number: 15, Changes: 5, Fails: false, Body: cellBodyChange2, Source: "README.md:276", Want: `KEPT: no committed record was lost. In the end a consumer reads [DTW-ATL LAX-SJC].
 1. Every live replica stores DTW-ATL, and it is acknowledged
 2. Broker 1 stores BOS-DCA
    broker 1  leader, ISR [1 2 3], epoch 0  HW 1  0:DTW-ATL(e0)  1:BOS-DCA(e0)
@@ -117,17 +118,41 @@ a consumer reads [DTW-ATL BOS-DCA JFK-MIA LAX-SJC]`},
    broker 1  leader, ISR [1 2 3], epoch 2  HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
    broker 2  follower, epoch 2             HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
    broker 3  follower, epoch 2             HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)`},
-		{Number: 15, Changes: 7, Fails: false, Body: cellBodyChange3, Source: "README.md:347", Want: "KEPT: none of 40 random schedules lost a committed record. That is evidence, not proof."},
+		{Number: 16, Changes: 7, Fails: false, Body: cellBodyChange3, Source: "README.md:370", Want: `KEPT: no committed record was lost. In the end a consumer reads [DTW-ATL BOS-DCA].
+1. Every live replica stores DTW-ATL, and it is acknowledged
+2. Broker 1 stores BOS-DCA
+3. Broker 3 fetches once
+   broker 1  leader, ISR [1 2 3], epoch 0  HW 1  0:DTW-ATL(e0)  1:BOS-DCA(e0)
+   broker 2  follower, epoch 0             HW 1  0:DTW-ATL(e0)
+   broker 3  follower, epoch 0             HW 1  0:DTW-ATL(e0)  1:BOS-DCA(e0)
+4. Broker 1 is killed. Broker 2 is elected
+5. Broker 2 stores LAX-SJC
+   broker 1  down                        HW 1  0:DTW-ATL(e0)  1:BOS-DCA(e0)
+   broker 2  leader, ISR [2 3], epoch 1  HW 1  0:DTW-ATL(e0)  1:LAX-SJC(e1)
+   broker 3  follower, epoch 1           HW 1  0:DTW-ATL(e0)  1:BOS-DCA(e0)
+6. Broker 2 is killed. Broker 3 is elected
+7. Broker 2 restarts
+8. Broker 2 keeps fetching
+   truncateTo([0 1], 0, 2) returned 1
+   broker 1  down                        HW 1  0:DTW-ATL(e0)  1:BOS-DCA(e0)
+   broker 2  follower, epoch 2           HW 2  0:DTW-ATL(e0)  1:BOS-DCA(e0)
+   broker 3  leader, ISR [2 3], epoch 2  HW 2  0:DTW-ATL(e0)  1:BOS-DCA(e0)
+9. Broker 3 is killed. Broker 2 is elected
+10. All brokers are up, and fetch
+   broker 1  follower, epoch 3             HW 2  0:DTW-ATL(e0)  1:BOS-DCA(e0)
+   broker 2  leader, ISR [1 2 3], epoch 3  HW 2  0:DTW-ATL(e0)  1:BOS-DCA(e0)
+   broker 3  follower, epoch 3             HW 2  0:DTW-ATL(e0)  1:BOS-DCA(e0)`},
+		{Number: 17, Changes: 8, Fails: false, Body: cellBodyChange4, Source: "README.md:418", Want: "KEPT: none of 40 random schedules lost a committed record. That is evidence, not proof."},
 	})
 }
 
-//line README.md:25
+//line README.md:27
 type Recovery func(follower, leader *model.Replica)
 
-//line README.md:27
+//line README.md:29
 func byLength(follower, leader *model.Replica) { follower.Truncate(len(leader.Log)) }
 
-//line README.md:29
+//line README.md:31
 func oldLeaderReturns(recovery Recovery) (read []string, story storyboard.Story) {
 	c, b1, b2, b3 := model.NewCluster(model.Rules{Recover: recovery})
 	b1.Append("BOS-DCA")
@@ -149,18 +174,18 @@ func oldLeaderReturns(recovery Recovery) (read []string, story storyboard.Story)
 }
 
 func cell01() {
-//line README.md:50
+//line README.md:52
 	_, story := oldLeaderReturns(byLength)
 	story.Show()
 }
 
-//line README.md:50
+//line README.md:52
 func TestFirstTryTruncateToTheLeadersLength(t *testing.T) { cell.Run(t, 1) }
 
-//line README.md:88
+//line README.md:90
 func byHighWatermark(follower, _ *model.Replica) { follower.Truncate(follower.HW) }
 
-//line README.md:90
+//line README.md:92
 func followerRestarts(recovery Recovery) (read []string, story storyboard.Story) {
 	c, b1, b2, b3 := model.NewCluster(model.Rules{Recover: recovery})
 	b1.Append("ORD-LGA")
@@ -181,15 +206,15 @@ func followerRestarts(recovery Recovery) (read []string, story storyboard.Story)
 }
 
 func cell02() {
-//line README.md:110
+//line README.md:112
 	_, story := followerRestarts(byHighWatermark)
 	story.Show()
 }
 
-//line README.md:110
+//line README.md:112
 func TestSecondTryTruncateToTheHighWatermark(t *testing.T) { cell.Run(t, 2) }
 
-//line README.md:153
+//line README.md:159
 func epochEnd(r *model.Replica, limit int) (epoch, end int) {
 	epoch = -1
 	for offset, record := range r.Log {
@@ -201,7 +226,7 @@ func epochEnd(r *model.Replica, limit int) (epoch, end int) {
 }
 
 func cell03() {
-//line README.md:164
+//line README.md:170
 	leader := &model.Replica{Log: []model.Record{{Epoch: 0}, {Epoch: 0}, {Epoch: 0}, {Epoch: 2}}}
 	for _, follower := range [][]int{{0, 0, 0, 0}, {0, 0}, {0, 1, 1}} {
 		last := follower[len(follower)-1]
@@ -211,52 +236,61 @@ func cell03() {
 	}
 }
 
-//line README.md:164
+//line README.md:170
 func TestThirdTryCompareEpochs(t *testing.T) { cell.Run(t, 3) }
 
 // epochs[i] is the epoch of the follower's record at offset i, for example [0 0 2]. It is never empty.
 //
-//line README.md:202
+//line README.md:208
 func truncateTo(epochs []int, epoch, end int) int {
 	panic(lab.YourTurn("write truncateTo"))
 }
 
 func cell04() {
-//line README.md:208
+//line README.md:214
 	lab.Grade(func() error { return grade.Truncation(truncateTo) })
 }
 
-//line README.md:208
+//line README.md:214
 func TestExerciseTruncateByEpoch(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:256
-func leadersEnd(epochs []int, epoch, end int) int { return min(len(epochs), end) }
-
 func cell05() {
-//line README.md:259
-	trial.Truncation(leadersEnd).Replay().Show()
-}
-
-//line README.md:259
-func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 5) }
-
-func cell06() {
-//line README.md:301
+//line README.md:269
 	trial.Truncation(truncateTo).Replay().Show()
 }
 
-//line README.md:301
-func TestYourCodeInTheEngine2(t *testing.T) { cell.Run(t, 6) }
+//line README.md:269
+func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 5) }
+
+//line README.md:311
+func leadersEnd(epochs []int, epoch, end int) int { return min(len(epochs), end) }
+
+func cell06() {
+//line README.md:314
+	trial.Truncation(leadersEnd).Replay().Show()
+}
+
+//line README.md:314
+func TestAHarderFailure(t *testing.T) { cell.Run(t, 6) }
 
 func cell07() {
-//line README.md:340
+//line README.md:362
+	failure := trial.Truncation(leadersEnd).Replay()
+	trial.Truncation(truncateTo).Rerun(failure).Show()
+}
+
+//line README.md:362
+func TestAHarderFailure2(t *testing.T) { cell.Run(t, 7) }
+
+func cell08() {
+//line README.md:411
 	trial.Truncation(truncateTo).Search(40).Show()
 }
 
-//line README.md:340
-func TestYourCodeInTheEngine3(t *testing.T) { cell.Run(t, 7) }
+//line README.md:411
+func TestAHarderFailure3(t *testing.T) { cell.Run(t, 8) }
 
-//line README.md:366
+//line README.md:437
 func byEpoch(follower, leader *model.Replica) {
 	for len(follower.Log) > 0 {
 		last := follower.Log[len(follower.Log)-1].Epoch
@@ -269,18 +303,18 @@ func byEpoch(follower, leader *model.Replica) {
 	}
 }
 
-func cell08() {
-//line README.md:379
+func cell09() {
+//line README.md:450
 	read, _ := followerRestarts(byEpoch)
 	fmt.Println("after the follower's restart, a consumer reads", read)
 	_, story := oldLeaderReturns(byEpoch)
 	story.Show()
 }
 
-//line README.md:379
-func TestFixIt(t *testing.T) { cell.Run(t, 8) }
+//line README.md:450
+func TestFixIt(t *testing.T) { cell.Run(t, 9) }
 
-//line README.md:426
+//line README.md:499
 func TestL11_EpochsRemoveDivergedRecords(t *testing.T) {
 	read, _ := oldLeaderReturns(byEpoch)
 	require.Equal(t, []string{"DTW-ATL", "LAX-SJC"}, read)
@@ -289,7 +323,7 @@ func TestL11_EpochsRemoveDivergedRecords(t *testing.T) {
 	require.Equal(t, []string{"DTW-ATL", "BOS-DCA"}, read, "control: without epochs too little is truncated")
 }
 
-//line README.md:434
+//line README.md:507
 func TestL11_EpochsKeepCommittedRecords(t *testing.T) {
 	read, _ := followerRestarts(byEpoch)
 	require.Equal(t, []string{"DTW-ATL", "ORD-LGA"}, read)
@@ -304,14 +338,14 @@ func TestL11_EpochsKeepCommittedRecords(t *testing.T) {
 		"control: real brokers can truncate too much")
 }
 
-//line README.md:505
+//line README.md:580
 type Outcome struct {
 	Consumed      []string
 	Before, After []byte // the old leader's segment
 	NewLeader     []byte // the new leader's segment
 }
 
-//line README.md:511
+//line README.md:586
 func finale(acks kgo.Acks) (o Outcome) {
 	lab.Check(trio.Run("11-finale", "flights", func(ctx context.Context, c *trio.Cluster) error {
 		send := c.Sender(ctx, acks)
@@ -346,15 +380,15 @@ func finale(acks kgo.Acks) (o Outcome) {
 	return o
 }
 
-func cell10() {
-//line README.md:546
+func cell11() {
+//line README.md:621
 	finale(kgo.LeaderAck())
 }
 
-//line README.md:546
-func TestFinaleThreeProcessesAndAKafkaClient(t *testing.T) { cell.Run(t, 10) }
+//line README.md:621
+func TestFinaleThreeProcessesAndAKafkaClient(t *testing.T) { cell.Run(t, 11) }
 
-//line README.md:593
+//line README.md:668
 func TestL11_AKilledLeaderEndsWithTheNewLeadersBytes(t *testing.T) {
 	o := finale(kgo.LeaderAck())
 	require.Contains(t, string(o.Before), "BOS-DCA", "control: without recovery the record stays on disk")
@@ -362,15 +396,15 @@ func TestL11_AKilledLeaderEndsWithTheNewLeadersBytes(t *testing.T) {
 	require.Equal(t, []string{"DTW-ATL", "LAX-SJC"}, o.Consumed)
 }
 
-func cell12() {
-//line README.md:609
+func cell13() {
+//line README.md:684
 	film.Playground("kip-101")
 }
 
-//line README.md:609
-func TestTryItYourself(t *testing.T) { cell.Run(t, 12) }
+//line README.md:684
+func TestTryItYourself(t *testing.T) { cell.Run(t, 13) }
 
-//line README.md:234
+//line README.md:240
 func earlierEnd(epochs []int, epoch, end int) int {
 	own := 0
 	for own < len(epochs) && epochs[own] <= epoch {
@@ -379,29 +413,38 @@ func earlierEnd(epochs []int, epoch, end int) int {
 	return min(own, end)
 }
 
-//line README.md:242
+//line README.md:248
 func TestAnswer(t *testing.T) { require.NoError(t, grade.Truncation(earlierEnd)) }
 
-//line README.md:545
+//line README.md:620
 func cellBodyChange1() {
 	finale(kgo.AllISRAcks())
 }
 
-//line README.md:569
-func TestChange1(t *testing.T) { cell.Run(t, 13) }
+//line README.md:644
+func TestChange1(t *testing.T) { cell.Run(t, 14) }
 
-//line README.md:300
+//line README.md:268
 func cellBodyChange2() {
 	trial.Truncation(earlierEnd).Replay().Show()
 }
 
-//line README.md:308
-func TestChange2(t *testing.T) { cell.Run(t, 14) }
+//line README.md:276
+func TestChange2(t *testing.T) { cell.Run(t, 15) }
 
-//line README.md:339
+//line README.md:361
 func cellBodyChange3() {
+	failure := trial.Truncation(leadersEnd).Replay()
+	trial.Truncation(earlierEnd).Rerun(failure).Show()
+}
+
+//line README.md:370
+func TestChange3(t *testing.T) { cell.Run(t, 16) }
+
+//line README.md:410
+func cellBodyChange4() {
 	trial.Truncation(earlierEnd).Search(40).Show()
 }
 
-//line README.md:347
-func TestChange3(t *testing.T) { cell.Run(t, 15) }
+//line README.md:418
+func TestChange4(t *testing.T) { cell.Run(t, 17) }
