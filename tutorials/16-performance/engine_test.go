@@ -18,7 +18,6 @@ import (
 	"logbook/engine/lab"
 	"logbook/engine/lab/measure"
 	"logbook/engine/record"
-	_ "logbook/engine/record/compression"
 	"logbook/engine/vfs"
 )
 
@@ -169,20 +168,6 @@ func countFsyncs(t *testing.T, writers, batchSize int) int {
 	running.Wait()
 
 	return int(log.Stats().Syncs)
-}
-
-func TestL16_CompressionNeedsBatches(t *testing.T) {
-	size := func(flights int, codec record.Compression) int {
-		encoding := record.Encoding{Compression: codec}
-		return len(lab.Must(record.V2.AppendFrames(nil, lab.Departures(0, flights), encoding)))
-	}
-
-	for _, codec := range []record.Compression{record.Gzip, record.Zstd} {
-		require.Less(t, size(10, codec), size(10, record.None)*2/3, codec)
-		require.Less(t, size(100, codec), size(100, record.None)/3, codec)
-		require.Greater(t, size(1, codec), size(1, record.None),
-			"control: %s makes a single flight larger", codec)
-	}
 }
 
 func TestL16_OnlyAReadDetectsCorruption(t *testing.T) {

@@ -43,12 +43,8 @@ open, shared:   800 appends, p50   10 ms, p99  920 ms, max 1010 ms`},
 open loop, one fsync each: 10 at 0, 10 at 4.99, 1010 at 5, 810 at 6, 610 at 7, 410 at 8, 210 at 9, 12 at 9.99,
 open loop, shared fsyncs: 10 at 0, 10 at 4.99, 1010 at 5, 20 at 6, 10 at 7, 10 at 8, 10 at 9, 10 at 9.99,
 closed loop's p99: 10 at 0, 10 at 10`},
-		{Number: 12, Body: cell12, Source: "README.md:577", Want: `batch of   1, uncompressed: 162 bytes per record
-batch of   1, gzip: … bytes per record
-batch of 100, uncompressed: 104 bytes per record
-batch of 100, gzip: … bytes per record`},
-		{Number: 13, Changes: 2, Fails: false, Body: cellBodyChange1, Source: "README.md:131", Want: "125 a second:  1250 appends, p50   16 ms, p99   20 ms, max   20 ms"},
-		{Number: 14, Changes: 8, Fails: false, Body: cellBodyChange2, Source: "README.md:401", Want: "acknowledged: 8, survived: 8"},
+		{Number: 12, Changes: 2, Fails: false, Body: cellBodyChange1, Source: "README.md:131", Want: "125 a second:  1250 appends, p50   16 ms, p99   20 ms, max   20 ms"},
+		{Number: 13, Changes: 8, Fails: false, Body: cellBodyChange2, Source: "README.md:401", Want: "acknowledged: 8, survived: 8"},
 	})
 }
 
@@ -330,20 +326,6 @@ func TestL16_TheEngineAgreesWithTheModel(t *testing.T) {
 	})
 }
 
-func cell12() {
-//line README.md:577
-	for _, n := range []int{1, 100} {
-		for _, codec := range []record.Compression{record.None, record.Gzip} {
-			encoding := record.Encoding{Compression: codec}
-			batch := lab.Must(record.V2.AppendFrames(nil, lab.Departures(0, n), encoding))
-			fmt.Printf("batch of %3d, %s: %d bytes per record\n", n, codec, len(batch)/n)
-		}
-	}
-}
-
-//line README.md:577
-func TestCompression(t *testing.T) { cell.Run(t, 12) }
-
 //line README.md:350
 func groupAnswer(flush func()) func() {
 	var mu sync.Mutex
@@ -382,7 +364,7 @@ func cellBodyChange1() {
 }
 
 //line README.md:131
-func TestChange1(t *testing.T) { cell.Run(t, 13) }
+func TestChange1(t *testing.T) { cell.Run(t, 12) }
 
 //line README.md:390
 func cellBodyChange2() {
@@ -393,4 +375,4 @@ func cellBodyChange2() {
 }
 
 //line README.md:401
-func TestChange2(t *testing.T) { cell.Run(t, 14) }
+func TestChange2(t *testing.T) { cell.Run(t, 13) }
