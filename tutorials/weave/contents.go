@@ -20,7 +20,6 @@ var bookToNotebook = strings.NewReplacer(
 	"](manual/", "](../docs/",
 	"](course.md", "](../tutorials/README.md",
 	"](glossary.md", "](../tutorials/glossary.md",
-	"](#the-course)", "](#The-course)",
 	"<!-- the commands -->", "`make notebook` opens your own copies, in the directory `mine`. The kernel is GoNB: `%help` in a cell lists its commands.")
 
 // playgroundCell replaces the book's link to the playground.
@@ -76,7 +75,11 @@ func (o *options) weaveContents(run bool) error {
 			}
 		}
 	}
-	book, err := l.weaveNotebook(stored).encode()
+	n := l.weaveNotebook(stored)
+	if err := o.linkSections(l, n); err != nil {
+		return err
+	}
+	book, err := n.encode()
 	if err != nil {
 		return err
 	}

@@ -36,6 +36,14 @@
 //
 // A cell must print text before it displays rich output, because the two use different pipes.
 //
+// # Links
+//
+// Link to a section as on a forge: ../../docs/benchmarks.md#cpu-profiles, or #build-it within the lesson. JupyterLab's
+// anchors keep a heading's case and punctuation, so weave derives the notebook's link from the target's heading. It fails
+// if there is no such heading, or if JupyterLab cannot reach it: the second of two equal headings, or one with a character
+// such as " or é. A link to another lesson opens its notebook, but a link to one of its sections opens its source, because
+// JupyterLab opens a notebook at its top.
+//
 // # Quotes
 //
 // A quote shows at most 25 lines of a declaration. Write only the directive:

@@ -52,6 +52,7 @@ func TestLinksResolve(t *testing.T) {
 	for _, l := range sources {
 		file, n := filepath.Join(root, o.notebookFile(l.name)), l.weaveNotebook(nil)
 		assert.FileExists(t, file)
+		assert.NoError(t, o.linkSections(l, n))
 		for _, c := range n.Cells {
 			if c.Type == "markdown" {
 				text := string(c.Source)
@@ -59,5 +60,24 @@ func TestLinksResolve(t *testing.T) {
 				assert.NotRegexp(t, `\d[^)]*/README\.md\)`, text, "%s links to a lesson's source, not to its notebook", file)
 			}
 		}
+	}
+
+	// The starter notebook has no source. Its anchors must be those that weave would write.
+	starter := &lesson{name: starterName, file: o.notebookFile(starterName)}
+	n, err := o.readNotebook(starterName)
+	require.NoError(t, err)
+	require.NotNil(t, n)
+	for _, c := range n.Cells {
+		if c.Type != "markdown" {
+			continue
+		}
+		check(filepath.Join(root, starter.file), string(c.Source))
+		replaceSectionLinks(string(c.Source), func(file, anchor string) string {
+			want, err := o.jupyterLink(starter, file, forgeAnchor(anchor))
+			if assert.NoError(t, err, "%s links to %s#%s", starter.file, file, anchor) {
+				assert.Equal(t, want, file+"#"+anchor, starter.file)
+			}
+			return want
+		})
 	}
 }

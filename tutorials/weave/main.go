@@ -181,6 +181,9 @@ func (o *options) weave(l *lesson, old *notebook) error {
 		return err
 	}
 	n := l.weaveNotebook(old)
+	if err := o.linkSections(l, n); err != nil {
+		return err
+	}
 	book, err := n.encode()
 	if err != nil {
 		return err

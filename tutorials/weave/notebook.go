@@ -149,27 +149,25 @@ func (n *notebook) updateDigest() {
 	n.Metadata[ipynb.DigestKey] = ipynb.Digest(sources)
 }
 
-// toNotebook rewrites the relative links in a lesson's prose for the notebooks directory, and points links to other
-// lessons at their notebooks. It also capitalizes anchors, since JupyterLab preserves the case of headings, and moves the
-// second word of a code fence's tag to a comment, since JupyterLab highlights a block only if the whole tag names a language.
+// toNotebook rewrites the relative links in a lesson's prose for the notebooks directory, and points
+// links to whole lessons at their notebooks. A link to a section stays with the lesson's source, since
+// JupyterLab opens a notebook at its top. It also moves the second word of a code fence's tag to a
+// comment, since JupyterLab highlights a block only if the whole tag names a language.
 func toNotebook(text string) string {
 	text = sourceFence.ReplaceAllString(text, "<!-- go $1 -->\n"+fence+"go")
-	text = sourceLink.ReplaceAllString(text, "]($1.ipynb")
-	text = pageAnchor.ReplaceAllStringFunc(text, func(s string) string { return s[:len(s)-1] + strings.ToUpper(s[len(s)-1:]) })
-	return strings.NewReplacer("](../../notebooks/", "](", "](../../", "](../", "](#build-it)", "](#Build-it)").Replace(text)
+	text = sourceLink.ReplaceAllString(text, "]($1.ipynb)")
+	return strings.NewReplacer("](../../notebooks/", "](", "](../../", "](../").Replace(text)
 }
 
 // toSource is the inverse of toNotebook.
 func toSource(text string) string {
 	text = notebookFence.ReplaceAllString(text, fence+"go $1")
-	text = strings.NewReplacer("](../", "](../../", "](images/", "](../../notebooks/images/", "](#Build-it)", "](#build-it)").Replace(text)
-	text = pageAnchor.ReplaceAllStringFunc(text, strings.ToLower)
+	text = strings.NewReplacer("](../", "](../../", "](images/", "](../../notebooks/images/").Replace(text)
 	return notebookLink.ReplaceAllString(text, "](../../tutorials/$1/README.md")
 }
 
 var (
-	pageAnchor   = regexp.MustCompile(`(glossary|reading-the-code)\.md#[A-Za-z]`)
-	sourceLink   = regexp.MustCompile(`\]\(\.\./\.\./tutorials/([0-9][^/)]*)/README\.md`)
+	sourceLink   = regexp.MustCompile(`\]\(\.\./\.\./tutorials/([0-9][^/)]*)/README\.md\)`)
 	notebookLink = regexp.MustCompile(`\]\(([0-9][^/)]*)\.ipynb`)
 
 	sourceFence   = regexp.MustCompile("(?m)^" + fence + "go (answer|quote)$")
@@ -217,7 +215,7 @@ func unweave(n *notebook, old *lesson) string {
 		text := strings.Trim(string(c.Source), "\n")
 		if c.Type != "code" {
 			if text != "" {
-				parts = append(parts, toSource(text))
+				parts = append(parts, toSource(unlinkSections(old.name, text)))
 			}
 			continue
 		}
