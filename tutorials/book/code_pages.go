@@ -7,6 +7,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -67,10 +68,44 @@ func (b *book) writeFilePage(target string) error {
 	if len(data) > most {
 		data = append(data[:most:most], "\n… (truncated)\n"...)
 	}
-	fence := "````````"
-	page := fmt.Sprintf(noSearch+"# %s\n\n%s{code-block} %s\n:linenos:\n\n%s\n%s\n",
-		target, fence, cmp.Or(lexers[path.Ext(target)], "text"), strings.TrimRight(string(data), "\n"), fence)
-	return b.write(codePage(target), []byte(page))
+
+	text := string(data)
+	body := listing(cmp.Or(lexers[path.Ext(target)], "text"), text, 1)
+	if path.Ext(target) == ".md" {
+		body = markdownListing(text)
+	}
+	return b.write(codePage(target), []byte(noSearch+"# "+target+"\n\n"+body))
+}
+
+// listing returns a code block whose lines are numbered from first.
+func listing(lexer, text string, first int) string {
+	const fence = "````````"
+	return fmt.Sprintf("%s{code-block} %s\n:lineno-start: %d\n\n%s\n%[1]s\n",
+		fence, lexer, first, strings.TrimRight(text, "\n"))
+}
+
+// sectionHeading matches a fenced block, or a heading below the title.
+var sectionHeading = regexp.MustCompile("(?ms:^```.*?^```)|(?m:^#{2,6} (.+)$)")
+
+// markdownListing lists each section of a Markdown file below its heading, so that links reach it.
+func markdownListing(text string) string {
+	var page strings.Builder
+	start := 0
+	listUpTo := func(end int) {
+		if end > start {
+			page.WriteString(listing("markdown", text[start:end], 1+strings.Count(text[:start], "\n")))
+		}
+		start = end
+	}
+
+	for _, m := range sectionHeading.FindAllStringSubmatchIndex(text, -1) {
+		if m[2] >= 0 {
+			listUpTo(m[0])
+			fmt.Fprintf(&page, "\n## %s\n\n", text[m[2]:m[3]])
+		}
+	}
+	listUpTo(len(text))
+	return page.String()
 }
 
 // writeCodeIndex writes the table of contents for the source pages.

@@ -10,7 +10,8 @@ import (
 )
 
 var (
-	link        = regexp.MustCompile(`\]\(\.\./([^)#]+)(#[^)]*)?\)`)
+	link        = regexp.MustCompile(`\]\(\.\./([^)#]+)(#(?:[^()]|\([^()]*\))*)?\)`)
+	ownSection  = regexp.MustCompile(`\]\(([\w-]+\.ipynb)(#(?:[^()]|\([^()]*\))*)\)`)
 	lessonPage  = regexp.MustCompile(`^tutorials/(\d\d-[0-9a-z-]+)/README\.md$`)
 	notInAnchor = regexp.MustCompile(`[^\w -]`)
 )
@@ -18,14 +19,19 @@ var (
 // relink points the links of a text from a top-level directory, such as docs, at the book's pages, and creates the pages
 // of source files. toRoot leads from the text's own page to the front page's directory.
 func (b *book) relink(text, toRoot string) (string, error) {
+	text = ownSection.ReplaceAllStringFunc(text, func(m string) string {
+		found := ownSection.FindStringSubmatch(m)
+		return "](" + found[1] + anchorOf(found[2]) + ")"
+	})
+
 	var failed error
 	text = link.ReplaceAllStringFunc(text, func(m string) string {
 		found := link.FindStringSubmatch(m)
-		page, err := b.pageFor(path.Clean(found[1]), strings.ToLower(found[2]))
+		page, err := b.pageFor(path.Clean(found[1]), anchorOf(found[2]))
 		failed = errors.Join(failed, err)
 		return "](" + toRoot + page + ")"
 	})
-	return strings.ReplaceAll(text, "](#Build-it)", "](#build-it)"), failed
+	return text, failed
 }
 
 // pageFor returns the place in the book that shows a file of the repository.
@@ -35,7 +41,9 @@ func (b *book) pageFor(file, anchor string) (string, error) {
 	}
 	switch file {
 	case "README.md", "tutorials/book/index.md":
-		return "index.md", nil
+		if anchor == "" {
+			return "index.md", nil
+		}
 	case "notebooks/experiment.ipynb":
 		return "experiment.ipynb", nil
 	case "tutorials/glossary.md":
@@ -46,7 +54,10 @@ func (b *book) pageFor(file, anchor string) (string, error) {
 	if path.Dir(file) == "docs" && path.Ext(file) == ".md" {
 		return "manual/" + path.Base(file) + anchor, nil
 	}
-	return codePage(file), b.addCodePage(file)
+	if path.Ext(file) != ".md" {
+		anchor = ""
+	}
+	return codePage(file) + anchor, b.addCodePage(file)
 }
 
 // courseSection returns the place of a section of tutorials/README.md, whose map is on the front page.
@@ -62,6 +73,10 @@ func courseSection(anchor string) string {
 	return "course.md" + anchor
 }
 
+// anchorOf returns the book's anchor for a heading, or for JupyterLab's anchor of that heading.
 func anchorOf(heading string) string {
+	if heading == "" {
+		return ""
+	}
 	return "#" + strings.ReplaceAll(notInAnchor.ReplaceAllString(strings.ToLower(heading), ""), " ", "-")
 }
