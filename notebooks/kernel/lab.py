@@ -5,15 +5,27 @@
 
 from __future__ import annotations
 
+import json
 import os
 import subprocess
 import sys
 
 from install import BUILD, HERE, PYTHON, ROOT, environment, install_first, later_parts
 
+# By default JupyterLab estimates the height of cells that are out of view, so a link to a section scrolls past it.
+SETTINGS = {"@jupyterlab/notebook-extension:tracker": {"windowingMode": "none"}}
+
+
+def write_settings() -> None:
+    """Write the defaults of JupyterLab's settings. A reader's own settings take precedence."""
+    file = BUILD / "jupyter" / "config" / "labconfig" / "default_setting_overrides.d" / "logbook.json"
+    file.parent.mkdir(parents=True, exist_ok=True)
+    file.write_text(json.dumps(SETTINGS))
+
 
 def main() -> None:
     install_first()
+    write_settings()
     os.chdir(ROOT)
     variables = environment()
     if subprocess.run([HERE.parents[1] / "tools" / "foreign-workspace"]).returncode == 0:

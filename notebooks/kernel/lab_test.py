@@ -1,12 +1,15 @@
 """Tests of the JupyterLab launcher. Run them with: make test-kernel"""
 
+import os
 import pathlib
 import shutil
 import subprocess
 import sys
 import tempfile
 import unittest
+from unittest import mock
 
+import lab
 from install import HERE, ROOT
 
 # Runs the launcher in another project, up to the point where it would become JupyterLab.
@@ -19,8 +22,21 @@ with mock.patch.multiple(lab, ROOT=pathlib.Path(sys.argv[1]), PYTHON="true", ins
     lab.main()
 """
 
+# Prints the default that JupyterLab's server reads from its configuration directory.
+WINDOWING_MODE = """
+from jupyterlab_server.settings_utils import _get_overrides
+
+print(_get_overrides("")[0]["@jupyterlab/notebook-extension:tracker"]["windowingMode"])
+"""
+
 
 class LabTest(unittest.TestCase):
+    def test_jupyterlab_lays_out_every_cell(self):
+        with tempfile.TemporaryDirectory() as build, mock.patch("lab.BUILD", pathlib.Path(build)):
+            lab.write_settings()
+            env = {**os.environ, "JUPYTER_CONFIG_DIR": f"{build}/jupyter/config"}
+            self.assertEqual(subprocess.check_output([sys.executable, "-c", WINDOWING_MODE], env=env, text=True), "none\n")
+
     def test_outdated_copies_are_named(self):
         with tempfile.TemporaryDirectory() as directory:
             project = pathlib.Path(directory)
