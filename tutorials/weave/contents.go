@@ -22,8 +22,9 @@ var bookToNotebook = strings.NewReplacer(
 	"](glossary.md", "](../tutorials/glossary.md",
 	"<!-- the commands -->", "`make notebook` opens your own copies, in the directory `mine`. The kernel is GoNB: `%help` in a cell lists its commands.")
 
-// playgroundCell replaces the book's link to the playground.
-const playgroundCell = "import \"logbook/engine/lab/film\"\n\n%%\n\tfilm.Playground(\"tour\")"
+// playgroundCell replaces the book's section on the playground. With that section's heading and
+// text above it, the tour's first button would be out of view in a window of 1366 by 857.
+const playgroundCell = "import \"logbook/engine/lab/film\"\n%%\n\tfilm.Playground(\"tour\")"
 
 // readContents converts the front page of the web book to the contents notebook, with one cell per section.
 func (o *options) readContents() (*lesson, error) {
@@ -41,11 +42,11 @@ func (o *options) readContents() (*lesson, error) {
 		if i > 0 {
 			section = "## " + section
 		}
-		section, hasCell := strings.CutSuffix(strings.TrimSpace(section), "<!-- the playground -->")
-		l.blocks = append(l.blocks, block{kind: prose, text: section})
-		if hasCell {
-			l.blocks = append(l.blocks, block{kind: code, text: playgroundCell})
+		b := block{kind: prose, text: strings.TrimSpace(section)}
+		if strings.HasSuffix(b.text, "<!-- the playground -->") {
+			b = block{kind: code, text: playgroundCell}
 		}
+		l.blocks = append(l.blocks, b)
 	}
 	return l, nil
 }

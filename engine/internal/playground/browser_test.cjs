@@ -361,6 +361,17 @@ test("playground", async (t) => {
     assert.ok((await page.locator("iframe").boundingBox()).height <= 600);
   });
 
+  await t.test("in JupyterLab, the loader shows one message until the playground is built", async () => {
+    const embedded = fs.readFileSync(path.join(dir, "embedded.html"), "utf8");
+    await page.setContent(embedded.replace(/<iframe.*<\/iframe>/s, ""));
+    assert.match(await text("body"), /press Shift\+Enter/);
+
+    const config = '<script id="jupyter-config-data" type="application/json">{"baseUrl": "/"}</script>';
+    await page.setContent(`<script>fetch = async () => ({ ok: false })</script>${config}${embedded}`);
+    await page.getByText("still being built").waitFor();
+    assert.doesNotMatch(await text("body"), /Shift\+Enter/);
+  });
+
   await t.test("in JupyterLab, a lesson opens in the folder that the reader works in", async () => {
     const source = fs.readFileSync(path.join(dir, "playground.html"), "utf8").replaceAll("&", "&amp;").replaceAll('"', "&quot;");
     const config = '<script id="jupyter-config-data" type="application/json">{"baseUrl": "/base/"}</script>';

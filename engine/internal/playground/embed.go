@@ -29,15 +29,15 @@ func Embed(name string) (string, error) {
 	var b strings.Builder
 	fmt.Fprintf(&b, `<div><iframe title="Logbook playground" name="logbook:%s" style="display:none" onload="%s"></iframe>`,
 		name, html.EscapeString(loaderScript+"loadPlayground(this)"))
-	fmt.Fprintf(&b, `<div><p><b>%s.</b> %s</p><table>`, html.EscapeString(s.Scenario.Title), html.EscapeString(s.Scenario.Summary))
+	b.WriteString(`<div><p><b><i>This is a static picture. To open the live playground in a notebook, ` +
+		`click in the cell and press Shift+Enter.</i></b></p>`)
+	fmt.Fprintf(&b, `<p><b>%s.</b> %s</p><table>`, html.EscapeString(s.Scenario.Title), html.EscapeString(s.Scenario.Summary))
 	if app := s.lastFrame().App; app != nil {
 		writePartitionRows(&b, app.Partitions)
 	} else {
 		writeReplicaRows(&b, s.brokers[:s.Scenario.replicas])
 	}
-	fmt.Fprintf(&b, `</table><p>%s</p><p><i>This is a static picture. Run the cell to open the live playground. `+
-		`It is built in the background after the first start of the lessons, or by <code>make playground</code>.</i></p></div></div>`,
-		html.EscapeString(strings.Join(s.Violations(), " ")))
+	fmt.Fprintf(&b, `</table><p>%s</p></div></div>`, html.EscapeString(strings.Join(s.Violations(), " ")))
 	return b.String(), nil
 }
 

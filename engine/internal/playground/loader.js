@@ -17,9 +17,9 @@ async function loadPlayground(frame) {
     frame.src = "playground.html";
     return;
   }
-  const status = document.createElement("p");
-  status.style.fontWeight = "bold";
-  frame.nextElementSibling?.prepend(status);
+  // The status replaces the request to run the cell, which is for notebooks that may not run this script.
+  const status = frame.nextElementSibling?.querySelector("i") ?? document.createElement("i");
+  status.textContent = "Loading the playground…";
   for (const deadline = Date.now() + 30 * 60_000; Date.now() < deadline; ) {
     const response = await fetch(`${JSON.parse(jupyter).baseUrl}files/playground.html`).catch(() => undefined);
     if (response?.ok) {
@@ -27,7 +27,7 @@ async function loadPlayground(frame) {
       frame.srcdoc = await response.text();
       return;
     }
-    status.textContent = "The playground is still being built. It appears here in a few minutes.";
+    status.textContent = "The playground is still being built, and replaces this picture in a few minutes. The lessons already work.";
     await new Promise((resolve) => setTimeout(resolve, 10_000));
   }
   status.textContent = "The playground has not been built. Run “make playground”, and then reload this page.";
