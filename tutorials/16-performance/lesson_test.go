@@ -3,6 +3,7 @@
 package lesson
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -34,17 +35,23 @@ appends per second: … with one writer, … with 64`},
 one fsync each: 10 at 50, 10 at 80, 10 at 100, 108 at 101, 504 at 105, 999 at 110, 2484 at 125, 4956 at 150, 10.89k at 210,
 shared fsyncs: 10 at 50, 10 at 80, 10 at 100, 19 at 101, 20 at 105, 20 at 110, 20 at 125, 20 at 150, 20 at 210`},
 		{Number: 5, Body: cell05, Source: "README.md:262", Want: "acknowledged: 8, survived: …"},
-		{Number: 7, Body: cell07, Source: "README.md:316", Want: "NOT STARTED: write group"},
-		{Number: 8, Body: cell08, Source: "README.md:391", Want: "NOT STARTED: write group, then run this cell again"},
-		{Number: 9, Body: cell09, Source: "README.md:435", Want: `closed loop:    900 appends, p50   10 ms, p99   10 ms, max 1010 ms
+		{Number: 7, Body: cell07, Source: "README.md:318", Want: "NOT STARTED: write group"},
+		{Number: 8, Body: cell08, Source: "README.md:393", Want: "NOT STARTED: write group, then run this cell again"},
+		{Number: 10, Body: cell10, Source: "README.md:523", Want: `closed loop:    900 appends, p50   10 ms, p99   10 ms, max 1010 ms
 open loop:      800 appends, p50   10 ms, p99  990 ms, max 1010 ms
 open, shared:   800 appends, p50   10 ms, p99  920 ms, max 1010 ms`},
-		{Number: 10, Body: cell10, Source: "README.md:468", Want: `The disk stalls from second 5 to 6: latency in ms by arrival in seconds
+		{Number: 11, Body: cell11, Source: "README.md:556", Want: `The disk stalls from second 5 to 6: latency in ms by arrival in seconds
 open loop, one fsync each: 10 at 0, 10 at 4.99, 1010 at 5, 810 at 6, 610 at 7, 410 at 8, 210 at 9, 12 at 9.99,
 open loop, shared fsyncs: 10 at 0, 10 at 4.99, 1010 at 5, 20 at 6, 10 at 7, 10 at 8, 10 at 9, 10 at 9.99,
 closed loop's p99: 10 at 0, 10 at 10`},
-		{Number: 12, Changes: 2, Fails: false, Body: cellBodyChange1, Source: "README.md:131", Want: "125 a second:  1250 appends, p50   16 ms, p99   20 ms, max   20 ms"},
-		{Number: 13, Changes: 8, Fails: false, Body: cellBodyChange2, Source: "README.md:401", Want: "acknowledged: 8, survived: 8"},
+		{Number: 13, Changes: 2, Fails: false, Body: cellBodyChange1, Source: "README.md:131", Want: "125 a second:  1250 appends, p50   16 ms, p99   20 ms, max   20 ms"},
+		{Number: 14, Changes: 8, Fails: false, Body: cellBodyChange2, Source: "README.md:403", Want: "acknowledged: 8, survived: 8"},
+		{Number: 15, Changes: 9, Fails: false, Body: func() {
+			cell.RunTests([]testing.InternalTest{{Name: "TestYourLongestWait", F: testYourLongestWaitChange3}})
+		}, Source: "README.md:482", Want: `=== RUN   TestYourLongestWait
+longest wait: 20ms, bound of two flushes: 20ms
+--- PASS: TestYourLongestWait…
+PASS`},
 	})
 }
 
@@ -208,7 +215,7 @@ func cell05() {
 //line README.md:262
 func TestATemptingGroupCommit(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:295
+//line README.md:297
 func TestL16_ARecordNeedsAFlushThatStartsAfterIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ownFlush := func(flush func()) func() { return flush }
@@ -217,31 +224,93 @@ func TestL16_ARecordNeedsAFlushThatStartsAfterIt(t *testing.T) {
 	})
 }
 
-//line README.md:311
+//line README.md:313
 func group(flush func()) (commit func()) {
 	panic(lab.YourTurn("write group"))
 }
 
 func cell07() {
-//line README.md:316
+//line README.md:318
 	lab.Grade(func() error { return logtest.TestGroupCommit(group) })
 }
 
-//line README.md:316
+//line README.md:318
 func TestExerciseWriteAGroupCommit(t *testing.T) { cell.Run(t, 7) }
 
 func cell08() {
-//line README.md:391
+//line README.md:393
 	plug.Run(func() {
 		survived := plug.Call("eight writers", func() int64 { return survivors(group) })
 		fmt.Println("acknowledged: 8, survived:", survived)
 	})
 }
 
-//line README.md:391
+//line README.md:393
 func TestYourCodeInThePowerFailure(t *testing.T) { cell.Run(t, 8) }
 
-//line README.md:420
+//line README.md:424
+const timePerFlush = 10 * time.Millisecond
+
+// waitsUnderLoad returns how long each call of commit takes during two seconds of load.
+//
+//line README.md:426
+func waitsUnderLoad(newCommit func(flush func()) func()) ([]time.Duration, error) {
+	load := func() []time.Duration {
+		commit := newCommit(func() { time.Sleep(timePerFlush) })
+		commit() // first on this goroutine, where plug.Call can catch a panic
+		return measure.Schedule(210, 2*time.Second, commit)
+	}
+
+	var waits []time.Duration
+	err := plug.Try(func() { waits = plug.Call("commit under load", load) })
+	return waits, err
+}
+
+// onVirtualClock runs f, and reports whether it finished within five seconds of real time.
+//
+//line README.md:439
+func onVirtualClock(t *testing.T, f func()) bool {
+	var finished atomic.Bool
+	// Guard also catches the panic of synctest.Test about a goroutine that outlives f.
+	_ = lab.Guard(5*time.Second, func() {
+		synctest.Test(t, func(*testing.T) {
+			f()
+			finished.Store(true)
+		})
+	})
+	return finished.Load()
+}
+
+//line README.md:452
+func reportLongestWait(t *testing.T, newCommit func(flush func()) func(), realClock bool) {
+	var waits []time.Duration
+	var err error
+	run := func() { waits, err = waitsUnderLoad(newCommit) }
+
+	if realClock {
+		fmt.Println("On the real clock, any delay of your machine adds to the wait.")
+		run()
+	} else if !onVirtualClock(t, run) {
+		t.Skip("no result after five seconds: even a correct answer can stop the virtual clock.\n" +
+			"Set realClock to true, and run this cell again.")
+	}
+	if errors.Is(err, plug.ErrNotStarted) {
+		t.Skip(err)
+	}
+
+	require.NoError(t, err)
+	require.GreaterOrEqual(t, slices.Min(waits), timePerFlush, "a call did not wait for its flush")
+	fmt.Printf("longest wait: %v, bound of two flushes: %v\n",
+		slices.Max(waits).Round(time.Millisecond), 2*timePerFlush)
+}
+
+//line README.md:476
+func TestYourLongestWait(t *testing.T) {
+	const realClock = false
+	reportLongestWait(t, group, realClock)
+}
+
+//line README.md:508
 func stalling(start time.Duration) time.Duration {
 	if start >= 5*time.Second && start < 6*time.Second {
 		return 6*time.Second - start + healthy(start)
@@ -249,7 +318,7 @@ func stalling(start time.Duration) time.Duration {
 	return healthy(start)
 }
 
-//line README.md:427
+//line README.md:515
 func closedLoop(disk Disk) (latencies []time.Duration) {
 	for now := time.Duration(0); now < 10*time.Second; now += disk(now) {
 		latencies = append(latencies, disk(now))
@@ -257,17 +326,17 @@ func closedLoop(disk Disk) (latencies []time.Duration) {
 	return latencies
 }
 
-func cell09() {
-//line README.md:435
+func cell10() {
+//line README.md:523
 	report("closed loop:", closedLoop(stalling))
 	report("open loop:", model(stalling, 80, false))
 	report("open, shared:", model(stalling, 80, true))
 }
 
-//line README.md:435
-func TestTheDiskStalls(t *testing.T) { cell.Run(t, 9) }
+//line README.md:523
+func TestTheDiskStalls(t *testing.T) { cell.Run(t, 10) }
 
-//line README.md:456
+//line README.md:544
 func overTime(name string, share bool) measure.Line {
 	const rate = 80
 	latencies := model(stalling, rate, share)
@@ -279,8 +348,8 @@ func overTime(name string, share bool) measure.Line {
 	return line
 }
 
-func cell10() {
-//line README.md:468
+func cell11() {
+//line README.md:556
 	p99 := float64(percentileMs(closedLoop(stalling), 99))
 	measure.Chart{
 		Title: "The disk stalls from second 5 to 6", X: "arrival in seconds", Y: "latency in ms",
@@ -292,12 +361,12 @@ func cell10() {
 	}.Show()
 }
 
-//line README.md:468
-func TestTheDiskStalls2(t *testing.T) { cell.Run(t, 10) }
+//line README.md:556
+func TestTheDiskStalls2(t *testing.T) { cell.Run(t, 11) }
 
 // appender opens the engine's log on disk, and returns a function that appends one record.
 //
-//line README.md:501
+//line README.md:589
 func appender(t *testing.T, disk Disk) func() {
 	files := vfs.NewMem()
 	log := lab.Must(commitlog.Open("log", commitlog.Options{FS: files}))
@@ -312,7 +381,7 @@ func appender(t *testing.T, disk Disk) func() {
 	return func() { lab.Must(log.Append(small)) }
 }
 
-//line README.md:518
+//line README.md:606
 func TestL16_TheEngineAgreesWithTheModel(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		open := measure.Schedule(80, 10*time.Second, appender(t, stalling))
@@ -326,7 +395,7 @@ func TestL16_TheEngineAgreesWithTheModel(t *testing.T) {
 	})
 }
 
-//line README.md:350
+//line README.md:352
 func groupAnswer(flush func()) func() {
 	var mu sync.Mutex
 	var started, finished int64 // numbers of flushes
@@ -353,7 +422,7 @@ func groupAnswer(flush func()) func() {
 	}
 }
 
-//line README.md:376
+//line README.md:378
 func TestAnswer(t *testing.T) { require.NoError(t, logtest.TestGroupCommit(groupAnswer)) }
 
 //line README.md:111
@@ -364,9 +433,9 @@ func cellBodyChange1() {
 }
 
 //line README.md:131
-func TestChange1(t *testing.T) { cell.Run(t, 12) }
+func TestChange1(t *testing.T) { cell.Run(t, 13) }
 
-//line README.md:390
+//line README.md:392
 func cellBodyChange2() {
 	plug.Run(func() {
 		survived := plug.Call("eight writers", func() int64 { return survivors(groupAnswer) })
@@ -374,5 +443,14 @@ func cellBodyChange2() {
 	})
 }
 
-//line README.md:401
-func TestChange2(t *testing.T) { cell.Run(t, 13) }
+//line README.md:403
+func TestChange2(t *testing.T) { cell.Run(t, 14) }
+
+//line README.md:476
+func testYourLongestWaitChange3(t *testing.T) {
+	const realClock = false
+	reportLongestWait(t, groupAnswer, realClock)
+}
+
+//line README.md:482
+func TestChange3(t *testing.T) { cell.Run(t, 15) }
