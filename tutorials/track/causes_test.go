@@ -46,6 +46,37 @@ func renamingStore(openErr string) []string {
 	}
 }
 
+// unorderedLog makes Open visit the segments backwards if a condition holds, in which opens counts
+// the calls that found several. With hint, Append also writes a file that needs no fsync.
+func unorderedLog(condition string, hint bool) []string {
+	edits := []string{
+		"type segment struct {", "var opens int\ntype segment struct {",
+		"for _, name := range names {", `var logs []string
+			for _, name := range names {
+				if strings.HasSuffix(name, ".log") { logs = append(logs, name) }
+			}
+			if len(logs) > 1 {
+				if opens++; ` + condition + ` { logs[0], logs[1] = logs[1], logs[0] }
+			}
+			for _, name := range logs {`,
+	}
+	if hint {
+		edits = append(edits, "s.positions = append(s.positions, ends...)",
+			`s.positions = append(s.positions, ends...)
+			if f, err := l.fs.Create(l.segmentPath(base) + ".hint"); err == nil { f.WriteAt(b, 0) }`)
+	}
+	return edits
+}
+
+// countAll makes the broker count the requests of all connections in total, before it answers.
+func countAll(code string) []string {
+	return []string{
+		`"sync"`, `"sync"; "sync/atomic"`,
+		"type broker struct {", "type broker struct {\ntotal atomic.Int64",
+		"body, err := b.handle(q)", "total := b.total.Add(1)\n" + code + "\nbody, err := b.handle(q)",
+	}
+}
+
 // The first failure of each of these answers has one cause.
 var answersWithCause = []answer{
 	{"03", "fsyncs only a new file", []string{
@@ -121,6 +152,18 @@ var answersWithoutCause = []answer{
 		"err = l.fs.SyncDir(l.dir)", "err = nil",
 	}, "fsync the directory after each"},
 	{"06", "one SyncDir in Open", renamingStore("fsys.SyncDir(dir)"), ""},
+	{"04", "every other Open fails", unorderedLog("opens%2 == 0", false), "a loop over a map"},
+	{"04", "Open rarely fails", unorderedLog("opens%40 == 0", false), "a loop over a map"},
+	{"04", "Open mostly fails", unorderedLog("opens%20 != 0", false), "gap in the log"},
+	{"04", "every other Open fails, with hints", unorderedLog("opens%2 == 0", true), "gap in"},
+	{"04", "Open mostly fails, with hints", unorderedLog("opens%20 != 0", true), "gap in the log"},
+	{"12", "every other Open fails", unorderedLog("opens%2 == 0", false), "gap in the log"},
+	{"12", "every third Open fails, with hints", unorderedLog("opens%3 == 0", true), "gap in"},
+	{"08", "every other request fails", countAll("if total%2 == 0 { return io.EOF }"), "v99: EOF"},
+	{"08", "one request fails", countAll("if total == 3 && q[7] == 77 { return io.EOF }"),
+		"from a second client, while the first is connected: EOF"},
+	{"08", "one request is ignored", countAll("if total == 3 && q[7] == 77 { continue }"),
+		"from a second client, while the first is connected: read tcp"},
 	{"08", "never answers", []string{"body == nil", "true"}, "is the connection accepted"},
 	{"08", "answers only once", []string{
 		requestLoop, countRequests, "body == nil", "body == nil || i > 1",

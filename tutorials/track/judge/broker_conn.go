@@ -153,8 +153,10 @@ func (c *brokerConn) produce(batch recordList) (base int64, err error) {
 // isClosed reports whether a request failed because the broker closed the connection.
 func isClosed(err error) bool {
 	_, isNetwork := errors.AsType[*net.OpError](err)
-	return errors.Is(err, io.EOF) || (isNetwork && !errors.Is(err, os.ErrDeadlineExceeded))
+	return errors.Is(err, io.EOF) || (isNetwork && !isTimeout(err))
 }
+
+func isTimeout(err error) bool { return errors.Is(err, os.ErrDeadlineExceeded) }
 
 func newListOffsetsRequest(timestamp int64) kmsg.Request {
 	q := &kmsg.ListOffsetsRequest{Version: 1, ReplicaID: -1}

@@ -3,11 +3,9 @@ package judge
 import (
 	"bytes"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"io"
 	"net"
-	"os"
 	"slices"
 	"sync"
 	"time"
@@ -80,7 +78,12 @@ func (p probe) repeat(addr net.Addr) (answered int, err error) {
 	defer c.Close()
 	_ = c.SetDeadline(time.Now().Add(probeTimeout))
 
-	for i := range probeRepeats {
+	return p.exchange(c, probeRepeats)
+}
+
+// exchange sends p on c up to n times, and counts the responses.
+func (p probe) exchange(c net.Conn, n int) (answered int, err error) {
+	for i := range n {
 		if _, err := c.Write(p.encode()); err != nil {
 			return i, err
 		}
@@ -93,7 +96,7 @@ func (p probe) repeat(addr net.Addr) (answered int, err error) {
 			return i, fmt.Errorf("the response has correlation ID %d, want %d", id, probeID)
 		}
 	}
-	return probeRepeats, nil
+	return n, nil
 }
 
 // explain returns the verdict on a repeat that ended with failure, or nil if it finds no cause.
@@ -107,12 +110,12 @@ func (p probe) explain(addr net.Addr, answered int, failure error) error {
 		return fmt.Errorf("%s: %w", p.name(), err)
 	}
 
-	timedOut := errors.Is(failure, os.ErrDeadlineExceeded)
-	if answered == 1 && timedOut && p.Key() == kmsg.ApiVersions.Int16() { // a Fetch may wait
+	mayWait := p.Key() != kmsg.ApiVersions.Int16() // as a Fetch does
+	if answered == 1 && isTimeout(failure) && !mayWait && p.alwaysFails(addr, answered, isTimeout) {
 		return fmt.Errorf("%s is answered once, but not a second time on the same connection: "+
 			"does the broker read and answer requests in a loop?", p.name())
 	}
-	if answered == 0 || !isClosed(failure) {
+	if answered == 0 || !isClosed(failure) || !p.alwaysFails(addr, answered, isClosed) {
 		return nil
 	}
 
@@ -120,6 +123,63 @@ func (p probe) explain(addr net.Addr, answered int, failure error) error {
 		"  cause: the broker closed the connection after response %d. Keep it open: in a loop, "+
 		"read a whole request and answer it, until the client disconnects",
 		p.name(), answered+1, answered)
+}
+
+// alwaysFails reports whether every new connection gets the given number of responses, and then
+// the expected error. A broker that fails at random, or at every nth request, does not do that.
+func (p probe) alwaysFails(addr net.Addr, answered int, expected func(error) bool) bool {
+	const rounds = 12
+	deadline := time.Now().Add(3 * probeTimeout)
+
+	var waiting []net.Conn
+	for round := range rounds {
+		for range round % 3 { // these shift any count that the connections share
+			c, err := p.connect(addr, 1, deadline)
+			if err != nil {
+				return false
+			}
+			c.Close()
+		}
+
+		c, err := p.connect(addr, answered, deadline)
+		if err != nil {
+			return false
+		}
+		defer c.Close()
+		_, _ = c.Write(p.encode()) // if this fails, so does the read below
+		waiting = append(waiting, c)
+	}
+
+	// Read in parallel, so that the timeouts overlap.
+	errs := make(chan error, rounds)
+	for _, c := range waiting {
+		go func() {
+			_ = c.SetDeadline(time.Now().Add(probeTimeout))
+			_, _, err := decodeResponse(c)
+			errs <- err
+		}()
+	}
+	for range rounds {
+		if !expected(<-errs) {
+			return false
+		}
+	}
+	return true
+}
+
+// connect returns a new connection on which p has been answered n times.
+func (p probe) connect(addr net.Addr, n int, deadline time.Time) (net.Conn, error) {
+	c, err := net.DialTimeout("tcp", addr.String(), probeTimeout)
+	if err != nil {
+		return nil, err
+	}
+
+	_ = c.SetDeadline(deadline)
+	if _, err := p.exchange(c, n); err != nil {
+		c.Close()
+		return nil, err
+	}
+	return c, nil
 }
 
 // capture sends p on a new connection, and returns every byte that comes back.

@@ -21,15 +21,16 @@ func runScripts[S fmt.Stringer](scripts int, draw func(rng *rand.Rand) S, run fu
 		for i := range script {
 			script[i] = draw(rng)
 		}
-		if run(script) == nil {
+		err := run(script)
+		if err == nil {
 			continue
 		}
-		script = shrink(script, run)
+
+		script, err = shrink(script, err, run)
 		var s story
 		for _, event := range script {
 			s.tell(event.String())
 		}
-		err := run(script)
 		var later interface{ After() string }
 		if errors.As(err, &later) {
 			s.tell(later.After())
@@ -55,14 +56,17 @@ func catchPanics[S any](run func([]S) error) func([]S) error {
 	}
 }
 
-// shrink removes steps for as long as the script still fails.
-func shrink[S any](script []S, run func([]S) error) []S {
+// shrink removes steps from a script that has failed, for as long as it still fails. It also
+// returns the last failure, which a part that fails at random might not repeat.
+func shrink[S any](script []S, failure error, run func([]S) error) ([]S, error) {
 	for n := len(script) / 2; n > 0; {
 		smaller := false
 		for i := 0; i+n <= len(script); {
 			less := append(append([]S{}, script[:i]...), script[i+n:]...)
-			if run(less) != nil {
-				script, smaller = less, true
+			if err := run(less); err != nil {
+				script = less
+				failure = err
+				smaller = true
 			} else {
 				i += n
 			}
@@ -71,5 +75,5 @@ func shrink[S any](script []S, run func([]S) error) []S {
 			n /= 2
 		}
 	}
-	return script
+	return script, failure
 }

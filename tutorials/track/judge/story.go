@@ -17,6 +17,10 @@ const (
 		"may have failed to: rewrite it in place, and fsync the file and the directory"
 )
 
+// ruleSameResult replaces the rule of a step that has both failed and passed on the same disk.
+const ruleSameResult = "the same files must always give the same result, but a second try with " +
+	"them passed. Look for a loop over a map, a goroutine, a random number or a global variable"
+
 // A story is what a verdict tells. A copy can be continued without changing the original.
 type story struct {
 	events    []string

@@ -104,11 +104,14 @@ func (s sweep[M]) checkRecovery(cut powerCut[M], level severity, rng *rand.Rand)
 
 	outcome := ""
 	for crash := range cut.disk.Crashes(limit, rng) {
-		t := &trial[M]{model: cut.model, story: cut.story, disk: newFaultyDisk(crash.FS)}
+		t := &trial[M]{model: cut.model, story: cut.story, disk: newFaultyDisk(crash.FS.Kill())}
 		t.rule = cut.rule
 		t.tell("the power fails" + outcome)
 		if err := t.takeSteps(steps); err != nil {
-			if outcome == "" {
+			if cut.passesOnRetry(crash.FS, steps) {
+				t.errorRule = ""
+				err = ruleError{err, ruleSameResult}
+			} else if outcome == "" {
 				err = s.addCause(err, cut)
 			}
 			return t.verdict(err)
@@ -126,10 +129,8 @@ func (s sweep[M]) addCause(err error, cut powerCut[M]) error {
 		return err // a call in progress is allowed to have unsynced changes
 	}
 
-	missing := findMissingSyncs(cut.disk, func(disk *vfs.Mem) bool {
-		t := &trial[M]{model: cut.model, disk: newFaultyDisk(disk)}
-		return t.takeSteps(s.recovery) == nil
-	})
+	retry := func(disk *vfs.Mem) error { return cut.retry(disk, s.recovery) }
+	missing := failedRecovery{cut.disk, err, retry}.findMissingSyncs()
 	if len(missing) == 0 {
 		return err
 	}

@@ -34,6 +34,23 @@ type powerCut[M any] struct {
 	after string // the call that has just returned, or "" during a call
 }
 
+// retry takes steps in a new process, which finds the given disk.
+func (c powerCut[M]) retry(disk *vfs.Mem, steps []step[M]) error {
+	t := &trial[M]{model: c.model, disk: newFaultyDisk(disk)}
+	return t.takeSteps(steps)
+}
+
+// passesOnRetry reports whether steps that failed on a copy of disk can also pass on one.
+func (c powerCut[M]) passesOnRetry(disk *vfs.Mem, steps []step[M]) bool {
+	const retries = 16
+	for range retries {
+		if c.retry(disk.Kill(), steps) == nil {
+			return true
+		}
+	}
+	return false
+}
+
 // run takes steps, and describes the first failure.
 func (t *trial[M]) run(steps ...step[M]) error {
 	if err := t.takeSteps(steps); err != nil {
