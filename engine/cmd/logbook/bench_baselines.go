@@ -50,7 +50,7 @@ func (b *benchCmd) relay(ctx context.Context) (benchResult, error) {
 	size := b.batch * b.size
 	err = b.runWriters(ctx, c, func(w int, due time.Time) error {
 		sent := make(chan error, 1)
-		go func() { _, err := to[w].Write(bytes.Join(b.newBatch(due), nil)); sent <- err }()
+		go func() { _, err := to[w].Write(bytes.Join(b.newBatch(), nil)); sent <- err }()
 		_, err := io.ReadFull(from[w], make([]byte, size))
 		if werr := <-sent; werr != nil {
 			return werr
@@ -95,7 +95,7 @@ func (b *benchCmd) file(ctx context.Context) (benchResult, error) {
 	at := int64(0)
 	for time.Now().Before(c.end) && ctx.Err() == nil {
 		due := time.Now()
-		all := bytes.Join(b.newBatch(due), nil)
+		all := bytes.Join(b.newBatch(), nil)
 		if at+int64(len(all)) > size {
 			at = 0
 		}

@@ -61,6 +61,19 @@ func TestBenchKafkaAcks(t *testing.T) {
 	}
 }
 
+func TestBenchOnATrimmedTopic(t *testing.T) {
+	t.Parallel()
+	c := kafkatest.Start(t, kafkatest.Options{Topics: map[string]int{"used": 1}})
+	c.Produce("used", "first", "second")
+	native := c.Server(1).Address()
+	_, stderr, code := run(t, "", "topic", "trim", "used", "--before", "1", "-b", native)
+	require.Zero(t, code, stderr)
+
+	args := strings.Fields("bench used --size 8 --timeout 1m -b " + native + shortBench)
+	_, stderr, code = run(t, "", args...)
+	assert.Zero(t, code, stderr)
+}
+
 func TestBenchWritesToEveryPartition(t *testing.T) {
 	for _, writers := range []int{1, 2, 6, 8} {
 		nextPartition, used := (&benchCmd{writers: writers}).assignPartitions(6), map[int]bool{}
