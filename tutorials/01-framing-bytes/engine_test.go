@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"logbook/engine/commitlog"
 	"logbook/engine/lab"
 	"logbook/engine/record"
 )
@@ -90,4 +91,18 @@ func TestL01_OurBatchMatchesTheEnginesByteForByte(t *testing.T) {
 	flights := lab.Departures(0, 100)
 	require.Equal(t, lab.Must(record.V2.AppendFrames(nil, flights, record.Encoding{})), encodeByHand(flights...))
 	require.Equal(t, lab.Must(record.V1.AppendFrames(nil, flights[:1], record.Encoding{})), encodeFrame(flights[0]))
+}
+
+func TestL01_AMatchingChecksumDoesNotMakeTheRecordsValid(t *testing.T) {
+	const crcStart, crcEnd, keyLengthAt = 0x11, 0x15, 0x41 // see the hexdump
+	batch := encodeBatch(flight)
+	_, err := commitlog.ParseBatch(record.V2, batch, commitlog.Limits{})
+	require.NoError(t, err, "control: without the malformed record")
+
+	batch[keyLengthAt] = varint(63)[0] // longer than the record
+	be.PutUint32(batch[crcStart:], checksum(batch[crcEnd:]))
+	_, err = record.V2.Parse(batch)
+	require.NoError(t, err)
+	_, err = commitlog.ParseBatch(record.V2, batch, commitlog.Limits{})
+	require.ErrorAs(t, err, new(*record.FrameError))
 }

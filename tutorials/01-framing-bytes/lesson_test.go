@@ -62,12 +62,12 @@ DTW to DAS  4672cb3f`},
 0045  14                                               record 0 value_length     10
 0046  44 54 57 20 74 6f 20 4c 41 53                    record 0 value            "DTW to LAS"
 0050  00                                               record 0 header_count     0`},
-		{Number: 7, Body: cell07, Source: "README.md:320", Want: `  3 is 06     [more 0, bits 0000110]
+		{Number: 7, Body: cell07, Source: "README.md:323", Want: `  3 is 06     [more 0, bits 0000110]
  -1 is 01     [more 0, bits 0000001]
  63 is 7e     [more 0, bits 1111110]
  64 is 80 01  [more 1, bits 0000000] [more 0, bits 0000001]
 300 is d8 04  [more 1, bits 1011000] [more 0, bits 0000100]`},
-		{Number: 8, Body: cell08, Source: "README.md:367", Want: `81 bytes, 648 flips
+		{Number: 8, Body: cell08, Source: "README.md:370", Want: `81 bytes, 648 flips
 undetected: map[base_offset:63 leader_epoch:32]`},
 		{Number: 10, Changes: 6, Fails: false, Body: cellBodyChange1, Source: "README.md:279", Want: `0011  21 1f f7 89 … crc …←…
 0046  44 54 57 20 74 6f 20 4c 49 53 … "DTW to LIS"`},
@@ -198,7 +198,7 @@ func cell06() {
 //line README.md:247
 func TestKafkasFormat(t *testing.T) { cell.Run(t, 6) }
 
-//line README.md:306
+//line README.md:309
 func varint(n int64) (b []byte) {
 	zigzag := uint64(n) << 1
 	if n < 0 {
@@ -213,7 +213,7 @@ func varint(n int64) (b []byte) {
 }
 
 func cell07() {
-//line README.md:320
+//line README.md:323
 	for _, n := range []int64{3, -1, 63, 64, 300} {
 		fmt.Printf("%3d is % -5x ", n, varint(n))
 		for _, b := range varint(n) {
@@ -223,12 +223,12 @@ func cell07() {
 	}
 }
 
-//line README.md:320
+//line README.md:323
 func TestAVarintByteByByte(t *testing.T) { cell.Run(t, 7) }
 
 // undetectedFlips counts, for each field, the single-bit flips that the decoder accepts.
 //
-//line README.md:351
+//line README.md:354
 func undetectedFlips(format record.Format, frame []byte) map[string]int {
 	missed := map[string]int{}
 	for _, field := range format.Annotate(frame) {
@@ -244,16 +244,16 @@ func undetectedFlips(format record.Format, frame []byte) map[string]int {
 }
 
 func cell08() {
-//line README.md:367
+//line README.md:370
 	batch := encodeBatch(flight)
 	fmt.Printf("%d bytes, %d flips\n", len(batch), 8*len(batch))
 	fmt.Println("undetected:", undetectedFlips(record.V2, batch))
 }
 
-//line README.md:367
+//line README.md:370
 func TestWhatTheChecksumCovers(t *testing.T) { cell.Run(t, 8) }
 
-//line README.md:395
+//line README.md:398
 func TestL01_TheChecksumProtectsAllButTheBrokersFields(t *testing.T) {
 	missed := undetectedFlips(record.V2, encodeBatch(flight))
 	require.Equal(t, map[string]int{"base_offset": 63, "leader_epoch": 32}, missed)

@@ -93,3 +93,75 @@ func TestL03_AFailedFsyncStopsTheLog(t *testing.T) {
 	naive := lab.Must(logtest.Naive{NoPoison: true}.Open(disk, "naive"))
 	require.NoError(t, appendAfterFailure(naive), "control: a log that forgets the failure")
 }
+
+// flipBit returns an edit that corrupts the flight at an offset.
+func flipBit(offset int) func([]byte) []byte {
+	return func(file []byte) []byte {
+		start := 0
+		for before := range offset {
+			start += len(frameAt(before))
+		}
+		file[start+100] ^= 1
+		return file
+	}
+}
+
+func TestL03_AnOldFlippedBitIsFoundWhenItsBatchIsRead(t *testing.T) {
+	dir := crashedLog(nil)
+	file := flipBit(1)(lab.Must(os.ReadFile(dir + logFile)))
+	require.NoError(t, os.WriteFile(dir+logFile, file, 0o644))
+
+	log, err := commitlog.Open(dir, commitlog.Options{})
+	require.NoError(t, err)
+	_, err = log.Read(0)
+	require.NoError(t, err)
+	_, err = log.Read(1)
+	require.ErrorAs(t, err, new(*commitlog.CorruptionError))
+	require.ErrorAs(t, log.Verify(), new(*commitlog.CorruptionError), "what scrubbing calls")
+	require.NoError(t, log.Close())
+
+	require.Contains(t, reopen(flippedLog(), commitlog.Options{}), "CorruptionError",
+		"control: without the saved index")
+}
+
+// smallLog returns options with small files, which keep the simulated disk fast.
+func smallLog(disk *vfs.Mem) commitlog.Options {
+	return commitlog.Options{FS: disk, SegmentBytes: 4096}
+}
+
+func TestL03_ALowSyncMarkLosesRecordsOnlyAfterASecondFault(t *testing.T) {
+	disk := vfs.NewMem()
+	log := lab.Must(commitlog.Open("log", smallLog(disk)))
+	defer log.Close()
+	for _, flight := range lab.Departures(0, stored) {
+		lab.Must(log.Append(flight))
+	}
+
+	require.Equal(t, fmt.Sprint(stored, " records"), reopen("log", smallLog(disk.LosePower())))
+
+	corrupted := disk.LosePower()
+	corrupted.Edit("log"+logFile, flipBit(stored-1))
+	require.Equal(t, fmt.Sprint(stored-1, " records"), reopen("log", smallLog(corrupted)))
+
+	corrupted = disk.Kill() // the page cache keeps the latest mark
+	corrupted.Edit("log"+logFile, flipBit(stored-1))
+	require.Contains(t, reopen("log", smallLog(corrupted)), "CorruptionError",
+		"control: without the low mark")
+}
+
+func TestL03_RecoveryRewritesWhatAFailedFsyncSkipped(t *testing.T) {
+	disk := vfs.NewMem()
+	log := lab.Must(commitlog.Open("log", smallLog(disk)))
+	failNextFsync(disk)
+	_, err := log.Append(lab.Values("DTW")...)
+	require.ErrorIs(t, err, syscall.EIO)
+
+	disk = disk.Kill()
+	require.NoError(t, lab.Must(disk.Open("log"+logFile)).Sync())
+	require.Equal(t, "0 records", reopen("log", smallLog(disk.LosePower())),
+		"control: with an fsync but no rewrite")
+
+	log = lab.Must(commitlog.Open("log", smallLog(disk)))
+	defer log.Close()
+	require.Equal(t, "1 records", reopen("log", smallLog(disk.LosePower())))
+}

@@ -59,3 +59,14 @@ func TestL04_OffsetsContinueAfterEverythingIsDeleted(t *testing.T) {
 	_, err := log.Read(0)
 	require.ErrorAs(t, err, new(*commitlog.OffsetOutOfRangeError))
 }
+
+func TestL04_ARolledSegmentStaysUntilItsNewestRecordExpires(t *testing.T) {
+	log := flights(1 << 20)
+	defer log.Close()
+	middle := lab.Must(log.Read(300))
+	age := time.Since(middle.Timestamp)
+	require.True(t, lab.Must(log.Roll(age)), "the first record is old enough")
+	require.Zero(t, lab.Must(log.Retain(commitlog.Retention{Age: age})))
+	require.Positive(t, lab.Must(log.Retain(commitlog.Retention{Age: time.Hour})),
+		"control: without an unexpired record")
+}

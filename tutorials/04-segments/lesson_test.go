@@ -26,22 +26,22 @@ func TestMain(m *testing.M) {
 00000000000000000003.log [MHT MDT ORD]
 00000000000000000006.log [BOS SFO]
 after deleting the first file: offset 1 is out of range, offset 4 is MDT`},
-		{Number: 2, Body: cell02, Source: "README.md:121", Want: "NOT STARTED: write expired"},
-		{Number: 3, Body: cell03, Source: "README.md:178", Want: `expired
+		{Number: 2, Body: cell02, Source: "README.md:123", Want: "NOT STARTED: write expired"},
+		{Number: 3, Body: cell03, Source: "README.md:180", Want: `expired
   NOT STARTED: write expired, then run this cell again
 keepTwo
   4 of 6 segments are deleted; offsets 404 to 599 remain, in 31592 bytes
   DAMAGE: a consumer at offset 352 is within the 40000 bytes, but 52 of its records are gone`},
-		{Number: 4, Body: cell04, Source: "README.md:232", Want: `oldest remaining flight: Jan 2 11:34
+		{Number: 4, Body: cell04, Source: "README.md:234", Want: `oldest remaining flight: Jan 2 11:34
 reading offset 0: commitlog: offset 0 is below the log start offset 303 (the log end offset is 600)
 format 2, log start offset 303, log end offset 600
 00000000000000000303.log  offsets 303 to 403    16268 bytes  closed
 00000000000000000404.log  offsets 404 to 504    16287 bytes  closed
 00000000000000000505.log  offsets 505 to 599    15305 bytes  active, durable to byte 15305`},
-		{Number: 5, Body: cell05, Source: "README.md:309", Want: `delete:            the next offset is 0
+		{Number: 5, Body: cell05, Source: "README.md:311", Want: `delete:            the next offset is 0
 roll, then delete: the next offset is 8`},
-		{Number: 7, Changes: 4, Fails: false, Body: cellBodyChange1, Source: "README.md:270", Want: "format 2, log start offset 0, log end offset 600"},
-		{Number: 8, Changes: 3, Fails: false, Body: cellBodyChange2, Source: "README.md:191", Want: `expiredAnswer
+		{Number: 7, Changes: 4, Fails: false, Body: cellBodyChange1, Source: "README.md:272", Want: "format 2, log start offset 0, log end offset 600"},
+		{Number: 8, Changes: 3, Fails: false, Body: cellBodyChange2, Source: "README.md:193", Want: `expiredAnswer
   3 of 6 segments are deleted; offsets 303 to 599 remain, in 47860 bytes
   OK: a consumer at offset 352 reads on, and no more segments could have been deleted`},
 	})
@@ -125,36 +125,36 @@ func cell01() {
 //line README.md:85
 func TestASmallSegmentedLog(t *testing.T) { cell.Run(t, 1) }
 
-//line README.md:116
+//line README.md:118
 func expired(sizes []int64, keep int64) int {
 	panic(lab.YourTurn("write expired"))
 }
 
 func cell02() {
-//line README.md:121
+//line README.md:123
 	lab.Grade(func() error { return grade.Retention(expired) })
 }
 
-//line README.md:121
+//line README.md:123
 func TestExerciseRetentionBySize(t *testing.T) { cell.Run(t, 2) }
 
-//line README.md:175
+//line README.md:177
 func keepTwo(sizes []int64, _ int64) int { return max(0, len(sizes)-2) }
 
 func cell03() {
-//line README.md:178
+//line README.md:180
 	const keep = 40_000
 	plug.Retention(expired, keep)
 	plug.Retention(keepTwo, keep)
 }
 
-//line README.md:178
+//line README.md:180
 func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 3) }
 
-//line README.md:220
+//line README.md:222
 const small = 16 << 10
 
-//line README.md:222
+//line README.md:224
 func flights(segmentBytes int64) *commitlog.Log {
 	options := commitlog.Options{SegmentBytes: segmentBytes, Sync: commitlog.SyncOS}
 	log := lab.Must(commitlog.Open(lab.Fresh("04-segments"), options))
@@ -165,7 +165,7 @@ func flights(segmentBytes int64) *commitlog.Log {
 }
 
 func cell04() {
-//line README.md:232
+//line README.md:234
 	log := flights(small)
 	noon := time.Date(2001, 1, 2, 12, 0, 0, 0, time.UTC)
 	lab.Must(log.Retain(commitlog.Retention{Age: time.Since(noon)}))
@@ -178,10 +178,10 @@ func cell04() {
 	lab.ShowLog(log.Dir())
 }
 
-//line README.md:232
+//line README.md:234
 func TestDeleteByAge(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:294
+//line README.md:296
 func offsetAfterDeletingAll(rollFirst bool) int {
 	log := eightRecords()
 	old := log.bases()
@@ -197,15 +197,15 @@ func offsetAfterDeletingAll(rollFirst bool) int {
 }
 
 func cell05() {
-//line README.md:309
+//line README.md:311
 	fmt.Println("delete:            the next offset is", offsetAfterDeletingAll(false))
 	fmt.Println("roll, then delete: the next offset is", offsetAfterDeletingAll(true))
 }
 
-//line README.md:309
+//line README.md:311
 func TestWhenTheActiveSegmentExpires(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:336
+//line README.md:338
 func TestL04_AnExpiredActiveSegmentRollsAndGoes(t *testing.T) {
 	const week = 7 * 24 * time.Hour // every flight is older
 	log := flights(small)
@@ -219,7 +219,7 @@ func TestL04_AnExpiredActiveSegmentRollsAndGoes(t *testing.T) {
 	require.EqualValues(t, 600, log.EndOffset())
 }
 
-//line README.md:146
+//line README.md:148
 func expiredAnswer(sizes []int64, keep int64) (n int) {
 	var total int64
 	for _, size := range sizes {
@@ -232,7 +232,7 @@ func expiredAnswer(sizes []int64, keep int64) (n int) {
 	return n
 }
 
-//line README.md:158
+//line README.md:160
 func TestAnswer(t *testing.T) {
 	require.NoError(t, grade.Retention(expiredAnswer))
 	for _, keep := range []int64{0, 40_000, 1 << 20} {
@@ -240,7 +240,7 @@ func TestAnswer(t *testing.T) {
 	}
 }
 
-//line README.md:231
+//line README.md:233
 func cellBodyChange1() {
 	log := flights(1 << 20)
 	noon := time.Date(2001, 1, 2, 12, 0, 0, 0, time.UTC)
@@ -254,15 +254,15 @@ func cellBodyChange1() {
 	lab.ShowLog(log.Dir())
 }
 
-//line README.md:270
+//line README.md:272
 func TestChange1(t *testing.T) { cell.Run(t, 7) }
 
-//line README.md:177
+//line README.md:179
 func cellBodyChange2() {
 	const keep = 40_000
 	plug.Retention(expiredAnswer, keep)
 	plug.Retention(keepTwo, keep)
 }
 
-//line README.md:191
+//line README.md:193
 func TestChange2(t *testing.T) { cell.Run(t, 8) }

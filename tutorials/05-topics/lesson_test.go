@@ -57,11 +57,11 @@ takeTurns
 		{Number: 7, Body: cell07, Source: "README.md:333", Want: `DTW:       [1 1 1]
 empty key: [1 1 1]
 no key:    [0 1 2]`},
-		{Number: 9, Body: cell09, Source: "README.md:397", Want: `crc32   with 4 partitions: 759 of 1000 keys move
+		{Number: 9, Body: cell09, Source: "README.md:399", Want: `crc32   with 4 partitions: 759 of 1000 keys move
 sha256  with 4 partitions: 747 of 1000 keys move
 fnv1a   with 4 partitions: 756 of 1000 keys move
 murmur2 with 5 partitions: 798 of 1000 keys move`},
-		{Number: 10, Changes: 9, Fails: false, Body: cellBodyChange1, Source: "README.md:421", Want: "murmur2 with 8 partitions: 499 of 1000 keys move"},
+		{Number: 10, Changes: 9, Fails: false, Body: cellBodyChange1, Source: "README.md:425", Want: "murmur2 with 8 partitions: 499 of 1000 keys move"},
 		{Number: 11, Changes: 6, Fails: false, Body: cellBodyChange2, Source: "README.md:279", Want: `partitionAnswer
   partition 0:  357 flights from  21 airports █████████
   partition 1:  312 flights from  23 airports ████████
@@ -270,7 +270,7 @@ func TestL05_RecordsWithTheSameKeyStayInOrder(t *testing.T) {
 	require.Len(t, slices.Compact(route(flights, empty, empty, empty)), 1, "an empty key is a key")
 }
 
-//line README.md:385
+//line README.md:387
 func printMoved(p topic.Partitioner, partitions int) {
 	moved := 0
 	for number := range 1000 {
@@ -283,14 +283,14 @@ func printMoved(p topic.Partitioner, partitions int) {
 }
 
 func cell09() {
-//line README.md:397
+//line README.md:399
 	printMoved(topic.CRC32, 4)
 	printMoved(topic.SHA256, 4)
 	printMoved(topic.FNV1a, 4)
 	printMoved(topic.Murmur2, 5)
 }
 
-//line README.md:397
+//line README.md:399
 func TestWhenAKeyMoves(t *testing.T) { cell.Run(t, 9) }
 
 //line README.md:234
@@ -304,7 +304,7 @@ func TestAnswer(t *testing.T) {
 	require.True(t, streamplug.Partitioner(partitionAnswer, 6).OK())
 }
 
-//line README.md:396
+//line README.md:398
 func cellBodyChange1() {
 	printMoved(topic.CRC32, 4)
 	printMoved(topic.SHA256, 4)
@@ -312,7 +312,7 @@ func cellBodyChange1() {
 	printMoved(topic.Murmur2, 8)
 }
 
-//line README.md:421
+//line README.md:425
 func TestChange1(t *testing.T) { cell.Run(t, 10) }
 
 //line README.md:260

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -124,4 +125,34 @@ func TestL06_ReplayingDoesNotRewindTheCommittedOffset(t *testing.T) {
 
 	require.NoError(t, c.SeekTo(1000))
 	require.Empty(t, lab.Must(c.Fetch(ctx, 1)), "a position past the end has no records yet")
+}
+
+// slowProduce is a transport on which every Produce takes a second.
+type slowProduce struct{ stream.Transport }
+
+func (s slowProduce) Produce(
+	ctx context.Context, p stream.Partition, acks stream.Acks, records []record.Record,
+) (stream.Appended, error) {
+	time.Sleep(time.Second)
+	return s.Transport.Produce(ctx, p, acks, records)
+}
+
+func TestL06_TheNextBatchFollowsTheAcknowledgement(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) { // a fake clock
+		e := newEngine(0)
+		defer e.Close()
+		client := stream.New(slowProduce{e.Transport()})
+		defer client.Close()
+		p := lab.Must(client.Producer(ctx, "flights", stream.ProducerOptions{Linger: time.Minute}))
+
+		start := time.Now()
+		first := lab.Must(p.SendAsync(ctx, record.Record{}))
+		time.Sleep(time.Minute + time.Second/2) // the first batch is now in flight
+		second := lab.Must(p.SendAsync(ctx, record.Record{}))
+
+		lab.Must(first.Wait(ctx))
+		require.Equal(t, time.Minute+time.Second, time.Since(start), "control: it lingers")
+		lab.Must(second.Wait(ctx))
+		require.Equal(t, time.Minute+2*time.Second, time.Since(start))
+	})
 }

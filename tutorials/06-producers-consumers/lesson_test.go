@@ -25,16 +25,16 @@ import (
 func TestMain(m *testing.M) {
 	cell.Main(m, []*cell.Cell{
 		{Number: 1, Body: cell01, Source: "README.md:37", Want: "topic flights, partition 0, offset 3, timestamp …"},
-		{Number: 2, Body: cell02, Source: "README.md:85", Want: `Send       requests: 300, fsyncs: 300
+		{Number: 2, Body: cell02, Source: "README.md:87", Want: `Send       requests: 300, fsyncs: 300
 SendAsync  requests:   1, fsyncs:   1`},
-		{Number: 3, Body: cell03, Source: "README.md:161", Want: `board reads       [0 1 2]
+		{Number: 3, Body: cell03, Source: "README.md:163", Want: `board reads       [0 1 2]
 board reads       [3 4 5]
 after the restart [3 4 5]
 billing reads     [0 1 2]`},
-		{Number: 4, Body: cell04, Source: "README.md:206", Want: "NOT STARTED: write consumeAll"},
-		{Number: 5, Body: cell05, Source: "README.md:284", Want: `handle, then commit: [0 1 2 3 3 4 5 6 7 8]
+		{Number: 4, Body: cell04, Source: "README.md:210", Want: "NOT STARTED: write consumeAll"},
+		{Number: 5, Body: cell05, Source: "README.md:288", Want: `handle, then commit: [0 1 2 3 3 4 5 6 7 8]
 commit, then handle: [0 1 2 3 6 7 8]`},
-		{Number: 7, Body: cell07, Source: "README.md:333", Want: `consumeAll
+		{Number: 7, Body: cell07, Source: "README.md:337", Want: `consumeAll
   NOT STARTED: write consumeAll, then run this cell again
 commitOnce
   starts at offset 0, bills 130 flights, and is killed
@@ -42,15 +42,15 @@ commitOnce
   starts at offset 0, bills 990 flights, and is killed
   starts at offset 0, bills 1000 flights, and returns
   DAMAGE: a single restart bills 990 flights again, and the limit is 100`},
-		{Number: 8, Body: cell08, Source: "README.md:394", Want: `never committed: starts at 9
+		{Number: 8, Body: cell08, Source: "README.md:398", Want: `never committed: starts at 9
 committed 0:     starts at 0`},
-		{Number: 9, Body: cell09, Source: "README.md:424", Want: `position: 3
+		{Number: 9, Body: cell09, Source: "README.md:428", Want: `position: 3
 a restart resumes at: 9
 committing the position: consumer: cannot commit offset 3 for board in flights/0: it is below the committed offset 9; to replay, seek without committing
 records past the end: 0`},
-		{Number: 10, Changes: 7, Fails: false, Body: cellBodyChange1, Source: "README.md:368", Want: `  starts at offset 1000, bills 0 flights, and returns
+		{Number: 10, Changes: 7, Fails: false, Body: cellBodyChange1, Source: "README.md:372", Want: `  starts at offset 1000, bills 0 flights, and returns
   DAMAGE: 870 of 1000 flights are never billed`},
-		{Number: 11, Changes: 7, Fails: false, Body: cellBodyChange2, Source: "README.md:349", Want: `consumeAnswer
+		{Number: 11, Changes: 7, Fails: false, Body: cellBodyChange2, Source: "README.md:353", Want: `consumeAnswer
   starts at offset 0, bills 130 flights, and is killed
   starts at offset 100, bills 375 flights, and is killed
   starts at offset 450, bills 540 flights, and is killed
@@ -90,7 +90,7 @@ func TestWhatAProducerGetsBack(t *testing.T) { cell.Run(t, 1) }
 
 // countCost runs send with a new producer, and prints what the writes cost.
 //
-//line README.md:64
+//line README.md:66
 func countCost(name string, linger time.Duration, send func(*stream.Producer)) {
 	var fsyncs atomic.Int64
 	disk := vfs.NewMem()
@@ -111,7 +111,7 @@ func countCost(name string, linger time.Duration, send func(*stream.Producer)) {
 }
 
 func cell02() {
-//line README.md:85
+//line README.md:87
 	flights := lab.Departures(0, 300)
 	countCost("Send", 0, func(p *stream.Producer) {
 		for _, flight := range flights {
@@ -128,17 +128,17 @@ func cell02() {
 	})
 }
 
-//line README.md:85
+//line README.md:87
 func TestWhatBatchingBuys(t *testing.T) { cell.Run(t, 2) }
 
-//line README.md:126
+//line README.md:128
 type Consumer struct {
 	name             string
 	flights, commits *stream.TopicHandle
 	position         int64
 }
 
-//line README.md:132
+//line README.md:134
 func NewConsumer(e *engine.Engine, name string) *Consumer {
 	c := &Consumer{name: name, flights: lab.Must(e.Topic(ctx, "flights"))}
 	c.commits = lab.Must(e.OpenTopic(ctx, "commits", 1, nil))
@@ -153,7 +153,7 @@ func NewConsumer(e *engine.Engine, name string) *Consumer {
 
 // Fetch reads up to n records and returns their offsets.
 //
-//line README.md:144
+//line README.md:146
 func (c *Consumer) Fetch(n int) (offsets []int64) {
 	for r, err := range c.flights.Records(ctx, 0, c.position) {
 		lab.Check(err)
@@ -165,13 +165,13 @@ func (c *Consumer) Fetch(n int) (offsets []int64) {
 	return offsets
 }
 
-//line README.md:156
+//line README.md:158
 func (c *Consumer) Commit() {
 	lab.Must(c.commits.Append(ctx, record.Record{Key: []byte(c.name), Value: fmt.Append(nil, c.position)}))
 }
 
 func cell03() {
-//line README.md:161
+//line README.md:163
 	e := newEngine(9)
 	defer e.Close()
 	c := NewConsumer(e, "board")
@@ -183,31 +183,31 @@ func cell03() {
 	fmt.Println("billing reads    ", NewConsumer(e, "billing").Fetch(3))
 }
 
-//line README.md:161
+//line README.md:163
 func TestASmallConsumer(t *testing.T) { cell.Run(t, 3) }
 
 // c.Fetch(ctx, n) returns ([]record.Record, error): up to n records, or none at the end of the log.
 // It moves the position past all of them. c.Commit(ctx) saves the position and returns an error.
 //
-//line README.md:199
+//line README.md:203
 func consumeAll(c *stream.Consumer, handle func(record.Record)) {
 	panic(lab.YourTurn("write consumeAll"))
 }
 
 func cell04() {
-//line README.md:206
+//line README.md:210
 	lab.Grade(func() error { return grade.ConsumerLoop(consumeAll) })
 }
 
-//line README.md:206
+//line README.md:210
 func TestExerciseALoopThatLosesNothing(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:254
+//line README.md:258
 func board(e *engine.Engine) *stream.Consumer {
 	return lab.Must(e.Consumer(ctx, stream.ConsumerOptions{ID: "board", Topic: "flights"}))
 }
 
-//line README.md:258
+//line README.md:262
 func handledWithCrash(commitFirst bool) (handled []int64) {
 	e := newEngine(9)
 	defer e.Close()
@@ -234,21 +234,21 @@ func handledWithCrash(commitFirst bool) (handled []int64) {
 }
 
 func cell05() {
-//line README.md:284
+//line README.md:288
 	fmt.Println("handle, then commit:", handledWithCrash(false))
 	fmt.Println("commit, then handle:", handledWithCrash(true))
 }
 
-//line README.md:284
+//line README.md:288
 func TestCommitBeforeOrAfter(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:311
+//line README.md:315
 func TestL06_CommittingAfterHandlingLosesNothing(t *testing.T) {
 	require.Equal(t, []int64{0, 1, 2, 3, 3, 4, 5, 6, 7, 8}, handledWithCrash(false))
 	require.Equal(t, []int64{0, 1, 2, 3, 6, 7, 8}, handledWithCrash(true), "control: committing first")
 }
 
-//line README.md:324
+//line README.md:328
 func commitOnce(c *stream.Consumer, handle func(record.Record)) {
 	records := lab.Must(c.Fetch(ctx, 1000))
 	for _, r := range records {
@@ -258,17 +258,17 @@ func commitOnce(c *stream.Consumer, handle func(record.Record)) {
 }
 
 func cell07() {
-//line README.md:333
+//line README.md:337
 	killAt := []int64{130, 475, 990}
 	streamplug.ConsumerLoop(consumeAll, killAt...)
 	streamplug.ConsumerLoop(commitOnce, killAt...)
 }
 
-//line README.md:333
+//line README.md:337
 func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 7) }
 
 func cell08() {
-//line README.md:394
+//line README.md:398
 	e := newEngine(9)
 	defer e.Close()
 	latest := stream.ConsumerOptions{ID: "board", Topic: "flights", Reset: stream.ResetToLatest}
@@ -277,11 +277,11 @@ func cell08() {
 	fmt.Println("committed 0:     starts at", lab.Must(e.Consumer(ctx, latest)).Position())
 }
 
-//line README.md:394
+//line README.md:398
 func TestWhereDoesAConsumerStart(t *testing.T) { cell.Run(t, 8) }
 
 func cell09() {
-//line README.md:424
+//line README.md:428
 	e := newEngine(9)
 	defer e.Close()
 	c := board(e)
@@ -296,10 +296,10 @@ func cell09() {
 	fmt.Println("records past the end:", len(lab.Must(c.Fetch(ctx, 2))))
 }
 
-//line README.md:424
+//line README.md:428
 func TestReplay(t *testing.T) { cell.Run(t, 9) }
 
-//line README.md:231
+//line README.md:235
 func consumeAnswer(c *stream.Consumer, handle func(record.Record)) {
 	for {
 		records := lab.Must(c.Fetch(ctx, 50))
@@ -313,10 +313,10 @@ func consumeAnswer(c *stream.Consumer, handle func(record.Record)) {
 	}
 }
 
-//line README.md:244
+//line README.md:248
 func TestAnswer(t *testing.T) { require.NoError(t, grade.ConsumerLoop(consumeAnswer)) }
 
-//line README.md:324
+//line README.md:328
 func commitOnceChange1(c *stream.Consumer, handle func(record.Record)) {
 	records := lab.Must(c.Fetch(ctx, 1000))
 	lab.Check(c.Commit(ctx))
@@ -326,22 +326,22 @@ func commitOnceChange1(c *stream.Consumer, handle func(record.Record)) {
 	lab.Check(c.Commit(ctx))
 }
 
-//line README.md:333
+//line README.md:337
 func cellBodyChange1() {
 	killAt := []int64{130, 475, 990}
 	streamplug.ConsumerLoop(consumeAll, killAt...)
 	streamplug.ConsumerLoop(commitOnceChange1, killAt...)
 }
 
-//line README.md:368
+//line README.md:372
 func TestChange1(t *testing.T) { cell.Run(t, 10) }
 
-//line README.md:332
+//line README.md:336
 func cellBodyChange2() {
 	killAt := []int64{130, 475, 990}
 	streamplug.ConsumerLoop(consumeAnswer, killAt...)
 	streamplug.ConsumerLoop(commitOnce, killAt...)
 }
 
-//line README.md:349
+//line README.md:353
 func TestChange2(t *testing.T) { cell.Run(t, 11) }
