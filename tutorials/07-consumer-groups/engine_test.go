@@ -3,6 +3,7 @@ package lesson
 import (
 	"context"
 	"slices"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -110,5 +111,84 @@ func TestL07_ASlowMemberLosesItsPartitions(t *testing.T) {
 		read, err = slowConsumer(1)
 		require.NoError(t, err, "control: without the large fetch")
 		require.Empty(t, read)
+	})
+}
+
+func TestL07_TheGenerationRisesWhenTheBarrierOpens(t *testing.T) {
+	g := group.New("board", map[string]int{"flights": 4})
+	step := func(r group.Request) []group.Reply {
+		r.Topics = []string{"flights"}
+		return g.Step(time.Unix(0, 0), r).Replies
+	}
+	heartbeat := group.Request{Kind: group.Heartbeat, Member: "a", Generation: 1}
+	commit := group.Request{Kind: group.Commit, Member: "a", Generation: 1}
+	commit.Offsets = map[group.Partition]int64{{Topic: "flights", ID: 1}: 50}
+
+	step(group.Request{Kind: group.Join, NewMember: "a"})
+	require.Empty(t, step(group.Request{Kind: group.Join, NewMember: "b"}), "b waits")
+	require.ErrorIs(t, step(heartbeat)[0].Err, group.ErrRebalanceInProgress)
+	require.NoError(t, step(commit)[0].Err)
+
+	step(group.Request{Kind: group.Join, Member: "a"})
+	require.Len(t, g.Assignment()["b"], 2, "the coordinator has assigned before any SyncGroup")
+	require.ErrorAs(t, step(commit)[0].Err, new(*group.StaleGenerationError))
+}
+
+// heldSync is a transport that holds back each SyncGroup after the first generation until release
+// is closed.
+type heldSync struct {
+	stream.Transport
+	release chan struct{}
+}
+
+func (h heldSync) Sync(
+	ctx context.Context, name string, by stream.Membership,
+) ([]stream.Partition, error) {
+	if by.Generation > 1 {
+		<-h.release
+	}
+	return h.Transport.Sync(ctx, name, by)
+}
+
+// joinSlowMember lets b join a, whose SyncGroup then waits until release is called.
+func joinSlowMember(t *testing.T, assignor string) (a, b *stream.Member, release func()) {
+	g := livegroup.Start(2)
+	t.Cleanup(g.Close)
+	held := heldSync{g.Engine.Transport(), make(chan struct{})}
+	client := stream.New(held)
+	t.Cleanup(func() { require.NoError(t, client.Close()) })
+	release = sync.OnceFunc(func() { close(held.release) })
+	t.Cleanup(release)
+
+	options := stream.MemberOptions{Topics: []string{"flights"}, Assignor: assignor}
+	a = lab.Must(client.JoinGroup(ctx, "board", options))
+	b = lab.Must(g.Engine.JoinGroup(ctx, "board", options))
+	g.Produce(1)
+	return a, b, release
+}
+
+func TestL07_ACooperativeMemberReadsUntilItLearnsWhatToRevoke(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, b, release := joinSlowMember(t, "cooperative-sticky")
+		read := slices.Concat(lab.Must(a.Fetch(ctx, 1)), lab.Must(a.Fetch(ctx, 1)))
+		require.ElementsMatch(t, []int{0, 1}, []int{read[0].Partition, read[1].Partition})
+		require.Empty(t, b.Assignment())
+
+		release()
+		time.Sleep(time.Minute)
+		require.Len(t, a.Assignment(), 1)
+		require.Len(t, b.Assignment(), 1)
+		require.EqualValues(t, 3, b.Generation(), "two rounds after generation 1")
+	})
+}
+
+func TestL07_WithRoundRobinTheOldOwnerCanReadButNotCommit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, b, _ := joinSlowMember(t, "roundrobin")
+		moved := lab.Must(b.Fetch(ctx, 1))[0].Partition
+		read := slices.Concat(lab.Must(a.Fetch(ctx, 1)), lab.Must(a.Fetch(ctx, 1)))
+		require.Contains(t, []int{read[0].Partition, read[1].Partition}, moved)
+		require.Error(t, a.Commit(ctx))
+		require.NoError(t, b.Commit(ctx))
 	})
 }

@@ -33,15 +33,15 @@ generation 3: c joins
 generation 4: b times out
   a        flights/0 flights/2
   c        flights/1 flights/3`},
-		{Number: 3, Body: cell03, Source: "README.md:164", Want: `check generation false  committed offset 50, b's error: <nil>
+		{Number: 3, Body: cell03, Source: "README.md:166", Want: `check generation false  committed offset 50, b's error: <nil>
 check generation true   committed offset 80, b's error: stale generation 2 (current: 3)`},
-		{Number: 5, Body: cell05, Source: "README.md:241", Want: `barrier: false
+		{Number: 5, Body: cell05, Source: "README.md:243", Want: `barrier: false
   b sends JoinGroup: a reads [0 1 2 3], b reads [1 3], waiting []
   a sends JoinGroup: a reads [0 2], b reads [1 3], waiting []
 barrier: true
   b sends JoinGroup: a reads [0 1 2 3], b reads [], waiting [b]
   a sends JoinGroup: a reads [0 2], b reads [1 3], waiting []`},
-		{Number: 6, Body: cell06, Source: "README.md:285", Want: `b -> coordinator: JoinGroup
+		{Number: 6, Body: cell06, Source: "README.md:289", Want: `b -> coordinator: JoinGroup
 a -> coordinator: Heartbeat
 a <- coordinator: rebalance in progress
 a -> coordinator: JoinGroup
@@ -51,17 +51,17 @@ a -> coordinator: SyncGroup
 a <- coordinator: partitions [0 2]
 b -> coordinator: SyncGroup
 b <- coordinator: partitions [1 3]`},
-		{Number: 7, Body: cell07, Source: "README.md:365", Want: "NOT STARTED: write assign"},
-		{Number: 8, Body: cell08, Source: "README.md:434", Want: `assign
+		{Number: 7, Body: cell07, Source: "README.md:373", Want: "NOT STARTED: write assign"},
+		{Number: 8, Body: cell08, Source: "README.md:442", Want: `assign
   NOT STARTED: write assign, then run this cell again
 equalShares
   a reads  25 records from [flights/0]
   b reads  25 records from [flights/1]
   c reads  25 records from [flights/2]
   DAMAGE: nobody reads the 75 records in [delays/0 delays/1 flights/3], and there is no error`},
-		{Number: 9, Changes: 6, Fails: false, Body: cellBodyChange1, Source: "README.md:327", Want: `b <- coordinator: partitions []
+		{Number: 9, Changes: 6, Fails: false, Body: cellBodyChange1, Source: "README.md:333", Want: `b <- coordinator: partitions []
 b <- coordinator: partitions [2 3]`},
-		{Number: 10, Changes: 8, Fails: false, Body: cellBodyChange2, Source: "README.md:448", Want: `assignAnswer
+		{Number: 10, Changes: 8, Fails: false, Body: cellBodyChange2, Source: "README.md:456", Want: `assignAnswer
   a reads  50 records from [flights/0 flights/2]
   b reads  50 records from [flights/1 flights/3]
   c reads  50 records from [delays/0 delays/1]
@@ -149,14 +149,14 @@ func cell02() {
 //line README.md:80
 func TestASmallCoordinator(t *testing.T) { cell.Run(t, 2) }
 
-//line README.md:135
+//line README.md:137
 type Commit struct {
 	Generation int32 // the latest generation that the sender knows of
 	Partition  int
 	Offset     int64
 }
 
-//line README.md:141
+//line README.md:143
 func (c *Coordinator) Commit(r Commit, checkGeneration bool) error {
 	if checkGeneration && r.Generation != c.generation {
 		return fmt.Errorf("stale generation %d (current: %d)", r.Generation, c.generation)
@@ -165,7 +165,7 @@ func (c *Coordinator) Commit(r Commit, checkGeneration bool) error {
 	return nil
 }
 
-//line README.md:149
+//line README.md:151
 func zombieCommit(checkGeneration bool) (committed int64, err error) {
 	c := NewCoordinator()
 	c.Heartbeat("a")
@@ -181,17 +181,17 @@ func zombieCommit(checkGeneration bool) (committed int64, err error) {
 }
 
 func cell03() {
-//line README.md:164
+//line README.md:166
 	for _, check := range []bool{false, true} {
 		committed, err := zombieCommit(check)
 		fmt.Printf("check generation %-5v  committed offset %d, b's error: %v\n", check, committed, err)
 	}
 }
 
-//line README.md:164
+//line README.md:166
 func TestAZombie(t *testing.T) { cell.Run(t, 3) }
 
-//line README.md:195
+//line README.md:197
 func TestL07_GenerationsFenceZombies(t *testing.T) {
 	committed, _ := zombieCommit(true)
 	require.EqualValues(t, 80, committed)
@@ -205,13 +205,13 @@ func TestL07_GenerationsFenceZombies(t *testing.T) {
 	require.NoError(t, g.Commit("a", current, partition, offset))
 }
 
-//line README.md:218
+//line README.md:220
 type Handover struct {
 	reading map[string][]int // the partitions that each member believes it owns
 	waiting []string         // the members whose JoinGroup has no response yet
 }
 
-//line README.md:223
+//line README.md:225
 func (h *Handover) JoinGroup(member string, barrier bool) {
 	h.reading[member] = nil
 	h.waiting = append(h.waiting, member)
@@ -230,7 +230,7 @@ func (h *Handover) JoinGroup(member string, barrier bool) {
 }
 
 func cell05() {
-//line README.md:241
+//line README.md:243
 	for _, barrier := range []bool{false, true} {
 		fmt.Println("barrier:", barrier)
 		h := &Handover{reading: map[string][]int{"a": {0, 1, 2, 3}}}
@@ -242,11 +242,11 @@ func cell05() {
 	}
 }
 
-//line README.md:241
+//line README.md:243
 func TestTheBarrier(t *testing.T) { cell.Run(t, 5) }
 
 func cell06() {
-//line README.md:285
+//line README.md:289
 	g := livegroup.Start(4)
 	defer g.Close()
 	options := stream.MemberOptions{Assignor: "roundrobin"}
@@ -255,7 +255,7 @@ func cell06() {
 	g.ShowRebalance()
 }
 
-//line README.md:285
+//line README.md:289
 func TestTwoLiveConsumers(t *testing.T) { cell.Run(t, 6) }
 
 // group.Subscriber is struct{ Member string; Topics []string; Owned []Partition }; you can ignore Owned.
@@ -263,20 +263,20 @@ func TestTwoLiveConsumers(t *testing.T) { cell.Run(t, 6) }
 // members is sorted by name, and counts has each topic's number of partitions.
 // The result maps a member's name to its partitions.
 //
-//line README.md:356
+//line README.md:364
 func assign(members []group.Subscriber, counts map[string]int) map[string][]group.Partition {
 	panic(lab.YourTurn("write assign"))
 }
 
 func cell07() {
-//line README.md:365
+//line README.md:373
 	lab.Grade(func() error { return grade.Assignor(assign) })
 }
 
-//line README.md:365
+//line README.md:373
 func TestExerciseAnAssignor(t *testing.T) { cell.Run(t, 7) }
 
-//line README.md:422
+//line README.md:430
 func equalShares(members []group.Subscriber, counts map[string]int) map[string][]group.Partition {
 	out := map[string][]group.Partition{}
 	for topic, n := range counts {
@@ -289,15 +289,15 @@ func equalShares(members []group.Subscriber, counts map[string]int) map[string][
 }
 
 func cell08() {
-//line README.md:434
+//line README.md:442
 	kafkaplug.Assignor(assign)
 	kafkaplug.Assignor(equalShares)
 }
 
-//line README.md:434
+//line README.md:442
 func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 8) }
 
-//line README.md:390
+//line README.md:398
 func assignAnswer(members []group.Subscriber, counts map[string]int) map[string][]group.Partition {
 	out := map[string][]group.Partition{}
 	for _, topic := range slices.Sorted(maps.Keys(counts)) {
@@ -316,10 +316,10 @@ func assignAnswer(members []group.Subscriber, counts map[string]int) map[string]
 	return out
 }
 
-//line README.md:408
+//line README.md:416
 func TestAnswer(t *testing.T) { require.NoError(t, grade.Assignor(assignAnswer)) }
 
-//line README.md:284
+//line README.md:288
 func cellBodyChange1() {
 	g := livegroup.Start(4)
 	defer g.Close()
@@ -329,14 +329,14 @@ func cellBodyChange1() {
 	g.ShowRebalance()
 }
 
-//line README.md:327
+//line README.md:333
 func TestChange1(t *testing.T) { cell.Run(t, 9) }
 
-//line README.md:433
+//line README.md:441
 func cellBodyChange2() {
 	kafkaplug.Assignor(assignAnswer)
 	kafkaplug.Assignor(equalShares)
 }
 
-//line README.md:448
+//line README.md:456
 func TestChange2(t *testing.T) { cell.Run(t, 10) }

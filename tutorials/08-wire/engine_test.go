@@ -78,3 +78,18 @@ func TestL08_AnOversizedFrameIsRejectedBeforeItsBodyArrives(t *testing.T) {
 	require.Contains(t, rawkafka.SendFrame(jsonPort, len(body)+1, ""), "too_large")
 	require.Contains(t, rawkafka.SendFrame(jsonPort, len(body), body), `"type":"hello"`, "control: within the limit")
 }
+
+func TestL08_AFollowerRejectsAProduceToo(t *testing.T) {
+	cluster := kafkatest.Start(t, kafkatest.Options{Brokers: 3, Topics: map[string]int{topic: 1}})
+	leader, response := metadata(cluster.Addrs()[0])
+	require.EqualValues(t, 3, response.Int32("replica_count"), "every broker has a copy")
+
+	request := produceRequest(batch("DTW to LAS"))
+	for _, broker := range cluster.Addrs() {
+		want := "NOT_LEADER_OR_FOLLOWER"
+		if broker == leader {
+			want = "NONE"
+		}
+		require.Equal(t, want, rawkafka.Send(broker, request).PartitionError())
+	}
+}

@@ -23,9 +23,9 @@ import (
 
 func TestMain(m *testing.M) {
 	cell.Main(m, []*cell.Cell{
-		{Number: 2, Body: cell02, Source: "README.md:61", Want: `wrote 00 00 00 0c 00 12 00 00 00 00 00 07 00 02 6d 65
+		{Number: 2, Body: cell02, Source: "README.md:63", Want: `wrote 00 00 00 0c 00 12 00 00 00 00 00 07 00 02 6d 65
 read  00 00 01 84 00 00 00 07 00 00`},
-		{Number: 3, Body: cell03, Source: "README.md:91", Want: `0000  00 00 00 0c                                      length          12
+		{Number: 3, Body: cell03, Source: "README.md:93", Want: `0000  00 00 00 0c                                      length          12
 0004  00 12                                            api_key         18
 0006  00 00                                            api_version     0
 0008  00 00 00 07                                      correlation_id  7
@@ -37,7 +37,7 @@ read  00 00 01 84 00 00 00 07 00 00`},
 000e  00 00                                            api_key         0
 0010  00 00                                            min_version     0
 0012  00 0c                                            max_version     12`},
-		{Number: 4, Body: cell04, Source: "README.md:155", Want: `0000  00 00 00 48                                      length                72
+		{Number: 4, Body: cell04, Source: "README.md:157", Want: `0000  00 00 00 48                                      length                72
 0004  00 00 00 07                                      correlation_id        7
 0008  00 00 00 01                                      broker_count          1
 000c  00 00 00 01                                      broker_id             1
@@ -50,7 +50,7 @@ read  00 00 01 84 00 00 00 07 00 00`},
 0032  00 00                                            partition_error_code  0
 0034  00 00 00 00                                      partition             0
 0038  00 00 00 01                                      leader_id             1`},
-		{Number: 5, Body: cell05, Source: "README.md:214", Want: `0000  00 00 00 2f                                      length           47
+		{Number: 5, Body: cell05, Source: "README.md:218", Want: `0000  00 00 00 2f                                      length           47
 0004  00 00 00 07                                      correlation_id   7
 0008  00 00 00 01                                      topic_count      1
 000c  00 07 66 6c 69 67 68 74 73                       topic            flights
@@ -58,25 +58,25 @@ read  00 00 01 84 00 00 00 07 00 00`},
 0019  00 00 00 00                                      partition        0
 001d  00 00                                            error_code       0
 001f  00 00 00 00 00 00 00 00                          base_offset      0`},
-		{Number: 7, Body: cell07, Source: "README.md:325", Want: `error NONE, high watermark 2
+		{Number: 7, Body: cell07, Source: "README.md:331", Want: `error NONE, high watermark 2
 sent 78 bytes, fetched 78
 base_offset changed from 00 00 00 00 00 00 00 00 to 00 00 00 00 00 00 00 01`},
-		{Number: 8, Body: cell08, Source: "README.md:387", Want: "NOT STARTED: write readFrame"},
-		{Number: 9, Body: cell09, Source: "README.md:449", Want: `readFrame
+		{Number: 8, Body: cell08, Source: "README.md:393", Want: "NOT STARTED: write readFrame"},
+		{Number: 9, Body: cell09, Source: "README.md:455", Want: `readFrame
   NOT STARTED: write readFrame, then run this cell again
 oneRead
   DAMAGE: the consumer loses its place after 0 flights: the read of response 1 does not end where the frame does`},
-		{Number: 10, Changes: 5, Fails: true, Body: cellBodyChange1, Source: "README.md:235", Want: "panic: the broker closed the connection…"},
-		{Number: 11, Changes: 9, Fails: false, Body: cellBodyChange2, Source: "README.md:462", Want: `readFrameAnswer
+		{Number: 10, Changes: 5, Fails: true, Body: cellBodyChange1, Source: "README.md:239", Want: "panic: the broker closed the connection…"},
+		{Number: 11, Changes: 9, Fails: false, Body: cellBodyChange2, Source: "README.md:468", Want: `readFrameAnswer
   1000 flights arrive in 10 responses, and every checksum matches
   OK: a broken connection and an oversized response are reported too`},
 	})
 }
 
-//line README.md:25
+//line README.md:27
 const apiProduce, apiFetch, apiMetadata, apiVersions = 0, 1, 3, 18
 
-//line README.md:27
+//line README.md:29
 func newRequest(apiKey, version int16) *rawkafka.Message {
 	m := &rawkafka.Message{}
 	m.Put("length", int32(0)) // Frame fills this in
@@ -87,12 +87,12 @@ func newRequest(apiKey, version int16) *rawkafka.Message {
 	return m
 }
 
-//line README.md:37
+//line README.md:39
 const topic = "flights"
 
 // startBroker starts a broker process with an empty topic, and returns the address of its Kafka port.
 //
-//line README.md:39
+//line README.md:41
 func startBroker() string {
 	lab.StartBroker("08-wire")
 	rawkafka.CreateTopic(lab.KafkaBroker("08-wire"), topic)
@@ -100,7 +100,7 @@ func startBroker() string {
 }
 
 func cell02() {
-//line README.md:61
+//line README.md:63
 	conn := lab.Must(net.Dial("tcp", startBroker()))
 	defer lab.StopBroker("08-wire")
 	defer conn.Close()
@@ -115,11 +115,11 @@ func cell02() {
 	fmt.Printf("read  % x\n", response)
 }
 
-//line README.md:61
+//line README.md:63
 func TestApiVersionsAgreeOnALayout(t *testing.T) { cell.Run(t, 2) }
 
 func cell03() {
-//line README.md:91
+//line README.md:93
 	broker := startBroker()
 	defer lab.StopBroker("08-wire")
 	request := newRequest(apiVersions, 0)
@@ -133,10 +133,10 @@ func cell03() {
 	r.Show()
 }
 
-//line README.md:91
+//line README.md:93
 func TestApiVersionsAgreeOnALayout2(t *testing.T) { cell.Run(t, 3) }
 
-//line README.md:127
+//line README.md:129
 func metadata(bootstrap string) (leader string, r *rawkafka.Message) {
 	request := newRequest(apiMetadata, 0)
 	request.Put("topic_count", int32(1))
@@ -165,22 +165,22 @@ func metadata(bootstrap string) (leader string, r *rawkafka.Message) {
 }
 
 func cell04() {
-//line README.md:155
+//line README.md:157
 	_, response := metadata(startBroker())
 	defer lab.StopBroker("08-wire")
 	response.Show()
 }
 
-//line README.md:155
+//line README.md:157
 func TestMetadataFindTheLeader(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:185
+//line README.md:189
 func batch(value string) []byte {
 	r := record.Record{Timestamp: time.Date(2001, 1, 1, 0, 47, 0, 0, time.UTC), Value: []byte(value)}
 	return lab.Must(record.V2.AppendFrames(nil, []record.Record{r}, record.Encoding{}))
 }
 
-//line README.md:190
+//line README.md:194
 func produceRequest(batch []byte) *rawkafka.Message {
 	m := newRequest(apiProduce, 3)
 	m.Put("transactional_id", int16(-1)) // a null string; unused until lesson 18
@@ -196,7 +196,7 @@ func produceRequest(batch []byte) *rawkafka.Message {
 
 // produce is the core of a producer: find the leader, send, and start over after an error.
 //
-//line README.md:203
+//line README.md:207
 func produce(bootstrap string, request *rawkafka.Message) (response *rawkafka.Message) {
 	rawkafka.Retry(func() string {
 		leader, _ := metadata(bootstrap)
@@ -207,17 +207,17 @@ func produce(bootstrap string, request *rawkafka.Message) (response *rawkafka.Me
 }
 
 func cell05() {
-//line README.md:214
+//line README.md:218
 	response := produce(startBroker(), produceRequest(batch("DTW to LAS")))
 	defer lab.StopBroker("08-wire")
 	response.Int64("base_offset") // we skip the last two fields
 	response.Show()
 }
 
-//line README.md:214
+//line README.md:218
 func TestProduceAppendABatch(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:267
+//line README.md:271
 func TestL08_ASingleBrokerAcceptsTheBatch(t *testing.T) {
 	brokers := kafkatest.Start(t, kafkatest.Options{Brokers: 3}).Addrs()
 	rawkafka.CreateTopic(brokers[0], topic)
@@ -232,7 +232,7 @@ func TestL08_ASingleBrokerAcceptsTheBatch(t *testing.T) {
 	}
 }
 
-//line README.md:308
+//line README.md:314
 func fetchRequest(offset int64) *rawkafka.Message {
 	m := newRequest(apiFetch, 4)
 	m.Put("replica_id", int32(-1))    // -1 for a consumer; a follower sends its broker id
@@ -250,7 +250,7 @@ func fetchRequest(offset int64) *rawkafka.Message {
 }
 
 func cell07() {
-//line README.md:325
+//line README.md:331
 	broker := startBroker()
 	defer lab.StopBroker("08-wire")
 	sent := batch("HNL to SFO")
@@ -274,28 +274,28 @@ func cell07() {
 	}
 }
 
-//line README.md:325
+//line README.md:331
 func TestFetchReadItBack(t *testing.T) { cell.Run(t, 7) }
 
-//line README.md:380
+//line README.md:386
 var be = binary.BigEndian
 
-//line README.md:382
+//line README.md:388
 func readFrame(r io.Reader, limit int) ([]byte, error) {
 	panic(lab.YourTurn("write readFrame"))
 }
 
 func cell08() {
-//line README.md:387
+//line README.md:393
 	lab.Grade(func() error { return grade.FrameReader(readFrame) })
 }
 
-//line README.md:387
+//line README.md:393
 func TestExerciseReadAFrame(t *testing.T) { cell.Run(t, 8) }
 
 // oneRead assumes that each Read returns one whole message.
 //
-//line README.md:441
+//line README.md:447
 func oneRead(r io.Reader, limit int) ([]byte, error) {
 	buffer := make([]byte, 4+limit)
 	n, err := r.Read(buffer)
@@ -303,17 +303,17 @@ func oneRead(r io.Reader, limit int) ([]byte, error) {
 }
 
 func cell09() {
-//line README.md:449
+//line README.md:455
 	broker := startBroker()
 	defer lab.StopBroker("08-wire")
 	plug.FrameReader(readFrame, broker)
 	plug.FrameReader(oneRead, broker)
 }
 
-//line README.md:449
+//line README.md:455
 func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 9) }
 
-//line README.md:412
+//line README.md:418
 func readFrameAnswer(r io.Reader, limit int) ([]byte, error) {
 	var prefix [4]byte
 	if _, err := io.ReadFull(r, prefix[:]); err != nil {
@@ -331,10 +331,10 @@ func readFrameAnswer(r io.Reader, limit int) ([]byte, error) {
 	return body, err
 }
 
-//line README.md:429
+//line README.md:435
 func TestAnswer(t *testing.T) { require.NoError(t, grade.FrameReader(readFrameAnswer)) }
 
-//line README.md:190
+//line README.md:194
 func produceRequestChange1(batch []byte) *rawkafka.Message {
 	m := newRequest(apiProduce, 3)
 	m.Put("transactional_id", int16(-1)) // a null string; unused until lesson 18
@@ -348,7 +348,7 @@ func produceRequestChange1(batch []byte) *rawkafka.Message {
 	return m
 }
 
-//line README.md:213
+//line README.md:217
 func cellBodyChange1() {
 	response := produce(startBroker(), produceRequestChange1(batch("DTW to LAS")))
 	defer lab.StopBroker("08-wire")
@@ -356,10 +356,10 @@ func cellBodyChange1() {
 	response.Show()
 }
 
-//line README.md:235
+//line README.md:239
 func TestChange1(t *testing.T) { cell.Run(t, 10) }
 
-//line README.md:448
+//line README.md:454
 func cellBodyChange2() {
 	broker := startBroker()
 	defer lab.StopBroker("08-wire")
@@ -367,5 +367,5 @@ func cellBodyChange2() {
 	plug.FrameReader(oneRead, broker)
 }
 
-//line README.md:462
+//line README.md:468
 func TestChange2(t *testing.T) { cell.Run(t, 11) }
