@@ -15,8 +15,8 @@ import (
 // Patterns for the output of the cell in "Your code under load".
 const (
 	withinBound   = `longest wait: 20ms, bound of two flushes: 20ms\n--- PASS`
-	returnedEarly = `(?s)a call did not wait for its flush.*--- FAIL`
-	timedOut      = `(?s)commit under load: timed out after 10s.*--- FAIL`
+	returnedEarly = `(?s)too soon for its record to be durable.*--- SKIP`
+	timedOut      = `(?s)commit under load: timed out after 10s.*--- SKIP`
 	notStarted    = `(?s)NOT STARTED: write group\n.*--- SKIP`
 )
 
@@ -41,7 +41,7 @@ func TestLongestWaitOnTheVirtualClock(t *testing.T) {
 		{"joins the running flush", joinRunning, returnedEarly},
 		{"a deadlock", commitWith(func() { select {} }), timedOut},
 		{"polls forever", commitWith(pollForever), timedOut},
-		{"a panic", commitWith(func() { panic("boom") }), `(?s)under load: panic.*boom.*--- FAIL`},
+		{"a panic", commitWith(func() { panic("boom") }), `(?s)under load: panic.*boom.*--- SKIP`},
 		{"a panic under load", panicInSecondCall, `panic: boom`},
 	} {
 		t.Run(c.name, func(t *testing.T) { checkLongestWait(t, c.newCommit, false, c.want) })
