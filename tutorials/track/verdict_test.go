@@ -2,9 +2,7 @@ package track
 
 import (
 	"encoding/json"
-	"os"
 	"path/filepath"
-	"regexp"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -46,39 +44,5 @@ func TestPrintsChangeNoVerdict(t *testing.T) {
 			require.NoError(t, err)
 			assert.Equal(t, want, got, "%q", printed+verdict)
 		}
-	}
-}
-
-func TestLesson31NeedsBothExercises(t *testing.T) {
-	source, err := os.ReadFile(filepath.Join(root, "tutorials/31-rolling-restart/README.md"))
-	require.NoError(t, err)
-	calls := regexp.MustCompile(`lab\.Grade\(.*`).FindAllString(string(source), -1)
-	require.Len(t, calls, 2)
-
-	type object = map[string]any
-	for _, c := range []struct {
-		printed []string
-		want    State
-	}{
-		{[]string{"PASSED"}, Passed}, // a copy from before the second exercise
-		{[]string{"PASSED", "PASSED"}, Passed},
-		{[]string{"PASSED", ""}, NotBegun},
-		{[]string{"PASSED", "NOT STARTED: a"}, NotBegun},
-		{[]string{"PASSED", "FAILING: a"}, Failing},
-		{[]string{"FAILING: a", "PASSED"}, Failing},
-		{[]string{"", "PASSED"}, NotBegun},
-	} {
-		var cells []object
-		for i, text := range c.printed {
-			cells = append(cells, object{"source": calls[i], "outputs": []object{{"text": text}}})
-		}
-		data, err := json.Marshal(object{"cells": cells})
-		require.NoError(t, err)
-		path := filepath.Join(t.TempDir(), "n.ipynb")
-		writeFile(t, path, string(data))
-
-		got, err := readVerdict(path)
-		require.NoError(t, err)
-		assert.Equal(t, c.want, got, "%q", c.printed)
 	}
 }

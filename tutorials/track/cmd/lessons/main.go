@@ -16,6 +16,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -25,6 +26,7 @@ import (
 	"logbook/internal/interrupt"
 	"logbook/tutorials/internal/course"
 	"logbook/tutorials/track"
+	"logbook/tutorials/track/internal/verdict"
 )
 
 func main() {
@@ -117,7 +119,7 @@ func list(ctx context.Context, root string, print printer) error {
 		}
 	}
 	return print(lessonsJSON(lessons, parts), func(w io.Writer) {
-		describeLessons(w, lessons, parts)
+		describeLessons(w, root, lessons, parts)
 		for _, l := range lessons {
 			fmt.Fprint(w, damageNotice(root, l.Path))
 		}
@@ -173,6 +175,18 @@ func stateWord(r track.Result) string {
 		return "in progress"
 	}
 	return stateLabel(r.State)
+}
+
+// exerciseWord describes the state of a lesson's exercises. Like a step, a lesson that is
+// incomplete but fails no check is "in progress".
+func exerciseWord(root string, l track.Lesson) string {
+	if l.Exercise == track.Failing {
+		progress, err := verdict.Read(filepath.Join(root, filepath.FromSlash(l.Path)))
+		if err == nil && progress == verdict.InProgress {
+			return string(progress)
+		}
+	}
+	return stateLabel(l.Exercise)
 }
 
 // stateLabel returns the text shown for a state. JSON output uses the state's own value.
@@ -240,12 +254,14 @@ func lessonsJSON(lessons []track.Lesson, parts map[string]track.Result) []lesson
 	return out
 }
 
-func describeLessons(w io.Writer, lessons []track.Lesson, parts map[string]track.Result) {
+func describeLessons(
+	w io.Writer, root string, lessons []track.Lesson, parts map[string]track.Result,
+) {
 	fmt.Fprintf(w, "%-46s %-11s %s\n", "lesson", "exercise", "your system")
 	for _, l := range lessons {
 		exercise, system := "-", ""
 		if l.HasExercise {
-			exercise = stateLabel(l.Exercise)
+			exercise = exerciseWord(root, l)
 		}
 		if s, ok := track.StepOf(l.Number); ok {
 			system = fmt.Sprintf("%-8s %s", s.Part, stateLabel(track.NotBegun))

@@ -1,0 +1,105 @@
+// Package verdict reads a reader's progress from the outputs that are saved in a notebook.
+package verdict
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"os"
+	"regexp"
+	"strings"
+
+	"logbook/internal/nbtest/runner"
+)
+
+// Progress sums up the verdicts of a notebook's exercises.
+type Progress string
+
+// The values of Progress.
+const (
+	NotStarted Progress = "not started"
+	InProgress Progress = "in progress" // one exercise has passed, and the other has no verdict
+	Failing    Progress = "failing"     // at least one exercise fails
+	Passed     Progress = "passed"
+)
+
+// Read returns the progress of the notebook at path. The last verdict of each exercise counts. A
+// notebook that was cut short, as by a full disk, has none.
+func Read(path string) (Progress, error) {
+	data, err := os.ReadFile(path)
+	if err != nil {
+		return NotStarted, nil //nolint:nilerr // it was removed, or never copied
+	}
+	if !json.Valid(data) {
+		return NotStarted, nil
+	}
+
+	var book struct{ Cells []runner.NotebookFileCell }
+	if err := json.Unmarshal(data, &book); err != nil {
+		return "", fmt.Errorf("%s is not a valid notebook: %w", path, err)
+	}
+
+	first := NotStarted
+	var second Progress
+	for _, c := range book.Cells {
+		if secondGradeCall.MatchString(c.Text()) {
+			second = cmp.Or(cellVerdict(c), second, NotStarted)
+		} else {
+			first = cmp.Or(cellVerdict(c), first)
+		}
+	}
+
+	switch {
+	case second == "" || second == first:
+		return first, nil
+	case first == Failing || second == Failing:
+		return Failing, nil
+	default:
+		return InProgress, nil
+	}
+}
+
+var (
+	// verdictText matches what lab.Exercise prints, with the indented lines of a failure.
+	verdictText = regexp.MustCompile(`(?m)FAILING: .*(\n  .*)*|NOT STARTED: .*|PASSED$`)
+	gradeCall   = regexp.MustCompile(`\.(Grade|Exercise)\(`)
+
+	// secondGradeCall matches the grading of lesson 31's second exercise. It names the grader,
+	// because a cell that a reader added to any lesson may call lab.Grade too. Copies from release
+	// 1.5.15 define their own, checkPlanner.
+	secondGradeCall = regexp.MustCompile(`(?s)\.Grade\(.*(ReassignmentPlan|checkPlanner)\(`)
+)
+
+// cellVerdict returns Passed, Failing or "". A verdict may follow the answer's own output on the
+// same line. Other cells run the answer too, so that counts only in a cell that grades.
+func cellVerdict(c runner.NotebookFileCell) (state Progress) {
+	var stdout strings.Builder
+	for _, o := range c.Outputs {
+		if o.Name != "stderr" {
+			stdout.WriteString(string(o.Text))
+		}
+	}
+	text := "\n" + stdout.String()
+	grades := gradeCall.MatchString(c.Text())
+
+	isStub := false
+	for _, at := range verdictText.FindAllStringIndex(text, -1) {
+		word, _, _ := strings.Cut(text[at[0]:at[1]], ":")
+		startsLine := text[at[0]-1] == '\n'
+
+		switch {
+		case !grades && !startsLine:
+		case word == "FAILING":
+			state = Failing
+		case word == "PASSED" && startsLine:
+			state = Passed
+		case state == Failing: // an answer that has timed out goes on printing
+		case word == "PASSED" && !isStub:
+			state = Passed
+		default:
+			state = ""
+			isStub = true
+		}
+	}
+	return state
+}
