@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"logbook/engine/lab/stage"
+	"logbook/tutorials/grade"
 	"logbook/tutorials/oncall"
 )
 
@@ -15,7 +16,28 @@ func TestL31_ASpareReplicaKeepsATopicWritable(t *testing.T) {
 	checkRestart(t, provisionAnswer, intake)
 }
 
+func TestL31_TheSolutionsPlanPasses(t *testing.T) {
+	require.NoError(t, grade.ReassignmentPlan(addReplicasAnswer))
+}
+
 var orders0 = stage.Partition{Topic: "orders", ID: 0}
+
+func TestL31_BelowTheMinimumConsumersDoNotSeeAnOrder(t *testing.T) {
+	s := stage.Open(stage.Options{Brokers: 5, MinInSync: 2})
+	s.CreateTopic("orders", 1, 2)
+	s.KillProcess(2)
+	s.UntilInSync(orders0, 1)
+
+	_, _, err := s.Produce(1, orders0, stage.AcksLeader, "o-1")
+	require.NoError(t, err)
+	s.Run(5 * time.Second)
+	require.Empty(t, s.Read(orders0))
+
+	s.Start(2)
+	s.UntilInSync(orders0, 2)
+	s.Run(time.Second)
+	require.Equal(t, []string{"o-1"}, s.Read(orders0), "control: two replicas commit the order")
+}
 
 // loseLeaderDuringPatch places o-1, stops broker 2, sets min.insync.replicas, and places o-2.
 // Then broker 1, the leader, fails for good, and broker 2 returns.

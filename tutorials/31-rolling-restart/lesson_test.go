@@ -3,6 +3,7 @@
 package lesson
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"iter"
@@ -16,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"logbook/engine/kafkatest"
 	"logbook/engine/lab"
+	"logbook/tutorials/grade"
 	"logbook/tutorials/oncall"
 	"logbook/tutorials/plug"
 	"logbook/tutorials/weave/cell"
@@ -23,7 +25,7 @@ import (
 
 func TestMain(m *testing.M) {
 	cell.Main(m, []*cell.Cell{
-		{Number: 2, Body: cell02, Source: "README.md:60", Want: `intake-1   INFO  order confirmed order=o-3001
+		{Number: 2, Body: cell02, Source: "README.md:66", Want: `intake-1   INFO  order confirmed order=o-3001
 intake-1   INFO  order confirmed order=o-3002
 intake-1   INFO  order confirmed order=o-3003
 platform   INFO  stopping broker 1
@@ -41,26 +43,28 @@ intake-1   INFO  order confirmed order=o-3010
 intake-1   INFO  order confirmed order=o-3011
 intake-1   ERROR order failed order=o-3012 err=NOT_ENOUGH_REPLICAS: Messages are rejected since there are fewer in-sync replicas than required.
 platform   WARN  rolling restart paused by the operator`},
-		{Number: 3, Body: cell03, Source: "README.md:96", Want: `orders/0: leader 1, replicas [1 2], ISR [1 2]
+		{Number: 3, Body: cell03, Source: "README.md:102", Want: `orders/0: leader 1, replicas [1 2], ISR [1 2]
 orders/1: leader 3, replicas [2 3], ISR [2 3]
 orders/2: leader 3, replicas [3 4], ISR [3]`},
-		{Number: 4, Body: cell04, Source: "README.md:147", Want: `FAILING: order o-3006 failed while broker 4 was restarting
+		{Number: 4, Body: cell04, Source: "README.md:153", Want: `FAILING: order o-3006 failed while broker 4 was restarting
   What happened to o-3006:
   1. Its key belongs to orders/2, which has replicas [3 4] and ISR [3].
   2. intake-1 puts it in the client's buffer.
   3. The client of intake-1 gives up on it: NOT_ENOUGH_REPLICAS: …
   4. intake-1 shows the customer an error.`},
-		{Number: 5, Body: cell05, Source: "README.md:252", Want: "FAIL: an order must be confirmed while one broker is down"},
-		{Number: 7, Body: cell07, Source: "README.md:342", Want: "NOT STARTED: write addReplicas"},
-		{Number: 8, Body: cell08, Source: "README.md:386", Want: "NOT STARTED: write addReplicas, then run this cell again"},
-		{Number: 9, Changes: 8, Fails: false, Body: cellBodyChange1, Source: "README.md:433", Want: `broker 4 is back; orders/0 has ISR [1 2 3]
+		{Number: 5, Body: cell05, Source: "README.md:223", Want: "NOT STARTED: write addReplicas"},
+		{Number: 7, Body: cell07, Source: "README.md:317", Want: "NOT STARTED: write addReplicas, then run this cell again"},
+		{Number: 8, Body: cell08, Source: "README.md:450", Want: "FAIL: an order must be confirmed while one broker is down"},
+		{Number: 9, Changes: 7, Fails: false, Body: cellBodyChange1, Source: "README.md:353", Want: `orders/2 has ISR [3 5]
+order to orders/2 confirmed
+running brokers: [1 2 3 5]
+broker 4 is back; orders/0 has ISR [1 2 3]
 broker 4 is back; orders/1 has ISR [2 3 5]
-broker 4 is back; orders/2 has ISR [3 4 5]
-broker 4 is down; order to orders/2 confirmed: true`},
+broker 4 is back; orders/2 has ISR [3 4 5]`},
 	})
 }
 
-//line README.md:20
+//line README.md:21
 func provision(ctx context.Context, admin *kadm.Client) error {
 	const partitions, replicas = 3, 2
 	_, err := admin.CreateTopic(ctx, partitions, replicas, map[string]*string{
@@ -72,16 +76,17 @@ func provision(ctx context.Context, admin *kadm.Client) error {
 
 // intake writes orders, with the customer as the key. A reply without an error confirms the order.
 //
-//line README.md:29
+//line README.md:30
 func intake(
 	ctx context.Context, opts []kgo.Opt,
 	orders iter.Seq2[string, []byte], reply func(customer string, err error),
 ) error {
-	client, err := kgo.NewClient(append(opts,
+	client, err := kgo.NewClient(append([]kgo.Opt{
 		kgo.DefaultProduceTopic("orders"),
 		kgo.RequiredAcks(kgo.AllISRAcks()),
-		kgo.RecordRetries(10), // the customer is waiting
-	)...)
+		kgo.RecordRetries(10),           // the customer is waiting
+		kgo.MetadataMinAge(time.Second), // a retry waits for new metadata; 5 s by default
+	}, opts...)...)
 	if err != nil {
 		return err
 	}
@@ -93,17 +98,17 @@ func intake(
 }
 
 func cell02() {
-//line README.md:60
+//line README.md:66
 	in := oncall.RollingRestart(provision, intake)
 	defer in.Close()
 	in.Grep(`^platform.*(broker|paused)|order (failed|confirmed)`)
 }
 
-//line README.md:60
+//line README.md:66
 func TestTheEvidence(t *testing.T) { cell.Run(t, 2) }
 
 func cell03() {
-//line README.md:96
+//line README.md:102
 	ctx, in := context.Background(), oncall.RollingRestart(provision, intake)
 	defer in.Close()
 	for _, p := range lab.Must(in.Admin.ListTopics(ctx, "orders"))["orders"].Partitions.Sorted() {
@@ -111,21 +116,126 @@ func cell03() {
 	}
 }
 
-//line README.md:96
+//line README.md:102
 func TestTheEvidence2(t *testing.T) { cell.Run(t, 3) }
 
 func cell04() {
-//line README.md:147
+//line README.md:153
 	lab.Grade(func() error { return oncall.GradeRollingRestart(provision, intake) })
 }
 
-//line README.md:147
+//line README.md:153
 func TestFixIt(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:210
+// without returns the IDs that are not in excluded.
+//
+//line README.md:212
+func without(ids, excluded []int32) []int32 {
+	isExcluded := func(id int32) bool { return slices.Contains(excluded, id) }
+	return slices.DeleteFunc(slices.Clone(ids), isExcluded)
+}
+
+//line README.md:218
+func addReplicas(current [][]int32, brokers []int32) [][]int32 {
+	panic(lab.YourTurn("write addReplicas"))
+}
+
+func cell05() {
+//line README.md:223
+	lab.Grade(func() error { return grade.ReassignmentPlan(addReplicas) })
+}
+
+//line README.md:223
+func TestRepairTheExistingTopic(t *testing.T) { cell.Run(t, 5) }
+
+//line README.md:262
+type Planner = func(current [][]int32, brokers []int32) [][]int32
+
+//line README.md:264
+func reassign(ctx context.Context, admin *kadm.Client, topic string, plan Planner) error {
+	metadata, err := admin.Metadata(ctx, topic)
+	if err := cmp.Or(err, metadata.Topics.Error()); err != nil {
+		return fmt.Errorf("describing %s: %w", topic, err)
+	}
+	var current [][]int32
+	for _, p := range metadata.Topics[topic].Partitions.Sorted() {
+		current = append(current, p.Replicas)
+	}
+
+	var request kadm.AlterPartitionAssignmentsReq
+	for p, replicas := range plan(current, metadata.Brokers.NodeIDs()) {
+		request.Assign(topic, int32(p), replicas)
+	}
+	result, err := admin.AlterPartitionAssignments(ctx, request)
+	return cmp.Or(err, result.Error())
+}
+
+// waitForISR returns the ISR of partition p once it has n members. It gives up when ctx ends.
+//
+//line README.md:282
+func waitForISR(
+	ctx context.Context, admin *kadm.Client, topic string, p int32, n int,
+) ([]int32, error) {
+	var isr []int32
+	for len(isr) < n {
+		time.Sleep(100 * time.Millisecond)
+		topics, err := admin.ListTopics(ctx, topic)
+		if err := cmp.Or(ctx.Err(), err, topics.Error()); err != nil {
+			return nil, fmt.Errorf("%s/%d has ISR %v, want %d members: %w", topic, p, isr, n, err)
+		}
+		isr = topics[topic].Partitions[p].ISR
+	}
+	return slices.Sorted(slices.Values(isr)), nil
+}
+
+//line README.md:310
+func provisionLastWeek(ctx context.Context, admin *kadm.Client) error {
+	configs := map[string]*string{"min.insync.replicas": kadm.StringPtr("2")}
+	_, err := admin.CreateTopic(ctx, 3, 2, configs, "orders")
+	return err
+}
+
+func cell07() {
+//line README.md:317
+	plug.Run(func() {
+		err := plug.Call("your plan", func() error { return grade.ReassignmentPlan(addReplicas) })
+		if err != nil {
+			plug.Stop("the plan was not applied: %v", err)
+		}
+
+		in := oncall.RollingRestart(provisionLastWeek, intake)
+		defer in.Close()
+		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+		defer cancel()
+
+		lab.Check(reassign(ctx, in.Admin, "orders", addReplicas))
+		fmt.Println("orders/2 has ISR", lab.Must(waitForISR(ctx, in.Admin, "orders", 2, 2)))
+
+		opts := []kgo.Opt{kgo.SeedBrokers(in.Cluster.Addrs()[0])}
+		orders := maps.All(map[string][]byte{"c-1": []byte("{}")}) // a key of orders/2
+		lab.Check(intake(ctx, opts, orders, func(_ string, err error) {
+			if err != nil {
+				plug.Stop("the order failed: %v", err)
+			}
+			fmt.Println("order to orders/2 confirmed")
+		}))
+		fmt.Println("running brokers:", lab.Must(in.Admin.ListBrokers(ctx)).NodeIDs())
+
+		in.Cluster.Restart(4)
+		for p := range int32(3) {
+			isr := lab.Must(waitForISR(ctx, in.Admin, "orders", p, 3))
+			fmt.Printf("broker 4 is back; orders/%d has ISR %v\n", p, isr)
+		}
+	})
+}
+
+//line README.md:317
+func TestApplyThePlan(t *testing.T) { cell.Run(t, 7) }
+
+//line README.md:408
 type Intake = func(context.Context, []kgo.Opt, iter.Seq2[string, []byte], func(string, error)) error
 
-//line README.md:212
+//line README.md:410
 func checkRestart(t testing.TB, provision func(context.Context, *kadm.Client) error, intake Intake) {
 	c := kafkatest.Start(t, kafkatest.Options{Brokers: 5, NoAutoCreate: true})
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -165,132 +275,15 @@ func checkRestart(t testing.TB, provision func(context.Context, *kadm.Client) er
 	require.False(t, order(ctx), "an order must not be confirmed with only one copy")
 }
 
-func cell05() {
-//line README.md:252
+func cell08() {
+//line README.md:450
 	oncall.RunTest(func(t testing.TB) { checkRestart(t, provision, intake) })
 }
 
-//line README.md:252
-func TestTheTestToTakeHome(t *testing.T) { cell.Run(t, 5) }
+//line README.md:450
+func TestTheTestToTakeHome(t *testing.T) { cell.Run(t, 8) }
 
-//line README.md:289
-func without(ids, excluded []int32) []int32 {
-	isExcluded := func(id int32) bool { return slices.Contains(excluded, id) }
-	return slices.DeleteFunc(slices.Clone(ids), isExcluded)
-}
-
-//line README.md:294
-func checkPlan(current [][]int32, brokers []int32, plan [][]int32) error {
-	if len(plan) != len(current) {
-		return fmt.Errorf("the number of partitions is %d, want %d", len(plan), len(current))
-	}
-
-	for p, replicas := range plan {
-		added := without(replicas, current[p])
-		switch {
-		case len(without(current[p], replicas)) > 0:
-			return fmt.Errorf("partition %d drops a replica", p)
-		case replicas[0] != current[p][0]:
-			return fmt.Errorf("partition %d changes its preferred leader", p)
-		case len(replicas) != 3:
-			return fmt.Errorf("partition %d has %d replicas, want 3", p, len(replicas))
-		case len(current[p])+len(added) != 3:
-			return fmt.Errorf("partition %d lists a broker twice", p)
-		case len(without(added, brokers)) > 0:
-			return fmt.Errorf("partition %d adds %d, which is not a running broker", p, added[0])
-		}
-	}
-	return nil
-}
-
-//line README.md:317
-func checkPlanner(planner func([][]int32, []int32) [][]int32) error {
-	for _, n := range []int{3, 1, 5} {
-		for _, b := range [][]int32{{1, 2, 3, 5}, {30, 0, 20}, {7, 9, 8, 4}} {
-			current := func() [][]int32 { // a new copy, since the planner may modify it
-				return [][]int32{
-					{b[0], b[1]}, {b[1], b[2]}, {b[2], 4}, {b[2], b[0]}, {b[1], b[0], b[2]},
-				}[:n]
-			}
-
-			plan := planner(current(), slices.Clone(b))
-			if err := checkPlan(current(), b, plan); err != nil {
-				return fmt.Errorf("%w\ncurrent %v, brokers %v, plan %v", err, current(), b, plan)
-			}
-		}
-	}
-	return nil
-}
-
-//line README.md:337
-func addReplicas(current [][]int32, brokers []int32) [][]int32 {
-	panic(lab.YourTurn("write addReplicas"))
-}
-
-func cell07() {
-//line README.md:342
-	lab.Grade(func() error { return checkPlanner(addReplicas) })
-}
-
-//line README.md:342
-func TestRepairTheExistingTopic(t *testing.T) { cell.Run(t, 7) }
-
-//line README.md:379
-func provisionLastWeek(ctx context.Context, admin *kadm.Client) error {
-	configs := map[string]*string{"min.insync.replicas": kadm.StringPtr("2")}
-	_, err := admin.CreateTopic(ctx, 3, 2, configs, "orders")
-	return err
-}
-
-func cell08() {
-//line README.md:386
-	plug.Run(func() {
-		err := plug.Call("your plan", func() error { return checkPlanner(addReplicas) })
-		if err != nil {
-			plug.Stop("the plan was not applied: %v", err)
-		}
-
-		ctx := context.Background()
-		in := oncall.RollingRestart(provisionLastWeek, intake)
-		defer in.Close()
-
-		metadata := lab.Must(in.Admin.Metadata(ctx, "orders"))
-		var current [][]int32
-		for _, p := range metadata.Topics["orders"].Partitions.Sorted() {
-			current = append(current, p.Replicas)
-		}
-
-		var request kadm.AlterPartitionAssignmentsReq
-		for p, replicas := range addReplicas(current, metadata.Brokers.NodeIDs()) {
-			request.Assign("orders", int32(p), replicas)
-		}
-		result := lab.Must(in.Admin.AlterPartitionAssignments(ctx, request))
-		lab.Check(result.Error())
-
-		in.Cluster.Restart(4)
-		for id := range int32(len(current)) {
-			var p kadm.PartitionDetail
-			for len(p.ISR) < 3 { // not len(p.Replicas): stale metadata shows two of two
-				time.Sleep(100 * time.Millisecond)
-				p = lab.Must(in.Admin.ListTopics(ctx, "orders"))["orders"].Partitions[id]
-			}
-			slices.Sort(p.ISR)
-			fmt.Printf("broker 4 is back; orders/%d has ISR %v\n", id, p.ISR)
-		}
-
-		in.Cluster.Stop(4)
-		opts := []kgo.Opt{kgo.SeedBrokers(in.Cluster.Addrs()[0])}
-		orders := maps.All(map[string][]byte{"c-1": []byte("{}")}) // a key of orders/2
-		lab.Check(intake(ctx, opts, orders, func(_ string, err error) {
-			fmt.Println("broker 4 is down; order to orders/2 confirmed:", err == nil)
-		}))
-	})
-}
-
-//line README.md:386
-func TestRepairTheExistingTopic2(t *testing.T) { cell.Run(t, 8) }
-
-//line README.md:172
+//line README.md:178
 func provisionAnswer(ctx context.Context, admin *kadm.Client) error {
 	const partitions, replicas = 3, 3
 	_, err := admin.CreateTopic(ctx, partitions, replicas, map[string]*string{
@@ -300,7 +293,7 @@ func provisionAnswer(ctx context.Context, admin *kadm.Client) error {
 	return err
 }
 
-//line README.md:360
+//line README.md:241
 func addReplicasAnswer(current [][]int32, brokers []int32) (plan [][]int32) {
 	for p, replicas := range current {
 		if len(replicas) < 3 {
@@ -312,50 +305,39 @@ func addReplicasAnswer(current [][]int32, brokers []int32) (plan [][]int32) {
 	return plan
 }
 
-//line README.md:385
+//line README.md:316
 func cellBodyChange1() {
 	plug.Run(func() {
-		err := plug.Call("your plan", func() error { return checkPlanner(addReplicasAnswer) })
+		err := plug.Call("your plan", func() error { return grade.ReassignmentPlan(addReplicasAnswer) })
 		if err != nil {
 			plug.Stop("the plan was not applied: %v", err)
 		}
 
-		ctx := context.Background()
 		in := oncall.RollingRestart(provisionLastWeek, intake)
 		defer in.Close()
+		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+		defer cancel()
 
-		metadata := lab.Must(in.Admin.Metadata(ctx, "orders"))
-		var current [][]int32
-		for _, p := range metadata.Topics["orders"].Partitions.Sorted() {
-			current = append(current, p.Replicas)
-		}
+		lab.Check(reassign(ctx, in.Admin, "orders", addReplicasAnswer))
+		fmt.Println("orders/2 has ISR", lab.Must(waitForISR(ctx, in.Admin, "orders", 2, 2)))
 
-		var request kadm.AlterPartitionAssignmentsReq
-		for p, replicas := range addReplicasAnswer(current, metadata.Brokers.NodeIDs()) {
-			request.Assign("orders", int32(p), replicas)
-		}
-		result := lab.Must(in.Admin.AlterPartitionAssignments(ctx, request))
-		lab.Check(result.Error())
-
-		in.Cluster.Restart(4)
-		for id := range int32(len(current)) {
-			var p kadm.PartitionDetail
-			for len(p.ISR) < 3 { // not len(p.Replicas): stale metadata shows two of two
-				time.Sleep(100 * time.Millisecond)
-				p = lab.Must(in.Admin.ListTopics(ctx, "orders"))["orders"].Partitions[id]
-			}
-			slices.Sort(p.ISR)
-			fmt.Printf("broker 4 is back; orders/%d has ISR %v\n", id, p.ISR)
-		}
-
-		in.Cluster.Stop(4)
 		opts := []kgo.Opt{kgo.SeedBrokers(in.Cluster.Addrs()[0])}
 		orders := maps.All(map[string][]byte{"c-1": []byte("{}")}) // a key of orders/2
 		lab.Check(intake(ctx, opts, orders, func(_ string, err error) {
-			fmt.Println("broker 4 is down; order to orders/2 confirmed:", err == nil)
+			if err != nil {
+				plug.Stop("the order failed: %v", err)
+			}
+			fmt.Println("order to orders/2 confirmed")
 		}))
+		fmt.Println("running brokers:", lab.Must(in.Admin.ListBrokers(ctx)).NodeIDs())
+
+		in.Cluster.Restart(4)
+		for p := range int32(3) {
+			isr := lab.Must(waitForISR(ctx, in.Admin, "orders", p, 3))
+			fmt.Printf("broker 4 is back; orders/%d has ISR %v\n", p, isr)
+		}
 	})
 }
 
-//line README.md:433
+//line README.md:353
 func TestChange1(t *testing.T) { cell.Run(t, 9) }
