@@ -51,17 +51,17 @@ a -> coordinator: SyncGroup
 a <- coordinator: partitions [0 2]
 b -> coordinator: SyncGroup
 b <- coordinator: partitions [1 3]`},
-		{Number: 7, Body: cell07, Source: "README.md:373", Want: "NOT STARTED: write assign"},
-		{Number: 8, Body: cell08, Source: "README.md:442", Want: `assign
+		{Number: 7, Body: cell07, Source: "README.md:375", Want: "NOT STARTED: write assign"},
+		{Number: 8, Body: cell08, Source: "README.md:444", Want: `assign
   NOT STARTED: write assign, then run this cell again
 equalShares
   a reads  25 records from [flights/0]
   b reads  25 records from [flights/1]
   c reads  25 records from [flights/2]
   DAMAGE: nobody reads the 75 records in [delays/0 delays/1 flights/3], and there is no error`},
-		{Number: 9, Changes: 6, Fails: false, Body: cellBodyChange1, Source: "README.md:333", Want: `b <- coordinator: partitions []
+		{Number: 9, Changes: 6, Fails: false, Body: cellBodyChange1, Source: "README.md:335", Want: `b <- coordinator: partitions []
 b <- coordinator: partitions [2 3]`},
-		{Number: 10, Changes: 8, Fails: false, Body: cellBodyChange2, Source: "README.md:456", Want: `assignAnswer
+		{Number: 10, Changes: 8, Fails: false, Body: cellBodyChange2, Source: "README.md:458", Want: `assignAnswer
   a reads  50 records from [flights/0 flights/2]
   b reads  50 records from [flights/1 flights/3]
   c reads  50 records from [delays/0 delays/1]
@@ -263,20 +263,20 @@ func TestTwoLiveConsumers(t *testing.T) { cell.Run(t, 6) }
 // members is sorted by name, and counts has each topic's number of partitions.
 // The result maps a member's name to its partitions.
 //
-//line README.md:364
+//line README.md:366
 func assign(members []group.Subscriber, counts map[string]int) map[string][]group.Partition {
 	panic(lab.YourTurn("write assign"))
 }
 
 func cell07() {
-//line README.md:373
+//line README.md:375
 	lab.Grade(func() error { return grade.Assignor(assign) })
 }
 
-//line README.md:373
+//line README.md:375
 func TestExerciseAnAssignor(t *testing.T) { cell.Run(t, 7) }
 
-//line README.md:430
+//line README.md:432
 func equalShares(members []group.Subscriber, counts map[string]int) map[string][]group.Partition {
 	out := map[string][]group.Partition{}
 	for topic, n := range counts {
@@ -289,15 +289,15 @@ func equalShares(members []group.Subscriber, counts map[string]int) map[string][
 }
 
 func cell08() {
-//line README.md:442
+//line README.md:444
 	kafkaplug.Assignor(assign)
 	kafkaplug.Assignor(equalShares)
 }
 
-//line README.md:442
+//line README.md:444
 func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 8) }
 
-//line README.md:398
+//line README.md:400
 func assignAnswer(members []group.Subscriber, counts map[string]int) map[string][]group.Partition {
 	out := map[string][]group.Partition{}
 	for _, topic := range slices.Sorted(maps.Keys(counts)) {
@@ -316,7 +316,7 @@ func assignAnswer(members []group.Subscriber, counts map[string]int) map[string]
 	return out
 }
 
-//line README.md:416
+//line README.md:418
 func TestAnswer(t *testing.T) { require.NoError(t, grade.Assignor(assignAnswer)) }
 
 //line README.md:288
@@ -329,14 +329,14 @@ func cellBodyChange1() {
 	g.ShowRebalance()
 }
 
-//line README.md:333
+//line README.md:335
 func TestChange1(t *testing.T) { cell.Run(t, 9) }
 
-//line README.md:441
+//line README.md:443
 func cellBodyChange2() {
 	kafkaplug.Assignor(assignAnswer)
 	kafkaplug.Assignor(equalShares)
 }
 
-//line README.md:456
+//line README.md:458
 func TestChange2(t *testing.T) { cell.Run(t, 10) }

@@ -173,6 +173,20 @@ func TestRerun(t *testing.T) {
 	}
 }
 
+// Lesson 11 says in which steps of the harder failure a record is committed, and lost.
+func TestTheHarderFailureCommitsInStep6(t *testing.T) {
+	leadersEnd := Truncation(func(epochs []int, _, end int) int { return min(len(epochs), end) })
+	var f film
+	leadersEnd.run(leadersEnd.Replay().steps, &f)
+	require.Len(t, f, 9)
+
+	broker3 := func(step int) row { return f[step-1].rows[2].(row) }
+	assert.EqualValues(t, 1, broker3(5).HW)
+	assert.EqualValues(t, 2, broker3(6).HW)
+	assert.Len(t, broker3(7).ISR, 1)
+	assert.Len(t, broker3(8).ISR, 2)
+}
+
 // Lessons 09 and 10 say that Replay shows a right rule on the schedule that broke their wrong one.
 func TestReplayDrawsTheSameScheduleInLessons09And10(t *testing.T) {
 	firstAlive := best(func(grade.Candidate) int { return 0 })
