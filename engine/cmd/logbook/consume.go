@@ -67,6 +67,12 @@ func consumeCommand(o *globalFlags) *cobra.Command {
 more, including in partitions that are added later. Offsets and --last apply to each partition. A
 time in --from or --until selects records by timestamp, even if they are out of order.
 
+Without --follow or --group, a read of up to 100,000 offsets in all prints one partition after the
+other: the topics as you name them, and their partitions by number. Offsets between the start and
+the end count even if they are not printed, as with a filter or --count. A slow partition delays the
+later ones. If one fails during the read, the others are printed before the error, and may be
+interleaved. Any other read interleaves the partitions, in an order that varies.
+
 --key, --text and --field select records, and --last then counts only those. A field is a path in a
 JSON value, such as customer.id or items.0.sku, or one of key, key.PATH, headers.NAME, partition,
 offset and timestamp. With --schema-registry or --schema, Avro and Protobuf are read as JSON.

@@ -60,6 +60,9 @@ func (c *consumeCmd) readPartitions(ctx context.Context, transport stream.Transp
 		return err
 	}
 	c.fetchRecords = transport.Fetch
+	if !c.follow && c.progress.total <= maxOrderedRead {
+		return c.readInOrder(ctx, readers)
+	}
 	if t, ok := transport.(stream.SessionTransport); ok && c.follow {
 		// Fetch all partitions in one session, so that a long poll on an idle partition does not delay the others.
 		session, err := t.OpenFetchSession()
@@ -71,7 +74,7 @@ func (c *consumeCmd) readPartitions(ctx context.Context, transport stream.Transp
 	}
 	group, ctx := errgroup.WithContext(ctx)
 	for _, r := range readers {
-		group.Go(func() error { return r.run(ctx) })
+		group.Go(func() error { return r.run(ctx, r.printAll) })
 	}
 	if c.follow && c.partition < 0 && (c.until == "" || c.end.Kind == "time") {
 		for _, t := range topics {
@@ -178,7 +181,7 @@ func (c *consumeCmd) watchPartitions(ctx context.Context, transport stream.Trans
 		for ; err == nil && known < now[0].Partitions; known++ {
 			span := query.Span{Bounds: browse.Range{Partition: stream.Partition{Topic: t.Name, ID: known}}, Stop: math.MaxInt64}
 			r := &partitionReader{consumeCmd: c, transport: transport, span: span}
-			group.Go(func() error { return r.run(ctx) })
+			group.Go(func() error { return r.run(ctx, r.printAll) })
 		}
 	}
 	return nil
@@ -195,7 +198,11 @@ func (c *consumeCmd) timeLeft() time.Duration {
 	return math.MaxInt64
 }
 
-func (r *partitionReader) run(ctx context.Context) error {
+// printFunc has the signature of partitionReader.printAll.
+type printFunc func(ctx context.Context, records []record.Record, offsets int64) error
+
+// run fetches the span, and passes each response to printAll.
+func (r *partitionReader) run(ctx context.Context, printAll printFunc) error {
 	ctx = fetcher.WithSharedBuffers(ctx)
 	p := r.span.Bounds.Partition
 	first := min(max(r.span.Start, r.span.Bounds.Start), r.span.Bounds.End)
@@ -231,7 +238,7 @@ func (r *partitionReader) run(ctx context.Context) error {
 		if err != nil {
 			return fmt.Errorf("fetching from %v: %w", p, err)
 		}
-		if err := r.printAll(ctx, f.Records, max(0, min(f.NextOffset, r.span.Stop)-offset)); err != nil {
+		if err := printAll(ctx, f.Records, max(0, min(f.NextOffset, r.span.Stop)-offset)); err != nil {
 			return err
 		}
 		offset = max(offset, f.NextOffset)
