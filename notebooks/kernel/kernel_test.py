@@ -132,6 +132,27 @@ class KernelTest(unittest.TestCase):
         self.assertEqual(self.execute(cell.format("manual")), "3\nmanual\n")
         self.assertEqual((ROOT / "go.mod").read_text(), pins)
 
+    def test_note_on_module_versions(self):
+        """Follow the manual's note, and test a notebook that was saved with it. The test downloads the module."""
+        (note,) = re.findall(r"^note: .*\n", (ROOT / "docs" / "notebooks.md").read_text(), re.M)
+        module, chosen = note.split()[-1].partition("=")[2].split("@")
+        get = f"!*go get {module}@{chosen}"
+        built_with = f"""import ("runtime/debug"; _ "{module}")\n%%
+        info, _ := debug.ReadBuildInfo()
+        fmt.Println(strings.Contains(info.String(), "{module}\\t{chosen}\\t"))"""
+
+        self.start(GOPROXY=subprocess.check_output(["go", "env", "GOPROXY"], text=True).strip())
+        self.assertIn(note, self.execute(get))
+        self.assertEqual(self.execute(built_with), "false\n")
+        self.assertEqual(self.execute(note.partition("run: ")[2]), "")
+        self.assertEqual(self.execute(get), "")
+        self.assertEqual(self.execute(built_with), "true\n")
+
+        notebook = nbformat.v4.new_notebook(cells=[nbformat.v4.new_code_cell(f"{get}\n{HELLO}")])
+        nbclient.NotebookClient(notebook, kernel_name="logbook", timeout=300).execute(cwd=self.dir)
+        self.assertIn(note, "".join(output.text for output in notebook.cells[0].outputs))
+        self.assert_generated_test_passes(notebook, dict(os.environ))
+
     def test_modules_that_dependencies_mention(self):
         """These are in the module graph, but not in go.mod. The test downloads them."""
         self.start(GOPROXY=subprocess.check_output(["go", "env", "GOPROXY"], text=True).strip())
@@ -206,14 +227,16 @@ class KernelTest(unittest.TestCase):
         nbclient.NotebookClient(notebook, kernel_name="logbook", timeout=300).execute(cwd=self.dir, env=env)
         warned = ["has run before" in str(cell.outputs) for cell in notebook.cells]
         self.assertEqual(warned, [False, False, False, True])
+        self.assert_generated_test_passes(notebook, env)
 
-        nbformat.write(notebook, self.dir / "twins.ipynb")
+    def assert_generated_test_passes(self, notebook, env):
+        nbformat.write(notebook, self.dir / "saved.ipynb")
         env["GOWORK"] = ""
         for command in (
-            ["go", "mod", "init", "twins"],
+            ["go", "mod", "init", "saved"],
             ["go", "work", "init", ".", ROOT],
-            [BUILD / "bin" / "logbook", "notebook", "test", "twins.ipynb"],
-            ["go", "test", "./twins-test"],
+            [BUILD / "bin" / "logbook", "notebook", "test", "saved.ipynb"],
+            ["go", "test", "./saved-test"],
         ):
             done = subprocess.run(command, cwd=self.dir, env=env, capture_output=True, text=True)
             self.assertEqual(done.returncode, 0, done.stdout + done.stderr)

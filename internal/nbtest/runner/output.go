@@ -56,6 +56,10 @@ var (
 	// notebookGoMessage matches what depends on the module cache or the flags of go test.
 	notebookGoMessage = regexp.MustCompile(`(?m)^go: downloading .*\n|` +
 		`warning: GOCOVERDIR not set.*\n|program not built with -cover\n`)
+	// notebookVersionNote matches the note of notebooks/kernel/versions.py. It is about the kernel's
+	// workspace, which a test does not use.
+	notebookVersionNote = regexp.MustCompile(
+		`note: cells use .*; to override the workspace, run: !\*go work edit .*\n`)
 )
 
 func (o NotebookOutput) apply(change func(string) string) NotebookOutput {
@@ -78,14 +82,15 @@ func (o NotebookOutput) apply(change func(string) string) NotebookOutput {
 	return changed
 }
 
-// normalize masks the prefixes of package log. Of the standard error of a cell that failed, it
-// keeps only the message of the panic.
+// normalize masks the prefixes of package log, and removes the kernel's note on module versions. Of
+// the standard error of a cell that failed, it keeps only the message of the panic.
 func (o NotebookOutput) normalize(failed bool) NotebookOutput {
 	o.Stderr = notebookGoMessage.ReplaceAllString(o.Stderr, "")
 	if failed {
 		o.Stderr = notebookPanic.FindString(o.Stderr)
 	}
 	return o.apply(func(text string) string {
+		text = notebookVersionNote.ReplaceAllString(text, "")
 		text = notebookLogTime.ReplaceAllString(notebookRender(text), "YYYY/MM/DD hh:mm:ss ")
 		return notebookLogFile.ReplaceAllString(text, "FILE:LINE: ")
 	})

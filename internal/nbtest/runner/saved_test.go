@@ -46,6 +46,26 @@ func TestDigestLeavesOutWhatIsIgnored(t *testing.T) {
 	assert.NotEqual(t, digest("a 1ms\nb\n"), digest("a 1ms\n"))
 }
 
+func TestVersionNoteIsNotExpected(t *testing.T) {
+	const note = "note: cells use a v1.1.0 instead of v1.0.0; " +
+		"to override the workspace, run: !*go work edit -replace a=a@v1.0.0\n"
+	digest := func(source, stream, text string) string {
+		c := savedCell(t, source+"\n%%\nprint()", text)
+		c.Outputs[0].Name = stream
+		return NotebookDigest(&NotebookFile{Cells: []NotebookFileCell{c}})
+	}
+
+	for source, stream := range map[string]string{
+		"!*go get a@v1.0.0":      "stderr",
+		"!*go get a@v1.0.0 2>&1": "stdout",
+		"! *go work use app":     "stderr",
+	} {
+		want := digest(source, stream, "b\n")
+		assert.Equal(t, want, digest(source, stream, note+"b\n"), source)
+		assert.NotEqual(t, want, digest(source, stream, "note: cells use memory\nb\n"), source)
+	}
+}
+
 func TestRerunWarningIsNotRichOutput(t *testing.T) {
 	const warning = `<div class="alert alert-warning">This cell, or one with the same code, has run before, ` +
 		`and continues from the files it left. To start over, run the notebook from the top.</div>`
