@@ -367,7 +367,8 @@ test("playground", async (t) => {
     assert.match(await text("body"), /press Shift\+Enter/);
 
     const config = '<script id="jupyter-config-data" type="application/json">{"baseUrl": "/"}</script>';
-    await page.setContent(`<script>fetch = async () => ({ ok: false })</script>${config}${embedded}`);
+    await page.setContent(`<script>fetch = async () => ({ ok: false })</script>${config}`);
+    await page.evaluate((html) => document.body.insertAdjacentHTML("beforeend", html), embedded);
     await page.getByText("still being built").waitFor();
     assert.doesNotMatch(await text("body"), /Shift\+Enter/);
   });
