@@ -29,7 +29,7 @@ PKG ?= ./engine/...
 # The lessons of the core course, whose notebooks make test executes.
 COURSE = $(notdir $(wildcard tutorials/0[0-9]-* tutorials/1[01]-*))
 # The Python source that mypy checks.
-PYTHON_SOURCE = engine/sdk/python/src $(filter-out %_test.py,$(wildcard notebooks/kernel/*.py)) tools/logbook_lessons engine/examples/run.py
+PYTHON_SOURCE = engine/sdk/python/src $(filter-out %_test.py,$(wildcard notebooks/kernel/*.py)) tools/hatch_build.py tools/logbook_lessons engine/examples/run.py
 # The platforms for make packages, for example: make packages SYSTEMS=linux/amd64; empty is all
 SYSTEMS ?=
 # How many packages are tested at a time: more than there are cores, since many tests wait for timers and disks.

@@ -10,7 +10,7 @@ from typing import Any
 from hatchling.builders.hooks.plugin.interface import BuildHookInterface
 
 
-class AddLauncher(BuildHookInterface):
+class AddLauncher(BuildHookInterface):  # type: ignore[misc]  # mypy cannot see Hatch
     """Add the package logbook_lessons. Hatch packs a file once, and the project's copy of tools has it too."""
 
     def initialize(self, version: str, build_data: dict[str, Any]) -> None:
