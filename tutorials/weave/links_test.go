@@ -24,10 +24,13 @@ func TestLinksResolve(t *testing.T) {
 	require.NoError(t, err)
 	check := func(file, text string) {
 		for _, m := range link.FindAllStringSubmatch(codeBlock.ReplaceAllString(text, ""), -1) {
-			to, _, _ := strings.Cut(m[1], "#")
+			to, anchor, _ := strings.Cut(m[1], "#")
 			if to == "" || strings.Contains(to, "://") || strings.HasPrefix(to, "mailto:") {
 				continue
 			}
+			// A forge also shows the notebooks. It may ignore an anchor's case, but not its punctuation.
+			assert.Equal(t, forgeAnchor(anchor), strings.ToLower(anchor), "%s links to %s", file, m[1])
+
 			path := filepath.Join(filepath.Dir(file), to)
 			_, err := os.Stat(path)
 			assert.NoError(t, err, "%s links to %s", file, m[1])
