@@ -70,8 +70,8 @@ time in --from or --until selects records by timestamp, even if they are out of 
 Without --follow or --group, a read of up to 100,000 offsets in all prints one partition after the
 other: the topics as you name them, and their partitions by number. Offsets between the start and
 the end count even if they are not printed, as with a filter or --count. A slow partition delays the
-later ones. If one fails during the read, the others are printed before the error, and may be
-interleaved. Any other read interleaves the partitions, in an order that varies.
+later ones. If one fails during the read, the others get one more --timeout before the error, and
+may be interleaved. Any other read interleaves the partitions, in an order that varies.
 
 --key, --text and --field select records, and --last then counts only those. A field is a path in a
 JSON value, such as customer.id or items.0.sku, or one of key, key.PATH, headers.NAME, partition,

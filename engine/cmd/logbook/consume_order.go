@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"time"
 
 	"logbook/engine/record"
 )
@@ -16,6 +17,7 @@ const maxOrderedRead = 100_000
 // orderedRead is shared by readers that fetch together and print in turn.
 type orderedRead struct {
 	cancel context.CancelFunc
+	grace  time.Duration // how long the read goes on after a partition has failed
 
 	mu       sync.Mutex
 	printErr error // why the output has ended: --count, or a failure to decode or write
@@ -25,14 +27,14 @@ type orderedRead struct {
 // readInOrder runs the readers, and prints their partitions one after the other. A reader holds at
 // most one response while it waits.
 //
-// A partition that cannot be read does not end the read, because the later ones have not had their
-// turn. Those then print one response each in turn, and the rest concurrently. Otherwise, a broker
-// that has stopped would cost one timeout for each partition.
+// A partition that cannot be read does not end the read at once, because the later ones have not
+// had their turn. Those then print one response each in turn, and the rest concurrently. They share
+// one more --timeout, or else a broker that hangs would cost a timeout for each partition.
 func (c *consumeCmd) readInOrder(ctx context.Context, readers []*partitionReader) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 
-	o := &orderedRead{cancel: cancel}
+	o := &orderedRead{cancel: cancel, grace: c.o.timeout}
 	var wg sync.WaitGroup
 	turn := make(chan struct{})
 	close(turn)
@@ -43,6 +45,8 @@ func (c *consumeCmd) readInOrder(ctx context.Context, readers []*partitionReader
 	}
 	wg.Wait()
 
+	o.mu.Lock()
+	defer o.mu.Unlock()
 	if errors.Is(o.printErr, errCountReached) && !errors.Is(o.fetchErr, context.Canceled) {
 		if o.fetchErr != nil {
 			c.notef("--count was reached without the rest of a partition: %v", o.fetchErr)
@@ -74,8 +78,24 @@ func (o *orderedRead) run(ctx context.Context, r *partitionReader, turn, next ch
 		}
 		return o.printErr
 	})
+	if err != nil {
+		go o.cancelAfterGrace(ctx, err)
+	}
 
 	<-turn
+	o.setFetchErr(err)
+}
+
+// cancelAfterGrace ends the read with a partition's error, unless it ends sooner.
+func (o *orderedRead) cancelAfterGrace(ctx context.Context, err error) {
+	if sleep(ctx, o.grace) == nil {
+		o.setFetchErr(err)
+		o.cancel()
+	}
+}
+
+// setFetchErr records a reader's result, unless the read has already failed or ended.
+func (o *orderedRead) setFetchErr(err error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.printErr == nil && o.fetchErr == nil {

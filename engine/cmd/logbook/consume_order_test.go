@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -85,8 +86,8 @@ func consumeTopics(
 ) consumed {
 	var out, notes strings.Builder
 	c := &consumeCmd{
-		o: &globalFlags{}, partition: -1, from: "earliest", format: "%t%p%o ", encoding: "text",
-		out: bufio.NewWriter(&out), notes: &notes,
+		o: &globalFlags{timeout: outageTimeout}, partition: -1, from: "earliest",
+		format: "%t%p%o ", encoding: "text", out: bufio.NewWriter(&out), notes: &notes,
 	}
 	setup(c)
 	require.NoError(t, c.parseFlags(consumeCommand(c.o), strings.Fields(names)))
@@ -170,6 +171,37 @@ func TestStoppedBrokerCostsAtMostTwoTimeouts(t *testing.T) {
 		assert.ErrorIs(t, got.err, errOutage)
 		assert.Equal(t, "a00 a10 a20 a30 b00 b10 b20 b30", got.records)
 		assert.Less(t, got.elapsed, 3*outageTimeout)
+	})
+}
+
+// hangingLog answers no fetch from an offset on. Such fetches fail one after another, like requests
+// that queue on one connection. At offset 0, the highest partition is first in the queue.
+type hangingLog struct {
+	stream.Transport
+	from int64
+}
+
+func (l hangingLog) Fetch(ctx context.Context, q stream.Fetch) (stream.Fetched, error) {
+	if q.Offset < l.from {
+		return l.Transport.Fetch(ctx, q)
+	}
+
+	place := 3 * (4 - q.Partition.ID)
+	if q.Offset > 0 {
+		place = 3 * (1 + q.Partition.ID) // these are sent in turn
+	}
+	return stream.Fetched{}, cmp.Or(sleep(ctx, time.Duration(place)*outageTimeout), errOutage)
+}
+
+func TestHangingBrokerCostsOneMoreTimeout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		topics := unevenLog{Transport: openTopics(t, 1, 1)}
+		for from, want := range []string{"", "a00 a10 a20 a30"} {
+			got := consumeTopics(t.Context(), t, hangingLog{topics, int64(from)}, "a", withoutFlags)
+			assert.ErrorIs(t, got.err, errOutage)
+			assert.Equal(t, want, got.records)
+			assert.Equal(t, 4*outageTimeout, got.elapsed.Round(time.Second))
+		}
 	})
 }
 
