@@ -51,7 +51,7 @@ func TestLongestWaitOnTheVirtualClock(t *testing.T) {
 // checkLongestWait matches the cell's output for an answer against want. Like the kernel, it uses
 // a new process, since the answer may crash or leave goroutines running.
 func checkLongestWait(t *testing.T, newCommit func(func()) func(), realClock bool, want string) {
-	const childEnv = "LOGBOOK_LONGEST_WAIT"
+	const childEnv = "MEASURE_LONGEST_WAIT"
 	if os.Getenv(childEnv) != "" {
 		reportLongestWait(t, newCommit, realClock)
 		return
