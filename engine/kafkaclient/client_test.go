@@ -2,12 +2,16 @@ package kafkaclient_test
 
 import (
 	"context"
+	"fmt"
+	"io"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"logbook/engine/failure"
 	"logbook/engine/kafkaclient"
 	"logbook/engine/kafkatest"
 	"logbook/engine/record"
@@ -47,5 +51,37 @@ func TestCallsHonorDeadlinesWhileTheBrokerHangs(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Millisecond)
 		assert.ErrorIs(t, call(ctx), context.DeadlineExceeded, name)
 		cancel()
+	}
+}
+
+func TestRetryReportsOnlyTheCallersCancellation(t *testing.T) {
+	const patience = 3 * time.Second
+	wrapped := fmt.Errorf("unable to dial: %w", context.Canceled)
+
+	for _, last := range []error{context.Canceled, wrapped, io.EOF} {
+		synctest.Test(t, func(t *testing.T) {
+			attempt := func() error { return last }
+
+			err := kafkaclient.Retry(t.Context(), patience, attempt)
+			assert.ErrorIs(t, err, failure.Unavailable)
+			assert.ErrorIs(t, err, context.DeadlineExceeded)
+			assert.NotErrorIs(t, err, context.Canceled)
+			if last == io.EOF {
+				assert.ErrorIs(t, err, io.EOF)
+			}
+
+			short, stop := context.WithTimeout(t.Context(), time.Second)
+			defer stop()
+			err = kafkaclient.Retry(short, patience, attempt)
+			assert.ErrorIs(t, err, context.DeadlineExceeded)
+			assert.NotErrorIs(t, err, context.Canceled)
+			assert.NotErrorIs(t, err, failure.Unavailable)
+
+			canceled, cancel := context.WithCancel(t.Context())
+			time.AfterFunc(time.Second, cancel)
+			err = kafkaclient.Retry(canceled, patience, attempt)
+			assert.ErrorIs(t, err, context.Canceled)
+			assert.NotErrorIs(t, err, failure.Unavailable)
+		})
 	}
 }
