@@ -69,9 +69,14 @@ time in --from or --until selects records by timestamp, even if they are out of 
 
 Without --follow or --group, a read of up to 100,000 offsets in all prints one partition after the
 other: the topics as you name them, and their partitions by number. Offsets between the start and
-the end count even if they are not printed, as with a filter or --count. A slow partition delays the
-later ones. If one fails during the read, the others get one more --timeout before the error, and
-may be interleaved. Any other read interleaves the partitions, in an order that varies.
+the end count even if they are not printed, as with a filter or --count. Any other read interleaves
+the partitions, in an order that varies.
+
+In the fixed order, a slow partition or a slow reader of the output delays the later partitions, and
+retention can delete their records meanwhile. If a partition fails, the others get one more
+--timeout, and may be interleaved. The read then ends with an error, unless it reaches --count
+first. Records of later partitions can thus replace the missing ones, with a note and exit code 0.
+To read to the current end without the fixed order, use --follow --until latest.
 
 --key, --text and --field select records, and --last then counts only those. A field is a path in a
 JSON value, such as customer.id or items.0.sku, or one of key, key.PATH, headers.NAME, partition,
