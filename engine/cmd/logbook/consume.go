@@ -81,6 +81,8 @@ To read to the current end without the fixed order, use --follow --until latest.
 --key, --text and --field select records, and --last then counts only those. A field is a path in a
 JSON value, such as customer.id or items.0.sku, or one of key, key.PATH, headers.NAME, partition,
 offset and timestamp. With --schema-registry or --schema, Avro and Protobuf are read as JSON.
+--field removes the spaces around its value, and then one pair of single or double quotes. To keep
+such spaces, put those quotes inside the shell's quotes: --field 'size=" Large"'.
 
 With --group it joins a consumer group, resumes from the committed offsets, follows, and commits the
 records it has printed or filtered out. To look at what a group has yet to read, use --from-group,
