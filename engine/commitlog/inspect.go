@@ -2,6 +2,7 @@ package commitlog
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"strconv"
@@ -43,10 +44,38 @@ type SegmentInfo struct {
 }
 
 // Inspect reads a log's files without locking, recovering or changing them. It works on corrupt logs, on Apache Kafka
-// partition directories, and while a broker is running, although it may then see a partly written append. Segment
+// partition directories, and on a log that is being written, whose latest appends it may leave out. Segment
 // corruption is reported in the result, not as an error.
 func Inspect(fsys vfs.FS, dir string) (*Inspection, error) {
 	fsys = orOS(fsys)
+	var in *Inspection
+	err := scanUntilStable(fsys, dir, func() (problems []string, err error) {
+		in, err = inspectOnce(fsys, dir)
+		if err != nil {
+			return nil, err
+		}
+		return in.damagedPlaces(), nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return in, nil
+}
+
+// damagedPlaces names each place where the log is corrupt.
+func (in *Inspection) damagedPlaces() (places []string) {
+	if in.MarkDamage != "" {
+		places = append(places, markName)
+	}
+	for _, s := range in.Segments {
+		if s.Damage != nil {
+			places = append(places, fmt.Sprintf("%s at byte %d", s.File, s.Used))
+		}
+	}
+	return places
+}
+
+func inspectOnce(fsys vfs.FS, dir string) (*Inspection, error) {
 	if overlay, ok := adoptInMemory(fsys, dir); ok {
 		fsys = overlay
 	}
@@ -71,9 +100,11 @@ func Inspect(fsys vfs.FS, dir string) (*Inspection, error) {
 	if err := readMetaFile(fsys, l.path(checkpointName), &c); err != nil {
 		return nil, err
 	}
-	l.adopted = m.Foreign
+	// During a reset, the checkpoint no longer has the epochs and offset gaps of the old segments.
+	resetting := c.Reset != nil
+	l.adopted = m.Foreign || resetting
 	l.epochs.Store(&c.Epochs)
-	l.compacted.Store(c.Compacted)
+	l.compacted.Store(c.Compacted || resetting)
 	out.Start = c.Start
 	mk, slotErr, err := readMark(fsys, l.path(markName))
 	if err != nil {
@@ -82,16 +113,18 @@ func Inspect(fsys vfs.FS, dir string) (*Inspection, error) {
 		out.MarkDamage = slotErr.Error()
 	}
 	out.Clean, out.MarkOf, out.MarkAt, out.MarkNext = mk.clean, mk.segment, mk.position, mk.next
-	bases, err := l.listSegments()
+	bases, err := l.listLiveSegments()
 	if err != nil {
 		return nil, err
 	}
 	for i, base := range bases {
-		info, err := l.inspectSegment(base)
+		info, err := l.inspectSegment(base, i < len(bases)-1)
+		if base < c.First && errors.Is(err, fs.ErrNotExist) {
+			continue // retention has just deleted it
+		}
 		if err != nil {
 			return nil, err
 		}
-		info.Closed = i < len(bases)-1
 		for _, s := range c.Segments {
 			info.Known = info.Known || s.Base == base
 		}
@@ -101,9 +134,9 @@ func Inspect(fsys vfs.FS, dir string) (*Inspection, error) {
 	return out, nil
 }
 
-func (l *Log) inspectSegment(base int64) (SegmentInfo, error) {
+func (l *Log) inspectSegment(base int64, closed bool) (SegmentInfo, error) {
 	s := &segment{base: base, path: segmentPath(l.dir, base)}
-	info := SegmentInfo{Base: base, Next: base, File: s.path}
+	info := SegmentInfo{Base: base, Next: base, File: s.path, Closed: closed}
 	f, err := l.fs.OpenRead(s.path)
 	if err != nil {
 		return info, err
@@ -134,7 +167,11 @@ func (l *Log) inspectSegment(base int64) (SegmentInfo, error) {
 				return info, zerr
 			}
 			info.UnusedZeros = info.Bytes - last
-			if last > info.Used {
+			appended := func() bool {
+				frame := rereadFrame(f, l.format, info.Used)
+				return frame != nil && l.checkFrame(frame, info.Next) == nil
+			}
+			if last > info.Used && (closed || !awaitAppend(l.fs, appended)) {
 				info.Damage = l.wrapScanError(s.path, info.Used, info.Next, err)
 			}
 			return info, nil
@@ -167,14 +204,17 @@ func InspectFrames(fsys vfs.FS, info SegmentInfo, format record.Format, visit fu
 		return err
 	}
 	defer f.Close()
+
+	// Compaction may have replaced the file since Inspect, so a frame need not end at info.Used.
+	size, err := f.Size()
+	if err != nil {
+		return err
+	}
 	var sc scanner
-	sc.reset(f, format, 0, info.Used)
-	for {
+	sc.reset(f, format, 0, size)
+	for sc.pos < min(info.Used, size) {
 		at := sc.pos
 		frame, err := sc.next()
-		if err == io.EOF {
-			return info.Damage
-		}
 		if err != nil {
 			return (&Log{}).wrapScanError(info.File, at, -1, err)
 		}
@@ -182,4 +222,5 @@ func InspectFrames(fsys vfs.FS, info SegmentInfo, format record.Format, visit fu
 			return nil
 		}
 	}
+	return info.Damage
 }

@@ -7,7 +7,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"logbook/engine/commitlog"
+	"logbook/engine/record"
 	_ "logbook/engine/record/compression"
+	"logbook/engine/vfs"
 )
 
 func TestInspectOpenAndClosedLog(t *testing.T) {
@@ -34,4 +36,27 @@ func TestInspectOpenAndClosedLog(t *testing.T) {
 		total += s.Records
 	}
 	assert.Equal(t, 30, total)
+}
+
+func TestInspectFramesOfASegmentThatWasCompactedSince(t *testing.T) {
+	disk := vfs.NewMem()
+	l := open(t, "log", commitlog.Options{FS: disk, SegmentBytes: 1000})
+	for i := range 30 {
+		_, err := l.Append(record.Record{Key: []byte("k"), Value: value(i)})
+		require.NoError(t, err)
+	}
+	in, err := commitlog.Inspect(disk, "log")
+	require.NoError(t, err)
+
+	_, err = l.Compact(0)
+	require.NoError(t, err)
+
+	first := in.Segments[0]
+	var next int64
+	require.NoError(t, commitlog.InspectFrames(disk, first, in.Format, func(f commitlog.FrameAt) bool {
+		assert.Zero(t, f.Frame.Count, "compaction leaves only an empty batch")
+		next = f.Frame.NextOffset()
+		return true
+	}))
+	assert.Equal(t, first.Next, next)
 }

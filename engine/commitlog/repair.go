@@ -8,6 +8,7 @@ import (
 	"iter"
 	"slices"
 	"strconv"
+	"strings"
 
 	"logbook/engine/record"
 	"logbook/engine/vfs"
@@ -63,7 +64,8 @@ type segmentRewrite struct {
 const quarantineSuffix = ".damaged"
 
 // PlanRepair scans a log and returns its problems and a repair plan. It changes nothing and takes no lock. If the log
-// belongs to a broker that crashed, the broker's journal is first replayed in memory.
+// belongs to a broker that crashed, the broker's journal is first replayed in memory. The log may be open, and its
+// latest appends may then be left out.
 //
 // format is the log's record format, and can usually be nil. It is needed only for a record.V0 or record.V1 log that
 // has lost its log.meta file, because those formats cannot be recognized from the data.
@@ -91,17 +93,36 @@ func (v *replayView) planRepair(dir string, format record.Format) (*Repair, erro
 	if err := checkWrittenByLogbook(v.fs, dir); err != nil {
 		return nil, err
 	}
-	if err := v.replayJournalOf(dir); err != nil {
+	replayed, err := v.replayJournalOf(dir)
+	if err != nil {
 		return nil, err
 	}
-	r := &Repair{Dir: dir, fs: v.fs, replayed: v.overlay}
-	if err := r.plan(format); err != nil {
+
+	var r *Repair
+	err = scanUntilStable(replayed, dir, func() ([]string, error) {
+		r = &Repair{Dir: dir, fs: v.fs, replayed: replayed}
+		err := r.plan(format)
+		return r.damagedPlaces(), err
+	})
+	if err != nil {
 		return nil, err
 	}
 	if len(r.Found) == 0 {
 		r.Do, r.rewrites = nil, nil
 	}
 	return r, nil
+}
+
+// damagedPlaces returns the first clause of each problem, which says where the problem is. The rest
+// can have sizes and offsets that grow with a live log.
+func (r *Repair) damagedPlaces() (places []string) {
+	for _, problem := range r.Found {
+		if i := strings.IndexAny(problem, ":,"); i >= 0 {
+			problem = problem[:i]
+		}
+		places = append(places, problem)
+	}
+	return places
 }
 
 func (r *Repair) plan(format record.Format) error {
@@ -124,7 +145,11 @@ func (r *Repair) plan(format record.Format) error {
 	if err := r.planAdopted(known); err != nil {
 		return err
 	}
-	m, err := r.planMark(l, bases)
+	m, err := r.planMark(l)
+	if err != nil {
+		return err
+	}
+	bases, err = l.listLiveSegments() // the checkpoint and the mark may name newer segments
 	if err != nil {
 		return err
 	}
@@ -252,7 +277,7 @@ func (r *Repair) planAdopted(checkpointKnown bool) error {
 	return nil
 }
 
-func (r *Repair) planMark(l *Log, bases []int64) (syncMark, error) {
+func (r *Repair) planMark(l *Log) (syncMark, error) {
 	m, corrupt, err := readMark(l.fs, l.path(markName))
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, errNoMark) {
 		r.addProblem("%s: %v", markName, err)
@@ -285,7 +310,7 @@ func (r *Repair) planSegments(l *Log, bases []int64, known bool, m syncMark) err
 		r.addAction("set the log start offset to %d", max(r.cp.Start, bases[0]))
 	}
 	r.cp.First, r.cp.Start = bases[0], max(r.cp.Start, bases[0])
-	s := salvager{Repair: r, log: l, epochs: r.cp.Epochs, checkpointKnown: known, listed: r.cp.Segments, missing: -1}
+	s := salvager{Repair: r, log: l, epochs: r.cp.Epochs, checkpointKnown: known, listed: r.cp.Segments, missing: -1, markSeq: m.seq}
 	closed := r.cp.Segments
 	r.cp.Segments = nil
 	// If the checkpoint lists the last segment file as closed, then the active segment's file is missing.
@@ -306,7 +331,8 @@ func (r *Repair) planSegments(l *Log, bases []int64, known bool, m syncMark) err
 		}
 		if to >= 0 {
 			r.cp.Segments = append(r.cp.Segments, closedSegment{Base: base, End: to, Bytes: p.patch.size, Transactional: p.patch.transactional})
-			if i < len(closed) && closed[i].Base == base && closed[i].Bytes != p.fileSize && closed[i].Compacted == nil && p.patch.size == p.fileSize {
+			resized := i < len(closed) && closed[i].Base == base && closed[i].Bytes != p.fileSize && closed[i].Compacted == nil
+			if resized && p.patch.size == p.fileSize && !s.wasReplaced(closed[i]) {
 				r.addProblem("%s has %d bytes, but the checkpoint records %d", SegmentName(base)+logSuffix, p.fileSize, closed[i].Bytes)
 			}
 		} else {

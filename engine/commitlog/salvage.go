@@ -20,6 +20,7 @@ type salvager struct {
 
 	listed  []closedSegment // closed segments according to the checkpoint before the repair
 	missing int64           // base offset of the active segment if its file is missing, otherwise -1
+	markSeq uint64          // write counter of the sync mark before the scan
 }
 
 // segmentPlan is the repair plan for one segment, built while scanning it.
@@ -188,6 +189,9 @@ func (s *salvager) skipCorruption(p *segmentPlan, file vfs.File, at int64) (int6
 		return -1, err
 	}
 	torn := p.unsynced >= 0 && at >= p.unsynced
+	if torn && used > at && awaitAppend(s.fs, func() bool { return s.wasAppended(p, file, at) }) {
+		return -1, nil
+	}
 	contents := fmt.Sprintf("offset %d", p.next)
 	if used > at {
 		resume, f, err := s.findNextFrame(p, file, at)
@@ -237,6 +241,28 @@ func (s *salvager) skipCorruption(p *segmentPlan, file vfs.File, at int64) (int6
 		p.changed = true
 	}
 	return -1, nil
+}
+
+// wasAppended reports whether the bytes at which the scan of the active segment stopped were an
+// append that has finished since.
+func (s *salvager) wasAppended(p *segmentPlan, file vfs.File, at int64) bool {
+	// In a legacy format, the scan does not trust unsynced frames, valid or not. Only a newer sync
+	// mark shows that they have a writer.
+	if s.Format != record.V2 && at >= p.scanEnd {
+		m, _, err := readMark(s.replayed, s.log.path(markName))
+		return err == nil && m.seq != s.markSeq
+	}
+
+	f := rereadFrame(file, s.Format, at)
+	return f != nil && f.BaseOffset == p.next && s.hasValidEpoch(f)
+}
+
+// wasReplaced reports whether the checkpoint's entry for a segment has changed since the scan
+// began, as it does when the segment is compacted.
+func (s *salvager) wasReplaced(old closedSegment) bool {
+	var now checkpoint
+	err := readMetaFile(s.replayed, s.log.path(checkpointName), &now)
+	return err == nil && !slices.Contains(now.Segments, old)
 }
 
 // mayBeTorn reports whether a crash can explain the invalid bytes [at, resume), which an intact frame follows. used is

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"io/fs"
@@ -154,6 +155,9 @@ func inspectFrames(
 			}
 			return true
 		})
+		if errors.Is(err, fs.ErrNotExist) {
+			continue // retention has deleted the segment since it was listed
+		}
 		if err := cmp.Or(err, ctx.Err()); err != nil {
 			return err
 		}

@@ -113,6 +113,28 @@ func journalName(dir string, part int) string {
 	return filepath.Join(dir, fmt.Sprintf("appends-%d.journal", part))
 }
 
+// JournalChecksum returns a checksum of the journal files in dir. It lets a process that does not
+// hold the lock see whether the journal is being written.
+func JournalChecksum(fsys FS, dir string) (uint32, error) {
+	sum := crc32.New(castagnoli)
+	for part := range 2 {
+		f, err := fsys.OpenRead(journalName(dir, part))
+		if errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
+		if err != nil {
+			return 0, err
+		}
+
+		_, err = io.Copy(sum, io.NewSectionReader(f, 0, maxPartBytes))
+		f.Close()
+		if err != nil {
+			return 0, err
+		}
+	}
+	return sum.Sum32(), nil
+}
+
 // ReplayJournal applies the write-ahead journal in dir to its files after a crash; see vfs.ReplayJournal.
 func ReplayJournal(fsys FS, dir string) error { return ReplayDamagedJournal(fsys, dir, nil) }
 

@@ -1,0 +1,122 @@
+package commitlog
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"logbook/engine/record"
+	"logbook/engine/vfs"
+)
+
+// Inspect and PlanRepair take no lock, so the log may be live: a writer may change it while they
+// read it. Three rules keep them from reporting such a change as corruption:
+//
+//   - They list the segments after reading the checkpoint and the sync mark, so the list has every
+//     segment that those files name.
+//   - They read an invalid frame in the active segment again, because it may have been an append in
+//     progress. The log then ends before that frame.
+//   - If the checkpoint or the sync mark changes during a scan, they report a problem only if the
+//     next scan finds it too. That covers retention, truncation and a new leader epoch.
+
+// maxScans is how often a log is scanned before it counts as changing too quickly to be checked.
+const maxScans = 20
+
+// appendGrace is the time that an append on a real disk gets to finish.
+const appendGrace = 100 * time.Millisecond
+
+// scanUntilStable calls scan until the problems that it finds, if any, cannot be due to a writer.
+// It returns the error of the last call.
+func scanUntilStable(fsys vfs.FS, dir string, scan func() (problems []string, err error)) error {
+	var previous []string
+	isNew := func(problem string) bool { return !slices.Contains(previous, problem) }
+
+	for range maxScans {
+		before := readMetadataFiles(fsys, dir)
+		problems, err := scan()
+		changed := readMetadataFiles(fsys, dir) != before
+
+		missing := errors.Is(err, fs.ErrNotExist)
+		switch {
+		case isShortRead(err), missing && changed:
+			continue // the writer has shortened or deleted a segment
+		case missing:
+			problems = append(problems, err.Error()) // an earlier truncation may be unfinished
+		case !changed:
+			return err
+		}
+
+		if !slices.ContainsFunc(problems, isNew) {
+			return err
+		}
+		previous = problems
+	}
+	return fmt.Errorf("commitlog: the log in %s changed during each of %d scans, so it was not "+
+		"checked; try again, or stop its writer first", dir, maxScans)
+}
+
+// readMetadataFiles returns the contents of a log's checkpoint and sync mark. It leaves it to the
+// scan to report a file that cannot be read.
+func readMetadataFiles(fsys vfs.FS, dir string) (contents [2]string) {
+	for i, name := range []string{checkpointName, markName} {
+		data, _ := vfs.ReadFile(fsys, filepath.Join(dir, name), maxMetaBytes)
+		contents[i] = string(data)
+	}
+	return contents
+}
+
+func isShortRead(err error) bool {
+	return !isCorruption(err) && (errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, io.EOF))
+}
+
+// listLiveSegments is like listSegments, but leaves no gap if segments roll meanwhile. A single
+// listing of a directory can miss a new file and yet include a newer one.
+func (l *Log) listLiveSegments() ([]int64, error) {
+	first, err := l.listSegments()
+	if err != nil || len(first) == 0 {
+		return nil, err
+	}
+	newest := first[len(first)-1]
+
+	bases, err := l.listSegments()
+	return slices.DeleteFunc(bases, func(base int64) bool { return base > newest }), err
+}
+
+// awaitAppend reports whether isDone returns true, either now or after appendGrace. It waits only
+// on a real disk.
+func awaitAppend(fsys vfs.FS, isDone func() bool) bool {
+	if isDone() {
+		return true
+	}
+	if fsys != vfs.OS {
+		return false
+	}
+
+	time.Sleep(appendGrace)
+	return isDone()
+}
+
+// rereadFrame returns the frame that is now at a position of a segment, or nil if it is invalid or
+// cannot be read.
+func rereadFrame(file vfs.File, format record.Format, position int64) *record.Frame {
+	// On Linux, a read can see half of a write, but a seek for data waits for that write to end.
+	if _, err := file.NextData(position); err != nil {
+		return nil
+	}
+	size, err := file.Size()
+	if err != nil {
+		return nil
+	}
+
+	sc := scanner{window: pointWindow}
+	sc.reset(file, format, position, max(position, size))
+	frame, err := sc.next()
+	if err != nil {
+		return nil
+	}
+	return frame
+}
