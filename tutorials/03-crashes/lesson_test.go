@@ -35,7 +35,7 @@ trustLengths
   a batch with a hole  keeps 968 of 968 bytes: CorruptionError at byte 806
   a stale batch        keeps 967 of 967 bytes: CorruptionError at byte 806
   DAMAGE: after 2 of 5 power failures, the log does not open`},
-		{Number: 4, Body: cell04, Source: "README.md:231", Want: `[ zeros ][ zeros ][ zeros ] -> 5 records
+		{Number: 4, Body: cell04, Source: "README.md:233", Want: `[ zeros ][ zeros ][ zeros ] -> 5 records
 [written][ zeros ][ zeros ] -> 5 records
 [ zeros ][written][ zeros ] -> 5 records
 [written][written][ zeros ] -> 5 records
@@ -43,18 +43,18 @@ trustLengths
 [written][ zeros ][written] -> 5 records
 [ zeros ][written][written] -> 5 records
 [written][written][written] -> 6 records`},
-		{Number: 6, Body: cell06, Source: "README.md:325", Want: `offset 0  valid: true   would be kept
+		{Number: 6, Body: cell06, Source: "README.md:327", Want: `offset 0  valid: true   would be kept
 offset 1  valid: false  would be truncated
 offset 2  valid: true   would be truncated
 offset 3  valid: true   would be truncated
 offset 4  valid: true   would be truncated
 the engine: CorruptionError at byte 162`},
-		{Number: 7, Body: cell07, Source: "README.md:390", Want: `first fsync:  sync data/new.log: input/output error
+		{Number: 7, Body: cell07, Source: "README.md:392", Want: `first fsync:  sync data/new.log: input/output error
 second fsync: <nil>
 page cache:   "DTW to LAS"
 disk:         ""`},
-		{Number: 8, Changes: 3, Fails: false, Body: cellBodyChange1, Source: "README.md:192", Want: "  part of a batch … keeps 805 of 906 bytes: CorruptionError at byte 645; acknowledged records are gone"},
-		{Number: 9, Changes: 7, Fails: true, Body: cellBodyChange2, Source: "README.md:420", Want: `first fsync:  <nil>
+		{Number: 8, Changes: 3, Fails: false, Body: cellBodyChange1, Source: "README.md:194", Want: "  part of a batch … keeps 805 of 906 bytes: CorruptionError at byte 645; acknowledged records are gone"},
+		{Number: 9, Changes: 7, Fails: true, Body: cellBodyChange2, Source: "README.md:424", Want: `first fsync:  <nil>
 panic: …data/new.log…`},
 		{Number: 10, Changes: 3, Fails: false, Body: cellBodyChange3, Source: "README.md:165", Want: `recoverAnswer
   a whole batch        keeps 968 of 968 bytes: 6 records
@@ -160,7 +160,7 @@ func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 3) }
 
 // reopen runs recovery and describes the result.
 //
-//line README.md:218
+//line README.md:220
 func reopen(dir string, options commitlog.Options) string {
 	log, err := commitlog.Open(dir, options)
 	var corrupt *commitlog.CorruptionError
@@ -173,7 +173,7 @@ func reopen(dir string, options commitlog.Options) string {
 }
 
 func cell04() {
-//line README.md:231
+//line README.md:233
 	const blocks = 3
 	for outcome := range 1 << blocks {
 		frame := frameAt(stored)
@@ -189,12 +189,12 @@ func cell04() {
 	}
 }
 
-//line README.md:231
+//line README.md:233
 func TestEveryWayToTearAWrite(t *testing.T) { cell.Run(t, 4) }
 
 // survivorCounts acknowledges three records, loses power during a fourth, and returns each possible log length.
 //
-//line README.md:280
+//line README.md:282
 func survivorCounts(policy commitlog.SyncPolicy) []int64 {
 	disk := vfs.NewMem()
 	disk.BlockSize = 64 // small, so that a frame spans several blocks
@@ -215,13 +215,13 @@ func survivorCounts(policy commitlog.SyncPolicy) []int64 {
 	return slices.Compact(survivors)
 }
 
-//line README.md:301
+//line README.md:303
 func TestL03_AcknowledgedRecordsSurviveEveryPowerFailure(t *testing.T) {
 	require.Equal(t, []int64{3, 4}, survivorCounts(commitlog.SyncAlways))
 	require.Contains(t, survivorCounts(commitlog.SyncOS), int64(0), "control: without fsync")
 }
 
-//line README.md:315
+//line README.md:317
 func flippedLog() string {
 	dir := crashedLog(nil)
 	file := lab.Must(os.ReadFile(dir + logFile))
@@ -232,7 +232,7 @@ func flippedLog() string {
 }
 
 func cell06() {
-//line README.md:325
+//line README.md:327
 	dir := flippedLog()
 	rest := lab.Must(os.ReadFile(dir + logFile))
 	fate := "kept"
@@ -247,12 +247,12 @@ func cell06() {
 	fmt.Println("the engine:", reopen(dir, commitlog.Options{}))
 }
 
-//line README.md:325
+//line README.md:327
 func TestWhenTruncatingIsWrong(t *testing.T) { cell.Run(t, 6) }
 
 // failNextFsync makes one fsync fail. Later ones succeed.
 //
-//line README.md:378
+//line README.md:380
 func failNextFsync(disk *vfs.Mem) {
 	disk.Before = func(op vfs.Op) error {
 		if op.Kind != vfs.OpSync {
@@ -264,7 +264,7 @@ func failNextFsync(disk *vfs.Mem) {
 }
 
 func cell07() {
-//line README.md:390
+//line README.md:392
 	disk := vfs.NewMem()
 	lab.Check(disk.MkdirAll("data"))
 	file := lab.Must(disk.Create("data/new.log"))
@@ -277,7 +277,7 @@ func cell07() {
 	fmt.Printf("disk:         %q\n", lab.Must(vfs.ReadFile(disk.LosePower(), "data/new.log", 1<<20)))
 }
 
-//line README.md:390
+//line README.md:392
 func TestTwoTrapsInFsync(t *testing.T) { cell.Run(t, 7) }
 
 //line README.md:112
@@ -312,10 +312,10 @@ func cellBodyChange1() {
 	plug.TailRecovery(trustLengthsChange1)
 }
 
-//line README.md:192
+//line README.md:194
 func TestChange1(t *testing.T) { cell.Run(t, 8) }
 
-//line README.md:389
+//line README.md:391
 func cellBodyChange2() {
 	disk := vfs.NewMem()
 	lab.Check(disk.MkdirAll("data"))
@@ -327,7 +327,7 @@ func cellBodyChange2() {
 	fmt.Printf("disk:         %q\n", lab.Must(vfs.ReadFile(disk.LosePower(), "data/new.log", 1<<20)))
 }
 
-//line README.md:420
+//line README.md:424
 func TestChange2(t *testing.T) { cell.Run(t, 9) }
 
 //line README.md:148

@@ -51,17 +51,17 @@ a -> coordinator: SyncGroup
 a <- coordinator: partitions [0 2]
 b -> coordinator: SyncGroup
 b <- coordinator: partitions [1 3]`},
-		{Number: 7, Body: cell07, Source: "README.md:375", Want: "NOT STARTED: write assign"},
-		{Number: 8, Body: cell08, Source: "README.md:444", Want: `assign
+		{Number: 7, Body: cell07, Source: "README.md:377", Want: "NOT STARTED: write assign"},
+		{Number: 8, Body: cell08, Source: "README.md:448", Want: `assign
   NOT STARTED: write assign, then run this cell again
 equalShares
   a reads  25 records from [flights/0]
   b reads  25 records from [flights/1]
   c reads  25 records from [flights/2]
   DAMAGE: nobody reads the 75 records in [delays/0 delays/1 flights/3], and there is no error`},
-		{Number: 9, Changes: 6, Fails: false, Body: cellBodyChange1, Source: "README.md:335", Want: `b <- coordinator: partitions []
+		{Number: 9, Changes: 6, Fails: false, Body: cellBodyChange1, Source: "README.md:337", Want: `b <- coordinator: partitions []
 b <- coordinator: partitions [2 3]`},
-		{Number: 10, Changes: 8, Fails: false, Body: cellBodyChange2, Source: "README.md:458", Want: `assignAnswer
+		{Number: 10, Changes: 8, Fails: false, Body: cellBodyChange2, Source: "README.md:462", Want: `assignAnswer
   a reads  50 records from [flights/0 flights/2]
   b reads  50 records from [flights/1 flights/3]
   c reads  50 records from [delays/0 delays/1]
@@ -263,20 +263,20 @@ func TestTwoLiveConsumers(t *testing.T) { cell.Run(t, 6) }
 // members is sorted by name, and counts has each topic's number of partitions.
 // The result maps a member's name to its partitions.
 //
-//line README.md:366
+//line README.md:368
 func assign(members []group.Subscriber, counts map[string]int) map[string][]group.Partition {
 	panic(lab.YourTurn("write assign"))
 }
 
 func cell07() {
-//line README.md:375
+//line README.md:377
 	lab.Grade(func() error { return grade.Assignor(assign) })
 }
 
-//line README.md:375
+//line README.md:377
 func TestExerciseAnAssignor(t *testing.T) { cell.Run(t, 7) }
 
-//line README.md:432
+//line README.md:436
 func equalShares(members []group.Subscriber, counts map[string]int) map[string][]group.Partition {
 	out := map[string][]group.Partition{}
 	for topic, n := range counts {
@@ -289,15 +289,15 @@ func equalShares(members []group.Subscriber, counts map[string]int) map[string][
 }
 
 func cell08() {
-//line README.md:444
+//line README.md:448
 	kafkaplug.Assignor(assign)
 	kafkaplug.Assignor(equalShares)
 }
 
-//line README.md:444
+//line README.md:448
 func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 8) }
 
-//line README.md:400
+//line README.md:402
 func assignAnswer(members []group.Subscriber, counts map[string]int) map[string][]group.Partition {
 	out := map[string][]group.Partition{}
 	for _, topic := range slices.Sorted(maps.Keys(counts)) {
@@ -316,7 +316,7 @@ func assignAnswer(members []group.Subscriber, counts map[string]int) map[string]
 	return out
 }
 
-//line README.md:418
+//line README.md:420
 func TestAnswer(t *testing.T) { require.NoError(t, grade.Assignor(assignAnswer)) }
 
 //line README.md:288
@@ -329,14 +329,14 @@ func cellBodyChange1() {
 	g.ShowRebalance()
 }
 
-//line README.md:335
+//line README.md:337
 func TestChange1(t *testing.T) { cell.Run(t, 9) }
 
-//line README.md:443
+//line README.md:447
 func cellBodyChange2() {
 	kafkaplug.Assignor(assignAnswer)
 	kafkaplug.Assignor(equalShares)
 }
 
-//line README.md:458
+//line README.md:462
 func TestChange2(t *testing.T) { cell.Run(t, 10) }

@@ -24,7 +24,7 @@ import (
 
 func TestMain(m *testing.M) {
 	cell.Main(m, []*cell.Cell{
-		{Number: 2, Body: cell02, Source: "README.md:75", Want: `state: PreparingRebalance with 2 members
+		{Number: 2, Body: cell02, Source: "README.md:77", Want: `state: PreparingRebalance with 2 members
 jobs/0: committed 0, end 30, lag 30
 jobs/1: committed 0, end 0, lag 0
 invoices: 72 records, 2 values of instance
@@ -36,7 +36,7 @@ job   records  share
 j-01  3        4.2%
 j-02  3        4.2%
 j-03  3        4.2%`},
-		{Number: 3, Body: cell03, Source: "README.md:105", Want: `09:00:00 broker     INFO  group rebalanced group=invoicer protocol=classic generation=1 members=1
+		{Number: 3, Body: cell03, Source: "README.md:109", Want: `09:00:00 broker     INFO  group rebalanced group=invoicer protocol=classic generation=1 members=1
 09:01:20 broker     INFO  group rebalanced group=invoicer protocol=classic generation=2 members=1
 09:03:30 broker     INFO  group rebalanced group=invoicer protocol=classic generation=3 members=1
 
@@ -53,7 +53,7 @@ j-03  3        4.2%`},
 09:02:30 invoicer-2 INFO  kgo: heartbeat errored group=invoicer err=REBALANCE_IN_PROGRESS: The group is rebalancing, so a rejoin is needed.
 09:03:50 invoicer-2 WARN  cannot commit err=UNKNOWN_MEMBER_ID: The coordinator is not aware of this member.
 09:03:50 invoicer-2 INFO  kgo: joining group group=invoicer`},
-		{Number: 4, Body: cell04, Source: "README.md:165", Want: `FAILING: the broker removed invoicer-1 from the group at 09:01:00, although it was running
+		{Number: 4, Body: cell04, Source: "README.md:169", Want: `FAILING: the broker removed invoicer-1 from the group at 09:01:00, although it was running
   What happened to j-01:
   1. invoicer-1 polls it from jobs/0, offset 0.
   2. invoicer-2 asks to join the group at 09:00:00, which starts a rebalance.
@@ -61,18 +61,18 @@ j-03  3        4.2%`},
   4. The broker removes invoicer-1 from the group at 09:01:00.
   5. invoicer-2 polls it from jobs/0, offset 0.
   6. invoicer-2 has rendered it at 09:01:05.`},
-		{Number: 5, Body: cell05, Source: "README.md:332", Want: "FAIL: a rebalance had to wait for 50 jobs"},
+		{Number: 5, Body: cell05, Source: "README.md:336", Want: "FAIL: a rebalance had to wait for 50 jobs"},
 	})
 }
 
 // Render renders an invoice and mails it.
 //
-//line README.md:19
+//line README.md:21
 type Render = func(ctx context.Context, job []byte) error
 
 // invoicer works on jobs until ctx is canceled.
 //
-//line README.md:22
+//line README.md:24
 func invoicer(ctx context.Context, opts []kgo.Opt, log *slog.Logger, render Render) error {
 	client, err := kgo.NewClient(append([]kgo.Opt{
 		kgo.ConsumerGroup("invoicer"),
@@ -109,7 +109,7 @@ func invoicer(ctx context.Context, opts []kgo.Opt, log *slog.Logger, render Rend
 }
 
 func cell02() {
-//line README.md:75
+//line README.md:77
 	ctx, in := context.Background(), oncall.EndlessRebalance(invoicer)
 	defer in.Close()
 	group := lab.Must(in.Admin.Lag(ctx, "invoicer"))["invoicer"]
@@ -121,11 +121,11 @@ func cell02() {
 	lab.Check(workbench.ShowCounts(ctx, in.Log, "invoices", "job", workbench.Query{Limit: 3}))
 }
 
-//line README.md:75
+//line README.md:77
 func TestTheEvidence(t *testing.T) { cell.Run(t, 2) }
 
 func cell03() {
-//line README.md:105
+//line README.md:109
 	in := oncall.EndlessRebalance(invoicer)
 	defer in.Close()
 	in.Grep(`group rebalanced`)
@@ -135,23 +135,23 @@ func cell03() {
 	}
 }
 
-//line README.md:105
+//line README.md:109
 func TestTheEvidence2(t *testing.T) { cell.Run(t, 3) }
 
 func cell04() {
-//line README.md:165
+//line README.md:169
 	lab.Grade(func() error { return oncall.GradeEndlessRebalance(invoicer) })
 }
 
-//line README.md:165
+//line README.md:169
 func TestFixIt(t *testing.T) { cell.Run(t, 4) }
 
 // heartbeats is a client hook that signals each heartbeat response.
 //
-//line README.md:273
+//line README.md:277
 type heartbeats chan struct{}
 
-//line README.md:276
+//line README.md:280
 func (h heartbeats) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
 	if kmsg.Key(key) == kmsg.Heartbeat {
 		select {
@@ -161,7 +161,7 @@ func (h heartbeats) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, _ ti
 	}
 }
 
-//line README.md:285
+//line README.md:289
 func checkRebalanceIsPrompt(t testing.TB, invoicer func(context.Context, []kgo.Opt, *slog.Logger, Render) error) {
 	const slowestJob, longestRebalance = 5 * time.Second, time.Minute // your own figures
 	c := kafkatest.Start(t, kafkatest.Options{Topics: map[string]int{"jobs": 1}})
@@ -209,14 +209,14 @@ func checkRebalanceIsPrompt(t testing.TB, invoicer func(context.Context, []kgo.O
 }
 
 func cell05() {
-//line README.md:332
+//line README.md:336
 	oncall.RunTest(func(t testing.TB) { checkRebalanceIsPrompt(t, invoicer) })
 }
 
-//line README.md:332
+//line README.md:336
 func TestTheTestToTakeHome(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:199
+//line README.md:203
 func invoicerAnswer(ctx context.Context, opts []kgo.Opt, log *slog.Logger, render Render) error {
 	client, err := kgo.NewClient(append([]kgo.Opt{
 		kgo.ConsumerGroup("invoicer"), kgo.ConsumeTopics("jobs"), kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll(),
@@ -246,13 +246,13 @@ func invoicerAnswer(ctx context.Context, opts []kgo.Opt, log *slog.Logger, rende
 	}
 }
 
-//line README.md:228
+//line README.md:232
 func TestL28_ABoundedBatchLetsTheGroupRebalance(t *testing.T) {
 	t.Parallel()
 	require.NoError(t, oncall.GradeEndlessRebalance(invoicerAnswer))
 }
 
-//line README.md:233
+//line README.md:237
 func TestL28_TheSolutionPassesTheRegressionTest(t *testing.T) {
 	t.Parallel()
 	checkRebalanceIsPrompt(t, invoicerAnswer)

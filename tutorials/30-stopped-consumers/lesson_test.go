@@ -24,7 +24,7 @@ import (
 
 func TestMain(m *testing.M) {
 	cell.Main(m, []*cell.Cell{
-		{Number: 2, Body: cell02, Source: "README.md:91", Want: `state: Stable members: 1
+		{Number: 2, Body: cell02, Source: "README.md:93", Want: `state: Stable members: 1
 ledger/0: committed 2, end 10, lag 8
 ledger/1: committed 2, end 10, lag 8
 platform   INFO  starting balances-1
@@ -34,22 +34,22 @@ platform   INFO  payroll-41 exited
 platform   INFO  starting payroll-42
 payroll-42 INFO  run succeeded
 platform   INFO  payroll-42 exited`},
-		{Number: 3, Body: cell03, Source: "README.md:120", Want: `payroll-41: Ongoing, CurrentTxnStartOffset 2
+		{Number: 3, Body: cell03, Source: "README.md:124", Want: `payroll-41: Ongoing, CurrentTxnStartOffset 2
 payroll-42: CompleteCommit, CurrentTxnStartOffset -1
 ledger: 2 matching records
 partition  offset  id      cents
 0          0       card-1  -450
 0          1       card-3  -1350
 note: ledger/0 has an open transaction (transactional ID "payroll-41", open for …), so offsets 2 to 9 cannot be read yet`},
-		{Number: 4, Body: cell04, Source: "README.md:193", Want: `FAILING: card payments are not applied after payroll-41 failed
+		{Number: 4, Body: cell04, Source: "README.md:197", Want: `FAILING: card payments are not applied after payroll-41 failed
   What happened to card-5:
   1. The card system writes it to ledger/0, and the broker acknowledges it.
   2. It is behind the records of the transaction payroll-41, which is still open.
   3. balances-1 does not apply it.`},
-		{Number: 5, Body: cell05, Source: "README.md:360", Want: `FAIL: kafkatest: process 1 returned and left the transaction "payroll-1" open, which blocks read_committed consumers; …
+		{Number: 5, Body: cell05, Source: "README.md:374", Want: `FAIL: kafkatest: process 1 returned and left the transaction "payroll-1" open, which blocks read_committed consumers; …
 fault: accountOf-2/lost-request: the connection broke before the request arrived
 FAIL: a run must end the transaction that the one before it left open`},
-		{Number: 6, Body: cell06, Source: "README.md:431", Want: `entry 2025-05-ada  ada has 3100
+		{Number: 6, Body: cell06, Source: "README.md:445", Want: `entry 2025-05-ada  ada has 3100
 entry 2025-05-bo   bo  has 2500
 entry 2025-05-ada  ada has 6200
 entry 2025-05-bo   bo  has 5000`},
@@ -58,7 +58,7 @@ entry 2025-05-bo   bo  has 5000`},
 
 // balances applies entries until ctx is canceled.
 //
-//line README.md:22
+//line README.md:24
 func balances(ctx context.Context, opts []kgo.Opt, apply func(entry []byte)) error {
 	client, err := kgo.NewClient(append(opts,
 		kgo.ConsumerGroup("balances"),
@@ -85,7 +85,7 @@ func balances(ctx context.Context, opts []kgo.Opt, apply func(entry []byte)) err
 
 // payroll writes each employee's salary to the ledger, with the account as the key.
 //
-//line README.md:47
+//line README.md:49
 func payroll(ctx context.Context, opts []kgo.Opt, run string, salaries iter.Seq2[string, []byte],
 	accountOf func(employee string) (string, error)) error {
 	client, err := kgo.NewClient(append(opts,
@@ -113,7 +113,7 @@ func payroll(ctx context.Context, opts []kgo.Opt, run string, salaries iter.Seq2
 }
 
 func cell02() {
-//line README.md:91
+//line README.md:93
 	ctx, in := context.Background(), oncall.StoppedConsumers(payroll, balances)
 	defer in.Close()
 	group := lab.Must(in.Admin.Lag(ctx, "balances"))["balances"]
@@ -124,11 +124,11 @@ func cell02() {
 	in.Grep(`^platform|run (failed|succeeded)|^balances.*(WARN|ERROR)`)
 }
 
-//line README.md:91
+//line README.md:93
 func TestTheEvidence(t *testing.T) { cell.Run(t, 2) }
 
 func cell03() {
-//line README.md:120
+//line README.md:124
 	ctx, in := context.Background(), oncall.StoppedConsumers(payroll, balances)
 	defer in.Close()
 	for _, t := range lab.Must(in.Admin.ListTransactions(ctx, nil, nil)).Sorted() {
@@ -147,26 +147,26 @@ func cell03() {
 	}))
 }
 
-//line README.md:120
+//line README.md:124
 func TestTheEvidence2(t *testing.T) { cell.Run(t, 3) }
 
 func cell04() {
-//line README.md:193
+//line README.md:197
 	lab.Grade(func() error { return oncall.GradeStoppedConsumers(payroll, balances) })
 }
 
-//line README.md:193
+//line README.md:197
 func TestFixIt(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:308
+//line README.md:322
 type Job = func(context.Context, []kgo.Opt, string, iter.Seq2[string, []byte], func(string) (string, error)) error
 
-//line README.md:310
+//line README.md:324
 func twoSalaries(yield func(string, []byte) bool) {
 	_ = yield("ada", []byte("1")) && yield("bo", []byte("2"))
 }
 
-//line README.md:314
+//line README.md:328
 func checkAllOrNothing(t testing.TB, job Job) {
 	cluster := kafkatest.Options{InMemory: true, Topics: map[string]int{"ledger": 1}}
 	kafkatest.Sweep(t, cluster, func(t testing.TB, r *kafkatest.Run) {
@@ -183,7 +183,7 @@ func checkAllOrNothing(t testing.TB, job Job) {
 	})
 }
 
-//line README.md:330
+//line README.md:344
 func checkInterruptedRun(t testing.TB, job Job) {
 	c := kafkatest.Start(t, kafkatest.Options{Topics: map[string]int{"ledger": 1}})
 	opts := []kgo.Opt{kgo.SeedBrokers(c.Addrs()...)}
@@ -214,15 +214,15 @@ func checkInterruptedRun(t testing.TB, job Job) {
 }
 
 func cell05() {
-//line README.md:360
+//line README.md:374
 	oncall.RunTest(func(t testing.TB) { checkAllOrNothing(t, payroll) })
 	oncall.RunTest(func(t testing.TB) { checkInterruptedRun(t, payroll) })
 }
 
-//line README.md:360
+//line README.md:374
 func TestTheTestToTakeHome(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:400
+//line README.md:414
 type Entry struct {
 	ID, Account string
 	Cents       int
@@ -230,7 +230,7 @@ type Entry struct {
 
 // payday runs payroll, loses the responses to its commit, and runs it again.
 //
-//line README.md:405
+//line README.md:419
 func payday(t testing.TB) (committed []Entry) {
 	c := kafkatest.Start(t, kafkatest.Options{Topics: map[string]int{"ledger": 1}})
 	shortPause := func(int) time.Duration { return 5 * time.Millisecond }
@@ -256,7 +256,7 @@ func payday(t testing.TB) (committed []Entry) {
 }
 
 func cell06() {
-//line README.md:431
+//line README.md:445
 	setup.WithTB(func(t testing.TB) { // gives a cell the t that kafkatest needs
 		cents := map[string]int{}
 		for _, e := range payday(t) {
@@ -266,10 +266,10 @@ func cell06() {
 	})
 }
 
-//line README.md:431
+//line README.md:445
 func TestWhenTheOutcomeIsUnknown(t *testing.T) { cell.Run(t, 6) }
 
-//line README.md:458
+//line README.md:472
 type Database struct {
 	Cents   map[string]int  // by account
 	Applied map[string]bool // by entry ID
@@ -277,7 +277,7 @@ type Database struct {
 
 // applyOnce stands for one database transaction, which stores both changes or neither.
 //
-//line README.md:463
+//line README.md:477
 func applyOnce(db Database, e Entry) {
 	if db.Applied[e.ID] {
 		return
@@ -286,7 +286,7 @@ func applyOnce(db Database, e Entry) {
 	db.Cents[e.Account] += e.Cents
 }
 
-//line README.md:474
+//line README.md:488
 func TestL30_AnIDStoredWithTheBalancePaysOnce(t *testing.T) {
 	const salary = 310000
 	ledger := append(payday(t), Entry{ID: "2025-06-ada", Account: "ada", Cents: salary})
@@ -304,7 +304,7 @@ func TestL30_AnIDStoredWithTheBalancePaysOnce(t *testing.T) {
 	require.Equal(t, 3*salary, balance(false), "control: without stored IDs, May is paid twice")
 }
 
-//line README.md:231
+//line README.md:239
 func payrollAnswer(ctx context.Context, opts []kgo.Opt, _ string, salaries iter.Seq2[string, []byte],
 	accountOf func(employee string) (string, error)) error {
 	client, err := kgo.NewClient(append(opts,
@@ -341,7 +341,7 @@ func payrollAnswer(ctx context.Context, opts []kgo.Opt, _ string, salaries iter.
 	return end(kgo.TryCommit) // after an error, the salaries may be committed all the same
 }
 
-//line README.md:267
+//line README.md:275
 func TestL30_NoRunLeavesATransactionOpen(t *testing.T) {
 	require.NoError(t, oncall.GradeStoppedConsumers(payrollAnswer, balances))
 	checkAllOrNothing(t, payrollAnswer)

@@ -54,7 +54,7 @@ orders/2: leader 3, replicas [3 4], ISR [3]`},
   4. intake-1 shows the customer an error.`},
 		{Number: 5, Body: cell05, Source: "README.md:223", Want: "NOT STARTED: write addReplicas"},
 		{Number: 7, Body: cell07, Source: "README.md:317", Want: "NOT STARTED: write addReplicas, then run this cell again"},
-		{Number: 8, Body: cell08, Source: "README.md:450", Want: "FAIL: an order must be confirmed while one broker is down"},
+		{Number: 8, Body: cell08, Source: "README.md:453", Want: "FAIL: an order must be confirmed while one broker is down"},
 		{Number: 9, Changes: 7, Fails: false, Body: cellBodyChange1, Source: "README.md:353", Want: `orders/2 has ISR [3 5]
 order to orders/2 confirmed
 running brokers: [1 2 3 5]
@@ -255,7 +255,10 @@ func checkRestart(t testing.TB, provision func(context.Context, *kadm.Client) er
 	}
 
 	require.True(t, order(ctx), "an order must be confirmed while all brokers are up")
-	partition := int32(c.Records("orders")[0].Partition)
+	committed := c.Records("orders")
+	require.NotEmpty(t, committed, "an order must be on all in-sync replicas before it is confirmed")
+
+	partition := int32(committed[0].Partition)
 	var replicas []int32
 	require.Eventually(t, func() bool {
 		topics, _ := admin.ListTopics(ctx, "orders")
@@ -267,8 +270,8 @@ func checkRestart(t testing.TB, provision func(context.Context, *kadm.Client) er
 	c.Stop(int(replicas[0]))
 	require.True(t, order(ctx), "an order must be confirmed while one broker is down")
 
-	for _, id := range replicas[1 : len(replicas)-1] {
-		c.Stop(int(id))
+	for i := 1; i < len(replicas)-1; i++ {
+		c.Stop(int(replicas[i]))
 	}
 	ctx, cancel = context.WithTimeout(ctx, time.Second)
 	defer cancel()
@@ -276,11 +279,11 @@ func checkRestart(t testing.TB, provision func(context.Context, *kadm.Client) er
 }
 
 func cell08() {
-//line README.md:450
+//line README.md:453
 	oncall.RunTest(func(t testing.TB) { checkRestart(t, provision, intake) })
 }
 
-//line README.md:450
+//line README.md:453
 func TestTheTestToTakeHome(t *testing.T) { cell.Run(t, 8) }
 
 //line README.md:178
