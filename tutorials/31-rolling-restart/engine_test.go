@@ -1,12 +1,17 @@
 package lesson
 
 import (
+	"context"
+	"iter"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"logbook/engine/lab/stage"
+	"logbook/internal/faketb"
 	"logbook/tutorials/grade"
 	"logbook/tutorials/oncall"
 )
@@ -14,6 +19,34 @@ import (
 func TestL31_ASpareReplicaKeepsATopicWritable(t *testing.T) {
 	require.NoError(t, oncall.GradeRollingRestart(provisionAnswer, intake))
 	checkRestart(t, provisionAnswer, intake)
+}
+
+// confirmsEverything returns an intake that confirms every order, but writes only the first few.
+func confirmsEverything(writes int) Intake {
+	return func(
+		ctx context.Context, opts []kgo.Opt,
+		orders iter.Seq2[string, []byte], reply func(string, error),
+	) error {
+		if writes == 0 {
+			reply("c-1", nil)
+			return nil
+		}
+		writes--
+		return intake(ctx, opts, orders, reply)
+	}
+}
+
+func TestL31_TheTakeHomeCheckNamesAFalseConfirmation(t *testing.T) {
+	oneReplica := func(ctx context.Context, admin *kadm.Client) error {
+		_, err := admin.CreateTopic(ctx, 1, 1, nil, "orders")
+		return err
+	}
+	for writes, want := range []string{"before it is confirmed", "with only one copy"} {
+		err := faketb.Run("check", func(t testing.TB) {
+			checkRestart(t, oneReplica, confirmsEverything(writes))
+		})
+		require.ErrorContains(t, err, want)
+	}
 }
 
 func TestL31_TheSolutionsPlanPasses(t *testing.T) {
