@@ -70,9 +70,9 @@ delay 100 ms: the write takes 202 ms, ISR [1 2 3]
 delay 150 ms: the write takes 252 ms, ISR [1 2]
 delay 150 ms: the write takes   2 ms, ISR [1 2]
 after the network recovers: ISR [1 2 3]`},
-		{Number: 11, Body: cell11, Source: "README.md:577", Want: `min.insync.replicas=1: log [BOS-DCA], error: <nil>
+		{Number: 11, Body: cell11, Source: "README.md:579", Want: `min.insync.replicas=1: log [BOS-DCA], error: <nil>
 min.insync.replicas=2: log [], error: replica: not enough in-sync replicas: have 1 (ISR [1]), need 2; nothing was stored`},
-		{Number: 12, Body: cell12, Source: "README.md:633", Want: "Playground: sandbox"},
+		{Number: 12, Body: cell12, Source: "README.md:635", Want: "Playground: sandbox"},
 		{Number: 13, Changes: 5, Fails: false, Body: cellBodyChange1, Source: "README.md:314", Want: `LOST: a consumer has read ORD-LGA at offset 1,
 …highWatermark([2 1 2]) returned 2`},
 		{Number: 14, Changes: 6, Fails: false, Body: cellBodyChange2, Source: "README.md:346", Want: `KEPT: no committed record was lost. In the end a consumer reads [DTW-ATL ORD-LGA].
@@ -358,7 +358,7 @@ func cell10() {
 //line README.md:521
 func TestASlowFollower(t *testing.T) { cell.Run(t, 10) }
 
-//line README.md:566
+//line README.md:568
 func writeAlone(minInSync int) ([]string, error) {
 	// The controller stores its decisions on a majority of the brokers, so we add two that stay up.
 	s := open(stage.Options{Brokers: 5, MinInSync: minInSync})
@@ -370,22 +370,22 @@ func writeAlone(minInSync int) ([]string, error) {
 }
 
 func cell11() {
-//line README.md:577
+//line README.md:579
 	for _, minInSync := range []int{1, 2} {
 		log, err := writeAlone(minInSync)
 		fmt.Printf("min.insync.replicas=%d: log %v, error: %v\n", minInSync, log, err)
 	}
 }
 
-//line README.md:577
+//line README.md:579
 func TestHowSmallMayTheISRGet(t *testing.T) { cell.Run(t, 11) }
 
 func cell12() {
-//line README.md:633
+//line README.md:635
 	film.Playground("sandbox")
 }
 
-//line README.md:633
+//line README.md:635
 func TestTryItYourself(t *testing.T) { cell.Run(t, 12) }
 
 //line README.md:263

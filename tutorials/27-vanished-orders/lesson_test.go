@@ -68,7 +68,7 @@ platform   INFO  shipping-2 exited`},
   5. storefront-1 gets SIGTERM.
   6. It is still in the buffer, without an acknowledgement.
   7. storefront-1 exits.`},
-		{Number: 5, Body: cell05, Source: "README.md:353", Want: `FAIL: a confirmed order must be in the topic
+		{Number: 5, Body: cell05, Source: "README.md:355", Want: `FAIL: a confirmed order must be in the topic
 fault: …
 FAIL: every order must be shipped
 fault: …`},
@@ -170,10 +170,10 @@ func cell04() {
 //line README.md:188
 func TestFixIt(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:320
+//line README.md:322
 var oneTopic = kafkatest.Options{InMemory: true, Topics: map[string]int{"orders": 1}}
 
-//line README.md:322
+//line README.md:324
 func checkConfirmedIsStored(
 	t testing.TB,
 	storefront func(context.Context, []kgo.Opt, iter.Seq[[]byte], func([]byte)) error,
@@ -191,7 +191,7 @@ func checkConfirmedIsStored(
 	})
 }
 
-//line README.md:339
+//line README.md:341
 func checkEveryOrderIsShipped(t testing.TB, shipping func(context.Context, []kgo.Opt, Ship) error) {
 	kafkatest.Sweep(t, oneTopic, func(t testing.TB, r *kafkatest.Run) {
 		r.Produce("orders", "o-1", "o-2")
@@ -206,12 +206,12 @@ func checkEveryOrderIsShipped(t testing.TB, shipping func(context.Context, []kgo
 }
 
 func cell05() {
-//line README.md:353
+//line README.md:355
 	oncall.RunTest(func(t testing.TB) { checkConfirmedIsStored(t, storefront) })
 	oncall.RunTest(func(t testing.TB) { checkEveryOrderIsShipped(t, shipping) })
 }
 
-//line README.md:353
+//line README.md:355
 func TestTheTestToTakeHome(t *testing.T) { cell.Run(t, 5) }
 
 //line README.md:225

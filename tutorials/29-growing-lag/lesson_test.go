@@ -67,7 +67,7 @@ c-25  1        2.8%`},
   1. Its value is {"id":"o-2102","customer":"c-23","postcode":"99999"}.
   2. dispatch-1 polls it from orders/0, offset 1.
   3. dispatch-1 calls book, and gets 422 Unprocessable Entity.`},
-		{Number: 5, Body: cell05, Source: "README.md:396", Want: `FAIL: an invalid order must not block its partition
+		{Number: 5, Body: cell05, Source: "README.md:398", Want: `FAIL: an invalid order must not block its partition
 fault: none`},
 	})
 }
@@ -180,10 +180,10 @@ func cell04() {
 //line README.md:217
 func TestFixIt(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:354
+//line README.md:356
 type Dispatch = func(context.Context, []kgo.Opt, *slog.Logger, Book) error
 
-//line README.md:356
+//line README.md:358
 func checkKeepsMoving(t testing.TB, dispatch Dispatch) {
 	for _, failure := range []int{0, http.StatusTooManyRequests, http.StatusServiceUnavailable} {
 		sweepCarrier(t, dispatch, failure)
@@ -192,7 +192,7 @@ func checkKeepsMoving(t testing.TB, dispatch Dispatch) {
 
 // sweepCarrier runs one sweep. failure is the status of a call that fails, or 0 for no response.
 //
-//line README.md:362
+//line README.md:364
 func sweepCarrier(t testing.TB, dispatch Dispatch, failure int) {
 	const valid, invalid = `{"id":"o-1","postcode":"10115"}`, `{"id":"o-2","postcode":"99999"}`
 	cluster := kafkatest.Options{InMemory: true, Topics: map[string]int{"orders": 1, "orders-dead": 1}}
@@ -226,11 +226,11 @@ func sweepCarrier(t testing.TB, dispatch Dispatch, failure int) {
 }
 
 func cell05() {
-//line README.md:396
+//line README.md:398
 	oncall.RunTest(func(t testing.TB) { checkKeepsMoving(t, dispatch) })
 }
 
-//line README.md:396
+//line README.md:398
 func TestTheTestToTakeHome(t *testing.T) { cell.Run(t, 5) }
 
 //line README.md:248
