@@ -118,9 +118,12 @@ func inspectOnce(fsys vfs.FS, dir string) (*Inspection, error) {
 		return nil, err
 	}
 	for i, base := range bases {
-		info, err := l.inspectSegment(base, i < len(bases)-1)
-		if base < c.First && errors.Is(err, fs.ErrNotExist) {
-			continue // retention has just deleted it
+		closed := i < len(bases)-1
+		info, err := l.inspectSegment(base, closed)
+		if closed && isMissingSegment(err) && l.isExpired(base) {
+			out.Segments = nil // retention has deleted the earlier ones too
+			out.Start = max(out.Start, bases[i+1])
+			continue
 		}
 		if err != nil {
 			return nil, err
@@ -171,7 +174,7 @@ func (l *Log) inspectSegment(base int64, closed bool) (SegmentInfo, error) {
 				frame := rereadFrame(f, l.format, info.Used)
 				return frame != nil && l.checkFrame(frame, info.Next) == nil
 			}
-			if last > info.Used && (closed || !awaitAppend(l.fs, appended)) {
+			if last > info.Used && (closed || !awaitAppend(l.fs, s.path, writeGrace, appended)) {
 				info.Damage = l.wrapScanError(s.path, info.Used, info.Next, err)
 			}
 			return info, nil

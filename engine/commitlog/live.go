@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"slices"
 	"time"
@@ -22,12 +23,18 @@ import (
 //     progress. The log then ends before that frame.
 //   - If the checkpoint or the sync mark changes during a scan, they report a problem only if the
 //     next scan finds it too. That covers retention, truncation and a new leader epoch.
+//
+// Retention and compaction can outlast any number of scans, so a scan also checks whether they
+// explain a missing or resized segment. replayView deals with the journal of a running broker.
 
 // maxScans is how often a log is scanned before it counts as changing too quickly to be checked.
 const maxScans = 20
 
-// appendGrace is the time that an append on a real disk gets to finish.
-const appendGrace = 100 * time.Millisecond
+// The time that an append on a real disk gets to finish.
+const (
+	writeGrace = 100 * time.Millisecond
+	syncGrace  = time.Second // in a legacy format, whose frames count only after their fsync
+)
 
 // scanUntilStable calls scan until the problems that it finds, if any, cannot be due to a writer.
 // It returns the error of the last call.
@@ -40,11 +47,10 @@ func scanUntilStable(fsys vfs.FS, dir string, scan func() (problems []string, er
 		problems, err := scan()
 		changed := readMetadataFiles(fsys, dir) != before
 
-		missing := errors.Is(err, fs.ErrNotExist)
 		switch {
-		case isShortRead(err), missing && changed:
+		case isShortRead(err), changed && isMissingSegment(err):
 			continue // the writer has shortened or deleted a segment
-		case missing:
+		case errors.Is(err, fs.ErrNotExist):
 			problems = append(problems, err.Error()) // an earlier truncation may be unfinished
 		case !changed:
 			return err
@@ -73,6 +79,18 @@ func isShortRead(err error) bool {
 	return !isCorruption(err) && (errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, io.EOF))
 }
 
+func isMissingSegment(err error) bool {
+	e, ok := errors.AsType[*fs.PathError](err)
+	return ok && errors.Is(e, fs.ErrNotExist) && filepath.Ext(e.Path) == logSuffix
+}
+
+// isExpired reports whether the checkpoint, as it is now, says that a segment is to be deleted.
+func (l *Log) isExpired(base int64) bool {
+	var c checkpoint
+	err := readMetaFile(l.fs, l.path(checkpointName), &c)
+	return err == nil && base < c.First
+}
+
 // listLiveSegments is like listSegments, but leaves no gap if segments roll meanwhile. A single
 // listing of a directory can miss a new file and yet include a newer one.
 func (l *Log) listLiveSegments() ([]int64, error) {
@@ -86,18 +104,24 @@ func (l *Log) listLiveSegments() ([]int64, error) {
 	return slices.DeleteFunc(bases, func(base int64) bool { return base > newest }), err
 }
 
-// awaitAppend reports whether isDone returns true, either now or after appendGrace. It waits only
-// on a real disk.
-func awaitAppend(fsys vfs.FS, isDone func() bool) bool {
-	if isDone() {
-		return true
-	}
-	if fsys != vfs.OS {
-		return false
+// awaitAppend reports whether isDone returns true within grace of the last write to a segment. It
+// waits only on a real disk.
+func awaitAppend(fsys vfs.FS, segment string, grace time.Duration, isDone func() bool) bool {
+	deadline := time.Now()
+	if fsys == vfs.OS {
+		if info, err := os.Stat(segment); err == nil {
+			age := max(0, time.Since(info.ModTime()))
+			deadline = deadline.Add(grace - age)
+		}
 	}
 
-	time.Sleep(appendGrace)
-	return isDone()
+	for !isDone() {
+		if !time.Now().Before(deadline) {
+			return false
+		}
+		time.Sleep(10 * time.Millisecond)
+	}
+	return true
 }
 
 // rereadFrame returns the frame that is now at a position of a segment, or nil if it is invalid or

@@ -375,6 +375,22 @@ func TestWriterThatNeverPauses(t *testing.T) {
 	})
 }
 
+// Without checksums, a last record that ends in a zero byte could be torn.
+func TestUnsyncedAppendsInALegacyFormat(t *testing.T) {
+	disk := vfs.NewMem()
+	l := open(t, "log", commitlog.Options{
+		FS: disk, Format: record.V1, Sync: commitlog.SyncOS, SegmentBytes: 100_000,
+	})
+	write := func() {
+		_, err := l.Append(record.Record{Value: []byte{1, 0}})
+		require.NoError(t, err)
+	}
+	write()
+
+	require.NoError(t, repairProblems(t, racingFS{FS: disk, race: write}, "log"))
+	require.ErrorContains(t, repairProblems(t, disk.Kill(), "log"), "torn write")
+}
+
 // scanCounter counts the scans of a log, each of which starts by reading log.meta.
 type scanCounter struct {
 	vfs.FS
@@ -388,31 +404,24 @@ func (c *scanCounter) OpenRead(name string) (vfs.File, error) {
 	return c.FS.OpenRead(name)
 }
 
-// Compaction and the deletion of many segments can outlast any number of scans.
-func TestLongMaintenanceCausesNoSecondScan(t *testing.T) {
-	for name, maintain := range map[string]func(*commitlog.Log) error{
-		"inspect": retainThreeSegments,
-		"repair":  compactNow,
-	} {
-		t.Run(name, func(t *testing.T) {
-			rng := rand.New(rand.NewPCG(1, 2))
-			w := &steppedWriter{Mem: vfs.NewMem()}
-			l := open(t, "log", commitlog.Options{FS: w, SegmentBytes: 800})
-			for range 800 {
-				require.NoError(t, appendRandom(l, rng))
-			}
-
-			w.start(t, func() error { return errors.Join(maintain(l), appendRandom(l, rng)) })
-			original := l.Bytes()
-			for l.Bytes() > original*3/4 {
-				w.step()
-			}
-
-			reader := &scanCounter{FS: racingFS{FS: w.Mem, race: w.step}}
-			require.NoError(t, liveChecks[name](t, reader, "log"))
-			require.Equal(t, 1, reader.scans)
-		})
+// A compaction can outlast any number of scans.
+func TestCompactionCausesNoSecondScan(t *testing.T) {
+	rng := rand.New(rand.NewPCG(1, 2))
+	w := &steppedWriter{Mem: vfs.NewMem()}
+	l := open(t, "log", commitlog.Options{FS: w, SegmentBytes: 800})
+	for range 800 {
+		require.NoError(t, appendRandom(l, rng))
 	}
+
+	w.start(t, func() error { return errors.Join(compactNow(l), appendRandom(l, rng)) })
+	original := l.Bytes()
+	for l.Bytes() > original*3/4 {
+		w.step()
+	}
+
+	reader := &scanCounter{FS: racingFS{FS: w.Mem, race: w.step}}
+	require.NoError(t, repairProblems(t, reader, "log"))
+	require.Equal(t, 1, reader.scans)
 }
 
 // Outside Linux, nothing but time separates a write in progress from a torn one.
@@ -435,6 +444,39 @@ func TestHalfWrittenBatchOnDisk(t *testing.T) {
 				require.NoError(t, check(t, nil, dir))
 				require.NoError(t, <-done)
 			})
+		})
+	}
+}
+
+func TestOldTornWriteCausesNoWait(t *testing.T) {
+	for name, check := range liveChecks {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				dir := t.TempDir()
+				require.NoError(t, open(t, dir, commitlog.Options{}).Discard())
+				segment := filepath.Join(dir, commitlog.SegmentName(0)+".log")
+				require.NoError(t, os.WriteFile(segment, []byte("torn"), 0o600))
+				start := time.Now()
+				require.NoError(t, os.Chtimes(segment, start, start.Add(-time.Minute)))
+
+				require.Error(t, check(t, nil, dir))
+				require.Equal(t, start, time.Now(), "no virtual time has passed")
+			})
+		})
+	}
+}
+
+func TestRetentionThatOvertakesAScan(t *testing.T) {
+	for name, check := range liveChecks {
+		t.Run(name, func(t *testing.T) {
+			disk := vfs.NewMem()
+			l := open(t, "log", commitlog.Options{FS: disk, SegmentBytes: 1})
+			appendN(t, l, 200)
+			deleteOne := func() { require.NoError(t, l.AdvanceLogStart(min(l.StartOffset()+1, 190))) }
+
+			reader := &scanCounter{FS: racingFS{FS: disk, race: deleteOne}}
+			require.NoError(t, check(t, reader, "log"))
+			require.Equal(t, 1, reader.scans)
 		})
 	}
 }

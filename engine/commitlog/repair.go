@@ -117,7 +117,7 @@ func (v *replayView) planRepair(dir string, format record.Format) (*Repair, erro
 // can have sizes and offsets that grow with a live log.
 func (r *Repair) damagedPlaces() (places []string) {
 	for _, problem := range r.Found {
-		if i := strings.IndexAny(problem, ":,"); i >= 0 {
+		if i := strings.IndexAny(problem, ":,;"); i >= 0 {
 			problem = problem[:i]
 		}
 		places = append(places, problem)
@@ -304,7 +304,7 @@ func (r *Repair) planSegments(l *Log, bases []int64, known bool, m syncMark) err
 	}
 	if !known {
 		r.cp.Start = bases[0]
-	} else if bases[0] > r.cp.First {
+	} else if bases[0] > r.cp.First && !l.isExpired(r.cp.First) {
 		r.addProblem("the segments below offset %d are missing", bases[0])
 		r.addLost(r.cp.First, bases[0])
 		r.addAction("set the log start offset to %d", max(r.cp.Start, bases[0]))
@@ -326,6 +326,9 @@ func (r *Repair) planSegments(l *Log, bases []int64, known bool, m syncMark) err
 			to = bases[i+1]
 		}
 		p, err := s.planSegment(base, to, m)
+		if to >= 0 && isMissingSegment(err) && l.isExpired(base) {
+			continue
+		}
 		if err != nil {
 			return err
 		}

@@ -189,7 +189,7 @@ func (s *salvager) skipCorruption(p *segmentPlan, file vfs.File, at int64) (int6
 		return -1, err
 	}
 	torn := p.unsynced >= 0 && at >= p.unsynced
-	if torn && used > at && awaitAppend(s.fs, func() bool { return s.wasAppended(p, file, at) }) {
+	if torn && used > at && s.isAppend(p, file, at, used) {
 		return -1, nil
 	}
 	contents := fmt.Sprintf("offset %d", p.next)
@@ -243,18 +243,27 @@ func (s *salvager) skipCorruption(p *segmentPlan, file vfs.File, at int64) (int6
 	return -1, nil
 }
 
-// wasAppended reports whether the bytes at which the scan of the active segment stopped were an
-// append that has finished since.
-func (s *salvager) wasAppended(p *segmentPlan, file vfs.File, at int64) bool {
-	// In a legacy format, the scan does not trust unsynced frames, valid or not. Only a newer sync
-	// mark shows that they have a writer.
-	if s.Format != record.V2 && at >= p.scanEnd {
-		m, _, err := readMark(s.replayed, s.log.path(markName))
-		return err == nil && m.seq != s.markSeq
+// isAppend reports whether the bytes [at, used), before which the scan of the active segment
+// stopped, turn out to be a writer's append.
+func (s *salvager) isAppend(p *segmentPlan, file vfs.File, at, used int64) bool {
+	path := segmentPath(s.Dir, p.base)
+	if s.Format == record.V2 || at < p.scanEnd {
+		return awaitAppend(s.fs, path, writeGrace, func() bool {
+			f := rereadFrame(file, s.Format, at)
+			return f != nil && f.BaseOffset == p.next && s.hasValidEpoch(f)
+		})
 	}
 
-	f := rereadFrame(file, s.Format, at)
-	return f != nil && f.BaseOffset == p.next && s.hasValidEpoch(f)
+	// In a legacy format, the scan may distrust unsynced frames although they are valid. Only a
+	// newer sync mark or a further write shows that they have a writer.
+	return awaitAppend(s.fs, path, syncGrace, func() bool {
+		m, _, err := readMark(s.replayed, s.log.path(markName))
+		if err == nil && m.seq != s.markSeq {
+			return true
+		}
+		last, err := lastNonZero(file, used, p.fileSize)
+		return err == nil && last > used
+	})
 }
 
 // wasReplaced reports whether the checkpoint's entry for a segment has changed since the scan

@@ -156,7 +156,11 @@ func inspectFrames(
 			return true
 		})
 		if errors.Is(err, fs.ErrNotExist) {
-			continue // retention has deleted the segment since it was listed
+			continue // the segment has left the log since it was listed
+		}
+		// Inspect found these frames valid, so new corruption means that the log was truncated.
+		if _, corrupt := errors.AsType[*commitlog.CorruptionError](err); corrupt && !errors.Is(err, s.Damage) {
+			return fmt.Errorf("%s changed while it was being read; run the command again", s.File)
 		}
 		if err := cmp.Or(err, ctx.Err()); err != nil {
 			return err
