@@ -200,6 +200,10 @@ type FrameAt struct {
 // InspectFrames calls visit with each valid frame (stored batch or record) of a segment until visit returns false. A
 // frame's bytes are valid only during that call. InspectFrames returns a *CorruptionError if anything other than zeros
 // follows the valid frames.
+//
+// If the log is being written, info may be out of date. InspectFrames can then return a
+// *CorruptionError for a segment that was truncated, or fs.ErrNotExist for one that was deleted.
+// Call Inspect again to tell such a change from damage.
 func InspectFrames(fsys vfs.FS, info SegmentInfo, format record.Format, visit func(FrameAt) bool) error {
 	fsys = orOS(fsys)
 	f, err := fsys.OpenRead(info.File)
