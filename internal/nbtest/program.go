@@ -168,15 +168,22 @@ func (p *program) reaches(path string, members ...string) bool {
 
 const gonbui = "github.com/janpfeifer/gonb/gonbui"
 
-// interaction returns why the program needs a person or a browser, or "".
+// interaction returns why the program needs a person or a browser, or "". A test may replace its
+// input, so only running it shows whether it reads the keyboard.
 func (p *program) interaction() string {
 	switch {
 	case p.reaches(gonbui+"/widgets") || p.reaches(ModulePath()+"/engine/lab/measure", "Slide"):
 		return "it uses a widget"
 	case p.reaches(gonbui+"/comms") || p.reaches(gonbui+"/dom"):
 		return "it talks to the browser"
-	case p.reaches(gonbui, "RequestInput") || p.reaches("os", "Stdin") || p.reaches("fmt", "Scan", "Scanf", "Scanln"):
+	case !p.isTest && p.mayReadKeyboard():
 		return "it reads the keyboard"
 	}
 	return ""
+}
+
+func (p *program) mayReadKeyboard() bool {
+	return p.reaches(gonbui, "RequestInput") ||
+		p.reaches("os", "Stdin") ||
+		p.reaches("fmt", "Scan", "Scanf", "Scanln")
 }

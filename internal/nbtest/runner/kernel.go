@@ -80,7 +80,8 @@ func (k *notebookKernel) runThrough(t *testing.T, last *notebookCell) *notebookR
 		}
 		r := k.run(c)
 		k.results[c] = r
-		if r.err != nil && c != last && !c.expects(r.err) {
+		skipped := errors.Is(r.err, errNotebookKeyboard)
+		if r.err != nil && c != last && !skipped && !c.expects(r.err) {
 			t.Logf("%s, cell %d, which runs first, failed: %v\n%s", k.name, c.number, r.err, r.printed())
 		}
 	}
@@ -292,6 +293,9 @@ func (k *notebookKernel) runProgram(c *notebookCell, cmd *exec.Cmd, coverDir str
 
 	// On SIGQUIT, a Go program prints its goroutines and exits.
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGQUIT) }
+	if c.mayReadKeyboard {
+		return k.waitWithoutKeyboard(cmd)
+	}
 	return k.wait(cmd)
 }
 
@@ -325,7 +329,11 @@ func (k *notebookKernel) process(name string, args ...string) *exec.Cmd {
 }
 
 func (k *notebookKernel) wait(cmd *exec.Cmd) error {
-	err := cmd.Run()
+	return k.outcome(cmd.Run())
+}
+
+// outcome returns what the error of a cell's process means for the cell.
+func (k *notebookKernel) outcome(err error) error {
 	switch {
 	case err == nil || errors.Is(err, exec.ErrWaitDelay):
 		return nil
