@@ -13,6 +13,7 @@ import (
 	"logbook/engine/commitlog"
 	"logbook/engine/internal/closing"
 	"logbook/engine/internal/disk"
+	"logbook/engine/metadata"
 	_ "logbook/engine/record/compression" // a directory may hold batches in any codec
 	"logbook/engine/replica"
 	"logbook/engine/service"
@@ -90,6 +91,11 @@ func Open(dir string, opt Options) (*Engine, error) {
 		e.manual = true
 		e.readOnly = readOnlyError(dir)
 		s, err = openReadOnly(config, err)
+	}
+	if errors.Is(err, metadata.ErrOtherController) {
+		// The error's own advice is for a broker. An engine has no choice of controller.
+		return nil, fmt.Errorf("engine: cannot open %s: %w; the directory belongs to a broker of a cluster, "+
+			"so start that broker, and connect to its address", dir, metadata.ErrOtherController)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("engine: %w", err)

@@ -92,8 +92,8 @@ type Produced struct {
 //
 // Errors: wire.UnknownTopic, UnknownPartition, BadRequest, TooLarge, Replication (stored on the leader, but not on all
 // in-sync replicas), NotEnough, Damaged, NotLeader, Unavailable, and those listed on the Client type. Retries within the call
-// store the batch once. If the call fails with Replication or runs out of time, the batch may have been stored, and
-// calling again may duplicate it.
+// store the batch once. If the call fails with Replication or NotEnough, or runs out of time, the batch may have been
+// stored, and calling again may duplicate it.
 func (c *Client) Produce(ctx context.Context, name string, partition int, acks string, records ...wire.Record) (Produced, error) {
 	if partition == AnyPartition {
 		var key []byte

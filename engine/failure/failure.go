@@ -19,10 +19,10 @@ const (
 	UnknownPartition Code = "unknown_partition"   // The topic has no partition with this number.
 	TopicExists      Code = "topic_exists"        // A topic with this name already exists.
 	BadRequest       Code = "bad_request"         // The request is invalid; the message says why. Do not retry.
-	TooLarge         Code = "too_large"           // The request, batch or record exceeds a size limit. Send less, or raise the topic's max.message.bytes.
-	OutOfRange       Code = "offset_out_of_range" // The offset was deleted or is not written yet. Reset to the range in the error: logbook group reset.
+	TooLarge         Code = "too_large"           // A size limit is exceeded. Send less or, except for a key, raise the topic's max.message.bytes.
+	OutOfRange       Code = "offset_out_of_range" // Deleted, or beyond the end. To read all that remains: logbook group reset GROUP TOPIC:PARTITION --to earliest
 	Replication      Code = "replication"         // The record is on the leader but not on the whole ISR. It may be lost, and a retry may duplicate it.
-	NotEnough        Code = "not_enough_replicas" // The ISR is smaller than min.insync.replicas, so the write failed. Start the brokers that are down.
+	NotEnough        Code = "not_enough_replicas" // The ISR is below min.insync.replicas; an earlier attempt may be stored. Start the brokers that are down.
 	Unavailable      Code = "unavailable"         // An outage, an election or a limit. Try again; a failed append may still be stored.
 	Damaged          Code = "damaged"             // The log is corrupt on this broker. See logbook cluster status and logbook repair.
 	Unauthorized     Code = "unauthorized"        // The client is not authenticated, or lacks permission. See logbook access list.

@@ -423,7 +423,8 @@ func (t *TopicHandle) Append(ctx context.Context, r record.Record) (Appended, er
 }
 
 // AppendTo stores records in one partition, as one batch. It returns the offset of the first. After
-// failure.Unavailable or failure.Replication, or if ctx ends during the call, the batch may still be stored.
+// failure.Unavailable, failure.Replication or failure.NotEnough, or if ctx ends during the call, the
+// batch may still be stored, possibly by an earlier attempt.
 //
 // Package kafkaclient may split the batch. Other records may then lie between its parts, and after
 // any error some parts may be stored. Use a transaction to store all or none, and a Producer to

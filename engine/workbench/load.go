@@ -133,7 +133,8 @@ func (j *loadJob) run(ctx context.Context, path string) error {
 		return fmt.Errorf("%w; nothing was stored", err)
 	}
 	if err := j.send(ctx, target); err != nil {
-		return fmt.Errorf("%w; %d of %d records were acknowledged and remain in the topic", err, j.result.Records, j.total)
+		return fmt.Errorf("%w; %d of %d records were acknowledged and remain in the topic, "+
+			"and others may be stored too", err, j.result.Records, j.total)
 	}
 	return nil
 }

@@ -137,7 +137,7 @@ func TestUnknownTopicSuggestions(t *testing.T) {
 	t.Parallel()
 	a := startBroker(t)
 	a.must("", "topic", "create", "flights")
-	for _, args := range [][]string{{"topic", "delete", "flihgts"}, {"consume", "flight"}, {"produce", "Flights"}, {"topic", "describe", "flights2"}} {
+	for _, args := range [][]string{{"status", "flihgts", "0"}, {"consume", "flight"}, {"produce", "Flights"}, {"topic", "describe", "flights2"}} {
 		_, errOut, code := run(t, "", append(args, "--broker", a.address)...)
 		assert.Equal(t, exitUnknown, code, "%v: %s", args, errOut)
 		assert.Contains(t, errOut, "did you mean flights?", "%v", args)

@@ -74,9 +74,8 @@ the partitions, in an order that varies.
 
 In the fixed order, a slow partition or a slow reader of the output delays the later partitions, and
 retention can delete their records meanwhile. If a partition fails, the others get one more
---timeout, and may be interleaved. The read then ends with an error, unless it reaches --count
-first. Records of later partitions can thus replace the missing ones, with a note and exit code 0.
-To read to the current end without the fixed order, use --follow --until latest.
+--timeout, and may be interleaved. To read to the current end without the fixed order, use --follow
+--until latest. In any order, other partitions can fill up --count, and hide a failure.
 
 --key, --text and --field select records, and --last then counts only those. A field is a path in a
 JSON value, such as customer.id or items.0.sku, or one of key, key.PATH, headers.NAME, partition,
@@ -116,7 +115,7 @@ is the same as --json, which always includes the stored bytes.`,
 	f.StringVar(&c.until, "until", "", "stop before this position (same syntax as --from)")
 	f.StringVarP(&c.group, "group", "g", "", "consumer group to join and commit for")
 	f.StringVar(&c.fromGroup, "from-group", "", "start at this group's committed offsets, without joining it or committing")
-	f.StringVar(&c.reset, "reset", "", "with --group: resume from earliest or latest if the committed offset is out of range")
+	f.StringVar(&c.reset, "reset", "", "with --group: start at earliest or latest wherever the committed offset is missing or out of range")
 	f.BoolVarP(&c.follow, "follow", "f", false, "keep waiting for new records")
 	f.Int64VarP(&c.count, "count", "c", 0, "stop after this many records; 0 means no limit")
 	f.StringVar(&c.format, "format", `%s\n`, "output format for each record: kcat's tokens, csv, jsonl or json")
@@ -240,7 +239,7 @@ func (c *consumeCmd) run(cmd *cobra.Command, names []string) error {
 		}
 		if c.group != "" {
 			c.noteOpenTransactions(cmd.Context(), cl.Stream().Transport(), topics)
-			err = c.consumeInGroup(cmd.Context(), cl, names)
+			err = c.consumeInGroup(cmd, cl, names)
 		} else {
 			err = c.readPartitions(cmd.Context(), cl.Stream().Transport(), topics)
 		}
@@ -328,7 +327,8 @@ func (c *consumeCmd) noteLocked(text string) {
 }
 
 // consumeInGroup reads as a member of a consumer group, and commits records after printing them.
-func (c *consumeCmd) consumeInGroup(ctx context.Context, cl logClient, topics []string) error {
+func (c *consumeCmd) consumeInGroup(cmd *cobra.Command, cl logClient, topics []string) error {
+	ctx := cmd.Context()
 	if c.matcher.HasFilter() {
 		c.notef("--group also commits the records that do not match, so group %s will skip them; to look without committing, use --from-group %[1]s", c.group)
 	}
@@ -347,8 +347,7 @@ func (c *consumeCmd) consumeInGroup(ctx context.Context, cl logClient, topics []
 	for {
 		records, err := m.Fetch(ctx, c.fetchLimit())
 		if gone, ok := errors.AsType[*stream.OutOfRangeError](err); ok {
-			return fmt.Errorf("group %s: offset %d of %s is out of range (%d to %d); add --reset earliest or latest, or run: logbook group reset %s %s",
-				c.group, gone.Position, gone.Partition, gone.First, gone.After-1, c.group, gone.Partition.Topic)
+			return c.explainOutOfRange(cmd, cl.Stream().Transport(), m, gone)
 		}
 		if err != nil {
 			return err

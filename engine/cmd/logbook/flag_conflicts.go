@@ -3,7 +3,6 @@ package main
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 )
@@ -77,7 +76,7 @@ var flagDependencies = []flagRule{
 
 // checkFlags rejects flags that the command would otherwise ignore.
 func checkFlags(cmd *cobra.Command) error {
-	name := strings.TrimPrefix(cmd.CommandPath(), "logbook ")
+	name := subcommandPath(cmd)
 	given := func(flag string) bool { return isFlagGiven(cmd, flag) }
 	if err := checkEmpty(cmd, name); err != nil {
 		return err

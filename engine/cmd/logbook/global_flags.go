@@ -37,11 +37,15 @@ type globalFlags struct {
 	key     string
 	json    bool
 	timeout time.Duration
+
+	deleting bool // the running command can delete something, so its errors suggest no other name
 }
+
+const defaultBroker = "127.0.0.1:9400"
 
 func (o *globalFlags) register(cmd *cobra.Command) {
 	f := cmd.PersistentFlags()
-	f.StringVarP(&o.brokers, "broker", "b", envOr("LOGBOOK_BROKERS", "127.0.0.1:9400"),
+	f.StringVarP(&o.brokers, "broker", "b", envOr("LOGBOOK_BROKERS", defaultBroker),
 		"host:port,… of Logbook brokers, kafka://host:port, or ./directory (LOGBOOK_BROKERS)")
 	f.StringVar(&o.token, "token", os.Getenv("LOGBOOK_TOKEN"), "cluster token, or the password of --user (LOGBOOK_TOKEN)")
 	f.StringVar(&o.user, "user", os.Getenv("LOGBOOK_USER"), "user name; pass the password with --token (LOGBOOK_USER)")
@@ -147,7 +151,7 @@ func (o *globalFlags) withClient(f func(c *client.Client) error) error {
 		return err
 	}
 	defer c.Close()
-	return o.hintCredentials(suggestName(c, f(c)))
+	return o.hintCredentials(o.suggestName(c, f(c)))
 }
 
 // hintCredentials adds advice on --user and --token to an unauthorized error. It returns other errors unchanged.

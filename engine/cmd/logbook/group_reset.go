@@ -39,10 +39,13 @@ func resetCommand(o *globalFlags) *cobra.Command {
 	var r resetCmd
 	cmd := &cobra.Command{
 		Use: "reset NAME [TOPIC[:PARTITION]...]", Short: "Reset a group's committed offsets", Args: checkArgs(cobra.MinimumNArgs(1)),
-		SuggestFor: []string{"seek", "rewind"},
+		SuggestFor: []string{"seek", "rewind", "reset-offsets", "set-offsets"},
 		Long: `Reset sets a group's committed offsets in the given topics or partitions. Without a topic, it resets
 all partitions of every topic in which the group has a committed offset. The group must have no
-active members. The output shows the old and new offsets.`,
+active members. The output shows the old and new offsets.
+
+Moving back repeats records, and moving forward skips them. A time or an age goes by the records'
+timestamps, so it can move the group forward: check with --dry-run.`,
 		Example: `  logbook group reset dashboards flights
   logbook group reset dashboards --to 2001-01-31T12:00:00Z --dry-run
   logbook group reset dashboards flights:0 --to 40`,

@@ -205,6 +205,7 @@ reads or waits for a pipe or a terminal.`,
 	o.register(root)
 	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
 		o.inferTLS(cmd)
+		o.deleting = canDelete(cmd)
 		if err := checkFlags(cmd); err != nil {
 			return err
 		}

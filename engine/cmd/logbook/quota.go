@@ -3,10 +3,12 @@ package main
 import (
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/spf13/cobra"
 
 	"logbook/engine/client"
+	"logbook/engine/service"
 	"logbook/engine/wire"
 )
 
@@ -18,6 +20,7 @@ its quota is throttled. If several quotas match, the most specific one applies.`
 	}
 	list := &cobra.Command{
 		Use: "list", Aliases: []string{"ls"}, Short: "List the quotas", Args: checkArgs(cobra.NoArgs),
+		SuggestFor: []string{"get", "show", "describe"},
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return o.withClient(func(c *client.Client) error {
 				quotas, err := c.Quotas(cmd.Context())
@@ -37,7 +40,7 @@ its quota is throttled. If several quotas match, the most specific one applies.`
 	var q wire.Quota
 	set := &cobra.Command{
 		Use: "set", Short: "Set or replace the quota for a user or client ID", Args: checkArgs(cobra.NoArgs),
-		SuggestFor: []string{"delete", "remove", "add", "unset"},
+		SuggestFor: []string{"delete", "remove", "unset"},
 		Example: `  logbook quota set --user alice --produce 1048576 --consume 10485760
   logbook quota set --client importer --produce 1048576
   logbook quota set --user '' --consume 10485760      # default for every user
@@ -51,13 +54,21 @@ its quota is throttled. If several quotas match, the most specific one applies.`
 				q.Client = &program
 			}
 			return o.withClient(func(c *client.Client) error {
-				if err := checkSingleUser(who, listUserNames(cmd.Context(), c)); err != nil {
+				known := listUserNames(cmd.Context(), c)
+				if err := checkSingleUser(who, known); err != nil {
 					return err
 				}
 				if err := c.SetQuota(cmd.Context(), q); err != nil {
 					return err
 				}
-				warnUnknownUser(cmd, c, who, "the quota")
+
+				switch {
+				case q.Produce != 0 || q.Consume != 0:
+					warnUnknownUser(cmd, c, who, "the quota")
+				case len(known) > 0 && !slices.Contains(append(known, "", service.Anonymous), who):
+					// This is a removal, so suggest no other user.
+					fmt.Fprintf(cmd.ErrOrStderr(), "note: user %q does not exist\n", who)
+				}
 				return o.print(cmd.OutOrStdout(), q, func(w io.Writer) {
 					fmt.Fprintf(w, "user %s, client %s: produce %s, consume %s (bytes per second)\n",
 						quotaPart(q.User), quotaPart(q.Client), formatQuota(q.Produce), formatQuota(q.Consume))

@@ -20,17 +20,18 @@ import (
 // unknownCommand returns an error for an unknown subcommand of cmd, suggesting the closest match.
 func unknownCommand(cmd *cobra.Command, typed string) error {
 	err := fmt.Errorf("unknown command: %s %s", cmd.CommandPath(), typed)
+	typed = strings.ToLower(typed)
 	names, paths := []string{}, map[string]string{}
-	add := func(path string, words ...string) {
-		for _, w := range words {
+	add := func(c *cobra.Command) {
+		for _, w := range wordsLeadingTo(c, typed) {
 			if paths[w] == "" {
-				names, paths[w] = append(names, w), path
+				names, paths[w] = append(names, w), c.CommandPath()
 			}
 		}
 	}
 	for _, c := range cmd.Commands() {
 		if !c.Hidden {
-			add(c.CommandPath(), append(append([]string{c.Name()}, c.Aliases...), c.SuggestFor...)...)
+			add(c)
 		}
 	}
 	// Search the subcommands of "topic" first, so that "logbook create" suggests "logbook topic create".
@@ -40,13 +41,28 @@ func unknownCommand(cmd *cobra.Command, typed string) error {
 	})
 	for _, c := range below {
 		for _, below := range c.Commands() {
-			add(below.CommandPath(), append(append([]string{below.Name()}, below.Aliases...), below.SuggestFor...)...)
+			add(below)
 		}
 	}
-	if near := closestName(strings.ToLower(typed), names); near != "" {
+	if near := closestName(typed, names); near != "" {
 		return fmt.Errorf("%w; did you mean %s?", err, paths[near])
 	}
 	return err
+}
+
+// wordsLeadingTo returns the words whose likeness to typed makes cmd a suggestion. For a command
+// that deletes, typed must be one of its words, or a plain misspelling of its name.
+func wordsLeadingTo(cmd *cobra.Command, typed string) []string {
+	words := slices.Concat([]string{cmd.Name()}, cmd.Aliases, cmd.SuggestFor)
+	switch {
+	case !canDelete(cmd):
+		return words
+	case slices.Contains(words, typed):
+		return []string{typed}
+	case isPlainMisspelling(typed, cmd.Name()):
+		return []string{cmd.Name()}
+	}
+	return nil
 }
 
 // rejectUnknownHelp makes "logbook help NAME" and "logbook completion SHELL" fail for unknown names. By default, cobra
@@ -84,9 +100,9 @@ func isUnknownTopic(err error) bool {
 // is down or the machine stalls.
 const suggestionTimeout = 5 * time.Second
 
-// suggestName adds the closest existing name to an unknown topic or unknown group error.
-func suggestName(c *client.Client, err error) error {
-	if g, ok := errors.AsType[*unknownGroupError](err); ok && g.near == "" {
+// suggestName adds the closest existing name to an unknown topic or unknown group error, unless the command deletes.
+func (o *globalFlags) suggestName(c *client.Client, err error) error {
+	if g, ok := errors.AsType[*unknownGroupError](err); ok && g.near == "" && !o.deleting {
 		ctx, cancel := context.WithTimeout(context.Background(), suggestionTimeout)
 		defer cancel()
 		if names, gerr := c.Groups(ctx); gerr == nil {
@@ -105,6 +121,10 @@ func suggestName(c *client.Client, err error) error {
 	annotated := *we
 	// Remove the broker's advice to create the topic, which makes no sense for commands such as "topic delete".
 	annotated.Message = strings.TrimSuffix(we.Message, "; create it first")
+	if o.deleting {
+		return &annotated
+	}
+
 	ctx, cancel := context.WithTimeout(context.Background(), suggestionTimeout)
 	defer cancel()
 	if m, merr := c.Metadata(ctx); merr == nil {
@@ -173,21 +193,36 @@ func flagError(cmd *cobra.Command, err error) error {
 	if slices.Contains([]string{"file", "input", "message", "value"}, typed) && cmd.CommandPath() == "logbook produce" {
 		return fmt.Errorf("%w; records are read from files or standard input; usage: %s", err, cmd.UseLine())
 	}
-	if slices.Contains([]string{"topic", "group", "name"}, typed) && cmd.Runnable() {
+	if typed == "topic" && cmd.CommandPath() == "logbook group delete" {
+		return fmt.Errorf("%w; this command deletes the group's offsets in all topics; "+
+			"for one topic, see logbook group delete-offsets --help", err)
+	}
+	if namesAnArgument(cmd, typed) {
 		return fmt.Errorf("%w; pass the name as an argument: %s", err, cmd.UseLine())
 	}
+	typed = strings.ToLower(typed)
 	var names []string
 	add := func(f *pflag.Flag) {
-		if !f.Hidden {
+		deletes := slices.Contains(deletingFlags[subcommandPath(cmd)], f.Name)
+		if !f.Hidden && (!deletes || isPlainMisspelling(typed, f.Name)) {
 			names = append(names, f.Name)
 		}
 	}
 	cmd.Flags().VisitAll(add)
 	cmd.InheritedFlags().VisitAll(add)
-	if near := closestName(strings.ToLower(typed), names); near != "" {
+	if near := closestName(typed, names); near != "" {
 		return fmt.Errorf("%w; did you mean --%s?", err, near)
 	}
 	return err
+}
+
+// namesAnArgument reports whether an unknown flag, such as --topic, stands for an argument of cmd.
+// A command that deletes must take that kind of name, or it would delete something else.
+func namesAnArgument(cmd *cobra.Command, flag string) bool {
+	if !cmd.Runnable() || !slices.Contains([]string{"topic", "group", "name"}, flag) {
+		return false
+	}
+	return !canDelete(cmd) || strings.Contains(strings.ToLower(cmd.UseLine()), flag)
 }
 
 // checkSingleHyphen rejects a long flag with one hyphen. Otherwise "-group g" would parse as "-g roup" and a topic g.

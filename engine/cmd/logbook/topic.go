@@ -154,11 +154,13 @@ func checkSettingName(name string) error {
 		return nil
 	}
 	typed := strings.ToLower(strings.ReplaceAll(name, "_", "."))
+	unitNote := ""
 	for _, unit := range []string{".days", ".hours", ".minutes", ".seconds"} {
 		if long, ok := strings.CutSuffix(typed, unit); ok {
 			// Replace the time unit with ".ms", so that a name such as log.retention.hours leads to the suggestion
 			// retention.ms.
 			typed = long + ".ms"
+			unitNote = " Give its value a unit, as in 7d or 12h; a bare number is in milliseconds"
 		}
 	}
 	var names []string
@@ -169,7 +171,7 @@ func checkSettingName(name string) error {
 		}
 	}
 	if near := closestName(typed, names); near != "" {
-		return usageError{fmt.Errorf("unknown setting %q; did you mean %s?", name, near)}
+		return usageError{fmt.Errorf("unknown setting %q; did you mean %s?%s", name, near, unitNote)}
 	}
 	return nil // accept the unknown name, because a newer broker may support it
 }
@@ -239,7 +241,7 @@ func deleteTopicCommand(o *globalFlags) *cobra.Command {
 			return o.withLog(cmd, func(c logClient) error {
 				if err := c.DeleteTopic(cmd.Context(), a[0]); err != nil {
 					if native, ok := c.(*client.Client); ok && isUnknownTopic(err) {
-						err = &hintedError{suggestName(native, err), exitUnknown, "list the topics with: logbook topic list"}
+						err = &hintedError{o.suggestName(native, err), exitUnknown, "list the topics with: logbook topic list"}
 					}
 					return err
 				}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -31,7 +32,8 @@ func trimTopicCommand(o *globalFlags) *cobra.Command {
 		Use: "trim TOPIC[:PARTITION]", Short: "Delete a topic's oldest records, or empty it", Args: checkArgs(cobra.ExactArgs(1)),
 		SuggestFor: []string{"purge", "truncate", "clear", "empty", "delete-records"},
 		Long: `Trim deletes the records before a position in each partition. The topic keeps its settings,
-and offsets are not reused. It cannot be undone.
+and offsets are not reused. It cannot be undone. To repeat a trim, give each partition its NEW START,
+as in flights:0 --before 40, because end, -N or an age would also delete newer records.
 
 In a compacted topic, it also deletes the keys whose latest record is before that position.
 Apache Kafka refuses to trim a topic with cleanup.policy=compact, but Logbook does not.`,
@@ -56,7 +58,7 @@ Apache Kafka refuses to trim a topic with cleanup.policy=compact, but Logbook do
 					return err
 				})
 				if err == nil && !dryRun {
-					err = schedule.Each(len(plan), maxConcurrentRequests, func(i int) error { return applyTrim(ctx, transport, plan[i]) })
+					err = o.applyTrimPlan(cmd, transport, plan)
 				}
 				if err != nil {
 					return err
@@ -88,17 +90,55 @@ func planTrim(ctx context.Context, t stream.Transport, p wire.TopicPartition, at
 		bounds.End = written // "--before end" deletes up to the high watermark, not just the last stable offset
 	}
 	start, err := query.Resolve(ctx, t, at, bounds)
-	if err == nil && at.Kind == "offset" && start > bounds.End {
+	switch {
+	case err != nil || at.Kind != "offset" || start <= bounds.End:
+	case writtenErr == nil && start <= written:
+		err = fmt.Errorf("%v has an open transaction before offset %d; nothing was deleted; "+
+			"run the command again when the transaction has ended", bounds.Partition, start)
+	default:
 		err = fmt.Errorf("offset %d is beyond the end of %v, which is %d; nothing was deleted", start, bounds.Partition, bounds.End)
 	}
 	return trimResult{TopicPartition: p, Before: bounds.Start, Start: max(start, bounds.Start)}, err
+}
+
+// applyTrimPlan trims the partitions. If it fails or is interrupted, its error has the commands
+// that finish the plan. They give offsets, because a position such as "end" moves on.
+func (o *globalFlags) applyTrimPlan(cmd *cobra.Command, t stream.Transport, plan []trimResult) error {
+	done := make([]bool, len(plan))
+	err := schedule.Each(len(plan), maxConcurrentRequests, func(i int) error {
+		err := applyTrim(cmd.Context(), t, plan[i])
+		done[i] = err == nil
+		return err
+	})
+	if err == nil {
+		return nil
+	}
+
+	var commands []string
+	for i, x := range plan {
+		if !done[i] && x.Start > x.Before {
+			args := []string{fmt.Sprintf("%s:%d", x.Topic, x.Partition)}
+			commands = append(commands, o.printedCommand(cmd, "topic trim", args, "--before", fmt.Sprint(x.Start)))
+		}
+	}
+	code, hint := classifyError(err)
+	if len(commands) == 0 || code == exitUnknown { // the offsets would not fit a recreated topic
+		return err
+	}
+
+	advice := "to finish the trim without deleting newer records, " + o.runPrompt(cmd) +
+		"\n    " + strings.Join(commands, "\n    ")
+	if hint != "" {
+		hint += "\n  "
+	}
+	return unfinishedError{&hintedError{err, code, hint + advice}, advice}
 }
 
 func applyTrim(ctx context.Context, t stream.Transport, x trimResult) error {
 	p := stream.Partition{Topic: x.Topic, ID: x.Partition}
 	start, err := t.DeleteRecords(ctx, p, x.Start)
 	if err == nil && start < x.Start {
-		err = fmt.Errorf("records were deleted only up to offset %d instead of %d; retry when all replicas are in sync and no transaction is open", start, x.Start)
+		err = fmt.Errorf("records were deleted only up to offset %d instead of %d; wait until all replicas are in sync", start, x.Start)
 	}
 	if err != nil {
 		return fmt.Errorf("cannot trim %v: %w", p, err)

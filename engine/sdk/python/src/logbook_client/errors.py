@@ -58,9 +58,10 @@ class OffsetOutOfRange(BrokerError):
         log_start, log_end = cause.log_start or 0, cause.log_end or 0
         if position < log_start:
             message = f"offset {position} of {topic}/{partition} is below the log start offset {log_start}"
+            message += '; to read the remaining records, seek there or pass reset="earliest"'
         else:
             message = f"offset {position} of {topic}/{partition} is beyond the log end offset {log_end}, so records may have been lost"
-        message += "; seek to a valid offset or set a reset policy"
+            message += f'; to skip no newer record, seek to {log_start} or pass reset="earliest", which repeats the older ones'
         super().__init__({"code": cause.code, "message": message, "log_start": log_start, "log_end": log_end})
         self.topic = topic
         self.partition = partition

@@ -1,0 +1,73 @@
+package main
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+)
+
+// printedCommand returns a command line that the user can paste into a shell, and that reaches the
+// same log as cmd did. The command is a subcommand's path, such as "group reset".
+//
+// It leaves out passwords and tokens; see runPrompt.
+func (o *globalFlags) printedCommand(cmd *cobra.Command, command string, args []string, flags ...string) string {
+	flags = slices.Concat(flags, o.connectionFlags(cmd))
+
+	words := slices.Concat(args, flags)
+	if slices.ContainsFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "-") }) {
+		words = slices.Concat(flags, []string{"--"}, args)
+	}
+
+	line := "logbook " + command
+	for _, word := range words {
+		line += " " + quoteForShell(word)
+	}
+	return line
+}
+
+// connectionFlags returns the flags with which cmd chose its log and its user.
+func (o *globalFlags) connectionFlags(cmd *cobra.Command) (flags []string) {
+	// An address from the environment is repeated too, since it may have been set for one command.
+	// If it has a password, only the environment can supply that again.
+	address := o.addressWithoutPassword()
+	if cmd.Flag("broker").Changed || o.brokers != defaultBroker && address == o.brokers {
+		flags = append(flags, "-b", address)
+	}
+
+	for _, name := range []string{"profile", "user", "tls-ca", "tls-cert", "tls-key"} {
+		if f := cmd.Flag(name); f.Changed {
+			flags = append(flags, "--"+name, f.Value.String())
+		}
+	}
+	if f := cmd.Flag("tls"); f.Changed {
+		flags = append(flags, "--tls="+f.Value.String())
+	}
+	return flags
+}
+
+// kafkaPassword matches the start of an address such as kafka://user:password@host.
+var kafkaPassword = regexp.MustCompile(`(?i)^(\s*kafka://[^:?]*):[^?]*@`)
+
+func (o *globalFlags) addressWithoutPassword() string {
+	return kafkaPassword.ReplaceAllString(o.brokers, "${1}@")
+}
+
+// runPrompt introduces a printedCommand, and asks for the secret that it lacks.
+func (o *globalFlags) runPrompt(cmd *cobra.Command) string {
+	inAddress := cmd.Flag("broker").Changed && o.addressWithoutPassword() != o.brokers
+	if inAddress || cmd.Flag("token").Changed {
+		return "put your password or token in LOGBOOK_TOKEN, and run:"
+	}
+	return "run:"
+}
+
+var plainShellWord = regexp.MustCompile(`^[\w./-][\w./:,@=+-]*$`)
+
+func quoteForShell(word string) string {
+	if plainShellWord.MatchString(word) {
+		return word
+	}
+	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+}
