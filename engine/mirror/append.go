@@ -25,7 +25,8 @@ import (
 const copyProducerID = 0x6c6f67636f7079 // "logcopy"
 
 // errOvertaken means that a batch of an earlier run took the offset at which this run began to write.
-var errOvertaken = errors.New("the target keeps receiving other batches; stop any other copy into it, and run the copy again")
+var errOvertaken = errors.New("the target keeps receiving other batches; " +
+	"if they come from another copy, stop it and run this one again; otherwise, " + startOverAdvice)
 
 // commitTimeout gives a cluster time to drop a stuck follower from the ISR, which takes Kafka up to 45 s by default.
 const commitTimeout = time.Minute
@@ -46,7 +47,8 @@ func (c *partitionCopy) awaitCommitted(ctx context.Context) (int64, error) {
 			return 0, err
 		case time.Now().After(deadline):
 			return 0, fmt.Errorf("the target's records from offset %d on are still not replicated after %v; "+
-				"start its offline brokers, stop any other producer, and run the copy again", end, commitTimeout)
+				"start its offline brokers and, unless a client has written to the topic there, run the copy again",
+				end, commitTimeout)
 		}
 		select {
 		case <-time.After(pollInterval):

@@ -137,8 +137,8 @@ func (t *copyJob) addPartitions(ctx context.Context, tc *topicCopy) error {
 	}
 	count := target.Partitions()
 	if count > source.Partitions() {
-		return fmt.Errorf("the topic has %d partitions in the source and %d in the target, so keys would map to different partitions",
-			source.Partitions(), count)
+		return fmt.Errorf("the topic has %d partitions in the source and %d in the target, so keys would map to different partitions; %s",
+			source.Partitions(), count, startOverAdvice)
 	}
 	if len(tc.partitions) > 0 {
 		count = source.Partitions() // use the source's count, because the target's metadata may not show new partitions yet
@@ -204,7 +204,7 @@ func (t *copyJob) drain(ctx context.Context) (aborted bool) {
 
 func openTransactionError(stable, end int64) error {
 	return fmt.Errorf("an open transaction at offset %d of the source prevents reading offsets %d to %d; "+
-		"restart its producer or let the transaction time out, then run the copy again", stable, stable, end-1)
+		"restart its producer or let the transaction time out, then %s", stable, stable, end-1, resumeAdvice)
 }
 
 func highWatermark(ctx context.Context, log stream.Transport, p stream.Partition) (int64, error) {

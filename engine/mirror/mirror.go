@@ -34,8 +34,9 @@ type Options struct {
 	// Rate limits the copy to this many record bytes per second; 0 means no limit.
 	Rate int64
 	// Follow, if nonzero, keeps copying new records until the source has been idle for this duration, and then copies the
-	// committed offsets. To migrate, start a copy with Follow, stop the source's producers and consumers, and restart
-	// them on the target when the copy returns.
+	// committed offsets. To migrate, start a copy with Follow, and stop the source's producers and
+	// consumers. Any pause also ends the copy, so when it has returned, copy once more
+	// without Follow. Only then restart them on the target.
 	Follow time.Duration
 	// Copied, if set, is called with the number of records copied since its previous call. Records that an earlier run
 	// copied are reported too. It is called from several goroutines.
@@ -84,8 +85,8 @@ type ConflictError struct {
 }
 
 func (e *ConflictError) Error() string {
-	return fmt.Sprintf("mirror: %s in the target is not a copy of the source: offset %d: %s; copy into topics that no other program writes to",
-		e.Partition, e.Offset, e.Reason)
+	return fmt.Sprintf("mirror: %s in the target is not a copy of the source: offset %d: %s; %s",
+		e.Partition, e.Offset, e.Reason, startOverAdvice)
 }
 
 // partitionConcurrency is the number of partitions copied in parallel.

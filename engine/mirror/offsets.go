@@ -96,7 +96,9 @@ func forEachGroup(groups []string, fn func(i int) error, onError func(i int, err
 
 // storeOffsets translates the groups' offsets and stores them in the target. It warns about each share group.
 func (t *copyJob) storeOffsets(ctx context.Context, o groupOffsets, shareGroups []string, copies []*partitionCopy) []Offset {
-	const advice = "in the target, set its start offsets with kafka-share-groups.sh --reset-offsets before you start its consumers"
+	const advice = "in the target, run kafka-share-groups.sh --reset-offsets before you start any clients: " +
+		"--to-latest if the group has finished all its records, " +
+		"or else --to-earliest, which repeats the finished ones"
 	const notCopied = "is not copied, so its consumers would skip the records that are waiting for them"
 	for _, name := range shareGroups {
 		if len(o[name]) == 0 {
@@ -127,7 +129,7 @@ func (t *copyJob) storeOffsets(ctx context.Context, o groupOffsets, shareGroups 
 			// Not wrapped: a timeout would be reported as an unreachable broker.
 			return fmt.Errorf("the target's share coordinator is not available: %v; check that Kafka's "+
 				"share.coordinator.state.topic.replication.factor (default 3) and share.coordinator.state.topic.min.isr "+
-				"(default 2) do not exceed the number of running brokers, and run the copy again", err)
+				"(default 2) do not exceed the number of running brokers, and %s", err, resumeAdvice)
 		}
 		return err
 	}, func(i int, err error) bool {

@@ -99,7 +99,7 @@ func (c *partitionCopy) checkExpired(ctx context.Context, sourceStart int64) err
 
 // resumeError reports that the end of the target cannot be matched with a position in the source.
 func (c *partitionCopy) resumeError(reason string) error {
-	return &ConflictError{Partition: c.p, Offset: c.targetEnd - 1, Reason: reason + "; delete the topic in the target and copy it again"}
+	return &ConflictError{Partition: c.p, Offset: c.targetEnd - 1, Reason: reason}
 }
 
 // compareWindow is how many records on each side of the resume point are read when comparing the source with the

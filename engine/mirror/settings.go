@@ -250,7 +250,8 @@ func (t *copyJob) restoreSettings(ctx context.Context) {
 		}
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 10*time.Second)
 		if err := t.to.AlterTopic(ctx, name, tc.restore); err != nil {
-			t.errs.addError(ctx, fmt.Errorf("mirror: cannot restore the timestamp settings of topic %q in the target: %w; run the copy again", name, err))
+			t.errs.addError(ctx, fmt.Errorf("mirror: cannot restore the timestamp settings of topic %q in the target: %w; %s",
+				name, err, resumeAdvice))
 		}
 		cancel()
 	}

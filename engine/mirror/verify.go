@@ -11,8 +11,18 @@ import (
 	"logbook/engine/stream"
 )
 
-// startOverAdvice is appended to an error when running the copy again cannot repair the target.
-const startOverAdvice = "for an exact copy, copy to a new target, or delete the topic in this one and copy again"
+// The remedies that errors offer. A copy into a compacted topic can overwrite and delete the keys
+// that clients have written there, so no remedy asks for one after they have.
+const (
+	// resumeAdvice is for a copy that did not finish.
+	resumeAdvice = "run the copy again before any client writes to the target"
+	// startOverAdvice is for a target that running the copy again cannot repair.
+	startOverAdvice = "for an exact copy, copy to a new target; " +
+		"deleting the topic in this one loses the records and committed offsets that only it has"
+	// mismatchAdvice is for a difference that may be either.
+	mismatchAdvice = "if clients have written only to the source meanwhile, " +
+		"stop them and run the copy again; otherwise, " + startOverAdvice
+)
 
 // Verify checks that every committed record up to the source's high watermark is in the target, in the same order, and
 // that the target's settings keep records at least as long as the source's. The target may also have older records,
@@ -52,7 +62,8 @@ func verifyTopic(ctx context.Context, from, to *stream.Client, name string) (par
 		return 0, false, fmt.Errorf("cannot look up the topic in the target: %w", err)
 	}
 	if source.Partitions() != target.Partitions() {
-		return 0, false, fmt.Errorf("the topic has %d partitions in the source and %d in the target; run the copy again", source.Partitions(), target.Partitions())
+		return 0, false, fmt.Errorf("the topic has %d partitions in the source and %d in the target; %s",
+			source.Partitions(), target.Partitions(), mismatchAdvice)
 	}
 	config, err := from.TopicConfig(ctx, name)
 	// If the client is not authorized to read the source topic's config, continue and assume unlimited retention.
@@ -100,11 +111,9 @@ func verifyPartition(ctx context.Context, from, to stream.Transport, p stream.Pa
 			return err
 		}
 	}
-	return fmt.Errorf("the partition's contents differ between the source (%d records) and the target (%d records); %s; otherwise, %s",
-		source.Records, target.Records, copyAgain, startOverAdvice)
+	return fmt.Errorf("the partition's contents differ between the source (%d records) and the target (%d records); %s",
+		source.Records, target.Records, mismatchAdvice)
 }
-
-const copyAgain = "if the source was written to meanwhile, stop its producers and run the copy again"
 
 func missingRecordsError(ctx context.Context, to stream.Transport, p stream.Partition, want, got int64) error {
 	start, err := to.Offset(ctx, p, stream.Earliest, noTime)
@@ -115,7 +124,8 @@ func missingRecordsError(ctx context.Context, to stream.Transport, p stream.Part
 		return fmt.Errorf("the target has %d of %d records from the source, and has deleted those below offset %d; check its retention settings; %s",
 			got, want, start, startOverAdvice)
 	}
-	return fmt.Errorf("the target has %d of %d records from the source, so the copy is incomplete; %s", got, want, copyAgain)
+	return fmt.Errorf("the target has %d of %d records from the source, so the copy is incomplete; %s",
+		got, want, mismatchAdvice)
 }
 
 // verifyKeys compares the latest record of each key in both partitions.
@@ -132,8 +142,8 @@ func verifyKeys(ctx context.Context, from, to stream.Transport, p stream.Partiti
 	maps.DeleteFunc(source, func(key, value digest) bool { return target[key] == value })
 	switch {
 	case len(source) > 0:
-		return fmt.Errorf("the target is missing the latest value for %d of the source's %d keys; %s; otherwise, %s",
-			len(source), keys, copyAgain, startOverAdvice)
+		return fmt.Errorf("the target is missing the latest value for %d of the source's %d keys; %s",
+			len(source), keys, mismatchAdvice)
 	case len(target) > keys:
 		return staleKeysError(len(target) - keys)
 	}
