@@ -16,6 +16,11 @@ import (
 
 var brokerDir = regexp.MustCompile(`^broker-(\d{6,9})$`)
 
+// emptyMetaAdvice is the remedy for a lost cluster.meta. One from a backup can name a former
+// leader, whose log lacks the later records.
+const emptyMetaAdvice = "create a cluster.meta that contains only {}, " +
+	"so that the import compares the replicas"
+
 // openCluster opens a multi-broker PyStream data directory, which holds a cluster.meta file and one subdirectory per
 // broker. Each partition is read from its leader's log.
 func (d *Directory) openCluster() error {
@@ -119,7 +124,8 @@ func compareReplicas(l *log, file string, leaderless bool, meta string, p stream
 		return err
 	case leaderless && (at >= 0 || long.size() != short.size()):
 		return &LayoutError{Path: meta, Reason: fmt.Sprintf(`no leader is given for %s, and the replicas %s and %s differ; `+
-			`decide which is correct and add its broker as the leader, as in {"topics":{%q:{"partitions":[{"leader":2}]}}}`, p, l.files[0].name, file, p.Topic)}
+			`decide which is correct and add its broker as the leader, as in {%q:{"%d":{"leader":2}}}; `+
+			"only the leader's records are imported", p, l.files[0].name, file, p.Topic, p.ID)}
 	case at >= 0:
 		return &LayoutError{
 			Path: l.files[0].name,
@@ -146,7 +152,9 @@ func readPlacements(file string, topics map[string]bool) (map[stream.Partition]p
 	}
 	var meta map[string]any
 	if err := json.Unmarshal(data, &meta); err != nil {
-		return nil, &LayoutError{Path: file, Reason: fmt.Sprintf("corrupt file, not a JSON object: %v; restore it from a backup", err)}
+		reason := fmt.Sprintf("corrupt file, not a JSON object: %v; move it aside, and %s",
+			err, emptyMetaAdvice)
+		return nil, &LayoutError{Path: file, Reason: reason}
 	}
 	out := map[stream.Partition]placement{}
 	collectPlacements(meta, nil, topics, out)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -87,4 +88,27 @@ func TestClusterWithoutUsableLeader(t *testing.T) {
 		_, err = foreign.Open(foreign.PyStream, dir, foreign.Options{})
 		require.ErrorContains(t, err, "no cluster.meta")
 	}
+}
+
+// The errors lead from a corrupt cluster.meta to one that names the leader of the right partition.
+func TestClusterMetaFromTheErrors(t *testing.T) {
+	dir := t.TempDir()
+	writeReplica(t, dir, 1, 0, "0")
+	writeReplica(t, dir, 2, 0, "0")
+	writeReplica(t, dir, 1, 1, "0")
+	writeReplica(t, dir, 2, 1, "0", "1", "2")
+
+	meta := filepath.Join(dir, "cluster.meta")
+	require.NoError(t, os.WriteFile(meta, []byte("x"), 0o600))
+	for range 2 {
+		_, err := foreign.Open(foreign.PyStream, dir, foreign.Options{})
+		require.Error(t, err)
+		example := regexp.MustCompile(`\{.*\}`).FindString(err.Error())
+		require.NoError(t, os.WriteFile(meta, []byte(example), 0o600))
+	}
+
+	d, err := foreign.Open(foreign.PyStream, dir, foreign.Options{})
+	require.NoError(t, err)
+	defer d.Close()
+	assert.Len(t, readRows(t, d, stream.Partition{Topic: "orders", ID: 1}, 0), 3)
 }

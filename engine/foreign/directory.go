@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"logbook/engine/consumer"
+	"logbook/engine/internal/kafkalite"
 	"logbook/engine/kafkadir"
 	"logbook/engine/record"
 	"logbook/engine/stream"
@@ -173,7 +174,8 @@ func (d *Directory) openTopics() error {
 				return &LayoutError{Path: path, Reason: "found partitions but no topic.meta; restore it from a backup"}
 			}
 			if brokerDir.MatchString(e.Name()) {
-				return &LayoutError{Path: d.dir, Reason: "found broker directories but no cluster.meta; restore it from a backup"}
+				reason := "found broker directories but no cluster.meta; " + emptyMetaAdvice
+				return &LayoutError{Path: d.dir, Reason: reason}
 			}
 			continue // not a topic directory
 		}
@@ -294,12 +296,6 @@ func openPartitions(dir string) (map[int]*log, error) {
 	return out, nil
 }
 
-var (
-	liteDir     = regexp.MustCompile(`^(?:partition-)?(\d{1,9})$`)
-	liteFlatDir = regexp.MustCompile(`^(.+)-(\d{1,9})$`)
-	segmentFile = regexp.MustCompile(`^\d{20}\.log$`)
-)
-
 // liteTopic is a topic in one of kafka-lite's layouts.
 type liteTopic struct {
 	name string
@@ -345,7 +341,7 @@ func (d *Directory) openSegments() error {
 	}
 	for _, e := range directories {
 		path := filepath.Join(d.dir, e.Name())
-		if m := liteFlatDir.FindStringSubmatch(e.Name()); m != nil {
+		if m := kafkalite.FlatDir.FindStringSubmatch(e.Name()); m != nil {
 			if err := add(liteTopic{name: m[1], flat: true}, m[2], path); err != nil {
 				return err
 			}
@@ -355,7 +351,7 @@ func (d *Directory) openSegments() error {
 			return err
 		}
 		for _, p := range inner {
-			if m := liteDir.FindStringSubmatch(p.Name()); m != nil {
+			if m := kafkalite.PartitionDir.FindStringSubmatch(p.Name()); m != nil {
 				if err := add(liteTopic{name: e.Name()}, m[1], filepath.Join(path, p.Name())); err != nil {
 					return err
 				}
@@ -455,7 +451,7 @@ func listSegments(dir string) ([]string, error) {
 	}
 	var out []string
 	for _, e := range entries {
-		if segmentFile.MatchString(e.Name()) {
+		if kafkalite.Segment.MatchString(e.Name()) {
 			out = append(out, filepath.Join(dir, e.Name()))
 		}
 	}

@@ -20,7 +20,9 @@ type DamagedError struct {
 
 func (e *DamagedError) Error() string {
 	return fmt.Sprintf("foreign: %s is corrupt at position %d (expected offset %d): %v; nothing was changed; "+
-		"restore the file, or recover the earlier records with the program that wrote it", e.File, e.Position, e.Offset, e.Err)
+		"restore the file only from a backup that is at least as long; otherwise copy the directory, "+
+		"cut off the partition at that position in the copy, and import it without the later records",
+		e.File, e.Position, e.Offset, e.Err)
 }
 
 func (e *DamagedError) Unwrap() error { return e.Err }

@@ -82,7 +82,8 @@ func (l *log) scan(f *segment, last bool) error {
 		switch {
 		case err != nil || len(l.files) > 1 && first != l.end:
 			return &DamagedError{File: f.name, Offset: l.end,
-				Err: fmt.Errorf("the segment's file name must have base offset %d, where the previous segment ends", l.end)}
+				Err: fmt.Errorf("the segment does not start at offset %d, where the previous one ends; "+
+					"if a segment between them was moved, renamed or compressed, undo that", l.end)}
 		case len(l.files) == 1:
 			l.end, f.first = first, first // the log starts at its oldest segment, because retention may have deleted earlier ones
 		}

@@ -77,7 +77,26 @@ func (p Partition) Open() (*commitlog.ReadOnly, error) {
 	if err := p.checkMessageFormat(); err != nil {
 		return nil, err
 	}
-	return commitlog.OpenReadOnly(nil, p.Dir, p.Synced)
+	r, err := commitlog.OpenReadOnly(nil, p.Dir, p.Synced)
+	return r, p.explainCorruption(err)
+}
+
+// explainCorruption makes a *commitlog.CorruptionError name the segment by its path in Kafka's
+// directory, and gives it a remedy that works there: logbook repair refuses Kafka's partitions.
+func (p Partition) explainCorruption(err error) error {
+	corrupt, ok := errors.AsType[*commitlog.CorruptionError](err)
+	if !ok || !segment.MatchString(filepath.Base(corrupt.File)) {
+		return err
+	}
+
+	corrupt.File = filepath.Join(p.Dir, filepath.Base(corrupt.File))
+	if corrupt.Position >= 0 {
+		corrupt.Remedy = "nothing was changed; use a complete replica or copy of the partition, " +
+			"or give up the damaged records: with Kafka stopped, copy the partition's .log files " +
+			"into a new directory named salvage, run `logbook repair salvage --apply`, " +
+			"and replace the partition's .log, .index and .timeindex files with the repaired .log files"
+	}
+	return err
 }
 
 // checkMessageFormat rejects segments that start with message format v0 or v1, which recovery would mistake for a torn

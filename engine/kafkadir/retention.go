@@ -75,7 +75,8 @@ func (k *Keeper) saveInherited(image *metadata.Image, effective func(*metadata.T
 	}
 	if k.saved == nil && len(reverting) > 0 {
 		k.logger.Warn("these topics have no retention.ms, so Logbook keeps their records, and Kafka will apply its default when it takes them back; "+
-			"set retention.ms on a topic, or --retention-age", "topics", strings.Join(reverting, " "))
+			"to keep them there too, run: logbook topic alter TOPIC --set retention.ms=-1",
+			"topics", strings.Join(reverting, " "))
 	}
 	if maps.EqualFunc(all, k.inherited, func(a, b inheritance) bool { return a.Created == b.Created && maps.Equal(a.Settings, b.Settings) }) {
 		return nil

@@ -69,7 +69,9 @@ func TakeOver(d *Directory, data string, broker replica.BrokerID, logger *slog.L
 	}
 	for _, name := range shareGroups(k.groups) {
 		logger.Warn("a share group's positions are not imported from Kafka; "+
-			"set them with kafka-share-groups.sh --reset-offsets before you start its consumers", "group", name)
+			"run kafka-share-groups.sh --reset-offsets before you start any clients: "+
+			"--to-latest if the group has finished all its records, "+
+			"or else --to-earliest, which repeats the finished ones", "group", name)
 	}
 	if k.transactions, err = d.readTransactions(); err != nil {
 		return nil, nil, err
@@ -189,7 +191,7 @@ func (f *FS) adoptPartition(name string, p Partition, k *Keeper) (int32, error) 
 		return 0, &LayoutError{Path: p.Dir, Reason: none.Reason}
 	}
 	if err != nil {
-		return 0, err
+		return 0, p.explainCorruption(err)
 	}
 	l, err := commitlog.Open(dir, commitlog.Options{FS: f})
 	if err != nil {

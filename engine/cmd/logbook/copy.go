@@ -18,6 +18,7 @@ import (
 
 	"logbook/engine"
 	"logbook/engine/foreign"
+	"logbook/engine/internal/kafkalite"
 	"logbook/engine/metadata"
 	"logbook/engine/mirror"
 	"logbook/engine/opener"
@@ -44,16 +45,18 @@ keep their compression. Offsets start at 0 in the target and committed offsets a
 group that is further ahead in the target stays there.
 
 Run the copy again to resume it or to refresh a backup: nothing is copied twice, and keys deleted
-from a compacted topic are deleted in the target too. Nothing else may write to the target's
-topics. To copy from a broker, give its address, not its directory.
+from a compacted topic are deleted in the target too. Once anything else has written to the target's
+topics, copy to a new target instead: in a compacted topic, the copy can overwrite or delete the
+other writer's keys. To copy from a broker, give its address, not its directory.
 
 Each partition is copied up to its high watermark. An open transaction hides the records behind
 it, so the copy waits for it. A topic or group that cannot be copied does not stop the others: it
 is named at the end, and the exit code is not 0.
 
 With --follow the copy continues until no record has arrived for that long. To migrate with
-little downtime, let it follow, stop the source's producers and consumers, and start them on the
-target when it ends. Do not end it with Ctrl-C: the committed offsets are copied last.`,
+little downtime, let it follow, and stop the source's producers and consumers. Any pause also ends
+the copy, so run it once more, with --verify instead of --follow, before you start them on the
+target. The committed offsets are copied last.`,
 		Example: `  logbook copy data logbook://127.0.0.1:9400
   logbook copy logbook://127.0.0.1:9400 kafka://kafka-1:9092 --topic flights --verify
   logbook copy logbook://127.0.0.1:9400 kafka://kafka-1:9092 --follow 10s`,
@@ -67,7 +70,7 @@ target when it ends. Do not end it with Ctrl-C: the committed offsets are copied
 			from, err := openForCopy(a[0])
 			if errors.Is(err, metadata.ErrOtherController) {
 				return fmt.Errorf("cannot copy directory %s directly, because it belongs to one broker of a cluster; start the cluster and run: "+
-					"logbook copy logbook://HOST:PORT %s", a[0], redactPassword(a[1]))
+					"logbook copy logbook://HOST:PORT %s", a[0], quoteForShell(redactPassword(a[1])))
 			}
 			if err != nil {
 				return err
@@ -283,13 +286,17 @@ exit code 1.`,
 			}
 			if beside := filepath.Join(filepath.Dir(filepath.Clean(a[1])), "offsets"); kind == foreign.PyStream && offsets == "" {
 				if _, err := os.Stat(beside); err == nil {
-					fmt.Fprintf(cmd.ErrOrStderr(), "committed offsets are not copied; to copy those in %s, add --offsets %s\n", beside, beside)
+					fmt.Fprintf(cmd.ErrOrStderr(), "committed offsets are not copied; to copy those in %s, add --offsets %s\n",
+						beside, quoteForShell(beside))
 				}
 			}
 			for _, dir := range foreign.Directories(kind, a[1]) {
 				if err := checkTargetOutside(dir, a[2]); err != nil {
 					return err
 				}
+			}
+			if kind == foreign.KafkaLite {
+				warnOfUnreadSegments(cmd.ErrOrStderr(), a[1], opt.Topics)
 			}
 			from, err := interruptibly(cmd.Context(), func() (*opener.Log, error) {
 				return opener.OpenForeign(kind, a[1], foreign.Options{Offsets: offsets})
@@ -307,6 +314,23 @@ exit code 1.`,
 	addCopyFlags(f, &opt)
 	f.BoolVar(&verify, "verify", false, "verify that the target has every committed record and at least the source's retention")
 	return cmd
+}
+
+// warnOfUnreadSegments names the files in a kafka-lite directory whose records an import may omit.
+func warnOfUnreadSegments(w io.Writer, dir string, topics []string) {
+	var trimmed []string
+	for _, name := range topics {
+		trimmed = append(trimmed, strings.TrimSpace(name))
+	}
+
+	paths := kafkalite.UnreadSegments(dir, trimmed)
+	for _, path := range paths {
+		fmt.Fprintf(w, "warning: %s looks like a segment, but is not imported or verified\n", path)
+	}
+	if len(paths) > 0 {
+		fmt.Fprintln(w, "  to include such files, decompress them, restore their names, as in "+
+			"events/0/00000000000000000000.log, and import into a new target")
+	}
 }
 
 // verifyCopy compares the source and the target for each topic in the report.

@@ -158,3 +158,29 @@ func TestFollowCopiesAGroupThatAppears(t *testing.T) {
 	assert.Zero(t, end.code, end.stderr)
 	assert.Contains(t, end.stdout, "late")
 }
+
+func TestImportNamesUnreadSegments(t *testing.T) {
+	const segment = "00000000000000000000.log"
+	for name, c := range map[string]struct {
+		read, unread string
+		code         int
+	}{
+		"older segment":   {"t/0/00000000000000000047.log", "t/0/" + segment + ".gz", 0},
+		"whole topic":     {"t/0/" + segment, "u-0/" + segment + ".bak", 0},
+		"whole partition": {"t/0/" + segment, "t/1/" + segment + ".gz", exitFailed},
+		"whole directory": {"t/0/00000000000000000000.index", "t/0/" + segment + ".gz", exitFailed},
+	} {
+		dir := t.TempDir()
+		for _, file := range []string{c.read, c.unread} {
+			path := filepath.Join(dir, file)
+			require.NoError(t, os.MkdirAll(filepath.Dir(path), 0o700))
+			require.NoError(t, os.WriteFile(path, nil, 0o600))
+		}
+
+		end := runCommand(t.Context(), nil, io.Discard, "import kafka-lite "+dir+" "+t.TempDir())
+		assert.Equal(t, c.code, end.code, name)
+		assert.Contains(t, end.stderr, filepath.Join(dir, c.unread), name)
+		assert.NotContains(t, end.stderr, filepath.Join(dir, c.read), name)
+		assert.NotContains(t, end.stdout, c.unread, name)
+	}
+}

@@ -60,8 +60,9 @@ func (p Properties) Directory() (string, error) {
 		}
 	}
 	if len(dirs) > 1 {
+		quoted := "'" + strings.ReplaceAll(strings.Join(dirs, ","), "'", `'\''`) + "'"
 		return "", fmt.Errorf("%s: log.dirs names %d directories, but Logbook can serve only one; copy their topics with `logbook import kafka %s TARGET`",
-			p.file, len(dirs), strings.Join(dirs, ","))
+			p.file, len(dirs), quoted)
 	}
 	dir := filepath.Clean(dirs[0])
 	if other := decodeLatin1(dir); other != dir && kafkadir.Is(other) {
