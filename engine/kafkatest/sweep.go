@@ -56,7 +56,8 @@ func Sweep(t testing.TB, opt Options, test func(t testing.TB, r *Run)) {
 	}
 	if len(trials) == 0 {
 		t.Fatal("kafkatest: the service reached no point, so nothing was tested: it wrote no record, committed no offset and made no Process.Call. " +
-			"Give it input, and start it with Run.Consumer or Run.Job. " + wiringAdvice)
+			"Give it input, and start it with Run.Consumer or Run.Job. " +
+			"If it calls Produce, it must call Flush before it closes the client. " + wiringAdvice)
 	}
 	s.tryAll(trials)
 

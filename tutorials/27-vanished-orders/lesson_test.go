@@ -59,7 +59,7 @@ shipping-2 INFO  shipped o-2009
 shipping-2 INFO  shipped o-2010
 platform   INFO  sending SIGTERM to shipping-2
 platform   INFO  shipping-2 exited`},
-		{Number: 4, Body: cell04, Source: "README.md:188", Want: `FAILING: order o-2011 was confirmed, but is not in the topic "orders"
+		{Number: 4, Body: cell04, Source: "README.md:190", Want: `FAILING: order o-2011 was confirmed, but is not in the topic "orders"
   What happened to o-2011:
   1. A customer places the order.
   2. The broker is refusing writes for a moment, with NOT_ENOUGH_REPLICAS.
@@ -68,7 +68,7 @@ platform   INFO  shipping-2 exited`},
   5. storefront-1 gets SIGTERM.
   6. It is still in the buffer, without an acknowledgement.
   7. storefront-1 exits.`},
-		{Number: 5, Body: cell05, Source: "README.md:355", Want: `FAIL: a confirmed order must be in the topic
+		{Number: 5, Body: cell05, Source: "README.md:365", Want: `FAIL: a confirmed order must be in the topic
 fault: …
 FAIL: every order must be shipped
 fault: …`},
@@ -163,17 +163,17 @@ func cell03() {
 func TestTheEvidence2(t *testing.T) { cell.Run(t, 3) }
 
 func cell04() {
-//line README.md:188
+//line README.md:190
 	lab.Grade(func() error { return oncall.GradeVanishedOrders(storefront, shipping) })
 }
 
-//line README.md:188
+//line README.md:190
 func TestFixIt(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:322
+//line README.md:324
 var oneTopic = kafkatest.Options{InMemory: true, Topics: map[string]int{"orders": 1}}
 
-//line README.md:324
+//line README.md:326
 func checkConfirmedIsStored(
 	t testing.TB,
 	storefront func(context.Context, []kgo.Opt, iter.Seq[[]byte], func([]byte)) error,
@@ -183,15 +183,23 @@ func checkConfirmedIsStored(
 		r.Job(func(p *kafkatest.Process) error {
 			orders := slices.Values(waiting)
 			waiting = nil // the customer does not try again
-			return storefront(p.Ctx, p.Opts, orders, func(order []byte) {
+			err := storefront(p.Ctx, p.Opts, orders, func(order []byte) {
 				p.Do(func() { confirmed = append(confirmed, string(order)) })
 			})
+			if err != nil && r.Fault == "" {
+				t.Errorf("storefront failed although the broker was healthy: %v", err)
+			}
+			return err
 		})
 		require.Subset(t, r.Values("orders"), confirmed, "a confirmed order must be in the topic")
+		if r.Fault == "" {
+			require.NotEmpty(t, confirmed,
+				"storefront returned before it confirmed the order; if it uses Produce, call Flush")
+		}
 	})
 }
 
-//line README.md:341
+//line README.md:351
 func checkEveryOrderIsShipped(t testing.TB, shipping func(context.Context, []kgo.Opt, Ship) error) {
 	kafkatest.Sweep(t, oneTopic, func(t testing.TB, r *kafkatest.Run) {
 		r.Produce("orders", "o-1", "o-2")
@@ -206,15 +214,15 @@ func checkEveryOrderIsShipped(t testing.TB, shipping func(context.Context, []kgo
 }
 
 func cell05() {
-//line README.md:355
+//line README.md:365
 	oncall.RunTest(func(t testing.TB) { checkConfirmedIsStored(t, storefront) })
 	oncall.RunTest(func(t testing.TB) { checkEveryOrderIsShipped(t, shipping) })
 }
 
-//line README.md:355
+//line README.md:365
 func TestTheTestToTakeHome(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:225
+//line README.md:227
 func storefrontAnswer(ctx context.Context, opts []kgo.Opt, orders iter.Seq[[]byte], confirm func(order []byte)) error {
 	client, err := kgo.NewClient(append(opts, kgo.DefaultProduceTopic("orders"))...)
 	if err != nil {
@@ -233,7 +241,7 @@ func storefrontAnswer(ctx context.Context, opts []kgo.Opt, orders iter.Seq[[]byt
 	return client.Flush(grace)
 }
 
-//line README.md:243
+//line README.md:245
 func shippingAnswer(ctx context.Context, opts []kgo.Opt, ship Ship) error {
 	client, err := kgo.NewClient(append(opts,
 		kgo.ConsumerGroup("shipping"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit(),
@@ -262,7 +270,7 @@ func shippingAnswer(ctx context.Context, opts []kgo.Opt, ship Ship) error {
 	}
 }
 
-//line README.md:271
+//line README.md:273
 func TestL27_NothingIsReportedDoneBeforeItIs(t *testing.T) {
 	t.Parallel()
 	require.NoError(t, oncall.GradeVanishedOrders(storefrontAnswer, shippingAnswer))
@@ -271,7 +279,7 @@ func TestL27_NothingIsReportedDoneBeforeItIs(t *testing.T) {
 		"control: a flush does not protect the consumer")
 }
 
-//line README.md:279
+//line README.md:281
 func TestL27_TheSolutionPassesTheRegressionTests(t *testing.T) {
 	t.Parallel()
 	checkConfirmedIsStored(t, storefrontAnswer)

@@ -53,7 +53,7 @@ j-03  3        4.2%`},
 09:02:30 invoicer-2 INFO  kgo: heartbeat errored group=invoicer err=REBALANCE_IN_PROGRESS: The group is rebalancing, so a rejoin is needed.
 09:03:50 invoicer-2 WARN  cannot commit err=UNKNOWN_MEMBER_ID: The coordinator is not aware of this member.
 09:03:50 invoicer-2 INFO  kgo: joining group group=invoicer`},
-		{Number: 4, Body: cell04, Source: "README.md:169", Want: `FAILING: the broker removed invoicer-1 from the group at 09:01:00, although it was running
+		{Number: 4, Body: cell04, Source: "README.md:171", Want: `FAILING: the broker removed invoicer-1 from the group at 09:01:00, although it was running
   What happened to j-01:
   1. invoicer-1 polls it from jobs/0, offset 0.
   2. invoicer-2 asks to join the group at 09:00:00, which starts a rebalance.
@@ -61,7 +61,7 @@ j-03  3        4.2%`},
   4. The broker removes invoicer-1 from the group at 09:01:00.
   5. invoicer-2 polls it from jobs/0, offset 0.
   6. invoicer-2 has rendered it at 09:01:05.`},
-		{Number: 5, Body: cell05, Source: "README.md:336", Want: "FAIL: a rebalance had to wait for 50 jobs"},
+		{Number: 5, Body: cell05, Source: "README.md:348", Want: "FAIL: a rebalance had to wait for 50 jobs"},
 	})
 }
 
@@ -139,19 +139,19 @@ func cell03() {
 func TestTheEvidence2(t *testing.T) { cell.Run(t, 3) }
 
 func cell04() {
-//line README.md:169
+//line README.md:171
 	lab.Grade(func() error { return oncall.GradeEndlessRebalance(invoicer) })
 }
 
-//line README.md:169
+//line README.md:171
 func TestFixIt(t *testing.T) { cell.Run(t, 4) }
 
 // heartbeats is a client hook that signals each heartbeat response.
 //
-//line README.md:277
+//line README.md:279
 type heartbeats chan struct{}
 
-//line README.md:280
+//line README.md:282
 func (h heartbeats) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
 	if kmsg.Key(key) == kmsg.Heartbeat {
 		select {
@@ -161,7 +161,7 @@ func (h heartbeats) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, _ ti
 	}
 }
 
-//line README.md:289
+//line README.md:291
 func checkRebalanceIsPrompt(t testing.TB, invoicer func(context.Context, []kgo.Opt, *slog.Logger, Render) error) {
 	const slowestJob, longestRebalance = 5 * time.Second, time.Minute // your own figures
 	c := kafkatest.Start(t, kafkatest.Options{Topics: map[string]int{"jobs": 1}})
@@ -188,9 +188,13 @@ func checkRebalanceIsPrompt(t testing.TB, invoicer func(context.Context, []kgo.O
 	var jobs atomic.Int64
 	beats := make(heartbeats)
 	opts := []kgo.Opt{kgo.SeedBrokers(c.Addrs()...), kgo.HeartbeatInterval(5 * time.Millisecond), kgo.WithHooks(beats)}
-	_ = invoicer(ctx, opts, slog.New(slog.DiscardHandler), func(context.Context, []byte) error {
+	err := invoicer(ctx, opts, slog.New(slog.DiscardHandler), func(context.Context, []byte) error {
 		join()
-		for range 2 { // a job lasts two heartbeats, so the client has heard of the rebalance
+		length := 2 // heartbeats, so that the client has heard of the rebalance
+		if jobs.Load() == 0 {
+			length = 50 // a rebalance that does not wait for the service ends during this job
+		}
+		for range length {
 			select {
 			case <-beats:
 			case <-ctx.Done():
@@ -200,23 +204,29 @@ func checkRebalanceIsPrompt(t testing.TB, invoicer func(context.Context, []kgo.O
 		jobs.Add(1)
 		return nil
 	})
-	require.NotErrorIs(t, ctx.Err(), context.DeadlineExceeded, "the rebalance never ended")
+	ended := ctx.Err()
 	stop()
 	running.Wait()
-	require.NotZero(t, jobs.Load(), "no job was rendered")
+
+	require.Error(t, ended, "invoicer returned before the rebalance ended, with the error %v", err)
+	require.NotErrorIs(t, ended, context.DeadlineExceeded,
+		"no rebalance ended in 30 s, and %d jobs were rendered; check the group and the topic, "+
+			"that opts come last, and that AllowRebalance follows every poll", jobs.Load())
+	require.NotZero(t, jobs.Load(), "the service rejoined in the middle of a job, "+
+		"so a new owner could repeat the jobs of that poll; use BlockRebalanceOnPoll")
 	require.Less(t, time.Duration(jobs.Load())*slowestJob, longestRebalance,
 		"a rebalance had to wait for %d jobs", jobs.Load())
 }
 
 func cell05() {
-//line README.md:336
+//line README.md:348
 	oncall.RunTest(func(t testing.TB) { checkRebalanceIsPrompt(t, invoicer) })
 }
 
-//line README.md:336
+//line README.md:348
 func TestTheTestToTakeHome(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:203
+//line README.md:205
 func invoicerAnswer(ctx context.Context, opts []kgo.Opt, log *slog.Logger, render Render) error {
 	client, err := kgo.NewClient(append([]kgo.Opt{
 		kgo.ConsumerGroup("invoicer"), kgo.ConsumeTopics("jobs"), kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll(),
@@ -246,13 +256,13 @@ func invoicerAnswer(ctx context.Context, opts []kgo.Opt, log *slog.Logger, rende
 	}
 }
 
-//line README.md:232
+//line README.md:234
 func TestL28_ABoundedBatchLetsTheGroupRebalance(t *testing.T) {
 	t.Parallel()
 	require.NoError(t, oncall.GradeEndlessRebalance(invoicerAnswer))
 }
 
-//line README.md:237
+//line README.md:239
 func TestL28_TheSolutionPassesTheRegressionTest(t *testing.T) {
 	t.Parallel()
 	checkRebalanceIsPrompt(t, invoicerAnswer)

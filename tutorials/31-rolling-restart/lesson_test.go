@@ -5,6 +5,7 @@ package lesson
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"iter"
 	"maps"
@@ -54,7 +55,7 @@ orders/2: leader 3, replicas [3 4], ISR [3]`},
   4. intake-1 shows the customer an error.`},
 		{Number: 5, Body: cell05, Source: "README.md:223", Want: "NOT STARTED: write addReplicas"},
 		{Number: 7, Body: cell07, Source: "README.md:317", Want: "NOT STARTED: write addReplicas, then run this cell again"},
-		{Number: 8, Body: cell08, Source: "README.md:453", Want: "FAIL: an order must be confirmed while one broker is down"},
+		{Number: 8, Body: cell08, Source: "README.md:461", Want: "FAIL: an order must be confirmed while one broker is down: …"},
 		{Number: 9, Changes: 7, Fails: false, Body: cellBodyChange1, Source: "README.md:353", Want: `orders/2 has ISR [3 5]
 order to orders/2 confirmed
 running brokers: [1 2 3 5]
@@ -232,10 +233,10 @@ func cell07() {
 //line README.md:317
 func TestApplyThePlan(t *testing.T) { cell.Run(t, 7) }
 
-//line README.md:408
+//line README.md:409
 type Intake = func(context.Context, []kgo.Opt, iter.Seq2[string, []byte], func(string, error)) error
 
-//line README.md:410
+//line README.md:411
 func checkRestart(t testing.TB, provision func(context.Context, *kadm.Client) error, intake Intake) {
 	c := kafkatest.Start(t, kafkatest.Options{Brokers: 5, NoAutoCreate: true})
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -248,13 +249,19 @@ func checkRestart(t testing.TB, provision func(context.Context, *kadm.Client) er
 	require.NoError(t, err)
 	defer admin.Close()
 	require.NoError(t, provision(ctx, admin))
-	order := func(ctx context.Context) (confirmed bool) {
+	// order returns nil if the order is confirmed, and otherwise the reason.
+	order := func(ctx context.Context) error {
 		orders := maps.All(map[string][]byte{"c-1": []byte("{}")})
-		_ = intake(ctx, opts, orders, func(_ string, err error) { confirmed = err == nil })
-		return confirmed
+		reply := errors.New("intake returned without a reply")
+		err := intake(ctx, opts, orders, func(_ string, err error) { reply = err })
+		if reply == nil {
+			return nil
+		}
+		return errors.Join(err, reply)
 	}
 
-	require.True(t, order(ctx), "an order must be confirmed while all brokers are up")
+	err = order(ctx)
+	require.NoError(t, err, "an order must be confirmed while all brokers are up: %v", err)
 	committed := c.Records("orders")
 	require.NotEmpty(t, committed, "an order must be on all in-sync replicas before it is confirmed")
 
@@ -268,22 +275,23 @@ func checkRestart(t testing.TB, provision func(context.Context, *kadm.Client) er
 	}, time.Minute, 10*time.Millisecond, "all replicas must be in sync before the restart")
 
 	c.Stop(int(replicas[0]))
-	require.True(t, order(ctx), "an order must be confirmed while one broker is down")
+	err = order(ctx)
+	require.NoError(t, err, "an order must be confirmed while one broker is down: %v", err)
 
 	for i := 1; i < len(replicas)-1; i++ {
 		c.Stop(int(replicas[i]))
 	}
 	ctx, cancel = context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	require.False(t, order(ctx), "an order must not be confirmed with only one copy")
+	require.Error(t, order(ctx), "an order must not be confirmed with only one copy")
 }
 
 func cell08() {
-//line README.md:453
+//line README.md:461
 	oncall.RunTest(func(t testing.TB) { checkRestart(t, provision, intake) })
 }
 
-//line README.md:453
+//line README.md:461
 func TestTheTestToTakeHome(t *testing.T) { cell.Run(t, 8) }
 
 //line README.md:178

@@ -38,7 +38,8 @@ func VanishedOrders(storefront storefrontService, shipping shippingService) *Inc
 }
 
 // GradeVanishedOrders checks that every confirmed order is shipped, although storefront is terminated while the broker
-// refuses writes, and shipping is terminated during one order and killed during another. Then it sweeps both services.
+// refuses writes, and shipping is terminated during one order and killed during another. It also checks
+// that storefront confirms an order that comes just before SIGTERM. Then it sweeps both services.
 func GradeVanishedOrders(storefront storefrontService, shipping shippingService) error {
 	err := grade(shippingCluster, func(in *Incident) {
 		confirmed := deployStorefront(in, storefront, exitDelay(in, storefront))
@@ -62,6 +63,10 @@ func GradeVanishedOrders(storefront storefrontService, shipping shippingService)
 	if err != nil {
 		return err
 	}
+	err = grade(shippingCluster, func(in *Incident) { requireLastOrderIsConfirmed(in, storefront) })
+	if err != nil {
+		return err
+	}
 	if err := sweepStorefront(storefront); err != nil {
 		return err
 	}
@@ -74,6 +79,48 @@ func requireConfirmedIsStored(in *Incident, confirmed []string, records []stream
 			in.failf(id, "order %s was confirmed, but is not in the topic \"orders\"", id)
 		}
 	}
+}
+
+// requireLastOrderIsConfirmed terminates storefront as soon as it has taken an order. The broker
+// is slow meanwhile, so that a service that does not wait for the order cannot pass by luck.
+func requireLastOrderIsConfirmed(in *Incident, storefront storefrontService) {
+	delay := exitDelay(in, storefront)
+	last := order{"o-2013", "c-34", 3500}
+	var confirmed idList
+	var placed atomic.Bool
+
+	p := in.start("storefront-1", func(p *process) error {
+		orders := func(yield func([]byte) bool) {
+			// Without metadata the client cannot send the order, so a canceled context fails it.
+			for _, request := range []string{"Metadata", "Produce"} {
+				in.Cluster.DelayRequests(kafkatest.Requests{Type: request, Count: -1}, time.Hour)
+			}
+			p.note(last.ID, "A customer places the order.")
+			p.note(last.ID, "The broker is healthy, but takes a moment to respond.")
+			placed.Store(true)
+			if yield(last.encode()) {
+				p.os.Terminate()
+			}
+		}
+		return storefront(p.ctx, p.opts, orders, confirmer(p, &confirmed))
+	})
+
+	in.await(func() bool { return placed.Load() || p.gone() })
+	if within(hold, p.terminated.Load) {
+		terminated := time.Now()
+		within(patience, func() bool { return p.gone() || time.Since(terminated) > delay })
+		within(hold, p.gone)
+	}
+	in.Cluster.Heal()
+	in.await(func() bool { return p.terminated.Load() || p.gone() })
+	p.stop()
+
+	if !slices.Contains(confirmed.list(), last.ID) {
+		in.failf(last.ID, "order %s came just before SIGTERM and was not confirmed, although the "+
+			"broker was healthy; before storefront returns, it must wait for the orders that it "+
+			"has taken, and SIGTERM must not cancel their writes or that wait%s", last.ID, p.excuse())
+	}
+	requireConfirmedIsStored(in, confirmed.list(), in.Cluster.Records("orders"))
 }
 
 func hasRecord(records []stream.Delivered, id string) bool {

@@ -35,6 +35,29 @@ func storefrontWith(send sendFunc, exit func(ctx context.Context, client *kgo.Cl
 	}
 }
 
+// concurrentStorefront waits for its orders without calling Flush.
+func concurrentStorefront(
+	ctx context.Context, opts []kgo.Opt, orders iter.Seq[[]byte], confirm func([]byte),
+) error {
+	client, err := kgo.NewClient(opts...)
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+
+	var writes sync.WaitGroup
+	for order := range orders {
+		writes.Go(func() {
+			r := &kgo.Record{Topic: "orders", Value: order}
+			if client.ProduceSync(context.WithoutCancel(ctx), r).FirstErr() == nil {
+				confirm(order)
+			}
+		})
+	}
+	writes.Wait()
+	return nil
+}
+
 func shippingWith(handle func(ctx context.Context, client *kgo.Client, batch []*kgo.Record, ship shipFunc) error, more ...kgo.Opt) shippingService {
 	return func(ctx context.Context, opts []kgo.Opt, ship shipFunc) error {
 		client, err := kgo.NewClient(append(append(opts, kgo.ConsumerGroup("shipping"), kgo.ConsumeTopics("orders")), more...)...)
@@ -105,6 +128,8 @@ func TestGradeVanishedOrders(t *testing.T) {
 		confirm()
 	}
 	flush := func(_ context.Context, client *kgo.Client) { _ = client.Flush(background) }
+	canceledFlush := func(ctx context.Context, client *kgo.Client) { _ = client.Flush(ctx) }
+	sleep := func(context.Context, *kgo.Client) { time.Sleep(2 * time.Second) }
 	onResult := func(anyResult bool) sendFunc {
 		return func(_ context.Context, client *kgo.Client, r *kgo.Record, confirm func()) {
 			client.Produce(background, r, func(_ *kgo.Record, err error) {
@@ -121,6 +146,14 @@ func TestGradeVanishedOrders(t *testing.T) {
 		}
 		return client.CommitRecords(ctx, batch...)
 	}, manual)
+	cancelable := func(ctx context.Context, client *kgo.Client, r *kgo.Record, confirm func()) {
+		client.Produce(ctx, r, func(_ *kgo.Record, err error) {
+			if err == nil {
+				confirm()
+			}
+		})
+	}
+	const notConfirmed = "(?s)o-2013 came just before SIGTERM and was not confirmed.*gets SIGTERM"
 	const notStored = "o-2011 was confirmed, but is not in the topic"
 	for _, c := range []struct {
 		name       string
@@ -134,13 +167,9 @@ func TestGradeVanishedOrders(t *testing.T) {
 				confirm()
 			}
 		}, nil), commitAfter, ""},
-		{"confirming in the callback", storefrontWith(func(ctx context.Context, client *kgo.Client, r *kgo.Record, confirm func()) {
-			client.Produce(ctx, r, func(_ *kgo.Record, err error) {
-				if err == nil {
-					confirm()
-				}
-			})
-		}, nil), commitAfter, ""},
+		{"a goroutine for each order", concurrentStorefront, commitAfter, ""},
+		{"a long linger", storefrontWith(onResult(false), flush, kgo.ProducerLinger(time.Second)),
+			commitAfter, ""},
 		{"the default autocommit", flushing, shippingWith(shipAll), ""},
 		{"marking after the work", flushing, shippingWith(func(ctx context.Context, client *kgo.Client, batch []*kgo.Record, ship shipFunc) error {
 			for _, r := range batch {
@@ -153,6 +182,15 @@ func TestGradeVanishedOrders(t *testing.T) {
 		}, kgo.AutoCommitMarks()), ""},
 		{"retrying for years", flushing, shippingWithBackoff(30), ""},
 
+		{"only a callback", storefrontWith(onResult(false), nil), commitAfter,
+			notConfirmed + ".*still in the buffer"},
+		{"a callback and no linger", storefrontWith(onResult(false), nil, kgo.ProducerLinger(0)),
+			commitAfter, notConfirmed},
+		{"a callback and a sleep", storefrontWith(onResult(false), sleep), commitAfter, notConfirmed},
+		{"a callback and a canceled flush", storefrontWith(onResult(false), canceledFlush),
+			commitAfter, notConfirmed},
+		{"a callback and a canceled write", storefrontWith(cancelable, flush), commitAfter,
+			notConfirmed + ".*" + context.Canceled.Error()},
 		{"giving up", flushing, shippingWithBackoff(4), "(?s)never shipped.*ship-1/outage"},
 		{"ignoring a timeout", flushing, shippingEach(ignoreTimeout), "(?s)never shipped.*ship-1/timeout"},
 		{"only a flush", storefrontWith(async, flush), commitAfter, "(?s)o-2001 was confirmed, but is not in the topic.*permanent-error"},
@@ -162,8 +200,8 @@ func TestGradeVanishedOrders(t *testing.T) {
 			return client.CommitRecords(ctx, batch...)
 		}, manual), "(?s)o-2001 is in the topic, but was never shipped.*error from ship"},
 		{"no linger", storefrontWith(async, nil, kgo.ProducerLinger(0)), commitAfter, notStored},
-		{"a sleep", storefrontWith(async, func(context.Context, *kgo.Client) { time.Sleep(2 * time.Second) }), commitAfter, notStored},
-		{"flush with the canceled context", storefrontWith(async, func(ctx context.Context, client *kgo.Client) { _ = client.Flush(ctx) }), commitAfter, notStored},
+		{"a sleep", storefrontWith(async, sleep), commitAfter, notStored},
+		{"flush with the canceled context", storefrontWith(async, canceledFlush), commitAfter, notStored},
 		{"produce with the canceled context", storefrontWith(func(ctx context.Context, client *kgo.Client, r *kgo.Record, confirm func()) {
 			client.Produce(ctx, r, nil)
 			confirm()
