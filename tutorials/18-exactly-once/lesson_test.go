@@ -48,21 +48,21 @@ crash after write 4 commits [late:DTW next:1]
 crash after write 5 commits [late:DTW next:1]
 crash after write 6 commits [late:DTW next:1]
 crash after write 7 commits [late:DTW next:1]`},
-		{Number: 8, Body: cell08, Source: "README.md:354", Want: `read_committed: ["late: DTW" "late: ATL"]
+		{Number: 8, Body: cell08, Source: "README.md:358", Want: `read_committed: ["late: DTW" "late: ATL"]
 offset 0, producer epoch 0: late: DTW (aborted)
 offset 1, producer epoch 0: late: ATL (aborted)
 offset 2, producer epoch 1: abort (marker)
 offset 3, producer epoch 2: late: DTW (committed)
 offset 4, producer epoch 2: late: ATL (committed)
 offset 5, producer epoch 3: commit (marker)`},
-		{Number: 9, Body: cell09, Source: "README.md:405", Want: `zombie: PRODUCER_FENCED: There is a newer producer with the same transactionalId which fences the current one.
+		{Number: 9, Body: cell09, Source: "README.md:409", Want: `zombie: PRODUCER_FENCED: There is a newer producer with the same transactionalId which fences the current one.
 alerts: ["late: ATL"]`},
-		{Number: 10, Body: cell10, Source: "README.md:449", Want: "NOT STARTED: write committed"},
-		{Number: 11, Body: cell11, Source: "README.md:515", Want: `consumer: [ATL]
+		{Number: 10, Body: cell10, Source: "README.md:453", Want: "NOT STARTED: write committed"},
+		{Number: 11, Body: cell11, Source: "README.md:519", Want: `consumer: [ATL]
 NOT STARTED: write committed, then run this cell again
 skipOpen: [ATL LAS]`},
 		{Number: 12, Changes: 5, Fails: false, Body: cellBodyChange1, Source: "README.md:242", Want: "crash after write 2 commits [late:DTW]"},
-		{Number: 13, Changes: 11, Fails: false, Body: cellBodyChange2, Source: "README.md:541", Want: `consumer: [ATL]
+		{Number: 13, Changes: 11, Fails: false, Body: cellBodyChange2, Source: "README.md:545", Want: `consumer: [ATL]
 yours:    [ATL]`},
 	})
 }
@@ -234,10 +234,10 @@ func TestL18_ATransactionCountsWhollyOrNotAtAll(t *testing.T) {
 	require.Len(t, after.Committed(), 1, "control: without the stored decision half of it counts")
 }
 
-//line README.md:293
+//line README.md:297
 var ctx = context.Background()
 
-//line README.md:295
+//line README.md:299
 func transactional(c *kafkatest.Cluster, crash bool) {
 	session := lab.Must(kgo.NewGroupTransactSession(options(c,
 		kgo.ConsumerGroup("alerter"), kgo.ConsumeTopics("flights"), kgo.TransactionalID("alerter"),
@@ -269,7 +269,7 @@ func transactional(c *kafkatest.Cluster, crash bool) {
 
 // poll waits for the next records. It survives a lost group session, as after a broker restart.
 //
-//line README.md:324
+//line README.md:328
 func poll(client *kgo.Client) []*kgo.Record {
 	for {
 		fetches := client.PollFetches(ctx)
@@ -287,14 +287,14 @@ func poll(client *kgo.Client) []*kgo.Record {
 	}
 }
 
-//line README.md:342
+//line README.md:346
 func options(c *kafkatest.Cluster, more ...kgo.Opt) []kgo.Opt {
 	return append(more, kgo.SeedBrokers(c.Addrs()...), kgo.DefaultProduceTopic("alerts"),
 		kgo.MetadataMinAge(50*time.Millisecond))
 }
 
 func cell08() {
-//line README.md:354
+//line README.md:358
 	setup.WithTB(func(t testing.TB) { // gives a cell the t that kafkatest needs
 		c := start(t)
 		c.Produce("flights", "DTW", "ATL")
@@ -305,10 +305,10 @@ func cell08() {
 	})
 }
 
-//line README.md:354
+//line README.md:358
 func TestProcessedTwice(t *testing.T) { cell.Run(t, 8) }
 
-//line README.md:396
+//line README.md:400
 func begin(t testing.TB, c *kafkatest.Cluster, id, value string) *kgo.Client {
 	client := lab.Must(kgo.NewClient(options(c, kgo.TransactionalID(id))...))
 	t.Cleanup(client.Close)
@@ -318,7 +318,7 @@ func begin(t testing.TB, c *kafkatest.Cluster, id, value string) *kgo.Client {
 }
 
 func cell09() {
-//line README.md:405
+//line README.md:409
 	setup.WithTB(func(t testing.TB) {
 		c := start(t)
 		zombie := begin(t, c, "tracker", "DTW")
@@ -331,7 +331,7 @@ func cell09() {
 	})
 }
 
-//line README.md:405
+//line README.md:409
 func TestZombiesAndAbortedInput(t *testing.T) { cell.Run(t, 9) }
 
 // For a batch f:
@@ -341,20 +341,20 @@ func TestZombiesAndAbortedInput(t *testing.T) { cell.Run(t, 9) }
 //	f.Marker() (m record.Marker, ok bool)   ok if it is a marker; m.Commit is false for an abort
 //	lab.Texts(lab.Must(f.Records()))        its values
 //
-//line README.md:438
+//line README.md:442
 func committed(batches []record.Frame) []string {
 	panic(lab.YourTurn("write committed"))
 }
 
 func cell10() {
-//line README.md:449
+//line README.md:453
 	lab.Grade(func() error { return grade.ReadCommitted(committed) })
 }
 
-//line README.md:449
+//line README.md:453
 func TestExerciseReadCommitted(t *testing.T) { cell.Run(t, 10) }
 
-//line README.md:502
+//line README.md:506
 func skipOpen(batches []record.Frame) (values []string) {
 	commits := map[int64]bool{} // each producer's next marker
 	for _, f := range slices.Backward(batches) {
@@ -368,7 +368,7 @@ func skipOpen(batches []record.Frame) (values []string) {
 }
 
 func cell11() {
-//line README.md:515
+//line README.md:519
 	setup.WithTB(func(t testing.TB) {
 		c := start(t)
 		lab.Check(begin(t, c, "a", "DTW").EndTransaction(ctx, kgo.TryAbort))
@@ -389,10 +389,10 @@ func cell11() {
 	})
 }
 
-//line README.md:515
+//line README.md:519
 func TestYourCodeOnTheRealLog(t *testing.T) { cell.Run(t, 11) }
 
-//line README.md:469
+//line README.md:473
 func committedAnswer(batches []record.Frame) (values []string) {
 	commits := map[int64]bool{} // each producer's next marker
 	for _, f := range slices.Backward(batches) {
@@ -408,7 +408,7 @@ func committedAnswer(batches []record.Frame) (values []string) {
 	return values
 }
 
-//line README.md:484
+//line README.md:488
 func TestAnswer(t *testing.T) { require.NoError(t, grade.ReadCommitted(committedAnswer)) }
 
 //line README.md:135
@@ -447,7 +447,7 @@ func cellBodyChange1() {
 //line README.md:242
 func TestChange1(t *testing.T) { cell.Run(t, 12) }
 
-//line README.md:514
+//line README.md:518
 func cellBodyChange2() {
 	setup.WithTB(func(t testing.TB) {
 		c := start(t)
@@ -469,5 +469,5 @@ func cellBodyChange2() {
 	})
 }
 
-//line README.md:541
+//line README.md:545
 func TestChange2(t *testing.T) { cell.Run(t, 13) }

@@ -41,12 +41,12 @@ logbook_offline_partitions 0
 		{Number: 6, Body: cell06, Source: "README.md:260", Want: `LOGBOOK_PEERS: 1=broker-1:9400,2=broker-2:9400,3=broker-3:9400
 skipped: set useDocker to true`},
 		{Number: 7, Body: cell07, Source: "README.md:314", Want: "… flights are left"},
-		{Number: 9, Body: cell09, Source: "README.md:362", Want: "NOT STARTED: write safeToStop"},
-		{Number: 10, Body: cell10, Source: "README.md:438", Want: "NOT STARTED: write safeToStop, then run this cell again"},
+		{Number: 9, Body: cell09, Source: "README.md:364", Want: "NOT STARTED: write safeToStop"},
+		{Number: 10, Body: cell10, Source: "README.md:440", Want: "NOT STARTED: write safeToStop, then run this cell again"},
 		{Number: 11, Changes: 1, Fails: false, Body: cellBodyChange1, Source: "README.md:64", Want: "settings rejected: false"},
-		{Number: 12, Changes: 10, Fails: false, Body: cellBodyChange2, Source: "README.md:470", Want: `ISR [1 2], stop broker 1: you say safe=true; the write succeeds: false
+		{Number: 12, Changes: 10, Fails: false, Body: cellBodyChange2, Source: "README.md:472", Want: `ISR [1 2], stop broker 1: you say safe=true; the write succeeds: false
 ISR [1 2], stop broker 4: you say safe=true; the write succeeds: true`},
-		{Number: 13, Changes: 10, Fails: false, Body: cellBodyChange3, Source: "README.md:452", Want: `ISR [1 2], stop broker 1: you say safe=false; the write succeeds: false
+		{Number: 13, Changes: 10, Fails: false, Body: cellBodyChange3, Source: "README.md:454", Want: `ISR [1 2], stop broker 1: you say safe=false; the write succeeds: false
 ISR [1 2], stop broker 2: you say safe=false; the write succeeds: false
 ISR [1 2], stop broker 3: you say safe=true; the write succeeds: true
 ISR [1 2], stop broker 4: you say safe=true; the write succeeds: true
@@ -257,20 +257,20 @@ func TestL22_RetentionKeepsAtLeastTheLimit(t *testing.T) {
 
 // A grade.Partition has the fields Replicas and ISR ([]int, broker ids), and MinISR (int).
 //
-//line README.md:356
+//line README.md:358
 func safeToStop(broker int, partitions []grade.Partition) bool {
 	panic(lab.YourTurn("write safeToStop"))
 }
 
 func cell09() {
-//line README.md:362
+//line README.md:364
 	lab.Grade(func() error { return grade.SafeToStop(safeToStop) })
 }
 
-//line README.md:362
+//line README.md:364
 func TestExerciseIsItSafeToStop(t *testing.T) { cell.Run(t, 9) }
 
-//line README.md:412
+//line README.md:414
 func ids(brokers []stage.BrokerID) (out []int) {
 	for _, id := range brokers {
 		out = append(out, int(id))
@@ -280,7 +280,7 @@ func ids(brokers []stage.BrokerID) (out []int) {
 
 // stopAndWrite returns the partition's state before the broker is killed, and the result of a write afterwards.
 //
-//line README.md:419
+//line README.md:421
 func stopAndWrite(broker int) ([]grade.Partition, error) {
 	const minISR = 2
 	s, flights := stage.Open(stage.Options{Brokers: 5, MinInSync: minISR}), stage.Partition{Topic: "flights"}
@@ -299,7 +299,7 @@ func stopAndWrite(broker int) ([]grade.Partition, error) {
 }
 
 func cell10() {
-//line README.md:438
+//line README.md:440
 	plug.Run(func() {
 		for broker := 1; broker <= 5; broker++ {
 			before, err := stopAndWrite(broker)
@@ -310,10 +310,10 @@ func cell10() {
 	})
 }
 
-//line README.md:438
+//line README.md:440
 func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 10) }
 
-//line README.md:382
+//line README.md:384
 func safeToStopAnswer(broker int, partitions []grade.Partition) bool {
 	for _, p := range partitions {
 		if slices.Contains(p.ISR, broker) && len(p.ISR)-1 < p.MinISR {
@@ -323,7 +323,7 @@ func safeToStopAnswer(broker int, partitions []grade.Partition) bool {
 	return true
 }
 
-//line README.md:391
+//line README.md:393
 func TestAnswer(t *testing.T) {
 	require.NoError(t, grade.SafeToStop(safeToStopAnswer))
 	for broker := 1; broker <= 5; broker++ {
@@ -341,7 +341,7 @@ func cellBodyChange1() {
 //line README.md:64
 func TestChange1(t *testing.T) { cell.Run(t, 11) }
 
-//line README.md:437
+//line README.md:439
 func cellBodyChange2() {
 	plug.Run(func() {
 		for broker := 1; broker <= 5; broker++ {
@@ -353,10 +353,10 @@ func cellBodyChange2() {
 	})
 }
 
-//line README.md:470
+//line README.md:472
 func TestChange2(t *testing.T) { cell.Run(t, 12) }
 
-//line README.md:437
+//line README.md:439
 func cellBodyChange3() {
 	plug.Run(func() {
 		for broker := 1; broker <= 5; broker++ {
@@ -368,5 +368,5 @@ func cellBodyChange3() {
 	})
 }
 
-//line README.md:452
+//line README.md:454
 func TestChange3(t *testing.T) { cell.Run(t, 13) }
