@@ -18,7 +18,8 @@ import (
 
 func clusterStatusCommand(o *globalFlags) *cobra.Command {
 	return &cobra.Command{
-		Use: "status", Short: "Show the active controller, the brokers and any unhealthy partitions", Args: checkArgs(cobra.NoArgs),
+		Use: "status", Args: checkArgs(cobra.NoArgs),
+		Short:      "Show the active controller, the brokers, and leaderless or under-replicated partitions",
 		SuggestFor: []string{"brokers", "broker", "info"},
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return o.withClient(func(c *client.Client) error {

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 	"io"
 	"maps"
@@ -19,8 +21,8 @@ func moveCommand(o *globalFlags) *cobra.Command {
 	cmd := partitionCommand("move", "Reassign a partition to other brokers",
 		`Move replicates a partition to the given brokers and deletes the other replicas once the new ones
 have caught up. The first broker is the preferred leader. The partition stays available throughout;
-logbook cluster status shows the progress. A move does not verify the replicas that it keeps.
-Requires the quorum controller.`,
+logbook cluster status shows the progress. A move does not verify the replicas that it keeps: before
+a shrink, follow "Operator commands" in logbook help guarantees. Requires the quorum controller.`,
 		func(cmd *cobra.Command, topic string, p int) error {
 			if cancel == (len(to) > 0) {
 				return usageError{fmt.Errorf("give exactly one of --to and --cancel")}
@@ -44,23 +46,44 @@ func drainCommand(o *globalFlags) *cobra.Command {
 	return &cobra.Command{
 		Use: "drain BROKER", Short: "Move all partitions from a broker to the others", Args: checkArgs(cobra.ExactArgs(1)),
 		Long: `Drain starts reassigning each of a broker's replicas to the live broker with the fewest replicas,
-and prints the plan. logbook cluster status shows the progress. A drained broker can be stopped
-without affecting clients. Requires the quorum controller.`,
+and prints the moves that it started, even if it then fails. Wait until logbook cluster status lists
+no move. A drained broker still gets new replicas, so take it out with logbook cluster remove before
+you stop it or drain another. Requires the quorum controller.`,
 		RunE: withBrokerArg(o, func(cmd *cobra.Command, c *client.Client, id wire.BrokerID) error { return drain(cmd, o, c, id) }),
 	}
 }
 
+// drain prints the moves that it starts. They go on after a failure, so it prints them then too.
 func drain(cmd *cobra.Command, o *globalFlags, c *client.Client, from wire.BrokerID) error {
-	r, err := c.Cluster(cmd.Context())
-	if err != nil {
+	moves, err := startDrain(cmd.Context(), c, from)
+	if err != nil && len(moves) == 0 {
 		return err
 	}
-	m, err := c.Metadata(cmd.Context())
+
+	printErr := o.print(cmd.OutOrStdout(), moves, func(w io.Writer) {
+		for _, mv := range moves {
+			fmt.Fprintf(w, "reassigning %s/%d from %s to %s\n", mv.Topic, mv.Partition, formatIDs(mv.From), formatIDs(mv.To))
+		}
+		if len(moves) == 0 {
+			fmt.Fprintf(w, "broker %d has no replicas\n", from)
+		}
+	})
+	return cmp.Or(err, printErr)
+}
+
+// startDrain starts a move for each of a broker's replicas, and stops at the first error. It
+// returns the moves that the controller has accepted, also with an error.
+func startDrain(ctx context.Context, c *client.Client, from wire.BrokerID) ([]wire.Move, error) {
+	r, err := c.Cluster(ctx)
 	if err != nil {
-		return err
+		return nil, err
+	}
+	m, err := c.Metadata(ctx)
+	if err != nil {
+		return nil, err
 	}
 	if !slices.ContainsFunc(r.Brokers, func(b wire.ClusterBroker) bool { return b.ID == from }) {
-		return usageError{fmt.Errorf(`broker %d does not exist; "logbook cluster status" lists the brokers`, from)}
+		return nil, usageError{fmt.Errorf(`broker %d does not exist; "logbook cluster status" lists the brokers`, from)}
 	}
 	load := map[wire.BrokerID]int{}
 	for _, b := range r.Brokers {
@@ -82,23 +105,16 @@ func drain(cmd *cobra.Command, o *globalFlags, c *client.Client, from wire.Broke
 				}
 			}
 			if best == 0 {
-				return fmt.Errorf("cannot move %s/%d off broker %d: every live broker already has a replica; add a broker first", t.Name, i, from)
+				return moves, fmt.Errorf("cannot move %s/%d off broker %d: every live broker already has a replica; add a broker first", t.Name, i, from)
 			}
 			to := slices.Clone(p.Replicas)
 			to[at] = best
-			if err := c.Reassign(cmd.Context(), t.Name, i, to...); err != nil {
-				return err
+			if err := c.Reassign(ctx, t.Name, i, to...); err != nil {
+				return moves, fmt.Errorf("moving %s/%d off broker %d: %w", t.Name, i, from, err)
 			}
 			load[best]++
 			moves = append(moves, wire.Move{Topic: t.Name, Partition: i, From: p.Replicas, To: to})
 		}
 	}
-	return o.print(cmd.OutOrStdout(), moves, func(w io.Writer) {
-		for _, mv := range moves {
-			fmt.Fprintf(w, "reassigning %s/%d from %s to %s\n", mv.Topic, mv.Partition, formatIDs(mv.From), formatIDs(mv.To))
-		}
-		if len(moves) == 0 {
-			fmt.Fprintf(w, "broker %d has no replicas\n", from)
-		}
-	})
+	return moves, nil
 }
