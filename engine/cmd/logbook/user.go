@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"unicode"
@@ -19,6 +20,7 @@ import (
 	"golang.org/x/text/transform"
 
 	"logbook/engine/client"
+	"logbook/engine/metadata"
 	"logbook/engine/service"
 	"logbook/engine/wire"
 )
@@ -65,8 +67,17 @@ token. Every user has full access unless LOGBOOK_SUPER_USERS is set; see logbook
 				return unfinishedError{err, "no password was set"}
 			}
 			return o.withClient(func(c *client.Client) error {
+				// Ask first, because the caller may be about to replace its own password.
+				note, err := oldPasswordNote(cmd.Context(), c, q)
+				if err != nil {
+					return err
+				}
+
 				if err := c.SetPassword(cmd.Context(), q); err != nil {
 					return err
+				}
+				if note != "" {
+					fmt.Fprintln(cmd.ErrOrStderr(), "note:", note)
 				}
 				return o.print(cmd.OutOrStdout(), map[string]any{"user": q.Name}, func(w io.Writer) { fmt.Fprintf(w, "password set for %s\n", q.Name) })
 			})
@@ -74,7 +85,8 @@ token. Every user has full access unless LOGBOOK_SUPER_USERS is set; see logbook
 	}
 	set.Flags().StringSliceVar(&mechanisms, "mechanism", nil, "SCRAM-SHA-256, SCRAM-SHA-512 (default both)")
 	remove := &cobra.Command{
-		Use: "delete NAME", Aliases: []string{"rm"}, Short: "Delete a user", Args: checkArgs(cobra.ExactArgs(1)),
+		Use: "delete NAME", Aliases: []string{"rm"}, Args: checkArgs(cobra.ExactArgs(1)),
+		Short: "Delete a user; its ACLs and open connections remain",
 		RunE: func(cmd *cobra.Command, a []string) error {
 			return o.withClient(func(c *client.Client) error {
 				name := normalizeUser(a[0])
@@ -90,6 +102,44 @@ token. Every user has full access unless LOGBOOK_SUPER_USERS is set; see logbook
 	}
 	cmd.AddCommand(list, set, remove)
 	return asParent(cmd)
+}
+
+// oldPasswordNote returns a note if q leaves the user's old password in place for some mechanism,
+// and "" if it does not.
+func oldPasswordNote(ctx context.Context, c *client.Client, q wire.SetPassword) (string, error) {
+	var others []string
+	for _, m := range metadata.Mechanisms {
+		if len(q.Mechanisms) > 0 && !slices.Contains(q.Mechanisms, string(m)) {
+			others = append(others, string(m))
+		}
+	}
+	if len(others) == 0 {
+		return "", nil
+	}
+
+	const advice = "to replace it, run the command again without --mechanism"
+	users, err := c.Users(ctx)
+	if hasCode(err, wire.Unauthorized) { // ACLs can allow a change and deny the list
+		return fmt.Sprintf("cannot list the users to see whether %q keeps an old password for %s; %s",
+			q.Name, strings.Join(others, ", "), advice), nil
+	}
+	if err != nil {
+		return "", err
+	}
+
+	var kept []string
+	for _, u := range users {
+		for _, m := range u.Mechanisms {
+			if u.Name == q.Name && slices.Contains(others, m) {
+				kept = append(kept, m)
+			}
+		}
+	}
+	if len(kept) == 0 {
+		return "", nil
+	}
+	return fmt.Sprintf("user %q keeps its old password for %s, which PLAIN also accepts; %s",
+		q.Name, strings.Join(kept, ", "), advice), nil
 }
 
 // normalizeUser strips whitespace, quotes and Kafka's "User:" prefix from a user name.
@@ -130,8 +180,15 @@ func listUserNames(ctx context.Context, c *client.Client) (names []string) {
 	return names
 }
 
+// certificateSubject matches the start of a distinguished name, such as CN=alice,O=Acme.
+var certificateSubject = regexp.MustCompile(`^[A-Za-z0-9.]+=`)
+
 // warnUnknownUser prints a note if the user does not exist. That is not an error, since the user may be created later.
 func warnUnknownUser(cmd *cobra.Command, c *client.Client, name, what string) {
+	if certificateSubject.MatchString(name) {
+		return // a client with that certificate needs no user
+	}
+
 	users, err := c.Users(cmd.Context())
 	if err != nil || name == "" || name == "*" || name == service.Anonymous || slices.ContainsFunc(users, func(u wire.User) bool { return u.Name == name }) {
 		return
