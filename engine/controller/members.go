@@ -88,6 +88,8 @@ func (m *Manual) ChangeMember(now time.Time, id uint64, change MemberChange) []E
 		done(ErrNoMembers)
 	case !m.ownsLog():
 		done(&NoControllerError{Known: m.cfg.At})
+	case len(m.image.ReplicasOn(b)) > 0:
+		done(unmovableReplicas(m.image, b))
 	case b == m.cfg.ID || m.health.state[b] != nil:
 		done(&MemberError{b, "still in the list of peers (LOGBOOK_PEERS); stop it and restart the other brokers without it first"})
 	default:
@@ -99,14 +101,20 @@ func (m *Manual) ChangeMember(now time.Time, id uint64, change MemberChange) []E
 // removeBroker unregisters a broker that has no replicas.
 func (m *Manual) removeBroker(b replica.BrokerID, done func(error)) {
 	m.enqueueChange(&change{done: done, build: func(image *metadata.Image) ([]metadata.Record, error) {
-		if on := image.ReplicasOn(b); len(on) > 0 {
-			return nil, &MemberError{
-				Broker: b,
-				Reason: fmt.Sprintf("still has replicas of %d partitions, including %s; delete their topics first, or restart the broker", len(on), on[0]),
-			}
+		if len(image.ReplicasOn(b)) > 0 {
+			return nil, unmovableReplicas(image, b)
 		}
 		return Remove(image, b)
 	}})
+}
+
+// unmovableReplicas returns the manual controller's refusal to remove a broker that has replicas.
+func unmovableReplicas(image *metadata.Image, b replica.BrokerID) error {
+	on := image.ReplicasOn(b)
+	reason := fmt.Sprintf("still has replicas of %d partitions, including %s, "+
+		"and the manual controller cannot move them; keep the broker running, "+
+		"and in every broker's list of peers (LOGBOOK_PEERS)", len(on), on[0])
+	return &MemberError{b, reason}
 }
 
 // ChangeMember rejects every membership change, because this controller has a fixed list of brokers.

@@ -22,15 +22,16 @@ func TestManualRemoveBroker(t *testing.T) {
 	}{
 		"started by mistake": {controller.RemoveBroker, 9, ""},
 		"with replicas":      {controller.RemoveBroker, 3, "replicas of 1 partitions"},
-		"a peer":             {controller.RemoveBroker, 2, "list of peers"},
-		"itself":             {controller.RemoveBroker, 1, "list of peers"},
+		"a peer":             {controller.RemoveBroker, 2, "keep the broker running"},
+		"an empty peer":      {controller.RemoveBroker, 4, "still in the list of peers"},
+		"itself":             {controller.RemoveBroker, 1, "keep the broker running"},
 		"unknown":            {controller.RemoveBroker, 8, "not a member of the cluster"},
 		"a vote":             {controller.TakeVote, 9, "only the quorum controller"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			image, err := fourBrokers(t, 1, 2, 3).Apply(metadata.Record{Broker: &metadata.BrokerRecord{ID: 9}})
 			require.NoError(t, err)
-			m := controller.NewManual(controller.ManualConfig{ID: 1, At: 1, Brokers: []replica.BrokerID{1, 2}}, image)
+			m := controller.NewManual(controller.ManualConfig{ID: 1, At: 1, Brokers: []replica.BrokerID{1, 2, 4}}, image)
 			now := time.Unix(1, 0)
 			var result error
 			done := false
