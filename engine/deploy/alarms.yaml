@@ -47,14 +47,49 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} cannot use its replica of {{ $labels.topic }}/{{ $labels.partition }}"
+      # After an outage, the first scrape can already include the election, which increase() misses. So this also
+      # fires for a count above 0 that is not the one last seen before the window, or that comes from a new process.
       - alert: UncleanElection
-        expr: increase(logbook_unclean_leader_elections_total[10m]) > 0
+        expr: |
+          increase(logbook_unclean_leader_elections_total[10m]) > 0
+          or (
+            logbook_unclean_leader_elections_total > 0
+            unless logbook_unclean_leader_elections_total
+              == last_over_time(logbook_unclean_leader_elections_total[1d] offset 10m)
+          )
+          or (
+            logbook_unclean_leader_elections_total > 0
+            and process_start_time_seconds - last_over_time(process_start_time_seconds[1d] offset 10m) > 10
+          )
         labels: { severity: critical }
         annotations:
           summary: "A replica that was not in sync became leader: acknowledged records may be lost"
+      # Lag stops growing once retention reaches a slow group. The last clause covers that: the log start has passed the
+      # group's earlier position, and the group is still minutes behind.
       - alert: GroupFallsBehind
-        expr: sum by (group) (logbook_group_lag) > 10000 and sum by (group) (deriv(logbook_group_lag[15m])) > 0
+        expr: |
+          sum by (group) (logbook_group_lag) > 10000
+          and on (group) (
+            sum by (group) (deriv(logbook_group_lag[15m])) > 0
+            or (
+              logbook_group_committed_offset offset 15m < on (job, topic, partition) group_left ()
+                max by (job, topic, partition) (logbook_log_start_offset)
+              and on (job, group, topic, partition)
+              logbook_group_committed_offset < on (job, topic, partition) group_left ()
+                max by (job, topic, partition) (logbook_high_watermark offset 5m)
+            )
+          )
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: "Group {{ $labels.group }} is {{ $value }} records behind, and its lag is growing"
+          summary: "Group {{ $labels.group }} is {{ $value }} records behind, and is not catching up"
+      # The job label tells clusters apart. Brokers are scraped at different times, so this takes an older log start.
+      - alert: GroupMissesRecords
+        expr: |
+          max by (job, group, topic, partition) (logbook_group_committed_offset)
+          < on (job, topic, partition) group_left ()
+          max by (job, topic, partition) (min_over_time(logbook_log_start_offset[2m]))
+        for: 3m
+        labels: { severity: critical }
+        annotations:
+          summary: "Records of {{ $labels.topic }}/{{ $labels.partition }} were deleted before group {{ $labels.group }} read them"
