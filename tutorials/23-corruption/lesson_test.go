@@ -18,8 +18,7 @@ import (
 
 func TestMain(m *testing.M) {
 	cell.Main(m, []*cell.Cell{
-		{Number: 1, Body: cell01, Source: "README.md:62", Want: `[0:DTW]
-commitlog: flights/00000000000000000000.log at byte 71 (offset 1) is corrupt: invalid frame: format 2: crc at byte 17: stored 6f7c9953, computed b23933eb: checksum does not match; nothing was changed; restore the file from a replica or a backup, or run logbook repair to see what can be salvaged`},
+		{Number: 1, Body: cell01, Source: "README.md:62", Want: "[0:DTW]\ncommitlog: flights/00000000000000000000.log at byte 71 (offset 1) is corrupt: invalid frame: format 2: crc at byte 17: stored 6f7c9953, computed b23933eb: checksum does not match; nothing was changed; run `logbook repair flights` to see what can be salvaged"},
 		{Number: 2, Body: cell02, Source: "README.md:124", Want: `the log has [0:DTW 1:ORD 2:SEA 3:BOS]
 the dashboard gets []`},
 		{Number: 3, Body: cell03, Source: "README.md:157", Want: "NOT STARTED: write intactFrames"},
