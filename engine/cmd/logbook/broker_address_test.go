@@ -11,7 +11,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"logbook/engine/commitlog"
 	"logbook/engine/kafkatest"
+	"logbook/engine/metadata"
+	"logbook/engine/record"
 )
 
 func TestCommandsOnEveryKindOfLog(t *testing.T) {
@@ -105,4 +108,19 @@ func TestMessagesHidePasswordsInAddresses(t *testing.T) {
 		assert.Contains(t, out, "alice:***@", args)
 		assert.NotContains(t, out, "hunter2", args)
 	}
+}
+
+// -b ignores LOGBOOK_CONTROLLER, so the error for a cluster broker's directory must not advise it.
+func TestDirectoryOfAClusterBroker(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	journal, _, err := metadata.OpenJournal(filepath.Join(dir, "__cluster_metadata"), commitlog.Options{})
+	require.NoError(t, err)
+	require.NoError(t, journal.WriteJournal([]record.Record{{Key: []byte("state"), Value: []byte("{}")}}, false))
+	require.NoError(t, journal.Close())
+
+	_, stderr, code := run(t, "", "topic", "list", "-b", dir)
+	assert.Equal(t, exitFailed, code)
+	assert.Contains(t, stderr, "start that broker")
+	assert.NotContains(t, stderr, "LOGBOOK_CONTROLLER")
 }

@@ -75,7 +75,8 @@ the partitions, in an order that varies.
 In the fixed order, a slow partition or a slow reader of the output delays the later partitions, and
 retention can delete their records meanwhile. If a partition fails, the others get one more
 --timeout, and may be interleaved. To read to the current end without the fixed order, use --follow
---until latest. In any order, other partitions can fill up --count, and hide a failure.
+--until latest. In any order, other partitions can fill up --count, with exit code 0. To be sure
+that no partition failed, leave out --count.
 
 --key, --text and --field select records, and --last then counts only those. A field is a path in a
 JSON value, such as customer.id or items.0.sku, or one of key, key.PATH, headers.NAME, partition,

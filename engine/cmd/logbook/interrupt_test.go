@@ -48,7 +48,7 @@ var (
 		"group list":           {},
 		"group reset":          {"g t", requestAdvice},
 		"health":               {},
-		"import":               {"kafka-lite $DATA $NEW", "resume"},
+		"import":               {"kafka-lite $LITE $NEW", "resume"},
 		"inspect":              {"$DATA/topics/t/partition-000000", ""},
 		"lessons":              {},
 		"lessons judge":        {"01", "no verdict"},
@@ -107,7 +107,13 @@ func TestEveryCommandHandlesAnInterrupt(t *testing.T) {
 	book, err := os.ReadFile("../../../notebooks/experiment.ipynb")
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(notebook, book, 0o600))
+
+	lite := t.TempDir()
+	require.NoError(t, os.MkdirAll(filepath.Join(lite, "t/0"), 0o700))
+	require.NoError(t, os.WriteFile(filepath.Join(lite, "t/0/00000000000000000000.log"), nil, 0o600))
+
 	expand := strings.NewReplacer(
+		"$LITE", lite,
 		"$BROKER", broker, "$DATA", newCopySource(t), "$NEW", filepath.Join(t.TempDir(), "new"),
 		"$NOTEBOOK", notebook, "$SCHEDULE", "../../../testdata/sim/first-alive-quorum-cut.json",
 	).Replace
