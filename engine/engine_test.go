@@ -354,7 +354,7 @@ func TestMissingMetadataLogIsReported(t *testing.T) {
 	var undecided *service.UndecidedDataError
 	require.ErrorAs(t, err, &undecided)
 	assert.Equal(t, []string{"flights"}, undecided.Topics)
-	assert.ErrorContains(t, err, "restore it from a backup")
+	assert.ErrorContains(t, err, "move the whole data directory aside")
 	assert.Subset(t, disk.Files("data"), before)
 
 	// Open also rejects Logbook's oldest on-disk layout, which has topic directories but no metadata log.

@@ -47,7 +47,7 @@ func Adopt(fsys vfs.FS, dir string, startOffset, syncedOffset int64) error {
 	last := bases[len(bases)-1]
 	a.cp.Segments = a.cp.Segments[:len(bases)-1]
 	if a.cp.Start > max(a.next, last) {
-		return &CorruptionError{File: segmentPath(dir, last), Position: -1, Offset: a.next, Remedy: remedyReplica,
+		return &CorruptionError{File: segmentPath(dir, last), Position: -1, Offset: a.next, Remedy: remedyForeign,
 			Reason: fmt.Sprintf("log start offset %d is beyond the log end offset", startOffset)}
 	}
 	if a.next < syncedOffset {
@@ -74,7 +74,7 @@ func Adopt(fsys vfs.FS, dir string, startOffset, syncedOffset int64) error {
 }
 
 func logTooShortError(file string, end, synced int64) error {
-	return &CorruptionError{File: file, Position: -1, Offset: end, Remedy: remedyReplica,
+	return &CorruptionError{File: file, Position: -1, Offset: end, Remedy: remedyForeign,
 		Reason: fmt.Sprintf("the log ends at offset %d, but was fsynced up to offset %d", end, synced)}
 }
 
@@ -98,7 +98,7 @@ func (a *adoption) scanSegment(base int64, last bool) error {
 		return err
 	}
 	if a.next > base {
-		return &CorruptionError{File: path, Position: -1, Offset: base, Remedy: remedyReplica,
+		return &CorruptionError{File: path, Position: -1, Offset: base, Remedy: remedyForeign,
 			Reason: fmt.Sprintf("the segment overlaps the previous one, which ends at offset %d", a.next)}
 	}
 	a.next = base

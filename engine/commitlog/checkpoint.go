@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"hash/crc32"
+	"path/filepath"
 
 	"logbook/engine/record"
 	"logbook/engine/vfs"
@@ -113,7 +114,8 @@ func readMetaFile(fsys vfs.FS, name string, v any) error {
 		return err
 	}
 	if err := unmarshalChecksummed(data, v); err != nil {
-		return &CorruptionError{File: name, Position: -1, Offset: -1, Reason: "invalid checksum or JSON", Remedy: remedyReplica, Err: err}
+		return &CorruptionError{File: name, Position: -1, Offset: -1, Reason: "invalid checksum or JSON", Err: err,
+			Remedy: remedyRepair(filepath.Dir(name))}
 	}
 	return nil
 }

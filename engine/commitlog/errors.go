@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"regexp"
+	"strings"
 
 	"logbook/engine/failure"
 	"logbook/engine/internal/fault"
@@ -46,9 +48,32 @@ func (*CorruptionError) Fault() (failure.Code, fault.Number) { return failure.Da
 func (e *CorruptionError) Unwrap() error { return e.Err }
 
 const (
-	remedyReplica = "nothing was changed; restore the file from a replica or a backup, or run logbook repair to see what can be salvaged"
-	remedyTail    = "nothing was changed; if these bytes were never acknowledged, open the log with TruncateTail to discard them"
+	remedyTail = "nothing was changed; if these bytes were never acknowledged, " +
+		"open the log with TruncateTail to discard them"
+
+	// remedyForeign is for Apache Kafka's files, which logbook repair refuses.
+	remedyForeign = "nothing was changed; use a complete replica or copy of the partition instead"
 )
+
+// remedyRepair is the remedy for a corrupt or missing file of the log in dir. It offers no backup:
+// an older copy of one file does not match the others, and would overwrite intact records.
+func remedyRepair(dir string) string {
+	return "nothing was changed; run `logbook repair " + shellPath(dir) +
+		"` to see what can be salvaged"
+}
+
+var plainPath = regexp.MustCompile(`^[\w./-]+$`)
+
+// shellPath returns path as one argument of a shell command.
+func shellPath(path string) string {
+	if strings.HasPrefix(path, "-") {
+		path = "./" + path
+	}
+	if plainPath.MatchString(path) {
+		return path
+	}
+	return "'" + strings.ReplaceAll(path, "'", `'\''`) + "'"
+}
 
 // isAccessError reports whether err is an operating system error, such as EACCES or EMFILE, as opposed to a corrupt or
 // missing file.
@@ -124,14 +149,16 @@ type TooLargeError struct {
 
 func (e *TooLargeError) Error() string {
 	what := fmt.Sprintf("the %s of record %d", e.What, e.Index)
+	remedy := "split it, or raise the topic's max.message.bytes or the limit in commitlog.Options"
 	switch e.What {
+	case "key":
+		remedy = "shorten it, or raise commitlog.Options.MaxKeyBytes"
 	case "record":
 		what = fmt.Sprintf("record %d", e.Index)
 	case "batch":
 		what = "the batch"
 	}
-	return fmt.Sprintf("commitlog: %s has %d bytes, the limit is %d; split it, "+
-		"or raise the topic's max.message.bytes or the limit in commitlog.Options", what, e.Size, e.Limit)
+	return fmt.Sprintf("commitlog: %s has %d bytes, the limit is %d; %s", what, e.Size, e.Limit, remedy)
 }
 
 func (*TooLargeError) Fault() (failure.Code, fault.Number) { return failure.TooLarge, 0 }

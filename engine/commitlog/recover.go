@@ -63,7 +63,8 @@ func (l *Log) open() error {
 		return err
 	}
 	if err := c.validate(); err != nil {
-		return &CorruptionError{File: l.path(checkpointName), Position: -1, Offset: -1, Reason: "the checkpoint is inconsistent", Remedy: remedyReplica, Err: err}
+		return &CorruptionError{File: l.path(checkpointName), Position: -1, Offset: -1, Err: err,
+			Reason: "the checkpoint is inconsistent", Remedy: remedyRepair(l.dir)}
 	}
 	l.start = c.Start
 	l.epochs.Store(&c.Epochs)
@@ -126,7 +127,7 @@ func (l *Log) openDir() error {
 		// corrupt.
 		for _, name := range []string{checkpointName, markName, disk.RepairMarker} {
 			if slices.Contains(names, name) {
-				return &CorruptionError{File: l.path(metaName), Position: -1, Offset: -1, Remedy: remedyReplica,
+				return &CorruptionError{File: l.path(metaName), Position: -1, Offset: -1, Remedy: remedyRepair(l.dir),
 					Reason: "the file is missing, although " + name + " shows that the directory held a log"}
 			}
 		}
@@ -215,7 +216,7 @@ func (l *Log) create() error {
 		default:
 			return &CorruptionError{
 				File: l.path(checkpointName), Position: -1, Offset: -1, Reason: "the file is missing, although " + name + " shows that the log is not new",
-				Remedy: remedyReplica,
+				Remedy: remedyRepair(l.dir),
 			}
 		}
 	}
@@ -270,7 +271,7 @@ func (l *Log) checkMarkUnused() error {
 	if err != nil || m.seq <= 1 && m.next == 0 {
 		return nil // the log was never used, or a crash interrupted its creation
 	}
-	return &CorruptionError{File: l.path(checkpointName), Position: -1, Offset: m.next, Remedy: remedyReplica,
+	return &CorruptionError{File: l.path(checkpointName), Position: -1, Offset: m.next, Remedy: remedyRepair(l.dir),
 		Reason: fmt.Sprintf("the file is missing, although the sync mark shows that records below offset %d were acknowledged", m.next)}
 }
 
@@ -289,7 +290,7 @@ func (l *Log) openMark() (syncMark, error) {
 	}
 	if err != nil {
 		return m, &CorruptionError{
-			File: name, Position: -1, Offset: -1, Remedy: remedyReplica, Err: err,
+			File: name, Position: -1, Offset: -1, Remedy: remedyRepair(l.dir), Err: err,
 			Reason: "the sync mark cannot be read, so lost records could not be detected",
 		}
 	}
@@ -346,7 +347,7 @@ func (l *Log) openSegments(c *checkpoint, m syncMark) (tailInfo, error) {
 			s.Bytes = seg.allocated
 		}
 		if seg.allocated != s.Bytes {
-			return tailInfo{}, &CorruptionError{File: seg.path, Position: min(seg.allocated, s.Bytes), Offset: -1, Remedy: remedyReplica,
+			return tailInfo{}, &CorruptionError{File: seg.path, Position: min(seg.allocated, s.Bytes), Offset: -1, Remedy: remedyRepair(l.dir),
 				Reason: fmt.Sprintf("the closed segment has %d bytes, expected %d", seg.allocated, s.Bytes)}
 		}
 		seg.size, seg.end, seg.transactional = s.Bytes, s.End, s.Transactional || l.adopted
@@ -363,7 +364,7 @@ func (l *Log) openUnlisted(bases []int64, end int64, m syncMark) (tailInfo, erro
 	t := tailInfo{next: bases[0], staleCheckpoint: len(bases) > 1, unlisted: len(l.segments), markSegment: m.segment, markPosition: m.position}
 	if bases[0] != end {
 		if bases[0] < end {
-			return t, &CorruptionError{File: segmentPath(l.dir, bases[0]), Position: -1, Offset: -1, Remedy: remedyReplica,
+			return t, &CorruptionError{File: segmentPath(l.dir, bases[0]), Position: -1, Offset: -1, Remedy: remedyRepair(l.dir),
 				Reason: fmt.Sprintf("the segment overlaps the one that ends at offset %d", end)}
 		}
 		return t, l.missingSegmentError(end, fmt.Sprintf("the next segment starts at offset %d", bases[0]))
@@ -399,7 +400,7 @@ func (l *Log) openUnlisted(bases []int64, end int64, m syncMark) (tailInfo, erro
 }
 
 func (l *Log) missingSegmentError(base int64, cause string) error {
-	return &CorruptionError{File: segmentPath(l.dir, base), Position: -1, Offset: base, Remedy: remedyReplica,
+	return &CorruptionError{File: segmentPath(l.dir, base), Position: -1, Offset: base, Remedy: remedyRepair(l.dir),
 		Reason: "the segment is missing: " + cause, Err: fs.ErrNotExist}
 }
 

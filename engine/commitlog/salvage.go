@@ -316,7 +316,8 @@ func (s *salvager) replaceLost(p *segmentPlan, to int64) error {
 	}
 	if s.Format != record.V2 {
 		return fmt.Errorf("commitlog: cannot repair a closed segment in %s: record format v%d has no checksums to tell intact records from corrupt ones; "+
-			"restore %s from a replica or a backup", s.Dir, s.Format.Version(), p.name)
+			"move %s aside, and restore it from a directory copy that also has the next segment",
+			s.Dir, s.Format.Version(), p.name)
 	}
 	s.addAction("replace offsets %d to %d with an empty batch", p.next, to-1)
 	return s.markLost(p, to)

@@ -90,7 +90,8 @@ func reuseEmpty(fsys vfs.FS, path string) (vfs.File, error) {
 	if err == nil {
 		var used int64
 		if used, err = lastNonZero(f, 0, size); err == nil && used > 0 {
-			err = &CorruptionError{File: path, Position: 0, Offset: -1, Reason: "cannot create the segment: the file already contains data", Remedy: remedyReplica}
+			err = &CorruptionError{File: path, Position: 0, Offset: -1, Remedy: remedyRepair(filepath.Dir(path)),
+				Reason: "cannot create the segment: the file already contains data"}
 		}
 	}
 	if err == nil {
@@ -225,7 +226,8 @@ func (l *Log) wrapScanError(path string, at, offset int64, err error) error {
 	default:
 		return fmt.Errorf("commitlog: reading %s at byte %d: %w", path, at, err)
 	}
-	return &CorruptionError{File: path, Position: at, Offset: offset, Reason: reason, Remedy: remedyReplica, Err: err}
+	return &CorruptionError{File: path, Position: at, Offset: offset, Reason: reason, Err: err,
+		Remedy: remedyRepair(filepath.Dir(path))}
 }
 
 // sequenceError means that a valid frame has an unexpected offset or leader epoch.

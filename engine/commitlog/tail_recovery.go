@@ -70,7 +70,7 @@ func (l *Log) recoverTail(t tailInfo, m syncMark) error {
 // repairTail truncates any torn tail and makes the rest durable.
 func (l *Log) repairTail(s *segment, x *index, t tailInfo, end int64, tornErr error) error {
 	if tornErr == nil && end < s.allocated {
-		tornErr = &CorruptionError{File: s.path, Position: end, Offset: x.next, Remedy: remedyReplica,
+		tornErr = &CorruptionError{File: s.path, Position: end, Offset: x.next, Remedy: remedyRepair(l.dir),
 			Reason: "frames beyond the sync mark cannot be verified without checksums"}
 	}
 	if tornErr != nil {
@@ -132,7 +132,7 @@ func (l *Log) checkDurable(s *segment, x *index, t tailInfo, end int64, tornErr 
 		if tornErr != nil {
 			return tornErr
 		}
-		return &CorruptionError{File: s.path, Position: end, Offset: x.next, Remedy: remedyReplica,
+		return &CorruptionError{File: s.path, Position: end, Offset: x.next, Remedy: remedyRepair(l.dir),
 			Reason: fmt.Sprintf("the file ends at byte %d, but %d bytes (up to offset %d) were fsynced", end, t.durable, t.next)}
 	}
 	var sc scanner
@@ -147,7 +147,7 @@ func (l *Log) checkDurable(s *segment, x *index, t tailInfo, end int64, tornErr 
 	}
 	inGap := l.compacted.Load() && offset < t.next
 	if sc.pos != t.durable || offset >= 0 && offset != t.next && !inGap {
-		return &CorruptionError{File: s.path, Position: t.durable, Offset: t.next, Remedy: remedyReplica,
+		return &CorruptionError{File: s.path, Position: t.durable, Offset: t.next, Remedy: remedyRepair(l.dir),
 			Reason: fmt.Sprintf("the sync mark (byte %d, offset %d) is not at a frame boundary", t.durable, t.next)}
 	}
 	return nil
@@ -180,7 +180,7 @@ func (l *Log) discardTornTail(s *segment, x *index, end int64, cause error) erro
 		return nil
 	}
 	if tail.isCorrupt(l.epochAt(x.next)) {
-		return &CorruptionError{File: s.path, Position: end, Offset: x.next, Remedy: remedyReplica, Err: cause,
+		return &CorruptionError{File: s.path, Position: end, Offset: x.next, Remedy: remedyRepair(l.dir), Err: cause,
 			Reason: fmt.Sprintf("not a torn write: no sector is missing and %d intact batches follow", len(tail.intact))}
 	}
 	// Strip the repair advice from the error before logging it, because the log opens without an operator.

@@ -45,7 +45,8 @@ func (e *NoEligibleReplicaError) Error() string {
 	}
 	if len(why) == 0 {
 		return fmt.Sprintf("controller: no replica of %s can replace leader %d: it has no other replica; "+
-			"start that broker if it is down, and restore or repair its log; if the log is gone for good, "+
+			"start that broker if it is down, repair its log if it is corrupt, "+
+			"or put the log's directory back; if the log is gone for good, "+
 			"`logbook recover %s %d --replica %[2]d` replaces it with an empty one",
 			e.Partition, e.Leader, e.Partition.Topic, e.Partition.ID)
 	}

@@ -11,6 +11,6 @@ import (
 func TestAdviceForTheOnlyReplica(t *testing.T) {
 	p := controller.Partition{Topic: "orders", ID: 4}
 	err := &controller.NoEligibleReplicaError{Partition: p, Leader: 7}
-	assert.Regexp(t, "restore.*`logbook recover orders 4 --replica 7`.*empty", err.Error())
+	assert.Regexp(t, "directory back.*`logbook recover orders 4 --replica 7`.*empty", err.Error())
 	assert.NotContains(t, err.Error(), "in-sync replicas")
 }

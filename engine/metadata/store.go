@@ -9,6 +9,7 @@ import (
 
 	"logbook/engine/commitlog"
 	"logbook/engine/failure"
+	"logbook/engine/internal/disk"
 	"logbook/engine/internal/fault"
 	"logbook/engine/record"
 	"logbook/engine/topic"
@@ -44,7 +45,7 @@ func (e *DamageError) Error() string {
 	if _, refused := errors.AsType[*fs.PathError](e.Err); refused {
 		return s + "; nothing was changed: fix the file system error and restart"
 	}
-	return s + "; nothing was changed: restore the directory from a backup"
+	return s + "; nothing was changed: " + disk.MetadataLossAdvice
 }
 
 func (*DamageError) Fault() (failure.Code, fault.Number) { return failure.Damaged, 0 }

@@ -39,8 +39,10 @@ type MissingReplicaError struct {
 }
 
 func (e *MissingReplicaError) Error() string {
-	return fmt.Sprintf("node: broker %d: the log of %s in %s is missing; restore it, or recover the "+
-		"replica if another one leads; otherwise `logbook failover %s %d` names the next step",
+	return fmt.Sprintf("node: broker %d: the log of %s in %s is missing; "+
+		"if another replica leads, run `logbook recover %[4]s %[5]d --replica %[1]d`; "+
+		"if the directory was moved, stop the broker and put it back; "+
+		"otherwise `logbook failover %[4]s %[5]d` names the next step",
 		e.Broker, e.Partition, e.Dir, e.Partition.Topic, e.Partition.ID)
 }
 
@@ -108,7 +110,9 @@ type CorruptReplicaError struct {
 
 func (e *CorruptReplicaError) Error() string {
 	return fmt.Sprintf("node: broker %d cannot use its log of %s: %v; or, if another replica is in sync, "+
-		"move the directory away and recover the replica from the leader", e.Broker, e.Partition, e.Err)
+		"stop the broker, move the partition's directory away, start the broker, "+
+		"and run `logbook recover %s %d --replica %[1]d`",
+		e.Broker, e.Partition, e.Err, e.Partition.Topic, e.Partition.ID)
 }
 
 func (*CorruptReplicaError) Fault() (failure.Code, fault.Number) { return failure.Damaged, 0 }

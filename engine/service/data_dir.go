@@ -12,6 +12,7 @@ import (
 
 	"logbook/engine/commitlog"
 	"logbook/engine/failure"
+	"logbook/engine/internal/disk"
 	"logbook/engine/internal/fault"
 	"logbook/engine/metadata"
 	"logbook/engine/node"
@@ -28,8 +29,8 @@ type UndecidedDataError struct {
 func (e *UndecidedDataError) Error() string {
 	names := strings.Join(e.Topics[:min(5, len(e.Topics))], ", ")
 	return fmt.Sprintf("service: %s contains topics (%s), but the metadata log %s is missing or empty; "+
-		"restore it from a backup or choose another directory; nothing was changed",
-		e.Dir, names, filepath.Join(e.Dir, metadata.LogName))
+		"nothing was changed: put it back if it was moved; otherwise %s",
+		e.Dir, names, filepath.Join(e.Dir, metadata.LogName), disk.MetadataLossAdvice)
 }
 
 func (*UndecidedDataError) Fault() (failure.Code, fault.Number) { return failure.Internal, 0 }
@@ -129,7 +130,9 @@ func (s *Service) logOrphanedTopics(image *metadata.Image) {
 		root := filepath.Join(s.cfg.Data, node.TopicsDir, name)
 		logs, _ := s.cfg.Log.FS.ReadDir(root) // treat an unreadable directory as empty
 		if slices.ContainsFunc(logs, func(log string) bool { return commitlog.HoldsRecords(s.cfg.Log.FS, filepath.Join(root, log)) }) {
-			s.logger.Error("topic has records on disk but is missing from the metadata log; restore the latest metadata log or move the topic's directory away",
+			s.logger.Error("topic has records on disk but is missing from the metadata log, "+
+				"which may be an old copy; stop the broker and put the current one back if you have it, "+
+				"or else move the topic's directory away, which keeps its records but does not serve them",
 				"topic", name, "directory", root, "metadata_log", filepath.Join(s.cfg.Data, metadata.LogName))
 		}
 	}

@@ -35,7 +35,7 @@ func readIdentity(fsys vfs.FS, dir string) (id identity, err error) {
 		return id, nil
 	}
 	if errors.Is(err, vfs.ErrSeal) {
-		return id, fmt.Errorf("service: cannot read the broker ID and cluster ID: %w; restore the file from a backup, "+
+		return id, fmt.Errorf("service: cannot read the broker ID and cluster ID: %w; restore the file from a copy of this directory, "+
 			"or delete it if the directory belongs to this broker (it is then recreated, and a single-broker cluster gets a new cluster ID)", err)
 	}
 	if err != nil {

@@ -36,7 +36,7 @@ func (s *Service) Recover(p Partition, done func(error)) {
 	case s.cfg.kind.Mends && !paused:
 		s.verifyOnceInSync(p, done)
 	case status.Role != replica.Follower:
-		s.CatchUp(p, done) // for its error
+		s.CatchUp(p, func(err error) { done(s.explainRepairedLeader(p, status.Assignment, err)) })
 	default:
 		s.askLeader(p, status.Assignment.Leader, done, func(bool) {
 			switch {
@@ -49,6 +49,24 @@ func (s *Service) Recover(p Partition, done func(error)) {
 			}
 		})
 	}
+}
+
+// explainRepairedLeader rewords the error of a recovery on a leader with the gaps of a repair. The
+// usual one says to recover a follower instead, which may hold the only intact copy.
+func (s *Service) explainRepairedLeader(p Partition, a replica.Assignment, err error) error {
+	if err == nil || a.Leader != s.cfg.ID || len(a.ISR) < 2 || !s.wasRepaired(p) {
+		return err
+	}
+
+	return &failure.Error{Code: s.AsError(err).Code, Err: err, Message: fmt.Sprintf(
+		"broker %d leads %s, but lost records in a repair; to copy them from another replica, "+
+			"replace this one: %s", s.cfg.ID, p, replaceReplicaAdvice(p))}
+}
+
+func replaceReplicaAdvice(p Partition) string {
+	return fmt.Sprintf("stop its broker, move the partition's directory away, start the broker, "+
+		"run `logbook failover %s %d` if it still leads, and then recover that replica",
+		p.Topic, p.ID)
 }
 
 // mayRewrite reports whether Recover may truncate even an in-sync replica. Without the quorum
@@ -200,9 +218,9 @@ func (s *Service) verifyReplica(p Partition, done func(error)) {
 			err = &failure.Error{Code: failure.Diverged, Err: d, Message: fmt.Sprintf(
 				"%s on broker %d is in the ISR and was not truncated, but differs from the leader "+
 					"at offset %d; that is normal if the topic was ever compacted; if not, or after "+
-					"a repair, stop the broker, move the partition's directory away, start the "+
-					"broker and run this command again",
-				p, s.cfg.ID, d.Offset)}
+					"a repair, replace the replica that was repaired, even if it is the leader, "+
+					"or this one if none was: %s",
+				p, s.cfg.ID, d.Offset, replaceReplicaAdvice(p))}
 		}
 		done(err)
 	})

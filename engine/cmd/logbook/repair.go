@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"logbook/engine/commitlog"
+	"logbook/engine/internal/disk"
 	"logbook/engine/metadata"
 	"logbook/engine/node"
 	"logbook/engine/record"
@@ -28,9 +29,10 @@ no lock, so the broker may keep running and writing.
 Every intact record keeps its offset. Corrupt records are lost, leaving a gap that consumers skip.
 The original of each modified file is kept with the suffix .damaged.
 
-A partition with other in-sync replicas needs no repair: start the broker, and it copies a corrupt
-replica from the leader. It does the same with a replica that has lost records in a repair, before
-that replica rejoins the ISR. With a controller other than quorum, run logbook recover for it.
+With the quorum controller, a broker copies a corrupt replica from the leader once it finds the
+corruption, which can take a day. If other replicas are in sync, apply the repair and start the
+broker: it then copies the replica at once. In any other case, follow "Corrupt log" in
+docs/runbooks.md.
 
 Repair follows symbolic links as the broker does. It cannot see a log whose directory is gone: for
 that, run logbook cluster status, and see "Missing log on a single broker" in docs/runbooks.md.
@@ -115,8 +117,8 @@ func repairLogs(cmd *cobra.Command, o *globalFlags, dirs []string, format record
 // remaining records could name the wrong partition leaders.
 func applyRepair(r *commitlog.Repair) error {
 	if len(r.Lost) > 0 && filepath.Base(r.Dir) == metadata.LogName {
-		return fmt.Errorf("%s: metadata records %d to %d are corrupt and cannot be skipped; "+
-			"remove the directory if other brokers have the metadata log, or restore it from a backup", r.Dir, r.Lost[0].From, r.Lost[0].To-1)
+		return fmt.Errorf("%s: metadata records %d to %d are corrupt and cannot be skipped; %s",
+			r.Dir, r.Lost[0].From, r.Lost[0].To-1, disk.MetadataLossAdvice)
 	}
 	return r.Apply()
 }
@@ -152,8 +154,8 @@ func replicaNote(r *commitlog.Repair) string {
 	if err != nil || len(r.Lost) == 0 || filepath.Base(filepath.Dir(filepath.Dir(dir))) != node.TopicsDir {
 		return ""
 	}
-	return "if the partition has other replicas, this one copies the lost records from the leader before it rejoins the ISR " +
-		"(with a controller other than quorum, run logbook recover)"
+	return "with the quorum controller and another replica in sync, this one copies the lost " +
+		`records from the leader; otherwise follow "Corrupt log" in docs/runbooks.md`
 }
 
 // repairJSON is one log in the output of repair --json.

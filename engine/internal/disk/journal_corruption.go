@@ -37,8 +37,8 @@ type DoubtfulBytes struct {
 
 func (e *JournalDamageError) Error() string {
 	if e.Cut {
-		return fmt.Sprintf("journal %s is truncated, so acknowledged writes may be lost; to accept the loss, move both journal files away, "+
-			"then compare the log end offsets with a replica or a backup", e.File)
+		return fmt.Sprintf("journal %s is truncated, so acknowledged writes may be lost; "+
+			"%smove both journal files away", e.File, journalLossAdvice)
 	}
 	what := fmt.Sprintf("journal %s is corrupt at byte %d", e.File, e.Position)
 	if len(e.Doubtful) == 0 {
@@ -54,7 +54,8 @@ func (e *JournalDamageError) Error() string {
 	} else if others > 1 {
 		affected += fmt.Sprintf(" and %d other files", others)
 	}
-	return what + ": acknowledged writes to " + affected + " may be lost; to accept the loss, move both journal files away"
+	return what + ": acknowledged writes to " + affected + " may be lost; " +
+		journalLossAdvice + "move both journal files away"
 }
 
 // merge combines two reports of journal corruption into one. Either report may be nil.
@@ -111,7 +112,7 @@ func (p *journalPart) parseRecords(name string, data []byte) error {
 			}
 			if entries, ok = parseSuspectEntries(data[at : at+size]); !ok {
 				return fmt.Errorf("journal %s is corrupt at byte %d, so %w; "+
-					"to accept the loss, move both journal files away, then compare the logs with a replica or a backup", name, at, errUnidentifiedWrites)
+					"%smove both journal files away", name, at, errUnidentifiedWrites, journalLossAdvice)
 			}
 			_ = p.markCorrupt(name, at)
 		}

@@ -73,8 +73,9 @@ func checkJournalPresent(fsys FS, dir string) error {
 	for part := range 2 {
 		name := journalName(dir, part)
 		if errors.Is(probe(fsys, name), fs.ErrNotExist) {
-			return fmt.Errorf("journal %s is missing after an unclean shutdown, so acknowledged writes may be lost; restore it, or to accept the loss, "+
-				"move %s and any remaining journal file away, then compare the log end offsets with a replica or a backup", name, marker)
+			return fmt.Errorf("journal %s is missing after an unclean shutdown, so acknowledged writes may be lost; "+
+				"put it back if it was moved; otherwise, %smove %s and any remaining journal file away",
+				name, journalLossAdvice, marker)
 		}
 	}
 	return nil

@@ -258,14 +258,17 @@ func TestADirectoryInUse(t *testing.T) {
 // Migration fails for a topic that has records but no topic.meta file, because skipping the topic would hide its
 // records.
 func TestATopicWithoutItsFile(t *testing.T) {
-	m, _ := loadGolden(t, "embedded")
+	m, contents := loadGolden(t, "embedded")
 	file := filepath.Join("embedded", "topics", "flights", "topic.meta")
-	require.NoError(t, m.Remove(file))
+	require.NoError(t, m.Rename(file, file+".saved"))
 	err := migrate(m, "embedded")
 	missing, ours := errors.AsType[*legacydata.Error](err)
 	require.True(t, ours, "%v", err)
 	assert.Equal(t, file, missing.File)
 	assert.ErrorContains(t, err, "partition-000000 holds records")
+
+	require.NoError(t, m.Rename(file+".saved", file))
+	assert.NoError(t, checkContents(t, m, "embedded", contents), "after the file is restored")
 }
 
 // Stray files such as .DS_Store are ignored and kept.
