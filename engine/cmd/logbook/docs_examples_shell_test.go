@@ -32,6 +32,7 @@ type exampleSession struct {
 	ports                  map[string]string // maps an address in the documentation to the port that replaces it
 	toActual, toDocumented *strings.Replacer
 	processes              map[string]*exampleProcess
+	launcher               []string // if set, the command that starts each shell
 }
 
 func newExampleSession(t *testing.T) *exampleSession {
@@ -88,7 +89,9 @@ func (s *exampleSession) command(ctx context.Context, script string) *exec.Cmd {
 	for _, match := range literalAddress.FindAllStringSubmatch(script, -1) {
 		require.Contains(s.t, s.ports, match[1], "the example uses an address that the test does not hold")
 	}
-	cmd := exec.CommandContext(ctx, "bash", "-e", "-o", "pipefail", "-c", s.readFile(".exports")+"\n"+s.toActual.Replace(script))
+	script = s.readFile(".exports") + "\n" + s.toActual.Replace(script)
+	args := slices.Concat(s.launcher, []string{"bash", "-e", "-o", "pipefail", "-c", script})
+	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
 	cmd.Dir, cmd.WaitDelay = s.dir, exampleTimeout
 	cmd.Env = []string{"PATH=" + filepath.Dir(logbookBinary) + ":" + os.Getenv("PATH"), "HOME=" + s.dir, "GORACE=" + os.Getenv("GORACE"), slowHeartbeat}
 	return cmd
@@ -103,9 +106,29 @@ func (s *exampleSession) run(script string) (string, error) {
 	return s.toDocumented.Replace(string(out)), err
 }
 
-func (s *exampleSession) mustRun(script string) {
+func (s *exampleSession) mustRun(script string) { s.output(script) }
+
+// output runs a script that must succeed, and returns its combined output.
+func (s *exampleSession) output(script string) string {
 	out, err := s.run(script)
 	require.NoError(s.t, err, "%s\n%s", script, out)
+	return out
+}
+
+// awaitMatch repeats a script until its output matches pattern, whatever its exit code.
+func (s *exampleSession) awaitMatch(script, pattern string) {
+	require.EventuallyWithT(s.t, func(t *assert.CollectT) {
+		out, _ := s.run(script)
+		assert.Regexp(t, pattern, out, script)
+	}, exampleTimeout, examplePoll)
+}
+
+// awaitSuccess repeats a script until it succeeds.
+func (s *exampleSession) awaitSuccess(script string) {
+	require.EventuallyWithT(s.t, func(t *assert.CollectT) {
+		out, err := s.run(script)
+		assert.NoError(t, err, "%s\n%s", script, out)
+	}, exampleTimeout, examplePoll)
 }
 
 var (

@@ -192,10 +192,7 @@ func (s *exampleSession) runDirective(directive string) {
 		s.processes[cmp.Or(rest, "server")].stop(os.Interrupt)
 	case "await": // wait until a broker's row has the given STATE and VOTE
 		row := fmt.Sprintf(`(?m)^%s .* %s +%s `, args[0], args[1], args[2])
-		require.EventuallyWithT(s.t, func(t *assert.CollectT) {
-			out, _ := s.run("logbook cluster status")
-			assert.Regexp(t, row, out)
-		}, exampleTimeout, examplePoll)
+		s.awaitMatch("logbook cluster status", row)
 	case "other-cluster": // start a second Logbook broker, which plays the Apache Kafka cluster in the examples
 		b := startBroker(s.t, "--kafka-port", s.ports["kafka-1:9092"])
 		b.must("", "topic", "create", "orders")
