@@ -62,12 +62,12 @@ key   records  share
 c-62  29       80.6%
 c-21  1        2.8%
 c-25  1        2.8%`},
-		{Number: 4, Body: cell04, Source: "README.md:217", Want: `FAILING: order o-2102 was sent to the carrier 100 times, and the orders behind it are still waiting
+		{Number: 4, Body: cell04, Source: "README.md:219", Want: `FAILING: order o-2102 was sent to the carrier 100 times, and the orders behind it are still waiting
   What happened to o-2102:
   1. Its value is {"id":"o-2102","customer":"c-23","postcode":"99999"}.
   2. dispatch-1 polls it from orders/0, offset 1.
   3. dispatch-1 calls book, and gets 422 Unprocessable Entity.`},
-		{Number: 5, Body: cell05, Source: "README.md:398", Want: `FAIL: an invalid order must not block its partition
+		{Number: 5, Body: cell05, Source: "README.md:422", Want: `FAIL: an invalid order must not block its partition
 fault: none`},
 	})
 }
@@ -173,28 +173,29 @@ func cell03() {
 func TestTheEvidence2(t *testing.T) { cell.Run(t, 3) }
 
 func cell04() {
-//line README.md:217
+//line README.md:219
 	lab.Grade(func() error { return oncall.GradeGrowingLag(dispatch) })
 }
 
-//line README.md:217
+//line README.md:219
 func TestFixIt(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:356
+//line README.md:359
 type Dispatch = func(context.Context, []kgo.Opt, *slog.Logger, Book) error
 
-//line README.md:358
+//line README.md:361
 func checkKeepsMoving(t testing.TB, dispatch Dispatch) {
 	for _, failure := range []int{0, http.StatusTooManyRequests, http.StatusServiceUnavailable} {
 		sweepCarrier(t, dispatch, failure)
 	}
+	checkCutOffOrder(t, dispatch)
 }
 
 // sweepCarrier runs one sweep. failure is the status of a call that fails, or 0 for no response.
 //
-//line README.md:364
+//line README.md:368
 func sweepCarrier(t testing.TB, dispatch Dispatch, failure int) {
-	const valid, invalid = `{"id":"o-1","postcode":"10115"}`, `{"id":"o-2","postcode":"99999"}`
+	const valid, invalid = `{"id":"o-1","postcode":"01067"}`, `{"id":"o-2","postcode":"99999"}`
 	cluster := kafkatest.Options{InMemory: true, Topics: map[string]int{"orders": 1, "orders-dead": 1}}
 	kafkatest.Sweep(t, cluster, func(t testing.TB, r *kafkatest.Run) {
 		if failure != 0 && r.Fault != "" && r.Fault != kafkatest.Outage {
@@ -220,20 +221,41 @@ func sweepCarrier(t testing.TB, dispatch Dispatch, failure int) {
 		})
 		require.Less(t, calls["o-2"], 20, "an invalid order must not block its partition")
 		require.Equal(t, []string{invalid}, slices.Compact(r.Values("orders-dead")),
-			"only the invalid order must be set aside (failed calls get status %d)", failure)
+			"only the invalid order, unchanged, must be set aside (failed calls get status %d)", failure)
 		require.NotZero(t, calls["o-1"], "the valid order must be booked")
 	})
 }
 
+//line README.md:401
+func checkCutOffOrder(t testing.TB, dispatch Dispatch) {
+	const cutOff = `{"id":"o-3","post`
+	c := kafkatest.Start(t, kafkatest.Options{Topics: map[string]int{"orders": 1, "orders-dead": 1}})
+	c.Produce("orders", cutOff)
+
+	ctx, sigterm := context.WithTimeout(t.Context(), 15*time.Second)
+	defer sigterm()
+	opts := []kgo.Opt{kgo.SeedBrokers(c.Addrs()...)}
+	reject := func(context.Context, string, string) (int, error) { return http.StatusUnprocessableEntity, nil }
+	done := make(chan error, 1)
+	go func() { done <- dispatch(ctx, opts, slog.New(slog.DiscardHandler), reject) }()
+
+	for ctx.Err() == nil && len(c.Values("orders-dead")) == 0 {
+		time.Sleep(20 * time.Millisecond)
+	}
+	require.Contains(t, c.Values("orders-dead"), cutOff, "an order that cannot be decoded must be set aside")
+	sigterm()
+	<-done
+}
+
 func cell05() {
-//line README.md:398
+//line README.md:422
 	oncall.RunTest(func(t testing.TB) { checkKeepsMoving(t, dispatch) })
 }
 
-//line README.md:398
+//line README.md:422
 func TestTheTestToTakeHome(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:248
+//line README.md:250
 func shipAnswer(ctx context.Context, client *kgo.Client, book Book, r *kgo.Record) error {
 	setAside := func(reason string) error {
 		return client.ProduceSync(ctx, &kgo.Record{
@@ -259,7 +281,7 @@ func shipAnswer(ctx context.Context, client *kgo.Client, book Book, r *kgo.Recor
 	return nil
 }
 
-//line README.md:273
+//line README.md:275
 func dispatchAnswer(ctx context.Context, opts []kgo.Opt, log *slog.Logger, book Book) error {
 	client, err := kgo.NewClient(append(opts,
 		kgo.ConsumerGroup("dispatch"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit(),
@@ -295,13 +317,13 @@ func dispatchAnswer(ctx context.Context, opts []kgo.Opt, log *slog.Logger, book 
 	}
 }
 
-//line README.md:308
+//line README.md:310
 func TestL29_OnlyPermanentFailuresAreSetAside(t *testing.T) {
 	t.Parallel()
 	require.NoError(t, oncall.GradeGrowingLag(dispatchAnswer))
 }
 
-//line README.md:313
+//line README.md:315
 func TestL29_TheSolutionOutlastsALongOutage(t *testing.T) {
 	t.Parallel()
 	sweepCarrier(t, dispatchAnswer, http.StatusServiceUnavailable)

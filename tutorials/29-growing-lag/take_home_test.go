@@ -4,6 +4,7 @@ package lesson
 
 import (
 	"context"
+	"encoding/json"
 	"log/slog"
 	"net/http"
 	"strconv"
@@ -43,4 +44,27 @@ func TestTheCheckRejectsADeadLetterForATemporaryStatus(t *testing.T) {
 			require.ErrorContains(t, err, "set aside (failed calls get status "+strconv.Itoa(status))
 		})
 	}
+}
+
+func TestTheCheckRejectsANumericPostcode(t *testing.T) {
+	t.Parallel()
+	service := func(ctx context.Context, opts []kgo.Opt, log *slog.Logger, book Book) error {
+		numeric := func(ctx context.Context, id, postcode string) (int, error) {
+			err := json.Unmarshal([]byte(strconv.Quote(postcode)), new(json.Number))
+			if err != nil {
+				return http.StatusUnprocessableEntity, nil
+			}
+			return book(ctx, id, postcode)
+		}
+		return dispatchAnswer(ctx, opts, log, numeric)
+	}
+
+	err := faketb.Run("check", func(t testing.TB) { checkKeepsMoving(t, service) })
+	require.ErrorContains(t, err, "only the invalid order")
+}
+
+func TestTheCheckRejectsRetryingAValueThatCannotBeDecoded(t *testing.T) {
+	t.Parallel()
+	err := faketb.Run("check", func(t testing.TB) { checkCutOffOrder(t, dispatch) })
+	require.ErrorContains(t, err, "cannot be decoded must be set aside")
 }

@@ -5,6 +5,7 @@ package lesson
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"iter"
 	"os"
@@ -55,6 +56,58 @@ func TestTheCheckRejectsACommitAfterSigterm(t *testing.T) {
 
 	err := faketb.Run("check", func(t testing.TB) { checkInterruptedRun(t, job) })
 	require.ErrorContains(t, err, "SIGTERM ends its salaries early")
+}
+
+func TestTheSweepRejectsSuccessWithoutACommit(t *testing.T) {
+	job := func(
+		ctx context.Context, opts []kgo.Opt, run string,
+		salaries iter.Seq2[string, []byte], accountOf func(string) (string, error),
+	) error {
+		err := payrollAnswer(ctx, opts, run, salaries, accountOf)
+		if ctx.Err() != nil {
+			return nil
+		}
+		return err
+	}
+
+	err := faketb.Run("check", func(t testing.TB) { checkAllOrNothing(t, job) })
+	require.ErrorContains(t, err, "report success only if it paid everyone")
+}
+
+// finishingWith returns a job that writes the salaries, calls finish, and aborts what is left open.
+func finishingWith(finish func(ctx context.Context, client *kgo.Client) error) Job {
+	return func(
+		ctx context.Context, opts []kgo.Opt, _ string,
+		salaries iter.Seq2[string, []byte], _ func(string) (string, error),
+	) error {
+		client := lab.Must(kgo.NewClient(append(opts, kgo.TransactionalID("payroll"))...))
+		defer client.Close()
+		lab.Check(client.BeginTransaction())
+		defer func() { _ = client.EndTransaction(context.WithoutCancel(ctx), kgo.TryAbort) }()
+
+		for _, entry := range salaries {
+			lab.Check(client.ProduceSync(ctx, &kgo.Record{Topic: "ledger", Value: entry}).FirstErr())
+		}
+		return finish(ctx, client)
+	}
+}
+
+func TestTheCheckRejectsAWrongCommit(t *testing.T) {
+	for want, finish := range map[string]func(ctx context.Context, client *kgo.Client) error{
+		"must pay nobody": func(ctx context.Context, client *kgo.Client) error {
+			err := client.EndTransaction(context.WithoutCancel(ctx), kgo.TryCommit)
+			return errors.Join(err, ctx.Err())
+		},
+		"a context that SIGTERM does not cancel": func(ctx context.Context, client *kgo.Client) error {
+			if err := ctx.Err(); err != nil {
+				return err
+			}
+			return client.EndTransaction(ctx, kgo.TryCommit)
+		},
+	} {
+		err := faketb.Run("check", func(t testing.TB) { checkInterruptedRun(t, finishingWith(finish)) })
+		require.ErrorContains(t, err, want)
+	}
 }
 
 func TestBalancesReturnsAtALostSession(t *testing.T) {

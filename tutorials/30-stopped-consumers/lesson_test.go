@@ -41,15 +41,15 @@ partition  offset  id      cents
 0          0       card-1  -450
 0          1       card-3  -1350
 note: ledger/0 has an open transaction (transactional ID "payroll-41", open for …), so offsets 2 to 9 cannot be read yet`},
-		{Number: 4, Body: cell04, Source: "README.md:197", Want: `FAILING: card payments are not applied after payroll-41 failed
+		{Number: 4, Body: cell04, Source: "README.md:199", Want: `FAILING: card payments are not applied after payroll-41 failed
   What happened to card-5:
   1. The card system writes it to ledger/0, and the broker acknowledges it.
   2. It is behind the records of the transaction payroll-41, which is still open.
   3. balances-1 does not apply it.`},
-		{Number: 5, Body: cell05, Source: "README.md:374", Want: `FAIL: kafkatest: process 1 returned and left the transaction "payroll-1" open, which blocks read_committed consumers; …
+		{Number: 5, Body: cell05, Source: "README.md:398", Want: `FAIL: kafkatest: process 1 returned and left the transaction "payroll-1" open, which blocks read_committed consumers; …
 fault: accountOf-2/lost-request: the connection broke before the request arrived
-FAIL: a run must end the transaction that the one before it left open`},
-		{Number: 6, Body: cell06, Source: "README.md:445", Want: `entry 2025-05-ada  ada has 3100
+FAIL: a run must abort if SIGTERM ends its salaries early`},
+		{Number: 6, Body: cell06, Source: "README.md:469", Want: `entry 2025-05-ada  ada has 3100
 entry 2025-05-bo   bo  has 2500
 entry 2025-05-ada  ada has 6200
 entry 2025-05-bo   bo  has 5000`},
@@ -151,43 +151,55 @@ func cell03() {
 func TestTheEvidence2(t *testing.T) { cell.Run(t, 3) }
 
 func cell04() {
-//line README.md:197
-	lab.Grade(func() error { return oncall.GradeStoppedConsumers(payroll, balances) })
+//line README.md:199
+	lab.Grade(func() error { return oncall.GradePayroll(payroll, balances) })
 }
 
-//line README.md:197
+//line README.md:199
 func TestFixIt(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:322
+//line README.md:325
 type Job = func(context.Context, []kgo.Opt, string, iter.Seq2[string, []byte], func(string) (string, error)) error
 
-//line README.md:324
+//line README.md:327
 func twoSalaries(yield func(string, []byte) bool) {
 	_ = yield("ada", []byte("1")) && yield("bo", []byte("2"))
 }
 
-//line README.md:328
+//line README.md:331
 func checkAllOrNothing(t testing.TB, job Job) {
 	cluster := kafkatest.Options{InMemory: true, Topics: map[string]int{"ledger": 1}}
 	kafkatest.Sweep(t, cluster, func(t testing.TB, r *kafkatest.Run) {
-		run := 0
+		run, succeeded := 0, 0
 		r.Job(func(p *kafkatest.Process) error {
 			run++
-			return job(p.Ctx, p.Opts, fmt.Sprint(run), twoSalaries, func(employee string) (string, error) {
+			err := job(p.Ctx, p.Opts, fmt.Sprint(run), twoSalaries, func(employee string) (string, error) {
 				return employee, p.Call(t.Context(), "accountOf", employee, nil)
 			})
+			if err == nil {
+				p.Do(func() { succeeded++ }) // unless the process was killed
+			}
+			return err
 		})
 		ledger := r.Values("ledger") // a run that is interrupted after its commit is repeated
-		require.Equal(t, slices.Repeat([]string{"1", "2"}, max(len(ledger)/2, 1)), ledger,
-			"a run must pay everyone or nobody")
+		require.Equal(t, slices.Repeat([]string{"1", "2"}, max(len(ledger)/2, succeeded)), ledger,
+			"a run must pay everyone or nobody, and report success only if it paid everyone")
 	})
 }
 
-//line README.md:344
+//line README.md:351
 func checkInterruptedRun(t testing.TB, job Job) {
 	c := kafkatest.Start(t, kafkatest.Options{Topics: map[string]int{"ledger": 1}})
 	opts := []kgo.Opt{kgo.SeedBrokers(c.Addrs()...)}
 	accountOf := func(employee string) (string, error) { return employee, nil }
+	admin, err := kadm.NewOptClient(opts...)
+	require.NoError(t, err)
+	defer admin.Close()
+	requireNoneOpen := func(message string) {
+		open, err := admin.ListTransactions(t.Context(), nil, []string{"Ongoing"})
+		require.NoError(t, err)
+		require.Empty(t, open, message)
+	}
 
 	ctx, sigterm := context.WithCancel(t.Context())
 	defer sigterm()
@@ -197,32 +209,41 @@ func checkInterruptedRun(t testing.TB, job Job) {
 	}
 	require.Error(t, job(ctx, opts, "0", cutShort, accountOf),
 		"a run must fail if SIGTERM ends its salaries early")
+	requireNoneOpen("a run must abort if SIGTERM ends its salaries early")
+	require.Empty(t, c.Values("ledger"), "a run must pay nobody if SIGTERM ends its salaries early")
 
 	// The next run can neither commit nor abort, as if it had been killed.
 	c.FailRequests(kafkatest.Requests{Type: "EndTxn", Count: -1}, "TRANSACTIONAL_ID_AUTHORIZATION_FAILED")
 	require.Error(t, job(t.Context(), opts, "1", twoSalaries, accountOf), "a run that cannot commit must fail")
 	c.Heal()
 	require.NoError(t, job(t.Context(), opts, "2", twoSalaries, accountOf))
-
-	admin, err := kadm.NewOptClient(opts...)
-	require.NoError(t, err)
-	defer admin.Close()
-	open, err := admin.ListTransactions(t.Context(), nil, []string{"Ongoing"})
-	require.NoError(t, err)
-	require.Empty(t, open, "a run must end the transaction that the one before it left open")
+	requireNoneOpen("a run must end the transaction that the one before it left open")
 	require.ElementsMatch(t, []string{"1", "2"}, c.Values("ledger"), "everyone must be paid once")
+
+	// The last run gets SIGTERM while its client waits to retry the commit.
+	ctx, sigterm = context.WithCancel(t.Context())
+	defer sigterm()
+	c.FailRequests(kafkatest.Requests{Type: "EndTxn"}, "COORDINATOR_LOAD_IN_PROGRESS")
+	pause := func(int) time.Duration {
+		if c.PendingFaults() == 0 {
+			sigterm()
+		}
+		return 20 * time.Millisecond
+	}
+	_ = job(ctx, append(opts, kgo.RetryBackoffFn(pause)), "3", twoSalaries, accountOf)
+	requireNoneOpen("a run must commit with a context that SIGTERM does not cancel")
 }
 
 func cell05() {
-//line README.md:374
+//line README.md:398
 	oncall.RunTest(func(t testing.TB) { checkAllOrNothing(t, payroll) })
 	oncall.RunTest(func(t testing.TB) { checkInterruptedRun(t, payroll) })
 }
 
-//line README.md:374
+//line README.md:398
 func TestTheTestToTakeHome(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:414
+//line README.md:438
 type Entry struct {
 	ID, Account string
 	Cents       int
@@ -230,7 +251,7 @@ type Entry struct {
 
 // payday runs payroll, loses the responses to its commit, and runs it again.
 //
-//line README.md:419
+//line README.md:443
 func payday(t testing.TB) (committed []Entry) {
 	c := kafkatest.Start(t, kafkatest.Options{Topics: map[string]int{"ledger": 1}})
 	shortPause := func(int) time.Duration { return 5 * time.Millisecond }
@@ -256,7 +277,7 @@ func payday(t testing.TB) (committed []Entry) {
 }
 
 func cell06() {
-//line README.md:445
+//line README.md:469
 	setup.WithTB(func(t testing.TB) { // gives a cell the t that kafkatest needs
 		cents := map[string]int{}
 		for _, e := range payday(t) {
@@ -266,10 +287,10 @@ func cell06() {
 	})
 }
 
-//line README.md:445
+//line README.md:469
 func TestWhenTheOutcomeIsUnknown(t *testing.T) { cell.Run(t, 6) }
 
-//line README.md:472
+//line README.md:496
 type Database struct {
 	Cents   map[string]int  // by account
 	Applied map[string]bool // by entry ID
@@ -277,7 +298,7 @@ type Database struct {
 
 // applyOnce stands for one database transaction, which stores both changes or neither.
 //
-//line README.md:477
+//line README.md:501
 func applyOnce(db Database, e Entry) {
 	if db.Applied[e.ID] {
 		return
@@ -286,7 +307,7 @@ func applyOnce(db Database, e Entry) {
 	db.Cents[e.Account] += e.Cents
 }
 
-//line README.md:488
+//line README.md:512
 func TestL30_AnIDStoredWithTheBalancePaysOnce(t *testing.T) {
 	const salary = 310000
 	ledger := append(payday(t), Entry{ID: "2025-06-ada", Account: "ada", Cents: salary})
@@ -304,7 +325,7 @@ func TestL30_AnIDStoredWithTheBalancePaysOnce(t *testing.T) {
 	require.Equal(t, 3*salary, balance(false), "control: without stored IDs, May is paid twice")
 }
 
-//line README.md:239
+//line README.md:241
 func payrollAnswer(ctx context.Context, opts []kgo.Opt, _ string, salaries iter.Seq2[string, []byte],
 	accountOf func(employee string) (string, error)) error {
 	client, err := kgo.NewClient(append(opts,
@@ -338,12 +359,12 @@ func payrollAnswer(ctx context.Context, opts []kgo.Opt, _ string, salaries iter.
 	if err := ctx.Err(); err != nil { // SIGTERM may have ended salaries early
 		return err
 	}
-	return end(kgo.TryCommit) // after an error, the salaries may be committed all the same
+	return end(kgo.TryCommit) // if this call fails, the commit may still have happened
 }
 
-//line README.md:275
+//line README.md:277
 func TestL30_NoRunLeavesATransactionOpen(t *testing.T) {
-	require.NoError(t, oncall.GradeStoppedConsumers(payrollAnswer, balances))
+	require.NoError(t, oncall.GradePayroll(payrollAnswer, balances))
 	checkAllOrNothing(t, payrollAnswer)
 	checkInterruptedRun(t, payrollAnswer)
 }

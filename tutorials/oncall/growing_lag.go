@@ -2,6 +2,7 @@ package oncall
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/base64"
 	"encoding/json"
@@ -10,6 +11,7 @@ import (
 	"log/slog"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -115,7 +117,14 @@ func GradeGrowingLag(dispatch dispatchService) error {
 			&parcel{ID: "o-2104", Customer: "c-23", Postcode: "20095", failFirst: http.StatusTooManyRequests, thenRefuse: true},
 			&parcel{ID: "o-2105", Customer: "c-42", Postcode: 50667, malformed: true},
 			&parcel{ID: "o-2106", Customer: "c-42", Postcode: "50667", failFirst: noResponse},
-			&parcel{ID: "o-2107", Customer: "c-17", Postcode: "10115"},
+			// Each of these follows a temporary failure of the same customer.
+			&parcel{ID: "o-2107", Customer: "c-23", Postcode: "20095"},
+			&parcel{ID: "o-2108", Customer: "c-42", Postcode: "50667"},
+			// A numeric type for the postcode decodes o-2105, but neither o-2109 nor the valid o-2110.
+			&parcel{ID: "o-2109", Customer: "c-58", Postcode: "80331", malformed: true, cutOff: true},
+			&parcel{ID: "o-2110", Customer: "c-58", Postcode: "01067"},
+			&parcel{ID: "o-2111", Customer: "c-17", Postcode: "n/a", invalid: true},
+			&parcel{ID: "o-2112", Customer: "c-17", Postcode: "10115"},
 		)
 		records := in.Cluster.Records("orders")
 		last := in.startDispatch("dispatch-1", dispatch, c)
@@ -190,18 +199,36 @@ type parcel struct {
 
 	partition  int
 	invalid    bool // the carrier always rejects it
-	malformed  bool // its postcode is not a JSON string
+	malformed  bool // the lesson's Order cannot hold its value
+	cutOff     bool // its value ends before the postcode, so no type can hold it
 	outage     bool // the carrier is down for a long time when it arrives
 	failFirst  int  // the status of its first calls, or noResponse
 	thenRefuse bool // once it is booked, the broker refuses the next dead letter
 	calls      int
+	altered    bool // it was sent to the carrier with another postcode
 }
 
 const noResponse = -1
 
 func (o *parcel) encode() []byte {
 	value, _ := json.Marshal(o) // cannot fail for these fields
+	if o.cutOff {
+		value, _, _ = bytes.Cut(value, []byte("code"))
+	}
 	return value
+}
+
+// describe returns the first step of the order's story.
+func (o *parcel) describe() string {
+	switch {
+	case o.cutOff:
+		return fmt.Sprintf("Its value is cut off, so it is not valid JSON, "+
+			"and every attempt to decode it fails: %s", o.encode())
+	case o.malformed:
+		return fmt.Sprintf("Its value is %s. The postcode is a number, "+
+			"so every attempt to decode it into a string fails.", o.encode())
+	}
+	return fmt.Sprintf("Its value is %s.", o.encode())
 }
 
 // The outage lasts for twice as many calls as the service spent on an invalid order, so no limit on attempts can tell the
@@ -243,7 +270,7 @@ func (c *carrier) place(parcels ...*parcel) {
 	c.mu.Unlock()
 	var records []record.Record
 	for _, o := range parcels {
-		c.in.note(o.ID, "Its value is %s.", o.encode())
+		c.in.note(o.ID, "%s", o.describe())
 		records = append(records, record.Record{Key: []byte(o.Customer), Value: o.encode()})
 	}
 	c.in.Cluster.ProduceRecords("orders", records...)
@@ -329,6 +356,10 @@ func (c *carrier) answer(p *process, id, postcode string) int {
 		return 0
 	}
 	o.calls++
+	if postcode != fmt.Sprint(o.Postcode) {
+		p.note(id, "%s gives the carrier the postcode %q, which is not the order's.", p.name, postcode)
+		o.altered = true
+	}
 	switch {
 	case o.invalid || postcode != fmt.Sprint(o.Postcode):
 		if c.rejections != nil {
@@ -372,6 +403,11 @@ func (c *carrier) judge(committed int, last *process) {
 		mentioned := slices.ContainsFunc(dead, func(r stream.Delivered) bool { return bytes.Contains(r.Value, []byte(o.ID)) })
 		kept := slices.ContainsFunc(dead, func(r stream.Delivered) bool { return holdsValue(r.Value, o.encode()) })
 		switch {
+		case !bad && (kept || mentioned) && o.calls == 0:
+			in.failf(o.ID, "order %s is valid, but it is in %q, and was never sent to the carrier%s",
+				o.ID, deadLetters, o.decodingAdvice())
+		case !bad && (kept || mentioned) && o.altered:
+			in.failf(o.ID, "order %s is valid, but it is in %q: its postcode was changed", o.ID, deadLetters)
 		case !bad && (kept || mentioned):
 			if o.calls > 1 { // the story shows a repeated step only once
 				in.note(o.ID, "It was sent to the carrier %d times in all.", o.calls)
@@ -387,12 +423,28 @@ func (c *carrier) judge(committed int, last *process) {
 		case i < committed:
 			in.failf(o.ID, "order %s is lost: the group has committed past it, but it is neither booked nor in %q", o.ID, deadLetters)
 		default:
-			if o.calls > 0 && in.timedOut && !last.gone() {
+			looping := o.invalid && o.calls > cautiousCalls
+			if o.calls > 0 && !looping && in.timedOut && !last.gone() {
 				in.note(o.ID, "The grader stops waiting. It allows a pause of at most 5 s between two attempts.")
 			}
-			in.failf(o.ID, "the partition is stuck at order %s, which is neither booked nor in %q%s", o.ID, deadLetters, last.excuse())
+			in.failf(o.ID, "the partition is stuck at order %s, which is neither booked nor in %q%s",
+				o.ID, deadLetters, cmp.Or(last.excuse(), o.decodingAdvice()))
 		}
 	}
+}
+
+// decodingAdvice returns the end of a verdict about an order that may have failed to decode, or "".
+func (o *parcel) decodingAdvice() string {
+	postcode, _ := o.Postcode.(string)
+	switch {
+	case o.calls > 0:
+		return ""
+	case o.malformed:
+		return "; an order that cannot be decoded can never be booked"
+	case strings.HasPrefix(postcode, "0"):
+		return "; a postcode may start with 0, so decode it as a string, not as a number"
+	}
+	return ""
 }
 
 // holdsValue reports whether a dead letter contains a value: unchanged, as a JSON string, or in base64.

@@ -6,8 +6,10 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"log/slog"
 	"net/http"
+	"strings"
 	"testing"
 	"time"
 
@@ -42,6 +44,23 @@ var (
 // dispatchWith returns a service that calls failed after each failure. It moves on if that returns nil, exits at errExit,
 // and otherwise tries again. commit is "before" or "after" each record, "auto" or "never".
 func dispatchWith(commit string, failed func(b booking) error) dispatchService {
+	return dispatchDecoding(decodeAs[string], commit, failed)
+}
+
+type decodeFunc = func(value []byte) (id, postcode string, err error)
+
+// decodeAs decodes an order whose field Postcode has the type T.
+func decodeAs[T any](value []byte) (id, postcode string, err error) {
+	var o struct {
+		ID       string
+		Postcode T
+	}
+	err = json.Unmarshal(value, &o)
+	return o.ID, fmt.Sprint(o.Postcode), err
+}
+
+// dispatchDecoding is dispatchWith for another way to decode an order.
+func dispatchDecoding(decode decodeFunc, commit string, failed func(b booking) error) dispatchService {
 	return func(ctx context.Context, opts []kgo.Opt, _ *slog.Logger, book bookFunc) error {
 		if commit != "auto" {
 			opts = append(opts, kgo.DisableAutoCommit())
@@ -57,10 +76,10 @@ func dispatchWith(commit string, failed func(b booking) error) dispatchService {
 					_ = client.CommitRecords(ctx, r)
 				}
 				for attempt := 1; ctx.Err() == nil; attempt++ {
-					var o struct{ ID, Postcode string }
-					b := booking{ctx: ctx, client: client, record: r, attempt: attempt, parseErr: json.Unmarshal(r.Value, &o)}
+					id, postcode, parseErr := decode(r.Value)
+					b := booking{ctx: ctx, client: client, record: r, attempt: attempt, parseErr: parseErr}
 					if b.parseErr == nil {
-						b.status, _ = book(ctx, o.ID, o.Postcode)
+						b.status, _ = book(ctx, id, postcode)
 					}
 					if b.status == http.StatusCreated {
 						break
@@ -150,9 +169,9 @@ func TestGradeGrowingLag(t *testing.T) {
 		"every 4xx":             {setAsideIf(func(b booking) bool { return b.permanent() || b.status/100 == 4 }), "(?s)o-2104 is valid.*429"},
 		"every 4xx, in the end": {setAsideIf(func(b booking) bool { return (b.permanent() || b.status/100 == 4) && b.attempt >= 3 }), "o-2104 is valid"},
 		"everything but 5xx":    {setAsideIf(func(b booking) bool { return b.status < 429 }), "(?s)o-2106 is valid.*connection breaks"},
-		"only the status":       {setAsideIf(func(b booking) bool { return b.status == http.StatusUnprocessableEntity }), "stuck at order o-2105"},
+		"only the status":       {setAsideIf(func(b booking) bool { return b.status == http.StatusUnprocessableEntity }), "(?s)stuck at order o-2105.*cannot be decoded.*is a number"},
 		"committing first":      {dispatchWith("before", correct), "(?s)o-2103 is lost.*is killed"},
-		"never committing":      {dispatchWith("never", correct), "still has a lag of 7"},
+		"never committing":      {dispatchWith("never", correct), "still has a lag of 12"},
 		"doing nothing":         {func(context.Context, []kgo.Opt, *slog.Logger, bookFunc) error { return nil }, "stuck at order o-2101.*returned although"},
 		"a panic":               {dispatchWith("after", func(booking) error { panic("oops") }), "dispatch-1 panicked: oops"},
 		"requeueing transient": {dispatchWith("after", func(b booking) error {
@@ -161,6 +180,86 @@ func TestGradeGrowingLag(t *testing.T) {
 			}
 			return b.write("orders", b.record.Value)
 		}), "o-2104 was booked before an earlier order"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			requireVerdict(t, c.want, GradeGrowingLag(c.dispatch))
+		})
+	}
+}
+
+func TestGradeGrowingLagTellsTheKindsOfFailureApart(t *testing.T) {
+	t.Parallel()
+	setAsideIf := func(decode decodeFunc, giveUp func(b booking) bool) dispatchService {
+		return dispatchDecoding(decode, "after", func(b booking) error {
+			if giveUp(b) {
+				return b.setAside()
+			}
+			return errRetry
+		})
+	}
+	requeueAt := func(status int) dispatchService {
+		return dispatchWith("after", func(b booking) error {
+			switch {
+			case b.permanent():
+				return b.setAside()
+			case b.status == status:
+				return b.write("orders", b.record.Value)
+			}
+			return errRetry
+		})
+	}
+
+	rejected := func(b booking) bool { return b.status == http.StatusUnprocessableEntity }
+	wrongType := func(b booking) bool {
+		return rejected(b) || errors.As(b.parseErr, new(*json.UnmarshalTypeError))
+	}
+	firstPostcode := func(b booking) bool {
+		return b.parseErr != nil || strings.Contains(string(b.record.Value), "99999")
+	}
+
+	ignoringErrors := func(value []byte) (string, string, error) {
+		id, postcode, _ := decodeAs[string](value)
+		return id, postcode, nil
+	}
+	validating := func(value []byte) (string, string, error) {
+		id, postcode, err := decodeAs[string](value)
+		if err == nil && len(postcode) != 5 {
+			err = errors.New("a postcode has five digits")
+		}
+		return id, postcode, err
+	}
+	droppingZeros := func(value []byte) (string, string, error) {
+		id, postcode, err := decodeAs[string](value)
+		return id, strings.TrimLeft(postcode, "0"), err
+	}
+
+	const cutOff = "(?s)stuck at order o-2109.*cannot be decoded.*not valid JSON.*polls it"
+	for name, c := range map[string]struct {
+		dispatch dispatchService
+		want     string
+	}{
+		"any type of postcode":       {setAsideIf(decodeAs[any], booking.permanent), ""},
+		"letting the carrier decide": {setAsideIf(ignoringErrors, rejected), ""},
+		"validating first":           {setAsideIf(validating, booking.permanent), ""},
+
+		"json.Number, and only the status": {setAsideIf(decodeAs[json.Number], rejected), cutOff},
+		"any, and only the status":         {setAsideIf(decodeAs[any], rejected), cutOff},
+		"only errors of type":              {setAsideIf(decodeAs[string], wrongType), cutOff},
+		"json.Number": {
+			setAsideIf(decodeAs[json.Number], booking.permanent),
+			"o-2110 is valid.*never sent to the carrier.*as a string",
+		},
+		"dropping leading zeros": {
+			setAsideIf(droppingZeros, booking.permanent),
+			`(?s)o-2110 is valid.*postcode was changed.*"1067"`,
+		},
+		"only the verdict's postcode": {
+			setAsideIf(decodeAs[string], firstPostcode),
+			"(?s)stuck at order o-2111.*422 Unprocessable Entity.$",
+		},
+		"requeueing after 429":           {requeueAt(http.StatusTooManyRequests), "o-2107 was booked before"},
+		"requeueing after a broken call": {requeueAt(0), "o-2108 was booked before"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

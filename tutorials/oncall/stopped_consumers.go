@@ -16,6 +16,7 @@ import (
 	"logbook/engine/kafkatest"
 	"logbook/engine/record"
 	"logbook/engine/server"
+	"logbook/engine/stream"
 )
 
 // The services of lesson 30.
@@ -42,6 +43,8 @@ func StoppedConsumers(payroll payrollJob, balances balancesService) *Incident {
 
 // GradeStoppedConsumers checks that a payroll run is applied completely or not at all, and that balances keeps going
 // after a run that fails, and after a run that is killed and repeated. Then it sweeps payroll.
+//
+// It never ends the salaries early. [GradePayroll], which lesson 30 uses, tries that too.
 func GradeStoppedConsumers(payroll payrollJob, balances balancesService) error {
 	// The broker's clock stands still while a transaction is open, so none times out, however
 	// short its timeout and however slow the machine.
@@ -76,30 +79,68 @@ func GradeStoppedConsumers(payroll payrollJob, balances balancesService) error {
 	return sweepPayroll(payroll)
 }
 
-// sweepPayroll repeats payroll until it succeeds, and checks that each run has paid everyone or nobody. The sweep itself
-// checks that none leaves its transaction open.
+// sweepPayroll starts payroll until a run succeeds, and judges each run. Each has its own month, so
+// that the ledger shows who paid a salary. The sweep checks that none leaves its transaction open.
 func sweepPayroll(payroll payrollJob) error {
 	return sweep(map[string]int{"ledger": ledgerPartitions}, func(tr *trial) {
 		staff := employees[:2]
+		var succeeded idList
 		tr.runJob("payroll", func(p *process, call callFunc) error {
-			return payroll(p.ctx, p.opts, fmt.Sprint(len(tr.started())), salaries("may", staff), func(employee string) (string, error) {
-				if err := call(context.Background(), "accountOf", salaryID("may", employee), nil); err != nil {
+			run := len(tr.started())
+			month := monthOfRun(run)
+			accountOf := func(employee string) (string, error) {
+				err := call(context.Background(), "accountOf", salaryID(month, employee), nil)
+				if err != nil {
 					return "", err
 				}
 				return lookUpAccount(employee)
-			})
+			}
+
+			err := payroll(p.ctx, p.opts, fmt.Sprint(run), salaries(month, staff), accountOf)
+			if err == nil && !p.os.Gone() {
+				succeeded.add(p.name)
+			}
+			return err
 		})
-		paid, most := map[string]int{}, 1
-		for _, r := range tr.Records("ledger") {
-			paid[recordID(r.Value)]++
-			most = max(most, paid[recordID(r.Value)])
-		}
-		for _, employee := range staff {
-			if id := salaryID("may", employee); paid[id] < most {
-				tr.failf(id, "salary %s was left out by a run that paid others, or reported success", id)
+
+		ledger := tr.Records("ledger")
+		for i, p := range tr.started() {
+			unpaid := unpaidSalaries(ledger, monthOfRun(i+1), staff)
+			switch {
+			case len(unpaid) == 0:
+			case len(unpaid) < len(staff):
+				tr.failf(unpaid[0], "salary %s was left out by %s, which paid others", unpaid[0], p.name)
+			case slices.Contains(succeeded.list(), p.name):
+				tr.failf(unpaid[0], "%s reported success, although it paid nobody; a run must "+
+					"return an error if it aborts, or if a write or the commit fails, even after SIGTERM", p.name)
 			}
 		}
 	})
+}
+
+// monthOfRun returns a different month for each of the runs 1 to 12, starting with May.
+func monthOfRun(run int) string {
+	return strings.ToLower(time.Month((run+3)%12 + 1).String())
+}
+
+// unpaidSalaries returns the IDs of a month's salaries that are not in the ledger, or are there
+// less often than another of that month.
+func unpaidSalaries(ledger []stream.Delivered, month string, staff []string) (ids []string) {
+	paid := map[string]int{}
+	for _, r := range ledger {
+		paid[recordID(r.Value)]++
+	}
+
+	most := 1
+	for _, employee := range staff {
+		most = max(most, paid[salaryID(month, employee)])
+	}
+	for _, employee := range staff {
+		if id := salaryID(month, employee); paid[id] < most {
+			ids = append(ids, id)
+		}
+	}
+	return ids
 }
 
 const ledgerPartitions = 2
@@ -181,6 +222,10 @@ type payrollRun struct {
 	month   string
 	unknown string // an employee who has no account
 	kill    bool   // kill the job when its first record is acknowledged
+
+	sigtermAtCommit bool // send SIGTERM at the first response to EndTxn
+	// salaries, if set, replaces the salaries of all employees.
+	salaries func(p *process) iter.Seq2[string, []byte]
 }
 
 // retryPatience is how many ticks a job gets to give up on a lookup, once it has retried it.
@@ -207,7 +252,15 @@ func (b *bank) runPayroll(run payrollRun) (string, error) {
 		if run.kill {
 			opts = slices.Clip(append(opts, kgo.WithHooks(killAtFirstAck{p})))
 		}
-		err := b.payroll(p.ctx, opts, id, salaries(run.month, employees), accountOf)
+		if run.sigtermAtCommit {
+			opts = slices.Clip(append(opts, kgo.WithHooks(sigtermAtEndTxn{p})))
+		}
+		list := salaries(run.month, employees)
+		if run.salaries != nil {
+			list = run.salaries(p)
+		}
+
+		err := b.payroll(p.ctx, opts, id, list, accountOf)
 		if err != nil {
 			p.log.Error("run failed", "err", err)
 		} else {

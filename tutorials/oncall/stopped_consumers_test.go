@@ -15,7 +15,7 @@ import (
 type payrollSpec struct {
 	stableID, lookUpFirst, noTransaction, commitEach bool
 	onError                                          string // "abort", "commit", "skip" or "hide"
-	flaw                                             string // after a write or SIGTERM: "no abort", "ignore", "canceled abort" or "canceled commit"
+	flaw                                             string // after a write or SIGTERM: "no abort", "ignore", "hide SIGTERM", "canceled abort" or "canceled commit"
 	timeout                                          time.Duration
 
 	// checkBatch, if set, gets the results of writing all salaries at once.
@@ -75,6 +75,9 @@ func (s payrollSpec) run(ctx context.Context, opts []kgo.Opt, run string, salari
 		if err := client.ProduceSync(ctx, r).FirstErr(); err != nil && s.flaw != "ignore" {
 			if s.flaw != "no abort" {
 				_ = end(kgo.TryAbort)
+			}
+			if s.flaw == "hide SIGTERM" && ctx.Err() != nil {
+				return nil
 			}
 			return err
 		}
@@ -146,7 +149,8 @@ func TestGradeStoppedConsumers(t *testing.T) {
 		"no abort after a write":      {payrollSpec{stableID: true, onError: "abort", flaw: "no abort"}, committed, leftOpen},
 		"aborting after SIGTERM":      {payrollSpec{stableID: true, onError: "abort", flaw: "canceled abort"}, committed, leftOpen},
 		"committing after SIGTERM":    {payrollSpec{stableID: true, onError: "abort", flaw: "canceled commit"}, committed, leftOpen + ".*gets SIGTERM"},
-		"ignoring a failed write":     {payrollSpec{stableID: true, onError: "abort", flaw: "ignore"}, committed, "was left out"},
+		"ignoring a failed write":     {payrollSpec{stableID: true, onError: "abort", flaw: "ignore"}, committed, "(?s)(was left out|paid nobody).*gives up on it"},
+		"hiding a write's SIGTERM":    {payrollSpec{stableID: true, onError: "abort", flaw: "hide SIGTERM"}, committed, "(?s)payroll-1 reported success, although it paid nobody.*got SIGTERM"},
 		"a consumer that returns":     {payrollSpec{}, func(context.Context, []kgo.Opt, func([]byte)) error { return nil }, "not applied.*returned although"},
 	} {
 		t.Run(name, func(t *testing.T) {
