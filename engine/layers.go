@@ -7,6 +7,7 @@ package engine
 //	internal/fault        maps errors to Logbook's and Kafka's error codes
 //	internal/closing      Close methods that are safe to call concurrently and from callbacks
 //	internal/printable    decides whether bytes are shown as text or as hex
+//	internal/shell        quotes the arguments of the commands that messages print
 //	record                records and batches, and their three binary formats
 //	record/compression    the codecs that are not in the standard library
 //	topic                 topic and partition names, settings and partitioners
@@ -58,6 +59,7 @@ package engine
 //	(this one)            the embedded API, starting at Open
 //	client                the transport to Logbook brokers: discovery, redirects and retries
 //	kafkaclient           a Kafka cluster as a transport
+//	internal/kafkalite    recognizes the names in a kafka-lite data directory
 //	foreign               reads the data directories of other systems
 //	server                the networked broker: client and peer connections, limits, TLS, graceful shutdown
 //	internal/daemon       runs a broker as a process: listeners, systemd notification, shutdown

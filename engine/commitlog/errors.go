@@ -4,11 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"regexp"
-	"strings"
 
 	"logbook/engine/failure"
 	"logbook/engine/internal/fault"
+	"logbook/engine/internal/shell"
 )
 
 var (
@@ -58,21 +57,8 @@ const (
 // remedyRepair is the remedy for a corrupt or missing file of the log in dir. It offers no backup:
 // an older copy of one file does not match the others, and would overwrite intact records.
 func remedyRepair(dir string) string {
-	return "nothing was changed; run `logbook repair " + shellPath(dir) +
+	return "nothing was changed; run `logbook repair " + shell.QuotePath(dir) +
 		"` to see what can be salvaged"
-}
-
-var plainPath = regexp.MustCompile(`^[\w./-]+$`)
-
-// shellPath returns path as one argument of a shell command.
-func shellPath(path string) string {
-	if strings.HasPrefix(path, "-") {
-		path = "./" + path
-	}
-	if plainPath.MatchString(path) {
-		return path
-	}
-	return "'" + strings.ReplaceAll(path, "'", `'\''`) + "'"
 }
 
 // isAccessError reports whether err is an operating system error, such as EACCES or EMFILE, as opposed to a corrupt or

@@ -19,6 +19,7 @@ import (
 	"logbook/engine"
 	"logbook/engine/foreign"
 	"logbook/engine/internal/kafkalite"
+	"logbook/engine/internal/shell"
 	"logbook/engine/metadata"
 	"logbook/engine/mirror"
 	"logbook/engine/opener"
@@ -70,7 +71,7 @@ target. The committed offsets are copied last.`,
 			from, err := openForCopy(a[0])
 			if errors.Is(err, metadata.ErrOtherController) {
 				return fmt.Errorf("cannot copy directory %s directly, because it belongs to one broker of a cluster; start the cluster and run: "+
-					"logbook copy logbook://HOST:PORT %s", a[0], quoteForShell(redactPassword(a[1])))
+					"logbook copy logbook://HOST:PORT %s", a[0], shell.Quote(redactPassword(a[1])))
 			}
 			if err != nil {
 				return err
@@ -287,7 +288,7 @@ exit code 1.`,
 			if beside := filepath.Join(filepath.Dir(filepath.Clean(a[1])), "offsets"); kind == foreign.PyStream && offsets == "" {
 				if _, err := os.Stat(beside); err == nil {
 					fmt.Fprintf(cmd.ErrOrStderr(), "committed offsets are not copied; to copy those in %s, add --offsets %s\n",
-						beside, quoteForShell(beside))
+						beside, shell.Quote(beside))
 				}
 			}
 			for _, dir := range foreign.Directories(kind, a[1]) {

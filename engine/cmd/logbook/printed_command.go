@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"logbook/engine/internal/shell"
 )
 
 // printedCommand returns a command line that the user can paste into a shell, and that reaches the
@@ -22,7 +24,7 @@ func (o *globalFlags) printedCommand(cmd *cobra.Command, command string, args []
 
 	line := "logbook " + command
 	for _, word := range words {
-		line += " " + quoteForShell(word)
+		line += " " + shell.Quote(word)
 	}
 	return line
 }
@@ -61,13 +63,4 @@ func (o *globalFlags) runPrompt(cmd *cobra.Command) string {
 		return "put your password or token in LOGBOOK_TOKEN, and run:"
 	}
 	return "run:"
-}
-
-var plainShellWord = regexp.MustCompile(`^[\w./-][\w./:,@=+-]*$`)
-
-func quoteForShell(word string) string {
-	if plainShellWord.MatchString(word) {
-		return word
-	}
-	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
 }

@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 
+	"logbook/engine/internal/shell"
 	"logbook/engine/kafkadir"
 	"logbook/engine/server"
 	"logbook/engine/topic"
@@ -60,9 +61,8 @@ func (p Properties) Directory() (string, error) {
 		}
 	}
 	if len(dirs) > 1 {
-		quoted := "'" + strings.ReplaceAll(strings.Join(dirs, ","), "'", `'\''`) + "'"
 		return "", fmt.Errorf("%s: log.dirs names %d directories, but Logbook can serve only one; copy their topics with `logbook import kafka %s TARGET`",
-			p.file, len(dirs), quoted)
+			p.file, len(dirs), shell.Quote(strings.Join(dirs, ",")))
 	}
 	dir := filepath.Clean(dirs[0])
 	if other := decodeLatin1(dir); other != dir && kafkadir.Is(other) {

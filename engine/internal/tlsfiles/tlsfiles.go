@@ -15,6 +15,8 @@ import (
 	"slices"
 	"strings"
 	"unicode/utf16"
+
+	"logbook/engine/internal/shell"
 )
 
 // readBlocks reads certificates or keys from a DER or PEM file. PEM may have a byte-order mark, be indented, or be on one line.
@@ -37,15 +39,11 @@ func readBlocks(file string) ([]*pem.Block, error) {
 	case data[0] == 0x30: // 0x30 starts a DER sequence, so this may be a PKCS #12 file
 		return nil, fmt.Errorf("%s is neither PEM nor a DER certificate or key; "+
 			"convert a .p12 or .pfx file with `openssl pkcs12 -in %s -nodes -out NEW-FILE`, "+
-			"and use the new file", file, shellQuote(file))
+			"and use the new file", file, shell.Quote(file))
 	case bytes.Contains(data, []byte("-----BEGIN")):
 		return nil, fmt.Errorf("%s has a -----BEGIN line, but the PEM block is corrupt or truncated", file)
 	}
 	return nil, fmt.Errorf("%s contains no PEM certificate or key (no -----BEGIN line)", file)
-}
-
-func shellQuote(file string) string {
-	return "'" + strings.ReplaceAll(file, "'", `'\''`) + "'"
 }
 
 // parseBlocks returns the certificates and keys in data.
@@ -141,7 +139,7 @@ func KeyPair(certFile, keyFile string) (tls.Certificate, error) {
 	if strings.HasPrefix(key.Type, "ENCRYPTED") || strings.Contains(key.Headers["Proc-Type"], "ENCRYPTED") {
 		return none, fmt.Errorf("the key in %s is encrypted with a passphrase; "+
 			"decrypt it with `openssl pkey -in %s -out NEW-FILE`, and use the new file",
-			keyFile, shellQuote(keyFile))
+			keyFile, shell.Quote(keyFile))
 	}
 	certs = slices.DeleteFunc(certs, func(b *pem.Block) bool { return !isCert(b) })
 	// The leaf certificate must come first in the chain. Try each certificate in that position until one matches the key.
