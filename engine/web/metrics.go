@@ -61,8 +61,9 @@ var (
 	groupCount       = desc("groups", "Consumer groups that this broker coordinates.")
 	groupSize        = desc("group_members", "Members of a group, reported by its coordinator for its first 1,000 groups by name.", "group")
 	groupOffset      = desc("group_committed_offset", "Committed offset of a group, reported by its coordinator.", "group", "topic", "partition")
-	groupLag         = desc("group_lag", "Records between a group's committed offset and the high watermark, reported by its coordinator.", "group", "topic",
-		"partition")
+	groupLag         = desc("group_lag", "Records between a group's committed offset and the high watermark, "+
+		"reported by its coordinator. An offset that is out of range counts as the log start.",
+		"group", "topic", "partition")
 	groupsIncomplete = desc("groups_incomplete",
 		"1 if group metrics are incomplete: over 1,000 groups or 300,000 offsets on this broker, or a one-second timeout.")
 	leads = desc("leader", "1 if this broker leads the partition.", "topic", "partition")

@@ -119,7 +119,7 @@ func routes(h huma.API, a *api) {
 	registerLocal(h, "brokers", apiPath+"brokers", "Lists the brokers known to this broker", func(ctx context.Context, _ *none) ([]wire.Broker, error) {
 		return b.Brokers(), a.authorizeCluster(ctx)
 	})
-	registerLocal(h, "cluster", apiPath+"cluster", "Describes the active controller, the brokers and any unhealthy partitions",
+	registerLocal(h, "cluster", apiPath+"cluster", "Describes the active controller, the brokers, and leaderless or under-replicated partitions",
 		func(ctx context.Context, _ *none) (wire.ClusterReply, error) {
 			if err := a.authorizeCluster(ctx); err != nil {
 				return wire.ClusterReply{}, err

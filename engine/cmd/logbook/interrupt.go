@@ -31,7 +31,7 @@ const (
 	requestAdvice = "a request that was already sent may still take effect, " +
 		"so check before you repeat it"
 	copyAdvice = "the target may lack records and committed offsets; " +
-		"run the same command again to resume the copy"
+		"run the same command again to resume the copy, before any client writes to the target"
 )
 
 // interruptAdvice says what an interrupt has left behind, or returns "" if cmd changes nothing.
