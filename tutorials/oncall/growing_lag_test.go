@@ -169,11 +169,14 @@ func TestGradeGrowingLag(t *testing.T) {
 		"every 4xx":             {setAsideIf(func(b booking) bool { return b.permanent() || b.status/100 == 4 }), "(?s)o-2104 is valid.*429"},
 		"every 4xx, in the end": {setAsideIf(func(b booking) bool { return (b.permanent() || b.status/100 == 4) && b.attempt >= 3 }), "o-2104 is valid"},
 		"everything but 5xx":    {setAsideIf(func(b booking) bool { return b.status < 429 }), "(?s)o-2106 is valid.*connection breaks"},
-		"only the status":       {setAsideIf(func(b booking) bool { return b.status == http.StatusUnprocessableEntity }), "(?s)stuck at order o-2105.*cannot be decoded.*is a number"},
-		"committing first":      {dispatchWith("before", correct), "(?s)o-2103 is lost.*is killed"},
-		"never committing":      {dispatchWith("never", correct), "still has a lag of 12"},
-		"doing nothing":         {func(context.Context, []kgo.Opt, *slog.Logger, bookFunc) error { return nil }, "stuck at order o-2101.*returned although"},
-		"a panic":               {dispatchWith("after", func(booking) error { panic("oops") }), "dispatch-1 panicked: oops"},
+		"only the status": {
+			setAsideIf(func(b booking) bool { return b.status == http.StatusUnprocessableEntity }),
+			"(?s)stuck at order o-2105.*cannot be decoded.*is a number",
+		},
+		"committing first": {dispatchWith("before", correct), "(?s)o-2103 is lost.*is killed"},
+		"never committing": {dispatchWith("never", correct), "still has a lag of 12"},
+		"doing nothing":    {func(context.Context, []kgo.Opt, *slog.Logger, bookFunc) error { return nil }, "stuck at order o-2101.*returned although"},
+		"a panic":          {dispatchWith("after", func(booking) error { panic("oops") }), "dispatch-1 panicked: oops"},
 		"requeueing transient": {dispatchWith("after", func(b booking) error {
 			if b.permanent() {
 				return b.setAside()

@@ -15,8 +15,11 @@ import (
 type payrollSpec struct {
 	stableID, lookUpFirst, noTransaction, commitEach bool
 	onError                                          string // "abort", "commit", "skip" or "hide"
-	flaw                                             string // after a write or SIGTERM: "no abort", "ignore", "hide SIGTERM", "canceled abort" or "canceled commit"
 	timeout                                          time.Duration
+
+	// flaw is what the job does after a write or SIGTERM: "no abort", "ignore", "hide SIGTERM",
+	// "canceled abort" or "canceled commit".
+	flaw string
 
 	// checkBatch, if set, gets the results of writing all salaries at once.
 	checkBatch func(kgo.ProduceResults) error
@@ -150,8 +153,11 @@ func TestGradeStoppedConsumers(t *testing.T) {
 		"aborting after SIGTERM":      {payrollSpec{stableID: true, onError: "abort", flaw: "canceled abort"}, committed, leftOpen},
 		"committing after SIGTERM":    {payrollSpec{stableID: true, onError: "abort", flaw: "canceled commit"}, committed, leftOpen + ".*gets SIGTERM"},
 		"ignoring a failed write":     {payrollSpec{stableID: true, onError: "abort", flaw: "ignore"}, committed, "(?s)(was left out|paid nobody).*gives up on it"},
-		"hiding a write's SIGTERM":    {payrollSpec{stableID: true, onError: "abort", flaw: "hide SIGTERM"}, committed, "(?s)payroll-1 reported success, although it paid nobody.*got SIGTERM"},
-		"a consumer that returns":     {payrollSpec{}, func(context.Context, []kgo.Opt, func([]byte)) error { return nil }, "not applied.*returned although"},
+		"hiding a write's SIGTERM": {
+			payrollSpec{stableID: true, onError: "abort", flaw: "hide SIGTERM"}, committed,
+			"(?s)payroll-1 reported success, although it paid nobody.*got SIGTERM",
+		},
+		"a consumer that returns": {payrollSpec{}, func(context.Context, []kgo.Opt, func([]byte)) error { return nil }, "not applied.*returned although"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
