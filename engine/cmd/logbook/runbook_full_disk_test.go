@@ -58,10 +58,15 @@ func TestRunbookAllDisksFull(t *testing.T) {
 				if name != "no spare file" {
 					d.runOn(`> DATA/spare`, d.small...)
 				}
-				d.mustRun("logbook topic create clicks")
+
+				// All the clicks stay in the active segment, which cannot roll on a full disk.
+				d.mustRun("logbook topic create clicks --set segment.ms=36500d")
 				d.fillUntilWritesFail()
 				for _, id := range d.small { // a failed write gives back some blocks
 					d.mustRun("! cat /dev/zero > machine-" + id + "/other-program")
+				}
+				if len(brokers) == 1 {
+					d.fillMetadataBlock()
 				}
 
 				follow(d)
@@ -224,6 +229,17 @@ func (d *fullDisks) fillUntilWritesFail() {
 		}
 	}
 	d.t.Fatal("the disks did not fill up")
+}
+
+// fillMetadataBlock uses up the metadata log's last block, where a deletion could still be recorded.
+func (d *fullDisks) fillMetadataBlock() {
+	for days := 1000; days < 2000; days++ {
+		alter := fmt.Sprintf("command logbook topic alter orders --set retention.ms=%dd", days)
+		if _, err := d.run(alter + " --timeout 5s"); err != nil {
+			return
+		}
+	}
+	d.t.Fatal("the metadata log did not fill up")
 }
 
 func (d *fullDisks) freeKiB(id string) int {
