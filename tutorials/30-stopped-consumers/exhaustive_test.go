@@ -171,3 +171,32 @@ func TestThePictureShowsTheIncidentsLog(t *testing.T) {
 		require.Regexp(t, fmt.Sprintf(">%d<.*>%s<", r.Offset, entry.ID), picture)
 	}
 }
+
+func TestTheSweepRejectsACanceledAbortAfterALookup(t *testing.T) {
+	job := func(
+		ctx context.Context, opts []kgo.Opt, _ string,
+		salaries iter.Seq2[string, []byte], accountOf func(string) (string, error),
+	) error {
+		client := lab.Must(kgo.NewClient(append(opts, kgo.TransactionalID("payroll"))...))
+		defer client.Close()
+		if err := client.BeginTransaction(); err != nil {
+			return err
+		}
+
+		lasting := context.WithoutCancel(ctx)
+		for employee, entry := range salaries {
+			if _, err := accountOf(employee); err != nil {
+				return errors.Join(err, client.EndTransaction(ctx, kgo.TryAbort))
+			}
+
+			err := client.ProduceSync(lasting, &kgo.Record{Topic: "ledger", Value: entry}).FirstErr()
+			if err != nil {
+				return errors.Join(err, client.EndTransaction(lasting, kgo.TryAbort))
+			}
+		}
+		return client.EndTransaction(lasting, kgo.TryCommit)
+	}
+
+	err := faketb.Run("check", func(t testing.TB) { checkAllOrNothing(t, job) })
+	require.Regexp(t, `(?s)left the transaction.*accountOf-2/sigterm`, err)
+}

@@ -174,7 +174,7 @@ func checkAllOrNothing(t testing.TB, job Job) {
 		r.Job(func(p *kafkatest.Process) error {
 			run++
 			err := job(p.Ctx, p.Opts, fmt.Sprint(run), twoSalaries, func(employee string) (string, error) {
-				return employee, p.Call(t.Context(), "accountOf", employee, nil)
+				return employee, p.Call(p.Ctx, "accountOf", employee, nil)
 			})
 			if err == nil {
 				p.Do(func() { succeeded++ }) // unless the process was killed

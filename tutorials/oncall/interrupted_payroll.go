@@ -12,9 +12,9 @@ import (
 )
 
 // GradePayroll is the grader of lesson 30. After the checks of [GradeStoppedConsumers], it lets
-// SIGTERM end the salaries early, before each of them in turn, and then sends SIGTERM while a
-// commit waits to be retried. Each of those runs must end its transaction, pay everyone or nobody,
-// and report success only if it paid everyone.
+// SIGTERM end the salaries early, before each of them in turn, and then lets it interrupt a
+// commit that waits to be retried, and a lookup. Each of those runs must end its transaction, pay
+// everyone or nobody, and report success only if it paid everyone.
 func GradePayroll(payroll payrollJob, balances balancesService) error {
 	if err := GradeStoppedConsumers(payroll, balances); err != nil {
 		return err
@@ -35,6 +35,7 @@ func GradePayroll(payroll payrollJob, balances balancesService) error {
 		}
 		b.endSalariesEarly(staff, 0)
 		b.interruptCommit(staff)
+		b.interruptLookup()
 	})
 }
 
@@ -124,6 +125,26 @@ func (b *bank) interruptCommit(staff []string) {
 	if len(unpaid) > 0 && err == nil {
 		b.in.failf(unpaid[0], "SIGTERM interrupted the commit of %s, which reported success, "+
 			"although it did not pay everyone; return the commit's error", name)
+	}
+}
+
+// interruptLookup judges a run in which SIGTERM makes accountOf fail, so that the job handles that
+// error with a context that is already canceled.
+func (b *bank) interruptLookup() {
+	month, employee := monthOfRun(b.runs+1), employees[1]
+	name, err := b.runPayroll(payrollRun{month: month, sigtermAtLookup: employee})
+
+	id := salaryID(month, employee)
+	if len(b.transactions("Ongoing")) > 0 {
+		b.in.failf(id, "SIGTERM made accountOf fail, and %s then left its transaction open, so card "+
+			"payments wait for the next run; abort with a context that SIGTERM does not cancel", name)
+	}
+
+	unpaid := unpaidSalaries(b.in.Cluster.Records("ledger"), month, employees)
+	paid := len(employees) - len(unpaid)
+	if len(unpaid) > 0 && (paid > 0 || err == nil) {
+		b.in.failf(id, "SIGTERM made accountOf fail, and %s then paid %d of %d employees; "+
+			"abort, and return the error", name, paid, len(employees))
 	}
 }
 

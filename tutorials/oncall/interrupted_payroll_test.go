@@ -137,6 +137,20 @@ func TestGradePayroll(t *testing.T) {
 		}
 	}
 
+	// abortLookupWithCtx is the smallest change that the grader's first verdict asks for.
+	abortLookupWithCtx := func(x *payrollTxn) error {
+		accountOf := x.accountOf
+		x.accountOf = func(employee string) (string, error) {
+			account, err := accountOf(employee)
+			if err != nil {
+				_ = x.client.EndTransaction(x.ctx, kgo.TryAbort)
+				x.client.Close() // the job returns without another abort
+			}
+			return account, err
+		}
+		return nil
+	}
+
 	const (
 		endedEarly = "(?s)^SIGTERM ended the list of salaries early, and payroll-4\\d then "
 		partial    = endedEarly + "committed, so it paid 1 of 3.*ends before this salary.*commits"
@@ -160,6 +174,10 @@ func TestGradePayroll(t *testing.T) {
 		"loading without a check":      {payrollWith(loadSalaries, unchecked), nobody},
 		"aborting without an error":    {payrollWith(nil, abortQuietly), "reported success, although"},
 		"returning without an abort":   {payrollWith(nil, onlyReturn), "left (its|the) transaction.* open"},
+		"aborting a lookup with ctx": {
+			payrollWith(abortLookupWithCtx, correct),
+			"(?s)SIGTERM made accountOf fail.*left its transaction open.*SIGTERM during accountOf",
+		},
 		"committing with ctx": {
 			payrollWith(nil, commitWithCtx(kgo.TryAbort)),
 			"(?s)interrupted the commit of payroll-45.*try again.*gets SIGTERM",

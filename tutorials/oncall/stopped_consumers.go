@@ -223,7 +223,8 @@ type payrollRun struct {
 	unknown string // an employee who has no account
 	kill    bool   // kill the job when its first record is acknowledged
 
-	sigtermAtCommit bool // send SIGTERM at the first response to EndTxn
+	sigtermAtCommit bool   // send SIGTERM at the first response to EndTxn
+	sigtermAtLookup string // an employee whose first lookup SIGTERM interrupts
 	// salaries, if set, replaces the salaries of all employees.
 	salaries func(p *process) iter.Seq2[string, []byte]
 }
@@ -239,6 +240,13 @@ func (b *bank) runPayroll(run payrollRun) (string, error) {
 	p := b.in.start("payroll-"+id, func(p *process) error {
 		accountOf := func(employee string) (string, error) {
 			p.exitIfKilled()
+			if employee == run.sigtermAtLookup && !p.terminated.Load() {
+				p.os.Terminate()
+				p.in.note(salaryID(run.month, employee),
+					"%s gets SIGTERM during accountOf, which fails: %v.", p.name, context.Canceled)
+				return "", context.Canceled
+			}
+
 			account, err := lookUpAccount(employee)
 			if err != nil || employee == run.unknown {
 				failedLookups.Add(1)
