@@ -32,6 +32,9 @@ func TestCellsThatMayReadTheKeyboard(t *testing.T) {
 		return "%test\nfunc " + name + "(t *testing.T) { " + body + " }"
 	}
 
+	writeFile(t, "prompt/prompt.go", `package prompt
+import "fmt"
+func Insist() (n int) { for n == 0 { fmt.Scanln(&n) }; return n }`)
 	writeNotebook(t, "n.ipynb",
 		ran(inputFunctions, ""),
 		ran(test("TestVariable", stub+"want(t, 7, fromVariable())"), ""),
@@ -44,6 +47,7 @@ func TestCellsThatMayReadTheKeyboard(t *testing.T) {
 		unrun(test("TestAsksUntilAnswered", "for ask() == 0 {}")),
 		unrun(test("TestAsksInTheBackground", "go ask(); time.Sleep(time.Hour)")),
 		unrun(test("TestChildAsks", "c := exec.Command(`cat`); c.Stdin = os.Stdin; c.Run(); t.Fail()")),
+		unrun("import \"app/prompt\"\n%%\nprompt.Insist()"),
 
 		// An initializer gives each later cell a program of its own.
 		ran("var lines = bufio.NewScanner(os.Stdin)", ""),
@@ -62,7 +66,7 @@ func TestCellsThatMayReadTheKeyboard(t *testing.T) {
 		"TestFunctionBroken": "FAIL", "TestScannerBroken": "FAIL",
 
 		"TestAsks": "SKIP", "TestAsksUntilAnswered": "SKIP", "TestAsksInTheBackground": "SKIP",
-		"TestChildAsks": "SKIP", "TestCell11": "SKIP", "TestScannerAsks": "SKIP",
+		"TestChildAsks": "SKIP", "TestCell11": "SKIP", "TestCell12": "SKIP", "TestScannerAsks": "SKIP",
 	}, verdicts, out)
 	assert.Contains(t, out, "cell 7 was stopped: it reads the keyboard")
 }

@@ -293,10 +293,7 @@ func (k *notebookKernel) runProgram(c *notebookCell, cmd *exec.Cmd, coverDir str
 
 	// On SIGQUIT, a Go program prints its goroutines and exits.
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGQUIT) }
-	if c.mayReadKeyboard {
-		return k.waitWithoutKeyboard(cmd)
-	}
-	return k.wait(cmd)
+	return k.waitWithoutKeyboard(cmd)
 }
 
 func (k *notebookKernel) build(args ...string) error {
