@@ -13,7 +13,6 @@ import (
 	"logbook/engine/commitlog"
 	"logbook/engine/internal/closing"
 	"logbook/engine/internal/disk"
-	"logbook/engine/metadata"
 	_ "logbook/engine/record/compression" // a directory may hold batches in any codec
 	"logbook/engine/replica"
 	"logbook/engine/service"
@@ -92,13 +91,8 @@ func Open(dir string, opt Options) (*Engine, error) {
 		e.readOnly = readOnlyError(dir)
 		s, err = openReadOnly(config, err)
 	}
-	if errors.Is(err, metadata.ErrOtherController) {
-		// The error's own advice is for a broker. An engine has no choice of controller.
-		return nil, fmt.Errorf("engine: cannot open %s: %w; the directory belongs to a broker of a cluster, "+
-			"so start that broker, and connect to its address", dir, metadata.ErrOtherController)
-	}
 	if err != nil {
-		return nil, fmt.Errorf("engine: %w", err)
+		return nil, explainOpenError(dir, err)
 	}
 	e.service = s
 	local := &localTransport{s: s, format: log.Format, maxKeyBytes: log.MaxKeyBytes, now: opt.Now, readOnly: e.readOnly}
