@@ -80,6 +80,10 @@ func TestSuggestionsNearDeletion(t *testing.T) {
 	t.Parallel()
 	for typed, c := range map[string]struct{ want, never string }{
 		"group reset-offsets g t":    {want: "mean logbook group reset?"},
+		"group get-offsets g":        {want: "mean logbook group describe?"},
+		"group list-offsets g":       {want: "mean logbook group describe?"},
+		"group view-offsets g":       {never: "reset"},
+		"group del-offsets g":        {never: "reset"},
 		"quota get --user alice":     {want: "mean logbook quota list?"},
 		"topic delte t":              {want: "mean logbook topic delete?"},
 		"topic tirm t":               {want: "mean logbook topic trim?"},

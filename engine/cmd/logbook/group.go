@@ -34,7 +34,10 @@ func groupCommand(o *globalFlags) *cobra.Command {
 	}
 	describe := &cobra.Command{
 		Use: "describe NAME", Short: "Show a group's members, offsets and lag", Args: checkArgs(cobra.ExactArgs(1)),
-		SuggestFor: []string{"lag", "show", "info", "offsets"},
+		SuggestFor: []string{
+			"lag", "show", "info", "offsets",
+			"get-offsets", "list-offsets", "show-offsets", "read-offsets", "fetch-offsets",
+		},
 		RunE: func(cmd *cobra.Command, a []string) error {
 			return o.withLog(cmd, func(c logClient) error {
 				g, err := findGroup(cmd.Context(), c, a[0])

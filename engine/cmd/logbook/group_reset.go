@@ -39,7 +39,7 @@ func resetCommand(o *globalFlags) *cobra.Command {
 	var r resetCmd
 	cmd := &cobra.Command{
 		Use: "reset NAME [TOPIC[:PARTITION]...]", Short: "Reset a group's committed offsets", Args: checkArgs(cobra.MinimumNArgs(1)),
-		SuggestFor: []string{"seek", "rewind", "reset-offsets", "set-offsets"},
+		SuggestFor: []string{"seek", "rewind", "reset-offsets", "set-offsets", "alter-offsets"},
 		Long: `Reset sets a group's committed offsets in the given topics or partitions. Without a topic, it resets
 all partitions of every topic in which the group has a committed offset. The group must have no
 active members. The output shows the old and new offsets.
