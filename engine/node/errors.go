@@ -111,7 +111,8 @@ type CorruptReplicaError struct {
 func (e *CorruptReplicaError) Error() string {
 	return fmt.Sprintf("node: broker %d cannot use its log of %s: %v; or, if another replica is in sync, "+
 		"stop the broker, move the partition's directory away, start the broker, "+
-		"and run `logbook recover %s %d --replica %[1]d`",
+		"run `logbook failover %s %d` if it still leads, "+
+		"and then `logbook recover %[4]s %[5]d --replica %[1]d`",
 		e.Broker, e.Partition, e.Err, e.Partition.Topic, e.Partition.ID)
 }
 

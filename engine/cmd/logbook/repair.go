@@ -69,6 +69,7 @@ The exit code is 1 if corruption remains.`,
 func repairLogs(cmd *cobra.Command, o *globalFlags, dirs []string, format record.Format, apply, all bool) error {
 	out := cmd.OutOrStdout()
 	var refused, corrupt, repaired int
+	var problems []string
 	for r, err := range commitlog.PlanRepairs(nil, dirs, format) {
 		if err := cmd.Context().Err(); err != nil {
 			return unfinishedError{err, "some logs were not checked; run the same command again"}
@@ -81,9 +82,14 @@ func repairLogs(cmd *cobra.Command, o *globalFlags, dirs []string, format record
 			continue
 		}
 		applied := apply && len(r.Found) > 0
+		metadataLoss := checkMetadataLoss(r)
 		switch {
+		case metadataLoss != nil && apply:
+			return metadataLoss
+		case metadataLoss != nil:
+			problems = append(problems, metadataLoss.Error())
 		case applied:
-			if err := applyRepair(r); err != nil {
+			if err := r.Apply(); err != nil {
 				return err
 			}
 			repaired++
@@ -97,7 +103,6 @@ func repairLogs(cmd *cobra.Command, o *globalFlags, dirs []string, format record
 		}
 	}
 	logs := pluralize(int64(len(dirs)), "log")
-	var problems []string
 	if refused > 0 {
 		problems = append(problems, fmt.Sprintf("cannot repair %d of %s, for the reasons above", refused, logs))
 	}
@@ -113,14 +118,14 @@ func repairLogs(cmd *cobra.Command, o *globalFlags, dirs []string, format record
 	return nil
 }
 
-// applyRepair repairs a log. It refuses a repair that would drop records from the cluster metadata log, because the
-// remaining records could name the wrong partition leaders.
-func applyRepair(r *commitlog.Repair) error {
+// checkMetadataLoss refuses a repair that would drop records from the cluster metadata log, because
+// the remaining records could name the wrong partition leaders.
+func checkMetadataLoss(r *commitlog.Repair) error {
 	if len(r.Lost) > 0 && filepath.Base(r.Dir) == metadata.LogName {
 		return fmt.Errorf("%s: metadata records %d to %d are corrupt and cannot be skipped; %s",
 			r.Dir, r.Lost[0].From, r.Lost[0].To-1, disk.MetadataLossAdvice)
 	}
-	return r.Apply()
+	return nil
 }
 
 func describeRepair(w io.Writer, r *commitlog.Repair, applied bool) {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -42,4 +43,30 @@ func TestRepairRefusesOtherSystemsDirectories(t *testing.T) {
 		}))
 		assert.ElementsMatch(t, files, after)
 	}
+}
+
+// The check must not advise --apply for a repair that --apply refuses.
+func TestRepairRefusesToDropMetadata(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	for _, name := range []string{"flights", "later"} {
+		mustRunCommand(t, "", "topic create "+name+" -b "+dir)
+	}
+
+	segment := filepath.Join(dir, "__cluster_metadata", "00000000000000000000.log")
+	data, err := os.ReadFile(segment)
+	require.NoError(t, err)
+	data = bytes.Replace(data, []byte("flights"), []byte("FLIGHTS"), 1)
+	require.NoError(t, os.WriteFile(segment, data, 0o600))
+
+	for _, args := range [][]string{{"repair", dir}, {"repair", dir, "--apply"}} {
+		_, stderr, code := run(t, "", args...)
+		assert.Equal(t, exitFailed, code)
+		assert.Contains(t, stderr, "move the whole data directory aside")
+		assert.NotContains(t, stderr, "--apply")
+	}
+
+	after, err := os.ReadFile(segment)
+	require.NoError(t, err)
+	assert.Equal(t, data, after)
 }
