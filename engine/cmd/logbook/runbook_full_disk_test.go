@@ -37,6 +37,8 @@ func TestRunbookAllDisksFull(t *testing.T) {
 		"lower retention": func(d *fullDisks) {
 			d.runOn(`^rm DATA/spare`, d.small...)
 			d.lowerRetention()
+			d.mustRun(d.step(`^logbook topic alter .* --unset`))
+			assert.NotContains(d.t, d.output("logbook topic describe clicks"), "86400000")
 		},
 		"delete the topic": func(d *fullDisks) {
 			d.runOn(`^rm DATA/spare`, d.small...)
