@@ -38,7 +38,7 @@ func TestRunbookAllDisksFull(t *testing.T) {
 			d.runOn(`^rm DATA/spare`, d.small...)
 			d.lowerRetention()
 			d.mustRun(d.step(`^logbook topic alter .* --unset`))
-			assert.NotContains(d.t, d.output("logbook topic describe clicks"), "86400000")
+			d.awaitMatch("logbook topic describe clicks", `\sretention\.ms=-1\s`)
 		},
 		"delete the topic": func(d *fullDisks) {
 			d.runOn(`^rm DATA/spare`, d.small...)
