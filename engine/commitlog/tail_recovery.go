@@ -196,7 +196,7 @@ func (l *Log) discardTornTail(s *segment, x *index, end int64, cause error) erro
 		l.opt.Logger.Error("truncated a torn tail that holds intact batches; if the disk corrupted it, they may have been acknowledged",
 			append(details, "kept in", r.CutBackup)...)
 	} else {
-		l.opt.Logger.Warn("truncated a torn tail left by a crash", details...)
+		l.opt.Logger.Warn("truncated a torn tail left by an incomplete write", details...)
 	}
 	r.CutFile, r.CutAt, r.CutBytes, r.CutBatches = s.path, end, last-end, len(tail.intact)
 	s.allocated = end // persistRecovery truncates the file to this size

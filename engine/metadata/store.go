@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"io/fs"
 	"slices"
+	"sync/atomic"
 
 	"logbook/engine/commitlog"
 	"logbook/engine/failure"
 	"logbook/engine/internal/disk"
 	"logbook/engine/internal/fault"
+	"logbook/engine/internal/loglimit"
 	"logbook/engine/record"
 	"logbook/engine/topic"
 )
@@ -29,6 +31,8 @@ type Store struct {
 	journal bool
 	log     *commitlog.Log
 	live    int // number of live records at the last open or compaction
+
+	retrying atomic.Bool // the last WriteJournal failed
 }
 
 // DamageError reports that the metadata log is unreadable or corrupt.
@@ -116,7 +120,13 @@ func newStore(dir string, opt commitlog.Options) *Store {
 	}
 	opt.MaxRecordBytes, opt.MaxBatchBytes = 64<<20, 128<<20 // large enough for a snapshot of all metadata
 	opt.Committer = nil                                     // fsync the metadata log on its own, so that it does not wait for partition logs
-	return &Store{dir: dir, opt: opt}
+
+	s := &Store{dir: dir, opt: opt}
+	if opt.Logger != nil {
+		// The controller retries a failed write every second, and each attempt would log the same lines.
+		s.opt.Logger = loglimit.Mute(opt.Logger, s.retrying.Load)
+	}
+	return s
 }
 
 // open opens the metadata log and calls readLog to load its contents.
@@ -216,7 +226,9 @@ func (s *Store) writeRecords(records []Record) error {
 //
 // Errors: *UnsettledError if the outcome is unknown; after any other error, nothing was stored.
 func (s *Store) WriteJournal(records []record.Record, whole bool) error {
-	if err := s.write(records); err != nil {
+	err := s.write(records)
+	s.retrying.Store(err != nil)
+	if err != nil {
 		return err
 	}
 	if !whole {

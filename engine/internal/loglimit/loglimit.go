@@ -20,7 +20,14 @@ const (
 // Messages must be constants, with the details in attributes, because the logger keeps a counter for each distinct
 // message.
 func New(logger *slog.Logger, now func() time.Time) *slog.Logger {
-	return slog.New(handler{logger.Handler(), &limiter{now: now, windows: map[string]*window{}}})
+	l := &limiter{now: now, windows: map[string]*window{}}
+	return slog.New(handler{logger.Handler(), l.allow})
+}
+
+// Mute wraps logger so that it drops every line while muted returns true.
+func Mute(logger *slog.Logger, muted func() bool) *slog.Logger {
+	allow := func(string) (bool, int) { return !muted(), 0 }
+	return slog.New(handler{logger.Handler(), allow})
 }
 
 type limiter struct {
@@ -58,11 +65,11 @@ func (l *limiter) allow(message string) (ok bool, suppressed int) {
 
 type handler struct {
 	slog.Handler
-	limiter *limiter
+	allow func(message string) (ok bool, suppressed int)
 }
 
 func (h handler) Handle(ctx context.Context, r slog.Record) error {
-	ok, suppressed := h.limiter.allow(r.Message)
+	ok, suppressed := h.allow(r.Message)
 	if !ok {
 		return nil
 	}
@@ -74,9 +81,9 @@ func (h handler) Handle(ctx context.Context, r slog.Record) error {
 }
 
 func (h handler) WithAttrs(attrs []slog.Attr) slog.Handler {
-	return handler{h.Handler.WithAttrs(attrs), h.limiter}
+	return handler{h.Handler.WithAttrs(attrs), h.allow}
 }
 
 func (h handler) WithGroup(name string) slog.Handler {
-	return handler{h.Handler.WithGroup(name), h.limiter}
+	return handler{h.Handler.WithGroup(name), h.allow}
 }

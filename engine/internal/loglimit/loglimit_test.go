@@ -28,3 +28,16 @@ func TestLimitsEachMessageAndCountsDroppedLines(t *testing.T) {
 		assert.Regexp(t, `msg=frequent suppressed=7\n.*msg=frequent\n$`, out.String())
 	}
 }
+
+func TestMute(t *testing.T) {
+	var out strings.Builder
+	muted := true
+	logger := Mute(slog.New(slog.NewTextHandler(&out, nil)), func() bool { return muted })
+
+	logger.With("attempt", 1).Error("dropped")
+	assert.Empty(t, out.String())
+
+	muted = false
+	logger.Error("kept")
+	assert.Contains(t, out.String(), "msg=kept\n")
+}
