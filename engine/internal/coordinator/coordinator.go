@@ -24,6 +24,7 @@ import (
 	"errors"
 	"io"
 	"log/slog"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -215,4 +216,14 @@ func (s *Coordinator) encodeError(err error) (failure.Code, string) {
 	}
 	e := s.host.AsError(err)
 	return e.Code, e.Message
+}
+
+// unfencedBrokers returns this broker, and the others that may coordinate something. A request to a
+// fenced broker could go unanswered until it times out.
+func (s *Coordinator) unfencedBrokers() []BrokerID {
+	image := s.host.Image()
+	return slices.DeleteFunc(slices.Clone(s.host.Members()), func(id BrokerID) bool {
+		r, _ := image.Broker(id)
+		return r.Fenced && id != s.cfg.ID
+	})
 }

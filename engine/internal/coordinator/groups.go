@@ -419,7 +419,7 @@ func (s *Coordinator) LocalGroups(done func([]string)) {
 
 // Groups returns the sorted names of the groups on all reachable brokers.
 func (s *Coordinator) Groups(done func([]string)) {
-	brokers := s.host.Members()
+	brokers := s.unfencedBrokers()
 	lists := make([][]string, len(brokers))
 	latch := schedule.NewLatch(len(lists))
 	finish := func() { done(slices.Compact(slices.Sorted(slices.Values(slices.Concat(lists...))))) }

@@ -36,7 +36,7 @@ func (s *Coordinator) OldestTransaction(p Partition, done func(*OpenTransaction,
 
 // identifyProducer asks all reachable brokers for a producer's unfinished transaction. The response is empty if none has it.
 func (s *Coordinator) identifyProducer(producer int64, done func(TransactionChecked)) {
-	brokers := s.host.Members()
+	brokers := s.unfencedBrokers()
 	gather(len(brokers), func(i int, answer func(TransactionChecked)) {
 		if brokers[i] == s.cfg.ID {
 			s.findProducer(producer, answer)
