@@ -15,6 +15,7 @@ package engine
 //	internal/placement    the offsets of an append that a transport has split
 //	internal/quantity     parses sizes and durations
 //	internal/freeport     reserves ports for brokers that start later or restart
+//	internal/pausable     a listener that can close its port for a while
 //	internal/stall        clocks and timeouts that leave out stalls of the process
 //	internal/loglimit     rate-limits log lines
 //	internal/audit        logs authentication failures, denials and administrative changes

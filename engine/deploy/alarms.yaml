@@ -17,6 +17,12 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Broker {{ $labels.instance }} cannot be scraped"
+      - alert: BrokerOffline
+        expr: logbook_broker_offline == 1
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "Broker {{ $labels.instance }} is offline after a disk error or a hung write"
       - alert: PartitionsWithoutLeader
         expr: max(logbook_offline_partitions) > 0
         for: 1m

@@ -160,10 +160,10 @@ func (f *Front) handleConn(nc net.Conn, name string) {
 	c.id = f.lastConnID.Add(1)
 	c.out = newResponseQueue(c)
 	f.mu.Lock()
-	if f.closed {
+	if f.closed || f.svc.Offline() != nil {
 		f.mu.Unlock()
 		c.slot.Leave()
-		nc.Close()
+		resetConn(nc)
 		return
 	}
 	f.conns[c] = true
@@ -240,6 +240,29 @@ func (f *Front) Drain(ctx context.Context) {
 	case <-done:
 	case <-ctx.Done():
 	}
+}
+
+// Disconnect resets all connections. Call it when the service has gone offline; new connections are
+// reset for as long as that lasts.
+func (f *Front) Disconnect() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+
+	for c := range f.conns {
+		go resetConn(c.net) // closing waits for a response that is being sent from a hung disk
+	}
+}
+
+// resetConn closes nc with a TCP reset. If a connection ends normally before its first response,
+// franz-go assumes a wrong TLS or SASL configuration, and fails its records instead of retrying.
+func resetConn(nc net.Conn) {
+	if encrypted, ok := nc.(*tls.Conn); ok {
+		nc = encrypted.NetConn()
+	}
+	if tcp, ok := nc.(*net.TCPConn); ok {
+		_ = tcp.SetLinger(0) // fails only if the connection is already closed
+	}
+	nc.Close()
 }
 
 // Close closes all connections immediately.

@@ -34,6 +34,7 @@ import (
 	"time"
 
 	"logbook/engine/commitlog"
+	"logbook/engine/internal/pausable"
 	"logbook/engine/internal/testnet"
 	"logbook/engine/replica"
 	"logbook/engine/server"
@@ -230,10 +231,20 @@ func (c *Cluster) startBroker(b *broker, peer, kafka net.Listener) error {
 	}
 	if cfg.ServerTLS != nil {
 		c.encrypted.Store(true)
-	} else {
-		kafka = &faultyListener{Listener: kafka, faults: &c.faults, image: s.Service().Image, run: c.run}
 	}
-	s.ServeKafka(kafka)
+	withFaults := func(ln net.Listener) net.Listener {
+		if cfg.ServerTLS != nil {
+			return ln
+		}
+		return &faultyListener{Listener: ln, faults: &c.faults, image: s.Service().Image, run: c.run}
+	}
+	s.ServeKafka(pausable.New(withFaults(kafka), func(address string) (net.Listener, error) {
+		ln, err := c.net.Relisten(address)
+		if err != nil {
+			return nil, err
+		}
+		return withFaults(ln), nil
+	}))
 	ctx, stop := context.WithCancel(context.Background())
 	done := make(chan error, 1)
 	c.mu.Lock()
@@ -372,6 +383,7 @@ func (c *Cluster) Heal() {
 func (c *Cluster) Slow(delay time.Duration) { c.net.Slow(delay) }
 
 // FailDisk makes every write to a broker's disk fail with err, such as syscall.ENOSPC. A nil err clears the fault.
+// In a cluster, the broker goes offline if it cannot write its metadata log for a few seconds.
 func (c *Cluster) FailDisk(id int, err error) {
 	b := c.broker(id)
 	c.mu.Lock()

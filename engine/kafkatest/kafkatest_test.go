@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"sync"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
@@ -115,6 +117,33 @@ func TestAFullDisk(t *testing.T) {
 	assert.NotEqual(t, leader, c.Leader("t", 0))
 	c.FailDisk(leader, nil)
 	assert.Equal(t, []string{"a", "b"}, readAll(t, client(t, c, kgo.ConsumeTopics("t")), 2)[0])
+}
+
+// An offline broker refuses connections. If it accepted and closed them, franz-go would fail records,
+// and kafka-go would never try the next address.
+func TestOfflineBrokerClosesItsKafkaPort(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := kafkatest.Start(t, kafkatest.Options{
+			Brokers: 3, InMemory: true, Topics: map[string]int{"t": 3},
+		})
+		address := c.Addrs()[0]
+		conn, err := c.Dial(t.Context(), "tcp", address)
+		require.NoError(t, err)
+		defer conn.Close()
+
+		c.FailDisk(1, syscall.EIO)
+		require.NoError(t, conn.SetReadDeadline(time.Now().Add(8*time.Second)))
+		_, err = conn.Read(make([]byte, 1))
+		require.ErrorIs(t, err, io.EOF)
+		_, err = c.Dial(t.Context(), "tcp", address)
+		require.ErrorIs(t, err, syscall.ECONNREFUSED)
+
+		c.FailDisk(1, nil)
+		time.Sleep(10 * time.Second)
+		p := client(t, c, kgo.Dialer(c.Dial), kgo.SeedBrokers(address))
+		r := &kgo.Record{Topic: "t", Value: []byte("a")}
+		require.NoError(t, p.ProduceSync(t.Context(), r).FirstErr())
+	})
 }
 
 // A leader isolated by a network partition acknowledges no unreplicated records.

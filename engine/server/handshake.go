@@ -59,6 +59,11 @@ func (s *session) handleHello(e wire.Envelope) error {
 	case s.b.cfg.Token == "" && s.b.requiresAuth(s.listener):
 		return refuse("authentication required: provide a user name and password")
 	}
+	if !known {
+		if err := s.refuseIfOffline(e.ID); err != nil {
+			return err
+		}
+	}
 	s.authenticated = true
 	switch {
 	case s.b.cfg.Token != "" && same(s.b.cfg.Token):

@@ -42,6 +42,10 @@ func (b *Server) controllerProblems() []string {
 }
 
 func (b *Server) replicaProblems() []string {
+	if b.service.Offline() != nil {
+		return nil // the controller's problem covers them all, and a hung disk can block a replica
+	}
+
 	var out []string
 	for _, p := range b.service.Unusable() {
 		out = append(out, fmt.Sprintf("%s: %v", p, b.service.Problem(p)))

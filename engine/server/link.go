@@ -214,6 +214,9 @@ func (s *session) readPeerMessages() error {
 		}
 		s.b.counters.countPeerMessages(len(messages))
 		for _, m := range messages {
+			if s.b.checkPeerMessage(m) != nil {
+				continue
+			}
 			if q, ok := m.(service.Introduce); ok {
 				m = s.b.resolveEndpoints(q, s.b.AddressOf(s.peer))
 			}

@@ -105,6 +105,7 @@ func Open(cfg Config) (*Server, error) {
 }
 
 // ServeKafka serves Kafka clients on ln until the broker closes, and advertises the listener to the other brokers. Call it before Serve.
+// While a bad disk keeps the broker offline, it resets each connection that ln accepts.
 func (b *Server) ServeKafka(ln net.Listener) {
 	b.advertise(kafka.EndpointName, ln, b.cfg.KafkaAdvertise)
 	b.tasks.Go(func() { _ = b.kafka.Serve(ln) })
@@ -201,6 +202,10 @@ func (b *Server) startTask(fn func()) {
 
 // send queues a message on the link to a peer.
 func (b *Server) send(to replica.BrokerID, m service.PeerMessage) error {
+	if err := b.checkPeerMessage(m); err != nil {
+		return err
+	}
+
 	l := b.link(to)
 	if l == nil {
 		return fmt.Errorf("cannot send to broker %d: it is not a known peer of this broker", to)
@@ -226,6 +231,7 @@ func (b *Server) Serve(ctx context.Context, ln net.Listener) error {
 	b.linksMu.Unlock()
 	b.service.Start()
 	b.tasks.Go(b.awaitCaughtUp)
+	b.tasks.Go(func() { b.service.WatchDisk(b.ctx, b.disconnectClients, b.resumeListeners) })
 	b.cfg.Logger.Info("broker is serving", "broker", b.cfg.ID, "address", ln.Addr().String(), "controller", b.service.Controller(), "peers", peers)
 	accepted := make(chan error, 1)
 	go func() { accepted <- b.accept(ln, "") }()
@@ -281,12 +287,7 @@ func (b *Server) shutdown() error {
 	b.linger()
 	b.mu.Lock()
 	b.draining = true
-	var open []*session
-	for s := range b.sessions {
-		if s.peer == replica.None {
-			open = append(open, s)
-		}
-	}
+	open := b.clientSessions()
 	b.mu.Unlock()
 	b.cfg.Logger.Info("broker is shutting down", "broker", b.cfg.ID, "connections", len(open))
 	deadline := time.Now().Add(shutdownGrace)

@@ -258,6 +258,11 @@ func (s *session) readRequest() (err error) {
 	if !s.sawRequest && !s.mayKeepSlot(e) {
 		return s.reportFatal(&wire.Error{Code: wire.Unavailable, Message: s.b.connLimitMessage()})
 	}
+	if e.Type != "hello" && e.Type != "vouch" { // peers send these two
+		if err := s.refuseIfOffline(e.ID); err != nil {
+			return err
+		}
+	}
 	if !s.sawRequest {
 		s.caller = service.CallerOf(s.net)
 	}

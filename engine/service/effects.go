@@ -26,7 +26,7 @@ func (s *Service) applyEffects(effects []controller.Effect) {
 			s.sendController(e)
 		case controller.Persist:
 			s.runAlways(func() {
-				err := s.persist(e)
+				err := s.disk.metadata.run(func() error { return s.persist(e) })
 				s.stepController(func(now time.Time) []controller.Effect { return s.controller.Persisted(now, err) })
 			})
 		case controller.Decide:

@@ -71,8 +71,8 @@ const outageReminder = time.Minute
 // logOutage logs that this broker has had no active controller for longer than an election takes. It runs on the controller's event loop.
 func (s *Service) logOutage() {
 	now, problem := s.now(), s.ControllerProblem()
-	// Log an outage only after two broker session timeouts. leaseGrace is a quarter of a session timeout.
-	grace := 8 * s.leaseGrace()
+	// Log an outage only after two broker session timeouts.
+	grace := 2 * s.sessionTimeout()
 	if !s.Informed() {
 		grace *= 5 // wait longer at startup, because the other brokers may be starting too
 	}

@@ -73,9 +73,12 @@ func (s *Service) Informed() bool {
 func (s *Service) ControllerProblem() string {
 	v := s.view.Load()
 	until := s.lease.Load()
+	disk := s.disk.problem.Load()
 	switch {
 	case v.problem != "":
 		return v.problem
+	case disk != nil:
+		return disk.err.Error()
 	case until != nil && !s.caughtUp.Load(), !s.Informed(): // the broker has not caught up with the cluster metadata since it started
 		return fmt.Sprintf("broker %d is not registered with a controller yet; a majority of the brokers must be running with the same peer list and tokens",
 			s.cfg.ID)
@@ -90,8 +93,11 @@ func (s *Service) ControllerProblem() string {
 
 // leaseGrace returns how long pending writes wait for an expired lease to be renewed, for example by a new controller.
 // No other leader is elected within that time.
-func (s *Service) leaseGrace() time.Duration {
-	return time.Duration(max(1, cmp.Or(s.cfg.FailAfter, 3)-1)) * s.cfg.HealthEvery / 4
+func (s *Service) leaseGrace() time.Duration { return s.sessionTimeout() / 4 }
+
+// sessionTimeout returns how long a broker may go without a heartbeat before it is fenced.
+func (s *Service) sessionTimeout() time.Duration {
+	return time.Duration(max(1, cmp.Or(s.cfg.FailAfter, 3)-1)) * s.cfg.HealthEvery
 }
 
 // watchLease sets a timer that fails pending writes if the leadership lease expires and is not renewed in time. It

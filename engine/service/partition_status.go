@@ -40,6 +40,14 @@ func (s *Service) localReport(p Partition) ReplicaReport {
 			r.Problem = st.Problem.Error()
 		}
 	}
+
+	if disk := s.disk.problem.Load(); disk != nil {
+		r.Problem = disk.err.Error()
+		if disk.offline {
+			r.Role = "" // another broker may have taken over
+			r.Usable = false
+		}
+	}
 	return r
 }
 

@@ -74,6 +74,7 @@ type Service struct {
 
 	replicas  replicaQueue // creates and removes replicas in order
 	endpoints endpoints
+	disk      diskWatch
 
 	configs             atomic.Pointer[configCache]
 	transactionVersions sync.Map   // maps each peer's BrokerID to the transaction.version level that it announced

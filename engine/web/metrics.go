@@ -19,6 +19,9 @@ type collector struct {
 	groups *groupMetrics
 }
 
+// emitFunc emits one sample, with the values of its labels.
+type emitFunc = func(*prometheus.Desc, prometheus.ValueType, float64, ...string)
+
 // allMetrics lists every broker metric in definition order.
 var allMetrics []*prometheus.Desc
 
@@ -48,6 +51,7 @@ var (
 	kafkaIn          = desc("kafka_requests_total", "Kafka protocol requests, by API name.", "request")
 	kafkaConns       = desc("kafka_connections", "Open Kafka protocol connections.")
 	active           = desc("active_controller", "1 on the broker that is the active controller.")
+	offline          = desc("broker_offline", "1 while a full, failed or hung disk keeps this broker out of the cluster.")
 	fencedCount      = desc("fenced_brokers", "Brokers fenced for missing heartbeats. They cannot lead partitions.")
 	leaderless       = desc("offline_partitions", "Partitions without a leader.")
 	under            = desc("under_replicated_partitions", "Partitions with a replica outside the ISR.")
@@ -75,7 +79,7 @@ func (collector) Describe(ch chan<- *prometheus.Desc) { ch <- connections }
 
 // collectCluster emits the equivalents of Kafka's controller metrics. It omits the counts if the cluster's status does
 // not arrive in time, because zeros would describe a healthy cluster.
-func (c collector) collectCluster(emit func(*prometheus.Desc, prometheus.ValueType, float64, ...string)) {
+func (c collector) collectCluster(emit emitFunc) {
 	ctx, cancel := stall.WithTimeout(context.Background(), time.Second)
 	defer cancel()
 	r := describeCluster(ctx, c.b)
@@ -116,20 +120,6 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	for name, n := range c.b.Kafka().Requests() {
 		emit(kafkaIn, prometheus.CounterValue, float64(n), name)
 	}
-	bad := map[service.Partition]bool{}
-	for _, p := range c.b.Service().Unusable() {
-		bad[p] = true
-	}
-	for p, size := range c.b.Service().Sizes() {
-		emit(logSize, prometheus.GaugeValue, float64(size), p.Topic, strconv.Itoa(p.ID))
-		ok := 1.0
-		if bad[p] {
-			ok = 0
-		}
-		emit(usable, prometheus.GaugeValue, ok, p.Topic, strconv.Itoa(p.ID))
-	}
-	c.collectCluster(emit)
-	c.groups.collect(emit)
 	emit(refused, prometheus.CounterValue, float64(n.Refused))
 	emit(badFrames, prometheus.CounterValue, float64(n.BadFrames))
 	for d, by := range map[*prometheus.Desc]map[string]int64{
@@ -147,6 +137,42 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 		}
 	}
 	ch <- prometheus.MustNewConstHistogram(produce, total, n.ProduceSum.Seconds(), buckets)
+
+	if c.b.Service().Offline() != nil {
+		c.collectOffline(emit)
+		return
+	}
+	emit(offline, prometheus.GaugeValue, 0)
+	c.collectCluster(emit)
+	c.groups.collect(emit)
+	c.collectReplicas(emit)
+}
+
+// collectOffline emits the state of a broker that a bad disk has taken offline. It leaves out the
+// broker's stale view of the cluster, its groups and its offsets, which would raise false alerts.
+func (c collector) collectOffline(emit emitFunc) {
+	emit(offline, prometheus.GaugeValue, 1)
+	emit(active, prometheus.GaugeValue, 0)
+	for _, p := range c.b.Service().Image().ReplicasOn(c.b.ID()) {
+		emit(usable, prometheus.GaugeValue, 0, p.Topic, strconv.Itoa(p.ID))
+	}
+}
+
+// collectReplicas emits the health, size and offsets of each local replica.
+func (c collector) collectReplicas(emit emitFunc) {
+	bad := map[service.Partition]bool{}
+	for _, p := range c.b.Service().Unusable() {
+		bad[p] = true
+	}
+	for p, size := range c.b.Service().Sizes() {
+		emit(logSize, prometheus.GaugeValue, float64(size), p.Topic, strconv.Itoa(p.ID))
+		ok := 1.0
+		if bad[p] {
+			ok = 0
+		}
+		emit(usable, prometheus.GaugeValue, ok, p.Topic, strconv.Itoa(p.ID))
+	}
+
 	for p, s := range c.b.Service().Replicas() {
 		partition := strconv.Itoa(p.ID)
 		lead := 0.0

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -65,6 +66,41 @@ func TestClusterMetricsWithoutAResponse(t *testing.T) {
 		}
 		assert.Contains(t, metrics, "\nlogbook_active_controller 0\n")
 		assert.Contains(t, metrics, "\nlogbook_connections ")
+	})
+}
+
+// An offline broker is still scraped, but its stale view of the cluster must not raise alerts.
+func TestMetricsOfAnOfflineBroker(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster := kafkatest.Start(t, kafkatest.Options{
+			Brokers: 3, InMemory: true, Topics: map[string]int{"t": 1},
+		})
+		sick := cluster.Leader("t", 0)
+		logger := slog.New(slog.DiscardHandler)
+		handler := web.Handler(cluster.Server(sick), server.DefaultSettings(), logger)
+		scrape := func() string {
+			response := httptest.NewRecorder()
+			request := httptest.NewRequest(http.MethodGet, "http://127.0.0.1/metrics", nil)
+			handler.ServeHTTP(response, request)
+			require.Equal(t, http.StatusOK, response.Code)
+			return response.Body.String()
+		}
+		assert.Contains(t, scrape(), "\nlogbook_broker_offline 0\n")
+
+		cluster.FailDisk(sick, syscall.EIO)
+		time.Sleep(10 * time.Second)
+
+		metrics := scrape()
+		assert.Contains(t, metrics, "\nlogbook_broker_offline 1\n")
+		assert.Contains(t, metrics, "\nlogbook_active_controller 0\n")
+		assert.Contains(t, metrics, "\nlogbook_connections ")
+		assert.Contains(t, metrics, `logbook_replica_usable{partition="0",topic="t"} 0`)
+		assert.NotContains(t, metrics, "logbook_leader")
+		assert.NotContains(t, metrics, "logbook_under_min_isr_partitions")
+
+		cluster.FailDisk(sick, nil)
+		time.Sleep(10 * time.Second)
+		assert.Contains(t, scrape(), "\nlogbook_broker_offline 0\n")
 	})
 }
 

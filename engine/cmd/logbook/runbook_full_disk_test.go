@@ -84,6 +84,7 @@ func TestRunbookAllDisksFull(t *testing.T) {
 func TestRunbookOneDiskFull(t *testing.T) {
 	t.Parallel()
 	d := newFullDisks(t, []string{"1", "2", "3"}, []string{"1"})
+	d.runOn(`> DATA/spare`, "1")
 	d.mustRun("logbook topic create clicks --set segment.bytes=2000000")
 	d.mustRun("logbook topic move clicks 0 --to 1,2,3")
 	d.awaitHealthy()
@@ -92,8 +93,11 @@ func TestRunbookOneDiskFull(t *testing.T) {
 	}
 	d.mustRun("seq -f recent-%g 50 | logbook produce clicks")
 	require.Less(t, d.freeKiB("1"), 2048)
+	d.forceOffline("1")
 
-	d.lowerRetention()
+	d.mustRun(d.step(`^logbook topic alter`))
+	d.runOn(`^rm DATA/spare`, "1")
+	d.replaceFullFollowers()
 
 	d.awaitFreeSpace()
 	d.checkOrders()
@@ -133,38 +137,48 @@ func newFullDisks(t *testing.T, brokers, small []string) *fullDisks {
 	return d
 }
 
-// mountSmallDisks mounts the disks in a private namespace, in which the session then runs its
-// commands. The mounts end with the last of those processes, even if the test crashes.
 func (d *fullDisks) mountSmallDisks() {
 	script := ""
 	for _, id := range d.small {
 		script += fmt.Sprintf("mkdir machine-%s; mount -t tmpfs -o size=%dk none machine-%[1]s; ",
 			id, smallDiskKiB)
 	}
-	holder := exec.Command("unshare", "--map-root-user", "--mount", "sh", "-ec",
-		"exec 2>&1; nsenter --version > /dev/null; "+script+"echo mounted; exec cat")
-	holder.Dir = d.dir
+	d.mountDisks(script, "", true)
+}
+
+// mountDisks runs a script in a private mount namespace, in which the session then runs its
+// commands. The mounts end with the last of those processes, and the script atExit runs, even if the
+// test crashes. With asUser, the script needs no privileges. It returns a process of the namespace.
+func (s *exampleSession) mountDisks(script, atExit string, asUser bool) (pid int) {
+	unshare, enter := []string{"--mount"}, []string{"--mount", "--wd"}
+	if asUser {
+		unshare = append(unshare, "--map-root-user")
+		enter = append(enter, "--user", "--preserve-credentials")
+	}
+
+	script = "exec 2>&1; nsenter --version > /dev/null; " + script + "echo mounted; cat; " + atExit
+	holder := exec.Command("unshare", append(unshare, "sh", "-ec", script)...)
+	holder.Dir = s.dir
 	stdin, err := holder.StdinPipe()
-	require.NoError(d.t, err)
+	require.NoError(s.t, err)
 	stdout, err := holder.StdoutPipe()
-	require.NoError(d.t, err)
+	require.NoError(s.t, err)
 	holder.Stderr = holder.Stdout
 
 	if err := holder.Start(); err != nil {
-		d.t.Skipf("cannot mount a small disk: %v", err)
+		s.t.Skipf("cannot mount a small disk: %v", err)
 	}
-	d.t.Cleanup(func() {
+	s.t.Cleanup(func() {
 		_ = stdin.Close()
 		_ = holder.Wait()
 	})
 	if line, _ := bufio.NewReader(stdout).ReadString('\n'); line != "mounted\n" {
-		d.t.Skipf("cannot mount a small disk: %s", line)
+		s.t.Skipf("cannot mount a small disk: %s", line)
 	}
 
-	d.launcher = []string{
-		"nsenter", "--target", strconv.Itoa(holder.Process.Pid),
-		"--user", "--mount", "--preserve-credentials", "--wd",
-	}
+	pid = holder.Process.Pid
+	s.launcher = append([]string{"nsenter", "--target", strconv.Itoa(pid)}, enter...)
+	return pid
 }
 
 func (d *fullDisks) startBrokers(ids ...string) {
@@ -198,6 +212,10 @@ func (d *fullDisks) runOn(pattern string, ids ...string) {
 // lowerRetention expires the old clicks, and replaces each follower that does not delete them.
 func (d *fullDisks) lowerRetention() {
 	d.mustRun(d.step(`^logbook topic alter`))
+	d.replaceFullFollowers()
+}
+
+func (d *fullDisks) replaceFullFollowers() {
 	d.awaitSuccess("left=$(logbook consume clicks | wc -l); test $left -lt 3000")
 
 	status := d.step(`^logbook status`)
@@ -242,6 +260,14 @@ func (d *fullDisks) fillMetadataBlock() {
 		}
 	}
 	d.t.Fatal("the metadata log did not fill up")
+}
+
+// forceOffline uses up a broker's last blocks, and waits until it is offline.
+func (d *fullDisks) forceOffline(id string) {
+	d.mustRun("! cat /dev/zero > machine-" + id + "/other-program")
+	d.awaitMatch("command logbook topic alter orders --set retention.ms=$((RANDOM + 9))d --timeout 5s"+
+		" && logbook status orders", "broker "+id+" is offline .* no space left on device")
+	d.runDirective("await " + id + " fenced yes")
 }
 
 func (d *fullDisks) freeKiB(id string) int {

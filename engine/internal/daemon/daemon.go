@@ -13,6 +13,7 @@ import (
 	"sync"
 	"syscall"
 
+	"logbook/engine/internal/pausable"
 	"logbook/engine/internal/systemd"
 	"logbook/engine/server"
 )
@@ -48,7 +49,7 @@ func Run(ctx context.Context, s server.Settings, logger *slog.Logger, serveHTTP 
 		kln, err := lc.Listen(ctx, "tcp", s.KafkaAddress())
 		switch {
 		case err == nil:
-			b.ServeKafka(kln)
+			b.ServeKafka(makePausable(kln))
 		case errors.Is(err, syscall.EADDRINUSE) && s.KafkaPort == server.DefaultSettings().KafkaPort:
 			// The default Kafka port is taken, probably by another broker on this machine. Warn and keep serving the other
 			// protocols instead of failing to start.
@@ -64,7 +65,7 @@ func Run(ctx context.Context, s server.Settings, logger *slog.Logger, serveHTTP 
 		serve    func(net.Listener)
 	}{
 		{s.ExternalPort, "LOGBOOK_EXTERNAL_PORT", func(ln net.Listener) { b.ServeExternal(ln, s.ExternalAdvertise) }},
-		{s.KafkaExternalPort, "LOGBOOK_KAFKA_EXTERNAL_PORT", func(ln net.Listener) { b.ServeKafkaExternal(ln, s.KafkaExternalAdvertise) }},
+		{s.KafkaExternalPort, "LOGBOOK_KAFKA_EXTERNAL_PORT", func(ln net.Listener) { b.ServeKafkaExternal(makePausable(ln), s.KafkaExternalAdvertise) }},
 	} {
 		if x.port < 0 {
 			continue
@@ -101,6 +102,13 @@ func Run(ctx context.Context, s server.Settings, logger *slog.Logger, serveHTTP 
 	defer context.AfterFunc(ctx, func() { _ = systemd.Notify(systemd.Stopping) })()
 	both.Wait()
 	return errors.Join(problems[:]...)
+}
+
+// makePausable lets the broker close a Kafka port while a bad disk keeps it offline.
+func makePausable(ln net.Listener) net.Listener {
+	return pausable.New(ln, func(address string) (net.Listener, error) {
+		return net.Listen("tcp", address)
+	})
 }
 
 // describePortConflict returns text for a listen error if several settings use the given port, such as

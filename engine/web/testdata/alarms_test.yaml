@@ -23,6 +23,20 @@ tests:
           - exp_labels: { severity: critical }
             exp_annotations: { summary: No Logbook broker can be scraped }
 
+  - name: a full disk keeps broker a offline from minute 5 to minute 10
+    interval: 1m
+    input_series:
+      - { series: 'logbook_broker_offline{job="log", instance="a"}', values: 0x4 1x5 0x5 }
+      - { series: 'logbook_broker_offline{job="log", instance="b"}', values: 0x16 }
+    alert_rule_test:
+      - { eval_time: 4m, alertname: BrokerOffline }
+      - eval_time: 7m
+        alertname: BrokerOffline
+        exp_alerts:
+          - exp_labels: { severity: warning, job: log, instance: a }
+            exp_annotations: { summary: Broker a is offline after a disk error or a hung write }
+      - { eval_time: 12m, alertname: BrokerOffline }
+
   - name: an unclean election alerts once, despite a missed scrape and a restart
     interval: 1m
     input_series:

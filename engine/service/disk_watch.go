@@ -1,0 +1,219 @@
+package service
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"logbook/engine/replica"
+	"logbook/engine/vfs"
+)
+
+// A broker that cannot write its metadata log applies no further change, yet its heartbeats keep it
+// from being fenced. It would go on leading partitions that it cannot serve, and giving clients
+// stale metadata. So it goes offline: it stops talking to its peers and clients, which then treat it
+// like any unreachable broker.
+
+const (
+	diskCheckInterval = 250 * time.Millisecond
+	diskProbeInterval = 2 * time.Second
+
+	// failedWriteTimeout is how long writes may keep failing.
+	failedWriteTimeout = 3 * time.Second
+	// hungWriteTimeout is how long one write may take. It is long because a slow disk still works.
+	hungWriteTimeout = 20 * time.Second
+
+	// An offline broker returns once its disk has worked, with rejoinBytes free, for a delay. The
+	// delay doubles each time, so that a nearly full disk does not cause one failover after another.
+	// It starts over when the broker has stayed online for rejoinDelayReset.
+	rejoinBytes      = 1 << 20
+	minRejoinDelay   = 3 * time.Second
+	maxRejoinDelay   = 48 * time.Second
+	rejoinDelayReset = 5 * time.Minute
+)
+
+// diskWatch is the state that WatchDisk shares with the rest of the service.
+type diskWatch struct {
+	metadata writeMonitor
+	probe    writeMonitor
+	problem  atomic.Pointer[diskProblem] // nil while the disk works
+}
+
+// diskProblem is a disk that has failed or hung.
+type diskProblem struct {
+	err     error
+	offline bool
+}
+
+// Offline returns why WatchDisk has taken this broker offline, or nil if it has not.
+func (s *Service) Offline() error {
+	if p := s.disk.problem.Load(); p != nil && p.offline {
+		return p.err
+	}
+	return nil
+}
+
+// WatchDisk takes the broker offline while its disk is full, failed or hung, until ctx ends. It
+// calls disconnect when [Service.Offline] starts to return an error, and reconnect before that
+// ends. If reconnect fails, the broker stays offline and tries again.
+//
+// It affects only a cluster with the quorum controller. It runs in real time, so a simulation does
+// not call it.
+func (s *Service) WatchDisk(ctx context.Context, disconnect func(), reconnect func() error) {
+	if !s.cfg.kind.Journal {
+		return
+	}
+
+	var prober sync.WaitGroup
+	defer prober.Wait()
+	prober.Go(func() {
+		for sleep(ctx, diskProbeInterval) {
+			_ = s.disk.probe.run(s.probeDisk) // the monitor keeps the error
+		}
+	})
+
+	delay := minRejoinDelay
+	for {
+		onlineSince := time.Now()
+		cause := s.awaitDiskFailure(ctx)
+		if cause == nil {
+			return
+		}
+		if time.Since(onlineSince) >= rejoinDelayReset {
+			delay = minRejoinDelay
+		}
+
+		s.setOffline(cause)
+		disconnect()
+
+		if !s.awaitDiskRecovery(ctx, delay, reconnect) {
+			return
+		}
+		s.disk.problem.Store(nil)
+		s.logger.Info("broker online", "broker", s.cfg.ID)
+		delay = min(2*delay, maxRejoinDelay)
+	}
+}
+
+// awaitDiskFailure returns the reason to go offline, or nil once ctx ends.
+func (s *Service) awaitDiskFailure(ctx context.Context) error {
+	// Two session timeouts allow for a retry of the write, and for the loss of the quorum to show.
+	grace := 2 * s.sessionTimeout()
+
+	for s.awaitDiskCheck(ctx) {
+		v := s.view.Load()
+		hasController := v.controllerID != replica.None
+
+		probeErr := s.disk.probe.problem("its data directory", grace)
+		if hasController && isDiskFull(probeErr) {
+			probeErr = nil // while it can write its metadata log, it can serve reads and delete topics
+		}
+		cause := cmp.Or(s.disk.metadata.problem("its metadata log", grace), probeErr)
+
+		switch {
+		case cause == nil || len(v.brokers) == 1:
+			s.disk.problem.Store(nil)
+		case hasController:
+			return cause
+		default:
+			// No broker can take over, as when all disks are full. This one stays reachable, so that
+			// an operator can ask it what is wrong.
+			s.setDiskFailed(cause)
+		}
+	}
+	return nil
+}
+
+// awaitDiskRecovery waits until the disk has worked for the given delay and reconnect has
+// succeeded. It returns false once ctx ends.
+func (s *Service) awaitDiskRecovery(
+	ctx context.Context, delay time.Duration, reconnect func() error,
+) bool {
+	var worked time.Duration
+	for s.awaitDiskCheck(ctx) {
+		worked += diskCheckInterval
+		if !s.disk.metadata.works() || !s.disk.probe.works() {
+			worked = 0
+		}
+		if worked < delay {
+			continue
+		}
+
+		err := reconnect()
+		if err == nil {
+			return true
+		}
+		s.setOffline(err)
+		worked = 0
+	}
+	return false
+}
+
+// awaitDiskCheck waits until the next check is due. It returns false once ctx ends.
+func (s *Service) awaitDiskCheck(ctx context.Context) bool {
+	if !sleep(ctx, diskCheckInterval) {
+		return false
+	}
+
+	s.disk.metadata.advance(diskCheckInterval)
+	s.disk.probe.advance(diskCheckInterval)
+	return true
+}
+
+// setDiskFailed records the problem of a broker that stays online, and logs it once.
+func (s *Service) setDiskFailed(cause error) {
+	err := fmt.Errorf("broker %d %w", s.cfg.ID, cause)
+	old := s.disk.problem.Swap(&diskProblem{err: err})
+	if old == nil {
+		s.logger.Error("disk failed", "broker", s.cfg.ID, "error", err)
+	}
+}
+
+// setOffline records why the broker is offline, and logs it unless it has just done so.
+func (s *Service) setOffline(cause error) {
+	err := fmt.Errorf("broker %d is offline because it %w", s.cfg.ID, cause)
+	old := s.disk.problem.Swap(&diskProblem{err: err, offline: true})
+	if old == nil || old.err.Error() != err.Error() {
+		s.logger.Error("broker offline", "broker", s.cfg.ID, "error", err)
+	}
+}
+
+// probeDisk writes a temporary file, to notice a bad disk while no metadata changes.
+func (s *Service) probeDisk() error {
+	size := 1
+	switch {
+	case s.Offline() != nil:
+		size = rejoinBytes
+	case !s.cfg.Role.Stores() || len(s.view.Load().brokers) == 1:
+		return nil
+	}
+
+	name := filepath.Join(s.cfg.Data, "probe"+vfs.TempSuffix)
+	err := vfs.WriteNew(s.cfg.Log.FS, name, make([]byte, size))
+	_ = s.cfg.Log.FS.Remove(name) // the next probe replaces a leftover file
+
+	if isDiskFull(err) || errors.Is(err, syscall.EIO) || errors.Is(err, syscall.EROFS) {
+		return err
+	}
+	return nil // other errors, such as a lack of file descriptors, say nothing about the disk
+}
+
+func isDiskFull(err error) bool {
+	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
+}
+
+// sleep waits for d, and reports whether ctx is still active.
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
