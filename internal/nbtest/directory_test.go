@@ -163,6 +163,8 @@ func TestWriteRefuses(t *testing.T) {
 		`{"nbformat": 4, "metadata": {"kernelspec": {"language": "python"}}}`: "in python, not in Go",
 		`{"nbformat": 4, "cells": [{"cell_type": "code", "source": "%ls"}]}`:  "no cell has code to test",
 
+		"{\r\n\"cells\": [\r\n<<<<<<< ours\r\n=======\r\n>>>>>>> theirs\r\n]}": "merge conflict at line 3",
+
 		`{"nbformat": 4, "metadata": {"kernelspec": {"name": "gophernotes"}}, "cells": [{"cell_type": "code", "source": "1"}]}`: `"gophernotes"`,
 	} {
 		writeFile(t, "a.ipynb", text)

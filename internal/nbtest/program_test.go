@@ -32,9 +32,6 @@ func TestCellsThatMayReadTheKeyboard(t *testing.T) {
 		return "%test\nfunc " + name + "(t *testing.T) { " + body + " }"
 	}
 
-	writeFile(t, "prompt/prompt.go", `package prompt
-import "fmt"
-func Insist() (n int) { for n == 0 { fmt.Scanln(&n) }; return n }`)
 	writeNotebook(t, "n.ipynb",
 		ran(inputFunctions, ""),
 		ran(test("TestVariable", stub+"want(t, 7, fromVariable())"), ""),
@@ -47,7 +44,6 @@ func Insist() (n int) { for n == 0 { fmt.Scanln(&n) }; return n }`)
 		unrun(test("TestAsksUntilAnswered", "for ask() == 0 {}")),
 		unrun(test("TestAsksInTheBackground", "go ask(); time.Sleep(time.Hour)")),
 		unrun(test("TestChildAsks", "c := exec.Command(`cat`); c.Stdin = os.Stdin; c.Run(); t.Fail()")),
-		unrun("import \"app/prompt\"\n%%\nprompt.Insist()"),
 
 		// An initializer gives each later cell a program of its own.
 		ran("var lines = bufio.NewScanner(os.Stdin)", ""),
@@ -66,7 +62,31 @@ func Insist() (n int) { for n == 0 { fmt.Scanln(&n) }; return n }`)
 		"TestFunctionBroken": "FAIL", "TestScannerBroken": "FAIL",
 
 		"TestAsks": "SKIP", "TestAsksUntilAnswered": "SKIP", "TestAsksInTheBackground": "SKIP",
-		"TestChildAsks": "SKIP", "TestCell11": "SKIP", "TestCell12": "SKIP", "TestScannerAsks": "SKIP",
+		"TestChildAsks": "SKIP", "TestCell11": "SKIP", "TestScannerAsks": "SKIP",
 	}, verdicts, out)
 	assert.Contains(t, out, "cell 7 was stopped: it reads the keyboard")
+}
+
+// An imported package gets empty input, so reading it neither skips a cell nor hides a failure.
+func TestImportedPackageReadsEmptyInput(t *testing.T) {
+	enterNewModule(t)
+	writeFile(t, "prompt/prompt.go", `package prompt
+import ("fmt"; "io"; "os")
+func Ask(io.Reader) (n int) { fmt.Scan(&n); return n }
+func Size() int64 { info, _ := os.Stdin.Stat(); return info.Size() }`)
+	writeNotebook(t, "n.ipynb",
+		ran(`import "app/prompt"`, ""),
+		unrun("%test\nfunc TestUnrelated(t *testing.T) { t.Fail() }\n"+
+			"func TestAsk(t *testing.T) { if prompt.Ask(strings.NewReader(`7`)) != 7 { t.Fail() } }"),
+		ran("%%\nfmt.Println(prompt.Size())", "0\n"),
+		ran("%%\nos.WriteFile(`n.txt`, fmt.Append(nil, prompt.Ask(nil)), 0o600)", ""),
+		ran("%%\ndata, _ := os.ReadFile(`n.txt`)\nfmt.Println(string(data))", "0\n"),
+	)
+	write(t, "n.ipynb")
+
+	verdicts, out := goTest("./...")
+	assert.Equal(t, map[string]string{
+		"TestUnrelated": "FAIL", "TestAsk": "FAIL",
+		"TestCell3": "PASS", "TestCell4": "PASS", "TestCell5": "PASS",
+	}, verdicts, out)
 }

@@ -293,7 +293,10 @@ func (k *notebookKernel) runProgram(c *notebookCell, cmd *exec.Cmd, coverDir str
 
 	// On SIGQUIT, a Go program prints its goroutines and exits.
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGQUIT) }
-	return k.waitWithoutKeyboard(cmd)
+	if c.mayReadKeyboard {
+		return k.waitWithoutKeyboard(cmd)
+	}
+	return k.wait(cmd)
 }
 
 func (k *notebookKernel) build(args ...string) error {

@@ -63,6 +63,12 @@ func NotebookRead(name string) (*NotebookFile, error) {
 		return nil, fmt.Errorf("%s is in UTF-16; save it as UTF-8", name)
 	}
 
+	// Valid JSON has no line that starts like this.
+	if before, _, found := bytes.Cut(append([]byte("\n"), data...), []byte("\n<<<<<<<")); found {
+		line := 1 + bytes.Count(before, []byte("\n"))
+		return nil, fmt.Errorf("%s has a merge conflict at line %d; resolve it in a text editor", name, line)
+	}
+
 	var file NotebookFile
 	if err := json.Unmarshal(bytes.TrimPrefix(data, []byte("\uFEFF")), &file); err != nil {
 		return nil, fmt.Errorf("%s is not a Jupyter notebook: %w", name, err)
