@@ -67,7 +67,7 @@ orders/1   3          3    0`},
   4. The client of checkout-1 reports success: orders/0, offset 2.
   5. checkout-1 exits.
   6. The topic has it at orders/0, offset 1 and at orders/0, offset 2.`},
-		{Number: 5, Body: cell05, Source: "README.md:371", Want: `FAIL: the order must be in the topic once
+		{Number: 5, Body: cell05, Source: "README.md:373", Want: `FAIL: the order must be in the topic once
 fault: Produce-1/lost-response: the request was applied, but its response was lost
 FAIL: the order must be charged once
 fault: Charge-1/lost-response: the request was applied, but its response was lost`},
@@ -188,13 +188,13 @@ func cell04() {
 //line README.md:212
 func TestFixIt(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:330
+//line README.md:332
 const oneOrder = `{"id":"o-1","customer":"c-1","cents":500}`
 
-//line README.md:332
+//line README.md:334
 var oneTopic = kafkatest.Options{InMemory: true, Topics: map[string]int{"orders": 1}}
 
-//line README.md:334
+//line README.md:336
 func checkStoredOnce(t testing.TB, checkout func(context.Context, []kgo.Opt, iter.Seq2[string, []byte]) error) {
 	kafkatest.Sweep(t, oneTopic, func(t testing.TB, r *kafkatest.Run) {
 		r.Job(func(p *kafkatest.Process) error {
@@ -206,24 +206,24 @@ func checkStoredOnce(t testing.TB, checkout func(context.Context, []kgo.Opt, ite
 	})
 }
 
-//line README.md:345
+//line README.md:347
 type fakePayments struct {
 	p        *kafkatest.Process
 	requests map[string]bool
 }
 
-//line README.md:350
+//line README.md:352
 func (f fakePayments) Charge(ctx context.Context, requestID, orderID string, _ int) error {
 	return f.p.Call(ctx, "Charge", orderID, func() { f.requests[requestID] = true })
 }
 
-//line README.md:354
+//line README.md:356
 func (f fakePayments) Charged(ctx context.Context, orderID string) (charged bool, err error) {
 	err = f.p.Call(ctx, "Charged", orderID, func() { charged = len(f.requests) > 0 })
 	return charged, err
 }
 
-//line README.md:359
+//line README.md:361
 func checkChargedOnce(t testing.TB, billing func(context.Context, []kgo.Opt, Payments) error) {
 	kafkatest.Sweep(t, oneTopic, func(t testing.TB, r *kafkatest.Run) {
 		r.Produce("orders", oneOrder)
@@ -236,15 +236,15 @@ func checkChargedOnce(t testing.TB, billing func(context.Context, []kgo.Opt, Pay
 }
 
 func cell05() {
-//line README.md:371
+//line README.md:373
 	oncall.RunTest(func(t testing.TB) { checkStoredOnce(t, checkout) })
 	oncall.RunTest(func(t testing.TB) { checkChargedOnce(t, billing) })
 }
 
-//line README.md:371
+//line README.md:373
 func TestTheTestToTakeHome(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:246
+//line README.md:248
 func checkoutAnswer(ctx context.Context, opts []kgo.Opt, orders iter.Seq2[string, []byte]) error {
 	client, err := kgo.NewClient(append(opts, kgo.DefaultProduceTopic("orders"), kgo.ProducerLinger(0))...)
 	if err != nil {
@@ -259,7 +259,7 @@ func checkoutAnswer(ctx context.Context, opts []kgo.Opt, orders iter.Seq2[string
 	return nil
 }
 
-//line README.md:260
+//line README.md:262
 func billingAnswer(ctx context.Context, opts []kgo.Opt, payments Payments) error {
 	client, err := kgo.NewClient(append(opts,
 		kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit(),
@@ -291,7 +291,7 @@ func billingAnswer(ctx context.Context, opts []kgo.Opt, payments Payments) error
 	}
 }
 
-//line README.md:291
+//line README.md:293
 func TestL26_RepeatsAreHarmlessWithIdempotence(t *testing.T) {
 	require.NoError(t, oncall.GradeBilledTwice(checkoutAnswer, billingAnswer))
 	require.ErrorContains(t, oncall.GradeBilledTwice(checkoutAnswer, billing), "o-1006 was charged 2 times",

@@ -61,7 +61,7 @@ j-03  3        4.2%`},
   4. The broker removes invoicer-1 from the group at 09:01:00.
   5. invoicer-2 polls it from jobs/0, offset 0.
   6. invoicer-2 has rendered it at 09:01:05.`},
-		{Number: 5, Body: cell05, Source: "README.md:348", Want: "FAIL: a rebalance had to wait for 50 jobs"},
+		{Number: 5, Body: cell05, Source: "README.md:350", Want: "FAIL: a rebalance had to wait for 50 jobs"},
 	})
 }
 
@@ -148,10 +148,10 @@ func TestFixIt(t *testing.T) { cell.Run(t, 4) }
 
 // heartbeats is a client hook that signals each heartbeat response.
 //
-//line README.md:279
+//line README.md:281
 type heartbeats chan struct{}
 
-//line README.md:282
+//line README.md:284
 func (h heartbeats) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
 	if kmsg.Key(key) == kmsg.Heartbeat {
 		select {
@@ -161,7 +161,7 @@ func (h heartbeats) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, _ ti
 	}
 }
 
-//line README.md:291
+//line README.md:293
 func checkRebalanceIsPrompt(t testing.TB, invoicer func(context.Context, []kgo.Opt, *slog.Logger, Render) error) {
 	const slowestJob, longestRebalance = 5 * time.Second, time.Minute // your own figures
 	c := kafkatest.Start(t, kafkatest.Options{Topics: map[string]int{"jobs": 1}})
@@ -219,14 +219,14 @@ func checkRebalanceIsPrompt(t testing.TB, invoicer func(context.Context, []kgo.O
 }
 
 func cell05() {
-//line README.md:348
+//line README.md:350
 	oncall.RunTest(func(t testing.TB) { checkRebalanceIsPrompt(t, invoicer) })
 }
 
-//line README.md:348
+//line README.md:350
 func TestTheTestToTakeHome(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:205
+//line README.md:207
 func invoicerAnswer(ctx context.Context, opts []kgo.Opt, log *slog.Logger, render Render) error {
 	client, err := kgo.NewClient(append([]kgo.Opt{
 		kgo.ConsumerGroup("invoicer"), kgo.ConsumeTopics("jobs"), kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll(),
@@ -256,13 +256,13 @@ func invoicerAnswer(ctx context.Context, opts []kgo.Opt, log *slog.Logger, rende
 	}
 }
 
-//line README.md:234
+//line README.md:236
 func TestL28_ABoundedBatchLetsTheGroupRebalance(t *testing.T) {
 	t.Parallel()
 	require.NoError(t, oncall.GradeEndlessRebalance(invoicerAnswer))
 }
 
-//line README.md:239
+//line README.md:241
 func TestL28_TheSolutionPassesTheRegressionTest(t *testing.T) {
 	t.Parallel()
 	checkRebalanceIsPrompt(t, invoicerAnswer)
