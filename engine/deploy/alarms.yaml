@@ -54,14 +54,14 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot use its replica of {{ $labels.topic }}/{{ $labels.partition }}"
       # After an outage, the first scrape can already include the election, which increase() misses. So this also
-      # fires for a count above 0 that is not the one last seen before the window, or that comes from a new process.
+      # fires for a count above 0 that differs from the one last seen before the window, or that comes from a new process.
       - alert: UncleanElection
         expr: |
           increase(logbook_unclean_leader_elections_total[10m]) > 0
           or (
             logbook_unclean_leader_elections_total > 0
-            unless logbook_unclean_leader_elections_total
-              == last_over_time(logbook_unclean_leader_elections_total[1d] offset 10m)
+            and logbook_unclean_leader_elections_total
+              != last_over_time(logbook_unclean_leader_elections_total[1d] offset 10m)
           )
           or (
             logbook_unclean_leader_elections_total > 0
@@ -70,32 +70,20 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "A replica that was not in sync became leader: acknowledged records may be lost"
-      # Lag stops growing once retention reaches a slow group. The last clause covers that: the log start has passed the
-      # group's earlier position, and the group is still minutes behind.
       - alert: GroupFallsBehind
-        expr: |
-          sum by (group) (logbook_group_lag) > 10000
-          and on (group) (
-            sum by (group) (deriv(logbook_group_lag[15m])) > 0
-            or (
-              logbook_group_committed_offset offset 15m < on (job, topic, partition) group_left ()
-                max by (job, topic, partition) (logbook_log_start_offset)
-              and on (job, group, topic, partition)
-              logbook_group_committed_offset < on (job, topic, partition) group_left ()
-                max by (job, topic, partition) (logbook_high_watermark offset 5m)
-            )
-          )
+        expr: sum by (group) (logbook_group_lag) > 10000 and sum by (group) (deriv(logbook_group_lag[15m])) > 0
         for: 15m
         labels: { severity: warning }
         annotations:
           summary: "Group {{ $labels.group }} is {{ $value }} records behind, and is not catching up"
       # The job label tells clusters apart. Brokers are scraped at different times, so this takes an older log start.
+      # A group that has read everything can be one offset behind, before a transaction's commit marker.
       - alert: GroupMissesRecords
         expr: |
-          max by (job, group, topic, partition) (logbook_group_committed_offset)
+          max by (job, group, topic, partition) (logbook_group_committed_offset) + 1
           < on (job, topic, partition) group_left ()
           max by (job, topic, partition) (min_over_time(logbook_log_start_offset[2m]))
         for: 3m
-        labels: { severity: critical }
+        labels: { severity: warning }
         annotations:
-          summary: "Records of {{ $labels.topic }}/{{ $labels.partition }} were deleted before group {{ $labels.group }} read them"
+          summary: "Group {{ $labels.group }} is behind the log start of {{ $labels.topic }}/{{ $labels.partition }}: unread records may have been deleted"

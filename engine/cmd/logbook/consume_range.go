@@ -36,7 +36,8 @@ func (c *consumeCmd) explainOutOfRange(cmd *cobra.Command, t stream.Transport, m
 
 	var lines []string
 	if len(behind) > 0 {
-		lines = append(lines, "unread records were deleted from "+formatPartitions(behind))
+		lines = append(lines, "the group is behind the log start of "+formatPartitions(behind)+
+			", where unread records may have been deleted")
 	}
 	if len(ahead) > 0 {
 		lines = append(lines, "the group is beyond the end of "+formatPartitions(ahead)+

@@ -133,7 +133,9 @@ func (c *Controller) applyImage(old, next *metadata.Image) {
 		case r.Partition != nil:
 			p, a := controller.Partition{Topic: r.Partition.Topic, ID: r.Partition.Partition}, r.Partition.Assignment
 			if was, ok := old.Assignment(p); ok && a.UncleanEpoch > was.LeaderEpoch {
-				c.uncleanElections++
+				if c.broker.registered { // otherwise it may be an old election that this broker replays
+					c.uncleanElections++
+				}
 				c.emit(controller.Warn{Text: fmt.Sprintf("unclean leader election for %s in leader epoch %d: acknowledged records may be lost", p, a.UncleanEpoch)})
 			}
 			if was, ok := old.Assignment(p); ok && slices.Contains(was.Replicas, c.cfg.ID) && !slices.Contains(a.Replicas, c.cfg.ID) {

@@ -85,6 +85,11 @@ func TestUncleanElectionEndsTheWait(t *testing.T) {
 	w.killAndAwaitFenced(3)
 	w.startAndAwaitUnfenced(3)
 	assert.Zero(t, w.all[3].machine.Quorum().UncleanElections, "replaying the journal does not repeat the alarm")
+
+	w.killAndAwaitFenced(3)
+	w.all[3].disk = nil
+	w.startAndAwaitUnfenced(3)
+	assert.Zero(t, w.all[3].machine.Quorum().UncleanElections, "nor does copying it to a new disk")
 }
 
 func TestSnapshotRaisesNoFalseUncleanElection(t *testing.T) {

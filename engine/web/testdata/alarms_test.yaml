@@ -100,6 +100,14 @@ tests:
     alert_rule_test:
       - { eval_time: 41m, alertname: UncleanElection }
 
+  - name: a broker is added after an unclean election
+    interval: 1m
+    input_series:
+      - { series: 'logbook_unclean_leader_elections_total{job="log", instance="a"}', values: 1x90 }
+      - { series: 'logbook_unclean_leader_elections_total{job="log", instance="new"}', values: _x60 1x30 }
+    alert_rule_test:
+      - { eval_time: 63m, alertname: UncleanElection }
+
   - name: retention overtakes a stopped group, whose coordinator moves, until it is reset
     interval: 1m
     input_series:
@@ -118,15 +126,15 @@ tests:
       - eval_time: 16m
         alertname: GroupMissesRecords
         exp_alerts:
-          - exp_labels: { severity: critical, job: log, group: g, topic: t, partition: "0" }
+          - exp_labels: { severity: warning, job: log, group: g, topic: t, partition: "0" }
             exp_annotations:
-              summary: "Records of t/0 were deleted before group g read them"
+              summary: "Group g is behind the log start of t/0: unread records may have been deleted"
       - eval_time: 21m
         alertname: GroupMissesRecords
         exp_alerts:
-          - exp_labels: { severity: critical, job: log, group: g, topic: t, partition: "0" }
+          - exp_labels: { severity: warning, job: log, group: g, topic: t, partition: "0" }
             exp_annotations:
-              summary: "Records of t/0 were deleted before group g read them"
+              summary: "Group g is behind the log start of t/0: unread records may have been deleted"
       - { eval_time: 31m, alertname: GroupMissesRecords }
 
   - name: a group that has caught up, also if its records are deleted between two brokers' scrapes
@@ -182,13 +190,25 @@ tests:
       - { eval_time: 12m, alertname: GroupMissesRecords }
       - { eval_time: 13m, alertname: GroupMissesRecords }
 
-  - name: retention keeps pushing a slow group along, so its lag is flat
+  - name: a group has read everything, and retention deletes the commit marker after its offset
     interval: 1m
     input_series:
       - series: 'logbook_group_committed_offset{job="log", instance="a", group="g", topic="t", partition="0"}'
-        values: 100+1000x60
+        values: 5x30
+      - series: 'logbook_log_start_offset{job="log", instance="a", topic="t", partition="0"}'
+        values: 0x9 6x20
+    alert_rule_test:
+      - { eval_time: 30m, alertname: GroupMissesRecords }
+
+  - name: the lag of one group grows, and that of another falls slowly
+    interval: 1m
+    input_series:
       - series: 'logbook_group_lag{job="log", instance="a", group="g", topic="t", partition="0"}'
-        values: 59900x60
+        values: 20000+100x60
+      - series: 'logbook_group_lag{job="log", instance="a", group="slow", topic="t", partition="0"}'
+        values: 60000-300x60
+      - series: 'logbook_group_committed_offset{job="log", instance="a", group="slow", topic="t", partition="0"}'
+        values: 0+1300x60
       - series: 'logbook_log_start_offset{job="log", instance="b", topic="t", partition="0"}'
         values: 0+1000x60
       - series: 'logbook_high_watermark{job="log", instance="b", topic="t", partition="0"}'
@@ -199,7 +219,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, group: g }
             exp_annotations:
-              summary: "Group g is 59900 records behind, and is not catching up"
+              summary: "Group g is 24500 records behind, and is not catching up"
 
   - name: a group catches up from the log start, and another keeps up with a short retention
     interval: 1m
