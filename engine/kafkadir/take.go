@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"logbook/engine/commitlog"
+	"logbook/engine/internal/offsets"
 	"logbook/engine/metadata"
 	"logbook/engine/node"
 	"logbook/engine/record"
@@ -69,9 +70,7 @@ func TakeOver(d *Directory, data string, broker replica.BrokerID, logger *slog.L
 	}
 	for _, name := range shareGroups(k.groups) {
 		logger.Warn("a share group's positions are not imported from Kafka; "+
-			"run kafka-share-groups.sh --reset-offsets before you start any clients: "+
-			"--to-latest if the group has finished all its records, "+
-			"or else --to-earliest, which repeats the finished ones", "group", name)
+			offsets.ShareGroupAdvice, "group", name)
 	}
 	if k.transactions, err = d.readTransactions(); err != nil {
 		return nil, nil, err

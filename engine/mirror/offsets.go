@@ -9,6 +9,7 @@ import (
 	"sort"
 
 	"logbook/engine/failure"
+	"logbook/engine/internal/offsets"
 	"logbook/engine/internal/schedule"
 	"logbook/engine/record"
 	"logbook/engine/stream"
@@ -96,9 +97,7 @@ func forEachGroup(groups []string, fn func(i int) error, onError func(i int, err
 
 // storeOffsets translates the groups' offsets and stores them in the target. It warns about each share group.
 func (t *copyJob) storeOffsets(ctx context.Context, o groupOffsets, shareGroups []string, copies []*partitionCopy) []Offset {
-	const advice = "in the target, run kafka-share-groups.sh --reset-offsets before you start any clients: " +
-		"--to-latest if the group has finished all its records, " +
-		"or else --to-earliest, which repeats the finished ones"
+	const advice = "in the target, " + offsets.ShareGroupAdvice
 	const notCopied = "is not copied, so its consumers would skip the records that are waiting for them"
 	for _, name := range shareGroups {
 		if len(o[name]) == 0 {

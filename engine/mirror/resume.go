@@ -52,7 +52,7 @@ func (c *partitionCopy) resume(ctx context.Context) error {
 	}
 	c.archive = oldest > first
 	if oldest < first && !c.compacts {
-		c.task.warn("%s: the target has deleted its first %d records, and the source may still have some of them; %s", c.p, first, startOverAdvice)
+		c.task.warn("%s: the target has deleted its first %d records, and the source may still have some of them; %s", c.p, first, deletedAdvice)
 	}
 	return nil
 }

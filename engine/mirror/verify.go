@@ -19,6 +19,10 @@ const (
 	// startOverAdvice is for a target that running the copy again cannot repair.
 	startOverAdvice = "for an exact copy, copy to a new target; " +
 		"deleting the topic in this one loses the records and committed offsets that only it has"
+	// deletedAdvice is for a target that has deleted old records which the source still has. Kafka
+	// keeps expired records until their whole segment has expired.
+	deletedAdvice = "if the records that it lacks are past the topic's retention, " +
+		"nothing needs to be copied again; otherwise, " + startOverAdvice
 	// mismatchAdvice is for a difference that may be either.
 	mismatchAdvice = "if clients have written only to the source meanwhile, " +
 		"stop them and run the copy again; otherwise, " + startOverAdvice
@@ -100,7 +104,7 @@ func verifyPartition(ctx context.Context, from, to stream.Transport, p stream.Pa
 	case compacted:
 		return verifyKeys(ctx, from, to, p)
 	case source.Records > target.Records:
-		return missingRecordsError(ctx, to, p, source.Records, target.Records)
+		return missingRecordsError(ctx, from, to, p, source, target)
 	}
 	start, err := from.Offset(ctx, p, stream.Earliest, noTime)
 	if err != nil {
@@ -115,17 +119,28 @@ func verifyPartition(ctx context.Context, from, to stream.Transport, p stream.Pa
 		source.Records, target.Records, mismatchAdvice)
 }
 
-func missingRecordsError(ctx context.Context, to stream.Transport, p stream.Partition, want, got int64) error {
+// missingRecordsError explains why the target has fewer records than the source.
+func missingRecordsError(
+	ctx context.Context, from, to stream.Transport, p stream.Partition, source, target Digest,
+) error {
 	start, err := to.Offset(ctx, p, stream.Earliest, noTime)
 	if err != nil {
 		return err
 	}
-	if start > 0 {
-		return fmt.Errorf("the target has %d of %d records from the source, and has deleted those below offset %d; check its retention settings; %s",
-			got, want, start, startOverAdvice)
+
+	if missing := source.Records - target.Records; missing <= start {
+		newest, err := digestPartition(ctx, from, p, missing)
+		if err != nil {
+			return err
+		}
+		if newest == target {
+			return fmt.Errorf("the target has %d of %d records from the source, "+
+				"and has deleted those below offset %d; %s",
+				target.Records, source.Records, start, deletedAdvice)
+		}
 	}
 	return fmt.Errorf("the target has %d of %d records from the source, so the copy is incomplete; %s",
-		got, want, mismatchAdvice)
+		target.Records, source.Records, mismatchAdvice)
 }
 
 // verifyKeys compares the latest record of each key in both partitions.

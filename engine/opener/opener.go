@@ -151,8 +151,10 @@ func checkDirectory(where string) error {
 			return errors.New("opener: the address is blank; write a directory, logbook://host:port or kafka://host:port")
 		}
 		for _, scheme := range []string{"logbook", "kafka", "kafka-lite", "pystream"} {
-			if rest, ok := strings.CutPrefix(strings.ToLower(where), scheme+":"); ok {
-				return fmt.Errorf("opener: %q is missing a slash: write %s://%s, or ./%s for a new directory", where, scheme, strings.TrimLeft(rest, "/"), where)
+			if strings.HasPrefix(strings.ToLower(where), scheme+":") { // the rest may hold a password
+				return fmt.Errorf("opener: the address that starts with %q is missing a slash: "+
+					"write %s:// with two slashes, and the rest as it is; for a new directory, start with ./",
+					where[:len(scheme)+1], scheme)
 			}
 		}
 		if host := strings.Trim(strings.TrimSpace(where), "[]"); net.ParseIP(host) != nil || strings.EqualFold(host, "localhost") {

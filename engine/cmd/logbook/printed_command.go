@@ -1,6 +1,7 @@
 package main
 
 import (
+	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -32,10 +33,8 @@ func (o *globalFlags) printedCommand(cmd *cobra.Command, command string, args []
 // connectionFlags returns the flags with which cmd chose its log and its user.
 func (o *globalFlags) connectionFlags(cmd *cobra.Command) (flags []string) {
 	// An address from the environment is repeated too, since it may have been set for one command.
-	// If it has a password, only the environment can supply that again.
-	address := o.addressWithoutPassword()
-	if cmd.Flag("broker").Changed || o.brokers != defaultBroker && address == o.brokers {
-		flags = append(flags, "-b", address)
+	if cmd.Flag("broker").Changed || os.Getenv("LOGBOOK_BROKERS") != "" {
+		flags = append(flags, "-b", o.addressWithoutPassword())
 	}
 
 	for _, name := range []string{"profile", "user", "tls-ca", "tls-cert", "tls-key"} {
@@ -58,8 +57,7 @@ func (o *globalFlags) addressWithoutPassword() string {
 
 // runPrompt introduces a printedCommand, and asks for the secret that it lacks.
 func (o *globalFlags) runPrompt(cmd *cobra.Command) string {
-	inAddress := cmd.Flag("broker").Changed && o.addressWithoutPassword() != o.brokers
-	if inAddress || cmd.Flag("token").Changed {
+	if o.addressWithoutPassword() != o.brokers || cmd.Flag("token").Changed {
 		return "put your password or token in LOGBOOK_TOKEN, and run:"
 	}
 	return "run:"

@@ -67,6 +67,11 @@ func (p *produceCmd) parseFormatFlags(f *pflag.FlagSet) (err error) {
 		return errors.New("--key cannot be used with --format json, whose documents have their own keys")
 	}
 	if !p.usesLoader() {
+		for _, name := range []string{"columns", "delimiter", "header-line", "no-quotes", "numbers", "types"} {
+			if f.Changed(name) {
+				return fmt.Errorf("--%s does not apply to --format %s; use --format csv", name, p.format)
+			}
+		}
 		for _, flag := range slices.Sorted(maps.Values(loaderFlags)) {
 			if flag != "--format" && f.Changed(flag[2:]) {
 				return fmt.Errorf("%s does not apply to --format %s; use --format csv, documents or jsonl", flag, p.format)

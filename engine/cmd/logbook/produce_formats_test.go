@@ -25,6 +25,18 @@ func TestProduceDataFiles(t *testing.T) {
 	assert.Equal(t, `a={"id":"a","at":"2024-03-01 10:00"} 7={"id":7} 8={"id":8} =`+"\x89PNG\r\n ", a.must("", "consume", "t", "--format", "%k=%s "))
 }
 
+func TestCSVFlagsAdviseOnlyCSV(t *testing.T) {
+	t.Parallel()
+	log := filepath.Join(t.TempDir(), "log")
+	for _, flag := range []string{
+		"--delimiter=;", "--header-line=1", "--columns=a", "--numbers=comma", "--types=a=text", "--no-quotes",
+	} {
+		_, stderr, code := run(t, "a\n", "produce", "t", flag, "--charset=utf-8", "-b", log)
+		assert.Equal(t, exitUsage, code, flag)
+		assert.Contains(t, stderr, "use --format csv\n", flag)
+	}
+}
+
 func TestLinesWarnAboutStructuredInput(t *testing.T) {
 	for _, c := range []struct{ text, separator, want string }{
 		{"{\n  \"id\": 1\n}\n", "", "line 1 starts a JSON document"},

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"logbook/engine/group"
+	"logbook/engine/internal/offsets"
 	"logbook/engine/kafkadir"
 	"logbook/engine/service"
 )
@@ -105,9 +106,7 @@ func warnAboutShareGroups(s *service.Service, logger *slog.Logger) {
 	for _, g := range listGroups(s) {
 		if g.Type == "share" {
 			logger.Warn("a share group's positions are not written back to Kafka; "+
-				"if you start Kafka, run kafka-share-groups.sh --reset-offsets before you start any clients: "+
-				"--to-latest if the group has finished all its records, "+
-				"or else --to-earliest, which repeats the finished ones", "group", g.Name)
+				"if you start Kafka, "+offsets.ShareGroupAdvice, "group", g.Name)
 		}
 	}
 }
