@@ -321,8 +321,17 @@ func TestAllDisksFull(t *testing.T) {
 			require.NoError(t, conns[id-1].Err())
 		}
 
-		d.healAll()
+		// The last disk is freed just after the others have elected a controller.
+		d.disks[1].heal()
+		d.disks[2].heal()
+		d.eventually("a controller is active", func() bool {
+			return d.Server(1).Service().ControllerProblem() == ""
+		})
+		time.Sleep(500 * time.Millisecond)
+		d.disks[3].heal()
+
 		d.awaitHealthy()
+		require.NoError(t, conns[2].Err())
 		d.checkRecords(d.client())
 	})
 }

@@ -106,9 +106,14 @@ func (s *Service) awaitDiskFailure(ctx context.Context) error {
 	// Two session timeouts allow for a retry of the write, and for the loss of the quorum to show.
 	grace := 2 * s.sessionTimeout()
 
+	var controlled time.Duration // how long there has been an active controller
 	for s.awaitDiskCheck(ctx) {
 		v := s.view.Load()
 		hasController := v.controllerID != replica.None
+		controlled += diskCheckInterval
+		if !hasController {
+			controlled = 0
+		}
 
 		probeErr := s.disk.probe.problem("its data directory", grace)
 		if hasController && isDiskFull(probeErr) {
@@ -119,7 +124,7 @@ func (s *Service) awaitDiskFailure(ctx context.Context) error {
 		switch {
 		case cause == nil || len(v.brokers) == 1:
 			s.disk.problem.Store(nil)
-		case hasController:
+		case controlled >= grace: // a quorum that has just returned may mean that this disk has too
 			return cause
 		default:
 			// No broker can take over, as when all disks are full. This one stays reachable, so that

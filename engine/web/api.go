@@ -165,6 +165,21 @@ type start struct {
 	Settings []topicSetting `json:"topic_settings" doc:"all supported topic settings"`
 }
 
+// refuseIfOffline answers with status 503 and the reason while the broker is offline, because its
+// view of the cluster is then stale.
+func (a *api) refuseIfOffline(h huma.API) func(huma.Context, func(huma.Context)) {
+	return func(ctx huma.Context, next func(huma.Context)) {
+		cause := a.b.Service().Offline()
+		if cause == nil {
+			next(ctx)
+			return
+		}
+
+		ctx.SetHeader("Retry-After", "3") // the web UI then marks what it shows as stale
+		_ = huma.WriteErr(h, ctx, http.StatusServiceUnavailable, cause.Error()+"; use another broker")
+	}
+}
+
 // topicSetting describes a supported topic setting.
 type topicSetting struct {
 	Name    string `json:"name"`

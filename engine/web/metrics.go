@@ -51,7 +51,7 @@ var (
 	kafkaIn          = desc("kafka_requests_total", "Kafka protocol requests, by API name.", "request")
 	kafkaConns       = desc("kafka_connections", "Open Kafka protocol connections.")
 	active           = desc("active_controller", "1 on the broker that is the active controller.")
-	offline          = desc("broker_offline", "1 while a full, failed or hung disk keeps this broker out of the cluster.")
+	offline          = desc("broker_offline", "1 while a full, failed or hung disk keeps this broker offline.")
 	fencedCount      = desc("fenced_brokers", "Brokers fenced for missing heartbeats. They cannot lead partitions.")
 	leaderless       = desc("offline_partitions", "Partitions without a leader.")
 	under            = desc("under_replicated_partitions", "Partitions with a replica outside the ISR.")

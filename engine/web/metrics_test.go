@@ -98,6 +98,12 @@ func TestMetricsOfAnOfflineBroker(t *testing.T) {
 		assert.NotContains(t, metrics, "logbook_leader")
 		assert.NotContains(t, metrics, "logbook_under_min_isr_partitions")
 
+		response := httptest.NewRecorder()
+		request := httptest.NewRequest(http.MethodGet, "http://127.0.0.1/api/v1/topics", nil)
+		handler.ServeHTTP(response, request)
+		assert.Equal(t, http.StatusServiceUnavailable, response.Code)
+		assert.Contains(t, response.Body.String(), "input/output error")
+
 		cluster.FailDisk(sick, nil)
 		time.Sleep(10 * time.Second)
 		assert.Contains(t, scrape(), "\nlogbook_broker_offline 0\n")

@@ -56,7 +56,7 @@ func handler(a *api, logger *slog.Logger) http.Handler {
 	format.Unmarshal = readJSON
 	cfg.Formats = map[string]huma.Format{"application/json": format, "json": format}
 	h := humago.New(mux, cfg)
-	h.UseMiddleware(checkQueryParameters(h))
+	h.UseMiddleware(a.refuseIfOffline(h), checkQueryParameters(h))
 	routes(h, a)
 	recordRoutes(h, a)
 	topicRoutes(h, a)

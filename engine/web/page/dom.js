@@ -96,7 +96,7 @@ export async function request(path, {method = "GET", query = {}, body, signal} =
     if (err.name !== "AbortError") document.getElementById("stale").hidden = false;
     throw err.name === "AbortError" ? err : new Error("Cannot reach the broker.");
   }
-  document.getElementById("stale").hidden = true;
+  document.getElementById("stale").hidden = !res.headers.has("Retry-After");
   if (res.ok) return res.status === 204 ? null : res.json();
   const text = await res.text();
   let message = text.trim() || `${res.status} ${res.statusText}`;
