@@ -54,9 +54,9 @@ orders/2: leader 3, replicas [3 4], ISR [3]`},
   3. The client of intake-1 gives up on it: NOT_ENOUGH_REPLICAS: …
   4. intake-1 shows the customer an error.`},
 		{Number: 5, Body: cell05, Source: "README.md:225", Want: "NOT STARTED: write addReplicas"},
-		{Number: 7, Body: cell07, Source: "README.md:319", Want: "NOT STARTED: write addReplicas, then run this cell again"},
-		{Number: 8, Body: cell08, Source: "README.md:463", Want: "FAIL: an order must be confirmed while one broker is down: …"},
-		{Number: 9, Changes: 7, Fails: false, Body: cellBodyChange1, Source: "README.md:355", Want: `orders/2 has ISR [3 5]
+		{Number: 7, Body: cell07, Source: "README.md:321", Want: "NOT STARTED: write addReplicas, then run this cell again"},
+		{Number: 8, Body: cell08, Source: "README.md:465", Want: "FAIL: an order must be confirmed while one broker is down: …"},
+		{Number: 9, Changes: 7, Fails: false, Body: cellBodyChange1, Source: "README.md:357", Want: `orders/2 has ISR [3 5]
 order to orders/2 confirmed
 running brokers: [1 2 3 5]
 broker 4 is back; orders/0 has ISR [1 2 3]
@@ -149,10 +149,10 @@ func cell05() {
 //line README.md:225
 func TestRepairTheExistingTopic(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:264
+//line README.md:266
 type Planner = func(current [][]int32, brokers []int32) [][]int32
 
-//line README.md:266
+//line README.md:268
 func reassign(ctx context.Context, admin *kadm.Client, topic string, plan Planner) error {
 	metadata, err := admin.Metadata(ctx, topic)
 	if err := cmp.Or(err, metadata.Topics.Error()); err != nil {
@@ -173,7 +173,7 @@ func reassign(ctx context.Context, admin *kadm.Client, topic string, plan Planne
 
 // waitForISR returns the ISR of partition p once it has n members. It gives up when ctx ends.
 //
-//line README.md:284
+//line README.md:286
 func waitForISR(
 	ctx context.Context, admin *kadm.Client, topic string, p int32, n int,
 ) ([]int32, error) {
@@ -189,7 +189,7 @@ func waitForISR(
 	return slices.Sorted(slices.Values(isr)), nil
 }
 
-//line README.md:312
+//line README.md:314
 func provisionLastWeek(ctx context.Context, admin *kadm.Client) error {
 	configs := map[string]*string{"min.insync.replicas": kadm.StringPtr("2")}
 	_, err := admin.CreateTopic(ctx, 3, 2, configs, "orders")
@@ -197,7 +197,7 @@ func provisionLastWeek(ctx context.Context, admin *kadm.Client) error {
 }
 
 func cell07() {
-//line README.md:319
+//line README.md:321
 	plug.Run(func() {
 		err := plug.Call("your plan", func() error { return grade.ReassignmentPlan(addReplicas) })
 		if err != nil {
@@ -230,13 +230,13 @@ func cell07() {
 	})
 }
 
-//line README.md:319
+//line README.md:321
 func TestApplyThePlan(t *testing.T) { cell.Run(t, 7) }
 
-//line README.md:411
+//line README.md:413
 type Intake = func(context.Context, []kgo.Opt, iter.Seq2[string, []byte], func(string, error)) error
 
-//line README.md:413
+//line README.md:415
 func checkRestart(t testing.TB, provision func(context.Context, *kadm.Client) error, intake Intake) {
 	c := kafkatest.Start(t, kafkatest.Options{Brokers: 5, NoAutoCreate: true})
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -287,11 +287,11 @@ func checkRestart(t testing.TB, provision func(context.Context, *kadm.Client) er
 }
 
 func cell08() {
-//line README.md:463
+//line README.md:465
 	oncall.RunTest(func(t testing.TB) { checkRestart(t, provision, intake) })
 }
 
-//line README.md:463
+//line README.md:465
 func TestTheTestToTakeHome(t *testing.T) { cell.Run(t, 8) }
 
 //line README.md:180
@@ -304,7 +304,7 @@ func provisionAnswer(ctx context.Context, admin *kadm.Client) error {
 	return err
 }
 
-//line README.md:243
+//line README.md:245
 func addReplicasAnswer(current [][]int32, brokers []int32) (plan [][]int32) {
 	for p, replicas := range current {
 		if len(replicas) < 3 {
@@ -316,7 +316,7 @@ func addReplicasAnswer(current [][]int32, brokers []int32) (plan [][]int32) {
 	return plan
 }
 
-//line README.md:318
+//line README.md:320
 func cellBodyChange1() {
 	plug.Run(func() {
 		err := plug.Call("your plan", func() error { return grade.ReassignmentPlan(addReplicasAnswer) })
@@ -350,5 +350,5 @@ func cellBodyChange1() {
 	})
 }
 
-//line README.md:355
+//line README.md:357
 func TestChange1(t *testing.T) { cell.Run(t, 9) }
