@@ -21,8 +21,9 @@ const (
 		"deleting the topic in this one loses the records and committed offsets that only it has"
 	// deletedAdvice is for a target that has deleted old records which the source still has. Kafka
 	// keeps expired records until their whole segment has expired.
-	deletedAdvice = "if the records that it lacks are past the topic's retention, " +
-		"nothing needs to be copied again; otherwise, " + startOverAdvice
+	deletedAdvice = "if the records that it lacks have expired, and every group has read them, " +
+		"nothing needs to be copied again; otherwise, set retention.ms and retention.bytes " +
+		"to -1 in the source, and copy to a new target"
 	// mismatchAdvice is for a difference that may be either.
 	mismatchAdvice = "if clients have written only to the source meanwhile, " +
 		"stop them and run the copy again; otherwise, " + startOverAdvice

@@ -54,11 +54,8 @@ Each partition is copied up to its high watermark. An open transaction hides the
 it, so the copy waits for it. A topic or group that cannot be copied does not stop the others: it
 is named at the end, and the exit code is not 0.
 
-With --follow the copy continues until no record has arrived for that long. To migrate with
-little downtime, set the source topics' retention.ms and retention.bytes to -1, let the copy follow,
-and stop the source's producers and consumers. Any pause also ends the copy, so run it once more,
-with --verify instead of --follow. Then restore the retention on the target, and start the clients
-there. The committed offsets are copied last.`,
+With --follow the copy continues until no record has arrived for that long. Any pause ends
+it, so to migrate, take the steps in "logbook help migrate". The committed offsets are copied last.`,
 		Example: `  logbook copy data logbook://127.0.0.1:9400
   logbook copy logbook://127.0.0.1:9400 kafka://kafka-1:9092 --topic flights --verify
   logbook copy logbook://127.0.0.1:9400 kafka://kafka-1:9092 --follow 10s`,
