@@ -29,10 +29,14 @@ const (
 	// hungWriteTimeout is how long one write may take. It is long because a slow disk still works.
 	hungWriteTimeout = 20 * time.Second
 
-	// An offline broker returns once its disk has worked, with rejoinBytes free, for a delay. The
-	// delay doubles each time, so that a nearly full disk does not cause one failover after another.
-	// It starts over when the broker has stayed online for rejoinDelayReset.
-	rejoinBytes      = 1 << 20
+	// rejoinBytes is the free space that an offline broker needs to return.
+	rejoinBytes = 1 << 20
+)
+
+// An offline broker returns once its disk has worked for a delay. The delay doubles each time, so
+// that a nearly full disk does not cause one failover after another. It starts over when the broker
+// has stayed online for rejoinDelayReset.
+const (
 	minRejoinDelay   = 3 * time.Second
 	maxRejoinDelay   = 48 * time.Second
 	rejoinDelayReset = 5 * time.Minute
