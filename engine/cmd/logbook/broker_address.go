@@ -110,8 +110,16 @@ func (o *globalFlags) kafkaOptions() (opt kafkaclient.Options, err error) {
 	if err != nil {
 		return opt, err
 	}
+
 	a, err := clusterurl.Parse(u.String())
-	return kafkaclient.Options{Brokers: a.Hosts, TLS: a.TLS, SASL: a.SASL}, err
+	if err != nil {
+		return opt, err
+	}
+	if a.User != "" && a.Password == "" {
+		return opt, fmt.Errorf("no password was given for user %q; put it in LOGBOOK_TOKEN", a.User)
+	}
+
+	return kafkaclient.Options{Brokers: a.Hosts, TLS: a.TLS, SASL: a.SASL}, nil
 }
 
 // saslPlain returns the SASL/PLAIN mechanism for the given credentials, or nil if both are empty. The user

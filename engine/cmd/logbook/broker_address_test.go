@@ -82,6 +82,23 @@ func TestInvalidKafkaParametersAreRejected(t *testing.T) {
 	}
 }
 
+// A printed command has such an address, and may be pasted without its password.
+func TestKafkaUserNeedsAPassword(t *testing.T) {
+	host := refusingAddress(t)
+	for _, o := range []*globalFlags{
+		{brokers: "kafka://alice@" + host},
+		{brokers: "kafka://alice@" + host + "?sasl=scram-sha-256"},
+		{brokers: "kafka://" + host, user: "alice"},
+	} {
+		_, err := o.kafkaOptions()
+		require.EqualError(t, err, `no password was given for user "alice"; put it in LOGBOOK_TOKEN`)
+
+		o.token = "secret"
+		_, err = o.kafkaOptions()
+		require.NoError(t, err)
+	}
+}
+
 // --timeout limits the retries of every Kafka request, not only the first.
 func TestTimeoutAppliesToKafkaRequests(t *testing.T) {
 	t.Parallel()
