@@ -3,10 +3,10 @@ package commitlog
 import (
 	"errors"
 	"fmt"
-	"syscall"
 	"time"
 
 	"logbook/engine/buffer"
+	"logbook/engine/internal/disk"
 	"logbook/engine/record"
 )
 
@@ -408,7 +408,7 @@ func (l *Log) recordDiskFull(err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.poisonErr == nil {
-		l.diskFull = errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
+		l.diskFull = disk.IsFull(err)
 	}
 }
 

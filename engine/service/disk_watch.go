@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	"logbook/engine/internal/disk"
 	"logbook/engine/replica"
 	"logbook/engine/vfs"
 )
@@ -120,7 +121,7 @@ func (s *Service) awaitDiskFailure(ctx context.Context) error {
 		}
 
 		probeErr := s.disk.probe.problem("its data directory", grace)
-		if hasController && isDiskFull(probeErr) {
+		if hasController && disk.IsFull(probeErr) {
 			probeErr = nil // while it can write its metadata log, it can serve reads and delete topics
 		}
 		cause := cmp.Or(s.disk.metadata.problem("its metadata log", grace), probeErr)
@@ -207,14 +208,10 @@ func (s *Service) probeDisk() error {
 	err := vfs.WriteNew(s.cfg.Log.FS, name, make([]byte, size))
 	_ = s.cfg.Log.FS.Remove(name) // the next probe replaces a leftover file
 
-	if isDiskFull(err) || errors.Is(err, syscall.EIO) || errors.Is(err, syscall.EROFS) {
+	if disk.IsFull(err) || errors.Is(err, syscall.EIO) || errors.Is(err, syscall.EROFS) {
 		return err
 	}
 	return nil // other errors, such as a lack of file descriptors, say nothing about the disk
-}
-
-func isDiskFull(err error) bool {
-	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
 }
 
 // sleep waits for d, and reports whether ctx is still active.

@@ -51,6 +51,11 @@ func IsReadOnly(err error) bool {
 	return errors.Is(err, syscall.EROFS) || errors.Is(err, fs.ErrPermission)
 }
 
+// IsFull reports whether err means that the disk is full or that a quota is used up.
+func IsFull(err error) bool {
+	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
+}
+
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // ReadFile returns a whole file of at most limit bytes.
