@@ -23,7 +23,7 @@ const (
 	// keeps expired records until their whole segment has expired.
 	deletedAdvice = "if the records that it lacks have expired, and every group has read them, " +
 		"nothing needs to be copied again; otherwise, set retention.ms and retention.bytes " +
-		"to -1 in the source, and copy to a new target"
+		"to -1 in the source; then, " + startOverAdvice
 	// mismatchAdvice is for a difference that may be either.
 	mismatchAdvice = "if clients have written only to the source meanwhile, " +
 		"stop them and run the copy again; otherwise, " + startOverAdvice

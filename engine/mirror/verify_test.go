@@ -23,6 +23,7 @@ func TestVerifyAfterTheTargetDeletedRecords(t *testing.T) {
 	err = mirror.Verify(t.Context(), from.Client, to.Client)
 	require.ErrorContains(t, err, "1 of 2 records")
 	assert.ErrorContains(t, err, "every group has read them, nothing needs to be copied again")
+	assert.ErrorContains(t, err, "deleting the topic in this one loses the records")
 
 	_, err = source.Append(t.Context(), record.Record{Value: []byte("late")})
 	require.NoError(t, err)
