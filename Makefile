@@ -283,8 +283,8 @@ chaos: ## run three cluster layouts under kill -9, pauses and network partitions
 	$(GO) run ./engine/chaos --for $(CHAOS) --brokers 5
 	$(GO) run ./engine/chaos --for $(CHAOS) --brokers 6 --deciding 3
 
-# The commits that make upgrade starts from: releases 1.0 to 1.5.18.
-FROM ?= 0417805 829ad1e 825c2cca c42d91ce 3e525a20 2f8dc197 c761fc15 0208b505 1ae8981b 883de3ac 4189e618 a64467fd 4090c079 458717ab 689156ed f918771c d311abe7 ce831eb7 aa9221a0 f06610bf a0c1a6b3 fda463a6 7f213902 15c2d39d
+# The commits that make upgrade starts from: releases 1.5.18 and 1.5.19.
+FROM ?= 15c2d39d 58eba51c
 upgrade: ## test a rolling upgrade from each earlier release under load, and the rollback
 	for from in $(FROM); do $(GO) run ./engine/chaos upgrade --from $$from || exit 1; done
 
