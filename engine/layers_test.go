@@ -25,7 +25,7 @@ var unlisted = map[string]string{
 	"transcript": "", "record/recordtest": "record", "commitlog/logtest": "commitlog", "topic/topictest": "topic", "consumer/offsettest": "consumer",
 	"group/grouptest": "sim", "controller/controllertest": "controller", "replica/replicatest": "sim", "server/servertest": "server",
 	"kafkatest": "server", "streamtest": "stream", "mutate": "", "internal/apicompat": "cmd/logbook", "internal/release": "",
-	"internal/docgen": "", "internal/apicompat/list": "", "chaos": "cmd/logbook",
+	"internal/docgen": "", "chaos": "cmd/logbook",
 	"internal/legacydata": "controller", "internal/datacompat": "stream", "internal/systemd": "",
 	"internal/testmode": "", "internal/pipenet": "", "examples": "", "deploy/packages": "", "internal/brokerbench": "vfs",
 	"internal/stall/pause": "", "internal/testnet": "internal/stall", "internal/playground/build": "internal/playground",

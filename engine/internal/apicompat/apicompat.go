@@ -1,7 +1,7 @@
-// Package apicompat checks backward compatibility against a snapshot of each release's public surface: the Go API,
+// Package apicompat checks backward compatibility against a snapshot of each release's public surface:
 // commands and flags, settings, HTTP responses, metrics, both protocols and the Python client. Names may be added but
-// never removed. testdata has a directory per release, with the names that it added and an archive of its Go API (see
-// ./list). The directory is written once, by the release procedure in docs/contributing.md.
+// never removed. testdata has a directory per release, with the names that it added.
+// The directory is written once, by the release procedure in docs/contributing.md.
 package apicompat
 
 import (

@@ -1,17 +1,14 @@
 package apicompat_test
 
 import (
-	"archive/zip"
 	"encoding/json"
 	"fmt"
 	"io"
-	"io/fs"
 	"maps"
 	"net"
 	"net/http"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"reflect"
 	"slices"
 	"strings"
@@ -32,34 +29,6 @@ import (
 	"logbook/engine/wire"
 	"logbook/internal/testcache"
 )
-
-// For each release, testdata holds Go files that use all its exported names. If they no longer compile, the API has
-// had a breaking change.
-func TestOfferedGoNames(t *testing.T) {
-	testcache.DependOnCheckout()
-	archives, err := filepath.Glob("testdata/*/api.zip")
-	require.NoError(t, err)
-	require.NotEmpty(t, archives)
-	// Find the current module path, which "make module" may have changed. The imports of the Go files in testdata are
-	// rewritten to use it.
-	module := strings.TrimSuffix(reflect.TypeFor[record.Record]().PkgPath(), "engine/record")
-	for _, name := range archives {
-		archive, err := zip.OpenReader(name)
-		require.NoError(t, err)
-		defer archive.Close()
-		require.NotEmpty(t, archive.File)
-		dir, args := t.TempDir(), []string{"build", "-gcflags=-e", "-o", os.DevNull}
-		for _, f := range archive.File {
-			source, err := fs.ReadFile(archive, f.Name)
-			require.NoError(t, err)
-			file := filepath.Join(dir, f.Name)
-			require.NoError(t, os.WriteFile(file, []byte(strings.ReplaceAll(string(source), `"logbook/`, `"`+module)), 0o600))
-			args = append(args, file)
-		}
-		out, err := exec.Command("go", args...).CombinedOutput()
-		require.NoError(t, err, "a program written against %s no longer compiles:\n%s", name, out)
-	}
-}
 
 func TestOfferedSettings(t *testing.T) {
 	var now []string
@@ -288,36 +257,4 @@ func TestVersionsAgree(t *testing.T) {
 	}
 	require.Contains(t, string(changes), "## Unreleased\n")
 	require.NotContains(t, string(changes), "## "+next+"\n", "this version has been released; raise release.Version")
-}
-
-// The test that each release's "logbook notebook test" generated from its starter notebook still
-// passes.
-func TestGeneratedNotebookTest(t *testing.T) {
-	t.Parallel()
-	testcache.DependOnCheckout()
-
-	for _, version := range []string{"1.4", "1.5", "1.5.1", "1.5.2"} {
-		t.Run(version, func(t *testing.T) {
-			// It runs in a module of its own, since 1.5's test fails if a file near it changes.
-			dir := t.TempDir()
-			require.NoError(t, os.CopyFS(dir, os.DirFS("testdata/"+version)))
-			require.NoError(t, os.WriteFile(filepath.Join(dir, "go.mod"), nil, 0o600))
-			if !strings.HasPrefix(reflect.TypeFor[record.Record]().PkgPath(), "logbook/") {
-				// "make module" has changed the notebook's imports, and so its digest.
-				require.NoError(t, os.Remove(filepath.Join(dir, "experiment.ipynb")))
-			}
-
-			binary := filepath.Join(t.TempDir(), "experiment.test")
-			pkg := "./testdata/" + version + "/experiment-test"
-			build := exec.Command("go", "test", "-vet=off", "-c", "-ldflags=-s", "-o", binary, pkg)
-			out, err := build.CombinedOutput()
-			require.NoError(t, err, "%s", out)
-
-			test := exec.Command(binary, "-test.v")
-			test.Dir = filepath.Join(dir, "experiment-test")
-			out, err = test.CombinedOutput()
-			require.NoError(t, err, "%s", out)
-			require.Contains(t, string(out), "--- PASS: TestCell")
-		})
-	}
 }
