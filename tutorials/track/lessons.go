@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"logbook/internal/glob"
+	"logbook/internal/ipynb"
 	"logbook/tutorials/internal/course"
-	"logbook/tutorials/internal/ipynb"
 )
 
 // Lesson describes a lesson and the state of its exercise.

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"logbook/tutorials/internal/ipynb"
+	"logbook/internal/ipynb"
 )
 
 func TestOutdated(t *testing.T) {

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"logbook/internal/glob"
+	"logbook/internal/ipynb"
 	"logbook/tutorials/internal/course"
-	"logbook/tutorials/internal/ipynb"
 	"logbook/tutorials/track/internal/merged"
 )
 

@@ -12,8 +12,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"logbook/internal/ipynb"
 	"logbook/internal/testcache"
-	"logbook/tutorials/internal/ipynb"
 )
 
 const root = "../.."

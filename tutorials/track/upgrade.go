@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
+	"logbook/internal/ipynb"
 	"logbook/tutorials/internal/course"
-	"logbook/tutorials/internal/ipynb"
 	"logbook/tutorials/track/internal/merged"
 )
 

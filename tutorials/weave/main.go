@@ -12,7 +12,7 @@ import (
 	"slices"
 	"sync"
 
-	"logbook/tutorials/internal/ipynb"
+	"logbook/internal/ipynb"
 )
 
 func main() {

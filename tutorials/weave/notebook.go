@@ -6,8 +6,8 @@ import (
 	"regexp"
 	"strings"
 
+	"logbook/internal/ipynb"
 	"logbook/internal/nbtest"
-	"logbook/tutorials/internal/ipynb"
 )
 
 // notebook is the part of nbformat 4.5 that lessons use.

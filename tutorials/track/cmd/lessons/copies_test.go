@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"logbook/tutorials/internal/ipynb"
+	"logbook/internal/ipynb"
 )
 
 func TestDescribeOutdated(t *testing.T) {
