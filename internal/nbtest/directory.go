@@ -75,20 +75,27 @@ func Check(path string) (Result, error) {
 			return Result{}, err
 		}
 		problem = "has no test in " + d.path
-	case string(digests[1]) != n.digest() && !matchesEarlierRelease(n, d, string(digests[1])):
+	case string(digests[1]) != n.digest():
 		problem = "has changed since its test in " + d.path + " was generated"
 		if !n.file.HasOutputs() {
 			problem += "; " + runner.NotebookNoOutputs
 		}
 	case string(digests[2]) != digestFiles(d.files):
 		problem = "has a test in " + d.path + " whose files were edited or removed"
-	case releaseWarning(d) != "":
-		note := releaseWarning(d) + "; run: " + command
+	case !d.hasCurrentRunner():
+		note := "its test is from another release, and may miss failures or change your files; " +
+			"run: " + command
 		return Result{Notebook: path, Directory: d.path, Notes: []string{note}}, nil
 	default:
 		return Result{Notebook: path, Directory: d.path}, nil
 	}
 	return Result{}, fmt.Errorf("%s %s; run: %s", path, problem, command)
+}
+
+// hasCurrentRunner reports whether the test runs its cells as one from this release would.
+func (d *directory) hasCurrentRunner() bool {
+	current, err := goFile(runnerPreamble, runnerCode())
+	return err == nil && bytes.HasSuffix(d.files[runnerFile], current)
 }
 
 var plainWord = regexp.MustCompile(`^[\w./-]+$`)

@@ -127,6 +127,28 @@ func TestCheck(t *testing.T) {
 	assert.ErrorContains(t, err, "run: go tool logbook notebook test sub/n.ipynb")
 }
 
+func TestCheckNamesATestFromAnotherRelease(t *testing.T) {
+	enterNewModule(t)
+	writeNotebook(t, "n.ipynb", ran("!true", ""))
+	write(t, "n.ipynb")
+	r, err := Check("n.ipynb")
+	require.NoError(t, err)
+	assert.Empty(t, r.Notes)
+
+	d, err := readDirectory("n-test")
+	require.NoError(t, err)
+	before := digestFiles(d.files)
+	d.files[runnerFile] = append(d.files[runnerFile], "func earlier() {}\n"...)
+	writeFile(t, "n-test/"+runnerFile, string(d.files[runnerFile]))
+	writeFile(t, "n-test/"+testFile,
+		strings.Replace(string(d.files[testFile]), before, digestFiles(d.files), 1))
+
+	r, err = Check("n.ipynb")
+	require.NoError(t, err)
+	require.Len(t, r.Notes, 1)
+	assert.Regexp(t, `from another release.*run: .* notebook test n.ipynb`, r.Notes[0])
+}
+
 func TestWriteKeepsOtherFiles(t *testing.T) {
 	enterNewModule(t)
 	writeNotebook(t, "a.ipynb", unrun("%% -x\nprintln()"))
