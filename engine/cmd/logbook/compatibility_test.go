@@ -12,31 +12,46 @@ import (
 	"logbook/engine/internal/apicompat"
 )
 
-func TestOfferedCommandsAndFlags(t *testing.T) {
-	var now []string
-	var walk func(path string, c *cobra.Command)
-	walk = func(path string, c *cobra.Command) {
+func TestDocumentedCommandsAndFlags(t *testing.T) {
+	var existing, documented []string
+	var walk func(c *cobra.Command)
+	walk = func(c *cobra.Command) {
 		c.InitDefaultHelpFlag()
 		c.InitDefaultVersionFlag()
-		now = append(now, path)
-		c.LocalFlags().VisitAll(func(f *pflag.Flag) {
-			line := path + " "
-			if f.Shorthand != "" {
-				line += "-" + f.Shorthand + " "
-			}
-			kind, _ := pflag.UnquoteUsage(f)
-			now = append(now, strings.TrimSpace(line+"--"+f.Name+" "+kind))
+		existing = append(existing, c.CommandPath())
+		if !c.Hidden {
+			documented = append(documented, c.CommandPath())
+		}
+
+		c.InheritedFlags().VisitAll(func(f *pflag.Flag) {
+			existing = append(existing, flagSpellings(c, f)...)
 		})
+		c.LocalFlags().VisitAll(func(f *pflag.Flag) {
+			existing = append(existing, flagSpellings(c, f)...)
+			if !c.Hidden && !f.Hidden && f.Name != "help" {
+				documented = append(documented, flagSpellings(c, f)...)
+			}
+		})
+
 		for _, sub := range c.Commands() {
-			walk(path+" "+sub.Name(), sub)
+			walk(sub)
 		}
 	}
-	walk("logbook", rootCommand())
-	apicompat.CheckNames(t, "commands", now)
+	walk(rootCommand())
+	apicompat.Check(t, "commands.txt", existing, documented)
 }
 
-// The --json fields and exit codes of earlier releases must not change, because scripts depend on them.
-func TestOfferedJSONAndExitCodes(t *testing.T) {
+func flagSpellings(c *cobra.Command, f *pflag.Flag) []string {
+	long := c.CommandPath() + " --" + f.Name
+	if f.Shorthand == "" {
+		return []string{long}
+	}
+	return []string{long, long + " -" + f.Shorthand}
+}
+
+// Scripts depend on the --json fields and the exit codes. No page lists the fields, and a run omits
+// those that are empty, so -update does not add to json.txt.
+func TestDocumentedJSONAndExitCodes(t *testing.T) {
 	t.Parallel()
 	b := startBroker(t)
 	b.must("", "topic", "create", "flights")
@@ -63,7 +78,7 @@ func TestOfferedJSONAndExitCodes(t *testing.T) {
 			}
 		}
 	}
-	apicompat.CheckNames(t, "json", now)
+	apicompat.Check(t, "json.txt", now, nil)
 
 	now = nil
 	for what, args := range map[string]string{
@@ -74,5 +89,5 @@ func TestOfferedJSONAndExitCodes(t *testing.T) {
 		_, _, code := run(t, "", append([]string{"--broker", b.address}, strings.Fields(args)...)...) // args may override --broker
 		now = append(now, fmt.Sprintf("%s: %d", what, code))
 	}
-	apicompat.CheckNames(t, "exit-codes", now)
+	apicompat.Check(t, "exit-codes.txt", now, now)
 }

@@ -1,66 +1,76 @@
-// Package apicompat checks backward compatibility against a snapshot of each release's public surface:
-// commands and flags, settings, HTTP responses, metrics, both protocols and the Python client. Names may be added but
-// never removed. testdata has a directory per release, with the names that it added.
-// The directory is written once, by the release procedure in docs/contributing.md.
+// Package apicompat checks that every name in the user docs keeps existing.
+//
+// The directory testdata has one sorted list for each kind of name: documented.txt for Go, and
+// others for commands, settings, metrics, HTTP fields, messages and Python. A test fails if a
+// listed name is gone, or if the docs show a name that is not listed. To add such names, run:
+//
+//	go test ./engine/internal/apicompat ./engine/cmd/logbook -run Documented -update
+//
+// Nothing removes a line, so deleting a name together with its paragraph still fails.
 package apicompat
 
 import (
-	"flag"
-	"io/fs"
-	"maps"
+	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
 	"testing"
+
+	"logbook/engine/internal/docgen"
 )
 
-var release = flag.String("release", "", "record the current public surface as this release, for example 1.4")
+const (
+	listDir       = "engine/internal/apicompat/testdata"
+	updateCommand = "go test ./engine/internal/apicompat ./engine/cmd/logbook -run Documented -update"
+)
 
-// Dir returns the folder of this package's testdata.
-func Dir() string {
-	_, file, _, _ := runtime.Caller(0)
-	return filepath.Join(filepath.Dir(file), "testdata")
+// Check fails the test if a name in the list is not among the existing names, or a documented name
+// is not in the list. With -update, it adds the documented names instead.
+func Check(t *testing.T, list string, existing, documented []string) {
+	t.Helper()
+	CheckFunc(t, list, func(name string) bool { return slices.Contains(existing, name) }, documented)
 }
 
-// CheckNames checks backward compatibility: every public name of an earlier release must still be in
-// currentNames, or the test fails. Each release's names are read from testdata/RELEASE/fileName. With the -release
-// flag, CheckNames also saves the new names.
-func CheckNames(t *testing.T, fileName string, currentNames []string) {
+// CheckFunc is like Check, but calls exists for each name in the list.
+func CheckFunc(t *testing.T, list string, exists func(name string) bool, documented []string) {
 	t.Helper()
-	names, err := fs.Glob(os.DirFS(Dir()), "*/"+fileName)
-	if err != nil || len(names) == 0 {
-		t.Fatalf("no release in testdata has a snapshot file named %s: %v", fileName, err)
+	path := filepath.Join(docgen.Dir(), "..", listDir, list)
+	if err := checkList(path, exists, documented, docgen.Updating()); err != nil {
+		t.Error(err)
 	}
-	there := map[string]bool{}
-	for _, line := range currentNames {
-		there[line] = true
+}
+
+func checkList(path string, exists func(string) bool, documented []string, update bool) error {
+	data, err := os.ReadFile(path)
+	if err != nil {
+		return err
 	}
-	added := maps.Clone(there)
-	for _, name := range names {
-		if filepath.Dir(name) == *release {
-			continue
-		}
-		data, err := os.ReadFile(filepath.Join(Dir(), name))
-		if err != nil {
-			t.Fatal(err)
-		}
-		for line := range strings.Lines(string(data)) {
-			if line = strings.TrimSpace(line); !there[line] {
-				t.Errorf("release %s provided %q; removing it breaks compatibility", filepath.Dir(name), line)
-			}
-			delete(added, line)
-		}
+	listed := strings.FieldsFunc(string(data), func(r rune) bool { return r == '\n' || r == '\r' })
+	isListed := func(name string) bool { return slices.Contains(listed, name) }
+
+	var errs []error
+	if gone := without(listed, exists); len(gone) > 0 {
+		errs = append(errs, fmt.Errorf("these names no longer exist, which breaks programs that "+
+			"follow the docs:\n\t%s\nrestore them; or, if users gain from the break, delete them from "+
+			"%s and give the upgrade step in CHANGELOG.md", strings.Join(gone, "\n\t"), path))
 	}
-	if *release == "" || len(added) == 0 {
-		return
+
+	switch added := without(documented, isListed); {
+	case len(added) == 0:
+	case update:
+		all := slices.Sorted(slices.Values(slices.Concat(listed, added)))
+		errs = append(errs, os.WriteFile(path, []byte(strings.Join(all, "\n")+"\n"), 0o644))
+	default:
+		errs = append(errs, fmt.Errorf("the docs show names that %s lacks:\n\t%s\n"+
+			"to keep them in later releases, run: %s", path, strings.Join(added, "\n\t"), updateCommand))
 	}
-	name := filepath.Join(Dir(), *release, fileName)
-	if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(name, []byte(strings.Join(slices.Sorted(maps.Keys(added)), "\n")+"\n"), 0o644); err != nil {
-		t.Fatal(err)
-	}
+	return errors.Join(errs...)
+}
+
+// without returns the distinct names for which drop is false, in order.
+func without(names []string, drop func(string) bool) []string {
+	sorted := slices.Sorted(slices.Values(names))
+	return slices.DeleteFunc(slices.Compact(sorted), drop)
 }

@@ -15,6 +15,9 @@ import (
 
 var update = flag.Bool("update", false, "regenerate the generated sections of the manual")
 
+// Updating reports whether the test runs with -update.
+func Updating() bool { return *update }
+
 // Dir returns the path of the docs directory.
 func Dir() string {
 	_, file, _, _ := runtime.Caller(0)
