@@ -59,12 +59,14 @@ type consumerMember struct {
 	matches            *regexp.Regexp
 	assignor           string
 	rebalanceTimeout   time.Duration // time allowed to revoke partitions
+	access             *Access       // not persisted, so nil until a restored member's next heartbeat
 
 	epoch, previousEpoch int32
 	subscribed           []string            // sorted names of the existing topics that the member subscribes to, by name or by regex
 	target               []Partition         // the partitions that the member should eventually own, sorted
 	assigned             []Partition         // the partitions that the member may consume, sorted
 	revoking             []Partition         // the partitions that the member was told to give up but has not released yet, sorted
+	provisional          bool                // subscribed was computed without knowing the member's access
 	changed              bool                // the current assignment has not been sent to the member yet
 	assignedEpoch        map[Partition]int32 // the epoch in which a partition was assigned
 
@@ -87,6 +89,16 @@ type ConsumerBeat struct {
 	Pattern                *string
 	Assignor               *string
 	Owned                  []Partition
+	Access                 Access // limits what Pattern matches
+}
+
+// Access says which topics a member may know of. The zero value allows all.
+type Access struct {
+	// Principal identifies the client. Equal principals must have the same access.
+	Principal string
+	// Visible reports whether the client may describe a topic. Its answers may change only when the
+	// group is given another Topics.
+	Visible func(topic string) bool
 }
 
 // ConsumerReply answers a heartbeat.
@@ -188,7 +200,9 @@ func (g *Consumer) Beat(now time.Time, topics Topics, q ConsumerBeat) (ConsumerR
 	if updated {
 		g.markDirty(m)
 	}
-	if updated || fresh || topics != g.topics {
+	rematch := m.matches != nil && (m.access == nil || m.access.Principal != q.Access.Principal)
+	m.access = &q.Access
+	if updated || fresh || rematch || topics != g.topics {
 		g.updateTarget(topics, fresh)
 	}
 	if q.Owned != nil {
@@ -383,6 +397,9 @@ func (g *Consumer) CheckEpoch(member string, epoch int32, partitions ...Partitio
 func (g *Consumer) Reads(topic string) bool {
 	for _, m := range g.members {
 		if slices.Contains(m.topics, topic) || slices.Contains(m.subscribed, topic) {
+			return true
+		}
+		if m.provisional && m.matches != nil && m.matches.MatchString(topic) {
 			return true
 		}
 	}

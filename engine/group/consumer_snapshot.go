@@ -152,40 +152,21 @@ func (g *Consumer) Restore(data []byte) error {
 // Resume starts the sessions of restored members. They keep their partitions.
 func (g *Consumer) Resume(now time.Time) {
 	moving := false
-	names := slices.Sorted(maps.Keys(g.counts))
-	matching := map[string]map[string]bool{} // for each subscription regex, the topics that it matches
 	for _, m := range g.members {
 		m.expires = now.Add(g.sessionTimeout(m))
 		if len(m.revoking) > 0 {
 			m.revokeDeadline = now.Add(m.rebalanceTimeout)
 		}
-		if m.matches != nil && matching[m.pattern] == nil {
-			found := map[string]bool{}
-			for _, name := range names {
-				found[name] = m.matches.MatchString(name)
-			}
-			matching[m.pattern] = found
-		}
-		for _, name := range names {
-			if _, named := slices.BinarySearch(m.topics, name); named || matching[m.pattern][name] {
-				m.subscribed = append(m.subscribed, name)
-			}
-		}
+		m.subscribed = keep(m.knownTopics(), func(name string) bool { return g.counts[name] > 0 })
+		m.provisional = m.isAccessUnknown()
 		m.target = sorted(slices.Concat(m.assigned, m.revoking))
 		moving = moving || len(m.revoking) > 0 || m.epoch != g.epoch && m.epoch != Away
 	}
 	if len(g.members) == 0 {
 		return
 	}
-	had := map[string][]Partition{}
-	for id, m := range g.members {
-		had[id] = m.target
-	}
-	g.computeTarget()
-	for id, m := range g.members {
-		moving = moving || !slices.Equal(had[id], m.target)
-	}
-	if moving { // start a new group epoch, because the recomputed target assignment may differ from the one before the restart
+	moved := g.computeTarget()
+	if moving || moved { // start a new group epoch, because the recomputed target assignment may differ from the one before the restart
 		g.epoch++
 		g.changed = true
 	}

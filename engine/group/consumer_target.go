@@ -21,50 +21,33 @@ func serverAssignor(name string) (Assignor, error) {
 // forced, it bumps the group epoch and recomputes the target assignment.
 func (g *Consumer) updateTarget(topics Topics, force bool) {
 	g.topics = topics
-	counts := map[string]int{}
-	matching := map[string][]string{} // caches the topics that match each regex, because many members use the same one
-	changed := force
+	matcher := newTopicMatcher(topics)
+	changed, learned := force, false
 	for _, m := range g.members {
-		var now []string
-		for _, name := range m.topics {
-			if topics.Count(name) > 0 {
-				now = append(now, name)
-				counts[name] = topics.Count(name)
-			}
+		now := matcher.subscription(m)
+		if !slices.Equal(now, m.subscribed) {
+			learned = learned || m.provisional
+			changed = changed || !m.provisional
 		}
-		if m.matches != nil {
-			found, known := matching[m.pattern]
-			if !known {
-				for _, name := range topics.Names() {
-					if m.matches.MatchString(name) && topics.Count(name) > 0 {
-						found = append(found, name)
-						counts[name] = topics.Count(name)
-					}
-				}
-				found = slices.Compact(slices.Sorted(slices.Values(found)))
-				matching[m.pattern] = found
-			}
-			if now == nil {
-				now = found
-			} else {
-				now = slices.Compact(slices.Sorted(slices.Values(slices.Concat(now, found))))
-			}
-		}
-		changed = changed || !slices.Equal(now, m.subscribed)
-		m.subscribed = now
+		m.subscribed, m.provisional = now, m.isAccessUnknown()
 	}
-	changed = changed || !maps.Equal(counts, g.counts)
-	if !changed {
+	changed = changed || !maps.Equal(matcher.counts, g.counts)
+	if !changed && !learned {
 		return
 	}
-	g.counts = counts
-	g.epoch++
-	g.changed = true
-	g.computeTarget()
+
+	// Learning what a restored member may see needs no new epoch unless a partition moves.
+	g.counts = matcher.counts
+	moved := g.computeTarget()
+	if changed || moved {
+		g.epoch++
+		g.changed = true
+	}
 }
 
-// computeTarget runs the assignor and sets each member's target assignment.
-func (g *Consumer) computeTarget() {
+// computeTarget runs the assignor and sets each member's target assignment. It reports whether any
+// target has changed.
+func (g *Consumer) computeTarget() (moved bool) {
 	var subs []Subscriber
 	votes := map[string]int{}
 	for _, id := range slices.Sorted(maps.Keys(g.members)) {
@@ -75,8 +58,11 @@ func (g *Consumer) computeTarget() {
 	assignor, _ := serverAssignor(mostVoted(votes)) // cannot fail: the name was validated when the heartbeat arrived
 	targets := assignor.Assign(subs, g.counts)
 	for id, m := range g.members {
-		m.target = sorted(targets[id])
+		target := sorted(targets[id])
+		moved = moved || !slices.Equal(target, m.target)
+		m.target = target
 	}
+	return moved
 }
 
 // mostVoted returns the assignor name that most members prefer, ignoring members without a preference.

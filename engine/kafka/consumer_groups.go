@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"time"
 
@@ -34,6 +35,11 @@ func (c *conn) handleConsumerGroupHeartbeat(q *kmsg.ConsumerGroupHeartbeatReques
 		Member: q.MemberID, Instance: orEmpty(q.InstanceID), Rack: orEmpty(q.RackID), ClientID: c.clientID, Host: "/" + c.caller.Host, Epoch: q.MemberEpoch,
 		Patience: time.Duration(max(0, q.RebalanceTimeoutMillis)) * time.Millisecond,
 		Topics:   q.SubscribedTopicNames, Assignor: q.ServerAssignor,
+	}
+	if c.f.svc.Guarded() {
+		who := c.caller
+		beat.Access.Principal = fmt.Sprintf("%q %q %q %t", who.User, who.KafkaSubject, who.Host, who.Root)
+		beat.Access.Visible = c.f.svc.VisibleTo(who).Topic
 	}
 	if q.Version >= 1 {
 		beat.Pattern = q.SubscribedTopicRegex
@@ -110,9 +116,10 @@ func groupByTopic(ps []group.Partition) func(yield func(string, []int32) bool) {
 }
 
 // handleConsumerGroupDescribe serves ConsumerGroupDescribe (KIP-848). v1 adds the member type (KIP-1099).
+// It omits the topics that the client may not describe.
 func (c *conn) handleConsumerGroupDescribe(q *kmsg.ConsumerGroupDescribeRequest) *kmsg.ConsumerGroupDescribeResponse {
 	r := q.ResponseKind().(*kmsg.ConsumerGroupDescribeResponse)
-	image := c.f.svc.Image()
+	image, visible := c.f.svc.Image(), c.f.svc.VisibleTo(c.caller)
 	for _, name := range q.Groups {
 		rg := kmsg.NewConsumerGroupDescribeResponseGroup()
 		rg.Group = name
@@ -131,6 +138,8 @@ func (c *conn) handleConsumerGroupDescribe(q *kmsg.ConsumerGroupDescribeRequest)
 		}
 		rg.State, rg.Epoch, rg.AssignmentEpoch, rg.AssignorName = string(d.State), d.Epoch, d.Epoch, d.Assignor
 		for _, m := range d.Members {
+			m.Topics = visible.Topics(m.Topics)
+			m.Assigned, m.Target = visible.Partitions(m.Assigned), visible.Partitions(m.Target)
 			rm := kmsg.NewConsumerGroupDescribeResponseGroupMember()
 			rm.MemberID, rm.MemberEpoch, rm.ClientID, rm.ClientHost, rm.SubscribedTopics = m.ID, m.Epoch, m.ClientID, m.ClientHost, m.Topics
 			rm.SubscribedTopicRegex = &m.Pattern
