@@ -2,6 +2,7 @@ package controller
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -56,6 +57,9 @@ type topicUpdate struct {
 	records  []metadata.Record
 	gen      uint64 // generation of this broker's State that first included the update
 	deadline time.Time
+	// build, if set, computes the record when the update's turn comes, so that it builds on the
+	// earlier updates. It returns nil if there is nothing to do.
+	build func() (*metadata.TopicRecord, error)
 }
 
 // NewFirstAlive returns the controller for one broker, starting from the stored metadata image. It
@@ -178,7 +182,8 @@ func (c *FirstAlive) refreshState() {
 }
 
 func sameTopic(a, b metadata.TopicRecord) bool {
-	return a.Name == b.Name && a.ID == b.ID && max(a.Version, 1) == max(b.Version, 1) && a.Deleted == b.Deleted && a.Partitions == b.Partitions
+	return a.Name == b.Name && a.ID == b.ID && max(a.Version, 1) == max(b.Version, 1) && a.Deleted == b.Deleted && a.Partitions == b.Partitions &&
+		maps.Equal(a.Settings, b.Settings)
 }
 
 func sameClaim(a, b LeadershipClaim) bool {
@@ -313,32 +318,36 @@ func (c *FirstAlive) applyPeerState(from replica.BrokerID, s *State) {
 // mergeTopic applies a peer's topic record if it is newer. If disconnected brokers created the same topic name twice,
 // TopicRecord.Supersedes picks the winner.
 func (c *FirstAlive) mergeTopic(from replica.BrokerID, t metadata.TopicRecord) {
-	// Ignore the peer's record while another update of the topic is queued. The peer's next State repeats it.
-	if slices.ContainsFunc(c.updates, func(n *topicUpdate) bool { return n.record.Name == t.Name }) {
+	queued := func(u *topicUpdate) bool { return u.record.Name == t.Name && !replaces(&t, &u.record) }
+	if !c.isNews(&t) || slices.ContainsFunc(c.updates, queued) {
 		return
 	}
-	old, tombstone := c.image.Topic(t.Name), c.image.Deleted(t.Name)
-	switch {
-	case old != nil:
-		was := old.Record()
-		if sameTopic(*was, t) || !t.Supersedes(was) {
-			return
-		}
-		if was.ID != t.ID && was.Version == max(t.Version, 1) {
-			c.emit(Warn{fmt.Sprintf("broker %d created a conflicting topic %q while disconnected (with %d partitions; the local one has %d); "+
-				"adopting that broker's definition; where replicas diverge, the leader's log is kept",
-				from, t.Name, t.Partitions, len(old.Partitions))})
-		}
-	case tombstone != nil:
-		if sameTopic(*tombstone, t) || !t.Supersedes(tombstone) {
-			return
-		}
+	if old := c.image.Topic(t.Name); old != nil && old.ID != t.ID && old.Version == max(t.Version, 1) {
+		c.emit(Warn{fmt.Sprintf("broker %d created a conflicting topic %q while disconnected (with %d partitions; the local one has %d); "+
+			"adopting that broker's definition; where replicas diverge, the leader's log is kept",
+			from, t.Name, t.Partitions, len(old.Partitions))})
 	}
 	spec := TopicSpec{Name: t.Name, ID: t.ID, Partitions: t.Partitions, Replication: t.Replication, Partitioner: t.Partitioner, Settings: t.Settings}
 	if CheckTopic(new(metadata.Image), spec) == nil && checkReplication(t.Replication, c.cfg.Brokers) == nil {
-		c.enqueueUpdate(&topicUpdate{record: t})
+		c.enqueueUpdate(&topicUpdate{record: t, build: func() (*metadata.TopicRecord, error) {
+			if !c.isNews(&t) {
+				return nil, nil
+			}
+			return &t, nil
+		}})
 	}
 }
+
+// isNews reports whether a peer's topic record should replace what this broker has stored.
+func (c *FirstAlive) isNews(t *metadata.TopicRecord) bool {
+	if old := c.image.Topic(t.Name); old != nil {
+		return replaces(t, old.Record())
+	}
+	tombstone := c.image.Deleted(t.Name)
+	return tombstone == nil || replaces(t, tombstone)
+}
+
+func replaces(t, old *metadata.TopicRecord) bool { return !sameTopic(*old, *t) && t.Supersedes(old) }
 
 var errPlacement = &BrokerError{"the first-alive controller does not support explicit replica assignments"}
 
@@ -368,20 +377,26 @@ func (c *FirstAlive) CreateTopic(now time.Time, id uint64, spec TopicSpec) []Eff
 // ChangeTopic starts altering or deleting a topic. The result is reported asynchronously, under the given request id.
 func (c *FirstAlive) ChangeTopic(now time.Time, id uint64, change TopicChange) []Effect {
 	c.beginInput(now)
-	r, err := change.Record(c.image)
-	if err == nil && change.Replicas != nil {
-		err = errPlacement
+	build := func() (*metadata.TopicRecord, error) {
+		r, err := change.Record(c.image)
+		if err == nil && change.Replicas != nil {
+			err = errPlacement
+		}
+		return r, err
 	}
-	if err == nil && slices.ContainsFunc(c.updates, func(n *topicUpdate) bool { return n.record.Name == change.Name }) {
-		err = &BusyError{Topic: change.Name}
+
+	// A broker that has just started may lack the changes that the others made without it.
+	unheard := func(peer replica.BrokerID) bool { return c.Alive(peer) && c.receivedGen[peer] == 0 }
+	if len(change.Edits) > 0 && slices.ContainsFunc(c.health.peers, unheard) {
+		c.emit(Done{ID: id, Err: errUnheard})
+	} else {
+		c.enqueueUpdate(&topicUpdate{id: id, record: metadata.TopicRecord{Name: change.Name}, build: build})
 	}
-	if err != nil {
-		c.emit(Done{ID: id, Err: err})
-		return c.takeEffects()
-	}
-	c.enqueueUpdate(&topicUpdate{id: id, record: *r})
 	return c.takeEffects()
 }
+
+var errUnheard = fault.New(failure.Unavailable, 0,
+	"controller: cannot edit a list before the other brokers have sent their topics; try again")
 
 func (c *FirstAlive) enqueueUpdate(t *topicUpdate) {
 	c.updates = append(c.updates, t)
@@ -397,6 +412,15 @@ func (c *FirstAlive) startNextUpdate() {
 		return
 	}
 	t := c.updates[0]
+	if t.build != nil {
+		r, err := t.build()
+		if r == nil || err != nil {
+			c.finishUpdate(t, err)
+			return
+		}
+		t.record = *r
+	}
+
 	old := c.image.Topic(t.record.Name)
 	if old != nil && (t.record.Deleted || old.ID != t.record.ID && t.record.Version > old.Version) {
 		c.out = append(c.out, Removed(old, &t.record, c.cfg.ID)...)

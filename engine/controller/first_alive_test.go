@@ -129,3 +129,39 @@ func TestIgnoredStateIsResentOncePerHeartbeatInterval(t *testing.T) {
 		assert.Empty(t, m.Step(p.now, 2, controller.HeartbeatAck{Seq: heartbeat.Seq}))
 	}
 }
+
+// Changes that two disconnected brokers make have the same version. Both brokers keep the same one.
+func TestConflictingSettingsConverge(t *testing.T) {
+	p := startFirstAlivePair(t)
+	p.createTopic("flights")
+	p.exchangeHeartbeats()
+
+	both := p.running
+	for id, value := range map[replica.BrokerID]string{1: "1000", 2: "2000"} {
+		p.running = map[replica.BrokerID]*controller.FirstAlive{id: both[id]}
+		change := controller.TopicChange{Name: "flights", Settings: map[string]*string{"retention.ms": &value}}
+		p.perform(id, both[id].ChangeTopic(p.now, 2, change))
+	}
+	p.running = both
+	p.exchangeHeartbeats()
+	assert.Equal(t, both[1].Image().Topic("flights").Settings, both[2].Image().Topic("flights").Settings)
+}
+
+func TestRestartedBrokerEditsNoListBeforeHearingFromPeers(t *testing.T) {
+	p := startFirstAlivePair(t)
+	p.createTopic("flights")
+	p.exchangeHeartbeats()
+	peer := p.running[2]
+	delete(p.running, 2)
+	p.start(1, p.running[1].Image())
+
+	edit := controller.TopicChange{Name: "flights", Edits: controller.ListEdits{"cleanup.policy": {Elements: "compact"}}}
+	effects := p.running[1].ChangeTopic(p.now, 2, edit)
+	require.Len(t, effects, 1)
+	assert.ErrorContains(t, effects[0].(controller.Done).Err, "try again")
+
+	p.running[2] = peer
+	p.exchangeHeartbeats()
+	p.perform(1, p.running[1].ChangeTopic(p.now, 3, edit))
+	assert.Equal(t, "compact", p.running[1].Image().Topic("flights").Settings["cleanup.policy"])
+}

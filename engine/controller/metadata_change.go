@@ -36,8 +36,11 @@ func (m *Manual) Change(now time.Time, id uint64, make func(*metadata.Image) ([]
 }
 
 // Change rejects every metadata change, such as a new user or ACL, because this controller has no shared metadata log.
+// It answers after the queued topic updates, so that a caller can wait for those that peers have announced.
 func (c *FirstAlive) Change(now time.Time, id uint64, _ func(*metadata.Image) ([]metadata.Record, error)) []Effect {
 	c.beginInput(now)
-	c.emit(Done{ID: id, Err: &AgreementError{c.Name()}})
+	c.enqueueUpdate(&topicUpdate{id: id, build: func() (*metadata.TopicRecord, error) {
+		return nil, &AgreementError{c.Name()}
+	}})
 	return c.takeEffects()
 }

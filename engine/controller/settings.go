@@ -13,6 +13,8 @@ import (
 type BrokerSettingsChange struct {
 	Broker   replica.BrokerID   `json:"broker"`
 	Settings map[string]*string `json:"settings"` // a nil value removes the setting
+	// Edits take precedence over Settings.
+	Edits ListEdits `json:"edits,omitempty"`
 	// Metrics, if set, names the client metrics subscription (KIP-714) that Settings applies to.
 	Metrics string `json:"client_metrics,omitempty"`
 	// OnlyNew restricts the change to a new cluster: one that has never had a topic and has no cluster-wide settings.
@@ -33,14 +35,16 @@ func (c BrokerSettingsChange) Record(image *metadata.Image) (*metadata.BrokerSet
 		}
 	}
 	if c.Metrics != "" {
-		r.Metrics = withMetrics(r.Metrics, c.Metrics, image.ClientMetrics(c.Metrics).With(c.Settings))
+		current := image.ClientMetrics(c.Metrics)
+		r.Metrics = withMetrics(r.Metrics, c.Metrics, current.With(c.Edits.Resolve(current, c.Settings)))
 		return r, (&metadata.BrokerSettingsRecord{Metrics: r.Metrics}).Check()
 	}
-	r.Settings = r.Settings.With(c.Settings)
+	changes := c.Edits.Resolve(r.Settings, c.Settings)
+	r.Settings = r.Settings.With(changes)
 	for name, v := range r.Settings {
 		r.Settings[name] = strings.TrimSpace(v) // Kafka trims values too
 	}
-	requested := metadata.BrokerSettingsRecord{Settings: onlyChanged(r.Settings, c.Settings)}
+	requested := metadata.BrokerSettingsRecord{Settings: onlyChanged(r.Settings, changes)}
 	return r, requested.Check()
 }
 
@@ -69,14 +73,19 @@ func withMetrics(all map[string]topic.Settings, name string, settings topic.Sett
 }
 
 // Records returns the metadata records to commit for the change: one record, or none if no setting would change.
+// An edit always has a record, because the image may owe its result to a change that is never committed.
 func (c BrokerSettingsChange) Records(image *metadata.Image) ([]metadata.Record, error) {
 	if c.OnlyNew && !IsNew(image) {
 		return nil, nil
 	}
 	r, err := c.Record(image)
-	if err != nil ||
-		maps.Equal(r.Settings, image.BrokerSettings(c.Broker)) && (c.Metrics == "" || maps.Equal(r.Metrics[c.Metrics], image.ClientMetrics(c.Metrics))) {
+	if err != nil {
 		return nil, err
+	}
+	unchanged := maps.Equal(r.Settings, image.BrokerSettings(c.Broker)) &&
+		maps.Equal(r.Metrics[c.Metrics], image.ClientMetrics(c.Metrics))
+	if unchanged && len(c.Edits) == 0 {
+		return nil, nil
 	}
 	return []metadata.Record{{BrokerSettings: r}}, nil
 }

@@ -179,6 +179,7 @@ type TopicChange struct {
 	Partitions int                // new partition count; must be an increase
 	Settings   map[string]*string // a nil value removes the setting
 	Replicas   Replicas           // explicit assignment for the added partitions
+	Edits      ListEdits          `json:",omitempty"` // take precedence over Settings
 }
 
 // Record returns the topic's record after the change.
@@ -206,7 +207,8 @@ func (c TopicChange) Record(image *metadata.Image) (*metadata.TopicRecord, error
 		}
 		r.Partitions = c.Partitions
 	}
-	r.Settings, r.Typed = r.Settings.With(c.Settings).Canonical(), r.Typed.With(c.Settings).Typed()
+	changes := c.Edits.Resolve(t.Settings, c.Settings)
+	r.Settings, r.Typed = r.Settings.With(changes).Canonical(), r.Typed.With(changes).Typed()
 	r.Acting = metadata.Acting(t.Settings, r.Settings, t.Acting)
 	r.HadDeferredFsync = t.EverDeferredFsync()
 	return r, r.Settings.Check()

@@ -3,27 +3,11 @@ package kafka
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"logbook/engine/controller"
-	"logbook/engine/internal/fault"
 	"logbook/engine/metadata"
-	"logbook/engine/service"
 )
 
 // catchUp waits until this broker has applied all that the controller has committed.
-//
-// It submits an empty change of a group's settings, which controllers of every release understand.
-// That writes nothing, whether or not the group exists, because the controller makes a record only
-// if a setting would differ. It still waits, because the response to every command carries the
-// controller's position in the metadata log, and the command completes only when this broker has
-// reached that position, or after the request timeout.
-func (c *conn) catchUp() error {
-	nothing := service.GroupSettingsChange{Group: "any"}
-	err := await(func(done func(error)) { c.f.svc.ChangeGroup(nothing, done) })
-	if fault.Is[*controller.AgreementError](err) {
-		return nil // this kind of controller has no log to catch up with
-	}
-	return err
-}
+func (c *conn) catchUp() error { return await(c.f.svc.SyncMetadata) }
 
 // needsCatchUp reports whether a permitted config change builds on a resource's current values, or
 // has a topic that this broker does not know. Clients send config changes to any broker, even right

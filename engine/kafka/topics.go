@@ -196,12 +196,24 @@ func brokerIDs(numbers []int32) []service.BrokerID {
 	return out
 }
 
-func (c *conn) changeTopic(change service.TopicChange) error {
+func (c *conn) startChangeTopic(change service.TopicChange) adminResult {
 	action := "alter_topic"
 	if change.Delete {
 		action = "delete_topic"
 	}
-	return c.runAdmin(action, change, func(done func(error)) { c.f.svc.ChangeTopic(change, done) })
+	return c.startAdmin(action, change, adminErrorCode, func(done func(error)) { c.f.svc.ChangeTopic(change, done) })
+}
+
+// chargeOnSuccess counts the partitions of a successful change against the client's quota, and
+// raises the response's throttle time accordingly.
+func (c *conn) chargeOnSuccess(result adminResult, partitions int, throttle *int32) adminResult {
+	return func() (int16, error) {
+		code, err := result()
+		if code == 0 {
+			*throttle = max(*throttle, c.chargeQuota(metadata.ControllerMutationRate, float64(partitions)))
+		}
+		return code, err
+	}
 }
 
 // countByName counts the occurrences of each name. Like Kafka, handlers reject duplicate entries with a single error
@@ -219,37 +231,27 @@ const duplicateTopicMessage = "the topic appears more than once in the request"
 // handleDeleteTopics serves DeleteTopics. From v6 a topic can be specified by ID (KIP-516).
 func (c *conn) handleDeleteTopics(q *kmsg.DeleteTopicsRequest) *kmsg.DeleteTopicsResponse {
 	r := q.ResponseKind().(*kmsg.DeleteTopicsResponse)
-	remove := func(name string) (int16, *string) {
-		if code := c.authorizeTopic(metadata.Delete, name); code != 0 {
-			return code, nil
-		}
-		partitions := 0
-		if t := c.f.svc.Image().Topic(name); t != nil {
-			partitions = len(t.Partitions)
-		}
-		err := c.changeTopic(service.TopicChange{Name: name, Delete: true})
-		if err == nil {
-			r.ThrottleMillis = max(r.ThrottleMillis, c.chargeQuota(metadata.ControllerMutationRate, float64(partitions)))
-		}
-		return adminErrorCode(err), errorMessage(err)
+	// The batch points into r.Topics, which therefore must not move.
+	r.Topics = make([]kmsg.DeleteTopicsResponseTopic, 0, len(q.TopicNames)+len(q.Topics))
+	var batch adminBatch
+	answer := func(name *string, id [16]byte, result adminResult) {
+		r.Topics = append(r.Topics, kmsg.DeleteTopicsResponseTopic{Topic: name, TopicID: id})
+		rt := &r.Topics[len(r.Topics)-1]
+		batch.add(result, &rt.ErrorCode, &rt.ErrorMessage)
 	}
-	if q.Version < 6 {
-		named := countByName(q.TopicNames, func(name string) string { return name })
-		for _, name := range q.TopicNames {
-			rt := kmsg.NewDeleteTopicsResponseTopic()
-			rt.Topic = kmsg.StringPtr(name)
-			switch named[name] {
-			case 0:
-				continue // this topic was already rejected for appearing twice in the request
-			case 1:
-				rt.ErrorCode, rt.ErrorMessage = remove(name)
-			default:
-				rt.ErrorCode, rt.ErrorMessage, named[name] = kerr.InvalidRequest.Code, kmsg.StringPtr(duplicateTopicMessage), 0
-			}
-			r.Topics = append(r.Topics, rt)
+
+	named := countByName(q.TopicNames, func(name string) string { return name }) // empty from v6
+	for _, name := range q.TopicNames {
+		switch named[name] {
+		case 0: // this topic was already rejected for appearing twice in the request
+		case 1:
+			answer(&name, topic.ID{}, c.startDeleteTopic(name, &r.ThrottleMillis))
+		default:
+			named[name] = 0
+			answer(&name, topic.ID{}, invalidRequest(duplicateTopicMessage))
 		}
-		return r
 	}
+
 	image := c.f.svc.Image()
 	find := func(t kmsg.DeleteTopicsRequestTopic) (found *metadata.Topic, key string) {
 		if t.Topic != nil {
@@ -260,69 +262,94 @@ func (c *conn) handleDeleteTopics(q *kmsg.DeleteTopicsRequest) *kmsg.DeleteTopic
 		}
 		return nil, string(t.TopicID[:])
 	}
-	named := countByName(q.Topics, func(t kmsg.DeleteTopicsRequestTopic) string { _, key := find(t); return key })
+	named = countByName(q.Topics, func(t kmsg.DeleteTopicsRequestTopic) string { _, key := find(t); return key })
 	for _, t := range q.Topics {
-		rt := kmsg.NewDeleteTopicsResponseTopic()
-		rt.Topic, rt.TopicID = t.Topic, t.TopicID
 		found, key := find(t)
-		if named[key] == 0 {
-			continue // this topic was already rejected for appearing twice in the request
-		}
 		switch {
+		case named[key] == 0: // this topic was already rejected for appearing twice in the request
 		case (t.Topic == nil) == (t.TopicID == [16]byte{}):
-			rt.ErrorCode, rt.ErrorMessage = kerr.InvalidRequest.Code, kmsg.StringPtr("specify exactly one of topic name and topic ID")
+			answer(t.Topic, t.TopicID, invalidRequest("specify exactly one of topic name and topic ID"))
 		case named[key] > 1:
-			rt.ErrorCode, rt.ErrorMessage, named[key] = kerr.InvalidRequest.Code, kmsg.StringPtr(duplicateTopicMessage), 0
+			named[key] = 0
+			answer(t.Topic, t.TopicID, invalidRequest(duplicateTopicMessage))
 		case found != nil:
-			rt.Topic, rt.TopicID = &found.Name, found.ID
-			rt.ErrorCode, rt.ErrorMessage = remove(found.Name)
+			answer(&found.Name, found.ID, c.startDeleteTopic(found.Name, &r.ThrottleMillis))
 		case t.Topic == nil:
-			rt.ErrorCode = kerr.UnknownTopicID.Code
+			answer(nil, t.TopicID, finished(kerr.UnknownTopicID.Code, nil))
 		default:
-			rt.ErrorCode = kerr.UnknownTopicOrPartition.Code
+			answer(t.Topic, t.TopicID, finished(kerr.UnknownTopicOrPartition.Code, nil))
 		}
-		r.Topics = append(r.Topics, rt)
 	}
+	batch.finish()
 	return r
+}
+
+func (c *conn) startDeleteTopic(name string, throttle *int32) adminResult {
+	if code := c.authorizeTopic(metadata.Delete, name); code != 0 {
+		return finished(code, nil)
+	}
+	partitions := 0
+	if t := c.f.svc.Image().Topic(name); t != nil {
+		partitions = len(t.Partitions)
+	}
+	result := c.startChangeTopic(service.TopicChange{Name: name, Delete: true})
+	return c.chargeOnSuccess(result, partitions, throttle)
 }
 
 // handleCreatePartitions serves CreatePartitions (KIP-195).
 func (c *conn) handleCreatePartitions(q *kmsg.CreatePartitionsRequest) *kmsg.CreatePartitionsResponse {
 	r := q.ResponseKind().(*kmsg.CreatePartitionsResponse)
+	// The batch points into r.Topics, which therefore must not move.
+	r.Topics = make([]kmsg.CreatePartitionsResponseTopic, 0, len(q.Topics))
+	var batch adminBatch
 	named := countByName(q.Topics, func(t kmsg.CreatePartitionsRequestTopic) string { return t.Topic })
 	for _, t := range q.Topics {
-		if named[t.Topic] == 0 {
+		var result adminResult
+		switch named[t.Topic] {
+		case 0:
 			continue // this topic was already rejected for appearing twice in the request
+		case 1:
+			result = c.startCreatePartitions(t, q.ValidateOnly, &r.ThrottleMillis)
+		default:
+			named[t.Topic] = 0
+			result = invalidRequest(duplicateTopicMessage)
 		}
-		rt := kmsg.NewCreatePartitionsResponseTopic()
-		rt.Topic = t.Topic
-		found := c.f.svc.Image().Topic(t.Topic)
-		var assignment []kmsg.CreateTopicsRequestTopicReplicaAssignment
-		for i, a := range t.Assignment {
-			assignment = append(assignment, kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: int32(i), Replicas: a.Replicas})
-		}
-		wanted, refused := c.parseAssignment(assignment)
-		switch rt.ErrorCode = c.authorizeTopic(metadata.Alter, t.Topic); {
-		case named[t.Topic] > 1:
-			rt.ErrorCode, rt.ErrorMessage, named[t.Topic] = kerr.InvalidRequest.Code, kmsg.StringPtr(duplicateTopicMessage), 0
-		case rt.ErrorCode != 0:
-		case found == nil:
-			rt.ErrorCode = kerr.UnknownTopicOrPartition.Code
-		case int(t.Count) <= len(found.Partitions):
-			rt.ErrorCode = kerr.InvalidPartitions.Code
-			rt.ErrorMessage = errorMessage(&topic.FewerError{Name: t.Topic, Count: len(found.Partitions), Wanted: int(t.Count)})
-		case len(t.Assignment) > 0 && len(t.Assignment) != int(t.Count)-len(found.Partitions):
-			rt.ErrorCode = kerr.InvalidReplicaAssignment.Code
-		case refused != nil:
-			rt.ErrorCode, rt.ErrorMessage = kerr.InvalidReplicaAssignment.Code, errorMessage(refused)
-		case !q.ValidateOnly:
-			err := c.changeTopic(service.TopicChange{Name: t.Topic, Partitions: int(t.Count), Replicas: wanted})
-			if err == nil {
-				r.ThrottleMillis = max(r.ThrottleMillis, c.chargeQuota(metadata.ControllerMutationRate, float64(int(t.Count)-len(found.Partitions))))
-			}
-			rt.ErrorCode, rt.ErrorMessage = adminErrorCode(err), errorMessage(err)
-		}
-		r.Topics = append(r.Topics, rt)
+
+		r.Topics = append(r.Topics, kmsg.CreatePartitionsResponseTopic{Topic: t.Topic})
+		rt := &r.Topics[len(r.Topics)-1]
+		batch.add(result, &rt.ErrorCode, &rt.ErrorMessage)
 	}
+	batch.finish()
 	return r
+}
+
+func (c *conn) startCreatePartitions(t kmsg.CreatePartitionsRequestTopic, validateOnly bool, throttle *int32) adminResult {
+	if code := c.authorizeTopic(metadata.Alter, t.Topic); code != 0 {
+		return finished(code, nil)
+	}
+	found := c.f.svc.Image().Topic(t.Topic)
+	if found == nil {
+		return finished(kerr.UnknownTopicOrPartition.Code, nil)
+	}
+
+	var assignment []kmsg.CreateTopicsRequestTopicReplicaAssignment
+	for i, a := range t.Assignment {
+		assignment = append(assignment, kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: int32(i), Replicas: a.Replicas})
+	}
+	wanted, err := c.parseAssignment(assignment)
+	added := int(t.Count) - len(found.Partitions)
+	switch {
+	case added <= 0:
+		fewer := &topic.FewerError{Name: t.Topic, Count: len(found.Partitions), Wanted: int(t.Count)}
+		return finished(kerr.InvalidPartitions.Code, fewer)
+	case len(t.Assignment) > 0 && len(t.Assignment) != added:
+		return finished(kerr.InvalidReplicaAssignment.Code, nil)
+	case err != nil:
+		return finished(kerr.InvalidReplicaAssignment.Code, err)
+	case validateOnly:
+		return finished(0, nil)
+	}
+
+	result := c.startChangeTopic(service.TopicChange{Name: t.Topic, Partitions: int(t.Count), Replicas: wanted})
+	return c.chargeOnSuccess(result, added, throttle)
 }

@@ -77,7 +77,11 @@ func (c Command) applyTo(m controller.Machine, now time.Time, id uint64) []contr
 //
 // Errors: any error from the command itself, NotCoordinator (the active controller has changed), Unavailable.
 func (s *Service) submitCommand(c Command, done func(controller.FailoverResult, error)) {
-	at := s.ControllerID()
+	s.submitCommandTo(s.ControllerID(), c, done)
+}
+
+// submitCommandTo runs a command on the controller of the given broker, or of this one if at is None.
+func (s *Service) submitCommandTo(at BrokerID, c Command, done func(controller.FailoverResult, error)) {
 	if at == replica.None || at == s.cfg.ID {
 		s.executeCommand(c, done)
 		return

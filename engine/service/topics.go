@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"logbook/engine/controller"
+	"logbook/engine/internal/fault"
 	"logbook/engine/internal/schedule"
 	"logbook/engine/metadata"
 	"logbook/engine/topic"
@@ -156,8 +157,39 @@ func (s *Service) ChangeTopic(change controller.TopicChange, done func(error)) {
 		return
 	}
 	before := s.Image().Topic(change.Name)
-	s.submitCommand(Command{ChangeTopic: &change}, func(_ controller.FailoverResult, err error) {
+	changed := func(_ controller.FailoverResult, err error) {
 		s.warnIfFsyncDeferred(before, s.Image().Topic(change.Name))
+		done(err)
+	}
+	if len(change.Edits) == 0 || s.cfg.kind.Agrees {
+		s.submitCommand(Command{ChangeTopic: &change}, changed)
+		return
+	}
+
+	// Without a central controller, only one of two concurrent changes on different brokers would
+	// survive. So the first live broker makes all edits.
+	brokers := s.Processes()
+	first := brokers[slices.IndexFunc(brokers, func(b BrokerStatus) bool { return b.Alive })]
+	s.submitCommandTo(first.ID, Command{ChangeTopic: &change}, func(r controller.FailoverResult, err error) {
+		s.SyncMetadata(func(error) { changed(r, err) })
+	})
+}
+
+// SyncMetadata calls done when this broker has applied all that the controller has committed or, without
+// a central controller, all that the other brokers have announced.
+//
+// It submits an empty change of a group's settings, which controllers of every release understand.
+// That writes nothing, whether or not the group exists, because the controller makes a record only
+// if a setting would differ. It still waits, because the response to every command carries the
+// controller's position in the metadata log, and the command completes only when this broker has
+// reached that position, or after the request timeout.
+//
+// Errors: NotCoordinator, Unavailable.
+func (s *Service) SyncMetadata(done func(error)) {
+	s.ChangeGroup(GroupSettingsChange{Group: "any"}, func(err error) {
+		if fault.Is[*controller.AgreementError](err) {
+			err = nil // this kind of controller refuses the change, but only after its queued updates
+		}
 		done(err)
 	})
 }
