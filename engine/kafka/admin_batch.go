@@ -34,13 +34,26 @@ func (c *conn) startAdmin(action string, details any, codeOf func(error) int16, 
 // brokers share their disk writes and round trips among them.
 type adminBatch struct{ pending []func() }
 
-// add arranges for finish to store an entry's result in the given fields of the response.
+// maxPendingEntries limits the started entries of a request. Thousands of changes in the
+// controller's queue would delay its heartbeats long enough to cause an election.
+const maxPendingEntries = 256
+
+// add arranges for an entry's result to be stored in the given fields of the response.
 func (b *adminBatch) add(result adminResult, code *int16, message **string) {
-	b.pending = append(b.pending, func() {
+	b.addFunc(func() {
 		var err error
 		*code, err = result()
 		*message = errorMessage(err)
 	})
+}
+
+// addFunc adds an entry for which wait waits. If the batch is full, it waits for the oldest entry.
+func (b *adminBatch) addFunc(wait func()) {
+	b.pending = append(b.pending, wait)
+	if len(b.pending) == maxPendingEntries {
+		b.pending[0]()
+		b.pending = b.pending[1:]
+	}
 }
 
 // finish waits for all entries.

@@ -88,3 +88,25 @@ func TestTopicsOfARequestShareRoundTrips(t *testing.T) {
 		})
 	}
 }
+
+func TestMoreTopicsThanABatchHolds(t *testing.T) {
+	withSlowCluster(t, "manual", 1, func(t *testing.T, c *laggingCluster) {
+		var names []string
+		for i := range 300 {
+			names = append(names, fmt.Sprint("many-", i))
+		}
+		admin := kadm.NewClient(c.client)
+		created, err := admin.CreateTopics(testContext(t), 1, 1, nil, names...)
+		require.NoError(t, err)
+		require.Len(t, created, len(names))
+		require.NoError(t, created.Error())
+
+		grown, err := admin.UpdatePartitions(testContext(t), 2, append(names, "missing")...)
+		require.NoError(t, err)
+		assert.ErrorIs(t, grown["missing"].Err, kerr.UnknownTopicOrPartition)
+		for _, name := range names {
+			require.NoError(t, grown[name].Err)
+			require.Len(t, c.image(1).Topic(name).Partitions, 2)
+		}
+	})
+}

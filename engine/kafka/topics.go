@@ -31,46 +31,53 @@ func adminErrorCode(err error) int16 {
 func (c *conn) handleCreateTopics(q *kmsg.CreateTopicsRequest) *kmsg.CreateTopicsResponse {
 	r := q.ResponseKind().(*kmsg.CreateTopicsResponse)
 	seen := countByName(q.Topics, func(t kmsg.CreateTopicsRequestTopic) string { return t.Topic })
-	// Start creating all topics before waiting for any of them, so that the controller can store them in one metadata
-	// write.
-	started := map[string]func() (*metadata.Topic, int16, error){}
+	var batch adminBatch
 	for _, t := range q.Topics {
-		if seen[t.Topic] == 1 {
-			started[t.Topic] = c.startCreateTopic(t, q.ValidateOnly)
-		}
-	}
-	for _, t := range q.Topics {
-		if seen[t.Topic] == 0 {
+		var result createResult
+		switch seen[t.Topic] {
+		case 0:
 			continue // this topic was already rejected for appearing twice in the request
-		}
-		rt := kmsg.NewCreateTopicsResponseTopic()
-		rt.Topic, rt.Configs = t.Topic, []kmsg.CreateTopicsResponseTopicConfig{}
-		var created *metadata.Topic
-		var code int16
-		var err error
-		if seen[t.Topic] > 1 {
-			code = kerr.InvalidRequest.Code
-			rt.ErrorMessage = kmsg.StringPtr(duplicateTopicMessage)
+		case 1:
+			result = c.startCreateTopic(t, q.ValidateOnly)
+		default:
 			seen[t.Topic] = 0
-		} else if created, code, err = started[t.Topic](); err != nil {
-			rt.ErrorMessage = errorMessage(err)
+			result = func() (*metadata.Topic, int16, error) {
+				return nil, kerr.InvalidRequest.Code, errors.New(duplicateTopicMessage)
+			}
 		}
-		rt.ErrorCode = code
-		rt.NumPartitions, rt.ReplicationFactor = -1, -1
-		if created != nil {
-			if !q.ValidateOnly {
+
+		batch.addFunc(func() {
+			created, code, err := result()
+			if created != nil && !q.ValidateOnly {
 				r.ThrottleMillis = max(r.ThrottleMillis, c.chargeQuota(metadata.ControllerMutationRate, float64(len(created.Partitions))))
 			}
-			rt.TopicID, rt.NumPartitions, rt.ReplicationFactor = created.ID, int32(len(created.Partitions)), int16(created.Replication)
-			for _, s := range c.topicConfigs(created) {
-				rc := kmsg.NewCreateTopicsResponseTopicConfig()
-				rc.Name, rc.Value, rc.Source = s.name, s.synonyms[0].value, int8(s.synonyms[0].source)
-				rt.Configs = append(rt.Configs, rc)
-			}
-		}
-		r.Topics = append(r.Topics, rt)
+			rt := c.describeCreated(created)
+			rt.Topic, rt.ErrorCode, rt.ErrorMessage = t.Topic, code, errorMessage(err)
+			r.Topics = append(r.Topics, rt)
+		})
 	}
+	batch.finish()
 	return r
+}
+
+// createResult is an adminResult that also returns the new topic.
+type createResult func() (*metadata.Topic, int16, error)
+
+// describeCreated returns a new topic's entry in the response. created is nil if it was refused.
+func (c *conn) describeCreated(created *metadata.Topic) kmsg.CreateTopicsResponseTopic {
+	rt := kmsg.NewCreateTopicsResponseTopic()
+	rt.NumPartitions, rt.ReplicationFactor, rt.Configs = -1, -1, []kmsg.CreateTopicsResponseTopicConfig{}
+	if created == nil {
+		return rt
+	}
+
+	rt.TopicID, rt.NumPartitions, rt.ReplicationFactor = created.ID, int32(len(created.Partitions)), int16(created.Replication)
+	for _, s := range c.topicConfigs(created) {
+		rc := kmsg.NewCreateTopicsResponseTopicConfig()
+		rc.Name, rc.Value, rc.Source = s.name, s.synonyms[0].value, int8(s.synonyms[0].source)
+		rt.Configs = append(rt.Configs, rc)
+	}
+	return rt
 }
 
 // authorizeCreate requires the Create permission on the cluster or the topic, and returns 0 or an error code.
@@ -82,7 +89,7 @@ func (c *conn) authorizeCreate(name string) int16 {
 }
 
 // startCreateTopic starts creating a topic and returns a function that waits for the result.
-func (c *conn) startCreateTopic(t kmsg.CreateTopicsRequestTopic, validateOnly bool) (wait func() (*metadata.Topic, int16, error)) {
+func (c *conn) startCreateTopic(t kmsg.CreateTopicsRequestTopic, validateOnly bool) createResult {
 	spec, code, err := c.parseTopicSpec(t)
 	var validated *metadata.Topic
 	if err == nil && validateOnly {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -56,7 +57,7 @@ func (n *Node) remove(cause error, all []Partition) error {
 		}
 		topics[p.Topic] = true
 	}
-	for name := range topics {
+	for _, name := range slices.Sorted(maps.Keys(topics)) {
 		problems = append(problems, n.removeTopic(name))
 	}
 	return First(problems)

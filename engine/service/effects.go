@@ -36,16 +36,7 @@ func (s *Service) applyEffects(effects []controller.Effect) {
 		case controller.MakeReplicas:
 			s.createReplicas(e, s.now().Add(s.cfg.RequestTimeout))
 		case controller.RemoveReplicas:
-			parts := toPartitions(e.Topic, e.Partitions)
-			s.replicas.Do(parts, func() {
-				remove := s.node.Remove
-				if e.Moved {
-					remove = s.node.Release
-				}
-				if err := remove(parts...); err != nil && !errors.Is(err, node.ErrClosed) {
-					s.logger.Error("cannot remove the files of a deleted topic; will retry at the next start", "topic", e.Topic, "error", err)
-				}
-			})
+			s.removeReplicas(e)
 		case controller.Remake:
 			s.replaceReplica(e.Partition, e.Assignment)
 		case controller.Lease:
@@ -111,6 +102,22 @@ func (s *Service) createLogs(all ...Partition) []error {
 		}
 	}
 	return errs
+}
+
+// removeReplicas queues the removal of replicas that were deleted or have moved to other brokers.
+func (s *Service) removeReplicas(e controller.RemoveReplicas) {
+	report := func(err error) {
+		if err != nil && !errors.Is(err, node.ErrClosed) {
+			s.logger.Error("cannot remove the files of a deleted topic; will retry at the next start", "error", err)
+		}
+	}
+
+	parts := toPartitions(e.Topic, e.Partitions)
+	if e.Moved {
+		s.replicas.Do(parts, func() { report(s.node.Release(parts...)) })
+		return
+	}
+	s.replicas.Remove(parts, func(all []Partition) { report(s.node.Remove(all...)) })
 }
 
 // persist writes the controller's records to the metadata log.

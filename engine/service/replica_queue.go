@@ -11,15 +11,16 @@ func init() {
 	schedule.ReplicaQueue = func(s any) *schedule.Serial { return &s.(*Service).replicas.Serial }
 }
 
-// replicaQueue creates and removes replicas in request order. Consecutive creations are batched, so that many topics
-// share a few fsyncs. Only one goroutine at a time may add work to the queue.
+// replicaQueue creates and removes replicas in request order. Consecutive creations are batched, and so are
+// consecutive removals, so that many topics share a few fsyncs. Only one goroutine at a time may add work to the queue.
 type replicaQueue struct {
 	schedule.Serial
 	create func(...Partition) []error
 
 	mu      sync.Mutex
 	next    *creationBatch    // the batch that is still accepting partitions, or nil
-	pending map[Partition]int // number of unfinished Do calls for each partition
+	removal *[]Partition      // the removal that is still accepting partitions, or nil
+	pending map[Partition]int // number of unfinished Do and Remove calls for each partition
 }
 
 // creationBatch is a set of replicas that are created together.
@@ -38,7 +39,36 @@ func (w *replicaQueue) Do(parts []Partition, f func()) {
 	})
 }
 
-// Pending reports whether a Do call for p is unfinished.
+// Remove queues a call of remove for the given replicas. If the last queued work is a removal that
+// has not started, that one takes them instead.
+func (w *replicaQueue) Remove(parts []Partition, remove func([]Partition)) {
+	w.addPending(parts, 1)
+
+	w.mu.Lock()
+	begin := w.removal == nil
+	if begin {
+		w.next, w.removal = nil, new([]Partition)
+	}
+	all := w.removal
+	*all = append(*all, parts...)
+	w.mu.Unlock()
+	if !begin {
+		return
+	}
+
+	w.Serial.Do(func() {
+		w.mu.Lock()
+		if w.removal == all {
+			w.removal = nil
+		}
+		w.mu.Unlock()
+
+		remove(*all)
+		w.addPending(*all, -1)
+	})
+}
+
+// Pending reports whether a Do or Remove call for p is unfinished.
 func (w *replicaQueue) Pending(p Partition) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -65,7 +95,7 @@ func (w *replicaQueue) Create(parts []Partition, done func(error)) {
 	begin := c == nil
 	if begin {
 		c = new(creationBatch)
-		w.next = c
+		w.next, w.removal = c, nil
 	}
 	from := len(c.all)
 	c.all = append(c.all, parts...)
@@ -84,11 +114,14 @@ func (w *replicaQueue) Create(parts []Partition, done func(error)) {
 }
 
 // closeBatch stops batch c from accepting more replicas to create; later requests start a new batch. If c is nil, it
-// closes whichever batch is open.
+// closes whichever batch or removal is open.
 func (w *replicaQueue) closeBatch(c *creationBatch) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if c == nil || w.next == c {
 		w.next = nil
+	}
+	if c == nil {
+		w.removal = nil
 	}
 }
