@@ -3,6 +3,7 @@ package lab_test
 import (
 	"errors"
 	"fmt"
+	"path/filepath"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -12,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"logbook/engine/lab"
+	"logbook/internal/nbtest/runner"
 	"logbook/internal/race"
 	"logbook/internal/slowgrader"
 )
@@ -78,4 +80,28 @@ func TestOnlyTheExerciseOfASlowGraderGetsMoreTime(t *testing.T) {
 		})
 		assert.Contains(t, out, c.want)
 	}
+}
+
+func TestExerciseReportsItsVerdictToANotebookTest(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "verdicts")
+	t.Setenv(runner.NotebookVerdictsEnv, file)
+	read := func() (verdicts []string) {
+		grades, err := runner.NotebookReadGrades(file)
+		assert.NoError(t, err)
+		for _, g := range grades {
+			assert.Contains(t, strings.Join(g.Callers, " "), "exercise_test.go:")
+			verdicts = append(verdicts, g.Verdict+" "+g.Reason)
+		}
+		return verdicts
+	}
+
+	captureStdout(t, func() {
+		lab.Exercise(func(lab.T) {
+			assert.Equal(t, []string{"FAILING the check did not finish"}, read())
+			fmt.Println("FAILING: a disk")
+		})
+		lab.Grade(func() error { return errors.New("lost") })
+		lab.Grade(func() error { panic(lab.YourTurn("write f")) })
+	})
+	assert.Equal(t, []string{"PASSED ", "FAILING lost", "NOT STARTED write f"}, read())
 }

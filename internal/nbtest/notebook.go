@@ -144,6 +144,9 @@ func (n *notebook) digest() string {
 	fmt.Fprintln(h, runner.NotebookDigest(n.file))
 	for _, c := range n.cells {
 		fmt.Fprintf(h, "%q\n", c.heading)
+		if c.stored.RichOnly != nil && !c.stored.IgnoresRich && !c.stored.Failed {
+			fmt.Fprintln(h, "rich output")
+		}
 	}
 	return fmt.Sprintf("%.8x", h.Sum(nil))
 }

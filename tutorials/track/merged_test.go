@@ -9,7 +9,7 @@ import (
 )
 
 func TestACopyOfAMergedLessonStaysUntilItIsReset(t *testing.T) {
-	const answered = `{"cells": [{"source": "my answer", "outputs": [{"text": ["PASSED"]}]}]}`
+	const answered = `{"cells": [{"source": "lab.Grade(myAnswer)", "outputs": [{"text": ["PASSED"]}]}]}`
 	for _, name := range []string{"24-importing.ipynb", "24-from-another-system.ipynb"} {
 		dir := projectWith(t, map[string]string{name: answered, "19-migration.ipynb": "my other answer"})
 		_, err := Start(dir)

@@ -318,7 +318,7 @@ func TestLessonsReportExerciseState(t *testing.T) {
 	assert.False(t, all[13].HasExercise)
 	for text, want := range map[string]State{`"NOT STARTED\n"`: NotBegun, `"FAILING: no\n"`: Failing, `"PASSED\n"`: Passed, `"something else"`: NotBegun} {
 		file := filepath.Join(t.TempDir(), "n.ipynb")
-		require.NoError(t, os.WriteFile(file, fmt.Appendf(nil, `{"cells":[{"outputs":[{"text":[%s]}]},{}]}`, text), 0o644))
+		require.NoError(t, os.WriteFile(file, fmt.Appendf(nil, `{"cells":[{"source":"lab.Grade(f)","outputs":[{"text":[%s]}]},{}]}`, text), 0o644))
 		got, err := readVerdict(file)
 		require.NoError(t, err)
 		assert.Equal(t, want, got, text)

@@ -23,6 +23,7 @@ import (
 type notebookKernel struct {
 	notebookTest
 	testDir  string
+	saved    map[int]NotebookOutput // by the number of the cell; empty without the notebook
 	coverage *notebookCoverage
 	grace    time.Duration // how long before the timeout of go test a cell is stopped
 
@@ -31,6 +32,7 @@ type notebookKernel struct {
 
 	// These last for one run of the notebook.
 	scratch   string
+	started   time.Time // by the clock of the file system, which may lag
 	files     *notebookFiles
 	group     int // the process group of the cells
 	stopGroup func()
@@ -69,6 +71,10 @@ func (k *notebookKernel) runThrough(t *testing.T, last *notebookCell) *notebookR
 		var cancel context.CancelFunc
 		k.ctx, cancel = context.WithDeadline(k.ctx, deadline.Add(-k.grace))
 		defer cancel()
+
+		// As in the kernel, a cell lasts while a background job holds its output, so end those too.
+		overdue := time.AfterFunc(left-k.grace/2, k.killGroup)
+		defer overdue.Stop()
 	}
 
 	for _, c := range k.cells {
@@ -98,6 +104,12 @@ func (k *notebookKernel) restart() error {
 	if k.scratch, err = filepath.EvalSymlinks(scratch); err != nil {
 		return err
 	}
+
+	info, err := os.Stat(k.scratch)
+	if err != nil {
+		return err
+	}
+	k.started = info.ModTime()
 
 	stopGroup, keepScratch := k.startGroup()
 	k.stopGroup = stopGroup
@@ -179,6 +191,8 @@ func (k *notebookKernel) asInKernel(output string) string {
 func (k *notebookKernel) run(c *notebookCell) *notebookResult {
 	r := &notebookResult{}
 	k.current = r
+	verdicts := filepath.Join(k.scratch, fmt.Sprint("verdicts", c.number))
+	k.setenv(NotebookVerdictsEnv, verdicts)
 	if c.commands != nil {
 		c.commands(k)
 	}
@@ -193,6 +207,10 @@ func (k *notebookKernel) run(c *notebookCell) *notebookResult {
 	case c.main != nil || c.tests != nil:
 		r.err = k.runShared(c)
 	}
+
+	grades, err := NotebookReadGrades(verdicts)
+	r.grades = grades
+	r.err = cmp.Or(r.err, err)
 	return r
 }
 
@@ -318,10 +336,6 @@ func (k *notebookKernel) process(name string, args ...string) *exec.Cmd {
 	cmd.Dir = k.dir
 	cmd.Env = append(slices.Clone(k.env), "PWD="+k.dir)
 	cmd.Stdout, cmd.Stderr = &k.current.stdout, &k.current.stderr
-	cmd.WaitDelay = 10 * time.Second // a background process may keep the pipes open
-	if k.grace > 0 {
-		cmd.WaitDelay = min(cmd.WaitDelay, k.grace/2)
-	}
 	if k.group != 0 {
 		cmd.SysProcAttr = notebookGroup(k.group)
 	}
@@ -334,10 +348,7 @@ func (k *notebookKernel) wait(cmd *exec.Cmd) error {
 
 // outcome returns what the error of a cell's process means for the cell.
 func (k *notebookKernel) outcome(err error) error {
-	switch {
-	case err == nil || errors.Is(err, exec.ErrWaitDelay):
-		return nil
-	case k.ctx.Err() != nil:
+	if k.ctx.Err() != nil {
 		return errNotebookTimeout
 	}
 	return err
@@ -374,6 +385,13 @@ func (k *notebookKernel) startGroup() (stop, keepScratch func()) {
 	return stop, keepScratch
 }
 
+// killGroup kills the processes of the cells.
+func (k *notebookKernel) killGroup() {
+	if k.group != 0 {
+		_ = exec.Command("sh", "-c", fmt.Sprint("kill -s KILL -- -", k.group)).Run() // it may have ended
+	}
+}
+
 // notebookGroup returns the attributes that put a process in a group, or nil on Windows, which lacks these fields.
 func notebookGroup(id int) *syscall.SysProcAttr {
 	attributes := &syscall.SysProcAttr{}
@@ -389,7 +407,7 @@ func notebookGroup(id int) *syscall.SysProcAttr {
 // The methods below are the kernel's commands. After one has failed, the rest of the cell does not run.
 
 // shell is a line that starts with !.
-func (k *notebookKernel) shell(line string) { k.runCommand(line, k.bash(line)) }
+func (k *notebookKernel) shell(line string) { k.runCommand(k.bash(line)) }
 
 func (k *notebookKernel) bash(line string) *exec.Cmd {
 	cmd := k.process("bash", "-c", line)
@@ -401,19 +419,19 @@ func (k *notebookKernel) bash(line string) *exec.Cmd {
 func (k *notebookKernel) shellInTemp(line string) {
 	cmd := k.bash(line)
 	cmd.Dir = k.getenv("GONB_TMP_DIR")
-	k.runCommand(line, cmd)
+	k.runCommand(cmd)
 }
 
 // script is %%script, %%bash or %%sh.
 func (k *notebookKernel) script(input, name string, args ...string) {
 	cmd := k.process(name, args...)
 	cmd.Stdin = strings.NewReader(input)
-	k.runCommand(name, cmd)
+	k.runCommand(cmd)
 }
 
 // runCommand runs a shell command. As in the kernel, a failure prints its status, and the cell
 // goes on.
-func (k *notebookKernel) runCommand(text string, cmd *exec.Cmd) {
+func (k *notebookKernel) runCommand(cmd *exec.Cmd) {
 	r := k.current
 	if r.err != nil {
 		return
@@ -424,9 +442,6 @@ func (k *notebookKernel) runCommand(text string, cmd *exec.Cmd) {
 		fmt.Fprintln(&r.stderr, exit)
 		r.exit = exit
 		r.err = nil
-		if exit.ExitCode() == 127 {
-			r.missing = text
-		}
 	}
 }
 

@@ -63,3 +63,30 @@ func TestInterruptedRunKeepsAMovedOriginal(t *testing.T) {
 		}
 	}
 }
+
+// The job writes only once the shell that started it has ended.
+func TestCellWaitsForABackgroundJobThatHoldsItsOutput(t *testing.T) {
+	k := &notebookKernel{scratch: t.TempDir(), ctx: t.Context(), env: os.Environ()}
+	stop, _ := k.startGroup()
+	defer stop()
+
+	r := k.run(&notebookCell{commands: func(k *notebookKernel) {
+		assert.Zero(t, k.bash("").WaitDelay, "the wait has no limit of its own")
+		k.shell("sleep 3600 > /dev/null 2>&1 &")
+		k.shell("(while kill -0 $$ 2> /dev/null; do sleep 0.01; done; echo late) &")
+	}})
+	require.NoError(t, r.err)
+	assert.Equal(t, "late\n", r.stdout.String())
+}
+
+func TestKillingTheGroupEndsABackgroundJob(t *testing.T) {
+	k := &notebookKernel{scratch: t.TempDir(), ctx: t.Context(), current: &notebookResult{}}
+	stop, _ := k.startGroup()
+	defer stop()
+
+	cmd := k.bash("sleep 3600 &")
+	require.NoError(t, cmd.Start())
+	k.killGroup()
+	_ = cmd.Wait() // the shell may have ended first
+	assert.NotNil(t, cmd.ProcessState)
+}

@@ -13,12 +13,8 @@ type NotebookOutput struct {
 	Stdout, Stderr string
 	Displays       []string // the text versions of rich output
 
-	Pieces  []NotebookPieces  // of a saved output
-	redrawn []notebookRedrawn // of a test's output
-
-	// Coalesced is set if nbclient may have saved the output with coalesce_streams, which drops
-	// all of a line before its last \r.
-	Coalesced bool
+	Pieces  []NotebookPieces // of a saved output
+	redrawn []string         // the final states of the redrawn lines in a test's output
 }
 
 // NotebookText returns output as Jupyter shows it, without trailing newlines.
@@ -72,12 +68,9 @@ func (o NotebookOutput) apply(change func(string) string) NotebookOutput {
 
 	changed := NotebookOutput{Stdout: change(o.Stdout), Stderr: change(o.Stderr)}
 	changed.Displays = each(o.Displays)
-	changed.Coalesced = o.Coalesced
+	changed.redrawn = each(o.redrawn)
 	for _, p := range o.Pieces {
 		changed.Pieces = append(changed.Pieces, NotebookPieces{change(p.Line), each(p.Parts)})
-	}
-	for _, d := range o.redrawn {
-		changed.redrawn = append(changed.redrawn, d.apply(change))
 	}
 	return changed
 }
@@ -155,7 +148,9 @@ func (o NotebookOutput) difference(got NotebookOutput, anyOrder bool) string {
 	for _, text := range o.Displays {
 		at := notebookDisplayIndex(got.Stdout, text)
 		if at < 0 {
-			return "the cell no longer displays:\n" + text
+			closest := notebookClosest(got.Stdout, text)
+			return cmp.Or(notebookDiff("a picture or table", text, closest, false, notebookSameLine),
+				"the cell no longer displays:\n"+text)
 		}
 		before += got.Stdout[:at]
 		got.Stdout = got.Stdout[at+len(text)+1:]
@@ -165,6 +160,35 @@ func (o NotebookOutput) difference(got NotebookOutput, anyOrder bool) string {
 	return cmp.Or(
 		notebookDiff("the output", o.Stdout, before+got.Stdout, anyOrder, same),
 		notebookDiff("the standard error", o.Stderr, got.Stderr, anyOrder, same))
+}
+
+// notebookClosest returns the consecutive lines of stdout that are most like a display's text.
+func notebookClosest(stdout, text string) string {
+	want := strings.Split(text, "\n")
+	got := strings.Split(stdout, "\n")
+
+	var closest []string
+	best := -1
+	for start := range got {
+		lines := got[start:min(start+len(want), len(got))]
+		shared := 0
+		for i, line := range lines {
+			n := 0
+			for n < min(len(line), len(want[i])) && line[n] == want[i][n] {
+				n++
+			}
+			shared += n
+		}
+		if lines[0] == want[0] {
+			shared += len(text) // the display starts here, even if it has lost lines
+		}
+
+		if shared > best {
+			best = shared
+			closest = lines
+		}
+	}
+	return strings.Join(closest, "\n")
 }
 
 // notebookDisplayIndex returns where a display was printed, preferably at the start of a line, or -1.

@@ -12,7 +12,7 @@ func TestDifference(t *testing.T) {
 	for stdout, want := range map[string]string{
 		"one\na\n\ntwo\nb\n\n":   "",
 		"x\ra\r\n\nbone\ntwo\n":  "",
-		"two\none\na\n\nb":       "no longer displays:\ntwo",
+		"two\none\na\n\nb":       "line 1 of a picture or table",
 		"one\ntwo\na\nb":         "line 2 of the output",
 		"one\ntwo\na":            "got: nothing",
 		"one\ntwo\na\n\nb\nmore": "want: nothing",
@@ -20,6 +20,20 @@ func TestDifference(t *testing.T) {
 		got := stored.difference(NotebookOutput{Stdout: stdout}.normalize(false), false)
 		assert.Contains(t, got, want, stdout)
 		assert.Equal(t, want == "", got == "", stdout)
+	}
+}
+
+func TestChangedPictureShowsItsFirstDifferentLine(t *testing.T) {
+	const picture = "broker 1  0:a\nbroker 2  0:a\nhigh watermark 1"
+	for _, c := range []struct{ saved, old, now, want string }{
+		{picture, "2  0:a", "2  0:b", "line 2 of a picture.*\n got: .broker 2  0:b.\nwant: .broker 2  0:a"},
+		{picture, ":a", ":b", "line 1 of a picture.*\n got: .broker 1  0:b"},
+		{picture, "broker 2  0:a\n", "", "line 2 of a picture.*\n got: .high watermark 1"},
+		{"total 17", "17", "42", "line 1 of a picture.*\n got: .total 42.\nwant: .total 17"},
+	} {
+		stored := NotebookOutput{Stdout: "before\nafter", Displays: []string{c.saved}}
+		printed := "before\n" + strings.ReplaceAll(c.saved, c.old, c.now) + "\nafter\n"
+		assert.Regexp(t, c.want, stored.difference(NotebookOutput{Stdout: printed}, false))
 	}
 }
 

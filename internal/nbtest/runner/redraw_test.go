@@ -3,8 +3,10 @@ package runner
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
+	"unicode/utf16"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -28,7 +30,7 @@ func cellFromJSON(t *testing.T, cell map[string]any) *notebookCell {
 
 	s := saved.Expected()
 	return &notebookCell{
-		stdout: s.Stdout, stderr: s.Stderr, pieces: s.Pieces, coalesced: s.Coalesced,
+		stdout: s.Stdout, stderr: s.Stderr, pieces: s.Pieces,
 		ignore: s.Patterns, anyOrder: s.AnyOrder,
 	}
 }
@@ -50,10 +52,33 @@ func problemWith(c *notebookCell, text string) string {
 	return c.compare(&notebookKernel{scratch: "/scratch", files: files}, &r)
 }
 
+// renderInLab renders a line as JupyterLab 4 does. It counts in UTF-16, and its backspace deletes
+// on both sides of the cursor.
+func renderInLab(raw string) string {
+	var line []uint16
+	column := 0
+	for _, unit := range utf16.Encode([]rune(raw)) {
+		switch {
+		case unit == '\r' || (unit == '\b' && column == 0):
+			column = 0
+		case unit == '\b':
+			line = slices.Delete(line, column-1, min(column+1, len(line)))
+			column--
+		case column < len(line):
+			line[column] = unit
+			column++
+		default:
+			line = append(line, unit)
+			column++
+		}
+	}
+	return string(utf16.Decode(line))
+}
+
 func savedByLab(piece string) string {
 	lines := strings.Split(piece, "\n")
 	for i, line := range lines {
-		lines[i] = notebookRenderInLab(line)
+		lines[i] = renderInLab(line)
 	}
 	return strings.Join(lines, "\n")
 }
@@ -67,21 +92,26 @@ func TestRenderInLab(t *testing.T) {
 		"abcdef\rxy\b":                 "xdef",
 		"abc\b \b":                     "ab",
 	} {
-		assert.Equal(t, want, notebookRenderInLab(raw), "%q", raw)
+		assert.Equal(t, want, renderInLab(raw), "%q", raw)
 	}
 }
 
 // Each style is a list of writes, in which # is the final count. Other output may follow any write.
+// No wrong count passes. The right one may fail if JupyterLab has not saved its whole final state.
 func TestRedrawnLinesWhereverTheyAreInterrupted(t *testing.T) {
-	for _, style := range []string{
+	reliable := []string{
 		"\r9 of 11|\r10 of 11|\r# of 11|\n",
 		"9 of 11\r|10 of 11\r|# of 11\r|\n",
 		"\r9|\r10|\r#|\r\n",
+		"\rloading a long name|\r                   \r|rows: #\n",
+		"\r\x1b[K9 rows|\r\x1b[K10 rows|\r\x1b[K# rows|\n",
+		"\r9|\r#\n|\r1|\r2\n",
+	}
+	for _, style := range append(reliable,
 		"\r|rows: |9|\r|rows: |#| done\n",
 		"\rstep 9...| ok|\rstep #...| ok|\n",
 		"\rloading a long name|\r                   \r|rows: #| ok\n",
 		"\rloading a long name|\r# rows|\n",
-		"\r\x1b[K9 rows|\r\x1b[K10 rows|\r\x1b[K# rows|\n",
 		"\x1b[2K\r9 rows so far|\x1b[2K\r10 rows so far|\x1b[2K\r# rows|\n",
 		"\r🚚 9 files|\r🚚 10 files|\r✅ # files|\n",
 		"rows: |8|\b9|\b10|\b\b#|\n",
@@ -89,8 +119,7 @@ func TestRedrawnLinesWhereverTheyAreInterrupted(t *testing.T) {
 		"# rows -|\b/|\b-|\b \b|\n",
 		"# rows -|\b./|\b.-|\b./|\bdone\n",
 		"a 1|\b2| b 10|\b\b#|\n",
-		"\r9|\r#\n|\r1|\r2\n",
-	} {
+	) {
 		writes := strings.Split("before\n"+strings.ReplaceAll(style, "#", "11")+"after\n", "|")
 		printed := strings.Join(writes, "")
 		wrong := []string{
@@ -119,7 +148,9 @@ func TestRedrawnLinesWhereverTheyAreInterrupted(t *testing.T) {
 			stream := []string{"stdout", "stderr"}[cuts%2]
 			for _, pieces := range [][]string{raw, inLab} {
 				c := cellWithPieces(t, "", stream, pieces)
-				assert.Empty(t, difference(c, stream, printed), "%q", pieces)
+				if slices.Contains(reliable, style) {
+					assert.Empty(t, difference(c, stream, printed), "%q", pieces)
+				}
 				for _, text := range wrong {
 					assert.NotEmpty(t, difference(c, stream, text), "%q passes for %q", text, pieces)
 				}
@@ -135,7 +166,11 @@ func TestRedrawnLines(t *testing.T) {
 		problem                 string
 	}{
 		{"", "17 rows|90 rows\n", "\r23 rows\r61 rows\r90 rows\n", ""},
-		{"", "rows: 17|90\n", "rows: 23\b\b90\n", ""},
+		{"", "rows: 17|90\n", "rows: 23\b\b90\n", "use no \\b"},
+		{"", "rows: \n", "rows:   3\b\b\b\n", "line 1"},
+		{"", "left: 500|left: 10\n", "\rleft: 100\rleft: 10\rleft: 1\n", "pad it"},
+		{"", "done\n", "|\b/\bdone\n", ""},
+		{"", "ab\n", "abc\b \b\n", ""},
 		{"", "rows: 17|90\n", "cols: 23\b\b90\n", "line 1"},
 		{"", "rows 110| done\n", "\rrows 10\rrows 11 done\n", "line 1"},
 		{"", "1|2\n", "\r1\r2\r12\n", "line 1"},
@@ -144,19 +179,19 @@ func TestRedrawnLines(t *testing.T) {
 		{"", "checking |ok\n", "\rok\r\n", "line 1"},
 		{"", "1|2\n", "12\n", ""},
 		{"", "1 of 2|2 of 2\n", "2 of 2\n", "line 1"},
-		{"", "ok\n\n", "ok\nabc\b\b\b\n", ""},
+		{"", "ok\n\n", "ok\nabc\r   \r\n", ""},
 		{"", "ok\n\n", "ok\nabc\b\b\n", "want: nothing"},
 		{"", "done\n", "\rloading\rdone\n", "line 1"},
 		{"", "3 of 3|\n", "\r2 of 3 BAD\r3 of 3\n", "line 1"},
 		{"", "3 of 3| ok\n", "\r2 of 3 MISMATCH\r3 of 3 ok\n", "line 1"},
 		{"", "3 of 3 B\n", "\r2 of 3 BAD\r3 of 3\n", "line 1"},
 		{"", "3 of 3\n", "\r2 of 3   \r3 of 3\n", ""},
-		{"", "1 of 2|2 of 2\n", "\r1 of 3\r3 of 3\n", "add to the cell: // test: output varies\n"},
+		{"", "1 of 2|2 of 2\n", "\r1 of 3\r3 of 3\n", "The cell redraws this line"},
 		{"", "1 in 9ms|2 in 12ms\n", "\r1 in 5ms\r2 in 7ms\n", "add to the cell:\n// test: ignore pattern"},
 		{"", "1 of 2|2 of 22026/01/01 10:00:00 a\n", "\r1 of 2\r2 of 22027/02/02 11:00:00 a\n", ""},
-		{ignoreTime, "1 in 9ms|2 in 12ms\n", "\r1 in 500ms\r2 in 7ms\n", ""},
+		{ignoreTime, "1 in 9ms|2 in 12ms\n", "\r1 in 500ms\r2 in 7ms  \n", ""},
 		{ignoreTime, "1 in 9ms|2 in 12ms\n", "\r1 in 5ms\r3 in 7ms\n", "line 1"},
-		{ignoreTime, "9ms rows: 1|2\n", "100ms rows: 1\b2\n", ""},
+		{ignoreTime, "9ms rows: 1|2\n", "100ms rows: 1\b2\n", "line 1"},
 		{ignoreOrder, "a 1|a 2\nb 1|b 2\n", "b 1\rb 2\na 1\ra 2\n", ""},
 		{ignoreOrder, "a 1|a 2\nb 1|b 2\n", "b 1\rb 3\na 1\ra 2\n", "a line"},
 	} {
@@ -191,35 +226,4 @@ func TestPanicWithACarriageReturn(t *testing.T) {
 		assert.Empty(t, difference(c, "stderr", before+message))
 		assert.NotEmpty(t, difference(c, "stderr", before+strings.Replace(message, "1", "2", 1)))
 	}
-}
-
-func TestOnlyCoalescedOutputMayLackLeftovers(t *testing.T) {
-	for saved, passes := range map[string]bool{
-		"done\n": true, "done\r\n": true, "\rload\rdone\n": false, "fine\n": false,
-	} {
-		c := cellFromJSON(t, map[string]any{
-			"metadata": map[string]any{"execution": map[string]string{"iopub.status.idle": "2026"}},
-			"outputs":  []map[string]string{{"name": "stdout", "text": saved}},
-		})
-		assert.Equal(t, passes, problemWith(c, "\rloading\rdone\n") == "", "%q", saved)
-	}
-}
-
-func TestGrowingBar(t *testing.T) {
-	const steps = 3000
-	printed := "5ms >" + strings.Repeat("\b=>", steps) + "\n"
-
-	for _, old := range []string{"absent", "5ms", ">"} {
-		read := 0
-		notebookRedraws(printed)[0].apply(func(text string) string {
-			read += len(text)
-			return strings.ReplaceAll(text, old, "…")
-		})
-		assert.Less(t, read, 10*steps, old)
-	}
-
-	third := strings.Repeat("=", steps/3) + ">"
-	c := cellWithPieces(t, "", "stdout", []string{"5ms " + third, third, third + "\n"})
-	assert.Empty(t, difference(c, "stdout", printed))
-	assert.NotEmpty(t, difference(c, "stdout", strings.Replace(printed, "\n", "\b!\n", 1)))
 }

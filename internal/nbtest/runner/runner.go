@@ -49,15 +49,16 @@ func runNotebook(m *testing.M, n notebookTest) {
 	}
 
 	testDir, err := os.Getwd()
+	var file *NotebookFile
 	if err == nil {
-		err = n.checkDigest(filepath.Dir(testDir))
+		file, err = n.readNotebook(filepath.Dir(testDir))
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
 
-	notebookSession = &notebookKernel{notebookTest: n, testDir: testDir}
+	notebookSession = &notebookKernel{notebookTest: n, testDir: testDir, saved: file.outputs()}
 	defer func() {
 		notebookSession.stop()
 		if notebookSession.movedOriginal {
@@ -67,22 +68,23 @@ func runNotebook(m *testing.M, n notebookTest) {
 	m.Run()
 }
 
-// checkDigest returns an error if the notebook in dir has changed. A test may be kept without its
-// notebook.
-func (n *notebookTest) checkDigest(dir string) error {
+// readNotebook returns the notebook in dir, or an error if it has changed. A test may be kept
+// without its notebook, which then counts as empty.
+func (n *notebookTest) readNotebook(dir string) (*NotebookFile, error) {
 	file, err := NotebookRead(filepath.Join(dir, n.name))
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		fmt.Printf("%s is not in %s, so this test may be out of date\n", n.name, dir)
+		return &NotebookFile{}, nil
 	case err != nil:
-		return err
+		return nil, err
 	case NotebookDigest(file) != n.digest:
 		problem := "has changed since this test was generated"
 		if !file.HasOutputs() {
 			problem += "; " + NotebookNoOutputs
 		}
-		return fmt.Errorf("%s %s; to regenerate the test, run in %s: %s",
+		return nil, fmt.Errorf("%s %s; to regenerate the test, run in %s: %s",
 			n.name, problem, dir, n.command)
 	}
-	return nil
+	return file, nil
 }

@@ -28,15 +28,13 @@ type NotebookFileCell struct {
 	Type     string `json:"cell_type"`
 	Count    *int   `json:"execution_count"`
 	Source   NotebookString
-	Metadata struct {
-		Tags      []string
-		Execution any // the times that nbclient records
-	}
-	Outputs []struct {
-		Type string `json:"output_type"`
-		Name string
-		Text NotebookString
-		Data map[string]json.RawMessage
+	Metadata struct{ Tags []string }
+	Outputs  []struct {
+		Type     string `json:"output_type"`
+		Name     string
+		Text     NotebookString
+		Data     map[string]json.RawMessage
+		Metadata map[string]any
 	}
 }
 
@@ -103,6 +101,17 @@ func (f *NotebookFile) HasOutputs() bool {
 	return slices.ContainsFunc(f.Cells, func(c NotebookFileCell) bool { return len(c.Outputs) > 0 })
 }
 
+// outputs returns the saved output of each code cell, by its number.
+func (f *NotebookFile) outputs() map[int]NotebookOutput {
+	outputs := map[int]NotebookOutput{}
+	for _, c := range f.Cells {
+		if c.HasCode() {
+			outputs[len(outputs)+1] = c.Stored().NotebookOutput
+		}
+	}
+	return outputs
+}
+
 // Text returns the cell's source, with Unix line endings and no byte order mark.
 func (c NotebookFileCell) Text() string {
 	return strings.ReplaceAll(strings.TrimPrefix(string(c.Source), "\uFEFF"), "\r\n", "\n")
@@ -117,22 +126,23 @@ func (c NotebookFileCell) HasCode() bool {
 type NotebookSaved struct {
 	NotebookOutput
 	RichOnly    []string // the media types of rich output that has no text version
-	Rerun       bool     // it has the warning of lab.Dir, which is not among RichOnly
+	Transient   bool     // it has a progress line or the warning of lab.Dir, which are not among RichOnly
 	Failed      bool
 	Interrupted bool
 	Ignored     string // why the output is not compared
 
 	PassedTests, FailedTests []string // of a %test cell that is expected to fail
 
-	Skipped  bool // it does not run, but its declarations count
-	Excluded bool // by the tag skip-execution, so that not even they do
-	Raises   bool
-	AnyOrder bool
-	InPlace  bool // the whole notebook runs on the original files
-	Patterns []string
-	Copies   []string // files to copy, however large
-	Unknown  []string // comments that start with "test:", but are not rules
-	Err      error    // about an invalid pattern or output
+	Skipped     bool // it does not run, but its declarations count
+	Excluded    bool // by the tag skip-execution, so that not even they do
+	Raises      bool
+	AnyOrder    bool
+	IgnoresRich bool
+	InPlace     bool // the whole notebook runs on the original files
+	Patterns    []string
+	Copies      []string // files to copy, however large
+	Unknown     []string // comments that start with "test:", but are not rules
+	Err         error    // about an invalid pattern or output
 }
 
 // NotebookNeverRun is a value of NotebookSaved.Ignored.
@@ -140,17 +150,19 @@ const NotebookNeverRun = "the notebook stores none, since the cell has not been 
 
 var notebookInterruption = regexp.MustCompile(`\^C\n(signal: |exit status )`)
 
-// notebookReturn matches a carriage return that nbclient's coalesce_streams would have applied.
-var notebookReturn = regexp.MustCompile(`\r[^\n]`)
-
-// notebookRerunWarning is in the HTML of every release's warning about a cell that has run before.
-const notebookRerunWarning = "has run before, and continues from the files it left."
+// notebookTransient matches the HTML of a progress line that has ended, and that of every release's
+// warning about a cell that has run before.
+var notebookTransient = regexp.MustCompile(
+	`^(<div id="progress_\w+"></div>)?$|has run before, and continues from the files it left\.`)
 
 // Stored returns the cell's outputs, before any rule is applied.
 func (c NotebookFileCell) Stored() (s NotebookSaved) {
 	for _, o := range c.Outputs {
 		plain, hasText := o.Data["text/plain"]
+		var html NotebookString
+		hasHTML := json.Unmarshal(o.Data["text/html"], &html) == nil
 		switch {
+		case o.Metadata[NotebookVerdictKey] != nil:
 		case o.Type == "error":
 			s.Failed = true
 		case o.Name == "stdout":
@@ -161,8 +173,8 @@ func (c NotebookFileCell) Stored() (s NotebookSaved) {
 			var text NotebookString
 			s.Err = cmp.Or(s.Err, json.Unmarshal(plain, &text))
 			s.Displays = append(s.Displays, string(text))
-		case bytes.Contains(o.Data["text/html"], []byte(notebookRerunWarning)):
-			s.Rerun = true
+		case hasHTML && notebookTransient.MatchString(string(html)):
+			s.Transient = true
 		default:
 			s.RichOnly = slices.AppendSeq(s.RichOnly, maps.Keys(o.Data))
 		}
@@ -170,7 +182,6 @@ func (c NotebookFileCell) Stored() (s NotebookSaved) {
 
 	s.Stderr = notebookOtherMessage.ReplaceAllString(s.Stderr, "")
 	s.Pieces = append(c.pieces("stdout"), c.pieces("stderr")...)
-	s.Coalesced = c.Metadata.Execution != nil && !notebookReturn.MatchString(s.all())
 	slices.Sort(s.RichOnly)
 	s.RichOnly = slices.Compact(s.RichOnly)
 	s.Interrupted = notebookInterruption.MatchString(NotebookText(s.Stderr))
@@ -209,7 +220,7 @@ func (c NotebookFileCell) Expected() NotebookSaved {
 	if s.Ignored != "" {
 		s.NotebookOutput = NotebookOutput{}
 		s.RichOnly = nil
-		s.Rerun = false
+		s.Transient = false
 	}
 
 	s.NotebookOutput = s.normalize(s.Failed).mask(s.Patterns)
@@ -253,6 +264,8 @@ func (s *NotebookSaved) readRules(text string, tags []string) (varies bool) {
 			varies = true
 		case strings.EqualFold(rule, "ignore order"):
 			s.AnyOrder = true
+		case strings.EqualFold(rule, "ignore rich output"):
+			s.IgnoresRich = true
 		case strings.EqualFold(strings.Join(strings.Fields(rule), " "), "in place"):
 			s.InPlace = true
 		case strings.HasPrefix(rule, "copy "):

@@ -66,10 +66,13 @@ func TestVersionNoteIsNotExpected(t *testing.T) {
 	}
 }
 
-func TestRerunWarningIsNotRichOutput(t *testing.T) {
+func TestWarningAndProgressAreNotRichOutput(t *testing.T) {
 	const warning = `<div class="alert alert-warning">This cell, or one with the same code, has run before, ` +
 		`and continues from the files it left. To start over, run the notebook from the top.</div>`
-	for html, want := range map[string][]string{warning: nil, "<b>has run before</b>": {"text/html"}} {
+	for html, want := range map[string][]string{
+		warning: nil, "": nil, `<div id="progress_1f"></div>`: nil,
+		"<b>has run before</b>": {"text/html"},
+	} {
 		var c NotebookFileCell
 		require.NoError(t, json.Unmarshal(fmt.Appendf(nil, `{"outputs": [{"data": {"text/html": [%q]}}]}`, html), &c))
 		assert.Equal(t, want, c.Expected().RichOnly, html)

@@ -41,11 +41,12 @@ func Read(path string) (Progress, error) {
 
 	first := NotStarted
 	var second Progress
+	grades := gradingPattern(book.Cells)
 	for _, c := range book.Cells {
 		if secondGradeCall.MatchString(c.Text()) {
-			second = cmp.Or(cellVerdict(c), second, NotStarted)
+			second = cmp.Or(cellVerdict(c, grades), second, NotStarted)
 		} else {
-			first = cmp.Or(cellVerdict(c), first)
+			first = cmp.Or(cellVerdict(c, grades), first)
 		}
 	}
 
@@ -63,6 +64,8 @@ var (
 	// verdictText matches what lab.Exercise prints, with the indented lines of a failure.
 	verdictText = regexp.MustCompile(`(?m)FAILING: .*(\n  .*)*|NOT STARTED: .*|PASSED$`)
 	gradeCall   = regexp.MustCompile(`\.(Grade|Exercise)\(`)
+	// function matches the name and the indented body of a function.
+	function = regexp.MustCompile(`(?m)^func (\w+)\(.*(\n[ \t].*|\n$)*`)
 
 	// secondGradeCall matches the grading of lesson 31's second exercise. It names the grader,
 	// because a cell that a reader added to any lesson may call lab.Grade too. Copies from release
@@ -70,9 +73,36 @@ var (
 	secondGradeCall = regexp.MustCompile(`(?s)\.Grade\(.*(ReassignmentPlan|checkPlanner)\(`)
 )
 
-// cellVerdict returns Passed, Failing or "". A verdict may follow the answer's own output on the
-// same line. Other cells run the answer too, so that counts only in a cell that grades.
-func cellVerdict(c runner.NotebookFileCell) (state Progress) {
+// gradingPattern matches a call of lab.Exercise, lab.Grade, or a reader's function that calls one.
+func gradingPattern(cells []runner.NotebookFileCell) *regexp.Regexp {
+	pattern := gradeCall.String()
+	for _, c := range cells {
+		for _, match := range function.FindAllStringSubmatch(runner.NotebookCode(c.Text()), -1) {
+			if match[1] != "main" && gradeCall.MatchString(match[0]) {
+				pattern += `|\b` + match[1] + `\(`
+			}
+		}
+	}
+	return regexp.MustCompile(pattern)
+}
+
+// cellVerdict returns Passed, Failing or "". A cell that ran before release 1.6 has its verdict
+// only as text, which counts if grades matches the cell's code.
+func cellVerdict(c runner.NotebookFileCell, grades *regexp.Regexp) Progress {
+	switch verdict := c.Verdict(); {
+	case verdict == runner.NotebookPassed:
+		return Passed
+	case verdict == runner.NotebookFailing:
+		return Failing
+	case verdict == "" && grades.MatchString(runner.NotebookCode(c.Text())):
+		return printedVerdict(c)
+	}
+	return ""
+}
+
+// printedVerdict returns Passed, Failing or "". A verdict may follow the answer's own output on the
+// same line.
+func printedVerdict(c runner.NotebookFileCell) (state Progress) {
 	var stdout strings.Builder
 	for _, o := range c.Outputs {
 		if o.Name != "stderr" {
@@ -80,7 +110,6 @@ func cellVerdict(c runner.NotebookFileCell) (state Progress) {
 		}
 	}
 	text := "\n" + stdout.String()
-	grades := gradeCall.MatchString(c.Text())
 
 	isStub := false
 	for _, at := range verdictText.FindAllStringIndex(text, -1) {
@@ -88,7 +117,6 @@ func cellVerdict(c runner.NotebookFileCell) (state Progress) {
 		startsLine := text[at[0]-1] == '\n'
 
 		switch {
-		case !grades && !startsLine:
 		case word == "FAILING":
 			state = Failing
 		case word == "PASSED" && startsLine:

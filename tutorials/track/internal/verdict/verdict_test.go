@@ -2,6 +2,7 @@ package verdict
 
 import (
 	"encoding/json"
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -73,5 +74,38 @@ func TestAReadersOwnGradeCellIsNoSecondExercise(t *testing.T) {
 	calls := []string{"lab.Grade(myCheck)", "lab.Grade(func() error { return grade.Decoder(f) })"}
 	for _, own := range []string{"", "FAILING: a", "NOT STARTED: a"} {
 		assert.Equal(t, Passed, readCells(t, calls, []string{own, "PASSED"}), own)
+	}
+}
+
+func TestOnlyACellThatGradesHasAPrintedVerdict(t *testing.T) {
+	const helper = "func check() {\n\n\tlab.Grade(f)\n}\n\nfunc answer() {}"
+	for source, want := range map[string]Progress{
+		`fmt.Println("PASSED")`:                  Failing,
+		"// lab.Grade(f)\nfmt.Println(`PASSED`)": Failing,
+		"answer()":                               Failing,
+		"check()":                                Passed,
+		"lab.Grade(f)":                           Passed,
+	} {
+		sources := []string{helper, "lab.Grade(f)", source}
+		assert.Equal(t, want, readCells(t, sources, []string{"", "FAILING: a\n", "PASSED\n"}), source)
+	}
+}
+
+func TestTheGradersVerdictOutranksAnyPrint(t *testing.T) {
+	const notebook = `{"cells": [{"source": "lab.Grade(f)", "outputs": [
+		{"data": {"text/html": ""}, "metadata": {"logbook_verdict": "FAILING"}},
+		{"data": {"text/html": ""}, "metadata": {"logbook_verdict": %q}},
+		{"name": "stdout", "text": %q}
+	]}]}`
+	path := filepath.Join(t.TempDir(), "n.ipynb")
+	for verdict, want := range map[string]Progress{
+		"PASSED": Passed, "FAILING": Failing, "NOT STARTED": NotStarted,
+	} {
+		for _, printed := range []string{"PASSED\n", "FAILING: a\n", "NOT STARTED: a\n"} {
+			require.NoError(t, os.WriteFile(path, fmt.Appendf(nil, notebook, verdict, printed), 0o644))
+			progress, err := Read(path)
+			require.NoError(t, err)
+			assert.Equal(t, want, progress, "%s, printing %q", verdict, printed)
+		}
 	}
 }
