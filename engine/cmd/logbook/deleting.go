@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"logbook/internal/spelling"
 )
 
 // A suggestion is a guess, and users run it unread. So none may delete what the user did not ask
@@ -47,7 +49,7 @@ func canDelete(cmd *cobra.Command) bool {
 // isPlainMisspelling reports whether typed is name, or differs from it by one slip. Another first
 // letter, or a replaced letter in a short name, often makes another word, as in get and set.
 func isPlainMisspelling(typed, name string) bool {
-	if editDistance(typed, name) > 1 {
+	if spelling.Distance(typed, name) > 1 {
 		return false
 	}
 

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"logbook/engine/server"
+	"logbook/internal/spelling"
 )
 
 // clientVariables are the environment variables that the CLI reads in addition to the broker settings.
@@ -122,7 +123,7 @@ func readEnvironment(warnings io.Writer) error {
 // isMisspelledSetting reports whether name is within two edits of a setting, such as LOGBOK_TOKEN.
 func isMisspelledSetting(name string) bool {
 	return len(name) > 10 && (name[0] == 'L' || name[0] == 'l') && slices.ContainsFunc(settingNames(), func(s string) bool {
-		return editDistance(strings.ToUpper(name), s) <= 2
+		return spelling.Distance(strings.ToUpper(name), s) <= 2
 	})
 }
 

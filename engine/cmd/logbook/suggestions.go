@@ -15,6 +15,7 @@ import (
 
 	"logbook/engine/client"
 	"logbook/engine/wire"
+	"logbook/internal/spelling"
 )
 
 // unknownCommand returns an error for an unknown subcommand of cmd, suggesting the closest match.
@@ -269,7 +270,7 @@ func checkTypographicDash(cmd *cobra.Command, a []string) error {
 func closestName(typed string, names []string) string {
 	best, maxDistance := "", 1+len(typed)/5
 	for _, n := range names {
-		if d := editDistance(strings.ToLower(typed), strings.ToLower(n)); d <= maxDistance &&
+		if d := spelling.Distance(strings.ToLower(typed), strings.ToLower(n)); d <= maxDistance &&
 			(best == "" || d < maxDistance || commonPrefixLen(typed, n) > commonPrefixLen(typed, best)) {
 			best, maxDistance = n, d
 		}
@@ -283,30 +284,6 @@ func closestName(typed string, names []string) string {
 		}
 	}
 	return best
-}
-
-// editDistance counts the insertions, deletions, substitutions and transpositions that turn a into b.
-func editDistance(a, b string) int {
-	x, y := []rune(a), []rune(b)
-	before, last, row := make([]int, len(y)+1), make([]int, len(y)+1), make([]int, len(y)+1)
-	for j := range row {
-		last[j] = j
-	}
-	for i := range x {
-		row[0] = i + 1
-		for j := range y {
-			change := last[j]
-			if x[i] != y[j] {
-				change++
-			}
-			row[j+1] = min(change, last[j+1]+1, row[j]+1)
-			if i > 0 && j > 0 && x[i] == y[j-1] && x[i-1] == y[j] {
-				row[j+1] = min(row[j+1], before[j-1]+1)
-			}
-		}
-		before, last, row = last, row, before
-	}
-	return last[len(y)]
 }
 
 func commonPrefixLen(a, b string) (n int) {
