@@ -84,8 +84,8 @@ var (
 
 	// instants wait for nothing, so they finish their work despite a signal.
 	instants = []string{
-		"access", "cluster vote", "group", "man-pages", "notebook", "quota", "topic", "user",
-		"version",
+		"access", "cluster vote", "group", "man-pages", "notebook", "notebook strip", "quota",
+		"topic", "user", "version",
 	}
 )
 

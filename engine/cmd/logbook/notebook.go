@@ -44,7 +44,7 @@ skipped. Only files that this command wrote are replaced.`,
 	}
 	test.Flags().BoolVar(&check, "check", false, "write nothing, and fail if a test is missing or does not match its notebook")
 	cmd := asParent(&cobra.Command{Use: "notebook", Short: "Work with Jupyter notebooks in Go"})
-	cmd.AddCommand(test)
+	cmd.AddCommand(test, notebookStripCommand(o))
 	return cmd
 }
 
