@@ -18,6 +18,7 @@ type declaration struct {
 	names      []string    // the package-level names that it declares
 	receiver   string      // the type of a method
 	cell, line int
+	node       ast.Node
 	doc, text  string
 	uses       map[string]bool // its identifiers, and its selectors as "x.Sel" and ".Sel"
 	runsAtInit bool            // it is an init function, or an initializer that may have an effect
@@ -29,8 +30,9 @@ type declaration struct {
 // declarations returns the declarations of a cell, other than imports and main.
 func (x *syntax) declarations(cell int) []*declaration {
 	var list []*declaration
+	blanks := map[string]int{}
 	add := func(kind token.Token, node ast.Node, doc *ast.CommentGroup, text string, names ...*ast.Ident) *declaration {
-		d := &declaration{kind: kind, cell: cell, line: x.line(node.Pos()), text: text, uses: usesOf(node)}
+		d := &declaration{kind: kind, cell: cell, line: x.line(node.Pos()), node: node, text: text, uses: usesOf(node)}
 		if doc != nil {
 			d.doc = x.text(doc.Pos(), doc.End()) + "\n"
 		}
@@ -42,7 +44,7 @@ func (x *syntax) declarations(cell int) []*declaration {
 			if key != "_" {
 				d.names = append(d.names, key)
 			} else if kind == token.VAR {
-				key = fmt.Sprintf("_~%04d.%08d", cell, name.Pos())
+				key = x.blankKey(node.(*ast.ValueSpec), name, blanks)
 			}
 			d.keys = append(d.keys, key)
 		}
@@ -84,6 +86,22 @@ func (x *syntax) declarations(cell int) []*declaration {
 		}
 	}
 	return list
+}
+
+// blankKey returns the key of a blank variable. GoNB's is random, but this one stays the same when
+// the cell runs again. seen counts the blank variables so far, by their code.
+func (x *syntax) blankKey(spec *ast.ValueSpec, name *ast.Ident, seen map[string]int) string {
+	code := ""
+	if spec.Type != nil {
+		code = x.text(spec.Type.Pos(), spec.Type.End())
+	}
+	if spec.Values != nil {
+		value := spec.Values[min(slices.Index(spec.Names, name), len(spec.Values)-1)]
+		code += "=" + x.text(value.Pos(), value.End())
+	}
+
+	seen[code]++
+	return fmt.Sprintf("_~%s~%d", code, seen[code])
 }
 
 var directive = regexp.MustCompile(`(?m)^\s*//go:.*\n`)

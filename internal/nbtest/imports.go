@@ -1,6 +1,7 @@
 package nbtest
 
 import (
+	"cmp"
 	"fmt"
 	"go/ast"
 	"go/parser"
@@ -45,6 +46,32 @@ func (i Import) identifier() string {
 		return i.Name
 	}
 	return leadingWord.FindString(strings.TrimPrefix(path.Base(majorVersion.ReplaceAllString(i.Path, "")), "go-"))
+}
+
+var lastWord = regexp.MustCompile(`\w*$`)
+
+// key returns the name under which the kernel remembers the import.
+func (i Import) key() string {
+	if i.Name == "." {
+		return ".~" + i.Path
+	}
+	return cmp.Or(i.Name, lastWord.FindString(i.Path))
+}
+
+// packageMembers returns the members that some declarations select from the package of that name.
+// Like goimports, it does not count those of a variable.
+func packageMembers(declarations, name string) (members []string) {
+	file, _ := parser.ParseFile(token.NewFileSet(), "", packageClause+declarations, 0)
+	for n := range ast.Preorder(file) {
+		selector, ok := n.(*ast.SelectorExpr)
+		if !ok {
+			continue
+		}
+		if x, ok := selector.X.(*ast.Ident); ok && x.Name == name && x.Obj == nil {
+			members = append(members, selector.Sel.Name)
+		}
+	}
+	return members
 }
 
 // FixImports returns the imports that some declarations need: those of the given ones that they use, and those that the

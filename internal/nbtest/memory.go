@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"go/token"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 )
@@ -13,6 +12,7 @@ import (
 type memory struct {
 	imports      map[string]Import
 	declarations map[memoryKey]*declaration
+	history      history
 }
 
 type memoryKey struct {
@@ -20,19 +20,34 @@ type memoryKey struct {
 	key  string
 }
 
-func newMemory() memory { return memory{map[string]Import{}, map[memoryKey]*declaration{}} }
+func newMemory() memory {
+	return memory{imports: map[string]Import{}, declarations: map[memoryKey]*declaration{}}
+}
 
-var lastWord = regexp.MustCompile(`\w*$`)
+// remember returns a copy of m with a cell, or the error with which the kernel refuses the cell.
+func (m memory) remember(x *syntax, c *cell) (memory, error) {
+	own := x.declarations(c.number)
+	if err := x.check(c.text, own); err != nil {
+		return m, err
+	}
+
+	m = m.with(Imports(x.file), own)
+	var err error
+	m.history, err = m.history.with(Imports(x.file), own, slices.Collect(maps.Values(m.imports)), m.sorted())
+	return m, err
+}
+
+// importList returns the imports that the kernel starts a program with.
+func (m memory) importList() []Import {
+	return slices.AppendSeq(m.history.blankImports(), maps.Values(m.imports))
+}
 
 // with returns a copy of m with the imports and declarations of a cell.
 func (m memory) with(imports []Import, declarations []*declaration) memory {
-	m = memory{maps.Clone(m.imports), maps.Clone(m.declarations)}
+	m.imports = maps.Clone(m.imports)
+	m.declarations = maps.Clone(m.declarations)
 	for _, i := range imports {
-		key := cmp.Or(i.Name, lastWord.FindString(i.Path))
-		if key == "." {
-			key = ".~" + i.Path
-		}
-		m.imports[key] = i
+		m.imports[i.key()] = i
 	}
 	for _, d := range declarations {
 		for _, key := range d.keys {
@@ -71,7 +86,10 @@ func (m memory) sorted() []*declaration {
 	}
 	kinds := []token.Token{token.TYPE, token.CONST, token.VAR, token.FUNC}
 	slices.SortFunc(list, func(a, b *declaration) int {
-		return cmp.Or(slices.Index(kinds, a.kind)-slices.Index(kinds, b.kind), strings.Compare(a.keys[0], b.keys[0]))
+		return cmp.Or(
+			slices.Index(kinds, a.kind)-slices.Index(kinds, b.kind),
+			m.history.place(a)-m.history.place(b),
+			strings.Compare(a.keys[0], b.keys[0]))
 	})
 	return list
 }

@@ -27,9 +27,6 @@ func (p *program) code(n *notebook) string {
 	var b strings.Builder
 	for _, d := range p.declarations {
 		b.WriteString(d.code(n))
-		if d.runsAtInit && d.kind == token.VAR && d.names == nil {
-			b.WriteString("// The kernel declares a blank variable twice.\n" + d.code(n))
-		}
 	}
 	b.WriteString("func main() {\n")
 	if p.parsesFlags {

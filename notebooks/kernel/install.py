@@ -202,10 +202,10 @@ def install_jupyter(part: Part) -> None:
         (venv / file).write_text(text)
 
 
-def install_tools(part: Part, *packages: str) -> None:
+def install_tools(part: Part, *packages: str, cwd: pathlib.Path = HERE) -> None:
     """Build Go tools, and move each into .build/bin atomically."""
     new = BUILD / "new" / part.name.replace(" ", "-")
-    part.go("install", packages, "-ldflags=-s", cwd=HERE, GOBIN=str(new))
+    part.go("install", packages, "-ldflags=-s", "-buildvcs=false", cwd=cwd, GOBIN=str(new))
     (BUILD / "bin").mkdir(exist_ok=True)
     for tool in new.iterdir():
         tool.replace(BUILD / "bin" / tool.name)
@@ -261,9 +261,11 @@ TOOLS = [HERE / "go.mod", HERE / "go.sum"]
 def first_parts() -> list[Part]:
     """Return the parts that must be installed before JupyterLab starts."""
     tools = ["github.com/janpfeifer/gonb", "golang.org/x/tools/cmd/goimports"]
+    checker = [file for file in sorted((ROOT / "internal").glob("**/[!.]*.go")) if not file.name.endswith("_test.go")]
     return [
         PythonPart("Jupyter", "venv/.stamp", [ROOT / "notebooks" / "requirements.txt"], install_jupyter),
         GoPart("Go kernel", "bin/.kernel", TOOLS, lambda part: install_tools(part, *tools)),
+        GoPart("cell checker", "bin/.cellcheck", [ROOT / "go.mod", *checker], lambda part: install_tools(part, "./internal/nbtest/cellcheck", cwd=ROOT)),
     ]
 
 

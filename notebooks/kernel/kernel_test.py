@@ -132,26 +132,56 @@ class KernelTest(unittest.TestCase):
         self.assertEqual(self.execute(cell.format("manual")), "3\nmanual\n")
         self.assertEqual((ROOT / "go.mod").read_text(), pins)
 
-    def test_note_on_module_versions(self):
-        """Follow the manual's note, and test a notebook that was saved with it. The test downloads the module."""
-        (note,) = re.findall(r"^note: .*\n", (ROOT / "docs" / "notebooks.md").read_text(), re.M)
-        module, chosen = note.split()[-1].partition("=")[2].split("@")
-        get = f"!*go get {module}@{chosen}"
+    def test_get_gives_that_version(self):
+        """Logbook requires a higher version of the module. The test downloads it."""
+        module, chosen = "github.com/spf13/pflag", "v1.0.5"
+        self.start(GOPROXY=subprocess.check_output(["go", "env", "GOPROXY"], text=True).strip())
+        self.assertNotIn("note:", self.execute(f"!*go get {module}@{chosen}"))
         built_with = f"""import ("runtime/debug"; _ "{module}")\n%%
         info, _ := debug.ReadBuildInfo()
-        fmt.Println(strings.Contains(info.String(), "{module}\\t{chosen}\\t"))"""
-
-        self.start(GOPROXY=subprocess.check_output(["go", "env", "GOPROXY"], text=True).strip())
-        self.assertIn(note, self.execute(get))
-        self.assertEqual(self.execute(built_with), "false\n")
-        self.assertEqual(self.execute(note.partition("run: ")[2]), "")
-        self.assertEqual(self.execute(get), "")
+        fmt.Println(strings.Contains(info.String(), "{module}\t{chosen}\t"))"""
         self.assertEqual(self.execute(built_with), "true\n")
 
-        notebook = nbformat.v4.new_notebook(cells=[nbformat.v4.new_code_cell(f"{get}\n{HELLO}")])
+    def test_repaired_cells_pass_their_generated_test(self):
+        cells = {
+            "var n int\nfunc next() int { n++; return n }\nvar placed = next()": "",
+            "var _ = next()\nvar paid = next()\n%%\nfmt.Println(placed, paid, n)": "1 3 3\n",
+            "var placed = next()\n%%\nfmt.Println(placed, paid, n)": "1 3 3\n",
+            "%reset go.mod\n%%\nfmt.Println(placed, paid, n)": "1 3 3\n",
+            '%reset\nimport (_ "crypto/md5"; _ "crypto/sha1")': None,
+            'import _ "crypto/sha3"\n%%\nfmt.Println(crypto.MD5.Available(), crypto.SHA1.Available())': "true true\n",
+            '%reset\nimport _ "image/png"\nimport "text/template"': None,
+            "%%\nfmt.Println(crypto.MD5.Available(), template.New(`t`).Name())": "false t\n",
+        }
+        notebook = nbformat.v4.new_notebook(cells=[nbformat.v4.new_code_cell(code) for code in cells])
         nbclient.NotebookClient(notebook, kernel_name="logbook", timeout=300).execute(cwd=self.dir)
-        self.assertIn(note, "".join(output.text for output in notebook.cells[0].outputs))
+        for cell in notebook.cells:
+            if cells[cell.source] is not None:
+                self.assertEqual("".join(output.text for output in cell.outputs), cells[cell.source], cell.source)
         self.assert_generated_test_passes(notebook, dict(os.environ))
+
+    def test_refused_cell_is_forgotten(self):
+        self.start()
+        self.execute("func count() int { return 1 }")
+        refused = "func count() (packages int) {\npackages += 3\nreturn\n}"
+        self.assertIn("GoNB drops line 2", self.execute(refused, "error"))
+        self.assertIn("GoNB drops line 3", self.execute("%test\n" + refused, "error"))
+        self.assertEqual(self.execute("%%\nfmt.Println(count())"), "1\n")
+
+    def test_errors_in_reordered_variables_name_their_lines(self):
+        self.start()
+        self.execute("var z = []int{\n\t1,\n}")
+        self.assertRegex(self.execute('var a int = "text"', "error"), r'cannot use "text".*\n +a int = "text"\n {12}\^')
+        self.assertIn("Cell [3] Line 2 ", self.execute("var b = 1\nvar a = z[b]", "error"))
+
+    def test_log_of_cells_is_private_and_removed(self):
+        self.start(TMPDIR=str(self.dir))
+        self.execute("// secret")
+        (log,) = [file for file in self.dir.rglob("*gonb*log*")]
+        self.assertIn("secret", log.read_text())
+        self.assertEqual(log.stat().st_mode & 0o077, 0)
+        self.manager.shutdown_kernel()
+        self.assertFalse(log.exists())
 
     def test_modules_that_dependencies_mention(self):
         """These are in the module graph, but not in go.mod. The test downloads them."""
@@ -235,7 +265,7 @@ class KernelTest(unittest.TestCase):
         for command in (
             ["go", "mod", "init", "saved"],
             ["go", "work", "init", ".", ROOT],
-            [BUILD / "bin" / "logbook", "notebook", "test", "saved.ipynb"],
+            [ROOT / "tools" / "bin" / "logbook", "notebook", "test", "saved.ipynb"],
             ["go", "test", "./saved-test"],
         ):
             done = subprocess.run(command, cwd=self.dir, env=env, capture_output=True, text=True)

@@ -1,4 +1,4 @@
-"""Tests the note on module versions through bin/go, with a module proxy on disk. kernel_test.py tests it in a running kernel."""
+"""Tests the workspace of cells through bin/go, with a module proxy on disk. kernel_test.py tests it in a running kernel."""
 
 import json
 import os
@@ -36,7 +36,7 @@ def publish(proxy, module, versions, required=""):
             archive.writestr(f"{module}@{version}/pkg/pkg.go", "package pkg\n")
 
 
-class VersionsTest(unittest.TestCase):
+class WorkspaceTest(unittest.TestCase):
     def setUp(self):
         directory = tempfile.TemporaryDirectory()
         self.addCleanup(directory.cleanup)
@@ -45,10 +45,10 @@ class VersionsTest(unittest.TestCase):
             publish(self.dir / "proxy", f"example.com/{name}", VERSIONS)
         publish(self.dir / "proxy", "example.com/raiser", ["v1.0.0"], "require example.com/free v1.1.0")
 
-        project = self.dir / "the project"
+        self.project = project = self.dir / "the project"
         write_module(project, "logbook", *PINNED)
         shutil.copytree(HERE / "bin", project / "notebooks" / "kernel" / "bin")
-        shutil.copy(HERE / "versions.py", project / "notebooks" / "kernel")
+        shutil.copy(HERE / "workspace.py", project / "notebooks" / "kernel")
         (project / ".build" / "venv" / "bin").mkdir(parents=True)
         (project / ".build" / "venv" / "bin" / "python").symlink_to(sys.executable)
 
@@ -86,37 +86,50 @@ class VersionsTest(unittest.TestCase):
         self.assert_no_note(advice)
         self.assert_no_note(command)
 
-    def test_get(self):
-        for args, differences in {
-            "example.com/a@v1.0.1": "a v1.0.10 instead of v1.0.1",
-            "-t -v example.com/a/pkg@v1.0.0": "a v1.0.10 instead of v1.0.0",
-            "example.com/b/...@v1.0.0": "b v1.0.10 instead of v1.0.0",
-            "example.com/a/nested/pkg@v1.0.0": "a/nested v1.0.10 instead of v1.0.0",
-            "example.com/a@abcdef123456": "a v1.0.10 instead of v1.0.0",
-            "'example.com/a@<v1.0.10'": "a v1.0.10 instead of v1.0.1",
-            "example.com/b@v1.0.1 example.com/free@v1.0.0 example.com/a@v1.0.0": "a v1.0.10 instead of v1.0.0, and b v1.0.10 instead of v1.0.1",
+    def versions(self, *modules):
+        """Return what cells get for modules of example.com."""
+        template = "{{with .Replace}}{{or .Version .Path}}{{else}}{{.Version}}{{end}}"
+        paths = " ".join(f"example.com/{module}" for module in modules)
+        return " ".join(self.shell(f"go list -m -f '{template}' {paths}").stdout.split())
+
+    def test_get_gives_that_version(self):
+        for args, want in {
+            "example.com/a@v1.0.1": "v1.0.1 v1.0.10 v1.0.10",
+            "-t -v example.com/a/pkg@v1.0.0": "v1.0.0 v1.0.10 v1.0.10",
+            "example.com/b/...@v1.0.0": "v1.0.10 v1.0.10 v1.0.0",
+            "example.com/a/nested/pkg@v1.0.0": "v1.0.10 v1.0.0 v1.0.10",
+            "example.com/a@abcdef123456": "v1.0.0 v1.0.10 v1.0.10",
+            "'example.com/a@<v1.0.10'": "v1.0.1 v1.0.10 v1.0.10",
+            "example.com/b@v1.0.1 example.com/free@v1.0.0 example.com/a@v1.0.0": "v1.0.0 v1.0.10 v1.0.1",
         }.items():
             self.reset()
-            self.assert_note(f"go get {args}", differences)
+            self.assert_no_note(f"go get {args}")
+            self.assertEqual(self.versions("a", "a/nested", "b"), want, args)
 
-    def test_get_without_a_difference(self):
-        for version in ("@v1.0.10", "@v1.0", "@v1.1.0", "@v1", "@latest", "", "@none"):
-            self.assert_no_note(f"go get example.com/a{version}")
-        self.assert_no_note("go get example.com/free@v1.0.0 go@1.24.0")
+    def test_later_get_supersedes_a_choice(self):
+        for command, want in [
+            ("go get example.com/a@v1.0.0", "v1.0.0"),
+            ("go get example.com/free@v1.0.0 go@1.26.0", "v1.0.0"),
+            ("go get example.com/a@v1.0.1", "v1.0.1"),
+            ("go get example.com/a@latest", "v1.1.0"),
+            ("go get example.com/a@v1.0.0 && go get example.com/a", "v1.1.0"),
+            ("go get example.com/a@v1.0.0 && go get example.com/a@none", "v1.0.10"),
+            ("go get example.com/a@v1.0.0 && rm go.mod && go mod init gonb_1", "v1.0.10"),
+            ("go work edit -replace example.com/a=example.com/a@v1.0.0 && go get example.com/a@v1.0.1", "v1.0.1"),
+            ("go mod edit -replace example.com/a=example.com/a@v1.0.0 && go get example.com/a@v1.1.0", "v1.1.0"),
+        ]:
+            self.assert_no_note(command)
+            self.assertEqual(self.versions("a"), want, command)
 
-    def test_get_with_a_replacement(self):
-        self.shell("go work edit -replace example.com/a=example.com/a@v1.0.0")
-        self.assert_note("go get example.com/a@latest", "a v1.0.0 instead of v1.1.0")
-        self.assert_note("go get example.com/a@v1.0", "a v1.1.0 instead of v1.0.10")
+    def test_fork_or_directory_wins_over_a_choice(self):
+        self.shell("go work edit -replace example.com/free=example.com/fork@v1.0.0 && go get example.com/free@v1.0.1")
+        self.assertEqual(self.versions("free"), "v1.0.0")
 
-        self.shell("go mod edit -replace example.com/b=example.com/b@v1.0.0")
-        self.assert_note("go get example.com/b@v1.0.1", "b v1.0.0 instead of v1.0.1")
-
-        self.shell("go work edit -replace example.com/free=example.com/fork@v1.0.0")
-        self.assert_note("go get example.com/free@v1.0.1", "free fork@v1.0.0 instead of v1.0.1")
-
-        write_module(self.dir / "app", "example.com/app")
-        self.assert_no_note("go mod edit -replace example.com/app=../app && go get example.com/app@v0.0.0")
+        write_module(self.dir / "a", "example.com/a")
+        self.shell("go get example.com/a@v1.0.0 && go mod edit -replace example.com/a=../a")
+        self.assertEqual(self.versions("a"), "../a")
+        self.shell("go get example.com/a@v1.0.1")
+        self.assertEqual(self.versions("a"), "../a")
 
     def test_use(self):
         app = self.dir / "my apps" / "app"
@@ -149,34 +162,55 @@ class VersionsTest(unittest.TestCase):
         self.assert_no_note("go work use ../one")
         self.assert_note("go work use ../two", f"b v1.0.10 instead of {self.dir}/my b")
 
-    def test_later_command_raises_a_choice(self):
+    def test_use_keeps_a_choice(self):
         write_module(self.dir / "app", "example.com/app", "example.com/free v1.0.1")
-        self.assert_no_note("go get example.com/free@v1.0.0")
-        self.assert_note("go work use ../app", "free v1.0.1 instead of v1.0.0")
+        self.shell("go get example.com/free@v1.0.0")
+        self.assert_note("go work use ../app", "free v1.0.0 instead of v1.0.1")
+        self.assertEqual(self.versions("free"), "v1.0.1")
 
+    def test_module_with_a_private_logbook(self):
+        private = "replace logbook => example.com/private v1.0.0"
+        for version in ("v0.0.0", "v1.5.0"):
+            write_module(self.dir / "app", "example.com/app", f"logbook {version}", rest=private)
+            for command in ("go work use ../app", "go work init ../app"):
+                self.reset()
+                self.assert_no_note(command)
+                self.shell("go list -m all")
+
+    def adopt(self, directory):
+        """Start a kernel as make notebook DIR=directory does, and return the modules of its workspace."""
+        directory.mkdir(parents=True, exist_ok=True)
+        self.env["NOTEBOOK_MODULE_DIR"] = str(directory)
         self.reset()
-        self.assert_no_note("go work use ../app")
-        self.assert_note("go get example.com/raiser", "free v1.1.0 instead of v1.0.1")
+        return sorted(set(self.shell("go list -m").stdout.split()) - {"gonb_1", "logbook"})
 
-    def test_note_is_not_repeated_for_another_module(self):
-        self.assertIn("note:", self.shell("go get example.com/a@v1.0.0").stderr)
-        self.assert_no_note("go get example.com/free@v1.0.0")
+    def test_adopt(self):
+        repo = self.dir / "a $repo's [copy]"
+        write_module(repo / "app", "example.com/app", "logbook v0.0.0", rest="replace logbook => example.com/private v1.0.0")
+        write_module(repo / "app" / "nested", "example.com/nested")
+        write_module(repo / "lib", "example.com/lib", "example.com/free v1.0.0")
+        write_module(repo / "clone", "logbook")
+        write_module(repo / "free", "example.com/free")
+        self.assertEqual(self.adopt(repo), [])
+        self.assertEqual(self.adopt(self.project / "mine"), [])
+        self.assertEqual(self.adopt(repo / "clone"), [])
+        self.assertEqual(self.adopt(repo / "app" / "notes"), ["example.com/app"])
+        self.shell("go list -m all")
+        self.shell("go work init")
+        self.assertIn("example.com/app", self.shell("go list -m").stdout)
 
-    def test_use_after_an_override(self):
-        write_module(self.dir / "app", "example.com/app", "example.com/a v1.0.1")
-        self.assert_note("go get example.com/a@v1.0.0", "a v1.0.10 instead of v1.0.0")
-        self.assert_note("go work use ../app", "a v1.0.0 instead of v1.0.1")
+        (repo / "go.work").write_text("go 1.24\nuse (\n./app\n./lib\n./clone\n)\nreplace example.com/free => ./free\n")
+        before = sorted(repo.rglob("*"))
+        self.assertEqual(self.adopt(repo / "app" / "nested"), ["example.com/nested"])
+        self.assertEqual(self.adopt(repo / "app"), ["example.com/app", "example.com/lib"])
+        self.assertEqual(self.versions("free"), str(repo / "free"))
+        self.assertEqual(sorted(repo.rglob("*")), before)
 
-    def test_withdrawn_choice(self):
-        write_module(self.dir / "app", "example.com/app", "example.com/free v1.0.0")
-        self.assert_no_note("go work use ../app")
-        write_module(self.dir / "app", "example.com/app", "example.com/free v1.0.1")
-        self.assert_no_note("go get example.com/fork@v1.0.0")
-        self.assert_no_note("go get example.com/fork")
-
-        self.assert_no_note("go get example.com/a@v1.1.0")
+    def test_adopt_leaves_a_broken_module_for_cells_to_report(self):
+        write_module(self.dir / "app", "example.com/app", rest="misspelt")
+        self.env["NOTEBOOK_MODULE_DIR"] = str(self.dir / "app")
         self.reset()
-        self.assert_no_note("go get example.com/free@v1.0.0")
+        self.assertIn("unknown directive: misspelt", self.shell("go list -m", 1).stderr)
 
     def test_status_and_output_are_those_of_go(self):
         for args, status in {"get example.com/a@v1.0.2": 1, "get -unknown": 2, "work use ../proxy/example.com/a/@v/list": 1}.items():
