@@ -138,23 +138,6 @@ func (x *syntax) offset(p token.Pos) int { return x.fset.Position(p).Offset - le
 
 func (x *syntax) text(from, to token.Pos) string { return x.code[x.offset(from):x.offset(to)] }
 
-// commandsInStrings returns the lines of the commands that are inside a raw string.
-func (x *syntax) commandsInStrings() (lines []int) {
-	for n := range ast.Preorder(x.file) {
-		literal, ok := n.(*ast.BasicLit)
-		if !ok {
-			continue
-		}
-
-		for _, c := range x.Commands {
-			if x.line(literal.Pos()) < c.Line && c.Line < x.line(literal.End()) {
-				lines = append(lines, c.Line)
-			}
-		}
-	}
-	return lines
-}
-
 // body returns the statements of the main function, and their first line.
 func (x *syntax) body() (text string, line int) {
 	start := x.main.Body.Lbrace + 1
