@@ -78,7 +78,7 @@ func (m *module) enter(n *notebook) error {
 		return err
 	}
 	if env.GOMOD == "" || env.GOMOD == os.DevNull {
-		return fmt.Errorf("%s is not in a Go module, since there is no go.mod in or above %s; in that directory, run: go mod init example.org/notebooks",
+		return fmt.Errorf("%s is not in a Go module, since there is no go.mod in or above %s; at the root of your repository, run: go mod init example.org/notebooks",
 			n.path, n.dir)
 	}
 	m.root, m.goflags = filepath.Dir(env.GOMOD), env.GOFLAGS
@@ -100,7 +100,7 @@ func (m *module) enter(n *notebook) error {
 	}
 	if below, err := filepath.Rel(root, dir); err == nil && filepath.IsLocal(below) {
 		if err := gomodule.CheckImportPath(path.Join("module", filepath.ToSlash(below))); err != nil {
-			return fmt.Errorf("%s is in %q, which Go does not accept in the path of a package; rename that directory, or run go mod init in it", n.path, below)
+			return fmt.Errorf("%s is in %q, which Go does not accept in the path of a package; rename that directory, using only ASCII letters, digits, - and _", n.path, below)
 		}
 	}
 	if _, err := os.Stat(filepath.Join(m.root, "vendor")); err == nil || (env.GOWORK != "" && env.GOWORK != "off") {

@@ -82,6 +82,23 @@ func testNotebooks(cmd *cobra.Command, o *globalFlags, pattern string, check boo
 		}
 		results = append(results, err)
 	}
+
+	leftOut, err := nbtest.FindLeftOut(pattern)
+	if err != nil {
+		results = append(results, err)
+	}
+	for _, l := range leftOut {
+		note := l.Advice()
+		switch {
+		case l.Module == "":
+		case check:
+			results = append(results, testNotebook(cmd, o, l.Path, check))
+		default:
+			note = "its test is written only if you name the notebook; " + note
+		}
+		fmt.Fprintf(cmd.ErrOrStderr(), "note: %s: %s\n", l.Path, note)
+	}
+
 	if len(results) == 0 {
 		return fmt.Errorf("%s has no GoNB notebook with code; name a notebook, its directory, or DIR/... for all below DIR", pattern)
 	}

@@ -4,24 +4,27 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"testing/fstest"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
+func runNotebookTest(t *testing.T, args ...string) (string, error) {
+	var out strings.Builder
+	root := rootCommand()
+	root.SetOut(&out)
+	root.SetErr(&out)
+	root.SetArgs(append([]string{"notebook", "test"}, args...))
+	err := root.ExecuteContext(t.Context())
+	return out.String(), err
+}
+
 func TestNotebookCommand(t *testing.T) {
 	t.Chdir(t.TempDir())
 	require.NoError(t, os.WriteFile("go.mod", []byte("module app\n\ngo 1.26\n"), 0o644))
 	require.NoError(t, os.WriteFile("a.ipynb", []byte(`{"nbformat": 4, "cells": [{"cell_type": "code", "source": "!true"}]}`), 0o644))
-	run := func(args ...string) (string, error) {
-		var out strings.Builder
-		root := rootCommand()
-		root.SetOut(&out)
-		root.SetErr(&out)
-		root.SetArgs(append([]string{"notebook", "test"}, args...))
-		err := root.ExecuteContext(t.Context())
-		return out.String(), err
-	}
+	run := func(args ...string) (string, error) { return runNotebookTest(t, args...) }
 	_, err := run("--check", "a.ipynb")
 	require.ErrorContains(t, err, "has no test")
 	assert.NoDirExists(t, "a-test")
@@ -54,4 +57,35 @@ func TestNotebookCommand(t *testing.T) {
 		require.NoError(t, err)
 		assert.Equal(t, 1, strings.Count(out, "is gone, but its test is still in a-test"), out)
 	}
+}
+
+func TestNotebookInANestedModule(t *testing.T) {
+	const (
+		notebook = `{"nbformat": 4, "cells": [{"cell_type": "code", "source": "!true"}]}`
+		step     = "CI needs the step: go -C 'week 1' test ./..."
+	)
+	t.Chdir(t.TempDir())
+	require.NoError(t, os.CopyFS(".", fstest.MapFS{
+		"go.mod":         {Data: []byte("module app\n\ngo 1.26\n")},
+		"a.ipynb":        {Data: []byte(notebook)},
+		"week 1/b.ipynb": {Data: []byte(notebook)},
+	}))
+	_, err := runNotebookTest(t, "./...")
+	require.ErrorContains(t, err, "rename that directory")
+	assert.NotContains(t, err.Error(), "go mod init")
+
+	require.NoError(t, os.WriteFile("week 1/go.mod", []byte("module week\n\ngo 1.26\n"), 0o644))
+	out, err := runNotebookTest(t, "./...")
+	require.NoError(t, err)
+	assert.Contains(t, out, step)
+
+	out, err = runNotebookTest(t, "--check", "./...")
+	require.ErrorContains(t, err, "week 1/b.ipynb has no test")
+	assert.Contains(t, out, step)
+
+	_, err = runNotebookTest(t, "week 1/b.ipynb")
+	require.NoError(t, err)
+	out, err = runNotebookTest(t, "--check", "./...")
+	require.NoError(t, err)
+	assert.Contains(t, out, step)
 }

@@ -34,7 +34,8 @@ type notebookKernel struct {
 	scratch   string
 	started   time.Time // by the clock of the file system, which may lag
 	files     *notebookFiles
-	group     int // the process group of the cells
+	mayMove   bool // a cell or a script may move a file into the copy
+	group     int  // the process group of the cells
 	stopGroup func()
 	dir       string
 	env       []string
@@ -97,6 +98,10 @@ func (k *notebookKernel) runThrough(t *testing.T, last *notebookCell) *notebookR
 // restart begins a run that sees no file or process of the one before.
 func (k *notebookKernel) restart() error {
 	k.stop()
+	if err := k.paths.checkMoved(); err != nil {
+		return err
+	}
+
 	scratch, err := os.MkdirTemp("", "notebook-")
 	if err != nil {
 		return err
@@ -120,8 +125,9 @@ func (k *notebookKernel) restart() error {
 		return err
 	}
 
-	// A cell can move an original from a linked directory into the copy, and only stop checks that.
-	if k.files.links() != nil {
+	// A cell may move an original into the copy, and only stop checks that.
+	k.mayMove = k.paths.MayMove || k.files.hasMove()
+	if k.mayMove || k.files.links() != nil {
 		keepScratch()
 	}
 
@@ -149,36 +155,12 @@ func (k *notebookKernel) stop() {
 		return
 	}
 	notebookCleanup(filepath.Join(k.scratch, "lab"))
-	k.keepMovedFiles()
 	k.stopGroup()
-	os.RemoveAll(k.scratch)
+	if !k.mustKeepScratch() {
+		os.RemoveAll(k.scratch)
+	}
 	k.scratch = ""
 	k.results = nil
-}
-
-// keepMovedFiles takes the copy out of the scratch directory if it may hold the user's only version
-// of a file, and fails the test if it does.
-func (k *notebookKernel) keepMovedFiles() {
-	missing := k.files.findMissing()
-	if missing == nil {
-		return
-	}
-
-	kept := k.scratch + "-kept"
-	if err := os.Rename(k.files.root, kept); err != nil {
-		fmt.Fprintf(os.Stderr, "%s: cannot keep a file that a cell moved: %v\n", k.name, err)
-		return
-	}
-
-	from, to := k.files.findMoved(missing, kept)
-	if from == "" {
-		fmt.Fprintf(os.Stderr, "%s: %s is gone; in case a cell moved it, the test's copy is kept in %s\n",
-			k.name, missing[0], kept)
-		return
-	}
-	k.movedOriginal = true
-	fmt.Fprintf(os.Stderr, "%s: a cell moved %s into the test's temporary copy; move it back from %s, "+
-		"with any others there, and add this line to the cell: // test: copy PATH\n", k.name, from, to)
 }
 
 // asInKernel replaces the file names that a cell prints only in a test.

@@ -20,7 +20,7 @@ import (
 // In these tables, paths are relative to the notebook, and D is the data folder.
 const layoutFiles = "out ../other/y D/t/a D/t/u/b D/o/x D/s/lock D/s/u/segment D/db D/db-wal"
 
-var layoutLimits = notebookLimits{named: 48 * notebookMinSize, others: 24 * notebookMinSize}
+var layoutLimits = notebookLimits{named: 48 * notebookMinSize, partial: 24 * notebookMinSize}
 
 var layoutPlaces = map[string]string{
 	"beside": "data", "in the module": "../data", "above the module": "../../data", "symlink": "alias",
@@ -155,7 +155,7 @@ func (l *layout) reset() {
 				create(fmt.Sprint(large, i), 16)
 			}
 		case strings.HasSuffix(large, "mid"):
-			create(large, layoutLimits.others)
+			create(large, layoutLimits.partial)
 		default:
 			create(large, 3*layoutLimits.named)
 		}
@@ -182,7 +182,7 @@ func (l *layout) check(action string, c layoutCell) {
 	}
 
 	root := l.top + "/copy"
-	tooLarge := strings.Contains(l.large, "D") && !strings.HasSuffix(l.large, "mid")
+	tooLarge := l.large != "" && !strings.HasSuffix(l.large, "mid")
 	for known, find := range layoutKnown {
 		name := action + ", " + known
 		var paths NotebookPaths
@@ -193,7 +193,9 @@ func (l *layout) check(action string, c layoutCell) {
 		f, err := notebookPrepare(root, l.dir(), paths, layoutLimits)
 		if tooLarge {
 			require.ErrorIs(l, err, errNotebookTooLarge, name)
-			require.ErrorContains(l, err, l.data, name)
+			if strings.Contains(l.large, "D") {
+				require.ErrorContains(l, err, l.data, name)
+			}
 			require.NoDirExists(l, root, name)
 
 			paths.Copies = []string{l.data}

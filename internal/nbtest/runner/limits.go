@@ -11,12 +11,12 @@ import (
 )
 
 // notebookLimits bounds the bytes that are copied. Each kind of entry has a limit of its own, so
-// that the others cannot displace it. Past its limit, an entry is linked, unless it is named.
+// that the others cannot displace it. Past its limit, an entry is linked, or the test refuses.
 type notebookLimits struct {
-	named    int64 // past this one, the test does not start
-	partial  int64 // for the rest of named entries of which "test: copy" selects a part
+	named    int64 // for the module and named entries; past it, the test does not start
+	partial  int64 // for what a notebook with "test: copy" does not select
 	possible int64
-	others   int64
+	others   int64 // for the directories of tools
 }
 
 var notebookDefaultLimits = notebookLimits{
@@ -33,11 +33,11 @@ const (
 	notebookLargeCopy = 1 << 30
 )
 
-var errNotebookTooLarge = errors.New("the files that the cells name are too large to copy")
+var errNotebookTooLarge = errors.New("the files that the cells may use are too large to copy")
 
 const notebookWaysOut = `add one of these lines to a cell, save it, and regenerate the test:
-  to copy only a subdirectory that the cells change or walk: // test: copy PATH
-  to let the cells use and change the originals:             // test: in place`
+  to copy what the cells change or walk, and link what is too large: // test: copy PATH
+  to let the cells use and change the originals:                     // test: in place`
 
 // notebookAvailable matches the last numbers in the output of df -P.
 var notebookAvailable = regexp.MustCompile(`\s[1-9]\d*\s+\d+\s+(\d+)\s+\d+%\s`)

@@ -14,6 +14,7 @@ type notebookUse int
 const (
 	notebookUnnamed  notebookUse = iota
 	notebookPossible             // only a vague pattern matches it, as "%ds" matches "videos"
+	notebookInModule             // a package or a script may use it, although no cell names it
 	notebookNamed
 )
 

@@ -1,0 +1,132 @@
+package nbtest
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"logbook/internal/nbtest/runner"
+)
+
+// A test discards the files in which its cells save records. If it also committed a group's
+// offsets, the group's next reader would skip those records.
+
+var (
+	consumeCommand = regexp.MustCompile(`(?m)\bconsume\b[^\n;&|]*[\s"](--group\b|-g)`)
+	// kafkaConsumer matches a group's consumer that cannot work without a broker.
+	kafkaConsumer = regexp.MustCompile(`\b(kcat|kafkacat)\b.*\s-G|console-consumer.*--group\b|` +
+		`\bkgo\.ConsumerGroup\(|\.NewConsumerGroup\w*\(|\bGroupID\s*:|\bGroupConsumer\(|` +
+		`\bgroup_id\s*=|["']group\.id["']`)
+	// streamConsumer matches a consumer of package stream, which also reads embedded logs.
+	streamConsumer = regexp.MustCompile(`(?s)\.JoinGroup\(|\.Consumer\(.*\.Commit\(|\.Commit\(.*\.Consumer\(`)
+	dial           = regexp.MustCompile(`\b\w*client\.Dial\(`)
+
+	brokerFlag     = regexp.MustCompile(`[\s"](?:-b|--broker)[\s=",]*["']?([^\s"']+)`)
+	brokerVariable = regexp.MustCompile(`\bLOGBOOK_BROKERS[\s=]+["']?([^\s"']+)`)
+	testsDirectory = regexp.MustCompile(`^(\.\.?(/|$)|\$\{?(LOGBOOK_LAB|GONB_DIR|GONB_TMP_DIR|PWD)\b)`)
+	brokerAddress  = regexp.MustCompile(`(\b[a-zA-Z][\w.-]*|\d+(?:\.\d+){3}|\]):(\d{4,5})\b`)
+
+	// libraryBroker matches the start of a broker that chooses its own ports.
+	libraryBroker = regexp.MustCompile(`\.StartBrokers?\(|\b(kafkatest|servertest|kfake|testcontainers)\.`)
+	brokerCommand = regexp.MustCompile(`(?m)\blogbook\b.*[\s"](serve|test-server|cluster"?(?:\s*(?:$|[-&>,)]))).*`)
+)
+
+// refuseOutsideCommits keeps the cells that would commit to a log outside the test from running.
+func (k *kernel) refuseOutsideCommits(steps []*step) {
+	var earlier string
+	for _, s := range steps {
+		code := s.runningCode()
+		code += k.scriptsIn(code) + k.ownPackagesOf(s, code)
+		earlier += code + s.commandText()
+
+		if commitsOutside(code, earlier) {
+			s.commands, s.program, s.skip = nil, nil, ""
+			s.fails = "it would commit a group's offsets to a broker or log that outlives the test, " +
+				"which discards the files that the cell writes; add one of these lines: " +
+				`"// test: skip" or "// test: in place"`
+		}
+	}
+}
+
+// commitsOutside reports whether a cell's code may commit to a log that is not the test's own. The
+// code so far, which includes it, shows which brokers the test has started.
+func commitsOutside(code, soFar string) bool {
+	needsBroker := kafkaConsumer.MatchString(code) ||
+		(streamConsumer.MatchString(code) && dial.MatchString(code))
+
+	for line := range strings.Lines(code) {
+		if !consumeCommand.MatchString(line) {
+			continue
+		}
+
+		targets := brokerFlag.FindAllStringSubmatch(line, -1)
+		if targets == nil {
+			targets = brokerVariable.FindAllStringSubmatch(soFar, -1)
+		}
+		if targets == nil || !testsDirectory.MatchString(targets[len(targets)-1][1]) {
+			needsBroker = true
+		}
+	}
+	return needsBroker && !usesOwnBroker(code, soFar)
+}
+
+// usesOwnBroker reports whether the test has started a broker, and code names no other.
+func usesOwnBroker(code, soFar string) bool {
+	commands := brokerCommand.FindAllStringSubmatch(soFar, -1)
+	if commands == nil && !libraryBroker.MatchString(soFar) {
+		return false
+	}
+
+	isOutside := func(address []string) bool {
+		host, port := address[1], address[2]
+		listens := func(command []string) bool { // a cluster also listens on ports that it does not name
+			return command[1] != "serve" || strings.Contains(command[0], port) || port == "9400" || port == "9092"
+		}
+		return !slices.Contains([]string{"localhost", "127.0.0.1", "0.0.0.0", "]"}, host) ||
+			!slices.ContainsFunc(commands, listens)
+	}
+	return !slices.ContainsFunc(brokerAddress.FindAllStringSubmatch(code, -1), isOutside)
+}
+
+var runsScript = regexp.MustCompile(
+	`(?m)(?:^|[;&|(]|Command\(")\s*(?:(?:sh|bash|source|python3?|go run)["\s,]+)?([\w./-]+)`)
+
+// scriptsIn returns the code of the script files that some code runs.
+func (k *kernel) scriptsIn(code string) (scripts string) {
+	for _, match := range runsScript.FindAllStringSubmatch(code, -1) {
+		for _, dir := range k.paths.dirs {
+			name := filepath.Join(k.notebook.dir, dir, match[1])
+			if info, err := os.Stat(name); err == nil && info.Mode().IsRegular() && info.Size() < 1<<20 {
+				scripts += readCode(name)
+			}
+		}
+	}
+	return scripts
+}
+
+// ownPackagesOf returns the code of the user's packages to which a cell may pass a broker. A cell
+// that names no broker may use another part of them.
+func (k *kernel) ownPackagesOf(s *step, code string) (packages string) {
+	if s.program == nil || (!dial.MatchString(code) && !brokerAddress.MatchString(code)) {
+		return ""
+	}
+
+	for _, i := range s.program.imports {
+		if !k.module.isOwn(i) || i.isLogbook() || !s.program.reaches(i.Path) {
+			continue
+		}
+		source, _ := k.module.source(i.Path) // the cell's test reports a package that is missing
+		for _, name := range source.GoFiles {
+			packages += readCode(filepath.Join(source.Dir, name))
+		}
+	}
+	return packages
+}
+
+// readCode returns a source file without its comments, or "" if it cannot be read.
+func readCode(name string) string {
+	data, _ := os.ReadFile(name)
+	return joinLines(runner.NotebookCode(string(data))) + "\n"
+}

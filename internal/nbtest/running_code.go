@@ -1,0 +1,46 @@
+package nbtest
+
+import (
+	"slices"
+	"strings"
+
+	"logbook/internal/nbtest/runner"
+)
+
+// runningCode returns the shell commands and the Go code that the cell's test may execute, without
+// comments. It includes the declarations of other cells.
+func (s *step) runningCode() string {
+	parts := slices.Clone(s.scripts)
+	if p := s.program; p != nil {
+		if p.main != nil && !p.isTest {
+			parts = append(parts, p.main.text)
+		}
+
+		uses := p.reached()
+		isUsed := func(name string) bool { return uses[name] }
+		for _, d := range p.declarations {
+			if slices.ContainsFunc(d.names, isUsed) || uses[d.receiver] || d.runsAtInit || p.mayRun(d) {
+				parts = append(parts, d.text)
+			}
+		}
+	}
+
+	var code strings.Builder
+	for _, part := range parts {
+		code.WriteString(joinLines(runner.NotebookCode(part)) + "\n")
+	}
+	return code.String()
+}
+
+// commandText returns the cell's lines that start with %, such as %env and %cd.
+func (s *step) commandText() (text string) {
+	for _, c := range Split(s.text).Commands {
+		if c.Text[0] == '%' {
+			text += c.Text + "\n"
+		}
+	}
+	return text
+}
+
+// joinLines joins each line of a shell command that ends with a backslash to the next.
+func joinLines(script string) string { return strings.ReplaceAll(script, "\\\n", " ") }
