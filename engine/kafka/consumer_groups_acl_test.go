@@ -30,7 +30,11 @@ func (m *patternMember) heartbeat() (topics []string) {
 	if m.epoch == 0 {
 		q.SubscribedTopicRegex, q.RebalanceTimeoutMillis = new("t-.*"), 60_000
 	}
-	r, err := q.RequestWith(testContext(t), m.client)
+	ctx := testContext(t)
+	r, err := q.RequestWith(ctx, m.client)
+	for err == nil && r.ErrorCode == kerr.CoordinatorNotAvailable.Code { // the broker is starting
+		r, err = q.RequestWith(ctx, m.client)
+	}
 	require.NoError(t, err)
 	require.NoError(t, kerr.ErrorForCode(r.ErrorCode))
 
