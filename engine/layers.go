@@ -44,6 +44,7 @@ package engine
 //	internal/coordinator  groups, share groups and transactions of one broker
 //	kafkadir              reads and adopts Apache Kafka data directories
 //	service               the broker's request handling, independent of the network and the clock
+//	internal/label        labels that stay readable and distinct in pictures
 //	spacetime             sequence diagrams
 //	cluster               several brokers' replicas and a controller in one process
 //	internal/failover     the request of "logbook failover"

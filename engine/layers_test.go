@@ -29,7 +29,7 @@ var unlisted = map[string]string{
 	"internal/legacydata": "controller", "internal/datacompat": "stream", "internal/systemd": "",
 	"internal/testmode": "", "internal/pipenet": "", "examples": "", "deploy/packages": "", "internal/brokerbench": "vfs",
 	"internal/stall/pause": "", "internal/testnet": "internal/stall", "internal/playground/build": "internal/playground",
-	"internal/txntest": "stream",
+	"internal/txntest": "stream", "internal/picturetest": "",
 }
 
 // mayUseModules lists the packages that may use more than the standard library.

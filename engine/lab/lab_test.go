@@ -120,7 +120,9 @@ func TestShowLog(t *testing.T) {
 	}
 	want := `format 2, log start offset 0, log end offset 5
 00000000000000000000.log  offsets 0 to 1      196 bytes  closed
+  batches: 0 (98 bytes), 1 (98 bytes)
 00000000000000000002.log  offsets 2 to 3      196 bytes  closed
+  batches: 2 (98 bytes), 3 (98 bytes)
 00000000000000000004.log  offsets 4 to 4       98 bytes  active, durable to byte 98, 102 zeros preallocated
 `
 	assert.Equal(t, want, captureStdout(t, func() { lab.ShowLog(dir) }))

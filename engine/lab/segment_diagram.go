@@ -11,6 +11,7 @@ import (
 	"github.com/janpfeifer/gonb/gonbui/protocol"
 
 	"logbook/engine/commitlog"
+	"logbook/engine/internal/label"
 )
 
 // ShowLog displays the segments of the log in dir: their offsets and sizes, how much is fsynced, and any partly
@@ -39,9 +40,10 @@ func LogSVG(dir string) string {
 	return logSVG(in)
 }
 
-// logText formats one line per segment:
+// logText formats one line per segment, and another if logSVG draws several batches in it:
 //
 //	00000000000000000000.log  offsets 0 to 46   2040 bytes  closed
+//	  batches: 0 (90 bytes), 1 to 46 (1950 bytes)
 func logText(in *commitlog.Inspection) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "format %d, log start offset %d, log end offset %d\n", in.Format.Version(), in.Start, in.End)
@@ -51,8 +53,41 @@ func logText(in *commitlog.Inspection) string {
 	}
 	for _, s := range in.Segments {
 		fmt.Fprintf(&b, "%s  %-*s  %7d bytes  %s\n", filepath.Base(s.File), width, formatOffsetRange(s), s.Used, strings.Join(describeSegment(in, s), ", "))
+
+		var batches []string
+		for _, box := range batchBoxes(in, s) {
+			batches = append(batches, fmt.Sprintf("%s (%d bytes)", box.offsets, box.end-box.start))
+		}
+		if len(batches) > 0 {
+			fmt.Fprintf(&b, "  batches: %s\n", strings.Join(batches, ", "))
+		}
 	}
 	return strings.TrimRight(b.String(), "\n")
+}
+
+// batchBox is a record batch in a segment's bar.
+type batchBox struct {
+	start, end int64 // positions in the file
+	offsets    string
+}
+
+// batchBoxes returns the batches of a segment, or nil if there are too many to draw, or if a single
+// batch holds all its offsets.
+func batchBoxes(in *commitlog.Inspection, s commitlog.SegmentInfo) (boxes []batchBox) {
+	if s.Frames > maxFrameBoxes || s.Frames == 1 && int64(s.Records) == s.Next-s.Base {
+		return nil
+	}
+
+	// An error means that the segment ends in a partly written batch, which is drawn separately.
+	_ = commitlog.InspectFrames(nil, s, in.Format, func(f commitlog.FrameAt) bool {
+		offsets := fmt.Sprint(f.Frame.BaseOffset)
+		if last := f.Frame.NextOffset() - 1; last > f.Frame.BaseOffset {
+			offsets += fmt.Sprintf(" to %d", last)
+		}
+		boxes = append(boxes, batchBox{f.Position, f.Position + int64(len(f.Frame.Bytes)), offsets})
+		return true
+	})
+	return boxes
 }
 
 func formatOffsetRange(s commitlog.SegmentInfo) string {
@@ -125,20 +160,11 @@ func logSVG(in *commitlog.Inspection) string {
 		} else {
 			text(barLeft, y+59, "start", "#666", fmt.Sprintf("%d bytes", s.Used))
 		}
-		if s.Frames <= maxFrameBoxes {
-			// Ignore the error: it means that the segment ends in a partly written batch, which is drawn separately.
-			_ = commitlog.InspectFrames(nil, s, in.Format, func(f commitlog.FrameAt) bool {
-				end := f.Position + int64(len(f.Frame.Bytes))
-				box(f.Position, end, fill)
-				if at(end)-at(f.Position) > 30 {
-					label := fmt.Sprint(f.Frame.BaseOffset)
-					if last := f.Frame.NextOffset() - 1; last > f.Frame.BaseOffset {
-						label += fmt.Sprintf(" to %d", last)
-					}
-					text((at(f.Position)+at(end))/2, y+40, "middle", "#111", label)
-				}
-				return true
-			})
+		for _, batch := range batchBoxes(in, s) {
+			box(batch.start, batch.end, fill)
+			if left, right := at(batch.start), at(batch.end); right-left > label.Width(batch.offsets, 13) {
+				text((left+right)/2, y+40, "middle", "#111", batch.offsets)
+			}
 		}
 		if s.Damage != nil {
 			box(s.Used, s.Used+tornBytes(s), "#f88")

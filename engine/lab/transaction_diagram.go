@@ -4,9 +4,11 @@ import (
 	"fmt"
 	"html"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/janpfeifer/gonb/gonbui/protocol"
 
+	"logbook/engine/internal/label"
 	"logbook/engine/record"
 )
 
@@ -51,7 +53,7 @@ func transactionBoxes(batches []record.Frame) []transactionBox {
 		must(err)
 		var values []string
 		for _, r := range records {
-			values = append(values, string(r.Value))
+			values = append(values, label.Visible(string(r.Value)))
 		}
 		out[i].text = strings.Join(values, ", ")
 		if f.Attributes.Transactional() {
@@ -79,7 +81,15 @@ var transactionFills = map[string]string{"committed": "#a3e3b1", "aborted": "#f5
 
 // transactionsSVG draws the log as a row of boxes, with the offset above each and the producer's epoch below.
 func transactionsSVG(boxes []transactionBox) string {
-	const width, perRow, rowHeight = 98, 8, 84
+	const minWidth, rowHeight = 98, 84
+	width := minWidth
+	for _, x := range boxes {
+		// In a monospaced font, narrow letters take as much room as others.
+		text := label.Shorten(x.text, maxBoxLabel)
+		width = max(width, label.Width(text, 12)+14, utf8.RuneCountInString(text)*15/2+14)
+	}
+
+	perRow := 8 * minWidth / width
 	rows := max(1, (len(boxes)+perRow-1)/perRow)
 	w, h := 20+width*min(perRow, max(1, len(boxes))), 12+rowHeight*rows
 	var b strings.Builder
@@ -97,7 +107,7 @@ func transactionsSVG(boxes []transactionBox) string {
 		fmt.Fprintf(&b, `<rect x="%d" y="%d" width="%d" height="30" rx="3" fill="%s" stroke="#456" stroke-width="0.5"/>`,
 			left, top, width-6, transactionFills[x.outcome])
 		text(top-6, "#666", fmt.Sprint(x.offset))
-		text(top+19, ink, abbreviate(x.text))
+		text(top+19, ink, label.Shorten(x.text, maxBoxLabel))
 		if x.outcome != "" {
 			text(top+44, "#666", fmt.Sprint("epoch ", x.epoch))
 		}

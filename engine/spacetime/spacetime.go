@@ -3,11 +3,14 @@
 package spacetime
 
 import (
+	"cmp"
 	"fmt"
 	"html"
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"logbook/engine/internal/label"
 )
 
 // Mark is the style of an event.
@@ -50,26 +53,54 @@ func (d *Diagram) Add(process int, mark Mark, format string, args ...any) int {
 	return len(d.Events) - 1
 }
 
-// Text returns the diagram as text, with a line for each labeled event or message:
+// markTexts holds what follows the label of an event in the text of a diagram.
+var markTexts = map[Mark]string{Good: " ✓", Bad: " ✗", Stop: " (down)", Start: " (up)"}
+
+// Text returns the diagram as text, with a line for each message and each other event. A message
+// is listed where it arrives. If other events happen while it travels, its line says when it left.
 //
 //	broker 1  stores offset 3
 //	broker 1 → broker 2: offset 3
+//	broker 1 → broker 3: offset 3 (sent 2 events earlier)
+//	broker 1  acknowledges offset 3 ✓
 func (d *Diagram) Text() string {
-	var b strings.Builder
+	var lines []string
 	for i, e := range d.Events {
+		hasArrow := false
 		for _, m := range d.Messages {
-			if m.To == i && m.Text != "" {
-				fmt.Fprintf(&b, "%s → %s: %s\n", d.Processes[d.Events[m.From].Process], d.Processes[e.Process], m.Text)
-			}
-			if m.From == i && m.To < 0 {
-				fmt.Fprintf(&b, "%s → %s: %s, which never arrives\n", d.Processes[e.Process], d.Processes[m.Toward], m.Text)
+			hasArrow = hasArrow || m.From == i || m.To == i
+			if m.To == i || m.From == i && m.To < 0 {
+				lines = append(lines, d.describeMessage(m))
 			}
 		}
-		if e.Text != "" {
-			fmt.Fprintf(&b, "%s  %s\n", d.Processes[e.Process], e.Text)
+		if e.Text != "" || e.Mark != Plain || !hasArrow {
+			text := cmp.Or(label.Visible(e.Text), "•") + markTexts[e.Mark]
+			lines = append(lines, d.Processes[e.Process]+"  "+text)
 		}
 	}
-	return strings.TrimRight(b.String(), "\n")
+
+	for p, name := range d.Processes {
+		if !slices.ContainsFunc(d.Events, func(e Event) bool { return e.Process == p }) {
+			lines = append(lines, name+"  has no events")
+		}
+	}
+	return strings.Join(lines, "\n")
+}
+
+func (d *Diagram) describeMessage(m Message) string {
+	to, fate := m.Toward, ", which never arrives"
+	if m.To >= 0 {
+		to, fate = d.Events[m.To].Process, ""
+		if events := m.To - m.From; events != 1 {
+			fate = fmt.Sprintf(" (sent %d events earlier)", events)
+		}
+	}
+
+	line := d.Processes[d.Events[m.From].Process] + " → " + d.Processes[to]
+	if m.Text != "" {
+		line += ": " + label.Visible(m.Text)
+	}
+	return line + fate
 }
 
 const (
@@ -85,7 +116,7 @@ var colors = map[Mark]string{Plain: "#334", Good: "#0a7a3d", Bad: "#c22", Stop: 
 
 // SVG draws the diagram.
 func (d *Diagram) SVG() string {
-	width := laneLeft + d.laneSpacing()*len(d.Processes)
+	width := d.width()
 	rows := d.layOutRows()
 	height := rows[len(d.Events)] + 20
 	var b strings.Builder
@@ -95,7 +126,8 @@ func (d *Diagram) SVG() string {
 		`<path d="M0,0 L8,4 L0,8 z" fill="#57a"/></marker></defs>`)
 	fmt.Fprintf(&b, `<rect width="%d" height="%d" rx="6" fill="#fff"/>`, width, height)
 	for p, name := range d.Processes {
-		fmt.Fprintf(&b, `<text x="%d" y="22" text-anchor="middle" font-weight="bold" fill="#111">%s</text>`, d.laneX(p), html.EscapeString(name))
+		x, _ := d.placeName(p)
+		fmt.Fprintf(&b, `<text x="%d" y="22" text-anchor="middle" font-weight="bold" fill="#111">%s</text>`, x, html.EscapeString(name))
 		d.drawLane(&b, rows, p, height-10)
 	}
 	for _, m := range d.Messages {
@@ -106,6 +138,42 @@ func (d *Diagram) SVG() string {
 	}
 	b.WriteString(`</svg>`)
 	return b.String()
+}
+
+// width returns the width that the lanes and all labels need.
+func (d *Diagram) width() int {
+	width := laneLeft + d.laneSpacing()*len(d.Processes)
+	for p := range d.Processes {
+		_, right := d.placeName(p)
+		width = max(width, right)
+	}
+	for _, m := range d.Messages {
+		_, right := d.placeMessage(m)
+		width = max(width, right)
+	}
+	for _, e := range d.Events {
+		width = max(width, d.laneX(e.Process)+label.Width(label.Visible(e.Text), d.fontSize())+12)
+	}
+	return width
+}
+
+// placeName returns the x coordinates of the center and the right end of a process's name.
+func (d *Diagram) placeName(process int) (center, right int) {
+	return placeLabel(d.laneX(process), d.Processes[process], d.fontSize()+2) // it is bold
+}
+
+// placeMessage is like placeName for a message's label.
+func (d *Diagram) placeMessage(m Message) (center, right int) {
+	x1, x2 := d.arrowEnds(m)
+	x := x1 + min(abs(x2-x1), d.laneSpacing())/2*sign(x2-x1)
+	return placeLabel(x, m.Text, d.fontSize()-1)
+}
+
+// placeLabel centers text at x, or further right if it would cross the picture's left edge.
+func placeLabel(x int, text string, fontSize int) (center, right int) {
+	half := label.Width(label.Visible(text), fontSize)/2 + 2
+	center = max(x, half)
+	return center, center + half
 }
 
 // laneSpacing returns the distance between two processes' lines.
@@ -200,19 +268,26 @@ func (d *Diagram) drawLane(b *strings.Builder, rows []int, process, bottom int) 
 	line(bottom)
 }
 
-func (d *Diagram) drawArrow(b *strings.Builder, rows []int, m Message) {
-	x1, y1 := d.laneX(d.Events[m.From].Process), rows[m.From]
-	x2, y2 := d.laneX(m.Toward), y1+rowStep
-	end := `marker-end="url(#st-arrow)"`
+// arrowEnds returns the x coordinates of an arrow's tail and tip.
+func (d *Diagram) arrowEnds(m Message) (x1, x2 int) {
+	x1 = d.laneX(d.Events[m.From].Process)
+	x2 = x1 + (d.laneX(m.Toward)-x1)*2/3
 	if m.To >= 0 {
-		x2, y2 = d.laneX(d.Events[m.To].Process), rows[m.To]
-	} else {
-		x2, end = x1+(x2-x1)*2/3, `stroke-dasharray="4 3"`
+		x2 = d.laneX(d.Events[m.To].Process)
 	}
+
 	if x2 > x1 {
-		x1, x2 = x1+5, x2-5
-	} else {
-		x1, x2 = x1-5, x2+5
+		return x1 + 5, x2 - 5
+	}
+	return x1 - 5, x2 + 5
+}
+
+func (d *Diagram) drawArrow(b *strings.Builder, rows []int, m Message) {
+	x1, x2 := d.arrowEnds(m)
+	y1 := rows[m.From]
+	y2, end := y1+rowStep, `stroke-dasharray="4 3"`
+	if m.To >= 0 {
+		y2, end = rows[m.To], `marker-end="url(#st-arrow)"`
 	}
 	fmt.Fprintf(b, `<line x1="%d" y1="%d" x2="%d" y2="%d" stroke="#57a" stroke-width="1.3" %s/>`, x1, y1, x2, y2, end)
 	if m.To < 0 {
@@ -223,7 +298,8 @@ func (d *Diagram) drawArrow(b *strings.Builder, rows []int, m Message) {
 		// above the arrow, or below it if the sender's previous arrow is in the way.
 		across := max(abs(x2-x1), 1)
 		run, half := min(across, d.laneSpacing())/2, utf8.RuneCountInString(m.Text)*3
-		mx, my := x1+run*sign(x2-x1), y1+(y2-y1)*max(run-half, 0)/across-5
+		mx, _ := d.placeMessage(m)
+		my := y1 + (y2-y1)*max(run-half, 0)/across - 5
 		if d.followsAnother(m) {
 			my = y1 + (y2-y1)*(run+half)/across + 14
 		}
@@ -262,5 +338,5 @@ func (d *Diagram) drawEvent(b *strings.Builder, y int, e Event) {
 // drawLabel draws text with a white outline, so that it is legible over lines.
 func drawLabel(b *strings.Builder, x, y int, anchor, fill string, size int, text string) {
 	fmt.Fprintf(b, `<text x="%d" y="%d" text-anchor="%s" fill="%s" font-size="%d" stroke="#fff" stroke-width="3" paint-order="stroke">%s</text>`,
-		x, y, anchor, fill, size, html.EscapeString(text))
+		x, y, anchor, fill, size, html.EscapeString(label.Visible(text)))
 }

@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/janpfeifer/gonb/gonbui/protocol"
+
+	"logbook/engine/internal/label"
 )
 
 const barColor = "#3b7dd8"
@@ -21,23 +23,24 @@ type barChart struct {
 // render draws the chart as SVG. The background is white, so that the chart is also legible in dark themes. The text
 // argument is a plain-text fallback for use outside notebooks.
 func (c barChart) render(text string) view {
-	const width, height, left, right, top, bottom, charWidth = 720, 300, 80, 680, 66, 252, 7
+	const height, left, right, top, bottom, charWidth = 300, 80, 680, 66, 252, 7
+	width := max(720, label.Width(c.title, 16)+32, label.Width(c.subtitle, 12)+32)
 	var b strings.Builder
 	fmt.Fprintf(&b, `<svg xmlns="http://www.w3.org/2000/svg" width="%d" height="%d" viewBox="0 0 %[1]d %[2]d" role="img"`, width, height)
 	fmt.Fprintf(&b, ` font-family="sans-serif" font-size="12" fill="#333"><title>%s</title>`, escapeHTML(c.title))
 	fmt.Fprintf(&b, `<rect width="100%%" height="100%%" fill="#fff"/><text x="16" y="22" font-size="14" font-weight="bold">%s</text>`, escapeHTML(c.title))
-	label := func(x, y float64, anchor, s string) {
+	write := func(x, y float64, anchor, s string) {
 		fmt.Fprintf(&b, `<text x="%.1f" y="%.1f" text-anchor="%s">%s</text>`, x, y, anchor, escapeHTML(s))
 	}
-	label(16, 40, "start", c.subtitle)
-	label((left+right)/2, height-10, "middle", c.axis)
+	write(16, 40, "start", c.subtitle)
+	write((left+right)/2, height-10, "middle", c.axis)
 	peak := max(1, slices.Max(c.values))
 	step := chooseTickStep(peak)
 	ceiling := (peak + step - 1) / step * step
 	y := func(n int64) float64 { return bottom - (bottom-top)*float64(n)/float64(ceiling) }
 	for n := int64(0); n <= ceiling; n += step {
 		fmt.Fprintf(&b, `<path d="M%d %.1fH%d" stroke="#ddd"/>`, left, y(n), right)
-		label(left-6, y(n)+4, "end", formatNumber(n))
+		write(left-6, y(n)+4, "end", formatNumber(n))
 	}
 	slot := float64(right-left) / float64(len(c.values))
 	labelEvery := int(float64(charWidth*(len(c.labels[len(c.labels)-1])+3))/slot) + 1
@@ -48,11 +51,11 @@ func (c barChart) render(text string) view {
 			fmt.Fprintf(&b, `<rect x="%.2f" y="%.1f" width="%.2f" height="%.1f" fill="%s"/>`, x-w/2, bottom-h, w, h, barColor)
 		}
 		if slot > float64(charWidth*(len(formatNumber(peak))+1)) {
-			label(x, y(n)-4, "middle", formatNumber(n))
+			write(x, y(n)-4, "middle", formatNumber(n))
 		}
 		if i%labelEvery == 0 {
 			fmt.Fprintf(&b, `<path d="M%.1f %dv4" stroke="#333"/>`, x, bottom)
-			label(x, bottom+18, "middle", c.labels[i])
+			write(x, bottom+18, "middle", c.labels[i])
 		}
 	}
 	return view{mime: protocol.MIMEImageSVG, rich: b.String() + "</svg>", text: c.title + "\n" + c.subtitle + "\n" + text}

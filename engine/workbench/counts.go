@@ -40,6 +40,8 @@ func renderCounts(ctx context.Context, log Log, topic, column string, q Query) (
 		switch c.Kind {
 		case query.Missing:
 			value = cell{text: "(missing)", style: absentStyle}
+		case query.String:
+			value = stringCell(c.Text)
 		case query.Null:
 			value.style = absentStyle
 		}

@@ -72,7 +72,7 @@ func tabulateRecords(caption string, records []*query.Record, columns []query.Co
 		if columns == nil {
 			extra = []string{"partition", "offset", "timestamp", "key", "headers"}
 			for _, f := range fields.add(r, maxFields) {
-				row[f.Name] = valueCell(f.Value)
+				row[f.Name] = fieldCell(f.Value)
 			}
 		}
 		if len(row) == 0 || r.Problem() != nil {
@@ -114,8 +114,10 @@ func columnCell(c query.Column, r *query.Record) cell {
 		return textCell(formatTime(r.Timestamp))
 	case c.Name == "headers" && len(r.Headers) > 0:
 		return textCell(strings.Trim(fmt.Sprint(r.Headers), "[]"))
+	case c.Name == "key" || c.Name == "value" || strings.HasPrefix(c.Name, "headers."):
+		return valueCell(c.Value(r))
 	}
-	return valueCell(c.Value(r))
+	return fieldCell(c.Value(r))
 }
 
 // fieldSet collects the names of the fields in JSON values, in order of appearance.

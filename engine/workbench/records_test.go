@@ -26,7 +26,8 @@ func TestValuesBecomeCells(t *testing.T) {
 		"\x00\x00\x00\x00\x03{\"a\":1}": "a=1",
 		`{}`:                            "value={}",
 		"\x00\x00\x001":                 "value=0x00000031",
-		strings.Repeat("é", 300):        "value=" + strings.Repeat("é", 200) + "… (600 bytes)",
+		strings.Repeat("é", 300):        "value=" + strings.Repeat("é", 200) + "… (600 bytes, checksum 1000c75c)",
+		`{"a":"1","b":1,"c":"01","d":"null","e":"0x00","f":"x "}`: `a="1" b=1 c=01 d="null" e="0x00" f="x "`,
 	} {
 		table := tabulateOne("", record.Record{Value: []byte(value)})
 		var got []string

@@ -3,6 +3,7 @@ package workbench
 import (
 	"fmt"
 	"html"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -12,10 +13,11 @@ import (
 
 	"github.com/janpfeifer/gonb/gonbui/protocol"
 
+	"logbook/engine/internal/label"
 	"logbook/engine/internal/query"
 )
 
-// Table cells that exceed these limits are truncated.
+// Table cells that exceed these limits are truncated, and end in a checksum of the whole value.
 const (
 	maxCellRunes = 200
 	maxCellBytes = 32 // maximum number of bytes shown for a binary value
@@ -44,11 +46,40 @@ const (
 func textCell(s string) cell {
 	switch n := utf8.RuneCountInString(s); {
 	case n > maxCellRunes:
-		return cell{text: fmt.Sprintf("%.*s… (%s)", maxCellRunes, s, formatCount(int64(len(s)), "byte")), style: longStyle}
+		return cell{text: fmt.Sprintf("%.*s%s", maxCellRunes, s, describeWhole([]byte(s))), style: longStyle}
 	case n > 48:
 		return cell{text: s, style: longStyle}
 	}
 	return cell{text: s, style: textStyle}
+}
+
+// describeWhole returns the end of a truncated cell.
+func describeWhole(value []byte) string {
+	size := formatCount(int64(len(value)), "byte")
+	return fmt.Sprintf("… (%s, checksum %s)", size, label.Checksum(value))
+}
+
+var (
+	// misleadingString matches a string that would read as another string or another kind of cell.
+	misleadingString = regexp.MustCompile(`^(null|\(missing\)|0x([0-9a-f]{2})+)$|^ | $`)
+
+	jsonNumber = regexp.MustCompile(`^-?(0|[1-9]\d*)(\.\d+)?([eE][-+]?\d+)?$`)
+)
+
+// stringCell is like textCell, but quotes a string that would be misread.
+func stringCell(s string) cell {
+	if misleadingString.MatchString(s) {
+		s = strconv.Quote(s)
+	}
+	return textCell(s)
+}
+
+// fieldCell is like valueCell for a field of a JSON value, where the string "1" is not the number 1.
+func fieldCell(v query.Value) cell {
+	if v.Kind == query.String && jsonNumber.Match(v.Data) {
+		return textCell(strconv.Quote(v.String()))
+	}
+	return valueCell(v)
 }
 
 func numberCell[N int | int32 | int64](n N) cell {
@@ -61,9 +92,11 @@ func valueCell(v query.Value) cell {
 		return cell{}
 	case query.Null:
 		return cell{text: "null", style: absentStyle}
+	case query.String:
+		return stringCell(v.String())
 	case query.Binary:
 		if len(v.Data) > maxCellBytes {
-			return cell{text: fmt.Sprintf("%#x… (%s)", v.Data[:maxCellBytes], formatCount(int64(len(v.Data)), "byte")), style: hexStyle}
+			return cell{text: fmt.Sprintf("%#x%s", v.Data[:maxCellBytes], describeWhole(v.Data)), style: hexStyle}
 		}
 		return cell{text: v.String(), style: hexStyle}
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"logbook/engine/internal/query"
@@ -47,11 +48,27 @@ func renderTimeline(ctx context.Context, log Log, topic string, q Query) (view, 
 	peakStart := unit.start(unit.index(h.first) + int64(slices.Index(c.values, peak)))
 	c.subtitle = fmt.Sprintf("%s from %s to %s; peak %s at %s",
 		formatCount(h.total, "record"), formatTime(h.first), formatTime(h.last), formatNumber(peak), peakStart.Format(unit.layout))
-	var sparkline []rune
+	return c.render(timelineText(c)).withNotes(s.scan.Notes(ctx)), nil
+}
+
+// timelineText returns a sparkline, and then the counts. Each line of counts starts with the time
+// of its first bar.
+func timelineText(c barChart) string {
+	const perLine = 20
+
+	var b strings.Builder
+	peak := slices.Max(c.values)
 	for _, n := range c.values {
-		sparkline = append(sparkline, []rune(" ▁▂▃▄▅▆▇█")[(8*n+peak-1)/peak])
+		b.WriteRune([]rune(" ▁▂▃▄▅▆▇█")[(8*n+peak-1)/peak])
 	}
-	return c.render(string(sparkline)).withNotes(s.scan.Notes(ctx)), nil
+
+	for i, n := range c.values {
+		if i%perLine == 0 {
+			fmt.Fprintf(&b, "\nfrom %s:", c.labels[i])
+		}
+		fmt.Fprintf(&b, " %d", n)
+	}
+	return b.String()
 }
 
 const maxBars = 200

@@ -1,7 +1,9 @@
 package workbench
 
 import (
+	"fmt"
 	"math/rand/v2"
+	"strings"
 	"testing"
 	"time"
 
@@ -27,4 +29,16 @@ func TestHistogramMergesExactly(t *testing.T) {
 		require.Equal(t, want, h.counts, unit.name)
 		require.Less(t, unit.index(h.last)-unit.index(h.first), int64(maxBars))
 	}
+}
+
+func TestTimelineTextHasEveryCount(t *testing.T) {
+	c := barChart{values: []int64{80, 32, 0, 20: 38}}
+	for i := range c.values {
+		c.labels = append(c.labels, fmt.Sprintf("12:%02d", i))
+	}
+
+	want := "█▄" + strings.Repeat(" ", 18) + "▄\n" +
+		"from 12:00: 80 32" + strings.Repeat(" 0", 18) + "\n" +
+		"from 12:20: 38"
+	require.Equal(t, want, timelineText(c))
 }

@@ -72,7 +72,10 @@ delay 150 ms: the write takes   2 ms, ISR [1 2]
 after the network recovers: ISR [1 2 3]`},
 		{Number: 11, Body: cell11, Source: "README.md:579", Want: `min.insync.replicas=1: log [BOS-DCA], error: <nil>
 min.insync.replicas=2: log [], error: replica: not enough in-sync replicas: have 1 (ISR [1]), need 2; nothing was stored`},
-		{Number: 12, Body: cell12, Source: "README.md:635", Want: "Playground: sandbox"},
+		{Number: 12, Body: cell12, Source: "README.md:635", Want: `Playground: sandbox
+broker 1, leader:  a (epoch 0)
+broker 2, follower:  a (epoch 0)
+broker 3, follower:  a (epoch 0)`},
 		{Number: 13, Changes: 5, Fails: false, Body: cellBodyChange1, Source: "README.md:314", Want: `LOST: a consumer has read ORD-LGA at offset 1,
 …highWatermark([2 1 2]) returned 2`},
 		{Number: 14, Changes: 6, Fails: false, Body: cellBodyChange2, Source: "README.md:346", Want: `KEPT: no committed record was lost. In the end a consumer reads [DTW-ATL ORD-LGA].

@@ -81,7 +81,11 @@ but the new leader, broker 1, has BOS-DCA there.
 		{Number: 9, Body: cell09, Source: "README.md:450", Want: "a consumer reads [DTW-ATL LAX-SJC]"},
 		{Number: 11, Body: cell11, Source: "README.md:564", Want: `unclean=false  broker 3 is elected: false  in the end a consumer reads [DTW-ATL SEA-SFO]
 unclean=true   broker 3 is elected: true   in the end a consumer reads [DTW-ATL]`},
-		{Number: 12, Body: cell12, Source: "README.md:634", Want: "Playground: unclean-election"},
+		{Number: 12, Body: cell12, Source: "README.md:634", Want: `Playground: unclean-election
+broker 1, follower:  a (epoch 0)  c (epoch 3)  b truncated
+broker 2, follower:  a (epoch 0)  c (epoch 3)  b truncated
+broker 3, leader:  a (epoch 0)  c (epoch 3)
+Record b was acknowledged with acks=all and is lost: broker 3 never had it, and won an unclean election.`},
 		{Number: 13, Changes: 9, Fails: false, Body: cellBodyChange1, Source: "README.md:471", Want: "a consumer reads [DTW-ATL BOS-DCA]"},
 		{Number: 14, Changes: 5, Fails: false, Body: cellBodyChange2, Source: "README.md:281", Want: `KEPT: no committed record was lost. In the end a consumer reads [DTW-ATL LAX-SJC].
 1. Every live replica stores DTW-ATL, and it is acknowledged

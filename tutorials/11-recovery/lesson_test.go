@@ -95,7 +95,10 @@ JFK-MIA is acknowledged at offset 2
 LAX-SJC is acknowledged at offset 1
 -- heal the network, and restart the old leader
 a consumer reads [DTW-ATL LAX-SJC]`},
-		{Number: 13, Body: cell13, Source: "README.md:689", Want: "Playground: kip-101"},
+		{Number: 13, Body: cell13, Source: "README.md:689", Want: `Playground: kip-101
+broker 1, follower:  a (epoch 0)  c (epoch 1)  b truncated
+broker 2, leader:  a (epoch 0)  c (epoch 1)  b truncated
+Record b was acknowledged with acks=all and is lost: broker 2 truncated it and then became leader.`},
 		{Number: 14, Changes: 11, Fails: false, Body: cellBodyChange1, Source: "README.md:649", Want: `-- kill -9 the leader
 BOS-DCA is acknowledged at offset 1
 a consumer reads [DTW-ATL BOS-DCA JFK-MIA LAX-SJC]`},

@@ -35,12 +35,12 @@ voter 3 is refused in term 6
 STUCK: nobody is elected`},
 		{Number: 6, Body: cell06, Source: "README.md:261", Want: "NOT STARTED: write grant"},
 		{Number: 7, Body: cell07, Source: "README.md:304", Want: "NOT STARTED: write grant, then run this cell again"},
-		{Number: 9, Body: cell09, Source: "README.md:395", Want: `broker 1  dies
+		{Number: 9, Body: cell09, Source: "README.md:395", Want: `broker 1  dies (down)
 broker 2 → broker 3: pre-vote for term 2?
 broker 3 → broker 2: pre-vote granted
 broker 2 → broker 3: vote in term 2? last entry 9, term 1
 broker 3 → broker 2: vote granted, term 2
-broker 2  is elected, in term 2
+broker 2  is elected, in term 2 ✓
 broker 2 → broker 3: append entry 10`},
 		{Number: 10, Body: cell10, Source: "README.md:457", Want: `elected in term 2, with fsync:    [3]
 elected in term 2, without fsync: [3 1]`},

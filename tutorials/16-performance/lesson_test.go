@@ -30,8 +30,8 @@ write … µs, fsync … µs
 appends per second: … with one writer, … with 64`},
 		{Number: 2, Body: cell02, Source: "README.md:112", Want: `80 a second:    800 appends, p50   10 ms, p99   10 ms, max   10 ms
 125 a second:  1250 appends, p50 1258 ms, p99 2484 ms, max 2508 ms`},
-		{Number: 3, Body: cell03, Source: "README.md:163", Want: `Ten seconds of load: p99 in ms by appends per second
-one fsync each: 10 at 50, 10 at 80, 10 at 100, 108 at 101, 504 at 105, 999 at 110, 2484 at 125, 4956 at 150, 10.89k at 210,
+		{Number: 3, Body: cell03, Source: "README.md:163", Want: `Ten seconds of load: p99 in ms (log scale) by appends per second
+one fsync each: 10 at 50, 10 at 80, 10 at 100, 108 at 101, 504 at 105, 999 at 110, 2484 at 125, 4956 at 150, 10894 at 210,
 shared fsyncs: 10 at 50, 10 at 80, 10 at 100, 19 at 101, 20 at 105, 20 at 110, 20 at 125, 20 at 150, 20 at 210`},
 		{Number: 5, Body: cell05, Source: "README.md:262", Want: "acknowledged: 8, survived: …"},
 		{Number: 7, Body: cell07, Source: "README.md:318", Want: "NOT STARTED: write group"},

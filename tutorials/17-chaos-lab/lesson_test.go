@@ -57,6 +57,7 @@ the first is seed 8`},
 		{Number: 7, Body: cell07, Source: "README.md:345", Want: "NOT STARTED: write shrink"},
 		{Number: 8, Body: cell08, Source: "README.md:392", Want: "NOT STARTED: write shrink, then run this cell again"},
 		{Number: 9, Body: cell09, Source: "README.md:474", Want: `NOT STARTED: write shrink, then run this cell again
+3 brokers, manual controller, acks=1, faults: cut
   1.189 s  broker 2 is isolated
   2.800 s  broker 1 leads flights/1 in epoch 1, from offset 0
  17.994 s  a client sends v1 to flights/1
@@ -72,12 +73,24 @@ the first is seed 8`},
  20.000 s  all faults end
  20.016 s  broker 2 truncates flights/1 to offset 0
  22.500 s  lost: v4 was acknowledged at offset 0 of flights/1, which now holds "v1"
- 22.500 s  not linearizable: 17 appends and reads of flights/1 fit no order`},
+ 22.500 s  not linearizable: 17 appends and reads of flights/1 fit no order
+flights/0 at the end:
+  broker 1  leader in epoch 0, ISR [1 2 3], high watermark 1  v3 (epoch 0)
+  broker 2  follower in epoch 0, ISR [1 2 3], high watermark 1  v3 (epoch 0)
+  broker 3  follower in epoch 0, ISR [1 2 3], high watermark 1  v3 (epoch 0)
+flights/1 at the end:
+  broker 1  leader in epoch 1, ISR [1 2 3], high watermark 1  v1 (epoch 1)
+  broker 2  follower in epoch 1, ISR [1 2 3], high watermark 1  v1 (epoch 1)
+  broker 3  follower in epoch 1, ISR [1 2 3], high watermark 1  v1 (epoch 1)
+routes/0 at the end:
+  broker 1  leader in epoch 0, ISR [1 2 3], high watermark 1  v2 (epoch 0)
+  broker 2  follower in epoch 0, ISR [1 2 3], high watermark 1  v2 (epoch 0)
+  broker 3  follower in epoch 0, ISR [1 2 3], high watermark 1  v2 (epoch 0)`},
 		{Number: 10, Changes: 4, Fails: false, Body: cellBodyChange1, Source: "README.md:216", Want: `16 of 10000 seeds fail
 the first is seed 688`},
 		{Number: 11, Changes: 8, Fails: false, Body: cellBodyChange2, Source: "README.md:411", Want: `seed 8:   [produce(1) fetch(3) fetch(2) fetch(2) fetch(3) restart(2) elect(2)]
 seed 688: [produce(1) kill(1) elect(2) produce(2) fetch(3) fetch(3) restart(1) elect(1)]`},
-		{Number: 12, Changes: 9, Fails: false, Body: cellBodyChange3, Source: "README.md:508", Want: "yours: [  1.189s cut 2  17.994s produce 1  18.138s produce 3  18.908s produce 3  19.945s produce 1]"},
+		{Number: 12, Changes: 9, Fails: false, Body: cellBodyChange3, Source: "README.md:521", Want: "yours: [  1.189s cut 2  17.994s produce 1  18.138s produce 3  18.908s produce 3  19.945s produce 1]"},
 	})
 }
 
@@ -424,5 +437,5 @@ func cellBodyChange3() {
 	film.Show(small)
 }
 
-//line README.md:508
+//line README.md:521
 func TestChange3(t *testing.T) { cell.Run(t, 12) }

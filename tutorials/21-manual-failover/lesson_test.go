@@ -43,17 +43,19 @@ after the failover: acknowledged at offset 1
   broker 3  follower  active=true   [DTW-ATL LAX-SJC]`},
 		{Number: 7, Body: cell07, Source: "README.md:394", Want: `lag of broker 1: 0
 CatchUp: node: flights/0: replica: the log of broker 1 diverges from leader 2 at offset 1: the batch digests differ; nothing was changed; run logbook recover
-broker 1  follower, not in sync  0:DTW-ATL  1:BOS-DCA
-broker 2  leader                 0:DTW-ATL  1:LAX-SJC
-broker 3  follower               0:DTW-ATL  1:LAX-SJC
+replicas of flights/0
+broker 1  follower, not in sync  0:DTW-ATL  1:BOS-DCA  diverged at 1
+broker 2  leader                 0:DTW-ATL  1:LAX-SJC (epoch 1)
+broker 3  follower               0:DTW-ATL  1:LAX-SJC (epoch 1)
 high watermark 2`},
-		{Number: 8, Body: cell08, Source: "README.md:434", Want: "NOT STARTED: write commonPrefix, then run this cell again"},
-		{Number: 9, Body: cell09, Source: "README.md:466", Want: `broker 1  follower  0:DTW-ATL  1:LAX-SJC
-broker 2  leader    0:DTW-ATL  1:LAX-SJC
-broker 3  follower  0:DTW-ATL  1:LAX-SJC
+		{Number: 8, Body: cell08, Source: "README.md:435", Want: "NOT STARTED: write commonPrefix, then run this cell again"},
+		{Number: 9, Body: cell09, Source: "README.md:467", Want: `replicas of flights/0
+broker 1  follower  0:DTW-ATL  1:LAX-SJC (epoch 1)
+broker 2  leader    0:DTW-ATL  1:LAX-SJC (epoch 1)
+broker 3  follower  0:DTW-ATL  1:LAX-SJC (epoch 1)
 high watermark 2`},
 		{Number: 11, Changes: 3, Fails: false, Body: cellBodyChange1, Source: "README.md:189", Want: "after the failover: failed: not stored on brokers [1]"},
-		{Number: 12, Changes: 8, Fails: false, Body: cellBodyChange2, Source: "README.md:446", Want: "broker 1 must truncate its log at offset 1"},
+		{Number: 12, Changes: 8, Fails: false, Body: cellBodyChange2, Source: "README.md:447", Want: "broker 1 must truncate its log at offset 1"},
 	})
 }
 
@@ -310,14 +312,14 @@ func cell07() {
 //line README.md:394
 func TestTheSameFailuresInTheEngine(t *testing.T) { cell.Run(t, 7) }
 
-//line README.md:428
+//line README.md:429
 func digests(c *cluster.Cluster, id cluster.BrokerID) []commitlog.FrameDigest {
 	const from, maxBatches = 0, 100
 	return lab.Must(lab.Must(c.Node(id)).FrameDigests(flights, from, maxBatches))
 }
 
 func cell08() {
-//line README.md:434
+//line README.md:435
 	c := diverge(lab.Fresh("21-manual-failover"))
 	defer c.Close()
 	plug.Run(func() {
@@ -326,11 +328,11 @@ func cell08() {
 	})
 }
 
-//line README.md:434
+//line README.md:435
 func TestTheSameFailuresInTheEngine2(t *testing.T) { cell.Run(t, 8) }
 
 func cell09() {
-//line README.md:466
+//line README.md:467
 	dir := lab.Fresh("21-manual-failover")
 	c := diverge(dir)
 	lab.Check(c.Recover(ctx, flights, 1))
@@ -341,10 +343,10 @@ func cell09() {
 	lab.ShowReplicas(c, flights)
 }
 
-//line README.md:466
+//line README.md:467
 func TestTheSameFailuresInTheEngine3(t *testing.T) { cell.Run(t, 9) }
 
-//line README.md:507
+//line README.md:509
 func TestL21_ComparingLogsKeepsAcknowledgedRecords(t *testing.T) {
 	c := oldLeaderReturns((*Cluster).Recover)
 	require.Equal(t, 1, c.Leader.ID)
@@ -354,7 +356,7 @@ func TestL21_ComparingLogsKeepsAcknowledgedRecords(t *testing.T) {
 	require.NotContains(t, c.Leader.Log, "LAX-SJC", "control: without the comparison it is lost")
 }
 
-//line README.md:516
+//line README.md:518
 func TestL21_ARecoveredReplicaHasTheLeadersBytes(t *testing.T) {
 	c := diverge(t.TempDir())
 	defer c.Close()
@@ -496,7 +498,7 @@ func (c *ClusterChange1) Recover(r *Replica) {
 //line README.md:189
 func TestChange1(t *testing.T) { cell.Run(t, 11) }
 
-//line README.md:433
+//line README.md:434
 func cellBodyChange2() {
 	c := diverge(lab.Fresh("21-manual-failover"))
 	defer c.Close()
@@ -506,5 +508,5 @@ func cellBodyChange2() {
 	})
 }
 
-//line README.md:446
+//line README.md:447
 func TestChange2(t *testing.T) { cell.Run(t, 12) }

@@ -45,8 +45,8 @@ dispatch   WARN  booking failed err=carrier: status 422
 orders: first 3 matching records
 partition  offset  id      customer  postcode
 1          4       o-2020  c-27      n/a
-1          5       o-2021  c-28      24735
-1          6       o-2034  c-36      34238
+1          5       o-2021  c-28      "24735"
+1          6       o-2034  c-36      "34238"
 orders: 12 matching records, 12 values of key; top 3
 key   records  share
 c-16  1        8.3%
@@ -54,9 +54,9 @@ c-17  1        8.3%
 c-18  1        8.3%
 orders: first 3 matching records
 partition  offset  id      customer  postcode
-2          20      o-2039  c-62      37893
-2          21      o-2040  c-62      38624
-2          22      o-2041  c-62      39355
+2          20      o-2039  c-62      "37893"
+2          21      o-2040  c-62      "38624"
+2          22      o-2041  c-62      "39355"
 orders: 36 matching records, 8 values of key; top 3
 key   records  share
 c-62  29       80.6%

@@ -262,6 +262,9 @@ var duration = regexp.MustCompile(`\d+(\.\d+)?(ns|µs|us|ms|s)\b`)
 func normalize(outputs []nbOutput) []nbOutput {
 	var out []nbOutput
 	for _, o := range outputs {
+		if o.Metadata["logbook_verdict"] != nil {
+			continue // an exercise's verdict is invisible, and only a reader's own copy needs it
+		}
 		o.Metadata = nil
 		if o.Type == "stream" && len(out) > 0 && out[len(out)-1].Type == "stream" && out[len(out)-1].Name == o.Name {
 			out[len(out)-1].Text += o.Text // the kernel sends a stream in arbitrary chunks

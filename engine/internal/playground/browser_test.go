@@ -51,7 +51,7 @@ func TestBrowser(t *testing.T) {
 		{At: 200 * time.Millisecond, What: "produce", A: 1}, {At: 700 * time.Millisecond, What: "crash", A: 2},
 	}})
 	require.NoError(t, err)
-	embedded, err := Embed("kip-966")
+	embedded, _, err := Embed("kip-966")
 	require.NoError(t, err)
 	dir := t.TempDir()
 	for name, content := range map[string]string{

@@ -140,7 +140,7 @@ func (s *Session) explainLoss(w *write, hasLeader bool) string {
 	case cause == wiped:
 		reason += "became leader after its disk was wiped"
 	case s.unclean > w.epoch:
-		reason += "never had it and leads after an unclean election"
+		reason += "never had it, and won an unclean election"
 	default:
 		reason += "became leader before it had fetched the record"
 	}

@@ -7,7 +7,6 @@ import (
 	"html"
 	"strings"
 
-	"logbook/engine/internal/animation"
 	"logbook/engine/lab"
 	"logbook/engine/sim"
 )
@@ -20,7 +19,7 @@ const grow = `const f=this,d=f.contentDocument.documentElement;` +
 	`new ResizeObserver(()=>{if(d.offsetHeight>f.clientHeight)f.style.height=d.offsetHeight+4+"px"}).observe(d)`
 
 // Show runs a fault schedule in the simulator and shows the run as an animation. Outside a notebook it prints the
-// event log.
+// event log and the final state of each replica.
 func Show(s sim.Schedule) {
 	f, _, err := sim.Record(s)
 	if err != nil {
@@ -37,26 +36,13 @@ func Show(s sim.Schedule) {
 		}
 		f.Messages = kept
 	}
-	var events []animation.Event
-	for _, e := range f.Events {
-		events = append(events, animation.Event{At: float64(e.At) / 1000, Text: e.Text})
-	}
-	showPage(f.Title, f.Page(), events)
+	showPage(f.Title, f.Page(), filmText(f))
 }
 
-func showPage(title, page string, events []animation.Event) {
-	text := formatEvents(events)
+func showPage(title, page, text string) {
 	page = strings.NewReplacer("&", "&amp;", "'", "&#39;").Replace(page)
 	lab.ShowHTML(fmt.Sprintf(`<iframe title="%s" srcdoc='%s' onload='%s' `+
 		`style="width:100%%;height:%dpx;border:1px solid #8884;border-radius:8px" loading="lazy"></iframe>`+
 		`<details><summary>The run as text. If no player shows above, run this cell or trust the notebook.</summary><pre>%s</pre></details>`,
 		html.EscapeString(title), page, grow, height, html.EscapeString(text)), text)
-}
-
-func formatEvents(events []animation.Event) string {
-	var b strings.Builder
-	for _, e := range events {
-		fmt.Fprintf(&b, "%7.3f s  %s\n", e.At/1000, e.Text)
-	}
-	return strings.TrimRight(b.String(), "\n")
 }

@@ -11,7 +11,9 @@ import (
 //
 // The notebook stores only a static picture and a script that loads the page that "make playground" builds.
 func Playground(scenario string) {
-	lab.ShowHTML(lab.Must(playground.Embed(scenario)), "Playground: "+scenario)
+	markup, text, err := playground.Embed(scenario)
+	lab.Check(err)
+	lab.ShowHTML(markup, text)
 }
 
 // showScript runs a script of playground actions on a simulated cluster with three brokers and one partition, and
@@ -21,7 +23,7 @@ func showScript(title, script string) {
 	if err := s.Play(script); err != nil {
 		panic(err)
 	}
-	showPage(title, animation.FilmPage(title, s.Recording), s.Recording.Events)
+	showPage(title, animation.FilmPage(title, s.Recording), recordingText(title, s.Recording))
 }
 
 // SlowFollower shows broker 3 delaying a write, then dropping out of the ISR when it stops responding, and rejoining.

@@ -10,12 +10,17 @@ import (
 
 func ExamplePlayground() {
 	film.Playground("sandbox")
-	// Output: Playground: sandbox
+	// Output:
+	// Playground: sandbox
+	// broker 1, leader:  a (epoch 0)
+	// broker 2, follower:  a (epoch 0)
+	// broker 3, follower:  a (epoch 0)
 }
 
 func ExampleOldLeaderReturns() {
 	film.OldLeaderReturns()
 	// Output:
+	// The old leader returns
 	//   0.000 s  The producer sends a to broker 1 with acks=all
 	//   0.020 s  Broker 1 acknowledges a at offset 0
 	//   0.020 s  Record a is committed: the high watermark is 1
@@ -32,6 +37,10 @@ func ExampleOldLeaderReturns() {
 	//   1.900 s  Broker 1 is reconnected
 	//   1.955 s  Broker 1 truncates its log to offset 1, removing b
 	//   2.005 s  The ISR changes from [2 3] to [1 2 3]
+	// at the end:
+	//   broker 1  follower in epoch 1, ISR [1 2 3], high watermark 2  a (epoch 0)  c (epoch 1)
+	//   broker 2  leader in epoch 1, ISR [1 2 3], high watermark 2  a (epoch 0)  c (epoch 1)
+	//   broker 3  follower in epoch 1, ISR [1 2 3], high watermark 2  a (epoch 0)  c (epoch 1)
 }
 
 func TestScriptsAndScenarioNamesAreChecked(t *testing.T) {

@@ -6,11 +6,13 @@ import (
 	"html"
 	"image/color"
 	"math"
+	"strconv"
 	"strings"
 
 	"gonum.org/v1/plot"
 	"gonum.org/v1/plot/font"
 	"gonum.org/v1/plot/plotter"
+	"gonum.org/v1/plot/vg"
 	"gonum.org/v1/plot/vg/draw"
 	"gonum.org/v1/plot/vg/vgsvg"
 
@@ -41,9 +43,16 @@ func (c Chart) Show() { lab.ShowSVG(c.SVG(), c.Text()) }
 // Text returns the chart's data, one series per line.
 func (c Chart) Text() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s: %s by %s", c.Title, c.Y, c.X)
+	noteIf := func(isSet bool, note string) string {
+		if isSet {
+			return " (" + note + ")"
+		}
+		return ""
+	}
+	fmt.Fprintf(&b, "%s: %s%s by %s%s",
+		c.Title, c.Y, noteIf(c.hasLogY(), "log scale"), c.X, noteIf(c.hasLogX(), "log scale"))
 	for _, l := range c.Lines {
-		fmt.Fprintf(&b, "\n%s:", l.Name)
+		fmt.Fprintf(&b, "\n%s%s:", l.Name, noteIf(l.Steps, "steps"))
 		for _, p := range l.Points {
 			fmt.Fprintf(&b, " %s at %s,", formatCompact(p.Y), formatCompact(p.X))
 		}
@@ -51,7 +60,7 @@ func (c Chart) Text() string {
 	return strings.TrimSuffix(b.String(), ",")
 }
 
-// The size of a rendered chart, in typographic points.
+// The size of a rendered chart, in typographic points. It grows to fit a long title or axis label.
 const chartWidth, chartHeight = 510, 260
 
 var lineColors = []color.Color{
@@ -61,10 +70,10 @@ var lineColors = []color.Color{
 // SVG renders the chart.
 func (c Chart) SVG() string {
 	p := newPlot(c.Title, c.X, c.Y)
-	if c.LogX && c.allPositive(func(p Point) float64 { return p.X }) {
+	if c.hasLogX() {
 		p.X.Scale, p.X.Tick.Marker = plot.LogScale{}, plot.LogTicks{Prec: -1}
 	}
-	if c.LogY && c.allPositive(func(p Point) float64 { return p.Y }) {
+	if c.hasLogY() {
 		p.Y.Scale, p.Y.Tick.Marker = plot.LogScale{}, plot.LogTicks{Prec: -1}
 	} else {
 		p.Y.Min = 0
@@ -80,6 +89,9 @@ func (c Chart) SVG() string {
 		}
 		line.Color, dots.Color = lineColors[i%len(lineColors)], lineColors[i%len(lineColors)]
 		line.Width, dots.Shape, dots.Radius = 1.5, draw.CircleGlyph{}, 2
+		if round := i / len(lineColors); round > 0 { // the colors repeat
+			line.Dashes = []vg.Length{vg.Length(12 / round), 3}
+		}
 		if l.Steps {
 			line.StepStyle = plotter.PostStep
 			p.Add(line)
@@ -89,6 +101,14 @@ func (c Chart) SVG() string {
 		p.Legend.Add(l.Name, line)
 	}
 	return renderSVG(p, c.Text())
+}
+
+func (c Chart) hasLogX() bool {
+	return c.LogX && c.allPositive(func(p Point) float64 { return p.X })
+}
+
+func (c Chart) hasLogY() bool {
+	return c.LogY && c.allPositive(func(p Point) float64 { return p.Y })
 }
 
 // allPositive reports whether the chart has points and all are positive, as a logarithmic axis requires.
@@ -111,29 +131,45 @@ type Histogram struct {
 	Times Times
 }
 
-// Show draws the histogram in a notebook. Outside a notebook it prints the percentiles.
+// Show draws the histogram in a notebook. Outside a notebook it prints the data.
 func (h Histogram) Show() { lab.ShowSVG(h.SVG(), h.Text()) }
 
-// Text returns the 50th, 90th and 99th percentiles.
+// Text returns the 50th, 90th and 99th percentiles, and on a second line the height of each bar.
 func (h Histogram) Text() string {
-	return fmt.Sprintf("%s: p50 %d µs, p90 %d µs, p99 %d µs",
+	text := fmt.Sprintf("%s: p50 %d µs, p90 %d µs, p99 %d µs",
 		h.Title, h.Times.At(0.5).Microseconds(), h.Times.At(0.9).Microseconds(), h.Times.At(0.99).Microseconds())
+	bars := h.bars()
+	if bars == nil {
+		return text
+	}
+
+	text += fmt.Sprintf("\noperations from %.0f to %.0f µs:", bars.Bins[0].Min, bars.Bins[len(bars.Bins)-1].Max)
+	for _, bin := range bars.Bins {
+		text += fmt.Sprintf(" %.0f", bin.Weight)
+	}
+	return text
 }
 
 // SVG renders the histogram. It omits outliers above the 99th percentile, which would compress the other bars.
 func (h Histogram) SVG() string {
 	p := newPlot(h.Title, "microseconds", "operations")
+	if bars := h.bars(); bars != nil {
+		bars.FillColor, bars.LineStyle.Width = lineColors[0], 0.3
+		p.Add(bars)
+	}
+	return renderSVG(p, h.Text())
+}
+
+// bars returns the times below the 99th percentile as bars, or nil if there are none.
+func (h Histogram) bars() *plotter.Histogram {
 	var values plotter.Values
 	for _, t := range h.Times[:int(0.99*float64(len(h.Times)))] {
 		values = append(values, float64(t.Microseconds()))
 	}
-	if len(values) > 0 {
-		if bars, err := plotter.NewHist(values, 40); err == nil {
-			bars.FillColor, bars.LineStyle.Width = lineColors[0], 0.3
-			p.Add(bars)
-		}
+	if len(values) == 0 {
+		return nil
 	}
-	return renderSVG(p, h.Text())
+	return lab.Must(plotter.NewHist(values, 40))
 }
 
 // newPlot returns an empty plot.
@@ -157,7 +193,14 @@ func renderSVG(p *plot.Plot, text string) string {
 	if math.IsInf(p.X.Min, 0) {
 		p.X.Min, p.X.Max = 0, 1
 	}
-	c := vgsvg.New(chartWidth, chartHeight)
+
+	// A browser may choose a wider font than the one by which the labels are centered.
+	const slack = 1.4
+	width := max(chartWidth, slack*p.Title.TextStyle.Width(p.Title.Text)+30,
+		slack*p.X.Label.TextStyle.Width(p.X.Label.Text)+90)
+	height := max(chartHeight, slack*p.Y.Label.TextStyle.Width(p.Y.Label.Text)+70)
+
+	c := vgsvg.New(width, height)
 	p.Draw(draw.Crop(draw.New(c), 4, -12, 4, -6))
 	var b bytes.Buffer
 	if _, err := c.WriteTo(&b); err != nil {
@@ -167,20 +210,27 @@ func renderSVG(p *plot.Plot, text string) string {
 	return fmt.Sprintf(`<svg role="img" aria-label="%s" `, html.EscapeString(text)) + svg
 }
 
-// formatCompact formats a number with a k or M suffix if it is large.
+// formatCompact formats a number with a k or M suffix if it is large and that loses no digit.
+// A fraction gets 15 digits, since the rounding errors beyond those differ between processors.
 func formatCompact(v float64) string {
+	if v != math.Trunc(v) {
+		return strconv.FormatFloat(v, 'g', 15, 64)
+	}
+
+	unit, suffix := 1.0, ""
 	switch m := math.Abs(v); {
 	case m >= 1e6:
-		return trim(v/1e6) + "M"
+		unit, suffix = 1e6, "M"
 	case m >= 1e4:
-		return trim(v/1e3) + "k"
+		unit, suffix = 1e3, "k"
 	}
-	return trim(v)
-}
 
-func trim(v float64) string {
-	if math.Abs(v) >= 100 {
-		return fmt.Sprintf("%.0f", v)
+	precision := unit / 100
+	if math.Abs(v) >= 100*unit {
+		precision = unit
 	}
-	return strings.TrimRight(strings.TrimRight(fmt.Sprintf("%.2f", v), "0"), ".")
+	if unit == 1 || math.Mod(v, precision) != 0 {
+		return strconv.FormatFloat(v, 'f', -1, 64)
+	}
+	return strconv.FormatFloat(v/unit, 'f', -1, 64) + suffix
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/google/pprof/profile"
 
+	"logbook/engine/internal/label"
 	"logbook/engine/lab"
 )
 
@@ -95,11 +96,21 @@ const (
 )
 
 // Show draws the flame graph in a notebook: each function is below its caller, with a width proportional to its CPU
-// time. Outside a notebook it prints the functions with the most CPU time.
+// time. Outside a notebook it prints [Flame.Text].
 func (f Flame) Show() { lab.ShowSVG(f.SVG(), f.Text()) }
 
-// Text lists the twelve functions with the most cumulative CPU time.
+// Text lists the twelve functions with the most cumulative CPU time, and then the calls that the
+// flame graph draws, each below its caller.
 func (f Flame) Text() string {
+	text := f.topFunctions() + "\n\ncalls:"
+	for _, box := range f.layOut() {
+		text += fmt.Sprintf("\n%6.2f %%  %*s%s", 100*box.width/flameWidth, box.row, "", box.name)
+	}
+	return text
+}
+
+// topFunctions lists the twelve functions with the most cumulative CPU time.
+func (f Flame) topFunctions() string {
 	times := map[string]int64{}
 	f.root.sum(times, map[string]bool{})
 	var b strings.Builder
@@ -123,48 +134,72 @@ func (f *frame) sum(times map[string]int64, above map[string]bool) {
 	}
 }
 
-// SVG renders the flame graph.
-func (f Flame) SVG() string {
-	rows := min(f.root.depth(), flameDepth)
-	height := rows*flameRow + 34
-	var b strings.Builder
-	fmt.Fprintf(&b, `<svg xmlns="http://www.w3.org/2000/svg" width="%d" height="%d" viewBox="0 0 %d %d" `+
-		`font-family="sans-serif" font-size="11" role="img" aria-label="%s">`,
-		flameWidth+20, height, flameWidth+20, height, html.EscapeString("Flame graph. "+f.Text()))
-	fmt.Fprintf(&b, `<rect width="%d" height="%d" rx="6" fill="#fff"/>`, flameWidth+20, height)
-	f.root.draw(&b, 10, 10, float64(flameWidth)/float64(max(1, f.root.time)), rows)
-	b.WriteString(`</svg>`)
-	return b.String()
+// flameBox is a call in the flame graph.
+type flameBox struct {
+	name     string
+	row      int
+	x, width float64 // in pixels
 }
 
-func (f *frame) depth() int {
-	d := 0
-	for _, c := range f.calls {
-		d = max(d, c.depth())
-	}
-	return d + 1
-}
+// layOut returns the calls that are wide enough to draw, each before its callees.
+func (f Flame) layOut() (boxes []flameBox) {
+	scale := float64(flameWidth) / float64(max(1, f.root.time))
 
-func (f *frame) draw(b *strings.Builder, x, y, scale float64, rows int) {
-	w := float64(f.time) * scale
-	if w < 2 || rows == 0 {
-		return
-	}
-	fmt.Fprintf(b, `<g><title>%s: %.1f %%</title><rect x="%.1f" y="%.0f" width="%.1f" height="%d" rx="2" fill="%s" stroke="#fff"/>`,
-		html.EscapeString(f.name), 100*w/flameWidth, x, y, w, flameRow, frameColor(f.name))
-	if n := int(w/6.2) - 1; n > 2 {
-		name := []rune(shortName(f.name))
-		if len(name) > n {
-			name = append(name[:n-1], '…')
+	var add func(call *frame, x float64, row int)
+	add = func(call *frame, x float64, row int) {
+		width := float64(call.time) * scale
+		if width < 2 || row == flameDepth {
+			return
 		}
-		fmt.Fprintf(b, `<text x="%.1f" y="%.0f" fill="#111">%s</text>`, x+4, y+13, html.EscapeString(string(name)))
+		boxes = append(boxes, flameBox{call.name, row, x, width})
+		for _, name := range slices.Sorted(maps.Keys(call.calls)) {
+			add(call.calls[name], x, row+1)
+			x += float64(call.calls[name].time) * scale
+		}
 	}
-	b.WriteString(`</g>`)
-	for _, name := range slices.Sorted(maps.Keys(f.calls)) {
-		c := f.calls[name]
-		c.draw(b, x, y+flameRow, scale, rows-1)
-		x += float64(c.time) * scale
+	add(&f.root, 10, 0)
+	return boxes
+}
+
+// SVG renders the flame graph. A box that is too narrow for its function's name gets a number,
+// which a list below the graph explains.
+func (f Flame) SVG() string {
+	const text = `<text x="%.1f" y="%d" fill="#111">%s</text>`
+
+	var b strings.Builder
+	var numbered []string
+	bottom := 10
+	for _, box := range f.layOut() {
+		y := 10 + box.row*flameRow
+		bottom = max(bottom, y+flameRow)
+		fmt.Fprintf(&b, `<g><title>%s: %.1f %%</title>`, html.EscapeString(box.name), 100*box.width/flameWidth)
+		fmt.Fprintf(&b, `<rect x="%.1f" y="%d" width="%.1f" height="%d" rx="2" fill="%s" stroke="#fff"/>`,
+			box.x, y, box.width, flameRow, frameColor(box.name))
+
+		name := shortName(box.name)
+		switch {
+		case float64(label.Width(name, 11)+8) <= box.width:
+			fmt.Fprintf(&b, text, box.x+4, y+13, html.EscapeString(name))
+		case box.width >= 28:
+			if !slices.Contains(numbered, name) {
+				numbered = append(numbered, name)
+			}
+			fmt.Fprintf(&b, text, box.x+4, y+13, fmt.Sprint(slices.Index(numbered, name)+1))
+		}
+		b.WriteString(`</g>`)
 	}
+
+	rows := (len(numbered) + 1) / 2
+	for i, name := range numbered {
+		entry := fmt.Sprintf("%d: %s", i+1, label.Shorten(name, 60))
+		x, y := 10+i/rows*flameWidth/2, bottom+(i%rows+1)*flameRow
+		fmt.Fprintf(&b, text, float64(x), y, html.EscapeString(entry))
+	}
+
+	return fmt.Sprintf(`<svg xmlns="http://www.w3.org/2000/svg" width="%d" height="%d" `+
+		`viewBox="0 0 %[1]d %[2]d" font-family="sans-serif" font-size="11" role="img" aria-label="%[3]s">`+
+		`<rect width="%[1]d" height="%[2]d" rx="6" fill="#fff"/>%[4]s</svg>`,
+		flameWidth+20, bottom+rows*flameRow+24, html.EscapeString("Flame graph. "+f.topFunctions()), b.String())
 }
 
 // frameColor returns different colors for Logbook's functions, system calls and the Go runtime.

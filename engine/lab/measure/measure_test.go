@@ -70,7 +70,7 @@ func TestChart(t *testing.T) {
 		{Name: "one", Points: []measure.Point{{1, 10}, {10, 12_000}}}, {Name: "two", Points: []measure.Point{{1, 10}, {10, 11_900}}}, {Name: "none"},
 	}}
 	wellFormed(t, c.SVG())
-	assert.Equal(t, "a <title>: appends by writers\none: 10 at 1, 12k at 10,\ntwo: 10 at 1, 11.9k at 10,\nnone:", c.Text())
+	assert.Equal(t, "a <title>: appends (log scale) by writers (log scale)\none: 10 at 1, 12k at 10,\ntwo: 10 at 1, 11.9k at 10,\nnone:", c.Text())
 	wellFormed(t, measure.Chart{}.SVG())
 }
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/janpfeifer/gonb/gonbui"
+	"github.com/janpfeifer/gonb/gonbui/protocol"
 	"github.com/janpfeifer/gonb/gonbui/widgets"
 
 	"logbook/engine/lab"
@@ -19,8 +20,9 @@ func Slide(label string, low, high, initial int, renderFn func(value int) string
 		return
 	}
 	id := "slide_" + gonbui.UniqueId()
-	gonbui.DisplayHTML(fmt.Sprintf(`<div>%s: from %d to %d</div><div id="%s"></div>`, html.EscapeString(label), low, high, id))
-	gonbui.UpdateHTML(id, preformat(renderFn(initial)))
+	heading := fmt.Sprintf("%s: from %d to %d", label, low, high)
+	lab.ShowHTML("<div>"+html.EscapeString(heading)+"</div>", heading)
+	updateText(id, renderFn(initial))
 	moves := make(chan int, 100)
 	// Listen for slider changes on another goroutine, because Listen blocks until the browser connects.
 	go func() {
@@ -35,7 +37,7 @@ func Slide(label string, low, high, initial int, renderFn func(value int) string
 			for len(moves) > 0 { // discard queued slider positions and keep only the latest
 				v = <-moves
 			}
-			gonbui.UpdateHTML(id, preformat(renderFn(v)))
+			updateText(id, renderFn(v))
 		case <-time.After(sliderIdleTimeout):
 			fmt.Println("the slider timed out: run the cell again to use it")
 			gonbui.Sync()
@@ -46,4 +48,10 @@ func Slide(label string, low, high, initial int, renderFn func(value int) string
 
 const sliderIdleTimeout = 15 * time.Second
 
-func preformat(text string) string { return "<pre>" + html.EscapeString(text) + "</pre>" }
+// updateText displays text in place of the output with the given ID.
+func updateText(id, text string) {
+	gonbui.SendData(&protocol.DisplayData{DisplayID: id, Data: map[protocol.MIMEType]any{
+		protocol.MIMETextHTML:  "<pre>" + html.EscapeString(text) + "</pre>",
+		protocol.MIMETextPlain: text,
+	}})
+}

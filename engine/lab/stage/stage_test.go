@@ -117,6 +117,7 @@ func ExampleStage_UntilInSync() {
 	s.UntilInSync(flights, 3)
 	s.Show(flights)
 	// Output:
+	// replicas of flights/0
 	// broker 1  leader
 	// broker 2  follower
 	// broker 3  follower
@@ -133,10 +134,12 @@ func ExampleStage_Show() {
 	s.PowerOff(1)
 	s.Show(flights)
 	// Output:
+	// replicas of flights/0
 	// broker 1  stale leader, epoch 0  0:a
 	// broker 2  leader
 	// broker 3  follower
 	// high watermark 0
+	// replicas of flights/0
 	// broker 1  down      0:a
 	// broker 2  leader
 	// broker 3  follower

@@ -30,3 +30,22 @@ func TestHighWatermarkSkipsDivergedReplica(t *testing.T) {
 		})
 	}
 }
+
+func TestReplicasText(t *testing.T) {
+	rows := []ReplicaRow{
+		{cluster.ReplicaStatus{Broker: 1, Leader: true}, []string{"a", "c\n"}, []int32{0, 1}, "leader"},
+		{cluster.ReplicaStatus{Broker: 2}, []string{"a", "b"}, nil, "down"},
+	}
+	assert.Equal(t, `replicas of flights/3
+broker 1  leader  0:a  1:"c\n" (epoch 1)
+broker 2  down    0:a  1:b  diverged at 1
+high watermark 2`, replicasText(cluster.Partition{Topic: "flights", ID: 3}, rows, 2))
+}
+
+func TestEpochsOfOneColorAreNamed(t *testing.T) {
+	rows := []ReplicaRow{{Values: []string{"a", "b", "c"}, Epochs: []int32{0, 1, 8}}}
+	svg := replicasSVG(cluster.Partition{}, rows, 0)
+	for _, want := range []string{">a (epoch 0)<", ">b<", ">c (epoch 8)<"} {
+		assert.Contains(t, svg, want)
+	}
+}
