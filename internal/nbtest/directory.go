@@ -27,10 +27,26 @@ type Result struct {
 	Notes     []string `json:"notes,omitempty"` // what is skipped or fails, and what the module lacks
 }
 
-// Write generates the test of the notebook at path, in a directory beside it. It fails rather than replace a file that it
+// A Kind says what a test asks of its notebook.
+type Kind int
+
+// The kinds of test.
+const (
+	Existing Kind = iota // that of the notebook's present test, or else Outputs
+	Outputs              // each cell prints what was saved
+	Solved               // each exercise passes
+)
+
+// Write is WriteKind for the kind Existing.
+func Write(ctx context.Context, path string) (Result, error) { return WriteKind(ctx, path, Existing) }
+
+// Check is CheckKind for the kind Existing.
+func Check(path string) (Result, error) { return CheckKind(path, Existing) }
+
+// WriteKind generates the test of the notebook at path, in a directory beside it. It fails rather than replace a file that it
 // did not write. It changes the working directory and the environment until it returns, so it must not run concurrently.
-func Write(ctx context.Context, path string) (Result, error) {
-	n, d, err := open(path)
+func WriteKind(ctx context.Context, path string, kind Kind) (Result, error) {
+	n, d, err := openAs(path, kind)
 	if err != nil {
 		return Result{}, err
 	}
@@ -59,14 +75,21 @@ func Write(ctx context.Context, path string) (Result, error) {
 	return r, d.replace(files)
 }
 
-// Check returns an error if the test of the notebook at path is missing, stale or edited. It does not need the go command.
-func Check(path string) (Result, error) {
-	n, d, err := open(path)
+// CheckKind returns an error if the test of the notebook at path is missing, stale, edited or of
+// another kind. It does not need the go command.
+func CheckKind(path string, kind Kind) (Result, error) {
+	n, d, err := openAs(path, kind)
 	if err != nil {
 		return Result{}, err
 	}
 	digests := digestLine.FindSubmatch(d.files[testFile])
-	command := cmp.Or(logbookCommandIn(n.dir, "."), runningCommand()) + " notebook test " + shellQuote(path)
+	command := cmp.Or(logbookCommandIn(n.dir, "."), runningCommand()) + " notebook test "
+	if n.solved {
+		command += "--solved "
+	} else if d.isSolved() {
+		command += "--solved=false "
+	}
+	command += shellQuote(path)
 
 	var problem string
 	switch {
@@ -75,9 +98,11 @@ func Check(path string) (Result, error) {
 			return Result{}, err
 		}
 		problem = "has no test in " + d.path
+	case d.isSolved() != n.solved:
+		problem = "has another kind of test in " + d.path
 	case string(digests[1]) != n.digest():
 		problem = "has changed since its test in " + d.path + " was generated"
-		if !n.file.HasOutputs() {
+		if !n.file.HasOutputs() && !n.solved {
 			problem += "; " + runner.NotebookNoOutputs
 		}
 	case string(digests[2]) != digestFiles(d.files):
@@ -143,6 +168,22 @@ func open(path string) (*notebook, *directory, error) {
 		return n, suffixed, nil
 	}
 	return n, plain, nil
+}
+
+// openAs is like open, and prepares the notebook for a kind of test.
+func openAs(path string, kind Kind) (*notebook, *directory, error) {
+	n, d, err := open(path)
+	if err == nil && (kind == Solved || (kind == Existing && d.isSolved())) {
+		n.solved = true
+		n.file.ClearOutputs()
+		err = n.readCells()
+	}
+	return n, d, err
+}
+
+func (d *directory) isSolved() bool {
+	header, _, _ := bytes.Cut(d.files[testFile], []byte("\npackage "))
+	return bytes.Contains(header, []byte(strings.TrimSpace(solvedMark)))
 }
 
 // belongsToAnother reports whether the directory holds the test of another notebook that still exists.

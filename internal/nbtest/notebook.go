@@ -20,6 +20,8 @@ type notebook struct {
 	name  string
 	file  *runner.NotebookFile
 	cells []*cell
+
+	solved bool // its test is of the kind Solved, and file has no outputs
 }
 
 // A cell is a code cell that is not empty.
@@ -76,8 +78,17 @@ func readNotebook(path string) (*notebook, error) {
 	if n.dir, err = filepath.Abs(filepath.Dir(path)); err != nil {
 		return nil, err
 	}
+	if err := n.readCells(); err != nil {
+		return nil, err
+	}
+	return n, nil
+}
+
+// readCells sets the cells from the file.
+func (n *notebook) readCells() error {
+	n.cells = nil
 	heading := ""
-	for _, f := range file.Cells {
+	for _, f := range n.file.Cells {
 		if f.Type == "markdown" {
 			heading = LastHeading(f.Text(), heading)
 		}
@@ -86,14 +97,14 @@ func readNotebook(path string) (*notebook, error) {
 		}
 		c := &cell{number: len(n.cells) + 1, heading: heading, text: f.Text(), saved: f, stored: f.Expected()}
 		if c.stored.Err != nil {
-			return nil, fmt.Errorf("%s, cell %d: %w", path, c.number, c.stored.Err)
+			return fmt.Errorf("%s, cell %d: %w", n.path, c.number, c.stored.Err)
 		}
 		n.cells = append(n.cells, c)
 	}
 	if len(n.cells) == 0 {
-		return nil, fmt.Errorf("%s %w; if it is open in Jupyter, save it first", path, ErrNoCode)
+		return fmt.Errorf("%s %w; if it is open in Jupyter, save it first", n.path, ErrNoCode)
 	}
-	return n, nil
+	return nil
 }
 
 // checkFileRules returns an error if the notebook asks both for a copy and for none.
@@ -146,6 +157,9 @@ func (n *notebook) digest() string {
 		fmt.Fprintf(h, "%q\n", c.heading)
 		if c.stored.RichOnly != nil && !c.stored.IgnoresRich && !c.stored.Failed {
 			fmt.Fprintln(h, "rich output")
+		}
+		if n.solved && c.isSolution() {
+			fmt.Fprintln(h, "solution")
 		}
 	}
 	return fmt.Sprintf("%.8x", h.Sum(nil))

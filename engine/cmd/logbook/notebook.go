@@ -12,30 +12,43 @@ import (
 )
 
 func notebookCommand(o *globalFlags) *cobra.Command {
-	var check bool
+	var check, solved bool
 	test := &cobra.Command{
 		Use: "test NOTEBOOK.ipynb|DIR|DIR/... ...", Short: "Turn GoNB notebooks into Go tests", Args: checkArgs(cobra.MinimumNArgs(1)),
 		Long: `Test writes a Go test for each notebook, in the directory NAME-test beside it. Run it with go test
 ./..., which needs no Jupyter. Each cell runs as in "Run all", and must print what the saved notebook
 shows; assertions decide a %test cell. A directory stands for the GoNB notebooks in it, and ./...
-also for those below. These lines in a cell change its test:
+also for those below, except in testdata, vendor, and directories that start with . or _. Like go
+test, it leaves out nested modules, but --check covers them. These lines in a cell change its test:
 
   // test: ignore pattern REGEXP   do not compare the parts of lines that match
   // test: ignore order            accept the lines in any order
+  // test: ignore rich output      accept pictures and HTML that have no text to compare
   // test: output varies           compare no output
   // test: skip                    do not run the cell
   // test: copy PATH               give the cells a copy of a file or directory, however large
   // test: in place                copy nothing: the whole notebook uses the original files
 
-The cells run in a copy of the files that they name. Past 10 GiB, the test does not start without
-one of the last two lines.
+The cells run in a copy of the module, and of the other files that they name. Past 10 GiB, the test
+does not start without one of the last two lines.
+
+With --solved, the test needs no saved outputs. It passes only if every cell runs, the notebook has
+exercises, and the last verdict of each is PASSED. Checks with the same code are one exercise. The
+test stays of that kind until you give --solved=false.
 
 The notebook must be in a Go module. Cells that cannot run in a test, such as widgets, are listed and
 skipped. Only files that this command wrote are replaced.`,
 		RunE: func(cmd *cobra.Command, paths []string) error {
+			kind := nbtest.Existing
+			if solved {
+				kind = nbtest.Solved
+			} else if cmd.Flags().Changed("solved") {
+				kind = nbtest.Outputs
+			}
+
 			var problems []error
 			for _, path := range paths {
-				problems = append(problems, testNotebooks(cmd, o, path, check))
+				problems = append(problems, testNotebooks(cmd, o, path, kind, check))
 			}
 			noteOrphanedTests(cmd.ErrOrStderr(), paths)
 			return errors.Join(problems...)
@@ -43,6 +56,7 @@ skipped. Only files that this command wrote are replaced.`,
 		ValidArgsFunction: cobra.FixedCompletions([]string{"ipynb"}, cobra.ShellCompDirectiveFilterFileExt),
 	}
 	test.Flags().BoolVar(&check, "check", false, "write nothing, and fail if a test is missing or does not match its notebook")
+	test.Flags().BoolVar(&solved, "solved", false, "test that every exercise passes, instead of comparing outputs")
 	cmd := asParent(&cobra.Command{Use: "notebook", Short: "Work with Jupyter notebooks in Go"})
 	cmd.AddCommand(test, notebookStripCommand(o))
 	return cmd
@@ -67,7 +81,7 @@ func noteOrphanedTests(w io.Writer, patterns []string) {
 }
 
 // testNotebooks handles one argument. A directory may also hold notebooks that cannot have a test.
-func testNotebooks(cmd *cobra.Command, o *globalFlags, pattern string, check bool) error {
+func testNotebooks(cmd *cobra.Command, o *globalFlags, pattern string, kind nbtest.Kind, check bool) error {
 	paths, err := nbtest.Find(pattern)
 	if err != nil {
 		return err
@@ -75,7 +89,7 @@ func testNotebooks(cmd *cobra.Command, o *globalFlags, pattern string, check boo
 
 	var results []error
 	for _, path := range paths {
-		err := testNotebook(cmd, o, path, check)
+		err := testNotebook(cmd, o, path, kind, check)
 		if path != pattern && errors.Is(err, nbtest.ErrNoCode) {
 			fmt.Fprintf(cmd.ErrOrStderr(), "skipped: %v\n", err)
 			continue
@@ -92,7 +106,7 @@ func testNotebooks(cmd *cobra.Command, o *globalFlags, pattern string, check boo
 		switch {
 		case l.Module == "":
 		case check:
-			results = append(results, testNotebook(cmd, o, l.Path, check))
+			results = append(results, testNotebook(cmd, o, l.Path, kind, check))
 		default:
 			note = "its test is written only if you name the notebook; " + note
 		}
@@ -105,12 +119,12 @@ func testNotebooks(cmd *cobra.Command, o *globalFlags, pattern string, check boo
 	return errors.Join(results...)
 }
 
-func testNotebook(cmd *cobra.Command, o *globalFlags, path string, check bool) (err error) {
+func testNotebook(cmd *cobra.Command, o *globalFlags, path string, kind nbtest.Kind, check bool) (err error) {
 	var r nbtest.Result
 	if check {
-		r, err = nbtest.Check(path)
+		r, err = nbtest.CheckKind(path, kind)
 	} else {
-		r, err = nbtest.Write(cmd.Context(), path)
+		r, err = nbtest.WriteKind(cmd.Context(), path, kind)
 	}
 	if err != nil {
 		return err

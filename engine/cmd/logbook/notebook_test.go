@@ -89,3 +89,23 @@ func TestNotebookInANestedModule(t *testing.T) {
 	require.NoError(t, err)
 	assert.Contains(t, out, step)
 }
+
+func TestNotebookSolvedFlag(t *testing.T) {
+	t.Chdir(t.TempDir())
+	require.NoError(t, os.CopyFS(".", fstest.MapFS{
+		"go.mod":  {Data: []byte("module app\n\ngo 1.26\n")},
+		"a.ipynb": {Data: []byte(`{"nbformat": 4, "cells": [{"cell_type": "code", "source": "!true"}]}`)},
+	}))
+
+	for _, c := range []struct {
+		flag   string
+		solved bool
+	}{{"--solved", true}, {"--check=false", true}, {"--solved=false", false}} {
+		_, err := runNotebookTest(t, c.flag, "a.ipynb")
+		require.NoError(t, err)
+		_, err = runNotebookTest(t, "--check", "a.ipynb")
+		require.NoError(t, err)
+		_, err = runNotebookTest(t, "--check", "--solved", "a.ipynb")
+		assert.Equal(t, c.solved, err == nil, "after %s: %v", c.flag, err)
+	}
+}

@@ -52,7 +52,7 @@ var (
 	// notebookGoMessage matches what depends on the module cache or the flags of go test.
 	notebookGoMessage = regexp.MustCompile(`(?m)^go: downloading .*\n|` +
 		`warning: GOCOVERDIR not set.*\n|program not built with -cover\n`)
-	// notebookVersionNote matches the note of notebooks/kernel/versions.py. It is about the kernel's
+	// notebookVersionNote matches the note of notebooks/kernel/workspace.py. It is about the kernel's
 	// workspace, which a test does not use.
 	notebookVersionNote = regexp.MustCompile(
 		`note: cells use .*; to override the workspace, run: !\*go work edit .*\n`)

@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 )
 
@@ -19,6 +20,9 @@ type notebookTest struct {
 	command string // regenerates the test
 	cells   []*notebookCell
 	paths   NotebookPaths
+
+	solved     bool                // the exercises must pass, and saved outputs do not count
+	statements []notebookStatement // if solved is set
 }
 
 const (
@@ -68,6 +72,11 @@ func runNotebook(m *testing.M, n notebookTest) {
 	m.Run()
 }
 
+// isStartedByItself reports whether one of the notebook's cells has started this process.
+func (n *notebookTest) isStartedByItself() bool {
+	return slices.Contains(filepath.SplitList(os.Getenv(notebookActiveEnv)), n.digest)
+}
+
 // readNotebook returns the notebook in dir, or an error if it has changed. A test may be kept
 // without its notebook, which then counts as empty.
 func (n *notebookTest) readNotebook(dir string) (*NotebookFile, error) {
@@ -78,9 +87,13 @@ func (n *notebookTest) readNotebook(dir string) (*NotebookFile, error) {
 		return &NotebookFile{}, nil
 	case err != nil:
 		return nil, err
-	case NotebookDigest(file) != n.digest:
+	case n.solved:
+		file.ClearOutputs()
+	}
+
+	if NotebookDigest(file) != n.digest {
 		problem := "has changed since this test was generated"
-		if !file.HasOutputs() {
+		if !file.HasOutputs() && !n.solved {
 			problem += "; " + NotebookNoOutputs
 		}
 		return nil, fmt.Errorf("%s %s; to regenerate the test, run in %s: %s",

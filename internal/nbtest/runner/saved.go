@@ -101,6 +101,14 @@ func (f *NotebookFile) HasOutputs() bool {
 	return slices.ContainsFunc(f.Cells, func(c NotebookFileCell) bool { return len(c.Outputs) > 0 })
 }
 
+// ClearOutputs makes it as if no cell had been run.
+func (f *NotebookFile) ClearOutputs() {
+	for i := range f.Cells {
+		f.Cells[i].Count = nil
+		f.Cells[i].Outputs = nil
+	}
+}
+
 // outputs returns the saved output of each code cell, by its number.
 func (f *NotebookFile) outputs() map[int]NotebookOutput {
 	outputs := map[int]NotebookOutput{}

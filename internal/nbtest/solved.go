@@ -1,0 +1,145 @@
+package nbtest
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"go/ast"
+	"go/scanner"
+	"go/token"
+	"go/types"
+	"maps"
+	"slices"
+	"strings"
+)
+
+// A teacher's notebook grades an exercise twice: with the stub, and again with the solution. Only
+// the last verdict counts, so a solved test must know which checks are the same. It takes those
+// that have the same code.
+
+const (
+	// solvedMark is in the header of a test of the kind Solved.
+	solvedMark = "// Generated with --solved: it passes only if every exercise does.\n\n"
+	solvedTest = "TestNotebookSolved"
+)
+
+// isSolution reports whether a cell is left out of a student's copy.
+func (c *cell) isSolution() bool { return slices.Contains(c.saved.Metadata.Tags, "solution") }
+
+// describeStatements returns the runner's list of the statements in the cells' main functions.
+func (n *notebook) describeStatements() string {
+	var b strings.Builder
+	declaredIn := map[string]int{} // the last cell for each name, other than a solution
+	for _, c := range n.cells {
+		x, err := Split(c.text).parse()
+		if err != nil {
+			continue // it is a script, or its own test fails
+		}
+
+		for _, d := range x.declarations(c.number) {
+			if !c.isSolution() {
+				declaredIn[d.keys[0]] = c.number
+			}
+		}
+		if x.main == nil {
+			continue
+		}
+
+		for i, s := range x.main.Body.List {
+			key := x.codeWithInputs(i)
+			checks := gradedChecks(s)
+			for _, check := range checks { // a new function under an old name is a new check
+				key += fmt.Sprint(" ", declaredIn[types.ExprString(check)])
+			}
+
+			fmt.Fprintf(&b, "{cell: %d, first: %d, last: %d, key: \"%.8x\", code: %q, grades: %t},\n",
+				c.number, x.line(s.Pos()), x.line(s.End()-1), sha256.Sum256([]byte(key)),
+				shorten(x.text(s.Pos(), s.End())), checks != nil)
+		}
+	}
+	return b.String()
+}
+
+// gradedChecks returns the arguments of a statement's own calls of lab.Exercise and lab.Grade.
+func gradedChecks(s ast.Stmt) (checks []ast.Expr) {
+	ast.Inspect(s, func(node ast.Node) bool {
+		if call, ok := node.(*ast.CallExpr); ok {
+			if name := types.ExprString(call.Fun); name == "lab.Exercise" || name == "lab.Grade" {
+				checks = append(checks, call.Args...)
+			}
+		}
+		_, isFunc := node.(*ast.FuncLit)
+		return !isFunc
+	})
+	return checks
+}
+
+// codeWithInputs returns the tokens of the ith statement of main, and of the earlier statements
+// that have one of the local variables that it depends on.
+func (x *syntax) codeWithInputs(i int) string {
+	statements := x.main.Body.List[:i+1]
+	var locals []string
+	for _, s := range statements {
+		locals = append(locals, declaredBy(s)...)
+	}
+
+	code := x.tokens(statements[i])
+	needed := usesOf(statements[i])
+	for _, s := range slices.Backward(statements[:i]) {
+		uses := usesOf(s)
+		isInput := func(name string) bool { return name != "_" && needed[name] && uses[name] }
+		if slices.ContainsFunc(locals, isInput) {
+			code += x.tokens(s)
+			maps.Copy(needed, uses)
+		}
+	}
+	return code
+}
+
+// declaredBy returns the variables and constants that a statement adds to its block.
+func declaredBy(s ast.Stmt) (names []string) {
+	switch s := s.(type) {
+	case *ast.AssignStmt:
+		for _, target := range s.Lhs {
+			if s.Tok == token.DEFINE {
+				names = append(names, types.ExprString(target))
+			}
+		}
+	case *ast.DeclStmt:
+		for node := range ast.Preorder(s) {
+			if spec, ok := node.(*ast.ValueSpec); ok {
+				for _, name := range spec.Names {
+					names = append(names, name.Name)
+				}
+			}
+		}
+	}
+	return names
+}
+
+// tokens returns code without what depends on its layout or its comments.
+func (x *syntax) tokens(node ast.Node) string {
+	code := x.text(node.Pos(), node.End())
+	var s scanner.Scanner
+	s.Init(token.NewFileSet().AddFile("", -1, len(code)), []byte(code), nil, 0)
+
+	var b strings.Builder
+	for {
+		_, kind, text := s.Scan()
+		if kind == token.EOF {
+			return b.String()
+		}
+		if kind != token.SEMICOLON && kind != token.COMMA {
+			fmt.Fprintln(&b, kind, text)
+		}
+	}
+}
+
+// shorten returns the start of some code, on one line.
+func shorten(code string) string {
+	const limit = 80
+	line := []rune(strings.Join(strings.Fields(code), " "))
+	if len(line) > limit {
+		return string(line[:limit]) + "…"
+	}
+	return string(line)
+}

@@ -1,0 +1,106 @@
+package nbtest
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+const (
+	stub     = "func double(n int) int { panic(lab.YourTurn(`write double`)) }"
+	solution = "func double(n int) int { return 2 * n }"
+	checker  = `func check(f func(int) int, want int) error {
+	if got := f(3); got != want {
+		return fmt.Errorf("got %d", got)
+	}
+	return nil
+}`
+	grading = "%%\nlab.Grade(func() error { return check(double, 6) })"
+)
+
+var listedExercise = regexp.MustCompile(`(?m)^ +(passed|failing|not started) +(cell \d+):`)
+
+// solve runs a notebook's solved test, and returns whether it passed and the exercises it lists.
+func solve(t *testing.T, cells ...object) (passed bool, exercises []string, out string) {
+	t.Helper()
+	writeNotebook(t, "n.ipynb", cells...)
+	_, err := WriteKind(t.Context(), "n.ipynb", Solved)
+	require.NoError(t, err)
+
+	_, out = goTest("./n-test")
+	for _, match := range listedExercise.FindAllStringSubmatch(out, -1) {
+		exercises = append(exercises, match[2]+" "+match[1])
+	}
+	return strings.Contains(out, "\nok "), exercises, out
+}
+
+func TestTheTeachersNotebookIsSolved(t *testing.T) {
+	imports := enterModuleWithLab(t)
+	passed, exercises, out := solve(t,
+		ran(imports+checker+"\n"+stub, "saved output is ignored", object{"output_type": "error"}),
+		unrun(grading),
+		tagged("solution", unrun(solution+"\n%%\nfmt.Println(double(1))\n"+
+			"lab.Grade(func() error {\n\treturn check(double, 6) // again\n})")),
+		unrun("func task() error { panic(lab.YourTurn(`write task`)) }\n%%\nlab.Grade(task)"),
+		tagged("solution", unrun("func task() error { return nil }\n%%\nlab.Grade(task)")),
+	)
+	assert.True(t, passed, out)
+	assert.Equal(t, []string{"cell 3 passed", "cell 5 passed"}, exercises, out)
+}
+
+func TestEachUnsolvedExerciseIsListed(t *testing.T) {
+	const local = "%%%%\nwant := %d\nlab.Grade(func() error { return check(func(int) int { return 1 }, want) })"
+	imports := enterModuleWithLab(t)
+	passed, exercises, out := solve(t,
+		unrun(imports+checker+"\n"+stub+"\nfunc grade(err error) { lab.Grade(func() error { return err }) }"),
+		ran(grading+"\nfmt.Println(`PASSED`)", "PASSED\n", savedVerdict("PASSED")),
+		unrun("%%\ngrade(errors.New(`lost`))"),
+		unrun("%%\nfor _, err := range []error{io.EOF, nil} {\n\tgrade(err)\n}"),
+		unrun(fmt.Sprintf(local, 2)),
+		unrun(fmt.Sprintf(local, 1)),
+		unrun("// test: skip\n%%\nlab.Exercise(func(lab.T) {})"),
+		unrun("%%\nlab.Exercise(func(lab.T) { fmt.Println(`PASSED`); os.Exit(0) })"),
+	)
+	assert.False(t, passed, out)
+	assert.Equal(t, []string{
+		"cell 2 not started", "cell 3 failing", "cell 4 failing", "cell 4 passed", "cell 5 failing",
+		"cell 6 passed", "cell 7 not started", "cell 8 failing",
+	}, exercises, out)
+	assert.Regexp(t, `cell 2: lab.Grade\(.*check\(double, 6\).*\n +write double\n`, out)
+}
+
+func TestANotebookWithoutExercisesIsNotSolved(t *testing.T) {
+	enterNewModule(t)
+	passed, _, out := solve(t, ran("%%\nfmt.Println(`PASSED`)", "PASSED\n"))
+	assert.False(t, passed, out)
+	assert.Contains(t, out, "has no exercise")
+}
+
+func TestASolvedTestStaysSolved(t *testing.T) {
+	enterNewModule(t)
+	writeNotebook(t, "n.ipynb", ran("!echo a", "a\n"))
+	write(t, "n.ipynb")
+	_, err := CheckKind("n.ipynb", Solved)
+	require.ErrorContains(t, err, "notebook test --solved n.ipynb")
+
+	_, err = WriteKind(t.Context(), "n.ipynb", Solved)
+	require.NoError(t, err)
+	writeNotebook(t, "n.ipynb", ran("!echo a", "other\n"))
+	_, err = Check("n.ipynb")
+	require.NoError(t, err, "outputs do not count")
+	assert.False(t, write(t, "n.ipynb").Changed)
+
+	writeNotebook(t, "n.ipynb", unrun("!echo b"))
+	_, err = Check("n.ipynb")
+	require.ErrorContains(t, err, "has changed since its test in n-test was generated; run: ")
+	write(t, "n.ipynb")
+	assert.Contains(t, readFile(t, "n-test/"+testFile), solvedTest)
+
+	_, err = WriteKind(t.Context(), "n.ipynb", Outputs)
+	require.NoError(t, err)
+	assert.NotContains(t, readFile(t, "n-test/"+testFile), solvedTest)
+}
