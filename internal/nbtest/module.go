@@ -100,7 +100,8 @@ func (m *module) enter(n *notebook) error {
 	}
 	if below, err := filepath.Rel(root, dir); err == nil && filepath.IsLocal(below) {
 		if err := gomodule.CheckImportPath(path.Join("module", filepath.ToSlash(below))); err != nil {
-			return fmt.Errorf("%s is in %q, which Go does not accept in the path of a package; rename that directory, using only ASCII letters, digits, - and _", n.path, below)
+			return fmt.Errorf("%s is in %q, which Go does not accept in the path of a package; "+
+				"rename that directory, using only ASCII letters, digits, - and _", n.path, below)
 		}
 	}
 	if _, err := os.Stat(filepath.Join(m.root, "vendor")); err == nil || (env.GOWORK != "" && env.GOWORK != "off") {
