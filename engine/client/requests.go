@@ -266,7 +266,7 @@ func (c *Client) SetPassword(ctx context.Context, q wire.SetPassword) error {
 	return err
 }
 
-// DeleteUser deletes a user's credentials. Existing connections stay open.
+// DeleteUser deletes a user's credentials. The user's open connections end.
 //
 // Errors: wire.BadRequest (there is no such user), Unavailable, and those listed on the Client type.
 func (c *Client) DeleteUser(ctx context.Context, name string) error {

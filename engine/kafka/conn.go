@@ -32,9 +32,11 @@ type conn struct {
 	clientID string            // from the most recent request header
 
 	caller         service.Caller            // authenticated principal
+	login          service.Login             // the principal's credential, if it is a user's
 	throttledUntil time.Time                 // the client exceeded a quota, so no request is read before this time
 	mechanism      string                    // mechanism of the SASL exchange in progress
 	scram          *scram.ServerConversation // state of a SCRAM exchange in progress
+	scramLogin     service.Login             // the credential that this exchange tries to prove
 	listener       string                    // name of the listener that accepted the connection; selects the advertised addresses
 	raw            syscall.RawConn           // for sendfile and non-blocking writes; nil unless the connection is plain TCP
 	session        *fetchSession
@@ -266,6 +268,8 @@ func (c *conn) dispatch(h header, held int64) error {
 			kmsg.NameForKey(h.key), h.version, k.max))
 	case !c.authenticated && !k.preAuth:
 		return end(protocolErrorf("kafka: received %s before authentication", kmsg.NameForKey(h.key)))
+	case c.f.svc.IsRevoked(c.login):
+		return end(errRevoked)
 	}
 	if h.stream != nil {
 		x := c.newProduceRequest(c.chargeQuota(metadata.ProducerByteRate, float64(h.stream.remaining)), produced)
@@ -303,14 +307,21 @@ func (c *conn) dispatch(h header, held int64) error {
 	c.chargeRequestTime(h.key, time.Since(began), resp)
 	c.hideTopics(resp)
 	resp.SetVersion(h.version)
+	revoked := false // a fetch can wait for a record that is written after the revocation
 	switch r := resp.(type) {
 	case *kmsg.FetchResponse:
 		r.ThrottleMillis = c.chargeQuota(metadata.ConsumerByteRate, float64(recordBytes(r)))
+		revoked = c.f.svc.IsRevoked(c.login)
 	case *kmsg.ShareFetchResponse:
 		r.ThrottleMillis = c.chargeQuota(metadata.ConsumerByteRate, float64(recordBytes(r)))
+		revoked = c.f.svc.IsRevoked(c.login)
 	}
 	s.borrowed, c.borrowed = c.borrowed, nil
-	err = reply(resp)
+	if revoked {
+		err = end(errRevoked)
+	} else {
+		err = reply(resp)
+	}
 	for i := range s.borrowed {
 		s.borrowed[i].Free()
 	}

@@ -18,6 +18,9 @@ import (
 
 const plain = "PLAIN"
 
+// errRevoked closes a connection. A client whose password is still valid connects again.
+var errRevoked = protocolErrorf("kafka: the connection's user was deleted, or has a new password")
+
 // mechanisms are the SASL mechanisms that clients can use.
 var mechanisms = []string{plain, string(metadata.ScramSHA256), string(metadata.ScramSHA512)}
 
@@ -43,10 +46,11 @@ func (c *conn) handleSASLHandshake(q *kmsg.SASLHandshakeRequest) *kmsg.SASLHands
 		return r
 	}
 	server, err := hash.NewServer(func(user string) (scram.StoredCredentials, error) {
-		kept, ok := c.f.svc.Credential(user, metadata.Mechanism(q.Mechanism))
+		kept, login, ok := c.f.svc.Credential(user, metadata.Mechanism(q.Mechanism))
 		if !ok {
 			return scram.StoredCredentials{}, errors.New("SCRAM authentication failed: no such user")
 		}
+		c.scramLogin = login
 		return scram.StoredCredentials{
 			KeyFactors: scram.KeyFactors{Salt: string(kept.Salt), Iters: kept.Iterations}, StoredKey: kept.StoredKey, ServerKey: kept.ServerKey,
 		}, nil
@@ -70,7 +74,7 @@ func (c *conn) handleSASLAuthenticate(req kmsg.Request) (kmsg.Response, error) {
 	}
 	var user string
 	var err error
-	caller := c.caller
+	caller, login := c.caller, c.login
 	switch {
 	case c.mechanism == "":
 		return refuse(kerr.IllegalSaslState.Code, "SaslAuthenticate must be preceded by SaslHandshake")
@@ -85,9 +89,9 @@ func (c *conn) handleSASLAuthenticate(req kmsg.Request) (kmsg.Response, error) {
 		if err == nil && !c.scram.Valid() {
 			err = errors.New("the SCRAM exchange is malformed")
 		}
-		caller.User = user
+		caller.User, login = user, c.scramLogin
 	default:
-		user, err = c.authenticatePlain(q.SASLAuthBytes, &caller)
+		user, err = c.authenticatePlain(q.SASLAuthBytes, &caller, &login)
 	}
 	if err != nil {
 		reason := c.mechanism + ": invalid user name or password"
@@ -98,7 +102,8 @@ func (c *conn) handleSASLAuthenticate(req kmsg.Request) (kmsg.Response, error) {
 		r.SASLAuthBytes = nil
 		return refuse(kerr.SaslAuthenticationFailed.Code, reason)
 	}
-	c.authenticated, c.caller, c.mechanism, c.scram = true, caller, "", nil
+	c.authenticated, c.caller, c.login = true, caller, login
+	c.mechanism, c.scram = "", nil
 	return r, nil
 }
 
@@ -142,20 +147,26 @@ func (c *conn) exchangeRawTokens() error {
 
 // authenticatePlain verifies SASL/PLAIN credentials (RFC 4616) and records the client's identity. The broker's shared
 // secret (Config.Token) is accepted as the password for any user name.
-func (c *conn) authenticatePlain(message []byte, caller *service.Caller) (user string, err error) {
+func (c *conn) authenticatePlain(
+	message []byte, caller *service.Caller, login *service.Login,
+) (user string, err error) {
 	parts := bytes.Split(message, []byte{0})
 	if len(parts) != 3 {
 		return "", errors.New("malformed PLAIN message: expected identity, user name and password separated by NUL bytes")
 	}
 	user = string(parts[1])
 	token := c.f.cfg.Token
-	switch {
-	case token != "" && subtle.ConstantTimeCompare(parts[2], []byte(token)) == 1:
+	if token != "" && subtle.ConstantTimeCompare(parts[2], []byte(token)) == 1 {
 		caller.Root = true
-	case c.f.svc.IsUser(user, string(parts[2])):
-		caller.User = user
+		return user, nil
+	}
+
+	proven, ok := c.f.svc.LogIn(user, string(parts[2]))
+	switch {
+	case ok:
+		caller.User, *login = user, proven
 	// If the listener does not require authentication, an unknown user is accepted as anonymous.
-	case token == "" && !c.f.requiresAuth(c.listener) && len(c.f.svc.Image().User(user)) == 0:
+	case token == "" && !c.f.requiresAuth(c.listener) && !c.f.svc.HasUser(user):
 	default:
 		return user, errors.New("SASL/PLAIN authentication failed: unknown user or invalid password")
 	}

@@ -101,7 +101,7 @@ func New(cfg Config) *Front {
 	}
 	f := &Front{cfg: cfg, svc: cfg.Service, slots: admission.NewPlaces(cfg.MaxConnections, time.Now), conns: map[*conn]bool{}}
 	f.started = time.Now()
-	f.audit = audit.New(cfg.Logger, "kafka")
+	f.audit = audit.New(cfg.Logger, "kafka", f.svc.HasUser)
 	if cfg.Crowded != nil {
 		f.slots.Crowded(cfg.Crowded)
 	}

@@ -3,6 +3,7 @@ package server
 import (
 	"crypto/subtle"
 	"encoding/json"
+	"errors"
 	"fmt"
 
 	"logbook/engine/replica"
@@ -34,6 +35,8 @@ func (s *session) handleHello(e wire.Envelope) error {
 	caller := replica.BrokerID(h.Broker)
 	known := s.b.link(caller) != nil
 	same := func(token string) bool { return subtle.ConstantTimeCompare([]byte(h.Token), []byte(token)) == 1 }
+	isRoot := s.b.cfg.Token != "" && same(s.b.cfg.Token)
+	login, isUser := s.b.service.LogIn(h.User, h.Token)
 	switch {
 	case caller != replica.None && !known:
 		return refuse("broker %d is not one of broker %d's peers; check LOGBOOK_PEERS", h.Broker, s.b.cfg.ID)
@@ -41,20 +44,18 @@ func (s *session) handleHello(e wire.Envelope) error {
 		if !same(s.b.cfg.PeerToken) {
 			return refuse("invalid peer token; set the same LOGBOOK_PEER_TOKEN on all brokers")
 		}
-	case known && s.b.cfg.Token != "" && !same(s.b.cfg.Token):
+	case known && s.b.cfg.Token != "" && !isRoot:
 		return refuse("invalid token; set the same LOGBOOK_TOKEN on all brokers")
 	case known:
 		if err := s.dialBack(caller, h.Nonce); err != nil {
 			return refuse("cannot verify that the connection is from broker %d: %v", h.Broker, err)
 		}
-	// The rejection messages below must contain the word "password" or "token". Versions 1.0 and 1.1 of the CLI search
-	// for these words to choose a hint for the user.
-	case h.User != "" && !s.b.service.IsUser(h.User, h.Token) && (s.b.cfg.Token == "" || !same(s.b.cfg.Token)):
+	case h.User != "" && !isUser && !isRoot:
 		return refuse("invalid user name or password")
 	case h.User != "":
 	case s.b.cfg.Token != "" && h.Token == "":
 		return refuse("authentication required: no token was provided")
-	case s.b.cfg.Token != "" && !same(s.b.cfg.Token):
+	case s.b.cfg.Token != "" && !isRoot:
 		return refuse("invalid token")
 	case s.b.cfg.Token == "" && s.b.requiresAuth(s.listener):
 		return refuse("authentication required: provide a user name and password")
@@ -66,10 +67,11 @@ func (s *session) handleHello(e wire.Envelope) error {
 	}
 	s.authenticated = true
 	switch {
-	case s.b.cfg.Token != "" && same(s.b.cfg.Token):
+	case isRoot:
 		s.caller.Root = true
-	case h.User != "":
+	case isUser:
 		s.caller.User = h.User
+		s.login.Store(&login)
 	}
 	s.reply(e.ID, e.Type, wire.HelloReply{Broker: wire.BrokerID(s.b.cfg.ID), Version: wire.Version})
 	if known {
@@ -79,4 +81,13 @@ func (s *session) handleHello(e wire.Envelope) error {
 		s.b.mu.Unlock()
 	}
 	return nil
+}
+
+// errRevoked closes a session. A client whose password is still valid connects again.
+var errRevoked = errors.New("the connection's user was deleted, or has a new password")
+
+// isRevoked reports whether the session has authenticated with a credential that no longer exists.
+func (s *session) isRevoked() bool {
+	login := s.login.Load()
+	return login != nil && s.b.service.IsRevoked(*login)
 }

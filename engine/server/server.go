@@ -67,7 +67,6 @@ func Open(cfg Config) (*Server, error) {
 		memory: admission.NewMemory(cfg.MaxMemory), slots: admission.NewPlaces(cfg.MaxConnections, time.Now),
 		counters: newCounters(), dialBacks: make(chan struct{}, maxDialBacks), clock: service.NewClock(),
 	}
-	b.audit = audit.New(cfg.Logger, "native")
 	b.ctx, b.stop = context.WithCancel(context.Background())
 	for id, address := range cfg.Peers {
 		b.links[id] = newLink(b, id, address)
@@ -83,6 +82,7 @@ func Open(cfg Config) (*Server, error) {
 		b.stop()
 		return nil, err
 	}
+	b.audit = audit.New(cfg.Logger, "native", b.service.HasUser)
 	b.counters.topicExists = func(name string) bool { return b.service.Image().Topic(name) != nil }
 	b.memory.Relief(b.reclaimMemory)
 	b.kafka = kafka.New(kafka.Config{

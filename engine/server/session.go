@@ -41,6 +41,8 @@ type session struct {
 	closing       sync.Once
 	ended         chan struct{} // closed after all requests are complete and the connection is closed
 
+	login atomic.Pointer[service.Login] // nil unless a user has authenticated
+
 	queuedBytes atomic.Int64 // total size of the unwritten responses
 	mu          sync.Mutex
 	outbox      []queuedReply // responses waiting to be written
@@ -255,6 +257,9 @@ func (s *session) readRequest() (err error) {
 	if !s.authenticated && e.Type != "hello" && e.Type != "vouch" {
 		return s.reportFatal(&wire.Error{Code: wire.Unauthorized, Message: "authentication required: send a hello request with the token first"})
 	}
+	if s.isRevoked() {
+		return errRevoked
+	}
 	if !s.sawRequest && !s.mayKeepSlot(e) {
 		return s.reportFatal(&wire.Error{Code: wire.Unavailable, Message: s.b.connLimitMessage()})
 	}
@@ -293,6 +298,13 @@ func (s *session) dispatch(e wire.Envelope, finished func()) {
 		return
 	}
 	h(s, e, func(reply any, err error) {
+		// A fetch can wait for a record that is written after the revocation.
+		if e.Type == "fetch" && s.isRevoked() {
+			if borrowed, ok := reply.(borrowedReply); ok {
+				borrowed.free()
+			}
+			reply, err = nil, &service.Error{Code: service.Unavailable, Message: errRevoked.Error()}
+		}
 		if err != nil {
 			we := s.b.wireError(err)
 			if we.Leader != 0 {

@@ -11,7 +11,7 @@ import (
 
 // A user can have different passwords for SCRAM-SHA-256 and SCRAM-SHA-512, because Kafka's tools set them separately.
 // Both must be accepted.
-func TestIsUserChecksEveryMechanism(t *testing.T) {
+func TestLogInChecksEveryMechanism(t *testing.T) {
 	b := start(t, 1, func(*service.Config) {})
 	change := service.UserChange{Name: "dashboard", Credentials: map[metadata.Mechanism]*metadata.Credential{}}
 	for mechanism, password := range map[metadata.Mechanism]string{metadata.ScramSHA256: "first", metadata.ScramSHA512: "second"} {
@@ -22,8 +22,9 @@ func TestIsUserChecksEveryMechanism(t *testing.T) {
 	_, err := await(b, "a user", func(done func(bool, error)) { b.all[1].ChangeUser(change, func(err error) { done(true, err) }) })
 	require.NoError(t, err)
 	for range 5 { // repeat, because the credentials are checked in random map order
-		require.True(t, b.all[1].IsUser("dashboard", "first"))
-		require.True(t, b.all[1].IsUser("dashboard", "second"))
+		for password, want := range map[string]bool{"first": true, "second": true, "third": false} {
+			_, ok := b.all[1].LogIn("dashboard", password)
+			require.Equal(t, want, ok, password)
+		}
 	}
-	require.False(t, b.all[1].IsUser("dashboard", "third"))
 }

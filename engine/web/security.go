@@ -1,19 +1,14 @@
 package web
 
 import (
-	"context"
-	"crypto/subtle"
 	"encoding/json"
-	"log/slog"
 	"mime"
 	"net"
 	"net/http"
 	"slices"
 	"strings"
 
-	"logbook/engine/internal/audit"
 	"logbook/engine/server"
-	"logbook/engine/service"
 )
 
 // withSecurityHeaders sets the browser security headers, and rejects unknown Host headers to prevent DNS rebinding.
@@ -102,52 +97,4 @@ func writeProblem(w http.ResponseWriter, status int, detail string) {
 	w.WriteHeader(status)
 	// Encode fails only if the client has disconnected.
 	_ = json.NewEncoder(w).Encode(map[string]any{"title": http.StatusText(status), "status": status, "detail": detail})
-}
-
-// caller is the identity and credentials of an HTTP client.
-type caller struct {
-	service.Caller
-	name, secret string
-	remote       string // host:port
-}
-
-type callerKey struct{}
-
-// callerOf returns the caller stored in a request's context.
-func callerOf(ctx context.Context) caller {
-	c, _ := ctx.Value(callerKey{}).(caller)
-	return c
-}
-
-// withAuthentication requires a user's name and password, or the cluster token. The token may be sent as a bearer
-// token, or as the Basic auth password with any user name. The health and readiness checks are exempt.
-func withAuthentication(next http.Handler, s server.Settings, isUser func(name, password string) bool, logger *slog.Logger) http.Handler {
-	log := audit.New(logger, "http")
-	guarded := s.Token != "" || s.Authenticate || len(s.SuperUsers) > 0
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		host, _, _ := net.SplitHostPort(r.RemoteAddr)
-		c := caller{Caller: service.Caller{User: service.Anonymous, Host: host}, remote: r.RemoteAddr}
-		if guarded && r.URL.Path != "/api/health" && r.URL.Path != "/api/ready" {
-			scheme, given, _ := strings.Cut(r.Header.Get("Authorization"), " ")
-			name := ""
-			if !strings.EqualFold(scheme, "Bearer") {
-				name, given, _ = r.BasicAuth()
-			}
-			c.name, c.secret = name, given
-			c.Root = s.Token != "" && subtle.ConstantTimeCompare([]byte(given), []byte(s.Token)) == 1
-			if !c.Root && (name == "" || !isUser(name, given)) {
-				// Log the failure only if credentials were sent. A browser always makes its first request without any.
-				if scheme != "" {
-					log.AuthenticationFailed(name, r.RemoteAddr, "wrong token, name or password")
-				}
-				w.Header().Set("WWW-Authenticate", `Basic realm="logbook: a user's name and password, or the token as the password"`)
-				writeError(w, r, "authentication required: give a user name and password, or the cluster token as a bearer token or password", http.StatusUnauthorized)
-				return
-			}
-			if !c.Root {
-				c.User = name
-			}
-		}
-		next.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), callerKey{}, c)))
-	})
 }

@@ -92,7 +92,7 @@ func handler(a *api, logger *slog.Logger) http.Handler {
 	for _, f := range files {
 		mux.Handle("GET /"+f.Name(), http.FileServerFS(page))
 	}
-	return logRequests(withSecurityHeaders(withCSRFProtection(withAuthentication(withStrictJSON(withAPIRouting(mux)), s, b.Service().IsUser, logger),
+	return logRequests(withSecurityHeaders(withCSRFProtection(withAuthentication(withStrictJSON(withAPIRouting(mux)), s, b.Service(), logger),
 		s.WebReadOnly), s), logger)
 }
 

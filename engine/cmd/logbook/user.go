@@ -86,7 +86,7 @@ token. Every user has full access unless LOGBOOK_SUPER_USERS is set; see logbook
 	set.Flags().StringSliceVar(&mechanisms, "mechanism", nil, "SCRAM-SHA-256, SCRAM-SHA-512 (default both)")
 	remove := &cobra.Command{
 		Use: "delete NAME", Aliases: []string{"rm"}, Args: checkArgs(cobra.ExactArgs(1)),
-		Short: "Delete a user; its ACLs and open connections remain",
+		Short: "Delete a user and end its connections; its ACLs remain",
 		RunE: func(cmd *cobra.Command, a []string) error {
 			return o.withClient(func(c *client.Client) error {
 				name := normalizeUser(a[0])

@@ -26,15 +26,22 @@ func (c Caller) principal() string {
 }
 
 // Log is a rate-limited audit log.
-type Log struct{ logger *slog.Logger }
-
-// New returns a log for the clients of one protocol.
-func New(logger *slog.Logger, protocol string) Log {
-	return Log{loglimit.New(logger.With("protocol", protocol), time.Now)}
+type Log struct {
+	logger *slog.Logger
+	isUser func(name string) bool
 }
 
-// AuthenticationFailed logs a failed login. user is the name that the client claimed.
+// New returns a log for the clients of one protocol. isUser reports whether a user exists.
+func New(logger *slog.Logger, protocol string, isUser func(name string) bool) Log {
+	return Log{loglimit.New(logger.With("protocol", protocol), time.Now), isUser}
+}
+
+// AuthenticationFailed logs a failed login. user is the name that the client claimed. It is logged
+// only if that user exists, because clients send tokens and passwords in its place by mistake.
 func (l Log) AuthenticationFailed(user, remote, reason string) {
+	if user != "" && !l.isUser(user) {
+		user = "(unknown)"
+	}
 	l.logger.Warn("authentication failed", "user", truncate(user), "remote", remote, "reason", reason)
 }
 

@@ -78,12 +78,17 @@ func Run(ctx context.Context, s server.Settings, logger *slog.Logger, serveHTTP 
 		}
 		x.serve(external)
 	}
-	if ip := net.ParseIP(s.Host); s.Token == "" && ip != nil && ip.IsUnspecified() {
+	needsCertificate := cfg.ServerTLS != nil && cfg.ServerTLS.ClientCAs != nil
+	anyone := s.Token == "" && !s.Authenticate && !needsCertificate
+	if ip := net.ParseIP(s.Host); anyone && ip != nil && ip.IsUnspecified() {
 		logger.Warn("listening on all interfaces without a token, so anyone who can connect may read and write; set LOGBOOK_TOKEN or restrict LOGBOOK_HOST")
 	}
 	if cfg.ServerTLS != nil {
 		open := cfg.ServerTLS.Clone()
-		open.ClientAuth = tls.NoClientCert // browsers usually have no client certificate
+		if open.ClientCAs != nil {
+			// Health checks and browsers with a password have no certificate, so the handler decides.
+			open.ClientAuth = tls.VerifyClientCertIfGiven
+		}
 		web = tls.NewListener(web, open)
 	}
 	ctx, stop := context.WithCancel(ctx)
