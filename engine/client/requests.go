@@ -196,7 +196,8 @@ func (c *Client) listOffsets(ctx context.Context, q wire.ListOffsets) (int64, er
 // DeleteRecords deletes a partition's records below an offset and returns the new log start offset. Records that have
 // not reached every replica are kept.
 //
-// Errors: wire.UnknownTopic, UnknownPartition, Damaged, NotLeader, Unavailable, and those listed on the Client type.
+// Errors: wire.BadRequest (an internal topic, or one with cleanup.policy=compact), UnknownTopic,
+// UnknownPartition, Damaged, NotLeader, Unavailable, and those listed on the Client type.
 func (c *Client) DeleteRecords(ctx context.Context, name string, partition int, below int64) (int64, error) {
 	r, err := retry[wire.DeleteRecordsReply](ctx, c, c.leader(name, partition), "delete_records",
 		wire.DeleteRecords{Topic: name, Partition: partition, Below: below}, 0)

@@ -4,26 +4,40 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"logbook/engine/internal/schedule"
 	"logbook/engine/metadata"
 	"logbook/engine/service"
 )
 
+// maxConcurrentDeletions limits the partitions of one request that wait for their followers at a time.
+const maxConcurrentDeletions = 256
+
 // handleDeleteRecords serves DeleteRecords (KIP-107).
 func (c *conn) handleDeleteRecords(q *kmsg.DeleteRecordsRequest) *kmsg.DeleteRecordsResponse {
 	r := q.ResponseKind().(*kmsg.DeleteRecordsResponse)
+	var deletions []func()
 	for _, t := range q.Topics {
 		rt := kmsg.NewDeleteRecordsResponseTopic()
 		rt.Topic = t.Topic
-		for _, p := range t.Partitions {
-			rp := kmsg.NewDeleteRecordsResponseTopicPartition()
+		rt.Partitions = make([]kmsg.DeleteRecordsResponseTopicPartition, len(t.Partitions))
+		for i, p := range t.Partitions {
+			rp := &rt.Partitions[i]
 			rp.Partition, rp.LowWatermark = p.Partition, -1
-			if rp.ErrorCode = c.authorizeTopic(metadata.Delete, t.Topic); rp.ErrorCode == 0 {
-				rp.LowWatermark, rp.ErrorCode = c.deleteBelow(service.Partition{Topic: t.Topic, ID: int(p.Partition)}, p.Offset)
+			if rp.ErrorCode = c.authorizeTopic(metadata.Delete, t.Topic); rp.ErrorCode != 0 {
+				continue
 			}
-			rt.Partitions = append(rt.Partitions, rp)
+			of := service.Partition{Topic: storedName(t.Topic), ID: int(p.Partition)}
+			deletions = append(deletions, func() {
+				rp.LowWatermark, rp.ErrorCode = c.deleteBelow(of, p.Offset)
+			})
 		}
 		r.Topics = append(r.Topics, rt)
 	}
+
+	_ = schedule.Each(len(deletions), maxConcurrentDeletions, func(i int) error {
+		deletions[i]()
+		return nil // each partition has its own error code
+	})
 	return r
 }
 

@@ -346,6 +346,8 @@ func (t *transport) deleteRecords(ctx context.Context, p stream.Partition, below
 	switch {
 	case !ok:
 		return 0, &failure.Error{Code: failure.UnknownPartition, Message: fmt.Sprintf("partition %s does not exist", p)}
+	case errors.Is(one.Err, kerr.PolicyViolation): // the response has no field for the reason
+		return 0, withDetail(one.Err, "a topic with cleanup.policy=compact cannot be trimmed; write tombstones instead")
 	case one.Err != nil:
 		return 0, t.addOffsetRange(ctx, stream.Fetch{Partition: p, Offset: below}, convertError(one.Err))
 	}

@@ -43,9 +43,11 @@ func (r *Replica) hasUnresolvedProposal() bool {
 }
 
 // canJoinISR reports whether a follower may join the ISR: it has reached both the high watermark and the start offset of
-// this leader epoch, and is not lagging.
+// this leader epoch, has deleted the records below the log start offset, and is not lagging.
 func (r *Replica) canJoinISR(p *progress) bool {
-	return p.matches && p.failed == "" && p.end >= r.hw && p.end >= r.leader.epochStart && (p.verified || !r.cfg.Explicit) && !r.isLagging(p)
+	complete := p.matches && p.end >= r.hw && p.end >= r.leader.epochStart
+	return complete && p.knownStart >= r.log.LogStartOffset &&
+		p.failed == "" && (p.verified || !r.cfg.Explicit) && !r.isLagging(p)
 }
 
 // isLagging reports whether a follower has not caught up within LagTimeout, or is disconnected.

@@ -48,6 +48,10 @@ type progress struct {
 	lastEnd        int64     // the leader's log end offset at the time of the follower's previous fetch
 	disconnectedAt time.Time // when the connection was lost; zero while connected
 
+	// These fields track whether the follower has deleted the records that the leader has.
+	sentStart  int64 // log start offset in the latest fetch response
+	knownStart int64 // sentStart at the follower's latest fetch, before which it has applied it
+
 	// These fields determine when the follower may join the ISR.
 	proposeAfter time.Time // earliest time to propose this follower for the ISR again
 	rejected     string    // why the controller refused to add the follower to the ISR; sent in the next fetch response
@@ -171,7 +175,7 @@ func (r *Replica) validateFetchOffset(p *progress, m Message) bool {
 
 // parkFetch holds a fetch as a long poll, which advanceLeader answers later, and updates the follower's lag.
 func (r *Replica) parkFetch(p *progress, m Message) {
-	p.failed = ""
+	p.failed, p.knownStart = "", p.sentStart
 	switch {
 	case m.Offset >= r.log.LogEndOffset:
 		p.caughtUpAt = r.now
@@ -226,17 +230,19 @@ func (r *Replica) advanceLeader() {
 	}
 	r.completeWrites(lowest)
 	for _, id := range r.assignment.Replicas {
-		if p := r.leader.followers[id]; p != nil && p.parked != nil && r.hasNewsFor(p.parked) {
+		if p := r.leader.followers[id]; p != nil && p.parked != nil && r.hasNewsFor(p) {
 			r.answerFetch(p, r.log.LogEndOffset)
 		}
 	}
 	r.proposeISR()
 }
 
-// hasNewsFor reports whether a waiting fetch can be answered: there are new records, or a new high watermark for a
-// follower that serves consumers.
-func (r *Replica) hasNewsFor(fetch *Message) bool {
-	return fetch.fetchOffset() < r.log.LogEndOffset || (fetch.Readers && fetch.HighWatermark < r.hw)
+// hasNewsFor reports whether a follower's waiting fetch can be answered: there are new records, a
+// new log start offset, or a new high watermark for a follower that serves consumers.
+func (r *Replica) hasNewsFor(p *progress) bool {
+	fetch := p.parked
+	return fetch.fetchOffset() < r.log.LogEndOffset || p.sentStart < r.log.LogStartOffset ||
+		(fetch.Readers && fetch.HighWatermark < r.hw)
 }
 
 // maximalISR returns the replicas that bound the high watermark: the ISR plus any proposed additions. The controller may
@@ -257,7 +263,7 @@ func (m *Message) fetchOffset() int64 { return max(m.Offset, m.NextOffset) }
 // at the log end.
 func (r *Replica) answerFetch(p *progress, end int64) {
 	m := p.parked
-	p.parked = nil
+	p.parked, p.sentStart = nil, r.log.LogStartOffset
 	reply := Message{
 		Kind: Frames, From: r.cfg.ID, To: m.From, LeaderEpoch: r.assignment.LeaderEpoch, Seq: m.Seq, Offset: m.fetchOffset(), NextOffset: m.fetchOffset(),
 		HighWatermark: r.hw, LogStartOffset: r.log.LogStartOffset, LogEndOffset: end,

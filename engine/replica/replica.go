@@ -279,6 +279,7 @@ func (r *Replica) Trimmed(now time.Time, logStart, batchBase int64) []Effect {
 	r.log.LogStartOffset = max(r.log.LogStartOffset, logStart)
 	r.log.FirstOffset = max(r.log.FirstOffset, batchBase)
 	r.raiseHighWatermark(r.log.LogStartOffset)
+	r.advanceLeader()
 	return r.takeEffects()
 }
 
@@ -307,6 +308,7 @@ func (r *Replica) Unreachable(now time.Time, peer BrokerID, why string) []Effect
 	if r.leader != nil {
 		if p := r.leader.followers[peer]; p != nil {
 			p.failed, p.parked = "unreachable: "+why, nil
+			p.sentStart = p.knownStart // the latest response may be lost
 			if p.disconnectedAt.IsZero() {
 				p.disconnectedAt = now
 			}

@@ -222,21 +222,6 @@ func (s *Service) Produce(q Produce, done func(Produced, error)) {
 	})
 }
 
-// DeleteRecords moves the log start offset of a partition up to an offset, but not beyond the high watermark. done
-// gets the new log start offset.
-//
-// Errors: NotLeader, OutOfRange, Unavailable, Damaged (corrupt log).
-func (s *Service) DeleteRecords(p Partition, below int64, done func(int64, error)) {
-	if err := s.Image().Check(p); err != nil {
-		done(0, s.wrapError(err))
-		return
-	}
-	s.runAlways(func() {
-		start, err := s.node.DeleteRecords(p, below)
-		done(start, s.wrapError(err))
-	})
-}
-
 // ProduceFor appends a batch for the producer with the given transactional ID, which is empty outside a transaction.
 // Send a partition's transactional batches one at a time: each may wait for the transaction coordinator, so concurrent
 // batches could be reordered.

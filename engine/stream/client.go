@@ -258,8 +258,8 @@ func (c *Client) Topics(ctx context.Context) ([]string, error) {
 // than requested if a replica lags. An offset beyond the log end deletes all records, except on Kafka, which rejects
 // it. A negative offset deletes nothing.
 //
-// Errors: failure.OutOfRange (on a Kafka cluster), failure.UnknownTopic, failure.UnknownPartition,
-// failure.Unavailable.
+// Errors: failure.BadRequest (a topic with cleanup.policy=compact), failure.OutOfRange (on a Kafka
+// cluster), failure.UnknownTopic, failure.UnknownPartition, failure.Unavailable.
 func (c *Client) DeleteRecords(ctx context.Context, topicName string, partition int, below int64) (int64, error) {
 	if err := c.checkChange(ctx); err != nil {
 		return 0, err

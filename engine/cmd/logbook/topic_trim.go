@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"logbook/engine/failure"
 	"logbook/engine/internal/browse"
 	"logbook/engine/internal/quantity"
 	"logbook/engine/internal/query"
@@ -35,8 +36,8 @@ func trimTopicCommand(o *globalFlags) *cobra.Command {
 and offsets are not reused. It cannot be undone. To repeat a trim, give each partition its NEW START,
 as in flights:0 --before 40, because end, -N or an age would also delete newer records.
 
-In a compacted topic, it also deletes the keys whose latest record is before that position.
-Apache Kafka refuses to trim a topic with cleanup.policy=compact, but Logbook does not.`,
+It refuses a topic with cleanup.policy=compact, and succeeds only when no replica that may be
+elected still has the records.`,
 		Example: "  logbook topic trim flights --before end\n  logbook topic trim flights:0 --before 7d --dry-run",
 		RunE: func(cmd *cobra.Command, a []string) error {
 			if before == "" {
@@ -122,7 +123,8 @@ func (o *globalFlags) applyTrimPlan(cmd *cobra.Command, t stream.Transport, plan
 		}
 	}
 	code, hint := classifyError(err)
-	if len(commands) == 0 || code == exitUnknown { // the offsets would not fit a recreated topic
+	// The offsets would not fit a recreated topic, and a refused trim would be refused again.
+	if len(commands) == 0 || code == exitUnknown || errors.Is(err, failure.BadRequest) {
 		return err
 	}
 
