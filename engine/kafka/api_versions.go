@@ -120,7 +120,9 @@ func newAPIVersionsResponse(version, code int16) *kmsg.ApiVersionsResponse {
 
 // handleAPIVersions serves ApiVersions (KIP-35). v3 adds feature levels (KIP-584).
 func (c *conn) handleAPIVersions(q *kmsg.ApiVersionsRequest) *kmsg.ApiVersionsResponse {
-	c.gaps.identify(q.ClientSoftwareName)
+	c.software.Store(&clientSoftware{
+		asked: true, askedIn: q.Version, name: q.ClientSoftwareName, version: q.ClientSoftwareVersion,
+	})
 
 	r := newAPIVersionsResponse(q.Version, 0)
 	features, epoch := c.f.features()

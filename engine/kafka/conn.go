@@ -9,6 +9,7 @@ import (
 	"io"
 	"net"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -30,6 +31,8 @@ type conn struct {
 	out      *responseQueue
 	inFlight *admission.Memory // limits the total bytes of this connection's in-flight requests
 	clientID string            // from the most recent request header
+
+	software atomic.Pointer[clientSoftware] // nil until the client sends ApiVersions
 
 	caller         service.Caller            // authenticated principal
 	login          service.Login             // the principal's credential, if it is a user's

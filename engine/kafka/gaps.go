@@ -3,9 +3,7 @@ package kafka
 import (
 	"errors"
 	"slices"
-	"strings"
 	"sync"
-	"sync/atomic"
 
 	"logbook/engine/failure"
 	"logbook/engine/internal/fault"
@@ -20,8 +18,6 @@ import (
 //
 // This works around librdkafka's issue 4953, and can go once the versions in use have a fix.
 type gaps struct {
-	librdkafka atomic.Bool // other clients keep the partition's error, which starts their recovery
-
 	mu      sync.Mutex
 	refused map[sequenceKey][]int32 // sequence numbers of the latest refused batches, ascending
 }
@@ -37,15 +33,10 @@ const maxGapBatches = 5
 var errBehindGap = fault.New(failure.Unavailable, fault.NotLeaderForPartition,
 	"kafka: an outage refused an earlier batch of this producer; try again")
 
-// identify takes the name that the client's software gives itself (KIP-511).
-func (g *gaps) identify(name string) {
-	g.librdkafka.Store(strings.Contains(name, "rdkafka") || strings.HasPrefix(name, "confluent-kafka"))
-}
-
 // explain returns the error to report for a batch that failed with err. That is errBehindGap if
 // the partition is waiting for a batch that was refused ahead of it, and otherwise err.
 func (g *gaps) explain(s sequence, err error) error {
-	if s.number < 0 || !g.librdkafka.Load() {
+	if s.number < 0 {
 		return err
 	}
 

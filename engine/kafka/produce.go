@@ -11,6 +11,7 @@ import (
 
 	"logbook/engine/commitlog"
 	"logbook/engine/metadata"
+	"logbook/engine/node"
 	"logbook/engine/record"
 	"logbook/engine/replica"
 	"logbook/engine/service"
@@ -126,14 +127,12 @@ func (c *conn) checkProduce(q *kmsg.ProduceRequest, topic string) error {
 }
 
 // appendBatch validates a batch and starts appending it. It blocks only to consult the transaction
-// coordinator or to load the producer state.
+// coordinator.
 func (x *produceRequest) appendBatch(b partitionBatch) {
 	var parsed *commitlog.Batch
 	p := service.Partition{Topic: b.topic.name, ID: int(b.Partition)}
-	err := x.checkOrder(b.sequence)
-	if err == nil {
-		err = x.c.f.svc.Image().Check(p)
-	}
+	order := x.orderOf(b.sequence)
+	err := x.c.f.svc.Image().Check(p)
 	if err == nil {
 		parsed, err = x.parseBatch(b)
 	}
@@ -153,23 +152,24 @@ func (x *produceRequest) appendBatch(b partitionBatch) {
 	}
 	x.c.f.svc.Produce(service.Produce{
 		Topic: b.topic.name, Partition: int(b.Partition), Acks: &acks, Batch: parsed, Timeout: time.Duration(x.q.TimeoutMillis) * time.Millisecond,
+		Order: order,
 	}, func(out service.Produced, err error) { x.setResult(b, out, err) })
 }
 
-// checkOrder refuses a batch that would overtake a refused one, unless the partition has since
-// received the earlier batches through another connection or leader.
-func (x *produceRequest) checkOrder(s sequence) error {
-	if s.number < 0 {
-		return nil
+// orderOf tells the partition whether a batch may have overtaken a failed one.
+func (x *produceRequest) orderOf(s sequence) node.Order {
+	if s.number < 0 || x.c.has(sendsInTurn, x.q.Version) {
+		return node.OrderUnknown
 	}
 
-	f := x.c.f
-	err := f.refusals.check(s)
-	if err != nil && s.number <= f.svc.NextSequence(s.key.partition, s.key.producer) {
-		f.refusals.forget(s.key)
-		return nil
+	latest, refused := x.c.f.refusals.take(s.key)
+	switch {
+	case refused && s.number <= latest:
+		return node.OrderOldest
+	case !refused && x.c.has(failsOnRetry, x.q.Version):
+		return node.OrderUnknown
 	}
-	return err
+	return node.OrderNew
 }
 
 // parseBatch validates a batch. Like Kafka, it repairs a header that has the wrong maximum timestamp or claims LogAppendTime.
@@ -191,7 +191,8 @@ func (x *produceRequest) parseBatch(b partitionBatch) (*commitlog.Batch, error) 
 // setResult stores the result of a batch in the response.
 func (x *produceRequest) setResult(b partitionBatch, out service.Produced, err error) {
 	x.c.f.refusals.remember(b.sequence, err)
-	if err != nil && x.q.TransactionID == nil { // a transaction aborts instead of resending
+	// A transaction aborts instead of resending.
+	if err != nil && x.q.TransactionID == nil && x.c.has(resendsInNewEpoch, x.q.Version) {
 		err = x.c.gaps.explain(b.sequence, err)
 	}
 

@@ -2,7 +2,6 @@ package kafka
 
 import (
 	"encoding/binary"
-	"errors"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -12,30 +11,20 @@ import (
 	"logbook/engine/topic"
 )
 
-// refusals keeps a producer's later batches from overtaking its first one.
+// refusals tells a resent batch from a new one.
 //
-// A partition lets an unknown producer start at any sequence number. So if an outage ended between
-// its first two batches, the second would be stored, and librdkafka would report both as delivered
-// (KAFKA-15591). Instead, the batches behind a refused one get the same error, as if the outage
-// had lasted longer. A producer resends its oldest batch first, so any resent batch ends that.
+// A partition that does not know a producer cannot see whether a batch has overtaken a failed one,
+// and librdkafka would report both as delivered (KAFKA-15591). But a producer resends its oldest
+// unacknowledged batch first. So the partition refuses every batch above sequence number 0 until
+// one is resent.
 type refusals struct {
 	mu     sync.Mutex
-	latest map[sequenceKey]refusal
+	latest map[sequenceKey]int32 // sequence number of the latest refused batch
 }
 
 // maxRefusals limits the sequences that a broker remembers, including those of closed connections.
-// At the limit, it forgets them all.
+// At the limit, it forgets them all, which costs their producers one more retry.
 const maxRefusals = 100_000
-
-// maxBehind limits the batches that share one refusal, because their producer may have given up on
-// the first and resend none. It is twice the number that may be in flight.
-const maxBehind = 10
-
-type refusal struct {
-	number int32 // sequence number of the latest refused batch
-	behind int32 // batches refused after the first
-	err    error // why the first was refused
-}
 
 // sequenceKey identifies a run of sequence numbers on one connection. A broker may still be serving
 // a connection that the producer has left, whose batches would make those on its new connection
@@ -84,46 +73,29 @@ func sequenceOf(connID uint64, q *kmsg.ProduceRequest, p service.Partition, fram
 	}
 }
 
-// check returns the error of the refused batch that s would overtake, if there is one, and
-// counts s as refused too.
-func (r *refusals) check(s sequence) error {
+// take returns the sequence number of the latest refused batch, if there is one, and forgets it.
+func (r *refusals) take(key sequenceKey) (number int32, ok bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 
-	ahead, ok := r.latest[s.key]
-	if !ok || s.number <= ahead.number || ahead.behind == maxBehind {
-		delete(r.latest, s.key)
-		return nil
-	}
-
-	r.latest[s.key] = refusal{number: s.number, behind: ahead.behind + 1, err: ahead.err}
-	return ahead.err
+	number, ok = r.latest[key]
+	delete(r.latest, key)
+	return number, ok
 }
 
-// remember starts a refusal if an outage failed a producer's first batch, or if the coordinator
-// could not verify a transaction's first batch. It ignores every other result.
+// remember notes a batch that its producer will send again. It ignores every other result.
 func (r *refusals) remember(s sequence, err error) {
-	first := s.number == 0 || (s.number > 0 && errors.Is(err, errTxnUnverified))
-	if !first || !isOutage(err) {
+	if err == nil || s.number < 0 || !isOutage(err) {
 		return
 	}
 
 	r.mu.Lock()
 	defer r.mu.Unlock()
 
-	if _, ok := r.latest[s.key]; ok {
-		return // err came from check, or from an earlier attempt
-	}
 	if r.latest == nil || len(r.latest) >= maxRefusals {
-		r.latest = map[sequenceKey]refusal{}
+		r.latest = map[sequenceKey]int32{}
 	}
-	r.latest[s.key] = refusal{number: s.number, err: err}
-}
-
-func (r *refusals) forget(key sequenceKey) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	delete(r.latest, key)
+	r.latest[s.key] = s.number
 }
 
 // isOutage reports whether err refuses a batch that its producer will send again.

@@ -26,7 +26,7 @@ func TestUnverifiedBatchIsNotOvertaken(t *testing.T) {
 		k, write := refuseFirstBatch(t, c)
 
 		for behind := range int32(6) {
-			assert.ErrorIs(t, write(k, 1+behind), kerr.NotEnoughReplicas)
+			assert.ErrorIs(t, write(k, 1+behind), kerr.NotLeaderForPartition)
 		}
 		assert.NoError(t, write(k, 0))
 		assert.NoError(t, write(k, 1))
@@ -58,8 +58,8 @@ func TestOldConnectionEndsNoRefusal(t *testing.T) {
 		createOnBrokers(t, c, 1, 2)
 		c.Produce("t", "another producer's")
 
-		assert.ErrorIs(t, write(old, 1), kerr.UnknownTopicOrPartition)
-		assert.ErrorIs(t, write(current, 1), kerr.UnknownTopicOrPartition)
+		assert.ErrorIs(t, write(old, 1), kerr.NotLeaderForPartition)
+		assert.ErrorIs(t, write(current, 1), kerr.NotLeaderForPartition)
 		assert.NoError(t, write(current, 0))
 	})
 }
@@ -84,16 +84,15 @@ func TestRefusalEndsWhenAnotherLeaderStoresTheBatch(t *testing.T) {
 	})
 }
 
-// After an abort, sarama 1.43 with one retry goes on in the same epoch and sends each batch once.
 func TestProducerThatResendsNothingIsAccepted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := kafkatest.Start(t, kafkatest.Options{Brokers: 3, InMemory: true})
 		k, write := refuseFirstBatch(t, c)
 
-		for behind := range int32(10) {
-			require.ErrorIs(t, write(k, 1+behind), kerr.NotEnoughReplicas)
+		for behind := range int32(15) {
+			require.ErrorIs(t, write(k, 1+behind), kerr.NotLeaderForPartition)
 		}
-		assert.NoError(t, write(k, 11))
+		assert.NoError(t, write(k, 16))
 	})
 }
 
@@ -133,8 +132,8 @@ func TestFirstBatchIsNotOvertaken(t *testing.T) {
 				time.Sleep(5 * time.Second)
 				c.Produce("t", "another producer's")
 
-				assert.ErrorIs(t, write(1), want)
-				assert.ErrorIs(t, write(2), want)
+				assert.ErrorIs(t, write(1), kerr.NotLeaderForPartition)
+				assert.ErrorIs(t, write(2), kerr.NotLeaderForPartition)
 				for sequence := range int32(3) {
 					assert.NoError(t, write(sequence))
 				}
@@ -144,28 +143,89 @@ func TestFirstBatchIsNotOvertaken(t *testing.T) {
 	}
 }
 
-// A broker remembers 100,000 refused first batches. The next one replaces them all.
+// The broker need not have seen the failed batch: a proxy or another broker may have refused it, or
+// it is still on its way. Nor need it be the producer's first ever, since partitions forget.
+func TestUnknownProducerStartsWithItsOldestBatch(t *testing.T) {
+	for _, oldest := range []int32{0, 40} {
+		synctest.Test(t, func(t *testing.T) {
+			c := kafkatest.Start(t, kafkatest.Options{InMemory: true, Topics: map[string]int{"t": 1}})
+			c.Produce("t", "another producer's")
+			to := client(t, c).Broker(1)
+			write := func(n int32) error {
+				return sendSequenced(t, to, record.Producer{ID: 7, BaseSequence: oldest + n}, nil)
+			}
+
+			require.ErrorIs(t, write(1), kerr.NotLeaderForPartition)
+			require.ErrorIs(t, write(2), kerr.NotLeaderForPartition)
+			for n := range int32(3) {
+				require.NoError(t, write(n))
+			}
+			want := []string{"another producer's", fmt.Sprint(oldest), fmt.Sprint(oldest + 1), fmt.Sprint(oldest + 2)}
+			assert.Equal(t, want, c.Values("t"))
+		})
+	}
+}
+
+// Clients that a retry can harm are not asked for one without a reason.
+func TestWhoMustResend(t *testing.T) {
+	for name, tc := range map[string]struct {
+		options         []kgo.Opt
+		atFirst, behind error // for a batch of an unknown producer, and for one behind a refused batch
+	}{
+		"franz-go": {nil, kerr.NotLeaderForPartition, kerr.NotLeaderForPartition},
+		"librdkafka 2.0": {
+			named("librdkafka", "2.0.2", kmsg.Produce, 7), kerr.NotLeaderForPartition, kerr.NotLeaderForPartition,
+		},
+		"KafkaJS": {[]kgo.Opt{kgo.MaxVersions(kversion.V2_3_0())}, nil, kerr.NotLeaderForPartition},
+		"sarama":  {named("sarama", "1.43", kmsg.Produce, 9), nil, nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := kafkatest.Start(t, kafkatest.Options{InMemory: true})
+				to := client(t, c, tc.options...).Broker(1)
+				write := func(id int64, sequence int32) error {
+					return sendSequenced(t, to, record.Producer{ID: id, BaseSequence: sequence}, nil)
+				}
+				require.ErrorIs(t, write(8, 0), kerr.UnknownTopicOrPartition)
+				createOnBrokers(t, c, 1)
+				c.Produce("t", "another producer's")
+
+				assert.ErrorIs(t, write(7, 40), tc.atFirst)
+				assert.ErrorIs(t, write(8, 1), tc.behind)
+			})
+		})
+	}
+}
+
+// named returns the options of a client with the given software, and a highest version of one request.
+func named(name, version string, key kmsg.Key, highest int16) []kgo.Opt {
+	// franz-go does not repeat its name after an ApiVersions request that was too new.
+	versions := kversion.V4_0_0()
+	versions.SetMaxKeyVersion(key.Int16(), highest)
+	return []kgo.Opt{kgo.SoftwareNameAndVersion(name, version), kgo.MaxVersions(versions)}
+}
+
+// A broker remembers 100,000 refused batches. The next one replaces them all, which costs a retry.
 func TestRefusalsAreForgottenAtTheLimit(t *testing.T) {
 	const limit = 100_000
 
-	for remembered, want := range map[int]error{limit - 1: kerr.UnknownTopicOrPartition, limit: nil} {
+	for remembered, want := range map[int]error{limit - 1: nil, limit: kerr.NotLeaderForPartition} {
 		t.Run(fmt.Sprint(remembered), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := kafkatest.Start(t, kafkatest.Options{InMemory: true})
 				to := client(t, c).Broker(1)
-				write := func(id int64, sequence int32) error {
-					return sendSequenced(t, to, record.Producer{ID: id, BaseSequence: sequence}, nil)
+				write := func(id int64) error {
+					return sendSequenced(t, to, record.Producer{ID: id, BaseSequence: 40}, nil)
 				}
 
 				const oldest, newest = 7, 8
-				require.ErrorIs(t, write(oldest, 0), kerr.UnknownTopicOrPartition)
+				require.ErrorIs(t, write(oldest), kerr.UnknownTopicOrPartition)
 				addRefusals(t, to, remembered-1)
-				require.ErrorIs(t, write(newest, 0), kerr.UnknownTopicOrPartition)
+				require.ErrorIs(t, write(newest), kerr.UnknownTopicOrPartition)
 				createOnBrokers(t, c, 1)
-				c.Produce("t", "another producer's")
 
-				assert.ErrorIs(t, write(oldest, 1), want)
-				assert.ErrorIs(t, write(newest, 1), kerr.UnknownTopicOrPartition)
+				assert.NoError(t, write(newest))
+				assert.ErrorIs(t, write(oldest), want)
 			})
 		})
 	}

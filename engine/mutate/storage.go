@@ -40,7 +40,7 @@ var storageBugs = []change{
 	{"rejection-resets-producers", "discards all producer state when one batch is rejected", "node/append.go",
 		"case a.pending == commitlog.Pending{}:", "case false:"},
 	{"first-batch-overtaken", "accepts any first sequence number in a partition that has never held a record", "node/producers.go",
-		"(!refused && d.log.EndOffset() > 0)", "!refused"},
+		"!refused && d.log.EndOffset() > 0", "!refused"},
 	{"first-batch-is-any-retry", "lets any retried batch be a producer's first in a partition", "node/producers.go",
 		"b.First == slices.Min(inFlight)", "slices.Contains(inFlight, b.First)"},
 	{"first-batch-refused-forever", "never accepts a producer that does not retry its first batches", "node/producers.go",

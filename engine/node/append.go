@@ -33,7 +33,7 @@ type pendingAppend struct {
 	batch *commitlog.Batch
 	done  func(commitlog.Appended, error)
 
-	inTimeOrder bool // see AppendInTimeOrder
+	AppendOptions
 
 	pending   commitlog.Pending
 	stored    commitlog.Appended
@@ -70,13 +70,22 @@ func (n *Node) Append(p Partition, acks replica.Acks, epoch int32, b *commitlog.
 	return n.append(p, &pendingAppend{acks: acks, epoch: epoch, batch: b, done: done})
 }
 
-// AppendInTimeOrder is like Append for a topic with LogAppendTime. Among the stamped batches that
-// it appends to a partition in one leader epoch, timestamps never decrease, unless the clock is set
-// back by more than a minute.
-func (n *Node) AppendInTimeOrder(
-	p Partition, acks replica.Acks, epoch int32, b *commitlog.Batch, done func(commitlog.Appended, error),
+// AppendOptions are what a client's append can ask beyond those of Append.
+type AppendOptions struct {
+	// InTimeOrder is for a topic with LogAppendTime. Among the stamped batches that are appended
+	// with it in one leader epoch, timestamps never decrease, unless the clock is set back by more
+	// than a minute.
+	InTimeOrder bool
+	// Order applies to an idempotent batch whose producer the partition does not know.
+	Order Order
+}
+
+// AppendWith is like Append in any leader epoch, with options.
+func (n *Node) AppendWith(
+	p Partition, acks replica.Acks, b *commitlog.Batch, opt AppendOptions, done func(commitlog.Appended, error),
 ) (cancel func()) {
-	return n.append(p, &pendingAppend{acks: acks, epoch: epoch, batch: b, done: done, inTimeOrder: b.Stamped()})
+	opt.InTimeOrder = opt.InTimeOrder && b.Stamped()
+	return n.append(p, &pendingAppend{acks: acks, epoch: AnyEpoch, batch: b, done: done, AppendOptions: opt})
 }
 
 // appendTime is the latest LogAppendTime of a leader epoch.
@@ -220,7 +229,7 @@ func (d *replicaDriver) submitAppend(a *pendingAppend) {
 		a.err = d.checkProducer(a)
 	}
 	if a.err == nil && !a.duplicate {
-		if a.inTimeOrder {
+		if a.InTimeOrder {
 			d.lastStamp.order(a.batch, d.machine.LeaderEpoch(), d.node.opt.Log.Now)
 		}
 		if a.pending, a.err = d.log.Begin(a.batch); a.err != nil {

@@ -143,7 +143,8 @@ func TestAppendTimeFollowsACorrectedClock(t *testing.T) {
 		b.Stamp(began.Add(c.stamp))
 
 		var got time.Time
-		w.nodes[1].AppendInTimeOrder(p, replica.OnLeader, 1, b, func(at commitlog.Appended, err error) {
+		options := node.AppendOptions{InTimeOrder: true}
+		w.nodes[1].AppendWith(p, replica.OnLeader, b, options, func(at commitlog.Appended, err error) {
 			assert.NoError(t, err)
 			got = at.Timestamp
 		})

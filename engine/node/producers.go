@@ -137,27 +137,6 @@ func nextSequence(sequence int32) int32 {
 	return sequence + 1
 }
 
-// NextSequence returns the sequence number that p expects of a producer, or 0 if this node is not
-// its leader or knows no batch of that producer epoch. Batches in flight count. It may read the
-// log, and must not be called from an append's done callback.
-func (n *Node) NextSequence(p Partition, producer int64, epoch int16) int32 {
-	d, err := n.lookupDriver(p)
-	if err != nil || d.ensureProducers() != nil {
-		return 0
-	}
-
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.producers == nil || d.checkLeader() != nil {
-		return 0
-	}
-	st := d.producers.byID[producer]
-	if st == nil || st.epoch != epoch || len(st.batches) == 0 {
-		return 0
-	}
-	return nextSequence(st.batches[len(st.batches)-1].last)
-}
-
 // checkBatch validates a batch's epoch, transaction state and sequence number. If the batch is a retry, it returns the
 // original.
 func (s *producerCache) checkBatch(p Partition, b commitlog.ProducerBatch) (duplicate *producerBatch, err error) {
@@ -206,23 +185,38 @@ var errResendInOrder = fault.New(failure.Unavailable, fault.NotLeaderForPartitio
 // maxRefusals is how often checkFirstBatch refuses a producer. One that retries its batches needs fewer attempts.
 const maxRefusals = 3 * batchesPerProducer
 
+// Order is what a connection knows of a batch's place among its producer's unacknowledged batches.
+type Order int8
+
+const (
+	OrderUnknown Order = iota // the connection does not follow the producer's retries
+	OrderNew                  // the batch may follow one that has failed
+	OrderOldest               // the batch begins a round of retries
+)
+
 // checkFirstBatch refuses a batch that may have overtaken its producer's first one, which would then be lost
-// (KAFKA-15591). This can be detected only if the partition has never held a record, because otherwise the producer's
-// state may have been evicted. d.mu must be held.
+// (KAFKA-15591). d.mu must be held.
 //
-// The earlier batches may also never come: they were rejected for good, or went to a deleted topic or a replaced cluster.
-// So the refusal is retriable. A client retries its oldest batch first, so a batch is accepted when it arrives again and is
-// the oldest of those that may be in flight.
-func (d *replicaDriver) checkFirstBatch(b commitlog.ProducerBatch) error {
+// The earlier batches may also never come: the partition has forgotten them, they were rejected for good, or they went
+// to a deleted topic. So the refusal is retriable, and the oldest batch is accepted when it arrives again.
+//
+// If the order is unknown, only a partition that has never held a record refuses. It takes the lowest of the batches
+// that may be in flight for the oldest.
+func (d *replicaDriver) checkFirstBatch(b commitlog.ProducerBatch, order Order) error {
 	st := d.producers.byID[b.ID]
 	started, refused := st != nil && len(st.batches) > 0, st != nil && len(st.refused) > 0
-	if b.First == 0 || started || (!refused && d.log.EndOffset() > 0) {
+	if b.First == 0 || started || order == OrderOldest {
 		return nil
 	}
+	if order == OrderUnknown && !refused && d.log.EndOffset() > 0 {
+		return nil
+	}
+
 	st = d.producers.getOrCreate(b.ID, b.Epoch)
 	st.setEpoch(b.Epoch)
 	inFlight := st.refused[max(0, len(st.refused)-batchesPerProducer):]
-	if (len(inFlight) > 0 && b.First == slices.Min(inFlight)) || len(st.refused) == maxRefusals {
+	oldest := order == OrderUnknown && len(inFlight) > 0 && b.First == slices.Min(inFlight)
+	if oldest || len(st.refused) == maxRefusals {
 		return nil
 	}
 	st.refused = append(st.refused, b.First)
@@ -294,7 +288,7 @@ func (d *replicaDriver) checkProducer(a *pendingAppend) error {
 		a.duplicate, a.original, a.stored = true, old.append, old.at
 		return nil
 	}
-	if err := d.checkFirstBatch(b); err != nil {
+	if err := d.checkFirstBatch(b, a.Order); err != nil {
 		return err
 	}
 	d.producers.addBatch(b, commitlog.Appended{}, a)

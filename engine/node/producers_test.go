@@ -62,23 +62,6 @@ func (w *pair) requireNextSequence(next int32) {
 	require.NoError(w.t, w.produce("next", "v", sequenced(8, next)))
 }
 
-func TestNextSequence(t *testing.T) {
-	w := newPair(t)
-	w.elect(1, 1, 2)
-	require.NoError(t, w.produce("k", "v", sequenced(8, 0)))
-	require.NoError(t, w.produce("k", "v", sequenced(8, 1)))
-
-	assert.EqualValues(t, 2, w.nodes[1].NextSequence(p, 8, 0))
-	assert.Zero(t, w.nodes[1].NextSequence(p, 8, 1), "another epoch")
-	assert.Zero(t, w.nodes[1].NextSequence(p, 9, 0), "another producer")
-	assert.Zero(t, w.nodes[1].NextSequence(node.Partition{Topic: "unknown"}, 8, 0))
-	assert.Zero(t, w.nodes[2].NextSequence(p, 8, 0), "a follower")
-
-	w.elect(2, 1, 2)
-	assert.EqualValues(t, 2, w.nodes[2].NextSequence(p, 8, 0), "a new leader reads its log")
-	assert.Zero(t, w.nodes[1].NextSequence(p, 8, 0), "a former leader")
-}
-
 func TestProducerStateSurvivesDeleteRecords(t *testing.T) {
 	for restartAt := range int32(14) {
 		w := newPair(t)

@@ -31,6 +31,8 @@ type Produce struct {
 	// Producer, if set, makes [Service.Encode] build an idempotent batch. Record formats before v2 cannot store it, and
 	// ignore it.
 	Producer *record.Producer
+	// Order is what the connection knows of an idempotent batch's place among those of its producer.
+	Order node.Order
 }
 
 // NewBatch encodes records into a batch, enforcing the broker's default size limits. To enforce a topic's limits, use
@@ -202,11 +204,8 @@ func (s *Service) Produce(q Produce, done func(Produced, error)) {
 		limit = s.after(q.Timeout, func() { s.runAsync(func() { (<-cancel)() }) })
 	}
 
-	appendBatch := s.node.Append
-	if set.LogAppendTime && !q.Copied {
-		appendBatch = s.node.AppendInTimeOrder
-	}
-	cancel <- appendBatch(p, acks, node.AnyEpoch, q.Batch, func(at commitlog.Appended, err error) {
+	options := node.AppendOptions{InTimeOrder: set.LogAppendTime && !q.Copied, Order: q.Order}
+	cancel <- s.node.AppendWith(p, acks, q.Batch, options, func(at commitlog.Appended, err error) {
 		s.timers.Stop(limit)
 		if err == nil && acks == replica.OnLeader {
 			err = s.checkLease(p) // with acks=1, confirm that this broker is still the leader before acknowledging

@@ -18,13 +18,6 @@ func (s *Service) Producers(p Partition) ([]commitlog.ProducerBatch, error) {
 	return all, s.wrapError(err)
 }
 
-// NextSequence returns the sequence number that a partition expects of a producer, or 0 if this
-// broker is not its leader or knows no batch of that producer epoch. It may read the log, and must
-// not be called from the done callback of Produce.
-func (s *Service) NextSequence(p Partition, of Producer) int32 {
-	return s.node.NextSequence(p, of.ID, of.Epoch)
-}
-
 // OpenTransactions returns the first offset of each open transaction in a partition, by producer ID.
 //
 // Errors: UnknownTopic, UnknownPartition, NotLeader, Unavailable, Damaged (corrupt log).
