@@ -48,7 +48,7 @@ func init() {
 		kmsg.InitProducerID:               {min: 0, max: 4, handle: newHandler((*conn).handleInitProducerID)},
 		kmsg.AddPartitionsToTxn:           {min: 0, max: 3, handle: newHandler((*conn).handleAddPartitionsToTxn)},
 		kmsg.AddOffsetsToTxn:              {min: 0, max: 3, handle: newHandler((*conn).handleAddOffsetsToTxn)},
-		kmsg.EndTxn:                       {min: 0, max: 5, handle: newHandler((*conn).handleEndTxn)},
+		kmsg.EndTxn:                       {min: 0, max: 5, handle: (*conn).handleEndTxn},
 		kmsg.WriteTxnMarkers:              {min: 0, max: 1, handle: newHandler((*conn).handleWriteTxnMarkers)},
 		kmsg.TxnOffsetCommit:              {min: 0, max: 5, handle: newHandler((*conn).handleTxnOffsetCommit)},
 		kmsg.DescribeTransactions:         {min: 0, max: 0, handle: newHandler((*conn).handleDescribeTransactions)},

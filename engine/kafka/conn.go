@@ -24,7 +24,7 @@ import (
 // conn is a client's connection.
 type conn struct {
 	f        *Front
-	id       uint64
+	id       service.Connection
 	net      net.Conn
 	slot     *admission.Place
 	in       *bufio.Reader

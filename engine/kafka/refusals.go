@@ -30,7 +30,7 @@ const maxRefusals = 100_000
 // a connection that the producer has left, whose batches would make those on its new connection
 // look resent.
 type sequenceKey struct {
-	connID    uint64
+	connID    service.Connection
 	producer  service.Producer
 	partition service.Partition
 }
@@ -42,7 +42,9 @@ type sequence struct {
 }
 
 // sequenceOf reads the unvalidated header of a batch, which can be refused before it is parsed.
-func sequenceOf(connID uint64, q *kmsg.ProduceRequest, p service.Partition, frames []byte) sequence {
+func sequenceOf(
+	connID service.Connection, q *kmsg.ProduceRequest, p service.Partition, frames []byte,
+) sequence {
 	// Positions in the header of a v2 batch.
 	const (
 		atID     = 43

@@ -267,9 +267,13 @@ func createAssigned(t *testing.T, k *kgo.Client, replicas ...int32) {
 
 // sendSequenced sends topic t a batch of one record, whose value is its sequence number.
 func sendSequenced(t *testing.T, to *kgo.Broker, from record.Producer, txnID *string) error {
-	one := []record.Record{{Timestamp: time.Now(), Value: fmt.Append(nil, from.BaseSequence)}}
+	one := record.Record{Timestamp: time.Now(), Value: fmt.Append(nil, from.BaseSequence)}
+	return sendBatch(t, to, from, txnID, one)
+}
+
+func sendBatch(t *testing.T, to *kgo.Broker, from record.Producer, txnID *string, records ...record.Record) error {
 	encoding := record.Encoding{Producer: &from, Transactional: txnID != nil}
-	batch, err := record.V2.AppendFrames(nil, one, encoding)
+	batch, err := record.V2.AppendFrames(nil, records, encoding)
 	require.NoError(t, err)
 
 	partitions := []kmsg.ProduceRequestTopicPartition{{Records: batch}}

@@ -71,7 +71,6 @@ type Front struct {
 	// pendingProduces counts the Produce requests that are waiting for their appends.
 	pendingProduces atomic.Int64
 	refusals        refusals
-	lastConnID      atomic.Uint64
 	warnings        logLimiter
 	resets          logLimiter // rate-limits the audit log lines for offset resets
 	audit           audit.Log
@@ -157,7 +156,7 @@ func (f *Front) handleConn(nc net.Conn, name string) {
 		nc.Close()
 		return
 	}
-	c.id = f.lastConnID.Add(1)
+	c.id = f.svc.NewConnection()
 	c.out = newResponseQueue(c)
 	f.mu.Lock()
 	if f.closed || f.svc.Offline() != nil {

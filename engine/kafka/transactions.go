@@ -151,7 +151,7 @@ func (c *conn) handleAddPartitionsToTxn(q *kmsg.AddPartitionsToTxnRequest) *kmsg
 	code := kerr.OperationNotAttempted.Code
 	if !failed {
 		err := await(func(done func(error)) {
-			c.f.svc.AddToTransaction(q.TransactionalID, service.Producer{ID: q.ProducerID, Epoch: q.ProducerEpoch}, ps, nil, done)
+			c.f.svc.AddToTransactionVia(c.id, q.TransactionalID, service.Producer{ID: q.ProducerID, Epoch: q.ProducerEpoch}, ps, nil, done)
 		})
 		code = txnErrorCode(err, 2, q.Version)
 	}
@@ -172,29 +172,39 @@ func (c *conn) handleAddOffsetsToTxn(q *kmsg.AddOffsetsToTxnRequest) *kmsg.AddOf
 		return r
 	}
 	err := await(func(done func(error)) {
-		c.f.svc.AddToTransaction(q.TransactionalID, service.Producer{ID: q.ProducerID, Epoch: q.ProducerEpoch}, nil, []string{q.Group}, done)
+		c.f.svc.AddToTransactionVia(c.id, q.TransactionalID, service.Producer{ID: q.ProducerID, Epoch: q.ProducerEpoch}, nil, []string{q.Group}, done)
 	})
 	r.ErrorCode = txnErrorCode(err, 2, q.Version)
 	return r
 }
 
 // handleEndTxn serves EndTxn (KIP-98). v5 also bumps the producer epoch (KIP-890).
-func (c *conn) handleEndTxn(q *kmsg.EndTxnRequest) *kmsg.EndTxnResponse {
+func (c *conn) handleEndTxn(req kmsg.Request) (kmsg.Response, error) {
+	q := req.(*kmsg.EndTxnRequest)
 	r := q.ResponseKind().(*kmsg.EndTxnResponse)
 	if r.ErrorCode = c.authorizeTransactionalID(metadata.Write, q.TransactionalID); r.ErrorCode != 0 {
-		return r
+		return r, nil
 	}
+
 	p := service.Producer{ID: q.ProducerID, Epoch: q.ProducerEpoch}
 	if q.Version >= endTxnV2 {
 		next, err := awaitErr(func(done func(service.Producer, error)) {
 			c.f.svc.EndTransactionAndBump(q.TransactionalID, p, q.Commit, done)
 		})
 		r.ErrorCode, r.ProducerID, r.ProducerEpoch = txnErrorCode(err, 2, q.Version), next.ID, next.Epoch
-		return r
+		return r, nil
 	}
-	err := await(func(done func(error)) { c.f.svc.EndTransaction(q.TransactionalID, p, q.Commit, done) })
+
+	err := await(func(done func(error)) { c.f.svc.EndTransactionVia(c.id, q.TransactionalID, p, q.Commit, done) })
+	if errors.Is(err, service.ErrLateEnd) {
+		return nil, protocolErrorf("kafka: %w", err)
+	}
 	r.ErrorCode = txnErrorCode(err, 2, q.Version)
-	return r
+	if err == nil && !q.Commit && c.has(renewsEpochOnAbort, q.Version) {
+		// The new epoch fences the late batches of the aborted transaction.
+		r.ErrorCode = kerr.UnknownProducerID.Code
+	}
+	return r, nil
 }
 
 // handleTxnOffsetCommit serves TxnOffsetCommit (KIP-98). v3 validates the member and generation (KIP-447), and v5 adds

@@ -1,12 +1,14 @@
 package kafka_test
 
 import (
+	"io"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -144,4 +146,157 @@ func (p *manualProducer) end(to kmsg.Requestor, commit bool) error {
 		return err
 	}
 	return kerr.ErrorForCode(r.ErrorCode)
+}
+
+// The producer lost a connection while its EndTxn was on the way, and retried on a new one.
+func TestLateEndTxnLeavesTheNextTransactionOpen(t *testing.T) {
+	for _, commit := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			c := kafkatest.Start(t, kafkatest.Options{InMemory: true, Topics: map[string]int{"t": 1}})
+			p := newManualProducer(t, c)
+			p.begin()
+			require.NoError(t, p.write(0))
+			lost := p.client.Broker(1)
+
+			p.client = p.connect()
+			require.NoError(t, p.end(p.client, commit))
+			time.Sleep(time.Second)
+			want := c.Values("t")
+			p.begin()
+			require.NoError(t, p.write(1))
+
+			require.ErrorIs(t, p.end(lost, commit), io.EOF)
+
+			require.NoError(t, p.write(2))
+			require.NoError(t, p.end(p.client, !commit))
+			time.Sleep(time.Second)
+			if !commit {
+				want = append(want, "1", "2")
+			}
+			assert.Equal(t, want, c.Values("t"))
+		})
+	}
+}
+
+// The broker that gets the late request has seen neither its retry nor the next transaction begin.
+func TestLateEndTxnAfterTheCoordinatorReturns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := kafkatest.Start(t, kafkatest.Options{Brokers: 3, InMemory: true, Topics: map[string]int{"t": 1}})
+		p := newManualProducer(t, c)
+		admin := kadm.NewClient(client(t, c))
+		coordinator := func() int {
+			return int(admin.FindTxnCoordinators(t.Context(), p.txnID)[p.txnID].NodeID)
+		}
+		first := coordinator()
+		p.begin()
+		require.NoError(t, p.write(0))
+		lost := p.client.Broker(first)
+
+		c.Cut(first, first%3+1)
+		c.Cut(first, (first+1)%3+1)
+		time.Sleep(10 * time.Second)
+		p.client = client(t, c, kgo.SeedBrokers(c.Addrs()[first%3]), kgo.MaxVersions(kversion.V3_6_0()))
+		require.NoError(t, p.end(p.client, true))
+		time.Sleep(time.Second)
+		p.begin()
+
+		c.Heal()
+		time.Sleep(5 * time.Second)
+		_, err := admin.ElectLeaders(t.Context(), kadm.ElectPreferredReplica, nil)
+		require.NoError(t, err)
+		time.Sleep(time.Second)
+		require.NoError(t, p.write(1))
+		admin = kadm.NewClient(client(t, c))
+		require.Equal(t, first, coordinator())
+
+		require.ErrorIs(t, p.end(lost, true), io.EOF)
+
+		require.NoError(t, p.end(p.client, false))
+		time.Sleep(time.Second)
+		assert.Equal(t, []string{"0"}, c.Values("t"))
+	})
+}
+
+// A client with a pool of connections may use an older one. Its retry succeeds.
+func TestEndTxnOnAnOlderConnectionSucceedsWhenRetried(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := kafkatest.Start(t, kafkatest.Options{InMemory: true, Topics: map[string]int{"t": 1}})
+		p := newManualProducer(t, c)
+		older := p.client
+		p.client = p.connect()
+		p.begin()
+		require.NoError(t, p.write(0))
+
+		require.NoError(t, p.end(older, true))
+		time.Sleep(time.Second)
+		assert.Equal(t, []string{"0"}, c.Values("t"))
+	})
+}
+
+func TestAbortMakesOnlyLibrdkafkaRenewItsEpoch(t *testing.T) {
+	for software, want := range map[[2]string]error{
+		{"librdkafka", "2.0.2"}:                             kerr.UnknownProducerID,
+		{"confluent-kafka-python", "2.16.2-rdkafka-2.16.0"}: kerr.UnknownProducerID,
+		{"confluent-kafka-go", "2.11.1"}:                    kerr.UnknownProducerID,
+		{"node-rdkafka", "3.6.0-librdkafka-2.12.0"}:         kerr.UnknownProducerID,
+		{"node-rdkafka", "2.14.0-librdkafka-1.9.2"}:         nil,
+		{"node-rdkafka", "2.14.0"}:                          nil,
+		{"librdkafka", "1.9.2"}:                             nil,
+		{"apache-kafka-java", "3.8.0"}:                      nil,
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			c := kafkatest.Start(t, kafkatest.Options{InMemory: true, Topics: map[string]int{"t": 1}})
+			p := newManualProducer(t, c)
+			named := client(t, c, named(software[0], software[1], kmsg.EndTxn, 1)...)
+			p.begin()
+			require.NoError(t, p.write(0))
+
+			require.ErrorIs(t, p.end(named, false), want, software)
+
+			p.bumpEpoch()
+			p.begin()
+			require.NoError(t, p.write(0))
+			require.NoError(t, p.end(p.client, true))
+			time.Sleep(time.Second)
+			assert.Equal(t, []string{"0"}, c.Values("t"))
+		})
+	}
+}
+
+// KafkaJS gives the sequence numbers of a failed send to its next one.
+func TestOtherRecordsDoNotPassForARetry(t *testing.T) {
+	original := record.Record{
+		Key: []byte("k"), Value: []byte{}, Headers: []record.Header{{Key: "id", Value: []byte("1")}},
+	}
+	for name, tc := range map[string]struct {
+		change func(*record.Record)
+		want   error
+	}{
+		"timestamp": {func(r *record.Record) { r.Timestamp = r.Timestamp.Add(time.Second) }, nil},
+		"key":       {func(r *record.Record) { r.Key = []byte("other") }, kerr.UnknownProducerID},
+		"value":     {func(r *record.Record) { r.Value = []byte("other") }, kerr.UnknownProducerID},
+		"tombstone": {func(r *record.Record) { r.Value = nil }, kerr.UnknownProducerID},
+		"header":    {func(r *record.Record) { r.Headers = nil }, kerr.UnknownProducerID},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := kafkatest.Start(t, kafkatest.Options{InMemory: true, Topics: map[string]int{"t": 1}})
+				original.Timestamp = time.Now()
+				changed := original
+				tc.change(&changed)
+				send := func(last record.Record) error {
+					return sendBatch(t, client(t, c).Broker(1), record.Producer{ID: 7}, nil, original, last)
+				}
+				require.NoError(t, send(original))
+
+				assert.ErrorIs(t, send(changed), tc.want)
+				c.Stop(1)
+				c.Restart(1)
+				time.Sleep(time.Second)
+				assert.ErrorIs(t, send(changed), tc.want, "after a restart")
+				assert.NoError(t, send(original))
+				assert.Len(t, c.Values("t"), 2)
+			})
+		})
+	}
 }

@@ -201,7 +201,7 @@ func TestAddedPartitionsAndTopics(t *testing.T) {
 
 // Verify tolerates records that retention or compaction has since removed.
 func TestVerifyAfterDeletion(t *testing.T) {
-	for _, policy := range []string{"delete", "compact"} {
+	for _, policy := range []string{"delete", "compact,delete"} {
 		src, dst := directory(t), directory(t)
 		h, err := src.Create(t.Context(), stream.Topic{Name: "flights", Partitions: 1, Settings: topic.Settings{"cleanup.policy": policy}})
 		require.NoError(t, err)

@@ -253,6 +253,9 @@ func (d *replicaDriver) completeAppends(appends []*pendingAppend) {
 				d.node.scheduleReopen()
 			}
 		}
+		if a.duplicate && a.err == nil && !a.producer.Marker && d.log.Contradicts(a.batch, a.stored.BaseOffset) {
+			a.err = errNotARetry
+		}
 	}
 
 	out, wake := d.stepAppended(appends)

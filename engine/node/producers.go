@@ -178,6 +178,10 @@ var errSequenceReused = fault.New(failure.BadRequest, fault.UnknownProducerID,
 	"node: the batch reuses the sequence numbers of an ended transaction; "+
 		"abort and reinitialize the producer")
 
+// errNotARetry refuses a batch that would otherwise be acknowledged without being stored.
+var errNotARetry = fault.New(failure.BadRequest, fault.UnknownProducerID,
+	"node: the batch reuses the sequence numbers of other records; create a new producer")
+
 // errResendInOrder makes a producer retry, starting with its oldest unacknowledged batch.
 var errResendInOrder = fault.New(failure.Unavailable, fault.NotLeaderForPartition,
 	"node: the producer's first batch in this partition does not start at sequence number 0; try again")

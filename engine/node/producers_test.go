@@ -56,7 +56,7 @@ func sequenced(producer int64, sequence int32) record.Encoding {
 // requireNextSequence checks that the leader expects the given sequence number from producer 8.
 func (w *pair) requireNextSequence(next int32) {
 	end := w.nodes[w.assignment.Leader].Report(p).LogEndOffset
-	require.NoError(w.t, w.produce("retry", "v", sequenced(8, next-2)))
+	require.NoError(w.t, w.produce("k", "v", sequenced(8, next-2)))
 	require.Equal(w.t, end, w.nodes[w.assignment.Leader].Report(p).LogEndOffset, "a retry is not stored again")
 	require.ErrorAs(w.t, w.produce("gap", "v", sequenced(8, next+1)), new(*node.SequenceError))
 	require.NoError(w.t, w.produce("next", "v", sequenced(8, next)))

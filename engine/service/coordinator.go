@@ -47,6 +47,8 @@ type (
 	StoredCommit = coordinator.StoredCommit
 	// OpenTransaction identifies the transaction that holds back a partition's last stable offset.
 	OpenTransaction = coordinator.OpenTransaction
+	// Connection numbers a client's connection to this broker.
+	Connection = coordinator.Connection
 	// Producer identifies a transactional producer.
 	Producer = transaction.Producer
 
@@ -72,6 +74,7 @@ var (
 	ErrGroupNotEmpty   = coordinator.ErrGroupNotEmpty
 	ErrNoGroup         = coordinator.ErrNoGroup
 	ErrNoTransactional = coordinator.ErrNoTransactional
+	ErrLateEnd         = coordinator.ErrLateEnd
 	ErrSharedElsewhere = coordinator.ErrSharedElsewhere
 )
 

@@ -110,7 +110,7 @@ func TestColdCorruptionDoesNotStopIdempotentProducers(t *testing.T) {
 	require.Equal(t, []service.Partition{flights}, b.all[1].Unusable(), "the scrub has found the corruption")
 
 	for _, sequence := range []int32{n - 1, n} { // a retry, and a new batch
-		at, err := b.produceIdempotent(1, flights, sequence, "x")
+		at, err := b.produceIdempotent(1, flights, sequence, strings.Repeat("x", 100))
 		require.NoError(t, err)
 		assert.EqualValues(t, sequence, at.BaseOffset)
 	}

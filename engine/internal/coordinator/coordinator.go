@@ -16,6 +16,7 @@
 //	transactions.go     transaction state changes (KIP-98)
 //	txn_markers.go      transaction markers and transactional offset commits
 //	txn_epochs.go       per-transaction producer epochs (KIP-890)
+//	txn_connections.go  late requests of producers without KIP-890
 //	txn_lookup.go       finding the transaction that holds back a partition
 //	messages.go         inter-broker messages
 package coordinator
@@ -130,6 +131,7 @@ type Coordinator struct {
 	shards *shardSet
 
 	purgeScheduled atomic.Bool // a purge of deleted topics' offsets is scheduled
+	lastConnection atomic.Uint64
 }
 
 // New returns a coordinator and the hooks that its broker must call.

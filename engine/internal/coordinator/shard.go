@@ -58,11 +58,15 @@ type shardSet struct {
 
 	mu          sync.Mutex
 	byPartition map[Partition]*shard
-	corrupt     map[Partition]error // corruption found by the last attempt to load each partition
+	corrupt     map[Partition]error      // corruption found by the last attempt to load each partition
+	unloadedAt  map[Partition]Connection // the next connection when each partition was last unloaded
 }
 
 func newShardSet(s *Coordinator) *shardSet {
-	return &shardSet{s: s, byPartition: map[Partition]*shard{}, corrupt: map[Partition]error{}}
+	return &shardSet{
+		s: s, byPartition: map[Partition]*shard{}, corrupt: map[Partition]error{},
+		unloadedAt: map[Partition]Connection{},
+	}
 }
 
 // onAssignment unloads a partition's coordinator state if its leader or epoch has changed. Pending requests fail, so
@@ -72,7 +76,7 @@ func (c *shardSet) onAssignment(p Partition, a replica.Assignment) {
 	sh := c.byPartition[p]
 	stale := sh != nil && (a.Leader != c.s.cfg.ID || a.LeaderEpoch != sh.epoch)
 	if stale {
-		delete(c.byPartition, p)
+		c.forget(p)
 	}
 	c.mu.Unlock()
 	if stale {
@@ -95,8 +99,14 @@ func (c *shardSet) remove(sh *shard) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.byPartition[sh.p] == sh {
-		delete(c.byPartition, sh.p)
+		c.forget(sh.p)
 	}
+}
+
+// forget drops a partition's shard. c.mu must be held.
+func (c *shardSet) forget(p Partition) {
+	delete(c.byPartition, p)
+	c.unloadedAt[p] = c.s.NewConnection()
 }
 
 // withGroupShard calls f with the state of the __groups partition that holds the named group. f runs on that
@@ -132,10 +142,12 @@ func (c *shardSet) withShard(p Partition, f func(*shard, error)) {
 	sh, old := c.byPartition[p], (*shard)(nil)
 	if sh != nil && sh.epoch != look.LeaderEpoch {
 		sh, old = nil, sh
+		c.forget(p)
 	}
 	fresh := sh == nil
 	if fresh {
 		sh = newShard(c.s, p, look.LeaderEpoch)
+		sh.firstConnection = c.unloadedAt[p]
 		c.byPartition[p] = sh
 		delete(c.corrupt, p)
 	}
@@ -240,6 +252,10 @@ type shard struct {
 	p     Partition
 	epoch int32
 	loop  schedule.Serial
+
+	// firstConnection is the first one since this broker last unloaded the partition, or 0. A
+	// producer may have left any earlier one while another shard served it.
+	firstConnection Connection
 
 	loaded    bool
 	closeErr  error // why this partition was unloaded; nil while it is in use
