@@ -425,13 +425,7 @@ func (l *localTransport) Groups(ctx context.Context) ([]string, error) {
 
 // ShareGroups lists the share groups, for package mirror.
 func (l *localTransport) ShareGroups(ctx context.Context) (names []string, err error) {
-	groups, err := callService(ctx, func(done func([]service.ClassicGroup, error)) {
-		if err := l.s.GroupsReady(); err != nil {
-			done(nil, err)
-			return
-		}
-		l.s.ClassicGroups(func(groups []service.ClassicGroup) { done(groups, nil) })
-	})
+	groups, err := callService(ctx, l.s.ClassicGroups)
 	for _, g := range groups {
 		if g.Type == "share" {
 			names = append(names, g.Name)

@@ -66,18 +66,19 @@ func (c *conn) handleOffsetCommit(q *kmsg.OffsetCommitRequest) *kmsg.OffsetCommi
 // empty if the client is not a group member.
 //
 // Unlike Kafka, Logbook does not reset leader epochs when a topic is deleted and recreated. A commit with an epoch
-// below the topic's first epoch is therefore meant for the deleted topic, and is rejected. Epoch 0 is exempt, because
-// Sarama and kafka-go send it to mean "unset".
+// below the topic's first epoch is therefore meant for the deleted topic, and is rejected. Epoch 0 is exempt if the
+// client may mean "unset" by it.
 func (c *conn) addOffset(all map[service.Partition]service.NotedOffset, p service.Partition, at service.NotedOffset, member string, forbidden int16) int16 {
 	unknown := c.unknownPartitionCode()
 	image := c.f.svc.Image()
 	t := image.Topic(p.Topic)
+	knownEpoch := at.Note.LeaderEpoch > 0 || at.Note.LeaderEpoch == 0 && c.has(meansEpochZero, 0)
 	switch {
 	case forbidden != 0:
 		return forbidden
 	case image.Check(p) != nil:
 		return unknown
-	case at.Note.LeaderEpoch > 0 && at.Note.LeaderEpoch < t.Epoch:
+	case knownEpoch && at.Note.LeaderEpoch < t.Epoch:
 		return kerr.UnknownTopicOrPartition.Code
 	case len(at.Note.Metadata) > maxOffsetMetadata:
 		return kerr.OffsetMetadataTooLarge.Code

@@ -202,3 +202,29 @@ func TestShareGroupOffsetsDoNotExpire(t *testing.T) {
 		assert.Equal(t, "b", work(), "after a restart")
 	})
 }
+
+// A consumer commits a record of the deleted topic, whose leader epoch was 0.
+func TestLateCommitOfEpochZero(t *testing.T) {
+	for software, want := range map[string]error{
+		"librdkafka":        kerr.UnknownTopicOrPartition,
+		"apache-kafka-java": kerr.UnknownTopicOrPartition,
+		"sarama":            nil, // it commits 0 for an unknown epoch
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			c := kafkatest.Start(t, kafkatest.Options{InMemory: true, Topics: map[string]int{"t": 1}})
+			admin := kadm.NewClient(client(t, c, named(software, "1", kmsg.OffsetCommit, 8)...))
+			commit := func(epoch int32) error {
+				offsets := kadm.Offsets{"t": {0: {Topic: "t", At: 10, LeaderEpoch: epoch}}}
+				return admin.CommitAllOffsets(testContext(t), "g", offsets)
+			}
+			require.NoError(t, commit(0), software)
+
+			_, err := admin.DeleteTopic(testContext(t), "t")
+			require.NoError(t, err)
+			c.CreateTopic("t", 1, nil)
+
+			assert.ErrorIs(t, commit(0), want, software)
+			assert.NoError(t, commit(-1), software)
+		})
+	}
+}

@@ -76,7 +76,7 @@ func (c *conn) resourceConfigs(kind kmsg.ConfigResourceType, name string) ([]con
 			return nil, kerr.InvalidTopicException.Code
 		}
 		if t == nil {
-			return nil, c.unknownTopicCode()
+			return nil, kerr.UnknownTopicOrPartition.Code
 		}
 		return c.topicConfigs(t), 0
 	case kmsg.ConfigResourceTypeBroker:

@@ -99,10 +99,10 @@ func (c *conn) readLoop() error {
 		}
 		c.clientID = h.client
 		c.f.countRequest(h.key)
-		// Clients would believe a starting broker, which can lack brokers, partitions, users and ACLs.
-		// ApiVersions needs none of them, and kafka-python gives it only a second.
-		if h.key != int16(kmsg.ApiVersions) {
-			c.awaitMetadata(c.f.started)
+		if err := c.admitWhileStarting(kmsg.Key(h.key)); err != nil {
+			c.f.cfg.Memory.Give(held)
+			resetConn(c.net)
+			return err
 		}
 		if err := c.dispatch(h, held); err != nil {
 			return err

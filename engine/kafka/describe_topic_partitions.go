@@ -54,7 +54,7 @@ func (c *conn) handleDescribeTopicPartitions(q *kmsg.DescribeTopicPartitionsRequ
 		rt.Topic = kmsg.StringPtr(name)
 		t := c.lookupTopic(name)
 		if rt.ErrorCode = c.authorizeTopic(metadata.Describe, name); rt.ErrorCode == 0 && t == nil {
-			rt.ErrorCode = c.unknownTopicCode()
+			rt.ErrorCode = kerr.UnknownTopicOrPartition.Code
 			if topic.CheckName("topic", name) != nil {
 				rt.ErrorCode = kerr.InvalidTopicException.Code
 			}

@@ -77,11 +77,12 @@ func (c *conn) handleDescribeGroups(q *kmsg.DescribeGroupsRequest) *kmsg.Describ
 // handleListGroups serves ListGroups. v4 filters by state (KIP-518) and v5 by group type (KIP-848).
 func (c *conn) handleListGroups(q *kmsg.ListGroupsRequest) *kmsg.ListGroupsResponse {
 	r := q.ResponseKind().(*kmsg.ListGroupsResponse)
-	if c.f.svc.GroupsReady() != nil {
-		r.ErrorCode = kerr.CoordinatorLoadInProgress.Code
+	groups, err := awaitErr(c.f.svc.ClassicGroups)
+	if r.ErrorCode = listErrorCode(err); r.ErrorCode != 0 {
 		return r
 	}
-	for _, g := range await(func(done func([]service.ClassicGroup)) { c.f.svc.ClassicGroups(done) }) {
+
+	for _, g := range groups {
 		if !c.isAllowedOnCluster(metadata.Describe) && !c.isAllowed(metadata.Describe, metadata.GroupResource, g.Name) {
 			continue
 		}
@@ -100,11 +101,16 @@ func (c *conn) handleListGroups(q *kmsg.ListGroupsRequest) *kmsg.ListGroupsRespo
 		}
 		r.Groups = append(r.Groups, rg)
 	}
-	// If the coordinator has not loaded all its groups, set an error code to tell the client that the list is incomplete.
-	if err := c.f.svc.GroupsReady(); err != nil {
-		r.ErrorCode = coordinatorErrorCode(err)
-	}
 	return r
+}
+
+// listErrorCode returns the error code for an incomplete list of groups or transactions. Clients
+// ask the same broker again after it.
+func listErrorCode(err error) int16 {
+	if err != nil {
+		return kerr.CoordinatorLoadInProgress.Code
+	}
+	return 0
 }
 
 // handleDeleteGroups serves DeleteGroups (KIP-229).

@@ -1,13 +1,10 @@
 package kafka
 
 import (
-	"time"
-
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"logbook/engine/internal/audit"
-	"logbook/engine/internal/stall"
 	"logbook/engine/metadata"
 	"logbook/engine/replica"
 	"logbook/engine/service"
@@ -18,10 +15,6 @@ import (
 // v4, request authorized operations from v8 (KIP-430), and use topic IDs from v10 (KIP-516).
 func (c *conn) handleMetadata(q *kmsg.MetadataRequest) *kmsg.MetadataResponse {
 	r := q.ResponseKind().(*kmsg.MetadataResponse)
-	everything := q.Topics == nil || q.Version == 0 && len(q.Topics) == 0
-	if everything {
-		c.awaitMetadata(c.lastRequest) // the response cannot mark the list as incomplete
-	}
 	alive := map[service.BrokerID]bool{}
 	for _, b := range c.advertisedBrokers() {
 		host, port, ok := c.endpoint(b.ID)
@@ -45,7 +38,7 @@ func (c *conn) handleMetadata(q *kmsg.MetadataRequest) *kmsg.MetadataResponse {
 		r.Topics = append(r.Topics, rt)
 	}
 	image := c.f.svc.Image()
-	if everything {
+	if q.Topics == nil || q.Version == 0 && len(q.Topics) == 0 {
 		for _, name := range image.Topics() {
 			if c.isAllowed(metadata.Describe, metadata.TopicResource, externalName(name)) {
 				add(image.Topic(name))
@@ -64,7 +57,7 @@ func (c *conn) handleMetadata(q *kmsg.MetadataRequest) *kmsg.MetadataResponse {
 		}
 		named[orEmpty(t.Topic)] = true
 		var found *metadata.Topic
-		code := c.unknownTopicCode()
+		var code int16
 		switch {
 		case t.Topic != nil && c.authorizeTopic(metadata.Describe, *t.Topic) != 0:
 			code = kerr.TopicAuthorizationFailed.Code
@@ -73,10 +66,7 @@ func (c *conn) handleMetadata(q *kmsg.MetadataRequest) *kmsg.MetadataResponse {
 				found, code = c.autoCreate(*t.Topic, c.f.cfg.AutoCreate && (q.Version < 4 || q.AllowAutoTopicCreation))
 			}
 		default:
-			found = image.TopicByID(topic.ID(t.TopicID))
-			if c.f.svc.Informed() {
-				code = kerr.UnknownTopicID.Code
-			}
+			found, code = image.TopicByID(topic.ID(t.TopicID)), kerr.UnknownTopicID.Code
 		}
 		if t.Topic == nil && found != nil && c.authorizeTopic(metadata.Describe, externalName(found.Name)) != 0 {
 			found = nil // hide the topic's name from an unauthorized client
@@ -92,42 +82,11 @@ func (c *conn) handleMetadata(q *kmsg.MetadataRequest) *kmsg.MetadataResponse {
 	return r
 }
 
-// unknownTopicCode returns the error code for an unknown topic. Until the broker has loaded the metadata, it tells clients to retry.
-func (c *conn) unknownTopicCode() int16 {
-	if !c.f.svc.Informed() {
-		return kerr.LeaderNotAvailable.Code
-	}
-	return kerr.UnknownTopicOrPartition.Code
-}
-
-// metadataWaitTimeout limits how long a client waits for a starting broker to load the metadata.
-const metadataWaitTimeout = 2 * time.Second
-
-// awaitMetadata waits until a starting broker has caught up with the cluster metadata, or until
-// metadataWaitTimeout has passed since the given time.
-func (c *conn) awaitMetadata(since time.Time) {
-	if c.f.svc.Informed() || time.Since(since) >= metadataWaitTimeout {
-		return
-	}
-	ctx, cancel := stall.WithTimeout(c.f.drain, metadataWaitTimeout-time.Since(since))
-	defer cancel()
-	for !c.f.svc.Informed() {
-		select {
-		case <-time.After(5 * time.Millisecond):
-		case <-ctx.Done():
-			return
-		}
-	}
-}
-
 // autoCreate starts creating a missing topic, if allowed, and returns the error code to report for it. As in Kafka, the
 // topic is created in the background while the client retries.
 func (c *conn) autoCreate(name string, may bool) (*metadata.Topic, int16) {
 	if err := topic.CheckName("topic", name); err != nil {
 		return nil, kerr.InvalidTopicException.Code
-	}
-	if !c.f.svc.Informed() {
-		return nil, kerr.LeaderNotAvailable.Code
 	}
 	if !may || service.IsInternal(name) {
 		return nil, kerr.UnknownTopicOrPartition.Code

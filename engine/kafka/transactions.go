@@ -325,7 +325,10 @@ func (c *conn) handleListTransactions(q *kmsg.ListTransactionsRequest) *kmsg.Lis
 			r.UnknownStateFilters = append(r.UnknownStateFilters, s)
 		}
 	}
-	all := await(func(done func(map[string]transaction.Transaction)) { c.f.svc.Transactions(done) })
+	all, err := awaitErr(c.f.svc.Transactions)
+	if r.ErrorCode = listErrorCode(err); r.ErrorCode != 0 {
+		return r
+	}
 	for _, id := range slices.Sorted(maps.Keys(all)) {
 		t := all[id]
 		asked := func(s string) bool { return strings.EqualFold(s, string(t.State)) }

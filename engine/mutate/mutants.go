@@ -110,7 +110,7 @@ var logBugs = []change{
 	{"gap-out-of-order", "makes librdkafka resend stored batches in a new epoch after an outage",
 		"kafka/gaps.go", "err = errBehindGap", "_ = errBehindGap"},
 	{"starting-broker-answers", "answers Kafka clients before it has caught up with the metadata",
-		"kafka/conn.go", "c.awaitMetadata(c.f.started)", "_ = c.f.started"},
+		"kafka/starting.go", "return errStarting", "return nil"},
 	{"stale-producer-snapshot", "loads a producer snapshot that a truncation has invalidated", "commitlog/producer_state.go",
 		"int32(be.Uint32(b[24:])) != epoch.Epoch || int64(be.Uint64(b[28:])) != epoch.Start", "false && epoch.Start < 0"},
 	{"topic-settings-ignored", "does not enforce topic settings on produce", "service/produce.go",

@@ -15,6 +15,7 @@ import (
 	"logbook/engine/controller"
 	"logbook/engine/group"
 	"logbook/engine/kafka"
+	"logbook/engine/internal/fault"
 	"logbook/engine/metadata"
 	"logbook/engine/node"
 	"logbook/engine/replica"
@@ -79,6 +80,12 @@ var handlers = map[string]handler{
 		reply(wire.VouchReply{Broker: wire.BrokerID(s.b.cfg.ID), Mine: l != nil && l.matchesNonce(q.Nonce)}, nil)
 	}),
 	"metadata": newHandler(func(s *session, q wire.Metadata, reply func(any, error)) {
+		// A producer would choose partitions by an outdated count.
+		if !s.b.service.Informed() {
+			reply(nil, fault.Unavailable("cannot describe the cluster: %s", s.b.service.ControllerProblem()))
+			return
+		}
+
 		m, err := s.filterMetadata(s.b.Metadata(q.Topics...))
 		m.Kafka = s.listKafkaListeners()
 		if q.EffectiveSettings {
@@ -159,7 +166,12 @@ var handlers = map[string]handler{
 	}),
 	"end_transaction": newHandler(endTransaction),
 	"list_groups": newHandler(func(s *session, _ wire.Empty, reply func(any, error)) {
-		s.b.service.ClassicGroups(func(groups []service.ClassicGroup) {
+		s.b.service.ClassicGroups(func(groups []service.ClassicGroup, err error) {
+			if err != nil {
+				reply(nil, err)
+				return
+			}
+
 			var shared []string
 			for _, g := range groups {
 				if g.Type == "share" {

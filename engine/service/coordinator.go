@@ -147,6 +147,13 @@ func (h coordinatorHost) Leased(p Partition) error {
 	return cmp.Or(h.checkLease(p), h.checkLogEndKnown(p))
 }
 
+func (h coordinatorHost) CheckCurrent() error {
+	if h.lease.Load() != nil && h.CutOff() {
+		return unavailable("broker %d has no contact with the controller; try again", h.cfg.ID)
+	}
+	return nil
+}
+
 func (h coordinatorHost) HasLegacyPeer() bool {
 	return slices.ContainsFunc(h.Members(), func(id BrokerID) bool {
 		version, known := h.transactionVersions.Load(id)

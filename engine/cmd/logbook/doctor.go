@@ -191,7 +191,14 @@ func (d *doctor) checkCluster(ctx context.Context, from string, reached map[stri
 	m, err := c.Metadata(ctx)
 	if !d.recordStep("cluster", from, fmt.Sprintf("%s, %s visible to this user",
 		pluralize(int64(len(m.Brokers)), "broker"), pluralize(int64(len(m.Topics)), "topic")), err) {
-		return
+		// A broker without a controller still knows its peers, whose addresses may be the cause.
+		status, err := c.Cluster(ctx)
+		if err != nil {
+			return
+		}
+		for _, b := range status.Brokers {
+			m.Brokers = append(m.Brokers, wire.Broker{ID: b.ID, Address: b.Address, Alive: b.Alive})
+		}
 	}
 	const step = "advertised address"
 	for _, b := range m.Brokers {

@@ -7,7 +7,6 @@ import (
 	"logbook/engine/failure"
 	"logbook/engine/group"
 	"logbook/engine/internal/fault"
-	"logbook/engine/internal/schedule"
 	"logbook/engine/record"
 )
 
@@ -217,25 +216,14 @@ func (h *hostedGroup) describeClassic() ClassicGroup {
 	return d
 }
 
-// ClassicGroups describes all groups that this broker coordinates.
-func (s *Coordinator) ClassicGroups(done func([]ClassicGroup)) {
-	led := s.shards.ledPartitions()
-	if len(led) == 0 {
-		done(nil)
-		return
-	}
-	latch := schedule.NewLatch(len(led))
-	lists := make([][]ClassicGroup, len(led))
-	for i, p := range led {
-		s.shards.withShard(p, func(sh *shard, err error) {
-			if err == nil {
-				for _, name := range slices.Sorted(maps.Keys(sh.groups)) {
-					lists[i] = append(lists[i], sh.groups[name].describeClassic())
-				}
-			}
-			latch.CountDown(func() { done(slices.Concat(lists...)) })
-		})
-	}
+// ClassicGroups describes all groups that this broker coordinates. It fails as ListGroups does.
+func (s *Coordinator) ClassicGroups(done func([]ClassicGroup, error)) {
+	collect(s.shards, func(sh *shard) (groups []ClassicGroup) {
+		for _, name := range slices.Sorted(maps.Keys(sh.groups)) {
+			groups = append(groups, sh.groups[name].describeClassic())
+		}
+		return groups
+	}, done)
 }
 
 // ErrGroupNotEmpty is returned when deleting a group, or its offsets, while it has members.

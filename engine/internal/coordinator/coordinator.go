@@ -76,6 +76,8 @@ type Host interface {
 	// Leased checks that this broker still holds its lease, the time-limited right to act as the leader of p. An error
 	// means that the lease has expired and that another broker may have been elected.
 	Leased(p Partition) error
+	// CheckCurrent returns an error if the lease has expired, so that Image may be outdated.
+	CheckCurrent() error
 	// Closed reports whether the broker is closed. The coordinator then stops scheduling timers.
 	Closed() bool
 	// Run calls f in the background. If the broker is closed, it returns false and does not call f.

@@ -377,7 +377,7 @@ func (s *Coordinator) Committed(name string, knownEpoch int32, done func(map[Par
 }
 
 // GroupsReady returns an error if this broker cannot list all of its groups, because a partition of GroupsTopic is
-// still starting or is corrupt.
+// still starting or is corrupt, or if a partition has no leader, so that no broker lists its groups.
 //
 // Errors: NotLeader, Unavailable, Damaged (corrupt log).
 func (s *Coordinator) GroupsReady() error {
@@ -388,7 +388,10 @@ func (s *Coordinator) GroupsReady() error {
 	}
 	for i := range t.Partitions {
 		p := Partition{Topic: GroupsTopic, ID: i}
-		if a, ok := image.Assignment(p); !ok || len(s.host.Members()) > 1 && a.Leader != s.cfg.ID {
+		if leader := t.Partitions[i].Leader; len(s.host.Members()) > 1 && leader != s.cfg.ID {
+			if leader == replica.None {
+				return fault.Unavailable("some groups have no coordinator, because %s has no leader; try again", p)
+			}
 			continue
 		}
 		if _, err := s.node.Look(p); err != nil {
@@ -405,10 +408,6 @@ func (s *Coordinator) GroupsReady() error {
 //
 // Errors: NotLeader, NotCoordinator, Unavailable or Damaged (corrupt log) if the list would be incomplete.
 func (s *Coordinator) ListGroups(done func([]string, error)) {
-	if err := s.GroupsReady(); err != nil {
-		done(nil, err)
-		return
-	}
 	s.shards.listNames(done)
 }
 

@@ -225,25 +225,36 @@ func (c *shardSet) ledPartitions() []Partition {
 	return out
 }
 
+// collect calls read with each shard that this broker leads, and joins the results. An error means
+// that they are incomplete, or that another partition has no coordinator.
+func collect[T any](c *shardSet, read func(*shard) []T, done func([]T, error)) {
+	unready := cmp.Or(c.s.host.CheckCurrent(), c.s.GroupsReady())
+	led := c.ledPartitions()
+	lists, errs := make([][]T, len(led)), make([]error, len(led))
+
+	latch := schedule.NewLatch(len(led) + 1)
+	finish := func() { done(slices.Concat(lists...), cmp.Or(unready, cmp.Or(errs...))) }
+	for i, p := range led {
+		c.withShard(p, func(sh *shard, err error) {
+			errs[i] = err
+			if err == nil {
+				lists[i] = read(sh)
+			}
+			latch.CountDown(finish)
+		})
+	}
+	latch.CountDown(finish)
+}
+
 // listNames returns the sorted names of the groups that this broker coordinates. It omits the group whose name is "",
 // which old Kafka clients use. An error means that the list is incomplete.
 func (c *shardSet) listNames(done func([]string, error)) {
-	led := c.ledPartitions()
-	if len(led) == 0 {
-		done(nil, nil)
-		return
-	}
-	latch := schedule.NewLatch(len(led))
-	lists, errs := make([][]string, len(led)), make([]error, len(led))
-	for i, p := range led {
-		c.withShard(p, func(sh *shard, err error) {
-			if err == nil {
-				lists[i] = slices.DeleteFunc(slices.Collect(maps.Keys(sh.groups)), func(name string) bool { return name == "" })
-			}
-			errs[i] = err
-			latch.CountDown(func() { done(slices.Sorted(slices.Values(slices.Concat(lists...))), cmp.Or(errs...)) })
-		})
-	}
+	collect(c, func(sh *shard) []string {
+		return slices.DeleteFunc(slices.Collect(maps.Keys(sh.groups)), func(name string) bool { return name == "" })
+	}, func(names []string, err error) {
+		slices.Sort(names)
+		done(names, err)
+	})
 }
 
 // shard is the coordinator state for one partition of GroupsTopic in one leader epoch. It is accessed only on its event loop.

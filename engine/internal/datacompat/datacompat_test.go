@@ -141,7 +141,11 @@ func (g *golden) serve(t *testing.T, name string, n int, configure func(*server.
 // openTransactions formats the ongoing transactions that a broker coordinates.
 func openTransactions(s *service.Service) string {
 	found := make(chan string, 1)
-	s.Transactions(func(all map[string]transaction.Transaction) {
+	s.Transactions(func(all map[string]transaction.Transaction, err error) {
+		if err != nil {
+			found <- err.Error()
+			return
+		}
 		for id, t := range all {
 			if t.State != transaction.Ongoing {
 				delete(all, id)

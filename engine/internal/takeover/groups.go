@@ -3,6 +3,7 @@ package takeover
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"time"
 
@@ -95,15 +96,11 @@ func retryCall(ctx context.Context, ask func(done func(error))) error {
 	return err
 }
 
-func listGroups(s *service.Service) []service.ClassicGroup {
-	all := make(chan []service.ClassicGroup, 1)
-	s.ClassicGroups(func(groups []service.ClassicGroup) { all <- groups })
-	return <-all
-}
-
 // warnAboutShareGroups names the share groups, which writeBack omits.
 func warnAboutShareGroups(s *service.Service, logger *slog.Logger) {
-	for _, g := range listGroups(s) {
+	listed := make(chan []service.ClassicGroup, 1)
+	s.ClassicGroups(func(groups []service.ClassicGroup, _ error) { listed <- groups }) // writeBack reports the error
+	for _, g := range <-listed {
 		if g.Type == "share" {
 			logger.Warn("a share group's positions are not written back to Kafka; "+
 				"if you start Kafka, "+offsets.ShareGroupAdvice, "group", g.Name)
@@ -121,7 +118,11 @@ func writeBack(ctx context.Context, s *service.Service, k *kafkadir.Keeper) erro
 	for _, name := range k.Groups() {
 		names[name] = true
 	}
-	for _, g := range listGroups(s) {
+	own, err := retry(ctx, s.ClassicGroups)
+	if err != nil {
+		return fmt.Errorf("takeover: listing the groups: %w", err)
+	}
+	for _, g := range own {
 		names[g.Name] = g.Type != "share"
 	}
 	groups := map[string]map[service.Partition]kafkadir.Commit{}

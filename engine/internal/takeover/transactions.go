@@ -29,7 +29,7 @@ func awaitDecided(ctx context.Context, s *service.Service) map[string]transactio
 	defer cancel()
 	for {
 		listed := make(chan map[string]transaction.Transaction, 1)
-		s.Transactions(func(all map[string]transaction.Transaction) { listed <- all })
+		s.Transactions(func(all map[string]transaction.Transaction, _ error) { listed <- all }) // the caller checks GroupsReady
 		all := <-listed
 		if !slices.ContainsFunc(slices.Collect(maps.Values(all)), transaction.Transaction.Ending) {
 			return all
