@@ -132,9 +132,6 @@ func drawScenario(rng *rand.Rand) scenario {
 		s.PartitionBytes = s.MaxBytes            // it has one setting for both
 		s.MinBytes = min(s.MinBytes, s.MaxBytes) // it refuses more
 	}
-	if s.Client == "kafka-go" && s.Compact && s.Live {
-		s.Committed = false // a known fault: the last record before an open transaction can be gone
-	}
 	if s.Group == "share" {
 		s.Follower = false // only leaders serve ShareFetch
 	}

@@ -124,7 +124,7 @@ func (w *workload) finish() {
 }
 
 // endPartitions ends each partition with a record that stays. A reader must then pass all the
-// others. This leaves out a known fault: kafka-go at a log whose last record is gone.
+// others.
 func (w *workload) endPartitions(name string) {
 	for partition := range int32(w.Partitions) {
 		last := kgo.KeyStringRecord(fmt.Sprint(name, "-", partition), name)

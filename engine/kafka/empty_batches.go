@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"encoding/binary"
+	"time"
 
 	"logbook/engine/record"
 )
@@ -26,6 +27,42 @@ func withoutEmptyBatches(batches []byte) []byte {
 		return batches
 	}
 	return append(out, rest...)
+}
+
+// fillWithoutEmptyEnd answers a fetch of one partition, but never with only empty batches. It waits
+// for a record behind them. If none comes, it says that the log ends at the fetch offset, which for
+// this consumer it does.
+func (x *fetchRequest) fillWithoutEmptyEnd() {
+	asked := x.want.Partitions[0].Offset
+	deadline := time.Now().Add(time.Duration(x.q.MaxWaitMillis) * time.Millisecond)
+
+	got := x.readLogs()
+	for f := &got[0]; f.Err == nil && f.Format == record.V2 && hasOnlyEmptyBatches(f.Frames); f = &got[0] {
+		x.want.Partitions[0].Offset = f.Next
+		x.want.Release(int64(len(f.Frames)))
+		f.Free()
+
+		x.q.MaxWaitMillis = int32(max(0, time.Until(deadline).Milliseconds()))
+		got = x.readLogs()
+	}
+	x.fillResponse(got)
+
+	at := x.positions[0]
+	rp := &x.r.Topics[at.topic].Partitions[at.partition]
+	if x.want.Partitions[0].Offset > asked && rp.ErrorCode == 0 && len(rp.RecordBatches) == 0 {
+		rp.HighWatermark, rp.LastStableOffset = asked, asked
+	}
+}
+
+func hasOnlyEmptyBatches(batches []byte) bool {
+	for rest := batches; len(rest) > 0; {
+		start, end := findEmptyBatch(rest)
+		if start > 0 {
+			return false
+		}
+		rest = rest[end:]
+	}
+	return len(batches) > 0
 }
 
 // Positions in the header of a v2 record batch.

@@ -41,6 +41,36 @@ func (b *broker) readWithKafkaGo(start int64, minBytes int) (keys string) {
 	}
 }
 
+// Compaction has removed the partition's last record, which was a tombstone.
+func TestKafkaGoAtAnEmptyEnd(t *testing.T) {
+	for _, minBytes := range []int{1, 10_000} {
+		synctest.Test(t, func(t *testing.T) {
+			const budget = 16 << 20
+			memory := admission.NewMemory(budget)
+			b := startInMemory(t, func(c *kafka.Config) { c.Memory = memory })
+			run := b.scriptedLog("compact")
+			run("a b c d")
+			require.NoError(t, b.client().ProduceSync(t.Context(), &kgo.Record{Topic: "t", Key: []byte("d")}).FirstErr())
+			run("roll")
+			time.Sleep(25 * time.Hour)
+			run("roll")
+
+			fetches := b.front.Requests()["Fetch"]
+			assert.Equal(t, "abc", b.readWithKafkaGo(0, minBytes))
+			assert.Less(t, b.front.Requests()["Fetch"]-fetches, int64(10), "it waits instead of polling")
+			assert.Empty(t, b.readWithKafkaGo(4, minBytes))
+
+			time.AfterFunc(5*time.Second, func() {
+				assert.NoError(t, b.client().ProduceSync(t.Context(), &kgo.Record{Topic: "t", Key: []byte("e"), Value: []byte("e")}).FirstErr())
+			})
+			assert.Equal(t, "abce", b.readWithKafkaGo(0, minBytes))
+
+			time.Sleep(time.Minute)
+			assert.Zero(t, budget-memory.Free(), "bytes of the budget in use")
+		})
+	}
+}
+
 func TestKafkaGoReadsCompactedTopics(t *testing.T) {
 	for name, tc := range map[string]struct {
 		steps string
