@@ -47,11 +47,12 @@ function showPartition(source, partition) {
   timeline.draw();
 }
 
-hooks.drawCaption = () => {
+/** @param {Frame} frame */
+hooks.drawCaption = (frame) => {
   const past = timeline.recording.events.filter((e) => e.at <= timeline.now);
   const text = past.findLast((e) => !isVerdict(e))?.text ?? "Press Play. Each row shows one broker's own view of the partition.";
   update(byId("narration"), text, () => prose(text));
-  drawVerdicts(past.filter(isVerdict).slice(-1));
+  drawVerdicts(frame.verdict ? [frame.verdict] : past.filter(isVerdict).slice(-1));
 };
 
 if ("frames" in film) {

@@ -186,13 +186,16 @@ function drawWires(wires) {
   );
 }
 
+/** Returns a message's label. Of three or more records, it names the first and the last. @param {Message} m */
+const shortLabel = (m) => (m.class === "records" ? m.text.replace(/ .+ /, "…") : m.text);
+
 /** Draws the messages in flight between brokers, and the records that have been delivered. @param {Message[]} flying @param {Message[]} delivered @param {number} now */
 function drawFlights(flying, delivered, now) {
   const messages = [...flying, ...delivered];
   update(byId("flights"), [flying, delivered], () =>
     messages.map((m) => {
-      if (delivered.includes(m)) return element("div", "flight delivered", element("small", "", "copy "), m.text);
-      const label = m.class === "idle" && m.fate !== "held" ? [] : [`${m.text} ${m.to > m.from ? "↓" : "↑"}`];
+      if (delivered.includes(m)) return element("div", "flight delivered", element("small", "", "copy "), shortLabel(m));
+      const label = m.class === "idle" && m.fate !== "held" ? [] : [`${shortLabel(m)} ${m.to > m.from ? "↓" : "↑"}`];
       const pill = element("div", `flight ${m.class} ${m.fate ?? ""}`, ...label);
       pill.onclick = () => {
         byId("inspector").hidden = false;

@@ -22,7 +22,14 @@ type Frame struct {
 
 	Controller *Controller `json:"controller,omitempty"`
 	Stall      *Stall      `json:"stall,omitempty"`
+	Verdict    *Verdict    `json:"verdict,omitempty"`
 	App        *App        `json:"app,omitempty"`
+}
+
+// Verdict is the judgment on a run that is true at a frame's time.
+type Verdict struct {
+	Kind string `json:"kind"` // as for an Event, or "past" for a violation that has ended
+	Text string `json:"text"`
 }
 
 // App is the state of an application's topic and consumer group. A frame that has one shows no replicas.
@@ -67,14 +74,14 @@ type Work struct {
 type Controller struct {
 	State     string `json:"state"`     // "active", "electing" or "no quorum"
 	Active    int    `json:"active"`    // broker ID of the active controller, or 0
-	Reachable int    `json:"reachable"` // how many voters are running and not isolated
+	Reachable int    `json:"reachable"` // how many voters are running, connected and able to vote
 	Voters    int    `json:"voters"`
 }
 
 // Stall explains why writes cannot succeed at the moment.
 type Stall struct {
 	Text  string `json:"text"`
-	Error string `json:"error,omitempty"` // the name of the Kafka error that a producer gets; empty if its requests only wait
+	Error string `json:"error,omitempty"` // the Kafka error that Text names; empty if requests only wait
 }
 
 // Broker is one broker's state in an animation frame: its log, and its own view of the partition's leader and ISR.

@@ -61,10 +61,11 @@ class Timeline {
     this.stop();
   }
 
-  /** @param {number} time */
+  /** Jumps to a time. That counts as a pause only if the reader can see the clock. @param {number} time */
   seek(time) {
     this.now = Math.max(0, Math.min(time, this.recording.end));
-    this.pause();
+    this.paused = timelineShown();
+    this.stop();
   }
 
   /** Returns the times at which something other than idle traffic happens. */
@@ -136,6 +137,7 @@ class Timeline {
   }
 }
 
+const timelineShown = () => byId("transport").clientWidth > 0;
 const timeline = new Timeline();
 byId("play").onclick = () => (timeline.playing ? timeline.pause() : timeline.resume());
 byId("back").onclick = () => timeline.stepBack();
@@ -149,7 +151,8 @@ addEventListener("click", (e) => {
   if (e.detail > 0 && focused instanceof HTMLButtonElement && !focused.closest("dialog")) focused.blur();
 });
 addEventListener("keydown", (e) => {
-  const handledBy = e.key === " " ? "select, dialog, button, summary, [type=checkbox]" : "select, dialog";
+  // The left and right arrows step even in a list, whose value the up and down arrows change.
+  const handledBy = { " ": "select, dialog, button, summary, [type=checkbox]", ArrowLeft: "dialog", ArrowRight: "dialog" }[e.key] ?? "select, dialog";
   if (e.altKey || e.ctrlKey || e.metaKey || (e.target instanceof Element && e.target.closest(handledBy))) return;
   const command = {
     " ": () => byId("play").click(),

@@ -16,6 +16,7 @@ interface Frame {
   settings?: Record<string, string>;
   controller?: { state: "active" | "electing" | "no quorum"; active: number; reachable: number; voters: number };
   stall?: { text: string; error?: string };
+  verdict?: { kind: string; text: string };
   app?: App;
 }
 interface App {

@@ -58,6 +58,7 @@ function roleTags(frame, b, id) {
   if (frame.leader === id && frame.stall && frame.controller?.state === "no quorum") return [tag("doubt", "leader, stalled")];
   if (b.role === "leader") return [frame.leader === id ? tag("leads", "leader") : tag("doubt", "stale leader")];
   if (b.role === "follower") return [isr && !isr.includes(id) ? tag("doubt", "out of sync") : tag("pending", "follower")];
+  if (frame.stall?.error === "UNKNOWN_TOPIC_OR_PARTITION") return [tag("doubt", "no topic")];
   return [tag("doubt", b.isr ? "no leader" : "starting")];
 }
 

@@ -186,7 +186,9 @@ func (s *Session) apply(a action) error {
 		s.changes = append(s.changes, s.stage.Configure(partition.Topic, a.name, a.value))
 	case a.to != 0:
 		s.logEvent("fault", "A %s from broker %d to broker %d is %s", a.name, a.broker, a.to, messageVerbs[a.verb].text)
-		messageVerbs[a.verb].do(s.candidates(a)[a.n])
+		m := s.candidates(a)[a.n]
+		messageVerbs[a.verb].do(m)
+		s.noteWithheldRecords(m)
 	default:
 		s.applyToBroker(a)
 	}
@@ -203,9 +205,9 @@ func (s *Session) checkAllowed(a action) error {
 		return errors.New("the producer resends its last write only if that has failed")
 	case s.app != nil:
 		return s.app.checkAllowed(a)
-	case s.Scenario.Moves > 0 && !s.solved && s.moves >= s.Scenario.Moves:
+	case s.Scenario.Moves > 0 && s.solvedIn == 0 && s.moves >= s.Scenario.Moves:
 		return fmt.Errorf("all of this challenge's %d moves are used; let the run continue, or rewind or reset it", s.Scenario.Moves)
-	case s.Scenario.Moves > 0 && !s.solved && a.verb == "wipe":
+	case s.Scenario.Moves > 0 && s.solvedIn == 0 && a.verb == "wipe":
 		return errors.New("wiping a disk is not allowed in a challenge")
 	case a.verb == "produce" && len(s.writes) == len(valueNames):
 		return fmt.Errorf("a run is limited to %d writes; rewind or reset it", len(valueNames))
@@ -244,6 +246,7 @@ func (s *Session) applyToBroker(a action) {
 		b.Down = poweredOff
 	case "wipe":
 		b.Down = wiped
+		s.markBlank(a.broker)
 	case "start":
 		b.Down, kind = "", "repair"
 	case "isolate":

@@ -17,13 +17,20 @@ function showRun(at) {
   drawScenario();
   timeline.seek(at);
   timeline.paused = scenario.moves > 0;
+  timeline.draw();
 }
 
-/** Opens a link. Without one, it opens the tour. @param {string} link */
-function openRun(link) {
+/**
+ * Opens a link. Without one, it opens the tour. Unless the link is the page's new address, the browser's Back button
+ * returns to a run of the reader's own.
+ * @param {string} link
+ */
+function openRun(link, isAddress = false) {
   enqueue(async () => {
     timeline.stop();
+    const left = run?.moves && !run.guide && !isAddress && (await send({ op: "link", at: requestTime() })).link;
     const { error, reset, at = 0 } = await send({ op: "open", text: link || tour.name });
+    if (reset && left) keepInHistory(left);
     if (!reset) {
       if (run || !(await send({ op: "open", text: tour.name })).reset) return;
       showNotice(error);
@@ -49,7 +56,8 @@ function act(text, message) {
     const wasPlaying = timeline.playing;
     timeline.stop();
     if (run.guide) stepLeft = currentStep();
-    const { error } = await send({ op: "act", text, message, at: requestTime() });
+    const wait = timeline.paused && text.startsWith("produce:") ? ` wait:${scenario.writeTime}` : "";
+    const { error } = await send({ op: "act", text: text + wait, message, at: requestTime() });
     if (!error) timeline.now = timeline.recording.end;
     timeline.draw();
     saveRun();
@@ -82,7 +90,7 @@ function drawScenario() {
   const { lesson = "", app = false } = scenario;
   const [number, ...words] = lesson.split("-");
   byId("lesson").replaceChildren(`Lesson ${number}`, element("span", "", `: ${words.join(" ")}`));
-  Object.assign(byId("lesson"), { href: lessonAddress(lesson), hidden: !lesson });
+  linkLesson(lesson);
   setText("resume", `Resume the ${scenario === tour ? "tour" : "guide"}`);
   byId("hint").hidden = !scenario.moves;
   byId("rules").hidden = !scenario.safe.label;
@@ -90,9 +98,11 @@ function drawScenario() {
   byId("safe").replaceChildren(element("b", "", "Safe: "), scenario.safe.label);
   byId("unsafe").ariaPressed = `${!run.safe}`;
   byId("safe").ariaPressed = `${run.safe}`;
-  input("acks").value = (run.safe ? scenario.safe : scenario.unsafe).acks || "all";
+  // The reader's choices last until the scenario, or the acks of its rule, change.
+  const acks = (run.safe ? scenario.safe : scenario.unsafe).acks || "all";
   const replicas = timeline.recording.frames[0].brokers.filter((b) => b.replica);
-  byId("target").replaceChildren(new Option("to the leader", "0"), ...replicas.map((_, i) => new Option(`to broker ${i + 1}`, `${i + 1}`)));
+  const buildTargets = () => [new Option("to the leader", "0"), ...replicas.map((_, i) => new Option(`to broker ${i + 1}`, `${i + 1}`))];
+  if (update(byId("target"), [scenario.name, acks], buildTargets)) input("acks").value = acks;
   byId("acks").hidden = byId("target").hidden = byId("settings").hidden = app;
   byId("produce").textContent = app ? "Send an order" : "Produce";
 }
@@ -140,14 +150,17 @@ hooks.stepStart = () => (run.guide ? endOfStep(currentStep() - 1) : undefined);
 hooks.drawCaption = (frame) => {
   document.body.dataset.mode = run.guide ? "guide" : "free";
   const past = timeline.recording.events.filter((e) => e.at <= timeline.now);
-  const verdict = past.findLast((e) => isVerdict(e) && (!scenario.moves || e.kind !== "violation")) ?? past.findLast(isVerdict);
-  const { text = "", error = "" } = frame.stall ?? {};
-  const stall = text && { kind: "stall", text: text.includes(error) ? text : `${text} Producers see ${error}.` };
+  const { verdict } = frame;
+  const stall = frame.stall && { kind: "stall", text: frame.stall.text };
   // A guide's own text explains its stalls, but does not name the error of a partition without a leader.
   const showStall = run.guide ? !verdict && !frame.leader && !frame.app && scenario.safe.label : !verdict || !scenario.moves;
   drawVerdicts([verdict, showStall && stall].flatMap((v) => v || []));
   drawNarration(past);
   drawActions(verdict?.kind);
+  const isJudged = verdict?.kind === "solved" || verdict?.kind === "missed";
+  byId("stopped").hidden = Boolean(run.guide) || !timeline.paused || isJudged;
+  byId("take-over").hidden = !run.guide || selected !== "";
+  setText("take-over", `Tap a ${scenario.app ? "client" : "broker"} to break it`);
   drawTools(frame);
   byId("show-events").ariaExpanded = `${!byId("inspector").hidden}`;
   setText("inspect", `${byId("inspector").hidden ? "Show" : "Hide"} events and settings`);
@@ -188,7 +201,6 @@ byId("inspect").onclick = byId("show-events").onclick = () => {
   byId("events").scrollTop = byId("events").scrollHeight; // it could not scroll while it was hidden
 };
 // The arrow keys press these. While the timeline is hidden, they move by a whole step of the guide.
-const timelineShown = () => byId("transport").clientWidth > 0;
 byId("back").onclick = () => run && (timelineShown() ? timeline.stepBack() : previousStep());
 byId("step").onclick = () => run && (timelineShown() ? timeline.stepForward() : nextStep());
 for (const select of byId("settings").querySelectorAll("select")) {
@@ -212,5 +224,5 @@ document.body.classList.toggle("framed", framed);
 new ResizeObserver(reportHeight).observe(document.documentElement);
 reportHeight();
 // The event has the address that the reader asked for, which saveRun may have replaced by now.
-addEventListener("hashchange", (e) => openRun(new URL(e.newURL).hash.slice(1)));
+addEventListener("hashchange", (e) => openRun(new URL(e.newURL).hash.slice(1), true));
 openRun(initialLink());

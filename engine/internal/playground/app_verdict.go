@@ -74,7 +74,7 @@ func (a *app) judge() {
 	}
 	for _, v := range violations {
 		if orders := found[v.problem]; orders != nil {
-			a.s.logEvent("violation", v.text, describeOrders(orders))
+			a.s.addViolation(fmt.Sprintf(v.text, describeOrders(orders)), nil)
 		}
 	}
 }

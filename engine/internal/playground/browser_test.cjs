@@ -233,7 +233,6 @@ test("playground", async (t) => {
   await t.test("an application incident shows offsets and lag, and the reader can take over", async () => {
     await open("vanished-orders/unsafe/step=4");
     assert.match(await text("[aria-label='Partition 0']"), /lag 0.*bskippedcskippedcommitted offset 3/);
-    assert.equal(await page.getAttribute("#lesson", "href"), "tutorials/27-vanished-orders/README.md");
     await page.evaluate(() => timeline.pause());
     await actOn("Consumer 2", "Crash");
     await press("#produce");
@@ -254,10 +253,95 @@ test("playground", async (t) => {
     await assertFits("a missed challenge");
     await press("#next:text-is('Try again')");
     assert.equal(await text("#position"), "0 of 2 moves used");
-    await page.selectOption("#acks", "1");
+    assert.equal(await page.inputValue("#acks"), "1");
+    await choose("#reset");
+    assert.equal(await page.inputValue("#acks"), "1");
     await page.selectOption("#scenario", "lose-acks-all");
     await idle();
     assert.equal(await page.inputValue("#acks"), "all");
+  });
+
+  await t.test("a challenge says that the clock is stopped, and its plain solution works", async () => {
+    await open("lose-acks-all");
+    assert.match(await page.textContent("#stopped:visible"), /^Clock stopped/);
+    await press("#produce");
+    await assertFits("a stopped clock");
+    for (const id of [1, 2, 3]) await actOn(`Broker ${id}`, "Power off");
+    assert.match(await text("#verdict .solved"), /Solved in 4 moves/);
+    assert.ok(await page.isHidden("#stopped"));
+  });
+
+  await t.test("the caption agrees with the picture off the guided paths", async () => {
+    const comesBack =
+      "produce:1:all,wait:200,kill:3,wait:1500,produce:1:all,wait:200,kill:1,kill:2,start:3,wait:3000,kill:3,wait:200,start:1,start:2,wait:4265";
+    const slow = "produce:0:all,wait:595,kill:2,slow:1,slow:3,wait:12370";
+    for (const [scenario, moves, caption, button] of [
+      ["unclean-election", comesBack, /^Record b was lost, and came back/, ""],
+      ["lose-acks-all", slow, /^Not solved. Record a survives/, "Try again"],
+      ["lose-acks-1", "produce:0:1,drop:1:2:FetchResponse:0,wait:2000", /fetches again/, "Try again"],
+      ["lose-acks-1", "produce:2:1,produce:0:1,wait:2000", /for a.*Record b survives/, "Try again"],
+      ["sandbox", slow, /slow broker/, ""],
+      ["sandbox", "wipe:1,wipe:2,wipe:3,start:1,start:2,start:3,wait:3000,produce:0:all,wait:50", /no longer exists.*UNKNOWN_TOPIC/, ""],
+      ["sandbox", "wipe:1,wipe:2,start:1,start:2,wait:3000", /too few voters/, ""],
+    ]) {
+      await open(`${scenario}/unsafe`);
+      await page.evaluate(
+        async (text) => {
+          await send({ op: "act", text, at: 0 });
+          timeline.seek(timeline.recording.end);
+        },
+        moves.replaceAll(",", " "),
+      );
+      await idle();
+      assert.match(await text("#verdict"), caption);
+      assert.equal(await text("#next"), button);
+      await assertFits(moves);
+    }
+  });
+
+  await t.test("the clock runs for a reader who takes over after Back", async () => {
+    await open("tour/unsafe/step=3");
+    await press("#previous");
+    await actOn("Broker 2", "Kill");
+    assert.equal(await text("#play"), "Pause");
+    await advance(0);
+  });
+
+  await t.test("the right arrow steps while the list of scenarios has the focus", async () => {
+    await open("tour");
+    await page.press("#scenario", "ArrowRight");
+    await idle();
+    assert.equal(await page.inputValue("#scenario"), "tour");
+    assert.equal(await text("#position"), "Step 1 of 5");
+  });
+
+  await t.test("a phone shows how to take over, and legible labels after a burst of writes", async () => {
+    await page.setViewportSize(phone);
+    await open("tour/unsafe/step=3");
+    assert.match(await page.textContent("#take-over:visible"), /Tap a broker/);
+    const offset = page.locator(".record").first();
+    assert.ok((await offset.evaluate((e) => Number.parseFloat(getComputedStyle(e).fontSize))) >= 11);
+
+    await open("sandbox");
+    await advance(0);
+    for (let i = 0; i < 7; i++) await press("#produce");
+    await advance(200);
+    const copied = page.locator(".flight.delivered").first();
+    assert.match(await copied.textContent(), /^copy .…g$/);
+    assert.ok((await copied.boundingBox()).height < 24);
+    await page.setViewportSize(laptop);
+  });
+
+  await t.test("a lesson is linked only where it exists", async () => {
+    await open("vanished-orders");
+    assert.equal(await page.evaluate(() => inCheckout()), false);
+    assert.equal(await page.getAttribute("#lesson", "href"), null);
+    assert.match(await page.textContent("#lesson:visible"), /^Lesson 27/);
+
+    fs.mkdirSync(path.join(dir, "notebooks/images"), { recursive: true });
+    fs.copyFileSync(path.join(__dirname, "../../../notebooks/images/tour.svg"), path.join(dir, "notebooks/images/tour.svg"));
+    await page.reload();
+    assert.equal(await page.getAttribute("#lesson[href]", "href"), "tutorials/27-vanished-orders/README.md");
   });
 
   await t.test("a lost quorum is explained, and Space plays after a click", async () => {
@@ -323,6 +407,31 @@ test("playground", async (t) => {
     await page.fill("#shared", " elsewhere/playground.html#acks-1/\nsafe\n");
     await press("#open-link");
     assert.equal(await text("#rules [aria-pressed=true]"), "Safe: acks=all");
+  });
+
+  await t.test("Open link keeps the run if there is no link, and Back returns to it", async () => {
+    await open("sandbox");
+    await advance(0);
+    await actOn("Broker 2", "Kill");
+    const own = await hash();
+    await choose("#paste-link");
+    for (const [pasted, problem] of [
+      [" ", /empty/],
+      ["http://localhost/playground.html", /after # is missing/],
+    ]) {
+      await page.fill("#shared", pasted);
+      await press("#open-link");
+      assert.match(await page.textContent("#share-status:visible"), problem);
+      assert.equal(await hash(), own);
+    }
+
+    await page.fill("#shared", "playground.html%23kip-101");
+    await press("#open-link");
+    assert.equal(await page.inputValue("#scenario"), "kip-101");
+    await page.goBack();
+    await page.waitForSelector("[aria-label='Broker 2'].down");
+    await idle();
+    assert.equal(await hash(), own);
   });
 
   await t.test("a bad link gets an error", async () => {

@@ -5,8 +5,6 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-
-	"logbook/engine/internal/testmode"
 )
 
 func TestChallenges(t *testing.T) {
@@ -19,11 +17,11 @@ func TestChallenges(t *testing.T) {
 			s := start(t, c.name, false)
 			assert.ErrorContains(t, s.Play("wipe:1"), "not allowed")
 			require.NoError(t, s.Play(c.solution))
-			assert.True(t, s.solved)
+			assert.Equal(t, s.Scenario.Moves, s.solvedIn)
 
 			s = start(t, c.name, false)
 			require.NoError(t, s.Play(c.nearMiss))
-			assert.False(t, s.solved)
+			assert.Zero(t, s.solvedIn)
 			assert.ErrorContains(t, s.Play("kill:2"), "moves are used")
 		})
 	}
@@ -33,6 +31,8 @@ func TestMissedChallengeIsExplained(t *testing.T) {
 	for _, c := range []struct{ name, moves, reason string }{
 		{"lose-acks-1", "produce:0:1 kill:1", "survives on brokers 1, 2 and 3. The leader sent it to its followers at once"},
 		{"lose-acks-1", "isolate:1 produce:0:all", "never acknowledged"},
+		{"lose-acks-1", "produce:0:1 drop:1:2:FetchResponse:0", "brokers 1, 2 and 3. Dropping .* the follower fetches again"},
+		{"lose-acks-1", "produce:2:1 produce:0:1", "NOT_LEADER_OR_FOLLOWER for a.* Record b survives"},
 		{"lose-acks-1", "kill:1 kill:2", "No record was produced"},
 		{"ghost-write", "produce:0:all wait:100 kill:1", "saw no failure"},
 		{"ghost-write", "kill:1 produce:1:all", "NETWORK_EXCEPTION, but a was never committed"},
@@ -47,17 +47,14 @@ func TestMissedChallengeIsExplained(t *testing.T) {
 	}
 }
 
-func TestEveryAttemptGetsOneVerdict(t *testing.T) {
-	testmode.SkipUnlessExhaustive(t, "many simulations")
-	for _, name := range []string{"lose-acks-1", "ghost-write"} {
-		for _, produce := range []string{"produce:0:1", "produce:0:all"} {
-			for _, fault := range []string{"kill:1", "kill:2", "poweroff:1", "isolate:1", "isolate:2", "isolate:3", "slow:1"} {
-				for _, moves := range []string{produce + " " + fault, fault + " " + produce} {
-					s := start(t, name, false)
-					require.NoError(t, s.Play(moves+" wait:6000"))
-					assert.NotEqual(t, s.solved, s.missed, "%s: %s", name, moves)
-				}
-			}
-		}
-	}
+func TestChallengeEndsInTime(t *testing.T) {
+	s := start(t, "lose-acks-all", false)
+	require.NoError(t, s.Play("produce:0:all wait:595 kill:2 slow:1 slow:3"))
+	require.NoError(t, s.advance(settleDeadline))
+	assert.Contains(t, eventTexts(s, "missed"), "Record a survives", "the controller never settles")
+
+	s = start(t, "lose-acks-1", false)
+	s.now = maxDuration - 100
+	require.NoError(t, s.Play("produce:0:1 wait:100"))
+	assert.Contains(t, eventTexts(s, "missed"), "Record a survives", "the run cannot go on")
 }

@@ -31,6 +31,7 @@ type write struct {
 	response            *stage.Write
 	failed, committed   bool
 	epoch               int32 // the receiving broker's leader epoch when the request was sent
+	withheldFrom        []int // the followers whose message with the record the user dropped or held
 }
 
 func (s *Session) produce(broker int, acks string) {
@@ -98,7 +99,7 @@ func (s *Session) trackWrite(w *write, hasLeader bool) {
 	switch {
 	case missing && (w.Acknowledged || w.committed):
 		if w.State != lost {
-			s.logEvent("violation", "%s", s.explainLoss(w, hasLeader))
+			s.reportLoss(w)
 		}
 		w.State = lost
 	case w.committed:
@@ -145,21 +146,6 @@ func (s *Session) explainLoss(w *write, hasLeader bool) string {
 		reason += "became leader before it had fetched the record"
 	}
 	return fmt.Sprintf("Record %s was %s and is lost: %s.", w.Value, promise, reason)
-}
-
-// checkDivergence reports the first time that an in-sync follower and the leader disagree below the high watermark.
-func (s *Session) checkDivergence() {
-	leader := s.brokers[s.leader-1]
-	for _, id := range leader.ISR {
-		log := s.brokers[id-1].Log
-		for offset := range min(len(log), len(leader.Log), leader.HighWatermark) {
-			if !s.diverged && log[offset] != leader.Log[offset] {
-				s.diverged = true
-				s.logEvent("violation", "The logs have diverged: committed offset %d holds %s on broker %d but %s on broker %d, and both are in the ISR.",
-					offset, leader.Log[offset].Value, s.leader, log[offset].Value, id)
-			}
-		}
-	}
 }
 
 // consume makes the simulated consumer fetch, if the leader epoch or the high watermark has changed. The consumer

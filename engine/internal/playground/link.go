@@ -100,7 +100,7 @@ func (s *Session) ruleName() string {
 func (s *Session) checksum() string {
 	var frames []animation.Frame
 	for _, f := range s.Recording.Frames {
-		f.Controller, f.Stall, f.Writes = nil, nil, slices.Clone(f.Writes)
+		f.Controller, f.Stall, f.Verdict, f.Writes = nil, nil, nil, slices.Clone(f.Writes)
 		for i := range f.Writes {
 			f.Writes[i].Error = ""
 		}

@@ -90,7 +90,7 @@ func TestLinksOfRelease12(t *testing.T) {
 				writes = append(writes, w.Value+":"+w.State)
 			}
 			assert.Equal(t, lines[i+1], fmt.Sprintf("\tlogs %s; writes %v; read %v; violations %d; solved %v",
-				summarize(s.lastFrame()), writes, s.consumed, len(s.Violations()), s.solved))
+				summarize(s.lastFrame()), writes, s.consumed, len(s.Violations()), s.solvedIn > 0))
 		})
 	}
 }

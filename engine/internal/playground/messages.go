@@ -69,6 +69,21 @@ func (s *Session) noteReplacedResponses(m *stage.Message) {
 	}
 }
 
+// noteWithheldRecords remembers which records a dropped or held message carries.
+func (s *Session) noteWithheldRecords(m *stage.Message) {
+	body, ok := m.Body.(service.ReplicaMessage)
+	if !ok || !m.Held && !m.Dropped {
+		return
+	}
+
+	values := decodeValues(body.Message.Frames)
+	for _, w := range s.writes {
+		if slices.Contains(values, w.Value) {
+			w.withheldFrom = append(w.withheldFrom, int(m.To))
+		}
+	}
+}
+
 // messageAction builds the playground script command that holds, releases or drops an in-flight message, as selected
 // by verb. The id identifies the message in the animation.
 func (s *Session) messageAction(verb string, id int) (string, error) {

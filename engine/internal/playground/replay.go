@@ -14,16 +14,19 @@ func (s *Session) underOtherRule() (other *Session, notice string, err error) {
 	}
 	// A script waits for messages, whose timing depends on the rule. So the steps that the user followed are played from
 	// the script, not from their recorded actions.
-	followed, own := s.splitActions()
+	followed, rest, scripted := s.splitActions()
 	other = newSession(s.Scenario, !s.safe)
 	for _, step := range followed {
 		if err := other.Play(step.under(other.safe).script); err != nil {
 			return nil, "", err
 		}
 	}
-	for _, a := range own {
+	for i, a := range rest {
 		if a.verb == "produce" && a.value == s.rule.Acks {
 			a.value = other.rule.Acks
+		}
+		if i < scripted && other.checkAllowed(a) != nil {
+			continue // the script makes this move under only one of the rules
 		}
 		if a.to != 0 && a.n >= len(other.candidates(a)) {
 			return other, fmt.Sprintf("The replay stops here: under this rule, there is no %s from broker %d to broker %d to %s. "+
@@ -45,21 +48,26 @@ func (s *Session) describeReplay() string {
 }
 
 // splitActions divides the run into the whole steps of the scenario's script that it begins with, and the remaining
-// actions.
-func (s *Session) splitActions() (followed []Step, own []action) {
-	own = s.actions
+// actions. If the user took over during a step, the first of those are scripted too.
+func (s *Session) splitActions() (followed []Step, rest []action, scripted int) {
+	rest = s.actions
 	script := newSession(s.Scenario, s.safe)
 	for i, step := range s.Scenario.steps {
 		if script.Play(step.under(s.safe).script) != nil {
 			break
 		}
-		rest, ok := cutActions(s.actions, script.actions)
+		after, ok := cutActions(s.actions, script.actions)
 		if !ok {
 			break
 		}
-		followed, own = s.Scenario.steps[:i+1], rest
+		followed, rest = s.Scenario.steps[:i+1], after
 	}
-	return followed, own
+
+	common := 0
+	for common < min(len(s.actions), len(script.actions)) && s.actions[common] == script.actions[common] {
+		common++
+	}
+	return followed, rest, common - (len(s.actions) - len(rest))
 }
 
 // cutActions returns what follows prefix in actions, and whether actions begins with prefix. If prefix ends in a wait,

@@ -59,3 +59,13 @@ func TestSwitchStopsAtAMissingMessage(t *testing.T) {
 	call(`{"op": "switch", "safe": false, "at": 1e9}`)
 	assert.Equal(t, original, call(`{"op": "link"}`).Link)
 }
+
+func TestSwitchLeavesOutAMoveOfTheOtherScript(t *testing.T) {
+	call := newCaller(t)
+	opened := call(`{"op": "open", "text": "acks-1/safe/step=3"}`)
+	// Step 4 begins with a retry, which only the safe script makes.
+	require.Empty(t, call(`{"op": "act", "text": "slow:3", "at": %g}`, *opened.At+100).Error)
+
+	assert.Contains(t, call(`{"op": "switch", "safe": false, "at": 1e9}`).Notice, "your own moves")
+	assert.Regexp(t, `/unsafe/.*kill:1,wait:1600,slow:3/`, call(`{"op": "link"}`).Link)
+}

@@ -31,6 +31,7 @@ func (s *Session) sample(reread bool) {
 	if s.app != nil {
 		frame := animation.Frame{Controller: s.sampleController()}
 		s.app.sample(&frame)
+		frame.Verdict = s.sampleVerdict()
 		s.addFrame(frame)
 		return
 	}
@@ -41,7 +42,7 @@ func (s *Session) sample(reread bool) {
 	for i := range s.brokers {
 		s.sampleBroker(i+1, reread)
 	}
-	if b := s.brokers[s.leader-1]; b.Role == string(replica.Leader) && b.Epoch == s.epoch {
+	if s.hasLeader() {
 		frame.Leader = s.leader
 		s.consume()
 		s.checkDivergence()
@@ -52,9 +53,15 @@ func (s *Session) sample(reread bool) {
 	}
 	required, _ := strconv.Atoi(frame.Settings[minISR]) // one of settingValues
 	frame.Stall = s.trackStall(s.findStall(partition, frame.Leader, s.brokers[s.leader-1].ISR, required))
-	s.judgeChallenge()
+	frame.Verdict = s.sampleVerdict()
 	frame.Consumed = s.consumed
 	s.addFrame(frame)
+}
+
+// hasLeader reports whether the leader of the newest epoch is running and still leads.
+func (s *Session) hasLeader() bool {
+	b := s.brokers[s.leader-1]
+	return b.Role == string(replica.Leader) && b.Epoch == s.epoch
 }
 
 // addFrame completes a frame with the brokers and the time, and records it unless it repeats the last one.

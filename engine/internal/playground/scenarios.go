@@ -29,12 +29,15 @@ type Scenario struct {
 	Lesson  string `json:"lesson"` // the lesson about the same failure, such as "26-billed-twice"
 	App     bool   `json:"app"`    // the scenario runs an application, and shows its partitions and consumers instead of replicas
 
+	// WriteTime is how many milliseconds the page lets pass after a write, while the clock is stopped.
+	WriteTime int `json:"writeTime"`
+
 	partitions        int // of an application's topic
 	brokers, replicas int
 	steps             []Step
-	goal              func(*write) bool             // the challenge's win condition, tested on each write, such as "acknowledged but lost"
-	explainMiss       func(*Session, *write) string // says why a write does not meet the goal
-	success           string                        // the verdict when a challenge is solved, or when a script ends with no violation
+	goal              func(*write) bool           // the challenge's win condition, tested on each write, such as "acknowledged but lost"
+	explainMiss       func(*Session, *write) miss // says why a write does not meet the goal
+	success           string                      // the verdict when a challenge is solved, or when a script ends with no violation
 }
 
 // Rule is a cluster configuration for a scenario: replication behavior, topic settings and client settings. A replay of

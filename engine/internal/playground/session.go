@@ -54,7 +54,9 @@ type Session struct {
 
 	controller animation.Controller
 	stall      stall
-	app        *app // nil unless the scenario is an application incident
+	blank      []int // the wiped brokers that no controller has admitted again, in order
+	erased     bool  // all brokers were blank at once, so the topic is gone
+	app        *app  // nil unless the scenario is an application incident
 
 	brokers  []animation.Broker
 	epoch    int32 // the highest leader epoch so far
@@ -67,9 +69,11 @@ type Session struct {
 	writes   []*write
 	consumed []string
 	readAt   [2]int // the leader epoch and high watermark of the consumer's last successful fetch
-	diverged bool
-	solved   bool
-	missed   bool // the challenge's moves are used, and did not solve it
+
+	violations []*violation
+	diverged   bool
+	solvedIn   int  // the number of moves in which the challenge was solved, or 0
+	missed     bool // the challenge's moves or time are used, and did not solve it
 }
 
 func newSession(scenario *Scenario, safe bool) *Session {
@@ -122,7 +126,10 @@ func playGuide(scenario *Scenario, safe bool) (*Session, error) {
 	}
 	s.guide = guide
 	if guide != nil && len(s.Violations()) == 0 {
-		s.logEvent("solved", "%s", s.describeSuccess())
+		last := s.lastFrame()
+		last.Verdict = &animation.Verdict{Kind: "solved", Text: s.describeSuccess()}
+		s.logEvent("solved", "%s", last.Verdict.Text)
+		s.addFrame(last)
 	}
 	return s, nil
 }
@@ -180,16 +187,6 @@ func (s *Session) logEvent(kind, format string, args ...any) {
 func (s *Session) logClientMessage(m animation.ClientMessage) {
 	m.At, m.Until = s.Recording.End, s.Recording.End+latency
 	s.Recording.ClientMessages = append(s.Recording.ClientMessages, m)
-}
-
-// Violations returns the explanation of each guarantee that the run broke.
-func (s *Session) Violations() (texts []string) {
-	for _, e := range s.Recording.Events {
-		if e.Kind == "violation" {
-			texts = append(texts, e.Text)
-		}
-	}
-	return texts
 }
 
 func (s *Session) lastFrame() animation.Frame { return s.Recording.Frames[len(s.Recording.Frames)-1] }

@@ -33,6 +33,31 @@ function saveRun() {
   });
 }
 
+/** Adds an entry to the browser's history, so that the one with this link is not overwritten. @param {string} link */
+function keepInHistory(link) {
+  if (framed) return;
+  history.replaceState(null, "", `#${link}`);
+  history.pushState(null, "", `#${link}`);
+}
+
+/** Whether this file is in a checkout. A page that is opened from a file can find that out only by loading an image. */
+const inCheckout = () =>
+  Object.assign(new Image(), { src: "notebooks/images/tour.svg" })
+    .decode()
+    .then(
+      () => true,
+      () => false,
+    );
+
+/** Links the caption to a lesson. A copy of the page that has no lessons beside it only names the lesson. @param {string} name */
+async function linkLesson(name) {
+  const [link, address] = [byId("lesson"), lessonAddress(name)];
+  const isSource = address.startsWith("tutorials/");
+  link.removeAttribute("href");
+  Object.assign(link, { hidden: !name, title: isSource ? `${address} in Logbook's repository` : "" });
+  if (name && (!isSource || (await inCheckout())) && name === scenario.lesson) link.setAttribute("href", address);
+}
+
 /** Returns the address of a lesson: its notebook inside Jupyter, and otherwise its page in the book or its source. @param {string} name */
 function lessonAddress(name) {
   const jupyter = window.frameElement?.ownerDocument.getElementById("jupyter-config-data")?.textContent;
@@ -74,6 +99,15 @@ function share(what) {
 }
 
 byId("paste-link").onclick = () => showShare("paste", "", "Paste a link from any copy of the playground.");
-byId("open-link").onclick = () => openRun(input("shared").value.replace(/^[^#]*#|\s/g, ""));
+byId("open-link").onclick = (e) => {
+  const link = input("shared")
+    .value.replace(/\s/g, "")
+    .replace(/^.*?(#|%23)/, "");
+  if (link && !/:\/\/|\.html/.test(link)) return openRun(link);
+  e.preventDefault(); // the dialog stays open
+  const problem = input("shared").value.trim() ? "This address names no run: the part after # is missing." : "The box is empty.";
+  byId("share-status").textContent = `${problem} Paste the whole text that Copy link gives.`;
+  input("shared").focus();
+};
 byId("copy-link").onclick = () => share("link");
 byId("copy-test").onclick = byId("format").onchange = () => share("test");

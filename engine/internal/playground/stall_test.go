@@ -46,3 +46,17 @@ func TestControllerChangesAreEvents(t *testing.T) {
 	assert.Regexp(t, fmt.Sprintf("^There is no active controller.*\nBroker %d becomes the active controller\nThe controller quorum is lost.*$", second),
 		eventTexts(s, "controller"))
 }
+
+func TestLastingStallsNameTheirCause(t *testing.T) {
+	for moves, want := range map[string]string{
+		"wipe:1 wipe:2 wipe:3 start:1 start:2 start:3": "the topic no longer exists.*" + unknownPartition,
+		"wipe:1 wipe:2 start:1 start:2":                "brokers 1 and 2 may vote only once.*too few voters",
+		"wipe:1 kill:2 start:1":                        "broker 1 cannot vote yet",
+		"produce:0:all wait:595 kill:2 slow:1 slow:3":  `includes a slow broker \(1 and 3\)`,
+	} {
+		s := start(t, "sandbox", false)
+		require.NoError(t, s.Play(moves+" wait:4000"))
+		require.NotNil(t, s.lastFrame().Stall, moves)
+		assert.Regexp(t, want, s.lastFrame().Stall.Text, moves)
+	}
+}

@@ -12,6 +12,7 @@ interface Scenario {
   unsafe: { label: string; acks: string };
   safe: { label: string; acks: string };
   moves: number;
+  writeTime: number;
   next: string;
   lesson?: string;
   app?: boolean;
