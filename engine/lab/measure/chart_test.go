@@ -32,8 +32,8 @@ func TestChartTextHoldsWhatIsDrawn(t *testing.T) {
 func TestHistogramTextHoldsWhatIsDrawn(t *testing.T) {
 	build := func() Histogram {
 		h := Histogram{Title: "t"}
-		for i := range time.Duration(12) {
-			h.Times = append(h.Times, 4*i*time.Microsecond)
+		for i := range 12 {
+			h.Times = append(h.Times, time.Duration(4*i)*time.Microsecond)
 		}
 		return h
 	}
