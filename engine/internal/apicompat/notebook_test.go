@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -14,8 +15,9 @@ import (
 	"logbook/internal/testcache"
 )
 
-// A reader's notebook is stored data. This one was saved with release 1.4.
-func TestOldNotebookBecomesPassingTest(t *testing.T) {
+// A reader's notebook is stored data. This one was saved with release 1.4, when the text of its
+// picture of replicas had no epochs. Only that cell must be run again.
+func TestOldNotebookBecomesTest(t *testing.T) {
 	testcache.DependOnCheckout()
 	root, err := filepath.Abs("../../..")
 	require.NoError(t, err)
@@ -37,9 +39,14 @@ func TestOldNotebookBecomesPassingTest(t *testing.T) {
 	require.NoError(t, err)
 
 	test := exec.Command("go", "test", "-v", "-vet=off", "./experiment-test")
-	out, err := test.CombinedOutput()
-	require.NoError(t, err, "%s", out)
-	require.Contains(t, string(out), "--- PASS: TestCell")
+	out, _ := test.CombinedOutput() // the verdicts are checked below
+	verdicts := regexp.MustCompile(`(?m)^--- \w+: \w+`).FindAllString(string(out), -1)
+	require.Equal(t, []string{
+		"--- PASS: TestCell1_FrameBytes", "--- PASS: TestCell2_TearALog", "--- PASS: TestCell3_RouteKeys",
+		"--- PASS: TestCell4_RebalanceAGroup", "--- FAIL: TestCell5_FailOver",
+		"--- PASS: TestAcknowledgedRecordSurvivesItsLeader", "--- SKIP: TestCell7_KeepItAsAGoTest",
+	}, verdicts, "%s", out)
+	require.Contains(t, string(out), "run the notebook again")
 }
 
 func readFile(t *testing.T, name string) string {

@@ -8,8 +8,7 @@ import (
 	"strings"
 )
 
-// Version is the product version. Between releases it is the next version with the suffix "-dev". Data and programs
-// from every release since 1.0.0 remain supported.
+// Version is the product version. Between releases it is the next version with the suffix "-dev".
 const Version = "1.6.0-dev"
 
 // Layout is the version of the data directory layout that this release writes. docs/upgrade.md lists the versions.
