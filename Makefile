@@ -1,7 +1,9 @@
 # Two commands matter: make notebook and make test.
 
+unexport DIR # make would expand it
 BUILD := $(CURDIR)/.build
 USER_JUPYTER_DATA_DIR := $(value JUPYTER_DATA_DIR)
+USER_GOWORK := $(value GOWORK)
 export JUPYTER_PATH := $(BUILD)/jupyter
 export JUPYTER_DATA_DIR := $(BUILD)/jupyter/data
 export JUPYTER_CONFIG_DIR := $(BUILD)/jupyter/config
@@ -29,7 +31,7 @@ PKG ?= ./engine/...
 # The lessons of the core course, whose notebooks make test executes.
 COURSE = $(notdir $(wildcard tutorials/0[0-9]-* tutorials/1[01]-*))
 # The Python source that mypy checks.
-PYTHON_SOURCE = engine/sdk/python/src $(filter-out %_test.py,$(wildcard notebooks/kernel/*.py)) tools/hatch_build.py tools/logbook_lessons engine/examples/run.py
+PYTHON_SOURCE = engine/sdk/python/src $(filter-out %_test.py,$(wildcard notebooks/kernel/*.py notebooks/kernel/folder-config/*.py)) tools/hatch_build.py tools/logbook_lessons engine/examples/run.py
 # The platforms for make packages, for example: make packages SYSTEMS=linux/amd64; empty is all
 SYSTEMS ?=
 # How many packages are tested at a time: more than there are cores, since many tests wait for timers and disks.
@@ -48,12 +50,12 @@ SEEDS ?= 2000
 CHAOS ?= 10m
 
 .DEFAULT_GOAL := help
-.PHONY: help notebook phase start exercise broker lessons reset test test-all test-race test-exhaustive test-portable test-stalls test-kernel test-newest playground test-playground test-webkit lint-js js-tools
+.PHONY: help notebook rerun phase start exercise broker lessons reset test test-all test-race test-exhaustive test-portable test-stalls test-kernel test-newest playground test-playground test-webkit lint-js js-tools
 .PHONY: kernel need-go check vet-darwin cross packages book kafka lint pins pin-go need-gcc tools install-kernel linter weave unweave
 .PHONY: bench compare crash mutants simulate swarm chaos upgrade judges fuzz module clean
 
 # The groups of make help. Every other target is for contributors.
-FOR_LEARNERS = notebook test start lessons exercise reset broker phase playground install-kernel clean help
+FOR_LEARNERS = notebook rerun test start lessons exercise reset broker phase playground install-kernel clean help
 FOR_RELEASES = packages book bench upgrade chaos crash simulate swarm judges pins pin-go module
 help: ## list the targets
 	@awk -F ':.*## ' -v learners='$(FOR_LEARNERS)' -v releases='$(FOR_RELEASES)' ' \
@@ -63,9 +65,21 @@ help: ## list the targets
 		/^[a-z-]+:.*## / { text[$$1] = $$2; if (!index(" " learners " " releases " ", " " $$1 " ")) others = others " " $$1 } \
 		END { list("For learners:", learners); list("\nFor contributors:", others); list("\nFor releases:", releases) }' $(MAKEFILE_LIST)
 
-notebook: ## install what is missing and open the lessons in Jupyter
+# DIR reaches notebooks/kernel/folder.py under another name, so that neither make nor a shell interprets it. A DIR that
+# is only in the environment is meant for another program.
+ifeq ($(origin DIR),command line)
+notebook rerun: export NOTEBOOK_PATH := $(value DIR)
+notebook rerun: export NOTEBOOK_CALLER := $(value PWD)
+notebook rerun: export GOWORK := $(USER_GOWORK)
+endif
+
+notebook: ## install what is missing and open the lessons in Jupyter, or with DIR=PATH your own folder
 	@tools/need python3
 	@$(PYTHON3) notebooks/kernel/lab.py $(JUPYTER_FLAGS)
+
+rerun: ## run the notebooks of DIR=PATH, save their outputs and regenerate their tests
+	@tools/need python3
+	@$(PYTHON3) notebooks/kernel/rerun.py
 
 # The lesson for make exercise, reset, weave and unweave, for example: make exercise N=04
 N ?=

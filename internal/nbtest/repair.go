@@ -55,8 +55,29 @@ func (b Build) Repair() (program string, nextHistory []byte, err error) {
 			clause += fmt.Sprintf("; import _ %q", i.Path)
 		}
 	}
+	code := composed.sortVariables(all, h)
+	if slices.Contains(strings.Split(b.Cell, "\n"), declareOnly) {
+		clause += `; import logbookOS "os"`
+		code = composed.exitFirst(code)
+	}
 	nextHistory, err = json.Marshal(h)
-	return clause + "\n" + composed.sortVariables(all, h), nextHistory, err
+	return clause + "\n" + code, nextHistory, err
+}
+
+// declareOnly is the line that marks a cell whose program must be compiled, but do nothing.
+const declareOnly = "//logbook:declare-only"
+
+// exitFirst returns code with an initializer, before all others, that ends the program. Up to the
+// end of its imports, code must be that of x.
+func (x *syntax) exitFirst(code string) string {
+	const exit = "var _ = func() int { logbookOS.Exit(0); return 0 }()"
+	for _, decl := range x.file.Decls {
+		if block, ok := decl.(*ast.GenDecl); !ok || block.Tok != token.IMPORT {
+			at := x.offset(decl.Pos())
+			return code[:at] + exit + "; " + code[at:]
+		}
+	}
+	return code
 }
 
 // declaresMore reports whether all declares a name that own does not.

@@ -261,11 +261,12 @@ TOOLS = [HERE / "go.mod", HERE / "go.sum"]
 def first_parts() -> list[Part]:
     """Return the parts that must be installed before JupyterLab starts."""
     tools = ["github.com/janpfeifer/gonb", "golang.org/x/tools/cmd/goimports"]
-    checker = [file for file in sorted((ROOT / "internal").glob("**/[!.]*.go")) if not file.name.endswith("_test.go")]
+    own_tools = ["./internal/nbtest/cellcheck", "./internal/nbtest/rerun"]
+    sources = [file for file in sorted((ROOT / "internal").glob("**/[!.]*.go")) if not file.name.endswith("_test.go")]
     return [
         PythonPart("Jupyter", "venv/.stamp", [ROOT / "notebooks" / "requirements.txt"], install_jupyter),
         GoPart("Go kernel", "bin/.kernel", TOOLS, lambda part: install_tools(part, *tools)),
-        GoPart("cell checker", "bin/.cellcheck", [ROOT / "go.mod", *checker], lambda part: install_tools(part, "./internal/nbtest/cellcheck", cwd=ROOT)),
+        GoPart("notebook tools", "bin/.cellcheck", [ROOT / "go.mod", *sources], lambda part: install_tools(part, *own_tools, cwd=ROOT)),
     ]
 
 

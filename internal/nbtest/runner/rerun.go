@@ -1,0 +1,69 @@
+package runner
+
+import (
+	"encoding/json"
+	"regexp"
+	"slices"
+	"time"
+)
+
+// This file is for make rerun. Generated tests do not include it.
+
+// IsRepeatedBy reports whether a new run of the cell has its saved outcome, apart from what the
+// cell's rules and every test ignore. The run began at start, with its scratch directories in lab.
+func (c NotebookFileCell) IsRepeatedBy(again NotebookFileCell, start time.Time, lab string) bool {
+	want := c.Expected()
+	got := again.Expected()
+	switch {
+	case want.Failed != got.Failed || want.Ignored != got.Ignored:
+		return false
+	case c.Verdict() != "" && c.Verdict() != again.Verdict():
+		return false
+	case want.Ignored != "":
+		return slices.Equal(c.testResults(), again.testResults())
+	case (want.RichOnly != nil || got.RichOnly != nil) && !slices.Equal(c.richData(), again.richData()):
+		return false
+	}
+
+	printed := again.Stored().NotebookOutput
+	rules := &notebookCell{ignore: want.Patterns, anyOrder: want.AnyOrder, mustFail: want.Failed}
+	got.redrawn = rules.comparable(printed).mask(want.Patterns).redrawn
+
+	streams := want.NotebookOutput
+	streams.Displays = nil
+	matches := func(o NotebookOutput) bool {
+		return slices.Equal(want.Displays, o.Displays) && streams.difference(o, want.AnyOrder) == ""
+	}
+	if !matches(got.NotebookOutput) && !matches(got.withLabOf(want.NotebookOutput, lab)) {
+		return false
+	}
+	return rules.changedDate(c.Stored().NotebookOutput, printed, start) == ""
+}
+
+var notebookTestResult = regexp.MustCompile(`(?m)^--- \w+: \S+|^Benchmark\w*`)
+
+// testResults returns the tests and benchmarks that a cell has run, without their times.
+func (c NotebookFileCell) testResults() []string {
+	return slices.Sorted(slices.Values(notebookTestResult.FindAllString(c.Stored().Stdout, -1)))
+}
+
+// richData returns the outputs that have no text version, however their lines are stored.
+func (c NotebookFileCell) richData() (list []string) {
+	for _, o := range c.Outputs {
+		if o.Data == nil || o.Data["text/plain"] != nil || o.Metadata[NotebookVerdictKey] != nil {
+			continue
+		}
+
+		data := map[string]any{}
+		for kind, raw := range o.Data {
+			var text NotebookString
+			data[kind] = raw
+			if json.Unmarshal(raw, &text) == nil {
+				data[kind] = text
+			}
+		}
+		canonical, _ := json.Marshal(data) // it was read as JSON
+		list = append(list, string(canonical))
+	}
+	return list
+}
