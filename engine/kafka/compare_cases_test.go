@@ -144,7 +144,9 @@ func requestCases(t *testing.T) []requestCase {
 			Value: []byte("a"), Timestamp: time.Now().Add(99 * time.Hour),
 		})
 	})
-	produce("a sequence with a gap", "made7", 0, -1, func() []byte { producer++; return encodeBatch(t, producer, 0, 7, "a") })
+	// This has a topic of its own, since the brokers store different numbers of its batches.
+	produce("before the gap", "made5", 0, -1, good)
+	produce("a sequence with a gap", "made5", 0, -1, func() []byte { producer++; return encodeBatch(t, producer, 0, 7, "a") })
 
 	for name, at := range map[string]int64{
 		"latest":               -1,
