@@ -46,6 +46,10 @@ func Check(path string) (Result, error) { return CheckKind(path, Existing) }
 // WriteKind generates the test of the notebook at path, in a directory beside it. It fails rather than replace a file that it
 // did not write. It changes the working directory and the environment until it returns, so it must not run concurrently.
 func WriteKind(ctx context.Context, path string, kind Kind) (Result, error) {
+	return writeWith(ctx, path, kind, acceptedCode{})
+}
+
+func writeWith(ctx context.Context, path string, kind Kind, accepted acceptedCode) (Result, error) {
 	n, d, err := openAs(path, kind)
 	if err != nil {
 		return Result{}, err
@@ -59,7 +63,7 @@ func WriteKind(ctx context.Context, path string, kind Kind) (Result, error) {
 	if len(d.foreign) > 0 && len(d.files) == 0 {
 		return Result{}, d.refuse(d.foreign[0])
 	}
-	files, notes, err := generate(ctx, n)
+	files, notes, err := generate(ctx, n, accepted)
 	if err != nil {
 		return Result{}, err
 	}

@@ -33,6 +33,7 @@ type module struct {
 	goflags string // the user's own
 	scratch string
 
+	accepted    acceptedCode
 	sources     map[string]packageSource // by import path
 	pathReaders map[string]bool          // the results of readsPath
 }
@@ -99,7 +100,8 @@ func (m *module) enter(n *notebook) error {
 		return err
 	}
 	if below, err := filepath.Rel(root, dir); err == nil && filepath.IsLocal(below) {
-		if err := gomodule.CheckImportPath(path.Join("module", filepath.ToSlash(below))); err != nil {
+		importPath := path.Join("module", filepath.ToSlash(below))
+		if err := gomodule.CheckImportPath(importPath); err != nil {
 			return fmt.Errorf("%s is in %q, which Go does not accept in the path of a package; "+
 				"rename that directory, using only ASCII letters, digits, - and _", n.path, below)
 		}
@@ -134,6 +136,7 @@ func (m *module) write(files map[string][]byte) (paths []string, err error) {
 func (m *module) run(env []string, args ...string) ([]byte, error) {
 	cmd := exec.CommandContext(m.ctx, "go", args...)
 	cmd.Env = append(os.Environ(), env...)
+	cmd.Env = append(cmd.Env, "GOTMPDIR="+m.scratch) // a go command that is killed leaves its files
 	var stderr bytes.Buffer
 	cmd.Stderr = &stderr
 	out, err := cmd.Output()
@@ -175,12 +178,18 @@ func (m *module) compile(code string, goflags []string) (message string, unresol
 	if tags := runner.NotebookTags(goflags); tags != "" {
 		args = append(args, "-tags="+tags)
 	}
+	key := fmt.Sprintln("compile", args) + code
+	if m.accepted[key] {
+		return "", false, nil
+	}
+
 	paths, err := m.write(map[string][]byte{"main.go": []byte("package main\n\n" + code)})
 	if err != nil {
 		return "", false, err
 	}
 	failed, err := m.listErrors(nil, append(args, paths...)...)
 	if len(failed) == 0 {
+		m.accepted[key] = err == nil
 		return "", false, err
 	}
 	p := failed[0]

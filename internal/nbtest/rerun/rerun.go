@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -20,15 +21,26 @@ func (r *rerunner) rerun(ctx context.Context, path string) error {
 	if err != nil {
 		return err
 	}
-	changes, err := r.run(ctx, path)
-	if err != nil {
-		return err
-	}
 	hasTest, err := nbtest.HasTest(path)
 	if err != nil {
 		return err
 	}
-	if err := ctx.Err(); err != nil {
+	hasCurrentTest := hasTest && isCurrent(path)
+
+	var draft *nbtest.Draft
+	changes, err := r.run(ctx, path, func() {
+		if hasTest {
+			draft = nbtest.StartDraft(ctx, path)
+		}
+	})
+	needsTest := err == nil && hasTest && (len(changes) > 0 || !hasCurrentTest)
+	if draft != nil {
+		if needsTest {
+			draft.Wait()
+		}
+		draft.Stop()
+	}
+	if err := cmp.Or(err, ctx.Err()); err != nil {
 		return err
 	}
 
@@ -38,8 +50,8 @@ func (r *rerunner) rerun(ctx context.Context, path string) error {
 		}
 	}
 	var test nbtest.Result
-	if hasTest {
-		if test, err = updateTest(ctx, path); err != nil {
+	if needsTest {
+		if test, err = draft.Write(ctx); err != nil {
 			return errors.Join(err, f.restore())
 		}
 	}
@@ -75,8 +87,9 @@ func describe(changes []change) string {
 	return "cells " + strings.Join(numbers, ", ") + " changed"
 }
 
-// run runs a notebook's cells, and returns those whose output has changed.
-func (r *rerunner) run(ctx context.Context, path string) ([]change, error) {
+// run runs a notebook's cells, and returns those whose output has changed. It calls planned when it
+// no longer needs the working directory and the environment.
+func (r *rerunner) run(ctx context.Context, path string, planned func()) ([]change, error) {
 	// As in a test, the scratch directories start empty. Tests recognize a path that ends like this.
 	scratch, err := os.MkdirTemp("", "rerun-")
 	if err != nil {
@@ -94,6 +107,7 @@ func (r *rerunner) run(ctx context.Context, path string) ([]change, error) {
 	if err != nil {
 		return nil, err
 	}
+	planned()
 
 	start := time.Now()
 	var outputs transcript
@@ -150,10 +164,8 @@ func (r *rerunner) runCell(k kernel, path string, run nbtest.CellRun, outputs *t
 	return nil
 }
 
-// updateTest regenerates a notebook's test, unless it is what this release would write.
-func updateTest(ctx context.Context, path string) (nbtest.Result, error) {
-	if result, err := nbtest.Check(path); err == nil && result.Notes == nil {
-		return result, nil
-	}
-	return nbtest.Write(ctx, path)
+// isCurrent reports whether a notebook's test is what this release would write.
+func isCurrent(path string) bool {
+	result, err := nbtest.Check(path)
+	return err == nil && result.Notes == nil
 }
