@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"regexp"
 	"slices"
+	"strings"
 )
 
 // failUnrunTests fails each cell that declares a test that never runs, or misspells a test's name.
@@ -18,7 +19,7 @@ func failUnrunTests(steps []*step) {
 			name := d.keys[0]
 			switch {
 			case d.cell != s.number:
-			case d.isTest() && !isRun(name, steps):
+			case hasChecks(d) && !isRun(name, steps):
 				s.fails = cmp.Or(s.fails, "it declares "+name+", which no cell runs; "+
 					"give it a cell of its own that starts with %test")
 			case p.isTest && !d.isTest() && mayBeMeantAsTest(d, p) && !isUsed(name, steps):
@@ -27,6 +28,21 @@ func failUnrunTests(steps []*step) {
 			}
 		}
 	}
+}
+
+var outputComment = regexp.MustCompile(`(?im)^\s*//\s*(unordered )?output:`)
+
+// hasChecks reports whether go test would run d and could fail it.
+func hasChecks(d *declaration) bool {
+	switch name := d.keys[0]; {
+	case !d.isForTesting():
+		return false
+	case strings.HasPrefix(name, "Example"):
+		return outputComment.MatchString(d.text)
+	case strings.HasPrefix(name, "Fuzz"):
+		return strings.Contains(d.text, "*testing.F")
+	}
+	return d.isTest()
 }
 
 // isRun reports whether some cell runs or calls a test with that name. It may be a later version.

@@ -15,6 +15,7 @@ func TestACellWhoseTestNeverRunsFails(t *testing.T) {
 		caller  = "func TestB(t *testing.T) { t.Run(`a`, TestA) }"
 		missing = "import \"example.org/assert\"\nfunc TestA(t *testing.T) { assert.Fail(t) }"
 		setup   = "func setup(t *testing.T) {}\n"
+		example = "func Example() {\n// Output: wrong\n}\n"
 
 		unrun    = "cell 1 fails its test: it declares TestA, which no cell runs"
 		misnamed = "never runs, since nothing calls it"
@@ -40,6 +41,11 @@ func TestACellWhoseTestNeverRunsFails(t *testing.T) {
 		"called by a test":      {[]string{a, "%test\n" + caller}, ""},
 		"skipped":               {[]string{"// test: skip\n" + a}, ""},
 		"not a test's function": {[]string{"func TestData() int { return 1 }"}, ""},
+
+		"example alone":          {[]string{"%test\n" + example}, ""},
+		"example beside a test":  {[]string{"%test\n" + example + b}, "declares Example, which no"},
+		"example without output": {[]string{"%test\nfunc Example() {}\n" + b}, ""},
+		"fuzz target":            {[]string{"%test\nfunc FuzzA(*testing.F) {}\n" + b}, "declares FuzzA"},
 
 		"after another cell's": {[]string{"%test\n" + b, "%test\nfunc check(t *testing.T) {}"}, misnamed},
 		"beside another": {
