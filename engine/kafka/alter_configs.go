@@ -195,7 +195,8 @@ func (c *conn) startAlteration(a alteration) adminResult {
 	for name, edit := range a.edits {
 		var isList bool
 		if edit.Inherited, isList = c.inheritedList(a.configResource, name); !isList {
-			err := fmt.Errorf("cannot append to or subtract from config %q, which is not a list; set its value instead", name)
+			err := fmt.Errorf("cannot append to or subtract from config %q, since no list has that name; "+
+				"check the name, or set its value instead", name)
 			return finished(kerr.InvalidConfig.Code, err)
 		}
 		a.edits[name] = edit

@@ -21,6 +21,7 @@ const (
 	meansEpochZero
 	sendsInTurn
 	failsOnRetry
+	endsOnce
 	rewindsAtEmptyBatch
 )
 
@@ -49,6 +50,9 @@ var quirks = [...]func(s clientSoftware, version int16) bool{
 
 	// KafkaJS, which has no name, can move records to another partition when it retries a send.
 	failsOnRetry: func(s clientSoftware, produce int16) bool { return s.name == "" && produce <= 7 },
+
+	// KafkaJS does not retry an EndTxn, and its producer is unusable after one has failed.
+	endsOnce: func(s clientSoftware, endTxn int16) bool { return s.name == "" && endTxn <= 1 },
 
 	// kafka-go's Reader and Conn go back to offset 1 after a response that has only an empty batch.
 	// Other clients need that batch to reach the end of the log. kafka-go has no name either, but

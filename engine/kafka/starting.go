@@ -12,8 +12,14 @@ import (
 // A broker that has just started can lack brokers, partitions, users and ACLs, and clients would
 // believe its answers. So it holds their requests until it has caught up with the cluster metadata.
 
-// metadataWaitTimeout limits how long a request is held.
-const metadataWaitTimeout = 2 * time.Second
+const (
+	// metadataWaitTimeout limits how long a request is held.
+	metadataWaitTimeout = 2 * time.Second
+	// startupGrace is how long after its start a broker resets no connection. The rest of the cluster
+	// may be starting too, and several clients give up when every broker has reset them. It is shorter
+	// than their request timeouts.
+	startupGrace = 25 * time.Second
+)
 
 // errStarting resets a connection, which makes the client try another broker.
 var errStarting = errors.New("kafka: the broker has not caught up with the cluster metadata yet")
@@ -33,7 +39,7 @@ func (c *conn) admitWhileStarting(key kmsg.Key) error {
 		return nil
 	}
 
-	c.awaitMetadata(metadataWaitTimeout)
+	c.awaitMetadata(max(metadataWaitTimeout, startupGrace-time.Since(c.f.started)))
 	if !c.f.svc.Informed() {
 		return errStarting
 	}

@@ -39,6 +39,27 @@ func TestStartingBrokerCatchesUpBeforeItAnswers(t *testing.T) {
 	})
 }
 
+// KafkaJS, aiokafka and sarama give up if the only broker that listens resets their connections.
+func TestFirstBrokerHoldsARequestUntilTheOthersStart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := kafkatest.Start(t, kafkatest.Options{Brokers: 3, InMemory: true, Topics: map[string]int{"t": 2}})
+		for id := 1; id <= 3; id++ {
+			c.Crash(id)
+		}
+		c.Restart(1)
+		k := client(t, c, kgo.SeedBrokers(c.Addrs()[0]), kgo.RequestTimeoutOverhead(30*time.Second))
+		time.AfterFunc(15*time.Second, func() {
+			c.Restart(2)
+			c.Restart(3)
+		})
+
+		q := &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: new("t")}}}
+		r, err := q.RequestWith(t.Context(), k.SeedBrokers()[0])
+		require.NoError(t, err)
+		assert.Len(t, r.Topics[0].Partitions, 2)
+	})
+}
+
 // The topic has grown since the broker stopped, so its answer would send keys to wrong partitions.
 func TestBrokerThatCannotCatchUpDescribesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

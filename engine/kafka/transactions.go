@@ -151,7 +151,7 @@ func (c *conn) handleAddPartitionsToTxn(q *kmsg.AddPartitionsToTxnRequest) *kmsg
 	code := kerr.OperationNotAttempted.Code
 	if !failed {
 		err := await(func(done func(error)) {
-			c.f.svc.AddToTransactionVia(c.id, q.TransactionalID, service.Producer{ID: q.ProducerID, Epoch: q.ProducerEpoch}, ps, nil, done)
+			c.f.svc.AddToTransactionVia(service.Origin{Connection: c.id}, q.TransactionalID, service.Producer{ID: q.ProducerID, Epoch: q.ProducerEpoch}, ps, nil, done)
 		})
 		code = txnErrorCode(err, 2, q.Version)
 	}
@@ -172,7 +172,7 @@ func (c *conn) handleAddOffsetsToTxn(q *kmsg.AddOffsetsToTxnRequest) *kmsg.AddOf
 		return r
 	}
 	err := await(func(done func(error)) {
-		c.f.svc.AddToTransactionVia(c.id, q.TransactionalID, service.Producer{ID: q.ProducerID, Epoch: q.ProducerEpoch}, nil, []string{q.Group}, done)
+		c.f.svc.AddToTransactionVia(service.Origin{Connection: c.id}, q.TransactionalID, service.Producer{ID: q.ProducerID, Epoch: q.ProducerEpoch}, nil, []string{q.Group}, done)
 	})
 	r.ErrorCode = txnErrorCode(err, 2, q.Version)
 	return r
@@ -195,7 +195,8 @@ func (c *conn) handleEndTxn(req kmsg.Request) (kmsg.Response, error) {
 		return r, nil
 	}
 
-	err := await(func(done func(error)) { c.f.svc.EndTransactionVia(c.id, q.TransactionalID, p, q.Commit, done) })
+	via := service.Origin{Connection: c.id, NoRetry: c.has(endsOnce, q.Version)}
+	err := await(func(done func(error)) { c.f.svc.EndTransactionVia(via, q.TransactionalID, p, q.Commit, done) })
 	if errors.Is(err, service.ErrLateEnd) {
 		return nil, protocolErrorf("kafka: %w", err)
 	}

@@ -217,6 +217,34 @@ func TestLateEndTxnAfterTheCoordinatorReturns(t *testing.T) {
 	})
 }
 
+// KafkaJS keeps its connection while the coordinator is away, and never retries an EndTxn.
+func TestNamelessClientEndsAfterTheCoordinatorReturns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := kafkatest.Start(t, kafkatest.Options{Brokers: 3, InMemory: true, Topics: map[string]int{"t": 1}})
+		p := newManualProducer(t, c)
+		admin := kadm.NewClient(client(t, c))
+		first := int(admin.FindTxnCoordinators(t.Context(), p.txnID)[p.txnID].NodeID)
+		p.begin()
+		require.NoError(t, p.write(0))
+		kept := client(t, c, kgo.MaxVersions(kversion.V2_0_0()), kgo.ConnIdleTimeout(time.Minute)).Broker(first)
+		_, err := kmsg.NewPtrMetadataRequest().RequestWith(t.Context(), kept)
+		require.NoError(t, err)
+
+		c.Cut(first, first%3+1)
+		c.Cut(first, (first+1)%3+1)
+		time.Sleep(10 * time.Second)
+		c.Heal()
+		time.Sleep(5 * time.Second)
+		_, err = kadm.NewClient(client(t, c)).ElectLeaders(t.Context(), kadm.ElectPreferredReplica, nil)
+		require.NoError(t, err)
+		time.Sleep(time.Second)
+
+		require.NoError(t, p.end(kept, true))
+		time.Sleep(time.Second)
+		assert.Equal(t, []string{"0"}, c.Values("t"))
+	})
+}
+
 // A client with a pool of connections may use an older one. Its retry succeeds.
 func TestEndTxnOnAnOlderConnectionSucceedsWhenRetried(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

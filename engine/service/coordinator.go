@@ -49,6 +49,8 @@ type (
 	OpenTransaction = coordinator.OpenTransaction
 	// Connection numbers a client's connection to this broker.
 	Connection = coordinator.Connection
+	// Origin says where a producer's request came from.
+	Origin = coordinator.Origin
 	// Producer identifies a transactional producer.
 	Producer = transaction.Producer
 
