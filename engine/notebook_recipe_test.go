@@ -18,9 +18,6 @@ import (
 // The manual's recipe for notebooks gives a repository whose workflow passes in another clone.
 func TestNotebookRecipe(t *testing.T) {
 	testmode.SkipUnlessExhaustive(t, "it compiles the command again")
-	if _, err := exec.LookPath("git"); err != nil {
-		t.Skip("git is not installed")
-	}
 	t.Parallel()
 
 	page, err := os.ReadFile("../docs/notebook-tests.md")
@@ -28,11 +25,38 @@ func TestNotebookRecipe(t *testing.T) {
 	const recipe = "(?s)## In your own module\n.*?```sh\n(.*?)```.*```yaml\n(.*?)```"
 	blocks := regexp.MustCompile(recipe).FindSubmatch(page)
 	require.NotNil(t, blocks)
-	var workflow struct {
-		Jobs map[string]struct{ Steps []struct{ Run string } }
+
+	repository, env := publishProject(t)
+	shell := func(dir, script string) string { return runWithEnv(t, env, dir, "sh", "-ec", script) }
+
+	first := t.TempDir()
+	require.NoError(t, os.CopyFS(first, os.DirFS("../internal/nbtest/testdata/experiments")))
+	shell(first, strings.Replace(string(blocks[1]), "@main", ".git@main", 1))
+	shell(first, commitAll)
+
+	second := t.TempDir()
+	runWithEnv(t, env, second, "git", "clone", "-q", first, ".")
+	require.NoError(t, os.RemoveAll(first))
+	require.NoError(t, os.RemoveAll(repository))
+	shell(second, workflowScript(t, blocks[2], "test"))
+
+	report := shell(second, "go test -v -count=2 -cover ./...")
+	assert.Equal(t, 3, strings.Count(report, "\nok "), report)
+	assert.NotContains(t, report, "\n--- SKIP")
+	assert.Empty(t, shell(second, "git status --porcelain"))
+	assert.NoDirExists(t, filepath.Join(second, "data"))
+}
+
+const commitAll = "git init -q -b main; git add -A; " +
+	"git -c user.name=a -c user.email=a@example.org commit -qm all"
+
+// publishProject commits the project to a new repository. In the environment that it returns, Go
+// finds that repository at example.org/you/logbook.git.
+func publishProject(t *testing.T) (repository string, env []string) {
+	t.Helper()
+	if _, err := exec.LookPath("git"); err != nil {
+		t.Skip("git is not installed")
 	}
-	require.NoError(t, yaml.Unmarshal(blocks[2], &workflow))
-	require.NotEmpty(t, workflow.Jobs["test"].Steps)
 
 	// The proxy is asked only for what the module cache lacks: go mod tidy also loads the tests
 	// of dependencies.
@@ -42,39 +66,36 @@ func TestNotebookRecipe(t *testing.T) {
 	if proxy == "off" {
 		t.Skip("go mod tidy needs a module proxy")
 	}
-	repository := t.TempDir()
-	env := []string{
+	repository = t.TempDir()
+	env = []string{
 		"GOPROXY=file://" + cache + "/cache/download," + proxy,
 		"GOMODCACHE=" + t.TempDir(),
 		"GOFLAGS=-modcacherw -trimpath",
 		"GOPRIVATE=example.org/you",
 		"GOSUMDB=off",
+		"GOWORK=off",
 		"GIT_ALLOW_PROTOCOL=file:https",
 		"GIT_CONFIG_COUNT=1",
 		"GIT_CONFIG_KEY_0=url.file://" + repository + ".insteadOf",
 		"GIT_CONFIG_VALUE_0=https://example.org/you/logbook",
 	}
-	shell := func(dir, script string) string { return runWithEnv(t, env, dir, "sh", "-ec", script) }
-	const commit = "git init -q -b main; git add -A; git -c user.name=a -c user.email=a@example.org commit -qm all"
+
 	copyProject(t, repository)
-	shell(repository, commit)
+	runWithEnv(t, env, repository, "sh", "-ec", commitAll)
+	return repository, env
+}
 
-	first := t.TempDir()
-	require.NoError(t, os.CopyFS(first, os.DirFS("../internal/nbtest/testdata/experiments")))
-	shell(first, strings.Replace(string(blocks[1]), "@main", ".git@main", 1))
-	shell(first, commit)
-
-	second := t.TempDir()
-	runWithEnv(t, env, second, "git", "clone", "-q", first, ".")
-	require.NoError(t, os.RemoveAll(first))
-	require.NoError(t, os.RemoveAll(repository))
-	for _, step := range workflow.Jobs["test"].Steps {
-		shell(second, step.Run)
+// workflowScript returns the commands of a job in a GitHub workflow.
+func workflowScript(t *testing.T, file []byte, job string) (script string) {
+	t.Helper()
+	var workflow struct {
+		Jobs map[string]struct{ Steps []struct{ Run string } }
 	}
+	require.NoError(t, yaml.Unmarshal(file, &workflow))
+	require.NotEmpty(t, workflow.Jobs[job].Steps)
 
-	report := shell(second, "go test -v -count=2 -cover ./...")
-	assert.Equal(t, 3, strings.Count(report, "\nok "), report)
-	assert.NotContains(t, report, "\n--- SKIP")
-	assert.Empty(t, shell(second, "git status --porcelain"))
-	assert.NoDirExists(t, filepath.Join(second, "data"))
+	for _, step := range workflow.Jobs[job].Steps {
+		script += step.Run + "\n"
+	}
+	return script
 }
