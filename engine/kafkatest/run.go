@@ -34,7 +34,7 @@ type Run struct {
 
 	// These may be read from outside the run's synctest bubble.
 	current          atomic.Pointer[Process]
-	waits            atomic.Int64 // grows as long as the clock advances
+	waits            atomic.Int64 // grows as long as the clock advances, or an outage refuses steps
 	crashed, skipped atomic.Bool
 	inputs           atomic.Int64 // records that the test has produced
 	fetched          atomic.Bool  // by the service
@@ -302,5 +302,6 @@ func (r *Run) refuses(s series) bool {
 		return false
 	}
 	r.outageRefused++
+	r.waits.Add(1) // on a slow machine, the retries between two ticks of the clock can take long
 	return true
 }
