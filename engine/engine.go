@@ -78,6 +78,9 @@ func Open(dir string, opt Options) (*Engine, error) {
 	log := opt.Log
 	log.FS, log.Now, log.Logger, log.Committer = opt.FS, opt.Now, opt.Logger, commitlog.NewCommitter()
 	log.FS = disk.Anchor(cmp.Or(log.FS, vfs.OS), dir)
+	if opt.FS == nil {
+		log.FS = disk.LimitDescriptors(log.FS)
+	}
 	if err := log.Check(); err != nil {
 		return nil, fmt.Errorf("engine: invalid Options.Log: %w", err)
 	}

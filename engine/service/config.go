@@ -13,6 +13,7 @@ import (
 	"logbook/engine/controller"
 	"logbook/engine/group"
 	"logbook/engine/internal/defaults"
+	"logbook/engine/internal/disk"
 	"logbook/engine/metadata"
 	"logbook/engine/node"
 	"logbook/engine/replica"
@@ -164,12 +165,7 @@ func (c Config) withDefaults() (Config, error) {
 		return c, fmt.Errorf("service: controller type %q does not support cluster-wide settings; choose another controller, such as \"quorum\"", c.kind.Name)
 	}
 	if c.Log.FS == nil {
-		c.Log.FS = vfs.OS
-		// If the open-file limit is low, restrict log files to half of it, so that descriptors remain for network
-		// connections.
-		if n := vfs.Descriptors(); n < ampleDescriptors {
-			c.Log.FS = vfs.NewFew(vfs.OS, n/2)
-		}
+		c.Log.FS = disk.LimitDescriptors(vfs.OS)
 	}
 	if c.Log.Now == nil {
 		c.Log.Now = time.Now
@@ -207,7 +203,3 @@ func (c Config) withDefaults() (Config, error) {
 
 // internalReplication is the replication factor of internal topics, capped at the number of brokers.
 const internalReplication = 3
-
-// ampleDescriptors is a threshold for the process's open-file limit. At or above it, the broker keeps every log file
-// open. Below it, log files share a cache of file descriptors.
-const ampleDescriptors = 1 << 16

@@ -31,6 +31,19 @@ func NewFDCache(base FS, max int) *FDCache {
 	return &FDCache{FS: base, max: max, byName: map[string]map[*cachedFile]bool{}}
 }
 
+// ampleDescriptors is the limit on open files from which every file can stay open.
+const ampleDescriptors = 1 << 16
+
+// LimitDescriptors returns base, in a cache if the process's limit on open files is low. The cache
+// takes at most half of that limit, so that descriptors remain for connections and other files.
+func LimitDescriptors(base FS) FS {
+	n := Descriptors()
+	if n >= ampleDescriptors {
+		return base
+	}
+	return NewFDCache(Anchor(base, "."), n/2) // it reopens files by name
+}
+
 type cachedFile struct {
 	cache    *FDCache
 	readOnly bool
