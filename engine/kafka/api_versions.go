@@ -125,7 +125,6 @@ func (c *conn) handleAPIVersions(q *kmsg.ApiVersionsRequest) *kmsg.ApiVersionsRe
 	})
 
 	r := newAPIVersionsResponse(q.Version, 0)
-	features, epoch := c.f.features()
 	for _, f := range features {
 		supported, finalized := kmsg.NewApiVersionsResponseSupportedFeature(), kmsg.NewApiVersionsResponseFinalizedFeature()
 		supported.Name, supported.MaxVersion = f.name, f.level
@@ -135,7 +134,7 @@ func (c *conn) handleAPIVersions(q *kmsg.ApiVersionsRequest) *kmsg.ApiVersionsRe
 			r.SupportedFeatures = append(r.SupportedFeatures, supported)
 		}
 	}
-	r.FinalizedFeaturesEpoch = epoch
+	r.FinalizedFeaturesEpoch = featuresEpoch
 	return r
 }
 
@@ -148,18 +147,16 @@ type feature struct {
 	level int16
 }
 
-// features returns the feature levels that clients may use (KIP-584), and an epoch that increases when a feature is
-// enabled. If brokers disagree, clients use the levels with the highest epoch.
-func (f *Front) features() (all []feature, epoch int64) {
-	all = []feature{
-		{"group.version", 1}, // server-side assignment (KIP-848)
-		{"share.version", 1}, // share groups (KIP-932)
-	}
-	if f.svc.SupportsTransactionEpochs() {
-		return append(all, feature{"transaction.version", 2}), 2
-	}
-	return all, 1
+// features are the feature levels that clients may use (KIP-584).
+var features = []feature{
+	{"group.version", 1},       // server-side assignment (KIP-848)
+	{"share.version", 1},       // share groups (KIP-932)
+	{"transaction.version", 2}, // an epoch for each transaction (KIP-890)
 }
+
+// featuresEpoch must grow when features changes. If brokers disagree, clients use the levels with
+// the highest epoch.
+const featuresEpoch = 2
 
 // handleUpdateFeatures serves UpdateFeatures (KIP-584). Levels cannot be changed, so it accepts only the current ones.
 func (c *conn) handleUpdateFeatures(q *kmsg.UpdateFeaturesRequest) *kmsg.UpdateFeaturesResponse {
@@ -167,7 +164,6 @@ func (c *conn) handleUpdateFeatures(q *kmsg.UpdateFeaturesRequest) *kmsg.UpdateF
 	if r.ErrorCode = c.authorizeCluster(metadata.Alter); r.ErrorCode != 0 {
 		return r
 	}
-	features, _ := c.f.features()
 	for _, u := range q.FeatureUpdates {
 		x := kmsg.NewUpdateFeaturesResponseResult()
 		x.Feature = u.Feature

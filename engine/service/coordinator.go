@@ -2,7 +2,6 @@ package service
 
 import (
 	"cmp"
-	"slices"
 	"time"
 
 	"logbook/engine/controller"
@@ -105,19 +104,6 @@ func (s *Service) EndInPartition(p Partition, end node.End, done func(error)) {
 	s.node.EndTransaction(p, end, func(err error) { done(s.wrapError(err)) })
 }
 
-// transactionVersion is the level of Kafka's transaction.version feature that this broker implements.
-const transactionVersion = 2
-
-// SupportsTransactionEpochs reports whether every broker is known to support transaction version 2 (KIP-890), which
-// bumps the producer epoch for each transaction. Every broker must support it, because clients then skip
-// AddPartitionsToTxn and rely on the partition leaders instead.
-func (s *Service) SupportsTransactionEpochs() bool {
-	return !slices.ContainsFunc(s.Brokers(), func(b BrokerStatus) bool {
-		version, known := s.transactionVersions.Load(b.ID)
-		return b.ID != s.cfg.ID && (!known || version.(int) < transactionVersion)
-	})
-}
-
 func (c Config) coordinatorConfig(s *Service) coordinator.Config {
 	return coordinator.Config{
 		ID:                    c.ID,
@@ -154,13 +140,6 @@ func (h coordinatorHost) CheckCurrent() error {
 		return unavailable("broker %d has no contact with the controller; try again", h.cfg.ID)
 	}
 	return nil
-}
-
-func (h coordinatorHost) HasLegacyPeer() bool {
-	return slices.ContainsFunc(h.Members(), func(id BrokerID) bool {
-		version, known := h.transactionVersions.Load(id)
-		return known && version.(int) < transactionVersion
-	})
 }
 
 func (h coordinatorHost) MakeTopic(spec controller.TopicSpec, done func(error)) {

@@ -42,7 +42,7 @@ func (s *Service) Introduction() PeerMessage {
 	s.endpoints.mu.Lock()
 	defer s.endpoints.mu.Unlock()
 	return Introduce{
-		Endpoints: maps.Clone(s.endpoints.byBroker[s.cfg.ID]), Controller: s.cfg.Controller, Cluster: s.ClusterID(), TransactionVersion: transactionVersion,
+		Endpoints: maps.Clone(s.endpoints.byBroker[s.cfg.ID]), Controller: s.cfg.Controller, Cluster: s.ClusterID(), TransactionVersion: 2,
 	}
 }
 

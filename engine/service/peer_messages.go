@@ -29,7 +29,7 @@ type (
 		Endpoints  map[string]string `json:"endpoints"`            // listener name to host:port
 		Controller string            `json:"controller,omitempty"` // the sender's controller type
 		Cluster    string            `json:"cluster,omitempty"`    // cluster ID, if the sender knows it
-		// TransactionVersion is 2 if the sender supports per-transaction epochs (KIP-890).
+		// TransactionVersion is always 2. Release 1.5.19 turns KIP-890 off unless every peer sends it.
 		TransactionVersion int `json:"transaction_version,omitempty"`
 	}
 	// Leaving says that the sender is about to stop, so that other brokers need not wait for it.
@@ -94,7 +94,6 @@ func (s *Service) Deliver(from BrokerID, m PeerMessage) {
 		s.receiveController(from, m.Message)
 	case Introduce:
 		s.learnEndpoints(from, m.Endpoints)
-		s.transactionVersions.Store(from, m.TransactionVersion)
 		s.learnClusterID(from, m.Cluster)
 		if m.Controller != "" && m.Controller != s.cfg.Controller {
 			s.logger.Warn("a peer uses a different controller type; set the same LOGBOOK_CONTROLLER on all brokers",

@@ -76,9 +76,8 @@ type Service struct {
 	endpoints endpoints
 	disk      diskWatch
 
-	configs             atomic.Pointer[configCache]
-	transactionVersions sync.Map   // maps each peer's BrokerID to the transaction.version level that it announced
-	maintenance         sync.Mutex // serializes retention and compaction passes
+	configs     atomic.Pointer[configCache]
+	maintenance sync.Mutex // serializes retention and compaction passes
 
 	leaving     atomic.Bool
 	caughtUp    atomic.Bool // the broker has caught up with the cluster metadata since it started

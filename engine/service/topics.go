@@ -78,11 +78,7 @@ func (s *Service) CreateTopic(spec controller.TopicSpec, done func(*metadata.Top
 		done(nil, internalTopicError(spec.Name))
 		return
 	}
-	err := s.checkPartitioner(spec.Partitioner)
-	if err != nil {
-		done(nil, err)
-		return
-	}
+	var err error
 	if spec.ID, err = topic.NewID(s.cfg.Random); err != nil {
 		done(nil, s.wrapError(err))
 		return

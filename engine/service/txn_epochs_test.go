@@ -129,20 +129,24 @@ func TestCommitWaitsForSlowMarkers(t *testing.T) {
 	b.runUntil("the commit returns", func() bool { return finished })
 }
 
-func TestTransactionEpochsWaitForTheRollingUpgrade(t *testing.T) {
+func TestFinishBumpsTheEpoch(t *testing.T) {
 	b, _ := startCoordinator(t, 2)
-	s := b.all[1]
-	assert.False(t, s.SupportsTransactionEpochs(), "the peer's version is unknown")
-	for upgraded, introduction := range map[bool]service.PeerMessage{false: service.Introduce{}, true: b.all[2].Introduction()} {
-		s.Deliver(2, introduction)
-		assert.Equal(t, upgraded, s.SupportsTransactionEpochs())
-		p, err := b.beginProducer("p")
-		require.NoError(t, err)
-		require.NoError(t, b.awaitErr("an enlistment", func(done func(error)) { b.all[2].EnlistGroup("p", p, "g", done) }))
-		next, err := await(b, "a commit", func(done func(service.Producer, error)) { s.FinishTransactionAndBump("p", p, true, done) })
-		require.NoError(t, err)
-		assert.Equal(t, upgraded, next != p)
-	}
+	p, err := b.beginProducer("p")
+	require.NoError(t, err)
+	enlist := func(done func(error)) { b.all[2].EnlistGroup("p", p, "g", done) }
+	require.NoError(t, b.awaitErr("an enlistment", enlist))
+
+	next, err := await(b, "a commit", func(done func(service.Producer, error)) {
+		b.all[1].FinishTransactionAndBump("p", p, true, done)
+	})
+	require.NoError(t, err)
+	assert.Equal(t, service.Producer{ID: p.ID, Epoch: p.Epoch + 1}, next)
+}
+
+// During a rolling upgrade, brokers of release 1.5.19 read this field.
+func TestIntroductionAnnouncesTransactionEpochs(t *testing.T) {
+	b := start(t, 1, nil)
+	assert.Equal(t, 2, b.all[1].Introduction().(service.Introduce).TransactionVersion)
 }
 
 func TestProducerOutlivesItsEpochs(t *testing.T) {

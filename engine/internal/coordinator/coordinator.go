@@ -70,9 +70,6 @@ type Host interface {
 	Image() *metadata.Image
 	// Members returns the IDs of all brokers in ascending order.
 	Members() []BrokerID
-	// HasLegacyPeer reports whether any broker is known to run an older release without per-transaction producer epochs
-	// (KIP-890).
-	HasLegacyPeer() bool
 	// Leased checks that this broker still holds its lease, the time-limited right to act as the leader of p. An error
 	// means that the lease has expired and that another broker may have been elected.
 	Leased(p Partition) error

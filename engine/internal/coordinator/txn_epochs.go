@@ -29,14 +29,7 @@ func (s *Coordinator) EndTransactionAndBump(id string, p Producer, commit bool, 
 
 // FinishTransactionAndBump commits or aborts a transaction, bumps the producer epoch (KIP-890), and waits briefly for
 // the transaction markers to be written.
-//
-// During a rolling upgrade it skips the bump, because a retry could reach an older coordinator, which would reject the
-// pre-bump epoch as fenced. The caller must then get a new epoch from BeginProducer.
 func (s *Coordinator) FinishTransactionAndBump(id string, p Producer, commit bool, done func(next Producer, err error)) {
-	if s.host.HasLegacyPeer() {
-		s.FinishTransaction(id, p, commit, func(err error) { done(p, err) })
-		return
-	}
 	s.EndTransactionAndBump(id, p, commit, func(next Producer, err error) {
 		if err != nil {
 			done(next, err)
@@ -68,11 +61,6 @@ func (s *Coordinator) EnlistPartition(id string, producer Producer, p Partition,
 		}
 		s.verifyParticipant(TransactionCheck{Transactional: id, Producer: producer, Partition: &p, Add: add}, func(number int64, err error) {
 			if err == nil {
-				// During a rolling upgrade, assume that only p was added to the transaction. An older coordinator ignores the
-				// other partitions in the request.
-				if s.host.HasLegacyPeer() {
-					add = &participants{Partitions: []Partition{p}}
-				}
 				for _, added := range add.Partitions {
 					// Let the producer append to this partition. Report a failure only for p, the partition that the caller is
 					// writing to. Every other partition is checked again when its own batch is processed.
