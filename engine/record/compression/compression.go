@@ -37,7 +37,8 @@ var xerialMagic = []byte{0x82, 'S', 'N', 'A', 'P', 'P', 'Y', 0}
 const xerialHeader = 16
 
 func (snappyCodec) Compress(dst, src []byte) ([]byte, error) {
-	return append(dst, s2.EncodeSnappy(nil, src)...), nil
+	spare := dst[len(dst):] // saves an allocation if its capacity suffices
+	return append(dst, s2.EncodeSnappy(spare, src)...), nil
 }
 
 func (snappyCodec) Decompress(dst, src []byte, limit int) ([]byte, error) {
