@@ -1,18 +1,12 @@
 package kafkaclient_test
 
 import (
-	"errors"
-	"slices"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 
-	"logbook/engine/failure"
 	"logbook/engine/kafkaclient"
 	"logbook/engine/kafkatest"
 	"logbook/engine/record"
@@ -58,7 +52,7 @@ func TestOffsetsOfASplitBatch(t *testing.T) {
 	// A large record is sent alone. Another writer overtakes the rest of its batch.
 	a.DelayRequests(kafkatest.Requests{Type: "Produce", Skip: 1}, time.Hour)
 	var sent []*stream.Pending
-	for _, size := range []int{950_000, 1, 1} {
+	for _, size := range []int{999_990, 1, 1} {
 		pending, err := p.SendTo(ctx, 0, record.Record{Value: make([]byte, size)})
 		require.NoError(t, err)
 		sent = append(sent, pending)
@@ -76,39 +70,4 @@ func TestOffsetsOfASplitBatch(t *testing.T) {
 		assert.Equal(t, want, at.Offset)
 	}
 	assert.Equal(t, [][2]int64{{0, 1}, {5, 2}}, runs)
-}
-
-// In an outcome, s is a record that was stored, and f one that failed.
-func TestNoResendOfRecordsStoredAfterAFailure(t *testing.T) {
-	for _, cause := range []error{
-		kerr.UnknownTopicOrPartition, errors.New("invalid record partitioning choice"),
-	} {
-		for outcome, canResend := range map[string]bool{
-			"fff": true, "sff": true, "ssf": true, "fss": false, "sfs": false, "fsf": false,
-		} {
-			var batch []*kgo.Record
-			var results kgo.ProduceResults
-			for _, letter := range outcome {
-				result := kgo.ProduceResult{Record: new(kgo.Record)}
-				if letter == 'f' {
-					result.Err = cause
-				}
-				batch = append(batch, result.Record)
-				results = append(results, result)
-			}
-			slices.Reverse(results) // they come in any order
-
-			stored, err := kafkaclient.StoredPrefix(batch, results)
-			require.ErrorContains(t, err, cause.Error(), outcome)
-			assert.Len(t, stored, strings.Index(outcome, "f"), outcome)
-			assert.Equal(t, canResend, kafkaclient.IsStaleMetadata(err), outcome)
-			if canResend {
-				continue
-			}
-
-			assert.ErrorIs(t, err, kafkaclient.ErrStoredAfterFailure, outcome)
-			coded, ok := errors.AsType[*failure.Error](kafkaclient.ConvertError(err))
-			assert.False(t, ok && coded.Retriable(), outcome)
-		}
-	}
 }

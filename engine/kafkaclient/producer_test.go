@@ -42,7 +42,7 @@ func (a *appender) start(ctx context.Context, partition int, value string) <-cha
 	return result
 }
 
-// await waits until all faults have occurred, and franz-go holds the given numbers of appends.
+// await waits until all faults have occurred, and the client holds the given numbers of appends.
 func (a *appender) await(wantAwaited, wantAbandoned int) {
 	a.t.Helper()
 	require.Eventually(a.t, func() bool {
@@ -60,17 +60,27 @@ func (a *appender) hold(request string) {
 }
 
 func TestCanceledAppendDoesNotFailAnother(t *testing.T) {
+	holdMetadata := func(a *appender) {
+		require.NoError(a.t, <-a.start(a.t.Context(), 1, "first"))
+		a.FailRequests(kafkatest.Requests{Type: "Produce"}, "NOT_LEADER_OR_FOLLOWER")
+		a.hold("Metadata")
+	}
 	for name, c := range map[string]struct {
 		fault     func(*appender)
 		partition int
+		// The appends in the client's queues: once the first has started, once both have, and
+		// outside a batch after the first is canceled.
+		first, both, unbatched int
+		stored                 []string
 	}{
-		"no metadata":                    {func(a *appender) { a.hold("Metadata") }, 0},
-		"no metadata, another partition": {func(a *appender) { a.hold("Metadata") }, 1},
-		"no producer ID":                 {func(a *appender) { a.hold("InitProducerID") }, 0},
+		"no metadata":                    {holdMetadata, 0, 1, 2, 1, []string{"first"}},
+		"no metadata, another partition": {holdMetadata, 1, 1, 1, 0, []string{"first"}},
+		"no producer ID":                 {func(a *appender) { a.hold("InitProducerID") }, 0, 0, 0, 0, nil},
+		"slow request":                   {func(a *appender) { a.hold("Produce") }, 0, 1, 2, 1, []string{"impatient"}},
 		"lost response": {func(a *appender) {
 			a.DropResponses(kafkatest.Requests{Type: "Produce"})
 			a.refuseWrites()
-		}, 0},
+		}, 0, 1, 2, 0, []string{"impatient"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -79,15 +89,17 @@ func TestCanceledAppendDoesNotFailAnother(t *testing.T) {
 
 			ctx, cancel := context.WithCancel(t.Context())
 			impatient := a.start(ctx, 0, "impatient")
-			a.await(1, 0)
+			a.await(c.first, 0)
+			a.DelayRequests(kafkatest.Requests{Type: "InitProducerID", Count: -1}, time.Hour)
 			patient := a.start(t.Context(), c.partition, "patient")
-			a.await(2, 0)
+			a.await(c.both, 0)
 
 			cancel()
 			require.ErrorIs(t, <-impatient, context.Canceled)
-			a.await(1, 1)
+			isStuck := func() bool { return a.client.Unbatched() == c.unbatched }
+			require.Eventually(t, isStuck, time.Minute, time.Millisecond)
 
-			// An append that gives up behind an abandoned one is never sent.
+			// An append that gives up behind an unfinished one is never sent.
 			ctx, cancel = context.WithTimeout(t.Context(), 20*time.Millisecond)
 			defer cancel()
 			require.ErrorIs(t, <-a.start(ctx, 0, "dropped"), context.DeadlineExceeded)
@@ -96,7 +108,7 @@ func TestCanceledAppendDoesNotFailAnother(t *testing.T) {
 			a.Heal()
 			require.NoError(t, <-patient)
 			require.NoError(t, <-later)
-			assert.ElementsMatch(t, []string{"impatient", "patient", "later"}, a.Values("t"))
+			assert.ElementsMatch(t, append(c.stored, "patient", "later"), a.Values("t"))
 		})
 	}
 }
@@ -119,7 +131,6 @@ func TestAbandonedAppendIsNotRetried(t *testing.T) {
 	assert.Equal(t, []string{"first", "last"}, a.Values("t"))
 }
 
-// The short append refreshes franz-go's metadata while the long one is being handed to it.
 func TestConcurrentAppendsAfterTopicChange(t *testing.T) {
 	const long = 20_000
 	ctx := t.Context()
