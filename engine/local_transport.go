@@ -16,6 +16,7 @@ import (
 	"logbook/engine/internal/closing"
 	"logbook/engine/internal/defaults"
 	"logbook/engine/internal/fault"
+	"logbook/engine/internal/fetcher"
 	"logbook/engine/internal/idempotence"
 	"logbook/engine/metadata"
 	"logbook/engine/node"
@@ -105,6 +106,15 @@ func (l *localTransport) Topics(_ context.Context, names ...string) ([]stream.To
 		}
 	}
 	return out, err
+}
+
+// IdentifyTopic tells a topic from earlier and later ones with its name.
+func (l *localTransport) IdentifyTopic(_ context.Context, name string) (fetcher.Identity, error) {
+	topics, err := l.s.Topics(name)
+	if err != nil {
+		return fetcher.Identity{}, err
+	}
+	return fetcher.IdentifyByEpoch(topics[0].Epoch, topics[0].Epoch), nil
 }
 
 func (l *localTransport) CreateTopic(ctx context.Context, t stream.Topic) (stream.Topic, error) {
@@ -324,14 +334,16 @@ func (l *localTransport) Commit(ctx context.Context, name string, m stream.Membe
 		return l.readOnly
 	}
 	r := newGroupRequest(group.Commit, m)
-	r.Offsets = maps.Clone(offsets)
+	r.Offsets, r.Epochs = maps.Clone(offsets), fetcher.Epochs(ctx)
 	_, err := l.sendGroupRequest(ctx, name, r)
 	return err
 }
 
 func (l *localTransport) SetOffsets(ctx context.Context, name string, offsets map[stream.Partition]int64, reset bool) error {
 	offsets = maps.Clone(offsets) // the request may outlive this call if ctx ends
-	return l.runOnCoordinator(ctx, name, func(done func(error)) { l.s.SetOffsets(name, offsets, reset, done) })
+	return l.runOnCoordinator(ctx, name, func(done func(error)) {
+		l.s.SetOffsets(name, offsets, fetcher.Epochs(ctx), reset, done)
+	})
 }
 
 func (l *localTransport) Committed(ctx context.Context, name string) (map[stream.Partition]int64, error) {
@@ -409,7 +421,7 @@ func (l *localTransport) CommitInTransaction(
 ) error {
 	who := group.ClassicRequest{Member: m.Member, Instance: m.Instance, Generation: m.Generation}
 	return l.runOnCoordinator(ctx, name, func(done func(error)) {
-		l.s.CommitPositions(name, by.Transactional, toProducer(by), who, offsets, done)
+		l.s.CommitPositions(name, by.Transactional, toProducer(by), who, offsets, fetcher.Epochs(ctx), done)
 	})
 }
 

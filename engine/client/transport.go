@@ -8,6 +8,7 @@ import (
 	"logbook/engine/failure"
 	"logbook/engine/internal/closing"
 	"logbook/engine/internal/defaults"
+	"logbook/engine/internal/fetcher"
 	"logbook/engine/record"
 	"logbook/engine/stream"
 	"logbook/engine/wire"
@@ -85,6 +86,20 @@ func (t *transport) Topics(ctx context.Context, names ...string) ([]stream.Topic
 		}
 	}
 	return out, convertError(err)
+}
+
+// IdentifyTopic tells a topic from earlier and later ones with its name.
+func (t *transport) IdentifyTopic(ctx context.Context, name string) (fetcher.Identity, error) {
+	m, err := t.c.Metadata(ctx, name)
+	if err != nil || len(m.Topics) == 0 || len(m.Topics[0].Partitions) == 0 {
+		return fetcher.Identity{}, convertError(err)
+	}
+
+	reached := m.Topics[0].Partitions[0].LeaderEpoch
+	for _, p := range m.Topics[0].Partitions {
+		reached = min(reached, p.LeaderEpoch)
+	}
+	return fetcher.IdentifyByEpoch(m.Topics[0].Epoch, reached), nil
 }
 
 func (t *transport) CreateTopic(ctx context.Context, q stream.Topic) (stream.Topic, error) {
@@ -195,22 +210,27 @@ func (t *transport) Leave(ctx context.Context, group string, m stream.Membership
 	return convertError(err)
 }
 
-func toOffsets(offsets map[stream.Partition]int64) []wire.CommitOffset {
+func toOffsets(ctx context.Context, offsets map[stream.Partition]int64) []wire.CommitOffset {
+	epochs := fetcher.Epochs(ctx)
 	var out []wire.CommitOffset
 	for p, offset := range offsets {
-		out = append(out, wire.CommitOffset{Topic: p.Topic, Partition: p.ID, Offset: offset})
+		o := wire.CommitOffset{Topic: p.Topic, Partition: p.ID, Offset: offset}
+		if epoch, ok := epochs[p]; ok {
+			o.LeaderEpoch = &epoch
+		}
+		out = append(out, o)
 	}
 	return out
 }
 
 func (t *transport) Commit(ctx context.Context, group string, m stream.Membership, offsets map[stream.Partition]int64) error {
-	q := wire.CommitOffsets{Group: group, Member: m.Member, Instance: m.Instance, Generation: m.Generation, Offsets: toOffsets(offsets)}
+	q := wire.CommitOffsets{Group: group, Member: m.Member, Instance: m.Instance, Generation: m.Generation, Offsets: toOffsets(ctx, offsets)}
 	_, err := retry[wire.Empty](ctx, t.c, t.c.coordinator(group), "commit_offsets", q, 0)
 	return convertError(err)
 }
 
 func (t *transport) SetOffsets(ctx context.Context, group string, offsets map[stream.Partition]int64, reset bool) error {
-	q := wire.CommitOffsets{Group: group, Offsets: toOffsets(offsets), Reset: reset}
+	q := wire.CommitOffsets{Group: group, Offsets: toOffsets(ctx, offsets), Reset: reset}
 	_, err := retry[wire.Empty](ctx, t.c, t.c.coordinator(group), "commit_offsets", q, 0)
 	return convertError(err)
 }
@@ -263,7 +283,7 @@ func (t *transport) CommitInTransaction(
 	ctx context.Context, by stream.ProducerID, group string, m stream.Membership, offsets map[stream.Partition]int64,
 ) error {
 	self := toProducer(by)
-	q := wire.CommitOffsets{Group: group, Member: m.Member, Instance: m.Instance, Generation: m.Generation, Offsets: toOffsets(offsets), Producer: &self}
+	q := wire.CommitOffsets{Group: group, Member: m.Member, Instance: m.Instance, Generation: m.Generation, Offsets: toOffsets(ctx, offsets), Producer: &self}
 	_, err := retry[wire.Empty](ctx, t.c, t.c.coordinator(group), "commit_offsets", q, 0)
 	return convertError(err)
 }

@@ -34,6 +34,7 @@ type Request struct {
 
 	// Fields of a Commit request.
 	Offsets map[Partition]int64
+	Epochs  map[Partition]int32 // optional: leader epochs of the topics in which the offsets were read
 }
 
 // Kind is a kind of request.

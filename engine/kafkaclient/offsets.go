@@ -1,6 +1,7 @@
 package kafkaclient
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,10 +15,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"logbook/engine/failure"
+	"logbook/engine/internal/fault"
+	"logbook/engine/internal/fetcher"
 	"logbook/engine/stream"
+	"logbook/engine/topic"
 )
 
 func (t *transport) Commit(ctx context.Context, name string, m stream.Membership, offsets map[stream.Partition]int64) error {
+	if err := t.checkIdentities(ctx); err != nil {
+		return err
+	}
 	offsets = maps.Clone(offsets) // copied because the request may outlive this call if ctx is cancelled
 	_, err := retry(ctx, t, func(ctx context.Context) (struct{}, error) { return struct{}{}, t.commit(ctx, name, m, offsets) })
 	return err
@@ -31,9 +38,13 @@ func (t *transport) commit(ctx context.Context, name string, m stream.Membership
 	}
 	for name, ids := range byTopic(slices.SortedFunc(maps.Keys(offsets), stream.Partition.Compare)) {
 		rt := kmsg.NewOffsetCommitRequestTopic()
-		topicID, err := t.findTopicID(ctx, stream.Partition{Topic: name, ID: int(slices.Max(ids))})
+		last := stream.Partition{Topic: name, ID: int(slices.Max(ids))}
+		topicID, err := t.findTopicID(ctx, last)
 		if err != nil {
 			return err
+		}
+		if read := fetcher.Identities(ctx)[last]; read.ID() != (topic.ID{}) {
+			topicID = read.ID()
 		}
 		rt.Topic, rt.TopicID = name, topicID
 		for _, id := range ids {
@@ -60,6 +71,33 @@ func (t *transport) commit(ctx context.Context, name string, m stream.Membership
 		}
 	}
 	return nil
+}
+
+// checkIdentities refuses a commit of offsets that were read in a deleted topic. The broker cannot
+// do that: TxnOffsetCommit has no topic ID, and OffsetCommit has one only from version 10.
+func (t *transport) checkIdentities(ctx context.Context) error {
+	current := map[string]fetcher.Identity{}
+	for p, read := range fetcher.Identities(ctx) {
+		if _, ok := current[p.Topic]; !ok {
+			identity, err := t.IdentifyTopic(ctx, p.Topic)
+			if err != nil {
+				return err
+			}
+			current[p.Topic] = identity
+		}
+		if read.ReplacedBy(current[p.Topic]) {
+			return fault.StaleCommit(p)
+		}
+	}
+	return nil
+}
+
+// IdentifyTopic tells a topic from earlier and later ones with its name.
+func (t *transport) IdentifyTopic(ctx context.Context, name string) (fetcher.Identity, error) {
+	p := stream.Partition{Topic: name}
+	t.invalidateLeader(p) // the cache may have a deleted topic's ID
+	id, err := retry(ctx, t, func(ctx context.Context) ([16]byte, error) { return t.findTopicID(ctx, p) })
+	return fetcher.IdentifyByID(id), err
 }
 
 // findTopicID returns the ID of a partition's topic, even if the partition has no leader.
@@ -108,7 +146,8 @@ func (t *transport) SetOffsets(ctx context.Context, name string, offsets map[str
 			return badRequest(fmt.Sprintf("offset %d of %s cannot be committed for %q: offsets count from 0", offset, p, name))
 		}
 		if end >= 0 && offset > end {
-			return badRequest(fmt.Sprintf("offset %d of %s cannot be committed for %q: the log ends at %d", offset, p, name, end))
+			beyond := fmt.Sprintf("offset %d of %s cannot be committed for %q: the log ends at %d", offset, p, name, end)
+			return cmp.Or(t.checkIdentities(ctx), badRequest(beyond))
 		}
 	}
 	err := t.Commit(ctx, name, stream.Membership{Generation: -1}, offsets)

@@ -96,6 +96,9 @@ func (t *transport) ProduceInTransaction(ctx context.Context, by stream.Producer
 func (t *transport) CommitInTransaction(
 	ctx context.Context, by stream.ProducerID, group string, m stream.Membership, offsets map[stream.Partition]int64,
 ) error {
+	if err := t.checkIdentities(ctx); err != nil {
+		return err
+	}
 	q := kmsg.NewPtrTxnOffsetCommitRequest()
 	q.TransactionalID, q.ProducerID, q.ProducerEpoch, q.Group, q.MemberID, q.Generation = by.Transactional, by.ID, by.Epoch, group, m.Member, m.Generation
 	if m.Member == "" {

@@ -91,9 +91,9 @@ var earlyLessonBugs = []mutant{
 	{claim: "TestL06_NoCommitDiffersFromCommittingZero", change: change{"lesson-zero-is-none", "treats a committed offset of 0 as none",
 		"stream/consumer.go", "case r.hasCommit:", "case r.committed > 0:"}},
 	{claim: "TestL06_ADeletedOffsetIsAnError", change: change{"lesson-silent-reset", "skips deleted records without an error",
-		"stream/consumer.go", "case reset == ResetToEarliest:", "case reset != ResetToLatest:"}},
+		"stream/cursor.go", "return 0, false", "return e.LogStartOffset, true"}},
 	{claim: "TestL06_ReplayingDoesNotRewindTheCommittedOffset", change: change{"lesson-commit-rewinds", "lets a commit move the offset backwards",
-		"stream/consumer.go", "{c.p: c.position}, false))", "{c.p: c.position}, true))"}},
+		"stream/consumer.go", "s.offsets, false))", "s.offsets, true))"}},
 
 	{claim: "TestL07_GenerationsFenceZombies", change: change{"lesson-no-generation-check", "accepts a commit from an old generation",
 		"group/group.go", "case r.Generation != g.generation:", "case false:"}},
@@ -108,7 +108,7 @@ var earlyLessonBugs = []mutant{
 	{claim: "TestL07_TheNextOwnerResumesAtTheCommittedOffset", change: change{"lesson-no-barrier", "completes a rebalance without waiting for the members",
 		"group/rebalance.go", "(g.allJoined() || !g.deadline.After(now))", "true"}},
 	{claim: "TestL07_TheNextOwnerResumesAtTheCommittedOffset", change: change{"lesson-handover-restarts", "starts a new owner at the log start offset",
-		"stream/member.go", "starts = committed", "_ = committed"}},
+		"stream/member_assignment.go", "c.committed, c.hasCommit = starts[p]", "_ = starts"}},
 	{claim: "TestL07_ASlowMemberLosesItsPartitions", change: change{"lesson-no-handling-timeout", "keeps a member whose application is stuck",
 		"stream/member.go", "late := !m.handlingSince.IsZero() &&", "late := false &&"}},
 

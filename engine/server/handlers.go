@@ -424,23 +424,28 @@ func memberRequest(kind group.Kind, q wire.MemberRequest) group.Request {
 
 func commitOffsets(s *session, q wire.CommitOffsets, reply func(any, error)) {
 	offsets := map[service.Partition]int64{}
+	epochs := map[service.Partition]int32{}
 	for _, o := range q.Offsets {
-		offsets[service.Partition{Topic: o.Topic, ID: o.Partition}] = o.Offset
+		p := service.Partition{Topic: o.Topic, ID: o.Partition}
+		offsets[p] = o.Offset
+		if o.LeaderEpoch != nil {
+			epochs[p] = *o.LeaderEpoch
+		}
 	}
 	if q.Producer != nil {
 		by := group.ClassicRequest{Member: q.Member, Instance: q.Instance, Generation: q.Generation}
-		s.b.service.CommitPositions(q.Group, q.Producer.TransactionalID, producerOf(*q.Producer), by, offsets, replyEmpty(reply))
+		s.b.service.CommitPositions(q.Group, q.Producer.TransactionalID, producerOf(*q.Producer), by, offsets, epochs, replyEmpty(reply))
 		return
 	}
 	if q.Member == "" {
-		s.b.service.SetOffsets(q.Group, offsets, q.Reset, replyEmpty(reply))
+		s.b.service.SetOffsets(q.Group, offsets, epochs, q.Reset, replyEmpty(reply))
 		return
 	}
 	if len(offsets) == 0 {
 		reply(nil, badRequest("commit request contains no offsets"))
 		return
 	}
-	r := group.Request{Kind: group.Commit, Member: q.Member, Instance: q.Instance, Generation: q.Generation, Offsets: offsets}
+	r := group.Request{Kind: group.Commit, Member: q.Member, Instance: q.Instance, Generation: q.Generation, Offsets: offsets, Epochs: epochs}
 	s.b.service.Group(q.Group, r, func(_ service.GroupReply, err error) { reply(wire.Empty{}, err) })
 }
 

@@ -36,7 +36,7 @@ func (b *brokers) awaitCoordinator() {
 func (b *brokers) commit(name string, p service.Partition, offset int64) {
 	b.t.Helper()
 	require.NoError(b.t, b.awaitErr("a commit", func(done func(error)) {
-		b.all[1].SetOffsets(name, map[service.Partition]int64{p: offset}, true, done)
+		b.all[1].SetOffsets(name, map[service.Partition]int64{p: offset}, nil, true, done)
 	}))
 }
 

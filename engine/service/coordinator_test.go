@@ -32,7 +32,7 @@ func TestCoordinatorServesOnlyReplicatedOffsets(t *testing.T) {
 	_, err := b.produce(b.leader(1, flights), flights, "a", "b", "c", "d", "e")
 	require.NoError(t, err)
 	commit := func(offset int64, done func(struct{}, error)) {
-		b.all[1].SetOffsets("dashboards", map[service.Partition]int64{flights: offset}, false, func(err error) { done(struct{}{}, err) })
+		b.all[1].SetOffsets("dashboards", map[service.Partition]int64{flights: offset}, nil, false, func(err error) { done(struct{}{}, err) })
 	}
 	_, err = await(b, "the coordinator", func(done func(service.BrokerID, error)) { b.all[1].FindCoordinator("dashboards", done) })
 	require.NoError(t, err)
@@ -109,7 +109,7 @@ func TestCoordinatorLoadsFromASlowDisk(t *testing.T) {
 	b.runUntil("the coordinator is ready", func() bool { return len(b.queue) == 0 })
 	want := map[service.Partition]int64{flights: 2}
 	_, err = await(b, "a commit", func(done func(struct{}, error)) {
-		b.all[1].SetOffsets("dashboards", want, false, func(err error) { done(struct{}{}, err) })
+		b.all[1].SetOffsets("dashboards", want, nil, false, func(err error) { done(struct{}{}, err) })
 	})
 	require.NoError(t, err)
 	require.NoError(t, b.close(1))
@@ -178,7 +178,7 @@ func TestGroupSurvivesItsCoordinator(t *testing.T) {
 	_, err = ask(group.Request{Kind: group.Commit, Offsets: map[service.Partition]int64{flights: 1}})
 	assert.Equal(t, service.Regression, requireFailure(t, err).Code)
 	_, err = await(b, "a response", func(done func(struct{}, error)) {
-		b.all[at].SetOffsets(name, map[service.Partition]int64{flights: 0}, true, func(err error) { done(struct{}{}, err) })
+		b.all[at].SetOffsets(name, map[service.Partition]int64{flights: 0}, nil, true, func(err error) { done(struct{}{}, err) })
 	})
 	assert.Equal(t, service.BadRequest, requireFailure(t, err).Code, "it has a member: %v", err)
 
@@ -272,7 +272,7 @@ func TestLowerCommitAfterLogShrinks(t *testing.T) {
 				offsets[service.Partition{Topic: "flights", ID: i}] = offset
 			}
 			_, err := await(b, "a commit", func(done func(int, error)) {
-				b.all[at].SetOffsets("g", offsets, reset, func(err error) { done(0, err) })
+				b.all[at].SetOffsets("g", offsets, nil, reset, func(err error) { done(0, err) })
 			})
 			return err
 		}

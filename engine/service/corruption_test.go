@@ -139,7 +139,7 @@ func TestCorruptGroupsLogCausesFailover(t *testing.T) {
 			old := b.awaitLeader(groups, 1, 2, 3)
 			b.runUntil("a commit is stored", func() bool {
 				_, err := await(b, "a commit", func(done func(struct{}, error)) {
-					b.all[old].SetOffsets("dashboards", map[service.Partition]int64{flights: 1}, false, func(err error) { done(struct{}{}, err) })
+					b.all[old].SetOffsets("dashboards", map[service.Partition]int64{flights: 1}, nil, false, func(err error) { done(struct{}{}, err) })
 				})
 				return err == nil
 			})
@@ -181,7 +181,7 @@ func TestSingleBrokerReportsCorruptFile(t *testing.T) {
 	require.NoError(t, err)
 	b.runUntil("the coordinator is ready", func() bool { return b.all[1].GroupsReady() == nil })
 	_, err = await(b, "a commit", func(done func(struct{}, error)) {
-		b.all[1].SetOffsets("dashboards", map[service.Partition]int64{flights: 1}, false, func(err error) { done(struct{}{}, err) })
+		b.all[1].SetOffsets("dashboards", map[service.Partition]int64{flights: 1}, nil, false, func(err error) { done(struct{}{}, err) })
 	})
 	require.NoError(t, err)
 	require.NoError(t, b.close(1))

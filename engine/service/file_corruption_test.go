@@ -46,7 +46,7 @@ func corruptEveryFile(t *testing.T, controller string) {
 	})
 	b.runUntil("the coordinator accepts a commit", func() bool {
 		_, err := await(b, "a commit", func(done func(int, error)) {
-			b.all[1].SetOffsets("dashboards", map[service.Partition]int64{flights: 42}, false, func(err error) { done(0, err) })
+			b.all[1].SetOffsets("dashboards", map[service.Partition]int64{flights: 42}, nil, false, func(err error) { done(0, err) })
 		})
 		return err == nil
 	})

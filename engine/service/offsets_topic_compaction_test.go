@@ -76,7 +76,7 @@ func TestGroupsCompactionPreservesEveryKindOfState(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, b.awaitErr("an add", func(done func(error)) { s.AddToTransaction("open", open, nil, []string{"pending"}, done) }))
 	require.NoError(t, b.awaitErr("a commit", func(done func(error)) {
-		s.CommitPositions("pending", "open", open, group.ClassicRequest{}, map[service.Partition]int64{flights: 5}, done)
+		s.CommitPositions("pending", "open", open, group.ClassicRequest{}, map[service.Partition]int64{flights: 5}, nil, done)
 	}))
 
 	// Repeat until __groups is compacted: start a large write, and while it is in flight, commit an offset and

@@ -98,7 +98,7 @@ func (a *topicRecreator) checkNoOffset(s *service.Service, reply func(error, ...
 
 // commit commits an offset for the group. The next cycle checks that deleting the topic also deleted this offset.
 func (a *topicRecreator) commit(s *service.Service, reply func(error, ...func())) {
-	s.SetOffsets(recreatedGroup, map[topic.Partition]int64{recreatedPartition: 1}, true, errorOnly(reply))
+	s.SetOffsets(recreatedGroup, map[topic.Partition]int64{recreatedPartition: 1}, nil, true, errorOnly(reply))
 }
 
 // write produces a value, and checks that a fetch returns no record from before the topic was recreated.

@@ -8,5 +8,5 @@ func PositionOf(r Reader, p Partition) int64 {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.positions[p]
+	return m.owned[p].position
 }

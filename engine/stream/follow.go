@@ -103,7 +103,7 @@ func (f *followLoop) read(ctx context.Context, q Fetch) {
 	var topic topicIdentity
 	for {
 		got, err := topic.fetch(ctx, f.session, q)
-		if e, ok := errors.AsType[*failure.Error](err); ok && e.Code == failure.OutOfRange && !topic.Known() && e.LogStartOffset > q.Offset {
+		if e := asOutOfRange(err); e != nil && !topic.Known() && e.LogStartOffset > q.Offset {
 			q.Offset = e.LogStartOffset
 			continue
 		}

@@ -138,6 +138,8 @@ type Topic struct {
 	Internal    bool        `json:"internal,omitempty" doc:"internal topic, which clients cannot produce to"`
 	Partitions  []Partition `json:"partitions" doc:"indexed by partition number"`
 
+	Epoch int32 `json:"topic_epoch,omitempty" doc:"first leader epoch, above those of any deleted topic with this name; brokers up to 1.5.19 omit it"`
+
 	Settings  map[string]string        `json:"settings,omitempty" doc:"topic-level overrides, by Kafka config name"`
 	Effective []topic.EffectiveSetting `json:"effective_settings,omitempty" doc:"on request: the values in effect; brokers 1.0 and 1.1 omit them"`
 }
@@ -349,6 +351,8 @@ type CommitOffset struct {
 	Topic     string `json:"topic"`
 	Partition int    `json:"partition"`
 	Offset    int64  `json:"offset" doc:"the next to read"`
+
+	LeaderEpoch *int32 `json:"leader_epoch,omitempty" doc:"in a commit: any that the reader saw; if the topic was recreated since, the error is rejoin"`
 }
 
 // FetchOffsets asks for committed offsets.

@@ -116,7 +116,7 @@ is the same as --json, which always includes the stored bytes.`,
 	f.StringVar(&c.until, "until", "", "stop before this position (same syntax as --from)")
 	f.StringVarP(&c.group, "group", "g", "", "consumer group to join and commit for")
 	f.StringVar(&c.fromGroup, "from-group", "", "start at this group's committed offsets, without joining it or committing")
-	f.StringVar(&c.reset, "reset", "", "with --group: start at earliest or latest wherever the committed offset is missing or out of range")
+	f.StringVar(&c.reset, "reset", "", "with --group: start at earliest or latest in a topic without commits, and wherever the committed offset is out of range")
 	f.BoolVarP(&c.follow, "follow", "f", false, "keep waiting for new records")
 	f.Int64VarP(&c.count, "count", "c", 0, "stop after this many records; 0 means no limit")
 	f.StringVar(&c.format, "format", `%s\n`, "output format for each record: kcat's tokens, csv, jsonl or json")

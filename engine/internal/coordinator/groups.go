@@ -212,7 +212,7 @@ func (h *hostedGroup) stepAt(r group.Request, ends map[Partition]int64, reply gr
 		reply(group.Reply{Err: h.sh.closeErr})
 		return
 	}
-	if err := h.validateCommit(r.Offsets, ends, false); err != nil {
+	if err := h.validateCommit(r.Offsets, r.Epochs, ends, false); err != nil {
 		reply(group.Reply{Err: err})
 		return
 	}
@@ -266,7 +266,12 @@ func (h *hostedGroup) reply(r group.Reply) {
 }
 
 // validateCommit checks that the offsets are within their logs and, unless allowRewind is set, do not decrease.
-func (h *hostedGroup) validateCommit(offsets, ends map[Partition]int64, allowRewind bool) error {
+func (h *hostedGroup) validateCommit(
+	offsets map[Partition]int64, epochs map[Partition]int32, ends map[Partition]int64, allowRewind bool,
+) error {
+	if err := h.sh.s.checkEpochs(epochs); err != nil {
+		return err
+	}
 	for _, p := range slices.SortedFunc(maps.Keys(offsets), Partition.Compare) {
 		offset := offsets[p]
 		if err := h.sh.s.host.Image().Check(p); err != nil {
@@ -294,10 +299,12 @@ func (h *hostedGroup) validateCommit(offsets, ends map[Partition]int64, allowRew
 }
 
 // SetOffsets commits offsets for an empty group, on behalf of a standalone consumer or an admin. Offsets may decrease
-// only if allowRewind is set.
+// only if allowRewind is set. epochs is as in group.Request, and may be nil.
 //
-// Errors: NotCoordinator, BadRequest (there are members), Regression, UnknownTopic, UnknownPartition, Unavailable.
-func (s *Coordinator) SetOffsets(name string, offsets map[Partition]int64, allowRewind bool, done func(error)) {
+// Errors: NotCoordinator, BadRequest (there are members), Regression, Rejoin, UnknownTopic, UnknownPartition, Unavailable.
+func (s *Coordinator) SetOffsets(
+	name string, offsets map[Partition]int64, epochs map[Partition]int32, allowRewind bool, done func(error),
+) {
 	if len(offsets) == 0 {
 		done(fault.BadRequest("commit request contains no offsets"))
 		return
@@ -323,7 +330,7 @@ func (s *Coordinator) SetOffsets(name string, offsets map[Partition]int64, allow
 					done(s.host.Fail(sh.closeErr))
 					return
 				}
-				if err := h.validateCommit(offsets, ends, allowRewind); err != nil {
+				if err := h.validateCommit(offsets, epochs, ends, allowRewind); err != nil {
 					done(s.host.Fail(err))
 					return
 				}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"logbook/engine/group"
+	"logbook/engine/internal/fault"
 	"logbook/engine/metadata"
 	"logbook/engine/record"
 	"logbook/engine/topic"
@@ -62,6 +63,18 @@ func (s *Coordinator) newCommit(p Partition, o NotedOffset) committedOffset {
 		at.topic = t.ID
 	}
 	return at
+}
+
+// checkEpochs refuses offsets that were read at leader epochs of a deleted topic. Its successor
+// starts above them all.
+func (s *Coordinator) checkEpochs(epochs map[Partition]int32) error {
+	image := s.host.Image()
+	for _, p := range slices.SortedFunc(maps.Keys(epochs), Partition.Compare) {
+		if t := image.Topic(p.Topic); t != nil && epochs[p] < t.Epoch {
+			return fault.StaleCommit(p)
+		}
+	}
+	return nil
 }
 
 // fillTopicIDs assigns the current topic IDs to offsets that were stored without one.

@@ -168,6 +168,13 @@ func (sh *shard) markCompleted(g groupProducer, number int64) bool {
 // It can fail like an ordinary offset commit (CommitClassic). It also fails if the group is not part of the producer's
 // open transaction (see transaction.Transaction.CoversGroup).
 func (s *Coordinator) CommitInTransaction(name, id string, p Producer, q group.ClassicRequest, offsets map[Partition]NotedOffset, done func(error)) {
+	s.commitInTransaction(name, id, p, q, offsets, nil, done)
+}
+
+func (s *Coordinator) commitInTransaction(
+	name, id string, p Producer, q group.ClassicRequest,
+	offsets map[Partition]NotedOffset, epochs map[Partition]int32, done func(error),
+) {
 	s.shards.withGroupShard(name, func(sh *shard, err error) {
 		if err != nil {
 			done(err)
@@ -193,6 +200,9 @@ func (s *Coordinator) CommitInTransaction(name, id string, p Producer, q group.C
 						if err == nil && number <= sh.completed[groupProducer{name, p.ID}] {
 							err = transaction.ErrState
 						}
+						if err == nil {
+							err = s.checkEpochs(epochs)
+						}
 						if err != nil || len(offsets) == 0 {
 							done(s.host.Fail(err))
 							return
@@ -207,8 +217,11 @@ func (s *Coordinator) CommitInTransaction(name, id string, p Producer, q group.C
 }
 
 // CommitPositions is like CommitInTransaction, for clients of Logbook's own protocol, whose offsets have no metadata. A
-// consumer that is not a group member passes an empty member ID.
-func (s *Coordinator) CommitPositions(name, id string, p Producer, by group.ClassicRequest, offsets map[Partition]int64, done func(error)) {
+// consumer that is not a group member passes an empty member ID. epochs is as in group.Request.
+func (s *Coordinator) CommitPositions(
+	name, id string, p Producer, by group.ClassicRequest,
+	offsets map[Partition]int64, epochs map[Partition]int32, done func(error),
+) {
 	if by.Member == "" {
 		by.Generation = -1
 	}
@@ -216,7 +229,7 @@ func (s *Coordinator) CommitPositions(name, id string, p Producer, by group.Clas
 	for p, offset := range offsets {
 		noted[p] = NotedOffset{Offset: offset, Note: noMetadata}
 	}
-	s.CommitInTransaction(name, id, p, by, noted, done)
+	s.commitInTransaction(name, id, p, by, noted, epochs, done)
 }
 
 // validateTxnCommit checks the sender's membership and generation for a transactional offset commit.

@@ -15,12 +15,35 @@ var ErrTopicRecreated = errors.New("stream: the topic was deleted and recreated"
 // recreated.
 type Identity struct {
 	known bool
+	first int32 // from IdentifyByEpoch
 	epoch int32 // the highest leader epoch seen
 	id    topic.ID
 }
 
-// Known reports whether a fetch has succeeded.
+// IdentifyByID returns the identity of the topic with an ID.
+func IdentifyByID(id topic.ID) Identity { return Identity{known: true, id: id} }
+
+// IdentifyByEpoch returns the identity of a topic from its first leader epoch, which is 0 if the
+// broker does not report it, and an epoch that all its partitions have reached.
+func IdentifyByEpoch(first, reached int32) Identity {
+	return Identity{known: true, first: first, epoch: max(first, reached)}
+}
+
+// Known reports whether the identity is set, from metadata or by a successful fetch.
 func (i *Identity) Known() bool { return i.known }
+
+// ID returns the topic ID, which is zero if the transport reports none.
+func (i *Identity) ID() topic.ID { return i.id }
+
+// Learn adds what a later fetch has found out about the same topic.
+func (i *Identity) Learn(later Identity) {
+	*i = Identity{known: later.known, epoch: max(i.epoch, later.epoch), id: later.id}
+}
+
+// ReplacedBy reports whether current, which comes from metadata, is another topic.
+func (i *Identity) ReplacedBy(current Identity) bool {
+	return i.replacedBy(Response{TopicID: current.id, TopicEpoch: current.first})
+}
 
 func (i *Identity) replacedBy(f Response) bool {
 	var none topic.ID
@@ -38,6 +61,9 @@ func (i *Identity) Fetch(ctx context.Context, fetch Func, q Request) (Response, 
 	if e, ok := errors.AsType[*failure.Error](err); ok && e.Code == failure.OutOfRange && i.known {
 		// The offset may be out of range because the topic was recreated. Fetch at a valid offset to find out.
 		probe, probeErr := fetch(ctx, Request{Partition: q.Partition, Offset: e.LogEndOffset, MaxBytes: 1, LeaderEpoch: i.epoch})
+		if probeErr != nil && !errors.Is(probeErr, failure.OutOfRange) {
+			return Response{}, probeErr // a reset could otherwise skip a new topic's records
+		}
 		if probeErr == nil && i.replacedBy(probe) {
 			f, err = probe, nil
 		}
