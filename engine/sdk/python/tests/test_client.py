@@ -262,10 +262,7 @@ class Online(OneBroker):
                             self.assertEqual((e.topic, e.partition, e.log_start, e.log_end), (topic, 0, 2, 4))
                             self.assertIn(f"offset {e.position} of {topic}/0 is below the log start offset 2", str(e))
                         seek(3)
-                    if reset == "latest":
-                        self.assertEqual(reader.fetch(), [])
-                        p.send(topic, b"new")
-                    want = {"error": b"3", "earliest": b"2", "latest": b"new"}[reset]
+                    want = b"3" if reset == "error" else b"2"  # a seek never leads to the end
                     self.assertEqual(next_value(reader), want)
                 first.close()
                 member.close()

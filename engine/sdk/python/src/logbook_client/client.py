@@ -283,12 +283,22 @@ class Client:
         with self._lock:
             return self._recreated.pop((topic, partition), None)
 
-    def _forget_reads(self, partitions: Sequence[tuple[str, int]]) -> None:
-        """Reset the detection of recreated topics for partitions whose positions are about to be reloaded."""
+    def _begin_reads(self, partitions: Sequence[tuple[str, int]]) -> None:
+        """Note the epochs of partitions before their positions are loaded, so that a later recreation is noticed."""
+        described = self.metadata(*{topic for topic, _ in partitions})["topics"]
+        epochs = {(t["name"], i): p["epoch"] for t in described for i, p in enumerate(t["partitions"])}
         with self._lock:
             for key in partitions:
-                self._reading.discard(key)
                 self._recreated.pop(key, None)
+                self._reading.discard(key)
+                if key in epochs:
+                    self._epochs[key] = max(self._epochs.get(key, 0), epochs[key])
+                    self._reading.add(key)
+
+    def _read_epoch(self, partition: tuple[str, int]) -> Optional[int]:
+        """Return a leader epoch of the topic that was last read, if one is known."""
+        with self._lock:
+            return self._epochs[partition] if partition in self._reading else None
 
     def _decode_fetch(self, topic: str, partition: int, r: Mapping[str, Any]) -> tuple[list[Record], int, int]:
         """Convert a fetch response to the return value of ``fetch``."""
@@ -469,15 +479,31 @@ class Client:
                     self._idle.setdefault(address, []).append(c)
 
     @contextmanager
-    def _timed_call(self) -> Iterator[float]:
-        """Yield when the thread's outermost call began, so that the lookups within a call share its ``patience``."""
-        outer: Optional[float] = getattr(self._call, "began", None)
-        began = time.monotonic() if outer is None else outer
-        self._call.began = began
+    def _timed_call(self) -> Iterator[None]:
+        """Note when the thread's outermost call began, so that the lookups within a call share its ``patience``."""
+        outermost = getattr(self._call, "began", None) is None
+        if outermost:
+            self._call.began = time.monotonic()
         try:
-            yield began
+            yield
         finally:
-            self._call.began = outer
+            if outermost:
+                self._call.began = None
+
+    def _discount_pause(self, since: float, longest: float) -> None:
+        """Charge the call's ``patience`` at most ``longest`` for a wait. Any more was a pause of this process."""
+        self._call.began += max(0.0, time.monotonic() - since - longest)
+
+    def _attempt(self, address: str, kind: str, payload: Any, extra: float) -> dict[str, Any]:
+        with self._connection(address) as c:
+            since = time.monotonic()
+            try:
+                return c.call(kind, payload, extra)
+            except (Unreachable, BrokerError) as e:
+                # With a silent broker, the request and then the response can each time out.
+                timeouts = 2 if isinstance(e.__cause__, socket.timeout) else 1
+                self._discount_pause(since, timeouts * (self.timeout + extra))
+                raise
 
     def _retry(
         self,
@@ -488,12 +514,11 @@ class Client:
         extra: float = 0.0,
         looked_up: bool = True,
     ) -> dict[str, Any]:
-        with self._timed_call() as began:
-            return self._retry_since(began, kind, payload, address, moved, extra, looked_up)
+        with self._timed_call():
+            return self._retry_timed(kind, payload, address, moved, extra, looked_up)
 
-    def _retry_since(
+    def _retry_timed(
         self,
-        began: float,
         kind: str,
         payload: Any,
         address: Callable[[], str],
@@ -506,14 +531,13 @@ class Client:
         try:
             while True:
                 try:
-                    with self._connection(address()) as c:
-                        return c.call(kind, payload, extra)
+                    return self._attempt(address(), kind, payload, extra)
                 except Unreachable as e:
                     error, redirected = e, False
                     moved(None)
                 except BrokerError as e:
                     error, redirected = e, False
-                    propagating = e.code == "unknown_topic" and time.monotonic() - began < 1.0  # a new topic may still be propagating
+                    propagating = e.code == "unknown_topic" and time.monotonic() - self._call.began < 1.0  # a new topic may still be propagating
                     if not (e.temporary or propagating):
                         raise
                     if e.code in ("not_leader", "not_coordinator") and e.address:
@@ -523,14 +547,16 @@ class Client:
                         moved(None)
                 if self._closed.is_set():
                     raise LogbookError("the client is closed") from error
-                left = self.patience - (time.monotonic() - began)
+                left = self.patience - (time.monotonic() - self._call.began)
                 if pause > left:
                     raise error
                 if looked_up and pause == MAX_BACKOFF:
                     self._prefer_next_broker()  # the one that names the leader or coordinator may be cut off, with stale metadata
                 redirects = redirects + 1 if redirected else 0
                 if redirects != 1:  # follow the first redirect immediately; back off after that, in case of a loop
+                    since = time.monotonic()
                     self._closed.wait(min(left, pause / 2 + random.uniform(0, pause)))  # with jitter
+                    self._discount_pause(since, 2 * MAX_BACKOFF)
                 pause = min(2 * pause, MAX_BACKOFF)
         finally:
             error = None  # break the reference cycle between the exception's traceback and this frame

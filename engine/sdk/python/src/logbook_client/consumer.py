@@ -6,7 +6,7 @@ import ssl
 import time
 from typing import Iterator, Optional, Sequence, SupportsIndex, Union
 
-from .client import MAX_FETCH_WAIT, Client, Record, check_seconds, check_text, as_int
+from .client import MAX_FETCH_WAIT, Client, Record, check_seconds, check_text, as_int, partition_number
 from .errors import BrokerError, apply_reset, check_reset
 
 
@@ -14,7 +14,8 @@ class Consumer:
     """Reads one partition without committing offsets; see ``GroupConsumer`` for commits. Not thread-safe.
 
     ``start`` is ``earliest``, ``latest`` or an offset. ``reset`` is the policy for an out-of-range position: ``error``
-    raises ``OffsetOutOfRange``, and ``earliest`` and ``latest`` resume at the start or end of the log.
+    raises ``OffsetOutOfRange``, and ``earliest`` and ``latest`` resume at the start or end of the log. With either,
+    a ``start`` or ``seek`` below the log start reads the remaining records.
     """
 
     def __init__(
@@ -41,6 +42,7 @@ class Consumer:
         self.topic = topic
         self.partition = partition
         self._start = start
+        self._sought = True  # the program chose the position, and no fetch has succeeded there
         self._position: Optional[int] = None if isinstance(start, str) else as_int("start", start, 0)
 
     def __enter__(self) -> "Consumer":
@@ -53,6 +55,7 @@ class Consumer:
     def position(self) -> int:
         """The next offset that ``fetch`` asks for."""
         if self._position is None:
+            self.client._begin_reads([(self.topic, partition_number(self.topic, self.partition))])
             find = self.client.earliest if self._start == "earliest" else self.client.latest
             self._position = find(self.topic, self.partition)
         return self._position
@@ -60,6 +63,7 @@ class Consumer:
     def seek(self, offset: int) -> None:
         """Set the offset of the next fetch."""
         self._position = as_int("an offset", offset, 0)
+        self._sought = True
 
     def fetch(self, wait: float = 0.0, max_bytes: int = 1 << 20) -> list[Record]:
         """Return the next records, or an empty list if none arrive within ``wait`` seconds.
@@ -80,7 +84,8 @@ class Consumer:
                     raise
                 restart = self.client._restart_offset(self.topic, self.partition, probe=True)
                 if restart is None:
-                    self._position = apply_reset(self._reset, self.topic, self.partition, self.position, e)
+                    self._position = apply_reset(self._reset, self.topic, self.partition, self.position, e, self._sought)
+            self._sought = False
             if restart is not None:
                 self._position = restart
             elif records or time.monotonic() >= deadline:

@@ -68,9 +68,12 @@ class OffsetOutOfRange(BrokerError):
         self.position = position
 
 
-def apply_reset(reset: str, topic: str, partition: int, position: int, cause: BrokerError) -> int:
-    """Return the offset at which to resume, or raise ``OffsetOutOfRange`` if the policy is ``error``."""
-    if reset == "earliest":
+def apply_reset(reset: str, topic: str, partition: int, position: int, cause: BrokerError, sought: bool) -> int:
+    """Return the offset at which to resume, or raise ``OffsetOutOfRange`` if the policy is ``error``.
+
+    ``sought`` says that the program chose the position, and so wants the records from there on.
+    """
+    if reset == "earliest" or (reset == "latest" and sought and position < (cause.log_start or 0)):
         return cause.log_start or 0
     if reset == "latest":
         return cause.log_end or 0

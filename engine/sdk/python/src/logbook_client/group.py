@@ -9,11 +9,15 @@ import ssl
 import threading
 import time
 import weakref
-from typing import Any, Optional, Sequence, Union
+from contextlib import suppress
+from typing import Any, Mapping, Optional, Sequence, Union
 
 from .client import MAX_TIMEOUT, Client, Record, check_seconds, check_text, as_int
 from .errors import BrokerError, LogbookError, apply_reset, check_reset
 from .fetches import Fetch, Fetches, Partition
+
+# How long a join waits for an open transaction that has offsets for its partitions, in seconds.
+JOIN_WAIT = 1.0
 
 
 class GroupConsumer:
@@ -23,8 +27,9 @@ class GroupConsumer:
     records from the assigned partitions, and ``commit`` commits their offsets.
 
     ``reset`` is the policy for an out-of-range position: ``error`` raises ``OffsetOutOfRange``, and ``earliest`` and
-    ``latest`` resume at the start or end of the log. Without a committed offset, the member starts at the log start, or at
-    the end if ``reset`` is ``latest``.
+    ``latest`` resume at the start or end of the log. Without a committed offset, the member starts at the log start. With
+    ``latest``, it starts at the end of a topic that is new to the group. It commits each move to the end, so that a restart
+    does not skip again. A ``seek`` below the log start reads the remaining records.
 
     ``handling_timeout`` is like Kafka's max.poll.interval.ms, in seconds; 0 disables it. A member that takes longer between
     a ``fetch`` that returned records and its next call leaves the group, and rejoins on its next ``fetch``.
@@ -79,9 +84,18 @@ class GroupConsumer:
         self._epoch = 0  # highest coordinator epoch seen
         self._positions: dict[Partition, int] = {}
         self._committed: dict[Partition, int] = {}  # last known committed offsets
+        self._read_epochs: dict[Partition, Optional[int]] = {}  # tie each position to one topic with its name
+        self._sought: set[Partition] = set()  # not read since a seek
+        self._resets: set[Partition] = set()  # moved by the policy ``latest``, which is not committed yet
+        self._delivered: set[Partition] = set()  # with fetched but uncommitted records
+        self._lost = False  # a rebalance has taken such a partition since the last commit
+        self._new_topics: dict[str, dict[str, Any]] = {}  # the metadata of those in which the group had no commit
+        self._waiting: Optional[list[Partition]] = None  # the assignment, while a transaction may change its new offsets
         self._error: Optional[LogbookError] = None
         self._stop = threading.Event()
         try:
+            if reset == "latest":
+                self._find_new_topics()
             self._join()
         except BaseException:
             self._data.close()
@@ -119,7 +133,33 @@ class GroupConsumer:
 
     def _membership(self) -> dict[str, Any]:
         with self._lock:
-            return {"group": self.group, "member": self._member, "instance": self._instance, "generation": self._generation}
+            return self._membership_locked()
+
+    def _membership_locked(self) -> dict[str, Any]:
+        return {"group": self.group, "member": self._member, "instance": self._instance, "generation": self._generation}
+
+    def _set_membership(self, member: str, generation: int, assigned: Sequence[Partition] = ()) -> None:
+        """Keep the listed partitions and drop all others. The lock must be held."""
+        self._member, self._generation, self._waiting = member, generation, None
+        for p in self._positions.keys() - set(assigned):
+            self._lost = self._lost or p in self._delivered
+            del self._positions[p], self._read_epochs[p]
+            self._committed.pop(p, None)
+            for partitions in (self._sought, self._resets, self._delivered):
+                partitions.discard(p)
+
+    def _find_new_topics(self) -> None:
+        """Note where ``latest`` starts at the end. This precedes the join, after which other new members commit their starts."""
+        committed = self._control.on_coordinator(self.group, "fetch_offsets", {"group": self.group})["offsets"]
+        known = {o["topic"] for o in committed}
+        self._new_topics = {t: self._control.topic(t) for t in self._topics if t not in known}
+
+    def _starts_at_end(self, topic: str, partition: int) -> bool:
+        """Report whether a partition without a committed offset existed when the group first saw its topic."""
+        then = self._new_topics.get(topic)
+        if then is None or partition >= len(then["partitions"]):
+            return False
+        return bool(then.get("topic_epoch") == self._data.topic(topic).get("topic_epoch"))
 
     def _join(self) -> None:
         while not self._stop.is_set():
@@ -145,12 +185,15 @@ class GroupConsumer:
                     self._epoch = max(self._epoch, joined["coordinator_epoch"])
                 membership = {"group": self.group, "member": joined["member"], "instance": self._instance, "generation": joined["generation"]}
                 synced = self._control.on_coordinator(self.group, "sync_group", membership)
-                self._apply_assignment(joined, [(p["topic"], p["partition"]) for p in synced["partitions"]])
+                assigned = [(p["topic"], p["partition"]) for p in synced["partitions"]]
+                deadline = time.monotonic() + min(JOIN_WAIT, self._session / 3)
+                while not self._apply_assignment(membership, assigned) and time.monotonic() < deadline:
+                    time.sleep(0.05)
                 return
             except BrokerError as e:
                 if e.code == "unknown_member":
                     with self._lock:
-                        self._member, self._generation, self._positions = "", 0, {}
+                        self._set_membership("", 0)
                 elif e.code != "rejoin":
                     self._abort_join(wanted)
                     raise
@@ -171,32 +214,52 @@ class GroupConsumer:
         except LogbookError:
             pass  # the session expires instead
 
-    def _apply_assignment(self, joined: dict[str, Any], assigned: list[Partition]) -> None:
-        """Load the positions of newly assigned partitions and drop revoked ones."""
-        now = set(assigned)
+    def _apply_assignment(self, membership: dict[str, Any], assigned: list[Partition]) -> bool:
+        """Drop revoked partitions and start new ones. Return ``False`` if those must wait for an open transaction."""
         with self._lock:
-            kept = {p: o for p, o in self._positions.items() if p in now}
-            known = {p: o for p, o in self._committed.items() if p in kept}
-        fresh = [p for p in assigned if p not in kept]
-        if fresh:
-            self._data._forget_reads(fresh)
-            # Send the epoch so that a deposed coordinator cannot answer with stale offsets.
-            asked = {"group": self.group, "coordinator_epoch": self._epoch, "partitions": [{"topic": t, "partition": p} for t, p in fresh]}
-            committed = self._control.on_coordinator(self.group, "fetch_offsets", asked)
-            for o in committed["offsets"]:
-                kept[o["topic"], o["partition"]] = known[o["topic"], o["partition"]] = o["offset"]
-            where = "latest" if self._reset == "latest" else "earliest"
-            kept.update(self._control._list_many_offsets([p for p in fresh if p not in kept], where))
-            beat = time.monotonic()
-            for t, p in fresh:
-                if time.monotonic() - beat > self._session / 3:  # keep the session alive during many lookups
-                    membership = {"group": self.group, "member": joined["member"], "instance": self._instance, "generation": joined["generation"]}
-                    self._control.on_coordinator(self.group, "heartbeat", membership)
-                    beat = time.monotonic()
-                if (t, p) not in kept:
-                    kept[t, p] = self._control.latest(t, p) if where == "latest" else self._control.earliest(t, p)
+            fresh = [p for p in assigned if p not in self._positions]
+        try:
+            starts, committed = self._find_starts(membership, fresh) if fresh else ({}, {})
+        except BrokerError as e:
+            if e.code != "undecided":
+                raise
+            with self._lock:
+                self._set_membership(membership["member"], membership["generation"], assigned)
+                self._waiting = assigned
+            return False
+
         with self._lock:
-            self._member, self._generation, self._positions, self._committed = joined["member"], joined["generation"], kept, known
+            self._set_membership(membership["member"], membership["generation"], assigned)
+            self._positions.update(starts)
+            self._committed.update(committed)
+            self._read_epochs.update((p, self._data._read_epoch(p)) for p in fresh)
+        return True
+
+    def _find_starts(self, membership: dict[str, Any], fresh: list[Partition]) -> tuple[dict[Partition, int], dict[Partition, int]]:
+        """Return the first positions in newly assigned partitions, and those of them that are committed."""
+        self._data._begin_reads(fresh)
+        # Send the epoch so that a deposed coordinator cannot answer with stale offsets.
+        asked = {"group": self.group, "coordinator_epoch": self._epoch, "decided": True, "partitions": [{"topic": t, "partition": p} for t, p in fresh]}
+        reply = self._control.on_coordinator(self.group, "fetch_offsets", asked)
+        committed = {(o["topic"], o["partition"]): o["offset"] for o in reply["offsets"]}
+
+        unread = {p: "latest" if self._starts_at_end(*p) else "earliest" for p in fresh if p not in committed}
+        starts = dict(committed)
+        for where in ("earliest", "latest"):
+            starts.update(self._control._list_many_offsets([p for p in unread if unread[p] == where], where))
+        beat = time.monotonic()
+        for p in unread:
+            if time.monotonic() - beat > self._session / 3:  # keep the session alive during many lookups
+                self._control.on_coordinator(self.group, "heartbeat", membership)
+                beat = time.monotonic()
+            if p not in starts:
+                starts[p] = self._control._list_offsets(*p, unread[p])
+
+        ends = {p: starts[p] for p in unread if unread[p] == "latest"}
+        if ends:  # without a commit, the partition's next owner would start elsewhere
+            epochs = {p: self._data._read_epoch(p) for p in ends}
+            self._control.on_coordinator(self.group, "commit_offsets", _commit_request(membership, ends, epochs))
+        return starts, {**committed, **ends}
 
     def _heartbeat(self) -> bool:
         """Send a heartbeat and rejoin if the group is rebalancing. Return ``False`` if the member was fenced."""
@@ -208,12 +271,15 @@ class GroupConsumer:
         if late:
             self._leave()
             with self._lock:
-                self._member, self._generation, self._positions = "", 0, {}
+                self._set_membership("", 0)
             return True
         try:
             beat = self._control.on_coordinator(self.group, "heartbeat", self._membership())
             with self._lock:
                 self._epoch = max(self._epoch, beat["coordinator_epoch"])
+                waiting = self._waiting
+            if waiting is not None:
+                self._apply_assignment(self._membership(), waiting)
             return True
         except BrokerError as e:
             if e.code not in ("rejoin", "unknown_member"):
@@ -221,7 +287,7 @@ class GroupConsumer:
                 return e.code != "fenced"
             if e.code == "unknown_member":
                 with self._lock:
-                    self._member, self._generation, self._positions = "", 0, {}
+                    self._set_membership("", 0)
         except LogbookError as e:
             self._fail(e)
             return True
@@ -260,6 +326,7 @@ class GroupConsumer:
             with self._lock:
                 self._timed_out = False
         while True:
+            self._commit_resets()
             with self._lock:
                 error, self._error = self._error, None
                 assigned = dict(self._positions)
@@ -287,6 +354,7 @@ class GroupConsumer:
         with self._lock:
             if self._positions.get(fetch.partition) != offset:
                 return []
+        was_reset = False
         try:
             if fetch.reply is not None and fetch.max_bytes <= max_bytes:
                 records, following, end = self._data._decode_fetch(topic, partition, fetch.reply)
@@ -299,19 +367,47 @@ class GroupConsumer:
             with self._lock:
                 if self._positions.get(fetch.partition) != offset:
                     return []
+                sought = fetch.partition in self._sought
             restart = self._data._restart_offset(topic, partition, probe=True)
-            records, following = [], apply_reset(self._reset, topic, partition, offset, e) if restart is None else restart
+            records, following = [], apply_reset(self._reset, topic, partition, offset, e, sought) if restart is None else restart
             end = following
+            was_reset = not sought
         with self._lock:
-            if self._positions.get(fetch.partition) != offset:
+            p = fetch.partition
+            if self._positions.get(p) != offset:
                 return []
             if restart is not None:  # the topic was recreated
                 records, following = [], restart
-                self._committed.pop(fetch.partition, None)
-            self._positions[fetch.partition] = following
+                self._read_epochs[p] = self._data._read_epoch(p)
+                self._delivered.discard(p)
+            if (was_reset or restart is not None) and self._reset == "latest" and p in self._committed and p not in self._delivered:
+                self._resets.add(p)
+            if restart is not None:
+                self._committed.pop(p, None)
+            if records:
+                self._delivered.add(p)
+                self._resets.discard(p)
+            self._positions[p] = following
+            self._sought.discard(p)
         if following < end:
             self._fetches.queue_direct_fetch(fetch.partition, following)
         return records
+
+    def _commit_resets(self) -> None:
+        """Commit the moves of the policy ``latest``, so that a restart does not skip to a later end."""
+        with self._lock:
+            moved = {p: self._positions[p] for p in self._resets}
+            request = _commit_request(self._membership_locked(), moved, self._read_epochs)
+        if moved:
+            with suppress(LogbookError):  # the next fetch tries again, and the program's own commit covers them too
+                self._send_commit(request, moved)
+
+    def _send_commit(self, request: dict[str, Any], offsets: dict[Partition, int]) -> None:
+        self._data.on_coordinator(self.group, "commit_offsets", request)
+        with self._lock:
+            self._resets -= offsets.keys()
+            if self._generation == request["generation"]:
+                self._committed.update((p, o) for p, o in offsets.items() if p in self._positions)
 
     def _check_process(self) -> None:
         if os.getpid() != self._process:
@@ -324,37 +420,36 @@ class GroupConsumer:
             if (topic, partition) not in self._positions:
                 raise LogbookError(f"{topic}/{partition} is not assigned to this member; see assignment")
             self._positions[topic, partition] = offset
+            self._sought.add((topic, partition))
+            self._resets.discard((topic, partition))
 
     def commit(self) -> bool:
-        """Commit the positions in the partitions that this member has now.
+        """Commit the offsets of all records that ``fetch`` has returned, and report whether that succeeded.
 
-        Return ``False`` if the member has timed out, or the coordinator refuses because of a rebalance.
-        ``True`` does not cover partitions that a finished rebalance has taken, even if it gave them
-        back. In both cases, the uncommitted records are delivered again.
+        ``False`` means that the member has timed out, a rebalance is under way or has taken a partition with uncommitted
+        records, or a topic was recreated. Go on fetching: a partition's next owner gets its uncommitted records again.
         """
         self._check_process()
-        membership = self._membership()
         with self._lock:
-            if self._timed_out:
-                return False
-            if self._handling_since:
+            complete = not self._timed_out and not self._lost
+            positions = {} if self._timed_out else self._positions
+            if self._handling_since and not self._timed_out:
                 self._handling_since = time.monotonic()  # restart the handling timer
-            positions = list(self._positions.items())
-        if not positions:
-            return True
-        # If no position has moved, commit one anyway to validate the membership.
-        new = [(p, o) for p, o in positions if self._committed.get(p) != o] or positions[:1]
-        membership["offsets"] = [{"topic": t, "partition": p, "offset": o} for (t, p), o in new]
+            # If no position has moved, commit one anyway to validate the membership.
+            new = {p: o for p, o in positions.items() if self._committed.get(p) != o} or dict(list(positions.items())[:1])
+            request = _commit_request(self._membership_locked(), new, self._read_epochs)
         try:
-            self._data.on_coordinator(self.group, "commit_offsets", membership)
+            if new:
+                self._send_commit(request, new)
         except BrokerError as e:
-            if e.code in ("rejoin", "unknown_member"):
-                return False
-            raise
-        with self._lock:
-            if self._generation == membership["generation"]:
-                self._committed.update(new)
-        return True
+            if e.code not in ("rejoin", "unknown_member"):
+                raise
+            complete = False
+
+        with self._lock:  # report each loss once; a partition that was taken during the request is covered by it
+            self._delivered.clear()
+            self._lost = False
+        return complete
 
     def stop_heartbeats(self) -> None:
         """Stop heartbeats without leaving the group, to simulate a hung process in tests."""
@@ -380,6 +475,12 @@ class GroupConsumer:
                 self._control.on_coordinator(self.group, "leave_group", self._membership())
             except LogbookError:
                 pass  # the session expires instead
+
+
+def _commit_request(membership: dict[str, Any], offsets: Mapping[Partition, int], epochs: Mapping[Partition, Optional[int]]) -> dict[str, Any]:
+    """Build a commit that the coordinator refuses if a topic was recreated since its offsets were read."""
+    entries = [{"topic": t, "partition": p, "offset": o, "leader_epoch": epochs[t, p]} for (t, p), o in offsets.items()]
+    return {**membership, "offsets": entries}
 
 
 _members: "weakref.WeakSet[GroupConsumer]" = weakref.WeakSet()
