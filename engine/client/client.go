@@ -335,10 +335,10 @@ func (c *Client) classifyError(err error, a destination, began time.Time) (retri
 	switch {
 	case errors.Is(err, ErrClosed):
 		return false, false
-	case errors.Is(err, errFailedOver):
-		return true, true
 	case a.permanent != nil && a.permanent(err):
 		return false, false
+	case errors.Is(err, errFailedOver):
+		return true, true
 	case isTooLarge(err):
 		return false, false // not retriable, because the response would exceed the size limit again
 	case !ok: // network error

@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 
+	"logbook/engine/internal/idempotence"
 	"logbook/engine/record"
 	"logbook/engine/wire"
 )
@@ -12,5 +13,5 @@ func (c *Client) ProduceBatch(ctx context.Context, name string, idempotent bool,
 	if idempotent {
 		return c.produce(ctx, name, 0, "", records)
 	}
-	return c.sendBatch(ctx, wire.TopicPartition{Topic: name}, "", records, nil)
+	return c.sendBatch(ctx, wire.TopicPartition{Topic: name}, "", records, new(idempotence.Attempts))
 }

@@ -3,6 +3,7 @@ package client
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -16,25 +17,34 @@ import (
 
 // Records are sent and received in the encoded batch format that brokers store.
 
+var errUndecidable = errors.New(
+	"the records may have been stored, and the leader's log is too corrupt to recognize a retry")
+
 // produce writes records to a partition as one idempotent batch.
 func (c *Client) produce(ctx context.Context, name string, partition int, acks string, records []record.Record) (Produced, error) {
 	p := wire.TopicPartition{Topic: name, Partition: partition}
 	if producer := idempotence.ProducerFor(ctx, stream.Partition{Topic: name, ID: partition}, records); producer != nil {
-		return c.sendBatch(ctx, p, acks, records, producer)
+		return c.sendBatch(ctx, p, acks, records, &idempotence.Attempts{Producer: producer})
 	}
 	sequence := c.sequences.take(p)
 	defer c.sequences.put(p, sequence)
 	for {
-		at, err := c.sendBatch(ctx, p, acks, records, sequence.Producer())
+		attempts := idempotence.Attempts{Producer: sequence.Producer()}
+		at, err := c.sendBatch(ctx, p, acks, records, &attempts)
+		if attempts.Undecidable(convertError(err)) && ctx.Err() == nil && !errors.Is(err, ErrClosed) {
+			sequence.Finish(len(records), errUndecidable)
+			return at, &wire.Error{Code: wire.Unavailable, Message: fmt.Sprintf("%v: %v", errUndecidable, err)}
+		}
 		if resend := sequence.Finish(len(records), convertError(err)); !resend {
 			return at, err
 		}
 	}
 }
 
-// sendBatch encodes records and sends them, with retries. If none has a timestamp, the broker assigns one. A nil producer
-// makes a batch that is not idempotent.
-func (c *Client) sendBatch(ctx context.Context, p wire.TopicPartition, acks string, records []record.Record, producer *record.Producer) (Produced, error) {
+// sendBatch encodes records and sends them, with retries. If none has a timestamp, the broker assigns one.
+func (c *Client) sendBatch(
+	ctx context.Context, p wire.TopicPartition, acks string, records []record.Record, attempts *idempotence.Attempts,
+) (Produced, error) {
 	q := wire.Produce{
 		Topic: p.Topic, Partition: p.Partition, Acks: acks, Copied: stream.IsCopying(ctx),
 		Stamp: !slices.ContainsFunc(records, func(r record.Record) bool { return !r.Timestamp.IsZero() }),
@@ -45,13 +55,13 @@ func (c *Client) sendBatch(ctx context.Context, p wire.TopicPartition, acks stri
 			size += records[i].Size() + 20
 		}
 		var err error
-		encoding := record.Encoding{Timestamp: time.Now(), Compression: stream.CompressionFrom(ctx), Producer: producer}
+		encoding := record.Encoding{Timestamp: time.Now(), Compression: stream.CompressionFrom(ctx), Producer: attempts.Producer}
 		if q.Batches, err = record.V2.AppendFrames(make([]byte, 0, size), records, encoding); err != nil {
 			return Produced{}, &wire.Error{Code: wire.BadRequest, Message: err.Error()}
 		}
 	}
 	to := c.leader(p.Topic, p.Partition)
-	to.permanent = func(err error) bool { return idempotence.CannotDeduplicate(convertError(err)) }
+	to.permanent = func(err error) bool { return attempts.Fail(convertError(err)) }
 	r, err := retry[wire.ProduceReply](ctx, c, to, "produce", q, 0)
 	return Produced{Topic: p.Topic, Partition: r.Partition, Offset: r.Offset, Timestamp: time.UnixMilli(r.Timestamp)}, err
 }
