@@ -70,6 +70,25 @@ class Idempotence(OneBroker):
         self.producer.send(self.topic, b"parent")
         self.assertEqual(self.stored(), [b"before", b"child", b"parent"])
 
+    def test_corrupt_leader_gets_no_batch_that_it_may_have(self) -> None:
+        damaged, moved = BrokerError({"code": "damaged"}), BrokerError({"code": "not_leader"})
+        call = Connection.call
+        errors: list[Exception] = []
+
+        def failing(self: Connection, kind: str, payload: Any, extra: float = 0.0) -> dict[str, Any]:
+            if kind == "produce" and errors:
+                raise errors.pop(0)
+            return call(self, kind, payload, extra)
+
+        with mock.patch.object(Connection, "call", failing):
+            for in_doubt in ([Unreachable("lost"), damaged], [damaged, Unreachable("lost")]):
+                errors[:] = in_doubt
+                with self.assertRaisesRegex(BrokerError, "may have been stored"):
+                    self.producer.send(self.topic, b"in doubt")
+            errors[:] = [moved, damaged, moved]
+            self.producer.send(self.topic, b"refused before")
+        self.assertEqual(self.stored(), [b"refused before"])
+
     def test_recreated_topic(self) -> None:
         self.producer.send(self.topic, b"old")
         self.producer.client.any_broker("delete_topic", {"name": self.topic})

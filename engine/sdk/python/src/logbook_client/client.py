@@ -17,7 +17,7 @@ from typing import Any, Callable, Iterator, Mapping, Optional, Sequence, Support
 
 from .connection import Connection
 from .errors import BrokerError, LogbookError, Unreachable
-from .sequences import SequencePool
+from .sequences import Attempts, SequencePool
 
 # How long records may be routed by an outdated partition count, in seconds.
 METADATA_MAX_AGE = 5.0
@@ -244,8 +244,15 @@ class Client:
         partition = partition_number(topic, partition)
         batch = list(records)
         request = {"topic": topic, "partition": partition, "acks": acks, "records": batch}
+        attempts = Attempts()
+
+        def send(fields: dict[str, int]) -> dict[str, Any]:
+            attempts.numbered = bool(fields)
+            attempts.check()
+            return self._on_leader(topic, partition, "produce", {**request, **fields}, attempts=attempts)
+
         with self._timed_call(), self._sequences.borrow(topic, partition) as sequence:
-            r = sequence.send(len(batch), lambda fields: self.on_leader(topic, partition, "produce", {**request, **fields}))
+            r = sequence.send(len(batch), send)
         return Produced(topic, r["partition"], r["offset"], r["timestamp_ms"])
 
     def fetch(self, topic: str, partition: int, offset: int, wait: float = 0.0, max_bytes: int = 1 << 20) -> tuple[list[Record], int, int]:
@@ -385,8 +392,9 @@ class Client:
 
     def on_leader(self, topic: str, partition: int, kind: str, payload: Any, extra: float = 0.0) -> dict[str, Any]:
         """Send a request to a partition's leader."""
-        partition = partition_number(topic, partition)
+        return self._on_leader(topic, partition_number(topic, partition), kind, payload, extra)
 
+    def _on_leader(self, topic: str, partition: int, kind: str, payload: Any, extra: float = 0.0, attempts: Optional[Attempts] = None) -> dict[str, Any]:
         def moved(to: Optional[str]) -> None:
             with self._lock:
                 if to:
@@ -394,7 +402,7 @@ class Client:
                 else:
                     self._leaders.pop((topic, partition), None)
 
-        return self._retry(kind, payload, lambda: self._leader(topic, partition), moved, extra)
+        return self._retry(kind, payload, lambda: self._leader(topic, partition), moved, extra, attempts=attempts)
 
     def _known_leader(self, topic: str, partition: int) -> Optional[str]:
         """Return the cached address of a partition's leader, if any."""
@@ -494,7 +502,7 @@ class Client:
         """Charge the call's ``patience`` at most ``longest`` for a wait. Any more was a pause of this process."""
         self._call.began += max(0.0, time.monotonic() - since - longest)
 
-    def _attempt(self, address: str, kind: str, payload: Any, extra: float) -> dict[str, Any]:
+    def _attempt(self, address: str, kind: str, payload: Any, extra: float, attempts: Attempts) -> dict[str, Any]:
         with self._connection(address) as c:
             since = time.monotonic()
             try:
@@ -503,6 +511,7 @@ class Client:
                 # With a silent broker, the request and then the response can each time out.
                 timeouts = 2 if isinstance(e.__cause__, socket.timeout) else 1
                 self._discount_pause(since, timeouts * (self.timeout + extra))
+                attempts.fail(e)
                 raise
 
     def _retry(
@@ -513,9 +522,10 @@ class Client:
         moved: Callable[[Optional[str]], None],
         extra: float = 0.0,
         looked_up: bool = True,
+        attempts: Optional[Attempts] = None,
     ) -> dict[str, Any]:
         with self._timed_call():
-            return self._retry_timed(kind, payload, address, moved, extra, looked_up)
+            return self._retry_timed(kind, payload, address, moved, extra, looked_up, attempts or Attempts())
 
     def _retry_timed(
         self,
@@ -525,13 +535,14 @@ class Client:
         moved: Callable[[Optional[str]], None],
         extra: float,
         looked_up: bool,
+        attempts: Attempts,
     ) -> dict[str, Any]:
         pause, redirects = 0.02, 0
         error: Optional[LogbookError] = None
         try:
             while True:
                 try:
-                    return self._attempt(address(), kind, payload, extra)
+                    return self._attempt(address(), kind, payload, extra, attempts)
                 except Unreachable as e:
                     error, redirected = e, False
                     moved(None)
@@ -547,6 +558,7 @@ class Client:
                         moved(None)
                 if self._closed.is_set():
                     raise LogbookError("the client is closed") from error
+                attempts.check()
                 left = self.patience - (time.monotonic() - self._call.began)
                 if pause > left:
                     raise error

@@ -7,7 +7,7 @@ import secrets
 from contextlib import contextmanager
 from typing import Any, Callable, Iterator
 
-from .errors import BrokerError
+from .errors import BrokerError, LogbookError
 
 MAX_EPOCH = 2**15 - 1
 SEQUENCE_MODULUS = 2**31
@@ -55,6 +55,27 @@ class Sequence:
         self._epoch, self._next = self._epoch + 1, 0
         if self._epoch == MAX_EPOCH:
             self._id, self._epoch = new_producer_id(), 0
+
+
+class Attempts:
+    """Follows the attempts of one write. A leader stores every copy of an unnumbered batch, so none may follow an unknown outcome."""
+
+    def __init__(self) -> None:
+        self.numbered = True
+        self._in_doubt = False
+
+    def fail(self, error: LogbookError) -> None:
+        """Record the error of a request that was sent."""
+        if not isinstance(error, BrokerError) or error.code in ("replication", "internal"):
+            self._in_doubt = True
+        elif error.code == "unavailable" and "cannot load producer state" not in error.message:
+            self._in_doubt = True
+
+    def check(self) -> None:
+        """Raise if another attempt could store a second copy."""
+        if self._in_doubt and not self.numbered:
+            message = "the records may have been stored, and the leader's log is too corrupt to recognize a retry"
+            raise BrokerError({"code": "unavailable", "message": message})
 
 
 class SequencePool:
