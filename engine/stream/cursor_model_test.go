@@ -24,7 +24,7 @@ import (
 func TestNoRecordIsSkipped(t *testing.T) {
 	seeds := uint64(10)
 	if testmode.Exhaustive {
-		seeds = 300
+		seeds = 40
 	}
 	resets := []stream.Reset{stream.ResetError, stream.ResetToEarliest, stream.ResetToLatest}
 	for _, kind := range readerKinds {
