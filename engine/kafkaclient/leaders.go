@@ -20,8 +20,7 @@ type leaderCache struct {
 	addresses []string // of the brokers in the latest response
 }
 
-// topicLeaders holds the leaders for one ID of a topic. If partitions kept an earlier ID, appends
-// to them and to the others would replace the producer in turn.
+// topicLeaders holds the leaders for one ID of a topic.
 type topicLeaders struct {
 	id      [16]byte
 	brokers map[int]int32 // by partition

@@ -426,9 +426,9 @@ func (t *TopicHandle) Append(ctx context.Context, r record.Record) (Appended, er
 // failure.Unavailable, failure.Replication or failure.NotEnough, or if ctx ends during the call, the
 // batch may still be stored, possibly by an earlier attempt.
 //
-// Package kafkaclient may split the batch. Other records may then lie between its parts, and after
-// any error some parts may be stored. Use a transaction to store all or none, and a Producer to
-// learn each offset.
+// Package kafkaclient splits a batch of more than 1 MB. Other records may then lie between its
+// parts, and after any error some parts may be stored. Use a transaction to store all or none, and
+// a Producer to learn each offset.
 //
 // Errors: failure.UnknownPartition, failure.TooLarge, failure.BadRequest, failure.NotEnough, failure.Replication,
 // failure.Unavailable, failure.Damaged, ErrClosed.
