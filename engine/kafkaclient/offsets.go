@@ -92,12 +92,40 @@ func (t *transport) checkIdentities(ctx context.Context) error {
 	return nil
 }
 
-// IdentifyTopic tells a topic from earlier and later ones with its name.
+const (
+	identifyAttempts = 3
+	identifyInterval = 250 * time.Millisecond
+)
+
+// IdentifyTopic tells a topic from earlier and later ones with its name. Every commit waits for it,
+// and its request may go to a broker that hangs, so it soon asks another one as well.
 func (t *transport) IdentifyTopic(ctx context.Context, name string) (fetcher.Identity, error) {
 	p := stream.Partition{Topic: name}
 	t.invalidateLeader(p) // the cache may have a deleted topic's ID
-	id, err := retry(ctx, t, func(ctx context.Context) ([16]byte, error) { return t.findTopicID(ctx, p) })
-	return fetcher.IdentifyByID(id), err
+
+	type answer struct {
+		id  [16]byte
+		err error
+	}
+	answers := make(chan answer, identifyAttempts)
+	ask := func() {
+		id, err := retry(ctx, t, func(ctx context.Context) ([16]byte, error) { return t.findTopicID(ctx, p) })
+		answers <- answer{id, err}
+	}
+
+	for attempt := 1; ; attempt++ {
+		go ask()
+		var slow <-chan time.Time
+		if attempt < identifyAttempts {
+			slow = time.After(identifyInterval)
+		}
+
+		select {
+		case a := <-answers:
+			return fetcher.IdentifyByID(a.id), a.err
+		case <-slow:
+		}
+	}
 }
 
 // findTopicID returns the ID of a partition's topic, even if the partition has no leader.

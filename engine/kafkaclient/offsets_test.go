@@ -1,0 +1,35 @@
+package kafkaclient_test
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"logbook/engine/internal/fetcher"
+	"logbook/engine/kafkaclient"
+	"logbook/engine/kafkatest"
+)
+
+// The client's patience ends before the request to the hung broker times out.
+func TestTopicIsIdentifiedDespiteAHungBroker(t *testing.T) {
+	t.Parallel()
+	c := kafkatest.Start(t, kafkatest.Options{Brokers: 3, Topics: map[string]int{"t": 1}})
+	client, err := kafkaclient.Dial(kafkaclient.Options{Brokers: c.Addrs(), Patience: 8 * time.Second})
+	require.NoError(t, err)
+	defer client.Close()
+	transport := client.Transport().(interface {
+		IdentifyTopic(context.Context, string) (fetcher.Identity, error)
+	})
+	want, err := transport.IdentifyTopic(t.Context(), "t")
+	require.NoError(t, err)
+
+	c.DelayRequests(kafkatest.Requests{Type: "Metadata", Topic: "t"}, time.Hour)
+	defer c.Heal()
+	got, err := transport.IdentifyTopic(t.Context(), "t")
+
+	require.NoError(t, err)
+	require.Equal(t, want, got)
+	require.Zero(t, c.PendingFaults())
+}
