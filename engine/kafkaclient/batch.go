@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"slices"
+	"sync"
 	"time"
 
 	"logbook/engine/failure"
@@ -53,8 +54,9 @@ func newPart(records []record.Record, config batchConfig, now time.Time) (*part,
 			"kafkaclient: a record has %d bytes; the limit is %d", size, record.MaxDecompressedBytes)}
 	}
 	if a.bytes > maxBatchBytes/2 {
+		buffer := slices.Grow((*largeBuffers.Get().(*[]byte))[:0], headerBytes+a.bytes)
 		var err error
-		a.encoded, err = encodeBatch(records[:a.count], a.bytes, config.codec, now)
+		a.encoded, err = encodeBatch(buffer, records[:a.count], config.codec, now)
 		return a, err
 	}
 
@@ -66,6 +68,15 @@ func newPart(records []record.Record, config batchConfig, now time.Time) (*part,
 		}
 	}
 	return a, nil
+}
+
+var largeBuffers = sync.Pool{New: func() any { return new([]byte) }}
+
+// release recycles the memory of a part that has been stored.
+func (a *part) release() {
+	if a.encoded != nil {
+		largeBuffers.Put(new(a.encoded))
+	}
 }
 
 // batch holds the parts that are stored together. All its attempts send the same bytes, so that
@@ -125,8 +136,9 @@ func (b *batch) encode() error {
 			records = append(records, a.records...)
 		}
 
+		buffer := make([]byte, 0, headerBytes+b.bytes())
 		var err error
-		if encoded, err = encodeBatch(records, b.bytes(), first.codec, time.Time{}); err != nil {
+		if encoded, err = encodeBatch(buffer, records, first.codec, time.Time{}); err != nil {
 			return err
 		}
 	}
@@ -146,10 +158,10 @@ const (
 	headerBytes  = 61
 )
 
-// encodeBatch returns a batch without a producer, compressed only if that makes it smaller. bytes
-// bounds the size of the records.
+// encodeBatch returns a batch without a producer, compressed only if that makes it smaller. It uses
+// the capacity of buffer, which must be empty.
 func encodeBatch(
-	records []record.Record, bytes int, codec record.Compression, now time.Time,
+	buffer []byte, records []record.Record, codec record.Compression, now time.Time,
 ) ([]byte, error) {
 	const minRecordOverhead = 7
 	uncompressed := headerBytes // at least
@@ -157,7 +169,6 @@ func encodeBatch(
 		uncompressed += records[i].Size() + minRecordOverhead
 	}
 
-	buffer := make([]byte, 0, headerBytes+bytes)
 	encoding := record.Encoding{Timestamp: now, Compression: codec}
 	encoded, err := record.V2.AppendFrames(buffer, records, encoding)
 	if err == nil && codec != record.None && len(encoded) >= uncompressed {

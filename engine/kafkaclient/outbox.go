@@ -58,7 +58,9 @@ func (w *producer) startSender(via route, o *outbox) {
 // sendOutbox sends requests until the outbox is empty, or another sender is about to empty it.
 func (w *producer) sendOutbox(via route, o *outbox) {
 	for {
-		runtime.Gosched() // callers that a response has just woken can join this request
+		if w.callers.Load() > 1 {
+			runtime.Gosched() // those that a response has just woken can join this request
+		}
 		attempts := w.gather(via, o)
 		err := w.send(via, attempts)
 		if !w.finishRequest(o, attempts, err) {
