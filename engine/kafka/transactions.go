@@ -171,8 +171,9 @@ func (c *conn) handleAddOffsetsToTxn(q *kmsg.AddOffsetsToTxnRequest) *kmsg.AddOf
 	if r.ErrorCode = cmp.Or(c.authorizeTransactionalID(metadata.Write, q.TransactionalID), c.authorizeGroup(metadata.Read, q.Group)); r.ErrorCode != 0 {
 		return r
 	}
+	via, p := service.Origin{Connection: c.id}, service.Producer{ID: q.ProducerID, Epoch: q.ProducerEpoch}
 	err := await(func(done func(error)) {
-		c.f.svc.AddToTransactionVia(service.Origin{Connection: c.id}, q.TransactionalID, service.Producer{ID: q.ProducerID, Epoch: q.ProducerEpoch}, nil, []string{q.Group}, done)
+		c.f.svc.AddToTransactionVia(via, q.TransactionalID, p, nil, []string{q.Group}, done)
 	})
 	r.ErrorCode = txnErrorCode(err, 2, q.Version)
 	return r

@@ -186,7 +186,8 @@ func TestDecoderErrors(t *testing.T) {
 	log := openMemory(t)
 	produceOrders(t, log, "orders")
 	q := Query{Limit: 3, Columns: []string{"n"}, Decoder: failingDecoder{errors.New("truncated")}}
-	assert.Regexp(t, `n value decode_error \| 0 \| 0x7b22\w+… \(36 bytes, checksum 90977681\) truncated \| 2 \| 1 record could not be decoded, such as offset 0 of T/1: truncated$`,
+	assert.Regexp(t, `n value decode_error \| 0 \| 0x7b22\w+… \(36 bytes, checksum 90977681\) truncated \| 2 \| `+
+		`1 record could not be decoded, such as offset 0 of T/1: truncated$`,
 		oneLine(t, "orders")(renderRecords(t.Context(), log, "orders", q)))
 
 	path := writeFile(t, "f.csv", "earlier export")
