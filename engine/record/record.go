@@ -24,6 +24,12 @@ type Header struct {
 	Value []byte
 }
 
+// HasTimestamp reports whether Timestamp is the time of an event. It is false for the zero time, which the log replaces,
+// and for -1 in Unix milliseconds, with which Kafka marks a stored record that has no timestamp.
+func (r Record) HasTimestamp() bool {
+	return !r.Timestamp.IsZero() && !r.Timestamp.Equal(time.UnixMilli(-1))
+}
+
 // Size is the number of payload bytes a record holds: key, value and headers.
 func (r Record) Size() int {
 	n := len(r.Key) + len(r.Value)
