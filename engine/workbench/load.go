@@ -40,8 +40,8 @@ type LoadOptions struct {
 	// whole), "lines" (each line of text) or "file" (the file is one record). By default it is detected from the file's
 	// name and content.
 	Format string
-	// Charset names a single-byte encoding, such as "windows-1250". By default text is UTF-8, or UTF-16 with a byte-order
-	// mark, and a CSV file may also be Windows-1252.
+	// Charset names the file's encoding as web browsers do, such as "windows-1252". By default text
+	// is UTF-8, or UTF-16 with a byte-order mark.
 	Charset string
 	// Delimiter separates CSV fields. By default a comma, semicolon, tab or | is detected.
 	Delimiter string

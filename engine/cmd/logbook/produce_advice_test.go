@@ -69,8 +69,8 @@ func TestAdviceAboutTimesWorks(t *testing.T) {
 		jsonl    = "--format jsonl "
 		date     = `--time-field 'ts.$date'`
 		long     = `--time-field 'ts.$date.$numberLong'`
-		seconds  = `--time-field 'ts.seconds'`
-		noUnits  = "--header-line 2 --columns 'ts,temp'"
+		seconds  = `--time-field ts.seconds`
+		noUnits  = "--header-line 2 --columns ts,temp"
 		berlin   = "--time-zone Europe/Berlin"
 		forever  = "=9223372036854775807"
 		maxAhead = "message.timestamp.after.max.ms"
@@ -163,8 +163,8 @@ func TestAdviceAboutColumnTypesWorks(t *testing.T) {
 	const (
 		number  = "--types b=number"
 		comma   = "--numbers comma"
-		second  = "--header-line 2 --columns 'a,b'"
-		third   = "--header-line 3 --columns 'a,b'"
+		second  = "--header-line 2 --columns a,b"
+		third   = "--header-line 3 --columns a,b"
 		quoted  = `--header-line 2 --columns '"x, y",it'\''s $HOME'`
 		numbers = `{"a":2,"b":1.5}`
 	)

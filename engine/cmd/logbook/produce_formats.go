@@ -40,7 +40,7 @@ func (p *produceCmd) addFormatFlags(f *pflag.FlagSet) {
 	f.StringVar(&p.load.Numbers, "numbers", "", "how CSV numbers are written: point (1.5) or comma (1,5); text stores every field as a string")
 	f.StringToStringVar(&p.load.Types, "types", nil, "types of CSV columns, such as zip=text,total=number; by default a column is numeric if all its values are")
 	f.BoolVar(&p.load.NoQuotes, "no-quotes", false, "treat quotes in CSV as ordinary characters")
-	f.StringVar(&p.load.Charset, "charset", "", "a single-byte encoding to convert from, such as windows-1250; UTF-8, UTF-16 and Windows-1252 are detected")
+	f.StringVar(&p.load.Charset, "charset", "", "the input's encoding, such as windows-1252; by default UTF-8, or UTF-16 with a byte-order mark")
 }
 
 // usesLoader reports whether package fileimport reads the input. Lines have their own reader, for the key separator.
@@ -66,6 +66,10 @@ func (p *produceCmd) parseFormatFlags(f *pflag.FlagSet) (err error) {
 	if f.Changed("key") && p.format == "json" {
 		return errors.New("--key cannot be used with --format json, whose documents have their own keys")
 	}
+	if f.Changed("raw") && f.Changed("charset") {
+		return errors.New("--raw keeps every byte, and --charset converts them; give only one")
+	}
+	p.load.Names = loaderFlags
 	if !p.usesLoader() {
 		for _, name := range []string{"columns", "delimiter", "header-line", "no-quotes", "numbers", "types"} {
 			if f.Changed(name) {
@@ -73,18 +77,19 @@ func (p *produceCmd) parseFormatFlags(f *pflag.FlagSet) (err error) {
 			}
 		}
 		for _, flag := range slices.Sorted(maps.Values(loaderFlags)) {
-			if flag != "--format" && f.Changed(flag[2:]) {
+			if flag != "--format" && flag != "--charset" && f.Changed(flag[2:]) {
 				return fmt.Errorf("%s does not apply to --format %s; use --format csv, documents or jsonl", flag, p.format)
 			}
 		}
-		return nil
+		p.load.Format = fileimport.Lines
+		return p.load.Validate()
 	}
 	if p.zone != "" {
 		if p.load.Location, err = time.LoadLocation(p.zone); err != nil {
 			return fmt.Errorf("--time-zone: %w; use a name like Europe/Berlin, or Local", err)
 		}
 	}
-	p.load.Format, p.load.Delimiter, p.load.Names = p.format, unescape(p.load.Delimiter), loaderFlags
+	p.load.Format, p.load.Delimiter = p.format, unescape(p.load.Delimiter)
 	return p.load.Validate()
 }
 

@@ -35,7 +35,8 @@ func (s *csvScanner) next() ([]string, error) {
 	}
 	s.cells, s.start, s.literal, s.escapedQuote = s.cells[:0], s.lines.line, "", false
 	limit := s.lines.offset - int64(len(text)) + MaxBytes
-	for rest, more := string(text), true; more; {
+	row := strings.TrimPrefix(string(text), "\ufeff") // each of several joined files can have a mark
+	for rest, more := row, true; more; {
 		if s.trim {
 			rest = strings.TrimLeft(rest, " \t")
 		}

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"golang.org/x/text/encoding/charmap"
+	"golang.org/x/text/encoding/htmlindex"
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
 )
@@ -57,8 +57,8 @@ func (r *stickyReader) Read(b []byte) (n int, _ error) {
 	return n, r.err
 }
 
-// decodeText returns the input as UTF-8 without a byte-order mark, decompressing gzip.
-func decodeText(raw io.Reader) (*bufio.Reader, error) {
+// openText returns the input as UTF-8, decompressing gzip.
+func openText(raw io.Reader, opt *Options) (*bufio.Reader, error) {
 	in := bufio.NewReaderSize(&stickyReader{in: raw}, bufferSize)
 	if BinaryKind(in) == "gzip" {
 		z, err := gzip.NewReader(in)
@@ -67,92 +67,78 @@ func decodeText(raw io.Reader) (*bufio.Reader, error) {
 		}
 		in = bufio.NewReaderSize(z, bufferSize)
 	}
+
 	if kind := BinaryKind(in); kind != "" {
-		return nil, fmt.Errorf("line 1: this is a %s file; unpack it, or export it as CSV or JSON", kind)
+		return nil, fmt.Errorf("line 1: this is a %s file; unpack it or export it as CSV or JSON, "+
+			"or store it as one record with %s", kind, opt.spell("Format", File))
 	}
-	if startsWith(in, "\xff\xfe") || startsWith(in, "\xfe\xff") {
-		in = bufio.NewReaderSize(transform.NewReader(in, unicode.BOMOverride(transform.Nop)), bufferSize)
-	}
-	for startsWith(in, "\ufeff") {
-		_, _ = in.Discard(len("\ufeff"))
-	}
-	if head, _ := in.Peek(2); bytes.IndexByte(head, 0) >= 0 {
-		return nil, errors.New("line 1: found zero bytes (NUL), which suggest UTF-32, or UTF-16 without a byte-order mark; save the file as UTF-8")
-	}
-	return in, nil
+	return DecodeText(in, opt.Charset), nil
 }
 
-// defaultCharset is what Excel on Western Windows systems saves as plain CSV.
-const defaultCharset = "windows-1252"
-
-var errNotUTF8 = errors.New("the text is not UTF-8")
-
-func (o *Options) notUTF8(line int64) error {
-	return fmt.Errorf("line %d: %w; set %s to the file's encoding, such as %s, or save the file as UTF-8", line, errNotUTF8, o.name("Charset"), defaultCharset)
+// DecodeText converts text to UTF-8 from the encoding that its byte-order mark names, or else from
+// charset, which Options.Validate has accepted. Options.CheckText finds what was not converted.
+func DecodeText(in *bufio.Reader, charset string) *bufio.Reader {
+	var decoder transform.Transformer = transform.Nop
+	if e, err := htmlindex.Get(charset); err == nil && e != unicode.UTF8 {
+		decoder = e.NewDecoder()
+	} else if head, _ := in.Peek(1); len(head) == 0 || head[0] < 0xef {
+		return in // BOMOverride would wait for three bytes, which a typed line need not have
+	}
+	return bufio.NewReaderSize(transform.NewReader(in, unicode.BOMOverride(decoder)), bufferSize)
 }
 
-// charsetAliases turns the usual spellings of a charset's name into one.
-var charsetAliases = strings.NewReplacer(" ", "", "-", "", "_", "", "ibm code page", "", "windows code page", "", "windows", "", "cp", "", "ibm", "",
-	"latin-1", "1252", "latin1", "1252", "ansi", "1252", "macroman", "macintosh")
+// CheckText returns an error if a line that DecodeText returned shows that the input has another
+// encoding. first is set up to the first line that is not empty.
+//
+// Exports pad fields with NULs, and a crash leaves runs of them in a log. So a NUL is an error only
+// where UTF-16 always has one: in the first line, or alone at the start of a line.
+func (o *Options) CheckText(line []byte, first bool) error {
+	hasNUL := len(line) > 0 && line[0] == 0 && (len(line) == 1 || line[1] != 0)
+	if first {
+		hasNUL = bytes.IndexByte(line, 0) >= 0
+	}
+	if !hasNUL && o.Charset == "" && utf8.Valid(line) {
+		return nil
+	}
 
-// findCharset returns the single-byte charset with the given name, or nil for UTF-8.
-func findCharset(name string) (_ *charmap.Charmap, ok bool) {
-	key := charsetAliases.Replace(strings.ToLower(name))
-	if key == "iso88591" {
-		key = "1252" // it differs only in control characters, so files with this label are nearly always Windows-1252
+	charset, _ := htmlindex.Get(o.Charset)
+	switch {
+	case charset == unicode.UTF8 && o.Format == Lines:
+		return nil
+	case hasNUL && charset != unicode.UTF8:
+		return fmt.Errorf("the text has zero bytes (NUL); for UTF-16 without a byte-order mark, "+
+			"use %s or %s; to keep the NULs of UTF-8 text, use %s",
+			o.spell("Charset", "utf-16le"), o.spell("Charset", "utf-16be"), o.spell("Charset", "utf-8"))
+	case !utf8.Valid(line):
+		return o.notUTF8()
+	case charset != nil && !isUnicode(o.Charset) && bytes.Contains(line, []byte("\ufffd")):
+		return fmt.Errorf("the text has bytes that are not %s; set %s to the file's encoding",
+			o.Charset, o.name("Charset"))
 	}
-	for _, e := range charmap.All {
-		if c, ok := e.(*charmap.Charmap); ok && charsetAliases.Replace(strings.ToLower(c.String())) == key {
-			return c, true
-		}
-	}
-	return nil, key == "" || key == "utf8"
+	return nil
 }
 
-// convertCharset returns the text as UTF-8.
-func convertCharset(text *bufio.Reader, name string) *bufio.Reader {
-	if c, _ := findCharset(name); c != nil {
-		return bufio.NewReaderSize(transform.NewReader(text, c.NewDecoder()), bufferSize)
+// isUnicode reports whether a charset can hold U+FFFD, which decoders write for invalid bytes.
+func isUnicode(charset string) bool { return strings.Contains(strings.ToLower(charset), "utf") }
+
+func (o *Options) notUTF8() error {
+	advice := fmt.Sprintf("name its encoding: %s for a file from Excel, or windows-1250 if it is "+
+		"from Central Europe, and so on", o.spell("Charset", "windows-1252"))
+	if o.Format == Lines {
+		advice += "; to store the bytes as they are, use " + o.spell("Charset", "utf-8")
 	}
-	return text
+	return errors.New("the text is not UTF-8; " + advice)
 }
 
-// findWindows1252 reports whether the input is plausibly Windows-1252, and returns its first word that is not ASCII. The
-// input must not have any UTF-8 character, which would mean that it is damaged or mixed, nor the long runs of high bytes
-// that other scripts have.
-func findWindows1252(raw io.Reader) (example string, ok bool) {
-	in, err := decodeText(raw)
-	if err != nil {
-		return "", false
+// checkLines applies CheckText to each line of a text that starts in the given line of the input.
+func (o *Options) checkLines(text []byte, line int64) error {
+	first := line == 1
+	for content := range bytes.Lines(text) {
+		if err := o.CheckText(content, first); err != nil {
+			return fmt.Errorf("line %d: %w", line, err)
+		}
+		first = false
+		line++
 	}
-	var word []rune
-	for run, high := 0, false; ; {
-		r, size, err := in.ReadRune()
-		if size > 1 {
-			return "", false
-		}
-		if r == utf8.RuneError {
-			_ = in.UnreadRune()
-			b, _ := in.ReadByte()
-			r, high = charmap.Windows1252.DecodeByte(b), true
-			run++
-			if run > 3 || r == utf8.RuneError {
-				return "", false
-			}
-		} else {
-			run = 0
-		}
-		switch {
-		case example != "":
-		case r >= 'A' && r != '|':
-			word = append(word[max(0, len(word)-39):], r)
-		case high:
-			example = string(word)
-		default:
-			word = word[:0]
-		}
-		if err != nil {
-			return example, err == io.EOF
-		}
-	}
+	return nil
 }

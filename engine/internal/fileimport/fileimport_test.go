@@ -118,7 +118,7 @@ func TestErrorsNameLineAndCause(t *testing.T) {
 		"a,,c\n1,2,3\n":                 "line 2: column 2 contains",
 		"Title\n\na\n1\n":               "line 1: cannot tell whether this is a title",
 		"b,c\n1,2\n":                    `line 2: no field "a"; the fields are "b", "c"`,
-		"a\x00,\x00":                    "line 1: found zero bytes",
+		"a\x00,\x00":                    "line 1: the text has zero bytes",
 		"PK\x03\x04":                    "zip or Office",
 		"{\"a\":1}\n{\"a\":NaN}":        "line 2: the input is not JSON",
 		"[]\n[1]":                       "line 2: found a second top-level array",

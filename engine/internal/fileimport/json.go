@@ -6,7 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"unicode/utf8"
+	"strings"
 )
 
 // JSONScanner splits its input into JSON documents, and top-level arrays into their elements.
@@ -72,13 +72,41 @@ func (s *JSONScanner) locateError(err error) error {
 		err = errors.New("the JSON document has no end; look for a missing closing quote, brace or bracket")
 	default:
 		var text json.RawMessage
+		mistake := &syntaxError{cause: err, start: line}
 		if e, ok := errors.AsType[*json.SyntaxError](json.Unmarshal(s.in.text, &text)); ok && e.Error() == err.Error() {
 			// Locate the error with the offset from json.Unmarshal, because json.Decoder's offset does not count white space.
+			mistake.before = s.in.text[:max(0, e.Offset-1)]
 			line = s.in.lineAt(at + e.Offset - 1)
+			rest, _, _ := bytes.Cut(s.in.text, []byte("\n"))
+			mistake.rest = string(rest)
 		}
-		err = fmt.Errorf("the input is not JSON: %w", err)
+		err = mistake
 	}
 	return fmt.Errorf("line %d: %w", line, err)
+}
+
+// syntaxError is a mistake in JSON.
+type syntaxError struct {
+	cause  error
+	start  int64  // the line on which the document starts
+	before []byte // the document up to the mistake
+	rest   string // the text from the mistake up to the end of its line, or of what has been read
+}
+
+func (e *syntaxError) Error() string {
+	if strings.Contains(e.cause.Error(), "exceeded max depth") {
+		return "the JSON document is nested more than 10,000 levels deep, which is the limit"
+	}
+	if e.rest == "" {
+		return "the input is not JSON: " + e.cause.Error()
+	}
+
+	for _, word := range []string{"NaN", "Infinity"} {
+		if strings.HasPrefix(e.rest, word) || word[:min(len(word), len(e.rest))] == e.rest {
+			return fmt.Sprintf("the input is not JSON, which has no %s; write null instead", word)
+		}
+	}
+	return fmt.Sprintf("the input is not JSON at %.20q: %v", e.rest, e.cause)
 }
 
 // jsonReader reads each JSON document as one record value, with insignificant white space removed.
@@ -101,14 +129,14 @@ func (r *jsonReader) next() (Row, error) {
 		r.noteWrappedArray()
 	}
 	if err != nil {
-		return row, err
+		return row, r.explain(err)
 	}
 	value := row.Record.Value
-	if !utf8.Valid(value) {
-		return row, r.opt.notUTF8(row.Line)
+	if r.opt.CheckText(value, false) != nil {
+		return row, r.opt.checkLines(value, row.Line)
 	}
 	if r.scanner.arrays > 1 && value[0] != '{' {
-		return row, fmt.Errorf("line %d: found a second top-level array; to store each array as one record, set %s to jsonl", row.Line, r.opt.name("Format"))
+		return row, fmt.Errorf("line %d: found a second top-level array; to store each array as one record, use %s", row.Line, r.opt.spell("Format", JSONLines))
 	}
 	row.Record.Value = compact(value)
 	r.count++
@@ -116,6 +144,23 @@ func (r *jsonReader) next() (Row, error) {
 		r.first = row.Record.Value
 	}
 	return row, nil
+}
+
+// explain adds to a syntax error the options with which the input loads.
+func (r *jsonReader) explain(err error) error {
+	mistake, ok := errors.AsType[*syntaxError](err)
+	if !ok {
+		return err
+	}
+
+	text := mistake.before
+	if strings.HasPrefix(mistake.rest, "\x00") {
+		text = append(bytes.Clone(text), 0)
+	}
+	if wrongCharset := r.opt.checkLines(text, mistake.start); wrongCharset != nil {
+		return wrongCharset
+	}
+	return fmt.Errorf("%w; %s", err, r.opt.linesAdvice())
 }
 
 // compact removes the white space from valid JSON in place. json.Compact would validate it a second time.

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"unicode/utf8"
 
 	"logbook/engine/record"
 )
@@ -16,6 +15,9 @@ type lineScanner struct {
 	in     *bufio.Reader
 	line   int64 // number of the last line read
 	offset int64 // bytes read
+
+	check   *Options // if set, each line must pass its CheckText
+	started bool     // a line that is not empty has been checked
 }
 
 // newLineScanner returns a scanner, and a sample of the first lines with LF or CR LF endings.
@@ -54,7 +56,15 @@ func (s *lineScanner) next() ([]byte, error) {
 	}
 	s.line++
 	s.offset += int64(len(line))
-	return bytes.TrimSuffix(bytes.TrimSuffix(line, []byte("\n")), []byte("\r")), nil
+	line = bytes.TrimSuffix(bytes.TrimSuffix(line, []byte("\n")), []byte("\r"))
+
+	if s.check != nil {
+		if err := s.check.CheckText(line, !s.started); err != nil {
+			return nil, fmt.Errorf("line %d: %w", s.line, err)
+		}
+		s.started = s.started || len(line) > 0
+	}
+	return line, nil
 }
 
 // crReader converts CR to LF.
@@ -69,17 +79,17 @@ func (c crReader) Read(b []byte) (int, error) {
 // readLines returns a parser that makes a record of each line, blank ones included.
 func readLines(in *bufio.Reader, opt *Options) (func() (Row, error), error) {
 	lines, _, err := newLineScanner(in, 1)
-	noted := false
+	if err != nil {
+		return nil, err
+	}
+
+	lines.check = opt
 	return func() (Row, error) {
 		from := lines.offset
 		line, err := lines.next()
 		if err != nil {
 			return Row{}, err
 		}
-		if !noted && !utf8.Valid(line) {
-			noted = true
-			opt.notef("line %d is not UTF-8, and is stored as it is; to convert the file, set %s", lines.line, opt.name("Charset"))
-		}
 		return Row{Record: record.Record{Value: append([]byte{}, line...)}, Line: lines.line, Size: int(lines.offset - from)}, nil
-	}, err
+	}, nil
 }

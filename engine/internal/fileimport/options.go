@@ -1,6 +1,7 @@
 package fileimport
 
 import (
+	"cmp"
 	"encoding/csv"
 	"fmt"
 	"path/filepath"
@@ -10,6 +11,10 @@ import (
 	"time"
 	"unicode"
 	"unicode/utf8"
+
+	"golang.org/x/text/encoding/htmlindex"
+
+	"logbook/engine/internal/shell"
 )
 
 // The input formats.
@@ -71,16 +76,13 @@ func (o *Options) spell(field string, value any) string {
 		text = strings.TrimSuffix(row.String(), "\n")
 	}
 
-	_, isInteger := value.(int64)
 	switch {
 	case len(text) > maxSpelled || strings.ContainsFunc(text, unicode.IsControl):
 		return name + " with the names from the file"
 	case !o.isFlag(field):
 		return fmt.Sprintf("%s = %#v", name, value)
-	case isInteger:
-		return name + " " + text
 	}
-	return name + " '" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+	return name + " " + shell.Quote(text)
 }
 
 // maxSpelled limits the value that spell prints, in bytes.
@@ -99,10 +101,10 @@ func (o *Options) Validate() error {
 			return fmt.Errorf(`%s gives the column %q the type %q; use "text" or "number"`, o.name("Types"), column, kind)
 		}
 	}
-	switch _, knownCharset := findCharset(o.Charset); {
-	case !knownCharset:
-		return fmt.Errorf("%s is %q; use utf-8 or a single-byte charset such as windows-1252, iso-8859-2 or macintosh, or convert the file with iconv",
-			o.name("Charset"), o.Charset)
+	switch _, unknownCharset := htmlindex.Get(cmp.Or(o.Charset, "utf-8")); {
+	case unknownCharset != nil:
+		return fmt.Errorf("%s is %q; use a name that web browsers know, such as windows-1252, "+
+			"iso-8859-2, shift_jis or utf-16le, or convert the file with iconv", o.name("Charset"), o.Charset)
 	case o.Format == File && o.Charset != "":
 		return fmt.Errorf("a file that is stored as one record is not converted; omit %s", o.name("Charset"))
 	case o.Format == Lines && o.Key+o.Time != "":
@@ -158,10 +160,22 @@ var logName = regexp.MustCompile(`(?i)([._]log|^syslog|\.out)([-._]\d[-\d._]*)?(
 
 func (o *Options) isLogFile() bool { return logName.MatchString(filepath.Base(o.File)) }
 
+// linesAdvice says how to load a file whose rows cannot be parsed.
+func (o *Options) linesAdvice() string {
+	advice := "to store each line as it is, use " + o.spell("Format", Lines)
+	if o.usesFields() {
+		advice += " and omit the options for fields"
+	}
+	return advice
+}
+
 // explain adds to a parse error that the format may have been guessed wrongly.
 func (o *Options) explain(err error) error {
 	if !o.survey.guessed || o.Format == Lines || o.usesFields() || isInterruption(err) {
 		return err
 	}
-	return fmt.Errorf("%w; if the file is plain text, set %s to lines", err, o.name("Format"))
+	if strings.Contains(err.Error(), o.linesAdvice()) {
+		return err
+	}
+	return fmt.Errorf("%w; if the file is plain text, use %s", err, o.spell("Format", Lines))
 }
