@@ -181,7 +181,7 @@ func (l *Log) discardTornTail(s *segment, x *index, end int64, cause error) erro
 	}
 	if tail.isCorrupt(l.epochAt(x.next)) {
 		return &CorruptionError{File: s.path, Position: end, Offset: x.next, Remedy: remedyRepair(l.dir), Err: cause,
-			Reason: fmt.Sprintf("not a torn write: no sector is missing and %d intact batches follow", len(tail.intact))}
+			Reason: "not a torn write: no missing sector or missing end explains the damage"}
 	}
 	// Strip the repair advice from the error before logging it, because the log opens without an operator.
 	if ce, ok := errors.AsType[*CorruptionError](cause); ok {

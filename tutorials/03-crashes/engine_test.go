@@ -21,9 +21,9 @@ var strict = commitlog.Options{Recovery: commitlog.Strict}
 func TestL03_RecoveryTruncatesAnInvalidTailUnlessStrict(t *testing.T) {
 	valid := fileSize(crashedLog(nil))
 	for name, tail := range map[string][]byte{
-		"incomplete":      torn(100),
-		"malformed":       []byte("this is not a frame"),
-		"not consecutive": frameAt(stored + 1),
+		"incomplete": torn(100),
+		"malformed":  []byte("this is not a frame"),
+		"stale":      frameAt(2),
 	} {
 		dir := crashedLog(tail)
 		require.Contains(t, reopen(dir, strict), "CorruptionError", name)
@@ -141,10 +141,18 @@ func TestL03_ALowSyncMarkLosesRecordsOnlyAfterASecondFault(t *testing.T) {
 
 	corrupted := disk.LosePower()
 	corrupted.Edit("log"+logFile, flipBit(stored-1))
+	require.Contains(t, reopen("log", smallLog(corrupted)), "CorruptionError", "no crash flips a bit")
+
+	zeroEnd := func(file []byte) []byte {
+		clear(file[700:])
+		return file
+	}
+	corrupted = disk.LosePower()
+	corrupted.Edit("log"+logFile, zeroEnd)
 	require.Equal(t, fmt.Sprint(stored-1, " records"), reopen("log", smallLog(corrupted)))
 
 	corrupted = disk.Kill() // the page cache keeps the latest mark
-	corrupted.Edit("log"+logFile, flipBit(stored-1))
+	corrupted.Edit("log"+logFile, zeroEnd)
 	require.Contains(t, reopen("log", smallLog(corrupted)), "CorruptionError",
 		"control: without the low mark")
 }
