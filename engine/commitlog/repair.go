@@ -63,7 +63,7 @@ type segmentRewrite struct {
 // quarantineSuffix is added to the file names of a corrupt log's original files, which are kept for inspection.
 const quarantineSuffix = ".damaged"
 
-// PlanRepair scans a log and returns its problems and a repair plan. It changes nothing and takes no lock. If the log
+// PlanRepair scans a log and returns its problems and a repair plan. It changes nothing and holds no lock. If the log
 // belongs to a broker that crashed, the broker's journal is first replayed in memory. The log may be open, and its
 // latest appends may then be left out.
 //
@@ -109,6 +109,7 @@ func (v *replayView) planRepair(dir string, format record.Format) (*Repair, erro
 	}
 	if len(r.Found) == 0 {
 		r.Do, r.rewrites = nil, nil
+		v.reportAltered(r)
 	}
 	return r, nil
 }
