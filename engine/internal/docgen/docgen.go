@@ -8,7 +8,6 @@ import (
 	"flag"
 	"os"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"testing"
 )
@@ -18,10 +17,20 @@ var update = flag.Bool("update", false, "regenerate the generated sections of th
 // Updating reports whether the test runs with -update.
 func Updating() bool { return *update }
 
+// packageDir is where the test began, before any t.Chdir. Unlike this file's name, it does not
+// depend on -trimpath.
+var packageDir, _ = os.Getwd()
+
 // Dir returns the path of the docs directory.
 func Dir() string {
-	_, file, _, _ := runtime.Caller(0)
-	return filepath.Join(filepath.Dir(file), "..", "..", "..", "docs")
+	root := packageDir
+	for root != filepath.Dir(root) {
+		if _, err := os.Stat(filepath.Join(root, "go.mod")); err == nil {
+			break
+		}
+		root = filepath.Dir(root)
+	}
+	return filepath.Join(root, "docs")
 }
 
 // Block checks that a generated section of a documentation page is up to date. The section lies between
