@@ -61,12 +61,12 @@ Requires the quorum controller.`,
 func removeCommand(o *globalFlags) *cobra.Command {
 	return &cobra.Command{
 		Use: "remove BROKER", Short: "Remove a broker from the cluster", Args: checkArgs(cobra.ExactArgs(1)),
-		Long: `Remove takes a drained broker out of the cluster. Take its vote first, or the quorum briefly goes on
-counting it. Afterwards, stop it and delete it from LOGBOOK_PEERS before the other brokers next
-restart. It can rejoin as a new broker with an empty data directory. Requires the quorum controller.`,
+		Long: `Remove takes a drained broker out of the cluster, and takes its vote. Afterwards, stop it and
+delete it from LOGBOOK_PEERS before the other brokers next restart. It can rejoin as a new broker
+with an empty data directory. Requires the quorum controller.`,
 		Example: `  logbook cluster drain 3
   logbook cluster status   # repeat until nothing is being reassigned
-  logbook cluster vote take 3 && logbook cluster remove 3`,
+  logbook cluster remove 3`,
 		RunE: changeMember(o, "remove"),
 	}
 }

@@ -278,3 +278,16 @@ func TestABrokerIsAddedWhileTheOthersRun(t *testing.T) {
 	w.start(2)
 	w.runUntil("three of four voters elect a controller", func() bool { return w.active() != nil })
 }
+
+// The removed broker and one of the three other voters stop as soon as the command has returned.
+func TestRemovedBrokerHasNoVote(t *testing.T) {
+	for removed := range replica.BrokerID(4) {
+		w := startCluster(t, 4)
+		require.NoError(t, w.changeMember(removed+1, controller.RemoveBroker))
+		w.kill(removed + 1)
+		w.kill((removed+1)%4 + 1)
+
+		w.runFor(4 * session)
+		require.NoError(t, w.createOn("flights", 1, 2), "broker %d was removed", removed+1)
+	}
+}
