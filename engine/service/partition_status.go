@@ -76,7 +76,17 @@ func (s *Service) FrameDigests(p Partition, from int64, max int) ([]commitlog.Fr
 
 // Unusable lists the local replicas that are offline because of corruption, missing files or disk errors.
 func (s *Service) Unusable() []Partition {
-	return slices.DeleteFunc(s.node.Partitions(), func(p Partition) bool { return s.node.Report(p).Err == nil })
+	return slices.DeleteFunc(s.node.Partitions(), func(p Partition) bool {
+		return s.node.Report(p).Err == nil || !s.isAssigned(p)
+	})
+}
+
+// isAssigned reports whether this broker should have a replica of p. The node also knows the logs
+// of a topic whose creation has failed.
+func (s *Service) isAssigned(p Partition) bool {
+	a, _ := s.Image().Assignment(p)
+	adopting := s.adoption != nil && slices.Contains(s.adoption.Logs, p)
+	return adopting || slices.Contains(a.Replicas, s.cfg.ID)
 }
 
 // QuorumProblem returns the reason why this broker cannot join the cluster, or "" if there is none.
