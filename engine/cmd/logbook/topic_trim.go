@@ -56,6 +56,10 @@ elected still has the records.`,
 				plan := make([]trimResult, len(partitions))
 				err = schedule.Each(len(plan), maxConcurrentRequests, func(i int) (err error) {
 					plan[i], err = planTrim(ctx, transport, partitions[i], at)
+					if err == nil && dryRun {
+						// No record precedes offset 0, but the broker refuses this as it would the plan.
+						err = applyTrim(ctx, transport, trimResult{TopicPartition: partitions[i]})
+					}
 					return err
 				})
 				if err == nil && !dryRun {

@@ -99,3 +99,24 @@ func TestTrimAtAnOffsetBehindAnOpenTransaction(t *testing.T) {
 	producer.End(true)
 	assert.Eventually(t, func() bool { return plan(1) == nil }, time.Minute, time.Millisecond)
 }
+
+func TestDryRunOfTrimReportsARefusal(t *testing.T) {
+	t.Parallel()
+	a := startBroker(t, "--kafka-external-port", "0")
+	for name, target := range map[string]string{
+		"logbook":   a.address,
+		"kafka":     "kafka://" + a.kafkaExternal,
+		"directory": filepath.Join(t.TempDir(), "new"),
+	} {
+		_, stderr, code := run(t, "", "topic", "create", name, "--set", "cleanup.policy=compact", "-b", target)
+		require.Zero(t, code, stderr)
+
+		_, refusal, want := run(t, "", "topic", "trim", name, "--before", "end", "-b", target)
+		require.NotZero(t, want, name)
+
+		plan, stderr, code := run(t, "", "topic", "trim", name, "--before", "end", "--dry-run", "-b", target)
+		assert.Equal(t, want, code, name)
+		assert.Equal(t, refusal, stderr)
+		assert.Empty(t, plan)
+	}
+}
