@@ -2,12 +2,11 @@ package server
 
 import (
 	"logbook/engine/controller"
-	"logbook/engine/internal/failover"
 	"logbook/engine/service"
 	"logbook/engine/wire"
 )
 
-func handleFailover(s *session, q failover.Request, reply func(any, error)) {
+func handleFailover(s *session, q wire.Failover, reply func(any, error)) {
 	p := service.Partition{Topic: q.Topic, ID: q.Partition}
 	done := func(f controller.FailoverResult, err error) {
 		reply(wire.FailoverReply{

@@ -1,7 +1,6 @@
 package wire
 
 import (
-	"logbook/engine/internal/failover"
 	"logbook/engine/topic"
 )
 
@@ -62,7 +61,7 @@ var Messages = []Message{
 	{"change_rules", "Adds and removes ACLs.", ChangeRules{}, Empty{}},
 	{"list_quotas", "Lists the quotas of Kafka's clients.", Empty{}, ListQuotasReply{}},
 	{"set_quota", "Sets a quota for Kafka's clients. It replaces the earlier one for the same user and client id.", Quota{}, Empty{}},
-	{"failover", "Elects a new leader for a partition whose leader has failed.", failover.Request{}, FailoverReply{}},
+	{"failover", "Elects a new leader for a partition whose leader has failed.", Failover{}, FailoverReply{}},
 	{"catch_up", "Makes this broker's replica fetch the records that it is missing.", PartitionRequest{}, Empty{}},
 	{"recover", "Returns this broker's replica to the ISR, truncating its log where it diverges from the leader's.", PartitionRequest{}, Empty{}},
 }
@@ -538,6 +537,13 @@ type Move struct {
 	From      []BrokerID `json:"from"`
 	To        []BrokerID `json:"to"`
 	Done      []BrokerID `json:"done" doc:"target replicas that have caught up"`
+}
+
+// Failover requests a leader election.
+type Failover struct {
+	Topic     string `json:"topic"`
+	Partition int    `json:"partition"`
+	Unclean   bool   `json:"unclean,omitempty" doc:"accept a loss of records; quorum controller only"`
 }
 
 // FailoverReply reports a partition's old and new leader after a failover.
