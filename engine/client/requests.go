@@ -180,14 +180,6 @@ func (c *Client) Latest(ctx context.Context, name string, partition int) (int64,
 	return c.listOffsets(ctx, wire.ListOffsets{Topic: name, Partition: partition, At: "latest"})
 }
 
-// OffsetAt returns the offset of the first record whose timestamp is at or after the given time. If there is none, it
-// returns the offset after the last record.
-//
-// Errors: wire.UnknownTopic, UnknownPartition, Damaged, NotLeader, Unavailable, and those listed on the Client type.
-func (c *Client) OffsetAt(ctx context.Context, name string, partition int, at time.Time) (int64, error) {
-	return c.listOffsets(ctx, wire.ListOffsets{Topic: name, Partition: partition, At: "time", Timestamp: at.UnixMilli()})
-}
-
 func (c *Client) listOffsets(ctx context.Context, q wire.ListOffsets) (int64, error) {
 	r, err := retry[wire.ListOffsetsReply](ctx, c, c.leader(q.Topic, q.Partition), "list_offsets", q, 0)
 	return r.Offset, err

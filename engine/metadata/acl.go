@@ -181,14 +181,9 @@ func (i *Image) GrantsTo(r Resource, principal string) []Grant {
 	return nil
 }
 
-// Allows reports whether the ACLs allow an operation, and whether any ACL matches the resource. If none does, the
-// caller applies its default (Kafka's allow.everyone.if.no.acl.found).
-func (i *Image) Allows(principal, host string, op Operation, kind ResourceKind, name string) (allowed, ruled bool) {
-	return i.AllowsAny([]string{principal}, host, op, kind, name)
-}
-
 // AllowsAny checks the ACLs for a client that has several principals. The operation is allowed if at least one
-// principal is allowed and none is denied. ruled reports whether any ACL matches the resource.
+// principal is allowed and none is denied. ruled reports whether any ACL matches the resource. If none does, the
+// caller applies its default (Kafka's allow.everyone.if.no.acl.found).
 func (i *Image) AllowsAny(principals []string, host string, op Operation, kind ResourceKind, name string) (allowed, ruled bool) {
 	denied := false
 	principals = append([]string{everyUser}, principals...)

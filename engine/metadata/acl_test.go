@@ -70,10 +70,10 @@ func TestACLsMatchKafka(t *testing.T) {
 		{"User:operator", "1.2.3.4", metadata.DescribeConfigs, cluster, metadata.ClusterName, true, true},
 		{"User:operator", "1.2.3.4", metadata.Alter, cluster, metadata.ClusterName, false, true},
 	} {
-		allowed, ruled := image.Allows(c.principal, c.host, c.op, c.kind, c.name)
+		allowed, ruled := image.AllowsAny([]string{c.principal}, c.host, c.op, c.kind, c.name)
 		assert.Equal(t, []bool{c.allowed, c.ruled}, []bool{allowed, ruled}, "%+v", c)
 	}
-	allowed, ruled := new(metadata.Image).Allows("User:alice", "", metadata.Read, topic, "orders")
+	allowed, ruled := new(metadata.Image).AllowsAny([]string{"User:alice"}, "", metadata.Read, topic, "orders")
 	assert.False(t, allowed || ruled)
 }
 

@@ -33,11 +33,6 @@ func Acting(before, after topic.Settings, activeBefore []string) (out []string) 
 	return out
 }
 
-// Acts reports whether a setting has an effect on the topic.
-func (t *Topic) Acts(name string) bool {
-	return !slices.Contains(optInSettings, name) || slices.Contains(t.Acting, name)
-}
-
 // Unsynced returns the topic's flush policy: how many acknowledged records may await fsync, and for how long.
 func (t *Topic) Unsynced() commitlog.Unsynced { return t.unsynced }
 

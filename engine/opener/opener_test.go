@@ -59,7 +59,7 @@ func TestSameProgramOnEveryBackend(t *testing.T) {
 			assert.Equal(t, []any{int64(5), true}, []any{offset, ok})
 
 			_, err = log.CreateTopic(t.Context(), "hashed", 1, topic.SHA256)
-			if log.Capabilities().Partitioners {
+			if kind != opener.Kafka {
 				require.NoError(t, err)
 			} else {
 				var e *failure.Error

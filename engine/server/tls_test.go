@@ -20,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"logbook/engine/client"
+	"logbook/engine/internal/tlsfiles"
 	"logbook/engine/server"
 	"logbook/engine/wire"
 )
@@ -54,7 +55,7 @@ func testMutualTLS(t *testing.T) {
 	dial := func(certFile, keyFile string) error {
 		own, err := server.ClientTLS(filepath.Join(dir, "ours.crt"))
 		require.NoError(t, err)
-		require.NoError(t, server.WithCertificate(own, certFile, keyFile))
+		require.NoError(t, tlsfiles.WithCertificate(own, certFile, keyFile))
 		c, err := client.New(client.Options{Brokers: w.Addresses(), TLS: own, Patience: 300 * time.Millisecond, Dial: w.Dial})
 		require.NoError(t, err)
 		defer c.Close()
