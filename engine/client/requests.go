@@ -212,7 +212,7 @@ func (c *Client) Cluster(ctx context.Context) (wire.ClusterReply, error) {
 
 // Storage returns a broker's disk usage and replica sizes.
 //
-// Errors: wire.BadRequest (there is no such broker, or it runs Logbook 1.0), and those listed on the Client type.
+// Errors: wire.BadRequest (there is no such broker), and those listed on the Client type.
 func (c *Client) Storage(ctx context.Context, id wire.BrokerID) (wire.BrokerStorage, error) {
 	r, err := retry[wire.ClusterReply](ctx, c, c.broker(id), "describe_cluster", wire.DescribeCluster{Storage: true}, 0)
 	if err != nil {
@@ -220,7 +220,7 @@ func (c *Client) Storage(ctx context.Context, id wire.BrokerID) (wire.BrokerStor
 	}
 	if r.Storage == nil {
 		return wire.BrokerStorage{}, &wire.Error{
-			Code: wire.BadRequest, Message: fmt.Sprintf("broker %d does not describe its storage: upgrade it to version 1.1 or later", id),
+			Code: wire.BadRequest, Message: fmt.Sprintf("broker %d did not describe its storage", id),
 		}
 	}
 	return *r.Storage, nil

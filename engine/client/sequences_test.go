@@ -186,9 +186,8 @@ func TestRejectedSequence(t *testing.T) {
 		rejection  wire.Error
 		idempotent bool
 	}{
-		"out of order":   {wire.Error{Code: wire.BadRequest}, true},
-		"corrupt":        {wire.Error{Code: wire.Damaged}, false},
-		"corrupt in 1.0": {wire.Error{Code: wire.Unavailable, Message: "node: the log could not be read to see what producers have written"}, false},
+		"out of order": {wire.Error{Code: wire.BadRequest}, true},
+		"corrupt":      {wire.Error{Code: wire.Damaged}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -8,7 +8,6 @@ import (
 )
 
 // EffectiveSettings returns the settings in effect for a topic, including inherited ones, sorted by name.
-// It returns nil if the broker runs Logbook 1.0 or 1.1, which do not report them.
 //
 // Errors: wire.UnknownTopic, and those listed on the Client type.
 func (c *Client) EffectiveSettings(ctx context.Context, name string) ([]topic.EffectiveSetting, error) {

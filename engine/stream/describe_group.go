@@ -23,7 +23,7 @@ func (c *Client) DescribeGroup(ctx context.Context, name string) (Group, error) 
 		return Group{}, ErrClosed
 	}
 	g, err := c.t.DescribeGroup(ctx, name)
-	// Kafka and Logbook 1.1 brokers do not report the lag of partitions without a committed offset, so compute it here.
+	// Apache Kafka does not report the lag of partitions without a committed offset, so compute it here.
 	if err == nil && len(g.Uncommitted) == 0 {
 		g.Uncommitted, err = c.listUncommitted(ctx, g)
 	}

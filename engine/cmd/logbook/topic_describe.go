@@ -4,8 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"maps"
-	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -92,12 +90,6 @@ func formatTotal(partitions []partitionJSON) string {
 
 // printSettings prints the topic's own settings as name=value, then the inherited ones with their source.
 func printSettings(w io.Writer, t wire.Topic) {
-	if t.Effective == nil { // brokers up to 1.1 do not report effective settings
-		for _, name := range slices.Sorted(maps.Keys(t.Settings)) {
-			fmt.Fprintf(w, "%s=%s\n", name, t.Settings[name])
-		}
-		return
-	}
 	inherited := "inherited settings:\n"
 	for _, s := range topicconfig.FilterForDisplay(t.Effective) {
 		note := ""

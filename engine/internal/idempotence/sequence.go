@@ -5,7 +5,6 @@ package idempotence
 import (
 	"errors"
 	"math"
-	"strings"
 
 	"logbook/engine/failure"
 	"logbook/engine/record"
@@ -61,15 +60,15 @@ func (s *Sequence) BumpEpoch() {
 }
 
 // CannotDeduplicate reports whether err means that corruption keeps the leader from loading its producer state. Such a
-// leader may still accept a batch without a producer ID. Release 1.0 has no code for this, so its message is matched.
+// leader may still accept a batch without a producer ID.
 func CannotDeduplicate(err error) bool {
 	e, ok := errors.AsType[*failure.Error](err)
-	return ok && (e.Code == failure.Damaged || strings.Contains(e.Message, "could not be read to see what producers have written"))
+	return ok && e.Code == failure.Damaged
 }
 
 // mayBeOutOfOrder reports whether err may be the rejection of a sequence number, as by a new leader that lacks earlier
-// batches. Release 1.0 reports that as an internal error.
+// batches.
 func mayBeOutOfOrder(err error) bool {
 	e, ok := errors.AsType[*failure.Error](err)
-	return ok && (e.Code == failure.BadRequest || (e.Code == failure.Internal && strings.Contains(e.Message, "sequence number")))
+	return ok && e.Code == failure.BadRequest
 }

@@ -30,12 +30,6 @@ func TestFinish(t *testing.T) {
 		"internal error": {&failure.Error{Code: failure.Internal}, false, newEpoch},
 		"out of order":   {&failure.Error{Code: failure.BadRequest}, true, newEpoch},
 		"corrupt":        {&failure.Error{Code: failure.Damaged}, true, nil},
-		"out of order in 1.0": {
-			&failure.Error{Code: failure.Internal, Message: "node: t/0: producer 1 sent a batch from sequence number 3 on, where 1 is due"}, true, newEpoch,
-		},
-		"corrupt in 1.0": {
-			&failure.Error{Code: failure.Unavailable, Message: "node: the log could not be read to see what producers have written; try again"}, true, nil,
-		},
 	} {
 		s := newSequence()
 		s.Finish(3, nil)
