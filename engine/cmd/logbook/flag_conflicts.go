@@ -30,7 +30,6 @@ var flagConflicts = slices.Concat([]flagRule{
 	{"consume", "format", []string{"key-separator"}, "use %k in the format to print the key"},
 	{"consume", "schema", []string{"schema-registry"}, "both supply the schema"},
 	{"consume", "exit", []string{"follow", "group"}, "--exit stops at the end of the log instead of waiting"},
-	{"topic create", "partitioner", []string{"router"}, "--router is an alias of --partitioner"},
 	{"bench", "json", []string{"plot"}, "the JSON output already includes the percentiles"},
 	{"group reset", "shift-by", []string{"to"}, "both set the new offset"},
 	{"serve", "", []string{"broker", "user", "timeout"}, "it is for commands that connect to a broker"},

@@ -55,8 +55,6 @@ func topicCommand(o *globalFlags) *cobra.Command {
 	create.Flags().IntVarP(&t.Partitions, "partitions", "p", 1, "number of partitions; can be increased later, but not decreased")
 	create.Flags().IntVarP(&t.Replication, "replication", "r", 0, "replication factor; 0 means the number of brokers, up to 3")
 	create.Flags().StringVar(&t.Partitioner, "partitioner", "murmur2", "key hash: murmur2 (Java clients), crc32 (librdkafka), sha256 or fnv1a")
-	create.Flags().StringVar(&t.Partitioner, "router", "murmur2", "")
-	_ = create.Flags().MarkHidden("router") // former name of --partitioner
 	create.Flags().StringArrayVar(&set, "set", nil, "topic setting as name=value, such as retention.ms=7d; may be repeated")
 	create.Flags().BoolVar(&ifNotExists, "if-not-exists", false, "succeed without a change if the topic exists")
 	list := &cobra.Command{
@@ -97,7 +95,7 @@ func reportExistingTopic(cmd *cobra.Command, o *globalFlags, c logClient, want w
 	}
 	compare(cmd.Flags().Changed("partitions"), "partitions", len(t.Partitions), want.Partitions)
 	compare(want.Replication != 0, "replication", t.Replication, want.Replication)
-	compare(cmd.Flags().Changed("partitioner") || cmd.Flags().Changed("router"), "partitioner", t.Partitioner, want.Partitioner)
+	compare(cmd.Flags().Changed("partitioner"), "partitioner", t.Partitioner, want.Partitioner)
 	for _, name := range slices.Sorted(maps.Keys(want.Settings)) {
 		compare(t.Settings[name] != want.Settings[name], name, cmp.Or(t.Settings[name], "(default)"), want.Settings[name])
 	}
