@@ -106,7 +106,7 @@ func (b backoff) gradePayroll() error {
 		}
 		return payrollSpec{stableID: true, onError: "abort"}.run(ctx, opts, run, salaries, retrying)
 	}
-	return GradeStoppedConsumers(payroll, balancesWith(kgo.ReadCommitted()))
+	return gradeStoppedConsumers(payroll, balancesWith(kgo.ReadCommitted()))
 }
 
 func TestBackoffGetsItsVerdictInACell(t *testing.T) {

@@ -11,12 +11,12 @@ import (
 	"logbook/engine/kafkatest"
 )
 
-// GradePayroll is the grader of lesson 30. After the checks of [GradeStoppedConsumers], it lets
+// GradePayroll is the grader of lesson 30. After the checks of gradeStoppedConsumers, it lets
 // SIGTERM end the salaries early, before each of them in turn, and then lets it interrupt a
 // commit that waits to be retried, and a lookup. Each of those runs must end its transaction, pay
 // everyone or nobody, and report success only if it paid everyone.
 func GradePayroll(payroll payrollJob, balances balancesService) error {
-	if err := GradeStoppedConsumers(payroll, balances); err != nil {
+	if err := gradeStoppedConsumers(payroll, balances); err != nil {
 		return err
 	}
 

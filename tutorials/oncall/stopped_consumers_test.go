@@ -161,7 +161,7 @@ func TestGradeStoppedConsumers(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			requireVerdict(t, c.want, GradeStoppedConsumers(c.payroll.run, c.balances))
+			requireVerdict(t, c.want, gradeStoppedConsumers(c.payroll.run, c.balances))
 		})
 	}
 }
@@ -175,5 +175,5 @@ func TestGradeStoppedConsumersExpiresFetches(t *testing.T) {
 		return balancesWith(kgo.ReadCommitted())(ctx, opts, apply)
 	}
 
-	requireVerdict(t, "", GradeStoppedConsumers(payroll.run, balances))
+	requireVerdict(t, "", gradeStoppedConsumers(payroll.run, balances))
 }

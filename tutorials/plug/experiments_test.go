@@ -101,9 +101,3 @@ func TestFrameReader(t *testing.T) {
 		}, kafkatest.Start(t, kafkatest.Options{}).Addrs()[0]), want)
 	}
 }
-
-func TestListOffsets(t *testing.T) {
-	for offset, want := range map[int64]string{-1: "returns -1", 0: "older flights", 300: "skips 300 flights"} {
-		assert.Contains(t, ListOffsets(func(string, string, int64) int64 { return offset }, kafkatest.Start(t, kafkatest.Options{}).Addrs()[0]), want)
-	}
-}

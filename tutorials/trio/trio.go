@@ -28,11 +28,6 @@ import (
 	"logbook/engine/record"
 )
 
-// ErrTooSlow is an error that the finale of earlier releases returns if another broker acknowledges a write to the isolated leader.
-//
-// Deprecated: That can no longer happen, and [Run] returns it like any other error.
-var ErrTooSlow = errors.New("the write did not reach the isolated leader")
-
 const (
 	controllerID     = 1
 	runTimeout       = time.Minute
