@@ -24,19 +24,6 @@ func Tear(dir string, rec record.Record, n int) {
 	})
 }
 
-// CutLastFrame removes the last complete frame (record batch) from the log in dir, by truncating its last segment.
-func CutLastFrame(dir string) {
-	in := Must(commitlog.Inspect(nil, dir))
-	last, end := in.Segments[len(in.Segments)-1], int64(0)
-	// An error here only means that the segment ends in a partly written batch. Ignore it, since the truncation removes
-	// that batch too.
-	_ = commitlog.InspectFrames(nil, last, in.Format, func(f commitlog.FrameAt) bool {
-		end = f.Position
-		return true
-	})
-	editFile(last.File, func(file *os.File) error { return file.Truncate(end) })
-}
-
 func editFile(name string, change func(*os.File) error) {
 	file := Must(os.OpenFile(name, os.O_RDWR, 0))
 	defer file.Close()

@@ -30,7 +30,7 @@ func TestTearAcceptsARecordWithoutATimestamp(t *testing.T) {
 	}
 }
 
-func TestTearAndCutLastFrame(t *testing.T) {
+func TestTearALongBatch(t *testing.T) {
 	dir := t.TempDir()
 	log := lab.Must(commitlog.Open(dir, commitlog.Options{}))
 	for _, flight := range lab.Departures(0, 3) {
@@ -41,8 +41,4 @@ func TestTearAndCutLastFrame(t *testing.T) {
 	in := lab.Must(commitlog.Inspect(nil, dir))
 	assert.EqualValues(t, 3, in.End)
 	assert.EqualValues(t, in.Segments[0].Used+50, in.Segments[0].Bytes)
-	lab.CutLastFrame(dir)
-	in = lab.Must(commitlog.Inspect(nil, dir))
-	assert.EqualValues(t, 2, in.End)
-	assert.NoError(t, in.Segments[0].Damage)
 }

@@ -22,7 +22,7 @@ type Generation struct {
 
 // ShowGenerations shows the owner of each partition in each generation.
 func ShowGenerations(history []Generation) {
-	show(protocol.MIMEImageSVG, GenerationsSVG(history), generationsText(history))
+	show(protocol.MIMEImageSVG, generationsSVG(history), generationsText(history))
 }
 
 func generationsText(history []Generation) string {
@@ -61,8 +61,8 @@ func partitionNamer(history []Generation) func(group.Partition) string {
 	return func(p group.Partition) string { return fmt.Sprint(p.ID) }
 }
 
-// GenerationsSVG draws a consumer group's partition assignments, with a row per generation and a column per member.
-func GenerationsSVG(history []Generation) string {
+// generationsSVG draws a consumer group's partition assignments, with a row per generation and a column per member.
+func generationsSVG(history []Generation) string {
 	var members []string
 	maxOwned := 1
 	left, square, column := genLeft, genSquare, 0

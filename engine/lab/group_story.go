@@ -9,13 +9,12 @@ import (
 )
 
 // GroupStory simulates a consumer group that subscribes to the topic "flights". Members behave like real clients: they
-// send heartbeats and rejoin during a rebalance. Simulated time advances only in [GroupStory.Wait].
+// rejoin during a rebalance. No time passes, so no session expires.
 type GroupStory struct {
 	group    *group.Group
 	assignor group.Assignor
-	now      time.Time
-	members  map[string]bool // whether each member still sends heartbeats
-	trigger  string          // the event that triggered the current rebalance
+	members  map[string]bool
+	trigger  string // the event that triggered the current rebalance
 	history  []Generation
 }
 
@@ -25,7 +24,6 @@ func PlayGroup(partitions int, assignor group.Assignor) *GroupStory {
 	return &GroupStory{
 		group:    group.New("dashboards", map[string]int{"flights": partitions}),
 		assignor: assignor,
-		now:      time.Unix(0, 0),
 		members:  map[string]bool{},
 	}
 }
@@ -48,45 +46,14 @@ func (s *GroupStory) Leave(name string) {
 	s.completeRebalance()
 }
 
-// Silence makes a member unresponsive, as if its process were paused. It no longer sends heartbeats or rejoins the
-// group.
-func (s *GroupStory) Silence(name string) {
-	s.members[name] = false
-	s.trigger = name + " times out"
-}
-
-// Wait advances the clock. Members send a heartbeat every second, and the session timeout is 10 seconds.
-func (s *GroupStory) Wait(d time.Duration) {
-	for end := s.now.Add(d); s.now.Before(end); {
-		s.now = s.now.Add(time.Second)
-		for _, name := range s.liveMembers() {
-			s.sendIgnoringError(group.Request{Kind: group.Heartbeat, Member: name, Generation: s.group.Generation()})
-		}
-		s.group.Tick(s.now)
-		s.completeRebalance()
-	}
-}
-
 // Commit sends a member's offset commit, tagged with the given generation, and returns the coordinator's error.
 func (s *GroupStory) Commit(name string, generation int32, partition int, offset int64) error {
 	offsets := map[group.Partition]int64{{Topic: "flights", ID: partition}: offset}
 	return s.sendRequest(group.Request{Kind: group.Commit, Member: name, Generation: generation, Offsets: offsets})
 }
 
-// Generations returns the group's history.
-func (s *GroupStory) Generations() []Generation { return s.history }
-
 // Show draws which member had which partitions in each generation.
 func (s *GroupStory) Show() { ShowGenerations(s.history) }
-
-func (s *GroupStory) liveMembers() (names []string) {
-	for _, name := range slices.Sorted(maps.Keys(s.members)) {
-		if s.members[name] {
-			names = append(names, name)
-		}
-	}
-	return names
-}
 
 func (s *GroupStory) sendJoin(name string) {
 	r := group.Request{
@@ -99,17 +66,17 @@ func (s *GroupStory) sendJoin(name string) {
 	s.sendIgnoringError(r)
 }
 
-// completeRebalance sends Join and Sync requests for the live members until no rebalance is in progress.
+// completeRebalance sends Join and Sync requests for the members until no rebalance is in progress.
 func (s *GroupStory) completeRebalance() {
 	for range 10 {
 		if s.group.State() == group.Preparing {
-			for _, name := range s.liveMembers() {
+			for _, name := range slices.Sorted(maps.Keys(s.members)) {
 				if s.group.State() == group.Preparing {
 					s.sendJoin(name)
 				}
 			}
 		}
-		for _, name := range s.liveMembers() {
+		for _, name := range slices.Sorted(maps.Keys(s.members)) {
 			if s.group.State() != group.Preparing {
 				s.sendIgnoringError(group.Request{Kind: group.Sync, Member: name, Generation: s.group.Generation()})
 			}
@@ -128,7 +95,7 @@ func (s *GroupStory) sendIgnoringError(r group.Request) { _ = s.sendRequest(r) }
 func (s *GroupStory) sendRequest(r group.Request) error {
 	before := s.group.Generation()
 	var err error
-	for _, reply := range s.group.Step(s.now, r).Replies {
+	for _, reply := range s.group.Step(time.Unix(0, 0), r).Replies {
 		if reply.Err != nil {
 			err = reply.Err
 		}

@@ -2,7 +2,6 @@ package lab
 
 import (
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -13,8 +12,7 @@ func TestGroupStory(t *testing.T) {
 	s := PlayGroup(4, group.RoundRobin)
 	s.Join("a", "b", "c")
 	s.Leave("b")
-	s.Silence("c")
-	s.Wait(11 * time.Second)
+	s.Leave("c")
 	require.Equal(t, `generation 1: a joins
   a        flights/0 flights/1 flights/2 flights/3
 generation 2: b joins
@@ -27,8 +25,8 @@ generation 3: c joins
 generation 4: b leaves
   a        flights/0 flights/2
   c        flights/1 flights/3
-generation 5: c times out
-  a        flights/0 flights/1 flights/2 flights/3`, generationsText(s.Generations()))
+generation 5: c leaves
+  a        flights/0 flights/1 flights/2 flights/3`, generationsText(s.history))
 	require.Error(t, s.Commit("c", 4, 1, 50))
 	require.Error(t, s.Commit("a", 4, 1, 50))
 	require.NoError(t, s.Commit("a", 5, 1, 50))
@@ -37,8 +35,8 @@ generation 5: c times out
 func TestCooperativeGroupStory(t *testing.T) {
 	s := PlayGroup(4, group.CooperativeSticky)
 	s.Join("a", "b")
-	require.Len(t, s.Generations(), 3)
-	require.Len(t, s.Generations()[1].Owners["a"], 2)
-	require.Empty(t, s.Generations()[1].Owners["b"])
-	require.Len(t, s.Generations()[2].Owners["b"], 2)
+	require.Len(t, s.history, 3)
+	require.Len(t, s.history[1].Owners["a"], 2)
+	require.Empty(t, s.history[1].Owners["b"])
+	require.Len(t, s.history[2].Owners["b"], 2)
 }

@@ -49,11 +49,6 @@ func hexBytes(b []byte) string { return fmt.Sprintf("% x", b) }
 // fieldColors are pale enough for black text on them, in light and dark themes alike.
 var fieldColors = []string{"#cfe3ff", "#d6f5d6", "#ffe9b8", "#f3d3f5", "#d2f2f0", "#ffd9cc", "#e3dcff", "#eef0c0"}
 
-// HexdumpHTML returns the table that ShowFrame displays in a notebook.
-func HexdumpHTML(format record.Format, data []byte) string {
-	return hexdumpTable(data, format.Annotate(data))
-}
-
 func hexdumpTable(data []byte, fields []record.Field) string {
 	var b strings.Builder
 	b.WriteString(`<table style="border-collapse:collapse;font-family:monospace;font-size:13px;color:#111;background:#fff">`)

@@ -1,12 +1,10 @@
 package lab_test
 
 import (
-	"encoding/xml"
 	"io"
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -83,32 +81,6 @@ func TestShowFrameAsText(t *testing.T) {
 	assert.Equal(t, want, captureStdout(t, func() { lab.ShowFrame(record.V0, frame) }))
 }
 
-func TestHexdumpHTMLEscapesAndNamesEveryField(t *testing.T) {
-	frame, err := record.V1.AppendFrames(nil, []record.Record{{Timestamp: time.Unix(1, 0), Key: []byte("<b>"), Value: []byte("<script>")}}, record.Encoding{})
-	require.NoError(t, err)
-	html := lab.HexdumpHTML(record.V1, frame)
-	assert.Contains(t, html, "_<wbr/>", "long names can wrap")
-	html = strings.ReplaceAll(html, "<wbr/>", "") // a browser copies every character, but no tag
-	assert.NotContains(t, html, "<script>")
-	assert.NotContains(t, html, "<b>")
-	for _, f := range record.V1.Annotate(frame) {
-		assert.Contains(t, html, ">"+f.Name+"<")
-	}
-	requireXML(t, html)
-}
-
-func requireXML(t *testing.T, s string) {
-	t.Helper()
-	d := xml.NewDecoder(strings.NewReader(s))
-	for {
-		_, err := d.Token()
-		if err == io.EOF {
-			return
-		}
-		require.NoError(t, err)
-	}
-}
-
 func TestShowLog(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "log")
 	l, err := commitlog.Open(dir, commitlog.Options{SegmentBytes: 200})
@@ -126,9 +98,6 @@ func TestShowLog(t *testing.T) {
 00000000000000000004.log  offsets 4 to 4       98 bytes  active, durable to byte 98, 102 zeros preallocated
 `
 	assert.Equal(t, want, captureStdout(t, func() { lab.ShowLog(dir) }))
-	svg := lab.LogSVG(dir)
-	requireXML(t, svg)
-	assert.Contains(t, svg, "00000000000000000002.log")
 }
 
 func TestShowLogOfAnEngine(t *testing.T) {
@@ -167,7 +136,6 @@ offset 3, producer epoch 1: abort (marker)
 offset 4, producer epoch 0: d (open)
 offset 5, producer epoch 1: commit (marker)
 `, captureStdout(t, func() { lab.ShowTransactions(batches) }))
-	requireXML(t, lab.TransactionsSVG(batches))
 }
 
 func TestShowGenerations(t *testing.T) {
@@ -178,5 +146,4 @@ func TestShowGenerations(t *testing.T) {
 	}
 	want := "generation 1: a joins\n  a        t/0 t/1\ngeneration 2: b <joins>\n  a        t/0\n  b        t/1\n"
 	assert.Equal(t, want, captureStdout(t, func() { lab.ShowGenerations(history) }))
-	requireXML(t, lab.GenerationsSVG(history))
 }

@@ -3,9 +3,7 @@ package lab_test
 import (
 	"io"
 	"net"
-	"os"
 	"testing"
-	"testing/synctest"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -13,15 +11,22 @@ import (
 	"logbook/engine/lab"
 )
 
-func ExamplePrintChanges() {
-	lab.PrintChanges([]byte{1, 2, 3}, []byte{1, 0, 3})
-	lab.PrintChanges([]byte{1}, nil)
-	// Output:
-	// byte 1 was 2 and is 0
-	// 1 bytes were sent, and 0 came back
+// exchange sends a request, and returns the response without its length prefix.
+func exchange(c net.Conn, request lab.Message) (lab.Reply, error) {
+	if _, err := c.Write(lab.Message{}.Bytes(request)); err != nil {
+		return nil, err
+	}
+
+	size := make(lab.Reply, 4)
+	if _, err := io.ReadFull(c, size); err != nil {
+		return nil, err
+	}
+	reply := make(lab.Reply, size.Int32())
+	_, err := io.ReadFull(c, reply)
+	return reply, err
 }
 
-func TestExchangeRoundTrip(t *testing.T) {
+func TestAnswer(t *testing.T) {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	defer ln.Close()
@@ -34,7 +39,7 @@ func TestExchangeRoundTrip(t *testing.T) {
 	c, err := net.Dial("tcp", ln.Addr().String())
 	require.NoError(t, err)
 	defer c.Close()
-	r, err := lab.Exchange(c, lab.Message{}.Int16(18).Int16(3).Int32(7).Text("me"))
+	r, err := exchange(c, lab.Message{}.Int16(18).Int16(3).Int32(7).Text("me"))
 	require.NoError(t, err)
 	assert.Equal(t, int32(7), r.Int32())
 	assert.Equal(t, int16(18), r.Int16())
@@ -42,19 +47,9 @@ func TestExchangeRoundTrip(t *testing.T) {
 	assert.Equal(t, "a", r.Text())
 	assert.EqualValues(t, ln.Addr().(*net.TCPAddr).Port, r.Int64())
 	assert.Equal(t, []byte("b"), r.Bytes())
-	const want = "lab: cannot read a 2-byte field with 0 bytes left in the response; check the order and sizes of earlier fields"
+	const want = "lab: cannot read a 2-byte field with 0 bytes left in the message; check the order and sizes of earlier fields"
 	assert.PanicsWithValue(t, want, func() { r.Int16() })
 
-	_, err = lab.Exchange(c, lab.Message{}.Int16(99).Int16(0).Int32(8).Text("me"))
+	_, err = exchange(c, lab.Message{}.Int16(99).Int16(0).Int32(8).Text("me"))
 	require.ErrorIs(t, err, io.EOF, "nil closes the connection")
-}
-
-func TestExchangeTimesOut(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		client, broker := net.Pipe()
-		go io.Copy(io.Discard, broker)
-		_, err := lab.Exchange(client, lab.Message{}.Int16(0))
-		require.ErrorIs(t, err, os.ErrDeadlineExceeded)
-		require.ErrorContains(t, err, "no response within")
-	})
 }

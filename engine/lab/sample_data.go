@@ -2,10 +2,10 @@ package lab
 
 import (
 	"bufio"
+	"bytes"
 	"compress/gzip"
 	"encoding/json"
 	"iter"
-	"math"
 	"strings"
 	"time"
 
@@ -32,40 +32,16 @@ func (f Flight) Time() time.Time {
 
 // Flights iterates over the first n of 20,000 real departures from 2001, in chronological order.
 func Flights(n int) iter.Seq[Flight] {
-	return readEvents(streams.Flights, n, func(f *Flight, line []byte) { f.JSON = line })
-}
-
-// Earthquake is an event from testdata/streams/earthquakes.jsonl.gz.
-type Earthquake struct {
-	Millis    int64   `json:"time"` // Unix time
-	Magnitude float64 `json:"mag"`
-	Place     string  `json:"place"` // such as "20km NNE of Lima, Montana"
-
-	JSON []byte `json:"-"` // the raw input line
-}
-
-// Region returns the state or country: the part of Place after the last comma.
-func (e Earthquake) Region() string {
-	return strings.TrimSpace(e.Place[strings.LastIndex(e.Place, ",")+1:])
-}
-
-// Earthquakes iterates over 1,707 real earthquakes from one week of 2018, in chronological order.
-func Earthquakes() iter.Seq[Earthquake] {
-	return readEvents(streams.Earthquakes, math.MaxInt, func(e *Earthquake, line []byte) { e.JSON = line })
-}
-
-// readEvents iterates over the first n events of a gzipped JSON Lines file.
-func readEvents[E any](gzipped string, n int, keep func(event *E, line []byte)) iter.Seq[E] {
-	return func(yield func(E) bool) {
-		z, err := gzip.NewReader(strings.NewReader(gzipped))
+	return func(yield func(Flight) bool) {
+		z, err := gzip.NewReader(strings.NewReader(streams.Flights))
 		must(err)
+
 		lines := bufio.NewScanner(z)
 		for i := 0; i < n && lines.Scan(); i++ {
-			var e E
-			line := append([]byte(nil), lines.Bytes()...)
-			must(json.Unmarshal(line, &e))
-			keep(&e, line)
-			if !yield(e) {
+			var f Flight
+			must(json.Unmarshal(lines.Bytes(), &f))
+			f.JSON = bytes.Clone(lines.Bytes())
+			if !yield(f) {
 				return
 			}
 		}

@@ -33,13 +33,6 @@ func ShowLog(dir string) {
 	show(protocol.MIMEImageSVG, logSVG(in), logText(in))
 }
 
-// LogSVG returns the picture that ShowLog displays in a notebook.
-func LogSVG(dir string) string {
-	in, err := commitlog.Inspect(nil, dir)
-	must(err)
-	return logSVG(in)
-}
-
 // logText formats one line per segment, and another if logSVG draws several batches in it:
 //
 //	00000000000000000000.log  offsets 0 to 46   2040 bytes  closed

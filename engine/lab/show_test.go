@@ -2,6 +2,7 @@ package lab
 
 import (
 	"encoding/xml"
+	"io"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -62,7 +63,7 @@ func TestGenerationsTextHoldsWhatIsDrawn(t *testing.T) {
 	}
 
 	drawn := picturetest.DrawnFields(t, build, func(history []Generation) (string, string) {
-		return GenerationsSVG(history), generationsText(history)
+		return generationsSVG(history), generationsText(history)
 	})
 	assert.Equal(t, []string{"", "Number", "Owners", "Owners.ID", "Owners.Topic", "What"}, drawn)
 }
@@ -104,6 +105,8 @@ func inspectBatches(t *testing.T, sizes ...int) *commitlog.Inspection {
 func TestLogTextHoldsWhatIsDrawn(t *testing.T) {
 	in := inspectBatches(t, 1, 3)
 	assert.NotEqual(t, logText(in), logText(inspectBatches(t, 3, 1)))
+	requireXML(t, logSVG(in))
+	assert.Contains(t, logSVG(in), "00000000000000000000.log")
 
 	type segment struct {
 		Base, Next, Bytes, Used, UnusedZeros int64
@@ -138,7 +141,7 @@ func TestDifferentValuesHaveDifferentLabels(t *testing.T) {
 	long := strings.Repeat("x", 100)
 	values := []string{
 		"customer-0001", "customer-0002", long + "1", long + "2", "a b", "a  b", "a b ", "a\nb",
-		"\x00", "\x01", "\xfe", "\xff",
+		"<b>", "\x00", "\x01", "\xfe", "\xff",
 	}
 
 	for name, draw := range map[string]func(value string) string{
@@ -147,10 +150,10 @@ func TestDifferentValuesHaveDifferentLabels(t *testing.T) {
 		},
 		"transactions": func(v string) string {
 			data := Must(record.V2.AppendFrames(nil, Values(v), record.Encoding{Timestamp: time.Unix(1e9, 0)}))
-			return TransactionsSVG(Must(record.ParseAll(record.V2, data)))
+			return transactionsSVG(transactionBoxes(Must(record.ParseAll(record.V2, data))))
 		},
 		"generations": func(v string) string {
-			return GenerationsSVG([]Generation{{Owners: map[string][]group.Partition{v: nil}}})
+			return generationsSVG([]Generation{{Owners: map[string][]group.Partition{v: nil}}})
 		},
 	} {
 		seen := map[string]string{}
@@ -166,5 +169,31 @@ func TestDifferentValuesHaveDifferentLabels(t *testing.T) {
 		}
 		assert.Contains(t, draw("customer-0001"), ">customer-0001<", name)
 		assert.Contains(t, draw("a b "), ">&#34;a b &#34;<", name)
+	}
+}
+
+func TestHexdumpTableEscapesAndNamesEveryField(t *testing.T) {
+	frame, err := record.V1.AppendFrames(nil, []record.Record{{Timestamp: time.Unix(1, 0), Key: []byte("<b>"), Value: []byte("<script>")}}, record.Encoding{})
+	require.NoError(t, err)
+	html := hexdumpTable(frame, record.V1.Annotate(frame))
+	assert.Contains(t, html, "_<wbr/>", "long names can wrap")
+	html = strings.ReplaceAll(html, "<wbr/>", "") // a browser copies every character, but no tag
+	assert.NotContains(t, html, "<script>")
+	assert.NotContains(t, html, "<b>")
+	for _, f := range record.V1.Annotate(frame) {
+		assert.Contains(t, html, ">"+f.Name+"<")
+	}
+	requireXML(t, html)
+}
+
+func requireXML(t *testing.T, s string) {
+	t.Helper()
+	d := xml.NewDecoder(strings.NewReader(s))
+	for {
+		_, err := d.Token()
+		if err == io.EOF {
+			return
+		}
+		require.NoError(t, err)
 	}
 }

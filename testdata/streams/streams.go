@@ -4,11 +4,7 @@ package streams
 
 import _ "embed"
 
-// The event streams, as gzipped JSON Lines. README.md describes their fields and sources.
-var (
-	//go:embed flights.jsonl.gz
-	Flights string
-
-	//go:embed earthquakes.jsonl.gz
-	Earthquakes string
-)
+// Flights holds departures as gzipped JSON Lines. README.md describes their fields and source.
+//
+//go:embed flights.jsonl.gz
+var Flights string

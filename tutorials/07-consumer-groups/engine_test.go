@@ -19,26 +19,53 @@ import (
 var ctx = context.Background()
 
 func TestL07_HeartbeatsKeepAMemberInTheGroup(t *testing.T) {
-	const generation, partition, offset = 2, 1, 50
-	g := lab.PlayGroup(4, group.RoundRobin)
-	g.Join("a", "b")
-	g.Wait(time.Minute)
-	require.NoError(t, g.Commit("b", generation, partition, offset))
+	g := group.New("board", map[string]int{"flights": 4})
+	now := time.Unix(0, 0)
+	g.Step(now, group.Request{
+		Kind: group.Join, NewMember: "a", Topics: []string{"flights"}, SessionTimeout: 10 * time.Second,
+	})
+	g.Step(now, group.Request{Kind: group.Sync, Member: "a", Generation: 1})
+	heartbeatAfter := func(d time.Duration) error {
+		now = now.Add(d)
+		g.Tick(now)
+		return g.Step(now, group.Request{Kind: group.Heartbeat, Member: "a", Generation: 1}).Replies[0].Err
+	}
 
-	g.Silence("b")
-	g.Wait(time.Minute)
-	require.ErrorIs(t, g.Commit("b", generation, partition, offset), group.ErrUnknownMember,
-		"control: without heartbeats")
+	for range 60 {
+		require.NoError(t, heartbeatAfter(time.Second))
+	}
+	require.ErrorIs(t, heartbeatAfter(time.Minute), group.ErrUnknownMember, "control: without heartbeats")
 }
 
-// addThirdMember returns the generations from just before c joins, and how many partitions moved.
-func addThirdMember(assignor group.Assignor) (history []lab.Generation, moved int) {
-	g := lab.PlayGroup(6, assignor)
-	g.Join("a", "b")
-	start := len(g.Generations()) - 1
-	g.Join("c")
-	history = g.Generations()[start:]
-	before, after := history[0].Owners, history[len(history)-1].Owners
+// addThirdMember returns the assignment of each generation from just before c joins, and how many
+// partitions moved.
+func addThirdMember(assignor group.Assignor) (history []map[string][]group.Partition, moved int) {
+	g := group.New("board", map[string]int{"flights": 6})
+	step := func(r group.Request) {
+		r.Topics, r.Assignor = []string{"flights"}, assignor.Name()
+		r.Generation, r.Owned = g.Generation(), g.Assignment()[r.Member]
+		g.Step(time.Unix(0, 0), r)
+	}
+
+	var members []string
+	for _, name := range []string{"a", "b", "c"} {
+		history = []map[string][]group.Partition{g.Assignment()}
+		members = append(members, name)
+		step(group.Request{Kind: group.Join, NewMember: name})
+		for g.State() == group.Preparing {
+			for _, m := range members {
+				if g.State() == group.Preparing {
+					step(group.Request{Kind: group.Join, Member: m})
+				}
+			}
+			history = append(history, g.Assignment())
+			for _, m := range members {
+				step(group.Request{Kind: group.Sync, Member: m})
+			}
+		}
+	}
+
+	before, after := history[0], history[len(history)-1]
 	for member, owned := range before {
 		for _, p := range owned {
 			if !slices.Contains(after[member], p) {
@@ -52,7 +79,7 @@ func addThirdMember(assignor group.Assignor) (history []lab.Generation, moved in
 func TestL07_AStickyAssignorMovesOnlyTheNewMembersShare(t *testing.T) {
 	history, moved := addThirdMember(group.CooperativeSticky)
 	require.Equal(t, 2, moved)
-	require.Empty(t, history[1].Owners["c"], "c waits until the old owners have revoked")
+	require.Empty(t, history[1]["c"], "c waits until the old owners have revoked")
 	_, moved = addThirdMember(group.RoundRobin)
 	require.Equal(t, 4, moved, "control: without stickiness")
 }

@@ -3,6 +3,7 @@ package lesson
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"logbook/engine/commitlog"
 	"logbook/engine/lab"
@@ -26,8 +27,18 @@ func BenchmarkSpeedup(b *testing.B) {
 	log := openLog(b, commitlog.Options{})
 	batch := slices.Repeat([]record.Record{small}, 1000)
 	for b.Loop() {
-		baseline := measure.Steady(1, func() { lab.Must(log.Append(small)) })
-		b.ReportMetric(measure.Steady(64, func() { lab.Must(log.Append(small)) })/baseline, "x-writers")
-		b.ReportMetric(1000*measure.Steady(1, func() { lab.Must(log.Append(batch...)) })/baseline, "x-batch")
+		baseline := steadyRate(1, func() { lab.Must(log.Append(small)) })
+		b.ReportMetric(steadyRate(64, func() { lab.Must(log.Append(small)) })/baseline, "x-writers")
+		b.ReportMetric(1000*steadyRate(1, func() { lab.Must(log.Append(batch...)) })/baseline, "x-batch")
 	}
+}
+
+// steadyRate returns the calls of fn per second: the median of five short runs after a warm-up.
+func steadyRate(workers int, fn func()) float64 {
+	var runs []float64
+	for range 6 {
+		perSecond, _ := measure.Loop(workers, 60*time.Millisecond, func(int) { fn() })
+		runs = append(runs, perSecond)
+	}
+	return slices.Sorted(slices.Values(runs[1:]))[2]
 }

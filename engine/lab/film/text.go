@@ -9,12 +9,6 @@ import (
 	"logbook/engine/sim"
 )
 
-// recordingText returns the text version of an animation of one partition.
-func recordingText(title string, r animation.Recording) string {
-	last := r.Frames[len(r.Frames)-1]
-	return formatEvents(title, r.Events) + formatReplicas("at the end", last.Brokers)
-}
-
 // filmText returns the text version of a simulator run's animation.
 func filmText(f sim.Film) string {
 	var events []animation.Event

@@ -125,53 +125,6 @@ func (c Chart) allPositive(coordinate func(Point) float64) bool {
 	return any
 }
 
-// Histogram is a latency histogram.
-type Histogram struct {
-	Title string
-	Times Times
-}
-
-// Show draws the histogram in a notebook. Outside a notebook it prints the data.
-func (h Histogram) Show() { lab.ShowSVG(h.SVG(), h.Text()) }
-
-// Text returns the 50th, 90th and 99th percentiles, and on a second line the height of each bar.
-func (h Histogram) Text() string {
-	text := fmt.Sprintf("%s: p50 %d µs, p90 %d µs, p99 %d µs",
-		h.Title, h.Times.At(0.5).Microseconds(), h.Times.At(0.9).Microseconds(), h.Times.At(0.99).Microseconds())
-	bars := h.bars()
-	if bars == nil {
-		return text
-	}
-
-	text += fmt.Sprintf("\noperations from %.0f to %.0f µs:", bars.Bins[0].Min, bars.Bins[len(bars.Bins)-1].Max)
-	for _, bin := range bars.Bins {
-		text += fmt.Sprintf(" %.0f", bin.Weight)
-	}
-	return text
-}
-
-// SVG renders the histogram. It omits outliers above the 99th percentile, which would compress the other bars.
-func (h Histogram) SVG() string {
-	p := newPlot(h.Title, "microseconds", "operations")
-	if bars := h.bars(); bars != nil {
-		bars.FillColor, bars.LineStyle.Width = lineColors[0], 0.3
-		p.Add(bars)
-	}
-	return renderSVG(p, h.Text())
-}
-
-// bars returns the times below the 99th percentile as bars, or nil if there are none.
-func (h Histogram) bars() *plotter.Histogram {
-	var values plotter.Values
-	for _, t := range h.Times[:int(0.99*float64(len(h.Times)))] {
-		values = append(values, float64(t.Microseconds()))
-	}
-	if len(values) == 0 {
-		return nil
-	}
-	return lab.Must(plotter.NewHist(values, 40))
-}
-
 // newPlot returns an empty plot.
 func newPlot(title, x, y string) *plot.Plot {
 	p := plot.New()

@@ -3,7 +3,6 @@ package measure
 import (
 	"regexp"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 
@@ -27,21 +26,6 @@ func TestChartTextHoldsWhatIsDrawn(t *testing.T) {
 		"Lines", "Lines.Name", "Lines.Points", "Lines.Points.X", "Lines.Points.Y", "Lines.Steps",
 		"LogX", "LogY", "Title", "X", "Y",
 	}, drawn)
-}
-
-func TestHistogramTextHoldsWhatIsDrawn(t *testing.T) {
-	build := func() Histogram {
-		h := Histogram{Title: "t"}
-		for i := range 12 {
-			h.Times = append(h.Times, time.Duration(4*i)*time.Microsecond)
-		}
-		return h
-	}
-
-	drawn := picturetest.DrawnFields(t, build, func(h Histogram) (string, string) {
-		return description.ReplaceAllString(h.SVG(), ""), h.Text()
-	})
-	assert.Equal(t, []string{"Times", "Title"}, drawn)
 }
 
 func TestFormatCompactLosesNoDigit(t *testing.T) {

@@ -71,24 +71,6 @@ func (f *frame) callee(name string) *frame {
 	return c
 }
 
-// Share returns the fraction of CPU time spent in functions whose name contains substr, including their callees.
-func (f Flame) Share(substr string) float64 {
-	if f.root.time == 0 {
-		return 0
-	}
-	return float64(f.root.timeIn(substr)) / float64(f.root.time)
-}
-
-func (f *frame) timeIn(part string) (n int64) {
-	if strings.Contains(f.name, part) {
-		return f.time
-	}
-	for _, c := range f.calls {
-		n += c.timeIn(part)
-	}
-	return n
-}
-
 const (
 	flameWidth = 900
 	flameRow   = 18

@@ -86,6 +86,4 @@ func TestFlame(t *testing.T) {
 	require.NoError(t, err)
 	wellFormed(t, f.SVG())
 	assert.Contains(t, f.Text(), "crc32")
-	assert.Greater(t, f.Share("crc32"), 0.1)
-	assert.Zero(t, f.Share("no such function"))
 }
