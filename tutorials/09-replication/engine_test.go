@@ -1,7 +1,6 @@
 package lesson
 
 import (
-	"slices"
 	"testing"
 	"time"
 
@@ -9,6 +8,7 @@ import (
 
 	"logbook/engine/lab/stage"
 	"logbook/engine/replica"
+	"logbook/engine/service"
 )
 
 func TestL09_TheNextFetchConfirmsAWrite(t *testing.T) {
@@ -35,10 +35,19 @@ func isolateFollower(options stage.Options) *stage.Stage {
 	return s
 }
 
+// eagerReplica is the engine's replica with leaderHasIt: its whole log counts as committed.
+type eagerReplica struct{ replica.Machine }
+
+func newEagerReplica(cfg replica.Config, log replica.Log, highWatermark int64) replica.Machine {
+	return eagerReplica{replica.New(cfg, log, highWatermark)}
+}
+
+func (r eagerReplica) HighWatermark() int64 { return r.Status().LogEndOffset }
+
 func TestL09_ConsumersSeeOnlyCommittedRecords(t *testing.T) {
 	require.Equal(t, []string{"DTW-ATL"}, isolateFollower(stage.Options{}).Read(flights))
 
-	naive := stage.Options{Design: stage.ShowBelow(slices.Max[[]int64])} // the engine with leaderHasIt
+	naive := stage.Options{Design: service.Design{Machine: newEagerReplica}}
 	require.Contains(t, isolateFollower(naive).Read(flights), "ORD-LGA", "control: without rule 1 it is visible")
 }
 

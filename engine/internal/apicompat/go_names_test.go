@@ -63,7 +63,7 @@ func TestDocumentedGoNames(t *testing.T) {
 
 // falseMatches are names that only share their spelling with one that a page shows.
 var falseMatches = []string{
-	"engine/lab/stage.Stage.Kill", "engine/replica.Advance", "engine/replica.Send",
+	"engine/replica.Advance", "engine/replica.Send",
 }
 
 // programFiles returns the lessons' cells and the build track. Its solutions stand for the readers'

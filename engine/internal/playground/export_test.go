@@ -49,10 +49,3 @@ func TestExportedTests(t *testing.T) {
 	}
 	runExported(t, sources...)
 }
-
-func TestTestsExportedByRelease12(t *testing.T) {
-	testmode.SkipUnlessExhaustive(t, "runs the Go compiler")
-	source, err := os.ReadFile("testdata/1.2/exported_test.go.txt")
-	require.NoError(t, err)
-	runExported(t, string(source))
-}

@@ -79,11 +79,6 @@ func (s *Stage) Start(id BrokerID) {
 // [Stage.KillProcess].
 func (s *Stage) PowerOff(id BrokerID) { s.stop(id, s.broker(id).disk.LosePower()) }
 
-// Kill is the former name of [Stage.PowerOff].
-//
-// Deprecated: Use [Stage.PowerOff] for a power failure, or [Stage.KillProcess] for kill -9.
-func (s *Stage) Kill(id BrokerID) { s.PowerOff(id) }
-
 // KillProcess simulates kill -9: the broker stops, but its unsynced writes survive in the page cache.
 func (s *Stage) KillProcess(id BrokerID) { s.stop(id, s.broker(id).disk.Kill()) }
 
@@ -112,21 +107,6 @@ func (s *Stage) stop(id BrokerID, disk *vfs.Mem) {
 	}
 }
 
-// KillAfter cuts a broker's power after the given number of disk operations (writes, fsyncs, renames). Despite its name,
-// it calls [Stage.PowerOff], so unsynced writes are lost.
-func (s *Stage) KillAfter(id BrokerID, operations int) {
-	disk, left := s.broker(id).disk, operations
-	if operations < 1 {
-		s.warn("KillAfter(%d, %d) never stops the broker; count operations from 1, or call PowerOff", id, operations)
-	}
-	disk.After = func(vfs.Op) {
-		left--
-		if left == 0 {
-			s.PowerOff(id)
-		}
-	}
-}
-
 // ForgetVote simulates a broker losing a Raft vote that it had not fsynced. If the last record of the broker's
 // metadata log is a vote, ForgetVote removes it and returns true. The broker must be down.
 func (s *Stage) ForgetVote(id BrokerID) bool {
@@ -145,22 +125,4 @@ func (s *Stage) ForgetVote(id BrokerID) bool {
 	}
 	_, err = l.Truncate(last.Offset)
 	return err == nil
-}
-
-// Journal dumps a simulated broker's cluster metadata log as text, with one "key value" line per record.
-func (s *Stage) Journal(id BrokerID) (lines []string) {
-	// Kill returns a copy of the disk as a killed process would leave it. The broker itself keeps running.
-	disk := s.broker(id).disk.Kill()
-	l, err := commitlog.Open("data/"+metadata.LogName, commitlog.Options{FS: disk})
-	if err != nil {
-		panic(err)
-	}
-	defer l.Close()
-	for r, err := range l.Records(l.StartOffset()) {
-		if err != nil {
-			panic(err)
-		}
-		lines = append(lines, fmt.Sprintf("%s %s", r.Key, r.Value))
-	}
-	return lines
 }

@@ -52,8 +52,6 @@ func TestUnknownBrokerPanics(t *testing.T) {
 		"Held":       func(id stage.BrokerID) { s.Held(id, flights) },
 		"Join a":     func(id stage.BrokerID) { s.Join(id, 1) },
 		"Join b":     func(id stage.BrokerID) { s.Join(1, id) },
-		"Journal":    func(id stage.BrokerID) { s.Journal(id) },
-		"KillAfter":  func(id stage.BrokerID) { s.KillAfter(id, 1) },
 		"Produce":    func(id stage.BrokerID) { s.Produce(id, flights, stage.AcksAll, "a") },
 		"Send":       func(id stage.BrokerID) { s.Send(id, flights, stage.AcksAll, "a") },
 		"Service":    func(id stage.BrokerID) { s.Service(id) },
@@ -132,7 +130,6 @@ func TestMisleadingResultsAreExplainedOnce(t *testing.T) {
 		{func(s *stage.Stage) { s.InFlight(1, 2, "fetch") }, `no message of kind "fetch"`},
 		{func(s *stage.Stage) { s.InFlight(0, 1, "Fetch") }, "there is no broker 0"},
 		{func(s *stage.Stage) { s.UntilLed(flights, 5) }, "there is no broker 5"},
-		{func(s *stage.Stage) { s.KillAfter(1, 0) }, "never stops the broker"},
 		{func(s *stage.Stage) { s.PowerOff(1); s.ISR(flights) }, "flights/0 has no leader"},
 	} {
 		s := openFlights(stage.Options{Brokers: 4})

@@ -146,7 +146,7 @@ func (s *Stage) send(from *broker, to BrokerID, body service.PeerMessage) error 
 	if !s.Up(to) {
 		return fmt.Errorf("broker %d is down", to)
 	}
-	if !from.up { // the sender lost power (see KillAfter) while handling the current event, which still runs to its end
+	if !from.up { // a stopped broker can still be called through Stage.Service
 		return fmt.Errorf("broker %d is down", from.id)
 	}
 	m := &Message{From: from.id, To: to, Body: body, Dropped: s.cut[[2]BrokerID{from.id, to}], stage: s, onArrival: s.raft.recordSend(from.id, to, body)}

@@ -30,7 +30,7 @@ type Options struct {
 	Controller string
 	MinInSync  int            // the default min.insync.replicas
 	LagTimeout time.Duration  // replica.lag.time.max.ms; the default is 1 s
-	Design     service.Design // replaces parts of the brokers' logic, as ShowBelow does; the default is the engine's own
+	Design     service.Design // replaces parts of the brokers' logic; the default is the engine's own
 	Latency    time.Duration  // one-way network latency; the default is 1 ms
 	Settings   topic.Settings // applied to every topic that CreateTopic creates
 }

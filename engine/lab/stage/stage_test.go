@@ -1,15 +1,12 @@
 package stage_test
 
 import (
-	"slices"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
-	"logbook/engine/internal/testmode"
 	"logbook/engine/lab/stage"
-	"logbook/engine/replica/replicatest"
 )
 
 var flights = stage.Partition{Topic: "flights", ID: 0}
@@ -24,19 +21,6 @@ func TestReadReturnsAcknowledgedRecords(t *testing.T) {
 	require.Empty(t, s.Held(5, flights))
 }
 
-func TestKillAfterStopsBrokerMidRequest(t *testing.T) {
-	s := stage.Open(stage.Options{})
-	s.CreateTopic("flights", 1, 3)
-	s.KillAfter(3, 1)
-	w := s.Send(1, flights, stage.AcksAll, "DTW-ATL")
-	s.Run(10 * time.Millisecond)
-	require.False(t, s.Up(3))
-	require.False(t, w.Done, "broker 3 died at its first write, and cannot have fetched again")
-	s.Until(func() bool { return w.Done })
-	require.NoError(t, w.Err)
-	require.Equal(t, []stage.BrokerID{1, 2}, s.ISR(flights))
-}
-
 func TestWritingWithoutALeaderSaysHowToWait(t *testing.T) {
 	s := stage.Open(stage.Options{})
 	s.CreateTopic("flights", 1, 3)
@@ -47,12 +31,6 @@ func TestWritingWithoutALeaderSaysHowToWait(t *testing.T) {
 	}()
 	_, _, err := s.Produce(s.UntilLed(flights, 0), flights, stage.AcksAll, "DTW-ATL")
 	require.NoError(t, err)
-}
-
-func TestShowBelow(t *testing.T) {
-	testmode.SkipUnlessExhaustive(t, "a long enumeration")
-	require.NoError(t, replicatest.TestDesign(stage.ShowBelow(slices.Min[[]int64]), 2))
-	require.Error(t, replicatest.TestDesign(stage.ShowBelow(slices.Max[[]int64]), 5))
 }
 
 func TestCreateTopicFailsAtOnceOnPermanentError(t *testing.T) {
@@ -79,15 +57,6 @@ func TestUnsyncedRecordsSurviveOnlyProcessKill(t *testing.T) {
 	require.Equal(t, []string{"a", "b"}, s.Held(1, flights))
 	require.Equal(t, []string{"a"}, s.Held(2, flights))
 	require.Empty(t, s.Held(3, flights))
-}
-
-func TestKillIsStillAPowerFailure(t *testing.T) {
-	s := stage.Open(stage.Options{Settings: map[string]string{"flush.messages": "1000"}})
-	s.CreateTopic("flights", 1, 3)
-	produceAcksAll(t, s, "a")
-	s.Kill(1) // saved notebooks use the deprecated name
-	require.False(t, s.Up(1))
-	require.Empty(t, s.Held(1, flights))
 }
 
 func TestHoldReleaseAndDrop(t *testing.T) {
