@@ -36,6 +36,8 @@ func TestRepeatedHeartbeatIsConfirmedSeparately(t *testing.T) {
 			acks = append(acks, ack)
 		}
 	}
-	want := controller.BrokerHeartbeatAck{Seq: heartbeat.Seq, Life: heartbeat.Life}
+	want := controller.BrokerHeartbeatAck{
+		Seq: heartbeat.Seq, Life: heartbeat.Life, Committed: active.machine.Quorum().Committed,
+	}
 	assert.Equal(t, []controller.BrokerHeartbeatAck{want, want}, acks)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"logbook/engine/controller"
+	"logbook/engine/record"
 	"logbook/engine/replica"
 )
 
@@ -145,28 +146,122 @@ func TestRollbackWithOldClock(t *testing.T) {
 	}
 }
 
-// Before release 1.5.2, a reply did not say which run had asked.
-func TestRollbackIsDetectedByAnOlderPeer(t *testing.T) {
-	w := startCluster(t, 3)
-	b := w.all[3]
-	old := slices.Clone(b.disk)
-	require.NoError(t, w.createTopic("flights"))
-	w.runFor(session)
-	w.killAndAwaitFenced(3)
-
-	var reply controller.Recalled
-	w.drop = func(to replica.BrokerID, m controller.Message) bool {
-		if r, ok := m.(controller.Recalled); ok && r.Last > reply.Last {
-			reply = r
-		}
-		return to == 3
+// restartAll restarts every broker, so that none remembers what its peers have acknowledged.
+func (w *testCluster) restartAll(whileDown func()) {
+	for _, id := range w.ids {
+		w.kill(id)
 	}
-	b.disk = old
-	w.start(3)
-	w.runFor(session / 2)
-	require.Empty(t, b.machine.Problem())
+	whileDown()
+	for _, id := range w.ids {
+		w.start(id)
+	}
+	w.runFor(6 * session)
+}
 
-	reply.Life = 0
-	b.machine.Step(w.now, w.active().id, reply)
-	assert.Contains(t, b.machine.Problem(), "old copy")
+func (w *testCluster) requireOldCopy(id replica.BrokerID) {
+	w.t.Helper()
+	b := w.all[id]
+	require.Contains(w.t, b.machine.Problem(), "its disk is an old copy")
+	assert.False(w.t, w.usable(id))
+	for p, a := range b.assigned {
+		assert.NotEqual(w.t, id, a.Leader, "it leads %s", p)
+	}
+}
+
+func TestOldCopyAlarmSurvivesRestarts(t *testing.T) {
+	for _, evidence := range []string{"the reply to its query", "the leader's heartbeat"} {
+		t.Run(evidence, func(t *testing.T) {
+			w := startCluster(t, 3)
+			old := slices.Clone(w.all[3].disk)
+			require.NoError(t, w.createTopic("flights"))
+			w.runFor(session)
+			w.kill(3)
+
+			w.drop = func(to replica.BrokerID, m controller.Message) bool {
+				_, reply := m.(controller.Recalled)
+				return to == 3 && reply != (evidence == "the reply to its query")
+			}
+			w.all[3].disk = old
+			w.start(3)
+			w.runFor(3 * session)
+			w.requireOldCopy(3)
+
+			w.drop = nil
+			for range 2 {
+				w.restartAll(func() {})
+				w.requireOldCopy(3)
+			}
+		})
+	}
+}
+
+// startWithOldCopy returns a cluster, and a copy of broker 3's disk from before its latest run.
+func startWithOldCopy(t *testing.T, snapshotAfter int) (*testCluster, []record.Record) {
+	w := newTestCluster(t, 3)
+	w.snapshot = snapshotAfter
+	w.restartAll(func() {})
+	require.NoError(t, w.createTopic("flights"))
+
+	w.killAndAwaitFenced(3)
+	old := slices.Clone(w.all[3].disk)
+	w.startAndAwaitUnfenced(3)
+	for i := range 8 {
+		require.NoError(t, w.createTopic(fmt.Sprint(i, "-later")))
+	}
+	return w, old
+}
+
+// The whole cluster is down while the disk is replaced, so only the metadata log has evidence.
+func TestOldCopyIsFoundInTheMetadata(t *testing.T) {
+	for _, snapshotAfter := range []int{4, 1000} {
+		for _, startsAlone := range []int{0, 2} {
+			t.Run(fmt.Sprint(snapshotAfter, " ", startsAlone), func(t *testing.T) {
+				w, old := startWithOldCopy(t, snapshotAfter)
+				w.restartAll(func() {
+					w.all[3].disk = old
+					for range startsAlone { // each stores a later broker epoch
+						w.start(3)
+						w.runFor(2 * session)
+						w.kill(3)
+					}
+				})
+				w.requireOldCopy(3)
+
+				w.restartAll(func() { w.all[3].disk = nil })
+				w.restartAll(func() {})
+				assert.Empty(t, w.all[3].machine.Problem(), "an empty disk is a new member")
+				assert.True(t, w.usable(1, 2, 3))
+			})
+		}
+	}
+}
+
+func TestCurrentDiskIsAcceptedAfterAnOldCopy(t *testing.T) {
+	w, old := startWithOldCopy(t, 1000)
+	var current []record.Record
+	w.restartAll(func() { current, w.all[3].disk = w.all[3].disk, old })
+	w.requireOldCopy(3)
+
+	w.restartAll(func() { w.all[3].disk = current })
+	assert.Empty(t, w.all[3].machine.Problem())
+	assert.True(t, w.usable(1, 2, 3))
+}
+
+// A run can register, and end before it has learned of that.
+func TestShortRunsAreNoOldCopy(t *testing.T) {
+	for _, snapshotAfter := range []int{2, 1000} {
+		w := newTestCluster(t, 3)
+		w.snapshot = snapshotAfter
+		w.restartAll(func() {})
+
+		for steps := range 150 {
+			w.kill(3)
+			w.start(3)
+			for range steps {
+				w.step()
+			}
+			require.Empty(t, w.all[3].machine.Problem())
+		}
+		w.runUntil("all brokers are unfenced", func() bool { return w.usable(1, 2, 3) })
+	}
 }
