@@ -138,3 +138,6 @@ func appendEpoch(epochs []EpochStart, f *record.Frame) []EpochStart {
 	}
 	return append(epochs, EpochStart{Epoch: f.LeaderEpoch, Start: f.BaseOffset})
 }
+
+// Adopted reports whether the log began as an Apache Kafka partition; see Adopt.
+func (l *Log) Adopted() bool { return l.adopted }

@@ -17,6 +17,8 @@ type Retention struct {
 	Bytes int64
 	// Below restricts deletion to records below this offset. A replica sets it to its high watermark.
 	Below int64
+	// AsOf is the time at which Age is measured. Zero means the present.
+	AsOf time.Time
 }
 
 // Retain applies the retention limits in r: it deletes the oldest segments and returns how many it deleted. It always
@@ -27,7 +29,8 @@ type Retention struct {
 // index, so its age is unknown). Deletion stops before such a segment.
 func (l *Log) Retain(r Retention) (int, error) {
 	if r.Age < 0 || r.Bytes < 0 {
-		return 0, fmt.Errorf("commitlog: retention %+v has a negative limit; use 0 for no limit", r)
+		return 0, fmt.Errorf("commitlog: retention of %v and %d bytes has a negative limit; use 0 for no limit",
+			r.Age, r.Bytes)
 	}
 	l.writeMu.Lock()
 	defer l.writeMu.Unlock()
@@ -65,7 +68,10 @@ func (l *Log) countExpired(r Retention) (int, error) {
 	for _, s := range l.segments {
 		total += s.size
 	}
-	deadline := l.opt.Now().Add(-r.Age).UnixNano()
+	if r.AsOf.IsZero() {
+		r.AsOf = l.opt.Now()
+	}
+	deadline := r.AsOf.Add(-r.Age).UnixNano()
 	n := 0
 	for ; n < len(l.segments)-1; n++ {
 		s := l.segments[n]

@@ -6,11 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
 
+	"logbook/engine/controller"
 	"logbook/engine/internal/disk"
 	"logbook/engine/replica"
 	"logbook/engine/vfs"
@@ -48,6 +50,8 @@ type diskWatch struct {
 	metadata writeMonitor
 	probe    writeMonitor
 	problem  atomic.Pointer[diskProblem] // nil while the disk works
+
+	voteNeeded atomic.Bool // the other unfenced voters are not a majority
 }
 
 // diskProblem is a disk that has failed or hung.
@@ -124,12 +128,17 @@ func (s *Service) awaitDiskFailure(ctx context.Context) error {
 		if hasController && disk.IsFull(probeErr) {
 			probeErr = nil // while it can write its metadata log, it can serve reads and delete topics
 		}
-		cause := cmp.Or(s.disk.metadata.problem("its metadata log", grace), probeErr)
+		metadataErr := s.disk.metadata.problem("its metadata log", grace)
+		cause := cmp.Or(metadataErr, probeErr)
+
+		// Until it has to write its metadata log, its vote keeps the other brokers serving.
+		s.control.Do(s.checkVoteNeeded)
+		holdsQuorum := metadataErr == nil && s.disk.voteNeeded.Load()
 
 		switch {
 		case cause == nil || len(v.brokers) == 1:
 			s.disk.problem.Store(nil)
-		case controlled >= grace: // a quorum that has just returned may mean that this disk has too
+		case controlled >= grace && !holdsQuorum: // a quorum that has just returned may mean that this disk has too
 			return cause
 		default:
 			// No broker can take over, as when all disks are full. This one stays reachable, so that
@@ -138,6 +147,24 @@ func (s *Service) awaitDiskFailure(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// checkVoteNeeded notes whether the quorum would end without this broker. It runs on the
+// controller's event loop.
+func (s *Service) checkVoteNeeded() {
+	q, ok := s.controller.(controller.Quorate)
+	if !ok {
+		return
+	}
+
+	voters := q.Quorum().Voters
+	others := 0
+	for _, id := range voters {
+		if id != s.cfg.ID && s.controller.Alive(id) {
+			others++
+		}
+	}
+	s.disk.voteNeeded.Store(slices.Contains(voters, s.cfg.ID) && 2*others <= len(voters))
 }
 
 // awaitDiskRecovery waits until the disk has worked for the given delay and reconnect has

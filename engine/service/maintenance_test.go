@@ -2,6 +2,7 @@ package service_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -75,4 +76,181 @@ func TestCompactedTopic(t *testing.T) {
 		}
 		assert.Less(t, n, 40, "broker %d", id)
 	}
+}
+
+// isolable is a cluster of three in which broker 2 can be cut off. Maintenance runs only when the
+// test asks for it, or when a broker finds it urgent.
+type isolable struct {
+	*brokers
+	cut bool
+	p   service.Partition // of "flights", led by broker 2
+}
+
+func startIsolable(t *testing.T, kind string, replication int, settings topic.Settings) *isolable {
+	b := &isolable{}
+	b.brokers = startSettled(t, 3, kind, func(c *service.Config) {
+		c.MaintainEvery = time.Hour
+		from, send := c.ID, c.Send
+		c.Send = func(to service.BrokerID, m service.PeerMessage) error {
+			if b.cut && from != to && (from == 2 || to == 2) {
+				return nil
+			}
+			return send(to, m)
+		}
+	})
+
+	spec := controller.TopicSpec{Name: "flights", Partitions: 3, Replication: replication, Settings: settings}
+	_, err := await(b.brokers, "a topic", func(done func(*metadata.Topic, error)) {
+		b.all[1].CreateTopic(spec, done)
+	})
+	require.NoError(t, err)
+	b.advance(time.Second)
+	b.p = b.ledBy(2)
+	return b
+}
+
+// writeSegments writes records of one key, each of which takes a segment.
+func (b *isolable) writeSegments(n int) {
+	for range n {
+		q := service.Produce{
+			Topic: "flights", Partition: b.p.ID, Batch: b.keyedBatch("key", strings.Repeat("x", 3000)),
+		}
+		_, err := await(b.brokers, "a produce", func(done func(service.Produced, error)) {
+			b.all[2].Produce(q, done)
+		})
+		require.NoError(b.t, err)
+	}
+	b.advance(time.Second)
+}
+
+// maintainAndCount runs maintenance on broker 2, and returns the number of records left there.
+func (b *isolable) maintainAndCount() int {
+	require.NoError(b.t, b.all[2].Maintain())
+	return b.countOwn(2, b.p)
+}
+
+// Broker 2 misses the change that saves its records, before any of them is due.
+func TestOutdatedSettingsDeleteNothing(t *testing.T) {
+	faults := map[string]func(*isolable){
+		"cut off": func(b *isolable) { b.cut = true },
+		"restarted while cut off": func(b *isolable) {
+			b.cut = true
+			b.kill(2)
+			b.open(2)
+		},
+		// It keeps its lease.
+		"full metadata log": func(b *isolable) { b.disks[2].Inject(diskFull("data/" + metadata.LogName)) },
+	}
+	changes := map[string]struct {
+		settings topic.Settings
+		name, to string
+	}{
+		"retention": {topic.Settings{"retention.ms": "10000"}, "retention.ms", "-1"},
+		"compaction": {
+			topic.Settings{"cleanup.policy": "compact", "min.compaction.lag.ms": "10000"},
+			"cleanup.policy", "delete",
+		},
+	}
+
+	for _, kind := range []string{"quorum", "manual"} {
+		for _, replication := range []int{1, 3} {
+			for fault, strike := range faults {
+				for name, change := range changes {
+					t.Run(fmt.Sprint(kind, " ", replication, " ", fault, " ", name), func(t *testing.T) {
+						b := startIsolable(t, kind, replication, change.settings)
+						b.writeSegments(4)
+
+						strike(b)
+						b.advance(2 * time.Second)
+						b.runUntil("the change is made", func() bool {
+							settings := map[string]*string{change.name: &change.to}
+							return b.changeTopic(service.TopicChange{Name: "flights", Settings: settings}) == nil
+						})
+						b.advance(12 * time.Second)
+						assert.Equal(t, 4, b.maintainAndCount())
+
+						b.cut = false
+						b.disks[2].Inject(nil)
+						b.advance(3 * time.Second)
+						assert.Equal(t, 4, b.maintainAndCount())
+					})
+				}
+			}
+		}
+	}
+}
+
+func TestIsolatedBrokerDeletesWhatWasDue(t *testing.T) {
+	for _, kind := range []string{"quorum", "manual"} {
+		t.Run(kind, func(t *testing.T) {
+			b := startIsolable(t, kind, 1, topic.Settings{"retention.ms": "10000"})
+			b.writeSegments(3)
+			b.advance(10 * time.Second)
+			b.writeSegments(2)
+
+			b.cut = true
+			b.advance(15 * time.Second)
+			assert.Equal(t, 2, b.maintainAndCount())
+
+			b.cut = false
+			b.advance(5 * time.Second)
+			assert.Zero(t, b.countOwn(2, b.p), "the rest goes without waiting for the next periodic run")
+		})
+	}
+}
+
+func TestIsolatedBrokerAndRetentionBySize(t *testing.T) {
+	settings := topic.Settings{"retention.bytes": "5000"}
+
+	t.Run("exceeded before the lease ended", func(t *testing.T) {
+		b := startIsolable(t, "quorum", 1, settings)
+		b.writeSegments(5)
+		b.cut = true
+		b.advance(3 * time.Second)
+		assert.Equal(t, 2, b.maintainAndCount())
+	})
+
+	t.Run("exceeded without a controller", func(t *testing.T) {
+		b := startIsolable(t, "manual", 1, settings)
+		b.cut = true
+		b.advance(3 * time.Second)
+		b.writeSegments(5)
+		assert.Equal(t, 5, b.maintainAndCount())
+
+		b.cut = false
+		b.advance(3 * time.Second)
+		assert.Equal(t, 2, b.countOwn(2, b.p))
+	})
+}
+
+// Nobody else can change a single broker's settings.
+func TestSingleBrokerRetainsWithoutItsMetadataLog(t *testing.T) {
+	for _, kind := range []string{"quorum", "manual"} {
+		b := startSettled(t, 1, kind)
+		b.createTopic("flights", 1, 1)
+		b.alterFlights("retention.ms", "10000")
+		b.write(1, flights, "a")
+
+		b.disks[1].Inject(diskFull("data/" + metadata.LogName))
+		b.all[1].ChangeTopic(service.TopicChange{Name: "flights", Delete: true}, func(error) {})
+		b.advance(time.Minute)
+		assert.Zero(t, b.countOwn(1, flights), kind)
+		b.disks[1].Inject(nil)
+	}
+}
+
+// A follower that returns after retention was lowered neither copies nor saves the expired records.
+func TestReturningFollowerSkipsExpiredRecords(t *testing.T) {
+	b := startIsolable(t, "quorum", 3, nil)
+	b.writeSegments(2)
+	b.kill(3)
+	b.advance(2 * time.Second)
+	b.writeSegments(2)
+
+	b.alterFlights("retention.ms", "500")
+	require.Zero(t, b.countOwn(2, b.p), "retention does not wait for its periodic run")
+
+	b.open(3)
+	b.awaitLeader(b.p, 1, 2, 3)
+	assert.Zero(t, b.countOwn(3, b.p))
 }
