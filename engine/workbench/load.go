@@ -24,12 +24,16 @@ import (
 // LoadOptions configure Load. With the zero value, records have no key and get the current time.
 type LoadOptions struct {
 	// Key and Time name the fields that hold each record's key and timestamp. "user.id" names a nested field.
+	// Time may also name a date and a clock, as in "date,time".
 	Key, Time string
 	// TimeFormat is a time.Parse layout, or the unit of a Unix timestamp: "s", "ms", "us" or "ns". By default, the format
 	// is detected if it is unambiguous.
 	TimeFormat string
 	// Location is the time zone for timestamps that do not specify one. The default is UTC.
 	Location *time.Location
+	// RepeatedHour says which instant a local time means when the clocks go back: "first", "second",
+	// or "ordered" if the rows are sorted by time. By default such a time is an error.
+	RepeatedHour string
 
 	// Partitions is the partition count of a new topic; the default is 1. If set, an existing topic must match it.
 	Partitions int
@@ -50,8 +54,12 @@ type LoadOptions struct {
 	HeaderLine int
 	// Columns names the columns of a CSV file that has no header. Together with HeaderLine, it replaces the header.
 	Columns []string
+	// Footer is "skip" to leave out a total row and notes below a CSV table, or "keep" to store a
+	// total row as a record. By default they are errors.
+	Footer string
 	// Numbers sets the decimal separator of CSV numbers: "point" (1.5) or "comma" (1,5). "text" stores every field as a
-	// string. The default is like "point", but also reports fields that seem to use a decimal comma.
+	// string. The default is like "point", but also reports what seems to be a decimal comma or
+	// a point between thousands.
 	Numbers string
 	// Types sets CSV columns to "text" or "number", by name. By default a column is numeric if all its values are. In a
 	// column that is set to "number", markers such as NA become null.
@@ -124,6 +132,7 @@ func (j *loadJob) run(ctx context.Context, path string) error {
 	j.format = fileimport.Options{
 		File: path, Format: strings.ToLower(o.Format), Charset: o.Charset, Key: o.Key, Time: o.Time, TimeFormat: o.TimeFormat, Location: o.Location,
 		Delimiter: o.Delimiter, HeaderLine: o.HeaderLine, Columns: o.Columns, Numbers: o.Numbers, Types: o.Types, NoQuotes: o.NoQuotes,
+		Footer: o.Footer, RepeatedHour: o.RepeatedHour,
 		Limits: &j.limits, Note: func(note string) { j.result.Notes = append(j.result.Notes, note) },
 	}
 	client := stream.New(j.log.Transport())

@@ -78,6 +78,31 @@ func TestLoadReportsTheTimeRange(t *testing.T) {
 	assert.Equal(t, "loaded 2 records into app", result.String())
 }
 
+func TestRefusalsNameTheOptionThatLoadsTheFile(t *testing.T) {
+	log := openMemory(t)
+	berlin, err := time.LoadLocation("Europe/Berlin")
+	require.NoError(t, err)
+	path := writeFile(t, "f.csv", "day,clock,city,n\n2023-10-29,02:30,K\xf6ln,5\nTotal,,,5\n")
+	opt := LoadOptions{Time: "day,clock", Location: berlin}
+
+	for _, step := range []struct {
+		name, value string
+		option      *string
+	}{
+		{"Charset", "windows-1252", &opt.Charset},
+		{"Footer", "skip", &opt.Footer},
+		{"RepeatedHour", "second", &opt.RepeatedHour},
+	} {
+		_, err := Load(t.Context(), log, "t", path, opt)
+		require.ErrorContains(t, err, fmt.Sprintf("LoadOptions.%s = %q", step.name, step.value))
+		*step.option = step.value
+	}
+
+	result, err := Load(t.Context(), log, "t", path, opt)
+	require.NoError(t, err)
+	assert.Contains(t, result.String(), "loaded 1 record into t, dated 2023-10-29T01:30:00Z")
+}
+
 // BenchmarkLoad loads a million rows of five fields into six partitions.
 func BenchmarkLoad(b *testing.B) {
 	addresses := listAddresses(b)

@@ -133,8 +133,8 @@ func TestAdviceAboutTimesWorks(t *testing.T) {
 
 		// No format can help.
 		{input: `{"ts": {"date": "2023-06-30", "time": "22:00"}}`, flags: jsonl,
-			advice: "join the parts", edits: []string{`", "time": "`, " "},
-			newFlags: jsonl + "--time-field ts.date", want: hour},
+			advice:   "name the date and the clock",
+			newFlags: jsonl + "--time-field ts.date,ts.time", want: hour},
 		{input: "ts\n01/01/1970\n01/02/1970 00:00\n", advice: "write the dates like 2024-01-31",
 			edits: []string{"01/01/1970", "1970-01-01", "01/02/1970", "1970-01-02"}, want: "86400000"},
 		{input: "ts\n2023-06-29\n20230630\n", advice: `like the first timestamp, "2023-06-29"`,
@@ -154,8 +154,8 @@ func TestAdviceAboutTimesWorks(t *testing.T) {
 		{input: "ts\n2023-06-30 19:00 BRT\n", advice: "write offsets",
 			edits: []string{"BRT", "-03:00"}, want: hour},
 		{input: "ts\n2023102902\n", flags: berlin + " " + hours,
-			advice: "in every row, and omit --time-format", newFlags: berlin,
-			edits: []string{"2023102902", "2023-10-29T02:00:00+01:00"}, want: "1698541200000"},
+			advice: "--repeated-hour second", newFlags: berlin + " " + hours + " --repeated-hour second",
+			want: "1698541200000"},
 	})
 }
 
@@ -193,11 +193,11 @@ func TestAdviceAboutColumnTypesWorks(t *testing.T) {
 
 		{input: "a,b\n1,1\n2,\"1,5\"\n", advice: "for numbers, set --numbers to comma",
 			newFlags: comma, want: numbers},
-		{input: "a;b\n2;1,5\n", advice: "point (keep it as text)",
+		{input: "a;b\n2;1,5\n", advice: "--numbers point to keep it as text",
 			newFlags: "--numbers point", want: `{"a":2,"b":"1,5"}`},
-		{input: "a;b\n2;1,5\n", flags: number, advice: "if so, set --numbers to comma",
+		{input: "a;b\n2;1,5\n", flags: number, advice: "if so, use --numbers comma",
 			newFlags: number + " " + comma, want: numbers},
-		{input: "a;b\n2;19.513\n", advice: "set --numbers to comma",
+		{input: "a;b\n2;19.513\n", advice: comma,
 			newFlags: comma, want: `{"a":2,"b":19513}`},
 	})
 }

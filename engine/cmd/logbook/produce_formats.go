@@ -26,16 +26,20 @@ var loaderFlags = map[string]string{
 	"Format": "--format", "Key": "--key-field", "Time": "--time-field", "TimeFormat": "--time-format", "Location": "--time-zone",
 	"Delimiter": "--delimiter", "HeaderLine": "--header-line", "Columns": "--columns", "Numbers": "--numbers",
 	"Types": "--types", "NoQuotes": "--no-quotes", "Charset": "--charset",
+	"Footer": "--footer", "RepeatedHour": "--repeated-hour",
 }
 
 func (p *produceCmd) addFormatFlags(f *pflag.FlagSet) {
 	f.StringVar(&p.format, "format", "lines", "input format: lines, csv, documents, jsonl, file or json")
 	f.StringVar(&p.load.Key, "key-field", "", "the CSV column or JSON field that holds the key, such as origin or user.id")
-	f.StringVar(&p.load.Time, "time-field", "", "the CSV column or JSON field that holds the timestamp")
+	f.StringVar(&p.load.Time, "time-field", "", "the CSV column or JSON field that holds the timestamp, or two such as date,time")
 	f.StringVar(&p.load.TimeFormat, "time-format", "", "s, ms, us or ns since 1970, or a Go layout such as 02/01/2006; detected by default")
 	f.StringVar(&p.zone, "time-zone", "", "time zone for timestamps without one, such as Europe/Berlin; UTC by default")
+	f.StringVar(&p.load.RepeatedHour, "repeated-hour", "",
+		"which instant a local time means when the clocks go back: first, second, or ordered for rows sorted by time")
 	f.StringVar(&p.load.Delimiter, "delimiter", "", `the CSV delimiter, such as ; or \t; detected by default`)
 	f.IntVar(&p.load.HeaderLine, "header-line", 0, "line number of the CSV header; detected by default")
+	f.StringVar(&p.load.Footer, "footer", "", "skip a total row and notes below a CSV table, or keep a total row as a record")
 	f.StringSliceVar(&p.load.Columns, "columns", nil, "column names for a CSV file without a header")
 	f.StringVar(&p.load.Numbers, "numbers", "", "how CSV numbers are written: point (1.5) or comma (1,5); text stores every field as a string")
 	f.StringToStringVar(&p.load.Types, "types", nil, "types of CSV columns, such as zip=text,total=number; by default a column is numeric if all its values are")
@@ -71,7 +75,7 @@ func (p *produceCmd) parseFormatFlags(f *pflag.FlagSet) (err error) {
 	}
 	p.load.Names = loaderFlags
 	if !p.usesLoader() {
-		for _, name := range []string{"columns", "delimiter", "header-line", "no-quotes", "numbers", "types"} {
+		for _, name := range []string{"columns", "delimiter", "footer", "header-line", "no-quotes", "numbers", "types"} {
 			if f.Changed(name) {
 				return fmt.Errorf("--%s does not apply to --format %s; use --format csv", name, p.format)
 			}
@@ -93,6 +97,9 @@ func (p *produceCmd) parseFormatFlags(f *pflag.FlagSet) (err error) {
 	return p.load.Validate()
 }
 
+// sampleTime is how long the first rows of a slow pipe wait for more rows to choose the types from.
+const sampleTime = time.Second
+
 // loaderSource reads records from CSV, JSON documents, JSON Lines or a whole file, using package fileimport.
 type loaderSource struct{ rows *fileimport.Reader }
 
@@ -111,6 +118,7 @@ func (p *produceCmd) openLoader(in io.Reader, note func(string)) source {
 	opt, ok := p.surveyed[asRegularFile(in)]
 	if !ok {
 		opt = p.load
+		opt.SampleTime = sampleTime
 	}
 	limits := fileimport.NewLimits(p.settings, time.Now)
 	opt.Note, opt.Limits, opt.FixedKey = note, &limits, p.key

@@ -41,12 +41,6 @@ func skipComments(rows []sampleRow) (first int, doubtful bool) {
 	return header, strings.TrimSpace(rows[header].cells[0]) != rows[header].marker()
 }
 
-// looksLikeData reports whether a cell is a number or a date, which a column's name is not.
-func looksLikeData(cell string) bool {
-	cell = strings.TrimSpace(cell)
-	return isNumber(cell) || datePrefix.MatchString(cell)
-}
-
 // isProse reports whether a row reads like a sentence: it starts with several words, or has a space after a delimiter
 // where the table's row has none.
 func isProse(cells, table []string) bool {

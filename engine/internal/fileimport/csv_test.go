@@ -8,43 +8,52 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestNoteAboutThousands(t *testing.T) {
-	const note = `line 3: "19.513" in column "n" is stored as a fraction; ` +
-		"if its point separates thousands, set LoadOptions.Numbers to comma\n"
-	const counts = "k;n\na;12\nb;19.513\n"
+// A csvCase is a file, and either its last record or a part of its refusal.
+type csvCase struct {
+	text      string
+	opt       Options
+	last, err string
+}
 
-	for name, c := range map[string]struct {
-		text       string
-		opt        Options
-		last, note string
-	}{
-		"counts":          {counts, Options{}, "19.513", note},
-		"once":            {counts + "c;1.200\n", Options{}, "1.200", note},
-		"quoted":          {"k;n\r\na;12\r\nb;\"19.513\"\r\n", Options{}, "19.513", note},
-		"beside decimals": {"k;n\n1.5;12\n2.5;19.513\n", Options{}, "19.513", note},
-		"forced number":   {counts, Options{Types: map[string]string{"n": "number"}}, "19.513", note},
-		"forced text":     {counts, Options{Types: map[string]string{"n": "text"}}, `"19.513"`, ""},
-		"advice followed": {counts, Options{Numbers: "comma"}, "19513", ""},
-		"points declared": {counts, Options{Numbers: "point"}, "19.513", ""},
-		"after a decimal": {"k;n\na;1.5\nb;19.513\n", Options{}, "19.513", ""},
-		"below one":       {"k;n\na;0.513\n", Options{}, "0.513", ""},
-		"four digits":     {"k;n\na;1234.513\n", Options{}, "1234.513", ""},
-		"commas":          {"k,n\na,19.513\n", Options{}, "19.513", ""},
-	} {
-		records, notes, err := readFile(t, c.text, c.opt)
-		require.NoError(t, err, name)
-		assert.Contains(t, string(records[len(records)-1].Value), `"n":`+c.last+"}", name)
-		assert.Equal(t, c.note, notes, name)
+// checkCSV reads each case as a file and as a pipe.
+func checkCSV(t *testing.T, cases map[string]csvCase) {
+	t.Helper()
+	for name, c := range cases {
+		c.opt.Format = CSV
+		fromFile, _, fileErr := readFile(t, c.text, c.opt)
+		fromPipe, pipeErr := readAll(c.text, c.opt)
+		if c.err != "" {
+			assert.ErrorContains(t, fileErr, c.err, name)
+			assert.ErrorContains(t, pipeErr, c.err, name)
+		} else if assert.NoError(t, fileErr, name) && assert.NoError(t, pipeErr, name) {
+			assert.Equal(t, c.last, values(fromFile[max(0, len(fromFile)-1):]), name)
+			assert.Equal(t, values(fromFile), values(fromPipe), name)
+		}
 	}
 }
 
-func TestLateTextInAPipeIsNotAFraction(t *testing.T) {
-	var notes []string
-	opt := Options{Note: func(s string) { notes = append(notes, s) }}
+func TestPointThatMaySeparateThousands(t *testing.T) {
+	const counts, doubt = "k;n\na;12\nb;19.513\n", `the point in "19.513" may separate thousands`
+	number, text := map[string]string{"n": "number"}, map[string]string{"n": "text"}
 
-	_, err := readAll("k;n\n"+strings.Repeat("a;1\n", 200)+"b;1.298.473\nc;19.513\n", opt)
-	require.NoError(t, err)
-	require.Len(t, notes, 2)
-	assert.Contains(t, notes[0], `"1.298.473" is stored as text`)
-	assert.Contains(t, notes[1], `"19.513" in column "n" is stored as a fraction`)
+	checkCSV(t, map[string]csvCase{
+		"counts":           {text: counts, err: `line 3: column "n": ` + doubt},
+		"quoted":           {text: "k;n\r\na;\"19.513\"\r\n", err: doubt},
+		"negative":         {text: "k;n\na;-1.200\n", err: "may separate thousands"},
+		"beside decimals":  {text: "k;n\n1.5;12\n2.5;19.513\n", err: doubt},
+		"after the sample": {text: "k;n\n" + strings.Repeat("a;1\n", 200) + "b;19.513\n", err: doubt},
+		"forced number":    {text: counts, opt: Options{Types: number}, err: doubt},
+		"forced text":      {text: counts, opt: Options{Types: text}, last: `{"k":"b","n":"19.513"}`},
+		"thousands":        {text: counts, opt: Options{Numbers: "comma"}, last: `{"k":"b","n":19513}`},
+		"points":           {text: counts, opt: Options{Numbers: "point"}, last: `{"k":"b","n":19.513}`},
+		"before a decimal": {text: counts + "c;1.5\n", last: `{"k":"c","n":1.5}`},
+		"below one":        {text: "k;n\na;0.513\n", last: `{"k":"a","n":0.513}`},
+		"four digits":      {text: "k;n\na;1234.513\n", last: `{"k":"a","n":1234.513}`},
+		"commas":           {text: "k,n\na,19.513\n", last: `{"k":"a","n":19.513}`},
+	})
+}
+
+func TestLateTextInAPipeIsNotAFraction(t *testing.T) {
+	_, err := readAll("k;n\n"+strings.Repeat("a;1\n", 200)+"b;1.298.473\nc;19.513\n", Options{})
+	require.ErrorContains(t, err, `line 203: column "n": the point in "19.513"`)
 }

@@ -201,7 +201,7 @@ func TestNamedDatesAgreeWithTheLayouts(t *testing.T) {
 }
 
 func TestNamedDatesOutsideTheTimeFieldAreText(t *testing.T) {
-	records, notes, err := readFile(t, "title,25-Sep-21\nThe Mill,31-Sep-21\n", Options{})
+	records, notes, err := readFile(t, "title,25-Sep-21\nThe Mill,31-Sep-21\n", Options{HeaderLine: 1})
 	require.NoError(t, err)
 	assert.Equal(t, `{"title":"The Mill","25-Sep-21":"31-Sep-21"}`, values(records))
 	assert.Empty(t, notes)

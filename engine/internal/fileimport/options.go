@@ -44,6 +44,9 @@ type Options struct {
 	NoQuotes   bool
 	Charset    string
 
+	Footer       string
+	RepeatedHour string
+
 	File     string  // the input's name, if it has one; its extension helps to choose the format and the delimiter
 	FixedKey []byte  // the key of every record, unless Key names a field
 	Limits   *Limits // if set, Reader.Next rejects a record that the topic would reject
@@ -53,8 +56,13 @@ type Options struct {
 	// Note is called with warnings about input that was skipped or may be misread. It may be nil.
 	Note func(string)
 
-	survey  survey
-	started time.Time // when reading began
+	// SampleTime is how long the first rows of CSV wait for the rest of the sample, if the input
+	// has not been surveyed. With 0, they wait until it is complete.
+	SampleTime time.Duration
+
+	shortSample int // the lines in a sample that SampleTime ended; otherwise 0
+	survey      survey
+	started     time.Time // when reading began
 }
 
 func (o *Options) name(field string) string {
@@ -70,10 +78,17 @@ func (o *Options) isFlag(field string) bool { return strings.HasPrefix(o.name(fi
 func (o *Options) spell(field string, value any) string {
 	name := o.name(field)
 	text := fmt.Sprint(value)
-	if list, ok := value.([]string); ok {
+	switch value := value.(type) {
+	case string:
+		text = strings.ReplaceAll(value, "\t", `\t`)
+	case []string:
 		var row strings.Builder
-		_ = csv.NewWriter(&row).WriteAll([][]string{list}) // a Builder cannot fail
+		_ = csv.NewWriter(&row).WriteAll([][]string{value}) // a Builder cannot fail
 		text = strings.TrimSuffix(row.String(), "\n")
+	case map[string]string: // with one entry
+		for column, kind := range value {
+			text = column + "=" + kind
+		}
 	}
 
 	switch {
@@ -83,6 +98,22 @@ func (o *Options) spell(field string, value any) string {
 		return fmt.Sprintf("%s = %#v", name, value)
 	}
 	return name + " " + shell.Quote(text)
+}
+
+// spellColumns returns the options that name the columns of a table below the line headerLine.
+func (o *Options) spellColumns(headerLine int64, names []string) string {
+	if headerLine == 0 {
+		return o.spell("Columns", names)
+	}
+	return o.spell("HeaderLine", headerLine) + o.and() + o.spell("Columns", names)
+}
+
+// and returns what joins two options, such that flags can be pasted together.
+func (o *Options) and() string {
+	if o.isFlag("Columns") {
+		return " "
+	}
+	return " and "
 }
 
 // maxSpelled limits the value that spell prints, in bytes.
@@ -114,10 +145,16 @@ func (o *Options) Validate() error {
 	case o.Format == File && o.Key+o.Time != "":
 		return fmt.Errorf("a file that is stored as one record has no fields to take a key or timestamp from; omit %s and %s", o.name("Key"), o.name("Time"))
 	case o.Format != "" && o.Format != CSV && o.usesCSV():
-		return fmt.Errorf("the options %s, %s, %s, %s, %s and %s apply only to CSV",
+		return fmt.Errorf("the options %s, %s, %s, %s, %s, %s and %s apply only to CSV", o.name("Footer"),
 			o.name("Delimiter"), o.name("HeaderLine"), o.name("Columns"), o.name("Numbers"), o.name("Types"), o.name("NoQuotes"))
-	case o.Time == "" && (o.TimeFormat != "" || o.Location != nil):
-		return fmt.Errorf("the options %s and %s require %s", o.name("TimeFormat"), o.name("Location"), o.name("Time"))
+	case o.Time == "" && (o.TimeFormat+o.RepeatedHour != "" || o.Location != nil):
+		return fmt.Errorf("the options %s, %s and %s require %s",
+			o.name("RepeatedHour"), o.name("TimeFormat"), o.name("Location"), o.name("Time"))
+	case !slices.Contains([]string{"", "first", "second", "ordered"}, o.RepeatedHour):
+		return fmt.Errorf(`%s is %q; use "first", "second" or "ordered"`,
+			o.name("RepeatedHour"), o.RepeatedHour)
+	case !slices.Contains([]string{"", "skip", "keep"}, o.Footer):
+		return fmt.Errorf(`%s is %q; use "skip" or "keep"`, o.name("Footer"), o.Footer)
 	case utf8.RuneCountInString(o.Delimiter) > 1 || strings.ContainsAny(o.Delimiter, "\"\r\n\x00\ufffd"):
 		return fmt.Errorf("%s is %q; it must be one character, and not a quote or a line break", o.name("Delimiter"), o.Delimiter)
 	case o.HeaderLine < 0:
@@ -140,7 +177,7 @@ func parseType(name string) string {
 }
 
 func (o *Options) usesCSV() bool {
-	return o.Delimiter+o.Numbers != "" || o.HeaderLine != 0 || len(o.Columns)+len(o.Types) > 0 || o.NoQuotes
+	return o.Delimiter+o.Numbers+o.Footer != "" || o.HeaderLine != 0 || len(o.Columns)+len(o.Types) > 0 || o.NoQuotes
 }
 
 // usesFields reports whether an option requires records that have fields.

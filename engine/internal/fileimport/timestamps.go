@@ -46,23 +46,25 @@ type timeParser struct {
 	// The most recently matched layouts, which are tried first.
 	last        string
 	lastByOrder [len(orderLayouts)]string
-	named       *time.Location              // the zone that a timestamp last named
-	change      clockChange                 // how the last timestamp relates to a change of the clocks
+	named       *time.Location // the zone that a timestamp last named
+	clocks      clockChanges
+	firstSlot   timeSlot                    // the first timestamp, if it could be a slot
+	hasOffsets  bool                        // some timestamp cannot be a slot
 	lastZone    struct{ text, zone string } // the argument and the result of the last readZone
-	noted       struct{ order, century, future, repeated, skipped bool }
+	noted       struct{ order, century, future, skipped bool }
 }
 
 // parse returns the time that s stands for. line is for notes.
 func (p *timeParser) parse(s string, line int64) (t time.Time, err error) {
-	p.change = noChange
+	p.clocks.change = noChange
 	unit, isUnit := epochUnits[p.opt.TimeFormat]
 	switch {
 	case s == "":
-		return t, errors.New("the timestamp is empty")
+		return t, fmt.Errorf("the timestamp is empty; fill it in, or omit %s", p.opt.name("Time"))
 	case isUnit || (p.opt.TimeFormat == "" && isNumber(s)):
 		t, err = p.parseEpoch(s, unit)
 	case p.opt.TimeFormat != "":
-		t, err = p.parseText(s, []string{p.opt.TimeFormat}, &p.last)
+		t, err = p.parseLayout(s)
 	case s[0] <= '9' && len(s) > 2 && strings.ContainsAny(s[1:3], "-/.") && numericDate.MatchString(s):
 		t, err = p.parseNumericDate(s, line)
 	case len(s) > 5 && countDigits(s) == 4 && isDigit(s[5]): // as in 2024-01-31
@@ -85,9 +87,17 @@ func (p *timeParser) parse(s string, line int64) (t time.Time, err error) {
 		return t, fmt.Errorf("the timestamp %.60q is outside the years 1678 to 2262", s)
 	}
 
+	if p.opt.TimeFormat == "" {
+		if err := p.checkSlot(s, line); err != nil {
+			return t, err
+		}
+	}
+	if t, err = p.resolveClockChange(s, t, line); err != nil {
+		return t, err
+	}
+
 	p.first = cmp.Or(p.first, s)
 	p.noteFuture(s, t, line)
-	p.noteClockChange(s, t, line)
 	return t, nil
 }
 

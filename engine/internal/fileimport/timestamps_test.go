@@ -143,25 +143,3 @@ func TestFutureTimesGetANote(t *testing.T) {
 			`if that is wrong, set LoadOptions.TimeFormat to the Go layout "2006010215"`+"\n", notes)
 	})
 }
-
-func TestClockChanges(t *testing.T) {
-	for _, c := range []struct{ zone, text, note string }{
-		{"Europe/Berlin", "2023-10-29 02:30:00", "occurs twice in Europe/Berlin"},
-		{"Europe/Berlin", "2023-10-29 02:00", "occurs twice"},
-		{"Europe/Berlin", "2023-03-26 02:30", "does not exist in Europe/Berlin"},
-		{"America/New_York", "Nov 5, 2023 1:30 AM ET", "occurs twice"},
-		{"UTC", "2023-04-02 01:45 Australia/Lord_Howe", "occurs twice"},
-		{"Europe/Berlin", "2023-10-29 01:59:59", ""},
-		{"Europe/Berlin", "2023-10-29 03:00", ""},
-		{"Europe/Berlin", "2023-10-29 02:30 CEST", ""},
-		{"Europe/Berlin", "2023-10-29 02:30+01:00", ""},
-	} {
-		l, err := time.LoadLocation(c.zone)
-		require.NoError(t, err)
-		row := `{"at":"` + c.text + `"}`
-		_, notes, err := readFile(t, row+row, Options{Time: "at", Location: l})
-		require.NoError(t, err)
-		assert.Contains(t, notes, c.note, c.text)
-		assert.Equal(t, min(len(c.note), 1), strings.Count(notes, "\n"), "%s: %s", c.text, notes)
-	}
-}

@@ -81,6 +81,9 @@ var literalOffset = regexp.MustCompile(`(:04|:05|[.,][09]+)( ?)[-+]\d\d(:?)\d\d$
 // withOffsetField replaces an offset that was copied into a layout, such as +01:00, with the field for an offset. Package
 // time would take its digits for literal text, or for a month.
 func withOffsetField(layout string) string {
+	if _, ok := isSlotLayout(layout); ok {
+		return layout
+	}
 	return literalOffset.ReplaceAllString(layout, "${1}${2}-07${3}00")
 }
 
@@ -136,50 +139,4 @@ func (p *timeParser) inZone(wall time.Time, zone string) (time.Time, error) {
 // atWallClock returns an instant at which the clocks of a location show the same time as wall does.
 func atWallClock(wall time.Time, l *time.Location) time.Time {
 	return time.Date(wall.Year(), wall.Month(), wall.Day(), wall.Hour(), wall.Minute(), wall.Second(), wall.Nanosecond(), l)
-}
-
-// clockChange says whether a local time names exactly one instant.
-type clockChange uint8
-
-const (
-	noChange clockChange = iota
-	repeated             // the clocks go back, and show the time twice
-	skipped              // the clocks go forward, and never show it
-)
-
-// inLocation is like atWallClock, and sets p.change.
-func (p *timeParser) inLocation(wall time.Time, l *time.Location) time.Time {
-	t := atWallClock(wall, l)
-	offsetAt := func(t time.Time) time.Duration {
-		_, seconds := t.In(l).Zone()
-		return time.Duration(seconds) * time.Second
-	}
-	if !t.Add(offsetAt(t)).Equal(wall) {
-		p.change = skipped
-		return t
-	}
-	for _, near := range [...]time.Time{t.Add(-24 * time.Hour), t.Add(24 * time.Hour)} {
-		if other := offsetAt(near); other != offsetAt(t) && offsetAt(wall.Add(-other)) == other {
-			p.change = repeated
-		}
-	}
-	return t
-}
-
-// noteClockChange warns once about each kind of local time that does not name one instant.
-func (p *timeParser) noteClockChange(s string, t time.Time, line int64) {
-	switch {
-	case p.change == repeated && !p.noted.repeated:
-		p.noted.repeated = true
-		example := t.Format(time.RFC3339)
-		if p.opt.TimeFormat != "" {
-			example += ", in every row, and omit " + p.opt.name("TimeFormat")
-		}
-		p.opt.notef("line %d: %.60q occurs twice in %s, because the clocks go back, and is read as %s both times; "+
-			"to keep such times apart, write them with an offset, as in %s", line, s, t.Location(), formatUTC(t), example)
-	case p.change == skipped && !p.noted.skipped:
-		p.noted.skipped = true
-		p.opt.notef("line %d: %.60q does not exist in %s, because the clocks go forward, and is read as %s; check %s",
-			line, s, t.Location(), formatUTC(t), p.opt.name("Location"))
-	}
 }

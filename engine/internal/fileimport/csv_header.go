@@ -1,0 +1,155 @@
+package fileimport
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// findHeader returns the index of the CSV header row. It skips titles, which are rows with text only in the first
+// cell. It also skips a preamble such as "Exported,2024-01-31" if a blank line separates it from a wider table.
+func findHeader(rows []sampleRow) int {
+	wide := slices.IndexFunc(rows, func(r sampleRow) bool { return countFilled(r.cells) > 2 })
+	if wide > 0 && wide <= len(rows)-wide && rows[wide].afterBlank {
+		return wide
+	}
+	for i, row := range rows {
+		if countFilled(row.cells[1:]) > 0 {
+			return i
+		}
+	}
+	return len(rows)
+}
+
+// isColumn reports whether the rows down to a supposed header are more likely the values of a single column than titles.
+// tableRows is the size of the supposed table.
+func isColumn(rows []sampleRow, tableRows int) bool {
+	titles := rows[:len(rows)-1]
+	if len(titles) < 2 || slices.ContainsFunc(rows[1:], func(r sampleRow) bool { return r.afterBlank }) ||
+		slices.ContainsFunc(titles, func(r sampleRow) bool { return len(r.cells) > 1 }) {
+		return false
+	}
+	words := !slices.ContainsFunc(titles, func(r sampleRow) bool { return strings.Contains(r.cells[0], " ") })
+	return len(titles) > tableRows || (words && len(titles) == tableRows)
+}
+
+// checkTitle returns an error if the skipped title could as well be the header of a single column,
+// whose values contain the delimiter, as "name" above "Smith, John" does.
+func (l *csvLayout) checkTitle(opt *Options) error {
+	if len(l.titles) == 0 || l.table[0].afterBlank || namesValues(l.table) {
+		return nil
+	}
+	for _, title := range l.titles {
+		if len(title.cells) > 1 || (!l.padded && len(strings.Fields(title.cells[0])) > 1) {
+			return nil
+		}
+	}
+
+	title := l.titles[0]
+	return fmt.Errorf("line %d: cannot tell whether %.40q is a title or the header of one column; "+
+		"if it is a title, use %s; if it is the header, %s", title.line, title.cells[0],
+		opt.spell("HeaderLine", l.firstLine), l.oneColumnAdvice(opt))
+}
+
+// checkHeader returns an error if the row that was taken for the header looks like a record.
+func (r *csvReader) checkHeader() error {
+	at := slices.IndexFunc(r.header, looksLikeData)
+	if at < 0 {
+		at = findValue(r.layout.table)
+	}
+	if at < 0 || at >= len(r.header) {
+		return nil
+	}
+
+	above := 0
+	if n := len(r.layout.above); n > 0 {
+		above = r.layout.above[n-1].line
+	}
+	options := r.opt.spellColumns(int64(above), fillNames(nil, len(r.header)))
+	if above > 0 { // a title does not show the delimiter
+		options += r.opt.and() + r.opt.spell("Delimiter", string(r.layout.delimiter))
+	}
+	return fmt.Errorf("line %d: expected a header, but %.40q looks like data; if the file has no "+
+		"header, name its columns, as in %s; if this is the header, use %s", r.rows.start,
+		strings.TrimSpace(r.header[at]), options, r.opt.spell("HeaderLine", r.rows.start))
+}
+
+// fillNames returns at least width names, inventing those that are missing.
+func fillNames(names []string, width int) []string {
+	names = append(slices.Clone(names), make([]string, max(0, width-len(names)))...)
+	for i, name := range names {
+		if name == "" {
+			names[i] = fmt.Sprintf("column_%d", i+1)
+		}
+	}
+	return names
+}
+
+// namesAdvice says how to load a row that has a value in a column without a name.
+func (r *csvReader) namesAdvice(row csvRow) string {
+	names := fillNames(columnNames(r.columns), len(row.cells))
+	advice := "name every column, as in " + r.opt.spellColumns(r.headerLine, names)
+	if table := r.layout.table; len(table) > 2 && int64(table[1].line) == row.line {
+		if namesValues(table[1:]) {
+			return "if this line has the names, use " + r.opt.spell("HeaderLine", row.line) +
+				"; otherwise " + advice
+		}
+	}
+	return advice
+}
+
+// indexColumn is the name given to an unnamed first column, which is how pandas and R export row labels.
+const indexColumn = "_index"
+
+func (r *csvReader) readHeader() error {
+	names := slices.Clone(r.opt.Columns)
+	r.origin = r.opt.name("Columns")
+	if len(names) == 0 || r.opt.HeaderLine > 0 {
+		cells, err := r.readRow()
+		if err != nil {
+			return err
+		}
+		r.header, r.headerLine = slices.Clone(cells), r.rows.start
+		if len(names) == 0 {
+			names, r.origin = slices.Clone(cells), fmt.Sprintf("the header in line %d", r.rows.start)
+		}
+	}
+	if len(r.opt.Columns) == 0 && r.opt.HeaderLine == 0 {
+		if err := r.checkHeader(); err != nil {
+			return err
+		}
+	}
+
+	taken := map[string]bool{}
+	for i := range names {
+		names[i] = strings.TrimSpace(names[i])
+		taken[names[i]] = true
+	}
+	repeats := map[string]int{}
+	var renamed []string
+	for i, name := range names {
+		repeats[name]++
+		switch {
+		case name == "" && i == 0 && !taken[indexColumn]:
+			name = indexColumn
+		case name == "" || repeats[name] == 1:
+		case len(r.opt.Columns) > 0:
+			return fmt.Errorf("%s has two columns named %.40q; rename one", r.origin, name)
+		default:
+			for taken[fmt.Sprintf("%s_%d", name, repeats[name])] {
+				repeats[name]++
+			}
+			name = fmt.Sprintf("%s_%d", name, repeats[name])
+			taken[name] = true
+			renamed = append(renamed, name)
+		}
+		r.columns = append(r.columns, column{name: name})
+	}
+	if len(renamed) > 0 {
+		r.opt.notef("%s repeats column names; the repeats are stored as %.200s", r.origin, quoteAll(renamed))
+	}
+	for len(r.columns) > 1 && r.columns[len(r.columns)-1].name == "" {
+		r.columns = r.columns[:len(r.columns)-1]
+	}
+	return nil
+}

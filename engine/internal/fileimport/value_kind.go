@@ -1,0 +1,107 @@
+package fileimport
+
+import (
+	"regexp"
+	"strings"
+)
+
+var datePrefix = regexp.MustCompile(`^\d{1,4}[-/.]\d\d?[-/.]\d{1,4}`)
+
+// looksLikeData reports whether a cell is a number or a date, which a column's name is not.
+func looksLikeData(cell string) bool {
+	cell = strings.TrimSpace(cell)
+	return isNumber(cell) || datePrefix.MatchString(cell)
+}
+
+var (
+	addressText = regexp.MustCompile(`^(\S+@\S+\.\w+|\w+://\S+|www\.\S+)$`)
+	hashText    = regexp.MustCompile(`^(0x)?[\da-f]{8}[-\da-f]*$`)
+	numberText  = regexp.MustCompile(`(^[-+])?\.?\d+([.,'\pZ]\d+)*`)
+	wordsText   = regexp.MustCompile(`\pL[\pL. ]*`)
+	serialText  = regexp.MustCompile(`^\PL|\d{3}|^(jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)\b`)
+)
+
+// valueKind returns what the values of a column have in common with this cell, such as "9:9" for
+// 10:30, or "" for plain words. Only the kinds of cells like q1 and user7, which could be either
+// names or values, start with a letter.
+func valueKind(cell string) string {
+	s := strings.ToLower(strings.TrimSpace(cell))
+	_, isDate := scanNamedDate(s)
+	switch {
+	case isDate || (datePrefix.MatchString(s) && strings.Count(s, ".") != 3): // not 10.0.0.7
+		return "<date>"
+	case s == "true" || s == "false":
+		return "<boolean>"
+	case addressText.MatchString(s):
+		return "<address>"
+	case !strings.ContainsAny(s, "0123456789") || strings.Count(s, " ") > 2:
+		return ""
+	case hashText.MatchString(s) && strings.ContainsAny(s, "abcdef"):
+		return "<hash>"
+	}
+
+	kind := numberText.ReplaceAllString(s, "9")
+	if serialText.MatchString(s) {
+		return wordsText.ReplaceAllString(kind, "a")
+	}
+	return kind
+}
+
+// isValueKind reports whether cells of a kind are unlikely to be names.
+func isValueKind(kind string) bool { return kind != "" && !isLetter(kind[0]) && kind[0] < 0x80 }
+
+// mostly reports whether more than half of the values in a column pass the test.
+func mostly(rows []sampleRow, column int, test func(cell string) bool) bool {
+	lead := 0
+	for _, row := range rows {
+		switch {
+		case column >= len(row.cells) || isEmpty(row.cells[column]):
+		case test(row.cells[column]):
+			lead++
+		default:
+			lead--
+		}
+	}
+	return lead > 0
+}
+
+// isEmpty reports whether a cell is blank, or one of missingValues.
+func isEmpty(cell string) bool { return strings.TrimSpace(cell) == "" || isMissing(cell) }
+
+// namesValues reports whether a table's first row has a word above numbers, dates or the like.
+func namesValues(table []sampleRow) bool {
+	isValue := func(cell string) bool { return isValueKind(valueKind(cell)) }
+	for i, cell := range table[0].cells {
+		if !isEmpty(cell) && !isValue(cell) && mostly(table[1:], i, isValue) {
+			return true
+		}
+	}
+	return false
+}
+
+// findValue returns the index of a cell in a table's first row that looks like the cells below it,
+// or -1. A header may have clocks, dates or codes too, but above cells of another kind.
+func findValue(table []sampleRow) int {
+	if len(table) == 0 {
+		return -1
+	}
+
+	for i, cell := range table[0].cells {
+		kind := valueKind(cell)
+		if kind == "" || (!isValueKind(kind) && namesValues(table)) {
+			continue
+		}
+		if len(table) == 1 && isValueKind(kind) && !strings.Contains(kind, "9a") {
+			return i
+		}
+
+		isOrdinal := kind == "9" && len(cell) == 2 && cell[0] == '0' // a month or an hour, above any numbers
+		isAlike := func(below string) bool {
+			return valueKind(below) == kind && (!isOrdinal || len(below) == len(cell))
+		}
+		if mostly(table[1:], i, isAlike) {
+			return i
+		}
+	}
+	return -1
+}
