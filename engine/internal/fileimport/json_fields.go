@@ -8,10 +8,10 @@ import (
 	"strings"
 )
 
-// Fields iterates over the fields of a JSON object in order, yielding each name and raw value. The input must be valid
-// JSON without white space; if it is not an object, Fields yields nothing. Unlike decoding into a map, it keeps
+// objectFields iterates over the fields of a JSON object in order, yielding each name and raw value. The input must be valid
+// JSON without white space; if it is not an object, it yields nothing. Unlike decoding into a map, it keeps
 // repeated names and does not allocate.
-func Fields(object []byte) iter.Seq2[[]byte, []byte] {
+func objectFields(object []byte) iter.Seq2[[]byte, []byte] {
 	return func(yield func(name, value []byte) bool) {
 		if len(object) == 0 || object[0] != '{' {
 			return
@@ -19,7 +19,7 @@ func Fields(object []byte) iter.Seq2[[]byte, []byte] {
 		for at := 1; at < len(object)-1; {
 			colon := skipValue(object, at)
 			end := skipValue(object, colon+1)
-			if !yield(Text(object[at:colon]), object[colon+1:end]) {
+			if !yield(valueText(object[at:colon]), object[colon+1:end]) {
 				return
 			}
 			at = end + 1
@@ -58,8 +58,8 @@ func skipString(data []byte, at int) int {
 	return at
 }
 
-// Text returns the content of a valid JSON string, nil for null, and any other value unchanged.
-func Text(value []byte) []byte {
+// valueText returns the content of a valid JSON string, nil for null, and any other value unchanged.
+func valueText(value []byte) []byte {
 	switch {
 	case value[0] == 'n':
 		return nil
@@ -76,7 +76,7 @@ func Text(value []byte) []byte {
 // findField looks up a field of a JSON object and returns its raw value, or nil. If no name matches exactly, it
 // ignores case and treats dots as nesting, as in user.id.
 func findField(object []byte, path string) (fallback []byte) {
-	for name, value := range Fields(object) {
+	for name, value := range objectFields(object) {
 		switch n := len(name); {
 		case string(name) == path:
 			return value
@@ -92,10 +92,10 @@ func findField(object []byte, path string) (fallback []byte) {
 
 func fieldText(object []byte, path string) ([]byte, error) {
 	if value := findField(object, path); value != nil {
-		return Text(value), nil
+		return valueText(value), nil
 	}
 	var names []string
-	for name := range Fields(object) {
+	for name := range objectFields(object) {
 		names = append(names, string(name))
 	}
 	if object[0] == '[' {

@@ -2,32 +2,14 @@ package fileimport
 
 import (
 	"cmp"
-	"encoding/csv"
 	"fmt"
-	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
-	"unicode"
 	"unicode/utf8"
 
 	"golang.org/x/text/encoding/htmlindex"
-
-	"logbook/engine/internal/shell"
 )
-
-// The input formats.
-const (
-	CSV       = "csv"       // each row becomes a JSON object
-	Documents = "documents" // one record per JSON document, or per element of a top-level array
-	JSONLines = "jsonl"     // one record per JSON document; arrays are not split
-	Lines     = "lines"     // each line becomes a record
-	File      = "file"      // the whole input becomes one record, byte for byte
-)
-
-// Formats lists the input formats.
-var Formats = []string{CSV, Documents, JSONLines, Lines, File}
 
 // Options configure how a file is parsed. The fields without a comment are documented in workbench.LoadOptions.
 type Options struct {
@@ -63,66 +45,6 @@ type Options struct {
 	shortSample int // the lines in a sample that SampleTime ended; otherwise 0
 	survey      survey
 	started     time.Time // when reading began
-}
-
-func (o *Options) name(field string) string {
-	if name, ok := o.Names[field]; ok {
-		return name
-	}
-	return "LoadOptions." + field
-}
-
-func (o *Options) isFlag(field string) bool { return strings.HasPrefix(o.name(field), "--") }
-
-// spell returns an option with its value, as a user would type it in Go or, for a flag, in a shell.
-func (o *Options) spell(field string, value any) string {
-	name := o.name(field)
-	text := fmt.Sprint(value)
-	switch value := value.(type) {
-	case string:
-		text = strings.ReplaceAll(value, "\t", `\t`)
-	case []string:
-		var row strings.Builder
-		_ = csv.NewWriter(&row).WriteAll([][]string{value}) // a Builder cannot fail
-		text = strings.TrimSuffix(row.String(), "\n")
-	case map[string]string: // with one entry
-		for column, kind := range value {
-			text = column + "=" + kind
-		}
-	}
-
-	switch {
-	case len(text) > maxSpelled || strings.ContainsFunc(text, unicode.IsControl):
-		return name + " with the names from the file"
-	case !o.isFlag(field):
-		return fmt.Sprintf("%s = %#v", name, value)
-	}
-	return name + " " + shell.Quote(text)
-}
-
-// spellColumns returns the options that name the columns of a table below the line headerLine.
-func (o *Options) spellColumns(headerLine int64, names []string) string {
-	if headerLine == 0 {
-		return o.spell("Columns", names)
-	}
-	return o.spell("HeaderLine", headerLine) + o.and() + o.spell("Columns", names)
-}
-
-// and returns what joins two options, such that flags can be pasted together.
-func (o *Options) and() string {
-	if o.isFlag("Columns") {
-		return " "
-	}
-	return " and "
-}
-
-// maxSpelled limits the value that spell prints, in bytes.
-const maxSpelled = 2000
-
-func (o *Options) notef(format string, args ...any) {
-	if o.Note != nil {
-		o.Note(fmt.Sprintf(format, args...))
-	}
 }
 
 // Validate rejects invalid options, and options that the format would ignore.
@@ -182,37 +104,3 @@ func (o *Options) usesCSV() bool {
 
 // usesFields reports whether an option requires records that have fields.
 func (o *Options) usesFields() bool { return o.Key+o.Time != "" || o.usesCSV() }
-
-var formatByExtension = map[string]string{".csv": CSV, ".tsv": CSV, ".tab": CSV, ".json": Documents, ".jsonl": JSONLines, ".ndjson": JSONLines}
-
-// extension returns the file's extension in lower case, ignoring ".gz".
-func (o *Options) extension() string {
-	return filepath.Ext(strings.TrimSuffix(strings.ToLower(o.File), ".gz"))
-}
-
-func (o *Options) isTabFile() bool { return o.extension() == ".tsv" || o.extension() == ".tab" }
-
-// logName matches names like app.log, app.log.1, access_log-20240131.gz and syslog.
-var logName = regexp.MustCompile(`(?i)([._]log|^syslog|\.out)([-._]\d[-\d._]*)?(\.gz)?$`)
-
-func (o *Options) isLogFile() bool { return logName.MatchString(filepath.Base(o.File)) }
-
-// linesAdvice says how to load a file whose rows cannot be parsed.
-func (o *Options) linesAdvice() string {
-	advice := "to store each line as it is, use " + o.spell("Format", Lines)
-	if o.usesFields() {
-		advice += " and omit the options for fields"
-	}
-	return advice
-}
-
-// explain adds to a parse error that the format may have been guessed wrongly.
-func (o *Options) explain(err error) error {
-	if !o.survey.guessed || o.Format == Lines || o.usesFields() || isInterruption(err) {
-		return err
-	}
-	if strings.Contains(err.Error(), o.linesAdvice()) {
-		return err
-	}
-	return fmt.Errorf("%w; if the file is plain text, use %s", err, o.spell("Format", Lines))
-}

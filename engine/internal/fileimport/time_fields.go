@@ -47,9 +47,9 @@ func (r *Reader) explainTime(object []byte, err error) error {
 	value := findField(object, r.opt.Time)
 	isFirst := value != nil && r.times.first == ""
 
-	if isFirst && startsWithClock(string(Text(value))) && detectDate(string(Text(value))) == "" {
-		for name, field := range Fields(object) {
-			if s := string(Text(field)); valueKind(s) == "<date>" {
+	if isFirst && startsWithClock(string(valueText(value))) && detectDate(string(valueText(value))) == "" {
+		for name, field := range objectFields(object) {
+			if s := string(valueText(field)); valueKind(s) == "<date>" {
 				return fmt.Errorf("%.40s has no date; use %s to join it to the date %.40q",
 					value, r.opt.spell("Time", string(name)+","+r.opt.Time), s)
 			}

@@ -129,7 +129,7 @@ func TestErrorsNameLineAndCause(t *testing.T) {
 	}
 }
 
-// FuzzReader checks that every record value is valid JSON, and that Fields splits it into the same names and values as
+// FuzzReader checks that every record value is valid JSON, and that objectFields splits it into the same names and values as
 // encoding/json does.
 func FuzzReader(f *testing.F) {
 	f.Add("a,\"b\\\"\"\"\n-0.5e3,\x01\n")
@@ -142,7 +142,7 @@ func FuzzReader(f *testing.F) {
 			if r.Value[0] == '{' {
 				require.NoError(t, json.Unmarshal(r.Value, &want))
 			}
-			for name, value := range Fields(r.Value) {
+			for name, value := range objectFields(r.Value) {
 				got[string(name)] = value
 			}
 			require.Equal(t, want, got)

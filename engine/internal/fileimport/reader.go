@@ -1,14 +1,10 @@
-// Package fileimport turns CSV, JSON, JSON Lines and log files into records, for package workbench and logbook produce. It
-// holds one record in memory at a time.
 package fileimport
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"strings"
 	"time"
 
 	"logbook/engine/record"
@@ -76,15 +72,6 @@ func NewReader(in io.Reader, opt Options) (*Reader, error) {
 		return nil, r.opt.explain(err)
 	}
 	return r, nil
-}
-
-// detectFormat returns Documents if the input starts like JSON, and otherwise CSV.
-func detectFormat(in *bufio.Reader) string {
-	head, _ := in.Peek(1024)
-	if s := strings.TrimSpace(string(head)); strings.HasPrefix(s, "{") || strings.HasPrefix(s, "[") {
-		return Documents
-	}
-	return CSV
 }
 
 func readWhole(in io.Reader) func() (Row, error) {
