@@ -26,9 +26,10 @@ var (
 // names or values, start with a letter.
 func valueKind(cell string) string {
 	s := strings.ToLower(strings.TrimSpace(cell))
-	_, isDate := scanNamedDate(s)
+	date, isDate := scanNamedDate(s)
+	_, isZone := readZone(date.zone)
 	switch {
-	case isDate || (datePrefix.MatchString(s) && strings.Count(s, ".") != 3): // not 10.0.0.7
+	case isDate && isZone, datePrefix.MatchString(s) && strings.Count(s, ".") != 3: // not 10.0.0.7
 		return "<date>"
 	case s == "true" || s == "false":
 		return "<boolean>"
