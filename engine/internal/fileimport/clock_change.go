@@ -27,6 +27,10 @@ type clockChanges struct {
 
 // inLocation is like atWallClock, and sets p.clocks.change.
 func (p *timeParser) inLocation(wall time.Time, l *time.Location) time.Time {
+	if l == time.UTC {
+		return wall
+	}
+
 	t := atWallClock(wall, l)
 	offsetAt := func(t time.Time) time.Duration {
 		_, seconds := t.In(l).Zone()

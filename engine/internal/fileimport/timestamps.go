@@ -118,7 +118,7 @@ var errNoLayout = errors.New("no layout fits")
 // parseText parses s with the first layout that fits, starting with the one in last, and applies the zone that s names.
 func (p *timeParser) parseText(s string, layouts []string, last *string) (time.Time, error) {
 	text, zone := cutZone(s)
-	layout, ok := matchLayout(text, zone != "", layouts, last)
+	wall, layout, ok := parseAny(text, zone != "", layouts, last)
 	if !ok {
 		return time.Time{}, errNoLayout
 	}
@@ -126,36 +126,39 @@ func (p *timeParser) parseText(s string, layouts []string, last *string) (time.T
 	hasOffset := strings.Contains(layout, "Z07") || strings.Contains(layout, "-07")
 	switch {
 	case hasOffset:
-		return time.Parse(layout, text)
+		return wall, nil
 	case zone == "" && strings.HasSuffix(layout, "Z"):
 		in = time.UTC
 	case zone != "" || strings.Contains(layout, "MST"):
-		wall, _ := time.ParseInLocation(layout, text, time.UTC) // matchLayout has parsed it
+		wall, _ := time.ParseInLocation(layout, text, time.UTC) // parseAny has parsed it
 		name, _ := wall.Zone()
 		return p.inZone(wall.UTC(), cmp.Or(zone, name))
 	}
-	wall, err := time.Parse(layout, text)
-	return p.inLocation(wall, in), err
+	return p.inLocation(wall, in), nil
 }
 
-// matchLayout returns the first layout that fits text, without its zone name if the text has lost its own.
-func matchLayout(text string, zoneCut bool, layouts []string, last *string) (fitting string, ok bool) {
+// parseAny parses text with the first layout that fits. It returns that layout, without its zone
+// name if the text has lost its own.
+func parseAny(
+	text string, zoneCut bool, layouts []string, last *string,
+) (t time.Time, fitting string, ok bool) {
 	fits := func(layout string) bool {
 		fitting = layout
 		if zoneCut {
 			fitting, _ = cutZone(layout)
 		}
-		_, err := time.Parse(fitting, text)
+		var err error
+		t, err = time.Parse(fitting, text)
 		return err == nil
 	}
 	if *last != "" && fits(*last) {
-		return fitting, true
+		return t, fitting, true
 	}
 	if i := slices.IndexFunc(layouts, fits); i >= 0 {
 		*last = layouts[i]
-		return fitting, true
+		return t, fitting, true
 	}
-	return "", false
+	return t, "", false
 }
 
 // narrow returns the remaining orders that fit the date s. Unless there is none, it forgets the others.
@@ -165,7 +168,7 @@ func (p *timeParser) narrow(s string) []order {
 	}
 	text, zone := cutZone(s)
 	fitting := slices.DeleteFunc(slices.Clone(p.orders), func(o order) bool {
-		_, ok := matchLayout(text, zone != "", orderLayouts[o], &p.lastByOrder[o])
+		_, _, ok := parseAny(text, zone != "", orderLayouts[o], &p.lastByOrder[o])
 		return !ok
 	})
 	if len(fitting) > 0 {
