@@ -38,14 +38,15 @@ func electUnclean(
 	}
 
 	old, _ := svc.Image().Assignment(p)
-	svc.ElectLeader(p, true, func(err error) {
-		if err != nil {
-			done(controller.FailoverResult{}, err)
+	svc.ElectUnclean(p, func(result controller.FailoverResult, err error) {
+		if err != nil || result.New != 0 {
+			done(result, err)
 			return
 		}
 
+		// The controller has not said where the log ended, so this offset may count new records.
 		a, _ := svc.Image().Assignment(p)
-		result := controller.FailoverResult{
+		result = controller.FailoverResult{
 			Old: old.Leader, New: a.Leader, LeaderEpoch: a.LeaderEpoch, ISR: a.ISR,
 		}
 		svc.PartitionStatus(p, func(status service.PartitionStatus, err error) {

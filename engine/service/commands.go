@@ -101,6 +101,15 @@ func (s *Service) submitCommandTo(at BrokerID, c Command, done func(controller.F
 
 // executeCommand runs a command on this broker's controller.
 func (s *Service) executeCommand(c Command, done func(controller.FailoverResult, error)) {
+	if c.Elect != nil && c.Elect.Unclean {
+		s.runUncleanElection(*c.Elect, done)
+		return
+	}
+	s.applyCommand(c, done)
+}
+
+// applyCommand passes a command to the controller's state machine, and calls done with the outcome.
+func (s *Service) applyCommand(c Command, done func(controller.FailoverResult, error)) {
 	s.startCommand(func(now time.Time, id uint64) []controller.Effect { return c.applyTo(s.controller, now, id) },
 		func(d controller.Done) { done(d.Failover, s.wrapError(d.Err)) })
 }

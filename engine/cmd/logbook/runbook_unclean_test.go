@@ -11,7 +11,7 @@ import (
 )
 
 // The group has committed offset 100 when the election cuts the log back to 50. A retrying producer
-// then appends 80 records before the operator looks, so the group's lag seems normal.
+// then appends 80 records at once.
 func TestRunbookUncleanElection(t *testing.T) {
 	t.Parallel()
 	runbook := manualSection(t, "runbooks.md", "Lost ISR")
@@ -39,14 +39,6 @@ func TestRunbookUncleanElection(t *testing.T) {
 	require.NotNil(t, printed, elected)
 	require.Equal(t, "50", printed[1])
 	require.NoError(t, producer.cmd.Wait(), producer.output())
-
-	describe := func(group string) string {
-		return s.output(documentedCommand(t, runbook, `^logbook group describe`, "GROUP", group))
-	}
-	require.Regexp(t, `payments/0 +20 +130 `, describe("behind"), "this group needs no reset")
-	require.Regexp(t, `payments/0 +100 +130 `, describe("ledger"))
-	s.mustRun(documentedCommand(t, runbook, `^logbook group reset`,
-		"GROUP", "ledger", "OFFSET", printed[1]))
 
 	s.runDirective("wipe 3")
 	s.startMachines("3")

@@ -47,12 +47,15 @@ func (c *Controller) Elect(now time.Time, id uint64, e controller.Election) []co
 	}
 
 	c.beginInput(now)
-	done := c.commandDone(id)
 	if e.Unclean {
-		c.compareLogs(p, &recovery{waitUntil: c.patienceDeadline()}, true, done)
+		r := &recovery{waitUntil: c.patienceDeadline(), groupsAt: e.GroupsAt}
+		c.compareLogs(p, r, true, func(err error) {
+			c.emit(controller.Done{ID: id, Failover: r.result, Err: err})
+		})
 		return c.takeEffects()
 	}
 
+	done := c.commandDone(id)
 	c.diagnose(p, a, func(err error) {
 		done(&failure.Error{
 			Code:    failure.Unavailable,

@@ -13,6 +13,7 @@
 //	consumer_groups.go  the KIP-848 consumer protocol
 //	share_groups.go     share groups (KIP-932)
 //	offsets.go          committed offsets
+//	rewind.go           moving groups back before a partition reuses offsets
 //	transactions.go     transaction state changes (KIP-98)
 //	txn_markers.go      transaction markers and transactional offset commits
 //	txn_epochs.go       per-transaction producer epochs (KIP-890)
@@ -176,6 +177,14 @@ func (h Hooks) Deliver(m Message, reply func(Message)) bool {
 	s := h.s
 	switch m := m.(type) {
 	case GroupsRequest:
+		if m.Rewind != nil {
+			s.rewindShard(*m.Rewind, func(ahead bool, err error) {
+				r := Rewound{Ahead: ahead}
+				r.Code, r.Err = s.encodeError(err)
+				reply(GroupsResponse{ID: m.ID, Rewind: &r})
+			})
+			break
+		}
 		s.shards.listNames(func(names []string, _ error) { reply(GroupsResponse{ID: m.ID, Names: names}) })
 	case GroupRequest:
 		s.shards.describe(m.Name, func(d GroupDescription, err error) {

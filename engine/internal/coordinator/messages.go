@@ -11,13 +11,23 @@ type Message interface{ PeerMessage() }
 
 // GroupsRequest asks a broker for the groups that it coordinates.
 type GroupsRequest struct {
-	ID uint64 `json:"id"`
+	ID     uint64  `json:"id"`
+	Rewind *Rewind `json:"rewind,omitempty"` // asks for a rewind instead
 }
 
 // GroupsResponse is the response to a GroupsRequest.
 type GroupsResponse struct {
 	ID    uint64   `json:"id"`
 	Names []string `json:"names"`
+	// Rewind answers GroupsRequest.Rewind. Release 1.5.19 ignores that field, and omits this one.
+	Rewind *Rewound `json:"rewind,omitempty"`
+}
+
+// Rewound is the outcome of a Rewind.
+type Rewound struct {
+	Ahead bool         `json:"ahead,omitempty"` // a group was beyond Rewind.End
+	Code  failure.Code `json:"code,omitempty"`
+	Err   string       `json:"error,omitempty"`
 }
 
 // GroupRequest asks a broker to describe a group that it coordinates.
