@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"maps"
@@ -254,6 +255,21 @@ func (t *cluster) healAll() {
 	if t.o.controller == "manual" {
 		t.failover(context.Background())
 	}
+}
+
+// checkLogs returns an error if a follower has logged that its leader lacks committed records.
+func (t *cluster) checkLogs() error {
+	logs, err := os.ReadFile(t.logs.Name())
+	if err != nil {
+		return err
+	}
+
+	for line := range bytes.Lines(logs) {
+		if bytes.Contains(line, []byte("refusing to truncate committed records")) {
+			return fmt.Errorf("a follower paused: %s", bytes.TrimSpace(line))
+		}
+	}
+	return nil
 }
 
 func (t *cluster) close() {

@@ -138,7 +138,7 @@ func run(ctx context.Context, o options) error {
 	}
 	t.healAll()
 	stopWriting()
-	problems := append(t.problems, table.verify(ctx))
+	problems := append(t.problems, table.verify(ctx), t.checkLogs())
 	for _, x := range others {
 		problems = append(problems, x.verify(ctx, t))
 	}

@@ -116,7 +116,7 @@ func upgrade(ctx context.Context, o *upgradeOptions) error {
 	for _, c := range copied {
 		problems = append(problems, c.verify(ctx, t, a.sent))
 	}
-	problems = append(problems, watched.verify())
+	problems = append(problems, watched.verify(), t.checkLogs())
 	return errors.Join(problems...)
 }
 

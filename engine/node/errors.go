@@ -8,6 +8,7 @@ import (
 	"logbook/engine/commitlog"
 
 	"logbook/engine/failure"
+	"logbook/engine/internal/disk"
 	"logbook/engine/internal/fault"
 	"logbook/engine/replica"
 )
@@ -119,6 +120,27 @@ func (e *CorruptReplicaError) Error() string {
 func (*CorruptReplicaError) Fault() (failure.Code, fault.Number) { return failure.Damaged, 0 }
 
 func (e *CorruptReplicaError) Unwrap() error { return e.Err }
+
+// RepairedReplicaError means that a repair gave up records of a replica, which therefore serves no
+// clients until it has been copied from another.
+type RepairedReplicaError struct {
+	Partition Partition
+	Broker    BrokerID
+	ByCommand bool // only an administrator can make another replica the leader
+}
+
+func (e *RepairedReplicaError) Error() string {
+	var step string
+	if e.ByCommand {
+		step = fmt.Sprintf("run `logbook failover %s %d` if it still leads; ",
+			e.Partition.Topic, e.Partition.ID)
+	}
+	return fmt.Sprintf("node: a repair gave up records of %s on broker %d, so that replica waits to be "+
+		"copied from another leader; %sto accept the loss instead, delete the file %s in its "+
+		"directory and restart the broker", e.Partition, e.Broker, step, disk.RepairMarker)
+}
+
+func (*RepairedReplicaError) Fault() (failure.Code, fault.Number) { return failure.Damaged, 0 }
 
 // OpenReplicaError means that a replica's log could not be opened for a reason other than corruption, such as a held
 // lock or an I/O error.

@@ -12,6 +12,7 @@ const (
 	Stored      EventKind = "stored"       // records were appended to the local log
 	StoreFailed EventKind = "store failed" // a follower's append failed
 	Cut         EventKind = "cut"          // the log was truncated or reset to LogEndOffset
+	Kept        EventKind = "kept"         // a follower paused instead of truncating committed records
 	Sent        EventKind = "sent"
 	Received    EventKind = "received"
 	Command     EventKind = "command" // a follower was told to catch up with the leader, or to recover and rejoin the ISR

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"logbook/engine/commitlog"
+	"logbook/engine/controller"
 	"logbook/engine/pace"
 	"logbook/engine/replica"
 	"logbook/engine/topic"
@@ -49,13 +50,11 @@ type Options struct {
 	// Unsynced, if set, returns a partition's limits on data that is acknowledged but not yet fsynced, like Kafka's
 	// flush.messages and flush.ms.
 	Unsynced func(Partition) commitlog.Unsynced
-	// Recreated has no effect.
-	//
-	// Deprecated: A producer may continue its sequence in any partition that has never held a record.
-	Recreated func(Partition) bool
-	// CopyRepaired makes a replica unusable if a repair gave up some of its records and the partition has other replicas. Set
-	// it only if the controller replaces unusable replicas through Node.Remake.
-	CopyRepaired bool
+	// Controller is the kind of controller. If it is set, a replica in which a repair gave up records
+	// is unusable while the partition has other replicas, and must be replaced through Node.Remake.
+	Controller controller.Kind
+	// KeepCommitted, if set, is each partition's replica.Config.KeepCommitted.
+	KeepCommitted func(p Partition, lastEpoch int32) bool
 	// Machine creates the state machine that runs the replication protocol for one replica. The default is replica.New.
 	Machine func(cfg replica.Config, log replica.Log, highWatermark int64) replica.Machine
 	// Go runs a task asynchronously. The default uses a goroutine; the simulator queues the task instead.
@@ -355,8 +354,10 @@ func (n *Node) Deliver(p Partition, m replica.Message) {
 	}
 	d.post(func() []replica.Effect {
 		d.observe(Received, Event{Message: m})
+		defer d.reportKept(m)
 		return d.step(func(r replica.Machine) []replica.Effect {
 			d.recordFetch(m)
+			d.recordIntact(m)
 			return r.Step(n.now(), m)
 		})
 	})

@@ -87,6 +87,20 @@ func (e *DivergenceError) Error() string {
 
 func (*DivergenceError) Fault() (failure.Code, fault.Number) { return failure.Diverged, 0 }
 
+// CommittedError reports that a follower has paused, because following its leader would truncate
+// committed records. Neither log was modified.
+type CommittedError struct {
+	Leader, Follower BrokerID
+	From, To         int64 // the committed offsets [From, To) that the leader lacks
+}
+
+func (e *CommittedError) Error() string {
+	return fmt.Sprintf("replica: broker %d has stopped replicating, because its leader, broker %d, "+
+		"lacks the committed records at offsets %d to %d", e.Follower, e.Leader, e.From, e.To-1)
+}
+
+func (*CommittedError) Fault() (failure.Code, fault.Number) { return failure.Diverged, 0 }
+
 // RefusedError reports that the leader rejected a follower's fetch.
 type RefusedError struct {
 	By     BrokerID

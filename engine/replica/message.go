@@ -51,6 +51,9 @@ type Message struct {
 	// Readers is true in a fetch request if the follower serves consumers (KIP-392). The leader then responds as soon as
 	// it has a newer high watermark, even without new records.
 	Readers bool `json:"readers,omitempty"`
+	// Intact is true in a response if the leader knows of no repair that could have shortened its log.
+	// The caller sets it. Releases up to 1.5.19 never do.
+	Intact bool `json:"-"`
 
 	// NextOffset is the offset after the last batch in a fetch response. A follower can also set it in a fetch request,
 	// to prefetch from that offset while it is still appending the earlier records.

@@ -66,7 +66,7 @@ func (b *repairScenario) repair(id service.BrokerID) {
 // requireNoGapIsServed runs the cluster for some time, during which any broker that serves a fetch must have the first record.
 func (b *repairScenario) requireNoGapIsServed(d time.Duration) {
 	for end := b.now.Add(d); b.now.Before(end); b.advance(20 * time.Millisecond) {
-		for id := range service.BrokerID(3) {
+		for id := range service.BrokerID(len(b.all)) {
 			if b.down[id+1] {
 				continue
 			}

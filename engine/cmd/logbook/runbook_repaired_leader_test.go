@@ -10,8 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// With the manual controller, a repaired leader keeps leading with its gap. The errors of recover
-// must lead to replacing that replica, and not a follower, which has the only intact records.
+// With the manual controller, a repaired leader waits for a failover, and is then copied again.
 func TestRunbookRepairedLeader(t *testing.T) {
 	t.Parallel()
 	const partition = "machine-1/topics/flights/partition-000000"
@@ -41,26 +40,15 @@ func TestRunbookRepairedLeader(t *testing.T) {
 	s.writeFile(segment, strings.Replace(s.readFile(segment), "flight-50", "FLIGHT-50", 1))
 	require.Contains(t, s.output("logbook repair "+partition+" --apply"), "lost: offsets 0 to 99")
 	start("1")
-	awaitInSync()
+	s.awaitMatch("logbook status flights 0", "run `logbook failover flights 0` if it still leads")
 
 	runbook := manualSection(t, "runbooks.md", "Corrupt log")
-	recoverOn := func(id string) string {
-		return documentedCommand(t, runbook, `^logbook recover`,
-			"TOPIC", "flights", "PARTITION", "0", "BROKER", id)
-	}
 	failover := documentedCommand(t, runbook, `^logbook failover`,
 		"TOPIC", "flights", "PARTITION", "0")
-	for _, id := range []string{"1", "2"} {
-		refusal, err := s.run(recoverOn(id))
-		require.Error(t, err)
-		require.Equal(t, failover, documentedCommand(t, refusal, `^logbook failover`))
-	}
-
-	s.runDirective("stop 1")
-	s.mustRun("mv " + partition + " aside")
-	start("1")
+	refusal, err := s.run("logbook recover flights 0 --replica 1")
+	require.Error(t, err)
+	require.Equal(t, failover, documentedCommand(t, refusal, `^logbook failover`))
 	s.awaitSuccess(failover)
-	s.mustRun(recoverOn("1"))
 
 	awaitInSync()
 	assert.Equal(t, s.output("seq -f flight-%g 200"), s.output("logbook consume flights"))

@@ -2,6 +2,7 @@ package stage
 
 import (
 	"strings"
+	"slices"
 	"syscall"
 	"testing"
 	"time"
@@ -101,19 +102,16 @@ func TestRecoverKeepsPausedFollower(t *testing.T) {
 	}
 }
 
-// An in-sync replica can be elected at any moment, so even a repaired one keeps its records.
-func TestRecoverKeepsRepairedReplicaUnderManualController(t *testing.T) {
+// An in-sync replica can be elected at any moment, so a repaired one first has to leave the ISR.
+func TestRecoverFillsGapsUnderManualController(t *testing.T) {
 	d, _, follower := drillUnder(t, "manual", "default")
 	d.KillProcess(follower)
 	d.damage(follower, "repaired")
-	d.Start(follower)
-	d.Advance(time.Second)
 	before := d.storedOn(follower)
+	d.Start(follower)
+	d.Until(func() bool { return !slices.Contains(d.ISR(drillPartition), follower) })
+	require.Equal(t, before, d.storedOn(follower))
 
-	require.ErrorContains(t, d.call(recoverOn(follower)), "replace the replica that was repaired")
-	assert.Equal(t, before, d.storedOn(follower))
-
-	d.removeLog(follower)
 	require.NoError(t, d.call(recoverOn(follower)))
 	assert.Equal(t, d.acked, d.storedOn(follower))
 }
