@@ -42,7 +42,7 @@ var quorumBugs = []change{
 	{"votes-from-an-old-disk", "votes before checking whether its disk was restored from an old snapshot", "controller/quorum/raft.go",
 		"\tif c.rollbackCheck != nil && isElectionMessage(m.Type) {", "\tif c.rollbackCheck != nil && len(c.peerPositions) > 1000 {"},
 	{"stale-rollback-reply", "believes the reply to an earlier run's rollback query",
-		"controller/quorum/rollback.go", "q.Life != 0 && q.Life != c.self.Life", "false"},
+		"controller/quorum/rollback.go", "q.Life != c.self.Life", "false"},
 	{"disk-rollback-ignored", "ignores evidence that its disk was rolled back", "controller/quorum/rollback.go",
 		"\tif s := (raftPosition{q.Term, q.Last}); r.known.later(s) != r.known {", "\tif q.Term > 1<<40 {"},
 	{"broker-only-node-votes", "makes broker-only nodes voters", "controller/quorum/bootstrap.go",
