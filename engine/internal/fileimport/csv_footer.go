@@ -114,14 +114,19 @@ func parseNumber(cell string, opt *Options) float64 {
 // isTotal reports whether a row that is not blank sums up the records before it. A label such as
 // "Total" is not enough, since it could be a company, a film or one of several categories.
 func (t *totals) isTotal(cells []string, opt *Options) bool {
-	at := slices.IndexFunc(cells, func(cell string) bool { return strings.TrimSpace(cell) != "" })
+	start := slices.IndexFunc(cells, func(cell string) bool { return strings.TrimSpace(cell) != "" })
+	at := start
+	for at < len(cells)-1 && (cells[at] == "" || isDigit(cells[at][0])) { // such as a year
+		at++
+	}
+
 	labelled, isBare := readTotalLabel(cells[at])
 	if !labelled {
-		if at == 0 || t.sums == nil || t.rows < 3 {
+		if start == 0 || t.sums == nil || t.rows < 3 {
 			return false
 		}
-		e := t.compare(cells, at, opt)
-		return e.equal > 0 && e.equal+e.empty == len(cells)-at
+		e := t.compare(cells, start, opt)
+		return e.equal > 0 && e.equal+e.empty == len(cells)-start
 	}
 	if cells[at] == t.label {
 		return false
@@ -132,7 +137,7 @@ func (t *totals) isTotal(cells []string, opt *Options) bool {
 	if e.equal > 0 && (t.rows > 1 || e.words == 0) {
 		return true
 	}
-	return isBare && e.words == 0 && at+e.empty+e.unknown > 0
+	return isBare && at == start && e.words == 0 && start+e.empty+e.unknown > 0
 }
 
 // totalEvidence counts the cells of a row.
@@ -169,7 +174,7 @@ var totalWords = strings.Fields("total totals subtotal sum totale totaal totalt 
 // readTotalLabel reports whether a cell starts with one of totalWords, and whether that is all.
 func readTotalLabel(cell string) (labelled, isBare bool) {
 	s := strings.TrimSpace(cell)
-	if isDigit(s[0]) {
+	if s == "" || isDigit(s[0]) {
 		return false, false
 	}
 	if len(s) > len("grand ") && strings.EqualFold(s[:len("grand ")], "grand ") {

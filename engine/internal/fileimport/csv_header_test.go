@@ -16,6 +16,7 @@ func TestFirstRowThatLooksLikeTheOthersIsNoHeader(t *testing.T) {
 		"192.168.0.1|10.0.0.7", "al@example.com|bo@example.org", "https://example.com/|http://example.org",
 		"3f2a9c1e-77b0-4c1d-9e2f-0a1b2c3d4e5f|a1b2c3d4-0000-4c1d-9e2f-5f4e3d2c1b0a",
 		"LH400|BA117", "user1|user2", "2024-Q1|2024-Q2", "20240105T1000|20240105T1100",
+		"A-17|B-22", "Mon 10:00|Tue 11:00", "/var/a.log|/tmp/b",
 	} {
 		first, second, _ := strings.Cut(column, "|")
 		for _, form := range []string{"al\t%s\nbo\t%s\n", "Export\n\n%s\tal\n%s\tbo\nNA\tcy\n"} {
@@ -31,6 +32,7 @@ func TestHeadersWithDigits(t *testing.T) {
 		"q1,2nd,co2\n1,2,3\n", "name,00:00,01:00\nal,5,6\n", "name,Jan-21,25-Sep-21\nal,5,6\n",
 		"name,01,02\nal,5,6\n", "name,25%,50%\nal,5,6\n", "name,0-4,5-9\nal,5,6\n",
 		"col1,col2\nval1,val2\n", "team1,team2,goals\nteam3,team4,2\n", "name,FY2020\nal,5\n",
+		"name,ICD10\nal,J45\n",
 		"address1,address2\n12 Main St,Apt 4\n", "email,ipv4\nal@example.com,192.168.0.1\n",
 	} {
 		records, _, err := readFile(t, text, Options{Format: CSV})

@@ -12,6 +12,7 @@ func TestDateAndClockInTwoFields(t *testing.T) {
 		"d,c\n2024-01-25,14:30\n":                   {Time: "d,c"},
 		"c,d\n14:30:00,25.01.2024\n":                {Time: "c, d"},
 		"D,C\n1/25/2024,2:30 PM\n":                  {Time: "d,c"},
+		"d,c\n25/01/2024,14.30.00\n":                {Time: "d,c"},
 		"d,c\n25-Jan-24,2:30pm\n":                   {Time: "d,c"},
 		"d,c\n2024-01-25 00:00:00,14:30\n":          {Time: "d,c"},
 		"d,c\n20240125,1430\n":                      {Time: "d,c", TimeFormat: "20060102 1504"},

@@ -25,14 +25,24 @@ func findSlot(s string) (slot timeSlot, ok bool) {
 	rest := strings.TrimPrefix(s[from:], " ")
 	dash, size := utf8.DecodeRuneInString(rest)
 	rest = strings.TrimPrefix(rest[size:], " ")
-	to := countDigits(rest) + len(":04")
-	if plainRune(dash) != '-' || !startsWithClock(rest) || to > len(rest) {
+	if plainRune(dash) != '-' {
+		return slot, false
+	}
+
+	to, end := countDigits(rest), 0
+	switch {
+	case startsWithClock(rest) && to+len(":04") <= len(rest):
+		to += len(":04")
+		end = endingClock(rest[:to])
+	case to == len(rest) && (to == 1 || to == 2): // as in 09:00-10
+		end = endingClock(rest + ":00")
+	default:
 		return slot, false
 	}
 
 	return timeSlot{
 		start: endingClock(s[:from]),
-		end:   endingClock(rest[:to]),
+		end:   end,
 		dash:  s[from : len(s)-len(rest)],
 		text:  s[:from] + rest[to:],
 	}, true

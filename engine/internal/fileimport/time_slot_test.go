@@ -22,6 +22,7 @@ func TestTimeSlotsNeedALayout(t *testing.T) {
 		for _, slots := range []string{
 			"09:00-10:00 10:00-11:00", "09:00-10:00 09:00-11:00", "14:00-15:00", "09:00-09:45",
 			"22:00-06:00 23:00-07:00", "23:00-00:00 00:00-01:00", "09:00–10:00",
+			"09:00-10 10:00-11",
 		} {
 			texts := onOneDay(day, slots)
 			_, _, err := readTimes(t, Options{}, texts...)

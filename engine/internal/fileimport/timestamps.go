@@ -22,7 +22,10 @@ var compactLayouts = []string{
 	"20060102", "2006010215", "200601021504", "20060102150405", "20060102T150405Z07", "20060102T150405", "20060102 150405", "2006", "2006-01",
 }
 
-var clocks = []string{" 15:04:05", " 15:04", "T15:04:05", "T15:04", ", 15:04:05", ", 15:04", " 3:04:05 PM", " 3:04 PM", ", 3:04:05 PM", ", 3:04 PM"}
+var clocks = []string{
+	" 15:04:05", " 15:04", "T15:04:05", "T15:04", ", 15:04:05", ", 15:04",
+	" 3:04:05 PM", " 3:04 PM", ", 3:04:05 PM", ", 3:04 PM", " 15.04.05",
+}
 
 // withClocks returns each date layout alone, and with each way to write a time and an offset.
 func withClocks(dates ...string) (all []string) {

@@ -14,11 +14,13 @@ func looksLikeData(cell string) bool {
 }
 
 var (
-	addressText = regexp.MustCompile(`^(\S+@\S+\.\w+|\w+://\S+|www\.\S+)$`)
+	addressText = regexp.MustCompile(`^(\S+@\S+\.\w+|\w+://\S+|www\.\S+|(/|[a-z]:\\)\S+)$`)
 	hashText    = regexp.MustCompile(`^(0x)?[\da-f]{8}[-\da-f]*$`)
 	numberText  = regexp.MustCompile(`(^[-+])?\.?\d+([.,'\pZ]\d+)*`)
 	wordsText   = regexp.MustCompile(`\pL[\pL. ]*`)
-	serialText  = regexp.MustCompile(`^\PL|\d{3}|^(jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)\b`)
+	letterText  = regexp.MustCompile(`\pL`)
+	figureText  = regexp.MustCompile(`^\PL|^(jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)\b`)
+	serialText  = regexp.MustCompile(`\d\d`)
 )
 
 // valueKind returns what the values of a column have in common with this cell, such as "9:9" for
@@ -42,8 +44,11 @@ func valueKind(cell string) string {
 	}
 
 	kind := numberText.ReplaceAllString(s, "9")
-	if serialText.MatchString(s) {
+	switch {
+	case figureText.MatchString(s):
 		return wordsText.ReplaceAllString(kind, "a")
+	case serialText.MatchString(s): // LH400 is like BA117, but ICD10 is not like J45
+		return letterText.ReplaceAllString(kind, "a")
 	}
 	return kind
 }
