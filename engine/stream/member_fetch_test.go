@@ -1,0 +1,34 @@
+package stream_test
+
+import (
+	"testing"
+	"testing/synctest"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"logbook/engine/stream"
+)
+
+func TestCommitBefore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRewindRig(t, 1)
+		m, err := r.JoinGroup(t.Context(), "g", stream.MemberOptions{Topics: []string{"t"}})
+		require.NoError(t, err)
+		require.NoError(t, errOf(m.Fetch(t.Context(), 100)))
+
+		p, unassigned := stream.Partition{Topic: "t"}, stream.Partition{Topic: "other"}
+		commitBefore := func(offset int64) int64 {
+			require.NoError(t, m.CommitBefore(t.Context(), map[stream.Partition]int64{p: offset, unassigned: 0}))
+			committed, err := r.Transport().Committed(t.Context(), "g")
+			require.NoError(t, err)
+			return committed[p]
+		}
+
+		assert.EqualValues(t, 5, commitBefore(2), "another member has committed up to 5")
+		assert.EqualValues(t, 7, commitBefore(7))
+		assert.EqualValues(t, 8, commitBefore(8))
+		assert.EqualValues(t, 10, commitBefore(99))
+		assert.EqualValues(t, 10, commitBefore(8), "everything is committed")
+	})
+}
