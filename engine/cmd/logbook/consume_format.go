@@ -121,6 +121,11 @@ func (c *consumeCmd) parseColumns(cmd *cobra.Command, severalTopics bool) (err e
 	return nil
 }
 
+// printsLines reports whether each record ends in a newline.
+func (c *consumeCmd) printsLines() bool {
+	return c.o.json || c.columns != nil || strings.HasSuffix(unescape(c.format), "\n")
+}
+
 func (c *consumeCmd) write(r *query.Record) error {
 	line := c.out.AvailableBuffer()
 	switch {

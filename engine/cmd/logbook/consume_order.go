@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"errors"
 	"sync"
 	"time"
 
@@ -47,12 +46,6 @@ func (c *consumeCmd) readInOrder(ctx context.Context, readers []*partitionReader
 
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if errors.Is(o.printErr, errCountReached) && !errors.Is(o.fetchErr, context.Canceled) {
-		if o.fetchErr != nil {
-			c.notef("--count was reached without the rest of a partition: %v", o.fetchErr)
-		}
-		return o.printErr
-	}
 	return cmp.Or(o.fetchErr, o.printErr)
 }
 

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bufio"
 	"cmp"
 	"context"
 	"errors"
@@ -16,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"logbook/engine"
+	"logbook/engine/internal/sink"
 	"logbook/engine/record"
 	"logbook/engine/stream"
 	"logbook/engine/vfs"
@@ -87,7 +87,7 @@ func consumeTopics(
 	var out, notes strings.Builder
 	c := &consumeCmd{
 		o: &globalFlags{timeout: outageTimeout}, partition: -1, from: "earliest",
-		format: "%t%p%o ", encoding: "text", out: bufio.NewWriter(&out), notes: &notes,
+		format: "%t%p%o ", encoding: "text", out: sink.New(&out, nil), notes: &notes,
 	}
 	setup(c)
 	require.NoError(t, c.parseFlags(consumeCommand(c.o), strings.Fields(names)))
@@ -156,9 +156,8 @@ func TestUnavailablePartitionHidesNoOther(t *testing.T) {
 		got = consumeTopics(t.Context(), t, log, "a", func(c *consumeCmd) {
 			c.count, c.filter.key = 1, "3"
 		})
-		assert.NoError(t, got.err)
+		assert.ErrorContains(t, got.err, "fetching from a/0: the leader is down", "despite --count")
 		assert.Equal(t, "a30", got.records)
-		assert.Contains(t, got.notes, "fetching from a/0: the leader is down")
 	})
 }
 
@@ -217,7 +216,7 @@ func TestEndOfOutputDoesNotWaitForLaterPartitions(t *testing.T) {
 		assert.Less(t, got.elapsed, outageTimeout)
 
 		closed := onWrite(func() error { return syscall.EPIPE })
-		got = consumeTopics(t.Context(), t, log, "a", func(c *consumeCmd) { c.out.Reset(closed) })
+		got = consumeTopics(t.Context(), t, log, "a", func(c *consumeCmd) { c.out = sink.New(closed, nil) })
 		assert.Equal(t, syscall.EPIPE, got.err)
 		assert.Less(t, got.elapsed, outageTimeout)
 	})

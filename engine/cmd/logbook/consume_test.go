@@ -125,7 +125,7 @@ func TestStoppedGroupGivesUpOnItsCommit(t *testing.T) {
 	end := stopAtOutput(t, "consume t -g g -b kafka://"+cluster.Bootstrap(), nil)
 	assert.Equal(t, "a\n", end.stdout)
 	assert.Zero(t, end.code)
-	assert.Contains(t, end.stderr, "the last commit failed, so group g may get some records again")
+	assert.Contains(t, end.stderr, "group g may get some records again: the last commit failed")
 
 	end = stopAtOutput(t, "consume t -g h --count 1 -b kafka://"+cluster.Bootstrap(), nil)
 	assert.True(t, end.interrupted)

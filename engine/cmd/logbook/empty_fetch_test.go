@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bufio"
 	"context"
 	"fmt"
 	"io"
@@ -16,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"logbook/engine"
+	"logbook/engine/internal/sink"
 	"logbook/engine/mirror"
 	"logbook/engine/record"
 	"logbook/engine/stream"
@@ -48,7 +48,7 @@ func (l *reluctantLog) Fetch(ctx context.Context, q stream.Fetch) (stream.Fetche
 func consumeWith(flags func(*consumeCmd)) func(*testing.T, *stream.Client) (int, error) {
 	return func(t *testing.T, log *stream.Client) (int, error) {
 		var out strings.Builder
-		c := &consumeCmd{o: &globalFlags{}, partition: -1, from: "earliest", format: `%s\n`, encoding: "text", out: bufio.NewWriter(&out), notes: io.Discard}
+		c := &consumeCmd{o: &globalFlags{}, partition: -1, from: "earliest", format: `%s\n`, encoding: "text", out: sink.New(&out, nil), notes: io.Discard}
 		cmd := &cobra.Command{}
 		c.filter.register(cmd.Flags())
 		flags(c)

@@ -2,6 +2,7 @@ package main
 
 import (
 	"io"
+	"os"
 	"sync"
 )
 
@@ -16,17 +17,29 @@ type output struct {
 
 func (o *output) Write(b []byte) (int, error) {
 	n, err := o.w.Write(b)
+	o.setError(err)
+	return n, err
+}
 
+func (o *output) setError(err error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.err == nil {
 		o.err = err
 	}
-	return n, err
 }
 
 func (o *output) firstError() error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.err
+}
+
+// fileBehind returns the file or pipe to which a command's standard output goes, or nil.
+func fileBehind(stdout io.Writer) *os.File {
+	if o, ok := stdout.(*output); ok {
+		stdout = o.w
+	}
+	f, _ := stdout.(*os.File)
+	return f
 }
