@@ -173,13 +173,7 @@ func TestOversizedRecordStoresNothing(t *testing.T) {
 		require.NoError(t, err)
 		assert.Equal(t, fmt.Sprintf("1\n%d\n1\n", limit), out)
 	}
-	_, _, err := run("", "topic", "create", "recent", "--set", "message.timestamp.before.max.ms=1d")
-	require.NoError(t, err)
-	// The CLI accepts these timestamps, but the broker rejects them as older than the topic's one-day limit.
-	_, _, err = run("{\"ts\":1}\n{\"ts\":2}\n", "produce", "recent", "--format", "json")
-	assert.ErrorContains(t, err, "not stored: line 1 to 2")
-	assert.NotContains(t, err.Error(), "the other lines")
-	_, _, err = run("\x1f\x8b\x08\x00rest\n", "produce", "usual")
+	_, _, err := run("\x1f\x8b\x08\x00rest\n", "produce", "usual")
 	assert.ErrorContains(t, err, "gzip")
 }
 

@@ -188,8 +188,7 @@ prints no error, and exits with 1 unless it was printing help.
 
 A command that Ctrl-C, SIGTERM or SIGHUP cuts short says so, and ends by that signal, which a shell
 reports as 130, 143 or 129. Only commands that have no other end exit with 0: serve, cluster,
-test-server, consume with --follow or --group but without --count or --until, and produce while it
-reads or waits for a pipe or a terminal.`,
+test-server, and consume with --follow or --group but without --count or --until.`,
 		Example: `  logbook cluster                                 # start three local brokers
   logbook topic create flights --partitions 3
   echo "DTW:delayed" | logbook produce flights --key-separator :

@@ -114,14 +114,13 @@ func (p *produceCmd) surveyFile(ctx context.Context, f *os.File, at int64) (err 
 	return err
 }
 
-func (p *produceCmd) openLoader(in io.Reader, note func(string)) source {
+func (p *produceCmd) openLoader(in io.Reader, limits *fileimport.Limits, note func(string)) source {
 	opt, ok := p.surveyed[asRegularFile(in)]
 	if !ok {
 		opt = p.load
 		opt.SampleTime = sampleTime
 	}
-	limits := fileimport.NewLimits(p.settings, time.Now)
-	opt.Note, opt.Limits, opt.FixedKey = note, &limits, p.key
+	opt.Note, opt.Limits, opt.FixedKey = note, limits, p.key
 	rows, err := fileimport.NewReader(in, opt)
 	if err != nil {
 		return errorSource{err}

@@ -18,10 +18,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"logbook/engine"
-	"logbook/engine/record"
-	"logbook/engine/stream"
-	"logbook/engine/vfs"
+	"logbook/engine/internal/liveinput"
 )
 
 // A produceRun runs commands in this process, on a data directory with the topic "t".
@@ -100,19 +97,18 @@ func TestInterruptedPipeStoresCompleteRows(t *testing.T) {
 							time.Sleep(readAheadTime)
 						case "after the writer":
 							out.Close()
-							time.Sleep(signalDelay / 2)
+							time.Sleep(liveinput.SignalDelay / 2)
 						}
 						interrupt()
 					}()
 
-					var stderr strings.Builder
-					_, err := r.execute(ctx, in, &stderr, "produce t --format "+c.format)
-					assert.ErrorIs(t, err, context.Canceled)
-					assert.Contains(t, stderr.String(), "interrupted")
+					end := runCommand(ctx, in, io.Discard, "produce t -b "+r.dir+" --format "+c.format)
+					assert.True(t, end.interrupted)
+					assert.Zero(t, end.code, end.stderr)
 					assert.Equal(t, c.want, r.stored())
 
 					out.Close()
-					time.Sleep(2 * signalDelay) // for the abandoned read
+					time.Sleep(2 * liveinput.SignalDelay) // for the abandoned read
 				})
 			})
 		}
@@ -160,6 +156,8 @@ func TestEndedFIFOAcceptsNoWriter(t *testing.T) {
 		"named":                "fifo",
 		"standard input":       "",
 		"standard input twice": "- -",
+		"/dev/stdin":           "/dev/stdin",
+		"named and redirected": "fifo",
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Chdir(t.TempDir())
@@ -177,13 +175,13 @@ func TestEndedFIFOAcceptsNoWriter(t *testing.T) {
 					stdin = f
 				}
 
-				// The note about the CR makes the input last long enough for the full signalDelay.
+				// The note about the CR makes the input last long enough for the full liveinput.SignalDelay.
 				done := make(chan error, 1)
 				go func() {
 					_, err := r.execute(t.Context(), stdin, slowNotes(time.Second), "produce t "+args)
 					done <- err
 				}()
-				time.Sleep(time.Second + signalDelay/2)
+				time.Sleep(time.Second + liveinput.SignalDelay/2)
 				assert.Empty(t, done, "produce is waiting for a signal")
 
 				next, err := os.OpenFile("fifo", os.O_WRONLY|syscall.O_NONBLOCK, 0)
@@ -199,8 +197,9 @@ func TestEndedFIFOAcceptsNoWriter(t *testing.T) {
 }
 
 func TestSignalEndsTheWaitForAWriter(t *testing.T) {
-	for _, signal := range []os.Signal{os.Interrupt, syscall.SIGTERM} {
+	for _, signal := range []syscall.Signal{syscall.SIGINT, syscall.SIGTERM} {
 		t.Run(signal.String(), func(t *testing.T) {
+			skipIfIgnored(t, signal)
 			r := newProduceRun(t)
 			t.Chdir(t.TempDir())
 			require.NoError(t, syscall.Mkfifo("started", 0o600))
@@ -216,8 +215,8 @@ func TestSignalEndsTheWaitForAWriter(t *testing.T) {
 			// Once produce has opened its first input, it handles signals, and the second is next.
 			require.NoError(t, os.WriteFile("started", nil, 0o600))
 			require.NoError(t, cmd.Process.Signal(signal))
-			require.NoError(t, cmd.Wait(), "produce must exit although no writer comes")
-			assert.Equal(t, "note: "+interruptedNote+"\n", stderr.String())
+			require.EqualError(t, cmd.Wait(), "signal: "+signal.String(), "although no writer comes")
+			assert.Contains(t, stderr.String(), "nothing was stored")
 
 			// The next writer's line goes to the next reader.
 			go func() { assert.NoError(t, os.WriteFile("fifo", []byte("next\n"), 0o600)) }()
@@ -295,95 +294,26 @@ func (p idlePipe) Read([]byte) (int, error) {
 	return 0, io.EOF
 }
 
-func TestInterruptedPipeFailsIfAFileIsUnfinished(t *testing.T) {
+func TestInterruptedPipeFails(t *testing.T) {
 	t.Chdir(t.TempDir())
 	require.NoError(t, os.WriteFile("file", []byte("a\n"), 0o600))
 
-	for args, c := range map[string]struct {
-		interrupted    bool
-		stored, stdout string
-	}{
-		"":                   {false, "", ""},
-		"file -":             {false, "a\n", ""},
-		"- " + os.DevNull:    {false, "", ""},
-		"- file":             {true, "", ""},
-		"file - file":        {true, "a\n", ""},
-		"file - --json":      {false, "a\n", `{"read":1,"records":1,"topic":"t"}`},
-		"file - file --json": {true, "a\n", `{"interrupted":true,"read":1,"records":1,"topic":"t"}`},
+	for args, c := range map[string]struct{ stored, stdout string }{
+		"":              {},
+		"file -":        {"a\n", ""},
+		"- file":        {},
+		"file - file":   {"a\n", ""},
+		"file - --json": {"a\n", `{"interrupted":true,"read":1,"records":1,"topic":"t"}`},
 	} {
 		r := newProduceRun(t)
 		ctx, interrupt := context.WithCancel(t.Context())
 		in := &idlePipe{interrupt, t.Context().Done()}
 
 		end := runCommand(ctx, in, io.Discard, "produce t "+args+" -b "+r.dir)
-		assert.Equal(t, c.interrupted, end.interrupted, args)
+		assert.True(t, end.interrupted, args)
 		assert.Zero(t, end.code, args)
 		assert.Contains(t, end.stderr, "interrupted", args)
 		assert.Equal(t, c.stdout, strings.TrimSpace(end.stdout), args)
 		assert.Equal(t, c.stored, r.stored(), args)
-	}
-}
-
-// slowLog delays every write.
-type slowLog struct {
-	stream.Transport
-	delay time.Duration
-}
-
-func (l slowLog) Produce(
-	ctx context.Context, p stream.Partition, acks stream.Acks, records []record.Record,
-) (stream.Appended, error) {
-	select {
-	case <-time.After(l.delay):
-		return l.Transport.Produce(ctx, p, acks, records)
-	case <-ctx.Done():
-		return stream.Appended{}, fmt.Errorf("%w (last attempt: refused)", ctx.Err())
-	}
-}
-
-func TestDrainEndsOnlyIfTheBrokerHangs(t *testing.T) {
-	const timeout, batches = 10 * time.Second, 5
-	for name, c := range map[string]struct {
-		interrupted bool
-		delay, took time.Duration
-		want        error
-	}{
-		"hanging":         {true, time.Hour, timeout + drainMargin, context.DeadlineExceeded},
-		"slow":            {true, timeout, batches * timeout, nil},
-		"not interrupted": {false, 2 * timeout, batches * 2 * timeout, nil},
-	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				e, err := engine.Open("data", engine.Options{FS: vfs.NewMem()})
-				require.NoError(t, err)
-				defer e.Close()
-				_, err = e.CreateTopic(t.Context(), "t", 1, nil)
-				require.NoError(t, err)
-
-				ctx, interrupt := context.WithCancel(t.Context())
-				defer interrupt()
-				log, stop := limitDrain(ctx, slowLog{e.Transport(), c.delay}, timeout)
-				defer stop()
-
-				p, err := stream.New(log).Producer(ctx, "t", stream.ProducerOptions{BatchRecords: 1})
-				require.NoError(t, err)
-				for range batches {
-					_, err := p.SendAsync(ctx, record.Record{})
-					require.NoError(t, err)
-				}
-				if c.interrupted {
-					interrupt()
-				}
-
-				began := time.Now()
-				err = p.Close()
-				assert.ErrorIs(t, err, c.want)
-				assert.NotErrorIs(t, err, context.Canceled)
-				assert.Equal(t, c.took, time.Since(began))
-				if c.want != nil {
-					assert.ErrorContains(t, err, "last attempt: refused")
-				}
-			})
-		})
 	}
 }

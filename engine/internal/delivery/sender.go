@@ -1,4 +1,5 @@
-package main
+// Package delivery sends the records of an input to a topic, and says which lines were not stored.
+package delivery
 
 import (
 	"context"
@@ -6,25 +7,20 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"logbook/engine/failure"
-	"logbook/engine/internal/fileimport"
+	"logbook/engine/record"
 	"logbook/engine/stream"
 )
 
-// lingerFor is how long the producer waits to fill a batch.
-const lingerFor = 20 * time.Millisecond
+// Sender passes the records of one input to a producer.
+type Sender struct {
+	Producer  *stream.Producer
+	Partition int // negative to let the producer choose
 
-// sender passes records to a producer and tracks the input lines that were not stored.
-type sender struct {
-	producer  *stream.Producer
-	partition int
-	span      *fileimport.Span // the timestamps sent
-	earlier   int64            // records sent from the inputs before this one
-	sent      int64
-	failed    int64
-	last      int64 // line number of the last record sent
+	Sent, Failed int64 // numbers of records
+	LastLine     int64 // of the last record sent
+
 	pending   []inFlightRecord
 	err       error // the first delivery failure
 	lost      []lineRange
@@ -44,10 +40,11 @@ type lineRange struct{ first, last, next int64 }
 // maxInFlight is how many records may be unacknowledged before sending blocks.
 const maxInFlight = 100_000
 
-func (s *sender) send(ctx context.Context, i input) error {
+// Send queues the record that starts on a line of the input.
+func (s *Sender) Send(ctx context.Context, r record.Record, line int64) error {
 	if len(s.pending) >= maxInFlight {
 		s.awaitAcks(len(s.pending) / 2)
-	} else if s.producer.Stats().Failed > 0 {
+	} else if s.Producer.Stats().Failed > 0 {
 		s.awaitAcks(len(s.pending))
 	}
 	if s.err != nil {
@@ -55,17 +52,16 @@ func (s *sender) send(ctx context.Context, i input) error {
 	}
 	var p *stream.Pending
 	var err error
-	if s.partition >= 0 {
-		p, err = s.producer.SendTo(ctx, s.partition, i.record)
+	if s.Partition >= 0 {
+		p, err = s.Producer.SendTo(ctx, s.Partition, r)
 	} else {
-		p, err = s.producer.SendAsync(ctx, i.record)
+		p, err = s.Producer.SendAsync(ctx, r)
 	}
 	if err != nil {
-		return fmt.Errorf("cannot send line %d: %w", i.line, err)
+		return fmt.Errorf("cannot send line %d: %w", line, err)
 	}
-	s.sent, s.last = s.sent+1, i.line
-	s.span.Add(i.record.Timestamp)
-	s.pending = append(s.pending, inFlightRecord{p, i.line})
+	s.Sent, s.LastLine = s.Sent+1, line
+	s.pending = append(s.pending, inFlightRecord{p, line})
 	return nil
 }
 
@@ -73,18 +69,18 @@ func (s *sender) send(ctx context.Context, i input) error {
 var errStopped = errors.New("stopped sending because an earlier record could not be delivered")
 
 // awaitAcks waits for the oldest n in-flight records and records their failures.
-func (s *sender) awaitAcks(n int) {
+func (s *Sender) awaitAcks(n int) {
 	for at, p := range s.pending[:n] {
 		_, err := p.Wait(context.Background())
 		if err == nil {
 			continue
 		}
-		s.failed++
+		s.Failed++
 		s.uncertain = s.uncertain || !isRejection(err)
 		if s.err == nil {
 			s.err = fmt.Errorf("cannot deliver line %d: %w", p.line, err)
 		}
-		order := s.sent - int64(len(s.pending)) + int64(at)
+		order := s.Sent - int64(len(s.pending)) + int64(at)
 		if last := len(s.lost) - 1; last >= 0 && s.lost[last].next == order {
 			s.lost[last].last, s.lost[last].next = p.line, order+1
 		} else {
@@ -101,7 +97,7 @@ func isRejection(err error) bool {
 		failure.BadRequest, failure.TooLarge, failure.Unauthorized,
 		failure.UnknownTopic, failure.UnknownPartition,
 	}
-	return slices.ContainsFunc(codes, func(code failure.Code) bool { return hasCode(err, code) })
+	return slices.ContainsFunc(codes, func(code failure.Code) bool { return errors.Is(err, code) })
 }
 
 // lastAttemptError is the error of a retried write. It drops the broker's claim that nothing was
@@ -109,20 +105,20 @@ func isRejection(err error) bool {
 type lastAttemptError struct{ error }
 
 func (e lastAttemptError) Error() string {
-	return strings.ReplaceAll(e.error.Error(), "; "+errNothingStored.Error(), "")
+	return strings.ReplaceAll(e.error.Error(), "; nothing was stored", "")
 }
 
 func (e lastAttemptError) Unwrap() error { return e.error }
 
-// finish waits for all in-flight records. readErr is the error that stopped the input, if any. The returned error lists
+// Finish waits for all in-flight records. readErr is the error that stopped the input, if any. The returned error lists
 // the lines that failed.
-func (s *sender) finish(readErr error) error {
-	_ = s.producer.Flush(context.Background()) // awaitAcks collects the per-record errors
+func (s *Sender) Finish(readErr error) error {
+	_ = s.Producer.Flush(context.Background()) // awaitAcks collects the per-record errors
 	s.awaitAcks(len(s.pending))
 	switch {
 	case s.err == nil && readErr == nil:
 		return nil
-	case s.err == nil && s.sent == 0:
+	case s.err == nil && s.Sent == 0:
 		return readErr
 	case s.err == nil:
 		return fmt.Errorf("%w; only the preceding lines were stored", readErr)
@@ -137,13 +133,13 @@ func (s *sender) finish(readErr error) error {
 		}
 	}
 	if len(s.lost) > limit {
-		lines = append(lines, fmt.Sprintf("and %s", pluralize(int64(len(s.lost)-limit), "more range")))
+		lines = append(lines, fmt.Sprintf("and more up to %d", s.lost[len(s.lost)-1].last))
 	}
 	if readErr != nil {
-		lines = append(lines, fmt.Sprintf("and those after %d", s.last))
+		lines = append(lines, fmt.Sprintf("and those after %d", s.LastLine))
 	}
 	others := "; the other lines were stored"
-	if s.failed == s.sent {
+	if s.Failed == s.Sent {
 		others = ""
 	}
 	list := strings.Join(lines, ", ") + others
