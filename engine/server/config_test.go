@@ -58,37 +58,12 @@ func TestSettingsArePropagated(t *testing.T) {
 	var s Settings
 	fill(t, reflect.ValueOf(&s).Elem())
 	s.TLSCert, s.TLSKey, s.TLSCA, s.TLSClientCA, s.TLSExternalOnly, s.Peers = "", "", "", "", false, nil
-	s = s.Current()
 	c, err := s.Config(nil)
 	require.NoError(t, err)
 	assertSame(t, s, c, "Peers") // skip Peers, because the conversion removes this broker from the list
 
 	fill(t, reflect.ValueOf(&c).Elem())
-	assertSame(t, c, c.serviceConfig(), "GatherMembers") // skip this deprecated field; only its replacement is passed on
-}
-
-// Deprecated fields can still be set and read.
-func TestRenamedSettings(t *testing.T) {
-	s, err := LoadSettings(func(name string) (string, bool) {
-		v, ok := map[string]string{"LOGBOOK_LAG_TIMEOUT": "3s", "LOGBOOK_KAFKA_ADVERTISE": "example.org:9092"}[name]
-		return v, ok
-	})
-	require.NoError(t, err)
-	assert.Equal(t, []any{3 * time.Second, 3 * time.Second, "example.org:9092"}, []any{s.Lag, s.LagTimeout, s.KafkaHost})
-
-	s.Lag, s.UnreachableTimeout, s.KafkaHost = time.Minute, time.Hour, "other.example.org:1"
-	c, err := s.Config(nil)
-	require.NoError(t, err)
-	assert.Equal(t, []any{time.Minute, time.Hour, "other.example.org:1"}, []any{c.LagTimeout, c.UnreachableTimeout, c.KafkaAdvertise})
-
-	s.InitialRebalanceDelay = time.Second
-	c, err = s.Config(nil)
-	require.NoError(t, err)
-	assert.Equal(t, time.Second, c.GatherMembers)
-	c.GatherMembers, c.ID, c.Data = 2*time.Second, 1, "data"
-	c, err = c.withDefaults()
-	require.NoError(t, err)
-	assert.Equal(t, 2*time.Second, c.serviceConfig().InitialRebalanceDelay)
+	assertSame(t, c, c.serviceConfig())
 }
 
 // The broker logs a warning if it is configured to elect leaders without consensus (LOGBOOK_CONTROLLER=first-alive),

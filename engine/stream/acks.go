@@ -16,11 +16,6 @@ const (
 	// with failure.Replication instead of waiting for the ISR to shrink. The Kafka protocol has no
 	// such level, so Kafka connections use plain acks=all.
 	AcksFailFast Acks = "all"
-	// AcksAll is the former name of AcksFailFast.
-	//
-	// Deprecated: This is not Kafka's acks=all. Use [AcksKafkaAll] for that, or [AcksFailFast] to
-	// keep the behavior.
-	AcksAll Acks = AcksFailFast
 )
 
 // canonical maps Kafka's numbers to acks=all, which satisfies each of them. Kafka connections do the

@@ -35,7 +35,7 @@ var pageFiles embed.FS
 
 // Handler returns the handler for the web UI at /, the health checks, the API with its documentation, and the metrics.
 func Handler(b *server.Server, s server.Settings, logger *slog.Logger) http.Handler {
-	return handler(&api{b: b, settings: s.Current(), history: &history{}, scans: make(chan struct{}, maxScans)}, logger)
+	return handler(&api{b: b, settings: s, history: &history{}, scans: make(chan struct{}, maxScans)}, logger)
 }
 
 func handler(a *api, logger *slog.Logger) http.Handler {
@@ -304,7 +304,7 @@ func Run(ctx context.Context, s server.Settings, logger *slog.Logger) error {
 // Serve serves HTTP on ln until ctx is done, then drains in-flight requests. It closes ln.
 func Serve(ctx context.Context, ln net.Listener, b *server.Server, s server.Settings, logger *slog.Logger) error {
 	ending := make(chan struct{})
-	a := &api{b: b, settings: s.Current(), history: &history{}, scans: make(chan struct{}, maxScans), shutdown: ending}
+	a := &api{b: b, settings: s, history: &history{}, scans: make(chan struct{}, maxScans), shutdown: ending}
 	srv := &http.Server{
 		Handler:           handler(a, logger),
 		ReadHeaderTimeout: 5 * time.Second,
