@@ -22,7 +22,8 @@ import (
 //	corrupt 1             a broker reports its replica as unusable
 //	isr 1 2               the leader proposes an ISR
 //	set NAME VALUE        change a topic setting
-//	balance, unclean      run a preferred or an unclean leader election
+//	balance               run a preferred leader election
+//	unclean 3             elect a replica that may lack records
 func TestPartitionScenarios(t *testing.T) {
 	transcript.Test(t, "testdata/*.txt", func(t *testing.T, text string) string {
 		var out strings.Builder
@@ -42,6 +43,7 @@ func TestPartitionScenarios(t *testing.T) {
 
 func scenarioRecords(t *testing.T, image *metadata.Image, words []string) ([]metadata.Record, error) {
 	const minISR = 2
+	fencing := controller.Fencing{DefaultMinISR: minISR}
 	if words[0] == "set" {
 		r, err := controller.TopicChange{Name: p0.Topic, Settings: map[string]*string{words[1]: &words[2]}}.Record(image)
 		return []metadata.Record{{Topic: r}}, err
@@ -54,13 +56,13 @@ func scenarioRecords(t *testing.T, image *metadata.Image, words []string) ([]met
 	}
 	switch words[0] {
 	case "fence":
-		return controller.FenceBroker(image, ids[0], minISR)
+		return fencing.FenceBroker(image, ids[0])
 	case "unfence":
-		return controller.UnfenceBroker(image, ids[0], nil, minISR)
+		return fencing.UnfenceBroker(image, ids[0], nil)
 	case "restart":
 		r, _ := image.Broker(ids[0])
 		r.Life++
-		return controller.RegisterBroker(image, r, minISR)
+		return fencing.RegisterBroker(image, r)
 	case "corrupt":
 		return controller.GiveUpReplicas(image, ids[0], []controller.Partition{p0}, minISR)
 	case "isr":
@@ -70,7 +72,7 @@ func scenarioRecords(t *testing.T, image *metadata.Image, words []string) ([]met
 	case "balance":
 		return controller.Balance(image)
 	case "unclean":
-		return controller.ElectUnclean(image, p0.Topic)
+		return controller.ElectRecovered(image, p0, ids[0], true, minISR)
 	}
 	return nil, fmt.Errorf("unknown command %q", words[0])
 }

@@ -80,7 +80,7 @@ func TestCancelReassignment(t *testing.T) {
 
 	// Leave only the new replica, on broker 4, in the ISR. Canceling the reassignment must then fail.
 	image = withISR(image, t, 1, 4)
-	fenced, err := controller.FenceBroker(image, 1, 1)
+	fenced, err := controller.Fencing{DefaultMinISR: 1}.FenceBroker(image, 1)
 	image, a = applyRecords(t, image, fenced, err)
 	require.Equal(t, replica.BrokerID(4), a.Leader)
 	_, err = controller.ReassignPartition(image, reassigned, nil)
