@@ -20,7 +20,7 @@
 //   - Classic Kafka groups: JoinClassic, SyncClassic, HeartbeatClassic, LeaveClassic, DescribeClassic, ClassicGroups.
 //   - KIP-848 groups: HeartbeatConsumer, DescribeConsumer, CheckConsumer.
 //   - Share groups: HeartbeatShare, DescribeShare, SetShared.
-//   - Group administration: Groups, ListGroups, LocalGroups, Coordinated, GroupsReady, DescribeGroup, DeleteGroup.
+//   - Group administration: Groups, ListGroups, Coordinated, GroupsReady, DescribeGroup, DeleteGroup.
 //   - Offsets: SetOffsets, CommitClassic, DeleteOffsets, Committed, CommittedNotes, CommittedForGood, Decided.
 //   - Writing in a transaction: BeginProducer, AddToTransaction, JoinTransaction, EnlistPartition, EnlistGroup,
 //     CommitInTransaction, CommitPositions.

@@ -22,7 +22,7 @@ type ReplicaReport struct {
 	LeaderEpoch    int32        `json:"leader_epoch"` // the latest leader epoch that this replica knows
 	ISR            []BrokerID   `json:"isr"`          // the latest ISR that this replica knows
 	Usable         bool         `json:"usable"`       // the log is intact and could serve as leader
-	Bytes          int64        `json:"bytes"`        // log size on disk; brokers older than release 1.1 report 0
+	Bytes          int64        `json:"bytes"`        // log size on disk
 	Problem        string       `json:"problem,omitempty"`
 }
 

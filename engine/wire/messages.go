@@ -140,7 +140,7 @@ type Topic struct {
 	Epoch int32 `json:"topic_epoch,omitempty" doc:"first leader epoch, above those of any deleted topic with this name; brokers up to 1.5.19 omit it"`
 
 	Settings  map[string]string        `json:"settings,omitempty" doc:"topic-level overrides, by Kafka config name"`
-	Effective []topic.EffectiveSetting `json:"effective_settings,omitempty" doc:"on request: the values in effect; brokers 1.0 and 1.1 omit them"`
+	Effective []topic.EffectiveSetting `json:"effective_settings,omitempty" doc:"on request: the values in effect"`
 }
 
 // Partition names the leader and the other replicas of a partition.
@@ -206,7 +206,7 @@ type Produce struct {
 
 	TransactionalID string `json:"transactional_id,omitempty" doc:"required for transactional batches; keep one request in flight per partition"`
 
-	ProducerID    int64 `json:"producer_id,omitempty" doc:"with JSON records: a random positive number, which makes the write idempotent; ignored up to 1.2"`
+	ProducerID    int64 `json:"producer_id,omitempty" doc:"with JSON records: a random positive number, which makes the write idempotent"`
 	ProducerEpoch int16 `json:"producer_epoch,omitempty" doc:"add 1 after a write has failed, and start again at sequence 0"`
 	Sequence      int32 `json:"sequence,omitempty" doc:"number of records that this ID and epoch have written to the partition; keep one request in flight"`
 }
@@ -227,8 +227,7 @@ type Fetch struct {
 	WaitMS      int64  `json:"wait_ms,omitempty" doc:"how long to wait for the first record"`
 	LeaderEpoch int32  `json:"leader_epoch,omitempty" doc:"highest leader epoch that the client has seen; a leader with a lower epoch rejects the request"`
 	Batches     bool   `json:"batches,omitempty" doc:"the reply may have stored batches after its JSON, instead of records; the first may begin before the offset"`
-	// Codecs is ignored by brokers of release 1.3 and earlier.
-	Codecs string `json:"codecs,omitempty" doc:"with batches: the codecs that the client can decompress, as in gzip,snappy,lz4,zstd; others come as records"`
+	Codecs      string `json:"codecs,omitempty" doc:"with batches: the codecs that the client can decompress, as in gzip,snappy,lz4,zstd; others come as records"`
 }
 
 // FetchReply is the response to Fetch.
@@ -245,12 +244,11 @@ type FetchReply struct {
 
 // ListOffsets requests a partition's earliest or latest offset, or the offset for a timestamp.
 type ListOffsets struct {
-	Topic     string `json:"topic"`
-	Partition int    `json:"partition"`
-	At        string `json:"at" doc:"earliest, latest, or time"`
-	Timestamp int64  `json:"timestamp_ms,omitempty" doc:"with time: the first record at or after it"`
-	// Transaction is ignored by brokers of release 1.2 and earlier.
-	Transaction bool `json:"transaction,omitempty" doc:"also report the partition's oldest open transaction"`
+	Topic       string `json:"topic"`
+	Partition   int    `json:"partition"`
+	At          string `json:"at" doc:"earliest, latest, or time"`
+	Timestamp   int64  `json:"timestamp_ms,omitempty" doc:"with time: the first record at or after it"`
+	Transaction bool   `json:"transaction,omitempty" doc:"also report the partition's oldest open transaction"`
 }
 
 // ListOffsetsReply is the response to ListOffsets.
@@ -408,7 +406,7 @@ type EndTransactionReply struct {
 type ListGroupsReply struct {
 	Groups []string `json:"groups"`
 
-	ShareGroups []string `json:"share_groups,omitempty" doc:"those of the groups that are share groups; brokers up to 1.2 omit them"`
+	ShareGroups []string `json:"share_groups,omitempty" doc:"those of the groups that are share groups"`
 }
 
 // DescribeGroup requests a group's members and offsets.
@@ -497,7 +495,7 @@ type ClusterReply struct {
 	UnderReplicated []TopicPartition `json:"under_replicated" doc:"partitions with a replica that is not in sync"`
 	UnderMinISR     []TopicPartition `json:"under_min_isr" doc:"partitions below min.insync.replicas, which reject writes with acks quorum or all"`
 	Moving          []Move           `json:"moving" doc:"partitions that are being moved"`
-	Storage         *BrokerStorage   `json:"storage,omitempty" doc:"the responding broker's storage, if requested; 1.0 brokers omit it"`
+	Storage         *BrokerStorage   `json:"storage,omitempty" doc:"the responding broker's storage, if requested"`
 }
 
 // ClusterBroker describes a broker of the cluster.

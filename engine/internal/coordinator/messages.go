@@ -72,10 +72,9 @@ type TransactionCheck struct {
 	Producer      Producer   `json:"producer"`
 	Partition     *Partition `json:"of,omitempty"`
 	Group         string     `json:"group,omitempty"`
-	// Add, if set, lists partitions and groups to add to the transaction before the check (KIP-890). Logbook 1.0 and 1.1
-	// ignore it.
+	// Add, if set, lists partitions and groups to add to the transaction before the check (KIP-890).
 	Add *participants `json:"add,omitempty"`
-	// Identify asks instead for the transactional ID that Producer.ID belongs to. Logbook 1.2 and earlier answer with an error.
+	// Identify asks instead for the transactional ID that Producer.ID belongs to.
 	Identify bool `json:"identify,omitempty"`
 }
 
@@ -91,7 +90,7 @@ type TransactionChecked struct {
 	Number int64        `json:"number"` // the producer's transaction counter, which increases with each transaction
 	Code   failure.Code `json:"code,omitempty"`
 	Err    string       `json:"error,omitempty"`
-	Reason string       `json:"reason,omitempty"` // error reason: "busy", "fenced", "unknown_producer" or "state"; Logbook 1.0 omits it
+	Reason string       `json:"reason,omitempty"` // error reason: "busy", "fenced", "unknown_producer" or "state"
 
 	// Transactional and Began answer TransactionCheck.Identify. They are empty if the producer has no unfinished transaction.
 	Transactional string    `json:"transactional_id,omitempty"`
