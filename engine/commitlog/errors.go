@@ -7,7 +7,7 @@ import (
 
 	"logbook/engine/failure"
 	"logbook/engine/internal/fault"
-	"logbook/engine/internal/shell"
+	"logbook/internal/shell"
 )
 
 var (

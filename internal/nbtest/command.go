@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"golang.org/x/mod/modfile"
+
+	"logbook/internal/shell"
 )
 
 // Advice to regenerate a test avoids a plain "logbook", because an old one on the PATH would write
@@ -34,7 +36,7 @@ func logbookCommandIn(dir, workDir string) string {
 	if err != nil {
 		return ""
 	}
-	return shellQuote(script)
+	return shell.Quote(script)
 }
 
 func isLogbookTool(t *modfile.Tool) bool { return t.Path == commandPackage() }
@@ -65,5 +67,5 @@ func runningCommand() string {
 	if err != nil || strings.Contains(path, "/go-build") { // go run may delete its executable
 		return "go run " + commandPackage()
 	}
-	return shellQuote(path)
+	return shell.Quote(path)
 }

@@ -6,6 +6,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"logbook/internal/shell"
 )
 
 // Find returns the notebooks that a pattern names: a file, those in a directory, or for DIR/...
@@ -33,7 +35,7 @@ func (l LeftOut) Advice() string {
 	if l.Module == "" {
 		return "go test ./... leaves out testdata, so to test the notebook, move it"
 	}
-	return "go test ./... leaves out its module, so CI needs the step: go -C " + shellQuote(l.Module) +
+	return "go test ./... leaves out its module, so CI needs the step: go -C " + shell.Quote(l.Module) +
 		" test ./..."
 }
 

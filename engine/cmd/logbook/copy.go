@@ -19,12 +19,12 @@ import (
 	"logbook/engine"
 	"logbook/engine/foreign"
 	"logbook/engine/internal/kafkalite"
-	"logbook/engine/internal/shell"
 	"logbook/engine/metadata"
 	"logbook/engine/mirror"
 	"logbook/engine/opener"
 	"logbook/engine/stream"
 	"logbook/engine/wire"
+	"logbook/internal/shell"
 )
 
 func copyCommand(o *globalFlags) *cobra.Command {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"logbook/engine/internal/shell"
+	"logbook/internal/shell"
 )
 
 // printedCommand returns a command line that the user can paste into a shell, and that reaches the

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"unicode"
 
-	"logbook/engine/internal/shell"
+	"logbook/internal/shell"
 )
 
 func (o *Options) name(field string) string {

@@ -12,10 +12,10 @@ import (
 	"strconv"
 	"strings"
 
-	"logbook/engine/internal/shell"
 	"logbook/engine/kafkadir"
 	"logbook/engine/server"
 	"logbook/engine/topic"
+	"logbook/internal/shell"
 )
 
 // Properties is a parsed Kafka server.properties file.

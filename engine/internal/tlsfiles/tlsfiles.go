@@ -16,7 +16,7 @@ import (
 	"strings"
 	"unicode/utf16"
 
-	"logbook/engine/internal/shell"
+	"logbook/internal/shell"
 )
 
 // readBlocks reads certificates or keys from a DER or PEM file. PEM may have a byte-order mark, be indented, or be on one line.
