@@ -179,7 +179,7 @@ func TestWriteRefuses(t *testing.T) {
 	for text, want := range map[string]string{
 		"package main":    "is not a Jupyter notebook",
 		"{}":              "has no nbformat",
-		"\xff\xfe{\x00":   "UTF-16",
+		"\xff\xfe{\x00":   "JSON in UTF-8",
 		`{"nbformat": 3}`: "has nbformat 3",
 		`{"nbformat": 4}`: "has no code to test",
 		`{"nbformat": 4, "metadata": {"kernelspec": {"language": "python"}}}`: "in python, not in Go",
