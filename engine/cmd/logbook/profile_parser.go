@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"os"
@@ -58,24 +57,15 @@ func parseProfile(data []byte) ([]assignment, error) {
 // decodeText decodes UTF-8, or UTF-16 with a byte-order mark.
 func decodeText(data []byte) (string, error) {
 	text, _, err := transform.Bytes(utf.BOMOverride(transform.Nop), data)
-	switch {
-	case err != nil:
-		return "", err
-	case bytes.IndexByte(text, 0) >= 0:
-		return "", errors.New("the file contains NUL bytes and may be UTF-16 without a byte-order mark; save it as UTF-8")
-	case !utf8.Valid(text):
-		good := 0
-		for r, size := utf8.DecodeRune(text); r != utf8.RuneError || size > 1; r, size = utf8.DecodeRune(text[good:]) {
-			good += size
-		}
-		return "", fmt.Errorf("line %d is not UTF-8; save the file as UTF-8", bytes.Count(text[:good], []byte("\n"))+1)
+	if err != nil || !utf8.Valid(text) {
+		return "", errors.New("the file is not UTF-8; save it as UTF-8")
 	}
 	return string(text), nil
 }
 
-// trimBlanks trims whitespace, including zero-width spaces and byte-order marks.
+// trimBlanks trims whitespace, including zero-width spaces.
 func trimBlanks(s string) string {
-	return strings.TrimFunc(s, func(r rune) bool { return unicode.IsSpace(r) || r == '\u200b' || r == '\ufeff' })
+	return strings.TrimFunc(s, func(r rune) bool { return unicode.IsSpace(r) || r == '\u200b' })
 }
 
 var (
