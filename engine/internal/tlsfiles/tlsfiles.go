@@ -1,4 +1,4 @@
-// Package tlsfiles loads certificates and keys, tolerating common formatting mistakes, and builds client TLS configurations.
+// Package tlsfiles loads certificates and keys and builds client TLS configurations.
 package tlsfiles
 
 import (
@@ -14,24 +14,30 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"unicode/utf16"
 
 	"logbook/internal/shell"
 )
 
-// readBlocks reads certificates or keys from a DER or PEM file. PEM may have a byte-order mark, be indented, or be on one line.
+// readBlocks reads certificates or keys from a DER or PEM file.
 func readBlocks(file string) ([]*pem.Block, error) {
 	data, err := os.ReadFile(file)
 	if err != nil {
 		return nil, err
 	}
-	blocks := parseBlocks(data)
+
+	blocks, begun, reader := parseBlocks(data), countBegun(data), "cat"
 	if len(blocks) == 0 { // the whole file may be base64-encoded, as in a Kubernetes secret
 		if inside, err := base64.StdEncoding.DecodeString(strings.Join(strings.Fields(string(data)), "")); err == nil {
-			blocks = parseBlocks(inside)
+			blocks, begun, reader = parseBlocks(inside), countBegun(inside), "base64 -d"
 		}
 	}
+
 	switch {
+	case begun > len(blocks): // pem.Decode skips a block that it cannot read
+		return nil, fmt.Errorf("%s has a PEM block that is corrupt or truncated, or is not plain PEM: "+
+			"indented, quoted, on one line, in UTF-16 or after a byte-order mark; "+
+			"if the block is complete, convert the file with `(umask 077; %s < %s | %s > NEW-FILE)`, "+
+			"and use the new file", file, reader, shell.Quote(file), toPlainPEM)
 	case len(blocks) > 0:
 		return blocks, nil
 	case len(bytes.TrimSpace(data)) == 0:
@@ -40,8 +46,6 @@ func readBlocks(file string) ([]*pem.Block, error) {
 		return nil, fmt.Errorf("%s is neither PEM nor a DER certificate or key; "+
 			"convert a .p12 or .pfx file with `openssl pkcs12 -in %s -nodes -out NEW-FILE`, "+
 			"and use the new file", file, shell.Quote(file))
-	case bytes.Contains(data, []byte("-----BEGIN")):
-		return nil, fmt.Errorf("%s has a -----BEGIN line, but the PEM block is corrupt or truncated", file)
 	}
 	return nil, fmt.Errorf("%s contains no PEM certificate or key (no -----BEGIN line)", file)
 }
@@ -51,7 +55,7 @@ func parseBlocks(data []byte) (blocks []*pem.Block) {
 	if der := parseDER(data); der != nil {
 		return []*pem.Block{der}
 	}
-	for rest := normalizePEM(data); ; {
+	for rest := data; ; {
 		var b *pem.Block
 		if b, rest = pem.Decode(rest); b == nil {
 			return blocks
@@ -85,31 +89,18 @@ func parseDER(data []byte) *pem.Block {
 	return nil
 }
 
-var (
-	linePadding   = regexp.MustCompile("(?m)^[ \t\u00a0\"'>]+|[ \t\u00a0\"',]+$") // matches indentation, quotation marks and email quoting (>)
-	singleLinePEM = regexp.MustCompile(`(-----BEGIN [A-Z0-9 ]+-----)[ \t]*([A-Za-z0-9+/= \t]+?)[ \t]*(-----END [A-Z0-9 ]+-----)`)
-)
+// beginLine matches the start of a PEM block that is not commented out.
+var beginLine = regexp.MustCompile(`(?m)^[^#\n]*-----BEGIN`)
 
-// normalizePEM converts loosely formatted PEM to the form that encoding/pem accepts.
-func normalizePEM(data []byte) []byte {
-	if n := len(data); n > 1 && (data[0] == 0xff && data[1] == 0xfe || data[0] == 0xfe && data[1] == 0xff) { // a UTF-16 byte-order mark
-		units := make([]uint16, 0, n/2)
-		for i := 2; i+1 < n; i += 2 {
-			low, high := data[i], data[i+1]
-			if data[0] == 0xfe {
-				low, high = high, low
-			}
-			units = append(units, uint16(high)<<8|uint16(low))
-		}
-		data = []byte(string(utf16.Decode(units)))
-	}
-	text := strings.NewReplacer("\ufeff", "", "\r\n", "\n", "\r", "\n", `\r\n`, "\n", `\n`, "\n").Replace(string(data))
-	text = linePadding.ReplaceAllString(text, "")
-	return []byte(singleLinePEM.ReplaceAllStringFunc(text, func(s string) string {
-		m := singleLinePEM.FindStringSubmatch(s)
-		return "\n" + m[1] + "\n" + strings.Join(strings.Fields(m[2]), "\n") + "\n" + m[3] + "\n"
-	}))
+// countBegun returns how many PEM blocks a person would see in data, which may be UTF-16.
+func countBegun(data []byte) int {
+	return len(beginLine.FindAll(bytes.ReplaceAll(data, []byte{0}, nil), -1))
 }
+
+// toPlainPEM is a shell pipeline that puts each PEM marker and each run of base64 on a line of its
+// own, and drops the characters between them.
+const toPlainPEM = `LC_ALL=C tr -cd '[:print:]\n' | sed '/^[^-]*#/d; s/\\[rn]/ /g' | ` +
+	`grep -oE -e '-----[A-Z0-9 ]+-----|[A-Za-z0-9+/=]{1,64}'`
 
 func isKey(b *pem.Block) bool { return strings.HasSuffix(b.Type, "PRIVATE KEY") }
 
