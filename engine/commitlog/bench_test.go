@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"sync"
@@ -16,7 +17,6 @@ import (
 	"logbook/engine/commitlog"
 	"logbook/engine/record"
 	"logbook/engine/vfs"
-	"logbook/internal/glob"
 )
 
 // Most benchmarks also measure plain system calls, so that one run shows the log's overhead:
@@ -296,10 +296,10 @@ func scanValues(b *testing.B, l *commitlog.Log) (size int) {
 func checksumSegments(b *testing.B, dir string, size int64) {
 	buf := make([]byte, 256<<10)
 	sum := uint32(0)
-	names, err := glob.In(dir, "*.log")
+	names, err := fs.Glob(os.DirFS(dir), "*.log")
 	require.NoError(b, err)
 	for _, name := range names {
-		f, err := os.Open(name)
+		f, err := os.Open(filepath.Join(dir, name))
 		require.NoError(b, err)
 		for size > 0 {
 			n, err := f.Read(buf[:min(size, int64(len(buf)))])

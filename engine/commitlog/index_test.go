@@ -3,6 +3,7 @@ package commitlog_test
 import (
 	"bytes"
 	"fmt"
+	"io/fs"
 	"math"
 	"os"
 	"path/filepath"
@@ -18,7 +19,6 @@ import (
 	"logbook/engine/record"
 	_ "logbook/engine/record/compression"
 	"logbook/engine/vfs"
-	"logbook/internal/glob"
 )
 
 // Compaction can make a segment span more than 2^32 offsets. The index's 32-bit relative offsets must not wrap around.
@@ -55,10 +55,11 @@ func TestIndexesAreCaches(t *testing.T) {
 			l := open(t, dir, commitlog.Options{Format: f, SegmentBytes: 600, IndexBytes: 100})
 			appendN(t, l, 60)
 			require.NoError(t, l.Close())
-			files, err := glob.In(dir, "*.index")
+			files, err := fs.Glob(os.DirFS(dir), "*.index")
 			require.NoError(t, err)
 			require.NotEmpty(t, files)
 			for _, file := range files {
+				file = filepath.Join(dir, file)
 				require.NoError(t, corrupt(file), name)
 			}
 			l = open(t, dir, commitlog.Options{SegmentBytes: 600, IndexBytes: 100, Recovery: commitlog.Strict})
@@ -71,7 +72,7 @@ func TestIndexesAreCaches(t *testing.T) {
 			requireValues(t, l, 0, 65)
 			require.NoError(t, l.Close())
 			for _, file := range files {
-				info, err := os.Stat(file)
+				info, err := os.Stat(filepath.Join(dir, file))
 				require.NoError(t, err, "%s: rebuilt", name)
 				assert.Positive(t, info.Size())
 			}

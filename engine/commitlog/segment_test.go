@@ -1,6 +1,7 @@
 package commitlog_test
 
 import (
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -13,7 +14,6 @@ import (
 	"logbook/engine/record"
 	_ "logbook/engine/record/compression"
 	"logbook/engine/vfs"
-	"logbook/internal/glob"
 )
 
 func TestSegmentsRollBySizeAndReadBackAcross(t *testing.T) {
@@ -21,7 +21,7 @@ func TestSegmentsRollBySizeAndReadBackAcross(t *testing.T) {
 		dir := t.TempDir()
 		l := open(t, dir, commitlog.Options{Format: f, SegmentBytes: 500})
 		appendN(t, l, 100)
-		files, err := glob.In(dir, "*.log")
+		files, err := fs.Glob(os.DirFS(dir), "*.log")
 		require.NoError(t, err)
 		assert.Greater(t, len(files), 5)
 		for _, from := range []int{0, 1, 37, 99, 100} {
@@ -35,7 +35,7 @@ func TestSegmentsRollBySizeAndReadBackAcross(t *testing.T) {
 		require.NoError(t, l.Verify())
 		require.NoError(t, l.Close())
 		for _, file := range files {
-			info, err := os.Stat(file)
+			info, err := os.Stat(filepath.Join(dir, file))
 			require.NoError(t, err)
 			assert.LessOrEqual(t, info.Size(), int64(500), "no segment is over its limit once closed")
 		}

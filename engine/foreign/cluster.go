@@ -2,8 +2,11 @@ package foreign
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
+	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -11,7 +14,6 @@ import (
 	"strings"
 
 	"logbook/engine/stream"
-	"logbook/internal/glob"
 )
 
 var brokerDir = regexp.MustCompile(`^broker-(\d{6,9})$`)
@@ -35,7 +37,7 @@ func (d *Directory) openCluster() error {
 			continue
 		}
 		broker, _ := strconv.Atoi(m[1])
-		found, err := glob.In(filepath.Join(d.dir, e.Name(), "topics"), "*/partition-*")
+		found, err := listTopicEntries(filepath.Join(d.dir, e.Name(), "topics"))
 		if err != nil {
 			return err
 		}
@@ -80,6 +82,32 @@ func (d *Directory) openCluster() error {
 		}
 	}
 	return nil
+}
+
+// listTopicEntries returns the paths of everything in the topic directories under dir, which a
+// broker without partitions may lack. fs.Glob would skip a directory that it cannot read.
+func listTopicEntries(dir string) (paths []string, err error) {
+	if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	topics, err := subdirectories(dir)
+	if err != nil {
+		return nil, err
+	}
+
+	for _, t := range topics {
+		if t.Name() == "lost+found" { // only root can read it
+			continue
+		}
+		entries, err := readDir(filepath.Join(dir, t.Name()))
+		if err != nil {
+			return nil, err
+		}
+		for _, e := range entries {
+			paths = append(paths, filepath.Join(dir, t.Name(), e.Name()))
+		}
+	}
+	return paths, nil
 }
 
 // openReplicas opens a partition leader's log and checks that the in-sync ("active") replicas do not diverge from it.

@@ -30,6 +30,45 @@ func writeReplica(t *testing.T, dir string, broker int, partition int, payloads 
 	require.NoError(t, os.WriteFile(file, data, 0o600))
 }
 
+// The import must not leave out a topic in silence.
+func TestClusterWithUnusableTopicDirectory(t *testing.T) {
+	for name, c := range map[string]struct {
+		directory string
+		mode      os.FileMode
+		want      string
+	}{
+		"not UTF-8":  {"caf\xe9", 0o700, "caf"},
+		"unreadable": {"payments", 0, "payments: permission denied"},
+		"lost+found": {"lost+found", 0, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir := t.TempDir()
+			require.NoError(t, os.WriteFile(filepath.Join(dir, "cluster.meta"), []byte("{}"), 0o600))
+			writeReplica(t, dir, 1, 0, "a")
+			topics := filepath.Join(dir, "broker-000001", "topics")
+			other := filepath.Join(topics, c.directory)
+			if err := os.Rename(filepath.Join(topics, "orders"), other); err != nil {
+				t.Skip("the file system refuses the name: ", err)
+			}
+			writeReplica(t, dir, 1, 0, "b")
+
+			require.NoError(t, os.Chmod(other, c.mode))
+			defer os.Chmod(other, 0o700)
+			if _, err := os.ReadDir(other); c.mode == 0 && err == nil {
+				t.Skip("this user can read every directory")
+			}
+
+			d, err := foreign.Open(foreign.PyStream, dir, foreign.Options{})
+			if c.want != "" {
+				require.ErrorContains(t, err, c.want)
+				return
+			}
+			require.NoError(t, err)
+			require.NoError(t, d.Close())
+		})
+	}
+}
+
 // After a failover, the import reads the new leader's log. The test covers each supported JSON layout of the metadata
 // file cluster.meta.
 func TestClusterAfterFailover(t *testing.T) {

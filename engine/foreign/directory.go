@@ -22,7 +22,6 @@ import (
 	"logbook/engine/record"
 	"logbook/engine/stream"
 	"logbook/engine/topic"
-	"logbook/internal/glob"
 )
 
 // Kind identifies the system that wrote a directory.
@@ -170,7 +169,7 @@ func (d *Directory) openTopics() error {
 		path := filepath.Join(d.dir, e.Name())
 		meta, err := readMeta(filepath.Join(path, "topic.meta"))
 		if errors.Is(err, fs.ErrNotExist) {
-			if parts, _ := glob.In(path, "partition-*/log.bin"); len(parts) > 0 {
+			if parts, _ := fs.Glob(os.DirFS(path), "partition-*/log.bin"); len(parts) > 0 {
 				return &LayoutError{Path: path, Reason: "found partitions but no topic.meta; restore it from a backup"}
 			}
 			if brokerDir.MatchString(e.Name()) {
@@ -261,11 +260,11 @@ func suggestDirectory(dir string) string {
 	}
 	for kind, file := range map[Kind][]string{PyStream: {"topic.meta"}, KafkaLite: {"[0-9]*", strings.Repeat("[0-9]", 20) + ".log"}} {
 		for _, topics := range []string{"*/", "", "*/*/"} {
-			found, _ := glob.In(dir, topics+strings.Join(file, "/"))
+			found, _ := fs.Glob(os.DirFS(dir), topics+strings.Join(file, "/"))
 			if len(found) == 0 {
 				continue
 			}
-			at := filepath.Dir(found[0])
+			at := filepath.Dir(filepath.Join(dir, found[0]))
 			for range file {
 				at = filepath.Dir(at)
 			}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/hex"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -18,7 +19,6 @@ import (
 	"logbook/engine/failure"
 	"logbook/engine/foreign"
 	"logbook/engine/stream"
-	"logbook/internal/glob"
 	"logbook/internal/testcache"
 )
 
@@ -194,10 +194,10 @@ func TestCorruptionIsRejected(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			dir, _ := generateFixtures(t)
-			files, err := glob.In(dir, filepath.Join(c.in, c.file))
+			files, err := fs.Glob(os.DirFS(dir), c.in+"/"+c.file)
 			require.NoError(t, err)
 			require.NotEmpty(t, files)
-			file := files[len(files)-1]
+			file := filepath.Join(dir, files[len(files)-1])
 			data, err := os.ReadFile(file)
 			require.NoError(t, err)
 			require.NoError(t, os.WriteFile(file, c.corrupt(data), 0o600))

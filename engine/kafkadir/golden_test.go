@@ -9,6 +9,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"io/fs"
 	"log/slog"
 	"net"
 	"os"
@@ -29,7 +30,6 @@ import (
 	"logbook/engine/replica"
 	"logbook/engine/server"
 	"logbook/engine/stream"
-	"logbook/internal/glob"
 )
 
 var update = flag.Bool("update", false, "update the golden files")
@@ -107,10 +107,10 @@ func TestSeveralDirectoriesOfOneBroker(t *testing.T) {
 	meta, err := os.ReadFile(filepath.Join(first, "meta.properties"))
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(filepath.Join(second, "meta.properties"), meta, 0o644))
-	moved, err := glob.In(first, "*-1")
+	moved, err := fs.Glob(os.DirFS(first), "*-1")
 	require.NoError(t, err)
-	for _, dir := range moved {
-		require.NoError(t, os.Rename(dir, filepath.Join(second, filepath.Base(dir))))
+	for _, name := range moved {
+		require.NoError(t, os.Rename(filepath.Join(first, name), filepath.Join(second, name)))
 	}
 	read := func(dir string) ([]mirror.Digest, map[stream.Partition]int64) {
 		d, err := foreign.Open(foreign.Kafka, dir, foreign.Options{})

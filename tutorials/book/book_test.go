@@ -4,6 +4,7 @@ package main
 
 import (
 	"encoding/json"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -13,8 +14,6 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-
-	"logbook/internal/glob"
 )
 
 // Every link in the book resolves and every picture has alt text. The test reads the tracked notebooks, which a reader
@@ -23,10 +22,11 @@ func TestSources(t *testing.T) {
 	t.Chdir("../..")
 	b := &book{src: t.TempDir(), pages: map[string]bool{}}
 	require.NoError(t, b.prepare())
-	lessons, err := glob.In(b.src, "*.ipynb")
+	lessons, err := fs.Glob(os.DirFS(b.src), "*.ipynb")
 	require.NoError(t, err)
 	require.Greater(t, len(lessons), 15)
 	for _, file := range lessons {
+		file = filepath.Join(b.src, file)
 		name, pictures := strings.TrimSuffix(filepath.Base(file), ".ipynb"), 0
 		data, err := os.ReadFile(file)
 		require.NoError(t, err)

@@ -1,6 +1,7 @@
 package track
 
 import (
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
@@ -8,8 +9,6 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-
-	"logbook/internal/glob"
 )
 
 func writeFile(t *testing.T, file, text string) {
@@ -49,9 +48,9 @@ func TestImportsFollowTheModulePath(t *testing.T) {
 		for name, text := range files {
 			assert.Equal(t, after.Replace(text), readFile(t, dir, mine, name))
 		}
-		saved, err := glob.In(filepath.Join(dir, mine), "old/*/log/log.go.txt")
+		saved, err := fs.Glob(os.DirFS(filepath.Join(dir, mine)), "old/*/log/log.go.txt")
 		require.NoError(t, err)
 		require.Len(t, saved, 1)
-		assert.Equal(t, before.Replace(files["log/log.go"]), readFile(t, saved[0]))
+		assert.Equal(t, before.Replace(files["log/log.go"]), readFile(t, dir, mine, saved[0]))
 	}
 }

@@ -1,13 +1,13 @@
 package track
 
 import (
+	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 
-	"logbook/internal/glob"
 	"logbook/internal/ipynb"
 	"logbook/tutorials/internal/course"
 )
@@ -24,7 +24,7 @@ var heading = regexp.MustCompile(`(?m)^# \d\d (.+)$`)
 
 // Lessons lists the lessons. The state of each exercise is the verdict saved in the reader's notebook.
 func Lessons(root string) (out []Lesson, err error) {
-	sources, err := glob.In(root, "tutorials/[0-9][0-9]-*/README.md")
+	sources, err := fs.Glob(os.DirFS(root), "tutorials/[0-9][0-9]-*/README.md")
 	if err != nil {
 		return nil, err
 	}
@@ -32,7 +32,7 @@ func Lessons(root string) (out []Lesson, err error) {
 		return nil, err
 	}
 	for _, source := range sources {
-		data, err := os.ReadFile(source)
+		data, err := os.ReadFile(filepath.Join(root, source))
 		if err != nil {
 			return nil, err
 		}

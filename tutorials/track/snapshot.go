@@ -5,8 +5,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-
-	"logbook/internal/glob"
 )
 
 // Several steps extend the same file. When a step passes, a snapshot of its part is saved in mine/kept/NN, so that the
@@ -41,16 +39,17 @@ func saveSnapshot(root string, r Result) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil || r.State != Passed {
 		return err
 	}
-	sources, err := glob.In(filepath.Join(root, mine, r.Step.Part), "[^.]*.go")
+	part := filepath.Join(root, mine, r.Step.Part)
+	sources, err := fs.Glob(os.DirFS(part), "[^.]*.go")
 	if err != nil {
 		return err
 	}
 	for _, source := range sources {
-		data, err := os.ReadFile(source)
+		data, err := os.ReadFile(filepath.Join(part, source))
 		if err != nil {
 			return err
 		}
-		if err := replaceFile(filepath.Join(dir, filepath.Base(source)+".txt"), data); err != nil {
+		if err := replaceFile(filepath.Join(dir, source+".txt"), data); err != nil {
 			return err
 		}
 	}

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"logbook/internal/glob"
 	"logbook/internal/ipynb"
 	"logbook/tutorials/internal/course"
 	"logbook/tutorials/track/internal/merged"
@@ -145,7 +144,7 @@ func backupPath(root, name string, now time.Time) (string, error) {
 }
 
 func lessonNumbers(root string) (out []string) {
-	books, _ := glob.In(root, "notebooks/[0-9][0-9]-*.ipynb")
+	books, _ := fs.Glob(os.DirFS(root), "notebooks/[0-9][0-9]-*.ipynb")
 	for _, book := range books {
 		out = append(out, filepath.Base(book)[:2])
 	}
@@ -163,13 +162,14 @@ type starterFile struct {
 
 // starterFiles lists the stubs and notebooks, with the edits that fix their import paths and image links for mine.
 func starterFiles(root string) (out []starterFile) {
-	parts, _ := glob.In(root, starters+"/[^.]*/[^.]*.go")
-	for _, from := range parts {
-		rel, _ := filepath.Rel(filepath.Join(root, filepath.FromSlash(starters)), from)
-		out = append(out, starterFile{from, rel, strings.NewReplacer("/"+starters+"/", "/"+mine+"/")})
+	parts, _ := fs.Glob(os.DirFS(filepath.Join(root, starters)), "[^.]*/[^.]*.go")
+	for _, name := range parts {
+		from := filepath.Join(root, starters, name)
+		out = append(out, starterFile{from, filepath.FromSlash(name), strings.NewReplacer("/"+starters+"/", "/"+mine+"/")})
 	}
-	books, _ := glob.In(root, "notebooks/*.ipynb")
-	for _, from := range books {
+	books, _ := fs.Glob(os.DirFS(root), "notebooks/*.ipynb")
+	for _, book := range books {
+		from := filepath.Join(root, book)
 		if !isCourseNotebook(strings.TrimSuffix(filepath.Base(from), ".ipynb")) {
 			continue
 		}

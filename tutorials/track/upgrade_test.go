@@ -1,6 +1,7 @@
 package track
 
 import (
+	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -10,8 +11,6 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-
-	"logbook/internal/glob"
 )
 
 const formerName, currentName = "21-by-command.ipynb", "21-manual-failover.ipynb"
@@ -47,10 +46,10 @@ func projectWith(t *testing.T, files map[string]string) string {
 }
 
 func backups(t *testing.T, dir string) (texts []string) {
-	files, err := glob.In(filepath.Join(dir, mine), "old/*/*")
+	files, err := fs.Glob(os.DirFS(filepath.Join(dir, mine)), "old/*/*")
 	require.NoError(t, err)
 	for _, file := range files {
-		texts = append(texts, readFile(t, file))
+		texts = append(texts, readFile(t, dir, mine, file))
 	}
 	return texts
 }
@@ -76,7 +75,7 @@ func TestCopiesSurviveARename(t *testing.T) {
 			require.NoError(t, err)
 			assert.Empty(t, created)
 			assert.Equal(t, saved, backups(t, dir), "a second start changes nothing")
-			files, err := glob.In(filepath.Join(dir, mine), "21-*")
+			files, err := fs.Glob(os.DirFS(filepath.Join(dir, mine)), "21-*")
 			require.NoError(t, err)
 			assert.Len(t, files, len(c.after))
 			for file, want := range c.after {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -9,8 +10,6 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-
-	"logbook/internal/glob"
 )
 
 var link = regexp.MustCompile(`\]\(([^)\s]+)\)`)
@@ -39,7 +38,7 @@ func TestLinksResolve(t *testing.T) {
 			assert.False(t, strings.HasPrefix(rel, ".."), "%s links out of the project: %s", file, m[1])
 		}
 	}
-	lessons, err := glob.In(root, "tutorials/[0-9]*/README.md")
+	lessons, err := fs.Glob(os.DirFS(root), "tutorials/[0-9]*/README.md")
 	require.NoError(t, err)
 	require.NotEmpty(t, lessons)
 	// Weave the notebooks again, since a reader may have saved changes to the tracked ones.

@@ -8,13 +8,12 @@ import (
 	"go/parser"
 	"go/scanner"
 	"go/token"
+	"io/fs"
 	"os"
 	"path"
 	"path/filepath"
 	"slices"
 	"strings"
-
-	"logbook/internal/glob"
 )
 
 const (
@@ -83,7 +82,7 @@ func (o *options) findDeclaration(place, name string) (file string, lines []stri
 	if path.Ext(place) != ".go" {
 		pattern += "/[^.]*.go"
 	}
-	files, err := glob.In(o.root, path.Clean(pattern))
+	files, err := fs.Glob(os.DirFS(o.root), path.Clean(pattern))
 	if err != nil {
 		return "", nil, err
 	}
@@ -91,7 +90,7 @@ func (o *options) findDeclaration(place, name string) (file string, lines []stri
 		if pattern != place && strings.HasSuffix(f, "_test.go") {
 			continue
 		}
-		data, err := os.ReadFile(f)
+		data, err := os.ReadFile(filepath.Join(o.root, f))
 		if err != nil {
 			return "", nil, err
 		}
@@ -103,7 +102,7 @@ func (o *options) findDeclaration(place, name string) (file string, lines []stri
 		for _, d := range parsed.Decls {
 			if slices.Contains(declaredNames(d), name) {
 				first, last := fset.Position(startOf(d)).Line, fset.Position(d.End()).Line
-				return path.Join(path.Dir(pattern), filepath.Base(f)), strings.Split(string(data), "\n")[first-1 : last], nil
+				return f, strings.Split(string(data), "\n")[first-1 : last], nil
 			}
 		}
 	}

@@ -2,11 +2,10 @@ package main
 
 import (
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
-
-	"logbook/internal/glob"
 )
 
 // A sample is an example of a cell's variable output and pictures, stored in the Markdown source for readers who do
@@ -36,13 +35,14 @@ func (o *options) writeSamples(l *lesson, results map[string]nbCell) (*lesson, e
 	}
 	b = append(b, lines[at:]...)
 	// Remove pictures orphaned by renumbered cells.
-	drawn, err := glob.In(filepath.Join(o.root, "tutorials", l.name), "pictures/*.svg")
+	dir := filepath.Join(o.root, "tutorials", l.name)
+	drawn, err := fs.Glob(os.DirFS(dir), "pictures/*.svg")
 	if err != nil {
 		return nil, err
 	}
 	for _, file := range drawn {
-		if !strings.Contains(strings.Join(b, "\n"), "(pictures/"+filepath.Base(file)+")") {
-			if err := os.Remove(file); err != nil {
+		if !strings.Contains(strings.Join(b, "\n"), "("+file+")") {
+			if err := os.Remove(filepath.Join(dir, file)); err != nil {
 				return nil, err
 			}
 		}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -9,8 +10,6 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-
-	"logbook/internal/glob"
 )
 
 const source = "# 90 A lesson\n\nProse with a [link](../../engine/doc.go).\n\n" +
@@ -108,10 +107,11 @@ func TestAllLessonsRoundTrip(t *testing.T) {
 	root, err := projectRoot()
 	require.NoError(t, err)
 	o := &options{root: root, check: true}
-	files, err := glob.In(root, "tutorials/[0-9]*/README.md")
+	files, err := fs.Glob(os.DirFS(root), "tutorials/[0-9]*/README.md")
 	require.NoError(t, err)
 	require.NotEmpty(t, files)
 	for _, file := range files {
+		file = filepath.Join(root, file)
 		name := filepath.Base(filepath.Dir(file))
 		l, err := readLesson(root, name)
 		require.NoError(t, err)

@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -16,7 +17,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"logbook/engine/internal/docgen"
-	"logbook/internal/glob"
 )
 
 func flagTable(fs *pflag.FlagSet) string {
@@ -94,10 +94,11 @@ func TestManualCLIReference(t *testing.T) {
 
 // Every command line in the manual, including inline code and the --help examples, uses existing commands and flags.
 func TestManualNamesExistingCommands(t *testing.T) {
-	pages, err := glob.In(docgen.Dir(), "[^.]*.md")
+	pages, err := fs.Glob(os.DirFS(docgen.Dir()), "[^.]*.md")
 	require.NoError(t, err)
 	found := 0
 	for _, page := range pages {
+		page = filepath.Join(docgen.Dir(), page)
 		data, err := os.ReadFile(page)
 		require.NoError(t, err)
 		// Remove sample output and HTML comments, whose prose would be mistaken for command arguments.

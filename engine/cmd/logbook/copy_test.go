@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
@@ -16,7 +17,6 @@ import (
 	"logbook/engine"
 	"logbook/engine/commitlog"
 	"logbook/engine/server/servertest"
-	"logbook/internal/glob"
 )
 
 // The copy and import commands reject a source that is not a data directory, or a target inside the source, without
@@ -62,11 +62,11 @@ func TestCopyRejectsClusterMemberDirectory(t *testing.T) {
 	cluster, err := servertest.Start(dir, 3, nil)
 	require.NoError(t, err)
 	require.NoError(t, cluster.Close())
-	brokers, err := glob.In(dir, "*/__cluster_metadata")
+	brokers, err := fs.Glob(os.DirFS(dir), "*/__cluster_metadata")
 	require.NoError(t, err)
 	require.Len(t, brokers, 3)
 	root := rootCommand()
-	root.SetArgs([]string{"copy", filepath.Dir(brokers[0]), filepath.Join(t.TempDir(), "new")})
+	root.SetArgs([]string{"copy", filepath.Join(dir, filepath.Dir(brokers[0])), filepath.Join(t.TempDir(), "new")})
 	require.ErrorContains(t, root.ExecuteContext(t.Context()), "belongs to one broker of a cluster; start the cluster")
 }
 

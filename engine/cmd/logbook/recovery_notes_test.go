@@ -1,6 +1,7 @@
 package main
 
 import (
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -10,7 +11,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"logbook/engine/record"
-	"logbook/internal/glob"
 )
 
 func TestCommandReportsIntactBatchesThatRecoveryDiscards(t *testing.T) {
@@ -25,8 +25,8 @@ func TestCommandReportsIntactBatchesThatRecoveryDiscards(t *testing.T) {
 
 	_, stderr, code = run(t, "", "consume", "flights", "-b", dir)
 	assert.Zero(t, code)
-	backups, err := glob.In(partition, "cut-*.frames")
+	backups, err := fs.Glob(os.DirFS(partition), "cut-*.frames")
 	require.NoError(t, err)
 	require.Len(t, backups, 1)
-	assert.Contains(t, stderr, "they are kept in "+backups[0])
+	assert.Contains(t, stderr, "they are kept in "+filepath.Join(partition, backups[0]))
 }

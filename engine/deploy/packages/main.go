@@ -24,7 +24,6 @@ import (
 	"time"
 
 	"logbook/engine/internal/release"
-	"logbook/internal/glob"
 )
 
 const program = "./engine/cmd/logbook"
@@ -195,16 +194,16 @@ func sharedFiles(ctx context.Context, when time.Time) ([]file, error) {
 		return nil, err
 	}
 	var files []file
-	found, err := glob.In(pages, "*.1")
+	found, err := fs.Glob(os.DirFS(pages), "*.1")
 	if err != nil {
 		return nil, err
 	}
 	for _, page := range found {
-		text, err := os.ReadFile(page)
+		text, err := os.ReadFile(filepath.Join(pages, page))
 		if err != nil {
 			return nil, err
 		}
-		files = append(files, file{"share/man/man1/" + filepath.Base(page), 0o644, text})
+		files = append(files, file{"share/man/man1/" + page, 0o644, text})
 	}
 	for shell, name := range map[string]string{
 		"bash": "bash-completion/completions/logbook", "zsh": "zsh/site-functions/_logbook",

@@ -6,6 +6,7 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"io/fs"
 	"log/slog"
 	"maps"
 	"net/http"
@@ -30,7 +31,6 @@ import (
 	"logbook/engine/server"
 	"logbook/engine/topic"
 	"logbook/engine/web"
-	"logbook/internal/glob"
 )
 
 func code(s string) string {
@@ -196,12 +196,17 @@ func anchors(t *testing.T, page string) map[string]bool {
 // Every link in the manual and the lessons resolves, and the manual's index links to every page.
 func TestManualLinks(t *testing.T) {
 	root := filepath.Dir(docgen.Dir())
-	pages, err := glob.In(docgen.Dir(), "[^.]*.md")
-	require.NoError(t, err)
+	glob := func(pattern string) []string {
+		names, err := fs.Glob(os.DirFS(root), pattern)
+		require.NoError(t, err)
+		for i, name := range names {
+			names[i] = filepath.Join(root, name)
+		}
+		return names
+	}
+	pages, others := glob("docs/[^.]*.md"), glob("tutorials/*/README.md")
 	index := filepath.Join(docgen.Dir(), "README.md")
 	reached := map[string]bool{index: true}
-	others, err := glob.In(root, "tutorials/*/README.md")
-	require.NoError(t, err)
 	for _, name := range []string{
 		"README.md", "CHANGELOG.md", "engine/README.md",
 		"tutorials/README.md", "tutorials/STYLE.md", "tutorials/glossary.md",

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"compress/gzip"
 	"encoding/json"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -15,7 +16,6 @@ import (
 
 	"logbook/engine/internal/animation"
 	"logbook/engine/sim"
-	"logbook/internal/glob"
 	"logbook/internal/testcache"
 )
 
@@ -64,9 +64,12 @@ func TestBrowser(t *testing.T) {
 	require.NoError(t, err, "%s", out)
 	t.Logf("%s", out)
 
-	exported, err := glob.In(dir, "*_test.go")
+	exported, err := fs.Glob(os.DirFS(dir), "*_test.go")
 	require.NoError(t, err)
 	require.Len(t, exported, len(links)+4, "KIP-101 under both rules, a branch and the random clicks")
+	for i, name := range exported {
+		exported[i] = filepath.Join(dir, name)
+	}
 	out, err = exec.Command("go", append([]string{"test", "-v", "-count=1"}, exported...)...).CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	require.Equal(t, len(exported), strings.Count(string(out), "--- PASS"), "%s", out)

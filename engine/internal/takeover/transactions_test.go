@@ -3,6 +3,7 @@ package takeover_test
 import (
 	"errors"
 	"io"
+	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -19,7 +20,6 @@ import (
 	"logbook/engine/kafkadir"
 	"logbook/engine/record"
 	"logbook/engine/stream"
-	"logbook/internal/glob"
 )
 
 // readFrames returns the batches of a partition directory.
@@ -51,9 +51,9 @@ func appendFrames(t *testing.T, dir string, epochBump int32, frames ...[]byte) {
 	}
 	data := slices.Concat(frames...)
 	record.V2.Assign(data, next, epoch+epochBump)
-	segments, err := glob.In(dir, "*.log")
+	segments, err := fs.Glob(os.DirFS(dir), "*.log")
 	require.NoError(t, err)
-	f, err := os.OpenFile(segments[len(segments)-1], os.O_WRONLY|os.O_APPEND, 0)
+	f, err := os.OpenFile(filepath.Join(dir, segments[len(segments)-1]), os.O_WRONLY|os.O_APPEND, 0)
 	require.NoError(t, err)
 	_, err = f.Write(data)
 	require.NoError(t, errors.Join(err, f.Close()))
