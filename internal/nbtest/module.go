@@ -214,31 +214,6 @@ func (m *module) vet(files map[string][]byte) (cells []int, err error) {
 	return cells, err
 }
 
-// advice returns what to do if the module's own go.mod and go.sum do not provide the imports, or "".
-func (m *module) advice(imports []Import) string {
-	var paths []string
-	for _, i := range imports {
-		if !i.isStandard() {
-			paths = append(paths, i.Path)
-		}
-	}
-	if paths == nil {
-		return ""
-	}
-	failed, err := m.listErrors([]string{"GOFLAGS=" + m.goflags + " "}, append([]string{"--"}, paths...)...)
-	if err == nil && failed == nil {
-		return ""
-	}
-	what, command := "a requirement", "go mod tidy"
-	if failed != nil {
-		what = "the module of " + failed[0].ImportPath
-	}
-	if slices.ContainsFunc(imports, Import.isLogbook) && !m.hasLogbook() {
-		what, command = "Logbook", addLogbook()+" && "+command
-	}
-	return fmt.Sprintf("go.mod or go.sum lacks %s; before go test, run in %s: %s", what, m.root, command)
-}
-
 // hasLogbook reports whether go.mod says where Logbook comes from.
 func (m *module) hasLogbook() bool {
 	isLogbook := m.file.Module != nil && m.file.Module.Mod.Path == ModulePath()
@@ -261,11 +236,4 @@ func (m *module) isOwn(i Import) bool {
 
 func (m *module) replacesLogbook() bool {
 	return slices.ContainsFunc(m.file.Replace, func(r *modfile.Replace) bool { return r.Old.Path == ModulePath() })
-}
-
-func addLogbook() string {
-	if isPublished() {
-		return "go get " + ModulePath()
-	}
-	return fmt.Sprintf("go mod edit -require %[1]s@v0.0.0 -replace %[1]s=/path/to/logbook", ModulePath())
 }

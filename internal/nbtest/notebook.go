@@ -133,22 +133,6 @@ func (n *notebook) checkKernel() error {
 	return nil
 }
 
-var markdownLink = regexp.MustCompile(`\[([^\]]*)\]\([^)]*\)`)
-
-// LastHeading returns the last heading in Markdown text, without the targets of its links, or fallback if there is none.
-func LastHeading(text, fallback string) string {
-	inside := false
-	for line := range strings.Lines(text) {
-		if strings.HasPrefix(line, "```") {
-			inside = !inside
-		}
-		if level, heading, ok := strings.Cut(strings.TrimSpace(line), " "); ok && !inside && level != "" && strings.Trim(level, "#") == "" {
-			fallback = markdownLink.ReplaceAllString(heading, "$1")
-		}
-	}
-	return fallback
-}
-
 // digest changes if the notebook's test does. Prose, execution counts and timings do not affect it.
 func (n *notebook) digest() string {
 	h := sha256.New()

@@ -1,0 +1,55 @@
+package nbtest
+
+import (
+	"embed"
+	"strings"
+	"sync"
+)
+
+const runnerPreamble = "// This file runs the cells as the kernel does. " +
+	"It is the same for every notebook.\n\n"
+
+//go:embed runner/runner.go runner/cell.go runner/coverage.go runner/files.go
+//go:embed runner/dates.go runner/exercises.go runner/moves.go runner/solved.go
+//go:embed runner/keyboard.go runner/limits.go runner/names.go runner/redraw.go
+//go:embed runner/kernel.go runner/output.go runner/plan.go runner/saved.go runner/verdicts.go
+var runnerFiles embed.FS
+
+// runnerCode returns the runner as one file, without a package clause.
+func runnerCode() string {
+	var imports []Import
+	var code strings.Builder
+	entries, _ := runnerFiles.ReadDir("runner") // embedded files can be read
+	for _, e := range entries {
+		data, _ := runnerFiles.ReadFile("runner/" + e.Name())
+		_, text, _ := strings.Cut(strings.ReplaceAll(string(data), "\r\n", "\n"), "\nimport (\n")
+		paths, declarations, _ := strings.Cut(text, "\n)\n")
+		for path := range strings.FieldsSeq(paths) {
+			imports = append(imports, Import{Path: strings.Trim(path, `"`)})
+		}
+		code.WriteString(declarations)
+	}
+	return ImportBlock(imports) + code.String()
+}
+
+var parsedRunner = sync.OnceValue(func() *syntax {
+	x, err := Split(runnerCode()).parse()
+	if err != nil {
+		panic(err)
+	}
+	return x
+})
+
+// runnerNames returns the meanings of the runner's top-level names and imports.
+func runnerNames() map[string]string {
+	meanings := map[string]string{}
+	for _, d := range parsedRunner().declarations(0) {
+		for _, name := range d.names {
+			meanings[name] = "runner"
+		}
+	}
+	for _, i := range Imports(parsedRunner().file) {
+		meanings[i.identifier()] = i.Path
+	}
+	return meanings
+}
