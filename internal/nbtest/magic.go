@@ -1,0 +1,110 @@
+package nbtest
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// cellMagic returns the words of a first line such as %%bash and the rest of the cell, or nil.
+func cellMagic(text string) (words []string, input string) {
+	first, input, _ := strings.Cut(text+"\n", "\n")
+	words = splitWords(strings.TrimPrefix(first, commentPrefix))
+	if len(words) == 0 || !isCellMagic(words[0]) {
+		return nil, ""
+	}
+	return words, input
+}
+
+func isCellMagic(word string) bool {
+	return slices.Contains([]string{"%%writefile", "%%script", "%%bash", "%%sh", "%%gx"}, word)
+}
+
+// magic returns the name, without its %, and the arguments of a command. The name of a shell command is empty.
+func (c Command) magic() (name string, args []string) {
+	words := splitWords(c.Text[1:])
+	if c.Text[0] != '%' || len(words) == 0 {
+		return "", nil
+	}
+	return words[0], words[1:]
+}
+
+func (s *step) addCellMagic(words []string, input string) {
+	name, args := words[0], words[1:]
+	switch file, mode, ok := fileArguments(args); {
+	case name == "%%gx":
+		s.skip = "it is in the language GX"
+	case name == "%%writefile" && ok:
+		if !s.stored.Skipped {
+			s.call("writeFile", Quote(file), mode, Quote(input))
+		}
+	case name == "%%script" && len(args) > 0:
+		s.callShell(strings.Join(words, " "), input, "script", Quote(input), quoteAll(args))
+	case (name == "%%bash" || name == "%%sh") && len(args) == 0:
+		s.callShell(name, input, "script", Quote(input), Quote(name[2:]))
+	default:
+		s.fails = fmt.Sprintf("line 1: %s does not take the arguments %q", name, args)
+	}
+}
+
+// fileArguments parses "[-a] FILE".
+func fileArguments(args []string) (file, mode string, ok bool) {
+	switch {
+	case len(args) == 1:
+		return args[0], "os.O_TRUNC", true
+	case len(args) == 2 && args[0] == "-a":
+		return args[1], "os.O_APPEND", true
+	}
+	return "", "", false
+}
+
+// executeMagic executes a command that starts with %, and reports whether the kernel accepts it.
+func (k *kernel) executeMagic(s *step, name string, args []string) bool {
+	switch name {
+	case "%", "main", "args", "test":
+		k.args = args
+	case "exec":
+		if len(args) == 0 {
+			return false
+		}
+		k.args = args[1:]
+	case "wasm":
+		k.wasm = true
+	case "env":
+		if len(args) == 1 && strings.Index(args[0], "=") > 1 { // the kernel rejects a name of one letter in this form
+			args = strings.SplitN(args[0], "=", 2)
+		}
+		if len(args) != 2 {
+			return false
+		}
+		s.call("setenv", quoteAll(args))
+	case "cd":
+		if len(args) == 1 {
+			s.call("cd", Quote(args[0]))
+		}
+		return len(args) <= 1
+	case "goflags":
+		if len(args) > 0 {
+			k.goflags = slices.DeleteFunc(args, func(flag string) bool { return flag == "" })
+		}
+	case "reset":
+		if len(args) == 0 {
+			k.memory = newMemory()
+		}
+		return len(args) == 0 || slices.Equal(args, []string{"go.mod"})
+	case "rm", "remove":
+		for _, key := range args {
+			k.memory.remove(key)
+		}
+	case "capture":
+		k.capture = args
+		_, _, ok := fileArguments(args)
+		return ok
+	case "goworkfix":
+		s.omit("%goworkfix", "it is about the kernel's module, and the test uses your go.mod")
+	case "widgets", "widgets_hb":
+		s.omit("%"+name, "it needs a browser")
+	}
+	// The other commands, known or not, only print something.
+	return !isCellMagic("%" + name)
+}
