@@ -30,6 +30,7 @@ type describedGroup struct {
 	members map[string][]stream.Partition
 	// startOffsets are a share group's positions, which OffsetFetch does not return. They are nil for other types.
 	startOffsets map[stream.Partition]int64
+	unread       error // why startOffsets lacks a partition of an existing topic
 }
 
 // groupTypes lists the request that describes each type of group. It fails with GROUP_ID_NOT_FOUND for the other types.
@@ -84,7 +85,11 @@ func describeShareGroup(ctx context.Context, admin *kadm.Client, name string) (d
 	positions, err := admin.DescribeShareGroupOffsets(ctx, name)
 	for _, partitions := range positions[name].Offsets {
 		for _, o := range partitions {
-			if o.Err == nil && o.StartOffset >= 0 {
+			switch {
+			case errors.Is(o.Err, kerr.UnknownTopicOrPartition), errors.Is(o.Err, kerr.UnknownTopicID):
+			case o.Err != nil:
+				g.unread = o.Err
+			case o.StartOffset >= 0:
 				g.startOffsets[stream.Partition{Topic: o.Topic, ID: int(o.Partition)}] = o.StartOffset
 			}
 		}

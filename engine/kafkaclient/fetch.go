@@ -201,6 +201,11 @@ func decodePartition(got *kmsg.FetchResponseTopicPartition, minOffset int64, out
 			continue
 		}
 		out.Compression = cmp.Or(f.Attributes.Compression(), out.Compression)
+		if len(out.Records) == 0 {
+			out.ProducerID = f.ProducerID
+		} else if f.Count > 0 && f.ProducerID != out.ProducerID {
+			out.ProducerID = -1
+		}
 		for it.Reset(f); it.Next(); {
 			if r := it.Record(); r.Offset >= minOffset {
 				out.Records = append(out.Records, r.Clone())

@@ -1,6 +1,7 @@
 package kafkaclient
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -27,7 +28,7 @@ func (t *transport) ShareOffsets(ctx context.Context, name string) (map[stream.P
 		if errors.Is(err, kerr.GroupIDNotFound) {
 			return nil, nil
 		}
-		return g.startOffsets, convertError(err)
+		return g.startOffsets, convertError(cmp.Or(err, g.unread))
 	})
 }
 

@@ -437,6 +437,16 @@ func commitOffsets(s *session, q wire.CommitOffsets, reply func(any, error)) {
 		s.b.service.CommitPositions(q.Group, q.Producer.TransactionalID, producerOf(*q.Producer), by, offsets, epochs, replyEmpty(reply))
 		return
 	}
+	if q.Member == "" && q.Reset && q.Share {
+		for p, offset := range offsets {
+			if offset < 0 || s.b.service.Image().Check(p) != nil || service.IsInternal(p.Topic) {
+				reply(nil, badRequest("a share group cannot start at offset %d of %s", offset, p))
+				return
+			}
+		}
+		s.b.service.SetShared(q.Group, offsets, replyEmpty(reply))
+		return
+	}
 	if q.Member == "" {
 		s.b.service.SetOffsets(q.Group, offsets, epochs, q.Reset, replyEmpty(reply))
 		return

@@ -240,6 +240,7 @@ type FetchReply struct {
 	TopicEpoch     int32    `json:"topic_epoch,omitempty" doc:"the topic's first leader epoch; a client with a lower one must start over (recreated topic)"`
 	Compression    string   `json:"compression,omitempty" doc:"the codec of the stored batches that the records came from; empty: none"`
 	Batches        []byte   `json:"-"` // record batches in Kafka's format v2, sent as binary after the JSON
+	ProducerID     int64    `json:"-"` // not sent: the client takes it from Batches, for stream.Fetched
 }
 
 // ListOffsets requests a partition's earliest or latest offset, or the offset for a timestamp.
@@ -340,6 +341,7 @@ type CommitOffsets struct {
 	Generation int32          `json:"generation,omitempty"`
 	Offsets    []CommitOffset `json:"offsets"`
 	Reset      bool           `json:"reset,omitempty" doc:"without a member: allow offsets to decrease"`
+	Share      bool           `json:"share,omitempty" doc:"with reset: the offsets are a share group's start offsets; brokers up to 1.5 ignore it"`
 	Producer   *Producer      `json:"producer,omitempty" doc:"commit the offsets as part of this producer's transaction"`
 }
 
