@@ -37,7 +37,7 @@ var mayUseModules = []string{
 	"record/compression", "controller/quorum", "kafka", "kafkaclient", "check", "sim", "transcript", "web", "lab", "lab/measure",
 	"lab/stage", "lab/film", "cmd/logbook", "chaos", "replica/replicatest", "group/grouptest", "streamtest", "kafkatest",
 	"internal/fileimport", "schema", "workbench", "examples", "internal/brokerbench", "internal/playground", "internal/clusterurl",
-	"internal/descriptor",
+	"internal/descriptor", "internal/takeover",
 }
 
 // layers reads the engine's packages from the list in layers.go, from the bottom up. The root

@@ -41,6 +41,8 @@ type Directory struct {
 	topics map[string]*foreignTopic
 	groups map[string]map[stream.Partition]int64
 	kafka  *kafkadir.Directory // nil for the other kinds
+	// shares returns the start offsets of Kafka's share groups.
+	shares func() (map[string]map[stream.Partition]int64, error)
 }
 
 // partitionLog reads one partition's log, regardless of which system wrote it.
@@ -101,9 +103,26 @@ func Open(kind Kind, dir string, opt Options) (*Directory, error) {
 		err = d.openOffsets(opt.Offsets)
 	}
 	if err != nil {
-		return nil, errors.Join(err, d.Close())
+		return nil, errors.Join(err, d.CheckComplete(nil), d.Close())
 	}
 	return d, nil
+}
+
+// CheckComplete returns a *LayoutError if a kafka-lite directory has files that look like segments
+// of the given topics, but that are not read. No topics means all. Package mirror calls it.
+func (d *Directory) CheckComplete(topics []string) error {
+	if d.kind != KafkaLite {
+		return nil
+	}
+	paths := kafkalite.UnreadSegments(d.dir, topics)
+	if len(paths) == 0 {
+		return nil
+	}
+
+	const reason = "these files look like segments, but cannot be read where and as they are:\n  %s\n" +
+		"decompress them and restore their names, as in events/0/00000000000000000000.log; " +
+		"move those that hold no missing records out of the directory"
+	return &LayoutError{Path: d.dir, Reason: fmt.Sprintf(reason, strings.Join(paths, "\n  "))}
 }
 
 // Close closes the files.

@@ -39,6 +39,10 @@ func (d *Directory) openKafka() error {
 		return err
 	}
 	d.kafka = dir
+	// Like the committed offsets, they are read before the logs, which a running broker extends.
+	// An error matters only to a caller that wants the share groups.
+	shares, sharesErr := dir.ShareOffsets()
+	d.shares = func() (map[string]map[stream.Partition]int64, error) { return shares, sharesErr }
 	if d.groups, err = dir.Committed(); err != nil {
 		return err
 	}

@@ -107,13 +107,22 @@ func (d *Directory) Groups(context.Context) ([]string, error) {
 	return slices.Sorted(maps.Keys(d.groups)), nil
 }
 
-// ShareGroups lists the share groups (KIP-932) of a Kafka directory, which Groups omits because their positions are not
-// read. Package mirror warns about them.
+// ShareGroups lists the share groups (KIP-932) of a Kafka directory, for package mirror. Groups omits them.
 func (d *Directory) ShareGroups(context.Context) ([]string, error) {
 	if d.kafka == nil {
 		return nil, nil
 	}
-	return d.kafka.ShareGroups()
+	groups, err := d.shares()
+	return slices.Sorted(maps.Keys(groups)), err
+}
+
+// ShareOffsets returns a share group's start offsets, for package mirror.
+func (d *Directory) ShareOffsets(_ context.Context, group string) (map[stream.Partition]int64, error) {
+	if d.kafka == nil {
+		return nil, nil
+	}
+	groups, err := d.shares()
+	return maps.Clone(groups[group]), err
 }
 
 // Committed implements stream.Transport.

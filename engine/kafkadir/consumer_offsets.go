@@ -46,19 +46,6 @@ func (d *Directory) Committed() (map[string]map[node.Partition]int64, error) {
 	return groups, nil
 }
 
-// ShareGroups returns the sorted names of the share groups (KIP-932) in this directory. Their positions are not
-// committed offsets, and Logbook does not read them.
-//
-// Errors: *LayoutError, *commitlog.CorruptionError.
-func (d *Directory) ShareGroups() ([]string, error) {
-	all, err := d.readGroups()
-	return shareGroups(all), err
-}
-
-func shareGroups(all map[string]*groupState) []string {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(all)), func(name string) bool { return !all[name].isShare })
-}
-
 // storedOffset is the latest __consumer_offsets record for a group and partition.
 type storedOffset struct {
 	Commit
@@ -73,6 +60,7 @@ type groupState struct {
 	offsets     map[node.Partition]storedOffset
 	hasMetadata bool // true if __consumer_offsets has a live group metadata record for the group
 	isShare     bool // true if it has a live record of a share group
+	wasOther    bool // true if it has any record of another kind of group
 }
 
 // readGroups reads the groups in __consumer_offsets. If a topic was deleted and recreated, commits for the old topic
@@ -118,8 +106,9 @@ func decodeCommit(r record.Record) (c commitRecord, ok bool, err error) {
 		return c, false, nil
 	}
 	c.logOffset, c.deleted = r.Offset, r.Value == nil
-	c.byLogbook = slices.ContainsFunc(r.Headers, func(h record.Header) bool { return h.Key == logbookHeader })
+	c.byLogbook = isByLogbook(r)
 	if c.deleted {
+		c.Time = r.Timestamp
 		return c, true, nil
 	}
 	f := decoder{rest: r.Value}
@@ -149,10 +138,12 @@ func decodeCommit(r record.Record) (c commitRecord, ok bool, err error) {
 
 // A __consumer_offsets key starts with a version that identifies the record type.
 const (
-	offsetKey               = 1 // key versions 0 and 1 are offset commits
-	groupMetadataKey        = 2
-	shareGroupMetadataKey   = 11
-	shareGroupPartitionsKey = 15 // the only record of a share group that has positions but has never had a member
+	offsetKey                = 1 // key versions 0 and 1 are offset commits
+	groupMetadataKey         = 2
+	consumerGroupMetadataKey = 3
+	shareGroupMetadataKey    = 11
+	shareGroupPartitionsKey  = 15 // the only record of a share group that has positions but has never had a member
+	streamsGroupMetadataKey  = 17
 )
 
 // decodeCommitKey decodes an offset commit key: version, group, topic and partition.
@@ -188,11 +179,16 @@ func appendLegacyString(b []byte, s string) []byte {
 // without the header were written by Apache Kafka.
 const logbookHeader = "logbook"
 
+func isByLogbook(r record.Record) bool {
+	return slices.ContainsFunc(r.Headers, func(h record.Header) bool { return h.Key == logbookHeader })
+}
+
 func (c commitRecord) encode() record.Record {
 	be := binary.BigEndian
 	r := record.Record{
-		Key:     appendLegacyString(appendLegacyString(be.AppendUint16(nil, offsetKey), c.group), c.p.Topic),
-		Headers: []record.Header{{Key: logbookHeader}},
+		Timestamp: c.Time,
+		Key:       appendLegacyString(appendLegacyString(be.AppendUint16(nil, offsetKey), c.group), c.p.Topic),
+		Headers:   []record.Header{{Key: logbookHeader}},
 	}
 	r.Key = be.AppendUint32(r.Key, uint32(c.p.ID))
 	if c.deleted {
@@ -210,7 +206,7 @@ func (k *Keeper) Groups() (out []string) {
 	defer k.mu.Unlock()
 	for name, g := range k.groups {
 		for _, s := range g.offsets {
-			if !s.deleted || !s.byLogbook {
+			if !s.deleted || k.isNew(s) {
 				out = append(out, name)
 				break
 			}
@@ -220,7 +216,10 @@ func (k *Keeper) Groups() (out []string) {
 	return out
 }
 
-// Changes returns the offsets that a group has committed through Apache Kafka since Logbook last served the directory.
+// isNew reports whether a record was written after the last one that Logbook's groups include.
+func (k *Keeper) isNew(s storedOffset) bool { return s.Time.After(k.writtenUntil) }
+
+// Changes returns the offsets that a group has committed since Logbook's data directory was last in use.
 // They supersede logbookOffsets, the group's offsets in Logbook. A deleted offset is returned as -1.
 func (k *Keeper) Changes(group string, logbookOffsets map[node.Partition]int64) map[node.Partition]Commit {
 	k.mu.Lock()
@@ -233,7 +232,7 @@ func (k *Keeper) Changes(group string, logbookOffsets map[node.Partition]int64) 
 	for p, s := range g.offsets {
 		_, known := logbookOffsets[p]
 		switch {
-		case s.byLogbook, s.deleted && !known, known && !s.Time.After(k.staleUntil):
+		case (s.byLogbook || s.deleted) && !k.isNew(s), s.deleted && !known, known && !s.Time.After(k.staleUntil):
 		case s.deleted:
 			out[p] = Commit{Offset: -1}
 		default:
@@ -290,10 +289,21 @@ func (k *Keeper) SaveCommitted(groups map[string]map[node.Partition]Commit, now 
 			members[to] = append(members[to], name)
 			changed = append(slices.DeleteFunc(changed, func(c commitRecord) bool { return !c.deleted }), all...)
 		}
-		out[to] = append(out[to], changed...)
+		if len(changed) > 0 {
+			g.wasOther = true
+			out[to] = append(out[to], changed...)
+		}
+	}
+	if len(out) == 0 {
+		return nil
+	}
+
+	at, err := k.beginWrite(now)
+	if err != nil {
+		return err
 	}
 	for _, to := range slices.Sorted(maps.Keys(out)) {
-		if err := k.writeCommits(to, members[to], out[to], now); err != nil {
+		if err := k.writeCommits(to, members[to], out[to], at); err != nil {
 			return err
 		}
 	}

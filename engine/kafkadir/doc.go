@@ -9,6 +9,7 @@
 //	flights-0/00000000000000000000.index          and .timeindex, .txnindex, .snapshot: rebuildable
 //	flights-0/partition.metadata                  the topic's id
 //	__consumer_offsets-0/…                        committed offsets
+//	__share_group_state-0/…                       the start offsets of share groups
 //	__transaction_state-0/…                       transaction coordinator state
 //	log-start-offset-checkpoint                   log start offsets set by DeleteRecords
 //	.lock                                         locked by the process that owns the directory
@@ -18,6 +19,6 @@
 // metadata log and group state in a separate data directory.
 //
 // Kafka can be restarted on the directory whenever Logbook is stopped. To allow that, the [Keeper] type writes topic
-// changes, committed offsets and open transactions back to Kafka's internal topics. It tags its offset commits with a
+// changes, the positions of groups and open transactions back to Kafka's internal topics. It tags its offset commits with a
 // record header, to tell them from commits made later through Kafka.
 package kafkadir

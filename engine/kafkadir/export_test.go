@@ -30,3 +30,19 @@ func CommitRecord(group string, p node.Partition, offset int64) record.Record {
 	r.Headers = nil
 	return r
 }
+
+// ReplayShareRecords returns the start offsets that records of __share_group_state leave.
+func ReplayShareRecords(records ...record.Record) (starts []int64, err error) {
+	state := map[shareKey]sharePosition{}
+	for _, r := range records {
+		if err := applyShareRecord(r, state); err != nil {
+			return nil, err
+		}
+	}
+	for _, s := range state {
+		if !s.deleted {
+			starts = append(starts, s.Offset)
+		}
+	}
+	return starts, nil
+}

@@ -29,8 +29,9 @@ type Keeper struct {
 	broker replica.BrokerID
 	logger *slog.Logger
 
-	writeBackMarker string // path of a marker file, created once Logbook has written its topics to Kafka's metadata log
-	inheritedPath   string // path of inheritedFile
+	writeBackMarker  string // path of a marker file, created once Logbook has written its topics to Kafka's metadata log
+	inheritedPath    string // path of inheritedFile
+	writtenUntilPath string // path of writtenUntilFile
 
 	mu         sync.Mutex
 	saved      *metadata.Image
@@ -38,6 +39,10 @@ type Keeper struct {
 	groups     map[string]*groupState
 	staleUntil time.Time // Kafka's offset commits up to this time are stale and must not overwrite Logbook's offsets
 	logs       map[partitionPath]*commitlog.Log
+	// writtenUntil is the content of writtenUntilFile.
+	writtenUntil time.Time
+	// shares is the content of __share_group_state.
+	shares map[shareKey]sharePosition
 	// transactions is the content of __transaction_state, by transactional ID.
 	transactions map[string]storedTransaction
 	// hasCoordinator is true if Logbook's data directory has coordinator state, which may include open transactions.
@@ -104,6 +109,7 @@ func (k *Keeper) leaderEpoch(p partitionPath) int32 {
 // internalTopicSettings holds the settings with which Kafka creates its internal topics.
 var internalTopicSettings = map[string]topic.Settings{
 	offsetsTopic:      {"cleanup.policy": "compact", "compression.type": "producer", "segment.bytes": "104857600"},
+	shareStateTopic:   {"cleanup.policy": "delete", "compression.type": "producer", "segment.bytes": "104857600", "retention.ms": "-1"},
 	transactionsTopic: {"cleanup.policy": "compact", "compression.type": "uncompressed", "segment.bytes": "104857600", "unclean.leader.election.enable": "false"},
 }
 

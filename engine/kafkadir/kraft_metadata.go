@@ -24,6 +24,7 @@ type kraftMetadata struct {
 	controller       int32  // the first voter's ID
 	partitionVersion uint64 // schema version of the latest PartitionRecord
 	epoch            int32  // the metadata log's latest leader epoch
+	shareVersion     int16  // the level of the feature share.version, which enables share groups
 	hasLog           bool   // the directory contains a metadata log
 }
 
@@ -160,6 +161,7 @@ const (
 	configRecord          = 4
 	partitionChangeRecord = 5
 	removeTopicRecord     = 9
+	featureLevelRecord    = 12
 
 	topicResource = 2 // a ConfigRecord's ResourceType
 	leaderTag     = 1 // tag of a PartitionChangeRecord's Leader field
@@ -182,6 +184,11 @@ func (d *kraftMetadata) applyRecord(value []byte) error {
 		}
 	case removeTopicRecord:
 		delete(d.topics, c.uuid())
+	case featureLevelRecord:
+		name, level := c.compactString(), int16(binary.BigEndian.Uint16(c.bytes(2)))
+		if name == "share.version" {
+			d.shareVersion = level
+		}
 	case partitionRecord:
 		id, of := c.int32(), c.uuid()
 		for range 4 { // skip Replicas, Isr, RemovingReplicas and AddingReplicas
@@ -253,6 +260,8 @@ func (f *decoder) bytes(n uint64) []byte {
 }
 
 func (f *decoder) int32() int32 { return int32(binary.BigEndian.Uint32(f.bytes(4))) }
+
+func (f *decoder) int64() int64 { return int64(binary.BigEndian.Uint64(f.bytes(8))) }
 
 func (f *decoder) uuid() topic.ID { return topic.ID(slices.Clone(f.bytes(16))) }
 

@@ -63,6 +63,11 @@ func (r *offsetReplay) applyBatch(batch record.Frame) error {
 				r.ensureGroup(name).isShare = rec.Value != nil
 			}
 		}
+		for _, kind := range []uint16{groupMetadataKey, consumerGroupMetadataKey, streamsGroupMetadataKey} {
+			if name, ok := decodeGroupKey(rec.Key, kind); ok {
+				r.ensureGroup(name).wasOther = true
+			}
+		}
 		switch c, ok, err := decodeCommit(rec); {
 		case err != nil:
 			return &LayoutError{Path: r.dir, Reason: err.Error()}
@@ -87,7 +92,9 @@ func (r *offsetReplay) endTransaction(producer int64, commit bool) {
 // applyCommit keeps the offset commit that comes latest in the log. Commits can arrive here out of order, because a
 // transactional one is applied only when its transaction ends.
 func (r *offsetReplay) applyCommit(c commitRecord) {
-	if g := r.ensureGroup(c.group); g.offsets[c.p].logOffset <= c.logOffset {
+	g := r.ensureGroup(c.group)
+	g.wasOther = true
+	if g.offsets[c.p].logOffset <= c.logOffset {
 		g.offsets[c.p] = c.storedOffset
 	}
 }

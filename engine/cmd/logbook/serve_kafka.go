@@ -28,7 +28,10 @@ func serveKafka(ctx context.Context, file string, s server.Settings, flags *pfla
 		return usageError{err}
 	}
 	given := func(flag string) bool {
-		return flags.Changed(flag) || os.Getenv("LOGBOOK_"+strings.ReplaceAll(strings.ToUpper(flag), "-", "_")) != ""
+		if flags.Changed(flag) {
+			return flags.Lookup(flag).Value.String() != "" // an empty flag counts as unset
+		}
+		return os.Getenv("LOGBOOK_"+strings.ReplaceAll(strings.ToUpper(flag), "-", "_")) != ""
 	}
 	if err := properties.Apply(&s, given, logger); err != nil {
 		return usageError{err}
@@ -59,7 +62,7 @@ func serveKafka(ctx context.Context, file string, s server.Settings, flags *pfla
 			}
 		}
 	}
-	return takeover.Serve(ctx, d, s, logger, func(ctx context.Context, s server.Settings) error { return web.Run(ctx, s, logger) })
+	return takeover.Serve(ctx, d, s, given, logger, func(ctx context.Context, s server.Settings) error { return web.Run(ctx, s, logger) })
 }
 
 func exists(path string) bool {

@@ -12,6 +12,8 @@ import (
 	"strconv"
 	"strings"
 
+	"golang.org/x/text/encoding/charmap"
+
 	"logbook/engine/kafkadir"
 	"logbook/engine/server"
 	"logbook/engine/topic"
@@ -65,19 +67,12 @@ func (p Properties) Directory() (string, error) {
 			p.file, len(dirs), shell.Quote(strings.Join(dirs, ",")))
 	}
 	dir := filepath.Clean(dirs[0])
-	if other := decodeLatin1(dir); other != dir && kafkadir.Is(other) {
+
+	// Java reads a properties file as Latin-1, so Kafka may have created a directory with that name.
+	if other, err := charmap.ISO8859_1.NewDecoder().String(dir); err == nil && kafkadir.Is(other) {
 		dir = other
 	}
 	return dir, nil
-}
-
-// decodeLatin1 decodes s as Latin-1, as Java does when it reads a properties file.
-func decodeLatin1(s string) string {
-	var out []rune
-	for _, b := range []byte(s) {
-		out = append(out, rune(b))
-	}
-	return string(out)
 }
 
 // Apply copies Kafka's properties into s, except for settings that the user set with a flag or environment variable

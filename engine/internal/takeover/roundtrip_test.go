@@ -53,11 +53,23 @@ func TestRandomRoundTripWithApacheKafka(t *testing.T) {
 		fn(c.Client)
 		run("stop")
 	}
+	admin := func() *kadm.Client {
+		c, err := kgo.NewClient(kgo.SeedBrokers(address))
+		require.NoError(t, err)
+		t.Cleanup(c.Close)
+		return kadm.NewClient(c)
+	}
+	table := workloads[0].table.Topic
 	kafka(func(c *stream.Client) {
 		turn(interrupted)(c)
-		startShareGroup(t, address, "workers", workloads[0].table.Topic)
+		setShareStart(t, admin(), "workers", table, 1)
 	})
-	assert.Regexp(t, "not imported from Kafka.* group=workers", withClient(t, dir, turn(interrupted)))
+	withClient(t, dir, turn(interrupted))
+	withLogbook(t, dir, func(k *kadm.Client) {
+		assert.EqualValues(t, 1, shareStart(t, k, "workers", table))
+		setShareStart(t, k, "workers", table, 2)
+		setShareStart(t, k, "mailers", table, 3)
+	})
 	withClient(t, dir, turn(continues))
 	withClient(t, dir, turn(continues))
 	for range 2 {
@@ -74,7 +86,10 @@ func TestRandomRoundTripWithApacheKafka(t *testing.T) {
 			require.NoError(t, err)
 			assert.Positive(t, start, "retention has run")
 		}
-		require.NoError(t, c.DeleteGroup(t.Context(), "workers"))
+		for group, start := range map[string]int64{"workers": 2, "mailers": 3} {
+			assert.Equal(t, start, shareStart(t, admin(), group, table))
+			require.NoError(t, c.DeleteGroup(t.Context(), group))
+		}
 	})
 }
 

@@ -19,23 +19,32 @@ import (
 
 // Serve locks a stopped Kafka broker's data directory and calls runBroker, which must run a Logbook broker with the
 // given settings. Afterwards, Serve saves topics, offsets and transactions in Kafka's format and unlocks the
-// directory.
+// directory. isFlagSet is as in Properties.Apply.
 //
 // It returns the error of any of these steps.
 func Serve(
-	ctx context.Context, d *kafkadir.Directory, s server.Settings, logger *slog.Logger, runBroker func(context.Context, server.Settings) error,
+	ctx context.Context, d *kafkadir.Directory, s server.Settings, isFlagSet func(flag string) bool,
+	logger *slog.Logger, runBroker func(context.Context, server.Settings) error,
 ) (err error) {
 	files, lock, err := kafkadir.TakeOver(d, s.Data, replica.BrokerID(s.BrokerID), logger)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, lock.Close()) }()
+	if err := files.Keeper.BeginImport(s.Data); err != nil {
+		return err
+	}
+
 	s.FS = files
+	writer := backWriter{keeper: files.Keeper, isFlagSet: isFlagSet, logger: logger}
 	if err := withOfflineBroker(ctx, s, logger, func(ctx context.Context, b *service.Service) error {
 		if err := reconcileTransactions(ctx, b, files.Keeper, logger); err != nil {
 			return err
 		}
-		return importGroups(ctx, b, files.Keeper, logger)
+		if err := importGroups(ctx, b, files.Keeper, logger); err != nil {
+			return err
+		}
+		return writer.save(ctx, b)
 	}); err != nil {
 		return err
 	}
@@ -43,7 +52,7 @@ func Serve(
 	defer stop()
 	var loop sync.WaitGroup
 	s.Opened = func(b *server.Server) {
-		loop.Go(func() { writeBackLoop(loopCtx, b.Service(), files.Keeper, logger) })
+		loop.Go(func() { writer.run(loopCtx, b.Service()) })
 	}
 	logger.Info("serving an Apache Kafka directory", "logs", d.Path, "cluster", d.Cluster, "topics", len(d.Topics), "data", s.Data)
 	err = runBroker(ctx, s)
@@ -54,8 +63,8 @@ func Serve(
 	var transactions map[string]transaction.Transaction
 	err = errors.Join(err, withOfflineBroker(ctx, s, logger, func(ctx context.Context, b *service.Service) error {
 		transactions = awaitDecided(ctx, b)
-		warnAboutShareGroups(b, logger)
-		return writeBack(ctx, b, files.Keeper)
+		writer.warnAboutShareGroups(b)
+		return writer.save(ctx, b)
 	}))
 	if transactions == nil {
 		return err

@@ -20,10 +20,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"logbook/engine/commitlog"
-	"logbook/engine/foreign"
 	"logbook/engine/internal/takeover"
 	"logbook/engine/kafkaclient"
 	"logbook/engine/kafkadir"
@@ -76,7 +74,7 @@ func withClient(t *testing.T, dir string, fn func(c *stream.Client)) string {
 	})
 }
 
-func serve(t *testing.T, dir string, fn func(address string, k *kadm.Client)) string {
+func serve(t *testing.T, dir string, fn func(address string, k *kadm.Client), flags ...string) string {
 	t.Helper()
 	var warnings strings.Builder
 	logger := slog.New(slog.NewTextHandler(&warnings, &slog.HandlerOptions{Level: slog.LevelWarn}))
@@ -86,7 +84,8 @@ func serve(t *testing.T, dir string, fn func(address string, k *kadm.Client)) st
 	s.Data, s.BrokerID, s.MaintainEvery = dir+".logbook", d.Node, 50*time.Millisecond
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
-	require.NoError(t, takeover.Serve(ctx, d, s, logger, func(ctx context.Context, s server.Settings) error {
+	isFlagSet := func(flag string) bool { return slices.Contains(flags, flag) }
+	require.NoError(t, takeover.Serve(ctx, d, s, isFlagSet, logger, func(ctx context.Context, s server.Settings) error {
 		cfg, err := s.Config(slog.New(slog.DiscardHandler))
 		require.NoError(t, err)
 		b, err := server.Open(cfg)
@@ -240,39 +239,6 @@ func TestRecreatedTopic(t *testing.T) {
 		assert.Equal(t, "0\n1\nfiles-lz4 0 20\n", string(data), name)
 	}
 	withClient(t, dir, func(c *stream.Client) { assert.Equal(t, []string{"new"}, readValues(t, c, "files-none")) })
-}
-
-// startShareGroup creates a share group that starts at the first record of a topic.
-func startShareGroup(t *testing.T, address, group, topic string) {
-	c, err := kgo.NewClient(kgo.SeedBrokers(address))
-	require.NoError(t, err)
-	defer c.Close()
-	q := kmsg.NewPtrAlterShareGroupOffsetsRequest()
-	q.GroupID = group
-	q.Topics = []kmsg.AlterShareGroupOffsetsRequestTopic{{Topic: topic, Partitions: make([]kmsg.AlterShareGroupOffsetsRequestTopicPartition, 1)}}
-	require.EventuallyWithT(t, func(collect *assert.CollectT) { // franz-go does not retry this request while the coordinator loads
-		r, err := q.RequestWith(t.Context(), c)
-		require.NoError(collect, err)
-		require.Zero(collect, r.ErrorCode)
-	}, time.Minute, 10*time.Millisecond)
-}
-
-func TestShareGroupsAreNamedInBothDirections(t *testing.T) {
-	t.Parallel()
-	dir := unpackGolden(t)
-	key := func(group string) []byte { return append([]byte{0, 11, 0, byte(len(group))}, group...) } // Kafka's ShareGroupMetadataKey
-	appendBatch(t, filepath.Join(dir, "__consumer_offsets-0"), 0,
-		record.Record{Key: key("workers"), Value: []byte{0}}, record.Record{Key: key("deleted"), Value: []byte{0}}, record.Record{Key: key("deleted")})
-	source, err := foreign.Open(foreign.Kafka, dir, foreign.Options{})
-	require.NoError(t, err)
-	names, err := source.ShareGroups(t.Context())
-	require.NoError(t, errors.Join(err, source.Close()))
-	assert.Equal(t, []string{"workers"}, names)
-
-	warnings := serve(t, dir, func(address string, _ *kadm.Client) { startShareGroup(t, address, "mailers", "files-none") })
-	assert.Regexp(t, `not imported from Kafka.* group=workers`, warnings)
-	assert.Regexp(t, `not written back to Kafka.* group=mailers`, warnings)
-	assert.NotContains(t, warnings, "group=deleted")
 }
 
 func TestKafkaKeepsTheRetentionOfLogbooksTopics(t *testing.T) {
