@@ -60,6 +60,12 @@ func (c *partitionCopy) awaitCommitted(ctx context.Context) (int64, error) {
 
 // appendBatch stores the pending batch at the given offset of the target.
 func (c *partitionCopy) appendBatch(ctx context.Context, offset int64) error {
+	if c.compacts { // elsewhere a misplaced batch overwrites nothing, and is detected below
+		if err := c.checkTargetEnd(ctx, offset); err != nil {
+			return err
+		}
+	}
+
 	at, err := c.produce(ctx, offset)
 	if idempotence.Refused(err) && !c.unnumbered {
 		if at.Offset, err = c.awaitCommitted(ctx); err != nil {

@@ -29,7 +29,7 @@ func (c *partitionCopy) findMissedDeletions(ctx context.Context) error {
 		return nil
 	}
 	keys := map[string]int64{}
-	if _, err := scan(ctx, c.to, c.p, logStart, logEnd, func(r record.Record) error {
+	if err := c.scanOwnRecords(ctx, 0, true, func(r record.Record) {
 		switch {
 		case r.Key == nil:
 		case r.Value == nil:
@@ -37,7 +37,6 @@ func (c *partitionCopy) findMissedDeletions(ctx context.Context) error {
 		default:
 			keys[string(r.Key)] = r.Offset
 		}
-		return nil
 	}); err != nil {
 		return err
 	}

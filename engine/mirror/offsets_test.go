@@ -1,99 +1,76 @@
 package mirror_test
 
 import (
-	"context"
-	"os"
+	"crypto/rand"
+	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-	"github.com/twmb/franz-go/pkg/kgo"
 
-	"logbook/engine/kafkatest"
 	"logbook/engine/mirror"
+	"logbook/engine/opener"
 	"logbook/engine/stream"
 )
 
-// startShareGroup starts a broker whose share group "workers" has processed the first of two records.
-func startShareGroup(t *testing.T) *kafkatest.Cluster {
-	c := kafkatest.Start(t, kafkatest.Options{Topics: map[string]int{"jobs": 1}})
-	c.Produce("jobs", "done", "waiting")
-	offsets := map[stream.Partition]int64{{Topic: "jobs"}: 1}
-	require.NoError(t, open(t, "logbook://"+c.Server(1).Address()).SetOffsets(t.Context(), "readers", offsets))
-	done := make(chan error, 1)
-	c.Server(1).Service().SetShared("workers", offsets, func(err error) { done <- err })
-	require.NoError(t, <-done)
-	return c
+func setOffset(t *testing.T, log *stream.Client, name string, offset int64) {
+	t.Helper()
+	require.NoError(t, log.SetOffsets(t.Context(), name, map[stream.Partition]int64{{Topic: name}: offset}))
 }
 
-func TestShareGroupsAreReported(t *testing.T) {
+// The source has offsets 10 to 99, so the first copy maps 80 to 70.
+func TestRefreshFollowsTheSourcesGroup(t *testing.T) {
 	t.Parallel()
-	source := startShareGroup(t)
-	for _, address := range []string{"kafka://" + source.Bootstrap(), "logbook://" + source.Server(1).Address()} {
-		from := open(t, address)
-		report, err := mirror.Copy(t.Context(), from.Client, directory(t).Client, mirror.Options{})
-		require.NoError(t, err, address)
-		assert.Equal(t, []string{"workers"}, report.ShareGroups, address)
-		require.Len(t, report.Warnings, 1, address)
-		assert.Contains(t, report.Warnings[0], `share group "workers"`, address)
+	forEachTarget(t, func(t *testing.T, target *opener.Log) {
+		for name, c := range map[string]struct {
+			offset, want int64
+			gone         []int64 // compacted away in the source since the first copy
+		}{
+			"advanced":                {90, 80, nil},
+			"unchanged":               {80, 70, nil},
+			"rewound far":             {20, 10, nil},
+			"rewound by one":          {79, 69, nil},
+			"unchanged, gaps":         {80, 70, []int64{20, 21, 22, 79, 80, 81}},
+			"unchanged, the end gone": {80, 70, []int64{20, 98, 99}},
+		} {
+			source := directory(t).Client
+			h := createTopic(t, source, rand.Text(), nil)
+			id := h.Name() // of the group too
+			defer target.DeleteTopic(t.Context(), id)
+			defer target.DeleteGroup(t.Context(), id)
+			appendNumbers(t, h, 0, 100)
+			_, err := source.DeleteRecords(t.Context(), id, 0, 10)
+			require.NoError(t, err)
+			setOffset(t, source, id, 80)
+			copyAndVerify(t, source, target.Client, id)
 
-		report, err = mirror.Copy(t.Context(), from.Client, directory(t).Client, mirror.Options{Groups: []string{"readers"}})
-		require.NoError(t, err, address)
-		assert.Empty(t, report.ShareGroups, address)
-	}
-}
+			setOffset(t, source, id, c.offset)
+			if c.gone != nil {
+				require.NoError(t, source.AlterTopic(t.Context(), id, stream.TopicChange{Set: compact}))
+			}
+			report, err := mirror.Copy(t.Context(), without(source, c.gone...), target.Client, mirror.Options{})
+			require.NoError(t, err, name)
 
-// This test is not parallel: while its share group exists in Apache Kafka, every copy from there warns about it.
-func TestShareGroupResumesAfterCopy(t *testing.T) {
-	from := open(t, "logbook://"+startShareGroup(t).Server(1).Address())
-	native, listener := kafkatest.Start(t, kafkatest.Options{}), kafkatest.Start(t, kafkatest.Options{})
-	targets := map[string]string{"logbook://" + native.Server(1).Address(): native.Bootstrap(), "kafka://" + listener.Bootstrap(): listener.Bootstrap()}
-	if address := os.Getenv("LOGBOOK_TEST_KAFKA"); address != "" { // set by "make kafka"
-		targets["kafka://"+address] = address
-	}
-	for address, bootstrap := range targets {
-		to := open(t, address)
-		defer to.DeleteTopic(t.Context(), "jobs")
-		defer to.DeleteGroup(t.Context(), "readers")
-		defer to.DeleteGroup(t.Context(), "workers")
-		for range 2 {
-			report, err := mirror.Copy(t.Context(), from.Client, to.Client, mirror.Options{})
-			require.NoError(t, err, address)
-			assert.Contains(t, strings.Join(report.Warnings, "\n"), `share group "workers" is copied with its start offsets`, address)
+			got, _, err := target.Committed(t.Context(), id, id, 0)
+			require.NoError(t, err)
+			assert.Equal(t, c.want, got, name)
+			assert.Equal(t, c.want < 70, strings.Contains(fmt.Sprint(report.Warnings), "moved back"), name)
 		}
-		worker, err := kgo.NewClient(kgo.SeedBrokers(bootstrap), kgo.ShareGroup("workers"), kgo.ConsumeTopics("jobs"))
-		require.NoError(t, err)
-		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-		fetches := worker.PollFetches(ctx)
-		cancel()
-		worker.Close()
-		require.NoError(t, fetches.Err(), address)
-		require.Len(t, fetches.Records(), 1, address)
-		assert.Equal(t, "waiting", string(fetches.Records()[0].Value), address)
-	}
+	})
 }
 
-// noShareCoordinator behaves like a Kafka cluster that cannot create its topic for share groups.
-type noShareCoordinator struct{ stream.Transport }
-
-func (noShareCoordinator) ShareOffsets(context.Context, string) (map[stream.Partition]int64, error) {
-	return nil, nil
-}
-
-func (noShareCoordinator) SetShareOffsets(context.Context, string, map[stream.Partition]int64) error {
-	return context.DeadlineExceeded
-}
-
-func TestTargetWithoutShareCoordinator(t *testing.T) {
+func TestGroupWithMembersInTheTargetIsNotMovedBack(t *testing.T) {
 	t.Parallel()
-	from := open(t, "logbook://"+startShareGroup(t).Server(1).Address())
-	to := stream.New(noShareCoordinator{directory(t).Transport()})
+	source, target := directory(t).Client, directory(t).Client
+	appendNumbers(t, createTopic(t, source, "t", nil), 0, 10)
+	setOffset(t, source, "t", 8)
+	copyAndVerify(t, source, target, "t")
+	member, err := target.JoinGroup(t.Context(), "t", stream.MemberOptions{Topics: []string{"t"}})
+	require.NoError(t, err)
+	defer member.Close()
 
-	report, err := mirror.Copy(t.Context(), from.Client, to, mirror.Options{})
-	assert.ErrorContains(t, err, "share.coordinator.state.topic.replication.factor")
-	assert.NotErrorIs(t, err, context.DeadlineExceeded)
-	require.Len(t, report.Offsets, 1, "only stored offsets are reported")
-	assert.Equal(t, "readers", report.Offsets[0].Group)
+	setOffset(t, source, "t", 2)
+	_, err = mirror.Copy(t.Context(), source, target, mirror.Options{})
+	assert.ErrorContains(t, err, "stop them first")
 }

@@ -138,12 +138,18 @@ func (c *partitionCopy) addToBatch(ctx context.Context, r record.Record, codec r
 	if len(c.pairs) == 0 || c.targetEnd%offsetPairInterval == 0 {
 		c.pairs = append(c.pairs, offsetPair{r.Offset, c.targetEnd})
 	}
-	if r.Timestamp.UnixMilli() < c.retentionCutoff {
+	if isExpired(r, c.retentionCutoff) {
 		c.expired++
 	}
 	c.targetEnd++
 	c.batch, c.bytes, c.codec = append(c.batch, r), c.bytes+size, codec
 	return nil
+}
+
+// isExpired reports whether r is older than cutoff, in Unix milliseconds. Retention counts a record
+// without a timestamp from its arrival.
+func isExpired(r record.Record, cutoff int64) bool {
+	return r.HasTimestamp() && r.Timestamp.UnixMilli() < cutoff
 }
 
 func (c *partitionCopy) flush(ctx context.Context) error {

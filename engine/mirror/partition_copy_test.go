@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto/rand"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -32,4 +33,14 @@ func TestCompressionAndBatchLimit(t *testing.T) {
 		require.NoError(t, err)
 		assert.Equal(t, record.Zstd, f.Compression)
 	})
+}
+
+func TestRecordWithoutATimestampIsNotExpired(t *testing.T) {
+	t.Parallel()
+	for millis, warnings := range map[int64]int{-1: 0, 0: 1} {
+		source, target := directory(t), directory(t)
+		r := record.Record{Value: []byte("v"), Timestamp: time.UnixMilli(millis)}
+		createTopic(t, source.Client, "t", topic.Settings{"retention.ms": "7d"}, r)
+		assert.Len(t, copyAndVerify(t, source.Client, target.Client, "t").Warnings, warnings, millis)
+	}
 }

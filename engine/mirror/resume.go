@@ -44,7 +44,9 @@ func (c *partitionCopy) resume(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	c.pairs = append(c.pairs, offsetPair{c.next, c.targetEnd})
+	// Copied records that the source has since compacted away had offsets too. Leaving them out would
+	// make every earlier offset translate too high.
+	c.pairs = append(c.pairs, offsetPair{max(c.next, c.deletions.gap), c.targetEnd})
 	c.reportProgress(max(0, int(c.initialEnd-first)-c.reported))
 	oldest, err := c.translate(ctx, start)
 	if err != nil {
@@ -89,7 +91,7 @@ func (c *partitionCopy) checkExpired(ctx context.Context, sourceStart int64) err
 	}
 	cutoff := time.Now().UnixMilli() - retentionLimit(config.Effective, "retention.ms")
 	_, err = scan(ctx, c.from, c.p, sourceStart, c.next, func(r record.Record) error {
-		if r.Timestamp.UnixMilli() >= cutoff {
+		if !isExpired(r, cutoff) {
 			return c.resumeError("the target has deleted all its records, so nothing shows which ones were copied")
 		}
 		return nil
@@ -177,9 +179,10 @@ func (c *partitionCopy) align(ctx context.Context, tail, start, end int64) error
 	// The previous record's hash, or zero at the start of a scan. It helps to tell records with identical content apart.
 	var before digest
 	none := before
+	newest := int64(-1) // the offset of the target's last record
 	if _, err := scan(ctx, c.to, c.p, tail, c.targetEnd, func(r record.Record) error {
 		d := c.digest(r)
-		copied[r.Offset] = d
+		copied[r.Offset], newest = d, r.Offset
 		add(d, r.Offset)
 		if before != none {
 			add(d.chain(before), r.Offset)
@@ -193,6 +196,7 @@ func (c *partitionCopy) align(ctx context.Context, tail, start, end int64) error
 	last := int64(-1)     // target offset of the last match
 	inPlace := true       // no source record differs from the target's record at the same offset
 	unmatched := int64(0) // source records after the last match and below the target's end offset
+	newestDigest, hasNewest := copied[newest], false
 	before = none
 	if _, err := scan(ctx, c.from, c.p, start, end, func(r record.Record) error {
 		oldest = min(oldest, r.Offset)
@@ -201,6 +205,7 @@ func (c *partitionCopy) align(ctx context.Context, tail, start, end int64) error
 			unmatched++
 		}
 		d := c.digest(r)
+		hasNewest = hasNewest || d == newestDigest
 		if there, ok := copied[r.Offset]; ok && there != d {
 			inPlace = false
 		}
@@ -249,6 +254,11 @@ func (c *partitionCopy) align(ctx context.Context, tail, start, end int64) error
 	case last >= 0 && unmatched > countGaps(copied, last+1, c.targetEnd):
 		// Resuming at the target's end offset would skip these records, and the target has not compacted that many.
 		return c.resumeError("the target has records twice, or records that are not from the source")
+	}
+	if newest >= 0 && !hasNewest {
+		if err := c.scanOwnRecords(ctx, newest, false, func(record.Record) {}); err != nil {
+			return err
+		}
 	}
 	if c.matched = last >= 0; c.matched {
 		c.deletions.gap = c.next + c.targetEnd - 1 - last

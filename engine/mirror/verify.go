@@ -11,8 +11,8 @@ import (
 	"logbook/engine/stream"
 )
 
-// The remedies that errors offer. A copy into a compacted topic can overwrite and delete the keys
-// that clients have written there, so no remedy asks for one after they have.
+// The remedies that errors offer. A copy refuses a topic that clients have written to, so no remedy
+// asks for one after they have.
 const (
 	// resumeAdvice is for a copy that did not finish.
 	resumeAdvice = "run the copy again before any client writes to the target"
@@ -35,6 +35,9 @@ const (
 //
 // Without names it checks all of the source's topics. The error names each partition that fails, with cause and remedy.
 func Verify(ctx context.Context, from, to *stream.Client, names ...string) error {
+	if err := checkComplete(from, names); err != nil {
+		return err
+	}
 	names, err := resolveTopics(ctx, from, names)
 	if err != nil {
 		return err

@@ -18,7 +18,6 @@ import (
 
 	"logbook/engine"
 	"logbook/engine/foreign"
-	"logbook/engine/internal/kafkalite"
 	"logbook/engine/metadata"
 	"logbook/engine/mirror"
 	"logbook/engine/opener"
@@ -42,13 +41,12 @@ programs' directories, see logbook import. Credentials, TLS and SASL options go 
 
 Missing topics are created. Every run gives the target the settings in effect at the source,
 including retention inherited from the brokers, and warns of those that stay different. Batches
-keep their compression. Offsets start at 0 in the target and committed offsets are translated; a
-group that is further ahead in the target stays there.
+keep their compression. Offsets start at 0 in the target. Committed offsets and the start offsets
+of share groups are translated, and replace those in the target, even if a group moves back.
 
 Run the copy again to resume it or to refresh a backup: nothing is copied twice, and keys deleted
-from a compacted topic are deleted in the target too. Once anything else has written to the target's
-topics, copy to a new target instead: in a compacted topic, the copy can overwrite or delete the
-other writer's keys. To copy from a broker, give its address, not its directory.
+from a compacted topic are deleted in the target too. The copy refuses a topic that anything else
+has written to in the target. To copy from a broker, give its address, not its directory.
 
 Each partition is copied up to its high watermark. An open transaction hides the records behind
 it, so the copy waits for it. A topic or group that cannot be copied does not stop the others: it
@@ -149,6 +147,7 @@ func checkTargetOutside(from, to string) error {
 func addCopyFlags(f *pflag.FlagSet, opt *mirror.Options) {
 	f.IntVar(&opt.Replication, "replication", 0, "replication factor of created topics; 0 uses the target's default")
 	f.BoolVar(&opt.DefaultSettings, "default-settings", false, "use the target's default topic settings instead of the source's")
+	f.BoolVar(&opt.SkipShareGroups, "skip-share-groups", false, "leave out the share groups, whose consumers then skip their waiting records")
 	f.Var((*byteSize)(&opt.Rate), "rate", "maximum bytes per second, such as 10MB; 0 means no limit")
 }
 
@@ -265,12 +264,13 @@ pystream: a directory of topics (topic.meta, partition-000000/log.bin), or a clu
 which the leaders listed in cluster.meta are read. Pass the separate directory of committed offsets
 with --offsets; each consumer becomes a group.
 
-kafka-lite: a directory of topics (events/0/00000000000000000000.log).
+kafka-lite: a directory of topics (events/0/00000000000000000000.log). A compressed or renamed
+segment stops the import before anything is copied.
 
 kafka: the data directory of an Apache Kafka broker, which may be running. If log.dirs has several
-directories, list them all, separated by commas. Settings and committed offsets are copied; aborted
-transactions are not. Topics with partitions missing from this broker are reported at the end, with
-exit code 1.`,
+directories, list them all, separated by commas. Settings, committed offsets and the start offsets
+of share groups are copied; aborted transactions are not. Topics with partitions missing from this
+broker are reported at the end, with exit code 1.`,
 		Example: `  logbook import pystream data my-data --offsets offsets
   logbook import kafka-lite data logbook://127.0.0.1:9400 --verify
   logbook import kafka /var/lib/kafka/data my-data
@@ -294,9 +294,6 @@ exit code 1.`,
 					return err
 				}
 			}
-			if kind == foreign.KafkaLite {
-				warnOfUnreadSegments(cmd.ErrOrStderr(), a[1], opt.Topics)
-			}
 			from, err := interruptibly(cmd.Context(), func() (*opener.Log, error) {
 				return opener.OpenForeign(kind, a[1], foreign.Options{Offsets: offsets})
 			})
@@ -313,23 +310,6 @@ exit code 1.`,
 	addCopyFlags(f, &opt)
 	f.BoolVar(&verify, "verify", false, "verify that the target has every committed record and at least the source's retention")
 	return cmd
-}
-
-// warnOfUnreadSegments names the files in a kafka-lite directory whose records an import may omit.
-func warnOfUnreadSegments(w io.Writer, dir string, topics []string) {
-	var trimmed []string
-	for _, name := range topics {
-		trimmed = append(trimmed, strings.TrimSpace(name))
-	}
-
-	paths := kafkalite.UnreadSegments(dir, trimmed)
-	for _, path := range paths {
-		fmt.Fprintf(w, "warning: %s looks like a segment, but is not imported or verified\n", path)
-	}
-	if len(paths) > 0 {
-		fmt.Fprintln(w, "  to include such files, decompress them, restore their names, as in "+
-			"events/0/00000000000000000000.log, and import into a new target")
-	}
 }
 
 // verifyCopy compares the source and the target for each topic in the report.
@@ -363,8 +343,5 @@ func printReport(w io.Writer, r mirror.Report, verified bool) {
 	}
 	if verified {
 		fmt.Fprintf(w, "\nverified: the same records up to the source's high watermark, with at least the source's retention\n")
-	}
-	if len(r.ShareGroups) > 0 {
-		fmt.Fprintf(w, "\nshare groups, not verified and carried over with at most their start offsets: %s\n", strings.Join(r.ShareGroups, ", "))
 	}
 }

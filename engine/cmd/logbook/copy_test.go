@@ -159,28 +159,39 @@ func TestFollowCopiesAGroupThatAppears(t *testing.T) {
 	assert.Contains(t, end.stdout, "late")
 }
 
-func TestImportNamesUnreadSegments(t *testing.T) {
+func TestImportRefusesUnreadSegments(t *testing.T) {
 	const segment = "00000000000000000000.log"
 	for name, c := range map[string]struct {
-		read, unread string
-		code         int
+		read, other, flags string
+		refused            bool
 	}{
-		"older segment":   {"t/0/00000000000000000047.log", "t/0/" + segment + ".gz", 0},
-		"whole topic":     {"t/0/" + segment, "u-0/" + segment + ".bak", 0},
-		"whole partition": {"t/0/" + segment, "t/1/" + segment + ".gz", exitFailed},
-		"whole directory": {"t/0/00000000000000000000.index", "t/0/" + segment + ".gz", exitFailed},
+		"older segment":   {"t/0/00000000000000000047.log", "t/0/" + segment + ".gz", "", true},
+		"selected topic":  {"t/0/00000000000000000047.log", "t/0/" + segment + ".1", " --topic t", true},
+		"whole topic":     {"t/0/" + segment, "u-0/" + segment + ".bak", "", true},
+		"whole partition": {"t/0/" + segment, "t/1/" + segment + ".gz", "", true},
+		"whole directory": {"t/0/00000000000000000000.index", "t/0/" + segment + ".gz", "", true},
+		"index":           {"t/0/" + segment, "t/0/00000000000000000000.index", "", false},
+		"excluded topic":  {"t/0/" + segment, "u-0/" + segment + ".bak", " --topic t", false},
 	} {
 		dir := t.TempDir()
-		for _, file := range []string{c.read, c.unread} {
+		for _, file := range []string{c.read, c.other} {
 			path := filepath.Join(dir, file)
 			require.NoError(t, os.MkdirAll(filepath.Dir(path), 0o700))
 			require.NoError(t, os.WriteFile(path, nil, 0o600))
 		}
 
-		end := runCommand(t.Context(), nil, io.Discard, "import kafka-lite "+dir+" "+t.TempDir())
-		assert.Equal(t, c.code, end.code, name)
-		assert.Contains(t, end.stderr, filepath.Join(dir, c.unread), name)
-		assert.NotContains(t, end.stderr, filepath.Join(dir, c.read), name)
-		assert.NotContains(t, end.stdout, c.unread, name)
+		for _, command := range []string{"import kafka-lite ", "copy kafka-lite://"} {
+			target := t.TempDir()
+			end := runCommand(t.Context(), nil, io.Discard, command+dir+" "+target+" --verify"+c.flags)
+			if !c.refused {
+				assert.Zero(t, end.code, "%s: %s", name, end.stderr)
+				continue
+			}
+
+			assert.Equal(t, exitFailed, end.code, name)
+			assert.Contains(t, end.stderr, filepath.Join(dir, c.other), name)
+			assert.NotContains(t, end.stderr, filepath.Join(dir, c.read), name)
+			assert.NoDirExists(t, filepath.Join(target, "topics", "t"), name)
+		}
 	}
 }
