@@ -74,6 +74,20 @@ func TestBenchOnATrimmedTopic(t *testing.T) {
 	assert.Zero(t, code, stderr)
 }
 
+func TestBenchDeletesOnlyItsTemporaryTopic(t *testing.T) {
+	t.Parallel()
+	c := kafkatest.Start(t, kafkatest.Options{})
+	native := c.Server(1).Address()
+	for _, flags := range []string{"-b " + native, "one -b " + native, "two -b kafka://" + c.Bootstrap()} {
+		_, stderr, code := run(t, "", strings.Fields("bench --size 8 --timeout 1m "+flags+shortBench)...)
+		require.Zero(t, code, stderr)
+	}
+
+	topics, _, _ := run(t, "", "topic", "list", "-b", native)
+	assert.Regexp(t, `(?s)\bone\b.*\btwo\b`, topics)
+	assert.NotContains(t, topics, "bench-")
+}
+
 func TestBenchWritesToEveryPartition(t *testing.T) {
 	for _, writers := range []int{1, 2, 6, 8} {
 		nextPartition, used := (&benchCmd{writers: writers}).assignPartitions(6), map[int]bool{}
