@@ -112,11 +112,11 @@ func (o *globalFlags) kafkaOptions() (opt kafkaclient.Options, err error) {
 	}
 
 	a, err := clusterurl.Parse(u.String())
+	if e, ok := errors.AsType[*clusterurl.NoPasswordError](err); ok {
+		return opt, fmt.Errorf("no password was given for user %q; put it in LOGBOOK_TOKEN", e.User)
+	}
 	if err != nil {
 		return opt, err
-	}
-	if a.User != "" && a.Password == "" {
-		return opt, fmt.Errorf("no password was given for user %q; put it in LOGBOOK_TOKEN", a.User)
 	}
 
 	return kafkaclient.Options{Brokers: a.Hosts, TLS: a.TLS, SASL: a.SASL}, nil

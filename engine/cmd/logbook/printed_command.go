@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"os"
 	"regexp"
 	"slices"
@@ -32,13 +33,16 @@ func (o *globalFlags) printedCommand(cmd *cobra.Command, command string, args []
 
 // connectionFlags returns the flags with which cmd chose its log and its user.
 func (o *globalFlags) connectionFlags(cmd *cobra.Command) (flags []string) {
-	// An address from the environment is repeated too, since it may have been set for one command.
+	// Values from the environment are repeated too, since they may have been set for one command.
 	if cmd.Flag("broker").Changed || os.Getenv("LOGBOOK_BROKERS") != "" {
 		flags = append(flags, "-b", o.addressWithoutPassword())
 	}
 
-	for _, name := range []string{"profile", "user", "tls-ca", "tls-cert", "tls-key"} {
-		if f := cmd.Flag(name); f.Changed {
+	if profile := cmp.Or(o.profile, os.Getenv("LOGBOOK_PROFILE")); profile != "" {
+		flags = append(flags, "--profile", profile)
+	}
+	for _, name := range []string{"user", "tls-ca", "tls-cert", "tls-key"} {
+		if f := cmd.Flag(name); f.Changed || f.Value.String() != "" {
 			flags = append(flags, "--"+name, f.Value.String())
 		}
 	}

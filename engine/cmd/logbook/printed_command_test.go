@@ -60,6 +60,20 @@ func TestPrintedCommandRepeatsTheConnection(t *testing.T) {
 	}
 }
 
+func TestPrintedCommandRepeatsTheEnvironment(t *testing.T) {
+	for variable, want := range map[string]string{
+		"LOGBOOK_USER": "--user x", "LOGBOOK_PROFILE": "--profile x", "LOGBOOK_TLS_CA": "--tls-ca x",
+		"LOGBOOK_TLS_CERT": "--tls-cert x", "LOGBOOK_TOKEN": "",
+	} {
+		t.Run(variable, func(t *testing.T) {
+			t.Setenv("LOGBOOK_BROKERS", "")
+			t.Setenv(variable, "x")
+			o, cmd := parseGlobalFlags(t)
+			assert.Equal(t, strings.TrimSpace("logbook group list "+want), o.printedCommand(cmd, "group list", nil))
+		})
+	}
+}
+
 func parseGlobalFlags(t *testing.T, args ...string) (*globalFlags, *cobra.Command) {
 	o, cmd := &globalFlags{}, &cobra.Command{}
 	o.register(cmd)

@@ -2,6 +2,7 @@
 package clusterurl
 
 import (
+	"cmp"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -40,6 +41,14 @@ func cutHosts(address string) (hosts, rest string) {
 // errNotURL deliberately omits the address, which may contain a password.
 var errNotURL = errors.New("the address is not a valid URL; write it like kafka://user:password@host:9092,host:9093?tls=true, " +
 	"and percent-encode special characters in the password")
+
+// NoPasswordError reports a kafka:// address that asks for SASL without a password. A Kafka client
+// would retry such a login until it times out.
+type NoPasswordError struct{ User string }
+
+func (e *NoPasswordError) Error() string {
+	return fmt.Sprintf("no password was given for user %q; write kafka://USER:PASSWORD@HOST:PORT", e.User)
+}
 
 // parseHosts parses a comma-separated list of host:port.
 func parseHosts(list string) ([]string, error) {
@@ -99,16 +108,33 @@ func Parse(address string) (a Address, err error) {
 	case use != "" && use != "false":
 		return a, fmt.Errorf("invalid address parameter tls=%s; it must be true or false", use)
 	}
-	switch mechanism := q.Get("sasl"); {
-	case u.Scheme != "kafka" || mechanism == "" && a.User == "":
-	case mechanism == "plain" || mechanism == "":
-		a.SASL = plain.Auth{User: a.User, Pass: a.Password}.AsMechanism()
-	case mechanism == "scram-sha-256":
-		a.SASL = scram.Auth{User: a.User, Pass: a.Password}.AsSha256Mechanism()
-	case mechanism == "scram-sha-512":
-		a.SASL = scram.Auth{User: a.User, Pass: a.Password}.AsSha512Mechanism()
-	default:
-		return a, fmt.Errorf("invalid address parameter sasl=%s; it must be plain, scram-sha-256 or scram-sha-512", mechanism)
+	if u.Scheme == "kafka" {
+		a.SASL, err = saslMechanism(q.Get("sasl"), a.User, a.Password)
 	}
-	return a, nil
+	return a, err
+}
+
+// saslMechanism returns nil for an address without credentials. A password without a user is a
+// Logbook cluster's token.
+func saslMechanism(name, user, password string) (sasl.Mechanism, error) {
+	if name+user+password == "" {
+		return nil, nil
+	}
+
+	var mechanism sasl.Mechanism
+	switch login := cmp.Or(user, "token"); name {
+	case "plain", "":
+		mechanism = plain.Auth{User: login, Pass: password}.AsMechanism()
+	case "scram-sha-256":
+		mechanism = scram.Auth{User: login, Pass: password}.AsSha256Mechanism()
+	case "scram-sha-512":
+		mechanism = scram.Auth{User: login, Pass: password}.AsSha512Mechanism()
+	default:
+		return nil, fmt.Errorf("invalid address parameter sasl=%s; it must be plain, scram-sha-256 or scram-sha-512", name)
+	}
+
+	if password == "" {
+		return nil, &NoPasswordError{User: cmp.Or(user, "token")}
+	}
+	return mechanism, nil
 }
