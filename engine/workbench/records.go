@@ -110,7 +110,7 @@ func tabulateRecords(caption string, records []*query.Record, columns []query.Co
 
 func columnCell(c query.Column, r *query.Record) cell {
 	switch {
-	case c.Name == "timestamp":
+	case c.Name == "timestamp" && r.HasTimestamp():
 		return textCell(formatTime(r.Timestamp))
 	case c.Name == "headers" && len(r.Headers) > 0:
 		return textCell(strings.Trim(fmt.Sprint(r.Headers), "[]"))

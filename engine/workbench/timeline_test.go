@@ -8,6 +8,10 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"logbook/engine/opener"
+	"logbook/engine/record"
+	"logbook/engine/stream"
 )
 
 // A histogram that merges its buckets as data arrives has the same counts as one built with the final bucket width.
@@ -41,4 +45,22 @@ func TestTimelineTextHasEveryCount(t *testing.T) {
 		"from 12:00: 80 32" + strings.Repeat(" 0", 18) + "\n" +
 		"from 12:20: 38"
 	require.Equal(t, want, timelineText(c))
+}
+
+func TestViewsShowNoTimeForARecordWithoutOne(t *testing.T) {
+	log, err := opener.Open(t.TempDir())
+	require.NoError(t, err)
+	defer log.Close()
+	produceOrders(t, log, "orders")
+	untimed := []record.Record{{Timestamp: time.UnixMilli(-1)}}
+	_, err = log.Transport().Produce(t.Context(), stream.Partition{Topic: "orders"}, stream.AcksDefault, untimed)
+	require.NoError(t, err)
+
+	text := oneLine(t, "orders")
+	timeline := text(renderTimeline(t.Context(), log, "orders", Query{}))
+	require.Contains(t, timeline, "20 records from 2024-03-01")
+	require.Contains(t, timeline, "the chart omits 1 record without a timestamp")
+
+	q := Query{Columns: []string{"timestamp"}, Fields: map[string]string{"offset": "10"}}
+	require.Regexp(t, `timestamp \| null$`, text(renderRecords(t.Context(), log, "orders", q)))
 }

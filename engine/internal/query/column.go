@@ -82,6 +82,9 @@ func (c Column) appendValues(out []Value, r *Record) []Value {
 	case fromOffset:
 		return append(out, Value{Number, strconv.AppendInt(nil, r.Offset, 10)})
 	case fromTimestamp:
+		if !r.HasTimestamp() {
+			return append(out, Value{Kind: Null})
+		}
 		return append(out, Value{String, r.Timestamp.UTC().AppendFormat(nil, timeLayout)})
 	case fromError:
 		if err := cmp.Or(r.Problem(), r.valuePart().malformed()); err != nil {

@@ -42,7 +42,7 @@ func NewMatcher(q Query, output ...Column) *Matcher {
 //
 // Errors: *DecoderError, the context's error.
 func (m *Matcher) Match(ctx context.Context, r *Record) (bool, error) {
-	if !m.inTimeRange(r.Timestamp) {
+	if !m.inTimeRange(&r.Record) {
 		return false, nil
 	}
 	if m.Key != "" && !isStoredAs(r.Key, m.Key) {

@@ -54,9 +54,19 @@ func (q Query) HasFilter() bool {
 	return q.Key != "" || q.Text != "" || len(q.Fields) > 0 || q.Where != nil
 }
 
-// inTimeRange checks a timestamp against From and Until. Seeking is not enough, because timestamps can be out of order.
-func (q *Query) inTimeRange(t time.Time) bool {
-	return (q.From.Kind != "time" || t.UnixMilli() >= q.From.At.UnixMilli()) && (q.Until.Kind != "time" || t.UnixMilli() < q.Until.At.UnixMilli())
+// inTimeRange checks a record's timestamp against From and Until. Seeking is not enough, because
+// timestamps can be out of order. A record without a timestamp is in no time range.
+func (q *Query) inTimeRange(r *record.Record) bool {
+	hasFrom, hasUntil := q.From.Kind == "time", q.Until.Kind == "time"
+	if !hasFrom && !hasUntil {
+		return true
+	}
+
+	ms := r.Timestamp.UnixMilli()
+	if (hasFrom && ms < q.From.At.UnixMilli()) || (hasUntil && ms >= q.Until.At.UnixMilli()) {
+		return false
+	}
+	return r.HasTimestamp()
 }
 
 // Decoder converts keys and values to JSON. workbench.Decoder documents the contract.
