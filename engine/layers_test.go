@@ -38,6 +38,7 @@ var mayUseModules = []string{
 	"lab/stage", "lab/film", "cmd/logbook", "chaos", "replica/replicatest", "group/grouptest", "streamtest", "kafkatest",
 	"internal/fileimport", "schema", "workbench", "examples", "internal/brokerbench", "internal/playground", "internal/clusterurl",
 	"internal/descriptor", "internal/takeover",
+	"internal/query",
 }
 
 // layers reads the engine's packages from the list in layers.go, from the bottom up. The root

@@ -81,7 +81,7 @@ func (p part) text() []byte {
 		data = p.json
 	case p.failed:
 		return nil
-	case len(data) > framingBytes && data[0] == 0 && utf16Order(data) == nil:
+	case len(data) > framingBytes && data[0] == 0:
 		data = data[framingBytes:]
 	}
 	return data

@@ -2,11 +2,12 @@ package query
 
 import (
 	"bytes"
-	"encoding/binary"
 	"errors"
 	"fmt"
-	"unicode/utf16"
 	"unicode/utf8"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
 // MemoryLimit returns how many bytes of JSON and working memory the decoding of one key or value may take.
@@ -23,7 +24,7 @@ func TooLarge(storedBytes int) error {
 // ReadJSON returns data if it is valid JSON. Otherwise it returns a copy without the departures from JSON that common
 // writers make:
 //
-//   - A byte-order mark and trailing zero bytes are dropped, and UTF-16 is converted.
+//   - A byte-order mark and trailing zero bytes are dropped, and UTF-16 with a mark is converted.
 //   - NaN, Infinity and -Infinity become strings.
 //   - In a string, a control character is escaped, and a byte that is not UTF-8 is read as Latin-1.
 func ReadJSON(data []byte) (valid []byte, repaired bool, err error) {
@@ -51,15 +52,10 @@ func readJSON(data []byte, lengths *outline) (valid []byte, repaired bool, err e
 
 var errTruncated = errors.New("invalid JSON: it ends too early")
 
-const byteOrderMark = "\ufeff"
-
 // startsLikeJSON reports whether data starts like an object or an array, in any encoding that ReadJSON accepts.
 func startsLikeJSON(data []byte) bool {
 	if len(data) > 0 && data[0] == '{' {
 		return true
-	}
-	if utf16Order(data) != nil {
-		data = data[:min(len(data), 64)]
 	}
 	data = toUTF8(data)
 	at := skipSpace(data, 0)
@@ -75,27 +71,13 @@ func IsJSON(data []byte) bool {
 	return err == nil
 }
 
-// utf16Order returns the byte order of data that starts like JSON in UTF-16, or nil.
-func utf16Order(data []byte) binary.ByteOrder {
-	switch string(data[:min(len(data), 2)]) {
-	case "\xff\xfe", "{\x00", "[\x00":
-		return binary.LittleEndian
-	case "\xfe\xff", "\x00{", "\x00[":
-		return binary.BigEndian
-	}
-	return nil
-}
-
-// toUTF8 converts UTF-16, and drops a byte-order mark.
+// toUTF8 drops a byte-order mark, and converts UTF-16 that has one.
 func toUTF8(data []byte) []byte {
-	if order := utf16Order(data); order != nil && len(data)%2 == 0 {
-		units := make([]uint16, len(data)/2)
-		for i := range units {
-			units[i] = order.Uint16(data[2*i:])
-		}
-		data = []byte(string(utf16.Decode(units)))
+	if len(data) == 0 || data[0] < 0xef {
+		return data // no mark starts with this byte, so a search need not copy every record
 	}
-	return bytes.TrimPrefix(data, []byte(byteOrderMark))
+	text, _, _ := transform.Bytes(unicode.BOMOverride(transform.Nop), data) // it replaces bad input
+	return text
 }
 
 // repair rewrites the tokens that ReadJSON describes. It stops once the result exceeds the limit.

@@ -10,6 +10,8 @@ import (
 	"logbook/engine/record"
 )
 
+const byteOrderMark = "\ufeff"
+
 func TestAlmostJSONIsMatched(t *testing.T) {
 	const clean = `{"city":"Köln","note":"NaN \" NaN"}`
 	values := []string{
@@ -17,11 +19,9 @@ func TestAlmostJSONIsMatched(t *testing.T) {
 		"{\"city\":\"K\xf6ln\",\"note\":\"NaN \\\" NaN\"}", "{\"raw\":\"a\n\tb\"," + clean[1:], "\x00\x00\x00\x00\x01" + byteOrderMark + clean,
 	}
 	for _, order := range []unicode.Endianness{unicode.LittleEndian, unicode.BigEndian} {
-		for _, mark := range []unicode.BOMPolicy{unicode.UseBOM, unicode.IgnoreBOM} {
-			value, err := unicode.UTF16(order, mark).NewEncoder().String(clean)
-			require.NoError(t, err)
-			values = append(values, value)
-		}
+		value, err := unicode.UTF16(order, unicode.UseBOM).NewEncoder().String(clean)
+		require.NoError(t, err)
+		values = append(values, value)
 	}
 	for _, value := range values {
 		r := record.Record{Key: []byte(value), Value: []byte(value)}
@@ -32,4 +32,19 @@ func TestAlmostJSONIsMatched(t *testing.T) {
 		assert.Equal(t, value, string(NewColumn("value").Value(recordOf(value)).Data), "the whole value stays as stored")
 	}
 	assert.True(t, matches(t, fieldQuery(t, "b=-Infinity"), record.Record{Value: []byte(values[0])}))
+}
+
+func TestUTF16WithoutAMarkIsCounted(t *testing.T) {
+	for _, order := range []unicode.Endianness{unicode.LittleEndian, unicode.BigEndian} {
+		for _, text := range []string{`{"a":1}`, `[{"a":1}]`, `[ {"a":1}]`, ` {"a":1}`} {
+			value, err := unicode.UTF16(order, unicode.IgnoreBOM).NewEncoder().String(text)
+			require.NoError(t, err)
+
+			m := NewMatcher(fieldQuery(t, "a=1"))
+			match, err := m.Match(t.Context(), recordOf(value))
+			require.NoError(t, err)
+			assert.False(t, match, "%q", value)
+			assert.Contains(t, m.Notes()[0], "1 record could not be searched for fields", "%q", value)
+		}
+	}
 }

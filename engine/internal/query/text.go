@@ -42,7 +42,7 @@ func (s textSearch) matches(data []byte) bool {
 	if bytes.Contains(lower, s.forms[0]) {
 		return true
 	}
-	if !utf8.Valid(data) || utf16Order(data) != nil {
+	if !utf8.Valid(data) {
 		if doc := (part{payload: &payload{}, stored: data}).document(); doc != nil && s.matches(doc) {
 			return true
 		}
