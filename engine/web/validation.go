@@ -41,7 +41,6 @@ func withStrictJSON(next http.Handler) http.Handler {
 			return
 		}
 		if len(body) <= maxBody { // an oversized body needs no check, because the huma framework rejects it later
-			body = bytes.TrimPrefix(body, []byte("\ufeff"))
 			if wrong := describeInvalidText(body); wrong != "" {
 				writeProblem(w, http.StatusBadRequest, wrong+`; send UTF-8, and encode binary data as {"base64":"…"}`)
 				return
@@ -138,10 +137,13 @@ func parseUnicodeEscape(text []byte) rune {
 	return rune(n)
 }
 
-// readJSON is like json.Unmarshal, but rewrites type errors so that they do not mention Go types. The body has already
-// passed schema validation, so a type error means that an integer field holds a number such as 1.0.
+// readJSON is like json.Unmarshal, but rewrites the errors that would hide their cause. A typed value is read after
+// schema validation, so a type error means that an integer field holds a number such as 1.0.
 func readJSON(data []byte, v any) error {
 	err := json.Unmarshal(data, v)
+	if e, ok := errors.AsType[*json.SyntaxError](err); ok && e.Offset == 1 {
+		return fmt.Errorf("the body starts with %+.10q; it must be JSON, without a byte-order mark", data)
+	}
 	if e, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
 		return fmt.Errorf("%s is %s; it must be an integer without a decimal point or exponent", strings.Trim(e.Field, "."), strings.TrimPrefix(e.Value, "number "))
 	}
