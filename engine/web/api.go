@@ -17,6 +17,7 @@ import (
 	"logbook/engine/metadata"
 	"logbook/engine/server"
 	"logbook/engine/service"
+	"logbook/engine/stream"
 	"logbook/engine/topic"
 	"logbook/engine/wire"
 )
@@ -29,12 +30,21 @@ type api struct {
 	b          *server.Server
 	settings   server.Settings
 	history    *history
-	scans      chan struct{}   // semaphore that limits concurrent scans
-	shutdown   <-chan struct{} // closed on shutdown, to end long polls
+	scans      limiter
+	downloads  limiter
+	shutdown   <-chan struct{} // closed on shutdown, to end long polls and downloads
 	decoder    query.Decoder   // nil without a schema registry
 	stores     storageCache
+	produced   produceHistory
 	resets     sync.Map    // groups with an offset reset in progress
 	roundRobin topic.Turns // round-robin state for records without a key
+}
+
+func newAPI(b *server.Server, s server.Settings, shutdown <-chan struct{}) *api {
+	return &api{
+		b: b, settings: s, history: &history{}, shutdown: shutdown,
+		scans: newLimiter(maxScans, "searches"), downloads: newLimiter(maxDownloads, "downloads"),
+	}
 }
 
 // retryTimeout is how long a request retries transient errors, such as a leaderless partition.
@@ -79,9 +89,16 @@ func (a *api) httpError(err error) error {
 	if _, ok := errors.AsType[huma.StatusError](err); ok {
 		return err
 	}
+	if errors.Is(err, stream.ErrTopicRecreated) {
+		return huma.Error503ServiceUnavailable("the topic was deleted and recreated during the request; try again")
+	}
+	if e, ok := errors.AsType[*query.DecoderError](err); ok {
+		return huma.Error503ServiceUnavailable(e.Message)
+	}
 	if _, ok := errors.AsType[*wire.Error](err); !ok &&
 		(errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) || errors.Is(err, wire.ErrConnClosed) || isNetwork(err)) {
-		return huma.NewError(http.StatusServiceUnavailable, fmt.Sprintf("a broker did not respond: %v; try again", err))
+		return huma.Error503ServiceUnavailable(fmt.Sprintf(
+			"a broker did not respond, so it may be down or frozen, or its disk may hang (%v); try again", err))
 	}
 	we := a.b.WireError(err)
 	status := http.StatusInternalServerError
@@ -165,21 +182,6 @@ type start struct {
 	Settings []topicSetting `json:"topic_settings" doc:"all supported topic settings"`
 }
 
-// refuseIfOffline answers with status 503 and the reason while the broker is offline, because its
-// view of the cluster is then stale.
-func (a *api) refuseIfOffline(h huma.API) func(huma.Context, func(huma.Context)) {
-	return func(ctx huma.Context, next func(huma.Context)) {
-		cause := a.b.Service().Offline()
-		if cause == nil {
-			next(ctx)
-			return
-		}
-
-		ctx.SetHeader("Retry-After", "3") // the web UI then marks what it shows as stale
-		_ = huma.WriteErr(h, ctx, http.StatusServiceUnavailable, cause.Error()+"; use another broker")
-	}
-}
-
 // topicSetting describes a supported topic setting.
 type topicSetting struct {
 	Name    string `json:"name"`
@@ -206,12 +208,14 @@ func (a *api) start(ctx context.Context) start {
 type summary struct {
 	Topics []topicSummary `json:"topics"`
 	Groups []groupSummary `json:"groups"`
+
+	GroupsIncomplete bool `json:"groups_incomplete,omitempty" doc:"groups may be missing, because a coordinator is unavailable"`
 }
 
 func (a *api) summary(ctx context.Context, c *client.Client, _ *none) (summary, error) {
 	who := callerOf(ctx)
-	groups := a.groupSummaries(ctx, maxDescribedGroups, who.Caller)
-	return summary{Topics: a.topicSummaries(ctx, c), Groups: groups}, nil
+	groups, complete := a.groupSummaries(ctx, maxDescribedGroups, who.Caller)
+	return summary{Topics: a.topicSummaries(ctx, c), Groups: groups, GroupsIncomplete: !complete}, nil
 }
 
 func (a *api) user(c caller) string {

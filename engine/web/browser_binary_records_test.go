@@ -46,8 +46,9 @@ func TestProduceAgainKeepsBytesInABrowser(t *testing.T) {
 	s.produce("t", 3, records...)
 	runInBrowser(t, s, "#/topics/t/records?order=oldest", fmt.Sprintf(`
 		for (let i = 0; i < %d; i++) {
-			(await until("a record", () => document.querySelector("[aria-label='Partition 3, offset " + i + "']"))).click();
-			await press("Produce it again…");
+			const opener = await until("a record", () => document.querySelector("[aria-label='Partition 3, offset " + i + "']"));
+			opener.click();
+			(await until("its last button", () => opener.closest("tr").nextSibling.querySelector(".buttons > :last-child"))).click();
 			await press("Produce");
 			await until("the dialog to close", () => !document.querySelector("dialog"));
 		}`, n))

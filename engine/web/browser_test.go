@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"fmt"
 	"io"
+	"log"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
@@ -38,14 +40,27 @@ const until = async (what, f) => {
   throw new Error("timed out waiting for " + what + "; page text: " + document.body.innerText);
 };
 const see = text => until(text, () => document.body.innerText.includes(text));
-const press = async text =>
-  (await until("button " + text, () => [...document.querySelectorAll("button, a")].find(b => !b.disabled && b.textContent.trim() === text))).click();
+const controls = () => [...document.querySelectorAll("button, a")].filter(b => !b.disabled && !b.closest("dialog:not([open])"));
+const press = async text => (await until("button " + text, () => controls().find(b => b.textContent.trim() === text))).click();
 const fill = async (label, value) => {
   const l = await until("field " + label, () => [...document.querySelectorAll("label")].filter(l => l.textContent.trim() === label).pop());
   const input = document.getElementById(l.htmlFor);
   input.value = value;
   input.dispatchEvent(new Event("input", {bubbles: true}));
   input.dispatchEvent(new Event("change", {bubbles: true}));
+};
+const step = name => fetch("/step/" + name, {method: "POST"});
+const gone = text => until("the end of " + text, () => !document.body.innerText.includes(text));
+const listed = n => until(n + " rows", () => document.querySelectorAll("tr.record").length === n);
+const check = (ok, what) => { if (!ok) throw new Error("expected " + what + "; page text: " + document.body.innerText); };
+let saved;
+URL.createObjectURL = blob => { saved = blob; return "#"; };
+const click = HTMLAnchorElement.prototype.click;
+HTMLAnchorElement.prototype.click = function () { if (!this.download) click.call(this); };
+const download = async format => {
+  saved = null;
+  await press("Download " + format);
+  return (await until("a file", () => saved)).text();
 };
 let failure = "";
 try {
@@ -75,6 +90,7 @@ func runInBrowser(t *testing.T, s *site, path, script string) string {
 	target, err := url.Parse(s.base)
 	require.NoError(t, err)
 	proxy := &httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(target) }}
+	proxy.ErrorLog = log.New(io.Discard, "", 0)
 	proxy.ModifyResponse = func(r *http.Response) error { // inject the test script
 		if r.Request.URL.Path == "/app.js" {
 			r.Body = struct {
@@ -88,6 +104,21 @@ func runInBrowser(t *testing.T, s *site, path, script string) string {
 	}
 	mux := http.NewServeMux()
 	mux.Handle("/", proxy)
+	mux.HandleFunc("/api/", func(w http.ResponseWriter, r *http.Request) {
+		if intercept := s.intercept.Load(); intercept != nil {
+			(*intercept)(w, r, proxy)
+		} else {
+			proxy.ServeHTTP(w, r)
+		}
+	})
+	steps, stepped := make(chan string, 1), make(chan struct{}, 1)
+	mux.HandleFunc("/step/{name}", func(_ http.ResponseWriter, r *http.Request) {
+		steps <- r.PathValue("name")
+		select {
+		case <-stepped:
+		case <-r.Context().Done():
+		}
+	})
 	mux.HandleFunc("/steps.js", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "text/javascript")
 		_, _ = io.WriteString(w, strings.Replace(scriptHarness, "SCRIPT", script, 1))
@@ -110,7 +141,7 @@ func runInBrowser(t *testing.T, s *site, path, script string) string {
 	defer os.RemoveAll(profile)
 	args := []string{
 		"--headless=new", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking", "--disable-component-update", "--disable-sync",
-		"--user-data-dir=" + profile, srv.URL + "/" + path,
+		"--window-size=1280,900", "--user-data-dir=" + profile, srv.URL + "/" + path,
 	}
 	if os.Geteuid() == 0 {
 		// Chromium refuses to run as root with its sandbox enabled.
@@ -125,16 +156,21 @@ func runInBrowser(t *testing.T, s *site, path, script string) string {
 	exited := make(chan error, 1)
 	go func() { exited <- cmd.Wait() }()
 
-	select {
-	case o := <-ended:
-		stop()
-		<-exited
-		require.Empty(t, o.Failure)
-		return o.Page
-	case err := <-exited:
-		require.NoError(t, ctx.Err(), "the script timed out\n%s", &output)
-		t.Fatalf("%s exited before the script ended (%v); set CHROMIUM to another browser\n%s", browser, err, &output)
-		return ""
+	for {
+		select {
+		case name := <-steps:
+			require.Contains(t, s.steps, name)
+			s.steps[name]()
+			stepped <- struct{}{}
+		case o := <-ended:
+			stop()
+			<-exited
+			require.Empty(t, o.Failure)
+			return o.Page
+		case err := <-exited:
+			require.NoError(t, ctx.Err(), "the script timed out\n%s", &output)
+			t.Fatalf("%s exited before the script ended (%v); set CHROMIUM to another browser\n%s", browser, err, &output)
+		}
 	}
 }
 
@@ -180,9 +216,9 @@ func TestATopicInABrowser(t *testing.T) {
 		await fill("Value for a.b_c--D", "soon");
 		await press("Change");
 		await see('"soon": must be');
-		await fill("Value for a.b_c--D", "60000");
+		await fill("Value for a.b_c--D", "3600000");
 		await press("Change");
-		await until("the new value", () => [...document.querySelectorAll("td b")].some(b => b.textContent === "60000"));
+		await until("the new value", () => [...document.querySelectorAll("td b")].some(b => b.textContent === "3600000"));
 		await press("Delete…");
 		const go = await until("the last button", () => [...document.querySelectorAll("dialog button")].find(b => b.textContent === "Delete a.b_c--D"));
 		if (!go.disabled) throw new Error("Delete is enabled before the name was typed");
@@ -216,20 +252,21 @@ func TestAResetInABrowser(t *testing.T) {
 func TestALiveTailInABrowser(t *testing.T) {
 	s := startSite(t, 1, nil, nil)
 	s.createTopic("flights", 3)
+	n := 0
+	s.steps = map[string]func(){"produce": func() {
+		s.produce("flights", n, recordAt(1, "k", fmt.Sprint("record ", n)))
+		n++
+	}}
 	runInBrowser(t, s, "#/topics/flights/records?order=live", `
 		await see("Waiting for new records");
-		while (!document.body.innerText.includes("here it is")) { // keep producing, since the live view may not have started yet
-			await fetch("/api/v1/records", {method: "POST", headers: {"Content-Type": "application/json"},
-		    body: JSON.stringify({topic: "flights", value: {text: "here it is"}})});
-			await new Promise(done => setTimeout(done, 100));
-		}
+		await step("produce");
+		await see("record 0");
 		await press("Stop");
-		await see("Stopped after");
-		const body = JSON.stringify({topic: "flights", value: {text: "sent while stopped"}});
-		await fetch("/api/v1/records", {method: "POST", headers: {"Content-Type": "application/json"}, body});
+		await see("Stopped after 1 record");
+		await step("produce");
 		await press("Resume");
-		await see("sent while stopped");
-		await see("here it is");
+		await see("record 1");
+		await listed(2);
 	`)
 }
 

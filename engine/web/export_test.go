@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math/rand/v2"
+	"net/http"
+	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
@@ -69,7 +71,7 @@ func randomOrders(rng *rand.Rand) (records []wire.Record, want map[string]map[st
 	return records, want
 }
 
-// download makes the requests of a search and of the web UI's download, and returns the files by format.
+// download pages through a search, and returns its lines by format, which a download must equal.
 func (s *site) download(topic, key, field string) (offsets []int64, files map[string]string) {
 	type listed struct {
 		Offset int64
@@ -96,6 +98,12 @@ func (s *site) download(topic, key, field string) (offsets []int64, files map[st
 			files["csv"] += r.Export["csv"]
 			files["jsonl"] += r.Export["jsonl"]
 		}
+	}
+
+	for format, want := range files {
+		parameters := url.Values{"topic": {topic}, "order": {"oldest"}, "key": {key}, "field": {field}, "format": {format}}
+		_, got := s.request(http.MethodGet, "/api/v1/download?"+parameters.Encode(), nil)
+		assert.Equal(s.t, want, got, parameters)
 	}
 	return offsets, files
 }

@@ -13,10 +13,13 @@ import (
 
 	"logbook/engine/client"
 	"logbook/engine/internal/browse"
+	"logbook/engine/internal/quantity"
+	"logbook/engine/internal/query"
 	"logbook/engine/internal/schedule"
 	"logbook/engine/internal/stall"
 	"logbook/engine/metadata"
 	"logbook/engine/service"
+	"logbook/engine/stream"
 	"logbook/engine/wire"
 )
 
@@ -62,11 +65,12 @@ func summarize(name string, g wire.DescribeGroupReply) groupSummary {
 }
 
 // groupSummaries lists the consumer groups that the caller may see. It fetches state and lag for at most limit groups,
-// and returns only the names of the rest.
-func (a *api) groupSummaries(ctx context.Context, limit int, who service.Caller) []groupSummary {
+// and returns only the names of the rest. The list is incomplete while a coordinator is unavailable.
+func (a *api) groupSummaries(ctx context.Context, limit int, who service.Caller) (out []groupSummary, complete bool) {
 	ctx, cancel := stall.WithTimeout(ctx, 3*time.Second)
 	defer cancel()
-	names, _ := groupNames(ctx, a.b) // ignore the error: if the lookup times out, the list is empty
+	names, err := groupNames(ctx, a.b)
+	complete = err == nil && a.hasAllCoordinators()
 	names = slices.DeleteFunc(names, func(name string) bool {
 		return !a.b.Service().May(who, metadata.Describe, metadata.GroupResource, name)
 	})
@@ -80,7 +84,7 @@ func (a *api) groupSummaries(ctx context.Context, limit int, who service.Caller)
 			described[i] <- g
 		})
 	}
-	out := make([]groupSummary, len(names))
+	out = make([]groupSummary, len(names))
 	for i, name := range names {
 		out[i] = groupSummary{Name: name, Topics: []string{}, Lag: -1}
 		if i >= len(described) {
@@ -95,7 +99,22 @@ func (a *api) groupSummaries(ctx context.Context, limit int, who service.Caller)
 		case <-ctx.Done():
 		}
 	}
-	return out
+	return out, complete
+}
+
+// hasAllCoordinators reports whether a live broker leads every internal partition.
+func (a *api) hasAllCoordinators() bool {
+	alive := map[wire.BrokerID]bool{}
+	for _, b := range a.b.Brokers() {
+		alive[b.ID] = b.Alive
+	}
+
+	for p, assignment := range a.b.Service().Image().Assignments() {
+		if service.IsInternal(p.Topic) && !alive[wire.BrokerID(assignment.Leader)] {
+			return false
+		}
+	}
+	return true
 }
 
 // groupDetail is a group's description with the caller's permissions on it.
@@ -268,6 +287,20 @@ func (a *api) planReset(ctx context.Context, c *client.Client, q *planQuery) ([]
 		out[i] = x
 		return nil
 	})
+}
+
+// maxCountedRecords limits the cost of a reset to the last N records. Offsets can have gaps, so finding exactly N
+// records requires reading them. For N above this limit, the reset goes to the end offset minus N.
+const maxCountedRecords = 10_000
+
+// resolveOffset converts a position that the user gave, such as "earliest" or a time, to an offset in a partition with
+// the range [start, end).
+func resolveOffset(ctx context.Context, c *client.Client, p quantity.Position, topic string, partition int, start, end int64) (int64, error) {
+	if p.Kind == "last" && p.Offset > maxCountedRecords {
+		return max(start, end-min(p.Offset, end)), nil
+	}
+	bounds := browse.Range{Partition: stream.Partition{Topic: topic, ID: partition}, Start: start, End: end}
+	return query.Resolve(ctx, c.Stream().Transport(), p, bounds)
 }
 
 // maxConcurrentRequests limits how many partitions are queried in parallel.

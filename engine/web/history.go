@@ -121,7 +121,8 @@ func (a *api) sample(ctx context.Context) {
 	for name, has := range a.topicExtents(ctx) {
 		values[seriesKey{recordSeries, name}], values[seriesKey{byteSeries, name}] = has.end, has.bytes
 	}
-	for _, g := range a.groupSummaries(ctx, maxSampledGroups, service.Caller{Root: true}) {
+	groups, _ := a.groupSummaries(ctx, maxSampledGroups, service.Caller{Root: true})
+	for _, g := range groups {
 		if g.Lag >= 0 {
 			values[seriesKey{lagSeries, g.Name}] = g.Lag
 		}

@@ -31,7 +31,7 @@ type content struct {
 type shown struct {
 	Partition int       `json:"partition"`
 	Offset    int64     `json:"offset"`
-	Timestamp int64     `json:"timestamp_ms" doc:"Unix milliseconds"`
+	Timestamp int64     `json:"timestamp_ms" doc:"Unix milliseconds; -1 if the record has no timestamp"`
 	Key       *content  `json:"key,omitempty" doc:"omitted for a null key"`
 	Value     *content  `json:"value,omitempty" doc:"omitted for a tombstone"`
 	Headers   []headers `json:"headers,omitempty"`
@@ -121,29 +121,10 @@ func shownOf(r *query.Record, conditions []query.Condition, limit int, export bo
 }
 
 type recordsQuery struct {
-	Topic     string `query:"topic" required:"true" maxLength:"249"`
-	Partition int    `query:"partition" default:"-1" minimum:"-1" doc:"-1: all of them"`
-	Order     string `query:"order" default:"newest" enum:"newest,oldest" doc:"newest reads backward, by default from the end; oldest reads forward"`
-	From      string `query:"from" maxLength:"64" doc:"start position: earliest, latest, an offset, -N from the end, an RFC 3339 time or an age (90m, 7d)"`
-	At        string `query:"at" maxLength:"8000" doc:"cursor: the next field of the previous response"`
-	Key       string `query:"key" maxLength:"4096" doc:"only records with this key"`
-	Text      string `query:"text" maxLength:"4096" doc:"only records that have this text in the key, the value or a header, ignoring case"`
-	Field     string `query:"field" maxLength:"4096" doc:"only records in which a JSON field has a value, as PATH=VALUE: payment.status=failed"`
-	Limit     int    `query:"limit" default:"50" minimum:"1" maximum:"500"`
-	WaitMS    int    `query:"wait_ms" minimum:"0" maximum:"20000" doc:"with order=oldest: how long to wait for new records"`
-	Export    bool   `query:"export" doc:"also return each record as a line of JSON Lines and of CSV"`
-}
-
-func (q *recordsQuery) filter() (query.Query, error) {
-	filter := query.Query{Key: q.Key, Text: q.Text}
-	if q.Field != "" {
-		c, err := query.ParseCondition(q.Field)
-		if err != nil {
-			return filter, huma.Error400BadRequest(err.Error())
-		}
-		filter.Fields = []query.Condition{c}
-	}
-	return filter, nil
+	Search
+	Limit  int  `query:"limit" default:"50" minimum:"1" maximum:"500"`
+	WaitMS int  `query:"wait_ms" minimum:"0" maximum:"20000" doc:"with order=oldest: how long to wait for new records"`
+	Export bool `query:"export" doc:"also return each record as a line of JSON Lines and of CSV"`
 }
 
 // page is one page of a topic's records.
@@ -153,73 +134,80 @@ type page struct {
 	More    bool     `json:"more" doc:"more records remain to be scanned"`
 	Scanned int64    `json:"scanned" doc:"number of records scanned"`
 	Notes   []string `json:"notes,omitempty" doc:"what the result may leave out, such as the records behind an open transaction; a count is for this page"`
+
+	Recreated bool `json:"recreated,omitempty" doc:"the cursor is from a deleted topic, so this page starts the new one"`
 }
 
-// maxScanPartitions is the maximum number of partitions in one scan.
-const maxScanPartitions = 200
-
 func (a *api) records(ctx context.Context, c *client.Client, q *recordsQuery) (page, error) {
-	if err := a.authorize(ctx, "fetch", wire.Fetch{Topic: q.Topic}); err != nil {
-		return page{}, err
-	}
-	if service.IsInternal(q.Topic) {
-		return page{}, huma.Error400BadRequest(fmt.Sprintf("cannot read internal topic %q", q.Topic))
-	}
-	t, err := c.Topic(ctx, q.Topic)
-	if err != nil {
-		return page{}, err
-	}
-	var partitions []stream.Partition
-	for id := range t.Partitions {
-		if q.Partition < 0 || id == q.Partition {
-			partitions = append(partitions, stream.Partition{Topic: q.Topic, ID: id})
-		}
-	}
-	if len(partitions) == 0 {
-		return page{}, huma.Error404NotFound(fmt.Sprintf("topic %q has partitions 0 to %d, and no partition %d", q.Topic, len(t.Partitions)-1, q.Partition))
-	}
-	if len(partitions) > maxScanPartitions {
-		return page{}, huma.Error400BadRequest(fmt.Sprintf("topic %q has %d partitions, but a request can read at most %d; select one partition",
-			q.Topic, len(t.Partitions), maxScanPartitions))
-	}
-	out, err := a.readPage(ctx, c, *q, partitions, a.decoder)
-	if e, ok := errors.AsType[*query.DecoderError](err); ok {
-		if q.Key != "" || q.Text != "" || q.Field != "" { // a search of undecoded records would miss matches
-			return page{}, huma.Error503ServiceUnavailable(e.Message)
-		}
-		out, err = a.readPage(ctx, c, *q, partitions, nil)
+	out, err := a.readPage(ctx, c, *q, a.decoder)
+
+	// A list can do with the stored bytes, but a search of them would miss matches.
+	e, undecoded := errors.AsType[*query.DecoderError](err)
+	if undecoded && q.Key == "" && q.Text == "" && q.Field == "" {
+		out, err = a.readPage(ctx, c, *q, nil)
 		out.Notes = append(out.Notes, e.Message)
 	}
 	return out, err
 }
 
-// readPage scans the partitions. If the request allows it, it waits for new records instead of returning none.
-func (a *api) readPage(ctx context.Context, c *client.Client, q recordsQuery, partitions []stream.Partition, decoder query.Decoder) (out page, err error) {
+// readPage reads one page. If the request allows it, it waits for records instead of returning none.
+func (a *api) readPage(ctx context.Context, c *client.Client, q recordsQuery, decoder query.Decoder) (out page, err error) {
 	for until := time.Now().Add(time.Duration(q.WaitMS) * time.Millisecond); ; q.At = out.Next {
-		s, err := newScan(ctx, c, &q, partitions, decoder)
+		s, err := a.newScan(ctx, c, q.Search, decoder)
 		if err != nil {
 			return page{}, err
 		}
-		if out.Records, err = a.runScan(ctx, s, q.Export); err != nil {
+		if out.Records, err = a.fillPage(ctx, s, q.Limit, q.Export); err != nil {
 			return page{}, err
 		}
-		out.Next, out.More, out.Scanned = formatCursor(s), s.More(), out.Scanned+s.Scanned
-		unread := settle(s)
-		if len(out.Records)+unread > 0 || out.More || s.Backward || !time.Now().Before(until) || !a.awaitRecords(ctx, s, time.Until(until)) {
-			s.Transport = callerTransport{s.Transport, a}
-			out.Notes = s.Notes(ctx)
+
+		out.Next, out.More, out.Recreated = s.cursor().String(), s.More(), s.recreated
+		out.Scanned += s.Scanned
+		problems := s.settle() + len(s.skipped)
+		isDone := len(out.Records)+problems > 0 || out.More || s.Backward || !time.Now().Before(until)
+		if isDone || !a.awaitRecords(ctx, s, time.Until(until)) {
+			out.Notes = s.notes(ctx)
 			return out, nil
 		}
 	}
 }
 
-// awaitRecords long-polls the scan's partitions and reports whether any has new records.
-func (a *api) awaitRecords(ctx context.Context, s *query.Scan, wait time.Duration) bool {
+// fillPage reads until it has limit records, or none are left, or time is up.
+func (a *api) fillPage(ctx context.Context, s *scan, limit int, export bool) ([]shown, error) {
+	if err := a.scans.acquire(ctx); err != nil {
+		return nil, err
+	}
+	defer a.scans.release()
+
+	until := time.Now().Add(scanTime)
+	s.Limit, s.Matcher.Paged = limit, true
+	s.Pause = func() bool { return time.Now().After(until) || s.Matcher.Pending() > maxProblems }
+
+	out := []shown{}
+	for len(out) < limit {
+		r, err := s.Next(ctx)
+		if errors.Is(err, query.ErrPaused) || (r == nil && err == nil) {
+			break
+		}
+		if err != nil {
+			return nil, err
+		}
+		out = append(out, shownOf(r, s.Matcher.Fields, previewBytes, export))
+	}
+	return out, nil
+}
+
+// topicCheckInterval is how often a long poll looks for added partitions and a recreated topic.
+const topicCheckInterval = 250 * time.Millisecond
+
+// awaitRecords long-polls the scan's partitions, and reports whether another scan may find more.
+func (a *api) awaitRecords(ctx context.Context, s *scan, wait time.Duration) bool {
 	c, err := a.clientFor(callerOf(ctx)) // use a separate client, so that closing it cancels the remaining long polls
 	if err != nil {
 		return false
 	}
 	defer c.Close()
+
 	came := make(chan bool, len(s.Spans))
 	for i, offset := range s.Positions() {
 		go func() {
@@ -229,10 +217,19 @@ func (a *api) awaitRecords(ctx context.Context, s *query.Scan, wait time.Duratio
 			came <- err != nil || len(r.Records) > 0 || r.NextOffset > offset
 		}()
 	}
-	for range s.Spans {
+
+	check := time.NewTicker(topicCheckInterval)
+	defer check.Stop()
+	for waiting := len(s.Spans); waiting > 0; {
 		select {
 		case some := <-came:
 			if some {
+				return true
+			}
+			waiting--
+		case <-check.C:
+			t := a.b.Service().Image().Topic(s.topic.Name)
+			if t == nil || t.ID != s.topic.ID || len(t.Partitions) != len(s.topic.Partitions) {
 				return true
 			}
 		case <-a.shutdown:
@@ -257,7 +254,7 @@ func (a *api) record(ctx context.Context, c *client.Client, q *recordQuery) (sho
 	if err := a.authorize(ctx, "fetch", wire.Fetch{Topic: q.Topic}); err != nil {
 		return shown{}, err
 	}
-	filter, err := (&recordsQuery{Field: q.Field}).filter()
+	filter, err := Search{Field: q.Field}.filter()
 	if err != nil {
 		return shown{}, err
 	}
@@ -276,6 +273,8 @@ func (a *api) record(ctx context.Context, c *client.Client, q *recordQuery) (sho
 }
 
 type produceQuery struct {
+	IdempotencyKey string `header:"Idempotency-Key" maxLength:"200" doc:"a repeat with the same key and body gets the first result, and stores nothing"`
+
 	Body struct {
 		Topic     string    `json:"topic" maxLength:"249"`
 		Partition *int      `json:"partition,omitempty" minimum:"0" doc:"default: by key, or round-robin without one"`
@@ -286,10 +285,23 @@ type produceQuery struct {
 }
 
 func (a *api) produce(ctx context.Context, c *client.Client, q *produceQuery) (wire.ProduceReply, error) {
-	b := &q.Body
-	if err := a.authorize(ctx, "produce", wire.Produce{Topic: b.Topic}); err != nil {
+	if err := a.authorize(ctx, "produce", wire.Produce{Topic: q.Body.Topic}); err != nil {
 		return wire.ProduceReply{}, err
 	}
+	if q.IdempotencyKey == "" {
+		return a.store(ctx, c, q)
+	}
+
+	return a.produced.once(callerOf(ctx).User, q, func() (wire.ProduceReply, error) {
+		// A repeat needs the result, even if this request's connection has closed.
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), requestTimeout)
+		defer cancel()
+		return a.store(ctx, c, q)
+	})
+}
+
+func (a *api) store(ctx context.Context, c *client.Client, q *produceQuery) (wire.ProduceReply, error) {
+	b := &q.Body
 	if service.IsInternal(b.Topic) {
 		return wire.ProduceReply{}, huma.Error400BadRequest(fmt.Sprintf("cannot produce to internal topic %q", b.Topic))
 	}

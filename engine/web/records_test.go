@@ -39,6 +39,9 @@ type page struct {
 	Next    string
 	More    bool
 	Scanned int64
+
+	Notes     []string
+	Recreated bool
 }
 
 func (p page) values() (out []string) {

@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
-	"strconv"
 	"strings"
 	"time"
 
@@ -13,11 +11,11 @@ import (
 
 	"logbook/engine/client"
 	"logbook/engine/internal/browse"
-	"logbook/engine/internal/quantity"
 	"logbook/engine/internal/query"
 	"logbook/engine/metadata"
 	"logbook/engine/service"
 	"logbook/engine/stream"
+	"logbook/engine/wire"
 )
 
 const (
@@ -37,152 +35,164 @@ func openRegistry(address string) (query.Decoder, error) {
 	return query.OpenRegistry(address)
 }
 
-// newScan prepares to read one page of the partitions, from the request's cursor or start position.
-func newScan(ctx context.Context, c *client.Client, q *recordsQuery, partitions []stream.Partition, decoder query.Decoder) (*query.Scan, error) {
-	filter, err := q.filter()
+// scan is the query.Scan of one request. Package query selects the records, as it does for logbook
+// consume; a scan adds only the cursor that links one request to the next.
+type scan struct {
+	query.Scan
+	topic *metadata.Topic
+	time  *time.Time // the search's time, if it starts from one
+
+	recreated bool     // the cursor was from an earlier topic with this name
+	skipped   []string // notes on why the scan does not start where it was asked to
+}
+
+// newScan checks a search, and prepares to read from its cursor or start position.
+func (a *api) newScan(ctx context.Context, c *client.Client, search Search, decoder query.Decoder) (*scan, error) {
+	t, err := a.readableTopic(ctx, c, search.Topic)
 	if err != nil {
 		return nil, err
 	}
-	filter.Decoder = decoder
-	s := &query.Scan{Transport: c.Stream().Transport(), Matcher: query.NewMatcher(filter), Backward: q.Order != "oldest", Limit: q.Limit}
-	s.Matcher.Paged = true
-	var cursor map[int]int64
-	if q.At != "" {
-		if cursor, err = parseCursor(q.At); err != nil {
-			return nil, err
-		}
+	partitions, err := search.partitions(len(t.Partitions))
+	if err != nil {
+		return nil, err
 	}
-	var from quantity.Position
-	if text := strings.TrimSpace(q.From); text != "" {
-		if from, err = parsePosition(text); err != nil {
+	at, err := parseCursor(search.At)
+	if err != nil {
+		return nil, err
+	}
+	q, err := search.query(at)
+	if err != nil {
+		return nil, err
+	}
+	q.Decoder = decoder
+
+	s := &scan{topic: t}
+	s.Transport = scanTransport{c.Stream().Transport(), a, t.Epoch}
+	s.Matcher, s.Backward = query.NewMatcher(q), search.isBackward()
+	if q.From.Kind == "time" {
+		s.time = &q.From.At
+	} else if q.Until.Kind == "time" {
+		s.time = &q.Until.At
+	}
+
+	if q.From.Kind == "last" || q.Until.Kind == "last" { // finding this position is a search too
+		if err := a.scans.acquire(ctx); err != nil {
 			return nil, err
 		}
+		defer a.scans.release()
 	}
 	if s.Spans, err = s.Matcher.Locate(ctx, s.Transport, partitions); err != nil {
 		return nil, err
 	}
-	for i := range s.Spans {
-		span := &s.Spans[i]
-		offset, resumed := cursor[span.Bounds.Partition.ID]
-		switch {
-		case resumed && !s.Backward && offset > span.HighWatermark:
-			continue // a cursor beyond the log end means that the topic was recreated, so start over
-		case resumed:
-		case from.Kind == "" || (s.Backward && from.Kind == "latest"):
-			continue
-		default:
-			if offset, err = resolveOffset(ctx, c, from, q.Topic, span.Bounds.Partition.ID, span.Bounds.Start, span.Bounds.End); err != nil {
-				return nil, err
-			}
-			if s.Backward && from.Kind == "offset" {
-				offset = min(offset, span.HighWatermark) + 1 // Stop is exclusive, but the requested record is included
-			}
-		}
-		if s.Backward {
-			span.Stop = offset
-		} else {
-			span.Start = offset
-		}
+	if err := s.resume(at); err != nil {
+		return nil, err
 	}
+	s.noteDeleted()
 	return s, nil
 }
 
-// runScan reads until the page is full, or no records are left, or time is up. It first waits if maxScans scans are
-// already running.
-func (a *api) runScan(ctx context.Context, s *query.Scan, export bool) ([]shown, error) {
-	select {
-	case a.scans <- struct{}{}:
-		defer func() { <-a.scans }()
-	case <-time.After(2 * scanTime):
-		return nil, huma.Error429TooManyRequests(fmt.Sprintf("the limit of %d concurrent searches is reached; try again", maxScans))
-	case <-ctx.Done():
-		return nil, ctx.Err()
+// readableTopic returns a topic if the caller may read its records.
+func (a *api) readableTopic(ctx context.Context, c *client.Client, name string) (*metadata.Topic, error) {
+	if err := a.authorize(ctx, "fetch", wire.Fetch{Topic: name}); err != nil {
+		return nil, err
 	}
-	out, until := []shown{}, time.Now().Add(scanTime)
-	s.Pause = func() bool { return time.Now().After(until) || s.Matcher.Pending() > maxProblems }
-	for len(out) < s.Limit {
-		r, err := s.Next(ctx)
-		if errors.Is(err, query.ErrPaused) || (r == nil && err == nil) {
-			break
-		}
-		if err != nil {
-			return nil, err
-		}
-		out = append(out, shownOf(r, s.Matcher.Fields, previewBytes, export))
+	if service.IsInternal(name) {
+		return nil, huma.Error400BadRequest(fmt.Sprintf("cannot read internal topic %q", name))
 	}
-	return out, nil
+	return a.lookUpTopic(ctx, c, name)
+}
+
+// resume moves the spans to a cursor. A partition that the cursor lacks was added since, and is
+// read in full.
+func (s *scan) resume(at cursor) error {
+	if at.topic != nil && *at.topic != s.topic.ID {
+		const message = "the topic was deleted and recreated"
+		if s.Backward {
+			return huma.Error409Conflict(message + " since the previous page; search again")
+		}
+		s.recreated = true
+		s.skipped = append(s.skipped, message+"; reading it from the start")
+		return nil
+	}
+
+	for i := range s.Spans {
+		span := &s.Spans[i]
+		offset, ok := at.offsets[span.Bounds.Partition.ID]
+		switch {
+		case !ok:
+		case s.Backward:
+			span.Stop = offset
+		case offset > span.HighWatermark:
+			span.Start = span.Bounds.End
+			s.skipped = append(s.skipped, fmt.Sprintf(
+				"%v now ends at offset %d, although it was read up to %d; reading on from its end",
+				span.Bounds.Partition, span.HighWatermark, offset))
+		default:
+			span.Start = offset
+		}
+	}
+	return nil
+}
+
+// noteDeleted names the partitions whose start has moved past the scan's.
+func (s *scan) noteDeleted() {
+	var names []string
+	for _, span := range s.Spans {
+		if span.Start < span.Bounds.Start {
+			names = append(names, span.Bounds.Partition.String())
+		}
+	}
+
+	if len(names) > 0 {
+		s.skipped = append(s.skipped, fmt.Sprintf(
+			"the oldest records of %s were deleted before they could be read", strings.Join(names, ", ")))
+	}
+}
+
+// notes explains what may be missing from the records that the scan has returned.
+func (s *scan) notes(ctx context.Context) []string {
+	return append(s.skipped, s.Notes(ctx)...)
+}
+
+// cursor returns the position from which a later scan continues this one.
+func (s *scan) cursor() cursor {
+	at := cursor{offsets: map[int]int64{}, topic: &s.topic.ID, time: s.time}
+	for i, offset := range s.Positions() {
+		at.offsets[s.Spans[i].Bounds.Partition.ID] = offset
+	}
+	return at
 }
 
 // settle counts the records that could not be read, up to the position from which the next page continues.
-func settle(s *query.Scan) (problems int) {
-	next := map[int]int64{}
-	for i, offset := range s.Positions() {
-		next[s.Spans[i].Bounds.Partition.ID] = offset
-	}
+func (s *scan) settle() (problems int) {
+	next := s.cursor().offsets
 	return s.Matcher.Settle(func(partition int, offset int64) bool { return (offset < next[partition]) != s.Backward })
 }
 
-// callerTransport hides the transactional IDs that the HTTP caller may not describe. The brokers check the ACLs too, but
-// cannot see the caller's IP address.
-type callerTransport struct {
+// scanTransport reads one topic for an HTTP caller.
+type scanTransport struct {
 	stream.Transport
-	api *api
+	api   *api
+	epoch int32 // the topic's first leader epoch
 }
 
-func (t callerTransport) OldestTransaction(ctx context.Context, p stream.Partition) (*service.OpenTransaction, error) {
+// Fetch reads only from the topic that the cursor names, and not from an earlier or later one with
+// its name, which the leader has if its metadata differs from this broker's.
+func (t scanTransport) Fetch(ctx context.Context, q stream.Fetch) (stream.Fetched, error) {
+	q.LeaderEpoch = max(q.LeaderEpoch, t.epoch)
+	f, err := t.Transport.Fetch(ctx, q)
+	if err == nil && f.TopicEpoch > t.epoch {
+		return stream.Fetched{}, stream.ErrTopicRecreated
+	}
+	return f, err
+}
+
+// OldestTransaction hides the transactional IDs that the HTTP caller may not describe. The brokers
+// check the ACLs too, but cannot see the caller's IP address.
+func (t scanTransport) OldestTransaction(ctx context.Context, p stream.Partition) (*service.OpenTransaction, error) {
 	end, err := browse.FindEnd(ctx, t.Transport, p)
 	if open := end.Transaction; open != nil && !t.api.isAllowed(callerOf(ctx), metadata.Describe, metadata.TransactionResource, open.TransactionalID) {
 		return &service.OpenTransaction{ProducerID: open.ProducerID}, nil
 	}
 	return end.Transaction, err
-}
-
-// formatCursor returns the position from which a later scan continues s.
-func formatCursor(s *query.Scan) string {
-	var out []string
-	for i, offset := range s.Positions() {
-		out = append(out, strconv.Itoa(s.Spans[i].Bounds.Partition.ID)+":"+strconv.FormatInt(offset, 10))
-	}
-	return strings.Join(out, ",")
-}
-
-// parseCursor parses the partition:offset list that formatCursor returns.
-func parseCursor(s string) (map[int]int64, error) {
-	out := map[int]int64{}
-	for part := range strings.SplitSeq(s, ",") {
-		id, at, ok := strings.Cut(part, ":")
-		p, err := strconv.Atoi(id)
-		offset, err2 := strconv.ParseInt(at, 10, 64)
-		if _, twice := out[p]; !ok || err != nil || err2 != nil || offset < 0 || twice {
-			return nil, huma.Error400BadRequest(fmt.Sprintf("invalid cursor %q; at must be the next field of an earlier response", s))
-		}
-		out[p] = offset
-	}
-	return out, nil
-}
-
-// lostPlus matches a time zone offset whose unescaped + was decoded as a space.
-var lostPlus = regexp.MustCompile(`(:\d\d(?:\.\d+)?) (\d\d:?\d\d)$`)
-
-// parsePosition parses a log position in a query parameter.
-func parsePosition(s string) (quantity.Position, error) {
-	p, err := quantity.ParsePosition(lostPlus.ReplaceAllString(s, "$1+$2"), time.Now())
-	if err != nil {
-		return p, huma.Error400BadRequest(err.Error())
-	}
-	return p, nil
-}
-
-// maxCountedRecords limits the cost of a query for the last N records. Offsets can have gaps, so finding exactly N
-// records requires reading them. For N above this limit, the scan simply starts at the end offset minus N.
-const maxCountedRecords = 10_000
-
-// resolveOffset converts a position that the user gave, such as "earliest" or a time, to an offset in a partition with
-// the range [start, end).
-func resolveOffset(ctx context.Context, c *client.Client, p quantity.Position, topic string, partition int, start, end int64) (int64, error) {
-	if p.Kind == "last" && (p.Offset > maxCountedRecords || p.Offset >= end-start) {
-		return max(start, end-min(p.Offset, end)), nil
-	}
-	bounds := browse.Range{Partition: stream.Partition{Topic: topic, ID: partition}, Start: start, End: end}
-	return query.Resolve(ctx, c.Stream().Transport(), p, bounds)
 }

@@ -122,20 +122,14 @@ func TestSearchResultsInABrowser(t *testing.T) {
 		await press("Continue search");
 		await see("Note: 51 records could not be searched for fields");
 		await until("the field's column", () => [...document.querySelectorAll(".matched")].map(e => e.textContent).join("") === "a" + "<b>".repeat(51));
-		let blob;
-		URL.createObjectURL = b => { blob = b; return "#"; };
-		HTMLAnchorElement.prototype.click = () => {};
 		for (const [format, want] of [
 			["JSON Lines", '"key":"=1+1","value":{"id":9007199254740993,"a":"<b>","long":"`+long+`"}}\n'],
 			["CSV", ',\'=1+1,"{""id"":9007199254740993,""a"":""<b>"",""long"":""`+long+`""}",,,<b>\n'],
 		]) {
-			blob = null;
-			await press("Download " + format);
-			const text = await (await until("a file", () => blob)).text();
+			const text = await download(format);
 			if (!text.endsWith(want)) throw new Error(format + " ends in " + text.slice(-5200));
 		}
 		await fill("Show", "live");
-		await press("Search");
 		await until("Stop above the list", () => document.querySelector(".progress")?.textContent.includes("Stop"));`)
 }
 

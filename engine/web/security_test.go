@@ -49,7 +49,8 @@ func TestAPIEnforcesACLs(t *testing.T) {
 	}{
 		{http.MethodGet, "/api/v1/records?topic=payroll", nil}, {http.MethodGet, "/api/v1/record?topic=payroll&partition=0&offset=0", nil},
 		{http.MethodGet, "/api/v1/topics/payroll/details", nil}, {http.MethodGet, "/api/v1/topics/payroll", nil},
-		{http.MethodGet, "/api/v1/history?topic=payroll", nil},
+		{http.MethodGet, "/api/v1/history?topic=payroll", nil}, {http.MethodGet, "/api/v1/download?topic=payroll", nil},
+		{http.MethodGet, "/api/v1/topics/orders/preview?setting=retention.ms&value=1", nil},
 		{http.MethodGet, "/api/v1/topics", nil}, {http.MethodGet, "/api/v1/groups", nil}, {http.MethodGet, "/api/v1/brokers", nil},
 		{http.MethodGet, "/api/v1/cluster", nil},
 		{http.MethodGet, "/api/v1/overview", nil}, {http.MethodGet, "/api/v1/disks", nil}, {http.MethodGet, "/metrics", nil},

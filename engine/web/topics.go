@@ -44,6 +44,7 @@ type topicDetail struct {
 	Name        string            `json:"name"`
 	Partitioner string            `json:"router"`
 	Replication int               `json:"replication"`
+	Internal    bool              `json:"internal,omitempty" doc:"only the brokers read, write and change it"`
 	Settings    map[string]string `json:"settings" doc:"topic-level overrides"`
 	Partitions  []partitionDetail `json:"partitions"`
 	May         topicPermissions  `json:"may"`
@@ -144,6 +145,20 @@ func (a *api) visibleTopics(c caller) []wire.Topic {
 	})
 }
 
+// lookUpTopic returns this broker's metadata of a topic.
+func (a *api) lookUpTopic(ctx context.Context, c *client.Client, name string) (*metadata.Topic, error) {
+	// The client waits a moment for a topic that was just created through another broker.
+	if _, err := c.Topic(ctx, name); err != nil {
+		return nil, err
+	}
+
+	topics, err := a.b.Service().Topics(name)
+	if err != nil {
+		return nil, err
+	}
+	return topics[0], nil
+}
+
 // cleanupPolicy returns the topic's own or inherited cleanup.policy, or "" for the default.
 func (a *api) cleanupPolicy(name string) string {
 	settings, _ := a.b.Service().EffectiveSettings(name) // empty if the topic was just deleted
@@ -187,9 +202,11 @@ func (a *api) topic(ctx context.Context, c *client.Client, q *namePath) (topicDe
 		return topicDetail{}, err
 	}
 	t, who := m.Topics[0], callerOf(ctx)
-	may := func(op metadata.Operation) bool { return a.isAllowed(who, op, metadata.TopicResource, t.Name) }
+	may := func(op metadata.Operation) bool {
+		return !t.Internal && a.isAllowed(who, op, metadata.TopicResource, t.Name)
+	}
 	out := topicDetail{
-		Name: t.Name, Partitioner: t.Partitioner, Replication: t.Replication, Settings: t.Settings, Partitions: []partitionDetail{},
+		Name: t.Name, Partitioner: t.Partitioner, Replication: t.Replication, Internal: t.Internal, Settings: t.Settings, Partitions: []partitionDetail{},
 		May: topicPermissions{
 			Read: may(metadata.Read), Write: may(metadata.Write), Alter: may(metadata.Alter), AlterConfigs: may(metadata.AlterConfigs), Delete: may(metadata.Delete),
 		},
@@ -257,6 +274,8 @@ type alterQuery struct {
 func topicRoutes(h huma.API, a *api) {
 	registerWithClient(h, a, http.MethodGet, "topic-details", apiPath+"topics/{name}/details",
 		"Describes a topic's sizes, offsets and settings, and the caller's permissions", a.topic)
+	registerWithClient(h, a, http.MethodGet, "preview-setting", apiPath+"topics/{name}/preview",
+		"Previews a change of a setting, and says whether it would delete records", a.previewSetting)
 	registerWithClient(h, a, http.MethodGet, "disks", apiPath+"disks", "Reports each broker's disk usage", a.disks)
 	registerWithClient(h, a, http.MethodPost, "create-topic", apiPath+"topics", "Creates a topic",
 		func(ctx context.Context, c *client.Client, q *createQuery) (wire.Topic, error) {

@@ -35,7 +35,7 @@ var pageFiles embed.FS
 
 // Handler returns the handler for the web UI at /, the health checks, the API with its documentation, and the metrics.
 func Handler(b *server.Server, s server.Settings, logger *slog.Logger) http.Handler {
-	return handler(&api{b: b, settings: s, history: &history{}, scans: make(chan struct{}, maxScans)}, logger)
+	return handler(newAPI(b, s, nil), logger)
 }
 
 func handler(a *api, logger *slog.Logger) http.Handler {
@@ -56,9 +56,10 @@ func handler(a *api, logger *slog.Logger) http.Handler {
 	format.Unmarshal = readJSON
 	cfg.Formats = map[string]huma.Format{"application/json": format, "json": format}
 	h := humago.New(mux, cfg)
-	h.UseMiddleware(a.refuseIfOffline(h), checkQueryParameters(h))
+	h.UseMiddleware(a.refuseIfStale(h), checkQueryParameters(h))
 	routes(h, a)
 	recordRoutes(h, a)
+	downloadRoute(h, a)
 	topicRoutes(h, a)
 	groupRoutes(h, a)
 	// Use relative URLs, so that a reverse proxy can serve the UI under a path prefix.
@@ -293,6 +294,9 @@ func (w *statusWriter) WriteHeader(status int) {
 	w.ResponseWriter.WriteHeader(status)
 }
 
+// Unwrap lets an http.ResponseController reach the connection.
+func (w *statusWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
+
 // shutdownGrace is how long in-flight requests may take to finish during shutdown.
 const shutdownGrace = 10 * time.Second
 
@@ -304,7 +308,7 @@ func Run(ctx context.Context, s server.Settings, logger *slog.Logger) error {
 // Serve serves HTTP on ln until ctx is done, then drains in-flight requests. It closes ln.
 func Serve(ctx context.Context, ln net.Listener, b *server.Server, s server.Settings, logger *slog.Logger) error {
 	ending := make(chan struct{})
-	a := &api{b: b, settings: s, history: &history{}, scans: make(chan struct{}, maxScans), shutdown: ending}
+	a := newAPI(b, s, ending)
 	srv := &http.Server{
 		Handler:           handler(a, logger),
 		ReadHeaderTimeout: 5 * time.Second,

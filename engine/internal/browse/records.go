@@ -41,6 +41,10 @@ func NewReader(fetch func(context.Context, stream.Fetch) (stream.Fetched, error)
 // Last narrows the range to the last n records that pass the filter; a nil filter accepts every record. It has to read
 // the log, because transaction markers, aborted records and compaction leave offsets without a record.
 func (r Range) Last(ctx context.Context, t stream.Transport, n int64, match func(record.Record) bool) (Range, error) {
+	if n >= r.End-r.Start {
+		return r, nil
+	}
+
 	const maxWindow = 1 << 20 // the most offsets scanned in one pass, which limits memory use
 	reader := NewReader(t.Fetch, r.Partition)
 	reader.SkipDeleted = func(_, _ int64) bool { return true }

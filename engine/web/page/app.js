@@ -1,15 +1,17 @@
 // The router: renders the view for the URL fragment and refreshes it while the tab is visible.
-import {request, bytes, dim, el, failure, link, pluralize, num, replace} from "./dom.js";
+import {bytes, dim, el, failure, link, pluralize, num, replace} from "./dom.js";
+import {isTemporary, request, sleep} from "./request.js";
+import {setProblem, watchHealth} from "./banner.js";
 import {throughput} from "./chart.js";
-import {brokersView, problems, state} from "./brokers.js";
+import {brokersView, problemList, state} from "./brokers.js";
 import {groupTable, groupsView, groupView} from "./groups.js";
-import {createTopic, topicTable, topicsView, topicView} from "./topics.js";
+import {createTopic, missingGroups, topicTable, topicsView, topicView} from "./topics.js";
 
 const main = document.getElementById("main");
 const maxRows = 10; // rows per list on the overview
 
 function overview(start) {
-  const trouble = el("div"),
+  const trouble = problemList(),
     brokers = el("div", {className: "cards"}),
     line = el("div"),
     topics = el("div"),
@@ -20,7 +22,7 @@ function overview(start) {
       "section",
       {},
       el("h1", {className: "hidden", textContent: "Overview"}),
-      trouble,
+      trouble.container,
       brokers,
       line,
       el("h2", {textContent: "Topics"}),
@@ -37,7 +39,7 @@ function overview(start) {
         start.may_look && request("disks"),
       ]);
       if (cluster) {
-        replace(trouble, problems(cluster));
+        trouble.update(cluster);
         replace(
           brokers,
           cluster.brokers.map(b => {
@@ -69,7 +71,7 @@ function overview(start) {
               el("p", {}, dim("or: logbook topic create flights --partitions 3")),
             ),
       );
-      replace(groups, groupTable(late.slice(0, maxRows)), rest(late, "#/groups", "groups"));
+      replace(groups, missingGroups(all), (late.length || !all.groups_incomplete) && groupTable(late.slice(0, maxRows)), rest(late, "#/groups", "groups"));
     },
     every: 3000,
   };
@@ -109,31 +111,46 @@ async function show() {
     document.title = [name, kind && kind[0].toUpperCase() + kind.slice(1), start.service].filter(x => x).join(" · ");
     await v.refresh();
     if (signal.aborted) return;
+    setProblem("refresh", "");
     main.replaceChildren(v.view);
     keepFresh(v, signal);
   } catch (err) {
     if (signal.aborted || err.name === "AbortError") return;
     main.replaceChildren(el("section", {}, el("h1", {textContent: name || "Error"}), failure(err), el("p", {}, link("#/", "To the overview"))));
-    if (!err.status) setTimeout(() => !signal.aborted && show(), 3000);
+    setProblem("refresh", isTemporary(err) ? err.message : "");
+    if (isTemporary(err) || err.status === 404) setTimeout(() => !signal.aborted && show(), 3000);
   }
 }
 
-// keepFresh refreshes a view until it is replaced. It pauses while the tab is hidden or text is selected.
+// keepFresh refreshes a view until it is replaced. It pauses while the tab is hidden or text is selected. While the view's
+// topic or group does not exist, the view is only hidden, so that a tail can go on with a recreated topic.
 async function keepFresh(v, signal) {
+  const gone = el("section", {hidden: true});
+  main.append(gone);
   while (!signal.aborted) {
-    await new Promise(done => setTimeout(done, v.every || 3000));
+    await sleep(v.every || 3000);
     if (signal.aborted || document.hidden || !getSelection().isCollapsed) continue;
-    try {
-      await v.refresh();
-    } catch (err) {
-      if (err.status === 404 && !signal.aborted) return main.replaceChildren(el("section", {}, failure(err), el("p", {}, link("#/", "To the overview"))));
-    }
+    const err = await v.refresh().then(
+      () => null,
+      err => err,
+    );
+    if (signal.aborted) return;
+    v.view.hidden = err?.status === 404;
+    gone.hidden = !v.view.hidden;
+    replace(gone, v.view.hidden && [failure(err), el("p", {}, link("#/", "To the overview"))]);
+    setProblem("refresh", err && !v.view.hidden ? err.message : "");
   }
 }
 
+// The fragment names the view, so the link must not change it.
+document.querySelector(".skip").addEventListener("click", event => {
+  event.preventDefault();
+  main.focus();
+});
 addEventListener("hashchange", () => {
   show();
   main.focus({preventScroll: true});
   scrollTo(0, 0);
 });
 show();
+watchHealth();

@@ -1,5 +1,7 @@
 // The broker list, with disk usage and cluster problems.
-import {request, bytes, dim, el, link, pluralize, num, replace, table, topicLink} from "./dom.js";
+import {bytes, dim, el, link, pluralize, num, replace, table, topicLink} from "./dom.js";
+import {nameFullDisk} from "./banner.js";
+import {request} from "./request.js";
 
 const lacksController = c => c.controller === "quorum" && !c.decider;
 
@@ -13,7 +15,7 @@ const role = (b, c) => [b.role, b.id === c.decider ? "active controller" : b.vot
 
 const internalLast = (a, b) => a.topic.startsWith("__") - b.topic.startsWith("__");
 
-export function problems(c) {
+export function problems(c, causes = []) {
   const list = (partitions, what) =>
     partitions && partitions.length
       ? el(
@@ -36,11 +38,37 @@ export function problems(c) {
           .map(b => "broker " + b.id)
           .join(", "),
       ),
+    ...causes.map(cause => el("li", {}, el("b", {textContent: "Cause: "}), nameFullDisk(cause))),
     list(c.leaderless, "without a leader"),
     list(c.under_min_isr, "below min.insync.replicas (writes with acks=all are rejected)"),
     list(c.under_replicated, "under-replicated"),
   ].filter(x => x);
   return found.length ? el("ul", {className: "problems", "aria-label": "Problems"}, found) : null;
+}
+
+// problemList shows a cluster's problems. It asks the replicas of a few affected partitions for the cause, such as a full
+// disk on another broker. A broker that is down delays that answer, so update does not wait for it.
+export function problemList() {
+  const container = el("div");
+  let cluster,
+    causes = [],
+    asking = false;
+  const affected = () => [cluster.leaderless, cluster.under_replicated].flatMap(list => (list || []).toSorted(internalLast).slice(0, 2));
+  const draw = () => replace(container, problems(cluster, affected().length ? causes : []));
+  const ask = async () => {
+    asking = true;
+    const answers = await Promise.allSettled(affected().map(p => request(`topics/${encodeURIComponent(p.topic)}/partitions/${p.partition}`)));
+    const failed = answers.flatMap(a => a.value?.replicas || []).filter(r => r.known && r.problem);
+    causes = [...new Map(failed.map(r => [r.broker, r.problem.startsWith("broker ") ? r.problem : `broker ${r.broker}: ${r.problem}`])).values()];
+    asking = false;
+    draw();
+  };
+  const update = next => {
+    cluster = next;
+    draw();
+    if (!asking) ask();
+  };
+  return {container, update};
 }
 
 function meter(d) {
@@ -59,14 +87,15 @@ function meter(d) {
 }
 
 export function brokersView() {
-  const body = el("div");
+  const trouble = problemList(),
+    body = el("div");
   return {
-    view: el("section", {}, el("div", {className: "title"}, el("h1", {textContent: "Brokers"})), body),
+    view: el("section", {}, el("div", {className: "title"}, el("h1", {textContent: "Brokers"})), trouble.container, body),
     refresh: async () => {
       const [c, disks] = await Promise.all([request("cluster"), request("disks")]);
+      trouble.update(c);
       replace(
         body,
-        problems(c),
         el(
           "p",
           {className: "facts"},

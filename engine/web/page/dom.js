@@ -1,4 +1,4 @@
-// DOM, formatting and request helpers. Data from the broker is always inserted as text, never as markup.
+// DOM and formatting helpers. Data from the broker is always inserted as text, never as markup.
 
 export function el(tag, props, ...children) {
   const e = document.createElement(tag);
@@ -81,34 +81,6 @@ export function time(ms) {
 
 export const lag = n => (n > 0 ? el("span", {className: "warn"}, "lag " + num(n)) : dim(n < 0 ? "lag unknown" : "no lag"));
 
-// request calls the HTTP API. On failure it throws an Error with the broker's message and the HTTP status.
-export async function request(path, {method = "GET", query = {}, body, signal} = {}) {
-  const params = new URLSearchParams(Object.entries(query).filter(([, v]) => v !== "" && v !== undefined && v !== null));
-  let res;
-  try {
-    res = await fetch("api/v1/" + path + (params.size ? "?" + params : ""), {
-      method,
-      signal,
-      headers: body ? {"Content-Type": "application/json"} : {},
-      body: body && JSON.stringify(body),
-    });
-  } catch (err) {
-    if (err.name !== "AbortError") document.getElementById("stale").hidden = false;
-    throw err.name === "AbortError" ? err : new Error("Cannot reach the broker.");
-  }
-  document.getElementById("stale").hidden = !res.headers.has("Retry-After");
-  if (res.ok) return res.status === 204 ? null : res.json();
-  const text = await res.text();
-  let message = text.trim() || `${res.status} ${res.statusText}`;
-  try {
-    const p = JSON.parse(text);
-    message = p.detail || p.title;
-  } catch {
-    /* not a JSON error (problem+json); keep the plain text */
-  }
-  throw Object.assign(new Error(message), {status: res.status});
-}
-
 let toastTimer;
 
 // toast shows a status message for a few seconds.
@@ -137,9 +109,11 @@ export const select = (options, value, props) =>
   );
 
 // dialog opens a modal form and calls act on submit. It stays open if act returns false or throws; a thrown error is
-// shown in the form.
+// shown in the form. offer adds a second button for a step that needs confirming, which Enter in the form does not
+// press, and withdraw removes it.
 export function dialog(title, content, {ok, danger, act, wide} = {}) {
   const message = el("div", {});
+  const offered = el("span", {className: "offered"});
   const submit = el("button", {textContent: ok, className: danger ? "danger" : "primary"});
   const form = el(
     "form",
@@ -150,24 +124,32 @@ export function dialog(title, content, {ok, danger, act, wide} = {}) {
     el(
       "div",
       {className: "buttons"},
+      offered,
       button("Cancel", () => box.close()),
       submit,
     ),
   );
   const box = el("dialog", {className: wide ? "wide" : "", "aria-label": title}, form);
-  form.addEventListener("submit", async event => {
-    event.preventDefault();
+  const withdraw = () => offered.replaceChildren();
+  const run = async step => {
     submit.disabled = true;
     message.replaceChildren();
+    withdraw();
     try {
-      if ((await act()) !== false) box.close();
+      if ((await step()) !== false) box.close();
     } catch (err) {
       message.replaceChildren(failure(err));
     }
     submit.disabled = false;
+  };
+  // The second click of a double click on another button must not confirm.
+  const offer = (text, step) => offered.replaceChildren(button(text, event => event.detail < 2 && run(step), {className: "danger"}));
+  form.addEventListener("submit", event => {
+    event.preventDefault();
+    run(act);
   });
   box.addEventListener("close", () => box.remove());
   document.body.append(box);
   box.showModal();
-  return {box, submit};
+  return {box, submit, run, offer, withdraw};
 }

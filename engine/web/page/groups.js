@@ -1,7 +1,8 @@
 // Consumer groups: the list, the detail view and the offset reset dialog.
-import {request, button, dialog, dim, el, failure, field, groupLink, lag, link, pluralize, num, replace, select, table, toast, topicLink} from "./dom.js";
+import {button, dialog, dim, el, failure, field, groupLink, lag, link, pluralize, num, replace, select, table, toast, topicLink} from "./dom.js";
+import {request} from "./request.js";
 import {chart} from "./chart.js";
-import {filtered} from "./topics.js";
+import {filtered, missingGroups} from "./topics.js";
 
 export const groupTable = groups =>
   table(
@@ -19,10 +20,14 @@ export const groupTable = groups =>
   );
 
 export function groupsView() {
-  const list = filtered("Filter groups", [], g => g.name, groupTable);
+  let all;
+  const list = filtered("Filter groups", [], g => g.name, some => [missingGroups(all), (some.length || !all.groups_incomplete) && groupTable(some)]);
   return {
     view: el("section", {}, el("div", {className: "title"}, el("h1", {textContent: "Groups"}), list.input, list.count), list.container),
-    refresh: async () => list.update((await request("summary")).groups),
+    refresh: async () => {
+      all = await request("summary");
+      list.update(all.groups);
+    },
   };
 }
 
@@ -52,7 +57,16 @@ function resetOffsets(g, done) {
     shift = el("input", {type: "number", value: -100});
   const extra = {time: field("Time", when), offset: field("Offset", offset), shift: field("Records", shift, "A negative number rewinds")};
   const preview = el("div", {"aria-live": "polite"});
-  let plan = null;
+  let edits = 0;
+  const apply = async offsets => {
+    try {
+      await request("offsets", {method: "POST", body: {group: g.group, offsets}});
+    } finally {
+      preview.replaceChildren();
+    }
+    toast(`Reset the offsets of ${g.group}.`);
+    done();
+  };
   const fields = [
     field("Topic", scope, "Default: all topics with committed offsets"),
     known,
@@ -60,21 +74,24 @@ function resetOffsets(g, done) {
     field("Reset to", to),
     ...Object.values(extra),
   ];
-  const {box, submit} = dialog("Reset " + g.group, [el("div", {className: "fields"}, fields), preview], {
+  const {box, offer, withdraw} = dialog("Reset " + g.group, [el("div", {className: "fields"}, fields), preview], {
     ok: "Preview",
     wide: true,
     act: async () => {
-      if (plan) {
-        await request("offsets", {method: "POST", body: {group: g.group, offsets: plan}});
-        toast(`Reset the offsets of ${g.group}.`);
-        return done();
+      const asked = edits;
+      preview.replaceChildren();
+      const query = {group: g.group, topic: scope.value.trim()};
+      if (partition.value !== "") {
+        if (!query.topic && topics.length !== 1) throw new Error(`Enter the topic whose partition ${partition.value} you want to reset.`);
+        query.topic ||= topics[0];
+        query.partition = Number(partition.value);
       }
-      const query = {group: g.group, topic: scope.value.trim(), partition: scope.value.trim() && partition.value !== "" ? partition.value : undefined};
       const selected = {shift, offset, time: when}[to.value];
       if (selected && selected.value === "") throw new Error("Enter the position to reset to.");
       if (to.value === "shift") query.shift = shift.value;
       else query.to = to.value === "time" ? new Date(when.value).toISOString() : to.value === "offset" ? String(Number(offset.value)) : to.value;
       const found = await request("offsets", {query});
+      if (asked !== edits) return false;
       if (!found.length) throw new Error("The group has no committed offsets in the selected partitions. Choose a topic and an absolute position.");
       const changed = found.filter(x => x.before !== x.offset);
       preview.replaceChildren(
@@ -92,18 +109,15 @@ function resetOffsets(g, done) {
         ),
       );
       if (!changed.length) throw new Error("The group is already at these offsets.");
-      plan = changed;
-      submit.textContent = `Reset ${pluralize(changed.length, "partition")}`;
-      submit.className = "danger";
+      offer(`Reset ${pluralize(changed.length, "partition")}`, () => apply(changed));
       return false;
     },
   });
   const clearPreview = () => {
     // editing the form invalidates the preview
-    plan = null;
+    edits++;
     preview.replaceChildren();
-    submit.textContent = "Preview";
-    submit.className = "primary";
+    withdraw();
     for (const [name, f] of Object.entries(extra)) f.hidden = to.value !== name;
   };
   box.querySelector(".fields").addEventListener("input", clearPreview);

@@ -1,6 +1,7 @@
 // The dialog that produces a record. Browsers normalize line breaks in form fields, so a field that was not edited is
 // sent from the original bytes and never read back from the form.
-import {request, button, dialog, el, field, num, select, toast} from "./dom.js";
+import {button, dialog, el, field, num, select, toast} from "./dom.js";
+import {mayHaveSucceeded, request} from "./request.js";
 import {bytesOf, fromBase64, isText, toBase64, toHex, toInteger, toText} from "./content.js";
 import {isJSON} from "./json.js";
 
@@ -129,12 +130,16 @@ export function produce(topic, done, original) {
   value.element.append(hint);
   check();
   const partitionField = field("Partition", partition, original && "If you change the key, choose By key.");
+  // The broker stores a record once for each key, however often the browser or the user repeats the request.
+  const newAttempt = () => crypto.getRandomValues(new Uint32Array(4)).join("-");
+  let attempt = newAttempt();
   dialog("Produce to " + topic.name, [partitionField, key.element, value.element, headerList, addHeader], {
     ok: "Produce",
     wide: true,
     act: async () => {
       const at = await request("records", {
         method: "POST",
+        headers: {"Idempotency-Key": attempt},
         body: {
           topic: topic.name,
           partition: partition.value === "" ? undefined : Number(partition.value),
@@ -142,6 +147,11 @@ export function produce(topic, done, original) {
           value: value.read(),
           headers: headers.filter(h => h.element.isConnected).map(h => h.read()),
         },
+      }).catch(err => {
+        if (![0, 502, 504].includes(err.status)) attempt = newAttempt(); // the broker would only repeat its error
+        if (!mayHaveSucceeded(err)) throw err;
+        const cause = err.message.replace(/(; try again)?\.?$/, "");
+        throw new Error(`${cause}. The record may have been stored. Look for it in the topic first: producing it again could store it twice.`);
       });
       toast(`Stored in partition ${at.partition} at offset ${num(at.offset)}.`);
       done();

@@ -1,11 +1,13 @@
 // The record browser: pagination, search and live tail.
-import {request, bytes, button, dim, el, failure, field, pluralize, num, replace, select, toast, time, topicLink} from "./dom.js";
+import {bytes, button, dim, el, failure, field, link, pluralize, num, replace, select, toast, time, topicLink} from "./dom.js";
+import {isTemporary, request, sleep} from "./request.js";
 import {bytesOf, formats, isText, summary, viewer} from "./content.js";
 import {complete, download, saveFile} from "./download.js";
 import {isJSON} from "./json.js";
 import {produce} from "./produce.js";
 
 const pageSize = 50;
+const maxPageSize = 500; // the API's limit
 const maxRows = 1000; // the live tail drops older rows
 
 const orders = [
@@ -66,7 +68,7 @@ function row(topic, r, produceIt, shownAs, fieldName) {
   const opener = el(
     "button",
     {type: "button", className: "opener", "aria-expanded": "false", "aria-label": `Partition ${r.partition}, offset ${r.offset}`},
-    time(r.timestamp_ms),
+    r.timestamp_ms === -1 ? dim("no timestamp") : time(r.timestamp_ms),
   );
   const toggleDetail = async () => {
     more.hidden = !more.hidden;
@@ -100,7 +102,8 @@ function row(topic, r, produceIt, shownAs, fieldName) {
   return [line, more];
 }
 
-// recordsView renders the record browser. The search parameters in state are kept in sync with the URL.
+// recordsView renders the record browser. The search parameters in state are kept in sync with the URL. update
+// takes the topic's current description, and showNew makes the list include a record that was just produced.
 export function recordsView(topic, state, signal) {
   const selected = {
     order: state.get("order") || "newest",
@@ -109,28 +112,44 @@ export function recordsView(topic, state, signal) {
     key: state.get("key") || "",
     text: state.get("text") || "",
     field: state.get("field") || "",
+    at: state.get("at") || "",
   };
-  const produceIt = r => produce(topic, () => load(), r);
+  const produceIt = r => produce(topic, () => showNew(), r);
   const rows = el("tbody"),
     status = el("p", {className: "dim", role: "status"}),
     notes = el("div", {role: "status"}),
+    unlisted = el("p", {className: "warn", hidden: true}),
+    saved = el("div", {role: "status"}),
     controls = el("span"),
     foot = el("div", {className: "buttons start"});
   // fieldName returns the path of the condition, unless the list has such a column anyway.
   const fieldName = () => selected.field.split("=")[0].trim().replace(/^(partition|offset|timestamp|key|value)$/, "");
   const fieldHead = el("th", {scope: "col", className: "matched"});
-  const saveAs = format => async event => {
-    const listed = [...rows.querySelectorAll("tr.record")].map(line => line.record);
-    event.target.disabled = true;
+  let search; // the parameters that select every match, listed or not
+  const saveAs = format => async () => {
+    const stopper = new AbortController();
+    downloads.replaceChildren(
+      dim("Downloading…"),
+      button("Cancel", () => stopper.abort()),
+    );
+    saved.replaceChildren();
     try {
-      await download(topic.name, listed, format, selected.field);
-      toast(`Saved the ${pluralize(listed.length, "listed record")}.`);
+      const summary = await download(search, format, stopper.signal);
+      toast(`Saved ${pluralize(summary.records, "record")}.`);
+      replace(
+        saved,
+        (summary.notes || []).map(text => el("p", {className: "warn"}, `Note on the download: ${text}.`)),
+      );
     } catch (err) {
-      toast("Nothing was saved: " + err.message);
+      if (err.name !== "AbortError") {
+        toast("Nothing was saved.");
+        saved.replaceChildren(failure(new Error("Nothing was saved: " + err.message)));
+      }
     }
-    event.target.disabled = false;
+    downloads.replaceChildren(...downloadButtons);
   };
-  const downloads = el("span", {className: "downloads", hidden: true}, button("Download JSON Lines", saveAs("jsonl")), button("Download CSV", saveAs("csv")));
+  const downloadButtons = [button("Download JSON Lines", saveAs("jsonl")), button("Download CSV", saveAs("csv"))];
+  const downloads = el("span", {className: "downloads", hidden: true}, downloadButtons);
   const list = el(
     "table",
     {className: "records", hidden: true},
@@ -159,8 +178,20 @@ export function recordsView(topic, state, signal) {
         },
       }),
     );
-  const orderMenu = select(orders, selected.order, {name: "order", onchange: () => toggleFields()});
-  const partition = select([["-1", "All partitions"], ...topic.partitions.map((_, i) => [i, "Partition " + i])], selected.partition, {name: "partition"});
+  const orderMenu = select(orders, selected.order, {
+    name: "order",
+    onchange: () => {
+      toggleFields();
+      if (offsetField.hidden && whenField.hidden) form.requestSubmit();
+    },
+  });
+  const partition = select([["-1", "All partitions"]], "-1", {name: "partition"});
+  const update = current => {
+    topic = current;
+    for (let i = partition.length - 1; i < topic.partitions.length; i++) partition.append(el("option", {value: i, textContent: "Partition " + i}));
+  };
+  update(topic);
+  partition.value = selected.partition;
   const offset = el("input", {type: "number", min: 0, step: 1, value: selected.order === "offset" ? selected.from : "0", inputMode: "numeric"});
   const local = ms => new Date(ms - new Date(ms).getTimezoneOffset() * 60000).toISOString().slice(0, 19);
   const when = el("input", {type: "datetime-local", step: 1, value: local((selected.order === "time" && Date.parse(selected.from)) || Date.now() - 3600000)});
@@ -174,6 +205,12 @@ export function recordsView(topic, state, signal) {
     when.required = !(whenField.hidden = orderMenu.value !== "time");
   };
   toggleFields();
+  const linkTo = q => {
+    const set = new URLSearchParams(
+      Object.entries(q).filter(([name, v]) => v && !(name === "order" && v === "newest") && !(name === "partition" && v === "-1")),
+    );
+    return topicLink(topic.name, "records") + (set.size ? "?" + set : "");
+  };
   const form = el(
     "form",
     {
@@ -190,11 +227,8 @@ export function recordsView(topic, state, signal) {
           field: condition.value,
           from: orderMenu.value === "offset" ? offset.value : orderMenu.value === "time" && when.value ? new Date(when.value).toISOString() : "",
         };
-        const set = new URLSearchParams(
-          Object.entries(q).filter(([name, v]) => v && !(name === "order" && v === "newest") && !(name === "partition" && v === "-1")),
-        );
-        history.replaceState(null, "", topicLink(topic.name, "records") + (set.size ? "?" + set : ""));
-        Object.assign(selected, q);
+        Object.assign(selected, q, {at: ""});
+        history.replaceState(null, "", linkTo(selected));
         load();
       },
     },
@@ -216,19 +250,27 @@ export function recordsView(topic, state, signal) {
     list.hidden = downloads.hidden = !rows.childElementCount && !records.length;
     for (const r of records) rows[first ? "prepend" : "append"](...row(topic.name, r, produceIt, shownAs, fieldName()));
   };
-  async function load() {
+  let readOn; // continues a list that has reached the end of the topic
+  // showNew leaves a tail alone, which finds the record by itself, and so does a forward search that has yet to reach it.
+  function showNew() {
+    if (selected.order === "newest") load(Math.max(pageSize, rows.childElementCount / 2 + 1));
+    else readOn?.();
+  }
+  async function load(wanted = pageSize) {
     aborter.abort();
     aborter = new AbortController();
     const loadSignal = aborter.signal;
     rows.replaceChildren();
-    list.hidden = downloads.hidden = true;
+    readOn = undefined;
+    list.hidden = downloads.hidden = unlisted.hidden = true;
+    saved.replaceChildren();
     fieldHead.remove();
     fieldHead.textContent = fieldHead.title = fieldName();
     if (fieldName()) list.querySelector("th:last-child").before(fieldHead);
     controls.replaceChildren();
     foot.replaceChildren();
     notes.replaceChildren();
-    const query = {
+    search = {
       topic: topic.name,
       partition: selected.partition,
       key: selected.key,
@@ -236,9 +278,10 @@ export function recordsView(topic, state, signal) {
       field: selected.field,
       order: selected.order === "newest" ? "newest" : "oldest",
       from: selected.from,
+      at: selected.at,
     };
     try {
-      await (selected.order === "live" ? follow(query, loadSignal) : browse(query, loadSignal, 0, 0));
+      await (selected.order === "live" ? startTail(loadSignal) : browse(search, loadSignal, 0, 0, wanted));
     } catch (err) {
       fail(err);
     }
@@ -262,16 +305,33 @@ export function recordsView(topic, state, signal) {
       note.textContent = "Note: " + (count ? `${pluralize(note.total, noun)} ${what}${note.example}` : text) + ".";
     }
   };
+  // readPage requests a page until it gets one, or an error that waiting cannot cure. A tail also waits for a deleted topic.
+  async function readPage(query, loadSignal) {
+    for (let pause = 500; ; pause = Math.min(5000, 2 * pause)) {
+      try {
+        const page = await request("records", {query, signal: loadSignal});
+        if (page.recreated) rows.replaceChildren();
+        return page;
+      } catch (err) {
+        if (!isTemporary(err) && !(err.status === 404 && selected.order === "live")) throw err;
+        replace(status, failure(err), "Trying again…");
+      }
+      await sleep(pause);
+      query = {...query, wait_ms: undefined}; // the error goes away as soon as the broker answers
+    }
+  }
   // browse adds one page. A request returns after a few seconds, so a search of a large topic takes several.
-  async function browse(query, loadSignal, seen, found) {
+  async function browse(query, loadSignal, seen, found, wanted = pageSize) {
     const filtered = query.key || query.text || query.field;
     const progress = () => `${pluralize(found, "record")} found, ${num(seen)} scanned`;
     let page,
       stopped = false;
     status.textContent = "Reading…";
     foot.replaceChildren();
-    for (let wanted = pageSize; ; ) {
-      page = await request("records", {query: {...query, limit: wanted, export: true}, signal: loadSignal});
+    readOn = undefined;
+    for (;;) {
+      page = await readPage({...query, limit: Math.min(wanted, maxPageSize)}, loadSignal);
+      if (page.recreated) seen = found = 0;
       add(page.records);
       showNotes(page.notes);
       query = {...query, at: page.next};
@@ -297,50 +357,55 @@ export function recordsView(topic, state, signal) {
           ? `${progress()}${page.more ? " so far" : ""}.`
           : pluralize(found, "record") + (page.more ? "" : "; end of results") + ".";
     controls.replaceChildren();
-    if (page.more)
-      foot.append(
-        button(filtered ? "Continue search" : "Show more", () => browse(query, loadSignal, seen, found).catch(fail)),
-      );
+    const next = () => browse(query, loadSignal, seen, found).catch(fail);
+    if (page.more) foot.append(button(filtered ? "Continue search" : "Show more", next));
+    else readOn = next;
   }
-  async function follow(query, loadSignal, found = 0) {
+  // startTail notes where the topic ends. The tail, its download and the link to its older records all start there.
+  async function startTail(loadSignal) {
+    status.textContent = "Reading…";
+    const end = await readPage({...search, from: "latest", at: ""}, loadSignal);
+    search = {...search, at: end.next};
+    showNotes(end.notes);
+    await follow({at: end.next, found: 0, began: Date.now()}, loadSignal);
+  }
+  async function follow(tail, loadSignal) {
     const resume = () => {
       aborter = new AbortController();
-      follow(query, aborter.signal, found).catch(fail);
+      follow(tail, aborter.signal).catch(fail);
     };
     controls.replaceChildren(
       button("Stop", () => {
         aborter.abort();
-        status.textContent = `Stopped after ${pluralize(found, "record")}.`;
+        status.textContent = `Stopped after ${pluralize(tail.found, "record")}.`;
         controls.replaceChildren(button("Resume", resume));
       }),
     );
-    status.replaceChildren(el("span", {className: "pulse"}), "Waiting for new records…");
-    query.from = "latest";
-    for (let pause = 0; !loadSignal.aborted;) {
-      try {
-        const page = await request("records", {query: {...query, wait_ms: query.at ? 15000 : 0, limit: 200, export: true}, signal: loadSignal});
-        query.at = page.next;
-        add(page.records, true);
-        notes.replaceChildren(...[...notes.children].filter(note => note.total));
-        showNotes(page.notes);
-        while (rows.childElementCount > 2 * maxRows) rows.lastChild.remove();
-        found += page.records.length;
-        if (found) status.replaceChildren(el("span", {className: "pulse"}), `${pluralize(found, "record")} since ${time(began).slice(11, 19)}`);
-        pause = 0;
-      } catch (err) {
-        if (err.name === "AbortError" || (err.status && err.status < 500)) throw err;
-        replace(status, failure(err));
-        await new Promise(done => setTimeout(done, (pause = Math.min(10000, 2 * pause + 500))));
-      }
+    for (;;) {
+      const text = tail.found ? `${pluralize(tail.found, "record")} since ${time(tail.began).slice(11, 19)}` : "Waiting for new records…";
+      if (status.textContent !== text) status.replaceChildren(el("span", {className: "pulse"}), text);
+      const page = await readPage({...search, at: tail.at, wait_ms: 15000, limit: 200}, loadSignal);
+      tail.at = page.next;
+      tail.found = (page.recreated ? 0 : tail.found) + page.records.length;
+      add(page.records, true);
+      // Notes on records that the tail has passed stay. The others describe the present, and come again if they still hold.
+      notes.replaceChildren(...[...notes.children].filter(note => note.total || /was deleted|were deleted|now ends at/.test(note.textContent)));
+      showNotes(page.notes);
+      while (rows.childElementCount > 2 * maxRows) rows.lastChild.remove();
+      unlisted.hidden = tail.found <= maxRows;
+      if (!unlisted.hidden)
+        replace(
+          unlisted,
+          `Only the newest ${num(maxRows)} records are listed, which leaves out ${num(tail.found - maxRows)}. A download has them all. `,
+          link(linkTo({...selected, order: "oldest", at: search.at}), "List them from the start of the tail"),
+        );
     }
   }
-  const began = Date.now();
+  const refusal = topic.internal
+    ? "This is an internal topic, in which the brokers keep their own state. It cannot be read or changed here."
+    : "You do not have permission to read this topic. A super user can grant it with logbook access allow.";
+  if (!topic.may.read) return {view: el("section", {"aria-label": "Records"}, el("p", {className: "empty"}, refusal)), update, showNew: () => {}};
   load();
-  return el(
-    "section",
-    {"aria-label": "Records"},
-    topic.may.read
-      ? [form, el("div", {className: "progress"}, status, controls, downloads), notes, list, foot]
-      : el("p", {className: "empty"}, "You do not have permission to read this topic. A super user can grant it with logbook access allow."),
-  );
+  const bar = el("div", {className: "progress"}, status, controls, downloads);
+  return {view: el("section", {"aria-label": "Records"}, form, bar, saved, notes, unlisted, list, foot), update, showNew};
 }

@@ -1,6 +1,5 @@
 // Topics: the list, the detail view, and the dialogs that create, alter and delete them.
 import {
-  request,
   button,
   bytes,
   dialog,
@@ -20,6 +19,7 @@ import {
   toast,
   topicLink,
 } from "./dom.js";
+import {request} from "./request.js";
 import {throughput} from "./chart.js";
 import {produce} from "./produce.js";
 import {recordsView} from "./records.js";
@@ -38,6 +38,9 @@ export const topicTable = topics =>
     topics.map(t => [link(topicLink(t.name), t.name), num(t.partitions), num(t.records), bytes(t.bytes), [`${t.replication} · `, health(t)]]),
     "There are no topics yet.",
   );
+
+export const missingGroups = summary =>
+  summary.groups_incomplete && el("p", {className: "warn"}, "Groups may be missing, because a broker that coordinates some of them is unavailable.");
 
 // filtered builds a list with a name filter. Updates redraw the list but preserve the filter input.
 export function filtered(label, items, nameOf, draw) {
@@ -184,38 +187,60 @@ const effectiveSetting = (topic, s) => topic.effective_settings?.find(e => e.nam
 
 function changeSetting(topic, s, value, done) {
   const input = el("input", {value: value ?? effectiveSetting(topic, s).value, spellcheck: "false", autocomplete: "off"});
-  const send = to => request("topics/" + encodeURIComponent(topic.name), {method: "PATCH", body: {settings: {[s.name]: to}}});
-  const {box} = dialog(
+  const words = el("p", {className: "words", role: "status"}),
+    warning = el("p", {className: "error", role: "alert"});
+  const path = "topics/" + encodeURIComponent(topic.name);
+  const units = s.name.endsWith(".ms")
+    ? "In milliseconds, or with a unit, as in 90m, 12h or 7d. "
+    : s.name.endsWith(".bytes")
+      ? "In bytes, or with a unit, as in 500MB or 64MiB. "
+      : "";
+  const preview = (to, check, signal) => request(path + "/preview", {query: {setting: s.name, value: to, reset: to === null, check}, signal});
+  const inWords = value => readable(s.name, value) || value || "empty";
+  // change asks the broker what the value would delete, and applies it at once only if that is nothing. null is the default.
+  const change = async to => {
+    const {signal} = typing;
+    warning.textContent = "";
+    const effect = await preview(to, true);
+    if (signal.aborted || !box.open) return false;
+    const apply = async () => {
+      await request(path, {method: "PATCH", body: {settings: {[s.name]: to}}});
+      toast(`Set ${s.name} to ${inWords(effect.value)}.`);
+      done();
+    };
+    if (!effect.deletes) return apply();
+    warning.textContent = `${s.name} would be ${inWords(effect.value)}. ${effect.deletes} This cannot be undone.`;
+    offer("Change and delete records", apply);
+    return false;
+  };
+  const {box, run, offer, withdraw} = dialog(
     "Change " + s.name,
     [
       el("p", {textContent: s.doc}),
-      field(`Value for ${topic.name}`, input, `${s.want}${s.default === "" ? "" : `. The default is ${s.default}`}`),
-      value !== undefined &&
-        button("Reset to default", async event => {
-          try {
-            await send(null);
-            box.close();
-            done();
-          } catch (err) {
-            event.target.replaceWith(failure(err));
-          }
-        }),
+      field(`Value for ${topic.name}`, input, `${units}Allowed: ${s.want}.${s.default === "" ? "" : ` The default is ${s.default}.`}`),
+      words,
+      value !== undefined && button("Reset to default", () => run(() => change(null))),
+      warning,
     ],
-    {
-      ok: "Change",
-      act: async () => {
-        await send(input.value);
-        toast(`Set ${s.name} to ${input.value}.`);
-        done();
-      },
-    },
+    {ok: "Change", act: () => change(input.value)},
   );
+  let typing = new AbortController();
+  const describe = async () => {
+    typing.abort();
+    typing = new AbortController();
+    words.textContent = warning.textContent = "";
+    withdraw();
+    const effect = await preview(input.value, false, typing.signal).catch(() => null); // Change reports what is wrong
+    if (effect && readable(s.name, effect.value)) words.textContent = "= " + readable(s.name, effect.value);
+  };
+  input.addEventListener("input", describe);
+  describe();
   input.select();
 }
 
-function settingsView(start, topic, reload) {
-  const all = el("input", {type: "checkbox", id: "all-settings"}),
-    container = el("div");
+// settingsView lists a topic's settings. all is the checkbox, which outlives a redraw.
+function settingsView(start, topic, reload, all) {
+  const container = el("div");
   const draw = () => {
     const shown = start.topic_settings.filter(s => all.checked || topic.settings[s.name] !== undefined || !s.doc.includes("without effect"));
     shown.sort((a, b) => (topic.settings[b.name] !== undefined) - (topic.settings[a.name] !== undefined));
@@ -243,7 +268,7 @@ function settingsView(start, topic, reload) {
       ),
     );
   };
-  all.addEventListener("change", draw);
+  all.onchange = draw;
   draw();
   return el(
     "section",
@@ -309,36 +334,38 @@ function partitionsView(start, topic, reload) {
 }
 
 async function consumersView(topic) {
-  const all = (await request("summary")).groups,
+  const summary = await request("summary"),
+    all = summary.groups,
     groups = all.filter(g => g.topics.includes(topic.name)),
-    beyond = all.filter(g => g.beyond).length;
+    beyond = all.filter(g => g.beyond).length,
+    incomplete = summary.groups_incomplete || all.some(g => !g.state && !g.beyond);
   return el(
     "section",
     {"aria-label": "Groups"},
     beyond > 0 && el("p", {textContent: `${num(beyond)} more groups were not checked and may also read this topic.`}),
-    table(
-      "Groups that read " + topic.name,
-      ["group", "state", {head: "members", n: true}, "total lag (all topics)"],
-      groups.map(g => [link(groupLink(g.name), g.name), g.state, num(g.members), lag(g.lag)]),
-      "No group has committed offsets in this topic. Start one with: logbook consume " + topic.name + " --group NAME",
-    ),
+    incomplete && missingGroups({groups_incomplete: true}),
+    (groups.length > 0 || !incomplete) &&
+      table(
+        "Groups that read " + topic.name,
+        ["group", "state", {head: "members", n: true}, "total lag (all topics)"],
+        groups.map(g => [link(groupLink(g.name), g.name), g.state, num(g.members), lag(g.lag)]),
+        "No group has committed offsets in this topic. Start one with: logbook consume " + topic.name + " --group NAME",
+      ),
   );
 }
 
-// readable formats a setting in milliseconds or bytes with a larger unit, or returns "".
+// readable puts a setting in milliseconds or bytes into words, or returns "".
 function readable(name, value) {
-  const n = Number(value);
-  if (value === "" || isNaN(n) || !/\.(ms|bytes)$/.test(name) || (name === "max.message.bytes" && n < 1024)) return "";
+  let n = Number(value);
+  if (value === "" || isNaN(n) || !/\.(ms|bytes)$/.test(name) || n < -1) return "";
   if (n > 9e18 || n === -1) return "no limit";
-  if (name.endsWith(".bytes")) return n >= 1024 ? bytes(n) : "";
-  const [unit, ms] =
-    [
-      ["day", 86400000],
-      ["hour", 3600000],
-      ["minute", 60000],
-      ["second", 1000],
-    ].find(u => n >= u[1] && n % u[1] === 0) || [];
-  return unit ? pluralize(n / ms, unit) : "";
+  if (name.endsWith(".bytes")) return n >= 1024 ? bytes(n) : pluralize(n, "byte");
+  const parts = [];
+  for (const [unit, ms] of Object.entries({day: 86400000, hour: 3600000, minute: 60000, second: 1000, millisecond: 1})) {
+    if (n >= ms) parts.push(pluralize(Math.floor(n / ms), unit));
+    n %= ms;
+  }
+  return parts.join(" ") || "0 milliseconds";
 }
 
 const tabs = [
@@ -350,7 +377,7 @@ const tabs = [
 
 export async function topicView(start, name, tab, state, signal) {
   let topic = await request("topics/" + encodeURIComponent(name) + "/details", {signal});
-  tab = tabs.some(t => t[0] === tab) ? tab : "records";
+  tab = tabs.some(t => t[0] === tab) ? tab : topic.internal ? "partitions" : "records";
   const facts = el("p", {className: "facts"}),
     line = el("div"),
     body = el("div");
@@ -369,24 +396,27 @@ export async function topicView(start, name, tab, state, signal) {
         .filter(t => t)
         .map(t => el("span", {textContent: t})),
     );
+  const records = tab === "records" && recordsView(topic, state, signal),
+    allSettings = el("input", {type: "checkbox", id: "all-settings"});
+  let drawn;
   async function drawBody() {
-    body.replaceChildren(
-      tab === "records"
-        ? recordsView(topic, state, signal)
-        : tab === "partitions"
-          ? partitionsView(start, topic, reload)
-          : tab === "settings"
-            ? settingsView(start, topic, reload)
-            : await consumersView(topic),
-    );
+    if (records) return records.update(topic);
+    if (tab === "groups") return replace(body, await consumersView(topic));
+    const shown = JSON.stringify(tab === "settings" ? [topic.settings, topic.effective_settings, topic.may] : topic);
+    if (shown === drawn) return;
+    drawn = shown;
+    replace(body, tab === "settings" ? settingsView(start, topic, reload, allSettings) : partitionsView(start, topic, reload));
   }
   async function reload() {
     topic = await request("topics/" + encodeURIComponent(name) + "/details", {signal});
     drawFacts();
-    if (tab !== "records") await drawBody();
+    await drawBody();
   }
-  drawFacts();
-  await drawBody();
+  const produced = () => {
+    if (records) records.showNew();
+    reload().catch(() => {}); // the next refresh reports the failure
+  };
+  if (records) body.append(records.view);
   const view = el(
     "section",
     {},
@@ -396,7 +426,7 @@ export async function topicView(start, name, tab, state, signal) {
       {className: "title"},
       el("h1", {textContent: name}),
       !start.read_only && [
-        topic.may.write && button("Produce a record…", () => produce(topic, () => (tab === "records" ? drawBody() : reload())), {className: "primary"}),
+        topic.may.write && button("Produce a record…", () => produce(topic, produced), {className: "primary"}),
         topic.may.delete && button("Delete…", () => deleteTopic(topic, count()), {className: "danger"}),
       ],
     ),
@@ -420,10 +450,9 @@ export async function topicView(start, name, tab, state, signal) {
       if (tab === "partitions") replace(line, throughput(past, size));
       const last = past.values.at(-1);
       now = last >= 0 ? rate(last) : "";
-      const same = JSON.stringify(next) === JSON.stringify(topic);
       topic = next;
       drawFacts();
-      if (tab === "partitions" && !same) await drawBody();
+      await drawBody();
     },
     every: 5000,
   };
