@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"logbook/engine/commitlog"
 	"logbook/engine/controller"
 	"logbook/engine/metadata"
 	"logbook/engine/service"
@@ -253,4 +254,7 @@ func TestReturningFollowerSkipsExpiredRecords(t *testing.T) {
 	b.open(3)
 	b.awaitLeader(b.p, 1, 2, 3)
 	assert.Zero(t, b.countOwn(3, b.p))
+	saved, err := commitlog.Asides(b.disks[3], topic.PartitionDir(flightsDir, b.p.ID), nil)
+	require.NoError(t, err)
+	assert.Empty(t, saved)
 }

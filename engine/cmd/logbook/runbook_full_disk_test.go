@@ -7,7 +7,6 @@ import (
 	"crypto/rand"
 	"fmt"
 	"os/exec"
-	"regexp"
 	"strconv"
 	"strings"
 	"testing"
@@ -36,7 +35,8 @@ func TestRunbookAllDisksFull(t *testing.T) {
 	procedures := map[string]func(*fullDisks){
 		"lower retention": func(d *fullDisks) {
 			d.runOn(`^rm DATA/spare`, d.small...)
-			d.lowerRetention()
+			d.mustRun(d.step(`^logbook topic alter`))
+			d.awaitFreeSpace()
 			d.mustRun(d.step(`^logbook topic alter .* --unset`))
 			d.awaitMatch("logbook topic describe clicks", `\sretention\.ms=-1\s`)
 		},
@@ -80,7 +80,8 @@ func TestRunbookAllDisksFull(t *testing.T) {
 	}
 }
 
-// The log start moves beyond the end of the full replica, which can then not even discard its log.
+// The steps are taken at once, long before the periodic retention would run. The log start moves
+// beyond the end of the full replica.
 func TestRunbookOneDiskFull(t *testing.T) {
 	t.Parallel()
 	d := newFullDisks(t, []string{"1", "2", "3"}, []string{"1"})
@@ -97,9 +98,10 @@ func TestRunbookOneDiskFull(t *testing.T) {
 
 	d.mustRun(d.step(`^logbook topic alter`))
 	d.runOn(`^rm DATA/spare`, "1")
-	d.replaceFullFollowers()
 
 	d.awaitFreeSpace()
+	assert.Empty(t, d.output("find machine-1 -name 'cut-*'"))
+	d.runOn(`> DATA/spare`, "1")
 	d.checkOrders()
 
 	// Make the replica that was copied again the only one, so that it serves the read.
@@ -117,7 +119,11 @@ func newFullDisks(t *testing.T, brokers, small []string) *fullDisks {
 	}
 	d.mountSmallDisks()
 
-	d.mustRun("export LOGBOOK_MAINTAIN_EVERY=500ms")
+	every := "500ms"
+	if len(small) < len(brokers) {
+		every = "1h"
+	}
+	d.mustRun("export LOGBOOK_MAINTAIN_EVERY=" + every)
 	if len(brokers) == 1 {
 		d.startBrokers("1")
 	} else {
@@ -200,36 +206,12 @@ func (d *fullDisks) stopBrokers(ids ...string) {
 // step returns a command of the runbook. It scales the spare file down to the small disks.
 func (d *fullDisks) step(pattern string) string {
 	return documentedCommand(d.t, d.runbook, pattern,
-		"TOPIC", "clicks", "NNNNNN", "000000", "AGE", "86400000", "64M", "2M")
+		"TOPIC", "clicks", "AGE", "86400000", "64M", "2M")
 }
 
 func (d *fullDisks) runOn(pattern string, ids ...string) {
 	for _, id := range ids {
 		d.mustRun(strings.ReplaceAll(d.step(pattern), "DATA", "machine-"+id))
-	}
-}
-
-// lowerRetention expires the old clicks, and replaces each follower that does not delete them.
-func (d *fullDisks) lowerRetention() {
-	d.mustRun(d.step(`^logbook topic alter`))
-	d.replaceFullFollowers()
-}
-
-func (d *fullDisks) replaceFullFollowers() {
-	d.awaitSuccess("left=$(logbook consume clicks | wc -l); test $left -lt 3000")
-
-	status := d.step(`^logbook status`)
-	for _, id := range d.small {
-		leads := regexp.MustCompile(`(?m)^` + id + ` +leader `).MatchString(d.output(status))
-		if leads || d.freeKiB(id) > smallDiskKiB/2 {
-			continue
-		}
-
-		d.awaitMatch(status, `(?m)^[^`+id+`] +leader +true +\d+ +0 *$`)
-		d.stopBrokers(id)
-		d.runOn(`^rm -r DATA/topics/TOPIC/partition`, id)
-		d.startBrokers(id)
-		d.awaitMatch(status, `(?m)^`+id+` +\w+ +true +\d+ +0 *$`)
 	}
 }
 
