@@ -54,6 +54,23 @@ func (l *Log) Retain(r Retention) (int, error) {
 	return n, err
 }
 
+// DeleteBelowStart deletes the closed segments that end at or below the log start offset. There is
+// one if the log start offset reached the end of the active segment before that was rolled.
+//
+// Errors: ErrClosed, *PoisonedError.
+func (l *Log) DeleteBelowStart() error {
+	if v := l.view.Load(); len(v.segments) < 2 || v.segments[1].base > v.start {
+		return nil
+	}
+
+	l.writeMu.Lock()
+	defer l.writeMu.Unlock()
+	if err := l.Usable(); err != nil {
+		return err
+	}
+	return l.advanceStart(l.start)
+}
+
 // mayShrink reports whether the log stopped accepting writes because the disk is full. Retention may still delete
 // segments from such a log, to free space.
 func (l *Log) mayShrink() bool {

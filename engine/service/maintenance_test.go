@@ -258,3 +258,17 @@ func TestReturningFollowerSkipsExpiredRecords(t *testing.T) {
 	require.NoError(t, err)
 	assert.Empty(t, saved)
 }
+
+// Each replica rolls its segments by itself, so the log start can pass a follower's active one.
+func TestFollowerFreesASegmentThatItRollsLate(t *testing.T) {
+	b := startIsolable(t, "quorum", 3, topic.Settings{"retention.ms": "10000"})
+	b.writeSegments(1)
+	b.advance(10 * time.Second)
+	require.Zero(t, b.maintainAndCount())
+	b.advance(time.Second)
+
+	require.NoError(t, b.all[3].Maintain())
+	dir := topic.PartitionDir(flightsDir, b.p.ID)
+	assert.NotContains(t, b.disks[3].Files(dir), dir+"/00000000000000000000.log")
+	assert.Contains(t, b.disks[3].Files(dir), dir+"/00000000000000000001.log")
+}
