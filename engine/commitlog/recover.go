@@ -183,18 +183,6 @@ func (l *Log) removeTempSegments(names []string) {
 	}
 }
 
-// Exists reports whether dir holds a log, even an incomplete one. It ignores the lock file, the log.meta file and
-// temporary files.
-func Exists(fsys vfs.FS, dir string) (bool, error) {
-	names, err := orOS(fsys).ReadDir(dir)
-	if errors.Is(err, fs.ErrNotExist) {
-		return false, nil
-	}
-	return slices.ContainsFunc(names, func(name string) bool {
-		return name != LockName && name != metaName && !strings.HasSuffix(name, vfs.TempSuffix)
-	}), err
-}
-
 // newLogID returns an ID for a new log. It should be unique but need not be unpredictable.
 func (l *Log) newLogID() string {
 	h := fnv.New64a()

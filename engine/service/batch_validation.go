@@ -63,7 +63,7 @@ func (s *Service) checkTimes(b *commitlog.Batch, behind, ahead time.Duration) er
 	if newest.Sub(now) > ahead {
 		return &TimestampError{newest, "message.timestamp.after.max.ms", ahead}
 	}
-	if now.Sub(oldest) > behind {
+	if !oldest.IsZero() && now.Sub(oldest) > behind {
 		return &TimestampError{oldest, "message.timestamp.before.max.ms", behind}
 	}
 	return nil

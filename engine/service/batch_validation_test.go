@@ -33,6 +33,9 @@ func TestTopicLimitsApplyToProduce(t *testing.T) {
 		"a time that is too early": {
 			topic.Settings{"message.timestamp.before.max.ms": "1000"}, record.Record{Timestamp: time.Unix(900_000_000, 0)}, service.BadRequest,
 		},
+		"no timestamp": {
+			topic.Settings{"message.timestamp.before.max.ms": "1000"}, record.Record{Timestamp: time.UnixMilli(-1)}, "",
+		},
 		"no timestamp limit": {nil, record.Record{Timestamp: time.Unix(5_000_000_000, 0)}, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
