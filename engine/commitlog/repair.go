@@ -171,7 +171,37 @@ func (r *Repair) plan(format record.Format) error {
 		m = syncMark{seq: m.seq, segment: -1, next: *to, unsyncedTail: m.unsyncedTail}
 	}
 	l.compacted.Store(r.cp.Compacted)
-	return r.planSegments(l, bases, known, m)
+	if err := r.planSegments(l, bases, known, m); err != nil {
+		return err
+	}
+	return r.planLostStart(known)
+}
+
+// planLostStart replaces missing first segments with an empty batch, where that is possible. If
+// the log start offset rose instead, a follower would take their records for deleted, and discard
+// its own.
+func (r *Repair) planLostStart(checkpointKnown bool) error {
+	if len(r.Lost) == 0 || r.Lost[0].From >= r.cp.First {
+		return nil
+	}
+	if !checkpointKnown || r.Format != record.V2 || r.adopted || r.cp.Truncate != nil {
+		r.addAction("set the log start offset to %d", r.Start)
+		return nil
+	}
+
+	from, to := r.Lost[0].From, r.cp.First
+	history := salvager{epochs: r.cp.Epochs}
+	var patch segmentPatch
+	if err := patch.fillGap(from, to, history.epochAt(from)); err != nil {
+		return err
+	}
+
+	r.addAction("replace offsets %d to %d with an empty batch", from, to-1)
+	r.rewrites = append(r.rewrites, segmentRewrite{base: from, pieces: patch.pieces})
+	filler := closedSegment{Base: from, End: to, Bytes: patch.size}
+	r.cp.Segments = slices.Insert(r.cp.Segments, 0, filler)
+	r.cp.First, r.cp.Start, r.Start = from, from, from
+	return nil
 }
 
 // isHalfCreated reports whether the log has no checkpoint only because a crash interrupted its creation, which the next
@@ -308,7 +338,6 @@ func (r *Repair) planSegments(l *Log, bases []int64, known bool, m syncMark) err
 	} else if bases[0] > r.cp.First && !l.isExpired(r.cp.First) {
 		r.addProblem("the segments below offset %d are missing", bases[0])
 		r.addLost(r.cp.First, bases[0])
-		r.addAction("set the log start offset to %d", max(r.cp.Start, bases[0]))
 	}
 	r.cp.First, r.cp.Start = bases[0], max(r.cp.Start, bases[0])
 	s := salvager{Repair: r, log: l, epochs: r.cp.Epochs, checkpointKnown: known, listed: r.cp.Segments, missing: -1, markSeq: m.seq}

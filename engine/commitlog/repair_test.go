@@ -162,7 +162,7 @@ func TestRepairOfAMissingSegment(t *testing.T) {
 			segments = append(segments, f)
 		}
 	}
-	for i, gone := range segments {
+	for _, gone := range segments {
 		d := m.Kill()
 		require.NoError(t, d.Remove(gone))
 		l := repair(t, d, gone)
@@ -170,15 +170,14 @@ func TestRepairOfAMissingSegment(t *testing.T) {
 		got := readValues(t, l)
 		assert.GreaterOrEqual(t, len(got), 30-6, gone)
 		assert.Less(t, len(got), 30)
-		if i == 0 {
-			assert.Positive(t, l.StartOffset())
-		}
+		assert.Zero(t, l.StartOffset(), "a follower must not take the lost records for deleted")
 	}
 	for _, gone := range segments {
 		require.NoError(t, m.Remove(gone))
 	}
 	l := repair(t, m, "all gone")
-	assert.Equal(t, int64(30), l.StartOffset(), "offsets must not be reused")
+	assert.Zero(t, l.StartOffset())
+	assert.Equal(t, int64(30), l.EndOffset(), "offsets must not be reused")
 }
 
 // Repair recreates a missing active segment that was still empty.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -127,6 +128,35 @@ func TestLongestFollowerSucceedsRepairedLeader(t *testing.T) {
 				})
 			}
 		}
+	}
+}
+
+func TestFollowerKeepsRecordsOfSegmentsThatLeaderLost(t *testing.T) {
+	for _, all := range []bool{false, true} {
+		b := startFiveBrokers(t, func(*service.Config) {})
+		b.unevenFollowers()
+		b.open(3)
+		b.advance(3 * time.Second)
+		b.writeUntil(24)
+		b.kill(3)
+
+		segments := slices.DeleteFunc(b.disks[3].Files(partitionDir), func(name string) bool {
+			return !strings.HasSuffix(name, ".log")
+		})
+		if !all {
+			segments = segments[:len(segments)-1]
+		}
+		for _, name := range segments {
+			require.NoError(t, b.disks[3].Remove(name))
+		}
+		b.repair(3)
+
+		b.open(3)
+		b.open(4)
+		b.open(5)
+		own := b.stored(3)
+		require.Less(t, len(own), 24-8)
+		b.requireReplicasHold(slices.Concat(b.written[:8], own))
 	}
 }
 
