@@ -1,8 +1,8 @@
 package stage
 
 import (
-	"strings"
 	"slices"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
