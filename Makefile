@@ -126,7 +126,7 @@ test: kernel ## run the Go tests, then the notebooks of the core course in the k
 test-all: lint test-race test-exhaustive test-kernel ## lint, the race detector, exhaustive and packaging tests, all notebooks
 
 # These tests spend minutes of a race run in simulations that have one goroutine. Those of engine/sim stand for them.
-SEQUENTIAL = engine/internal/playground|engine/lab/stage|tutorials/17-chaos-lab|tutorials/trial
+SEQUENTIAL = engine/internal/teaching/playground|engine/lab/stage|tutorials/17-chaos-lab|tutorials/trial
 
 # By default the race detector makes each process sleep for a second before it exits.
 test-race: need-gcc ## go test under the race detector
@@ -137,13 +137,13 @@ test-exhaustive: need-go ## go test with the long enumerations, simulations and 
 	$(TEST_GC) $(GO) test $(TOOLEXEC) -tags exhaustive -vet=off -timeout $(TIMEOUT) -p $(PACKAGES) $(ALL)
 
 test-portable: need-go ## test the storage packages with their code for systems other than Linux
-	tools/portable -vet=off -timeout $(TIMEOUT) -p $(PACKAGES) ./engine/vfs ./engine/commitlog/... ./engine/internal/disk ./engine/topic/... ./engine/node
+	tools/portable -vet=off -timeout $(TIMEOUT) -p $(PACKAGES) ./engine/vfs ./engine/commitlog/... ./engine/internal/storage/disk ./engine/topic/... ./engine/node
 
 # For example: make test-stalls PKG=./engine/server PAUSE="-for 3s -within 500ms"
 PAUSE ?=
 test-stalls: PKG = $(ALL)
 test-stalls: need-go ## go test on PKG, while each test process is paused at random for 0.6 s (Linux)
-	$(GO) build -o "$(BUILD)/bin/pause" ./engine/internal/stall/pause
+	$(GO) build -o "$(BUILD)/bin/pause" ./engine/internal/devtools/pause
 	$(GO) test -count=1 -timeout $(TIMEOUT) -p $(PACKAGES) -exec "'$(BUILD)/bin/pause' $(PAUSE)" $(PKG)
 
 test-kernel: tools ## every notebook against its stored outputs, and the kernel's own tests
@@ -155,18 +155,18 @@ test-newest: need-go ## make test and test-kernel with the newest release of Go
 		go version && $(MAKE) test test-kernel
 
 playground: need-go ## build playground.html: the brokers in a browser, as one file that works offline
-	$(GO) run ./engine/internal/playground/build -o playground.html
+	$(GO) run ./engine/internal/teaching/playground/build -o playground.html
 
 # Chrome comes first, because Ubuntu denies a sandbox to the Chromium on GitHub's runners.
 CHROMIUM ?= $(shell command -v google-chrome || command -v chromium || command -v chromium-browser)
 test-playground: playground js-tools ## test the playground in Chromium, compare its traces with native ones, run its exported tests
 	@test -n "$(CHROMIUM)" || { echo "Chromium was not found; install it, or run: make test-playground CHROMIUM=/path/to/chrome"; exit 1; }
 	CHROMIUM="$(CHROMIUM)" NODE_PATH="$(BUILD)/js/node_modules" LOGBOOK_PLAYGROUND="$(CURDIR)/playground.html" \
-		go test -count=1 -v -run TestBrowser ./engine/internal/playground
+		go test -count=1 -v -run TestBrowser ./engine/internal/teaching/playground
 
 test-webkit: playground ## take the playground's tour from its file in WebKit, Safari's engine (Linux)
 	@tools/need xvfb-run WebKitWebDriver
-	LOGBOOK_PLAYGROUND="$(CURDIR)/playground.html" xvfb-run -a go test -count=1 -v -run TestWebKit ./engine/internal/playground
+	LOGBOOK_PLAYGROUND="$(CURDIR)/playground.html" xvfb-run -a go test -count=1 -v -run TestWebKit ./engine/internal/teaching/playground
 
 js-tools:
 	@command -v npm > /dev/null || { echo "npm was not found; install Node.js 20 or later"; exit 1; }
@@ -281,7 +281,7 @@ crash: ## test the log at every crash point, disk error, bit flip and truncation
 	LOGBOOK_CRASH=all go test -exec 'env GOGC=2000 GOMEMLIMIT=2GiB' -tags exhaustive -count=1 -timeout 120m -run 'TestCrashEnumeration|TestEveryFlipAndCut|TestEveryFailingOperation|TestRepairKeepsEveryIntactRecord' -v ./engine/commitlog
 
 mutants: ## mutation testing: inject bugs and check that the tests catch each
-	$(GO) run ./engine/mutate
+	$(GO) run ./engine/internal/devtools/mutate
 
 simulate: ## print the guarantee table, from SEEDS seeds per row (hours for 2000)
 	$(GO) run ./engine/cmd/logbook sim table --seeds $(SEEDS)
@@ -293,20 +293,20 @@ swarm: need-go ## simulate SWARM random combinations of features and faults, wit
 	$(TEST_GC) $(GO) test ./engine/sim -v -timeout 110m -run 'TestSwarm$$' -swarm $(SWARM) -first $(FIRST)
 
 chaos: ## run three cluster layouts under kill -9, pauses and network partitions, each for CHAOS
-	$(GO) run ./engine/chaos --for $(CHAOS)
-	$(GO) run ./engine/chaos --for $(CHAOS) --brokers 5
-	$(GO) run ./engine/chaos --for $(CHAOS) --brokers 6 --deciding 3
+	$(GO) run ./engine/internal/devtools/chaos --for $(CHAOS)
+	$(GO) run ./engine/internal/devtools/chaos --for $(CHAOS) --brokers 5
+	$(GO) run ./engine/internal/devtools/chaos --for $(CHAOS) --brokers 6 --deciding 3
 
 # The commits that make upgrade starts from: releases 1.5.18 and 1.5.19.
 FROM ?= 15c2d39d 58eba51c
 upgrade: ## test a rolling upgrade from each earlier release under load, and the rollback
-	for from in $(FROM); do $(GO) run ./engine/chaos upgrade --from $$from || exit 1; done
+	for from in $(FROM); do $(GO) run ./engine/internal/devtools/chaos upgrade --from $$from || exit 1; done
 
 kafka: ## run the conformance suites against Apache Kafka (needs Java and Maven)
-	engine/kafkaclient/apache/with-kafka go test -count=1 -p 1 -timeout 10m ./engine/kafkadir ./engine/stream ./engine/mirror ./engine/workbench ./engine/internal/takeover ./tutorials/19-migration
+	engine/kafkaclient/apache/with-kafka go test -count=1 -p 1 -timeout 10m ./engine/internal/migrate/kafkadir ./engine/stream ./engine/mirror ./engine/workbench ./engine/internal/migrate/takeover ./tutorials/19-migration
 
 judges: ## run Kafka clients' own test suites against a broker (needs the internet and port 9092)
-	engine/kafka/judges/run
+	engine/internal/devtools/judges/run
 
 fuzz: ## run every fuzz target for 30 seconds
 	@grep -rno 'func Fuzz[A-Za-z0-9]*' --include='*_test.go' engine | sed 's|\(.*\)/[^/]*:[0-9]*:func |./\1 |' | \

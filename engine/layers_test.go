@@ -22,23 +22,25 @@ import (
 // unlisted covers the packages that are missing from layers.go. It maps each one to the highest
 // layer that it may import.
 var unlisted = map[string]string{
-	"transcript": "", "record/recordtest": "record", "commitlog/logtest": "commitlog", "topic/topictest": "topic", "consumer/offsettest": "consumer",
+	"internal/testkit/transcript": "", "record/recordtest": "record", "commitlog/logtest": "commitlog",
+	"topic/topictest": "topic", "consumer/offsettest": "consumer",
 	"group/grouptest": "sim", "controller/controllertest": "controller", "replica/replicatest": "sim", "server/servertest": "server",
-	"kafkatest": "server", "streamtest": "stream", "mutate": "", "internal/apicompat": "cmd/logbook", "internal/release": "",
-	"internal/docgen": "", "chaos": "cmd/logbook",
-	"internal/legacydata": "controller", "internal/datacompat": "stream", "internal/systemd": "",
-	"internal/testmode": "", "internal/pipenet": "", "examples": "", "deploy/packages": "", "internal/brokerbench": "vfs",
-	"internal/stall/pause": "", "internal/testnet": "internal/stall", "internal/playground/build": "internal/playground",
-	"internal/txntest": "stream", "internal/picturetest": "",
+	"kafkatest": "server", "streamtest": "stream", "internal/devtools/mutate": "", "internal/devtools/apicompat": "cmd/logbook", "internal/release": "",
+	"internal/devtools/docgen": "", "internal/devtools/chaos": "cmd/logbook",
+	"internal/migrate/legacydata": "controller", "internal/testkit/datacompat": "stream", "internal/broker/systemd": "",
+	"internal/testkit/testmode": "", "internal/testkit/pipenet": "", "examples": "", "deploy/packages": "", "internal/devtools/brokerbench": "vfs",
+	"internal/devtools/pause": "", "internal/testkit/testnet": "internal/stall", "internal/teaching/playground/build": "internal/teaching/playground",
+	"internal/testkit/txntest": "stream", "internal/testkit/picturetest": "",
 }
 
 // mayUseModules lists the packages that may use more than the standard library.
 var mayUseModules = []string{
-	"record/compression", "controller/quorum", "kafka", "kafkaclient", "check", "sim", "transcript", "web", "lab", "lab/measure",
-	"lab/stage", "lab/film", "cmd/logbook", "chaos", "replica/replicatest", "group/grouptest", "streamtest", "kafkatest",
-	"internal/fileimport", "schema", "workbench", "examples", "internal/brokerbench", "internal/playground", "internal/clusterurl",
-	"internal/descriptor", "internal/takeover",
-	"internal/query",
+	"record/compression", "controller/quorum", "internal/broker/kafka", "kafkaclient", "check", "sim", "internal/testkit/transcript", "web", "lab", "lab/measure",
+	"lab/stage", "lab/film", "cmd/logbook", "internal/devtools/chaos", "replica/replicatest", "group/grouptest", "streamtest", "kafkatest",
+	"internal/clients/fileimport", "schema", "workbench", "examples",
+	"internal/devtools/brokerbench", "internal/teaching/playground", "internal/clients/clusterurl",
+	"internal/clients/descriptor", "internal/migrate/takeover",
+	"internal/clients/query",
 }
 
 // layers reads the engine's packages from the list in layers.go, from the bottom up. The root
@@ -126,8 +128,8 @@ func TestForbiddenDependencies(t *testing.T) {
 		"client":      {"vfs", "commitlog", "replica", "node", "service"},
 		"stream":      {"vfs", "commitlog"},
 		"kafkaclient": {"vfs", "commitlog", "service"},
-		"opener":      {"server", "kafka", "controller/quorum"},
-		"cmd/logbook": {"lab/stage", "internal/playground"}, // keep the teaching code that reproduces old Kafka bugs out of the binary
+		"opener":      {"server", "internal/broker/kafka", "controller/quorum"},
+		"cmd/logbook": {"lab/stage", "internal/teaching/playground"}, // keep the teaching code that reproduces old Kafka bugs out of the binary
 		"record":      {"topic", "vfs"},
 		"workbench":   {"schema"}, // keep the Avro and Protobuf libraries out of notebook cells
 		"web":         {"schema"},

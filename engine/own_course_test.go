@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"logbook/engine/internal/testmode"
+	"logbook/engine/internal/testkit/testmode"
 )
 
 // A teacher and a student follow the page "Your own course", with its own cells and commands.

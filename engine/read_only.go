@@ -5,8 +5,8 @@ import (
 	"path/filepath"
 
 	"logbook/engine/commitlog"
-	"logbook/engine/internal/disk"
 	"logbook/engine/internal/fault"
+	"logbook/engine/internal/storage/disk"
 	"logbook/engine/metadata"
 	"logbook/engine/service"
 	"logbook/engine/vfs"

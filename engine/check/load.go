@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"logbook/engine/internal/browse"
+	"logbook/engine/internal/clients/browse"
 	"logbook/engine/record"
 	"logbook/engine/stream"
 	"logbook/engine/topic"

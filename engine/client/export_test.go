@@ -3,7 +3,7 @@ package client
 import (
 	"context"
 
-	"logbook/engine/internal/idempotence"
+	"logbook/engine/internal/clients/idempotence"
 	"logbook/engine/record"
 	"logbook/engine/wire"
 )

@@ -4,7 +4,7 @@ import (
 	"math/rand/v2"
 	"sync"
 
-	"logbook/engine/internal/idempotence"
+	"logbook/engine/internal/clients/idempotence"
 	"logbook/engine/wire"
 )
 

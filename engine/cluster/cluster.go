@@ -13,8 +13,8 @@ import (
 
 	"logbook/engine/commitlog"
 	"logbook/engine/controller"
-	"logbook/engine/internal/disk"
-	"logbook/engine/internal/legacydata"
+	"logbook/engine/internal/migrate/legacydata"
+	"logbook/engine/internal/storage/disk"
 	"logbook/engine/metadata"
 	"logbook/engine/node"
 	"logbook/engine/record"

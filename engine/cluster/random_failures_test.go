@@ -18,7 +18,7 @@ import (
 	"logbook/engine/cluster"
 	"logbook/engine/commitlog"
 	"logbook/engine/controller"
-	"logbook/engine/internal/testmode"
+	"logbook/engine/internal/testkit/testmode"
 	"logbook/engine/node"
 	"logbook/engine/record"
 	"logbook/engine/replica"

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
-	"logbook/engine/buffer"
-	"logbook/engine/internal/disk"
+	"logbook/engine/internal/storage/buffer"
+	"logbook/engine/internal/storage/disk"
 	"logbook/engine/record"
 )
 

@@ -3,7 +3,7 @@ package commitlog
 import (
 	"io"
 
-	"logbook/engine/internal/disk"
+	"logbook/engine/internal/storage/disk"
 	"logbook/engine/record"
 )
 

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"logbook/engine/internal/disk"
+	"logbook/engine/internal/storage/disk"
 	"logbook/engine/vfs"
 )
 

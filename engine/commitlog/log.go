@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"logbook/engine/internal/closing"
-	"logbook/engine/internal/disk"
+	"logbook/engine/internal/storage/disk"
 	"logbook/engine/record"
 	"logbook/engine/vfs"
 )

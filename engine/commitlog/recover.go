@@ -11,7 +11,7 @@ import (
 	"strings"
 	"syscall"
 
-	"logbook/engine/internal/disk"
+	"logbook/engine/internal/storage/disk"
 	"logbook/engine/record"
 	"logbook/engine/vfs"
 )

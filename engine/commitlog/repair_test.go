@@ -16,7 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"logbook/engine/commitlog"
-	"logbook/engine/internal/testmode"
+	"logbook/engine/internal/testkit/testmode"
 	"logbook/engine/record"
 	"logbook/engine/vfs"
 )

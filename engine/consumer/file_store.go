@@ -10,7 +10,7 @@ import (
 	"sync"
 	"syscall"
 
-	"logbook/engine/internal/disk"
+	"logbook/engine/internal/storage/disk"
 	"logbook/engine/vfs"
 )
 

@@ -9,9 +9,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"logbook/engine/controller"
+	"logbook/engine/internal/testkit/transcript"
 	"logbook/engine/metadata"
 	"logbook/engine/replica"
-	"logbook/engine/transcript"
 )
 
 // Each file in testdata is a scenario for a partition on brokers 1 to 3, with min.insync.replicas=2. Each command is

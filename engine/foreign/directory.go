@@ -17,8 +17,8 @@ import (
 	"time"
 
 	"logbook/engine/consumer"
-	"logbook/engine/internal/kafkalite"
-	"logbook/engine/kafkadir"
+	"logbook/engine/internal/migrate/kafkadir"
+	"logbook/engine/internal/migrate/kafkalite"
 	"logbook/engine/record"
 	"logbook/engine/stream"
 	"logbook/engine/topic"

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"logbook/engine/commitlog"
-	"logbook/engine/kafkadir"
+	"logbook/engine/internal/migrate/kafkadir"
 	"logbook/engine/record"
 	"logbook/engine/stream"
 	"logbook/engine/topic"

@@ -13,7 +13,7 @@ import (
 
 	"logbook/engine/group"
 	"logbook/engine/internal/fault"
-	"logbook/engine/internal/testmode"
+	"logbook/engine/internal/testkit/testmode"
 )
 
 // counts maps topic names to partition counts. It implements group.Topics.

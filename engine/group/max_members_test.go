@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"logbook/engine/group"
-	"logbook/engine/internal/testmode"
+	"logbook/engine/internal/testkit/testmode"
 )
 
 // A group works with MaxMembers members and rejects one more.

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"logbook/engine/group"
-	"logbook/engine/internal/testmode"
+	"logbook/engine/internal/testkit/testmode"
 )
 
 // groupModel sends random requests to a group and tracks each client's view of it.

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"logbook/engine/group"
-	"logbook/engine/transcript"
+	"logbook/engine/internal/testkit/transcript"
 )
 
 // Each file in testdata is a scenario for one group: one command per line, followed by its indented output.

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"logbook/engine/failure"
-	"logbook/engine/internal/testmode"
+	"logbook/engine/internal/testkit/testmode"
 	"logbook/engine/kafkatest"
 	"logbook/engine/record"
 	"logbook/engine/stream"

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"logbook/engine/internal/fetcher"
+	"logbook/engine/internal/clients/fetcher"
 	"logbook/engine/kafkaclient"
 	"logbook/engine/kafkatest"
 )

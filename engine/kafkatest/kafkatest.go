@@ -34,8 +34,8 @@ import (
 	"time"
 
 	"logbook/engine/commitlog"
-	"logbook/engine/internal/pausable"
-	"logbook/engine/internal/testnet"
+	"logbook/engine/internal/broker/pausable"
+	"logbook/engine/internal/testkit/testnet"
 	"logbook/engine/replica"
 	"logbook/engine/server"
 	"logbook/engine/vfs"

@@ -19,7 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"logbook/engine/internal/testmode"
+	"logbook/engine/internal/testkit/testmode"
 	"logbook/engine/kafkatest"
 	"logbook/internal/faketb"
 	"logbook/internal/race"

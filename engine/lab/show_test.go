@@ -14,7 +14,7 @@ import (
 	"logbook/engine/cluster"
 	"logbook/engine/commitlog"
 	"logbook/engine/group"
-	"logbook/engine/internal/picturetest"
+	"logbook/engine/internal/testkit/picturetest"
 	"logbook/engine/record"
 )
 

@@ -10,9 +10,9 @@ import (
 
 	"logbook/engine/commitlog"
 	"logbook/engine/failure"
-	"logbook/engine/internal/disk"
+	"logbook/engine/internal/broker/loglimit"
 	"logbook/engine/internal/fault"
-	"logbook/engine/internal/loglimit"
+	"logbook/engine/internal/storage/disk"
 	"logbook/engine/record"
 	"logbook/engine/topic"
 )

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"logbook/engine/failure"
-	"logbook/engine/internal/idempotence"
+	"logbook/engine/internal/clients/idempotence"
 	"logbook/engine/record"
 	"logbook/engine/stream"
 )

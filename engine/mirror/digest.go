@@ -8,8 +8,8 @@ import (
 	"hash"
 	"time"
 
-	"logbook/engine/internal/browse"
-	"logbook/engine/internal/fetcher"
+	"logbook/engine/internal/clients/browse"
+	"logbook/engine/internal/clients/fetcher"
 	"logbook/engine/record"
 	"logbook/engine/stream"
 )

@@ -3,8 +3,8 @@ package mirror
 import (
 	"context"
 
-	"logbook/engine/internal/browse"
-	"logbook/engine/internal/fetcher"
+	"logbook/engine/internal/clients/browse"
+	"logbook/engine/internal/clients/fetcher"
 	"logbook/engine/record"
 	"logbook/engine/stream"
 )

@@ -8,8 +8,8 @@ import (
 	"logbook/engine/commitlog"
 
 	"logbook/engine/failure"
-	"logbook/engine/internal/disk"
 	"logbook/engine/internal/fault"
+	"logbook/engine/internal/storage/disk"
 	"logbook/engine/replica"
 )
 

@@ -13,11 +13,11 @@ import (
 
 	"logbook/engine/commitlog"
 	"logbook/engine/controller"
-	"logbook/engine/pace"
+	"logbook/engine/internal/broker/workers"
+	"logbook/engine/internal/pace"
 	"logbook/engine/replica"
 	"logbook/engine/topic"
 	"logbook/engine/vfs"
-	"logbook/engine/workers"
 )
 
 // Partition names a partition of a topic.

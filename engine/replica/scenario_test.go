@@ -13,8 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"logbook/engine/commitlog"
+	"logbook/engine/internal/testkit/transcript"
 	"logbook/engine/replica"
-	"logbook/engine/transcript"
 )
 
 // Each file in testdata scripts the replication of one partition. It has one command per line, followed by the

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"logbook/engine/internal/query"
+	"logbook/engine/internal/clients/query"
 )
 
 // avroType is the part of an Avro schema that determines the bytes and their meaning. Names, defaults, aliases and

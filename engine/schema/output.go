@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"unicode/utf8"
 
-	"logbook/engine/internal/query"
+	"logbook/engine/internal/clients/query"
 )
 
 // maxDepth limits the nesting of one value.

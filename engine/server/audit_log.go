@@ -3,7 +3,7 @@ package server
 import (
 	"errors"
 
-	"logbook/engine/internal/audit"
+	"logbook/engine/internal/broker/audit"
 	"logbook/engine/metadata"
 	"logbook/engine/service"
 	"logbook/engine/wire"

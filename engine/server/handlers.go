@@ -14,8 +14,8 @@ import (
 
 	"logbook/engine/controller"
 	"logbook/engine/group"
+	"logbook/engine/internal/broker/kafka"
 	"logbook/engine/internal/fault"
-	"logbook/engine/kafka"
 	"logbook/engine/metadata"
 	"logbook/engine/node"
 	"logbook/engine/replica"

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"logbook/engine/commitlog"
-	"logbook/engine/internal/pipenet"
+	"logbook/engine/internal/testkit/pipenet"
 	"logbook/engine/server"
 	"logbook/engine/vfs"
 	"logbook/engine/wire"

@@ -3,7 +3,7 @@ package server
 import (
 	"net"
 
-	"logbook/engine/kafka"
+	"logbook/engine/internal/broker/kafka"
 	"logbook/engine/wire"
 )
 

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"logbook/engine/peer"
+	"logbook/engine/internal/broker/peer"
 	"logbook/engine/replica"
 	"logbook/engine/service"
 	"logbook/engine/wire"

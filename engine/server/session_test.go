@@ -18,10 +18,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"logbook/engine/client"
-	"logbook/engine/internal/testmode"
+	"logbook/engine/internal/testkit/testmode"
+	"logbook/engine/internal/testkit/transcript"
 	"logbook/engine/server"
 	"logbook/engine/server/servertest"
-	"logbook/engine/transcript"
 	"logbook/engine/wire"
 )
 

@@ -6,8 +6,8 @@ import (
 
 	"logbook/engine/commitlog"
 	"logbook/engine/failure"
+	"logbook/engine/internal/broker/topicconfig"
 	"logbook/engine/internal/fault"
-	"logbook/engine/internal/topicconfig"
 	"logbook/engine/record"
 )
 

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"logbook/engine/controller"
-	"logbook/engine/internal/coordinator"
+	"logbook/engine/internal/broker/coordinator"
 	"logbook/engine/metadata"
 )
 

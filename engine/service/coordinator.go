@@ -5,14 +5,14 @@ import (
 	"time"
 
 	"logbook/engine/controller"
-	"logbook/engine/internal/coordinator"
+	"logbook/engine/internal/broker/coordinator"
+	"logbook/engine/internal/broker/transaction"
 	"logbook/engine/metadata"
 	"logbook/engine/node"
 	"logbook/engine/replica"
-	"logbook/engine/transaction"
 )
 
-// Package internal/coordinator implements groups and transactions. Service embeds its Coordinator, and this file re-exports its types.
+// Package internal/broker/coordinator implements groups and transactions. Service embeds its Coordinator, and this file re-exports its types.
 
 // groups is an alias that lets Service embed the Coordinator as an unexported field.
 type groups = coordinator.Coordinator

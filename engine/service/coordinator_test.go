@@ -12,12 +12,12 @@ import (
 
 	"logbook/engine/controller"
 	"logbook/engine/group"
+	"logbook/engine/internal/broker/transaction"
 	"logbook/engine/internal/defaults"
 	"logbook/engine/metadata"
 	"logbook/engine/node"
 	"logbook/engine/replica"
 	"logbook/engine/service"
-	"logbook/engine/transaction"
 	"logbook/engine/vfs"
 )
 

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"logbook/engine/controller"
-	"logbook/engine/internal/disk"
+	"logbook/engine/internal/storage/disk"
 	"logbook/engine/replica"
 	"logbook/engine/vfs"
 )

@@ -13,7 +13,7 @@
 // # Groups and transactions
 //
 // Service embeds an internal coordinator, so go doc does not list the following methods. To read their documentation,
-// run "go doc -all logbook/engine/internal/coordinator".
+// run "go doc -all logbook/engine/internal/broker/coordinator".
 //
 //   - Finding a coordinator: FindCoordinator, FindClassic, FindTransaction.
 //   - Groups that use Logbook's own protocol: Join, Group.

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"logbook/engine/controller"
-	"logbook/engine/internal/testmode"
+	"logbook/engine/internal/testkit/testmode"
 	"logbook/engine/metadata"
 	"logbook/engine/replica"
 	"logbook/engine/service"

@@ -12,8 +12,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"logbook/engine/admission"
 	"logbook/engine/commitlog"
+	"logbook/engine/internal/broker/admission"
 	"logbook/engine/record"
 	"logbook/engine/service"
 	"logbook/engine/vfs"

@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	_ "logbook/engine/controller/quorum" // registers the quorum controller
-	"logbook/engine/internal/testmode"
+	"logbook/engine/internal/testkit/testmode"
 	"logbook/engine/service"
 	"logbook/engine/vfs"
 )

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"logbook/engine/controller"
-	"logbook/engine/internal/legacydata"
+	"logbook/engine/internal/migrate/legacydata"
 	"logbook/engine/internal/schedule"
 	"logbook/engine/metadata"
 	"logbook/engine/replica"

@@ -11,9 +11,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"logbook/engine/group"
-	"logbook/engine/internal/testmode"
+	"logbook/engine/internal/broker/transaction"
+	"logbook/engine/internal/testkit/testmode"
 	"logbook/engine/service"
-	"logbook/engine/transaction"
 )
 
 var groupsPartition = service.Partition{Topic: service.GroupsTopic}

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"logbook/engine/commitlog"
-	"logbook/engine/internal/disk"
+	"logbook/engine/internal/storage/disk"
 	"logbook/engine/metadata"
 	"logbook/engine/node"
 	"logbook/engine/replica"

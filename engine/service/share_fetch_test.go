@@ -9,9 +9,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"logbook/engine/commitlog"
+	"logbook/engine/internal/broker/share"
 	"logbook/engine/record"
 	"logbook/engine/service"
-	"logbook/engine/share"
 )
 
 // rewindWorkers moves the share group "workers" to offset 0.

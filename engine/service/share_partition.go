@@ -9,10 +9,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"logbook/engine/internal/broker/share"
 	"logbook/engine/internal/schedule"
 	"logbook/engine/metadata"
 	"logbook/engine/replica"
-	"logbook/engine/share"
 	"logbook/engine/topic"
 )
 

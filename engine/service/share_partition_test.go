@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"logbook/engine/internal/broker/share"
 	"logbook/engine/service"
-	"logbook/engine/share"
 )
 
 // A share group acknowledgement succeeds only once it is durable, so that the next leader does not redeliver the

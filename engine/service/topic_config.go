@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"logbook/engine/commitlog"
-	"logbook/engine/internal/topicconfig"
+	"logbook/engine/internal/broker/topicconfig"
 	"logbook/engine/metadata"
 	"logbook/engine/record"
 	"logbook/engine/replica"

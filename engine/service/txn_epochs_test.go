@@ -9,11 +9,11 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"logbook/engine/internal/testmode"
+	"logbook/engine/internal/broker/transaction"
+	"logbook/engine/internal/testkit/testmode"
 	"logbook/engine/node"
 	"logbook/engine/record"
 	"logbook/engine/service"
-	"logbook/engine/transaction"
 )
 
 // produceInTransaction adds a partition to the transaction and then writes one record to it, as a Produce request does

@@ -11,10 +11,10 @@ import (
 	"logbook/engine/controller"
 	"logbook/engine/failure"
 	"logbook/engine/group"
+	"logbook/engine/internal/broker/share"
+	"logbook/engine/internal/broker/transaction"
 	"logbook/engine/replica"
 	"logbook/engine/service"
-	"logbook/engine/share"
-	"logbook/engine/transaction"
 )
 
 // reuseScenario is a cluster in which broker 3 has ten records of flights, and broker 2, which is

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"logbook/engine/group"
-	"logbook/engine/internal/simclient"
+	"logbook/engine/internal/teaching/simclient"
 	"logbook/engine/service"
 	"logbook/engine/topic"
 )

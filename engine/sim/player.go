@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"logbook/engine/internal/animation"
+	"logbook/engine/internal/teaching/animation"
 )
 
 // Page returns a self-contained HTML page that plays the recorded run as an animation.

@@ -3,9 +3,9 @@ package sim
 import (
 	"fmt"
 
+	"logbook/engine/internal/teaching/spacetime"
 	"logbook/engine/replica"
 	"logbook/engine/service"
-	"logbook/engine/spacetime"
 	"logbook/engine/topic"
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"logbook/engine/internal/testmode"
+	"logbook/engine/internal/testkit/testmode"
 	"logbook/engine/replica"
 	"logbook/engine/sim"
 )

@@ -4,7 +4,7 @@ import (
 	"errors"
 
 	"logbook/engine/failure"
-	sequences "logbook/engine/internal/idempotence"
+	sequences "logbook/engine/internal/clients/idempotence"
 	"logbook/engine/record"
 	"logbook/engine/service"
 )

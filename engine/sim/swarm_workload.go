@@ -8,11 +8,11 @@ import (
 
 	"logbook/engine/commitlog"
 	"logbook/engine/group"
+	"logbook/engine/internal/broker/transaction"
 	"logbook/engine/metadata"
 	"logbook/engine/record"
 	"logbook/engine/service"
 	"logbook/engine/topic"
-	"logbook/engine/transaction"
 )
 
 // swarmProducer is a plain, idempotent or transactional producer in a swarm test.

@@ -10,10 +10,10 @@ import (
 	"logbook/engine/commitlog"
 	"logbook/engine/controller"
 	"logbook/engine/group"
+	"logbook/engine/internal/broker/transaction"
 	"logbook/engine/record"
 	"logbook/engine/service"
 	"logbook/engine/topic"
-	"logbook/engine/transaction"
 )
 
 // Each transaction writes one value to every partition of a topic and commits an offset. A read_committed consumer

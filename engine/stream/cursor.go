@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"logbook/engine/failure"
-	"logbook/engine/internal/fetcher"
+	"logbook/engine/internal/clients/fetcher"
 )
 
 // cursor is a reader's position in one partition, with the rules by which it moves. A Consumer has

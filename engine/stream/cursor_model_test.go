@@ -13,8 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"logbook/engine/failure"
-	"logbook/engine/internal/fetcher"
-	"logbook/engine/internal/testmode"
+	"logbook/engine/internal/clients/fetcher"
+	"logbook/engine/internal/testkit/testmode"
 	"logbook/engine/record"
 	"logbook/engine/stream"
 )

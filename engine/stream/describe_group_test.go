@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"logbook/engine/client"
-	"logbook/engine/internal/browse"
-	"logbook/engine/internal/txntest"
+	"logbook/engine/internal/clients/browse"
+	"logbook/engine/internal/testkit/txntest"
 	"logbook/engine/record"
 	"logbook/engine/server/servertest"
 	"logbook/engine/stream"

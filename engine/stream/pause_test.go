@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"logbook/engine/client"
-	"logbook/engine/internal/testmode"
+	"logbook/engine/internal/testkit/testmode"
 	"logbook/engine/kafkaclient"
 	"logbook/engine/kafkatest"
 	"logbook/engine/server/servertest"

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"logbook/engine/internal/browse"
+	"logbook/engine/internal/clients/browse"
 	"logbook/engine/kafkaclient"
 	"logbook/engine/mirror"
 	"logbook/engine/record"

@@ -1,6 +1,6 @@
 package vfs
 
-import "logbook/engine/internal/disk"
+import "logbook/engine/internal/storage/disk"
 
 // Few is a file system wrapper that keeps only a limited number of file descriptors open, and reopens files on
 // demand.

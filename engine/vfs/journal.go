@@ -1,6 +1,6 @@
 package vfs
 
-import "logbook/engine/internal/disk"
+import "logbook/engine/internal/storage/disk"
 
 // Journal is a write-ahead log that makes appends to many files durable with one fsync. See OpenJournal.
 type Journal = disk.Journal

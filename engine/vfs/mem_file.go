@@ -6,7 +6,7 @@ import (
 	"io/fs"
 	"slices"
 
-	"logbook/engine/internal/disk"
+	"logbook/engine/internal/storage/disk"
 )
 
 type memFile struct {

@@ -1,6 +1,6 @@
 package vfs
 
-import "logbook/engine/internal/disk"
+import "logbook/engine/internal/storage/disk"
 
 // View calls fn with the bytes [from, to) of f, memory-mapped from the page cache. It neither copies nor waits for the
 // disk. The range must lie within the file. The bytes are read-only and valid until fn returns, and fn must not close

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"sync"
 
-	"logbook/engine/internal/disk"
+	"logbook/engine/internal/storage/disk"
 )
 
 // Aside is a copy-on-write overlay: it reads from an underlying file system and keeps all changes in memory. It never

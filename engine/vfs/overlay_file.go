@@ -7,7 +7,7 @@ import (
 	"maps"
 	"sync"
 
-	"logbook/engine/internal/disk"
+	"logbook/engine/internal/storage/disk"
 )
 
 const overlayPageBytes = 4096

@@ -1,6 +1,6 @@
 package vfs
 
-import "logbook/engine/internal/disk"
+import "logbook/engine/internal/storage/disk"
 
 // Section is a byte range of a file for use with sendfile. It must be closed.
 type Section = disk.Section

@@ -12,7 +12,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"logbook/engine/client"
-	"logbook/engine/internal/query"
+	"logbook/engine/internal/clients/query"
 	"logbook/engine/internal/release"
 	"logbook/engine/metadata"
 	"logbook/engine/server"

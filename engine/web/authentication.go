@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"strings"
 
-	"logbook/engine/internal/audit"
+	"logbook/engine/internal/broker/audit"
 	"logbook/engine/server"
 	"logbook/engine/service"
 )

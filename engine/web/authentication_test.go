@@ -33,7 +33,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"logbook/engine/client"
-	"logbook/engine/internal/freeport"
+	"logbook/engine/internal/testkit/freeport"
 	"logbook/engine/server"
 	"logbook/engine/server/servertest"
 	"logbook/engine/web"

@@ -12,7 +12,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
 
-	"logbook/engine/internal/query"
+	"logbook/engine/internal/clients/query"
 )
 
 const (

@@ -3,7 +3,7 @@ package web
 import (
 	"slices"
 
-	"logbook/engine/internal/query"
+	"logbook/engine/internal/clients/query"
 )
 
 // exported is a record as logbook consume prints it.

@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"logbook/engine/internal/query"
+	"logbook/engine/internal/clients/query"
 	"logbook/engine/stream"
 	"logbook/engine/wire"
 	"logbook/engine/workbench"

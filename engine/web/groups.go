@@ -12,9 +12,9 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"logbook/engine/client"
-	"logbook/engine/internal/browse"
+	"logbook/engine/internal/clients/browse"
+	"logbook/engine/internal/clients/query"
 	"logbook/engine/internal/quantity"
-	"logbook/engine/internal/query"
 	"logbook/engine/internal/schedule"
 	"logbook/engine/internal/stall"
 	"logbook/engine/metadata"

@@ -12,8 +12,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"logbook/engine/internal/browse"
-	"logbook/engine/internal/txntest"
+	"logbook/engine/internal/clients/browse"
+	"logbook/engine/internal/testkit/txntest"
 	"logbook/engine/record"
 	"logbook/engine/stream"
 	"logbook/engine/wire"

@@ -13,7 +13,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"logbook/engine/client"
-	"logbook/engine/internal/query"
+	"logbook/engine/internal/clients/query"
 	"logbook/engine/service"
 	"logbook/engine/stream"
 	"logbook/engine/wire"

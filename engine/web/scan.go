@@ -10,8 +10,8 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"logbook/engine/client"
-	"logbook/engine/internal/browse"
-	"logbook/engine/internal/query"
+	"logbook/engine/internal/clients/browse"
+	"logbook/engine/internal/clients/query"
 	"logbook/engine/metadata"
 	"logbook/engine/service"
 	"logbook/engine/stream"

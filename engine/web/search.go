@@ -9,8 +9,8 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"logbook/engine/internal/clients/query"
 	"logbook/engine/internal/quantity"
-	"logbook/engine/internal/query"
 	"logbook/engine/stream"
 )
 

@@ -11,9 +11,9 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"logbook/engine/client"
+	"logbook/engine/internal/broker/topicconfig"
 	"logbook/engine/internal/quantity"
 	"logbook/engine/internal/schedule"
-	"logbook/engine/internal/topicconfig"
 	"logbook/engine/metadata"
 	"logbook/engine/stream"
 	"logbook/engine/topic"

@@ -23,7 +23,7 @@ import (
 	"github.com/swaggest/swgui"
 	"github.com/swaggest/swgui/v5emb"
 
-	"logbook/engine/internal/daemon"
+	"logbook/engine/internal/broker/daemon"
 	"logbook/engine/internal/stall"
 	"logbook/engine/server"
 	"logbook/engine/service"

@@ -4,8 +4,8 @@ import (
 	"context"
 	"sync/atomic"
 
-	"logbook/engine/internal/browse"
-	"logbook/engine/internal/fileimport"
+	"logbook/engine/internal/clients/browse"
+	"logbook/engine/internal/clients/fileimport"
 	"logbook/engine/internal/schedule"
 	"logbook/engine/record"
 	"logbook/engine/stream"

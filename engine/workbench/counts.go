@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"logbook/engine/internal/query"
+	"logbook/engine/internal/clients/query"
 )
 
 // ShowCounts counts the records that a query selects by the value of a column, such as "key" or "payment.status", and

@@ -12,7 +12,7 @@ import (
 	"slices"
 	"strings"
 
-	"logbook/engine/internal/query"
+	"logbook/engine/internal/clients/query"
 )
 
 // maxExportFields limits the default columns of a CSV file.

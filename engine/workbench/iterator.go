@@ -8,7 +8,7 @@ import (
 	"os"
 	"strings"
 
-	"logbook/engine/internal/query"
+	"logbook/engine/internal/clients/query"
 	"logbook/engine/stream"
 )
 

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"logbook/engine/internal/browse"
+	"logbook/engine/internal/clients/browse"
 	"logbook/engine/stream"
 )
 

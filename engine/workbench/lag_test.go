@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"logbook/engine"
-	"logbook/engine/internal/txntest"
+	"logbook/engine/internal/testkit/txntest"
 	"logbook/engine/record"
 	"logbook/engine/stream"
 )

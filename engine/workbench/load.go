@@ -14,8 +14,8 @@ import (
 	"strings"
 	"time"
 
-	"logbook/engine/internal/browse"
-	"logbook/engine/internal/fileimport"
+	"logbook/engine/internal/clients/browse"
+	"logbook/engine/internal/clients/fileimport"
 	"logbook/engine/record"
 	"logbook/engine/stream"
 	"logbook/engine/topic"

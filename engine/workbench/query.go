@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
+	"logbook/engine/internal/clients/query"
 	"logbook/engine/internal/quantity"
-	"logbook/engine/internal/query"
 	"logbook/engine/record"
 )
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"logbook/engine/internal/query"
+	"logbook/engine/internal/clients/query"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"logbook/engine/internal/query"
+	"logbook/engine/internal/clients/query"
 	"logbook/engine/record"
 	"logbook/engine/stream"
 )

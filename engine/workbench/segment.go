@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 
 	"logbook/engine/commitlog"
-	"logbook/engine/internal/query"
+	"logbook/engine/internal/clients/query"
 	"logbook/engine/record"
 	"logbook/engine/stream"
 )

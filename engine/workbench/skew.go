@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"logbook/engine/internal/query"
+	"logbook/engine/internal/clients/query"
 )
 
 // ShowSkew charts the number of committed records in each partition. It reads the whole topic, because offsets

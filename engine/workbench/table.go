@@ -13,8 +13,8 @@ import (
 
 	"github.com/janpfeifer/gonb/gonbui/protocol"
 
+	"logbook/engine/internal/clients/query"
 	"logbook/engine/internal/label"
-	"logbook/engine/internal/query"
 )
 
 // Table cells that exceed these limits are truncated, and end in a checksum of the whole value.

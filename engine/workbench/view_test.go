@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"logbook/engine/internal/picturetest"
+	"logbook/engine/internal/testkit/picturetest"
 	"logbook/engine/record"
 	"logbook/engine/stream"
 )

@@ -14,7 +14,7 @@ import (
 	"fmt"
 	"slices"
 
-	"logbook/engine/internal/browse"
+	"logbook/engine/internal/clients/browse"
 	"logbook/engine/internal/schedule"
 	_ "logbook/engine/record/compression" // other producers may use any codec
 	"logbook/engine/stream"

@@ -15,7 +15,7 @@ import (
 func TestCollect(t *testing.T) {
 	testcache.DependOnCheckout()
 	for _, target := range [][]string{
-		{"../../engine/internal/playground/wasm", "GOOS=js", "GOARCH=wasm"},
+		{"../../engine/internal/teaching/playground/wasm", "GOOS=js", "GOARCH=wasm"},
 		{"../../engine/cmd/logbook"},
 	} {
 		text, err := Collect(t.Context(), append(os.Environ(), target[1:]...), target[0])

@@ -62,7 +62,7 @@ func TestL00_ReadingRemovesNothing(t *testing.T) {
 	require.Equal(t, departures, consume(address, 0), "the second reader")
 }
 
-// A broker process is built without the mutants of engine/mutate. This test makes the same claim
+// A broker process is built without the mutants of engine/internal/devtools/mutate. This test makes the same claim
 // about an engine in the test's own process.
 func TestL00_RecordsSurviveAKilledEngine(t *testing.T) {
 	disk := vfs.NewMem()

@@ -12,7 +12,7 @@ import (
 
 // KafkaData unpacks a data directory written by Apache Kafka 4.3.1 into a lesson's scratch directory, and returns its path.
 func KafkaData(lesson string) string {
-	f := lab.Must(os.Open(lab.Source("engine/kafkadir/testdata/kafka-4.3.1.tar.gz")))
+	f := lab.Must(os.Open(lab.Source("engine/internal/migrate/kafkadir/testdata/kafka-4.3.1.tar.gz")))
 	defer f.Close()
 	archive := tar.NewReader(lab.Must(gzip.NewReader(f)))
 	files := map[string][]byte{}

@@ -17,7 +17,7 @@ import (
 
 	"logbook/engine/client"
 	"logbook/engine/failure"
-	"logbook/engine/internal/fetcher"
+	"logbook/engine/internal/clients/fetcher"
 	"logbook/engine/opener"
 	"logbook/engine/record"
 	"logbook/engine/stream"

@@ -21,7 +21,7 @@ import (
 
 	"logbook/engine"
 	"logbook/engine/client"
-	"logbook/engine/internal/clusterurl"
+	"logbook/engine/internal/clients/clusterurl"
 	"logbook/engine/kafkaclient"
 	"logbook/engine/opener"
 	"logbook/engine/wire"

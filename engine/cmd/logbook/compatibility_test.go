@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/pflag"
 	"github.com/stretchr/testify/require"
 
-	"logbook/engine/internal/apicompat"
+	"logbook/engine/internal/devtools/apicompat"
 )
 
 func TestDocumentedCommandsAndFlags(t *testing.T) {

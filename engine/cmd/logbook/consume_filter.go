@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"logbook/engine/internal/query"
+	"logbook/engine/internal/clients/query"
 	"logbook/engine/schema"
 )
 

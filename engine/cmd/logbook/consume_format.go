@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"logbook/engine/internal/query"
+	"logbook/engine/internal/clients/query"
 	"logbook/engine/record"
 	"logbook/engine/wire"
 )

@@ -7,11 +7,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"logbook/engine/internal/clients/fetcher"
+	"logbook/engine/internal/clients/query"
+	"logbook/engine/internal/clients/relay"
+	"logbook/engine/internal/clients/sink"
 	"logbook/engine/internal/defaults"
-	"logbook/engine/internal/fetcher"
-	"logbook/engine/internal/query"
-	"logbook/engine/internal/relay"
-	"logbook/engine/internal/sink"
 	"logbook/engine/stream"
 )
 

@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"logbook/engine"
-	"logbook/engine/internal/sink"
+	"logbook/engine/internal/clients/sink"
 	"logbook/engine/record"
 	"logbook/engine/stream"
 	"logbook/engine/vfs"

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"logbook/engine/internal/docgen"
+	"logbook/engine/internal/devtools/docgen"
 )
 
 var (

@@ -20,10 +20,10 @@ import (
 
 	"logbook/engine/client"
 	"logbook/engine/failure"
-	"logbook/engine/internal/docgen"
-	"logbook/engine/internal/testmode"
+	"logbook/engine/internal/devtools/docgen"
+	"logbook/engine/internal/testkit/testmode"
+	"logbook/engine/internal/testkit/txntest"
 	"logbook/engine/internal/tlsfiles"
-	"logbook/engine/internal/txntest"
 	"logbook/engine/opener"
 	"logbook/engine/record"
 	"logbook/engine/stream"

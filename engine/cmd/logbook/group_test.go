@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"logbook/engine/client"
-	"logbook/engine/internal/txntest"
+	"logbook/engine/internal/testkit/txntest"
 	"logbook/engine/metadata"
 	"logbook/engine/record"
 	"logbook/engine/stream"

@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"logbook/engine/internal/testmode"
+	"logbook/engine/internal/testkit/testmode"
 	"logbook/engine/service"
 )
 
@@ -126,7 +126,7 @@ func (s *helpSession) checkoutPath(name string) string {
 }
 
 func (s *helpSession) unpackKafkaDirectory() {
-	s.mustRun("mkdir kafka-data && tar xzf " + s.checkoutPath("engine/kafkadir/testdata/kafka-4.3.1.tar.gz") + " -C kafka-data")
+	s.mustRun("mkdir kafka-data && tar xzf " + s.checkoutPath("engine/internal/migrate/kafkadir/testdata/kafka-4.3.1.tar.gz") + " -C kafka-data")
 }
 
 func runSingleBrokerExamples(s *helpSession) {

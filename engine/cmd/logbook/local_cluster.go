@@ -18,7 +18,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"logbook/engine/controller"
-	"logbook/engine/internal/freeport"
+	"logbook/engine/internal/testkit/freeport"
 	"logbook/engine/metadata"
 )
 

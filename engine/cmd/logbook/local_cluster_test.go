@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"logbook/engine/internal/freeport"
+	"logbook/engine/internal/testkit/freeport"
 )
 
 // reserveTestPort returns a port that the test holds until it ends, and on which it can start a server.

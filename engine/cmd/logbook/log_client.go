@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"logbook/engine/failure"
-	"logbook/engine/internal/browse"
+	"logbook/engine/internal/clients/browse"
 	"logbook/engine/stream"
 	"logbook/engine/topic"
 	"logbook/engine/wire"

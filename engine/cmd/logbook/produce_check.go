@@ -9,7 +9,7 @@ import (
 	"os"
 	"time"
 
-	"logbook/engine/internal/fileimport"
+	"logbook/engine/internal/clients/fileimport"
 )
 
 // errNothingStored is added to an error in the input if no record was produced.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"logbook/engine/internal/liveinput"
+	"logbook/engine/internal/clients/liveinput"
 )
 
 // inputFile is a file, a pipe or a terminal that produce reads.

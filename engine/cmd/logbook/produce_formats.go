@@ -18,7 +18,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"logbook/engine/internal/fileimport"
+	"logbook/engine/internal/clients/fileimport"
 )
 
 // loaderFlags maps the field names of fileimport.Options to command-line flags, so that error messages name the flag.

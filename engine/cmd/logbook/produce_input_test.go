@@ -14,8 +14,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"logbook/engine/internal/clients/fileimport"
 	"logbook/engine/internal/defaults"
-	"logbook/engine/internal/fileimport"
 	"logbook/engine/record"
 	"logbook/engine/topic"
 )

@@ -18,7 +18,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"logbook/engine/internal/liveinput"
+	"logbook/engine/internal/clients/liveinput"
 )
 
 // A produceRun runs commands in this process, on a data directory with the topic "t".

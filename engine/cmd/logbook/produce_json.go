@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"io"
 
-	"logbook/engine/internal/fileimport"
+	"logbook/engine/internal/clients/fileimport"
 	"logbook/engine/internal/quantity"
 )
 

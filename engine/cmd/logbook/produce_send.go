@@ -12,10 +12,10 @@ import (
 	"github.com/schollz/progressbar/v3"
 	"github.com/spf13/cobra"
 
+	"logbook/engine/internal/clients/delivery"
+	"logbook/engine/internal/clients/fileimport"
+	"logbook/engine/internal/clients/liveinput"
 	"logbook/engine/internal/defaults"
-	"logbook/engine/internal/delivery"
-	"logbook/engine/internal/fileimport"
-	"logbook/engine/internal/liveinput"
 	"logbook/engine/opener"
 	"logbook/engine/stream"
 )

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"logbook/engine/commitlog"
-	"logbook/engine/internal/disk"
+	"logbook/engine/internal/storage/disk"
 	"logbook/engine/metadata"
 	"logbook/engine/node"
 	"logbook/engine/record"

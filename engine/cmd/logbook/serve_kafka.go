@@ -10,8 +10,8 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"logbook/engine/internal/takeover"
-	"logbook/engine/kafkadir"
+	"logbook/engine/internal/migrate/kafkadir"
+	"logbook/engine/internal/migrate/takeover"
 	"logbook/engine/server"
 	"logbook/engine/web"
 )

@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"logbook/engine/internal/testmode"
+	"logbook/engine/internal/testkit/testmode"
 )
 
 // "logbook sim" finds a seed that violates a guarantee, minimizes its fault schedule, saves the schedule with a

@@ -8,9 +8,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"logbook/engine/client"
+	"logbook/engine/internal/broker/topicconfig"
 	"logbook/engine/internal/quantity"
 	"logbook/engine/internal/schedule"
-	"logbook/engine/internal/topicconfig"
 	"logbook/engine/topic"
 	"logbook/engine/wire"
 )

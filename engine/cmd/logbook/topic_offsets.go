@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"logbook/engine/internal/browse"
+	"logbook/engine/internal/clients/browse"
 	"logbook/engine/internal/schedule"
 	"logbook/engine/opener"
 	"logbook/engine/stream"

@@ -11,9 +11,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"logbook/engine/failure"
-	"logbook/engine/internal/browse"
+	"logbook/engine/internal/clients/browse"
+	"logbook/engine/internal/clients/query"
 	"logbook/engine/internal/quantity"
-	"logbook/engine/internal/query"
 	"logbook/engine/internal/schedule"
 	"logbook/engine/stream"
 	"logbook/engine/wire"

@@ -13,7 +13,7 @@ import (
 
 	"logbook/engine"
 	"logbook/engine/internal/quantity"
-	"logbook/engine/internal/txntest"
+	"logbook/engine/internal/testkit/txntest"
 	"logbook/engine/record"
 	"logbook/engine/stream"
 	"logbook/engine/wire"

@@ -9,7 +9,7 @@ import (
 
 	"logbook/engine/commitlog"
 	"logbook/engine/commitlog/logtest"
-	"logbook/engine/internal/testmode"
+	"logbook/engine/internal/testkit/testmode"
 	"logbook/engine/record"
 	"logbook/engine/vfs"
 )

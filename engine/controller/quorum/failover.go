@@ -8,8 +8,8 @@ import (
 
 	"logbook/engine/controller"
 	"logbook/engine/failure"
-	"logbook/engine/internal/candidates"
-	"logbook/engine/internal/disk"
+	"logbook/engine/internal/broker/candidates"
+	"logbook/engine/internal/storage/disk"
 	"logbook/engine/replica"
 )
 

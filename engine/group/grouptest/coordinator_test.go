@@ -9,7 +9,7 @@ import (
 
 	"logbook/engine/group"
 	"logbook/engine/group/grouptest"
-	"logbook/engine/internal/testmode"
+	"logbook/engine/internal/testkit/testmode"
 	"logbook/engine/sim"
 )
 

@@ -20,8 +20,8 @@ var (
 func TestEveryExportedErrorHasACode(t *testing.T) {
 	found := 0
 	for _, name := range []string{
-		"topic", "record", "commitlog", "group", "share", "transaction", "replica",
-		"metadata", "controller", "node", "service", "internal/coordinator", "internal/offsets",
+		"topic", "record", "commitlog", "group", "internal/broker/share", "internal/broker/transaction", "replica",
+		"metadata", "controller", "node", "service", "internal/broker/coordinator", "internal/offsets",
 	} {
 		files, err := filepath.Glob(filepath.Join("../..", name, "[^.]*.go"))
 		require.NoError(t, err)

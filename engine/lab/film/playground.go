@@ -1,7 +1,7 @@
 package film
 
 import (
-	"logbook/engine/internal/playground"
+	"logbook/engine/internal/teaching/playground"
 	"logbook/engine/lab"
 )
 

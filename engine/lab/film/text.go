@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"logbook/engine/internal/animation"
+	"logbook/engine/internal/teaching/animation"
 	"logbook/engine/sim"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"logbook/engine/internal/picturetest"
+	"logbook/engine/internal/testkit/picturetest"
 	"logbook/engine/sim"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"logbook/engine/internal/picturetest"
+	"logbook/engine/internal/testkit/picturetest"
 )
 
 // sampleFlame has more functions than Text lists at its top, and names that do not fit their boxes.

@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"logbook/engine/commitlog"
+	"logbook/engine/internal/teaching/spacetime"
 	"logbook/engine/metadata"
 	"logbook/engine/replica"
 	"logbook/engine/service"
-	"logbook/engine/spacetime"
 	"logbook/engine/vfs"
 )
 

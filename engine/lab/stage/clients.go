@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"logbook/engine/group"
-	"logbook/engine/internal/simclient"
+	"logbook/engine/internal/teaching/simclient"
 	"logbook/engine/service"
 )
 

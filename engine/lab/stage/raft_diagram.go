@@ -7,8 +7,8 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"logbook/engine/controller"
+	"logbook/engine/internal/teaching/spacetime"
 	"logbook/engine/service"
-	"logbook/engine/spacetime"
 )
 
 // raftDiagram records the controller quorum's elections, appends and commits. It omits heartbeats.

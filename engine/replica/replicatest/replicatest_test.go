@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"logbook/engine/controller"
-	"logbook/engine/internal/testmode"
+	"logbook/engine/internal/testkit/testmode"
 	"logbook/engine/replica"
 	"logbook/engine/replica/replicatest"
 	"logbook/engine/sim"

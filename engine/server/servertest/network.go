@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"logbook/engine/commitlog"
-	"logbook/engine/internal/testnet"
+	"logbook/engine/internal/testkit/testnet"
 	"logbook/engine/replica"
 	"logbook/engine/server"
 	"logbook/engine/wire"

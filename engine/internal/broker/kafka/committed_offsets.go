@@ -1,0 +1,300 @@
+package kafka
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"logbook/engine/group"
+	"logbook/engine/internal/broker/coordinator"
+	"logbook/engine/internal/fault"
+	"logbook/engine/metadata"
+	"logbook/engine/replica"
+	"logbook/engine/service"
+)
+
+// maxOffsetMetadata is the size limit for the metadata of a committed offset, as in Kafka.
+const maxOffsetMetadata = 4096
+
+// handleOffsetCommit serves OffsetCommit. v6 adds the leader epoch (KIP-320). In v9 the generation may be a member epoch (KIP-848).
+func (c *conn) handleOffsetCommit(q *kmsg.OffsetCommitRequest) *kmsg.OffsetCommitResponse {
+	r := q.ResponseKind().(*kmsg.OffsetCommitResponse)
+	offsets := map[service.Partition]service.NotedOffset{}
+	refused := c.authorizeGroup(metadata.Read, q.Group)
+	for _, t := range q.Topics {
+		if len(t.Partitions) == 0 {
+			continue
+		}
+		rt := kmsg.NewOffsetCommitResponseTopic()
+		rt.Topic = t.Topic
+		forbidden := cmp.Or(refused, c.authorizeTopic(metadata.Read, t.Topic))
+		for _, p := range t.Partitions {
+			rp := kmsg.NewOffsetCommitResponseTopicPartition()
+			rp.Partition = p.Partition
+			of := service.Partition{Topic: t.Topic, ID: int(p.Partition)}
+			note := service.CommitNote{LeaderEpoch: -1, Metadata: orEmpty(p.Metadata)}
+			if q.Version >= 6 {
+				note.LeaderEpoch = p.LeaderEpoch
+			}
+			rp.ErrorCode = c.addOffset(offsets, of, service.NotedOffset{Offset: p.Offset, Note: note}, q.MemberID, forbidden)
+			rt.Partitions = append(rt.Partitions, rp)
+		}
+		r.Topics = append(r.Topics, rt)
+	}
+	who := group.ClassicRequest{Member: q.MemberID, Instance: orEmpty(q.InstanceID), Generation: q.Generation}
+	if refused != 0 {
+		return r
+	}
+	if err := await(func(done func(error)) { c.f.svc.CommitClassic(q.Group, who, offsets, done) }); err != nil {
+		for i := range r.Topics {
+			for k := range r.Topics[i].Partitions {
+				if p := &r.Topics[i].Partitions[k]; p.ErrorCode == 0 {
+					p.ErrorCode = coordinatorErrorCode(err)
+				}
+			}
+		}
+	} else if q.MemberID == "" {
+		c.logOffsetReset(q.Group, offsets)
+	}
+	return r
+}
+
+// addOffset validates one partition's offset and adds it to the offsets to commit, or returns an error code. member is
+// empty if the client is not a group member.
+//
+// Unlike Kafka, Logbook does not reset leader epochs when a topic is deleted and recreated. A commit with an epoch
+// below the topic's first epoch is therefore meant for the deleted topic, and is rejected. Epoch 0 is exempt if the
+// client may mean "unset" by it.
+func (c *conn) addOffset(all map[service.Partition]service.NotedOffset, p service.Partition, at service.NotedOffset, member string, forbidden int16) int16 {
+	unknown := c.unknownPartitionCode()
+	image := c.f.svc.Image()
+	t := image.Topic(p.Topic)
+	knownEpoch := at.Note.LeaderEpoch > 0 || at.Note.LeaderEpoch == 0 && c.has(meansEpochZero, 0)
+	switch {
+	case forbidden != 0:
+		return forbidden
+	case image.Check(p) != nil:
+		return unknown
+	case knownEpoch && at.Note.LeaderEpoch < t.Epoch:
+		return kerr.UnknownTopicOrPartition.Code
+	case len(at.Note.Metadata) > maxOffsetMetadata:
+		return kerr.OffsetMetadataTooLarge.Code
+	case at.Note.LeaderEpoch == 0 && t.Epoch > 0 && member == "":
+		// This topic never had leader epoch 0, so a consumer resuming from that epoch would wrongly detect log truncation.
+		// Store -1 (unknown) instead. A group member's epoch 0 is kept, because its offset may really come from a deleted
+		// topic of the same name, which the resuming consumer must detect.
+		at.Note.LeaderEpoch = -1
+	}
+	all[p] = at
+	return 0
+}
+
+// unknownPartitionCode returns the error code for an unknown partition in a request to a coordinator. A broker that has
+// not caught up with the metadata cannot tell whether the partition exists, and coordinates nothing yet. Call it before
+// reading the metadata, which may arrive in between.
+func (c *conn) unknownPartitionCode() int16 {
+	if !c.f.svc.Informed() {
+		return kerr.NotCoordinator.Code
+	}
+	return kerr.UnknownTopicOrPartition.Code
+}
+
+// handleOffsetFetch serves OffsetFetch. v7 can require stable offsets (KIP-447), v8 batches groups (KIP-709), and v9
+// validates the member epoch (KIP-848).
+func (c *conn) handleOffsetFetch(q *kmsg.OffsetFetchRequest) *kmsg.OffsetFetchResponse {
+	r := q.ResponseKind().(*kmsg.OffsetFetchResponse)
+	if q.Version >= 8 {
+		for _, g := range q.Groups {
+			var wanted []service.Partition
+			for _, t := range g.Topics {
+				for _, p := range t.Partitions {
+					wanted = append(wanted, service.Partition{Topic: t.Topic, ID: int(p)})
+				}
+			}
+			rg := kmsg.NewOffsetFetchResponseGroup()
+			rg.Group = g.Group
+			var found []offsetResult
+			if q.Version >= 9 && g.MemberID != nil {
+				rg.ErrorCode = c.checkMemberEpoch(g.Group, *g.MemberID, g.MemberEpoch)
+			}
+			if rg.ErrorCode == 0 {
+				found, rg.ErrorCode = c.fetchOffsets(g.Group, wanted, g.Topics == nil, q.RequireStable)
+			}
+			for _, x := range found {
+				if n := len(rg.Topics); n == 0 || rg.Topics[n-1].Topic != x.p.Topic {
+					t := kmsg.NewOffsetFetchResponseGroupTopic()
+					t.Topic = x.p.Topic
+					rg.Topics = append(rg.Topics, t)
+				}
+				t := &rg.Topics[len(rg.Topics)-1]
+				p := kmsg.NewOffsetFetchResponseGroupTopicPartition()
+				p.Partition, p.Offset, p.LeaderEpoch, p.Metadata, p.ErrorCode = int32(x.p.ID), x.at.Offset, x.at.Note.LeaderEpoch, &x.at.Note.Metadata, x.code
+				t.Partitions = append(t.Partitions, p)
+			}
+			r.Groups = append(r.Groups, rg)
+		}
+		return r
+	}
+	var wanted []service.Partition
+	for _, t := range q.Topics {
+		for _, p := range t.Partitions {
+			wanted = append(wanted, service.Partition{Topic: t.Topic, ID: int(p)})
+		}
+	}
+	found, code := c.fetchOffsets(q.Group, wanted, q.Topics == nil, q.RequireStable)
+	r.ErrorCode = code
+	for _, x := range found {
+		if n := len(r.Topics); n == 0 || r.Topics[n-1].Topic != x.p.Topic {
+			t := kmsg.NewOffsetFetchResponseTopic()
+			t.Topic = x.p.Topic
+			r.Topics = append(r.Topics, t)
+		}
+		t := &r.Topics[len(r.Topics)-1]
+		p := kmsg.NewOffsetFetchResponseTopicPartition()
+		p.Partition, p.Offset, p.LeaderEpoch, p.Metadata, p.ErrorCode = int32(x.p.ID), x.at.Offset, x.at.Note.LeaderEpoch, &x.at.Note.Metadata, x.code
+		if q.Version < 2 && code != 0 {
+			p.ErrorCode = code // v1 has no top-level error code
+		}
+		t.Partitions = append(t.Partitions, p)
+	}
+	return r
+}
+
+type offsetResult struct {
+	p    service.Partition
+	at   service.NotedOffset
+	code int16
+}
+
+// fetchOffsets returns a group's committed offsets for the listed partitions, or for every partition. A missing offset
+// is -1. With requireStable, partitions that have a pending transactional commit get UNSTABLE_OFFSET_COMMIT.
+func (c *conn) fetchOffsets(name string, wanted []service.Partition, all, requireStable bool) ([]offsetResult, int16) {
+	never := service.NotedOffset{Offset: -1, Note: service.CommitNote{LeaderEpoch: -1}}
+	if code := c.authorizeGroup(metadata.Describe, name); code != 0 {
+		var out []offsetResult
+		for _, p := range wanted {
+			out = append(out, offsetResult{p, never, code})
+		}
+		return out, code
+	}
+	var unstable map[service.Partition]bool
+	offsets, err := awaitErr(func(done func(map[service.Partition]service.NotedOffset, error)) {
+		if !requireStable {
+			c.f.svc.CommittedNotes(name, done)
+			return
+		}
+		c.f.svc.CommittedForGood(name, func(offsets map[service.Partition]service.NotedOffset, pending map[service.Partition]bool, err error) {
+			unstable = pending
+			done(offsets, err)
+		})
+	})
+	if all {
+		for p := range offsets {
+			wanted = append(wanted, p)
+		}
+		slices.SortFunc(wanted, service.Partition.Compare)
+	}
+
+	code, partitionCode := offsetFetchErrorCodes(err, offsets != nil)
+	var out []offsetResult
+	for _, p := range wanted {
+		if !c.isAllowed(metadata.Describe, metadata.TopicResource, p.Topic) {
+			if !all {
+				out = append(out, offsetResult{p, never, c.authorizeTopic(metadata.Describe, p.Topic)})
+			}
+			continue
+		}
+		if unstable[p] {
+			out = append(out, offsetResult{p, never, kerr.UnstableOffsetCommit.Code})
+			continue
+		}
+		at, ok := offsets[p]
+		if !ok {
+			at = never
+		}
+		out = append(out, offsetResult{p, at, partitionCode})
+	}
+	return out, code
+}
+
+// offsetFetchErrorCodes returns the error codes for a group and for each of its partitions. read
+// reports whether the coordinator has read the group's offsets.
+//
+// A partition without its offset needs an error of its own. Otherwise sarama and aiokafka would
+// take its -1 for "nothing committed", and reset their position.
+//
+// A coordinator that lacks only replicas answers COORDINATOR_LOAD_IN_PROGRESS, which librdkafka
+// retries. After COORDINATOR_NOT_AVAILABLE, it would never ask again.
+func offsetFetchErrorCodes(err error, read bool) (code, partitionCode int16) {
+	code = coordinatorErrorCode(err)
+	switch {
+	case read && fault.Is[*replica.NotEnoughReplicasError](err):
+		// It cannot confirm its leadership. sarama and aiokafka use the offsets, and keep consuming.
+		return kerr.CoordinatorLoadInProgress.Code, 0
+	case errors.Is(err, coordinator.ErrLoadTimeout):
+		return kerr.CoordinatorLoadInProgress.Code, kerr.NotCoordinator.Code
+	case code == kerr.CoordinatorNotAvailable.Code:
+		return code, kerr.NotCoordinator.Code // which aiokafka and older sarama retry
+	default:
+		return code, code
+	}
+}
+
+// handleOffsetDelete serves OffsetDelete (KIP-496).
+func (c *conn) handleOffsetDelete(q *kmsg.OffsetDeleteRequest) *kmsg.OffsetDeleteResponse {
+	r := q.ResponseKind().(*kmsg.OffsetDeleteResponse)
+	if r.ErrorCode = c.authorizeGroup(metadata.Delete, q.Group); r.ErrorCode != 0 {
+		return r
+	}
+	var wanted []service.Partition
+	for _, t := range q.Topics {
+		if c.authorizeTopic(metadata.Read, t.Topic) != 0 {
+			continue
+		}
+		for _, p := range t.Partitions {
+			wanted = append(wanted, service.Partition{Topic: t.Topic, ID: int(p.Partition)})
+		}
+	}
+	results, err := awaitErr(func(done func(map[service.Partition]error, error)) {
+		c.f.svc.DeleteOffsets(q.Group, wanted, isSubscribed, done)
+	})
+	deleted := slices.DeleteFunc(slices.Clone(wanted), func(p service.Partition) bool { return results[p] != nil })
+	c.logChange("delete_offsets", details{"group": q.Group, "partitions": deleted}, err)
+	r.ErrorCode = coordinatorErrorCode(err)
+	if err != nil {
+		return r
+	}
+	for _, t := range q.Topics {
+		rt := kmsg.NewOffsetDeleteResponseTopic()
+		rt.Topic = t.Topic
+		for _, p := range t.Partitions {
+			rp := kmsg.NewOffsetDeleteResponseTopicPartition()
+			rp.Partition, rp.ErrorCode = p.Partition, c.authorizeTopic(metadata.Read, t.Topic)
+			of := service.Partition{Topic: t.Topic, ID: int(p.Partition)}
+			switch {
+			case rp.ErrorCode != 0:
+			case c.f.svc.Image().Check(of) != nil: // the partition does not exist, so it has no offsets to delete
+				rp.ErrorCode = kerr.UnknownTopicOrPartition.Code
+			case results[of] != nil:
+				rp.ErrorCode = kerr.GroupSubscribedToTopic.Code
+			}
+			rt.Partitions = append(rt.Partitions, rp)
+		}
+		r.Topics = append(r.Topics, rt)
+	}
+	return r
+}
+
+// isSubscribed reports whether any member subscribes to the topic. Unparsable metadata counts as a subscription.
+func isSubscribed(members []group.ClassicMember, name string) bool {
+	for _, m := range members {
+		var d kmsg.ConsumerMemberMetadata
+		if d.ReadFrom(m.Metadata) != nil || slices.Contains(d.Topics, name) {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,51 @@
+package main
+
+import (
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"logbook/engine/internal/testkit/testmode"
+	"logbook/internal/testcache"
+)
+
+// Run a small version of every benchmark workload, against Logbook and against the minimal broker used as a baseline.
+func TestWorkloads(t *testing.T) {
+	testmode.SkipUnlessExhaustive(t, "it writes hundreds of megabytes")
+	testcache.DependOnCheckout()
+	t.Setenv("LOGBOOK_HEALTH_EVERY", "2s") // so that a busy test machine does not get a broker fenced
+	program := filepath.Join(t.TempDir(), "logbook")
+	out, err := exec.Command("go", "build", "-o", program, "../../../cmd/logbook").CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	defer l.Close()
+	go newBareBroker(t.TempDir(), l).serve(l)
+	baseline := target{name: bare, product: bare, addresses: []string{l.Addr().String()}, pids: []int{os.Getpid()}}
+
+	for brokers, workloads := range map[int][]workload{1: singleBrokerWorkloads(), 3: clusterWorkloads()} {
+		p := &processes{dir: t.TempDir(), host: "127.0.0.1"}
+		defer p.stop()
+		require.NoError(t, p.startLogbook(t.Context(), ours, program, brokers))
+		b := bench{
+			targets: append(p.targets, baseline), workloads: workloads, rounds: 1,
+			load: load{duration: 10 * time.Millisecond, records: 10_000, quiesce: func() {}},
+		}
+		require.NoError(t, b.run(t.Context()))
+		for _, w := range workloads {
+			for _, r := range w.rows {
+				for product := range w.settings {
+					if product != apache {
+						assert.Positive(t, median(b.samples[cell{r.name, product}]), "%s, %s", r.name, product)
+					}
+				}
+			}
+		}
+	}
+}
