@@ -104,7 +104,7 @@ func rewrite(root, name string, original, updated []byte, now time.Time) error {
 // movedPages maps the pages that lessons linked to until release 1.3 to those that have their contents.
 var movedPages = map[string]string{"../docs/lessons.md": "../tutorials/README.md", "../docs/phases.md": "../tutorials/README.md"}
 
-// currentTarget returns where a link from mine should point. A source file that was renamed is replaced by its directory.
+// currentTarget returns where a link from mine should point.
 func currentTarget(root, target string) string {
 	exists := func(name string) bool {
 		_, err := os.Stat(filepath.Join(root, mine, filepath.FromSlash(name)))
@@ -121,8 +121,26 @@ func currentTarget(root, target string) string {
 		return merged.Into(name) + ".ipynb"
 	case movedPages[target] != "":
 		return movedPages[target]
-	case !isLesson && exists(path.Dir(target)):
-		return path.Dir(target)
+	case !isLesson:
+		return currentSource(root, target)
+	}
+	return target
+}
+
+// currentSource returns where a missing source file or package is now. It looks for the package in
+// the groups of engine/internal, and otherwise returns the nearest directory that still exists.
+func currentSource(root, target string) string {
+	checkout := os.DirFS(root)
+	for name := strings.TrimPrefix(target, "../"); name != "."; name = path.Dir(name) {
+		if _, err := fs.Stat(checkout, name); err == nil {
+			return "../" + name
+		}
+
+		rest, inEngine := strings.CutPrefix(name, "engine/")
+		moved, _ := fs.Glob(checkout, "engine/internal/*/"+strings.TrimPrefix(rest, "internal/"))
+		if inEngine && len(moved) == 1 {
+			return "../" + moved[0]
+		}
 	}
 	return target
 }

@@ -122,3 +122,19 @@ func TestLinksToMovedFiles(t *testing.T) {
 	require.NoError(t, err)
 	assert.Equal(t, "[a](../engine/topic) [b](contents.ipynb) [c](../engine/doc.go)", readFile(t, dir, mine, "notes.ipynb"))
 }
+
+func TestLinksToMovedPackages(t *testing.T) {
+	moved := map[string]string{
+		"kafka":                         "internal/broker/kafka",
+		"kafka/conn.go":                 "internal/broker/kafka/conn.go",
+		"kafka/gone.go":                 "internal/broker/kafka",
+		"internal/coordinator/shard.go": "internal/broker/coordinator/shard.go",
+		"topic/gone/gone.go":            "topic",
+	}
+	for old, now := range moved {
+		dir := projectWith(t, map[string]string{"notes.ipynb": "[a](../engine/" + old + ")"})
+		_, err := Start(dir)
+		require.NoError(t, err)
+		assert.Equal(t, "[a](../engine/"+now+")", readFile(t, dir, mine, "notes.ipynb"))
+	}
+}
