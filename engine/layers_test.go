@@ -22,25 +22,46 @@ import (
 // unlisted covers the packages that are missing from layers.go. It maps each one to the highest
 // layer that it may import.
 var unlisted = map[string]string{
-	"internal/testkit/transcript": "", "record/recordtest": "record", "commitlog/logtest": "commitlog",
-	"topic/topictest": "topic", "consumer/offsettest": "consumer",
-	"group/grouptest": "sim", "controller/controllertest": "controller", "replica/replicatest": "sim", "server/servertest": "server",
-	"kafkatest": "server", "streamtest": "stream", "internal/devtools/mutate": "", "internal/devtools/apicompat": "cmd/logbook", "internal/release": "",
-	"internal/devtools/docgen": "", "internal/devtools/chaos": "cmd/logbook",
-	"internal/migrate/legacydata": "controller", "internal/testkit/datacompat": "stream", "internal/broker/systemd": "",
-	"internal/testkit/testmode": "", "internal/testkit/pipenet": "", "examples": "", "deploy/packages": "", "internal/devtools/brokerbench": "vfs",
-	"internal/devtools/pause": "", "internal/testkit/testnet": "internal/stall", "internal/teaching/playground/build": "internal/teaching/playground",
-	"internal/testkit/txntest": "stream", "internal/testkit/picturetest": "",
+	"commitlog/logtest":                  "commitlog",
+	"consumer/offsettest":                "consumer",
+	"controller/controllertest":          "controller",
+	"deploy/packages":                    "",
+	"examples":                           "",
+	"group/grouptest":                    "sim",
+	"internal/broker/systemd":            "",
+	"internal/devtools/apicompat":        "cmd/logbook",
+	"internal/devtools/brokerbench":      "vfs",
+	"internal/devtools/chaos":            "cmd/logbook",
+	"internal/devtools/docgen":           "",
+	"internal/devtools/mutate":           "",
+	"internal/devtools/pause":            "",
+	"internal/migrate/legacydata":        "controller",
+	"internal/release":                   "",
+	"internal/teaching/playground/build": "internal/teaching/playground",
+	"internal/testkit/datacompat":        "stream",
+	"internal/testkit/picturetest":       "",
+	"internal/testkit/pipenet":           "",
+	"internal/testkit/testmode":          "",
+	"internal/testkit/testnet":           "internal/stall",
+	"internal/testkit/transcript":        "",
+	"internal/testkit/txntest":           "stream",
+	"kafkatest":                          "server",
+	"record/recordtest":                  "record",
+	"replica/replicatest":                "sim",
+	"server/servertest":                  "server",
+	"streamtest":                         "stream",
+	"topic/topictest":                    "topic",
 }
 
 // mayUseModules lists the packages that may use more than the standard library.
 var mayUseModules = []string{
-	"record/compression", "controller/quorum", "internal/broker/kafka", "kafkaclient", "check", "sim", "internal/testkit/transcript", "web", "lab", "lab/measure",
-	"lab/stage", "lab/film", "cmd/logbook", "internal/devtools/chaos", "replica/replicatest", "group/grouptest", "streamtest", "kafkatest",
-	"internal/clients/fileimport", "schema", "workbench", "examples",
-	"internal/devtools/brokerbench", "internal/teaching/playground", "internal/clients/clusterurl",
-	"internal/clients/descriptor", "internal/migrate/takeover",
-	"internal/clients/query",
+	"check", "cmd/logbook", "controller/quorum", "examples", "group/grouptest",
+	"internal/broker/kafka", "internal/clients/clusterurl", "internal/clients/descriptor",
+	"internal/clients/fileimport", "internal/clients/query", "internal/devtools/brokerbench",
+	"internal/devtools/chaos", "internal/migrate/takeover", "internal/teaching/playground",
+	"internal/testkit/transcript", "kafkaclient", "kafkatest", "lab", "lab/film", "lab/measure",
+	"lab/stage", "record/compression", "replica/replicatest", "schema", "sim", "streamtest", "web",
+	"workbench",
 }
 
 // layers reads the engine's packages from the list in layers.go, from the bottom up. The root
@@ -144,12 +165,70 @@ func TestForbiddenDependencies(t *testing.T) {
 	}
 }
 
-// groups maps each section of README.md to the tag, such as "(public API)", that its packages' doc comments must contain.
-var groups = map[string]string{"Public API": "(public API)", "Teaching API": "(teaching API)", "Implementation details": "(implementation detail)"}
+// usersOf maps each group below internal/ to what may import it: other groups, and directories at
+// the top of the engine. The root package is "".
+var usersOf = map[string][]string{
+	"internal/storage": {
+		"", "cluster", "cmd", "commitlog", "consumer", "controller", "metadata", "node", "service",
+		"sim", "vfs", "internal/migrate",
+	},
+	"internal/broker": {
+		"cmd", "controller", "kafkatest", "lab", "metadata", "mirror", "node", "server", "service",
+		"sim", "web", "internal/migrate", "internal/testkit",
+	},
+	"internal/clients": {
+		"", "check", "client", "cmd", "kafkaclient", "mirror", "opener", "schema", "sim", "stream",
+		"web", "workbench",
+	},
+	"internal/migrate":  {"cluster", "cmd", "foreign", "service"},
+	"internal/teaching": {"lab", "sim"},
+	"internal/testkit":  {"cmd", "kafkatest", "server", "internal/devtools"},
+	"internal/devtools": {},
+}
+
+// homeOf returns the group of a package, or else its directory at the top of the engine. That is
+// "internal" for the packages that the groups share.
+func homeOf(importPath string) string {
+	name := strings.TrimPrefix(importPath+"/", root)
+	for group := range usersOf {
+		if strings.HasPrefix(name, group+"/") {
+			return group
+		}
+	}
+	top, _, _ := strings.Cut(name, "/")
+	return top
+}
+
+func TestInternalGroupsKeepTheirUsers(t *testing.T) {
+	importers := map[string]map[string]bool{} // of each shared package, by home
+	for _, p := range enginePackages(t) {
+		from := homeOf(p.ImportPath)
+		for _, imported := range p.Imports {
+			to := homeOf(imported)
+			if users, isGroup := usersOf[to]; isGroup && to != from {
+				assert.Contains(t, users, from, "%s imports %s", p.ImportPath, imported)
+			}
+
+			if strings.HasPrefix(imported, root) && to == "internal" {
+				if importers[imported] == nil {
+					importers[imported] = map[string]bool{}
+				}
+				importers[imported][from] = true
+			}
+		}
+	}
+
+	for shared, homes := range importers {
+		assert.Greater(t, len(homes), 1, "only %v uses %s; move it there", homes, shared)
+	}
+}
+
+// groups maps the sections of README.md to the tag that their packages' doc comments must contain.
+var groups = map[string]string{"Public API": "(public API)", "Teaching API": "(teaching API)"}
 
 var packageLink = regexp.MustCompile(`\[[^\]]+\]\(([a-z/]+)\)`)
 
-// Each package's doc comment marks it as public API, teaching API or implementation detail, and README.md agrees.
+// Each package's doc comment marks it as public API or teaching API, and README.md agrees.
 func TestPackagesSayTheirGroup(t *testing.T) {
 	data, err := os.ReadFile("README.md")
 	require.NoError(t, err)
@@ -157,7 +236,7 @@ func TestPackagesSayTheirGroup(t *testing.T) {
 	for section := range strings.SplitSeq(string(data), "\n## ") {
 		heading, text, _ := strings.Cut(section, "\n")
 		for line := range strings.Lines(text) {
-			if strings.HasPrefix(line, "| [") && groups[heading] != "" {
+			if strings.HasPrefix(line, "|") && groups[heading] != "" {
 				for _, m := range packageLink.FindAllStringSubmatch(line, -1) {
 					said[m[1]] = groups[heading]
 				}

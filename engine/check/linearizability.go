@@ -1,4 +1,4 @@
-// Package check (implementation detail) verifies the reads and writes that clients performed on a partition. Every
+// Package check (public API) verifies the reads and writes that clients performed on a partition. Every
 // acknowledged record must be stored exactly once at its returned offset, and reads and writes must be linearizable.
 // The simulator and the "logbook check" command both use it.
 //

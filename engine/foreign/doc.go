@@ -1,4 +1,4 @@
-// Package foreign (implementation detail) reads the data directories of other log systems, so that their records can
+// Package foreign (public API) reads the data directories of other log systems, so that their records can
 // be imported. It supports Apache Kafka and two small Kafka-like projects, named PyStream and kafka-lite. It never
 // writes, locks or repairs a directory. Directory implements stream.Transport, so package mirror can copy from it.
 //

@@ -1,4 +1,4 @@
-// Package web (implementation detail) serves a broker's HTTP port, with the web UI, health checks, Prometheus metrics and a
+// Package web (teaching API) serves a broker's HTTP port, with the web UI, health checks, Prometheus metrics and a
 // JSON API with OpenAPI documentation. All assets are embedded, so it works offline.
 package web
 

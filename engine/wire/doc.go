@@ -1,4 +1,4 @@
-// Package wire (implementation detail) implements Logbook's native protocol of length-prefixed JSON frames. Applications see
+// Package wire (teaching API) implements Logbook's native protocol of length-prefixed JSON frames. Applications see
 // its Error type, which package client returns.
 //
 //	u32 length, big-endian

@@ -1,4 +1,4 @@
-// Package streams (implementation detail) embeds the sample data of package lab, so that it is
+// Package streams embeds the sample data of package lab, so that it is
 // available without a checkout.
 package streams
 

@@ -1,4 +1,4 @@
-// Package pace (implementation detail) throttles bulk transfers, such as replica catch-up, to a byte rate.
+// Package pace throttles bulk transfers, such as replica catch-up, to a byte rate.
 package pace
 
 import (

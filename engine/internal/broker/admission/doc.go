@@ -1,4 +1,4 @@
-// Package admission (implementation detail) limits the memory and the connections that clients can use on a broker.
+// Package admission limits the memory and the connections that clients can use on a broker.
 //
 // [Memory] is a budget shared by all in-flight requests. It covers their raw bytes, their decoded form, and their
 // unwritten responses.

@@ -1,4 +1,4 @@
-// Package kafka (implementation detail) serves the Kafka protocol, so that unmodified Kafka clients can produce, consume, use
+// Package kafka serves the Kafka protocol, so that unmodified Kafka clients can produce, consume, use
 // groups and transactions, and administer the cluster. It authorizes and validates requests, including their record
 // batches, and translates them into calls to package service, which owns the logs.
 //

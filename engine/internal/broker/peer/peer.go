@@ -1,4 +1,4 @@
-// Package peer (implementation detail) encodes inter-broker messages (service.PeerMessage).
+// Package peer encodes inter-broker messages (service.PeerMessage).
 //
 // A frame carries any number of messages, for any partitions:
 //

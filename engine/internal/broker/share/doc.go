@@ -1,4 +1,4 @@
-// Package share (implementation detail) tracks which records of a partition each member of a share group has acquired.
+// Package share tracks which records of a partition each member of a share group has acquired.
 //
 // Share groups (KIP-932) provide queue semantics on a log. A member acquires a time-limited lock on a record, and then
 // accepts, releases or rejects it. If the lock expires, the record is released, or archived if it has reached the

@@ -1,4 +1,4 @@
-// Package transaction (implementation detail) is the coordinator's state machine for one transactional id (KIP-98).
+// Package transaction is the coordinator's state machine for one transactional id (KIP-98).
 //
 // The coordinator maps a transactional id to a producer id and epoch. A new producer with the same transactional id
 // gets a higher epoch, which fences the previous producer and aborts its open transaction.

@@ -1,4 +1,4 @@
-// Package workers (implementation detail) is a goroutine pool. A reused goroutine does not have to grow its stack
+// Package workers is a goroutine pool. A reused goroutine does not have to grow its stack
 // again, which saves about 10% on short, frequent tasks.
 package workers
 

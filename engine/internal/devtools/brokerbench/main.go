@@ -1,4 +1,4 @@
-// Command brokerbench (implementation detail) benchmarks Apache Kafka, Logbook and a minimal baseline broker with the same
+// Command brokerbench benchmarks Apache Kafka, Logbook and a minimal baseline broker with the same
 // client and workloads, and prints a table of medians. tools/bench runs it for docs/benchmarks.md.
 //
 // It starts Logbook and the baseline broker itself, on loopback, with data in a temporary directory. It includes Apache Kafka

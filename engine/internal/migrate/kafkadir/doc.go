@@ -1,4 +1,4 @@
-// Package kafkadir (implementation detail) reads an Apache Kafka data directory and lets a Logbook broker serve it in place.
+// Package kafkadir reads an Apache Kafka data directory and lets a Logbook broker serve it in place.
 //
 // A Kafka 3.3 or later broker in KRaft mode has this layout in its log.dirs:
 //

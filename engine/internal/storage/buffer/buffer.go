@@ -1,4 +1,4 @@
-// Package buffer (implementation detail) pools large byte slices. Reuse pays off because allocating a large buffer,
+// Package buffer pools large byte slices. Reuse pays off because allocating a large buffer,
 // with its zeroing and page faults, costs about as much as reading data into it.
 package buffer
 

@@ -1,4 +1,4 @@
-// Package spacetime (implementation detail) draws sequence (Lamport) diagrams, with a vertical line for each process and an
+// Package spacetime draws sequence (Lamport) diagrams, with a vertical line for each process and an
 // arrow for each message.
 package spacetime
 

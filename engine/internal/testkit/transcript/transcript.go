@@ -1,4 +1,4 @@
-// Package transcript (implementation detail) runs data-driven tests from files of commands and their expected output. The
+// Package transcript runs data-driven tests from files of commands and their expected output. The
 // -update flag rewrites the files with the actual output.
 package transcript
 
