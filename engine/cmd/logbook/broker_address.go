@@ -2,29 +2,20 @@ package main
 
 import (
 	"cmp"
-	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
-	"log/slog"
 	"net"
 	"net/url"
 	"os"
 	"path/filepath"
 	"regexp"
+	"strconv"
 	"strings"
+	"unicode"
 
-	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/sasl"
-	"github.com/twmb/franz-go/pkg/sasl/plain"
-
-	"logbook/engine"
-	"logbook/engine/client"
 	"logbook/engine/internal/clients/clusterurl"
 	"logbook/engine/kafkaclient"
 	"logbook/engine/opener"
-	"logbook/engine/wire"
 )
 
 // targetKind reports whether --broker names Logbook brokers, a Kafka cluster or a directory. A bare word is always a
@@ -50,60 +41,6 @@ func isDataDirectory(dir string) bool {
 	return false
 }
 
-// withLog runs f against whatever --broker names: Logbook brokers, a Kafka cluster or a directory.
-func (o *globalFlags) withLog(cmd *cobra.Command, f func(c logClient) error) error {
-	switch o.targetKind() {
-	case opener.Kafka:
-		return o.withKafka(cmd, f)
-	case opener.Directory:
-		return o.withDirectory(cmd, f)
-	}
-	err := o.withClient(func(c *client.Client) error { return f(c) })
-	if _, unreachable := errors.AsType[*net.OpError](err); unreachable && isDataDirectory(o.brokers) {
-		return &hintedError{err, exitUnreachable, "to open the directory of that name, write ./" + o.brokers}
-	}
-	return err
-}
-
-func (o *globalFlags) withDirectory(cmd *cobra.Command, f func(c logClient) error) error {
-	dir, err := expandHome(o.brokers)
-	if err != nil {
-		return usageError{err}
-	}
-	if cmd.CommandPath() != "logbook topic create" && !isDataDirectory(dir) {
-		return fmt.Errorf(`%s is not a Logbook data directory; to create one there, run "logbook topic create"`, dir)
-	}
-	// Disable retention, so that reading a backup deletes nothing.
-	log, err := opener.OpenWith(dir, engine.Options{ManualMaintenance: true, Logger: slog.New(recoveryNotes{cmd.ErrOrStderr()})})
-	if err != nil {
-		return err
-	}
-	return errors.Join(f(streamLog{log.Client}), log.Close())
-}
-
-func (o *globalFlags) withKafka(cmd *cobra.Command, f func(c logClient) error) (err error) {
-	opt, err := o.kafkaOptions()
-	if err != nil {
-		return usageError{err}
-	}
-	// Apply --timeout only if the user set it. The Kafka client's own default is longer, so that requests survive a
-	// leader election.
-	if isFlagGiven(cmd, "timeout") {
-		opt.Patience = o.timeout
-	}
-	c, err := kafkaclient.Dial(opt)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, c.Close()) }()
-	ctx, cancel := context.WithTimeout(cmd.Context(), o.timeout)
-	defer cancel()
-	if _, err := c.Topics(ctx); err != nil { // probe the connection, so that an unreachable cluster fails within --timeout
-		return hintKafkaPort(err)
-	}
-	return f(streamLog{c.Client})
-}
-
 // kafkaOptions returns the bootstrap servers, TLS configuration and SASL mechanism for a kafka:// address in --broker.
 func (o *globalFlags) kafkaOptions() (opt kafkaclient.Options, err error) {
 	u, err := o.kafkaURL()
@@ -120,23 +57,6 @@ func (o *globalFlags) kafkaOptions() (opt kafkaclient.Options, err error) {
 	}
 
 	return kafkaclient.Options{Brokers: a.Hosts, TLS: a.TLS, SASL: a.SASL}, nil
-}
-
-// saslPlain returns the SASL/PLAIN mechanism for the given credentials, or nil if both are empty. The user
-// defaults to "token".
-func saslPlain(user, password string) sasl.Mechanism {
-	if user+password == "" {
-		return nil
-	}
-	return plain.Auth{User: cmp.Or(user, "token"), Pass: password}.AsMechanism()
-}
-
-// franzSecurity converts a TLS configuration and a SASL mechanism, either of which may be nil, to franz-go options.
-func franzSecurity(config *tls.Config, mechanism sasl.Mechanism) []kgo.Opt {
-	if mechanism == nil {
-		return []kgo.Opt{kgo.DialTLSConfig(config)}
-	}
-	return []kgo.Opt{kgo.DialTLSConfig(config), kgo.SASL(mechanism)}
 }
 
 var addressPassword = regexp.MustCompile(`^((?:\s*\w+://)?[^:/@]*:).*@`)
@@ -187,12 +107,35 @@ func (o *globalFlags) kafkaURL() (*url.URL, error) {
 	return u, nil
 }
 
-// hintKafkaPort takes the error from connecting to a kafka:// address, and adds a hint to check the port, TLS and
-// SASL.
-func hintKafkaPort(err error) error {
-	if err == nil || hasCode(err, wire.Unauthorized) {
-		return err
+// addresses parses --broker into host:port addresses. It also accepts a bare host, a bare port and logbook://host:port.
+func (o *globalFlags) addresses() ([]string, error) {
+	if o.targetKind() != opener.Brokers {
+		return nil, usageError{errors.New("this command needs a Logbook broker's native port (LOGBOOK_BROKER_PORT, 9400 by default); " +
+			"kafka:// addresses and directories work with produce, consume, topic and group")}
 	}
-	code, hint := classifyError(err)
-	return &hintedError{err, code, cmp.Or(hint, "check that the address is a Kafka listener (LOGBOOK_KAFKA_PORT, 9092 by default), and its TLS and SASL options")}
+	var out []string
+	for _, a := range strings.FieldsFunc(o.brokers, func(r rune) bool { return r == ',' || r == ';' || unicode.IsSpace(r) }) {
+		kind, rest, named := strings.Cut(a, "://")
+		switch {
+		case named && !strings.EqualFold(kind, "logbook"):
+			return nil, usageError{fmt.Errorf("invalid broker address %q; use host:port, with the broker's LOGBOOK_BROKER_PORT (9400 by default)",
+				redactPassword(a))}
+		case named:
+			a = rest
+		}
+		if a = strings.TrimSuffix(a, "/"); strings.ContainsAny(a, "@?") {
+			return nil, usageError{errors.New("--broker takes only host:port; use --user and --token for credentials, and --tls for TLS")}
+		}
+		if _, err := strconv.ParseUint(a, 10, 16); err == nil {
+			a = "127.0.0.1:" + a
+		}
+		if ip := net.ParseIP(strings.Trim(a, "[]")); ip != nil || a != "" && !strings.ContainsAny(a, ":/@ ") {
+			a = net.JoinHostPort(strings.Trim(a, "[]"), "9400")
+		}
+		out = append(out, a)
+	}
+	if len(out) == 0 {
+		return nil, usageError{errors.New("--broker is empty" + emptyValueHint)}
+	}
+	return out, nil
 }

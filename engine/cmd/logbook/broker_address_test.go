@@ -1,72 +1,13 @@
 package main
 
 import (
-	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-
-	"logbook/engine/commitlog"
-	"logbook/engine/kafkatest"
-	"logbook/engine/metadata"
-	"logbook/engine/record"
 )
-
-func TestCommandsOnEveryKindOfLog(t *testing.T) {
-	t.Parallel()
-	a := startBroker(t, "--kafka-external-port", "0")
-	targets := map[string]string{"logbook": a.address, "kafka": "kafka://" + a.kafkaExternal, "directory": filepath.Join(t.TempDir(), "new")}
-	if brokers := os.Getenv("LOGBOOK_TEST_KAFKA"); brokers != "" {
-		targets["apache"] = "kafka://" + brokers
-	}
-	for kind, target := range targets {
-		t.Run(kind, func(t *testing.T) {
-			t.Parallel()
-			name := fmt.Sprint(kind, time.Now().UnixNano())
-			for _, step := range []struct {
-				args, want string
-				code       int
-			}{
-				{"topic create @ -p 2 --if-not-exists --set retention.ms=1d", "2 partitions", 0},
-				{"topic create @ -p 3 --if-not-exists", "already exists.*partitions=2, not 3", 0},
-				{"topic create @", "exists", exitFailed},
-				{"topic list", "@ +2", 0},
-				{"produce @/1 --format csv", "3 records", 0},
-				{"consume @ --last 1", `^{"n":3}\n$`, 0},
-				{"group reset @ @:0", "@/0", 0},
-				{"group describe @", "@/1 +nothing +3 +3", 0},
-				{"group reset @ --to latest", "@/1 +nothing +3", 0},
-				{"group delete-offsets @ @", "deleted", 0},
-				{"group delete-offsets @ @", "no committed offsets", exitFailed},
-				{"group describe misspelled", "group .misspelled. does not exist", exitUnknown},
-				{"topic trim @ --before 2", "beyond the end of @/0.*nothing was deleted", exitFailed},
-				{"topic trim @ --before end --dry-run", "@/1 +0 +3", 0},
-				{"topic trim @ --before -2", "@/1 +0 +1", 0},
-				{"consume @ --from 0 -c 1", `^{"n":2}.*deleted from @/1`, 0},
-				{"topic trim @ --before end", "@/1 +1 +3", 0},
-				{"topic describe @", "3 +3.*retention.ms.*86400000", 0},
-				{"topic add-partitions @ 1", "3 partitions", 0},
-				{"topic delete @", "deleted", 0},
-			} {
-				out, stderr, code := run(t, "n\n1\n2\n3\n", append(strings.Fields(strings.ReplaceAll(step.args, "@", name)), "-b", target)...)
-				assert.Equal(t, step.code, code, "%s: %s", step.args, stderr)
-				assert.Regexp(t, "(?s)"+step.want, strings.ReplaceAll(out+stderr, name, "@"), step.args)
-			}
-		})
-	}
-}
-
-func TestAMistypedDirectoryIsNotCreated(t *testing.T) {
-	dir := filepath.Join(t.TempDir(), "typo")
-	_, stderr, _ := run(t, "", "topic", "list", "-b", dir)
-	assert.Contains(t, stderr, "not a Logbook data directory")
-	assert.NoDirExists(t, dir)
-}
 
 func TestKafkaURLTakesFlags(t *testing.T) {
 	o := globalFlags{brokers: "KAFKA://a, [::1]:1/?sasl=plain", user: "alice", token: "p@ss/?", tls: true}
@@ -99,16 +40,6 @@ func TestKafkaUserNeedsAPassword(t *testing.T) {
 	}
 }
 
-// --timeout limits the retries of every Kafka request, not only the first.
-func TestTimeoutAppliesToKafkaRequests(t *testing.T) {
-	t.Parallel()
-	c := kafkatest.Start(t, kafkatest.Options{Topics: map[string]int{"t": 1}})
-	c.DelayRequests(kafkatest.Requests{Type: "ListOffsets"}, 20*time.Second)
-	out, _, code := run(t, "", "topic", "describe", "t", "--timeout", "500ms", "-b", "kafka://"+c.Bootstrap())
-	assert.NotZero(t, code, out)
-	c.Heal()
-}
-
 func TestMessagesHidePasswordsInAddresses(t *testing.T) {
 	t.Parallel()
 	address := "alice:hunter2@" + refusingAddress(t)
@@ -127,17 +58,9 @@ func TestMessagesHidePasswordsInAddresses(t *testing.T) {
 	}
 }
 
-// -b ignores LOGBOOK_CONTROLLER, so the error for a cluster broker's directory must not advise it.
-func TestDirectoryOfAClusterBroker(t *testing.T) {
-	t.Parallel()
-	dir := t.TempDir()
-	journal, _, err := metadata.OpenJournal(filepath.Join(dir, "__cluster_metadata"), commitlog.Options{})
+func TestAddresses(t *testing.T) {
+	o := globalFlags{brokers: "a:1, logbook://b:2,c,[::1]:3,::1,9401"}
+	got, err := o.addresses()
 	require.NoError(t, err)
-	require.NoError(t, journal.WriteJournal([]record.Record{{Key: []byte("state"), Value: []byte("{}")}}, false))
-	require.NoError(t, journal.Close())
-
-	_, stderr, code := run(t, "", "topic", "list", "-b", dir)
-	assert.Equal(t, exitFailed, code)
-	assert.Contains(t, stderr, "start that broker")
-	assert.NotContains(t, stderr, "LOGBOOK_CONTROLLER")
+	assert.Equal(t, []string{"a:1", "b:2", "c:9400", "[::1]:3", "[::1]:9400", "127.0.0.1:9401"}, got)
 }

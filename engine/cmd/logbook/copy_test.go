@@ -90,15 +90,6 @@ func TestCopyWithUnreachableBroker(t *testing.T) {
 	assert.NoDirExists(t, target)
 }
 
-// newCopySource returns a data directory with a record in topic "t", and the group "billing".
-func newCopySource(t *testing.T) string {
-	dir := t.TempDir()
-	mustRunCommand(t, "", "topic create t -b "+dir)
-	mustRunCommand(t, "a\n", "produce t -b "+dir)
-	mustRunCommand(t, "", "group reset billing t --to 1 -b "+dir)
-	return dir
-}
-
 func TestInterruptedFollowKeepsEarlierErrorsAndResumes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		from, to := newCopySource(t), t.TempDir()
@@ -157,41 +148,4 @@ func TestFollowCopiesAGroupThatAppears(t *testing.T) {
 	end := runCommand(t.Context(), nil, create, line)
 	assert.Zero(t, end.code, end.stderr)
 	assert.Contains(t, end.stdout, "late")
-}
-
-func TestImportRefusesUnreadSegments(t *testing.T) {
-	const segment = "00000000000000000000.log"
-	for name, c := range map[string]struct {
-		read, other, flags string
-		refused            bool
-	}{
-		"older segment":   {"t/0/00000000000000000047.log", "t/0/" + segment + ".gz", "", true},
-		"selected topic":  {"t/0/00000000000000000047.log", "t/0/" + segment + ".1", " --topic t", true},
-		"whole topic":     {"t/0/" + segment, "u-0/" + segment + ".bak", "", true},
-		"whole partition": {"t/0/" + segment, "t/1/" + segment + ".gz", "", true},
-		"whole directory": {"t/0/00000000000000000000.index", "t/0/" + segment + ".gz", "", true},
-		"index":           {"t/0/" + segment, "t/0/00000000000000000000.index", "", false},
-		"excluded topic":  {"t/0/" + segment, "u-0/" + segment + ".bak", " --topic t", false},
-	} {
-		dir := t.TempDir()
-		for _, file := range []string{c.read, c.other} {
-			path := filepath.Join(dir, file)
-			require.NoError(t, os.MkdirAll(filepath.Dir(path), 0o700))
-			require.NoError(t, os.WriteFile(path, nil, 0o600))
-		}
-
-		for _, command := range []string{"import kafka-lite ", "copy kafka-lite://"} {
-			target := t.TempDir()
-			end := runCommand(t.Context(), nil, io.Discard, command+dir+" "+target+" --verify"+c.flags)
-			if !c.refused {
-				assert.Zero(t, end.code, "%s: %s", name, end.stderr)
-				continue
-			}
-
-			assert.Equal(t, exitFailed, end.code, name)
-			assert.Contains(t, end.stderr, filepath.Join(dir, c.other), name)
-			assert.NotContains(t, end.stderr, filepath.Join(dir, c.read), name)
-			assert.NoDirExists(t, filepath.Join(target, "topics", "t"), name)
-		}
-	}
 }

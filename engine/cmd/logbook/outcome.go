@@ -5,12 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"strings"
 	"syscall"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/term"
 )
 
 // outcome is how a command ended.
@@ -63,9 +61,4 @@ func printError(w io.Writer, message, hint string) {
 	if hint != "" {
 		fmt.Fprintln(w, "  "+hint)
 	}
-}
-
-func isTerminal(stream any) bool {
-	f, ok := stream.(*os.File)
-	return ok && term.IsTerminal(int(f.Fd()))
 }

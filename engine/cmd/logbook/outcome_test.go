@@ -6,70 +6,12 @@ import (
 	"fmt"
 	"io"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 
 	"github.com/spf13/cobra"
 	"github.com/stretchr/testify/assert"
-	"github.com/stretchr/testify/require"
 )
-
-// ending is what a user sees of a command.
-type ending struct {
-	stdout, stderr string
-	code           int
-	interrupted    bool
-}
-
-// sharedText collects what several goroutines write.
-type sharedText struct {
-	mu   sync.Mutex
-	text strings.Builder
-}
-
-func (s *sharedText) Write(b []byte) (int, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.text.Write(b)
-}
-
-func (s *sharedText) String() string {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.text.String()
-}
-
-// runCommand runs a command line in this process. The end of ctx stands for a signal. What the
-// command prints to standard error also goes to notes.
-func runCommand(ctx context.Context, stdin io.Reader, notes io.Writer, line string) ending {
-	return runWithOutput(ctx, stdin, io.Discard, notes, line)
-}
-
-// runWithOutput is like runCommand, and writes standard output to out first.
-func runWithOutput(ctx context.Context, stdin io.Reader, out, notes io.Writer, line string) ending {
-	var stdout, stderr sharedText
-	root := rootCommand()
-	root.SetIn(stdin)
-	root.SetErr(io.MultiWriter(&stderr, notes))
-
-	o := execute(ctx, root, strings.Fields(line), io.MultiWriter(out, &stdout))
-	o.signaled = ctx.Err() != nil
-	code, interrupted := o.report(&stderr)
-	return ending{stdout.String(), stderr.String(), code, interrupted}
-}
-
-func mustRunCommand(t *testing.T, stdin, line string) (stdout string) {
-	t.Helper()
-	end := runCommand(t.Context(), strings.NewReader(stdin), io.Discard, line)
-	require.Zero(t, end.code, "%s: %s", line, end.stderr)
-	return end.stdout
-}
-
-// onWrite is a writer that calls a function, and discards the bytes.
-type onWrite func() error
-
-func (f onWrite) Write(b []byte) (int, error) { return len(b), f() }
 
 func TestHelpOutlivesItsReader(t *testing.T) {
 	failWith := func(err error, line string) ending {

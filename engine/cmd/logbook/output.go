@@ -4,6 +4,8 @@ import (
 	"io"
 	"os"
 	"sync"
+
+	"golang.org/x/term"
 )
 
 // output is standard output. It keeps the first error, so that a command whose results were not
@@ -42,4 +44,9 @@ func fileBehind(stdout io.Writer) *os.File {
 	}
 	f, _ := stdout.(*os.File)
 	return f
+}
+
+func isTerminal(stream any) bool {
+	f, ok := stream.(*os.File)
+	return ok && term.IsTerminal(int(f.Fd()))
 }

@@ -2,12 +2,14 @@ package main
 
 import (
 	"io"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 type fullDisk struct{}
@@ -31,5 +33,27 @@ func TestUnwrittenOutputFails(t *testing.T) {
 		code, _ := execute(t.Context(), root, strings.Fields(line), fullDisk{}).report(&stderr)
 		assert.Equal(t, exitFailed, code, line)
 		assert.Equal(t, "logbook: "+syscall.ENOSPC.Error()+"\n", stderr.String(), line)
+	}
+}
+
+// A command exits silently when its standard output is closed early.
+func TestClosedStandardOutput(t *testing.T) {
+	t.Parallel()
+	a := startBroker(t)
+	a.must("", "topic", "create", "t")
+	a.must(keyedLines(20_000, "a line to print"), "produce", "t")
+	for _, args := range [][]string{{"consume", "t"}, {"consume", "t", "--json"}, {"consume", "t", "--group", "g"}, {"topic", "list"}, {"serve", "--help"}} {
+		cmd := exec.Command(logbookBinary, append(args, "--broker", a.address)...)
+		out, err := cmd.StdoutPipe()
+		require.NoError(t, err)
+		var output strings.Builder
+		cmd.Stderr = &output
+		require.NoError(t, cmd.Start())
+		_, err = io.ReadFull(out, make([]byte, 1))
+		require.NoError(t, err)
+		require.NoError(t, out.Close())
+		_ = cmd.Wait() // either exit status is fine: a command with little output may finish before the pipe closes
+		assert.Contains(t, []int{0, exitFailed}, cmd.ProcessState.ExitCode(), "%v", args)
+		assert.Empty(t, output.String(), "%v", args)
 	}
 }

@@ -65,3 +65,26 @@ func TestEveryFormatIsCheckedAgainstTheTopic(t *testing.T) {
 		assert.Equal(t, c.stored, strings.Count(mustRunCommand(t, "", "consume "+args), "\n"), args)
 	}
 }
+
+// If one record in the input is too large for the topic, nothing is stored.
+func TestOversizedRecordStoresNothing(t *testing.T) {
+	run := startInProcess(t)
+	for topic, limit := range map[string]int{"usual": 1 << 20, "wide": 3_000_000} {
+		typed := []string{"topic", "create", topic}
+		if topic == "wide" {
+			typed = append(typed, "--set", "max.message.bytes=3MB")
+		}
+		_, _, err := run("", typed...)
+		require.NoError(t, err)
+		_, _, err = run("a\n"+strings.Repeat("x", limit+1)+"\nb\n", "produce", topic)
+		assert.ErrorContains(t, err, fmt.Sprintf("line 2: the record has %d bytes, over the topic's limit of %d", limit+1, limit))
+		assert.ErrorContains(t, err, "nothing was stored")
+		_, _, err = run("a\n"+strings.Repeat("x", limit)+"\nb\n", "produce", topic)
+		require.NoError(t, err)
+		out, _, err := run("", "consume", topic, "--format", `%S\n`)
+		require.NoError(t, err)
+		assert.Equal(t, fmt.Sprintf("1\n%d\n1\n", limit), out)
+	}
+	_, _, err := run("\x1f\x8b\x08\x00rest\n", "produce", "usual")
+	assert.ErrorContains(t, err, "gzip")
+}

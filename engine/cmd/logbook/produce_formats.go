@@ -1,16 +1,9 @@
 package main
 
 import (
-	"bytes"
-	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
-	"math"
-	"os"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -20,14 +13,6 @@ import (
 
 	"logbook/engine/internal/clients/fileimport"
 )
-
-// loaderFlags maps the field names of fileimport.Options to command-line flags, so that error messages name the flag.
-var loaderFlags = map[string]string{
-	"Format": "--format", "Key": "--key-field", "Time": "--time-field", "TimeFormat": "--time-format", "Location": "--time-zone",
-	"Delimiter": "--delimiter", "HeaderLine": "--header-line", "Columns": "--columns", "Numbers": "--numbers",
-	"Types": "--types", "NoQuotes": "--no-quotes", "Charset": "--charset",
-	"Footer": "--footer", "RepeatedHour": "--repeated-hour",
-}
 
 func (p *produceCmd) addFormatFlags(f *pflag.FlagSet) {
 	f.StringVar(&p.format, "format", "lines", "input format: lines, csv, documents, jsonl, file or json")
@@ -97,76 +82,4 @@ func (p *produceCmd) parseFormatFlags(f *pflag.FlagSet) (err error) {
 	return p.load.Validate()
 }
 
-// sampleTime is how long the first rows of a slow pipe wait for more rows to choose the types from.
-const sampleTime = time.Second
-
-// loaderSource reads records from CSV, JSON documents, JSON Lines or a whole file, using package fileimport.
-type loaderSource struct{ rows *fileimport.Reader }
-
-// surveyFile lets the loader decide from all of a file, which starts at the given offset, how to read it.
-func (p *produceCmd) surveyFile(ctx context.Context, f *os.File, at int64) (err error) {
-	if !p.usesLoader() {
-		return nil
-	}
-	opt := p.load
-	opt.File = f.Name()
-	p.surveyed[f], err = fileimport.Survey(ctx, func() io.Reader { return io.NewSectionReader(f, at, math.MaxInt64-at) }, opt)
-	return err
-}
-
-func (p *produceCmd) openLoader(in io.Reader, limits *fileimport.Limits, note func(string)) source {
-	opt, ok := p.surveyed[asRegularFile(in)]
-	if !ok {
-		opt = p.load
-		opt.SampleTime = sampleTime
-	}
-	opt.Note, opt.Limits, opt.FixedKey = note, limits, p.key
-	rows, err := fileimport.NewReader(in, opt)
-	if err != nil {
-		return errorSource{err}
-	}
-	return &loaderSource{rows: rows}
-}
-
-func (s *loaderSource) next() input {
-	row, err := s.rows.Next()
-	if err != nil {
-		return input{err: err}
-	}
-	return input{record: row.Record, line: row.Line, size: row.Size}
-}
-
 func isCSVName(name string) bool { return strings.HasSuffix(strings.ToLower(name), ".csv") }
-
-var openQuotedField = regexp.MustCompile(`(^|[,;\t|]) ?"([^"]|"")*$`)
-
-// describeSplit returns a warning if splitting the input into one record per line looks like a mistake, for example
-// because this line starts a multi-line JSON document. Otherwise it returns "".
-func describeSplit(line []byte, separator string, first bool) string {
-	text := bytes.TrimSpace(line)
-	key, value, _ := bytes.Cut(text, []byte(separator))
-	opensBlock := bytes.HasSuffix(text, []byte("{")) || bytes.HasSuffix(text, []byte("["))
-	switch {
-	case (first || opensBlock) && (isPartialJSON(text) || isPartialJSON(value)):
-		return "starts a JSON document of several lines, and each line becomes a record; use --format documents to keep it whole"
-	case first && bytes.HasPrefix(text, []byte("[{")) && json.Valid(text):
-		return "is a JSON array, and becomes one record; use --format documents for a record per element"
-	case (first || !bytes.HasSuffix(key, []byte("}"))) && isPartialJSON(key):
-		return fmt.Sprintf("is split inside JSON, at the first %q; choose another separator, or use --format documents with --key-field", separator)
-	case first && bytes.HasPrefix(text, []byte("sep=")):
-		return "declares a CSV delimiter, and becomes a record; use --format csv"
-	case first && (bytes.HasPrefix(text, []byte("<?xml")) || bytes.HasPrefix(text, []byte("<!")) || string(text) == "---"):
-		return "starts a document, and each of its lines becomes a record; use --format file to keep it whole"
-	case bytes.Count(text, []byte(`"`))%2 == 1 && openQuotedField.Match(text) && !json.Valid(value):
-		return "ends inside quotes, and the next line becomes a separate record; use --format csv to keep rows whole"
-	}
-	return ""
-}
-
-// isPartialJSON reports whether text is the unfinished start of a JSON object or array.
-func isPartialJSON(text []byte) bool {
-	if len(text) == 0 || text[0] != '{' && text[0] != '[' {
-		return false
-	}
-	return errors.Is(json.NewDecoder(bytes.NewReader(text)).Decode(new(json.RawMessage)), io.ErrUnexpectedEOF)
-}

@@ -39,25 +39,6 @@ func TestCSVFlagsAdviseOnlyCSV(t *testing.T) {
 	}
 }
 
-func TestLinesWarnAboutStructuredInput(t *testing.T) {
-	for _, c := range []struct{ text, separator, want string }{
-		{"{\n  \"id\": 1\n}\n", "", "line 1 starts a JSON document"},
-		{"[{\"a\":1},\n{\"a\":2}]\n", "", "line 1 starts a JSON document"},
-		{`[{"a":1},{"a":2}]`, "", "is a JSON array"},
-		{`{"id":1}:{"state":"paid"}`, ":", "is split inside JSON"},
-		{"0,a\n1,\"Mill Lane\nNorth\",open\n", ",", "line 2 ends inside quotes"},
-		{"sep=,\na,b\n", ",", "--format csv"},
-		{"<?xml version=\"1.0\"?>\n<a/>\n", "", "--format file"},
-		{`{"id":1}|{"size":"5\""}`, "|", ""},
-		{"[INFO] a 5\" pipe\n", "", ""},
-	} {
-		_, notes, err := produceCmd{separator: c.separator}.records(c.text)
-		require.NoError(t, err)
-		assert.Contains(t, notes, c.want)
-		assert.Equal(t, c.want == "", notes == "", notes)
-	}
-}
-
 func TestProduceDecidesFromTheWholeFile(t *testing.T) {
 	t.Parallel()
 	a := startBroker(t)

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"strings"
 	"unicode/utf8"
 
@@ -193,4 +194,37 @@ func (p *produceCmd) parseLine(line []byte) (record.Record, error) {
 		return r, fmt.Errorf("the value is not %s-encoded: %w", p.encoding, err)
 	}
 	return r, nil
+}
+
+var openQuotedField = regexp.MustCompile(`(^|[,;\t|]) ?"([^"]|"")*$`)
+
+// describeSplit returns a warning if splitting the input into one record per line looks like a mistake, for example
+// because this line starts a multi-line JSON document. Otherwise it returns "".
+func describeSplit(line []byte, separator string, first bool) string {
+	text := bytes.TrimSpace(line)
+	key, value, _ := bytes.Cut(text, []byte(separator))
+	opensBlock := bytes.HasSuffix(text, []byte("{")) || bytes.HasSuffix(text, []byte("["))
+	switch {
+	case (first || opensBlock) && (isPartialJSON(text) || isPartialJSON(value)):
+		return "starts a JSON document of several lines, and each line becomes a record; use --format documents to keep it whole"
+	case first && bytes.HasPrefix(text, []byte("[{")) && json.Valid(text):
+		return "is a JSON array, and becomes one record; use --format documents for a record per element"
+	case (first || !bytes.HasSuffix(key, []byte("}"))) && isPartialJSON(key):
+		return fmt.Sprintf("is split inside JSON, at the first %q; choose another separator, or use --format documents with --key-field", separator)
+	case first && bytes.HasPrefix(text, []byte("sep=")):
+		return "declares a CSV delimiter, and becomes a record; use --format csv"
+	case first && (bytes.HasPrefix(text, []byte("<?xml")) || bytes.HasPrefix(text, []byte("<!")) || string(text) == "---"):
+		return "starts a document, and each of its lines becomes a record; use --format file to keep it whole"
+	case bytes.Count(text, []byte(`"`))%2 == 1 && openQuotedField.Match(text) && !json.Valid(value):
+		return "ends inside quotes, and the next line becomes a separate record; use --format csv to keep rows whole"
+	}
+	return ""
+}
+
+// isPartialJSON reports whether text is the unfinished start of a JSON object or array.
+func isPartialJSON(text []byte) bool {
+	if len(text) == 0 || text[0] != '{' && text[0] != '[' {
+		return false
+	}
+	return errors.Is(json.NewDecoder(bytes.NewReader(text)).Decode(new(json.RawMessage)), io.ErrUnexpectedEOF)
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -57,4 +58,15 @@ func TestProduceSaysWhatPrecededAnInvalidPipe(t *testing.T) {
 		assert.Contains(t, stderr, c.message+"; the remaining files were not sent")
 		assert.Equal(t, c.stored, a.must("", "consume", name))
 	}
+}
+
+// The last input line is produced even if it does not end with a newline.
+func TestProduceEndsWithItsInput(t *testing.T) {
+	t.Parallel()
+	a := startBroker(t)
+	a.must("", "topic", "create", "t")
+	for in, flags := range map[string][]string{"a\nb": nil, "c": nil, "k:d": {"-K", ":"}, `{"value":"e"}` + "\n" + `{"value":"f"}`: {"--format", "json"}} {
+		a.must(in, append([]string{"produce", "t"}, flags...)...)
+	}
+	assert.ElementsMatch(t, []string{"a", "b", "c", "d", "e", "f"}, strings.Fields(a.must("", "consume", "t")))
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -92,5 +93,38 @@ func TestProfileSizeLimit(t *testing.T) {
 	for _, name := range []string{path, "/dev/zero"} {
 		_, err := loadProfile(name, true, nil)
 		assert.ErrorContains(t, err, name+" is larger than 4 MiB")
+	}
+}
+
+func TestProfiles(t *testing.T) {
+	const secret = "a token of sixteen and more"
+	a := startBroker(t, "--token", secret)
+	home := t.TempDir()
+	t.Setenv("HOME", home)
+	t.Setenv("XDG_CONFIG_HOME", home)
+	dir, err := os.UserConfigDir()
+	require.NoError(t, err)
+	require.NoError(t, os.MkdirAll(filepath.Join(dir, "logbook"), 0o700))
+	write := func(name, text string) {
+		require.NoError(t, os.WriteFile(filepath.Join(dir, "logbook", name+".env"), []byte(text), 0o600))
+	}
+	write("here", "# the one on this machine\nLOGBOOK_BROKERS="+a.address+"\nLOGBOOK_TOKEN=\""+secret+"\"\n")
+	write("wrong", "LOGBOOK_TOKEN="+secret+"\nPATH=/tmp\n")
+	write("broken", "LOGBOOK_TOKEN\x00"+secret)
+	try := func(args ...string) (string, int) {
+		cmd := exec.Command(logbookBinary, args...)
+		out, _ := cmd.CombinedOutput()
+		return string(out), cmd.ProcessState.ExitCode()
+	}
+	out, code := try("topic", "list", "--profile", "here")
+	assert.Zero(t, code, out)
+	out, code = try("topic", "list", "--profile="+filepath.Join(dir, "logbook", "here.env"))
+	assert.Zero(t, code, out)
+	out, code = try("topic", "list", "--profile", filepath.Join(dir, "logbook", "here.env"), "--token", "another of sixteen characters")
+	assert.Equal(t, exitFailed, code, "a flag overrides the profile: %s", out)
+	for _, name := range []string{"wrong", "broken", "none"} {
+		out, code = try("topic", "list", "--profile", filepath.Join(dir, "logbook", name+".env"))
+		assert.Equal(t, exitUsage, code, "%s: %s", name, out)
+		assert.NotContains(t, out, secret, name)
 	}
 }

@@ -4,13 +4,19 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"maps"
+	"slices"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"logbook/engine/client"
 	"logbook/engine/internal/broker/topicconfig"
+	"logbook/engine/internal/clients/browse"
 	"logbook/engine/internal/quantity"
 	"logbook/engine/internal/schedule"
+	"logbook/engine/opener"
+	"logbook/engine/stream"
 	"logbook/engine/topic"
 	"logbook/engine/wire"
 )
@@ -126,57 +132,49 @@ func describePartition(ctx context.Context, c *client.Client, topic string, id i
 	return out
 }
 
-func statusCommand(o *globalFlags) *cobra.Command {
-	return &cobra.Command{
-		Use: "status TOPIC [PARTITION]", Short: "Show the role, log end offset and lag of each replica", Args: checkArgs(cobra.RangeArgs(1, 2)),
-		RunE: func(cmd *cobra.Command, a []string) error {
-			a = splitPartitionArg(a)
-			only := -1
-			if len(a) > 1 {
-				var err error
-				if only, err = parsePartition(a[1]); err != nil {
-					return err
-				}
-			}
-			return o.withClient(func(c *client.Client) error {
-				from, to := only, only+1
-				if only < 0 {
-					t, err := c.Topic(cmd.Context(), a[0])
-					if err != nil {
-						return err
-					}
-					from, to = 0, len(t.Partitions)
-				}
-				all := make([]wire.StatusReply, to-from)
-				failed := schedule.Each(len(all), maxConcurrentRequests, func(i int) (err error) {
-					all[i], err = c.Status(cmd.Context(), a[0], from+i)
-					return err
-				})
-				if failed != nil {
-					return failed
-				}
-				for i, s := range all {
-					if err := o.print(cmd.OutOrStdout(), s, func(w io.Writer) { printStatus(w, a[0], from+i, s) }); err != nil {
-						return err
-					}
-				}
-				return nil
-			})
-		},
+// describeAnyTopicCommand builds "logbook topic describe", which works on Logbook brokers, a Kafka cluster or a local
+// data directory. For the last two, it shows only offsets and settings.
+func describeAnyTopicCommand(o *globalFlags) *cobra.Command {
+	cmd := describeTopicCommand(o)
+	native := cmd.RunE
+	cmd.RunE = func(cmd *cobra.Command, a []string) error {
+		if o.targetKind() == opener.Brokers {
+			return native(cmd, a)
+		}
+		return o.withLog(cmd, func(c logClient) error { return describeOffsets(cmd, o, c, a[0]) })
 	}
+	return cmd
 }
 
-func printStatus(w io.Writer, topic string, p int, s wire.StatusReply) {
-	fmt.Fprintf(w, "%s/%d: leader %s, epoch %d, high watermark %d\n", topic, p, formatLeader(s.Leader), s.LeaderEpoch, s.HighWatermark)
-	fmt.Fprintln(w, "BROKER\tROLE\tIN SYNC\tLOG END\tLAG\tPROBLEM")
-	for _, r := range s.Replicas {
-		end, lag := "unknown", "unknown"
-		if r.Known {
-			end = fmt.Sprint(r.LogEndOffset)
-		}
-		if r.HasLag {
-			lag = fmt.Sprint(r.Lag)
-		}
-		fmt.Fprintf(w, "%d\t%s\t%v\t%s\t%s\t%s\n", r.Broker, r.Role, r.InSync, end, lag, r.Problem)
+func describeOffsets(cmd *cobra.Command, o *globalFlags, c logClient, name string) error {
+	ctx, s := cmd.Context(), c.Stream()
+	t, err := c.Topic(ctx, name)
+	if err != nil {
+		return err
 	}
+	settings, err := browse.Settings(ctx, s, name)
+	if err != nil {
+		return err
+	}
+	out := describedTopic{Topic: t, Partitions: make([]partitionJSON, len(t.Partitions))}
+	if err := schedule.Each(len(out.Partitions), maxConcurrentRequests, func(i int) error {
+		p := stream.Partition{Topic: name, ID: i}
+		r, err := browse.Bounds(ctx, s.Transport(), p)
+		if err == nil { // the readable range ends at an open transaction, below the high watermark
+			r.End, err = s.Transport().Offset(ctx, p, stream.HighWatermark, time.Time{})
+		}
+		out.Partitions[i] = partitionJSON{First: r.Start, End: r.End, Bytes: -1}
+		return err
+	}); err != nil {
+		return err
+	}
+	return o.print(cmd.OutOrStdout(), out, func(w io.Writer) {
+		fmt.Fprintln(w, "PARTITION\tFIRST\tEND")
+		for i, p := range out.Partitions {
+			fmt.Fprintf(w, "%s/%d\t%d\t%d\n", name, i, p.First, p.End)
+		}
+		for _, setting := range slices.Sorted(maps.Keys(settings)) {
+			fmt.Fprintf(w, "%s=%s\n", setting, settings[setting])
+		}
+	})
 }

@@ -1,27 +1,17 @@
 package main
 
 import (
-	"bufio"
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"os"
-	"regexp"
 	"slices"
 	"strings"
-	"unicode"
-	"unicode/utf8"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/term"
-	utf "golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
 
 	"logbook/engine/client"
 	"logbook/engine/metadata"
-	"logbook/engine/service"
 	"logbook/engine/wire"
 )
 
@@ -140,121 +130,4 @@ func oldPasswordNote(ctx context.Context, c *client.Client, q wire.SetPassword) 
 	}
 	return fmt.Sprintf("user %q keeps its old password for %s, which PLAIN also accepts; %s",
 		q.Name, strings.Join(kept, ", "), advice), nil
-}
-
-// normalizeUser strips whitespace, quotes and Kafka's "User:" prefix from a user name.
-func normalizeUser(s string) string {
-	const kafkas = "user:"
-	s = strings.TrimSpace(s)
-	if n := len(s); n > 2 && s[0] == s[n-1] && (s[0] == '\'' || s[0] == '"') {
-		s = strings.TrimSpace(s[1 : n-1])
-	}
-	if hasPrefixFold(s, kafkas) {
-		s = strings.TrimSpace(s[len(kafkas):])
-	}
-	return s
-}
-
-// checkSingleUser rejects a name that looks like a list of users, because a rule or quota for it would match none of
-// them.
-func checkSingleUser(name string, known []string) error {
-	if slices.Contains(known, name) {
-		return nil
-	}
-	var names []string
-	for _, part := range strings.FieldsFunc(name, func(r rune) bool { return r == ',' || r == ';' || unicode.IsSpace(r) }) {
-		names = append(names, normalizeUser(part))
-	}
-	if len(names) > 1 && slices.ContainsFunc(names, func(n string) bool { return slices.Contains(known, n) }) {
-		return usageError{fmt.Errorf("%q lists several users; run the command once for each: %s", name, strings.Join(names, ", then "))}
-	}
-	return nil
-}
-
-// listUserNames returns the existing user names, or nil if they cannot be listed.
-func listUserNames(ctx context.Context, c *client.Client) (names []string) {
-	users, _ := c.Users(ctx)
-	for _, u := range users {
-		names = append(names, u.Name)
-	}
-	return names
-}
-
-// certificateSubject matches the start of a distinguished name, such as CN=alice,O=Acme.
-var certificateSubject = regexp.MustCompile(`^[A-Za-z0-9.]+=`)
-
-// warnUnknownUser prints a note if the user does not exist. That is not an error, since the user may be created later.
-func warnUnknownUser(cmd *cobra.Command, c *client.Client, name, what string) {
-	if certificateSubject.MatchString(name) {
-		return // a client with that certificate needs no user
-	}
-
-	users, err := c.Users(cmd.Context())
-	if err != nil || name == "" || name == "*" || name == service.Anonymous || slices.ContainsFunc(users, func(u wire.User) bool { return u.Name == name }) {
-		return
-	}
-	names := []string{service.Anonymous} // the principal of unauthenticated clients
-	for _, u := range users {
-		names = append(names, u.Name)
-	}
-	meant := ""
-	if near := closestName(name, names); near != "" {
-		meant = fmt.Sprintf(" (did you mean %s?)", near)
-	}
-	fmt.Fprintf(cmd.ErrOrStderr(), "note: user %q does not exist%s; %s will apply once it is created\n", name, meant, what)
-}
-
-// maxPassword is the maximum password length in bytes.
-const maxPassword = 4096
-
-// readPassword reads one line, without echo if in is a terminal.
-func readPassword(ctx context.Context, in io.Reader, prompt io.Writer) (string, error) {
-	var line string
-	if isTerminal(in) {
-		data, err := promptPassword(ctx, int(in.(*os.File).Fd()), prompt)
-		if err != nil {
-			return "", err
-		}
-		line = string(data)
-	} else {
-		var err error
-		r := bufio.NewReader(transform.NewReader(io.LimitReader(in, 2*maxPassword), utf.BOMOverride(transform.Nop)))
-		line, err = interruptibly(ctx, func() (string, error) { return r.ReadString('\n') })
-		if err != nil && err != io.EOF {
-			return "", err
-		}
-		// Reject input with a second line. Check only the bytes already buffered, because another read could block.
-		if more, _ := r.Peek(r.Buffered()); len(bytes.TrimSpace(more)) > 0 {
-			return "", usageError{errors.New("the password must be a single line")}
-		}
-		if text := strings.TrimRight(line, "\r\n"); strings.TrimSpace(text) != text {
-			fmt.Fprintln(prompt, "note: the surrounding whitespace is part of the password")
-		}
-	}
-	switch line = strings.TrimRight(line, "\r\n"); {
-	case line == "":
-		return "", usageError{errors.New("there is no password on standard input")}
-	case len(line) > maxPassword:
-		return "", usageError{fmt.Errorf("the password has more than %d bytes", maxPassword)}
-	case !utf8.ValidString(line):
-		return "", usageError{errors.New("the password is not UTF-8; save the file as UTF-8")}
-	case strings.ContainsFunc(line, func(r rune) bool { return unicode.IsControl(r) && r != '\t' }):
-		return "", usageError{errors.New("the password contains a control character")}
-	}
-	return line, nil
-}
-
-// promptPassword reads a line from a terminal. It turns echo back on even if ctx ends first.
-func promptPassword(ctx context.Context, fd int, prompt io.Writer) ([]byte, error) {
-	state, err := term.GetState(fd)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = term.Restore(fd, state) }() // fails only if the terminal is gone
-
-	fmt.Fprint(prompt, "password: ")
-	return interruptibly(ctx, func() ([]byte, error) {
-		defer fmt.Fprintln(prompt)
-		return term.ReadPassword(fd)
-	})
 }

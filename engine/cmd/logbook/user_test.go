@@ -7,8 +7,6 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-
-	"logbook/engine/service"
 )
 
 func TestUserSetNotesAnOldPassword(t *testing.T) {
@@ -41,12 +39,40 @@ func TestUserSetNotesAnOldPassword(t *testing.T) {
 	assert.Contains(t, set("seventh", "alice --mechanism SCRAM-SHA-512"+bob), "cannot list")
 }
 
-// A certificate's subject is a principal without being a user, so its rules apply at once.
-func TestRuleForACertificateHasNoNote(t *testing.T) {
+func TestUserCommands(t *testing.T) {
 	t.Parallel()
-	b := startBroker(t, "--super-users", service.Anonymous)
-
-	_, notes, code := run(t, "", "access", "deny", "CN=alice,O=Acme", "read", "topic:*", "-b", b.address)
+	const token = "a token of sixteen and more"
+	a := startBroker(t, "--token", token)
+	as := func(who ...string) func(in string, args ...string) (string, string, int) {
+		return func(in string, args ...string) (string, string, int) {
+			return run(t, in, append(append(args, "--broker", a.address), who...)...)
+		}
+	}
+	root, alice := as("--token", token), as("--user", "alice", "--token", "wonderland")
+	_, errOut, code := alice("", "topic", "list")
+	assert.Equal(t, exitFailed, code)
+	assert.Contains(t, errOut, "invalid user name or password")
+	out, errOut, code := root("wonderland\n", "user", "set", "alice")
+	require.Zero(t, code, errOut)
+	assert.Equal(t, "password set for alice\n", out)
+	_, _, code = root("builder\n", "user", "set", "bob", "--mechanism", "scram-sha-256")
+	require.Zero(t, code)
+	out, _, code = alice("", "user", "list")
+	require.Zero(t, code)
+	assert.Regexp(t, `(?m)^alice +SCRAM-SHA-256, SCRAM-SHA-512$`, out)
+	assert.Regexp(t, `(?m)^bob +SCRAM-SHA-256$`, out)
+	_, _, code = alice("", "topic", "create", "t")
 	assert.Zero(t, code)
-	assert.Empty(t, notes)
+	_, _, code = as("--user", "alice", "--token", "builder")("", "topic", "list")
+	assert.Equal(t, exitFailed, code)
+	_, _, code = alice("", "user", "delete", "bob")
+	assert.Zero(t, code)
+	_, errOut, code = alice("", "user", "delete", "bob")
+	assert.Equal(t, exitFailed, code)
+	assert.Contains(t, errOut, `user "bob" does not exist`)
+	_, _, code = root("", "user", "set", "carol")
+	assert.Equal(t, exitUsage, code)
+	_, errOut, code = root("x\n", "user", "set", "carol", "--mechanism", "md5")
+	assert.Equal(t, exitFailed, code)
+	assert.Contains(t, errOut, "SCRAM-SHA-512")
 }

@@ -1,146 +1,14 @@
 package main
 
 import (
-	"cmp"
-	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
-
-	"logbook/engine/client"
-	"logbook/engine/wire"
-	"logbook/internal/spelling"
 )
-
-// unknownCommand returns an error for an unknown subcommand of cmd, suggesting the closest match.
-func unknownCommand(cmd *cobra.Command, typed string) error {
-	err := fmt.Errorf("unknown command: %s %s", cmd.CommandPath(), typed)
-	typed = strings.ToLower(typed)
-	names, paths := []string{}, map[string]string{}
-	add := func(c *cobra.Command) {
-		for _, w := range wordsLeadingTo(c, typed) {
-			if paths[w] == "" {
-				names, paths[w] = append(names, w), c.CommandPath()
-			}
-		}
-	}
-	for _, c := range cmd.Commands() {
-		if !c.Hidden {
-			add(c)
-		}
-	}
-	// Search the subcommands of "topic" first, so that "logbook create" suggests "logbook topic create".
-	below := slices.Clone(cmd.Commands())
-	slices.SortStableFunc(below, func(a, b *cobra.Command) int {
-		return cmp.Compare(strings.Index(b.Name(), "topic"), strings.Index(a.Name(), "topic"))
-	})
-	for _, c := range below {
-		for _, below := range c.Commands() {
-			add(below)
-		}
-	}
-	if near := closestName(typed, names); near != "" {
-		return fmt.Errorf("%w; did you mean %s?", err, paths[near])
-	}
-	return err
-}
-
-// wordsLeadingTo returns the words whose likeness to typed makes cmd a suggestion. For a command
-// that deletes, typed must be one of its words, or a plain misspelling of its name.
-func wordsLeadingTo(cmd *cobra.Command, typed string) []string {
-	words := slices.Concat([]string{cmd.Name()}, cmd.Aliases, cmd.SuggestFor)
-	switch {
-	case !canDelete(cmd):
-		return words
-	case slices.Contains(words, typed):
-		return []string{typed}
-	case isPlainMisspelling(typed, cmd.Name()):
-		return []string{cmd.Name()}
-	}
-	return nil
-}
-
-// rejectUnknownHelp makes "logbook help NAME" and "logbook completion SHELL" fail for unknown names. By default, cobra
-// prints the parent's help.
-func rejectUnknownHelp(root *cobra.Command) {
-	root.InitDefaultHelpCmd()
-	root.InitDefaultCompletionCmd()
-	for _, c := range root.Commands() {
-		// Shells execute the output of "logbook completion", so an unknown shell name must give an error instead of help
-		// text.
-		if c.Name() == "completion" {
-			asParent(c)
-		}
-		if show := c.Run; c.Name() == "help" {
-			c.Run, c.RunE = nil, func(cmd *cobra.Command, a []string) error {
-				if found, rest, err := root.Find(a); err == nil && len(rest) > 0 && found.HasSubCommands() {
-					return usageError{unknownCommand(found, rest[0])}
-				}
-				show(cmd, a)
-				return nil
-			}
-		}
-	}
-}
-
-// topicName extracts the topic name from an unknown_topic error.
-var topicName = regexp.MustCompile(`topic "([^"]+)"`)
-
-func isUnknownTopic(err error) bool {
-	we, ok := errors.AsType[*wire.Error](err)
-	return ok && we.Code == wire.UnknownTopic
-}
-
-// suggestionTimeout limits the lookup of existing names. A broker has just responded, so it expires only if another broker
-// is down or the machine stalls.
-const suggestionTimeout = 5 * time.Second
-
-// suggestName adds the closest existing name to an unknown topic or unknown group error, unless the command deletes.
-func (o *globalFlags) suggestName(c *client.Client, err error) error {
-	if g, ok := errors.AsType[*unknownGroupError](err); ok && g.near == "" && !o.deleting {
-		ctx, cancel := context.WithTimeout(context.Background(), suggestionTimeout)
-		defer cancel()
-		if names, gerr := c.Groups(ctx); gerr == nil {
-			g.near = closestName(g.name, names)
-		}
-		return err
-	}
-	we, ok := errors.AsType[*wire.Error](err)
-	if _, done := errors.AsType[*hintedError](err); !ok || done || we.Code != wire.UnknownTopic {
-		return err
-	}
-	typed := topicName.FindStringSubmatch(we.Message)
-	if typed == nil {
-		return err
-	}
-	annotated := *we
-	// Remove the broker's advice to create the topic, which makes no sense for commands such as "topic delete".
-	annotated.Message = strings.TrimSuffix(we.Message, "; create it first")
-	if o.deleting {
-		return &annotated
-	}
-
-	ctx, cancel := context.WithTimeout(context.Background(), suggestionTimeout)
-	defer cancel()
-	if m, merr := c.Metadata(ctx); merr == nil {
-		var names []string
-		for _, t := range m.Topics {
-			if !t.Internal {
-				names = append(names, t.Name)
-			}
-		}
-		if near := closestName(typed[1], names); near != "" && near != typed[1] {
-			annotated.Message += fmt.Sprintf("; did you mean %s?", near)
-		}
-	}
-	return &annotated
-}
 
 // kcatFlags maps kcat's flags to advice on their equivalents.
 var kcatFlags = map[string]string{
@@ -264,31 +132,4 @@ func checkTypographicDash(cmd *cobra.Command, a []string) error {
 		}
 	}
 	return nil
-}
-
-// closestName returns the name most similar to typed, or "" if none is close.
-func closestName(typed string, names []string) string {
-	best, maxDistance := "", 1+len(typed)/5
-	for _, n := range names {
-		if d := spelling.Distance(strings.ToLower(typed), strings.ToLower(n)); d <= maxDistance &&
-			(best == "" || d < maxDistance || commonPrefixLen(typed, n) > commonPrefixLen(typed, best)) {
-			best, maxDistance = n, d
-		}
-	}
-	if best != "" {
-		return best
-	}
-	for _, n := range names { // fall back to a prefix match in either direction
-		if len(typed) > 2 && (strings.HasPrefix(n, typed) || strings.HasPrefix(typed, n)) && len(n) > len(best) {
-			best = n
-		}
-	}
-	return best
-}
-
-func commonPrefixLen(a, b string) (n int) {
-	for n < min(len(a), len(b)) && a[n] == b[n] {
-		n++
-	}
-	return n
 }

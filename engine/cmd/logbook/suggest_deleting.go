@@ -2,7 +2,6 @@ package main
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -33,10 +32,6 @@ var deletingFlags = map[string][]string{
 	"produce":     {"null"},
 	"repair":      {"apply"},
 	"topic alter": {"set", "unset"}, // can shorten the retention
-}
-
-func subcommandPath(cmd *cobra.Command) string {
-	return strings.TrimPrefix(cmd.CommandPath(), "logbook ")
 }
 
 // canDelete reports whether cmd can delete something, with the flags that have been parsed.

@@ -6,6 +6,12 @@ import (
 	"runtime/metrics"
 )
 
+// garbageLimit is how many bytes the heap may grow between GC cycles. Setting GOGC overrides it.
+const garbageLimit = 64 << 20
+
+// memoryLimit is the default GOMEMLIMIT: three times the memory budget for in-flight requests and responses.
+const memoryLimit = 768 << 20
+
 // boundGarbage adjusts GOGC after each GC cycle, so that the heap grows by about the given number of bytes between
 // collections. A fixed GOGC=400 suits a small heap, but would let a large heap grow to five times its live size.
 func boundGarbage(limit uint64) {

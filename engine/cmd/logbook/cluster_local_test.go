@@ -2,25 +2,11 @@ package main
 
 import (
 	"context"
-	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
-	"github.com/stretchr/testify/require"
-
-	"logbook/engine/internal/testkit/freeport"
 )
-
-// reserveTestPort returns a port that the test holds until it ends, and on which it can start a server.
-func reserveTestPort(t *testing.T) string {
-	t.Helper()
-	var ports freeport.Pool
-	port, err := ports.Reserve()
-	require.NoError(t, err)
-	t.Cleanup(ports.Release)
-	return strconv.Itoa(port)
-}
 
 func TestForwardWarnings(t *testing.T) {
 	const log = `{"level":"INFO","msg":"serving"}
