@@ -56,12 +56,12 @@ var unlisted = map[string]string{
 // mayUseModules lists the packages that may use more than the standard library.
 var mayUseModules = []string{
 	"check", "cmd/logbook", "controller/quorum", "examples", "group/grouptest",
-	"internal/broker/kafka", "internal/clients/clusterurl", "internal/clients/descriptor",
-	"internal/clients/fileimport", "internal/clients/query", "internal/devtools/brokerbench",
-	"internal/devtools/chaos", "internal/migrate/takeover", "internal/teaching/playground",
-	"internal/testkit/transcript", "kafkaclient", "kafkatest", "lab", "lab/film", "lab/measure",
-	"lab/stage", "record/compression", "replica/replicatest", "schema", "sim", "streamtest", "web",
-	"workbench",
+	"internal/broker/kafka", "internal/clients/bench", "internal/clients/clusterurl",
+	"internal/clients/descriptor", "internal/clients/fileimport", "internal/clients/query",
+	"internal/devtools/brokerbench", "internal/devtools/chaos", "internal/migrate/takeover",
+	"internal/teaching/playground", "internal/testkit/transcript", "kafkaclient", "kafkatest",
+	"lab", "lab/film", "lab/measure", "lab/stage", "record/compression", "replica/replicatest",
+	"schema", "sim", "streamtest", "web", "workbench",
 }
 
 // layers reads the engine's packages from the list in layers.go, from the bottom up. The root

@@ -6,6 +6,8 @@ import (
 	"math"
 	"strings"
 	"time"
+
+	"logbook/engine/internal/clients/bench"
 )
 
 // plotWidth is the length of the longest bar, in characters.
@@ -13,7 +15,7 @@ const plotWidth = 60
 
 // plotLatencies draws each measurement's latency percentiles. The bars share a logarithmic scale, so that the tail does
 // not dwarf the median.
-func plotLatencies(out io.Writer, results []benchResult) {
+func plotLatencies(out io.Writer, results []bench.Result) {
 	shortest, longest := time.Duration(math.MaxInt64), time.Duration(1)
 	for _, r := range results {
 		for _, w := range r.Within {

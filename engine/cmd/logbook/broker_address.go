@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net"
 	"net/url"
-	"os"
 	"path/filepath"
 	"regexp"
 	"strconv"
@@ -14,6 +13,7 @@ import (
 	"unicode"
 
 	"logbook/engine/internal/clients/clusterurl"
+	"logbook/engine/internal/storage/logdirs"
 	"logbook/engine/kafkaclient"
 	"logbook/engine/opener"
 )
@@ -26,19 +26,10 @@ func (o *globalFlags) targetKind() opener.Kind {
 		return opener.Kafka
 	case filepath.IsAbs(b) || strings.HasPrefix(b, ".") || strings.HasPrefix(b, "~"):
 		return opener.Directory
-	case !strings.ContainsAny(b, ":,") && (strings.Contains(strings.TrimSuffix(b, "/"), "/") || strings.HasSuffix(b, "/") && isDataDirectory(b)):
+	case !strings.ContainsAny(b, ":,") && (strings.Contains(strings.TrimSuffix(b, "/"), "/") || strings.HasSuffix(b, "/") && logdirs.IsDataDirectory(b)):
 		return opener.Directory
 	}
 	return opener.Brokers
-}
-
-func isDataDirectory(dir string) bool {
-	for _, name := range []string{"__cluster_metadata", "topics"} {
-		if _, err := os.Stat(filepath.Join(dir, name)); err == nil {
-			return true
-		}
-	}
-	return false
 }
 
 // kafkaOptions returns the bootstrap servers, TLS configuration and SASL mechanism for a kafka:// address in --broker.

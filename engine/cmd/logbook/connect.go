@@ -16,6 +16,7 @@ import (
 
 	"logbook/engine"
 	"logbook/engine/client"
+	"logbook/engine/internal/storage/logdirs"
 	"logbook/engine/internal/tlsfiles"
 	"logbook/engine/kafkaclient"
 	"logbook/engine/opener"
@@ -105,7 +106,7 @@ func (o *globalFlags) withLog(cmd *cobra.Command, f func(c logClient) error) err
 		return o.withDirectory(cmd, f)
 	}
 	err := o.withClient(func(c *client.Client) error { return f(c) })
-	if _, unreachable := errors.AsType[*net.OpError](err); unreachable && isDataDirectory(o.brokers) {
+	if _, unreachable := errors.AsType[*net.OpError](err); unreachable && logdirs.IsDataDirectory(o.brokers) {
 		return &hintedError{err, exitUnreachable, "to open the directory of that name, write ./" + o.brokers}
 	}
 	return err
@@ -116,7 +117,7 @@ func (o *globalFlags) withDirectory(cmd *cobra.Command, f func(c logClient) erro
 	if err != nil {
 		return usageError{err}
 	}
-	if cmd.CommandPath() != "logbook topic create" && !isDataDirectory(dir) {
+	if cmd.CommandPath() != "logbook topic create" && !logdirs.IsDataDirectory(dir) {
 		return fmt.Errorf(`%s is not a Logbook data directory; to create one there, run "logbook topic create"`, dir)
 	}
 	// Disable retention, so that reading a backup deletes nothing.

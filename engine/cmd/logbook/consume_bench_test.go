@@ -15,6 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"logbook/engine/internal/clients/bench"
 	"logbook/engine/kafkatest"
 	"logbook/engine/opener"
 	"logbook/engine/record"
@@ -135,9 +136,9 @@ func measureCPU(b *testing.B, ways map[string]filterWay) map[string]time.Duratio
 	used := map[string]time.Duration{}
 	for b.Loop() {
 		for name, way := range ways {
-			before := cpuTime()
+			before := bench.CPUTime()
 			n, outside := way()
-			used[name] += cpuTime() - before + outside
+			used[name] += bench.CPUTime() - before + outside
 			require.Equal(b, benchMatches, n, name)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"logbook/engine/internal/clients/query"
+	"logbook/engine/internal/clients/recordjson"
 	"logbook/engine/record"
 	"logbook/engine/wire"
 )
@@ -167,22 +168,13 @@ func (c *consumeCmd) printedForm(r *query.Record) record.Record {
 // withDecoded returns the lossless JSON form of a record, with the results of decoding it.
 func withDecoded(r *query.Record) any {
 	out := struct {
-		recordJSON
+		recordjson.Record
 		DecodedKey   json.RawMessage `json:"decoded_key,omitempty"`
 		DecodedValue json.RawMessage `json:"decoded_value,omitempty"`
 		DecodeError  string          `json:"decode_error,omitempty"`
-	}{recordJSON: asJSON(r.Topic, r.Partition, toWire(r.Record)), DecodedKey: r.DecodedKey, DecodedValue: r.DecodedValue}
+	}{Record: recordjson.New(r.Topic, r.Partition, toWire(r.Record)), DecodedKey: r.DecodedKey, DecodedValue: r.DecodedValue}
 	if r.Err != nil {
 		out.DecodeError = r.Err.Error()
-	}
-	return out
-}
-
-// asJSON returns the lossless JSON form of a record.
-func asJSON(topic string, partition int, r wire.Record) recordJSON {
-	out := recordJSON{Topic: topic, Partition: &partition, Offset: &r.Offset, Timestamp: r.Timestamp, Key: r.Key, Value: r.Value}
-	for _, h := range r.Headers {
-		out.Headers = append(out.Headers, headerJSON{Name: []byte(h.Key), Value: h.Value})
 	}
 	return out
 }

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"logbook/engine/internal/clients/envfile"
 	"logbook/engine/server"
 	"logbook/internal/spelling"
 )
@@ -99,14 +100,14 @@ func readEnvironment(warnings io.Writer) error {
 		case isServiceLink(name, value):
 			os.Unsetenv(name)
 		case isSecret(name):
-			if c := strings.Trim(value, "\"'"); value != "" && (trimBlanks(value) != value || len(c)+2 == len(value) && value[0] == value[len(value)-1]) {
+			if c := strings.Trim(value, "\"'"); value != "" && (envfile.TrimBlanks(value) != value || len(c)+2 == len(value) && value[0] == value[len(value)-1]) {
 				fmt.Fprintf(warnings, "logbook: %s has surrounding whitespace or quotes, which are treated as part of the secret\n", name)
 			}
 		default:
-			clean := trimBlanks(value)
+			clean := envfile.TrimBlanks(value)
 			if n := len(clean); n > 1 && clean[0] == clean[n-1] && (clean[0] == '"' || clean[0] == '\'') {
 				// Remove the quotes around the value, because "docker run --env-file" passes them through.
-				clean = trimBlanks(clean[1 : n-1])
+				clean = envfile.TrimBlanks(clean[1 : n-1])
 			}
 			if clean != value {
 				os.Setenv(name, clean)

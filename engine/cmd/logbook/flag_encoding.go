@@ -1,12 +1,13 @@
 package main
 
 import (
-	"bytes"
 	"encoding/base64"
 	"encoding/hex"
 	"errors"
 	"fmt"
 	"strings"
+
+	"logbook/engine/internal/clients/recordjson"
 )
 
 // encoding is the value of --encoding: text (verbatim), hex or base64.
@@ -35,21 +36,6 @@ func (e encoding) encode(b []byte) string {
 	return string(b)
 }
 
-// fromBase64 decodes standard or URL-safe base64, with or without padding.
-func fromBase64(b []byte) ([]byte, error) {
-	digits := base64.RawStdEncoding
-	if bytes.ContainsAny(b, "-_") {
-		digits = base64.RawURLEncoding
-	}
-	// The raw decoder takes no padding, so strip valid padding. Invalid padding is left in place, which makes decoding
-	// fail.
-	plain := bytes.TrimRight(b, "=")
-	if padding := len(b) - len(plain); padding > 2 || padding > 0 && len(b)%4 != 0 {
-		plain = b
-	}
-	return digits.AppendDecode([]byte{}, plain)
-}
-
 func (e encoding) decode(b []byte) ([]byte, error) {
 	switch e {
 	case "hex":
@@ -59,7 +45,7 @@ func (e encoding) decode(b []byte) ([]byte, error) {
 		}
 		return out, err
 	case "base64":
-		return fromBase64(b)
+		return recordjson.DecodeBase64(b)
 	}
 	return b, nil
 }

@@ -1,4 +1,3 @@
-// Logbook runs brokers, and produces to, consumes from and administers topics. See logbook --help.
 package main
 
 import (

@@ -5,6 +5,7 @@ import (
 	"io"
 
 	"logbook/engine/internal/clients/fileimport"
+	"logbook/engine/internal/clients/recordjson"
 	"logbook/engine/internal/quantity"
 )
 
@@ -25,7 +26,7 @@ func (s *jsonSource) next() input {
 		return input{err: err}
 	}
 	i := input{line: row.Line, size: row.Size}
-	if i.record, err = parseRecord(row.Record.Value); err != nil {
+	if i.record, err = recordjson.Parse(row.Record.Value); err != nil {
 		i.err = fmt.Errorf("line %d: %w", i.line, err)
 	}
 	if at := i.record.Timestamp; !at.IsZero() && quantity.LooksLikeSeconds(at.UnixMilli()) && !s.warned {

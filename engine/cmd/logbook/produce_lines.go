@@ -11,6 +11,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"logbook/engine/internal/clients/recordjson"
 	"logbook/engine/record"
 )
 
@@ -133,7 +134,7 @@ func (l *lineSource) checkForRecord(line []byte) error {
 	case consumed:
 		l.warn("line 1 is output of consume --json and is sent as plain text; parse it with --format json")
 	case jsonFlag:
-		if _, err := parseRecord(line); err == nil {
+		if _, err := recordjson.Parse(line); err == nil {
 			l.warn("line 1 looks like a record but is sent as plain text; parse it with --format json (--json only affects the output)")
 		}
 	}

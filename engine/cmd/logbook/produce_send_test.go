@@ -31,8 +31,8 @@ func TestReadAhead(t *testing.T) {
 		assert.Len(t, held, 2)
 
 		from <- record("c")
-		from <- input{err: errHeaders}
+		from <- input{err: assert.AnError}
 		_, err = readAhead(from)
-		assert.ErrorIs(t, err, errHeaders)
+		assert.ErrorIs(t, err, assert.AnError)
 	})
 }

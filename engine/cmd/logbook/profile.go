@@ -11,6 +11,8 @@ import (
 	"path/filepath"
 	"strings"
 	"unicode"
+
+	"logbook/engine/internal/clients/envfile"
 )
 
 // A profile is a file of LOGBOOK_* variables. The environment overrides the profile, and flags override both.
@@ -39,7 +41,7 @@ func findProfile(args []string) (name string, fromFlag bool) {
 // (fromFlag), the override is reported to notes.
 func loadProfile(name string, fromFlag bool, notes io.Writer) (loaded loadedProfile, _ error) {
 	switch {
-	case fromFlag && trimBlanks(name) == "":
+	case fromFlag && envfile.TrimBlanks(name) == "":
 		return loaded, usageError{errors.New("--profile is empty" + emptyValueHint)}
 	case name == "":
 		return loaded, nil
@@ -73,18 +75,18 @@ func loadProfile(name string, fromFlag bool, notes io.Writer) (loaded loadedProf
 	loaded = loadedProfile{path: path, settings: len(variables)}
 	for _, v := range variables {
 		if err := checkAssignment(v); err != nil {
-			return loaded, usageError{fmt.Errorf("invalid profile %s: line %d: %w", path, v.line, err)}
+			return loaded, usageError{fmt.Errorf("invalid profile %s: line %d: %w", path, v.Line, err)}
 		}
-		switch set := os.Getenv(v.name); {
+		switch set := os.Getenv(v.Name); {
 		case set == "":
-			if err := os.Setenv(v.name, v.value); err != nil {
+			if err := os.Setenv(v.Name, v.Value); err != nil {
 				return loaded, err
 			}
-		case set == v.value || !fromFlag:
-		case isSecret(v.name):
-			fmt.Fprintf(notes, "note: %s in the environment overrides the profile\n", v.name)
+		case set == v.Value || !fromFlag:
+		case isSecret(v.Name):
+			fmt.Fprintf(notes, "note: %s in the environment overrides the profile\n", v.Name)
 		default:
-			fmt.Fprintf(notes, "note: %s=%s in the environment overrides %s in the profile\n", v.name, redactPassword(set), redactPassword(v.value))
+			fmt.Fprintf(notes, "note: %s=%s in the environment overrides %s in the profile\n", v.Name, redactPassword(set), redactPassword(v.Value))
 		}
 	}
 	return loaded, nil
@@ -104,6 +106,14 @@ func readProfile(path string) ([]byte, error) {
 		return nil, fmt.Errorf("%s is larger than %d MiB", path, maxProfileBytes>>20)
 	}
 	return data, err
+}
+
+func parseProfile(data []byte) ([]envfile.Assignment, error) {
+	text, err := decodeText(data)
+	if err != nil {
+		return nil, err
+	}
+	return envfile.Parse(text)
 }
 
 // loadedProfile holds the path of the loaded settings file and the number of settings in it. It is passed to commands
@@ -128,20 +138,20 @@ func logProfile(ctx context.Context, logger *slog.Logger) {
 }
 
 // checkAssignment validates one NAME=value line of a profile.
-func checkAssignment(v assignment) error {
+func checkAssignment(v envfile.Assignment) error {
 	switch {
-	case !isKnownVariable(v.name) && hasPrefixFold(v.name, "LOGBOOK_"):
-		return unknownVariable(v.name)
-	case !isKnownVariable(v.name):
-		return fmt.Errorf("%s is not allowed; a profile sets LOGBOOK_* variables only", v.name)
-	case v.name == "LOGBOOK_PROFILE":
-		return fmt.Errorf("%s is not allowed; a profile cannot include another profile", v.name)
-	case v.value == "" && isSecret(v.name):
-		return fmt.Errorf("%s is set to an empty value; give it a value or remove the line", v.name)
-	case isSecret(v.name) && strings.ContainsFunc(v.value, unicode.IsControl):
-		return fmt.Errorf("%s is set to a value with a control character; use single quotes for a literal \\n", v.name)
-	case isServiceLink(v.name, v.value):
-		return fmt.Errorf("%s is set to an address; it must be a port number", v.name)
+	case !isKnownVariable(v.Name) && hasPrefixFold(v.Name, "LOGBOOK_"):
+		return unknownVariable(v.Name)
+	case !isKnownVariable(v.Name):
+		return fmt.Errorf("%s is not allowed; a profile sets LOGBOOK_* variables only", v.Name)
+	case v.Name == "LOGBOOK_PROFILE":
+		return fmt.Errorf("%s is not allowed; a profile cannot include another profile", v.Name)
+	case v.Value == "" && isSecret(v.Name):
+		return fmt.Errorf("%s is set to an empty value; give it a value or remove the line", v.Name)
+	case isSecret(v.Name) && strings.ContainsFunc(v.Value, unicode.IsControl):
+		return fmt.Errorf("%s is set to a value with a control character; use single quotes for a literal \\n", v.Name)
+	case isServiceLink(v.Name, v.Value):
+		return fmt.Errorf("%s is set to an address; it must be a port number", v.Name)
 	}
 	return nil
 }

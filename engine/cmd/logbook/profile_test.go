@@ -9,6 +9,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"logbook/engine/internal/clients/envfile"
 )
 
 func TestFindProfile(t *testing.T) {
@@ -126,5 +128,22 @@ func TestProfiles(t *testing.T) {
 		out, code = try("topic", "list", "--profile", filepath.Join(dir, "logbook", name+".env"))
 		assert.Equal(t, exitUsage, code, "%s: %s", name, out)
 		assert.NotContains(t, out, secret, name)
+	}
+}
+
+func TestProfileEncodings(t *testing.T) {
+	for name, c := range map[string]struct{ text, want, problem string }{
+		"byte-order mark":       {"\ufeffT=a", "a", ""},
+		"UTF-16":                {utf16Text("T=aé\r\n", true), "aé", ""},
+		"UTF-16 without a mark": {utf16Text("T=a\r\n", false), "", "line 1: expected NAME=value"},
+		"Latin 1":               {"H=b\nT=a\xe9", "", "is not UTF-8"},
+	} {
+		got, err := parseProfile([]byte(c.text))
+		if c.problem != "" {
+			assert.ErrorContains(t, err, c.problem, name)
+			continue
+		}
+		require.NoError(t, err, name)
+		assert.Equal(t, []envfile.Assignment{{Name: "T", Value: c.want, Line: 1}}, got, name)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -18,7 +19,7 @@ func TestCommandReportsIntactBatchesThatRecoveryDiscards(t *testing.T) {
 	dir := t.TempDir()
 	_, stderr, code := run(t, "", "topic", "create", "flights", "-p", "1", "-b", dir)
 	require.Zero(t, code, stderr)
-	intact, err := record.V2.AppendFrames(nil, []record.Record{{Timestamp: timeOf(1)}}, record.Encoding{BaseOffset: 1})
+	intact, err := record.V2.AppendFrames(nil, []record.Record{{Timestamp: time.UnixMilli(1)}}, record.Encoding{BaseOffset: 1})
 	require.NoError(t, err)
 	partition := filepath.Join(dir, "topics", "flights", "partition-000000")
 	require.NoError(t, os.WriteFile(filepath.Join(partition, "00000000000000000000.log"), slices.Concat(make([]byte, 512), intact), 0o600))

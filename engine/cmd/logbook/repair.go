@@ -11,6 +11,7 @@ import (
 
 	"logbook/engine/commitlog"
 	"logbook/engine/internal/storage/disk"
+	"logbook/engine/internal/storage/logdirs"
 	"logbook/engine/metadata"
 	"logbook/engine/node"
 	"logbook/engine/record"
@@ -52,7 +53,7 @@ The exit code is 1 if corruption remains.`,
 			if err != nil {
 				return usageError{err}
 			}
-			dirs, err := findLogDirs(dir)
+			dirs, err := logdirs.Find(dir)
 			if err != nil {
 				return err
 			}

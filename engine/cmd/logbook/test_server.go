@@ -14,6 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"logbook/engine/internal/testkit/testcontrol"
 	"logbook/engine/kafkatest"
 	"logbook/internal/faketb"
 )
@@ -39,7 +40,7 @@ closed, so it does not outlive a crashed test.
 A command is a line of standard input, or a request POST CONTROL/COMMAND/ARGUMENT/… with
 percent-encoded arguments. Each is answered by a line of JSON with "ok", and "result" or "error".
 
-` + controlHelp() + `
+` + testcontrol.Help() + `
 TYPE is a Kafka request, such as Produce or OffsetCommit. A fault hits the next such request; the
 options count=N or count=all select more, and skip=N lets N pass first. client=ID, topic=NAME and
 group=NAME select only the requests of one client.id, topic or group.
@@ -99,7 +100,7 @@ func runTestServer(ctx context.Context, opt kafkatest.Options, controlPort int, 
 	if err := faketb.Catch(func() { c = kafkatest.Start(t, opt) }); err != nil {
 		return err
 	}
-	s := &testServer{t: t, c: c, brokers: opt.Brokers}
+	s := testcontrol.New(t, c, opt.Brokers)
 	ln, err := (&net.ListenConfig{}).Listen(ctx, "tcp", fmt.Sprintf("127.0.0.1:%d", controlPort))
 	if err != nil {
 		return err
@@ -120,7 +121,7 @@ func runTestServer(ctx context.Context, opt kafkatest.Options, controlPort int, 
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	go func() {
-		s.serveLines(in, answers)
+		s.ServeLines(in, answers, maxLine)
 		if f, ok := in.(*os.File); ok {
 			if info, err := f.Stat(); err == nil && info.Mode()&(os.ModeNamedPipe|os.ModeSocket) != 0 {
 				stop() // the process that started this server has closed standard input

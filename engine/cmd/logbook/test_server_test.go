@@ -10,6 +10,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"logbook/engine/internal/testkit/testcontrol"
 )
 
 // "logbook test-server" accepts fault injection commands on standard input and over HTTP.
@@ -31,7 +33,7 @@ func TestTestServer(t *testing.T) {
 	}
 	must("", "topic", "create", "t")
 	must("a\n", "produce", "t")
-	send := func(line string) (r controlResponse) {
+	send := func(line string) (r testcontrol.Response) {
 		_, err := in.Write([]byte(line + "\n"))
 		require.NoError(t, err)
 		require.NoError(t, responses.Decode(&r))
@@ -85,4 +87,10 @@ func TestTestServerFixedPorts(t *testing.T) {
 		assert.Empty(t, stdout, flags)
 		assert.Contains(t, stderr, want, flags)
 	}
+}
+
+func TestParseInitialTopics(t *testing.T) {
+	topics, err := parseInitialTopics([]string{"a", " b:2"}, 1)
+	require.NoError(t, err)
+	assert.Equal(t, map[string]int{"a": 1, "b": 2}, topics)
 }

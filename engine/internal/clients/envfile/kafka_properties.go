@@ -1,4 +1,4 @@
-package main
+package envfile
 
 // kafkaClientProperties maps Kafka client properties to the equivalent LOGBOOK_* variables, for use in error messages.
 var kafkaClientProperties = map[string]string{

@@ -1,4 +1,4 @@
-package main
+package testcontrol
 
 import (
 	"encoding/json"
@@ -8,16 +8,14 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
-	"github.com/stretchr/testify/require"
 
 	"logbook/engine/kafkatest"
 	"logbook/internal/faketb"
 )
 
-func TestTestServerCommands(t *testing.T) {
-	topics, err := parseInitialTopics([]string{"a", " b:2"}, 1)
-	require.NoError(t, err)
-	s := &testServer{t: faketb.New(t.Name()), brokers: 1}
+func TestCommands(t *testing.T) {
+	topics := map[string]int{"a": 1, "b": 2}
+	s := &Server{t: faketb.New(t.Name()), brokers: 1}
 	s.c = kafkatest.Start(s.t, kafkatest.Options{Topics: topics})
 	defer s.t.Close()
 	for _, step := range [][2]string{
@@ -61,28 +59,10 @@ func TestTestServerCommands(t *testing.T) {
 	}
 }
 
-func TestTestServerRefusesALongLineAndContinues(t *testing.T) {
+func TestServerRefusesALongLineAndContinues(t *testing.T) {
+	const maxLine = 1 << 20
 	var out strings.Builder
-	s := &testServer{t: faketb.New(t.Name())}
-	s.serveLines(strings.NewReader(strings.Repeat("x", maxLine+10000)+"\nnext"), json.NewEncoder(&out))
+	s := &Server{t: faketb.New(t.Name())}
+	s.ServeLines(strings.NewReader(strings.Repeat("x", maxLine+10000)+"\nnext"), json.NewEncoder(&out), maxLine)
 	assert.Regexp(t, `^.*exceeds the limit.*\n.*unknown command ."next.*\n$`, out.String())
-}
-
-func TestSplitCommand(t *testing.T) {
-	for line, want := range map[string][]string{
-		" a  b\r\n":                   {"a", "b"},
-		`"x" 'y' {"a":1} {broken ' [`: {`"x"`, "'y'", `{"a":1}`, "{broken", "'", "["},
-		`"x \"y\"\n" 'x y' z`:         {"x \"y\"\n", "x y", "z"},
-		`{"id": "s"} [1, 2]`:          {`{"id": "s"}`, "[1, 2]"},
-		`{'id': 's'}`:                 nil,
-		`{"id": "s"`:                  nil,
-		`"x y`:                        nil,
-		"\"x \xff\"":                  nil,
-		`'{"id": "s"'`:                {`{"id": "s"`},
-		`"x y"z`:                      nil,
-	} {
-		got, err := splitCommand(line)
-		assert.Equal(t, want, got, line)
-		assert.Equal(t, want == nil, err != nil, line)
-	}
 }

@@ -1,8 +1,7 @@
-package main
+package recordjson
 
 import (
 	"bytes"
-	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -14,102 +13,14 @@ import (
 	"logbook/engine/record"
 )
 
-// recordJSON is the lossless record format that consume --json prints and produce --format json reads.
-type recordJSON struct {
-	Topic     string       `json:"topic,omitempty"`
-	Partition *int         `json:"partition,omitempty"`
-	Offset    *int64       `json:"offset,omitempty"`
-	Timestamp *int64       `json:"timestamp_ms,omitempty"`
-	Key       jsonBytes    `json:"key"`
-	Value     jsonBytes    `json:"value"`
-	Headers   []headerJSON `json:"headers,omitempty"`
-}
-
-// headerJSON is a record header. Headers are encoded as a list because names may repeat.
-type headerJSON struct {
-	Name  jsonBytes `json:"name"`
-	Value jsonBytes `json:"value"`
-}
-
-// jsonBytes encodes bytes as null, as a string if they are valid UTF-8, or else as {"base64":"…"}.
-type jsonBytes []byte
-
-func (b jsonBytes) MarshalJSON() ([]byte, error) {
-	switch {
-	case b == nil:
-		return []byte("null"), nil
-	case utf8.Valid(b):
-		var out bytes.Buffer
-		e := json.NewEncoder(&out)
-		e.SetEscapeHTML(false)
-		err := e.Encode(string(b))
-		return bytes.TrimSuffix(out.Bytes(), []byte("\n")), err
-	}
-	return json.Marshal(map[string]string{"base64": base64.StdEncoding.EncodeToString(b)})
-}
-
-func (b *jsonBytes) UnmarshalJSON(data []byte) error {
-	*b = nil
-	switch data[0] {
-	case 'n':
-		return nil
-	case '"':
-		if !utf8.Valid(data) {
-			return b.unquoteBinary(data[1 : len(data)-1])
-		}
-		var s string
-		err := json.Unmarshal(data, &s)
-		if err == nil && strings.ContainsRune(s, utf8.RuneError) && !bytes.Contains(bytes.ToLower(data), []byte(`\ufffd`)) &&
-			!bytes.ContainsRune(data, utf8.RuneError) {
-			err = errors.New("a string in the JSON record has an unpaired surrogate, such as \\ud800")
-		}
-		*b = []byte(s)
-		return err
-	case '{':
-		var coded map[string]json.RawMessage
-		if err := json.Unmarshal(data, &coded); err != nil || len(coded) != 1 || coded["base64"] == nil {
-			break
-		}
-		var text *string
-		if err := json.Unmarshal(coded["base64"], &text); err == nil && text != nil {
-			if raw, err := fromBase64([]byte(*text)); err == nil {
-				*b = raw
-				return nil
-			}
-		}
-		return errors.New(`cannot decode a {"base64": ...} object in the JSON record: the base64 field is not valid base64`)
-	}
-	var text bytes.Buffer // any other JSON value is stored as compact JSON text
-	err := json.Compact(&text, data)
-	*b = text.Bytes()
-	return err
-}
-
-// unquoteBinary decodes the content of a JSON string, keeping the bytes that encoding/json would replace with U+FFFD.
-func (b *jsonBytes) unquoteBinary(text []byte) error {
-	for len(text) > 0 {
-		n := 0
-		for n < len(text) && text[n] < utf8.RuneSelf {
-			n++
-		}
-		var ascii string
-		if err := json.Unmarshal(fmt.Appendf(nil, `"%s"`, text[:n]), &ascii); err != nil {
-			return err
-		}
-		end := min(n+1, len(text))
-		*b, text = append(append(*b, ascii...), text[n:end]...), text[end:]
-	}
-	return nil
-}
-
 // isFromKcat reports whether the JSON document is output of "kcat -J", whose strings may contain raw binary data.
 func isFromKcat(document []byte) bool {
 	var r struct{ Tstype, Offset, Payload json.RawMessage }
 	return json.Unmarshal(document, &r) == nil && r.Tstype != nil && r.Offset != nil && r.Payload != nil
 }
 
-// parseRecord parses a record in the format of consume --json or kcat -J.
-func parseRecord(document []byte) (record.Record, error) {
+// Parse parses a record in the format of consume --json or kcat -J.
+func Parse(document []byte) (record.Record, error) {
 	var r record.Record
 	if !utf8.Valid(document) && !isFromKcat(document) {
 		return r, errors.New(`the JSON record contains invalid UTF-8; encode binary data as {"base64":"…"}`)
@@ -147,7 +58,7 @@ func parseRecord(document []byte) (record.Record, error) {
 	return r, err
 }
 
-// fieldAliases maps the field names of kcat and rpk to those of recordJSON.
+// fieldAliases maps the field names of kcat and rpk to those of Record.
 var fieldAliases = map[string]string{"payload": "value", "ts": "timestamp_ms", "timestamp": "timestamp_ms"}
 
 func parseField(r *record.Record, field string, text json.RawMessage) error {
@@ -174,7 +85,7 @@ func parseField(r *record.Record, field string, text json.RawMessage) error {
 		if ms > maxTime || ms < -maxTime {
 			return fmt.Errorf("the timestamp %d ms is %d years from 1970, outside the supported timestamp range", ms, ms/(365*24*3600*1000))
 		}
-		r.Timestamp = timeOf(ms)
+		r.Timestamp = time.UnixMilli(ms)
 	case "topic", "partition", "offset", "tstype", "broker": // ignore the fields that describe where the record was originally read
 	case "decoded_key", "decoded_value", "decode_error": // ignore what consume derived from the stored bytes
 	default:
@@ -251,7 +162,7 @@ var errHeaders = errors.New(`headers must have the form {"name":"value"} or [{"n
 // parseHeader parses one header object in a list.
 func parseHeader(h *record.Header, text json.RawMessage) error {
 	var x struct {
-		headerJSON
+		header
 		Key *string `json:"key"` // rpk uses "key" instead of "name"
 	}
 	d := json.NewDecoder(bytes.NewReader(text))

@@ -1,4 +1,5 @@
-package main
+// Package envfile parses files of NAME=value lines, such as the profiles of the logbook command.
+package envfile
 
 import (
 	"errors"
@@ -7,64 +8,48 @@ import (
 	"regexp"
 	"strings"
 	"unicode"
-	"unicode/utf8"
-
-	utf "golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
 )
 
-// assignment is a NAME=value line in a profile.
-type assignment struct {
-	name, value string
-	line        int
+// Assignment is a NAME=value line in a profile.
+type Assignment struct {
+	Name, Value string
+	Line        int
 }
 
-// profileParser parses a profile. Its errors give line numbers but never values, which may be secrets.
-type profileParser struct {
+// parser parses a profile. Its errors give line numbers but never values, which may be secrets.
+type parser struct {
 	lines []string
 	at    int               // index of the current line
 	above map[string]string // variables set on earlier lines
 }
 
-// parseProfile parses NAME=value lines in shell or Docker env-file syntax. Single-quoted values are literal. Elsewhere,
+// Parse parses NAME=value lines in shell or Docker env-file syntax. Single-quoted values are literal. Elsewhere,
 // $NAME and ${NAME} expand variables set earlier in the file, and any other $ is literal.
-func parseProfile(data []byte) ([]assignment, error) {
-	text, err := decodeText(data)
-	if err != nil {
-		return nil, err
-	}
-	p := profileParser{lines: strings.Split(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text), "\n"), above: map[string]string{}}
-	var out []assignment
+func Parse(text string) ([]Assignment, error) {
+	p := parser{lines: strings.Split(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text), "\n"), above: map[string]string{}}
+	var out []Assignment
 	first := map[string]int{}
 	for ; p.at < len(p.lines); p.at++ {
-		line := trimBlanks(p.lines[p.at])
+		line := TrimBlanks(p.lines[p.at])
 		if line == "" || line[0] == '#' {
 			continue
 		}
-		a := assignment{line: p.at + 1}
-		if a.name, a.value, err = p.parseAssignment(p.lines[p.at]); err != nil {
-			return nil, fmt.Errorf("line %d: %w", a.line, err)
+		a := Assignment{Line: p.at + 1}
+		var err error
+		if a.Name, a.Value, err = p.parseAssignment(p.lines[p.at]); err != nil {
+			return nil, fmt.Errorf("line %d: %w", a.Line, err)
 		}
-		if n := first[a.name]; n > 0 && p.above[a.name] != a.value {
-			return nil, fmt.Errorf("line %d sets %s to a different value than line %d; remove one of them", a.line, a.name, n)
+		if n := first[a.Name]; n > 0 && p.above[a.Name] != a.Value {
+			return nil, fmt.Errorf("line %d sets %s to a different value than line %d; remove one of them", a.Line, a.Name, n)
 		}
-		first[a.name], p.above[a.name] = a.line, a.value
+		first[a.Name], p.above[a.Name] = a.Line, a.Value
 		out = append(out, a)
 	}
 	return out, nil
 }
 
-// decodeText decodes UTF-8, or UTF-16 with a byte-order mark.
-func decodeText(data []byte) (string, error) {
-	text, _, err := transform.Bytes(utf.BOMOverride(transform.Nop), data)
-	if err != nil || !utf8.Valid(text) {
-		return "", errors.New("the file is not UTF-8; save it as UTF-8")
-	}
-	return string(text), nil
-}
-
-// trimBlanks trims whitespace, including zero-width spaces.
-func trimBlanks(s string) string {
+// TrimBlanks trims whitespace, including zero-width spaces.
+func TrimBlanks(s string) string {
 	return strings.TrimFunc(s, func(r rune) bool { return unicode.IsSpace(r) || r == '\u200b' })
 }
 
@@ -78,15 +63,15 @@ var (
 )
 
 // parseAssignment parses one assignment, consuming further lines if a quoted value spans them.
-func (p *profileParser) parseAssignment(line string) (name, value string, err error) {
+func (p *parser) parseAssignment(line string) (name, value string, err error) {
 	at := strings.IndexAny(line, "=:")
 	if at < 0 {
 		return "", "", errors.New("expected NAME=value")
 	}
-	name = trimBlanks(line[:at])
+	name = TrimBlanks(line[:at])
 	for _, word := range []string{"export", "set"} { // accept sh and cmd.exe syntax
-		if rest, ok := strings.CutPrefix(name, word); ok && rest != trimBlanks(rest) {
-			name = trimBlanks(rest)
+		if rest, ok := strings.CutPrefix(name, word); ok && rest != TrimBlanks(rest) {
+			name = TrimBlanks(rest)
 		}
 	}
 	if equivalent, ok := kafkaClientProperties[name]; ok {
@@ -96,7 +81,7 @@ func (p *profileParser) parseAssignment(line string) (name, value string, err er
 		return "", "", fmt.Errorf("expected NAME=value; the name before %q may contain only letters, digits and _", line[at])
 	}
 	value = line[at+1:]
-	trimmed := trimBlanks(value)
+	trimmed := TrimBlanks(value)
 	if trimmed == "" {
 		return name, "", nil
 	}
@@ -120,19 +105,19 @@ func (p *profileParser) parseAssignment(line string) (name, value string, err er
 	if second := secondAssignment.FindStringSubmatch(value); second != nil {
 		return "", "", fmt.Errorf("a second variable, %s, is set on the same line; put each variable on its own line", second[1])
 	}
-	value, err = p.expand(trimBlanks(value), false)
+	value, err = p.expand(TrimBlanks(value), false)
 	return name, value, err
 }
 
 // readQuoted reads a value up to its closing quote, which may be on a later line.
-func (p *profileParser) readQuoted(rest string, quote byte) (string, error) {
+func (p *parser) readQuoted(rest string, quote byte) (string, error) {
 	for text := ""; ; {
 		for i := 0; i < len(rest); i++ {
 			switch {
 			case rest[i] == '\\' && i+1 < len(rest) && (quote == '"' || rest[i+1] == quote):
 				i++
 			case rest[i] == quote:
-				if after := trimBlanks(rest[i+1:]); after != "" && after[0] != '#' {
+				if after := TrimBlanks(rest[i+1:]); after != "" && after[0] != '#' {
 					return "", errors.New("unexpected text after the closing quote; escape a quote inside a value as \\\"")
 				}
 				return text + rest[:i], nil
@@ -147,7 +132,7 @@ func (p *profileParser) readQuoted(rest string, quote byte) (string, error) {
 }
 
 // expand substitutes previously set variables and interprets escapes.
-func (p *profileParser) expand(value string, quoted bool) (string, error) {
+func (p *parser) expand(value string, quoted bool) (string, error) {
 	if n := len(value); n > 2 && (value[0] == '`' && value[n-1] == '`' || strings.HasPrefix(value, "$(") && value[n-1] == ')') {
 		return "", errors.New("command substitution is not supported; paste the command's output, or use single quotes for a literal value")
 	}

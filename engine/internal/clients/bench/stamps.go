@@ -1,4 +1,4 @@
-package main
+package bench
 
 import (
 	"encoding/binary"
@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// stampBytes is the size of the stamp that starts each benchmark record.
-const stampBytes = 8
+// StampBytes is the size of the stamp that starts each benchmark record.
+const StampBytes = 8
 
 // A recordStamper tells the records of one measurement from all others in the topic. Its stamps
 // are consecutive numbers from a random start, so they fit in the smallest value, whereas a key or
@@ -32,7 +32,7 @@ func (s *recordStamper) stamp(values [][]byte) uint64 {
 
 // identify returns the number of a value, or false if s did not stamp it.
 func (s *recordStamper) identify(value []byte) (n uint64, ok bool) {
-	if len(value) < stampBytes {
+	if len(value) < StampBytes {
 		return 0, false
 	}
 	n = binary.BigEndian.Uint64(value) - s.first

@@ -1,4 +1,4 @@
-package main
+package bench
 
 import (
 	"bytes"
@@ -12,15 +12,15 @@ import (
 
 // relay measures the network baseline: a TCP relay that stores nothing. Each writer sends on one connection and reads
 // its bytes back on another.
-func (b *benchCmd) relay(ctx context.Context) (benchResult, error) {
+func (b *Workload) relay(ctx context.Context) (Result, error) {
 	in, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
-		return benchResult{}, err
+		return Result{}, err
 	}
 	defer in.Close()
 	out, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
-		return benchResult{}, err
+		return Result{}, err
 	}
 	defer out.Close()
 	var to, from []net.Conn
@@ -31,10 +31,10 @@ func (b *benchCmd) relay(ctx context.Context) (benchResult, error) {
 		}
 		relays.Wait()
 	}()
-	for range b.writers {
+	for range b.Writers {
 		ends, err := connectRelay(in, out)
 		if err != nil {
-			return benchResult{}, err
+			return Result{}, err
 		}
 		to, from = append(to, ends.to), append(from, ends.from)
 		relays.Go(func() {
@@ -47,7 +47,7 @@ func (b *benchCmd) relay(ctx context.Context) (benchResult, error) {
 		})
 	}
 	c := b.startMeasurement()
-	size := b.batch * b.size
+	size := b.Batch * b.Size
 	err = b.runWriters(ctx, c, func(w int, due time.Time) error {
 		sent := make(chan error, 1)
 		go func() { _, err := to[w].Write(bytes.Join(b.newBatch(), nil)); sent <- err }()
@@ -56,7 +56,7 @@ func (b *benchCmd) relay(ctx context.Context) (benchResult, error) {
 			return werr
 		}
 		if err == nil {
-			c.observe(b.batch, due)
+			c.observe(b.Batch, due)
 		}
 		return err
 	})
@@ -80,16 +80,16 @@ func connectRelay(in, out net.Listener) (p pipeEnds, err error) {
 }
 
 // file measures the disk baseline: sequential writes to one file, with an fsync after each batch.
-func (b *benchCmd) file(ctx context.Context) (benchResult, error) {
+func (b *Workload) file(ctx context.Context) (Result, error) {
 	f, err := os.CreateTemp("", "logbook-bench-")
 	if err != nil {
-		return benchResult{}, err
+		return Result{}, err
 	}
 	defer os.Remove(f.Name())
 	defer f.Close()
 	const size = 64 << 20
 	if err := f.Truncate(size); err != nil {
-		return benchResult{}, err
+		return Result{}, err
 	}
 	c := b.startMeasurement()
 	at := int64(0)
@@ -100,13 +100,13 @@ func (b *benchCmd) file(ctx context.Context) (benchResult, error) {
 			at = 0
 		}
 		if _, err := f.WriteAt(all, at); err != nil {
-			return benchResult{}, err
+			return Result{}, err
 		}
 		if err := f.Sync(); err != nil {
-			return benchResult{}, err
+			return Result{}, err
 		}
 		at += int64(len(all))
-		c.observe(b.batch, due)
+		c.observe(b.Batch, due)
 	}
 	return b.result("file", c), ctx.Err()
 }

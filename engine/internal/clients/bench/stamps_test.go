@@ -1,4 +1,4 @@
-package main
+package bench
 
 import (
 	"bytes"
@@ -20,12 +20,12 @@ func foreignValues() [][]byte {
 
 	timestamp := binary.BigEndian.AppendUint64(nil, uint64(time.Now().UnixNano()))
 	return append(other, nil, []byte{}, []byte("short"), []byte("100000000"), timestamp,
-		make([]byte, stampBytes), bytes.Repeat([]byte{0xff}, 1024))
+		make([]byte, StampBytes), bytes.Repeat([]byte{0xff}, 1024))
 }
 
 // A sharedBroker is a broker whose consumer also gets foreign records, even during a freeze, and
 // gets each record twice.
-type sharedBroker struct{ benchBroker }
+type sharedBroker struct{ Broker }
 
 func (s sharedBroker) read(ctx context.Context, from []int64, visit func([]byte)) error {
 	go func() {
@@ -36,20 +36,20 @@ func (s sharedBroker) read(ctx context.Context, from []int64, visit func([]byte)
 		}
 	}()
 
-	return s.benchBroker.read(ctx, from, func(value []byte) {
+	return s.Broker.read(ctx, from, func(value []byte) {
 		visit(value)
 		visit(value)
 	})
 }
 
-func TestBenchEndToEndIgnoresForeignRecords(t *testing.T) {
+func TestEndToEndIgnoresForeignRecords(t *testing.T) {
 	for _, freeze := range []time.Duration{0, 500 * time.Millisecond, time.Hour} {
 		t.Run(fmt.Sprint("a final stall of ", freeze), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				measure := func(shared bool) benchResult {
+				measure := func(shared bool) Result {
 					freezing := newFreezingBroker(800*time.Millisecond, freeze)
 					freezing.onlyReads = true
-					var broker benchBroker = freezing
+					var broker Broker = freezing
 					if shared {
 						broker = sharedBroker{freezing}
 					}
@@ -71,7 +71,7 @@ func TestBenchEndToEndIgnoresForeignRecords(t *testing.T) {
 // A sliceBroker has one partition, and takes a millisecond to write a batch or to read a record.
 // It serves one writer.
 type sliceBroker struct {
-	benchBroker
+	Broker
 	log [][]byte
 }
 
@@ -91,10 +91,10 @@ func (s *sliceBroker) read(ctx context.Context, from []int64, visit func([]byte)
 	return nil
 }
 
-func TestBenchConsumeCountsOnlyWhatItProduced(t *testing.T) {
+func TestConsumeCountsOnlyWhatItProduced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := oneSecondBench(10)
-		b.writers = 1
+		b.Writers = 1
 		broker := &sliceBroker{}
 		_, err := b.produce(t.Context(), broker, 1) // an earlier run
 		require.NoError(t, err)
@@ -105,7 +105,7 @@ func TestBenchConsumeCountsOnlyWhatItProduced(t *testing.T) {
 		r, err := b.consume(t.Context(), broker, starts)
 		require.NoError(t, err)
 
-		read := 1000 * b.batch / (b.batch + len(foreignValues()))
+		read := 1000 * b.Batch / (b.Batch + len(foreignValues()))
 		assert.InDelta(t, read, r.Records, 2)
 	})
 }
@@ -113,7 +113,7 @@ func TestBenchConsumeCountsOnlyWhatItProduced(t *testing.T) {
 func TestDeliveryTrackerForgetsConsumedBatches(t *testing.T) {
 	tracker := newDeliveryTracker(3)
 	tracker.stamper.first = 1<<64 - 2 // so that the stamps wrap around
-	b := &benchCmd{size: stampBytes, batch: 3}
+	b := &Workload{Size: StampBytes, Batch: 3}
 	batches := [][][]byte{b.newBatch(), b.newBatch()}
 	for i, values := range batches {
 		tracker.add(values, time.Unix(int64(i), 0))

@@ -1,8 +1,9 @@
-package main
+package recordjson
 
 import (
 	"encoding/json"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -21,11 +22,11 @@ func FuzzJSON(f *testing.F) {
 		if twice {
 			in.Headers = append(in.Headers, in.Headers[0])
 		}
-		line, err := json.Marshal(asJSON("t", 0, in))
+		line, err := json.Marshal(New("t", 0, in))
 		require.NoError(t, err)
-		out, err := parseRecord(line)
+		out, err := Parse(line)
 		require.NoError(t, err, string(line))
-		want := record.Record{Key: key, Value: value, Timestamp: timeOf(7)}
+		want := record.Record{Key: key, Value: value, Timestamp: time.UnixMilli(7)}
 		for _, h := range in.Headers {
 			want.Headers = append(want.Headers, record.Header{Key: h.Key, Value: h.Value})
 		}

@@ -1,27 +1,14 @@
-package main
+package envfile
 
 import (
 	"strings"
 	"testing"
-	"unicode/utf16"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
-// utf16Text encodes s as UTF-16LE, optionally with a byte-order mark.
-func utf16Text(s string, mark bool) string {
-	var b strings.Builder
-	if mark {
-		s = "\ufeff" + s
-	}
-	for _, u := range utf16.Encode([]rune(s)) {
-		b.Write([]byte{byte(u), byte(u >> 8)})
-	}
-	return b.String()
-}
-
-func TestProfileLines(t *testing.T) {
+func TestParse(t *testing.T) {
 	t.Setenv("OUTSIDE", "a variable of the environment")
 	for name, c := range map[string]struct{ text, want, problem string }{
 		"plain":                    {"T=abc", "abc", ""},
@@ -50,10 +37,6 @@ func TestProfileLines(t *testing.T) {
 		"cmd.exe syntax":           {"set T=a\r\n\r\n", "a", ""},
 		"CR line endings":          {"H=b\rT=a\r", "a", ""},
 		"YAML syntax":              {"T: a", "a", ""},
-		"byte-order mark":          {"\ufeffT=a", "a", ""},
-		"UTF-16":                   {utf16Text("T=aé\r\n", true), "aé", ""},
-		"UTF-16 without a mark":    {utf16Text("T=a\r\n", false), "", "line 1: expected NAME=value"},
-		"Latin 1":                  {"H=b\nT=a\xe9", "", "is not UTF-8"},
 		"curly quotes":             {"T=“a”", "", "typographic quotes"},
 		"twice":                    {"T=a\nT=b", "", "line 2 sets T to a different value than line 1"},
 		"twice the same":           {"T=a\nT=a", "a", ""},
@@ -67,7 +50,7 @@ func TestProfileLines(t *testing.T) {
 		"no =":                     {"H=a\nT secret", "", "line 2: expected NAME=value"},
 		"no name":                  {"=secret", "", "line 1: expected NAME=value"},
 	} {
-		got, err := parseProfile([]byte(c.text))
+		got, err := Parse(c.text)
 		if c.problem != "" {
 			assert.ErrorContains(t, err, c.problem, name)
 			assert.NotContains(t, err.Error(), "secret", name)
@@ -75,8 +58,8 @@ func TestProfileLines(t *testing.T) {
 		}
 		require.NoError(t, err, name)
 		for _, a := range got {
-			if a.name == "T" {
-				assert.Equal(t, c.want, a.value, name)
+			if a.Name == "T" {
+				assert.Equal(t, c.want, a.Value, name)
 			}
 		}
 		assert.NotEmpty(t, got, name)
@@ -89,12 +72,12 @@ func FuzzProfile(f *testing.F) {
 	f.Add("T=\"\\", "\\$")
 	f.Add("a: ${b}\n", "#")
 	f.Fuzz(func(t *testing.T, file, value string) {
-		_, _ = parseProfile([]byte(file))
+		_, _ = Parse(file)
 		if strings.ToValidUTF8(value, "") != value || strings.ContainsAny(value, "'\r\x00\ufeff\\") {
 			return
 		}
-		got, err := parseProfile([]byte("T='" + value + "'"))
+		got, err := Parse("T='" + value + "'")
 		require.NoError(t, err)
-		require.Equal(t, value, got[0].value)
+		require.Equal(t, value, got[0].Value)
 	})
 }

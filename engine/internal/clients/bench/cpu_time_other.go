@@ -1,0 +1,8 @@
+//go:build !unix
+
+package bench
+
+import "time"
+
+// CPUTime returns 0, because getrusage is not available on this platform.
+func CPUTime() time.Duration { return 0 }
