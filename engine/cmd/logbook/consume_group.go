@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"errors"
-	"fmt"
 
 	"github.com/spf13/cobra"
 
@@ -63,7 +62,6 @@ func (c *consumeCmd) consumeInGroup(cmd *cobra.Command, cl logClient, topics []s
 		return errors.Join(c.explainOutOfRange(cmd, cl.Stream().Transport(), m, gone), without(err, gone))
 	}
 	if errors.Is(err, relay.ErrUnread) {
-		err = fmt.Errorf("%w; after %v without progress, they are left uncommitted", err, r.Patience)
 		return &hintedError{err, exitFailed, "read the output while the command runs; for a slow reader, raise --timeout"}
 	}
 	return err

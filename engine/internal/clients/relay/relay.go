@@ -21,6 +21,10 @@ const (
 	pollInterval = 100 * time.Millisecond
 	// stopWait is how long a commit, or the wait for a pipe's reader, may go on after a stop.
 	stopWait = 3 * time.Second
+	// workTime is how long a reader that has taken records may pause at the end. A buffered reader
+	// takes hundreds at once, and is silent while it works on them. It is below a member's default
+	// HandlingTimeout, so that the commit can still succeed.
+	workTime = 4 * time.Minute
 )
 
 // ErrUnread means that Run gave up waiting for a pipe's reader.
@@ -32,7 +36,7 @@ type Relay struct {
 	Out    *sink.Writer
 	// Print writes a record to Out, or skips it. It returns false after the last record.
 	Print func(stream.Delivered) (more bool, err error)
-	// Patience is how long a pipe's reader may pause, once the last record is printed.
+	// Patience is how long to wait, after the last record, for a pipe's reader that has taken nothing.
 	Patience time.Duration
 	// Warn gets the reason why records will come again after a stop, which is no failure.
 	Warn func(error)
@@ -123,6 +127,7 @@ func (r *Relay) drain(ctx context.Context) error {
 	defer cancel()
 
 	var arrived int64
+	patience := r.Patience
 	var idle time.Duration // the sum of the pauses, which leaves out a Ctrl-Z
 	for pause := 100 * time.Microsecond; ; pause = min(2*pause, pollInterval) {
 		progress, err := r.commitArrived(ctx)
@@ -131,6 +136,7 @@ func (r *Relay) drain(ctx context.Context) error {
 		}
 		if progress.Arrived > arrived {
 			arrived, idle = progress.Arrived, 0
+			patience = max(patience, workTime)
 		}
 
 		switch {
@@ -139,8 +145,9 @@ func (r *Relay) drain(ctx context.Context) error {
 		case late.Err() != nil:
 			r.Warn(ErrUnread)
 			return ctx.Err()
-		case idle > r.Patience && ctx.Err() == nil:
-			return ErrUnread
+		case idle > patience && ctx.Err() == nil:
+			return fmt.Errorf("%w; after %v without progress, they are left uncommitted",
+				ErrUnread, patience)
 		}
 
 		time.Sleep(pause)

@@ -144,6 +144,22 @@ func TestEndWaitsForASlowReader(t *testing.T) {
 	})
 }
 
+func TestEndWaitsLongerForAReaderThatHasStarted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		busy, absent := newRig(t, 9).start(), newRig(t, 9).start()
+		busy.read(lineBytes)
+		time.Sleep(3 * time.Minute)
+
+		require.Len(t, absent.done, 1)
+		assert.ErrorIs(t, <-absent.done, ErrUnread)
+		assert.Zero(t, absent.committed())
+
+		busy.read(9 * lineBytes)
+		assert.NoError(t, <-busy.done)
+		assert.Equal(t, 10, busy.committed())
+	})
+}
+
 func TestUnreadRecordsStayUncommitted(t *testing.T) {
 	leave := func(r *rig) { r.reader.Close() }
 	stop := func(r *rig) { r.stop() }
