@@ -17,3 +17,10 @@ func TestQuantitiesAreStoredAsTextWithANote(t *testing.T) {
 		require.Equal(t, isQuantity, strings.Contains(notes, `"b" is stored as text`), cell)
 	}
 }
+
+func TestAFractionInAnyColumnShowsTheDecimalPoint(t *testing.T) {
+	checkCSV(t, map[string]csvCase{
+		"a number": {text: "volt;temp\n3.301;21.5\n", last: `{"volt":3.301,"temp":21.5}`},
+		"text":     {text: "sold;version\n3.301;1.5\n3.302;beta\n", err: "may separate thousands"},
+	})
+}

@@ -13,6 +13,16 @@ func findHeader(rows []sampleRow) int {
 	if wide > 0 && wide <= len(rows)-wide && rows[wide].afterBlank {
 		return wide
 	}
+
+	// A line of the preamble may have three cells too, as a balance and its currency do.
+	width := 0
+	for i, row := range rows[:(len(rows)+1)/2] {
+		if row.afterBlank && width > 2 && countFilled(row.cells) > width && namesValues(rows[i:]) {
+			return i
+		}
+		width = max(width, len(row.cells))
+	}
+
 	for i, row := range rows {
 		if countFilled(row.cells[1:]) > 0 {
 			return i
@@ -49,6 +59,29 @@ func (l *csvLayout) checkTitle(opt *Options) error {
 	return fmt.Errorf("line %d: cannot tell whether %.40q is a title or the header of one column; "+
 		"if it is a title, use %s; if it is the header, %s", title.line, title.cells[0],
 		opt.spell("HeaderLine", l.firstLine), l.oneColumnAdvice(opt))
+}
+
+// checkPreamble returns an error if the table's first rows could be a preamble that is as wide as
+// the table: a blank line follows them, and then a row that names the values below it.
+func (l *csvLayout) checkPreamble(opt *Options) error {
+	for i, row := range l.table[:min(len(l.table), maxPreamble)] {
+		if i == 0 || !row.afterBlank {
+			continue
+		}
+		if slices.Equal(row.cells, l.table[0].cells) || !namesOnlyValues(l.table[i:]) {
+			return nil
+		}
+		return fmt.Errorf("line %d: cannot tell whether this is the header or a preamble; "+
+			"use %s if it is the header, or %s if it is a preamble", l.firstLine,
+			opt.spell("HeaderLine", l.firstLine), opt.spell("HeaderLine", row.line))
+	}
+	return nil
+}
+
+// namesOnlyValues is like namesValues, but requires that the first row has no value itself.
+func namesOnlyValues(table []sampleRow) bool {
+	isValue := func(cell string) bool { return isValueKind(valueKind(cell)) }
+	return namesValues(table) && !slices.ContainsFunc(table[0].cells, isValue)
 }
 
 // checkHeader returns an error if the row that was taken for the header looks like a record.

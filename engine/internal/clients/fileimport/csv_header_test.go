@@ -61,3 +61,22 @@ func TestTitleOrHeaderOfOneColumn(t *testing.T) {
 		"above numbers": {text: "Staff\na,b\nx,1\n", last: `{"a":"x","b":1}`},
 	})
 }
+
+func TestPreamble(t *testing.T) {
+	const table, last = "day,sum\n2024-01-01,3\n2024-01-02,4\n", `{"day":"2024-01-02","sum":4}`
+	const doubt = "whether this is the header or a preamble"
+	checkCSV(t, map[string]csvCase{
+		"as wide as the table": {text: "Report,Sales\n\n" + table, err: doubt},
+		"with a number":        {text: "Account:,12345\nPeriod:,January\n\n" + table, err: doubt},
+		"a gap in the table":   {text: "day,sum\n2024-01-01,3\n\n2024-01-02,4\n", last: last},
+		"a gap below the top":  {text: "day,sum\n\n2024-01-01,3\n2024-01-02,4\n", last: last},
+		"three cells": {
+			text: "Bank;North\nBalance;12;EUR\n\na;b;c;d\nw;x;y;1\nw;x;y;2\n",
+			last: `{"a":"w","b":"x","c":"y","d":2}`,
+		},
+	})
+
+	records, _, err := readFile(t, "Report,Sales\n\n"+table, Options{Format: CSV, HeaderLine: 3})
+	assert.NoError(t, err)
+	assert.Len(t, records, 2)
+}

@@ -84,6 +84,9 @@ func detectLayout(sample []byte, opt *Options) (csvLayout, error) {
 		if err == nil && len(delimiters) > 1 && best.delimiter != '\t' {
 			err = best.checkTitle(opt)
 		}
+		if err == nil && !explicit {
+			err = best.checkPreamble(opt)
+		}
 		return best, err
 	}
 

@@ -43,7 +43,8 @@ func TestSlowPipe(t *testing.T) {
 			r, err := NewReader(in, opt)
 			for err == nil {
 				var row Row
-				if row, err = r.Next(); time.Since(start) <= opt.SampleTime {
+				row, err = r.Next()
+				if time.Since(start) <= opt.SampleTime {
 					early += string(row.Record.Value)
 				} else {
 					late += string(row.Record.Value)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 )
 
@@ -156,8 +157,16 @@ func (s *surveyor) surveyCSV() error {
 func (s *surveyor) chooseTypes(r *csvReader) {
 	s.opt.survey.units = r.units
 
+	// One file has one decimal sign, so a fraction in any column of numbers settles the others. The
+	// first column does not count, since it often numbers the rows as 1.1, 1.2 and so on.
+	hasFraction := slices.ContainsFunc(r.columns[min(1, len(r.columns)):], func(c column) bool {
+		kind, _ := c.decide(&s.opt)
+		return kind == numberType && c.hasFraction
+	})
+
 	var withUnits []column
 	for _, c := range r.columns {
+		c.hasFraction = c.hasFraction || hasFraction
 		kind, note := c.decide(&s.opt)
 		c.kind, c.isText = kind, c.holdsText(&r.units)
 		c.noted = note != "" && !c.forced
