@@ -59,7 +59,7 @@ var Phases = []Phase{
 			{Name: "08-wire", Question: "Which bytes do a client and a broker exchange?"},
 		},
 		Extras:   []string{"18-exactly-once", "15-real-clients", "19-migration"},
-		Packages: []string{"stream", "consumer", "group", "kafka"},
+		Packages: []string{"stream", "consumer", "group", "internal/broker/kafka"},
 	},
 	{
 		Title:    "replication",
