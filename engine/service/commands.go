@@ -1,14 +1,10 @@
 package service
 
 import (
-	"errors"
 	"time"
 
 	"logbook/engine/controller"
-	"logbook/engine/internal/fault"
-	"logbook/engine/metadata"
 	"logbook/engine/replica"
-	"logbook/engine/topic"
 )
 
 // Command is a request to the active controller. Any broker accepts a command and forwards it to the controller.
@@ -144,40 +140,21 @@ func (s *Service) handleCommandRequest(from BrokerID, q CommandRequest) {
 	})
 }
 
-// toError converts the controller's error response back into a Go error. errors.As finds the original error type in
-// the result, but that type's fields are zero.
-func (r CommandResponse) toError() error {
-	e := &Error{Code: r.Code, Message: r.Err, Leader: r.Leader, Offset: r.Offset}
-	for _, k := range commandErrors {
-		if k.name == r.Kind {
-			e.Err = k.zero
+// startCommand passes a command to the local controller and calls done with the outcome. Commands that arrive before
+// Start are deferred, so that they run after the broker has registered.
+func (s *Service) startCommand(begin func(now time.Time, id uint64) []controller.Effect, done func(controller.Done)) {
+	s.stepController(func(now time.Time) []controller.Effect {
+		if s.isClosed() {
+			done(controller.Done{Err: ErrClosed})
+			return nil
 		}
-	}
-	return e
-}
-
-// commandError maps a Go error type to the name that represents it in a controller's response. A broker that forwarded
-// a command uses the name to rebuild the error, so that its client gets the right Kafka error code.
-type commandError struct {
-	name string
-	is   func(error) bool
-	zero error
-}
-
-var commandErrors = []commandError{
-	kindOf("broker", &controller.BrokerError{}), kindOf("reassignment", &controller.ReassignmentError{}),
-	kindOf("preferred leader", &controller.PreferredLeaderError{}), kindOf("user", &controller.UnknownUserError{}),
-	kindOf("agreement", &controller.AgreementError{}), kindOf("member", &controller.MemberError{}),
-	kindOf("mechanism", &metadata.MechanismError{}), kindOf("iterations", &metadata.IterationsError{}),
-	kindOf("name", &topic.NameError{}), kindOf("count", &topic.CountError{}), kindOf("fewer", &topic.FewerError{}), kindOf("setting", &topic.SettingError{}),
-	{"not moving", func(err error) bool { return errors.Is(err, controller.ErrNotMoving) }, controller.ErrNotMoving},
-}
-
-func kindOf[E error](name string, zero E) commandError { return commandError{name, fault.Is[E], zero} }
-
-// ChangeMember adds or removes a broker, or changes whether it is a voter.
-//
-// Errors: BadRequest, wrapping *controller.MemberError or controller.ErrNoMembers; Unavailable.
-func (s *Service) ChangeMember(change MemberChange, done func(error)) {
-	s.submitCommand(Command{ChangeMember: &change}, func(_ controller.FailoverResult, err error) { done(err) })
+		s.lastID++
+		id := s.lastID
+		s.commands[id] = done
+		if !s.started {
+			s.deferred = append(s.deferred, func(now time.Time) []controller.Effect { return begin(now, id) })
+			return nil
+		}
+		return begin(now, id)
+	})
 }

@@ -1,41 +1,52 @@
-// Package service (teaching API) is the core of a broker, without sockets or a real clock. It implements topics,
-// produce and fetch, consumer groups, transactions and cluster administration.
+// Package service (teaching API) is the core of a broker. It implements topics, produce and fetch,
+// consumer groups, transactions and cluster administration.
 //
-// A Service is driven like a state machine. Its inputs are requests, peer messages (Deliver) and time (Tick). Its
-// outputs are completion callbacks and peer messages (Config.Send). Methods that take a callback pass disk work to
-// Config.Go and use timers for delays. Package server drives it with goroutines and sockets, package engine with
+// A [Service] is driven like a state machine. Its inputs are requests, peer messages
+// ([Service.Deliver]) and time ([Service.Tick]). Its outputs are completion callbacks and peer
+// messages (Config.Send). Package server drives it with goroutines and sockets, package engine with
 // goroutines only, and package sim with one goroutine and a virtual clock.
 //
-// The protocols are layered on top: the native protocol (package server), the Kafka protocol (package kafka), HTTP
-// (package web) and the in-process API (package stream). Batches enter validated and encoded (commitlog.Batch), and
-// leave as the stored bytes.
+// The service opens no socket and parses no request. The protocols are layered on top: the native
+// protocol (package server), the Kafka protocol (package kafka), HTTP (package web) and the
+// in-process API (package stream). Batches enter validated and encoded (commitlog.Batch), and leave
+// as the stored bytes. Methods that take a callback pass disk work to Config.Go and use timers for
+// delays. Only [Clock] and [Service.WatchDisk], which a driver may run, wait in real time.
+//
+// # Files
+//
+//	start and stop          service.go, config.go, open.go, leave.go
+//	check the directory     data_dir.go, identity.go, old_metadata.go, migrate.go
+//	run work and timers     background.go, timers.go, clock.go
+//	talk to other brokers   peer_messages.go, peer_calls.go, endpoints.go
+//	drive the controller    controller.go, effects.go, replica_queue.go, commands.go
+//	know the metadata       view.go, lease.go, event_log.go
+//	write records           batch.go, batch_validation.go, produce.go, producer_state.go
+//	read records            fetch.go, delayed_fetch.go, list_offsets.go, share_*.go
+//	delete records          maintenance.go, delete_records.go
+//	host the coordinator    coordinator.go, coordinator_host.go, delete_offsets.go
+//	change the cluster      topics.go, brokers.go, partition_admin.go, unclean_election.go
+//	resolve settings        topic_config.go, *_settings.go, cluster_defaults.go
+//	control access          caller.go, users.go, acl.go, acl_filter.go, quotas.go
+//	report status           *_status.go, replica_report.go, local_replicas.go
+//	notice damage           disk_watch.go, write_monitor.go, scrub.go
+//	restore a replica       recover.go, repaired.go, keep_committed.go
 //
 // # Groups and transactions
 //
-// Service embeds an internal coordinator, so go doc does not list the following methods. To read their documentation,
-// run "go doc -all logbook/engine/internal/broker/coordinator".
-//
-//   - Finding a coordinator: FindCoordinator, FindClassic, FindTransaction.
-//   - Groups that use Logbook's own protocol: Join, Group.
-//   - Classic Kafka groups: JoinClassic, SyncClassic, HeartbeatClassic, LeaveClassic, DescribeClassic, ClassicGroups.
-//   - KIP-848 groups: HeartbeatConsumer, DescribeConsumer, CheckConsumer.
-//   - Share groups: HeartbeatShare, DescribeShare, SetShared.
-//   - Group administration: Groups, ListGroups, Coordinated, GroupsReady, DescribeGroup, DeleteGroup.
-//   - Offsets: SetOffsets, CommitClassic, DeleteOffsets, Committed, CommittedNotes, CommittedForGood, Decided.
-//   - Writing in a transaction: BeginProducer, AddToTransaction, JoinTransaction, EnlistPartition, EnlistGroup,
-//     CommitInTransaction, CommitPositions.
-//   - Ending a transaction: EndTransaction, EndTransactionAndBump, FinishTransaction, FinishTransactionAndBump.
-//   - Inspecting transactions: DescribeTransaction, Transactions.
+// Service embeds an internal coordinator, so go doc does not list its methods for groups, committed
+// offsets and transactions. To read their documentation, run
+// "go doc -all logbook/engine/internal/broker/coordinator".
 //
 // # Ordering
 //
-//   - One caller's writes to a partition keep their order, because Produce queues the batch before it returns.
-//   - A group's requests run one at a time, each after the changes of the previous one are durable. Kafka membership
-//     requests and offset commits are ordered separately.
+//   - One caller's writes to a partition keep their order, because Produce queues the batch before
+//     it returns.
+//   - A group's requests run one at a time, each after the changes of the previous one are durable.
+//     Kafka membership requests and offset commits are ordered separately.
 //   - Callbacks run without locks held and must not block.
 //
 // # Errors
 //
-// Errors passed to callbacks carry a machine-readable Code. AsError converts any of them to an *Error, which also
-// reports whether a retry may succeed.
+// Errors passed to callbacks carry one of the codes of package failure. [Service.AsError] converts
+// any of them to an *Error, which also reports whether a retry may succeed.
 package service

@@ -3,18 +3,6 @@ package service
 import (
 	"maps"
 	"sync"
-
-	"logbook/engine/controller"
-)
-
-// These aliases let request handlers use the controller's types without importing package controller.
-type (
-	TopicSpec         = controller.TopicSpec
-	TopicChange       = controller.TopicChange
-	Replicas          = controller.Replicas
-	MemberChange      = controller.MemberChange
-	BrokerError       = controller.BrokerError
-	ReassignmentError = controller.ReassignmentError
 )
 
 // endpoints holds the advertised listener addresses of all brokers. Brokers exchange these addresses when they connect

@@ -138,3 +138,11 @@ func (s *Service) warnIfFsyncDeferred(before, after *metadata.Topic) {
 			"topic", after.Name, "flush.messages", after.Settings["flush.messages"], "flush.ms", after.Settings["flush.ms"])
 	}
 }
+
+// flushPolicy returns the limits on acknowledged but not yet fsynced data, from the topic's flush.* settings.
+func (s *Service) flushPolicy(p Partition) commitlog.Unsynced {
+	if t := s.Image().Topic(p.Topic); t != nil {
+		return t.Unsynced()
+	}
+	return commitlog.Unsynced{}
+}

@@ -15,6 +15,7 @@ import (
 	"logbook/engine/replica"
 	"logbook/engine/service"
 	"logbook/engine/topic"
+	"logbook/engine/vfs"
 )
 
 func (b *brokers) changeTopic(c controller.TopicChange) error {
@@ -227,4 +228,45 @@ func TestAutoCreateWithStaleMetadata(t *testing.T) {
 	for id, s := range b.all {
 		assert.NoError(t, s.Problem(flights), "broker %d", id)
 	}
+}
+
+func TestTopicsOnCaseInsensitiveFileSystem(t *testing.T) {
+	for name, kind := range failoverControllers {
+		t.Run(name, func(t *testing.T) {
+			b := startWithFailover(t, func(c *service.Config) { kind(c); c.Log.FS.(*vfs.Mem).FoldCase = true })
+			b.createTopic("Flights", 1, 3)
+			b.deleteTopic("Flights")
+			b.advance(time.Second)
+			b.createTopic("flights", 1, 3)
+			b.write(b.awaitLeader(flights, 1, 2, 3), flights, "a")
+
+			_, err := await(b, "a topic", func(done func(*metadata.Topic, error)) {
+				b.all[1].CreateTopic(controller.TopicSpec{Name: "FLIGHTS", Partitions: 2}, done)
+			})
+			require.ErrorContains(t, err, "differ only in case")
+			assert.Equal(t, service.BadRequest, requireFailure(t, err).Code)
+			assert.Nil(t, b.all[1].Image().Topic("FLIGHTS"))
+
+			for id := range service.BrokerID(3) {
+				require.NoError(t, b.close(id+1))
+				b.open(id + 1)
+				assert.Empty(t, b.all[id+1].Unusable())
+			}
+			b.advance(10 * time.Second)
+			assert.Equal(t, []string{"a"}, b.read(flights))
+		})
+	}
+}
+
+// These brokers exchange no Introduce, like one that has been down since the other started.
+func TestCRC32TopicNeedsNoIntroductions(t *testing.T) {
+	b := start(t, 2, nil)
+	b.createTopic("flights", 1, 1)
+
+	spec := controller.TopicSpec{Name: "keyed", Partitions: 1, Replication: 1, Partitioner: "crc32"}
+	created, err := await(b, "the topic", func(done func(*metadata.Topic, error)) {
+		b.all[1].CreateTopic(spec, done)
+	})
+	require.NoError(t, err)
+	assert.Equal(t, "crc32", created.Partitioner)
 }

@@ -4,60 +4,10 @@ import (
 	"maps"
 	"slices"
 
-	"logbook/engine/failure"
 	"logbook/engine/group"
-	"logbook/engine/internal/fault"
-	"logbook/engine/record"
 )
 
 // This file serves Kafka's classic group protocol, in which the group leader computes the assignment.
-
-// ErrOtherProtocol is returned if a request's group protocol is incompatible with that of the current members.
-var ErrOtherProtocol = fault.New(failure.BadRequest, fault.InconsistentGroupProtocol,
-	"service: the group has members that use a different group protocol; stop them first, or use the same protocol")
-
-// withGroup looks up a group, or creates it if createIfMissing is set, and calls f with it on the group's event loop.
-func (s *Coordinator) withGroup(name string, createIfMissing bool, f func(h *hostedGroup, err error)) {
-	s.shards.withGroupShard(name, s.groupCallback(name, createIfMissing, f))
-}
-
-// groupCallback returns a callback that looks up the named group in its shard and passes it to f. If the group does not
-// exist, it is created if createIfMissing is set; otherwise f gets group.ErrUnknownMember.
-func (s *Coordinator) groupCallback(name string, createIfMissing bool, f func(h *hostedGroup, err error)) func(*shard, error) {
-	return func(sh *shard, err error) {
-		if err != nil {
-			f(nil, err)
-			return
-		}
-		h := sh.groups[name]
-		if h == nil && createIfMissing {
-			if h, err = sh.admitGroup(name); err != nil {
-				f(nil, err)
-				return
-			}
-		}
-		if h == nil {
-			f(nil, group.ErrUnknownMember)
-			return
-		}
-		f(h, nil)
-		sh.removeIfUnused(h)
-	}
-}
-
-// enqueueMembership calls f with the named group, after the group's earlier membership requests have completed.
-func (s *Coordinator) enqueueMembership(name string, createIfMissing bool, fail func(error), f func(h *hostedGroup)) {
-	s.withGroup(name, createIfMissing, func(h *hostedGroup, err error) {
-		if err != nil {
-			fail(err)
-			return
-		}
-		h.membership.enqueue(queuedOp{fail: fail, run: func() {
-			f(h)
-			h.sh.removeIfUnused(h)
-		}})
-	})
-}
 
 // respondClassic persists membership changes and then delivers the responses.
 func (h *hostedGroup) respondClassic(replies []group.ClassicReply) {
@@ -90,11 +40,6 @@ func (h *hostedGroup) registerClassic(done func(group.ClassicReply)) uint64 {
 	h.nextID++
 	h.classicReplies[h.nextID] = done
 	return h.nextID
-}
-
-// FindClassic is like FindCoordinator, but also accepts the empty group name, which old Kafka clients use.
-func (s *Coordinator) FindClassic(name string, done func(BrokerID, error)) {
-	s.shards.findCoordinator(name, checkGroupOrEmpty, done)
 }
 
 // JoinClassic handles a JoinGroup request. In a classic group, it calls done when the next generation starts.
@@ -224,100 +169,4 @@ func (s *Coordinator) ClassicGroups(done func([]ClassicGroup, error)) {
 		}
 		return groups
 	}, done)
-}
-
-// ErrGroupNotEmpty is returned when deleting a group, or its offsets, while it has members.
-var ErrGroupNotEmpty = fault.New(failure.BadRequest, fault.NonEmptyGroup, "service: the group has members; stop them first")
-
-// ErrNoGroup is returned if a group does not exist.
-var ErrNoGroup = fault.New(failure.BadRequest, fault.GroupIDNotFound, "service: there is no such group")
-
-// DeleteGroup deletes an empty group and its committed offsets.
-//
-// Errors: ErrNoGroup, ErrGroupNotEmpty, NotCoordinator, BadRequest, Unavailable.
-func (s *Coordinator) DeleteGroup(name string, done func(error)) {
-	s.enqueueExisting(name, done, func(h *hostedGroup) {
-		if len(h.classic.Members()) > 0 || !h.consumer.Idle() || !h.share.Idle() || len(h.nativeMembers()) > 0 || len(h.pending) > 0 {
-			done(ErrGroupNotEmpty)
-			return
-		}
-		h.remove(done)
-	})
-}
-
-// remove deletes a group.
-func (h *hostedGroup) remove(done func(error)) {
-	records := []record.Record{stateRecord(h.name, nil)}
-	if h.membership.classic != nil || h.consumer.Epoch() > 0 {
-		records = append(records, membershipRecord(h.name, membership{}))
-	}
-	for _, p := range slices.SortedFunc(maps.Keys(h.committed), Partition.Compare) {
-		records = append(records, offsetTombstone(h.name, p))
-	}
-	h.writeTombstones(records, done, func() {
-		h.sh.unloadGroup(h)
-		// Fail the group's queued requests with a retriable error. A retry creates a new group.
-		err := fault.Unavailable("group %q was just deleted; try again", h.name)
-		h.failAll(err)
-		h.membership.failAll(err)
-	})
-}
-
-// DeleteOffsets deletes a group's committed offsets for the given partitions. A partition fails with ErrGroupNotEmpty
-// if the group may still be consuming its topic. For a classic group, isSubscribed reports whether that is the case.
-//
-// Errors: ErrNoGroup, NotCoordinator, BadRequest, Unavailable.
-func (s *Coordinator) DeleteOffsets(
-	name string, partitions []Partition, isSubscribed func(members []group.ClassicMember, topic string) bool, done func(map[Partition]error, error),
-) {
-	s.enqueueExisting(name, func(err error) { done(nil, err) }, func(h *hostedGroup) {
-		out := map[Partition]error{}
-		var records []record.Record
-		members := h.classic.Members()
-		for _, p := range partitions {
-			switch {
-			case len(members) > 0 && isSubscribed(members, p.Topic) || h.consumer.Reads(p.Topic) || h.share.Reads(p.Topic) || len(h.nativeMembers()) > 0:
-				out[p] = ErrGroupNotEmpty
-			default:
-				out[p] = nil
-				records = append(records, offsetTombstone(name, p))
-			}
-		}
-		if len(records) == 0 {
-			done(out, nil)
-			return
-		}
-		h.writeTombstones(records, func(err error) { done(out, err) }, func() {
-			for p, err := range out {
-				if err == nil {
-					delete(h.committed, p)
-				}
-			}
-		})
-	})
-}
-
-// enqueueExisting queues f behind the group's earlier operations. It fails with ErrNoGroup if the group does not
-// exist.
-func (s *Coordinator) enqueueExisting(name string, fail func(error), f func(h *hostedGroup)) {
-	s.shards.withOffsetsShard(name, func(sh *shard, err error) {
-		h := (*hostedGroup)(nil)
-		if err == nil {
-			if h = sh.groups[name]; h == nil {
-				err = ErrNoGroup
-			}
-		}
-		if err != nil {
-			fail(err)
-			return
-		}
-		h.enqueue(queuedOp{fail: fail, run: func() { f(h) }})
-	})
-}
-
-// writeTombstones deletes group state from memory, and then appends the tombstones to the log. The order matters:
-// compaction writes the in-memory state to the log, and could otherwise restore what the tombstones deleted.
-func (h *hostedGroup) writeTombstones(records []record.Record, done func(error), removeFromMemory func()) {
-	removeFromMemory()
-	h.writeRecords(records, done)
 }

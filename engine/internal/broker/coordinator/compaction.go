@@ -2,7 +2,10 @@ package coordinator
 
 import (
 	"cmp"
+	"maps"
+	"slices"
 
+	"logbook/engine/group"
 	"logbook/engine/internal/fault"
 	"logbook/engine/internal/schedule"
 	"logbook/engine/node"
@@ -74,4 +77,54 @@ func (sh *shard) finishCompaction(first int64, err error) {
 			}
 		})
 	}
+}
+
+// snapshot encodes the full state as batches of records. It must include changes that are still being written, because
+// compaction deletes every record that precedes the snapshot.
+func (sh *shard) snapshot() [][]record.Record {
+	var all []record.Record
+	for _, name := range slices.Sorted(maps.Keys(sh.groups)) {
+		h := sh.groups[name]
+		if h.machine.Generation() > 0 || h.machine.State() != group.Empty {
+			all = append(all, stateRecord(name, h.machine.Snapshot()))
+		}
+		offsets := maps.Clone(h.committed)
+		maps.Copy(offsets, h.storing)
+		all = append(all, offsetRecords(name, offsets)...)
+		if r, ok := h.membersRecord(); ok {
+			// The members must come after the offsets. On replay, a legacy offset commit (one without a topic ID) clears any
+			// members read before it.
+			all = append(all, r)
+		}
+		for _, producer := range slices.Sorted(maps.Keys(h.pending)) {
+			all = append(all, pendingRecord(name, producer, h.pending[producer]))
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(sh.producers)) {
+		if x := sh.producers[id]; x.latest().State != "" {
+			all = append(all, producerRecord(id, x.latest()))
+		}
+	}
+	if len(all) == 0 {
+		all = append(all, pendingRecord("", noProducer, nil)) // a snapshot needs at least one record, so add a no-op record
+	}
+	return splitBatches(all)
+}
+
+// Size limits for each record batch of a snapshot. A record that exceeds the byte limit is written in a batch of its
+// own.
+const (
+	snapshotRecords = 500
+	snapshotBytes   = 1 << 20
+)
+
+func splitBatches(all []record.Record) (out [][]record.Record) {
+	begin, size := 0, 0
+	for i, r := range all {
+		if size += r.Size(); i > begin && (i-begin == snapshotRecords || size > snapshotBytes) {
+			out = append(out, all[begin:i])
+			begin, size = i, r.Size()
+		}
+	}
+	return append(out, all[begin:])
 }

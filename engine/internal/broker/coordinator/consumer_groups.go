@@ -2,47 +2,13 @@ package coordinator
 
 import (
 	"cmp"
-	"slices"
-	"time"
 
 	"logbook/engine/group"
-	"logbook/engine/internal/schedule"
 	"logbook/engine/metadata"
-	"logbook/engine/topic"
 )
 
 // This file serves the KIP-848 consumer protocol, in which the coordinator sends assignments in heartbeat responses.
 // Offset commits work as in the classic protocol, with the member epoch as the generation.
-
-// OffsetsTopic is the name under which Kafka clients see the internal topic __groups.
-const OffsetsTopic = "__consumer_offsets"
-
-// topicCatalog lists the topics that group members can subscribe to, under the names that Kafka clients see.
-type topicCatalog struct{ image *metadata.Image }
-
-func (t topicCatalog) Names() (out []string) {
-	for _, name := range t.image.Topics() {
-		if name == GroupsTopic {
-			name = OffsetsTopic
-		}
-		if t.Count(name) > 0 {
-			out = append(out, name)
-		}
-	}
-	return out
-}
-
-func (t topicCatalog) Count(name string) int {
-	if name == OffsetsTopic {
-		if topic := t.image.Topic(GroupsTopic); topic != nil {
-			return len(topic.Partitions)
-		}
-	}
-	if found := t.image.Topic(name); found != nil && !topic.Reserved(name) {
-		return len(found.Partitions)
-	}
-	return 0
-}
 
 // HeartbeatConsumer handles a KIP-848 heartbeat. Members also use heartbeats to join and leave the group.
 //
@@ -80,63 +46,11 @@ func (h *hostedGroup) respondConsumer(replies []group.ClassicReply) {
 	h.respondClassic(replies)
 }
 
-// hasKafkaMembers reports whether the group has members that use a Kafka group protocol (classic, KIP-848 or share),
-// as opposed to Logbook's native protocol.
-func (h *hostedGroup) hasKafkaMembers() bool {
-	return !h.classic.Idle() || !h.consumer.Idle() || !h.share.Idle()
-}
-
-// protocol identifies a group membership protocol. All members of a group must use the same one, except that classic
-// and KIP-848 members can be mixed.
-type protocol int
-
-const (
-	nativeProtocol protocol = iota
-	classicProtocol
-	consumerProtocol // KIP-848
-	shareProtocol    // KIP-932
-)
-
-// checkProtocol returns ErrOtherProtocol if the group has members that use none of the allowed protocols.
-func (h *hostedGroup) checkProtocol(allowed ...protocol) error {
-	for other, idle := range [...]bool{
-		nativeProtocol: len(h.nativeMembers()) == 0, classicProtocol: h.classic.Idle(), consumerProtocol: h.consumer.Idle(), shareProtocol: h.share.Idle(),
-	} {
-		if !idle && !slices.Contains(allowed, protocol(other)) {
-			return ErrOtherProtocol
-		}
-	}
-	return nil
-}
-
-func (h *hostedGroup) stopTimers() {
-	for _, t := range []*schedule.Timer{h.timer, h.classicTimer, h.consumerTimer, h.shareTimer, h.emptyTimer} {
-		h.sh.s.timers.Stop(t)
-	}
-}
-
 // scheduleConsumer sets a timer for the KIP-848 group's next deadline, such as a session timeout.
 func (h *hostedGroup) scheduleConsumer() {
 	h.resetTimer(&h.consumerTimer, h.consumer.Next(), func() {
 		h.consumer.Tick(h.sh.s.now(), topicCatalog{h.sh.s.host.Image()})
 		h.respondConsumer(nil)
-	})
-}
-
-// resetTimer replaces *t with a timer that runs fn at the deadline. A zero deadline only stops the old timer.
-func (h *hostedGroup) resetTimer(t **schedule.Timer, deadline time.Time, fn func()) {
-	h.sh.s.timers.Stop(*t)
-	*t = nil
-	if deadline.IsZero() || h.sh.closeErr != nil {
-		return
-	}
-	*t = h.sh.s.timers.Set(deadline, func() {
-		h.sh.loop.Do(func() {
-			h.membership.enqueue(queuedOp{fail: func(error) {}, run: func() {
-				fn()
-				h.sh.removeIfUnused(h)
-			}})
-		})
 	})
 }
 

@@ -3,7 +3,6 @@ package coordinator
 import (
 	"encoding/base32"
 	"io"
-	"sync/atomic"
 )
 
 // randomID returns twelve random letters and digits.
@@ -14,8 +13,3 @@ func randomID(random io.Reader) (string, error) {
 	}
 	return base32.StdEncoding.EncodeToString(b[:])[:12], nil
 }
-
-// onceFlag is a flag whose set method reports true only for the first call.
-type onceFlag struct{ done atomic.Bool }
-
-func (o *onceFlag) set() bool { return o.done.CompareAndSwap(false, true) }

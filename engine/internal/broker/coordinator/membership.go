@@ -156,3 +156,17 @@ func (h *hostedGroup) downgrade() {
 		h.scheduleConsumer()
 	}
 }
+
+// enqueueMembership calls f with the named group, after the group's earlier membership requests have completed.
+func (s *Coordinator) enqueueMembership(name string, createIfMissing bool, fail func(error), f func(h *hostedGroup)) {
+	s.withGroup(name, createIfMissing, func(h *hostedGroup, err error) {
+		if err != nil {
+			fail(err)
+			return
+		}
+		h.membership.enqueue(queuedOp{fail: fail, run: func() {
+			f(h)
+			h.sh.removeIfUnused(h)
+		}})
+	})
+}

@@ -127,3 +127,12 @@ func (TransactionCheck) PeerMessage()   {}
 func (TransactionChecked) PeerMessage() {}
 func (TransactionEnd) PeerMessage()     {}
 func (TransactionEnded) PeerMessage()   {}
+
+// encodeError converts an error to the code and message of an inter-broker response. fault.From converts them back.
+func (s *Coordinator) encodeError(err error) (failure.Code, string) {
+	if err == nil {
+		return "", ""
+	}
+	e := s.host.AsError(err)
+	return e.Code, e.Message
+}

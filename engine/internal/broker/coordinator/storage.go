@@ -2,17 +2,16 @@ package coordinator
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"iter"
 	"maps"
 	"slices"
 	"time"
 
-	"logbook/engine/commitlog"
 	"logbook/engine/group"
 	"logbook/engine/internal/broker/transaction"
 	"logbook/engine/record"
-	"logbook/engine/replica"
 	"logbook/engine/topic"
 )
 
@@ -160,75 +159,69 @@ func offsetRecords(name string, offsets map[Partition]committedOffset) []record.
 	return out
 }
 
-// isLeader reports whether this broker still leads the shard's partition of __groups, in the leader epoch in which the
-// shard was loaded.
-func (sh *shard) isLeader() bool {
-	look, err := sh.s.node.Look(sh.p)
-	return err == nil && look.LeaderEpoch == sh.epoch
+// producerRecord encodes the state of a transactional ID. The zero state yields a tombstone.
+func producerRecord(id string, t transaction.Transaction) record.Record {
+	key, _ := json.Marshal(recordKey{Transactional: id}) // marshaling this type cannot fail
+	if t.State == "" {
+		return record.Record{Key: key}
+	}
+	value, _ := json.Marshal(t)
+	return record.Record{Key: key, Value: value}
 }
 
-// append appends records to this partition of __groups, and fails if the leader epoch has changed. The callback runs
-// on the partition's event loop when all in-sync replicas have the records.
-func (sh *shard) append(records []record.Record, done func(base int64, err error)) {
-	b, err := commitlog.NewBatch(record.V2, records, record.Encoding{Timestamp: sh.s.now()}, commitlog.Limits{
-		MaxRecordBytes: 2 * maxMembership, MaxKeyBytes: 2 * maxMembership,
-	})
-	if err != nil {
-		done(0, err)
-		return
-	}
-	sh.size.add(records...)
-	sh.s.node.Append(sh.p, replica.Quorum, sh.epoch, b, func(at commitlog.Appended, err error) {
-		sh.loop.Do(func() { done(at.BaseOffset, err) })
-	})
+// pendingOffset is an offset that a producer commits in a transaction.
+type pendingOffset struct {
+	Partition Partition `json:"of"`
+	storedOffset
+	Overruled bool `json:"overruled,omitempty"`
 }
 
-// Size limits for each record batch of a snapshot. A record that exceeds the byte limit is written in a batch of its
-// own.
-const (
-	snapshotRecords = 500
-	snapshotBytes   = 1 << 20
-)
-
-func splitBatches(all []record.Record) (out [][]record.Record) {
-	begin, size := 0, 0
-	for i, r := range all {
-		if size += r.Size(); i > begin && (i-begin == snapshotRecords || size > snapshotBytes) {
-			out = append(out, all[begin:i])
-			begin, size = i, r.Size()
-		}
+// pendingRecord encodes a transaction's pending offsets. A nil map yields a tombstone.
+func pendingRecord(name string, producer int64, offsets map[Partition]committedOffset) record.Record {
+	key, _ := json.Marshal(recordKey{Group: name, Producer: &producer}) // marshaling this type cannot fail
+	if offsets == nil {
+		return record.Record{Key: key}
 	}
-	return append(out, all[begin:])
+	all := make([]pendingOffset, 0, len(offsets))
+	for _, p := range slices.SortedFunc(maps.Keys(offsets), Partition.Compare) {
+		all = append(all, pendingOffset{p, offsets[p].toStored(), offsets[p].superseded})
+	}
+	value, _ := json.Marshal(all)
+	return record.Record{Key: key, Value: value}
 }
 
-// snapshot encodes the full state as batches of records. It must include changes that are still being written, because
-// compaction deletes every record that precedes the snapshot.
-func (sh *shard) snapshot() [][]record.Record {
-	var all []record.Record
-	for _, name := range slices.Sorted(maps.Keys(sh.groups)) {
-		h := sh.groups[name]
-		if h.machine.Generation() > 0 || h.machine.State() != group.Empty {
-			all = append(all, stateRecord(name, h.machine.Snapshot()))
+// applyTxnRecord replays a record that holds either a transaction's state or its pending offset commits.
+func (s storedState) applyTxnRecord(e recordKey, value []byte) error {
+	if e.Producer != nil {
+		pending := s.ensureGroup(e.Group).pending
+		delete(pending, *e.Producer)
+		if value == nil {
+			return nil
 		}
-		offsets := maps.Clone(h.committed)
-		maps.Copy(offsets, h.storing)
-		all = append(all, offsetRecords(name, offsets)...)
-		if r, ok := h.membersRecord(); ok {
-			// The members must come after the offsets. On replay, a legacy offset commit (one without a topic ID) clears any
-			// members read before it.
-			all = append(all, r)
+		var all []pendingOffset
+		if err := json.Unmarshal(value, &all); err != nil {
+			return err
 		}
-		for _, producer := range slices.Sorted(maps.Keys(h.pending)) {
-			all = append(all, pendingRecord(name, producer, h.pending[producer]))
+		offsets := map[Partition]committedOffset{}
+		for _, o := range all {
+			at := o.toCommitted()
+			at.superseded = o.Overruled
+			offsets[o.Partition] = at
 		}
+		pending[*e.Producer] = offsets
+		return nil
 	}
-	for _, id := range slices.Sorted(maps.Keys(sh.producers)) {
-		if x := sh.producers[id]; x.latest().State != "" {
-			all = append(all, producerRecord(id, x.latest()))
-		}
+	delete(s.producers, e.Transactional)
+	if value == nil {
+		return nil
 	}
-	if len(all) == 0 {
-		all = append(all, pendingRecord("", noProducer, nil)) // a snapshot needs at least one record, so add a no-op record
+	var t transaction.Transaction
+	if err := json.Unmarshal(value, &t); err != nil {
+		return err
 	}
-	return splitBatches(all)
+	if t.State == "" {
+		return errors.New("the transaction state is missing from the transaction record")
+	}
+	s.producers[e.Transactional] = t
+	return nil
 }

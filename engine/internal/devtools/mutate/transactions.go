@@ -3,11 +3,11 @@ package main
 // transactionBugs are deliberate bugs in transactions. Each must be caught by a unit test or by the simulator's
 // transactional workload.
 var transactionBugs = []change{
-	{"outcome-before-stored", "acknowledges a transaction commit before it is stored", "internal/broker/coordinator/transactions.go",
+	{"outcome-before-stored", "acknowledges a transaction commit before it is stored", "internal/broker/coordinator/txn_update.go",
 		"\t\tx.transition(a.next, a.finish)", "\t\ta.finish(nil)\n\t\tx.transition(a.next, func(error) {})"},
 	{"marker-not-retried", "does not retry a failed marker write", "internal/broker/coordinator/txn_markers.go",
 		"\t\tdefault:\n\t\t\ts.after(markerRetry,", "\t\tdefault:\n\t\t\td.onStored()\n\t\t\ts.after(time.Hour,"},
-	{"abort-commits-offsets", "commits the offsets of an aborted transaction", "internal/broker/coordinator/txn_markers.go",
+	{"abort-commits-offsets", "commits the offsets of an aborted transaction", "internal/broker/coordinator/txn_offsets.go",
 		"\t\t\tif m.Commit {", "\t\t\tif m.Commit || true {"},
 	{"abort-without-fencing", "aborts a timed-out transaction without fencing its producer", "internal/broker/transaction/fencing.go",
 		"\tif t.Producer.Epoch < math.MaxInt16 {", "\tif t.Producer.Epoch < 0 {"},

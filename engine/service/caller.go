@@ -1,11 +1,46 @@
 package service
 
 import (
+	"crypto/tls"
 	"encoding/asn1"
 	"fmt"
+	"net"
 	"slices"
 	"strings"
 )
+
+// Anonymous is the user name of unauthenticated clients in ACLs and quotas.
+const Anonymous = "ANONYMOUS"
+
+// Caller identifies the client of a request.
+type Caller struct {
+	User string // authenticated user name, or Anonymous
+	Host string // client IP address
+	Root bool   // the client authenticated with the cluster's shared secret token, so ACLs do not apply
+
+	Subject, KafkaSubject string // the client certificate's subject DN, as formatted by Go and by Kafka
+}
+
+// names returns the user names that ACLs can match for the caller.
+func (c Caller) names() []string {
+	if c.KafkaSubject != "" && c.User == c.Subject {
+		return []string{c.User, c.KafkaSubject}
+	}
+	return []string{c.User}
+}
+
+// CallerOf identifies a connection's client by its address and, if it presented one, its verified certificate.
+func CallerOf(nc net.Conn) Caller {
+	host, _, _ := net.SplitHostPort(nc.RemoteAddr().String())
+	c := Caller{User: Anonymous, Host: host}
+	if t, ok := nc.(*tls.Conn); ok {
+		if chains := t.ConnectionState().VerifiedChains; len(chains) > 0 {
+			c.User = chains[0][0].Subject.String()
+			c.Subject, c.KafkaSubject = c.User, formatSubject(chains[0][0].RawSubject)
+		}
+	}
+	return c
+}
 
 // subjectKeywords maps the OIDs of certificate subject attributes to their RFC 2253 keywords, such as CN. An attribute
 // without a keyword is formatted as its OID and a hex value.

@@ -1,0 +1,36 @@
+package service
+
+import (
+	"logbook/engine/controller"
+	"logbook/engine/replica"
+)
+
+// Quorum calls done with this broker's view of the metadata quorum, plus each voter's lag as reported by the active
+// controller. The status is nil if the cluster does not use the quorum controller.
+func (s *Service) Quorum(done func(*controller.QuorumStatus)) {
+	at := s.ControllerID()
+	s.localQuorum(func(q *controller.QuorumStatus) {
+		if q == nil || at == replica.None || at == s.cfg.ID {
+			done(q)
+			return
+		}
+		s.call(at, func(id uint64) PeerMessage { return QuorumRequest{id} }, func(m PeerMessage, err error) {
+			if r, ok := m.(QuorumResponse); ok && err == nil {
+				q.Lag = r.Lag
+			}
+			done(q)
+		})
+	})
+}
+
+func (s *Service) localQuorum(done func(*controller.QuorumStatus)) {
+	q, ok := s.controller.(controller.Quorate)
+	if !ok {
+		done(nil)
+		return
+	}
+	s.control.Do(func() {
+		status := q.Quorum()
+		done(&status)
+	})
+}
