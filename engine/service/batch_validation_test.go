@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"logbook/engine/controller"
+	"logbook/engine/failure"
 	"logbook/engine/metadata"
 	"logbook/engine/record"
 	"logbook/engine/service"
@@ -24,7 +25,7 @@ func TestTopicLimitsApplyToProduce(t *testing.T) {
 		want     service.Code // empty if the record is accepted
 	}{
 		"a size that fits":         {topic.Settings{"max.message.bytes": "100"}, record.Record{Value: []byte("small")}, ""},
-		"too large":                {topic.Settings{"max.message.bytes": "100"}, record.Record{Value: []byte(strings.Repeat("y", 500))}, service.TooLarge},
+		"too large":                {topic.Settings{"max.message.bytes": "100"}, record.Record{Value: []byte(strings.Repeat("y", 500))}, failure.TooLarge},
 		"compacted, with a key":    {topic.Settings{"cleanup.policy": "compact"}, record.Record{Key: []byte("k"), Value: []byte("v")}, ""},
 		"compacted, without a key": {topic.Settings{"cleanup.policy": "compact"}, record.Record{Value: []byte("v")}, service.BadRequest},
 		"a time that is too late": {

@@ -10,7 +10,7 @@ import (
 type (
 	// MemberChange adds or removes a broker, or changes whether it is a voter.
 	MemberChange = controller.MemberChange
-	// BrokerError is the controller's error about one broker.
+	// BrokerError reports a request that names an invalid broker, or needs more brokers than exist.
 	BrokerError = controller.BrokerError
 )
 

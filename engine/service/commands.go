@@ -13,7 +13,7 @@ type Command struct {
 	CreateTopic  *TopicSpec            `json:"create_topic,omitempty"`
 	ChangeTopic  *TopicChange          `json:"change_topic,omitempty"`
 	Failover     *Partition            `json:"failover,omitempty"`
-	Reassign     *MoveTo               `json:"reassign,omitempty"`
+	Reassign     *moveTo               `json:"reassign,omitempty"`
 	ChangeUser   *UserChange           `json:"change_user,omitempty"`
 	ChangeAccess *AccessChange         `json:"change_access,omitempty"`
 	ChangeQuota  *QuotaChange          `json:"change_quota,omitempty"`
@@ -24,8 +24,8 @@ type Command struct {
 	AdoptTopic   *topicAdoption        `json:"adopt_topic,omitempty"`
 }
 
-// MoveTo is the target of a partition reassignment.
-type MoveTo struct {
+// moveTo is the target of a partition reassignment.
+type moveTo struct {
 	Partition Partition  `json:"of"`
 	Brokers   []BrokerID `json:"brokers"`
 }

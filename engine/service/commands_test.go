@@ -8,6 +8,7 @@ import (
 
 	"logbook/engine/commitlog"
 	"logbook/engine/controller"
+	"logbook/engine/failure"
 	"logbook/engine/metadata"
 	"logbook/engine/replica"
 	"logbook/engine/service"
@@ -29,7 +30,7 @@ func TestFailoverAndRecovery(t *testing.T) {
 	_, err := b.produce(old, p, "a", "b")
 	require.NoError(t, err)
 	_, err = await(b, "a failover", func(done func(controller.FailoverResult, error)) { b.all[1].Failover(p, done) })
-	assert.Equal(t, service.LeaderAvailable, requireFailure(t, err).Code)
+	assert.Equal(t, failure.LeaderAvailable, requireFailure(t, err).Code)
 
 	b.kill(old)
 	f, err := await(b, "a failover", func(done func(controller.FailoverResult, error)) { b.all[1].Failover(p, done) })

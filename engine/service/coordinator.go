@@ -21,8 +21,6 @@ type (
 	GroupReply = coordinator.GroupReply
 	// GroupDescription is a snapshot of a group's members and offsets.
 	GroupDescription = coordinator.GroupDescription
-	// GroupMember is a member and its partitions.
-	GroupMember = coordinator.GroupMember
 	// GroupOffset is a group's committed offset and lag in one partition.
 	GroupOffset = coordinator.GroupOffset
 	// ClassicGroup describes a group in terms of Kafka's classic protocol.
@@ -64,10 +62,7 @@ var StoredCommitOf = coordinator.StoredCommitOf
 
 // Errors of groups and transactions.
 var (
-	ErrOtherProtocol   = coordinator.ErrOtherProtocol
-	ErrGroupNotEmpty   = coordinator.ErrGroupNotEmpty
-	ErrNoGroup         = coordinator.ErrNoGroup
-	ErrNoTransactional = coordinator.ErrNoTransactional
-	ErrLateEnd         = coordinator.ErrLateEnd
-	ErrSharedElsewhere = coordinator.ErrSharedElsewhere
+	ErrGroupNotEmpty = coordinator.ErrGroupNotEmpty
+	ErrNoGroup       = coordinator.ErrNoGroup
+	ErrLateEnd       = coordinator.ErrLateEnd
 )

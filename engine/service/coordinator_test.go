@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"logbook/engine/controller"
+	"logbook/engine/failure"
 	"logbook/engine/group"
 	"logbook/engine/internal/broker/transaction"
 	"logbook/engine/internal/defaults"
@@ -176,7 +177,7 @@ func TestGroupSurvivesItsCoordinator(t *testing.T) {
 	_, err = ask(group.Request{Kind: group.Commit, Offsets: map[service.Partition]int64{flights: 2}})
 	require.NoError(t, err)
 	_, err = ask(group.Request{Kind: group.Commit, Offsets: map[service.Partition]int64{flights: 1}})
-	assert.Equal(t, service.Regression, requireFailure(t, err).Code)
+	assert.Equal(t, failure.Regression, requireFailure(t, err).Code)
 	_, err = await(b, "a response", func(done func(struct{}, error)) {
 		b.all[at].SetOffsets(name, map[service.Partition]int64{flights: 0}, nil, true, func(err error) { done(struct{}{}, err) })
 	})
@@ -282,7 +283,7 @@ func TestLowerCommitAfterLogShrinks(t *testing.T) {
 			}
 		}
 		b.runUntil("it is committed", func() bool { return set(false, 10) == nil })
-		assert.Equal(t, service.Regression, requireFailure(t, set(false, 5)).Code, "committed offsets must not decrease")
+		assert.Equal(t, failure.Regression, requireFailure(t, set(false, 5)).Code, "committed offsets must not decrease")
 		require.NoError(t, b.changeTopic(controller.TopicChange{Name: "flights", Delete: true}))
 		b.awaitMetadata("the topic is deleted", func(i *metadata.Image) bool { return i.Topic("flights") == nil })
 		b.createTopic("flights", 3, 1)
@@ -292,7 +293,7 @@ func TestLowerCommitAfterLogShrinks(t *testing.T) {
 			}
 		}
 		require.NoError(t, set(false, 3), "with %d brokers", brokersUp)
-		assert.Equal(t, service.Regression, requireFailure(t, set(false, 1)).Code)
+		assert.Equal(t, failure.Regression, requireFailure(t, set(false, 1)).Code)
 
 		// Commit offsets beyond the log end, which the Kafka protocol allows.
 		beyond := map[service.Partition]service.NotedOffset{}

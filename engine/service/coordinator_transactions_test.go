@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"logbook/engine/failure"
 	"logbook/engine/internal/broker/transaction"
 	"logbook/engine/internal/testkit/testmode"
 	"logbook/engine/node"
@@ -57,7 +58,7 @@ func TestDelayedRequestsCannotAffectTheNextTransaction(t *testing.T) {
 	require.NoError(t, b.produceInTransaction(second, flights, 0))
 	_, err = b.commitAndBump(first)
 	assert.ErrorIs(t, err, transaction.ErrFenced)
-	assert.Equal(t, service.Fenced, requireFailure(t, b.produceInTransaction(first, other, 0)).Code)
+	assert.Equal(t, failure.Fenced, requireFailure(t, b.produceInTransaction(first, other, 0)).Code)
 
 	x, err := await(b, "the transaction", func(done func(transaction.Transaction, error)) { b.all[1].DescribeTransaction("p", done) })
 	require.NoError(t, err)

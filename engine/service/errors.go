@@ -17,7 +17,7 @@ type (
 	Code  = failure.Code
 )
 
-// Aliases of the error codes that package failure defines and documents.
+// Aliases of the most common error codes. Package failure defines and documents them all.
 const (
 	NotLeader        = failure.NotLeader
 	NotCoordinator   = failure.NotCoordinator
@@ -25,21 +25,13 @@ const (
 	UnknownPartition = failure.UnknownPartition
 	TopicExists      = failure.TopicExists
 	BadRequest       = failure.BadRequest
-	TooLarge         = failure.TooLarge
 	OutOfRange       = failure.OutOfRange
 	Replication      = failure.Replication
-	NotEnough        = failure.NotEnough
 	Unavailable      = failure.Unavailable
 	Damaged          = failure.Damaged
 	Unauthorized     = failure.Unauthorized
 	Rejoin           = failure.Rejoin
 	UnknownMember    = failure.UnknownMember
-	Fenced           = failure.Fenced
-	Regression       = failure.Regression
-	Undecided        = failure.Undecided
-	LeaderAvailable  = failure.LeaderAvailable
-	NoEligible       = failure.NoEligible
-	Diverged         = failure.Diverged
 	Internal         = failure.Internal
 )
 

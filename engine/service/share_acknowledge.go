@@ -4,13 +4,14 @@ import (
 	"cmp"
 	"errors"
 
+	"logbook/engine/internal/broker/coordinator"
 	"logbook/engine/internal/broker/share"
 	"logbook/engine/internal/schedule"
 )
 
 // Acknowledge accepts, releases or rejects records that a member of a share group has acquired.
 //
-// Errors: share.ErrNotAcquired, *share.AckError, ErrSharedElsewhere (the records will be delivered
+// Errors: share.ErrNotAcquired, *share.AckError, coordinator.ErrSharedElsewhere (the records will be delivered
 // again), UnknownTopic, UnknownPartition, NotLeader, NotCoordinator, Unavailable.
 func (s *Service) Acknowledge(name, member string, p Partition, acks []share.Ack, done func(error)) {
 	if _, err := s.Look(p); err != nil {
@@ -40,7 +41,7 @@ func (s *Service) LeaveShared(name, member string, ps []Partition, done func()) 
 		s.shares.withPartition(name, p, false, func(v *sharePartition, err error) {
 			left := func(error) {
 				if v != nil && v.closeErr == nil && v.isIdle() {
-					v.close(ErrSharedElsewhere) // drop the idle in-memory state; the next request reloads it from the coordinator
+					v.close(coordinator.ErrSharedElsewhere) // drop the idle in-memory state; the next request reloads it from the coordinator
 				}
 				latch.CountDown(done)
 			}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 
+	"logbook/engine/internal/broker/coordinator"
 	"logbook/engine/replica"
 )
 
@@ -45,10 +46,10 @@ func (c *shareManager) withPartition(name string, p Partition, fresh bool, f fun
 	c.mu.Unlock()
 	v.loop.Do(func() {
 		if fresh && v.closeErr == nil && v.isIdle() {
-			v.close(ErrSharedElsewhere)
+			v.close(coordinator.ErrSharedElsewhere)
 		}
 		switch {
-		case errors.Is(v.closeErr, ErrSharedElsewhere):
+		case errors.Is(v.closeErr, coordinator.ErrSharedElsewhere):
 			c.withPartition(name, p, false, f)
 		case v.closeErr != nil:
 			f(nil, v.closeErr)
@@ -131,5 +132,5 @@ func (c *shareManager) closeDeletedTopics() {
 	c.closeMatching(func(v *sharePartition) bool {
 		t := image.Topic(v.p.Topic)
 		return t == nil || t.ID != v.topic
-	}, ErrSharedElsewhere)
+	}, coordinator.ErrSharedElsewhere)
 }

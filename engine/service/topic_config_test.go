@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"logbook/engine/commitlog"
+	"logbook/engine/failure"
 	"logbook/engine/metadata"
 	"logbook/engine/record"
 	"logbook/engine/service"
@@ -172,7 +173,7 @@ func TestWritesAndClusterStatusAgreeOnMinISR(t *testing.T) {
 				if c.writable {
 					assert.NoError(t, err)
 				} else {
-					assert.Equal(t, service.NotEnough, requireFailure(t, err).Code)
+					assert.Equal(t, failure.NotEnough, requireFailure(t, err).Code)
 				}
 				status, _ := await(b, "the status", func(done func(service.ClusterStatus, error)) {
 					b.all[1].Cluster(func(s service.ClusterStatus) { done(s, nil) })

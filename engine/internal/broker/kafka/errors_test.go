@@ -11,6 +11,7 @@ import (
 	"logbook/engine/controller"
 	"logbook/engine/failure"
 	"logbook/engine/group"
+	"logbook/engine/internal/broker/coordinator"
 	"logbook/engine/internal/broker/share"
 	"logbook/engine/internal/broker/transaction"
 	"logbook/engine/metadata"
@@ -77,7 +78,7 @@ func TestErrorCodes(t *testing.T) {
 		{transaction.ErrState, kerr.InvalidTxnState},
 		{node.ErrNoTransaction, kerr.InvalidTxnState},
 		{&transaction.TimeoutError{}, kerr.InvalidTransactionTimeout},
-		{service.ErrNoTransactional, kerr.TransactionalIDNotFound},
+		{coordinator.ErrNoTransactional, kerr.TransactionalIDNotFound},
 		{&node.SequenceError{}, kerr.OutOfOrderSequenceNumber},
 		{&node.ProducerFencedError{}, kerr.InvalidProducerEpoch},
 		{&node.StaleLeaderError{}, kerr.UnknownLeaderEpoch},
@@ -88,7 +89,7 @@ func TestErrorCodes(t *testing.T) {
 		{node.ErrClosed, kerr.NotLeaderForPartition},
 		{node.ErrOpening, kerr.NotLeaderForPartition},
 		{service.ErrClosed, kerr.NotLeaderForPartition},
-		{&service.ReassignmentError{}, kerr.InvalidReplicaAssignment},
+		{&controller.ReassignmentError{}, kerr.InvalidReplicaAssignment},
 		{&controller.MemberError{}, kerr.InvalidRequest},
 		{controller.ErrNoMembers, kerr.InvalidRequest},
 		{&controller.PreferredLeaderError{}, kerr.PreferredLeaderNotAvailable},
@@ -96,7 +97,7 @@ func TestErrorCodes(t *testing.T) {
 		{&controller.AgreementError{}, kerr.UnsupportedVersion},
 		{&metadata.MechanismError{}, kerr.UnsupportedSaslMechanism},
 		{&metadata.IterationsError{}, kerr.UnacceptableCredential},
-		{service.ErrNotMoving, kerr.NoReassignmentInProgress},
+		{controller.ErrNotMoving, kerr.NoReassignmentInProgress},
 		{&topic.NameError{}, kerr.InvalidTopicException},
 		{group.CheckName(""), kerr.InvalidGroupID},
 		{&topic.CountError{}, kerr.InvalidPartitions},
@@ -121,11 +122,11 @@ func TestErrorCodes(t *testing.T) {
 		{&group.UnknownAssignorError{}, kerr.UnsupportedAssignor},
 		{&group.PatternError{}, kerr.InvalidRegularExpression},
 		{group.ErrInconsistentProtocol, kerr.InconsistentGroupProtocol},
-		{service.ErrOtherProtocol, kerr.InconsistentGroupProtocol},
+		{coordinator.ErrOtherProtocol, kerr.InconsistentGroupProtocol},
 		{group.ErrMemberIDRequired, kerr.MemberIDRequired},
 		{group.ErrInvalidSession, kerr.InvalidSessionTimeout},
 		{share.ErrNotAcquired, kerr.InvalidRecordState},
-		{service.ErrSharedElsewhere, kerr.InvalidRecordState},
+		{coordinator.ErrSharedElsewhere, kerr.InvalidRecordState},
 		{&share.AckError{}, kerr.InvalidRequest},
 		{service.ErrGroupNotEmpty, kerr.NonEmptyGroup},
 		{service.ErrNoGroup, kerr.GroupIDNotFound},
