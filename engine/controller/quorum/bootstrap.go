@@ -193,6 +193,9 @@ func (c *Controller) admitMember(from replica.BrokerID, q controller.Meet) {
 	// If the broker was removed from the cluster earlier, first clear its Removed flag in the metadata. The broker
 	// repeats its join request, so a later call adds it to the Raft configuration.
 	if r, removed := c.active.proposed.Removed(from); removed {
+		if memberOf(from, c.members()) != 0 {
+			return // until tickMembers has dropped its former member, which has lost its vote
+		}
 		r.Removed = false
 		c.proposeChange(func(*metadata.Image) ([]metadata.Record, error) { return []metadata.Record{{Broker: &r}}, nil }, func(error) {})
 		return

@@ -291,3 +291,25 @@ func TestRemovedBrokerHasNoVote(t *testing.T) {
 		require.NoError(t, w.createOn("flights", 1, 2), "broker %d was removed", removed+1)
 	}
 }
+
+// The removed broker's Raft member, by then a learner, has not been dropped yet.
+func TestBrokerThatReturnsRightAfterItsRemovalVotes(t *testing.T) {
+	for _, added := range []bool{true, false} {
+		w := startCluster(t, 4)
+		id := w.active().id%4 + 1
+		require.NoError(t, w.changeMember(id, controller.RemoveBroker))
+		w.kill(id)
+		w.all[id].disk = nil
+
+		if added {
+			change := controller.MemberChange{Broker: id, Kind: controller.AddBroker, Address: "host:9400"}
+			require.NoError(t, w.runCommand(func(m *quorum.Controller, command uint64) []controller.Effect {
+				return m.ChangeMember(w.now, command, change)
+			}))
+		}
+		w.start(id)
+		w.runUntil("it is a voter again", func() bool {
+			return w.usable(id) && slices.Contains(w.active().machine.Quorum().Voters, id)
+		})
+	}
+}
