@@ -20,9 +20,9 @@ import (
 func TestSearchFromATimeInABrowser(t *testing.T) {
 	s := startSite(t, 1, nil, nil)
 	s.createTopic("t", 1)
-	records := make([]wire.Record, 3000)
-	for i, hour := range rand.New(rand.NewPCG(1, 1)).Perm(len(records)) {
-		records[i] = recordAt(int64(hour)*time.Hour.Milliseconds(), "k", fmt.Sprint("hour ", hour))
+	var records []wire.Record
+	for _, hour := range rand.New(rand.NewPCG(1, 1)).Perm(3000) {
+		records = append(records, recordAt(int64(hour)*time.Hour.Milliseconds(), "k", fmt.Sprint("hour ", hour)))
 	}
 	s.produce("t", 0, append(records, recordAt(-1, "k", "untimed"))...)
 

@@ -11,6 +11,8 @@ import (
 
 // A footer is what reports have below their last record: a total row, or lines with too few
 // fields, such as "(4 rows)". Only the end of the input tells it from records.
+
+// maxFooterRows limits the rows that are held back while they may be a footer.
 const maxFooterRows = 30
 
 func (r *csvReader) startsFooter(row csvRow) bool {

@@ -29,7 +29,8 @@ func findSlot(s string) (slot timeSlot, ok bool) {
 		return slot, false
 	}
 
-	to, end := countDigits(rest), 0
+	var end int
+	to := countDigits(rest)
 	switch {
 	case startsWithClock(rest) && to+len(":04") <= len(rest):
 		to += len(":04")
