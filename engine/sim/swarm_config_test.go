@@ -158,3 +158,11 @@ func TestSwarmRegressions(t *testing.T) {
 		})
 	}
 }
+
+// In this seed, the leader rejects a prefetch for an epoch that it has just deleted. The follower
+// has appended committed records meanwhile, which the leader has too.
+func TestRejectedPrefetchPausesNoFollower(t *testing.T) {
+	result, err := sim.Run(sim.Plan(sim.SwarmConfig(42001139)))
+	require.NoError(t, err)
+	assert.Empty(t, result.Violations)
+}
