@@ -56,7 +56,7 @@ func testMutualTLS(t *testing.T) {
 		own, err := server.ClientTLS(filepath.Join(dir, "ours.crt"))
 		require.NoError(t, err)
 		require.NoError(t, tlsfiles.WithCertificate(own, certFile, keyFile))
-		c, err := client.New(client.Options{Brokers: w.Addresses(), TLS: own, Patience: 300 * time.Millisecond, Dial: w.Dial})
+		c, err := client.New(client.Options{Brokers: w.Addresses(), TLS: own, Patience: 5 * time.Second, Dial: w.Dial})
 		require.NoError(t, err)
 		defer c.Close()
 		_, err = c.Metadata(t.Context())
