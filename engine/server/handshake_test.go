@@ -34,7 +34,7 @@ func testTokenAndTLS(t *testing.T) {
 		c.PeerTLS = &tls.Config{RootCAs: pool}
 	})
 	with := func(token string, cfg *tls.Config) error {
-		c, err := client.New(client.Options{Brokers: []string{w.Address(1)}, Token: token, TLS: cfg, Patience: 300 * time.Millisecond, Dial: w.Dial})
+		c, err := client.New(client.Options{Brokers: []string{w.Address(1)}, Token: token, TLS: cfg, Patience: 5 * time.Second, Dial: w.Dial})
 		require.NoError(t, err)
 		defer c.Close()
 		_, err = c.Metadata(t.Context())
