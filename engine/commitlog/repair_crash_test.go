@@ -257,8 +257,15 @@ func (c *repairCheck) repair(disk *vfs.Mem) (all map[string]repairedLog, refused
 		return nil, 0, errors.New("planning changed the disk")
 	}
 	var dirs []string
-	for _, plan := range plans {
-		if err := plan.Apply(); err != nil {
+	for _, plan := range slices.Clone(plans) {
+		err := plan.Apply()
+		if err != nil && strings.Contains(err.Error(), "whose lock and journal cannot be found") {
+			// A corrupt lock file looks like a path that bypasses the broker's data directory.
+			refused++
+			plans = slices.DeleteFunc(plans, func(p *commitlog.Repair) bool { return p == plan })
+			continue
+		}
+		if err != nil {
 			return nil, 0, fmt.Errorf("applying %+v: %w", plan, err)
 		}
 		if again, err := commitlog.PlanRepair(disk, plan.Dir, nil); err != nil || len(again.Found) > 0 {
