@@ -24,13 +24,13 @@ func checkCommand(o *globalFlags) *cobra.Command {
 	var every time.Duration
 	cmd := &cobra.Command{
 		Use: "check LOG", Short: "Test a running log for lost, duplicated, reordered and stale records", Args: checkArgs(cobra.ExactArgs(1)),
-		Long: `Check creates a topic, produces to it and consumes from it, and then checks the history for lost or
+		Long: `Check creates a topic, produces to it and consumes from it. It then checks the history for lost or
 duplicated acknowledged records, inconsistent or non-monotonic reads, and linearizability
-violations. LOG is a directory, logbook://HOST:PORT or kafka://HOST:PORT,… (see logbook copy).
+violations, and exits with 1 if it finds any. Its last line of output is a Markdown table row. The
+topic is not deleted.
 
---faults is a shell command that runs repeatedly during the test. It must leave the brokers healthy
-when it exits. The last line of output is a Markdown table row. The exit code is 1 if a guarantee
-was violated. The topic is not deleted.`,
+LOG is an address, as for logbook copy. The --faults command must leave the brokers healthy when it
+exits.`,
 		Example: `  logbook check kafka://127.0.0.1:9092
   logbook check kafka://10.0.0.1:9092,10.0.0.2:9092 --replication 3 --settings min.insync.replicas=2 \
     --faults 'kill -STOP $(cat broker-2.pid); sleep 3; kill -CONT $(cat broker-2.pid)'`,

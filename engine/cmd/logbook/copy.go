@@ -31,9 +31,10 @@ func copyCommand(o *globalFlags) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "copy FROM TO", Short: "Copy topics and committed offsets from one log to another", Args: checkArgs(cobra.ExactArgs(2)),
 		SuggestFor: []string{"backup", "restore", "export", "mirror"},
-		Long: `Copy copies topics, records (with keys, headers and timestamps) and committed offsets from one log
-to another. FROM and TO are each a directory, logbook://HOST:PORT or kafka://HOST:PORT,…. For other
-programs' directories, see logbook import. Credentials, TLS and SASL options go in the address:
+		Long: `Copy copies topics, records (with keys, headers and timestamps) and committed offsets. FROM and TO
+are each a directory, logbook://HOST:PORT or kafka://HOST:PORT,…. For a running broker, give its
+address. For other programs' directories, see logbook import. Credentials, TLS and SASL options go
+in the address:
 
   logbook://:TOKEN@host:9400?tls=true&ca=FILE
   kafka://USER:PASSWORD@a:9092,b:9092?tls=true&sasl=scram-sha-512
@@ -45,14 +46,13 @@ of share groups are translated, and replace those in the target, even if a group
 
 Run the copy again to resume it or to refresh a backup: nothing is copied twice, and keys deleted
 from a compacted topic are deleted in the target too. The copy refuses a topic that anything else
-has written to in the target. To copy from a broker, give its address, not its directory.
+has written to in the target.
 
-Each partition is copied up to its high watermark. An open transaction hides the records behind
-it, so the copy waits for it. A topic or group that cannot be copied does not stop the others: it
-is named at the end, and the exit code is not 0.
+Each partition is copied up to its high watermark, and the committed offsets are copied last. An
+open transaction hides the records behind it, so the copy waits for it. A topic or group that cannot
+be copied does not stop the others: it is named at the end, and the exit code is not 0.
 
-With --follow the copy continues until no record has arrived for that long. Any pause ends
-it, so to migrate, take the steps in "logbook help migrate". The committed offsets are copied last.`,
+Any pause in the records can end --follow, so to migrate, take the steps in "logbook help migrate".`,
 		Example: `  logbook copy data logbook://127.0.0.1:9400
   logbook copy logbook://127.0.0.1:9400 kafka://kafka-1:9092 --topic flights --verify
   logbook copy logbook://127.0.0.1:9400 kafka://kafka-1:9092 --follow 10s`,

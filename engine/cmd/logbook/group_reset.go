@@ -40,9 +40,9 @@ func resetCommand(o *globalFlags) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "reset NAME [TOPIC[:PARTITION]...]", Short: "Reset a group's committed offsets", Args: checkArgs(cobra.MinimumNArgs(1)),
 		SuggestFor: []string{"seek", "rewind", "reset-offsets", "set-offsets", "alter-offsets"},
-		Long: `Reset sets a group's committed offsets in the given topics or partitions. Without a topic, it resets
-all partitions of every topic in which the group has a committed offset. The group must have no
-active members. The output shows the old and new offsets.
+		Long: `Reset sets a group's committed offsets in the given topics or partitions, and shows the old and new
+offsets. By default it resets all partitions of every topic in which the group has a committed
+offset. The group must have no members.
 
 Moving back repeats records, and moving forward skips them. A time or an age goes by the records'
 timestamps, so it can move the group forward: check with --dry-run.`,

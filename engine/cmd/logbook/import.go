@@ -21,17 +21,16 @@ func importCommand(o *globalFlags) *cobra.Command {
 	var verify bool
 	cmd := &cobra.Command{
 		Use: "import pystream|kafka-lite|kafka DIR TO", Short: "Import a data directory of Apache Kafka, PyStream or kafka-lite", Args: checkArgs(cobra.ExactArgs(3)),
-		Long: `Import copies the records in another program's data directory to TO, which is a directory,
-logbook://HOST:PORT or kafka://HOST:PORT,… (see logbook copy). The source is not modified. Keys,
-values, order, partitions and millisecond timestamps are preserved, and so is the partitioner if the
-target supports it. Corruption stops the import before anything is copied.
+		Long: `Import copies the records in another program's data directory to TO, which is an address, as for
+logbook copy. The source is not modified. Keys, values, order, partitions and millisecond timestamps
+are preserved, and so is the partitioner if the target supports it. Corruption, or a compressed or
+renamed segment of kafka-lite, stops the import before anything is copied.
 
 pystream: a directory of topics (topic.meta, partition-000000/log.bin), or a cluster directory, in
 which the leaders listed in cluster.meta are read. Pass the separate directory of committed offsets
 with --offsets; each consumer becomes a group.
 
-kafka-lite: a directory of topics (events/0/00000000000000000000.log). A compressed or renamed
-segment stops the import before anything is copied.
+kafka-lite: a directory of topics (events/0/00000000000000000000.log).
 
 kafka: the data directory of an Apache Kafka broker, which may be running. If log.dirs has several
 directories, list them all, separated by commas. Settings, committed offsets and the start offsets

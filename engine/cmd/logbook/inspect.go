@@ -26,7 +26,7 @@ func inspectCommand(o *globalFlags) *cobra.Command {
 		Use: "inspect DIR", Short: "Show the segments and batches of a partition on disk", Args: checkArgs(cobra.ExactArgs(1)),
 		Long: `Inspect reads a partition's files without locking or modifying them, so the log may be open or
 corrupt. DIR is a partition-NNNNNN directory, or an Apache Kafka partition directory such as
-flights-0. --frames shows every field of each frame (record batch).`,
+flights-0.`,
 		RunE: func(cmd *cobra.Command, a []string) error {
 			dir, err := expandHome(a[0])
 			if err != nil {
@@ -72,7 +72,7 @@ flights-0. --frames shows every field of each frame (record batch).`,
 			})
 		},
 	}
-	cmd.Flags().BoolVar(&frames, "frames", false, "show every field of every frame")
+	cmd.Flags().BoolVar(&frames, "frames", false, "show every field of every frame (record batch)")
 	cmd.Flags().Int64Var(&fromOffset, "from", 0, "with --frames: first offset to show")
 	cmd.Flags().IntVarP(&limit, "count", "c", 10, "with --frames: maximum number of frames, and of records per frame")
 	return cmd

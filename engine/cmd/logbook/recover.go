@@ -16,10 +16,10 @@ func recoverCommand(o *globalFlags) *cobra.Command {
 	var check bool
 	cmd := partitionCommand("recover", "Bring a replica back into the ISR",
 		`Recover truncates a replica where it diverges from the leader, then copies and verifies the missing
-records. An in-sync replica that differs is only reported, because compaction causes that too.
-With --catch-up it never truncates. A missing log is copied from the leader. Without a leader, it is
-replaced by an empty log if every replica is running and none has records. The partition's groups
-must then have no members, and are rewound to offset 0.`,
+records. An in-sync replica that differs is only reported, because compaction causes that too. A
+missing log is copied from the leader. Without a leader, it is replaced by an empty log if every
+replica is running and none has records. The partition's groups must then have no members, and are
+rewound to offset 0.`,
 		func(cmd *cobra.Command, topic string, p int) error {
 			if id <= 0 {
 				return usageError{fmt.Errorf("--replica is required: give the ID of the broker to recover")}

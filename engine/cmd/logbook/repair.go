@@ -22,10 +22,9 @@ func repairCommand(o *globalFlags) *cobra.Command {
 	var format int
 	cmd := &cobra.Command{
 		Use: "repair DIR", Short: "Find and repair corruption in logs on disk", Args: checkArgs(cobra.ExactArgs(1)), SuggestFor: []string{"verify", "fsck", "fix"},
-		Long: `Repair scans the logs under DIR (a partition, broker or data directory) and reports corrupt or
-missing data with the planned fix. To carry it out, stop the broker and add --apply. After a crash,
-the plan includes the records that are only in the broker's journal. Without --apply, repair takes
-no lock, so the broker may keep running and writing.
+		Long: `Repair scans the logs under DIR (a partition, broker or data directory), including the records that
+a crash left only in the broker's journal. It reports corrupt or missing data with the planned fix,
+even while the broker runs. To carry out the fix, stop the broker and add --apply.
 
 Every intact record keeps its offset. Corrupt records are lost, leaving a gap that consumers skip.
 The original of each modified file is kept with the suffix .damaged.

@@ -15,9 +15,9 @@ func moveCommand(o *globalFlags) *cobra.Command {
 	var cancel bool
 	cmd := partitionCommand("move", "Reassign a partition to other brokers",
 		`Move replicates a partition to the given brokers and deletes the other replicas once the new ones
-have caught up. The first broker is the preferred leader. The partition stays available throughout;
-logbook cluster status shows the progress. A move that adds no replica first reads those that it
-keeps, and has a corrupt one copied again. Requires the quorum controller.`,
+have caught up. The partition stays available throughout; logbook cluster status shows the progress.
+A move that adds no replica first reads those that it keeps, and has a corrupt one copied again.
+Requires the quorum controller.`,
 		func(cmd *cobra.Command, topic string, p int) error {
 			if cancel == (len(to) > 0) {
 				return usageError{fmt.Errorf("give exactly one of --to and --cancel")}

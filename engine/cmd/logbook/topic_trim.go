@@ -32,12 +32,10 @@ func trimTopicCommand(o *globalFlags) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "trim TOPIC[:PARTITION]", Short: "Delete a topic's oldest records, or empty it", Args: checkArgs(cobra.ExactArgs(1)),
 		SuggestFor: []string{"purge", "truncate", "clear", "empty", "delete-records"},
-		Long: `Trim deletes the records before a position in each partition. The topic keeps its settings,
-and offsets are not reused. It cannot be undone. To repeat a trim, give each partition its NEW START,
-as in flights:0 --before 40, because end, -N or an age would also delete newer records.
-
-It refuses a topic with cleanup.policy=compact, and succeeds only when no replica that may be
-elected still has the records.`,
+		Long: `Trim deletes the records before a position in each partition, and cannot be undone. The topic keeps
+its settings, and offsets are not reused. Trim refuses a topic with cleanup.policy=compact, and
+succeeds only when no replica that may be elected still has the records. If it fails partway, it
+prints the commands that finish it.`,
 		Example: "  logbook topic trim flights --before end\n  logbook topic trim flights:0 --before 7d --dry-run",
 		RunE: func(cmd *cobra.Command, a []string) error {
 			if before == "" {

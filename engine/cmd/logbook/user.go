@@ -41,7 +41,9 @@ token. Every user has full access unless LOGBOOK_SUPER_USERS is set; see logbook
 	}
 	var mechanisms []string
 	set := &cobra.Command{
-		Use: "set NAME", Short: "Create a user or change a password, read from standard input", Args: checkArgs(cobra.ExactArgs(1)),
+		Use: "set NAME", Short: "Create a user or change a password", Args: checkArgs(cobra.ExactArgs(1)),
+		Long: `Set creates a user or changes a password, which it reads from standard input. A change ends the
+user's connections.`,
 		SuggestFor: []string{"add", "create", "password", "passwd"},
 		Example:    "  logbook user set alice < password-file",
 		RunE: func(cmd *cobra.Command, a []string) error {
