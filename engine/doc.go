@@ -37,7 +37,7 @@
 //  4. The three transports agree on error codes, which errors.Is can test. An outage that outlasts
 //     the retries is failure.Unavailable, wrapping its cause; an append may still be stored.
 //     [logbook/engine/kafkaclient] lists the exceptions on Kafka, where an append of
-//     several records is not atomic.
+//     more than 1 MB is not atomic.
 //
 //  5. A directory stays the one that was opened, also after os.Chdir. (A vfs.FS of your own resolves
 //     paths itself.) [Open] can read a cleanly closed directory on a read-only file system.
