@@ -1,6 +1,7 @@
 package kafkaclient
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -96,9 +97,6 @@ func (t *transport) ProduceInTransaction(ctx context.Context, by stream.Producer
 func (t *transport) CommitInTransaction(
 	ctx context.Context, by stream.ProducerID, group string, m stream.Membership, offsets map[stream.Partition]int64,
 ) error {
-	if err := t.checkIdentities(ctx); err != nil {
-		return err
-	}
 	q := kmsg.NewPtrTxnOffsetCommitRequest()
 	q.TransactionalID, q.ProducerID, q.ProducerEpoch, q.Group, q.MemberID, q.Generation = by.Transactional, by.ID, by.Epoch, group, m.Member, m.Generation
 	if m.Member == "" {
@@ -127,7 +125,11 @@ func (t *transport) CommitInTransaction(
 		}
 		return 0
 	})
-	return err
+	if err != nil && !isUnknown(err) {
+		return err
+	}
+	// A check before the request could miss a recreation. If this one fails, the abort drops the offsets.
+	return cmp.Or(t.checkIdentities(ctx), err)
 }
 
 func (t *transport) EndTransaction(ctx context.Context, by stream.ProducerID, commit bool) error {
