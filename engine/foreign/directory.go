@@ -36,11 +36,12 @@ const (
 
 // Directory is a read-only view of another system's data directory. It is safe for concurrent use.
 type Directory struct {
-	kind   Kind
-	dir    string
-	topics map[string]*foreignTopic
-	groups map[string]map[stream.Partition]int64
-	kafka  *kafkadir.Directory // nil for the other kinds
+	kind      Kind
+	dir       string
+	topics    map[string]*foreignTopic
+	groups    map[string]map[stream.Partition]int64
+	kafka     *kafkadir.Directory // nil for the other kinds
+	groupsErr error               // non-nil if another broker has some of the committed offsets
 	// shares returns the start offsets of Kafka's share groups.
 	shares func() (map[string]map[stream.Partition]int64, error)
 }
@@ -109,8 +110,15 @@ func Open(kind Kind, dir string, opt Options) (*Directory, error) {
 }
 
 // CheckComplete returns a *LayoutError if a kafka-lite directory has files that look like segments
-// of the given topics, but that are not read. No topics means all. Package mirror calls it.
+// of the given topics, but that are not read. No topics means all, which a Kafka directory can list
+// only if it has the metadata log. Package mirror calls it.
 func (d *Directory) CheckComplete(topics []string) error {
+	if d.kafka != nil && !d.kafka.HasMetadata() && len(topics) == 0 {
+		return &LayoutError{Path: d.dir, Reason: "there is no KRaft metadata log " +
+			"(__cluster_metadata-0), so other brokers or directories may have more topics and partitions; " +
+			"add the directory that has it, after a comma, or start the Kafka cluster and run " +
+			"`logbook copy kafka://HOST:PORT TO`, or name the topics that are whole here with --topic"}
+	}
 	if d.kind != KafkaLite {
 		return nil
 	}

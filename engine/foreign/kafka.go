@@ -1,8 +1,8 @@
 package foreign
 
 import (
+	"cmp"
 	"errors"
-	"fmt"
 	"io"
 	"os"
 	"slices"
@@ -42,32 +42,31 @@ func (d *Directory) openKafka() error {
 	// Like the committed offsets, they are read before the logs, which a running broker extends.
 	// An error matters only to a caller that wants the share groups.
 	shares, sharesErr := dir.ShareOffsets()
+	sharesErr = cmp.Or(dir.CheckShareGroups(), sharesErr)
 	d.shares = func() (map[string]map[stream.Partition]int64, error) { return shares, sharesErr }
 	if d.groups, err = dir.Committed(); err != nil {
 		return err
 	}
-	// Resolve the open transactions only if Kafka is stopped. A running broker may still commit or abort them.
+	d.groupsErr = dir.CheckGroups()
+	// Resolve the open transactions only if Kafka is stopped. A running broker may still commit or abort them,
+	// and another broker may have done so.
 	var outcomes *txnOutcomes
-	if !slices.ContainsFunc(dirs, kafkadir.InUse) {
+	if !slices.ContainsFunc(dirs, kafkadir.InUse) && dir.CheckTransactions() == nil {
 		committing, err := dir.Committing()
 		if err != nil {
 			return err
 		}
 		outcomes = &txnOutcomes{committing}
 	}
-	for _, t := range dir.Topics {
+	for _, t := range slices.Concat(dir.Topics, dir.Absent()) {
 		if topic.Reserved(t.Name) {
 			continue
 		}
 		ft := &foreignTopic{Topic: stream.Topic{Name: t.Name, Partitions: len(t.Partitions), Replication: 1, Partitioner: topic.Murmur2.Name(), Settings: t.Settings}}
 		// Register the topic first, so that Directory.Close can close its log files if a later step fails.
 		d.topics[t.Name] = ft
-		if id := t.Missing(); id >= 0 {
-			ft.missing = &LayoutError{
-				Path: d.dir,
-				Reason: fmt.Sprintf("partition %d of %s is missing; "+
-					"list all of the broker's log.dirs, separated by commas, or copy from the running cluster if another broker has it", id, t.Name),
-			}
+		if err, ok := errors.AsType[*kafkadir.LayoutError](dir.CheckTopic(t)); ok {
+			ft.missing = &LayoutError{Path: d.dir, Reason: err.Reason}
 			continue
 		}
 		for _, p := range t.Partitions {

@@ -60,14 +60,14 @@ func importOrders(t *testing.T, dir string) (values []string, copyErr, verifyErr
 	target, err := engine.Open(t.TempDir(), engine.Options{})
 	require.NoError(t, err)
 	defer target.Close()
-	_, copyErr = mirror.Copy(t.Context(), stream.New(d), target.Client, mirror.Options{TransactionWait: -1})
+	_, copyErr = mirror.Copy(t.Context(), stream.New(d), target.Client, mirror.Options{Topics: []string{"orders"}, TransactionWait: -1})
 	orders, err := target.Topic(t.Context(), "orders")
 	require.NoError(t, err)
 	for r, err := range orders.Records(t.Context(), 0, 0) {
 		require.NoError(t, err)
 		values = append(values, string(r.Value))
 	}
-	return values, copyErr, mirror.Verify(t.Context(), stream.New(d), target.Client)
+	return values, copyErr, mirror.Verify(t.Context(), stream.New(d), target.Client, "orders")
 }
 
 // When importing from a stopped Kafka broker, the records after an open transaction are copied too. A transaction in

@@ -102,8 +102,12 @@ func (d *Directory) Offset(_ context.Context, p stream.Partition, where stream.W
 	return end, nil
 }
 
-// Groups implements stream.Transport. It lists the consumers that have committed offsets.
+// Groups implements stream.Transport. It lists the consumers that have committed offsets. It
+// fails if a Kafka directory has only some of them.
 func (d *Directory) Groups(context.Context) ([]string, error) {
+	if d.groupsErr != nil {
+		return nil, d.groupsErr
+	}
 	return slices.Sorted(maps.Keys(d.groups)), nil
 }
 
@@ -127,6 +131,9 @@ func (d *Directory) ShareOffsets(_ context.Context, group string) (map[stream.Pa
 
 // Committed implements stream.Transport.
 func (d *Directory) Committed(_ context.Context, group string) (map[stream.Partition]int64, error) {
+	if d.groupsErr != nil {
+		return nil, d.groupsErr
+	}
 	return maps.Clone(d.groups[group]), nil
 }
 

@@ -46,3 +46,8 @@ func ReplayShareRecords(records ...record.Record) (starts []int64, err error) {
 	}
 	return starts, nil
 }
+
+// InSync returns the ISR of a partition in Kafka's metadata log.
+func (d *Directory) InSync(name string, partition int32) []int32 {
+	return d.kraft.byName(name).inSync[partition]
+}

@@ -22,7 +22,7 @@ func TestSaveTopics(t *testing.T) {
 	require.NoError(t, err)
 	before := d.MetadataTopics()
 	assert.Contains(t, before, "files-zstd")
-	files, lock, err := kafkadir.TakeOver(d, data, 1, slog.New(slog.DiscardHandler))
+	files, lock, err := kafkadir.TakeOver(d, data, 7, slog.New(slog.DiscardHandler))
 	require.NoError(t, err)
 	store, image, err := metadata.OpenStore(filepath.Join(data, metadata.LogName), commitlog.Options{})
 	require.NoError(t, err)
@@ -36,7 +36,7 @@ func TestSaveTopics(t *testing.T) {
 		{Topic: &metadata.TopicRecord{Name: "__debezium-heartbeat.x", ID: id, Partitions: 1, Replication: 1, Partitioner: "murmur2", Version: 1}},
 		{Partition: &metadata.PartitionRecord{
 			Topic: "__debezium-heartbeat.x", TopicID: id,
-			Assignment: replica.Assignment{Version: 1, Leader: 1, Replicas: []replica.BrokerID{1}, ISR: []replica.BrokerID{1}},
+			Assignment: replica.Assignment{Version: 1, Leader: 7, Replicas: []replica.BrokerID{7}, ISR: []replica.BrokerID{7}},
 		}},
 	}
 	image, err = image.Apply(records...)
@@ -51,6 +51,7 @@ func TestSaveTopics(t *testing.T) {
 	assert.Len(t, after, len(before))
 	assert.Contains(t, after, "__debezium-heartbeat.x")
 	assert.NotContains(t, after, "files-zstd")
+	assert.Equal(t, []int32{1}, d.InSync("__debezium-heartbeat.x", 0), "Kafka's node ID, not Logbook's")
 }
 
 // Logbook refuses to take over the directory of one node of a larger Kafka cluster, because the other nodes would miss
@@ -61,5 +62,5 @@ func TestMultiNodeDirectoryIsRejected(t *testing.T) {
 	d.Node = 2 // pretend to be broker 2, while the metadata log names broker 1 as the controller
 	_, _, err = kafkadir.TakeOver(d, t.TempDir(), 2, slog.New(slog.DiscardHandler))
 	require.ErrorIs(t, err, kafkadir.ErrNotAlone)
-	assert.ErrorContains(t, err, "logbook import kafka")
+	assert.ErrorContains(t, err, "logbook copy")
 }

@@ -18,7 +18,8 @@ import (
 
 // kraftMetadata is the topic and quorum state from Kafka's KRaft metadata log.
 type kraftMetadata struct {
-	topics map[topic.ID]*kraftTopic
+	topics  map[topic.ID]*kraftTopic
+	brokers []int32 // all that have registered
 	// controllers is the number of voters in the KRaft quorum, or 0 if unknown.
 	controllers      int
 	controller       int32  // the first voter's ID
@@ -33,6 +34,9 @@ type kraftTopic struct {
 	name     string
 	settings map[string]string
 	epochs   map[int32]int32 // each partition's leader epoch
+	// inSync has each partition's ISR. Kafka empties an ISR when its last member stops (KIP-966);
+	// that member stays here.
+	inSync map[int32][]int32
 }
 
 func (d *kraftMetadata) byName(name string) *kraftTopic {
@@ -156,6 +160,7 @@ func (d *kraftMetadata) applyControlRecord(r record.Record) {
 
 // API keys of the KRaft metadata records that this package handles.
 const (
+	registerBrokerRecord  = 0
 	topicRecord           = 2
 	partitionRecord       = 3
 	configRecord          = 4
@@ -164,6 +169,7 @@ const (
 	featureLevelRecord    = 12
 
 	topicResource = 2 // a ConfigRecord's ResourceType
+	isrTag        = 0 // tag of a PartitionChangeRecord's Isr field
 	leaderTag     = 1 // tag of a PartitionChangeRecord's Leader field
 )
 
@@ -176,8 +182,13 @@ func (d *kraftMetadata) applyRecord(value []byte) error {
 	c.varint()
 	kind, version := c.varint(), c.varint()
 	switch kind {
+	case registerBrokerRecord:
+		if id := c.int32(); !slices.Contains(d.brokers, id) {
+			d.brokers = append(d.brokers, id)
+		}
 	case topicRecord:
 		t := &kraftTopic{name: c.compactString(), settings: map[string]string{}, epochs: map[int32]int32{}}
+		t.inSync = map[int32][]int32{}
 		t.id = c.uuid()
 		if c.err == nil {
 			d.topics[t.id] = t
@@ -191,15 +202,14 @@ func (d *kraftMetadata) applyRecord(value []byte) error {
 		}
 	case partitionRecord:
 		id, of := c.int32(), c.uuid()
-		for range 4 { // skip Replicas, Isr, RemovingReplicas and AddingReplicas
-			for n := c.varint(); n > 1 && c.err == nil; n-- {
-				c.int32()
-			}
-		}
-		c.int32() // skip the leader ID
+		c.int32s() // skip Replicas
+		isr := c.int32s()
+		c.int32s() // skip RemovingReplicas
+		c.int32s() // skip AddingReplicas
+		c.int32()  // skip the leader ID
 		epoch := c.int32()
 		if t := d.topics[of]; t != nil && c.err == nil {
-			t.epochs[id] = epoch
+			t.epochs[id], t.inSync[id] = epoch, isr
 			d.partitionVersion = version
 		}
 	case partitionChangeRecord:
@@ -210,6 +220,11 @@ func (d *kraftMetadata) applyRecord(value []byte) error {
 			// Every leader change bumps the epoch, including a change to no leader.
 			if t := d.topics[of]; t != nil && c.err == nil && tag == leaderTag && len(data) == 4 && int32(binary.BigEndian.Uint32(data)) != noLeaderChange {
 				t.epochs[id]++
+			}
+			if t := d.topics[of]; t != nil && c.err == nil && tag == isrTag {
+				if isr := (&decoder{rest: data}).int32s(); len(isr) > 0 {
+					t.inSync[id] = isr
+				}
 			}
 		}
 	case configRecord:
@@ -260,6 +275,14 @@ func (f *decoder) bytes(n uint64) []byte {
 }
 
 func (f *decoder) int32() int32 { return int32(binary.BigEndian.Uint32(f.bytes(4))) }
+
+// int32s reads a compact array.
+func (f *decoder) int32s() (all []int32) {
+	for n := f.varint(); n > 1 && f.err == nil; n-- {
+		all = append(all, f.int32())
+	}
+	return all
+}
 
 func (f *decoder) int64() int64 { return int64(binary.BigEndian.Uint64(f.bytes(8))) }
 

@@ -103,10 +103,14 @@ func (k *Keeper) encodePartition(of topic.ID, id int, epoch int32) []byte {
 	}
 	b := be.AppendUint32(encodeRecordHeader(partitionRecord, version), uint32(id))
 	b = append(b, of[:]...)
-	one := be.AppendUint32([]byte{2}, uint32(k.broker)) // a compact array with one element
-	b = append(append(b, one...), one...)               // Replicas, Isr
-	b = append(b, 1, 1)                                 // empty RemovingReplicas and AddingReplicas
-	b = be.AppendUint32(b, uint32(k.broker))            // Leader
+	node := uint32(k.broker)
+	if k.dir.Node >= 0 { // Logbook's ID can differ, and must if Kafka's is 0
+		node = uint32(k.dir.Node)
+	}
+	one := be.AppendUint32([]byte{2}, node) // a compact array with one element
+	b = append(append(b, one...), one...)   // Replicas, Isr
+	b = append(b, 1, 1)                     // empty RemovingReplicas and AddingReplicas
+	b = be.AppendUint32(b, node)            // Leader
 	b = be.AppendUint32(be.AppendUint32(b, uint32(epoch)), 0)
 	if version > 0 {
 		b = append(append(b, 2), k.dir.id[:]...) // Directories

@@ -118,7 +118,8 @@ func (c closers) Close() error {
 
 // ErrNotAlone reports that a Kafka data directory is not from a single-node KRaft cluster. Logbook cannot serve it in
 // place, because the cluster's other nodes would not see Logbook's metadata changes.
-var ErrNotAlone = errors.New("only a single-node KRaft cluster can be served in place; copy the topics with `logbook import kafka` instead")
+var ErrNotAlone = errors.New("only a single-node KRaft cluster can be served in place; " +
+	"copy the topics from the running cluster with `logbook copy` instead")
 
 // checkSingleNode returns an error unless the directory holds an entire cluster.
 func (d *Directory) checkSingleNode() error {
@@ -137,6 +138,9 @@ func (d *Directory) checkSingleNode() error {
 		return fmt.Errorf("kafkadir: %s belongs to a cluster with %d controllers: %w", d.Path, kraft.controllers, ErrNotAlone)
 	case kraft.controllers == 1 && d.Node >= 0 && int(kraft.controller) != d.Node:
 		return fmt.Errorf("kafkadir: %s belongs to broker %d, which uses a separate controller (node %d): %w", d.Path, d.Node, kraft.controller, ErrNotAlone)
+	}
+	if broker, name, found := d.findOtherBroker(); found {
+		return fmt.Errorf("kafkadir: %s: broker %d has a partition of %s: %w", d.Path, broker, name, ErrNotAlone)
 	}
 	return nil
 }
