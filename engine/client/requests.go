@@ -156,7 +156,7 @@ func (c *Client) lookupTopic(ctx context.Context, name string) (wire.Topic, erro
 // Errors: wire.OutOfRange with the valid range, UnknownTopic, UnknownPartition, Damaged, NotLeader,
 // Unavailable, and those listed on the Client type.
 func (c *Client) Fetch(ctx context.Context, name string, partition int, offset int64, maxBytes int, maxWait time.Duration) (wire.FetchReply, error) {
-	r, records, err := c.fetch(ctx, name, partition, offset, maxBytes, maxWait)
+	r, records, err := c.fetch(ctx, name, partition, offset, nil, maxBytes, maxWait)
 	if err == nil {
 		r.Records = make([]wire.Record, len(records))
 		for i, rec := range records {
@@ -251,7 +251,7 @@ func (c *Client) Users(ctx context.Context) ([]wire.User, error) {
 	return r.Users, err
 }
 
-// SetPassword sets a user's password, creating the user if needed.
+// SetPassword sets a user's password, creating the user if needed. The user's open connections end.
 //
 // Errors: wire.BadRequest, Unavailable, and those listed on the Client type.
 func (c *Client) SetPassword(ctx context.Context, q wire.SetPassword) error {
@@ -318,6 +318,7 @@ func (c *Client) CatchUp(ctx context.Context, id wire.BrokerID, name string, par
 }
 
 // Recover makes a follower truncate any divergent records, catch up with the leader and rejoin the ISR.
+// It does not truncate a follower that is in sync.
 //
 // It returns the same errors as Client.CatchUp.
 func (c *Client) Recover(ctx context.Context, id wire.BrokerID, name string, partition int) error {

@@ -106,7 +106,7 @@ type fetchResult struct {
 }
 
 func (t *transport) requestFetch(ctx context.Context, q stream.Fetch) (fetchResult, error) {
-	out := fetchResult{Fetched: stream.Fetched{NextOffset: q.Offset}}
+	out := fetchResult{Fetched: stream.Fetched{NextOffset: q.Offset, LeaderEpoch: -1}}
 	l, err := t.findLeader(ctx, q.Partition)
 	if err != nil {
 		return out, err
@@ -149,8 +149,13 @@ func (t *transport) requestFetch(ctx context.Context, q stream.Fetch) (fetchResu
 		return out, t.addOffsetRange(ctx, q, convertError(err))
 	}
 	out.emptyBelowEnd = r.ThrottleMillis == 0 && len(got.RecordBatches) == 0 && q.Offset < got.LastStableOffset
-	err = decodePartition(got, q.Offset, &out.Fetched)
-	return out, err
+	if err := decodePartition(got, q.Offset, &out.Fetched); err != nil {
+		return out, err
+	}
+	if err := t.checkTruncation(ctx, q, l, out.Fetched); err != nil {
+		return fetchResult{Fetched: stream.Fetched{NextOffset: q.Offset}}, err
+	}
+	return out, nil
 }
 
 // addOffsetRange adds the log start and end offsets to an out-of-range error.

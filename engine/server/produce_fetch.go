@@ -86,7 +86,11 @@ func handleFetch(s *session, q wire.Fetch, reply func(any, error)) {
 		n := int64(len(f.Frames))
 		// Return the memory reserved for the fetched bytes. The encoded response is charged to the memory budget separately.
 		defer request.Release(n)
+		if f.Err == nil {
+			f.Err = s.b.checkTruncation(q, f)
+		}
 		if f.Err != nil {
+			f.Free()
 			reply(nil, f.Err)
 			return
 		}

@@ -75,6 +75,7 @@ func (c *cursor) seek(offset int64, inTransaction bool) {
 		c.retryFrom = c.position // so that a rewind can undo the seek
 	}
 	c.position, c.origin = offset, bySeek
+	c.topic.Seek()
 }
 
 // isChosen reports whether the program wants the records from the position on, whatever the policy.

@@ -24,6 +24,7 @@ type Request struct {
 	MaxBytes    int
 	MaxWait     time.Duration
 	LeaderEpoch int32
+	OffsetEpoch *int32
 }
 
 // Response has the fields of stream.Fetched, and converts to it.

@@ -12,13 +12,24 @@ import (
 var ErrTopicRecreated = errors.New("stream: the topic was deleted and recreated")
 
 // Identity holds the topic ID and leader epoch that a reader last saw, to detect that the topic was deleted and
-// recreated.
+// recreated, or that its log was truncated.
 type Identity struct {
 	known bool
 	first int32 // from IdentifyByEpoch
 	epoch int32 // the highest leader epoch seen
 	id    topic.ID
+	read  progress
 }
+
+// progress is the NextOffset of a response, with its LeaderEpoch.
+type progress struct {
+	known bool
+	next  int64
+	epoch int32
+}
+
+// Seek notes that the program has chosen the next offset, whatever became of the earlier records.
+func (i *Identity) Seek() { i.read = progress{} }
 
 // IdentifyByID returns the identity of the topic with an ID.
 func IdentifyByID(id topic.ID) Identity { return Identity{known: true, id: id} }
@@ -57,6 +68,9 @@ func (i *Identity) Fetch(ctx context.Context, fetch Func, q Request) (Response, 
 		q.MaxWait = 0
 	}
 	q.LeaderEpoch = i.epoch
+	if i.read.known && i.read.next == q.Offset {
+		q.OffsetEpoch = new(i.read.epoch)
+	}
 	f, err := fetch(ctx, q)
 	if e, ok := errors.AsType[*failure.Error](err); ok && e.Code == failure.OutOfRange && i.known {
 		// The offset may be out of range because the topic was recreated. Fetch at a valid offset to find out.
@@ -72,9 +86,15 @@ func (i *Identity) Fetch(ctx context.Context, fetch Func, q Request) (Response, 
 		return f, err
 	}
 	replaced := i.replacedBy(f)
-	*i = Identity{known: true, epoch: max(i.epoch, f.LeaderEpoch), id: f.TopicID}
+	*i = Identity{known: true, epoch: max(i.epoch, f.LeaderEpoch), id: f.TopicID, read: i.read}
 	if replaced {
+		i.read = progress{}
 		return Response{LogStartOffset: f.LogStartOffset}, ErrTopicRecreated
+	}
+
+	// A reader can wait above the high watermark, where any election may replace records.
+	if f.LeaderEpoch >= 0 && f.NextOffset <= f.HighWatermark {
+		i.read = progress{known: true, next: f.NextOffset, epoch: f.LeaderEpoch}
 	}
 	return f, nil
 }

@@ -60,6 +60,13 @@ class Positions(OneBroker):
         reply = self.client.on_coordinator(self.topic, "fetch_offsets", {"group": self.topic})
         return [o["offset"] for o in reply["offsets"]]
 
+    def test_fetch_names_the_epoch_of_its_offset(self):
+        """The broker needs it to report lost records whose offsets it has reused."""
+        self.client.fetch(self.topic, 0, 0)
+        epoch = self.client.topic(self.topic)["partitions"][0]["epoch"]
+        self.assertEqual(self.client._fetch_request(self.topic, 0, 5, 0.0, 1)["offset_epoch"], epoch)
+        self.assertNotIn("offset_epoch", self.client._fetch_request(self.topic, 0, 4, 0.0, 1))
+
     def test_new_group_commits_its_start(self):
         self.join(reset="latest").close()
         self.fill(2)

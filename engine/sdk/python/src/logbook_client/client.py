@@ -183,6 +183,7 @@ class Client:
         self._loaded: dict[str, float] = {}  # when each entry of _topics was loaded
         self._reading: set[tuple[str, int]] = set()  # partitions fetched from, in which a newer topic epoch means a recreated topic
         self._recreated: dict[tuple[str, int], int] = {}  # log start offsets of partitions whose topic was recreated
+        self._progress: dict[tuple[str, int], tuple[int, int]] = {}  # next offset and leader epoch of the last fetch reply
         self._sequences = SequencePool()
         self._call = threading.local()  # ``began`` is when the thread's current call began
         self._closed = threading.Event()
@@ -267,10 +268,14 @@ class Client:
         """Build a fetch request payload."""
         with self._lock:
             epoch = self._epochs.get((topic, partition), 0)
+            progress = self._progress.get((topic, partition))
         # Send the epoch so that a deposed leader cannot answer with a stale log end offset.
-        return {"topic": topic, "partition": partition, "offset": offset, "wait_ms": round(wait * 1000), "max_bytes": max_bytes, "leader_epoch": epoch}
+        request = {"topic": topic, "partition": partition, "offset": offset, "wait_ms": round(wait * 1000), "max_bytes": max_bytes, "leader_epoch": epoch}
+        if progress is not None and progress[0] == offset:
+            request["offset_epoch"] = progress[1]  # the broker then reports lost records whose offsets it has reused
+        return request
 
-    def _record_epochs(self, topic: str, partition: int, reply: Mapping[str, Any]) -> bool:
+    def _record_epochs(self, topic: str, partition: int, reply: Mapping[str, Any], probe: bool = False) -> bool:
         """Record the epochs of a fetch reply, and report whether the topic was recreated since it was last read."""
         key = topic, partition
         with self._lock:
@@ -278,6 +283,8 @@ class Client:
                 self._recreated[key] = reply["log_start"]
             self._reading.add(key)
             self._epochs[key] = max(self._epochs.get(key, 0), reply.get("leader_epoch", 0))
+            if not probe and reply["next_offset"] <= reply["high_watermark"]:
+                self._progress[key] = reply["next_offset"], reply.get("leader_epoch", 0)
             return key in self._recreated
 
     def _restart_offset(self, topic: str, partition: int, probe: bool = False) -> Optional[int]:
@@ -286,7 +293,9 @@ class Client:
         ``probe`` first asks the broker for the topic's epoch, which a failed fetch does not return.
         """
         if probe and (topic, partition) in self._reading:
-            self.fetch(topic, partition, self.latest(topic, partition), max_bytes=1)
+            request = self._fetch_request(topic, partition, self.latest(topic, partition), 0.0, 1)
+            request.pop("offset_epoch", None)
+            self._record_epochs(topic, partition, self.on_leader(topic, partition, "fetch", request), probe=True)
         with self._lock:
             return self._recreated.pop((topic, partition), None)
 
@@ -297,6 +306,7 @@ class Client:
         with self._lock:
             for key in partitions:
                 self._recreated.pop(key, None)
+                self._progress.pop(key, None)
                 self._reading.discard(key)
                 if key in epochs:
                     self._epochs[key] = max(self._epochs.get(key, 0), epochs[key])
