@@ -38,6 +38,8 @@ func (h coordinatorHost) Run(f func()) bool    { return h.runAsync(f) }
 func (h coordinatorHost) Work(f func())        { h.runAlways(f) }
 func (h coordinatorHost) Fail(err error) error { return h.wrapError(err) }
 
+func (h coordinatorHost) Alive(id BrokerID) bool { return h.view.Load().alive[id] }
+
 func (h coordinatorHost) Leased(p Partition) error {
 	return cmp.Or(h.checkLease(p), h.checkLogEndKnown(p))
 }

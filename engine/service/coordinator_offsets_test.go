@@ -111,7 +111,7 @@ func TestOffsetsExpire(t *testing.T) {
 	pass(4 * time.Minute)
 	assert.Len(t, b.committed("read"), 1, "its last member has left just now")
 	pass(20 * time.Minute)
-	names, _ := await(b, "groups", func(done func([]string, error)) { b.all[1].Groups(func(all []string) { done(all, nil) }) })
+	names, _ := await(b, "groups", b.all[1].Groups)
 	assert.Empty(t, names)
 }
 

@@ -183,7 +183,7 @@ func TestGroupSurvivesItsCoordinator(t *testing.T) {
 	})
 	assert.Equal(t, service.BadRequest, requireFailure(t, err).Code, "it has a member: %v", err)
 
-	names, _ := await(b, "groups", func(done func([]string, error)) { b.all[1].Groups(func(all []string) { done(all, nil) }) })
+	names, _ := await(b, "groups", b.all[1].Groups)
 	assert.Equal(t, []string{name}, names, "listed through another broker")
 	d, err := await(b, "a group", func(done func(service.GroupDescription, error)) { b.all[at].DescribeGroup(name, done) })
 	require.NoError(t, err)

@@ -70,7 +70,7 @@ func (a *api) groupSummaries(ctx context.Context, limit int, who service.Caller)
 	ctx, cancel := stall.WithTimeout(ctx, 3*time.Second)
 	defer cancel()
 	names, err := groupNames(ctx, a.b)
-	complete = err == nil && a.hasAllCoordinators()
+	complete = err == nil
 	names = slices.DeleteFunc(names, func(name string) bool {
 		return !a.b.Service().May(who, metadata.Describe, metadata.GroupResource, name)
 	})
@@ -100,21 +100,6 @@ func (a *api) groupSummaries(ctx context.Context, limit int, who service.Caller)
 		}
 	}
 	return out, complete
-}
-
-// hasAllCoordinators reports whether a live broker leads every internal partition.
-func (a *api) hasAllCoordinators() bool {
-	alive := map[wire.BrokerID]bool{}
-	for _, b := range a.b.Brokers() {
-		alive[b.ID] = b.Alive
-	}
-
-	for p, assignment := range a.b.Service().Image().Assignments() {
-		if service.IsInternal(p.Topic) && !alive[wire.BrokerID(assignment.Leader)] {
-			return false
-		}
-	}
-	return true
 }
 
 // groupDetail is a group's description with the caller's permissions on it.

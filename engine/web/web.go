@@ -153,7 +153,8 @@ func routes(h huma.API, a *api) {
 		if err := a.authorizeCluster(ctx); err != nil {
 			return nil, err
 		}
-		return groupNames(ctx, b)
+		names, err := groupNames(ctx, b)
+		return names, a.httpError(err)
 	})
 	registerLocal(h, "group", apiPath+"groups/{name}", "Describes a group: members, partitions, committed offsets, lag",
 		func(ctx context.Context, q *namePath) (wire.DescribeGroupReply, error) {
@@ -197,9 +198,10 @@ func partitionStatus(ctx context.Context, b *server.Server, topic string, partit
 	})
 }
 
+// groupNames returns the names that could be listed, and an error if those may not be all.
 func groupNames(ctx context.Context, b *server.Server) ([]string, error) {
 	return awaitCallback(ctx, func(done func([]string, error)) {
-		b.Service().Groups(func(names []string) { done(append([]string{}, names...), nil) })
+		b.Service().Groups(func(names []string, err error) { done(append([]string{}, names...), err) })
 	})
 }
 
@@ -216,6 +218,7 @@ type Overview struct {
 	Brokers    []wire.Broker             `json:"brokers"`
 	Topics     []TopicOverview           `json:"topics"`
 	Groups     []wire.DescribeGroupReply `json:"groups"`
+	Complete   bool                      `json:"complete" doc:"false if partitions or groups are left out, in an outage or beyond 200 partitions"`
 }
 
 // TopicOverview is a topic with the status of each partition.
@@ -241,6 +244,7 @@ func overview(ctx context.Context, b *server.Server, app string) Overview {
 	if err != nil {
 		return o
 	}
+	o.Complete = true
 	left := overviewLimit
 	for _, t := range m.Topics {
 		if t.Internal || !b.Service().VisibleTo(callerOf(ctx).Caller).Topic(t.Name) {
@@ -257,13 +261,16 @@ func overview(ctx context.Context, b *server.Server, app string) Overview {
 			}
 		}
 		o.Topics = append(o.Topics, to)
+		o.Complete = o.Complete && len(to.Partitions) == len(t.Partitions)
 	}
-	names, _ := groupNames(ctx, b) // ignore a timeout, and return the overview without groups
+
+	names, err := groupNames(ctx, b)
 	for _, name := range names {
 		if g, err := describeGroup(ctx, b, name); err == nil {
 			o.Groups = append(o.Groups, g)
 		}
 	}
+	o.Complete = o.Complete && err == nil && len(o.Groups) == len(names)
 	return o
 }
 

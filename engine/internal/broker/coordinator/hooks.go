@@ -45,7 +45,11 @@ func (h Hooks) Deliver(m Message, reply func(Message)) bool {
 			})
 			break
 		}
-		s.shards.listNames(func(names []string, _ error) { reply(GroupsResponse{ID: m.ID, Names: names}) })
+		s.shards.listNames(func(names []string, err error) {
+			r := GroupsResponse{ID: m.ID, Names: names}
+			r.Code, r.Err = s.encodeError(err)
+			reply(r)
+		})
 	case GroupRequest:
 		s.shards.describe(m.Name, func(d GroupDescription, err error) {
 			r := GroupResponse{ID: m.ID, Group: d}

@@ -14,6 +14,8 @@ type Host interface {
 	Image() *metadata.Image
 	// Members returns the IDs of all brokers in ascending order.
 	Members() []BrokerID
+	// Alive reports whether the controller considers a broker alive.
+	Alive(id BrokerID) bool
 	// Leased checks that this broker still holds its lease, the time-limited right to act as the leader of p. An error
 	// means that the lease has expired and that another broker may have been elected.
 	Leased(p Partition) error

@@ -1,12 +1,12 @@
 package coordinator
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
 	"logbook/engine/internal/fault"
 	"logbook/engine/internal/schedule"
-	"logbook/engine/replica"
 )
 
 // Coordinated describes the groups that this broker coordinates, in name order and up to the given limit, and also
@@ -41,7 +41,7 @@ func (s *Coordinator) Coordinated(limit int, done func(groups []GroupDescription
 }
 
 // GroupsReady returns an error if this broker cannot list all of its groups, because a partition of GroupsTopic is
-// still starting or is corrupt, or if a partition has no leader, so that no broker lists its groups.
+// still starting or is corrupt, or if a partition has no live leader, so that no broker lists its groups.
 //
 // Errors: NotLeader, Unavailable, Damaged (corrupt log).
 func (s *Coordinator) GroupsReady() error {
@@ -53,8 +53,8 @@ func (s *Coordinator) GroupsReady() error {
 	for i := range t.Partitions {
 		p := Partition{Topic: GroupsTopic, ID: i}
 		if leader := t.Partitions[i].Leader; len(s.host.Members()) > 1 && leader != s.cfg.ID {
-			if leader == replica.None {
-				return fault.Unavailable("some groups have no coordinator, because %s has no leader; try again", p)
+			if !s.host.Alive(leader) {
+				return fault.Unavailable("some groups have no coordinator, because %s has no running leader; try again", p)
 			}
 			continue
 		}
@@ -75,24 +75,39 @@ func (s *Coordinator) ListGroups(done func([]string, error)) {
 	s.shards.listNames(done)
 }
 
-// Groups returns the sorted names of the groups on all reachable brokers.
-func (s *Coordinator) Groups(done func([]string)) {
-	brokers := s.unfencedBrokers()
-	lists := make([][]string, len(brokers))
-	latch := schedule.NewLatch(len(lists))
-	finish := func() { done(slices.Compact(slices.Sorted(slices.Values(slices.Concat(lists...))))) }
+// Groups returns the sorted names of the groups on all brokers. With an error, it returns those
+// that it could list.
+//
+// Errors: those of ListGroups, on any broker.
+func (s *Coordinator) Groups(done func([]string, error)) {
+	brokers := slices.DeleteFunc(slices.Clone(s.host.Members()), func(id BrokerID) bool {
+		return id != s.cfg.ID && !s.host.Alive(id)
+	})
+	lists, errs := make([][]string, len(brokers)), make([]error, len(brokers))
+	latch := schedule.NewLatch(len(brokers))
+	finish := func() {
+		done(slices.Compact(slices.Sorted(slices.Values(slices.Concat(lists...)))), cmp.Or(errs...))
+	}
+
 	for i, id := range brokers {
-		if id == s.cfg.ID {
-			s.shards.listNames(func(names []string, _ error) { lists[i] = names; latch.CountDown(finish) })
-			continue
-		}
-		s.host.Call(0, id, func(call uint64) Message { return GroupsRequest{ID: call} }, func(m Message, _ error) {
-			if r, ok := m.(GroupsResponse); ok {
-				lists[i] = r.Names
-			}
+		s.listGroupsOf(id, func(names []string, err error) {
+			lists[i], errs[i] = names, err
 			latch.CountDown(finish)
 		})
 	}
+}
+
+func (s *Coordinator) listGroupsOf(broker BrokerID, done func([]string, error)) {
+	if broker == s.cfg.ID {
+		s.shards.listNames(done)
+		return
+	}
+
+	request := func(id uint64) Message { return GroupsRequest{ID: id} }
+	s.host.Call(0, broker, request, func(m Message, err error) {
+		r, _ := m.(GroupsResponse)
+		done(r.Names, cmp.Or(err, fault.From(r.Code, r.Err)))
+	})
 }
 
 // listNames returns the sorted names of the groups that this broker coordinates. It omits the group whose name is "",

@@ -19,6 +19,9 @@ type GroupsRequest struct {
 type GroupsResponse struct {
 	ID    uint64   `json:"id"`
 	Names []string `json:"names"`
+	// Code and Err say why Names is incomplete.
+	Code failure.Code `json:"code,omitempty"`
+	Err  string       `json:"error,omitempty"`
 	// Rewind answers GroupsRequest.Rewind. Release 1.5.19 ignores that field, and omits this one.
 	Rewind *Rewound `json:"rewind,omitempty"`
 }
