@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"errors"
+	"fmt"
 	"time"
 
 	"logbook/engine/record"
@@ -196,10 +197,13 @@ func (c *partitionCopy) align(ctx context.Context, tail, start, end int64) error
 	last := int64(-1)     // target offset of the last match
 	inPlace := true       // no source record differs from the target's record at the same offset
 	unmatched := int64(0) // source records after the last match and below the target's end offset
+	scanned := int64(0)   // source records so far
+	missing := int64(0)   // source records before the last match for which the target has no offset
 	newestDigest, hasNewest := copied[newest], false
 	before = none
 	if _, err := scan(ctx, c.from, c.p, start, end, func(r record.Record) error {
 		oldest = min(oldest, r.Offset)
+		scanned++
 		if r.Offset < c.targetEnd {
 			below++
 			unmatched++
@@ -236,6 +240,7 @@ func (c *partitionCopy) align(ctx context.Context, tail, start, end int64) error
 			c.pairs = append(c.pairs, offsetPair{r.Offset, target})
 		}
 		last, c.next, unmatched = target, r.Offset+1, 0
+		missing = scanned - (target + 1)
 		return nil
 	}); err != nil {
 		return err
@@ -251,6 +256,8 @@ func (c *partitionCopy) align(ctx context.Context, tail, start, end int64) error
 		return c.resumeError("the last records are identical, so the resume point is ambiguous")
 	case last < 0 && (!sawAmbiguous || !inPlace), last >= 0 && last < c.targetEnd-1 && !c.compacts:
 		return &ConflictError{Partition: c.p, Offset: c.targetEnd - 1, Reason: "the records differ"}
+	case missing > 0 && !c.compacts: // replicas of a compacted topic may differ in what they keep
+		return c.resumeError(fmt.Sprintf("the target lacks %d earlier records of the source", missing))
 	case last >= 0 && unmatched > countGaps(copied, last+1, c.targetEnd):
 		// Resuming at the target's end offset would skip these records, and the target has not compacted that many.
 		return c.resumeError("the target has records twice, or records that are not from the source")

@@ -214,3 +214,29 @@ func TestResumeIntoEmptiedTarget(t *testing.T) {
 		}
 	}
 }
+
+// A source can gain old records, as when a missing segment is restored.
+func TestResumeRefusesTargetWithoutEarlierRecords(t *testing.T) {
+	t.Parallel()
+	fill := func(values string) *opener.Log {
+		log := directory(t)
+		h, err := log.CreateTopic(t.Context(), "orders", 1, nil)
+		require.NoError(t, err)
+		for _, v := range values {
+			_, err := h.AppendTo(t.Context(), 0, record.Record{Timestamp: time.Unix(int64(v), 0), Value: []byte{byte(v)}})
+			require.NoError(t, err)
+		}
+		return log
+	}
+
+	for _, copied := range []string{"cdef", "cd", "abef"} {
+		dst := directory(t)
+		_, err := mirror.Copy(t.Context(), fill(copied).Client, dst.Client, mirror.Options{})
+		require.NoError(t, err, copied)
+
+		_, err = mirror.Copy(t.Context(), fill("abcdef").Client, dst.Client, mirror.Options{})
+		require.ErrorAs(t, err, new(*mirror.ConflictError), copied)
+		assert.ErrorContains(t, err, "the target lacks 2 earlier records", copied)
+		assert.Len(t, readValues(t, dst, "orders"), len(copied))
+	}
+}
