@@ -48,9 +48,9 @@ func Parse(text string) ([]Assignment, error) {
 	return out, nil
 }
 
-// TrimBlanks trims whitespace, including zero-width spaces.
+// TrimBlanks trims whitespace, including zero-width spaces and the byte-order marks of joined files.
 func TrimBlanks(s string) string {
-	return strings.TrimFunc(s, func(r rune) bool { return unicode.IsSpace(r) || r == '\u200b' })
+	return strings.TrimFunc(s, func(r rune) bool { return unicode.IsSpace(r) || r == '\u200b' || r == '\ufeff' })
 }
 
 var (

@@ -33,6 +33,7 @@ func TestParse(t *testing.T) {
 		"no end":                   {"T=\"a\nb", "", `line 1: the quoted value has no closing "`},
 		"blanks":                   {" \t T \t=  a b \t ", "a b", ""},
 		"invisible whitespace":     {"\u200b\u00a0T=\u00a0a\u200b", "a", ""},
+		"joined files":             {"H=b\n\ufeff# note\n\ufeffT=\ufeffa", "a", ""},
 		"shell syntax":             {"export T=a", "a", ""},
 		"cmd.exe syntax":           {"set T=a\r\n\r\n", "a", ""},
 		"CR line endings":          {"H=b\rT=a\r", "a", ""},
