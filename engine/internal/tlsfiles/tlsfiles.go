@@ -90,7 +90,7 @@ func parseDER(data []byte) *pem.Block {
 }
 
 // beginLine matches the start of a PEM block that is not commented out.
-var beginLine = regexp.MustCompile(`(?m)^[^#\n]*-----BEGIN`)
+var beginLine = regexp.MustCompile(`(?m)(^|\r)[^#\r\n]*-----BEGIN`)
 
 // countBegun returns how many PEM blocks a person would see in data, which may be UTF-16.
 func countBegun(data []byte) int {
@@ -99,8 +99,8 @@ func countBegun(data []byte) int {
 
 // toPlainPEM is a shell pipeline that puts each PEM marker and each run of base64 on a line of its
 // own, and drops the characters between them.
-const toPlainPEM = `LC_ALL=C tr -cd '[:print:]\n' | sed '/^[^-]*#/d; s/\\[rn]/ /g' | ` +
-	`grep -oE -e '-----[A-Z0-9 ]+-----|[A-Za-z0-9+/=]{1,64}'`
+const toPlainPEM = `LC_ALL=C tr -cd '[:print:]\r\n' | tr '\r' '\n' | ` +
+	`sed '/^[^-]*#/d; s/\\[rn]/ /g' | grep -oE -e '-----[A-Z0-9 ]+-----|[A-Za-z0-9+/=]{1,64}'`
 
 func isKey(b *pem.Block) bool { return strings.HasSuffix(b.Type, "PRIVATE KEY") }
 

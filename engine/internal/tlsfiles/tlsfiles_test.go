@@ -67,6 +67,7 @@ func TestReformattedPEM(t *testing.T) {
 		"UTF-16LE":               "\xff\xfe" + wide + "\x00",
 		"UTF-16BE":               "\xfe\xff\x00" + wide,
 		"CR line endings":        replaceNewlines(both, "\r"),
+		"CR after a comment":     replaceNewlines("# my CA\n"+both, "\r"),
 		"indented":               "key: |" + replaceNewlines("\n"+both, "\n    "),
 		"one line":               replaceNewlines(both, " "),
 		"joined without newline": strings.TrimSpace(cert) + key,
