@@ -385,6 +385,7 @@ func (b *repairScenario) failOverIfAdvised(leader service.BrokerID) {
 		return
 	}
 	require.ErrorContains(b.t, b.all[leader].Problem(flights), "run `logbook failover flights 0`")
+	assert.Equal(b.t, []service.Partition{flights}, b.leaderless())
 
 	_, err := await(b.brokers, "a failover", func(done func(controller.FailoverResult, error)) {
 		b.all[1].Failover(flights, done)
