@@ -30,6 +30,15 @@ func (b *brokers) loseLog(id service.BrokerID, suffixes ...string) {
 	b.advance(3 * time.Second)
 }
 
+func TestRecoverOfUnknownPartition(t *testing.T) {
+	b := start(t, 1, func(*service.Config) {})
+	b.advance(time.Second)
+
+	assert.ErrorIs(t, b.recoverFlights(1), failure.UnknownPartition)
+	err := b.awaitErr("a catch-up", func(done func(error)) { b.all[1].CatchUp(flights, done) })
+	assert.ErrorIs(t, err, failure.UnknownPartition)
+}
+
 func TestRecoverWithAnEmptyLogRewindsGroups(t *testing.T) {
 	for _, kind := range []string{"manual", "quorum"} {
 		t.Run(kind, func(t *testing.T) {
