@@ -59,8 +59,8 @@ func withAuthentication(
 			return
 		case needsCertificate && (r.TLS == nil || len(r.TLS.VerifiedChains) == 0):
 			log.AuthenticationFailed("", r.RemoteAddr, "no client certificate")
-			writeError(w, r, "authentication required: present a client certificate, or set "+
-				"LOGBOOK_AUTHENTICATE=true on the broker and give a password", http.StatusForbidden)
+			writeError(w, r, "authentication required: present a client certificate from the "+
+				"authority in the broker's LOGBOOK_TLS_CLIENT_CA", http.StatusForbidden)
 			return
 		}
 		next.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), callerKey{}, c)))
