@@ -18,7 +18,7 @@ import (
 // Log is one partition's log. It is safe for concurrent use.
 //
 // Readers use view, an immutable snapshot of the log, and wait for writeMu only to load transaction or producer state.
-// The lock order is compactMu, writeMu, mu, Committer.mu; docs/architecture.md has the order across packages.
+// The lock order is compactMu, writeMu, mu, Committer.mu; package node documents the order across packages.
 //
 // A failed write or fsync poisons the log: it rejects writes until it is reopened, and the end offset that readers see
 // stops advancing. Unless the log is poisoned, these invariants hold whenever writeMu is free:

@@ -33,16 +33,15 @@ func flagTable(fs *pflag.FlagSet) string {
 		if kind != "" {
 			name += " " + kind
 		}
-		fallback := ""
 		if !slices.Contains([]string{"", "0", "false", "[]"}, f.DefValue) {
-			fallback = "`" + f.DefValue + "`"
+			usage += " (default: `" + f.DefValue + "`)"
 		}
-		rows = append(rows, []string{"`" + name + "`", fallback, usage})
+		rows = append(rows, []string{"`" + name + "`", usage})
 	})
 	if len(rows) == 0 {
 		return ""
 	}
-	return docgen.Table([]string{"flag", "default", "description"}, rows)
+	return docgen.Table([]string{"flag", "description"}, rows)
 }
 
 func writeCommandReference(w io.Writer, c *cobra.Command) {

@@ -1,8 +1,20 @@
 // Package apicompat checks that every name in the user docs keeps existing.
 //
-// The directory testdata has one sorted list for each kind of name: documented.txt for Go, and
-// others for commands, settings, metrics, HTTP fields, messages and Python. A test fails if a
-// listed name is gone, or if the docs show a name that is not listed. To add such names, run:
+// The directory testdata has one sorted list for each kind of name:
+//
+//   - documented.txt has Go packages, names, methods and fields. They come from the lessons' cells
+//     and qualified code spans, the build track, the starter notebook, the programs and code spans
+//     of the README and the manual (except upgrade.md), and the tests that the playground exports.
+//     An unqualified name in a code span, such as Close, stands for every match in the packages and
+//     types that its page shows; a wrong one belongs in falseMatches.
+//   - python.txt has the Python client's names and parameters, from the pages that use the client.
+//   - json.txt and exit-codes.txt come from runs of the command, in its compatibility_test.go. A new
+//     field is added by hand.
+//   - The others have the commands, settings, metrics, HTTP fields, messages and Kafka requests of
+//     the generated references.
+//
+// A test fails if a listed name is gone, or if the docs show a name that is not listed. To add such
+// names, run:
 //
 //	go test ./engine/internal/devtools/apicompat ./engine/cmd/logbook -run Documented -update
 //

@@ -108,9 +108,9 @@ var asKafka = strings.NewReplacer("AlterPartitionAssignments", "AlterPartitionRe
 func TestManualKafkaRequests(t *testing.T) {
 	var rows [][]string
 	for _, k := range kafka.Keys() {
-		rows = append(rows, []string{asKafka.Replace(kmsg.NameForKey(k[0])), strconv.Itoa(int(k[0])), fmt.Sprintf("%d to %d", k[1], k[2])})
+		rows = append(rows, []string{asKafka.Replace(kmsg.NameForKey(k[0])), fmt.Sprintf("%d–%d", k[1], k[2])})
 	}
-	docgen.Block(t, "kafka.md", "requests", docgen.Table([]string{"request", "key", "versions"}, rows))
+	docgen.Block(t, "kafka.md", "requests", docgen.Table([]string{"request", "versions"}, rows))
 }
 
 func TestManualMetrics(t *testing.T) {
@@ -208,7 +208,7 @@ func TestManualLinks(t *testing.T) {
 	index := filepath.Join(docgen.Dir(), "README.md")
 	reached := map[string]bool{index: true}
 	for _, name := range []string{
-		"README.md", "CHANGELOG.md", "engine/README.md",
+		"README.md", "CHANGELOG.md", "engine/README.md", "engine/sim/README.md",
 		"tutorials/README.md", "tutorials/STYLE.md", "tutorials/glossary.md",
 	} {
 		others = append(others, filepath.Join(root, name))

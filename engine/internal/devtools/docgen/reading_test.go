@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -17,26 +16,23 @@ import (
 )
 
 var (
-	// reference matches "`Type.Method` and `function` ([file](link))".
-	reference = regexp.MustCompile("((?:`[\\w.]+` and )*`[\\w.]+`) \\(\\[([\\w/]+\\.go)\\]\\(([^)]+)\\)\\)")
+	// reference matches "[`Type.Method`](file.go)".
+	reference = regexp.MustCompile("\\[`([\\w.]+)`\\]\\(([^)]+\\.go)\\)")
 	member    = regexp.MustCompile("`\\w+\\.\\w+`")
 )
 
-// Every function, type and field that "Reading the code" names is declared in the file that it gives.
+// Every function, type and field that "Reading the code" names is declared in the file that it links to.
 func TestReadingTheCodeNamesRealDeclarations(t *testing.T) {
 	page, err := os.ReadFile(filepath.Join(docgen.Dir(), "reading-the-code.md"))
 	require.NoError(t, err)
 	references := reference.FindAllStringSubmatch(string(page), -1)
 	require.Greater(t, len(references), 50)
 	for _, m := range references {
-		names, file, link := m[1], m[2], m[3]
-		assert.Equal(t, "../engine/"+file, link)
-		declared := declarations(t, filepath.Join(docgen.Dir(), link))
-		for name := range strings.SplitSeq(strings.ReplaceAll(names, "`", ""), " and ") {
-			assert.True(t, declared[name], "engine/%s does not declare %s; update docs/reading-the-code.md", file, name)
-		}
+		name, file := m[1], m[2]
+		declared := declarations(t, filepath.Join(docgen.Dir(), file))
+		assert.True(t, declared[name], "%s does not declare %s; update docs/reading-the-code.md", file, name)
 	}
-	assert.Empty(t, member.FindAllString(reference.ReplaceAllString(string(page), ""), -1), "these names are not followed by their file")
+	assert.Empty(t, member.FindAllString(reference.ReplaceAllString(string(page), ""), -1), "these names do not link to their file")
 }
 
 // declarations returns a file's top-level names, and its methods and struct fields as Type.Name.
