@@ -34,8 +34,8 @@ kafka-lite: a directory of topics (events/0/00000000000000000000.log).
 
 kafka: the data directory of an Apache Kafka broker, which may be running. If log.dirs has several
 directories, list them all, separated by commas. Settings, committed offsets and the start offsets
-of share groups are copied; aborted transactions are not. Topics with partitions missing from this
-broker are reported at the end, with exit code 1.`,
+of share groups are copied; aborted transactions are not. If this broker lacks a partition or is out
+of sync, the rest is copied, and the exit code is 1; use logbook copy for a cluster.`,
 		Example: `  logbook import pystream data my-data --offsets offsets
   logbook import kafka-lite data logbook://127.0.0.1:9400 --verify
   logbook import kafka /var/lib/kafka/data my-data

@@ -30,7 +30,7 @@ and committed offsets. Logbook keeps its own state beside it, in a directory wit
 
 If the file enables TLS, SASL, client certificates or ACLs, you must set Logbook's equivalents, and
 create users and ACLs with logbook user and logbook access. Only a single combined broker and
-controller can be served in place. For other clusters, use logbook import kafka.`,
+controller can be served in place. For other clusters, use logbook copy.`,
 		Example: `  logbook serve
   logbook serve --kafka-properties server.properties
   logbook serve --broker-id 2 --data data-2 --port 8002 --broker-port 9402 --kafka-port 9093 \
