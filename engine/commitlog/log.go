@@ -344,3 +344,6 @@ func (l *Log) buildCheckpoint() checkpoint {
 	}
 	return c
 }
+
+// ID returns the number that the log got when it was created. A copy of its directory has the same.
+func (l *Log) ID() uint64 { return l.id }

@@ -318,6 +318,20 @@ func (s *Store) rewrite() error {
 	return s.log.AdvanceLogStart(first)
 }
 
+// Position says how far a metadata log has got.
+type Position struct {
+	Log uint64 `json:"log_id"` // see commitlog.Log.ID
+	End int64  `json:"end_offset"`
+}
+
+// Position returns the end of the log. Call it only after the Store was opened or a write succeeded.
+func (s *Store) Position() Position {
+	if s.log == nil {
+		return Position{} // a compaction has failed after the write
+	}
+	return Position{Log: s.log.ID(), End: s.log.EndOffset()}
+}
+
 // Close closes the log.
 func (s *Store) Close() error {
 	if s.log == nil {

@@ -14,21 +14,26 @@ import (
 
 // Metadata that is older than the partitions would delete their records, by an outdated retention or
 // as those of a deleted topic. Leader epochs give it away: the metadata log stores an epoch before
-// any partition's log starts it, and each start of a leader begins a new one.
+// any partition's log starts it, and each start of a leader begins a new one. For a copy
+// with the same epochs, see metadata_mark.go.
 
-// checkMetadataAge returns an error if a partition's log is newer than the metadata log. The
-// replicas must be open.
+// storesFirst reports whether this broker stores each metadata change before it applies it. Under the
+// manual controller, the other brokers apply a change even if they cannot store it. They get the
+// current metadata before they lead or delete anything.
+func (s *Service) storesFirst() bool {
+	return s.cfg.kind.Journal || s.cfg.kind.Agrees && s.controller.ControllerID() == s.cfg.ID
+}
+
+// checkMetadataAge returns an error if a partition's log or the metadata mark is newer than the
+// metadata log. The replicas must be open.
 func (s *Service) checkMetadataAge(image *metadata.Image) error {
-	// Under the manual controller, the other brokers apply a change even if they cannot store it.
-	// They get the current metadata before they lead or delete anything.
-	storesFirst := s.cfg.kind.Journal || s.cfg.kind.Agrees && s.controller.ControllerID() == s.cfg.ID
-	if !storesFirst || s.adoption != nil {
+	if !s.storesFirst() || s.adoption != nil {
 		return nil
 	}
 
 	dir := s.findNewerLog(image)
 	if dir == "" {
-		return nil
+		return s.checkMetadataMark()
 	}
 	return fmt.Errorf("service: the metadata log %s is older than the partition %s, and could delete "+
 		"newer records; put the current metadata log back, or move that partition away if it was "+

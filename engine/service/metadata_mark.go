@@ -1,0 +1,97 @@
+package service
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"logbook/engine/internal/storage/disk"
+	"logbook/engine/metadata"
+	"logbook/engine/vfs"
+)
+
+// A copy of the metadata log from the broker's last run can have the current leader epochs, and yet
+// bring back a shorter retention or a revoked ACL. So after each change of such a setting, the broker
+// notes outside the log's directory how far the log has got. The note follows the log's fsync, so no
+// crash leaves it ahead of the log.
+
+// metadataMarkFile holds a metadata.Position, as checksummed JSON.
+const metadataMarkFile = "metadata-mark"
+
+// metadataMark is the state of the updates to metadataMarkFile.
+type metadataMark struct {
+	stored atomic.Pointer[metadata.Position] // after the last successful write to the metadata log
+	owed   atomic.Bool                       // a setting has changed since the file was written
+	mu     sync.Mutex                        // serializes writes to the file
+}
+
+// markIfReconfigured has the mark saved if a setting has changed. It runs on the controller's event
+// loop.
+func (s *Service) markIfReconfigured(old, next *metadata.Image) {
+	if old == next || !s.storesFirst() {
+		return
+	}
+
+	isSetting := func(r metadata.Record) bool {
+		if r.Topic != nil {
+			return !r.Topic.Deleted && old.Topic(r.Topic.Name) != nil
+		}
+		return r.Broker == nil && r.Partition == nil
+	}
+	if slices.ContainsFunc(old.Diff(next), isSetting) {
+		s.mark.owed.Store(true)
+		s.runAsync(s.saveMetadataMark)
+	}
+}
+
+// saveMetadataMark writes the mark if it is outdated. A failure does not fail the change, which may
+// be the one that frees a full disk.
+func (s *Service) saveMetadataMark() {
+	s.mark.mu.Lock()
+	defer s.mark.mu.Unlock()
+	if s.mark.stored.Load() == nil || !s.mark.owed.Swap(false) {
+		return
+	}
+
+	data, err := json.Marshal(s.mark.stored.Load())
+	if err == nil {
+		err = vfs.WriteSealed(s.cfg.Log.FS, filepath.Join(s.cfg.Data, metadataMarkFile), data)
+	}
+	if err != nil {
+		s.mark.owed.Store(true)
+		s.events.Warn("cannot note how far the metadata log has got; will retry",
+			"broker", s.cfg.ID, "error", err)
+	}
+}
+
+// checkMetadataMark returns an error if the metadata log ends before its mark. It ignores the mark of
+// another log, whose offsets mean nothing in this one.
+func (s *Service) checkMetadataMark() error {
+	file := filepath.Join(s.cfg.Data, metadataMarkFile)
+	var mark metadata.Position
+	data, err := vfs.ReadSealed(s.cfg.Log.FS, file, 4096)
+	if err == nil {
+		err = json.Unmarshal(data, &mark)
+	}
+	if err != nil {
+		if !errors.Is(err, fs.ErrNotExist) {
+			s.logger.Warn("cannot check whether the metadata log is an old copy",
+				"broker", s.cfg.ID, "error", err)
+		}
+		return nil
+	}
+
+	now := s.store.Position()
+	if now.Log != mark.Log || now.End >= mark.End {
+		return nil
+	}
+	return fmt.Errorf("service: the metadata log %s ends at offset %d, but had reached offset %d, so "+
+		"it lacks a change of settings, and could delete records that are to be kept; put the current "+
+		"metadata log back, or delete %s to accept the older settings; otherwise %s",
+		filepath.Join(s.cfg.Data, metadata.LogName), now.End, mark.End, file, disk.MetadataLossAdvice)
+}
