@@ -55,7 +55,7 @@ var storageBugs = []change{
 		"node/resync.go", `if m.Failed != "" {`, "if false {"},
 	{"hidden-records-start-copy", "takes the records of a reopened log for the start of a full copy",
 		"node/resync.go", "m.Seq != c.seq+1", "false"},
-	{"any-gap-ends-copy", "restarts a full copy after any lost request or restart",
+	{"any-gap-ends-copy", "restarts a full copy after any lost request",
 		"node/resync.go", "c.empty && m.LastEpoch >= 0", "m.LastEpoch >= 0"},
 	{"cold-corruption-stops-producers", "does not load producer state once any segment is known to be corrupt", "node/producers.go",
 		"&& !d.producersCorrupt", "&& d.corruption.Load() == nil"},
