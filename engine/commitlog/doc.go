@@ -80,11 +80,11 @@
 // # Recovery
 //
 // Missing or invalid data before the sync mark is a [CorruptionError]. Beyond the mark, Open keeps the frames whose
-// checksums are valid and treats the rest as a torn tail; see [RecoveryPolicy]. An invalid batch that an intact one
-// follows is a torn write only if one of its sectors is missing. The tail is then saved to a backup file, and otherwise
-// Open reports corruption. Open rewrites and fsyncs the frames that it keeps beyond the mark, since they may exist only
-// in the page cache. Unless Options.Verify is set, it scans only the unindexed end of the log, and reads detect
-// corruption elsewhere.
+// checksums are valid and treats the rest as a torn tail; see [RecoveryPolicy]. An invalid batch is a torn write
+// only if a crash can explain it, as when a sector or its end is missing. Otherwise Open reports corruption. A torn
+// tail that holds an intact batch is saved to a backup file. Open rewrites and fsyncs the frames that it keeps beyond
+// the mark, since they may exist only in the page cache. Unless Options.Verify is set, it scans only the unindexed end
+// of the log, and reads detect corruption elsewhere.
 //
 // Truncation, reset, retention and compaction record their intent in the checkpoint before they change a segment,
 // and new files are durable before the checkpoint refers to them. Open can therefore complete or discard any

@@ -165,3 +165,16 @@ func (*PoisonedError) Fault() (failure.Code, fault.Number) {
 }
 
 func (e *PoisonedError) Unwrap() error { return e.Cause }
+
+// UnreachableGuardError reports a log whose lock file names a guard (Options.Guard) that its path
+// does not lead to. The broker that holds the guard may be running, so the log was not repaired.
+type UnreachableGuardError struct{ Dir string }
+
+func (e *UnreachableGuardError) Error() string {
+	return fmt.Sprintf("commitlog: the log in %s belongs to a broker, whose lock and journal cannot "+
+		"be found from that path; nothing was repaired; name it through the broker's data directory "+
+		"or, if it is a copy, delete its file %q; if the path is right, that file is corrupt: "+
+		"start the broker and stop it again, which rewrites the file", e.Dir, LockName)
+}
+
+func (*UnreachableGuardError) Fault() (failure.Code, fault.Number) { return failure.Internal, 0 }

@@ -24,8 +24,8 @@ import (
 // A repair keeps every record that Open would recover, including those that only the broker's journal holds. It treats
 // a torn write at the end of the log as Open does, and does not count its unsynced records as lost.
 //
-// A repair that gives up records leaves a marker file. A broker with the quorum controller then copies a replicated
-// partition from another replica again.
+// A repair that gives up records, or cannot tell whether the first segments are lost, leaves a marker
+// file. A broker then copies a replicated partition from another replica again.
 type Repair struct {
 	Dir    string
 	Format record.Format
@@ -44,6 +44,9 @@ type Repair struct {
 	cp       checkpoint
 	mark     syncMark
 	rewrites []segmentRewrite
+
+	// startUnknown is true if, without the checkpoint, lost segments cannot be told from deleted ones.
+	startUnknown bool
 
 	syncedBytes map[int64]int64 // during a truncation, the least size of each segment, by base offset
 }
@@ -334,7 +337,7 @@ func (r *Repair) planSegments(l *Log, bases []int64, known bool, m syncMark) err
 		return r.planEmpty(m, known)
 	}
 	if !known {
-		r.cp.Start = bases[0]
+		r.cp.Start, r.startUnknown = bases[0], bases[0] > 0
 	} else if bases[0] > r.cp.First && !l.isExpired(r.cp.First) {
 		r.addProblem("the segments below offset %d are missing", bases[0])
 		r.addLost(r.cp.First, bases[0])

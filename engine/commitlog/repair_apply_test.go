@@ -66,3 +66,26 @@ func TestWasRepaired(t *testing.T) {
 	require.NoError(t, repair(t, m, "checkpoint").Close())
 	assert.True(t, wasRepaired(m))
 }
+
+// The refusal's advice for a corrupt lock file: the broker rewrites it, even that of a corrupt log.
+func TestRepairAfterCorruptLockFile(t *testing.T) {
+	const dir = "data/topics/t/partition-000000"
+	mem := vfs.NewMem()
+	require.NoError(t, mem.MkdirAll("data/metadata"))
+	broker := commitlog.Options{FS: mem, Guard: "data/metadata/lock"}
+	l, err := commitlog.Open(dir, broker)
+	require.NoError(t, err)
+	_, err = l.Append(record.Record{Value: []byte("a")})
+	require.NoError(t, err)
+	require.NoError(t, l.Close())
+
+	require.NoError(t, mem.Remove(dir+"/checkpoint"))
+	mem.Edit(dir+"/lock", func([]byte) []byte { return []byte("../../../metadXta/lock") })
+	plan, err := commitlog.PlanRepair(mem, dir, nil)
+	require.NoError(t, err)
+	require.ErrorAs(t, plan.Apply(), new(*commitlog.UnreachableGuardError))
+
+	_, err = commitlog.Open(dir, broker)
+	require.ErrorAs(t, err, new(*commitlog.CorruptionError))
+	assert.NoError(t, plan.Apply())
+}

@@ -259,7 +259,7 @@ func (c *repairCheck) repair(disk *vfs.Mem) (all map[string]repairedLog, refused
 	var dirs []string
 	for _, plan := range slices.Clone(plans) {
 		err := plan.Apply()
-		if err != nil && strings.Contains(err.Error(), "whose lock and journal cannot be found") {
+		if errors.As(err, new(*commitlog.UnreachableGuardError)) {
 			// A corrupt lock file looks like a path that bypasses the broker's data directory.
 			refused++
 			plans = slices.DeleteFunc(plans, func(p *commitlog.Repair) bool { return p == plan })

@@ -358,6 +358,7 @@ func (n *Node) Deliver(p Partition, m replica.Message) {
 		return d.step(func(r replica.Machine) []replica.Effect {
 			d.recordFetch(m)
 			d.recordIntact(m)
+			d.recordRepaired(m)
 			return r.Step(n.now(), m)
 		})
 	})

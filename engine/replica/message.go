@@ -54,6 +54,9 @@ type Message struct {
 	// Intact is true in a response if the leader knows of no repair that could have shortened its log.
 	// The caller sets it. Releases up to 1.5.19 never do.
 	Intact bool `json:"-"`
+	// Repaired is true in a response if the follower may have records that a repair has cost the
+	// leader. The caller sets it.
+	Repaired bool `json:"-"`
 
 	// NextOffset is the offset after the last batch in a fetch response. A follower can also set it in a fetch request,
 	// to prefetch from that offset while it is still appending the earlier records.

@@ -341,6 +341,9 @@ func appendReplicaHeader(b []byte, m service.ReplicaMessage) []byte {
 	if w.Intact {
 		flags |= 8
 	}
+	if w.Repaired {
+		flags |= 16
+	}
 	b = append(b, flags, encodeEnum(reasons, w.Reason))
 	b = binary.AppendUvarint(b, w.Seq)
 	b = appendBytes(b, []byte(w.Failed))
@@ -452,7 +455,7 @@ func decodeReplica(body []byte) (service.PeerMessage, error) {
 	}
 	flags := r.byte()
 	w.CatchUp, w.Verified, w.Readers = flags&1 != 0, flags&2 != 0, flags&4 != 0
-	w.Intact = flags&8 != 0
+	w.Intact, w.Repaired = flags&8 != 0, flags&16 != 0
 	w.Reason = decodeEnum(r, reasons, r.byte(), true)
 	w.Seq = r.uvarint()
 	w.Failed, w.Detail = string(r.bytes()), string(r.bytes())

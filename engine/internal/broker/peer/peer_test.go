@@ -23,7 +23,7 @@ var flights = topic.Partition{Topic: "flights", ID: 3}
 var messages = []service.PeerMessage{
 	service.ReplicaMessage{Partition: flights, Message: replica.Message{
 		Kind: replica.Frames, From: 1, To: 2, LeaderEpoch: 3, Seq: 1 << 60, Offset: 4, LastEpoch: -1, NextOffset: 5, FrameEpoch: 6, Frames: []byte("frames"),
-		HighWatermark: 7, EpochEnd: 8, LogStartOffset: 9, LogEndOffset: 1 << 50, Intact: true,
+		HighWatermark: 7, EpochEnd: 8, LogStartOffset: 9, LogEndOffset: 1 << 50, Intact: true, Repaired: true,
 	}},
 	service.ReplicaMessage{
 		Partition: flights,
