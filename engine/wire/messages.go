@@ -226,7 +226,7 @@ type Fetch struct {
 	MaxBytes    int    `json:"max_bytes,omitempty" doc:"limit on stored bytes, but at least one batch is returned; default 1 MiB"`
 	WaitMS      int64  `json:"wait_ms,omitempty" doc:"how long to wait for the first record"`
 	LeaderEpoch int32  `json:"leader_epoch,omitempty" doc:"highest leader epoch that the client has seen; a leader with a lower epoch rejects the request"`
-	OffsetEpoch *int32 `json:"offset_epoch,omitempty" doc:"leader_epoch of the reply whose next_offset this offset is; if records below it were lost since, the error is offset_out_of_range, with the first of them as log_end"`
+	OffsetEpoch *int32 `json:"offset_epoch,omitempty" doc:"leader_epoch of the reply that gave offset; if earlier records are lost, log_end has the first"`
 	Batches     bool   `json:"batches,omitempty" doc:"the reply may have stored batches after its JSON, instead of records; the first may begin before the offset"`
 	Codecs      string `json:"codecs,omitempty" doc:"with batches: the codecs that the client can decompress, as in gzip,snappy,lz4,zstd; others come as records"`
 }
