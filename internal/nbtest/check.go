@@ -12,8 +12,8 @@ import (
 // Check is CheckKind for the kind Existing.
 func Check(path string) (Result, error) { return CheckKind(path, Existing) }
 
-// CheckKind returns an error if the test of the notebook at path is missing, stale, edited or of
-// another kind. It does not need the go command.
+// CheckKind returns an error if the test of the notebook at path is missing, stale, edited, of
+// another kind or from another release. It does not need the go command.
 func CheckKind(path string, kind Kind) (Result, error) {
 	n, d, err := openAs(path, kind)
 	if err != nil {
@@ -45,9 +45,8 @@ func CheckKind(path string, kind Kind) (Result, error) {
 	case string(digests[2]) != digestFiles(d.files):
 		problem = "has a test in " + d.path + " whose files were edited or removed"
 	case !d.hasCurrentRunner():
-		note := "its test is from another release, and may miss failures or change your files; " +
-			"run: " + command
-		return Result{Notebook: path, Directory: d.path, Notes: []string{note}}, nil
+		problem = "has a test in " + d.path + " from another release, which may miss failures or " +
+			"change your files"
 	default:
 		return Result{Notebook: path, Directory: d.path}, nil
 	}

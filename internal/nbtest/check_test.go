@@ -49,13 +49,12 @@ func TestCheck(t *testing.T) {
 	assert.ErrorContains(t, err, "run: go tool logbook notebook test sub/n.ipynb")
 }
 
-func TestCheckNamesATestFromAnotherRelease(t *testing.T) {
+func TestCheckRefusesATestFromAnotherRelease(t *testing.T) {
 	enterNewModule(t)
 	writeNotebook(t, "n.ipynb", ran("!true", ""))
 	write(t, "n.ipynb")
-	r, err := Check("n.ipynb")
+	_, err := Check("n.ipynb")
 	require.NoError(t, err)
-	assert.Empty(t, r.Notes)
 
 	d, err := readDirectory("n-test")
 	require.NoError(t, err)
@@ -65,8 +64,7 @@ func TestCheckNamesATestFromAnotherRelease(t *testing.T) {
 	writeFile(t, "n-test/"+testFile,
 		strings.Replace(string(d.files[testFile]), before, digestFiles(d.files), 1))
 
-	r, err = Check("n.ipynb")
-	require.NoError(t, err)
-	require.Len(t, r.Notes, 1)
-	assert.Regexp(t, `from another release.*run: .* notebook test n.ipynb`, r.Notes[0])
+	_, err = Check("n.ipynb")
+	require.Error(t, err)
+	assert.Regexp(t, `from another release.*run: .* notebook test n.ipynb`, err.Error())
 }

@@ -166,6 +166,6 @@ func (r *rerunner) runCell(k kernel, path string, run nbtest.CellRun, outputs *t
 
 // isCurrent reports whether a notebook's test is what this release would write.
 func isCurrent(path string) bool {
-	result, err := nbtest.Check(path)
-	return err == nil && result.Notes == nil
+	_, err := nbtest.Check(path)
+	return err == nil
 }
