@@ -29,7 +29,8 @@ var (
 	brokerAddress  = regexp.MustCompile(`(\b[a-zA-Z][\w.-]*|\d+(?:\.\d+){3}|\]):(\d{4,5})\b`)
 
 	// libraryBroker matches the start of a broker that chooses its own ports.
-	libraryBroker = regexp.MustCompile(`\.StartBrokers?\(|\b(kafkatest|servertest|kfake|testcontainers)\.`)
+	libraryBroker = regexp.MustCompile(
+		`\.StartBrokers?\(|\b(kafkatest|servertest|oncall|trio|kfake|testcontainers)\.`)
 	brokerCommand = regexp.MustCompile(`(?m)\blogbook\b.*[\s"](serve|test-server|cluster"?(?:\s*(?:$|[-&>,)]))).*`)
 )
 

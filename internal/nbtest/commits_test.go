@@ -39,6 +39,8 @@ func TestCommitsOutside(t *testing.T) {
 		{"", "c := client.Dial(opt)\nc.Consumer(ctx, opt)", false},
 		{"lab.StartBroker(`a`)\n", "c := client.Dial(at(lab.Broker(`a`)))\n" + join, false},
 		{"", "kafkatest.Start(t, opt)\nkgo.ConsumerGroup(`g`)", false},
+		{"", "oncall.GradePayroll(payroll, balances)\nkgo.ConsumerGroup(`g`)", false},
+		{"", "trio.Run(`a`, `t`, experiment)\nc := client.Dial(opt)\n" + join, false},
 		{serve, "logbook -b 127.0.0.1:27100" + consume, false},
 		{"logbook cluster --brokers 3 &\n", "logbook -b localhost:9401" + consume, false},
 	} {
