@@ -354,13 +354,14 @@ func (n *Node) Deliver(p Partition, m replica.Message) {
 	}
 	d.post(func() []replica.Effect {
 		d.observe(Received, Event{Message: m})
-		defer d.reportKept(m)
-		return d.step(func(r replica.Machine) []replica.Effect {
+		effects := d.step(func(r replica.Machine) []replica.Effect {
 			d.recordFetch(m)
 			d.recordIntact(m)
 			d.recordRepaired(m)
 			return r.Step(n.now(), m)
 		})
+		d.reportKept(m)
+		return effects
 	})
 }
 

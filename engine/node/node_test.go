@@ -36,6 +36,7 @@ type pair struct {
 	rate      int64
 	maxBytes  int // maximum size of a replication message
 	unsynced  func(node.Partition) commitlog.Unsynced
+	machine   func(replica.Config, replica.Log, int64) replica.Machine
 	logged    strings.Builder
 }
 
@@ -63,7 +64,7 @@ func (w *pair) open(id int) {
 		},
 		Replica: replica.Config{Retry: time.Hour, Heartbeat: w.heartbeat, MaxBytes: w.maxBytes}, CatchUpRate: func() int64 { return w.rate },
 		Go:   func(f func()) { w.queue = append(w.queue, f) },
-		Pump: w.run, Unsynced: w.unsynced,
+		Pump: w.run, Unsynced: w.unsynced, Machine: w.machine,
 		Send: func(p topic.Partition, m replica.Message) error {
 			if w.partitioned || w.nodes[m.To] == nil {
 				return errors.New("peer is unreachable")
@@ -269,5 +270,31 @@ func TestPartlyRestoredReplicaIsMissing(t *testing.T) {
 		dir := w.loseFiles(left...)
 		assert.False(t, w.nodes[1].Usable(p), left)
 		assert.Contains(t, w.logged.String(), dir+" is missing")
+	}
+}
+
+// A brokenMachine panics on any message of one kind.
+type brokenMachine struct {
+	replica.Machine
+	kind replica.Kind
+}
+
+func (b brokenMachine) Step(now time.Time, m replica.Message) []replica.Effect {
+	if m.Kind == b.kind {
+		panic("broken")
+	}
+	return b.Machine.Step(now, m)
+}
+
+// The state machine runs with its replica's lock held. A deferred call that waited for that lock
+// would turn a panic into a partition that hangs, and would delay a lesson that stops its brokers.
+func TestPanicInStateMachineIsNotBlocked(t *testing.T) {
+	for _, kind := range []replica.Kind{replica.Fetch, replica.Frames, replica.Diverging} {
+		w := openPair(&pair{t: t, machine: func(cfg replica.Config, log replica.Log, hw int64) replica.Machine {
+			return brokenMachine{replica.New(cfg, log, hw), kind}
+		}})
+
+		w.nodes[2].Deliver(p, replica.Message{Kind: kind, From: 1, To: 2, Intact: true})
+		assert.PanicsWithValue(t, "broken", w.run, "%v", kind)
 	}
 }
