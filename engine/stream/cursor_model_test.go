@@ -22,7 +22,7 @@ import (
 // TestNoRecordIsSkipped mixes fetches, seeks, commits, failed transactions, retention, recreation
 // and restarts. In the end, the program has handled every record that it did not ask to skip.
 func TestNoRecordIsSkipped(t *testing.T) {
-	seeds := uint64(10)
+	seeds := uint64(3)
 	if testmode.Exhaustive {
 		seeds = 40
 	}

@@ -10,11 +10,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"logbook/engine/internal/testkit/picturetest"
+	"logbook/engine/internal/testkit/testmode"
 	"logbook/engine/record"
 	"logbook/engine/stream"
 )
 
 func TestTextHoldsWhatIsDrawn(t *testing.T) {
+	testmode.SkipUnlessExhaustive(t, "writes a topic for each change of each field")
+
 	// A burst is a number of equal records.
 	type burst struct {
 		Count, Second, Partition int

@@ -9,6 +9,18 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
+const (
+	stub     = "func double(n int) int { panic(lab.YourTurn(`write double`)) }"
+	solution = "func double(n int) int { return 2 * n }"
+	checker  = `func check(f func(int) int, want int) error {
+	if got := f(3); got != want {
+		return fmt.Errorf("got %d", got)
+	}
+	return nil
+}`
+	grading = "%%\nlab.Grade(func() error { return check(double, 6) })"
+)
+
 func TestEachUnsolvedExerciseIsListed(t *testing.T) {
 	const local = "%%%%\nwant := %d\nlab.Grade(func() error { return check(func(int) int { return 1 }, want) })"
 	imports := enterModuleWithLab(t)
@@ -28,4 +40,18 @@ func TestEachUnsolvedExerciseIsListed(t *testing.T) {
 		"cell 6 passed", "cell 7 not started", "cell 8 failing",
 	}, exercises, out)
 	assert.Regexp(t, `cell 2: lab.Grade\(.*check\(double, 6\).*\n +write double\n`, out)
+}
+
+func TestTheTeachersNotebookIsSolved(t *testing.T) {
+	imports := enterModuleWithLab(t)
+	passed, exercises, out := solve(t,
+		ran(imports+checker+"\n"+stub, "saved output is ignored", object{"output_type": "error"}),
+		unrun(grading),
+		tagged("solution", unrun(solution+"\n%%\nfmt.Println(double(1))\n"+
+			"lab.Grade(func() error {\n\treturn check(double, 6) // again\n})")),
+		unrun("func task() error { panic(lab.YourTurn(`write task`)) }\n%%\nlab.Grade(task)"),
+		tagged("solution", unrun("func task() error { return nil }\n%%\nlab.Grade(task)")),
+	)
+	assert.True(t, passed, out)
+	assert.Equal(t, []string{"cell 3 passed", "cell 5 passed"}, exercises, out)
 }

@@ -9,18 +9,6 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-const (
-	stub     = "func double(n int) int { panic(lab.YourTurn(`write double`)) }"
-	solution = "func double(n int) int { return 2 * n }"
-	checker  = `func check(f func(int) int, want int) error {
-	if got := f(3); got != want {
-		return fmt.Errorf("got %d", got)
-	}
-	return nil
-}`
-	grading = "%%\nlab.Grade(func() error { return check(double, 6) })"
-)
-
 var listedExercise = regexp.MustCompile(`(?m)^ +(passed|failing|not started) +(cell \d+):`)
 
 // solve runs a notebook's solved test, and returns whether it passed and the exercises it lists.
@@ -35,20 +23,6 @@ func solve(t *testing.T, cells ...object) (passed bool, exercises []string, out 
 		exercises = append(exercises, match[2]+" "+match[1])
 	}
 	return strings.Contains(out, "\nok "), exercises, out
-}
-
-func TestTheTeachersNotebookIsSolved(t *testing.T) {
-	imports := enterModuleWithLab(t)
-	passed, exercises, out := solve(t,
-		ran(imports+checker+"\n"+stub, "saved output is ignored", object{"output_type": "error"}),
-		unrun(grading),
-		tagged("solution", unrun(solution+"\n%%\nfmt.Println(double(1))\n"+
-			"lab.Grade(func() error {\n\treturn check(double, 6) // again\n})")),
-		unrun("func task() error { panic(lab.YourTurn(`write task`)) }\n%%\nlab.Grade(task)"),
-		tagged("solution", unrun("func task() error { return nil }\n%%\nlab.Grade(task)")),
-	)
-	assert.True(t, passed, out)
-	assert.Equal(t, []string{"cell 3 passed", "cell 5 passed"}, exercises, out)
 }
 
 func TestANotebookWithoutExercisesIsNotSolved(t *testing.T) {

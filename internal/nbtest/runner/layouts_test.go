@@ -209,11 +209,16 @@ func (l *layout) check(action string, c layoutCell) {
 	}
 }
 
-// For a path that a cell names, the cell sees what it would in the kernel and no original changes,
-// or the test refuses. The layouts take the places in turn.
 func TestLayouts(t *testing.T) {
+	testLayouts(t, "nothing", "medium sibling", "store", "two folders")
+}
+
+// testLayouts checks that for a path that a cell names, the cell sees what it would in the kernel
+// and no original changes, or the test refuses. The layouts take the places in turn.
+func testLayouts(t *testing.T, layouts ...string) {
 	places := slices.Sorted(maps.Keys(layoutPlaces))
-	for i, large := range slices.Sorted(maps.Keys(layoutLarge)) {
+	for i, large := range layouts {
+		require.Contains(t, layoutLarge, large)
 		place := places[i%len(places)]
 		t.Run(place+","+large, func(t *testing.T) {
 			t.Parallel()

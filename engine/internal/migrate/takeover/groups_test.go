@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"logbook/engine/internal/testkit/testmode"
 	"logbook/engine/record"
 )
 
@@ -39,6 +40,9 @@ func TestNewestPositionsWin(t *testing.T) {
 		"crash of release 1.5":       {remove: ".logbook/kafka-written-until"},
 	} {
 		t.Run(name, func(t *testing.T) {
+			if name != "older state" {
+				testmode.SkipUnlessExhaustive(t, "starts a broker four times")
+			}
 			t.Parallel()
 			dir := unpackGolden(t)
 			withLogbook(t, dir, func(k *kadm.Client) {

@@ -1,0 +1,13 @@
+//go:build exhaustive
+
+package runner
+
+import (
+	"maps"
+	"slices"
+	"testing"
+)
+
+func TestEveryLayout(t *testing.T) {
+	testLayouts(t, slices.Sorted(maps.Keys(layoutLarge))...)
+}
