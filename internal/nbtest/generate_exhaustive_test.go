@@ -4,6 +4,7 @@ package nbtest
 
 import (
 	"os"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -77,4 +78,63 @@ func TestRefusalAndWaysOut(t *testing.T) {
 	writeNotebook(t, "both.ipynb", unrun("%%sh\n# test: in place"), unrun("// test: copy data"))
 	_, err = Write(t.Context(), "both.ipynb")
 	assert.ErrorContains(t, err, `cell 1 has "test: in place", which copies nothing, but cell 2`)
+}
+
+func TestAdviceFitsTheCell(t *testing.T) {
+	enterNewModule(t)
+	writeFile(t, "out/log", "left\n")
+	writeNotebook(t, "n.ipynb",
+		tagged("output-varies", ran("%%sh\necho >> out/log\nmkdir out", "")),
+		ran("%%sh\nmkdir out", ""),
+		ran("!mkdir out", ""),
+		tagged("output-varies", ran("%%sh\nmkdir -p out", "")),
+		ran("%%\nfmt.Print(os.Mkdir(`out`, 0o777))", "<nil>"),
+	)
+	write(t, "n.ipynb")
+
+	_, out := goTest("./n-test")
+	cells := strings.Split(out, "=== RUN")[1:]
+	require.Len(t, cells, 5, out)
+	for _, script := range cells[:3] {
+		assert.Regexp(t, `safe to repeat, as with mkdir -p.* delete what it created`, script)
+		assert.NotContains(t, script, "lab.Fresh")
+		assert.NotContains(t, script, "out/log", "a changed file may be the user's data")
+	}
+	assert.Regexp(t, `(?s)mkdir -p.*intended, add \|\| true`, cells[0])
+	assert.Contains(t, cells[3], "--- PASS")
+	assert.Regexp(t, `started with: out/log\s+Write to lab.Fresh`, cells[4])
+}
+
+func TestNoteAboutAnUnrunMain(t *testing.T) {
+	enterNewModule(t)
+	const (
+		test = "%test\nfunc TestA(t *testing.T) {}\n"
+		note = "cell 1 does not run its main function or %% part, because it has %test; split the cell"
+	)
+
+	for source, want := range map[string][]string{
+		test + "%%\npanic(1)":                     {note},
+		test + "func main() { panic(1) }":         {note},
+		test + "%%\n":                             nil,
+		"// test: skip\n" + test + "%%\npanic(1)": nil,
+	} {
+		assert.Equal(t, want, notesAbout(t, "does not run", source), source)
+	}
+	assert.Empty(t, notesAbout(t, "run", test, "%%\nprint()"), "the cell is split")
+}
+
+func TestFailureNamesItsLine(t *testing.T) {
+	enterNewModule(t)
+	const check = "if len(os.Args) == 0 { panic(0) }\n"
+	writeNotebook(t, "n.ipynb",
+		unrun("%%\n"+check+check+"panic(1)"),
+		unrun("%test\nfunc TestA(t *testing.T) {\n"+check+"if true { t.Error(`here`) }\n}"),
+		unrun("%%\nprint()\n\n\nprint(missing)"),
+	)
+	write(t, "n.ipynb")
+
+	_, out := goTest("./n-test")
+	assert.Regexp(t, `n\.ipynb#cell1:4\b`, out)
+	assert.Contains(t, out, "n.ipynb#cell2:4: here")
+	assert.Regexp(t, `n\.ipynb#cell3:5(:\d+)?: undefined: missing`, out)
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"logbook/engine/internal/testkit/testmode"
 	"logbook/engine/kafkatest"
 )
 
@@ -87,12 +88,16 @@ var requests = []struct {
 func TestConcurrentRandomRequests(t *testing.T) {
 	t.Parallel()
 	c := kafkatest.Start(t, kafkatest.Options{Brokers: 3})
-	end := time.Now().Add(5 * time.Second)
+	minimum := time.Second
+	if testmode.Exhaustive {
+		minimum = 5 * time.Second
+	}
+	end := time.Now().Add(minimum)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute) // a generous timeout, which only detects hung requests
 	defer cancel()
 	var mu sync.Mutex
 	successful, refused := map[string]int{}, map[string]map[string]int{} // successes by request type, and failures by request type and error
-	// finished reports whether the clients can stop. They run for at least five seconds, and then until every request
+	// finished reports whether the clients can stop. They run for the minimum time, and then until every request
 	// type has succeeded once or the test times out.
 	finished := func() bool {
 		mu.Lock()

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"logbook/engine/internal/testkit/testmode"
 	"logbook/internal/nbtest"
 	"logbook/internal/testcache"
 )
@@ -18,6 +19,8 @@ import (
 // A reader's notebook is stored data. This one was saved with release 1.4, when the text of its
 // picture of replicas had no epochs. Only that cell must be run again.
 func TestOldNotebookBecomesTest(t *testing.T) {
+	testmode.SkipUnlessExhaustive(t, "builds and runs every cell of a notebook")
+
 	testcache.DependOnCheckout()
 	root, err := filepath.Abs("../../../..")
 	require.NoError(t, err)
