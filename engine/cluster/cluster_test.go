@@ -47,7 +47,7 @@ func newTestCluster(t *testing.T, n int, opt cluster.Options) *testCluster {
 func (w *testCluster) open() {
 	w.t.Helper()
 	w.opt.Log.FS = w.disk
-	w.opt.Log.SegmentBytes = 16 << 10 // keep segments small, because the test preallocates them in memory
+	w.opt.Log.SegmentBytes = 16 << 10
 	if w.opt.Log.Now == nil {
 		w.opt.Log.Now = time.Now
 	}

@@ -111,7 +111,7 @@ const preallocationStep = 16 << 20
 func (s *segment) write(data []byte, frames []frameRef, preallocate int64) error {
 	if need := s.size + int64(len(data)); need > s.allocated {
 		// Extend the file in advance, so that each fsync need not update the file size (about a third of its cost). Do so in
-		// steps, because the unused space, though sparse on a real disk, takes memory in vfs.Mem.
+		// steps, because the unused space takes room on a file system without sparse files, and in a plain copy of the file.
 		size := max(need, min(preallocate, s.size+preallocationStep))
 		if err := s.file.Truncate(size); err != nil {
 			return err

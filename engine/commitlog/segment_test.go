@@ -42,7 +42,7 @@ func TestSegmentsRollBySizeAndReadBackAcross(t *testing.T) {
 	})
 }
 
-// A 1 GiB segment must be preallocated in steps, because on the in-memory file system even unused space takes memory.
+// A 1 GiB segment must be preallocated in steps, because not every file system keeps unused space sparse.
 func TestLargeSegmentsGrowBySteps(t *testing.T) {
 	disk := vfs.NewMem()
 	l, err := commitlog.Open("log", commitlog.Options{FS: disk, SegmentBytes: 1 << 30})

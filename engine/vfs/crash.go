@@ -127,9 +127,9 @@ type dimension struct {
 
 type crashOutcome struct {
 	label string
-	data  []byte        // file content
-	build func() []byte // builds the file content lazily, if set
-	ops   []dirOp       // directory operations that persisted
+	data  content        // file content
+	build func() content // builds the file content lazily, if set
+	ops   []dirOp        // directory operations that persisted
 }
 
 func (m *Mem) crashDimensions() []dimension {
@@ -203,11 +203,11 @@ func fileOptions(name string, n *inode, block int) []crashOutcome {
 		{label: name + ": old", data: n.durable},
 		{label: name + ": new", data: n.current},
 	}
-	add := func(what string, make func() []byte) {
+	add := func(what string, make func() content) {
 		out = append(out, crashOutcome{label: name + ": " + what, build: make})
 	}
-	upTo := func(k int) []byte {
-		b := slices.Clone(n.durable)
+	upTo := func(k int) content {
+		b := n.durable.clone()
 		for _, op := range n.pending[:k] {
 			b = op.apply(b)
 		}
@@ -216,23 +216,23 @@ func fileOptions(name string, n *inode, block int) []crashOutcome {
 	// Simulate torn writes only for the last six unsynced writes, because a rarely fsynced file can have very many.
 	for k := max(0, len(n.pending)-6); k < len(n.pending); k++ {
 		if k > 0 {
-			add(fmt.Sprintf("first %d writes", k), func() []byte { return upTo(k) })
+			add(fmt.Sprintf("first %d writes", k), func() content { return upTo(k) })
 		}
 		for cut := 1; cut < len(n.pending[k].data); cut++ {
 			op := n.pending[k]
 			op.data = op.data[:cut]
-			add(fmt.Sprintf("first %d writes and %d bytes", k, cut), func() []byte { return op.apply(upTo(k)) })
+			add(fmt.Sprintf("first %d writes and %d bytes", k, cut), func() content { return op.apply(upTo(k)) })
 		}
 	}
 	blocks := dirtyBlocks(n, block)
-	final := int64(len(n.current))
+	final := n.current.size
 	for mask := range 1 << len(blocks) {
-		add(fmt.Sprintf("blocks %0*b kept", len(blocks), mask), func() []byte {
-			b := resize(slices.Clone(n.durable), final)
+		add(fmt.Sprintf("blocks %0*b kept", len(blocks), mask), func() content {
+			b := dataOp{at: final}.apply(n.durable.clone())
 			for i, at := range blocks {
 				if mask&(1<<i) != 0 {
 					end := min(at+int64(block), final)
-					copy(b[at:end], n.current[at:end])
+					b = dataOp{at: at, data: n.current.bytes(at, end)}.apply(b)
 				}
 			}
 			return b
@@ -246,7 +246,7 @@ func dirtyBlocks(n *inode, block int) []int64 {
 	set := map[int64]bool{}
 	for _, op := range n.pending {
 		for at := op.at / int64(block) * int64(block); at < op.at+int64(len(op.data)); at += int64(block) {
-			if at < int64(len(n.current)) {
+			if at < n.current.size {
 				set[at] = true
 			}
 		}
@@ -260,7 +260,7 @@ func dirtyBlocks(n *inode, block int) []int64 {
 }
 
 func (m *Mem) buildCrash(dims []dimension, pick []int) Crash {
-	content := map[*inode][]byte{}
+	contents := map[*inode]content{}
 	names := map[string][]dirOp{}
 	var what []string
 	for i, d := range dims {
@@ -270,9 +270,9 @@ func (m *Mem) buildCrash(dims []dimension, pick []int) Crash {
 		case d.node == nil:
 			names[d.dir] = o.ops
 		case o.build != nil:
-			content[d.node] = o.build()
+			contents[d.node] = o.build()
 		default:
-			content[d.node] = o.data
+			contents[d.node] = o.data
 		}
 	}
 	m.mu.Lock()
@@ -290,11 +290,11 @@ func (m *Mem) buildCrash(dims []dimension, pick []int) Crash {
 			op.apply(kept)
 		}
 		for name, node := range kept {
-			data, ok := content[node]
+			data, ok := contents[node]
 			if !ok {
 				data = node.durable
 			}
-			n := &inode{dir: node.dir, current: slices.Clone(data), durable: slices.Clone(data)}
+			n := &inode{dir: node.dir, current: data.clone(), durable: data.clone()}
 			nd.current[name], nd.durable[name] = n, n
 		}
 	}

@@ -103,8 +103,8 @@ func (op dirOp) apply(names map[string]*inode) {
 
 type inode struct {
 	dir     bool // true for a directory, whose entries are stored in Mem.dirs
-	current []byte
-	durable []byte
+	current content
+	durable content
 	pending []dataOp // unsynced writes and truncations, which Sync makes durable
 	removed bool     // the file has been unlinked
 	syncErr error    // writeback error for the next Sync to report
@@ -116,37 +116,6 @@ func (n *inode) sync() {
 		n.durable = op.apply(n.durable)
 	}
 	n.pending = nil
-}
-
-// dataOp is a write at a file position. If data is nil, it is a truncation to that position.
-type dataOp struct {
-	at   int64
-	data []byte
-}
-
-func (op dataOp) apply(b []byte) []byte {
-	if op.data == nil {
-		return resize(b, op.at)
-	}
-	if end := op.at + int64(len(op.data)); end > int64(len(b)) {
-		b = resize(b, end)
-	}
-	copy(b[op.at:], op.data)
-	return b
-}
-
-func resize(b []byte, size int64) []byte {
-	if size <= int64(len(b)) {
-		clear(b[size:]) // zero the truncated bytes, so that they do not reappear if the file grows
-		return b[:size]
-	}
-	if size <= int64(cap(b)) {
-		old := len(b)
-		b = b[:size]
-		clear(b[old:])
-		return b
-	}
-	return append(b, make([]byte, size-int64(len(b)))...)
 }
 
 // NewMem returns an empty file system.
@@ -429,7 +398,7 @@ func (m *Mem) Kill() *Mem {
 	copies := map[*inode]*inode{nil: nil}
 	copyOf := func(n *inode) *inode {
 		if _, ok := copies[n]; !ok {
-			copies[n] = &inode{dir: n.dir, removed: n.removed, current: slices.Clone(n.current), durable: slices.Clone(n.durable), pending: slices.Clone(n.pending)}
+			copies[n] = &inode{dir: n.dir, removed: n.removed, current: n.current.clone(), durable: n.durable.clone(), pending: slices.Clone(n.pending)}
 		}
 		return copies[n]
 	}
@@ -476,6 +445,7 @@ func (m *Mem) Edit(name string, edit func([]byte) []byte) {
 	defer m.mu.Unlock()
 	d, base := m.lookupParent(name)
 	n := d.current[base]
-	n.current = edit(slices.Clone(n.current))
-	n.durable, n.pending = slices.Clone(n.current), nil
+	edited := edit(n.current.bytes(0, n.current.size))
+	n.current = content{written: edited, size: int64(len(edited))}
+	n.durable, n.pending = n.current.clone(), nil
 }

@@ -25,10 +25,10 @@ func (f *memFile) ReadAt(p []byte, at int64) (int, error) {
 		return 0, pathError("read", f.name, fs.ErrClosed)
 	case at < 0:
 		return 0, pathError("read", f.name, fs.ErrInvalid)
-	case at >= int64(len(f.node.current)):
+	case at >= f.node.current.size:
 		return 0, io.EOF
 	}
-	n := copy(p, f.node.current[at:])
+	n := f.node.current.readAt(p, at)
 	if n < len(p) {
 		return n, io.EOF
 	}
@@ -114,7 +114,7 @@ func (f *memFile) Size() (int64, error) {
 	if f.closed {
 		return 0, pathError("stat", f.name, fs.ErrClosed)
 	}
-	return int64(len(f.node.current)), nil
+	return f.node.current.size, nil
 }
 
 // SectorSize returns Mem.BlockSize, unless a block consists of whole sectors of a real disk.
@@ -137,15 +137,15 @@ func (f *memFile) NextData(from int64) (int64, error) {
 	case from < 0:
 		return 0, pathError("seek", f.name, fs.ErrInvalid)
 	}
-	size := int64(len(f.node.current))
-	for at := from; at < size; {
-		end := min(at-at%dataBlock+dataBlock, size)
-		if string(f.node.current[at:end]) != zeroBlock[:end-at] {
+	written := f.node.current.written
+	for at := from; at < int64(len(written)); {
+		end := min(at-at%dataBlock+dataBlock, int64(len(written)))
+		if string(written[at:end]) != zeroBlock[:end-at] {
 			return at, nil
 		}
 		at = end
 	}
-	return size, nil
+	return f.node.current.size, nil
 }
 
 // dataBlock is the granularity at which NextData detects holes.
