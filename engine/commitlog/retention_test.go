@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"logbook/engine/commitlog"
+	"logbook/engine/internal/testkit/testmode"
 	"logbook/engine/record"
 	"logbook/engine/vfs"
 )
@@ -267,12 +268,17 @@ func TestCompactionOfFormat1LeavesGapsAndFormat0IsRefused(t *testing.T) {
 
 // Compaction, retention and Verify run concurrently with appends and reads. This is most useful with -race.
 func TestConcurrentMaintenance(t *testing.T) {
+	perWriter := 100
+	if testmode.Exhaustive {
+		perWriter = 300
+	}
+
 	l := open(t, t.TempDir(), commitlog.Options{SegmentBytes: 2000})
 	var wg sync.WaitGroup
 	stop := make(chan struct{})
 	for w := range 3 {
 		wg.Go(func() {
-			for i := range 300 {
+			for i := range perWriter {
 				_, err := l.Append(record.Record{Key: fmt.Appendf(nil, "%d", i%10), Value: fmt.Appendf(nil, "%d of %d", i, w)})
 				assert.NoError(t, err)
 			}
@@ -323,7 +329,7 @@ func TestConcurrentMaintenance(t *testing.T) {
 	close(stop)
 	others.Wait()
 	require.NoError(t, l.Verify())
-	assert.Equal(t, int64(900), l.EndOffset())
+	assert.Equal(t, int64(3*perWriter), l.EndOffset())
 }
 
 // A record with a timestamp in the year 2200 does not block retention.

@@ -17,6 +17,7 @@ import (
 	"logbook/engine/commitlog"
 	"logbook/engine/controller"
 	"logbook/engine/failure"
+	"logbook/engine/internal/testkit/testmode"
 	"logbook/engine/metadata"
 	"logbook/engine/replica"
 	"logbook/engine/service"
@@ -268,7 +269,12 @@ func (b *repairScenario) unevenFollowers() {
 
 // Whichever follower returns first, only the records that no replica has are lost.
 func TestLongestFollowerSucceedsRepairedLeader(t *testing.T) {
-	for _, lost := range [][]int{{1, 6}, {1, 6, 9}, {1, 9}, {3, 4, 7, 8}} {
+	losses := [][]int{{1, 6, 9}}
+	if testmode.Exhaustive {
+		losses = append(losses, []int{1, 6}, []int{1, 9}, []int{3, 4, 7, 8})
+	}
+
+	for _, lost := range losses {
 		for _, order := range [][2]service.BrokerID{{4, 5}, {5, 4}} {
 			for _, late := range []time.Duration{0, time.Second, 20 * time.Second} {
 				t.Run(fmt.Sprint(lost, order, late), func(t *testing.T) {
