@@ -32,6 +32,7 @@ const maxReorderedBlocks = 8
 // combination if there are few, and otherwise every state that differs from an extreme in at most one file or
 // directory. If limit is positive, it yields up to limit states: the two extremes first, then states drawn with rng.
 func (m *Mem) Crashes(limit int, rng *rand.Rand) iter.Seq[Crash] {
+	m = m.Kill() // states are built on demand, so they come from a copy that nothing else changes
 	dims := m.crashDimensions()
 	extremes := [2][]int{make([]int, len(dims)), make([]int, len(dims))}
 	total := 1
@@ -133,8 +134,6 @@ type crashOutcome struct {
 }
 
 func (m *Mem) crashDimensions() []dimension {
-	m.mu.Lock()
-	defer m.mu.Unlock()
 	block := m.BlockSize
 	if block == 0 {
 		block = 4096
@@ -275,8 +274,6 @@ func (m *Mem) buildCrash(dims []dimension, pick []int) Crash {
 			contents[d.node] = o.data
 		}
 	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
 	c := NewMem()
 	c.BlockSize, c.FoldCase = m.BlockSize, m.FoldCase
 	for path, d := range m.dirs {

@@ -254,3 +254,26 @@ func TestSampledCrashesStayWithinTheLimit(t *testing.T) {
 		assert.Equal(t, limit, n)
 	}
 }
+
+func TestCrashesIgnoreLaterChanges(t *testing.T) {
+	m := vfs.NewMem()
+	require.NoError(t, m.MkdirAll("."))
+	f := create(t, m, "f", "ab")
+	require.NoError(t, f.Sync())
+	require.NoError(t, m.SyncDir("."))
+	_, err := f.WriteAt([]byte("cd"), 2)
+	require.NoError(t, err)
+	crashes := m.Crashes(0, nil)
+
+	_, err = f.WriteAt([]byte("later"), 0)
+	require.NoError(t, err)
+	require.NoError(t, f.Sync())
+	require.NoError(t, m.Rename("f", "g"))
+	require.NoError(t, m.SyncDir("."))
+
+	got := map[string]bool{}
+	for c := range crashes {
+		got[read(t, c.FS, "f")] = true
+	}
+	assert.Equal(t, set("ab", "abc", "abcd", "ab\x00\x00"), got)
+}
