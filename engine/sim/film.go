@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/proto"
 
 	"logbook/engine/controller"
 	"logbook/engine/record"
@@ -306,14 +307,15 @@ func describe(m *FilmMessage, pm service.PeerMessage) bool {
 			m.Kind = "heartbeat"
 		case controller.RaftMessage:
 			var rm raftpb.Message
-			if rm.Unmarshal(x.Data) == nil {
-				m.Text = strings.TrimPrefix(rm.Type.String(), "Msg")
+			if proto.Unmarshal(x.Data, &rm) == nil {
+				m.Text = strings.TrimPrefix(rm.GetType().String(), "Msg")
 				if strings.Contains(m.Text, "Heartbeat") {
 					m.Kind = "heartbeat"
 				}
 				m.Fields = fields(map[string]any{
-					"type": rm.Type.String(), "term": rm.Term, "index": rm.Index, "log term": rm.LogTerm, "commit": rm.Commit,
-					"entries": len(rm.Entries), "refused": rm.Reject,
+					"type": rm.GetType().String(), "term": rm.GetTerm(), "index": rm.GetIndex(),
+					"log term": rm.GetLogTerm(), "commit": rm.GetCommit(),
+					"entries": len(rm.Entries), "refused": rm.GetReject(),
 				})
 				return true
 			}

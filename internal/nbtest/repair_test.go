@@ -31,7 +31,7 @@ func outline(t *testing.T, program string) (items []string) {
 	return items
 }
 
-// The programs are as GoNB v0.11.4 composes them. notebooks/kernel/kernel_test.py runs the kernel.
+// The programs are as GoNB v0.11.5 composes them. notebooks/kernel/kernel_test.py runs the kernel.
 func TestRepair(t *testing.T) {
 	_, history, err := Build{
 		Cell: "import _ \"crypto/md5\"\nvar placed = f(\n1)",

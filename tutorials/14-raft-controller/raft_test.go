@@ -24,10 +24,11 @@ type twin struct {
 
 func newTwin(v *Voter) *twin {
 	w := &twin{model: v, disk: raft.NewMemoryStorage()}
-	lab.Check(w.disk.ApplySnapshot(raftpb.Snapshot{Metadata: raftpb.SnapshotMetadata{
-		Index: 1, Term: 1, ConfState: raftpb.ConfState{Voters: []uint64{1, 2, 3}},
+	one := new(uint64(1))
+	lab.Check(w.disk.ApplySnapshot(&raftpb.Snapshot{Metadata: &raftpb.SnapshotMetadata{
+		Index: one, Term: one, ConfState: &raftpb.ConfState{Voters: []uint64{1, 2, 3}},
 	}}))
-	lab.Check(w.disk.SetHardState(raftpb.HardState{Term: 1, Vote: 1, Commit: 1}))
+	lab.Check(w.disk.SetHardState(&raftpb.HardState{Term: one, Vote: one, Commit: one}))
 	w.restart()
 	return w
 }
@@ -43,7 +44,7 @@ func (w *twin) restart() {
 func (w *twin) leads() bool { return w.node.BasicStatus().RaftState == raft.StateLeader }
 
 // flush stores the node's state, and returns the messages that it sends.
-func (w *twin) flush() (sent []raftpb.Message) {
+func (w *twin) flush() (sent []*raftpb.Message) {
 	for w.node.HasReady() {
 		ready := w.node.Ready()
 		if !raft.IsEmptyHardState(ready.HardState) {
@@ -60,8 +61,8 @@ func (w *twin) flush() (sent []raftpb.Message) {
 func (w *twin) exchange(reached map[uint64]*twin, types ...raftpb.MessageType) {
 	for w.node.HasReady() {
 		for _, request := range w.flush() {
-			peer := reached[request.To]
-			if peer == nil || !slices.Contains(types, request.Type) {
+			peer := reached[request.GetTo()]
+			if peer == nil || !slices.Contains(types, request.GetType()) {
 				continue
 			}
 
@@ -81,7 +82,7 @@ func (w *twin) agrees() bool {
 	}
 
 	status := w.node.BasicStatus()
-	return status.Term == uint64(w.model.Term) && status.Vote == uint64(w.model.VotedFor) &&
+	return status.GetTerm() == uint64(w.model.Term) && status.GetVote() == uint64(w.model.VotedFor) &&
 		lab.Must(w.disk.LastIndex()) == uint64(len(w.model.Log))
 }
 

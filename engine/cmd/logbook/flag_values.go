@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -124,17 +123,13 @@ func describeInvalidValue(invalid *pflag.InvalidValueError) error {
 	if strings.TrimSpace(typed) == "" {
 		return fmt.Errorf("--%s is empty%s", f.Name, emptyValueHint)
 	}
-	if _, ok := errors.AsType[*strconv.NumError](invalid); !ok {
-		return fmt.Errorf("--%s has the invalid value %q: %w", f.Name, typed, errors.Unwrap(invalid))
+
+	cause := errors.Unwrap(invalid)
+	switch {
+	case f.Value.Type() == "intSlice":
+		return fmt.Errorf("--%s is %q; it must be a comma-separated list of integers", f.Name, typed)
+	case strings.HasPrefix(cause.Error(), "must be "): // pflag's own numbers and booleans
+		return fmt.Errorf("--%s is %q; it %w", f.Name, typed, cause)
 	}
-	want := "an integer"
-	switch f.Value.Type() {
-	case "bool":
-		want = "true or false"
-	case "float64":
-		want = "a number"
-	case "intSlice":
-		want = "a comma-separated list of integers"
-	}
-	return fmt.Errorf("--%s is %q; it must be %s", f.Name, typed, want)
+	return fmt.Errorf("--%s has the invalid value %q: %w", f.Name, typed, cause)
 }

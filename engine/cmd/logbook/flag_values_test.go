@@ -92,6 +92,8 @@ func TestArgumentVariants(t *testing.T) {
 		"topic create t --set RETENTION_MS=1d":       "did you mean retention.ms?",
 		"bench --size 1kx":                           "use bytes or a unit",
 		"bench --size 2GB":                           "the maximum is 16773120 bytes",
+		"bench --rate fast":                          `--rate is "fast"; it must be a number`,
+		"topic move flights 0 --to 1,x":              "it must be a comma-separated list of integers",
 		"bench --rate NaN":                           "--rate and --warm-up",
 		"cluster --first-port 65534":                 "ports are from 1 to 65535",
 		"cluster --first-port -1":                    "ports are from 1 to 65535",

@@ -200,14 +200,14 @@ func (c *Controller) admitMember(from replica.BrokerID, q controller.Meet) {
 		c.proposeChange(func(*metadata.Image) ([]metadata.Record, error) { return []metadata.Record{{Broker: &r}}, nil }, func(error) {})
 		return
 	}
-	join := raftpb.ConfChangeSingle{Type: raftpb.ConfChangeAddNode, NodeID: q.Member}
-	if !q.Role.Decides() || memberOf(from, c.conf.Learners) != 0 {
-		join.Type = raftpb.ConfChangeAddLearnerNode
+	join := confChange(raftpb.ConfChangeAddNode, q.Member)
+	if !q.Role.Decides() || memberOf(from, c.conf.GetLearners()) != 0 {
+		join = confChange(raftpb.ConfChangeAddLearnerNode, q.Member)
 	}
-	change := raftpb.ConfChangeV2{Changes: []raftpb.ConfChangeSingle{join}}
+	change := &raftpb.ConfChangeV2{Changes: []*raftpb.ConfChangeSingle{join}}
 	for _, old := range c.members() {
 		if brokerOf(old) == from {
-			change.Changes = append(change.Changes, raftpb.ConfChangeSingle{Type: raftpb.ConfChangeRemoveNode, NodeID: old})
+			change.Changes = append(change.Changes, confChange(raftpb.ConfChangeRemoveNode, old))
 		}
 	}
 	// The error can be ignored, because the broker repeats its request until it has joined.

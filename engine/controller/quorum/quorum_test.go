@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/proto"
 
 	"logbook/engine/controller"
 	"logbook/engine/replica"
@@ -198,7 +199,7 @@ func TestBrokerIsFencedUntilCaughtUp(t *testing.T) {
 	w.drop = func(to replica.BrokerID, m controller.Message) bool {
 		r, ok := m.(controller.RaftMessage)
 		var q raftpb.Message
-		return ok && to == 3 && q.Unmarshal(r.Data) == nil && q.Type == raftpb.MsgApp
+		return ok && to == 3 && proto.Unmarshal(r.Data, &q) == nil && q.GetType() == raftpb.MsgApp
 	}
 	w.start(3)
 	w.runUntil("the new broker epoch is registered", func() bool {

@@ -1,12 +1,15 @@
 package quorum_test
 
 import (
+	"math/rand/v2"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"logbook/engine/controller"
+	"logbook/engine/controller/quorum"
+	"logbook/engine/record"
 	"logbook/engine/replica"
 )
 
@@ -34,4 +37,24 @@ func TestMembershipSurvivesRestartFromSnapshots(t *testing.T) {
 	}
 	w.runFor(4 * session)
 	require.NoError(t, w.createOn("flights", 1, 2))
+}
+
+// The snapshot was taken in the middle of a change that makes broker 4 a voter in place of broker 3.
+// A member's ID has its broker's in the low 32 bits.
+func TestStoredJointMembershipLoads(t *testing.T) {
+	journal := []record.Record{
+		{Key: []byte("identity"), Value: []byte(`{"member":1,"life":1,"cluster":"AAAAAAAAAAAAAAAAAAAAAg"}`)},
+		{Key: []byte("snapshot"), Value: []byte(`{"index":7,"term":2,"members":{"voters":[1,2,4],` +
+			`"learners":[5],"voters_outgoing":[1,2,3],"learners_next":[3],"auto_leave":true},"image":[]}`)},
+		{Key: []byte("state"), Value: []byte(`{"term":3,"vote":2,"commit":7}`)},
+	}
+
+	c, err := quorum.New(controller.Config{ID: 1, Random: rand.NewChaCha8([32]byte{})}, journal)
+	require.NoError(t, err)
+
+	status := c.Quorum()
+	assert.Equal(t, []replica.BrokerID{1, 2, 3, 4}, status.Voters)
+	assert.Equal(t, []replica.BrokerID{5}, status.Learners)
+	assert.Equal(t, uint64(3), status.Term)
+	assert.Equal(t, uint64(7), status.Committed)
 }

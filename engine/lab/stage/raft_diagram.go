@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/proto"
 
 	"logbook/engine/controller"
 	"logbook/engine/internal/teaching/spacetime"
@@ -38,8 +39,8 @@ func (t *raftDiagram) recordSend(from, to BrokerID, m service.PeerMessage) (onAr
 		return func() {}
 	}
 	r, ok := c.Message.(controller.RaftMessage)
-	var q raftpb.Message
-	if !ok || q.Unmarshal(r.Data) != nil {
+	q := &raftpb.Message{}
+	if !ok || proto.Unmarshal(r.Data, q) != nil {
 		return func() {}
 	}
 	t.recordLeader(from, q)
@@ -59,53 +60,53 @@ func (t *raftDiagram) recordSend(from, to BrokerID, m service.PeerMessage) (onAr
 }
 
 // recordLeader records the sender of a message as the leader of its term.
-func (t *raftDiagram) recordLeader(from BrokerID, q raftpb.Message) {
-	switch q.Type {
+func (t *raftDiagram) recordLeader(from BrokerID, q *raftpb.Message) {
+	switch q.GetType() {
 	case raftpb.MsgApp, raftpb.MsgHeartbeat, raftpb.MsgSnap:
-		if !slices.Contains(t.elected[q.Term], from) {
-			t.elected[q.Term] = append(t.elected[q.Term], from)
-			t.d.Add(int(from)-1, spacetime.Good, "is elected, in term %d", q.Term)
+		if !slices.Contains(t.elected[q.GetTerm()], from) {
+			t.elected[q.GetTerm()] = append(t.elected[q.GetTerm()], from)
+			t.d.Add(int(from)-1, spacetime.Good, "is elected, in term %d", q.GetTerm())
 		}
 	}
 }
 
 // label returns the text on a message's arrow, or "" to omit the message.
-func (t *raftDiagram) label(to BrokerID, q raftpb.Message) string {
-	switch q.Type {
+func (t *raftDiagram) label(to BrokerID, q *raftpb.Message) string {
+	switch q.GetType() {
 	case raftpb.MsgPreVote:
-		return fmt.Sprintf("pre-vote for term %d?", q.Term)
+		return fmt.Sprintf("pre-vote for term %d?", q.GetTerm())
 	case raftpb.MsgPreVoteResp:
-		if q.Reject {
+		if q.GetReject() {
 			return "pre-vote rejected"
 		}
 		return "pre-vote granted"
 	case raftpb.MsgVote:
-		return fmt.Sprintf("vote in term %d? last entry %d, term %d", q.Term, q.Index, q.LogTerm)
+		return fmt.Sprintf("vote in term %d? last entry %d, term %d", q.GetTerm(), q.GetIndex(), q.GetLogTerm())
 	case raftpb.MsgVoteResp:
-		if q.Reject {
-			return fmt.Sprintf("vote rejected, term %d", q.Term)
+		if q.GetReject() {
+			return fmt.Sprintf("vote rejected, term %d", q.GetTerm())
 		}
-		return fmt.Sprintf("vote granted, term %d", q.Term)
+		return fmt.Sprintf("vote granted, term %d", q.GetTerm())
 	case raftpb.MsgApp:
-		advanced := q.Commit > t.commits[to]
-		t.commits[to] = max(t.commits[to], q.Commit)
+		advanced := q.GetCommit() > t.commits[to]
+		t.commits[to] = max(t.commits[to], q.GetCommit())
 		switch {
 		case len(q.Entries) == 1:
-			return fmt.Sprintf("append entry %d", q.Entries[0].Index)
+			return fmt.Sprintf("append entry %d", q.Entries[0].GetIndex())
 		case len(q.Entries) > 0:
-			return fmt.Sprintf("append entries %d to %d", q.Entries[0].Index, q.Entries[len(q.Entries)-1].Index)
+			return fmt.Sprintf("append entries %d to %d", q.Entries[0].GetIndex(), q.Entries[len(q.Entries)-1].GetIndex())
 		case advanced:
-			return fmt.Sprintf("commit %d", q.Commit)
+			return fmt.Sprintf("commit %d", q.GetCommit())
 		}
 	case raftpb.MsgAppResp:
-		if q.Reject {
-			return fmt.Sprintf("rejected: no entry %d", q.Index)
+		if q.GetReject() {
+			return fmt.Sprintf("rejected: no entry %d", q.GetIndex())
 		}
-		if q.Index > 0 {
-			return fmt.Sprintf("stored up to %d", q.Index)
+		if q.GetIndex() > 0 {
+			return fmt.Sprintf("stored up to %d", q.GetIndex())
 		}
 	case raftpb.MsgSnap:
-		return fmt.Sprintf("snapshot up to %d", q.Snapshot.Metadata.Index)
+		return fmt.Sprintf("snapshot up to %d", q.GetSnapshot().GetMetadata().GetIndex())
 	case raftpb.MsgTimeoutNow:
 		return "start an election"
 	}

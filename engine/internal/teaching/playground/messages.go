@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/proto"
 
 	"logbook/engine/controller"
 	"logbook/engine/internal/teaching/animation"
@@ -162,8 +163,11 @@ func describeControl(m controller.Message) (text string, fields map[string]any) 
 		return "alter ISR", map[string]any{"ISR": m.Assignment.ISR, "leader epoch": m.Assignment.LeaderEpoch}
 	case controller.RaftMessage:
 		var r raftpb.Message
-		if r.Unmarshal(m.Data) == nil && raftLabels[r.Type] != "" {
-			return raftLabels[r.Type], map[string]any{"term": r.Term, "index": r.Index, "commit": r.Commit, "entries": len(r.Entries), "rejected": r.Reject}
+		if proto.Unmarshal(m.Data, &r) == nil && raftLabels[r.GetType()] != "" {
+			return raftLabels[r.GetType()], map[string]any{
+				"term": r.GetTerm(), "index": r.GetIndex(), "commit": r.GetCommit(),
+				"entries": len(r.Entries), "rejected": r.GetReject(),
+			}
 		}
 	}
 	return "", nil
