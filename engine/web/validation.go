@@ -141,7 +141,8 @@ func parseUnicodeEscape(text []byte) rune {
 // schema validation, so a type error means that an integer field holds a number such as 1.0.
 func readJSON(data []byte, v any) error {
 	err := json.Unmarshal(data, v)
-	if e, ok := errors.AsType[*json.SyntaxError](err); ok && e.Offset == 1 {
+	_, firstRune := utf8.DecodeRune(data)
+	if e, ok := errors.AsType[*json.SyntaxError](err); ok && firstRune > 0 && e.Offset == int64(firstRune) {
 		return fmt.Errorf("the body starts with %+.10q; it must be JSON, without a byte-order mark", data)
 	}
 	if e, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"unicode/utf8"
 )
 
 // JSONScanner splits its input into JSON documents, and top-level arrays into their elements.
@@ -71,12 +72,19 @@ func (s *JSONScanner) locateError(err error) error {
 	case errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, io.EOF):
 		err = errors.New("the JSON document has no end; look for a missing closing quote, brace or bracket")
 	default:
+		if s.inArray && bytes.HasPrefix(s.in.text, []byte(",")) {
+			at++
+			line = s.in.lineAt(at)
+		}
+
 		var text json.RawMessage
 		mistake := &syntaxError{cause: err, start: line}
 		if e, ok := errors.AsType[*json.SyntaxError](json.Unmarshal(s.in.text, &text)); ok && e.Error() == err.Error() {
 			// Locate the error with the offset from json.Unmarshal, because json.Decoder's offset does not count white space.
-			mistake.before = s.in.text[:max(0, e.Offset-1)]
-			line = s.in.lineAt(at + e.Offset - 1)
+			// The offset is that of the end of the wrong character.
+			_, size := utf8.DecodeLastRune(s.in.text[:e.Offset])
+			mistake.before = s.in.text[:e.Offset-int64(size)]
+			line = s.in.lineAt(at + int64(len(mistake.before)))
 			rest, _, _ := bytes.Cut(s.in.text, []byte("\n"))
 			mistake.rest = string(rest)
 		}

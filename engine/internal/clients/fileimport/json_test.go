@@ -15,6 +15,8 @@ func TestRefusalsOfJSONNameTheCause(t *testing.T) {
 		`{"price": Infinity}`:  "has no Infinity",
 		`{"price":-Infinity}`:  "has no Infinity",
 		`{"price":None}`:       `at "None}"`,
+		`{“price”:1}`:          `at "“price”:1}"`,
+		`{"price":€1}`:         `at "€1}"`,
 		`{"price":1,}`:         `at "}"`,
 		`{"a":` + deep + `}`:   "more than 10,000 levels",
 		"// exported at night": `at "// exported at night"`,

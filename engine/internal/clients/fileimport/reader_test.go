@@ -121,6 +121,7 @@ func TestErrorsNameLineAndCause(t *testing.T) {
 		"a\x00,\x00":                    "line 1: the text has zero bytes",
 		"PK\x03\x04":                    "zip or Office",
 		"{\"a\":1}\n{\"a\":NaN}":        "line 2: the input is not JSON",
+		"[{\"a\":1},\n{\"a\":2,}]":      `line 2: the input is not JSON at "}]"`,
 		"[]\n[1]":                       "line 2: found a second top-level array",
 		compress("a\n1\n")[:20]:         io.ErrUnexpectedEOF.Error(),
 	} {
