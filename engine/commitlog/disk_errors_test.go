@@ -42,8 +42,7 @@ func checkAfterFault(t *testing.T, disk *vfs.Mem, opt commitlog.Options, k int, 
 	t.Helper()
 	m := newModel()
 	l, err := runScript(disk, opt, m)
-	var p *commitlog.PoisonedError
-	if errors.As(err, &p) {
+	if p, ok := errors.AsType[*commitlog.PoisonedError](err); ok {
 		require.ErrorIs(t, err, errors.Unwrap(asShortWrite(fault)), "k=%d", k)
 		_, again := l.Append(record.Record{Value: []byte("no")})
 		require.ErrorAs(t, again, &p, "k=%d: the log must stay poisoned after the disk recovers", k)

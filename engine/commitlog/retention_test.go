@@ -311,8 +311,7 @@ func TestConcurrentMaintenance(t *testing.T) {
 				_, err = l.Retain(commitlog.Retention{Bytes: 8000})
 			case 2:
 				err = l.Verify()
-				var oor *commitlog.CorruptionError
-				if errors.As(err, &oor) {
+				if _, ok := errors.AsType[*commitlog.CorruptionError](err); ok {
 					assert.NoError(t, err)
 				}
 				err = nil // ignore the error, because retention may close a file while Verify is reading it

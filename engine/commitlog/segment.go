@@ -211,8 +211,7 @@ func (l *Log) extendIndex(s *segment, x *index, size int64) (int64, error) {
 // wrapScanError converts invalid data to a *CorruptionError. It only adds context to an I/O error, and to the error for
 // an intact batch whose codec is not linked into the program.
 func (l *Log) wrapScanError(path string, at, offset int64, err error) error {
-	var ce *CorruptionError
-	if errors.As(err, &ce) {
+	if _, ok := errors.AsType[*CorruptionError](err); ok {
 		return err
 	}
 	var reason string

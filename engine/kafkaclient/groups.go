@@ -103,7 +103,7 @@ func (t *transport) join(
 	req.SessionTimeoutMillis = int32(q.SessionTimeout.Milliseconds())
 	req.RebalanceTimeoutMillis = int32(cmp.Or(q.RebalanceTimeout, q.SessionTimeout).Milliseconds())
 	if q.Instance != "" {
-		req.InstanceID = kmsg.StringPtr(q.Instance)
+		req.InstanceID = new(q.Instance)
 	}
 	p := kmsg.NewJoinGroupRequestProtocol()
 	p.Name, p.Metadata = assignor.Name(), meta.AppendTo(nil)
@@ -177,9 +177,9 @@ func (t *transport) Sync(ctx context.Context, name string, m stream.Membership) 
 	t.mu.Unlock()
 	req := kmsg.NewPtrSyncGroupRequest()
 	req.Group, req.MemberID, req.Generation = name, m.Member, m.Generation
-	req.ProtocolType, req.Protocol = kmsg.StringPtr(protocolType), kmsg.StringPtr(j.protocol)
+	req.ProtocolType, req.Protocol = new(protocolType), new(j.protocol)
 	if m.Instance != "" {
-		req.InstanceID = kmsg.StringPtr(m.Instance)
+		req.InstanceID = new(m.Instance)
 	}
 	if j.isLeader {
 		assignments, err := t.computeAssignment(ctx, &j)
@@ -304,7 +304,7 @@ func (t *transport) Heartbeat(ctx context.Context, name string, m stream.Members
 	req := kmsg.NewPtrHeartbeatRequest()
 	req.Group, req.MemberID, req.Generation = name, m.Member, m.Generation
 	if m.Instance != "" {
-		req.InstanceID = kmsg.StringPtr(m.Instance)
+		req.InstanceID = new(m.Instance)
 	}
 	r, err := req.RequestWith(ctx, interruptibleClient{t.memberClient(name, m.Member)})
 	if err == nil {

@@ -43,7 +43,7 @@ func (t *transport) findLeader(ctx context.Context, p stream.Partition) (leader,
 	}
 	q := kmsg.NewPtrMetadataRequest()
 	rt := kmsg.NewMetadataRequestTopic()
-	rt.Topic = kmsg.StringPtr(p.Topic)
+	rt.Topic = new(p.Topic)
 	q.Topics = append(q.Topics, rt)
 	r, err := q.RequestWith(ctx, t.c)
 	if err != nil {

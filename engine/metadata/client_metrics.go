@@ -15,9 +15,9 @@ import (
 func ClientMetricsSettings() []BrokerSetting { return clientMetricsSettings }
 
 var clientMetricsSettings = []BrokerSetting{
-	{Name: "interval.ms", Kind: "int", Default: stringPtr("300000"), Doc: "client push interval in ms, from 100 to 3600000; without effect"},
-	{Name: "match", Kind: "list", Default: stringPtr(""), Doc: "client selectors, such as client_software_name=.*; without effect"},
-	{Name: "metrics", Kind: "list", Default: stringPtr(""), Doc: "metric name prefixes; without effect"},
+	{Name: "interval.ms", Kind: "int", Default: new("300000"), Doc: "client push interval in ms, from 100 to 3600000; without effect"},
+	{Name: "match", Kind: "list", Default: new(""), Doc: "client selectors, such as client_software_name=.*; without effect"},
+	{Name: "metrics", Kind: "list", Default: new(""), Doc: "metric name prefixes; without effect"},
 }
 
 // checkMetrics validates one setting of a client metrics subscription (KIP-714).
@@ -56,5 +56,3 @@ func (i *Image) AllClientMetrics() []string {
 	}
 	return nil
 }
-
-func stringPtr(s string) *string { return &s }

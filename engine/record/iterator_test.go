@@ -26,7 +26,7 @@ func TestFindAndSkipTo(t *testing.T) {
 				frames, err = f.AppendFrames(frames, records, record.Encoding{BaseOffset: kept[i], KeepOffsets: true, Timestamp: time.Unix(1, 0), Compression: compression})
 				require.NoError(t, err)
 			}
-			for offset := int64(0); offset < 40; offset++ {
+			for offset := range int64(40) {
 				want := int64(-1)
 				for _, k := range kept {
 					if k >= offset {

@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"uuid"
 )
 
 // decode is the codec of an Avro schema.
@@ -290,7 +291,7 @@ func (r *avroReader) binary(t *avroType) (err error) {
 	case t.logical == "big-decimal" && t.kind == "bytes" && len(b) <= maxDecimalBytes:
 		return r.writeBigDecimal(b)
 	case t.logical == "uuid" && t.size == 16:
-		r.json = fmt.Appendf(r.json, `"%x-%x-%x-%x-%x"`, b[:4], b[4:6], b[6:8], b[8:10], b[10:])
+		r.json = fmt.Appendf(r.json, `"%s"`, uuid.UUID(b))
 	case t.logical == "duration" && t.size == 12:
 		number := binary.LittleEndian.Uint32
 		r.json = fmt.Appendf(r.json, `{"months":%d,"days":%d,"milliseconds":%d}`, number(b), number(b[4:]), number(b[8:]))

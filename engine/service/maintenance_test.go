@@ -38,7 +38,7 @@ func TestTopicRetention(t *testing.T) {
 
 	// Time-based retention also rolls and deletes the active segment.
 	require.NoError(t, b.changeTopic(controller.TopicChange{
-		Name: "flights", Settings: map[string]*string{"retention.ms": value("60000"), "retention.bytes": nil},
+		Name: "flights", Settings: map[string]*string{"retention.ms": new("60000"), "retention.bytes": nil},
 	}))
 	b.advance(5 * time.Minute)
 	start, end = logBounds(b)

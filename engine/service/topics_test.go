@@ -50,8 +50,6 @@ func (b *brokers) put(p service.Partition, value string) {
 	})
 }
 
-func value(s string) *string { return &s }
-
 // A topic can be given more partitions, reconfigured, deleted and recreated. A broker that is down during the deletion
 // applies it after restarting.
 func TestTopicsChange(t *testing.T) {
@@ -62,7 +60,7 @@ func TestTopicsChange(t *testing.T) {
 			for i := range 3 {
 				b.put(flights, fmt.Sprint("old ", i))
 			}
-			require.NoError(t, b.changeTopic(controller.TopicChange{Name: "flights", Partitions: 5, Settings: map[string]*string{"retention.ms": value("60000")}}))
+			require.NoError(t, b.changeTopic(controller.TopicChange{Name: "flights", Partitions: 5, Settings: map[string]*string{"retention.ms": new("60000")}}))
 			b.awaitMetadata("five partitions", func(i *metadata.Image) bool {
 				t := i.Topic("flights")
 				return t != nil && len(t.Partitions) == 5 && t.Settings["retention.ms"] == "60000"
@@ -72,8 +70,8 @@ func TestTopicsChange(t *testing.T) {
 
 			for what, err := range map[string]error{
 				"fewer":          b.changeTopic(controller.TopicChange{Name: "flights", Partitions: 3}),
-				"no setting":     b.changeTopic(controller.TopicChange{Name: "flights", Settings: map[string]*string{"retention": value("1")}}),
-				"bad value":      b.changeTopic(controller.TopicChange{Name: "flights", Settings: map[string]*string{"retention.ms": value("soon")}}),
+				"no setting":     b.changeTopic(controller.TopicChange{Name: "flights", Settings: map[string]*string{"retention": new("1")}}),
+				"bad value":      b.changeTopic(controller.TopicChange{Name: "flights", Settings: map[string]*string{"retention.ms": new("soon")}}),
 				"internal topic": b.changeTopic(controller.TopicChange{Name: "__groups", Delete: true}),
 			} {
 				assert.Equal(t, service.BadRequest, requireFailure(t, err).Code, what)

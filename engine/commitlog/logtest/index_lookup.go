@@ -18,7 +18,7 @@ type Entry struct {
 func TestFind(find func(entries []Entry, offset int64) int64) error {
 	var entries []Entry
 	for n := range 40 {
-		for offset := int64(0); offset < 300; offset++ {
+		for offset := range int64(300) {
 			got := find(slices.Clone(entries), offset)
 			i := slices.IndexFunc(entries, func(e Entry) bool { return e.Position == got })
 			problem := ""

@@ -419,8 +419,7 @@ func (k *notebookKernel) runCommand(cmd *exec.Cmd) {
 		return
 	}
 	r.err = k.wait(cmd)
-	var exit *exec.ExitError
-	if errors.As(r.err, &exit) {
+	if exit, ok := errors.AsType[*exec.ExitError](r.err); ok {
 		fmt.Fprintln(&r.stderr, exit)
 		r.exit = exit
 		r.err = nil

@@ -233,7 +233,7 @@ func (s *target) awaitCoordinators(t *testing.T) {
 		describe.Groups = []string{"g"}
 		groups, _ := s.roundTrip(describe, 0).(*kmsg.DescribeGroupsResponse)
 		begin := kmsg.NewPtrInitProducerIDRequest()
-		begin.TransactionalID, begin.TransactionTimeoutMillis = kmsg.StringPtr("ready"), 10_000
+		begin.TransactionalID, begin.TransactionTimeoutMillis = new("ready"), 10_000
 		find.CoordinatorKey, find.CoordinatorType = "ready", 1
 		s.roundTrip(find, 1)
 		producer, _ := s.roundTrip(begin, 0).(*kmsg.InitProducerIDResponse)

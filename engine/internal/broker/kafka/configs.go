@@ -102,7 +102,7 @@ func (c *conn) resourceConfigs(kind kmsg.ConfigResourceType, name string) ([]con
 			if v, ok := set[s.Name]; ok {
 				x.synonyms = append(x.synonyms, synonym{s.Name, &v, kmsg.ConfigSourceGroupConfig})
 			}
-			x.synonyms = append(x.synonyms, synonym{"group." + s.Name, kmsg.StringPtr(s.Value()), kmsg.ConfigSourceDefaultConfig})
+			x.synonyms = append(x.synonyms, synonym{"group." + s.Name, new(s.Value()), kmsg.ConfigSourceDefaultConfig})
 			out = append(out, x)
 		}
 		return out, 0

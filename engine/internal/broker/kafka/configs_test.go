@@ -37,11 +37,11 @@ func TestTopicConfigs(t *testing.T) {
 	b := start(t, nil)
 	admin := kadm.NewClient(b.client())
 	set := map[string]*string{
-		"cleanup.policy":            kadm.StringPtr("compact, delete"),
-		"min.cleanable.dirty.ratio": kadm.StringPtr("0.01"),
-		"flush.messages":            kadm.StringPtr("10000"),
-		"segment.jitter.ms":         kadm.StringPtr("1000"),
-		"retention.ms":              kadm.StringPtr("5000"),
+		"cleanup.policy":            new("compact, delete"),
+		"min.cleanable.dirty.ratio": new("0.01"),
+		"flush.messages":            new("10000"),
+		"segment.jitter.ms":         new("1000"),
+		"retention.ms":              new("5000"),
 	}
 	for _, name := range []string{"t", "__debezium-heartbeat.pg"} {
 		r, err := admin.CreateTopic(testContext(t), 1, 1, set, name)
@@ -63,11 +63,11 @@ func TestTopicConfigs(t *testing.T) {
 	for _, name := range []string{"preallocate", "leader.replication.throttled.replicas", "remote.storage.enable", "nonsense"} {
 		assert.NoError(t, alter(kadm.DeleteConfig, name, nil), "%s is not set, and can be deleted", name)
 	}
-	assert.NoError(t, alter(kadm.SetConfig, "leader.replication.throttled.replicas", kadm.StringPtr("0:1")))
-	assert.NoError(t, alter(kadm.AppendConfig, "leader.replication.throttled.replicas", kadm.StringPtr("0:2, 0:3")))
+	assert.NoError(t, alter(kadm.SetConfig, "leader.replication.throttled.replicas", new("0:1")))
+	assert.NoError(t, alter(kadm.AppendConfig, "leader.replication.throttled.replicas", new("0:2, 0:3")))
 	assert.Equal(t, "0:1,0:2,0:3", *b.configs(kmsg.ConfigResourceTypeTopic, "t")["leader.replication.throttled.replicas"].Value)
-	assert.ErrorIs(t, alter(kadm.SetConfig, "nonsense", kadm.StringPtr("1")), kerr.InvalidConfig)
-	assert.ErrorIs(t, alter(kadm.SetConfig, "remote.storage.enable", kadm.StringPtr("true")), kerr.InvalidConfig)
+	assert.ErrorIs(t, alter(kadm.SetConfig, "nonsense", new("1")), kerr.InvalidConfig)
+	assert.ErrorIs(t, alter(kadm.SetConfig, "remote.storage.enable", new("true")), kerr.InvalidConfig)
 	assert.ErrorIs(t, alter(kadm.SetConfig, "retention.ms", nil), kerr.InvalidRequest)
 	b.restart()
 	assert.Equal(t, "10000", *b.configs(kmsg.ConfigResourceTypeTopic, "t")["flush.messages"].Value)
@@ -144,7 +144,7 @@ func TestLoggerLevelIsReadOnly(t *testing.T) {
 	q := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	q.Resources = []kmsg.IncrementalAlterConfigsRequestResource{{
 		ResourceType: kmsg.ConfigResourceTypeBrokerLogger, ResourceName: "1",
-		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "root", Value: kadm.StringPtr("DEBUG")}},
+		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "root", Value: new("DEBUG")}},
 	}}
 	assert.Equal(t, kerr.InvalidRequest.Code, b.roundTrip(q, 1).(*kmsg.IncrementalAlterConfigsResponse).Resources[0].ErrorCode)
 }

@@ -135,8 +135,8 @@ func TestInvalidHeartbeats(t *testing.T) {
 	}
 	assert.ErrorIs(t, try(func(q *kmsg.ConsumerGroupHeartbeatRequest) { q.MemberEpoch = 3 }), kerr.UnknownMemberID)
 	assert.ErrorIs(t, try(func(q *kmsg.ConsumerGroupHeartbeatRequest) { q.SubscribedTopicNames = nil }), kerr.InvalidRequest)
-	assert.ErrorIs(t, try(func(q *kmsg.ConsumerGroupHeartbeatRequest) { q.ServerAssignor = kmsg.StringPtr("fancy") }), kerr.UnsupportedAssignor)
-	assert.ErrorIs(t, try(func(q *kmsg.ConsumerGroupHeartbeatRequest) { q.SubscribedTopicRegex = kmsg.StringPtr("(") }), kerr.InvalidRegularExpression)
+	assert.ErrorIs(t, try(func(q *kmsg.ConsumerGroupHeartbeatRequest) { q.ServerAssignor = new("fancy") }), kerr.UnsupportedAssignor)
+	assert.ErrorIs(t, try(func(q *kmsg.ConsumerGroupHeartbeatRequest) { q.SubscribedTopicRegex = new("(") }), kerr.InvalidRegularExpression)
 	assert.NoError(t, try(func(*kmsg.ConsumerGroupHeartbeatRequest) {}))
 	assert.ErrorIs(t, try(func(q *kmsg.ConsumerGroupHeartbeatRequest) { q.MemberEpoch = 9 }), kerr.FencedMemberEpoch)
 	assert.NoError(t, try(func(q *kmsg.ConsumerGroupHeartbeatRequest) { q.MemberEpoch = -1 }))

@@ -51,7 +51,7 @@ func (c *conn) handleDescribeTopicPartitions(q *kmsg.DescribeTopicPartitionsRequ
 			}
 		}
 		rt := kmsg.NewDescribeTopicPartitionsResponseTopic()
-		rt.Topic = kmsg.StringPtr(name)
+		rt.Topic = new(name)
 		t := c.lookupTopic(name)
 		if rt.ErrorCode = c.authorizeTopic(metadata.Describe, name); rt.ErrorCode == 0 && t == nil {
 			rt.ErrorCode = kerr.UnknownTopicOrPartition.Code

@@ -44,7 +44,7 @@ func (c *conn) handleElectLeaders(q *kmsg.ElectLeadersRequest) *kmsg.ElectLeader
 			rp := kmsg.NewElectLeadersResponseTopicPartition()
 			rp.Partition = id
 			if !known {
-				rp.ErrorCode, rp.ErrorMessage = kerr.InvalidRequest.Code, kmsg.StringPtr("unknown election type; use 0 (preferred) or 1 (unclean)")
+				rp.ErrorCode, rp.ErrorMessage = kerr.InvalidRequest.Code, new("unknown election type; use 0 (preferred) or 1 (unclean)")
 				rt.Partitions = append(rt.Partitions, rp)
 				continue
 			}

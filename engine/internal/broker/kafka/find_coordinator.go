@@ -20,7 +20,7 @@ func (c *conn) handleFindCoordinator(q *kmsg.FindCoordinatorRequest) *kmsg.FindC
 		case 1:
 			kind, lookUp = metadata.TransactionResource, c.f.svc.FindTransaction
 		default:
-			o.ErrorCode, o.ErrorMessage = kerr.InvalidRequest.Code, kmsg.StringPtr("unsupported coordinator type; use 0 (group) or 1 (transaction)")
+			o.ErrorCode, o.ErrorMessage = kerr.InvalidRequest.Code, new("unsupported coordinator type; use 0 (group) or 1 (transaction)")
 			return o
 		}
 		if o.ErrorCode = c.authorize(metadata.Describe, kind, key); o.ErrorCode != 0 {

@@ -116,7 +116,7 @@ func (c *conn) isLeaderReady(id replica.BrokerID, p service.Partition) bool {
 
 func (c *conn) describeTopic(t *metadata.Topic, alive map[service.BrokerID]bool) kmsg.MetadataResponseTopic {
 	rt := kmsg.NewMetadataResponseTopic()
-	rt.Topic, rt.TopicID, rt.IsInternal = kmsg.StringPtr(externalName(t.Name)), t.ID, service.IsInternal(t.Name)
+	rt.Topic, rt.TopicID, rt.IsInternal = new(externalName(t.Name)), t.ID, service.IsInternal(t.Name)
 	for i, a := range t.Partitions {
 		rp := kmsg.NewMetadataResponseTopicPartition()
 		rp.Partition, rp.Leader, rp.LeaderEpoch, rp.Replicas, rp.ISR = int32(i), int32(a.Leader), a.LeaderEpoch, toNodeIDs(a.Replicas), toNodeIDs(a.ISR)

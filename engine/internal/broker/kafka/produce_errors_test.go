@@ -40,7 +40,7 @@ func TestInvalidBatches(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, r.Err)
 	init := kmsg.NewPtrInitProducerIDRequest()
-	init.TransactionalID, init.TransactionTimeoutMillis = kmsg.StringPtr("x"), 10_000
+	init.TransactionalID, init.TransactionTimeoutMillis = new("x"), 10_000
 	find := kmsg.NewPtrFindCoordinatorRequest() // sending FindCoordinator creates the coordinator's internal topic, which InitProducerId needs
 	find.CoordinatorKey, find.CoordinatorType = "x", 1
 	var p *kmsg.InitProducerIDResponse
@@ -73,7 +73,7 @@ func TestInvalidBatches(t *testing.T) {
 // The response identifies the invalid records (KIP-467).
 func TestRecordErrors(t *testing.T) {
 	b := start(t, nil)
-	r, err := kadm.NewClient(b.client()).CreateTopic(testContext(t), 1, 1, map[string]*string{"cleanup.policy": kadm.StringPtr("compact")}, "t")
+	r, err := kadm.NewClient(b.client()).CreateTopic(testContext(t), 1, 1, map[string]*string{"cleanup.policy": new("compact")}, "t")
 	require.NoError(t, err)
 	require.NoError(t, r.Err)
 	now, later := time.Now(), time.Now().Add(5*time.Hour)

@@ -49,7 +49,7 @@ func (b *broker) awaitWritable(topic string) {
 	require.Eventually(b.t, func() bool {
 		m := kmsg.NewPtrMetadataRequest()
 		mt := kmsg.NewMetadataRequestTopic()
-		mt.Topic = kmsg.StringPtr(topic)
+		mt.Topic = new(topic)
 		m.Topics, m.AllowAutoTopicCreation = append(m.Topics, mt), true
 		b.roundTrip(m, 4)
 		return b.roundTrip(largeRequest(b.t, topic, 1, 1), 3).(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode == 0

@@ -34,7 +34,7 @@ func (c *conn) handleDescribeQuorum(q *kmsg.DescribeQuorumRequest) *kmsg.Describ
 		at := c.f.svc.ControllerID()
 		if at == replica.None {
 			r.ErrorCode = kerr.UnsupportedVersion.Code
-			r.ErrorMessage = kmsg.StringPtr("there is no metadata quorum: the controller type is " + c.f.svc.Controller())
+			r.ErrorMessage = new("there is no metadata quorum: the controller type is " + c.f.svc.Controller())
 			return r
 		}
 		decisions := c.f.svc.Decisions()

@@ -137,7 +137,7 @@ func (c *conn) handleDescribeClientQuotas(q *kmsg.DescribeClientQuotasRequest) *
 	if i := slices.IndexFunc(q.Components, func(f kmsg.DescribeClientQuotasRequestComponent) bool {
 		return f.EntityType != "" && !slices.Contains(quotaKinds, f.EntityType)
 	}); i >= 0 {
-		r.ErrorCode, r.ErrorMessage, r.Entries = kerr.UnsupportedVersion.Code, kmsg.StringPtr("unsupported quota entity type "+q.Components[i].EntityType), nil
+		r.ErrorCode, r.ErrorMessage, r.Entries = kerr.UnsupportedVersion.Code, new("unsupported quota entity type "+q.Components[i].EntityType), nil
 		return r
 	}
 	if reason := validateQuotaFilter(q.Components); reason != "" {
@@ -261,7 +261,7 @@ func (c *conn) handleAlterClientQuotas(q *kmsg.AlterClientQuotasRequest) *kmsg.A
 		case c.authorizeCluster(metadata.AlterConfigs) != 0:
 			x.ErrorCode = kerr.ClusterAuthorizationFailed.Code
 		case unknown != "":
-			x.ErrorCode, x.ErrorMessage = kerr.InvalidRequest.Code, kmsg.StringPtr("the quota entity type must be user, client-id or ip, not "+unknown)
+			x.ErrorCode, x.ErrorMessage = kerr.InvalidRequest.Code, new("the quota entity type must be user, client-id or ip, not "+unknown)
 		case refused != "":
 			x.ErrorCode, x.ErrorMessage = kerr.InvalidRequest.Code, &refused
 		case err == nil && !q.ValidateOnly:

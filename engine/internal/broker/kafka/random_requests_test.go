@@ -42,7 +42,7 @@ var requests = []struct {
 		return errors.Join(err, r[v.topic].Err)
 	}},
 	{"change settings", func(ctx context.Context, v *randomClient) error {
-		r, err := v.a.AlterTopicConfigs(ctx, []kadm.AlterConfig{{Op: kadm.SetConfig, Name: "retention.ms", Value: kadm.StringPtr("100000")}}, v.topic)
+		r, err := v.a.AlterTopicConfigs(ctx, []kadm.AlterConfig{{Op: kadm.SetConfig, Name: "retention.ms", Value: new("100000")}}, v.topic)
 		for _, one := range r {
 			err = errors.Join(err, one.Err)
 		}

@@ -44,7 +44,7 @@ func (c *conn) handleAlterReassignments(q *kmsg.AlterPartitionAssignmentsRequest
 // changes nothing, handled is true, and the caller responds with code and reason without contacting the controller.
 func (c *conn) precheckReassignment(p service.Partition, to []int32, resize bool) (code int16, reason *string, handled bool) {
 	refuse := func(e *kerr.Error, format string, args ...any) (int16, *string, bool) {
-		return e.Code, kmsg.StringPtr(fmt.Sprintf(format, args...)), true
+		return e.Code, new(fmt.Sprintf(format, args...)), true
 	}
 	a, ok := c.f.svc.Image().Assignment(p)
 	switch {

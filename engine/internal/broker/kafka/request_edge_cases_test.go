@@ -55,11 +55,11 @@ func TestDuplicateEntries(t *testing.T) {
 	assert.Equal(t, kerr.InvalidRequest.Code, offsets[0].ErrorCode)
 
 	describe, one := kmsg.NewPtrMetadataRequest(), kmsg.NewMetadataRequestTopic()
-	one.Topic = kmsg.StringPtr("t")
+	one.Topic = new("t")
 	describe.Topics = append(describe.Topics, one, one)
 	assert.Len(t, b.roundTrip(describe, 9).(*kmsg.MetadataResponse).Topics, 1)
 
-	for _, value := range []*string{nil, kmsg.StringPtr("1000")} { // a missing value, then a duplicate config
+	for _, value := range []*string{nil, new("1000")} { // a missing value, then a duplicate config
 		change := kmsg.NewPtrAlterConfigsRequest()
 		of := kmsg.NewAlterConfigsRequestResource()
 		x := kmsg.NewAlterConfigsRequestResourceConfig()
@@ -75,7 +75,7 @@ func TestCreateTopicValidateOnly(t *testing.T) {
 	b := start(t, nil)
 	create, x := kmsg.NewPtrCreateTopicsRequest(), kmsg.NewCreateTopicsRequestTopic()
 	x.Topic, x.NumPartitions, x.ReplicationFactor = "t", 3, -1
-	x.Configs = append(x.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: "retention.ms", Value: kmsg.StringPtr("5000")})
+	x.Configs = append(x.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: "retention.ms", Value: new("5000")})
 	create.Topics, create.ValidateOnly = append(create.Topics, x), true
 	for range 2 {
 		r := b.roundTrip(create, 7).(*kmsg.CreateTopicsResponse).Topics[0]
@@ -83,7 +83,7 @@ func TestCreateTopicValidateOnly(t *testing.T) {
 		assert.Equal(t, int32(3), r.NumPartitions)
 		assert.Equal(t, int16(1), r.ReplicationFactor)
 		assert.Contains(t, r.Configs, kmsg.CreateTopicsResponseTopicConfig{
-			Name: "retention.ms", Value: kmsg.StringPtr("5000"), Source: int8(kmsg.ConfigSourceDynamicTopicConfig),
+			Name: "retention.ms", Value: new("5000"), Source: int8(kmsg.ConfigSourceDynamicTopicConfig),
 		})
 	}
 }
@@ -93,7 +93,7 @@ func TestConfigSpellingIsPreserved(t *testing.T) {
 	b := start(t, nil)
 	admin := kadm.NewClient(b.client())
 	written := map[string]*string{
-		"cleanup.policy": kmsg.StringPtr("compact, delete"), "unclean.leader.election.enable": kmsg.StringPtr("TRUE"), "retention.ms": kmsg.StringPtr(" 5000 "),
+		"cleanup.policy": new("compact, delete"), "unclean.leader.election.enable": new("TRUE"), "retention.ms": new(" 5000 "),
 	}
 	_, err := admin.CreateTopic(testContext(t), 1, 1, written, "t")
 	require.NoError(t, err)
@@ -114,7 +114,7 @@ func TestConfigSpellingIsPreserved(t *testing.T) {
 	b.restart()
 	assert.Equal(t, written, read())
 
-	written["cleanup.policy"] = kmsg.StringPtr("delete")
+	written["cleanup.policy"] = new("delete")
 	_, err = admin.AlterTopicConfigs(testContext(t), []kadm.AlterConfig{{Op: kadm.SetConfig, Name: "cleanup.policy", Value: written["cleanup.policy"]}}, "t")
 	require.NoError(t, err)
 	assert.Equal(t, written, read())

@@ -31,7 +31,7 @@ func TestLargeAssignment(t *testing.T) {
 			require.Zero(t, joined.ErrorCode, "version %d: %v", version, kerr.ErrorForCode(joined.ErrorCode))
 			sync := kmsg.NewPtrSyncGroupRequest()
 			sync.Group, sync.Generation, sync.MemberID = join.Group, joined.Generation, joined.MemberID
-			sync.ProtocolType, sync.Protocol = &join.ProtocolType, kmsg.StringPtr("range")
+			sync.ProtocolType, sync.Protocol = &join.ProtocolType, new("range")
 			sync.GroupAssignment = []kmsg.SyncGroupRequestGroupAssignment{{MemberID: joined.MemberID, MemberAssignment: large}}
 			synced := b.roundTrip(sync, version).(*kmsg.SyncGroupResponse)
 			require.Zero(t, synced.ErrorCode, "version %d: %v", version, kerr.ErrorForCode(synced.ErrorCode))

@@ -45,9 +45,9 @@ func (c *conn) handleDescribeUsers(q *kmsg.DescribeUserSCRAMCredentialsRequest) 
 		kept := image.User(name)
 		switch {
 		case slices.Contains(names[i+1:], name):
-			x.ErrorCode, x.ErrorMessage = kerr.DuplicateResource.Code, kmsg.StringPtr("the user appears more than once in the request")
+			x.ErrorCode, x.ErrorMessage = kerr.DuplicateResource.Code, new("the user appears more than once in the request")
 		case len(kept) == 0:
-			x.ErrorCode, x.ErrorMessage = kerr.ResourceNotFound.Code, kmsg.StringPtr("the user does not exist")
+			x.ErrorCode, x.ErrorMessage = kerr.ResourceNotFound.Code, new("the user does not exist")
 		default:
 			for _, m := range metadata.Mechanisms {
 				if credential, ok := kept[m]; ok {
@@ -108,7 +108,7 @@ func (c *conn) handleAlterUsers(q *kmsg.AlterUserSCRAMCredentialsRequest) *kmsg.
 		x := kmsg.NewAlterUserSCRAMCredentialsResponseResult()
 		x.User = name
 		if ke := failed[name]; ke != nil {
-			x.ErrorCode, x.ErrorMessage = ke.Code, kmsg.StringPtr(ke.Description)
+			x.ErrorCode, x.ErrorMessage = ke.Code, new(ke.Description)
 			r.Results = append(r.Results, x)
 			continue
 		}
@@ -116,7 +116,7 @@ func (c *conn) handleAlterUsers(q *kmsg.AlterUserSCRAMCredentialsRequest) *kmsg.
 		action, logged := userDetails(change)
 		err := c.runAdmin(action, logged, func(done func(error)) { c.f.svc.ChangeUser(change, done) })
 		if err != nil {
-			x.ErrorCode, x.ErrorMessage = errorCode(err), kmsg.StringPtr(err.Error())
+			x.ErrorCode, x.ErrorMessage = errorCode(err), new(err.Error())
 		}
 		r.Results = append(r.Results, x)
 	}

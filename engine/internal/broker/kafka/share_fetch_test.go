@@ -120,7 +120,7 @@ func testAcquisitionLockExpires(t *testing.T) {
 func TestInvalidShareRequests(t *testing.T) {
 	b := start(t, nil)
 	c := b.client()
-	who := func(name string) (*string, *string) { return &name, kmsg.StringPtr("m") }
+	who := func(name string) (*string, *string) { return &name, new("m") }
 	fetch := func(epoch int32, edit func(*kmsg.ShareFetchRequest)) int16 {
 		q := kmsg.NewPtrShareFetchRequest()
 		q.GroupID, q.MemberID = who("s")

@@ -48,7 +48,7 @@ func testAcknowledgeAndForget(t *testing.T, forgottenEarlier bool) {
 	// fetch sends the member's next request, and returns the delivery count of each acquired range.
 	epochs := map[string]int32{}
 	fetch := func(member string, q kmsg.ShareFetchRequest) (deliveries []int16) {
-		q.GroupID = kmsg.StringPtr("s")
+		q.GroupID = new("s")
 		q.MemberID = &member
 		q.ShareSessionEpoch = epochs[member]
 		epochs[member]++

@@ -114,7 +114,7 @@ func TestTopicAdministration(t *testing.T) {
 	del := kmsg.NewPtrDeleteTopicsRequest()
 	del.TopicNames = []string{"t"}
 	dt := kmsg.NewDeleteTopicsRequestTopic()
-	dt.Topic = kmsg.StringPtr("t")
+	dt.Topic = new("t")
 	del.Topics = append(del.Topics, dt)
 	gone, err := del.RequestWith(testContext(t), c)
 	require.NoError(t, err)

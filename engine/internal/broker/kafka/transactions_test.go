@@ -250,7 +250,7 @@ func TestTransactionRejectsInvalidGroup(t *testing.T) {
 	k := client(t, c)
 	begin := func() (int64, int16) {
 		q := kmsg.NewPtrInitProducerIDRequest()
-		q.TransactionalID, q.TransactionTimeoutMillis = kmsg.StringPtr("p"), 60_000
+		q.TransactionalID, q.TransactionTimeoutMillis = new("p"), 60_000
 		for {
 			r, err := q.RequestWith(t.Context(), k)
 			require.NoError(t, err)
@@ -276,14 +276,14 @@ func TestMaxTransactionTimeout(t *testing.T) {
 	k := client(t, kafkatest.Start(t, kafkatest.Options{}))
 	begin := func(timeout time.Duration) error {
 		q := kmsg.NewPtrInitProducerIDRequest()
-		q.TransactionalID, q.TransactionTimeoutMillis = kmsg.StringPtr("p"), int32(timeout.Milliseconds())
+		q.TransactionalID, q.TransactionTimeoutMillis = new("p"), int32(timeout.Milliseconds())
 		r, err := q.RequestWith(t.Context(), k)
 		require.NoError(t, err)
 		return kerr.ErrorForCode(r.ErrorCode)
 	}
 	require.NoError(t, begin(15*time.Minute))
 	require.ErrorIs(t, begin(time.Hour), kerr.InvalidTransactionTimeout)
-	r, err := kadm.NewClient(k).AlterBrokerConfigs(t.Context(), []kadm.AlterConfig{{Name: "transaction.max.timeout.ms", Value: kmsg.StringPtr("3600000")}})
+	r, err := kadm.NewClient(k).AlterBrokerConfigs(t.Context(), []kadm.AlterConfig{{Name: "transaction.max.timeout.ms", Value: new("3600000")}})
 	require.NoError(t, err)
 	require.NoError(t, r[0].Err)
 	assert.NoError(t, begin(time.Hour))
@@ -299,7 +299,7 @@ func TestTransactionSizeLimits(t *testing.T) {
 		_, err := kadm.NewClient(k).CreateTopics(t.Context(), partitions, 1, nil, "wide")
 		require.NoError(t, err)
 		begin := kmsg.NewPtrInitProducerIDRequest()
-		begin.TransactionalID, begin.TransactionTimeoutMillis = kmsg.StringPtr("p"), 60_000
+		begin.TransactionalID, begin.TransactionTimeoutMillis = new("p"), 60_000
 		p, err := begin.RequestWith(t.Context(), k)
 		require.NoError(t, err)
 		add := func(group string) error {
@@ -318,7 +318,7 @@ func TestTransactionSizeLimits(t *testing.T) {
 			for id := range n {
 				p := kmsg.NewTxnOffsetCommitRequestTopicPartition()
 				// Control characters make the stored offset metadata large, because JSON escapes each one as six bytes.
-				p.Partition, p.Offset, p.Metadata = from+id, 0, kmsg.StringPtr(strings.Repeat("\x01", 4000))
+				p.Partition, p.Offset, p.Metadata = from+id, 0, new(strings.Repeat("\x01", 4000))
 				topic.Partitions = append(topic.Partitions, p)
 			}
 			q.Topics = append(q.Topics, topic)
@@ -406,7 +406,7 @@ func TestPlainCommitDuringTransaction(t *testing.T) {
 		require.NoError(t, a.CommitAllOffsets(ctx, "g", kadm.OffsetsFromRecords(kgo.Record{Topic: "flights", Partition: partition, Offset: offset - 1})))
 	}
 	begin := kmsg.NewPtrInitProducerIDRequest()
-	begin.TransactionalID, begin.TransactionTimeoutMillis = kmsg.StringPtr("p"), 60_000
+	begin.TransactionalID, begin.TransactionTimeoutMillis = new("p"), 60_000
 	p, err := begin.RequestWith(ctx, k)
 	require.NoError(t, err)
 	add := kmsg.NewPtrAddOffsetsToTxnRequest()
