@@ -5,8 +5,6 @@
 By default it runs all whose toolchain is installed. The clients are installed into .build/examples.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import pathlib
@@ -25,8 +23,8 @@ POM = """\
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion><groupId>example</groupId><artifactId>flights</artifactId><version>1</version>
   <dependencies>
-    <dependency><groupId>org.apache.kafka</groupId><artifactId>kafka-clients</artifactId><version>4.3.1</version></dependency>
-    <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-nop</artifactId><version>1.7.36</version></dependency>
+    <dependency><groupId>org.apache.kafka</groupId><artifactId>kafka-clients</artifactId><version>4.4.0</version></dependency>
+    <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-nop</artifactId><version>2.0.20</version></dependency>
   </dependencies>
 </project>
 """
@@ -56,9 +54,9 @@ def prepare(language: str) -> tuple[list[str | pathlib.Path], dict[str, str]]:
             run("npm", "install", "--silent", "--no-audit", "--no-fund", "--prefix", BUILD / "node", "kafkajs@2.2.4")
         return ["node", HERE / "flights.js"], {"NODE_PATH": str(modules), "KAFKAJS_NO_PARTITIONER_WARNING": "1"}
     jars = BUILD / "java"
-    if not jars.exists():
-        (BUILD / "pom.xml").write_text(POM)
-        run("mvn", "-q", "-B", "-f", BUILD / "pom.xml", "dependency:copy-dependencies", f"-DoutputDirectory={jars}")
+    shutil.rmtree(jars, ignore_errors=True)  # it may hold other versions
+    (BUILD / "pom.xml").write_text(POM)
+    run("mvn", "-q", "-B", "-f", BUILD / "pom.xml", "dependency:copy-dependencies", f"-DoutputDirectory={jars}")
     return ["java", "-cp", f"{jars}/*", HERE / "Flights.java"], {}
 
 

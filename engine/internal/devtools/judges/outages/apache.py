@@ -1,7 +1,5 @@
 """Apache Kafka in place of Logbook, to tell a client's faults from a broker's."""
 
-from __future__ import annotations
-
 import subprocess
 
 from brokers import Brokers, free_ports

@@ -1,7 +1,5 @@
 """Runs every client through each outage, on a new cluster. ../README.md lists the settings."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import pathlib

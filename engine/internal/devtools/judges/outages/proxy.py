@@ -1,7 +1,5 @@
 """A proxy in front of each broker that delays, holds or redirects frames, but alters none."""
 
-from __future__ import annotations
-
 import asyncio
 import collections
 import contextlib

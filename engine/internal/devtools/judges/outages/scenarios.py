@@ -1,7 +1,5 @@
 """The outages. Each runs while the clients work, and leaves all three brokers running."""
 
-from __future__ import annotations
-
 import dataclasses
 import math
 import time

@@ -9,8 +9,6 @@ commits, leaves the group, prints "left" and joins again. It never leaves withou
 that would hide a stall. Both exit at any error that their library reports, and are restarted.
 """
 
-from __future__ import annotations
-
 import collections
 import contextlib
 import os

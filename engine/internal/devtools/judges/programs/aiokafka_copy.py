@@ -1,7 +1,5 @@
 """Test aiokafka: one producer fills a topic, three transactional workers copy it, and a two-member consumer group reads the copy."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 from importlib.metadata import version

@@ -4,8 +4,6 @@ Each test in this directory runs an application and checks its output. Environme
 LOGBOOK is the path of the logbook binary, and WORK a directory for data and logs.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 import pathlib

@@ -1,7 +1,5 @@
 """Client helpers and assertions for a Logbook or Apache Kafka cluster."""
 
-from __future__ import annotations
-
 import collections
 import contextlib
 import time

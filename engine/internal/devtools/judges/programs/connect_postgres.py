@@ -3,8 +3,6 @@
 JARS is a folder with Kafka Connect, PLUGINS one with Debezium.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

@@ -3,8 +3,6 @@
 The test uses at-least-once processing, because with exactly_once Faust 0.15.3 may start processing before it knows where the changelog ends.
 """
 
-from __future__ import annotations
-
 import os
 import pathlib
 import signal

@@ -1,7 +1,5 @@
 """The program that faust_count.py runs with Faust: it counts the words of a topic in a table, and writes each new count to another topic."""
 
-from __future__ import annotations
-
 import os
 
 import faust

@@ -1,7 +1,5 @@
 """Flink copies records in transactions. It is killed, and resumes from its last checkpoint."""
 
-from __future__ import annotations
-
 import os
 import pathlib
 import subprocess

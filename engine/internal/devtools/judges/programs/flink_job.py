@@ -3,8 +3,6 @@
 Its arguments are the folder of the connector's jar, the brokers, a folder for checkpoints, and the checkpoint to resume from, if there is one.
 """
 
-from __future__ import annotations
-
 import pathlib
 import sys
 

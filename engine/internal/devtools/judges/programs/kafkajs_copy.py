@@ -1,7 +1,5 @@
 """KafkaJS writes a topic; while brokers are killed, it copies the topic in transactions and reads the copy with two consumers."""
 
-from __future__ import annotations
-
 import pathlib
 import subprocess
 

@@ -3,8 +3,6 @@
 LOGBOOK_TEST_KAFKA is the address of Apache Kafka, and JARS a folder with MirrorMaker.
 """
 
-from __future__ import annotations
-
 import os
 import subprocess
 

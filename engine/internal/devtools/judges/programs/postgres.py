@@ -1,7 +1,5 @@
 """A temporary PostgreSQL server on loopback. POSTGRES is its bin directory."""
 
-from __future__ import annotations
-
 import os
 import pathlib
 import shutil

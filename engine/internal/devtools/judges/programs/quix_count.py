@@ -1,7 +1,5 @@
 """quixstreams counts words exactly once. Halfway through, its state directory is deleted, and it restores the state from the changelog."""
 
-from __future__ import annotations
-
 import shutil
 from importlib.metadata import version
 

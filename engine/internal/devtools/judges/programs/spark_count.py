@@ -1,7 +1,5 @@
 """Spark counts words with Structured Streaming. It is killed, and resumes from its checkpoint."""
 
-from __future__ import annotations
-
 import os
 import pathlib
 import subprocess

@@ -3,8 +3,6 @@
 Its arguments are the folder of the connector's jars, the brokers, and a folder for checkpoints.
 """
 
-from __future__ import annotations
-
 import pathlib
 import sys
 

@@ -1,7 +1,5 @@
 """An older Spring Kafka release copies orders in transactions and sends malformed ones to a dead-letter topic."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 

@@ -1,7 +1,5 @@
 """Kafka Streams counts words exactly once in two processes, while the brokers and one of the processes are killed."""
 
-from __future__ import annotations
-
 import os
 import struct
 import subprocess

@@ -5,8 +5,6 @@
 ../workload.py describes the input and the output.
 """
 
-from __future__ import annotations
-
 import asyncio
 import functools
 import os
