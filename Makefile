@@ -169,12 +169,12 @@ test-webkit: playground ## take the playground's tour from its file in WebKit, S
 	LOGBOOK_PLAYGROUND="$(CURDIR)/playground.html" xvfb-run -a go test -count=1 -v -run TestWebKit ./engine/internal/teaching/playground
 
 js-tools:
-	@command -v npm > /dev/null || { echo "npm was not found; install Node.js 20 or later"; exit 1; }
+	@command -v npm > /dev/null || { echo "npm was not found; install Node.js 26 or later"; exit 1; }
 	@cmp -s tools/js/package-lock.json "$(BUILD)/js/installed.json" || { \
 		mkdir -p "$(BUILD)/js" && cp tools/js/package*.json "$(BUILD)/js" && cd "$(BUILD)/js" && \
 		npm ci --ignore-scripts --no-audit --no-fund && cp package-lock.json installed.json; }
 
-lint-js: js-tools ## type-check and lint the JavaScript (needs Node.js 20)
+lint-js: js-tools ## type-check and lint the JavaScript (needs Node.js 26)
 	"$(BUILD)/js/node_modules/.bin/tsc" -p tools/js
 	"$(BUILD)/js/node_modules/.bin/biome" check --error-on-warnings --config-path tools/js $$(tools/sources js)
 
@@ -241,11 +241,11 @@ linter:
 # Jupyter does not need rfc3987-syntax, which adds a second to every start. The second step checks that Jupyter
 # installs without a compiler.
 pins: pin-go ## pin the Python dependencies and the Go toolchain, with hashes (needs uv)
-	@for f in notebooks:3.10 tutorials/book:3.11 tools:3.10; do \
-		uv pip compile --quiet --universal --python-version $${f#*:} --generate-hashes --no-header --no-annotate --no-emit-package rfc3987-syntax -o $${f%:*}/requirements.txt $${f%:*}/requirements.in || exit 1; \
+	@for d in notebooks tutorials/book tools; do \
+		uv pip compile --quiet --universal --python-version 3.15 --generate-hashes --no-header --no-annotate --no-emit-package rfc3987-syntax -o $$d/requirements.txt $$d/requirements.in || exit 1; \
 	done
 	@for p in x86_64-apple-darwin aarch64-apple-darwin x86_64-manylinux_2_28 aarch64-manylinux_2_28; do \
-		uv pip compile --quiet --no-deps --only-binary :all: --python-version 3.13 --python-platform $$p notebooks/requirements.txt > /dev/null || exit 1; \
+		uv pip compile --quiet --no-deps --only-binary :all: --python-version 3.15 --python-platform $$p notebooks/requirements.txt > /dev/null || exit 1; \
 	done
 
 pin-go: need-go ## pin the newest patch of the Go release in go.mod, with hashes

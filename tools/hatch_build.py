@@ -1,7 +1,5 @@
 """The build hook of the lessons' wheel; see pyproject.toml."""
 
-from __future__ import annotations
-
 import pathlib
 import shutil
 import tempfile

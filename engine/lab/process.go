@@ -250,7 +250,7 @@ func (p brokerProcess) isRunning() bool {
 func Python(script string) {
 	python, err := exec.LookPath("python3")
 	if err != nil {
-		panic("lab: there is no python3; install Python 3.9 or later")
+		panic("lab: there is no python3; install Python 3.15 or later")
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
 	defer cancel()

@@ -4,8 +4,6 @@ bin/go runs it in GoNB's temporary directory, with the go command's output on st
 lines of source above each message, and count a tab as one column.
 """
 
-from __future__ import annotations
-
 import dataclasses
 import os
 import pathlib

@@ -1,7 +1,5 @@
 """Finds the path that the reader gave make as DIR."""
 
-from __future__ import annotations
-
 import os
 import pathlib
 import sys

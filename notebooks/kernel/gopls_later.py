@@ -6,8 +6,6 @@ The kernel starts its language server only once, at startup. Until the file GOPL
 completions. Then it starts gopls, replays the kernel's messages so far, and acts as a proxy.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import socket

@@ -3,8 +3,6 @@
     lab.py [flags of JupyterLab]
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import os

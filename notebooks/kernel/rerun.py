@@ -1,7 +1,5 @@
 """Installs what is missing, and starts the command in internal/nbtest/rerun for make's DIR."""
 
-from __future__ import annotations
-
 import os
 import sys
 

@@ -6,8 +6,6 @@ Each line of standard input is a cell, as a JSON string. For each, a line of sta
 kernel's messages, or an error. When standard input ends, even during a cell, the kernel is shut down.
 """
 
-from __future__ import annotations
-
 import contextlib
 import json
 import os

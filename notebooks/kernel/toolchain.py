@@ -4,8 +4,6 @@ The Go team publishes each release as the module golang.org/toolchain. It is dow
 GOPROXY and verified against toolchain.sum, which has the format of go.sum.
 """
 
-from __future__ import annotations
-
 import base64
 import hashlib
 import http.client

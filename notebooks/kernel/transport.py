@@ -1,7 +1,5 @@
 """Chooses how a headless client connects to its kernel."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import socket

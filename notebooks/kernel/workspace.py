@@ -8,8 +8,6 @@ modules requires, whereas `go get` changes only the kernel's own go.mod. So a ve
 gets is pinned with a replace directive, if the workspace would take another.
 """
 
-from __future__ import annotations
-
 import contextlib
 import json
 import os
@@ -19,7 +17,8 @@ import shlex
 import signal
 import subprocess
 import sys
-from typing import Any, Callable, NamedTuple, NoReturn
+from collections.abc import Callable
+from typing import Any, NamedTuple, NoReturn
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 GO = os.environ.get("LOGBOOK_GO", "go")

@@ -1,7 +1,5 @@
 """The command logbook-lessons: copies the lessons to a folder, and opens them in JupyterLab."""
 
-from __future__ import annotations
-
 import contextlib
 import hashlib
 import importlib.metadata

@@ -34,7 +34,7 @@ func (r repository) binderURL(notebook string) string {
 // runInstructions returns the front page's Markdown on how to open the notebooks.
 func (r repository) runInstructions() string {
 	const (
-		before = "These pages show each cell with its output. To edit and run the cells, you need make, Python 3.10 or later, and a copy of "
+		before = "These pages show each cell with its output. To edit and run the cells, you need make, Python 3.15 or later, and a copy of "
 		after  = "make notebook\n```\n\nThis installs JupyterLab and a Go kernel inside that copy, and opens the lessons."
 	)
 	if r == "" {

@@ -1,5 +1,5 @@
 name: Set up
-description: Installs Go and restores the caches of one stage of .ci/run.
+description: Installs Go, Python, Node.js and Java, and restores the caches of one stage of .ci/run.
 inputs:
   stage:
     description: The stage whose caches to use.
@@ -11,6 +11,16 @@ runs:
       with:
         go-version-file: go.mod
         cache: false # its one cache would hold only what the first job to finish had compiled
+    - uses: actions/setup-python@v6
+      with:
+        python-version: "3.15"
+    - uses: actions/setup-node@v6
+      with:
+        node-version: 26
+    - uses: actions/setup-java@v5
+      with:
+        distribution: temurin
+        java-version: 25
     - uses: actions/cache@v5
       with:
         path: |

@@ -1,7 +1,5 @@
 """Tests against a broker process. LOGBOOK_BINARY is the path of the logbook binary."""
 
-from __future__ import annotations
-
 import json
 import os
 import pathlib

@@ -1,7 +1,5 @@
 """Tests of invalid arguments, hung brokers and unexpected responses."""
 
-from __future__ import annotations
-
 import http.server
 import pathlib
 import socket
@@ -22,7 +20,7 @@ from logbook_client.connection import decode_frame, encode_frame  # noqa: E402
 class FakeBroker:
     """A fake broker with a canned response for each request type."""
 
-    def __init__(self, responses: "dict[str, object]") -> None:
+    def __init__(self, responses: dict[str, object]) -> None:
         self.responses = responses
         self.requests: list[str] = []
         self._listener = socket.create_server(("127.0.0.1", 0))
@@ -62,7 +60,7 @@ class FakeBroker:
         self._listener.close()
 
 
-def metadata(address: str) -> "dict[str, object]":
+def metadata(address: str) -> dict[str, object]:
     partition = {"leader": 1, "epoch": 1, "replicas": [1], "active": [1]}
     return {"brokers": [{"id": 1, "address": address, "alive": True}], "topics": [{"name": "t", "router": "murmur2", "partitions": [partition]}]}
 

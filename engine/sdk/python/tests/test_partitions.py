@@ -1,7 +1,5 @@
 """Tests of group members with many partitions."""
 
-from __future__ import annotations
-
 import os
 import pathlib
 import signal

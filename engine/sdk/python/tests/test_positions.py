@@ -1,9 +1,6 @@
 """Tests of where readers resume, and of what a commit reports."""
 
-from __future__ import annotations
-
 import itertools
-import socket
 import time
 import unittest
 from unittest import mock
@@ -178,11 +175,11 @@ class Patience(OneBroker):
         return len(attempts), True
 
     def test_pause_costs_no_patience(self):
-        for cause in (ConnectionError(), socket.timeout()):
+        for cause in (ConnectionError(), TimeoutError()):
             self.assertEqual(self.call_with_failures(3600, cause, failures=1), (2, True))
 
     def test_silent_broker_fails_on_time(self):
-        self.assertEqual(self.call_with_failures(20, socket.timeout(), failures=100), (2, False))
+        self.assertEqual(self.call_with_failures(20, TimeoutError(), failures=100), (2, False))
 
 
 if __name__ == "__main__":

@@ -1,7 +1,5 @@
 """Tests of idempotent writes and of the retry deadline."""
 
-from __future__ import annotations
-
 import os
 import random
 import unittest

@@ -1,7 +1,5 @@
 """Broker discovery, redirects and retries."""
 
-from __future__ import annotations
-
 import base64
 import numbers
 import operator
@@ -11,9 +9,10 @@ import socket
 import ssl
 import threading
 import time
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
-from typing import Any, Callable, Iterator, Mapping, Optional, Sequence, SupportsIndex, Union
+from typing import Any, SupportsIndex
 
 from .connection import Connection
 from .errors import BrokerError, LogbookError, Unreachable
@@ -31,9 +30,9 @@ class Record:
     partition: int
     offset: int
     timestamp_ms: int
-    key: Optional[bytes]
-    value: Optional[bytes]
-    headers: tuple[tuple[str, Optional[bytes]], ...] = field(default=())
+    key: bytes | None
+    value: bytes | None
+    headers: tuple[tuple[str, bytes | None], ...] = field(default=())
 
 
 @dataclass(frozen=True)
@@ -46,12 +45,12 @@ class Produced:
     timestamp_ms: int
 
 
-def to_base64(b: Optional[bytes]) -> Optional[str]:
+def to_base64(b: bytes | None) -> str | None:
     """Encode bytes for the wire, preserving ``None``."""
     return None if b is None else base64.b64encode(b).decode()
 
 
-def from_base64(s: Optional[str]) -> Optional[bytes]:
+def from_base64(s: str | None) -> bytes | None:
     """The inverse of ``to_base64``."""
     return None if s is None else base64.b64decode(s)
 
@@ -64,7 +63,7 @@ def check_text(what: str, value: object, secret: bool = False) -> None:
         raise ValueError(f"{what}{'' if secret else f' {value!r}'} contains a lone surrogate")
 
 
-def as_int(what: str, value: object, minimum: Optional[int] = None) -> int:
+def as_int(what: str, value: object, minimum: int | None = None) -> int:
     """Convert an integer, including types such as NumPy's, to ``int``, and check the optional minimum."""
     if isinstance(value, bool) or not isinstance(value, SupportsIndex):
         raise TypeError(f"{what} must be an integer, not {value!r}")
@@ -107,7 +106,7 @@ TIMESTAMP_LABEL = "the timestamp (milliseconds since 1970, as in int(time.time()
 _HOST_PORT = re.compile(r"(\[[0-9A-Fa-f:.%]+\]|[^\s:/@?\[\]=]+):([0-9]+)")
 
 
-def addresses(brokers: Union[str, Sequence[str]]) -> list[str]:
+def addresses(brokers: str | Sequence[str]) -> list[str]:
     """Parse a list or comma-separated string of addresses, each ``host:port`` or ``logbook://host:port/``.
 
     Validating them here keeps a typo from looking like an unreachable broker.
@@ -141,14 +140,14 @@ class Client:
 
     def __init__(
         self,
-        brokers: Union[str, Sequence[str]],
+        brokers: str | Sequence[str],
         *,
         timeout: float = 10.0,
         patience: float = 30.0,
         token: str = "",
         user: str = "",
         password: str = "",
-        tls: Union[ssl.SSLContext, bool, None] = None,
+        tls: ssl.SSLContext | bool | None = None,
     ) -> None:
         for what, seconds, least in (("timeout", timeout, 0.001), ("patience", patience, 0.0)):
             if isinstance(seconds, bool):
@@ -188,7 +187,7 @@ class Client:
         self._call = threading.local()  # ``began`` is when the thread's current call began
         self._closed = threading.Event()
 
-    def __enter__(self) -> "Client":
+    def __enter__(self) -> Client:
         return self
 
     def __exit__(self, *_: object) -> None:
@@ -287,7 +286,7 @@ class Client:
                 self._progress[key] = reply["next_offset"], reply.get("leader_epoch", 0)
             return key in self._recreated
 
-    def _restart_offset(self, topic: str, partition: int, probe: bool = False) -> Optional[int]:
+    def _restart_offset(self, topic: str, partition: int, probe: bool = False) -> int | None:
         """Return the offset to restart from if the topic was recreated, or ``None``. Each recreation is reported once.
 
         ``probe`` first asks the broker for the topic's epoch, which a failed fetch does not return.
@@ -312,7 +311,7 @@ class Client:
                     self._epochs[key] = max(self._epochs.get(key, 0), epochs[key])
                     self._reading.add(key)
 
-    def _read_epoch(self, partition: tuple[str, int]) -> Optional[int]:
+    def _read_epoch(self, partition: tuple[str, int]) -> int | None:
         """Return a leader epoch of the topic that was last read, if one is known."""
         with self._lock:
             return self._epochs[partition] if partition in self._reading else None
@@ -389,7 +388,7 @@ class Client:
             with self._lock:
                 return self._brokers[self._preferred % len(self._brokers)]
 
-        def moved(to: Optional[str]) -> None:
+        def moved(to: str | None) -> None:
             state["to"] = to
             if not to:
                 self._prefer_next_broker()
@@ -404,8 +403,8 @@ class Client:
         """Send a request to a partition's leader."""
         return self._on_leader(topic, partition_number(topic, partition), kind, payload, extra)
 
-    def _on_leader(self, topic: str, partition: int, kind: str, payload: Any, extra: float = 0.0, attempts: Optional[Attempts] = None) -> dict[str, Any]:
-        def moved(to: Optional[str]) -> None:
+    def _on_leader(self, topic: str, partition: int, kind: str, payload: Any, extra: float = 0.0, attempts: Attempts | None = None) -> dict[str, Any]:
+        def moved(to: str | None) -> None:
             with self._lock:
                 if to:
                     self._leaders[topic, partition] = to
@@ -414,7 +413,7 @@ class Client:
 
         return self._retry(kind, payload, lambda: self._leader(topic, partition), moved, extra, attempts=attempts)
 
-    def _known_leader(self, topic: str, partition: int) -> Optional[str]:
+    def _known_leader(self, topic: str, partition: int) -> str | None:
         """Return the cached address of a partition's leader, if any."""
         with self._lock:
             return self._leaders.get((topic, partition))
@@ -446,7 +445,7 @@ class Client:
                     self._coordinators[group] = known
             return known
 
-        def moved(to: Optional[str]) -> None:
+        def moved(to: str | None) -> None:
             with self._lock:
                 if to:
                     self._coordinators[group] = to
@@ -519,7 +518,7 @@ class Client:
                 return c.call(kind, payload, extra)
             except (Unreachable, BrokerError) as e:
                 # With a silent broker, the request and then the response can each time out.
-                timeouts = 2 if isinstance(e.__cause__, socket.timeout) else 1
+                timeouts = 2 if isinstance(e.__cause__, TimeoutError) else 1
                 self._discount_pause(since, timeouts * (self.timeout + extra))
                 attempts.fail(e)
                 raise
@@ -529,10 +528,10 @@ class Client:
         kind: str,
         payload: Any,
         address: Callable[[], str],
-        moved: Callable[[Optional[str]], None],
+        moved: Callable[[str | None], None],
         extra: float = 0.0,
         looked_up: bool = True,
-        attempts: Optional[Attempts] = None,
+        attempts: Attempts | None = None,
     ) -> dict[str, Any]:
         with self._timed_call():
             return self._retry_timed(kind, payload, address, moved, extra, looked_up, attempts or Attempts())
@@ -542,13 +541,13 @@ class Client:
         kind: str,
         payload: Any,
         address: Callable[[], str],
-        moved: Callable[[Optional[str]], None],
+        moved: Callable[[str | None], None],
         extra: float,
         looked_up: bool,
         attempts: Attempts,
     ) -> dict[str, Any]:
         pause, redirects = 0.02, 0
-        error: Optional[LogbookError] = None
+        error: LogbookError | None = None
         try:
             while True:
                 try:

@@ -1,7 +1,5 @@
 """Wire framing: a four-byte big-endian length followed by that many bytes of JSON."""
 
-from __future__ import annotations
-
 import json
 import os
 import socket
@@ -9,8 +7,9 @@ import ssl
 import struct
 import threading
 import time
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
-from typing import Any, Iterator, Optional, Sequence
+from typing import Any
 
 from .errors import BrokerError, ProtocolError, Unreachable
 
@@ -62,7 +61,7 @@ class Connection:
         address: str,
         timeout: float,
         token: str = "",
-        tls: Optional[ssl.SSLContext] = None,
+        tls: ssl.SSLContext | None = None,
         name: str = "logbook python client",
         user: str = "",
     ) -> None:
@@ -126,7 +125,7 @@ class Connection:
         payload = reply.get("payload")
         return payload if isinstance(payload, dict) else {}
 
-    def call_all(self, kind: str, payloads: Sequence[Any]) -> list[Optional[dict[str, Any]]]:
+    def call_all(self, kind: str, payloads: Sequence[Any]) -> list[dict[str, Any] | None]:
         """Pipeline requests of one type and return their response payloads, with ``None`` for each failure."""
         with self._lock, self._close_on_error():
             ids = self.send_requests([(kind, payload) for payload in payloads])

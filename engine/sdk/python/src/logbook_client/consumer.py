@@ -1,12 +1,11 @@
 """A standalone consumer for one partition."""
 
-from __future__ import annotations
-
 import ssl
 import time
-from typing import Iterator, Optional, Sequence, SupportsIndex, Union
+from collections.abc import Iterator, Sequence
+from typing import SupportsIndex
 
-from .client import MAX_FETCH_WAIT, Client, Record, check_seconds, check_text, as_int, partition_number
+from .client import MAX_FETCH_WAIT, Client, Record, as_int, check_seconds, check_text, partition_number
 from .errors import BrokerError, apply_reset, check_reset
 
 
@@ -20,10 +19,10 @@ class Consumer:
 
     def __init__(
         self,
-        brokers: Union[str, Sequence[str]],
+        brokers: str | Sequence[str],
         topic: str,
         partition: int = 0,
-        start: Union[str, int] = "earliest",
+        start: str | int = "earliest",
         *,
         reset: str = "error",
         timeout: float = 10.0,
@@ -31,7 +30,7 @@ class Consumer:
         token: str = "",
         user: str = "",
         password: str = "",
-        tls: Union[ssl.SSLContext, bool, None] = None,
+        tls: ssl.SSLContext | bool | None = None,
     ) -> None:
         if not isinstance(start, SupportsIndex) and start not in ("earliest", "latest"):
             raise ValueError(f"start is {start!r}; it must be earliest, latest or an offset")
@@ -43,9 +42,9 @@ class Consumer:
         self.partition = partition
         self._start = start
         self._sought = True  # the program chose the position, and no fetch has succeeded there
-        self._position: Optional[int] = None if isinstance(start, str) else as_int("start", start, 0)
+        self._position: int | None = None if isinstance(start, str) else as_int("start", start, 0)
 
-    def __enter__(self) -> "Consumer":
+    def __enter__(self) -> Consumer:
         return self
 
     def __exit__(self, *_: object) -> None:

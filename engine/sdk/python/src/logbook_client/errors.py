@@ -1,8 +1,7 @@
 """Exception types and the offset reset policy."""
 
-from __future__ import annotations
-
-from typing import Any, Mapping
+from collections.abc import Mapping
+from typing import Any
 
 
 class LogbookError(Exception):

@@ -1,13 +1,12 @@
 """Concurrent long-poll fetches for many partitions."""
 
-from __future__ import annotations
-
 import selectors
 import time
 from collections import deque
-from typing import Any, Iterable, Mapping, Optional
+from collections.abc import Iterable, Mapping
+from typing import Any
 
-from .client import MAX_IN_FLIGHT, MAX_FETCH_WAIT, Client
+from .client import MAX_FETCH_WAIT, MAX_IN_FLIGHT, Client
 from .connection import Connection
 from .errors import BrokerError, LogbookError, Unreachable
 
@@ -33,7 +32,7 @@ class Fetch:
         self.until = until  # when the long poll expires
         self.max_bytes = max_bytes
         self.state = IN_FLIGHT
-        self.reply: Optional[dict[str, Any]] = None  # set if the response was not empty
+        self.reply: dict[str, Any] | None = None  # set if the response was not empty
 
 
 IN_FLIGHT, EMPTY, READY = range(3)
@@ -146,7 +145,7 @@ class Fetches:
         self._ready.append(fetch)
         self._last[partition] = fetch
 
-    def next_ready(self, wait: float) -> Optional[Fetch]:
+    def next_ready(self, wait: float) -> Fetch | None:
         """Return the next ready fetch, waiting up to ``wait`` seconds."""
         if not self._ready and any(self._last.get(f.partition) is f for _, in_flight in self._connections.values() for f in in_flight.values()):
             try:

@@ -1,7 +1,5 @@
 """Consumer group membership."""
 
-from __future__ import annotations
-
 import atexit
 import os
 import secrets
@@ -9,10 +7,11 @@ import ssl
 import threading
 import time
 import weakref
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
-from typing import Any, Mapping, Optional, Sequence, Union
+from typing import Any
 
-from .client import MAX_TIMEOUT, Client, Record, check_seconds, check_text, as_int
+from .client import MAX_TIMEOUT, Client, Record, as_int, check_seconds, check_text
 from .errors import BrokerError, LogbookError, apply_reset, check_reset
 from .fetches import Fetch, Fetches, Partition
 
@@ -37,9 +36,9 @@ class GroupConsumer:
 
     def __init__(
         self,
-        brokers: Union[str, Sequence[str]],
+        brokers: str | Sequence[str],
         group: str,
-        topics: Union[str, Sequence[str]],
+        topics: str | Sequence[str],
         *,
         reset: str = "error",
         session_timeout: float = 10.0,
@@ -51,7 +50,7 @@ class GroupConsumer:
         token: str = "",
         user: str = "",
         password: str = "",
-        tls: Union[ssl.SSLContext, bool, None] = None,
+        tls: ssl.SSLContext | bool | None = None,
     ) -> None:
         check_reset(reset)
         check_text("the group name", group)
@@ -84,14 +83,14 @@ class GroupConsumer:
         self._epoch = 0  # highest coordinator epoch seen
         self._positions: dict[Partition, int] = {}
         self._committed: dict[Partition, int] = {}  # last known committed offsets
-        self._read_epochs: dict[Partition, Optional[int]] = {}  # tie each position to one topic with its name
+        self._read_epochs: dict[Partition, int | None] = {}  # tie each position to one topic with its name
         self._sought: set[Partition] = set()  # not read since a seek
         self._resets: set[Partition] = set()  # moved by the policy ``latest``, which is not committed yet
         self._delivered: set[Partition] = set()  # with fetched but uncommitted records
         self._lost = False  # a rebalance has taken such a partition since the last commit
         self._new_topics: dict[str, dict[str, Any]] = {}  # the metadata of those in which the group had no commit
-        self._waiting: Optional[list[Partition]] = None  # the assignment, while a transaction may change its new offsets
-        self._error: Optional[LogbookError] = None
+        self._waiting: list[Partition] | None = None  # the assignment, while a transaction may change its new offsets
+        self._error: LogbookError | None = None
         self._stop = threading.Event()
         try:
             if reset == "latest":
@@ -107,7 +106,7 @@ class GroupConsumer:
         self._thread.start()
         _members.add(self)
 
-    def __enter__(self) -> "GroupConsumer":
+    def __enter__(self) -> GroupConsumer:
         return self
 
     def __exit__(self, *_: object) -> None:
@@ -477,13 +476,13 @@ class GroupConsumer:
                 pass  # the session expires instead
 
 
-def _commit_request(membership: dict[str, Any], offsets: Mapping[Partition, int], epochs: Mapping[Partition, Optional[int]]) -> dict[str, Any]:
+def _commit_request(membership: dict[str, Any], offsets: Mapping[Partition, int], epochs: Mapping[Partition, int | None]) -> dict[str, Any]:
     """Build a commit that the coordinator refuses if a topic was recreated since its offsets were read."""
     entries = [{"topic": t, "partition": p, "offset": o, "leader_epoch": epochs[t, p]} for (t, p), o in offsets.items()]
     return {**membership, "offsets": entries}
 
 
-_members: "weakref.WeakSet[GroupConsumer]" = weakref.WeakSet()
+_members: weakref.WeakSet[GroupConsumer] = weakref.WeakSet()
 
 
 @atexit.register
@@ -500,7 +499,7 @@ def _leave_all() -> None:
             pass  # the session expires instead
 
 
-def _heartbeat_loop(member: "weakref.ref[GroupConsumer]", stop: threading.Event, pause: float, control: Client, pending_leaves: list[dict[str, Any]]) -> None:
+def _heartbeat_loop(member: weakref.ref[GroupConsumer], stop: threading.Event, pause: float, control: Client, pending_leaves: list[dict[str, Any]]) -> None:
     """Send a member's heartbeats until it is closed.
 
     If the member is garbage-collected without being closed, leave the group so that its partitions are reassigned.

@@ -1,19 +1,17 @@
 """A synchronous producer."""
 
-from __future__ import annotations
-
 import itertools
 import ssl
 import threading
 import time
-from typing import Mapping, Optional, Sequence, Tuple, Union
+from collections.abc import Mapping, Sequence
 
-from .client import TIMESTAMP_LABEL, Client, Produced, check_text, to_base64, as_int
+from .client import TIMESTAMP_LABEL, Client, Produced, as_int, check_text, to_base64
 from .errors import BrokerError
 from .routing import partition_for
 
 # Headers are a mapping, or (name, value) pairs if names repeat. A value may be None.
-Headers = Union[Mapping[str, Optional[bytes]], Sequence[Tuple[str, Optional[bytes]]]]
+type Headers = Mapping[str, bytes | None] | Sequence[tuple[str, bytes | None]]
 
 # As in Kafka clients, partition -1 means that the key determines the partition.
 ANY_PARTITION = -1
@@ -28,7 +26,7 @@ class Producer:
 
     def __init__(
         self,
-        brokers: Union[str, Sequence[str]],
+        brokers: str | Sequence[str],
         *,
         acks: str = "",
         timeout: float = 10.0,
@@ -36,14 +34,14 @@ class Producer:
         token: str = "",
         user: str = "",
         password: str = "",
-        tls: Union[ssl.SSLContext, bool, None] = None,
+        tls: ssl.SSLContext | bool | None = None,
     ) -> None:
         self.client = Client(brokers, timeout=timeout, patience=patience, token=token, user=user, password=password, tls=tls)
         self._acks = acks
-        self._round_robin: dict[str, "itertools.count[int]"] = {}
+        self._round_robin: dict[str, itertools.count[int]] = {}
         self._lock = threading.Lock()
 
-    def __enter__(self) -> "Producer":
+    def __enter__(self) -> Producer:
         return self
 
     def __exit__(self, *_: object) -> None:
@@ -52,11 +50,11 @@ class Producer:
     def send(
         self,
         topic: str,
-        value: Optional[bytes],
-        key: Optional[bytes] = None,
-        partition: Optional[int] = None,
-        headers: Optional[Headers] = None,
-        timestamp_ms: Optional[int] = None,
+        value: bytes | None,
+        key: bytes | None = None,
+        partition: int | None = None,
+        headers: Headers | None = None,
+        timestamp_ms: int | None = None,
     ) -> Produced:
         """Write one record.
 
@@ -68,10 +66,10 @@ class Producer:
     def send_batch(
         self,
         topic: str,
-        records: Sequence[tuple[Optional[bytes], Optional[bytes]]],
-        partition: Optional[int] = None,
-        headers: Optional[Headers] = None,
-        timestamp_ms: Optional[int] = None,
+        records: Sequence[tuple[bytes | None, bytes | None]],
+        partition: int | None = None,
+        headers: Headers | None = None,
+        timestamp_ms: int | None = None,
     ) -> Produced:
         """Write (key, value) pairs atomically to one partition, chosen by the first key unless given.
 
@@ -115,7 +113,7 @@ class Producer:
             message = f"a batch of {len(records)} records is too large, and none was stored; send fewer per call: {e.message}"
             raise BrokerError({"code": e.code, "message": message, "offset": e.offset}) from e
 
-    def _route(self, topic: str, key: Optional[bytes]) -> int:
+    def _route(self, topic: str, key: bytes | None) -> int:
         t = self.client.topic(topic)
         n = len(t["partitions"])
         if key is not None:

@@ -1,7 +1,5 @@
 """Partitioners. They must give exactly the same results as the broker's."""
 
-from __future__ import annotations
-
 import hashlib
 import zlib
 

@@ -1,11 +1,10 @@
 """Sequence numbers that let a broker recognize a retried batch (KIP-98)."""
 
-from __future__ import annotations
-
 import os
 import secrets
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from typing import Any, Callable, Iterator
+from typing import Any
 
 from .errors import BrokerError, LogbookError
 
