@@ -30,7 +30,9 @@ func TestBrowser(t *testing.T) {
 	data, err := os.ReadFile(page)
 	require.NoError(t, err)
 	var packed bytes.Buffer
-	w := gzip.NewWriter(&packed)
+	// At the default level, Go barely compresses base64. This level gives the size that gzip(1) does.
+	w, err := gzip.NewWriterLevel(&packed, gzip.BestCompression)
+	require.NoError(t, err)
 	_, err = w.Write(data)
 	require.NoError(t, err)
 	require.NoError(t, w.Close())

@@ -20,7 +20,7 @@ async function loadPlayground(frame) {
   // The status replaces the request to run the cell, which is for notebooks that may not run this script.
   const status = frame.nextElementSibling?.querySelector("i") ?? document.createElement("i");
   status.textContent = "Loading the playground…";
-  for (const deadline = Date.now() + 30 * 60_000; Date.now() < deadline; ) {
+  for (const deadline = Date.now() + 30 * 60_000; Date.now() < deadline;) {
     const response = await fetch(`${JSON.parse(jupyter).baseUrl}files/playground.html`).catch(() => undefined);
     if (response?.ok) {
       // Jupyter sandboxes the pages that it serves, which would block the clipboard and links.
