@@ -24,6 +24,7 @@ POM = """\
   <modelVersion>4.0.0</modelVersion><groupId>example</groupId><artifactId>flights</artifactId><version>1</version>
   <dependencies>
     <dependency><groupId>org.apache.kafka</groupId><artifactId>kafka-clients</artifactId><version>4.4.0</version></dependency>
+    <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-api</artifactId><version>2.0.20</version></dependency>
     <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-nop</artifactId><version>2.0.20</version></dependency>
   </dependencies>
 </project>
@@ -52,7 +53,9 @@ def prepare(language: str) -> tuple[list[str | pathlib.Path], dict[str, str]]:
         modules = BUILD / "node" / "node_modules"
         if not modules.exists():
             run("npm", "install", "--silent", "--no-audit", "--no-fund", "--prefix", BUILD / "node", "kafkajs@2.2.4")
-        return ["node", HERE / "flights.js"], {"NODE_PATH": str(modules), "KAFKAJS_NO_PARTITIONER_WARNING": "1"}
+        # KafkaJS 2.2.4 sets a timer in the past when it has no requests queued.
+        node: list[str | pathlib.Path] = ["node", "--disable-warning=TimeoutNegativeWarning", HERE / "flights.js"]
+        return node, {"NODE_PATH": str(modules), "KAFKAJS_NO_PARTITIONER_WARNING": "1"}
     jars = BUILD / "java"
     shutil.rmtree(jars, ignore_errors=True)  # it may hold other versions
     (BUILD / "pom.xml").write_text(POM)

@@ -40,7 +40,7 @@ def run(brokers: Brokers) -> str:
         running.wait()
     missing = {(b"word %d" % w, b"%d" % n) for w in range(WORDS) for n in range(1, EACH + 1)} - set(found)
     assert not missing, f"{len(missing)} missing, such as {list(missing)[:3]}"
-    return f"Faust 0.15.3: all {2 * len(half)} counts, although it was stopped and restored its table from the changelog; {len(found) - 2 * len(half)} extra"
+    return f"Faust 0.15.6: all {2 * len(half)} counts, although it was stopped and restored its table from the changelog; {len(found) - 2 * len(half)} extra"
 
 
 run_test("faust", run)

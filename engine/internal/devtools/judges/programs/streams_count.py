@@ -51,7 +51,7 @@ def run(brokers: Brokers) -> str:
         second.kill()
     often = {b"to": 2 * LINES, b"be": 2 * LINES, b"or": LINES, b"not": LINES} | {b"%d" % i: 1 for i in range(LINES)}
     assert_exactly_once(found, [(word, struct.pack(">q", n)) for word, most in often.items() for n in range(1, most + 1)])
-    return f"Kafka Streams 4.3.1: {len(found)} counts, each once, although one of its two processes was killed"
+    return f"Kafka Streams 4.4.0: {len(found)} counts, each once, although one of its two processes was killed"
 
 
 run_test("streams", run)
