@@ -9,6 +9,7 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
+	"reflect"
 	"strings"
 )
 
@@ -61,6 +62,21 @@ func Edited(data []byte) bool {
 func SameCells(a, b []byte) bool {
 	var m, n notebook
 	return json.Unmarshal(a, &m) == nil && json.Unmarshal(b, &n) == nil && m.digest() == n.digest()
+}
+
+// SameOutputs reports whether two notebooks have the same saved outputs.
+func SameOutputs(a, b []byte) bool {
+	var m, n notebook
+	return json.Unmarshal(a, &m) == nil && json.Unmarshal(b, &n) == nil &&
+		reflect.DeepEqual(m.outputs(), n.outputs())
+}
+
+func (n *notebook) outputs() (all []any) {
+	for _, c := range n.Cells {
+		outputs, _ := c["outputs"].([]any)
+		all = append(all, outputs...)
+	}
+	return all
 }
 
 // ClearOutputs returns a copy of a notebook without outputs and execution counts. If unedited is set, the copy gets

@@ -188,12 +188,15 @@ func isCourseNotebook(name string) bool {
 	return name == "contents" || name == "experiment"
 }
 
+// keepsOutputs is true for the contents notebook, whose output is the playground. Jupyter runs that
+// only if it is the output that make notebook has signed.
+func (f starterFile) keepsOutputs() bool { return f.to == "contents.ipynb" }
+
 func (f starterFile) content() ([]byte, error) {
 	data, err := os.ReadFile(f.from)
 	generated := !ipynb.Edited(data)
 	data = []byte(f.edit.Replace(string(data)))
-	// The contents notebook keeps its output, which is the playground.
-	if err != nil || filepath.Ext(f.to) != ".ipynb" || f.to == "contents.ipynb" {
+	if err != nil || filepath.Ext(f.to) != ".ipynb" || f.keepsOutputs() {
 		return data, err
 	}
 	if data, err = ipynb.ClearOutputs(data, generated); err != nil {
@@ -209,7 +212,10 @@ func (f starterFile) supersedes(path string) bool {
 		return false
 	}
 	current, err := f.content()
-	return err == nil && !ipynb.SameCells(old, current)
+	if err != nil {
+		return false
+	}
+	return !ipynb.SameCells(old, current) || f.keepsOutputs() && !ipynb.SameOutputs(old, current)
 }
 
 func (f starterFile) copyTo(to string) error {

@@ -186,6 +186,27 @@ func TestStartCopiesTheContentsWithTheirOutput(t *testing.T) {
 	_, err = Start(dir)
 	require.NoError(t, err)
 	assert.Equal(t, string(book), readFile(t, dir, mine, "contents.ipynb"))
+
+	for _, c := range []struct {
+		name, old, new string
+		replaced       bool
+	}{
+		{"another release's output", "Playground: tour", "Playground", true},
+		{"saved again", `"nbformat": 4`, `"nbformat":  4`, false},
+		{"edited", `"source": [`, `"source": ["my note",`, false},
+	} {
+		copied := strings.ReplaceAll(string(book), c.old, c.new)
+		require.NotEqual(t, string(book), copied, c.name)
+		require.NoError(t, os.WriteFile(filepath.Join(dir, mine, "contents.ipynb"), []byte(copied), 0o644))
+		_, err = Start(dir)
+		require.NoError(t, err)
+
+		want := copied
+		if c.replaced {
+			want = string(book)
+		}
+		assert.Equal(t, want, readFile(t, dir, mine, "contents.ipynb"), c.name)
+	}
 }
 
 // Lessons 02 to 04 extend one file. Resetting one restores the snapshot of the step before it.
