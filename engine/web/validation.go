@@ -140,11 +140,11 @@ func parseUnicodeEscape(text []byte) rune {
 // readJSON is like json.Unmarshal, but rewrites the errors that would hide their cause. A typed value is read after
 // schema validation, so a type error means that an integer field holds a number such as 1.0.
 func readJSON(data []byte, v any) error {
-	err := json.Unmarshal(data, v)
-	_, firstRune := utf8.DecodeRune(data)
-	if e, ok := errors.AsType[*json.SyntaxError](err); ok && firstRune > 0 && e.Offset == int64(firstRune) {
+	if bytes.HasPrefix(data, []byte("\ufeff")) {
 		return fmt.Errorf("the body starts with %+.10q; it must be JSON, without a byte-order mark", data)
 	}
+
+	err := json.Unmarshal(data, v)
 	if e, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
 		return fmt.Errorf("%s is %s; it must be an integer without a decimal point or exponent", strings.Trim(e.Field, "."), strings.TrimPrefix(e.Value, "number "))
 	}

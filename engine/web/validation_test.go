@@ -23,6 +23,8 @@ func TestBodyValidation(t *testing.T) {
 		{"Application/JSON; charset=UTF-8", "", record("b"), "b", ""},
 		{plain, "", record("c") + "\r\n", "c", ""},
 		{plain, "", "\ufeff" + record("c"), "", "without a byte-order mark"},
+		{plain, "", "“a”", "", "invalid character '“'"},
+		{plain, "", " ", "", "unexpected end of JSON input"},
 		{plain, "", record("\xe9"), "", "byte 31 of the body, 0xe9, is not UTF-8"},
 		{plain, "", record("\ufffd\xe9"), "", "byte 34 of the body"},
 		{plain, "", record(`a\ud83d`), "", `\ud83d in the body is an unpaired surrogate`},
