@@ -105,7 +105,7 @@ func edgeCases(t *testing.T) (out []requestCase) {
 		"the current level":       {Feature: "group.version", MaxVersionLevel: 1, UpgradeType: 1},
 		"an unsupported level":    {Feature: "group.version", MaxVersionLevel: 99, UpgradeType: 1},
 		"a lower level":           {Feature: "metadata.version", MaxVersionLevel: 1, UpgradeType: 2},
-		"the release's own level": {Feature: "metadata.version", MaxVersionLevel: 30, UpgradeType: 1},
+		"the release's own level": {Feature: "metadata.version", MaxVersionLevel: 33, UpgradeType: 1},
 	} {
 		add(newCase(name, 1, func(q *kmsg.UpdateFeaturesRequest, _ int16) {
 			q.ValidateOnly, q.TimeoutMillis = true, 3000
