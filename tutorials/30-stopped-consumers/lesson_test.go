@@ -49,7 +49,7 @@ note: ledger/0 has an open transaction (transactional ID "payroll-41", open for 
 		{Number: 5, Body: cell05, Source: "README.md:400", Want: `FAIL: kafkatest: process 1 returned and left the transaction "payroll-1" open, which blocks read_committed consumers; …
 fault: accountOf-2/lost-request: the connection broke before the request arrived
 FAIL: a run must abort if SIGTERM ends its salaries early`},
-		{Number: 6, Body: cell06, Source: "README.md:471", Want: `entry 2025-05-ada  ada has 3100
+		{Number: 6, Body: cell06, Source: "README.md:481", Want: `entry 2025-05-ada  ada has 3100
 entry 2025-05-bo   bo  has 2500
 entry 2025-05-ada  ada has 6200
 entry 2025-05-bo   bo  has 5000`},
@@ -254,8 +254,7 @@ type Entry struct {
 //line README.md:445
 func payday(t testing.TB) (committed []Entry) {
 	c := kafkatest.Start(t, kafkatest.Options{Topics: map[string]int{"ledger": 1}})
-	shortPause := func(int) time.Duration { return 5 * time.Millisecond }
-	opts := []kgo.Opt{kgo.SeedBrokers(c.Addrs()...), kgo.RetryBackoffFn(shortPause)}
+	opts := []kgo.Opt{kgo.SeedBrokers(c.Addrs()...)}
 	accountOf := func(employee string) (string, error) { return employee, nil }
 	salaries := func(yield func(string, []byte) bool) {
 		if yield("ada", []byte(`{"id":"2025-05-ada","account":"ada","cents":310000}`)) {
@@ -263,8 +262,19 @@ func payday(t testing.TB) (committed []Entry) {
 		}
 	}
 
+	// Run 1 is stopped when it is about to resend its commit.
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	beforeRetry := func(int) time.Duration {
+		if len(c.Values("ledger")) > 0 {
+			stop()
+		}
+		return 5 * time.Millisecond
+	}
+	stoppable := append([]kgo.Opt{kgo.WithContext(ctx), kgo.RetryBackoffFn(beforeRetry)}, opts...)
+
 	c.DropResponses(kafkatest.Requests{Type: "EndTxn", Count: -1}) // all of them, until Heal
-	require.Error(t, payroll(t.Context(), opts, "1", salaries, accountOf), "run 1 must fail")
+	require.Error(t, payroll(ctx, stoppable, "1", salaries, accountOf), "run 1 must fail")
 	c.Heal()
 	require.NoError(t, payroll(t.Context(), opts, "2", salaries, accountOf), "run 2 must succeed")
 
@@ -277,7 +287,7 @@ func payday(t testing.TB) (committed []Entry) {
 }
 
 func cell06() {
-//line README.md:471
+//line README.md:481
 	setup.WithTB(func(t testing.TB) { // gives a cell the t that kafkatest needs
 		cents := map[string]int{}
 		for _, e := range payday(t) {
@@ -287,10 +297,10 @@ func cell06() {
 	})
 }
 
-//line README.md:471
+//line README.md:481
 func TestWhenTheOutcomeIsUnknown(t *testing.T) { cell.Run(t, 6) }
 
-//line README.md:498
+//line README.md:508
 type Database struct {
 	Cents   map[string]int  // by account
 	Applied map[string]bool // by entry ID
@@ -298,7 +308,7 @@ type Database struct {
 
 // applyOnce stands for one database transaction, which stores both changes or neither.
 //
-//line README.md:503
+//line README.md:513
 func applyOnce(db Database, e Entry) {
 	if db.Applied[e.ID] {
 		return
@@ -307,7 +317,7 @@ func applyOnce(db Database, e Entry) {
 	db.Cents[e.Account] += e.Cents
 }
 
-//line README.md:514
+//line README.md:524
 func TestL30_AnIDStoredWithTheBalancePaysOnce(t *testing.T) {
 	const salary = 310000
 	ledger := append(payday(t), Entry{ID: "2025-06-ada", Account: "ada", Cents: salary})
