@@ -123,13 +123,9 @@ func (l *Log) openDir() error {
 	err = readMetaFile(l.fs, l.path(metaName), &m)
 	isNew := errors.Is(err, fs.ErrNotExist)
 	if isNew {
-		// A new log writes log.meta before the files listed here. If one of them exists, log.meta was lost and the log is
-		// corrupt.
-		for _, name := range []string{checkpointName, markName, disk.RepairMarker} {
-			if slices.Contains(names, name) {
-				return &CorruptionError{File: l.path(metaName), Position: -1, Offset: -1, Remedy: remedyRepair(l.dir),
-					Reason: "the file is missing, although " + name + " shows that the directory held a log"}
-			}
+		if name := signOfLog(l.dir, names); name != "" {
+			return &CorruptionError{File: l.path(metaName), Position: -1, Offset: -1, Remedy: remedyRepair(l.dir),
+				Reason: "the file is missing, although " + name + " shows that the directory held a log"}
 		}
 		for _, name := range names {
 			if name != LockName && !strings.HasSuffix(name, vfs.TempSuffix) && !isQuarantined(name) {
@@ -166,6 +162,20 @@ func (l *Log) openDir() error {
 		}
 	}
 	return nil
+}
+
+// signOfLog returns the name of a file that a new log writes only after log.meta, or "" if dir has
+// none. Other programs also write files that end in .log, so a segment counts only in a directory
+// that is named like a partition. An interrupted deletion can leave nothing else there.
+func signOfLog(dir string, names []string) string {
+	isPartition := partitionDir.MatchString(filepath.Base(dir))
+	for _, name := range names {
+		isOwn := name == checkpointName || name == markName || name == disk.RepairMarker
+		if isOwn || isPartition && strings.HasSuffix(name, logSuffix) {
+			return name
+		}
+	}
+	return ""
 }
 
 // removeTempSegments deletes the temporary files of an interrupted compaction or repair, each of which can be as large

@@ -1,6 +1,7 @@
 package node_test
 
 import (
+	"io/fs"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -11,7 +12,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"logbook/engine/commitlog"
+	"logbook/engine/internal/fault"
 	"logbook/engine/node"
+	"logbook/engine/record"
 	"logbook/engine/replica"
 	"logbook/engine/topic"
 	"logbook/engine/vfs"
@@ -148,5 +151,48 @@ func TestLeftoverCleanupKeepsReplicasOfRecreatedTopic(t *testing.T) {
 		assert.True(t, n.Usable(p))
 		assert.Empty(t, disk.Files(n.Dir(halfDeleted)))
 		require.NoError(t, n.Close())
+	}
+}
+
+// A deletion does not fsync between files, so a power failure can leave any subset of them. If the
+// replica is assigned to the broker again, what is left must open or be replaceable. The controller
+// replaces a corrupt or missing replica, but waits for one that merely fails to open.
+func TestWhatAnInterruptedDeletionLeavesIsReplaceable(t *testing.T) {
+	for _, records := range []int{0, 1, 2} { // each record fills a segment
+		whole := vfs.NewMem()
+		n := openSingleNode(t, whole)
+		require.NoError(t, n.Create(p))
+		require.NoError(t, n.Close())
+		dir := n.Dir(p)
+
+		l, err := commitlog.Open(dir, commitlog.Options{FS: whole, SegmentBytes: 4 << 10})
+		require.NoError(t, err)
+		for range records {
+			_, err = l.Append(record.Record{Value: make([]byte, 3<<10)})
+			require.NoError(t, err)
+		}
+		require.NoError(t, l.Close())
+		names, err := whole.ReadDir(dir)
+		require.NoError(t, err)
+
+		for subset := range 1 << len(names) {
+			disk := whole.LosePower()
+			var left []string
+			for i, name := range names {
+				if subset>>i&1 == 1 {
+					left = append(left, name)
+				} else if err := disk.Remove(filepath.Join(dir, name)); err != nil {
+					require.ErrorIs(t, err, fs.ErrNotExist) // it was never synced
+				}
+			}
+
+			n = openSingleNode(t, disk)
+			n.OpenReplicas(p)
+			problem := n.Report(p).Err
+			assert.False(t, fault.Is[*node.OpenReplicaError](problem), "%v: %v", left, problem)
+			require.NoError(t, n.Remake(p), left)
+			assert.True(t, n.Usable(p), left)
+			require.NoError(t, n.Close())
+		}
 	}
 }

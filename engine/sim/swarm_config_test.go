@@ -128,6 +128,7 @@ func TestSwarmRegressionsWithAllFeatures(t *testing.T) {
 		"a full disk hides the records of a follower":      52101447,
 		"a deposed coordinator checks a newer producer":    9951069,
 		"a half-deleted log has no segment to repair":      9951189,
+		"a half-deleted replica is assigned again":         62480141,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
