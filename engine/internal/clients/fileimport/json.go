@@ -59,7 +59,7 @@ func (r *jsonReader) explain(err error) error {
 	if wrongCharset := r.opt.checkLines(text, mistake.start); wrongCharset != nil {
 		return wrongCharset
 	}
-	return fmt.Errorf("%w; %s", err, r.opt.linesAdvice())
+	return fmt.Errorf("%w; correct the JSON or, %s", err, r.opt.linesAdvice())
 }
 
 // compact removes the white space from valid JSON in place. json.Compact would validate it a second time.

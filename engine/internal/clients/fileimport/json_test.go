@@ -30,6 +30,7 @@ func TestRefusalsOfJSONNameTheCause(t *testing.T) {
 		assert.ErrorContains(t, err, "line 2: ")
 		assert.ErrorContains(t, err, want)
 		assert.ErrorContains(t, err, `use LoadOptions.Format = "lines"`)
+		assert.ErrorContains(t, err, "correct the JSON")
 
 		records, _, err := readFile(t, text, Options{Format: Lines})
 		require.NoError(t, err)
