@@ -34,7 +34,8 @@ func start(root string, print printer) error {
 		if len(made) == 1 {
 			files = "file"
 		}
-		fmt.Fprintf(w, "created %d %s in mine; files that you edited were not changed\n", len(made), files)
+		fmt.Fprintf(w, "created or updated %d %s in mine; files that you edited were not changed\n",
+			len(made), files)
 		fmt.Fprintln(w, "begin with mine/frames/frames.go, and run: make exercise N=01")
 	})
 }
