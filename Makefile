@@ -297,8 +297,8 @@ chaos: ## run three cluster layouts under kill -9, pauses and network partitions
 	$(GO) run ./engine/internal/devtools/chaos --for $(CHAOS) --brokers 5
 	$(GO) run ./engine/internal/devtools/chaos --for $(CHAOS) --brokers 6 --deciding 3
 
-# The commits that make upgrade starts from: releases 1.5.18 and 1.5.19.
-FROM ?= 15c2d39d 58eba51c
+# The commits that make upgrade starts from: release 1.6.0.
+FROM ?= 85ad7582
 upgrade: ## test a rolling upgrade from each earlier release under load, and the rollback
 	for from in $(FROM); do $(GO) run ./engine/internal/devtools/chaos upgrade --from $$from || exit 1; done
 
