@@ -146,8 +146,9 @@ test-stalls: need-go ## go test on PKG, while each test process is paused at ran
 	$(GO) build -o "$(BUILD)/bin/pause" ./engine/internal/devtools/pause
 	$(GO) test -count=1 -timeout $(TIMEOUT) -p $(PACKAGES) -exec "'$(BUILD)/bin/pause' $(PAUSE)" $(PKG)
 
-test-kernel: tools ## every notebook against its stored outputs, and the kernel's own tests
+test-kernel: tools ## every notebook against its stored outputs, also in stock GoNB, and the kernel's own tests
 	$(GO) run ./tutorials/weave -check -run
+	$(GO) run ./tutorials/weave -check -run -stock
 	"$(BUILD)/venv/bin/python" -m unittest discover -s notebooks/kernel -p '*_test.py'
 
 test-newest: need-go ## make test and test-kernel with the newest release of Go
@@ -186,12 +187,13 @@ check: need-gcc ## gofmt, vet and the race detector on PKG, without Jupyter
 # actionlint is not in tools/go.mod, because it and golangci-lint need different versions of a YAML library.
 ACTIONLINT_VERSION = v1.7.12
 ACTIONLINT = "$(BUILD)/actionlint-$(ACTIONLINT_VERSION)/actionlint"
-lint: linter ## golangci-lint, ruff, mypy --strict, shellcheck and actionlint
+lint: linter kernel ## golangci-lint, ruff, mypy --strict, shellcheck and actionlint
 	@tools/need git shellcheck
 	shellcheck $$(tools/sources sh)
 	$(ACTIONLINT)
 	"$(BUILD)/bin/golangci-lint" run --build-tags exhaustive $(ALL)
 	for m in $$(git ls-files 'engine/*/go.mod' ':!*/testdata/*'); do (cd "$${m%/*}" && "$(BUILD)/bin/golangci-lint" run ./...) || exit 1; done
+	cd "$(BUILD)/gonb" && GOWORK=off "$(BUILD)/bin/golangci-lint" run --config "$(CURDIR)/.golangci.yml" ./internal/...
 	"$(BUILD)/mypy/bin/python" -m ruff check --no-cache .
 	"$(BUILD)/mypy/bin/python" -m mypy --strict --cache-dir "$(BUILD)/mypy/cache" $(PYTHON_SOURCE)
 
@@ -267,7 +269,7 @@ book: playground ## build the lessons and the manual as a website and an EPUB, i
 	@tools/venv "$(BUILD)/book/venv" tutorials/book/requirements.txt --quiet
 	$(GO) run ./tutorials/book -sphinx "$(BUILD)/book/venv/bin/sphinx-build" -playground playground.html -o "$(BUILD)/book"
 
-bench: kernel ## benchmark against Apache Kafka and update docs/benchmarks.md (40 to 50 minutes)
+bench: tools ## benchmark against Apache Kafka and stock GoNB, and update docs/benchmarks.md (an hour)
 	@tools/bench docs/benchmarks.md
 
 # For example: make compare BASE=main PKG=./engine/record BENCH=Parse

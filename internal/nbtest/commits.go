@@ -92,7 +92,7 @@ func usesOwnBroker(code, soFar string) bool {
 }
 
 var runsScript = regexp.MustCompile(
-	`(?m)(?:^|[;&|(]|Command\(")\s*(?:(?:sh|bash|source|python3?|go run)["\s,]+)?([\w./-]+)`)
+	`(?m)(?:^|[;&|(]|cells.Command\(")\s*(?:(?:sh|bash|source|python3?|go run)["\s,]+)?([\w./-]+)`)
 
 // scriptsIn returns the code of the script files that some code runs.
 func (k *kernel) scriptsIn(code string) (scripts string) {
@@ -114,8 +114,8 @@ func (k *kernel) ownPackagesOf(s *step, code string) (packages string) {
 		return ""
 	}
 
-	for _, i := range s.program.imports {
-		if !k.module.isOwn(i) || i.isLogbook() || !s.program.reaches(i.Path) {
+	for _, i := range s.program.Imports {
+		if !k.module.isOwn(i) || isLogbook(i) || !s.program.reaches(i.Path) {
 			continue
 		}
 		source, _ := k.module.source(i.Path) // the cell's test reports a package that is missing

@@ -4,6 +4,8 @@ import (
 	"embed"
 	"strings"
 	"sync"
+
+	"logbook/internal/cells"
 )
 
 const runnerPreamble = "// This file runs the cells as the kernel does. " +
@@ -17,7 +19,7 @@ var runnerFiles embed.FS
 
 // runnerCode returns the runner as one file, without a package clause.
 func runnerCode() string {
-	var imports []Import
+	var imports []cells.Import
 	var code strings.Builder
 	entries, _ := runnerFiles.ReadDir("runner") // embedded files can be read
 	for _, e := range entries {
@@ -25,15 +27,15 @@ func runnerCode() string {
 		_, text, _ := strings.Cut(strings.ReplaceAll(string(data), "\r\n", "\n"), "\nimport (\n")
 		paths, declarations, _ := strings.Cut(text, "\n)\n")
 		for path := range strings.FieldsSeq(paths) {
-			imports = append(imports, Import{Path: strings.Trim(path, `"`)})
+			imports = append(imports, cells.Import{Path: strings.Trim(path, `"`)})
 		}
 		code.WriteString(declarations)
 	}
 	return ImportBlock(imports) + code.String()
 }
 
-var parsedRunner = sync.OnceValue(func() *syntax {
-	x, err := Split(runnerCode()).parse()
+var parsedRunner = sync.OnceValue(func() *cells.Syntax {
+	x, err := cells.Split(runnerCode()).Parse()
 	if err != nil {
 		panic(err)
 	}
@@ -43,13 +45,13 @@ var parsedRunner = sync.OnceValue(func() *syntax {
 // runnerNames returns the meanings of the runner's top-level names and imports.
 func runnerNames() map[string]string {
 	meanings := map[string]string{}
-	for _, d := range parsedRunner().declarations(0) {
-		for _, name := range d.names {
+	for _, d := range parsedRunner().Declarations(0) {
+		for _, name := range d.Names {
 			meanings[name] = "runner"
 		}
 	}
-	for _, i := range Imports(parsedRunner().file) {
-		meanings[i.identifier()] = i.Path
+	for _, i := range cells.Imports(parsedRunner().File) {
+		meanings[i.Identifier()] = i.Path
 	}
 	return meanings
 }

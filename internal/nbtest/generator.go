@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"logbook/internal/cells"
+
 	"logbook/internal/nbtest/runner"
 	"logbook/internal/shell"
 )
@@ -42,7 +44,7 @@ func (g *generator) vet() (cells []int, err error) {
 }
 
 func (g *generator) sharesCodeOf(cell int) bool {
-	return g.shared.cells[cell] || slices.ContainsFunc(g.shared.declarations, func(d *declaration) bool { return d.cell == cell })
+	return g.shared.cells[cell] || slices.ContainsFunc(g.shared.declarations, func(d *cells.Declaration) bool { return d.Cell == cell })
 }
 
 // needsTest reports whether the cell does anything that the compiler does not check.
@@ -53,9 +55,9 @@ func (g *generator) needsTest(s *step) bool {
 func (g *generator) writeFiles() error {
 	onlyDeclares := !slices.ContainsFunc(g.steps, g.needsTest)
 	for _, s := range g.steps {
-		var own []*declaration
+		var own []*cells.Declaration
 		for _, d := range g.shared.declarations {
-			if d.cell == s.number {
+			if d.Cell == s.number {
 				own = append(own, d)
 			}
 		}
@@ -74,13 +76,13 @@ func (g *generator) writeFiles() error {
 	if g.tested == nil {
 		return errors.New("no cell has code to test")
 	}
-	imports := append(slices.Clone(g.shared.imports), Import{Path: "os"}, Import{Path: "testing"})
+	imports := append(slices.Clone(g.shared.imports), cells.Import{Path: "os"}, cells.Import{Path: "testing"})
 	cleanup := ""
 	if lab := ModulePath() + "/engine/lab"; slices.ContainsFunc(g.steps, func(s *step) bool {
 		return s.program != nil && s.program.compileError == "" && s.program.reaches(lab, "StartBroker", "StartBrokers")
 	}) {
 		cleanup = stopBrokers
-		imports = append(imports, Import{Name: "notebookLab", Path: lab}, Import{Path: "path/filepath"}, Import{Path: "strings"})
+		imports = append(imports, cells.Import{Name: "notebookLab", Path: lab}, cells.Import{Path: "path/filepath"}, cells.Import{Path: "strings"})
 	}
 	preamble := ""
 	if g.notebook.solved {
@@ -142,23 +144,24 @@ func (g *generator) addFile(name, preamble, code string) (err error) {
 }
 
 // writeDeclarations writes declarations in the order of their cell, and then the tests in the order in which they run.
-func (g *generator) writeDeclarations(list []*declaration) {
-	place := func(d *declaration) int {
-		if d.isTest() {
+func (g *generator) writeDeclarations(list []*cells.Declaration) {
+	place := func(d *cells.Declaration) int {
+		if isTest(d) {
 			return math.MaxInt
 		}
-		return d.line
+		return d.Line
 	}
-	slices.SortStableFunc(list, func(a, b *declaration) int { return cmp.Compare(place(a), place(b)) })
+	slices.SortStableFunc(list, func(a, b *cells.Declaration) int { return cmp.Compare(place(a), place(b)) })
 	for _, d := range list {
-		if !d.isTest() {
-			g.code.WriteString(d.code(g.notebook))
+		if !isTest(d) {
+			g.code.WriteString(d.Doc + g.notebook.position(d.Cell, d.Line) + d.Text + "\n\n")
 			continue
 		}
-		head, body := d.text[:d.bodyStart], strings.TrimLeft(d.text[d.bodyStart:], "\n")
-		line := d.line + strings.Count(d.text, "\n") - strings.Count(body, "\n")
+		head, body := cutBody(d)
+		body = strings.TrimLeft(body, "\n")
+		line := d.Line + strings.Count(d.Text, "\n") - strings.Count(body, "\n")
 		fmt.Fprintf(&g.code, "%s%s%s\nif cell%d.delegate(%s) {\nreturn\n}\n%s%s\n\n",
-			d.doc, g.notebook.position(d.cell, d.line), head, d.cell, d.parameter, g.notebook.position(d.cell, line), body)
+			d.Doc, g.notebook.position(d.Cell, d.Line), head, d.Cell, testParameter(d), g.notebook.position(d.Cell, line), body)
 	}
 }
 
@@ -208,7 +211,7 @@ func (g *generator) writeTest(s *step) error {
 	case isShared && p.isTest:
 		list("tests", p.ownTests())
 	case isShared:
-		fmt.Fprintf(&g.code, "main: func() {\n%s},\n", p.body(g.notebook))
+		fmt.Fprintf(&g.code, "main: func() {\n%s},\n", g.notebook.code(p.Body()))
 	default:
 		file := variable + ".go"
 		if p.isTest {
@@ -216,7 +219,7 @@ func (g *generator) writeTest(s *step) error {
 		}
 		preamble := fmt.Sprintf("//go:build %s\n\n// Cell %d, with the declarations that the kernel remembers. The test builds it separately:\n// %s.\n\n",
 			variable, s.number, g.shared.rejected[s.number])
-		if err := g.addFile(file, preamble, ImportBlock(p.imports)+p.code(g.notebook)); err != nil {
+		if err := g.addFile(file, preamble, ImportBlock(p.Imports)+p.code(g.notebook)); err != nil {
 			return err
 		}
 		list("tests", p.ownTests())

@@ -12,6 +12,8 @@ import (
 	"strconv"
 	"strings"
 
+	"logbook/internal/cells"
+
 	"logbook/internal/nbtest/runner"
 )
 
@@ -77,7 +79,7 @@ func (m *module) compile(code string, goflags []string) (message string, unresol
 	}
 	p := failed[0]
 	lines := slices.DeleteFunc(strings.Split(p.Error.Err, "\n"), func(line string) bool { return strings.HasPrefix(line, "# ") })
-	return cellPosition.ReplaceAllString(lines[0], "cell $1, line $2: "), p.Dir == "" && !(Import{Path: p.ImportPath}).isStandard(), err
+	return cellPosition.ReplaceAllString(lines[0], "cell $1, line $2: "), p.Dir == "" && !isStandard(cells.Import{Path: p.ImportPath}), err
 }
 
 // vet checks the files of a test as go test does, and returns the cells that it complains about.

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The notebooks in testdata store what GoNB printed, or that the cell failed. Their tests must agree, without being told
+// The notebooks in testdata store what the kernel printed, or that the cell failed. Their tests must agree, without being told
 // which cells fail.
 func TestCellsBehaveAsInTheKernel(t *testing.T) {
 	files, err := filepath.Glob("testdata/*.ipynb")

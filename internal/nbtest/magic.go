@@ -4,12 +4,14 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"logbook/internal/cells"
 )
 
 // cellMagic returns the words of a first line such as %%bash and the rest of the cell, or nil.
 func cellMagic(text string) (words []string, input string) {
 	first, input, _ := strings.Cut(text+"\n", "\n")
-	words = splitWords(strings.TrimPrefix(first, commentPrefix))
+	words = cells.Words(strings.TrimPrefix(first, cells.CommentPrefix))
 	if len(words) == 0 || !isCellMagic(words[0]) {
 		return nil, ""
 	}
@@ -18,15 +20,6 @@ func cellMagic(text string) (words []string, input string) {
 
 func isCellMagic(word string) bool {
 	return slices.Contains([]string{"%%writefile", "%%script", "%%bash", "%%sh", "%%gx"}, word)
-}
-
-// magic returns the name, without its %, and the arguments of a command. The name of a shell command is empty.
-func (c Command) magic() (name string, args []string) {
-	words := splitWords(c.Text[1:])
-	if c.Text[0] != '%' || len(words) == 0 {
-		return "", nil
-	}
-	return words[0], words[1:]
 }
 
 func (s *step) addCellMagic(words []string, input string) {
@@ -71,9 +64,6 @@ func (k *kernel) executeMagic(s *step, name string, args []string) bool {
 	case "wasm":
 		k.wasm = true
 	case "env":
-		if len(args) == 1 && strings.Index(args[0], "=") > 1 { // the kernel rejects a name of one letter in this form
-			args = strings.SplitN(args[0], "=", 2)
-		}
 		if len(args) != 2 {
 			return false
 		}
@@ -89,12 +79,12 @@ func (k *kernel) executeMagic(s *step, name string, args []string) bool {
 		}
 	case "reset":
 		if len(args) == 0 {
-			k.memory = newMemory()
+			k.memory = cells.Memory{}
 		}
 		return len(args) == 0 || slices.Equal(args, []string{"go.mod"})
 	case "rm", "remove":
 		for _, key := range args {
-			k.memory.remove(key)
+			k.memory, _ = k.memory.Without(key)
 		}
 	case "capture":
 		k.capture = args

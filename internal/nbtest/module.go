@@ -14,6 +14,8 @@ import (
 	"slices"
 	"strings"
 
+	"logbook/internal/cells"
+
 	"golang.org/x/mod/modfile"
 	gomodule "golang.org/x/mod/module"
 )
@@ -32,8 +34,8 @@ type module struct {
 	pathReaders map[string]bool          // the results of readsPath
 }
 
-// minimumGo is the oldest language version in which the runner compiles.
-const minimumGo = "1.24"
+// minimumGo is the release of Go that the runner is written for.
+const minimumGo = "1.27"
 
 // enterModule makes the notebook's directory the working directory, which is how goimports learns the module. It also
 // points the go command at a copy of go.mod, to which it may add what the cells import, as it does in the kernel. The
@@ -140,7 +142,7 @@ func (m *module) requiresLogbook() bool {
 }
 
 // isOwn reports whether a package is in this module, or in one that it replaces.
-func (m *module) isOwn(i Import) bool {
+func (m *module) isOwn(i cells.Import) bool {
 	within := func(module string) bool { return strings.HasPrefix(i.Path+"/", module+"/") }
 	return (m.file.Module != nil && within(m.file.Module.Mod.Path)) ||
 		slices.ContainsFunc(m.file.Replace, func(r *modfile.Replace) bool { return within(r.Old.Path) })

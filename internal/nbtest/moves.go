@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"logbook/internal/cells"
+
 	"logbook/internal/nbtest/runner"
 )
 
@@ -63,13 +65,13 @@ func movedInside(arguments string) []string {
 
 // renamedInside returns the outside files that a cell's own code renames to a relative path.
 func (f *pathFinder) renamedInside(s *step) (sources []string) {
-	x, err := Split(s.text).parse()
+	x, err := cells.Split(s.text).Parse()
 	if err != nil {
 		return nil
 	}
 
 	known := map[string][]string{}
-	for node := range ast.Preorder(x.file) {
+	for node := range ast.Preorder(x.File) {
 		call, ok := node.(*ast.CallExpr)
 		if !ok || types.ExprString(call.Fun) != "os.Rename" || len(call.Args) != 2 {
 			continue

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 
+	"logbook/internal/cells"
+
 	"logbook/internal/nbtest/runner"
 )
 
@@ -33,22 +35,27 @@ type cell struct {
 	stored  runner.NotebookSaved // what the test expects
 }
 
-var shellLine = regexp.MustCompile(`(?m)^(` + commentPrefix + `)?(!|%%(bash|sh|script)\b)`)
+var shellLine = regexp.MustCompile(`(?m)^(` + cells.CommentPrefix + `)?(!|%%(bash|sh|script)\b)`)
 
-// interrupted reports whether the cell was saved after an interrupt. GoNB prints the ^C that
-// stored.Interrupted looks for only after a signal, and Jupyter sends Logbook's kernel a message.
-// That field is in the digest, so it cannot change.
+// interrupted reports whether the cell was saved after an interrupt. Stock GoNB prints the ^C that
+// stored.Interrupted looks for only if Jupyter interrupts it with a signal.
 func (c *cell) interrupted() bool {
 	const status = "signal: interrupt\n"
 	stderr := c.saved.Stored().Stderr
-	if c.stored.Interrupted || (c.stored.Failed && strings.HasSuffix(stderr, status)) {
+	if c.stored.Interrupted || c.endedInCommand() ||
+		(c.stored.Failed && strings.HasSuffix(stderr, status)) {
 		return true
 	}
 
-	// An interrupted shell command does not fail its cell, whose other commands go on. A command that
-	// reports its own child's end prints part of a line or, like go run, has an exit status too.
+	// In stock GoNB, the cell goes on after an interrupted shell command. A command that reports its
+	// own child's end prints part of a line or, like go run, has an exit status too.
 	_, after, found := strings.Cut("\n"+stderr, "\n"+status)
 	return found && !strings.HasPrefix(after, "exit status ") && shellLine.MatchString(c.text)
+}
+
+// endedInCommand reports whether an interrupt of a shell command has ended the cell.
+func (c *cell) endedInCommand() bool {
+	return !c.stored.Skipped && c.saved.HasError(cells.ErrCommandInterrupted.Error())
 }
 
 // Text is a string that a notebook may store as a list of lines.

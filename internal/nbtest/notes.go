@@ -6,12 +6,14 @@ import (
 	"slices"
 	"strings"
 
+	"logbook/internal/cells"
+
 	"logbook/internal/nbtest/runner"
 )
 
 // notes returns what the user should know about the test.
 func (g *generator) notes(m *module) (notes []string) {
-	var imports []Import
+	var imports []cells.Import
 	var unrun []string
 	if name := g.notebook.file.Metadata.KernelSpec.Name; !gonbKernel.MatchString(name) {
 		notes = append(notes, fmt.Sprintf("it is for the kernel %q; the test works only if that is GoNB", name))
@@ -22,7 +24,7 @@ func (g *generator) notes(m *module) (notes []string) {
 		}
 		p := s.program
 		if p != nil {
-			imports = append(imports, p.imports...)
+			imports = append(imports, p.Imports...)
 		}
 		switch {
 		case p != nil && p.compileError != "" && !p.unresolved && !s.mayFail():
@@ -46,7 +48,7 @@ func (g *generator) notes(m *module) (notes []string) {
 		for _, comment := range s.stored.Unknown {
 			note("has the comment %q, which is not a rule and has no effect; see logbook notebook test --help", comment)
 		}
-		if s.skip == "" && p != nil && p.isTest && p.body(g.notebook) != "" {
+		if s.skip == "" && p != nil && p.isTest && p.Body().Text != "" {
 			note("does not run its main function or %%%% part, because it has %%test; split the cell")
 		}
 		for _, command := range s.omitted {
@@ -79,10 +81,10 @@ func (m *module) undefinedAdvice(p *program) string {
 }
 
 // advice returns what to do if the module's own go.mod and go.sum do not provide the imports, or "".
-func (m *module) advice(imports []Import) string {
+func (m *module) advice(imports []cells.Import) string {
 	var paths []string
 	for _, i := range imports {
-		if !i.isStandard() {
+		if !isStandard(i) {
 			paths = append(paths, i.Path)
 		}
 	}
@@ -97,7 +99,7 @@ func (m *module) advice(imports []Import) string {
 	if failed != nil {
 		what = "the module of " + failed[0].ImportPath
 	}
-	if slices.ContainsFunc(imports, Import.isLogbook) && !m.hasLogbook() {
+	if slices.ContainsFunc(imports, isLogbook) && !m.hasLogbook() {
 		what, command = "Logbook", addLogbook()+" && "+command
 	}
 	return fmt.Sprintf("go.mod or go.sum lacks %s; before go test, run in %s: %s", what, m.root, command)

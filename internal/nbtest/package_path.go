@@ -30,7 +30,7 @@ func (s *step) seesPackagePath(m *module, n *notebook) (bool, error) {
 		return false, nil
 	}
 
-	code := ImportBlock(p.imports) + p.code(n)
+	code := ImportBlock(p.Imports) + p.code(n)
 	printed := append([]string{s.stored.Stdout, s.stored.Stderr}, s.stored.Displays...)
 	if readsPath.MatchString(code) || namesTypes.MatchString(code) ||
 		slices.ContainsFunc(printed, showsPath.MatchString) {
@@ -41,7 +41,7 @@ func (s *step) seesPackagePath(m *module, n *notebook) (bool, error) {
 	if p.isTest {
 		return false, nil
 	}
-	for _, i := range p.imports {
+	for _, i := range p.Imports {
 		if reads, err := m.readsPath(i.Path); reads || err != nil {
 			return reads, err
 		}

@@ -4,6 +4,8 @@ import (
 	"os"
 	"testing"
 
+	"logbook/internal/cells"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
@@ -49,7 +51,8 @@ func TestSeesPackagePath(t *testing.T) {
 		{ModulePath() + "/engine/lab", "", "", false},
 		{"runtime", `fmt.Printf("%v", runtime.NumCPU())`, "2 remain", false},
 	} {
-		p := &program{imports: []Import{{Path: c.imported}}, main: &declaration{text: c.code}}
+		imports := []cells.Import{{Path: c.imported}}
+		p := &program{Program: &cells.Program{Imports: imports, Main: &cells.Declaration{Text: c.code}}}
 		s := &step{cell: &cell{}, program: p}
 		s.stored.Stdout = c.printed
 		got, err := s.seesPackagePath(m, n)

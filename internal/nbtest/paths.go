@@ -11,6 +11,8 @@ import (
 	"strconv"
 	"strings"
 
+	"logbook/internal/cells"
+
 	"logbook/internal/nbtest/runner"
 )
 
@@ -48,16 +50,16 @@ func (f *pathFinder) addCell(c *cell) {
 		return
 	}
 
-	source := Split(c.text)
+	source := cells.Split(c.text)
 	for _, command := range source.Commands {
-		if name, args := command.magic(); name == "cd" && len(args) == 1 {
+		if name, args := command.Magic(); name == "cd" && len(args) == 1 {
 			f.dirs = append(f.dirs, path.Join(f.dirs[len(f.dirs)-1], args[0]))
 		} else if !strings.HasPrefix(command.Text, "!*") {
 			f.addScript(strings.TrimPrefix(command.Text[1:], name))
 		}
 	}
-	if x, err := source.parse(); err == nil {
-		ast.Inspect(x.file, f.addNode)
+	if x, err := source.Parse(); err == nil {
+		ast.Inspect(x.File, f.addNode)
 	}
 }
 

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"logbook/internal/cells"
+
 	"logbook/internal/nbtest/runner"
 )
 
@@ -30,7 +32,7 @@ func PlanRerun(path string) ([]CellRun, error) {
 	}
 
 	var runs []CellRun
-	k := &kernel{notebook: n, memory: newMemory(), paths: newPathFinder(), richFiles: map[string]bool{}}
+	k := &kernel{notebook: n, paths: newPathFinder(), richFiles: map[string]bool{}}
 	for _, c := range n.cells {
 		s, err := k.execute(c)
 		if err != nil {
@@ -62,10 +64,10 @@ func (s *step) rerun() CellRun {
 		return run
 	}
 
-	source := Split(s.text)
+	source := cells.Split(s.text)
 	commands := slices.DeleteFunc(slices.Clone(source.Commands), s.withholds)
-	if !source.hasGo && !s.stored.Skipped && len(commands) == len(source.Commands) &&
-		slices.ContainsFunc(commands, Command.isForKernelModule) {
+	if !source.HasGo && !s.stored.Skipped && len(commands) == len(source.Commands) &&
+		slices.ContainsFunc(commands, isForKernelModule) {
 		run.Skip = "" // a test has no use for these commands, but the kernel does
 	}
 
@@ -78,14 +80,14 @@ func (s *step) rerun() CellRun {
 }
 
 // withholds reports whether a command must not run, because the cell's test would not run it.
-func (s *step) withholds(c Command) bool {
-	name, _ := c.magic()
+func (s *step) withholds(c cells.Command) bool {
+	name, _ := c.Magic()
 	switch {
 	case name == "with_inputs" || name == "with_password":
 		return true
 	case c.Text[0] == '!' && (s.stored.Skipped || s.interrupted()):
 		return true
-	case c.isForKernelModule():
+	case isForKernelModule(c):
 		return false
 	}
 
@@ -94,19 +96,18 @@ func (s *step) withholds(c Command) bool {
 	return strings.Contains(omitted, strings.Join(strings.Fields(c.Text), " ")+" (")
 }
 
-func (c Command) isForKernelModule() bool {
-	name, _ := c.magic()
+func isForKernelModule(c cells.Command) bool {
+	name, _ := c.Magic()
 	script, inTemp := strings.CutPrefix(strings.TrimSpace(c.Text[1:]), "*")
 	return name == "goworkfix" || (c.Text[0] == '!' && inTemp && moduleCommand.MatchString(runner.NotebookCode(script)))
 }
 
 // withoutCommands empties the lines of some commands, so that the other lines keep their numbers.
-func withoutCommands(text string, commands []Command, remove func(Command) bool) string {
+func withoutCommands(text string, commands []cells.Command, remove func(cells.Command) bool) string {
 	lines := strings.Split(text, "\n")
 	for _, c := range commands {
-		for i, continues := c.Line-1, remove(c); continues && i < len(lines); i++ {
-			continues = strings.HasSuffix(lines[i], `\`)
-			lines[i] = ""
+		if remove(c) {
+			clear(lines[c.Line-1 : c.LastLine])
 		}
 	}
 	return strings.Join(lines, "\n")
@@ -116,16 +117,16 @@ func withoutCommands(text string, commands []Command, remove func(Command) bool)
 var lastingMagics = []string{"autoget", "cd", "env", "goflags", "goworkfix", "noautoget", "remove", "reset", "rm"}
 
 // preparation returns what later cells need of a skipped one: its declarations and some commands.
-func preparation(source *Source, commands []Command) string {
+func preparation(source *cells.Source, commands []cells.Command) string {
 	var lines []string
 	for _, c := range commands {
-		if name, _ := c.magic(); c.Text[0] == '!' || slices.Contains(lastingMagics, name) {
+		if name, _ := c.Magic(); c.Text[0] == '!' || slices.Contains(lastingMagics, name) {
 			lines = append(lines, c.Text)
 		}
 	}
 
 	if declarations, _, _, err := source.CutMain(); err == nil && strings.TrimSpace(declarations) != "" {
-		lines = append(lines, declareOnly, "", declarations)
+		lines = append(lines, cells.DeclareOnly, "", strings.TrimRight(declarations, "\n"))
 	}
 	return strings.Join(lines, "\n")
 }

@@ -4,13 +4,15 @@ import (
 	"strings"
 	"testing"
 
+	"logbook/internal/cells"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
 func TestPlanRerun(t *testing.T) {
 	enterNewModule(t)
-	const declare = declareOnly + "\n\n"
+	const declare = cells.DeclareOnly + "\n\n"
 	interrupt := stderr("signal: interrupt\n")
 	cases := []struct {
 		cell       object

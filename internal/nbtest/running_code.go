@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 
+	"logbook/internal/cells"
+
 	"logbook/internal/nbtest/runner"
 )
 
@@ -12,15 +14,15 @@ import (
 func (s *step) runningCode() string {
 	parts := slices.Clone(s.scripts)
 	if p := s.program; p != nil {
-		if p.main != nil && !p.isTest {
-			parts = append(parts, p.main.text)
+		if p.Main != nil && !p.isTest {
+			parts = append(parts, p.Main.Text)
 		}
 
 		uses := p.reached()
 		isUsed := func(name string) bool { return uses[name] }
-		for _, d := range p.declarations {
-			if slices.ContainsFunc(d.names, isUsed) || uses[d.receiver] || d.runsAtInit || p.mayRun(d) {
-				parts = append(parts, d.text)
+		for _, d := range p.Declarations {
+			if slices.ContainsFunc(d.Names, isUsed) || uses[d.Receiver] || runsAtInit(d) || p.mayRun(d) {
+				parts = append(parts, d.Text)
 			}
 		}
 	}
@@ -34,7 +36,7 @@ func (s *step) runningCode() string {
 
 // commandText returns the cell's lines that start with %, such as %env and %cd.
 func (s *step) commandText() (text string) {
-	for _, c := range Split(s.text).Commands {
+	for _, c := range cells.Split(s.text).Commands {
 		if c.Text[0] == '%' {
 			text += c.Text + "\n"
 		}

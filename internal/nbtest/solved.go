@@ -10,6 +10,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"logbook/internal/cells"
 )
 
 // A teacher's notebook grades an exercise twice: with the stub, and again with the solution. Only
@@ -30,30 +32,30 @@ func (n *notebook) describeStatements() string {
 	var b strings.Builder
 	declaredIn := map[string]int{} // the last cell for each name, other than a solution
 	for _, c := range n.cells {
-		x, err := Split(c.text).parse()
+		x, err := cells.Split(c.text).Parse()
 		if err != nil {
 			continue // it is a script, or its own test fails
 		}
 
-		for _, d := range x.declarations(c.number) {
+		for _, d := range x.Declarations(c.number) {
 			if !c.isSolution() {
-				declaredIn[d.keys[0]] = c.number
+				declaredIn[d.Keys[0]] = c.number
 			}
 		}
-		if x.main == nil {
+		if x.Main == nil {
 			continue
 		}
 
-		for i, s := range x.main.Body.List {
-			key := x.codeWithInputs(i)
+		for i, s := range x.Main.Body.List {
+			key := codeWithInputs(x, i)
 			checks := gradedChecks(s)
 			for _, check := range checks { // a new function under an old name is a new check
 				key += fmt.Sprint(" ", declaredIn[types.ExprString(check)])
 			}
 
 			fmt.Fprintf(&b, "{cell: %d, first: %d, last: %d, key: \"%.8x\", code: %q, grades: %t},\n",
-				c.number, x.line(s.Pos()), x.line(s.End()-1), sha256.Sum256([]byte(key)),
-				shorten(x.text(s.Pos(), s.End())), checks != nil)
+				c.number, x.Line(s.Pos()), x.Line(s.End()-1), sha256.Sum256([]byte(key)),
+				shorten(x.Text(s)), checks != nil)
 		}
 	}
 	return b.String()
@@ -75,20 +77,20 @@ func gradedChecks(s ast.Stmt) (checks []ast.Expr) {
 
 // codeWithInputs returns the tokens of the ith statement of main, and of the earlier statements
 // that have one of the local variables that it depends on.
-func (x *syntax) codeWithInputs(i int) string {
-	statements := x.main.Body.List[:i+1]
+func codeWithInputs(x *cells.Syntax, i int) string {
+	statements := x.Main.Body.List[:i+1]
 	var locals []string
 	for _, s := range statements {
 		locals = append(locals, declaredBy(s)...)
 	}
 
-	code := x.tokens(statements[i])
-	needed := usesOf(statements[i])
+	code := tokens(x.Text(statements[i]))
+	needed := cells.Uses(statements[i])
 	for _, s := range slices.Backward(statements[:i]) {
-		uses := usesOf(s)
+		uses := cells.Uses(s)
 		isInput := func(name string) bool { return name != "_" && needed[name] && uses[name] }
 		if slices.ContainsFunc(locals, isInput) {
-			code += x.tokens(s)
+			code += tokens(x.Text(s))
 			maps.Copy(needed, uses)
 		}
 	}
@@ -117,8 +119,7 @@ func declaredBy(s ast.Stmt) (names []string) {
 }
 
 // tokens returns code without what depends on its layout or its comments.
-func (x *syntax) tokens(node ast.Node) string {
-	code := x.text(node.Pos(), node.End())
+func tokens(code string) string {
 	var s scanner.Scanner
 	s.Init(token.NewFileSet().AddFile("", -1, len(code)), []byte(code), nil, 0)
 

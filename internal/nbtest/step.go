@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"logbook/internal/cells"
+
 	"logbook/internal/nbtest/runner"
 )
 
@@ -50,7 +52,7 @@ func (s *step) failUncomparedOutput() {
 // printsDisplays reports whether the text versions of the cell's rich output are printed outside a notebook, as Logbook's are.
 func (s *step) printsDisplays() bool {
 	p := s.program
-	return p != nil && !p.reaches(gonbui, "SendData") && slices.ContainsFunc(p.imports, func(i Import) bool { return !i.isStandard() })
+	return p != nil && !p.reaches(gonbui, "SendData") && slices.ContainsFunc(p.Imports, func(i cells.Import) bool { return !isStandard(i) })
 }
 
 func (s *step) call(method string, args ...string) {

@@ -57,7 +57,7 @@ func TestWriteRefuses(t *testing.T) {
 	assert.ErrorContains(t, err, "rename that directory")
 
 	writeNotebook(t, "a.ipynb", unrun("!true"))
-	writeFile(t, "go.mod", "module app\n\ngo 1.21\n")
+	writeFile(t, "go.mod", "module app\n\ngo 1.26.5\n")
 	_, err = Write(t.Context(), "a.ipynb")
 	assert.ErrorContains(t, err, "go mod edit -go=")
 	require.NoError(t, os.Remove("go.mod"))

@@ -2,6 +2,9 @@ module logbook/notebooks/kernel
 
 go 1.27.0
 
+// These files compile only inside GoNB; see patch_gonb.py.
+ignore ./gonb
+
 require (
 	github.com/BurntSushi/toml v1.6.0 // indirect
 	github.com/fatih/camelcase v1.0.0 // indirect

@@ -53,7 +53,6 @@ def prepare_folder(folder: pathlib.Path, variables: dict[str, str]) -> list[str]
         JUPYTERLAB_WORKSPACES_DIR=str(state / "workspaces"),
         JP_LSP_VIRTUAL_DIR=str(state / "documents"),
         NOTEBOOK_CHECKPOINTS=str(state / "checkpoints"),
-        NOTEBOOK_OWN_MODULE="1",  # for the script kernel
     )
     print(f"Opening {folder}", flush=True)
     return [f"--notebook-dir={folder}"]

@@ -110,7 +110,7 @@ class OwnFolderTest(unittest.TestCase):
 
     def test_module_with_a_private_logbook(self):
         private = "require logbook v0.0.0\n\nreplace logbook => example.invalid/logbook v1.0.0\n"
-        (self.dir / "go.mod").write_text(f"module example.com/app\n\ngo 1.26\n\n{private}")
+        (self.dir / "go.mod").write_text(f"module example.com/app\n\ngo 1.27\n\n{private}")
         (self.dir / "app.go").write_text('package app\n\nimport "logbook/engine/lab"\n\nvar N = len(lab.Departures(0, 3))\n')
         before = {file: file.is_file() and file.read_bytes() for file in self.dir.rglob("*")}
         self.start()

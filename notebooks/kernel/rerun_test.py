@@ -26,7 +26,7 @@ class RerunTest(unittest.TestCase):
         self.env = {**os.environ, "PWD": str(self.dir), "MAKEFLAGS": "", "GOWORK": ""}
         self.make = ["make", "-s", "-C", ROOT, "rerun", "DIR=."]
 
-        (self.dir / "go.mod").write_text("module example.com/app\n\ngo 1.26\n")
+        (self.dir / "go.mod").write_text("module example.com/app\n\ngo 1.27\n")
         self.set_answer(1)
 
     def set_answer(self, answer):

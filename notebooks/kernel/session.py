@@ -14,6 +14,7 @@ import signal
 import sys
 import threading
 import time
+import uuid
 from typing import Any
 
 from jupyter_client import KernelManager
@@ -34,7 +35,11 @@ def wait_for_output(manager: Any, client: Any, ended: threading.Event) -> None:
 
 def execute(manager: Any, client: Any, code: str, ended: threading.Event) -> dict[str, Any]:
     """Run a cell, and return the reply for it."""
-    request = client.execute(code, allow_stdin=False)
+    # Like JupyterLab, give each cell an ID, or the kernel would take two equal cells for one.
+    content = {"code": code, "silent": False, "store_history": True, "allow_stdin": False}
+    sent = client.session.msg("execute_request", content, metadata={"cellId": uuid.uuid4().hex})
+    client.shell_channel.send(sent)
+    request = sent["header"]["msg_id"]
     deadline = time.monotonic() + CELL_TIMEOUT
     messages: list[Any] = []
     while not ended.is_set() and time.monotonic() < deadline:
@@ -77,7 +82,7 @@ def serve(manager: Any, client: Any) -> None:
 def main() -> None:
     os.setpgid(0, 0)  # Ctrl-C is for the caller, which then ends the input
     signal.signal(signal.SIGTTOU, signal.SIG_IGN)
-    env = {**os.environ, "NOTEBOOK_HEADLESS": "1", "NOTEBOOK_OWN_MODULE": "1"}
+    env = {**os.environ, "NOTEBOOK_HEADLESS": "1"}
 
     with private_sockets() as settings:
         manager = KernelManager(kernel_name="logbook", **settings)

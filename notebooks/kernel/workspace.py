@@ -243,15 +243,13 @@ def follow(args: list[str]) -> NoReturn:
     sys.exit(0)
 
 
-def adopt(directory: str) -> None:
-    """Add the module that a directory is in, with the rest of its own workspace, unless it is Logbook."""
-    files = json.loads(query("-C", directory, "env", "-json", "GOMOD", "GOWORK", GOWORK="auto", GOTOOLCHAIN="local"))
-    modules = {pathlib.Path(files["GOMOD"]).parent.resolve()} if files["GOMOD"] not in ("", os.devnull) else set()
-
+def add_modules(go_mod: pathlib.Path | None, go_work: pathlib.Path | None) -> None:
+    """Add a module, with the rest of its own workspace, unless it is Logbook."""
+    modules = {go_mod.parent} if go_mod else set()
     logbook = read_module(ROOT)["Module"]["Path"]
-    if files["GOWORK"]:
-        base = pathlib.Path(files["GOWORK"]).parent
-        workspace = json.loads(query("work", "edit", "-json", files["GOWORK"]))
+    if go_work:
+        base = go_work.parent
+        workspace = json.loads(query("work", "edit", "-json", str(go_work)))
         used = {(base / use["DiskPath"]).resolve() for use in workspace["Use"] or []}
         if modules <= used:
             modules = used
@@ -260,22 +258,54 @@ def adopt(directory: str) -> None:
                     query("work", "edit", "-replace", f"{format_source(base, rule['Old'])}={format_source(base, rule['New'])}")
 
     for module in sorted(modules):
-        with contextlib.suppress(subprocess.CalledProcessError):  # each cell will report the broken go.mod
-            if read_module(module)["Module"]["Path"] == logbook:
-                continue
+        if read_module(module)["Module"]["Path"] != logbook:
             use_own_logbook([module])
-        query("work", "edit", "-use", str(module))
+            query("work", "edit", "-use", str(module))
     query("work", "use")  # raises the workspace's version of Go to that of the modules
+    query("mod", "graph")  # fails unless their requirements can be loaded together
+
+
+def find_above(directory: pathlib.Path, name: str) -> pathlib.Path | None:
+    """Return the nearest file of that name. Unlike go env, this works for a file that is broken."""
+    files = (parent / name for parent in (directory, *directory.parents))
+    return next((file for file in files if os.path.isfile(file)), None)
+
+
+def adopt(directory: pathlib.Path) -> None:
+    """Add the module that a directory is in. If that breaks the workspace, leave it out and say why."""
+    go_mod, go_work = find_above(directory, "go.mod"), find_above(directory, "go.work")
+    nearest = go_mod or go_work
+    if not nearest or (nearest.parent == ROOT and not go_work):
+        return
+
+    workspace = pathlib.Path(os.environ["GOWORK"])
+    before = workspace.read_bytes()
+    try:
+        add_modules(go_mod, go_work)
+    except subprocess.SubprocessError as e:
+        workspace.write_bytes(before)
+        if nearest.parent != ROOT:
+            leave_out(nearest, " ".join(str(getattr(e, "stderr", None) or e).split()))
+
+
+def leave_out(file: pathlib.Path, error: str) -> None:
+    """Write the files from which the kernel tells the reader that cells lack a module.
+
+    Notebook tests ignore the note, by a pattern in internal/nbtest/runner.
+    """
+    reason = f"cells run without {file} ({error}); correct that, and restart the kernel"
+    pathlib.Path("note.txt").write_text(f"note: {reason}\n", "utf-8")
+
+    text = file.read_text("utf-8-sig", errors="replace")
+    if module := re.search(r'^\s*module\s+"?([^\s"]+)', text, re.M):
+        pathlib.Path("left-out.txt").write_text(f"{module[1]}\n{reason}", "utf-8")
 
 
 def main() -> None:
     command, *args = sys.argv[1:]
     if command == "go":
         follow(args)
-
-    # GoNB would exit if this failed, and no cell would show the reason.
-    with contextlib.suppress(subprocess.SubprocessError):
-        adopt(*args)
+    adopt(pathlib.Path(args[0]).resolve())
 
 
 if __name__ == "__main__":

@@ -206,11 +206,21 @@ class WorkspaceTest(unittest.TestCase):
         self.assertEqual(self.versions("free"), str(repo / "free"))
         self.assertEqual(sorted(repo.rglob("*")), before)
 
-    def test_adopt_leaves_a_broken_module_for_cells_to_report(self):
-        write_module(self.dir / "app", "example.com/app", rest="misspelt")
-        self.env["NOTEBOOK_MODULE_DIR"] = str(self.dir / "app")
-        self.reset()
-        self.assertIn("unknown directive: misspelt", self.shell("go list -m", 1).stderr)
+    def test_adopt_leaves_out_a_module_that_would_break_every_cell(self):
+        app = self.dir / "app"
+        for rest, error in {
+            "misspelt": "unknown directive: misspelt",
+            "require example.com/absent v1.0.0": "example.com/absent",
+            "toolchain 1": "invalid toolchain",
+        }.items():
+            write_module(app, "example.com/app", rest=rest)
+            self.assertEqual(self.adopt(app), [])
+            self.assertRegex((self.kernel / "note.txt").read_text(), f"^note: cells run without .*{error}.*\n$")
+            self.assertRegex((self.kernel / "left-out.txt").read_text(), "^example.com/app\ncells run without")
+
+        write_module(app, "example.com/app")
+        self.assertEqual(self.adopt(app), ["example.com/app"])
+        self.assertEqual(list(self.kernel.glob("*.txt")), [])
 
     def test_status_and_output_are_those_of_go(self):
         for args, status in {"get example.com/a@v1.0.2": 1, "get -unknown": 2, "work use ../proxy/example.com/a/@v/list": 1}.items():

@@ -306,7 +306,7 @@ func cell08() {
 func TestFixIt(t *testing.T) { cell.Run(t, 8) }
 
 //line README.md:464
-func TestL09_OneLeaderGivesOneOrder(t *testing.T) {
+func TestL09_ALeaderGivesOneOrder(t *testing.T) {
 	logs := twoWrites(1, 1)
 	require.Equal(t, logs[1], logs[2])
 	logs = twoWrites(1, 2)

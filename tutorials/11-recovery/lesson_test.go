@@ -318,7 +318,7 @@ func cell09() {
 func TestFixIt(t *testing.T) { cell.Run(t, 9) }
 
 //line README.md:504
-func TestL11_EpochsRemoveDivergedRecords(t *testing.T) {
+func TestL11_EpochsDiscardDivergedRecords(t *testing.T) {
 	read, _ := oldLeaderReturns(byEpoch)
 	require.Equal(t, []string{"DTW-ATL", "LAX-SJC"}, read)
 

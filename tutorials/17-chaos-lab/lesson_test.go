@@ -288,7 +288,7 @@ func TestL17_EpochsSurviveTheSearch(t *testing.T) {
 }
 
 //line README.md:306
-func TestL17_ABugHidesUntilItsFaultIsSimulated(t *testing.T) {
+func TestL17_SomeBugsHideUntilTheirFaultIsSimulated(t *testing.T) {
 	require.NotEmpty(t, search(byLength, withKill))
 	require.Empty(t, search(byLength, basic), "control: without kill the wrong rule passes")
 }

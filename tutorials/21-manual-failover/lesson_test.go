@@ -357,7 +357,7 @@ func TestL21_ComparingLogsKeepsAcknowledgedRecords(t *testing.T) {
 }
 
 //line README.md:518
-func TestL21_ARecoveredReplicaHasTheLeadersBytes(t *testing.T) {
+func TestL21_RecoveredReplicaHasTheLeadersBytes(t *testing.T) {
 	c := diverge(t.TempDir())
 	defer c.Close()
 

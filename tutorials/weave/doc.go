@@ -9,14 +9,15 @@
 //	go run ./tutorials/weave -from-notebook  update the sources from edited notebooks
 //	go run ./tutorials/weave -terms          link the first use of each glossary term
 //	go run ./tutorials/weave -prose          list each lesson's size and estimated time
-//	go run ./tutorials/weave -times          list each cell's time in the kernel, for make bench
+//
+// With -stock, the cells run in an unchanged GoNB, in which the lessons must give the same outputs.
 //
 // Lesson names or numbers after the flags select those lessons. Weave never overwrites a notebook whose cells were
 // edited in Jupyter. It also generates the contents notebook and the maps of the course, from the phases in
 // internal/course; the name "contents" selects that notebook for -run. The name "experiment" selects the starter
 // notebook, which has no source: -run checks its stored outputs and runs its test.
 //
-// For a notebook that is not a lesson, use "logbook notebook test". Both read cells with package internal/nbtest.
+// For a notebook that is not a lesson, use "logbook notebook test". Both read cells with package internal/cells.
 //
 // # Source format
 //

@@ -143,7 +143,7 @@ func (o *options) acceptOutputs(l *lesson, results map[string]nbCell) (*lesson, 
 // runNBClient executes a lesson with nbclient and returns the executed notebook.
 func (o *options) runNBClient(l *lesson) (*notebook, error) {
 	source := l.weaveNotebook(nil)
-	if !o.check && !o.test && !o.times { // checking the solved cells is left to the generated test
+	if !o.check && !o.test { // checking the solved cells is left to the generated test
 		if err := l.appendSolved(source); err != nil {
 			return nil, err
 		}
@@ -177,6 +177,9 @@ func (o *options) runKernel(name, dir string, book []byte) ([]byte, error) {
 		python = "python3"
 	}
 	cmd := exec.Command(python, filepath.Join(o.root, "notebooks", "kernel", "execute.py"), tmp.Name(), tmp.Name())
+	if o.stock {
+		cmd.Args = append(cmd.Args, "--stock")
+	}
 	cmd.Dir = dir
 	scratch, err := os.MkdirTemp("", "logbook-lesson-")
 	if err != nil {

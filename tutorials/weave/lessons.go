@@ -66,7 +66,7 @@ func (o *options) selectLessons(names []string) ([]string, error) {
 // handlesNotebook reports whether the flags do anything with the contents or the starter notebook.
 func (o *options) handlesNotebook(name string) bool {
 	switch {
-	case o.sizes || o.times || o.terms || o.fromNotebook:
+	case o.sizes || o.terms || o.fromNotebook:
 		return false
 	case name == starterName:
 		return o.run

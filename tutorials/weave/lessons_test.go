@@ -34,7 +34,7 @@ func TestFlagsThatSkipANotebookAreRejected(t *testing.T) {
 		{options{test: true}, false, false},
 		{options{test: true, run: true}, false, true},
 		{options{sizes: true}, false, false},
-		{options{times: true, run: true}, false, false},
+		{options{terms: true, run: true}, false, false},
 	} {
 		c.o.root = root
 		for name, handled := range map[string]bool{contentsName: c.contents, starterName: c.starter} {

@@ -24,7 +24,7 @@ func main() {
 	flag.BoolVar(&o.fromNotebook, "from-notebook", false, "write the sources from the notebooks")
 	flag.BoolVar(&o.terms, "terms", false, "link the first use of each glossary term in the sources")
 	flag.BoolVar(&o.sizes, "prose", false, "list the size of each lesson; write nothing")
-	flag.BoolVar(&o.times, "times", false, "execute the lessons one at a time and list each cell's time; write nothing")
+	flag.BoolVar(&o.stock, "stock", false, "with -check -run, or -test: execute in an unchanged GoNB")
 	flag.Parse()
 	if err := o.main(flag.Args()); err != nil {
 		fmt.Fprintln(os.Stderr, "weave:", err)
@@ -35,8 +35,7 @@ func main() {
 type options struct {
 	root                             string
 	check, run, accept, fromNotebook bool
-	terms, sizes, times              bool
-	test                             bool
+	terms, sizes, test, stock        bool
 }
 
 func (o *options) main(names []string) error {
@@ -49,13 +48,9 @@ func (o *options) main(names []string) error {
 		return err
 	}
 	selected := func(name string) bool { return len(names) == 0 || slices.Contains(names, name) }
-	if o.sizes || o.times {
-		report := o.printSize
-		if o.times {
-			report = o.printTimes
-		}
+	if o.sizes {
 		for _, name := range lessons {
-			if err := report(name); err != nil {
+			if err := o.printSize(name); err != nil {
 				return err
 			}
 		}

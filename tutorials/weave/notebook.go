@@ -281,7 +281,11 @@ func normalize(outputs []nbOutput) []nbOutput {
 // testTime matches a go test result line and its duration.
 var testTime = regexp.MustCompile(`(?m)^(--- [A-Z]+: \S+) \([\d.]+s\)$`)
 
-// normalizeTest masks the durations in the output of go test.
+// testLine matches a line of the program that the kernel has put together.
+var testLine = regexp.MustCompile(`main_test\.go:\d+`)
+
+// normalizeTest masks the durations and line numbers in the output of go test.
 func normalizeTest(text string) string {
+	text = testLine.ReplaceAllString(text, "main_test.go")
 	return duration.ReplaceAllString(testTime.ReplaceAllString(text, "$1"), "…")
 }

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 
+	"logbook/internal/cells"
+
 	"logbook/internal/nbtest"
 )
 
@@ -208,7 +210,7 @@ func (c codeCell) isTest() bool {
 
 // split returns the cell's declarations and main body, and the line of the body. A cell without "%%" or func main has no body.
 func (c codeCell) split() (decls, body string, bodyLine int, err error) {
-	source := nbtest.Split(c.text)
+	source := cells.Split(c.text)
 	for _, command := range source.Commands {
 		if text := strings.TrimSpace(command.Text); text != "%%" && !strings.HasPrefix(text, "%test") {
 			return "", "", 0, fmt.Errorf("line %d: %q is a kernel or shell command, which a lesson cannot have", c.line+command.Line-1, text)

@@ -9,13 +9,15 @@ import (
 	"strconv"
 	"strings"
 
+	"logbook/internal/cells"
+
 	"logbook/internal/nbtest"
 )
 
 // tangler gathers a lesson's cells into one Go test file.
 type tangler struct {
 	lesson   *lesson
-	imports  []nbtest.Import
+	imports  []cells.Import
 	names    map[string]string
 	headings map[string]int // uses of each generated test name
 	decls    strings.Builder
@@ -25,7 +27,7 @@ type tangler struct {
 // tangle generates a lesson's test file.
 func (l *lesson) tangle() ([]byte, error) {
 	t := &tangler{lesson: l, names: map[string]string{}, headings: map[string]int{}}
-	t.imports = []nbtest.Import{{Path: "testing"}, {Path: nbtest.ModulePath() + "/tutorials/weave/cell"}}
+	t.imports = []cells.Import{{Path: "testing"}, {Path: nbtest.ModulePath() + "/tutorials/weave/cell"}}
 	for _, c := range l.cells() {
 		if err := t.addCell(c); err != nil {
 			return nil, err
@@ -105,7 +107,7 @@ func (t *tangler) addDeclarations(src string, line int) error {
 		return fmt.Errorf("%s: the cell's declarations do not parse: %w", fmt.Sprintf("%s:%d", t.lesson.file, line), err)
 	}
 	text := header + src
-	t.imports = append(t.imports, nbtest.Imports(file)...)
+	t.imports = append(t.imports, cells.Imports(file)...)
 	for _, d := range file.Decls {
 		if g, ok := d.(*ast.GenDecl); ok && g.Tok == token.IMPORT {
 			continue
@@ -140,7 +142,7 @@ func declaredNames(d ast.Decl) []string {
 	case *ast.FuncDecl:
 		name := d.Name.Name
 		if d.Recv != nil && len(d.Recv.List) > 0 {
-			name = nbtest.TypeName(d.Recv.List[0].Type) + "." + name
+			name = cells.TypeName(d.Recv.List[0].Type) + "." + name
 		}
 		names = append(names, name)
 	case *ast.GenDecl:

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"logbook/internal/cells"
+
 	"logbook/internal/nbtest"
 )
 
@@ -75,7 +77,7 @@ func (t *tangler) addChange(n int, c change) error {
 		}
 	}
 	for _, path := range c.imports {
-		t.imports = append(t.imports, nbtest.Import{Path: path})
+		t.imports = append(t.imports, cells.Import{Path: path})
 	}
 	body := variantName(bodyName, suffix)
 	if c.cells[c.run].isTest() {
@@ -170,7 +172,7 @@ func (d *declaration) findIdentifiers(decl ast.Decl) {
 				member[name] = true
 			}
 			if len(f.Names) == 0 {
-				d.embedded = append(d.embedded, nbtest.TypeName(f.Type))
+				d.embedded = append(d.embedded, cells.TypeName(f.Type))
 			}
 		}
 	}

@@ -22,7 +22,7 @@ func runNotebookTest(t *testing.T, args ...string) (string, error) {
 
 func TestNotebookCommand(t *testing.T) {
 	t.Chdir(t.TempDir())
-	require.NoError(t, os.WriteFile("go.mod", []byte("module app\n\ngo 1.26\n"), 0o644))
+	require.NoError(t, os.WriteFile("go.mod", []byte("module app\n\ngo 1.27\n"), 0o644))
 	require.NoError(t, os.WriteFile("a.ipynb", []byte(`{"nbformat": 4, "cells": [{"cell_type": "code", "source": "!true"}]}`), 0o644))
 	run := func(args ...string) (string, error) { return runNotebookTest(t, args...) }
 	_, err := run("--check", "a.ipynb")
@@ -66,7 +66,7 @@ func TestNotebookInANestedModule(t *testing.T) {
 	)
 	t.Chdir(t.TempDir())
 	require.NoError(t, os.CopyFS(".", fstest.MapFS{
-		"go.mod":         {Data: []byte("module app\n\ngo 1.26\n")},
+		"go.mod":         {Data: []byte("module app\n\ngo 1.27\n")},
 		"a.ipynb":        {Data: []byte(notebook)},
 		"week 1/b.ipynb": {Data: []byte(notebook)},
 	}))
@@ -74,7 +74,7 @@ func TestNotebookInANestedModule(t *testing.T) {
 	require.ErrorContains(t, err, "rename that directory")
 	assert.NotContains(t, err.Error(), "go mod init")
 
-	require.NoError(t, os.WriteFile("week 1/go.mod", []byte("module week\n\ngo 1.26\n"), 0o644))
+	require.NoError(t, os.WriteFile("week 1/go.mod", []byte("module week\n\ngo 1.27\n"), 0o644))
 	out, err := runNotebookTest(t, "./...")
 	require.NoError(t, err)
 	assert.Contains(t, out, step)
@@ -93,7 +93,7 @@ func TestNotebookInANestedModule(t *testing.T) {
 func TestNotebookSolvedFlag(t *testing.T) {
 	t.Chdir(t.TempDir())
 	require.NoError(t, os.CopyFS(".", fstest.MapFS{
-		"go.mod":  {Data: []byte("module app\n\ngo 1.26\n")},
+		"go.mod":  {Data: []byte("module app\n\ngo 1.27\n")},
 		"a.ipynb": {Data: []byte(`{"nbformat": 4, "cells": [{"cell_type": "code", "source": "!true"}]}`)},
 	}))
 

@@ -272,7 +272,7 @@ func TestNotebookAndTestChangeTogether(t *testing.T) {
 	testcache.DependOnCheckout()
 	t.Chdir(t.TempDir())
 	t.Setenv("GOWORK", "off")
-	require.NoError(t, os.WriteFile("go.mod", []byte("module app\n\ngo 1.24\n"), 0o600))
+	require.NoError(t, os.WriteFile("go.mod", []byte("module app\n\ngo 1.27\n"), 0o600))
 	writeNotebook(t, "n.ipynb", cell("!echo 2", "", stdout("1\n")))
 	_, err := nbtest.Write(t.Context(), "n.ipynb")
 	require.NoError(t, err)

@@ -52,10 +52,11 @@ var (
 	// notebookGoMessage matches what depends on the module cache or the flags of go test.
 	notebookGoMessage = regexp.MustCompile(`(?m)^go: downloading .*\n|` +
 		`warning: GOCOVERDIR not set.*\n|program not built with -cover\n`)
-	// notebookVersionNote matches the note of notebooks/kernel/workspace.py. It is about the kernel's
-	// workspace, which a test does not use.
-	notebookVersionNote = regexp.MustCompile(
-		`note: cells use .*; to override the workspace, run: !\*go work edit .*\n`)
+	// notebookWorkspaceNote matches the notes of notebooks/kernel/workspace.py. They are about the
+	// kernel's workspace, which a test does not use.
+	notebookWorkspaceNote = regexp.MustCompile(
+		`note: cells use .*; to override the workspace, run: !\*go work edit .*\n|` +
+			`note: cells run without .*; correct that, and restart the kernel\n`)
 )
 
 func (o NotebookOutput) apply(change func(string) string) NotebookOutput {
@@ -83,7 +84,7 @@ func (o NotebookOutput) normalize(failed bool) NotebookOutput {
 		o.Stderr = notebookPanic.FindString(o.Stderr)
 	}
 	return o.apply(func(text string) string {
-		text = notebookVersionNote.ReplaceAllString(text, "")
+		text = notebookWorkspaceNote.ReplaceAllString(text, "")
 		text = notebookLogTime.ReplaceAllString(notebookRender(text), "YYYY/MM/DD hh:mm:ss ")
 		return notebookLogFile.ReplaceAllString(text, "FILE:LINE: ")
 	})

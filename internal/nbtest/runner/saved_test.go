@@ -31,6 +31,8 @@ func TestOnlyRulesAndCommandsStopComparison(t *testing.T) {
 		"!touch a # for go test":                 true,
 		`!echo "now run go test"`:                true,
 		"!go test ./...\n%%\nprint()":            true,
+		"%%\nprint(`\n%test\n`)":                 true,
+		"/*\n%test\n*/\n%%\nprint()":             true,
 	} {
 		assert.Equal(t, compared, savedCell(t, source, "a").Expected().Ignored == "", source)
 	}
@@ -46,9 +48,10 @@ func TestDigestLeavesOutWhatIsIgnored(t *testing.T) {
 	assert.NotEqual(t, digest("a 1ms\nb\n"), digest("a 1ms\n"))
 }
 
-func TestVersionNoteIsNotExpected(t *testing.T) {
+func TestWorkspaceNotesAreNotExpected(t *testing.T) {
 	const note = "note: cells use a v1.1.0 instead of v1.0.0; " +
 		"to override the workspace, run: !*go work edit -replace a=a@v1.0.0\n"
+	const leftOut = "note: cells run without /a/go.mod (why); correct that, and restart the kernel\n"
 	digest := func(source, stream, text string) string {
 		c := savedCell(t, source+"\n%%\nprint()", text)
 		c.Outputs[0].Name = stream
@@ -62,6 +65,7 @@ func TestVersionNoteIsNotExpected(t *testing.T) {
 	} {
 		want := digest(source, stream, "b\n")
 		assert.Equal(t, want, digest(source, stream, note+"b\n"), source)
+		assert.Equal(t, want, digest(source, stream, leftOut+"b\n"), source)
 		assert.NotEqual(t, want, digest(source, stream, "note: cells use memory\nb\n"), source)
 	}
 }

@@ -1,0 +1,138 @@
+package session
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"logbook/internal/cells"
+)
+
+// explainRefusal returns the message for a cell that was not compiled.
+func explainRefusal(source *cells.Source, isTest bool, err error) error {
+	e, ok := errors.AsType[*cells.Error](err)
+	if !ok {
+		return err
+	}
+
+	p := problem{message: e.Error(), source: source.Lines[e.Line-1], column: e.Column}
+	if e.Column == 0 { // it is not the parser's, and says what to do
+		return report([]problem{p}, "")
+	}
+	return report([]problem{p}, cmp.Or(signHint(source, e.Line), placeHint(source, isTest, e)))
+}
+
+// signHint returns the advice for a line that was copied from a diff with its sign, or "".
+func signHint(source *cells.Source, line int) string {
+	text := source.Lines[line-1]
+	trimmed := strings.TrimLeft(text, " \t")
+	if !strings.HasPrefix(trimmed, "+") && !strings.HasPrefix(trimmed, "-") {
+		return ""
+	}
+
+	// In the middle of an expression, it is more likely an operator.
+	above := strings.Join(strings.SplitAfter(source.Code, "\n")[:line-1], "")
+	isIndentedAfter := strings.HasPrefix(text[1:], "\t") || strings.HasPrefix(text[1:], "  ")
+	if cells.ExpectsOperand(above) && (text != trimmed || !isIndentedAfter) {
+		return ""
+	}
+
+	if trimmed[0] == '-' {
+		return fmt.Sprintf("line %d starts with -, which in a diff marks a line to remove. "+
+			"Delete the line, or only that sign to keep it.", line)
+	}
+	return fmt.Sprintf("line %d starts with +, which in a diff marks a new line. Delete that sign.", line)
+}
+
+var (
+	mainLine       = regexp.MustCompile(`(?m)^func main\(`)
+	outerOnlyStart = regexp.MustCompile(`^\s*(import\b|func\s+(\([^)]*\)\s*)?[\pL_][\pL\pN_]*[(\[])`)
+)
+
+// placeHint returns the advice for a statement outside main, or a declaration inside it, or "".
+func placeHint(source *cells.Source, isTest bool, e *cells.Error) string {
+	text := source.Lines[e.Line-1]
+	start := 0
+	if source.MainLines != nil {
+		start = source.MainLines[0]
+	}
+	if 0 < start && start < e.Line && outerOnlyStart.MatchString(text) {
+		return fmt.Sprintf("the lines below %%%% are the body of main. "+
+			"Move the declaration of line %d above %%%%.", e.Line)
+	}
+
+	isClosure := strings.HasPrefix(strings.TrimSpace(text), "func(")
+	switch {
+	case !strings.HasPrefix(e.Message, "expected declaration") && !isClosure:
+		return ""
+	case strings.HasSuffix(e.Message, "'}'") || strings.HasSuffix(e.Message, "')'") ||
+		(0 < start && start < e.Line):
+		return fmt.Sprintf("check the brackets up to line %d: one more is closed than opened.", e.Line)
+	case start > 0:
+		return fmt.Sprintf("line %d is a statement. Move it below %%%%.", e.Line)
+	case isTest:
+		return fmt.Sprintf("line %d is a statement. Move it into a test function.", e.Line)
+	case mainLine.MatchString(source.Code):
+		return fmt.Sprintf("line %d is a statement. Move it into func main.", e.Line)
+	}
+
+	fixed := slices.Insert(slices.Clone(source.Lines), e.Line-1, "%%")
+	if _, err := cells.Split(strings.Join(fixed, "\n")).Parse(); err == nil {
+		return fmt.Sprintf("statements run below a line that has only %%%%. "+
+			"Add that line above line %d.", e.Line)
+	}
+	return "statements run below a line that has only %%. " +
+		"Put the cell's imports and functions first, then that line, and then the statements."
+}
+
+// An attempt is a cell on its way through the builder.
+type attempt struct {
+	count   int
+	builder *builder
+	syntax  *cells.Syntax
+	run     cells.Run
+}
+
+func (a *attempt) owns(p problem) bool { return p.from != nil && p.from.Cell == a.run.Number }
+
+// explain returns the message for a failed build.
+func (s *Session) explain(ctx context.Context, a *attempt, failure *buildError) error {
+	problems := failure.problems()
+	if problems == nil {
+		return errors.New(failure.output)
+	}
+	return report(problems, s.hint(ctx, a, failure.file, problems))
+}
+
+// hint returns the advice for the most likely cause of some problems, or "".
+func (s *Session) hint(ctx context.Context, a *attempt, f *file, problems []problem) string {
+	own := slices.DeleteFunc(slices.Clone(problems), func(p problem) bool { return !a.owns(p) })
+	for _, p := range own {
+		if hint := signHint(a.syntax.Source, p.line); hint != "" {
+			return hint
+		}
+	}
+
+	if hint := s.conflictHint(ctx, a, problems); hint != "" {
+		s.conflict = a
+		return hint
+	}
+	if c := s.conflict; c != nil && c.run.ID != a.run.ID && len(own) > 0 && a.mayNeed(c) {
+		return fmt.Sprintf("cell [%d] did not compile, so the kernel still remembers its earlier "+
+			"version. If this cell needs the new one, first follow the hint below that cell.", c.count)
+	}
+
+	for _, p := range own {
+		if hint := a.builder.nameHint(ctx, f, p); hint != "" {
+			return hint
+		}
+		if strings.HasSuffix(p.message, ") is not used") {
+			return "a cell does not show the value of an expression. Print it with fmt.Println."
+		}
+	}
+	return ""
+}
