@@ -9,7 +9,7 @@ import unittest
 
 import nbformat
 from install import ROOT
-from kernel_test import processes
+from harness_test import processes
 
 
 def snapshot(folder):
