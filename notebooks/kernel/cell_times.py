@@ -72,7 +72,8 @@ def measure(stock: str, lesson: pathlib.Path, row: str, salt: int) -> Iterator[l
 
         for number, code in enumerate(cells):
             if row == NEW:
-                code = f"const timingCell{number} = {salt}\n{code}"
+                declarations, marker, statements = f"\n{code}".partition("\n%%")
+                code = f"{declarations}\nconst timingCell{number} = {salt}{marker}{statements}"
             if row == FIRST:
                 time.sleep(READING)
 
