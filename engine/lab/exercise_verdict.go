@@ -9,6 +9,8 @@ import (
 
 	"github.com/janpfeifer/gonb/gonbui"
 	"github.com/janpfeifer/gonb/gonbui/protocol"
+
+	"logbook/internal/screenful"
 )
 
 const (
@@ -37,11 +39,11 @@ func newVerdictReporter() *verdictReporter {
 
 // announce prints the verdict and records it.
 func (r *verdictReporter) announce(verdict, reason string) {
-	if verdict == verdictPassed {
-		fmt.Println(verdict)
-	} else {
-		fmt.Println(verdict+":", reason)
+	line := verdict
+	if verdict != verdictPassed {
+		line += ": " + reason
 	}
+	_ = screenful.Print(line + "\n")
 	r.record(verdict, reason)
 }
 

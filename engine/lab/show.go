@@ -1,16 +1,16 @@
 package lab
 
 import (
-	"fmt"
-
 	"github.com/janpfeifer/gonb/gonbui"
 	"github.com/janpfeifer/gonb/gonbui/protocol"
+
+	"logbook/internal/screenful"
 )
 
 // show displays rich output in a notebook, with a plain-text fallback. Outside a notebook it prints the plain text.
 func show(mime protocol.MIMEType, rich, plain string) {
 	if !gonbui.IsNotebook {
-		fmt.Println(plain)
+		_ = screenful.Print(plain + "\n")
 		return
 	}
 	gonbui.SendData(&protocol.DisplayData{Data: map[protocol.MIMEType]any{mime: rich, protocol.MIMETextPlain: plain}})

@@ -10,6 +10,8 @@ import (
 	"github.com/janpfeifer/gonb/gonbui"
 	"github.com/janpfeifer/gonb/gonbui/protocol"
 	"golang.org/x/term"
+
+	"logbook/internal/screenful"
 )
 
 // view is one output in two forms: HTML or SVG for notebooks, and plain text.
@@ -35,7 +37,7 @@ func display(v view, err error) error {
 	for _, v := range views {
 		if gonbui.IsNotebook {
 			gonbui.SendData(&protocol.DisplayData{Data: map[protocol.MIMEType]any{v.mime: v.rich, protocol.MIMETextPlain: v.text}})
-		} else if _, err := fmt.Println(v.text); err != nil {
+		} else if err := screenful.Print(v.text + "\n"); err != nil {
 			return err
 		}
 	}

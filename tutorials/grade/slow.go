@@ -1,6 +1,10 @@
 package grade
 
-import "time"
+import (
+	"time"
+
+	"logbook/internal/screenful"
+)
 
 // unlessSlow returns the result of check, or nil if that takes over two seconds. It is for huge
 // inputs, which a correct but naive answer may never finish. The check then keeps running, so it
@@ -17,5 +21,7 @@ func unlessSlow(check func() error) error {
 		case <-time.After(100 * time.Millisecond):
 		}
 	}
+
+	screenful.Abandon()
 	return nil
 }

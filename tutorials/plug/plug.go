@@ -16,6 +16,7 @@ import (
 
 	"logbook/engine/lab"
 	"logbook/internal/race"
+	"logbook/internal/screenful"
 )
 
 const (
@@ -34,9 +35,13 @@ var running atomic.Pointer[chan error]
 // continues past an unsolved exercise. The line starts with "NOT STARTED:" for a placeholder, and otherwise with "STOPPED:".
 func Run(experiment func()) {
 	if err := Try(experiment); err != nil {
-		fmt.Println(explain(err))
+		Printf("%s\n", explain(err))
 	}
 }
+
+// Printf prints a result of an experiment. Of all other lines that are printed during one, only the
+// first and the last 20 are shown, since they may be an answer's debugging prints.
+func Printf(format string, args ...any) { _ = screenful.Print(fmt.Sprintf(format, args...)) }
 
 func explain(err error) string {
 	if errors.Is(err, ErrNotStarted) {
@@ -47,6 +52,9 @@ func explain(err error) string {
 
 // Try is like [Run], but returns the reason instead of printing it. Only one experiment may run at a time.
 func Try(experiment func()) error {
+	end := screenful.Begin()
+	defer end()
+
 	stopped, ended := make(chan error, 1), make(chan struct{})
 	defer running.Store(running.Swap(&stopped))
 	var result error
@@ -64,6 +72,7 @@ func Try(experiment func()) error {
 		select {
 		case <-ended:
 		case <-time.After(cleanupTimeout): // it is waiting for the goroutine that was stopped
+			screenful.Abandon()
 		}
 		return err
 	}

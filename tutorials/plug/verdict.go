@@ -26,7 +26,7 @@ func (v Verdict) OK() bool { return strings.HasPrefix(string(v), "OK: ") }
 func Judge(answer any, experiment func(name string) Verdict) Verdict {
 	name := runtime.FuncForPC(reflect.ValueOf(answer).Pointer()).Name()
 	name = name[strings.LastIndex(name, ".")+1:]
-	fmt.Println(name)
+	Printf("%s\n", name)
 	var verdict Verdict
 	finished := make(chan Verdict, 1)
 	if err := Try(func() { finished <- experiment(name) }); err != nil {
@@ -39,4 +39,4 @@ func Judge(answer any, experiment func(name string) Verdict) Verdict {
 }
 
 // Notef prints a line of an experiment, indented below the name that [Judge] printed.
-func Notef(format string, args ...any) { fmt.Println(" ", fmt.Sprintf(format, args...)) }
+func Notef(format string, args ...any) { Printf("  %s\n", fmt.Sprintf(format, args...)) }

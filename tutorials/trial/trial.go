@@ -55,11 +55,11 @@ func (r Result) Show() {
 	verdict := fmt.Sprintf("%s: %s", r.Verdict, r.Detail)
 	switch {
 	case errors.Is(r.Err, plug.ErrNotStarted):
-		fmt.Printf("%v, then run this cell again\n", r.Err)
+		plug.Printf("%v, then run this cell again\n", r.Err)
 	case r.Err != nil:
-		fmt.Println("STOPPED:", r.Err)
+		plug.Printf("STOPPED: %v\n", r.Err)
 	case r.story == nil:
-		fmt.Println(verdict)
+		plug.Printf("%s\n", verdict)
 	default:
 		// Standard output reaches the notebook through another pipe than the picture, and could arrive after it.
 		lab.ShowHTML(`<pre style="margin: 0 0 0.5em; white-space: pre-wrap">`+html.EscapeString(verdict)+"</pre>", verdict)
