@@ -37,11 +37,7 @@ def prepare_lessons(variables: dict[str, str]) -> list[str]:
     subprocess.run([PYTHON, "-m", "nbformat.sign", ROOT / "notebooks" / "contents.ipynb"], env=variables, stdout=subprocess.DEVNULL)
     print("Your copies of the notebooks are in the folder mine, which git ignores.", flush=True)
     # Serve the project's root directory, so that links from lessons to source files work.
-    return [
-        f"--notebook-dir={ROOT}",
-        "--LabApp.default_url=/lab/tree/mine/contents.ipynb",
-        "--ContentsManager.hide_globs=['kernel','images','requirements.*','__pycache__','*.pyc']",
-    ]
+    return [f"--notebook-dir={ROOT}", "--LabApp.default_url=/lab/tree/mine/contents.ipynb"]
 
 
 def prepare_folder(folder: pathlib.Path, variables: dict[str, str]) -> list[str]:
