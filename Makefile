@@ -86,7 +86,7 @@ N ?=
 LESSONS = "$(BUILD)/bin/lessons"
 BUILD_LESSONS = tools/need go && $(GO) build -o $(LESSONS) ./tutorials/track/cmd/lessons
 
-start: ## create mine/, with your copies of the notebooks and the starter code
+start: ## create mine/, with your copies of the notebooks and exercises, and the starter code
 	@echo "building the lessons command (up to a minute, the first time)"
 	@$(BUILD_LESSONS)
 	@$(LESSONS) start
@@ -103,11 +103,11 @@ broker: ## serve your own broker, from mine/, on port 9092 or PORT
 	@$(BUILD_LESSONS)
 	@$(LESSONS) serve "$(PORT)"
 
-lessons: ## show your progress
+lessons: ## show your progress, and your next exercise
 	@$(BUILD_LESSONS)
 	@$(LESSONS)
 
-phase: ## run the tests of one phase of the course, for example: make phase N=4, or N=oncall
+phase: ## test one phase of the course itself, not your answers, for example: make phase N=4, or N=oncall
 	@$(BUILD_LESSONS)
 	@$(LESSONS) phase "$(N)"
 
@@ -146,9 +146,10 @@ test-stalls: need-go ## go test on PKG, while each test process is paused at ran
 	$(GO) build -o "$(BUILD)/bin/pause" ./engine/internal/devtools/pause
 	$(GO) test -count=1 -timeout $(TIMEOUT) -p $(PACKAGES) -exec "'$(BUILD)/bin/pause' $(PAUSE)" $(PKG)
 
-test-kernel: tools ## every notebook against its stored outputs, also in stock GoNB, and the kernel's own tests
+test-kernel: tools ## every notebook against its stored outputs, also in stock GoNB and with its solution, and the kernel's own tests
 	$(GO) run ./tutorials/weave -check -run
 	$(GO) run ./tutorials/weave -check -run -stock
+	$(GO) run ./tutorials/weave -paste
 	"$(BUILD)/venv/bin/python" -m unittest discover -s notebooks/kernel -p '*_test.py'
 
 test-newest: need-go ## make test and test-kernel with the newest release of Go

@@ -28,7 +28,7 @@ func TestMain(m *testing.M) {
 0014  44 54 57                                         key           "DTW"
 0017  00 00 00 0a                                      value_length  10
 001b  44 54 57 20 74 6f 20 4c 41 53                    value         "DTW to LAS"`},
-		{Number: 2, Body: cell02, Source: "README.md:78", Want: "NOT STARTED: write DecodeV1"},
+		{Number: 2, Body: cell02, Source: "README.md:80", Want: "NOT STARTED: write DecodeV1"},
 		{Number: 3, Body: cell03, Source: "README.md:141", Want: `DecodeV1
   NOT STARTED: write DecodeV1, then run this cell again
 sameSize
@@ -71,8 +71,9 @@ DTW to DAS  4672cb3f`},
 undetected: map[base_offset:63 leader_epoch:32]`},
 		{Number: 10, Changes: 6, Fails: false, Body: cellBodyChange1, Source: "README.md:279", Want: `0011  21 1f f7 89 … crc …←…
 0046  44 54 57 20 74 6f 20 4c 49 53 … "DTW to LIS"`},
-		{Number: 11, Changes: 3, Fails: false, Body: cellBodyChange2, Source: "README.md:154", Want: `decodeAnswer
+		{Number: 11, Changes: 3, Fails: false, Body: cellBodyChange2, Source: "README.md:154", Want: `DecodeV1
   OK: all 100 flights are read back, and the incomplete frame after them is rejected`},
+		{Number: 12, Changes: 2, Fails: false, Body: cellBodyChange3, Source: "README.md:65", Want: "PASSED"},
 	})
 }
 
@@ -110,17 +111,17 @@ func TestFrameARecordByHand(t *testing.T) { cell.Run(t, 1) }
 //	Key, Value    []byte
 //	Size          int // how many bytes of data the frame occupies
 //
-//line README.md:68
+//line README.md:70
 func DecodeV1(data []byte) (recordtest.Decoded, error) {
 	panic(lab.YourTurn("write DecodeV1"))
 }
 
 func cell02() {
-//line README.md:78
+//line README.md:80
 	lab.Grade(func() error { return grade.Decoder(DecodeV1) })
 }
 
-//line README.md:78
+//line README.md:80
 func TestExerciseADecoder(t *testing.T) { cell.Run(t, 2) }
 
 // sameSize assumes that every frame is laid out like the first.
@@ -262,9 +263,9 @@ func TestL01_TheChecksumProtectsAllButTheBrokersFields(t *testing.T) {
 	require.Equal(t, 8*len(flight.Value), missed["value"], "control: without a checksum")
 }
 
-//line README.md:105
-func decodeAnswer(data []byte) (d recordtest.Decoded, err error) {
-	d.Size = 16 // offset and timestamp
+//line README.md:107
+func DecodeV1Answer(data []byte) (recordtest.Decoded, error) {
+	d := recordtest.Decoded{Size: 16} // offset and timestamp
 	for _, field := range []*[]byte{&d.Key, &d.Value} {
 		if len(data) < d.Size+4 {
 			return d, io.ErrUnexpectedEOF
@@ -280,9 +281,6 @@ func decodeAnswer(data []byte) (d recordtest.Decoded, err error) {
 	return d, nil
 }
 
-//line README.md:122
-func TestAnswer(t *testing.T) { require.NoError(t, grade.Decoder(decodeAnswer)) }
-
 //line README.md:246
 func cellBodyChange1() {
 	lab.ShowFrame(record.V2, corrupt(encodeBatch(flight)))
@@ -293,9 +291,17 @@ func TestChange1(t *testing.T) { cell.Run(t, 10) }
 
 //line README.md:140
 func cellBodyChange2() {
-	plug.Decoder(decodeAnswer)
+	plug.Decoder(DecodeV1Answer)
 	plug.Decoder(sameSize)
 }
 
 //line README.md:154
 func TestChange2(t *testing.T) { cell.Run(t, 11) }
+
+//line README.md:65
+func cellBodyChange3() {
+	lab.Grade(func() error { return grade.Decoder(DecodeV1Answer) })
+}
+
+//line README.md:65
+func TestChange3(t *testing.T) { cell.Run(t, 12) }

@@ -39,7 +39,7 @@ fsync starts for [HNL LAS ORD]
 fsync returns: acknowledge [HNL LAS ORD]`},
 		{Number: 5, Body: cell05, Source: "README.md:293", Want: `fsyncs for one writer: 64
 fsyncs for 64 writers: …`},
-		{Number: 6, Body: cell06, Source: "README.md:343", Want: "NOT STARTED: write Find"},
+		{Number: 6, Body: cell06, Source: "README.md:345", Want: "NOT STARTED: write Find"},
 		{Number: 7, Body: cell07, Source: "README.md:394", Want: `Find
   NOT STARTED: write Find, then run this cell again
 estimate
@@ -49,9 +49,10 @@ estimate
 		{Number: 8, Body: cell08, Source: "README.md:461", Want: `record 0: "LAS\x00\x00\x00\x00\x00\x00\x00"
 record 1: "ORD to LGA"`},
 		{Number: 9, Changes: 2, Fails: false, Body: cellBodyChange1, Source: "README.md:148", Want: "fsync true   kill -9: 5 records  power failure: 4 records"},
-		{Number: 10, Changes: 7, Fails: false, Body: cellBodyChange2, Source: "README.md:408", Want: `findAnswer
+		{Number: 10, Changes: 7, Fails: false, Body: cellBodyChange2, Source: "README.md:408", Want: `Find
   the log has 161207 bytes, and its index 38 entries
   OK: every flight is found; the average read scans 2162 bytes`},
+		{Number: 11, Changes: 6, Fails: false, Body: cellBodyChange3, Source: "README.md:331", Want: "PASSED"},
 	})
 }
 
@@ -254,17 +255,17 @@ func TestManyWritersOneDisk2(t *testing.T) { cell.Run(t, 5) }
 //	Base     int64 // the offset of a frame's first record
 //	Position int64 // the byte at which that frame starts
 //
-//line README.md:334
+//line README.md:336
 func Find(entries []logtest.Entry, offset int64) int64 {
 	panic(lab.YourTurn("write Find"))
 }
 
 func cell06() {
-//line README.md:343
+//line README.md:345
 	lab.Grade(func() error { return grade.IndexLookup(Find) })
 }
 
-//line README.md:343
+//line README.md:345
 func TestExerciseASparseIndex(t *testing.T) { cell.Run(t, 6) }
 
 // estimate relies on a flight's frame taking about 161 bytes.
@@ -296,17 +297,14 @@ func cell08() {
 //line README.md:461
 func TestOneBugLeft(t *testing.T) { cell.Run(t, 8) }
 
-//line README.md:370
-func findAnswer(entries []logtest.Entry, offset int64) int64 {
+//line README.md:372
+func FindAnswer(entries []logtest.Entry, offset int64) int64 {
 	i := sort.Search(len(entries), func(i int) bool { return entries[i].Base > offset })
 	if i == 0 {
 		return 0
 	}
 	return entries[i-1].Position
 }
-
-//line README.md:378
-func TestAnswer(t *testing.T) { require.NoError(t, grade.IndexLookup(findAnswer)) }
 
 //line README.md:111
 func survivorsChange1(fsync bool) (afterKill, afterPowerFailure int) {
@@ -337,9 +335,17 @@ func TestChange1(t *testing.T) { cell.Run(t, 9) }
 //line README.md:393
 func cellBodyChange2() {
 	const indexBytes = 4096 // the distance between entries
-	plug.IndexLookup(findAnswer, indexBytes)
+	plug.IndexLookup(FindAnswer, indexBytes)
 	plug.IndexLookup(estimate, indexBytes)
 }
 
 //line README.md:408
 func TestChange2(t *testing.T) { cell.Run(t, 10) }
+
+//line README.md:331
+func cellBodyChange3() {
+	lab.Grade(func() error { return grade.IndexLookup(FindAnswer) })
+}
+
+//line README.md:331
+func TestChange3(t *testing.T) { cell.Run(t, 11) }

@@ -26,8 +26,8 @@ func TestMain(m *testing.M) {
 format 2, log start offset 0, log end offset 5
 00000000000000000000.log  offsets 0 to 4      806 bytes  active, durable to byte 806, 100 bytes after the last whole frame
   batches: 0 (162 bytes), 1 (162 bytes), 2 (161 bytes), 3 (160 bytes), 4 (161 bytes)`},
-		{Number: 2, Body: cell02, Source: "README.md:88", Want: "NOT STARTED: write recoverTail"},
-		{Number: 3, Body: cell03, Source: "README.md:150", Want: `recoverTail
+		{Number: 2, Body: cell02, Source: "README.md:90", Want: "NOT STARTED: write recoverTail"},
+		{Number: 3, Body: cell03, Source: "README.md:152", Want: `recoverTail
   NOT STARTED: write recoverTail, then run this cell again
 trustLengths
   a whole batch        keeps 968 of 968 bytes: 6 records
@@ -36,7 +36,7 @@ trustLengths
   a batch with a hole  keeps 968 of 968 bytes: CorruptionError at byte 806
   a stale batch        keeps 967 of 967 bytes: CorruptionError at byte 806
   DAMAGE: after 2 of 5 power failures, the log does not open`},
-		{Number: 4, Body: cell04, Source: "README.md:234", Want: `[ zeros ][ zeros ][ zeros ] -> 5 records
+		{Number: 4, Body: cell04, Source: "README.md:236", Want: `[ zeros ][ zeros ][ zeros ] -> 5 records
 [written][ zeros ][ zeros ] -> 5 records
 [ zeros ][written][ zeros ] -> 5 records
 [written][written][ zeros ] -> 5 records
@@ -44,20 +44,20 @@ trustLengths
 [written][ zeros ][written] -> 5 records
 [ zeros ][written][written] -> 5 records
 [written][written][written] -> 6 records`},
-		{Number: 6, Body: cell06, Source: "README.md:328", Want: `offset 0  valid: true   would be kept
+		{Number: 6, Body: cell06, Source: "README.md:330", Want: `offset 0  valid: true   would be kept
 offset 1  valid: false  would be truncated
 offset 2  valid: true   would be truncated
 offset 3  valid: true   would be truncated
 offset 4  valid: true   would be truncated
 the engine: CorruptionError at byte 162`},
-		{Number: 7, Body: cell07, Source: "README.md:393", Want: `first fsync:  sync data/new.log: input/output error
+		{Number: 7, Body: cell07, Source: "README.md:395", Want: `first fsync:  sync data/new.log: input/output error
 second fsync: <nil>
 page cache:   "DTW to LAS"
 disk:         ""`},
-		{Number: 8, Changes: 3, Fails: false, Body: cellBodyChange1, Source: "README.md:195", Want: "  part of a batch … keeps 805 of 906 bytes: CorruptionError at byte 645; acknowledged records are gone"},
-		{Number: 9, Changes: 7, Fails: true, Body: cellBodyChange2, Source: "README.md:425", Want: `first fsync:  <nil>
+		{Number: 8, Changes: 3, Fails: false, Body: cellBodyChange1, Source: "README.md:197", Want: "  part of a batch … keeps 805 of 906 bytes: CorruptionError at byte 645; acknowledged records are gone"},
+		{Number: 9, Changes: 7, Fails: true, Body: cellBodyChange2, Source: "README.md:427", Want: `first fsync:  <nil>
 panic: …data/new.log…`},
-		{Number: 10, Changes: 3, Fails: false, Body: cellBodyChange3, Source: "README.md:166", Want: `recoverAnswer
+		{Number: 10, Changes: 3, Fails: false, Body: cellBodyChange3, Source: "README.md:168", Want: `recoverTail
   a whole batch        keeps 968 of 968 bytes: 6 records
   part of a batch      keeps 806 of 906 bytes: 5 records
   zeros                keeps 806 of 906 bytes: 5 records
@@ -71,6 +71,7 @@ panic: …data/new.log…`},
   a stale batch        keeps 1832 of 2198 bytes: 15 records
   a batch after a gap  keeps 1832 of 2200 bytes: 15 records
   OK: after every power failure, the log opens with all acknowledged records`},
+		{Number: 11, Changes: 2, Fails: false, Body: cellBodyChange4, Source: "README.md:77", Want: "PASSED"},
 	})
 }
 
@@ -124,22 +125,22 @@ func TestATornTail(t *testing.T) { cell.Run(t, 1) }
 //	BaseOffset   int64  // the offset of its first record
 //	NextOffset() int64  // the offset after its last record
 //
-//line README.md:77
+//line README.md:79
 func recoverTail(file []byte) (keep int) {
 	panic(lab.YourTurn("write recoverTail"))
 }
 
 func cell02() {
-//line README.md:88
+//line README.md:90
 	lab.Grade(func() error { return grade.TailRecovery(recoverTail) })
 }
 
-//line README.md:88
+//line README.md:90
 func TestExerciseRecoverATail(t *testing.T) { cell.Run(t, 2) }
 
 // trustLengths keeps every frame that is as long as its length field says.
 //
-//line README.md:138
+//line README.md:140
 func trustLengths(file []byte) (keep int) {
 	for {
 		size, err := record.V2.FrameSize(file[keep:])
@@ -151,17 +152,17 @@ func trustLengths(file []byte) (keep int) {
 }
 
 func cell03() {
-//line README.md:150
+//line README.md:152
 	plug.TailRecovery(recoverTail)
 	plug.TailRecovery(trustLengths)
 }
 
-//line README.md:150
+//line README.md:152
 func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 3) }
 
 // reopen runs recovery and describes the result.
 //
-//line README.md:221
+//line README.md:223
 func reopen(dir string, options commitlog.Options) string {
 	log, err := commitlog.Open(dir, options)
 	var corrupt *commitlog.CorruptionError
@@ -174,7 +175,7 @@ func reopen(dir string, options commitlog.Options) string {
 }
 
 func cell04() {
-//line README.md:234
+//line README.md:236
 	const blocks = 3
 	for outcome := range 1 << blocks {
 		frame := frameAt(stored)
@@ -190,12 +191,12 @@ func cell04() {
 	}
 }
 
-//line README.md:234
+//line README.md:236
 func TestEveryWayToTearAWrite(t *testing.T) { cell.Run(t, 4) }
 
 // survivorCounts acknowledges three records, loses power during a fourth, and returns each possible log length.
 //
-//line README.md:283
+//line README.md:285
 func survivorCounts(policy commitlog.SyncPolicy) []int64 {
 	disk := vfs.NewMem()
 	disk.BlockSize = 64 // small, so that a frame spans several blocks
@@ -216,13 +217,13 @@ func survivorCounts(policy commitlog.SyncPolicy) []int64 {
 	return slices.Compact(survivors)
 }
 
-//line README.md:304
+//line README.md:306
 func TestL03_AcknowledgedRecordsSurviveEveryPowerFailure(t *testing.T) {
 	require.Equal(t, []int64{3, 4}, survivorCounts(commitlog.SyncAlways))
 	require.Contains(t, survivorCounts(commitlog.SyncOS), int64(0), "control: without fsync")
 }
 
-//line README.md:318
+//line README.md:320
 func flippedLog() string {
 	dir := crashedLog(nil)
 	file := lab.Must(os.ReadFile(dir + logFile))
@@ -233,7 +234,7 @@ func flippedLog() string {
 }
 
 func cell06() {
-//line README.md:328
+//line README.md:330
 	dir := flippedLog()
 	rest := lab.Must(os.ReadFile(dir + logFile))
 	fate := "kept"
@@ -248,12 +249,12 @@ func cell06() {
 	fmt.Println("the engine:", reopen(dir, commitlog.Options{}))
 }
 
-//line README.md:328
+//line README.md:330
 func TestWhenTruncatingIsWrong(t *testing.T) { cell.Run(t, 6) }
 
 // failNextFsync makes one fsync fail. Later ones succeed.
 //
-//line README.md:381
+//line README.md:383
 func failNextFsync(disk *vfs.Mem) {
 	disk.Before = func(op vfs.Op) error {
 		if op.Kind != vfs.OpSync {
@@ -265,7 +266,7 @@ func failNextFsync(disk *vfs.Mem) {
 }
 
 func cell07() {
-//line README.md:393
+//line README.md:395
 	disk := vfs.NewMem()
 	lab.Check(disk.MkdirAll("data"))
 	file := lab.Must(disk.Create("data/new.log"))
@@ -278,11 +279,11 @@ func cell07() {
 	fmt.Printf("disk:         %q\n", lab.Must(vfs.ReadFile(disk.LosePower(), "data/new.log", 1<<20)))
 }
 
-//line README.md:393
+//line README.md:395
 func TestTwoTrapsInFsync(t *testing.T) { cell.Run(t, 7) }
 
-//line README.md:113
-func recoverAnswer(file []byte) (keep int) {
+//line README.md:117
+func recoverTailAnswer(file []byte) (keep int) {
 	for next := int64(0); ; {
 		frame, err := record.V2.Parse(file[keep:])
 		if err != nil || frame.BaseOffset != next {
@@ -293,10 +294,7 @@ func recoverAnswer(file []byte) (keep int) {
 	}
 }
 
-//line README.md:124
-func TestAnswer(t *testing.T) { require.NoError(t, grade.TailRecovery(recoverAnswer)) }
-
-//line README.md:139
+//line README.md:141
 func trustLengthsChange1(file []byte) (keep int) {
 	for {
 		size, err := record.V2.FrameSize(file[keep:])
@@ -307,16 +305,16 @@ func trustLengthsChange1(file []byte) (keep int) {
 	}
 }
 
-//line README.md:149
+//line README.md:151
 func cellBodyChange1() {
 	plug.TailRecovery(recoverTail)
 	plug.TailRecovery(trustLengthsChange1)
 }
 
-//line README.md:195
+//line README.md:197
 func TestChange1(t *testing.T) { cell.Run(t, 8) }
 
-//line README.md:392
+//line README.md:394
 func cellBodyChange2() {
 	disk := vfs.NewMem()
 	lab.Check(disk.MkdirAll("data"))
@@ -328,14 +326,22 @@ func cellBodyChange2() {
 	fmt.Printf("disk:         %q\n", lab.Must(vfs.ReadFile(disk.LosePower(), "data/new.log", 1<<20)))
 }
 
-//line README.md:425
+//line README.md:427
 func TestChange2(t *testing.T) { cell.Run(t, 9) }
 
-//line README.md:149
+//line README.md:151
 func cellBodyChange3() {
-	plug.TailRecovery(recoverAnswer)
+	plug.TailRecovery(recoverTailAnswer)
 	plug.TailRecovery(trustLengths)
 }
 
-//line README.md:166
+//line README.md:168
 func TestChange3(t *testing.T) { cell.Run(t, 10) }
+
+//line README.md:77
+func cellBodyChange4() {
+	lab.Grade(func() error { return grade.TailRecovery(recoverTailAnswer) })
+}
+
+//line README.md:77
+func TestChange4(t *testing.T) { cell.Run(t, 11) }

@@ -43,8 +43,8 @@ sticky
   send  [0 1 2] to partition 0
   send  [3 4 5] to partition 1
   send  [6 7 8] to partition 2`},
-		{Number: 5, Body: cell05, Source: "README.md:207", Want: "NOT STARTED: write partitionFor"},
-		{Number: 6, Body: cell06, Source: "README.md:261", Want: `partitionFor
+		{Number: 5, Body: cell05, Source: "README.md:209", Want: "NOT STARTED: write partitionFor"},
+		{Number: 6, Body: cell06, Source: "README.md:258", Want: `partitionFor
   NOT STARTED: write partitionFor, then run this cell again
 takeTurns
   partition 0:  333 flights from  88 airports █████████
@@ -54,15 +54,15 @@ takeTurns
   partition 4:  333 flights from  86 airports █████████
   partition 5:  333 flights from  90 airports █████████
   DAMAGE: the board shows an outdated flight for 82 of 150 airports`},
-		{Number: 7, Body: cell07, Source: "README.md:333", Want: `DTW:       [1 1 1]
+		{Number: 7, Body: cell07, Source: "README.md:330", Want: `DTW:       [1 1 1]
 empty key: [1 1 1]
 no key:    [0 1 2]`},
-		{Number: 9, Body: cell09, Source: "README.md:399", Want: `crc32   with 4 partitions: 759 of 1000 keys move
+		{Number: 9, Body: cell09, Source: "README.md:396", Want: `crc32   with 4 partitions: 759 of 1000 keys move
 sha256  with 4 partitions: 747 of 1000 keys move
 fnv1a   with 4 partitions: 756 of 1000 keys move
 murmur2 with 5 partitions: 798 of 1000 keys move`},
-		{Number: 10, Changes: 9, Fails: false, Body: cellBodyChange1, Source: "README.md:425", Want: "murmur2 with 8 partitions: 499 of 1000 keys move"},
-		{Number: 11, Changes: 6, Fails: false, Body: cellBodyChange2, Source: "README.md:279", Want: `partitionAnswer
+		{Number: 10, Changes: 9, Fails: false, Body: cellBodyChange1, Source: "README.md:422", Want: "murmur2 with 8 partitions: 499 of 1000 keys move"},
+		{Number: 11, Changes: 6, Fails: false, Body: cellBodyChange2, Source: "README.md:276", Want: `partitionFor
   partition 0:  357 flights from  21 airports █████████
   partition 1:  312 flights from  23 airports ████████
   partition 2:  509 flights from  36 airports █████████████
@@ -70,6 +70,7 @@ murmur2 with 5 partitions: 798 of 1000 keys move`},
   partition 4:  353 flights from  26 airports █████████
   partition 5:  196 flights from  25 airports █████
   OK: the board shows the latest flight for all 150 airports`},
+		{Number: 12, Changes: 5, Fails: false, Body: cellBodyChange3, Source: "README.md:199", Want: "PASSED"},
 	})
 }
 
@@ -188,44 +189,44 @@ func cell04() {
 //line README.md:168
 func TestRecordsWithoutAKey(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:202
+//line README.md:204
 func partitionFor(key []byte, n int) int {
 	panic(lab.YourTurn("write partitionFor"))
 }
 
 func cell05() {
-//line README.md:207
+//line README.md:209
 	lab.Grade(func() error { return grade.Partitioner(partitionFor) })
 }
 
-//line README.md:207
+//line README.md:209
 func TestExerciseAPartitioner(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:253
+//line README.md:250
 var sent int
 
-//line README.md:255
+//line README.md:252
 func takeTurns(_ []byte, n int) int {
 	sent++
 	return sent % n
 }
 
 func cell06() {
-//line README.md:261
+//line README.md:258
 	const partitions = 6
 	streamplug.Partitioner(partitionFor, partitions)
 	streamplug.Partitioner(takeTurns, partitions)
 }
 
-//line README.md:261
+//line README.md:258
 func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 6) }
 
-//line README.md:314
+//line README.md:311
 var ctx = context.Background()
 
 // openTopic opens an engine on a simulated disk, and its topic "flights", which it creates if needed.
 //
-//line README.md:316
+//line README.md:313
 func openTopic(disk *vfs.Mem, partitions int, p topic.Partitioner) (*engine.Engine, *stream.TopicHandle) {
 	e := lab.Must(engine.Open("data", engine.Options{FS: disk}))
 	return e, lab.Must(e.OpenTopic(ctx, "flights", partitions, p))
@@ -233,7 +234,7 @@ func openTopic(disk *vfs.Mem, partitions int, p topic.Partitioner) (*engine.Engi
 
 // route appends a record for each key, and returns the partitions that they went to.
 //
-//line README.md:322
+//line README.md:319
 func route(flights *stream.TopicHandle, keys ...[]byte) (partitions []int) {
 	for _, key := range keys {
 		partitions = append(partitions, lab.Must(flights.Append(ctx, record.Record{Key: key})).Partition)
@@ -241,11 +242,11 @@ func route(flights *stream.TopicHandle, keys ...[]byte) (partitions []int) {
 	return partitions
 }
 
-//line README.md:330
+//line README.md:327
 var dtw, empty = []byte("DTW"), []byte{}
 
 func cell07() {
-//line README.md:333
+//line README.md:330
 	const partitions = 4
 	e, flights := openTopic(vfs.NewMem(), partitions, topic.Murmur2)
 	defer e.Close()
@@ -254,10 +255,10 @@ func cell07() {
 	fmt.Println("no key:   ", route(flights, nil, nil, nil))
 }
 
-//line README.md:333
+//line README.md:330
 func TestTheEnginesRouting(t *testing.T) { cell.Run(t, 7) }
 
-//line README.md:365
+//line README.md:362
 func TestL05_RecordsWithTheSameKeyStayInOrder(t *testing.T) {
 	e, flights := openTopic(vfs.NewMem(), 4, topic.Murmur2)
 	defer e.Close()
@@ -270,7 +271,7 @@ func TestL05_RecordsWithTheSameKeyStayInOrder(t *testing.T) {
 	require.Len(t, slices.Compact(route(flights, empty, empty, empty)), 1, "an empty key is a key")
 }
 
-//line README.md:387
+//line README.md:384
 func printMoved(p topic.Partitioner, partitions int) {
 	moved := 0
 	for number := range 1000 {
@@ -283,28 +284,22 @@ func printMoved(p topic.Partitioner, partitions int) {
 }
 
 func cell09() {
-//line README.md:399
+//line README.md:396
 	printMoved(topic.CRC32, 4)
 	printMoved(topic.SHA256, 4)
 	printMoved(topic.FNV1a, 4)
 	printMoved(topic.Murmur2, 5)
 }
 
-//line README.md:399
+//line README.md:396
 func TestWhenAKeyMoves(t *testing.T) { cell.Run(t, 9) }
 
-//line README.md:234
-func partitionAnswer(key []byte, n int) int {
+//line README.md:236
+func partitionForAnswer(key []byte, n int) int {
 	return int(crc32.ChecksumIEEE(key) % uint32(n))
 }
 
-//line README.md:238
-func TestAnswer(t *testing.T) {
-	require.NoError(t, grade.Partitioner(partitionAnswer, "-test.run=^TestAnswer$"))
-	require.True(t, streamplug.Partitioner(partitionAnswer, 6).OK())
-}
-
-//line README.md:398
+//line README.md:395
 func cellBodyChange1() {
 	printMoved(topic.CRC32, 4)
 	printMoved(topic.SHA256, 4)
@@ -312,15 +307,23 @@ func cellBodyChange1() {
 	printMoved(topic.Murmur2, 8)
 }
 
-//line README.md:425
+//line README.md:422
 func TestChange1(t *testing.T) { cell.Run(t, 10) }
 
-//line README.md:260
+//line README.md:257
 func cellBodyChange2() {
 	const partitions = 6
-	streamplug.Partitioner(partitionAnswer, partitions)
+	streamplug.Partitioner(partitionForAnswer, partitions)
 	streamplug.Partitioner(takeTurns, partitions)
 }
 
-//line README.md:279
+//line README.md:276
 func TestChange2(t *testing.T) { cell.Run(t, 11) }
+
+//line README.md:199
+func cellBodyChange3() {
+	lab.Grade(func() error { return grade.Partitioner(partitionForAnswer) })
+}
+
+//line README.md:199
+func TestChange3(t *testing.T) { cell.Run(t, 12) }

@@ -31,7 +31,7 @@ SendAsync  requests:   1, fsyncs:   1`},
 board reads       [3 4 5]
 after the restart [3 4 5]
 billing reads     [0 1 2]`},
-		{Number: 4, Body: cell04, Source: "README.md:210", Want: "NOT STARTED: write consumeAll"},
+		{Number: 4, Body: cell04, Source: "README.md:212", Want: "NOT STARTED: write consumeAll"},
 		{Number: 5, Body: cell05, Source: "README.md:288", Want: `handle, then commit: [0 1 2 3 3 4 5 6 7 8]
 commit, then handle: [0 1 2 3 6 7 8]`},
 		{Number: 7, Body: cell07, Source: "README.md:337", Want: `consumeAll
@@ -50,12 +50,13 @@ committing the position: consumer: cannot commit offset 3 for board in flights/0
 records past the end: 0`},
 		{Number: 10, Changes: 7, Fails: false, Body: cellBodyChange1, Source: "README.md:372", Want: `  starts at offset 1000, bills 0 flights, and returns
   DAMAGE: 870 of 1000 flights are never billed`},
-		{Number: 11, Changes: 7, Fails: false, Body: cellBodyChange2, Source: "README.md:353", Want: `consumeAnswer
+		{Number: 11, Changes: 7, Fails: false, Body: cellBodyChange2, Source: "README.md:353", Want: `consumeAll
   starts at offset 0, bills 130 flights, and is killed
   starts at offset 100, bills 375 flights, and is killed
   starts at offset 450, bills 540 flights, and is killed
   starts at offset 950, bills 50 flights, and returns
   OK: every flight is billed, 95 of them more than once`},
+		{Number: 12, Changes: 4, Fails: false, Body: cellBodyChange3, Source: "README.md:203", Want: "PASSED"},
 	})
 }
 
@@ -189,17 +190,17 @@ func TestASmallConsumer(t *testing.T) { cell.Run(t, 3) }
 // c.Fetch(ctx, n) returns ([]record.Record, error): up to n records, or none at the end of the log.
 // It moves the position past all of them. c.Commit(ctx) saves the position and returns an error.
 //
-//line README.md:203
+//line README.md:205
 func consumeAll(c *stream.Consumer, handle func(record.Record)) {
 	panic(lab.YourTurn("write consumeAll"))
 }
 
 func cell04() {
-//line README.md:210
+//line README.md:212
 	lab.Grade(func() error { return grade.ConsumerLoop(consumeAll) })
 }
 
-//line README.md:210
+//line README.md:212
 func TestExerciseALoopThatLosesNothing(t *testing.T) { cell.Run(t, 4) }
 
 //line README.md:258
@@ -299,8 +300,8 @@ func cell09() {
 //line README.md:428
 func TestReplay(t *testing.T) { cell.Run(t, 9) }
 
-//line README.md:235
-func consumeAnswer(c *stream.Consumer, handle func(record.Record)) {
+//line README.md:237
+func consumeAllAnswer(c *stream.Consumer, handle func(record.Record)) {
 	for {
 		records := lab.Must(c.Fetch(ctx, 50))
 		if len(records) == 0 {
@@ -312,9 +313,6 @@ func consumeAnswer(c *stream.Consumer, handle func(record.Record)) {
 		lab.Check(c.Commit(ctx))
 	}
 }
-
-//line README.md:248
-func TestAnswer(t *testing.T) { require.NoError(t, grade.ConsumerLoop(consumeAnswer)) }
 
 //line README.md:328
 func commitOnceChange1(c *stream.Consumer, handle func(record.Record)) {
@@ -339,9 +337,17 @@ func TestChange1(t *testing.T) { cell.Run(t, 10) }
 //line README.md:336
 func cellBodyChange2() {
 	killAt := []int64{130, 475, 990}
-	streamplug.ConsumerLoop(consumeAnswer, killAt...)
+	streamplug.ConsumerLoop(consumeAllAnswer, killAt...)
 	streamplug.ConsumerLoop(commitOnce, killAt...)
 }
 
 //line README.md:353
 func TestChange2(t *testing.T) { cell.Run(t, 11) }
+
+//line README.md:203
+func cellBodyChange3() {
+	lab.Grade(func() error { return grade.ConsumerLoop(consumeAllAnswer) })
+}
+
+//line README.md:203
+func TestChange3(t *testing.T) { cell.Run(t, 12) }

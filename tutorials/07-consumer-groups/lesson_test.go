@@ -51,8 +51,8 @@ a -> coordinator: SyncGroup
 a <- coordinator: partitions [0 2]
 b -> coordinator: SyncGroup
 b <- coordinator: partitions [1 3]`},
-		{Number: 7, Body: cell07, Source: "README.md:377", Want: "NOT STARTED: write assign"},
-		{Number: 8, Body: cell08, Source: "README.md:448", Want: `assign
+		{Number: 7, Body: cell07, Source: "README.md:379", Want: "NOT STARTED: write assign"},
+		{Number: 8, Body: cell08, Source: "README.md:453", Want: `assign
   NOT STARTED: write assign, then run this cell again
 equalShares
   a reads  25 records from [flights/0]
@@ -61,11 +61,12 @@ equalShares
   DAMAGE: nobody reads the 75 records in [delays/0 delays/1 flights/3], and there is no error`},
 		{Number: 9, Changes: 6, Fails: false, Body: cellBodyChange1, Source: "README.md:337", Want: `b <- coordinator: partitions []
 b <- coordinator: partitions [2 3]`},
-		{Number: 10, Changes: 8, Fails: false, Body: cellBodyChange2, Source: "README.md:462", Want: `assignAnswer
+		{Number: 10, Changes: 8, Fails: false, Body: cellBodyChange2, Source: "README.md:467", Want: `assign
   a reads  50 records from [flights/0 flights/2]
   b reads  50 records from [flights/1 flights/3]
   c reads  50 records from [delays/0 delays/1]
   OK: each of the 150 records is read by exactly one member`},
+		{Number: 11, Changes: 7, Fails: false, Body: cellBodyChange3, Source: "README.md:368", Want: "PASSED"},
 	})
 }
 
@@ -263,20 +264,20 @@ func TestTwoLiveConsumers(t *testing.T) { cell.Run(t, 6) }
 // members is sorted by name, and counts has each topic's number of partitions.
 // The result maps a member's name to its partitions.
 //
-//line README.md:368
+//line README.md:370
 func assign(members []group.Subscriber, counts map[string]int) map[string][]group.Partition {
 	panic(lab.YourTurn("write assign"))
 }
 
 func cell07() {
-//line README.md:377
+//line README.md:379
 	lab.Grade(func() error { return grade.Assignor(assign) })
 }
 
-//line README.md:377
+//line README.md:379
 func TestExerciseAnAssignor(t *testing.T) { cell.Run(t, 7) }
 
-//line README.md:436
+//line README.md:441
 func equalShares(members []group.Subscriber, counts map[string]int) map[string][]group.Partition {
 	out := map[string][]group.Partition{}
 	for topic, n := range counts {
@@ -289,15 +290,15 @@ func equalShares(members []group.Subscriber, counts map[string]int) map[string][
 }
 
 func cell08() {
-//line README.md:448
+//line README.md:453
 	kafkaplug.Assignor(assign)
 	kafkaplug.Assignor(equalShares)
 }
 
-//line README.md:448
+//line README.md:453
 func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 8) }
 
-//line README.md:402
+//line README.md:409
 func assignAnswer(members []group.Subscriber, counts map[string]int) map[string][]group.Partition {
 	out := map[string][]group.Partition{}
 	for _, topic := range slices.Sorted(maps.Keys(counts)) {
@@ -316,9 +317,6 @@ func assignAnswer(members []group.Subscriber, counts map[string]int) map[string]
 	return out
 }
 
-//line README.md:420
-func TestAnswer(t *testing.T) { require.NoError(t, grade.Assignor(assignAnswer)) }
-
 //line README.md:288
 func cellBodyChange1() {
 	g := livegroup.Start(4)
@@ -332,11 +330,19 @@ func cellBodyChange1() {
 //line README.md:337
 func TestChange1(t *testing.T) { cell.Run(t, 9) }
 
-//line README.md:447
+//line README.md:452
 func cellBodyChange2() {
 	kafkaplug.Assignor(assignAnswer)
 	kafkaplug.Assignor(equalShares)
 }
 
-//line README.md:462
+//line README.md:467
 func TestChange2(t *testing.T) { cell.Run(t, 10) }
+
+//line README.md:368
+func cellBodyChange3() {
+	lab.Grade(func() error { return grade.Assignor(assignAnswer) })
+}
+
+//line README.md:368
+func TestChange3(t *testing.T) { cell.Run(t, 11) }

@@ -61,15 +61,16 @@ read  00 00 01 84 00 00 00 07 00 00`},
 		{Number: 7, Body: cell07, Source: "README.md:331", Want: `error NONE, high watermark 2
 sent 78 bytes, fetched 78
 base_offset changed from 00 00 00 00 00 00 00 00 to 00 00 00 00 00 00 00 01`},
-		{Number: 8, Body: cell08, Source: "README.md:393", Want: "NOT STARTED: write readFrame"},
-		{Number: 9, Body: cell09, Source: "README.md:455", Want: `readFrame
+		{Number: 8, Body: cell08, Source: "README.md:395", Want: "NOT STARTED: write readFrame"},
+		{Number: 9, Body: cell09, Source: "README.md:457", Want: `readFrame
   NOT STARTED: write readFrame, then run this cell again
 oneRead
   DAMAGE: the consumer loses its place after 0 flights: the read of response 1 does not end where the frame does`},
 		{Number: 10, Changes: 5, Fails: true, Body: cellBodyChange1, Source: "README.md:239", Want: "panic: the broker closed the connection…"},
-		{Number: 11, Changes: 9, Fails: false, Body: cellBodyChange2, Source: "README.md:468", Want: `readFrameAnswer
+		{Number: 11, Changes: 9, Fails: false, Body: cellBodyChange2, Source: "README.md:470", Want: `readFrame
   1000 flights arrive in 10 responses, and every checksum matches
   OK: a broken connection and an oversized response are reported too`},
+		{Number: 12, Changes: 8, Fails: false, Body: cellBodyChange3, Source: "README.md:382", Want: "PASSED"},
 	})
 }
 
@@ -277,25 +278,25 @@ func cell07() {
 //line README.md:331
 func TestFetchReadItBack(t *testing.T) { cell.Run(t, 7) }
 
-//line README.md:386
-var be = binary.BigEndian
-
 //line README.md:388
 func readFrame(r io.Reader, limit int) ([]byte, error) {
 	panic(lab.YourTurn("write readFrame"))
 }
 
+//line README.md:392
+var be = binary.BigEndian
+
 func cell08() {
-//line README.md:393
+//line README.md:395
 	lab.Grade(func() error { return grade.FrameReader(readFrame) })
 }
 
-//line README.md:393
+//line README.md:395
 func TestExerciseReadAFrame(t *testing.T) { cell.Run(t, 8) }
 
 // oneRead assumes that each Read returns one whole message.
 //
-//line README.md:447
+//line README.md:449
 func oneRead(r io.Reader, limit int) ([]byte, error) {
 	buffer := make([]byte, 4+limit)
 	n, err := r.Read(buffer)
@@ -303,17 +304,17 @@ func oneRead(r io.Reader, limit int) ([]byte, error) {
 }
 
 func cell09() {
-//line README.md:455
+//line README.md:457
 	broker := startBroker()
 	defer lab.StopBroker("08-wire")
 	plug.FrameReader(readFrame, broker)
 	plug.FrameReader(oneRead, broker)
 }
 
-//line README.md:455
+//line README.md:457
 func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 9) }
 
-//line README.md:418
+//line README.md:422
 func readFrameAnswer(r io.Reader, limit int) ([]byte, error) {
 	var prefix [4]byte
 	if _, err := io.ReadFull(r, prefix[:]); err != nil {
@@ -330,9 +331,6 @@ func readFrameAnswer(r io.Reader, limit int) ([]byte, error) {
 	}
 	return body, err
 }
-
-//line README.md:435
-func TestAnswer(t *testing.T) { require.NoError(t, grade.FrameReader(readFrameAnswer)) }
 
 //line README.md:194
 func produceRequestChange1(batch []byte) *rawkafka.Message {
@@ -359,7 +357,7 @@ func cellBodyChange1() {
 //line README.md:239
 func TestChange1(t *testing.T) { cell.Run(t, 10) }
 
-//line README.md:454
+//line README.md:456
 func cellBodyChange2() {
 	broker := startBroker()
 	defer lab.StopBroker("08-wire")
@@ -367,5 +365,13 @@ func cellBodyChange2() {
 	plug.FrameReader(oneRead, broker)
 }
 
-//line README.md:468
+//line README.md:470
 func TestChange2(t *testing.T) { cell.Run(t, 11) }
+
+//line README.md:382
+func cellBodyChange3() {
+	lab.Grade(func() error { return grade.FrameReader(readFrameAnswer) })
+}
+
+//line README.md:382
+func TestChange3(t *testing.T) { cell.Run(t, 12) }

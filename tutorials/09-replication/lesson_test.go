@@ -38,8 +38,8 @@ only broker 1 accepts writes
    broker 1  down               HW 2  0:DTW-ATL  1:ORD-LGA
    broker 2  leader, ISR [2 3]  HW 1  0:DTW-ATL
    broker 3  follower           HW 2  0:DTW-ATL  1:ORD-LGA`},
-		{Number: 4, Body: cell04, Source: "README.md:238", Want: "NOT STARTED: write highWatermark"},
-		{Number: 5, Body: cell05, Source: "README.md:280", Want: `LOST: a consumer has read ORD-LGA at offset 1,
+		{Number: 4, Body: cell04, Source: "README.md:240", Want: "NOT STARTED: write highWatermark"},
+		{Number: 5, Body: cell05, Source: "README.md:282", Want: `LOST: a consumer has read ORD-LGA at offset 1,
 but the new leader, broker 2, does not have it.
 1. Every live replica stores DTW-ATL, and it is acknowledged
    highWatermark([1 0 0]) returned 1
@@ -55,9 +55,9 @@ but the new leader, broker 2, does not have it.
    broker 1  down               HW 2  0:DTW-ATL  1:ORD-LGA
    broker 2  leader, ISR [2 3]  HW 1  0:DTW-ATL
    broker 3  follower           HW 2  0:DTW-ATL  1:ORD-LGA`},
-		{Number: 6, Body: cell06, Source: "README.md:339", Want: "NOT STARTED: write highWatermark, then run this cell again"},
-		{Number: 7, Body: cell07, Source: "README.md:382", Want: "NOT STARTED: write highWatermark, then run this cell again"},
-		{Number: 8, Body: cell08, Source: "README.md:411", Want: `1. A consumer reads [DTW-ATL]
+		{Number: 6, Body: cell06, Source: "README.md:341", Want: "NOT STARTED: write highWatermark, then run this cell again"},
+		{Number: 7, Body: cell07, Source: "README.md:384", Want: "NOT STARTED: write highWatermark, then run this cell again"},
+		{Number: 8, Body: cell08, Source: "README.md:413", Want: `1. A consumer reads [DTW-ATL]
    broker 1  leader, ISR [1 2 3]  HW 1  0:DTW-ATL  1:ORD-LGA
    broker 2  follower             HW 1  0:DTW-ATL
    broker 3  follower             HW 1  0:DTW-ATL  1:ORD-LGA
@@ -65,20 +65,20 @@ but the new leader, broker 2, does not have it.
    broker 1  down               HW 1  0:DTW-ATL  1:ORD-LGA
    broker 2  leader, ISR [2 3]  HW 1  0:DTW-ATL
    broker 3  follower           HW 1  0:DTW-ATL  1:ORD-LGA`},
-		{Number: 10, Body: cell10, Source: "README.md:521", Want: `delay   0 ms: the write takes   2 ms, ISR [1 2 3]
+		{Number: 10, Body: cell10, Source: "README.md:523", Want: `delay   0 ms: the write takes   2 ms, ISR [1 2 3]
 delay 100 ms: the write takes 202 ms, ISR [1 2 3]
 delay 150 ms: the write takes 252 ms, ISR [1 2]
 delay 150 ms: the write takes   2 ms, ISR [1 2]
 after the network recovers: ISR [1 2 3]`},
-		{Number: 11, Body: cell11, Source: "README.md:579", Want: `min.insync.replicas=1: log [BOS-DCA], error: <nil>
+		{Number: 11, Body: cell11, Source: "README.md:581", Want: `min.insync.replicas=1: log [BOS-DCA], error: <nil>
 min.insync.replicas=2: log [], error: replica: not enough in-sync replicas: have 1 (ISR [1]), need 2; nothing was stored`},
-		{Number: 12, Body: cell12, Source: "README.md:635", Want: `Playground: sandbox
+		{Number: 12, Body: cell12, Source: "README.md:637", Want: `Playground: sandbox
 broker 1, leader:  a (epoch 0)
 broker 2, follower:  a (epoch 0)
 broker 3, follower:  a (epoch 0)`},
-		{Number: 13, Changes: 5, Fails: false, Body: cellBodyChange1, Source: "README.md:314", Want: `LOST: a consumer has read ORD-LGA at offset 1,
+		{Number: 13, Changes: 5, Fails: false, Body: cellBodyChange1, Source: "README.md:316", Want: `LOST: a consumer has read ORD-LGA at offset 1,
 …highWatermark([2 1 2]) returned 2`},
-		{Number: 14, Changes: 6, Fails: false, Body: cellBodyChange2, Source: "README.md:346", Want: `KEPT: no committed record was lost. In the end a consumer reads [DTW-ATL ORD-LGA].
+		{Number: 14, Changes: 6, Fails: false, Body: cellBodyChange2, Source: "README.md:348", Want: `KEPT: no committed record was lost. In the end a consumer reads [DTW-ATL ORD-LGA].
 1. Every live replica stores DTW-ATL, and it is acknowledged
    highWatermark([1 1 1]) returned 1
 2. Broker 1 stores ORD-LGA
@@ -97,7 +97,8 @@ broker 3, follower:  a (epoch 0)`},
    broker 1  follower             HW 2  0:DTW-ATL  1:ORD-LGA
    broker 2  leader, ISR [1 2 3]  HW 2  0:DTW-ATL  1:ORD-LGA
    broker 3  follower             HW 2  0:DTW-ATL  1:ORD-LGA`},
-		{Number: 15, Changes: 7, Fails: false, Body: cellBodyChange3, Source: "README.md:389", Want: "KEPT: none of 40 random schedules lost a committed record. That is evidence, not proof."},
+		{Number: 15, Changes: 7, Fails: false, Body: cellBodyChange3, Source: "README.md:391", Want: "KEPT: none of 40 random schedules lost a committed record. That is evidence, not proof."},
+		{Number: 16, Changes: 4, Fails: false, Body: cellBodyChange4, Source: "README.md:230", Want: "PASSED"},
 	})
 }
 
@@ -256,56 +257,56 @@ func cell03() {
 //line README.md:195
 func TestTrustTheLeadersDisk(t *testing.T) { cell.Run(t, 3) }
 
-//line README.md:233
+//line README.md:235
 func highWatermark(ends []int) int {
 	panic(lab.YourTurn("write highWatermark"))
 }
 
 func cell04() {
-//line README.md:238
+//line README.md:240
 	lab.Grade(func() error { return grade.HighWatermark(highWatermark) })
 }
 
-//line README.md:238
+//line README.md:240
 func TestExerciseWhatIsSafeToCommit(t *testing.T) { cell.Run(t, 4) }
 
 func cell05() {
-//line README.md:280
+//line README.md:282
 	trial.HighWatermark(leaderHasIt).Replay().Show()
 }
 
-//line README.md:280
+//line README.md:282
 func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 5) }
 
 func cell06() {
-//line README.md:339
+//line README.md:341
 	trial.HighWatermark(highWatermark).Replay().Show()
 }
 
-//line README.md:339
+//line README.md:341
 func TestYourCodeInTheEngine2(t *testing.T) { cell.Run(t, 6) }
 
 func cell07() {
-//line README.md:382
+//line README.md:384
 	trial.HighWatermark(highWatermark).Search(40).Show()
 }
 
-//line README.md:382
+//line README.md:384
 func TestYourCodeInTheEngine3(t *testing.T) { cell.Run(t, 7) }
 
-//line README.md:408
+//line README.md:410
 func wholeISRHasIt(ends []int) int { return slices.Min(ends) }
 
 func cell08() {
-//line README.md:411
+//line README.md:413
 	_, _, story := leaderDies(wholeISRHasIt)
 	story.Show()
 }
 
-//line README.md:411
+//line README.md:413
 func TestFixIt(t *testing.T) { cell.Run(t, 8) }
 
-//line README.md:464
+//line README.md:466
 func TestL09_ALeaderGivesOneOrder(t *testing.T) {
 	logs := twoWrites(1, 1)
 	require.Equal(t, logs[1], logs[2])
@@ -313,7 +314,7 @@ func TestL09_ALeaderGivesOneOrder(t *testing.T) {
 	require.NotEqual(t, logs[1][0], logs[2][0], "control: without a leader")
 }
 
-//line README.md:471
+//line README.md:473
 func TestL09_CommittedRecordsSurviveTheLeader(t *testing.T) {
 	before, after, _ := leaderDies(wholeISRHasIt)
 	require.Equal(t, []string{"DTW-ATL"}, before)
@@ -331,12 +332,12 @@ func TestL09_CommittedRecordsSurviveTheLeader(t *testing.T) {
 		"control: real brokers lose it too")
 }
 
-//line README.md:510
+//line README.md:512
 var flights = stage.Partition{Topic: "flights", ID: 0}
 
 // open starts a cluster, of three brokers by default. The partition is on brokers 1, 2 and 3, and broker 1 leads.
 //
-//line README.md:512
+//line README.md:514
 func open(options stage.Options) *stage.Stage {
 	const partitions, replicationFactor = 1, 3
 	s := stage.Open(options)
@@ -345,7 +346,7 @@ func open(options stage.Options) *stage.Stage {
 }
 
 func cell10() {
-//line README.md:521
+//line README.md:523
 	s := open(stage.Options{LagTimeout: 250 * time.Millisecond})
 	for _, delay := range []time.Duration{0, 100, 150, 150} {
 		s.Slow(3, delay*time.Millisecond)
@@ -358,10 +359,10 @@ func cell10() {
 	fmt.Println("after the network recovers: ISR", s.ISR(flights))
 }
 
-//line README.md:521
+//line README.md:523
 func TestASlowFollower(t *testing.T) { cell.Run(t, 10) }
 
-//line README.md:568
+//line README.md:570
 func writeAlone(minInSync int) ([]string, error) {
 	// The controller stores its decisions on a majority of the brokers, so we add two that stay up.
 	s := open(stage.Options{Brokers: 5, MinInSync: minInSync})
@@ -373,51 +374,56 @@ func writeAlone(minInSync int) ([]string, error) {
 }
 
 func cell11() {
-//line README.md:579
+//line README.md:581
 	for _, minInSync := range []int{1, 2} {
 		log, err := writeAlone(minInSync)
 		fmt.Printf("min.insync.replicas=%d: log %v, error: %v\n", minInSync, log, err)
 	}
 }
 
-//line README.md:579
+//line README.md:581
 func TestHowSmallMayTheISRGet(t *testing.T) { cell.Run(t, 11) }
 
 func cell12() {
-//line README.md:635
+//line README.md:637
 	film.Playground("sandbox")
 }
 
-//line README.md:635
+//line README.md:637
 func TestTryItYourself(t *testing.T) { cell.Run(t, 12) }
 
-//line README.md:263
-func smallestEnd(ends []int) int { return slices.Min(ends) }
+//line README.md:267
+func highWatermarkAnswer(ends []int) int { return slices.Min(ends) }
 
-//line README.md:265
-func TestAnswer(t *testing.T) { require.NoError(t, grade.HighWatermark(smallestEnd)) }
-
-//line README.md:279
+//line README.md:281
 func cellBodyChange1() {
 	majority := func(ends []int) int { return slices.Sorted(slices.Values(ends))[(len(ends)-1)/2] }
 	trial.HighWatermark(majority).Replay().Show()
 }
 
-//line README.md:314
+//line README.md:316
 func TestChange1(t *testing.T) { cell.Run(t, 13) }
 
-//line README.md:338
+//line README.md:340
 func cellBodyChange2() {
-	trial.HighWatermark(smallestEnd).Replay().Show()
+	trial.HighWatermark(highWatermarkAnswer).Replay().Show()
 }
 
-//line README.md:346
+//line README.md:348
 func TestChange2(t *testing.T) { cell.Run(t, 14) }
 
-//line README.md:381
+//line README.md:383
 func cellBodyChange3() {
-	trial.HighWatermark(smallestEnd).Search(40).Show()
+	trial.HighWatermark(highWatermarkAnswer).Search(40).Show()
 }
 
-//line README.md:389
+//line README.md:391
 func TestChange3(t *testing.T) { cell.Run(t, 15) }
+
+//line README.md:230
+func cellBodyChange4() {
+	lab.Grade(func() error { return grade.HighWatermark(highWatermarkAnswer) })
+}
+
+//line README.md:230
+func TestChange4(t *testing.T) { cell.Run(t, 16) }

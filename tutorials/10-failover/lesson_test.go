@@ -33,7 +33,7 @@ func TestMain(m *testing.M) {
    broker 1  leader, ISR [1 3], epoch 2  HW 3  0:DTW-ATL(e0)  1:BOS-DCA(e0)  2:JFK-MIA(e0)
    broker 2  down                        HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
    broker 3  follower, epoch 2           HW 3  0:DTW-ATL(e0)  1:LAX-SJC(e1)  2:JFK-MIA(e0)`},
-		{Number: 3, Body: cell03, Source: "README.md:173", Want: "NOT STARTED: write chooseLeader"},
+		{Number: 3, Body: cell03, Source: "README.md:175", Want: "NOT STARTED: write chooseLeader"},
 		{Number: 4, Body: cell04, Source: "README.md:230", Want: `LOST: a consumer has read LAX-SJC at offset 1,
 but the new leader, broker 1, has BOS-DCA there.
 1. Every live replica stores DTW-ATL, and it is acknowledged
@@ -112,6 +112,7 @@ Record b was acknowledged with acks=all and is lost: broker 3 never had it, and 
    broker 2  follower, epoch 2             HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
    broker 3  leader, ISR [1 2 3], epoch 2  HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)`},
 		{Number: 15, Changes: 6, Fails: false, Body: cellBodyChange3, Source: "README.md:327", Want: "KEPT: none of 40 random schedules lost a committed record. That is evidence, not proof."},
+		{Number: 16, Changes: 3, Fails: false, Body: cellBodyChange4, Source: "README.md:157", Want: "PASSED"},
 	})
 }
 
@@ -206,17 +207,17 @@ func TestElectTheLongestLog(t *testing.T) { cell.Run(t, 2) }
 //		LogEndOffset int
 //	}
 //
-//line README.md:160
+//line README.md:162
 func chooseLeader(candidates []grade.Candidate) int {
 	panic(lab.YourTurn("write chooseLeader"))
 }
 
 func cell03() {
-//line README.md:173
+//line README.md:175
 	lab.Grade(func() error { return grade.Election(chooseLeader) })
 }
 
-//line README.md:173
+//line README.md:175
 func TestExerciseChooseTheLeader(t *testing.T) { cell.Run(t, 3) }
 
 //line README.md:220
@@ -389,8 +390,8 @@ func cell12() {
 //line README.md:634
 func TestTryItYourself(t *testing.T) { cell.Run(t, 12) }
 
-//line README.md:199
-func anyInSync(candidates []grade.Candidate) int {
+//line README.md:201
+func chooseLeaderAnswer(candidates []grade.Candidate) int {
 	for _, c := range candidates {
 		if c.Alive && c.InSync {
 			return c.ID
@@ -398,9 +399,6 @@ func anyInSync(candidates []grade.Candidate) int {
 	}
 	return 0
 }
-
-//line README.md:208
-func TestAnswer(t *testing.T) { require.NoError(t, grade.Election(anyInSync)) }
 
 //line README.md:394
 func lateResponseChange1(accept func(own, message int) bool) (read []string, story storyboard.Story) {
@@ -433,7 +431,7 @@ func TestChange1(t *testing.T) { cell.Run(t, 13) }
 
 //line README.md:273
 func cellBodyChange2() {
-	trial.Election(anyInSync).Replay().Show()
+	trial.Election(chooseLeaderAnswer).Replay().Show()
 }
 
 //line README.md:281
@@ -441,8 +439,16 @@ func TestChange2(t *testing.T) { cell.Run(t, 14) }
 
 //line README.md:319
 func cellBodyChange3() {
-	trial.Election(anyInSync).Search(40).Show()
+	trial.Election(chooseLeaderAnswer).Search(40).Show()
 }
 
 //line README.md:327
 func TestChange3(t *testing.T) { cell.Run(t, 15) }
+
+//line README.md:157
+func cellBodyChange4() {
+	lab.Grade(func() error { return grade.Election(chooseLeaderAnswer) })
+}
+
+//line README.md:157
+func TestChange4(t *testing.T) { cell.Run(t, 16) }

@@ -47,7 +47,7 @@ func TestMain(m *testing.M) {
 		{Number: 3, Body: cell03, Source: "README.md:172", Want: `[0 0 0 0] names epoch 0, and hears: epoch 0 ends at 3
 [0 0]     names epoch 0, and hears: epoch 0 ends at 3
 [0 1 1]   names epoch 1, and hears: epoch 0 ends at 3`},
-		{Number: 4, Body: cell04, Source: "README.md:223", Want: "NOT STARTED: write truncateTo"},
+		{Number: 4, Body: cell04, Source: "README.md:225", Want: "NOT STARTED: write truncateTo"},
 		{Number: 5, Body: cell05, Source: "README.md:272", Want: "NOT STARTED: write truncateTo, then run this cell again"},
 		{Number: 6, Body: cell06, Source: "README.md:317", Want: `LOST: a consumer has read BOS-DCA at offset 1,
 but the new leader, broker 2, has LAX-SJC there.
@@ -146,6 +146,7 @@ a consumer reads [DTW-ATL BOS-DCA JFK-MIA LAX-SJC]`},
    broker 2  leader, ISR [1 2 3], epoch 3  HW 2  0:DTW-ATL(e0)  1:BOS-DCA(e0)
    broker 3  follower, epoch 3             HW 2  0:DTW-ATL(e0)  1:BOS-DCA(e0)`},
 		{Number: 17, Changes: 8, Fails: false, Body: cellBodyChange4, Source: "README.md:423", Want: "KEPT: none of 40 random schedules lost a committed record. That is evidence, not proof."},
+		{Number: 18, Changes: 4, Fails: false, Body: cellBodyChange5, Source: "README.md:214", Want: "PASSED"},
 	})
 }
 
@@ -244,17 +245,17 @@ func TestThirdTryCompareEpochs(t *testing.T) { cell.Run(t, 3) }
 
 // epochs[i] is the epoch of the follower's record at offset i, for example [0 0 2]. It is never empty.
 //
-//line README.md:217
+//line README.md:219
 func truncateTo(epochs []int, epoch, end int) int {
 	panic(lab.YourTurn("write truncateTo"))
 }
 
 func cell04() {
-//line README.md:223
+//line README.md:225
 	lab.Grade(func() error { return grade.Truncation(truncateTo) })
 }
 
-//line README.md:223
+//line README.md:225
 func TestExerciseTruncateByEpoch(t *testing.T) { cell.Run(t, 4) }
 
 func cell05() {
@@ -407,17 +408,14 @@ func cell13() {
 //line README.md:689
 func TestTryItYourself(t *testing.T) { cell.Run(t, 13) }
 
-//line README.md:249
-func earlierEnd(epochs []int, epoch, end int) int {
+//line README.md:251
+func truncateToAnswer(epochs []int, epoch, end int) int {
 	own := 0
 	for own < len(epochs) && epochs[own] <= epoch {
 		own++
 	}
 	return min(own, end)
 }
-
-//line README.md:257
-func TestAnswer(t *testing.T) { require.NoError(t, grade.Truncation(earlierEnd)) }
 
 //line README.md:625
 func cellBodyChange1() {
@@ -429,7 +427,7 @@ func TestChange1(t *testing.T) { cell.Run(t, 14) }
 
 //line README.md:271
 func cellBodyChange2() {
-	trial.Truncation(earlierEnd).Replay().Show()
+	trial.Truncation(truncateToAnswer).Replay().Show()
 }
 
 //line README.md:279
@@ -438,7 +436,7 @@ func TestChange2(t *testing.T) { cell.Run(t, 15) }
 //line README.md:366
 func cellBodyChange3() {
 	failure := trial.Truncation(leadersEnd).Replay()
-	trial.Truncation(earlierEnd).Rerun(failure).Show()
+	trial.Truncation(truncateToAnswer).Rerun(failure).Show()
 }
 
 //line README.md:375
@@ -446,8 +444,16 @@ func TestChange3(t *testing.T) { cell.Run(t, 16) }
 
 //line README.md:415
 func cellBodyChange4() {
-	trial.Truncation(earlierEnd).Search(40).Show()
+	trial.Truncation(truncateToAnswer).Search(40).Show()
 }
 
 //line README.md:423
 func TestChange4(t *testing.T) { cell.Run(t, 17) }
+
+//line README.md:214
+func cellBodyChange5() {
+	lab.Grade(func() error { return grade.Truncation(truncateToAnswer) })
+}
+
+//line README.md:214
+func TestChange5(t *testing.T) { cell.Run(t, 18) }

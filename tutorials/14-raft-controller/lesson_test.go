@@ -33,7 +33,7 @@ voter 3 is refused in term 4
 voter 1 is refused in term 5
 voter 3 is refused in term 6
 STUCK: nobody is elected`},
-		{Number: 6, Body: cell06, Source: "README.md:261", Want: "NOT STARTED: write grant"},
+		{Number: 6, Body: cell06, Source: "README.md:263", Want: "NOT STARTED: write grant"},
 		{Number: 7, Body: cell07, Source: "README.md:304", Want: "NOT STARTED: write grant, then run this cell again"},
 		{Number: 9, Body: cell09, Source: "README.md:395", Want: `broker 1  dies (down)
 broker 2 → broker 3: pre-vote for term 2?
@@ -57,6 +57,7 @@ voter 1 has [flights(t1) gates(t1) crews(t1)]
 voter 3 has [flights(t1) alerts(t2)]
 voter 1 is refused in term 3
 KEPT: voter 3 wins term 4 with alerts`},
+		{Number: 15, Changes: 6, Fails: false, Body: cellBodyChange3, Source: "README.md:248", Want: "PASSED"},
 	})
 }
 
@@ -220,24 +221,24 @@ func TestThirdTryRequireBoth(t *testing.T) { cell.Run(t, 5) }
 //	CandidateTerm        the term that the candidate wants to win
 //	CandidateLastTerm, CandidateLastIndex
 //
-//line README.md:248
+//line README.md:250
 func grant(b controllertest.Ballot) bool {
 	panic(lab.YourTurn("write grant"))
 }
 
 func cell06() {
-//line README.md:261
+//line README.md:263
 	lab.Grade(func() error { return controllertest.TestVote(grant) })
 }
 
-//line README.md:261
+//line README.md:263
 func TestExerciseGrantAVote(t *testing.T) { cell.Run(t, 6) }
 
 func cell07() {
 //line README.md:304
 	plug.Run(func() {
-		fmt.Printf("-- one voter lags\n%s\n", elect(grant, oneVoterLags()))
-		fmt.Printf("-- the old controller returns\n%s\n", elect(grant, oldControllerReturns()))
+		plug.Printf("-- one voter lags\n%s\n", elect(grant, oneVoterLags()))
+		plug.Printf("-- the old controller returns\n%s\n", elect(grant, oldControllerReturns()))
 	})
 }
 
@@ -364,16 +365,13 @@ func TestL14_TheOldLeaderStopsBeforeTheNextStarts(t *testing.T) {
 	require.Zero(t, stopped, "control: without a lease it keeps going")
 }
 
-//line README.md:286
-func raftGrant(b controllertest.Ballot) bool {
+//line README.md:288
+func grantAnswer(b controllertest.Ballot) bool {
 	if b.CandidateLastTerm != b.LastTerm {
 		return oneVote(b) && b.CandidateLastTerm > b.LastTerm
 	}
 	return oneVote(b) && b.CandidateLastIndex >= b.LastIndex
 }
-
-//line README.md:293
-func TestAnswer(t *testing.T) { require.NoError(t, controllertest.TestVote(raftGrant)) }
 
 //line README.md:157
 func oldControllerReturnsChange1() (survivors []*Voter) {
@@ -397,10 +395,18 @@ func TestChange1(t *testing.T) { cell.Run(t, 13) }
 //line README.md:303
 func cellBodyChange2() {
 	plug.Run(func() {
-		fmt.Printf("-- one voter lags\n%s\n", elect(raftGrant, oneVoterLags()))
-		fmt.Printf("-- the old controller returns\n%s\n", elect(raftGrant, oldControllerReturns()))
+		plug.Printf("-- one voter lags\n%s\n", elect(grantAnswer, oneVoterLags()))
+		plug.Printf("-- the old controller returns\n%s\n", elect(grantAnswer, oldControllerReturns()))
 	})
 }
 
 //line README.md:314
 func TestChange2(t *testing.T) { cell.Run(t, 14) }
+
+//line README.md:248
+func cellBodyChange3() {
+	lab.Grade(func() error { return controllertest.TestVote(grantAnswer) })
+}
+
+//line README.md:248
+func TestChange3(t *testing.T) { cell.Run(t, 15) }

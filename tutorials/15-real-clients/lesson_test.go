@@ -34,7 +34,8 @@ retries=100  acknowledged: true   topic [a b b]`},
 lost response      topic [a b], error <nil>
 network partition  topic [a b], error <nil>
 full disk          topic [a b], error <nil>`},
-		{Number: 7, Body: cell07, Source: "README.md:340", Want: "NOT STARTED: write respond"},
+		{Number: 7, Body: cell07, Source: "README.md:342", Want: "NOT STARTED: write respond"},
+		{Number: 8, Changes: 7, Fails: false, Body: cellBodyChange1, Source: "README.md:335", Want: "PASSED"},
 	})
 }
 
@@ -229,20 +230,20 @@ func TestL15_IdempotenceMakesRetriesSafe(t *testing.T) {
 	require.Contains(t, fmt.Sprint(plain), "b b", "control: without idempotence the retry is a duplicate")
 }
 
-//line README.md:335
+//line README.md:337
 func respond(key, version int16, correlationID, port int32) lab.Message {
 	panic(lab.YourTurn("write respond"))
 }
 
 func cell07() {
-//line README.md:340
+//line README.md:342
 	lab.Grade(func() error { return kafkagrade.Handshake(respond) })
 }
 
-//line README.md:340
+//line README.md:342
 func TestExerciseBeABroker(t *testing.T) { cell.Run(t, 7) }
 
-//line README.md:365
+//line README.md:367
 func respondAnswer(key, version int16, correlationID, port int32) lab.Message {
 	m := lab.Message{}.Int32(correlationID)
 	switch {
@@ -263,5 +264,10 @@ func respondAnswer(key, version int16, correlationID, port int32) lab.Message {
 	return nil
 }
 
-//line README.md:385
-func TestAnswer(t *testing.T) { require.NoError(t, kafkagrade.Handshake(respondAnswer)) }
+//line README.md:335
+func cellBodyChange1() {
+	lab.Grade(func() error { return kafkagrade.Handshake(respondAnswer) })
+}
+
+//line README.md:335
+func TestChange1(t *testing.T) { cell.Run(t, 8) }

@@ -34,7 +34,7 @@ appends per second: … with one writer, … with 64`},
 one fsync each: 10 at 50, 10 at 80, 10 at 100, 108 at 101, 504 at 105, 999 at 110, 2484 at 125, 4956 at 150, 10894 at 210,
 shared fsyncs: 10 at 50, 10 at 80, 10 at 100, 19 at 101, 20 at 105, 20 at 110, 20 at 125, 20 at 150, 20 at 210`},
 		{Number: 5, Body: cell05, Source: "README.md:262", Want: "acknowledged: 8, survived: …"},
-		{Number: 7, Body: cell07, Source: "README.md:318", Want: "NOT STARTED: write group"},
+		{Number: 7, Body: cell07, Source: "README.md:320", Want: "NOT STARTED: write group"},
 		{Number: 8, Body: cell08, Source: "README.md:393", Want: "NOT STARTED: write group, then run this cell again"},
 		{Number: 10, Body: cell10, Source: "README.md:522", Want: `closed loop:    900 appends, p50   10 ms, p99   10 ms, max 1010 ms
 open loop:      800 appends, p50   10 ms, p99  990 ms, max 1010 ms
@@ -51,6 +51,7 @@ closed loop's p99: 10 at 0, 10 at 10`},
 longest wait: 20ms, bound of two flushes: 20ms
 --- PASS: TestYourLongestWait…
 PASS`},
+		{Number: 16, Changes: 7, Fails: false, Body: cellBodyChange4, Source: "README.md:313", Want: "PASSED"},
 	})
 }
 
@@ -223,17 +224,17 @@ func TestL16_ARecordNeedsAFlushThatStartsAfterIt(t *testing.T) {
 	})
 }
 
-//line README.md:313
+//line README.md:315
 func group(flush func()) (commit func()) {
 	panic(lab.YourTurn("write group"))
 }
 
 func cell07() {
-//line README.md:318
+//line README.md:320
 	lab.Grade(func() error { return logtest.TestGroupCommit(group) })
 }
 
-//line README.md:318
+//line README.md:320
 func TestExerciseWriteAGroupCommit(t *testing.T) { cell.Run(t, 7) }
 
 func cell08() {
@@ -395,8 +396,8 @@ func TestL16_TheEngineAgreesWithTheModel(t *testing.T) {
 	})
 }
 
-//line README.md:352
-func groupAnswer(flush func()) func() {
+//line README.md:354
+func groupAnswer(flush func()) (commit func()) {
 	var mu sync.Mutex
 	var started, finished int64 // numbers of flushes
 	flushed := sync.NewCond(&mu)
@@ -421,9 +422,6 @@ func groupAnswer(flush func()) func() {
 		}
 	}
 }
-
-//line README.md:378
-func TestAnswer(t *testing.T) { require.NoError(t, logtest.TestGroupCommit(groupAnswer)) }
 
 //line README.md:111
 func cellBodyChange1() {
@@ -454,3 +452,11 @@ func testYourLongestWaitChange3(t *testing.T) {
 
 //line README.md:481
 func TestChange3(t *testing.T) { cell.Run(t, 15) }
+
+//line README.md:313
+func cellBodyChange4() {
+	lab.Grade(func() error { return logtest.TestGroupCommit(groupAnswer) })
+}
+
+//line README.md:313
+func TestChange4(t *testing.T) { cell.Run(t, 16) }

@@ -54,9 +54,9 @@ the first is seed 8`},
    broker 1  leader, ISR [1 2], epoch 3  HW 2  0:DTW-ATL(e0)  1:v1(e0)
    broker 2  follower, epoch 3           HW 2  0:DTW-ATL(e0)  1:v3(e2)
    broker 3  down                        HW 1  0:DTW-ATL(e0)`},
-		{Number: 7, Body: cell07, Source: "README.md:345", Want: "NOT STARTED: write shrink"},
-		{Number: 8, Body: cell08, Source: "README.md:392", Want: "NOT STARTED: write shrink, then run this cell again"},
-		{Number: 9, Body: cell09, Source: "README.md:474", Want: `NOT STARTED: write shrink, then run this cell again
+		{Number: 7, Body: cell07, Source: "README.md:347", Want: "NOT STARTED: write shrink"},
+		{Number: 8, Body: cell08, Source: "README.md:394", Want: "NOT STARTED: write shrink, then run this cell again"},
+		{Number: 9, Body: cell09, Source: "README.md:476", Want: `NOT STARTED: write shrink, then run this cell again
 3 brokers, manual controller, acks=1, faults: cut
   1.189 s  broker 2 is isolated
   2.800 s  broker 1 leads flights/1 in epoch 1, from offset 0
@@ -88,9 +88,10 @@ routes/0 at the end:
   broker 3  follower in epoch 0, ISR [1 2 3], high watermark 1  v2 (epoch 0)`},
 		{Number: 10, Changes: 4, Fails: false, Body: cellBodyChange1, Source: "README.md:216", Want: `16 of 10000 seeds fail
 the first is seed 688`},
-		{Number: 11, Changes: 8, Fails: false, Body: cellBodyChange2, Source: "README.md:411", Want: `seed 8:   [produce(1) fetch(3) fetch(2) fetch(2) fetch(3) restart(2) elect(2)]
+		{Number: 11, Changes: 8, Fails: false, Body: cellBodyChange2, Source: "README.md:413", Want: `seed 8:   [produce(1) fetch(3) fetch(2) fetch(2) fetch(3) restart(2) elect(2)]
 seed 688: [produce(1) kill(1) elect(2) produce(2) fetch(3) fetch(3) restart(1) elect(1)]`},
-		{Number: 12, Changes: 9, Fails: false, Body: cellBodyChange3, Source: "README.md:521", Want: "yours: [  1.189s cut 2  17.994s produce 1  18.138s produce 3  18.908s produce 3  19.945s produce 1]"},
+		{Number: 12, Changes: 9, Fails: false, Body: cellBodyChange3, Source: "README.md:523", Want: "yours: [  1.189s cut 2  17.994s produce 1  18.138s produce 3  18.908s produce 3  19.945s produce 1]"},
+		{Number: 13, Changes: 7, Fails: false, Body: cellBodyChange4, Source: "README.md:336", Want: "PASSED"},
 	})
 }
 
@@ -295,21 +296,21 @@ func TestL17_SomeBugsHideUntilTheirFaultIsSimulated(t *testing.T) {
 
 // S is the type of a step: a letter in the grader, and later our Step and the engine's.
 //
-//line README.md:339
+//line README.md:341
 func shrink[S any](steps []S, fails func([]S) bool) []S {
 	panic(lab.YourTurn("write shrink"))
 }
 
 func cell07() {
-//line README.md:345
+//line README.md:347
 	lab.Grade(func() error { return grade.Shrinker(shrink) })
 }
 
-//line README.md:345
+//line README.md:347
 func TestExerciseShrinkAFailure(t *testing.T) { cell.Run(t, 7) }
 
 func cell08() {
-//line README.md:392
+//line README.md:394
 	losesWith := func(recovery Recovery) func([]Step) bool {
 		return func(steps []Step) bool {
 			_, lost := run(steps, recovery)
@@ -320,15 +321,15 @@ func cell08() {
 		if grade.Shrinker(shrink) != nil {
 			plug.Stop("your answer does not pass the exercise yet")
 		}
-		fmt.Println("seed 8:  ", shrink(plan(8, basic), losesWith(byHighWatermark)))
-		fmt.Println("seed 688:", shrink(plan(688, withKill), losesWith(byLength)))
+		plug.Printf("seed 8:   %v\n", shrink(plan(8, basic), losesWith(byHighWatermark)))
+		plug.Printf("seed 688: %v\n", shrink(plan(688, withKill), losesWith(byLength)))
 	})
 }
 
-//line README.md:392
+//line README.md:394
 func TestExerciseShrinkAFailure2(t *testing.T) { cell.Run(t, 8) }
 
-//line README.md:447
+//line README.md:449
 var config = sim.Config{
 	Seed: 21, Controller: "manual", Acks: "leader", Faults: []sim.Fault{sim.Cut},
 }
@@ -336,7 +337,7 @@ var config = sim.Config{
 // reusesOffset asks for one kind of violation, or shrinking could drift to a different bug.
 // Both writes must come from steps: every run ends with a few more, which the film omits.
 //
-//line README.md:451
+//line README.md:453
 func reusesOffset(steps []sim.Step) bool {
 	writes := 0 // their values are v1, v2 and so on
 	for _, step := range steps {
@@ -356,11 +357,11 @@ func reusesOffset(steps []sim.Step) bool {
 
 // A film stops soon after its last step, so we add this one.
 //
-//line README.md:470
+//line README.md:472
 var heal = sim.Step{At: 20 * time.Second, What: "heal"}
 
 func cell09() {
-//line README.md:474
+//line README.md:476
 	all := sim.Plan(config).Steps
 	steps := []sim.Step{all[0], all[27], all[28], all[29], all[31]}
 	plug.Run(func() {
@@ -375,10 +376,12 @@ func cell09() {
 	film.Show(small)
 }
 
-//line README.md:474
+//line README.md:476
 func TestYourCodeOnTheRealSimulator(t *testing.T) { cell.Run(t, 9) }
 
-//line README.md:371
+// Start again after each removal, and stop when a whole pass has removed nothing.
+//
+//line README.md:374
 func shrinkAnswer[S any](steps []S, fails func([]S) bool) []S {
 	for i := range steps {
 		fewer := slices.Concat(steps[:i], steps[i+1:])
@@ -389,9 +392,6 @@ func shrinkAnswer[S any](steps []S, fails func([]S) bool) []S {
 	return steps
 }
 
-//line README.md:381
-func TestAnswer(t *testing.T) { require.NoError(t, grade.Shrinker(shrinkAnswer)) }
-
 //line README.md:197
 func cellBodyChange1() {
 	kill := Action{"kill", func(_ *Cluster, b *model.Replica) { b.Down = true }}
@@ -401,7 +401,7 @@ func cellBodyChange1() {
 //line README.md:216
 func TestChange1(t *testing.T) { cell.Run(t, 10) }
 
-//line README.md:391
+//line README.md:393
 func cellBodyChange2() {
 	losesWith := func(recovery Recovery) func([]Step) bool {
 		return func(steps []Step) bool {
@@ -413,15 +413,15 @@ func cellBodyChange2() {
 		if grade.Shrinker(shrinkAnswer) != nil {
 			plug.Stop("your answer does not pass the exercise yet")
 		}
-		fmt.Println("seed 8:  ", shrinkAnswer(plan(8, basic), losesWith(byHighWatermark)))
-		fmt.Println("seed 688:", shrinkAnswer(plan(688, withKill), losesWith(byLength)))
+		plug.Printf("seed 8:   %v\n", shrinkAnswer(plan(8, basic), losesWith(byHighWatermark)))
+		plug.Printf("seed 688: %v\n", shrinkAnswer(plan(688, withKill), losesWith(byLength)))
 	})
 }
 
-//line README.md:411
+//line README.md:413
 func TestChange2(t *testing.T) { cell.Run(t, 11) }
 
-//line README.md:473
+//line README.md:475
 func cellBodyChange3() {
 	all := sim.Plan(config).Steps
 	steps := []sim.Step{all[0], all[27], all[28], all[29], all[31]}
@@ -437,5 +437,13 @@ func cellBodyChange3() {
 	film.Show(small)
 }
 
-//line README.md:521
+//line README.md:523
 func TestChange3(t *testing.T) { cell.Run(t, 12) }
+
+//line README.md:336
+func cellBodyChange4() {
+	lab.Grade(func() error { return grade.Shrinker(shrinkAnswer) })
+}
+
+//line README.md:336
+func TestChange4(t *testing.T) { cell.Run(t, 13) }

@@ -57,13 +57,14 @@ offset 4, producer epoch 2: late: ATL (committed)
 offset 5, producer epoch 3: commit (marker)`},
 		{Number: 9, Body: cell09, Source: "README.md:409", Want: `zombie: PRODUCER_FENCED: There is a newer producer with the same transactionalId which fences the current one.
 alerts: ["late: ATL"]`},
-		{Number: 10, Body: cell10, Source: "README.md:453", Want: "NOT STARTED: write committed"},
-		{Number: 11, Body: cell11, Source: "README.md:519", Want: `consumer: [ATL]
+		{Number: 10, Body: cell10, Source: "README.md:455", Want: "NOT STARTED: write committed"},
+		{Number: 11, Body: cell11, Source: "README.md:521", Want: `consumer: [ATL]
 NOT STARTED: write committed, then run this cell again
 skipOpen: [ATL LAS]`},
 		{Number: 12, Changes: 5, Fails: false, Body: cellBodyChange1, Source: "README.md:242", Want: "crash after write 2 commits [late:DTW]"},
-		{Number: 13, Changes: 11, Fails: false, Body: cellBodyChange2, Source: "README.md:545", Want: `consumer: [ATL]
+		{Number: 13, Changes: 11, Fails: false, Body: cellBodyChange2, Source: "README.md:547", Want: `consumer: [ATL]
 yours:    [ATL]`},
+		{Number: 14, Changes: 10, Fails: false, Body: cellBodyChange3, Source: "README.md:442", Want: "PASSED"},
 	})
 }
 
@@ -341,21 +342,22 @@ func TestZombiesAndAbortedInput(t *testing.T) { cell.Run(t, 9) }
 //	f.Marker() (m record.Marker, ok bool)   ok if it is a marker; m.Commit is false for an abort
 //	lab.Texts(lab.Must(f.Records()))        its values
 //
-//line README.md:442
+//line README.md:444
 func committed(batches []record.Frame) []string {
 	panic(lab.YourTurn("write committed"))
 }
 
 func cell10() {
-//line README.md:453
+//line README.md:455
 	lab.Grade(func() error { return grade.ReadCommitted(committed) })
 }
 
-//line README.md:453
+//line README.md:455
 func TestExerciseReadCommitted(t *testing.T) { cell.Run(t, 10) }
 
-//line README.md:506
-func skipOpen(batches []record.Frame) (values []string) {
+//line README.md:507
+func skipOpen(batches []record.Frame) []string {
+	var values []string
 	commits := map[int64]bool{} // each producer's next marker
 	for _, f := range slices.Backward(batches) {
 		if m, ok := f.Marker(); ok {
@@ -368,7 +370,7 @@ func skipOpen(batches []record.Frame) (values []string) {
 }
 
 func cell11() {
-//line README.md:519
+//line README.md:521
 	setup.WithTB(func(t testing.TB) {
 		c := start(t)
 		lab.Check(begin(t, c, "a", "DTW").EndTransaction(ctx, kgo.TryAbort))
@@ -389,11 +391,12 @@ func cell11() {
 	})
 }
 
-//line README.md:519
+//line README.md:521
 func TestYourCodeOnTheRealLog(t *testing.T) { cell.Run(t, 11) }
 
-//line README.md:473
-func committedAnswer(batches []record.Frame) (values []string) {
+//line README.md:475
+func committedAnswer(batches []record.Frame) []string {
+	var values []string
 	commits := map[int64]bool{} // each producer's next marker
 	for _, f := range slices.Backward(batches) {
 		commit, ended := commits[f.ProducerID]
@@ -407,9 +410,6 @@ func committedAnswer(batches []record.Frame) (values []string) {
 	}
 	return values
 }
-
-//line README.md:488
-func TestAnswer(t *testing.T) { require.NoError(t, grade.ReadCommitted(committedAnswer)) }
 
 //line README.md:135
 func takeOverChange1(l *Logs) {
@@ -447,7 +447,7 @@ func cellBodyChange1() {
 //line README.md:242
 func TestChange1(t *testing.T) { cell.Run(t, 12) }
 
-//line README.md:518
+//line README.md:520
 func cellBodyChange2() {
 	setup.WithTB(func(t testing.TB) {
 		c := start(t)
@@ -469,5 +469,13 @@ func cellBodyChange2() {
 	})
 }
 
-//line README.md:545
+//line README.md:547
 func TestChange2(t *testing.T) { cell.Run(t, 13) }
+
+//line README.md:442
+func cellBodyChange3() {
+	lab.Grade(func() error { return grade.ReadCommitted(committedAnswer) })
+}
+
+//line README.md:442
+func TestChange3(t *testing.T) { cell.Run(t, 14) }

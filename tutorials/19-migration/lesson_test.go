@@ -29,12 +29,13 @@ func TestMain(m *testing.M) {
 		{Number: 3, Body: cell03, Source: "README.md:137", Want: `source offsets: [0 1 2 3 4 5 6 7 8 9 22 23 24 25 26 27 28 29 30 31]
 target offsets: 0 to 19
 25 becomes 25`},
-		{Number: 4, Body: cell04, Source: "README.md:168", Want: "NOT STARTED: write translate"},
+		{Number: 4, Body: cell04, Source: "README.md:170", Want: "NOT STARTED: write translate"},
 		{Number: 5, Body: cell05, Source: "README.md:203", Want: "NOT STARTED: write translate, then run this cell again"},
 		{Number: 7, Body: cell07, Source: "README.md:283", Want: `copied 1700 records; committed offset 800 became 500
 copied 2 records; committed offset 900 became 600
 the program resumes with flight 900`},
 		{Number: 9, Changes: 5, Fails: false, Body: cellBodyChange1, Source: "README.md:210", Want: "the program resumes with flight 800, at offset 500"},
+		{Number: 10, Changes: 4, Fails: false, Body: cellBodyChange2, Source: "README.md:163", Want: "PASSED"},
 	})
 }
 
@@ -144,17 +145,17 @@ func cell03() {
 //line README.md:137
 func TestSubtractTheStart(t *testing.T) { cell.Run(t, 3) }
 
-//line README.md:163
+//line README.md:165
 func translate(source []int64, committed int64) int64 {
 	panic(lab.YourTurn("write translate"))
 }
 
 func cell04() {
-//line README.md:168
+//line README.md:170
 	lab.Grade(func() error { return grade.Translation(translate) })
 }
 
-//line README.md:168
+//line README.md:170
 func TestExerciseTranslateAnOffset(t *testing.T) { cell.Run(t, 4) }
 
 func cell05() {
@@ -240,13 +241,10 @@ func TestL19_ASecondCopyResumes(t *testing.T) {
 	require.Equal(t, "flight 900", string(process(target, 1)[0].Value))
 }
 
-//line README.md:188
+//line README.md:190
 func translateAnswer(source []int64, committed int64) int64 {
 	return int64(sort.Search(len(source), func(i int) bool { return source[i] >= committed }))
 }
-
-//line README.md:192
-func TestAnswer(t *testing.T) { require.NoError(t, grade.Translation(translateAnswer)) }
 
 //line README.md:202
 func cellBodyChange1() {
@@ -255,3 +253,11 @@ func cellBodyChange1() {
 
 //line README.md:210
 func TestChange1(t *testing.T) { cell.Run(t, 9) }
+
+//line README.md:163
+func cellBodyChange2() {
+	lab.Grade(func() error { return grade.Translation(translateAnswer) })
+}
+
+//line README.md:163
+func TestChange2(t *testing.T) { cell.Run(t, 10) }

@@ -37,7 +37,7 @@ after the failover: acknowledged at offset 1
 		{Number: 4, Body: cell04, Source: "README.md:232", Want: `  broker 1  leader    active=true   [DTW-ATL BOS-DCA]
   broker 2  down      active=false  [DTW-ATL LAX-SJC]
   broker 3  follower  active=true   [DTW-ATL LAX-SJC]`},
-		{Number: 5, Body: cell05, Source: "README.md:272", Want: "NOT STARTED: write commonPrefix"},
+		{Number: 5, Body: cell05, Source: "README.md:274", Want: "NOT STARTED: write commonPrefix"},
 		{Number: 6, Body: cell06, Source: "README.md:327", Want: `  broker 1  leader    active=true   [DTW-ATL LAX-SJC]
   broker 2  down      active=false  [DTW-ATL LAX-SJC]
   broker 3  follower  active=true   [DTW-ATL LAX-SJC]`},
@@ -56,6 +56,7 @@ broker 3  follower  0:DTW-ATL  1:LAX-SJC (epoch 1)
 high watermark 2`},
 		{Number: 11, Changes: 3, Fails: false, Body: cellBodyChange1, Source: "README.md:189", Want: "after the failover: failed: not stored on brokers [1]"},
 		{Number: 12, Changes: 8, Fails: false, Body: cellBodyChange2, Source: "README.md:447", Want: "broker 1 must truncate its log at offset 1"},
+		{Number: 13, Changes: 5, Fails: false, Body: cellBodyChange3, Source: "README.md:259", Want: "PASSED"},
 	})
 }
 
@@ -224,17 +225,17 @@ func TestTheOldLeaderReturns(t *testing.T) { cell.Run(t, 4) }
 //	NextOffset int64  // the offset after its last record
 //	Hash       uint64
 //
-//line README.md:262
+//line README.md:264
 func commonPrefix(a, b []commitlog.FrameDigest) int64 {
 	panic(lab.YourTurn("write commonPrefix"))
 }
 
 func cell05() {
-//line README.md:272
+//line README.md:274
 	lab.Grade(func() error { return grade.CommonPrefix(commonPrefix) })
 }
 
-//line README.md:272
+//line README.md:274
 func TestExerciseFindTheDivergence(t *testing.T) { cell.Run(t, 5) }
 
 //line README.md:315
@@ -367,8 +368,8 @@ func TestL21_RecoveredReplicaHasTheLeadersBytes(t *testing.T) {
 	require.Equal(t, digests(c, 2), digests(c, 1))
 }
 
-//line README.md:290
-func longestPrefix(a, b []commitlog.FrameDigest) int64 {
+//line README.md:292
+func commonPrefixAnswer(a, b []commitlog.FrameDigest) int64 {
 	same := int64(0)
 	for i := range min(len(a), len(b)) {
 		if a[i] != b[i] {
@@ -378,9 +379,6 @@ func longestPrefix(a, b []commitlog.FrameDigest) int64 {
 	}
 	return same
 }
-
-//line README.md:301
-func TestAnswer(t *testing.T) { require.NoError(t, grade.CommonPrefix(longestPrefix)) }
 
 //line README.md:23
 type ClusterChange1 struct {
@@ -503,10 +501,18 @@ func cellBodyChange2() {
 	c := diverge(lab.Fresh("21-manual-failover"))
 	defer c.Close()
 	plug.Run(func() {
-		at := plug.Call("longestPrefix", func() int64 { return longestPrefix(digests(c, 1), digests(c, 2)) })
+		at := plug.Call("commonPrefixAnswer", func() int64 { return commonPrefixAnswer(digests(c, 1), digests(c, 2)) })
 		fmt.Println("broker 1 must truncate its log at offset", at)
 	})
 }
 
 //line README.md:447
 func TestChange2(t *testing.T) { cell.Run(t, 12) }
+
+//line README.md:259
+func cellBodyChange3() {
+	lab.Grade(func() error { return grade.CommonPrefix(commonPrefixAnswer) })
+}
+
+//line README.md:259
+func TestChange3(t *testing.T) { cell.Run(t, 13) }

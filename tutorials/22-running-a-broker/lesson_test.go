@@ -41,16 +41,17 @@ logbook_offline_partitions 0
 		{Number: 6, Body: cell06, Source: "README.md:260", Want: `LOGBOOK_PEERS: 1=broker-1:9400,2=broker-2:9400,3=broker-3:9400
 skipped: set useDocker to true`},
 		{Number: 7, Body: cell07, Source: "README.md:314", Want: "… flights are left"},
-		{Number: 9, Body: cell09, Source: "README.md:364", Want: "NOT STARTED: write safeToStop"},
-		{Number: 10, Body: cell10, Source: "README.md:440", Want: "NOT STARTED: write safeToStop, then run this cell again"},
+		{Number: 9, Body: cell09, Source: "README.md:366", Want: "NOT STARTED: write safeToStop"},
+		{Number: 10, Body: cell10, Source: "README.md:434", Want: "NOT STARTED: write safeToStop, then run this cell again"},
 		{Number: 11, Changes: 1, Fails: false, Body: cellBodyChange1, Source: "README.md:64", Want: "settings rejected: false"},
-		{Number: 12, Changes: 10, Fails: false, Body: cellBodyChange2, Source: "README.md:472", Want: `ISR [1 2], stop broker 1: you say safe=true; the write succeeds: false
+		{Number: 12, Changes: 10, Fails: false, Body: cellBodyChange2, Source: "README.md:466", Want: `ISR [1 2], stop broker 1: you say safe=true; the write succeeds: false
 ISR [1 2], stop broker 4: you say safe=true; the write succeeds: true`},
-		{Number: 13, Changes: 10, Fails: false, Body: cellBodyChange3, Source: "README.md:454", Want: `ISR [1 2], stop broker 1: you say safe=false; the write succeeds: false
+		{Number: 13, Changes: 10, Fails: false, Body: cellBodyChange3, Source: "README.md:448", Want: `ISR [1 2], stop broker 1: you say safe=false; the write succeeds: false
 ISR [1 2], stop broker 2: you say safe=false; the write succeeds: false
 ISR [1 2], stop broker 3: you say safe=true; the write succeeds: true
 ISR [1 2], stop broker 4: you say safe=true; the write succeeds: true
 ISR [1 2], stop broker 5: you say safe=true; the write succeeds: true`},
+		{Number: 14, Changes: 9, Fails: false, Body: cellBodyChange4, Source: "README.md:358", Want: "PASSED"},
 	})
 }
 
@@ -257,20 +258,20 @@ func TestL22_RetentionKeepsAtLeastTheLimit(t *testing.T) {
 
 // A grade.Partition has the fields Replicas and ISR ([]int, broker ids), and MinISR (int).
 //
-//line README.md:358
+//line README.md:360
 func safeToStop(broker int, partitions []grade.Partition) bool {
 	panic(lab.YourTurn("write safeToStop"))
 }
 
 func cell09() {
-//line README.md:364
+//line README.md:366
 	lab.Grade(func() error { return grade.SafeToStop(safeToStop) })
 }
 
-//line README.md:364
+//line README.md:366
 func TestExerciseIsItSafeToStop(t *testing.T) { cell.Run(t, 9) }
 
-//line README.md:414
+//line README.md:408
 func ids(brokers []stage.BrokerID) (out []int) {
 	for _, id := range brokers {
 		out = append(out, int(id))
@@ -280,7 +281,7 @@ func ids(brokers []stage.BrokerID) (out []int) {
 
 // stopAndWrite returns the partition's state before the broker is killed, and the result of a write afterwards.
 //
-//line README.md:421
+//line README.md:415
 func stopAndWrite(broker int) ([]grade.Partition, error) {
 	const minISR = 2
 	s, flights := stage.Open(stage.Options{Brokers: 5, MinInSync: minISR}), stage.Partition{Topic: "flights"}
@@ -299,21 +300,21 @@ func stopAndWrite(broker int) ([]grade.Partition, error) {
 }
 
 func cell10() {
-//line README.md:440
+//line README.md:434
 	plug.Run(func() {
 		for broker := 1; broker <= 5; broker++ {
 			before, err := stopAndWrite(broker)
 			safe := plug.Call("safeToStop", func() bool { return safeToStop(broker, before) })
-			fmt.Printf("ISR %v, stop broker %d: you say safe=%v; the write succeeds: %v\n",
+			plug.Printf("ISR %v, stop broker %d: you say safe=%v; the write succeeds: %v\n",
 				before[0].ISR, broker, safe, err == nil)
 		}
 	})
 }
 
-//line README.md:440
+//line README.md:434
 func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 10) }
 
-//line README.md:384
+//line README.md:386
 func safeToStopAnswer(broker int, partitions []grade.Partition) bool {
 	for _, p := range partitions {
 		if slices.Contains(p.ISR, broker) && len(p.ISR)-1 < p.MinISR {
@@ -321,15 +322,6 @@ func safeToStopAnswer(broker int, partitions []grade.Partition) bool {
 		}
 	}
 	return true
-}
-
-//line README.md:393
-func TestAnswer(t *testing.T) {
-	require.NoError(t, grade.SafeToStop(safeToStopAnswer))
-	for broker := 1; broker <= 5; broker++ {
-		before, err := stopAndWrite(broker)
-		require.Equal(t, safeToStopAnswer(broker, before), err == nil, "broker %d: %v", broker, err)
-	}
 }
 
 //line README.md:42
@@ -341,32 +333,40 @@ func cellBodyChange1() {
 //line README.md:64
 func TestChange1(t *testing.T) { cell.Run(t, 11) }
 
-//line README.md:439
+//line README.md:433
 func cellBodyChange2() {
 	plug.Run(func() {
 		for broker := 1; broker <= 5; broker++ {
 			before, err := stopAndWrite(broker)
 			safe := len(before[0].Replicas) > before[0].MinISR
-			fmt.Printf("ISR %v, stop broker %d: you say safe=%v; the write succeeds: %v\n",
+			plug.Printf("ISR %v, stop broker %d: you say safe=%v; the write succeeds: %v\n",
 				before[0].ISR, broker, safe, err == nil)
 		}
 	})
 }
 
-//line README.md:472
+//line README.md:466
 func TestChange2(t *testing.T) { cell.Run(t, 12) }
 
-//line README.md:439
+//line README.md:433
 func cellBodyChange3() {
 	plug.Run(func() {
 		for broker := 1; broker <= 5; broker++ {
 			before, err := stopAndWrite(broker)
 			safe := plug.Call("safeToStopAnswer", func() bool { return safeToStopAnswer(broker, before) })
-			fmt.Printf("ISR %v, stop broker %d: you say safe=%v; the write succeeds: %v\n",
+			plug.Printf("ISR %v, stop broker %d: you say safe=%v; the write succeeds: %v\n",
 				before[0].ISR, broker, safe, err == nil)
 		}
 	})
 }
 
-//line README.md:454
+//line README.md:448
 func TestChange3(t *testing.T) { cell.Run(t, 13) }
+
+//line README.md:358
+func cellBodyChange4() {
+	lab.Grade(func() error { return grade.SafeToStop(safeToStopAnswer) })
+}
+
+//line README.md:358
+func TestChange4(t *testing.T) { cell.Run(t, 14) }

@@ -67,7 +67,7 @@ orders/1   3          3    0`},
   4. The client of checkout-1 reports success: orders/0, offset 2.
   5. checkout-1 exits.
   6. The topic has it at orders/0, offset 1 and at orders/0, offset 2.`},
-		{Number: 5, Body: cell05, Source: "README.md:373", Want: `FAIL: the order must be in the topic once
+		{Number: 5, Body: cell05, Source: "README.md:365", Want: `FAIL: the order must be in the topic once
 fault: Produce-1/lost-response: the request was applied, but its response was lost
 FAIL: the order must be charged once
 fault: Charge-1/lost-response: the request was applied, but its response was lost`},
@@ -188,13 +188,13 @@ func cell04() {
 //line README.md:212
 func TestFixIt(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:332
+//line README.md:324
 const oneOrder = `{"id":"o-1","customer":"c-1","cents":500}`
 
-//line README.md:334
+//line README.md:326
 var oneTopic = kafkatest.Options{InMemory: true, Topics: map[string]int{"orders": 1}}
 
-//line README.md:336
+//line README.md:328
 func checkStoredOnce(t testing.TB, checkout func(context.Context, []kgo.Opt, iter.Seq2[string, []byte]) error) {
 	kafkatest.Sweep(t, oneTopic, func(t testing.TB, r *kafkatest.Run) {
 		r.Job(func(p *kafkatest.Process) error {
@@ -206,24 +206,24 @@ func checkStoredOnce(t testing.TB, checkout func(context.Context, []kgo.Opt, ite
 	})
 }
 
-//line README.md:347
+//line README.md:339
 type fakePayments struct {
 	p        *kafkatest.Process
 	requests map[string]bool
 }
 
-//line README.md:352
+//line README.md:344
 func (f fakePayments) Charge(ctx context.Context, requestID, orderID string, _ int) error {
 	return f.p.Call(ctx, "Charge", orderID, func() { f.requests[requestID] = true })
 }
 
-//line README.md:356
+//line README.md:348
 func (f fakePayments) Charged(ctx context.Context, orderID string) (charged bool, err error) {
 	err = f.p.Call(ctx, "Charged", orderID, func() { charged = len(f.requests) > 0 })
 	return charged, err
 }
 
-//line README.md:361
+//line README.md:353
 func checkChargedOnce(t testing.TB, billing func(context.Context, []kgo.Opt, Payments) error) {
 	kafkatest.Sweep(t, oneTopic, func(t testing.TB, r *kafkatest.Run) {
 		r.Produce("orders", oneOrder)
@@ -236,12 +236,12 @@ func checkChargedOnce(t testing.TB, billing func(context.Context, []kgo.Opt, Pay
 }
 
 func cell05() {
-//line README.md:373
+//line README.md:365
 	oncall.RunTest(func(t testing.TB) { checkStoredOnce(t, checkout) })
 	oncall.RunTest(func(t testing.TB) { checkChargedOnce(t, billing) })
 }
 
-//line README.md:373
+//line README.md:365
 func TestTheTestToTakeHome(t *testing.T) { cell.Run(t, 5) }
 
 //line README.md:248
@@ -289,13 +289,4 @@ func billingAnswer(ctx context.Context, opts []kgo.Opt, payments Payments) error
 			}
 		}
 	}
-}
-
-//line README.md:293
-func TestL26_RepeatsAreHarmlessWithIdempotence(t *testing.T) {
-	require.NoError(t, oncall.GradeBilledTwice(checkoutAnswer, billingAnswer))
-	require.ErrorContains(t, oncall.GradeBilledTwice(checkoutAnswer, billing), "o-1006 was charged 2 times",
-		"control: an idempotent producer does not protect the consumer")
-	checkStoredOnce(t, checkoutAnswer)
-	checkChargedOnce(t, billingAnswer)
 }

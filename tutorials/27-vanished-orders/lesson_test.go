@@ -68,7 +68,7 @@ platform   INFO  shipping-2 exited`},
   5. storefront-1 gets SIGTERM.
   6. It is still in the buffer, without an acknowledgement.
   7. storefront-1 exits.`},
-		{Number: 5, Body: cell05, Source: "README.md:367", Want: `FAIL: a confirmed order must be in the topic
+		{Number: 5, Body: cell05, Source: "README.md:351", Want: `FAIL: a confirmed order must be in the topic
 fault: …
 FAIL: every order must be shipped
 fault: …`},
@@ -170,10 +170,10 @@ func cell04() {
 //line README.md:190
 func TestFixIt(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:326
+//line README.md:310
 var oneTopic = kafkatest.Options{InMemory: true, Topics: map[string]int{"orders": 1}}
 
-//line README.md:328
+//line README.md:312
 func checkConfirmedIsStored(
 	t testing.TB,
 	storefront func(context.Context, []kgo.Opt, iter.Seq[[]byte], func([]byte)) error,
@@ -199,7 +199,7 @@ func checkConfirmedIsStored(
 	})
 }
 
-//line README.md:353
+//line README.md:337
 func checkEveryOrderIsShipped(t testing.TB, shipping func(context.Context, []kgo.Opt, Ship) error) {
 	kafkatest.Sweep(t, oneTopic, func(t testing.TB, r *kafkatest.Run) {
 		r.Produce("orders", "o-1", "o-2")
@@ -214,15 +214,15 @@ func checkEveryOrderIsShipped(t testing.TB, shipping func(context.Context, []kgo
 }
 
 func cell05() {
-//line README.md:367
+//line README.md:351
 	oncall.RunTest(func(t testing.TB) { checkConfirmedIsStored(t, storefront) })
 	oncall.RunTest(func(t testing.TB) { checkEveryOrderIsShipped(t, shipping) })
 }
 
-//line README.md:367
+//line README.md:351
 func TestTheTestToTakeHome(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:229
+//line README.md:227
 func storefrontAnswer(ctx context.Context, opts []kgo.Opt, orders iter.Seq[[]byte], confirm func(order []byte)) error {
 	client, err := kgo.NewClient(append(opts, kgo.DefaultProduceTopic("orders"))...)
 	if err != nil {
@@ -241,7 +241,7 @@ func storefrontAnswer(ctx context.Context, opts []kgo.Opt, orders iter.Seq[[]byt
 	return client.Flush(grace)
 }
 
-//line README.md:247
+//line README.md:245
 func shippingAnswer(ctx context.Context, opts []kgo.Opt, ship Ship) error {
 	client, err := kgo.NewClient(append(opts,
 		kgo.ConsumerGroup("shipping"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit(),
@@ -268,20 +268,4 @@ func shippingAnswer(ctx context.Context, opts []kgo.Opt, ship Ship) error {
 			return err
 		}
 	}
-}
-
-//line README.md:275
-func TestL27_NothingIsReportedDoneBeforeItIs(t *testing.T) {
-	t.Parallel()
-	require.NoError(t, oncall.GradeVanishedOrders(storefrontAnswer, shippingAnswer))
-	require.ErrorContains(t, oncall.GradeVanishedOrders(storefrontAnswer, shipping),
-		"o-2004 is in the topic, but was never shipped",
-		"control: a flush does not protect the consumer")
-}
-
-//line README.md:283
-func TestL27_TheSolutionPassesTheRegressionTests(t *testing.T) {
-	t.Parallel()
-	checkConfirmedIsStored(t, storefrontAnswer)
-	checkEveryOrderIsShipped(t, shippingAnswer)
 }

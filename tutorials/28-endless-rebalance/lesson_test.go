@@ -61,7 +61,7 @@ j-03  3        4.2%`},
   4. The broker removes invoicer-1 from the group at 09:01:00.
   5. invoicer-2 polls it from jobs/0, offset 0.
   6. invoicer-2 has rendered it at 09:01:05.`},
-		{Number: 5, Body: cell05, Source: "README.md:350", Want: "FAIL: a rebalance had to wait for 50 jobs"},
+		{Number: 5, Body: cell05, Source: "README.md:340", Want: "FAIL: a rebalance had to wait for 50 jobs"},
 	})
 }
 
@@ -148,10 +148,10 @@ func TestFixIt(t *testing.T) { cell.Run(t, 4) }
 
 // heartbeats is a client hook that signals each heartbeat response.
 //
-//line README.md:281
+//line README.md:271
 type heartbeats chan struct{}
 
-//line README.md:284
+//line README.md:274
 func (h heartbeats) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
 	if kmsg.Key(key) == kmsg.Heartbeat {
 		select {
@@ -161,7 +161,7 @@ func (h heartbeats) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, _ ti
 	}
 }
 
-//line README.md:293
+//line README.md:283
 func checkRebalanceIsPrompt(t testing.TB, invoicer func(context.Context, []kgo.Opt, *slog.Logger, Render) error) {
 	const slowestJob, longestRebalance = 5 * time.Second, time.Minute // your own figures
 	c := kafkatest.Start(t, kafkatest.Options{Topics: map[string]int{"jobs": 1}})
@@ -219,11 +219,11 @@ func checkRebalanceIsPrompt(t testing.TB, invoicer func(context.Context, []kgo.O
 }
 
 func cell05() {
-//line README.md:350
+//line README.md:340
 	oncall.RunTest(func(t testing.TB) { checkRebalanceIsPrompt(t, invoicer) })
 }
 
-//line README.md:350
+//line README.md:340
 func TestTheTestToTakeHome(t *testing.T) { cell.Run(t, 5) }
 
 //line README.md:207
@@ -254,16 +254,4 @@ func invoicerAnswer(ctx context.Context, opts []kgo.Opt, log *slog.Logger, rende
 		}
 		client.AllowRebalance()
 	}
-}
-
-//line README.md:236
-func TestL28_ABoundedBatchLetsTheGroupRebalance(t *testing.T) {
-	t.Parallel()
-	require.NoError(t, oncall.GradeEndlessRebalance(invoicerAnswer))
-}
-
-//line README.md:241
-func TestL28_TheSolutionPassesTheRegressionTest(t *testing.T) {
-	t.Parallel()
-	checkRebalanceIsPrompt(t, invoicerAnswer)
 }

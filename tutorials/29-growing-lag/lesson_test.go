@@ -67,7 +67,7 @@ c-25  1        2.8%`},
   1. Its value is {"id":"o-2102","customer":"c-23","postcode":"99999"}.
   2. dispatch-1 polls it from orders/0, offset 1.
   3. dispatch-1 calls book, and gets 422 Unprocessable Entity.`},
-		{Number: 5, Body: cell05, Source: "README.md:424", Want: `FAIL: an invalid order must not block its partition
+		{Number: 5, Body: cell05, Source: "README.md:414", Want: `FAIL: an invalid order must not block its partition
 fault: none`},
 	})
 }
@@ -180,10 +180,10 @@ func cell04() {
 //line README.md:219
 func TestFixIt(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:361
+//line README.md:351
 type Dispatch = func(context.Context, []kgo.Opt, *slog.Logger, Book) error
 
-//line README.md:363
+//line README.md:353
 func checkKeepsMoving(t testing.TB, dispatch Dispatch) {
 	for _, failure := range []int{0, http.StatusTooManyRequests, http.StatusServiceUnavailable} {
 		sweepCarrier(t, dispatch, failure)
@@ -193,7 +193,7 @@ func checkKeepsMoving(t testing.TB, dispatch Dispatch) {
 
 // sweepCarrier runs one sweep. failure is the status of a call that fails, or 0 for no response.
 //
-//line README.md:370
+//line README.md:360
 func sweepCarrier(t testing.TB, dispatch Dispatch, failure int) {
 	const valid, invalid = `{"id":"o-1","postcode":"01067"}`, `{"id":"o-2","postcode":"99999"}`
 	cluster := kafkatest.Options{InMemory: true, Topics: map[string]int{"orders": 1, "orders-dead": 1}}
@@ -226,7 +226,7 @@ func sweepCarrier(t testing.TB, dispatch Dispatch, failure int) {
 	})
 }
 
-//line README.md:403
+//line README.md:393
 func checkCutOffOrder(t testing.TB, dispatch Dispatch) {
 	const cutOff = `{"id":"o-3","post`
 	c := kafkatest.Start(t, kafkatest.Options{Topics: map[string]int{"orders": 1, "orders-dead": 1}})
@@ -248,11 +248,11 @@ func checkCutOffOrder(t testing.TB, dispatch Dispatch) {
 }
 
 func cell05() {
-//line README.md:424
+//line README.md:414
 	oncall.RunTest(func(t testing.TB) { checkKeepsMoving(t, dispatch) })
 }
 
-//line README.md:424
+//line README.md:414
 func TestTheTestToTakeHome(t *testing.T) { cell.Run(t, 5) }
 
 //line README.md:252
@@ -315,16 +315,4 @@ func dispatchAnswer(ctx context.Context, opts []kgo.Opt, log *slog.Logger, book 
 			}
 		}
 	}
-}
-
-//line README.md:312
-func TestL29_OnlyPermanentFailuresAreSetAside(t *testing.T) {
-	t.Parallel()
-	require.NoError(t, oncall.GradeGrowingLag(dispatchAnswer))
-}
-
-//line README.md:317
-func TestL29_TheSolutionOutlastsALongOutage(t *testing.T) {
-	t.Parallel()
-	sweepCarrier(t, dispatchAnswer, http.StatusServiceUnavailable)
 }

@@ -46,10 +46,10 @@ note: ledger/0 has an open transaction (transactional ID "payroll-41", open for 
   1. The card system writes it to ledger/0, and the broker acknowledges it.
   2. It is behind the records of the transaction payroll-41, which is still open.
   3. balances-1 does not apply it.`},
-		{Number: 5, Body: cell05, Source: "README.md:400", Want: `FAIL: kafkatest: process 1 returned and left the transaction "payroll-1" open, which blocks read_committed consumers; …
+		{Number: 5, Body: cell05, Source: "README.md:394", Want: `FAIL: kafkatest: process 1 returned and left the transaction "payroll-1" open, which blocks read_committed consumers; …
 fault: accountOf-2/lost-request: the connection broke before the request arrived
 FAIL: a run must abort if SIGTERM ends its salaries early`},
-		{Number: 6, Body: cell06, Source: "README.md:481", Want: `entry 2025-05-ada  ada has 3100
+		{Number: 6, Body: cell06, Source: "README.md:475", Want: `entry 2025-05-ada  ada has 3100
 entry 2025-05-bo   bo  has 2500
 entry 2025-05-ada  ada has 6200
 entry 2025-05-bo   bo  has 5000`},
@@ -158,15 +158,15 @@ func cell04() {
 //line README.md:199
 func TestFixIt(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:327
+//line README.md:321
 type Job = func(context.Context, []kgo.Opt, string, iter.Seq2[string, []byte], func(string) (string, error)) error
 
-//line README.md:329
+//line README.md:323
 func twoSalaries(yield func(string, []byte) bool) {
 	_ = yield("ada", []byte("1")) && yield("bo", []byte("2"))
 }
 
-//line README.md:333
+//line README.md:327
 func checkAllOrNothing(t testing.TB, job Job) {
 	cluster := kafkatest.Options{InMemory: true, Topics: map[string]int{"ledger": 1}}
 	kafkatest.Sweep(t, cluster, func(t testing.TB, r *kafkatest.Run) {
@@ -187,7 +187,7 @@ func checkAllOrNothing(t testing.TB, job Job) {
 	})
 }
 
-//line README.md:353
+//line README.md:347
 func checkInterruptedRun(t testing.TB, job Job) {
 	c := kafkatest.Start(t, kafkatest.Options{Topics: map[string]int{"ledger": 1}})
 	opts := []kgo.Opt{kgo.SeedBrokers(c.Addrs()...)}
@@ -235,15 +235,15 @@ func checkInterruptedRun(t testing.TB, job Job) {
 }
 
 func cell05() {
-//line README.md:400
+//line README.md:394
 	oncall.RunTest(func(t testing.TB) { checkAllOrNothing(t, payroll) })
 	oncall.RunTest(func(t testing.TB) { checkInterruptedRun(t, payroll) })
 }
 
-//line README.md:400
+//line README.md:394
 func TestTheTestToTakeHome(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:440
+//line README.md:434
 type Entry struct {
 	ID, Account string
 	Cents       int
@@ -251,7 +251,7 @@ type Entry struct {
 
 // payday runs payroll, loses the responses to its commit, and runs it again.
 //
-//line README.md:445
+//line README.md:439
 func payday(t testing.TB) (committed []Entry) {
 	c := kafkatest.Start(t, kafkatest.Options{Topics: map[string]int{"ledger": 1}})
 	opts := []kgo.Opt{kgo.SeedBrokers(c.Addrs()...)}
@@ -287,7 +287,7 @@ func payday(t testing.TB) (committed []Entry) {
 }
 
 func cell06() {
-//line README.md:481
+//line README.md:475
 	setup.WithTB(func(t testing.TB) { // gives a cell the t that kafkatest needs
 		cents := map[string]int{}
 		for _, e := range payday(t) {
@@ -297,10 +297,10 @@ func cell06() {
 	})
 }
 
-//line README.md:481
+//line README.md:475
 func TestWhenTheOutcomeIsUnknown(t *testing.T) { cell.Run(t, 6) }
 
-//line README.md:508
+//line README.md:502
 type Database struct {
 	Cents   map[string]int  // by account
 	Applied map[string]bool // by entry ID
@@ -308,7 +308,7 @@ type Database struct {
 
 // applyOnce stands for one database transaction, which stores both changes or neither.
 //
-//line README.md:513
+//line README.md:507
 func applyOnce(db Database, e Entry) {
 	if db.Applied[e.ID] {
 		return
@@ -317,7 +317,7 @@ func applyOnce(db Database, e Entry) {
 	db.Cents[e.Account] += e.Cents
 }
 
-//line README.md:524
+//line README.md:518
 func TestL30_AnIDStoredWithTheBalancePaysOnce(t *testing.T) {
 	const salary = 310000
 	ledger := append(payday(t), Entry{ID: "2025-06-ada", Account: "ada", Cents: salary})
@@ -336,7 +336,7 @@ func TestL30_AnIDStoredWithTheBalancePaysOnce(t *testing.T) {
 }
 
 //line README.md:243
-func payrollAnswer(ctx context.Context, opts []kgo.Opt, _ string, salaries iter.Seq2[string, []byte],
+func payrollAnswer(ctx context.Context, opts []kgo.Opt, run string, salaries iter.Seq2[string, []byte],
 	accountOf func(employee string) (string, error)) error {
 	client, err := kgo.NewClient(append(opts,
 		kgo.DefaultProduceTopic("ledger"),
@@ -370,11 +370,4 @@ func payrollAnswer(ctx context.Context, opts []kgo.Opt, _ string, salaries iter.
 		return err
 	}
 	return end(kgo.TryCommit) // if this call fails, the commit may still have happened
-}
-
-//line README.md:279
-func TestL30_NoRunLeavesATransactionOpen(t *testing.T) {
-	require.NoError(t, oncall.GradePayroll(payrollAnswer, balances))
-	checkAllOrNothing(t, payrollAnswer)
-	checkInterruptedRun(t, payrollAnswer)
 }

@@ -54,14 +54,15 @@ orders/2: leader 3, replicas [3 4], ISR [3]`},
   3. The client of intake-1 gives up on it: NOT_ENOUGH_REPLICAS: …
   4. intake-1 shows the customer an error.`},
 		{Number: 5, Body: cell05, Source: "README.md:225", Want: "NOT STARTED: write addReplicas"},
-		{Number: 7, Body: cell07, Source: "README.md:321", Want: "NOT STARTED: write addReplicas, then run this cell again"},
-		{Number: 8, Body: cell08, Source: "README.md:465", Want: "FAIL: an order must be confirmed while one broker is down: …"},
-		{Number: 9, Changes: 7, Fails: false, Body: cellBodyChange1, Source: "README.md:357", Want: `orders/2 has ISR [3 5]
+		{Number: 7, Body: cell07, Source: "README.md:322", Want: "NOT STARTED: write addReplicas, then run this cell again"},
+		{Number: 8, Body: cell08, Source: "README.md:466", Want: "FAIL: an order must be confirmed while one broker is down: …"},
+		{Number: 9, Changes: 7, Fails: false, Body: cellBodyChange1, Source: "README.md:358", Want: `orders/2 has ISR [3 5]
 order to orders/2 confirmed
 running brokers: [1 2 3 5]
 broker 4 is back; orders/0 has ISR [1 2 3]
 broker 4 is back; orders/1 has ISR [2 3 5]
 broker 4 is back; orders/2 has ISR [3 4 5]`},
+		{Number: 10, Changes: 5, Fails: false, Body: cellBodyChange2, Source: "README.md:208", Want: "PASSED"},
 	})
 }
 
@@ -149,10 +150,10 @@ func cell05() {
 //line README.md:225
 func TestRepairTheExistingTopic(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:266
+//line README.md:267
 type Planner = func(current [][]int32, brokers []int32) [][]int32
 
-//line README.md:268
+//line README.md:269
 func reassign(ctx context.Context, admin *kadm.Client, topic string, plan Planner) error {
 	metadata, err := admin.Metadata(ctx, topic)
 	if err := cmp.Or(err, metadata.Topics.Error()); err != nil {
@@ -173,7 +174,7 @@ func reassign(ctx context.Context, admin *kadm.Client, topic string, plan Planne
 
 // waitForISR returns the ISR of partition p once it has n members. It gives up when ctx ends.
 //
-//line README.md:286
+//line README.md:287
 func waitForISR(
 	ctx context.Context, admin *kadm.Client, topic string, p int32, n int,
 ) ([]int32, error) {
@@ -189,7 +190,7 @@ func waitForISR(
 	return slices.Sorted(slices.Values(isr)), nil
 }
 
-//line README.md:314
+//line README.md:315
 func provisionLastWeek(ctx context.Context, admin *kadm.Client) error {
 	configs := map[string]*string{"min.insync.replicas": kadm.StringPtr("2")}
 	_, err := admin.CreateTopic(ctx, 3, 2, configs, "orders")
@@ -197,7 +198,7 @@ func provisionLastWeek(ctx context.Context, admin *kadm.Client) error {
 }
 
 func cell07() {
-//line README.md:321
+//line README.md:322
 	plug.Run(func() {
 		err := plug.Call("your plan", func() error { return grade.ReassignmentPlan(addReplicas) })
 		if err != nil {
@@ -230,13 +231,13 @@ func cell07() {
 	})
 }
 
-//line README.md:321
+//line README.md:322
 func TestApplyThePlan(t *testing.T) { cell.Run(t, 7) }
 
-//line README.md:413
+//line README.md:414
 type Intake = func(context.Context, []kgo.Opt, iter.Seq2[string, []byte], func(string, error)) error
 
-//line README.md:415
+//line README.md:416
 func checkRestart(t testing.TB, provision func(context.Context, *kadm.Client) error, intake Intake) {
 	c := kafkatest.Start(t, kafkatest.Options{Brokers: 5, NoAutoCreate: true})
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -287,11 +288,11 @@ func checkRestart(t testing.TB, provision func(context.Context, *kadm.Client) er
 }
 
 func cell08() {
-//line README.md:465
+//line README.md:466
 	oncall.RunTest(func(t testing.TB) { checkRestart(t, provision, intake) })
 }
 
-//line README.md:465
+//line README.md:466
 func TestTheTestToTakeHome(t *testing.T) { cell.Run(t, 8) }
 
 //line README.md:180
@@ -305,7 +306,8 @@ func provisionAnswer(ctx context.Context, admin *kadm.Client) error {
 }
 
 //line README.md:245
-func addReplicasAnswer(current [][]int32, brokers []int32) (plan [][]int32) {
+func addReplicasAnswer(current [][]int32, brokers []int32) [][]int32 {
+	var plan [][]int32
 	for p, replicas := range current {
 		if len(replicas) < 3 {
 			candidates := without(brokers, replicas)
@@ -316,7 +318,7 @@ func addReplicasAnswer(current [][]int32, brokers []int32) (plan [][]int32) {
 	return plan
 }
 
-//line README.md:320
+//line README.md:321
 func cellBodyChange1() {
 	plug.Run(func() {
 		err := plug.Call("your plan", func() error { return grade.ReassignmentPlan(addReplicasAnswer) })
@@ -350,5 +352,13 @@ func cellBodyChange1() {
 	})
 }
 
-//line README.md:357
+//line README.md:358
 func TestChange1(t *testing.T) { cell.Run(t, 9) }
+
+//line README.md:208
+func cellBodyChange2() {
+	lab.Grade(func() error { return grade.ReassignmentPlan(addReplicasAnswer) })
+}
+
+//line README.md:208
+func TestChange2(t *testing.T) { cell.Run(t, 10) }

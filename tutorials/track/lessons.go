@@ -18,11 +18,13 @@ type Lesson struct {
 	Exercise      State
 	Path          string // the notebook that Exercise was read from
 	HasExercise   bool
+	File          string // the Go file in which the exercise can be done instead, or ""
 }
 
 var heading = regexp.MustCompile(`(?m)^# \d\d (.+)$`)
 
-// Lessons lists the lessons. The state of each exercise is the verdict saved in the reader's notebook.
+// Lessons lists the lessons. The state of each exercise is the verdict saved in the reader's notebook,
+// until GradeFiles is called.
 func Lessons(root string) (out []Lesson, err error) {
 	sources, err := fs.Glob(os.DirFS(root), "tutorials/[0-9][0-9]-*/README.md")
 	if err != nil {
@@ -42,6 +44,9 @@ func Lessons(root string) (out []Lesson, err error) {
 		}
 		l := Lesson{Number: name[:2], Title: name[3:], Exercise: NotBegun, Path: filepath.ToSlash(filepath.Join(mine, name+".ipynb"))}
 		l.HasExercise = strings.Contains(string(data), "lab.YourTurn(") || course.OnCall.Has(name)
+		if _, err := os.Stat(filepath.Join(root, course.ExerciseTemplate(name, course.ExerciseFile))); err == nil {
+			l.File = course.ExerciseDir(name) + "/" + course.ExerciseFile
+		}
 		if m := heading.FindSubmatch(data); m != nil {
 			l.Title = string(m[1])
 		}
@@ -65,6 +70,19 @@ func Lessons(root string) (out []Lesson, err error) {
 	out = append(out, Lesson{Number: bonusStep, Title: "(bonus build step of lesson 11)", Exercise: NotBegun})
 	slices.SortFunc(out, func(a, b Lesson) int { return strings.Compare(a.Number, b.Number) })
 	return out, nil
+}
+
+// Next returns the first lesson of the course whose exercise has not passed.
+func Next(lessons []Lesson) (Lesson, bool) {
+	for _, part := range course.Parts() {
+		for _, listed := range part.Lessons {
+			i := slices.IndexFunc(lessons, func(l Lesson) bool { return l.Number == listed.Name[:2] })
+			if i >= 0 && lessons[i].HasExercise && lessons[i].Exercise != Passed {
+				return lessons[i], true
+			}
+		}
+	}
+	return Lesson{}, false
 }
 
 func isEdited(notebook string) bool {

@@ -13,16 +13,19 @@ import (
 // Outdated returns the names, such as "09-replication", of the notebooks in mine that were copied from another version
 // of their lesson, or from a lesson that is now part of another. Editing a copy does not make it outdated. Given such
 // a name, Reset leaves the reader's code for the build track alone. Copies that were cut short
-// are included.
+// are included. So are the directories, such as "exercises/09", of exercises with outdated files.
 func Outdated(root string) []string {
 	names := mergedCopies(root)
 	for _, f := range starterFiles(root) {
 		if name, ok := strings.CutSuffix(f.to, ".ipynb"); ok && f.outdates(filepath.Join(root, mine, f.to)) {
 			names = append(names, name)
 		}
+		if dir := f.exercise(); dir != "" && f.outdatesSource(filepath.Join(root, mine, f.to)) {
+			names = append(names, dir)
+		}
 	}
 	slices.Sort(names)
-	return names
+	return slices.Compact(names)
 }
 
 // outdates reports whether path is a copy, edited or not, of another version of the notebook f,
@@ -42,6 +45,15 @@ func (f starterFile) outdates(path string) bool {
 
 	latest := version(current)
 	return latest != "" && version(old) != latest && !ipynb.SameCells(old, current)
+}
+
+// outdatesSource reports whether path is a copy of another version of f, a file of an exercise.
+func (f starterFile) outdatesSource(path string) bool {
+	old, _ := os.ReadFile(path)
+	current, err := f.content()
+	copied, _ := sourceVersion(old)
+	latest, _ := sourceVersion(current)
+	return err == nil && copied != "" && copied != latest
 }
 
 // version returns the digest that a notebook had before any edits. It is empty for a notebook that was not generated,

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -31,8 +32,10 @@ func Root(dir string) (string, error) {
 	}
 }
 
-// Start copies what a reader begins with to the folder mine: starters of all parts, and the
-// lessons' notebooks without their outputs. It replaces an existing file only if that is an unedited
+// Start copies what a reader begins with to the folder mine: starters of all parts, the files of the
+// exercises, and the lessons' notebooks without their outputs.
+//
+// It replaces an existing file only if that is an unedited
 // copy of a lesson that has since changed. Copies of renamed lessons get their current names, and links to
 // moved files and imports of a renamed module are updated. It returns the files it created or replaced.
 func Start(root string) (created []string, err error) {
@@ -62,9 +65,10 @@ func Started(root string) bool {
 	return err == nil
 }
 
-// Reset restores a lesson's notebook and part to their state before the lesson, and returns the restored files. A part
+// Reset restores a lesson's notebook, exercise and part to their state before the lesson, and returns the restored files. A part
 // that earlier steps also extended is restored to the snapshot of the latest one that passed. Replaced files are moved
-// to mine/old. If lesson is a notebook's name instead of a number, only the notebook is restored. A lesson that is now
+// to mine/old. If lesson is a notebook's name instead of a number, only the notebook is restored, and
+// likewise for an exercise's directory, such as exercises/04. A lesson that is now
 // part of another has nothing to restore: its copy is only moved.
 func Reset(root, lesson string, now time.Time) (restored []string, err error) {
 	if !Started(root) {
@@ -82,6 +86,9 @@ func Reset(root, lesson string, now time.Time) (restored []string, err error) {
 	known := false
 	for _, f := range starterFiles(root) {
 		own := strings.HasPrefix(f.to, lesson+"-") || f.to == lesson+".ipynb"
+		if dir := f.exercise(); dir != "" {
+			own = dir == lesson || path.Base(dir) == lesson
+		}
 		part := isStep && filepath.Dir(f.to) == step.Part
 		known = known || own
 		if part && !strings.HasSuffix(f.to, "_test.go") {
@@ -160,7 +167,7 @@ type starterFile struct {
 	edit *strings.Replacer
 }
 
-// starterFiles lists the stubs and notebooks, with the edits that fix their import paths and image links for mine.
+// starterFiles lists the stubs, notebooks and exercises, with the edits that fix their import paths and image links for mine.
 func starterFiles(root string) (out []starterFile) {
 	parts, _ := fs.Glob(os.DirFS(filepath.Join(root, starters)), "[^.]*/[^.]*.go")
 	for _, name := range parts {
@@ -175,7 +182,7 @@ func starterFiles(root string) (out []starterFile) {
 		}
 		out = append(out, starterFile{from, filepath.Base(from), strings.NewReplacer("](images/", "](../notebooks/images/")})
 	}
-	return out
+	return append(out, exerciseFiles(root)...)
 }
 
 // isCourseNotebook tells the project's notebooks from those that a reader saved next to them.
@@ -194,6 +201,10 @@ func (f starterFile) keepsOutputs() bool { return f.to == "contents.ipynb" }
 
 func (f starterFile) content() ([]byte, error) {
 	data, err := os.ReadFile(f.from)
+	if f.exercise() != "" {
+		return withVersion(data), err
+	}
+
 	generated := !ipynb.Edited(data)
 	data = []byte(f.edit.Replace(string(data)))
 	if err != nil || filepath.Ext(f.to) != ".ipynb" || f.keepsOutputs() {
@@ -205,9 +216,14 @@ func (f starterFile) content() ([]byte, error) {
 	return data, nil
 }
 
-// supersedes reports whether path is an unedited copy of another version of the notebook f.
+// supersedes reports whether path is an unedited copy of another version of f, which is a notebook
+// or a file of an exercise.
 func (f starterFile) supersedes(path string) bool {
 	old, err := os.ReadFile(path)
+	if f.exercise() != "" {
+		_, isEdited := sourceVersion(old)
+		return !isEdited && !f.same(path)
+	}
 	if err != nil || ipynb.Edited(old) {
 		return false
 	}

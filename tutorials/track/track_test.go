@@ -318,7 +318,7 @@ func TestProcessExitFailsTheRunningCheck(t *testing.T) {
 			require.NoError(t, write.Encode(e))
 		}
 		for line := range strings.Lines(output) {
-			require.NoError(t, write.Encode(event{"output", "TestLesson01/b_c", line}))
+			require.NoError(t, write.Encode(event{Action: "output", Test: "TestLesson01/b_c", Output: line}))
 		}
 		require.NoError(t, write.Encode(event{Action: "fail"}))
 		require.NoError(t, r.read(strings.NewReader(events.String())))

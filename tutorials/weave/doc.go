@@ -6,6 +6,7 @@
 //	go run ./tutorials/weave -check          fail if a generated file is stale
 //	go run ./tutorials/weave -check -run     also fail if a cell fails or its output differs
 //	go run ./tutorials/weave -test           execute the sources, ignoring the tracked notebooks
+//	go run ./tutorials/weave -paste          paste each solution in the kernel, and run the cells below
 //	go run ./tutorials/weave -from-notebook  update the sources from edited notebooks
 //	go run ./tutorials/weave -terms          link the first use of each glossary term
 //	go run ./tutorials/weave -prose          list each lesson's size and estimated time
@@ -25,8 +26,7 @@
 // main, or by "%test" and tests. Missing imports are added, as in the kernel. A block tagged "output" directly after it
 // is the expected output, in which … matches any text within a line.
 //
-// A block tagged "go answer" is an exercise's solution: it is not a cell, but it is compiled and tested.
-// Everything else is prose.
+// A block tagged "go answer" is an exercise's solution. Everything else is prose.
 //
 // The markers <!-- one run --> and <!-- /one run --> after a cell or its output enclose a sample. -run fills it with
 // the cell's variable output and pictures, for readers of the Markdown source. Samples are not checked, and are
@@ -85,11 +85,20 @@
 //	import "PATH"  the edit uses a package that no cell imports
 //	fails          the cell panics, exits with an error, or fails a test
 //
-// # Output with the solution
+// # Solutions
 //
-// A cell that runs the reader's function prints NOT STARTED. Below it, name that function and the solution's:
+// A solution is printed as the reader pastes it: its functions have the names and signatures of those that they replace,
+// and it has no tests. In the generated test each name ends with Answer, and the solution of a stub must pass its grader.
+// Further tests of a solution go into answer_test.go.
 //
-//	<!-- solved recoverTail recoverAnswer -->
+// Outside On call, weave also writes exercise.go.txt and exercise_test.go.txt, which make start copies to mine/exercises.
+// The first has the stub, and the declarations that its cell and the solution use. The second runs the stub's cell, and each
+// later cell that uses the answer, so those must not need the files of other cells. The solution imports exactly what the
+// first file lacks, and the lesson has a sentence that names that file. Weave's errors give both.
+//
+// A cell that runs the reader's function prints NOT STARTED. Below it, write:
+//
+//	<!-- solved -->
 //
 // -run executes the cell with the solution instead, and adds the output, folded, and <!-- /solved -->. It omits the last
 // lines if both outputs share them. The generated test checks the output like that of a change, and -accept updates it.

@@ -148,11 +148,16 @@ func (o *options) runNBClient(l *lesson) (*notebook, error) {
 			return nil, err
 		}
 	}
+	return o.runNotebook(l.name, source)
+}
+
+// runNotebook executes a lesson's notebook, and returns it with the new outputs.
+func (o *options) runNotebook(name string, source *notebook) (*notebook, error) {
 	book, err := source.encode()
 	if err != nil {
 		return nil, err
 	}
-	data, err := o.runKernel(l.name, filepath.Join(o.root, "notebooks"), book)
+	data, err := o.runKernel(name, filepath.Join(o.root, "notebooks"), book)
 	if err != nil {
 		return nil, err
 	}

@@ -7,6 +7,7 @@ import (
 	"flag"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -25,6 +26,7 @@ func main() {
 	flag.BoolVar(&o.terms, "terms", false, "link the first use of each glossary term in the sources")
 	flag.BoolVar(&o.sizes, "prose", false, "list the size of each lesson; write nothing")
 	flag.BoolVar(&o.stock, "stock", false, "with -check -run, or -test: execute in an unchanged GoNB")
+	flag.BoolVar(&o.pastes, "paste", false, "paste each solution in the real kernel, and run the cells below it; write nothing")
 	flag.Parse()
 	if err := o.main(flag.Args()); err != nil {
 		fmt.Fprintln(os.Stderr, "weave:", err)
@@ -36,6 +38,7 @@ type options struct {
 	root                             string
 	check, run, accept, fromNotebook bool
 	terms, sizes, test, stock        bool
+	pastes                           bool
 }
 
 func (o *options) main(names []string) error {
@@ -43,6 +46,7 @@ func (o *options) main(names []string) error {
 	if o.root, err = projectRoot(); err != nil {
 		return err
 	}
+	o.test = o.test || o.pastes // it does not read or write the tracked notebooks either
 	lessons, err := o.selectLessons(names)
 	if err != nil {
 		return err
@@ -141,6 +145,9 @@ func (o *options) processLesson(name string) error {
 			return err
 		}
 	}
+	if o.pastes {
+		return o.paste(l)
+	}
 	if o.test {
 		_, err := o.runCells(l, &notebook{})
 		return err
@@ -169,9 +176,9 @@ func (o *options) processLesson(name string) error {
 	return o.execute(l)
 }
 
-// weave generates a lesson's notebook and test file. With -check, it verifies them instead.
+// weave generates a lesson's notebook and Go files. With -check, it verifies them instead.
 func (o *options) weave(l *lesson, old *notebook) error {
-	test, err := l.tangle()
+	files, err := l.goFiles()
 	if err != nil {
 		return err
 	}
@@ -183,20 +190,36 @@ func (o *options) weave(l *lesson, old *notebook) error {
 	if err != nil {
 		return err
 	}
-	testFile := filepath.Join("tutorials", l.name, "lesson_test.go")
-	if !o.check {
-		if err := o.write(testFile, test); err != nil {
+	for _, name := range slices.Sorted(maps.Keys(files)) {
+		if o.check {
+			err = o.compare(l, name, files[name])
+		} else {
+			err = o.write(name, files[name])
+		}
+		if err != nil {
 			return err
 		}
-		return o.writeNotebook(l.name, book)
 	}
-	if err := o.compare(l, testFile, test); err != nil {
-		return err
+	if !o.check {
+		return o.writeNotebook(l.name, book)
 	}
 	if err := o.compareCells(l, old, n); err != nil {
 		return err
 	}
 	return o.compare(l, o.notebookFile(l.name), book)
+}
+
+// goFiles returns the lesson's test and the files of its exercise, by their paths from the root.
+func (l *lesson) goFiles() (map[string][]byte, error) {
+	test, err := l.tangle()
+	if err != nil {
+		return nil, err
+	}
+	exercise, err := l.exerciseFiles()
+
+	files := map[string][]byte{filepath.Join("tutorials", l.name, "lesson_test.go"): test}
+	maps.Copy(files, exercise)
+	return files, err
 }
 
 func (o *options) compare(l *lesson, file string, want []byte) error {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -25,9 +24,14 @@ type solvedCell struct {
 
 // solvedCells returns the cells that have a solved directive below them.
 func (l *lesson) solvedCells() ([]solvedCell, error) {
+	solutions, err := l.solutions()
+	if err != nil {
+		return nil, err
+	}
+
 	var out []solvedCell
 	for _, d := range l.directives("solved") {
-		s, err := parseSolved(d, l.cells())
+		s, err := parseSolved(d, l.cells(), solutionNames(solutions))
 		if err != nil {
 			return nil, fmt.Errorf("%s:%d: %w", l.file, d.line, err)
 		}
@@ -36,11 +40,10 @@ func (l *lesson) solvedCells() ([]solvedCell, error) {
 	return out, nil
 }
 
-func parseSolved(d directive, cells []codeCell) (solvedCell, error) {
+func parseSolved(d directive, cells []codeCell, names []string) (solvedCell, error) {
 	s := solvedCell{change: change{line: d.line, cells: cells, run: -1}}
-	names := strings.Fields(d.args)
-	if len(names) != 2 {
-		return s, errors.New("the directive needs two function names: solved EXERCISE SOLUTION")
+	if strings.TrimSpace(d.args) != "" {
+		return s, errors.New("the directive solved takes no arguments")
 	}
 
 	for i, c := range cells {
@@ -48,11 +51,10 @@ func parseSolved(d directive, cells []codeCell) (solvedCell, error) {
 			s.run = i
 		}
 	}
-	exercise := regexp.MustCompile(`\b` + regexp.QuoteMeta(names[0]) + `\b`)
-	if s.run < 0 || !exercise.MatchString(cells[s.run].text) {
-		return s, fmt.Errorf("the cell above does not use %s", names[0])
+	if s.run < 0 || withAnswers(cells[s.run].text, names) == cells[s.run].text {
+		return s, errors.New("the cell above uses no function that has a solution")
 	}
-	cells[s.run].text = exercise.ReplaceAllLiteralString(cells[s.run].text, names[1])
+	cells[s.run].text = withAnswers(cells[s.run].text, names)
 
 	text := strings.Join(d.after, "\n")
 	if !strings.HasPrefix(text, solvedBegin) {
@@ -65,6 +67,18 @@ func parseSolved(d directive, cells []codeCell) (solvedCell, error) {
 	}
 	s.want = result[1]
 	return s, nil
+}
+
+// solvedExercises returns the cells of the stubs, changed to grade the solutions instead.
+func (l *lesson) solvedExercises(names []string) (list []change) {
+	for i, c := range l.cells() {
+		if c.isStub() && c.grades() {
+			solved := change{line: c.line, cells: l.cells(), run: i, want: "PASSED"}
+			solved.cells[i].text = "%%\n" + withAnswers(c.mainText(), names)
+			list = append(list, solved)
+		}
+	}
+	return list
 }
 
 func solvedID(i int) string { return fmt.Sprint("solved-", i) }
@@ -83,7 +97,7 @@ func (l *lesson) appendSolved(n *notebook) error {
 		add(fmt.Sprint("solution-", i), b.text)
 	}
 	for i, s := range solved {
-		add(solvedID(i), s.cells[s.run].text)
+		add(solvedID(i), l.cells()[s.run].text)
 	}
 	return nil
 }

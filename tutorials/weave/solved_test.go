@@ -8,11 +8,11 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-const unsolvedLesson = "# 90\n\n```go\nfunc mine() {}\n```\n\n```go answer\nfunc solution() {}\n```\n\n" +
+const unsolvedLesson = "# 90\n\n```go\nfunc mine() {}\n```\n\n```go answer\nfunc mine() { print() }\n```\n\n" +
 	"```go\n%%\n\ttry(mine)\n\ttry(undermine)\n```\n\n```output\nNOT STARTED\nDAMAGE after …\n```\n\n"
 
 func TestSolvedOutput(t *testing.T) {
-	const head, tail = unsolvedLesson + "<!-- solved mine solution -->\n", "\nThe end.\n"
+	const head, tail = unsolvedLesson + "<!-- solved -->\n", "\nThe end.\n"
 	o := project(t, head+tail)
 	store := func(outputs ...nbOutput) error {
 		l, err := readLesson(o.root, "90-test")
@@ -20,8 +20,8 @@ func TestSolvedOutput(t *testing.T) {
 		n := &notebook{}
 		require.NoError(t, l.appendSolved(n))
 		require.Len(t, n.Cells, 2)
-		assert.EqualValues(t, "func solution() {}", n.Cells[0].Source)
-		assert.EqualValues(t, "%%\n\ttry(solution)\n\ttry(undermine)", n.Cells[1].Source)
+		assert.EqualValues(t, "func mine() { print() }", n.Cells[0].Source)
+		assert.EqualValues(t, "%%\n\ttry(mine)\n\ttry(undermine)", n.Cells[1].Source)
 
 		_, err = o.writeSolved(l, map[string]nbCell{n.Cells[1].ID: {Outputs: outputs}})
 		return err
@@ -43,16 +43,16 @@ func TestSolvedOutput(t *testing.T) {
 
 	require.NoError(t, o.processLesson("90-test"))
 	test := read(t, o, "tutorials/90-test/lesson_test.go")
-	assert.Contains(t, test, "try(solution)")
+	assert.Contains(t, test, "try(mineAnswer)")
 	assert.Contains(t, test, `Want: "OK: 2"`)
 	assert.Contains(t, read(t, o, o.notebookFile("90-test")), "OK: 2", "the book is built from the notebook")
 }
 
 func TestBadSolvedDirectives(t *testing.T) {
 	for want, text := range map[string]string{
-		"two function names": "<!-- solved mine -->\n",
-		"does not use under": "<!-- solved under solution -->\n",
-		solvedEnd:            "<!-- solved mine solution -->\n" + solvedBegin,
+		"takes no arguments": "<!-- solved mine -->\n",
+		"uses no function":   "```go\n%%\n\ttry(undermine)\n```\n\n<!-- solved -->\n",
+		solvedEnd:            "<!-- solved -->\n" + solvedBegin,
 	} {
 		assert.ErrorContains(t, project(t, unsolvedLesson+text).processLesson("90-test"), want)
 	}

@@ -24,17 +24,26 @@ type tangler struct {
 	cells    strings.Builder
 }
 
+// runnerImports returns the imports with which a generated test runs cells.
+func runnerImports() []cells.Import {
+	return []cells.Import{{Path: "testing"}, {Path: nbtest.ModulePath() + "/tutorials/weave/cell"}}
+}
+
 // tangle generates a lesson's test file.
 func (l *lesson) tangle() ([]byte, error) {
 	t := &tangler{lesson: l, names: map[string]string{}, headings: map[string]int{}}
-	t.imports = []cells.Import{{Path: "testing"}, {Path: nbtest.ModulePath() + "/tutorials/weave/cell"}}
+	t.imports = runnerImports()
 	for _, c := range l.cells() {
 		if err := t.addCell(c); err != nil {
 			return nil, err
 		}
 	}
-	for _, b := range l.answers() {
-		if err := t.addDeclarations(b.text, b.line); err != nil {
+	solutions, err := l.solutions()
+	if err != nil {
+		return nil, err
+	}
+	for _, s := range solutions {
+		if err := t.addDeclarations(s.forTest(), s.line); err != nil {
 			return nil, err
 		}
 	}
@@ -49,6 +58,7 @@ func (l *lesson) tangle() ([]byte, error) {
 	for _, s := range solved {
 		changes = append(changes, s.change)
 	}
+	changes = append(changes, l.solvedExercises(solutionNames(solutions))...)
 	for i, c := range changes {
 		if err := t.addChange(i+1, c); err != nil {
 			return nil, err

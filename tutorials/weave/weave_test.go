@@ -16,7 +16,7 @@ const source = "# 90 A lesson\n\nProse with a [link](../../engine/doc.go).\n\n" 
 	"```go\nimport \"fmt\"\n\nfunc double(n int) int { return 2 * n }\n\n%%\n\tfmt.Println(double(21))\n\tfmt.Println(\"took 3ms\")\n```\n\n" +
 	"```output\n42\ntook …\n```\n\n## Tests\n\n```text\nnot a cell\n# not a heading\n```\n\n" +
 	"```go\nimport \"testing\"\n\n%test\n\nfunc TestL90_Doubles(t *testing.T) {\n\tif double(2) != 4 {\n\t\tt.Fatal(\"no\")\n\t}\n}\n```\n\n" +
-	"```go answer\nfunc answer() int { return double(1) }\n```\n\nThe end.\n"
+	"```go answer\nfunc double(n int) int { return n + n }\n```\n\nThe end.\n"
 
 // project creates a temporary project with one lesson.
 func project(t *testing.T, text string) *options {
@@ -59,7 +59,7 @@ func TestParseCells(t *testing.T) {
 	assert.Contains(t, body, "fmt.Println(double(21))")
 	assert.Equal(t, lineOf("\tfmt.Println(double(21))"), line)
 	require.Len(t, l.answers(), 1)
-	assert.Equal(t, lineOf("func answer()"), l.answers()[0].line)
+	assert.Equal(t, lineOf("func double(n int) int { return n + n }"), l.answers()[0].line)
 }
 
 func TestBadSourcesAreReportedWithTheirLine(t *testing.T) {
@@ -82,7 +82,7 @@ func TestTangledTestNamesTheSource(t *testing.T) {
 	require.NoError(t, o.processLesson("90-test"))
 	test := read(t, o, "tutorials/90-test/lesson_test.go")
 	for _, want := range []string{
-		"func TestL90_Doubles", "func Test90ALesson(t *testing.T) { cell.Run(t, 1) }", "func answer() int",
+		"func TestL90_Doubles", "func Test90ALesson(t *testing.T) { cell.Run(t, 1) }", "func doubleAnswer(n int) int",
 		"//line README.md:" + strconv.Itoa(lineOf("\tfmt.Println(double(21))")),
 		"//line README.md:" + strconv.Itoa(lineOf("func double")),
 		"Want: `42\ntook …`",
@@ -124,9 +124,11 @@ func TestAllLessonsRoundTrip(t *testing.T) {
 		assert.NoError(t, err)
 		_, err = o.updateTime(l)
 		assert.NoError(t, err)
-		test, err := l.tangle()
+		generated, err := l.goFiles()
 		require.NoError(t, err)
-		assert.NoError(t, o.compare(l, filepath.Join("tutorials", name, "lesson_test.go"), test))
+		for name, data := range generated {
+			assert.NoError(t, o.compare(l, name, data))
+		}
 	}
 }
 

@@ -25,7 +25,7 @@ func lessonsCommand(o *globalFlags) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "lessons", Short: "Show your progress in the course and grade your work", Args: checkArgs(cobra.NoArgs),
 		Long: `Lessons runs every grader and lists your progress on each lesson's exercise and on the part it adds
-to your own system.
+to your own system. An exercise counts in mine/exercises, or in its notebook as last saved.
 
 Your code and notebook copies live in the mine/ directory of the checkout, which git ignores. Create
 it with logbook lessons start.`,
@@ -36,7 +36,7 @@ it with logbook lessons start.`,
 	}
 	cmd.PersistentFlags().StringVar(&dir, "project", ".", "any directory inside the Logbook checkout")
 	cmd.AddCommand(&cobra.Command{
-		Use: "start", Short: "Create mine/ with the starter code and copies of the notebooks", Args: checkArgs(cobra.NoArgs),
+		Use: "start", Short: "Create mine/ with the starter code, the exercises and copies of the notebooks", Args: checkArgs(cobra.NoArgs),
 		RunE: run("start"),
 	}, &cobra.Command{
 		Use: "judge LESSON", Short: "Grade your implementation for one lesson", Args: checkArgs(cobra.ExactArgs(1)),
@@ -46,7 +46,7 @@ shortest sequence of events that reproduces it.
 The exit code is 1 if a check failed, and 2 if the grader could not run.`,
 		RunE: run("judge"),
 	}, &cobra.Command{
-		Use: "reset LESSON", Short: "Restore a lesson's starter code, saving your version in mine/old", Args: checkArgs(cobra.ExactArgs(1)),
+		Use: "reset LESSON", Short: "Restore a lesson's starter code, exercise and notebook, saving yours in mine/old", Args: checkArgs(cobra.ExactArgs(1)),
 		RunE: run("reset"),
 	})
 	return cmd

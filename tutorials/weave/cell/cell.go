@@ -21,7 +21,7 @@ import (
 type Cell struct {
 	Number int
 	Body   func()
-	Source string // file:line of the body in the literate source
+	Source string // file:line of the body in the literate source; for RunExercise, its heading
 	Want   string // expected output; see Diff
 	// Changes is the number of the cell of which this is an edited version, or 0. For an edited version, Want holds
 	// only some lines of the output, and Fails tells whether it exits with an error.
@@ -35,6 +35,9 @@ const (
 	// scratchEnv names the root of lab's scratch directories.
 	scratchEnv = "LOGBOOK_LAB"
 )
+
+// AnswerSuffix ends the name of a solution in a lesson's test, which has the stub too.
+const AnswerSuffix = "Answer"
 
 var cells []*Cell
 
@@ -98,11 +101,16 @@ func RunTests(tests []testing.InternalTest) {
 	testing.Main(regexp.MatchString, tests, nil, nil)
 }
 
+func (c *Cell) command() *exec.Cmd {
+	cmd := exec.Command(os.Args[0])
+	cmd.Env = append(os.Environ(), cellEnv+"="+strconv.Itoa(c.Number))
+	return cmd
+}
+
 func (c *Cell) run(t *testing.T, compare bool) {
 	t.Helper()
 	c.ran = true
-	cmd := exec.Command(os.Args[0])
-	cmd.Env = append(os.Environ(), cellEnv+"="+strconv.Itoa(c.Number))
+	cmd := c.command()
 	var stdout, stderr bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &stdout, &stderr
 	err := cmd.Run()
@@ -114,11 +122,11 @@ func (c *Cell) run(t *testing.T, compare bool) {
 		return
 	}
 	if c.Changes != 0 {
-		got += "\n" + stderr.String()
+		got = strings.ReplaceAll(got, AnswerSuffix, "") + "\n" + stderr.String()
 		if (err != nil) != c.Fails {
 			t.Fatalf("%s: the edited cell's error is %v, but the change has fails=%t\n%s", c.Source, err, c.Fails, got)
 		}
-		if line, missing := missingLine(c.Want, got); missing {
+		if line, missing := MissingLine(c.Want, got); missing {
 			t.Errorf("%s: the edited cell does not print %q\n--- got:\n%s", c.Source, line, got)
 		}
 		return
@@ -153,9 +161,9 @@ func Diff(want, got string) string {
 	return ""
 }
 
-// missingLine returns the first line of want that got lacks. The lines must be in order, but got may have others, and
+// MissingLine returns the first line of want that got lacks. The lines must be in order, but got may have others, and
 // may be indented differently.
-func missingLine(want, got string) (line string, missing bool) {
+func MissingLine(want, got string) (line string, missing bool) {
 	rest := strings.Split(got, "\n")
 	for line := range strings.SplitSeq(want, "\n") {
 		if line = strings.TrimSpace(line); line == "" || line == "…" {

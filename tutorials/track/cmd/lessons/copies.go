@@ -36,7 +36,8 @@ func start(root string, print printer) error {
 		}
 		fmt.Fprintf(w, "created or updated %d %s in mine; files that you edited were not changed\n",
 			len(made), files)
-		fmt.Fprintln(w, "begin with mine/frames/frames.go, and run: make exercise N=01")
+		fmt.Fprintln(w, "the first exercise: edit mine/exercises/01/exercise.go, and run: go test -v ./mine/exercises/01")
+		fmt.Fprintln(w, "to build your own log too: edit mine/frames/frames.go, and run: make exercise N=01")
 	})
 }
 
@@ -67,7 +68,9 @@ func updateCopies(w io.Writer, root string) (made []string, err error) {
 func describeOutdated(w io.Writer, root string, names []string) {
 	var usable []string
 	for _, name := range names {
-		if notice := damageNotice(root, "mine/"+name+".ipynb"); notice != "" {
+		if strings.HasPrefix(name, "exercises/") {
+			fmt.Fprintf(w, "mine/%s has a newer version, and was kept. To get that and move your edits to mine/old: make reset N=%[1]s\n", name)
+		} else if notice := damageNotice(root, "mine/"+name+".ipynb"); notice != "" {
 			fmt.Fprint(w, notice)
 		} else {
 			usable = append(usable, name)

@@ -16,6 +16,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"path"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -110,6 +111,9 @@ func list(ctx context.Context, root string, print printer) error {
 	}
 	parts := map[string]track.Result{}
 	if track.Started(root) {
+		if err := track.GradeFiles(ctx, root, lessons); err != nil {
+			return err
+		}
 		results, err := track.Judge(ctx, root, track.Steps...)
 		if err != nil {
 			return err
@@ -138,7 +142,8 @@ func testPhase(ctx context.Context, root, number string) error {
 	}
 	cmd := exec.CommandContext(ctx, "go", append([]string{"test", "-timeout", "30m"}, phase.TestedPackages()...)...)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = root, os.Stdout, os.Stderr
-	fmt.Printf("%s\n%s\n", heading, strings.Join(cmd.Args, " "))
+	const scope = "This tests the course and the engine, not your answers; for those, run: make lessons"
+	fmt.Printf("%s\n%s\n%s\n", heading, scope, strings.Join(cmd.Args, " "))
 	if err := cmd.Run(); err != nil {
 		return fmt.Errorf("testing phase %s: %w", number, err)
 	}
@@ -276,8 +281,20 @@ func describeLessons(
 		}
 		fmt.Fprintln(w, strings.TrimRight(fmt.Sprintf("%s  %-42s %-11s %s", l.Number, l.Title, exercise, system), " "))
 	}
+
+	fmt.Fprintln(w, "\nAn exercise counts in mine/exercises, or in its notebook as last saved (Ctrl+S in JupyterLab).")
 	if len(parts) == 0 {
-		fmt.Fprintln(w, "\nto build a system of your own: make start")
+		fmt.Fprintln(w, "to get your own copies, and the starter code of your own system: make start")
+	} else if next, ok := track.Next(lessons); ok {
+		describeNext(w, next)
+	}
+}
+
+func describeNext(w io.Writer, l track.Lesson) {
+	fmt.Fprintf(w, "next: lesson %s, %s\n", l.Number, l.Title)
+	fmt.Fprintf(w, "  in JupyterLab:  %s\n", l.Path)
+	if l.File != "" {
+		fmt.Fprintf(w, "  in an editor:   %s, and then: go test -v ./%s\n", l.File, path.Dir(l.File))
 	}
 }
 
