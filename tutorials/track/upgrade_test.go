@@ -33,7 +33,7 @@ func readFile(t *testing.T, path ...string) string {
 // projectWith returns a checkout with the given files in mine.
 func projectWith(t *testing.T, files map[string]string) string {
 	dir := newProject(t)
-	for _, name := range []string{"engine", "docs", "tutorials/README.md", "tutorials/glossary.md", "tutorials/21-manual-failover"} {
+	for _, name := range []string{"engine", "docs", "tutorials/README.md", "tutorials/glossary.md", "tutorials/21-manual-failover/README.md"} {
 		target, err := filepath.Abs(filepath.Join(root, name))
 		require.NoError(t, err)
 		require.NoError(t, os.Symlink(target, filepath.Join(dir, name)))
