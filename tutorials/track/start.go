@@ -35,9 +35,9 @@ func Root(dir string) (string, error) {
 // Start copies what a reader begins with to the folder mine: starters of all parts, the files of the
 // exercises, and the lessons' notebooks without their outputs.
 //
-// It replaces an existing file only if that is an unedited
-// copy of a lesson that has since changed. Copies of renamed lessons get their current names, and links to
-// moved files and imports of a renamed module are updated. It returns the files it created or replaced.
+// It replaces an existing file only if that is an unedited copy of a lesson that has since changed.
+// Copies of renamed lessons get their current names, and links to moved files and imports of a
+// renamed module are updated. It returns the files it created or replaced.
 func Start(root string) (created []string, err error) {
 	now := time.Now()
 	if err := renameCopies(root, now); err != nil {
@@ -65,11 +65,13 @@ func Started(root string) bool {
 	return err == nil
 }
 
-// Reset restores a lesson's notebook, exercise and part to their state before the lesson, and returns the restored files. A part
-// that earlier steps also extended is restored to the snapshot of the latest one that passed. Replaced files are moved
-// to mine/old. If lesson is a notebook's name instead of a number, only the notebook is restored, and
-// likewise for an exercise's directory, such as exercises/04. A lesson that is now
-// part of another has nothing to restore: its copy is only moved.
+// Reset restores a lesson's notebook, exercise and part to their state before the lesson, and
+// returns the restored files. A part that earlier steps also extended is restored to the snapshot of
+// the latest one that passed. Replaced files are moved to mine/old.
+//
+// If lesson is not a number but a notebook's name, or an exercise's directory such as exercises/04,
+// only that is restored. A lesson that is now part of another has nothing to restore: its copy is
+// only moved.
 func Reset(root, lesson string, now time.Time) (restored []string, err error) {
 	if !Started(root) {
 		return nil, errors.New("the directory mine does not exist yet; run make start")
@@ -126,16 +128,18 @@ func Reset(root, lesson string, now time.Time) (restored []string, err error) {
 	return restored, nil
 }
 
-// backUp moves a file of mine to mine/old.
+// backUp moves a file of mine, if it exists, to mine/old.
 func backUp(root, name string, now time.Time) error {
+	file := filepath.Join(root, mine, name)
+	if _, err := os.Lstat(file); errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+
 	old, err := backupPath(root, name, now)
 	if err != nil {
 		return err
 	}
-	if err := os.Rename(filepath.Join(root, mine, name), old); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	return nil
+	return os.Rename(file, old)
 }
 
 // backupPath returns an unused path in mine/old for a file of mine, and creates its directory.
