@@ -160,6 +160,16 @@ class ChangesTest(KernelCase):
             cell, prompts = self.run_cell("%%\n" + read, "d", typed=["é", "b"])
             self.assertEqual((text_of(cell), prompts), ("é b\n", ["", ""]))
 
+    def test_kernel_is_idle_after_jupyterlab_has_connected(self):
+        self.start()
+        request = self.client.history()
+        states = []
+        while "idle" not in states:
+            message = self.client.get_iopub_msg(timeout=120)
+            if message["parent_header"].get("msg_id") == request:
+                states.append(message["content"]["execution_state"])
+        self.assertEqual(states, ["busy", "idle"])
+
     def test_completion(self):
         self.start()
         self.execute('import "logbook/engine/lab"\nfunc open() *os.File { return nil }')
