@@ -11,9 +11,9 @@ import (
 // among their lines.
 type mark byte
 
+// All marks but markText are sent in both streams, and answered once both have reached them.
 const (
 	markText mark = iota // text that cannot be omitted
-	// Each of the others is sent in both streams, and answered once both have reached it.
 	markBegin
 	markEnd
 	markAbandon // like markEnd, but mutes the output if some was omitted

@@ -15,7 +15,7 @@ import (
 // relayEnv is set in the second process.
 const relayEnv = "LOGBOOK_TEST_RELAY"
 
-// The second process never reaches the initializers of the learner's package, or its main function.
+// init runs the second process, which never reaches the learner's initializers or main function.
 func init() {
 	if os.Getenv(relayEnv) == "" {
 		return

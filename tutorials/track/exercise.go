@@ -43,7 +43,7 @@ func (f starterFile) exercise() string {
 	return ""
 }
 
-// Like a notebook, the copy of an exercise's file has the digest that it had before any edits.
+// versionLine has the digest that the copy of an exercise's file had before any edits.
 var versionLine = regexp.MustCompile(`^// Version (\w+)\. .*\n\n`)
 
 func withVersion(source []byte) []byte {
