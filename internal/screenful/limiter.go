@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"slices"
 	"unicode/utf8"
 )
 
@@ -32,7 +33,7 @@ type limiter struct {
 
 	open     [2]*row // the unfinished row of each stream
 	tail     []*row
-	held     int // the rows of tail that can be omitted
+	held     [2]int // the rows of tail that can be omitted, by stream
 	omitted  struct{ lines, bytes int }
 	midLine  bool // standard output ends without a newline
 	hasCrash bool
@@ -111,21 +112,35 @@ func (l *limiter) keep(text []byte) {
 func (l *limiter) hold(r *row) {
 	l.tail = append(l.tail, r)
 	if !r.isKept {
-		l.held++
+		l.held[r.stream]++
 	}
 
-	for len(l.tail) > 0 && (l.tail[0].isKept || l.held > tailRows || l.isMuted) {
-		first := l.tail[0]
-		l.tail = l.tail[1:]
-		if first.isKept {
+	for len(l.tail) > 0 {
+		switch first := l.tail[0]; {
+		case first.isKept:
+			l.tail = l.tail[1:]
 			l.showKept(first)
-			continue
+		case l.held[standardOutput]+l.held[standardError] > tailRows || l.isMuted:
+			l.omitRow()
+		default:
+			return
 		}
-
-		l.held--
-		l.omitted.lines += bytes.Count(first.text, []byte("\n"))
-		l.omitted.bytes += len(first.text)
 	}
+}
+
+// omitRow drops the oldest row of the stream that has more. The streams are read in no certain
+// order, so a flood in one must not push out the last words of the other, such as a log.Fatal's.
+func (l *limiter) omitRow() {
+	stream := standardOutput
+	if l.held[standardError] > l.held[standardOutput] {
+		stream = standardError
+	}
+	i := slices.IndexFunc(l.tail, func(r *row) bool { return r.stream == stream && !r.isKept })
+
+	l.held[stream]--
+	l.omitted.lines += bytes.Count(l.tail[i].text, []byte("\n"))
+	l.omitted.bytes += len(l.tail[i].text)
+	l.tail = slices.Delete(l.tail, i, i+1)
 }
 
 // flush shows the tail, and reports whether anything was omitted.
@@ -141,6 +156,9 @@ func (l *limiter) flush() (isCut bool) {
 		l.endLine()
 		note := fmt.Sprintf("[%d more lines of output (%d bytes) are omitted here]\n",
 			l.omitted.lines, l.omitted.bytes)
+		if l.omitted.lines == 0 {
+			note = fmt.Sprintf("[%d more bytes of this line are omitted here]\n", l.omitted.bytes)
+		}
 		l.show(standardOutput, []byte(note))
 	}
 	for _, r := range l.tail {
@@ -157,14 +175,14 @@ func (l *limiter) flush() (isCut bool) {
 		l.endLine()
 	}
 
-	l.tail, l.held = nil, 0
+	l.tail, l.held = nil, [2]int{}
 	l.omitted.lines, l.omitted.bytes = 0, 0
 	return isCut
 }
 
 // mute omits all that follows, except kept text and a crash.
 func (l *limiter) mute() {
-	const note = "[your code is still running, so the rest of this cell shows only verdicts]\n"
+	const note = "[your code is still running, so only verdicts are shown from here on]\n"
 	l.show(standardOutput, []byte(note))
 	l.isMuted = true
 	l.head = 0

@@ -54,6 +54,15 @@ func TestLongOutputKeepsBothEndsAndTheGradersLines(t *testing.T) {
 		numbers(81, 95)+"second\n"+numbers(96, 99)+"unfinished\n", stdout)
 }
 
+func TestFloodDoesNotPushOutTheOtherStream(t *testing.T) {
+	stdout, _ := limit(func(l *limiter) {
+		l.write(standardOutput, []byte(numbers(1, 30)))
+		l.write(standardError, []byte("fatal\n"))
+		l.write(standardOutput, []byte(numbers(31, 100)))
+	})
+	assert.Contains(t, stdout, "omitted here]\nfatal\n"+numbers(82, 100))
+}
+
 func TestResultDoesNotDependOnTheWrites(t *testing.T) {
 	text := strings.Repeat("a€", 50_000) + numbers(1, 5) + strings.Repeat("😀", 3000)
 	want, _ := limit(func(l *limiter) { l.write(standardOutput, []byte(text)) })

@@ -125,7 +125,7 @@ func TestLastWordsAreShown(t *testing.T) {
 func TestCodeThatGoesOnPrintingDoesNotBuryTheVerdict(t *testing.T) {
 	stdout, _ := run(t, "endless")
 	assert.Less(t, len(stdout), 10_000)
-	assert.True(t, strings.HasSuffix(stdout, "only verdicts]\nverdict\nnext verdict\n"), stdout)
+	assert.True(t, strings.HasSuffix(stdout, "from here on]\nverdict\nnext verdict\n"), stdout)
 
 	stdout, _ = run(t, "silent")
 	assert.Equal(t, numbers(1, 100), stdout)
