@@ -101,7 +101,8 @@ func Reset(root, lesson string, now time.Time) (restored []string, err error) {
 					lessons = "lessons " + strings.Join(before, " and ")
 				}
 				return restored, fmt.Errorf("cannot reset mine/%s: it includes your work on %s, and no passing version was saved; "+
-					"make reset N=%s restarts the whole part", filepath.ToSlash(f.to), lessons, before[0])
+					"make reset N=%s restarts the whole part. To reset only the exercise, give N its notebook's name, or exercises/%s",
+					filepath.ToSlash(f.to), lessons, before[0], lesson)
 			}
 		}
 		if !own && !part {

@@ -25,7 +25,7 @@ func RunExercise(t *testing.T, file, lesson string) {
 	}
 	switch {
 	case err != nil || g.Verdict == "":
-		fmt.Printf("FAILING: the program ended before the grader did: %v\n", err)
+		fmt.Printf("FAILING: the program ended before the grader did (%v); a crash names its cause in its first line\n", err)
 		t.FailNow()
 	case g.Verdict == "NOT STARTED":
 		fmt.Printf("Write it in %s. The task and its hints are in %s.\n", file, lesson)
@@ -34,6 +34,9 @@ func RunExercise(t *testing.T, file, lesson string) {
 		return
 	}
 
+	if len(cells) > 1 {
+		fmt.Println("\nThe lesson now tries your answer. A name that is not in your file is one of its wrong answers.")
+	}
 	for _, c := range cells[1:] {
 		fmt.Printf("\n## %s\n", c.Source)
 		if err := c.show(); err != nil {

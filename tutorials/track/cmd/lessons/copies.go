@@ -120,7 +120,10 @@ func reset(root, lesson string, print printer) error {
 			fmt.Fprintln(w, "nothing to reset: the lesson's files are unchanged")
 		}
 		for _, f := range back {
-			fmt.Fprintln(w, f)
+			fmt.Fprintln(w, "restored", f)
+		}
+		if len(back) > 0 {
+			fmt.Fprintln(w, "The files that these replace are in mine/old.")
 		}
 	})
 }

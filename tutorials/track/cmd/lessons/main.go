@@ -202,12 +202,13 @@ func stateLabel(s track.State) string {
 	return string(s)
 }
 
-// lessonNumber lets people write 4 for 04.
+// lessonNumber lets people write 4 for 04, and the path of a copy in mine for its name.
 func lessonNumber(s string) string {
-	if len(s) == 1 {
-		return "0" + s
+	dir, name := path.Split(strings.TrimPrefix(path.Clean("/"+s), "/mine/"))
+	if len(name) == 1 {
+		name = "0" + name
 	}
-	return s
+	return strings.TrimPrefix(dir, "/") + strings.TrimSuffix(name, ".ipynb")
 }
 
 func stepNumbers() (out []string) {

@@ -13,6 +13,19 @@ import (
 	"logbook/tutorials/track"
 )
 
+func TestLessonNumber(t *testing.T) {
+	for typed, want := range map[string]string{
+		"":                       "",
+		"4":                      "04",
+		"oncall":                 "oncall",
+		"exercises/4":            "exercises/04",
+		"./mine/exercises/04/":   "exercises/04",
+		"mine/04-segments.ipynb": "04-segments",
+	} {
+		assert.Equal(t, want, lessonNumber(typed))
+	}
+}
+
 func TestAHalfSolvedLessonIsInProgress(t *testing.T) {
 	const notebook = `{"cells": [
 		{"source": "lab.Grade(fix)", "outputs": [{"text": "PASSED"}]},
