@@ -28,8 +28,10 @@ type Declaration struct {
 	Uses       map[string]bool // its identifiers, and its selectors as "x.Sel" and ".Sel"
 
 	nameless bool
-	offsets  []int  // of Names in Text, for constants and variables
-	origin   string // the ID of its cell
+	offsets  []int        // of Names in Text, for constants and variables
+	origin   string       // the ID of its cell
+	grader   *Declaration // the statements that grade a function
+	needs    []string     // the remembered names that such statements use
 }
 
 // IsInit reports whether d is an init function. Those named init_… are too.
@@ -62,6 +64,17 @@ func (x *Syntax) Declarations(cell int) []*Declaration {
 		}
 	}
 	return list
+}
+
+// statements returns the body of Main, or nil.
+func (x *Syntax) statements(cell int) *Declaration {
+	if x.Main == nil {
+		return nil
+	}
+
+	d := &Declaration{Kind: token.FUNC, Keys: []string{"main"}, Cell: cell, Uses: Uses(x.Main.Body)}
+	d.Text, d.Line = x.body()
+	return d
 }
 
 func (d *Declaration) setNameless(word, code string) {

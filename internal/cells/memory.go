@@ -46,7 +46,23 @@ func (m Memory) With(x *Syntax, run Run) (Memory, error) {
 		merged := merge(ofKind(m.declarations, kind), ofKind(own, kind), keys, run.ID)
 		next.declarations = append(next.declarations, merged...)
 	}
+
+	main := x.statements(run.Number)
+	if main != nil {
+		main.origin = run.ID
+		main.needs = next.namesUsedBy(main)
+	}
+	m.setGraders(own, main)
 	return next, nil
+}
+
+// WithoutCell returns the memory after the cell with that ID has been deleted. Its init functions
+// and blank variables go, since they would run twice if the cell were pasted elsewhere.
+func (m Memory) WithoutCell(id string) Memory {
+	m.declarations = slices.DeleteFunc(slices.Clone(m.declarations), func(d *Declaration) bool {
+		return d.origin == id && d.nameless && d.Kind != token.IMPORT
+	})
+	return m
 }
 
 // Around returns what is remembered, without the declarations that an unfinished cell would replace.

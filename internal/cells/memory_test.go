@@ -24,6 +24,11 @@ func run(t *testing.T, texts ...string) (p *Program, refusal error) {
 			continue
 		}
 
+		if id, ok := strings.CutPrefix(text, "delete "); ok {
+			m = m.WithoutCell(id + ": ")
+			continue
+		}
+
 		id := label.FindString(text)
 		x, err := Split(text[len(id):]).Parse()
 		require.NoError(t, err, text)
@@ -49,6 +54,12 @@ func assertRemembers(t *testing.T, want string, texts ...string) {
 		got = append(got, strings.TrimPrefix(d.Text, "var "))
 	}
 	assert.Equal(t, want, strings.Join(got, " | "), texts)
+}
+
+func TestMovedCellIsInitializedOnce(t *testing.T) {
+	const cell = "var n, _ = 0, f()\nfunc init() { n++ }"
+	assertRemembers(t, "n = 0 | func init() { n-- }", "a: "+cell, "func init() { n-- }", "delete a")
+	assertRemembers(t, "n = 0 | _ = f() | func init() { n++ }", "a: "+cell, "delete a", "b: "+cell)
 }
 
 func TestOrderOfVariables(t *testing.T) {

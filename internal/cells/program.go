@@ -1,6 +1,7 @@
 package cells
 
 import (
+	"cmp"
 	"go/token"
 	"iter"
 	"slices"
@@ -12,18 +13,14 @@ type Program struct {
 	Cell         int
 	Imports      []Import // all that are remembered, until SetImports is called
 	Declarations []*Declaration
-	Main         *Declaration // its Text is the body; nil if the cell has none
+	Main         *Declaration // its Text is the body; nil if the program has no statements
 	parsesFlags  bool
 }
 
 // Program returns the program of the cell that was added to m last.
 func (m Memory) Program(x *Syntax, cell int) *Program {
 	p := &Program{Cell: cell, Imports: m.imports, Declarations: slices.Clone(m.declarations)}
-	if x.Main != nil {
-		p.Main = &Declaration{Kind: token.FUNC, Keys: []string{"main"}, Cell: cell}
-		p.Main.Uses = Uses(x.Main.Body)
-		p.Main.Text, p.Main.Line = x.body()
-	}
+	p.Main = cmp.Or(x.statements(cell), m.graderOf(cell))
 
 	hidesFlag := func(d *Declaration) bool { return slices.Contains(d.Names, "flag") }
 	p.parsesFlags = (x.Main == nil || x.MainLines != nil) &&

@@ -77,6 +77,25 @@ class ChangesTest(KernelCase):
         cell, _ = self.run_cell('func init() { fmt.Print("c") }', "first")
         self.assertEqual(text_of(cell), "cb")
 
+    def test_moved_cell_runs_its_init_once(self):
+        self.start()
+        cell = "var n int\nfunc init() { n++ }\n%%\nfmt.Println(n)"
+        self.run_cell(cell, "a")
+        self.assertEqual(text_of(self.run_cell(cell, "b", deleted=["a"])[0]), "1\n")
+
+    def test_older_language_version_applies(self):
+        self.start()
+        cell = "%%\nvar last *int\nfor i := 0; i < 2; i++ { last = &i }\nfmt.Println(*last)"
+        self.assertEqual(self.execute(cell), "1\n")
+        self.assertEqual(self.execute("!*go mod edit -go=1.21\n" + cell), "2\n")
+
+    def test_module_that_breaks_is_named(self):
+        (self.dir / "go.mod").write_text("module example.com/app\n\ngo 1.27\n")
+        self.start()
+        self.execute(HELLO)
+        (self.dir / "go.mod").write_text("bogus\n")
+        self.assertIn("Correct its go.mod", errors_of(self.run_cell(HELLO, "a")[0])[0])
+
     def test_failed_command_does_not_affect_the_next_cell(self):
         self.start()
         self.execute("%test\n%cd absent", "error")

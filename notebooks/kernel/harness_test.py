@@ -30,10 +30,10 @@ class KernelCase(unittest.TestCase):
 
     def start(self, manager=None, cwd=None, **variables):
         """Start a kernel outside the project, offline unless GOPROXY is given."""
-        self.manager = manager or KernelManager(kernel_name="logbook")
+        self.manager = manager = manager or KernelManager(kernel_name="logbook")
         env = {**os.environ, "GOPROXY": "off", "LOGBOOK_LAB": str(self.dir / "lab"), **variables}
         self.manager.start_kernel(cwd=cwd or self.dir, env=env, stderr=subprocess.DEVNULL)
-        self.addCleanup(lambda: self.manager.has_kernel and self.manager.shutdown_kernel())
+        self.addCleanup(lambda: manager.has_kernel and manager.shutdown_kernel())
         self.client = self.manager.client()
         self.client.start_channels()
         self.addCleanup(self.client.stop_channels)
@@ -62,10 +62,10 @@ class KernelCase(unittest.TestCase):
             self.assertLess(time.monotonic(), deadline, [started[pid] for pid in left])
             time.sleep(0.1)
 
-    def run_cell(self, code, cell_id, typed=(), interrupt_at=None):
+    def run_cell(self, code, cell_id, typed=(), interrupt_at=None, deleted=()):
         """Run a cell as JupyterLab does, and return it as it would be saved, with the prompts of its boxes."""
         content = {"code": code, "silent": False, "store_history": True, "allow_stdin": True}
-        request = self.client.session.msg("execute_request", content, metadata={"cellId": cell_id})
+        request = self.client.session.msg("execute_request", content, metadata={"cellId": cell_id, "deletedCells": list(deleted)})
         self.client.shell_channel.send(request)
 
         cell, prompts = nbformat.v4.new_code_cell(code, execution_count=1), []

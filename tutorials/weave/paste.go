@@ -44,10 +44,11 @@ func (o *options) paste(l *lesson) error {
 		}
 
 		add(c, c.text, false)
-		add(codeCell{block: solutions[at].block}, solutions[at].text, true)
 		if c.grades() {
-			add(c, "%%\n"+c.mainText(), true)
+			add(c, solutions[at].text, true)
 			add(c, c.text, false)
+		} else {
+			add(codeCell{block: solutions[at].block}, solutions[at].text, true)
 		}
 		add(c, solutions[at].pasteInto(l, c.text), true)
 		hasPasted = true

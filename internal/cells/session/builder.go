@@ -7,10 +7,12 @@ import (
 	"fmt"
 	"go/parser"
 	"go/token"
+	"go/version"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 
@@ -110,7 +112,8 @@ func (b *builder) entryFor(p *cells.Program, f *file) *entry {
 	isC := func(d *cells.Declaration) bool { return d.Kind == token.IMPORT }
 	isInternal := func(i cells.Import) bool { return strings.Contains(i.Path+"/", "/internal/") }
 	if len(b.Flags) > 0 || b.Env != nil || slices.ContainsFunc(infos(b.Dir), isOtherSource) ||
-		slices.ContainsFunc(p.Declarations, isC) || slices.ContainsFunc(p.Imports, isInternal) {
+		slices.ContainsFunc(p.Declarations, isC) || slices.ContainsFunc(p.Imports, isInternal) ||
+		b.isForOlderGo() {
 		return nil
 	}
 
@@ -119,6 +122,16 @@ func (b *builder) entryFor(p *cells.Program, f *file) *entry {
 		return nil
 	}
 	return e
+}
+
+var goLine = regexp.MustCompile(`(?m)^go (\S+)`)
+
+// isForOlderGo reports whether the user has lowered the language version of the kernel's module. It
+// does not apply to a file outside that module.
+func (b *builder) isForOlderGo() bool {
+	goMod, _ := os.ReadFile(filepath.Join(b.Dir, "go.mod"))
+	match := goLine.FindSubmatch(goMod)
+	return match != nil && version.Compare("go"+string(match[1]), version.Lang(runtime.Version())) < 0
 }
 
 // missingPackage matches the go command's complaints about a package that go get could provide.

@@ -102,7 +102,11 @@ func (a *attempt) owns(p problem) bool { return p.from != nil && p.from.Cell == 
 // explain returns the message for a failed build.
 func (s *Session) explain(ctx context.Context, a *attempt, failure *buildError) error {
 	problems := failure.problems()
-	if problems == nil {
+	switch {
+	case strings.Contains(failure.output, "listed in go.work"):
+		return fmt.Errorf("%s\nHint: every cell is built with the notebook's own module. "+
+			"Correct its go.mod, or restart the kernel to go on without it.", failure.output)
+	case problems == nil:
 		return errors.New(failure.output)
 	}
 	return report(problems, s.hint(ctx, a, failure.file, problems))

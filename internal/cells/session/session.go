@@ -120,6 +120,9 @@ func (s *Session) Forget(key string) (removed []cells.Entry) {
 	return removed
 }
 
+// Delete tells the session that the reader has deleted the cell with that ID.
+func (s *Session) Delete(id string) { s.memory = s.memory.WithoutCell(id) }
+
 // Reset is %reset.
 func (s *Session) Reset() {
 	s.memory = cells.Memory{}

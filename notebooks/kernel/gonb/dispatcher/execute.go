@@ -1,6 +1,8 @@
 package dispatcher
 
 import (
+	"fmt"
+
 	"github.com/janpfeifer/gonb/internal/goexec"
 	"github.com/janpfeifer/gonb/internal/kernel"
 )
@@ -12,5 +14,10 @@ func handleExecuteRequest(request kernel.Message, s *goexec.State) error {
 
 	goexec.Session.Pause()
 	defer goexec.Session.Resume(goexec.CellID(request), text)
+
+	deleted, _ := request.ComposedMsg().Metadata["deletedCells"].([]any)
+	for _, id := range deleted {
+		goexec.Session.Delete(fmt.Sprint(id))
+	}
 	return stockHandleExecuteRequest(request, s)
 }
