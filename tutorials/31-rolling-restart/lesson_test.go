@@ -211,7 +211,7 @@ func cell07() {
 		defer cancel()
 
 		lab.Check(reassign(ctx, in.Admin, "orders", addReplicas))
-		fmt.Println("orders/2 has ISR", lab.Must(waitForISR(ctx, in.Admin, "orders", 2, 2)))
+		plug.Printf("orders/2 has ISR %v\n", lab.Must(waitForISR(ctx, in.Admin, "orders", 2, 2)))
 
 		opts := []kgo.Opt{kgo.SeedBrokers(in.Cluster.Addrs()[0])}
 		orders := maps.All(map[string][]byte{"c-1": []byte("{}")}) // a key of orders/2
@@ -219,14 +219,14 @@ func cell07() {
 			if err != nil {
 				plug.Stop("the order failed: %v", err)
 			}
-			fmt.Println("order to orders/2 confirmed")
+			plug.Printf("order to orders/2 confirmed\n")
 		}))
-		fmt.Println("running brokers:", lab.Must(in.Admin.ListBrokers(ctx)).NodeIDs())
+		plug.Printf("running brokers: %v\n", lab.Must(in.Admin.ListBrokers(ctx)).NodeIDs())
 
 		in.Cluster.Restart(4)
 		for p := range int32(3) {
 			isr := lab.Must(waitForISR(ctx, in.Admin, "orders", p, 3))
-			fmt.Printf("broker 4 is back; orders/%d has ISR %v\n", p, isr)
+			plug.Printf("broker 4 is back; orders/%d has ISR %v\n", p, isr)
 		}
 	})
 }
@@ -332,7 +332,7 @@ func cellBodyChange1() {
 		defer cancel()
 
 		lab.Check(reassign(ctx, in.Admin, "orders", addReplicasAnswer))
-		fmt.Println("orders/2 has ISR", lab.Must(waitForISR(ctx, in.Admin, "orders", 2, 2)))
+		plug.Printf("orders/2 has ISR %v\n", lab.Must(waitForISR(ctx, in.Admin, "orders", 2, 2)))
 
 		opts := []kgo.Opt{kgo.SeedBrokers(in.Cluster.Addrs()[0])}
 		orders := maps.All(map[string][]byte{"c-1": []byte("{}")}) // a key of orders/2
@@ -340,14 +340,14 @@ func cellBodyChange1() {
 			if err != nil {
 				plug.Stop("the order failed: %v", err)
 			}
-			fmt.Println("order to orders/2 confirmed")
+			plug.Printf("order to orders/2 confirmed\n")
 		}))
-		fmt.Println("running brokers:", lab.Must(in.Admin.ListBrokers(ctx)).NodeIDs())
+		plug.Printf("running brokers: %v\n", lab.Must(in.Admin.ListBrokers(ctx)).NodeIDs())
 
 		in.Cluster.Restart(4)
 		for p := range int32(3) {
 			isr := lab.Must(waitForISR(ctx, in.Admin, "orders", p, 3))
-			fmt.Printf("broker 4 is back; orders/%d has ISR %v\n", p, isr)
+			plug.Printf("broker 4 is back; orders/%d has ISR %v\n", p, isr)
 		}
 	})
 }
