@@ -104,8 +104,8 @@ func (s *Session) explain(ctx context.Context, a *attempt, failure *buildError) 
 	problems := failure.problems()
 	switch {
 	case strings.Contains(failure.output, "listed in go.work"):
-		return fmt.Errorf("%s\nHint: every cell is built with the notebook's own module. "+
-			"Correct its go.mod, or restart the kernel to go on without it.", failure.output)
+		return report([]problem{{message: failure.output}}, "every cell is built with the notebook's "+
+			"own module. Correct its go.mod, or restart the kernel to go on without it.")
 	case problems == nil:
 		return errors.New(failure.output)
 	}
