@@ -100,9 +100,12 @@ func Reset(root, lesson string, now time.Time) (restored []string, err error) {
 				if len(before) > 1 {
 					lessons = "lessons " + strings.Join(before, " and ")
 				}
-				return restored, fmt.Errorf("cannot reset mine/%s: it includes your work on %s, and no passing version was saved; "+
-					"make reset N=%s restarts the whole part. To reset only the exercise, give N its notebook's name, or exercises/%s",
-					filepath.ToSlash(f.to), lessons, before[0], lesson)
+				advice := fmt.Sprintf("make reset N=%s restarts the whole part", before[0])
+				if lesson != bonusStep {
+					advice += ". To reset only the exercise, give N its notebook's name, or exercises/" + lesson
+				}
+				return restored, fmt.Errorf("cannot reset mine/%s: it includes your work on %s, and no passing version was saved; %s",
+					filepath.ToSlash(f.to), lessons, advice)
 			}
 		}
 		if !own && !part {

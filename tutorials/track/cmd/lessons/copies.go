@@ -123,7 +123,7 @@ func reset(root, lesson string, print printer) error {
 			fmt.Fprintln(w, "restored", f)
 		}
 		if len(back) > 0 {
-			fmt.Fprintln(w, "The files that these replace are in mine/old.")
+			fmt.Fprintln(w, "Any files that these replace are in mine/old.")
 		}
 	})
 }
