@@ -58,6 +58,17 @@ func (m Memory) graderOf(cell int) *Declaration {
 	return nil
 }
 
+func isGraded(d *Declaration) bool { return d.grader != nil }
+
+func (m Memory) withoutGraders() Memory {
+	m.declarations = slices.Clone(m.declarations)
+	for i, d := range m.declarations {
+		m.declarations[i] = new(*d)
+		m.declarations[i].grader = nil
+	}
+	return m
+}
+
 func (m Memory) lacks(name string) bool {
 	declares := func(d *Declaration) bool { return slices.Contains(d.Names, name) }
 	return !slices.ContainsFunc(m.declarations, declares)

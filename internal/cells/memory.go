@@ -155,8 +155,11 @@ func (m Memory) List() (entries []Entry) {
 }
 
 // Without is %rm. It also returns what it has removed. The key init, _ or C stands for every
-// nameless declaration of that sort.
+// nameless declaration of that sort, and main for the statements that grade answers.
 func (m Memory) Without(key string) (_ Memory, removed []Entry) {
+	if key == "main" && slices.ContainsFunc(m.declarations, isGraded) {
+		return m.withoutGraders(), []Entry{{token.FUNC, key}}
+	}
 	if i := slices.IndexFunc(m.imports, func(i Import) bool { return i.Key() == key }); i >= 0 {
 		m.imports = slices.Delete(slices.Clone(m.imports), i, i+1)
 		return m, []Entry{{token.IMPORT, key}}
