@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"logbook/engine/internal/clients/query"
+	"logbook/engine/internal/figure"
 )
 
 // ShowCounts counts the records that a query selects by the value of a column, such as "key" or "payment.status", and
@@ -22,33 +23,33 @@ func renderCounts(ctx context.Context, log Log, topic, column string, q Query) (
 	if err != nil {
 		return view{}, err
 	}
-	defer s.progress.clear()
+	defer s.progress.Clear()
 	by := s.columns[0]
 	counts, total, err := s.scan.Count(ctx, by)
 	if err != nil {
 		return view{}, err
 	}
-	t := table{
-		caption: fmt.Sprintf("%s: %s, %s of %s", topic, formatCount(total, q.noun()), formatCount(int64(len(counts)), "value"), by.Name),
-		columns: []string{by.Name, "records", "share"},
+	t := figure.Table{
+		Caption: fmt.Sprintf("%s: %s, %s of %s", topic, figure.Count(total, q.noun()), figure.Count(int64(len(counts)), "value"), by.Name),
+		Columns: []string{by.Name, "records", "share"},
 	}
 	if len(counts) > q.Limit {
-		counts, t.caption = counts[:q.Limit], fmt.Sprintf("%s; top %d", t.caption, q.Limit)
+		counts, t.Caption = counts[:q.Limit], fmt.Sprintf("%s; top %d", t.Caption, q.Limit)
 	}
 	for _, c := range counts {
-		value := textCell(c.Text)
+		value := figure.TextCell(c.Text)
 		switch c.Kind {
 		case query.Missing:
-			value = cell{text: "(missing)", style: absentStyle}
+			value = figure.Cell{Text: "(missing)", Style: figure.AbsentStyle}
 		case query.String:
 			value = stringCell(c.Text)
 		case query.Null:
-			value.style = absentStyle
+			value.Style = figure.AbsentStyle
 		}
-		t.rows = append(t.rows, []cell{
+		t.Rows = append(t.Rows, []figure.Cell{
 			value,
-			{text: formatNumber(c.Records), style: numberStyle, bar: float64(c.Records) / float64(counts[0].Records)},
-			{text: fmt.Sprintf("%.1f%%", 100*float64(c.Records)/float64(total)), style: numberStyle},
+			{Text: figure.Integer(c.Records), Style: figure.NumberStyle, Bar: float64(c.Records) / float64(counts[0].Records)},
+			{Text: fmt.Sprintf("%.1f%%", 100*float64(c.Records)/float64(total)), Style: figure.NumberStyle},
 		})
 	}
 	return renderTables(t).withNotes(s.scan.Notes(ctx)), nil

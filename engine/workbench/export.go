@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"logbook/engine/internal/clients/query"
+	"logbook/engine/internal/figure"
 )
 
 // maxExportFields limits the default columns of a CSV file.
@@ -27,9 +28,9 @@ type ExportResult struct {
 
 // String returns a summary, followed by a line for each note.
 func (r ExportResult) String() string {
-	summary := "exported " + formatCount(r.Records, "record") + " to " + filepath.Base(r.Path)
+	summary := "exported " + figure.Count(r.Records, "record") + " to " + filepath.Base(r.Path)
 	for _, note := range r.Notes {
-		summary += "\nnote: " + escapeControls(note)
+		summary += "\nnote: " + figure.EscapeControls(note)
 	}
 	return summary
 }
@@ -59,7 +60,7 @@ func export(ctx context.Context, log Log, topic, path string, q Query) (result E
 	if err != nil {
 		return result, err
 	}
-	defer s.progress.clear()
+	defer s.progress.Clear()
 	err = replaceFile(path, func(w io.Writer) (err error) {
 		columns, appendRow := s.columns, query.AppendJSONLine
 		var line []byte

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"logbook/engine/internal/clients/query"
+	"logbook/engine/internal/figure"
 	"logbook/engine/stream"
 )
 
@@ -47,9 +48,9 @@ func Records(ctx context.Context, log Log, topic string, q Query) iter.Seq2[Reco
 			return
 		}
 		defer func() { // also if the caller stops early
-			s.progress.clear()
+			s.progress.Clear()
 			for _, note := range s.scan.Matcher.Notes() {
-				fmt.Fprintln(os.Stderr, "note:", escapeControls(note))
+				fmt.Fprintln(os.Stderr, "note:", figure.EscapeControls(note))
 			}
 		}()
 		for r, err := range s.rows(ctx, q.Limit, q.Last) {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"logbook/engine/internal/clients/browse"
+	"logbook/engine/internal/figure"
 	"logbook/engine/stream"
 )
 
@@ -36,30 +37,30 @@ func renderLag(ctx context.Context, log Log, group string) (view, error) {
 			qualifier = "at least "
 		}
 	}
-	t := table{
-		caption: fmt.Sprintf("%s: lag %s%s, %s", group, qualifier, formatNumber(total), formatCount(int64(len(g.Members)), "member")),
-		columns: []string{"partition", "committed", "end", "lag", "member"},
+	t := figure.Table{
+		Caption: fmt.Sprintf("%s: lag %s%s, %s", group, qualifier, figure.Integer(total), figure.Count(int64(len(g.Members)), "member")),
+		Columns: []string{"partition", "committed", "end", "lag", "member"},
 	}
 	for _, o := range g.Offsets {
 		lag := offsetCell(o.Lag, "unknown")
-		lag.bar = float64(o.Lag) / float64(peak)
-		t.rows = append(t.rows, []cell{
-			textCell(o.Partition.String()), offsetCell(o.Offset, "none"), offsetCell(o.HighWatermark, "unknown"), lag, textCell(owners[o.Partition]),
+		lag.Bar = float64(o.Lag) / float64(peak)
+		t.Rows = append(t.Rows, []figure.Cell{
+			figure.TextCell(o.Partition.String()), offsetCell(o.Offset, "none"), offsetCell(o.HighWatermark, "unknown"), lag, figure.TextCell(owners[o.Partition]),
 		})
 	}
 	if len(owners) == 0 {
-		t.dropColumn("member")
+		t.DropColumn("member")
 	}
-	tables := []table{t}
+	tables := []figure.Table{t}
 	for _, end := range browse.Blocked(ctx, log.Transport(), g.Offsets) {
-		tables = append(tables, table{caption: end.Explain(time.Now())})
+		tables = append(tables, figure.Table{Caption: end.Explain(time.Now())})
 	}
 	return renderTables(tables...), nil
 }
 
-func offsetCell(n int64, ifNegative string) cell {
+func offsetCell(n int64, ifNegative string) figure.Cell {
 	if n < 0 {
-		return cell{text: ifNegative, style: numberStyle + ";font-style:italic"}
+		return figure.Cell{Text: ifNegative, Style: figure.NumberStyle + ";font-style:italic"}
 	}
 	return numberCell(n)
 }

@@ -16,6 +16,7 @@ import (
 
 	"logbook/engine/internal/clients/browse"
 	"logbook/engine/internal/clients/fileimport"
+	"logbook/engine/internal/figure"
 	"logbook/engine/record"
 	"logbook/engine/stream"
 	"logbook/engine/topic"
@@ -82,7 +83,7 @@ type LoadResult struct {
 
 // String returns a summary, followed by a line for each note.
 func (r LoadResult) String() string {
-	summary := "loaded " + formatCount(r.Records, "record") + " into " + r.Topic + fileimport.Span{Earliest: r.Earliest, Latest: r.Latest}.Clause()
+	summary := "loaded " + figure.Count(r.Records, "record") + " into " + r.Topic + fileimport.Span{Earliest: r.Earliest, Latest: r.Latest}.Clause()
 	return strings.Join(append([]string{summary}, r.Notes...), "\nnote: ")
 }
 
@@ -92,8 +93,8 @@ func (r LoadResult) String() string {
 // Load checks the whole file first: a mistake in it gives an error with the line, and stores nothing. A failure while
 // sending leaves part of the file in the topic. Memory use does not grow with the file.
 func Load(ctx context.Context, log Log, topic, path string, opt LoadOptions) (LoadResult, error) {
-	job := loadJob{log: log, opt: opt, result: LoadResult{Topic: topic}, progress: newProgressLine()}
-	defer job.progress.clear()
+	job := loadJob{log: log, opt: opt, result: LoadResult{Topic: topic}, progress: figure.NewProgress()}
+	defer job.progress.Clear()
 	if err := job.run(ctx, path); err != nil {
 		return job.result, fmt.Errorf("workbench: load %s: %w", path, err)
 	}
@@ -103,7 +104,7 @@ func Load(ctx context.Context, log Log, topic, path string, opt LoadOptions) (Lo
 type loadJob struct {
 	log      Log
 	opt      LoadOptions
-	progress *progressLine
+	progress *figure.Progress
 	file     *io.SectionReader // limited to the file's initial size, so that validation and loading see the same rows if the file grows
 	limits   fileimport.Limits
 	format   fileimport.Options
@@ -165,7 +166,7 @@ func (j *loadJob) prepare(ctx context.Context, client *stream.Client) (*stream.T
 		span.Add(r.Timestamp)
 		j.total++
 		if j.total%progressRecords == 0 && j.opt.Progress == nil {
-			j.progress.update("checked " + formatCount(j.total, "record"))
+			j.progress.Update("checked " + figure.Count(j.total, "record"))
 		}
 		return nil
 	})
@@ -240,7 +241,7 @@ func (j *loadJob) send(ctx context.Context, target *stream.TopicHandle) error {
 		if j.opt.Progress != nil {
 			j.opt.Progress(stored, j.total)
 		} else {
-			j.progress.update("loaded " + formatNumber(stored) + " of " + formatCount(j.total, "record"))
+			j.progress.Update("loaded " + figure.Integer(stored) + " of " + figure.Count(j.total, "record"))
 		}
 	})
 	if err := j.readFile(ctx, func(r record.Record) error { return b.add(ctx, r) }); err != nil {

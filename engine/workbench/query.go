@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"logbook/engine/internal/clients/query"
+	"logbook/engine/internal/figure"
 	"logbook/engine/internal/quantity"
 	"logbook/engine/record"
 )
@@ -104,7 +105,7 @@ func parsePosition(s string, now time.Time) (quantity.Position, error) {
 type search struct {
 	scan     query.Scan
 	columns  []query.Column
-	progress *progressLine
+	progress *figure.Progress
 }
 
 func startSearch(ctx context.Context, log Log, topic string, q Query) (*search, error) {
@@ -112,7 +113,7 @@ func startSearch(ctx context.Context, log Log, topic string, q Query) (*search, 
 	if err != nil {
 		return nil, err
 	}
-	s := &search{progress: newProgressLine()}
+	s := &search{progress: figure.NewProgress()}
 	if s.columns, err = query.ParseColumns(q.Columns...); err != nil {
 		return nil, err
 	}
@@ -121,7 +122,7 @@ func startSearch(ctx context.Context, log Log, topic string, q Query) (*search, 
 		return nil, err
 	}
 	s.scan = query.Scan{Transport: log.Transport(), Matcher: query.NewMatcher(parsed, s.columns...), Progress: func(done, total int64) {
-		s.progress.update("read " + formatNumber(done) + " of " + formatCount(total, "offset"))
+		s.progress.Update("read " + figure.Integer(done) + " of " + figure.Count(total, "offset"))
 	}}
 	if s.scan.Spans, err = s.scan.Matcher.Locate(ctx, log.Transport(), partitions); err != nil {
 		return nil, err

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"logbook/engine/internal/clients/query"
+	"logbook/engine/internal/figure"
 )
 
 const (
@@ -38,7 +39,7 @@ func renderRecords(ctx context.Context, log Log, topic string, q Query) (_ view,
 	if err != nil {
 		return view{}, err
 	}
-	defer s.progress.clear()
+	defer s.progress.Clear()
 	var rows []*query.Record
 	for r, err := range s.rows(ctx, q.Limit, q.Last) {
 		if err != nil {
@@ -55,16 +56,16 @@ func renderRecords(ctx context.Context, log Log, topic string, q Query) (_ view,
 	} else if q.Last {
 		which = "last "
 	}
-	caption := topic + ": " + which + formatCount(int64(len(rows)), q.noun())
+	caption := topic + ": " + which + figure.Count(int64(len(rows)), q.noun())
 	return renderTables(tabulateRecords(caption, rows, s.columns)).withNotes(s.scan.Notes(ctx)), nil
 }
 
 // tabulateRecords makes a table of the given columns, or by default of those that the records have.
-func tabulateRecords(caption string, records []*query.Record, columns []query.Column) table {
+func tabulateRecords(caption string, records []*query.Record, columns []query.Column) figure.Table {
 	var fields fieldSet
-	rows, used := make([]map[string]cell, len(records)), map[string]bool{}
+	rows, used := make([]map[string]figure.Cell, len(records)), map[string]bool{}
 	for i, r := range records {
-		row := map[string]cell{}
+		row := map[string]figure.Cell{}
 		for _, c := range columns {
 			row[c.Name] = columnCell(c, r)
 		}
@@ -79,7 +80,7 @@ func tabulateRecords(caption string, records []*query.Record, columns []query.Co
 			extra = append(extra, "value", query.ErrorColumn)
 		}
 		for _, name := range extra {
-			if c := columnCell(query.NewColumn(name), r); c != (cell{}) {
+			if c := columnCell(query.NewColumn(name), r); c != (figure.Cell{}) {
 				row[name], used[name] = c, true
 			}
 		}
@@ -94,26 +95,26 @@ func tabulateRecords(caption string, records []*query.Record, columns []query.Co
 			names = append(names, name)
 		}
 	}
-	t := table{caption: caption}
+	t := figure.Table{Caption: caption}
 	for _, name := range names {
-		t.columns = append(t.columns, textCell(name).text)
+		t.Columns = append(t.Columns, figure.TextCell(name).Text)
 	}
 	for _, row := range rows {
-		cells := make([]cell, len(names))
+		cells := make([]figure.Cell, len(names))
 		for i, name := range names {
 			cells[i] = row[name]
 		}
-		t.rows = append(t.rows, cells)
+		t.Rows = append(t.Rows, cells)
 	}
 	return t
 }
 
-func columnCell(c query.Column, r *query.Record) cell {
+func columnCell(c query.Column, r *query.Record) figure.Cell {
 	switch {
 	case c.Name == "timestamp" && r.HasTimestamp():
-		return textCell(formatTime(r.Timestamp))
+		return figure.TextCell(formatTime(r.Timestamp))
 	case c.Name == "headers" && len(r.Headers) > 0:
-		return textCell(strings.Trim(fmt.Sprint(r.Headers), "[]"))
+		return figure.TextCell(strings.Trim(fmt.Sprint(r.Headers), "[]"))
 	case c.Name == "key" || c.Name == "value" || strings.HasPrefix(c.Name, "headers."):
 		return valueCell(c.Value(r))
 	}

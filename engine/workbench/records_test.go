@@ -9,11 +9,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"logbook/engine/internal/clients/query"
+	"logbook/engine/internal/figure"
 	"logbook/engine/record"
 	"logbook/engine/stream"
 )
 
-func tabulateOne(caption string, r record.Record) table {
+func tabulateOne(caption string, r record.Record) figure.Table {
 	return tabulateRecords(caption, []*query.Record{new(query.NewRecord(stream.Partition{}, r))}, nil)
 }
 
@@ -31,8 +32,8 @@ func TestValuesBecomeCells(t *testing.T) {
 	} {
 		table := tabulateOne("", record.Record{Value: []byte(value)})
 		var got []string
-		for i := 4; i < len(table.columns); i++ {
-			got = append(got, table.columns[i]+"="+table.rows[0][i].text)
+		for i := 4; i < len(table.Columns); i++ {
+			got = append(got, table.Columns[i]+"="+table.Rows[0][i].Text)
 		}
 		assert.Equal(t, want, strings.Join(got, " "))
 	}
@@ -41,8 +42,8 @@ func TestValuesBecomeCells(t *testing.T) {
 func TestContentIsEscaped(t *testing.T) {
 	const markup = "<img src=x>&"
 	r := record.Record{Key: []byte(markup), Value: []byte(`{"` + markup + `":"\u001b[2J` + markup + `"}`), Headers: []record.Header{{Key: markup}}}
-	chart := barChart{title: markup, subtitle: markup, labels: []string{markup}, values: []int64{1}}
-	for _, v := range []view{renderTables(tabulateOne(markup, r)), chart.render("")} {
+	chart := figure.Bars{Title: markup, Subtitle: markup, Labels: []string{markup}, Values: []float64{1}}
+	for _, v := range []view{renderTables(tabulateOne(markup, r)), renderBars(chart, "")} {
 		require.NoError(t, xml.Unmarshal([]byte(v.rich), new(struct{})))
 		assert.NotContains(t, v.rich, "<img")
 		assert.Contains(t, v.rich, "&lt;img src=x&gt;&amp;")

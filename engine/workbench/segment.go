@@ -8,6 +8,7 @@ import (
 
 	"logbook/engine/commitlog"
 	"logbook/engine/internal/clients/query"
+	"logbook/engine/internal/figure"
 	"logbook/engine/record"
 	"logbook/engine/stream"
 )
@@ -71,29 +72,29 @@ func renderSegment(path string, q SegmentQuery) (view, error) {
 	if err != nil {
 		return view{}, err
 	}
-	batches := table{columns: []string{"position", "bytes", "offsets", "records", "max timestamp", "epoch", "compression", "kind"}}
+	batches := figure.Table{Columns: []string{"position", "bytes", "offsets", "records", "max timestamp", "epoch", "compression", "kind"}}
 	var records []*query.Record
 	var it record.Iterator
 	var count, size int64
 	err = commitlog.InspectFrames(nil, segment, format, func(at commitlog.FrameAt) bool {
 		f := at.Frame
 		count, size = count+1, size+int64(len(f.Bytes))
-		if f.LastOffset < q.From || len(batches.rows) == limit {
+		if f.LastOffset < q.From || len(batches.Rows) == limit {
 			return true
 		}
-		batches.rows = append(batches.rows, []cell{
-			numberCell(at.Position), numberCell(len(f.Bytes)), textCell(fmt.Sprintf("%d-%d", f.BaseOffset, f.LastOffset)), numberCell(f.Count),
-			textCell(formatTime(f.MaxTimestamp)), numberCell(f.LeaderEpoch), textCell(f.Attributes.Compression().String()), textCell(describeBatch(f)),
+		batches.Rows = append(batches.Rows, []figure.Cell{
+			numberCell(at.Position), numberCell(len(f.Bytes)), figure.TextCell(fmt.Sprintf("%d-%d", f.BaseOffset, f.LastOffset)), numberCell(f.Count),
+			figure.TextCell(formatTime(f.MaxTimestamp)), numberCell(f.LeaderEpoch), figure.TextCell(f.Attributes.Compression().String()), figure.TextCell(describeBatch(f)),
 		})
 		for it.Reset(f); len(records) < limit && it.SkipTo(q.From); {
 			records = append(records, new(query.NewRecord(stream.Partition{}, it.Record().Clone())))
 		}
 		return it.Err() == nil
 	})
-	batches.caption = fmt.Sprintf("%s: %s; showing %d of %s batches",
-		filepath.Base(segment.File), formatCount(size, "byte"), len(batches.rows), formatNumber(count))
-	rows := tabulateRecords(fmt.Sprintf("%s from offset %d", formatCount(int64(len(records)), "record"), max(q.From, segment.Base)), records, nil)
-	rows.dropColumn("partition")
+	batches.Caption = fmt.Sprintf("%s: %s; showing %d of %s batches",
+		filepath.Base(segment.File), figure.Count(size, "byte"), len(batches.Rows), figure.Integer(count))
+	rows := tabulateRecords(fmt.Sprintf("%s from offset %d", figure.Count(int64(len(records)), "record"), max(q.From, segment.Base)), records, nil)
+	rows.DropColumn("partition")
 	return renderTables(batches, rows), cmp.Or(err, it.Err())
 }
 

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"logbook/engine/internal/clients/query"
+	"logbook/engine/internal/figure"
 )
 
 // ShowSkew charts the number of committed records in each partition. It reads the whole topic, because offsets
@@ -21,11 +22,11 @@ func renderSkew(ctx context.Context, log Log, topic string) (view, error) {
 	if err != nil {
 		return view{}, err
 	}
-	defer s.progress.clear()
-	c := barChart{title: topic + ": records per partition", axis: "partition", values: make([]int64, len(s.scan.Spans))}
+	defer s.progress.Clear()
+	counts := make([]int64, len(s.scan.Spans))
 	var total int64
 	err = s.scan.Each(ctx, func(r *query.Record) error {
-		c.values[r.Partition]++
+		counts[r.Partition]++
 		total++
 		return nil
 	})
@@ -33,14 +34,16 @@ func renderSkew(ctx context.Context, log Log, topic string) (view, error) {
 		return view{}, err
 	}
 	if total == 0 {
-		return renderTables(table{caption: topic + ": 0 records"}).withNotes(s.scan.Notes(ctx)), nil
+		return renderTables(figure.Table{Caption: topic + ": 0 records"}).withNotes(s.scan.Notes(ctx)), nil
 	}
-	peak, mean := slices.Max(c.values), float64(total)/float64(len(c.values))
-	c.subtitle = fmt.Sprintf("%s; partition %d has %.2f times the mean", formatCount(total, "record"), slices.Index(c.values, peak), float64(peak)/mean)
+	peak, mean := slices.Max(counts), float64(total)/float64(len(counts))
+	c := figure.Bars{Title: topic + ": records per partition", LabelAxis: "partition"}
+	c.Subtitle = fmt.Sprintf("%s; partition %d has %.2f times the mean",
+		figure.Count(total, "record"), slices.Index(counts, peak), float64(peak)/mean)
 	var lines []string
-	for id, n := range c.values {
-		c.labels = append(c.labels, strconv.Itoa(id))
-		lines = append(lines, fmt.Sprintf("%-3d %s %s", id, strings.Repeat("█", int(40*n/peak)), formatNumber(n)))
+	for id, n := range counts {
+		c.Labels, c.Values = append(c.Labels, strconv.Itoa(id)), append(c.Values, float64(n))
+		lines = append(lines, fmt.Sprintf("%-3d %s %s", id, strings.Repeat("█", int(40*n/peak)), figure.Integer(n)))
 	}
-	return c.render(strings.Join(lines, "\n")).withNotes(s.scan.Notes(ctx)), nil
+	return renderBars(c, strings.Join(lines, "\n")).withNotes(s.scan.Notes(ctx)), nil
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"logbook/engine/internal/figure"
 	"logbook/engine/opener"
 	"logbook/engine/record"
 	"logbook/engine/stream"
@@ -36,9 +37,9 @@ func TestHistogramMergesExactly(t *testing.T) {
 }
 
 func TestTimelineTextHasEveryCount(t *testing.T) {
-	c := barChart{values: []int64{80, 32, 0, 20: 38}}
-	for i := range c.values {
-		c.labels = append(c.labels, fmt.Sprintf("12:%02d", i))
+	c := figure.Bars{Values: []float64{80, 32, 0, 20: 38}}
+	for i := range c.Values {
+		c.Labels = append(c.Labels, fmt.Sprintf("12:%02d", i))
 	}
 
 	want := "█▄" + strings.Repeat(" ", 18) + "▄\n" +

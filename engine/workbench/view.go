@@ -2,15 +2,13 @@ package workbench
 
 import (
 	"fmt"
-	"html"
-	"os"
-	"strconv"
+	"strings"
 	"time"
 
 	"github.com/janpfeifer/gonb/gonbui"
 	"github.com/janpfeifer/gonb/gonbui/protocol"
-	"golang.org/x/term"
 
+	"logbook/engine/internal/figure"
 	"logbook/internal/screenful"
 )
 
@@ -26,13 +24,26 @@ func (v view) withNotes(notes []string) view {
 	return v
 }
 
+func renderTables(tables ...figure.Table) view {
+	var rich, text []string
+	for _, t := range tables {
+		rich, text = append(rich, t.HTML()), append(text, t.Text())
+	}
+	return view{mime: protocol.MIMETextHTML, rich: strings.Join(rich, "\n"), text: strings.Join(text, "\n\n")}
+}
+
+// renderBars draws a chart, whose text version is its titles and the given text.
+func renderBars(c figure.Bars, text string) view {
+	return view{mime: protocol.MIMEImageSVG, rich: c.Vertical(), text: c.Title + "\n" + c.Subtitle + "\n" + text}
+}
+
 func display(v view, err error) error {
 	if err != nil {
 		return fmt.Errorf("workbench: %w", err)
 	}
 	views := []view{v}
 	for _, note := range v.notes {
-		views = append(views, renderTables(table{caption: "note: " + note}))
+		views = append(views, renderTables(figure.Table{Caption: "note: " + note}))
 	}
 	for _, v := range views {
 		if gonbui.IsNotebook {
@@ -50,55 +61,5 @@ func display(v view, err error) error {
 
 // progressRecords is the number of records between progress updates.
 const progressRecords = 10_000
-
-// progressLine is a status line in a notebook or on a terminal. It appears once the work has taken a second.
-type progressLine struct {
-	due time.Time
-	id  string // notebook output ID; empty until something is shown
-}
-
-func newProgressLine() *progressLine { return &progressLine{due: time.Now().Add(time.Second)} }
-
-func (p *progressLine) update(text string) {
-	if time.Now().Before(p.due) {
-		return
-	}
-	if p.id == "" {
-		p.id = "progress_" + gonbui.UniqueId()
-	}
-	p.due = time.Now().Add(200 * time.Millisecond)
-	p.write(text)
-}
-
-func (p *progressLine) clear() {
-	if p.id != "" {
-		p.write("")
-	}
-}
-
-func (p *progressLine) write(text string) {
-	if gonbui.IsNotebook {
-		gonbui.UpdateHTML(p.id, html.EscapeString(text))
-		gonbui.Sync()
-	} else if term.IsTerminal(int(os.Stderr.Fd())) {
-		fmt.Fprint(os.Stderr, "\r\x1b[K", text)
-	}
-}
-
-// formatNumber adds thousands separators to a number that is not negative.
-func formatNumber(n int64) string {
-	s := strconv.FormatInt(n, 10)
-	for i := len(s) - 3; i > 0; i -= 3 {
-		s = s[:i] + "," + s[i:]
-	}
-	return s
-}
-
-func formatCount(n int64, noun string) string {
-	if n != 1 {
-		noun += "s"
-	}
-	return formatNumber(n) + " " + noun
-}
 
 func formatTime(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05.999") }

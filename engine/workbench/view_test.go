@@ -97,28 +97,6 @@ func TestTextHoldsWhatIsDrawn(t *testing.T) {
 	}
 }
 
-// Every table, also that of ShowSegment, is drawn from these fields. A cell's style and bar follow
-// from its text.
-func TestTableTextHoldsWhatIsDrawn(t *testing.T) {
-	type data struct {
-		Caption string
-		Columns [2]string
-		Rows    [][2]string
-	}
-	build := func() data {
-		return data{"t", [2]string{"a", "b"}, [][2]string{{"1", strings.Repeat("long", 60)}, {"", "2"}}}
-	}
-
-	drawn := picturetest.DrawnFields(t, build, func(d data) (string, string) {
-		tab := table{caption: d.Caption, columns: d.Columns[:]}
-		for _, row := range d.Rows {
-			tab.rows = append(tab.rows, []cell{textCell(row[0]), textCell(row[1])})
-		}
-		return tab.renderHTML(), tab.renderText()
-	})
-	assert.Equal(t, []string{"Caption", "Columns", "Rows"}, drawn)
-}
-
 func TestDifferentValuesHaveDifferentCells(t *testing.T) {
 	text, binary := strings.Repeat("x", 300), strings.Repeat("\xff", 40)
 	seen := map[string]bool{}
@@ -126,7 +104,7 @@ func TestDifferentValuesHaveDifferentCells(t *testing.T) {
 		text + "1", text + "2", binary + "1", binary + "2", "\xff", "0xff", "a", "a ",
 		`{"a":1}`, `{"a":"1"}`, `{"a":null}`, `{"a":"null"}`,
 	} {
-		got := tabulateOne("", record.Record{Value: []byte(value)}).renderText()
+		got := tabulateOne("", record.Record{Value: []byte(value)}).Text()
 		assert.False(t, seen[got], "%q", value)
 		seen[got] = true
 	}
