@@ -4,7 +4,8 @@
 //
 // It is for the lessons and for your own notebooks, and panics on errors that a cell cannot handle, such as a missing
 // data file. For a cluster whose brokers and network fail on command, see
-// [logbook/engine/lab/stage].
+// [logbook/engine/lab/stage]. For tables and charts of your own values, see [logbook/engine/lab/measure].
+// [Save] and [Load] pass a value from one cell to the next.
 package lab
 
 import (
