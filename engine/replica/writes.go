@@ -33,6 +33,19 @@ func (a Acks) String() string {
 	return fmt.Sprintf("acks(%d)", int(a))
 }
 
+// Setting returns the level in Kafka's words, such as "acks=all", for reports and tables.
+func (a Acks) Setting() string {
+	switch a {
+	case AllInSync:
+		return "acks=all (fail fast)"
+	case OnLeader:
+		return "acks=1"
+	case Quorum:
+		return "acks=all"
+	}
+	return a.String()
+}
+
 // ParseAcks parses an acknowledgement level: "all", "leader" or "quorum".
 func ParseAcks(s string) (Acks, error) {
 	for _, a := range []Acks{AllInSync, OnLeader, Quorum} {

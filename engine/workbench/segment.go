@@ -84,7 +84,8 @@ func renderSegment(path string, q SegmentQuery) (view, error) {
 		}
 		batches.Rows = append(batches.Rows, []figure.Cell{
 			numberCell(at.Position), numberCell(len(f.Bytes)), figure.TextCell(fmt.Sprintf("%d-%d", f.BaseOffset, f.LastOffset)), numberCell(f.Count),
-			figure.TextCell(formatTime(f.MaxTimestamp)), numberCell(f.LeaderEpoch), figure.TextCell(f.Attributes.Compression().String()), figure.TextCell(describeBatch(f)),
+			figure.TextCell(formatTime(f.MaxTimestamp)), numberCell(f.LeaderEpoch),
+			figure.TextCell(f.Attributes.Compression().String()), figure.TextCell(describeBatch(f)),
 		})
 		for it.Reset(f); len(records) < limit && it.SkipTo(q.From); {
 			records = append(records, new(query.NewRecord(stream.Partition{}, it.Record().Clone())))

@@ -57,18 +57,25 @@ func (c Bars) Vertical() string {
 }
 
 // Horizontal draws the bars from top to bottom, as SVG. Each has its whole label and its number.
+// Long labels go above their bars, so that the chart fits a notebook's width.
 func (c Bars) Horizontal() string {
-	const top, slot, length, numberWidth = 40, 24, 400, 150
+	const top, length, numberWidth, minLeft, maxLeft = 40, 400, 150, 64, 240
 
-	labelWidth := 40 // half of the first tick's label
+	labelWidth := 0
 	for _, text := range c.Labels {
 		labelWidth = max(labelWidth, label.Width(EscapeControls(text), 12))
 	}
-	left, bottom := float64(labelWidth+24), float64(top+slot*len(c.Values))
+	left, slot, areAbove := float64(max(minLeft, labelWidth+24)), 24.0, labelWidth+24 > maxLeft
+	if areAbove {
+		left, slot = minLeft, 42
+	}
+
+	bottom := top + slot*float64(len(c.Values))
 	axisWidth := float64(label.Width(EscapeControls(c.ValueAxis), 12))
 	axisCenter := max(left+length/2, axisWidth/2+8)
+	width := max(left+length+numberWidth, axisCenter+axisWidth/2+8, float64(minLeft+labelWidth+12))
 
-	svg := c.newCanvas(int(max(left+length+numberWidth, axisCenter+axisWidth/2+8)), int(bottom)+48)
+	svg := c.newCanvas(int(width), int(bottom)+48)
 	svg.write(axisCenter, bottom+38, "middle", c.ValueAxis)
 
 	scale := c.scale()
@@ -83,11 +90,16 @@ func (c Bars) Horizontal() string {
 	}
 
 	for i, v := range c.Values {
-		y := float64(top + slot*i)
+		baseline := top + slot*float64(i+1) - 8
 		from, to := extent(v, x)
-		svg.bar(from, y+3, to-from, slot-6)
-		svg.write(left-8, y+16, "end", c.Labels[i])
-		svg.write(to+6, y+16, "start", Number(v))
+		svg.bar(from, baseline-13, to-from, 18)
+		svg.write(to+6, baseline, "start", Number(v))
+
+		if areAbove {
+			svg.write(left+4, baseline-18, "start", c.Labels[i])
+		} else {
+			svg.write(left-8, baseline, "end", c.Labels[i])
+		}
 	}
 	return svg.finish()
 }
