@@ -21,7 +21,7 @@ func ShowReplicas(c *cluster.Cluster, p cluster.Partition) {
 }
 
 // ShowReplicaRows draws the given replicas of a partition: a row per replica, a box per record, and a line at the high
-// watermark.
+// watermark. Of a long log, the picture has only the records around the places where something changes.
 func ShowReplicaRows(p cluster.Partition, rows []ReplicaRow, highWatermark int64) {
 	show(protocol.MIMEImageSVG, replicasSVG(p, rows, highWatermark), replicasText(p, rows, highWatermark))
 }
@@ -131,21 +131,23 @@ const maxBoxLabel = 32
 // replicaLayout holds what the rows of a replica diagram have in common.
 type replicaLayout struct {
 	boxLeft, boxWidth int
-	columns           int
+	length            int     // of the longest log
+	columns           []int   // the offset that each column shows, or folded
 	epochs            []int32 // those that are drawn, in order
 }
 
-func layOutReplicas(rows []ReplicaRow) replicaLayout {
-	l := replicaLayout{boxLeft: minBoxLeft, boxWidth: minBoxWidth, columns: 1}
+func layOutReplicas(rows []ReplicaRow, hw int64) replicaLayout {
+	l := replicaLayout{boxLeft: minBoxLeft, boxWidth: minBoxWidth, length: 1}
 	for _, r := range rows {
 		l.boxLeft = max(l.boxLeft, label.Width(r.role(), 12)+16)
-		l.columns = max(l.columns, len(r.Values))
+		l.length = max(l.length, len(r.Values))
 		for i := range r.Values {
 			l.epochs = append(l.epochs, r.epoch(i))
 		}
 	}
 	slices.Sort(l.epochs)
 	l.epochs = slices.Compact(l.epochs)
+	l.columns = chooseColumns(rows, l.length, hw)
 
 	for _, r := range rows {
 		for i := range r.Values {
@@ -155,8 +157,59 @@ func layOutReplicas(rows []ReplicaRow) replicaLayout {
 	return l
 }
 
-// x returns the left edge of an offset's column.
-func (l replicaLayout) x(offset int) int { return l.boxLeft + offset*l.boxWidth }
+// maxUnfolded is the length of the longest log of which every record is drawn.
+const maxUnfolded = 16
+
+// folded stands for a run of offsets that are not drawn.
+const folded = -1
+
+// foldWidth is the width of a folded column in pixels.
+const foldWidth = 24
+
+// chooseColumns keeps a long log readable. It draws the offsets on both sides of each place where a
+// log ends, changes its epoch or diverges, and of the high watermark. It folds those in between.
+func chooseColumns(rows []ReplicaRow, length int, hw int64) (columns []int) {
+	isEdge := map[int]bool{0: true, length: true, int(hw): true}
+	for _, r := range rows {
+		isEdge[len(r.Values)] = true
+		if offset, diverged := findDivergence(r, rows); diverged {
+			isEdge[offset] = true
+		}
+		for i := 1; i < len(r.Values); i++ {
+			if r.epoch(i) != r.epoch(i-1) {
+				isEdge[i] = true
+			}
+		}
+	}
+
+	for offset := range length {
+		if length <= maxUnfolded || isEdge[offset] || isEdge[offset+1] {
+			columns = append(columns, offset)
+		} else if columns[len(columns)-1] != folded {
+			columns = append(columns, folded)
+		}
+	}
+	return columns
+}
+
+// x returns the left edge of the column of an offset that is drawn. For the offset after it, that
+// is the right edge.
+func (l replicaLayout) x(offset int) int {
+	x, next := l.boxLeft, 0
+	for _, column := range l.columns {
+		switch {
+		case next == offset:
+			return x
+		case column == folded:
+			x += foldWidth
+		case column == offset:
+			return x
+		default:
+			x, next = x+l.boxWidth, column+1
+		}
+	}
+	return x + (offset-next)*l.boxWidth
+}
 
 // boxLabel returns a record's value, with its epoch if another epoch has the same color.
 func (l replicaLayout) boxLabel(r ReplicaRow, offset int) string {
@@ -172,8 +225,8 @@ func (l replicaLayout) boxLabel(r ReplicaRow, offset int) string {
 func epochColor(epoch int32) string { return fieldColors[int(max(epoch, 0))%len(fieldColors)] }
 
 func replicasSVG(p cluster.Partition, rows []ReplicaRow, hw int64) string {
-	l := layOutReplicas(rows)
-	width := max(l.x(l.columns)+26, 320, 12+legendWidth*len(l.epochs), label.Width(p.String(), 15)+24)
+	l := layOutReplicas(rows, hw)
+	width := max(l.x(l.length)+26, 320, 12+legendWidth*len(l.epochs), label.Width(p.String(), 15)+24)
 	height := 44 + boxRow*len(rows) + 40
 
 	var b strings.Builder
@@ -182,8 +235,10 @@ func replicasSVG(p cluster.Partition, rows []ReplicaRow, hw int64) string {
 	fmt.Fprintf(&b, `<rect width="%d" height="%d" rx="6" fill="#fff"/>`, width, height)
 	fmt.Fprintf(&b, `<text x="12" y="18" fill="#111" font-weight="bold">%s</text>`,
 		html.EscapeString(p.String()))
-	for i := range l.columns {
-		fmt.Fprintf(&b, centeredText, l.x(i)+l.boxWidth/2, 34, "#666", fmt.Sprint(i))
+	for _, i := range l.columns {
+		if i != folded {
+			fmt.Fprintf(&b, centeredText, l.x(i)+l.boxWidth/2, 34, "#666", fmt.Sprint(i))
+		}
 	}
 
 	for i, r := range rows {
@@ -222,7 +277,17 @@ func (l replicaLayout) drawRow(b *strings.Builder, y int, r ReplicaRow, rows []R
 			l.x(int(hw)), y-4, y-4+boxRow)
 	}
 
-	for i := range r.Values {
+	for column, i := range l.columns {
+		if i == folded {
+			if next := l.columns[column-1] + 1; next < len(r.Values) {
+				fmt.Fprintf(b, centeredText, l.x(next)+foldWidth/2, y+19, "#666", "…")
+			}
+			continue
+		}
+		if i >= len(r.Values) {
+			break
+		}
+
 		border := `stroke="#456"`
 		if diverged && i >= divergesAt {
 			border = `stroke="#c22" stroke-dasharray="4 3"`

@@ -1,6 +1,7 @@
 package lab
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -48,4 +49,30 @@ func TestEpochsOfOneColorAreNamed(t *testing.T) {
 	for _, want := range []string{">a (epoch 0)<", ">b<", ">c (epoch 8)<"} {
 		assert.Contains(t, svg, want)
 	}
+}
+
+func TestLongLogIsDrawnAroundItsChanges(t *testing.T) {
+	row := func(length, newEpochAt int) (r ReplicaRow) {
+		for offset := range length {
+			r.Values = append(r.Values, fmt.Sprint("v", offset))
+			r.Epochs = append(r.Epochs, int32(min(1, offset/newEpochAt)))
+		}
+		return r
+	}
+	leader, old := row(1000, 500), row(520, 1000)
+	leader.Leader = true
+	rows := []ReplicaRow{old, leader}
+
+	l := layOutReplicas(rows, 900)
+	assert.Equal(t, []int{0, folded, 499, 500, folded, 519, 520, folded, 899, 900, folded, 999}, l.columns)
+	assert.Equal(t, l.x(499)+l.boxWidth, l.x(500))
+	assert.Equal(t, l.x(500)+l.boxWidth+foldWidth, l.x(519))
+	assert.Equal(t, l.x(999)+l.boxWidth, l.x(1000))
+
+	svg := replicasSVG(cluster.Partition{}, rows, 900)
+	assert.Equal(t, 2, strings.Count(svg, ">v519<"))
+	assert.Equal(t, 1, strings.Count(svg, ">v520<"))
+	assert.Equal(t, 2+4, strings.Count(svg, ">…<"))
+
+	assert.Len(t, layOutReplicas([]ReplicaRow{row(maxUnfolded, 1000)}, 0).columns, maxUnfolded)
 }

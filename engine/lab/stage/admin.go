@@ -62,7 +62,7 @@ func (s *Stage) CreateTopic(name string, partitions, replication int) {
 		panic(fmt.Sprintf("stage: cannot create topic %q: %v", name, err))
 	}
 	goal := fmt.Sprintf("topic %q to be created", name)
-	for end := s.now.Add(waitLimit); ; s.Run(50 * time.Millisecond) {
+	for end := s.now.Add(s.waitLimit()); ; s.Run(50 * time.Millisecond) {
 		answered, err := false, error(nil)
 		s.adminService().CreateTopic(spec, func(_ *metadata.Topic, e error) {
 			answered, err = true, e
@@ -93,6 +93,7 @@ func (s *Stage) CreateTopic(name string, partitions, replication int) {
 	})
 	s.rememberTopics()
 	s.Run(20 * time.Millisecond) // let each follower's first fetch reach its leader
+	s.pause(s.opt.SessionTimeout)
 }
 
 // Change is the result of an asynchronous request to change a topic setting; see [Stage.Configure].

@@ -2,7 +2,6 @@ package stage
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"time"
 
 	"logbook/engine/commitlog"
@@ -50,16 +49,16 @@ func (s *Stage) Start(id BrokerID) {
 		return
 	}
 	b.incarnation++
-	incarnation := b.incarnation
 	var ids []BrokerID
 	for _, o := range s.brokers {
 		ids = append(ids, o.id)
 	}
 	svc, err := service.Open(service.Config{
 		ID: id, Data: "data", Brokers: ids, Controller: s.opt.Controller, Acks: replica.Quorum, MinInSync: s.opt.MinInSync, GroupPartitions: 1,
-		HealthEvery: HealthEvery, FailAfter: FailAfter, LagTimeout: s.opt.LagTimeout, RequestTimeout: time.Second, ProbeTimeout: time.Second,
+		HealthEvery: HealthEvery, FailAfter: int(s.opt.SessionTimeout/HealthEvery) + 1,
+		LagTimeout: s.opt.LagTimeout, RequestTimeout: time.Second, ProbeTimeout: time.Second,
 		Log:     commitlog.Options{FS: b.disk, Now: func() time.Time { return s.now }, AfterFunc: s.afterFunc(b), SegmentBytes: segmentBytes},
-		Random:  rand.NewChaCha8([32]byte{byte(id), byte(incarnation)}),
+		Random:  s.brokerRandom(b),
 		Go:      func(fn func()) { s.schedule(b, 0, fn) },
 		Send:    func(to BrokerID, m service.PeerMessage) error { return s.send(b, to, m) },
 		Observe: s.records.Observe,
@@ -92,7 +91,7 @@ func (s *Stage) stop(id BrokerID, disk *vfs.Mem) {
 	s.raft.d.Add(int(id)-1, spacetime.Stop, "dies")
 	b.disk = disk
 	for _, request := range b.requests {
-		s.after(s.opt.Latency, request.onLost)
+		s.after(s.latency(), request.onLost)
 	}
 	b.requests = nil
 	for _, m := range s.messages {
@@ -102,7 +101,7 @@ func (s *Stage) stop(id BrokerID, disk *vfs.Mem) {
 	}
 	for _, o := range s.brokers {
 		if o.up {
-			s.schedule(o, s.opt.Latency, func() { o.service.Lost(id, "connection closed") })
+			s.schedule(o, s.linkLatency(id, o.id), func() { o.service.Lost(id, "connection closed") })
 		}
 	}
 }

@@ -3,6 +3,7 @@ package stage
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -91,6 +92,20 @@ func (g *Group) Committed(p Partition) int64 {
 	return -1
 }
 
+// Lag returns the number of records in a partition that consumers can read, and that the group has
+// not committed. While a failover makes that unknown, it returns NaN, which a chart leaves out.
+func (g *Group) Lag(p Partition) float64 {
+	s, committed := g.stage(), g.Committed(p)
+	if !(*simclient.Group)(g).HasSentCommit() {
+		committed = 0 // the group may not have a coordinator yet
+	}
+
+	if committed < 0 || !s.readable(p) {
+		return math.NaN()
+	}
+	return float64(max(0, s.leaderStatus(p).High-committed))
+}
+
 // clientNetwork implements simclient.Cluster. Cut and Slow do not affect it.
 type clientNetwork struct{ *Stage }
 
@@ -118,7 +133,7 @@ type clientRequest struct{ onLost func() }
 func (n clientNetwork) RoundTrip(to BrokerID, onLost func(), serve func(*service.Service, func(func()))) {
 	b := n.broker(to)
 	incarnation := b.incarnation
-	n.after(n.opt.Latency, func() {
+	n.after(n.latency(), func() {
 		if !b.up || b.incarnation != incarnation {
 			onLost()
 			return
@@ -128,7 +143,7 @@ func (n clientNetwork) RoundTrip(to BrokerID, onLost func(), serve func(*service
 		serve(b.service, func(arrive func()) {
 			if i := slices.Index(b.requests, request); i >= 0 {
 				b.requests = slices.Delete(b.requests, i, i+1)
-				n.after(n.opt.Latency, arrive)
+				n.after(n.latency(), arrive)
 			}
 		})
 	})

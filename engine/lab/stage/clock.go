@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"sort"
 	"strings"
 	"time"
 
@@ -11,14 +12,15 @@ import (
 )
 
 const (
-	// waitLimit is the most virtual time that the simulation waits for a condition before it panics.
-	waitLimit = time.Minute
 	// runLimit is the most virtual time that one call may simulate. Longer runs would be slow, since every heartbeat is
 	// simulated.
 	runLimit = 24 * time.Hour
 	// maxStepsPerInstant is how many events may run without the clock advancing before the simulation reports a livelock.
 	maxStepsPerInstant = 1_000_000
 )
+
+// waitLimit is the most virtual time that the simulation waits for a condition before it panics.
+func (s *Stage) waitLimit() time.Duration { return max(time.Minute, 10*s.opt.SessionTimeout) }
 
 // Now returns the virtual time that has passed since the cluster was created.
 func (s *Stage) Now() time.Duration { return s.now.Sub(s.began) }
@@ -33,10 +35,11 @@ func (s *Stage) schedule(b *broker, after time.Duration, fn func()) {
 	})
 }
 
-// after calls fn after a delay.
+// after calls fn after a delay, and after the events that are already due at that time.
 func (s *Stage) after(delay time.Duration, fn func()) {
-	s.seq++
-	s.events = append(s.events, event{s.now.Add(delay), s.seq, fn})
+	at := s.now.Add(delay)
+	i := sort.Search(len(s.events), func(i int) bool { return s.events[i].at.After(at) })
+	s.events = slices.Insert(s.events, i, event{at, fn})
 }
 
 // afterFunc returns a replacement for time.AfterFunc that uses the virtual clock. The broker's flush.ms timer uses it.
@@ -60,32 +63,25 @@ func (t *timer) Stop() (wasPending bool) {
 }
 
 // nextDue returns the time of the earliest queued event or broker timer, or the zero time if there is none. The second
-// result is the event's index in the queue, or -1 for a timer.
-func (s *Stage) nextDue() (time.Time, int) {
-	next := -1
-	for i, e := range s.events {
-		if next < 0 || e.at.Before(s.events[next].at) || e.at.Equal(s.events[next].at) && e.seq < s.events[next].seq {
-			next = i
-		}
-	}
-	var due time.Time
+// result is false for a timer.
+func (s *Stage) nextDue() (due time.Time, isEvent bool) {
 	for _, b := range s.brokers {
 		if b.up {
 			due = controller.Sooner(due, b.service.Next())
 		}
 	}
-	if next >= 0 && (due.IsZero() || !s.events[next].at.After(due)) {
-		return s.events[next].at, next
+	if len(s.events) > 0 && (due.IsZero() || !s.events[0].at.After(due)) {
+		return s.events[0].at, true
 	}
-	return due, -1
+	return due, false
 }
 
 // step delivers the next event or fires the next timers. If nothing is scheduled, it moves the clock to deadline.
 func (s *Stage) step(deadline time.Time) {
-	due, next := s.nextDue()
-	if next >= 0 {
-		e := s.events[next]
-		s.events = append(s.events[:next], s.events[next+1:]...)
+	due, isEvent := s.nextDue()
+	if isEvent {
+		e := s.events[0]
+		s.events = slices.Delete(s.events, 0, 1)
 		s.advanceClock(e.at)
 		e.do()
 		return
@@ -138,8 +134,8 @@ func (s *Stage) Run(d time.Duration) {
 	}
 }
 
-// Until runs the cluster until the given condition is true. After a minute of virtual time it panics with the
-// cluster's state.
+// Until runs the cluster until the given condition is true. After a minute of virtual time, or ten session timeouts
+// if that is longer, it panics with the cluster's state.
 func (s *Stage) Until(done func() bool) {
 	s.awaited = nil
 	s.await("the condition passed to Until", done)
@@ -160,7 +156,7 @@ func (s *Stage) poll(done func() bool) bool {
 // await runs the cluster until the given condition is true. On a timeout it panics with a message that says what it
 // was waiting for and describes the given partitions.
 func (s *Stage) await(goal string, done func() bool, partitions ...Partition) {
-	for end := s.now.Add(waitLimit); !s.poll(done); s.step(end) {
+	for end := s.now.Add(s.waitLimit()); !s.poll(done); s.step(end) {
 		if !s.now.Before(end) {
 			panic(s.timeoutMessage(goal, partitions...))
 		}
@@ -175,7 +171,7 @@ func (s *Stage) timeoutMessage(goal string, partitions ...Partition) string {
 		causes = append(causes, s.describePartition(p))
 	}
 	causes = append(causes, s.describeCluster()...)
-	return fmt.Sprintf("stage: timed out after %v of virtual time waiting for %s:\n- %s", waitLimit, goal, strings.Join(causes, "\n- "))
+	return fmt.Sprintf("stage: timed out after %v of virtual time waiting for %s:\n- %s", s.waitLimit(), goal, strings.Join(causes, "\n- "))
 }
 
 // describeCluster lists the reasons why the cluster may be unable to make progress.
@@ -211,6 +207,9 @@ func (s *Stage) describeFaults() (faults []string) {
 		}
 		if delay := s.slow[b.id]; delay > 0 {
 			faults = append(faults, fmt.Sprintf("messages of broker %d are delayed by %v (see Heal)", b.id, delay))
+		}
+		if s.lagging[b.id] {
+			faults = append(faults, fmt.Sprintf("the replication of broker %d is stalled (see Heal)", b.id))
 		}
 		for _, other := range s.brokers[i+1:] {
 			if s.cut[[2]BrokerID{b.id, other.id}] {

@@ -15,9 +15,11 @@ func (s *Stage) warn(format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
 	if !s.warned[text] {
 		s.warned[text] = true
-		fmt.Fprintln(os.Stderr, "stage:", text)
+		s.onWarning(text)
 	}
 }
+
+func printWarning(text string) { fmt.Fprintln(os.Stderr, "stage:", text) }
 
 // checkPartition warns if p has never existed. The condition of Until may wait for a partition to be created, so
 // there the check is left to the end of the wait.

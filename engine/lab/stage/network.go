@@ -44,12 +44,18 @@ func (s *Stage) Reconnect(id BrokerID) {
 	}
 }
 
-// Heal removes all network partitions and delays.
+// Heal removes all network partitions, delays and stalls of replication.
 func (s *Stage) Heal() {
 	clear(s.isolated)
 	clear(s.cut)
 	clear(s.slow)
+	clear(s.lagging)
 }
+
+// StallReplication keeps a broker from fetching as a follower until Heal is called, as a slow disk
+// would. It still sends heartbeats, votes in the controller quorum, and serves the partitions that
+// it leads. Its leaders remove it from their ISRs after Options.LagTimeout.
+func (s *Stage) StallReplication(id BrokerID) { s.lagging[s.broker(id).id] = true }
 
 // Slow delays the messages from and to a broker.
 func (s *Stage) Slow(id BrokerID, by time.Duration) {
@@ -154,7 +160,12 @@ func (s *Stage) send(from *broker, to BrokerID, body service.PeerMessage) error 
 		s.pruneMessages()
 	}
 	s.messages = append(s.messages, m)
-	s.kinds[m.Kind()] = true
-	m.deliverAfter(s.opt.Latency + s.slow[from.id] + s.slow[to])
+
+	kind := m.Kind()
+	s.kinds[kind] = true
+	if kind == "Fetch" && s.lagging[from.id] || kind == "FetchResponse" && s.lagging[to] {
+		m.Drop()
+	}
+	m.deliverAfter(s.linkLatency(from.id, to) + s.slow[from.id] + s.slow[to])
 	return nil
 }

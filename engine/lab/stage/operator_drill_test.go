@@ -85,7 +85,7 @@ func (d *drill) leaveOneVoter() {
 		change := service.MemberChange{Broker: b.id, Kind: controller.TakeVote}
 		for d.call(func(d *drill, done func(error)) { d.admin().ChangeMember(change, done) }) != nil {
 			d.Advance(HealthEvery)
-			require.Less(d.t, d.Now(), waitLimit)
+			require.Less(d.t, d.Now(), d.waitLimit())
 		}
 	}
 	d.Until(func() bool { return d.Active() == adminBroker && d.admin().ControllerProblem() == "" })

@@ -13,6 +13,9 @@ import (
 // Partition names a partition.
 type Partition = service.Partition
 
+// Acks is a producer's acks setting: AcksAll or AcksLeader.
+type Acks = replica.Acks
+
 // Values of the producer's acks setting, as Kafka defines them. AcksAll is stream.AcksKafkaAll, which Logbook's own
 // protocol calls "quorum": it succeeds if a follower leaves the ISR while the write waits.
 const (

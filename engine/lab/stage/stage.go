@@ -1,6 +1,7 @@
 // Package stage (teaching API) runs a cluster deterministically, in one goroutine and in virtual time.
 // The brokers are the real ones (package service). Their disks, network and clock are simulated, and the caller injects faults.
-// It is the place to start an experiment with failures, in a notebook or in a test.
+// It is the place to start an experiment with failures, in a notebook or in a test. [Stage.StartLoad] measures what a
+// failure costs, and [Sweep] repeats an experiment over many seeds.
 //
 // A method panics if it has to act on or look into a broker that does not exist. For an unknown partition, a query
 // returns an empty result (only Sums and Epochs panic), and a request fails or is retried, as a client's would be. That,
@@ -10,6 +11,7 @@ package stage
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"time"
 
@@ -33,6 +35,16 @@ type Options struct {
 	Design     service.Design // replaces parts of the brokers' logic; the default is the engine's own
 	Latency    time.Duration  // one-way network latency; the default is 1 ms
 	Settings   topic.Settings // applied to every topic that CreateTopic creates
+
+	// SessionTimeout is how long the controller waits for a silent broker before it elects other
+	// leaders (broker.session.timeout.ms). It is a multiple of 100 ms from 200 ms to a minute. The
+	// default is 500 ms, and Kafka's is 9 s.
+	SessionTimeout time.Duration
+
+	// Seed, unless it is 0, varies the run: each message takes 0.5 to 1.5 times Latency, and the
+	// brokers start at different moments and draw other election timeouts. The same seed gives the
+	// same run.
+	Seed int
 }
 
 // Stage is a simulated cluster. It is not safe for concurrent use.
@@ -40,42 +52,49 @@ type Stage struct {
 	opt      Options
 	began    time.Time
 	now      time.Time
-	events   []event
-	seq      int // orders events that are due at the same time
-	stalled  int // the number of events run since the clock last advanced, used to detect a livelock
+	events   []event // in the order in which they will run
+	stalled  int     // the number of events run since the clock last advanced, used to detect a livelock
 	brokers  []*broker
 	cut      map[[2]BrokerID]bool // links that drop messages, by sender and receiver
 	isolated map[BrokerID]bool    // brokers that are currently cut off from the network
 	slow     map[BrokerID]time.Duration
-	messages []*Message // in flight, oldest first
+	lagging  map[BrokerID]bool // brokers whose replication is stalled
+	messages []*Message        // in flight, oldest first
 	raft     *raftDiagram
 	records  *lab.Recorder
+	chance   chance
+	loaded   int // the number of records that loads have created
 
 	partitionCounts map[string]int  // of every topic that has existed
 	kinds           map[string]bool // the kinds of message that InFlight can ask for
 	polling         bool            // the condition of a wait is being evaluated
 	awaited         []Partition     // the unknown partitions that such a condition has named
 	warned          map[string]bool
+	onWarning       func(text string)
 }
 
 type event struct {
-	at  time.Time
-	seq int
-	do  func()
+	at time.Time
+	do func()
 }
 
-// Brokers send a heartbeat every HealthEvery. The broker session timeout is FailAfter-1 such intervals, or 500 ms.
+// Brokers send a heartbeat every HealthEvery. The default session timeout is FailAfter-1 such intervals, or 500 ms.
 const (
 	HealthEvery = 100 * time.Millisecond
 	FailAfter   = 6
 )
 
+const defaultSessionTimeout = (FailAfter - 1) * HealthEvery
+
 // Open creates a cluster and starts its brokers.
-func Open(opt Options) *Stage {
+func Open(opt Options) *Stage { return open(opt, printWarning) }
+
+func open(opt Options, onWarning func(string)) *Stage {
 	opt.Brokers = cmp.Or(opt.Brokers, 3)
 	opt.Controller = cmp.Or(opt.Controller, quorum.Name)
 	opt.LagTimeout = cmp.Or(opt.LagTimeout, time.Second)
 	opt.Latency = cmp.Or(opt.Latency, time.Millisecond)
+	opt.SessionTimeout = cmp.Or(opt.SessionTimeout, defaultSessionTimeout)
 	opt.Settings = maps.Clone(opt.Settings)
 	if opt.Latency < 0 {
 		panic("stage: Options.Latency is negative; use 0 for the default")
@@ -83,10 +102,16 @@ func Open(opt Options) *Stage {
 	if opt.Brokers < 0 {
 		panic("stage: Options.Brokers is negative; use 0 for the default")
 	}
+	if d := opt.SessionTimeout; d < 2*HealthEvery || d > time.Minute || d%HealthEvery != 0 {
+		panic(fmt.Sprintf("stage: Options.SessionTimeout is %v; "+
+			"use a multiple of 100ms from 200ms to 1m, such as 9 * time.Second", d))
+	}
+
 	s := &Stage{
 		opt: opt, began: time.Unix(1_700_000_000, 0), records: lab.Record(opt.Brokers), raft: newRaftDiagram(opt.Brokers),
 		cut: map[[2]BrokerID]bool{}, isolated: map[BrokerID]bool{}, slow: map[BrokerID]time.Duration{},
 		partitionCounts: map[string]int{}, warned: map[string]bool{}, kinds: map[string]bool{"Fetch": true, "FetchResponse": true, "NewLeader": true},
+		lagging: map[BrokerID]bool{}, chance: newChance(opt.Seed), onWarning: onWarning,
 	}
 	s.now = s.began
 	for id := range BrokerID(opt.Brokers) {
@@ -94,6 +119,7 @@ func Open(opt Options) *Stage {
 	}
 	for _, b := range s.brokers {
 		s.Start(b.id)
+		s.stagger()
 	}
 	return s
 }

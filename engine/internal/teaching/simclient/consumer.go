@@ -211,6 +211,7 @@ func (c *consumer) commit(offsets map[service.Partition]int64, then func()) {
 	if c.State != Evicted {
 		c.State = Committing
 	}
+	c.group.sentCommit = true
 	c.member.Commit(offsets, func(err error) {
 		switch code, _ := fault.Of(err); {
 		case err == nil:

@@ -23,6 +23,7 @@ type Group struct {
 	consumers   map[int]*consumer // the latest process of each consumer
 	processed   map[int][]string
 	starts      int
+	sentCommit  bool
 	observe     func(Event)
 
 	committed     map[service.Partition]int64
@@ -71,6 +72,9 @@ func (g *Group) Status(n int) Status {
 
 // Processed returns the values that consumer n has processed, including those before its restarts.
 func (g *Group) Processed(n int) []string { return g.processed[n] }
+
+// HasSentCommit reports whether any consumer has tried to commit.
+func (g *Group) HasSentCommit() bool { return g.sentCommit }
 
 // Coordinator returns the group's coordinator, or 0 if there is none.
 func (g *Group) Coordinator() service.BrokerID { return g.cluster.Leader(groupsPartition) }
