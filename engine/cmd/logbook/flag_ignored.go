@@ -36,6 +36,8 @@ func (o *globalFlags) ignoredFlagNotes(cmd *cobra.Command) (notes []string) {
 	switch {
 	case path == "sim shrink" || path == "sim play":
 		ignore("this command runs only the seed given with --first", "seeds")
+	case path == "notebook run" || path == "notebook export":
+		ignore("this command prints only text", "json")
 	case path == "consume" && strings.EqualFold(cmd.Flag("format").Value.String(), "json"):
 		ignore("JSON output uses base64 for binary data", "encoding")
 	}

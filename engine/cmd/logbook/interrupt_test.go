@@ -54,6 +54,8 @@ var (
 		"lessons judge":        {"01", "no verdict"},
 		"lessons reset":        {"01", ""},
 		"lessons start":        {},
+		"notebook export":      {"$NOTEBOOK $NEW.html", ""},
+		"notebook run":         {"$NOTEBOOK", ""},
 		"notebook test":        {"$NOTEBOOK", ""},
 		"produce":              {"t $NOTEBOOK", "nothing was stored"},
 		"quota list":           {},
