@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 
+	"logbook/tutorials/internal/course"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
@@ -58,7 +60,7 @@ func TestSources(t *testing.T) {
 		}
 		drawn, err := filepath.Glob(filepath.Join("tutorials", name, "pictures", "*.svg"))
 		require.NoError(t, err)
-		if name != "experiment" { // it has no Markdown source
+		if !slices.Contains(course.Starters, name) { // it has no Markdown source
 			assert.Equal(t, len(drawn), pictures, "%s has the pictures that its source shows", name)
 		}
 		index, err := os.ReadFile(filepath.Join(b.src, "index.md"))

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 
 	"logbook/tutorials/internal/course"
@@ -44,12 +45,13 @@ func (b *book) pageFor(file, anchor string) (string, error) {
 		if anchor == "" {
 			return "index.md", nil
 		}
-	case "notebooks/experiment.ipynb":
-		return "experiment.ipynb", nil
 	case "tutorials/glossary.md":
 		return "glossary.md" + anchor, nil
 	case "tutorials/README.md":
 		return courseSection(anchor), nil
+	}
+	if slices.Contains(starterNotebooks(), file) {
+		return path.Base(file), nil
 	}
 	if path.Dir(file) == "docs" && path.Ext(file) == ".md" {
 		return "manual/" + path.Base(file) + anchor, nil

@@ -109,7 +109,7 @@ func (b *book) prepare() error {
 		return err
 	}
 	lessons := lessonNotebooks()
-	for _, file := range append([]string{"notebooks/experiment.ipynb"}, lessons...) {
+	for _, file := range append(starterNotebooks(), lessons...) {
 		if err := b.copyLesson(file); err != nil {
 			return fmt.Errorf("%s: %w", file, err)
 		}
@@ -217,5 +217,12 @@ func lessonNotebooks() (files []string) {
 		}
 	}
 	slices.Sort(files)
+	return files
+}
+
+func starterNotebooks() (files []string) {
+	for _, name := range course.Starters {
+		files = append(files, "notebooks/"+name+".ipynb")
+	}
 	return files
 }

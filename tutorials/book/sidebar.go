@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
 	"logbook/tutorials/internal/course"
@@ -29,7 +30,7 @@ func sidebar(manual string) string {
 		}
 		addGroup(heading, pages)
 	}
-	addGroup("More", []string{"experiment", "course", "glossary", "index-of-terms", "manual/README"})
+	addGroup("More", slices.Concat(course.Starters, []string{"course", "glossary", "index-of-terms", "manual/README"}))
 	for _, section := range strings.Split(manual, "\n## ")[1:] {
 		var pages []string
 		for _, row := range manualRow.FindAllStringSubmatch(section, -1) {

@@ -200,7 +200,7 @@ func isCourseNotebook(name string) bool {
 			return true
 		}
 	}
-	return name == "contents" || name == "experiment"
+	return name == "contents" || slices.Contains(course.Starters, name)
 }
 
 // keepsOutputs is true for the contents notebook, whose output is the playground. Jupyter runs that

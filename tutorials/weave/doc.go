@@ -15,8 +15,8 @@
 //
 // Lesson names or numbers after the flags select those lessons. Weave never overwrites a notebook whose cells were
 // edited in Jupyter. It also generates the contents notebook and the maps of the course, from the phases in
-// internal/course; the name "contents" selects that notebook for -run. The name "experiment" selects the starter
-// notebook, which has no source: -run checks its stored outputs and runs its test.
+// internal/course; the name "contents" selects that notebook for -run. The names "experiment" and "failover-cost" select
+// the starter notebooks, which have no source: -run checks their stored outputs and runs their tests.
 //
 // For a notebook that is not a lesson, use "logbook notebook test". Both read cells with package internal/cells.
 //

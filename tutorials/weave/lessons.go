@@ -36,7 +36,7 @@ func (o *options) selectLessons(names []string) ([]string, error) {
 		for _, f := range files {
 			name, isNotebook := strings.CutSuffix(f.Name(), ".ipynb")
 			switch {
-			case !isNotebook || name == contentsName || name == starterName:
+			case !isNotebook || name == contentsName || isStarter(name):
 			case isLesson(name):
 				all = union(all, []string{name})
 			case len(names) == 0:
@@ -51,7 +51,7 @@ func (o *options) selectLessons(names []string) ([]string, error) {
 	var selected []string
 	for _, name := range names {
 		found := slices.DeleteFunc(slices.Clone(all), func(l string) bool { return l != name && l[:2] != name && l[:2] != "0"+name })
-		if len(found) == 0 && name != contentsName && name != starterName {
+		if len(found) == 0 && name != contentsName && !isStarter(name) {
 			return nil, fmt.Errorf("no lesson in tutorials/ has the name or number %q; for another notebook, run: tools/bin/logbook notebook test NAME.ipynb", name)
 		}
 		if len(found) == 0 && !o.handlesNotebook(name) {
@@ -63,12 +63,12 @@ func (o *options) selectLessons(names []string) ([]string, error) {
 	return selected, nil
 }
 
-// handlesNotebook reports whether the flags do anything with the contents or the starter notebook.
+// handlesNotebook reports whether the flags do anything with the contents notebook or a starter.
 func (o *options) handlesNotebook(name string) bool {
 	switch {
 	case o.sizes || o.terms || o.fromNotebook:
 		return false
-	case name == starterName:
+	case isStarter(name):
 		return o.run
 	}
 	return !o.test

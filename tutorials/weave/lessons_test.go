@@ -37,7 +37,7 @@ func TestFlagsThatSkipANotebookAreRejected(t *testing.T) {
 		{options{terms: true, run: true}, false, false},
 	} {
 		c.o.root = root
-		for name, handled := range map[string]bool{contentsName: c.contents, starterName: c.starter} {
+		for name, handled := range map[string]bool{contentsName: c.contents, "experiment": c.starter} {
 			_, err := c.o.selectLessons([]string{"90", name})
 			if handled {
 				assert.NoError(t, err, "%s, %+v", name, c.o)
@@ -52,7 +52,7 @@ func TestNewNotebookBecomesALesson(t *testing.T) {
 	o := project(t, source)
 	const book = `{"cells": [{"cell_type": "markdown", "source": "# 91 New"}, {"cell_type": "code", "source": "func main() {\n\tfmt.Println(1)\n}",
 		"outputs": [{"output_type": "stream", "name": "stdout", "text": "1\n"}]}]}`
-	for _, name := range []string{"91-new", starterName, "Untitled"} {
+	for _, name := range []string{"91-new", "experiment", "Untitled"} {
 		edit(t, o, o.notebookFile(name), book)
 	}
 	o.fromNotebook = true

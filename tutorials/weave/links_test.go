@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"logbook/tutorials/internal/course"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
@@ -64,22 +66,24 @@ func TestLinksResolve(t *testing.T) {
 		}
 	}
 
-	// The starter notebook has no source. Its anchors must be those that weave would write.
-	starter := &lesson{name: starterName, file: o.notebookFile(starterName)}
-	n, err := o.readNotebook(starterName)
-	require.NoError(t, err)
-	require.NotNil(t, n)
-	for _, c := range n.Cells {
-		if c.Type != "markdown" {
-			continue
-		}
-		check(filepath.Join(root, starter.file), string(c.Source))
-		replaceSectionLinks(string(c.Source), func(file, anchor string) string {
-			want, err := o.jupyterLink(starter, file, forgeAnchor(anchor))
-			if assert.NoError(t, err, "%s links to %s#%s", starter.file, file, anchor) {
-				assert.Equal(t, want, file+"#"+anchor, starter.file)
+	// A starter notebook has no source. Its anchors must be those that weave would write.
+	for _, name := range course.Starters {
+		starter := &lesson{name: name, file: o.notebookFile(name)}
+		n, err := o.readNotebook(name)
+		require.NoError(t, err)
+		require.NotNil(t, n)
+		for _, c := range n.Cells {
+			if c.Type != "markdown" {
+				continue
 			}
-			return want
-		})
+			check(filepath.Join(root, starter.file), string(c.Source))
+			replaceSectionLinks(string(c.Source), func(file, anchor string) string {
+				want, err := o.jupyterLink(starter, file, forgeAnchor(anchor))
+				if assert.NoError(t, err, "%s links to %s#%s", starter.file, file, anchor) {
+					assert.Equal(t, want, file+"#"+anchor, starter.file)
+				}
+				return want
+			})
+		}
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"sync"
 
 	"logbook/internal/ipynb"
+	"logbook/tutorials/internal/course"
 )
 
 func main() {
@@ -88,8 +89,10 @@ func (o *options) main(names []string) error {
 	}
 	group.Wait()
 	problems = append(problems, results...)
-	if o.run && selected(starterName) {
-		problems = append(problems, o.checkStarter())
+	for _, name := range course.Starters {
+		if o.run && selected(name) {
+			problems = append(problems, o.checkStarter(name))
+		}
 	}
 	if !o.fromNotebook && !o.test {
 		problems = append(problems, checkListed(lessons))

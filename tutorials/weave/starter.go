@@ -9,21 +9,21 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 
 	"logbook/internal/nbtest"
+	"logbook/tutorials/internal/course"
 )
 
-// starterName is the notebook from which readers begin their own. It is not a lesson: it is edited in Jupyter, and has no
-// other source.
-const starterName = "experiment"
+func isStarter(name string) bool { return slices.Contains(course.Starters, name) }
 
 // shellFailure matches what the kernel prints for a shell command that fails, which does not fail the cell.
 var shellFailure = regexp.MustCompile(`"exit status \d+\\n"`)
 
-// checkStarter executes the starter notebook in the kernel and checks its stored outputs. Then it runs the notebook's test.
+// checkStarter executes a starter notebook in the kernel and checks its stored outputs. Then it runs the notebook's test.
 // It works on a copy inside the module, since the notebook writes that test beside itself.
-func (o *options) checkStarter() error {
-	tracked := filepath.Join(o.root, o.notebookFile(starterName))
+func (o *options) checkStarter(name string) error {
+	tracked := filepath.Join(o.root, o.notebookFile(name))
 	book, err := os.ReadFile(tracked)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -35,11 +35,11 @@ func (o *options) checkStarter() error {
 		return fmt.Errorf("%w (run: make tools)", err)
 	}
 	defer os.RemoveAll(dir)
-	file, result := filepath.Join(dir, starterName+".ipynb"), filepath.Join(dir, "result.json")
+	file, result := filepath.Join(dir, name+".ipynb"), filepath.Join(dir, "result.json")
 	if err := os.WriteFile(file, book, 0o644); err != nil {
 		return err
 	}
-	ran, err := o.runKernel(starterName, dir, book)
+	ran, err := o.runKernel(name, dir, book)
 	if err != nil {
 		return err
 	}
@@ -50,15 +50,15 @@ func (o *options) checkStarter() error {
 		return err
 	}
 	if status := shellFailure.Find(ran); status != nil {
-		return fmt.Errorf("%s: a shell command ended with %s", o.notebookFile(starterName), status)
+		return fmt.Errorf("%s: a shell command ended with %s", o.notebookFile(name), status)
 	}
 	for _, command := range [][]string{{filepath.Join(o.root, "tools", "bin", "logbook"), "notebook", "test", file}, {"go", "test", "./..."}} {
 		cmd := exec.Command(command[0], command[1:]...)
 		cmd.Dir = dir
 		if out, err := cmd.CombinedOutput(); err != nil {
-			return fmt.Errorf("%s: its test failed: %w\n%s", o.notebookFile(starterName), err, bytes.TrimSpace(out))
+			return fmt.Errorf("%s: its test failed: %w\n%s", o.notebookFile(name), err, bytes.TrimSpace(out))
 		}
 	}
-	fmt.Println("executed and tested", o.notebookFile(starterName))
+	fmt.Println("executed and tested", o.notebookFile(name))
 	return nil
 }
