@@ -22,6 +22,7 @@ import (
 	"time"
 
 	"logbook/engine/failure"
+	"logbook/engine/internal/commitguard"
 	"logbook/engine/internal/stall"
 	"logbook/engine/stream"
 	"logbook/engine/topic"
@@ -257,6 +258,12 @@ func retry[R any](ctx context.Context, c *Client, a destination, kind string, re
 			return none, ErrClosed
 		}
 		return none, fmt.Errorf("%s request was not sent: %w", kind, err)
+	}
+
+	if kind == "commit_offsets" || kind == "delete_offsets" || kind == "delete_group" {
+		if err := commitguard.ForBrokers(c.opt.Brokers).Check(); err != nil {
+			return *new(R), err
+		}
 	}
 
 	began := time.Now()

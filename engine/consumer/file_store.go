@@ -10,6 +10,7 @@ import (
 	"sync"
 	"syscall"
 
+	"logbook/engine/internal/commitguard"
 	"logbook/engine/internal/storage/disk"
 	"logbook/engine/vfs"
 )
@@ -23,6 +24,7 @@ import (
 type FileStore struct {
 	fs     vfs.FS
 	root   string
+	guard  commitguard.Guard
 	mu     sync.Mutex // held while a commit compares its offset with the stored one and writes the file
 	synced sync.Map   // files whose directory entry has been fsynced
 }
@@ -32,7 +34,7 @@ func NewFileStore(fsys vfs.FS, root string) *FileStore {
 	if fsys == nil {
 		fsys = vfs.OS
 	}
-	return &FileStore{fs: disk.Anchor(fsys, root), root: root}
+	return &FileStore{fs: disk.Anchor(fsys, root), root: root, guard: commitguard.ForDirectory(fsys, root)}
 }
 
 func (s *FileStore) file(p OffsetKey) string {
@@ -72,6 +74,9 @@ func (s *FileStore) Committed(p OffsetKey) (int64, bool, error) {
 
 // Commit implements OffsetStore.
 func (s *FileStore) Commit(p OffsetKey, offset int64) error {
+	if err := s.guard.Check(); err != nil {
+		return err
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	old, ok, err := s.Committed(p)

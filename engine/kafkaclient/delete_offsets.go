@@ -6,10 +6,14 @@ import (
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"logbook/engine/internal/commitguard"
 )
 
 // DeleteOffsets deletes a group's committed offsets in one topic.
 func (t *transport) DeleteOffsets(ctx context.Context, group, topic string) error {
+	if err := commitguard.ForBrokers(t.opt.Brokers).Check(); err != nil {
+		return err
+	}
 	committed, err := t.Committed(ctx, group)
 	if err != nil {
 		return err

@@ -17,6 +17,7 @@ import (
 
 	"logbook/engine/failure"
 	"logbook/engine/group"
+	"logbook/engine/internal/commitguard"
 	"logbook/engine/internal/stall"
 	"logbook/engine/stream"
 )
@@ -360,6 +361,9 @@ func (t *transport) Groups(ctx context.Context) ([]string, error) {
 }
 
 func (t *transport) DeleteGroup(ctx context.Context, name string) error {
+	if err := commitguard.ForBrokers(t.opt.Brokers).Check(); err != nil {
+		return err
+	}
 	_, err := retry(ctx, t, func(ctx context.Context) (kadm.DeleteGroupResponse, error) {
 		r, err := t.admin.DeleteGroup(ctx, name)
 		return r, withDetail(cmp.Or(err, r.Err), fmt.Sprintf("group %q", name))

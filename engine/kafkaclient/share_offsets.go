@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"logbook/engine/internal/commitguard"
 	"logbook/engine/stream"
 )
 
@@ -34,6 +35,9 @@ func (t *transport) ShareOffsets(ctx context.Context, name string) (map[stream.P
 
 // SetShareOffsets sets the start offsets of a share group without members, and creates the group if necessary.
 func (t *transport) SetShareOffsets(ctx context.Context, name string, offsets map[stream.Partition]int64) error {
+	if err := commitguard.ForBrokers(t.opt.Brokers).Check(); err != nil {
+		return err
+	}
 	var q kadm.Offsets
 	for p, offset := range offsets {
 		q.AddOffset(p.Topic, int32(p.ID), offset, -1)

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
+	"logbook/engine/internal/commitguard"
 	"logbook/engine/stream"
 )
 
@@ -97,6 +98,9 @@ func (t *transport) ProduceInTransaction(ctx context.Context, by stream.Producer
 func (t *transport) CommitInTransaction(
 	ctx context.Context, by stream.ProducerID, group string, m stream.Membership, offsets map[stream.Partition]int64,
 ) error {
+	if err := commitguard.ForBrokers(t.opt.Brokers).Check(); err != nil {
+		return err
+	}
 	q := kmsg.NewPtrTxnOffsetCommitRequest()
 	q.TransactionalID, q.ProducerID, q.ProducerEpoch, q.Group, q.MemberID, q.Generation = by.Transactional, by.ID, by.Epoch, group, m.Member, m.Generation
 	if m.Member == "" {
