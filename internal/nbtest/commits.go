@@ -7,26 +7,21 @@ import (
 	"slices"
 	"strings"
 
+	"logbook/internal/cells"
 	"logbook/internal/nbtest/runner"
 )
 
 // A test discards the files in which its cells save records. If it also committed a group's
-// offsets, the group's next reader would skip those records.
+// offsets, the group's next reader would skip those records. Logbook's Go clients and its command
+// refuse such a commit as they run. Other clients cannot, so this file looks for them in the code.
 
 var (
-	consumeCommand = regexp.MustCompile(`(?m)\bconsume\b[^\n;&|]*[\s"](--group\b|-g)`)
 	// kafkaConsumer matches a group's consumer that cannot work without a broker.
 	kafkaConsumer = regexp.MustCompile(`\b(kcat|kafkacat)\b.*\s-G|console-consumer.*--group\b|` +
 		`\bkgo\.ConsumerGroup\(|\.NewConsumerGroup\w*\(|\bGroupID\s*:|\bGroupConsumer\(|` +
 		`\bgroup_id\s*=|["']group\.id["']`)
-	// streamConsumer matches a consumer of package stream, which also reads embedded logs.
-	streamConsumer = regexp.MustCompile(`(?s)\.JoinGroup\(|\.Consumer\(.*\.Commit\(|\.Commit\(.*\.Consumer\(`)
-	dial           = regexp.MustCompile(`\b\w*client\.Dial\(`)
 
-	brokerFlag     = regexp.MustCompile(`[\s"](?:-b|--broker)[\s=",]*["']?([^\s"']+)`)
-	brokerVariable = regexp.MustCompile(`\bLOGBOOK_BROKERS[\s=]+["']?([^\s"']+)`)
-	testsDirectory = regexp.MustCompile(`^(\.\.?(/|$)|\$\{?(LOGBOOK_LAB|GONB_DIR|GONB_TMP_DIR|PWD)\b)`)
-	brokerAddress  = regexp.MustCompile(`(\b[a-zA-Z][\w.-]*|\d+(?:\.\d+){3}|\]):(\d{4,5})\b`)
+	brokerAddress = regexp.MustCompile(`(\b[a-zA-Z][\w.-]*|\d+(?:\.\d+){3}|\]):(\d{4,5})\b`)
 
 	// libraryBroker matches the start of a broker that chooses its own ports.
 	libraryBroker = regexp.MustCompile(
@@ -40,7 +35,7 @@ func (k *kernel) refuseOutsideCommits(steps []*step) {
 	for _, s := range steps {
 		code := s.runningCode()
 		code += k.scriptsIn(code) + k.ownPackagesOf(s, code)
-		earlier += code + s.commandText()
+		earlier += code
 
 		if commitsOutside(code, earlier) {
 			s.commands, s.program, s.skip = nil, nil, ""
@@ -54,23 +49,14 @@ func (k *kernel) refuseOutsideCommits(steps []*step) {
 // commitsOutside reports whether a cell's code may commit to a log that is not the test's own. The
 // code so far, which includes it, shows which brokers the test has started.
 func commitsOutside(code, soFar string) bool {
-	needsBroker := kafkaConsumer.MatchString(code) ||
-		(streamConsumer.MatchString(code) && dial.MatchString(code))
+	return kafkaConsumer.MatchString(code) && !usesOwnBroker(code, soFar)
+}
 
-	for line := range strings.Lines(code) {
-		if !consumeCommand.MatchString(line) {
-			continue
-		}
-
-		targets := brokerFlag.FindAllStringSubmatch(line, -1)
-		if targets == nil {
-			targets = brokerVariable.FindAllStringSubmatch(soFar, -1)
-		}
-		if targets == nil || !testsDirectory.MatchString(targets[len(targets)-1][1]) {
-			needsBroker = true
-		}
-	}
-	return needsBroker && !usesOwnBroker(code, soFar)
+// startsOtherBroker reports whether a cell uses a library that starts brokers other than Logbook's.
+func (s *step) startsOtherBroker() bool {
+	return s.program != nil && slices.ContainsFunc(s.program.Imports, func(i cells.Import) bool {
+		return strings.HasSuffix(i.Path, "/kfake") || strings.Contains(i.Path, "/testcontainers-go")
+	})
 }
 
 // usesOwnBroker reports whether the test has started a broker, and code names no other.
@@ -110,7 +96,7 @@ func (k *kernel) scriptsIn(code string) (scripts string) {
 // ownPackagesOf returns the code of the user's packages to which a cell may pass a broker. A cell
 // that names no broker may use another part of them.
 func (k *kernel) ownPackagesOf(s *step, code string) (packages string) {
-	if s.program == nil || (!dial.MatchString(code) && !brokerAddress.MatchString(code)) {
+	if s.program == nil || !brokerAddress.MatchString(code) {
 		return ""
 	}
 

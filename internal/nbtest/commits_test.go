@@ -9,40 +9,25 @@ import (
 
 func TestCommitsOutside(t *testing.T) {
 	const (
-		consume = " consume orders --group export\n"
-		join    = "c.JoinGroup(ctx, `g`, opt)\n"
+		consume = " -G export orders\n"
 		serve   = "logbook serve --broker-port 27100 > log 2>&1 &\n"
 	)
 	for _, c := range []struct {
 		before, code string
 		want         bool
 	}{
-		{"", "logbook" + consume, true},
-		{"", "logbook -b $BROKER consume orders -g export", true},
-		{"", "logbook -b /srv/log" + consume, true},
-		{"", `exec.Command("logbook", "consume", "orders", "--group", "g")`, true},
-		{"", "kcat -b kafka:9092 -G export orders", true},
+		{"", "kcat -b kafka:9092" + consume, true},
 		{"", "kgo.NewClient(kgo.SeedBrokers(os.Getenv(`B`)), kgo.ConsumerGroup(`g`))", true},
-		{"", "c := client.Dial(opt)\n" + join, true},
-		{"", "c := kafkaclient.Dial(opt)\nr := c.Consumer(ctx, opt)\nr.Commit(ctx)", true},
-		{"logbook cluster status\n", "logbook" + consume, true},
-		{serve, "logbook -b 127.0.0.1:27200" + consume, true},
-		{serve, "logbook -b orders.example.org:27100" + consume, true},
-		{"lab.StartBroker(`a`)\n", "c := client.Dial(at(`localhost:9400`))\n" + join, true},
-		{"%env LOGBOOK_BROKERS ./data\n", "logbook -b kafka:9400" + consume, true},
+		{"logbook cluster status\n", "kcat" + consume, true},
+		{serve, "kcat -b 127.0.0.1:27200" + consume, true},
+		{serve, "kcat -b orders.example.org:27100" + consume, true},
+		{"lab.StartBroker(`a`)\n", "kcat -b localhost:9092" + consume, true},
 
-		{"", "logbook -b kafka:9400 consume orders | sort -g", false},
-		{"", "logbook -b ./data" + consume, false},
-		{"", "logbook --broker=$LOGBOOK_LAB/a" + consume, false},
-		{"%env LOGBOOK_BROKERS ./data\n", "logbook" + consume, false},
-		{"", "c := engine.Open(`data`, opt)\n" + join, false},
-		{"", "c := client.Dial(opt)\nc.Consumer(ctx, opt)", false},
-		{"lab.StartBroker(`a`)\n", "c := client.Dial(at(lab.Broker(`a`)))\n" + join, false},
+		{"", "kcat -b kafka:9092 -C -t orders", false},
 		{"", "kafkatest.Start(t, opt)\nkgo.ConsumerGroup(`g`)", false},
 		{"", "oncall.GradePayroll(payroll, balances)\nkgo.ConsumerGroup(`g`)", false},
-		{"", "trio.Run(`a`, `t`, experiment)\nc := client.Dial(opt)\n" + join, false},
-		{serve, "logbook -b 127.0.0.1:27100" + consume, false},
-		{"logbook cluster --brokers 3 &\n", "logbook -b localhost:9401" + consume, false},
+		{serve, "kcat -b 127.0.0.1:27100" + consume, false},
+		{"logbook cluster --brokers 3 &\n", "kcat -b localhost:9093" + consume, false},
 	} {
 		assert.Equal(t, c.want, commitsOutside(c.code, c.before+c.code), c.before+c.code)
 	}
@@ -52,16 +37,16 @@ func TestCommitsOutside(t *testing.T) {
 func TestACellThatWouldCommitOutsideDoesNotRun(t *testing.T) {
 	enterNewModule(t)
 	trace := t.TempDir() + "/ran"
-	export := "consume() { touch " + trace + "; }\nconsume orders \\\n --group export\n"
+	export := "kcat() { touch " + trace + "; }\nkcat \\\n -G export orders\n"
 	writeFile(t, "export.sh", export)
 
 	writeNotebook(t, "n.ipynb",
 		ran("%%sh\n"+export, ""),
 		ran("!sh export.sh", ""),
-		ran("func export() { exec.Command(`sh`, `-c`, `: consume a --group b`).Run() }", ""),
+		ran("func export() { exec.Command(`sh`, `-c`, `: kcat -G b a`).Run() }", ""),
 		ran("%%\nexport()", ""),
 		ran("%%sh\n# test: skip\n"+export, ""),
-		ran("!wc -l export.sh > /dev/null # not: consume orders --group export", ""),
+		ran("!wc -l export.sh > /dev/null # not: kcat -G export orders", ""),
 	)
 	write(t, "n.ipynb")
 	verdicts, out := goTest("./n-test")

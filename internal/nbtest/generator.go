@@ -95,7 +95,7 @@ func (g *generator) writeFiles() error {
 	if err != nil {
 		return err
 	}
-	if err := g.addFile(testFile, preamble, ImportBlock(imports)+code); err != nil {
+	if err := g.addFile(testFile, preamble, printMarkdown(imports, code)); err != nil {
 		return err
 	}
 	return g.addFile(runnerFile, runnerPreamble, runnerCode())
@@ -114,6 +114,10 @@ func (g *generator) describe() string {
 	}
 	fmt.Fprintf(&b, "command: %q,\n", command+shell.Quote(n.name))
 	fmt.Fprintf(&b, "cells: []*notebookCell{%s},\n", strings.Join(g.tested, ", "))
+
+	if slices.ContainsFunc(g.steps, (*step).startsOtherBroker) {
+		b.WriteString("ephemeralBrokers: true,\n")
+	}
 
 	paths := g.paths.patterns()
 	if paths.InPlace {
@@ -219,7 +223,7 @@ func (g *generator) writeTest(s *step) error {
 		}
 		preamble := fmt.Sprintf("//go:build %s\n\n// Cell %d, with the declarations that the kernel remembers. The test builds it separately:\n// %s.\n\n",
 			variable, s.number, g.shared.rejected[s.number])
-		if err := g.addFile(file, preamble, ImportBlock(p.Imports)+p.code(g.notebook)); err != nil {
+		if err := g.addFile(file, preamble, printMarkdown(p.Imports, p.code(g.notebook))); err != nil {
 			return err
 		}
 		list("tests", p.ownTests())
@@ -241,6 +245,7 @@ func (g *generator) writeTest(s *step) error {
 		flag("usesDir", p != nil && p.reaches(ModulePath()+"/engine/lab", "Dir"))
 		list("ignore", s.stored.Patterns)
 		flag("anyOrder", s.stored.AnyOrder)
+		flag("ignoresRich", s.stored.IgnoresRich)
 		flag("mayFail", s.mayFail())
 		flag("mustFail", s.stored.Failed)
 		list("passed", s.stored.PassedTests)

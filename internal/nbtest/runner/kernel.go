@@ -143,6 +143,10 @@ func (k *notebookKernel) restart() error {
 		"PATH="+os.Getenv("PATH")+separator+filepath.Join(k.scratch, "bin"),
 		notebookActiveEnv+"="+k.testDir+separator+k.digest+separator+os.Getenv(notebookActiveEnv))
 
+	if err := k.guardCommits(); err != nil {
+		return err
+	}
+
 	// The go command does not see what a child process reads, so it must not reuse a result. It does not if the test has
 	// visited a directory that is gone, as that of the test binary will be.
 	executable, err := os.Executable()
@@ -175,6 +179,10 @@ func (k *notebookKernel) run(c *notebookCell) *notebookResult {
 	k.current = r
 	verdicts := filepath.Join(k.scratch, fmt.Sprint("verdicts", c.number))
 	k.setenv(NotebookVerdictsEnv, verdicts)
+	k.setenv(NotebookMarkdownEnv, "print")
+	if c.ignoresRich {
+		k.setenv(NotebookMarkdownEnv, "")
+	}
 	if c.commands != nil {
 		c.commands(k)
 	}
@@ -192,7 +200,7 @@ func (k *notebookKernel) run(c *notebookCell) *notebookResult {
 
 	grades, err := NotebookReadGrades(verdicts)
 	r.grades = grades
-	r.err = cmp.Or(r.err, err)
+	r.err = cmp.Or(k.takeRefusal(), r.err, err)
 	return r
 }
 

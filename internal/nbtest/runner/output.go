@@ -200,40 +200,6 @@ func notebookDisplayIndex(stdout, text string) int {
 	return strings.Index(stdout, text+"\n")
 }
 
-// notebookVariables are patterns for what commonly varies. Plain numbers are not among them, since
-// another count or offset is more likely a bug.
-var notebookVariables = []string{
-	`(/private)?(/tmp|/var/folders/[^/]+/[^/]+/T)/[\w.-]+`,
-	`[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}`,
-	`(\d{4}-\d\d-\d\d[T ])?\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d| [+-]\d{4} \S+( m=\S+)?)?`,
-	`(localhost|\d+(\.\d+){3}|\[[0-9a-f:]+\]):\d+`,
-	`0x[0-9a-f]{6,}`,
-	`\s*\b(\d+h)?(\d+m)?\d+(\.\d+)? ?(ns|µs|us|ms|s|seconds)\b\s*`,
-}
-
-// suggest returns the rules that would make got match the stored output o, or nil.
-func (o NotebookOutput) suggest(got NotebookOutput, anyOrder bool) (rules []string) {
-	matches := func(patterns []string, anyOrder bool) bool {
-		return o.mask(patterns).difference(got.mask(patterns), anyOrder) == ""
-	}
-	if !matches(notebookVariables, anyOrder) {
-		if !matches(notebookVariables, true) {
-			return nil
-		}
-		anyOrder = true
-		rules = append(rules, "ignore order")
-	}
-
-	var needed []string
-	for i, pattern := range notebookVariables {
-		if !matches(slices.Concat(needed, notebookVariables[i+1:]), anyOrder) {
-			needed = append(needed, pattern)
-			rules = append(rules, "ignore pattern "+pattern)
-		}
-	}
-	return rules
-}
-
 // notebookLines splits text. If order does not matter, it sorts the lines and drops empty ones.
 func notebookLines(text string, anyOrder bool) []string {
 	text = strings.TrimRight(text, "\n")

@@ -45,33 +45,6 @@ func TestSplitCharacter(t *testing.T) {
 	}
 }
 
-// The suggested lines make the cell pass. There are none for a lost, repeated or changed record.
-func TestSuggest(t *testing.T) {
-	for _, c := range []struct {
-		stored, got string
-		rules       int
-	}{
-		{"took 1.5ms", "took 980µs", 1},
-		{"a     12ms|", "a 1m2.003s|", 1},
-		{"on 127.0.0.1:4000", "on 127.0.0.1:51234", 1},
-		{"&{0xc000012345}", "&{0x2f1c40aa0010}", 1},
-		{"/tmp/log123/a", "/tmp/log9/a", 1},
-		{"2026-01-01 10:00:00.1 +0000 UTC m=+0.01", "2026-01-02 11:00:00 +0100 CET m=+0.2", 1},
-		{"a\nb", "b\na", 1},
-		{"a 1s\nb [::1]:1", "b [::1]:2\na 2s", 3},
-		{"3 records in 1s", "2 records in 2s", 0},
-		{"1s\n2s", "1s", 0},
-		{"a\nb\nb", "b\na\na", 0},
-	} {
-		got := NotebookOutput{Stdout: c.got}
-		rules := NotebookOutput{Stdout: c.stored}.suggest(got, false)
-		assert.Len(t, rules, c.rules, c.stored)
-
-		saved := savedCell(t, "// test: "+strings.Join(rules, "\n// test: "), c.stored).Expected()
-		assert.Equal(t, c.rules > 0, saved.difference(got.mask(saved.Patterns), saved.AnyOrder) == "", c.stored)
-	}
-}
-
 func TestScratchDirectoriesMatch(t *testing.T) {
 	const lab = "/tmp/notebook-1/lab"
 	for _, root := range []string{

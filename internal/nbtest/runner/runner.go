@@ -1,6 +1,6 @@
 // Package runner runs the cells of a notebook as the kernel does. Package nbtest copies it into
 // each test that it generates, so it may import only the standard library, and must compile with
-// Go 1.24. Its top-level names share a scope with the notebook's.
+// Go 1.27. Its top-level names share a scope with the notebook's.
 package runner
 
 import (
@@ -21,6 +21,8 @@ type notebookTest struct {
 	cells   []*notebookCell
 	paths   NotebookPaths
 
+	ephemeralBrokers bool // another library starts brokers, on ports that the system chooses
+
 	solved     bool                // the exercises must pass, and saved outputs do not count
 	statements []notebookStatement // if solved is set
 }
@@ -31,6 +33,8 @@ const (
 	// notebookActiveEnv lists the directory and the digest of each notebook test that is running,
 	// innermost first.
 	notebookActiveEnv = "LOGBOOK_TEST_NOTEBOOKS"
+	// NotebookMarkdownEnv is set if a cell is to print the Markdown that it displays.
+	NotebookMarkdownEnv = "LOGBOOK_TEST_MARKDOWN"
 )
 
 // notebookSession is nil in the process of a cell.
