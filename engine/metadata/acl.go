@@ -85,7 +85,7 @@ func (r Resource) key() string {
 // Grant allows or denies one operation to one principal. Deny wins over allow.
 type Grant struct {
 	Principal string    `json:"principal"` // for example "User:alice", or "User:*" for every user
-	Host      string    `json:"host"`      // an IP address, or * for all hosts
+	Host      string    `json:"host"`      // an IP address, a network, or * for all hosts
 	Operation Operation `json:"operation"`
 	Deny      bool      `json:"deny,omitempty"`
 }
@@ -112,7 +112,7 @@ func (r Rule) Check() error {
 	case !ok || kind != "User" || name == "" || len(name) > MaxUserName:
 		return fmt.Errorf("invalid principal %q: must be User:NAME, or User:* for all users", r.Principal)
 	case r.Host == "" || len(r.Host) > 64:
-		return fmt.Errorf("invalid host %q: must be an IP address, or * for all hosts", r.Host)
+		return fmt.Errorf("invalid host %q: must be an IP address, a network, or * for all hosts", r.Host)
 	case !slices.Contains(Operations, r.Operation):
 		return fmt.Errorf("unknown operation %q; use one of %v", r.Operation, Operations)
 	}
@@ -192,7 +192,7 @@ func (i *Image) AllowsAny(principals []string, host string, op Operation, kind R
 		for _, to := range principals {
 			for _, g := range i.GrantsTo(r, to) {
 				switch {
-				case g.Host != "*" && g.Host != host:
+				case !g.coversHost(host):
 				case g.Deny:
 					denied = denied || g.Operation == op || g.Operation == AllOperations
 				default:

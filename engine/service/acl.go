@@ -44,7 +44,7 @@ func (s *Service) ChangeAccess(change AccessChange, done func(error)) {
 		return
 	}
 	for _, r := range change.Add {
-		if err := r.Check(); err != nil {
+		if err := r.CheckNew(); err != nil {
 			done(badRequest("%v", err))
 			return
 		}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -74,8 +73,11 @@ func ruleCommand(o *globalFlags, verb, short string, apply ruleAction, suggestFo
 			}
 			host = strings.TrimSpace(host)
 			r.Host, r.Deny = host, verb == "deny"
-			if ip := net.ParseIP(host); ip != nil {
-				r.Host = ip.String() // brokers compare hosts as strings, in canonical form
+			if network, ok := metadata.ParseHost(host); ok { // one spelling lets "remove" find the rule
+				r.Host = network.String()
+				if network.IsSingleIP() {
+					r.Host = network.Addr().String()
+				}
 			}
 			change, err := apply(cmd, o, ruleArgs{r, a[0], host})
 			if err != nil {
@@ -84,7 +86,7 @@ func ruleCommand(o *globalFlags, verb, short string, apply ruleAction, suggestFo
 			return o.print(cmd.OutOrStdout(), change, func(w io.Writer) { printRuleChange(w, change) })
 		},
 	}
-	cmd.Flags().StringVar(&host, "host", "", "limit the rule to this client IP address")
+	cmd.Flags().StringVar(&host, "host", "", "limit the rule to this client IP address, or to a network such as 10.0.0.0/8")
 	return cmd
 }
 
@@ -93,8 +95,9 @@ func addRule(cmd *cobra.Command, o *globalFlags, r ruleArgs) (wire.ChangeRules, 
 	if err := checkRule(r.Rule); err != nil {
 		return change, err
 	}
-	if r.Host != "" && net.ParseIP(r.Host) == nil {
-		return change, usageError{fmt.Errorf("--host %q is not an IP address; ACLs do not resolve host names", r.Host)}
+	if _, ok := metadata.ParseHost(r.Host); !ok && r.Host != "" {
+		return change, usageError{fmt.Errorf("--host %q is not an IP address or a network such as 10.0.0.0/8; "+
+			"ACLs do not resolve host names", r.Host)}
 	}
 	return change, o.withClient(func(c *client.Client) error {
 		// Make one request up front to report connection and permission errors, because listUserNames below ignores them.

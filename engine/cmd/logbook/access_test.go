@@ -51,6 +51,7 @@ func TestACLArgumentVariants(t *testing.T) {
 		{"a,b", "topic:sec*", "", "a,b may not read topic:sec* everywhere\n", ""},
 		{"alice", "topic:secret", "::ffff:10.0.0.1", "alice may not read topic:secret 10.0.0.1\n", ""},
 		{"alice", "topic:secret", "2001:DB8:0:0::1", "alice may not read topic:secret 2001:db8::1\n", ""},
+		{"alice", "topic:secret", " 10.1.2.3/8", "alice may not read topic:secret 10.0.0.0/8\n", ""},
 		{"alice", "TOPIC:secret", "", "alice may not read topic:secret everywhere\n", ""},
 		{"alice", "topic:Secret", "", "alice may not read topic:Secret everywhere\n", "did you mean secret?"},
 		{"alicia", "topic:secret", "", "alicia may not read topic:secret everywhere\n", `user "alicia" does not exist`},

@@ -240,7 +240,7 @@ func (c *conn) handleCreateACLs(q *kmsg.CreateACLsRequest) *kmsg.CreateACLsRespo
 		rr := kmsg.NewCreateACLsResponseResult()
 		rr.ErrorCode, rr.ErrorMessage = code, reason
 		if rule := ruleOf(x); code == 0 {
-			if err := rule.Check(); err != nil {
+			if err := rule.CheckNew(); err != nil {
 				rr.ErrorCode, rr.ErrorMessage = kerr.InvalidRequest.Code, errorMessage(err)
 			} else {
 				change.Add = append(change.Add, rule)

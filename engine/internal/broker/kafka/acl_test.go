@@ -229,3 +229,31 @@ func TestRequestAndMutationQuotas(t *testing.T) {
 	require.Zero(t, r.Topics[0].ErrorCode)
 	assert.Positive(t, r.ThrottleMillis)
 }
+
+func TestRuleForANetworkDeniesItsClients(t *testing.T) {
+	b, admin := startWithACLs(t, "alice")
+	_, err := admin.CreateTopics(testContext(t), 1, 1, nil, "orders")
+	require.NoError(t, err)
+
+	create := func(rule *kadm.ACLBuilder) error {
+		created, err := admin.CreateACLs(testContext(t), rule.Topics("orders"))
+		require.NoError(t, err)
+		return created[0].Err
+	}
+	deny := func(host string) error {
+		return create(kadm.NewACLs().Deny("User:alice").DenyHosts(host).
+			Operations(kadm.OpWrite).ResourcePatternType(kadm.ACLPatternLiteral))
+	}
+	write := func() error {
+		alice := b.clientFor("alice", kgo.RecordRetries(0))
+		return alice.ProduceSync(testContext(t), &kgo.Record{Topic: "orders"}).FirstErr()
+	}
+
+	require.NoError(t, create(allow("alice", kadm.OpWrite)))
+	require.NoError(t, deny("10.0.0.0/8"))
+	assert.ErrorIs(t, deny("localhost"), kerr.InvalidRequest)
+	assert.NoError(t, write())
+
+	require.NoError(t, deny("127.0.0.0/8"))
+	assert.ErrorIs(t, write(), kerr.TopicAuthorizationFailed)
+}
