@@ -2,11 +2,6 @@ package server_test
 
 import (
 	"encoding/json"
-	"net/http"
-	"net/http/httptest"
-	"os"
-	"path/filepath"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -18,7 +13,6 @@ import (
 
 	"logbook/engine/client"
 	"logbook/engine/kafkatest"
-	"logbook/engine/node"
 	"logbook/engine/server"
 	"logbook/engine/service"
 	"logbook/engine/wire"
@@ -80,21 +74,4 @@ func testClusterStatusHidesForbiddenTopicNames(t *testing.T) {
 		assert.Contains(t, status.UnderReplicated, wire.TopicPartition{Topic: "(hidden)"}, "the unhealthy partition is still reported")
 		assert.Len(t, status.Moving, 2)
 	})
-}
-
-func TestHealthEndpointsHideTopicNamesIfACLsAreEnforced(t *testing.T) {
-	w := newNetwork(t, 1, enforceACLs)
-	_, err := w.client().CreateTopic(t.Context(), wire.CreateTopic{Name: "payroll", Partitions: 1})
-	require.NoError(t, err)
-	w.stop(1)
-	require.NoError(t, os.RemoveAll(filepath.Join(w.Server(1).Service().Dir(), node.TopicsDir, "payroll")))
-	w.start(1)
-	b := w.Server(1)
-	w.eventually("the missing replica is noticed", func() bool { return strings.Contains(strings.Join(b.Problems(), "\n"), "payroll") })
-	for _, handler := range []http.Handler{b.Health(server.DefaultSettings()), b.Ready(server.DefaultSettings())} {
-		response := httptest.NewRecorder()
-		handler.ServeHTTP(response, httptest.NewRequest(http.MethodGet, "/", nil))
-		assert.Contains(t, response.Body.String(), "failed replicas: 1")
-		assert.NotContains(t, response.Body.String(), "payroll")
-	}
 }

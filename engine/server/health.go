@@ -24,14 +24,26 @@ type Health struct {
 // Problems lists the broker's health problems: controller errors and failed replicas.
 func (b *Server) Problems() []string { return append(b.controllerProblems(), b.replicaProblems()...) }
 
-// publicProblems lists the broker's problems for the unauthenticated health endpoints. When ACLs are enforced, it
-// reports the number of failed replicas instead of their errors, which would reveal topic names.
-func (b *Server) publicProblems() []string {
-	replicas := b.replicaProblems()
-	if len(replicas) > 0 && b.service.Guarded() {
-		replicas = []string{fmt.Sprintf("failed replicas: %d; see the broker's log", len(replicas))}
+// publicProblems lists the broker's problems for the health endpoints, which anyone may call. If
+// the broker authenticates its clients, it leaves out the errors, which name topics and files.
+func (b *Server) publicProblems(s Settings) (problems []string) {
+	if s.Token == "" && !s.Authenticate && s.TLSClientCA == "" && !b.service.Guarded() {
+		return b.Problems()
 	}
-	return append(b.controllerProblems(), replicas...)
+
+	const details = "see the broker's log, or GET /api/v1/problems with credentials"
+	switch problem := b.service.ControllerProblem(); problem {
+	case "":
+	case b.service.ContactProblem():
+		problems = append(problems, problem)
+	default:
+		problems = append(problems, "the broker's disk or controller has failed; "+details)
+	}
+
+	if n := len(b.replicaProblems()); n > 0 {
+		problems = append(problems, fmt.Sprintf("failed replicas: %d; %s", n, details))
+	}
+	return problems
 }
 
 func (b *Server) controllerProblems() []string {
@@ -60,14 +72,14 @@ func (b *Server) replicaProblems() []string {
 
 // Health answers GET /api/health with 200 as long as the process runs.
 func (b *Server) Health(s Settings) http.Handler {
-	return s.healthHandler(func() ([]string, bool) { return b.publicProblems(), true })
+	return s.healthHandler(func() ([]string, bool) { return b.publicProblems(s), true })
 }
 
 // Ready answers GET /api/ready. The status is 503 if the broker has no controller, has a disk error, or has not caught up
 // with the other brokers since it started. Otherwise it is 200, even if the body lists a problem of some replica.
 func (b *Server) Ready(s Settings) http.Handler {
 	return s.healthHandler(func() ([]string, bool) {
-		problems, caughtUp := b.publicProblems(), b.checkCaughtUp()
+		problems, caughtUp := b.publicProblems(s), b.checkCaughtUp()
 		controlled := b.service.ControllerProblem() == ""
 		if controlled && !caughtUp {
 			problems = append(problems, fmt.Sprintf("replicas that have not caught up since the broker started: %d", b.countLagging()))

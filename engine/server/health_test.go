@@ -134,3 +134,42 @@ func TestRestartedBrokerIsReadyOnceInSync(t *testing.T) {
 		}
 	})
 }
+
+func TestHealthEndpointsNameNoTopicToStrangers(t *testing.T) {
+	for name, c := range map[string]struct {
+		settings server.Settings
+		hasACLs  bool
+	}{
+		"open":        {},
+		"token":       {settings: server.Settings{Token: "secret"}},
+		"password":    {settings: server.Settings{Authenticate: true}},
+		"certificate": {settings: server.Settings{TLSClientCA: "ca.pem"}},
+		"ACLs":        {hasACLs: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newNetwork(t, 1, func(cfg *server.Config) {
+				if c.hasACLs {
+					enforceACLs(cfg)
+				}
+			})
+			_, err := w.client().CreateTopic(t.Context(), wire.CreateTopic{Name: "payroll", Partitions: 1})
+			require.NoError(t, err)
+
+			w.stop(1)
+			require.NoError(t, os.RemoveAll(filepath.Join(w.Server(1).Service().Dir(), node.TopicsDir, "payroll")))
+			w.start(1)
+			b := w.Server(1)
+			w.eventually("the missing replica is noticed", func() bool {
+				return strings.Contains(strings.Join(b.Problems(), "\n"), "payroll")
+			})
+
+			for _, handler := range []http.Handler{b.Health(c.settings), b.Ready(c.settings)} {
+				response := httptest.NewRecorder()
+				handler.ServeHTTP(response, httptest.NewRequest(http.MethodGet, "/", nil))
+				body := response.Body.String()
+				assert.Equal(t, name == "open", strings.Contains(body, "payroll"), body)
+				assert.Equal(t, name != "open", strings.Contains(body, "failed replicas: 1"), body)
+			}
+		})
+	}
+}

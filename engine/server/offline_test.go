@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"log/slog"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"sync"
 	"syscall"
@@ -249,6 +250,12 @@ func TestOthersTakeOverFromABadDisk(t *testing.T) {
 				require.Eventually(t, func() bool {
 					return !d.Server(sick%3 + 1).Service().Image().Usable(replica.BrokerID(sick))
 				}, time.Second, 10*time.Millisecond, "the broker is fenced")
+
+				response := httptest.NewRecorder()
+				d.Server(sick).Health(server.Settings{Token: "secret"}).ServeHTTP(response, nil)
+				assert.Contains(t, response.Body.String(), "disk or controller has failed")
+				assert.NotContains(t, response.Body.String(), tc.cause, "the error names a file")
+
 				d.write(ctx, c, "idle")
 				d.commit(ctx, c, 1)
 				_, err := c.CreateTopic(ctx, wire.CreateTopic{Name: "new", Partitions: 3})

@@ -52,7 +52,7 @@ func TestAPIEnforcesACLs(t *testing.T) {
 		{http.MethodGet, "/api/v1/history?topic=payroll", nil}, {http.MethodGet, "/api/v1/download?topic=payroll", nil},
 		{http.MethodGet, "/api/v1/topics/orders/preview?setting=retention.ms&value=1", nil},
 		{http.MethodGet, "/api/v1/topics", nil}, {http.MethodGet, "/api/v1/groups", nil}, {http.MethodGet, "/api/v1/brokers", nil},
-		{http.MethodGet, "/api/v1/cluster", nil},
+		{http.MethodGet, "/api/v1/cluster", nil}, {http.MethodGet, "/api/v1/problems", nil},
 		{http.MethodGet, "/api/v1/overview", nil}, {http.MethodGet, "/api/v1/disks", nil}, {http.MethodGet, "/metrics", nil},
 		{http.MethodGet, "/api/v1/group?name=shipping", nil}, {http.MethodGet, "/api/v1/groups/shipping", nil},
 		{http.MethodGet, "/api/v1/offsets?group=shipping", nil}, {http.MethodGet, "/api/v1/history?group=shipping", nil},

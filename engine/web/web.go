@@ -120,6 +120,10 @@ func routes(h huma.API, a *api) {
 	registerLocal(h, "brokers", apiPath+"brokers", "Lists the brokers known to this broker", func(ctx context.Context, _ *none) ([]wire.Broker, error) {
 		return b.Brokers(), a.authorizeCluster(ctx)
 	})
+	registerLocal(h, "problems", apiPath+"problems", "Lists this broker's health problems, with their errors",
+		func(ctx context.Context, _ *none) ([]string, error) {
+			return append([]string{}, b.Problems()...), a.authorizeCluster(ctx)
+		})
 	registerLocal(h, "cluster", apiPath+"cluster", "Describes the active controller, the brokers, and leaderless or under-replicated partitions",
 		func(ctx context.Context, _ *none) (wire.ClusterReply, error) {
 			if err := a.authorizeCluster(ctx); err != nil {

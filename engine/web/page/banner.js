@@ -35,7 +35,13 @@ async function checkHealth() {
     if (!response.ok) return ""; // this is a proxy's answer, which a refresh reports if it matters
 
     /** @type {{problems?: string[]}} */
-    const { problems: [first = "", ...others] = [] } = await response.json();
+    const { problems: counted = [] } = await response.json();
+    if (counted.length === 0) return "";
+
+    // The health check is public, so a broker that authenticates its clients leaves out the errors.
+    const details = await fetch("api/v1/problems", { signal: AbortSignal.timeout(checkTimeoutMs) });
+    /** @type {string[]} */
+    const [first = "", ...others] = details.ok ? await details.json() : counted;
     return nameFullDisk(first) + (others.length ? ` (and ${others.length} more)` : "");
   } catch (err) {
     const explained = unanswered(err);
