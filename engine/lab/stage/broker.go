@@ -27,7 +27,7 @@ type broker struct {
 func (s *Stage) broker(id BrokerID) *broker {
 	if id == replica.None {
 		panic("stage: there is no leader yet: Leader and Active return 0 until one is elected, which takes virtual time; " +
-			"wait for a partition's leader with s.UntilLed(partition, 0), or let time pass with s.Run")
+			"wait for a partition's leader with s.UntilLed(partition, 0), or let time pass with s.Advance")
 	}
 	if id < 1 || int(id) > len(s.brokers) {
 		panic(fmt.Sprintf("stage: there is no broker %d; the ids are 1 to %d", id, len(s.brokers)))

@@ -9,8 +9,9 @@ import (
 
 // chance is everything that Options.Seed varies.
 type chance struct {
-	stage *rand.Rand // nil without a seed
-	user  *rand.Rand // separate, so that a caller's draws change no latency
+	stage   *rand.Rand // nil without a seed
+	user    *rand.Rand // separate, so that a caller's draws change no latency
+	isDrawn bool       // the caller has asked for user
 
 	lastArrival map[[2]BrokerID]time.Duration // by sender and receiver
 }
@@ -34,7 +35,10 @@ func newSource(seed int, purpose, broker, incarnation byte) *rand.ChaCha8 {
 // Rand returns random numbers that follow Options.Seed, with which to choose a fault or its time:
 //
 //	s.Advance(s.Rand().N(time.Second))
-func (s *Stage) Rand() *rand.Rand { return s.chance.user }
+func (s *Stage) Rand() *rand.Rand {
+	s.chance.isDrawn = true
+	return s.chance.user
+}
 
 // brokerRandom returns the source of a broker's IDs and election timeouts.
 func (s *Stage) brokerRandom(b *broker) io.Reader {

@@ -167,8 +167,8 @@ func (l *Load) acknowledge(n int, baseOffset int64) {
 // Stop ends the load, and reports what became of its records. Later calls return the same report.
 //
 // It first runs the cluster until the result is known. A load that is in an outage goes on until
-// writes resume, so that the gap is whole. If they do not resume within 10 s or five session
-// timeouts, the report has NeverResumed, and covers only the time up to this call.
+// writes resume, so that the gap is whole. If they have not resumed once the brokers' timeouts have
+// long passed, the report has NeverResumed, and covers only the time up to this call.
 func (l *Load) Stop() Report {
 	if !l.stopped {
 		l.finish()
@@ -184,7 +184,7 @@ func (l *Load) finish() {
 	s := l.stage
 	called, acknowledged := s.Now(), len(l.acknowledged)
 	isWaiting := func() bool { return len(l.acknowledged) == acknowledged && (l.busy || l.refusing) }
-	for end := s.now.Add(s.electionLimit()); isWaiting() && s.now.Before(end); {
+	for end := s.now.Add(s.recoveryLimit()); isWaiting() && s.now.Before(end); {
 		s.step(end)
 	}
 
@@ -202,6 +202,11 @@ func (l *Load) finish() {
 	}
 }
 
+// recoveryLimit allows for an election, and for a lagging follower to leave the ISR.
+func (s *Stage) recoveryLimit() time.Duration {
+	return min(s.electionLimit()+2*s.opt.LagTimeout, runLimit)
+}
+
 // settle runs the cluster until p's leader has committed its whole log, if it can. Until then, the
 // leader may be an isolated one whose last records are about to be lost.
 func (s *Stage) settle(p Partition) {
@@ -214,7 +219,7 @@ func (s *Stage) settle(p Partition) {
 		return err == nil && look.Settled && look.HighWatermark == look.LogEndOffset
 	}
 
-	for end := s.now.Add(s.electionLimit()); !isSettled() && s.canElect(p) && s.now.Before(end); {
+	for end := s.now.Add(s.recoveryLimit()); !isSettled() && s.canElect(p) && s.now.Before(end); {
 		s.step(end)
 	}
 }
@@ -252,6 +257,10 @@ func (l *Load) count() Counts {
 func (s *Stage) countCopies(p Partition) (copies map[string]int, logStart int64) {
 	copies = map[string]int{}
 	status := s.leaderStatus(p)
+	if status.Leader != 0 && s.checkServing(status.Leader, p) != nil {
+		status.Leader = 0
+	}
+
 	for _, b := range s.brokers {
 		if status.Leader != 0 && b.id != status.Leader {
 			continue

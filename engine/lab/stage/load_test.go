@@ -153,6 +153,27 @@ func TestGapIncludesAnOutageThatNeverEnds(t *testing.T) {
 	assert.Empty(t, s.Read(flights))
 }
 
+func TestStopWaitsForALongLagTimeout(t *testing.T) {
+	report := underLoad(stage.Open(stage.Options{LagTimeout: 15 * time.Second}), stage.AcksAll,
+		func(s *stage.Stage) { s.StallReplication(2) })
+
+	assert.False(t, report.NeverResumed)
+	assert.GreaterOrEqual(t, report.LongestGap, 15*time.Second)
+}
+
+func TestLeaderWithoutAQuorumServesNothing(t *testing.T) {
+	s := stage.Open(stage.Options{})
+	report := underLoad(s, stage.AcksAll, func(s *stage.Stage) {
+		s.Advance(10 * time.Millisecond)
+		s.KillProcess(2)
+		s.KillProcess(3)
+		s.Advance(3 * time.Second)
+	})
+
+	assert.Empty(t, s.Read(flights))
+	assert.Equal(t, stage.Counts{Acknowledged: 51, Unavailable: 51, Refused: 150}, report.Counts)
+}
+
 func TestStalledFollowerLeavesTheISRAndStaysAlive(t *testing.T) {
 	s := stage.Open(stage.Options{})
 	report := underLoad(s, stage.AcksAll, func(s *stage.Stage) {

@@ -112,7 +112,13 @@ func (w *sweep) runOne(i int, run func(i int, s *Stage)) error {
 
 		opt := w.opt
 		opt.Seed += i
-		run(i, open(opt, func(text string) { w.warnings[i] = append(w.warnings[i], text) }))
+		s := open(opt, func(text string) { w.warnings[i] = append(w.warnings[i], text) })
+		opened := s.Now()
+		run(i, s)
+		if s.Now() == opened && !s.chance.isDrawn {
+			panic("stage: the function of a sweep did not run the stage that it was given, " +
+				"so no seed applied; use its argument instead of stage.Open")
+		}
 		hasReturned = true
 	}()
 	err := <-ended

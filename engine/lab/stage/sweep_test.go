@@ -54,6 +54,10 @@ func TestSweepNamesItsLowestFailingSeed(t *testing.T) {
 	assert.PanicsWithValue(t, lab.YourTurn("x"), func() { sweep(func() { panic(lab.YourTurn("x")) }) })
 	assert.Contains(t, panicText(func() { stage.Sweep(0, stage.Options{}, measureFailover) }), "cannot sweep 0 seeds")
 
+	assert.Contains(t, panicText(func() {
+		stage.Sweep(2, stage.Options{}, func(*stage.Stage) stage.Report { return measureFailover(stage.Open(stage.Options{})) })
+	}), "use its argument instead of stage.Open")
+
 	// That is how a failed assertion of package require ends a test.
 	hasReturned := make(chan bool, 1)
 	go func() {

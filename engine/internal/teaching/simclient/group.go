@@ -28,6 +28,13 @@ type Group struct {
 
 	committed     map[service.Partition]int64
 	committedUpTo int64 // the offset in the groups topic below which committed has every commit
+	readFrom      leadership
+}
+
+// leadership is one run of a broker and one leader epoch, in which committed records do not change.
+type leadership struct {
+	broker *service.Service
+	epoch  int32
 }
 
 // groupsPartition holds the state of every group, because a simulated cluster's groups topic has one partition.
@@ -94,17 +101,22 @@ func (g *Group) Committed(p service.Partition) (offset int64, ok bool) {
 	if err != nil || !look.Settled {
 		return 0, false
 	}
+	if current := (leadership{coordinator, look.LeaderEpoch}); current != g.readFrom {
+		g.committed, g.committedUpTo, g.readFrom = map[service.Partition]int64{}, 0, current
+	}
 	if look.HighWatermark != g.committedUpTo {
-		committed := map[service.Partition]int64{}
 		for r, err := range coordinator.Own(groupsPartition) {
 			if err != nil {
 				return 0, false
 			}
-			if c, ok := service.StoredCommitOf(r); ok && c.Group == g.name && r.Offset < look.HighWatermark {
-				committed[c.Partition] = c.Offset
+			if r.Offset < g.committedUpTo || r.Offset >= look.HighWatermark {
+				continue
+			}
+			if c, ok := service.StoredCommitOf(r); ok && c.Group == g.name {
+				g.committed[c.Partition] = c.Offset
 			}
 		}
-		g.committed, g.committedUpTo = committed, look.HighWatermark
+		g.committedUpTo = look.HighWatermark
 	}
 	return g.committed[p], true
 }
