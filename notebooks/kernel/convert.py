@@ -85,9 +85,12 @@ def main() -> None:
     options = {"exclude_input": flags.no_code, "exclude_input_prompt": True, "exclude_output_prompt": True}
     write = write_html if flags.file.suffix.lower() == ".html" else write_markdown
     try:
+        flags.file.parent.mkdir(parents=True, exist_ok=True)
         write(flags.notebook, flags.file, options)
-    except (Refused, OSError) as e:
+    except Refused as e:
         sys.exit(f"cannot export {flags.notebook}: {e}")
+    except OSError as e:
+        sys.exit(f"cannot export {flags.notebook}: {e.filename or flags.file}: {e.strerror}")
     print(f"wrote {flags.file}")
 
 

@@ -72,9 +72,19 @@ func Durations(values []time.Duration) string {
 	}
 
 	sorted := slices.Sorted(slices.Values(values))
-	percentile := func(p int) string { return Duration(sorted[(p*len(sorted)+99)/100-1]) }
-	if len(sorted) < 100 {
-		return fmt.Sprintf("median %s, max %s", percentile(50), percentile(100))
+	n := len(sorted)
+	median, longest := Duration(Median(sorted)), Duration(sorted[n-1])
+	if n < 100 {
+		return fmt.Sprintf("median %s, max %s", median, longest)
 	}
-	return fmt.Sprintf("median %s, p99 %s, max %s", percentile(50), percentile(99), percentile(100))
+	return fmt.Sprintf("median %s, p99 %s, max %s", median, Duration(sorted[(99*n+99)/100-1]), longest)
+}
+
+// Median returns the middle of some sorted values, or the mean of the two in the middle.
+func Median[T time.Duration | float64](sorted []T) T {
+	low, high := sorted[(len(sorted)-1)/2], sorted[len(sorted)/2]
+	if low == high { // the difference of two infinities is NaN
+		return low
+	}
+	return low + (high-low)/2
 }

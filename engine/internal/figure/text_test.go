@@ -37,6 +37,6 @@ func TestDurations(t *testing.T) {
 	assert.Equal(t, "none", Durations(nil))
 	assert.Equal(t, "median 200ms, max 200ms", Durations(descending[:1]))
 	assert.Equal(t, "median 199ms, max 200ms", Durations(descending[:3]))
-	assert.Equal(t, "median 100ms, p99 198ms, max 200ms", Durations(descending))
+	assert.Equal(t, "median 100.5ms, p99 198ms, max 200ms", Durations(descending))
 	assert.Equal(t, 200*time.Millisecond, descending[0], "the argument keeps its order")
 }

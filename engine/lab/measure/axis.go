@@ -25,32 +25,39 @@ func (d dataset) axis(name string) axis {
 			"use a number, a time.Duration or a time.Time", name, c.typ))
 	}
 
-	var start time.Time
 	if isTime {
-		start = d.earliest(c)
+		return d.timeAxis(c)
 	}
 
+	var values []float64
+	for row := range d.rows.Len() {
+		values = appendNumbers(values, reflect.ValueOf(d.value(row, c)))
+	}
+	return c.newAxis(values)
+}
+
+// newAxis gives a unit to some values of the column.
+func (c column) newAxis(values []float64) axis {
+	switch {
+	case c.isDuration():
+		return newDurationAxis(c.name, "", values)
+	case c.unit != "":
+		return axis{fmt.Sprintf("%s (%s)", c.name, c.unit), values}
+	}
+	return axis{c.name, values}
+}
+
+// timeAxis measures each time from the earliest.
+func (d dataset) timeAxis(c column) axis {
+	start := d.earliest(c)
 	values := make([]float64, d.rows.Len())
 	for row := range values {
-		switch v := d.value(row, c).(type) {
-		case nil:
-			values[row] = math.NaN()
-		case time.Time:
-			values[row] = float64(v.Sub(start))
-		default:
-			values[row] = reflect.ValueOf(v).Convert(reflect.TypeFor[float64]()).Float()
+		values[row] = math.NaN()
+		if t, ok := d.value(row, c).(time.Time); ok {
+			values[row] = float64(t.Sub(start))
 		}
 	}
-
-	switch {
-	case isTime:
-		return newDurationAxis(name, " since "+formatValue(start), values)
-	case c.isDuration():
-		return newDurationAxis(name, "", values)
-	case c.unit != "":
-		return axis{fmt.Sprintf("%s (%s)", name, c.unit), values}
-	}
-	return axis{name, values}
+	return newDurationAxis(c.name, " since "+formatValue(start), values)
 }
 
 // earliest returns the first of a column's times.

@@ -2,26 +2,29 @@ package measure
 
 import (
 	"fmt"
+	"math"
 	"reflect"
 	"slices"
-	"time"
+
+	"logbook/engine/internal/figure"
 )
 
-// ShowDistribution draws, for each duration, the share of a set that is at most that long. The
-// median is where a line crosses 50%. The set is either rows itself, or its first given field,
-// which is a duration or a slice of them. Rows that agree in the further fields form one line, of
-// which there may be 12:
+// ShowDistribution draws, for each value, the share of a set that is at most that large. The median
+// is where a line crosses 50%. The set is either rows itself, or its first given field: a duration,
+// a number, or a slice of them. Rows that agree in the further fields form one line, of which there
+// may be 12:
 //
 //	measure.ShowDistribution(report.Latencies)
 //	measure.ShowDistribution(reports, "LongestGap", "Acks")
 //
-// The axis is logarithmic if the longest duration is over 100 times the shortest.
+// The axis is logarithmic if the largest value is over 100 times the smallest. A NaN is left out,
+// and counted in the title.
 func ShowDistribution[T any](rows []T, fields ...string) {
 	showChart(newDistribution(newDataset(rows), fields))
 }
 
 func newDistribution(d dataset, fields []string) Chart {
-	c, by := d.chooseDurations(fields)
+	c, by := d.chooseSet(fields)
 
 	// All sets share one unit, so they are converted together.
 	groups := d.groupBy(by)
@@ -30,59 +33,70 @@ func newDistribution(d dataset, fields []string) Chart {
 	for i, g := range groups {
 		before := len(all)
 		for _, row := range g.rows {
-			all = appendDurations(all, d.value(row, c))
+			all = appendNumbers(all, reflect.ValueOf(d.value(row, c)))
 		}
 		sizes[i] = len(all) - before
 	}
-	lengths := newDurationAxis(c.name, "", all)
+	x := c.newAxis(all)
 
-	chart := Chart{
-		Title: composeTitle("Distribution of "+c.name, by), X: lengths.title, Y: "at most this long (%)",
-	}
-	if len(all) == 0 {
-		return chart
-	}
-
-	chart.LogX = slices.Max(lengths.values) > 100*slices.Min(lengths.values)
-	rest := lengths.values
+	chart := Chart{Title: composeTitle("Distribution of "+c.name, by), X: x.title, Y: "at most this value (%)"}
+	var drawn []float64
+	rest := x.values
 	for i, g := range groups {
-		chart.Lines = append(chart.Lines, Line{Name: g.label, Points: accumulate(rest[:sizes[i]]), Steps: true})
-		rest = rest[sizes[i]:]
+		set := slices.DeleteFunc(rest[:sizes[i]], func(v float64) bool { return !figure.CanDraw(v) })
+		rest, drawn = rest[sizes[i]:], append(drawn, set...)
+		chart.Lines = append(chart.Lines, Line{Name: g.label, Points: accumulate(set), Steps: true})
+	}
+
+	if n := len(all) - len(drawn); n > 0 {
+		chart.Title += fmt.Sprintf(", without %s (NaN or infinite)", figure.Count(int64(n), "value"))
+	}
+	if len(drawn) == 0 {
+		chart.Lines = nil
+	} else {
+		chart.LogX = slices.Max(drawn) > 100*slices.Min(drawn)
 	}
 	return chart
 }
 
-// chooseDurations returns the column to draw, and the names of those that group the rows.
-func (d dataset) chooseDurations(fields []string) (c column, by []string) {
+// chooseSet returns the column to draw, with the type of its single values, and the names of the
+// columns that group the rows.
+func (d dataset) chooseSet(fields []string) (c column, by []string) {
 	switch {
 	case len(fields) > 0:
 		c, by = d.column(fields[0]), fields[1:]
 	case len(d.columns) == 1 && d.columns[0].index == nil:
 		c = d.columns[0]
-		c.name = "duration"
 	default:
-		panic(`measure: ShowDistribution needs the name of the field that has the durations, ` +
+		panic(`measure: ShowDistribution needs the name of the field to draw, ` +
 			`as in ShowDistribution(reports, "LongestGap")`)
 	}
 
-	if !c.isDuration() && !c.typ.AssignableTo(reflect.TypeFor[[]time.Duration]()) {
+	if c.typ.Kind() == reflect.Slice {
+		c.typ = c.typ.Elem()
+	}
+	if !c.isQuantity() {
 		panic(fmt.Sprintf("measure: cannot draw the distribution of a %v; "+
-			"use a time.Duration or a []time.Duration", c.typ))
+			"use durations or numbers", c.typ))
+	}
+	if len(fields) == 0 && c.isDuration() {
+		c.name = "duration"
 	}
 	return c, by
 }
 
-// appendDurations appends the nanoseconds of a duration, or of a slice of them.
-func appendDurations(nanoseconds []float64, value any) []float64 {
-	switch v := reflect.Indirect(reflect.ValueOf(value)); v.Kind() {
-	case reflect.Int64:
-		return append(nanoseconds, float64(v.Int()))
+// appendNumbers appends a number or a duration, or a slice of them.
+func appendNumbers(numbers []float64, v reflect.Value) []float64 {
+	switch v = reflect.Indirect(v); v.Kind() {
+	case reflect.Invalid:
+		return append(numbers, math.NaN())
 	case reflect.Slice:
-		for i := range v.Len() {
-			nanoseconds = append(nanoseconds, float64(v.Index(i).Int()))
+		for _, element := range v.Seq2() {
+			numbers = appendNumbers(numbers, element)
 		}
+		return numbers
 	}
-	return nanoseconds
+	return append(numbers, v.Convert(reflect.TypeFor[float64]()).Float())
 }
 
 // accumulate sorts values, and returns the steps of their cumulative distribution, from 0%.

@@ -2,7 +2,10 @@ package measure
 
 import (
 	"cmp"
+	"math"
 	"slices"
+
+	"logbook/engine/internal/figure"
 )
 
 // ShowLines draws the field y over the field x. Rows that have the same fields in by form one line,
@@ -10,7 +13,8 @@ import (
 //
 //	measure.ShowLines(samples, "At", "Lag", "Consumers")
 //
-// A NaN in y leaves a gap in its line.
+// Where several rows of a line have the same x, as the samples of several seeds do, it shows their
+// median, and the title says so. A NaN in y is left out, which may leave a gap in its line.
 func ShowLines[T any](rows []T, x, y string, by ...string) {
 	showChart(newLines(newDataset(rows), x, y, by))
 }
@@ -28,12 +32,29 @@ func newLines(d dataset, x, y string, by []string) Chart {
 
 	c := Chart{Title: composeTitle(y, by), X: xs.title, Y: ys.title}
 	for _, g := range d.groupBy(by) {
-		line := Line{Name: g.label}
+		heights := map[float64][]float64{}
 		for _, row := range g.rows {
-			line.Points = append(line.Points, Point{xs.values[row], ys.values[row]})
+			heights[xs.values[row]] = append(heights[xs.values[row]], ys.values[row])
 		}
-		slices.SortStableFunc(line.Points, func(a, b Point) int { return cmp.Compare(a.X, b.X) })
-		c.Lines = append(c.Lines, line)
+		if len(heights) < len(g.rows) {
+			c.Title = composeTitle("Median "+y, by)
+		}
+		c.Lines = append(c.Lines, Line{Name: g.label, Points: medians(heights)})
 	}
 	return c
+}
+
+// medians returns a point for each x, in ascending order.
+func medians(heights map[float64][]float64) (points []Point) {
+	for x, all := range heights {
+		p := Point{x, math.NaN()}
+		if known := slices.DeleteFunc(all, math.IsNaN); len(known) > 0 {
+			slices.Sort(known)
+			p.Y = figure.Median(known)
+		}
+		points = append(points, p)
+	}
+
+	slices.SortFunc(points, func(a, b Point) int { return cmp.Or(cmp.Compare(a.X, b.X), cmp.Compare(a.Y, b.Y)) })
+	return points
 }

@@ -20,6 +20,10 @@ func TestLines(t *testing.T) {
 	assert.Equal(t, "Lag by Consumers: Lag (records) by At (s)\nConsumers=1: NaN at 1, 5 at 3,\nConsumers=2: 7 at 1",
 		newLines(newDataset(samples), "At", "Lag", []string{"Consumers"}).Text())
 
+	seeds := []sample{{0, 1, 1}, {0, 9, 1}, {0, math.NaN(), 1}, {0, 2, 1}, {3e9, 4, 1}, {3e9, 5, 1}}
+	assert.Equal(t, "Median Lag: Lag (records) by At (s)\n: 2 at 0, 4.5 at 3",
+		newLines(newDataset(seeds), "At", "Lag", nil).Text())
+
 	type stamped struct {
 		At  time.Time
 		Lag *int
