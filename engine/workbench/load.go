@@ -54,8 +54,8 @@ type LoadOptions struct {
 	HeaderLine int
 	// Columns names the columns of a CSV file that has no header. Together with HeaderLine, it replaces the header.
 	Columns []string
-	// Footer is "skip" to leave out a total row and notes below a CSV table, or "keep" to store a
-	// total row as a record. By default they are errors.
+	// Footer is "skip" to leave out the subtotals, total rows and closing notes of a CSV table, or
+	// "keep" to store total rows as records. By default they are errors.
 	Footer string
 	// Numbers sets the decimal separator of CSV numbers: "point" (1.5) or "comma" (1,5). "text" stores every field as a
 	// string. The default is like "point", but also reports what seems to be a decimal comma or

@@ -81,7 +81,7 @@ func TestAdviceAboutTimesWorks(t *testing.T) {
 
 	followAdvice(t, "--format csv --time-field ts", "%T", []adviceCase{
 		// The topic refuses a misread time.
-		{input: "ts\n2023063022\n", advice: `wrong, set --time-format to the Go layout "2006010215"`,
+		{input: "ts\n2023063022\n", advice: `set --time-format to the Go layout "2006010215"`,
 			newFlags: hours, want: hour},
 		{input: "ts\n20230630\n", flags: "--time-format s", setting: "retention.ms=7d",
 			advice: `the Go layout "20060102"`, newFlags: "--time-format 20060102", want: day},
@@ -121,10 +121,10 @@ func TestAdviceAboutTimesWorks(t *testing.T) {
 		{input: "ts\n06/01/2023\n06/30/2023\n", flags: "--time-format 02/01/2006",
 			advice: `"1/2/2006" (month first)`, newFlags: "--time-format 1/2/2006", want: day},
 		{input: "ts\n1688162400\n", flags: "--time-format 2006-01-02",
-			advice: "to s if it is a Unix time", newFlags: "--time-format s", want: hour},
+			advice: "or to s if it is a Unix time", newFlags: "--time-format s", want: hour},
 		{input: "ts\n2306302200\n", flags: "--time-format %y%m%d%H%M",
-			advice: "otherwise to a Go layout", newFlags: "--time-format 0601021504", want: hour},
-		{input: "ts\n2306302200\n", advice: "wrong, set --time-format to a Go layout",
+			advice: "to a Go layout", newFlags: "--time-format 0601021504", want: hour},
+		{input: "ts\n2306302200\n", advice: "set --time-format to a Go layout",
 			newFlags: "--time-format 0601021504", want: hour},
 		{input: "ts\n2023-06-30\n2023-06-30 22:00\n", flags: "--time-format 2006-01-02",
 			advice: "omit --time-format if it means 30 June 2023", want: hour},
@@ -153,6 +153,8 @@ func TestAdviceAboutTimesWorks(t *testing.T) {
 			newFlags: "--time-zone America/New_York", want: hour},
 		{input: "ts\n2023-06-30 19:00 BRT\n", advice: "write offsets",
 			edits: []string{"BRT", "-03:00"}, want: hour},
+		{input: "ts\n2023-03-26 02:30\n", flags: berlin, advice: "Etc/GMT-1",
+			newFlags: "--time-zone Etc/GMT-1", want: "1679794200000"},
 		{input: "ts\n2023102902\n", flags: berlin + " " + hours,
 			advice: "--repeated-hour second", newFlags: berlin + " " + hours + " --repeated-hour second",
 			want: "1698541200000"},
@@ -179,6 +181,13 @@ func TestAdviceAboutColumnTypesWorks(t *testing.T) {
 		{input: "Station 7\na,b\nm,°C\n2,1.5\n", advice: third, newFlags: third, want: numbers},
 		{input: "\"x, y\",it's $HOME\nm,s\n1,2\n", advice: quoted, newFlags: quoted,
 			want: `{"x, y":1,"it's $HOME":2}`},
+
+		{input: "Sales,North\na,b\n2,1.5\n", advice: "a title, use --header-line 2;",
+			newFlags: "--header-line 2", want: numbers},
+		{input: "a,b\nm,s\n2,1.5\n", advice: "use --types a=text,b=text",
+			newFlags: "--types a=text,b=text", want: `{"a":"2","b":"1.5"}`},
+		{input: "a,b\n1,1\nSubtotal,1\n2,1.5\n", advice: "use --footer skip",
+			newFlags: "--footer skip", want: numbers},
 
 		{input: "a,b\n1,NA\n2,1.5\n", advice: "for numbers, set its type to number in --types",
 			newFlags: number, want: numbers},

@@ -24,7 +24,7 @@ func (p *produceCmd) addFormatFlags(f *pflag.FlagSet) {
 		"which instant a local time means when the clocks go back: first, second, or ordered for rows sorted by time")
 	f.StringVar(&p.load.Delimiter, "delimiter", "", `the CSV delimiter, such as ; or \t; detected by default`)
 	f.IntVar(&p.load.HeaderLine, "header-line", 0, "line number of the CSV header; detected by default")
-	f.StringVar(&p.load.Footer, "footer", "", "skip a total row and notes below a CSV table, or keep a total row as a record")
+	f.StringVar(&p.load.Footer, "footer", "", "skip the subtotals, total rows and closing notes of a CSV table, or keep total rows as records")
 	f.StringSliceVar(&p.load.Columns, "columns", nil, "column names for a CSV file without a header")
 	f.StringVar(&p.load.Numbers, "numbers", "", "how CSV numbers are written: point (1.5) or comma (1,5); text stores every field as a string")
 	f.StringToStringVar(&p.load.Types, "types", nil, "types of CSV columns, such as zip=text,total=number; by default a column is numeric if all its values are")

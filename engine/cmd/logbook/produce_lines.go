@@ -11,6 +11,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"logbook/engine/internal/clients/fileimport"
 	"logbook/engine/internal/clients/recordjson"
 	"logbook/engine/record"
 )
@@ -24,6 +25,7 @@ type lineSource struct {
 	rest    [][]byte // lines read but not yet returned, if the input ends its lines with a bare CR
 	warned  struct{ cr, blank, zero, quotes, split bool }
 	sawText bool
+	text    *fileimport.TextChecker // nil with --raw
 }
 
 func (l *lineSource) next() input {
@@ -116,7 +118,7 @@ func (l *lineSource) checkText(line []byte) error {
 	if sep := l.p.separator; strings.Contains(sep, "\x00") || !utf8.ValidString(sep) {
 		line = bytes.ReplaceAll(line, []byte(sep), []byte(" "))
 	}
-	return l.p.load.CheckText(line, !l.sawText)
+	return l.text.Check(line)
 }
 
 // checkForRecord objects to a first line that is meant for --format json.

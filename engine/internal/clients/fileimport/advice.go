@@ -3,6 +3,8 @@ package fileimport
 import (
 	"encoding/csv"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"unicode"
 
@@ -22,6 +24,13 @@ func (o *Options) isFlag(field string) bool { return strings.HasPrefix(o.name(fi
 func (o *Options) spell(field string, value any) string {
 	name := o.name(field)
 	text := fmt.Sprint(value)
+	if types, ok := value.(map[string]string); ok && o.isFlag(field) {
+		var pairs []string
+		for _, column := range slices.Sorted(maps.Keys(types)) {
+			pairs = append(pairs, column+"="+types[column])
+		}
+		value = pairs
+	}
 	switch value := value.(type) {
 	case string:
 		text = strings.ReplaceAll(value, "\t", `\t`)
@@ -29,10 +38,6 @@ func (o *Options) spell(field string, value any) string {
 		var row strings.Builder
 		_ = csv.NewWriter(&row).WriteAll([][]string{value}) // a Builder cannot fail
 		text = strings.TrimSuffix(row.String(), "\n")
-	case map[string]string: // with one entry
-		for column, kind := range value {
-			text = column + "=" + kind
-		}
 	}
 
 	switch {

@@ -2,6 +2,7 @@ package fileimport
 
 import (
 	"fmt"
+	"strings"
 	"time"
 )
 
@@ -17,7 +18,7 @@ const (
 // clockChanges is what a timeParser knows about changes of the clocks.
 type clockChanges struct {
 	change clockChange // of the last timestamp
-	other  time.Time   // its other instant, if it is repeated
+	other  time.Time   // its other instant if it is repeated, or its clock in UTC if it is skipped
 
 	// These fields serve the RepeatedHour "ordered".
 	previous    time.Time
@@ -37,7 +38,7 @@ func (p *timeParser) inLocation(wall time.Time, l *time.Location) time.Time {
 		return time.Duration(seconds) * time.Second
 	}
 	if !t.Add(offsetAt(t)).Equal(wall) {
-		p.clocks.change = skipped
+		p.clocks.change, p.clocks.other = skipped, wall
 		return t
 	}
 	for _, near := range [...]time.Time{t.Add(-24 * time.Hour), t.Add(24 * time.Hour)} {
@@ -51,14 +52,22 @@ func (p *timeParser) inLocation(wall time.Time, l *time.Location) time.Time {
 // resolveClockChange returns the instant that s stands for, given one reading t.
 func (p *timeParser) resolveClockChange(s string, t time.Time, line int64) (time.Time, error) {
 	first, second := t, t
-	if c := &p.clocks; c.change == repeated && c.other.Before(t) {
+	switch c := &p.clocks; {
+	case c.change == repeated && c.other.Before(t):
 		first = c.other
-	} else if c.change == repeated {
+	case c.change == repeated:
 		second = c.other
-	} else if c.change == skipped && !p.noted.skipped {
-		p.noted.skipped = true
-		p.opt.notef("line %d: %.60q does not exist in %s, because the clocks go forward, and is read "+
-			"as %s; check %s", line, s, t.Location(), formatUTC(t), p.opt.name("Location"))
+	case c.change == skipped && c.other.Hour() == 0 && !strings.Contains(s, ":") &&
+		!strings.Contains(p.opt.TimeFormat, "15"): // a date whose day starts after midnight
+		_, first = t.Add(-12 * time.Hour).ZoneBounds()
+		second = first
+	case c.change == skipped:
+		zone := "UTC"
+		if _, offset := t.Add(-12 * time.Hour).Zone(); offset != 0 && offset%3600 == 0 {
+			zone += fmt.Sprintf(", or Etc/GMT%+d if it stays on standard time", -offset/3600)
+		}
+		return t, fmt.Errorf("%.60q does not exist in %s, because the clocks go forward; correct it, "+
+			"or set %s to the zone of the file's clock, such as %s", s, t.Location(), p.opt.name("Location"), zone)
 	}
 
 	switch choice := p.opt.RepeatedHour; {

@@ -51,7 +51,7 @@ func (c *column) observe(cell string, line int64, opt *Options) {
 	}
 
 	if s == other {
-		c.tally.addOther(cell, line)
+		c.tally.addOther(cell)
 	} else if s != blank {
 		c.tally.numbers++
 	}
@@ -111,12 +111,6 @@ func (c *column) checkThousands(cell string, opt *Options) error {
 // quantity matches a number with a currency, a unit or commas between its thousands.
 var quantity = regexp.MustCompile(`^[-(]?(\p{Sc} ?-?[\d.,]+|[\d.,]+\pZ?[\p{Sc}%]|` +
 	`[\d.,]+\pZ([\p{Ll}°]\pL{0,2}|[A-Z]{3})|\d{1,3}(,\d{3})+\.\d+)\)?$`)
-
-// holdsText reports whether the observed cells are mostly words, and not just because of units.
-func (c *column) holdsText(units *unitRows) bool {
-	onlyUnits := units.contains(c.tally.lastLine) && units.figures > 1
-	return c.invalid.line > 0 && c.tally.isText() && !onlyUnits
-}
 
 // numberAdvice says how to get numbers from a column that would be stored as text.
 func (c *column) numberAdvice(opt *Options) string {

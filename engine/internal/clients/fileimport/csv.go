@@ -27,10 +27,9 @@ type csvReader struct {
 	held       []csvRow // rows that were read ahead, because they could have been a footer
 	totals     totals
 	scratch    []byte
-	units      unitRows // filled only during a survey
-	merged     bool     // a row looked like several rows joined by stray quotes
-	misquoted  bool     // a row with a quote after a backslash did not end as a row normally does
-	noted      struct{ header, comma, literal, spans bool }
+	merged     bool // a row looked like several rows joined by stray quotes
+	misquoted  bool // a row with a quote after a backslash did not end as a row normally does
+	noted      struct{ header, comma, literal, spans, total bool }
 }
 
 // csvRow is a row of cells, or the error that ends the input.
@@ -39,6 +38,7 @@ type csvRow struct {
 	line         int64
 	ragged       bool // it does not have a cell for every column, or has more
 	escapedQuote bool // see csvScanner
+	total        verdict
 	err          error
 }
 
@@ -50,7 +50,7 @@ func newCSVReader(in *bufio.Reader, opt *Options) (*csvReader, error) {
 	r := &csvReader{opt: opt}
 	if r.layout, err = detectLayout(sample, opt); err != nil {
 		whole := sample[:bytes.LastIndexByte(sample, '\n')+1] // it may end inside a character
-		return nil, cmp.Or(opt.checkLines(whole, 1), err)
+		return nil, cmp.Or(NewTextChecker(opt).checkLines(whole, 1), err)
 	}
 	if opt.HeaderLine > 0 && len(skipLines(sample, r.layout.firstLine-1)) == 0 {
 		return nil, fmt.Errorf("header line %d (set by %s) was not found in the first MiB of the CSV file", opt.HeaderLine, opt.name("HeaderLine"))
@@ -60,7 +60,7 @@ func newCSVReader(in *bufio.Reader, opt *Options) (*csvReader, error) {
 			return nil, err
 		}
 	}
-	lines.check = opt
+	lines.check = NewTextChecker(opt)
 	if r.layout.skipped {
 		opt.notef("line %d is the header; the text above it was skipped", r.layout.firstLine)
 	}
@@ -74,7 +74,10 @@ func newCSVReader(in *bufio.Reader, opt *Options) (*csvReader, error) {
 	case err != nil:
 		return nil, err
 	}
-	return r, r.setTypes()
+	if err := r.setTypes(); err != nil {
+		return nil, err
+	}
+	return r, r.checkUnits()
 }
 
 // setTypes gives each column the type that the options or the survey chose.
@@ -167,16 +170,23 @@ func (r *csvReader) readRecord() csvRow {
 	if len(r.columns) == 1 && r.opt.mayContradictSample(row.line) {
 		row.err = r.confirmOneColumn(row)
 	}
+	if row.err == nil && r.totals.rows <= maxUnitRows && 0 < r.opt.shortSample && r.opt.shortSample < int(row.line) {
+		r.layout.table = append(r.layout.table, sampleRow{cells: slices.Clone(cells), line: int(row.line)})
+		row.err = r.checkUnits()
+	}
+	if r.opt.Footer != "keep" && !row.ragged && !row.escapedQuote {
+		row.total = r.totals.judge(cells, r.opt)
+	}
 	return row
 }
 
 // readData returns the cells of the next record, with one for every column, and sets r.row.
 func (r *csvReader) readData() ([]string, error) {
-	if len(r.held) == 0 {
-		r.row = r.readRecord()
-		if r.startsFooter(r.row) {
-			r.readFooter(r.row)
+	for len(r.held) == 0 {
+		if r.row = r.readRecord(); !r.startsFooter(r.row) {
+			break
 		}
+		r.readFooter(r.row)
 	}
 	if len(r.held) > 0 {
 		r.row, r.held = r.held[0], r.held[1:]
@@ -224,15 +234,7 @@ func (r *csvReader) next() (Row, error) {
 	}
 	value, err := r.encodeRow(cells)
 	if err != nil {
-		return Row{}, fmt.Errorf("line %d: %w", r.row.line, r.explainUnits(err))
+		return Row{}, fmt.Errorf("line %d: %w", r.row.line, err)
 	}
 	return Row{Record: record.Record{Value: value}, Line: r.row.line, Size: int(r.rows.lines.offset - from)}, nil
-}
-
-// explainUnits adds to an error in the last row that the row may hold units.
-func (r *csvReader) explainUnits(err error) error {
-	if units := r.opt.survey.units; units.contains(r.row.line) {
-		return fmt.Errorf("%w; but %s", err, units.advice(r.columns, r.opt))
-	}
-	return err
 }

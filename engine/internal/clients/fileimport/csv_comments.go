@@ -35,7 +35,7 @@ func skipComments(rows []sampleRow) (first int, doubtful bool) {
 		return header, false
 	case hasData && fitting >= 0:
 		return fitting, false
-	case header < 0 || namesData(below, rows[n+1:]):
+	case header < 0 || namesValues(rows[n:]):
 		return n, false
 	}
 	return header, strings.TrimSpace(rows[header].cells[0]) != rows[header].marker()
@@ -50,16 +50,4 @@ func isProse(cells, table []string) bool {
 		}
 	}
 	return len(strings.Fields(strings.TrimLeft(cells[0], "#/-* "))) > 2
-}
-
-// namesData reports whether a row has a word above a column of numbers or dates.
-func namesData(row sampleRow, below []sampleRow) bool {
-	for i, cell := range row.cells {
-		name := strings.ToLower(strings.TrimSpace(cell))
-		isOther := func(r sampleRow) bool { return i >= len(r.cells) || !looksLikeData(r.cells[i]) }
-		if name != "" && !slices.Contains(missingValues, name) && len(below) > 0 && !slices.ContainsFunc(below, isOther) {
-			return true
-		}
-	}
-	return false
 }

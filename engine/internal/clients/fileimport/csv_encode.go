@@ -3,6 +3,7 @@ package fileimport
 import (
 	"bytes"
 	"cmp"
+	"encoding/json/jsontext"
 	"fmt"
 	"strconv"
 	"strings"
@@ -59,13 +60,13 @@ func (r *csvReader) checkDecimalComma(c *column, cell string) error {
 	if !commaNumber.MatchString(s) {
 		return nil
 	}
-	if c.forced {
-		return fmt.Errorf("%.40q may have a decimal comma; if so, use %s, "+
-			"and otherwise remove the comma", s, r.opt.spell("Numbers", "comma"))
-	}
-	if r.layout.delimiter == ';' {
-		return fmt.Errorf("%.40q may have a decimal comma; use %s to read it as a number, or %s to keep it as text",
-			s, r.opt.spell("Numbers", "comma"), r.opt.spell("Numbers", "point"))
+	if c.forced || r.layout.delimiter == ';' {
+		otherwise := "use " + r.opt.spell("Numbers", "point") + " to keep it as text"
+		if c.forced {
+			otherwise = "remove the comma"
+		}
+		return fmt.Errorf("%.40q may have a decimal comma; if so, use %s, and otherwise %s",
+			s, r.opt.spell("Numbers", "comma"), otherwise)
 	}
 	r.noted.comma = true
 	r.opt.notef("line %d: %.40q is stored as text; if that is a decimal comma, set %s to comma", r.row.line, s, r.opt.name("Numbers"))
@@ -121,26 +122,6 @@ func appendForcedNumber(out []byte, cell string, opt *Options) ([]byte, error) {
 
 // appendString appends valid UTF-8 as a JSON string.
 func appendString(out []byte, s string) []byte {
-	plain := 0
-	for plain < len(s) && s[plain] >= ' ' && s[plain] != '"' && s[plain] != '\\' {
-		plain++
-	}
-	out = append(out, '"')
-	out = append(out, s[:plain]...)
-
-	for i := plain; i < len(s); i++ {
-		switch c := s[i]; {
-		case c == '"' || c == '\\':
-			out = append(out, '\\', c)
-		case c == '\n':
-			out = append(out, `\n`...)
-		case c == '\t':
-			out = append(out, `\t`...)
-		case c < ' ':
-			out = fmt.Appendf(out, `\u%04x`, c)
-		default:
-			out = append(out, c)
-		}
-	}
-	return append(out, '"')
+	out, _ = jsontext.AppendQuote(out, s) // it fails only for invalid UTF-8
+	return out
 }

@@ -3,6 +3,9 @@ package fileimport
 import (
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 func TestFooter(t *testing.T) {
@@ -20,8 +23,7 @@ func TestFooter(t *testing.T) {
 		},
 		"a company":    {text: "a,n\nShell,380\nBP,240\nTotal,200\n", last: `{"a":"Total","n":200}`},
 		"a film":       {text: table + "Total Recall,,1\n", last: `{"name":"Total Recall","city":null,"n":1}`},
-		"a category":   {text: "a,n\nf,1\nTotal,1\nf,2\nTotal,\n", last: `{"a":"Total","n":null}`},
-		"a subtotal":   {text: strings.Replace(table, "cy", "Total,,11\ncy", 1), last: last},
+		"a category":   {text: "a,n\nf,1\nTotal,4\nf,2\nTotal,\n", last: `{"a":"Total","n":null}`},
 		"after a year": {text: "y,a,n\n2024,al,5\n2024,bo,6\n2024,Total,11\n", err: total},
 		"no name":      {text: table + ",,7\n", last: `{"name":null,"city":null,"n":7}`},
 		"no footer":    {text: table, opt: skip, last: last},
@@ -37,4 +39,43 @@ func TestFooter(t *testing.T) {
 		cases["skip "+footer] = csvCase{text: table + footer + "\n", opt: skip, last: last}
 	}
 	checkCSV(t, cases)
+}
+
+func TestSubtotals(t *testing.T) {
+	const (
+		north, south = "item,region,n\na,north,10\nb,north,20\n", "c,south,5\nd,south,7\n"
+		east         = "e,east,4\n"
+	)
+	want, _, err := readFile(t, north+south+east, Options{})
+	require.NoError(t, err)
+
+	for _, totals := range [][3]string{
+		{"Subtotal,,30", "", ""},
+		{"Subtotal,,30", "Subtotal,,12", "Subtotal,,4\nTotal,,46"},
+		{"north Total,,30", "south Total,,12", "east Total,,4\nGrand Total,,46"},
+		{"Total north,,30", "Total south,,12\nTotal west,,42", ""},
+		{"Total,north,30", "Total,south,12", "Total,east,4"},
+		{",Subtotal,30\nAverage,,15\n", ",Subtotal,12\nAverage,,6\n", "Printed on Monday"},
+		{"Sub-total:,,$30.00", "Sub-total:,,$12.00", ""},
+	} {
+		text := north + totals[0] + "\n" + south + totals[1] + "\n" + east + totals[2]
+		checkCSV(t, map[string]csvCase{text: {text: text, err: `line 4: "`}})
+
+		got, notes, err := readFile(t, text, Options{Footer: "skip"})
+		require.NoError(t, err, text)
+		assert.Equal(t, values(want), values(got), text)
+		assert.Contains(t, notes, "the first is line 4", text)
+	}
+
+	checkCSV(t, map[string]csvCase{
+		"kept": {
+			text: north + "Subtotal,,30\n" + east, opt: Options{Footer: "keep"},
+			last: `{"item":"e","region":"east","n":4}`,
+		},
+	})
+	for _, record := range []string{"Total,France,17", "Total,,17", "Dim Sum,,3", "Total Recall,,1"} {
+		got, _, err := readFile(t, north+record+"\n"+south, Options{Footer: "skip"})
+		require.NoError(t, err, record)
+		assert.Len(t, got, 5, record)
+	}
 }

@@ -9,18 +9,12 @@ import (
 // findHeader returns the index of the CSV header row. It skips titles, which are rows with text only in the first
 // cell. It also skips a preamble such as "Exported,2024-01-31" if a blank line separates it from a wider table.
 func findHeader(rows []sampleRow) int {
-	wide := slices.IndexFunc(rows, func(r sampleRow) bool { return countFilled(r.cells) > 2 })
-	if wide > 0 && wide <= len(rows)-wide && rows[wide].afterBlank {
-		return wide
-	}
-
-	// A line of the preamble may have three cells too, as a balance and its currency do.
-	width := 0
-	for i, row := range rows[:(len(rows)+1)/2] {
-		if row.afterBlank && width > 2 && countFilled(row.cells) > width && namesValues(rows[i:]) {
+	width := 2 // a preamble may be wider, as a balance and its currency are, if the table shows its names
+	for i, row := range rows[:min(len(rows), len(rows)/2+1)] {
+		if i > 0 && row.afterBlank && countFilled(row.cells) > width && (width == 2 || namesValues(rows[i:])) {
 			return i
 		}
-		width = max(width, len(row.cells))
+		width = max(width, countFilled(row.cells))
 	}
 
 	for i, row := range rows {
@@ -62,26 +56,21 @@ func (l *csvLayout) checkTitle(opt *Options) error {
 }
 
 // checkPreamble returns an error if the table's first rows could be a preamble that is as wide as
-// the table: a blank line follows them, and then a row that names the values below it.
+// the table: a blank line follows them, and then a row that may name the values below it.
 func (l *csvLayout) checkPreamble(opt *Options) error {
-	for i, row := range l.table[:min(len(l.table), maxPreamble)] {
-		if i == 0 || !row.afterBlank {
-			continue
-		}
-		if slices.Equal(row.cells, l.table[0].cells) || !namesOnlyValues(l.table[i:]) {
-			return nil
-		}
-		return fmt.Errorf("line %d: cannot tell whether this is the header or a preamble; "+
-			"use %s if it is the header, or %s if it is a preamble", l.firstLine,
-			opt.spell("HeaderLine", l.firstLine), opt.spell("HeaderLine", row.line))
+	rows := l.table[min(len(l.table), 1):min(len(l.table), maxPreamble)]
+	i := slices.IndexFunc(rows, func(row sampleRow) bool { return row.afterBlank })
+	if i < 0 || opt.HeaderLine > 0 || len(opt.Columns) > 0 {
+		return nil
 	}
-	return nil
-}
-
-// namesOnlyValues is like namesValues, but requires that the first row has no value itself.
-func namesOnlyValues(table []sampleRow) bool {
-	isValue := func(cell string) bool { return isValueKind(valueKind(cell)) }
-	return namesValues(table) && !slices.ContainsFunc(table[0].cells, isValue)
+	isHeader := !slices.Equal(rows[i].cells, l.table[0].cells) &&
+		!slices.ContainsFunc(rows[i].cells, isValue) && namesValues(l.table[i+1:])
+	if !isHeader && (i > 0 || l.width > 1) {
+		return nil
+	}
+	return fmt.Errorf("line %d: cannot tell whether this is the header or a title above it; "+
+		"use %s if it is the header, or %s if it is a title", l.table[0].line,
+		opt.spell("HeaderLine", l.table[0].line), opt.spell("HeaderLine", rows[i].line))
 }
 
 // checkHeader returns an error if the row that was taken for the header looks like a record.
@@ -121,14 +110,7 @@ func fillNames(names []string, width int) []string {
 // namesAdvice says how to load a row that has a value in a column without a name.
 func (r *csvReader) namesAdvice(row csvRow) string {
 	names := fillNames(columnNames(r.columns), len(row.cells))
-	advice := "name every column, as in " + r.opt.spellColumns(r.headerLine, names)
-	if table := r.layout.table; len(table) > 2 && int64(table[1].line) == row.line {
-		if namesValues(table[1:]) {
-			return "if this line has the names, use " + r.opt.spell("HeaderLine", row.line) +
-				"; otherwise " + advice
-		}
-	}
-	return advice
+	return "name every column, as in " + r.opt.spellColumns(r.headerLine, names)
 }
 
 // indexColumn is the name given to an unnamed first column, which is how pandas and R export row labels.

@@ -64,7 +64,7 @@ func TestTitleOrHeaderOfOneColumn(t *testing.T) {
 
 func TestPreamble(t *testing.T) {
 	const table, last = "day,sum\n2024-01-01,3\n2024-01-02,4\n", `{"day":"2024-01-02","sum":4}`
-	const doubt = "whether this is the header or a preamble"
+	const doubt = "whether this is the header or a title"
 	checkCSV(t, map[string]csvCase{
 		"as wide as the table": {text: "Report,Sales\n\n" + table, err: doubt},
 		"with a number":        {text: "Account:,12345\nPeriod:,January\n\n" + table, err: doubt},
@@ -79,4 +79,35 @@ func TestPreamble(t *testing.T) {
 	records, _, err := readFile(t, "Report,Sales\n\n"+table, Options{Format: CSV, HeaderLine: 3})
 	assert.NoError(t, err)
 	assert.Len(t, records, 2)
+}
+
+func TestFirstRowWhoseLabelRecursIsNoHeader(t *testing.T) {
+	const doubt, last = "looks like data", `{"a":"x","b":"y"}`
+	checkCSV(t, map[string]csvCase{
+		"first column": {text: "good,early\nbad,wet\ngood,fine\ngood,cheap\nbad,loud\n", err: doubt},
+		"last column":  {text: "early,good\nwet,bad\nfine,good\ncheap,good\n", err: doubt},
+		"one column":   {text: "good\nbad\ngood\ngood\n", err: doubt},
+		"once":         {text: "a,b\na,y\nx,y\nx,y\n", last: last},
+		"joined files": {text: "a,b\nx,y\n" + strings.Repeat("\ufeffa,b\nx,y\n", 3), last: last},
+		"beside names": {text: "a,n\na,1\na,2\nx,3\n", last: `{"a":"x","n":3}`},
+	})
+}
+
+func TestWideTables(t *testing.T) {
+	table := func(columns, rows int) string {
+		var header strings.Builder
+		for i := range columns {
+			fmt.Fprintf(&header, "Q%d,", i+1)
+		}
+		row := strings.Repeat("Agree,", columns-1) + "Agree\n"
+		return strings.TrimSuffix(header.String(), ",") + "\n" + strings.Repeat(row, rows)
+	}
+
+	// With work that grows with the square of the columns, this would take hours.
+	records, _, err := readFile(t, table(10_000, 2), Options{Format: CSV})
+	assert.NoError(t, err)
+	assert.Len(t, records, 2)
+
+	_, _, err = readFile(t, table(maxColumns+1, 0), Options{Format: CSV})
+	assert.ErrorContains(t, err, "line 1 has more than 100000 columns")
 }

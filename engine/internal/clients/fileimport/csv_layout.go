@@ -2,6 +2,7 @@ package fileimport
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/csv"
 	"fmt"
 	"regexp"
@@ -22,13 +23,21 @@ type csvLayout struct {
 	quotes       int         // quotes that remain in the cells
 	above, table []sampleRow // the sample's rows before firstLine, and from there on
 	titles       []sampleRow // the rows of above that are not comments
-	unused       string      // a delimiter that the sample does not contain, if there is one
+	sample       []byte
 }
 
 type sampleRow struct {
 	cells      []string
 	line       int
 	afterBlank bool
+}
+
+// cell returns the row's cell in a column, or "" if the row is too short.
+func (r sampleRow) cell(column int) string {
+	if column >= len(r.cells) {
+		return ""
+	}
+	return r.cells[column]
 }
 
 // sepLine matches a first line such as "sep=;", with which Excel declares a CSV file's delimiter.
@@ -40,6 +49,7 @@ func detectLayout(sample []byte, opt *Options) (csvLayout, error) {
 	if opt.extension() == ".csv" {
 		delimiters = ",\t|;"
 	}
+	sample = bytes.ReplaceAll(sample, []byte("\n\ufeff"), []byte("\n")) // in joined files
 	if opt.NoQuotes {
 		sample = bytes.ReplaceAll(sample, []byte(`"`), []byte("'"))
 	}
@@ -80,17 +90,14 @@ func detectLayout(sample []byte, opt *Options) (csvLayout, error) {
 
 	if len(candidates) > 0 {
 		best, err := chooseLayout(candidates, opt)
-		best.unused = unusedDelimiter(sample)
+		best.sample = sample
 		if err == nil && len(delimiters) > 1 && best.delimiter != '\t' {
 			err = best.checkTitle(opt)
 		}
-		if err == nil && !explicit {
-			err = best.checkPreamble(opt)
-		}
-		return best, err
+		return best, cmp.Or(err, best.checkPreamble(opt))
 	}
 
-	best := csvLayout{delimiter: ',', firstLine: start, unused: unusedDelimiter(sample)}
+	best := csvLayout{delimiter: ',', firstLine: start, sample: sample}
 	if only := []rune(delimiters); len(only) == 1 {
 		best.delimiter = only[0]
 	} else if opt.isTabFile() {
@@ -106,12 +113,7 @@ func detectLayout(sample []byte, opt *Options) (csvLayout, error) {
 	if short.width > 0 {
 		opt.notef("the file is read as one column; if line %d is the header of a table, set %s", short.firstLine, opt.name("HeaderLine"))
 	}
-	if !explicit && len(rows) > 1 && rows[1].afterBlank {
-		return best, fmt.Errorf("line %d: cannot tell whether this is a title or the CSV header row; "+
-			"use %s if it is the header, or %s if it is a title", rows[0].line,
-			opt.spell("HeaderLine", rows[0].line), opt.spell("HeaderLine", rows[1].line))
-	}
-	return best, nil
+	return best, best.checkPreamble(opt)
 }
 
 // chooseLayout returns the layout in which the most rows are as wide as the header. A tie is an
@@ -152,21 +154,14 @@ func prefer(all []csvLayout, better func(csvLayout) bool) []csvLayout {
 	return slices.DeleteFunc(slices.Clone(all), func(l csvLayout) bool { return !better(l) })
 }
 
-func unusedDelimiter(sample []byte) string {
-	for _, delimiter := range []string{"\t", "|", ";"} {
-		if !bytes.Contains(sample, []byte(delimiter)) {
-			return delimiter
-		}
-	}
-	return ""
-}
-
 // oneColumnAdvice says how to read each line as one field.
 func (l *csvLayout) oneColumnAdvice(opt *Options) string {
-	if l.unused == "" {
-		return "set " + opt.name("Delimiter") + " to a character that the file does not contain"
+	for _, delimiter := range []string{"\t", "|", ";"} {
+		if !bytes.Contains(l.sample, []byte(delimiter)) {
+			return "use " + opt.spell("Delimiter", delimiter)
+		}
 	}
-	return "use " + opt.spell("Delimiter", l.unused)
+	return "set " + opt.name("Delimiter") + " to a character that the file does not contain"
 }
 
 func measureLayout(rows []sampleRow, header int, delimiter rune) csvLayout {

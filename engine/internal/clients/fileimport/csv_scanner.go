@@ -24,6 +24,9 @@ type csvScanner struct {
 	escapedQuote bool   // a quoted cell has \", and backslashes is not set
 }
 
+// maxColumns limits the cells of a row.
+const maxColumns = 100_000
+
 // errQuote means that a quoted cell does not end properly.
 var errQuote = errors.New("a field starts with a quote that is not closed at its end")
 
@@ -37,6 +40,10 @@ func (s *csvScanner) next() ([]string, error) {
 	limit := s.lines.offset - int64(len(text)) + MaxBytes
 	row := strings.TrimPrefix(string(text), "\ufeff") // each of several joined files can have a mark
 	for rest, more := row, true; more; {
+		if len(s.cells) == maxColumns {
+			return nil, fmt.Errorf("line %d has more than %d columns, the limit for CSV; "+
+				"swap the rows and the columns, or split the table", s.start, maxColumns)
+		}
 		if s.trim {
 			rest = strings.TrimLeft(rest, " \t")
 		}

@@ -3,63 +3,62 @@ package fileimport
 import (
 	"cmp"
 	"fmt"
-	"regexp"
+	"slices"
 	"strings"
 )
 
 // maxUnitRows is the most rows that are taken for units. Data loggers write one or two.
 const maxUnitRows = 2
 
-// unitRows finds the rows between a CSV header and the first number or date, which often hold
-// units. They could also be records, so they are never skipped, and only change the advice.
-type unitRows struct {
-	count       int
-	first, last int64 // line numbers
-	ended       bool  // a row with data follows them
-	figures     int   // the numbers and dates in that row
-}
-
-// figure matches values such as 1,5, 007, +2.5 and 10:00, which looksLikeData does not.
-var figure = regexp.MustCompile(`^\s*[-+]?\d[\d.,:]*\s*$`)
-
-func (u *unitRows) observe(cells []string, line int64) {
-	if u.ended || u.count > maxUnitRows {
-		return
+// checkUnits returns an error if the first records have words where the others have figures, and
+// no figure themselves. They more likely hold units, or the header below a title.
+func (r *csvReader) checkUnits() error {
+	rows := slices.DeleteFunc(slices.Clone(r.layout.table), func(row sampleRow) bool {
+		return int64(row.line) <= r.headerLine || r.repeatsHeader(row.cells)
+	})
+	n := slices.IndexFunc(rows, func(row sampleRow) bool { return countFigures(row) > 0 })
+	if n < 1 || n > maxUnitRows || (n == len(rows)-1 && countFigures(rows[n]) == 1) {
+		return nil
 	}
-	for i, cell := range cells {
-		isRatio := i > 0 && u.count == 0 && strings.TrimSpace(cell) == "1" // a ratio's unit
-		if (looksLikeData(cell) || figure.MatchString(cell)) && !isRatio {
-			u.figures++
+	if at := findValue(rows[n-1:]); at >= 0 && !isFigure(rows[n-1].cells[at]) {
+		return nil // it has a code or an address, as the records do
+	}
+
+	asText := map[string]string{}
+	for i, c := range r.columns {
+		below := countInColumn(rows[n:], i)
+		isWord := func(row sampleRow) bool {
+			cell := row.cell(i)
+			return !isEmpty(cell) && !isFigure(cell) && !strings.ContainsAny(cell, "*!") // as in #DIV/0!
+		}
+		if isWord(rows[n-1]) && below[rows[n-1].cell(i)] > 0 {
+			return nil // it shares a value with the records
+		}
+		if (!c.forced || c.kind != textType) && slices.ContainsFunc(rows[:n], isWord) && mostly(rows[n:], i, isFigure) {
+			asText[c.name] = textType
 		}
 	}
-	if u.figures > 0 {
-		u.ended = true
-		return
-	}
-
-	if u.count == 0 {
-		u.first = line
-	}
-	u.last = line
-	u.count++
-}
-
-func (u *unitRows) contains(line int64) bool {
-	return u.ended && u.count > 0 && u.first <= line && line <= u.last
-}
-
-// advice says how to skip the rows, and keep the header's names.
-func (u *unitRows) advice(columns []column, opt *Options) string {
-	rows := fmt.Sprintf("line %d holds", u.last)
-	if u.count > 1 {
-		rows = fmt.Sprintf("lines %d and %d hold", u.first, u.last)
+	if len(asText) == 0 {
+		return nil
 	}
 
 	use := "use"
-	if opt.isFlag("Columns") {
-		// Flags apply to every file, whatever its header.
-		use = "load " + cmp.Or(opt.File, "this input") + " alone, with"
+	if r.opt.isFlag("Columns") { // flags apply to every file, whatever its header
+		use = "load " + cmp.Or(r.opt.File, "this input") + " alone, with"
 	}
-	options := opt.spellColumns(u.last, columnNames(columns))
-	return fmt.Sprintf("if %s units and no record, %s %s", rows, use, options)
+	return fmt.Errorf("line %d: %.60q has words where the rows below have numbers; if it holds "+
+		"units, %s %s; if it is the header below a title, use %s; if it is a record, use %s",
+		rows[0].line, strings.Join(rows[0].cells, string(r.layout.delimiter)), use,
+		r.opt.spellColumns(int64(rows[n-1].line), fillNames(columnNames(r.columns), 0)),
+		r.opt.spell("HeaderLine", rows[0].line), r.opt.spell("Types", asText))
+}
+
+// countFigures leaves out a 1 beyond the first column, which is also the unit of a ratio.
+func countFigures(row sampleRow) (n int) {
+	for i, cell := range row.cells {
+		if isFigure(cell) && (i == 0 || strings.TrimSpace(cell) != "1") {
+			n++
+		}
+	}
+	return n
 }

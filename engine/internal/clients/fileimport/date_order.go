@@ -62,12 +62,10 @@ func (d *dateSurvey) decide() []order {
 	return orders
 }
 
-// namedLayouts returns the layouts for dates such as 25-Sep-21 in one order. They are only for advice.
-func namedLayouts(o order) []string {
-	if o == yearFirst {
-		return withClocks("06-Jan-02", "06/Jan/02", "06.Jan.02")
-	}
-	return withClocks("2-Jan-06", "2/Jan/06", "2.Jan.06")
+// namedLayouts has the layouts for dates such as 25-Sep-21. They are only for advice.
+var namedLayouts = [...][]string{
+	dayFirst:  withClocks("2-Jan-06", "2/Jan/06", "2.Jan.06"),
+	yearFirst: withClocks("06-Jan-02", "06/Jan/02", "06.Jan.02"),
 }
 
 // namedSurvey looks for signs that dates such as 21-Sep-25 start with the year. They are never read

@@ -64,15 +64,24 @@ func TestEncodings(t *testing.T) {
 		opt       Options
 		want, err string
 	}{
-		"a mark wins":   {"\ufeffa\né\n", Options{Charset: "latin1"}, `{"a":"é"}`, ""},
-		"marked lines":  {encode(t, "\ufeffимя\n", "utf-16le"), Options{Format: Lines}, "имя", ""},
-		"joined files":  {"\ufeff\"a\",b\nx,y\n\ufeff\"a\",b\n", Options{}, `{"a":"x","b":"y"}`, ""},
-		"padded field":  {"a,b\nx\x00,y\x00\n", Options{}, `{"a":"x\u0000","b":"y\u0000"}`, ""},
-		"log with hole": {"a\n\x00\x00b\n", Options{Format: Lines}, "a \x00\x00b", ""},
-		"any bytes":     {"\x00\xe9\n", Options{Format: Lines, Charset: "utf-8"}, "\x00\xe9", ""},
-		"from Excel":    {"a\n\xe9\n", Options{}, "", `"windows-1252" for a file from Excel`},
-		"not UTF-8":     {"a\n\xe9\n", Options{Charset: "utf-8"}, "", "line 2: the text is not UTF-8"},
-		"wrong charset": {"a\n\x81\n", Options{Charset: "cp1252"}, "", "line 2: the text has bytes"},
+		"a mark wins":    {"\ufeffa\né\n", Options{Charset: "latin1"}, `{"a":"é"}`, ""},
+		"marked lines":   {encode(t, "\ufeffимя\n", "utf-16le"), Options{Format: Lines}, "имя", ""},
+		"joined files":   {"\ufeff\"a\",b\nx,y\n\ufeff\"a\",b\n", Options{}, `{"a":"x","b":"y"}`, ""},
+		"padded field":   {"a,b\nx\x00,y\x00\n", Options{}, `{"a":"x\u0000","b":"y\u0000"}`, ""},
+		"log with hole":  {"a\n\x00\x00b\n", Options{Format: Lines}, "a \x00\x00b", ""},
+		"any bytes":      {"\x00\xe9\n", Options{Format: Lines, Charset: "utf-8"}, "\x00\xe9", ""},
+		"from Excel":     {"a\n\xe9\n", Options{}, "", `"windows-1252" for a file from Excel`},
+		"not UTF-8":      {"a\n\xe9\n", Options{Charset: "utf-8"}, "", "line 2: the text is not UTF-8"},
+		"wrong charset":  {"a\n\x81\n", Options{Charset: "cp1252"}, "", "line 2: the text has bytes"},
+		"list":           {"a\n\x81\n", Options{Charset: "cp1252"}, "", "the list is at https://"},
+		"cut":            {"a\nü\n\xc3\n", Options{}, "", "line 3: the text is UTF-8, but this line is damaged"},
+		"cut in JSON":    {"\"ü\"\n\"\xc3\"", Options{Format: JSONLines}, "", "line 2: the text is UTF-8, but"},
+		"cut and marked": {"\ufeffa\n\xc3\n", Options{Charset: "latin1"}, "", "this line is damaged"},
+		"cut first":      {"a\n\xc3\nü\nö\n", Options{Charset: "latin1"}, "", `line 4: "ö" is valid UTF-8`},
+		"never garbled":  {"ü\nö\n", Options{Format: Lines, Charset: "gbk"}, "", "is valid UTF-8"},
+		"valid by chance": {
+			"JOS\xc9\x92S\n\xe9\n", Options{Format: Lines, Charset: "cp1252"}, "JOSÉ’S é", "",
+		},
 		"in a document": {"{\n\"a\":\n\"\xe9\"}", Options{}, "", "line 3: the text is not UTF-8"},
 	} {
 		records, _, err := readFile(t, c.text, c.opt)

@@ -12,12 +12,13 @@ import (
 type jsonReader struct {
 	scanner *JSONScanner
 	opt     *Options
+	text    *TextChecker
 	count   int64
 	first   []byte
 }
 
 func newJSONReader(in io.Reader, opt *Options) *jsonReader {
-	r := &jsonReader{scanner: NewJSONScanner(in), opt: opt}
+	r := &jsonReader{scanner: NewJSONScanner(in), opt: opt, text: NewTextChecker(opt)}
 	r.scanner.keepArrays = opt.Format == JSONLines
 	return r
 }
@@ -31,8 +32,8 @@ func (r *jsonReader) next() (Row, error) {
 		return row, r.explain(err)
 	}
 	value := row.Record.Value
-	if r.opt.CheckText(value, false) != nil {
-		return row, r.opt.checkLines(value, row.Line)
+	if err := r.text.checkLines(value, row.Line); err != nil {
+		return row, err
 	}
 	if r.scanner.arrays > 1 && value[0] != '{' {
 		return row, fmt.Errorf("line %d: found a second top-level array; to store each array as one record, use %s", row.Line, r.opt.spell("Format", JSONLines))
@@ -56,7 +57,7 @@ func (r *jsonReader) explain(err error) error {
 	if strings.HasPrefix(mistake.rest, "\x00") {
 		text = append(bytes.Clone(text), 0)
 	}
-	if wrongCharset := r.opt.checkLines(text, mistake.start); wrongCharset != nil {
+	if wrongCharset := r.text.checkLines(text, mistake.start); wrongCharset != nil {
 		return wrongCharset
 	}
 	return fmt.Errorf("%w; correct the JSON or, %s", err, r.opt.linesAdvice())

@@ -13,11 +13,9 @@ import (
 // lineScanner splits its input at LF, CR LF or, if the first line ends that way, CR.
 type lineScanner struct {
 	in     *bufio.Reader
-	line   int64 // number of the last line read
-	offset int64 // bytes read
-
-	check   *Options // if set, each line must pass its CheckText
-	started bool     // a line that is not empty has been checked
+	line   int64        // number of the last line read
+	offset int64        // bytes read
+	check  *TextChecker // if set, each line must pass it
 }
 
 // newLineScanner returns a scanner, and a sample of the first lines with LF or CR LF endings.
@@ -59,10 +57,9 @@ func (s *lineScanner) next() ([]byte, error) {
 	line = bytes.TrimSuffix(bytes.TrimSuffix(line, []byte("\n")), []byte("\r"))
 
 	if s.check != nil {
-		if err := s.check.CheckText(line, !s.started); err != nil {
+		if err := s.check.Check(line); err != nil {
 			return nil, fmt.Errorf("line %d: %w", s.line, err)
 		}
-		s.started = s.started || len(line) > 0
 	}
 	return line, nil
 }
@@ -83,7 +80,7 @@ func readLines(in *bufio.Reader, opt *Options) (func() (Row, error), error) {
 		return nil, err
 	}
 
-	lines.check = opt
+	lines.check = NewTextChecker(opt)
 	return func() (Row, error) {
 		from := lines.offset
 		line, err := lines.next()

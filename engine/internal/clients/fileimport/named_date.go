@@ -218,7 +218,9 @@ func (sc *dateScanner) scanLeadingZone() {
 func (sc *dateScanner) scanTrailingClock() bool {
 	start := sc.rest
 	sc.skip(" ,@")
-	if !sc.skipWord("at") && !sc.skipWord("t") && !sc.skipPrefix("- ") {
+	if rest, hasDash := strings.CutPrefix(sc.rest, "- "); hasDash {
+		sc.rest = rest
+	} else if !sc.skipWord("at") && !sc.skipWord("t") {
 		sc.skip(":_")
 	}
 
@@ -369,21 +371,11 @@ func (sc *dateScanner) skipWord(word string) bool {
 	return true
 }
 
-func (sc *dateScanner) skipPrefix(prefix string) (found bool) {
-	sc.rest, found = strings.CutPrefix(sc.rest, prefix)
-	return found
-}
-
 // skip consumes any of the bytes in set, and returns them.
 func (sc *dateScanner) skip(set string) string {
-	n := 0
-	for n < len(sc.rest) && strings.IndexByte(set, sc.rest[n]) >= 0 {
-		n++
-	}
-
-	skipped := sc.rest[:n]
-	sc.rest = sc.rest[n:]
-	return skipped
+	before := sc.rest
+	sc.rest = strings.TrimLeft(before, set)
+	return before[:len(before)-len(sc.rest)]
 }
 
 func (sc *dateScanner) peekWord() string {

@@ -56,8 +56,7 @@ func (o *Options) Validate() error {
 	}
 	switch _, unknownCharset := htmlindex.Get(cmp.Or(o.Charset, "utf-8")); {
 	case unknownCharset != nil:
-		return fmt.Errorf("%s is %q; use a name that web browsers know, such as windows-1252, "+
-			"iso-8859-2, shift_jis or utf-16le, or convert the file with iconv", o.name("Charset"), o.Charset)
+		return fmt.Errorf("%s is %q; convert the file with iconv, or use %s", o.name("Charset"), o.Charset, charsets)
 	case o.Format == File && o.Charset != "":
 		return fmt.Errorf("a file that is stored as one record is not converted; omit %s", o.name("Charset"))
 	case o.Format == Lines && o.Key+o.Time != "":

@@ -116,7 +116,7 @@ func TestErrorsNameLineAndCause(t *testing.T) {
 		"a;b\n1,5;2\n":                  `line 2: column "a": "1,5" may have a decimal comma`,
 		"x,1\ny,2\n":                    "line 1: expected a header",
 		"a,,c\n1,2,3\n":                 "line 2: column 2 contains",
-		"Title\n\na\n1\n":               "line 1: cannot tell whether this is a title",
+		"Title\n\na\n1\n":               "line 1: cannot tell whether this is the header or a title",
 		"b,c\n1,2\n":                    `line 2: no field "a"; the fields are "b", "c"`,
 		"a\x00,\x00":                    "line 1: the text has zero bytes",
 		"PK\x03\x04":                    "zip or Office",

@@ -183,10 +183,8 @@ func (c *column) confirmType(cell string, line int64, opt *Options) error {
 // confirmOneColumn returns an error if a row may belong to a table, and the lines before it to a
 // title.
 func (r *csvReader) confirmOneColumn(row csvRow) error {
-	if r.opt.Delimiter != "" || r.opt.HeaderLine > 0 || len(r.opt.Columns) > 0 {
-		return nil
-	}
-	if !strings.ContainsAny(row.cells[0], ";\t|") {
+	isExplicit := r.opt.Delimiter != "" || r.opt.HeaderLine > 0 || len(r.opt.Columns) > 0
+	if isExplicit || !strings.ContainsAny(row.cells[0], ";\t|") {
 		return nil
 	}
 	return fmt.Errorf("line %d has a delimiter, but the lines that arrived first have one column; "+

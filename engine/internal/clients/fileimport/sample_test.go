@@ -26,6 +26,7 @@ func TestSlowPipe(t *testing.T) {
 		"code":         {"a,n\nx,1\n", "y,32E01\n", one, "", `line 3: column "n"`},
 		"missing":      {"n\nNA\n", "1\n", `{"n":"NA"}`, `{"n":"1"}`, `column "n" is stored as text`},
 		"thousands":    {"a;n\nx;1\n", "y;1.200\n", one, "", "may separate thousands"},
+		"units":        {"a,n\nm,s\n", "1,2\n", `{"a":"m","n":"s"}`, "", `line 2: "m,s" has words`},
 		"late table":   {"a\nb\n", "c;d\n", `{"a":"b"}`, "", "line 3 has a delimiter"},
 	} {
 		synctest.Test(t, func(t *testing.T) {

@@ -19,7 +19,6 @@ type survey struct {
 	yearMayLead bool     // dates such as 21-Sep-25 vary as if the year came first
 	orders      []order  // the orders of day, month and year that fit every date; nil if no date needed one
 	backslashes bool     // quotes in CSV are escaped with a backslash
-	units       unitRows
 	notes       []string
 }
 
@@ -115,24 +114,20 @@ func (s *surveyor) eachRow(visit func(Row) bool) error {
 
 func (s *surveyor) surveyCSV() error {
 	r, err := s.scanCSV()
-	if r != nil && (r.misquoted || (err != nil && r.rows.escapedQuote)) {
-		s.opt.survey.backslashes = true
-		if escaped, escapedErr := s.scanCSV(); escapedErr == nil && !escaped.noted.literal {
-			r, err = escaped, nil
-			s.notef(`a backslash in quotes is read as an escape, as in \" and \\, because the quotes do not pair up otherwise`)
-		} else {
-			s.opt.survey.backslashes = false
+	retry := func(dialect *bool, note string) {
+		*dialect = true
+		again, againErr := s.scanCSV()
+		if *dialect = againErr == nil && !again.noted.literal; *dialect {
+			r, err = again, nil
+			s.notef("%s", note)
 		}
+	}
+	if r != nil && (r.misquoted || (err != nil && r.rows.escapedQuote)) {
+		retry(&s.opt.survey.backslashes, `a backslash in quotes is read as an escape, as in \" and \\, because the quotes do not pair up otherwise`)
 	}
 	// In the registered format for tab-separated values, a quote is an ordinary character. Spreadsheets quote as in CSV.
 	if r != nil && r.layout.delimiter == '\t' && (r.merged || (errors.Is(err, errQuote) && !s.partial)) {
-		s.opt.NoQuotes = true
-		if plain, plainErr := s.scanCSV(); plainErr == nil {
-			r, err = plain, nil
-			s.notef("quotes are stored as ordinary characters, because they do not pair up and every line is a whole row")
-		} else {
-			s.opt.NoQuotes = false
-		}
+		retry(&s.opt.NoQuotes, "quotes are stored as ordinary characters, because they do not pair up and every line is a whole row")
 	}
 	if r == nil {
 		return err
@@ -153,10 +148,8 @@ func (s *surveyor) surveyCSV() error {
 	return err
 }
 
-// chooseTypes decides each column's type. Those that a row of units makes text share one note.
+// chooseTypes decides each column's type.
 func (s *surveyor) chooseTypes(r *csvReader) {
-	s.opt.survey.units = r.units
-
 	// One file has one decimal sign, so a fraction in any column of numbers settles the others. The
 	// first column does not count, since it often numbers the rows as 1.1, 1.2 and so on.
 	hasFraction := slices.ContainsFunc(r.columns[min(1, len(r.columns)):], func(c column) bool {
@@ -164,11 +157,10 @@ func (s *surveyor) chooseTypes(r *csvReader) {
 		return kind == numberType && c.hasFraction
 	})
 
-	var withUnits []column
 	for _, c := range r.columns {
 		c.hasFraction = c.hasFraction || hasFraction
 		kind, note := c.decide(&s.opt)
-		c.kind, c.isText = kind, c.holdsText(&r.units)
+		c.kind, c.isText = kind, c.invalid.line > 0 && c.tally.isText()
 		c.noted = note != "" && !c.forced
 		s.opt.survey.columns = append(s.opt.survey.columns, c)
 
@@ -176,19 +168,9 @@ func (s *surveyor) chooseTypes(r *csvReader) {
 		case note == "" && !c.forced && quantity.MatchString(c.first[other].text):
 			s.notef("column %q is stored as text, because line %d has %.40q; for numbers, export it "+
 				"without units or separators", c.name, c.first[other].line, c.first[other].text)
-		case note == "" || c.forced || c.isText:
-		case r.units.contains(c.invalid.line):
-			withUnits = append(withUnits, c)
-		default:
+		case c.noted && !c.isText:
 			s.notef("%s", note)
 		}
-	}
-
-	if len(withUnits) > 0 {
-		cause := withUnits[0].invalid
-		s.notef("the numbers in %.400s are stored as text, because line %d has %.40q; "+
-			"%s; otherwise correct or empty such fields", quoteAll(columnNames(withUnits)),
-			cause.line, cause.text, r.units.advice(r.columns, &s.opt))
 	}
 }
 
@@ -207,7 +189,6 @@ func (s *surveyor) scanCSV() (*csvReader, error) {
 		if err != nil {
 			return r, s.opt.explain(err)
 		}
-		r.units.observe(cells, r.row.line)
 		for i := range r.columns {
 			r.columns[i].observe(cells[i], r.row.line, &s.opt)
 		}

@@ -186,11 +186,7 @@ func TestSurveyCanBeInterrupted(t *testing.T) {
 
 // The tests of logbook produce follow each piece of advice, with the build tag exhaustive.
 func TestAdviceNamesTheOptions(t *testing.T) {
-	_, notes, err := readFile(t, "a,b\nm,s\n1,2\n", Options{})
-	require.NoError(t, err)
-	assert.Contains(t, notes, `LoadOptions.HeaderLine = 2 and LoadOptions.Columns = []string{"a", "b"}`)
-
-	_, _, err = readFile(t, `{"ts": {"$date": "2022-05-01T10:00:00Z"}}`, Options{Time: "ts"})
+	_, _, err := readFile(t, `{"ts": {"$date": "2022-05-01T10:00:00Z"}}`, Options{Time: "ts"})
 	assert.ErrorContains(t, err, `LoadOptions.Time = "ts.$date"`)
 
 	now := func() time.Time { return time.Date(2024, 1, 1, 0, 0, 0, 0, time.UTC) }
@@ -201,10 +197,8 @@ func TestAdviceNamesTheOptions(t *testing.T) {
 
 func TestAdviceAboutUnitsSkipsNoRecord(t *testing.T) {
 	opt := Options{File: "a.csv", Numbers: "comma", Names: map[string]string{"Columns": "--columns"}}
-	_, notes, err := readFile(t, "site;level\n-;m\nA;1,5\nB;2\n", opt)
-	require.NoError(t, err)
-	assert.Contains(t, notes, "if line 2 holds units")
-	assert.Contains(t, notes, "load a.csv alone")
+	_, _, err := readFile(t, "site;level\n-;m\nA;1,5\nB;2\n", opt)
+	assert.ErrorContains(t, err, "if it holds units, load a.csv alone")
 }
 
 func TestAdviceForFourDigitsOffersAUnit(t *testing.T) {

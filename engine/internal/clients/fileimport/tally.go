@@ -13,12 +13,11 @@ type tally struct {
 	numbers   int64 // in any notation, such as 007, 1,5 or $12
 	words     int64 // all other cells
 	firstWord string
-	varied    bool  // some word differs from the first
-	lastLine  int64 // of the last word
+	varied    bool // some word differs from the first
 }
 
 // addOther counts a cell that is neither blank nor a JSON number.
-func (t *tally) addOther(cell string, line int64) {
+func (t *tally) addOther(cell string) {
 	switch {
 	case startsWord(cell):
 	case isMissing(cell):
@@ -33,7 +32,6 @@ func (t *tally) addOther(cell string, line int64) {
 	}
 	t.words++
 	t.varied = t.varied || cell != t.firstWord
-	t.lastLine = line
 }
 
 // isText reports whether the words outnumber the numbers. One word that is repeated among many

@@ -55,13 +55,3 @@ func TestNumbersWithAFewWordsKeepTheirNote(t *testing.T) {
 		assert.Contains(t, notes, advice, cells)
 	}
 }
-
-func TestAdviceAboutUnitsLeavesOutText(t *testing.T) {
-	_, notes, err := readFile(t, "title,length\nname,min\n1984,113\nHeat,170\nUp,96\n", Options{})
-	require.NoError(t, err)
-	assert.Contains(t, notes, `the numbers in "length" are stored as text`)
-
-	_, notes, err = readFile(t, "a,b\nm,°C\nSmp,Avg\n2,1.5\n", Options{})
-	require.NoError(t, err)
-	assert.Contains(t, notes, "if lines 2 and 3 hold units")
-}

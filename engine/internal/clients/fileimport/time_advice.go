@@ -28,10 +28,7 @@ func fittingLayouts(s, earlier string) (found []string) {
 	}
 
 	for _, o := range allOrders {
-		add(orderLayouts[o], " ("+o.String()+")")
-	}
-	for _, o := range []order{dayFirst, yearFirst} {
-		add(namedLayouts(o), " ("+o.String()+")")
+		add(slices.Concat(orderLayouts[o], namedLayouts[o]), " ("+o.String()+")")
 	}
 	add(slices.Concat(layouts, compactLayouts), "")
 	return found
@@ -105,8 +102,8 @@ func formatAdvice(s, first string, opt *Options) string {
 	case first != "":
 		return fmt.Sprintf("write a valid time like the first timestamp, %.60q", first)
 	case unitName(s) != "":
-		return fmt.Sprintf("fix it, or set %s to %s if it is a Unix time, and otherwise to %s",
-			option, unitName(s), suggestLayouts(s, first))
+		return fmt.Sprintf("fix it, or set %s to %s, or to %s if it is a Unix time",
+			option, suggestLayouts(s, first), unitName(s))
 	case isNumber(s) && (!fits || len(s) == len("2006")): // a count can look like a year
 		advice := fmt.Sprintf("set %s to s, ms, us or ns since 1970, or to %s",
 			option, suggestLayouts(s, first))
@@ -118,15 +115,6 @@ func formatAdvice(s, first string, opt *Options) string {
 		return fmt.Sprintf("set %s to %s", option, suggestLayouts(s, first))
 	}
 	return fmt.Sprintf("fix it or, if it has a year, set %s to %s", option, suggestLayouts(s, first))
-}
-
-// missingDayAdvice says what to do about a date such as 31-Sep-21.
-func missingDayAdvice(s, first string, opt *Options) string {
-	if len(fittingLayouts(s, first)) == 0 {
-		return "fix it"
-	}
-	return fmt.Sprintf("fix it or, if every date starts with the year, set %s to %s",
-		opt.name("TimeFormat"), suggestLayouts(s, first))
 }
 
 var endsInOffset = regexp.MustCompile(`(Z|:[\d.,]+ ?[-+][\d:]+)$`)

@@ -55,9 +55,6 @@ func (r *Reader) explainTime(object []byte, err error) error {
 			}
 		}
 	}
-	if r.csv != nil {
-		return r.csv.explainUnits(err)
-	}
 
 	if isFirst && value[0] == '{' {
 		if path := findTime(value, r.opt.Time); path != "" {

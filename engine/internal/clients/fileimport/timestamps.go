@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -54,7 +55,7 @@ type timeParser struct {
 	firstSlot   timeSlot                    // the first timestamp, if it could be a slot
 	hasOffsets  bool                        // some timestamp cannot be a slot
 	lastZone    struct{ text, zone string } // the argument and the result of the last readZone
-	noted       struct{ order, century, future, skipped bool }
+	noted       struct{ order, century, future bool }
 }
 
 // parse returns the time that s stands for. line is for notes.
@@ -222,8 +223,13 @@ func (p *timeParser) parseNamedDate(s string, line int64) (time.Time, error) {
 	wall, exists := d.wall()
 	switch {
 	case !exists:
+		advice := "fix it"
+		if len(fittingLayouts(s, p.first)) > 0 {
+			advice += fmt.Sprintf(" or, if every date starts with the year, set %s to %s",
+				p.opt.name("TimeFormat"), suggestLayouts(s, p.first))
+		}
 		return wall, fmt.Errorf("%.60q is not a valid time, because %s %d has no day %d; %s",
-			s, d.month, d.year, d.day, missingDayAdvice(s, p.first, p.opt))
+			s, d.month, d.year, d.day, advice)
 	case d.reversible && p.opt.survey.yearMayLead:
 		return wall, fmt.Errorf("%.60q is ambiguous, and no other row settles the order; "+
 			"write the years with four digits, or set %s to %s",
@@ -265,14 +271,18 @@ func detectUnit(timestamp float64) time.Duration {
 	return 0
 }
 
+// compactHour matches digits that start like 2023063022 or 23063022.
+var compactHour = regexp.MustCompile(`^(19|20)?\d\d(0[1-9]|1[0-2])([0-2]\d|3[01])([01]\d|2[0-3])`)
+
 // parseEpoch parses a Unix timestamp. If unit is 0, it detects the unit.
 func (p *timeParser) parseEpoch(s string, unit time.Duration) (time.Time, error) {
 	f, err := strconv.ParseFloat(s, 64)
 	if err != nil || !isNumber(s) {
 		return time.Time{}, fmt.Errorf("the Unix timestamp %.60q is not a number", s)
 	}
+	mayBeHour := unit == 0 && p.first == "" && compactHour.MatchString(s)
 	unit = cmp.Or(unit, detectUnit(f))
-	if unit == 0 {
+	if unit == 0 || (mayBeHour && f*unit.Seconds() > float64(p.opt.started.AddDate(0, 0, 1).Unix())) {
 		return time.Time{}, fmt.Errorf("ambiguous timestamp %.60s; %s", s, formatAdvice(s, p.first, p.opt))
 	}
 	if math.Abs(f*float64(unit)) >= math.MaxInt64 {

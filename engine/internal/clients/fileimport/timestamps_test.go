@@ -143,3 +143,17 @@ func TestFutureTimesGetANote(t *testing.T) {
 			`if that is wrong, set LoadOptions.TimeFormat to the Go layout "2006010215"`+"\n", notes)
 	})
 }
+
+func TestHourIsNotTakenForAFutureUnixTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) { // the year is 2000
+		for _, hour := range []string{"2023063022", "1999123100", "2306302200", "2306302200000"} {
+			_, _, err := readTimes(t, Options{}, hour)
+			assert.ErrorContains(t, err, "ambiguous timestamp", hour)
+		}
+
+		_, _, err := readTimes(t, Options{TimeFormat: "s"}, "2023063022")
+		assert.NoError(t, err)
+		_, _, err = readTimes(t, Options{}, "2000000000")
+		assert.NoError(t, err)
+	})
+}

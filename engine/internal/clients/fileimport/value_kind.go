@@ -2,6 +2,7 @@ package fileimport
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -11,6 +12,12 @@ var datePrefix = regexp.MustCompile(`^\d{1,4}[-/.]\d\d?[-/.]\d{1,4}`)
 func looksLikeData(cell string) bool {
 	cell = strings.TrimSpace(cell)
 	return isNumber(cell) || datePrefix.MatchString(cell)
+}
+
+// isFigure reports whether a cell is a number in any notation, a date or a clock.
+func isFigure(cell string) bool {
+	cell = strings.TrimSpace(cell)
+	return isFormattedNumber(cell) || startsWithClock(cell) || valueKind(cell) == "<date>"
 }
 
 var (
@@ -53,6 +60,9 @@ func valueKind(cell string) string {
 	return kind
 }
 
+// isValue reports whether a cell is unlikely to be a name.
+func isValue(cell string) bool { return isValueKind(valueKind(cell)) }
+
 // isValueKind reports whether cells of a kind are unlikely to be names.
 func isValueKind(kind string) bool { return kind != "" && !isLetter(kind[0]) && kind[0] < 0x80 }
 
@@ -61,7 +71,7 @@ func mostly(rows []sampleRow, column int, test func(cell string) bool) bool {
 	lead := 0
 	for _, row := range rows {
 		switch {
-		case column >= len(row.cells) || isEmpty(row.cells[column]):
+		case isEmpty(row.cell(column)):
 		case test(row.cells[column]):
 			lead++
 		default:
@@ -71,12 +81,20 @@ func mostly(rows []sampleRow, column int, test func(cell string) bool) bool {
 	return lead > 0
 }
 
+// countInColumn returns how often each value occurs in a column.
+func countInColumn(rows []sampleRow, column int) map[string]int {
+	counts := map[string]int{}
+	for _, row := range rows {
+		counts[row.cell(column)]++
+	}
+	return counts
+}
+
 // isEmpty reports whether a cell is blank, or one of missingValues.
 func isEmpty(cell string) bool { return strings.TrimSpace(cell) == "" || isMissing(cell) }
 
 // namesValues reports whether a table's first row has a word above numbers, dates or the like.
 func namesValues(table []sampleRow) bool {
-	isValue := func(cell string) bool { return isValueKind(valueKind(cell)) }
 	for i, cell := range table[0].cells {
 		if !isEmpty(cell) && !isValue(cell) && mostly(table[1:], i, isValue) {
 			return true
@@ -86,16 +104,24 @@ func namesValues(table []sampleRow) bool {
 }
 
 // findValue returns the index of a cell in a table's first row that looks like the cells below it,
-// or -1. A header may have clocks, dates or codes too, but above cells of another kind.
+// or -1. A header may have clocks, dates or codes too, but above cells of another kind. A word
+// looks like them if it recurs among few others, as a label does.
 func findValue(table []sampleRow) int {
 	if len(table) == 0 {
 		return -1
 	}
 
+	hasNames := namesValues(table)
+	rows := slices.DeleteFunc(slices.Clone(table[1:]), func(row sampleRow) bool {
+		return len(row.cells) > 1 && slices.Equal(row.cells, table[0].cells) // a repeated header
+	})
 	for i, cell := range table[0].cells {
 		kind := valueKind(cell)
-		if kind == "" || (!isValueKind(kind) && namesValues(table)) {
+		if isEmpty(cell) || (hasNames && !isValueKind(kind)) {
 			continue
+		}
+		if counts := countInColumn(rows, i); counts[cell] > 1 && 2*len(counts) <= len(table) {
+			return i
 		}
 		if len(table) == 1 && isValueKind(kind) && !strings.Contains(kind, "9a") {
 			return i
@@ -105,7 +131,7 @@ func findValue(table []sampleRow) int {
 		isAlike := func(below string) bool {
 			return valueKind(below) == kind && (!isOrdinal || len(below) == len(cell))
 		}
-		if mostly(table[1:], i, isAlike) {
+		if kind != "" && mostly(table[1:], i, isAlike) {
 			return i
 		}
 	}
