@@ -64,6 +64,7 @@ func execute(ctx context.Context, root *cobra.Command, args []string, stdout io.
 	out := &output{w: stdout}
 	root.SetOut(out)
 	rejectUnknownHelp(root)
+	showBooleanFlagsPlainly(root)
 
 	args = expandBooleanFlags(root, args)
 	if err := checkSingleHyphen(root, args); err != nil {
