@@ -66,6 +66,82 @@ func TestResetOfOnePartitionInABrowser(t *testing.T) {
 		await see("Enter the topic whose partition 1 you want to reset.");`)
 }
 
+func TestStalePreviewOfAnotherPartitionInABrowser(t *testing.T) {
+	s := startSite(t, 1, nil, nil)
+	commit := func(topic string, partition int, offset int64) func() {
+		return func() {
+			at := wire.CommitOffset{Topic: topic, Partition: partition, Offset: offset}
+			require.NoError(t, s.client.ResetOffsets(t.Context(), "g", at))
+		}
+	}
+	for _, name := range []string{"t", "u"} {
+		s.createTopic(name, 2)
+		s.fill(name, 0, "value", 10)
+		s.fill(name, 1, "value", 10)
+	}
+	commit("t", 0, 10)()
+	commit("t", 1, 0)()
+
+	s.steps = map[string]func(){"partition": commit("t", 1, 5), "topic": commit("u", 0, 5)}
+	runInBrowser(t, s, "#/groups/g", `
+		await press("Reset offsets…");
+		await fill("Reset to", "offset");
+		await fill("Offset", "1.5");
+		await fill("Reset to", "earliest");
+		for (const [change, button] of [["partition", "Reset 1 partition"], ["topic", "Reset 2 partitions"]]) {
+			await press("Preview");
+			await see(button);
+			await step(change);
+			await press(button);
+			await see("nothing was changed");
+		}
+
+		await fill("Reset to", "offset");
+		await fill("Offset", "-1");
+		await press("Preview");
+		await press("Reset 4 partitions");
+		await see("lag 4");`)
+}
+
+func TestConflictingSettingsInABrowser(t *testing.T) {
+	s := startSite(t, 1, nil, nil)
+	runInBrowser(t, s, "#/topics", `
+		await press("Create a topic…");
+		await fill("Name", "t");
+		document.querySelector("dialog").style.maxHeight = "400px";
+		await fill("Retention", "3600000");
+		await fill("Cleanup policy", "compact");
+		for (const [settings, error] of [
+			["retention.ms=90d", "the menu Retention sets it too"],
+			["cleanup.policy=delete", "the menu Cleanup policy sets it too"],
+			["segment.ms=1d\nsegment.ms=2d", "another line sets it too"],
+			["segment.ms=1y", "the unit must be ms, s, m, h, d or w"],
+		]) {
+			await fill("Other settings", settings);
+			await press("Create");
+			await see(error);
+			const message = document.querySelector("dialog .error"), {x, y} = message.getBoundingClientRect();
+			check(document.elementFromPoint(x + 5, y + 5) === message, "a message that nothing covers");
+		}
+
+		await fill("Retention", "");
+		await fill("Other settings", "retention.ms=90d");
+		await press("Create");
+		await see("No records.");`)
+	assert.Equal(t, "7776000000", get[detail](s, "/api/v1/topics/t/details").Settings["retention.ms"])
+}
+
+func TestDeleteDialogCountsInABrowser(t *testing.T) {
+	s := startSite(t, 1, nil, nil)
+	s.createTopic("t", 1)
+	s.steps = map[string]func(){"fill": func() { s.fill("t", 0, "value", 500) }}
+	runInBrowser(t, s, "#/topics/t", `
+		await press("Delete…");
+		await see("This deletes 0 records in 1 partition");
+		await step("fill");
+		await see("This deletes 500 records");`)
+}
+
 func TestSettingsInABrowser(t *testing.T) {
 	s := startSite(t, 1, nil, nil)
 	s.createTopic("t", 1)

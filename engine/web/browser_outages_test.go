@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"slices"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -73,12 +74,21 @@ func TestLeaderlessPartitionsInABrowser(t *testing.T) {
 	s := startSite(t, 3, nil, nil)
 	topic, err := s.client.CreateTopic(t.Context(), wire.CreateTopic{Name: "t", Partitions: 3, Replication: 1})
 	require.NoError(t, err)
-	s.fill("t", slices.IndexFunc(topic.Partitions, func(p wire.Partition) bool { return p.Leader == 3 }), "value", 2)
+	lost := slices.IndexFunc(topic.Partitions, func(p wire.Partition) bool { return p.Leader == 3 })
+	s.fill("t", lost, "value", 2)
 	require.NoError(t, s.cluster.Stop(3))
 
 	s.steps = map[string]func(){"restart": func() { require.NoError(t, s.cluster.Restart(3)) }}
 	runInBrowser(t, s, "#/topics/t/records", `
 		await see("no leader");
+		await press("Produce a record…");
+		await fill("Partition", "`+strconv.Itoa(lost)+`");
+		await press("Produce");
+		await press("Close");
+		await see("has no leader, so the record was not stored");
+		check(!document.body.innerText.includes("may have been stored"), "no doubt");
+		await press("Cancel");
+
 		await step("restart");
 		await see("2 records; end of results.");`)
 }

@@ -2,6 +2,7 @@ package web_test
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 	"net/url"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -69,10 +71,10 @@ try {
 fetch("/result", {method: "POST", body: JSON.stringify({failure, page: document.documentElement.outerHTML})});
 `
 
-// findBrowser returns the program that CHROMIUM names, or else an installed browser. Chrome comes
+// findBrowser returns the program that FIREFOX or CHROMIUM names, or else an installed browser. Chrome comes
 // first, because Ubuntu denies a sandbox to the Chromium on GitHub's runners.
 func findBrowser(t *testing.T) string {
-	if chosen := os.Getenv("CHROMIUM"); chosen != "" {
+	if chosen := cmp.Or(os.Getenv("FIREFOX"), os.Getenv("CHROMIUM")); chosen != "" {
 		return chosen
 	}
 	for _, name := range []string{"google-chrome", "chromium", "chromium-browser", "chrome"} {
@@ -84,7 +86,26 @@ func findBrowser(t *testing.T) string {
 	return ""
 }
 
-// runInBrowser opens a path in Chromium, runs the script there, and returns the resulting HTML.
+// browserOptions returns the arguments for a headless browser that reaches no other machine.
+func browserOptions(t *testing.T, profile string) []string {
+	if os.Getenv("FIREFOX") != "" {
+		const preferences = `user_pref("network.dns.disabled", true);`
+		require.NoError(t, os.WriteFile(filepath.Join(profile, "user.js"), []byte(preferences), 0o600))
+		return []string{"--headless", "--no-remote", "--profile", profile}
+	}
+
+	args := []string{
+		"--headless=new", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking", "--disable-component-update", "--disable-sync",
+		"--window-size=1280,900", "--user-data-dir=" + profile,
+	}
+	if os.Geteuid() == 0 {
+		// Chromium refuses to run as root with its sandbox enabled.
+		args = append(args, "--no-sandbox")
+	}
+	return args
+}
+
+// runInBrowser opens a path in a browser, runs the script there, and returns the resulting HTML.
 func runInBrowser(t *testing.T, s *site, path, script string) string {
 	browser := findBrowser(t)
 	target, err := url.Parse(s.base)
@@ -139,14 +160,7 @@ func runInBrowser(t *testing.T, s *site, path, script string) string {
 	profile, err := os.MkdirTemp("", "logbook-browser-")
 	require.NoError(t, err)
 	defer os.RemoveAll(profile)
-	args := []string{
-		"--headless=new", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking", "--disable-component-update", "--disable-sync",
-		"--window-size=1280,900", "--user-data-dir=" + profile, srv.URL + "/" + path,
-	}
-	if os.Geteuid() == 0 {
-		// Chromium refuses to run as root with its sandbox enabled.
-		args = append([]string{"--no-sandbox"}, args...)
-	}
+	args := append(browserOptions(t, profile), srv.URL+"/"+path)
 	ctx, stop := context.WithTimeout(t.Context(), 3*time.Minute)
 	defer stop()
 	var output bytes.Buffer

@@ -14,8 +14,11 @@ import (
 
 	"logbook/engine/client"
 	"logbook/engine/internal/clients/query"
+	"logbook/engine/internal/stall"
+	"logbook/engine/replica"
 	"logbook/engine/service"
 	"logbook/engine/stream"
+	"logbook/engine/topic"
 	"logbook/engine/wire"
 )
 
@@ -132,7 +135,7 @@ type page struct {
 	Records []shown  `json:"records" doc:"merged by timestamp, in offset order within a partition"`
 	Next    string   `json:"next" doc:"cursor for the next page; pass it as at"`
 	More    bool     `json:"more" doc:"more records remain to be scanned"`
-	Scanned int64    `json:"scanned" doc:"number of records scanned"`
+	Scanned int64    `json:"scanned" doc:"number of records between the start of this page and that of the next"`
 	Notes   []string `json:"notes,omitempty" doc:"what the result may leave out, such as the records behind an open transaction; a count is for this page"`
 
 	Recreated bool `json:"recreated,omitempty" doc:"the cursor is from a deleted topic, so this page starts the new one"`
@@ -162,7 +165,7 @@ func (a *api) readPage(ctx context.Context, c *client.Client, q recordsQuery, de
 		}
 
 		out.Next, out.More, out.Recreated = s.cursor().String(), s.More(), s.recreated
-		out.Scanned += s.Scanned
+		out.Scanned += s.Passed()
 		problems := s.settle() + len(s.skipped)
 		isDone := len(out.Records)+problems > 0 || out.More || s.Backward || !time.Now().Before(until)
 		if isDone || !a.awaitRecords(ctx, s, time.Until(until)) {
@@ -320,21 +323,57 @@ func (a *api) store(ctx context.Context, c *client.Client, q *produceQuery) (wir
 		}
 		r.Headers = append(r.Headers, wire.Header{Key: h.Name, Value: value})
 	}
-	partition := client.AnyPartition
-	if b.Partition != nil {
-		partition = *b.Partition
+	partition, err := a.choosePartition(ctx, c, b.Topic, b.Partition, r.Key)
+	if err != nil {
+		return wire.ProduceReply{}, err
 	}
-	if partition == client.AnyPartition && r.Key == nil {
-		t, err := c.Topic(ctx, b.Topic)
-		if err != nil {
-			return wire.ProduceReply{}, err
-		}
-		// Choose the round-robin partition here, not in the client. Each HTTP request gets a new client, which does not know
-		// which partition was used last.
-		partition = a.roundRobin.Take(b.Topic, len(t.Partitions))
+	if err := a.awaitLeader(ctx, stream.Partition{Topic: b.Topic, ID: partition}); err != nil {
+		return wire.ProduceReply{}, err
 	}
+
 	at, err := c.Produce(ctx, b.Topic, partition, "", r)
 	return wire.ProduceReply{Partition: at.Partition, Offset: at.Offset, Timestamp: at.Timestamp.UnixMilli()}, err
+}
+
+// choosePartition returns the given partition, or else the one for a key. The round-robin state is
+// here, because each HTTP request gets a new client.
+func (a *api) choosePartition(ctx context.Context, c *client.Client, name string, given *int, key []byte) (int, error) {
+	if given != nil {
+		return *given, nil
+	}
+	t, err := c.Topic(ctx, name)
+	if err != nil {
+		return 0, err
+	}
+	if key == nil {
+		return a.roundRobin.Take(name, len(t.Partitions)), nil
+	}
+
+	partitioner, err := topic.PartitionerByName(t.Partitioner)
+	if err != nil {
+		return 0, err
+	}
+	return partitioner.Partition(key, len(t.Partitions)), nil
+}
+
+// awaitLeader refuses a record for a partition that stays without a leader. Once the record has
+// been sent, a failure no longer proves that it was not stored.
+func (a *api) awaitLeader(ctx context.Context, p stream.Partition) error {
+	ctx, cancel := stall.WithTimeout(ctx, retryTimeout)
+	defer cancel()
+	for {
+		assignment, exists := a.b.Service().Image().Assignment(p)
+		if !exists || assignment.Leader != replica.None {
+			return nil
+		}
+
+		select {
+		case <-time.After(topicCheckInterval):
+		case <-ctx.Done():
+			err := huma.Error503ServiceUnavailable(fmt.Sprintf("%v has no leader, so the record was not stored; try again", p))
+			return huma.ErrorWithHeaders(err, http.Header{"Retry-After": {"3"}})
+		}
+	}
 }
 
 func recordRoutes(h huma.API, a *api) {

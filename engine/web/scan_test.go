@@ -122,3 +122,26 @@ func TestCursorFollowsTheTopic(t *testing.T) {
 	last.Next = "0:20"
 	assert.Contains(t, next("20000").Notes[0], "t/0 now ends at offset 8, although it was read up to 20")
 }
+
+func TestPagesScanEachRecordOnce(t *testing.T) {
+	s := startSite(t, 1, nil, nil)
+	s.createTopic("t", 3)
+	for partition := range 3 {
+		var records []wire.Record
+		for i := range 400 {
+			records = append(records, recordAt(int64(1+i*(partition+1)), fmt.Sprint(i%(3+partition)), "v"))
+		}
+		s.produce("t", partition, records...)
+	}
+
+	for _, order := range []string{"newest", "oldest"} {
+		for _, key := range []string{"", "0", "4", "none"} {
+			var scanned int64
+			for p := (page{More: true}); p.More; {
+				p = get[page](s, "/api/v1/records", "topic", "t", "order", order, "key", key, "at", p.Next)
+				scanned += p.Scanned
+			}
+			assert.EqualValues(t, 1200, scanned, "order %s, key %q", order, key)
+		}
+	}
+}

@@ -5,7 +5,9 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -34,8 +36,28 @@ type settingPreview struct {
 	Deletes string `json:"deletes,omitempty" doc:"set if the change may delete stored records now; says which"`
 }
 
+// numberWithUnit matches a value such as 1y, which quantity.Setting has not converted.
+var numberWithUnit = regexp.MustCompile(`^\s*\d.*\pL`)
+
+// expandUnit converts a setting such as 7d to the plain number that brokers take.
+func expandUnit(name, typed string) (string, error) {
+	value := quantity.Setting(name, typed)
+	for suffix, units := range map[string]string{
+		".ms":    "ms, s, m, h, d or w, as in 365d",
+		".bytes": "kB, MB, GB, TB, KiB, MiB, GiB or TiB, as in 64MiB",
+	} {
+		if strings.HasSuffix(name, suffix) && numberWithUnit.MatchString(value) {
+			return "", huma.Error400BadRequest(fmt.Sprintf("invalid setting %s=%q: the unit must be %s", name, typed, units))
+		}
+	}
+	return value, nil
+}
+
 func (a *api) previewSetting(ctx context.Context, c *client.Client, q *previewQuery) (settingPreview, error) {
-	value := quantity.Setting(q.Setting, q.Value)
+	value, err := expandUnit(q.Setting, q.Value)
+	if err != nil && !q.Reset {
+		return settingPreview{}, err
+	}
 	change := wire.AlterTopic{Name: q.Name, Settings: map[string]*string{q.Setting: &value}}
 	if q.Reset {
 		change.Settings[q.Setting] = nil

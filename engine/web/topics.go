@@ -11,7 +11,6 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"logbook/engine/client"
-	"logbook/engine/internal/quantity"
 	"logbook/engine/internal/stall"
 	"logbook/engine/metadata"
 	"logbook/engine/service"
@@ -283,7 +282,11 @@ func topicRoutes(h huma.API, a *api) {
 				return wire.Topic{}, err
 			}
 			for name, value := range q.Body.Settings {
-				q.Body.Settings[name] = quantity.Setting(name, value)
+				plain, err := expandUnit(name, value)
+				if err != nil {
+					return wire.Topic{}, err
+				}
+				q.Body.Settings[name] = plain
 			}
 			return c.CreateTopic(ctx, q.Body)
 		})
@@ -297,9 +300,14 @@ func topicRoutes(h huma.API, a *api) {
 				return none{}, err
 			}
 			for name, value := range change.Settings {
-				if value != nil {
-					change.Settings[name] = new(quantity.Setting(name, *value))
+				if value == nil {
+					continue
 				}
+				plain, err := expandUnit(name, *value)
+				if err != nil {
+					return none{}, err
+				}
+				change.Settings[name] = &plain
 			}
 			return none{}, c.AlterTopic(ctx, change)
 		})

@@ -44,7 +44,8 @@ func ParsePosition(s string, now time.Time) (Position, error) {
 	if utc := AddUTCZone(typed); utc != "" {
 		return Position{}, fmt.Errorf("%q has no time zone; write %s for UTC, or add an offset: %s+01:00", s, utc, strings.TrimSuffix(utc, "Z"))
 	}
-	return Position{}, fmt.Errorf("%q is neither earliest, latest, an offset, nor a time like 2001-01-31T12:00:00Z or 90m (90 minutes ago)", s)
+	return Position{}, fmt.Errorf("%q is neither earliest, latest, an offset, nor a time like 2001-01-31T12:00:00Z or 90m "+
+		"(90 minutes ago; the units are ms, s, m, h, d and w)", s)
 }
 
 // LooksLikeSeconds reports whether a Unix timestamp that should be in milliseconds was probably given in seconds by mistake.

@@ -125,11 +125,14 @@ async function show() {
 // keepFresh refreshes a view until it is replaced. It pauses while the tab is hidden or text is selected. While the view's
 // topic or group does not exist, the view is only hidden, so that a tail can go on with a recreated topic.
 async function keepFresh(v, signal) {
-  const gone = el("section", {hidden: true});
-  main.append(gone);
+  const gone = el("section", {hidden: true}),
+    paused = el("div", {id: "paused", role: "status"});
+  main.append(gone, paused);
   while (!signal.aborted) {
     await sleep(v.every || 3000);
-    if (signal.aborted || document.hidden || !getSelection().isCollapsed) continue;
+    if (signal.aborted || document.hidden) continue;
+    paused.textContent = getSelection().isCollapsed ? "" : "Updates are paused while text is selected. Click anywhere to resume.";
+    if (paused.textContent) continue;
     const err = await v.refresh().then(
       () => null,
       err => err,

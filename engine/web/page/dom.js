@@ -101,6 +101,11 @@ export function field(label, input, hint) {
   return el("div", {className: "field"}, el("label", {htmlFor: input.id}, label), input, help);
 }
 
+// showField shows or hides what field returned. A hidden input is disabled, or an invalid value in it would block its form.
+export function showField(element, shown) {
+  element.hidden = element.querySelector("input").disabled = !shown;
+}
+
 export const select = (options, value, props) =>
   el(
     "select",
@@ -110,36 +115,37 @@ export const select = (options, value, props) =>
 
 // dialog opens a modal form and calls act on submit. It stays open if act returns false or throws; a thrown error is
 // shown in the form. offer adds a second button for a step that needs confirming, which Enter in the form does not
-// press, and withdraw removes it.
-export function dialog(title, content, {ok, danger, act, wide} = {}) {
+// press, and withdraw removes it. Closing cannot stop a request, so a failure opens the dialog again, unless it is one
+// of an act that only previews.
+export function dialog(title, content, {ok, danger, act, wide, previews} = {}) {
   const message = el("div", {});
   const offered = el("span", {className: "offered"});
   const submit = el("button", {textContent: ok, className: danger ? "danger" : "primary"});
+  const cancel = button("Cancel", () => box.close());
   const form = el(
     "form",
     {},
     el("h2", {textContent: title}),
     content,
     message,
-    el(
-      "div",
-      {className: "buttons"},
-      offered,
-      button("Cancel", () => box.close()),
-      submit,
-    ),
+    el("div", {className: "buttons"}, offered, cancel, submit),
   );
   const box = el("dialog", {className: wide ? "wide" : "", "aria-label": title}, form);
   const withdraw = () => offered.replaceChildren();
   const run = async step => {
+    const changes = step !== act || !previews;
     submit.disabled = true;
+    if (changes) cancel.textContent = "Close";
     message.replaceChildren();
     withdraw();
     try {
       if ((await step()) !== false) box.close();
     } catch (err) {
       message.replaceChildren(failure(err));
+      if (changes && !box.open) open();
+      box.scrollTop = box.scrollHeight; // in a tall dialog, the buttons would cover the message
     }
+    cancel.textContent = "Cancel";
     submit.disabled = false;
   };
   // The second click of a double click on another button must not confirm.
@@ -148,8 +154,8 @@ export function dialog(title, content, {ok, danger, act, wide} = {}) {
     event.preventDefault();
     run(act);
   });
-  box.addEventListener("close", () => box.remove());
-  document.body.append(box);
-  box.showModal();
+  const open = () => document.body.appendChild(box).showModal();
+  box.addEventListener("close", () => box.open || box.remove());
+  open();
   return {box, submit, run, offer, withdraw};
 }

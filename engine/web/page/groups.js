@@ -1,5 +1,5 @@
 // Consumer groups: the list, the detail view and the offset reset dialog.
-import {button, dialog, dim, el, failure, field, groupLink, lag, link, pluralize, num, replace, select, table, toast, topicLink} from "./dom.js";
+import {button, dialog, dim, el, failure, field, groupLink, lag, link, pluralize, num, replace, select, showField, table, toast, topicLink} from "./dom.js";
 import {request} from "./request.js";
 import {chart} from "./chart.js";
 import {filtered, missingGroups} from "./topics.js";
@@ -53,13 +53,16 @@ function resetOffsets(g, done) {
   );
   const local = new Date(Date.now() - 3600000 - new Date().getTimezoneOffset() * 60000).toISOString().slice(0, 19);
   const when = el("input", {type: "datetime-local", step: 1, value: local}),
-    offset = el("input", {type: "number", min: 0, value: 0}),
+    offset = el("input", {type: "number", value: 0}),
     shift = el("input", {type: "number", value: -100});
-  const extra = {time: field("Time", when), offset: field("Offset", offset), shift: field("Records", shift, "A negative number rewinds")};
+  const extra = {time: field("Time", when), offset: field("Offset", offset, "-10 is 10 records before the end"), shift: field("Records", shift, "A negative number rewinds")};
   const preview = el("div", {"aria-live": "polite"});
   let edits = 0;
-  const apply = async offsets => {
+  // The broker checks every offset of the preview, also those that stay. A second preview finds commits in other partitions.
+  const apply = async (query, offsets) => {
     try {
+      const added = (await request("offsets", {query})).find(x => !offsets.some(o => o.topic === x.topic && o.partition === x.partition));
+      if (added) throw new Error(`The reset would now include ${added.topic}/${added.partition}; nothing was changed, so preview again.`);
       await request("offsets", {method: "POST", body: {group: g.group, offsets}});
     } finally {
       preview.replaceChildren();
@@ -77,6 +80,7 @@ function resetOffsets(g, done) {
   const {box, offer, withdraw} = dialog("Reset " + g.group, [el("div", {className: "fields"}, fields), preview], {
     ok: "Preview",
     wide: true,
+    previews: true,
     act: async () => {
       const asked = edits;
       preview.replaceChildren();
@@ -109,7 +113,7 @@ function resetOffsets(g, done) {
         ),
       );
       if (!changed.length) throw new Error("The group is already at these offsets.");
-      offer(`Reset ${pluralize(changed.length, "partition")}`, () => apply(changed));
+      offer(`Reset ${pluralize(changed.length, "partition")}`, () => apply(query, found));
       return false;
     },
   });
@@ -118,7 +122,7 @@ function resetOffsets(g, done) {
     edits++;
     preview.replaceChildren();
     withdraw();
-    for (const [name, f] of Object.entries(extra)) f.hidden = to.value !== name;
+    for (const [name, f] of Object.entries(extra)) showField(f, to.value === name);
   };
   box.querySelector(".fields").addEventListener("input", clearPreview);
   clearPreview();
@@ -140,7 +144,7 @@ export async function groupView(start, name, signal) {
     const remove = () =>
       dialog(
         `Delete group ${name}?`,
-        [el("p", {textContent: `This deletes ${pluralize(g.offsets.length, "committed offset")}. Consumers that use this name will start as a new group.`})],
+        [el("p", {textContent: "This deletes all its committed offsets. Consumers that use this name will start as a new group."})],
         {
           ok: "Delete " + name,
           danger: true,

@@ -1,5 +1,5 @@
 // The record browser: pagination, search and live tail.
-import {bytes, button, dim, el, failure, field, link, pluralize, num, replace, select, toast, time, topicLink} from "./dom.js";
+import {bytes, button, dim, el, failure, field, link, pluralize, num, replace, select, showField, toast, time, topicLink} from "./dom.js";
 import {isTemporary, request, sleep} from "./request.js";
 import {bytesOf, formats, isText, summary, viewer} from "./content.js";
 import {complete, download, saveFile} from "./download.js";
@@ -56,7 +56,7 @@ async function detail(topic, r, open, shownAs) {
         button("Save the value", () =>
           saveFile(`${topic}-${r.partition}-${r.offset}` + (!isText(r.value) ? ".bin" : isJSON(r.value.text) ? ".json" : ".txt"), [bytesOf(r.value)]),
         ),
-      button("Produce it again…", () => open(r)),
+      open && button("Produce it again…", () => open(r)),
     ),
   );
 }
@@ -70,15 +70,17 @@ function row(topic, r, produceIt, shownAs, fieldName) {
     {type: "button", className: "opener", "aria-expanded": "false", "aria-label": `Partition ${r.partition}, offset ${r.offset}`},
     r.timestamp_ms === -1 ? dim("no timestamp") : time(r.timestamp_ms),
   );
-  const toggleDetail = async () => {
+  const toggleDetail = () => {
     more.hidden = !more.hidden;
     opener.setAttribute("aria-expanded", String(!more.hidden));
-    if (more.hidden || below.firstChild) return;
-    below.append(dim("…"));
+    if (!more.hidden && !below.querySelector(".detail")) loadDetail();
+  };
+  const loadDetail = async () => {
+    below.replaceChildren(dim("…"));
     try {
       below.replaceChildren(await detail(topic, r, produceIt, shownAs));
     } catch (err) {
-      below.replaceChildren(failure(err));
+      below.replaceChildren(failure(err), button("Try again", loadDetail));
     }
   };
   const line = el(
@@ -104,7 +106,7 @@ function row(topic, r, produceIt, shownAs, fieldName) {
 
 // recordsView renders the record browser. The search parameters in state are kept in sync with the URL. update
 // takes the topic's current description, and showNew makes the list include a record that was just produced.
-export function recordsView(topic, state, signal) {
+export function recordsView(topic, state, signal, mayProduce) {
   const selected = {
     order: state.get("order") || "newest",
     from: state.get("from") || "",
@@ -114,7 +116,7 @@ export function recordsView(topic, state, signal) {
     field: state.get("field") || "",
     at: state.get("at") || "",
   };
-  const produceIt = r => produce(topic, () => showNew(), r);
+  const produceIt = mayProduce && (r => produce(topic, () => showNew(), r));
   const rows = el("tbody"),
     status = el("p", {className: "dim", role: "status"}),
     notes = el("div", {role: "status"}),
@@ -185,24 +187,33 @@ export function recordsView(topic, state, signal) {
       if (offsetField.hidden && whenField.hidden) form.requestSubmit();
     },
   });
-  const partition = select([["-1", "All partitions"]], "-1", {name: "partition"});
-  const update = current => {
+  const partition = el("select", {name: "partition"});
+  // A partition that the topic lacks stays in the menu while it is chosen, so that the menu describes the list.
+  const update = (current, chosen = partition.value) => {
     topic = current;
-    for (let i = partition.length - 1; i < topic.partitions.length; i++) partition.append(el("option", {value: i, textContent: "Partition " + i}));
+    const options = [["-1", "All partitions"], ...topic.partitions.map((_, i) => [String(i), "Partition " + i])];
+    if (!options.some(([value]) => value === chosen)) options.push([chosen, `Partition ${chosen} (does not exist)`]);
+    if (options.map(([, text]) => text).join("") !== partition.textContent) partition.replaceChildren(...select(options, chosen).children);
+    partition.value = chosen;
   };
-  update(topic);
-  partition.value = selected.partition;
-  const offset = el("input", {type: "number", min: 0, step: 1, value: selected.order === "offset" ? selected.from : "0", inputMode: "numeric"});
-  const local = ms => new Date(ms - new Date(ms).getTimezoneOffset() * 60000).toISOString().slice(0, 19);
-  const when = el("input", {type: "datetime-local", step: 1, value: local((selected.order === "time" && Date.parse(selected.from)) || Date.now() - 3600000)});
+  update(topic, selected.partition);
+  const offset = el("input", {type: "number", step: 1, required: true, value: selected.order === "offset" ? selected.from : "0"});
+  // A time from the URL stays as it is until it is edited: a local time can name two instants, and an age has none.
+  const from = (selected.order === "time" && selected.from) || new Date(1000 * Math.floor(Date.now() / 1000 - 3600)).toISOString();
+  const instant = /^\d{4}-\d\d-\d\dT.*(Z|[-+]\d\d:\d\d)$/.test(from) && !isNaN(Date.parse(from)) && new Date(from);
+  const when = instant
+    ? el("input", {type: "datetime-local", step: 1, required: true, value: time(instant).slice(0, 19).replace(" ", "T")})
+    : el("input", {required: true, value: from, autocomplete: "off", spellcheck: "false"});
+  const unedited = when.value;
+  const chosenTime = () => (when.value === unedited ? from : instant ? new Date(when.value).toISOString() : when.value);
   const key = el("input", {type: "search", value: selected.key, autocomplete: "off", spellcheck: "false"});
   const text = el("input", {type: "search", value: selected.text, autocomplete: "off", spellcheck: "false"});
   const condition = el("input", {type: "search", value: selected.field, placeholder: "path=value", autocomplete: "off", spellcheck: "false"});
   const offsetField = field("Offset", offset),
     whenField = field("Time", when);
   const toggleFields = () => {
-    offset.required = !(offsetField.hidden = orderMenu.value !== "offset");
-    when.required = !(whenField.hidden = orderMenu.value !== "time");
+    showField(offsetField, orderMenu.value === "offset");
+    showField(whenField, orderMenu.value === "time");
   };
   toggleFields();
   const linkTo = q => {
@@ -225,10 +236,10 @@ export function recordsView(topic, state, signal) {
           key: key.value,
           text: text.value,
           field: condition.value,
-          from: orderMenu.value === "offset" ? offset.value : orderMenu.value === "time" && when.value ? new Date(when.value).toISOString() : "",
+          from: orderMenu.value === "offset" ? offset.value : orderMenu.value === "time" ? chosenTime() : "",
         };
         Object.assign(selected, q, {at: ""});
-        history.replaceState(null, "", linkTo(selected));
+        if (location.hash !== linkTo(selected)) history.pushState(null, "", linkTo(selected));
         load();
       },
     },

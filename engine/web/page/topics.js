@@ -19,7 +19,7 @@ import {
   toast,
   topicLink,
 } from "./dom.js";
-import {request} from "./request.js";
+import {request, sleep} from "./request.js";
 import {throughput} from "./chart.js";
 import {produce} from "./produce.js";
 import {recordsView} from "./records.js";
@@ -84,13 +84,19 @@ export function topicsView(start) {
   return {view, refresh: async () => list.update((await request("summary")).topics)};
 }
 
+function addSetting(settings, name, value, source) {
+  if (Object.hasOwn(settings, name) && settings[name] !== value)
+    throw new Error(`Other settings has ${name}=${settings[name]}, but ${source} sets it too. Keep only one of them.`);
+  settings[name] = value;
+}
+
 // settingLines parses one name=value setting per line.
 function settingLines(text) {
   const out = {};
   for (const line of text.split("\n").filter(l => l.trim())) {
     const i = line.indexOf("=");
     if (i < 1) throw new Error(`The setting "${line.trim()}" has no "="; write name=value.`);
-    out[line.slice(0, i).trim()] = line.slice(i + 1).trim();
+    addSetting(out, line.slice(0, i).trim(), line.slice(i + 1).trim(), "another line");
   }
   return out;
 }
@@ -140,8 +146,8 @@ export function createTopic(start) {
       ok: "Create",
       act: async () => {
         const settings = settingLines(more.value);
-        if (cleanup.value) settings["cleanup.policy"] = cleanup.value;
-        if (days.value) settings["retention.ms"] = days.value;
+        if (cleanup.value) addSetting(settings, "cleanup.policy", cleanup.value, "the menu Cleanup policy");
+        if (days.value) addSetting(settings, "retention.ms", days.value, "the menu Retention");
         await request("topics", {
           method: "POST",
           body: {name: name.value.trim(), partitions: Number(partitions.value), replication: Number(replication.value) || undefined, settings},
@@ -153,18 +159,24 @@ export function createTopic(start) {
   );
 }
 
-function deleteTopic(topic, records) {
+// countOffsets returns the length of a topic, or -1 if a partition's is unknown.
+const countOffsets = topic =>
+  topic.partitions.some(p => p.high_watermark < 0) ? -1 : topic.partitions.reduce((n, p) => n + p.high_watermark - p.log_start, 0);
+
+function deleteTopic(topic) {
   const typed = el("input", {required: true, autocomplete: "off", spellcheck: "false"});
-  const {submit} = dialog(
+  const extent = el("b", {textContent: "all records"});
+  let records = -1;
+  const recount = async () => {
+    const now = await request("topics/" + encodeURIComponent(topic.name) + "/details").catch(() => null);
+    records = now ? countOffsets(now) : -1;
+    const text = records < 0 ? "all records" : `${pluralize(records, "record")} in ${pluralize(now.partitions.length, "partition")}`;
+    if (extent.textContent !== text) extent.textContent = text;
+  };
+  const {box, submit} = dialog(
     "Delete topic " + topic.name + "?",
     [
-      el(
-        "p",
-        {},
-        "This deletes ",
-        el("b", {textContent: records < 0 ? "records" : pluralize(records, "record")}),
-        ` in ${pluralize(topic.partitions.length, "partition")}, and the topic's committed offsets. It cannot be undone.`,
-      ),
+      el("p", {}, "This deletes ", extent, ", and the topic's committed offsets. It cannot be undone."),
       field(`Type ${topic.name} to confirm`, typed),
     ],
     {
@@ -172,6 +184,10 @@ function deleteTopic(topic, records) {
       danger: true,
       act: async () => {
         if (typed.value.trim() !== topic.name) throw new Error(`You typed "${typed.value.trim()}", but the topic is ${topic.name}.`);
+        if (records === 0) {
+          await recount();
+          if (records !== 0) throw new Error("The topic is no longer empty, so it was not deleted. Confirm again to delete it.");
+        }
         await request("topics/" + encodeURIComponent(topic.name), {method: "DELETE"});
         toast(`Deleted topic ${topic.name}.`);
         location.hash = "#/topics";
@@ -180,6 +196,8 @@ function deleteTopic(topic, records) {
   );
   submit.disabled = true;
   typed.addEventListener("input", () => (submit.disabled = typed.value.trim() !== topic.name));
+  const keepCounting = () => box.open && recount().then(() => sleep(1000).then(keepCounting));
+  keepCounting();
 }
 
 const settingSources = {broker: "set for this broker", cluster: "set for the cluster", startup: "from the broker's startup settings"};
@@ -382,21 +400,20 @@ export async function topicView(start, name, tab, state, signal) {
     line = el("div"),
     body = el("div");
   const sum = of => (topic.partitions.some(p => p.high_watermark < 0) ? -1 : topic.partitions.reduce((n, p) => n + of(p), 0));
-  const count = () => sum(p => p.high_watermark - p.log_start);
   let now = "";
   const drawFacts = () =>
     facts.replaceChildren(
       ...[
         pluralize(topic.partitions.length, "partition"),
         "replication factor " + topic.replication,
-        pluralize(count(), "offset"),
+        pluralize(countOffsets(topic), "offset"),
         bytes(sum(p => p.bytes)) + " on disk",
         now,
       ]
         .filter(t => t)
         .map(t => el("span", {textContent: t})),
     );
-  const records = tab === "records" && recordsView(topic, state, signal),
+  const records = tab === "records" && recordsView(topic, state, signal, !start.read_only && topic.may.write),
     allSettings = el("input", {type: "checkbox", id: "all-settings"});
   let drawn;
   async function drawBody() {
@@ -427,7 +444,7 @@ export async function topicView(start, name, tab, state, signal) {
       el("h1", {textContent: name}),
       !start.read_only && [
         topic.may.write && button("Produce a record…", () => produce(topic, produced), {className: "primary"}),
-        topic.may.delete && button("Delete…", () => deleteTopic(topic, count()), {className: "danger"}),
+        topic.may.delete && button("Delete…", () => deleteTopic(topic), {className: "danger"}),
       ],
     ),
     facts,

@@ -23,6 +23,7 @@ type Record struct {
 	key, value payload
 	unreadable error // why a field could not be looked for
 	reported   [problemKinds]bool
+	rank       int64 // how many records of its partition a Scan passes before it
 }
 
 // payload caches what is known about a key or value.

@@ -49,6 +49,7 @@ type Scan struct {
 type cursor struct {
 	browse.Range          // the offsets that remain to be read
 	found        []Record // matches that have been read but not returned, in the order of the scan
+	passed       int64    // the records that have been read, and are no longer in Range
 	deleted      bool     // retention removed records before they were read
 	reader       *fetcher.Reader
 
@@ -187,6 +188,8 @@ func (s *Scan) readForward(ctx context.Context, c *cursor, visit func(*Record) (
 	var r Record
 	for _, stored := range f.Records {
 		r, c.Start = NewRecord(c.Partition, stored), stored.Offset+1
+		r.rank = c.passed
+		c.passed++
 		s.Scanned++
 		match, err := s.Matcher.Match(ctx, &r)
 		if err != nil {
@@ -207,6 +210,7 @@ func (s *Scan) readForward(ctx context.Context, c *cursor, visit func(*Record) (
 func (s *Scan) fillBackward(ctx context.Context, c *cursor) error {
 	low := max(c.Start, c.End-c.window)
 	end, read, kept := low, 0, 0 // end is where the remaining offsets will end
+	var count, dropped int64     // the records of the window, and those of them below end
 	var newest time.Time
 	var r Record
 	for from := low; from < c.End; {
@@ -216,6 +220,8 @@ func (s *Scan) fillBackward(ctx context.Context, c *cursor) error {
 		}
 		for _, stored := range f.Records {
 			r, read = NewRecord(c.Partition, stored), read+stored.Size()
+			count++
+			r.rank = count
 			if r.Reread = stored.Offset >= c.lowest; !r.Reread {
 				s.Scanned++
 			}
@@ -231,6 +237,7 @@ func (s *Scan) fillBackward(ctx context.Context, c *cursor) error {
 			}
 			for len(c.found) > 0 && s.isFull(c, kept) { // drop the oldest match, and read it again later
 				end, kept = c.found[0].Offset+1, kept-c.found[0].memory()
+				dropped = c.found[0].rank
 				c.found[0], c.found = Record{}, c.found[1:]
 			}
 			kept += c.keep(&r)
@@ -238,6 +245,11 @@ func (s *Scan) fillBackward(ctx context.Context, c *cursor) error {
 		from = f.NextOffset
 	}
 	slices.Reverse(c.found)
+	for i := range c.found {
+		c.found[i].rank = c.passed + count - c.found[i].rank
+	}
+	c.passed += count - dropped
+
 	growth := int64(4)
 	if len(c.found) == 0 { // matches are rare, so small windows would only fetch the same batch repeatedly
 		growth = 64
@@ -297,6 +309,19 @@ func (s *Scan) Positions() (offsets []int64) {
 		offsets = append(offsets, s.position(c))
 	}
 	return offsets
+}
+
+// Passed returns the number of records between the scan's start and its Positions. Unlike Scanned,
+// it leaves out those that were read ahead, which a scan that continues this one reads again.
+func (s *Scan) Passed() (n int64) {
+	for _, c := range s.cursors {
+		if len(c.found) > 0 {
+			n += c.found[0].rank
+		} else {
+			n += c.passed
+		}
+	}
+	return n
 }
 
 func (s *Scan) position(c *cursor) int64 {
