@@ -98,6 +98,7 @@ type Broker struct {
 	HighWatermark int      `json:"hw"`
 	Log           []Record `json:"log,omitempty"`
 	Unsynced      int      `json:"unsynced,omitempty"` // how many records at the end of Log are not fsynced
+	Problem       string   `json:"problem,omitempty"`  // why the replica does not work
 	Removed       []Record `json:"removed,omitempty"`  // records that were truncated or lost from Log, and not fetched again
 }
 

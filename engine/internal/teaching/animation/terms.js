@@ -26,7 +26,10 @@ const glossary = [
     "The high watermark (HW) is the green line in a log. Every in-sync replica has the records before it, and consumers can read only those.",
   ],
   ["(?:leader )?epochs?", "A number that grows with each new leader. A record carries the epoch in which it was written (e0, e1), and is colored by it."],
-  ["committed offsets?(?! \\d+ holds)|bookmark", "The group's bookmark in a partition: the offset at which a consumer resumes after a crash or a rebalance."],
+  [
+    "committed offsets?(?! \\d+ (?:holds|held))|bookmark",
+    "The group's bookmark in a partition: the offset at which a consumer resumes after a crash or a rebalance.",
+  ],
   ["commit(?:s|ted)?", "A record is committed once every in-sync replica has it. A consumer commits an offset to save its place in the log."],
   ["offsets?", "A record's position in the log, counted from 0. It is the small number under the record."],
   ["lag", "The number of records after the group's committed offset."],

@@ -59,7 +59,7 @@ function roleTags(frame, b, id) {
   if (b.role === "leader") return [frame.leader === id ? tag("leads", "leader") : tag("doubt", "stale leader")];
   if (b.role === "follower") return [isr && !isr.includes(id) ? tag("doubt", "out of sync") : tag("pending", "follower")];
   if (frame.stall?.error === "UNKNOWN_TOPIC_OR_PARTITION") return [tag("doubt", "no topic")];
-  return [tag("doubt", b.isr ? "no leader" : "starting")];
+  return [tag("doubt", b.isr ? "no leader" : (b.problem ?? "starting"))];
 }
 
 /** Returns what a broker believes about the partition, where the picture does not already show it. @param {Frame} frame @param {Broker} b @param {number} id */

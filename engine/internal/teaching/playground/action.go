@@ -185,7 +185,7 @@ func (s *Session) apply(a action) error {
 		s.logEvent("write", "An administrator requests %s=%s", a.name, a.value)
 		s.changes = append(s.changes, s.stage.Configure(partition.Topic, a.name, a.value))
 	case a.to != 0:
-		s.logEvent("fault", "A %s from broker %d to broker %d is %s", a.name, a.broker, a.to, messageVerbs[a.verb].text)
+		s.logFault("A %s from broker %d to broker %d is %s", a.name, a.broker, a.to, messageVerbs[a.verb].text)
 		m := s.candidates(a)[a.n]
 		messageVerbs[a.verb].do(m)
 		s.noteWithheldRecords(m)
@@ -258,6 +258,10 @@ func (s *Session) applyToBroker(a action) {
 	case "fast":
 		b.Faults, kind = without("slow"), "repair"
 	}
-	s.logEvent(kind, brokerVerbs[a.verb].text, a.broker)
+	if kind == "fault" {
+		s.logFault(brokerVerbs[a.verb].text, a.broker)
+	} else {
+		s.logEvent(kind, brokerVerbs[a.verb].text, a.broker)
+	}
 	brokerVerbs[a.verb].do(s.stage, stage.BrokerID(a.broker))
 }

@@ -133,7 +133,8 @@ function drawNarration(past) {
   const [step, steps] = [currentStep(), run.guide ?? []];
   let position = step ? `Step ${step} of ${steps.length}` : scenario.group;
   if (!run.guide && run.moves) position = "Your own run";
-  if (scenario.moves) position = `${Math.min(run.moves, scenario.moves)} of ${scenario.moves} moves used`;
+  const used = run.movedAt?.filter((at) => at <= timeline.now).length ?? 0;
+  if (scenario.moves) position = `${Math.min(used, scenario.moves)} of ${scenario.moves} moves used`;
   setText("position", position);
   update(byId("dots"), [step, steps.length], () => steps.map((_, i) => element("i", i < step ? "reached" : "")));
   const latest = run.guide || scenario.moves || !run.moves ? undefined : past.findLast((e) => !isVerdict(e) && e.kind !== "stall");

@@ -17,7 +17,7 @@ const (
 
 // violations explains each problem that an incident's safe rule prevents. The argument is a phrase such as "Order a is".
 var violations = []struct{ problem, text string }{
-	{duplicate, "%s stored more than once, and each copy is billed: the producer retried a write that had already succeeded."},
+	{duplicate, "%s stored more than once: the producer retried a write that had already succeeded."},
 	{skipped, "%s never billed: the consumer committed its offset before the work, and did not finish."},
 	{repeated, "%s billed more than once: a consumer took too long over its batch, and lost its partition before it could commit."},
 }
@@ -74,9 +74,23 @@ func (a *app) judge() {
 	}
 	for _, v := range violations {
 		if orders := found[v.problem]; orders != nil {
-			a.s.addViolation(fmt.Sprintf(v.text, describeOrders(orders)), nil)
+			text := fmt.Sprintf(v.text, describeOrders(orders))
+			a.s.addViolation(text, func(shown *violation) {
+				if v.problem == duplicate {
+					shown.text = text + " " + a.describeCopies(orders)
+				}
+			})
 		}
 	}
+}
+
+// describeCopies says whether the customer has paid for every copy of some orders.
+func (a *app) describeCopies(orders []string) string {
+	isWaiting := func(e *entry) bool { return e.Processed == 0 && slices.Contains(orders, e.Value) }
+	if slices.ContainsFunc(slices.Concat(a.logs...), isWaiting) {
+		return "A consumer bills every copy that it reads."
+	}
+	return "Each copy was billed."
 }
 
 func (a *app) isInBatch(id, offset int) bool {

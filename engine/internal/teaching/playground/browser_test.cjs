@@ -281,6 +281,8 @@ test("playground", async (t) => {
       ["lose-acks-1", "produce:0:1,drop:1:2:FetchResponse:0,wait:2000", /fetches again/, "Try again"],
       ["lose-acks-1", "produce:2:1,produce:0:1,wait:2000", /for a.*Record b survives/, "Try again"],
       ["sandbox", slow, /slow broker/, ""],
+      ["sandbox-5", "produce:0:all,wait:445,kill:3,wait:1960,wipe:1,wipe:2,start:1,start:2,start:3,wait:3000", /only an unclean election/, ""],
+      ["ghost-write", "produce:0:all,kill:2,wait:4000", /leader carried on/, "Try again"],
       ["sandbox", "wipe:1,wipe:2,wipe:3,start:1,start:2,start:3,wait:3000,produce:0:all,wait:50", /no longer exists.*UNKNOWN_TOPIC/, ""],
       ["sandbox", "wipe:1,wipe:2,start:1,start:2,wait:3000", /too few voters/, ""],
     ]) {
@@ -297,6 +299,25 @@ test("playground", async (t) => {
       assert.equal(await text("#next"), button);
       await assertFits(moves);
     }
+  });
+
+  await t.test("a double click makes one move, and a rewind takes it back", async () => {
+    await open("lose-acks-1");
+    await press("[aria-label='Broker 2'] button.name");
+    await page.dblclick("#tools >> text='Cut off'", { delay: 100 });
+    await idle();
+    assert.equal(await text("#position"), "1 of 2 moves used");
+    await page.evaluate(() => timeline.seek(0));
+    assert.equal(await text("#position"), "0 of 2 moves used");
+    await page.mouse.move(0, 0);
+  });
+
+  await t.test("a past divergence does not define its offset as a bookmark", async () => {
+    await open("kip-279/unsafe/step=6");
+    await actOn("Broker 2", "Wipe");
+    await advance(100);
+    assert.match(await text("#verdict"), /diverged earlier/);
+    assert.equal(await page.locator("#verdict [data-definition*=bookmark]").count(), 0);
   });
 
   await t.test("the clock runs for a reader who takes over after Back", async () => {
@@ -319,8 +340,10 @@ test("playground", async (t) => {
     await page.setViewportSize(phone);
     await open("tour/unsafe/step=3");
     assert.match(await page.textContent("#take-over:visible"), /Tap a broker/);
-    const offset = page.locator(".record").first();
-    assert.ok((await offset.evaluate((e) => Number.parseFloat(getComputedStyle(e).fontSize))) >= 11);
+    for (const label of [".record", ".marker", ".belief"]) {
+      const first = page.locator(label).first();
+      assert.ok((await first.evaluate((e) => Number.parseFloat(getComputedStyle(e).fontSize))) >= 11, label);
+    }
 
     await open("sandbox");
     await advance(0);

@@ -163,6 +163,9 @@ func (s *Session) explainNoGhost(w *write) miss {
 		return miss{outcome, "The producer expects no response, so it cannot see a failure."}
 	case w.Acknowledged:
 		outcome := fmt.Sprintf("Record %s was acknowledged, so the producer saw no failure.", w.Value)
+		if w.metFault {
+			return miss{outcome, "The fault came in time, but the leader carried on. It must keep the leader from answering."}
+		}
 		return miss{outcome, "The fault must come while the producer is still waiting."}
 	case w.Error == "":
 		return miss{describeResponse(w), "It must see a failure."}

@@ -30,6 +30,7 @@ type write struct {
 	firstBroker, broker int // where the first and the latest attempt went
 	response            *stage.Write
 	failed, committed   bool
+	metFault            bool  // a fault came while the producer was waiting
 	epoch               int32 // the receiving broker's leader epoch when the request was sent
 	withheldFrom        []int // the followers whose message with the record the user dropped or held
 }
@@ -56,6 +57,14 @@ func (s *Session) send(w *write, broker int) {
 	s.logClientMessage(animation.ClientMessage{Client: producer, Broker: broker, Request: true, Class: "produce", Text: w.Value})
 	w.response = s.stage.Send(stage.BrokerID(broker), partition, mode, w.Value)
 	s.stage.Advance(0)
+}
+
+// logFault records a fault, which the writes that are waiting for a response then meet.
+func (s *Session) logFault(format string, args ...any) {
+	s.logEvent("fault", format, args...)
+	for _, w := range s.writes {
+		w.metFault = w.metFault || (!w.Acknowledged && !w.failed)
+	}
 }
 
 func (s *Session) trackResponse(w *write) {

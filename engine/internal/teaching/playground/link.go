@@ -104,6 +104,10 @@ func (s *Session) checksum() string {
 		for i := range f.Writes {
 			f.Writes[i].Error = ""
 		}
+		f.Brokers = slices.Clone(f.Brokers)
+		for i := range f.Brokers {
+			f.Brokers[i].Problem = ""
+		}
 		frames = appendIfChanged(frames, f)
 	}
 	h := crc32.NewIEEE()

@@ -8,9 +8,11 @@ import (
 	"strconv"
 	"strings"
 
+	"logbook/engine/internal/fault"
 	"logbook/engine/internal/teaching/animation"
 	"logbook/engine/lab/stage"
 	"logbook/engine/metadata"
+	"logbook/engine/node"
 	"logbook/engine/replica"
 )
 
@@ -20,6 +22,7 @@ const (
 	poweredOff = "power lost"
 	wiped      = "disk wiped"
 	truncated  = "truncated"
+	logMissing = "log missing"
 )
 
 // sample appends a snapshot of the cluster to the recording if anything has changed. Setting reread forces it to read
@@ -122,8 +125,12 @@ func (s *Session) sampleBroker(id int, reread bool) {
 			}
 		}
 	}
+	if status.Role != "" {
+		delete(s.logless, id)
+	}
 	old, a := *b, status.Assignment
 	b.Role, b.Leader, b.Epoch, b.HighWatermark = string(status.Role), int(a.Leader), a.LeaderEpoch, int(status.HighWatermark)
+	b.Problem = s.describeProblem(id, status)
 	b.ISR, b.Eligible = toInts(a.ISR), toInts(a.Eligible)
 	mayHaveSynced := b.Unsynced > 0 && (s.now%1000 == 0 || b.Role != old.Role || b.Epoch != old.Epoch)
 	if reread || b.Role != "" && (int(status.LogEndOffset) != len(b.Log) || mayHaveSynced) {
@@ -141,6 +148,21 @@ func (s *Session) sampleBroker(id int, reread bool) {
 	case old.Role == b.Role && !slices.Equal(old.ISR, b.ISR):
 		s.logEvent("leads", "The ISR changes from %v to %v", old.ISR, b.ISR)
 	}
+}
+
+// describeProblem returns a few words on what keeps a running broker's replica from working, or "".
+func (s *Session) describeProblem(id int, status replica.Status) string {
+	switch {
+	case s.brokers[id-1].Down != "":
+		return ""
+	case fault.Is[*node.MissingReplicaError](s.stage.Service(stage.BrokerID(id)).Problem(partition)):
+		return logMissing
+	case fault.Is[*replica.CommittedError](status.Problem):
+		return "paused: the leader lacks committed records"
+	case status.Problem != nil && status.Role == replica.Follower:
+		return "paused: cannot copy the leader"
+	}
+	return ""
 }
 
 func (s *Session) sampleLog(id int) {

@@ -45,8 +45,9 @@ type response struct {
 	Safe     bool                `json:"safe"`
 	Guide    []Step              `json:"guide,omitempty"`
 	Moves    int                 `json:"moves"`
-	At       *float64            `json:"at,omitempty"`     // after "open" and "switch", the position on the timeline to show
-	Notice   string              `json:"notice,omitempty"` // information for the user that is not an error
+	MovedAt  []float64           `json:"movedAt,omitempty"` // in a challenge, the time of each move
+	At       *float64            `json:"at,omitempty"`      // after "open" and "switch", the position on the timeline to show
+	Notice   string              `json:"notice,omitempty"`  // information for the user that is not an error
 	Link     string              `json:"link,omitempty"`
 	Test     string              `json:"test,omitempty"`
 }
@@ -69,6 +70,11 @@ func (v *Server) Handle(text string) string {
 		}
 		sent.frames, sent.messages, sent.clientMessages, sent.events = len(r.Frames), len(r.Messages), len(r.ClientMessages), len(r.Events)
 		out.Scenario, out.Safe, out.Guide, out.Moves = s.Scenario.Name, s.safe, s.guide, s.moves
+		for _, a := range s.actions {
+			if a.verb != "wait" && s.Scenario.Moves > 0 {
+				out.MovedAt = append(out.MovedAt, float64(a.at)+actionTimeShift)
+			}
+		}
 	}
 	data, _ := json.Marshal(out) // cannot fail on finite numbers and strings
 	return string(data)

@@ -54,9 +54,10 @@ type Session struct {
 
 	controller animation.Controller
 	stall      stall
-	blank      []int // the wiped brokers that no controller has admitted again, in order
-	erased     bool  // all brokers were blank at once, so the topic is gone
-	app        *app  // nil unless the scenario is an application incident
+	blank      []int        // the wiped brokers that no controller has admitted again, in order
+	logless    map[int]bool // the wiped brokers that have not opened a new log
+	erased     bool         // all brokers were blank at once, so the topic is gone
+	app        *app         // nil unless the scenario is an application incident
 
 	brokers  []animation.Broker
 	epoch    int32 // the highest leader epoch so far
@@ -78,7 +79,7 @@ type Session struct {
 
 func newSession(scenario *Scenario, safe bool) *Session {
 	safe = safe && scenario.Safe.Label != "" // not every scenario has a safe configuration
-	s := &Session{Scenario: scenario, safe: safe, rule: scenario.Unsafe, leader: 1, lastText: map[[2]int]string{}}
+	s := &Session{Scenario: scenario, safe: safe, rule: scenario.Unsafe, leader: 1, lastText: map[[2]int]string{}, logless: map[int]bool{}}
 	if safe {
 		s.rule = scenario.Safe
 	}

@@ -56,6 +56,7 @@ func (s *Session) sampleController() *animation.Controller {
 // cannot vote until an active controller has admitted it.
 func (s *Session) markBlank(id int) {
 	s.blank = slices.Compact(slices.Sorted(slices.Values(append(s.blank, id))))
+	s.logless[id] = true
 	s.erased = s.erased || len(s.blank) == len(s.brokers)
 }
 
@@ -114,10 +115,27 @@ func (s *Session) findElectionStall(p stage.Partition) stall {
 		return newStall(false, leaderNotAvailable,
 			"The partition has no leader, and none can be elected without a controller quorum.")
 	case s.isOffline(p):
-		return newStall(false, leaderNotAvailable,
-			"The partition is offline. The controller waits for a broker that is sure to have every committed record.")
+		return newStall(false, leaderNotAvailable, "The partition is offline. %s", s.explainOffline(p))
 	}
 	return newStall(true, leaderNotAvailable, "The partition has no leader until the controller elects one.")
+}
+
+// explainOffline says what can give a leader to a partition for which isOffline is true.
+func (s *Session) explainOffline(p stage.Partition) string {
+	image := s.stage.Service(stage.BrokerID(s.controller.Active)).Image()
+	a, _ := image.Assignment(p)
+	hasLog := func(id stage.BrokerID) bool { return !s.logless[int(id)] }
+
+	switch {
+	case !slices.ContainsFunc(a.Replicas, hasLog):
+		return "Every replica was wiped, so none can lead. Rewind, or start over."
+	case image.Topic(p.Topic).Settings.Unclean():
+		return "The controller waits for a broker that still has a log."
+	case !slices.ContainsFunc(slices.Concat(a.ISR, a.Eligible, a.Restarted), hasLog):
+		return "Every replica that was sure to have all committed records was wiped, so only an " +
+			"unclean election helps: turn it on under Events."
+	}
+	return "The controller waits for a broker that is sure to have every committed record."
 }
 
 // findLeaderStall explains why a leader, if there is one, does not acknowledge writes.
@@ -176,6 +194,9 @@ func (s *Session) isOffline(p stage.Partition) bool {
 		return false
 	}
 	a, ok := s.stage.Service(stage.BrokerID(s.controller.Active)).Image().Assignment(p)
+	if ok && len(a.ISR) == 1 && s.brokers[a.ISR[0]-1].Problem == logMissing {
+		return true // it remains the assigned leader, but cannot start
+	}
 	return ok && a.Leader == replica.None
 }
 

@@ -3,8 +3,15 @@
 /** The selected part of the picture, such as "broker-2", or "" for none. */
 let selected = "";
 
-/** @param {string} label @param {string} title @param {string} action @param {number} [message] */
-const actionButton = (label, title, action, message) => Object.assign(element("button", "", label), { title, onclick: () => act(action, message) });
+/**
+ * Only a write counts twice in a double click. After any other move, the second click would repeat it, or press the button that undoes it.
+ * @param {string} label @param {string} title @param {string} action @param {number} [message]
+ */
+function actionButton(label, title, action, message) {
+  const button = Object.assign(element("button", "", label), { title });
+  button.onclick = (e) => (e.detail < 2 || /^(produce|order)/.test(action)) && act(action, message);
+  return button;
+}
 
 /** Returns the label, explanation and text of each action on the selected part. @param {Frame} frame @returns {string[][]} */
 function listActions({ app, brokers }) {

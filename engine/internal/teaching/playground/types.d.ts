@@ -34,6 +34,7 @@ interface EngineResponse {
   safe: boolean;
   guide?: { text: string; end: number }[];
   moves: number;
+  movedAt?: number[];
   link?: string;
   test?: string;
 }

@@ -39,7 +39,7 @@ func (s *Session) Violations() (texts []string) {
 // else the newest one. It returns nil if there is none of these.
 func (s *Session) sampleVerdict() *animation.Verdict {
 	for _, v := range s.violations {
-		if !v.hasEnded && v.revise != nil {
+		if v.revise != nil {
 			v.revise(v)
 		}
 	}
@@ -63,6 +63,7 @@ func (s *Session) reportLoss(w *write) {
 	byElection := s.hasLeader()
 	s.addViolation(s.explainLoss(w, byElection), func(v *violation) {
 		switch holders := s.holdersOf(w); {
+		case v.hasEnded: // a second loss is another violation
 		case w.State != lost:
 			v.hasEnded = true
 			v.text = fmt.Sprintf("Record %s was lost, and came back when broker %d, which still had it, "+
@@ -90,36 +91,65 @@ func (s *Session) holdersOf(w *write) (ids []int) {
 	return ids
 }
 
-// checkDivergence reports an in-sync follower that disagrees with the leader below the high
-// watermark, unless the run has had such a violation before.
-func (s *Session) checkDivergence() {
+// divergence is an offset at which two brokers hold different records.
+type divergence struct {
+	offset  int
+	records string // such as "b on broker 1 but c on broker 2"
+}
+
+// compareLogs returns the divergence of two brokers at an offset, or nil.
+func (s *Session) compareLogs(offset, first, second int) *divergence {
+	ours, theirs := s.brokers[first-1].Log, s.brokers[second-1].Log
+	if offset >= min(len(ours), len(theirs)) || ours[offset] == theirs[offset] {
+		return nil
+	}
+	return &divergence{offset, fmt.Sprintf("%s on broker %d but %s on broker %d",
+		ours[offset].Value, first, theirs[offset].Value, second)}
+}
+
+// findDivergence returns where an in-sync follower disagrees with the leader below the high
+// watermark, or nil.
+func (s *Session) findDivergence() *divergence {
 	leader := s.brokers[s.leader-1]
 	for _, id := range leader.ISR {
-		log := s.brokers[id-1].Log
-		for offset := range min(len(log), len(leader.Log), leader.HighWatermark) {
-			if !s.diverged && log[offset] != leader.Log[offset] {
-				s.diverged = true
-				s.reportDivergence(offset, s.leader, id)
+		for offset := range leader.HighWatermark {
+			if d := s.compareLogs(offset, s.leader, id); d != nil && s.hasLeader() {
+				return d
 			}
 		}
 	}
+	return nil
 }
 
-func (s *Session) reportDivergence(offset, leader, follower int) {
-	ours, theirs := s.brokers[leader-1].Log[offset].Value, s.brokers[follower-1].Log[offset].Value
-	records := fmt.Sprintf("%s on broker %d but %s on broker %d", ours, leader, theirs, follower)
-	text := fmt.Sprintf("The logs have diverged: committed offset %d holds %s, and both are in the ISR.",
-		offset, records)
-
-	holds := func(id int, value string) bool {
-		inSync := slices.Contains(s.brokers[s.leader-1].ISR, id)
-		return inSync && offsetOf(s.brokers[id-1].Log, value) == offset
+// checkDivergence adds the violation of the run's first divergence. Its text follows any later one.
+func (s *Session) checkDivergence() {
+	if s.diverged {
+		return
 	}
-	s.addViolation(text, func(v *violation) {
-		if !holds(leader, ours) || !holds(follower, theirs) {
-			v.hasEnded = true
-			v.text = fmt.Sprintf("The logs diverged earlier: committed offset %d held %s, while both "+
-				"were in the ISR.", offset, records)
+	last := s.findDivergence()
+	if last == nil {
+		return
+	}
+
+	const inSync = "The logs have diverged: committed offset %d holds %s, and both are in the ISR."
+	s.diverged = true
+	s.addViolation(fmt.Sprintf(inSync, last.offset, last.records), func(v *violation) {
+		v.hasEnded = false
+		if d := s.findDivergence(); d != nil {
+			last = d
+			v.text = fmt.Sprintf(inSync, d.offset, d.records)
+			return
 		}
+		for first := range len(s.brokers) {
+			for second := range first {
+				if d := s.compareLogs(last.offset, second+1, first+1); d != nil {
+					v.text = fmt.Sprintf("The logs still differ: committed offset %d holds %s.", d.offset, d.records)
+					return
+				}
+			}
+		}
+		v.hasEnded = true
+		v.text = fmt.Sprintf("The logs diverged earlier: committed offset %d held %s, while both "+
+			"were in the ISR.", last.offset, last.records)
 	})
 }

@@ -44,8 +44,29 @@ func TestDivergenceEnds(t *testing.T) {
 	s := start(t, "kip-279", false)
 	assert.Contains(t, s.lastFrame().Verdict.Text, "have diverged")
 
+	require.NoError(t, s.Play("kill:2 wait:2000"))
+	assert.Contains(t, s.lastFrame().Verdict.Text, "still differ")
+
+	require.NoError(t, s.Play("start:2 wait:2500"))
+	assert.Contains(t, s.lastFrame().Verdict.Text, "have diverged")
+
 	require.NoError(t, s.Play("wipe:2 wait:100"))
 	assert.Contains(t, s.lastFrame().Verdict.Text, "diverged earlier")
+}
+
+func TestCaptionsOffTheGuidedPaths(t *testing.T) {
+	for _, c := range []struct{ scenario, moves, want string }{
+		{"sandbox-5", "produce:0:all wait:445 kill:3 wait:1960 wipe:1 wipe:2 start:1 start:2 start:3 wait:3000", "only an unclean election"},
+		{"ghost-write", "produce:0:all kill:2 wait:4000", "the leader carried on"},
+		{"ghost-write", "produce:0:all wait:200 kill:1 wait:4000", "while the producer is still waiting"},
+		{"billed-twice", "lose-ack order wait:1500", "bills every copy that it reads"},
+		{"billed-twice", "launch:1 lose-ack order wait:2500", "Each copy was billed"},
+	} {
+		s := newSession(start(t, c.scenario, false).Scenario, false)
+		require.NoError(t, s.Play(c.moves))
+		assert.Contains(t, strings.Join(captionOf(s.lastFrame()), ""), c.want)
+		checkCaptions(t, s)
+	}
 }
 
 // claims lists what a caption can say about the picture. Each function gets a frame and the
@@ -82,6 +103,22 @@ var claims = []struct {
 	{`offset (\d+) holds (\w) on broker (\d) but (\w) on broker (\d)`, func(f animation.Frame, m []string) bool {
 		return offsetOf(f.Brokers[number(m[3])-1].Log, m[2]) == number(m[1]) &&
 			offsetOf(f.Brokers[number(m[5])-1].Log, m[4]) == number(m[1])
+	}},
+	{`offset (\d+) held`, func(f animation.Frame, m []string) bool {
+		held := map[string]bool{}
+		for _, b := range f.Brokers {
+			if offset := number(m[1]); offset < len(b.Log) {
+				held[b.Log[offset].Value] = true
+			}
+		}
+		return len(held) < 2
+	}},
+	{`broker (\d) but \w on broker (\d), and both are in the ISR`, func(f animation.Frame, m []string) bool {
+		return f.Leader == number(m[1]) && slices.Contains(f.Brokers[f.Leader-1].ISR, number(m[2]))
+	}},
+	{`[Ee]ach copy (?:is|was) billed`, func(f animation.Frame, _ []string) bool {
+		log := f.App.Partitions[0].Log
+		return !slices.ContainsFunc(log, func(e animation.Entry) bool { return e.Problem == duplicate && e.Processed == 0 })
 	}},
 	{`^The partition (has no leader|is offline)|no longer exists`, func(f animation.Frame, _ []string) bool {
 		return f.App != nil || !slices.ContainsFunc(f.Brokers, func(b animation.Broker) bool {
@@ -181,6 +218,25 @@ func checkOutlook(t *testing.T, s *Session) {
 	}
 }
 
+// checkRepair ends every fault. An offline partition must then get the leader that the caption has
+// promised, with the setting that it names, and no other.
+func checkRepair(t *testing.T, s *Session) {
+	t.Helper()
+	before := s.lastFrame().Stall
+	if before == nil || !strings.Contains(before.Text, "offline") {
+		return
+	}
+
+	for id := 1; id <= len(s.brokers); id++ {
+		require.NoError(t, s.Play(fmt.Sprintf("start:%d reconnect:%[1]d fast:%[1]d", id)))
+	}
+	require.NoError(t, s.Play("wait:8000"))
+	require.Equal(t, strings.Contains(before.Text, "waits for"), s.hasLeader(), "%s\n%s", before.Text, s.Link())
+
+	require.NoError(t, s.Play("set:"+uncleanElection+":true wait:4000"))
+	require.Equal(t, !strings.Contains(before.Text, "none can lead"), s.hasLeader(), "%s\n%s", before.Text, s.Link())
+}
+
 // playFewMoves makes n random moves that the scenario allows, with random pauses between them.
 func playFewMoves(t *testing.T, s *Session, rng *rand.Rand, n int) {
 	t.Helper()
@@ -229,6 +285,14 @@ func checkChallenge(t *testing.T, seed uint64) {
 	}
 	require.Equal(t, []string{want}, verdicts, s.Link())
 	require.Equal(t, want, s.lastFrame().Verdict.Kind, s.Link())
+
+	if len(s.writes) == 1 && strings.Contains(s.lastFrame().Verdict.Text, "The fault must come while") {
+		isWaiting := false
+		for _, e := range s.Recording.Events {
+			isWaiting = e.Kind == "write" || (isWaiting && !strings.Contains(e.Text, "acknowledges"))
+			require.False(t, isWaiting && e.Kind == "fault", "the fault came in time\n%s", s.Link())
+		}
+	}
 }
 
 // checkTakeOver follows a scenario's script for some steps, and then makes random moves.
@@ -242,6 +306,26 @@ func checkTakeOver(t *testing.T, seed uint64) {
 
 	playFewMoves(t, s, rng, 2+rng.IntN(10))
 	checkOutlook(t, s)
+	checkRepair(t, s)
+	checkCaptions(t, s)
+}
+
+// checkAftermath takes brokers away one by one at the end of a scenario, and brings some back. Random
+// moves of all kinds seldom leave a controller running without the partition's replicas.
+func checkAftermath(t *testing.T, seed uint64) {
+	rng := rand.New(rand.NewPCG(seed, 3))
+	names := []string{"kip-279", "sandbox-5", "kip-966", "unclean-election"}
+	s := start(t, names[int(seed)%len(names)], rng.IntN(4) == 0)
+	pick := func(from ...string) string { return from[rng.IntN(len(from))] }
+	order := rng.Perm(3)[:1+min(2, rng.IntN(6))]
+	for _, i := range order {
+		require.NoError(t, s.Play(fmt.Sprintf("%s:%d wait:%s", pick("kill", "wipe"), i+1, pick("0", "2000"))))
+	}
+	for _, i := range order[:min(len(order), 1+rng.IntN(5))] {
+		require.NoError(t, s.Play(fmt.Sprintf("start:%d wait:%s", i+1, pick("0", "2000"))))
+	}
+	checkOutlook(t, s)
+	checkRepair(t, s)
 	checkCaptions(t, s)
 }
 
@@ -257,6 +341,9 @@ func TestCaptionsOfRandomMoves(t *testing.T) { checkSeeds(t, 0, 3) }
 func TestCaptionsOfManyRandomMoves(t *testing.T) {
 	testmode.SkipUnlessExhaustive(t, "many simulations")
 	checkSeeds(t, 3, 300)
+	for seed := range uint64(80) {
+		t.Run(fmt.Sprint("aftermath ", seed), func(t *testing.T) { checkAftermath(t, seed) })
+	}
 	for seed := range uint64(24) {
 		t.Run(fmt.Sprint("long ", seed), func(t *testing.T) {
 			checkCaptions(t, playRandomly(t, seed, false))
