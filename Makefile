@@ -50,7 +50,7 @@ SEEDS ?= 2000
 CHAOS ?= 10m
 
 .DEFAULT_GOAL := help
-.PHONY: help notebook rerun phase start exercise broker lessons reset test test-all test-race test-exhaustive test-portable test-stalls test-kernel test-newest playground test-playground test-webkit lint-js js-tools
+.PHONY: help notebook rerun phase start exercise broker lessons reset test test-all test-race test-exhaustive test-portable test-stalls test-kernel test-newest playground test-playground test-webkit test-firefox lint-js js-tools
 .PHONY: kernel need-go check vet-darwin cross packages book kafka lint pins pin-go need-gcc tools install-kernel linter weave unweave
 .PHONY: bench compare crash mutants simulate swarm chaos upgrade judges fuzz module clean
 
@@ -169,6 +169,11 @@ test-playground: playground js-tools ## test the playground in Chromium, compare
 test-webkit: playground ## take the playground's tour from its file in WebKit, Safari's engine (Linux)
 	@tools/need xvfb-run WebKitWebDriver
 	LOGBOOK_PLAYGROUND="$(CURDIR)/playground.html" xvfb-run -a go test -count=1 -v -run TestWebKit ./engine/internal/teaching/playground
+
+test-firefox: playground ## take the playground's tour, open a shared link, and search, download and tail in the web UI, in Firefox
+	@browser=$$(command -v firefox-esr || command -v firefox) || { echo "Firefox was not found; install it (Debian: apt-get install firefox-esr)"; exit 1; }; \
+	FIREFOX="$$browser" LOGBOOK_PLAYGROUND="$(CURDIR)/playground.html" \
+		go test -count=1 -p 1 -tags exhaustive -v -run 'TestFirefox|(Search|Download|Tail).*InABrowser' ./engine/internal/teaching/playground ./engine/web
 
 js-tools:
 	@command -v npm > /dev/null || { echo "npm was not found; install Node.js 26 or later"; exit 1; }

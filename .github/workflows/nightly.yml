@@ -15,7 +15,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stage: [stalls, mutants, upgrade, fuzz, swarm, outages, webkit, newest]
+        stage: [stalls, mutants, upgrade, fuzz, swarm, outages, webkit, firefox, newest]
     runs-on: ubuntu-latest
     timeout-minutes: 120
     steps:

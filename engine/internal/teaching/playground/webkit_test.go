@@ -25,13 +25,21 @@ const takeTour = `
 		if (byId("notice").textContent || document.querySelector("#verdict .solved")) break;
 		byId("next").click();
 		await commands;
-	}
+	}` + readPage
+
+// readPage ends a script, which then returns a shownPage.
+const readPage = `
 	const log = document.querySelectorAll('[aria-label="Broker 2"] .record:not(.removed) b');
 	return {
 		notice: byId("notice").textContent,
 		verdict: byId("verdict").textContent,
 		log: [...log].map((record) => record.textContent),
 	};`
+
+type shownPage struct {
+	Notice, Verdict string
+	Log             []string // of broker 2
+}
 
 // TestWebKit takes the tour in Safari's engine. It opens the page as a file, because WebKit lets
 // the worker of a file do less than that of a served page.
@@ -46,10 +54,7 @@ func TestWebKit(t *testing.T) {
 	file := url.URL{Scheme: "file", Path: page}
 	callWebDriver(t, http.MethodPost, session+"/url", map[string]any{"url": file.String()}, nil)
 
-	var shown struct {
-		Notice, Verdict string
-		Log             []string
-	}
+	var shown shownPage
 	script := map[string]any{"script": takeTour, "args": []any{}}
 	callWebDriver(t, http.MethodPost, session+"/execute/sync", script, &shown)
 
