@@ -3,7 +3,6 @@ package fileimport
 import (
 	"fmt"
 	"regexp"
-	"strconv"
 	"strings"
 )
 
@@ -59,18 +58,13 @@ func (c *column) observe(cell string, line int64, opt *Options) {
 		c.hasFraction = !mayBeThousands(cell)
 	}
 
-	if s == other && c.invalid.line == 0 && !c.forced && !isPaddedInteger(cell) {
+	// Whole columns are like 007 or +4930123, for which appendForcedNumber would be slow.
+	digits := strings.TrimPrefix(cell, "+")
+	if s == other && c.invalid.line == 0 && !c.forced && (digits == "" || countDigits(digits) < len(digits)) {
 		if _, err := appendForcedNumber(nil, cell, opt); err != nil {
 			c.invalid = example{strings.Clone(cell), line}
 		}
 	}
-}
-
-// isPaddedInteger reports whether a cell is like 007 or +4930123. Columns of these are common, and
-// appendForcedNumber would be much slower.
-func isPaddedInteger(cell string) bool {
-	_, err := strconv.ParseInt(cell, 10, 64)
-	return err == nil
 }
 
 // decide returns the type that fits all observed cells, and a note if a reader may expect another.

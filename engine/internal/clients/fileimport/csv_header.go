@@ -110,7 +110,11 @@ func fillNames(names []string, width int) []string {
 // namesAdvice says how to load a row that has a value in a column without a name.
 func (r *csvReader) namesAdvice(row csvRow) string {
 	names := fillNames(columnNames(r.columns), len(row.cells))
-	return "name every column, as in " + r.opt.spellColumns(r.headerLine, names)
+	advice := "name every column, as in " + r.opt.spellColumns(r.headerLine, names)
+	if row.line == r.headerLine+1 && !slices.ContainsFunc(row.cells, isValue) {
+		return "if this line has the names, use " + r.opt.spell("HeaderLine", row.line) + "; otherwise " + advice
+	}
+	return advice
 }
 
 // indexColumn is the name given to an unnamed first column, which is how pandas and R export row labels.

@@ -92,13 +92,15 @@ func (c *TextChecker) checkConverted(line []byte) error {
 		saved, err := c.charset.NewEncoder().Bytes(line)
 		if err != nil || !utf8.Valid(saved) || utf8.RuneCount(saved) == len(saved) {
 			c.foreign++
-		} else if c.native++; c.native >= c.foreign {
-			doubt := fmt.Sprintf("%.40q is valid UTF-8, which %s garbles; omit %s, and correct any "+
+		} else {
+			c.native++
+			doubt := fmt.Errorf("%.40q is valid UTF-8, which %s garbles; omit %s, and correct any "+
 				"damaged line", saved, c.opt.Charset, c.opt.name("Charset"))
-			if c.native > 1 {
-				return errors.New(doubt)
+			if c.native > 1 && c.native >= c.foreign {
+				return doubt
+			} else if c.native >= c.foreign {
+				c.opt.notef("%v", doubt)
 			}
-			c.opt.notef("%s", doubt)
 		}
 	}
 	if bytes.Contains(line, []byte("\ufffd")) { // what a decoder writes for invalid bytes
