@@ -3,7 +3,6 @@ package fileimport
 import (
 	"fmt"
 	"regexp"
-	"strconv"
 	"strings"
 )
 
@@ -51,7 +50,7 @@ func (c *column) observe(cell string, line int64, opt *Options) {
 	}
 
 	if s == other {
-		c.tally.addOther(cell, line)
+		c.tally.addOther(cell)
 	} else if s != blank {
 		c.tally.numbers++
 	}
@@ -59,18 +58,13 @@ func (c *column) observe(cell string, line int64, opt *Options) {
 		c.hasFraction = !mayBeThousands(cell)
 	}
 
-	if s == other && c.invalid.line == 0 && !c.forced && !isPaddedInteger(cell) {
+	// Whole columns are like 007 or +4930123, for which appendForcedNumber would be slow.
+	digits := strings.TrimPrefix(cell, "+")
+	if s == other && c.invalid.line == 0 && !c.forced && (digits == "" || countDigits(digits) < len(digits)) {
 		if _, err := appendForcedNumber(nil, cell, opt); err != nil {
 			c.invalid = example{strings.Clone(cell), line}
 		}
 	}
-}
-
-// isPaddedInteger reports whether a cell is like 007 or +4930123. Columns of these are common, and
-// appendForcedNumber would be much slower.
-func isPaddedInteger(cell string) bool {
-	_, err := strconv.ParseInt(cell, 10, 64)
-	return err == nil
 }
 
 // decide returns the type that fits all observed cells, and a note if a reader may expect another.
@@ -111,12 +105,6 @@ func (c *column) checkThousands(cell string, opt *Options) error {
 // quantity matches a number with a currency, a unit or commas between its thousands.
 var quantity = regexp.MustCompile(`^[-(]?(\p{Sc} ?-?[\d.,]+|[\d.,]+\pZ?[\p{Sc}%]|` +
 	`[\d.,]+\pZ([\p{Ll}°]\pL{0,2}|[A-Z]{3})|\d{1,3}(,\d{3})+\.\d+)\)?$`)
-
-// holdsText reports whether the observed cells are mostly words, and not just because of units.
-func (c *column) holdsText(units *unitRows) bool {
-	onlyUnits := units.contains(c.tally.lastLine) && units.figures > 1
-	return c.invalid.line > 0 && c.tally.isText() && !onlyUnits
-}
 
 // numberAdvice says how to get numbers from a column that would be stored as text.
 func (c *column) numberAdvice(opt *Options) string {
