@@ -156,7 +156,8 @@ func (c *Client) lookupTopic(ctx context.Context, name string) (wire.Topic, erro
 // Errors: wire.OutOfRange with the valid range, UnknownTopic, UnknownPartition, Damaged, NotLeader,
 // Unavailable, and those listed on the Client type.
 func (c *Client) Fetch(ctx context.Context, name string, partition int, offset int64, maxBytes int, maxWait time.Duration) (wire.FetchReply, error) {
-	r, records, err := c.fetch(ctx, name, partition, offset, nil, maxBytes, maxWait)
+	p := stream.Partition{Topic: name, ID: partition}
+	r, records, err := c.fetch(ctx, stream.Fetch{Partition: p, Offset: offset, MaxBytes: maxBytes, MaxWait: maxWait})
 	if err == nil {
 		r.Records = make([]wire.Record, len(records))
 		for i, rec := range records {

@@ -19,6 +19,9 @@ func (d *Directory) readOnlyError() error {
 	return &failure.Error{Code: failure.BadRequest, Message: fmt.Sprintf("%s is a %s directory, which is read-only; copy it with logbook copy", d.dir, d.kind)}
 }
 
+// Traits implements stream.Transport.
+func (d *Directory) Traits() stream.Traits { return stream.Traits{CheckComplete: d.CheckComplete} }
+
 // Topics implements stream.Transport. A topic with missing or unreadable partitions is listed, but requesting it by
 // name fails.
 func (d *Directory) Topics(_ context.Context, names ...string) ([]stream.Topic, error) {
@@ -40,6 +43,27 @@ func (d *Directory) Topics(_ context.Context, names ...string) ([]stream.Topic, 
 		out = append(out, t.Topic)
 	}
 	return out, nil
+}
+
+// TopicConfig implements stream.Transport. A directory does not hold its broker's defaults.
+func (d *Directory) TopicConfig(ctx context.Context, name string) (stream.TopicConfig, error) {
+	topics, err := d.Topics(ctx, name)
+	if err != nil {
+		return stream.TopicConfig{}, err
+	}
+	return stream.TopicConfig{Overrides: maps.Clone(topics[0].Settings)}, nil
+}
+
+// IdentifyTopic implements stream.Transport. The identity is zero, because no topic is recreated.
+func (d *Directory) IdentifyTopic(ctx context.Context, name string) (stream.TopicIdentity, error) {
+	_, err := d.Topics(ctx, name)
+	return stream.TopicIdentity{}, err
+}
+
+// OldestTransaction implements stream.Transport. It names no transaction.
+func (d *Directory) OldestTransaction(_ context.Context, p stream.Partition) (*stream.OpenTransaction, error) {
+	_, err := d.log(p)
+	return nil, err
 }
 
 func (d *Directory) log(p stream.Partition) (partitionLog, error) {
@@ -111,7 +135,7 @@ func (d *Directory) Groups(context.Context) ([]string, error) {
 	return slices.Sorted(maps.Keys(d.groups)), nil
 }
 
-// ShareGroups lists the share groups (KIP-932) of a Kafka directory, for package mirror. Groups omits them.
+// ShareGroups implements stream.Transport. Only a Kafka directory has any, and Groups omits them.
 func (d *Directory) ShareGroups(context.Context) ([]string, error) {
 	if d.kafka == nil {
 		return nil, nil
@@ -120,7 +144,7 @@ func (d *Directory) ShareGroups(context.Context) ([]string, error) {
 	return slices.Sorted(maps.Keys(groups)), err
 }
 
-// ShareOffsets returns a share group's start offsets, for package mirror.
+// ShareOffsets implements stream.Transport.
 func (d *Directory) ShareOffsets(_ context.Context, group string) (map[stream.Partition]int64, error) {
 	if d.kafka == nil {
 		return nil, nil
@@ -159,13 +183,13 @@ func (d *Directory) ProduceInTransaction(context.Context, stream.ProducerID, str
 }
 
 // CommitInTransaction implements stream.Transport.
-func (d *Directory) CommitInTransaction(context.Context, stream.ProducerID, string, stream.Membership, map[stream.Partition]int64) error {
+func (d *Directory) CommitInTransaction(context.Context, stream.ProducerID, string, stream.Membership, stream.Positions) error {
 	return d.readOnlyError()
 }
 
 // EndTransaction implements stream.Transport.
-func (d *Directory) EndTransaction(context.Context, stream.ProducerID, bool) error {
-	return d.readOnlyError()
+func (d *Directory) EndTransaction(context.Context, stream.ProducerID, bool) (stream.ProducerID, error) {
+	return stream.ProducerID{}, d.readOnlyError()
 }
 
 // DescribeGroup implements stream.Transport.
@@ -220,7 +244,7 @@ func (d *Directory) Heartbeat(context.Context, string, stream.Membership) error 
 func (d *Directory) Leave(context.Context, string, stream.Membership) error { return d.readOnlyError() }
 
 // Commit implements stream.Transport.
-func (d *Directory) Commit(context.Context, string, stream.Membership, map[stream.Partition]int64) error {
+func (d *Directory) Commit(context.Context, string, stream.Membership, stream.Positions) error {
 	return d.readOnlyError()
 }
 
@@ -228,3 +252,31 @@ func (d *Directory) Commit(context.Context, string, stream.Membership, map[strea
 func (d *Directory) SetOffsets(context.Context, string, map[stream.Partition]int64, bool) error {
 	return d.readOnlyError()
 }
+
+// SetShareOffsets implements stream.Transport.
+func (d *Directory) SetShareOffsets(context.Context, string, map[stream.Partition]int64) error {
+	return d.readOnlyError()
+}
+
+// DeleteOffsets implements stream.Transport.
+func (d *Directory) DeleteOffsets(context.Context, string, string) error {
+	return d.readOnlyError()
+}
+
+// DeleteGroup implements stream.Transport.
+func (d *Directory) DeleteGroup(context.Context, string) error {
+	return d.readOnlyError()
+}
+
+// AlterTopic implements stream.Transport.
+func (d *Directory) AlterTopic(context.Context, string, stream.TopicChange) error {
+	return d.readOnlyError()
+}
+
+// DeleteTopic implements stream.Transport.
+func (d *Directory) DeleteTopic(context.Context, string) error {
+	return d.readOnlyError()
+}
+
+// ReleaseMember implements stream.Transport.
+func (*Directory) ReleaseMember(_, _ string) {}

@@ -91,7 +91,7 @@ func TestCommitWithALeaderlessPartition(t *testing.T) {
 	c.Stop(c.Leader("t", 2))
 
 	fresh := dial(t, c.Addrs()...) // has no cached leaders
-	require.NoError(t, fresh.Transport().Commit(ctx, "g", stream.Membership{Generation: -1}, offsets))
+	require.NoError(t, fresh.Transport().Commit(ctx, "g", stream.Membership{Generation: -1}, stream.Positions{Offsets: offsets}))
 	require.NoError(t, k.SetOffsets(ctx, "standalone", offsets))
 	for _, name := range []string{"g", "standalone"} {
 		g, err := k.DescribeGroup(ctx, name)
@@ -103,7 +103,9 @@ func TestCommitWithALeaderlessPartition(t *testing.T) {
 		}, g.Offsets)
 	}
 	var e *failure.Error
-	require.ErrorAs(t, k.Transport().Commit(ctx, "g", stream.Membership{Generation: -1}, map[stream.Partition]int64{{Topic: "t", ID: 3}: 0}), &e)
+	require.ErrorAs(t, k.Transport().Commit(ctx, "g", stream.Membership{Generation: -1}, stream.Positions{
+		Offsets: map[stream.Partition]int64{{Topic: "t", ID: 3}: 0},
+	}), &e)
 	assert.Equal(t, failure.UnknownPartition, e.Code)
 }
 

@@ -9,7 +9,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 )
 
-// ShareGroups lists the share groups, for package mirror.
 func (t *transport) ShareGroups(ctx context.Context) ([]string, error) {
 	all, err := t.listGroups(ctx)
 	if err != nil {

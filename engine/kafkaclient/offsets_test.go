@@ -1,13 +1,11 @@
 package kafkaclient_test
 
 import (
-	"context"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
-	"logbook/engine/internal/clients/fetcher"
 	"logbook/engine/kafkaclient"
 	"logbook/engine/kafkatest"
 )
@@ -19,9 +17,7 @@ func TestTopicIsIdentifiedDespiteAHungBroker(t *testing.T) {
 	client, err := kafkaclient.Dial(kafkaclient.Options{Brokers: c.Addrs(), Patience: 8 * time.Second})
 	require.NoError(t, err)
 	defer client.Close()
-	transport := client.Transport().(interface {
-		IdentifyTopic(context.Context, string) (fetcher.Identity, error)
-	})
+	transport := client.Transport()
 	want, err := transport.IdentifyTopic(t.Context(), "t")
 	require.NoError(t, err)
 

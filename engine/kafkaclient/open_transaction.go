@@ -7,17 +7,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"logbook/engine/internal/offsets"
 	"logbook/engine/stream"
 )
 
 // OldestTransaction returns a partition's oldest open transaction, or nil if there is none. It needs Kafka 3.0 or later (KIP-664).
-func (t *transport) OldestTransaction(ctx context.Context, p stream.Partition) (*offsets.OpenTransaction, error) {
-	open, err := interruptible(ctx, func(ctx context.Context) (*offsets.OpenTransaction, error) { return t.oldestProducer(ctx, p) })
+func (t *transport) OldestTransaction(ctx context.Context, p stream.Partition) (*stream.OpenTransaction, error) {
+	open, err := interruptible(ctx, func(ctx context.Context) (*stream.OpenTransaction, error) { return t.oldestProducer(ctx, p) })
 	if open == nil {
 		return nil, err
 	}
-	named, err := interruptible(ctx, func(ctx context.Context) (*offsets.OpenTransaction, error) {
+	named, err := interruptible(ctx, func(ctx context.Context) (*stream.OpenTransaction, error) {
 		return t.identifyProducer(ctx, *open), nil
 	})
 	if err != nil {
@@ -27,7 +26,7 @@ func (t *transport) OldestTransaction(ctx context.Context, p stream.Partition) (
 }
 
 // oldestProducer asks a partition's leader for the producer ID of its oldest open transaction.
-func (t *transport) oldestProducer(ctx context.Context, p stream.Partition) (*offsets.OpenTransaction, error) {
+func (t *transport) oldestProducer(ctx context.Context, p stream.Partition) (*stream.OpenTransaction, error) {
 	l, err := t.findLeader(ctx, p)
 	if err != nil {
 		return nil, err
@@ -39,11 +38,11 @@ func (t *transport) oldestProducer(ctx context.Context, p stream.Partition) (*of
 		return nil, convertError(err)
 	}
 	got := r.Topics[0].Partitions[0]
-	var oldest *offsets.OpenTransaction
+	var oldest *stream.OpenTransaction
 	var first int64
 	for _, a := range got.ActiveProducers {
 		if a.CurrentTxnStartOffset >= 0 && (oldest == nil || a.CurrentTxnStartOffset < first) {
-			oldest, first = &offsets.OpenTransaction{ProducerID: a.ProducerID}, a.CurrentTxnStartOffset
+			oldest, first = &stream.OpenTransaction{ProducerID: a.ProducerID}, a.CurrentTxnStartOffset
 		}
 	}
 	return oldest, convertError(kerr.ErrorForCode(got.ErrorCode))
@@ -51,7 +50,7 @@ func (t *transport) oldestProducer(ctx context.Context, p stream.Partition) (*of
 
 // identifyProducer adds the transactional ID and start time of a producer's unfinished transaction. It ignores errors,
 // because only one broker has the answer and the others may be down.
-func (t *transport) identifyProducer(ctx context.Context, open offsets.OpenTransaction) *offsets.OpenTransaction {
+func (t *transport) identifyProducer(ctx context.Context, open stream.OpenTransaction) *stream.OpenTransaction {
 	listed, _ := t.admin.ListTransactions(ctx, []int64{open.ProducerID}, []string{"Ongoing", "PrepareCommit", "PrepareAbort"})
 	for id := range listed {
 		open.TransactionalID = id

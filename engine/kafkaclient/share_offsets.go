@@ -13,7 +13,7 @@ import (
 	"logbook/engine/stream"
 )
 
-// ShareOffsets returns a share group's start offsets, for package mirror. It fails with failure.BadRequest if the cluster
+// ShareOffsets returns a share group's start offsets. It fails with failure.BadRequest if the cluster
 // could not set them.
 func (t *transport) ShareOffsets(ctx context.Context, name string) (map[stream.Partition]int64, error) {
 	return retry(ctx, t, func(ctx context.Context) (map[stream.Partition]int64, error) {

@@ -18,8 +18,6 @@ import (
 	"logbook/engine/topic"
 )
 
-var _ stream.Admin = (*transport)(nil)
-
 func (t *transport) Topics(ctx context.Context, names ...string) ([]stream.Topic, error) {
 	names = slices.Clone(names) // copied because the request may outlive this call if ctx is cancelled
 	return retry(ctx, t, func(ctx context.Context) ([]stream.Topic, error) {
@@ -128,10 +126,6 @@ func (t *transport) CreateTopic(ctx context.Context, q stream.Topic) (stream.Top
 	}
 	return created[0], nil
 }
-
-// TreatsCopiesAsWrites is a marker method. It tells package mirror that the broker applies the topic's size and
-// timestamp limits to mirrored records, as it does to any other write.
-func (t *transport) TreatsCopiesAsWrites() {}
 
 func (t *transport) TopicConfig(ctx context.Context, name string) (stream.TopicConfig, error) {
 	return retry(ctx, t, func(ctx context.Context) (stream.TopicConfig, error) { return describeConfig(ctx, t.c, name) })

@@ -95,7 +95,7 @@ func (t *transport) ProduceInTransaction(ctx context.Context, by stream.Producer
 }
 
 func (t *transport) CommitInTransaction(
-	ctx context.Context, by stream.ProducerID, group string, m stream.Membership, offsets map[stream.Partition]int64,
+	ctx context.Context, by stream.ProducerID, group string, m stream.Membership, at stream.Positions,
 ) error {
 	q := kmsg.NewPtrTxnOffsetCommitRequest()
 	q.TransactionalID, q.ProducerID, q.ProducerEpoch, q.Group, q.MemberID, q.Generation = by.Transactional, by.ID, by.Epoch, group, m.Member, m.Generation
@@ -105,12 +105,12 @@ func (t *transport) CommitInTransaction(
 	if m.Instance != "" {
 		q.InstanceID = &m.Instance
 	}
-	for name, ids := range byTopic(slices.SortedFunc(maps.Keys(offsets), stream.Partition.Compare)) {
+	for name, ids := range byTopic(slices.SortedFunc(maps.Keys(at.Offsets), stream.Partition.Compare)) {
 		qt := kmsg.NewTxnOffsetCommitRequestTopic()
 		qt.Topic = name
 		for _, id := range ids {
 			qp := kmsg.NewTxnOffsetCommitRequestTopicPartition()
-			qp.Partition, qp.Offset, qp.LeaderEpoch = id, offsets[stream.Partition{Topic: name, ID: int(id)}], -1
+			qp.Partition, qp.Offset, qp.LeaderEpoch = id, at.Offsets[stream.Partition{Topic: name, ID: int(id)}], -1
 			qt.Partitions = append(qt.Partitions, qp)
 		}
 		q.Topics = append(q.Topics, qt)
@@ -129,12 +129,12 @@ func (t *transport) CommitInTransaction(
 		return err
 	}
 	// A check before the request could miss a recreation. If this one fails, the abort drops the offsets.
-	return cmp.Or(t.checkIdentities(ctx), err)
+	return cmp.Or(t.checkIdentities(ctx, at), err)
 }
 
-func (t *transport) EndTransaction(ctx context.Context, by stream.ProducerID, commit bool) error {
+func (t *transport) EndTransaction(ctx context.Context, by stream.ProducerID, commit bool) (stream.ProducerID, error) {
 	q := kmsg.NewPtrEndTxnRequest()
 	q.TransactionalID, q.ProducerID, q.ProducerEpoch, q.Commit = by.Transactional, by.ID, by.Epoch, commit
 	_, err := sendTxnRequest(ctx, t, q.RequestWith, func(r *kmsg.EndTxnResponse) int16 { return r.ErrorCode })
-	return err
+	return by, err
 }

@@ -28,7 +28,6 @@ import (
 // interceptedLog passes each write to intercept, with a function that performs it.
 type interceptedLog struct {
 	stream.Transport
-	stream.Admin
 	intercept func(ctx context.Context, write writeFunc) (stream.Appended, error)
 }
 
@@ -39,7 +38,7 @@ func (l interceptedLog) Produce(ctx context.Context, p stream.Partition, acks st
 }
 
 func intercept(log *stream.Client, fn func(context.Context, writeFunc) (stream.Appended, error)) *stream.Client {
-	return stream.New(interceptedLog{log.Transport(), log.Transport().(stream.Admin), fn})
+	return stream.New(interceptedLog{log.Transport(), fn})
 }
 
 // withoutNumbering writes as a transport does that cannot send the copy's sequence numbers, and as release 1.3 did.
@@ -216,7 +215,6 @@ func TestCopyRetriesEveryRetriableError(t *testing.T) {
 // auditedLog writes each batch to the topic "audit" as well, and then stores it in parts.
 type auditedLog struct {
 	stream.Transport
-	stream.Admin
 	partSize int
 }
 
@@ -250,7 +248,7 @@ func TestNumberingAppliesOnlyToItsBatch(t *testing.T) {
 			defer target.DeleteTopic(ctx, h.Name())
 			appendNumbers(t, h, 0, 4)
 
-			to := auditedLog{target.Transport(), target.Transport().(stream.Admin), partSize}
+			to := auditedLog{target.Transport(), partSize}
 			_, err := mirror.Copy(ctx, source.Client, stream.New(to), mirror.Options{})
 			require.NoError(t, err)
 			requireNumbers(t, target.Client, h.Name(), 4)

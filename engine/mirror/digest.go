@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"logbook/engine/internal/clients/browse"
-	"logbook/engine/internal/clients/fetcher"
 	"logbook/engine/record"
 	"logbook/engine/stream"
 )
@@ -47,7 +46,7 @@ func scanWithCodec(
 	}
 	reader := browse.NewReader(from.Fetch, p)
 	reader.SkipDeleted = func(_, _ int64) bool { return true }
-	for f, err := range reader.Range(fetcher.WithSharedBuffers(ctx), offset, end) {
+	for f, err := range reader.Range(ctx, offset, end) {
 		if err != nil {
 			return offset, err
 		}

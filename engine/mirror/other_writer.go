@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"logbook/engine/internal/clients/browse"
-	"logbook/engine/internal/clients/fetcher"
 	"logbook/engine/record"
 	"logbook/engine/stream"
 )
@@ -39,7 +38,7 @@ func (c *partitionCopy) scanOwnRecords(
 	reader := browse.NewReader(fetch, c.p)
 	reader.SkipDeleted = func(_, _ int64) bool { return true }
 
-	for f, err := range reader.Range(fetcher.WithSharedBuffers(ctx), offset, end) {
+	for f, err := range reader.Range(ctx, offset, end) {
 		switch {
 		case err != nil:
 			return err

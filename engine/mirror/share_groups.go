@@ -9,40 +9,8 @@ import (
 	"logbook/engine/stream"
 )
 
-// The interfaces of the transports whose log can have share groups (KIP-932).
-type (
-	shareGroupLister interface {
-		ShareGroups(ctx context.Context) ([]string, error)
-	}
-	// shareOffsetReader is for Kafka, which keeps start offsets apart from committed offsets.
-	shareOffsetReader interface {
-		ShareOffsets(ctx context.Context, group string) (map[stream.Partition]int64, error)
-	}
-	// shareOffsetWriter is needed because a commit would create a consumer group, whose name the
-	// share consumers of Kafka could then not use.
-	shareOffsetWriter interface {
-		SetShareOffsets(ctx context.Context, group string, offsets map[stream.Partition]int64) error
-	}
-)
-
 const skipSharesAdvice = "to copy without the share groups, whose consumers then skip " +
 	"the records that are waiting for them, use --skip-share-groups"
-
-func listShareGroups(ctx context.Context, log *stream.Client) ([]string, error) {
-	if lister, ok := log.Transport().(shareGroupLister); ok {
-		return lister.ShareGroups(ctx)
-	}
-	return nil, nil
-}
-
-func readShareOffsets(
-	ctx context.Context, log *stream.Client, group string,
-) (map[stream.Partition]int64, error) {
-	if reader, ok := log.Transport().(shareOffsetReader); ok {
-		return reader.ShareOffsets(ctx, group)
-	}
-	return log.Transport().Committed(ctx, group)
-}
 
 // fetchShareGroups returns the start offsets that the named groups have in the given topics. It
 // fails unless the target supports share groups.
@@ -51,7 +19,7 @@ func (t *copyJob) fetchShareGroups(
 ) (groupOffsets, error) {
 	out := groupOffsets{}
 	for _, name := range names {
-		offsets, err := readShareOffsets(ctx, t.from, name)
+		offsets, err := t.from.Transport().ShareOffsets(ctx, name)
 		if err != nil {
 			return nil, fmt.Errorf("mirror: cannot read the positions of share group %q: %w; %s",
 				name, err, skipSharesAdvice)
@@ -61,21 +29,13 @@ func (t *copyJob) fetchShareGroups(
 		if len(offsets) == 0 {
 			continue
 		}
-		if err := t.checkShareTarget(ctx, name); err != nil {
+		if _, err := t.to.Transport().ShareOffsets(ctx, name); err != nil {
 			return nil, fmt.Errorf("mirror: the target cannot store share group %q: %w; %s",
 				name, err, skipSharesAdvice)
 		}
 		out[name] = offsets
 	}
 	return out, nil
-}
-
-func (t *copyJob) checkShareTarget(ctx context.Context, name string) error {
-	if _, ok := t.to.Transport().(shareOffsetWriter); !ok {
-		return errors.New("its transport has no share groups")
-	}
-	_, err := readShareOffsets(ctx, t.to, name)
-	return err
 }
 
 // storeShareGroups translates the share groups' start offsets and stores them in the target.
@@ -85,7 +45,7 @@ func (t *copyJob) storeShareGroups(
 	if len(groups) == 0 {
 		return nil
 	}
-	existing, err := listShareGroups(ctx, t.to)
+	existing, err := t.to.Transport().ShareGroups(ctx)
 	if err != nil {
 		t.errs.addError(ctx, fmt.Errorf("mirror: listing the target's share groups: %w", err))
 		return nil
@@ -95,7 +55,7 @@ func (t *copyJob) storeShareGroups(
 		if !slices.Contains(existing, name) { // equal offsets of a consumer group do not count
 			return nil, nil
 		}
-		return readShareOffsets(ctx, t.to, name)
+		return t.to.Transport().ShareOffsets(ctx, name)
 	}
 	stored := t.storeGroups(ctx, groups, copies, get, t.setShareOffsets)
 
@@ -111,7 +71,7 @@ func (t *copyJob) storeShareGroups(
 func (t *copyJob) setShareOffsets(
 	ctx context.Context, name string, offsets map[stream.Partition]int64,
 ) error {
-	err := t.to.Transport().(shareOffsetWriter).SetShareOffsets(ctx, name, offsets)
+	err := t.to.Transport().SetShareOffsets(ctx, name, offsets)
 	if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
 		// Not wrapped: a timeout would be reported as an unreachable broker.
 		return fmt.Errorf("the target's share coordinator is not available: %v; check that Kafka's "+

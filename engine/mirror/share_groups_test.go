@@ -117,10 +117,6 @@ func TestShareGroupResumesAfterCopy(t *testing.T) {
 // noShareCoordinator behaves like a Kafka cluster that cannot create its topic for share groups.
 type noShareCoordinator struct{ stream.Transport }
 
-func (noShareCoordinator) ShareOffsets(context.Context, string) (map[stream.Partition]int64, error) {
-	return nil, nil
-}
-
 func (noShareCoordinator) SetShareOffsets(context.Context, string, map[stream.Partition]int64) error {
 	return context.DeadlineExceeded
 }

@@ -20,15 +20,38 @@ import (
 
 func TestTransportConformance(t *testing.T) {
 	whole := streamtest.Traits{Partitioners: true, ShortSessions: true, SeenAtOnce: true, VirtualTime: true}
-	t.Run("directory", func(t *testing.T) { streamtest.Test(t, openDirectory, whole) })
-	t.Run("brokers", func(t *testing.T) { streamtest.Test(t, openBrokers, whole) })
-	t.Run("Kafka protocol", func(t *testing.T) { streamtest.Test(t, openListener, streamtest.Traits{}) })
+	t.Run("directory", func(t *testing.T) { testTransport(t, openDirectory, whole) })
+	t.Run("brokers", func(t *testing.T) { testTransport(t, openBrokers, whole) })
+	t.Run("Kafka protocol", func(t *testing.T) { testTransport(t, openListener, streamtest.Traits{}) })
 	t.Run("Apache Kafka", func(t *testing.T) {
 		if apacheKafka == "" {
 			t.Skip("LOGBOOK_TEST_KAFKA is not set; make kafka runs this")
 		}
-		streamtest.Test(t, openKafka, streamtest.Traits{})
+		// These share one broker, so they take turns.
+		t.Run("plain", func(t *testing.T) { streamtest.Test(t, openKafka, streamtest.Traits{}) })
+		t.Run("wrapped", func(t *testing.T) { streamtest.Test(t, wrapped(openKafka), streamtest.Traits{}) })
 	})
+}
+
+type openFunc = func(*testing.T) *stream.Client
+
+// testTransport runs the suite on a transport, and at the same time on a wrapper around it.
+func testTransport(t *testing.T, open openFunc, traits streamtest.Traits) {
+	for name, open := range map[string]openFunc{"plain": open, "wrapped": wrapped(open)} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			streamtest.Test(t, open, traits)
+		})
+	}
+}
+
+// wrapped puts a wrapper that overrides nothing around the transport of each client.
+func wrapped(open openFunc) openFunc {
+	return func(t *testing.T) *stream.Client {
+		c := stream.New(struct{ stream.Transport }{open(t).Transport()})
+		t.Cleanup(func() { c.Close() })
+		return c
+	}
 }
 
 func openDirectory(t *testing.T) *stream.Client {

@@ -1,10 +1,7 @@
 package stream
 
 import (
-	"context"
-
 	"logbook/engine/failure"
-	"logbook/engine/internal/clients/fetcher"
 )
 
 // cursor is a reader's position in one partition, with the rules by which it moves. A Consumer has
@@ -184,24 +181,13 @@ func (c *cursor) moveBack(committed map[Partition]int64) (moved bool) {
 	return moved
 }
 
-// positionSet holds the positions that one request commits.
-type positionSet struct {
-	offsets map[Partition]int64
-	topics  map[Partition]fetcher.Identity
+func newPositions() Positions {
+	return Positions{Offsets: map[Partition]int64{}, Topics: map[Partition]TopicIdentity{}}
 }
 
-func newPositionSet() positionSet {
-	return positionSet{map[Partition]int64{}, map[Partition]fetcher.Identity{}}
-}
-
-func (s positionSet) add(c *cursor) {
-	s.offsets[c.p] = c.position
+func (s Positions) add(c *cursor) {
+	s.Offsets[c.p] = c.position
 	if c.topic.Known() {
-		s.topics[c.p] = c.topic.Identity
+		s.Topics[c.p] = c.topic.Topic()
 	}
-}
-
-// bind returns a context under which the commit fails if one of the topics was recreated.
-func (s positionSet) bind(ctx context.Context) context.Context {
-	return fetcher.WithIdentities(ctx, s.topics)
 }

@@ -13,7 +13,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"logbook/engine/failure"
-	"logbook/engine/internal/clients/fetcher"
 	"logbook/engine/internal/testkit/testmode"
 	"logbook/engine/record"
 	"logbook/engine/stream"
@@ -36,12 +35,6 @@ func TestNoRecordIsSkipped(t *testing.T) {
 			}
 		}
 	}
-}
-
-func (f *faultyTransport) IdentifyTopic(ctx context.Context, name string) (fetcher.Identity, error) {
-	return f.Transport.(interface {
-		IdentifyTopic(context.Context, string) (fetcher.Identity, error)
-	}).IdentifyTopic(ctx, name)
 }
 
 // skipModel is a program that reads the topic "t". Each record's value is its name.

@@ -183,12 +183,12 @@ func (m *Member) commitStarts(ctx context.Context, by Membership, cursors []*cur
 	if len(cursors) == 0 {
 		return nil
 	}
-	starts := newPositionSet()
+	starts := newPositions()
 	for _, c := range cursors {
 		starts.add(c)
 		c.hasCommit = true
 	}
-	return m.c.t.Commit(starts.bind(ctx), m.group, by, starts.offsets)
+	return m.c.t.Commit(ctx, m.group, by, starts)
 }
 
 // setMembership updates the member ID and generation. It keeps the listed partitions and revokes

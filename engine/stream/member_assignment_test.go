@@ -49,7 +49,7 @@ func leaveOpen(t *testing.T, log stream.Transport) stream.ProducerID {
 	require.NoError(t, log.AddToTransaction(ctx, killed, nil, "g"))
 
 	offsets := map[stream.Partition]int64{tableInput: 8}
-	require.NoError(t, log.CommitInTransaction(ctx, killed, "g", stream.Membership{}, offsets))
+	require.NoError(t, log.CommitInTransaction(ctx, killed, "g", stream.Membership{}, stream.Positions{Offsets: offsets}))
 	return killed
 }
 
@@ -81,7 +81,7 @@ func TestMemberStartsFromTheDecidedOffset(t *testing.T) {
 			ctx := t.Context()
 			r := newRewindRig(t, 1)
 			other := leaveOpen(t, r.transport)
-			commit := time.AfterFunc(c.commitAfter, func() { _ = r.transport.EndTransaction(ctx, other, true) })
+			commit := time.AfterFunc(c.commitAfter, func() { _, _ = r.transport.EndTransaction(ctx, other, true) })
 			defer commit.Stop()
 
 			m := r.member(t, stream.MemberOptions{})

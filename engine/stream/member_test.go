@@ -48,11 +48,11 @@ func (n *recordingTransport) Offset(ctx context.Context, p stream.Partition, whe
 	}
 }
 
-func (n *recordingTransport) Commit(ctx context.Context, group string, m stream.Membership, offsets map[stream.Partition]int64) error {
+func (n *recordingTransport) Commit(ctx context.Context, group string, m stream.Membership, at stream.Positions) error {
 	n.mu.Lock()
-	n.commits = append(n.commits, len(offsets))
+	n.commits = append(n.commits, len(at.Offsets))
 	n.mu.Unlock()
-	return n.Transport.Commit(ctx, group, m, offsets)
+	return n.Transport.Commit(ctx, group, m, at)
 }
 
 // A member with many partitions looks up offsets concurrently, bounds its prefetch size and commits only changed

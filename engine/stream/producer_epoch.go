@@ -5,22 +5,11 @@ import "context"
 // Each transaction runs in its own producer epoch (KIP-890). This lets the coordinator reject a delayed duplicate of
 // an earlier commit request, which would commit part of the current transaction.
 
-// epochBumper is implemented by transports that can end a transaction and start the next epoch in one request.
-type epochBumper interface {
-	// EndTransactionAndBump ends the transaction and returns the producer with its bumped epoch, or unchanged if the
-	// broker does not bump epochs.
-	EndTransactionAndBump(ctx context.Context, by ProducerID, commit bool) (ProducerID, error)
-}
-
 // endTransaction commits or aborts the open transaction. The next transaction must use a new producer epoch.
 func (p *TransactionalProducer) endTransaction(ctx context.Context, commit bool) error {
 	p.used = p.self
-	t, ok := p.c.t.(epochBumper)
-	if !ok {
-		return p.c.t.EndTransaction(ctx, p.self, commit)
-	}
-	next, err := t.EndTransactionAndBump(ctx, p.self, commit)
-	if err == nil {
+	next, err := p.c.t.EndTransaction(ctx, p.self, commit)
+	if err == nil && next != p.self {
 		p.self = next
 		clear(p.sequences)
 	}

@@ -34,13 +34,10 @@ func (r *commitReplayer) BeginProducer(ctx context.Context, p stream.ProducerID,
 func (r *commitReplayer) ProduceInTransaction(ctx context.Context, by stream.ProducerID, p stream.Partition, batch []byte) error {
 	err := r.Transport.ProduceInTransaction(ctx, by, p, batch)
 	if r.writers = append(r.writers, by); len(r.writers) == 2 && err == nil {
-		return errors.Join(errInterrupted, r.EndTransaction(ctx, r.writers[0], true))
+		_, err := r.EndTransaction(ctx, r.writers[0], true)
+		return errors.Join(errInterrupted, err)
 	}
 	return err
-}
-
-type bumper interface {
-	EndTransactionAndBump(context.Context, stream.ProducerID, bool) (stream.ProducerID, error)
 }
 
 func TestDelayedCommitDoesNotAffectTheNextTransaction(t *testing.T) {
@@ -57,10 +54,7 @@ func TestDelayedCommitDoesNotAffectTheNextTransaction(t *testing.T) {
 		if name != "kafka" {
 			// These transports bump the producer epoch when they end a transaction. Expect only two BeginProducer
 			// (InitProducerId) calls: at the start, and after the failed transaction.
-			c, begins = stream.New(struct {
-				*commitReplayer
-				bumper
-			}{replayer, transport.(bumper)}), 2
+			begins = 2
 		}
 		topic, err := c.CreateTopic(ctx, name, 1, nil)
 		require.NoError(t, err)

@@ -54,8 +54,9 @@ func (u *lossyTransport) AddToTransaction(ctx context.Context, by stream.Produce
 	return u.try("add", func() error { return u.Transport.AddToTransaction(ctx, by, ps, group) })
 }
 
-func (u *lossyTransport) EndTransaction(ctx context.Context, by stream.ProducerID, commit bool) error {
-	return u.try(fmt.Sprint("end ", commit), func() error { return u.Transport.EndTransaction(ctx, by, commit) })
+func (u *lossyTransport) EndTransaction(ctx context.Context, by stream.ProducerID, commit bool) (next stream.ProducerID, err error) {
+	err = u.try(fmt.Sprint("end ", commit), func() error { next, err = u.Transport.EndTransaction(ctx, by, commit); return err })
+	return next, err
 }
 
 // scriptedTransport drops produce responses and offset commits when the test tells it to. Dropping them at random
@@ -74,12 +75,12 @@ func (o *scriptedTransport) ProduceInTransaction(ctx context.Context, by stream.
 }
 
 func (o *scriptedTransport) CommitInTransaction(
-	ctx context.Context, by stream.ProducerID, group string, m stream.Membership, offsets map[stream.Partition]int64,
+	ctx context.Context, by stream.ProducerID, group string, m stream.Membership, at stream.Positions,
 ) error {
 	if o.commit {
 		return errLost
 	}
-	return o.Transport.CommitInTransaction(ctx, by, group, m, offsets)
+	return o.Transport.CommitInTransaction(ctx, by, group, m, at)
 }
 
 // Despite lost messages, each record is copied exactly once and in order.
@@ -234,7 +235,7 @@ func TestIgnoredAppendErrorAbortsTransaction(t *testing.T) {
 // slowEndTransport delays each commit and abort of a transaction by three seconds.
 type slowEndTransport struct{ stream.Transport }
 
-func (s slowEndTransport) EndTransaction(ctx context.Context, by stream.ProducerID, commit bool) error {
+func (s slowEndTransport) EndTransaction(ctx context.Context, by stream.ProducerID, commit bool) (stream.ProducerID, error) {
 	time.Sleep(3 * time.Second) // virtual time
 	return s.Transport.EndTransaction(ctx, by, commit)
 }

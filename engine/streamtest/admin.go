@@ -16,12 +16,9 @@ import (
 	"logbook/engine/topic"
 )
 
-// openAdmin returns a client and a context with a timeout. It skips the test if the transport lacks stream.Admin.
-func (s *suite) openAdmin(t *testing.T) (*stream.Client, context.Context) {
+// openWithTimeout returns a client and a context with a timeout.
+func (s *suite) openWithTimeout(t *testing.T) (*stream.Client, context.Context) {
 	c := s.open(t)
-	if _, ok := c.Transport().(stream.Admin); !ok {
-		t.Skip("the transport does not implement stream.Admin")
-	}
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	t.Cleanup(cancel)
 	return c, ctx
@@ -35,7 +32,7 @@ func requireCode(t *testing.T, want failure.Code, err error) {
 }
 
 func (s *suite) administration(t *testing.T) {
-	c, ctx := s.openAdmin(t)
+	c, ctx := s.openWithTimeout(t)
 	for typed, stored := range map[string]string{"1d": "86400000", "-1": "-1"} { // the first iteration creates the topic, and the second alters it
 		h, err := c.EnsureTopic(ctx, stream.Topic{Name: "events", Partitions: 2, Settings: topic.Settings{"retention.ms": typed}})
 		require.NoError(t, err)
@@ -64,7 +61,7 @@ func (s *suite) administration(t *testing.T) {
 }
 
 func (s *suite) addedPartitions(t *testing.T) {
-	c, ctx := s.openAdmin(t)
+	c, ctx := s.openWithTimeout(t)
 	h := createEvents(t, c, 0)
 	p, err := c.Producer(ctx, "events", stream.ProducerOptions{})
 	require.NoError(t, err)
@@ -98,7 +95,7 @@ func (s *suite) addedPartitions(t *testing.T) {
 // recreatedTopic checks that readers restart at the beginning of a recreated topic, whether it is shorter or longer
 // than the old one.
 func (s *suite) recreatedTopic(t *testing.T) {
-	c, ctx := s.openAdmin(t)
+	c, ctx := s.openWithTimeout(t)
 	h := createEvents(t, c, 0)
 	r := newConsumer(t, c, stream.ResetError)
 	revoked := 0

@@ -19,13 +19,15 @@ type Traits struct {
 	// SeenAtOnce is true if consumers can read a transaction's records as soon as the commit call returns. On Kafka there
 	// is a short delay.
 	SeenAtOnce bool
+	// NoShareGroups means that the log lacks share groups (KIP-932).
+	NoShareGroups bool
 	// VirtualTime runs each subtest, including the call of open, under testing/synctest, so that a stall of the machine
 	// cannot expire a short session. The transport must not use sockets.
 	VirtualTime bool
 }
 
 // Test runs the conformance suite. It calls open in each subtest to get a client for a cluster or directory without
-// topics. Subtests that alter topics are skipped unless the transport implements stream.Admin.
+// topics.
 func Test(t *testing.T, open func(t *testing.T) *stream.Client, traits Traits) {
 	s := &suite{open: open, traits: traits}
 	s.run(t, "Topics", s.topics)
@@ -48,6 +50,15 @@ func Test(t *testing.T, open func(t *testing.T) *stream.Client, traits Traits) {
 	s.run(t, "Follow", s.follow)
 	s.run(t, "AsynchronousFailure", s.asynchronousFailure)
 	s.run(t, "ExactlyOnce", s.exactlyOnce)
+	s.run(t, "FixedTraits", s.fixedTraits)
+	s.run(t, "SharedBuffers", s.sharedBuffers)
+	s.run(t, "IdentifyTopic", s.identifyTopic)
+	s.run(t, "RecreatedBeforeFirstFetch", s.recreatedBeforeFirstFetch)
+	s.run(t, "StaleCommits", s.staleCommits)
+	s.run(t, "SetAndDeleteOffsets", s.setAndDeleteOffsets)
+	s.run(t, "OpenTransaction", s.openTransaction)
+	s.run(t, "ReleasedMember", s.releasedMember)
+	s.run(t, "ShareGroups", s.shareGroups)
 }
 
 type suite struct {

@@ -146,7 +146,7 @@ func (a *api) blockedPartitions(ctx context.Context, c *client.Client, g wire.De
 		case !a.isAllowed(who, metadata.Read, metadata.TopicResource, end.Partition.Topic):
 			end.Transaction = nil
 		case !a.isAllowed(who, metadata.Describe, metadata.TransactionResource, t.TransactionalID):
-			end.Transaction = &service.OpenTransaction{ProducerID: t.ProducerID}
+			end.Transaction = &stream.OpenTransaction{ProducerID: t.ProducerID}
 		}
 		out = append(out, end.Report(time.Now()))
 	}

@@ -189,10 +189,10 @@ func (t scanTransport) Fetch(ctx context.Context, q stream.Fetch) (stream.Fetche
 
 // OldestTransaction hides the transactional IDs that the HTTP caller may not describe. The brokers
 // check the ACLs too, but cannot see the caller's IP address.
-func (t scanTransport) OldestTransaction(ctx context.Context, p stream.Partition) (*service.OpenTransaction, error) {
+func (t scanTransport) OldestTransaction(ctx context.Context, p stream.Partition) (*stream.OpenTransaction, error) {
 	end, err := browse.FindEnd(ctx, t.Transport, p)
 	if open := end.Transaction; open != nil && !t.api.isAllowed(callerOf(ctx), metadata.Describe, metadata.TransactionResource, open.TransactionalID) {
-		return &service.OpenTransaction{ProducerID: open.ProducerID}, nil
+		return &stream.OpenTransaction{ProducerID: open.ProducerID}, nil
 	}
 	return end.Transaction, err
 }

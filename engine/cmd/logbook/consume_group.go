@@ -6,7 +6,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"logbook/engine/internal/clients/fetcher"
 	"logbook/engine/internal/clients/query"
 	"logbook/engine/internal/clients/relay"
 	"logbook/engine/internal/clients/sink"
@@ -28,14 +27,14 @@ func (c *consumeCmd) consumeInGroup(cmd *cobra.Command, cl logClient, topics []s
 			"to look without committing, use --from-group %[1]s", c.group)
 	}
 
-	opt := stream.MemberOptions{Topics: topics}
+	opt := stream.MemberOptions{Topics: topics, SharedBuffers: true}
 	switch {
 	case c.begin.Kind == "latest" || c.reset == "latest":
 		opt.Reset = stream.ResetToLatest
 	case c.reset == "earliest":
 		opt.Reset = stream.ResetToEarliest
 	}
-	m, err := cl.Stream().JoinGroup(fetcher.WithSharedBuffers(ctx), c.group, opt)
+	m, err := cl.Stream().JoinGroup(ctx, c.group, opt)
 	if err != nil {
 		return err
 	}

@@ -53,17 +53,6 @@ func (o *Once) Do(callbacks *Callbacks, errClosed error, closeFn func() error) e
 // Callbacks counts the application's callbacks that are running. The zero value is ready to use.
 type Callbacks struct{ running atomic.Int64 }
 
-func (c *Callbacks) embedded() *Callbacks { return c }
-
-// CallbacksOf returns the Callbacks that v embeds, or else new ones. A transport embeds them to
-// share them between its owner and its stream.Client.
-func CallbacksOf(v any) *Callbacks {
-	if e, ok := v.(interface{ embedded() *Callbacks }); ok {
-		return e.embedded()
-	}
-	return new(Callbacks)
-}
-
 // Call runs a callback, and counts it in each of the sets meanwhile.
 func Call(callback func(), sets ...*Callbacks) {
 	for _, c := range sets {

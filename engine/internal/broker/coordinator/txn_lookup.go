@@ -3,15 +3,20 @@ package coordinator
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"logbook/engine/commitlog"
 	"logbook/engine/internal/broker/transaction"
-	"logbook/engine/internal/offsets"
 	"logbook/engine/internal/schedule"
 )
 
 // OpenTransaction identifies the transaction that holds back a partition's last stable offset.
-type OpenTransaction = offsets.OpenTransaction
+type OpenTransaction struct {
+	ProducerID int64
+	// TransactionalID is empty, and Started is zero, if no reachable coordinator knows the transaction.
+	TransactionalID string
+	Started         time.Time
+}
 
 // OldestTransaction returns the open transaction with the lowest first offset in a partition that this broker leads,
 // or nil if there is none. A log holds only producer IDs, so it asks every broker for the transactional ID.

@@ -8,7 +8,6 @@ import (
 
 	"logbook/engine/client"
 	"logbook/engine/failure"
-	"logbook/engine/internal/clients/fetcher"
 	"logbook/engine/record"
 	"logbook/engine/stream"
 )
@@ -60,13 +59,15 @@ func (b *logbookBroker) write(ctx context.Context, partition int, values [][]byt
 }
 
 func (b *logbookBroker) read(ctx context.Context, from []int64, visit func([]byte)) error {
-	ctx = fetcher.WithSharedBuffers(ctx)
 	errs := make([]error, len(from))
 	var group sync.WaitGroup
 	for p, offset := range from {
 		group.Go(func() {
 			for ctx.Err() == nil {
-				r, err := b.c.Fetch(ctx, b.topic, p, offset, 1<<20, 500*time.Millisecond)
+				r, err := b.s.Transport().Fetch(ctx, stream.Fetch{
+					Partition: stream.Partition{Topic: b.topic, ID: p}, Offset: offset,
+					MaxWait: 500 * time.Millisecond, SharedBuffers: true,
+				})
 				if err != nil {
 					if ctx.Err() == nil {
 						errs[p] = err

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"logbook/engine/failure"
-	"logbook/engine/internal/offsets"
 	"logbook/engine/stream"
 )
 
@@ -19,13 +18,7 @@ type End struct {
 	LastStableOffset int64
 	// Transaction is the oldest open transaction. It is nil if the partition is not blocked, or if the broker does not
 	// tell the caller.
-	Transaction *offsets.OpenTransaction
-}
-
-// transactionFinder is an optional interface of a stream.Transport.
-type transactionFinder interface {
-	// OldestTransaction returns nil if the partition has no open transaction. With an error, it may return a partial result.
-	OldestTransaction(ctx context.Context, p stream.Partition) (*offsets.OpenTransaction, error)
+	Transaction *stream.OpenTransaction
 }
 
 // identifyTimeout limits the lookup of a transaction, which involves every broker.
@@ -34,6 +27,17 @@ const identifyTimeout = 5 * time.Second
 // FindEnd looks up the end of a partition. It fails only if the offsets are unavailable, and not if the transaction
 // cannot be identified.
 func FindEnd(ctx context.Context, t stream.Transport, p stream.Partition) (End, error) {
+	end, err := FindEndOffsets(ctx, t, p)
+	if err == nil && end.Blocked() {
+		ctx, cancel := context.WithTimeout(ctx, identifyTimeout)
+		defer cancel()
+		end.Transaction, _ = t.OldestTransaction(ctx, p)
+	}
+	return end, err
+}
+
+// FindEndOffsets is FindEnd without the Transaction, which saves a request to every broker.
+func FindEndOffsets(ctx context.Context, t stream.Transport, p stream.Partition) (End, error) {
 	// Read the high watermark first. In the other order, records appended between the two requests would be mistaken for
 	// an open transaction.
 	high, err := t.Offset(ctx, p, stream.HighWatermark, time.Time{})
@@ -47,13 +51,7 @@ func FindEnd(ctx context.Context, t stream.Transport, p stream.Partition) (End, 
 	if err != nil {
 		return End{}, fmt.Errorf("looking up the offsets of partition %v: %w", p, err)
 	}
-	end := End{Partition: p, HighWatermark: max(high, stable), LastStableOffset: stable}
-	if finder, ok := t.(transactionFinder); ok && end.Blocked() {
-		ctx, cancel := context.WithTimeout(ctx, identifyTimeout)
-		defer cancel()
-		end.Transaction, _ = finder.OldestTransaction(ctx, p)
-	}
-	return end, nil
+	return End{Partition: p, HighWatermark: max(high, stable), LastStableOffset: stable}, nil
 }
 
 // Blocked reports whether an open transaction hides records from read_committed consumers.

@@ -31,8 +31,9 @@ func Bounds(ctx context.Context, t stream.Transport, p stream.Partition) (r Rang
 }
 
 // NewReader returns a reader of a partition, given the Fetch method of a transport or a fetch session.
+// A record that the caller keeps retains its whole response, unless it is cloned.
 func NewReader(fetch func(context.Context, stream.Fetch) (stream.Fetched, error), p stream.Partition) *fetcher.Reader {
-	return &fetcher.Reader{Partition: p, Fetch: func(ctx context.Context, q fetcher.Request) (fetcher.Response, error) {
+	return &fetcher.Reader{Partition: p, SharedBuffers: true, Fetch: func(ctx context.Context, q fetcher.Request) (fetcher.Response, error) {
 		f, err := fetch(ctx, stream.Fetch(q))
 		return fetcher.Response(f), err
 	}}

@@ -27,9 +27,4 @@ func Settings(ctx context.Context, c *stream.Client, name string) (topic.Setting
 }
 
 // MaxKeyBytes returns the size limit of a key, or 0 if only the batch size limits it, as over the Kafka protocol.
-func MaxKeyBytes(c *stream.Client) int {
-	if t, ok := c.Transport().(interface{ MaxKeyBytes() int }); ok {
-		return t.MaxKeyBytes()
-	}
-	return 0
-}
+func MaxKeyBytes(c *stream.Client) int { return c.Transport().Traits().MaxKeyBytes }

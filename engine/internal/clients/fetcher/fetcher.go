@@ -25,6 +25,8 @@ type Request struct {
 	MaxWait     time.Duration
 	LeaderEpoch int32
 	OffsetEpoch *int32
+
+	SharedBuffers bool
 }
 
 // Response has the fields of stream.Fetched, and converts to it.
@@ -50,6 +52,8 @@ type Reader struct {
 	// SkipDeleted is called if retention or a deletion has removed the offsets [from, to) before they were read. If it is
 	// nil or returns false, the read fails with failure.OutOfRange.
 	SkipDeleted func(from, to int64) bool
+	// SharedBuffers is that of each request.
+	SharedBuffers bool
 
 	identity Identity
 }
@@ -112,7 +116,8 @@ func (r *Reader) Poll(ctx context.Context, offset int64, wait time.Duration) (Re
 	if err := ctx.Err(); err != nil {
 		return Response{}, err
 	}
-	f, err := r.identity.Fetch(ctx, r.Fetch, Request{Partition: r.Partition, Offset: offset, MaxWait: wait})
+	q := Request{Partition: r.Partition, Offset: offset, MaxWait: wait, SharedBuffers: r.SharedBuffers}
+	f, err := r.identity.Fetch(ctx, r.Fetch, q)
 	e, ok := errors.AsType[*failure.Error](err)
 	if ok && e.Code == failure.OutOfRange && offset < e.LogStartOffset && r.SkipDeleted != nil && r.SkipDeleted(offset, e.LogStartOffset) {
 		return Response{NextOffset: e.LogStartOffset, LogStartOffset: e.LogStartOffset}, nil

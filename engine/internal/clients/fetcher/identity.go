@@ -15,9 +15,7 @@ var ErrTopicRecreated = errors.New("stream: the topic was deleted and recreated"
 // recreated, or that its log was truncated.
 type Identity struct {
 	known bool
-	first int32 // from IdentifyByEpoch
-	epoch int32 // the highest leader epoch seen
-	id    topic.ID
+	seen  topic.Identity
 	read  progress
 }
 
@@ -31,34 +29,28 @@ type progress struct {
 // Seek notes that the program has chosen the next offset, whatever became of the earlier records.
 func (i *Identity) Seek() { i.read = progress{} }
 
-// IdentifyByID returns the identity of the topic with an ID.
-func IdentifyByID(id topic.ID) Identity { return Identity{known: true, id: id} }
-
-// IdentifyByEpoch returns the identity of a topic from its first leader epoch, which is 0 if the
-// broker does not report it, and an epoch that all its partitions have reached.
-func IdentifyByEpoch(first, reached int32) Identity {
-	return Identity{known: true, first: first, epoch: max(first, reached)}
-}
+// NewIdentity returns the Identity of a reader that has looked its topic up.
+func NewIdentity(t topic.Identity) Identity { return Identity{known: true, seen: t} }
 
 // Known reports whether the identity is set, from metadata or by a successful fetch.
 func (i *Identity) Known() bool { return i.known }
 
-// ID returns the topic ID, which is zero if the transport reports none.
-func (i *Identity) ID() topic.ID { return i.id }
+// Topic returns what the reader knows of its topic.
+func (i *Identity) Topic() topic.Identity { return i.seen }
 
 // Learn adds what a later fetch has found out about the same topic.
 func (i *Identity) Learn(later Identity) {
-	*i = Identity{known: later.known, epoch: max(i.epoch, later.epoch), id: later.id}
+	later.seen.LeaderEpoch = max(i.seen.LeaderEpoch, later.seen.LeaderEpoch)
+	*i = Identity{known: later.known, seen: later.seen}
 }
 
 // ReplacedBy reports whether current, which comes from metadata, is another topic.
 func (i *Identity) ReplacedBy(current Identity) bool {
-	return i.replacedBy(Response{TopicID: current.id, TopicEpoch: current.first})
+	return i.known && i.seen.ReplacedBy(current.seen)
 }
 
 func (i *Identity) replacedBy(f Response) bool {
-	var none topic.ID
-	return i.known && (f.TopicEpoch > i.epoch || (f.TopicID != i.id && f.TopicID != none && i.id != none))
+	return i.known && i.seen.ReplacedBy(topic.Identity{ID: f.TopicID, FirstEpoch: f.TopicEpoch})
 }
 
 // Fetch reads a partition. If the topic was recreated, it returns ErrTopicRecreated and the new log start offset.
@@ -67,14 +59,14 @@ func (i *Identity) Fetch(ctx context.Context, fetch Func, q Request) (Response, 
 	if !i.known {
 		q.MaxWait = 0
 	}
-	q.LeaderEpoch = i.epoch
+	q.LeaderEpoch = i.seen.LeaderEpoch
 	if i.read.known && i.read.next == q.Offset {
 		q.OffsetEpoch = new(i.read.epoch)
 	}
 	f, err := fetch(ctx, q)
 	if e, ok := errors.AsType[*failure.Error](err); ok && e.Code == failure.OutOfRange && i.known {
 		// The offset may be out of range because the topic was recreated. Fetch at a valid offset to find out.
-		probe, probeErr := fetch(ctx, Request{Partition: q.Partition, Offset: e.LogEndOffset, MaxBytes: 1, LeaderEpoch: i.epoch})
+		probe, probeErr := fetch(ctx, Request{Partition: q.Partition, Offset: e.LogEndOffset, MaxBytes: 1, LeaderEpoch: q.LeaderEpoch})
 		if probeErr != nil && !errors.Is(probeErr, failure.OutOfRange) {
 			return Response{}, probeErr // a reset could otherwise skip a new topic's records
 		}
@@ -86,7 +78,8 @@ func (i *Identity) Fetch(ctx context.Context, fetch Func, q Request) (Response, 
 		return f, err
 	}
 	replaced := i.replacedBy(f)
-	*i = Identity{known: true, epoch: max(i.epoch, f.LeaderEpoch), id: f.TopicID, read: i.read}
+	i.known = true
+	i.seen = topic.Identity{ID: f.TopicID, LeaderEpoch: max(q.LeaderEpoch, f.LeaderEpoch)}
 	if replaced {
 		i.read = progress{}
 		return Response{LogStartOffset: f.LogStartOffset}, ErrTopicRecreated

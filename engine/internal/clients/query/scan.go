@@ -270,7 +270,7 @@ func (s *Scan) lowerCeiling(ctx context.Context, c *cursor, newest time.Time) er
 
 // fetch reads the next part of the cursor's range, from an offset in it.
 func (c *cursor) fetch(ctx context.Context, offset int64) (fetcher.Response, error) {
-	f, err := c.reader.Read(fetcher.WithSharedBuffers(ctx), offset, c.End)
+	f, err := c.reader.Read(ctx, offset, c.End)
 	if err != nil {
 		return f, fmt.Errorf("fetching from partition %v: %w", c.Partition, err)
 	}

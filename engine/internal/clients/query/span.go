@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"logbook/engine/internal/clients/browse"
-	"logbook/engine/internal/clients/fetcher"
 	"logbook/engine/internal/quantity"
 	"logbook/engine/internal/schedule"
 	"logbook/engine/record"
@@ -77,8 +76,7 @@ func (m *Matcher) Locate(ctx context.Context, t stream.Transport, partitions []s
 }
 
 func (m *Matcher) locate(ctx context.Context, t stream.Transport, p stream.Partition) (s Span, err error) {
-	// The wrapper keeps FindEnd from identifying an open transaction, which involves every broker and is rarely needed.
-	end, err := browse.FindEnd(ctx, struct{ stream.Transport }{t}, p)
+	end, err := browse.FindEndOffsets(ctx, t, p)
 	if err != nil {
 		return s, err
 	}
@@ -129,8 +127,7 @@ func (m *Matcher) resolve(ctx context.Context, t stream.Transport, p quantity.Po
 		return Resolve(ctx, t, p, bounds)
 	}
 	var matchErr error
-	shared := fetcher.WithSharedBuffers(ctx)
-	last, err := bounds.Last(shared, t, p.Offset, func(stored record.Record) (ok bool) {
+	last, err := bounds.Last(ctx, t, p.Offset, func(stored record.Record) (ok bool) {
 		if matchErr == nil {
 			r := NewRecord(bounds.Partition, stored)
 			r.Reread = true
@@ -154,7 +151,7 @@ func Resolve(ctx context.Context, t stream.Transport, p quantity.Position, bound
 	case "time":
 		return t.Offset(ctx, bounds.Partition, stream.AtTime, p.At)
 	case "last":
-		last, err := bounds.Last(fetcher.WithSharedBuffers(ctx), t, p.Offset, nil)
+		last, err := bounds.Last(ctx, t, p.Offset, nil)
 		return last.Start, err
 	}
 	return p.Offset, nil

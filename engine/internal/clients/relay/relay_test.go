@@ -50,13 +50,13 @@ type refusingLog struct {
 }
 
 func (l *refusingLog) Commit(
-	ctx context.Context, group string, by stream.Membership, offsets map[stream.Partition]int64,
+	ctx context.Context, group string, by stream.Membership, at stream.Positions,
 ) error {
 	select {
 	case err := <-l.refusals:
 		return err
 	default:
-		return l.Transport.Commit(ctx, group, by, offsets)
+		return l.Transport.Commit(ctx, group, by, at)
 	}
 }
 

@@ -93,7 +93,7 @@ var earlyLessonBugs = []mutant{
 	{claim: "TestL06_ADeletedOffsetIsAnError", change: change{"lesson-silent-reset", "skips deleted records without an error",
 		"stream/cursor.go", "return 0, false", "return e.LogStartOffset, true"}},
 	{claim: "TestL06_ReplayingDoesNotRewindTheCommittedOffset", change: change{"lesson-commit-rewinds", "lets a commit move the offset backwards",
-		"stream/consumer.go", "s.offsets, false))", "s.offsets, true))"}},
+		"stream/consumer.go", "Commit(ctx, c.opt.ID, Membership{}, s)", "SetOffsets(ctx, c.opt.ID, s.Offsets, true)"}},
 
 	{claim: "TestL07_GenerationsFenceZombies", change: change{"lesson-no-generation-check", "accepts a commit from an old generation",
 		"group/group.go", "case r.Generation != g.generation:", "case false:"}},

@@ -150,7 +150,8 @@ func TestOpenTransactionAcrossARestart(t *testing.T) {
 					p.End(true)
 					want = append(want, "before", "after")
 				} else {
-					assert.Error(t, k.Transport().EndTransaction(t.Context(), p.ID, true))
+					_, err := k.Transport().EndTransaction(t.Context(), p.ID, true)
+					assert.Error(t, err)
 				}
 				awaitStable(t, k, "orders")
 				assert.Equal(t, want, readValues(t, k, "orders"))

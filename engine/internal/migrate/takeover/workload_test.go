@@ -83,7 +83,8 @@ func (w *workload) resume(c *stream.Client, h handover) {
 		switch {
 		case p.committed == nil:
 		case h == interrupted:
-			require.Error(w.t, c.Transport().EndTransaction(w.t.Context(), p.ID, true), "an aborted transaction was committed")
+			_, err := c.Transport().EndTransaction(w.t.Context(), p.ID, true)
+			require.Error(w.t, err, "an aborted transaction was committed")
 		case i == 0 || w.random.IntN(2) == 0: // otherwise the next producer aborts it
 			w.end(i)
 		}

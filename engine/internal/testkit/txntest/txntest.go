@@ -46,13 +46,18 @@ func (p *Producer) AddOffsets(group string, offsets map[stream.Partition]int64) 
 	p.t.Helper()
 	ctx := context.Background()
 	p.check(p.Transport.AddToTransaction(ctx, p.ID, nil, group))
-	p.check(p.Transport.CommitInTransaction(ctx, p.ID, group, stream.Membership{}, offsets))
+	p.check(p.Transport.CommitInTransaction(ctx, p.ID, group, stream.Membership{}, stream.Positions{Offsets: offsets}))
 }
 
 // End commits or aborts the transaction.
 func (p *Producer) End(commit bool) {
 	p.t.Helper()
-	p.check(p.Transport.EndTransaction(context.Background(), p.ID, commit))
+	next, err := p.Transport.EndTransaction(context.Background(), p.ID, commit)
+	p.check(err)
+	if next != p.ID {
+		p.ID = next
+		clear(p.sequences)
+	}
 }
 
 func (p *Producer) check(err error) {
