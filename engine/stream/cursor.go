@@ -121,7 +121,7 @@ func (c *cursor) saveReset() {
 }
 
 // reportGap returns the error for a fetch at offset that was out of range.
-func (c *cursor) reportGap(offset int64, e *failure.Error) *OutOfRangeError {
+func (c *cursor) reportGap(offset int64, e *failure.Error, inTransaction bool) *OutOfRangeError {
 	after := e.LogEndOffset
 	if c.gap.pinned && c.gap.position == offset && offset < e.LogStartOffset {
 		after = max(e.LogStartOffset, min(after, c.gap.after))
@@ -130,6 +130,7 @@ func (c *cursor) reportGap(offset int64, e *failure.Error) *OutOfRangeError {
 	}
 	return &OutOfRangeError{
 		Partition: c.p, Position: offset, First: e.LogStartOffset, After: after, Err: e,
+		inTransaction: inTransaction,
 	}
 }
 

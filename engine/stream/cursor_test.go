@@ -231,3 +231,22 @@ func TestLateCommitToAStoreIsRefused(t *testing.T) {
 		require.ErrorIs(t, c.Commit(t.Context()), failure.Rejoin)
 	})
 }
+
+func TestAdviceForAGapInsideATransaction(t *testing.T) {
+	eachReader(t, func(t *testing.T, r *rig, kind string) {
+		ctx := t.Context()
+		require.NoError(t, errOf(r.DeleteRecords(ctx, "t", 0, 7)))
+		reader := r.openReader(t, kind, stream.ResetError)
+		defer reader.Close()
+		p, err := r.TransactionalProducer(ctx, "x", stream.TransactionOptions{Reads: reader.Reader})
+		require.NoError(t, err)
+
+		require.NoError(t, p.Transact(ctx, func(*stream.Transaction) error {
+			require.ErrorContains(t, errOf(reader.fetch(time.Minute, 1)), "seek to 7 and fetch again in the same call")
+			require.NoError(t, reader.seek(7))
+			require.EqualValues(t, 7, reader.next(t).Offset)
+			return nil
+		}))
+		require.Eventually(t, func() bool { return r.committedOffset(t) == 8 }, time.Minute, time.Millisecond)
+	})
+}

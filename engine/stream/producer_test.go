@@ -135,6 +135,8 @@ func TestBadRecordDoesNotFailItsBatch(t *testing.T) {
 // unreachableTransport fails each write after ten seconds, like a transport that exhausts its retries.
 type unreachableTransport struct{ stream.Transport }
 
+func (unreachableTransport) Traits() stream.Traits { return stream.Traits{} }
+
 func (unreachableTransport) Topics(context.Context, ...string) ([]stream.Topic, error) {
 	return []stream.Topic{{Name: "flights", Partitions: 1, Partitioner: "murmur2"}}, nil
 }
