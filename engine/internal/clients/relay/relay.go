@@ -1,5 +1,5 @@
-// Package relay prints the records of a consumer group, and commits those that have arrived: in a
-// file, or at the reader of a pipe.
+// Package relay prints the records of a consumer group, and commits those that have arrived: durably
+// in a file, or at the reader of a pipe.
 package relay
 
 import (
@@ -15,8 +15,10 @@ import (
 )
 
 const (
-	// fetchRecords is the most records between two commits.
+	// fetchRecords is the most records between two commits, except to a file.
 	fetchRecords = 1000
+	// fileRecords is how many records may share the fsync of a file, if they come within pollInterval.
+	fileRecords = 10 * fetchRecords
 	// pollInterval is the longest pause between two looks at a pipe that holds records.
 	pollInterval = 100 * time.Millisecond
 	// stopWait is how long a commit, or the wait for a pipe's reader, may go on after a stop.
@@ -44,6 +46,9 @@ type Relay struct {
 	transit     transit
 	uncommitted bool // records have arrived since the last successful commit
 	failed      bool // a commit has failed, so another is not tried
+
+	lastCheck time.Time // of the output's progress
+	unchecked int       // records printed since then
 }
 
 // Run prints records until Print ends that, something fails, or ctx is done, which is a stop. It
@@ -71,6 +76,11 @@ func (r *Relay) printAll(ctx context.Context) error {
 		}
 		if err != nil || !more {
 			return err
+		}
+
+		r.unchecked += len(records)
+		if r.Out.IsFile() && r.unchecked < fileRecords && time.Since(r.lastCheck) < pollInterval {
+			continue
 		}
 
 		progress, err := r.commitArrived(ctx)
@@ -163,6 +173,7 @@ func (r *Relay) commitArrived(ctx context.Context) (sink.Progress, error) {
 	}
 
 	r.failed = err != nil
+	r.lastCheck, r.unchecked = time.Now(), 0
 	return progress, err
 }
 

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -220,5 +221,29 @@ func TestFailedCommitEndsTheRun(t *testing.T) {
 		r.read(lineBytes)
 		assert.ErrorIs(t, <-r.done, failure.Unauthorized)
 		assert.Zero(t, r.committed())
+	})
+}
+
+// Records that closely follow a commit share an fsync, and must not wait for further ones.
+func TestFileOutputIsCommittedWhenIdle(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, endlessRun)
+		f, err := os.Create(filepath.Join(t.TempDir(), "out"))
+		require.NoError(t, err)
+		defer f.Close()
+		r.Out = sink.New(f, f)
+		r.start()
+
+		for range 3 {
+			_, err := r.log.Produce(t.Context(), partition, stream.AcksDefault, make([]record.Record, 1))
+			require.NoError(t, err)
+			time.Sleep(pollInterval / 10)
+		}
+		assert.Equal(t, topicSize+1, r.committed())
+		time.Sleep(2 * pollInterval)
+		assert.Equal(t, topicSize+3, r.committed())
+
+		r.stop()
+		assert.ErrorIs(t, <-r.done, context.Canceled)
 	})
 }

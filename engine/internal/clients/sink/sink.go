@@ -2,6 +2,7 @@
 package sink
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -32,6 +33,9 @@ type Writer struct {
 	writeBytes int
 	err        error
 
+	fsync   func() error // of file
+	syncErr error
+
 	// These count the bytes of the output.
 	size    int64 // of all records, including those in the buffer
 	written int64 // in successful writes
@@ -43,7 +47,7 @@ type Writer struct {
 func New(w io.Writer, f *os.File) *Writer {
 	s := &Writer{w: w, writeBytes: pipeWriteBytes}
 	if info, err := f.Stat(); err == nil && info.Mode().IsRegular() {
-		s.file, s.writeBytes = f, fileWriteBytes
+		s.file, s.fsync, s.writeBytes = f, f.Sync, fileWriteBytes
 	} else if _, err := descriptor.Unread(f); err == nil {
 		s.pipe = f
 	}
@@ -114,12 +118,15 @@ func (s *Writer) removeCutWrite() {
 	}
 }
 
+// IsFile reports whether the output is a regular file, which Progress fsyncs.
+func (s *Writer) IsFile() bool { return s.file != nil }
+
 // Size returns the number of bytes that were passed to Write.
 func (s *Writer) Size() int64 { return s.size }
 
 // Progress says how far the output has come.
 type Progress struct {
-	Arrived   int64 // the bytes that are in the file, or that the pipe's reader has taken
+	Arrived   int64 // the bytes that are durable in the file, or that the pipe's reader has taken
 	InTransit bool  // the pipe holds more
 	Abandoned bool  // the pipe has no reader
 }
@@ -127,6 +134,9 @@ type Progress struct {
 // Progress returns how much of the output has arrived. It errs only toward less, as it does while
 // a pipe also holds the bytes of another writer.
 func (s *Writer) Progress() (Progress, error) {
+	if s.file != nil {
+		return s.syncFile()
+	}
 	if s.pipe == nil || s.arrived == s.written {
 		return Progress{Arrived: s.written}, nil
 	}
@@ -137,6 +147,21 @@ func (s *Writer) Progress() (Progress, error) {
 	}
 	s.arrived = max(s.arrived, min(s.written, s.written+s.cut-backlog.Bytes))
 	return Progress{s.arrived, s.arrived < s.written, backlog.Abandoned}, nil
+}
+
+// syncFile makes the written bytes survive a power failure, as a commit of them does.
+func (s *Writer) syncFile() (Progress, error) {
+	if s.syncErr == nil && s.arrived < s.written {
+		err := s.fsync()
+		// Some file systems have no fsync. After any other failure, a second fsync would succeed
+		// although the bytes are lost.
+		if err != nil && !errors.Is(err, syscall.EINVAL) && !errors.Is(err, errors.ErrUnsupported) {
+			s.syncErr = fmt.Errorf("cannot fsync the output, so its last records are not committed: %w", err)
+		} else {
+			s.arrived = s.written
+		}
+	}
+	return Progress{Arrived: s.arrived}, s.syncErr
 }
 
 // Another process's write can be visible in part, so an unfinished line gets this long to grow.

@@ -128,3 +128,25 @@ func TestEndsInsideLine(t *testing.T) {
 		assert.False(t, New(f, f).EndsInsideLine(), "another writer finishes the line")
 	})
 }
+
+func TestFileOutputArrivesByFsync(t *testing.T) {
+	for failure, arrived := range map[error]int64{nil: 4, syscall.EINVAL: 4, syscall.EIO: 0} {
+		f := openFile(t, "", os.O_WRONLY|os.O_APPEND)
+		s, fsyncs := New(f, f), 0
+		s.fsync = func() error {
+			fsyncs++
+			return failure
+		}
+		_, err := s.Write([]byte("one\n"))
+		require.NoError(t, err)
+		require.NoError(t, s.Flush())
+		assert.Zero(t, fsyncs, "a read without a group needs no fsync")
+
+		for range 2 {
+			progress, err := s.Progress()
+			assert.Equal(t, arrived, progress.Arrived, failure)
+			assert.Equal(t, arrived == 0, err != nil, failure)
+		}
+		assert.Equal(t, 1, fsyncs, failure)
+	}
+}
