@@ -12,6 +12,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"logbook/engine/client"
+	"logbook/engine/internal/clients/browse"
 	"logbook/engine/internal/clients/query"
 	"logbook/engine/internal/release"
 	"logbook/engine/metadata"
@@ -91,6 +92,9 @@ func (a *api) httpError(err error) error {
 	}
 	if errors.Is(err, stream.ErrTopicRecreated) {
 		return huma.Error503ServiceUnavailable("the topic was deleted and recreated during the request; try again")
+	}
+	if e, ok := errors.AsType[*browse.BlockedError](err); ok {
+		return huma.Error503ServiceUnavailable(e.Error())
 	}
 	if e, ok := errors.AsType[*query.DecoderError](err); ok {
 		return huma.Error503ServiceUnavailable(e.Message)

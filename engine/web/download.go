@@ -18,6 +18,10 @@ import (
 const (
 	maxDownloads = 4 // limit on concurrent downloads
 
+	// transactionWait is how long a download waits for the transactions that were open at its start.
+	// It is below requestTimeout, which limits the search for the last records.
+	transactionWait = 20 * time.Second
+
 	downloadChunkBytes = 64 << 10
 	// downloadWriteTimeout is how long the client may take to accept a chunk. It replaces the
 	// server's write timeout, which would limit the whole download.
@@ -72,7 +76,7 @@ func (a *api) download(ctx context.Context, w http.ResponseWriter, q *downloadQu
 
 	setup, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	s, err := a.newScan(setup, c, q.Search, a.decoder)
+	s, err := a.newScan(setup, c, q.Search, a.decoder, true)
 	if err != nil {
 		return err
 	}

@@ -6,6 +6,11 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
+
+	"logbook/engine/internal/testkit/txntest"
+	"logbook/engine/record"
+	"logbook/engine/stream"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -54,4 +59,24 @@ func TestFailedDownloadDoesNotLookComplete(t *testing.T) {
 	require.NoError(t, json.Unmarshal([]byte(lines[len(lines)-1]), &last))
 	assert.Equal(t, false, last["complete"])
 	assert.Contains(t, last["error"], "answered 502")
+}
+
+func TestDownloadWaitsForAnOpenTransaction(t *testing.T) {
+	s := startSite(t, 1, nil, nil)
+	s.createTopic("t", 1)
+	c := s.client.Stream()
+	defer c.Close()
+	open := txntest.Start(t, c.Transport(), "refunds", 10*time.Minute)
+	open.Append(stream.Partition{Topic: "t"}, record.Record{Value: []byte("aborted")})
+	s.fill("t", 0, "behind", 990)
+
+	res, err := http.Get(s.base + "/api/v1/download?topic=t&format=csv") // returns after the header
+	require.NoError(t, err)
+	defer res.Body.Close()
+	open.End(false)
+
+	text, err := io.ReadAll(res.Body)
+	require.NoError(t, err)
+	assert.Equal(t, 990, strings.Count(string(text), "behind"))
+	assert.NotContains(t, string(text), "aborted")
 }

@@ -153,7 +153,7 @@ func (a *api) records(ctx context.Context, c *client.Client, q *recordsQuery) (p
 // readPage reads one page. If the request allows it, it waits for records instead of returning none.
 func (a *api) readPage(ctx context.Context, c *client.Client, q recordsQuery, decoder query.Decoder) (out page, err error) {
 	for until := time.Now().Add(time.Duration(q.WaitMS) * time.Millisecond); ; q.At = out.Next {
-		s, err := a.newScan(ctx, c, q.Search, decoder)
+		s, err := a.newScan(ctx, c, q.Search, decoder, false)
 		if err != nil {
 			return page{}, err
 		}

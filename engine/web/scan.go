@@ -46,8 +46,11 @@ type scan struct {
 	skipped   []string // notes on why the scan does not start where it was asked to
 }
 
-// newScan checks a search, and prepares to read from its cursor or start position.
-func (a *api) newScan(ctx context.Context, c *client.Client, search Search, decoder query.Decoder) (*scan, error) {
+// newScan checks a search, and prepares to read from its cursor or start position. A complete scan
+// waits for an open transaction or fails, where another stops before it.
+func (a *api) newScan(
+	ctx context.Context, c *client.Client, search Search, decoder query.Decoder, complete bool,
+) (*scan, error) {
 	t, err := a.readableTopic(ctx, c, search.Topic)
 	if err != nil {
 		return nil, err
@@ -68,6 +71,9 @@ func (a *api) newScan(ctx context.Context, c *client.Client, search Search, deco
 
 	s := &scan{topic: t}
 	s.Transport = scanTransport{c.Stream().Transport(), a, t.Epoch}
+	if complete {
+		s.Transport = browse.Complete(s.Transport, transactionWait, nil)
+	}
 	s.Matcher, s.Backward = query.NewMatcher(q), search.isBackward()
 	if q.From.Kind == "time" {
 		s.time = &q.From.At

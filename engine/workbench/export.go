@@ -12,7 +12,10 @@ import (
 	"slices"
 	"strings"
 
+	"logbook/engine/internal/clients/browse"
 	"logbook/engine/internal/clients/query"
+	"logbook/engine/internal/defaults"
+	"logbook/engine/internal/fault"
 )
 
 // maxExportFields limits the default columns of a CSV file.
@@ -22,7 +25,7 @@ const maxExportFields = 1000
 type ExportResult struct {
 	Path    string
 	Records int64
-	Notes   []string // what the file leaves out, such as the records behind an open transaction
+	Notes   []string // what the file leaves out, such as records that retention deleted meanwhile
 }
 
 // String returns a summary, followed by a line for each note.
@@ -39,8 +42,14 @@ func (r ExportResult) String() string {
 //
 // Without q.Columns, a CSV file has a column for every JSON field, which takes a second pass over the records. A cell
 // that a spreadsheet would evaluate as a formula is prefixed with an apostrophe.
+//
+// If a transaction that was open at the start hides records, Export waits up to 30 s for it, and
+// then fails with ErrIncomplete.
 func Export(ctx context.Context, log Log, topic, path string, q Query) (ExportResult, error) {
 	result, err := export(ctx, log, topic, path, q)
+	if fault.Is[*browse.BlockedError](err) {
+		err = fmt.Errorf("%w: %w", ErrIncomplete, err)
+	}
 	if err != nil {
 		return ExportResult{}, fmt.Errorf("workbench: export to %s: %w", path, err)
 	}
@@ -55,7 +64,8 @@ func export(ctx context.Context, log Log, topic, path string, q Query) (result E
 	if home, err := os.UserHomeDir(); err == nil && strings.HasPrefix(path, "~/") {
 		path = filepath.Join(home, path[2:])
 	}
-	s, err := startSearch(ctx, log, topic, q)
+	complete := browse.Complete(log.Transport(), defaults.RetryTimeout, nil)
+	s, err := startSearchThrough(ctx, complete, log, topic, q)
 	if err != nil {
 		return result, err
 	}

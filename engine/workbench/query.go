@@ -14,6 +14,7 @@ import (
 	"logbook/engine/internal/clients/query"
 	"logbook/engine/internal/quantity"
 	"logbook/engine/record"
+	"logbook/engine/stream"
 )
 
 // Query selects committed records. A record must meet every condition that is set, so the zero value selects all.
@@ -108,6 +109,13 @@ type search struct {
 }
 
 func startSearch(ctx context.Context, log Log, topic string, q Query) (*search, error) {
+	return startSearchThrough(ctx, log.Transport(), log, topic, q)
+}
+
+// startSearchThrough is startSearch with a wrapper around the log's transport.
+func startSearchThrough(
+	ctx context.Context, t stream.Transport, log Log, topic string, q Query,
+) (*search, error) {
 	parsed, err := q.parse(time.Now())
 	if err != nil {
 		return nil, err
@@ -120,10 +128,10 @@ func startSearch(ctx context.Context, log Log, topic string, q Query) (*search, 
 	if err != nil {
 		return nil, err
 	}
-	s.scan = query.Scan{Transport: log.Transport(), Matcher: query.NewMatcher(parsed, s.columns...), Progress: func(done, total int64) {
+	s.scan = query.Scan{Transport: t, Matcher: query.NewMatcher(parsed, s.columns...), Progress: func(done, total int64) {
 		s.progress.update("read " + formatNumber(done) + " of " + formatCount(total, "offset"))
 	}}
-	if s.scan.Spans, err = s.scan.Matcher.Locate(ctx, log.Transport(), partitions); err != nil {
+	if s.scan.Spans, err = s.scan.Matcher.Locate(ctx, t, partitions); err != nil {
 		return nil, err
 	}
 	if q.Group != "" {

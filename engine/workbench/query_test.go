@@ -127,8 +127,6 @@ func checkOpenTransaction(t *testing.T, log *opener.Log, name string) {
 		large := record.Record{Key: []byte("k"), Value: make([]byte, 400<<10)} // large, so that the producer sends it before the commit
 		require.NoError(t, tx.Append(ctx, name, large, large, large, large))
 		require.Eventually(t, func() bool { v, err := renderSkew(ctx, log, name); return err == nil && v.notes != nil }, time.Minute, 10*time.Millisecond)
-		result, err := Export(ctx, log, name, filepath.Join(t.TempDir(), "f.csv"), Query{})
-		require.NoError(t, err)
 		records, last := 0, error(nil)
 		for _, last = range Records(ctx, log, name, Query{}) {
 			records++
@@ -138,7 +136,7 @@ func checkOpenTransaction(t *testing.T, log *opener.Log, name string) {
 		for _, said := range []string{
 			text(renderRecords(ctx, log, name, Query{Key: "k"})), text(renderRecords(ctx, log, name, Query{Last: true, Limit: 1})),
 			text(renderRecords(ctx, log, name, Query{From: "11"})), text(renderCounts(ctx, log, name, "key", Query{})),
-			text(renderTimeline(ctx, log, name, Query{})), text(renderSkew(ctx, log, name)), result.String(), last.Error(),
+			text(renderTimeline(ctx, log, name, Query{})), text(renderSkew(ctx, log, name)), last.Error(),
 		} {
 			assert.Regexp(t, `open transaction \(transactional ID "refunds[^"]*", open for \w+\)`, said)
 		}

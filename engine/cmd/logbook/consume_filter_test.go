@@ -120,11 +120,9 @@ func TestConsumeNamesAnOpenTransaction(t *testing.T) {
 			return end > 2
 		}, time.Minute, 10*time.Millisecond)
 		for _, address := range []string{c.Server(1).Address(), "kafka://" + c.Bootstrap()} {
-			for _, flags := range []string{"", "--from 2", "--text behind", "--follow --count 1"} {
-				_, errOut, code := run(t, "", strings.Fields("consume t -b "+address+" "+flags)...)
-				assert.Zero(t, code, errOut)
-				assert.Regexp(t, `open transaction \(transactional ID "refunds[^"]*", open for \w+\)`, errOut, flags)
-			}
+			_, errOut, code := run(t, "", "consume", "t", "-b", address, "--follow", "--count", "1")
+			assert.Zero(t, code, errOut)
+			assert.Regexp(t, `open transaction \(transactional ID "refunds[^"]*", open for \w+\)`, errOut)
 		}
 		_, errOut, _ := run(t, "", "consume", "t", "-b", c.Server(1).Address(), "--group", "g", "--count", "1")
 		assert.Contains(t, errOut, "refunds")

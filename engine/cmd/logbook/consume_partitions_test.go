@@ -19,6 +19,7 @@ import (
 
 	"logbook/engine"
 	"logbook/engine/internal/clients/sink"
+	"logbook/engine/internal/testkit/txntest"
 	"logbook/engine/mirror"
 	"logbook/engine/record"
 	"logbook/engine/stream"
@@ -40,16 +41,14 @@ func TestConsumeRanges(t *testing.T) {
 	k, err := kgo.NewClient(kgo.SeedBrokers(a.kafkaExternal), kgo.TransactionalID("shop"), kgo.DefaultProduceTopic("txn"))
 	require.NoError(t, err)
 	defer k.Close()
-	for _, value := range []string{"a", "b", "aborted", "c", "aborted", "open"} {
+	for _, value := range []string{"a", "b", "aborted", "c", "aborted"} {
 		require.NoError(t, k.BeginTransaction())
 		require.NoError(t, k.ProduceSync(t.Context(), kgo.StringRecord(value)).FirstErr())
-		if value != "open" {
-			require.NoError(t, k.EndTransaction(t.Context(), value != "aborted"))
-		}
+		require.NoError(t, k.EndTransaction(t.Context(), value != "aborted"))
 	}
 	for _, address := range []string{a.address, "kafka://" + a.kafkaExternal} {
 		for _, c := range []struct{ args, want, note string }{
-			{"txn --last 2", "b c", "txn/0 has an open transaction"},
+			{"txn --last 2", "b c", ""},
 			{"txn --last 0", "a b c", ""},
 			{"txn --from latest", "", "no records at or after latest"},
 			{"txn --last 99", "a b c", ""},
@@ -223,6 +222,46 @@ func TestEmptyFetchIsNotTheEnd(t *testing.T) {
 					_, err = read(t, stream.New(&reluctantLog{Transport: log.Transport(), period: 1000, keepOffsets: keepOffsets}))
 					assert.ErrorContains(t, err, "offsets 0 to 4 were not read")
 				}
+			})
+		})
+	}
+}
+
+func TestConsumeBehindAnOpenTransaction(t *testing.T) {
+	for name, c := range map[string]struct {
+		flags        func(*consumeCmd)
+		before, want int // the records that are printed if the transaction stays open, and if it commits
+	}{
+		"all":          {func(*consumeCmd) {}, 2, 6},
+		"last":         {func(c *consumeCmd) { c.last = 2 }, 0, 2},
+		"until latest": {func(c *consumeCmd) { c.follow, c.until = true, "latest" }, 2, 6},
+		"until a time": {func(c *consumeCmd) {
+			c.follow, c.until = true, time.Now().Add(time.Second).Format(time.RFC3339)
+		}, 2, 6},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				e, err := engine.Open("data", engine.Options{FS: vfs.NewMem()})
+				require.NoError(t, err)
+				defer e.Close()
+				h, err := e.CreateTopic(t.Context(), "t", 1, nil)
+				require.NoError(t, err)
+				open := txntest.Start(t, e.Transport(), "refunds", 10*time.Minute)
+				_, err = h.AppendTo(t.Context(), 0, make([]record.Record, 2)...)
+				require.NoError(t, err)
+				open.Append(stream.Partition{Topic: "t"}, record.Record{})
+				_, err = h.AppendTo(t.Context(), 0, make([]record.Record, 3)...)
+				require.NoError(t, err)
+
+				n, err := consumeWith(c.flags)(t, e.Client)
+				require.ErrorContains(t, explainBlocked(err),
+					`the output is incomplete: t/0 has an open transaction (transactional ID "refunds"`)
+				assert.Equal(t, c.before, n)
+
+				time.AfterFunc(9*time.Second, func() { open.End(true) })
+				n, err = consumeWith(c.flags)(t, e.Client)
+				require.NoError(t, err)
+				assert.Equal(t, c.want, n)
 			})
 		})
 	}

@@ -18,7 +18,6 @@ func (c *consumeCmd) explainEmptyOutput(w io.Writer, names []string) {
 		fmt.Fprintf(w, "note: none of the records that were read from %s matches\n", what)
 	case c.fromGroup != "":
 		fmt.Fprintf(w, "note: %s has no records to read after the committed offsets of group %s\n", what, c.fromGroup)
-	case c.blocked && (c.last > 0 || c.begin.Kind == "earliest"): // the note about the open transaction explains it
 	case c.until != "":
 		fmt.Fprintf(w, "note: %s has no records between the start position and %s\n", what, c.until)
 	case c.last > 0 || c.begin.Kind == "earliest":

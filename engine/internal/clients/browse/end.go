@@ -28,12 +28,17 @@ const identifyTimeout = 5 * time.Second
 // cannot be identified.
 func FindEnd(ctx context.Context, t stream.Transport, p stream.Partition) (End, error) {
 	end, err := FindEndOffsets(ctx, t, p)
-	if err == nil && end.Blocked() {
+	return end.identify(ctx, t), err
+}
+
+// identify returns e with its Transaction.
+func (e End) identify(ctx context.Context, t stream.Transport) End {
+	if e.Blocked() {
 		ctx, cancel := context.WithTimeout(ctx, identifyTimeout)
 		defer cancel()
-		end.Transaction, _ = t.OldestTransaction(ctx, p)
+		e.Transaction, _ = t.OldestTransaction(ctx, e.Partition)
 	}
-	return end, err
+	return e
 }
 
 // FindEndOffsets is FindEnd without the Transaction, which saves a request to every broker.
