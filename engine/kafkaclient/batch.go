@@ -30,6 +30,8 @@ type part struct {
 	records []record.Record // nil if encoded is set
 	encoded []byte          // of a large part, which shares its batch with no other
 
+	old bool // see transport.areOld
+
 	abandoned bool // the caller has given up; guarded by producer.mu
 	done      chan struct{}
 	offset    int64
@@ -90,6 +92,8 @@ type batch struct {
 	lastErr     error
 	maybeStored bool // by an attempt that failed
 	renumbered  bool // the leader has refused these parts under another sequence number
+
+	search *batchSearch // set for the first attempt, if the batch is old
 }
 
 func (b *batch) count() int {
@@ -106,6 +110,10 @@ func (b *batch) bytes() int {
 		n += a.bytes
 	}
 	return n
+}
+
+func (b *batch) isOld() bool {
+	return !slices.ContainsFunc(b.parts, func(a *part) bool { return !a.old })
 }
 
 func (b *batch) isAbandoned() bool {

@@ -118,6 +118,9 @@ func (t *transport) requestFetch(ctx context.Context, q stream.Fetch) (fetchResu
 	rt.Topic, rt.TopicID = q.Partition.Topic, l.topic
 	rp := kmsg.NewFetchRequestTopicPartition()
 	rp.Partition, rp.FetchOffset, rp.PartitionMaxBytes, rp.CurrentLeaderEpoch = int32(q.Partition.ID), q.Offset, req.MaxBytes, -1
+	if q.OffsetEpoch == nil { // the response may have no batch to tell the epoch, so confirm the metadata's
+		rp.CurrentLeaderEpoch = l.epoch
+	}
 	rt.Partitions = append(rt.Partitions, rp)
 	req.Topics = append(req.Topics, rt)
 	c := t.c
@@ -151,6 +154,9 @@ func (t *transport) requestFetch(ctx context.Context, q stream.Fetch) (fetchResu
 	out.emptyBelowEnd = r.ThrottleMillis == 0 && len(got.RecordBatches) == 0 && q.Offset < got.LastStableOffset
 	if err := decodePartition(got, q.Offset, &out.Fetched); err != nil {
 		return out, err
+	}
+	if out.LeaderEpoch < 0 {
+		out.LeaderEpoch = rp.CurrentLeaderEpoch
 	}
 	if err := t.checkTruncation(ctx, q, l, out.Fetched); err != nil {
 		return fetchResult{Fetched: stream.Fetched{NextOffset: q.Offset}}, err

@@ -23,11 +23,12 @@ type leaderCache struct {
 // topicLeaders holds the leaders for one ID of a topic.
 type topicLeaders struct {
 	id      [16]byte
-	brokers map[int]int32 // by partition
+	leaders map[int]leader // by partition
 }
 
 type leader struct {
 	broker int32
+	epoch  int32 // -1 if the broker reports none
 	topic  [16]byte
 }
 
@@ -41,15 +42,10 @@ func (t *transport) findLeader(ctx context.Context, p stream.Partition) (leader,
 	if ok {
 		return l, nil
 	}
-	q := kmsg.NewPtrMetadataRequest()
-	rt := kmsg.NewMetadataRequestTopic()
-	rt.Topic = new(p.Topic)
-	q.Topics = append(q.Topics, rt)
-	r, err := q.RequestWith(ctx, t.c)
+	r, err := t.requestMetadata(ctx, t.c, p.Topic)
 	if err != nil {
-		return l, convertError(err)
+		return l, err
 	}
-	t.leaders.putBrokers(r.Brokers)
 	for _, rt := range r.Topics {
 		if err := kerr.ErrorForCode(rt.ErrorCode); err != nil {
 			return l, convertError(err)
@@ -62,7 +58,7 @@ func (t *transport) findLeader(ctx context.Context, p stream.Partition) (leader,
 			}
 			switch {
 			case problem == nil:
-				found := leader{broker: rp.Leader, topic: rt.TopicID}
+				found := leader{broker: rp.Leader, epoch: rp.LeaderEpoch, topic: rt.TopicID}
 				t.leaders.put(of, found)
 				if of == p { // another caller may remove it from the cache at any time
 					l = found
@@ -91,12 +87,8 @@ func (x *leaderCache) get(p stream.Partition) (leader, bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 
-	topic := x.byTopic[p.Topic]
-	broker, ok := topic.brokers[p.ID]
-	if !ok {
-		return leader{}, false
-	}
-	return leader{broker: broker, topic: topic.id}, true
+	l, ok := x.byTopic[p.Topic].leaders[p.ID]
+	return l, ok
 }
 
 func (x *leaderCache) put(p stream.Partition, l leader) {
@@ -108,10 +100,10 @@ func (x *leaderCache) put(p stream.Partition, l leader) {
 
 	topic, ok := x.byTopic[p.Topic]
 	if !ok || topic.id != l.topic {
-		topic = topicLeaders{id: l.topic, brokers: map[int]int32{}}
+		topic = topicLeaders{id: l.topic, leaders: map[int]leader{}}
 		x.byTopic[p.Topic] = topic
 	}
-	topic.brokers[p.ID] = l.broker
+	topic.leaders[p.ID] = l
 }
 
 func (x *leaderCache) putBrokers(brokers []kmsg.MetadataResponseBroker) {
@@ -140,5 +132,5 @@ func (x *leaderCache) forget(topic string) {
 func (t *transport) invalidateLeader(p stream.Partition) {
 	t.leaders.mu.Lock()
 	defer t.leaders.mu.Unlock()
-	delete(t.leaders.byTopic[p.Topic].brokers, p.ID)
+	delete(t.leaders.byTopic[p.Topic].leaders, p.ID)
 }

@@ -97,6 +97,9 @@ func (w *producer) gather(via route, o *outbox) map[stream.Partition]*attempt {
 			o.ready = append(o.ready, q)
 			continue
 		}
+		if b.search == nil && b.isOld() {
+			b.search = w.t.newBatchSearch(q.partition, b.producer)
+		}
 		bytes += b.bytes()
 		attempts[q.partition] = &attempt{queue: q, batch: b}
 	}
@@ -130,6 +133,10 @@ func (w *producer) finishRequest(o *outbox, attempts map[stream.Partition]*attem
 			a.err = kerr.UnknownTopicOrPartition // the leader may lag, so let the metadata decide
 		} else if !isFinal(a.err) {
 			a.batch.maybeStored = true
+		}
+		if a.err == nil && a.batch.maybeStored && a.batch.search != nil {
+			go w.confirmRetry(a.queue, a.batch.search, a.offset)
+			continue
 		}
 		w.handleResult(a.queue, a.offset, a.err)
 	}

@@ -32,15 +32,10 @@ func (t *transport) Topics(ctx context.Context, names ...string) ([]stream.Topic
 // metadata describes topics by sending a Metadata request, bypassing any cache. The result does not include topic
 // configs.
 func (t *transport) metadata(ctx context.Context, broker kmsg.Requestor, names []string) ([]stream.Topic, error) {
-	q := kmsg.NewPtrMetadataRequest()
-	for _, name := range names {
-		q.Topics = append(q.Topics, kmsg.MetadataRequestTopic{Topic: &name})
-	}
-	r, err := q.RequestWith(ctx, interruptibleClient{broker})
+	r, err := t.requestMetadata(ctx, interruptibleClient{broker}, names...)
 	if err != nil {
-		return nil, convertError(err)
+		return nil, err
 	}
-	t.leaders.putBrokers(r.Brokers)
 
 	var out []stream.Topic
 	for _, d := range r.Topics {
@@ -50,11 +45,12 @@ func (t *transport) metadata(ctx context.Context, broker kmsg.Requestor, names [
 		if err := kerr.ErrorForCode(d.ErrorCode); err != nil {
 			return nil, withDetail(err, fmt.Sprintf("topic %q", *d.Topic))
 		}
-		described := stream.Topic{Name: *d.Topic, Partitions: len(d.Partitions), Partitioner: topic.Murmur2.Name()}
+		described := stream.Topic{Name: *d.Topic, Partitions: len(d.Partitions)}
+		described.Partitioner, _ = partitionerOf(&d)
 		for _, p := range d.Partitions {
 			described.Replication = len(p.Replicas)
 			if p.ErrorCode == 0 && p.Leader >= 0 {
-				t.leaders.put(stream.Partition{Topic: *d.Topic, ID: int(p.Partition)}, leader{broker: p.Leader, topic: d.TopicID})
+				t.leaders.put(stream.Partition{Topic: *d.Topic, ID: int(p.Partition)}, leader{broker: p.Leader, epoch: p.LeaderEpoch, topic: d.TopicID})
 			}
 		}
 		out = append(out, described)

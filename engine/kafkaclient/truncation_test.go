@@ -94,3 +94,42 @@ func TestFollowNoticesReusedOffsets(t *testing.T) {
 		})
 	}
 }
+
+func TestReaderWithoutABatchNoticesReusedOffsets(t *testing.T) {
+	for _, protocol := range []string{"kafka", "logbook"} {
+		t.Run(protocol, func(t *testing.T) {
+			t.Parallel()
+			ctx := t.Context()
+			c, log := startLossy(t, protocol)
+			waitAtEnd := func() *stream.Consumer {
+				r, err := log.Consumer(ctx, stream.ConsumerOptions{ID: "g", Topic: "t"})
+				require.NoError(t, err)
+				require.NoError(t, r.SeekToEnd(ctx))
+				records, err := r.Fetch(ctx, 1)
+				require.NoError(t, err)
+				require.Empty(t, records)
+				return r
+			}
+
+			c.Produce("t", "a")
+			unharmed := waitAtEnd()
+			c.Stop(1) // a new leader epoch, without a loss, of which the client has yet to learn
+			c.Restart(1)
+			c.Produce("t", "b")
+			harmed := waitAtEnd()
+
+			c.Crash(1)
+			c.Restart(1)
+			c.Produce("t", "y", "z")
+			require.Equal(t, []string{"a", "y", "z"}, c.Values("t"))
+
+			records, err := unharmed.FetchWait(ctx, 1)
+			require.NoError(t, err)
+			require.Equal(t, "y", string(records[0].Value))
+			_, err = harmed.FetchWait(ctx, 1)
+			var gap *stream.OutOfRangeError
+			require.ErrorAs(t, err, &gap)
+			require.EqualValues(t, 1, gap.After)
+		})
+	}
+}

@@ -17,3 +17,8 @@ const (
 	MaxMemory          = 256 << 20 // bytes of in-flight requests and responses across all connections
 	MaxKeyBytes        = 64 << 10  // size of a key, except over the Kafka protocol
 )
+
+// PartitionerTag is a tagged field that Logbook adds to Kafka's Metadata. If a request has it, each
+// topic of the response has it too, with the name of the topic's partitioner. Other brokers ignore
+// it, and other clients never see it. Kafka's own tags count up from 0.
+const PartitionerTag = 0x4c42 // "LB"

@@ -5,6 +5,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"logbook/engine/internal/broker/audit"
+	"logbook/engine/internal/defaults"
 	"logbook/engine/metadata"
 	"logbook/engine/replica"
 	"logbook/engine/service"
@@ -30,8 +31,15 @@ func (c *conn) handleMetadata(q *kmsg.MetadataRequest) *kmsg.MetadataResponse {
 	if q.IncludeClusterAuthorizedOperations {
 		r.AuthorizedOperations = c.authorizedOperations(metadata.ClusterResource, metadata.ClusterName)
 	}
+	withPartitioner := false
+	q.UnknownTags.Each(func(tag uint32, _ []byte) {
+		withPartitioner = withPartitioner || tag == defaults.PartitionerTag
+	})
 	add := func(t *metadata.Topic) {
 		rt := c.describeTopic(t, alive)
+		if withPartitioner {
+			rt.UnknownTags.Set(defaults.PartitionerTag, []byte(t.Partitioner))
+		}
 		if q.IncludeTopicAuthorizedOperations {
 			rt.AuthorizedOperations = c.authorizedOperations(metadata.TopicResource, externalName(t.Name))
 		}
