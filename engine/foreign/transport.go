@@ -10,6 +10,7 @@ import (
 	"logbook/engine/failure"
 	"logbook/engine/record"
 	"logbook/engine/stream"
+	"logbook/engine/topic"
 )
 
 var _ stream.Transport = (*Directory)(nil)
@@ -151,6 +152,23 @@ func (d *Directory) ShareOffsets(_ context.Context, group string) (map[stream.Pa
 	}
 	groups, err := d.shares()
 	return maps.Clone(groups[group]), err
+}
+
+// GroupSettings implements stream.Transport. Only a Kafka directory has any, in its metadata log.
+func (d *Directory) GroupSettings(context.Context) (map[string]topic.Settings, error) {
+	if d.kafka == nil {
+		return nil, nil
+	}
+	if !d.kafka.HasMetadata() {
+		message := fmt.Sprintf("%s has no KRaft metadata log, which holds the settings of groups", d.dir)
+		return nil, &failure.Error{Code: failure.BadRequest, Message: message}
+	}
+	return d.kafka.GroupSettings(), nil
+}
+
+// SetGroupSettings implements stream.Transport.
+func (d *Directory) SetGroupSettings(context.Context, string, topic.Settings) error {
+	return d.readOnlyError()
 }
 
 // Committed implements stream.Transport.

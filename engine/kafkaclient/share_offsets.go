@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -16,14 +15,10 @@ import (
 // ShareOffsets returns a share group's start offsets. It fails with failure.BadRequest if the cluster
 // could not set them.
 func (t *transport) ShareOffsets(ctx context.Context, name string) (map[stream.Partition]int64, error) {
+	if ok, err := t.supports(ctx, kmsg.AlterShareGroupOffsets); !ok {
+		return nil, cmp.Or(err, badRequest("the cluster cannot set the offsets of share groups"))
+	}
 	return retry(ctx, t, func(ctx context.Context) (map[stream.Partition]int64, error) {
-		versions, err := kmsg.NewPtrApiVersionsRequest().RequestWith(ctx, t.c)
-		if err != nil {
-			return nil, convertError(err)
-		}
-		if !slices.ContainsFunc(versions.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool { return k.ApiKey == kmsg.AlterShareGroupOffsets.Int16() }) {
-			return nil, badRequest("the cluster cannot set the offsets of share groups")
-		}
 		g, err := describeShareGroup(ctx, t.admin, name)
 		if errors.Is(err, kerr.GroupIDNotFound) {
 			return nil, nil

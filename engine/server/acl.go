@@ -89,6 +89,9 @@ func (s *session) authorize(kind string, q any) error {
 	case wire.MemberRequest:
 		return group(metadata.Read, q.Group)
 	case wire.CommitOffsets:
+		if len(q.Settings) > 0 {
+			return group(metadata.AlterConfigs, q.Group)
+		}
 		var names []string
 		for _, o := range q.Offsets {
 			names = append(names, o.Topic)

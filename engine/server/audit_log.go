@@ -24,6 +24,9 @@ func (s *session) auditReply(action string, request any, reply func(any, error))
 		admin, request = true, wire.User{Name: q.Name, Mechanisms: q.Mechanisms}
 	case wire.CommitOffsets:
 		admin, action = q.Reset, "set_offsets"
+		if len(q.Settings) > 0 {
+			action = "alter_group"
+		}
 	}
 	if !admin {
 		return reply

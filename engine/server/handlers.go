@@ -88,6 +88,9 @@ var handlers = map[string]handler{
 
 		m, err := s.filterMetadata(s.b.Metadata(q.Topics...))
 		m.Kafka = s.listKafkaListeners()
+		if q.GroupSettings {
+			m.GroupSettings = s.listGroupSettings()
+		}
 		if q.EffectiveSettings {
 			for i, t := range m.Topics {
 				m.Topics[i].Effective, _ = s.b.service.EffectiveSettings(t.Name) // ignore the error, which means that the topic was just deleted
@@ -423,6 +426,11 @@ func memberRequest(kind group.Kind, q wire.MemberRequest) group.Request {
 }
 
 func commitOffsets(s *session, q wire.CommitOffsets, reply func(any, error)) {
+	if len(q.Settings) > 0 {
+		changeGroupSettings(s, q, reply)
+		return
+	}
+
 	offsets := map[service.Partition]int64{}
 	epochs := map[service.Partition]int32{}
 	for _, o := range q.Offsets {

@@ -19,7 +19,7 @@ type Traits struct {
 	// SeenAtOnce is true if consumers can read a transaction's records as soon as the commit call returns. On Kafka there
 	// is a short delay.
 	SeenAtOnce bool
-	// NoShareGroups means that the log lacks share groups (KIP-932).
+	// NoShareGroups means that the log lacks share groups (KIP-932), and the settings of groups.
 	NoShareGroups bool
 	// VirtualTime runs each subtest, including the call of open, under testing/synctest, so that a stall of the machine
 	// cannot expire a short session. The transport must not use sockets.
@@ -59,6 +59,7 @@ func Test(t *testing.T, open func(t *testing.T) *stream.Client, traits Traits) {
 	s.run(t, "OpenTransaction", s.openTransaction)
 	s.run(t, "ReleasedMember", s.releasedMember)
 	s.run(t, "ShareGroups", s.shareGroups)
+	s.run(t, "GroupSettings", s.groupSettings)
 }
 
 type suite struct {

@@ -12,6 +12,7 @@ import (
 	"logbook/engine/failure"
 	"logbook/engine/record"
 	"logbook/engine/stream"
+	"logbook/engine/topic"
 )
 
 // The tests of this file call the methods of a Transport that a Client uses only in rare cases, or
@@ -247,4 +248,26 @@ func (s *suite) shareGroups(t *testing.T) {
 	require.NoError(t, err)
 	assert.Equal(t, offsetOfEvents(2), starts)
 	require.NoError(t, c.DeleteGroup(ctx, "queue"))
+}
+
+func (s *suite) groupSettings(t *testing.T) {
+	c, ctx := s.openWithTimeout(t)
+	log := c.Transport()
+	want := topic.Settings{"share.isolation.level": "read_committed"}
+	if s.traits.NoShareGroups {
+		requireCode(t, failure.BadRequest, log.SetGroupSettings(ctx, "configured", want))
+		return
+	}
+
+	require.NoError(t, log.SetGroupSettings(ctx, "configured", want))
+	require.NoError(t, log.SetGroupSettings(ctx, "configured", topic.Settings{"share.auto.offset.reset": "earliest"}))
+	want["share.auto.offset.reset"] = "earliest"
+	rejected := topic.Settings{"share.isolation.level": "read_uncommitted", "no.such.setting": "1"}
+	requireCode(t, failure.BadRequest, log.SetGroupSettings(ctx, "configured", rejected))
+
+	assert.EventuallyWithT(t, func(t *assert.CollectT) { // a broker may lag behind its controller
+		all, err := log.GroupSettings(ctx)
+		require.NoError(t, err)
+		assert.Equal(t, want, all["configured"])
+	}, 10*time.Second, time.Millisecond)
 }

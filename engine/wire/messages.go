@@ -103,6 +103,7 @@ type Metadata struct {
 	Topics []string `json:"topics,omitempty" doc:"topic names; empty selects all topics"`
 
 	EffectiveSettings bool `json:"effective_settings,omitempty" doc:"also return the effective settings of each topic"`
+	GroupSettings     bool `json:"group_settings,omitempty" doc:"also return the explicit settings of groups"`
 }
 
 // MetadataReply describes the cluster as this broker sees it.
@@ -113,6 +114,20 @@ type MetadataReply struct {
 	Topics       []Topic  `json:"topics"`
 
 	Kafka []KafkaListener `json:"kafka,omitempty" doc:"the external listeners if the request came through one, otherwise the internal ones"`
+
+	GroupSettings *GroupSettings `json:"group_settings,omitempty" doc:"if requested; brokers up to 1.6 omit it"`
+}
+
+// GroupSettings lists the explicit settings of groups, such as share.isolation.level.
+type GroupSettings struct {
+	Groups []ConfiguredGroup `json:"groups"`
+	Hidden bool              `json:"hidden,omitempty" doc:"other groups have settings that the client may not describe"`
+}
+
+// ConfiguredGroup is a group with explicit settings. It need not exist otherwise.
+type ConfiguredGroup struct {
+	Group    string            `json:"group"`
+	Settings map[string]string `json:"settings"`
 }
 
 // KafkaListener is an address that a broker advertises to Kafka clients.
@@ -344,6 +359,8 @@ type CommitOffsets struct {
 	Reset      bool           `json:"reset,omitempty" doc:"without a member: allow offsets to decrease"`
 	Share      bool           `json:"share,omitempty" doc:"with reset: the offsets are a share group's start offsets; brokers up to 1.5 ignore it"`
 	Producer   *Producer      `json:"producer,omitempty" doc:"commit the offsets as part of this producer's transaction"`
+
+	Settings map[string]string `json:"settings,omitempty" doc:"with reset, and instead of offsets: change these settings of the group; brokers up to 1.6 ignore it"`
 }
 
 // CommitOffset is the committed offset of one partition.

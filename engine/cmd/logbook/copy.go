@@ -43,10 +43,11 @@ Missing topics are created. Every run gives the target the settings in effect at
 including retention inherited from the brokers, and warns of those that stay different. Batches
 keep their compression. Offsets start at 0 in the target. Committed offsets and the start offsets
 of share groups are translated, and replace those in the target, even if a group moves back.
+Groups get their settings too.
 
 Run the copy again to resume it or to refresh a backup: nothing is copied twice, and keys deleted
 from a compacted topic are deleted in the target too. The copy refuses a topic that anything else
-has written to in the target.
+has written to in the target, or in which a selected group has offsets only in the target.
 
 Each partition is copied up to its high watermark, and the committed offsets are copied last. An
 open transaction hides the records behind it, so the copy waits for it. A topic or group that cannot

@@ -32,10 +32,12 @@ type Keeper struct {
 	writeBackMarker  string // path of a marker file, created once Logbook has written its topics to Kafka's metadata log
 	inheritedPath    string // path of inheritedFile
 	writtenUntilPath string // path of writtenUntilFile
+	settingsPath     string // path of settingsFile
 
 	mu         sync.Mutex
 	saved      *metadata.Image
 	inherited  map[string]inheritance
+	settings   settingsState
 	groups     map[string]*groupState
 	staleUntil time.Time // Kafka's offset commits up to this time are stale and must not overwrite Logbook's offsets
 	logs       map[partitionPath]*commitlog.Log

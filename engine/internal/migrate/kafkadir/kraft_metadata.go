@@ -20,6 +20,8 @@ import (
 type kraftMetadata struct {
 	topics  map[topic.ID]*kraftTopic
 	brokers []int32 // all that have registered
+	// groupSettings is by group, and brokerSettings by broker ID, with "" for the whole cluster.
+	groupSettings, brokerSettings map[string]topic.Settings
 	// controllers is the number of voters in the KRaft quorum, or 0 if unknown.
 	controllers      int
 	controller       int32  // the first voter's ID
@@ -51,7 +53,10 @@ func (d *kraftMetadata) byName(name string) *kraftTopic {
 // readMetadata loads the latest KRaft snapshot and replays the metadata log after it. This works for both brokers and
 // controllers.
 func readMetadata(dir string) (*kraftMetadata, error) {
-	d := &kraftMetadata{topics: map[topic.ID]*kraftTopic{}}
+	d := &kraftMetadata{
+		topics:        map[topic.ID]*kraftTopic{},
+		groupSettings: map[string]topic.Settings{}, brokerSettings: map[string]topic.Settings{},
+	}
 	entries, err := os.ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return d, nil
@@ -168,9 +173,13 @@ const (
 	removeTopicRecord     = 9
 	featureLevelRecord    = 12
 
-	topicResource = 2 // a ConfigRecord's ResourceType
-	isrTag        = 0 // tag of a PartitionChangeRecord's Isr field
-	leaderTag     = 1 // tag of a PartitionChangeRecord's Leader field
+	// The values of a ConfigRecord's ResourceType.
+	topicResource  = 2
+	brokerResource = 4
+	groupResource  = 32
+
+	isrTag    = 0 // tag of a PartitionChangeRecord's Isr field
+	leaderTag = 1 // tag of a PartitionChangeRecord's Leader field
 )
 
 var errTruncated = errors.New("the record is truncated: a field extends past its last byte")
@@ -230,17 +239,37 @@ func (d *kraftMetadata) applyRecord(value []byte) error {
 	case configRecord:
 		kind, resource, name := c.bytes(1), c.compactString(), c.compactString()
 		setting, set := c.compactNullableString()
-		if c.err != nil || kind[0] != topicResource {
+		if c.err != nil {
 			return c.err
 		}
-		if t := d.byName(resource); t != nil {
-			delete(t.settings, name)
+		if settings := d.settingsOf(kind[0], resource); settings != nil {
+			delete(settings, name)
 			if set {
-				t.settings[name] = setting
+				settings[name] = setting
 			}
 		}
 	}
 	return c.err
+}
+
+// settingsOf returns the map that holds a resource's settings, or nil if they are not kept.
+func (d *kraftMetadata) settingsOf(kind byte, name string) map[string]string {
+	var all map[string]topic.Settings
+	switch kind {
+	case topicResource:
+		if t := d.byName(name); t != nil {
+			return t.settings
+		}
+	case brokerResource:
+		all = d.brokerSettings
+	case groupResource:
+		all = d.groupSettings
+	}
+
+	if all != nil && all[name] == nil {
+		all[name] = topic.Settings{}
+	}
+	return all[name]
 }
 
 // noLeaderChange is the Leader value of a PartitionChangeRecord that keeps the leader.

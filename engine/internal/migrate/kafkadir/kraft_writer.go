@@ -18,7 +18,7 @@ import (
 )
 
 // SaveTopics appends the topic changes in image to Kafka's metadata log: creations, deletions, added partitions and
-// settings. It fails if Kafka's files cannot be opened or written.
+// settings, also those of groups. It fails if Kafka's files cannot be opened or written.
 func (k *Keeper) SaveTopics(image *metadata.Image) error { return k.SaveTopicsAndRetention(image, nil) }
 
 // SaveTopicsAndRetention is like SaveTopics, and also saves the retention that topics inherit from the broker, so that
@@ -56,7 +56,10 @@ func (k *Keeper) SaveTopicsAndRetention(image *metadata.Image, effective func(*m
 		maps.Copy(settings, t.Settings)
 		out = append(append(out, made...), k.encodeConfigChanges(name, t.ID, settings)...)
 	}
-	if err := k.appendMetadata(out); err != nil {
+	if err := k.appendMetadata(append(out, k.encodeGroupChanges(image)...)); err != nil {
+		return err
+	}
+	if err := k.saveSettingsState(); err != nil {
 		return err
 	}
 	if k.saved == nil {
@@ -125,31 +128,33 @@ func (k *Keeper) encodeConfigChanges(name string, id topic.ID, now topic.Setting
 	if known := k.dir.kraft.topics[id]; known != nil {
 		before = known.settings
 	}
-	set := func(key, value string, is bool) {
-		b := append(encodeRecordHeader(configRecord, 0), topicResource)
-		b = appendCompactString(appendCompactString(b, name), key)
-		if is {
-			b = appendCompactString(b, value)
-		} else {
-			b = append(b, 0)
-		}
-		out = append(out, append(b, 0))
-	}
 	for _, key := range slices.Sorted(maps.Keys(now)) {
 		if n, _ := now.Number(key); key == "segment.bytes" && n < minSegmentBytes {
 			k.logger.Warn("segment.bytes is below Kafka's minimum and is not written back; Kafka will use its default", "topic", name, "segment.bytes", n)
 			continue
 		}
 		if value, ok := before[key]; !ok || value != now[key] {
-			set(key, now[key], true)
+			out = append(out, encodeConfig(topicResource, name, key, new(now[key])))
 		}
 	}
 	for _, key := range slices.Sorted(maps.Keys(before)) {
 		if _, ok := now[key]; !ok && (topic.Settings{key: before[key]}).Check() == nil {
-			set(key, "", false)
+			out = append(out, encodeConfig(topicResource, name, key, nil))
 		}
 	}
 	return out
+}
+
+// encodeConfig encodes a ConfigRecord. A nil value deletes the setting.
+func encodeConfig(kind byte, resource, key string, value *string) []byte {
+	b := append(encodeRecordHeader(configRecord, 0), kind)
+	b = appendCompactString(appendCompactString(b, resource), key)
+	if value != nil {
+		b = appendCompactString(b, *value)
+	} else {
+		b = append(b, 0)
+	}
+	return append(b, 0)
 }
 
 // minSegmentBytes is the smallest segment.bytes that Kafka 4 accepts.

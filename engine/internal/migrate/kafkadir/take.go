@@ -61,6 +61,9 @@ func TakeOver(d *Directory, data string, broker replica.BrokerID, logger *slog.L
 	if err := k.loadInherited(); err != nil {
 		return nil, nil, err
 	}
+	if err := k.loadSettingsState(data); err != nil {
+		return nil, nil, err
+	}
 	if k.groups, err = d.readGroups(); err != nil {
 		return nil, nil, err
 	}
@@ -175,7 +178,7 @@ func (f *FS) adoptPartition(name string, p Partition, k *Keeper) (int32, error) 
 // to Kafka's metadata log. From then on, Kafka's log is the source of truth at startup.
 const writeBackMarkerFile = "kafka-was-told"
 
-// adoptTopics updates Logbook's metadata log to match Kafka's topics.
+// adoptTopics updates Logbook's metadata log to match Kafka's topics, and its settings of groups.
 func (k *Keeper) adoptTopics(topics []Topic, epochs map[string][]int32, data string) error {
 	store, image, err := metadata.OpenStore(filepath.Join(data, metadata.LogName), commitlog.Options{})
 	if err != nil {
@@ -208,10 +211,14 @@ func (k *Keeper) adoptTopics(topics []Topic, epochs map[string][]int32, data str
 			out = append(out, metadata.Record{Topic: deletion(t, t.Version+1)})
 		}
 	}
+	out = append(out, k.importGroupSettings(image)...)
 	if _, err := image.Apply(out...); err != nil {
 		return errors.Join(fmt.Errorf("kafkadir: importing topic metadata: %w", err), store.Close())
 	}
-	return errors.Join(store.Append(out), store.Close())
+	if err := errors.Join(store.Append(out), store.Close()); err != nil {
+		return err
+	}
+	return k.saveSettingsState()
 }
 
 func deletion(t *metadata.Topic, version int64) *metadata.TopicRecord {

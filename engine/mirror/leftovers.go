@@ -1,0 +1,120 @@
+package mirror
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"logbook/engine/failure"
+	"logbook/engine/internal/schedule"
+	"logbook/engine/stream"
+	"logbook/internal/shell"
+)
+
+// A leftover is a position that a group has in the target, but not in the source. If the source has
+// deleted it, the group would skip records after a restore. The copy does not delete it, because it
+// may instead belong to a group that reads only the target.
+
+// checkLeftovers fails if a selected group has a leftover in a topic.
+func (t *copyJob) checkLeftovers(ctx context.Context, tc *topicCopy) error {
+	if tc.created {
+		return nil
+	}
+	if t.leftovers == nil {
+		found, err := t.findLeftovers(ctx)
+		if err != nil {
+			return fmt.Errorf("cannot compare its committed offsets with the target's: %w", err)
+		}
+		t.leftovers = found
+	}
+
+	var errs []error
+	for _, group := range t.leftovers[tc.name] {
+		errs = append(errs, fmt.Errorf("group %q has offsets in the target that it lacks in the source, "+
+			"so it would skip records there; run `logbook group delete-offsets %s %s` on the target and "+
+			"copy again, or to keep them, name the groups to copy with --group",
+			group, shell.Quote(group), tc.name))
+	}
+	return errors.Join(errs...)
+}
+
+// findLeftovers returns the names of the groups with leftovers, by topic.
+func (t *copyJob) findLeftovers(ctx context.Context) (map[string][]string, error) {
+	found := map[string][]string{}
+	source, err := listGroups(ctx, t.from)
+	if err != nil {
+		return found, nil // fetchGroups has reported it
+	}
+	target, err := listGroups(ctx, t.to)
+	if err != nil {
+		return found, unlessUnauthorized(err)
+	}
+
+	names := slices.DeleteFunc(slices.Clone(target.all), func(name string) bool {
+		skipped := t.opt.SkipShareGroups && (source.isShare(name) || target.isShare(name))
+		return skipped || len(t.opt.Groups) > 0 && !slices.Contains(t.opt.Groups, name)
+	})
+	topics := make([][]string, len(names))
+	err = schedule.Each(len(names), groupConcurrency, func(i int) error {
+		there, err := target.positions(ctx, names[i])
+		if err != nil || len(there) == 0 {
+			return unlessUnauthorized(err)
+		}
+		here, err := source.positions(ctx, names[i])
+		if err != nil {
+			return unlessUnauthorized(err)
+		}
+
+		for p := range there {
+			if _, ok := here[p]; !ok && !slices.Contains(topics[i], p.Topic) {
+				topics[i] = append(topics[i], p.Topic)
+			}
+		}
+		return nil
+	})
+
+	for i, group := range names {
+		for _, name := range topics[i] {
+			found[name] = append(found[name], group)
+		}
+	}
+	return found, err
+}
+
+// unlessUnauthorized drops the error for a group that the copy may not see, and so has not copied.
+func unlessUnauthorized(err error) error {
+	if hasCode(err, failure.Unauthorized) {
+		return nil
+	}
+	return err
+}
+
+// groupList holds the sorted names of a log's groups.
+type groupList struct {
+	log         stream.Transport
+	all, shares []string
+}
+
+func listGroups(ctx context.Context, log *stream.Client) (groupList, error) {
+	names, err := log.Groups(ctx)
+	if err != nil {
+		return groupList{}, err
+	}
+	shares, err := log.Transport().ShareGroups(ctx)
+	all := slices.Compact(slices.Sorted(slices.Values(slices.Concat(names, shares))))
+	return groupList{log: log.Transport(), all: all, shares: shares}, err
+}
+
+func (l groupList) isShare(group string) bool { return slices.Contains(l.shares, group) }
+
+// positions returns a group's committed offsets, or a share group's start offsets.
+func (l groupList) positions(ctx context.Context, group string) (map[stream.Partition]int64, error) {
+	if _, exists := slices.BinarySearch(l.all, group); !exists {
+		return nil, nil
+	}
+	if l.isShare(group) {
+		return l.log.ShareOffsets(ctx, group)
+	}
+	return l.log.Committed(ctx, group)
+}

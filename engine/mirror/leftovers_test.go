@@ -1,0 +1,54 @@
+package mirror_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"logbook/engine/mirror"
+	"logbook/engine/record"
+	"logbook/engine/stream"
+)
+
+func TestOffsetsThatTheSourceHasDeleted(t *testing.T) {
+	t.Parallel()
+	a, b := stream.Partition{Topic: "a"}, stream.Partition{Topic: "b"}
+	for _, kind := range []string{"consumer", "share"} {
+		for _, deleted := range []string{"offsets", "group"} {
+			t.Run(kind+" "+deleted, func(t *testing.T) {
+				ctx, from, to := t.Context(), directory(t), directory(t)
+				h := createTopic(t, from.Client, "a", nil, record.Record{})
+				createTopic(t, from.Client, "b", nil, record.Record{})
+				set := from.SetOffsets
+				if kind == "share" {
+					set = from.Transport().SetShareOffsets
+				}
+				require.NoError(t, set(ctx, "g", map[stream.Partition]int64{a: 1}))
+				require.NoError(t, from.SetOffsets(ctx, "other", map[stream.Partition]int64{b: 1}))
+				_, err := mirror.Copy(ctx, from.Client, to.Client, mirror.Options{})
+				require.NoError(t, err)
+
+				if deleted == "group" {
+					require.NoError(t, from.DeleteGroup(ctx, "g"))
+				} else {
+					require.NoError(t, from.Transport().DeleteOffsets(ctx, "g", "a"))
+				}
+				_, err = h.Append(ctx, record.Record{})
+				require.NoError(t, err)
+
+				report, err := mirror.Copy(ctx, from.Client, to.Client, mirror.Options{})
+				require.ErrorContains(t, err, "logbook group delete-offsets g a")
+				assert.Equal(t, []mirror.Partition{{Topic: "b", Records: 1, Before: 1}}, report.Partitions)
+
+				report, err = mirror.Copy(ctx, from.Client, to.Client, mirror.Options{Groups: []string{"other"}})
+				require.NoError(t, err)
+				assert.Equal(t, mirror.Partition{Topic: "a", Records: 2, Before: 1}, report.Partitions[0])
+
+				require.NoError(t, to.Transport().DeleteOffsets(ctx, "g", "a"))
+				_, err = mirror.Copy(ctx, from.Client, to.Client, mirror.Options{})
+				require.NoError(t, err)
+			})
+		}
+	}
+}
