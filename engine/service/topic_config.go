@@ -2,6 +2,7 @@ package service
 
 import (
 	"cmp"
+	"maps"
 	"strconv"
 	"sync"
 	"time"
@@ -51,6 +52,8 @@ func (s *Service) resolveConfig(image *metadata.Image, t *metadata.Topic) *topic
 		delete(in.Startup, "retention.ms")
 		delete(in.Startup, "retention.bytes")
 		in.Startup["segment.bytes"] = strconv.FormatInt(min(cmp.Or(s.cfg.Log.SegmentBytes, internalSegmentBytes), internalSegmentBytes), 10)
+	} else {
+		maps.Copy(in.Startup, s.cfg.TopicDefaults)
 	}
 	return topicconfig.Resolve(in)
 }

@@ -23,10 +23,10 @@ func serveCommand() *cobra.Command {
 variable, such as --broker-id and LOGBOOK_BROKER_ID. The flag takes precedence. A boolean flag
 without a value means true.
 
-With --kafka-properties it serves an Apache Kafka data directory in place, using log.dirs, listeners
-and node.id from server.properties. Kafka can take the directory back later, with its current topics
-and committed offsets. Logbook keeps its own state beside it, in a directory with the suffix
-.logbook.
+With --kafka-properties it serves an Apache Kafka data directory in place, using log.dirs, listeners,
+node.id and the topic defaults from server.properties. Kafka can take the directory back later, with
+its current topics and committed offsets. Logbook keeps its own state beside it, in a directory with
+the suffix .logbook.
 
 If the file enables TLS, SASL, client certificates or ACLs, you must set Logbook's equivalents, and
 create users and ACLs with logbook user and logbook access. Only a single combined broker and

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
 	"net"
 	"path/filepath"
 	"regexp"
@@ -16,7 +15,6 @@ import (
 
 	"logbook/engine/internal/migrate/kafkadir"
 	"logbook/engine/server"
-	"logbook/engine/topic"
 	"logbook/internal/shell"
 )
 
@@ -111,33 +109,14 @@ func (p Properties) Apply(s *server.Settings, isFlagSet func(flag string) bool, 
 			return fmt.Errorf("%s: auto.create.topics.enable must be true or false, not %q", p.file, v)
 		}
 	}
-	if names := p.ignoredDefaults(isFlagSet); len(names) > 0 {
-		logger.Warn("Kafka's topic defaults are not imported, so Logbook's apply; "+
-			"see --retention-age, --retention-bytes, --min-in-sync, and logbook topic alter --set", "not taken", strings.Join(names, " "))
+	if s.TopicDefaults, err = topicDefaults(p.values); err != nil {
+		return fmt.Errorf("%s: %w", p.file, err)
+	}
+	if names := ignoredDefaults(p.values); len(names) > 0 {
+		logger.Warn("Kafka's defaults for fsync and replication are not imported; to get them, use logbook topic alter --set",
+			"not taken", strings.Join(names, " "))
 	}
 	return nil
-}
-
-// ignoredDefaults lists the broker-wide topic settings in server.properties that Logbook will ignore. It omits
-// settings that match Logbook's default or that the user has set with a flag.
-func (p Properties) ignoredDefaults(isFlagSet func(flag string) bool) (out []string) {
-	flags := map[string]string{
-		"log.retention.hours": "retention-age", "log.retention.minutes": "retention-age", "log.retention.ms": "retention-age",
-		"log.retention.bytes": "retention-bytes", "min.insync.replicas": "min-in-sync",
-	}
-	usual := map[string]string{"log.retention.hours": "", "log.retention.minutes": "", "log.roll.hours": "168"}
-	for _, s := range topic.AllSettings() {
-		if s.Broker != "" {
-			usual[s.Broker] = s.Default
-		}
-	}
-	usual["min.insync.replicas"] = "1"
-	for _, name := range slices.Sorted(maps.Keys(usual)) {
-		if v := p.values[name]; v != "" && v != usual[name] && (flags[name] == "" || !isFlagSet(flags[name])) {
-			out = append(out, name+"="+v)
-		}
-	}
-	return out
 }
 
 // CheckNode checks that the node ID in server.properties matches the one in the data directory's meta.properties.

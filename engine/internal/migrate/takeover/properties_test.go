@@ -13,6 +13,7 @@ import (
 
 	"logbook/engine/internal/migrate/kafkadir"
 	"logbook/engine/server"
+	"logbook/engine/topic"
 )
 
 func propertiesOf(t *testing.T, text string) Properties {
@@ -103,17 +104,30 @@ func TestListenerSelection(t *testing.T) {
 	}
 }
 
-func TestIgnoredTopicDefaultsAreLogged(t *testing.T) {
-	warned := func(text string, isFlagSet ...string) string {
-		var out strings.Builder
+func TestTopicDefaultsOfTheFile(t *testing.T) {
+	for text, want := range map[string]topic.Settings{
+		"num.network.threads=3\nmin.insync.replicas=2\nlog.preallocate=true":    {},
+		"log.retention.hours=168\nmessage.max.bytes=5000000":                    {"retention.ms": "604800000", "max.message.bytes": "5000000"},
+		"log.retention.hours=1\nlog.retention.minutes=2 \nlog.roll.hours=1":     {"retention.ms": "120000", "segment.ms": "3600000"},
+		"log.retention.ms=-1\nlog.retention.hours=1":                            {"retention.ms": "-1"},
+		"log.retention.hours=-1\nlog.retention.bytes=-2":                        {"retention.ms": "-1", "retention.bytes": "-1"},
+		"log.cleanup.policy=compact, delete\nlog.cleaner.delete.retention.ms=5": {"cleanup.policy": "compact,delete", "delete.retention.ms": "5"},
+		"log.retention.hours=week":                                              nil,
+		"log.message.timestamp.type=Now":                                        nil,
+	} {
 		s := server.DefaultSettings()
-		require.NoError(t, propertiesOf(t, text).Apply(&s, func(f string) bool { return slices.Contains(isFlagSet, f) }, slog.New(slog.NewTextHandler(&out, nil))))
-		return out.String()
+		err := propertiesOf(t, text).Apply(&s, notGiven, slog.New(slog.DiscardHandler))
+		assert.Equal(t, want == nil, err != nil, "%s: %v", text, err)
+		assert.Equal(t, want, s.TopicDefaults, text)
 	}
-	const sample = "num.network.threads=3\nlog.retention.hours=168\nmessage.max.bytes=5000000\nlog.cleanup.policy=delete\nmin.insync.replicas=1\n"
-	assert.Contains(t, warned(sample), `"not taken"="log.retention.hours=168 message.max.bytes=5000000"`)
-	assert.Contains(t, warned(sample, "retention-age"), `"not taken"="message.max.bytes=5000000"`)
-	assert.Empty(t, warned("num.partitions=3\nlog.retention.ms=-1\n"))
+}
+
+func TestIgnoredTopicDefaultsAreLogged(t *testing.T) {
+	var out strings.Builder
+	s := server.DefaultSettings()
+	p := propertiesOf(t, "log.retention.hours=168\nlog.flush.interval.messages=10000\nmin.insync.replicas=1\n")
+	require.NoError(t, p.Apply(&s, notGiven, slog.New(slog.NewTextHandler(&out, nil))))
+	assert.Contains(t, out.String(), `"not taken"="log.flush.interval.messages=10000"`)
 }
 
 func TestNodeIDMismatch(t *testing.T) {

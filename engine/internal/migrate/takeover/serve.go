@@ -26,6 +26,10 @@ func Serve(
 	ctx context.Context, d *kafkadir.Directory, s server.Settings, isFlagSet func(flag string) bool,
 	logger *slog.Logger, runBroker func(context.Context, server.Settings) error,
 ) (err error) {
+	defaults, err := mergeDefaults(d, s.TopicDefaults, isFlagSet)
+	if err != nil {
+		return err
+	}
 	files, lock, err := kafkadir.TakeOver(d, s.Data, replica.BrokerID(s.BrokerID), logger)
 	if err != nil {
 		return err
@@ -35,8 +39,8 @@ func Serve(
 		return err
 	}
 
-	s.FS = files
-	writer := backWriter{keeper: files.Keeper, isFlagSet: isFlagSet, logger: logger}
+	s.FS, s.TopicDefaults = files, adoptDefaults(defaults, files.Keeper, logger)
+	writer := backWriter{keeper: files.Keeper, defaults: s.TopicDefaults, isFlagSet: isFlagSet, logger: logger}
 	if err := withOfflineBroker(ctx, s, logger, func(ctx context.Context, b *service.Service) error {
 		if err := reconcileTransactions(ctx, b, files.Keeper, logger); err != nil {
 			return err

@@ -76,11 +76,15 @@ func withClient(t *testing.T, dir string, fn func(c *stream.Client)) string {
 
 func serve(t *testing.T, dir string, fn func(address string, k *kadm.Client), flags ...string) string {
 	t.Helper()
+	return serveWith(t, dir, server.DefaultSettings(), fn, flags...)
+}
+
+func serveWith(t *testing.T, dir string, s server.Settings, fn func(address string, k *kadm.Client), flags ...string) string {
+	t.Helper()
 	var warnings strings.Builder
 	logger := slog.New(slog.NewTextHandler(&warnings, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	d, err := kafkadir.Read(dir)
 	require.NoError(t, err)
-	s := server.DefaultSettings()
 	s.Data, s.BrokerID, s.MaintainEvery = dir+".logbook", d.Node, 50*time.Millisecond
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()

@@ -18,6 +18,7 @@ import (
 // A backWriter saves Logbook's topics and groups to Kafka's internal topics.
 type backWriter struct {
 	keeper    *kafkadir.Keeper
+	defaults  topic.Settings // the topic defaults that come from Kafka
 	isFlagSet func(flag string) bool
 	logger    *slog.Logger
 }
@@ -25,7 +26,7 @@ type backWriter struct {
 // save writes what has changed since the last call.
 func (w backWriter) save(ctx context.Context, s *service.Service) error {
 	effective := func(t *metadata.Topic) []topic.EffectiveSetting {
-		return w.markChosen(s.EffectiveSettingsOf(t))
+		return slices.DeleteFunc(w.markChosen(s.EffectiveSettingsOf(t)), w.isKafkaDefault)
 	}
 	if err := w.keeper.SaveTopicsAndRetention(s.Image(), effective); err != nil {
 		return err
@@ -40,6 +41,13 @@ func (w backWriter) save(ctx context.Context, s *service.Service) error {
 		isShare[g.Name] = g.Type == "share"
 	}
 	return errors.Join(w.saveConsumerGroups(ctx, s, isShare), w.saveShareGroups(ctx, s, isShare))
+}
+
+// isKafkaDefault reports whether Kafka gives a topic this value by itself. As a topic setting, it
+// would hide a later change of Kafka's default.
+func (w backWriter) isKafkaDefault(s topic.EffectiveSetting) bool {
+	_, ok := w.defaults[s.Name]
+	return ok && s.Source == topic.SourceStartup
 }
 
 // retentionFlags maps topic settings to the flags whose value 0 means unlimited.
