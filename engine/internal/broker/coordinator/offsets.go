@@ -25,6 +25,9 @@ var noMetadata = CommitNote{LeaderEpoch: -1}
 type NotedOffset struct {
 	Offset int64
 	Note   CommitNote
+	// TopicID, in a commit, is the topic that the offset belongs to. Zero means whichever topic has
+	// the name when the offset is stored.
+	TopicID topic.ID
 }
 
 // committedOffset is the in-memory form of a committed offset.
@@ -52,8 +55,8 @@ func (at committedOffset) topicExists(image *metadata.Image, p Partition) bool {
 
 // newCommit stamps an offset with the current time and topic ID.
 func (s *Coordinator) newCommit(p Partition, o NotedOffset) committedOffset {
-	at := committedOffset{NotedOffset: o, commitTime: s.now()}
-	if t := s.host.Image().Topic(p.Topic); t != nil {
+	at := committedOffset{Offset: o.Offset, Note: o.Note, topic: o.TopicID, commitTime: s.now()}
+	if t := s.host.Image().Topic(p.Topic); t != nil && at.topic == (topic.ID{}) {
 		at.topic = t.ID
 	}
 	return at

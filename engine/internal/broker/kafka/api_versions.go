@@ -27,12 +27,14 @@ var apis map[kmsg.Key]api
 
 func init() {
 	apis = map[kmsg.Key]api{
+		// Produce 13 has topic IDs instead of names. franz-go sends the highest version even if a
+		// program has filled in only the name, as lesson 15 does, so serving it would break those.
 		kmsg.Produce:                      {min: 3, max: 12}, // no handler here, because Produce is dispatched asynchronously
 		kmsg.Fetch:                        {min: 4, max: 16, handle: newHandler((*conn).handleFetch)},
 		kmsg.ListOffsets:                  {min: 1, max: 11, handle: newHandler((*conn).handleListOffsets)},
 		kmsg.Metadata:                     {min: 0, max: 12, handle: newHandler((*conn).handleMetadata)},
-		kmsg.OffsetCommit:                 {min: 2, max: 9, handle: newHandler((*conn).handleOffsetCommit)},
-		kmsg.OffsetFetch:                  {min: 1, max: 9, handle: newHandler((*conn).handleOffsetFetch)},
+		kmsg.OffsetCommit:                 {min: 2, max: 10, handle: newHandler((*conn).handleOffsetCommit)},
+		kmsg.OffsetFetch:                  {min: 1, max: 10, handle: newHandler((*conn).handleOffsetFetch)},
 		kmsg.FindCoordinator:              {min: 0, max: 5, handle: newHandler((*conn).handleFindCoordinator)},
 		kmsg.JoinGroup:                    {min: 0, max: 9, handle: newHandler((*conn).handleJoinGroup)},
 		kmsg.Heartbeat:                    {min: 0, max: 4, handle: newHandler((*conn).handleHeartbeat)},
@@ -50,7 +52,7 @@ func init() {
 		kmsg.AddOffsetsToTxn:              {min: 0, max: 3, handle: newHandler((*conn).handleAddOffsetsToTxn)},
 		kmsg.EndTxn:                       {min: 0, max: 5, handle: (*conn).handleEndTxn},
 		kmsg.WriteTxnMarkers:              {min: 0, max: 1, handle: newHandler((*conn).handleWriteTxnMarkers)},
-		kmsg.TxnOffsetCommit:              {min: 0, max: 5, handle: newHandler((*conn).handleTxnOffsetCommit)},
+		kmsg.TxnOffsetCommit:              {min: 0, max: 6, handle: newHandler((*conn).handleTxnOffsetCommit)},
 		kmsg.DescribeTransactions:         {min: 0, max: 0, handle: newHandler((*conn).handleDescribeTransactions)},
 		kmsg.ListTransactions:             {min: 0, max: 2, handle: newHandler((*conn).handleListTransactions)},
 		kmsg.OffsetForLeaderEpoch:         {min: 2, max: 4, handle: newHandler((*conn).handleOffsetForLeaderEpoch)},

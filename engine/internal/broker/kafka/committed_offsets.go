@@ -14,12 +14,21 @@ import (
 	"logbook/engine/metadata"
 	"logbook/engine/replica"
 	"logbook/engine/service"
+	"logbook/engine/topic"
 )
 
 // maxOffsetMetadata is the size limit for the metadata of a committed offset, as in Kafka.
 const maxOffsetMetadata = 4096
 
+// The first versions that identify topics by ID instead of by name.
+const (
+	offsetCommitByID    = 10
+	offsetFetchByID     = 10
+	txnOffsetCommitByID = 6
+)
+
 // handleOffsetCommit serves OffsetCommit. v6 adds the leader epoch (KIP-320). In v9 the generation may be a member epoch (KIP-848).
+// The topic IDs of v10 keep a late commit from a recreated topic.
 func (c *conn) handleOffsetCommit(q *kmsg.OffsetCommitRequest) *kmsg.OffsetCommitResponse {
 	r := q.ResponseKind().(*kmsg.OffsetCommitResponse)
 	offsets := map[service.Partition]service.NotedOffset{}
@@ -29,17 +38,18 @@ func (c *conn) handleOffsetCommit(q *kmsg.OffsetCommitRequest) *kmsg.OffsetCommi
 			continue
 		}
 		rt := kmsg.NewOffsetCommitResponseTopic()
-		rt.Topic = t.Topic
-		forbidden := cmp.Or(refused, c.authorizeTopic(metadata.Read, t.Topic))
+		rt.Topic, rt.TopicID = t.Topic, t.TopicID
+		name, forbidden := c.commitTopic(t.Topic, t.TopicID, q.Version >= offsetCommitByID, refused)
 		for _, p := range t.Partitions {
 			rp := kmsg.NewOffsetCommitResponseTopicPartition()
 			rp.Partition = p.Partition
-			of := service.Partition{Topic: t.Topic, ID: int(p.Partition)}
+			of := service.Partition{Topic: name, ID: int(p.Partition)}
 			note := service.CommitNote{LeaderEpoch: -1, Metadata: orEmpty(p.Metadata)}
 			if q.Version >= 6 {
 				note.LeaderEpoch = p.LeaderEpoch
 			}
-			rp.ErrorCode = c.addOffset(offsets, of, service.NotedOffset{Offset: p.Offset, Note: note}, q.MemberID, forbidden)
+			at := service.NotedOffset{Offset: p.Offset, Note: note, TopicID: t.TopicID}
+			rp.ErrorCode = c.addOffset(offsets, of, at, q.MemberID, forbidden)
 			rt.Partitions = append(rt.Partitions, rp)
 		}
 		r.Topics = append(r.Topics, rt)
@@ -60,6 +70,28 @@ func (c *conn) handleOffsetCommit(q *kmsg.OffsetCommitRequest) *kmsg.OffsetCommi
 		c.logOffsetReset(q.Group, offsets)
 	}
 	return r
+}
+
+// commitTopic returns the name of a topic in a commit, and the error code of its partitions if they
+// cannot be committed. refused is the code of the whole request.
+func (c *conn) commitTopic(name string, id topic.ID, byID bool, refused int16) (string, int16) {
+	if refused != 0 {
+		return name, refused
+	}
+
+	if byID {
+		informed := c.f.svc.Informed() // see unknownPartitionCode
+		t := c.f.svc.Image().TopicByID(id)
+		switch {
+		case t != nil:
+			name = externalName(t.Name)
+		case informed:
+			return "", kerr.UnknownTopicID.Code
+		default:
+			return "", kerr.NotCoordinator.Code
+		}
+	}
+	return name, c.authorizeTopic(metadata.Read, name)
 }
 
 // addOffset validates one partition's offset and adds it to the offsets to commit, or returns an error code. member is
@@ -102,39 +134,13 @@ func (c *conn) unknownPartitionCode() int16 {
 	return kerr.UnknownTopicOrPartition.Code
 }
 
-// handleOffsetFetch serves OffsetFetch. v7 can require stable offsets (KIP-447), v8 batches groups (KIP-709), and v9
-// validates the member epoch (KIP-848).
+// handleOffsetFetch serves OffsetFetch. v7 can require stable offsets (KIP-447), v8 batches groups (KIP-709), v9
+// validates the member epoch (KIP-848), and v10 has topic IDs.
 func (c *conn) handleOffsetFetch(q *kmsg.OffsetFetchRequest) *kmsg.OffsetFetchResponse {
 	r := q.ResponseKind().(*kmsg.OffsetFetchResponse)
 	if q.Version >= 8 {
 		for _, g := range q.Groups {
-			var wanted []service.Partition
-			for _, t := range g.Topics {
-				for _, p := range t.Partitions {
-					wanted = append(wanted, service.Partition{Topic: t.Topic, ID: int(p)})
-				}
-			}
-			rg := kmsg.NewOffsetFetchResponseGroup()
-			rg.Group = g.Group
-			var found []offsetResult
-			if q.Version >= 9 && g.MemberID != nil {
-				rg.ErrorCode = c.checkMemberEpoch(g.Group, *g.MemberID, g.MemberEpoch)
-			}
-			if rg.ErrorCode == 0 {
-				found, rg.ErrorCode = c.fetchOffsets(g.Group, wanted, g.Topics == nil, q.RequireStable)
-			}
-			for _, x := range found {
-				if n := len(rg.Topics); n == 0 || rg.Topics[n-1].Topic != x.p.Topic {
-					t := kmsg.NewOffsetFetchResponseGroupTopic()
-					t.Topic = x.p.Topic
-					rg.Topics = append(rg.Topics, t)
-				}
-				t := &rg.Topics[len(rg.Topics)-1]
-				p := kmsg.NewOffsetFetchResponseGroupTopicPartition()
-				p.Partition, p.Offset, p.LeaderEpoch, p.Metadata, p.ErrorCode = int32(x.p.ID), x.at.Offset, x.at.Note.LeaderEpoch, &x.at.Note.Metadata, x.code
-				t.Partitions = append(t.Partitions, p)
-			}
-			r.Groups = append(r.Groups, rg)
+			r.Groups = append(r.Groups, c.fetchGroupOffsets(q, g))
 		}
 		return r
 	}
@@ -163,6 +169,71 @@ func (c *conn) handleOffsetFetch(q *kmsg.OffsetFetchRequest) *kmsg.OffsetFetchRe
 	return r
 }
 
+// fetchGroupOffsets answers one group of an OffsetFetch request of version 8 or later.
+func (c *conn) fetchGroupOffsets(q *kmsg.OffsetFetchRequest, g kmsg.OffsetFetchRequestGroup) kmsg.OffsetFetchResponseGroup {
+	rg := kmsg.NewOffsetFetchResponseGroup()
+	rg.Group = g.Group
+	if q.Version >= 9 && g.MemberID != nil {
+		if rg.ErrorCode = c.checkMemberEpoch(g.Group, *g.MemberID, g.MemberEpoch); rg.ErrorCode != 0 {
+			return rg
+		}
+	}
+
+	// Read the topics first, so that an offset of a deleted topic never gets its successor's ID.
+	image := c.f.svc.Image()
+	var wanted []service.Partition
+	var unknown []kmsg.OffsetFetchRequestGroupTopic
+	for _, t := range g.Topics {
+		if q.Version >= offsetFetchByID {
+			stored := image.TopicByID(t.TopicID)
+			if stored == nil {
+				unknown = append(unknown, t)
+				continue
+			}
+			t.Topic = stored.Name
+		}
+		for _, p := range t.Partitions {
+			wanted = append(wanted, service.Partition{Topic: t.Topic, ID: int(p)})
+		}
+	}
+
+	var found []offsetResult
+	found, rg.ErrorCode = c.fetchOffsets(g.Group, wanted, g.Topics == nil, q.RequireStable)
+	for _, x := range found {
+		var id topic.ID
+		if stored := cmp.Or(image.Topic(x.p.Topic), c.f.svc.Image().Topic(x.p.Topic)); stored != nil {
+			id = stored.ID
+		} else if q.Version >= offsetFetchByID {
+			continue // deleted meanwhile
+		}
+		addFetchedOffset(&rg, id, x)
+	}
+	for _, t := range unknown {
+		for _, p := range t.Partitions {
+			of := service.Partition{ID: int(p)}
+			addFetchedOffset(&rg, t.TopicID, offsetResult{of, noOffset, cmp.Or(rg.ErrorCode, kerr.UnknownTopicID.Code)})
+		}
+	}
+	return rg
+}
+
+func addFetchedOffset(rg *kmsg.OffsetFetchResponseGroup, id topic.ID, x offsetResult) {
+	if n := len(rg.Topics); n == 0 || rg.Topics[n-1].Topic != x.p.Topic || rg.Topics[n-1].TopicID != id {
+		t := kmsg.NewOffsetFetchResponseGroupTopic()
+		t.Topic, t.TopicID = x.p.Topic, id
+		rg.Topics = append(rg.Topics, t)
+	}
+
+	p := kmsg.NewOffsetFetchResponseGroupTopicPartition()
+	p.Partition, p.Offset, p.ErrorCode = int32(x.p.ID), x.at.Offset, x.code
+	p.LeaderEpoch, p.Metadata = x.at.Note.LeaderEpoch, &x.at.Note.Metadata
+	t := &rg.Topics[len(rg.Topics)-1]
+	t.Partitions = append(t.Partitions, p)
+}
+
+// noOffset is the answer for a partition without a committed offset.
+var noOffset = service.NotedOffset{Offset: -1, Note: service.CommitNote{LeaderEpoch: -1}}
+
 type offsetResult struct {
 	p    service.Partition
 	at   service.NotedOffset
@@ -172,11 +243,10 @@ type offsetResult struct {
 // fetchOffsets returns a group's committed offsets for the listed partitions, or for every partition. A missing offset
 // is -1. With requireStable, partitions that have a pending transactional commit get UNSTABLE_OFFSET_COMMIT.
 func (c *conn) fetchOffsets(name string, wanted []service.Partition, all, requireStable bool) ([]offsetResult, int16) {
-	never := service.NotedOffset{Offset: -1, Note: service.CommitNote{LeaderEpoch: -1}}
 	if code := c.authorizeGroup(metadata.Describe, name); code != 0 {
 		var out []offsetResult
 		for _, p := range wanted {
-			out = append(out, offsetResult{p, never, code})
+			out = append(out, offsetResult{p, noOffset, code})
 		}
 		return out, code
 	}
@@ -203,17 +273,17 @@ func (c *conn) fetchOffsets(name string, wanted []service.Partition, all, requir
 	for _, p := range wanted {
 		if !c.isAllowed(metadata.Describe, metadata.TopicResource, p.Topic) {
 			if !all {
-				out = append(out, offsetResult{p, never, c.authorizeTopic(metadata.Describe, p.Topic)})
+				out = append(out, offsetResult{p, noOffset, c.authorizeTopic(metadata.Describe, p.Topic)})
 			}
 			continue
 		}
 		if unstable[p] {
-			out = append(out, offsetResult{p, never, kerr.UnstableOffsetCommit.Code})
+			out = append(out, offsetResult{p, noOffset, kerr.UnstableOffsetCommit.Code})
 			continue
 		}
 		at, ok := offsets[p]
 		if !ok {
-			at = never
+			at = noOffset
 		}
 		out = append(out, offsetResult{p, at, partitionCode})
 	}

@@ -45,6 +45,7 @@ func TestCoordinatorRequestsBeforeTheMetadataArrives(t *testing.T) {
 	add := &kmsg.AddPartitionsToTxnRequest{TransactionalID: "p", Topics: []kmsg.AddPartitionsToTxnRequestTopic{{Topic: "t", Partitions: []int32{0}}}}
 	for name, code := range map[string]int16{
 		"OffsetCommit":       b.roundTrip(commit, 6).(*kmsg.OffsetCommitResponse).Topics[0].Partitions[0].ErrorCode,
+		"OffsetCommit by ID": b.roundTrip(commit, 10).(*kmsg.OffsetCommitResponse).Topics[0].Partitions[0].ErrorCode,
 		"TxnOffsetCommit":    b.roundTrip(txnCommit, 3).(*kmsg.TxnOffsetCommitResponse).Topics[0].Partitions[0].ErrorCode,
 		"AddPartitionsToTxn": b.roundTrip(add, 3).(*kmsg.AddPartitionsToTxnResponse).Topics[0].Partitions[0].ErrorCode,
 	} {
@@ -227,4 +228,53 @@ func TestLateCommitOfEpochZero(t *testing.T) {
 			assert.NoError(t, commit(-1), software)
 		})
 	}
+}
+
+func TestOffsetsByTopicID(t *testing.T) {
+	t.Parallel()
+	b := start(t, nil)
+	admin := kadm.NewClient(b.client())
+	create := func() [16]byte {
+		created, err := admin.CreateTopic(testContext(t), 1, 1, nil, "t")
+		require.NoError(t, err)
+		return created.ID
+	}
+	deleted := create()
+	_, err := admin.DeleteTopic(testContext(t), "t")
+	require.NoError(t, err)
+	current := create()
+	require.NoError(t, admin.CommitAllOffsets(testContext(t), "g", kadm.Offsets{"t": {0: {Topic: "t", At: 1, LeaderEpoch: -1}}}))
+
+	commit := &kmsg.OffsetCommitRequest{Group: "g", Generation: -1}
+	fetch := kmsg.OffsetFetchRequestGroup{Group: "g"}
+	for i, id := range [][16]byte{current, deleted} {
+		commit.Topics = append(commit.Topics, kmsg.OffsetCommitRequestTopic{
+			TopicID: id, Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Offset: int64(5 + i), LeaderEpoch: -1}},
+		})
+		fetch.Topics = append(fetch.Topics, kmsg.OffsetFetchRequestGroupTopic{TopicID: id, Partitions: []int32{0}})
+	}
+	committed := b.roundTrip(commit, 10).(*kmsg.OffsetCommitResponse).Topics
+	both := &kmsg.OffsetFetchRequest{Groups: []kmsg.OffsetFetchRequestGroup{fetch, {Group: "g"}}}
+	fetched := b.roundTrip(both, 10).(*kmsg.OffsetFetchResponse).Groups
+
+	for i, want := range []struct {
+		id     [16]byte
+		offset int64
+		code   int16
+	}{{current, 5, 0}, {deleted, -1, kerr.UnknownTopicID.Code}} {
+		assert.Equal(t, want.id, committed[i].TopicID)
+		assert.Equal(t, want.code, committed[i].Partitions[0].ErrorCode)
+		got := fetched[0].Topics[i]
+		assert.Equal(t, want.id, got.TopicID)
+		assert.Equal(t, want.offset, got.Partitions[0].Offset)
+		assert.Equal(t, want.code, got.Partitions[0].ErrorCode)
+	}
+	assert.Equal(t, fetched[0].Topics[:1], fetched[1].Topics, "a request for all topics")
+
+	inTransaction := &kmsg.TxnOffsetCommitRequest{TransactionalID: "p", Group: "g", Topics: []kmsg.TxnOffsetCommitRequestTopic{
+		{TopicID: deleted, Partitions: make([]kmsg.TxnOffsetCommitRequestTopicPartition, 1)},
+	}}
+	refused := b.roundTrip(inTransaction, 6).(*kmsg.TxnOffsetCommitResponse).Topics[0]
+	assert.Equal(t, deleted, refused.TopicID)
+	assert.Equal(t, kerr.UnknownTopicID.Code, refused.Partitions[0].ErrorCode)
 }

@@ -221,6 +221,19 @@ func requestCases(t *testing.T) []requestCase {
 	commit("an offset of a group with a long name", strings.Repeat("g", 300), "made7", 0, -1, "")
 	commit("an offset of a group without a name", "", "made7", 0, -1, "")
 	commit("an offset of an unknown member", "g", "made7", 0, 4, "m")
+	deleted := [16]byte{1, 2, 3}
+	add(newCase("an unknown topic ID", 10, func(q *kmsg.OffsetCommitRequest, _ int16) {
+		q.Group = "g"
+		q.Topics = []kmsg.OffsetCommitRequestTopic{{TopicID: deleted, Partitions: make([]kmsg.OffsetCommitRequestTopicPartition, 1)}}
+	}))
+	add(newCase("an unknown topic ID", 6, func(q *kmsg.TxnOffsetCommitRequest, _ int16) {
+		q.TransactionalID, q.Group = "ready", "g"
+		q.Topics = []kmsg.TxnOffsetCommitRequestTopic{{TopicID: deleted, Partitions: make([]kmsg.TxnOffsetCommitRequestTopicPartition, 1)}}
+	}))
+	add(newCase("an unknown topic ID", 10, func(q *kmsg.OffsetFetchRequest, _ int16) {
+		topics := []kmsg.OffsetFetchRequestGroupTopic{{TopicID: deleted, Partitions: []int32{0}}}
+		q.Groups = []kmsg.OffsetFetchRequestGroup{{Group: "g", MemberEpoch: -1, Topics: topics}}
+	}))
 	for name, group := range map[string]string{"a group": "g", "an unknown group": "nobody"} {
 		add(newCase(name, 1, func(q *kmsg.OffsetFetchRequest, v int16) {
 			q.Group = group

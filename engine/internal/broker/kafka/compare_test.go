@@ -120,13 +120,38 @@ func (s *target) topicID(name string) [16]byte {
 	return s.ids[name]
 }
 
-// roundTrip returns the response, or nil if the broker closes the connection.
-func (s *target) roundTrip(q kmsg.Request, version int16) kmsg.Response {
-	if f, ok := q.(*kmsg.FetchRequest); ok && version >= 13 { // from v13, Fetch identifies topics by ID
-		for i := range f.Topics {
-			f.Topics[i].TopicID = s.topicID(f.Topics[i].Topic)
+// addTopicIDs completes a request whose version identifies topics by ID.
+func (s *target) addTopicIDs(request kmsg.Request, version int16) {
+	set := func(id *[16]byte, name string, from int16) {
+		if version >= from && *id == [16]byte{} {
+			*id = s.topicID(name)
 		}
 	}
+	switch q := request.(type) {
+	case *kmsg.FetchRequest:
+		for i := range q.Topics {
+			set(&q.Topics[i].TopicID, q.Topics[i].Topic, 13)
+		}
+	case *kmsg.OffsetCommitRequest:
+		for i := range q.Topics {
+			set(&q.Topics[i].TopicID, q.Topics[i].Topic, 10)
+		}
+	case *kmsg.TxnOffsetCommitRequest:
+		for i := range q.Topics {
+			set(&q.Topics[i].TopicID, q.Topics[i].Topic, 6)
+		}
+	case *kmsg.OffsetFetchRequest:
+		for _, g := range q.Groups {
+			for i := range g.Topics {
+				set(&g.Topics[i].TopicID, g.Topics[i].Topic, 10)
+			}
+		}
+	}
+}
+
+// roundTrip returns the response, or nil if the broker closes the connection.
+func (s *target) roundTrip(q kmsg.Request, version int16) kmsg.Response {
+	s.addTopicIDs(q, version)
 	nc, err := s.dial()
 	if err != nil {
 		return nil

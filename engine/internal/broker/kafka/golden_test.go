@@ -98,13 +98,17 @@ const modes = 3
 // or below these versions by default; transaction-epochs.txt tests the later ones.
 var lastBeforeTxnV2 = map[kmsg.Key]int16{kmsg.Produce: 11, kmsg.EndTxn: 3, kmsg.TxnOffsetCommit: 3}
 
+// lastByName holds the last request versions that name their topics, which test scripts use by
+// default. offsets-by-id.txt tests the later ones.
+var lastByName = map[kmsg.Key]int16{kmsg.OffsetCommit: 9, kmsg.OffsetFetch: 9}
+
 func version(key int16, mode int) int16 {
 	i := slices.IndexFunc(kafka.Keys(), func(k [3]int16) bool { return k[0] == key })
 	if i < 0 {
 		return 0
 	}
 	first, last := kafka.Keys()[i][1], kafka.Keys()[i][2]
-	last = cmp.Or(lastBeforeTxnV2[kmsg.Key(key)], last)
+	last = cmp.Or(lastBeforeTxnV2[kmsg.Key(key)], lastByName[kmsg.Key(key)], last)
 	return [modes]int16{last, (first + last + 1) / 2, first}[mode]
 }
 

@@ -217,18 +217,19 @@ func (c *conn) handleTxnOffsetCommit(q *kmsg.TxnOffsetCommitRequest) *kmsg.TxnOf
 	offsets := map[service.Partition]service.NotedOffset{}
 	for _, t := range q.Topics {
 		rt := kmsg.NewTxnOffsetCommitResponseTopic()
-		rt.Topic = t.Topic
-		forbidden := cmp.Or(refused, c.authorizeTopic(metadata.Read, t.Topic))
+		rt.Topic, rt.TopicID = t.Topic, t.TopicID
+		name, forbidden := c.commitTopic(t.Topic, t.TopicID, q.Version >= txnOffsetCommitByID, refused)
 		for _, p := range t.Partitions {
 			rp := kmsg.NewTxnOffsetCommitResponseTopicPartition()
 			rp.Partition = p.Partition
-			of := service.Partition{Topic: t.Topic, ID: int(p.Partition)}
+			of := service.Partition{Topic: name, ID: int(p.Partition)}
 			epoch := int32(-1)
 			if q.Version >= 2 {
 				epoch = p.LeaderEpoch
 			}
 			note := service.CommitNote{LeaderEpoch: epoch, Metadata: orEmpty(p.Metadata)}
-			rp.ErrorCode = c.addOffset(offsets, of, service.NotedOffset{Offset: p.Offset, Note: note}, q.MemberID, forbidden)
+			at := service.NotedOffset{Offset: p.Offset, Note: note, TopicID: t.TopicID}
+			rp.ErrorCode = c.addOffset(offsets, of, at, q.MemberID, forbidden)
 			rt.Partitions = append(rt.Partitions, rp)
 		}
 		r.Topics = append(r.Topics, rt)
@@ -253,7 +254,7 @@ func (c *conn) handleTxnOffsetCommit(q *kmsg.TxnOffsetCommitRequest) *kmsg.TxnOf
 	for i := range r.Topics {
 		for k := range r.Topics[i].Partitions {
 			if p := &r.Topics[i].Partitions[k]; p.ErrorCode == 0 {
-				p.ErrorCode = txnCommitErrorCode(coordinatorErrorCode(err))
+				p.ErrorCode = txnCommitErrorCode(coordinatorErrorCode(err), q.Version)
 			}
 		}
 	}
@@ -261,13 +262,13 @@ func (c *conn) handleTxnOffsetCommit(q *kmsg.TxnOffsetCommitRequest) *kmsg.TxnOf
 }
 
 // txnCommitErrorCode maps an error to the one that a group coordinator reports for a transactional
-// commit. A stale member epoch is ILLEGAL_GENERATION, after which the Java producer can abort; it
-// takes STALE_MEMBER_EPOCH for fatal.
-func txnCommitErrorCode(n int16) int16 {
-	switch n {
-	case kerr.ProducerFenced.Code:
+// commit. Before version 6 (KIP-1319), a stale member epoch is ILLEGAL_GENERATION, after which the
+// Java producer can abort; it then takes STALE_MEMBER_EPOCH for fatal.
+func txnCommitErrorCode(n, version int16) int16 {
+	switch {
+	case n == kerr.ProducerFenced.Code:
 		return kerr.InvalidProducerEpoch.Code
-	case kerr.StaleMemberEpoch.Code:
+	case n == kerr.StaleMemberEpoch.Code && version < txnOffsetCommitByID:
 		return kerr.IllegalGeneration.Code
 	}
 	return n
