@@ -360,7 +360,7 @@ type CommitOffsets struct {
 	Share      bool           `json:"share,omitempty" doc:"with reset: the offsets are a share group's start offsets; brokers up to 1.5 ignore it"`
 	Producer   *Producer      `json:"producer,omitempty" doc:"commit the offsets as part of this producer's transaction"`
 
-	Settings map[string]string `json:"settings,omitempty" doc:"with reset, and instead of offsets: change these settings of the group; brokers up to 1.6 ignore it"`
+	Settings map[string]string `json:"settings,omitempty" doc:"with reset, instead of offsets: group settings to change; brokers up to 1.6 ignore it"`
 }
 
 // CommitOffset is the committed offset of one partition.

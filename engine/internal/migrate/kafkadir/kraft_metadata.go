@@ -173,8 +173,7 @@ const (
 	removeTopicRecord     = 9
 	featureLevelRecord    = 12
 
-	// The values of a ConfigRecord's ResourceType.
-	topicResource  = 2
+	topicResource  = 2 // this and the next two are values of a ConfigRecord's ResourceType
 	brokerResource = 4
 	groupResource  = 32
 
