@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 
+	"logbook/internal/ipynb"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
@@ -33,7 +35,7 @@ func TestSources(t *testing.T) {
 		var nb struct {
 			Cells []struct {
 				Type     string `json:"cell_type"`
-				Source   any
+				Source   ipynb.Text
 				Outputs  []struct{ Data map[string]any }
 				Metadata struct {
 					MystNB struct{ Image struct{ Alt string } } `json:"mystnb"`
@@ -43,7 +45,7 @@ func TestSources(t *testing.T) {
 		require.NoError(t, json.Unmarshal(data, &nb))
 		for _, c := range nb.Cells {
 			// A generic function's signature looks like a link.
-			prose := regexp.MustCompile("(?ms)^```go.*?^```").ReplaceAllString(joinLines(c.Source), "")
+			prose := regexp.MustCompile("(?ms)^```go.*?^```").ReplaceAllString(string(c.Source), "")
 			for _, m := range regexp.MustCompile(`\]\(([^)#:]+)\)`).FindAllStringSubmatch(prose, -1) {
 				if c.Type == "markdown" {
 					assert.FileExists(t, filepath.Join(b.src, filepath.FromSlash(m[1])), filepath.Base(file))

@@ -3,18 +3,21 @@ package main
 import (
 	"regexp"
 	"strings"
+
+	"logbook/internal/ipynb"
 )
 
 var testCell = regexp.MustCompile(`(?m)^%test\b`)
 
 // foldAnswers hides, until the reader asks, the outputs between a prediction and its explanation, and the tests in the rest
 // of that section, which assert the answer. The lessons fold their own explanations and solutions.
-func foldAnswers(cells []map[string]any) {
+func foldAnswers(cells []ipynb.Cell) {
 	var predicted, unexplained bool // of the current section
-	for _, cell := range cells {
-		text := joinLines(cell["source"])
+	for i := range cells {
+		cell := &cells[i]
+		text := string(cell.Source)
 		switch {
-		case cell["cell_type"] == "markdown":
+		case cell.Type == "markdown":
 			if strings.HasPrefix(text, "## ") {
 				predicted, unexplained = false, false
 			}
@@ -30,15 +33,15 @@ func foldAnswers(cells []map[string]any) {
 }
 
 // hide gives a code cell one of MyST-NB's tags for hiding content, and labels the control that shows it.
-func hide(cell map[string]any, tag, what string) {
-	cell["metadata"].(map[string]any)["tags"] = []string{tag}
+func hide(cell *ipynb.Cell, tag, what string) {
+	cell.Metadata["tags"] = []any{tag}
 	options := renderOptions(cell)
 	options["code_prompt_show"], options["code_prompt_hide"] = "Show "+what, "Hide "+what
 }
 
 // renderOptions returns MyST-NB's options in a cell's metadata, and adds them if there are none.
-func renderOptions(cell map[string]any) map[string]any {
-	metadata := cell["metadata"].(map[string]any)
+func renderOptions(cell *ipynb.Cell) map[string]any {
+	metadata := cell.Metadata
 	if metadata["mystnb"] == nil {
 		metadata["mystnb"] = map[string]any{}
 	}

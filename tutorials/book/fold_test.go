@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"logbook/internal/ipynb"
+
 	"github.com/stretchr/testify/assert"
 )
 
@@ -33,21 +35,21 @@ func TestFoldAnswers(t *testing.T) {
 		{"a prediction ends with its section", []string{predict, run, "## B", run, test}, []string{predict, "[hide-output]", "## B", "<nil>", "<nil>"}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			var cells []map[string]any
+			var cells []ipynb.Cell
 			for i, source := range tt.cells {
-				cell := map[string]any{"cell_type": "markdown", "id": fmt.Sprint(i), "metadata": map[string]any{}, "source": source}
+				cell := ipynb.Cell{Type: "markdown", ID: fmt.Sprint(i), Metadata: map[string]any{}, Source: ipynb.Text(source)}
 				if strings.HasPrefix(source, "%") {
-					cell["cell_type"] = "code"
+					cell.Type = "code"
 				}
 				cells = append(cells, cell)
 			}
 			foldAnswers(cells)
 			var got []string
 			for _, cell := range cells {
-				if cell["cell_type"] == "code" {
-					got = append(got, fmt.Sprint(cell["metadata"].(map[string]any)["tags"]))
+				if cell.Type == "code" {
+					got = append(got, fmt.Sprint(cell.Metadata["tags"]))
 				} else {
-					got = append(got, joinLines(cell["source"]))
+					got = append(got, string(cell.Source))
 				}
 			}
 			assert.Equal(t, tt.want, got)

@@ -1,14 +1,14 @@
 package main
 
 import (
-	"encoding/json"
 	"fmt"
 	"maps"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
+
+	"logbook/internal/ipynb"
 )
 
 // Patterns for index entries: links to the glossary, KIPs and Kafka settings.
@@ -27,17 +27,8 @@ func (b *book) writeIndex(lessons []string) error {
 		}
 	}
 	for _, file := range lessons {
-		data, err := os.ReadFile(file)
+		nb, err := ipynb.Read(file)
 		if err != nil {
-			return err
-		}
-		var nb struct {
-			Cells []struct {
-				Type   string `json:"cell_type"`
-				Source any    `json:"source"`
-			} `json:"cells"`
-		}
-		if err := json.Unmarshal(data, &nb); err != nil {
 			return err
 		}
 		lesson := strings.TrimSuffix(filepath.Base(file), ".ipynb")
@@ -45,7 +36,7 @@ func (b *book) writeIndex(lessons []string) error {
 			if c.Type != "markdown" {
 				continue
 			}
-			said := joinLines(c.Source)
+			said := string(c.Source)
 			for _, m := range termLink.FindAllStringSubmatch(said, -1) {
 				note("Terms", strings.ToLower(m[1]), lesson)
 			}

@@ -9,7 +9,6 @@ package main
 import (
 	"bytes"
 	"embed"
-	"encoding/json"
 	"flag"
 	"fmt"
 	"os"
@@ -20,6 +19,7 @@ import (
 	"slices"
 	"strings"
 
+	"logbook/internal/ipynb"
 	"logbook/tutorials/internal/course"
 )
 
@@ -128,28 +128,23 @@ func (b *book) prepare() error {
 
 // copyLesson copies a notebook and points its links at the book's pages.
 func (b *book) copyLesson(file string) error {
-	data, err := os.ReadFile(file)
+	nb, err := ipynb.Read(file)
 	if err != nil {
 		return err
 	}
-	var nb map[string]any
-	if err := json.Unmarshal(data, &nb); err != nil {
-		return err
-	}
-	nb["metadata"].(map[string]any)["language_info"].(map[string]any)["pygments_lexer"] = "go"
-	var cells []map[string]any
-	for _, c := range nb["cells"].([]any) {
-		cell := c.(map[string]any)
-		cells = append(cells, cell)
-		if cell["cell_type"] == "markdown" {
-			text, err := b.relink(joinLines(cell["source"]), "")
+	nb.Metadata["language_info"].(map[string]any)["pygments_lexer"] = "go"
+
+	for i := range nb.Cells {
+		cell := &nb.Cells[i]
+		if cell.Type == "markdown" {
+			text, err := b.relink(string(cell.Source), "")
 			if err != nil {
 				return err
 			}
 			if b.epub {
 				text = openFolds(text)
 			}
-			cell["source"] = text
+			cell.Source = ipynb.Text(text)
 			continue
 		}
 		addAltText(cell)
@@ -157,39 +152,28 @@ func (b *book) copyLesson(file string) error {
 			removeFrames(cell)
 		}
 	}
-	title, rest, _ := strings.Cut(joinLines(cells[0]["source"]), "\n")
-	cells[0]["source"] = title + "\n\n" + b.repository.lessonLinks(filepath.Base(file)) + "\n" + rest
+
+	title, rest, _ := strings.Cut(string(nb.Cells[0].Source), "\n")
+	links := b.repository.lessonLinks(filepath.Base(file))
+	nb.Cells[0].Source = ipynb.Text(title + "\n\n" + links + "\n" + rest)
 	if !b.epub {
-		foldAnswers(cells)
+		foldAnswers(nb.Cells)
 	}
-	if data, err = json.Marshal(nb); err != nil {
+
+	data, err := nb.Encode()
+	if err != nil {
 		return err
 	}
 	return b.write(filepath.Base(file), data)
 }
 
-// joinLines returns a notebook's multiline string, which is either a string or a list of lines.
-func joinLines(v any) string {
-	if lines, ok := v.([]any); ok {
-		var b strings.Builder
-		for _, l := range lines {
-			b.WriteString(l.(string))
-		}
-		return b.String()
-	}
-	s, _ := v.(string)
-	return s
-}
-
 // addAltText uses the plain-text output of a cell as the alt text of its SVG output.
-func addAltText(cell map[string]any) {
-	outputs, _ := cell["outputs"].([]any)
-	for _, o := range outputs {
-		data, _ := o.(map[string]any)["data"].(map[string]any)
-		if data["image/svg+xml"] == nil {
+func addAltText(cell *ipynb.Cell) {
+	for _, o := range cell.Outputs {
+		if o.Data["image/svg+xml"] == "" {
 			continue
 		}
-		alt := strings.Join(strings.Fields(joinLines(data["text/plain"])), " ")
+		alt := strings.Join(strings.Fields(string(o.Data["text/plain"])), " ")
 		if len(alt) > 500 {
 			alt = strings.ToValidUTF8(alt[:500], "") + " …"
 		}
@@ -200,11 +184,10 @@ func addAltText(cell map[string]any) {
 var frame = regexp.MustCompile(`(?s)<iframe .*?</iframe>`)
 
 // removeFrames leaves only the static part of a cell's interactive outputs. Their frames are not well-formed XHTML.
-func removeFrames(cell map[string]any) {
-	outputs, _ := cell["outputs"].([]any)
-	for _, o := range outputs {
-		if data, _ := o.(map[string]any)["data"].(map[string]any); data["text/html"] != nil {
-			data["text/html"] = openFolds(frame.ReplaceAllString(joinLines(data["text/html"]), ""))
+func removeFrames(cell *ipynb.Cell) {
+	for _, o := range cell.Outputs {
+		if html, ok := o.Data["text/html"]; ok {
+			o.Data["text/html"] = ipynb.Text(openFolds(frame.ReplaceAllString(string(html), "")))
 		}
 	}
 }

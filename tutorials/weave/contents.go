@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"logbook/internal/ipynb"
 )
 
 // contentsName is the notebook that JupyterLab opens first.
@@ -71,7 +73,7 @@ func (o *options) weaveContents(run bool) error {
 		}
 		for i, c := range stored.Cells {
 			stored.Cells[i].Outputs = normalize(c.Outputs)
-			if slices.ContainsFunc(c.Outputs, func(out nbOutput) bool { return out.Type == "error" }) {
+			if slices.ContainsFunc(c.Outputs, func(out ipynb.Output) bool { return out.Type == "error" }) {
 				return fmt.Errorf("%s: cell failed in the kernel:\n%s", o.notebookFile(contentsName), textOf(c.Outputs))
 			}
 		}
@@ -80,7 +82,7 @@ func (o *options) weaveContents(run bool) error {
 	if err := o.linkSections(l, n); err != nil {
 		return err
 	}
-	book, err := n.encode()
+	book, err := n.Encode()
 	if err != nil {
 		return err
 	}

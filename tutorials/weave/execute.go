@@ -2,7 +2,6 @@ package main
 
 import (
 	"bytes"
-	"encoding/json"
 	"fmt"
 	"os"
 	"os/exec"
@@ -10,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"logbook/internal/ipynb"
 	"logbook/tutorials/weave/cell"
 )
 
@@ -47,14 +47,14 @@ func (o *options) execute(l *lesson) error {
 }
 
 // runCells executes a lesson in the kernel, checks each cell's output, and returns the cells by id.
-func (o *options) runCells(l *lesson, committed *notebook) (map[string]nbCell, error) {
+func (o *options) runCells(l *lesson, committed *ipynb.Notebook) (map[string]ipynb.Cell, error) {
 	start := time.Now()
 	ran, err := o.runNBClient(l)
 	if err != nil {
 		return nil, err
 	}
 	fmt.Printf("executed %s in %.1fs\n", o.notebookFile(l.name), time.Since(start).Seconds())
-	results := map[string]nbCell{}
+	results := map[string]ipynb.Cell{}
 	for _, c := range ran.Cells {
 		if c.Type == "code" {
 			c.Outputs = normalize(c.Outputs)
@@ -70,7 +70,7 @@ func (o *options) runCells(l *lesson, committed *notebook) (map[string]nbCell, e
 	return results, nil
 }
 
-func (o *options) checkCell(l *lesson, c codeCell, r nbCell, committed *notebook) error {
+func (o *options) checkCell(l *lesson, c codeCell, r ipynb.Cell, committed *ipynb.Notebook) error {
 	for _, out := range r.Outputs {
 		if out.Type == "error" {
 			return fmt.Errorf("%s:%d: cell failed in the kernel: %s\n%s", l.file, c.line, out.ErrorText, textOf(r.Outputs))
@@ -104,7 +104,7 @@ func (l *lesson) outputError(line int, diff, got string) error {
 }
 
 // acceptOutputs replaces the expected outputs in the source with the actual ones.
-func (o *options) acceptOutputs(l *lesson, results map[string]nbCell) (*lesson, error) {
+func (o *options) acceptOutputs(l *lesson, results map[string]ipynb.Cell) (*lesson, error) {
 	var b strings.Builder
 	data, err := os.ReadFile(filepath.Join(o.root, l.file))
 	if err != nil {
@@ -141,7 +141,7 @@ func (o *options) acceptOutputs(l *lesson, results map[string]nbCell) (*lesson, 
 }
 
 // runNBClient executes a lesson with nbclient and returns the executed notebook.
-func (o *options) runNBClient(l *lesson) (*notebook, error) {
+func (o *options) runNBClient(l *lesson) (*ipynb.Notebook, error) {
 	source := l.weaveNotebook(nil)
 	if !o.check && !o.test { // checking the solved cells is left to the generated test
 		if err := l.appendSolved(source); err != nil {
@@ -152,8 +152,8 @@ func (o *options) runNBClient(l *lesson) (*notebook, error) {
 }
 
 // runNotebook executes a lesson's notebook, and returns it with the new outputs.
-func (o *options) runNotebook(name string, source *notebook) (*notebook, error) {
-	book, err := source.encode()
+func (o *options) runNotebook(name string, source *ipynb.Notebook) (*ipynb.Notebook, error) {
+	book, err := source.Encode()
 	if err != nil {
 		return nil, err
 	}
@@ -161,8 +161,7 @@ func (o *options) runNotebook(name string, source *notebook) (*notebook, error) 
 	if err != nil {
 		return nil, err
 	}
-	n := &notebook{}
-	return n, json.Unmarshal(data, n)
+	return ipynb.Parse(data)
 }
 
 // runKernel executes the text of a notebook in dir, and returns it with the new outputs.

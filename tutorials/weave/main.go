@@ -2,7 +2,6 @@ package main
 
 import (
 	"bytes"
-	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
@@ -149,7 +148,7 @@ func (o *options) processLesson(name string) error {
 		return o.paste(l)
 	}
 	if o.test {
-		_, err := o.runCells(l, &notebook{})
+		_, err := o.runCells(l, &ipynb.Notebook{})
 		return err
 	}
 	old, err := o.readNotebook(name)
@@ -163,8 +162,8 @@ func (o *options) processLesson(name string) error {
 		if err := o.write(l.file, []byte(unweave(old, l))); err != nil {
 			return err
 		}
-		old.updateDigest() // the source has the edits now, so weaving may overwrite the notebook
-		book, err := old.encode()
+		old.UpdateDigest() // the source has the edits now, so weaving may overwrite the notebook
+		book, err := old.Encode()
 		if err != nil {
 			return err
 		}
@@ -177,7 +176,7 @@ func (o *options) processLesson(name string) error {
 }
 
 // weave generates a lesson's notebook and Go files. With -check, it verifies them instead.
-func (o *options) weave(l *lesson, old *notebook) error {
+func (o *options) weave(l *lesson, old *ipynb.Notebook) error {
 	files, err := l.goFiles()
 	if err != nil {
 		return err
@@ -186,7 +185,7 @@ func (o *options) weave(l *lesson, old *notebook) error {
 	if err := o.linkSections(l, n); err != nil {
 		return err
 	}
-	book, err := n.encode()
+	book, err := n.Encode()
 	if err != nil {
 		return err
 	}
@@ -237,7 +236,7 @@ func (o *options) compare(l *lesson, file string, want []byte) error {
 }
 
 // compareCells reports the source line of the first cell that differs in the tracked notebook.
-func (o *options) compareCells(l *lesson, old, want *notebook) error {
+func (o *options) compareCells(l *lesson, old, want *ipynb.Notebook) error {
 	if old == nil {
 		return nil // o.compare reports the missing file
 	}
@@ -267,7 +266,7 @@ func (o *options) compareCells(l *lesson, old, want *notebook) error {
 	return nil
 }
 
-func (o *options) readNotebook(name string) (*notebook, error) {
+func (o *options) readNotebook(name string) (*ipynb.Notebook, error) {
 	data, err := os.ReadFile(filepath.Join(o.root, o.notebookFile(name)))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
@@ -275,8 +274,8 @@ func (o *options) readNotebook(name string) (*notebook, error) {
 	if err != nil {
 		return nil, err
 	}
-	n := &notebook{}
-	if err := json.Unmarshal(data, n); err != nil {
+	n, err := ipynb.Parse(data)
+	if err != nil {
 		return nil, fmt.Errorf("%s: %w", o.notebookFile(name), err)
 	}
 	return n, nil

@@ -1,115 +1,23 @@
 package main
 
 import (
-	"encoding/json"
 	"fmt"
 	"regexp"
 	"strings"
 
 	"logbook/internal/ipynb"
-	"logbook/internal/nbtest"
 )
 
-// notebook is the part of nbformat 4.5 that lessons use.
-type notebook struct {
-	Cells         []nbCell       `json:"cells"`
-	Metadata      map[string]any `json:"metadata"`
-	NBFormat      int            `json:"nbformat"`
-	NBFormatMinor int            `json:"nbformat_minor"`
-}
-
-type nbCell struct {
-	Type           string         `json:"cell_type"`
-	ExecutionCount *int           `json:"execution_count,omitempty"`
-	ID             string         `json:"id"`
-	Metadata       map[string]any `json:"metadata"`
-	Outputs        []nbOutput     `json:"outputs,omitempty"`
-	Source         multiline      `json:"source"`
-}
-
-type nbOutput struct {
-	Type      string               `json:"output_type"`
-	Name      string               `json:"name,omitempty"` // stdout or stderr, for stream outputs
-	Text      multiline            `json:"text,omitempty"`
-	Data      map[string]multiline `json:"data,omitempty"`
-	Metadata  map[string]any       `json:"metadata,omitempty"`
-	ErrorName string               `json:"ename,omitempty"`
-	ErrorText string               `json:"evalue,omitempty"`
-	Traceback []string             `json:"traceback,omitempty"`
-}
-
-// multiline is text that nbformat stores as a list of lines.
-type multiline string
-
-func (m multiline) MarshalJSON() ([]byte, error) {
-	lines := []string{}
-	for line := range strings.Lines(string(m)) {
-		lines = append(lines, line)
-	}
-	return marshal(lines)
-}
-
-func (m *multiline) UnmarshalJSON(data []byte) error { return (*nbtest.Text)(m).UnmarshalJSON(data) }
-
-// MarshalJSON writes execution_count and outputs for code cells only, as nbformat requires.
-func (c nbCell) MarshalJSON() ([]byte, error) {
-	fields := map[string]any{"cell_type": c.Type, "id": c.ID, "metadata": map[string]any{}, "source": c.Source}
-	if c.Type == "code" {
-		fields["execution_count"] = c.ExecutionCount
-		fields["outputs"] = append([]nbOutput{}, c.Outputs...)
-	}
-	return marshal(fields)
-}
-
-// MarshalJSON keeps the fields that nbformat demands even when they are empty.
-func (o nbOutput) MarshalJSON() ([]byte, error) {
-	fields := map[string]any{"output_type": o.Type}
-	switch o.Type {
-	case "stream":
-		fields["name"], fields["text"] = o.Name, o.Text
-	case "error":
-		fields["ename"], fields["evalue"], fields["traceback"] = o.ErrorName, o.ErrorText, append([]string{}, o.Traceback...)
-	default:
-		fields["data"], fields["metadata"] = o.Data, map[string]any{}
-		if o.Type == "execute_result" {
-			fields["execution_count"] = nil
-		}
-	}
-	return marshal(fields)
-}
-
-// marshal encodes v without HTML escaping, to keep notebook diffs readable.
-func marshal(v any) ([]byte, error) {
-	var b strings.Builder
-	e := json.NewEncoder(&b)
-	e.SetEscapeHTML(false)
-	if err := e.Encode(v); err != nil {
-		return nil, err
-	}
-	return []byte(strings.TrimSuffix(b.String(), "\n")), nil
-}
-
-func (n *notebook) encode() ([]byte, error) {
-	var b strings.Builder
-	e := json.NewEncoder(&b)
-	e.SetEscapeHTML(false)
-	e.SetIndent("", " ")
-	if err := e.Encode(n); err != nil {
-		return nil, err
-	}
-	return []byte(b.String()), nil
-}
-
 // weaveNotebook generates a lesson's notebook. Cells whose source is unchanged keep their outputs from old.
-func (l *lesson) weaveNotebook(old *notebook) *notebook {
-	n := &notebook{
+func (l *lesson) weaveNotebook(old *ipynb.Notebook) *ipynb.Notebook {
+	n := &ipynb.Notebook{
 		Metadata: map[string]any{
 			"kernelspec":    map[string]any{"display_name": "Logbook (Go)", "language": "go", "name": "logbook"},
 			"language_info": map[string]any{"file_extension": ".go", "mimetype": "text/x-go", "name": "go"},
 		},
-		NBFormat: 4, NBFormatMinor: 5,
+		Major: 4, Minor: 5,
 	}
-	outputs := map[string][]nbOutput{}
+	outputs := map[string][]ipynb.Output{}
 	if old != nil {
 		for _, c := range old.Cells {
 			if c.Type == "code" {
@@ -122,31 +30,19 @@ func (l *lesson) weaveNotebook(old *notebook) *notebook {
 		switch b.kind {
 		case prose:
 			for _, part := range splitAtHeadings(b.text) {
-				n.Cells = append(n.Cells, nbCell{Type: "markdown", Source: multiline(toNotebook(part)), ID: fmt.Sprintf("text-%02d", len(n.Cells))})
+				n.Cells = append(n.Cells, ipynb.Cell{Type: "markdown", Source: ipynb.Text(toNotebook(part)), ID: fmt.Sprintf("text-%02d", len(n.Cells))})
 			}
 		case code:
 			cells++
 			count := cells
-			n.Cells = append(n.Cells, nbCell{
-				Type: "code", Source: multiline(b.text), ID: fmt.Sprintf("cell-%02d", cells),
+			n.Cells = append(n.Cells, ipynb.Cell{
+				Type: "code", Source: ipynb.Text(b.text), ID: fmt.Sprintf("cell-%02d", cells),
 				ExecutionCount: &count, Outputs: outputs[b.text],
 			})
 		}
 	}
-	n.updateDigest()
+	n.UpdateDigest()
 	return n
-}
-
-// updateDigest marks the notebook's present cells as unedited.
-func (n *notebook) updateDigest() {
-	var sources []string
-	for _, c := range n.Cells {
-		sources = append(sources, string(c.Source))
-	}
-	if n.Metadata == nil {
-		n.Metadata = map[string]any{}
-	}
-	n.Metadata[ipynb.DigestKey] = ipynb.Digest(sources)
 }
 
 // toNotebook rewrites the relative links in a lesson's prose for the notebooks directory, and points
@@ -202,7 +98,7 @@ func splitAtHeadings(text string) []string {
 
 // unweave converts a notebook back to a lesson source. An unchanged cell keeps its expected output from old if that
 // still matches; other cells get the output stored in the notebook.
-func unweave(n *notebook, old *lesson) string {
+func unweave(n *ipynb.Notebook, old *lesson) string {
 	wants, samples := map[string]string{}, map[string]*string{}
 	for _, c := range old.cells() {
 		wants[c.text] = c.want
@@ -241,7 +137,7 @@ func unweave(n *notebook, old *lesson) string {
 }
 
 // textOf returns a cell's outputs as plain text: streams first, then displays.
-func textOf(outputs []nbOutput) string {
+func textOf(outputs []ipynb.Output) string {
 	var printed, shown strings.Builder
 	for _, o := range outputs {
 		switch o.Type {
@@ -259,8 +155,8 @@ func textOf(outputs []nbOutput) string {
 var duration = regexp.MustCompile(`\d+(\.\d+)?(ns|µs|us|ms|s)\b`)
 
 // normalize removes run-to-run noise from outputs: metadata, stream fragmentation and test durations.
-func normalize(outputs []nbOutput) []nbOutput {
-	var out []nbOutput
+func normalize(outputs []ipynb.Output) []ipynb.Output {
+	var out []ipynb.Output
 	for _, o := range outputs {
 		if o.Metadata["logbook_verdict"] != nil {
 			continue // an exercise's verdict is invisible, and only a reader's own copy needs it
@@ -273,7 +169,7 @@ func normalize(outputs []nbOutput) []nbOutput {
 		out = append(out, o)
 	}
 	for i := range out {
-		out[i].Text = multiline(testTime.ReplaceAllString(string(out[i].Text), "$1"))
+		out[i].Text = ipynb.Text(testTime.ReplaceAllString(string(out[i].Text), "$1"))
 	}
 	return out
 }

@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"slices"
 
+	"logbook/internal/ipynb"
 	"logbook/tutorials/weave/cell"
 )
 
@@ -29,7 +30,7 @@ func (o *options) paste(l *lesson) error {
 	sources := map[string]codeCell{} // of the cells that must succeed, by ID
 	add := func(c codeCell, text string, isSolved bool) {
 		id := fmt.Sprint("pasted-", len(n.Cells))
-		n.Cells = append(n.Cells, nbCell{Type: "code", ID: id, Source: multiline(text)})
+		n.Cells = append(n.Cells, ipynb.Cell{Type: "code", ID: id, Source: ipynb.Text(text)})
 		if isSolved {
 			sources[id] = c
 		}
@@ -70,7 +71,7 @@ func (o *options) paste(l *lesson) error {
 }
 
 // pasteProblem returns what is wrong with the output of a cell that has the solutions, or "".
-func pasteProblem(c codeCell, result nbCell, solved []solvedCell) string {
+func pasteProblem(c codeCell, result ipynb.Cell, solved []solvedCell) string {
 	for _, out := range result.Outputs {
 		if out.Type == "error" {
 			return "the cell fails with " + out.ErrorText

@@ -6,13 +6,15 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"logbook/internal/ipynb"
 )
 
 // A sample is an example of a cell's variable output and pictures, stored in the Markdown source for readers who do
 // not run the notebook. Samples are never checked.
 
 // writeSamples updates the samples in a lesson's source, and saves their pictures in the lesson's directory.
-func (o *options) writeSamples(l *lesson, results map[string]nbCell) (*lesson, error) {
+func (o *options) writeSamples(l *lesson, results map[string]ipynb.Cell) (*lesson, error) {
 	data, err := os.ReadFile(filepath.Join(o.root, l.file))
 	if err != nil {
 		return nil, err
@@ -54,7 +56,7 @@ func (o *options) writeSamples(l *lesson, results map[string]nbCell) (*lesson, e
 }
 
 // renderSample returns the Markdown lines of a cell's sample, and saves its pictures.
-func (o *options) renderSample(l *lesson, c codeCell, r nbCell) (out []string, err error) {
+func (o *options) renderSample(l *lesson, c codeCell, r ipynb.Cell) (out []string, err error) {
 	if strings.Contains(c.want, "…") {
 		out = append(out, "For example:", "", fence+"text")
 		out = append(out, strings.Split(textOf(r.Outputs), "\n")...)

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+
+	"logbook/internal/ipynb"
 )
 
 // codePattern matches a fenced block or a code span, which hold neither links nor headings.
@@ -71,7 +73,7 @@ func replaceSectionLinks(text string, replace func(file, anchor string) string) 
 }
 
 // linkSections gives the links in n, the notebook of l, the anchors that JupyterLab follows.
-func (o *options) linkSections(l *lesson, n *notebook) error {
+func (o *options) linkSections(l *lesson, n *ipynb.Notebook) error {
 	var problems []error
 	for i, c := range n.Cells {
 		if c.Type != "markdown" {
@@ -85,10 +87,10 @@ func (o *options) linkSections(l *lesson, n *notebook) error {
 			}
 			return to
 		})
-		n.Cells[i].Source = multiline(text)
+		n.Cells[i].Source = ipynb.Text(text)
 	}
 
-	n.updateDigest()
+	n.UpdateDigest()
 	return errors.Join(problems...)
 }
 

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"logbook/internal/ipynb"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
@@ -67,7 +69,7 @@ func TestSectionLinksRoundTrip(t *testing.T) {
 }
 
 func TestUnweaveReadsTheLinksOfEarlierReleases(t *testing.T) {
-	n := &notebook{Cells: []nbCell{{
+	n := &ipynb.Notebook{Cells: []ipynb.Cell{{
 		Type:   "markdown",
 		Source: "[a](#Build-it) [b](../tutorials/glossary.md#Api-key) [c](03-crashes.ipynb#a-torn-tail)",
 	}}}

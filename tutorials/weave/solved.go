@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"logbook/internal/ipynb"
 	"logbook/tutorials/weave/cell"
 )
 
@@ -84,14 +85,14 @@ func (l *lesson) solvedExercises(names []string) (list []change) {
 func solvedID(i int) string { return fmt.Sprint("solved-", i) }
 
 // appendSolved adds the solutions and the solved cells to a notebook that is about to be executed.
-func (l *lesson) appendSolved(n *notebook) error {
+func (l *lesson) appendSolved(n *ipynb.Notebook) error {
 	solved, err := l.solvedCells()
 	if err != nil || len(solved) == 0 {
 		return err
 	}
 
 	add := func(id, text string) {
-		n.Cells = append(n.Cells, nbCell{Type: "code", ID: id, Source: multiline(text)})
+		n.Cells = append(n.Cells, ipynb.Cell{Type: "code", ID: id, Source: ipynb.Text(text)})
 	}
 	for i, b := range l.answers() {
 		add(fmt.Sprint("solution-", i), b.text)
@@ -103,7 +104,7 @@ func (l *lesson) appendSolved(n *notebook) error {
 }
 
 // writeSolved stores the outputs of the solved cells in the source, and returns the updated lesson.
-func (o *options) writeSolved(l *lesson, results map[string]nbCell) (*lesson, error) {
+func (o *options) writeSolved(l *lesson, results map[string]ipynb.Cell) (*lesson, error) {
 	solved, err := l.solvedCells()
 	if err != nil {
 		return nil, err
@@ -116,7 +117,7 @@ func (o *options) writeSolved(l *lesson, results map[string]nbCell) (*lesson, er
 	lines := strings.Split(string(data), "\n")
 	for i, s := range slices.Backward(solved) { // in reverse, so that earlier line numbers stay valid
 		outputs := results[solvedID(i)].Outputs
-		failed := slices.ContainsFunc(outputs, func(x nbOutput) bool { return x.Type == "error" })
+		failed := slices.ContainsFunc(outputs, func(x ipynb.Output) bool { return x.Type == "error" })
 		got := trimCommonTail(s.cells[s.run].want, textOf(outputs))
 		if failed || got == "" {
 			return nil, fmt.Errorf("%s:%d: with the solution, the cell fails or prints nothing new:\n%s",

@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"logbook/internal/ipynb"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
@@ -14,20 +16,20 @@ const unsolvedLesson = "# 90\n\n```go\nfunc mine() {}\n```\n\n```go answer\nfunc
 func TestSolvedOutput(t *testing.T) {
 	const head, tail = unsolvedLesson + "<!-- solved -->\n", "\nThe end.\n"
 	o := project(t, head+tail)
-	store := func(outputs ...nbOutput) error {
+	store := func(outputs ...ipynb.Output) error {
 		l, err := readLesson(o.root, "90-test")
 		require.NoError(t, err)
-		n := &notebook{}
+		n := &ipynb.Notebook{}
 		require.NoError(t, l.appendSolved(n))
 		require.Len(t, n.Cells, 2)
 		assert.EqualValues(t, "func mine() { print() }", n.Cells[0].Source)
 		assert.EqualValues(t, "%%\n\ttry(mine)\n\ttry(undermine)", n.Cells[1].Source)
 
-		_, err = o.writeSolved(l, map[string]nbCell{n.Cells[1].ID: {Outputs: outputs}})
+		_, err = o.writeSolved(l, map[string]ipynb.Cell{n.Cells[1].ID: {Outputs: outputs}})
 		return err
 	}
-	printed := func(verdict multiline) nbOutput {
-		return nbOutput{Type: "stream", Text: verdict + "\nDAMAGE after 3ms\n"}
+	printed := func(verdict ipynb.Text) ipynb.Output {
+		return ipynb.Output{Type: "stream", Text: verdict + "\nDAMAGE after 3ms\n"}
 	}
 
 	require.NoError(t, store(printed("OK: 1")))
@@ -37,7 +39,7 @@ func TestSolvedOutput(t *testing.T) {
 	o.accept = true
 	require.NoError(t, store(printed("OK: 2")))
 	require.ErrorContains(t, store(printed("NOT STARTED")), "prints nothing new")
-	require.ErrorContains(t, store(printed("OK: 3"), nbOutput{Type: "error"}), "fails")
+	require.ErrorContains(t, store(printed("OK: 3"), ipynb.Output{Type: "error"}), "fails")
 	folded := solvedBegin + "\n\n```text\nOK: 2\n```\n\n</details>\n\n" + solvedEnd + "\n"
 	assert.Equal(t, head+folded+tail, read(t, o, sourceFile("90-test")))
 

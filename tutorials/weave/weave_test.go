@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"logbook/internal/ipynb"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
@@ -97,7 +99,7 @@ func TestNotebookRoundTrip(t *testing.T) {
 	n, err := o.readNotebook("90-test")
 	require.NoError(t, err)
 	assert.Contains(t, string(n.Cells[0].Source), "](../engine/doc.go)", "links fit the notebook's folder")
-	n.Cells[1].Outputs = []nbOutput{{Type: "stream", Name: "stdout", Text: "42\ntook 7ms\n"}}
+	n.Cells[1].Outputs = []ipynb.Output{{Type: "stream", Name: "stdout", Text: "42\ntook 7ms\n"}}
 	l, err := readLesson(o.root, "90-test")
 	require.NoError(t, err)
 	assert.Equal(t, source, unweave(n, l))
@@ -140,8 +142,8 @@ func TestUnweaveKeepsEdits(t *testing.T) {
 	edit(t, o, "notebooks/90-test.ipynb", book)
 	n, err := o.readNotebook("90-test")
 	require.NoError(t, err)
-	n.Cells[1].Outputs = []nbOutput{{Type: "stream", Name: "stdout", Text: "8\ntook 1ms\n"}}
-	data, err := n.encode()
+	n.Cells[1].Outputs = []ipynb.Output{{Type: "stream", Name: "stdout", Text: "8\ntook 1ms\n"}}
+	data, err := n.Encode()
 	require.NoError(t, err)
 	edit(t, o, "notebooks/90-test.ipynb", string(data))
 	o.fromNotebook = true
@@ -178,8 +180,8 @@ func TestStaleFilesFailTheCheck(t *testing.T) {
 	require.NoError(t, o.processLesson("90-test"))
 	n, err := o.readNotebook("90-test")
 	require.NoError(t, err)
-	n.Cells[1].Outputs = []nbOutput{{Type: "stream", Name: "stdout", Text: "42\ntook 1ms\n"}}
-	good, err := n.encode()
+	n.Cells[1].Outputs = []ipynb.Output{{Type: "stream", Name: "stdout", Text: "42\ntook 1ms\n"}}
+	good, err := n.Encode()
 	require.NoError(t, err)
 	edit(t, o, "notebooks/90-test.ipynb", string(good))
 	o.check = true
@@ -201,18 +203,18 @@ func TestExecutedCellsAreChecked(t *testing.T) {
 	l, err := readLesson(o.root, "90-test")
 	require.NoError(t, err)
 	cells := l.cells()
-	printed := func(s string) nbCell {
-		return nbCell{ID: "cell-01", Outputs: []nbOutput{{Type: "stream", Text: multiline(s)}}}
+	printed := func(s string) ipynb.Cell {
+		return ipynb.Cell{ID: "cell-01", Outputs: []ipynb.Output{{Type: "stream", Text: ipynb.Text(s)}}}
 	}
-	none := &notebook{}
+	none := &ipynb.Notebook{}
 	assert.NoError(t, o.checkCell(l, cells[0], printed("42\ntook 9ms\n"), none))
 	assert.ErrorContains(t, o.checkCell(l, cells[0], printed("41\ntook 9ms\n"), none),
 		"README.md:6: unexpected cell output in the kernel: line 1 is \"41\", expected \"42\"")
 	assert.ErrorContains(t, o.checkCell(l, cells[0], printed("42\n"), none), "line 2 is missing")
 	assert.ErrorContains(t, o.checkCell(l, cells[0], printed("42\n"), none), "-run -accept 90-test")
-	assert.ErrorContains(t, o.checkCell(l, cells[0], nbCell{Outputs: []nbOutput{{Type: "error", ErrorText: "exit status 1"}}}, none), "README.md:6: cell failed")
+	assert.ErrorContains(t, o.checkCell(l, cells[0], ipynb.Cell{Outputs: []ipynb.Output{{Type: "error", ErrorText: "exit status 1"}}}, none), "README.md:6: cell failed")
 	assert.ErrorContains(t, o.checkCell(l, cells[1], printed("testing: warning: no tests to run\nPASS\n"), none), "ran no test")
-	old := &notebook{Cells: []nbCell{printed("--- PASS: TestL90 (0.00s)\nPASS\n")}}
+	old := &ipynb.Notebook{Cells: []ipynb.Cell{printed("--- PASS: TestL90 (0.00s)\nPASS\n")}}
 	assert.NoError(t, o.checkCell(l, cells[1], printed("--- PASS: TestL90 (0.21s)\nPASS\n"), old))
 	assert.ErrorContains(t, o.checkCell(l, cells[1], printed("--- SKIP: TestL90 (0.21s)\nPASS\n"), old), "differs from the tracked")
 }
@@ -247,8 +249,8 @@ func TestSamples(t *testing.T) {
 	}
 	assert.Equal(t, source, unweave(n, l))
 
-	l, err = o.writeSamples(l, map[string]nbCell{"cell-01": {Outputs: []nbOutput{
-		{Type: "stream", Text: "412 a second\n"}, {Type: "display_data", Data: map[string]multiline{"image/svg+xml": "<svg/>", "text/plain": "a [picture]\nof it"}},
+	l, err = o.writeSamples(l, map[string]ipynb.Cell{"cell-01": {Outputs: []ipynb.Output{
+		{Type: "stream", Text: "412 a second\n"}, {Type: "display_data", Data: map[string]ipynb.Text{"image/svg+xml": "<svg/>", "text/plain": "a [picture]\nof it"}},
 	}}})
 	require.NoError(t, err)
 	got, err := os.ReadFile(filepath.Join(dir, "README.md"))
@@ -260,11 +262,11 @@ func TestSamples(t *testing.T) {
 	assert.Equal(t, "<svg/>", string(drawn))
 	assert.Equal(t, string(got), unweave(l.weaveNotebook(nil), l))
 
-	_, err = o.writeSamples(l, map[string]nbCell{"cell-01": {}})
+	_, err = o.writeSamples(l, map[string]ipynb.Cell{"cell-01": {}})
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "README.md"), []byte(strings.Replace(source, "…", "1", 1)), 0o644))
 	l, err = readLesson(o.root, "90-test")
 	require.NoError(t, err)
-	_, err = o.writeSamples(l, map[string]nbCell{"cell-01": {}})
+	_, err = o.writeSamples(l, map[string]ipynb.Cell{"cell-01": {}})
 	assert.ErrorContains(t, err, "would be empty")
 }

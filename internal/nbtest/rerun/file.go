@@ -2,7 +2,6 @@ package main
 
 import (
 	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -10,7 +9,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"logbook/internal/nbtest/runner"
+	"logbook/internal/ipynb"
 )
 
 // A file is a notebook as it was before the run.
@@ -29,7 +28,7 @@ func openFile(path string) (f *file, err error) {
 	if f.info, err = os.Stat(f.path); err != nil {
 		return nil, err
 	}
-	f.data, err = os.ReadFile(f.path)
+	f.data, err = ipynb.ReadFile(f.path)
 	return f, err
 }
 
@@ -45,7 +44,7 @@ func (f *file) save(changes []change) error {
 		return fmt.Errorf("%s is read-only, and its %s", f.path, describe(changes))
 	}
 
-	data, err := withOutputs(bytes.TrimPrefix(f.data, []byte("\uFEFF")), changes)
+	data, err := withOutputs(f.data, changes)
 	if err != nil {
 		return fmt.Errorf("%s: %w", f.path, err)
 	}
@@ -86,27 +85,20 @@ func (f *file) replace(data []byte) error {
 }
 
 func withOutputs(data []byte, changes []change) ([]byte, error) {
-	var notebook map[string]json.RawMessage
-	var raw struct{ Cells []map[string]json.RawMessage }
-	var parsed runner.NotebookFile
-	err := errors.Join(json.Unmarshal(data, &notebook), json.Unmarshal(data, &raw), json.Unmarshal(data, &parsed))
+	n, err := ipynb.Parse(data)
 	if err != nil {
 		return nil, err
 	}
 
-	var numbered []map[string]json.RawMessage
-	for i, c := range parsed.Cells {
+	var numbered []*ipynb.Cell
+	for i, c := range n.Cells {
 		if c.HasCode() {
-			numbered = append(numbered, raw.Cells[i])
+			numbered = append(numbered, &n.Cells[i])
 		}
 	}
 	for _, c := range changes {
-		numbered[c.number-1]["outputs"] = c.outputs
-		numbered[c.number-1]["execution_count"] = fmt.Append(nil, c.number)
+		numbered[c.number-1].Outputs = c.outputs
+		numbered[c.number-1].ExecutionCount = &c.number
 	}
-
-	if notebook["cells"], err = marshal(raw.Cells); err != nil {
-		return nil, err
-	}
-	return marshal(notebook)
+	return n.Encode()
 }

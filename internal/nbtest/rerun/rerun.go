@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -11,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"logbook/internal/ipynb"
 	"logbook/internal/nbtest"
 	"logbook/internal/nbtest/runner"
 )
@@ -69,7 +69,7 @@ func (r *rerunner) rerun(ctx context.Context, path string) error {
 // A change is the new output of a cell.
 type change struct {
 	number  int
-	outputs json.RawMessage
+	outputs []ipynb.Output
 }
 
 func describe(changes []change) string {
@@ -123,12 +123,12 @@ func (r *rerunner) run(ctx context.Context, path string, planned func()) ([]chan
 		if run.Skip != "" {
 			continue
 		}
-		again, data, err := outputs.result(run)
+		again, saved, err := outputs.result(run)
 		if err != nil {
 			return nil, err
 		}
 		if !run.Saved.IsRepeatedBy(again, start, lab) {
-			changes = append(changes, change{run.Number, data})
+			changes = append(changes, change{run.Number, saved})
 		}
 	}
 	return changes, nil

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"logbook/internal/ipynb"
 	"logbook/internal/nbtest"
 	"logbook/internal/nbtest/runner"
 	"logbook/internal/testcache"
@@ -66,14 +67,14 @@ func display(kind, text string) message {
 
 func verdict(text string) message {
 	m := display("text/html", "")
-	m.Metadata = map[string]json.RawMessage{runner.NotebookVerdictKey: []byte(`"` + text + `"`)}
+	m.Metadata = map[string]any{runner.NotebookVerdictKey: text}
 	return m
 }
 
 var failure = message{Type: "error", Evalue: "exit status 2"}
 
 func cell(source, tag string, saved ...message) object {
-	outputs := []object{}
+	outputs := []ipynb.Output{}
 	for _, m := range saved {
 		outputs = append(outputs, m.output())
 	}

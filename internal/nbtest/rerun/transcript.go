@@ -1,11 +1,10 @@
 package main
 
 import (
-	"bytes"
 	"encoding/json"
-	"slices"
 	"strings"
 
+	"logbook/internal/ipynb"
 	"logbook/internal/nbtest"
 	"logbook/internal/nbtest/runner"
 )
@@ -16,7 +15,7 @@ type message struct {
 	Name      string
 	Text      string
 	Data      map[string]json.RawMessage
-	Metadata  map[string]json.RawMessage
+	Metadata  map[string]any
 	Transient struct {
 		DisplayID string `json:"display_id"`
 	}
@@ -65,13 +64,13 @@ func (t *transcript) update(m message) {
 	}
 }
 
-// result returns a cell with its new outputs, and those outputs in nbformat 4.
-func (t *transcript) result(run nbtest.CellRun) (runner.NotebookFileCell, json.RawMessage, error) {
-	outputs := []map[string]any{}
+// result returns a cell with its new outputs, and those outputs as a notebook stores them.
+func (t *transcript) result(run nbtest.CellRun) (runner.NotebookFileCell, []ipynb.Output, error) {
+	var outputs []ipynb.Output
 	for _, m := range t.cells[run.Number] {
 		outputs = append(outputs, m.output())
 	}
-	data, err := marshal(outputs)
+	data, err := json.Marshal(outputs)
 	if err != nil {
 		return run.Saved, nil, err
 	}
@@ -79,35 +78,17 @@ func (t *transcript) result(run nbtest.CellRun) (runner.NotebookFileCell, json.R
 	again := run.Saved
 	again.Count = &run.Number
 	again.Outputs = nil
-	return again, data, json.Unmarshal(data, &again.Outputs)
+	return again, outputs, json.Unmarshal(data, &again.Outputs)
 }
 
-func (m *message) output() map[string]any {
-	switch m.Type {
-	case "stream":
-		return map[string]any{"output_type": m.Type, "name": m.Name, "text": lines(m.Text)}
-	case "error":
-		traceback := append([]string{}, m.Traceback...)
-		return map[string]any{"output_type": m.Type, "ename": m.Ename, "evalue": m.Evalue, "traceback": traceback}
+func (m *message) output() ipynb.Output {
+	o := ipynb.Output{
+		Type: m.Type, Name: m.Name, Text: ipynb.Text(m.Text), Metadata: m.Metadata,
+		ErrorName: m.Ename, ErrorText: m.Evalue, Traceback: m.Traceback,
 	}
-
-	data := map[string]any{}
-	for kind, value := range m.Data {
-		var text string
-		data[kind] = value
-		isText := strings.HasPrefix(kind, "text/") || kind == "image/svg+xml" || kind == "application/javascript"
-		if isText && json.Unmarshal(value, &text) == nil {
-			data[kind] = lines(text)
-		}
-	}
-	var metadata any = m.Metadata
-	if m.Metadata == nil {
-		metadata = struct{}{}
-	}
-	return map[string]any{"output_type": m.Type, "data": data, "metadata": metadata}
+	o.SetData(m.Data)
+	return o
 }
-
-func lines(text string) []string { return slices.AppendSeq([]string{}, strings.Lines(text)) }
 
 // text returns what a cell printed, and its error.
 func (t *transcript) text(number int) string {
@@ -116,14 +97,4 @@ func (t *transcript) text(number int) string {
 		b.WriteString(m.Text + m.Evalue)
 	}
 	return b.String()
-}
-
-// marshal encodes a value as Jupyter does.
-func marshal(value any) (json.RawMessage, error) {
-	var b bytes.Buffer
-	e := json.NewEncoder(&b)
-	e.SetEscapeHTML(false)
-	e.SetIndent("", " ")
-	err := e.Encode(value)
-	return b.Bytes(), err
 }
