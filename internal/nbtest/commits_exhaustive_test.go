@@ -25,12 +25,15 @@ func commit(address string, inTransaction bool) error {
 	log := lab.Must(opener.Open(address))
 	defer log.Close()
 	member := lab.Must(log.JoinGroup(ctx, "export", stream.MemberOptions{Topics: []string{"orders"}}))
-	lab.Must(member.Fetch(ctx, 2))
 	if !inTransaction {
+		lab.Must(member.Fetch(ctx, 2))
 		return member.Commit(ctx)
 	}
 	p := lab.Must(log.TransactionalProducer(ctx, "x", stream.TransactionOptions{Reads: member}))
-	return p.Transact(ctx, func(*stream.Transaction) error { return nil })
+	return p.Transact(ctx, func(*stream.Transaction) error {
+		lab.Must(member.Fetch(ctx, 2))
+		return nil
+	})
 }`
 
 func freePort(t *testing.T) string {

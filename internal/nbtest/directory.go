@@ -25,7 +25,16 @@ var (
 func digestFiles(files map[string][]byte) string {
 	h := sha256.New()
 	for _, name := range slices.Sorted(maps.Keys(files)) {
-		fmt.Fprintf(h, "%q %q\n", name, digestLine.ReplaceAll(files[name], nil))
+		// This is the verb %q for the file without its digests, a line at a time.
+		fmt.Fprintf(h, `%q "`, name)
+		var quoted []byte
+		for line := range bytes.Lines(files[name]) {
+			if !bytes.HasPrefix(line, []byte("// Digests")) || !digestLine.Match(line) {
+				quoted = strconv.AppendQuote(quoted[:0], string(line))
+				h.Write(quoted[1 : len(quoted)-1])
+			}
+		}
+		fmt.Fprint(h, "\"\n")
 	}
 	return fmt.Sprintf("%.8x", h.Sum(nil))
 }
@@ -103,7 +112,9 @@ func readDirectory(path string) (*directory, error) {
 				return nil, err
 			}
 		}
-		data = bytes.ReplaceAll(data, []byte("\r\n"), []byte("\n"))
+		if bytes.ContainsRune(data, '\r') {
+			data = bytes.ReplaceAll(data, []byte("\r\n"), []byte("\n"))
+		}
 		// A copy under another name is the user's, although it has the header.
 		if header := headerLine.FindSubmatch(data); header != nil && generatedFile.MatchString(e.Name()) {
 			d.owner, _ = strconv.Unquote(string(header[1]))

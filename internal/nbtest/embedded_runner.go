@@ -14,7 +14,7 @@ const runnerPreamble = "// This file runs the cells as the kernel does. " +
 //go:embed runner/runner.go runner/cell.go runner/coverage.go runner/files.go
 //go:embed runner/dates.go runner/exercises.go runner/moves.go runner/solved.go
 //go:embed runner/keyboard.go runner/limits.go runner/names.go runner/redraw.go
-//go:embed runner/commits.go runner/suggest.go
+//go:embed runner/buffer.go runner/commits.go runner/suggest.go
 //go:embed runner/kernel.go runner/output.go runner/plan.go runner/saved.go runner/verdicts.go
 var runnerFiles embed.FS
 

@@ -17,12 +17,13 @@ import (
 // A generator writes the files of a test.
 type generator struct {
 	*kernel
-	steps  []*step
-	shared *sharedPackage
-	files  map[string][]byte
-	code   strings.Builder // of testFile
-	tested []string        // the variables of the cells that have a test
-	names  map[string]bool // of the tests so far
+	steps    []*step
+	shared   *sharedPackage
+	files    map[string][]byte
+	code     strings.Builder // of testFile
+	literals longLiterals
+	tested   []string        // the variables of the cells that have a test
+	names    map[string]bool // of the tests so far
 }
 
 // vet checks the test, unless its cells' code has passed before with other outputs.
@@ -105,7 +106,7 @@ func (g *generator) writeFiles() error {
 func (g *generator) describe() string {
 	n := g.notebook
 	var b strings.Builder
-	fmt.Fprintf(&b, "notebookTest{\nname: %q,\ndigest: %q,\n", n.name, runner.NotebookDigest(n.file))
+	fmt.Fprintf(&b, "notebookTest{\nname: %q,\ndigest: %q,\n", n.name, n.codeDigest)
 	command := cmp.Or(logbookCommandIn(n.dir, n.dir), "logbook") // the test runs on other machines
 	command += " notebook test "
 	if n.solved {
@@ -192,12 +193,16 @@ func (g *generator) writeTest(s *step) error {
 	fmt.Fprintf(&g.code, "var %s = &notebookCell{\nnumber: %d,\n", variable, s.number)
 	text := func(field, value string) {
 		if value != "" {
-			fmt.Fprintf(&g.code, "%s: %s,\n", field, Quote(value))
+			fmt.Fprintf(&g.code, "%s: %s,\n", field, g.literals.quote(value))
 		}
 	}
 	list := func(field string, values []string) {
 		if len(values) > 0 {
-			fmt.Fprintf(&g.code, "%s: []string{%s},\n", field, quoteAll(values))
+			var quoted []string
+			for _, value := range values {
+				quoted = append(quoted, g.literals.quote(value))
+			}
+			fmt.Fprintf(&g.code, "%s: []string{%s},\n", field, strings.Join(quoted, ", "))
 		}
 	}
 	flag := func(field string, value bool) {
@@ -208,7 +213,11 @@ func (g *generator) writeTest(s *step) error {
 	magic, _ := cellMagic(s.text)
 	flag("isScript", magic != nil)
 	if s.commands != nil {
-		fmt.Fprintf(&g.code, "commands: func(k *notebookKernel) {\nk.%s\n},\n", strings.Join(s.commands, "\nk."))
+		g.code.WriteString("commands: func(k *notebookKernel) {\n")
+		for _, c := range s.commands {
+			fmt.Fprintf(&g.code, "k.%s(%s)\n", c.Method, quoteAll(c.Args))
+		}
+		g.code.WriteString("},\n")
 	}
 	switch {
 	case p == nil:

@@ -11,10 +11,11 @@ func goFile(preamble, code string) ([]byte, error) {
 	return formatKeepingLines([]byte(preamble + "package main\n\n" + hideDirectives(code)))
 }
 
+const generateDirective = "\n//go:generate"
+
 // hideDirectives splits each raw string in which a line would be a command for go generate, which
 // does not parse Go. Values and line numbers stay the same.
 func hideDirectives(code string) string {
-	const directive = "\n//go:generate"
 	var s scanner.Scanner
 	s.Init(token.NewFileSet().AddFile("", -1, len(code)), []byte(code), nil, 0)
 	for {
@@ -22,8 +23,8 @@ func hideDirectives(code string) string {
 		if kind == token.EOF {
 			return code
 		}
-		if kind == token.STRING && strings.Contains(text, directive) {
-			split := strings.ReplaceAll(text, directive, "\n` + `"+directive[1:])
+		if kind == token.STRING && strings.Contains(text, generateDirective) {
+			split := strings.ReplaceAll(text, generateDirective, "\n` + `"+generateDirective[1:])
 			code = strings.Replace(code, text, "("+split+")", 1)
 		}
 	}
@@ -31,10 +32,20 @@ func hideDirectives(code string) string {
 
 // Quote returns a string as Go source that reads well in a diff.
 func Quote(s string) string {
-	if !strings.Contains(s, "\n") || !strconv.CanBackquote(strings.ReplaceAll(s, "\n", "")) {
+	if !isRaw(s) {
 		return strconv.Quote(s)
 	}
 	return "`" + s + "`"
+}
+
+// isRaw reports whether a string has several lines, and fits in a raw string literal.
+func isRaw(s string) bool {
+	for line := range strings.SplitSeq(s, "\n") {
+		if !strconv.CanBackquote(line) {
+			return false
+		}
+	}
+	return strings.Contains(s, "\n")
 }
 
 func quoteAll(list []string) string {

@@ -29,12 +29,12 @@ func (s *step) addCellMagic(words []string, input string) {
 		s.skip = "it is in the language GX"
 	case name == "%%writefile" && ok:
 		if !s.stored.Skipped {
-			s.call("writeFile", Quote(file), mode, Quote(input))
+			s.call("writeFile", file, mode, input)
 		}
 	case name == "%%script" && len(args) > 0:
-		s.callShell(strings.Join(words, " "), input, "script", Quote(input), quoteAll(args))
+		s.callShell(strings.Join(words, " "), input, "script", append([]string{input}, args...)...)
 	case (name == "%%bash" || name == "%%sh") && len(args) == 0:
-		s.callShell(name, input, "script", Quote(input), Quote(name[2:]))
+		s.callShell(name, input, "script", input, name[2:])
 	default:
 		s.fails = fmt.Sprintf("line 1: %s does not take the arguments %q", name, args)
 	}
@@ -44,9 +44,9 @@ func (s *step) addCellMagic(words []string, input string) {
 func fileArguments(args []string) (file, mode string, ok bool) {
 	switch {
 	case len(args) == 1:
-		return args[0], "os.O_TRUNC", true
+		return args[0], "truncate", true
 	case len(args) == 2 && args[0] == "-a":
-		return args[1], "os.O_APPEND", true
+		return args[1], "append", true
 	}
 	return "", "", false
 }
@@ -67,10 +67,10 @@ func (k *kernel) executeMagic(s *step, name string, args []string) bool {
 		if len(args) != 2 {
 			return false
 		}
-		s.call("setenv", quoteAll(args))
+		s.call("setenv", args...)
 	case "cd":
 		if len(args) == 1 {
-			s.call("cd", Quote(args[0]))
+			s.call("cd", args[0])
 		}
 		return len(args) <= 1
 	case "goflags":

@@ -119,6 +119,21 @@ func (m *module) enter(n *notebook) error {
 	return os.Setenv("GOFLAGS", fmt.Sprintf(`%s -mod=mod "-modfile=%s"`, env.GOFLAGS, filepath.Join(m.scratch, "copy.mod")))
 }
 
+// copyRequirements returns the flags that give one go command a go.mod of its own in dir, so that
+// what it adds there affects no other.
+func (m *module) copyRequirements(dir string) (flags []string, err error) {
+	for _, name := range []string{"copy.mod", "copy.sum"} {
+		data, err := os.ReadFile(filepath.Join(m.scratch, name))
+		if errors.Is(err, fs.ErrNotExist) {
+			return nil, nil // the go command adds no requirements to this module
+		}
+		if err := errors.Join(err, os.WriteFile(filepath.Join(dir, name), data, 0o600)); err != nil {
+			return nil, err
+		}
+	}
+	return []string{"-modfile=" + filepath.Join(dir, "copy.mod")}, nil
+}
+
 // write writes scratch files and returns their paths.
 func (m *module) write(files map[string][]byte) (paths []string, err error) {
 	for _, name := range slices.Sorted(maps.Keys(files)) {

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"logbook/internal/cells"
+	"logbook/internal/ipynb"
 
 	"logbook/internal/nbtest/runner"
 )
@@ -23,6 +24,8 @@ type notebook struct {
 	file  *runner.NotebookFile
 	cells []*cell
 
+	codeDigest string // the runner's digest of file
+
 	solved bool // its test is of the kind Solved, and file has no outputs
 }
 
@@ -32,6 +35,7 @@ type cell struct {
 	heading string
 	text    string
 	saved   runner.NotebookFileCell
+	stderr  string               // as it was saved
 	stored  runner.NotebookSaved // what the test expects
 }
 
@@ -41,7 +45,7 @@ var shellLine = regexp.MustCompile(`(?m)^(` + cells.CommentPrefix + `)?(!|%%(bas
 // stored.Interrupted looks for only if Jupyter interrupts it with a signal.
 func (c *cell) interrupted() bool {
 	const status = "signal: interrupt\n"
-	stderr := c.saved.Stored().Stderr
+	stderr := c.stderr
 	if c.stored.Interrupted || c.endedInCommand() ||
 		(c.stored.Failed && strings.HasSuffix(stderr, status)) {
 		return true
@@ -58,14 +62,15 @@ func (c *cell) endedInCommand() bool {
 	return !c.stored.Skipped && c.saved.HasError(cells.ErrCommandInterrupted.Error())
 }
 
-// Text is a string that a notebook may store as a list of lines.
-type Text = runner.NotebookString
-
 // ErrNoCode is wrapped by the error for a notebook that is empty, or for another kernel.
 var ErrNoCode = errors.New("has no code to test")
 
 func readNotebook(path string) (*notebook, error) {
-	file, err := runner.NotebookRead(path)
+	data, err := ipynb.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	file, err := runner.NotebookParse(path, data)
 	if err != nil {
 		return nil, err
 	}
@@ -94,6 +99,7 @@ func readNotebook(path string) (*notebook, error) {
 // readCells sets the cells from the file.
 func (n *notebook) readCells() error {
 	n.cells = nil
+	n.codeDigest = runner.NotebookDigest(n.file)
 	heading := ""
 	for _, f := range n.file.Cells {
 		if f.Type == "markdown" {
@@ -103,6 +109,7 @@ func (n *notebook) readCells() error {
 			continue
 		}
 		c := &cell{number: len(n.cells) + 1, heading: heading, text: f.Text(), saved: f, stored: f.Expected()}
+		c.stderr = f.Stream("stderr")
 		if c.stored.Err != nil {
 			return fmt.Errorf("%s, cell %d: %w", n.path, c.number, c.stored.Err)
 		}
@@ -143,7 +150,7 @@ func (n *notebook) checkKernel() error {
 // digest changes if the notebook's test does. Prose, execution counts and timings do not affect it.
 func (n *notebook) digest() string {
 	h := sha256.New()
-	fmt.Fprintln(h, runner.NotebookDigest(n.file))
+	fmt.Fprintln(h, n.codeDigest)
 	for _, c := range n.cells {
 		fmt.Fprintf(h, "%q\n", c.heading)
 		if c.stored.RichOnly != nil && !c.stored.IgnoresRich && !c.stored.Failed {

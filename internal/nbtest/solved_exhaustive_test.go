@@ -42,6 +42,22 @@ func TestEachUnsolvedExerciseIsListed(t *testing.T) {
 	assert.Regexp(t, `cell 2: lab.Grade\(.*check\(double, 6\).*\n +write double\n`, out)
 }
 
+func TestACopyOfACheckIsTheSameExercise(t *testing.T) {
+	const named = "func named() error { return check(double, %d) }\n%%%%\nlab.Grade(named)"
+	imports := enterModuleWithLab(t)
+	passed, exercises, out := solve(t,
+		unrun(imports+checker+"\n"+stub),
+		unrun(fmt.Sprintf(named, 6)),
+		unrun("func task() error { panic(lab.YourTurn(`write task`)) }\n%%\nlab.Grade(task)"),
+		unrun(solution+"\nfunc task() error { return nil }\n%%\nlab.Grade(task)"),
+		unrun("// pasted\n"+fmt.Sprintf(named, 6)),
+		unrun(fmt.Sprintf(named, 7)),
+		tagged("hidden", unrun("%%\nlab.Grade(func() error { return check(double, 8) })")),
+	)
+	assert.False(t, passed, out)
+	assert.Equal(t, []string{"cell 5 passed", "cell 4 passed", "cell 6 failing", "cell 7 failing"}, exercises, out)
+}
+
 func TestTheTeachersNotebookIsSolved(t *testing.T) {
 	imports := enterModuleWithLab(t)
 	passed, exercises, out := solve(t,

@@ -14,7 +14,7 @@ import (
 // A step is what the test does for a cell.
 type step struct {
 	*cell
-	commands []string // calls of the runner's methods
+	commands []runner.NotebookCommand
 	acts     bool     // one of the commands does something
 	scripts  []string // the shell code that they run
 	omitted  []string // the commands that cannot run in a test
@@ -56,14 +56,14 @@ func (s *step) printsDisplays() bool {
 }
 
 func (s *step) call(method string, args ...string) {
-	s.commands = append(s.commands, method+"("+strings.Join(args, ", ")+")")
+	s.commands = append(s.commands, runner.NotebookCommand{Method: method, Args: args})
 	s.acts = s.acts || method != "omit"
 }
 
 func (s *step) omit(command, why string) {
 	text := fmt.Sprintf("%s (%s)", strings.Join(strings.Fields(command), " "), why)
 	s.omitted = append(s.omitted, text)
-	s.call("omit", Quote(text))
+	s.call("omit", text)
 }
 
 // callShell adds a command that runs script, unless it must not run in a test.
@@ -74,7 +74,7 @@ func (s *step) callShell(command, script, method string, args ...string) {
 		s.omit(command, "it would start a test from within this one")
 	default:
 		if logbookCommand.MatchString(runner.NotebookCode(script)) {
-			s.call("install", Quote(commandPackage()))
+			s.call("install", commandPackage())
 		}
 		s.call(method, args...)
 		s.scripts = append(s.scripts, script)

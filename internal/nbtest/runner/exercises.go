@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"slices"
 	"strings"
 )
 
@@ -46,17 +45,18 @@ func NotebookReadGrades(name string) (grades []NotebookGrade, err error) {
 		return nil, err
 	}
 
+	index := map[string]int{} // by call
 	for line := range strings.Lines(string(data)) {
 		var g NotebookGrade
 		if err := json.Unmarshal([]byte(line), &g); err != nil {
 			return nil, fmt.Errorf("reading the verdict of an exercise: %w", err)
 		}
 
-		i := slices.IndexFunc(grades, func(other NotebookGrade) bool { return other.Call == g.Call })
-		if i < 0 {
-			grades = append(grades, g)
-		} else {
+		if i, ok := index[g.Call]; ok {
 			grades[i] = g
+		} else {
+			index[g.Call] = len(grades)
+			grades = append(grades, g)
 		}
 	}
 	return grades, nil

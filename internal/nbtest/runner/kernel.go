@@ -58,7 +58,7 @@ func (k *notebookKernel) runThrough(t *testing.T, last *notebookCell) *notebookR
 		t.Fatalf("%s did not start; see the first failure", k.name)
 	}
 	if k.results == nil || k.reported[t.Name()] { // go test -count repeats the tests
-		k.startErr = k.restart()
+		k.startErr = errors.Join(k.restart(), k.preventCaching())
 		if k.startErr != nil {
 			t.Fatalf("%s did not start: %v", k.name, k.startErr)
 		}
@@ -143,14 +143,15 @@ func (k *notebookKernel) restart() error {
 		"PATH="+os.Getenv("PATH")+separator+filepath.Join(k.scratch, "bin"),
 		notebookActiveEnv+"="+k.testDir+separator+k.digest+separator+os.Getenv(notebookActiveEnv))
 
-	if err := k.guardCommits(); err != nil {
-		return err
-	}
+	return errors.Join(k.guardCommits(), os.MkdirAll(k.getenv("GONB_TMP_DIR"), 0o755))
+}
 
-	// The go command does not see what a child process reads, so it must not reuse a result. It does not if the test has
-	// visited a directory that is gone, as that of the test binary will be.
+// preventCaching keeps the go command, which does not see what a child process reads, from reusing
+// a result. It does not if the test has visited a directory that is gone, as that of the test binary
+// will be.
+func (k *notebookKernel) preventCaching() error {
 	executable, err := os.Executable()
-	return errors.Join(err, os.Chdir(filepath.Dir(executable)), os.Chdir(k.testDir), os.MkdirAll(k.getenv("GONB_TMP_DIR"), 0o755))
+	return errors.Join(err, os.Chdir(filepath.Dir(executable)), os.Chdir(k.testDir))
 }
 
 // stop ends the current run, if there is one.
@@ -176,6 +177,9 @@ func (k *notebookKernel) asInKernel(output string) string {
 
 func (k *notebookKernel) run(c *notebookCell) *notebookResult {
 	r := &notebookResult{}
+	if k.solved && !c.isTest() { // nothing reads the whole output
+		r.stdout.limit, r.stderr.limit = notebookKeptOutput, notebookKeptOutput
+	}
 	k.current = r
 	verdicts := filepath.Join(k.scratch, fmt.Sprint("verdicts", c.number))
 	k.setenv(NotebookVerdictsEnv, verdicts)
@@ -474,8 +478,8 @@ func (k *notebookKernel) cd(dir string) {
 	}
 }
 
-// writeFile is %%writefile. The mode is os.O_TRUNC or os.O_APPEND.
-func (k *notebookKernel) writeFile(name string, mode int, text string) {
+// writeFile is %%writefile. The mode is "truncate" or "append".
+func (k *notebookKernel) writeFile(name, mode, text string) {
 	if f := k.create(name, mode); f != nil {
 		_, err := f.WriteString(text)
 		k.current.err = errors.Join(err, f.Close())
@@ -483,11 +487,15 @@ func (k *notebookKernel) writeFile(name string, mode int, text string) {
 }
 
 // capture is %capture.
-func (k *notebookKernel) capture(name string, mode int) { k.current.capture = k.create(name, mode) }
+func (k *notebookKernel) capture(name, mode string) { k.current.capture = k.create(name, mode) }
 
-func (k *notebookKernel) create(name string, mode int) (f *os.File) {
+func (k *notebookKernel) create(name, mode string) (f *os.File) {
+	flags := os.O_WRONLY | os.O_CREATE | os.O_TRUNC
+	if mode == "append" {
+		flags = os.O_WRONLY | os.O_CREATE | os.O_APPEND
+	}
 	if k.current.err == nil {
-		f, k.current.err = os.OpenFile(k.path(os.Expand(name, k.getenv)), os.O_WRONLY|os.O_CREATE|mode, 0o644)
+		f, k.current.err = os.OpenFile(k.path(os.Expand(name, k.getenv)), flags, 0o644)
 	}
 	return f
 }

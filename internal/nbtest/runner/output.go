@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode/utf8"
 )
 
 // A NotebookOutput is the text that a cell printed.
@@ -22,6 +23,10 @@ func NotebookText(output string) string { return strings.TrimRight(notebookRende
 
 // notebookRender applies carriage returns and backspaces.
 func notebookRender(output string) string {
+	if !strings.ContainsAny(output, "\r\b") && utf8.ValidString(output) {
+		return output
+	}
+
 	var text strings.Builder
 	var line []rune
 	column := 0
@@ -79,15 +84,26 @@ func (o NotebookOutput) apply(change func(string) string) NotebookOutput {
 // normalize masks the prefixes of package log, and removes the kernel's note on module versions. Of
 // the standard error of a cell that failed, it keeps only the message of the panic.
 func (o NotebookOutput) normalize(failed bool) NotebookOutput {
-	o.Stderr = notebookGoMessage.ReplaceAllString(o.Stderr, "")
+	o.Stderr = notebookReplace(notebookGoMessage, o.Stderr, "")
 	if failed {
 		o.Stderr = notebookPanic.FindString(o.Stderr)
 	}
 	return o.apply(func(text string) string {
-		text = notebookWorkspaceNote.ReplaceAllString(text, "")
-		text = notebookLogTime.ReplaceAllString(notebookRender(text), "YYYY/MM/DD hh:mm:ss ")
+		text = notebookRender(notebookReplace(notebookWorkspaceNote, text, ""))
+		text = notebookReplace(notebookLogTime, text, "YYYY/MM/DD hh:mm:ss ")
+		if !strings.Contains(text, "main.go:") { // the pattern is slow
+			return text
+		}
 		return notebookLogFile.ReplaceAllString(text, "FILE:LINE: ")
 	})
+}
+
+// notebookReplace is ReplaceAllString, but does not copy a text without a match.
+func notebookReplace(re *regexp.Regexp, text, replacement string) string {
+	if !re.MatchString(text) {
+		return text
+	}
+	return re.ReplaceAllString(text, replacement)
 }
 
 // mask replaces the matches of valid patterns. It works by line, so that it hides no missing line.

@@ -21,9 +21,9 @@ func (c NotebookFileCell) pieces(stream string) (lines []NotebookPieces) {
 	endLine := func() {
 		line := strings.Join(parts, "")
 		if len(parts) > 1 && !strings.ContainsAny(line, "\r\b") {
-			lines = append(lines, NotebookPieces{Line: line, Parts: parts})
+			lines = append(lines, NotebookPieces{Line: line, Parts: slices.Clone(parts)})
 		}
-		parts = []string{""}
+		parts = append(parts[:0], "")
 	}
 
 	for i, o := range c.Outputs {

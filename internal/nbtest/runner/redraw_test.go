@@ -47,7 +47,7 @@ func difference(c *notebookCell, stream, text string) string {
 // problemWith returns the failure of a cell that prints text to its standard output, or "".
 func problemWith(c *notebookCell, text string) string {
 	var r notebookResult
-	r.stdout.WriteString(text)
+	r.stdout.data = []byte(text)
 	files := &notebookFiles{notebookPlan: &notebookPlan{}, root: "/scratch/files"}
 	return c.compare(&notebookKernel{scratch: "/scratch", files: files}, &r)
 }

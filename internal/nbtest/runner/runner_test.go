@@ -15,11 +15,11 @@ var commandsCell = &notebookCell{
 		k.install("example.invalid/sh")
 		k.cd(k.getenv("GONB_TMP_DIR"))
 		k.setenv("NAME", "note")
-		k.writeFile("${NAME}.txt", os.O_TRUNC, "written\n")
+		k.writeFile("${NAME}.txt", "truncate", "written\n")
 		k.shell("cat note.txt; exit 3")
 		k.shellInTemp("ls")
 		k.script("echo $NAME", "sh")
-		k.capture("captured", os.O_APPEND)
+		k.capture("captured", "append")
 	},
 	main:     func() { os.Stdout.WriteString("a\npicture\nb\n") },
 	stdout:   "written\nnote.txt\nnote\na\nb",
