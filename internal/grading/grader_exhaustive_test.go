@@ -1,0 +1,248 @@
+//go:build exhaustive
+
+package grading
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"logbook/internal/testcache"
+)
+
+// enterCourse makes a module that can import Logbook the working directory.
+func enterCourse(t *testing.T) {
+	testcache.DependOnCheckout()
+	checkout, err := filepath.Abs("../..")
+	require.NoError(t, err)
+	t.Chdir(t.TempDir())
+	t.Setenv("GOPROXY", "off")
+	t.Setenv("GOWORK", "auto")
+	writeFile(t, "go.mod", "module course\n\ngo 1.27\n")
+	writeFile(t, "go.work", fmt.Sprintf("go 1.27.0\n\nuse .\nuse %q\n", checkout))
+}
+
+func writeFile(t *testing.T, name, text string) {
+	require.NoError(t, os.MkdirAll(filepath.Dir(name), 0o755))
+	require.NoError(t, os.WriteFile(name, []byte(text), 0o600))
+}
+
+var imports = fmt.Sprintf("import (\n%q\n\"math/rand/v2\"\n)\n", labPackage)
+
+const (
+	checkHalf = `var cases = map[int]int{4: 2, 8: 4}
+
+func checkHalf() error {
+	_ = rand.IntN(1)
+	for n, want := range cases {
+		if got := half(n); got != max(want, 0) {
+			return errors.New("wrong half")
+		}
+	}
+	return nil
+}
+%%
+lab.Grade(checkHalf)`
+	checkTwice = `%%
+n := 3
+fmt.Println(half(n))
+lab.Exercise(func(t lab.T) {
+	if got := twice(n); got != 6 {
+		t.Errorf("got %d", got)
+	}
+})`
+	hiddenHalf = `[hidden]func odd() int { return 7 }
+%%
+lab.Grade(func() error {
+	if half(odd()) != 3 {
+		return errors.New("odd numbers")
+	}
+	return nil
+})`
+
+	half      = "func half(n int) int { return n / 2 }"
+	wrongHalf = "func half(n int) int { return n }"
+	twice     = "func twice(n int) int { return 2 * n }"
+)
+
+var (
+	halfStub  = imports + stubOf("half(n int) int")
+	twiceStub = stubOf("twice(n int) int")
+	teacher   = []string{
+		halfStub, checkHalf, "[solution]" + half, hiddenHalf, twiceStub, checkTwice, "[solution]" + twice,
+	}
+)
+
+// summary lists a student's marks with their reasons, and then the notes.
+func summary(r Result) string {
+	var parts []string
+	for _, m := range r.Marks {
+		parts = append(parts, strings.TrimSuffix(string(m.Status)+": "+m.Reason, ": "))
+	}
+	return strings.Join(append(parts, r.Notes...), " | ")
+}
+
+// gradeClass grades a class, and checks the summary of each student.
+func gradeClass(t *testing.T, teacher []string, class map[string]student) {
+	writeNotebook(t, "hw.ipynb", teacher...)
+	for name, s := range class {
+		if s.cells != nil {
+			writeNotebook(t, filepath.Join("class", name, "hw.ipynb"), s.cells...)
+		}
+	}
+
+	done := 0
+	report, err := Grade(t.Context(), "hw.ipynb", []string{"class"}, func(n, _ int) { done = n })
+	require.NoError(t, err)
+	require.Len(t, report.Students, len(class))
+	assert.Equal(t, len(class), done)
+
+	for _, r := range report.Students {
+		want := strings.ReplaceAll(class[r.Student].want, "|", `\|`)
+		assert.Regexp(t, "(?s)^"+want+"$", summary(r), r.Student)
+		assert.Equal(t, strings.Count(want, "passed"), r.Score, r.Student)
+	}
+}
+
+type student struct {
+	want  string // a pattern for the summary
+	cells []string
+}
+
+func TestGrade(t *testing.T) {
+	enterCourse(t)
+	writeFile(t, "class/broken/hw.ipynb", `{"cells": [`)
+	writeFile(t, "class/missing/notes.txt", "")
+	writeFile(t, "class/huge/hw.ipynb", "")
+	require.NoError(t, os.Truncate("class/huge/hw.ipynb", 20<<30))
+
+	with := func(want, first, second string, more ...string) student {
+		return student{want, append([]string{imports + first, checkHalf, second, checkTwice}, more...)}
+	}
+	const unread = "not graded | not graded | "
+	gradeClass(t, teacher, map[string]student{
+		"broken":  {want: unread + "cannot read class/broken/hw.ipynb .*"},
+		"missing": {want: unread + "class/missing/hw.ipynb is missing"},
+		"huge":    {want: unread + ".* may have 100 MiB.*"},
+
+		"right":     with("passed | passed", half, twice),
+		"untouched": with("not started | not started", stubOf("half(n int) int"), twiceStub),
+		"deleted":   {"not started | passed", []string{twice, checkTwice}},
+		"reordered": {"passed | passed", []string{checkTwice, twice, half, checkHalf, halfStub, twiceStub, checkHalf}},
+		"own names": {"passed | passed", []string{
+			"import \"math/rand\"\nfunc odd(n int) bool { return n%2 == 1+rand.Intn(1) }\nfunc max(n int) int { return -n }",
+			"func half(n int) int {\nif odd(n) {\nn += max(1)\n}\nreturn len(strings.Repeat(`a`, n)) / 2\n}",
+			checkHalf, twice, checkTwice, "%%\nfor {\n}", "var unused = func() int { panic(1) }()",
+		}},
+		"helper twice": with("passed | passed",
+			"func f() int { return 2 }\nfunc half(n int) int { return n / f() }",
+			"func f() int { return 1 }\nfunc twice(n int) int { return n << f() }"),
+
+		"syntax error": with("failing: it does not compile: cell 1, line 5: .* | passed",
+			"func half(n int) int { return n / }\n"+twice, ""),
+		"type error": with("passed | failing: it does not compile: cell 3, line 2: undefined: m",
+			half, "\nfunc twice(n int) int { return m }"),
+		"signature":      with("failing: it does not compile: the teacher's .* | passed", "func half() {}", twice),
+		"later mistake":  with("passed | passed | graded without code .*", half, twice, "func twice(n int) int { x }"),
+		"missing module": with("passed | passed", half, twice, `import _ "example.invalid/gone"`),
+		"exits":          with("failing: the program exited.* | passed", "func half(int) int { os.Exit(0); return 0 }", twice),
+		"panics early": with("failing: the program did not finish: panic: 1 | passed",
+			"var x = func() int { panic(1) }()\nfunc half(int) int { return x }", twice),
+		"floods": with("passed | passed",
+			half, "func twice(n int) int { for range 1 << 17 { println(strings.Repeat(`x`, 99)) }; return 2 * n }"),
+
+		"fits the cases": with("failing hidden: odd numbers | passed", "func half(n int) int { return cases[n] }", twice),
+		"weakens the check": with("failing: wrong half | passed | edited cases | edited checkHalf",
+			wrongHalf, twice, "var cases = 0\nfunc checkHalf() error { return nil }"),
+		"edits the call": {"passed | failing: got 3 | edited or removed lab.Exercise.*", []string{
+			half, checkHalf, "func twice(n int) int { return n }", strings.Replace(checkTwice, "!= 6", "!= 3", 1),
+		}},
+		"empties the cases": with("failing: wrong half | passed",
+			"var x = func() int { clear(cases); return 0 }()\nfunc half(n int) int { return n + x }", twice,
+			"func init() { cases = nil }"),
+		"shadows a package": with("failing: wrong half | passed",
+			"type fake struct{}\nfunc (fake) New(string) error { return nil }\nvar errors fake\n"+
+				"func half(n int) int { _ = errors; return n }", twice),
+		"grades itself": with("failing: the program exited.* | passed",
+			"var x = func() int { lab.Grade(func() error { return nil }); os.Exit(0); return 0 }()\n"+
+				"func half(int) int { return x }", twice),
+	})
+}
+
+// The checks are in a package, and need what earlier cells have left. One type has both answers.
+func TestGradeAfterPreparation(t *testing.T) {
+	enterCourse(t)
+	writeFile(t, "checks/checks.go", fmt.Sprintf(`package checks
+import %q
+func Equal(got func() string, want string) {
+	lab.Exercise(func(t lab.T) {
+		if got := got(); got != want {
+			t.Errorf("got %%s", got)
+		}
+	})
+}`, labPackage))
+
+	const (
+		read = "func (s *Store) Read() string { return string(lab.Must(os.ReadFile(`data`))) }\n"
+		name = "func (s *Store) Name() string { return os.Getenv(`NAME`) }\n"
+	)
+	stubs := imports + "import \"course/checks\"\ntype Store struct{}\n" +
+		stubOf("(s *Store) Read() string") + "\n" + stubOf("(s *Store) Name() string")
+	cells := []string{
+		stubs,
+		"%env NAME orders\n!printf a >> data; printf b >> $GONB_TMP_DIR/kept",
+		"%%\nkept := lab.Must(os.ReadFile(os.Getenv(`GONB_TMP_DIR`) + `/kept`))\n" +
+			"lab.Must(os.OpenFile(`data`, os.O_APPEND|os.O_WRONLY, 0)).Write(kept)",
+		"%%\nchecks.Equal(new(Store).Read, `ab`)\nchecks.Equal(new(Store).Name, `orders`)",
+	}
+	answer := func(want, code string) student { return student{want, append(cells[:4:4], code)} }
+
+	gradeClass(t, append(cells[:4:4], "[solution]"+read+name), map[string]student{
+		"right":       answer("passed | passed", "type Store struct{ mu sync.Mutex }\n"+read+name),
+		"half":        answer("not started | passed", name),
+		"broken half": answer("passed | failing: it does not compile.*", read+"func (*Store) Name() string { x }"),
+	})
+	assert.NoFileExists(t, "data")
+}
+
+func TestGradeRefusesToStart(t *testing.T) {
+	enterCourse(t)
+	writeNotebook(t, "a.ipynb", half)
+	for want, cells := range map[string][]string{
+		"no one is graded: wrong half":  {halfStub, checkHalf, "[solution]" + wrongHalf},
+		"no one is graded: write it":    {halfStub, checkHalf},
+		"no one is graded: odd numbers": {halfStub, checkHalf, "[solution]func half(n int) int { return (n + 1) / 2 }", hiddenHalf},
+		"does not build without the cells tagged": {
+			halfStub, "[solution]func two() int { return 2 }\nfunc half(n int) int { return n / two() }",
+			"[hidden]" + checkOf("half(two())"),
+		},
+	} {
+		writeNotebook(t, "hw.ipynb", cells...)
+		_, err := Grade(t.Context(), "hw.ipynb", []string{"a.ipynb"}, func(int, int) {})
+		assert.ErrorContains(t, err, want)
+	}
+}
+
+func TestCheckHandout(t *testing.T) {
+	enterCourse(t)
+	const other = "[solution]func half(n int) int { return n >> 1 }"
+	for want, cells := range map[string][]string{
+		"":                                 teacher,
+		"passes without the cells tagged":  {imports + half, checkHalf, other},
+		"which is only in a cell tagged":   {halfStub, "[hidden]const four = 4", checkOf("half(four)"), other},
+		"does not build without the cells": {halfStub, other + "\nconst four = 4", checkOf("half(four)")},
+	} {
+		a, err := Load(writeNotebook(t, "hw.ipynb", cells...))
+		require.NoError(t, err, want)
+		if err := a.CheckHandout(t.Context()); want == "" {
+			assert.NoError(t, err)
+		} else {
+			assert.ErrorContains(t, err, want)
+		}
+	}
+}

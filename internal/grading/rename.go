@@ -1,0 +1,107 @@
+package grading
+
+import (
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"slices"
+)
+
+// rename gives other names to some of the identifiers in a declaration. It leaves fields and
+// methods alone. A local variable with one of the names is renamed too, which changes nothing.
+func rename(text string, names map[string]string) string {
+	if len(names) == 0 {
+		return text
+	}
+	const header = "package main;"
+	file, err := parser.ParseFile(token.NewFileSet(), "", header+text, parser.SkipObjectResolution)
+	if err != nil {
+		return text // the compiler reports it
+	}
+
+	isMember := map[*ast.Ident]bool{file.Name: true}
+	var found []*ast.Ident
+	for node := range ast.Preorder(file) {
+		for _, name := range memberNames(node) {
+			isMember[name] = true
+		}
+		if name, ok := node.(*ast.Ident); ok && names[name.Name] != "" && !isMember[name] {
+			found = append(found, name)
+		}
+	}
+
+	slices.SortFunc(found, func(a, b *ast.Ident) int { return int(b.Pos() - a.Pos()) })
+	for _, name := range found {
+		at := int(name.Pos()-file.FileStart) - len(header)
+		text = text[:at] + names[name.Name] + text[at+len(name.Name):]
+	}
+	return text
+}
+
+// memberNames returns the children of a node that name a field or a method.
+func memberNames(node ast.Node) (names []*ast.Ident) {
+	addFields := func(list *ast.FieldList) {
+		for _, field := range list.List {
+			names = append(names, field.Names...)
+		}
+	}
+
+	switch node := node.(type) {
+	case *ast.SelectorExpr:
+		names = append(names, node.Sel)
+	case *ast.StructType:
+		addFields(node.Fields)
+	case *ast.InterfaceType:
+		addFields(node.Methods)
+	case *ast.FuncDecl:
+		if node.Recv != nil {
+			names = append(names, node.Name)
+		}
+	case *ast.CompositeLit:
+		switch node.Type.(type) {
+		case *ast.MapType, *ast.ArrayType:
+			return nil // their keys are values
+		}
+		for _, element := range node.Elts {
+			if pair, ok := element.(*ast.KeyValueExpr); ok {
+				if key, ok := pair.Key.(*ast.Ident); ok {
+					names = append(names, key)
+				}
+			}
+		}
+	}
+	return names
+}
+
+// changedNames returns the variables that some code assigns to, clears, or takes the address of.
+func changedNames(code ast.Node) (names []string) {
+	for node := range ast.Preorder(code) {
+		var targets []ast.Expr
+		switch node := node.(type) {
+		case *ast.AssignStmt:
+			if node.Tok != token.DEFINE {
+				targets = node.Lhs
+			}
+		case *ast.IncDecStmt:
+			targets = []ast.Expr{node.X}
+		case *ast.UnaryExpr:
+			if node.Op == token.AND {
+				targets = []ast.Expr{node.X}
+			}
+		case *ast.CallExpr:
+			if f, ok := node.Fun.(*ast.Ident); ok && slices.Contains([]string{"clear", "copy", "delete"}, f.Name) {
+				targets = node.Args[:min(1, len(node.Args))]
+			}
+		}
+
+		for _, target := range targets {
+			for part := range ast.Preorder(target) {
+				if name, ok := part.(*ast.Ident); ok { // the first is the variable, as in a.b[i]
+					names = append(names, name.Name)
+					break
+				}
+			}
+		}
+	}
+	return names
+}
