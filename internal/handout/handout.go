@@ -1,15 +1,19 @@
-// Package handout makes the students' copies of a teacher's notebooks, without solutions or
-// outputs. Where it suspects that a solution would get through, it refuses.
+// Package handout makes the students' copies of a teacher's notebooks, without solutions,
+// hidden checks or outputs. It refuses unless a copy has every exercise, and none is solved.
 package handout
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
+
+	"logbook/internal/grading"
+	"logbook/internal/ipynb"
 )
 
 // Result describes a handout.
@@ -23,16 +27,20 @@ type Result struct {
 type Copy struct {
 	Notebook string `json:"notebook"`
 	Path     string `json:"path"`
-	Removed  int    `json:"removed"` // the number of solution cells
+	Removed  int    `json:"removed"`          // the number of solution cells
+	Hidden   int    `json:"hidden,omitempty"` // the number of other cells that are removed
 	Changed  bool   `json:"changed"`
 
-	data []byte
+	source *ipynb.Notebook
+	data   []byte
 }
 
 // Write copies the notebook in, or the notebooks in and below that directory, to out. It copies no
 // other file, since any could be a solution. It replaces only unedited copies of its own, and
 // writes nothing unless it can copy every notebook.
-func Write(in, out string) (Result, error) {
+//
+// It runs the notebooks' checks, and changes the working directory and the environment meanwhile.
+func Write(ctx context.Context, in, out string) (Result, error) {
 	info, err := os.Stat(in)
 	if err != nil {
 		return Result{}, err
@@ -54,6 +62,14 @@ func Write(in, out string) (Result, error) {
 	if err := checkTargets(r.Copies); err != nil {
 		return Result{}, err
 	}
+	var errs []error
+	for _, c := range r.Copies {
+		errs = append(errs, prove(ctx, c.source, c.Notebook))
+	}
+	if err := errors.Join(errs...); err != nil {
+		return Result{}, err
+	}
+
 	for i, c := range r.Copies {
 		old, err := os.ReadFile(c.Path)
 		r.Copies[i].Changed = err != nil || !bytes.Equal(old, c.data)
@@ -66,7 +82,7 @@ func planFile(in, out string) (Result, error) {
 		out = filepath.Join(out, filepath.Base(in))
 	}
 
-	n, err := readNotebook(in)
+	n, err := ipynb.Read(in)
 	if err != nil {
 		return Result{}, err
 	}
@@ -76,9 +92,9 @@ func planFile(in, out string) (Result, error) {
 		return Result{}, err
 	case c.Removed == 0:
 		return Result{}, noSolutionError(in)
-	case c.Removed == len(n.Cells):
-		return Result{}, fmt.Errorf("every cell of %s is tagged %q; untag those that students get",
-			in, solutionTag)
+	case c.Removed+c.Hidden == len(n.Cells):
+		return Result{}, fmt.Errorf("every cell of %s is tagged %q or %q; untag those that students get",
+			in, grading.SolutionTag, grading.HiddenTag)
 	}
 	return Result{Copies: []Copy{c}}, nil
 }
@@ -124,35 +140,39 @@ func planDirectory(in, out string) (r Result, err error) {
 // planEntry plans the copy of one notebook of a directory, and reports whether it gets one.
 func planEntry(in, out, name string) (c Copy, ok bool, err error) {
 	path := filepath.Join(in, name)
-	n, err := readNotebook(path)
+	n, err := ipynb.Read(path)
 	if err != nil {
 		return c, false, err
-	}
-	if n.Metadata.Digest != "" && n.solutions() == 0 {
-		return c, false, nil // an earlier copy, which someone may have solved
 	}
 
 	c, err = newCopy(n, path, filepath.Join(out, name))
 	switch {
 	case err != nil:
 		return c, false, err
-	case c.Removed == 0 && (n.hasExercise() || solutionWord.MatchString(name)):
+	case c.Removed == 0 && n.Metadata[digestKey] != nil:
+		return c, false, nil // an earlier copy, which someone may have solved
+	case c.Removed == 0 && (hasExercise(n) || solutionWord.MatchString(name)):
 		return c, false, fmt.Errorf("%w, or an empty cell if it has none", noSolutionError(path))
 	}
-	return c, c.Removed < len(n.Cells), nil
+	return c, c.Removed+c.Hidden < len(n.Cells), nil
 }
 
 func noSolutionError(path string) error {
 	return fmt.Errorf("%s has no cell tagged %q, so a copy could give away the answers; "+
-		"tag each cell of a solution", path, solutionTag)
+		"tag each cell of a solution", path, grading.SolutionTag)
 }
 
-func newCopy(n *notebook, path, target string) (Copy, error) {
-	if err := n.checkUntagged(path); err != nil {
-		return Copy{}, err
+func newCopy(n *ipynb.Notebook, path, target string) (c Copy, err error) {
+	c = Copy{Notebook: path, Path: target, source: n}
+	for _, cell := range n.Cells {
+		if cell.HasTag(grading.SolutionTag) {
+			c.Removed++
+		} else if isRemoved(cell) {
+			c.Hidden++
+		}
 	}
-	data, err := encode(n.stripped())
-	return Copy{Notebook: path, Path: target, Removed: n.solutions(), data: data}, err
+	c.data, err = strip(n).Encode()
+	return c, err
 }
 
 // checkTargets returns an error for each copy that would replace someone's work.
@@ -186,12 +206,12 @@ func targetProblem(path string, copies []Copy) (string, error) {
 		return "is not a regular file", nil
 	}
 
-	switch n, err := readNotebook(path); {
+	switch n, err := ipynb.Read(path); {
 	case errors.Is(err, fs.ErrPermission):
 		return "", err
-	case err != nil || n.Metadata.Digest == "":
+	case err != nil || n.Metadata[digestKey] == nil:
 		return "exists, and is not a copy that this command wrote", nil
-	case n.Metadata.Digest != n.digest():
+	case n.Metadata[digestKey] != digest(n):
 		return "has been edited since it was written, so it is kept", nil
 	}
 	return "", nil

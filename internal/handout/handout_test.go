@@ -78,7 +78,7 @@ func tree(t *testing.T, dir string) map[string]string {
 func requireRefusal(t *testing.T, in, out, want string) {
 	t.Helper()
 	before := tree(t, ".")
-	_, err := Write(in, out)
+	_, err := Write(t.Context(), in, out)
 	require.ErrorContains(t, err, want)
 	require.Equal(t, before, tree(t, "."), "a refusal writes nothing")
 }
@@ -92,7 +92,7 @@ func TestWriteFile(t *testing.T) {
 		"linked/new.ipynb": "linked/new.ipynb",
 	} {
 		enter(t, map[string]string{"ex.ipynb": "\uFEFF" + exercise, "old/data": "", "linked": "-> old"})
-		r, err := Write("ex.ipynb", out)
+		r, err := Write(t.Context(), "ex.ipynb", out)
 		require.NoError(t, err, out)
 		assert.Equal(t, want, r.Copies[0].Path)
 		assert.Contains(t, read(t, want), "YourTurn")
@@ -120,7 +120,7 @@ func TestWriteDirectory(t *testing.T) {
 	}
 
 	for _, changed := range []bool{true, false} {
-		r, err := Write("c", "c/out")
+		r, err := Write(t.Context(), "c", "c/out")
 		require.NoError(t, err)
 		assert.Equal(t, leftOut, r.LeftOut)
 		assert.Empty(t, r.Unchecked)
@@ -141,7 +141,7 @@ func TestWriteDirectory(t *testing.T) {
 	// The copy of a renamed notebook, and the traces of a trial, stay and are reported.
 	require.NoError(t, os.Rename("c/intro.ipynb", "c/00.ipynb"))
 	write(t, "c/out/week 1/ex-test/notebook_test.go", solutionCode)
-	r, err := Write("c/", "c/out")
+	r, err := Write(t.Context(), "c/", "c/out")
 	require.NoError(t, err)
 	assert.Equal(t, []string{"c/out/intro.ipynb", "c/out/week 1/ex-test"}, r.Unchecked)
 
@@ -149,7 +149,7 @@ func TestWriteDirectory(t *testing.T) {
 	const solved = "c/out/week 1/ex.ipynb"
 	write(t, solved, strings.Replace(read(t, solved), "panic(", "SECRET(", 1))
 	write(t, "link", "-> c")
-	r, err = Write("link", "next")
+	r, err = Write(t.Context(), "link", "next")
 	require.NoError(t, err)
 	assert.Len(t, r.Copies, 3)
 	assert.Contains(t, r.LeftOut, "link/out")
@@ -171,7 +171,7 @@ func TestWriteReplacesOnlyUneditedCopies(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			enter(t, map[string]string{"in/b.ipynb": exercise})
-			_, err := Write("in", "out")
+			_, err := Write(t.Context(), "in", "out")
 			require.NoError(t, err)
 
 			require.Contains(t, read(t, "out/b.ipynb"), c.old)
@@ -183,7 +183,7 @@ func TestWriteReplacesOnlyUneditedCopies(t *testing.T) {
 				return
 			}
 
-			_, err = Write("in", "out")
+			_, err = Write(t.Context(), "in", "out")
 			require.NoError(t, err)
 			assert.Contains(t, read(t, "out/b.ipynb"), "twice")
 			assert.NotContains(t, read(t, "out/b.ipynb"), "SECRET")

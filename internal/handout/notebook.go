@@ -1,144 +1,96 @@
 package handout
 
 import (
-	"bytes"
 	"encoding/json"
-	"errors"
-	"fmt"
 	"maps"
 	"net/url"
-	"os"
 	"regexp"
-	"slices"
-	"strings"
-	"unicode/utf8"
 
+	"logbook/internal/grading"
 	"logbook/internal/ipynb"
 )
 
-// A notebook has only the fields that a copy may keep. Any other field can hold a solution, as the
+// digestKey marks a copy. It is not ipynb.DigestKey, so that neither this package nor the course
+// replaces the other's notebooks.
+const digestKey = "logbook_handout"
+
+// These are the paths of the metadata that a copy keeps. Any other field can hold a solution, as the
 // state of widgets and the cell history of some editors do.
-type notebook struct {
-	Cells    []cell `json:"cells"`
-	Metadata struct {
-		Kernel struct {
-			DisplayName string `json:"display_name"`
-			Language    string `json:"language,omitempty"`
-			Name        string `json:"name"`
-		} `json:"kernelspec,omitzero"`
-		Language struct {
-			Extension string `json:"file_extension,omitempty"`
-			MediaType string `json:"mimetype,omitempty"`
-			Name      string `json:"name"`
-		} `json:"language_info,omitzero"`
-
-		// Digest marks a copy. It is not the digest of package ipynb, so that neither this package
-		// nor the course replaces the other's notebooks.
-		Digest string `json:"logbook_handout,omitempty"`
-	} `json:"metadata"`
-	Major int `json:"nbformat"`
-	Minor int `json:"nbformat_minor"`
-}
-
-type cell struct {
-	Attachments map[string]json.RawMessage `json:"attachments,omitempty"`
-	Type        string                     `json:"cell_type"`
-	Count       json.RawMessage            `json:"execution_count,omitempty"`
-	ID          string                     `json:"id,omitempty"`
-	Metadata    cellMetadata               `json:"metadata"`
-	Outputs     json.RawMessage            `json:"outputs,omitempty"`
-	Source      text                       `json:"source"`
-}
-
-type cellMetadata struct {
-	Deletable *bool `json:"deletable,omitempty"`
-	Editable  *bool `json:"editable,omitempty"`
-	Collapsed bool  `json:"jp-MarkdownHeadingCollapsed,omitempty"`
-	Jupyter   struct {
-		SourceHidden bool `json:"source_hidden"`
-	} `json:"jupyter,omitzero"`
-	Slideshow struct {
-		Type string `json:"slide_type"`
-	} `json:"slideshow,omitzero"`
-	Tags []string `json:"tags,omitempty"`
-
-	// These are other tools' marks of a solution. They are only read.
-	NBGrader struct{ Solution bool } `json:"nbgrader,omitzero"`
-	Solution any                     `json:"solution,omitempty"`
-}
-
-// text is a string that is stored whole, or as a list of lines.
-type text string
-
-func (t *text) UnmarshalJSON(data []byte) error {
-	var lines []string
-	if json.Unmarshal(data, &lines) != nil {
-		return json.Unmarshal(data, (*string)(t))
+var (
+	notebookFields = [][]string{
+		{"kernelspec", "display_name"}, {"kernelspec", "language"}, {"kernelspec", "name"},
+		{"language_info", "file_extension"}, {"language_info", "mimetype"}, {"language_info", "name"},
 	}
-	*t = text(strings.Join(lines, ""))
-	return nil
-}
-
-func (t text) MarshalJSON() ([]byte, error) {
-	return encode(slices.AppendSeq([]string{}, strings.Lines(string(t))))
-}
-
-// encode formats JSON as Jupyter does.
-func encode(v any) ([]byte, error) {
-	var out bytes.Buffer
-	e := json.NewEncoder(&out)
-	e.SetEscapeHTML(false)
-	e.SetIndent("", " ")
-	err := e.Encode(v)
-	return out.Bytes(), err
-}
-
-func readNotebook(path string) (*notebook, error) {
-	data, err := os.ReadFile(path)
-	if err != nil {
-		return nil, err
+	cellFields = [][]string{
+		{"deletable"}, {"editable"}, {"jp-MarkdownHeadingCollapsed"},
+		{"jupyter", "source_hidden"}, {"slideshow", "slide_type"},
 	}
+)
 
-	var n notebook
-	err = json.Unmarshal(bytes.TrimPrefix(data, []byte("\uFEFF")), &n)
-	switch {
-	case !utf8.Valid(data):
-		err = errors.New("it is not in UTF-8")
-	case err == nil && n.Major != 4:
-		err = fmt.Errorf("its nbformat is %d, not 4", n.Major)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("cannot read %s as a notebook: %w; open it in Jupyter and save it", path, err)
-	}
-	return &n, nil
+func isRemoved(c ipynb.Cell) bool {
+	return c.HasTag(grading.SolutionTag) || c.HasTag(grading.HiddenTag)
 }
 
-// stripped returns the student's copy.
-func (n notebook) stripped() *notebook {
-	n.Cells = slices.DeleteFunc(slices.Clone(n.Cells), cell.isSolution)
-	for i, c := range n.Cells {
-		n.Cells[i] = c.stripped()
+// strip returns the student's copy.
+func strip(n *ipynb.Notebook) *ipynb.Notebook {
+	stripped := &ipynb.Notebook{Metadata: pick(n.Metadata, notebookFields), Major: n.Major, Minor: n.Minor}
+	for _, c := range n.Cells {
+		if !isRemoved(c) {
+			stripped.Cells = append(stripped.Cells, stripCell(c))
+		}
 	}
-	n.Metadata.Digest = n.digest()
-	return &n
+	stripped.Metadata[digestKey] = digest(stripped)
+	return stripped
 }
 
-func (c cell) stripped() cell {
-	c.Count, c.Outputs, c.Metadata.Solution = nil, nil, nil
-	if c.Type == "code" {
-		c.Count, c.Outputs = json.RawMessage("null"), json.RawMessage("[]")
+func stripCell(c ipynb.Cell) ipynb.Cell {
+	stripped := ipynb.Cell{Type: c.Type, ID: c.ID, Source: c.Source, Metadata: pick(c.Metadata, cellFields)}
+	if c.Tags() != nil {
+		stripped.Metadata["tags"] = c.Metadata["tags"]
 	}
 
 	// A picture can stay attached after its link is deleted or moved to another cell.
-	c.Attachments = maps.Clone(c.Attachments)
-	maps.DeleteFunc(c.Attachments, func(name string, _ json.RawMessage) bool { return !c.shows(name) })
-	return c
+	stripped.Attachments = maps.Clone(c.Attachments)
+	maps.DeleteFunc(stripped.Attachments, func(name string, _ json.RawMessage) bool { return !shows(c, name) })
+	return stripped
+}
+
+// pick returns the strings and booleans at some paths, each of which has one or two keys.
+func pick(metadata map[string]any, paths [][]string) map[string]any {
+	picked := map[string]any{}
+	for _, path := range paths {
+		value := lookUp(metadata, path...)
+		switch value.(type) {
+		case string, bool:
+		default:
+			continue
+		}
+
+		if len(path) == 1 {
+			picked[path[0]] = value
+			continue
+		}
+		if picked[path[0]] == nil {
+			picked[path[0]] = map[string]any{}
+		}
+		picked[path[0]].(map[string]any)[path[1]] = value
+	}
+	return picked
+}
+
+// lookUp returns the value at a path in nested objects, or nil.
+func lookUp(value any, path ...string) any {
+	for _, key := range path {
+		object, _ := value.(map[string]any)
+		value = object[key]
+	}
+	return value
 }
 
 var percentEscapes = regexp.MustCompile(`(%[[:xdigit:]]{2})+`)
 
-// shows reports whether the cell links to its attachment.
-func (c cell) shows(attachment string) bool {
+// shows reports whether a cell links to its attachment.
+func shows(c ipynb.Cell, attachment string) bool {
 	decoded := percentEscapes.ReplaceAllStringFunc(string(c.Source), func(escaped string) string {
 		s, _ := url.PathUnescape(escaped) // the pattern matches only valid escapes
 		return s
@@ -149,12 +101,12 @@ func (c cell) shows(attachment string) bool {
 
 // digest covers what a person edits. Running and saving a copy does not change it. It is stored in
 // copies, so later releases must recognize it.
-func (n notebook) digest() string {
+func digest(n *ipynb.Notebook) string {
 	var parts []string
 	for _, c := range n.Cells {
 		if c.Source != "" {
 			parts = append(parts, c.Type, string(c.Source))
-			parts = append(parts, c.Metadata.Tags...)
+			parts = append(parts, c.Tags()...)
 		}
 	}
 	return ipynb.Digest(parts)

@@ -1,8 +1,9 @@
 package handout
 
 import (
-	"path/filepath"
 	"testing"
+
+	"logbook/internal/ipynb"
 
 	"github.com/stretchr/testify/require"
 )
@@ -10,11 +11,12 @@ import (
 // The teacher's notebook has the word SECRET in every place that can hold a solution. The golden
 // copy also pins the digest, by which later releases recognize an unedited copy.
 func TestCopyKeepsOnlyWhatStudentsNeed(t *testing.T) {
-	out := filepath.Join(t.TempDir(), "student.ipynb")
-	r, err := Write("testdata/teacher.ipynb", out)
+	n, err := ipynb.Read("testdata/teacher.ipynb")
+	require.NoError(t, err)
+	c, err := newCopy(n, "in", "out")
 	require.NoError(t, err)
 
-	require.Equal(t, 3, r.Copies[0].Removed)
-	require.NotContains(t, read(t, out), "SECRET")
-	require.Equal(t, read(t, "testdata/student.ipynb"), read(t, out))
+	require.Equal(t, 3, c.Removed)
+	require.NotContains(t, string(c.data), "SECRET")
+	require.Equal(t, read(t, "testdata/student.ipynb"), string(c.data))
 }

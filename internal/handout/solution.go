@@ -1,125 +1,118 @@
 package handout
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"go/ast"
 	"regexp"
 	"slices"
 	"strings"
 
-	"logbook/internal/spelling"
+	"logbook/internal/grading"
+	"logbook/internal/ipynb"
 )
 
-const solutionTag = "solution"
+// prove returns an error unless a notebook's copy has all of its exercises, and none is solved.
+func prove(ctx context.Context, n *ipynb.Notebook, path string) error {
+	if err := errors.Join(checkMarks(n, path), checkStubs(n, path)); err != nil {
+		return err
+	}
 
-func (c cell) isSolution() bool {
-	return slices.ContainsFunc(c.Metadata.Tags, func(tag string) bool {
-		return strings.EqualFold(strings.TrimSpace(tag), solutionTag)
-	})
+	assignment, err := grading.Load(path)
+	if err != nil {
+		return err
+	}
+	return assignment.CheckHandout(ctx)
 }
 
-func (n notebook) solutions() (count int) {
-	for _, c := range n.Cells {
-		if c.isSolution() {
-			count++
+// A version is a declaration, and the cell that has it.
+type version struct {
+	*grading.Declaration
+	cell int
+}
+
+// checkStubs finds what running the checks cannot: an answer in a notebook without a check for it,
+// or in code that does not run.
+func checkStubs(n *ipynb.Notebook, path string) error {
+	var names []string
+	kept, removed := map[string][]version{}, map[string][]version{}
+	for _, c := range grading.ReadCells(n) {
+		for _, d := range c.Declarations {
+			name := d.Name()
+			if kept[name] == nil && removed[name] == nil {
+				names = append(names, name)
+			}
+
+			if cell := n.Cells[c.Index]; !isRemoved(cell) {
+				kept[name] = append(kept[name], version{d, c.Index})
+			} else if cell.HasTag(grading.SolutionTag) {
+				removed[name] = append(removed[name], version{d, c.Index})
+			}
 		}
 	}
-	return count
-}
 
-var (
-	letters      = regexp.MustCompile(`\pL+`)
-	solutionWord = regexp.MustCompile(`(?i)solution|answer|\b(sol|soln|solved)\b`)
-	solutionMark = regexp.MustCompile(`(?im)^\W*BEGIN SOLUTION`)
-	solutionFold = regexp.MustCompile(`(?i)<summary[^>]*>(\s|<\w+>|\*)*((the|a|show)\s+)*solution`)
-	exerciseCode = regexp.MustCompile(`(?m)\.(YourTurn|Grade|Exercise)\(|^%test\b`)
-
-	// declaration matches the start of a function, method or variable, up to its name.
-	declaration = regexp.MustCompile(`(?m)^(?:func|var)\s+(?:\((?:\w+\s+)?\*?(\w+)[^)]*\)\s*)?(\w+)`)
-)
-
-func resemblesSolution(tag string) bool {
-	isTypo := func(word string) bool { return spelling.Distance(word, solutionTag) <= 2 }
-	words := letters.FindAllString(strings.ToLower(tag), -1)
-	return solutionWord.MatchString(tag) || slices.ContainsFunc(words, isTypo)
-}
-
-// checkUntagged returns an error for each cell that lacks the tag, but seems to be a solution.
-func (n notebook) checkUntagged(path string) error {
 	var errs []error
-	stubs := map[string]bool{}
-
-	for i, c := range n.Cells {
-		if c.isSolution() {
-			continue
-		}
-		refuse := func(problem, alternative string) {
-			errs = append(errs, fmt.Errorf("%s: cell %d (%.40q) %s; tag it %q, or %s",
-				path, i+1, c.firstLine(), problem, solutionTag, alternative))
-		}
-
-		if at := slices.IndexFunc(c.Metadata.Tags, resemblesSolution); at >= 0 {
-			refuse(fmt.Sprintf("has the tag %q", c.Metadata.Tags[at]), "rename that tag")
-			continue
-		}
-		marked := c.Metadata.NBGrader.Solution || c.Metadata.Solution == true
-		if marked || solutionMark.MatchString(string(c.Source)) {
-			refuse("is marked as a solution for another tool", "remove the mark")
-			continue
-		}
-		if c.Type == "markdown" && solutionFold.MatchString(string(c.Source)) {
-			refuse("has a folded solution", "rename the fold if students may read it")
-		}
-		for _, d := range c.declarations() {
-			if stubs[d.name] && !d.isStub {
-				refuse("replaces the stub of "+d.name, "rename what it declares")
-			}
-			stubs[d.name] = d.isStub
+	for _, name := range names {
+		if cell, problem := stubProblem(kept[name], removed[name]); problem != "" {
+			errs = append(errs, fmt.Errorf("%s %s", describeCell(n, path, cell), problem))
 		}
 	}
 	return errors.Join(errs...)
 }
 
-// hasExercise reports whether a notebook has a stub or a check, or declares a function twice.
-func (n notebook) hasExercise() bool {
+// stubProblem compares the versions of one declaration. It returns "" if they are in order.
+func stubProblem(kept, removed []version) (cell int, problem string) {
+	first := slices.IndexFunc(kept, version.MentionsYourTurn)
+	if first < 0 {
+		if i := slices.IndexFunc(removed, version.MentionsYourTurn); i >= 0 {
+			return removed[i].cell, fmt.Sprintf("has the stub of %s, which students need; "+
+				"tag only the cell with the answer %q", removed[i].Name(), grading.SolutionTag)
+		}
+		return 0, ""
+	}
+
+	for i, v := range kept {
+		if i > first && !v.MentionsYourTurn() {
+			return v.cell, fmt.Sprintf("replaces the stub of %s; tag it %q, or rename what it declares",
+				v.Name(), grading.SolutionTag)
+		}
+		if slices.ContainsFunc(removed, v.quotes) {
+			return v.cell, fmt.Sprintf("has the solution of %s; remove that from it", v.Name())
+		}
+	}
+	return 0, ""
+}
+
+var layout = regexp.MustCompile(`\s+|//|/\*|\*/|;`)
+
+// quotes reports whether v has the whole body of a solution, perhaps in a comment.
+func (v version) quotes(solution version) bool {
+	f, ok := solution.Node.(*ast.FuncDecl)
+	if !ok || f.Body == nil || len(f.Body.List) == 0 || solution.MentionsYourTurn() {
+		return false
+	}
+
+	start := len(solution.Text) - int(f.End()-f.Body.Lbrace)
+	body := solution.Text[start+1 : len(solution.Text)-1]
+	return strings.Contains(layout.ReplaceAllString(v.Doc+v.Text, ""), layout.ReplaceAllString(body, ""))
+}
+
+var exerciseCode = regexp.MustCompile(`(?m)\.(YourTurn|Grade|Exercise)\(|^%test\b`)
+
+// hasExercise reports whether a notebook has a stub or a check, or declares a name twice.
+func hasExercise(n *ipynb.Notebook) bool {
 	seen := map[string]bool{}
-	for _, c := range n.Cells {
-		if c.Type == "code" && exerciseCode.MatchString(string(c.Source)) {
+	for _, c := range grading.ReadCells(n) {
+		if exerciseCode.MatchString(n.Cells[c.Index].Text()) {
 			return true
 		}
-		for _, d := range c.declarations() {
-			if seen[d.name] {
+		for _, d := range c.Declarations {
+			if seen[d.Name()] && !d.IsInit() {
 				return true
 			}
-			seen[d.name] = true
+			seen[d.Name()] = true
 		}
 	}
 	return false
-}
-
-type declared struct {
-	name   string // with the type of a method
-	isStub bool
-}
-
-// declarations goes by the starts of lines, since a cell is not valid Go.
-func (c cell) declarations() (all []declared) {
-	if c.Type != "code" {
-		return nil
-	}
-
-	code, _, _ := strings.Cut("\n"+string(c.Source), "\n%%") // the rest is the body of main
-	bodies := declaration.Split(code, -1)[1:]
-	for i, match := range declaration.FindAllStringSubmatch(code, -1) {
-		name := strings.TrimPrefix(match[1]+"."+match[2], ".")
-		if !slices.Contains([]string{"_", "init", "main"}, name) {
-			all = append(all, declared{name, strings.Contains(bodies[i], "YourTurn(")})
-		}
-	}
-	return all
-}
-
-func (c cell) firstLine() string {
-	line, _, _ := strings.Cut(strings.TrimSpace(string(c.Source)), "\n")
-	return line
 }

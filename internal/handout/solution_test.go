@@ -14,24 +14,24 @@ func withExercise(t *testing.T, cells ...object) {
 }
 
 func TestSpellingsOfTheTag(t *testing.T) {
-	for _, tag := range []string{"Solution", "SOLUTION", " solution\u00a0"} {
+	for _, tag := range []string{"Solution", "SOLUTION", " solution\u00a0", "hidden", "Hidden"} {
 		withExercise(t, code("SECRET", "other", tag))
-		_, err := Write("ex.ipynb", "out.ipynb")
+		_, err := Write(t.Context(), "ex.ipynb", "out.ipynb")
 		require.NoError(t, err, tag)
 		assert.NotContains(t, read(t, "out.ipynb"), "SECRET", tag)
 	}
 
 	for _, tag := range []string{
 		"solutions", "soluton", "Soultion", "slotion", "solution,hide", "hide_soluton", "solution-2",
-		"#solution", `"solution"`, "solución", "answer", "soln",
+		"#solution", `"solution"`, "solución", "answer", "soln", "hiden", "hidden-test",
 	} {
 		withExercise(t, code("SECRET", tag))
 		requireRefusal(t, "ex.ipynb", "out.ipynb", `ex.ipynb: cell 3 ("SECRET") has the tag`)
 	}
 
-	for _, tag := range []string{"raises-exception", "skip-execution", "exercise", "console", "section"} {
+	for _, tag := range []string{"raises-exception", "skip-execution", "exercise", "console", "section", "hide-input"} {
 		withExercise(t, code("x", tag))
-		_, err := Write("ex.ipynb", "out.ipynb")
+		_, err := Write(t.Context(), "ex.ipynb", "out.ipynb")
 		require.NoError(t, err, tag)
 		assert.Contains(t, read(t, "out.ipynb"), tag)
 	}
@@ -55,6 +55,23 @@ func TestUntaggedSolutions(t *testing.T) {
 		"comment":  {[]object{code("f()\n\t// BEGIN SOLUTION\n")}, "another tool"},
 		"fold":     {[]object{prose("<details><summary><b>Solution</b></summary>")}, "folded solution"},
 
+		"stub commented out":   {[]object{code("func double(n int) int {\n// panic(lab.YourTurn(``))\nreturn n+n }")}, "stub of double"},
+		"after a syntax error": {[]object{code("func broken( {\nfunc double(n int) int { return n+n }")}, "stub of double"},
+		"after the panic":      {[]object{code("func double(n int) int {\npanic(lab.YourTurn(``))\nreturn SECRET\n}")}, "has the solution"},
+		"in a comment":         {[]object{code("func double(n int) int {\n// return SECRET\npanic(lab.YourTurn(``))\n}")}, "has the solution"},
+		"tagged stub":          {[]object{code(method, "solution"), code("func (Log[T]) Read() {}")}, "has the stub of Log.Read"},
+		"tagged check":         {[]object{code("%%\nlab.Grade(func() error { double(1); return nil })", "solution")}, "only in a cell"},
+		"check without a stub": {[]object{code("func f() error { return nil }\n%%\nlab.Grade(f)")}, "uses no stub"},
+		"hidden tests":         {[]object{code("// BEGIN HIDDEN TESTS\nf()\n// END HIDDEN TESTS")}, "another tool"},
+		"mark scheme":          {[]object{prose("=== BEGIN MARK SCHEME ===")}, "another tool"},
+		"line of a solution":   {[]object{code("x := 2 // SOLUTION")}, "another tool"},
+		"otter's test":         {[]object{code("// HIDDEN\nf()")}, "another tool"},
+		"block": {
+			[]object{code("# BEGIN SOLUTION", "solution"), prose("Shift."), code("# END SOLUTION", "solution")},
+			`cell 4 ("Shift.") is in the block that cell 3 begins`,
+		},
+
+		"after a block":        {[]object{code("// BEGIN SOLUTION\n// END SOLUTION", "solution"), prose("Begin tests.")}, ""},
 		"folded hint":          {[]object{prose("<details><summary>Hint</summary>The solution is short.")}, ""},
 		"stub repeated":        {[]object{code(stubCode)}, ""},
 		"another type":         {[]object{code(method), code("func (f File) Read() {}")}, ""},
@@ -69,7 +86,7 @@ func TestUntaggedSolutions(t *testing.T) {
 				requireRefusal(t, "ex.ipynb", "out.ipynb", c.want)
 				return
 			}
-			_, err := Write("ex.ipynb", "out.ipynb")
+			_, err := Write(t.Context(), "ex.ipynb", "out.ipynb")
 			require.NoError(t, err)
 		})
 	}

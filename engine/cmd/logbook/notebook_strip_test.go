@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"os"
 	"path/filepath"
 	"testing"
@@ -12,6 +13,7 @@ import (
 func TestNotebookStrip(t *testing.T) {
 	teacher, err := os.ReadFile("../../../internal/handout/testdata/teacher.ipynb")
 	require.NoError(t, err)
+	teacher = bytes.ReplaceAll(teacher, []byte("lab.Grade(checkDouble)"), nil) // it would need a module
 	in, out := t.TempDir(), t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(in, "ex.ipynb"), teacher, 0o600))
 	require.NoError(t, os.Mkdir(filepath.Join(in, "ex-test"), 0o700))
