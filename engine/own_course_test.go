@@ -24,10 +24,11 @@ func TestYourOwnCourse(t *testing.T) {
 	data, err := os.ReadFile("../docs/your-own-course.md")
 	require.NoError(t, err)
 	page := string(data)
-	commands, cells := fencedBlocks(t, page, "sh", 5), fencedBlocks(t, page, "go", 3)
+	commands, cells := fencedBlocks(t, page, "sh", 6), fencedBlocks(t, page, "go", 4)
 	create, grade, handOut := commands[1], commands[3], commands[4]
 	workflow := fencedBlocks(t, page, "yaml", 1)[0]
-	complaint := strings.TrimSpace(fencedBlocks(t, page, "text", 1)[0])
+	printed := fencedBlocks(t, page, "text", 2)
+	complaint, marks := strings.TrimSpace(printed[0]), printed[1]
 	mistake := regexp.MustCompile("wrong answer, `(.+?)` in place of `(.+?)`").FindStringSubmatch(page)
 	require.NotNil(t, mistake)
 
@@ -56,7 +57,7 @@ func TestYourOwnCourse(t *testing.T) {
 	// The handout fails, and has nothing of the solution.
 	shell(course, handOut)
 	assert.Contains(t, mustFail(handout, grade), "not started")
-	assert.Empty(t, shell(handout, "grep -rlF '"+mistake[2]+"' . || test $? = 1"))
+	assert.Empty(t, shell(handout, "grep -rlF -e WithoutFault -e '"+mistake[2]+"' . || test $? = 1"))
 	shell(handout, commitAll)
 
 	// The student's clone is red until the answer is right.
@@ -81,6 +82,15 @@ func TestYourOwnCourse(t *testing.T) {
 	shell(home, "git clone -q student ci")
 	assert.Contains(t, shell(filepath.Join(home, "ci"), ci), "example.org/course/failover-test")
 
+	// The teacher marks that student, two who cheat, and one who has done nothing.
+	shell(home, "for n in 1 2 3; do git clone -q student submissions/s0$n; done; git clone -q handout submissions/s04")
+	submission := func(name string) string { return filepath.Join(home, "submissions", name, "failover.ipynb") }
+	replaceInCells(t, submission("s02"), mistake[2]+", value", mistake[2]+`, "paid"`)
+	replaceInCells(t, submission("s03"), solution, wrong)
+	replaceInCells(t, submission("s03"), "s.Cut(old)", "")
+	assert.Contains(t, regexp.MustCompile(" +\n").ReplaceAllString(shell(course, commands[5]), "\n"), marks)
+	assert.Contains(t, shell(home, "cat marks.csv"), "s01,passed,1,1,\n")
+
 	// Vendoring the handout leaves nothing to download. Building it would compile everything again.
 	shell(handout, `go mod vendor; GOPROXY=off GOMODCACHE="$PWD/../empty" go list -deps -test ./... tool`)
 }
@@ -96,7 +106,7 @@ func fencedBlocks(t *testing.T, page, language string, count int) (blocks []stri
 	return blocks
 }
 
-// writeExercise saves a notebook whose last cell is tagged as the solution.
+// writeExercise saves a notebook whose last cells are the solution and a hidden check.
 func writeExercise(t *testing.T, path string, sources []string) {
 	t.Helper()
 	type object = map[string]any
@@ -107,7 +117,8 @@ func writeExercise(t *testing.T, path string, sources []string) {
 			"execution_count": nil, "outputs": []any{},
 		})
 	}
-	cells[len(cells)-1]["metadata"] = object{"tags": []string{"solution"}}
+	cells[len(cells)-2]["metadata"] = object{"tags": []string{"solution"}}
+	cells[len(cells)-1]["metadata"] = object{"tags": []string{"hidden"}}
 
 	kernel := object{"name": "logbook", "display_name": "Logbook (Go)", "language": "go"}
 	data, err := json.Marshal(object{

@@ -54,6 +54,7 @@ var (
 		"lessons judge":        {"01", "no verdict"},
 		"lessons reset":        {"01", ""},
 		"lessons start":        {},
+		"notebook grade":       {"$NOTEBOOK $NOTEBOOK", ""},
 		"notebook test":        {"$NOTEBOOK", ""},
 		"produce":              {"t $NOTEBOOK", "nothing was stored"},
 		"quota list":           {},

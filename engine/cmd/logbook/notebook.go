@@ -58,7 +58,7 @@ skipped. Only files that this command wrote are replaced.`,
 	test.Flags().BoolVar(&check, "check", false, "write nothing, and fail if a test is missing or does not match its notebook")
 	test.Flags().BoolVar(&solved, "solved", false, "test that every exercise passes, instead of comparing outputs")
 	cmd := asParent(&cobra.Command{Use: "notebook", Short: "Work with Jupyter notebooks in Go"})
-	cmd.AddCommand(test, notebookStripCommand(o))
+	cmd.AddCommand(test, notebookStripCommand(o), notebookGradeCommand(o))
 	return cmd
 }
 
