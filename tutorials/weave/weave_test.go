@@ -212,7 +212,8 @@ func TestExecutedCellsAreChecked(t *testing.T) {
 		"README.md:6: unexpected cell output in the kernel: line 1 is \"41\", expected \"42\"")
 	assert.ErrorContains(t, o.checkCell(l, cells[0], printed("42\n"), none), "line 2 is missing")
 	assert.ErrorContains(t, o.checkCell(l, cells[0], printed("42\n"), none), "-run -accept 90-test")
-	assert.ErrorContains(t, o.checkCell(l, cells[0], ipynb.Cell{Outputs: []ipynb.Output{{Type: "error", ErrorText: "exit status 1"}}}, none), "README.md:6: cell failed")
+	crashed := ipynb.Cell{Outputs: []ipynb.Output{{Type: "error", ErrorText: "exit status 1"}}}
+	assert.ErrorContains(t, o.checkCell(l, cells[0], crashed, none), "README.md:6: cell failed")
 	assert.ErrorContains(t, o.checkCell(l, cells[1], printed("testing: warning: no tests to run\nPASS\n"), none), "ran no test")
 	old := &ipynb.Notebook{Cells: []ipynb.Cell{printed("--- PASS: TestL90 (0.00s)\nPASS\n")}}
 	assert.NoError(t, o.checkCell(l, cells[1], printed("--- PASS: TestL90 (0.21s)\nPASS\n"), old))
