@@ -2,7 +2,6 @@ package main
 
 import (
 	"bytes"
-	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
@@ -152,7 +151,7 @@ func (o *options) processLesson(name string) error {
 		return o.paste(l)
 	}
 	if o.test {
-		_, err := o.runCells(l, &notebook{})
+		_, err := o.runCells(l, &ipynb.Notebook{})
 		return err
 	}
 	old, err := o.readNotebook(name)
@@ -166,8 +165,8 @@ func (o *options) processLesson(name string) error {
 		if err := o.write(l.file, []byte(unweave(old, l))); err != nil {
 			return err
 		}
-		old.updateDigest() // the source has the edits now, so weaving may overwrite the notebook
-		book, err := old.encode()
+		old.UpdateDigest() // the source has the edits now, so weaving may overwrite the notebook
+		book, err := old.Encode()
 		if err != nil {
 			return err
 		}
@@ -180,7 +179,7 @@ func (o *options) processLesson(name string) error {
 }
 
 // weave generates a lesson's notebook and Go files. With -check, it verifies them instead.
-func (o *options) weave(l *lesson, old *notebook) error {
+func (o *options) weave(l *lesson, old *ipynb.Notebook) error {
 	files, err := l.goFiles()
 	if err != nil {
 		return err
@@ -189,7 +188,7 @@ func (o *options) weave(l *lesson, old *notebook) error {
 	if err := o.linkSections(l, n); err != nil {
 		return err
 	}
-	book, err := n.encode()
+	book, err := n.Encode()
 	if err != nil {
 		return err
 	}
@@ -240,7 +239,7 @@ func (o *options) compare(l *lesson, file string, want []byte) error {
 }
 
 // compareCells reports the source line of the first cell that differs in the tracked notebook.
-func (o *options) compareCells(l *lesson, old, want *notebook) error {
+func (o *options) compareCells(l *lesson, old, want *ipynb.Notebook) error {
 	if old == nil {
 		return nil // o.compare reports the missing file
 	}
@@ -270,7 +269,7 @@ func (o *options) compareCells(l *lesson, old, want *notebook) error {
 	return nil
 }
 
-func (o *options) readNotebook(name string) (*notebook, error) {
+func (o *options) readNotebook(name string) (*ipynb.Notebook, error) {
 	data, err := os.ReadFile(filepath.Join(o.root, o.notebookFile(name)))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
@@ -278,8 +277,8 @@ func (o *options) readNotebook(name string) (*notebook, error) {
 	if err != nil {
 		return nil, err
 	}
-	n := &notebook{}
-	if err := json.Unmarshal(data, n); err != nil {
+	n, err := ipynb.Parse(data)
+	if err != nil {
 		return nil, fmt.Errorf("%s: %w", o.notebookFile(name), err)
 	}
 	return n, nil

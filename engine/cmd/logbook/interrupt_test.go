@@ -55,6 +55,7 @@ var (
 		"lessons reset":        {"01", ""},
 		"lessons start":        {},
 		"notebook export":      {"$NOTEBOOK $NEW.html", ""},
+		"notebook grade":       {"$NOTEBOOK $NOTEBOOK", ""},
 		"notebook run":         {"$NOTEBOOK", ""},
 		"notebook test":        {"$NOTEBOOK", ""},
 		"produce":              {"t $NOTEBOOK", "nothing was stored"},

@@ -59,7 +59,7 @@ skipped. Only files that this command wrote are replaced.`,
 	test.Flags().BoolVar(&solved, "solved", false, "test that every exercise passes, instead of comparing outputs")
 	cmd := asParent(&cobra.Command{Use: "notebook", Short: "Work with Jupyter notebooks in Go"})
 	cmd.AddCommand(notebookRunCommand(), notebookExportCommand())
-	cmd.AddCommand(test, notebookStripCommand(o))
+	cmd.AddCommand(test, notebookStripCommand(o), notebookGradeCommand(o))
 	return cmd
 }
 
