@@ -31,10 +31,10 @@ func (t *copyJob) copyGroupSettings(ctx context.Context, groups sourceGroups) er
 	if err != nil && !isRefusal(err) {
 		return fmt.Errorf("mirror: cannot read the settings of groups: %w", err)
 	}
-	for name := range groups.shares {
+	for _, name := range slices.Sorted(maps.Keys(groups.shares)) {
 		if _, read := source[name]; !read && err != nil {
-			t.warn("share group %q is copied without any settings that it may have, such as %s, "+
-				"because they cannot be read: %v", name, metadata.ShareIsolation, err)
+			return fmt.Errorf("mirror: cannot read the settings of share group %q, such as %s: %w; %s",
+				name, metadata.ShareIsolation, err, skipSharesAdvice)
 		}
 	}
 

@@ -114,7 +114,10 @@ func TestGroupSettingsThatCannotBeCopied(t *testing.T) {
 	assert.Contains(t, strings.Join(report.Warnings, "\n"), "cannot set share.delivery.count.limit=3")
 	assert.Equal(t, readCommitted, groupSettings(t, to)["workers"])
 
-	report, err = mirror.Copy(ctx, stream.New(limitedSettings{Transport: from.Transport()}), directory(t).Client, mirror.Options{})
-	require.NoError(t, err)
-	assert.Contains(t, strings.Join(report.Warnings, "\n"), `"workers" is copied without any settings`)
+	unreadable := stream.New(limitedSettings{Transport: from.Transport()})
+	_, err = mirror.Copy(ctx, unreadable, directory(t).Client, mirror.Options{})
+	require.ErrorContains(t, err, `cannot read the settings of share group "workers"`)
+	require.ErrorContains(t, err, "--skip-share-groups")
+	_, err = mirror.Copy(ctx, unreadable, directory(t).Client, mirror.Options{SkipShareGroups: true})
+	assert.NoError(t, err)
 }
