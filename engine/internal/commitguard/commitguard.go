@@ -20,7 +20,7 @@ import (
 	"time"
 
 	"logbook/engine/failure"
-	"logbook/engine/vfs"
+	"logbook/engine/internal/storage/disk"
 )
 
 const (
@@ -43,7 +43,7 @@ type Guard struct {
 }
 
 // ForDirectory returns the guard of the offsets in a directory. A nil fsys means vfs.OS.
-func ForDirectory(fsys vfs.FS, dir string) Guard {
+func ForDirectory(fsys disk.FS, dir string) Guard {
 	scratch := os.Getenv(scratchEnv)
 	if scratch == "" || !isOnDisk(fsys, dir) || ownsDirectory(scratch, dir) {
 		return Guard{}
@@ -76,7 +76,7 @@ func (g Guard) Check() error {
 
 // Claim allows commits to a broker that is starting at some addresses, if its data directory is the
 // test's own.
-func Claim(fsys vfs.FS, dir string, addresses ...string) {
+func Claim(fsys disk.FS, dir string, addresses ...string) {
 	scratch := os.Getenv(scratchEnv)
 	if scratch == "" {
 		return
@@ -122,13 +122,19 @@ func splitAddress(address string) (host string, port int) {
 }
 
 // isOnDisk reports whether a directory of fsys is the operating system's, perhaps behind a wrapper.
-func isOnDisk(fsys vfs.FS, dir string) bool {
-	if fsys == nil || fsys == vfs.OS {
+// It does not use package vfs, which the network clients must not link.
+func isOnDisk(fsys disk.FS, dir string) bool {
+	if _, isOS := fsys.(disk.Anchorer); isOS || fsys == nil {
 		return true
 	}
-	_, inMemory := fsys.(*vfs.Mem)
-	_, err := os.Stat(dir)
-	return !inMemory && err == nil
+
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return false
+	}
+	names, err := fsys.ReadDir(dir)
+	isListed := func(e os.DirEntry) bool { return slices.Contains(names, e.Name()) }
+	return err == nil && (len(entries) == 0 || slices.ContainsFunc(entries, isListed))
 }
 
 // ownsDirectory reports whether dir is in the scratch directory, or the test has made it, as with

@@ -57,6 +57,10 @@ func TestForDirectory(t *testing.T) {
 	type wrapper struct{ vfs.FS }
 	assert.Error(t, ForDirectory(wrapper{vfs.OS}, outside).Check())
 	assert.NoError(t, ForDirectory(wrapper{vfs.NewMem()}, outside+"/missing").Check())
+
+	namesake := vfs.NewMem()
+	require.NoError(t, namesake.MkdirAll(outside))
+	assert.NoError(t, ForDirectory(wrapper{namesake}, outside).Check())
 }
 
 func TestForBrokers(t *testing.T) {
