@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+
 	"logbook/engine/internal/commitguard"
 )
 

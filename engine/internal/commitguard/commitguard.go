@@ -20,7 +20,6 @@ import (
 	"time"
 
 	"logbook/engine/failure"
-	"logbook/engine/internal/storage/disk"
 )
 
 const (
@@ -37,13 +36,18 @@ const (
 	firstEphemeralPort = 32768
 )
 
+// FS is a part of vfs.FS, whose package the network clients must not link.
+type FS interface {
+	ReadDir(dir string) ([]string, error)
+}
+
 // A Guard decides whether the offsets in one log may change. The zero Guard allows it.
 type Guard struct {
 	scratch, log string
 }
 
 // ForDirectory returns the guard of the offsets in a directory. A nil fsys means vfs.OS.
-func ForDirectory(fsys disk.FS, dir string) Guard {
+func ForDirectory(fsys FS, dir string) Guard {
 	scratch := os.Getenv(scratchEnv)
 	if scratch == "" || !isOnDisk(fsys, dir) || ownsDirectory(scratch, dir) {
 		return Guard{}
@@ -76,7 +80,7 @@ func (g Guard) Check() error {
 
 // Claim allows commits to a broker that is starting at some addresses, if its data directory is the
 // test's own.
-func Claim(fsys disk.FS, dir string, addresses ...string) {
+func Claim(fsys FS, dir string, addresses ...string) {
 	scratch := os.Getenv(scratchEnv)
 	if scratch == "" {
 		return
@@ -122,13 +126,15 @@ func splitAddress(address string) (host string, port int) {
 }
 
 // isOnDisk reports whether a directory of fsys is the operating system's, perhaps behind a wrapper.
-// It does not use package vfs, which the network clients must not link.
-func isOnDisk(fsys disk.FS, dir string) bool {
-	if _, isOS := fsys.(disk.Anchorer); isOS || fsys == nil {
+func isOnDisk(fsys FS, dir string) bool {
+	if fsys == nil {
 		return true
 	}
 
 	entries, err := os.ReadDir(dir)
+	if errors.Is(err, fs.ErrNotExist) && dir != filepath.Dir(dir) {
+		return isOnDisk(fsys, filepath.Dir(dir))
+	}
 	if err != nil {
 		return false
 	}
