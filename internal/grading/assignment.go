@@ -35,7 +35,10 @@ func Load(path string) (*Assignment, error) {
 	a := &Assignment{path: path, cells: ReadCells(n), prepare: map[*Cell]*excerpt{}}
 	a.handout = newScope(a.cells, (*Cell).isHandedOut)
 	a.findAnswers()
-	return a, a.findChecks()
+	if err := a.findChecks(); err != nil {
+		return nil, err
+	}
+	return a, a.findGiveaways()
 }
 
 func (a *Assignment) findAnswers() {

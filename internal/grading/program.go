@@ -225,7 +225,7 @@ func (p *program) rejectErrors(output string) bool {
 		for _, d := range p.taken {
 			contains := d.Cell == cell && d.Line <= line && line <= d.Line+strings.Count(d.Text, "\n")
 			if match[1] == "answer" && contains && !p.rejected[d] {
-				p.reject(d, fmt.Sprintf("cell %d, line %d: %s", cell, line, match[4]))
+				p.reject(d, fmt.Sprintf("code cell %d, line %d: %s", cell, line, match[4]))
 			}
 		}
 	}

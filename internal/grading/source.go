@@ -123,7 +123,7 @@ func (c *Cell) addInParts(text string) {
 			d.Uses = map[string]bool{"YourTurn": strings.Contains(nbtest.Tokens(part), " YourTurn\n")}
 			c.Declarations = append(c.Declarations, &Declaration{
 				Declaration: d, tokens: nbtest.Tokens(part),
-				syntaxError: fmt.Sprintf("cell %d, %v", c.number, err),
+				syntaxError: fmt.Sprintf("code cell %d, %v", c.number, err),
 			})
 		}
 	}

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"go/ast"
+	"go/token"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -58,7 +60,70 @@ func checkStubs(n *ipynb.Notebook, path string) error {
 			errs = append(errs, fmt.Errorf("%s %s", describeCell(n, path, cell), problem))
 		}
 	}
+	if errs != nil {
+		return errors.Join(errs...)
+	}
+
+	for _, name := range names {
+		cell, problem := findQuotation(n, kept[name], removed[name])
+		if removed[name] == nil && kept[name] != nil {
+			cell, problem = findSolutionHelper(n, kept[name][0], removed)
+		}
+		if problem != "" {
+			errs = append(errs, fmt.Errorf("%s %s", describeCell(n, path, cell), problem))
+		}
+	}
 	return errors.Join(errs...)
+}
+
+// findQuotation looks for the solution of a stub anywhere in the copy, also in prose and comments. A
+// body of one statement can be there by chance, so it counts only with its signature.
+func findQuotation(n *ipynb.Notebook, kept, removed []version) (cell int, problem string) {
+	if !slices.ContainsFunc(kept, version.MentionsYourTurn) {
+		return 0, ""
+	}
+
+	for _, solution := range removed {
+		body, statements := solution.body()
+		if statements == 0 {
+			continue
+		}
+		if statements == 1 {
+			body = layout.ReplaceAllString(solution.Text, "")
+		}
+		for i, c := range n.Cells {
+			if !isRemoved(c) && strings.Contains(layout.ReplaceAllString(c.Text(), ""), body) {
+				return i, fmt.Sprintf("has the solution of %s; remove that from it", solution.Name())
+			}
+		}
+	}
+	return 0, ""
+}
+
+// findSolutionHelper reports a function that a solution calls, and that students are not told about.
+func findSolutionHelper(n *ipynb.Notebook, v version, removed map[string][]version) (cell int, problem string) {
+	if v.Kind != token.FUNC || v.Receiver != "" || strings.Contains(n.Cells[v.cell].Text(), "YourTurn") {
+		return 0, ""
+	}
+
+	word := regexp.MustCompile(`\b` + regexp.QuoteMeta(v.Name()) + `\b`)
+	mentions := -len(word.FindAllString(v.Text, -1))
+	for _, c := range n.Cells {
+		if !isRemoved(c) {
+			mentions += len(word.FindAllString(c.Text(), -1))
+		}
+	}
+	if mentions > len(word.FindAllString(v.Doc, -1)) {
+		return 0, ""
+	}
+
+	for _, name := range slices.Sorted(maps.Keys(removed)) {
+		if slices.ContainsFunc(removed[name], func(s version) bool { return s.Uses[v.Name()] }) {
+			return v.cell, fmt.Sprintf("has %s, which only the solution of %s uses; tag it %q, "+
+				"or name it in the task if students may use it", v.Name(), name, grading.SolutionTag)
+		}
+	}
+	return 0, ""
 }
 
 // stubProblem compares the versions of one declaration. It returns "" if they are in order.
@@ -88,14 +153,19 @@ var layout = regexp.MustCompile(`\s+|//|/\*|\*/|;`)
 
 // quotes reports whether v has the whole body of a solution, perhaps in a comment.
 func (v version) quotes(solution version) bool {
-	f, ok := solution.Node.(*ast.FuncDecl)
-	if !ok || f.Body == nil || len(f.Body.List) == 0 || solution.MentionsYourTurn() {
-		return false
+	body, statements := solution.body()
+	return statements > 0 && strings.Contains(layout.ReplaceAllString(v.Doc+v.Text, ""), body)
+}
+
+// body returns a function's body without its layout. It has no statements if v is a stub.
+func (v version) body() (text string, statements int) {
+	f, ok := v.Node.(*ast.FuncDecl)
+	if !ok || f.Body == nil || v.MentionsYourTurn() {
+		return "", 0
 	}
 
-	start := len(solution.Text) - int(f.End()-f.Body.Lbrace)
-	body := solution.Text[start+1 : len(solution.Text)-1]
-	return strings.Contains(layout.ReplaceAllString(v.Doc+v.Text, ""), layout.ReplaceAllString(body, ""))
+	start := len(v.Text) - int(f.End()-f.Body.Lbrace)
+	return layout.ReplaceAllString(v.Text[start+1:len(v.Text)-1], ""), len(f.Body.List)
 }
 
 var exerciseCode = regexp.MustCompile(`(?m)\.(YourTurn|Grade|Exercise)\(|^%test\b`)

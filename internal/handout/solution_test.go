@@ -59,6 +59,9 @@ func TestUntaggedSolutions(t *testing.T) {
 		"after a syntax error": {[]object{code("func broken( {\nfunc double(n int) int { return n+n }")}, "stub of double"},
 		"after the panic":      {[]object{code("func double(n int) int {\npanic(lab.YourTurn(``))\nreturn SECRET\n}")}, "has the solution"},
 		"in a comment":         {[]object{code("func double(n int) int {\n// return SECRET\npanic(lab.YourTurn(``))\n}")}, "has the solution"},
+		"below the stub":       {[]object{code(stubCode + "\n/*" + solutionCode + "*/")}, "has the solution"},
+		"in prose":             {[]object{prose("```go\n" + solutionCode + "\n```")}, "has the solution"},
+		"solution's helper":    {[]object{code("func twice() {}"), code("func double() { twice() }", "solution")}, "only the solution"},
 		"tagged stub":          {[]object{code(method, "solution"), code("func (Log[T]) Read() {}")}, "has the stub of Log.Read"},
 		"tagged check":         {[]object{code("%%\nlab.Grade(func() error { double(1); return nil })", "solution")}, "only in a cell"},
 		"check without a stub": {[]object{code("func f() error { return nil }\n%%\nlab.Grade(f)")}, "uses no stub"},
@@ -72,6 +75,7 @@ func TestUntaggedSolutions(t *testing.T) {
 		},
 
 		"after a block":        {[]object{code("// BEGIN SOLUTION\n// END SOLUTION", "solution"), prose("Begin tests.")}, ""},
+		"helper in the task":   {[]object{prose("Use twice."), code("func twice() {}"), code("func double() { twice() }", "solution")}, ""},
 		"folded hint":          {[]object{prose("<details><summary>Hint</summary>The solution is short.")}, ""},
 		"stub repeated":        {[]object{code(stubCode)}, ""},
 		"another type":         {[]object{code(method), code("func (f File) Read() {}")}, ""},
