@@ -143,9 +143,9 @@ func TestGrade(t *testing.T) {
 			"func f() int { return 2 }\nfunc half(n int) int { return n / f() }",
 			"func f() int { return 1 }\nfunc twice(n int) int { return n << f() }"),
 
-		"syntax error": with("failing: it does not compile: cell 1, line 5: .* | passed",
+		"syntax error": with("failing: it does not compile: code cell 1, line 5: .* | passed",
 			"func half(n int) int { return n / }\n"+twice, ""),
-		"type error": with("passed | failing: it does not compile: cell 3, line 2: undefined: m",
+		"type error": with("passed | failing: it does not compile: code cell 3, line 2: undefined: m",
 			half, "\nfunc twice(n int) int { return m }"),
 		"signature":      with("failing: it does not compile: the teacher's .* | passed", "func half() {}", twice),
 		"later mistake":  with("passed | passed | graded without code .*", half, twice, "func twice(n int) int { x }"),
