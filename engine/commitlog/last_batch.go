@@ -32,21 +32,20 @@ func (t *invalidTail) isLastBatchCorrupt(size int, epoch int32) bool {
 		return false
 	}
 
+	// One flipped bit shows what was written, and so which zeros belong to the batch.
+	if written := t.restoreFirstBatch(size, epoch); written != nil {
+		return !bytes.HasPrefix(written, t.data) && !t.lacksSector(size, written)
+	}
+
 	header := binary.BigEndian.AppendUint64(nil, uint64(t.next))
 	present := min(size, len(t.data))
 	if size == t.size && bytes.Contains(t.data[batchBodyAt:present], make([]byte, minHoleBytes)) {
 		return false
 	}
-	if zeros := size - present; zeros < crc32.Size {
-		return !t.lacksSector(present, header) && !mayLackEnd(t.padded(0, size), zeros)
-	}
 
-	// So many missing bytes can explain any checksum, and only a single flipped bit stands out.
-	if t.lacksSector(size, header) {
-		return false
-	}
-	written := t.restoreFirstBatch(size, epoch)
-	return written != nil && !bytes.HasPrefix(written, t.data)
+	// Four missing bytes can explain any checksum.
+	zeros := size - present
+	return zeros < crc32.Size && !t.lacksSector(present, header) && !mayLackEnd(t.padded(0, size), zeros)
 }
 
 // restoreHeader returns the invalid batch as it was written, if its checksum shows that only the

@@ -74,6 +74,26 @@ func TestFlippedBitInLastBatchIsCorruption(t *testing.T) {
 	}
 }
 
+// The zeros are the value's own, so they are no sign of a sector that was never written.
+func TestFlippedBitInLastBatchWithZerosIsCorruption(t *testing.T) {
+	for _, zeros := range []int{16, 1100} {
+		for _, extendsFile := range []bool{false, true} {
+			value := slices.Concat([]byte("payload"), make([]byte, zeros), []byte("end"))
+			batch, err := record.V2.AppendFrames(nil, []record.Record{{Value: value}},
+				record.Encoding{BaseOffset: 3, Timestamp: baseTime})
+			require.NoError(t, err)
+			batch[bytes.Index(batch, []byte("payload"))] ^= 1
+
+			m := afterThree(t, 420, batch)
+			if extendsFile {
+				m.Edit(firstSegment, func(b []byte) []byte { return b[:420+len(batch)] })
+			}
+			_, err = commitlog.Open("log", commitlog.Options{FS: m})
+			require.ErrorContains(t, err, "not a torn write", "%d zeros, extends: %t", zeros, extendsFile)
+		}
+	}
+}
+
 func TestGarbageInLastBatchIsCorruption(t *testing.T) {
 	for name, damage := range map[string]func([]byte){
 		"value":       func(b []byte) { copy(b[300:], "garbage") },
