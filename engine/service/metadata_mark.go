@@ -49,6 +49,19 @@ func (s *Service) markIfReconfigured(old, next *metadata.Image) {
 	}
 }
 
+// createMetadataMark writes the mark if there is none. A backup without one, when it is unpacked over
+// its directory, would leave a later mark in place.
+func (s *Service) createMetadataMark() {
+	names, err := s.cfg.Log.FS.ReadDir(s.cfg.Data)
+	if err != nil || slices.Contains(names, metadataMarkFile) || !s.storesFirst() {
+		return
+	}
+
+	s.mark.stored.Store(new(s.store.Position()))
+	s.mark.owed.Store(true)
+	s.saveMetadataMark()
+}
+
 // saveMetadataMark writes the mark if it is outdated. A failure does not fail the change, which may
 // be the one that frees a full disk.
 func (s *Service) saveMetadataMark() {

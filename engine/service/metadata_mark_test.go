@@ -2,6 +2,7 @@ package service_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -104,6 +105,22 @@ func TestMetadataMarkAllowsOrdinaryStarts(t *testing.T) {
 
 	for name, change := range map[string]func(b *brokers, old *vfs.Mem){
 		"a whole backup": func(b *brokers, old *vfs.Mem) { b.disks[1] = old },
+		"a whole backup that is unpacked over the directory": func(b *brokers, _ *vfs.Mem) {
+			b.disks[1] = vfs.NewMem()
+			b.open(1)
+			b.advance(3 * time.Second)
+			b.createTopic("flights", 1, 1)
+			backup := b.disks[1].Kill()
+			b.alterFlights("retention.ms", "20000")
+			b.kill(1)
+
+			later, err := vfs.ReadFile(b.disks[1], metadataMark, 4096)
+			require.NoError(b.t, err)
+			if !slices.Contains(backup.Files("data"), metadataMark) {
+				require.NoError(b.t, vfs.WriteNew(backup, metadataMark, later))
+			}
+			b.disks[1] = backup
+		},
 		"a corrupt mark": func(b *brokers, _ *vfs.Mem) {
 			b.disks[1].Edit(metadataMark, func(data []byte) []byte { return data[1:] })
 		},
