@@ -40,6 +40,8 @@ func (h coordinatorHost) Fail(err error) error { return h.wrapError(err) }
 
 func (h coordinatorHost) Alive(id BrokerID) bool { return h.view.Load().alive[id] }
 
+func (h coordinatorHost) MinISR(p Partition, replicas int) int { return h.minISR(p, replicas) }
+
 func (h coordinatorHost) Leased(p Partition) error {
 	return cmp.Or(h.checkLease(p), h.checkLogEndKnown(p))
 }

@@ -86,10 +86,12 @@ func (b *brokers) commitOf(name string) service.NotedOffset {
 	return all[flights]
 }
 
-// joinFlights adds a member that stays for five minutes, and returns a function that removes it.
-func (b *brokers) joinFlights(name string) (leave func()) {
+func (b *brokers) joinFlights(name string) (leave func()) { return b.joinTopic(name, "flights") }
+
+// joinTopic adds a member that stays for five minutes, and returns a function that removes it.
+func (b *brokers) joinTopic(name, topic string) (leave func()) {
 	joined, err := await(b, "a join", func(done func(service.GroupReply, error)) {
-		q := group.Request{Topics: []string{"flights"}, SessionTimeout: 5 * time.Minute}
+		q := group.Request{Topics: []string{topic}, SessionTimeout: 5 * time.Minute}
 		b.coordinatorOf(name).Join(name, q, done)
 	})
 	require.NoError(b.t, err)
@@ -161,6 +163,52 @@ func TestUncleanElectionIsRefusedWhileAGroupHasMembers(t *testing.T) {
 	assert.EqualValues(t, 5, b.commitOf("stopped").Offset)
 }
 
+func TestUncleanElectionNamesEveryObstacle(t *testing.T) {
+	b := startReuseScenario(t)
+	b.moveShards(1)
+	require.NoError(t, b.awaitErr("a move", func(done func(error)) {
+		b.all[1].Reassign(groupsPartition, []service.BrokerID{3}, done)
+	}))
+	b.advance(5 * time.Second)
+
+	want := []string{"__groups/0 has no leader", "`logbook failover __groups --unclean`"}
+	for i := range 6 {
+		if name := fmt.Sprint("running-", i); b.coordinatorOf(name) == b.all[1] {
+			b.joinFlights(name)
+			want = append(want, fmt.Sprintf("group %q reads flights/0", name))
+		}
+	}
+	require.Greater(t, len(want), 4)
+	b.loseLeader()
+
+	err := b.electUnclean(1)
+	require.ErrorIs(t, err, failure.BadRequest)
+	for _, obstacle := range want {
+		assert.ErrorContains(t, err, obstacle)
+	}
+}
+
+// moveShards leaves each partition of __groups only the given replicas.
+func (b *brokers) moveShards(to ...service.BrokerID) {
+	for id := range b.all[1].Image().Topic(service.GroupsTopic).Partitions {
+		require.NoError(b.t, b.awaitErr("a move", func(done func(error)) {
+			b.all[1].Reassign(service.Partition{Topic: service.GroupsTopic, ID: id}, to, done)
+		}))
+	}
+	b.advance(5 * time.Second)
+}
+
+func TestUncleanElectionRewindsAGroupThatReadsAnotherTopic(t *testing.T) {
+	b := startReuseScenario(t)
+	b.createTopic("hotels", 1, 1)
+	b.commitAsKafkaClient("moved-on", 10)
+	b.joinTopic("moved-on", "hotels")
+	b.loseLeader()
+
+	require.NoError(t, b.electUnclean(1))
+	assert.EqualValues(t, 5, b.commitOf("moved-on").Offset)
+}
+
 func TestUncleanElectionRewindsAnOpenTransaction(t *testing.T) {
 	b := startReuseScenario(t)
 	const name = "billing"
@@ -229,7 +277,7 @@ func TestUncleanElectionNeedsEveryCoordinator(t *testing.T) {
 		b.advance(3 * time.Second)
 		b.loseLeader()
 
-		assert.ErrorContains(t, b.electUnclean(1), "those in __groups/0 cannot be rewound")
+		assert.ErrorContains(t, b.electUnclean(1), "__groups/0 has no leader")
 		assert.Equal(t, replica.None, b.leader(1, flights))
 	})
 

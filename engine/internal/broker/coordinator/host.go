@@ -21,6 +21,8 @@ type Host interface {
 	Leased(p Partition) error
 	// CheckCurrent returns an error if the lease has expired, so that Image may be outdated.
 	CheckCurrent() error
+	// MinISR returns how many of its replicas a partition needs in sync to accept a write.
+	MinISR(p Partition, replicas int) int
 	// Closed reports whether the broker is closed. The coordinator then stops scheduling timers.
 	Closed() bool
 	// Run calls f in the background. If the broker is closed, it returns false and does not call f.
