@@ -39,6 +39,7 @@ type world struct {
 	corrupted          int // ID of the only broker that RotNext faults may corrupt; 0 until the first one picks it
 
 	swarm    *swarm // nil until a swarm test starts its workload
+	rewinds  rewindLog
 	clients  *clients
 	txns     *txnChecker // nil unless the workload includes transactions
 	checks   *checker

@@ -152,7 +152,10 @@ func (m mutant) testArguments() (stages [][]string) {
 		}
 	}
 	if m.seeds > 0 {
-		return append(stages, []string{"-tags", "exhaustive", "./engine/sim", "-run", "^" + m.test + "$", "-seeds", fmt.Sprint(m.seeds)})
+		seeds := fmt.Sprint(m.seeds)
+		return append(stages, []string{
+			"-tags", "exhaustive", "./engine/sim", "-run", "^" + m.test + "$", "-seeds", seeds, "-swarm", seeds,
+		})
 	}
 	// Run the tests that crash or fail at every disk operation second, because they are the quickest to find a missing
 	// fsync.

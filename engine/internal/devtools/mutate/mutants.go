@@ -22,7 +22,8 @@ type change struct {
 
 var mutants = slices.Concat(toMutants(0, "", logBugs), toMutants(0, "", storageBugs), toMutants(0, "", coordinatorBugs),
 	earlyLessonBugs, lessonBugs,
-	toMutants(2000, "TestPromises", replicationBugs), toMutants(quorumSeeds, "TestPromises", quorumBugs), toMutants(300, "TestTransactions", transactionBugs))
+	toMutants(2000, "TestPromises", replicationBugs), toMutants(quorumSeeds, "TestPromises", quorumBugs), toMutants(300, "TestTransactions", transactionBugs),
+	toMutants(30, "TestSwarm", swarmBugs))
 
 // quorumSeeds is how many random runs the simulator gets to find a bug injected into the Raft controller.
 const quorumSeeds = 200
@@ -32,6 +33,13 @@ func toMutants(seeds int, test string, bugs []change) (out []mutant) {
 		out = append(out, mutant{change: b, seeds: seeds, test: test})
 	}
 	return out
+}
+
+// swarmBugs keep the swarm's excuses narrow.
+var swarmBugs = []change{
+	{"commits-reset-on-load", "resets a group's commits to 0 when its coordinator loads them", "internal/broker/coordinator/shard.go",
+		"h.lastActive = g.changedAt",
+		"h.lastActive = g.changedAt\nfor p, at := range h.committed {\nat.Offset = 0\nh.committed[p] = at\n}"},
 }
 
 var logBugs = []change{
