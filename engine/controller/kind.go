@@ -122,6 +122,9 @@ type Config struct {
 	Random io.Reader // source for ids and election timeouts
 	// SnapshotAfter is the number of Raft entries between snapshots. The default is 1000.
 	SnapshotAfter int
+	// AcceptOldCopy lets a member of a quorum rejoin although its disk lacks some of its earlier runs.
+	// It may then have forgotten votes and entries that it acknowledged.
+	AcceptOldCopy bool
 	// Amend, if set, can alter a partition's new leader and ISR before the Raft-based controller commits them.
 	// Simulations use it to try other election rules. Such rules can lose acknowledged records.
 	Amend func(replica.Assignment) replica.Assignment

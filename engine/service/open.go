@@ -89,6 +89,7 @@ func Open(cfg Config) (*Service, error) {
 	if err := s.removePredecessors(image); err != nil {
 		return nil, errors.Join(err, s.node.Close(), s.store.Close())
 	}
+	s.createMetadataMark()
 	s.publishView()
 	return s, nil
 }
@@ -112,7 +113,13 @@ func (s *Service) openController(dir string, opt commitlog.Options) (err error) 
 	if err != nil {
 		return err
 	}
+	accepted, err := s.takeOldCopyConsent()
+	if err != nil {
+		return errors.Join(err, s.store.Close())
+	}
 	s.controller, err = cfg.kind.Open(controller.Config{
+		AcceptOldCopy: accepted,
+
 		ID: cfg.ID, Brokers: cfg.Brokers, Role: cfg.Role, Rack: cfg.Rack, Choose: cfg.Design.Choose, HealthEvery: cfg.HealthEvery, FailAfter: cfg.FailAfter,
 		RequestTimeout: cfg.RequestTimeout, ProbeTimeout: cfg.ProbeTimeout, FirstVersion: max(1, s.now().UnixNano()),
 		Standing: s.logPosition, Usable: func(p Partition) bool { return s.node.Usable(p) },

@@ -49,3 +49,39 @@ func TestRunbookUncleanElection(t *testing.T) {
 	assert.Equal(t, s.output("seq -f kept-%g 21 50")+added,
 		s.output("logbook consume payments --from-group behind"))
 }
+
+// Each broker is copied while the others run, and records arrive between the copies.
+func TestRunbookRestoredCluster(t *testing.T) {
+	t.Parallel()
+	runbook := manualSection(t, "runbooks.md", "Restored cluster")
+	require.Contains(t, runbook, "`accept-old-copy`")
+	s := newExampleSession(t)
+	s.runDirective("production-cluster")
+	s.mustRun("logbook topic create payments")
+
+	for _, id := range []string{"1", "2", "3"} {
+		s.mustRun("seq -f before-" + id + "-%g 10 | logbook produce payments")
+		s.mustRun("logbook consume payments --group ledger --count 5")
+		s.awaitHealthy()
+		s.runDirective("stop " + id)
+		s.mustRun("cp -a machine-" + id + " copy-" + id)
+		s.startMachines(id)
+		s.awaitHealthy()
+	}
+	kept := s.output("logbook consume payments")
+	unread := s.output("logbook consume payments --from-group ledger")
+	s.runDirective("kill 1 2 3")
+
+	s.mustRun("for i in 1 2 3; do rm -r machine-$i && mv copy-$i machine-$i && touch machine-$i/accept-old-copy; done")
+	s.mustRun("rm -r machine-1/topics machine-2/topics")
+	s.startMachines("3", "2")
+	s.awaitMatch("logbook cluster status", "active controller 3")
+	s.startMachines("1")
+	s.awaitSuccess(documentedCommand(t, runbook, `^logbook failover __groups`))
+	s.awaitSuccess("logbook failover payments 0 --unclean")
+	s.awaitHealthy()
+
+	assert.Equal(t, kept, s.output("logbook consume payments"))
+	assert.Equal(t, unread, s.output("logbook consume payments --from-group ledger"))
+	s.mustRun("test ! -e machine-1/accept-old-copy")
+}

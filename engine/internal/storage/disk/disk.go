@@ -46,6 +46,10 @@ const TempSuffix = ".tmp"
 // other replicas may have more than this one.
 const RepairMarker = "lost-records"
 
+// OldCopyConsent is an empty file that an operator creates in a data directory. The broker's next
+// start then rejoins the quorum, although the directory is an old copy.
+const OldCopyConsent = "accept-old-copy"
+
 // IsReadOnly reports whether err means that the file system is mounted read-only or that permission is denied.
 func IsReadOnly(err error) bool {
 	return errors.Is(err, syscall.EROFS) || errors.Is(err, fs.ErrPermission)
