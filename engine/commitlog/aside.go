@@ -13,13 +13,15 @@ import (
 
 // A follower truncates records that its leader does not have. After a split brain, some of them may have been
 // acknowledged, so the follower first saves them to a backup file. The file holds the raw record batches for an
-// operator to inspect. The broker never restores them by itself. Crash recovery saves a torn tail in the same way if it
-// holds an intact batch.
+// operator to inspect. The broker never restores them by itself. Crash recovery saves a torn tail in the same way.
 
 const (
 	backupPrefix = "cut-"
 	backupSuffix = ".frames"
-	// maxBackups is the number of most recent backup files that a log keeps.
+	// tornSuffix marks a tail without an intact batch. Any crash can leave one, and must not push out
+	// a backup that holds records.
+	tornSuffix = ".torn"
+	// maxBackups is the number of most recent backup files of each suffix that a log keeps.
 	maxBackups = 8
 	// maxBackupBytes limits a backup file. Frames beyond the limit are not saved.
 	maxBackupBytes = 256 << 20
@@ -45,16 +47,16 @@ func (l *Log) KeepAside(from int64) (string, error) {
 		}
 		frames, next = append(frames, c.Frames...), c.Next
 	}
-	return l.writeBackup(from, frames)
+	return l.writeBackup(from, frames, backupSuffix)
 }
 
 // writeBackup durably saves frames that start at the given offset, and returns the file's path.
-func (l *Log) writeBackup(from int64, frames []byte) (string, error) {
-	old, err := listBackups(l.fs, l.dir)
+func (l *Log) writeBackup(from int64, frames []byte, suffix string) (string, error) {
+	old, err := listBackups(l.fs, l.dir, suffix)
 	if err != nil {
 		return "", err
 	}
-	name := fmt.Sprintf("%s%020d-%020d%s", backupPrefix, l.opt.Now().UnixNano(), from, backupSuffix)
+	name := fmt.Sprintf("%s%020d-%020d%s", backupPrefix, l.opt.Now().UnixNano(), from, suffix)
 	if err := vfs.WriteNew(l.fs, l.path(name), frames); err != nil {
 		return "", errors.Join(err, l.fs.Remove(l.path(name)))
 	}
@@ -68,13 +70,13 @@ func (l *Log) writeBackup(from int64, frames []byte) (string, error) {
 }
 
 // listBackups returns the names of the truncation backups in dir, oldest first.
-func listBackups(fsys vfs.FS, dir string) ([]string, error) {
+func listBackups(fsys vfs.FS, dir, suffix string) ([]string, error) {
 	names, err := fsys.ReadDir(dir)
 	if err != nil {
 		return nil, err
 	}
 	return slices.DeleteFunc(names, func(name string) bool {
-		return !strings.HasPrefix(name, backupPrefix) || !strings.HasSuffix(name, backupSuffix)
+		return !strings.HasPrefix(name, backupPrefix) || !strings.HasSuffix(name, suffix)
 	}), nil
 }
 
@@ -89,7 +91,7 @@ type Aside struct {
 // Asides reads the backup files that Log.KeepAside and crash recovery wrote in dir, oldest first.
 func Asides(fsys vfs.FS, dir string, format record.Format) ([]Aside, error) {
 	fsys = orOS(fsys)
-	names, err := listBackups(fsys, dir)
+	names, err := listBackups(fsys, dir, backupSuffix)
 	if err != nil {
 		return nil, err
 	}

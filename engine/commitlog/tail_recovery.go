@@ -155,7 +155,7 @@ func (l *Log) checkDurable(s *segment, x *index, t tailInfo, end int64, tornErr 
 
 // discardTornTail discards a partial write that a crash left after the last valid batch. Trailing zeros are
 // preallocated space and are ignored. It returns a *CorruptionError if the bytes do not look like a partial write, or
-// if the recovery policy (Strict) forbids truncation. A tail that holds an intact batch is first saved to a backup file.
+// if the recovery policy (Strict) forbids truncation. The tail is first saved to a backup file.
 func (l *Log) discardTornTail(s *segment, x *index, end int64, cause error) error {
 	last, err := lastNonZero(s.file, end, s.allocated)
 	if err != nil {
@@ -190,17 +190,32 @@ func (l *Log) discardTornTail(s *segment, x *index, end int64, cause error) erro
 	r := &l.recovery
 	details := []any{"file", s.path, "at", end, "bytes", last - end, "intact batches in it", len(tail.intact), "next offset", x.next, "cause", cause}
 	if len(tail.intact) > 0 || tail.unsearched {
-		if r.CutBackup, err = l.writeBackup(x.next, tail.data); err != nil {
+		if r.CutBackup, err = l.writeBackup(x.next, tail.data, backupSuffix); err != nil {
 			return fmt.Errorf("commitlog: saving a torn tail that holds intact batches: %w", err)
 		}
 		l.opt.Logger.Error("truncated a torn tail that holds intact batches; if the disk corrupted it, they may have been acknowledged",
 			append(details, "kept in", r.CutBackup)...)
 	} else {
+		details = append(details, l.keepTornTail(x.next, tail.data)...)
 		l.opt.Logger.Warn("truncated a torn tail left by an incomplete write", details...)
 	}
 	r.CutFile, r.CutAt, r.CutBytes, r.CutBatches = s.path, end, last-end, len(tail.intact)
 	s.allocated = end // persistRecovery truncates the file to this size
 	return nil
+}
+
+// keepTornTail saves a tail in which no batch is intact, and returns attributes for the log message.
+// A failure does not stop the recovery, which may be what frees a full disk.
+func (l *Log) keepTornTail(from int64, data []byte) []any {
+	if len(data) == 0 {
+		return nil // the record format has no checksums
+	}
+
+	file, err := l.writeBackup(from, data, tornSuffix)
+	if err != nil {
+		return []any{"cannot keep a copy", err}
+	}
+	return []any{"kept in", file}
 }
 
 // persistRecovery makes the recovered log durable before readers see it. After a kill or an I/O error, frames and

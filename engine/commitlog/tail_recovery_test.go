@@ -2,9 +2,14 @@ package commitlog_test
 
 import (
 	"fmt"
+	"path"
+	"slices"
 	"strings"
+	"syscall"
 	"testing"
+	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"logbook/engine/commitlog"
@@ -73,4 +78,44 @@ func TestAKilledLogWithoutSyncsOrChecksums(t *testing.T) {
 		requireValues(t, l, 0, 2000)
 		require.NoError(t, l.Close())
 	}
+}
+
+// A tail without an intact batch may still be a damaged record that was acknowledged.
+func TestEveryTornTailIsKept(t *testing.T) {
+	tail := batchOfSize(1, 300)[:100]
+	m := withTail(t, batchOfSize(0, 300), tail)
+	_, err := open(t, "log", commitlog.Options{FS: m}).KeepAside(0)
+	require.NoError(t, err)
+
+	for i := range int64(10) {
+		now := func() time.Time { return time.Unix(i, 0) }
+		m = m.LosePower()
+		m.Edit(firstSegment, func(b []byte) []byte { return slices.Concat(b[:300], tail) })
+		assert.EqualValues(t, 1, open(t, "log", commitlog.Options{FS: m, Now: now}).EndOffset())
+	}
+
+	m = m.LosePower()
+	copies := slices.DeleteFunc(m.Files("log"), func(name string) bool { return path.Ext(name) != ".torn" })
+	require.Len(t, copies, 8)
+	kept, err := vfs.ReadFile(m, copies[7], 1<<20)
+	require.NoError(t, err)
+	assert.Equal(t, tail, kept)
+
+	backups, err := commitlog.Asides(m, "log", record.V2)
+	require.NoError(t, err)
+	assert.Len(t, backups, 1, "torn tails do not push out a backup of records")
+}
+
+func TestTornTailIsTruncatedWithoutRoomForACopy(t *testing.T) {
+	m := withTail(t, batchOfSize(0, 300), batchOfSize(1, 300)[:100])
+	m.Before = func(op vfs.Op) error {
+		if path.Ext(op.Name) == ".torn" {
+			return syscall.ENOSPC
+		}
+		return nil
+	}
+
+	l := open(t, "log", commitlog.Options{FS: m})
+	require.NoError(t, l.Usable())
+	assert.EqualValues(t, 1, l.EndOffset())
 }
