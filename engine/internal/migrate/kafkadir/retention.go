@@ -12,7 +12,6 @@ import (
 
 	"logbook/engine/metadata"
 	"logbook/engine/topic"
-	"logbook/engine/vfs"
 )
 
 // inheritedFile, in Logbook's data directory, lists the retention that topics inherit from Logbook. Kafka applies its own
@@ -81,12 +80,5 @@ func (k *Keeper) saveInherited(image *metadata.Image, effective func(*metadata.T
 	if maps.EqualFunc(all, k.inherited, func(a, b inheritance) bool { return a.Created == b.Created && maps.Equal(a.Settings, b.Settings) }) {
 		return nil
 	}
-	data, err := json.Marshal(all)
-	if err == nil {
-		err = vfs.WriteFileAtomic(vfs.OS, k.inheritedPath, data)
-	}
-	if err == nil {
-		k.inherited = all
-	}
-	return err
+	return storeJSON(k.inheritedPath, all, &k.inherited)
 }

@@ -87,14 +87,21 @@ func (k *Keeper) saveSettingsState() error {
 }
 
 func (k *Keeper) writeSettingsState(state settingsState) error {
-	text, err := json.Marshal(state)
-	if err == nil {
-		err = vfs.WriteFileAtomic(vfs.OS, k.settingsPath, text)
+	return storeJSON(k.settingsPath, state, &k.settings)
+}
+
+// storeJSON replaces a file with value, and then sets the copy in memory.
+func storeJSON[T any](path string, value T, inMemory *T) error {
+	text, err := json.Marshal(value)
+	if err != nil {
+		return err
 	}
-	if err == nil {
-		k.settings = state
+	if err := vfs.WriteFileAtomic(vfs.OS, path, text); err != nil {
+		return err
 	}
-	return err
+
+	*inMemory = value
+	return nil
 }
 
 func isGroupSetting(name, value string) bool {

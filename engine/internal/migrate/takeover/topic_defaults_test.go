@@ -110,6 +110,28 @@ func TestUpgradeDoesNotApplyKafkasRetention(t *testing.T) {
 	}
 }
 
+// The text is what release 1.7 stores, and must keep its meaning.
+func TestStoredSettingsState(t *testing.T) {
+	t.Parallel()
+	const start = "share.auto.offset.reset"
+	const stored = `{"groups":{"same":{"share.auto.offset.reset":"earliest"},` +
+		`"changed":{"share.auto.offset.reset":"latest"}},"ignore_topic_defaults":true}`
+	dir := unpackGolden(t)
+	serveDefaults(t, dir, "")
+	require.NoError(t, os.WriteFile(filepath.Join(dir+".logbook", "kafka-settings.json"), []byte(stored), 0o644))
+	configureKafka(t, dir, groupResource, "same", start, "earliest")
+	configureKafka(t, dir, groupResource, "changed", start, "earliest")
+
+	withClient(t, dir, func(c *stream.Client) {
+		all, err := c.Transport().GroupSettings(t.Context())
+		require.NoError(t, err)
+		assert.Empty(t, all["same"], "Logbook has removed this setting since it read it")
+		assert.Equal(t, topic.Settings{start: "earliest"}, all["changed"])
+	})
+	got, _ := serveDefaults(t, dir, "log.retention.ms=1")
+	assert.Equal(t, "-1", got["retention.ms"])
+}
+
 func TestGroupSettingsSurviveEverySwitch(t *testing.T) {
 	t.Parallel()
 	const isolation, start = "share.isolation.level", "share.auto.offset.reset"
