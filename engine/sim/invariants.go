@@ -210,12 +210,16 @@ func (c *checker) compareReplicas(leader *broker, p topic.Partition) {
 // checkRollback reports a broker that takes its own disk for an old copy, since an operator would
 // then replace intact data. The claim lasts as long as the process, so it is checked at its end.
 func (c *checker) checkRollback(b *broker) {
-	if !b.up || b.swapped || b.service == nil {
+	if !b.up || b.service == nil {
 		return
 	}
 
 	problem := b.service.QuorumProblem()
-	if strings.Contains(problem, "old copy") || strings.Contains(problem, "lost acknowledged state") {
+	switch {
+	case strings.Contains(problem, "has diverged"):
+		c.violation("diverged metadata on broker %d: %s", b.id, problem)
+	case b.swapped:
+	case strings.Contains(problem, "old copy") || strings.Contains(problem, "lost acknowledged state"):
 		c.violation("intact disk rejected: no fault replaced the disk of broker %d: %s", b.id, problem)
 	}
 }

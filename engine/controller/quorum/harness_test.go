@@ -43,6 +43,8 @@ type testCluster struct {
 	logs         map[replica.BrokerID]controller.ReportReply
 	snapshot     int
 	starts       byte
+
+	acceptOldCopy bool
 }
 
 type testBroker struct {
@@ -100,7 +102,7 @@ func (w *testCluster) start(id replica.BrokerID) {
 	m, err := quorum.New(controller.Config{
 		ID: id, Brokers: list, Role: w.roles[id], Rack: w.racks[id], HealthEvery: healthEvery, FailAfter: failAfter,
 		RequestTimeout: session, MinInSync: w.minISR, Random: rand.NewChaCha8([32]byte{byte(id), w.starts}),
-		SnapshotAfter: w.snapshot,
+		SnapshotAfter: w.snapshot, AcceptOldCopy: w.acceptOldCopy,
 		Standing: func(p controller.Partition) (controller.Standing, bool) {
 			return controller.Standing{Partition: p, LogEndOffset: w.logs[id].LogEndOffset}, !slices.Contains(w.unusable[id], p)
 		},

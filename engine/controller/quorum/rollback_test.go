@@ -265,3 +265,18 @@ func TestShortRunsAreNoOldCopy(t *testing.T) {
 		w.runUntil("all brokers are unfenced", func() bool { return w.usable(1, 2, 3) })
 	}
 }
+
+func TestAcceptedOldCopyRejoins(t *testing.T) {
+	w, old := startWithOldCopy(t, 1000)
+	w.restartAll(func() { w.all[3].disk = old })
+	w.requireOldCopy(3)
+
+	w.acceptOldCopy = true
+	w.restartAll(func() {})
+	assert.True(t, w.usable(1, 2, 3))
+
+	w.acceptOldCopy = false
+	w.restartAll(func() {})
+	assert.Empty(t, w.all[3].machine.Problem(), "the consent is needed only once")
+	assert.NotNil(t, w.all[3].machine.Image().Topic("7-later"))
+}
