@@ -27,17 +27,7 @@ func (b *brokers) copyDisk(id service.BrokerID) *vfs.Mem {
 
 // restoreMetadata replaces only the metadata log of a stopped broker.
 func (b *brokers) restoreMetadata(id service.BrokerID, from *vfs.Mem) {
-	const dir = "data/" + metadata.LogName
-	disk := b.disks[id].Kill()
-	for _, name := range disk.Files(dir) {
-		require.NoError(b.t, disk.Remove(name))
-	}
-	for _, name := range from.Files(dir) {
-		data, err := vfs.ReadFile(from, name, 1<<30)
-		require.NoError(b.t, err)
-		require.NoError(b.t, vfs.WriteNew(disk, name, data))
-	}
-	b.disks[id] = disk
+	b.restoreFiles(id, "data/"+metadata.LogName, from)
 }
 
 // startSettled starts brokers, and waits until they can create topics.

@@ -89,6 +89,7 @@ func Open(cfg Config) (*Service, error) {
 	if err := s.removePredecessors(image); err != nil {
 		return nil, errors.Join(err, s.node.Close(), s.store.Close())
 	}
+	s.restored = s.findRestoredLogs(image)
 	s.createMetadataMark()
 	s.publishView()
 	return s, nil
