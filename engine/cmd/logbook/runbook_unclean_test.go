@@ -85,3 +85,18 @@ func TestRunbookRestoredCluster(t *testing.T) {
 	assert.Equal(t, unread, s.output("logbook consume payments --from-group ledger"))
 	s.mustRun("test ! -e machine-1/accept-old-copy")
 }
+
+func TestRunbookRecordsInADiscardedDirectory(t *testing.T) {
+	t.Parallel()
+	runbook := manualSection(t, "runbooks.md", "Records in a discarded directory")
+	s := newExampleSession(t)
+	s.runDirective("production-cluster")
+	s.mustRun("logbook topic create payments && seq 50 | logbook produce payments")
+	s.awaitHealthy()
+	s.runDirective("stop 1 2 3")
+
+	s.mustRun("mkdir rescue && touch rescue/meta.properties")
+	s.mustRun("cp -R machine-2/topics/payments/partition-000000 rescue/payments-0")
+	s.mustRun(documentedCommand(t, runbook, `^logbook import kafka`))
+	assert.Equal(t, s.output("seq 50"), s.output("logbook -b ./rescued consume payments"))
+}
