@@ -93,7 +93,7 @@ func TestRunbookRecordsInADiscardedDirectory(t *testing.T) {
 	s.runDirective("production-cluster")
 	s.mustRun("logbook topic create payments && seq 50 | logbook produce payments")
 	s.awaitHealthy()
-	s.runDirective("stop 1 2 3")
+	s.runDirective("stop 2")
 
 	s.mustRun("mkdir rescue && touch rescue/meta.properties")
 	s.mustRun("cp -R machine-2/topics/payments/partition-000000 rescue/payments-0")
