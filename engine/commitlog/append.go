@@ -340,62 +340,6 @@ func (l *Log) SetSegmentBytes(n int64) {
 	l.segmentBytes.Store(n)
 }
 
-// Roll starts a new segment if the active segment's first batch is at least age old, which makes that segment eligible
-// for retention and compaction. It reports whether it rolled.
-//
-// Errors: ErrClosed, *PoisonedError.
-func (l *Log) Roll(age time.Duration) (bool, error) {
-	if err := l.Usable(); err != nil {
-		return false, err
-	}
-	v := l.view.Load()
-	// Check first without the write lock, to avoid waiting for appends when no roll is due.
-	if !l.isDueToRoll(v.segments[len(v.segments)-1], v.size, age) {
-		return false, nil
-	}
-	l.writeMu.Lock()
-	defer l.writeMu.Unlock()
-	if err := l.Usable(); err != nil || !l.isDueToRoll(l.active, l.active.size, age) {
-		return false, err
-	}
-	if err := l.rollSegment(); err != nil {
-		return false, l.poisonAndWrap(err)
-	}
-	l.publishView()
-	return true, nil
-}
-
-// isDueToRoll reports whether the segment is non-empty and its first batch's timestamp differs from the current time
-// by the given age or more. Future timestamps count too, so that a segment written under a wrong clock still rolls.
-func (l *Log) isDueToRoll(s *segment, size int64, age time.Duration) bool {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	now, first := l.opt.Now(), time.Unix(0, s.index.firstTime)
-	return size > 0 && (!first.After(now.Add(-age)) || first.After(now.Add(age)))
-}
-
-// rollSegment closes the active segment and starts the next. The old segment is trimmed and fsynced before the new one
-// is created, and the new directory entry is durable before any data is written.
-func (l *Log) rollSegment() error {
-	old := l.active
-	if err := l.sealActive(); err != nil {
-		return err
-	}
-	next, err := l.createSegment(old.end)
-	if err != nil {
-		return err
-	}
-	l.segments = append(l.segments[:len(l.segments):len(l.segments)], next)
-	l.active = next
-	l.sync.indexSavedAt = 0
-	l.markAllSynced()
-	if err := l.writeCheckpoint(nil); err != nil {
-		return err
-	}
-	l.snapshotOnRoll(next.base)
-	return nil
-}
-
 // poisonAndWrap makes the log reject further writes because of err, and returns err as a *PoisonedError.
 func (l *Log) poisonAndWrap(err error) error {
 	l.poison(err)

@@ -55,8 +55,11 @@ type index struct {
 	// firstTime is the timestamp from which the segment's age is measured for segment.ms. It comes from the first batch,
 	// and is capped so that it is not in the future.
 	firstTime int64
-	now       func() time.Time
-	clock     int64 // most recent reading of the clock, in Unix nanoseconds
+	// firstIndexed is the time at which the batch that gave firstTime was indexed. It is not saved.
+	firstIndexed int64
+
+	now   func() time.Time
+	clock int64 // most recent reading of the clock, in Unix nanoseconds
 
 	txnEvents []txnEvent     // transaction boundaries, in offset order
 	openTxns  map[int64]bool // producers with an open transaction in this segment; built lazily
@@ -101,7 +104,7 @@ func (x *index) add(base, next int64, size int, timestamp int64) {
 		x.cappedTime = max(x.cappedTime, min(timestamp, x.clock))
 	}
 	if x.firstTime == math.MinInt64 {
-		x.firstTime = x.cappedTime
+		x.firstTime, x.firstIndexed = x.cappedTime, x.clock
 	}
 }
 

@@ -30,8 +30,9 @@ type segment struct {
 	createdHere bool         // created by this process, which verified every frame before writing it
 	verifiedEnd atomic.Int64 // this process has read and verified the frames below this position
 
-	mu    sync.RWMutex
-	index *index // loaded lazily for closed segments
+	mu           sync.RWMutex
+	index        *index // loaded lazily for closed segments
+	arrivalKnown bool   // the first batch was indexed when it was appended, and not by recovery
 }
 
 const (
@@ -124,6 +125,7 @@ func (s *segment) write(data []byte, frames []frameRef, preallocate int64) error
 	s.size += int64(len(data))
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.arrivalKnown = s.arrivalKnown || s.index.covered == 0
 	for _, r := range frames {
 		s.index.add(r.base, r.next, r.size, r.timestamp)
 		if r.txn != nil {

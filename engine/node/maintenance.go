@@ -56,6 +56,19 @@ func (n *Node) Roll(p Partition, age time.Duration) error {
 	return d.checkCorruption(err)
 }
 
+// RollByArrival rolls the active segment of a leader or follower if its first batch arrived at least
+// age ago, or if the whole log is older than retention; see commitlog.Log.RollByArrival.
+//
+// It returns the same errors as Roll.
+func (n *Node) RollByArrival(p Partition, age, retention time.Duration) error {
+	d, err := n.lookupOpen(p)
+	if err != nil {
+		return err
+	}
+	_, err = d.log.RollByArrival(age, retention)
+	return d.checkCorruption(err)
+}
+
 // SnapshotProducers ensures that a leader or follower has a recent producer snapshot, which it needs when it becomes
 // leader. It skips offline replicas.
 func (n *Node) SnapshotProducers(p Partition) error {

@@ -12,6 +12,7 @@ import (
 	"logbook/engine/commitlog"
 	"logbook/engine/controller"
 	"logbook/engine/metadata"
+	"logbook/engine/record"
 	"logbook/engine/service"
 	"logbook/engine/topic"
 )
@@ -271,4 +272,66 @@ func TestFollowerFreesASegmentThatItRollsLate(t *testing.T) {
 	dir := topic.PartitionDir(flightsDir, b.p.ID)
 	assert.NotContains(t, b.disks[3].Files(dir), dir+"/00000000000000000000.log")
 	assert.Contains(t, b.disks[3].Files(dir), dir+"/00000000000000000001.log")
+}
+
+// inspectFlights describes the files of the first partition of the topic flights.
+func (b *brokers) inspectFlights(id service.BrokerID) *commitlog.Inspection {
+	b.t.Helper()
+	in, err := commitlog.Inspect(b.disks[id], topic.PartitionDir("data/topics/flights", 0))
+	require.NoError(b.t, err)
+	return in
+}
+
+// startWithFlights starts one broker with the topic flights, and maintenance every second.
+func startWithFlights(t *testing.T, settings topic.Settings) *brokers {
+	b := start(t, 1, func(c *service.Config) { c.MaintainEvery = time.Second })
+	spec := controller.TopicSpec{Name: "flights", Partitions: 1, Settings: settings}
+	_, err := await(b, "a topic", func(done func(*metadata.Topic, error)) {
+		b.all[1].CreateTopic(spec, done)
+	})
+	require.NoError(t, err)
+	return b
+}
+
+// writeAged stores a record in the topic flights, with its key as the value.
+func (b *brokers) writeAged(key string, age time.Duration) {
+	b.t.Helper()
+	r := record.Record{Key: []byte(key), Value: []byte(key), Timestamp: b.now.Add(-age)}
+	batch, err := b.all[1].NewBatch([]record.Record{r})
+	require.NoError(b.t, err)
+
+	_, err = await(b, "a produce", func(done func(service.Produced, error)) {
+		b.all[1].Produce(service.Produce{Topic: "flights", Batch: batch}, done)
+	})
+	require.NoError(b.t, err)
+}
+
+func TestReplayOfOldRecords(t *testing.T) {
+	const hour = "3600000"
+	for name, c := range map[string]struct {
+		settings          topic.Settings
+		segments, records int
+	}{
+		"defaults":  {nil, 1, 10},
+		"compacted": {topic.Settings{"cleanup.policy": "compact"}, 1, 10},
+		"expired":   {topic.Settings{"retention.ms": hour}, 1, 0},
+		"overdue for compaction": {
+			topic.Settings{"cleanup.policy": "compact", "max.compaction.lag.ms": hour}, 11, 1,
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := startWithFlights(t, c.settings)
+			for range 10 {
+				b.writeAged("k", 30*24*time.Hour)
+				b.advance(2 * time.Second)
+			}
+
+			segments, records := b.inspectFlights(1).Segments, 0
+			for _, s := range segments {
+				records += s.Records
+			}
+			assert.Len(t, segments, c.segments)
+			assert.Equal(t, c.records, records)
+		})
+	}
 }

@@ -84,7 +84,8 @@ var allSettings = []Setting{
 		"size at which a segment is rolled; values above 1 GiB are clamped").withBrokerDefault("log.segment.bytes"),
 	minSetting("segment.index.bytes", "int", "10485760", 4, "size of a segment's index"+noEffectSuffix).withBrokerDefault("log.index.size.max.bytes"),
 	minSetting("segment.jitter.ms", "long", "0", 0, "random jitter subtracted from segment.ms"+noEffectSuffix).withBrokerDefault("log.roll.jitter.ms"),
-	minSetting("segment.ms", "long", "604800000", 1, "age at which a segment is rolled; sooner if retention.ms requires it").withBrokerDefault("log.roll.ms"),
+	minSetting("segment.ms", "long", "604800000", 1,
+		"time from a segment's first append until it is rolled; sooner if retention.ms requires it").withBrokerDefault("log.roll.ms"),
 	boolSetting("unclean.leader.election.enable", "false",
 		"let the quorum controller elect a replica outside the ISR as a last resort; may lose records").withBrokerDefault("unclean.leader.election.enable"),
 }

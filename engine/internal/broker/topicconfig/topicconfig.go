@@ -41,9 +41,10 @@ type Config struct {
 	RetentionBytes     int64         // 0 means unlimited
 	TombstoneRetention time.Duration
 	MinCompactionLag   time.Duration
+	MaxCompactionLag   time.Duration // MaxInt64 means unlimited
 	SegmentBytes       int64
-	// RollAge is the age at which the active segment is rolled. It can be less than segment.ms, because a segment must be
-	// rolled in time for retention and compaction to process it.
+	// RollAge is how long after its first append the active segment is rolled. It can be less than segment.ms, because a
+	// segment must be rolled in time for retention to delete it.
 	RollAge time.Duration
 
 	MaxMessageBytes int64
@@ -70,6 +71,7 @@ func Resolve(in Input) *Config {
 		Delete:             values.Deletes(),
 		TombstoneRetention: duration("delete.retention.ms"),
 		MinCompactionLag:   duration("min.compaction.lag.ms"),
+		MaxCompactionLag:   duration("max.compaction.lag.ms"),
 		SegmentBytes:       number("segment.bytes"),
 		RollAge:            duration("segment.ms"),
 		MaxMessageBytes:    number("max.message.bytes"),
@@ -89,9 +91,6 @@ func Resolve(in Input) *Config {
 	}
 	if n := number("retention.bytes"); c.Delete && n >= 0 {
 		c.RetentionBytes = max(n, 1)
-	}
-	if c.Compact {
-		c.RollAge = min(c.RollAge, duration("max.compaction.lag.ms"))
 	}
 	return c
 }
