@@ -10,9 +10,10 @@ import (
 	"logbook/engine/vfs"
 )
 
-// rewriter builds a compacted segment.
+// rewriter builds a compacted or merged segment.
 type rewriter struct {
 	*compaction
+	source        *segment // the segment whose file the output will replace
 	file          vfs.File // output file; nil in a dry run, which only checks whether anything can be removed
 	size          int64    // bytes written
 	out           []byte   // buffered output
@@ -35,12 +36,16 @@ type rewriter struct {
 // delay the fsyncs of appends.
 const rewriteBufferBytes = 1 << 20
 
-// build writes the compacted version of s to a temporary file and fsyncs it.
-func (w *rewriter) build(s *segment) error {
-	if err := w.createFile(s.path + vfs.TempSuffix); err != nil {
+func (c *compaction) newRewriter(source *segment) *rewriter {
+	return &rewriter{compaction: c, source: source, index: c.log.newIndex(source.base)}
+}
+
+// writeFile creates the temporary file, calls addFrames to fill it, and fsyncs it.
+func (w *rewriter) writeFile(addFrames func() error) error {
+	if err := w.createFile(w.source.path + vfs.TempSuffix); err != nil {
 		return err
 	}
-	err := w.forEachFrame(s, w.filterFrame)
+	err := addFrames()
 	if err == nil {
 		err = w.flushFiller()
 	}
@@ -49,6 +54,9 @@ func (w *rewriter) build(s *segment) error {
 	}
 	return errors.Join(err, w.file.Close())
 }
+
+// removeFile removes the temporary file. If that fails, the next compaction or Open does it.
+func (w *rewriter) removeFile() { _ = w.log.fs.Remove(w.source.path + vfs.TempSuffix) }
 
 // createFile creates the output file, replacing any left by a crash.
 func (w *rewriter) createFile(name string) (err error) {

@@ -33,6 +33,7 @@ func createSampleLog(t *testing.T, f record.Format, close bool) (*vfs.Mem, []rec
 		require.NoError(t, err)
 	}
 	if f != record.V0 {
+		l.SetMergeSpan(time.Nanosecond) // keep several closed segments
 		c, err := l.Compact(time.Hour)
 		require.NoError(t, err)
 		require.Positive(t, c.Removed)

@@ -88,7 +88,7 @@
 //
 // Truncation, reset, retention and compaction record their intent in the checkpoint before they change a segment,
 // and new files are durable before the checkpoint refers to them. Open can therefore complete or discard any
-// interrupted operation.
+// interrupted operation. A merge of segments is committed by a rename instead; merge.go has the argument.
 //
 // # Concurrency
 //

@@ -1,10 +1,12 @@
 package commitlog
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
+	"slices"
 	"strconv"
 	"time"
 
@@ -117,6 +119,9 @@ func inspectOnce(fsys vfs.FS, dir string) (*Inspection, error) {
 	if err != nil {
 		return nil, err
 	}
+	if bases, _, err = l.resolveMerges(&c, bases); err != nil {
+		return nil, err
+	}
 	for i, base := range bases {
 		closed := i < len(bases)-1
 		info, err := l.inspectSegment(base, closed)
@@ -125,12 +130,16 @@ func inspectOnce(fsys vfs.FS, dir string) (*Inspection, error) {
 			out.Start = max(out.Start, bases[i+1])
 			continue
 		}
+		overlaps := closed && info.Next > bases[i+1]
+		if (err != nil || overlaps) && l.wasMerged(bases) {
+			return nil, errMerged
+		}
 		if err != nil {
 			return nil, err
 		}
-		for _, s := range c.Segments {
-			info.Known = info.Known || s.Base == base
-		}
+		_, info.Known = slices.BinarySearchFunc(c.Segments, base, func(s closedSegment, base int64) int {
+			return cmp.Compare(s.Base, base)
+		})
 		out.Segments = append(out.Segments, info)
 		out.End = info.Next
 	}
@@ -224,6 +233,9 @@ func InspectFrames(fsys vfs.FS, info SegmentInfo, format record.Format, visit fu
 		frame, err := sc.next()
 		if err != nil {
 			return (&Log{}).wrapScanError(info.File, at, -1, err)
+		}
+		if frame.BaseOffset >= info.Next {
+			break // a merge has added the next segment's frames
 		}
 		if !visit(FrameAt{Position: at, Frame: *frame}) {
 			return nil

@@ -25,7 +25,8 @@ import (
 //     next scan finds it too. That covers retention, truncation and a new leader epoch.
 //
 // Retention and compaction can outlast any number of scans, so a scan also checks whether they
-// explain a missing or resized segment. replayView deals with the journal of a running broker.
+// explain a missing or resized segment. A scan is repeated if a merge has replaced a segment that it
+// listed. replayView deals with the journal of a running broker.
 
 // maxScans is how often a log is scanned before it counts as changing too quickly to be checked.
 const maxScans = 20
@@ -48,8 +49,8 @@ func scanUntilStable(fsys vfs.FS, dir string, scan func() (problems []string, er
 		changed := readMetadataFiles(fsys, dir) != before
 
 		switch {
-		case isShortRead(err), changed && isMissingSegment(err):
-			continue // the writer has shortened or deleted a segment
+		case isShortRead(err), changed && isMissingSegment(err), errors.Is(err, errMerged):
+			continue // the writer has shortened, deleted or merged a segment
 		case errors.Is(err, fs.ErrNotExist):
 			problems = append(problems, err.Error()) // an earlier truncation may be unfinished
 		case !changed:
@@ -89,6 +90,19 @@ func (l *Log) isExpired(base int64) bool {
 	var c checkpoint
 	err := readMetaFile(l.fs, l.path(checkpointName), &c)
 	return err == nil && base < c.First
+}
+
+// errMerged ends a scan that a merge has overtaken.
+var errMerged = errors.New("commitlog: segments were merged during the scan")
+
+// wasMerged reports whether a merge has by now replaced one of the given segments.
+func (l *Log) wasMerged(bases []int64) bool {
+	var c checkpoint
+	if err := readMetaFile(l.fs, l.path(checkpointName), &c); err != nil || c.validate() != nil {
+		return false
+	}
+	_, replaced, err := l.resolveMerges(&c, bases)
+	return err == nil && len(replaced) > 0
 }
 
 // listLiveSegments is like listSegments, but leaves no gap if segments roll meanwhile. A single

@@ -66,11 +66,19 @@ type Log struct {
 	purges      int64 // segment rewrites since Open in which compaction removed a tombstone or transaction marker
 	sync        syncState
 
+	// unlistedWork is the cost of the rolls and merges that the checkpoint lacks; see segmentWork.
+	unlistedWork int64
+	// rewrites has the sizes of the files that compaction is about to rename over segments.
+	rewrites map[*segment]int64
+
 	// deleting tracks segment file deletions in progress. Close and Reset wait for them, so that a late deletion cannot
 	// remove a new file of the same name. Add and Wait are called with writeMu held.
 	deleting sync.WaitGroup
+	// merging is like deleting, for the files that a merge has replaced. Reset and Truncate wait for it.
+	merging sync.WaitGroup
 
 	segmentBytes atomic.Int64 // size at which the active segment rolls
+	mergeSpan    atomic.Int64 // see SetMergeSpan
 
 	epochs    atomic.Pointer[[]EpochStart]
 	compacted atomic.Bool // there may be offset gaps between frames; see checkpoint.Compacted
@@ -140,6 +148,7 @@ func Open(dir string, opt Options) (*Log, error) {
 	opt.FS = disk.Anchor(opt.FS, dir)
 	l := &Log{dir: dir, opt: opt, fs: opt.FS}
 	l.segmentBytes.Store(opt.SegmentBytes)
+	l.SetMergeSpan(defaultMergeSpan)
 	if err := l.open(); err != nil {
 		_ = l.closeFiles() // report the original error
 		return nil, err
@@ -232,6 +241,11 @@ func (l *Log) drainAndClose(finish func(*Log) error) error {
 func (l *Log) shutDownCleanly() error {
 	if err := l.sealActive(); err != nil {
 		return err
+	}
+	if l.unlistedWork > 0 {
+		if err := l.writeCheckpoint(nil); err != nil {
+			return err
+		}
 	}
 	return l.writeMark(true, true)
 }
@@ -332,15 +346,25 @@ func (l *Log) path(name string) string { return filepath.Join(l.dir, name) }
 func (l *Log) writeCheckpoint(truncateTo *int64) error {
 	c := l.buildCheckpoint()
 	c.Truncate = truncateTo
-	return writeMetaFile(l.fs, l.path(checkpointName), c)
+	if err := writeMetaFile(l.fs, l.path(checkpointName), c); err != nil {
+		return err
+	}
+	l.unlistedWork = 0
+	return nil
 }
 
 func (l *Log) buildCheckpoint() checkpoint {
 	c := checkpoint{Version: 1, Start: l.start, First: l.segments[0].base, Epochs: *l.epochs.Load(), Compacted: l.compacted.Load()}
 	for _, s := range l.segments {
-		if s != l.active {
-			c.Segments = append(c.Segments, closedSegment{Base: s.base, End: s.end, Bytes: s.size, Transactional: s.hasTransactions()})
+		if s == l.active {
+			break
 		}
+
+		entry := closedSegment{Base: s.base, End: s.end, Bytes: s.size, Transactional: s.hasTransactions()}
+		if size, ok := l.rewrites[s]; ok {
+			entry.Compacted = &size
+		}
+		c.Segments = append(c.Segments, entry)
 	}
 	return c
 }

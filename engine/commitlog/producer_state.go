@@ -126,6 +126,10 @@ type producerState struct {
 	mu             sync.Mutex
 	table          producerTable // nil until loaded; appends then keep it current
 	snapshotOffset int64         // offset of the latest known snapshot, or 0
+
+	// snapshotFiles has the offsets of the snapshot files, or is nil if they are unknown. It saves
+	// each roll a listing of the directory. Log.writeMu guards it.
+	snapshotFiles []int64
 }
 
 // addFrames updates the producer state with newly written batches. Log.writeMu must be held.
@@ -335,6 +339,7 @@ func (l *Log) listSnapshots() (offsets []int64, err error) {
 
 // removeSnapshots deletes the snapshots above the given offset. The caller must fsync the directory.
 func (l *Log) removeSnapshots(above int64) error {
+	l.producers.snapshotFiles = nil
 	offsets, err := l.listSnapshots()
 	for _, offset := range offsets {
 		if offset > above && err == nil {
@@ -386,7 +391,11 @@ func (l *Log) snapshotOnRoll(base int64) {
 
 // writeSnapshot writes a snapshot and removes old ones. It does not fsync, because the checksum detects a torn write.
 func (l *Log) writeSnapshot(offset int64, table producerTable) {
-	offsets, err := l.listSnapshots()
+	var err error
+	offsets := l.producers.snapshotFiles
+	if offsets == nil {
+		offsets, err = l.listSnapshots()
+	}
 	if err == nil {
 		err = writeCache(l.fs, l.snapshotPath(offset), l.encodeSnapshot(offset, table))
 	}
@@ -394,7 +403,10 @@ func (l *Log) writeSnapshot(offset int64, table producerTable) {
 	for len(offsets) >= maxSnapshots && err == nil {
 		err, offsets = l.fs.Remove(l.snapshotPath(offsets[0])), offsets[1:]
 	}
+	l.producers.snapshotFiles = append(offsets, offset)
+	slices.Sort(l.producers.snapshotFiles)
 	if err != nil {
+		l.producers.snapshotFiles = nil
 		l.opt.Logger.Warn("cannot write a producer snapshot; loading producer state will take longer", "dir", l.dir, "error", err)
 	}
 }

@@ -320,8 +320,17 @@ func (l *Log) verifySegment(s *segment, size, endOffset int64, last bool) error 
 		}
 		return it.Err()
 	})
-	if err != nil || last || next == endOffset || (l.compacted.Load() && next < endOffset) {
+	if err != nil || last {
 		return err
+	}
+	return l.checkSegmentEnd(s, at, next, endOffset)
+}
+
+// checkSegmentEnd checks that the frames of a closed segment, which end at the byte position at and
+// the offset next, reach endOffset.
+func (l *Log) checkSegmentEnd(s *segment, at, next, endOffset int64) error {
+	if next == endOffset || (l.compacted.Load() && next < endOffset) {
+		return nil
 	}
 	return l.wrapScanError(s.path, at, next, &sequenceError{fmt.Sprintf("the segment ends at offset %d, but the next one begins at %d", next, endOffset)})
 }

@@ -32,7 +32,7 @@ type Recovery struct {
 	CutBatches   int    // intact batches among the discarded bytes (record.V2 only)
 	CutBackup    string // file that keeps the discarded bytes if they hold an intact batch; see Asides
 	MarkDamage   string // set if one of the two stored copies of the sync mark is torn or corrupt
-	Leftovers    int    // segment files left by an interrupted retention, compaction or repair; deleted unless the policy is Strict
+	Leftovers    int    // segment files left by an interrupted retention, compaction or repair; Strict keeps those that no merge replaced
 }
 
 // Recovery returns the result of the recovery that Open performed.
@@ -43,7 +43,7 @@ func (l *Log) Recovery() Recovery { return l.recovery }
 //  1. Read the checkpoint. If there is none, create a new log.
 //  2. Read the sync mark.
 //  3. Complete an interrupted truncation or reset.
-//  4. Open the segments and check that they are contiguous up to that position.
+//  4. Complete interrupted merges, open the segments and check that they are contiguous up to the mark.
 //  5. Scan the active segment for the log end, truncate a torn tail and fsync the rest.
 //  6. Reconcile the log start offset and the leader epochs with the log end.
 //  7. Verify every frame if Options.Verify is set.
@@ -99,6 +99,9 @@ func (l *Log) open() error {
 	}
 	if err := l.recoverEpochs(); err != nil {
 		return err
+	}
+	if l.poisonErr == nil {
+		_ = l.flushSegmentList() // a failure poisons the log, which can still be read
 	}
 	if l.opt.Verify {
 		return l.verifyOnOpen()
@@ -330,12 +333,15 @@ func (l *Log) openSegments(c *checkpoint, m syncMark) (tailInfo, error) {
 	if bases, err = l.removeExpiredSegments(bases, c.First); err != nil {
 		return tailInfo{}, err
 	}
+	if bases, err = l.finishMerges(c, bases); err != nil {
+		return tailInfo{}, err
+	}
+	listed := make(map[int64]bool, len(c.Segments))
 	for _, s := range c.Segments {
-		i := slices.Index(bases, s.Base)
-		if i < 0 {
+		if _, found := slices.BinarySearch(bases, s.Base); !found || listed[s.Base] {
 			return tailInfo{}, l.missingSegmentError(s.Base, "the checkpoint lists it")
 		}
-		bases = slices.Delete(bases, i, i+1)
+		listed[s.Base] = true
 		seg, err := l.openSegment(s.Base)
 		if err != nil {
 			return tailInfo{}, err
@@ -350,14 +356,15 @@ func (l *Log) openSegments(c *checkpoint, m syncMark) (tailInfo, error) {
 		}
 		seg.size, seg.end, seg.transactional = s.Bytes, s.End, s.Transactional || l.adopted
 	}
+	bases = slices.DeleteFunc(bases, func(base int64) bool { return listed[base] })
 	if len(bases) == 0 {
 		return tailInfo{}, l.missingSegmentError(max(end, m.segment), "the log has no active segment")
 	}
 	return l.openUnlisted(bases, end, m)
 }
 
-// openUnlisted opens the segments that the checkpoint does not list: the active one, and any that rolled just before a
-// crash.
+// openUnlisted opens the segments that the checkpoint does not list: the active one, and any that rolled since it was
+// written.
 func (l *Log) openUnlisted(bases []int64, end int64, m syncMark) (tailInfo, error) {
 	t := tailInfo{next: bases[0], staleCheckpoint: len(bases) > 1, unlisted: len(l.segments), markSegment: m.segment, markPosition: m.position}
 	if bases[0] != end {

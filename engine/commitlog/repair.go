@@ -174,7 +174,18 @@ func (r *Repair) plan(format record.Format) error {
 		m = syncMark{seq: m.seq, segment: -1, next: *to, unsyncedTail: m.unsyncedTail}
 	}
 	l.compacted.Store(r.cp.Compacted)
-	if err := r.planSegments(l, bases, known, m); err != nil {
+	l.adopted = r.adopted
+	l.epochs.Store(new(r.cp.Epochs))
+	// The files that a merge has replaced stay, and the next Open removes them.
+	if bases, _, err = l.resolveMerges(&r.cp, bases); err != nil {
+		return err
+	}
+
+	err = r.planSegments(l, bases, known, m)
+	if (err != nil || len(r.Found) > 0) && l.wasMerged(bases) {
+		return errMerged
+	}
+	if err != nil {
 		return err
 	}
 	return r.planLostStart(known)

@@ -14,6 +14,7 @@ func (l *Log) Reset(offset int64) error {
 	l.writeMu.Lock()
 	defer l.writeMu.Unlock()
 	l.deleting.Wait()
+	l.merging.Wait()
 	if err := l.Usable(); err != nil {
 		return err
 	}

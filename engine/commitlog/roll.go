@@ -97,13 +97,23 @@ func (l *Log) rollSegment() error {
 	if err != nil {
 		return err
 	}
-	l.segments = append(l.segments[:len(l.segments):len(l.segments)], next)
+	l.segments = append(l.segments, next) // views end before the new element, so they can share the array
 	l.active = next
 	l.sync.indexSavedAt = 0
 	l.markAllSynced()
-	if err := l.writeCheckpoint(nil); err != nil {
+	if err := l.recordRoll(old); err != nil {
 		return err
 	}
 	l.snapshotOnRoll(next.base)
 	return nil
+}
+
+// recordRoll makes it durable that the segment after old exists, so that Open detects its loss.
+func (l *Log) recordRoll(old *segment) error {
+	l.unlistedWork += segmentWork(old.size)
+	// Without the checkpoint, Open would take an offset gap at the end of a segment for lost records.
+	if l.compacted.Load() || isWorthCheckpoint(l.unlistedWork, len(l.segments)) {
+		return l.writeCheckpoint(nil)
+	}
+	return l.writeMark(false, true)
 }

@@ -19,6 +19,7 @@ import (
 func (l *Log) Truncate(offset int64) (int64, error) {
 	l.writeMu.Lock()
 	defer l.writeMu.Unlock()
+	l.merging.Wait()
 	if err := l.Usable(); err != nil {
 		return 0, err
 	}
@@ -28,9 +29,16 @@ func (l *Log) Truncate(offset int64) (int64, error) {
 	if offset == l.active.end {
 		return offset, nil
 	}
-	to, err := l.frameBoundary(offset)
+	to, inFiller, err := l.frameBoundary(offset)
 	if err != nil {
 		return 0, err
+	}
+	if to < l.start && inFiller { // no record is left between the log start and offset
+		l.deleting.Wait()
+		if err := l.reset(l.start); err != nil {
+			return 0, l.poisonAndWrap(err)
+		}
+		return l.start, nil
 	}
 	if to < l.start {
 		return 0, fmt.Errorf("commitlog: cannot truncate to offset %d: the batch that contains it begins at offset %d, below the log start offset %d",
@@ -49,18 +57,19 @@ func (l *Log) Usable() error {
 	return l.checkWritable()
 }
 
-// frameBoundary rounds offset down to the base offset of the batch (frame) that contains it.
-func (l *Log) frameBoundary(offset int64) (int64, error) {
+// frameBoundary rounds offset down to the base offset of the batch (frame) that contains it, and reports whether
+// that batch is a filler.
+func (l *Log) frameBoundary(offset int64) (base int64, inFiller bool, err error) {
 	r := Reader{log: l, next: offset}
 	f, err := r.Next()
 	if err == io.EOF {
-		return l.active.end, nil
+		return l.active.end, false, nil
 	}
 	if err != nil {
-		return 0, err
+		return 0, false, err
 	}
 	// If compaction removed the record at offset, f is a later batch. Return offset itself in that case.
-	return min(offset, f.BaseOffset), nil
+	return min(offset, f.BaseOffset), isFiller(&f), nil
 }
 
 func (l *Log) truncate(to int64) error {

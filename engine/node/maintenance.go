@@ -122,6 +122,14 @@ func (n *Node) SetSegmentBytes(p Partition, size int64) {
 	}
 }
 
+// SetMergeSpan limits how long a merge of a replica's segments can postpone their deletion; see
+// commitlog.Log.SetMergeSpan.
+func (n *Node) SetMergeSpan(p Partition, span time.Duration) {
+	if d, err := n.lookupOpen(p); err == nil {
+		d.log.SetMergeSpan(span)
+	}
+}
+
 func (n *Node) trimLog(p Partition, deleteFn func(l *commitlog.Log, hw int64) error) (start int64, err error) {
 	d, state, err := n.snapshot(p, false)
 	if err != nil {

@@ -316,7 +316,7 @@ func TestReplayOfOldRecords(t *testing.T) {
 		"compacted": {topic.Settings{"cleanup.policy": "compact"}, 1, 10},
 		"expired":   {topic.Settings{"retention.ms": hour}, 1, 0},
 		"overdue for compaction": {
-			topic.Settings{"cleanup.policy": "compact", "max.compaction.lag.ms": hour}, 11, 1,
+			topic.Settings{"cleanup.policy": "compact", "max.compaction.lag.ms": hour}, 2, 1,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -332,6 +332,28 @@ func TestReplayOfOldRecords(t *testing.T) {
 			}
 			assert.Len(t, segments, c.segments)
 			assert.Equal(t, c.records, records)
+		})
+	}
+}
+
+func TestCompactionMergesWithoutPostponingRetention(t *testing.T) {
+	for policy, want := range map[string]struct {
+		segments int
+		start    int64
+	}{"compact": {2, 0}, "compact,delete": {3, 2}} {
+		t.Run(policy, func(t *testing.T) {
+			b := startWithFlights(t, topic.Settings{
+				"cleanup.policy": policy, "segment.ms": "1", "retention.ms": "3600000",
+			})
+			old, current := b.now.Add(-59*time.Minute), b.now
+			for i, key := range []string{"a", "b", "c", "d"} {
+				b.writeAged(key, b.now.Sub([]time.Time{old, current}[i/2]))
+				b.advance(2 * time.Second)
+			}
+			assert.Len(t, b.inspectFlights(1).Segments, want.segments)
+
+			b.advance(time.Minute)
+			assert.Equal(t, want.start, b.inspectFlights(1).Start)
 		})
 	}
 }

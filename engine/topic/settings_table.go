@@ -81,7 +81,7 @@ var allSettings = []Setting{
 			"-1 is unlimited").withBrokerDefault("log.retention.bytes"),
 	minSetting("retention.ms", "long", "-1", -1, "how long records are retained; -1 is forever").withBrokerDefault("log.retention.ms"),
 	minSetting("segment.bytes", "int", "67108864", 1024,
-		"size at which a segment is rolled; values above 1 GiB are clamped").withBrokerDefault("log.segment.bytes"),
+		"size at which a segment is rolled, and up to which compaction merges; values above 1 GiB are clamped").withBrokerDefault("log.segment.bytes"),
 	minSetting("segment.index.bytes", "int", "10485760", 4, "size of a segment's index"+noEffectSuffix).withBrokerDefault("log.index.size.max.bytes"),
 	minSetting("segment.jitter.ms", "long", "0", 0, "random jitter subtracted from segment.ms"+noEffectSuffix).withBrokerDefault("log.roll.jitter.ms"),
 	minSetting("segment.ms", "long", "604800000", 1,

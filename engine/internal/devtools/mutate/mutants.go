@@ -21,6 +21,7 @@ type change struct {
 }
 
 var mutants = slices.Concat(toMutants(0, "", logBugs), toMutants(0, "", storageBugs), toMutants(0, "", coordinatorBugs),
+	toMutants(0, "", segmentBugs),
 	earlyLessonBugs, lessonBugs,
 	toMutants(2000, "TestPromises", replicationBugs), toMutants(quorumSeeds, "TestPromises", quorumBugs), toMutants(300, "TestTransactions", transactionBugs))
 
@@ -116,7 +117,7 @@ var logBugs = []change{
 	{"topic-settings-ignored", "does not enforce topic settings on produce", "service/produce.go",
 		"\tif err == nil && !q.Copied {", "\tif false {"},
 	{"compaction-without-intent", "swaps in a compacted segment without first recording its size", "commitlog/compact.go",
-		"\tcp.Segments[i].Compacted = &size\n", "\t_ = size\n"},
+		"\tl.rewrites = sizes\n", "\t_ = sizes\n"},
 	{"atomic-write-unsynced", "renames a file before its bytes are durable", "vfs/vfs.go",
 		"if err := f.Sync(); err != nil {", "if err := error(nil); err != nil {"},
 	{"flush-error-ignored", "ignores a failed flush", "commitlog/flush.go",
