@@ -91,6 +91,7 @@ type totals struct {
 	sums, earlier []float64 // by column, of all records and of those that are not recent; NaN if unknown
 	label         string    // of the last row that had one, and was not surely a total
 	subtotal      string    // the label of the first row that was
+	above         []string  // the last record
 	last          verdict
 }
 
@@ -100,6 +101,7 @@ func (t *totals) add(cells []string, opt *Options) {
 	}
 	t.rows++
 	t.recent++
+	t.above = append(t.above[:0], cells...)
 	if t.recent*int64(len(t.sums)) > maxSummedCells {
 		t.sums = nil
 	}
@@ -136,8 +138,10 @@ func (t *totals) judge(cells []string, opt *Options) verdict {
 	case labelled && label != t.label:
 		e := t.compare(cells, at+1, opt)
 		isPlain := isBare && at == start && e.words == 0
+		// Spreadsheets name a subtotal after its group. Its sums may be rounded, or have a currency.
+		namesGroup := e.words == 0 && e.empty > 0 && at < len(t.above) && extendsByAWord(label, t.above[at])
 		switch {
-		case e.equal > 0 && (e.words == 0 || (t.recent > 1 && (isBare || e.equal >= e.unequal))),
+		case namesGroup, e.equal > 0 && (e.words == 0 || (t.recent > 1 && (isBare || e.equal >= e.unequal))),
 			label == t.subtotal, previous == surelyTotal && e.words == 0,
 			isPlain && e.empty > 0 && e.unequal == 0:
 			t.last, t.subtotal = surelyTotal, cmp.Or(t.subtotal, label)
@@ -184,6 +188,12 @@ func (t *totals) compare(cells []string, from int, opt *Options) (e totalEvidenc
 		}
 	}
 	return e
+}
+
+func extendsByAWord(label, name string) bool {
+	_, rest, _ := strings.Cut(label, " ")
+	front, _, _ := strings.CutLast(label, " ")
+	return name != "" && (rest == name || front == name && rest != "")
 }
 
 var averageLabel = regexp.MustCompile(`^(?i: *(average|mean)[ :]*)$`)

@@ -1,6 +1,7 @@
 package fileimport
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -39,6 +40,26 @@ func TestFooter(t *testing.T) {
 		cases["skip "+footer] = csvCase{text: table + footer + "\n", opt: skip, last: last}
 	}
 	checkCSV(t, cases)
+}
+
+func TestSubtotalsThatNameTheirGroup(t *testing.T) {
+	for name, n := range map[string][]any{
+		"currency": {`"$1,000.00"`, "$20.00", `"$1,020.00"`, "$5.00", "$6.00", "$11.00"},
+		"rounded":  {"10.3", "20.3", "30.7", "5.1", "6.1", "11.2"},
+	} {
+		for _, label := range []string{"%s Total", "Total %s"} {
+			t.Run(name+" "+label, func(t *testing.T) {
+				text := fmt.Sprintf("region,item,amount\nNew York,a,%s\nNew York,b,%s\n"+
+					fmt.Sprintf(label, "New York")+",,%s\nS,a,%s\nS,b,%s\n"+fmt.Sprintf(label, "S")+",,%s\n", n...)
+
+				_, _, err := readFile(t, text, Options{})
+				require.ErrorContains(t, err, "line 4: ")
+				got, _, err := readFile(t, text, Options{Footer: "skip"})
+				require.NoError(t, err)
+				assert.Len(t, got, 4)
+			})
+		}
+	}
 }
 
 func TestSubtotals(t *testing.T) {
