@@ -31,9 +31,10 @@ func (t *copyJob) checkLeftovers(ctx context.Context, tc *topicCopy) error {
 
 	var errs []error
 	for _, group := range t.leftovers[tc.name] {
-		errs = append(errs, fmt.Errorf("group %q has offsets in the target that it lacks in the source, "+
-			"so it would skip records there; run `logbook group delete-offsets %s %s` on the target and "+
-			"copy again, or to keep them, name the groups to copy with --group",
+		errs = append(errs, fmt.Errorf("group %q has offsets in the target that it lacks in the source; "+
+			"if it reads the target, keep them, by naming only other groups with --group; "+
+			"if the source has deleted them, they would make it skip records, so "+
+			"run `logbook group delete-offsets %s %s` with the target's address as -b, and copy again",
 			group, shell.Quote(group), tc.name))
 	}
 	return errors.Join(errs...)
