@@ -30,7 +30,7 @@ var unlisted = map[string]string{
 	"group/grouptest":                    "sim",
 	"internal/broker/systemd":            "",
 	"internal/devtools/apicompat":        "cmd/logbook",
-	"internal/devtools/brokerbench":      "vfs",
+	"internal/devtools/brokerbench":      "kafkaclient",
 	"internal/devtools/chaos":            "cmd/logbook",
 	"internal/devtools/docgen":           "",
 	"internal/devtools/mutate":           "",

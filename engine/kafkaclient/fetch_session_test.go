@@ -5,12 +5,10 @@ import (
 	"crypto/rand"
 	"fmt"
 	"os"
-	"slices"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"logbook/engine/kafkatest"
 	"logbook/engine/record"
@@ -75,57 +73,6 @@ func TestTopicRecreatedByAnotherClient(t *testing.T) {
 		require.Equal(t, fmt.Sprint(i), string(got[0].Value))
 	}
 	require.NoError(t, m.Commit(ctx))
-}
-
-// BenchmarkIdlePartitions compares Logbook's group consumer with a plain franz-go consumer. Each reads 400 MB from one
-// partition while the other 11 are idle, with the same fetch wait, fetch size and isolation level.
-func BenchmarkIdlePartitions(b *testing.B) {
-	const records, size = 400_000, 1000
-	ctx, address, name := b.Context(), brokerAddress(b), rand.Text()
-	k := dial(b, address)
-	h, err := k.CreateTopic(ctx, name, 12, nil)
-	require.NoError(b, err)
-	data := make([]byte, 500*size)
-	_, _ = rand.Read(data)
-	var batch []record.Record
-	for value := range slices.Chunk(data, size) {
-		batch = append(batch, record.Record{Value: value})
-	}
-	for range records / len(batch) {
-		_, err := h.AppendTo(ctx, 0, batch...)
-		require.NoError(b, err)
-	}
-	var member, plain time.Duration
-	readBoth := func() {
-		start := time.Now()
-		m, err := k.JoinGroup(ctx, rand.Text(), stream.MemberOptions{Topics: []string{name}})
-		require.NoError(b, err)
-		for n := 0; n < records; {
-			got, err := m.Fetch(ctx, 1000)
-			require.NoError(b, err)
-			n += len(got)
-		}
-		member += time.Since(start)
-		require.NoError(b, m.Close())
-
-		start = time.Now()
-		c, err := kgo.NewClient(kgo.SeedBrokers(address), kgo.ConsumerGroup(rand.Text()), kgo.ConsumeTopics(name),
-			kgo.FetchMaxWait(50*time.Millisecond), kgo.FetchMaxPartitionBytes(4<<20), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
-		require.NoError(b, err)
-		for n := 0; n < records; {
-			n += c.PollFetches(ctx).NumRecords()
-		}
-		plain += time.Since(start)
-		c.Close()
-	}
-	readBoth() // warm up, so that the first measurement does not include the creation of __consumer_offsets
-	member, plain = 0, 0
-	for b.Loop() {
-		readBoth()
-	}
-	b.ReportMetric(float64(b.N)*records*size/1e6/member.Seconds(), "member-MB/s")
-	b.ReportMetric(plain.Seconds()/member.Seconds(), "of-franz-go")
-	require.NoError(b, k.DeleteTopic(ctx, name))
 }
 
 // Close must not race with a pending partition assignment, or wait for an unresponsive broker.

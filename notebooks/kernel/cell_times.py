@@ -4,6 +4,7 @@ Both kernels run at once, and get each cell in turn. docs/benchmarks.md describe
 """
 
 import contextlib
+import math
 import os
 import pathlib
 import random
@@ -22,7 +23,7 @@ from stock import SETUP, stock_kernels
 from transport import private_sockets
 
 LESSONS = ["06-producers-consumers", "09-replication", "11-recovery"]
-READING = 10  # seconds before each cell
+READING = 3  # seconds before each cell
 FIRST = f"first run in a lesson, read at {READING} s a cell"
 AGAIN = "run again, after a restart"
 NEW = "a new cell of your own"
@@ -98,6 +99,13 @@ def busy(client: Any) -> Iterator[None]:
             pass
 
 
+def format_ratios(ratios: list[float]) -> str:
+    """Format the median of six or more ratios, and its 95% confidence interval by the sign test."""
+    n, ratios = len(ratios), sorted(ratios)
+    skipped = max(k for k in range(n) if sum(math.comb(n, i) for i in range(k + 1)) <= 0.025 * 2**n)
+    return f"{statistics.median(ratios):.2f} ({ratios[skipped]:.2f}–{ratios[-1 - skipped]:.2f})"
+
+
 def main() -> None:
     times: dict[str, list[list[float]]] = {NEW: [], FIRST: [], AGAIN: []}
     with stock_kernels() as stock:
@@ -111,7 +119,8 @@ def main() -> None:
     print("| --- | ---: | ---: | ---: | ---: |")
     for row in (AGAIN, FIRST, NEW):
         theirs, ours = map(statistics.median, zip(*times[row]))
-        print(f"| {row} | {len(times[row])} | {theirs:.2f} s | {ours:.2f} s | {ours / theirs:.2f} |")
+        ratio = format_ratios([own / other for other, own in times[row]])
+        print(f"| {row} | {len(times[row])} | {theirs:.2f} s | {ours:.2f} s | {ratio} |")
 
 
 if __name__ == "__main__":

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"math"
 	"slices"
 	"strconv"
 	"sync"
@@ -14,26 +15,74 @@ import (
 )
 
 // roundTrip sends records one at a time and measures the median latency in µs.
-func roundTrip(ctx context.Context, t trial) (result []float64, err error) {
+func roundTrip(ctx context.Context, t trial) error {
 	values := generateValues(randomValue)
-	err = t.withTopic(ctx, 1, 1, func(_ *kadm.Client, topic string) error {
-		c, err := t.connect(kgo.DefaultProduceTopic(topic), kgo.ProducerLinger(0))
-		if err != nil {
-			return err
-		}
-		defer c.Close()
+	return t.withProber(ctx, 1, func(c *kgo.Client) ([]float64, error) {
 		var latencies []float64
 		for start, i := time.Now(), 0; time.Since(start) < t.duration || i < 100; i++ {
 			sent := time.Now()
 			if err := c.ProduceSync(ctx, &kgo.Record{Value: values[i%len(values)]}).FirstErr(); err != nil {
-				return err
+				return nil, err
 			}
 			latencies = append(latencies, time.Since(sent).Seconds()*1e6)
 		}
-		result = []float64{median(latencies)}
-		return nil
+		return []float64{median(latencies)}, nil
 	})
-	return result, err
+}
+
+// undisturbedLatency measures the p99 produce latency of a partition that has no other work.
+func undisturbedLatency(replicas int) measurement {
+	return func(ctx context.Context, t trial) error {
+		return t.withProber(ctx, replicas, func(c *kgo.Client) ([]float64, error) {
+			latency, err := probe(ctx, c, func(elapsed time.Duration) bool { return elapsed >= t.window() })
+			return []float64{latency}, err
+		})
+	}
+}
+
+// window returns the length of a turn that measures a p99. By default it has 1,000 requests.
+func (l load) window() time.Duration { return l.duration * 5 / 2 }
+
+// withProber repeats measure with a producer for a new partition.
+func (t trial) withProber(
+	ctx context.Context, replicas int, measure func(*kgo.Client) ([]float64, error),
+) error {
+	return t.withTopic(ctx, 1, replicas, func(_ *kadm.Client, topic string) error {
+		c, err := t.connectProber(ctx, topic)
+		if err != nil {
+			return err
+		}
+		defer c.Close()
+		return t.repeat(func() ([]float64, error) { return measure(c) })
+	})
+}
+
+var probeKey, probeValue = []byte("probe"), generateValues(randomValue)[0]
+
+// connectProber returns a producer that does not linger, and whose connection is open.
+func (t trial) connectProber(ctx context.Context, topic string) (*kgo.Client, error) {
+	c, err := t.connect(kgo.DefaultProduceTopic(topic), kgo.ProducerLinger(0))
+	if err != nil {
+		return nil, err
+	}
+	if err := c.ProduceSync(ctx, kgo.KeySliceRecord(probeKey, probeValue)).FirstErr(); err != nil {
+		c.Close()
+		return nil, err
+	}
+	return c, nil
+}
+
+// probe produces at a fixed rate until stop reports true, and returns the p99 latency in ms.
+func probe(ctx context.Context, c *kgo.Client, stop func(elapsed time.Duration) bool) (float64, error) {
+	latencies, err := sendAtFixedRate(sleepUntil, stop, func(done func(error)) {
+		c.Produce(ctx, kgo.KeySliceRecord(probeKey, probeValue), func(_ *kgo.Record, err error) { done(err) })
+	})
+	return p99(latencies), err
+}
+
+// p99 returns the 99th percentile by the nearest-rank method.
+func p99(samples []float64) float64 {
+	return slices.Sorted(slices.Values(samples))[int(math.Ceil(0.99*float64(len(samples))))-1]
 }
 
 // sendAtFixedRate starts one request per millisecond until stop reports true, and returns the latencies in ms. Each is
@@ -65,21 +114,17 @@ func sendAtFixedRate(sleepUntil func(time.Time), stop func(elapsed time.Duration
 	return latencies, firstErr
 }
 
-// latencyDuring measures how background activities affect the p99 produce latency. It returns, in order: the latency
-// with no activity (ms), the latency during each activity (ms), and the duration of the last activity (seconds).
+// latencyDuring measures how background activities affect the p99 produce latency. It returns the
+// latency during each activity (ms), and then the duration of the last activity (seconds).
 func (t trial) latencyDuring(ctx context.Context, topic string, activities ...func() error) (result []float64, err error) {
-	c, err := t.connect(kgo.DefaultProduceTopic(topic), kgo.ProducerLinger(0))
+	c, err := t.connectProber(ctx, topic)
 	if err != nil {
 		return nil, err
 	}
 	defer c.Close()
-	key, value := []byte("probe"), generateValues(randomValue)[0]
-	if err := c.ProduceSync(ctx, kgo.KeySliceRecord(key, value)).FirstErr(); err != nil { // open the connection before timing starts
-		return nil, err
-	}
+
 	var took time.Duration
-	idle := func() error { time.Sleep(t.duration); return nil }
-	for _, activity := range append([]func() error{idle}, activities...) {
+	for _, activity := range activities {
 		t.quiesce()
 		finished := make(chan error, 1)
 		go func() {
@@ -89,13 +134,11 @@ func (t trial) latencyDuring(ctx context.Context, topic string, activities ...fu
 			finished <- err
 		}()
 		stop := func(elapsed time.Duration) bool { return elapsed > 0 && len(finished) > 0 }
-		latencies, err := sendAtFixedRate(sleepUntil, stop, func(done func(error)) {
-			c.Produce(ctx, kgo.KeySliceRecord(key, value), func(_ *kgo.Record, err error) { done(err) })
-		})
+		latency, err := probe(ctx, c, stop)
 		if err = errors.Join(err, <-finished); err != nil {
 			return nil, err
 		}
-		result = append(result, p99(latencies))
+		result = append(result, latency)
 	}
 	return append(result, took.Seconds()), nil
 }
@@ -103,12 +146,13 @@ func (t trial) latencyDuring(ctx context.Context, topic string, activities ...fu
 // latencyDuringCleanup measures a partition's produce latency during retention and then during compaction. It first
 // fills the partition with:
 //
-//   - eight segments of old records, which retention deletes one after another;
+//   - three segments of old records, of which retention deletes one at once and one per window;
 //   - small records, each key written twice, so that compaction must rewrite all their segments;
 //   - one segment of padding, because the active segment is never compacted.
 func latencyDuringCleanup(ctx context.Context, t trial) (result []float64, err error) {
 	values := generateValues(randomValue)
-	expiring, duplicated, perSegment := t.records, 10*t.records, t.records/8
+	perSegment, duplicated := t.records/4, 4*t.records
+	expiring := 3 * perSegment
 	lastDuplicate := expiring + duplicated - 2
 	now := time.Now()
 	oldest := now.Add(-time.Hour)
@@ -116,7 +160,7 @@ func latencyDuringCleanup(ctx context.Context, t trial) (result []float64, err e
 		r := &kgo.Record{Key: strconv.AppendInt(nil, int64(i), 10), Value: values[i%len(values)], Timestamp: now}
 		switch {
 		case i < expiring:
-			r.Timestamp = oldest.Add(t.duration * time.Duration(i) / time.Duration(expiring))
+			r.Timestamp = oldest.Add(t.window() * time.Duration(i-perSegment) / time.Duration(perSegment))
 		case i < expiring+duplicated:
 			r.Key, r.Value = strconv.AppendInt(r.Key[:0], int64(i-(i-expiring)%2), 10), r.Value[:100]
 			if i < lastDuplicate {
@@ -138,7 +182,7 @@ func latencyDuringCleanup(ctx context.Context, t trial) (result []float64, err e
 			}
 			return waitUntil(ctx, "retention to delete the old segments", func() (bool, error) {
 				offsets, err := admin.ListStartOffsets(ctx, topic)
-				return offsets[topic][0].Offset >= int64(expiring-perSegment), err
+				return offsets[topic][0].Offset >= int64(expiring-perSegment/2), err
 			})
 		}
 		compaction := func() error {
@@ -162,7 +206,7 @@ func latencyDuringCleanup(ctx context.Context, t trial) (result []float64, err e
 // reassignment rather than by restarting a broker, so that Apache Kafka's results do not include JVM startup.
 func latencyDuringCatchUp(ctx context.Context, t trial) (result []float64, err error) {
 	err = t.withTopic(ctx, 1, 2, func(admin *kadm.Client, topic string) error {
-		if err := t.fillPartitions(ctx, topic, 1, 2*t.records); err != nil {
+		if err := t.fillPartitions(ctx, topic, 1, t.records); err != nil {
 			return err
 		}
 		metadata, err := admin.Metadata(ctx, topic)

@@ -1,8 +1,9 @@
 // Command brokerbench benchmarks Apache Kafka, Logbook and a minimal baseline broker with the same
-// client and workloads, and prints a table of medians. tools/bench runs it for docs/benchmarks.md.
+// client and workloads, and prints a table of medians, and of ratios with their confidence intervals.
+// tools/bench runs it for docs/benchmarks.md.
 //
 // It starts Logbook and the baseline broker itself, on loopback, with data in a temporary directory. It includes Apache Kafka
-// when run under engine/kafkaclient/apache/with-kafka. To compare two builds of Logbook instead:
+// when run under engine/kafkaclient/apache/with-kafka. To compare two builds of Logbook:
 //
 //	brokerbench -logbook NEW -compare OLD -only '64 partitions'
 package main
@@ -32,34 +33,39 @@ func run() error {
 	if len(os.Args) == 4 && os.Args[1] == "bare" {
 		return serveBare(os.Args[2], os.Args[3])
 	}
-	b := bench{load: load{quiesce: func() {
+	b := bench{flush: flushPageCache, load: load{quiesce: func() {
 		time.Sleep(300 * time.Millisecond) // brokers delete a topic's files asynchronously
 		flushPageCache()
 	}}}
 	var otherBuilds []string
 	var only regexp.Regexp
 	logbook := flag.String("logbook", "", "path of the logbook binary")
-	flag.Func("compare", "path of another logbook binary to measure instead of the bare broker; may be repeated", func(path string) error {
+	flag.Func("compare", "path of another logbook binary to measure; may be repeated", func(path string) error {
 		otherBuilds = append(otherBuilds, path)
 		return nil
 	})
 	flag.TextVar(&only, "only", regexp.MustCompile(""), "run only the workloads with a row that matches this regular expression")
-	replicated := flag.Bool("cluster", false, "run the three-broker workloads instead of the single-broker ones")
-	remote := flag.Bool("remote", false, "consume from a second network namespace instead; run brokerbench in a namespace of its own, with unshare(1)")
-	flag.IntVar(&b.rounds, "rounds", 3, "number of rounds; the median is reported")
-	flag.DurationVar(&b.load.duration, "duration", 10*time.Second, "minimum duration of each measurement")
-	flag.IntVar(&b.load.records, "records", 500_000, "number of records in a consumed topic; the other data sizes scale with it")
+	section := flag.String("section", "one", "the table to measure: one or three (brokers), client (stream.Member on Apache Kafka), "+
+		"or remote (a consumer in a second network namespace; run brokerbench under unshare(1))")
+	flag.IntVar(&b.rounds, "rounds", defaultRounds, "number of rounds; slow workloads get three fifths of them, and an interval needs six")
+	flag.DurationVar(&b.load.duration, "duration", 400*time.Millisecond, "length of a turn that measures throughput")
+	flag.DurationVar(&b.warmup, "warmup", 2*time.Second, "minimum warm-up of Apache Kafka for each workload; the first gets three times that per broker")
+	flag.IntVar(&b.load.records, "records", 250_000, "number of records in a consumed topic; the other data sizes scale with it")
 	dir := flag.String("dir", "", "parent of the data directories; should not be on tmpfs")
 	flag.Parse()
 	if *logbook == "" {
 		return errors.New("-logbook is missing; set it to the path of the logbook binary")
 	}
-	size, workloads := 1, singleBrokerWorkloads()
-	switch {
-	case *replicated:
-		size, workloads = 3, clusterWorkloads()
-	case *remote:
-		workloads = remoteWorkloads()
+	if b.rounds < 1 || b.load.duration <= 0 || b.load.records < 1000 {
+		return fmt.Errorf("-rounds %d, -duration %v or -records %d is too small; the minimums are 1, 1ns and 1000",
+			b.rounds, b.load.duration, b.load.records)
+	}
+	workloads := map[string][]workload{
+		"one": singleBrokerWorkloads(), "three": clusterWorkloads(),
+		"remote": remoteWorkloads(), "client": clientWorkloads(),
+	}[*section]
+	if workloads == nil {
+		return fmt.Errorf("-section %q is unknown; choose one, three, remote or client", *section)
 	}
 	b.workloads = slices.DeleteFunc(workloads, func(w workload) bool {
 		return !slices.ContainsFunc(w.rows, func(r row) bool { return only.MatchString(r.name) })
@@ -75,32 +81,52 @@ func run() error {
 		return err
 	}
 	defer p.stop()
-	if *remote {
-		p.host = brokerHost
-		if p.dial, err = newRemoteDialer(); err != nil {
-			return err
-		}
-	}
-	if err := p.startLogbook(ctx, ours, *logbook, size); err != nil {
+	if b.targets, err = startTargets(ctx, p, *section, *logbook, otherBuilds); err != nil {
 		return err
 	}
-	if err := p.addKafka(); err != nil {
-		return err
-	}
-	for _, path := range otherBuilds {
-		if err := p.startLogbook(ctx, filepath.Base(path), path, size); err != nil {
-			return err
-		}
-	}
-	if size == 1 && len(otherBuilds) == 0 {
-		if err := p.startBare(ctx); err != nil {
-			return err
-		}
-	}
-	b.targets = p.targets
 	if err := b.run(ctx); err != nil {
 		return err
 	}
 	fmt.Print(b.table())
 	return nil
+}
+
+// startTargets starts the brokers of a section, and returns the columns of its table.
+func startTargets(
+	ctx context.Context, p *processes, section, logbook string, otherBuilds []string,
+) (_ []target, err error) {
+	size := 1
+	switch section {
+	case "client":
+		if err := p.addKafka(); err != nil {
+			return nil, err
+		}
+		if len(p.targets) == 0 {
+			return nil, errors.New("-section client needs Apache Kafka; run brokerbench under with-kafka")
+		}
+		return clientTargets(p.targets[0]), nil
+	case "three":
+		size = 3
+	case "remote":
+		p.host = brokerHost
+		if p.dial, err = newRemoteDialer(); err != nil {
+			return nil, err
+		}
+	}
+
+	if err := p.startLogbook(ctx, ours, logbook, size); err != nil {
+		return nil, err
+	}
+	if err := p.addKafka(); err != nil {
+		return nil, err
+	}
+	for _, path := range otherBuilds {
+		if err := p.startLogbook(ctx, filepath.Base(path), path, size); err != nil {
+			return nil, err
+		}
+	}
+	if size == 1 {
+		err = p.startBare(ctx)
+	}
+	return p.targets, err
 }

@@ -139,22 +139,15 @@ func (p *processes) stop() {
 	_ = os.RemoveAll(p.dir)
 }
 
-// peakMemory samples a process's resident memory twice a second until done is closed, and returns the maximum in MB.
-func peakMemory(pid int, done <-chan struct{}) (peak float64, err error) {
-	for {
-		out, err := exec.Command("ps", "-o", "rss=", "-p", strconv.Itoa(pid)).Output()
-		var kib float64
-		if err == nil {
-			_, err = fmt.Sscan(string(out), &kib)
-		}
-		if err != nil {
-			return 0, fmt.Errorf("reading the memory use of process %d with ps: %w", pid, err)
-		}
-		peak = max(peak, kib*1024/1e6)
-		select {
-		case <-done:
-			return peak, nil
-		case <-time.After(500 * time.Millisecond):
-		}
+// residentMemory returns a process's resident memory in MB.
+func residentMemory(pid int) (float64, error) {
+	out, err := exec.Command("ps", "-o", "rss=", "-p", strconv.Itoa(pid)).Output()
+	var kib float64
+	if err == nil {
+		_, err = fmt.Sscan(string(out), &kib)
 	}
+	if err != nil {
+		return 0, fmt.Errorf("reading the memory use of process %d with ps: %w", pid, err)
+	}
+	return kib * 1024 / 1e6, nil
 }

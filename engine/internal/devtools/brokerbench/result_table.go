@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 )
@@ -16,7 +15,7 @@ type row struct {
 	lowerIsBetter bool
 }
 
-// table formats each median and its range as Markdown. The ratio columns compare the first target with each of the
+// table formats the medians as Markdown. The ratio columns compare the first target with each of the
 // others, and are above 1 where the first is better.
 func (b *bench) table() string {
 	var out strings.Builder
@@ -34,7 +33,7 @@ func (b *bench) table() string {
 		for _, r := range w.rows {
 			line := []string{cmp.Or(r.label, r.name), r.unit}
 			for _, t := range b.targets {
-				line = append(line, formatSamples(b.samples[cell{r.name, t.name}]))
+				line = append(line, formatMedian(b.samples[cell{r.name, t.name}]))
 			}
 			for _, t := range b.targets[1:] {
 				line = append(line, r.formatRatio(b.samples[cell{r.name, b.targets[0].name}], b.samples[cell{r.name, t.name}]))
@@ -45,6 +44,8 @@ func (b *bench) table() string {
 	return out.String()
 }
 
+// formatRatio formats the median and the confidence interval of the rounds' ratios. Dividing
+// within a round cancels the changes of the machine's speed that outlast it.
 func (r row) formatRatio(first, other []float64) string {
 	if len(other) == 0 {
 		return ""
@@ -52,14 +53,23 @@ func (r row) formatRatio(first, other []float64) string {
 	if r.lowerIsBetter {
 		first, other = other, first
 	}
-	return fmt.Sprintf("%.2f", median(first)/median(other))
+	ratios := make([]float64, len(first))
+	for i := range ratios {
+		ratios[i] = first[i] / other[i]
+	}
+
+	text := fmt.Sprintf("%.2f", median(ratios))
+	if low, high, ok := medianInterval(ratios); ok {
+		text += fmt.Sprintf(" (%.2f–%.2f)", low, high)
+	}
+	return text
 }
 
-func formatSamples(samples []float64) string {
+func formatMedian(samples []float64) string {
 	if len(samples) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("%s (%s–%s)", formatValue(median(samples)), formatValue(slices.Min(samples)), formatValue(slices.Max(samples)))
+	return formatValue(median(samples))
 }
 
 // formatValue formats v with at least three significant digits.
@@ -68,14 +78,4 @@ func formatValue(v float64) string {
 		return fmt.Sprintf("%.0f", v)
 	}
 	return fmt.Sprintf("%.3g", v)
-}
-
-func median(samples []float64) float64 {
-	samples = slices.Sorted(slices.Values(samples))
-	return (samples[(len(samples)-1)/2] + samples[len(samples)/2]) / 2
-}
-
-// p99 returns the 99th percentile by the nearest-rank method.
-func p99(samples []float64) float64 {
-	return slices.Sorted(slices.Values(samples))[int(math.Ceil(0.99*float64(len(samples))))-1]
 }

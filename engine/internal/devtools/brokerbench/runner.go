@@ -2,10 +2,13 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"iter"
 	"math/rand/v2"
 	"net"
 	"os"
+	"slices"
 	"time"
 )
 
@@ -41,16 +44,30 @@ func (t target) cpuTime() (total time.Duration, err error) {
 
 // load sets the size of a workload.
 type load struct {
-	duration time.Duration
+	duration time.Duration // of a turn that measures throughput
 	records  int
-	quiesce  func() // waits until earlier disk writes are finished
+	quiesce  func() // waits until earlier disk writes and deletions are finished
 }
 
-// trial is one run of a workload against one target.
+// trial is one setup of a workload on one target.
 type trial struct {
 	load
 	target
 	settings map[string]string // topic configuration
+
+	// report ends a turn with a value for each of the workload's rows. It returns when the target's
+	// next turn begins, or with false if there is none.
+	report func(values []float64) bool
+}
+
+// repeat reports one call of measure in each turn.
+func (t trial) repeat(measure func() ([]float64, error)) error {
+	for {
+		values, err := measure()
+		if err != nil || !t.report(values) {
+			return err
+		}
+	}
 }
 
 // bench runs the workloads and collects samples.
@@ -58,57 +75,102 @@ type bench struct {
 	targets   []target // the systems under test; the results compare targets[0] with each of the others
 	workloads []workload
 	rounds    int
+	warmup    time.Duration // how long Apache Kafka runs a workload before it is measured
 	load      load
-	samples   map[cell][]float64
+	flush     func()             // writes back the page cache
+	samples   map[cell][]float64 // one for each round, in order
 }
 
 // cell identifies one figure in the result table.
 type cell struct{ row, target string }
 
-// run measures each workload in several rounds. It shuffles the targets in each round, so that background noise affects
-// them equally.
+const defaultRounds = 15
+
+// roundsPerSet is the number of rounds that share their topics and clients. New ones keep the disk
+// from filling, and a lucky file layout from deciding a ratio.
+const roundsPerSet = 5
+
+// run measures each workload in rounds, in which each target has one short turn.
 func (b *bench) run(ctx context.Context) error {
 	b.samples = map[cell][]float64{}
-	warmups := 3 * len(b.targets[0].addresses) // three warm-up runs per broker before the first workload, while Kafka's JVMs are still cold
+	warmup := b.warmup * time.Duration(3*len(b.targets[0].addresses)) // the JVMs are still cold
 	for _, w := range b.workloads {
-		for range b.rounds {
-			for _, i := range rand.Perm(len(b.targets)) {
-				if err := b.measure(ctx, w, b.targets[i], warmups); err != nil {
-					return fmt.Errorf("measuring %q on %s: %w", w.rows[0].name, b.targets[i].name, err)
-				}
-			}
-			warmups = 0
+		start := time.Now()
+		if err := b.runWorkload(ctx, w, warmup); err != nil {
+			return fmt.Errorf("measuring %q: %w", w.rows[0].name, err)
 		}
-		warmups = 1
+		fmt.Fprintf(os.Stderr, "%4.0f s  %s\n", time.Since(start).Seconds(), w.rows[0].name)
+		warmup = b.warmup
 	}
 	return nil
 }
 
-// measure takes one sample. Apache Kafka first gets shorter warm-up runs, for the JIT compiler.
-func (b *bench) measure(ctx context.Context, w workload, target target, warmups int) error {
-	settings, supported := w.settings[target.product]
-	if !supported {
-		return nil
+func (b *bench) runWorkload(ctx context.Context, w workload, warmup time.Duration) error {
+	targets := slices.DeleteFunc(slices.Clone(b.targets), func(t target) bool {
+		_, supported := w.settings[t.product]
+		return !supported
+	})
+	rounds, perSet := b.rounds, roundsPerSet
+	if w.slow {
+		rounds, perSet = (3*b.rounds+4)/5, 1
 	}
-	ctx, cancel := context.WithTimeout(ctx, 3*time.Minute+5*b.load.duration)
-	defer cancel()
-	t := trial{b.load, target, settings}
-	for i := 0; i < warmups && target.product == apache; i++ {
-		warmup := t
-		warmup.duration, warmup.records = t.duration/3, t.records/4
-		if _, err := w.run(ctx, warmup); err != nil {
+
+	// Apache Kafka's JIT compiler needs to see a workload first.
+	if i := slices.IndexFunc(targets, func(t target) bool { return t.product == apache }); i >= 0 {
+		for start := time.Now(); time.Since(start) < warmup; {
+			if err := b.runSet(ctx, w, targets[i:i+1], perSet, map[cell][]float64{}); err != nil {
+				return err
+			}
+		}
+	}
+
+	for ; rounds > 0; rounds -= perSet {
+		if err := b.runSet(ctx, w, targets, min(rounds, perSet), b.samples); err != nil {
 			return err
 		}
 	}
-	t.quiesce()
-	values, err := w.run(ctx, t)
-	if err != nil {
-		return err
+	return nil
+}
+
+// runSet sets up a workload on each target, and adds some rounds to samples.
+func (b *bench) runSet(
+	ctx context.Context, w workload, targets []target, rounds int, samples map[cell][]float64,
+) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Minute+100*b.load.duration)
+	defer cancel()
+
+	turns := make([]func() ([]float64, bool), len(targets))
+	for i, target := range targets {
+		next, stop := iter.Pull(func(yield func([]float64) bool) {
+			if failed := w.run(ctx, trial{b.load, target, w.settings[target.product], yield}); failed != nil {
+				err = errors.Join(err, fmt.Errorf("%s: %w", target.name, failed))
+			}
+		})
+		defer stop()
+		turns[i] = next
 	}
-	for i, r := range w.rows {
-		fmt.Fprintf(os.Stderr, "%s %-75s %-14s %8s %s\n", time.Now().Format(time.TimeOnly), r.name, target.name, formatValue(values[i]), r.unit)
-		c := cell{r.name, target.name}
-		b.samples[c] = append(b.samples[c], values[i])
+
+	if !w.slow { // the first turn includes the setup, and fills the caches
+		for _, turn := range turns {
+			if _, ok := turn(); !ok {
+				return err
+			}
+		}
+		b.load.quiesce()
+	}
+
+	for range rounds {
+		for _, i := range rand.Perm(len(targets)) {
+			b.flush() // so that no target pays for another's writes
+			values, ok := turns[i]()
+			if !ok {
+				return err
+			}
+			for k, r := range w.rows {
+				c := cell{r.name, targets[i].name}
+				samples[c] = append(samples[c], values[k])
+			}
+		}
 	}
 	return nil
 }

@@ -12,9 +12,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
+// clientFunc runs client i until the deadline.
+type clientFunc func(i int, deadline time.Time) (records int, err error)
+
 // measureThroughput runs several clients concurrently and returns their total rate in MB of record values per second,
 // and the brokers' CPU seconds per GB.
-func (t target) measureThroughput(clients int, d time.Duration, runClient func(i int, deadline time.Time) (records int, err error)) ([]float64, error) {
+func (t target) measureThroughput(clients int, d time.Duration, runClient clientFunc) ([]float64, error) {
 	cpuBefore, err := t.cpuTime()
 	if err != nil {
 		return nil, err
@@ -35,11 +38,16 @@ func (t target) measureThroughput(clients int, d time.Duration, runClient func(i
 	return []float64{bytes / 1e6 / elapsed.Seconds(), (cpu - cpuBefore).Seconds() / (bytes / 1e9)}, errors.Join(errors.Join(errs...), err)
 }
 
+// repeatThroughput reports the result of measureThroughput in each turn.
+func (t trial) repeatThroughput(clients int, runClient clientFunc) error {
+	return t.repeat(func() ([]float64, error) { return t.measureThroughput(clients, t.duration, runClient) })
+}
+
 // produce measures the maximum produce throughput of a topic that is replicated to all brokers.
 func produce(producers, partitions int, newValue func(*rand.Rand) []byte, options ...kgo.Opt) measurement {
 	values := generateValues(newValue)
-	return func(ctx context.Context, t trial) (result []float64, err error) {
-		err = t.withTopic(ctx, partitions, len(t.addresses), func(_ *kadm.Client, topic string) (err error) {
+	return func(ctx context.Context, t trial) error {
+		return t.withTopic(ctx, partitions, len(t.addresses), func(_ *kadm.Client, topic string) (err error) {
 			clients := make([]*kgo.Client, producers)
 			for i := range clients {
 				if clients[i], err = t.connect(options...); err != nil {
@@ -57,33 +65,29 @@ func produce(producers, partitions int, newValue func(*rand.Rand) []byte, option
 				}
 				return n, failure.err
 			}
-			if _, err := t.measureThroughput(producers, t.duration/50, send); err != nil { // open the connections before timing starts
-				return err
-			}
-			result, err = t.measureThroughput(producers, t.duration, send)
-			return err
+			return t.repeatThroughput(producers, send)
 		})
-		return result, err
 	}
 }
 
-// withPeakMemory appends the broker's peak resident memory to a measurement's results.
-func withPeakMemory(m measurement) measurement {
-	return func(ctx context.Context, t trial) (result []float64, err error) {
-		done := make(chan struct{})
-		go func() {
-			defer close(done)
-			result, err = m(ctx, t)
-		}()
-		peak, memoryErr := peakMemory(t.pids[0], done)
-		<-done
-		return append(result, peak), errors.Join(err, memoryErr)
+// withMemory appends the broker's resident memory at the end of each turn to a measurement's results.
+func withMemory(m measurement) measurement {
+	return func(ctx context.Context, t trial) error {
+		var memoryErr error
+		report := t.report
+		t.report = func(values []float64) bool {
+			var size float64
+			size, memoryErr = residentMemory(t.pids[0])
+			return memoryErr == nil && report(append(values, size))
+		}
+		err := m(ctx, t)
+		return errors.Join(err, memoryErr)
 	}
 }
 
 // createPartitions measures the seconds needed to create a topic with many partitions and write one record to each.
 func createPartitions(ctx context.Context, t trial) (result []float64, err error) {
-	partitions, start := t.records/500, time.Now()
+	partitions, start := t.records/250, time.Now()
 	err = t.withTopic(ctx, partitions, 1, func(_ *kadm.Client, topic string) error {
 		err := t.fillPartitions(ctx, topic, partitions, partitions)
 		result = []float64{time.Since(start).Seconds()}
@@ -94,25 +98,28 @@ func createPartitions(ctx context.Context, t trial) (result []float64, err error
 
 // consume measures independent consumers that each read the same partition again and again.
 func consume(consumers int) measurement {
-	return func(ctx context.Context, t trial) (result []float64, err error) {
-		err = t.withTopic(ctx, 1, 1, func(_ *kadm.Client, topic string) (err error) {
+	return func(ctx context.Context, t trial) error {
+		return t.withTopic(ctx, 1, 1, func(_ *kadm.Client, topic string) (err error) {
 			if err := t.fillPartitions(ctx, topic, 1, t.records); err != nil {
 				return err
 			}
-			t.quiesce()
-			result, err = t.measureThroughput(consumers, t.duration, func(_ int, deadline time.Time) (int, error) {
-				c, err := t.connect(kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: {0: kgo.NewOffset().AtStart()}}))
-				if err != nil {
-					return 0, err
+
+			fromStart := map[string]map[int32]kgo.Offset{topic: {0: kgo.NewOffset().AtStart()}}
+			clients := make([]*kgo.Client, consumers)
+			for i := range clients {
+				if clients[i], err = t.connect(kgo.ConsumePartitions(fromStart)); err != nil {
+					return err
 				}
-				defer c.Close()
+				defer clients[i].Close()
 				// Unassign the partition before closing the client, so that Close does not race with an assignment in progress.
-				defer c.RemoveConsumePartitions(map[string][]int32{topic: {0}})
+				defer clients[i].RemoveConsumePartitions(map[string][]int32{topic: {0}})
+			}
+
+			return t.repeatThroughput(consumers, func(i int, deadline time.Time) (int, error) {
+				c := clients[i]
 				return readRepeatedly(c, deadline, func() (kgo.Fetches, error) { return c.PollFetches(ctx), nil })
 			})
-			return err
 		})
-		return result, err
 	}
 }
 
@@ -121,7 +128,7 @@ func readRepeatedly(c *kgo.Client, deadline time.Time, poll func() (kgo.Fetches,
 	for {
 		fetches, err := poll()
 		n += fetches.NumRecords()
-		if err = errors.Join(err, fetches.Err()); err != nil || n > 0 && time.Now().After(deadline) {
+		if err = errors.Join(err, fetches.Err()); err != nil {
 			return n, err
 		}
 		fetches.EachPartition(func(p kgo.FetchTopicPartition) {
@@ -129,14 +136,17 @@ func readRepeatedly(c *kgo.Client, deadline time.Time, poll func() (kgo.Fetches,
 				c.SetOffsets(map[string]map[int32]kgo.EpochOffset{p.Topic: {p.Partition: {Epoch: -1}}})
 			}
 		})
+		if n > 0 && time.Now().After(deadline) {
+			return n, nil
+		}
 	}
 }
 
 // consumeInGroup measures a group of ten members that commit at least every 500 records. Timing starts when each
 // member has one partition.
-func consumeInGroup(ctx context.Context, t trial) (result []float64, err error) {
+func consumeInGroup(ctx context.Context, t trial) error {
 	const members = 10
-	err = t.withTopic(ctx, members, 1, func(_ *kadm.Client, topic string) (err error) {
+	return t.withTopic(ctx, members, 1, func(_ *kadm.Client, topic string) (err error) {
 		if err := t.fillPartitions(ctx, topic, members, t.records); err != nil {
 			return err
 		}
@@ -155,7 +165,6 @@ func consumeInGroup(ctx context.Context, t trial) (result []float64, err error) 
 			}
 			defer clients[i].Close()
 		}
-		t.quiesce()
 		err = waitUntil(ctx, "each group member to get one partition", func() (bool, error) {
 			for i := range owned {
 				if owned[i].Load() != 1 {
@@ -167,11 +176,9 @@ func consumeInGroup(ctx context.Context, t trial) (result []float64, err error) 
 		if err != nil {
 			return err
 		}
-		result, err = t.measureThroughput(members, t.duration, func(i int, deadline time.Time) (int, error) {
+		return t.repeatThroughput(members, func(i int, deadline time.Time) (int, error) {
 			c := clients[i]
 			return readRepeatedly(c, deadline, func() (kgo.Fetches, error) { return c.PollRecords(ctx, 500), c.CommitUncommittedOffsets(ctx) })
 		})
-		return err
 	})
-	return result, err
 }

@@ -126,7 +126,7 @@ func waitUntil(ctx context.Context, what string, condition func() (bool, error))
 		select {
 		case <-ctx.Done():
 			return fmt.Errorf("waiting for %s: %w", what, ctx.Err())
-		case <-time.After(100 * time.Millisecond):
+		case <-time.After(50 * time.Millisecond):
 		}
 	}
 }

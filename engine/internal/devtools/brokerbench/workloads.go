@@ -4,6 +4,8 @@ import (
 	"context"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"logbook/engine/stream"
 )
 
 // workload is a measurement that fills one or more rows of the result table.
@@ -11,10 +13,30 @@ type workload struct {
 	run      measurement
 	settings topicSettings
 	rows     []row
+	slow     bool // each turn needs its own setup, so there are fewer rounds
 }
 
-// measurement runs a workload once and returns one value for each of its table rows.
-type measurement func(context.Context, trial) ([]float64, error)
+// measurement sets up a workload, reports its turns to the trial, and cleans up.
+type measurement func(context.Context, trial) error
+
+func repeated(run measurement, settings topicSettings, rows ...row) workload {
+	return workload{run: run, settings: settings, rows: rows}
+}
+
+// oneShot returns a workload that uses up its topic in one turn.
+func oneShot(
+	measure func(context.Context, trial) ([]float64, error), settings topicSettings, rows ...row,
+) workload {
+	run := func(ctx context.Context, t trial) error {
+		t.quiesce()
+		values, err := measure(ctx, t)
+		if err == nil {
+			t.report(values)
+		}
+		return err
+	}
+	return workload{run: run, settings: settings, rows: rows, slow: true}
+}
 
 // topicSettings maps each broker implementation under test, such as Logbook or Apache Kafka, to the topic configs to
 // use with it. A workload skips implementations that have no entry.
@@ -43,39 +65,55 @@ func singleBrokerWorkloads() []workload {
 		return produce(1, 1, jsonValue, kgo.ProducerBatchCompression(codec))
 	}
 	return []workload{
-		{compressed(kgo.Lz4Compression()), syncedWithoutBare, throughputRows("1 producer of lz4-compressed JSON, with fsync")},
-		{compressed(kgo.ZstdCompression()), syncedWithoutBare, throughputRows("1 producer of zstd-compressed JSON, with fsync")},
-		{onePartition, synced, throughputRows("1 producer on 1 partition, with fsync")},
-		{onePartition, unsynced, throughputRows("1 producer on 1 partition, no fsync")},
-		{manyPartitions, synced, throughputRows("8 producers on 64 partitions, with fsync")},
-		{withPeakMemory(manyPartitions), unsynced, append(throughputRows("8 producers on 64 partitions, no fsync"),
-			costRow("↳ peak resident memory of the broker", "MB"))},
-		{consume(1), unsynced, throughputRows("1 consumer")},
-		{consume(8), unsynced, throughputRows("8 independent consumers of 1 partition")},
-		{consumeInGroup, unsyncedWithoutBare, throughputRows("a group of 10 consumers that commit every 500 records")},
-		{roundTrip, synced, []row{costRow("median produce latency, one record in flight, with fsync", "µs")}},
-		{latencyDuringCleanup, syncedWithoutBare, []row{
-			costRow("p99 produce latency, undisturbed, with fsync", "ms"),
+		repeated(onePartition, synced, throughputRows("1 producer on 1 partition, with fsync")...),
+		repeated(onePartition, unsynced, throughputRows("1 producer on 1 partition, no fsync")...),
+		repeated(manyPartitions, synced, throughputRows("8 producers on 64 partitions, with fsync")...),
+		repeated(withMemory(manyPartitions), unsynced, append(
+			throughputRows("8 producers on 64 partitions, no fsync"),
+			costRow("↳ resident memory of the broker", "MB"))...),
+		repeated(compressed(kgo.Lz4Compression()), syncedWithoutBare,
+			throughputRows("1 producer of lz4-compressed JSON, with fsync")...),
+		repeated(compressed(kgo.ZstdCompression()), syncedWithoutBare,
+			throughputRows("1 producer of zstd-compressed JSON, with fsync")...),
+		repeated(consume(1), unsynced, throughputRows("1 consumer")...),
+		repeated(consume(8), unsynced, throughputRows("8 independent consumers of 1 partition")...),
+		repeated(consumeInGroup, unsyncedWithoutBare,
+			throughputRows("a group of 10 consumers that commit every 500 records")...),
+		repeated(roundTrip, synced,
+			costRow("median produce latency, one record in flight, with fsync", "µs")),
+		repeated(undisturbedLatency(1), syncedWithoutBare,
+			costRow("p99 produce latency, undisturbed, with fsync", "ms")),
+		oneShot(latencyDuringCleanup, syncedWithoutBare,
 			costRow("p99 produce latency during retention, with fsync", "ms"),
 			costRow("p99 produce latency during compaction, with fsync", "ms"),
-			costRow("duration of that compaction", "s"),
-		}},
+			costRow("duration of that compaction", "s")),
 		// Topic creation runs last, because deleting its many files would disturb the other workloads.
-		{createPartitions, unsyncedWithoutBare, []row{costRow("create 1,000 partitions and write to each", "s")}},
+		oneShot(createPartitions, unsyncedWithoutBare,
+			costRow("create 1,000 partitions and write to each", "s")),
 	}
 }
 
 func remoteWorkloads() []workload {
-	return []workload{{consume(1), unsynced, throughputRows("1 consumer on another host")}}
+	return []workload{repeated(consume(1), unsynced, throughputRows("1 consumer on another host")...)}
 }
 
 func clusterWorkloads() []workload {
 	return []workload{
-		{produce(1, 1, randomValue), topicSettings{apache: minISR2, ours: minISR2}, throughputRows("1 producer, 3 replicas, defaults (only Logbook fsyncs)")},
-		{latencyDuringCatchUp, syncedWithoutBare, []row{
-			costRow("p99 produce latency, 2 replicas, undisturbed, with fsync", "ms"),
+		repeated(produce(1, 1, randomValue), topicSettings{apache: minISR2, ours: minISR2},
+			throughputRows("1 producer, 3 replicas, defaults (only Logbook fsyncs)")...),
+		repeated(undisturbedLatency(2), syncedWithoutBare,
+			costRow("p99 produce latency, 2 replicas, undisturbed, with fsync", "ms")),
+		oneShot(latencyDuringCatchUp, syncedWithoutBare,
 			costRow("p99 produce latency while a third replica catches up, with fsync", "ms"),
-			costRow("duration of that catch-up", "s"),
-		}},
+			costRow("duration of that catch-up", "s")),
+	}
+}
+
+func clientWorkloads() []workload {
+	return []workload{
+		repeated(joinAndRead(stream.MemberOptions{}), unsyncedWithoutBare,
+			row{name: "join a group and read, copying each record", unit: "MB/s"}),
+		repeated(joinAndRead(stream.MemberOptions{SharedBuffers: true}), unsyncedWithoutBare,
+			row{name: "join a group and read, with `SharedBuffers`", unit: "MB/s"}),
 	}
 }

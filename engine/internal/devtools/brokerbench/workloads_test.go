@@ -29,20 +29,26 @@ func TestWorkloads(t *testing.T) {
 	go newBareBroker(t.TempDir(), l).serve(l)
 	baseline := target{name: bare, product: bare, addresses: []string{l.Addr().String()}, pids: []int{os.Getpid()}}
 
-	for brokers, workloads := range map[int][]workload{1: singleBrokerWorkloads(), 3: clusterWorkloads()} {
+	start := func(brokers int) target {
 		p := &processes{dir: t.TempDir(), host: "127.0.0.1"}
-		defer p.stop()
+		t.Cleanup(p.stop)
 		require.NoError(t, p.startLogbook(t.Context(), ours, program, brokers))
-		b := bench{
-			targets: append(p.targets, baseline), workloads: workloads, rounds: 1,
-			load: load{duration: 10 * time.Millisecond, records: 10_000, quiesce: func() {}},
-		}
+		return p.targets[0]
+	}
+	single := start(1)
+	for _, b := range []bench{
+		{targets: []target{single, baseline}, workloads: singleBrokerWorkloads()},
+		{targets: clientTargets(single), workloads: clientWorkloads()},
+		{targets: []target{start(3)}, workloads: clusterWorkloads()},
+	} {
+		b.rounds, b.flush = 1, func() {}
+		b.load = load{duration: 10 * time.Millisecond, records: 5000, quiesce: func() {}}
 		require.NoError(t, b.run(t.Context()))
-		for _, w := range workloads {
+		for _, w := range b.workloads {
 			for _, r := range w.rows {
-				for product := range w.settings {
-					if product != apache {
-						assert.Positive(t, median(b.samples[cell{r.name, product}]), "%s, %s", r.name, product)
+				for _, target := range b.targets {
+					if _, supported := w.settings[target.product]; supported {
+						assert.Positive(t, median(b.samples[cell{r.name, target.name}]), "%s, %s", r.name, target.name)
 					}
 				}
 			}
