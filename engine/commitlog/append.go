@@ -37,7 +37,8 @@ type commitGroup struct {
 	base    int64         // offset of the first record; assigned when the group commit starts
 	done    chan struct{} // closed when the group commit has succeeded or failed
 	err     error
-	// alone means that the log writes the group without its Committer, because there is no fsync to share.
+	// alone means that the log writes the group without its Committer, because there is no fsync to
+	// share or the group starts with a large batch.
 	alone bool
 	// borrowed means that the caller owns the buffers, so they must not be recycled.
 	borrowed bool
@@ -54,6 +55,10 @@ type writeBuffer struct {
 // largeBatch is the size at which a batch gets its own write call. Smaller batches are coalesced, because copying them
 // is cheaper than a system call.
 const largeBatch = 32 << 10
+
+// minAloneBytes is the size at which a batch gets its own fsync. A shared round would leave the disk
+// idle while it copies every log's batches to the page cache, which costs more than it saves.
+const minAloneBytes = 256 << 10
 
 // addBatch adds b's bytes to the group, by copying them or by taking over the buffer.
 func (group *commitGroup) addBatch(b *Batch) {
@@ -145,7 +150,8 @@ func (l *Log) Begin(b *Batch) (Pending, error) {
 	}
 	p := Pending{log: l, group: group, before: group.records, records: b.records, timestamp: b.timestamp}
 	if group.appends == 0 {
-		group.alone = l.sync.background.unlimited.Load() && !endsTransaction(b.frames)
+		unsynced := l.sync.background.unlimited.Load() && !endsTransaction(b.frames)
+		group.alone = unsynced || len(b.buf) >= minAloneBytes
 	}
 	group.records += b.records
 	group.appends++

@@ -39,7 +39,8 @@
 //
 // Before a round, the committer lingers briefly for the writers of the previous one. [Log.AppendReplica] bypasses the
 // committer: it runs steps 2 to 5 for its own log, keeping the leader's offsets. So do appends that never wait for an
-// fsync (Unsynced.Records is NoLimit), which lets several logs copy to the page cache in parallel.
+// fsync (Unsynced.Records is NoLimit), and batches of 256 KiB or more. That lets several logs copy to the page cache in
+// parallel, and while the disk works for others.
 //
 // Step 3 uses the first method that applies:
 //

@@ -196,6 +196,35 @@ func TestLargeBatchesDoNotLinger(t *testing.T) {
 	})
 }
 
+// A large batch does not wait for another log's round, and is durable when it is acknowledged.
+func TestLargeBatchHasItsOwnFsync(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const fsync = 4 * time.Millisecond
+		disk, shared := vfs.NewMem(), commitlog.NewCommitter()
+		small := open(t, "small", commitlog.Options{FS: disk, Committer: shared})
+		large := open(t, "large", commitlog.Options{FS: disk, Committer: shared})
+		disk.After = func(op vfs.Op) {
+			if op.Kind == vfs.OpSync {
+				time.Sleep(fsync)
+			}
+		}
+
+		var running sync.WaitGroup
+		running.Go(func() {
+			_, err := small.Append(record.Record{Value: value(0)})
+			assert.NoError(t, err)
+		})
+		synctest.Wait()
+		began := time.Now()
+		_, err := large.Append(record.Record{Value: make([]byte, 300_000)})
+		require.NoError(t, err)
+
+		assert.Equal(t, fsync, time.Since(began))
+		running.Wait()
+		disk.After = nil
+	})
+}
+
 func TestLogsShareACommitter(t *testing.T) {
 	c := commitlog.NewCommitter()
 	var wg sync.WaitGroup
