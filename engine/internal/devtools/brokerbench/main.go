@@ -17,6 +17,7 @@ import (
 	"os/signal"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"slices"
 	"syscall"
 	"time"
@@ -72,6 +73,12 @@ func run() error {
 	})
 	if len(b.workloads) == 0 {
 		return fmt.Errorf("-only %q matches no workload; the names are in docs/benchmarks.md", &only)
+	}
+
+	if *section != "client" {
+		// Otherwise the client collects its small heap after every few fetches, which takes so much
+		// of the machine that it hides the differences between the brokers.
+		defer runtime.KeepAlive(make([]byte, 64<<20))
 	}
 
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)

@@ -46,6 +46,7 @@ var (
 	fsyncEachBatch = map[string]string{"flush.messages": "1"}
 	kafkaDefaults  = map[string]string{"flush.messages": "9223372036854775807", "segment.bytes": "1073741824"}
 	minISR2        = map[string]string{"min.insync.replicas": "2"}
+	syncedMinISR2  = map[string]string{"min.insync.replicas": "2", "flush.messages": "1"}
 
 	synced              = topicSettings{bare: fsyncEachBatch, apache: fsyncEachBatch, ours: nil}
 	unsynced            = topicSettings{bare: nil, apache: nil, ours: kafkaDefaults}
@@ -101,6 +102,8 @@ func clusterWorkloads() []workload {
 	return []workload{
 		repeated(produce(1, 1, randomValue), topicSettings{apache: minISR2, ours: minISR2},
 			throughputRows("1 producer, 3 replicas, defaults (only Logbook fsyncs)")...),
+		repeated(produce(1, 1, randomValue), topicSettings{apache: syncedMinISR2, ours: minISR2},
+			throughputRows("1 producer, 3 replicas, with fsync")...),
 		repeated(undisturbedLatency(2), syncedWithoutBare,
 			costRow("p99 produce latency, 2 replicas, undisturbed, with fsync", "ms")),
 		oneShot(latencyDuringCatchUp, syncedWithoutBare,
