@@ -43,6 +43,6 @@ func TestMedianIntervalCoversTheTrueMedian(t *testing.T) {
 			}
 		}
 
-		assert.InDelta(t, 0.965, covered/experiments, 0.015, name)
+		assert.InDelta(t, 0.961, covered/experiments, 0.015, name)
 	}
 }

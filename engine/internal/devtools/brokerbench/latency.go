@@ -41,7 +41,7 @@ func undisturbedLatency(replicas int) measurement {
 }
 
 // window returns the length of a turn that measures a p99. By default it has 1,000 requests.
-func (l load) window() time.Duration { return l.duration * 5 / 2 }
+func (l load) window() time.Duration { return l.duration * 10 / 3 }
 
 // withProber repeats measure with a producer for a new partition.
 func (t trial) withProber(
@@ -182,7 +182,7 @@ func latencyDuringCleanup(ctx context.Context, t trial) (result []float64, err e
 			}
 			return waitUntil(ctx, "retention to delete the old segments", func() (bool, error) {
 				offsets, err := admin.ListStartOffsets(ctx, topic)
-				return offsets[topic][0].Offset >= int64(expiring-perSegment/2), err
+				return offsets[topic][0].Offset >= int64(expiring-perSegment), err
 			})
 		}
 		compaction := func() error {

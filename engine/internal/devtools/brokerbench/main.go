@@ -48,17 +48,17 @@ func run() error {
 	flag.TextVar(&only, "only", regexp.MustCompile(""), "run only the workloads with a row that matches this regular expression")
 	section := flag.String("section", "one", "the table to measure: one or three (brokers), client (stream.Member on Apache Kafka), "+
 		"or remote (a consumer in a second network namespace; run brokerbench under unshare(1))")
-	flag.IntVar(&b.rounds, "rounds", defaultRounds, "number of rounds; slow workloads get three fifths of them, and an interval needs six")
-	flag.DurationVar(&b.load.duration, "duration", 400*time.Millisecond, "length of a turn that measures throughput")
-	flag.DurationVar(&b.warmup, "warmup", 2*time.Second, "minimum warm-up of Apache Kafka for each workload; the first gets three times that per broker")
+	flag.IntVar(&b.rounds, "rounds", defaultRounds, "number of rounds; slow workloads get three quarters of them, and an interval needs six")
+	flag.DurationVar(&b.load.duration, "duration", 300*time.Millisecond, "length of a turn that measures throughput")
+	flag.DurationVar(&b.warmup, "warmup", 3*time.Second, "minimum warm-up of Apache Kafka for each workload; the first gets five times that, or nine in a cluster")
 	flag.IntVar(&b.load.records, "records", 250_000, "number of records in a consumed topic; the other data sizes scale with it")
 	dir := flag.String("dir", "", "parent of the data directories; should not be on tmpfs")
 	flag.Parse()
 	if *logbook == "" {
 		return errors.New("-logbook is missing; set it to the path of the logbook binary")
 	}
-	if b.rounds < 1 || b.load.duration <= 0 || b.load.records < 1000 {
-		return fmt.Errorf("-rounds %d, -duration %v or -records %d is too small; the minimums are 1, 1ns and 1000",
+	if b.rounds < 1 || b.load.duration <= 0 || b.load.records < 5000 { // a segment must hold a batch
+		return fmt.Errorf("-rounds %d, -duration %v or -records %d is too small; the minimums are 1, 1ns and 5000",
 			b.rounds, b.load.duration, b.load.records)
 	}
 	workloads := map[string][]workload{

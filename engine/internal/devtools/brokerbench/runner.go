@@ -10,6 +10,8 @@ import (
 	"os"
 	"slices"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 // The products under test.
@@ -24,8 +26,9 @@ type target struct {
 	name      string // column heading in the result table
 	product   string
 	addresses []string
-	pids      []int    // the brokers' process IDs
-	dial      dialFunc // nil for an ordinary connection
+	pids      []int     // the brokers' process IDs
+	dial      dialFunc  // nil for an ordinary connection
+	options   []kgo.Opt // for every client
 }
 
 type dialFunc = func(ctx context.Context, network, address string) (net.Conn, error)
@@ -84,16 +87,16 @@ type bench struct {
 // cell identifies one figure in the result table.
 type cell struct{ row, target string }
 
-const defaultRounds = 15
+const defaultRounds = 12
 
 // roundsPerSet is the number of rounds that share their topics and clients. New ones keep the disk
 // from filling, and a lucky file layout from deciding a ratio.
-const roundsPerSet = 5
+const roundsPerSet = 6
 
 // run measures each workload in rounds, in which each target has one short turn.
 func (b *bench) run(ctx context.Context) error {
 	b.samples = map[cell][]float64{}
-	warmup := b.warmup * time.Duration(3*len(b.targets[0].addresses)) // the JVMs are still cold
+	warmup := b.warmup * time.Duration(3+2*len(b.targets[0].addresses)) // the JVMs are still cold
 	for _, w := range b.workloads {
 		start := time.Now()
 		if err := b.runWorkload(ctx, w, warmup); err != nil {
@@ -112,20 +115,35 @@ func (b *bench) runWorkload(ctx context.Context, w workload, warmup time.Duratio
 	})
 	rounds, perSet := b.rounds, roundsPerSet
 	if w.slow {
-		rounds, perSet = (3*b.rounds+4)/5, 1
+		rounds, perSet = (3*b.rounds+3)/4, 1
 	}
 
-	// Apache Kafka's JIT compiler needs to see a workload first.
 	if i := slices.IndexFunc(targets, func(t target) bool { return t.product == apache }); i >= 0 {
-		for start := time.Now(); time.Since(start) < warmup; {
-			if err := b.runSet(ctx, w, targets[i:i+1], perSet, map[cell][]float64{}); err != nil {
-				return err
-			}
+		if err := b.warmUp(ctx, w, targets[i], perSet, warmup); err != nil {
+			return err
 		}
 	}
 
 	for ; rounds > 0; rounds -= perSet {
 		if err := b.runSet(ctx, w, targets, min(rounds, perSet), b.samples); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// warmUp runs a workload on Apache Kafka for at least d. Its JIT compiler waits for thousands of
+// calls of a method, which small batches reach many times sooner.
+func (b *bench) warmUp(ctx context.Context, w workload, kafka target, rounds int, d time.Duration) error {
+	small := *b
+	if !w.slow {
+		small.load.records /= 8
+		kafka.options = []kgo.Opt{kgo.ProducerBatchMaxBytes(32 << 10), kgo.MaxBufferedRecords(1000),
+			kgo.FetchMaxPartitionBytes(32 << 10)}
+	}
+
+	for start := time.Now(); time.Since(start) < d; {
+		if err := small.runSet(ctx, w, []target{kafka}, rounds, map[cell][]float64{}); err != nil {
 			return err
 		}
 	}

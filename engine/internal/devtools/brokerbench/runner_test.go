@@ -47,7 +47,7 @@ func TestSamplesOfARoundAreAdjacentTurns(t *testing.T) {
 			gaps[first[i]-second[i]] = true
 		}
 		assert.Equal(t, map[float64]bool{-1: true, 1: true}, gaps)
-		assert.Equal(t, map[string]int{ours: 9, apache: 10}, setups)
+		assert.Equal(t, map[string]int{ours: 7, apache: 8}, setups)
 		assert.Zero(t, open)
 	})
 }

@@ -46,6 +46,7 @@ func (t trial) repeatThroughput(clients int, runClient clientFunc) error {
 // produce measures the maximum produce throughput of a topic that is replicated to all brokers.
 func produce(producers, partitions int, newValue func(*rand.Rand) []byte, options ...kgo.Opt) measurement {
 	values := generateValues(newValue)
+	options = append(options, kgo.MaxBufferedBytes(32<<20)) // as in Kafka's Java producer
 	return func(ctx context.Context, t trial) error {
 		return t.withTopic(ctx, partitions, len(t.addresses), func(_ *kadm.Client, topic string) (err error) {
 			clients := make([]*kgo.Client, producers)

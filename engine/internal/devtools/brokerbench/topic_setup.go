@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"time"
 
@@ -42,10 +43,10 @@ func generateValues(one func(*rand.Rand) []byte) [][]byte {
 }
 
 func (t target) connect(options ...kgo.Opt) (*kgo.Client, error) {
-	return kgo.NewClient(append([]kgo.Opt{
+	return kgo.NewClient(slices.Concat([]kgo.Opt{
 		kgo.SeedBrokers(t.addresses...), kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.MetadataMinAge(50 * time.Millisecond), kgo.Dialer(t.dial),
 		kgo.UnknownTopicRetries(600), // a broker can take seconds to open the partitions of a new topic
-	}, options...)...)
+	}, t.options, options)...)
 }
 
 // withTopic creates a topic, calls fn, and deletes the topic.
@@ -80,7 +81,8 @@ func setTopicConfig(ctx context.Context, admin *kadm.Client, topic, name string,
 // not depend on the speed of the broker being benchmarked.
 func (t target) fill(ctx context.Context, topic string, n int, newRecord func(i int) *kgo.Record) error {
 	const flushEvery = 9000
-	c, err := t.connect(kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ManualFlushing())
+	c, err := t.connect(kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ManualFlushing(),
+		kgo.MaxBufferedRecords(flushEvery))
 	if err != nil {
 		return err
 	}
