@@ -151,6 +151,7 @@ test-kernel: tools ## every notebook against its stored outputs, also in stock G
 	$(GO) run ./tutorials/weave -check -run -stock
 	$(GO) run ./tutorials/weave -paste
 	"$(BUILD)/venv/bin/python" -m unittest discover -s notebooks/kernel -p '*_test.py'
+	"$(BUILD)/venv/bin/python" -m unittest discover -s tools -p '*_test.py'
 
 test-newest: need-go ## make test and test-kernel with the newest release of Go
 	version=$$(go list -m -f '{{.Version}}' go@latest) && export GOTOOLCHAIN="go$$version" && \
@@ -275,7 +276,7 @@ book: playground ## build the lessons and the manual as a website and an EPUB, i
 	@tools/venv "$(BUILD)/book/venv" tutorials/book/requirements.txt --quiet
 	$(GO) run ./tutorials/book -sphinx "$(BUILD)/book/venv/bin/sphinx-build" -playground playground.html -o "$(BUILD)/book"
 
-bench: tools ## benchmark against Apache Kafka and stock GoNB, and update docs/benchmarks.md (an hour)
+bench: tools ## benchmark against Apache Kafka and stock GoNB, and update docs/benchmarks.md (25 minutes)
 	@tools/bench docs/benchmarks.md
 
 # For example: make compare BASE=main PKG=./engine/record BENCH=Parse
