@@ -38,7 +38,7 @@ func openReadOnly(config service.Config, cause error) (*service.Service, error) 
 		return nil, fmt.Errorf("%s is in use or was not closed cleanly: %w", config.Data, cause)
 	}
 
-	config.Log.FS = vfs.NewAside(fsys)
+	config.Log.FS = vfs.NewOverlay(fsys)
 	return service.Open(config)
 }
 

@@ -68,7 +68,7 @@ type Client struct {
 	topics     map[string]cachedTopic
 	coords     map[string]string
 	epochs     map[wire.TopicPartition]int32 // highest leader epoch seen
-	roundRobin topic.Turns
+	roundRobin topic.RoundRobinCounters
 
 	lookups   singleflight
 	sequences sequencePool

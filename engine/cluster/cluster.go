@@ -61,7 +61,7 @@ type Cluster struct {
 	opt        Options
 	controller *controller.Ledger
 	network    *network
-	turns      topic.Turns
+	turns      topic.RoundRobinCounters
 	queue      []func() // background tasks that have not run yet; used only if Options.Sequential is set
 
 	mu     sync.Mutex  // serializes Start, Stop, Close and CreateTopic

@@ -100,7 +100,7 @@ func (w *testCluster) values(id int) []string {
 	n, err := w.Node(replica.BrokerID(id))
 	require.NoError(w.t, err)
 	out := []string{}
-	for r, err := range n.Own(flights0) {
+	for r, err := range n.LocalRecords(flights0) {
 		require.NoError(w.t, err)
 		out = append(out, string(r.Value))
 	}

@@ -39,7 +39,7 @@ func Example() {
 		broker, err := c.Node(id)
 		check(err)
 		var values []string
-		for r, err := range broker.Own(p) {
+		for r, err := range broker.LocalRecords(p) {
 			check(err)
 			values = append(values, string(r.Value))
 		}

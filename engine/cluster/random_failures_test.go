@@ -310,7 +310,7 @@ func (h *history) check() error {
 // checkAcknowledged verifies that an in-sync replica has every acknowledged record at its offset.
 func (h *history) checkAcknowledged(id replica.BrokerID, n *node.Node) error {
 	held := map[int64]string{}
-	for r, err := range n.Own(flights0) {
+	for r, err := range n.LocalRecords(flights0) {
 		if err != nil {
 			return fmt.Errorf("broker %d: %w", id, err)
 		}

@@ -59,7 +59,7 @@ func appendOverwrites(t *testing.T, l *commitlog.Log, n int) {
 }
 
 func compactRipe(t *testing.T, l *commitlog.Log) commitlog.Compacted {
-	done, err := l.CompactRipe(time.Hour, 0, l.EndOffset())
+	done, err := l.CompactEligible(time.Hour, 0, l.EndOffset())
 	require.NoError(t, err)
 	return done
 }
@@ -145,7 +145,7 @@ func TestInterruptedCompactionResumes(t *testing.T) {
 		}
 	}
 	compact := func(l *commitlog.Log) []int64 {
-		_, err := l.CompactRipe(0, 0, l.EndOffset())
+		_, err := l.CompactEligible(0, 0, l.EndOffset())
 		require.NoError(t, err)
 		return offsets(t, l)
 	}
@@ -199,7 +199,7 @@ func TestAbortedTransactionIsForgottenWithItsMarker(t *testing.T) {
 	appendMarker(t, l, 1, false)
 	appendOverwrites(t, l, 6)
 	for _, want := range []int{1, 0} {
-		_, err := l.CompactRipe(0, 0, l.EndOffset())
+		_, err := l.CompactEligible(0, 0, l.EndOffset())
 		require.NoError(t, err)
 		aborted, err := l.Aborted(0, l.EndOffset())
 		require.NoError(t, err)
@@ -240,7 +240,7 @@ func TestEmptyBatchesKeepTransactionsWellFormed(t *testing.T) {
 				_, err := l.Append(keyed(fmt.Sprint(random.IntN(20)), "v"))
 				require.NoError(t, err)
 			}
-			_, err := l.CompactRipe(0, 0, l.EndOffset())
+			_, err := l.CompactEligible(0, 0, l.EndOffset())
 			require.NoError(t, err)
 			checkTransactionFlags(t, l)
 		}
@@ -330,7 +330,7 @@ func BenchmarkAppendDuringCompaction(b *testing.B) {
 				var done atomic.Bool
 				go func() {
 					defer done.Store(true)
-					c, err := l.CompactRipe(time.Hour, 0, l.EndOffset())
+					c, err := l.CompactEligible(time.Hour, 0, l.EndOffset())
 					assert.NoError(b, err)
 					assert.Equal(b, keys/10, c.Removed)
 				}()

@@ -129,7 +129,7 @@ func TestCompactionReturnsToAnOpenTransaction(t *testing.T) {
 	compact := func() {
 		_, err := l.Roll(0)
 		require.NoError(t, err)
-		_, err = l.CompactRipe(time.Hour, 0, l.EndOffset())
+		_, err = l.CompactEligible(time.Hour, 0, l.EndOffset())
 		require.NoError(t, err)
 	}
 	_, err := l.Append(keyed("k", "old"))

@@ -47,7 +47,7 @@ func TestTombstoneRetentionIgnoresRecordTimestamp(t *testing.T) {
 		if hour < 4 {
 			fill()
 		}
-		_, err := l.CompactRipe(stays, 0, l.EndOffset())
+		_, err := l.CompactEligible(stays, 0, l.EndOffset())
 		require.NoError(t, err)
 		require.True(t, tombstone(), "after %d hours", hour)
 		now = now.Add(time.Hour)
@@ -57,7 +57,7 @@ func TestTombstoneRetentionIgnoresRecordTimestamp(t *testing.T) {
 		}
 	}
 	now = now.Add(time.Hour)
-	_, err := l.CompactRipe(stays, 0, l.EndOffset())
+	_, err := l.CompactEligible(stays, 0, l.EndOffset())
 	require.NoError(t, err)
 	assert.False(t, tombstone())
 }
@@ -145,7 +145,7 @@ func TestTombstoneExpiresAfterClockCorrection(t *testing.T) {
 			_, err := l.Append(record.Record{Key: fmt.Append(nil, i), Value: make([]byte, 250)})
 			require.NoError(t, err)
 		}
-		_, err := l.CompactRipe(24*time.Hour, 0, l.EndOffset())
+		_, err := l.CompactEligible(24*time.Hour, 0, l.EndOffset())
 		require.NoError(t, err)
 		for r, err := range l.Records(0) {
 			require.NoError(t, err)

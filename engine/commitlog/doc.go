@@ -17,10 +17,10 @@
 //	mark                            the sync mark: how far the log is known to be durable
 //	cleaned                         compaction progress
 //	lock                            excludes other processes; see Options.Guard
-//	cut-*.frames                    backups of truncated records; see Log.KeepAside
+//	cut-*.frames                    backups of truncated records; see Log.BackUpFrom
 //	cut-*.torn                      copies of the torn tails that recovery truncated
 //	lost-records                    marks a log in which a repair gave up records; see Repair
-//	*.damaged                       quarantined files; see Repair and PutAside
+//	*.damaged                       quarantined files; see Repair and QuarantineDir
 //
 // Indexes and producer snapshots are caches. If one is missing, stale or corrupt, it is rebuilt from the segments.
 //

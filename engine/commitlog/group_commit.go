@@ -30,9 +30,11 @@ type Committer struct {
 // take.
 func NewCommitter() *Committer { return &Committer{} }
 
-// NewPatientCommitter returns a Committer with an fsync timeout, for the logs of one disk. If an fsync takes longer
+// NewCommitterWithTimeout returns a Committer with an fsync timeout, for the logs of one disk. If an fsync takes longer
 // than timeout, the next group commit starts without that log, which rejoins when its fsync returns.
-func NewPatientCommitter(timeout time.Duration) *Committer { return &Committer{syncTimeout: timeout} }
+func NewCommitterWithTimeout(timeout time.Duration) *Committer {
+	return &Committer{syncTimeout: timeout}
+}
 
 // enqueue adds l to the next group commit after an append of the given size. The caller must then call c.commit, which
 // starts the group commit if none is running.

@@ -60,15 +60,15 @@ func (l *Log) acquireLock(names []string) error {
 		return errors.Join(err, own.Close())
 	}
 	l.lock = lockPair{own, guard}
-	return l.replayJournal(named)
+	return l.replayRaftLog(named)
 }
 
 // journalDir returns the broker's data directory, given the guard's path relative to the log.
 func (l *Log) journalDir(guard string) string { return filepath.Join(l.dir, filepath.Dir(guard), "..") }
 
-// replayJournal restores the appends that a crash left only in the journal, a write-ahead log that a broker's
+// replayRaftLog restores the appends that a crash left only in the journal, a write-ahead log that a broker's
 // partitions share.
-func (l *Log) replayJournal(guard string) error {
+func (l *Log) replayRaftLog(guard string) error {
 	if err := vfs.ReplayDamagedJournal(l.fs, l.journalDir(guard), JournalDamaged(l.fs, l.opt.Logger)); err != nil {
 		return fmt.Errorf("commitlog: replaying the broker's write-ahead journal: %w", err)
 	}

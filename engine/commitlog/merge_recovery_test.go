@@ -92,7 +92,7 @@ func newMergeCheck(t *testing.T, scenario func(*testing.T) *clockedLog) *mergeCh
 
 // compactAll compacts, and removes tombstones at once.
 func (l *clockedLog) compactAll() commitlog.Compacted {
-	done, err := l.CompactRipe(0, 0, l.EndOffset())
+	done, err := l.CompactEligible(0, 0, l.EndOffset())
 	require.NoError(l.t, err)
 	return done
 }
@@ -170,7 +170,7 @@ func (c *mergeCheck) checkDisk(t *testing.T, disk *vfs.Mem, what string) (remove
 		}
 	}
 
-	_, err = l.CompactRipe(0, 0, l.EndOffset())
+	_, err = l.CompactEligible(0, 0, l.EndOffset())
 	require.NoError(t, err, what)
 	c.checkLog(t, l, what+", and another compaction")
 	return removed
@@ -296,7 +296,7 @@ func TestEveryFailingOperationOfAMerge(t *testing.T) {
 				l := scenario(t)
 				failAt := l.disk.Ops() + n
 				l.disk.Inject(vfs.FailNth(failAt, syscall.EIO))
-				_, err := l.CompactRipe(0, 0, l.EndOffset())
+				_, err := l.CompactEligible(0, 0, l.EndOffset())
 				reached = l.disk.Ops() >= failAt
 				l.disk.Inject(nil)
 

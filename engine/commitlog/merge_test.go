@@ -51,7 +51,7 @@ func (l *clockedLog) addDistinct(n int) {
 
 // compact compacts as a broker does, and keeps tombstones for an hour.
 func (l *clockedLog) compact() commitlog.Compacted {
-	done, err := l.CompactRipe(time.Hour, 0, l.EndOffset())
+	done, err := l.CompactEligible(time.Hour, 0, l.EndOffset())
 	require.NoError(l.t, err)
 	return done
 }
@@ -139,7 +139,7 @@ func TestMergeLimits(t *testing.T) {
 	t.Run("segments that are not ripe", func(t *testing.T) {
 		l := openClocked(t, commitlog.Options{})
 		l.addDistinct(5)
-		_, err := l.CompactRipe(time.Hour, 0, 3)
+		_, err := l.CompactEligible(time.Hour, 0, 3)
 		require.NoError(t, err)
 		want := []string{segmentFile(0), segmentFile(3), segmentFile(4), segmentFile(5)}
 		assert.Equal(t, want, segmentFiles(l.disk))
@@ -469,7 +469,7 @@ func TestMergeRefusesCorruptSegment(t *testing.T) {
 			l.disk.Edit(segmentFile(1), corrupt)
 
 			l.SetMergeSpan(0)
-			_, err := l.CompactRipe(time.Hour, 0, l.EndOffset())
+			_, err := l.CompactEligible(time.Hour, 0, l.EndOffset())
 			require.ErrorAs(t, err, new(*commitlog.CorruptionError))
 			assert.Equal(t, before, l.disk.Files("log"))
 		})

@@ -11,9 +11,9 @@ import (
 	"logbook/engine/vfs"
 )
 
-// PutAside quarantines a closed log by renaming each file to NAME.damaged, so that the directory opens as a new log.
+// QuarantineDir quarantines a closed log by renaming each file to NAME.damaged, so that the directory opens as a new log.
 // Use it before copying a corrupt replica from its leader again. It is safe to repeat after an interruption.
-func PutAside(fsys vfs.FS, dir string) error {
+func QuarantineDir(fsys vfs.FS, dir string) error {
 	fsys = orOS(fsys)
 	names, err := fsys.ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -51,8 +51,8 @@ func PutAside(fsys vfs.FS, dir string) error {
 	return fsys.SyncDir(dir)
 }
 
-// Quarantine durably copies the whole log to the names that [PutAside] would give its files. Unlike
-// [Log.KeepAside], it has no size limit, and the log never deletes the copy. It blocks appends while
+// Quarantine durably copies the whole log to the names that [QuarantineDir] would give its files. Unlike
+// [Log.BackUpFrom], it has no size limit, and the log never deletes the copy. It blocks appends while
 // it runs, and removes a copy that it could not finish.
 //
 // Errors: ErrClosed, *PoisonedError, and I/O errors.

@@ -12,7 +12,7 @@ import (
 )
 
 // A broker replaces a corrupt log, but never a directory that may be another program's.
-func TestInterruptedPutAsideLeavesALog(t *testing.T) {
+func TestInterruptedQuarantineLeavesALog(t *testing.T) {
 	mem := vfs.NewMem()
 	l, err := commitlog.Open("log", commitlog.Options{FS: mem})
 	require.NoError(t, err)
@@ -27,7 +27,7 @@ func TestInterruptedPutAsideLeavesALog(t *testing.T) {
 			crashes = append(crashes, c.FS)
 		}
 	}
-	require.NoError(t, commitlog.PutAside(mem, "log"))
+	require.NoError(t, commitlog.QuarantineDir(mem, "log"))
 	require.NotEmpty(t, crashes)
 
 	for _, fsys := range crashes {
@@ -39,7 +39,7 @@ func TestInterruptedPutAsideLeavesALog(t *testing.T) {
 			require.ErrorAs(t, err, new(*commitlog.CorruptionError), "%v", files)
 		}
 
-		require.NoError(t, commitlog.PutAside(fsys, "log"))
+		require.NoError(t, commitlog.QuarantineDir(fsys, "log"))
 		l, err = commitlog.Open("log", commitlog.Options{FS: fsys})
 		require.NoError(t, err, "%v", files)
 		require.Zero(t, l.EndOffset())

@@ -58,7 +58,7 @@ func TestWasRepaired(t *testing.T) {
 
 	m := logToBreak(t, record.V2, true)
 	assert.False(t, wasRepaired(m))
-	require.NoError(t, commitlog.PutAside(m, "log"))
+	require.NoError(t, commitlog.QuarantineDir(m, "log"))
 	assert.False(t, wasRepaired(m))
 
 	m = logToBreak(t, record.V2, true)

@@ -32,7 +32,7 @@ func TestRepairGapIsNotTakenForPurge(t *testing.T) {
 				_, err = l.Roll(time.Nanosecond)
 				require.NoError(t, err)
 				for range 2 { // a tombstone survives its first compaction
-					_, err = l.CompactRipe(time.Nanosecond, 0, l.EndOffset())
+					_, err = l.CompactEligible(time.Nanosecond, 0, l.EndOffset())
 					require.NoError(t, err)
 				}
 				require.Len(t, readValues(t, l), 5)

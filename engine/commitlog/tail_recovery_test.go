@@ -84,7 +84,7 @@ func TestAKilledLogWithoutSyncsOrChecksums(t *testing.T) {
 func TestEveryTornTailIsKept(t *testing.T) {
 	tail := batchOfSize(1, 300)[:100]
 	m := withTail(t, batchOfSize(0, 300), tail)
-	_, err := open(t, "log", commitlog.Options{FS: m}).KeepAside(0)
+	_, err := open(t, "log", commitlog.Options{FS: m}).BackUpFrom(0)
 	require.NoError(t, err)
 
 	for i := range int64(10) {

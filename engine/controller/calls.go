@@ -62,13 +62,13 @@ func (c *Calls) Expire(now time.Time) {
 func (c *Calls) Next() time.Time {
 	var next time.Time
 	for _, w := range c.waiting {
-		next = Sooner(next, w.deadline)
+		next = Earlier(next, w.deadline)
 	}
 	return next
 }
 
-// Sooner returns the earlier of two times, treating the zero time as never.
-func Sooner(a, b time.Time) time.Time {
+// Earlier returns the earlier of two times, treating the zero time as never.
+func Earlier(a, b time.Time) time.Time {
 	if a.IsZero() || !b.IsZero() && b.Before(a) {
 		return b
 	}

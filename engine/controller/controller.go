@@ -113,10 +113,10 @@ type (
 	// when done. At most one write is in flight.
 	Persist struct {
 		Records []metadata.Record
-		// Journal holds records that the controller has already encoded, such as Raft state. It is an alternative to the
+		// RaftLog holds records that the controller has already encoded, such as Raft state. It is an alternative to the
 		// Records field.
-		Journal []record.Record
-		// Whole is true if the encoded records (Journal) replace the whole metadata log instead of being appended to it.
+		RaftLog []record.Record
+		// Whole is true if the encoded records (RaftLog) replace the whole metadata log instead of being appended to it.
 		Whole bool
 	}
 	// Decide tells the local replica of a partition which leader and ISR the controller has decided on, like Kafka's
@@ -150,19 +150,19 @@ type (
 		Partitions []int
 		Moved      bool // true if the partitions were reassigned to other brokers, false if the topic was deleted
 	}
-	// Remake asks the broker to give a replica an empty log, which then replicates from the leader. Any old files are
+	// ReplaceReplica asks the broker to give a replica an empty log, which then replicates from the leader. Any old files are
 	// moved aside. The controller requests this for a replica that is corrupt, missing or newly added by a reassignment,
 	// and only if the leader has all committed records. The broker keeps its files unless that leader answers.
-	Remake struct {
+	ReplaceReplica struct {
 		Partition  Partition
 		Assignment replica.Assignment
 	}
 	// Lease lets the broker act as a partition leader until the given time. After that, the controller may elect other
 	// leaders. A broker that has never received a Lease may lead indefinitely.
 	Lease struct{ Until time.Time }
-	// Silent tells the local broker that a peer has stopped responding. The broker can then fail its requests to that
+	// PeerUnreachable tells the local broker that a peer has stopped responding. The broker can then fail its requests to that
 	// peer without waiting for a timeout.
-	Silent struct {
+	PeerUnreachable struct {
 		Peer replica.BrokerID
 		Why  string
 	}
@@ -176,17 +176,17 @@ type (
 	Warn struct{ Text string }
 )
 
-func (Send) effect()           {}
-func (Persist) effect()        {}
-func (Decide) effect()         {}
-func (Reject) effect()         {}
-func (MakeReplicas) effect()   {}
-func (RemoveReplicas) effect() {}
-func (Remake) effect()         {}
-func (Lease) effect()          {}
-func (Silent) effect()         {}
-func (Done) effect()           {}
-func (Warn) effect()           {}
+func (Send) effect()            {}
+func (Persist) effect()         {}
+func (Decide) effect()          {}
+func (Reject) effect()          {}
+func (MakeReplicas) effect()    {}
+func (RemoveReplicas) effect()  {}
+func (ReplaceReplica) effect()  {}
+func (Lease) effect()           {}
+func (PeerUnreachable) effect() {}
+func (Done) effect()            {}
+func (Warn) effect()            {}
 
 // FailoverResult is the outcome of a failover.
 type FailoverResult struct {
@@ -212,8 +212,8 @@ type Prober interface {
 	FrameDigests(ctx context.Context, p Partition, id replica.BrokerID, from int64, n int) ([]commitlog.FrameDigest, error)
 }
 
-// Quorate is implemented by controllers that use a Raft quorum.
-type Quorate interface {
+// QuorumReporter is implemented by controllers that use a Raft quorum.
+type QuorumReporter interface {
 	Quorum() QuorumStatus
 	// Problem returns why this broker has stopped voting and leading, or "" if it is healthy.
 	Problem() string

@@ -22,20 +22,20 @@ type FirstAliveConfig struct {
 	FailAfter      int           // missed heartbeats after which a broker is considered dead; default 3
 	RequestTimeout time.Duration // how long a topic change waits to reach the other brokers
 
-	// Standing reports how up to date the local replica of a partition is: its last leader epoch and log end offset. ok
+	// LogPosition reports how up to date the local replica of a partition is: its last leader epoch and log end offset. ok
 	// is false if the log is missing or unusable.
-	Standing func(Partition) (s Standing, ok bool)
+	LogPosition func(Partition) (s LogPosition, ok bool)
 }
 
 // FirstAlive is a controller without consensus or a central node. Brokers announce in their heartbeats
 // which partitions they lead, and each broker works out every partition's leader for itself. The election rules are
-// documented on the [Reckoning] type. Any broker can create a topic, and announces it in its next heartbeat.
+// documented on the [FirstAliveElection] type. Any broker can create a topic, and announces it in its next heartbeat.
 type FirstAlive struct {
 	cfg      FirstAliveConfig
 	image    *metadata.Image
 	now      time.Time
 	out      []Effect
-	election *Reckoning
+	election *FirstAliveElection
 	health   Health
 
 	state       State // the state that this broker announces to its peers
@@ -65,7 +65,7 @@ type topicUpdate struct {
 // NewFirstAlive returns the controller for one broker, starting from the stored metadata image. It
 // returns a *BrokerError if the list of brokers is invalid.
 func NewFirstAlive(cfg FirstAliveConfig, image *metadata.Image) (*FirstAlive, error) {
-	mind, err := NewReckoning(cfg.ID, cfg.Brokers, ReckoningOptions{FailAfter: cfg.FailAfter})
+	mind, err := NewFirstAliveElection(cfg.ID, cfg.Brokers, FirstAliveElectionOptions{FailAfter: cfg.FailAfter})
 	if err != nil {
 		return nil, err
 	}
@@ -106,7 +106,7 @@ func (c *FirstAlive) takeEffects() []Effect {
 				c.emit(d)
 			}
 		}
-		c.image = c.image.Reckoned(func(yield func(Partition, replica.Assignment) bool) {
+		c.image = c.image.WithAssignments(func(yield func(Partition, replica.Assignment) bool) {
 			for _, d := range changes {
 				if !yield(d.Partition, d.Assignment) {
 					return
@@ -138,21 +138,21 @@ func (c *FirstAlive) Start(now time.Time) []Effect {
 func (c *FirstAlive) trackTopic(t *metadata.Topic) {
 	epochs := map[int]int32{}
 	for i := range t.Partitions {
-		if s, ok := c.cfg.Standing(Partition{Topic: t.Name, ID: i}); ok {
+		if s, ok := c.cfg.LogPosition(Partition{Topic: t.Name, ID: i}); ok {
 			epochs[i] = max(0, s.LastEpoch)
 		}
 	}
-	c.election.Stands(c.cfg.ID, c.logPositions())
+	c.election.SetLogPositions(c.cfg.ID, c.logPositions())
 	c.election.AddTopic(t.Name, len(t.Partitions), t.Replication, epochs)
 }
 
 // logPositions returns the last leader epoch, log end offset and health of every local replica.
-func (c *FirstAlive) logPositions() []Standing {
-	var out []Standing
+func (c *FirstAlive) logPositions() []LogPosition {
+	var out []LogPosition
 	for _, p := range c.image.ReplicasOn(c.cfg.ID) {
-		s, ok := c.cfg.Standing(p)
+		s, ok := c.cfg.LogPosition(p)
 		if !ok || c.leaving {
-			s = Standing{Partition: p, Unusable: true, Passing: s.Passing && !c.leaving}
+			s = LogPosition{Partition: p, Unusable: true, Transient: s.Transient && !c.leaving}
 		}
 		out = append(out, s)
 	}
@@ -162,7 +162,7 @@ func (c *FirstAlive) logPositions() []Standing {
 // refreshState rebuilds the state that this broker announces. If the peers need to learn of a change, it increments the
 // state's generation.
 func (c *FirstAlive) refreshState() {
-	next := State{Generation: c.state.Generation, Leaving: c.leaving, Claims: c.election.Claims(), Standings: c.logPositions()}
+	next := State{Generation: c.state.Generation, Leaving: c.leaving, Claims: c.election.Claims(), LogPositions: c.logPositions()}
 	for _, name := range c.image.Topics() {
 		next.Topics = append(next.Topics, *c.image.Topic(name).Record())
 	}
@@ -172,13 +172,13 @@ func (c *FirstAlive) refreshState() {
 		next.Topics = append(next.Topics, *c.image.Deleted(name))
 	}
 	if slices.EqualFunc(next.Claims, c.state.Claims, sameClaim) && slices.EqualFunc(next.Topics, c.state.Topics, sameTopic) &&
-		next.Leaving == c.state.Leaving && !c.positionsChanged(next.Standings) {
+		next.Leaving == c.state.Leaving && !c.positionsChanged(next.LogPositions) {
 		return
 	}
-	c.election.Stands(c.cfg.ID, next.Standings)
+	c.election.SetLogPositions(c.cfg.ID, next.LogPositions)
 	next.Generation++
 	c.state = next
-	c.health.Hurry(c.now)
+	c.health.SendNow(c.now)
 }
 
 func sameTopic(a, b metadata.TopicRecord) bool {
@@ -192,9 +192,9 @@ func sameClaim(a, b LeadershipClaim) bool {
 
 // positionsChanged reports whether the log positions changed in a way that affects elections. Log end offsets matter only for
 // leaderless partitions; under a leader they change constantly.
-func (c *FirstAlive) positionsChanged(next []Standing) bool {
-	return !slices.EqualFunc(next, c.state.Standings, func(a, b Standing) bool {
-		return a.Partition == b.Partition && a.Unusable == b.Unusable && a.Passing == b.Passing && a.LastEpoch == b.LastEpoch &&
+func (c *FirstAlive) positionsChanged(next []LogPosition) bool {
+	return !slices.EqualFunc(next, c.state.LogPositions, func(a, b LogPosition) bool {
+		return a.Partition == b.Partition && a.Unusable == b.Unusable && a.Transient == b.Transient && a.LastEpoch == b.LastEpoch &&
 			(a.LogEndOffset == b.LogEndOffset || c.hasLeader(a.Partition))
 	})
 }
@@ -215,7 +215,7 @@ func (c *FirstAlive) sendHeartbeats() {
 			c.receivedGen[id] = 0
 		}
 		if c.health.state[id].missed == 2 {
-			c.emit(Silent{id, "no response to heartbeats"})
+			c.emit(PeerUnreachable{id, "no response to heartbeats"})
 		}
 	}
 	for _, id := range send {
@@ -258,7 +258,7 @@ func (c *FirstAlive) Tick(now time.Time) []Effect {
 func (c *FirstAlive) Next() time.Time {
 	next := c.health.Next()
 	for _, t := range c.propagating {
-		next = Sooner(next, t.deadline)
+		next = Earlier(next, t.deadline)
 	}
 	return next
 }
@@ -311,7 +311,7 @@ func (c *FirstAlive) applyPeerState(from replica.BrokerID, s *State) {
 		c.mergeTopic(from, t)
 	}
 	c.election.Leaving(from, s.Leaving)
-	c.election.Stands(from, s.Standings)
+	c.election.SetLogPositions(from, s.LogPositions)
 	c.election.Heard(from, s.Claims)
 }
 

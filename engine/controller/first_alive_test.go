@@ -33,8 +33,8 @@ func startFirstAlivePair(t *testing.T) *firstAlivePair {
 func (p *firstAlivePair) start(id replica.BrokerID, stored *metadata.Image) {
 	m, err := controller.NewFirstAlive(controller.FirstAliveConfig{
 		ID: id, Brokers: []replica.BrokerID{1, 2}, HealthEvery: 100 * time.Millisecond, RequestTimeout: time.Second,
-		Standing: func(p controller.Partition) (controller.Standing, bool) {
-			return controller.Standing{Partition: p, LastEpoch: -1}, true
+		LogPosition: func(p controller.Partition) (controller.LogPosition, bool) {
+			return controller.LogPosition{Partition: p, LastEpoch: -1}, true
 		},
 	}, stored)
 	require.NoError(p.t, err)

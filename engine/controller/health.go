@@ -89,16 +89,16 @@ func (h *Health) Answered(peer replica.BrokerID, seq uint64, now time.Time) {
 	}
 }
 
-// Takes returns how long a heartbeat round trip to a broker takes, as a moving average.
-func (h *Health) Takes(id replica.BrokerID) time.Duration {
+// RoundTripTime returns how long a heartbeat round trip to a broker takes, as a moving average.
+func (h *Health) RoundTripTime(id replica.BrokerID) time.Duration {
 	if p := h.state[id]; p != nil {
 		return p.rtt
 	}
 	return 0
 }
 
-// Hurry makes the next heartbeat due immediately, for every peer that has answered its previous heartbeat.
-func (h *Health) Hurry(now time.Time) {
+// SendNow makes the next heartbeat due immediately, for every peer that has answered its previous heartbeat.
+func (h *Health) SendNow(now time.Time) {
 	for _, p := range h.state {
 		if p.answered {
 			p.next = now
@@ -116,7 +116,7 @@ func (h *Health) Alive(id replica.BrokerID) bool {
 func (h *Health) Next() time.Time {
 	var next time.Time
 	for _, p := range h.state {
-		next = Sooner(next, p.next)
+		next = Earlier(next, p.next)
 	}
 	return next
 }

@@ -16,15 +16,15 @@ import (
 // Kind describes a controller implementation and its capabilities.
 type Kind struct {
 	Name string // value of LOGBOOK_CONTROLLER
-	// ByCommand is true if failover is not automatic and needs an administrator's command.
-	ByCommand bool
-	// Agrees is true if all brokers agree on the cluster metadata, because they apply the same metadata log.
-	Agrees bool
-	// Mends is true if the controller repairs corrupt replicas automatically.
-	Mends bool
-	// Journal is true if the controller persists a log in its own format, such as a Raft log, instead of plain metadata
+	// ManualFailover is true if failover is not automatic and needs an administrator's command.
+	ManualFailover bool
+	// SharedLog is true if all brokers agree on the cluster metadata, because they apply the same metadata log.
+	SharedLog bool
+	// ReplacesReplicas is true if the controller repairs corrupt replicas automatically.
+	ReplacesReplicas bool
+	// RaftLog is true if the controller persists a log in its own format, such as a Raft log, instead of plain metadata
 	// records.
-	Journal bool
+	RaftLog bool
 	// Roles is true if a process can run as only a broker or only a controller, as with Kafka's process.roles.
 	Roles bool
 
@@ -33,14 +33,14 @@ type Kind struct {
 }
 
 // Stored is the state that a controller loads from disk at startup. A controller with its own log format, such as a
-// Raft log, receives the raw records in Journal. Any other receives a metadata image.
+// Raft log, receives the raw records in RaftLog. Any other receives a metadata image.
 type Stored struct {
 	Image   *metadata.Image
-	Journal []record.Record
+	RaftLog []record.Record
 }
 
 var kinds = []Kind{
-	{Name: "manual", ByCommand: true, Agrees: true, Open: openManual},
+	{Name: "manual", ManualFailover: true, SharedLog: true, Open: openManual},
 	{Name: "first-alive", Open: openFirstAlive},
 }
 
@@ -107,9 +107,9 @@ type Config struct {
 	Choose Choice
 	// FirstVersion is the manual controller's initial metadata version; see ManualConfig.FirstVersion.
 	FirstVersion int64
-	// Standing returns the last leader epoch and log end offset of the local replica. ok is false if the log is missing
+	// LogPosition returns the last leader epoch and log end offset of the local replica. ok is false if the log is missing
 	// or unusable. The controller does not call it before Start.
-	Standing func(Partition) (s Standing, ok bool)
+	LogPosition func(Partition) (s LogPosition, ok bool)
 
 	// Usable reports whether the local replica's log exists and is healthy. It is optional, and makes health checks
 	// cheaper by not looking up the log's epoch and end offset.
@@ -142,6 +142,6 @@ const propagationTimeout = time.Second
 
 func openFirstAlive(cfg Config, stored Stored) (Machine, error) {
 	return NewFirstAlive(FirstAliveConfig{
-		ID: cfg.ID, Brokers: cfg.Brokers, HealthEvery: cfg.HealthEvery, FailAfter: cfg.FailAfter, RequestTimeout: propagationTimeout, Standing: cfg.Standing,
+		ID: cfg.ID, Brokers: cfg.Brokers, HealthEvery: cfg.HealthEvery, FailAfter: cfg.FailAfter, RequestTimeout: propagationTimeout, LogPosition: cfg.LogPosition,
 	}, stored.Image)
 }

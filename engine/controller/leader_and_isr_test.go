@@ -61,7 +61,7 @@ func scenarioRecords(t *testing.T, image *metadata.Image, words []string) ([]met
 		return fencing.UnfenceBroker(image, ids[0], nil)
 	case "restart":
 		r, _ := image.Broker(ids[0])
-		r.Life++
+		r.BrokerEpoch++
 		return fencing.RegisterBroker(image, r)
 	case "corrupt":
 		return controller.GiveUpReplicas(image, ids[0], []controller.Partition{p0}, minISR)

@@ -50,7 +50,7 @@ var ErrNoMembers = fault.New(failure.BadRequest, fault.InvalidRequest, "controll
 // Errors: *MemberError.
 func Add(image *metadata.Image, id replica.BrokerID, address string) ([]metadata.Record, error) {
 	r, known := image.Broker(id)
-	if known && (r.Life > 0 || r.Address == "") {
+	if known && (r.BrokerEpoch > 0 || r.Address == "") {
 		return nil, &MemberError{id, "already a member of the cluster"}
 	}
 	if removed, was := image.Removed(id); was {

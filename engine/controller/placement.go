@@ -120,7 +120,7 @@ func PlaceAlive(
 	// Skip brokers that have never registered, because they may turn out to be dedicated controllers.
 	brokers = slices.DeleteFunc(slices.Clone(brokers), func(id replica.BrokerID) bool {
 		r, _ := image.Broker(id)
-		return r.Life == 0 || !r.Role.Stores()
+		return r.BrokerEpoch == 0 || !r.Role.Stores()
 	})
 	rack := func(id replica.BrokerID) string {
 		r, _ := image.Broker(id)

@@ -69,7 +69,7 @@ func TestPlacementWithFencedBrokers(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			image := fourBrokers(t, 1, 2, 3)
 			for _, id := range image.Brokers() {
-				next, err := image.Apply(metadata.Record{Broker: &metadata.BrokerRecord{ID: id, Life: 1, Fenced: slices.Contains(c.fenced, id)}})
+				next, err := image.Apply(metadata.Record{Broker: &metadata.BrokerRecord{ID: id, BrokerEpoch: 1, Fenced: slices.Contains(c.fenced, id)}})
 				require.NoError(t, err)
 				image = next
 			}

@@ -126,7 +126,7 @@ func TestChangeReplicationFactor(t *testing.T) {
 func TestExplicitPlacement(t *testing.T) {
 	image := fourBrokers(t, 1, 2, 3)
 	for id := replica.BrokerID(1); id <= 4; id++ {
-		next, err := image.Apply(metadata.Record{Broker: &metadata.BrokerRecord{ID: id, Life: 1, Fenced: id == 2}})
+		next, err := image.Apply(metadata.Record{Broker: &metadata.BrokerRecord{ID: id, BrokerEpoch: 1, Fenced: id == 2}})
 		require.NoError(t, err)
 		image = next
 	}

@@ -179,9 +179,9 @@ func (d *Directory) Committed(_ context.Context, group string) (map[stream.Parti
 	return maps.Clone(d.groups[group]), nil
 }
 
-// Decided implements stream.Transport. It returns the same offsets as Committed and does not wait for pending
+// StableOffsets implements stream.Transport. It returns the same offsets as Committed and does not wait for pending
 // transactional commits, because the offsets are read only once, by Open.
-func (d *Directory) Decided(ctx context.Context, group string, _ []stream.Partition) (map[stream.Partition]int64, error) {
+func (d *Directory) StableOffsets(ctx context.Context, group string, _ []stream.Partition) (map[stream.Partition]int64, error) {
 	return d.Committed(ctx, group)
 }
 

@@ -79,8 +79,8 @@ type consumerMember struct {
 // markDirty marks a member as changed, so that it is included in the next state update to persist.
 func (g *Consumer) markDirty(m *consumerMember) { g.changed, m.stored = true, false }
 
-// ConsumerBeat is a ConsumerGroupHeartbeat request. A nil field means that its value is unchanged.
-type ConsumerBeat struct {
+// ConsumerHeartbeat is a ConsumerGroupHeartbeat request. A nil field means that its value is unchanged.
+type ConsumerHeartbeat struct {
 	Member, Instance, Rack string
 	ClientID, Host         string
 	Epoch                  int32         // member epoch; 0 joins, -1 leaves, and -2 (Away) is a static member's temporary leave
@@ -154,11 +154,11 @@ func (m *consumerMember) isReconciled(epoch int32) bool {
 	return m.epoch == epoch && len(m.revoking) == 0 && slices.Equal(m.assigned, m.target)
 }
 
-// Beat handles a heartbeat.
+// Heartbeat handles a heartbeat.
 //
 // Errors: ErrUnknownMember, ErrFencedEpoch, ErrFencedInstance, ErrUnreleasedInstance, ErrFull, *UnknownAssignorError,
 // *PatternError, ErrInvalidBeat.
-func (g *Consumer) Beat(now time.Time, topics Topics, q ConsumerBeat) (ConsumerReply, error) {
+func (g *Consumer) Heartbeat(now time.Time, topics Topics, q ConsumerHeartbeat) (ConsumerReply, error) {
 	switch {
 	case q.Epoch == -1 || q.Epoch == Away:
 		return g.handleLeave(now, topics, q)
@@ -246,7 +246,7 @@ func without(ps, others []Partition) (out []Partition) {
 }
 
 // findMember returns the member that sent a heartbeat; nil if it is a new one.
-func (g *Consumer) findMember(q ConsumerBeat) (*consumerMember, error) {
+func (g *Consumer) findMember(q ConsumerHeartbeat) (*consumerMember, error) {
 	m := g.members[q.Member]
 	if static := g.byInstance(q.Instance); static != nil && static != m {
 		switch {
@@ -297,7 +297,7 @@ func (g *Consumer) byInstance(instance string) *consumerMember {
 
 // applyHeartbeat updates a member's subscription and settings from a heartbeat. It reports whether the target
 // assignment must be recomputed.
-func (m *consumerMember) applyHeartbeat(q ConsumerBeat, pattern *regexp.Regexp) (changed bool) {
+func (m *consumerMember) applyHeartbeat(q ConsumerHeartbeat, pattern *regexp.Regexp) (changed bool) {
 	if q.Patience > 0 {
 		m.rebalanceTimeout = q.Patience
 	}
@@ -316,7 +316,7 @@ func (m *consumerMember) applyHeartbeat(q ConsumerBeat, pattern *regexp.Regexp) 
 	return changed
 }
 
-func (g *Consumer) handleLeave(now time.Time, topics Topics, q ConsumerBeat) (ConsumerReply, error) {
+func (g *Consumer) handleLeave(now time.Time, topics Topics, q ConsumerHeartbeat) (ConsumerReply, error) {
 	m := g.members[q.Member]
 	switch static := g.byInstance(q.Instance); {
 	case q.Instance != "" && static != nil && static != m:

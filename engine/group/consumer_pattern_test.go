@@ -15,8 +15,8 @@ import (
 type rights map[string][]string
 
 // patternAs subscribes a member to every topic that a user may describe.
-func (r rights) patternAs(user string) func(*group.ConsumerBeat) {
-	return func(q *group.ConsumerBeat) {
+func (r rights) patternAs(user string) func(*group.ConsumerHeartbeat) {
+	return func(q *group.ConsumerHeartbeat) {
 		q.Topics, q.Pattern = nil, new(".*")
 		q.Access.Principal = user
 		q.Access.Visible = func(topic string) bool { return slices.Contains(r[user], topic) }
@@ -52,11 +52,11 @@ func TestPatternFollowsEachMembersAccess(t *testing.T) {
 func TestStaticMemberReturnsAsAnotherUser(t *testing.T) {
 	w := newConsumers(t, counts{"a": 1, "secret": 1})
 	may := rights{"root": {"a", "secret"}, "ann": {"a"}}
-	static := func(user string) func(*group.ConsumerBeat) {
-		return func(q *group.ConsumerBeat) { may.patternAs(user)(q); q.Instance = "i" }
+	static := func(user string) func(*group.ConsumerHeartbeat) {
+		return func(q *group.ConsumerHeartbeat) { may.patternAs(user)(q); q.Instance = "i" }
 	}
 	require.Len(t, w.join("first", static("root")).owned, 2)
-	_, err := w.g.Beat(w.now, w.topics, group.ConsumerBeat{Member: "first", Instance: "i", Epoch: group.Away})
+	_, err := w.g.Heartbeat(w.now, w.topics, group.ConsumerHeartbeat{Member: "first", Instance: "i", Epoch: group.Away})
 	require.NoError(t, err)
 	delete(w.peers, "first")
 

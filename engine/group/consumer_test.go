@@ -24,7 +24,7 @@ func (c *counts) Count(topic string) int { return (*c)[topic] }
 
 // consumerClient simulates a well-behaved KIP-848 client.
 type consumerClient struct {
-	beat       group.ConsumerBeat
+	beat       group.ConsumerHeartbeat
 	owned      []group.Partition
 	mustReport bool // the next heartbeat must include the owned partitions
 }
@@ -45,8 +45,8 @@ func newConsumers(t testing.TB, topics counts) *consumerHarness {
 	}
 }
 
-func (w *consumerHarness) join(id string, edit func(*group.ConsumerBeat)) *consumerClient {
-	p := &consumerClient{beat: group.ConsumerBeat{Member: id, Patience: 30 * time.Second, Topics: []string{"t"}}}
+func (w *consumerHarness) join(id string, edit func(*group.ConsumerHeartbeat)) *consumerClient {
+	p := &consumerClient{beat: group.ConsumerHeartbeat{Member: id, Patience: 30 * time.Second, Topics: []string{"t"}}}
 	if edit != nil {
 		edit(&p.beat)
 	}
@@ -65,7 +65,7 @@ func (w *consumerHarness) heartbeat(p *consumerClient) group.ConsumerReply {
 		}
 	}
 	p.mustReport = false
-	r, err := w.g.Beat(w.now, w.topics, q)
+	r, err := w.g.Heartbeat(w.now, w.topics, q)
 	require.NoError(w.t, err)
 	p.beat.Epoch = r.Epoch
 	if r.Assigned != nil {
@@ -150,12 +150,12 @@ func TestConsumerMembersShare(t *testing.T) {
 	assert.ErrorIs(t, w.g.CheckEpoch("", -1), group.ErrUnknownMember)
 
 	// A leaving member's partitions are reassigned immediately.
-	_, err := w.g.Beat(w.now, w.topics, group.ConsumerBeat{Member: "a", Epoch: -1})
+	_, err := w.g.Heartbeat(w.now, w.topics, group.ConsumerHeartbeat{Member: "a", Epoch: -1})
 	require.NoError(t, err)
 	delete(w.peers, "a")
 	w.stabilize()
 	assert.Equal(t, map[string]int{"b": 6}, w.owned())
-	_, err = w.g.Beat(w.now, w.topics, group.ConsumerBeat{Member: "b", Epoch: -1})
+	_, err = w.g.Heartbeat(w.now, w.topics, group.ConsumerHeartbeat{Member: "b", Epoch: -1})
 	require.NoError(t, err)
 	assert.Equal(t, group.Empty, w.g.State())
 	assert.NoError(t, w.g.CheckEpoch("", -1))
@@ -180,7 +180,7 @@ func TestConsumerMembersExpire(t *testing.T) {
 	w.now = w.now.Add(45 * time.Second)
 	w.g.Tick(w.now, w.topics)
 	assert.True(t, w.g.Idle())
-	_, err := w.g.Beat(w.now, w.topics, group.ConsumerBeat{Member: "b", Epoch: b.beat.Epoch})
+	_, err := w.g.Heartbeat(w.now, w.topics, group.ConsumerHeartbeat{Member: "b", Epoch: b.beat.Epoch})
 	assert.ErrorIs(t, err, group.ErrUnknownMember)
 }
 
@@ -194,23 +194,23 @@ func TestConsumerEpochsFence(t *testing.T) {
 	w.stabilize()
 	after := a.beat.Epoch
 	require.Greater(t, after, before)
-	try := func(q group.ConsumerBeat) error {
-		_, err := w.g.Beat(w.now, w.topics, q)
+	try := func(q group.ConsumerHeartbeat) error {
+		_, err := w.g.Heartbeat(w.now, w.topics, q)
 		return err
 	}
-	assert.NoError(t, try(group.ConsumerBeat{Member: "a", Epoch: before, Owned: a.owned}))
-	assert.ErrorIs(t, try(group.ConsumerBeat{Member: "a", Epoch: before}), group.ErrFencedEpoch)
-	assert.ErrorIs(t, try(group.ConsumerBeat{
+	assert.NoError(t, try(group.ConsumerHeartbeat{Member: "a", Epoch: before, Owned: a.owned}))
+	assert.ErrorIs(t, try(group.ConsumerHeartbeat{Member: "a", Epoch: before}), group.ErrFencedEpoch)
+	assert.ErrorIs(t, try(group.ConsumerHeartbeat{
 		Member: "a", Epoch: before,
 		Owned: []group.Partition{{Topic: "t", ID: 0}, {Topic: "t", ID: 1}, {Topic: "t", ID: 2}, {Topic: "t", ID: 3}},
 	}), group.ErrFencedEpoch)
-	assert.ErrorIs(t, try(group.ConsumerBeat{Member: "a", Epoch: after + 1}), group.ErrFencedEpoch)
+	assert.ErrorIs(t, try(group.ConsumerHeartbeat{Member: "a", Epoch: after + 1}), group.ErrFencedEpoch)
 	// A member that rejoins gets its assignment back.
 	a.beat.Epoch, a.owned = 0, nil
 	w.heartbeat(a)
 	assert.Len(t, a.owned, 2)
 
-	for name, q := range map[string]group.ConsumerBeat{
+	for name, q := range map[string]group.ConsumerHeartbeat{
 		"no subscription": {Member: "c", Patience: time.Second},
 		"no timeout":      {Member: "c", Topics: []string{"t"}},
 		"no name":         {Topics: []string{"t"}, Patience: time.Second},
@@ -221,9 +221,9 @@ func TestConsumerEpochsFence(t *testing.T) {
 	}
 	bad, unknown := "(", "fancy"
 	var pe *group.PatternError
-	assert.ErrorAs(t, try(group.ConsumerBeat{Member: "c", Pattern: &bad, Patience: time.Second}), &pe)
+	assert.ErrorAs(t, try(group.ConsumerHeartbeat{Member: "c", Pattern: &bad, Patience: time.Second}), &pe)
 	var ae *group.UnknownAssignorError
-	rejection := try(group.ConsumerBeat{Member: "c", Topics: []string{"t"}, Assignor: &unknown, Patience: time.Second})
+	rejection := try(group.ConsumerHeartbeat{Member: "c", Topics: []string{"t"}, Assignor: &unknown, Patience: time.Second})
 	assert.ErrorAs(t, rejection, &ae)
 	assert.EqualError(t, rejection, `group: unknown assignor "fancy"; set group.remote.assignor to "uniform" or "range"`)
 	_, kafkaCode := fault.Of(rejection)
@@ -234,7 +234,7 @@ func TestConsumerEpochsFence(t *testing.T) {
 func TestConsumerPatternsAndAssignors(t *testing.T) {
 	w := newConsumers(t, counts{"flights": 2, "flights.old": 2, "other": 2})
 	pattern, byRange := "flights(\\..*)?", "range"
-	a := w.join("a", func(q *group.ConsumerBeat) { q.Topics, q.Pattern = nil, &pattern })
+	a := w.join("a", func(q *group.ConsumerHeartbeat) { q.Topics, q.Pattern = nil, &pattern })
 	assert.Len(t, a.owned, 4)
 	grown := counts{"flights": 2, "flights.old": 2, "flights.new": 3, "other": 2, "myflights": 1}
 	w.topics = &grown
@@ -244,7 +244,7 @@ func TestConsumerPatternsAndAssignors(t *testing.T) {
 	assert.False(t, w.g.Reads("myflights"))
 
 	w = newConsumers(t, counts{"t": 4, "u": 4})
-	both := func(q *group.ConsumerBeat) { q.Topics, q.Assignor = []string{"t", "u"}, &byRange }
+	both := func(q *group.ConsumerHeartbeat) { q.Topics, q.Assignor = []string{"t", "u"}, &byRange }
 	a = w.join("a", both)
 	w.join("b", both)
 	w.stabilize()
@@ -255,14 +255,14 @@ func TestConsumerPatternsAndAssignors(t *testing.T) {
 // A static member keeps its assignment across a temporary leave, and an instance id cannot be used twice.
 func TestConsumerStaticMembers(t *testing.T) {
 	w := newConsumers(t, counts{"t": 4})
-	named := func(q *group.ConsumerBeat) { q.Instance = "one" }
+	named := func(q *group.ConsumerHeartbeat) { q.Instance = "one" }
 	a := w.join("a", named)
 	w.join("b", nil)
 	w.stabilize()
 	had, epoch := a.owned, w.g.Epoch()
-	_, err := w.g.Beat(w.now, w.topics, group.ConsumerBeat{Member: "a2", Instance: "one", Topics: []string{"t"}, Patience: time.Second})
+	_, err := w.g.Heartbeat(w.now, w.topics, group.ConsumerHeartbeat{Member: "a2", Instance: "one", Topics: []string{"t"}, Patience: time.Second})
 	assert.ErrorIs(t, err, group.ErrUnreleasedInstance)
-	_, err = w.g.Beat(w.now, w.topics, group.ConsumerBeat{Member: "a", Instance: "one", Epoch: group.Away})
+	_, err = w.g.Heartbeat(w.now, w.topics, group.ConsumerHeartbeat{Member: "a", Instance: "one", Epoch: group.Away})
 	require.NoError(t, err)
 	delete(w.peers, "a")
 	w.stabilize()
@@ -270,7 +270,7 @@ func TestConsumerStaticMembers(t *testing.T) {
 	a2 := w.join("a2", named)
 	assert.Equal(t, had, a2.owned)
 	assert.Equal(t, epoch, w.g.Epoch(), "the target was not recomputed")
-	_, err = w.g.Beat(w.now, w.topics, group.ConsumerBeat{Member: "a", Instance: "one", Epoch: epoch})
+	_, err = w.g.Heartbeat(w.now, w.topics, group.ConsumerHeartbeat{Member: "a", Instance: "one", Epoch: epoch})
 	assert.ErrorIs(t, err, group.ErrFencedInstance)
 }
 
@@ -295,10 +295,10 @@ func TestConsumerRandomHistories(t *testing.T) {
 				stored = [][]byte{w.g.Snapshot()}
 			case n < 2 && len(ids) < 6:
 				next++
-				w.join(fmt.Sprint("m", next), func(q *group.ConsumerBeat) { q.Topics = [][]string{{"t"}, {"u"}, {"t", "u"}}[r.IntN(3)] })
+				w.join(fmt.Sprint("m", next), func(q *group.ConsumerHeartbeat) { q.Topics = [][]string{{"t"}, {"u"}, {"t", "u"}}[r.IntN(3)] })
 			case n == 2 && len(ids) > 0: // a member leaves
 				id := ids[r.IntN(len(ids))]
-				_, err := w.g.Beat(w.now, w.topics, group.ConsumerBeat{Member: id, Epoch: -1})
+				_, err := w.g.Heartbeat(w.now, w.topics, group.ConsumerHeartbeat{Member: id, Epoch: -1})
 				require.NoError(t, err)
 				delete(w.peers, id)
 			case n == 3 && len(ids) > 0: // a member restarts with the same id
@@ -364,7 +364,7 @@ func TestManyMembersWithAPattern(t *testing.T) {
 	pattern := "flights|gates"
 	const n = 100
 	for i := range n {
-		_, err := g.Beat(time.Unix(1, 0), topics, group.ConsumerBeat{Member: fmt.Sprint("m", i), Patience: time.Minute, Pattern: &pattern})
+		_, err := g.Heartbeat(time.Unix(1, 0), topics, group.ConsumerHeartbeat{Member: fmt.Sprint("m", i), Patience: time.Minute, Pattern: &pattern})
 		require.NoError(t, err)
 	}
 	assert.Equal(t, n, topics.scans)

@@ -77,7 +77,7 @@ func (g *Consumer) JoinClassic(now time.Time, topics Topics, q ClassicJoin) Clas
 	m.client, m.host, m.expires, m.revokeDeadline = q.ClientID, q.Host, now.Add(q.Session), time.Time{}
 	g.markDirty(m)
 	none := ""
-	updated := m.applyHeartbeat(ConsumerBeat{
+	updated := m.applyHeartbeat(ConsumerHeartbeat{
 		Rack: s.rack, Patience: max(q.Rebalance, time.Millisecond), Topics: append([]string{}, s.topics...), Pattern: &none,
 		Assignor: &none,
 	}, nil)

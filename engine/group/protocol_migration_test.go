@@ -99,7 +99,7 @@ func TestMembersOfBothProtocols(t *testing.T) {
 		w.restart([][]byte{w.g.Snapshot()})
 		share(1, 1, 2)
 
-		_, err := w.g.Beat(w.now, w.topics, group.ConsumerBeat{Member: "new", Epoch: -1})
+		_, err := w.g.Heartbeat(w.now, w.topics, group.ConsumerHeartbeat{Member: "new", Epoch: -1})
 		require.NoError(t, err)
 		require.True(t, w.g.OnlyClassic())
 		old.g = group.NewClassicOf(w.g, 0, w.now)

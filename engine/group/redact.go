@@ -2,9 +2,9 @@ package group
 
 import "strings"
 
-// Shown returns a member id in a form that is safe to show, with half of its random suffix removed. The full id must
+// Redact returns a member id in a form that is safe to show, with half of its random suffix removed. The full id must
 // stay secret, because any client that knows it can remove the member from the group.
-func Shown(id string) string {
+func Redact(id string) string {
 	tail := strings.LastIndexByte(id, '-') + 1
 	return id[:len(id)-(len(id)-tail)/2] + "…"
 }

@@ -33,8 +33,8 @@ type ShareMember struct {
 	Assigned             []Partition // sorted
 }
 
-// ShareBeat is a ShareGroupHeartbeat request.
-type ShareBeat struct {
+// ShareHeartbeat is a ShareGroupHeartbeat request.
+type ShareHeartbeat struct {
 	Member, Rack   string
 	ClientID, Host string
 	Epoch          int32    // member epoch; 0 joins the group and -1 leaves it
@@ -58,10 +58,10 @@ func (g *Share) State() State {
 	return Stable
 }
 
-// Beat handles a ShareGroupHeartbeat request. opt holds the group's current settings, which may change between calls.
+// Heartbeat handles a ShareGroupHeartbeat request. opt holds the group's current settings, which may change between calls.
 //
 // Errors: ErrUnknownMember, ErrFencedEpoch (join again), ErrFull, ErrInvalidBeat.
-func (g *Share) Beat(now time.Time, topics Topics, opt ConsumerOptions, q ShareBeat) (ConsumerReply, error) {
+func (g *Share) Heartbeat(now time.Time, topics Topics, opt ConsumerOptions, q ShareHeartbeat) (ConsumerReply, error) {
 	g.opt = opt.withDefaults()
 	m := g.members[q.Member]
 	switch {

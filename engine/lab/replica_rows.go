@@ -40,7 +40,7 @@ func replicaRows(c *cluster.Cluster, p cluster.Partition) (rows []ReplicaRow, hw
 	for _, r := range s.Replicas {
 		row := ReplicaRow{ReplicaStatus: r}
 		if n, err := c.Node(r.Broker); err == nil && r.Known {
-			for rec, err := range n.Own(p) {
+			for rec, err := range n.LocalRecords(p) {
 				must(err)
 				row.Values = append(row.Values, string(rec.Value))
 			}

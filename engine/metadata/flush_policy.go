@@ -12,18 +12,18 @@ import (
 // weaken durability and take effect only when a user sets or changes them. Values inherited from Logbook 1.0 (which
 // ignored them) or copied from another cluster are stored but inactive.
 //
-// TopicRecord.Acting lists the active settings. If an older broker rewrites the record, the list is lost and the topic
+// TopicRecord.ActiveFlushSettings lists the active settings. If an older broker rewrites the record, the list is lost and the topic
 // returns to the safe default.
 
 // optInSettings lists the settings that take effect only when a user sets or changes them.
 var optInSettings = []string{"flush.messages", "flush.ms"}
 
-// Acting returns the flush settings (flush.messages, flush.ms) that are active after a topic config update. A setting
+// ActiveFlushSettings returns the flush settings (flush.messages, flush.ms) that are active after a topic config update. A setting
 // is active if the update adds it or changes its value, or if it is still set and listed in activeBefore.
 //
 // Rewriting the same value does not activate a setting. Mirroring tools do that routinely, and must not turn off
 // Logbook's default of fsyncing every write.
-func Acting(before, after topic.Settings, activeBefore []string) (out []string) {
+func ActiveFlushSettings(before, after topic.Settings, activeBefore []string) (out []string) {
 	for _, name := range optInSettings {
 		old, was := before[name]
 		if v, set := after[name]; set && (!was || old != v || slices.Contains(activeBefore, name)) {

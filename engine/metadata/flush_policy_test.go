@@ -54,7 +54,7 @@ func TestFlushSettingsAreOptIn(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			r := metadata.TopicRecord{
 				Name: "t", Partitions: 1, Replication: 1, Partitioner: "murmur2", Settings: c.after,
-				Acting: metadata.Acting(c.before, c.after, c.acting),
+				ActiveFlushSettings: metadata.ActiveFlushSettings(c.before, c.after, c.acting),
 			}
 			stored, err := json.Marshal(metadata.Record{Topic: &r})
 			require.NoError(t, err)
@@ -73,7 +73,7 @@ func TestFlushSettingsAreOptIn(t *testing.T) {
 			}
 			// An older broker does not know the Acting field (the active flush settings) and drops it when rewriting the
 			// record. The topic must then fall back to fsyncing every write.
-			r.Acting = nil
+			r.ActiveFlushSettings = nil
 			assert.Equal(t, none,
 				mustApply(t, append([]metadata.Record{{Broker: &metadata.BrokerRecord{ID: 1}}, {Topic: &r}}, image.Records()[2:]...)).Topic("t").Unsynced())
 		})

@@ -17,15 +17,15 @@ import (
 
 // Topic is a topic's metadata. It is shared between images and must not be modified.
 type Topic struct {
-	Name        string
-	ID          topic.ID
-	Partitioner string               // see topic.PartitionerByName
-	Replication int                  // replication factor of partition 0, also used for added partitions
-	Partitions  []replica.Assignment // indexed by partition number
-	Settings    topic.Settings       // explicit settings, in canonical form
-	Acting      []string             // which of flush.messages and flush.ms are in effect; each applies only once a user has set it
-	Typed       topic.Settings       // setting values as the user wrote them, where that differs from the normalized form
-	Version     int64
+	Name                string
+	ID                  topic.ID
+	Partitioner         string               // see topic.PartitionerByName
+	Replication         int                  // replication factor of partition 0, also used for added partitions
+	Partitions          []replica.Assignment // indexed by partition number
+	Settings            topic.Settings       // explicit settings, in canonical form
+	ActiveFlushSettings []string             // which of flush.messages and flush.ms are in effect; each applies only once a user has set it
+	Typed               topic.Settings       // setting values as the user wrote them, where that differs from the normalized form
+	Version             int64
 	// Epoch is the initial leader epoch of the partitions. It exceeds the epochs of any deleted topic with this name, so
 	// that a client's stale epoch is never mistaken for a current one.
 	Epoch int32
@@ -42,7 +42,7 @@ type Topic struct {
 //     pointers.
 //   - The broker list is sorted and excludes removed brokers. A broker's epoch never decreases.
 //   - Every topic has at least one partition. Every assignment is valid and has replicas only on known brokers.
-//     (Image.Reckoned, which overrides leaders and ISRs, skips this check.)
+//     (Image.WithAssignments, which overrides leaders and ISRs, skips this check.)
 //   - A topic is either live or deleted, never both.
 //   - A topic's version increases when it is deleted, and again when it is recreated.
 type Image struct {
@@ -200,7 +200,7 @@ func (i *Image) Apply(records ...Record) (*Image, error) {
 		if err := next.validateTopic(next.topics[name]); err != nil {
 			return nil, fmt.Errorf("metadata: invalid topic %q: %w", name, err)
 		}
-		next.topics[name].Replication = next.topics[name].Partitions[0].Wanted()
+		next.topics[name].Replication = next.topics[name].Partitions[0].ReplicationFactor()
 	}
 	return next, nil
 }
@@ -228,8 +228,8 @@ func (i *Image) applyRecord(r Record, copied map[string]bool, own *copiedMaps) e
 			old = BrokerRecord{ID: r.Broker.ID}
 		}
 		if old != *r.Broker {
-			if r.Broker.Life < old.Life {
-				return fmt.Errorf("stale broker epoch %d (current: %d)", r.Broker.Life, old.Life)
+			if r.Broker.BrokerEpoch < old.BrokerEpoch {
+				return fmt.Errorf("stale broker epoch %d (current: %d)", r.Broker.BrokerEpoch, old.BrokerEpoch)
 			}
 			setCopyOnWrite(&i.registrations, &own.registrations, r.Broker.ID, *r.Broker)
 		}
@@ -321,8 +321,8 @@ func (i *Image) applyTopic(r TopicRecord, copied map[string]bool, own *copiedMap
 	}
 	t := &Topic{
 		Name: r.Name, ID: r.ID, Partitioner: r.Partitioner, Replication: r.Replication,
-		Partitions: make([]replica.Assignment, r.Partitions), Settings: r.Settings, Typed: r.Typed, Acting: r.Acting,
-		Version: r.Version, Epoch: r.Epoch, unsynced: flushPolicy(r.Settings, r.Acting), hadDeferredFsync: r.HadDeferredFsync,
+		Partitions: make([]replica.Assignment, r.Partitions), Settings: r.Settings, Typed: r.Typed, ActiveFlushSettings: r.ActiveFlushSettings,
+		Version: r.Version, Epoch: r.Epoch, unsynced: flushPolicy(r.Settings, r.ActiveFlushSettings), hadDeferredFsync: r.HadDeferredFsync,
 		ignored: r.keptSettings(),
 	}
 	switch {
@@ -456,15 +456,15 @@ func changedKeys[K comparable, V any](old, next map[K]*V, order func(a, b K) int
 func (t *Topic) Record() *TopicRecord {
 	return &TopicRecord{
 		Name: t.Name, ID: t.ID, Partitions: len(t.Partitions), Replication: t.Replication, Partitioner: t.Partitioner,
-		Settings: t.Settings, Typed: t.Typed, Acting: t.Acting, Version: t.Version, Epoch: t.Epoch, HadDeferredFsync: t.hadDeferredFsync,
+		Settings: t.Settings, Typed: t.Typed, ActiveFlushSettings: t.ActiveFlushSettings, Version: t.Version, Epoch: t.Epoch, HadDeferredFsync: t.hadDeferredFsync,
 		ignored: t.ignored,
 	}
 }
 
-// Reckoned returns a copy of the image with the given leaders and ISRs. It is for clusters without a central
-// controller, where each broker computes ("reckons") the leaders itself. The changes are not validated, and unknown
+// WithAssignments returns a copy of the image with the given leaders and ISRs. It is for clusters without a central
+// controller, where each broker computes the leaders itself. The changes are not validated, and unknown
 // partitions are ignored.
-func (i *Image) Reckoned(changes iter.Seq2[topic.Partition, replica.Assignment]) *Image {
+func (i *Image) WithAssignments(changes iter.Seq2[topic.Partition, replica.Assignment]) *Image {
 	next := &Image{
 		brokers: i.brokers, registrations: i.registrations, topics: maps.Clone(i.topics), deleted: i.deleted, users: i.users,
 		access: i.access, quotas: i.quotas, settings: i.settings, groups: i.groups, lastRemoval: i.lastRemoval,

@@ -27,9 +27,9 @@ type Record struct {
 // BrokerRecord registers a broker of the cluster.
 type BrokerRecord struct {
 	ID replica.BrokerID `json:"id"`
-	// Life is Kafka's broker epoch. It identifies one lifetime of the broker process, and increases with every start. It
+	// BrokerEpoch is Kafka's broker epoch. It identifies one lifetime of the broker process, and increases with every start. It
 	// is 0 if the controller has not registered an epoch.
-	Life uint64 `json:"life,omitempty"`
+	BrokerEpoch uint64 `json:"life,omitempty"`
 	// Fenced brokers cannot be elected or join an ISR until their heartbeats show that they have caught up with the
 	// metadata log.
 	Fenced bool `json:"fenced,omitempty"`
@@ -100,10 +100,10 @@ type TopicRecord struct {
 	Settings    topic.Settings `json:"settings,omitempty"`
 	// Typed holds setting values exactly as the user typed them, if they differ from the normalized values in Settings.
 	Typed topic.Settings `json:"typed_settings,omitempty"`
-	// Acting lists which of the settings flush.messages and flush.ms are in effect. They allow writes to be acknowledged
+	// ActiveFlushSettings lists which of the settings flush.messages and flush.ms are in effect. They allow writes to be acknowledged
 	// before fsync, so they apply only once a user sets them. Values copied from another cluster or stored by Logbook 1.0
 	// have no effect.
-	Acting []string `json:"acting_settings,omitempty"`
+	ActiveFlushSettings []string `json:"acting_settings,omitempty"`
 	// HadDeferredFsync is true if the topic's earlier settings allowed a write to be acknowledged before fsync.
 	HadDeferredFsync bool `json:"had_deferred_fsync,omitempty"`
 	// Version grows with each change of the topic, also when it is deleted and created again.

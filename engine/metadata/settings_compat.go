@@ -85,8 +85,8 @@ func (r *TopicRecord) UnmarshalJSON(data []byte) error {
 		}
 	}
 
-	// Any name in Acting defers fsync, so one that is ignored must not stay there.
-	r.Acting = slices.DeleteFunc(r.Acting, func(name string) bool {
+	// Any name in ActiveFlushSettings defers fsync, so one that is ignored must not stay there.
+	r.ActiveFlushSettings = slices.DeleteFunc(r.ActiveFlushSettings, func(name string) bool {
 		_, ignored := r.ignored[name]
 		return ignored
 	})

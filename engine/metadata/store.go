@@ -32,7 +32,7 @@ type Store struct {
 	log     *commitlog.Log
 	live    int // number of live records at the last open or compaction
 
-	retrying atomic.Bool // the last WriteJournal failed
+	retrying atomic.Bool // the last WriteRaftLog failed
 }
 
 // DamageError reports that the metadata log is unreadable or corrupt.
@@ -86,11 +86,11 @@ func OpenStore(dir string, opt commitlog.Options) (*Store, *Image, error) {
 	return s, image, err
 }
 
-// OpenJournal opens the metadata log and returns its raw records, for a controller that stores its own format there,
-// such as Raft state. The Store neither decodes nor compacts these records. Use WriteJournal to add more.
+// OpenRaftLog opens the metadata log and returns its raw records, for a controller that stores its own format there,
+// such as Raft state. The Store neither decodes nor compacts these records. Use WriteRaftLog to add more.
 //
 // Errors: *DamageError, *commitlog.LockedError (another process has it open).
-func OpenJournal(dir string, opt commitlog.Options) (*Store, []record.Record, error) {
+func OpenRaftLog(dir string, opt commitlog.Options) (*Store, []record.Record, error) {
 	s := newStore(dir, opt)
 	s.journal = true
 	var all []record.Record
@@ -221,11 +221,11 @@ func (s *Store) writeRecords(records []Record) error {
 	return s.write(encoded)
 }
 
-// WriteJournal atomically stores records in the controller's own format, such as Raft state, and returns when they are
+// WriteRaftLog atomically stores records in the controller's own format, such as Raft state, and returns when they are
 // durable. If whole is true, they replace all earlier records.
 //
 // Errors: *UnsettledError if the outcome is unknown; after any other error, nothing was stored.
-func (s *Store) WriteJournal(records []record.Record, whole bool) error {
+func (s *Store) WriteRaftLog(records []record.Record, whole bool) error {
 	err := s.write(records)
 	s.retrying.Store(err != nil)
 	if err != nil {

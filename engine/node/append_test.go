@@ -82,7 +82,7 @@ func TestAppendsDuringRoleChanges(t *testing.T) {
 	}
 	writers.Wait()
 	assert.NotEmpty(t, at)
-	for r, err := range n.Own(p) {
+	for r, err := range n.LocalRecords(p) {
 		require.NoError(t, err)
 		if v, ok := at[r.Offset]; ok {
 			require.Equal(t, v, string(r.Value))

@@ -57,12 +57,12 @@ func TestBulkOperationsBatchFsyncs(t *testing.T) {
 	for _, p := range all {
 		n.Assign(p, replica.Assignment{Replicas: []replica.BrokerID{1}, ISR: []replica.BrokerID{1}, Leader: 1, LeaderEpoch: 1, Version: 1})
 		began.Add(1)
-		n.Settle(p, began.Done)
+		n.FlushAsync(p, began.Done)
 	}
 	began.Wait()
 	few("start epoch")
 	for _, p := range all {
-		state, err := n.Look(p)
+		state, err := n.PartitionState(p)
 		require.NoError(t, err)
 		require.EqualValues(t, 1, state.LeaderEpoch)
 	}

@@ -124,14 +124,14 @@ func (e *CorruptReplicaError) Unwrap() error { return e.Err }
 // RepairedReplicaError means that a repair gave up records of a replica, which therefore serves no
 // clients until it has been copied from another.
 type RepairedReplicaError struct {
-	Partition Partition
-	Broker    BrokerID
-	ByCommand bool // only an administrator can make another replica the leader
+	Partition      Partition
+	Broker         BrokerID
+	ManualFailover bool // only an administrator can make another replica the leader
 }
 
 func (e *RepairedReplicaError) Error() string {
 	var step string
-	if e.ByCommand {
+	if e.ManualFailover {
 		step = fmt.Sprintf("run `logbook failover %s %d` if it still leads; ",
 			e.Partition.Topic, e.Partition.ID)
 	}

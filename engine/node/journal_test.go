@@ -44,7 +44,7 @@ func TestPowerFailsAfterAppendsToManyPartitions(t *testing.T) {
 		n.Assign(p, replica.Assignment{Version: 1, Replicas: []replica.BrokerID{1}, Leader: 1, LeaderEpoch: 1, ISR: []replica.BrokerID{1}})
 	}
 	for _, p := range all {
-		for _, err := n.Look(p); err != nil; _, err = n.Look(p) { // poll until the node is the leader, because Assign is asynchronous
+		for _, err := n.PartitionState(p); err != nil; _, err = n.PartitionState(p) { // poll until the node is the leader, because Assign is asynchronous
 			runtime.Gosched()
 		}
 	}
@@ -69,7 +69,7 @@ func TestPowerFailsAfterAppendsToManyPartitions(t *testing.T) {
 		n.OpenReplicas(all...)
 		for _, p := range all {
 			i := 0
-			for r, err := range n.Own(p) {
+			for r, err := range n.LocalRecords(p) {
 				require.NoError(t, err, p)
 				require.Equal(t, fmt.Sprint(i), string(r.Value), p)
 				i++
@@ -88,7 +88,7 @@ func TestPowerFailureWithCorruptJournal(t *testing.T) {
 	disk := vfs.NewMem()
 	disk.Flushes = true
 	require.NoError(t, disk.MkdirAll("data"))
-	journal, err := vfs.OpenJournal(disk, "data", vfs.JournalOptions{PartBytes: 64 << 10})
+	journal, err := vfs.OpenRaftLog(disk, "data", vfs.JournalOptions{PartBytes: 64 << 10})
 	require.NoError(t, err)
 	opt := commitlog.Options{FS: journal, SegmentBytes: 4 << 10, Committer: commitlog.NewCommitter()}
 	var all []topic.Partition
@@ -165,7 +165,7 @@ func TestPowerFailureWithCorruptJournal(t *testing.T) {
 		n.OpenReplicas(all...)
 		for _, p := range all {
 			count, refused := 0, false
-			for r, err := range n.Own(p) {
+			for r, err := range n.LocalRecords(p) {
 				if _, refused = errors.AsType[*node.CorruptReplicaError](err); refused && len(mask) > 1 {
 					damaged++
 					break

@@ -110,7 +110,7 @@ func (n *Node) Compact(p Partition, tombstoneAge, age time.Duration) error {
 			// whole log again.
 			tombstoneAge = math.MaxInt64
 		}
-		_, err = d.log.CompactRipe(tombstoneAge, age, stable)
+		_, err = d.log.CompactEligible(tombstoneAge, age, stable)
 	}
 	return d.checkCorruption(err)
 }

@@ -51,7 +51,7 @@ type Options struct {
 	// flush.messages and flush.ms.
 	Unsynced func(Partition) commitlog.Unsynced
 	// Controller is the kind of controller. If it is set, a replica in which a repair gave up records
-	// is unusable while the partition has other replicas, and must be replaced through Node.Remake.
+	// is unusable while the partition has other replicas, and must be replaced through Node.ReplaceReplica.
 	Controller controller.Kind
 	// KeepCommitted, if set, is each partition's replica.Config.KeepCommitted.
 	KeepCommitted func(p Partition, lastEpoch int32) bool
@@ -157,7 +157,7 @@ func openJournal(opt Options) (*vfs.Journal, error) {
 		// fsyncs on the calling goroutine instead.
 		j.Go = func(f func()) { f() }
 	}
-	journal, err := vfs.OpenJournal(opt.Log.FS, opt.Dir, j)
+	journal, err := vfs.OpenRaftLog(opt.Log.FS, opt.Dir, j)
 	if errors.Is(err, errors.ErrUnsupported) {
 		return nil, nil
 	}
@@ -383,11 +383,11 @@ func (n *Node) Gone(peer BrokerID) {
 	}
 }
 
-// GiveUpWrites fails all pending writes with replica.ErrLeadershipLost. Call it when the broker has failed to renew
+// FailPendingWrites fails all pending writes with replica.ErrLeadershipLost. Call it when the broker has failed to renew
 // its lease with the controller, which may then have elected new leaders for the broker's partitions.
-func (n *Node) GiveUpWrites() {
+func (n *Node) FailPendingWrites() {
 	for _, d := range n.sortedDrivers() {
-		d.postStep(func(r replica.Machine) []replica.Effect { return r.GiveUpWrites(n.now()) })
+		d.postStep(func(r replica.Machine) []replica.Effect { return r.FailPendingWrites(n.now()) })
 	}
 }
 
@@ -466,9 +466,9 @@ func (n *Node) Flush(p Partition) {
 	}
 }
 
-// Settle is the asynchronous form of Flush. It calls done once p's replica has processed all events queued so far, or
+// FlushAsync is the asynchronous form of Flush. It calls done once p's replica has processed all events queued so far, or
 // has stopped. done must not block.
-func (n *Node) Settle(p Partition, done func()) {
+func (n *Node) FlushAsync(p Partition, done func()) {
 	d, err := n.lookupDriver(p)
 	if err != nil {
 		done()

@@ -115,7 +115,7 @@ func (w *pair) append(id int, values ...string) error {
 
 func (w *pair) localValues(id int) string {
 	out := ""
-	for r, err := range w.nodes[id].Own(p) {
+	for r, err := range w.nodes[id].LocalRecords(p) {
 		require.NoError(w.t, err)
 		out += string(r.Value)
 	}
@@ -179,7 +179,7 @@ func TestHighWatermarkIsLoweredBeforeTruncation(t *testing.T) {
 	w.partitioned, w.nodes[1] = true, nil
 	w.open(1)
 	w.assign(1, 4, 1, 2)
-	state, err := w.nodes[1].Look(p)
+	state, err := w.nodes[1].PartitionState(p)
 	require.NoError(t, err)
 	assert.Equal(t, []int64{2, 5}, []int64{state.HighWatermark, state.LogEndOffset}, "node 2 has not confirmed x, y and z")
 }

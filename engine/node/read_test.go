@@ -22,18 +22,18 @@ func TestReadReturnsConsistentSnapshot(t *testing.T) {
 	assert.Equal(t, "abc", w.localValues(2))
 	state, chunk, err := w.nodes[1].Read(p, 1, 1<<20, 0, false)
 	require.NoError(t, err)
-	assert.Equal(t, node.Look{LeaderEpoch: 1, HighWatermark: 3, LastStableOffset: 3, LogEndOffset: 3, Settled: true, ISR: 2, Format: record.V2}, state)
+	assert.Equal(t, node.PartitionState{LeaderEpoch: 1, HighWatermark: 3, LastStableOffset: 3, LogEndOffset: 3, Settled: true, ISR: 2, Format: record.V2}, state)
 	assert.EqualValues(t, 3, chunk.Next)
 
 	var elsewhere *node.NotLeaderError
-	_, err = w.nodes[2].Look(p)
+	_, err = w.nodes[2].PartitionState(p)
 	require.ErrorAs(t, err, &elsewhere)
 	assert.EqualValues(t, 1, elsewhere.Leader)
 	require.ErrorAs(t, w.append(2, "x"), &elsewhere)
 	_, _, err = w.nodes[1].Read(p, 0, 1, 7, false)
 	var stale *node.StaleLeaderError
 	require.ErrorAs(t, err, &stale, "the client has seen a newer leader epoch")
-	_, err = w.nodes[1].Look(topic.Partition{Topic: "trains"})
+	_, err = w.nodes[1].PartitionState(topic.Partition{Topic: "trains"})
 	var none *node.NoReplicaError
 	require.ErrorAs(t, err, &none)
 }
@@ -60,7 +60,7 @@ func TestFollowerReads(t *testing.T) {
 	// sends a new high watermark only together with the next batch.
 	state, chunk, err := w.nodes[2].Read(p, 0, 1<<20, 1, true)
 	require.NoError(t, err)
-	assert.Equal(t, node.Look{LeaderEpoch: 1, HighWatermark: 2, LastStableOffset: 2, LogEndOffset: 3, ISR: 2, Copy: true, Format: record.V2}, state)
+	assert.Equal(t, node.PartitionState{LeaderEpoch: 1, HighWatermark: 2, LastStableOffset: 2, LogEndOffset: 3, ISR: 2, Copy: true, Format: record.V2}, state)
 	assert.EqualValues(t, 2, chunk.Next, "records above the high watermark are not served")
 	_, chunk, err = w.nodes[2].Read(p, 2, 1<<20, 1, true)
 	require.NoError(t, err, "reading at the follower's high watermark")
@@ -104,14 +104,14 @@ func TestHighWatermarkWaitsForEligibleReplicas(t *testing.T) {
 	w.nodes[1].Append(p, replica.OnLeader, node.AnyEpoch, b, func(_ commitlog.Appended, e error) { stored = e })
 	w.run()
 	require.NoError(t, stored, "acks=1 still succeeds")
-	state, err := w.nodes[1].Look(p)
+	state, err := w.nodes[1].PartitionState(p)
 	require.NoError(t, err)
 	assert.EqualValues(t, 1, state.HighWatermark)
 	assert.EqualValues(t, 2, state.LogEndOffset)
 
 	w.assignment.Eligible = nil
 	w.assign(1, 1, 1, 2)
-	state, err = w.nodes[1].Look(p)
+	state, err = w.nodes[1].PartitionState(p)
 	require.NoError(t, err)
 	assert.EqualValues(t, 2, state.HighWatermark, "the high watermark advances once the ISR recovers")
 }

@@ -173,9 +173,9 @@ func removeFiles(fsys vfs.FS, dir string) error {
 	return fsys.Remove(dir)
 }
 
-// Remake replaces a corrupt, repaired or missing log with an empty one and quarantines the old files in the same directory. Use
+// ReplaceReplica replaces a corrupt, repaired or missing log with an empty one and quarantines the old files in the same directory. Use
 // it only for a replica that is outside the ISR and can be copied from another broker.
-func (n *Node) Remake(p Partition) error {
+func (n *Node) ReplaceReplica(p Partition) error {
 	if n.Usable(p) {
 		return nil // the replica's log has already been recreated
 	}
@@ -189,7 +189,7 @@ func (n *Node) Remake(p Partition) error {
 		err = n.checkpoint.remove(p)
 	}
 	if err == nil {
-		err = commitlog.PutAside(n.fs, dir)
+		err = commitlog.QuarantineDir(n.fs, dir)
 	}
 	if err != nil {
 		return fmt.Errorf("node: recreating the replica of %s: %w", p, err)

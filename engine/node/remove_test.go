@@ -190,7 +190,7 @@ func TestWhatAnInterruptedDeletionLeavesIsReplaceable(t *testing.T) {
 			n.OpenReplicas(p)
 			problem := n.Report(p).Err
 			assert.False(t, fault.Is[*node.OpenReplicaError](problem), "%v: %v", left, problem)
-			require.NoError(t, n.Remake(p), left)
+			require.NoError(t, n.ReplaceReplica(p), left)
 			assert.True(t, n.Usable(p), left)
 			require.NoError(t, n.Close())
 		}

@@ -42,7 +42,7 @@ func TestCorruptReplicaIsQuarantinedAndRecreated(t *testing.T) {
 	n = openSingleNode(t, disk)
 	n.OpenReplicas(p)
 	require.NoError(t, n.Scrub(p))
-	require.NoError(t, n.Remake(p), "a healthy replica is left unchanged")
+	require.NoError(t, n.ReplaceReplica(p), "a healthy replica is left unchanged")
 	assert.Equal(t, int64(1), n.Report(p).LogEndOffset)
 	segment := n.Dir(p) + "/" + commitlog.SegmentName(0) + ".log"
 	disk.Edit(segment, func(b []byte) []byte { b[30] ^= 1; return b })
@@ -51,7 +51,7 @@ func TestCorruptReplicaIsQuarantinedAndRecreated(t *testing.T) {
 	assert.Error(t, n.Report(p).Err, "the replica must be reported as corrupt")
 	assert.False(t, n.Usable(p))
 
-	require.NoError(t, n.Remake(p))
+	require.NoError(t, n.ReplaceReplica(p))
 	assert.Zero(t, n.Report(p).LogEndOffset)
 	assert.NoError(t, n.Report(p).Err)
 	kept, err := vfs.ReadFile(disk, segment+".damaged", 1<<20)
@@ -60,7 +60,7 @@ func TestCorruptReplicaIsQuarantinedAndRecreated(t *testing.T) {
 	require.NoError(t, n.Close())
 
 	// A closed node rejects these operations.
-	for _, err := range []error{n.Remake(p), n.Remove(p), n.Release(p)} {
+	for _, err := range []error{n.ReplaceReplica(p), n.Remove(p), n.Release(p)} {
 		require.ErrorIs(t, err, node.ErrClosed)
 	}
 }

@@ -37,7 +37,7 @@ func TestTopicCannotTouchAnotherTopicsDirectory(t *testing.T) {
 	require.ErrorContains(t, n.Create(node.Partition{Topic: "__Groups"}), "differ only in case")
 	n.OpenReplicas(lower, upper)
 	require.ErrorContains(t, n.Report(lower).Err, "differ only in case")
-	require.ErrorContains(t, n.Remake(lower), "differ only in case")
+	require.ErrorContains(t, n.ReplaceReplica(lower), "differ only in case")
 	require.NoError(t, n.Remove(lower))
 	assert.Equal(t, files, disk.Files("data/topics"))
 	assert.EqualValues(t, 1, n.Report(upper).LogEndOffset)

@@ -35,7 +35,7 @@ type Machine interface {
 	Appended(now time.Time, writes ...Write) []Effect
 	Abandon(now time.Time, id uint64) []Effect
 	Trimmed(now time.Time, start, first int64) []Effect
-	GiveUpWrites(now time.Time) []Effect
+	FailPendingWrites(now time.Time) []Effect
 
 	// Readers tells a follower that consumers are waiting for its high watermark to advance. The follower then asks the
 	// leader to send high watermark updates without delay.

@@ -206,8 +206,8 @@ func (r *Replica) expireWrites() {
 	})
 }
 
-// GiveUpWrites fails all pending writes with ErrLeadershipLost. Call it when another broker may have become leader.
-func (r *Replica) GiveUpWrites(now time.Time) []Effect {
+// FailPendingWrites fails all pending writes with ErrLeadershipLost. Call it when another broker may have become leader.
+func (r *Replica) FailPendingWrites(now time.Time) []Effect {
 	r.beginInput(now)
 	if r.leader != nil {
 		for _, w := range r.leader.writes {

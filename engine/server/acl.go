@@ -12,7 +12,7 @@ import (
 
 // authorize returns an error if the ACLs do not allow the request q of the given type.
 func (s *session) authorize(kind string, q any) error {
-	if !s.b.service.Guarded() {
+	if !s.b.service.EnforcesACLs() {
 		return nil
 	}
 	topic := func(op metadata.Operation, names ...string) error {
@@ -121,7 +121,7 @@ func (s *session) authorize(kind string, q any) error {
 
 // checkPermission returns an error unless the client may perform op on the resource.
 func (s *session) checkPermission(op metadata.Operation, kind metadata.ResourceKind, name string) error {
-	if s.b.service.May(s.caller, op, kind, name) {
+	if s.b.service.Authorize(s.caller, op, kind, name) {
 		return nil
 	}
 	what := metadata.Resource{Kind: kind, Name: name}

@@ -115,7 +115,7 @@ func toWireStatus(st service.PartitionStatus) wire.StatusReply {
 func toWireGroup(name string, d service.GroupDescription) wire.DescribeGroupReply {
 	out := wire.DescribeGroupReply{Group: name, State: string(d.State), Generation: d.Generation, Members: []wire.GroupMember{}, Offsets: []wire.GroupOffset{}}
 	for _, m := range d.Members {
-		out.Members = append(out.Members, wire.GroupMember{Member: group.Shown(m.ID), Partitions: toWirePartitions(m.Partitions)})
+		out.Members = append(out.Members, wire.GroupMember{Member: group.Redact(m.ID), Partitions: toWirePartitions(m.Partitions)})
 	}
 	convert := func(o service.GroupOffset) wire.GroupOffset {
 		return wire.GroupOffset{Topic: o.Partition.Topic, Partition: o.Partition.ID, Offset: o.Offset, HighWatermark: o.HighWatermark, Lag: o.Lag}

@@ -11,7 +11,7 @@ func (s *session) listGroupSettings() *wire.GroupSettings {
 	image := s.b.service.Image()
 	all := &wire.GroupSettings{Groups: []wire.ConfiguredGroup{}}
 	for _, name := range image.ConfiguredGroups() {
-		if s.b.service.May(s.caller, metadata.DescribeConfigs, metadata.GroupResource, name) {
+		if s.b.service.Authorize(s.caller, metadata.DescribeConfigs, metadata.GroupResource, name) {
 			all.Groups = append(all.Groups, wire.ConfiguredGroup{Group: name, Settings: image.GroupSettings(name)})
 		} else {
 			all.Hidden = true

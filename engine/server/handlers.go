@@ -81,7 +81,7 @@ var handlers = map[string]handler{
 	}),
 	"metadata": newHandler(func(s *session, q wire.Metadata, reply func(any, error)) {
 		// A producer would choose partitions by an outdated count.
-		if !s.b.service.Informed() {
+		if !s.b.service.CaughtUp() {
 			reply(nil, fault.Unavailable("cannot describe the cluster: %s", s.b.service.ControllerProblem()))
 			return
 		}
@@ -153,7 +153,7 @@ var handlers = map[string]handler{
 			reply(wire.FetchOffsetsReply{Offsets: offsets}, err)
 		}
 		if q.Decided {
-			s.b.service.Decided(q.Group, fromWirePartitions(q.Partitions), answer)
+			s.b.service.StableOffsets(q.Group, fromWirePartitions(q.Partitions), answer)
 			return
 		}
 		s.b.service.Committed(q.Group, q.CoordinatorEpoch, answer)
@@ -375,7 +375,7 @@ func (b *Server) DescribeGroup(name string, done func(wire.DescribeGroupReply, e
 
 func listOffsets(s *session, q wire.ListOffsets, reply func(any, error)) {
 	p := service.Partition{Topic: q.Topic, ID: q.Partition}
-	s.b.service.ListOffset(p, service.Where(q.At), time.UnixMilli(q.Timestamp), func(offset int64, _ node.Look, err error) {
+	s.b.service.ListOffset(p, service.Where(q.At), time.UnixMilli(q.Timestamp), func(offset int64, _ node.PartitionState, err error) {
 		r := wire.ListOffsetsReply{Offset: offset}
 		if err != nil || !q.Transaction || s.checkPermission(metadata.Read, metadata.TopicResource, q.Topic) != nil {
 			reply(r, err)

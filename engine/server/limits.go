@@ -26,7 +26,7 @@ func (b *Server) onConnLimit() {
 
 // reclaimMemory closes a stalled connection to free memory for waiting requests.
 func (b *Server) reclaimMemory() {
-	if (b.slots.Relieve() || b.kafka.Relieve()) && b.memoryWarning.allow() {
+	if (b.slots.EvictStalled() || b.kafka.EvictStalled()) && b.memoryWarning.allow() {
 		b.cfg.Logger.Warn("request memory exhausted: closing connections that stalled during a request or response", "broker", b.cfg.ID, "bytes", b.cfg.MaxMemory)
 	}
 }
@@ -51,5 +51,5 @@ func (s *session) mayKeepSlot(e wire.Envelope) bool {
 		return true
 	}
 	host, _, _ := net.SplitHostPort(s.net.RemoteAddr().String())
-	return net.ParseIP(host).IsLoopback() && s.slot.Operate()
+	return net.ParseIP(host).IsLoopback() && s.slot.ClaimAdminSlot()
 }

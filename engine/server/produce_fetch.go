@@ -153,8 +153,8 @@ func buildBatchReply(epoch int32, f service.Fetched, codecs string) (_ wire.Fetc
 		return wire.FetchReply{}, false
 	}
 	r := wire.FetchReply{
-		Records: []wire.Record{}, NextOffset: f.Next, HighWatermark: f.Look.LastStableOffset,
-		LogStartOffset: f.Look.LogStartOffset, LeaderEpoch: f.Look.LeaderEpoch, TopicEpoch: epoch,
+		Records: []wire.Record{}, NextOffset: f.Next, HighWatermark: f.PartitionState.LastStableOffset,
+		LogStartOffset: f.PartitionState.LogStartOffset, LeaderEpoch: f.PartitionState.LeaderEpoch, TopicEpoch: epoch,
 	}
 	accepted := strings.Split(codecs, ",")
 	for _, frame := range frames {
@@ -180,8 +180,8 @@ func buildBatchReply(epoch int32, f service.Fetched, codecs string) (_ wire.Fetc
 // buildRecordReply returns a fetch response with the decoded records, beginning at startOffset.
 func buildRecordReply(epoch int32, startOffset int64, limit int, f service.Fetched) (wire.FetchReply, error) {
 	reply := wire.FetchReply{
-		Records: []wire.Record{}, NextOffset: f.Next, HighWatermark: f.Look.LastStableOffset,
-		LogStartOffset: f.Look.LogStartOffset, LeaderEpoch: f.Look.LeaderEpoch, TopicEpoch: epoch,
+		Records: []wire.Record{}, NextOffset: f.Next, HighWatermark: f.PartitionState.LastStableOffset,
+		LogStartOffset: f.PartitionState.LogStartOffset, LeaderEpoch: f.PartitionState.LeaderEpoch, TopicEpoch: epoch,
 	}
 	frames, _ := record.DescribeAll(f.Format, f.Frames) // ignore the error: decoding the records below reports any corruption
 	for _, frame := range frames {

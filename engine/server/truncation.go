@@ -9,7 +9,7 @@ import (
 // checkTruncation fails a fetch whose reader has passed offsets that the log has reused since, as
 // after an unclean election. The reader would skip the new records there.
 func (b *Server) checkTruncation(q wire.Fetch, f service.Fetched) error {
-	if q.OffsetEpoch == nil || *q.OffsetEpoch >= f.Look.LeaderEpoch {
+	if q.OffsetEpoch == nil || *q.OffsetEpoch >= f.PartitionState.LeaderEpoch {
 		return nil
 	}
 	if t := b.service.Image().Topic(q.Topic); t == nil || *q.OffsetEpoch < t.Epoch {
@@ -17,8 +17,8 @@ func (b *Server) checkTruncation(q wire.Fetch, f service.Fetched) error {
 	}
 
 	_, end, err := b.service.EpochEnd(f.Partition, *q.OffsetEpoch)
-	if err != nil || max(end, f.Look.LogStartOffset) >= q.Offset {
+	if err != nil || max(end, f.PartitionState.LogStartOffset) >= q.Offset {
 		return err
 	}
-	return fault.Truncated(f.Partition, q.Offset, f.Look.LogStartOffset, end)
+	return fault.Truncated(f.Partition, q.Offset, f.PartitionState.LogStartOffset, end)
 }

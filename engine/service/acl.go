@@ -12,13 +12,13 @@ import (
 // AccessChange adds or removes ACLs.
 type AccessChange = controller.AccessChange
 
-// Guarded reports whether ACLs are enforced. They are enforced if at least one super user is configured.
-func (s *Service) Guarded() bool { return len(s.cfg.SuperUsers) > 0 }
+// EnforcesACLs reports whether ACLs are enforced. They are enforced if at least one super user is configured.
+func (s *Service) EnforcesACLs() bool { return len(s.cfg.SuperUsers) > 0 }
 
-// May reports whether the ACLs allow the caller to perform op on a resource. Config.OpenWithoutRules allows access to
+// Authorize reports whether the ACLs allow the caller to perform op on a resource. Config.OpenWithoutRules allows access to
 // resources that have no ACL, like Kafka's allow.everyone.if.no.acl.found.
-func (s *Service) May(c Caller, op metadata.Operation, kind metadata.ResourceKind, name string) bool {
-	if !s.Guarded() || c.Root {
+func (s *Service) Authorize(c Caller, op metadata.Operation, kind metadata.ResourceKind, name string) bool {
+	if !s.EnforcesACLs() || c.Root {
 		return true
 	}
 	principals := c.names()
@@ -39,7 +39,7 @@ var ErrUnguarded = fault.New(failure.BadRequest, fault.SecurityDisabled, "ACLs a
 //
 // Errors: BadRequest, Unavailable.
 func (s *Service) ChangeAccess(change AccessChange, done func(error)) {
-	if !s.Guarded() {
+	if !s.EnforcesACLs() {
 		done(badRequest("%v", ErrUnguarded))
 		return
 	}

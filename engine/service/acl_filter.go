@@ -18,12 +18,12 @@ func (s *Service) VisibleTo(c Caller) Visibility { return Visibility{s, c} }
 
 // Topic reports whether the caller may know that the topic exists.
 func (v Visibility) Topic(name string) bool {
-	return v.s.May(v.caller, metadata.Describe, metadata.TopicResource, name)
+	return v.s.Authorize(v.caller, metadata.Describe, metadata.TopicResource, name)
 }
 
 // KeepVisible returns the items whose topic the caller is allowed to see.
 func KeepVisible[T any](v Visibility, items []T, topicOf func(T) string) []T {
-	if !v.s.Guarded() {
+	if !v.s.EnforcesACLs() {
 		return items
 	}
 	return slices.DeleteFunc(slices.Clone(items), func(item T) bool { return !v.Topic(topicOf(item)) })

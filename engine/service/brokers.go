@@ -33,7 +33,7 @@ func (s *Service) Processes() []BrokerStatus {
 	out := make([]BrokerStatus, 0, len(v.brokers))
 	for _, id := range v.brokers {
 		r, _ := v.image.Broker(id)
-		if r.Life == 0 && id == s.cfg.ID {
+		if r.BrokerEpoch == 0 && id == s.cfg.ID {
 			r.Role, r.Rack = s.cfg.Role, s.cfg.Rack
 		}
 		out = append(out, BrokerStatus{ID: id, Alive: v.alive[id], Role: r.Role, Rack: r.Rack})

@@ -17,7 +17,7 @@ func (s *Service) DefaultReplication() int { return min(s.cfg.Replication, len(s
 //
 // Errors: BadRequest, Unavailable.
 func (s *Service) initClusterSettings(done func(error)) {
-	if len(s.cfg.NewCluster) == 0 || s.Informed() && !controller.IsNew(s.Image()) {
+	if len(s.cfg.NewCluster) == 0 || s.CaughtUp() && !controller.IsNew(s.Image()) {
 		done(nil)
 		return
 	}
@@ -34,7 +34,7 @@ func (s *Service) initClusterWhenReady() {
 	if len(s.cfg.NewCluster) == 0 {
 		return
 	}
-	if !s.Informed() || controller.IsNew(s.Image()) {
+	if !s.CaughtUp() || controller.IsNew(s.Image()) {
 		s.initClusterSettings(func(error) { s.afterUnlessClosed(s.cfg.HealthEvery, s.initClusterWhenReady) }) // retry until there is a controller
 		return
 	}

@@ -214,7 +214,7 @@ func TestLogOfDeletedTopicDoesNotSurviveACrash(t *testing.T) {
 	b.advance(2 * time.Second)
 	b.kill(3)
 	b.open(3)
-	for r, err := range b.all[3].Own(flights) {
+	for r, err := range b.all[3].LocalRecords(flights) {
 		require.Error(t, err, "offset %d belongs to the deleted topic", r.Offset)
 	}
 	b.requireReplicasHold(nil)

@@ -26,10 +26,10 @@ func (s *Service) propose(p Partition, a replica.Assignment) {
 
 // logPosition returns the last leader epoch and the log end offset of the local replica. The boolean is false if the
 // replica cannot be used, for example after a disk error.
-func (s *Service) logPosition(p Partition) (controller.Standing, bool) {
+func (s *Service) logPosition(p Partition) (controller.LogPosition, bool) {
 	r := s.node.Report(p)
 	transient := fault.Is[*commitlog.PoisonedError](r.Err) || fault.Is[*node.OpenReplicaError](r.Err) || errors.Is(r.Err, node.ErrClosed)
-	return controller.Standing{Partition: p, LastEpoch: r.LastEpoch, LogEndOffset: r.LogEndOffset, Passing: transient}, r.Err == nil
+	return controller.LogPosition{Partition: p, LastEpoch: r.LastEpoch, LogEndOffset: r.LogEndOffset, Transient: transient}, r.Err == nil
 }
 
 // sendController sends a controller message, possibly to this broker. It runs on the controller's event loop.
@@ -77,7 +77,7 @@ func (s *Service) receiveController(from BrokerID, m controller.Message) {
 // reportLog describes the local replica for an election, or for a follower that has lost records.
 func (s *Service) reportLog(q controller.AskReport) controller.ReportReply {
 	p := q.Partition
-	if s.cfg.kind.Mends && s.replicas.Pending(p) {
+	if s.cfg.kind.ReplacesReplicas && s.replicas.Pending(p) {
 		return controller.ReportReply{ID: q.ID, Err: "the replica is about to be replaced"}
 	}
 

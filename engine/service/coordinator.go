@@ -29,10 +29,10 @@ type (
 	ConsumerGroup = coordinator.ConsumerGroup
 	// ShareGroup describes a share group.
 	ShareGroup = coordinator.ShareGroup
-	// NotedOffset is a committed offset with its metadata, like Kafka's OffsetAndMetadata.
-	NotedOffset = coordinator.NotedOffset
-	// CommitNote is the metadata of a committed offset.
-	CommitNote = coordinator.CommitNote
+	// OffsetAndMetadata is a committed offset with its metadata, like Kafka's OffsetAndMetadata.
+	OffsetAndMetadata = coordinator.OffsetAndMetadata
+	// OffsetMetadata is the metadata of a committed offset.
+	OffsetMetadata = coordinator.OffsetMetadata
 	// StoredCommit is a decoded offset commit record from the internal __groups topic.
 	StoredCommit = coordinator.StoredCommit
 	// OpenTransaction identifies the transaction that holds back a partition's last stable offset.

@@ -31,7 +31,10 @@ func startCoordinator(t *testing.T, n int) (*brokers, *strings.Builder) {
 func (b *brokers) restartCoordinator() {
 	require.NoError(b.t, b.close(1))
 	b.open(1)
-	b.runUntil("the broker is the leader", func() bool { _, err := b.all[1].Look(groupsPartition); return err == nil && len(b.queue) == 0 })
+	b.runUntil("the broker is the leader", func() bool {
+		_, err := b.all[1].PartitionState(groupsPartition)
+		return err == nil && len(b.queue) == 0
+	})
 }
 
 // rebalance joins and syncs the only member of a classic group.
@@ -55,7 +58,7 @@ func (b *brokers) beginProducer(id string) (service.Producer, error) {
 
 // commitLargeMetadata starts an offset commit whose metadata string has the given size, to grow the __groups log.
 func (b *brokers) commitLargeMetadata(size int, done func(error)) {
-	offsets := map[service.Partition]service.NotedOffset{flights: {Note: service.CommitNote{Metadata: strings.Repeat("x", size)}}}
+	offsets := map[service.Partition]service.OffsetAndMetadata{flights: {Note: service.OffsetMetadata{Metadata: strings.Repeat("x", size)}}}
 	b.all[1].CommitClassic("filler", group.ClassicRequest{Generation: -1}, offsets, done)
 }
 
@@ -68,7 +71,7 @@ func TestGroupsCompactionPreservesEveryKindOfState(t *testing.T) {
 	})
 	require.NoError(t, err)
 	_, err = await(b, "a join", func(done func(group.ConsumerReply, error)) {
-		s.HeartbeatConsumer("consumer", group.ConsumerBeat{Member: "m", Topics: []string{"flights"}, Patience: time.Minute, Owned: []service.Partition{}}, done)
+		s.HeartbeatConsumer("consumer", group.ConsumerHeartbeat{Member: "m", Topics: []string{"flights"}, Patience: time.Minute, Owned: []service.Partition{}}, done)
 	})
 	require.NoError(t, err)
 	b.commit("committed", flights, 0)
@@ -82,12 +85,12 @@ func TestGroupsCompactionPreservesEveryKindOfState(t *testing.T) {
 	// Repeat until __groups is compacted: start a large write, and while it is in flight, commit an offset and
 	// initialize a producer. Compaction must lose neither update.
 	rounds := 0
-	for look, _ := s.Look(groupsPartition); look.LogStartOffset == 0; look, _ = s.Look(groupsPartition) {
+	for look, _ := s.PartitionState(groupsPartition); look.LogStartOffset == 0; look, _ = s.PartitionState(groupsPartition) {
 		rounds++
 		require.Less(t, rounds, 12, "the log is not compacted by size")
 		succeed := func(err error) { assert.NoError(t, err) }
 		b.commitLargeMetadata(1<<20, succeed)
-		s.CommitClassic("in-flight", group.ClassicRequest{Generation: -1}, map[service.Partition]service.NotedOffset{flights: {Offset: int64(rounds)}}, succeed)
+		s.CommitClassic("in-flight", group.ClassicRequest{Generation: -1}, map[service.Partition]service.OffsetAndMetadata{flights: {Offset: int64(rounds)}}, succeed)
 		s.BeginProducer(fmt.Sprint("p", rounds), transaction.Nobody, time.Minute, func(_ service.Producer, err error) { succeed(err) })
 		b.runUntil("all are stored", func() bool { return len(b.queue) == 0 })
 	}

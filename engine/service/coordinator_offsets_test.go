@@ -73,7 +73,7 @@ func TestOffsetsAreDeletedWithTheirTopic(t *testing.T) {
 
 	require.NoError(t, b.close(1))
 	b.open(1)
-	b.runUntil("the broker is the leader", func() bool { _, err := b.all[1].Look(flights); return err == nil && len(b.queue) == 0 })
+	b.runUntil("the broker is the leader", func() bool { _, err := b.all[1].PartitionState(flights); return err == nil && len(b.queue) == 0 })
 	assert.Equal(t, map[service.Partition]int64{flights: 1, trains: 2}, b.committed("g"))
 }
 
@@ -161,9 +161,9 @@ func TestPartitionedCoordinatorServesNoOffsets(t *testing.T) {
 
 	b.mute = true
 	var old reply[map[service.Partition]int64]
-	var noted reply[map[service.Partition]service.NotedOffset]
+	var noted reply[map[service.Partition]service.OffsetAndMetadata]
 	b.all[1].Committed("g", 0, old.set)
-	b.all[1].CommittedNotes("g", noted.set)
+	b.all[1].CommittedWithMetadata("g", noted.set)
 	for end := b.now.Add(time.Second); b.now.Before(end); b.step() {
 	}
 	assert.False(t, old.done > 0 && old.err == nil)
@@ -190,7 +190,7 @@ func TestCommitsShareAWrite(t *testing.T) {
 	}
 	commit := func(q group.ClassicRequest, p int, offset int64) *reply[struct{}] {
 		r := new(reply[struct{}])
-		b.all[1].CommitClassic("g", q, map[service.Partition]service.NotedOffset{{Topic: "flights", ID: p}: {Offset: offset}},
+		b.all[1].CommitClassic("g", q, map[service.Partition]service.OffsetAndMetadata{{Topic: "flights", ID: p}: {Offset: offset}},
 			func(err error) { r.set(struct{}{}, err) })
 		return r
 	}
@@ -233,6 +233,6 @@ func TestCommitsShareAWrite(t *testing.T) {
 	require.NoError(t, b.close(1))
 	b.disks[1] = b.disks[1].LosePower()
 	b.open(1)
-	b.runUntil("the broker is the leader", func() bool { _, err := b.all[1].Look(flights); return err == nil && len(b.queue) == 0 })
+	b.runUntil("the broker is the leader", func() bool { _, err := b.all[1].PartitionState(flights); return err == nil && len(b.queue) == 0 })
 	assert.Equal(t, want, b.committed("g"))
 }

@@ -227,7 +227,7 @@ func TestOffsetsAndDeletion(t *testing.T) {
 	}
 	find := func(where service.Where, at time.Time) int64 {
 		offset, err := await(b, "an offset", func(done func(int64, error)) {
-			b.all[1].ListOffset(flights, where, at, func(offset int64, _ node.Look, err error) { done(offset, err) })
+			b.all[1].ListOffset(flights, where, at, func(offset int64, _ node.PartitionState, err error) { done(offset, err) })
 		})
 		require.NoError(t, err)
 		return offset
@@ -296,9 +296,9 @@ func TestLowerCommitAfterLogShrinks(t *testing.T) {
 		assert.Equal(t, failure.Regression, requireFailure(t, set(false, 1)).Code)
 
 		// Commit offsets beyond the log end, which the Kafka protocol allows.
-		beyond := map[service.Partition]service.NotedOffset{}
+		beyond := map[service.Partition]service.OffsetAndMetadata{}
 		for i := range 3 {
-			beyond[service.Partition{Topic: "flights", ID: i}] = service.NotedOffset{Offset: 100}
+			beyond[service.Partition{Topic: "flights", ID: i}] = service.OffsetAndMetadata{Offset: 100}
 		}
 		require.NoError(t, b.awaitErr("a commit", func(done func(error)) {
 			b.all[at].CommitClassic("g", group.ClassicRequest{Generation: -1}, beyond, done)
@@ -359,7 +359,7 @@ func TestOnlyConfirmedCoordinatorRefusesAWrite(t *testing.T) {
 
 	commit := func(done func(error)) {
 		by := group.ClassicRequest{Generation: -1}
-		offsets := map[service.Partition]service.NotedOffset{flights: {}}
+		offsets := map[service.Partition]service.OffsetAndMetadata{flights: {}}
 		b.all[id].CommitInTransaction("g", "payer", replaced, by, offsets, done)
 	}
 	require.ErrorIs(t, b.awaitErr("a refusal", commit), transaction.ErrFenced)

@@ -151,16 +151,16 @@ func (f *delayedFetch) discard(r Fetched, offset int64) Fetched {
 		f.q.Release(int64(len(r.Frames)))
 	}
 	r.Free()
-	return Fetched{Partition: r.Partition, Look: r.Look, Format: r.Format, Next: offset}
+	return Fetched{Partition: r.Partition, PartitionState: r.PartitionState, Format: r.Format, Next: offset}
 }
 
 // hasUnread reports whether any partition has readable records that were not fetched.
 func (f *delayedFetch) hasUnread() bool {
 	for i := range f.results {
 		r := &f.results[i]
-		end := r.Look.HighWatermark
+		end := r.PartitionState.HighWatermark
 		if f.q.Partitions[i].Committed {
-			end = r.Look.LastStableOffset
+			end = r.PartitionState.LastStableOffset
 		}
 		if r.Err == nil && r.Next < end {
 			return true

@@ -75,7 +75,7 @@ func (s *Service) Offline() error {
 // It affects only a cluster with the quorum controller. It runs in real time, so a simulation does
 // not call it.
 func (s *Service) WatchDisk(ctx context.Context, disconnect func(), reconnect func() error) {
-	if !s.cfg.kind.Journal {
+	if !s.cfg.kind.RaftLog {
 		return
 	}
 
@@ -152,7 +152,7 @@ func (s *Service) awaitDiskFailure(ctx context.Context) error {
 // checkVoteNeeded notes whether the quorum would end without this broker. It runs on the
 // controller's event loop.
 func (s *Service) checkVoteNeeded() {
-	q, ok := s.controller.(controller.Quorate)
+	q, ok := s.controller.(controller.QuorumReporter)
 	if !ok {
 		return
 	}

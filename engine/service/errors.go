@@ -46,7 +46,7 @@ func (s *Service) wrapError(err error) error {
 		return err
 	}
 	code, _ := fault.Of(err)
-	if (code == UnknownTopic || code == UnknownPartition) && !s.Informed() {
+	if (code == UnknownTopic || code == UnknownPartition) && !s.CaughtUp() {
 		return unavailable("broker %d has just started and has not loaded the cluster metadata yet; try again (%w)", s.cfg.ID, err)
 	}
 	e := &Error{Code: code, Message: err.Error(), Err: err}

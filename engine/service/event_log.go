@@ -14,7 +14,7 @@ import (
 // controller's event loop.
 func (s *Service) logClusterChanges(old, next *view) {
 	// Stay quiet while catching up with the metadata log, to avoid logging old events.
-	if old == next || len(next.brokers) == 1 || !s.Informed() || !s.events.Enabled(context.Background(), slog.LevelWarn) {
+	if old == next || len(next.brokers) == 1 || !s.CaughtUp() || !s.events.Enabled(context.Background(), slog.LevelWarn) {
 		return
 	}
 	if next.controllerID != old.controllerID && next.controllerID != replica.None {
@@ -24,8 +24,8 @@ func (s *Service) logClusterChanges(old, next *view) {
 		was, _ := old.image.Broker(id)
 		now, _ := next.image.Broker(id)
 		switch {
-		case now.Fenced && !was.Fenced && was.Life > 0:
-			s.events.Warn("broker fenced", "broker", s.cfg.ID, "peer", id, "restarted", now.Life != was.Life)
+		case now.Fenced && !was.Fenced && was.BrokerEpoch > 0:
+			s.events.Warn("broker fenced", "broker", s.cfg.ID, "peer", id, "restarted", now.BrokerEpoch != was.BrokerEpoch)
 		case was.Fenced && !now.Fenced:
 			s.events.Info("broker unfenced", "broker", s.cfg.ID, "peer", id)
 		case old.alive[id] && !next.alive[id] && !now.Fenced:
@@ -73,7 +73,7 @@ func (s *Service) logOutage() {
 	now, problem := s.now(), s.ControllerProblem()
 	// Log an outage only after two broker session timeouts.
 	grace := 2 * s.sessionTimeout()
-	if !s.Informed() {
+	if !s.CaughtUp() {
 		grace *= 5 // wait longer at startup, because the other brokers may be starting too
 	}
 	switch {

@@ -21,7 +21,7 @@ func TestSurvivorLogsClusterChanges(t *testing.T) {
 			c.Log.Logger = slog.New(slog.NewTextHandler(&log, nil))
 		}
 	})
-	b.runUntil("the brokers are ready", func() bool { return b.all[1].Informed() && b.all[2].Informed() && b.all[3].Informed() })
+	b.runUntil("the brokers are ready", func() bool { return b.all[1].CaughtUp() && b.all[2].CaughtUp() && b.all[3].CaughtUp() })
 	b.createTopic("flights", 2, 3)
 	assert.NotContains(t, log.String(), "level=WARN")
 	expect := func(lines ...string) {
@@ -53,7 +53,7 @@ func TestReassignmentLogsNoLostReplica(t *testing.T) {
 	b := start(t, 3, func(c *service.Config) {
 		c.Controller, c.Log.Logger = "quorum", slog.New(slog.NewTextHandler(&log, nil))
 	})
-	b.runUntil("the brokers are ready", func() bool { return b.all[1].Informed() && b.all[2].Informed() && b.all[3].Informed() })
+	b.runUntil("the brokers are ready", func() bool { return b.all[1].CaughtUp() && b.all[2].CaughtUp() && b.all[3].CaughtUp() })
 	b.createTopic("flights", 1, 1)
 	p := service.Partition{Topic: "flights"}
 	for _, to := range []service.BrokerID{2, 3, 2} {

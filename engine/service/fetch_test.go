@@ -163,7 +163,7 @@ func TestOnlyTheFirstBatchMayExceedTheResponseLimit(t *testing.T) {
 		for i, f := range b.fetch(1, q) {
 			assert.Len(t, values(t, f), int(want[i]), "limit %d, partition %d", limit, i)
 			assert.Equal(t, want[i], f.Next, "limit %d, partition %d", limit, i)
-			assert.Equal(t, i > 0, f.Look.HighWatermark > 0)
+			assert.Equal(t, i > 0, f.PartitionState.HighWatermark > 0)
 			reserved -= int64(len(f.Frames))
 		}
 		assert.Zero(t, reserved, "only the returned batches hold memory")

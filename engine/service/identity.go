@@ -116,7 +116,7 @@ func inferOwner(fsys vfs.FS, dir string, image *metadata.Image, id BrokerID) (Br
 // writeIdentity saves the broker ID and cluster ID in the data directory. The broker with the lowest ID generates the
 // cluster ID and sends it to the other brokers.
 func (s *Service) writeIdentity() {
-	if s.cfg.kind.Journal {
+	if s.cfg.kind.RaftLog {
 		return
 	}
 	stored, err := readIdentity(s.cfg.Log.FS, s.cfg.Data)
@@ -138,7 +138,7 @@ func (s *Service) writeIdentity() {
 
 // learnClusterID stores the cluster ID announced by the broker that generated it.
 func (s *Service) learnClusterID(from BrokerID, id string) {
-	if s.cfg.kind.Journal || from != s.cfg.Brokers[0] || id == "" || id == s.ClusterID() {
+	if s.cfg.kind.RaftLog || from != s.cfg.Brokers[0] || id == "" || id == s.ClusterID() {
 		return
 	}
 	s.clusterID.Store(&id)

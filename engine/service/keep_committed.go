@@ -3,7 +3,7 @@ package service
 // keepsCommitted reports whether the leader of p must have every committed record of a log whose
 // last record has the given epoch; see replica.Config.KeepCommitted.
 func (s *Service) keepsCommitted(p Partition, lastEpoch int32) bool {
-	if !s.cfg.kind.Mends || s.cfg.Design.Machine != nil {
+	if !s.cfg.kind.ReplacesReplicas || s.cfg.Design.Machine != nil {
 		return false
 	}
 

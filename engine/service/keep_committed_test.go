@@ -30,7 +30,7 @@ func (b *repairScenario) shortenLastISRMember() {
 }
 
 func (b *repairScenario) stored(id service.BrokerID) (values []string) {
-	for r, err := range b.all[id].Own(flights) {
+	for r, err := range b.all[id].LocalRecords(flights) {
 		require.NoError(b.t, err)
 		values = append(values, string(r.Value))
 	}

@@ -26,7 +26,7 @@ func TestLeaseExpiryFailsPendingWrites(t *testing.T) {
 	_, err := await(b, "a topic", func(done func(*metadata.Topic, error)) { b.all[1].CreateTopic(spec, done) })
 	require.NoError(t, err)
 	leader := b.all[1].Image().Topic("flights").Partitions[0].Leader
-	b.runUntil("the leader is ready", func() bool { _, err := b.all[leader].Look(flights); return err == nil })
+	b.runUntil("the leader is ready", func() bool { _, err := b.all[leader].PartitionState(flights); return err == nil })
 	_, err = b.produce(leader, flights, "a")
 	require.NoError(t, err)
 
@@ -38,7 +38,7 @@ func TestLeaseExpiryFailsPendingWrites(t *testing.T) {
 	assert.LessOrEqual(t, b.now.Sub(began), session+session/10, "the lease and its grace period last about one session timeout")
 	_, err = b.produce(leader, flights, "c")
 	assert.Equal(t, service.Unavailable, requireFailure(t, err).Code, "new writes are rejected")
-	_, err = b.all[leader].Look(flights)
+	_, err = b.all[leader].PartitionState(flights)
 	assert.Equal(t, service.Unavailable, requireFailure(t, err).Code, "the broker no longer claims leadership")
 	beyond := b.fetch(leader, service.Fetch{Partitions: []service.FetchPartition{{Partition: flights, Offset: 9, MaxBytes: 100}}})
 	assert.Equal(t, service.Unavailable, requireFailure(t, beyond[0].Err).Code, "out of range would reset a consumer that has read from the next leader")
@@ -46,7 +46,7 @@ func TestLeaseExpiryFailsPendingWrites(t *testing.T) {
 	b.mute = false
 	b.runUntil("a leader is elected", func() bool {
 		for _, s := range b.all {
-			if _, err := s.Look(flights); err == nil {
+			if _, err := s.PartitionState(flights); err == nil {
 				return true
 			}
 		}
@@ -69,17 +69,17 @@ func TestUnknownTopicOnlyAfterMetadataCatchUp(t *testing.T) {
 	b.disks[3] = vfs.NewMem()
 	b.open(3)
 	look := func(name string) service.Code {
-		_, err := b.all[3].Look(service.Partition{Topic: name})
+		_, err := b.all[3].PartitionState(service.Partition{Topic: name})
 		if err == nil {
 			return ""
 		}
 		return requireFailure(t, err).Code
 	}
 	assert.Equal(t, service.Unavailable, look("flights"))
-	assert.False(t, b.all[3].Informed())
+	assert.False(t, b.all[3].CaughtUp())
 	b.runUntil("the broker has caught up", func() bool {
 		require.NotEqual(t, service.UnknownTopic, look("flights"))
-		return b.all[3].Informed()
+		return b.all[3].CaughtUp()
 	})
 	assert.NotNil(t, b.all[3].Image().Topic("flights"))
 	assert.Equal(t, service.UnknownTopic, look("trains"))
@@ -96,7 +96,7 @@ func TestLeaderWithFullDiskReportsNoStaleEndOffset(t *testing.T) {
 		b.createTopic("flights", 3, 3)
 		p := service.Partition{Topic: "flights", ID: partition}
 		old := b.leader(1, p)
-		b.runUntil("the leader is ready", func() bool { _, err := b.all[old].Look(p); return err == nil })
+		b.runUntil("the leader is ready", func() bool { _, err := b.all[old].PartitionState(p); return err == nil })
 		_, err := b.produce(old, p, "a")
 		require.NoError(t, err)
 
@@ -108,7 +108,7 @@ func TestLeaderWithFullDiskReportsNoStaleEndOffset(t *testing.T) {
 			if successor = b.leader(old%3+1, p); successor == old || successor == replica.None {
 				return false
 			}
-			_, err := b.all[successor].Look(p)
+			_, err := b.all[successor].PartitionState(p)
 			return err == nil
 		})
 		_, err = b.produce(successor, p, "b")
@@ -116,7 +116,7 @@ func TestLeaderWithFullDiskReportsNoStaleEndOffset(t *testing.T) {
 
 		for _, where := range []service.Where{service.Latest, service.Safe, service.AtTime} {
 			offset, err := await(b, "an offset", func(done func(int64, error)) {
-				b.all[old].ListOffset(p, where, b.now.Add(time.Hour), func(offset int64, _ node.Look, err error) { done(offset, err) })
+				b.all[old].ListOffset(p, where, b.now.Add(time.Hour), func(offset int64, _ node.PartitionState, err error) { done(offset, err) })
 			})
 			assert.Error(t, err, "broker %d reports %s offset %d, but the log ends at 2", old, where, offset)
 		}

@@ -20,11 +20,11 @@ const (
 // ListOffset looks up a partition's earliest or latest offset, or the offset for a timestamp.
 //
 // Errors: UnknownTopic, UnknownPartition, NotLeader, BadRequest, Unavailable, Damaged (corrupt log).
-func (s *Service) ListOffset(p Partition, where Where, at time.Time, done func(offset int64, look node.Look, err error)) {
+func (s *Service) ListOffset(p Partition, where Where, at time.Time, done func(offset int64, look node.PartitionState, err error)) {
 	err := s.Image().Check(p)
-	var look node.Look
+	var look node.PartitionState
 	if err == nil {
-		look, err = s.node.Look(p)
+		look, err = s.node.PartitionState(p)
 	}
 	if err == nil {
 		err = s.checkLease(p)
@@ -72,14 +72,14 @@ func (s *Service) EpochEnd(p Partition, epoch int32) (int32, int64, error) {
 	return e, end, s.wrapError(err)
 }
 
-// Look returns the offsets and the leader epoch of a partition that this broker leads.
+// PartitionState returns the offsets and the leader epoch of a partition that this broker leads.
 //
 // Errors: UnknownTopic, UnknownPartition, NotLeader, Unavailable, Damaged (corrupt log).
-func (s *Service) Look(p Partition) (node.Look, error) {
+func (s *Service) PartitionState(p Partition) (node.PartitionState, error) {
 	if err := s.Image().Check(p); err != nil {
-		return node.Look{}, s.wrapError(err)
+		return node.PartitionState{}, s.wrapError(err)
 	}
-	look, err := s.node.Look(p)
+	look, err := s.node.PartitionState(p)
 	if err == nil {
 		err = s.checkLease(p)
 	}
@@ -92,7 +92,7 @@ func (s *Service) Look(p Partition) (node.Look, error) {
 // Errors: UnknownTopic, UnknownPartition, NotLeader, Unavailable, Damaged (corrupt log).
 func (s *Service) Newest(p Partition) (offset int64, at time.Time, err error) {
 	offset = -1
-	look, err := s.Look(p)
+	look, err := s.PartitionState(p)
 	if err != nil {
 		return offset, at, err
 	}

@@ -20,11 +20,13 @@ func (s *Service) Replicas() iter.Seq2[Partition, replica.Status] {
 	}
 }
 
-// Own iterates over all records in this broker's own replica of p, for inspection. Unlike a fetch, it includes records
+// LocalRecords iterates over all records in this broker's own replica of p, for inspection. Unlike a fetch, it includes records
 // above the high watermark and works on any follower.
 //
 // Errors: node.NoReplicaError, MissingReplicaError, OpenReplicaError, and commitlog errors for a corrupt log.
-func (s *Service) Own(p Partition) iter.Seq2[record.Record, error] { return s.node.Own(p) }
+func (s *Service) LocalRecords(p Partition) iter.Seq2[record.Record, error] {
+	return s.node.LocalRecords(p)
+}
 
 // FrameDigests returns a hash of each record batch (frame) in the local replica, for comparing replicas. It starts at
 // offset from and returns at most max hashes. It fails if the replica is missing, cannot be opened or is corrupt.

@@ -30,7 +30,7 @@ func TestTopicRetention(t *testing.T) {
 	look := func() (start, end int64) {
 		f := b.fetch(1, service.Fetch{Partitions: []service.FetchPartition{{Partition: flights, Offset: 99, MaxBytes: 1}}})[0]
 		require.NoError(t, f.Err)
-		return f.Look.LogStartOffset, f.Look.LogEndOffset
+		return f.PartitionState.LogStartOffset, f.PartitionState.LogEndOffset
 	}
 	b.advance(time.Minute)
 	start, end := look()
@@ -48,7 +48,7 @@ func TestTopicRetention(t *testing.T) {
 
 func logBounds(b *brokers) (start, end int64) {
 	f := b.fetch(1, service.Fetch{Partitions: []service.FetchPartition{{Partition: flights, Offset: 100, MaxBytes: 1}}})[0]
-	return f.Look.LogStartOffset, f.Look.LogEndOffset
+	return f.PartitionState.LogStartOffset, f.PartitionState.LogEndOffset
 }
 
 // A compacted topic keeps the last record of each key, on every replica.
@@ -72,7 +72,7 @@ func TestCompactedTopic(t *testing.T) {
 	}
 	for id := range b.all {
 		n := 0
-		for _, err := range b.all[id].Own(flights) {
+		for _, err := range b.all[id].LocalRecords(flights) {
 			require.NoError(t, err)
 			n++
 		}

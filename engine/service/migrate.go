@@ -35,7 +35,7 @@ func (s *Service) migrate() error {
 		return err
 	}
 	d := s.cfg.firstLayout()
-	if s.cfg.kind.Journal {
+	if s.cfg.kind.RaftLog {
 		if left, err := d.Inventory(); left != nil || err != nil {
 			s.adoption = &adoption{Inventory: left, s: s}
 			return err
@@ -49,7 +49,7 @@ func (s *Service) migrate() error {
 
 func (c *Config) firstLayout() legacydata.Directory {
 	d := legacydata.Directory{Path: c.Data, ID: c.ID, Brokers: c.Brokers, Log: c.Log}
-	if c.kind.ByCommand || c.kind.Journal {
+	if c.kind.ManualFailover || c.kind.RaftLog {
 		d.Controller = c.Brokers[0]
 	}
 	return d

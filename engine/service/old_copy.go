@@ -12,7 +12,7 @@ import (
 // removes the file that says so, or a backup of the directory would carry the consent to a later
 // restore.
 func (s *Service) takeOldCopyConsent() (bool, error) {
-	if !s.cfg.kind.Journal {
+	if !s.cfg.kind.RaftLog {
 		return false, nil
 	}
 	fsys := s.cfg.Log.FS

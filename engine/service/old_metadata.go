@@ -21,7 +21,7 @@ import (
 // manual controller, the other brokers apply a change even if they cannot store it. They get the
 // current metadata before they lead or delete anything.
 func (s *Service) storesFirst() bool {
-	return s.cfg.kind.Journal || s.cfg.kind.Agrees && s.controller.ControllerID() == s.cfg.ID
+	return s.cfg.kind.RaftLog || s.cfg.kind.SharedLog && s.controller.ControllerID() == s.cfg.ID
 }
 
 // checkMetadataAge returns an error if a partition's log or the metadata mark is newer than the
@@ -64,7 +64,7 @@ func (s *Service) findNewerLog(image *metadata.Image) string {
 // findSuccessorLog returns the directory of a log that has the name of a deleted topic, but got
 // records after the deletion, or "".
 func (s *Service) findSuccessorLog(tombstone *metadata.TopicRecord) string {
-	if !s.cfg.kind.Agrees {
+	if !s.cfg.kind.SharedLog {
 		return ""
 	}
 

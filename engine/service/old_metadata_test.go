@@ -55,7 +55,7 @@ func (b *brokers) ledBy(id service.BrokerID) service.Partition {
 
 // countOwn returns the number of records in a broker's own replica.
 func (b *brokers) countOwn(id service.BrokerID, p service.Partition) (n int) {
-	for _, err := range b.all[id].Own(p) {
+	for _, err := range b.all[id].LocalRecords(p) {
 		require.NoError(b.t, err)
 		n++
 	}
@@ -246,7 +246,7 @@ func TestManualControllerWithLostMetadata(t *testing.T) {
 			b.advance(time.Minute)
 
 			assert.Equal(t, 1, b.countOwn(2, p))
-			assert.False(t, b.all[1].Informed(), "it must not list topics")
+			assert.False(t, b.all[1].CaughtUp(), "it must not list topics")
 			assert.Regexp(t, `is empty or old.*"flights".*Lost disk`, b.all[1].ControllerProblem())
 			_, err := await(b, "a topic", func(done func(*metadata.Topic, error)) {
 				b.all[1].CreateTopic(service.TopicSpec{Name: "trains", Partitions: 1, Replication: 1}, done)
@@ -308,7 +308,7 @@ func TestManualBrokerMissesRecreations(t *testing.T) {
 			b.open(2)
 			b.advance(3 * time.Second)
 			assert.Empty(t, b.all[1].ControllerProblem())
-			assert.Equal(t, b.all[1].Decisions(), b.all[2].Decisions())
+			assert.Equal(t, b.all[1].AppliedIndex(), b.all[2].AppliedIndex())
 			assert.Empty(t, b.disks[2].Files(flightsDir+"/partition-000000"))
 		}
 	}

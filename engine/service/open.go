@@ -41,7 +41,7 @@ func Open(cfg Config) (*Service, error) {
 	}
 	image := s.controller.Image()
 	err = s.checkMetadataPresent(image)
-	if err == nil && !cfg.kind.Journal { // a Raft journal names its owner, which the controller has checked
+	if err == nil && !cfg.kind.RaftLog { // a Raft journal names its owner, which the controller has checked
 		err = checkOwner(cfg.Log.FS, cfg.Data, cfg.ID, image)
 	}
 	if err != nil {
@@ -102,12 +102,12 @@ func (s *Service) openController(dir string, opt commitlog.Options) (err error) 
 	// Even if the partitions defer fsync, a power failure must not leave them newer than the metadata.
 	opt.Sync = commitlog.SyncAlways
 	var stored controller.Stored
-	if cfg.kind.Journal {
-		s.store, stored.Journal, err = metadata.OpenJournal(dir, opt)
+	if cfg.kind.RaftLog {
+		s.store, stored.RaftLog, err = metadata.OpenRaftLog(dir, opt)
 	} else {
 		s.store, stored.Image, err = metadata.OpenStore(dir, opt)
 	}
-	if corrupt := fault.Is[*commitlog.CorruptionError](err) || fault.Is[*metadata.DamageError](err); corrupt && cfg.kind.Journal && len(cfg.Brokers) > 1 {
+	if corrupt := fault.Is[*commitlog.CorruptionError](err) || fault.Is[*metadata.DamageError](err); corrupt && cfg.kind.RaftLog && len(cfg.Brokers) > 1 {
 		return fmt.Errorf("cannot open the metadata log: %w; if the other brokers are healthy and hold replicas of every partition, "+
 			"move the data directory %s away instead and restart: this broker then replicates everything from them", err, cfg.Data)
 	}
@@ -123,7 +123,7 @@ func (s *Service) openController(dir string, opt commitlog.Options) (err error) 
 
 		ID: cfg.ID, Brokers: cfg.Brokers, Role: cfg.Role, Rack: cfg.Rack, Choose: cfg.Design.Choose, HealthEvery: cfg.HealthEvery, FailAfter: cfg.FailAfter,
 		RequestTimeout: cfg.RequestTimeout, ProbeTimeout: cfg.ProbeTimeout, FirstVersion: max(1, s.now().UnixNano()),
-		Standing: s.logPosition, Usable: func(p Partition) bool { return s.node.Usable(p) },
+		LogPosition: s.logPosition, Usable: func(p Partition) bool { return s.node.Usable(p) },
 		Random: cfg.Random, SnapshotAfter: cfg.SnapshotAfter, MinInSync: cfg.MinInSync, Amend: cfg.Design.Amend,
 	}, stored)
 	if err != nil {

@@ -23,7 +23,7 @@ func TestProduceAndFetch(t *testing.T) {
 	f := b.fetch(leader, service.Fetch{Partitions: []service.FetchPartition{{Partition: flights, MaxBytes: 1 << 20}}})[0]
 	assert.Equal(t, []string{"a", "b", "c"}, values(t, f))
 	assert.EqualValues(t, 3, f.Next)
-	assert.Equal(t, []int64{0, 3, 0}, []int64{f.Look.LogStartOffset, f.Look.HighWatermark, int64(f.Look.LeaderEpoch)})
+	assert.Equal(t, []int64{0, 3, 0}, []int64{f.PartitionState.LogStartOffset, f.PartitionState.HighWatermark, int64(f.PartitionState.LeaderEpoch)})
 }
 
 // Batches are appended in the order of the Produce calls, even if the caller does not wait for each result.

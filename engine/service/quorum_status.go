@@ -24,7 +24,7 @@ func (s *Service) Quorum(done func(*controller.QuorumStatus)) {
 }
 
 func (s *Service) localQuorum(done func(*controller.QuorumStatus)) {
-	q, ok := s.controller.(controller.Quorate)
+	q, ok := s.controller.(controller.QuorumReporter)
 	if !ok {
 		done(nil)
 		return

@@ -9,7 +9,7 @@ import (
 // replaceIfRepaired has a repaired follower copied again once it has left the ISR. The quorum
 // controller does that itself. It runs on the controller's event loop.
 func (s *Service) replaceIfRepaired(p Partition) {
-	if s.cfg.kind.Mends || s.isClosed() || !s.node.Repaired(p) {
+	if s.cfg.kind.ReplacesReplicas || s.isClosed() || !s.node.Repaired(p) {
 		return
 	}
 	a, exists := s.Image().Assignment(p)

@@ -102,7 +102,7 @@ func (b *repairScenario) requireReplicasHold(want []string) {
 	b.advance(2 * time.Second)
 	for _, id := range b.assignment().Replicas {
 		var got []string
-		for r, err := range b.all[id].Own(flights) {
+		for r, err := range b.all[id].LocalRecords(flights) {
 			require.NoError(b.t, err)
 			got = append(got, string(r.Value))
 		}

@@ -14,7 +14,7 @@ import (
 // Errors: share.ErrNotAcquired, *share.AckError, coordinator.ErrSharedElsewhere (the records will be delivered
 // again), UnknownTopic, UnknownPartition, NotLeader, NotCoordinator, Unavailable.
 func (s *Service) Acknowledge(name, member string, p Partition, acks []share.Ack, done func(error)) {
-	if _, err := s.Look(p); err != nil {
+	if _, err := s.PartitionState(p); err != nil {
 		done(err)
 		return
 	}
@@ -30,8 +30,8 @@ func (s *Service) Acknowledge(name, member string, p Partition, acks []share.Ack
 	})
 }
 
-// LeaveShared releases the records that a member has acquired in the given partitions.
-func (s *Service) LeaveShared(name, member string, ps []Partition, done func()) {
+// ReleaseShare releases the records that a member has acquired in the given partitions.
+func (s *Service) ReleaseShare(name, member string, ps []Partition, done func()) {
 	latch := schedule.NewLatch(len(ps) + 1)
 	for _, p := range ps {
 		if s.shares.find(name, p) == nil {

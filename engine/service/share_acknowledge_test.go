@@ -20,11 +20,11 @@ func TestShareAcknowledgementIsDurable(t *testing.T) {
 	_, err := await(b, "the coordinator", func(done func(service.BrokerID, error)) { b.all[1].FindCoordinator("workers", done) })
 	require.NoError(t, err)
 	b.runUntil("the coordinator is ready", func() bool { return b.all[1].GroupsReady() == nil })
-	acquire := func() []service.Shared {
-		got, _ := await(b, "records", func(done func([]service.Shared, error)) {
-			b.all[1].FetchShared(service.ShareFetch{
+	acquire := func() []service.ShareFetchResult {
+		got, _ := await(b, "records", func(done func([]service.ShareFetchResult, error)) {
+			b.all[1].FetchShare(service.ShareFetch{
 				Group: "workers", Member: "m", Partitions: []service.Partition{flights}, Limit: 10, MaxBytes: 1 << 20,
-			}, func(all []service.Shared) { done(all, nil) })
+			}, func(all []service.ShareFetchResult) { done(all, nil) })
 		})
 		return got
 	}

@@ -33,8 +33,8 @@ func (b *brokers) work(q service.ShareFetch) (records int64) {
 	q.Group = "workers"
 	q.Member = "m"
 	q.MaxBytes = 50 << 20
-	got, _ := await(b, "records", func(done func([]service.Shared, error)) {
-		b.all[1].FetchShared(q, func(all []service.Shared) { done(all, nil) })
+	got, _ := await(b, "records", func(done func([]service.ShareFetchResult, error)) {
+		b.all[1].FetchShare(q, func(all []service.ShareFetchResult) { done(all, nil) })
 	})
 
 	for _, r := range got {
@@ -86,8 +86,8 @@ func TestShareFetchDrainsABacklogOfTransactions(t *testing.T) {
 	for range transactions / q.Limit {
 		require.Equal(t, q.Limit, b.work(q))
 
-		stored, err := await(b, "the state", func(done func(map[service.Partition]service.NotedOffset, error)) {
-			b.all[1].CommittedNotes("workers", done)
+		stored, err := await(b, "the state", func(done func(map[service.Partition]service.OffsetAndMetadata, error)) {
+			b.all[1].CommittedWithMetadata("workers", done)
 		})
 		require.NoError(t, err)
 		require.Contains(t, stored, flights)

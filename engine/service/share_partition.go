@@ -165,7 +165,7 @@ func isUnavailable(err error) bool {
 
 // initialOffset returns the start offset for a partition that the group has never read, according to share.auto.offset.reset.
 func (v *sharePartition) initialOffset() (int64, error) {
-	look, err := v.s.Look(v.p)
+	look, err := v.s.PartitionState(v.p)
 	if err != nil {
 		return 0, err
 	}
@@ -196,7 +196,7 @@ func (v *sharePartition) writeState() {
 	v.storing = true
 	v.saving, v.unsaved = v.unsaved, nil
 	next := max(v.version+1, v.s.now().UnixNano()) // use the clock, so that version numbers do not repeat if the group is deleted and recreated
-	state := NotedOffset{Offset: v.state.Start(), Note: CommitNote{LeaderEpoch: -1, Version: next, Deliveries: string(text)}}
+	state := OffsetAndMetadata{Offset: v.state.Start(), Note: OffsetMetadata{LeaderEpoch: -1, Version: next, Deliveries: string(text)}}
 	v.callCoordinator(ShareStateRequest{Group: v.group, Partition: v.p, Was: v.version, Next: &state}, v.completeSave, func(ShareStateResponse) {
 		v.version, v.storing = next, false
 		v.completeSave(nil)

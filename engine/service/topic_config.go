@@ -43,7 +43,7 @@ func (s *Service) resolveConfig(image *metadata.Image, t *metadata.Topic) *topic
 	}
 	in := topicconfig.Input{
 		Forced: s.cfg.forcedSettings(), Topic: t.Settings, Broker: image.BrokerSettings(s.cfg.ID), Cluster: image.BrokerSettings(replica.None),
-		Startup: s.cfg.startupSettings(), ActiveFlush: t.Acting, Replicas: cmp.Or(replicas, t.Replication),
+		Startup: s.cfg.startupSettings(), ActiveFlush: t.ActiveFlushSettings, Replicas: cmp.Or(replicas, t.Replication),
 	}
 	// Exempt internal topics from the broker's retention defaults. The group coordinator deletes their obsolete records
 	// itself.

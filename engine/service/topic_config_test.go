@@ -76,7 +76,7 @@ func (p settingProbe) keepsOldRecord() bool {
 	}
 	p.now = p.now.Add(time.Hour)
 	require.NoError(p.t, p.all[1].Maintain())
-	look, err := p.all[1].Look(flights)
+	look, err := p.all[1].PartitionState(flights)
 	require.NoError(p.t, err)
 	for offset := look.LogStartOffset; offset < look.LogEndOffset; offset++ {
 		got := values(p.t, p.fetch(1, service.Fetch{Partitions: []service.FetchPartition{{Partition: flights, Offset: offset}}})[0])

@@ -69,17 +69,17 @@ func (b *brokers) coordinatorOf(name string) *service.Service {
 }
 
 func (b *brokers) commitAsKafkaClient(name string, offset int64) {
-	offsets := map[service.Partition]service.NotedOffset{
-		flights: {Offset: offset, Note: service.CommitNote{LeaderEpoch: 2, Metadata: "kept"}},
+	offsets := map[service.Partition]service.OffsetAndMetadata{
+		flights: {Offset: offset, Note: service.OffsetMetadata{LeaderEpoch: 2, Metadata: "kept"}},
 	}
 	require.NoError(b.t, b.awaitErr("a commit", func(done func(error)) {
 		b.coordinatorOf(name).CommitClassic(name, group.ClassicRequest{Generation: -1}, offsets, done)
 	}))
 }
 
-func (b *brokers) commitOf(name string) service.NotedOffset {
-	all, err := await(b, "offsets", func(done func(map[service.Partition]service.NotedOffset, error)) {
-		b.coordinatorOf(name).CommittedNotes(name, done)
+func (b *brokers) commitOf(name string) service.OffsetAndMetadata {
+	all, err := await(b, "offsets", func(done func(map[service.Partition]service.OffsetAndMetadata, error)) {
+		b.coordinatorOf(name).CommittedWithMetadata(name, done)
 	})
 	require.NoError(b.t, err)
 	require.Contains(b.t, all, flights)
@@ -122,7 +122,7 @@ func TestUncleanElectionRewindsGroups(t *testing.T) {
 		b.open(3)
 		b.advance(30 * time.Second)
 		for offset := range int64(11) {
-			want := service.NotedOffset{Offset: offset, Note: service.CommitNote{LeaderEpoch: 2, Metadata: "kept"}}
+			want := service.OffsetAndMetadata{Offset: offset, Note: service.OffsetMetadata{LeaderEpoch: 2, Metadata: "kept"}}
 			if offset > 5 {
 				want.Offset, want.Note.LeaderEpoch = 5, -1
 			}
@@ -220,7 +220,7 @@ func TestUncleanElectionRewindsAnOpenTransaction(t *testing.T) {
 		b.coordinatorOf(name).EnlistGroup(name, producer, name, done)
 	}))
 	require.NoError(t, b.awaitErr("a pending commit", func(done func(error)) {
-		offsets := map[service.Partition]service.NotedOffset{flights: {Offset: 10}}
+		offsets := map[service.Partition]service.OffsetAndMetadata{flights: {Offset: 10}}
 		q := group.ClassicRequest{Generation: -1}
 		b.coordinatorOf(name).CommitInTransaction(name, name, producer, q, offsets, done)
 	}))
@@ -240,8 +240,8 @@ func TestUncleanElectionRewindsShareGroups(t *testing.T) {
 			q := service.ShareFetch{
 				Group: "workers", Member: "m", Partitions: []service.Partition{flights}, Limit: 100, MaxBytes: 1 << 20,
 			}
-			got, _ := await(b.brokers, "records", func(done func([]service.Shared, error)) {
-				b.all[leader].FetchShared(q, func(all []service.Shared) { done(all, nil) })
+			got, _ := await(b.brokers, "records", func(done func([]service.ShareFetchResult, error)) {
+				b.all[leader].FetchShare(q, func(all []service.ShareFetchResult) { done(all, nil) })
 			})
 			require.NoError(t, got[0].Err)
 			for _, a := range got[0].Acquired {

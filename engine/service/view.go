@@ -30,8 +30,8 @@ func (s *Service) Image() *metadata.Image { return s.view.Load().image }
 // without a central controller, in which case any broker accepts admin requests.
 func (s *Service) ControllerID() BrokerID { return s.view.Load().controllerID }
 
-// Decisions returns the index of the last metadata log entry that this broker has applied.
-func (s *Service) Decisions() uint64 { return s.view.Load().applied }
+// AppliedIndex returns the index of the last metadata log entry that this broker has applied.
+func (s *Service) AppliedIndex() uint64 { return s.view.Load().applied }
 
 // QuorumProblem returns the reason why this broker cannot join the cluster, or "" if there is none.
 func (s *Service) QuorumProblem() string { return s.view.Load().problem }
@@ -42,7 +42,7 @@ func (s *Service) publishView() {
 	if c, ok := s.controller.(interface{ Problem() string }); ok {
 		v.problem = c.Problem()
 	}
-	if q, ok := s.controller.(controller.Quorate); ok {
+	if q, ok := s.controller.(controller.QuorumReporter); ok {
 		if s.ClusterID() == "" {
 			if status := q.Quorum(); status.Formed {
 				id := status.Cluster.String()
@@ -83,12 +83,12 @@ func (s *Service) publishView() {
 	}
 }
 
-// updateMembers passes the addresses of dynamically added brokers to Config.Meet, and returns the IDs of all brokers.
+// updateMembers passes the addresses of dynamically added brokers to Config.AddPeer, and returns the IDs of all brokers.
 func (s *Service) updateMembers(image *metadata.Image) []BrokerID {
 	all := image.Members(s.cfg.Brokers)
 	for _, id := range all {
-		if r, _ := image.Broker(id); r.Address != "" && id != s.cfg.ID && s.cfg.Meet != nil {
-			s.cfg.Meet(id, r.Address)
+		if r, _ := image.Broker(id); r.Address != "" && id != s.cfg.ID && s.cfg.AddPeer != nil {
+			s.cfg.AddPeer(id, r.Address)
 		}
 	}
 	return all

@@ -204,7 +204,7 @@ func (r *reader) handleFetch(b *broker, q service.FetchPartition, f service.Fetc
 		}
 		return
 	}
-	r.epochs[p] = max(r.epochs[p], f.Look.LeaderEpoch)
+	r.epochs[p] = max(r.epochs[p], f.PartitionState.LeaderEpoch)
 	frames, err := record.ParseAll(f.Format, f.Frames)
 	if err != nil {
 		r.w.checks.violation("no frame: broker %d returned an invalid batch: %v", b.id, err)

@@ -244,7 +244,7 @@ func (c *recorder) replica(b *broker, i int, p topic.Partition, st replica.Statu
 
 // readValues returns the record values in a replica. If a read fails, the last value is "?".
 func readValues(b *broker, p topic.Partition) (out []string) {
-	for r, err := range b.service.Own(p) {
+	for r, err := range b.service.LocalRecords(p) {
 		if err != nil {
 			return append(out, "?")
 		}

@@ -164,7 +164,7 @@ func (c *checker) checkPartition(p topic.Partition, h *history) {
 		return
 	}
 	held := map[int64]string{}
-	for r, err := range leader.service.Own(p) {
+	for r, err := range leader.service.LocalRecords(p) {
 		if err != nil {
 			c.violation("damaged: the leader's log of %s: %v", p, err)
 			return

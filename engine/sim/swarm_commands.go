@@ -99,7 +99,7 @@ func (s *swarm) restoreReplicas() {
 	}
 
 	for p, a := range s.newestImage().Assignments() {
-		if p.Topic == swarmTopic && a.Wanted() < swarmReplicas {
+		if p.Topic == swarmTopic && a.ReplicationFactor() < swarmReplicas {
 			b.service.Reassign(p, []service.BrokerID{1, 2, 3}, func(error) {})
 		}
 	}

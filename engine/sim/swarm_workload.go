@@ -213,17 +213,17 @@ func encodeWrites(writes []*keyedWrite, encoding record.Encoding) *commitlog.Bat
 // offsetCommit is an offset commit for partition 0. Each client uses its own name as the group ID.
 type offsetCommit struct {
 	topic  *metadata.Topic
-	offset service.NotedOffset
+	offset service.OffsetAndMetadata
 }
 
 // newOffsetCommit returns an offset commit whose leader epoch is unknown. The epoch is sent as -1 or 0 at random,
 // because real clients use both values for "unknown".
 func newOffsetCommit(c *swarmClient, offset int64) offsetCommit {
-	return offsetCommit{c.topic, service.NotedOffset{Offset: offset, Note: service.CommitNote{LeaderEpoch: -c.rng.Int32N(2)}}}
+	return offsetCommit{c.topic, service.OffsetAndMetadata{Offset: offset, Note: service.OffsetMetadata{LeaderEpoch: -c.rng.Int32N(2)}}}
 }
 
-func (o offsetCommit) offsets() map[topic.Partition]service.NotedOffset {
-	return map[topic.Partition]service.NotedOffset{{Topic: swarmTopic}: o.offset}
+func (o offsetCommit) offsets() map[topic.Partition]service.OffsetAndMetadata {
+	return map[topic.Partition]service.OffsetAndMetadata{{Topic: swarmTopic}: o.offset}
 }
 
 // swarmConsumer is the consumer in a swarm test. It reads committed records and commits offsets while faults are
@@ -256,14 +256,14 @@ func (r *swarmConsumer) fetch(c *swarmClient, log *logModel, then func()) {
 		q := service.FetchPartition{Partition: log.partition, Offset: from, MaxBytes: 1 << 14, Committed: true, LeaderEpoch: log.leaderEpoch}
 		b.Fetch(service.Fetch{Partitions: []service.FetchPartition{q}}, func(all []service.Fetched) {
 			f := all[0]
-			if f.Err != nil && (from < f.Look.LogStartOffset || log.lossAllowed && from > 0) {
-				f = service.Fetched{Format: record.V2, Next: f.Look.LogStartOffset}
+			if f.Err != nil && (from < f.PartitionState.LogStartOffset || log.lossAllowed && from > 0) {
+				f = service.Fetched{Format: record.V2, Next: f.PartitionState.LogStartOffset}
 			}
 			reply(f, f.Err)
 		})
 	}}, func(f service.Fetched) {
 		c.swarm.checkFetched("the leader", log, f, from)
-		log.consumed, log.leaderEpoch = f.Next, max(log.leaderEpoch, f.Look.LeaderEpoch)
+		log.consumed, log.leaderEpoch = f.Next, max(log.leaderEpoch, f.PartitionState.LeaderEpoch)
 		then()
 	})
 }

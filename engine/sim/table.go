@@ -27,18 +27,18 @@ func Promises() []Promise {
 			for _, f := range EveryFault {
 				p := Promise{Controller: c.Name, Acks: acks, Fault: f, Promised: true}
 				switch {
-				case f == Rot && !c.Mends:
+				case f == Rot && !c.ReplacesReplicas:
 					p.Promised, p.Why = false, "corrupt data is never served, but an operator must restore the replica"
-				case f == LostDisk && c.ByCommand:
+				case f == LostDisk && c.ManualFailover:
 					p.Promised, p.Why = false, "the only copy of the metadata may be lost, and replicas are not rebuilt automatically"
 				case f == LostDisk && acks != "leader": // guarantees hold: an empty replica is never elected over one with data
 				case f == Silence || f == Drift: // guarantees hold: a hung consumer (Silence) is fenced, and brokers never compare clocks (Drift)
-				case c.ByCommand && f == Pause: // guarantees hold: failover is manual (ByCommand), so a paused leader is not replaced
-				case f == DiskError && (c.Agrees || acks != "leader"): // guarantees hold: a failed follower stops acknowledging, and a failed leader resigns
-				case c.ByCommand && (f == Lossy || f == Slow): // guarantees hold: failover is manual (ByCommand), so lost or slow messages cause no election
+				case c.ManualFailover && f == Pause: // guarantees hold: failover is manual (ManualFailover), so a paused leader is not replaced
+				case f == DiskError && (c.SharedLog || acks != "leader"): // guarantees hold: a failed follower stops acknowledging, and a failed leader resigns
+				case c.ManualFailover && (f == Lossy || f == Slow): // guarantees hold: failover is manual (ManualFailover), so lost or slow messages cause no election
 				case acks == "leader":
 					p.Promised, p.Why = false, "a failover may lose records that were not yet replicated"
-				case !c.Agrees:
+				case !c.SharedLog:
 					p.Promised, p.Why = false, "brokers do not agree on the ISR, and an isolated one still serves reads"
 				}
 				out = append(out, p)

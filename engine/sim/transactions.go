@@ -89,7 +89,7 @@ func (p *txnProducer) resume() {
 	at, undecided := int64(-1), false
 	own := topic.Partition{Topic: payments.Name, ID: p.n - 1}
 	p.retry(p.coordinator("payers"), func(s *service.Service, reply func(error, ...func())) {
-		s.CommittedForGood("payers", func(offsets map[topic.Partition]service.NotedOffset, unsure map[topic.Partition]bool, err error) {
+		s.CommittedWithPending("payers", func(offsets map[topic.Partition]service.OffsetAndMetadata, unsure map[topic.Partition]bool, err error) {
 			reply(err, func() {
 				undecided = unsure[own]
 				if o, ok := offsets[own]; ok {
@@ -142,7 +142,7 @@ func (p *txnProducer) runTransaction() {
 	}
 	offset := func() {
 		p.retry(p.coordinator("payers"), func(s *service.Service, reply func(error, ...func())) {
-			at := map[topic.Partition]service.NotedOffset{ps[p.n-1]: {Offset: number, Note: service.CommitNote{LeaderEpoch: -1}}}
+			at := map[topic.Partition]service.OffsetAndMetadata{ps[p.n-1]: {Offset: number, Note: service.OffsetMetadata{LeaderEpoch: -1}}}
 			s.CommitInTransaction("payers", p.id(), who, group.ClassicRequest{Generation: -1}, at, errorOnly(reply))
 		}, func(err error) {
 			if err != nil {

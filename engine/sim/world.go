@@ -259,7 +259,7 @@ func runDesign(s Schedule, d Design, rec *recorder) (Result, error) {
 	if slices.Contains(cfg.Faults, Again) {
 		startTopicRecreator(w)
 	}
-	if kind, _ := controller.KindByName(cfg.Controller, cfg.Brokers); kind.ByCommand {
+	if kind, _ := controller.KindByName(cfg.Controller, cfg.Brokers); kind.ManualFailover {
 		w.runEvery(900*time.Millisecond, w.runOperator)
 	}
 	for _, step := range s.Steps {

@@ -133,7 +133,7 @@ func (m *Member) findStarts(ctx context.Context, by Membership, ps []Partition) 
 		topics[p.Topic] = identity
 	}
 
-	starts, err := m.c.t.Decided(ctx, m.group, ps)
+	starts, err := m.c.t.StableOffsets(ctx, m.group, ps)
 	if err != nil {
 		return nil, err
 	}

@@ -20,12 +20,12 @@ func (p Partition) Compare(q Partition) int {
 	return cmp.Or(cmp.Compare(p.Topic, q.Topic), cmp.Compare(p.ID, q.ID))
 }
 
-// Turns is a round-robin partitioner for records without a key: a topic's partitions take turns, starting at 0. The
+// RoundRobinCounters is a round-robin partitioner for records without a key: a topic's partitions take turns, starting at 0. The
 // zero value is ready to use and safe for concurrent use.
 //
 // It keeps one counter per topic. To bound memory, a counter may be evicted after 10,000 other topics have been used.
 // Once evictions begin, new counters start at a pseudo-random partition, to avoid overloading partition 0.
-type Turns struct {
+type RoundRobinCounters struct {
 	mu            sync.Mutex
 	recent, older map[string]uint64 // two generations of per-topic round-robin counters; the older map is dropped when the recent one is full
 	evicted       bool
@@ -37,7 +37,7 @@ const maxRecentTopics = 10_000
 
 // Take returns a topic's next partition in round-robin order, given its partition count n. It returns 0 if n is not
 // positive.
-func (t *Turns) Take(topic string, n int) int {
+func (t *RoundRobinCounters) Take(topic string, n int) int {
 	if n < 1 {
 		return 0
 	}
@@ -59,7 +59,7 @@ func (t *Turns) Take(topic string, n int) int {
 
 // Choose returns a record's partition. It uses the partitioner if the record has a key, and round-robin order if the
 // key is nil.
-func (t *Turns) Choose(topic string, p Partitioner, key []byte, n int) int {
+func (t *RoundRobinCounters) Choose(topic string, p Partitioner, key []byte, n int) int {
 	if key == nil {
 		return t.Take(topic, n)
 	}

@@ -9,7 +9,7 @@ import (
 )
 
 func TestTurnsAreBoundedUnderTopicChurn(t *testing.T) {
-	var turns Turns
+	var turns RoundRobinCounters
 	for round := range 100 {
 		require.Equal(t, round%7, turns.Take("live", 7), "a topic in use keeps its rotation")
 		for i := range 1000 {
@@ -21,7 +21,7 @@ func TestTurnsAreBoundedUnderTopicChurn(t *testing.T) {
 
 func TestEvictionDoesNotSkewPartitions(t *testing.T) {
 	const topics = 3 * maxRecentTopics // so many topics that each one's round-robin counter is evicted before its next use
-	var turns Turns
+	var turns RoundRobinCounters
 	for i := range topics {
 		turns.Take(strconv.Itoa(i), 4)
 	}

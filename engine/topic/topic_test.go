@@ -68,7 +68,7 @@ func TestCounts(t *testing.T) {
 }
 
 func TestTurnsStartAtPartitionZero(t *testing.T) {
-	var turns topic.Turns
+	var turns topic.RoundRobinCounters
 	assert.Zero(t, turns.Take("none", 0))
 	var got []int
 	for range 5 {

@@ -12,11 +12,11 @@ import (
 	"logbook/engine/internal/storage/disk"
 )
 
-// Aside is a copy-on-write overlay: it reads from an underlying file system and keeps all changes in memory. It never
+// Overlay is a copy-on-write overlay: it reads from an underlying file system and keeps all changes in memory. It never
 // writes to or locks the underlying files.
 //
 // Large files are not copied. Only their changed pages are kept in memory.
-type Aside struct {
+type Overlay struct {
 	lower FS
 	upper *Mem
 
@@ -25,21 +25,21 @@ type Aside struct {
 	large  map[string]*fileChanges // large files that have been opened for writing, by their current name
 }
 
-// NewAside returns a copy-on-write overlay that reads from the given file system and keeps all changes in memory.
-func NewAside(below FS) *Aside {
-	return &Aside{lower: orOS(below), upper: NewMem(), hidden: map[string]bool{}, large: map[string]*fileChanges{}}
+// NewOverlay returns a copy-on-write overlay that reads from the given file system and keeps all changes in memory.
+func NewOverlay(below FS) *Overlay {
+	return &Overlay{lower: orOS(below), upper: NewMem(), hidden: map[string]bool{}, large: map[string]*fileChanges{}}
 }
 
-var _ FS = (*Aside)(nil)
+var _ FS = (*Overlay)(nil)
 
-func (a *Aside) isHidden(name string) bool {
+func (a *Overlay) isHidden(name string) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.hidden[filepath.Clean(name)]
 }
 
 // hide removes a file of the underlying file system from the overlay. It returns the file's changes if it is large.
-func (a *Aside) hide(name string) *fileChanges {
+func (a *Overlay) hide(name string) *fileChanges {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	name = filepath.Clean(name)
@@ -50,7 +50,7 @@ func (a *Aside) hide(name string) *fileChanges {
 }
 
 // changesOf returns the changes to a large file, or nil if the name has not been opened as one.
-func (a *Aside) changesOf(name string) *fileChanges {
+func (a *Overlay) changesOf(name string) *fileChanges {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.large[filepath.Clean(name)]
@@ -58,7 +58,7 @@ func (a *Aside) changesOf(name string) *fileChanges {
 
 // trackChanges makes name refer to a large file. It returns the changes that are in effect, which may be those of a
 // concurrent call.
-func (a *Aside) trackChanges(name string, changes *fileChanges) *fileChanges {
+func (a *Overlay) trackChanges(name string, changes *fileChanges) *fileChanges {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	name = filepath.Clean(name)
@@ -67,7 +67,7 @@ func (a *Aside) trackChanges(name string, changes *fileChanges) *fileChanges {
 }
 
 // Create implements FS.
-func (a *Aside) Create(name string) (File, error) {
+func (a *Overlay) Create(name string) (File, error) {
 	if f, err := a.OpenRead(name); err == nil {
 		f.Close()
 		return nil, pathError("create", name, fs.ErrExist)
@@ -79,7 +79,7 @@ func (a *Aside) Create(name string) (File, error) {
 }
 
 // Open implements FS.
-func (a *Aside) Open(name string) (File, error) {
+func (a *Overlay) Open(name string) (File, error) {
 	if changes := a.changesOf(name); changes != nil {
 		return changes.open(a.lower)
 	}
@@ -116,7 +116,7 @@ func (a *Aside) Open(name string) (File, error) {
 const maxCopyBytes = 16 << 10
 
 // OpenRead implements FS.
-func (a *Aside) OpenRead(name string) (File, error) {
+func (a *Overlay) OpenRead(name string) (File, error) {
 	if changes := a.changesOf(name); changes != nil {
 		return changes.open(a.lower)
 	}
@@ -128,10 +128,10 @@ func (a *Aside) OpenRead(name string) (File, error) {
 }
 
 // MkdirAll implements FS.
-func (a *Aside) MkdirAll(dir string) error { return a.upper.MkdirAll(dir) }
+func (a *Overlay) MkdirAll(dir string) error { return a.upper.MkdirAll(dir) }
 
 // ReadDir implements FS.
-func (a *Aside) ReadDir(dir string) ([]string, error) {
+func (a *Overlay) ReadDir(dir string) ([]string, error) {
 	names, err := a.lower.ReadDir(dir)
 	added, merr := a.upper.ReadDir(dir)
 	if err != nil && merr != nil {
@@ -151,7 +151,7 @@ func (a *Aside) ReadDir(dir string) ([]string, error) {
 }
 
 // Rename implements FS. A directory of the underlying file system cannot be renamed.
-func (a *Aside) Rename(from, to string) error {
+func (a *Overlay) Rename(from, to string) error {
 	if f, err := a.Open(from); err == nil { // brings the file into the overlay
 		f.Close()
 		if err := a.upper.MkdirAll(filepath.Dir(to)); err != nil {
@@ -175,7 +175,7 @@ func (a *Aside) Rename(from, to string) error {
 }
 
 // Remove implements FS.
-func (a *Aside) Remove(name string) error {
+func (a *Overlay) Remove(name string) error {
 	if a.changesOf(name) != nil {
 		a.hide(name)
 		return nil
@@ -193,7 +193,7 @@ func (a *Aside) Remove(name string) error {
 }
 
 // SyncDir implements FS.
-func (a *Aside) SyncDir(string) error { return nil }
+func (a *Overlay) SyncDir(string) error { return nil }
 
 // Lock implements FS. It is a no-op, because the underlying files are never modified.
-func (a *Aside) Lock(string) (io.Closer, error) { return io.NopCloser(nil), nil }
+func (a *Overlay) Lock(string) (io.Closer, error) { return io.NopCloser(nil), nil }

@@ -20,7 +20,7 @@ func TestOverlayDoesNotCopyLargeFiles(t *testing.T) {
 	for i := range n {
 		require.NoError(t, vfs.WriteFileAtomic(vfs.OS, fmt.Sprintf("%s/%d.log", dir, i), log))
 	}
-	aside := vfs.NewAside(vfs.OS)
+	aside := vfs.NewOverlay(vfs.OS)
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
 	for i := range n {
@@ -48,7 +48,7 @@ func TestOverlayMatchesDirectChanges(t *testing.T) {
 		lower := vfs.NewMem()
 		require.NoError(t, lower.MkdirAll("d"))
 		require.NoError(t, vfs.WriteNew(lower, "d/0", bytes.Repeat([]byte("original"), 1000<<(seed%3))))
-		direct, overlay, ops := lower.Kill(), vfs.NewAside(lower), lower.Ops()
+		direct, overlay, ops := lower.Kill(), vfs.NewOverlay(lower), lower.Ops()
 		name := "d/0"
 		for step := range 40 {
 			kind, at, data := rng.IntN(6), rng.Int64N(40_000), bytes.Repeat([]byte{byte(step)}, 1+rng.IntN(9000))

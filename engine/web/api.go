@@ -37,8 +37,8 @@ type api struct {
 	decoder    query.Decoder   // nil without a schema registry
 	stores     storageCache
 	produced   produceHistory
-	resets     sync.Map    // groups with an offset reset in progress
-	roundRobin topic.Turns // round-robin state for records without a key
+	resets     sync.Map                 // groups with an offset reset in progress
+	roundRobin topic.RoundRobinCounters // round-robin state for records without a key
 }
 
 func newAPI(b *server.Server, s server.Settings, shutdown <-chan struct{}) *api {
@@ -60,7 +60,7 @@ func (a *api) clientFor(c caller) (*client.Client, error) {
 
 // isAllowed reports whether the ACLs allow the caller to perform the operation on the resource.
 func (a *api) isAllowed(c caller, op metadata.Operation, kind metadata.ResourceKind, name string) bool {
-	return a.b.Service().May(c.Caller, op, kind, name)
+	return a.b.Service().Authorize(c.Caller, op, kind, name)
 }
 
 func (a *api) mayDescribeCluster(ctx context.Context) bool {

@@ -72,7 +72,7 @@ func (a *api) groupSummaries(ctx context.Context, limit int, who service.Caller)
 	names, err := groupNames(ctx, a.b)
 	complete = err == nil
 	names = slices.DeleteFunc(names, func(name string) bool {
-		return !a.b.Service().May(who, metadata.Describe, metadata.GroupResource, name)
+		return !a.b.Service().Authorize(who, metadata.Describe, metadata.GroupResource, name)
 	})
 	described := make([]chan wire.DescribeGroupReply, min(len(names), limit))
 	for i := range described {
@@ -121,7 +121,7 @@ func (a *api) group(ctx context.Context, c *client.Client, q *groupQuery) (group
 	g, err := c.Group(ctx, q.Name)
 	// If ACLs are enabled, repeat the lookup and filter the result on this broker. ACLs can depend on the HTTP caller's
 	// IP address, which the other brokers do not see.
-	if err == nil && a.b.Service().Guarded() {
+	if err == nil && a.b.Service().EnforcesACLs() {
 		g, err = describeGroup(ctx, a.b, q.Name)
 	}
 	if err != nil {

@@ -246,7 +246,7 @@ func (a *api) queryHistory(ctx context.Context, q *historyQuery) (curve, error) 
 }
 
 func (a *api) seesWholeGroup(ctx context.Context, name string) bool {
-	if !a.b.Service().Guarded() {
+	if !a.b.Service().EnforcesACLs() {
 		return true
 	}
 	g, err := awaitCallback(ctx, func(done func(wire.DescribeGroupReply, error)) { a.b.DescribeGroup(name, done) })

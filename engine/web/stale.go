@@ -35,13 +35,13 @@ func (a *api) refuseIfStale(h huma.API) func(huma.Context, func(huma.Context)) {
 
 // awaitMetadata reports whether the broker catches up with the cluster metadata within startupWait.
 func (a *api) awaitMetadata(ctx context.Context) bool {
-	if a.b.Service().Informed() {
+	if a.b.Service().CaughtUp() {
 		return true
 	}
 
 	ctx, cancel := stall.WithTimeout(ctx, startupWait)
 	defer cancel()
-	for !a.b.Service().Informed() {
+	for !a.b.Service().CaughtUp() {
 		select {
 		case <-time.After(10 * time.Millisecond):
 		case <-ctx.Done():

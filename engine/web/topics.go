@@ -77,7 +77,7 @@ func (a *api) storage(ctx context.Context, c *client.Client) map[wire.BrokerID]w
 	a.stores.mu.Lock()
 	defer a.stores.mu.Unlock()
 	who := callerOf(ctx).Caller
-	stale := time.Since(a.stores.at) > storageCacheTTL || a.b.Service().Guarded() && a.stores.caller != who
+	stale := time.Since(a.stores.at) > storageCacheTTL || a.b.Service().EnforcesACLs() && a.stores.caller != who
 	if stale && a.mayDescribeCluster(ctx) {
 		reports := map[wire.BrokerID]wire.BrokerStorage{}
 		var mu sync.Mutex

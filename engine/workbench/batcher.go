@@ -24,7 +24,7 @@ type batcher struct {
 	target     *stream.TopicHandle
 	batchBytes int
 	report     func(stored int64)
-	turns      topic.Turns
+	turns      topic.RoundRobinCounters
 	queues     [][]record.Record // by partition
 	buffered   int
 	stored     atomic.Int64

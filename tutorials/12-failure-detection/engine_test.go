@@ -25,10 +25,10 @@ func TestL12_LocalGuessesProduceTwoLeaders(t *testing.T) {
 }
 
 func TestL12_StartingBrokersDoNotElectThemselves(t *testing.T) {
-	leaders := func(opt controller.ReckoningOptions) (ids []replica.BrokerID) {
+	leaders := func(opt controller.FirstAliveElectionOptions) (ids []replica.BrokerID) {
 		brokers := []replica.BrokerID{1, 2, 3}
 		for _, id := range brokers {
-			view := lab.Must(controller.NewReckoning(id, brokers, opt))
+			view := lab.Must(controller.NewFirstAliveElection(id, brokers, opt))
 			view.AddTopic("flights", 1, 3, nil)
 			a, _ := view.Assignment(flights)
 			ids = append(ids, a.Leader)
@@ -37,8 +37,8 @@ func TestL12_StartingBrokersDoNotElectThemselves(t *testing.T) {
 	}
 
 	// Broker 3 waits to hear from the others, in case one of them already leads.
-	require.Equal(t, []replica.BrokerID{3, 3, replica.None}, leaders(controller.ReckoningOptions{}))
-	require.Equal(t, []replica.BrokerID{1, 2, 3}, leaders(controller.ReckoningOptions{AssumeDead: true}),
+	require.Equal(t, []replica.BrokerID{3, 3, replica.None}, leaders(controller.FirstAliveElectionOptions{}))
+	require.Equal(t, []replica.BrokerID{1, 2, 3}, leaders(controller.FirstAliveElectionOptions{AssumeDead: true}),
 		"control: each leads if it assumes that the others are dead")
 }
 

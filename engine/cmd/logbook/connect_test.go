@@ -100,9 +100,9 @@ func TestTimeoutAppliesToKafkaRequests(t *testing.T) {
 func TestDirectoryOfAClusterBroker(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	journal, _, err := metadata.OpenJournal(filepath.Join(dir, "__cluster_metadata"), commitlog.Options{})
+	journal, _, err := metadata.OpenRaftLog(filepath.Join(dir, "__cluster_metadata"), commitlog.Options{})
 	require.NoError(t, err)
-	require.NoError(t, journal.WriteJournal([]record.Record{{Key: []byte("state"), Value: []byte("{}")}}, false))
+	require.NoError(t, journal.WriteRaftLog([]record.Record{{Key: []byte("state"), Value: []byte("{}")}}, false))
 	require.NoError(t, journal.Close())
 
 	_, stderr, code := run(t, "", "topic", "list", "-b", dir)

@@ -48,7 +48,7 @@ flights-0.`,
 			if err != nil {
 				return err
 			}
-			cut = slices.DeleteFunc(cut, func(a commitlog.Aside) bool { return len(a.Frames) == 0 })
+			cut = slices.DeleteFunc(cut, func(a commitlog.Backup) bool { return len(a.Frames) == 0 })
 			if limit < 1 {
 				return usageError{fmt.Errorf("--count is %d; it must be at least 1", limit)}
 			}

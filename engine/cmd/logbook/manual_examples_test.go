@@ -140,7 +140,7 @@ func abandonAlert(t *testing.T, where string) {
 	require.NoError(t, err)
 	defer log.Close()
 
-	_, err = log.Transport().Decided(t.Context(), "alerting", []stream.Partition{flights})
+	_, err = log.Transport().StableOffsets(t.Context(), "alerting", []stream.Partition{flights})
 	require.ErrorIs(t, err, failure.Undecided, "the transaction is still open")
 }
 

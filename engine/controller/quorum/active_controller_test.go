@@ -22,7 +22,7 @@ func TestRepeatedHeartbeatIsConfirmedSeparately(t *testing.T) {
 			heartbeat = h
 		}
 	}
-	require.NotZero(t, heartbeat.Life)
+	require.NotZero(t, heartbeat.BrokerEpoch)
 	w.runUntil("no message is in flight", func() bool { return len(w.queue) == 0 })
 
 	var acks []controller.BrokerHeartbeatAck
@@ -37,7 +37,7 @@ func TestRepeatedHeartbeatIsConfirmedSeparately(t *testing.T) {
 		}
 	}
 	want := controller.BrokerHeartbeatAck{
-		Seq: heartbeat.Seq, Life: heartbeat.Life, Committed: active.machine.Quorum().Committed,
+		Seq: heartbeat.Seq, BrokerEpoch: heartbeat.BrokerEpoch, Committed: active.machine.Quorum().Committed,
 	}
 	assert.Equal(t, []controller.BrokerHeartbeatAck{want, want}, acks)
 }

@@ -17,7 +17,7 @@
 //
 // # Fencing and leases
 //
-// Each time a broker starts it takes a higher broker epoch (the Life field), which it sends in its heartbeats. The
+// Each time a broker starts it takes a higher broker epoch, which it sends in its heartbeats. The
 // active controller registers the broker as fenced. It unfences the broker once a heartbeat shows that the broker has
 // applied the metadata log up to that registration. A broker that sends no heartbeat for a session timeout is fenced
 // and loses its leaderships. After a restart of the whole cluster, brokers are fenced together (fencing.go).

@@ -103,8 +103,8 @@ func (w *testCluster) start(id replica.BrokerID) {
 		ID: id, Brokers: list, Role: w.roles[id], Rack: w.racks[id], HealthEvery: healthEvery, FailAfter: failAfter,
 		RequestTimeout: session, MinInSync: w.minISR, Random: rand.NewChaCha8([32]byte{byte(id), w.starts}),
 		SnapshotAfter: w.snapshot, AcceptOldCopy: w.acceptOldCopy,
-		Standing: func(p controller.Partition) (controller.Standing, bool) {
-			return controller.Standing{Partition: p, LogEndOffset: w.logs[id].LogEndOffset}, !slices.Contains(w.unusable[id], p)
+		LogPosition: func(p controller.Partition) (controller.LogPosition, bool) {
+			return controller.LogPosition{Partition: p, LogEndOffset: w.logs[id].LogEndOffset}, !slices.Contains(w.unusable[id], p)
 		},
 	}, slices.Clone(b.disk))
 	require.NoError(w.t, err)
@@ -160,9 +160,9 @@ func (w *testCluster) perform(b *testBroker, effects []controller.Effect) {
 				if b.failing {
 					err = errors.New("no space left on device")
 				} else if e.Whole {
-					b.disk = slices.Clone(e.Journal)
+					b.disk = slices.Clone(e.RaftLog)
 				} else {
-					b.disk = append(b.disk, e.Journal...)
+					b.disk = append(b.disk, e.RaftLog...)
 				}
 				w.perform(b, b.machine.Persisted(w.now, err))
 			})
@@ -174,7 +174,7 @@ func (w *testCluster) perform(b *testBroker, effects []controller.Effect) {
 			w.enqueue(b, func() { w.perform(b, b.machine.ReplicasMade(w.now, e.ID, nil)) })
 		case controller.RemoveReplicas:
 			b.removed = append(b.removed, e)
-		case controller.Remake:
+		case controller.ReplaceReplica:
 			b.rebuilt = append(b.rebuilt, e.Partition)
 			if w.rebuildFails {
 				continue
@@ -201,7 +201,7 @@ func (w *testCluster) step() {
 	var next time.Time
 	for _, id := range w.ids {
 		if b := w.all[id]; b.up {
-			next = controller.Sooner(next, b.machine.Next())
+			next = controller.Earlier(next, b.machine.Next())
 		}
 	}
 	if next.After(w.now) {

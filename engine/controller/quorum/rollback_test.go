@@ -52,7 +52,7 @@ func TestVoteWaitsForRollbackCheck(t *testing.T) {
 	w.kill(1)
 	w.kill(2)
 	w.drop = func(_ replica.BrokerID, m controller.Message) bool {
-		_, answer := m.(controller.Recalled)
+		_, answer := m.(controller.AckedIndexResponse)
 		return answer
 	}
 	w.start(2)
@@ -82,7 +82,7 @@ func TestDelayedRollbackQuery(t *testing.T) {
 
 			var delayed []controller.Effect
 			w.drop = func(to replica.BrokerID, m controller.Message) bool {
-				_, query := m.(controller.Recall)
+				_, query := m.(controller.AckedIndexRequest)
 				if query {
 					delayed = append(delayed, controller.Send{To: to, Message: m})
 				}
@@ -118,9 +118,9 @@ func TestRollbackWithOldClock(t *testing.T) {
 			w.runFor(session)
 			w.kill(id)
 
-			var query controller.Recall
+			var query controller.AckedIndexRequest
 			w.drop = func(_ replica.BrokerID, m controller.Message) bool {
-				q, isQuery := m.(controller.Recall)
+				q, isQuery := m.(controller.AckedIndexRequest)
 				if isQuery {
 					query = q
 				}
@@ -178,7 +178,7 @@ func TestOldCopyAlarmSurvivesRestarts(t *testing.T) {
 			w.kill(3)
 
 			w.drop = func(to replica.BrokerID, m controller.Message) bool {
-				_, reply := m.(controller.Recalled)
+				_, reply := m.(controller.AckedIndexResponse)
 				return to == 3 && reply != (evidence == "the reply to its query")
 			}
 			w.all[3].disk = old

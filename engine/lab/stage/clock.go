@@ -67,7 +67,7 @@ func (t *timer) Stop() (wasPending bool) {
 func (s *Stage) nextDue() (due time.Time, isEvent bool) {
 	for _, b := range s.brokers {
 		if b.up {
-			due = controller.Sooner(due, b.service.Next())
+			due = controller.Earlier(due, b.service.Next())
 		}
 	}
 	if len(s.events) > 0 && (due.IsZero() || !s.events[0].at.After(due)) {

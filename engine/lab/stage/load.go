@@ -215,7 +215,7 @@ func (s *Stage) settle(p Partition) {
 		if leader == 0 {
 			return false
 		}
-		look, err := s.Service(leader).Look(p)
+		look, err := s.Service(leader).PartitionState(p)
 		return err == nil && look.Settled && look.HighWatermark == look.LogEndOffset
 	}
 

@@ -59,7 +59,7 @@ type logContents struct {
 func (b *broker) readLog(p Partition) (logContents, error) {
 	if b.up {
 		if digests, err := b.service.FrameDigests(p, 0, math.MaxInt32); err == nil {
-			return collectValues(b.service.Own(p), digests)
+			return collectValues(b.service.LocalRecords(p), digests)
 		}
 	}
 	return readDisk(b.disk.Kill(), p)

@@ -80,7 +80,7 @@ func newDrill(t *testing.T, kind, layout string) *drill {
 }
 
 func (d *drill) leaveOneVoter() {
-	d.Until(func() bool { return d.admin().Informed() })
+	d.Until(func() bool { return d.admin().CaughtUp() })
 	for _, b := range slices.Backward(d.brokers[1:]) {
 		change := service.MemberChange{Broker: b.id, Kind: controller.TakeVote}
 		for d.call(func(d *drill, done func(error)) { d.admin().ChangeMember(change, done) }) != nil {

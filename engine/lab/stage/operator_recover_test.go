@@ -130,7 +130,7 @@ func TestRecoverDropsDeletedKeyUnderManualController(t *testing.T) {
 				d.removeLog(follower)
 			default:
 				d.removeLog(follower)
-				d.Until(d.Service(follower).Informed)
+				d.Until(d.Service(follower).CaughtUp)
 				d.fillDiskDuringAppend(follower)
 				require.ErrorContains(t, d.call(recoverOn(follower)), syscall.ENOSPC.Error())
 				require.Contains(t, d.storedOn(follower), d.acked[0])
@@ -186,7 +186,7 @@ func TestRecoverCopiesMissingLog(t *testing.T) {
 		t.Run(controller, func(t *testing.T) {
 			d, _, follower := drillUnder(t, controller, "default")
 			d.removeLog(follower)
-			d.Until(d.Service(follower).Informed)
+			d.Until(d.Service(follower).CaughtUp)
 
 			finished := false
 			d.Service(follower).Recover(drillPartition, func(err error) {

@@ -86,9 +86,9 @@ func TestReadAcquiresMemoryAsDataArrives(t *testing.T) {
 
 func TestEvictionOrder(t *testing.T) {
 	now := time.Unix(0, 0)
-	p := admission.NewPlaces(6, func() time.Time { now = now.Add(time.Second); return now })
+	p := admission.NewConnLimiter(6, func() time.Time { now = now.Add(time.Second); return now })
 	var out []string
-	enter := func(address, name string) *admission.Place {
+	enter := func(address, name string) *admission.Slot {
 		return p.Enter(address, func() { out = append(out, name) })
 	}
 	peer := enter("10.0.0.9", "peer")
@@ -109,16 +109,16 @@ func TestEvictionOrder(t *testing.T) {
 	first.Leave()
 	assert.Equal(t, 5, p.Taken())
 
-	full := admission.NewPlaces(4, time.Now)
+	full := admission.NewConnLimiter(4, time.Now)
 	told := 0
-	full.Crowded(func() { told++ })
+	full.OnLimit(func() { told++ })
 	for _, address := range []string{"a", "b", "a", "b"} {
 		full.Enter(address, nil).Begin()
 	}
 	assert.Nil(t, full.Enter("c", nil), "all are busy, and no address holds more than half")
 	assert.Equal(t, 1, told)
-	greedy := admission.NewPlaces(4, time.Now)
-	greedy.Crowded(func() { told++ })
+	greedy := admission.NewConnLimiter(4, time.Now)
+	greedy.OnLimit(func() { told++ })
 	evicted := 0
 	for range 3 {
 		greedy.Enter("a", func() { evicted++ }).Begin()
@@ -133,9 +133,9 @@ func TestEvictionOrder(t *testing.T) {
 // a connection that is making progress or is exempt from eviction.
 func TestRelieveEvictsStalledConnections(t *testing.T) {
 	now := time.Unix(0, 0)
-	places := admission.NewPlaces(10, func() time.Time { return now })
+	places := admission.NewConnLimiter(10, func() time.Time { return now })
 	var ended []string
-	enter := func(name string) *admission.Place {
+	enter := func(name string) *admission.Slot {
 		return places.Enter(name, func() { ended = append(ended, name) })
 	}
 	idle, small, large, moving, peer := enter("idle"), enter("small"), enter("large"), enter("moving"), enter("peer")
@@ -146,13 +146,13 @@ func TestRelieveEvictsStalledConnections(t *testing.T) {
 	large.Hold(admission.Out, 1000)
 	moving.Hold(admission.Out, 1<<30)
 	now = now.Add(499 * time.Millisecond)
-	assert.False(t, places.Relieve())
+	assert.False(t, places.EvictStalled())
 	_, err := moving.Writer(io.Discard).Write(make([]byte, 1<<20))
 	require.NoError(t, err)
 	now = now.Add(time.Millisecond)
-	assert.True(t, places.Relieve())
-	assert.True(t, places.Relieve())
-	assert.False(t, places.Relieve())
+	assert.True(t, places.EvictStalled())
+	assert.True(t, places.EvictStalled())
+	assert.False(t, places.EvictStalled())
 	assert.Equal(t, []string{"large", "small"}, ended)
 
 	// Release this connection's memory, so that it cannot be evicted in the next step.
@@ -166,21 +166,21 @@ func TestRelieveEvictsStalledConnections(t *testing.T) {
 	_, err = io.Copy(io.Discard, fast.Reader(strings.NewReader("x")))
 	require.NoError(t, err)
 	now = now.Add(time.Second)
-	assert.True(t, places.Relieve())
+	assert.True(t, places.EvictStalled())
 	fast.Hold(admission.In, 0)
-	assert.False(t, places.Relieve())
+	assert.False(t, places.EvictStalled())
 	assert.Equal(t, []string{"large", "small", "slow"}, ended)
 
 	// When a request has to wait for memory, the budget calls its Relief callback, which can free some.
 	pool := admission.NewMemory(100)
-	pool.Relief(func() { pool.Give(60) })
+	pool.OnPressure(func() { pool.Give(60) })
 	require.NoError(t, pool.Take(t.Context(), 60, 0))
 	require.NoError(t, pool.Take(t.Context(), 60, time.Minute))
 }
 
 // Other brokers and one admin client can connect even if busy clients occupy every regular connection slot.
 func TestReservedSlots(t *testing.T) {
-	places := admission.NewPlaces(4, time.Now)
+	places := admission.NewConnLimiter(4, time.Now)
 	places.Reserve(2)
 	for i := range 4 {
 		places.Enter(fmt.Sprint("client ", i), func() { t.Error("evicted a busy connection") }).Begin()
@@ -192,19 +192,19 @@ func TestReservedSlots(t *testing.T) {
 	operator := places.Enter("localhost", nil)
 	require.NotNil(t, operator)
 	assert.True(t, operator.Spare())
-	assert.True(t, operator.Operate())
+	assert.True(t, operator.ClaimAdminSlot())
 	assert.Nil(t, places.Enter("anybody", nil))
 	peer.Leave()
 	another := places.Enter("localhost", nil)
 	require.NotNil(t, another)
-	assert.False(t, another.Operate(), "the operator slot is taken")
+	assert.False(t, another.ClaimAdminSlot(), "the operator slot is taken")
 	operator.Leave()
-	assert.True(t, another.Operate())
+	assert.True(t, another.ClaimAdminSlot())
 	assert.True(t, another.Spare())
 }
 
 func TestReservedSlotBecomesRegularWhenOneIsFree(t *testing.T) {
-	places := admission.NewPlaces(2, time.Now)
+	places := admission.NewConnLimiter(2, time.Now)
 	places.Reserve(1)
 	first := places.Enter("a", nil)
 	first.Begin()

@@ -25,7 +25,7 @@ const stallTimeout = 500 * time.Millisecond
 
 // Hold records that the connection holds n bytes of memory while it waits for the client to send or read data. Pass 0
 // when the transfer is over.
-func (q *Place) Hold(d Direction, n int64) {
+func (q *Slot) Hold(d Direction, n int64) {
 	q.places.mu.Lock()
 	defer q.places.mu.Unlock()
 	if q.transfers[d].bytes == 0 {
@@ -35,7 +35,7 @@ func (q *Place) Hold(d Direction, n int64) {
 }
 
 // Moved records that n bytes were transferred. Incoming bytes add to the memory that the connection holds.
-func (q *Place) Moved(d Direction, n int) {
+func (q *Slot) Moved(d Direction, n int) {
 	q.places.mu.Lock()
 	defer q.places.mu.Unlock()
 	f := &q.transfers[d]
@@ -45,11 +45,11 @@ func (q *Place) Moved(d Direction, n int) {
 	}
 }
 
-// Relieve evicts the stalled connection that holds the most memory, and reports whether there was one. A connection is
+// EvictStalled evicts the stalled connection that holds the most memory, and reports whether there was one. A connection is
 // stalled if its transfer has made no progress for half a second.
-func (p *Places) Relieve() bool {
+func (p *ConnLimiter) EvictStalled() bool {
 	p.mu.Lock()
-	var worst *Place
+	var worst *Slot
 	largest := int64(0)
 	for q := range p.all {
 		if q.pinned {
@@ -72,14 +72,14 @@ func (p *Places) Relieve() bool {
 }
 
 // Reader wraps r so that reads count as progress of the incoming transfer.
-func (q *Place) Reader(r io.Reader) io.Reader { return progressTracker{q: q, r: r} }
+func (q *Slot) Reader(r io.Reader) io.Reader { return progressTracker{q: q, r: r} }
 
 // Writer wraps w to record each write as progress, so that the connection is not evicted as stalled. It splits large
 // writes into chunks, because progress is visible only when a write returns.
-func (q *Place) Writer(w io.Writer) io.Writer { return progressTracker{q: q, w: w} }
+func (q *Slot) Writer(w io.Writer) io.Writer { return progressTracker{q: q, w: w} }
 
 type progressTracker struct {
-	q *Place
+	q *Slot
 	r io.Reader
 	w io.Writer
 }

@@ -28,9 +28,9 @@ func NewMemory(size int64) *Memory {
 	return &Memory{size: size, free: size, freed: make(chan struct{})}
 }
 
-// Relief registers a callback that relieves memory pressure, for example by closing stalled connections. The callback
-// runs periodically while a request waits for memory. Call Relief before using the budget.
-func (m *Memory) Relief(relieve func()) { m.relieve = relieve }
+// OnPressure registers a callback that relieves memory pressure, for example by closing stalled connections. The callback
+// runs periodically while a request waits for memory. Call OnPressure before using the budget.
+func (m *Memory) OnPressure(relieve func()) { m.relieve = relieve }
 
 const relieveInterval = 100 * time.Millisecond
 

@@ -155,7 +155,7 @@ func (h *hostedGroup) describeClassic() ClassicGroup {
 	if own := h.nativeMembers(); len(own) > 0 { // also describe members that use Logbook's own protocol instead of Kafka's
 		d.State, d.ProtocolType = h.machine.State(), "logbook"
 		for _, id := range slices.Sorted(maps.Keys(own)) {
-			d.Members = append(d.Members, group.ClassicMember{ID: group.Shown(id)})
+			d.Members = append(d.Members, group.ClassicMember{ID: group.Redact(id)})
 		}
 	}
 	return d

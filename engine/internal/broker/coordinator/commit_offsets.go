@@ -117,7 +117,7 @@ func (h *hostedGroup) validateCommit(
 			return &consumer.NegativeOffsetError{Key: key, Offset: offset}
 		}
 		// Reject an offset beyond the log end. This check is skipped unless this broker leads the partition.
-		if look, err := h.sh.s.node.Look(p); err == nil {
+		if look, err := h.sh.s.node.PartitionState(p); err == nil {
 			if err := consumer.CheckCommit(key, offset, look.LogEndOffset); err != nil {
 				return err
 			}
@@ -137,7 +137,7 @@ func (h *hostedGroup) validateCommit(
 // not a group member passes an empty member ID and generation -1, and can commit only while the group is empty.
 //
 // Errors: NotCoordinator, BadRequest, Unavailable, or any error from group.Classic.CheckCommit.
-func (s *Coordinator) CommitClassic(name string, q group.ClassicRequest, offsets map[Partition]NotedOffset, done func(error)) {
+func (s *Coordinator) CommitClassic(name string, q group.ClassicRequest, offsets map[Partition]OffsetAndMetadata, done func(error)) {
 	s.shards.withOffsetsShard(name, s.groupCallback(name, q.Generation < 0, func(h *hostedGroup, err error) {
 		if err != nil {
 			if errors.Is(err, group.ErrUnknownMember) && q.Member != "" {
@@ -154,14 +154,14 @@ func (s *Coordinator) CommitClassic(name string, q group.ClassicRequest, offsets
 // classicCommit is a Kafka OffsetCommit request that waits in a group's queue.
 type classicCommit struct {
 	member  group.ClassicRequest
-	offsets map[Partition]NotedOffset
+	offsets map[Partition]OffsetAndMetadata
 	done    func(error)
 }
 
 // commitBatch persists an offset commit together with the commits that follow it in the queue, so that they share one
 // fsync.
 func (h *hostedGroup) commitBatch(c *classicCommit) {
-	all := map[Partition]NotedOffset{}
+	all := map[Partition]OffsetAndMetadata{}
 	var stored []func(error)
 	for {
 		if err := h.checkMayCommit(c.member, slices.Collect(maps.Keys(c.offsets))); err != nil || len(c.offsets) == 0 {
@@ -212,7 +212,7 @@ func (s *Coordinator) checkEpochs(epochs map[Partition]int32) error {
 }
 
 // storeOffsets persists offsets and makes them visible once they are durable.
-func (h *hostedGroup) storeOffsets(offsets map[Partition]NotedOffset, done func(error)) {
+func (h *hostedGroup) storeOffsets(offsets map[Partition]OffsetAndMetadata, done func(error)) {
 	var records []record.Record
 	h.storing = map[Partition]committedOffset{}
 	for _, p := range slices.SortedFunc(maps.Keys(offsets), Partition.Compare) {

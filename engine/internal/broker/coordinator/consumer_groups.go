@@ -12,8 +12,8 @@ import (
 
 // HeartbeatConsumer handles a KIP-848 heartbeat. Members also use heartbeats to join and leave the group.
 //
-// Errors: NotCoordinator, BadRequest, Unavailable, or any error from group.Consumer.Beat.
-func (s *Coordinator) HeartbeatConsumer(name string, q group.ConsumerBeat, done func(group.ConsumerReply, error)) {
+// Errors: NotCoordinator, BadRequest, Unavailable, or any error from group.Consumer.Heartbeat.
+func (s *Coordinator) HeartbeatConsumer(name string, q group.ConsumerHeartbeat, done func(group.ConsumerReply, error)) {
 	if q.Member == "" && q.Epoch == 0 {
 		id, err := randomID(s.cfg.Random)
 		if err != nil {
@@ -28,7 +28,7 @@ func (s *Coordinator) HeartbeatConsumer(name string, q group.ConsumerBeat, done 
 			return
 		}
 		h.consumer.SetOptions(s.consumerOptions(name))
-		r, err := h.consumer.Beat(s.now(), topicCatalog{s.host.Image()}, q)
+		r, err := h.consumer.Heartbeat(s.now(), topicCatalog{s.host.Image()}, q)
 		h.downgrade()
 		h.scheduleConsumer()
 		h.storeMembers(func(failed error) { done(r, cmp.Or(err, failed)) })

@@ -23,7 +23,7 @@ func (s *Coordinator) Committed(name string, knownEpoch int32, done func(map[Par
 			done(nil, err)
 			return
 		}
-		s.CommittedNotes(name, func(noted map[Partition]NotedOffset, err error) {
+		s.CommittedWithMetadata(name, func(noted map[Partition]OffsetAndMetadata, err error) {
 			if err != nil {
 				done(nil, err)
 				return
@@ -37,10 +37,10 @@ func (s *Coordinator) Committed(name string, knownEpoch int32, done func(map[Par
 	})
 }
 
-// CommittedNotes returns a group's committed offsets with their metadata.
+// CommittedWithMetadata returns a group's committed offsets with their metadata.
 //
 // Errors: NotCoordinator, BadRequest, Unavailable.
-func (s *Coordinator) CommittedNotes(name string, done func(map[Partition]NotedOffset, error)) {
+func (s *Coordinator) CommittedWithMetadata(name string, done func(map[Partition]OffsetAndMetadata, error)) {
 	s.shards.withOffsetsShard(name, func(sh *shard, err error) {
 		if err != nil {
 			done(nil, err)
@@ -48,7 +48,7 @@ func (s *Coordinator) CommittedNotes(name string, done func(map[Partition]NotedO
 		}
 		h := sh.groups[name]
 		if h == nil {
-			sh.confirmLeadership(func(err error) { done(map[Partition]NotedOffset{}, err) })
+			sh.confirmLeadership(func(err error) { done(map[Partition]OffsetAndMetadata{}, err) })
 			return
 		}
 		h.enqueue(queuedOp{fail: func(err error) { done(nil, err) }, run: func() {
@@ -58,11 +58,11 @@ func (s *Coordinator) CommittedNotes(name string, done func(map[Partition]NotedO
 	})
 }
 
-// CommittedForGood passes a group's committed offsets to done, and reports which of them may still change. An offset
+// CommittedWithPending passes a group's committed offsets to done, and reports which of them may still change. An offset
 // is unstable (KIP-447) if an open transaction has a pending commit for the same partition.
 //
 // Errors: NotCoordinator, BadRequest, Unavailable.
-func (s *Coordinator) CommittedForGood(name string, done func(offsets map[Partition]NotedOffset, unstable map[Partition]bool, err error)) {
+func (s *Coordinator) CommittedWithPending(name string, done func(offsets map[Partition]OffsetAndMetadata, unstable map[Partition]bool, err error)) {
 	s.shards.withOffsetsShard(name, func(sh *shard, err error) {
 		if err != nil {
 			done(nil, nil, err)
@@ -78,16 +78,16 @@ func (s *Coordinator) CommittedForGood(name string, done func(offsets map[Partit
 				}
 			}
 		}
-		s.CommittedNotes(name, func(offsets map[Partition]NotedOffset, err error) { done(offsets, unstable, err) })
+		s.CommittedWithMetadata(name, func(offsets map[Partition]OffsetAndMetadata, err error) { done(offsets, unstable, err) })
 	})
 }
 
-// Decided fetches a group's committed offsets and requires them to be stable, like OffsetFetch with RequireStable.
+// StableOffsets fetches a group's committed offsets and requires them to be stable, like OffsetFetch with RequireStable.
 //
 // It fails with the code Undecided if an open transaction has a pending commit for one of the listed partitions. An
 // empty list means all partitions. Other errors: NotCoordinator, BadRequest, Unavailable.
-func (s *Coordinator) Decided(name string, partitions []Partition, done func(map[Partition]int64, error)) {
-	s.CommittedForGood(name, func(noted map[Partition]NotedOffset, unstable map[Partition]bool, err error) {
+func (s *Coordinator) StableOffsets(name string, partitions []Partition, done func(map[Partition]int64, error)) {
+	s.CommittedWithPending(name, func(noted map[Partition]OffsetAndMetadata, unstable map[Partition]bool, err error) {
 		for p := range unstable {
 			if len(partitions) == 0 || slices.Contains(partitions, p) {
 				err = cmp.Or[error](err, &failure.Error{

@@ -58,7 +58,7 @@ func (s *Coordinator) GroupsReady() error {
 			}
 			continue
 		}
-		if _, err := s.node.Look(p); err != nil {
+		if _, err := s.node.PartitionState(p); err != nil {
 			return s.host.Fail(err)
 		}
 		if err := s.shards.loadError(p); err != nil {

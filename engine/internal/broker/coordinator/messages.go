@@ -50,21 +50,21 @@ type GroupResponse struct {
 // ShareStateRequest reads a share partition's state from the group coordinator. If the Next field is set, the request
 // is a compare-and-swap: it stores the new state only if the current version equals the Was field.
 type ShareStateRequest struct {
-	ID        uint64       `json:"id"`
-	Group     string       `json:"group"`
-	Partition Partition    `json:"of"`
-	Was       int64        `json:"was,omitempty"` // expected version; -1 if no state is expected
-	Next      *NotedOffset `json:"next,omitempty"`
+	ID        uint64             `json:"id"`
+	Group     string             `json:"group"`
+	Partition Partition          `json:"of"`
+	Was       int64              `json:"was,omitempty"` // expected version; -1 if no state is expected
+	Next      *OffsetAndMetadata `json:"next,omitempty"`
 }
 
 // ShareStateResponse is the response to a ShareStateRequest.
 type ShareStateResponse struct {
-	ID         uint64       `json:"id"`
-	Version    int64        `json:"version"` // version of State; -1 if there is none
-	State      NotedOffset  `json:"state"`
-	Superseded bool         `json:"superseded,omitempty"`
-	Code       failure.Code `json:"code,omitempty"`
-	Err        string       `json:"error,omitempty"`
+	ID         uint64            `json:"id"`
+	Version    int64             `json:"version"` // version of State; -1 if there is none
+	State      OffsetAndMetadata `json:"state"`
+	Superseded bool              `json:"superseded,omitempty"`
+	Code       failure.Code      `json:"code,omitempty"`
+	Err        string            `json:"error,omitempty"`
 }
 
 // TransactionCheck asks a transaction coordinator whether a partition or a consumer group is part of the producer's

@@ -178,7 +178,7 @@ func (h *hostedGroup) applyOutput(out group.Output) {
 	}
 	storing := map[Partition]committedOffset{}
 	for p, offset := range out.Commits {
-		storing[p] = h.sh.s.newCommit(p, NotedOffset{Offset: offset, Note: noMetadata})
+		storing[p] = h.sh.s.newCommit(p, OffsetAndMetadata{Offset: offset, Note: noMetadata})
 	}
 	records = append(records, offsetRecords(h.name, storing)...)
 	if len(records) == 0 {

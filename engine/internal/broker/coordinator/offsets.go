@@ -7,8 +7,8 @@ import (
 	"logbook/engine/topic"
 )
 
-// CommitNote is the metadata that a member stores with an offset.
-type CommitNote struct {
+// OffsetMetadata is the metadata that a member stores with an offset.
+type OffsetMetadata struct {
 	LeaderEpoch int32  `json:"leader_epoch"` // epoch of the last consumed record; -1 if unknown
 	Metadata    string `json:"metadata,omitempty"`
 	// Version and Deliveries are used only by share groups (KIP-932). Version detects concurrent updates. Deliveries is
@@ -18,13 +18,13 @@ type CommitNote struct {
 }
 
 // noMetadata is stored with an offset that was committed without a metadata string or a leader epoch.
-var noMetadata = CommitNote{LeaderEpoch: -1}
+var noMetadata = OffsetMetadata{LeaderEpoch: -1}
 
-// NotedOffset is a committed offset together with its Note, which holds the leader epoch and the client's metadata. It
+// OffsetAndMetadata is a committed offset together with its Note, which holds the leader epoch and the client's metadata. It
 // corresponds to Kafka's OffsetAndMetadata.
-type NotedOffset struct {
+type OffsetAndMetadata struct {
 	Offset int64
-	Note   CommitNote
+	Note   OffsetMetadata
 	// TopicID, in a commit, is the topic that the offset belongs to. Zero means whichever topic has
 	// the name when the offset is stored.
 	TopicID topic.ID
@@ -32,7 +32,7 @@ type NotedOffset struct {
 
 // committedOffset is the in-memory form of a committed offset.
 type committedOffset struct {
-	NotedOffset
+	OffsetAndMetadata
 	topic      topic.ID // distinguishes a recreated topic with the same name
 	commitTime time.Time
 	// superseded marks an offset that is pending in a transaction, but that a later non-transactional commit overrides.
@@ -54,7 +54,7 @@ func (at committedOffset) topicExists(image *metadata.Image, p Partition) bool {
 }
 
 // newCommit stamps an offset with the current time and topic ID.
-func (s *Coordinator) newCommit(p Partition, o NotedOffset) committedOffset {
+func (s *Coordinator) newCommit(p Partition, o OffsetAndMetadata) committedOffset {
 	at := committedOffset{Offset: o.Offset, Note: o.Note, topic: o.TopicID, commitTime: s.now()}
 	if t := s.host.Image().Topic(p.Topic); t != nil && at.topic == (topic.ID{}) {
 		at.topic = t.ID
@@ -80,12 +80,12 @@ func (h *hostedGroup) lookupOffset(p Partition) (committedOffset, bool) {
 }
 
 // liveOffsets returns the committed offsets of all existing topics.
-func (h *hostedGroup) liveOffsets() map[Partition]NotedOffset {
+func (h *hostedGroup) liveOffsets() map[Partition]OffsetAndMetadata {
 	image := h.sh.s.host.Image()
-	out := make(map[Partition]NotedOffset, len(h.committed))
+	out := make(map[Partition]OffsetAndMetadata, len(h.committed))
 	for p, at := range h.committed {
 		if at.topicExists(image, p) {
-			out[p] = at.NotedOffset
+			out[p] = at.OffsetAndMetadata
 		}
 	}
 	return out

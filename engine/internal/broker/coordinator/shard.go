@@ -94,14 +94,14 @@ func (sh *shard) load(logStart, logEnd int64) {
 	sh.startLoadTimer()
 	sh.s.node.Watch(sh.p, logEnd-1, false, func() {
 		sh.s.host.Work(func() {
-			look, err := sh.s.node.Look(sh.p)
+			look, err := sh.s.node.PartitionState(sh.p)
 			if err != nil || look.LeaderEpoch != sh.epoch || look.HighWatermark < logEnd {
 				err = sh.s.shards.notCoordinator(sh.p, err)
 			}
 			var stored storedState
 			if err == nil {
 				sh.replaying.Store(true)
-				stored, err = replayLog(sh.s.node.Own(sh.p))
+				stored, err = replayLog(sh.s.node.LocalRecords(sh.p))
 			}
 			sh.loop.Do(func() {
 				switch {
@@ -218,7 +218,7 @@ func (sh *shard) admitGroup(name string) (*hostedGroup, error) {
 // isLeader reports whether this broker still leads the shard's partition of __groups, in the leader epoch in which the
 // shard was loaded.
 func (sh *shard) isLeader() bool {
-	look, err := sh.s.node.Look(sh.p)
+	look, err := sh.s.node.PartitionState(sh.p)
 	return err == nil && look.LeaderEpoch == sh.epoch
 }
 

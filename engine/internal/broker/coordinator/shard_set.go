@@ -91,7 +91,7 @@ func (c *shardSet) withNamed(name string, check func(string) error, f func(*shar
 }
 
 func (c *shardSet) withShard(p Partition, f func(*shard, error)) {
-	look, err := c.s.node.Look(p)
+	look, err := c.s.node.PartitionState(p)
 	if err == nil {
 		err = c.s.host.Leased(p) // if the leadership lease has expired, another broker may be the coordinator
 	}
@@ -131,7 +131,7 @@ func (c *shardSet) ledPartitions() []Partition {
 	}
 	for i := range t.Partitions {
 		p := Partition{Topic: GroupsTopic, ID: i}
-		if _, err := c.s.node.Look(p); err == nil {
+		if _, err := c.s.node.PartitionState(p); err == nil {
 			out = append(out, p)
 		}
 	}

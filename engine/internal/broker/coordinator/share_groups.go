@@ -9,8 +9,8 @@ import (
 
 // HeartbeatShare handles a share group heartbeat. Members also use heartbeats to join and leave the group.
 //
-// Errors: ErrOtherProtocol, NotCoordinator, BadRequest, Unavailable, or any error from group.Share.Beat.
-func (s *Coordinator) HeartbeatShare(name string, q group.ShareBeat, done func(group.ConsumerReply, error)) {
+// Errors: ErrOtherProtocol, NotCoordinator, BadRequest, Unavailable, or any error from group.Share.Heartbeat.
+func (s *Coordinator) HeartbeatShare(name string, q group.ShareHeartbeat, done func(group.ConsumerReply, error)) {
 	s.withGroup(name, q.Epoch == 0, func(h *hostedGroup, err error) {
 		if err == nil {
 			err = h.checkProtocol(shareProtocol)
@@ -20,7 +20,7 @@ func (s *Coordinator) HeartbeatShare(name string, q group.ShareBeat, done func(g
 			return
 		}
 		opt := s.groupOptions(name, metadata.ShareSession, metadata.ShareHeartbeats, group.ConsumerOptions{})
-		r, err := h.share.Beat(s.now(), topicCatalog{s.host.Image()}, opt, q)
+		r, err := h.share.Heartbeat(s.now(), topicCatalog{s.host.Image()}, opt, q)
 		h.logRebalance()
 		h.scheduleShare()
 		done(r, err)

@@ -30,9 +30,9 @@ func (s *Coordinator) SetShared(name string, offsets map[Partition]int64, done f
 				return
 			}
 			h.shared = true
-			states := map[Partition]NotedOffset{}
+			states := map[Partition]OffsetAndMetadata{}
 			for p, offset := range offsets {
-				states[p] = NotedOffset{Offset: offset, Note: CommitNote{LeaderEpoch: -1, Version: max(h.committed[p].Note.Version+1, s.now().UnixNano())}}
+				states[p] = OffsetAndMetadata{Offset: offset, Note: OffsetMetadata{LeaderEpoch: -1, Version: max(h.committed[p].Note.Version+1, s.now().UnixNano())}}
 			}
 			h.storeOffsets(states, done)
 		}})
@@ -64,7 +64,7 @@ func (s *Coordinator) handleShareState(q ShareStateRequest, done func(ShareState
 		h.enqueue(queuedOp{fail: fail, run: func() {
 			r := ShareStateResponse{Version: -1}
 			if at, ok := h.lookupOffset(q.Partition); ok {
-				r.State, r.Version = at.NotedOffset, at.Note.Version
+				r.State, r.Version = at.OffsetAndMetadata, at.Note.Version
 			}
 			err := h.checkProtocol(shareProtocol)
 			switch {
@@ -77,7 +77,7 @@ func (s *Coordinator) handleShareState(q ShareStateRequest, done func(ShareState
 			case q.Was != r.Version:
 				fail(ErrSharedElsewhere)
 			default:
-				h.storeOffsets(map[Partition]NotedOffset{q.Partition: *q.Next}, func(err error) { done(r, err) })
+				h.storeOffsets(map[Partition]OffsetAndMetadata{q.Partition: *q.Next}, func(err error) { done(r, err) })
 			}
 		}})
 	})

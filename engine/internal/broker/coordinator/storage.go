@@ -117,18 +117,18 @@ func stateRecord(name string, snapshot []byte) record.Record {
 // matched to topics by name. Their value may also be a plain number, if the commit had no metadata.
 type storedOffset struct {
 	Offset int64 `json:"offset"`
-	CommitNote
+	OffsetMetadata
 	Topic topic.ID `json:"topic_id,omitzero"`
 }
 
 func (at committedOffset) toStored() storedOffset { return storedOffset{at.Offset, at.Note, at.topic} }
 
 func (o storedOffset) toCommitted() committedOffset {
-	return committedOffset{NotedOffset: NotedOffset{Offset: o.Offset, Note: o.CommitNote}, topic: o.Topic}
+	return committedOffset{OffsetAndMetadata: OffsetAndMetadata{Offset: o.Offset, Note: o.OffsetMetadata}, topic: o.Topic}
 }
 
 func parseOffset(value []byte) (committedOffset, error) {
-	o := storedOffset{CommitNote: noMetadata}
+	o := storedOffset{OffsetMetadata: noMetadata}
 	if value[0] == '{' {
 		err := json.Unmarshal(value, &o)
 		return o.toCommitted(), err

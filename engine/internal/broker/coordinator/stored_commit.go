@@ -11,7 +11,7 @@ type StoredCommit struct {
 	Group     string
 	Partition Partition
 	Offset    int64
-	Note      CommitNote
+	Note      OffsetMetadata
 	Removed   bool // the record is a tombstone
 }
 
@@ -21,7 +21,7 @@ func StoredCommitOf(r record.Record) (c StoredCommit, ok bool) {
 	if json.Unmarshal(r.Key, &e) != nil || e.Topic == "" || e.Producer != nil {
 		return c, false
 	}
-	c = StoredCommit{Group: e.Group, Partition: Partition{Topic: e.Topic, ID: e.Partition}, Note: CommitNote{LeaderEpoch: -1}, Removed: len(r.Value) == 0}
+	c = StoredCommit{Group: e.Group, Partition: Partition{Topic: e.Topic, ID: e.Partition}, Note: OffsetMetadata{LeaderEpoch: -1}, Removed: len(r.Value) == 0}
 	if c.Removed {
 		return c, true
 	}
@@ -30,8 +30,8 @@ func StoredCommitOf(r record.Record) (c StoredCommit, ok bool) {
 	}
 	v := struct {
 		Offset int64 `json:"offset"`
-		*CommitNote
-	}{CommitNote: &c.Note}
+		*OffsetMetadata
+	}{OffsetMetadata: &c.Note}
 	if json.Unmarshal(r.Value, &v) != nil {
 		return c, false
 	}

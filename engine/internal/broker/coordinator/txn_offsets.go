@@ -16,13 +16,13 @@ import (
 //
 // It can fail like an ordinary offset commit (CommitClassic). It also fails if the group is not part of the producer's
 // open transaction (see transaction.Transaction.CoversGroup).
-func (s *Coordinator) CommitInTransaction(name, id string, p Producer, q group.ClassicRequest, offsets map[Partition]NotedOffset, done func(error)) {
+func (s *Coordinator) CommitInTransaction(name, id string, p Producer, q group.ClassicRequest, offsets map[Partition]OffsetAndMetadata, done func(error)) {
 	s.commitInTransaction(name, id, p, q, offsets, nil, done)
 }
 
 func (s *Coordinator) commitInTransaction(
 	name, id string, p Producer, q group.ClassicRequest,
-	offsets map[Partition]NotedOffset, epochs map[Partition]int32, done func(error),
+	offsets map[Partition]OffsetAndMetadata, epochs map[Partition]int32, done func(error),
 ) {
 	s.shards.withGroupShard(name, func(sh *shard, err error) {
 		if err != nil {
@@ -74,15 +74,15 @@ func (s *Coordinator) CommitPositions(
 	if by.Member == "" {
 		by.Generation = -1
 	}
-	noted := map[Partition]NotedOffset{}
+	noted := map[Partition]OffsetAndMetadata{}
 	for p, offset := range offsets {
-		noted[p] = NotedOffset{Offset: offset, Note: noMetadata}
+		noted[p] = OffsetAndMetadata{Offset: offset, Note: noMetadata}
 	}
 	s.commitInTransaction(name, id, p, by, noted, epochs, done)
 }
 
 // validateTxnCommit checks the sender's membership and generation for a transactional offset commit.
-func (h *hostedGroup) validateTxnCommit(q group.ClassicRequest, offsets map[Partition]NotedOffset, done func(error)) {
+func (h *hostedGroup) validateTxnCommit(q group.ClassicRequest, offsets map[Partition]OffsetAndMetadata, done func(error)) {
 	anonymous := q.Member == "" && q.Instance == "" && q.Generation < 0
 	switch {
 	case len(h.nativeMembers()) > 0 && anonymous:
@@ -111,7 +111,7 @@ func (h *hostedGroup) validateTxnCommit(q group.ClassicRequest, offsets map[Part
 const maxPending = 8 << 20
 
 // storePending adds offsets to the producer's pending transactional commit.
-func (h *hostedGroup) storePending(producer int64, offsets map[Partition]NotedOffset, done func(error)) {
+func (h *hostedGroup) storePending(producer int64, offsets map[Partition]OffsetAndMetadata, done func(error)) {
 	all := map[Partition]committedOffset{}
 	maps.Copy(all, h.pending[producer])
 	for p, o := range offsets {

@@ -24,7 +24,7 @@ var authorizationErrors = map[metadata.ResourceKind]*kerr.Error{
 
 // isAllowed reports whether the client has a permission. Unlike authorize it logs nothing, so it suits filtering a list.
 func (c *conn) isAllowed(op metadata.Operation, kind metadata.ResourceKind, name string) bool {
-	return c.f.svc.May(c.caller, op, kind, name)
+	return c.f.svc.Authorize(c.caller, op, kind, name)
 }
 
 func (c *conn) isAllowedOnCluster(op metadata.Operation) bool {
@@ -67,7 +67,7 @@ var operations = map[metadata.ResourceKind][]metadata.Operation{
 // authorizedOperations returns the bit set of operations that the client may perform on a resource (KIP-430).
 func (c *conn) authorizedOperations(kind metadata.ResourceKind, name string) (bits int32) {
 	for _, op := range operations[kind] {
-		if c.f.svc.May(c.caller, op, kind, name) {
+		if c.f.svc.Authorize(c.caller, op, kind, name) {
 			n, _ := kmsg.ParseACLOperation(string(op))
 			bits |= 1 << n
 		}
@@ -173,7 +173,7 @@ func aclEnums(r metadata.Rule) (kmsg.ACLResourceType, kmsg.ACLResourcePatternTyp
 func (c *conn) handleDescribeACLs(q *kmsg.DescribeACLsRequest) *kmsg.DescribeACLsResponse {
 	r := q.ResponseKind().(*kmsg.DescribeACLsResponse)
 	r.Resources = []kmsg.DescribeACLsResponseResource{}
-	if !c.f.svc.Guarded() {
+	if !c.f.svc.EnforcesACLs() {
 		r.ErrorCode, r.ErrorMessage = kerr.SecurityDisabled.Code, errorMessage(service.ErrUnguarded)
 		return r
 	}
@@ -220,7 +220,7 @@ func ruleOf(x kmsg.CreateACLsRequestCreation) metadata.Rule {
 
 // authorizeACLChange returns 0 if the client may change ACLs, and otherwise an error code and message.
 func (c *conn) authorizeACLChange() (int16, *string) {
-	if !c.f.svc.Guarded() {
+	if !c.f.svc.EnforcesACLs() {
 		return kerr.SecurityDisabled.Code, errorMessage(service.ErrUnguarded)
 	}
 	return c.authorizeCluster(metadata.Alter), nil

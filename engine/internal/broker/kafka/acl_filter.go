@@ -10,7 +10,7 @@ import (
 
 // hideTopics removes the topics that the client may not describe from the descriptions of groups, transactions and the cluster.
 func (c *conn) hideTopics(resp kmsg.Response) {
-	if !c.f.svc.Guarded() {
+	if !c.f.svc.EnforcesACLs() {
 		return
 	}
 	v := c.f.svc.VisibleTo(c.caller)

@@ -25,7 +25,7 @@ func (c *conn) logChange(action string, details any, err error) {
 // logOffsetReset audits a possible offset reset, that is, an offset commit from outside the group. Consumers with
 // manually assigned partitions send such commits routinely, so logging is limited to once a minute per connection and
 // group.
-func (c *conn) logOffsetReset(group string, offsets map[service.Partition]service.NotedOffset) {
+func (c *conn) logOffsetReset(group string, offsets map[service.Partition]service.OffsetAndMetadata) {
 	if len(offsets) == 0 || !c.f.resets.allow(c.net.RemoteAddr().String()+" "+group) {
 		return
 	}

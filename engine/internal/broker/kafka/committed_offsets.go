@@ -31,7 +31,7 @@ const (
 // The topic IDs of v10 keep a late commit from a recreated topic.
 func (c *conn) handleOffsetCommit(q *kmsg.OffsetCommitRequest) *kmsg.OffsetCommitResponse {
 	r := q.ResponseKind().(*kmsg.OffsetCommitResponse)
-	offsets := map[service.Partition]service.NotedOffset{}
+	offsets := map[service.Partition]service.OffsetAndMetadata{}
 	refused := c.authorizeGroup(metadata.Read, q.Group)
 	for _, t := range q.Topics {
 		if len(t.Partitions) == 0 {
@@ -44,11 +44,11 @@ func (c *conn) handleOffsetCommit(q *kmsg.OffsetCommitRequest) *kmsg.OffsetCommi
 			rp := kmsg.NewOffsetCommitResponseTopicPartition()
 			rp.Partition = p.Partition
 			of := service.Partition{Topic: name, ID: int(p.Partition)}
-			note := service.CommitNote{LeaderEpoch: -1, Metadata: orEmpty(p.Metadata)}
+			note := service.OffsetMetadata{LeaderEpoch: -1, Metadata: orEmpty(p.Metadata)}
 			if q.Version >= 6 {
 				note.LeaderEpoch = p.LeaderEpoch
 			}
-			at := service.NotedOffset{Offset: p.Offset, Note: note, TopicID: t.TopicID}
+			at := service.OffsetAndMetadata{Offset: p.Offset, Note: note, TopicID: t.TopicID}
 			rp.ErrorCode = c.addOffset(offsets, of, at, q.MemberID, forbidden)
 			rt.Partitions = append(rt.Partitions, rp)
 		}
@@ -80,7 +80,7 @@ func (c *conn) commitTopic(name string, id topic.ID, byID bool, refused int16) (
 	}
 
 	if byID {
-		informed := c.f.svc.Informed() // see unknownPartitionCode
+		informed := c.f.svc.CaughtUp() // see unknownPartitionCode
 		t := c.f.svc.Image().TopicByID(id)
 		switch {
 		case t != nil:
@@ -100,7 +100,7 @@ func (c *conn) commitTopic(name string, id topic.ID, byID bool, refused int16) (
 // Unlike Kafka, Logbook does not reset leader epochs when a topic is deleted and recreated. A commit with an epoch
 // below the topic's first epoch is therefore meant for the deleted topic, and is rejected. Epoch 0 is exempt if the
 // client may mean "unset" by it.
-func (c *conn) addOffset(all map[service.Partition]service.NotedOffset, p service.Partition, at service.NotedOffset, member string, forbidden int16) int16 {
+func (c *conn) addOffset(all map[service.Partition]service.OffsetAndMetadata, p service.Partition, at service.OffsetAndMetadata, member string, forbidden int16) int16 {
 	unknown := c.unknownPartitionCode()
 	image := c.f.svc.Image()
 	t := image.Topic(p.Topic)
@@ -128,7 +128,7 @@ func (c *conn) addOffset(all map[service.Partition]service.NotedOffset, p servic
 // not caught up with the metadata cannot tell whether the partition exists, and coordinates nothing yet. Call it before
 // reading the metadata, which may arrive in between.
 func (c *conn) unknownPartitionCode() int16 {
-	if !c.f.svc.Informed() {
+	if !c.f.svc.CaughtUp() {
 		return kerr.NotCoordinator.Code
 	}
 	return kerr.UnknownTopicOrPartition.Code
@@ -232,11 +232,11 @@ func addFetchedOffset(rg *kmsg.OffsetFetchResponseGroup, id topic.ID, x offsetRe
 }
 
 // noOffset is the answer for a partition without a committed offset.
-var noOffset = service.NotedOffset{Offset: -1, Note: service.CommitNote{LeaderEpoch: -1}}
+var noOffset = service.OffsetAndMetadata{Offset: -1, Note: service.OffsetMetadata{LeaderEpoch: -1}}
 
 type offsetResult struct {
 	p    service.Partition
-	at   service.NotedOffset
+	at   service.OffsetAndMetadata
 	code int16
 }
 
@@ -251,12 +251,12 @@ func (c *conn) fetchOffsets(name string, wanted []service.Partition, all, requir
 		return out, code
 	}
 	var unstable map[service.Partition]bool
-	offsets, err := awaitErr(func(done func(map[service.Partition]service.NotedOffset, error)) {
+	offsets, err := awaitErr(func(done func(map[service.Partition]service.OffsetAndMetadata, error)) {
 		if !requireStable {
-			c.f.svc.CommittedNotes(name, done)
+			c.f.svc.CommittedWithMetadata(name, done)
 			return
 		}
-		c.f.svc.CommittedForGood(name, func(offsets map[service.Partition]service.NotedOffset, pending map[service.Partition]bool, err error) {
+		c.f.svc.CommittedWithPending(name, func(offsets map[service.Partition]service.OffsetAndMetadata, pending map[service.Partition]bool, err error) {
 			unstable = pending
 			done(offsets, err)
 		})

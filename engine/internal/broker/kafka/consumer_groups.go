@@ -31,12 +31,12 @@ func (c *conn) handleConsumerGroupHeartbeat(q *kmsg.ConsumerGroupHeartbeatReques
 		return r
 	}
 	image := c.f.svc.Image()
-	beat := group.ConsumerBeat{
+	beat := group.ConsumerHeartbeat{
 		Member: q.MemberID, Instance: orEmpty(q.InstanceID), Rack: orEmpty(q.RackID), ClientID: c.clientID, Host: "/" + c.caller.Host, Epoch: q.MemberEpoch,
 		Patience: time.Duration(max(0, q.RebalanceTimeoutMillis)) * time.Millisecond,
 		Topics:   q.SubscribedTopicNames, Assignor: q.ServerAssignor,
 	}
-	if c.f.svc.Guarded() {
+	if c.f.svc.EnforcesACLs() {
 		who := c.caller
 		beat.Access.Principal = fmt.Sprintf("%q %q %q %t", who.User, who.KafkaSubject, who.Host, who.Root)
 		beat.Access.Visible = c.f.svc.VisibleTo(who).Topic

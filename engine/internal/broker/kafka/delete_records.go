@@ -43,7 +43,7 @@ func (c *conn) handleDeleteRecords(q *kmsg.DeleteRecordsRequest) *kmsg.DeleteRec
 
 // deleteBelow deletes the records below offset and returns the new log start offset. Offset -1 means the high watermark.
 func (c *conn) deleteBelow(p service.Partition, offset int64) (start int64, code int16) {
-	state, err := c.f.svc.Look(p)
+	state, err := c.f.svc.PartitionState(p)
 	if err != nil {
 		return -1, errorCode(err)
 	}

@@ -49,7 +49,7 @@ func (c *conn) endpoint(id service.BrokerID) (host string, port int32, ok bool) 
 
 // controllerID returns the broker that clients should send admin requests to, normally the active controller. If the
 // active controller does not serve clients, it returns this broker, which forwards the requests.
-func (f *Front) controllerID() int32 {
+func (f *Server) controllerID() int32 {
 	id := f.svc.ControllerID()
 	if slices.ContainsFunc(f.svc.Brokers(), func(b service.BrokerStatus) bool { return b.ID == id }) {
 		return int32(id)

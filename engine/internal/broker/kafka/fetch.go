@@ -134,7 +134,7 @@ func (x *fetchRequest) fillResponse(got []service.Fetched) {
 		rp := &x.r.Topics[at.topic].Partitions[at.partition]
 		rp.ErrorCode = fetchErrorCode(f.Err)
 		if f.Err == nil {
-			rp.ErrorCode = checkEpoch(at.leaderEpoch, f.Look.LeaderEpoch)
+			rp.ErrorCode = checkEpoch(at.leaderEpoch, f.PartitionState.LeaderEpoch)
 		}
 		if rp.ErrorCode != 0 {
 			x.want.Release(int64(len(f.Frames)))
@@ -148,7 +148,7 @@ func (x *fetchRequest) fillResponse(got []service.Fetched) {
 		if f.Err != nil {
 			continue
 		}
-		rp.HighWatermark, rp.LastStableOffset, rp.LogStartOffset = f.Look.HighWatermark, f.Look.LastStableOffset, f.Look.LogStartOffset
+		rp.HighWatermark, rp.LastStableOffset, rp.LogStartOffset = f.PartitionState.HighWatermark, f.PartitionState.LastStableOffset, f.PartitionState.LogStartOffset
 		for _, t := range f.Aborted {
 			a := kmsg.NewFetchResponseTopicPartitionAbortedTransaction()
 			a.ProducerID, a.FirstOffset = t.ProducerID, t.First

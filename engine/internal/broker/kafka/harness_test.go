@@ -82,7 +82,7 @@ type broker struct {
 	edit    func(*kafka.Config)
 	super   []string // users that bypass ACLs
 	svc     *service.Service
-	front   *kafka.Front
+	front   *kafka.Server
 	ln      net.Listener
 	pipes   *pipenet.Listener // if set, used instead of a TCP listener
 	address string

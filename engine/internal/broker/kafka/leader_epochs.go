@@ -41,7 +41,7 @@ func (c *conn) handleOffsetForLeaderEpoch(q *kmsg.OffsetForLeaderEpochRequest) *
 // fillEpochEnd looks up the end offset of a leader epoch and stores it in the response. It first checks clientEpoch
 // against the current leader epoch.
 func (c *conn) fillEpochEnd(p service.Partition, epoch, clientEpoch int32, rp *kmsg.OffsetForLeaderEpochResponseTopicPartition) {
-	state, err := c.f.svc.Look(p)
+	state, err := c.f.svc.PartitionState(p)
 	if err != nil {
 		rp.ErrorCode = errorCode(err)
 		return

@@ -60,11 +60,11 @@ var sentinelVersions = map[int64]int16{-3: 7, -4: 8, -5: 9, -6: 11}
 func (c *conn) listOffset(p service.Partition, at int64, known int32, committed bool, rp *kmsg.ListOffsetsResponseTopicPartition) {
 	type found struct {
 		offset int64
-		state  node.Look
+		state  node.PartitionState
 	}
 	find := func(where service.Where, t time.Time) (found, error) {
 		return awaitErr(func(done func(found, error)) {
-			c.f.svc.ListOffset(p, where, t, func(offset int64, state node.Look, err error) { done(found{offset, state}, err) })
+			c.f.svc.ListOffset(p, where, t, func(offset int64, state node.PartitionState, err error) { done(found{offset, state}, err) })
 		})
 	}
 	latest := service.Safe

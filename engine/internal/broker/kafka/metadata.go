@@ -118,7 +118,7 @@ func (c *conn) isLeaderReady(id replica.BrokerID, p service.Partition) bool {
 	if id != c.f.svc.ID() {
 		return true
 	}
-	_, err := c.f.svc.Look(p)
+	_, err := c.f.svc.PartitionState(p)
 	return err == nil
 }
 

@@ -35,8 +35,8 @@ func (c *conn) fetchCommits(p int, from int64, rp *kmsg.FetchResponseTopicPartit
 		if rp.ErrorCode = fetchErrorCode(got.Err); rp.ErrorCode != 0 {
 			return
 		}
-		rp.HighWatermark, rp.LastStableOffset, rp.LogStartOffset = got.Look.HighWatermark, got.Look.HighWatermark, got.Look.LogStartOffset
-		epoch = got.Look.LeaderEpoch
+		rp.HighWatermark, rp.LastStableOffset, rp.LogStartOffset = got.PartitionState.HighWatermark, got.PartitionState.HighWatermark, got.PartitionState.LogStartOffset
+		epoch = got.PartitionState.LeaderEpoch
 		for r, err := range got.Records(from) {
 			if err != nil {
 				rp.ErrorCode = kerr.CorruptMessage.Code

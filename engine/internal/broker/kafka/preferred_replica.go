@@ -38,7 +38,7 @@ func (c *conn) setPreferredReplica(near []service.BrokerID, p service.Partition,
 	if !ok || a.Leader != c.f.svc.ID() || to < 0 {
 		return false
 	}
-	state, err := c.f.svc.Look(p)
+	state, err := c.f.svc.PartitionState(p)
 	if err != nil || offset < state.LogStartOffset || offset > state.HighWatermark {
 		return false
 	}

@@ -258,7 +258,7 @@ func checkAcksZero(r *kmsg.ProduceResponse) error {
 
 // logStart returns a partition's log start offset, or -1 if this broker does not know it.
 func (c *conn) logStart(p service.Partition) int64 {
-	state, err := c.f.svc.Look(p)
+	state, err := c.f.svc.PartitionState(p)
 	if err != nil {
 		return -1
 	}

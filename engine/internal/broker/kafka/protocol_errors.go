@@ -42,7 +42,7 @@ func (r *logLimiter) allow(reason string) bool {
 }
 
 // logDisconnect logs why a connection closed. Protocol errors are warnings, because the client gets no explanation.
-func (f *Front) logDisconnect(c *conn, err error) {
+func (f *Server) logDisconnect(c *conn, err error) {
 	if _, ok := errors.AsType[tls.RecordHeaderError](err); ok {
 		err = protocolErrorf("kafka: the client does not use TLS, but this listener requires it; set security.protocol=SSL or SASL_SSL")
 	}

@@ -37,7 +37,7 @@ func (c *conn) handleDescribeQuorum(q *kmsg.DescribeQuorumRequest) *kmsg.Describ
 			r.ErrorMessage = new("there is no metadata quorum: the controller type is " + c.f.svc.Controller())
 			return r
 		}
-		decisions := c.f.svc.Decisions()
+		decisions := c.f.svc.AppliedIndex()
 		status = &controller.QuorumStatus{
 			Term: 1, Active: at, Voters: []replica.BrokerID{at}, Committed: decisions, Applied: decisions, Lag: map[replica.BrokerID]uint64{at: 0},
 		}

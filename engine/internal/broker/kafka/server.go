@@ -46,7 +46,7 @@ type Config struct {
 	Partitions int
 
 	MaxConnections int               // default 4096
-	Crowded        func()            // optional; called when a connection is rejected or evicted because of MaxConnections
+	OnConnLimit    func()            // optional; called when a connection is rejected or evicted because of MaxConnections
 	MaxRequest     int64             // maximum request size in bytes; default 100 MiB
 	Memory         *admission.Memory // budget for in-flight requests and responses; default 256 MiB
 	IdleTimeout    time.Duration     // default 10 min
@@ -54,11 +54,11 @@ type Config struct {
 	TransferTimeout time.Duration
 }
 
-// Front is a broker's Kafka front end: the server that handles Kafka protocol connections.
-type Front struct {
+// Server is a broker's Kafka front end: the server that handles Kafka protocol connections.
+type Server struct {
 	cfg         Config
 	svc         *service.Service
-	slots       *admission.Places
+	slots       *admission.ConnLimiter
 	started     time.Time
 	ctx         context.Context // canceled by Close
 	stop        context.CancelFunc
@@ -84,7 +84,7 @@ type Front struct {
 }
 
 // New returns a Kafka protocol server for cfg.Service.
-func New(cfg Config) *Front {
+func New(cfg Config) *Server {
 	cfg.Partitions = cmp.Or(cfg.Partitions, 1)
 	cfg.MaxConnections = cmp.Or(cfg.MaxConnections, defaults.MaxConnections)
 	cfg.MaxRequest = cmp.Or(cfg.MaxRequest, 100<<20)
@@ -96,11 +96,11 @@ func New(cfg Config) *Front {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
-	f := &Front{cfg: cfg, svc: cfg.Service, slots: admission.NewPlaces(cfg.MaxConnections, time.Now), conns: map[*conn]bool{}}
+	f := &Server{cfg: cfg, svc: cfg.Service, slots: admission.NewConnLimiter(cfg.MaxConnections, time.Now), conns: map[*conn]bool{}}
 	f.started = time.Now()
 	f.audit = audit.New(cfg.Logger, "kafka", f.svc.HasUser)
-	if cfg.Crowded != nil {
-		f.slots.Crowded(cfg.Crowded)
+	if cfg.OnConnLimit != nil {
+		f.slots.OnLimit(cfg.OnConnLimit)
 	}
 	f.ctx, f.stop = context.WithCancel(context.Background())
 	f.drain, f.cancelWaits = context.WithCancel(f.ctx)
@@ -108,19 +108,19 @@ func New(cfg Config) *Front {
 }
 
 // requiresAuth reports whether clients of the listener must authenticate even if no token is configured.
-func (f *Front) requiresAuth(listener string) bool {
+func (f *Server) requiresAuth(listener string) bool {
 	return f.cfg.Authenticate || listener == ExternalEndpointName && f.cfg.ExternalAuthenticate
 }
 
-// Relieve closes a stalled connection to reclaim its memory; see admission.Places.Relieve.
-func (f *Front) Relieve() bool { return f.slots.Relieve() }
+// EvictStalled closes a stalled connection to reclaim its memory; see admission.ConnLimiter.EvictStalled.
+func (f *Server) EvictStalled() bool { return f.slots.EvictStalled() }
 
 // Serve serves the connections that a listener accepts until it is closed.
-func (f *Front) Serve(ln net.Listener) error { return f.ServeAs(ln, EndpointName) }
+func (f *Server) Serve(ln net.Listener) error { return f.ServeAs(ln, EndpointName) }
 
 // ServeAs is like Serve for the listener with the given endpoint name. Its clients receive the addresses that the
 // brokers advertise under that name.
-func (f *Front) ServeAs(ln net.Listener, name string) error {
+func (f *Server) ServeAs(ln net.Listener, name string) error {
 	for {
 		nc, err := ln.Accept()
 		if errors.Is(err, net.ErrClosed) {
@@ -137,7 +137,7 @@ func (f *Front) ServeAs(ln net.Listener, name string) error {
 	}
 }
 
-func (f *Front) handleConn(nc net.Conn, name string) {
+func (f *Server) handleConn(nc net.Conn, name string) {
 	host, _, _ := net.SplitHostPort(nc.RemoteAddr().String())
 	cfg := f.cfg.TLS
 	if name == ExternalEndpointName && f.cfg.ExternalTLS != nil {
@@ -186,21 +186,21 @@ func (f *Front) handleConn(nc net.Conn, name string) {
 // idleTimeout returns how long c may be idle. The limit is short until any TLS handshake and SASL
 // exchange are over. It does not depend on a first request, because kafka-go's Dial sends none and
 // its Conn never reconnects.
-func (f *Front) idleTimeout(c *conn) time.Duration {
+func (f *Server) idleTimeout(c *conn) time.Duration {
 	if c.authenticated && c.established {
 		return f.cfg.IdleTimeout
 	}
 	return min(f.cfg.IdleTimeout, 10*time.Second)
 }
 
-func (f *Front) countRequest(key int16) {
+func (f *Server) countRequest(key int16) {
 	if key >= 0 && int(key) < len(f.counts) {
 		f.counts[key].Add(1)
 	}
 }
 
 // Requests returns the number of requests received, by API name.
-func (f *Front) Requests() map[string]int64 {
+func (f *Server) Requests() map[string]int64 {
 	out := map[string]int64{}
 	for i := range f.counts {
 		if n := f.counts[i].Load(); n > 0 {
@@ -211,10 +211,10 @@ func (f *Front) Requests() map[string]int64 {
 }
 
 // Volume returns the total and free bytes of the data directory's file system, or -1 if they are unknown.
-func (f *Front) Volume() (total, free int64) { return diskSpace(f.svc.Dir()) }
+func (f *Server) Volume() (total, free int64) { return diskSpace(f.svc.Dir()) }
 
 // Connections returns the number of open connections.
-func (f *Front) Connections() int {
+func (f *Server) Connections() int {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return len(f.conns)
@@ -222,7 +222,7 @@ func (f *Front) Connections() int {
 
 // Drain finishes the requests already sent, but hands out no more records. It closes each connection when it goes idle,
 // and stops reading from a busy one after a second. It returns when all are closed or ctx is done.
-func (f *Front) Drain(ctx context.Context) {
+func (f *Server) Drain(ctx context.Context) {
 	f.drainBegan.Store(new(time.Now()))
 	f.cancelWaits()
 	f.mu.Lock()
@@ -241,7 +241,7 @@ func (f *Front) Drain(ctx context.Context) {
 
 // Disconnect resets all connections. Call it when the service has gone offline; new connections are
 // reset for as long as that lasts.
-func (f *Front) Disconnect() {
+func (f *Server) Disconnect() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 
@@ -263,7 +263,7 @@ func resetConn(nc net.Conn) {
 }
 
 // Close closes all connections immediately.
-func (f *Front) Close() {
+func (f *Server) Close() {
 	f.stop()
 	f.mu.Lock()
 	f.closed = true

@@ -75,7 +75,7 @@ func (c *conn) releaseShares(x *shareSession) {
 			ps = append(ps, service.Partition{Topic: name, ID: int(p.partition)})
 		}
 	}
-	await(func(done func(struct{})) { c.f.svc.LeaveShared(x.group, x.member, ps, func() { done(struct{}{}) }) })
+	await(func(done func(struct{})) { c.f.svc.ReleaseShare(x.group, x.member, ps, func() { done(struct{}{}) }) })
 }
 
 func (c *conn) shareLockMillis(group string) int32 {
@@ -191,8 +191,8 @@ func (c *conn) acquireRecords(
 		want.MaxWait = time.Duration(q.MaxWaitMillis) * time.Millisecond
 	}
 	want.Reserve, want.Release = c.f.cfg.Memory.Reserver(1)
-	result := make(chan []service.Shared, 1)
-	stop := context.AfterFunc(c.f.drain, c.f.svc.FetchShared(want, func(f []service.Shared) { result <- f }))
+	result := make(chan []service.ShareFetchResult, 1)
+	stop := context.AfterFunc(c.f.drain, c.f.svc.FetchShare(want, func(f []service.ShareFetchResult) { result <- f }))
 	got := <-result
 	stop()
 	served := map[sharePartition]bool{}

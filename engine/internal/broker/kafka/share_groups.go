@@ -36,7 +36,7 @@ func (c *conn) handleShareGroupHeartbeat(q *kmsg.ShareGroupHeartbeatRequest) *km
 	if r.ErrorCode != 0 {
 		return r
 	}
-	beat := group.ShareBeat{
+	beat := group.ShareHeartbeat{
 		Member: q.MemberID, Rack: orEmpty(q.RackID), ClientID: c.clientID, Host: "/" + c.caller.Host, Epoch: q.MemberEpoch, Topics: q.SubscribedTopicNames,
 	}
 	o, err := awaitErr(func(done func(group.ConsumerReply, error)) { c.f.svc.HeartbeatShare(q.GroupID, beat, done) })
@@ -213,8 +213,8 @@ func (c *conn) handleDeleteShareOffsets(q *kmsg.DeleteShareGroupOffsetsRequest) 
 		r.ErrorCode, r.ErrorMessage = groupErrorCode(err), errorMessage(err)
 		return r
 	}
-	offsets, err := awaitErr(func(done func(map[service.Partition]service.NotedOffset, error)) {
-		c.f.svc.CommittedNotes(q.GroupID, done)
+	offsets, err := awaitErr(func(done func(map[service.Partition]service.OffsetAndMetadata, error)) {
+		c.f.svc.CommittedWithMetadata(q.GroupID, done)
 	})
 	gone := map[string]bool{}
 	var ps []service.Partition

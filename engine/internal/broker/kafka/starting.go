@@ -28,19 +28,19 @@ var errStarting = errors.New("kafka: the broker has not caught up with the clust
 // cannot answer it.
 func (c *conn) admitWhileStarting(key kmsg.Key) error {
 	// ApiVersions needs no metadata, and kafka-python gives it only a second.
-	if key == kmsg.ApiVersions || c.f.svc.Informed() {
+	if key == kmsg.ApiVersions || c.f.svc.CaughtUp() {
 		return nil
 	}
 
 	// An error is safer than a reset, which franz-go can take for missing SASL. But outdated ACLs
 	// could give an error that no client retries.
-	if failsRetriably(key) && !c.f.svc.Guarded() {
+	if failsRetriably(key) && !c.f.svc.EnforcesACLs() {
 		c.awaitMetadata(metadataWaitTimeout - time.Since(c.f.started))
 		return nil
 	}
 
 	c.awaitMetadata(max(metadataWaitTimeout, startupGrace-time.Since(c.f.started)))
-	if !c.f.svc.Informed() {
+	if !c.f.svc.CaughtUp() {
 		return errStarting
 	}
 	return nil
@@ -69,7 +69,7 @@ func (c *conn) awaitMetadata(timeout time.Duration) {
 
 	ctx, cancel := stall.WithTimeout(c.f.drain, timeout)
 	defer cancel()
-	for !c.f.svc.Informed() {
+	for !c.f.svc.CaughtUp() {
 		select {
 		case <-time.After(5 * time.Millisecond):
 		case <-ctx.Done():

@@ -99,7 +99,7 @@ func (c *conn) startCreateTopic(t kmsg.CreateTopicsRequestTopic, validateOnly bo
 				Name: spec.Name, Settings: spec.Settings.Canonical(), Typed: spec.Settings.Typed(),
 				Partitions: make([]replica.Assignment, spec.Partitions), Replication: spec.Replication,
 			}
-			validated.Acting = metadata.Acting(nil, validated.Settings, nil)
+			validated.ActiveFlushSettings = metadata.ActiveFlushSettings(nil, validated.Settings, nil)
 			if validated.Replication == 0 {
 				validated.Replication = c.f.svc.DefaultReplication()
 			}

@@ -214,7 +214,7 @@ func (c *conn) handleEndTxn(req kmsg.Request) (kmsg.Response, error) {
 func (c *conn) handleTxnOffsetCommit(q *kmsg.TxnOffsetCommitRequest) *kmsg.TxnOffsetCommitResponse {
 	r := q.ResponseKind().(*kmsg.TxnOffsetCommitResponse)
 	refused := cmp.Or(c.authorizeTransactionalID(metadata.Write, q.TransactionalID), c.authorizeGroup(metadata.Read, q.Group))
-	offsets := map[service.Partition]service.NotedOffset{}
+	offsets := map[service.Partition]service.OffsetAndMetadata{}
 	for _, t := range q.Topics {
 		rt := kmsg.NewTxnOffsetCommitResponseTopic()
 		rt.Topic, rt.TopicID = t.Topic, t.TopicID
@@ -227,8 +227,8 @@ func (c *conn) handleTxnOffsetCommit(q *kmsg.TxnOffsetCommitRequest) *kmsg.TxnOf
 			if q.Version >= 2 {
 				epoch = p.LeaderEpoch
 			}
-			note := service.CommitNote{LeaderEpoch: epoch, Metadata: orEmpty(p.Metadata)}
-			at := service.NotedOffset{Offset: p.Offset, Note: note, TopicID: t.TopicID}
+			note := service.OffsetMetadata{LeaderEpoch: epoch, Metadata: orEmpty(p.Metadata)}
+			at := service.OffsetAndMetadata{Offset: p.Offset, Note: note, TopicID: t.TopicID}
 			rp.ErrorCode = c.addOffset(offsets, of, at, q.MemberID, forbidden)
 			rt.Partitions = append(rt.Partitions, rp)
 		}

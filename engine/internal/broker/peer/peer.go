@@ -77,7 +77,7 @@ var controllerKinds = []struct {
 	codecFor[controller.ProposeChange](), codecFor[controller.ChangeProposed](), codecFor[controller.CreateReplicas](), codecFor[controller.ReplicasCreated](),
 	codecFor[controller.AskReport](), codecFor[controller.ReportReply](), codecFor[controller.AskDigests](), codecFor[controller.DigestsReply](),
 	codecFor[controller.Meet](), codecFor[controller.Form](), codecFor[controller.BrokerHeartbeat](),
-	codecFor[controller.BrokerHeartbeatAck](), codecFor[controller.Recall](), codecFor[controller.Recalled](),
+	codecFor[controller.BrokerHeartbeatAck](), codecFor[controller.AckedIndexRequest](), codecFor[controller.AckedIndexResponse](),
 }
 
 func codecFor[M controller.Message]() (k struct {
@@ -119,7 +119,7 @@ func appendMessage(dst []byte, m service.PeerMessage) ([]byte, error) {
 		return append(append(dst, header...), m.Message.Frames...), nil
 	case service.ControllerMessage:
 		if r, ok := m.Message.(controller.RaftMessage); ok {
-			return appendBody(dst, kindRaft, append(binary.BigEndian.AppendUint64(r.Cluster[:], r.Life), r.Data...)), nil
+			return appendBody(dst, kindRaft, append(binary.BigEndian.AppendUint64(r.Cluster[:], r.BrokerEpoch), r.Data...)), nil
 		}
 		for i, k := range controllerKinds {
 			if k.is(m.Message) {
@@ -250,7 +250,7 @@ func decode(kind byte, body []byte) (service.PeerMessage, error) {
 			return nil, &FrameError{Reason: "truncated Raft message"}
 		}
 		n := copy(r.Cluster[:], body)
-		r.Life, r.Data = binary.BigEndian.Uint64(body[n:]), body[n+8:]
+		r.BrokerEpoch, r.Data = binary.BigEndian.Uint64(body[n:]), body[n+8:]
 		return service.ControllerMessage{Message: r}, nil
 	case kindIntroduce:
 		return fromJSON[service.Introduce](body)

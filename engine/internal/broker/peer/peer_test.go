@@ -42,7 +42,7 @@ var messages = []service.PeerMessage{
 	service.GroupRequest{ID: 3, Name: "g"}, service.GroupResponse{ID: 3, Code: service.Unavailable, Err: "not now"},
 	service.ShareStateRequest{
 		ID: 4, Group: "g", Was: -1,
-		Next: &service.NotedOffset{Offset: 7, Note: service.CommitNote{LeaderEpoch: -1, Version: 8, Deliveries: "[[7,9,1]]"}},
+		Next: &service.OffsetAndMetadata{Offset: 7, Note: service.OffsetMetadata{LeaderEpoch: -1, Version: 8, Deliveries: "[[7,9,1]]"}},
 	},
 	service.ShareStateResponse{ID: 4, Version: -1},
 	service.ControllerMessage{Message: controller.Heartbeat{
@@ -61,14 +61,14 @@ var messages = []service.PeerMessage{
 	service.ControllerMessage{Message: controller.AskDigests{ID: 1, Partition: flights, Max: 3}},
 	service.ControllerMessage{Message: controller.DigestsReply{ID: 1, Digests: []commitlog.FrameDigest{{Hash: 9}}}},
 	service.ControllerMessage{Message: controller.Meet{Cluster: topic.ID{1}, Member: 2, Role: metadata.DecidesOnly}},
-	service.ControllerMessage{Message: controller.Recall{Cluster: topic.ID{1}, Member: 2, Life: 3}},
-	service.ControllerMessage{Message: controller.Recalled{Cluster: topic.ID{1}, Member: 2, Term: 3, Last: 4, Life: 5}},
+	service.ControllerMessage{Message: controller.AckedIndexRequest{Cluster: topic.ID{1}, Member: 2, BrokerEpoch: 3}},
+	service.ControllerMessage{Message: controller.AckedIndexResponse{Cluster: topic.ID{1}, Member: 2, Term: 3, Last: 4, BrokerEpoch: 5}},
 	service.ControllerMessage{Message: controller.Form{Cluster: topic.ID{1}, Voters: []uint64{1 << 63}, Learners: []uint64{5}}},
 	service.ControllerMessage{Message: controller.RaftMessage{Cluster: topic.ID{15: 1}, Data: []byte("data")}},
 	service.ControllerMessage{Message: controller.BrokerHeartbeat{
-		Cluster: topic.ID{1}, Seq: 2, Life: 1 << 63, Applied: 3, Fenced: true, Leaving: true, Unusable: []topic.Partition{flights},
+		Cluster: topic.ID{1}, Seq: 2, BrokerEpoch: 1 << 63, Applied: 3, Fenced: true, Leaving: true, Unusable: []topic.Partition{flights},
 	}},
-	service.ControllerMessage{Message: controller.BrokerHeartbeatAck{Seq: 1, Life: 2}},
+	service.ControllerMessage{Message: controller.BrokerHeartbeatAck{Seq: 1, BrokerEpoch: 2}},
 }
 
 func TestRoundTrip(t *testing.T) {

@@ -155,7 +155,7 @@ var logBugs = []change{
 	{"failed-log-not-reopened", "never reopens a failed log", "node/node.go",
 		"\tif takeIfDue(&n.reopenAt, now) {", "\tif false && takeIfDue(&n.reopenAt, now) {"},
 	{"truncation-without-backup", "truncates a follower without backing up the records", "node/driver.go",
-		"kept, err := d.log.KeepAside(backupFrom)", "kept, err := \"\", error(nil); _ = backupFrom"},
+		"kept, err := d.log.BackUpFrom(backupFrom)", "kept, err := \"\", error(nil); _ = backupFrom"},
 	{"start-inside-a-batch", "cannot serve a follower if the log starts inside a batch", "node/driver.go",
 		"\tif c.Base < m.Offset {", "\tif false {"},
 	{"retention-without-a-watermark", "applies size retention before any record is committed", "node/maintenance.go",
@@ -166,7 +166,7 @@ var logBugs = []change{
 		"b.First != expected {", "false && b.First != expected {"},
 	{"fenced-producer-accepted", "accepts batches from a fenced producer", "node/producers.go",
 		"\tcase st != nil && b.Epoch < st.epoch:", "\tcase false && b.Epoch < st.epoch:"},
-	{"failed-leader-stays", "lets a broker stay leader after its log has failed", "controller/reckoning.go",
+	{"failed-leader-stays", "lets a broker stay leader after its log has failed", "controller/first_alive_election.go",
 		"claim.LeaderEpoch == 0 || id == c.id && c.isUnusable(id, p) {", "claim.LeaderEpoch == 0 {"},
 	{"deleted-topic-files-kept", "leaves the files of a deleted topic", "node/remove.go",
 		"err := removeFiles(n.fs, n.Dir(p)); err != nil {", "err := error(nil); err != nil {"},
@@ -207,10 +207,10 @@ var logBugs = []change{
 	{"coordinator-serves-uncommitted", "lets a new coordinator serve state above the high watermark", "internal/broker/coordinator/shard.go",
 		"\tsh.s.node.Watch(sh.p, logEnd-1, false, func() {\n" +
 			"\t\tsh.s.host.Work(func() {\n" +
-			"\t\t\tlook, err := sh.s.node.Look(sh.p)\n" +
+			"\t\t\tlook, err := sh.s.node.PartitionState(sh.p)\n" +
 			"\t\t\tif err != nil || look.LeaderEpoch != sh.epoch || look.HighWatermark < logEnd {",
 		"\tfunc(f func()) { f() }(func() {\n" +
 			"\t\tsh.s.host.Work(func() {\n" +
-			"\t\t\tlook, err := sh.s.node.Look(sh.p)\n" +
+			"\t\t\tlook, err := sh.s.node.PartitionState(sh.p)\n" +
 			"\t\t\tif err != nil || look.LeaderEpoch != sh.epoch {"},
 }

@@ -201,7 +201,7 @@ func (c commitRecord) encode() record.Record {
 }
 
 // Groups returns the sorted names of the groups that have commits in __consumer_offsets.
-func (k *Keeper) Groups() (out []string) {
+func (k *WriteBack) Groups() (out []string) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for name, g := range k.groups {
@@ -217,11 +217,11 @@ func (k *Keeper) Groups() (out []string) {
 }
 
 // isNew reports whether a record was written after the last one that Logbook's groups include.
-func (k *Keeper) isNew(s storedOffset) bool { return s.Time.After(k.writtenUntil) }
+func (k *WriteBack) isNew(s storedOffset) bool { return s.Time.After(k.writtenUntil) }
 
 // Changes returns the offsets that a group has committed since Logbook's data directory was last in use.
 // They supersede logbookOffsets, the group's offsets in Logbook. A deleted offset is returned as -1.
-func (k *Keeper) Changes(group string, logbookOffsets map[node.Partition]int64) map[node.Partition]Commit {
+func (k *WriteBack) Changes(group string, logbookOffsets map[node.Partition]int64) map[node.Partition]Commit {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	out := map[node.Partition]Commit{}
@@ -248,7 +248,7 @@ const commitRefreshAge = 24 * time.Hour
 
 // SaveCommitted writes the given groups' offsets to __consumer_offsets. Each group's map must hold all of its offsets.
 // It fails if Kafka's logs cannot be opened or written.
-func (k *Keeper) SaveCommitted(groups map[string]map[node.Partition]Commit, now time.Time) error {
+func (k *WriteBack) SaveCommitted(groups map[string]map[node.Partition]Commit, now time.Time) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	out := map[int][]commitRecord{} // by partition
@@ -312,7 +312,7 @@ func (k *Keeper) SaveCommitted(groups map[string]map[node.Partition]Commit, now 
 
 // writeCommits appends offset commits to a partition of __consumer_offsets. It first writes a group metadata tombstone
 // for each group listed in memberless.
-func (k *Keeper) writeCommits(to int, memberless []string, commits []commitRecord, now time.Time) error {
+func (k *WriteBack) writeCommits(to int, memberless []string, commits []commitRecord, now time.Time) error {
 	var records []record.Record
 	for _, name := range memberless {
 		records = append(records, record.Record{Key: appendLegacyString([]byte{0, groupMetadataKey}, name), Headers: []record.Header{{Key: logbookHeader}}})

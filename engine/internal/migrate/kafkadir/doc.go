@@ -18,7 +18,7 @@
 // own. The broker keeps its indexes and recovery points in memory, and rebuilds them on each start. It stores its own
 // metadata log and group state in a separate data directory.
 //
-// Kafka can be restarted on the directory whenever Logbook is stopped. To allow that, the [Keeper] type writes topic
+// Kafka can be restarted on the directory whenever Logbook is stopped. To allow that, the [WriteBack] type writes topic
 // changes, the positions of groups and open transactions back to Kafka's internal topics. It tags its offset commits with a
 // record header, to tell them from commits made later through Kafka.
 package kafkadir

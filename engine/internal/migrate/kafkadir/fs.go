@@ -25,7 +25,7 @@ type FS struct {
 	starts      *offsetCheckpoint
 	checkpoints []*offsetCheckpoint // all of Kafka's, including starts
 
-	Keeper *Keeper // writes changes back to Kafka's internal topics; nil unless the FS was created by TakeOver
+	WriteBack *WriteBack // writes changes back to Kafka's internal topics; nil unless the FS was created by TakeOver
 }
 
 // NewFS returns an FS that keeps segments in kafkaLogDir and Logbook's own state in dataDir.

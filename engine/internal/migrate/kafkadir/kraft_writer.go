@@ -19,11 +19,13 @@ import (
 
 // SaveTopics appends the topic changes in image to Kafka's metadata log: creations, deletions, added partitions and
 // settings, also those of groups. It fails if Kafka's files cannot be opened or written.
-func (k *Keeper) SaveTopics(image *metadata.Image) error { return k.SaveTopicsAndRetention(image, nil) }
+func (k *WriteBack) SaveTopics(image *metadata.Image) error {
+	return k.SaveTopicsAndRetention(image, nil)
+}
 
 // SaveTopicsAndRetention is like SaveTopics, and also saves the retention that topics inherit from the broker, so that
 // Kafka does not apply its own. effective returns a topic's settings with their sources.
-func (k *Keeper) SaveTopicsAndRetention(image *metadata.Image, effective func(*metadata.Topic) []topic.EffectiveSetting) error {
+func (k *WriteBack) SaveTopicsAndRetention(image *metadata.Image, effective func(*metadata.Topic) []topic.EffectiveSetting) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if image == k.saved {
@@ -73,7 +75,7 @@ func (k *Keeper) SaveTopicsAndRetention(image *metadata.Image, effective func(*m
 
 // prepareTopic returns the KRaft records that add a topic or its new partitions to Kafka's metadata. It also writes
 // each new partition's partition.metadata file, which Kafka needs to recognize the log.
-func (k *Keeper) prepareTopic(name string, id topic.ID, partitions int, epoch func(int) int32) (out [][]byte, err error) {
+func (k *WriteBack) prepareTopic(name string, id topic.ID, partitions int, epoch func(int) int32) (out [][]byte, err error) {
 	known := k.dir.kraft.topics[id]
 	if known == nil {
 		known = &kraftTopic{}
@@ -99,7 +101,7 @@ func (k *Keeper) prepareTopic(name string, id topic.ID, partitions int, epoch fu
 }
 
 // encodePartition encodes a PartitionRecord with this broker as the leader and only replica.
-func (k *Keeper) encodePartition(of topic.ID, id int, epoch int32) []byte {
+func (k *WriteBack) encodePartition(of topic.ID, id int, epoch int32) []byte {
 	be, version := binary.BigEndian, min(k.dir.kraft.partitionVersion, 2)
 	if k.dir.id == (topic.ID{}) {
 		version = 0
@@ -123,7 +125,7 @@ func (k *Keeper) encodePartition(of topic.ID, id int, epoch int32) []byte {
 
 // encodeConfigChanges returns the ConfigRecords that update a topic's settings. It leaves settings that Logbook does
 // not support unchanged.
-func (k *Keeper) encodeConfigChanges(name string, id topic.ID, now topic.Settings) (out [][]byte) {
+func (k *WriteBack) encodeConfigChanges(name string, id topic.ID, now topic.Settings) (out [][]byte) {
 	var before map[string]string
 	if known := k.dir.kraft.topics[id]; known != nil {
 		before = known.settings
@@ -170,7 +172,7 @@ func appendCompactString(b []byte, s string) []byte {
 }
 
 // appendMetadata appends records to Kafka's metadata log and applies them in memory.
-func (k *Keeper) appendMetadata(values [][]byte) error {
+func (k *WriteBack) appendMetadata(values [][]byte) error {
 	for some := range slices.Chunk(values, maxBatchRecords) {
 		var records []record.Record
 		for _, d := range some {

@@ -27,7 +27,7 @@ type inheritance struct {
 	Settings topic.Settings `json:"settings,omitempty"`
 }
 
-func (k *Keeper) loadInherited() error {
+func (k *WriteBack) loadInherited() error {
 	data, err := os.ReadFile(k.inheritedPath)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -42,7 +42,7 @@ func (k *Keeper) loadInherited() error {
 }
 
 // ownSettings returns a Kafka topic's settings, without the inherited ones that Logbook wrote and nobody has changed.
-func (k *Keeper) ownSettings(t Topic) topic.Settings {
+func (k *WriteBack) ownSettings(t Topic) topic.Settings {
 	own, inherited := maps.Clone(t.Settings), k.inherited[t.ID.String()].Settings
 	maps.DeleteFunc(own, func(name, value string) bool { return inherited[name] == value })
 	return own
@@ -50,7 +50,7 @@ func (k *Keeper) ownSettings(t Topic) topic.Settings {
 
 // saveInherited decides which inherited settings each topic takes to Kafka. A topic that Kafka created does not take
 // Logbook's built-in defaults, because unlimited retention would override what Kafka's operator chose.
-func (k *Keeper) saveInherited(image *metadata.Image, effective func(*metadata.Topic) []topic.EffectiveSetting) error {
+func (k *WriteBack) saveInherited(image *metadata.Image, effective func(*metadata.Topic) []topic.EffectiveSetting) error {
 	all := map[string]inheritance{}
 	var reverting []string
 	for _, name := range image.Topics() {

@@ -51,11 +51,11 @@ func (d *Directory) BrokerSettings() map[string]string {
 
 // IgnoresTopicDefaults reports whether the topics must keep Logbook's defaults instead of Kafka's,
 // because an earlier release has served them that way.
-func (k *Keeper) IgnoresTopicDefaults() bool { return k.settings.IgnoreTopicDefaults }
+func (k *WriteBack) IgnoresTopicDefaults() bool { return k.settings.IgnoreTopicDefaults }
 
 // loadSettingsState reads settingsFile or creates it. It must precede the creation of Logbook's
 // metadata log, by which it recognizes a directory that an earlier release has served.
-func (k *Keeper) loadSettingsState(data string) error {
+func (k *WriteBack) loadSettingsState(data string) error {
 	k.settingsPath = filepath.Join(data, settingsFile)
 	text, err := os.ReadFile(k.settingsPath)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -77,7 +77,7 @@ func (k *Keeper) loadSettingsState(data string) error {
 }
 
 // saveSettingsState notes that Logbook knows the group settings in Kafka's metadata log.
-func (k *Keeper) saveSettingsState() error {
+func (k *WriteBack) saveSettingsState() error {
 	state := k.settings
 	state.Groups = k.dir.GroupSettings()
 	if k.settings.Groups != nil && maps.EqualFunc(state.Groups, k.settings.Groups, maps.Equal) {
@@ -86,7 +86,7 @@ func (k *Keeper) saveSettingsState() error {
 	return k.writeSettingsState(state)
 }
 
-func (k *Keeper) writeSettingsState(state settingsState) error {
+func (k *WriteBack) writeSettingsState(state settingsState) error {
 	return storeJSON(k.settingsPath, state, &k.settings)
 }
 
@@ -118,7 +118,7 @@ func unionOfKeys[M ~map[string]V, V any](a, b M) []string {
 
 // importGroupSettings returns the records that apply Kafka's changes of group settings to Logbook's
 // metadata. It warns of the settings that Logbook lacks.
-func (k *Keeper) importGroupSettings(image *metadata.Image) (out []metadata.Record) {
+func (k *WriteBack) importGroupSettings(image *metadata.Image) (out []metadata.Record) {
 	all, first := k.dir.GroupSettings(), k.settings.Groups == nil
 	for _, group := range unionOfKeys(all, k.settings.Groups) {
 		before, own := k.settings.Groups[group], image.GroupSettings(group)
@@ -154,7 +154,7 @@ func (k *Keeper) importGroupSettings(image *metadata.Image) (out []metadata.Reco
 // encodeGroupChanges returns the ConfigRecords that give Kafka's groups the settings in image. It
 // leaves those that Logbook does not support unchanged. A Kafka without share groups may not know
 // the settings of groups, and gets none.
-func (k *Keeper) encodeGroupChanges(image *metadata.Image) (out [][]byte) {
+func (k *WriteBack) encodeGroupChanges(image *metadata.Image) (out [][]byte) {
 	if k.dir.kraft.shareVersion == 0 {
 		return nil
 	}

@@ -12,7 +12,7 @@ import (
 )
 
 // ShareGroups returns the sorted names of the groups that have records in __share_group_state.
-func (k *Keeper) ShareGroups() []string {
+func (k *WriteBack) ShareGroups() []string {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 
@@ -26,7 +26,7 @@ func (k *Keeper) ShareGroups() []string {
 }
 
 // ShareChanges is like Changes, for the start offsets of a share group.
-func (k *Keeper) ShareChanges(group string, own map[node.Partition]int64) map[node.Partition]Commit {
+func (k *WriteBack) ShareChanges(group string, own map[node.Partition]int64) map[node.Partition]Commit {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 
@@ -49,7 +49,7 @@ func (k *Keeper) ShareChanges(group string, own map[node.Partition]int64) map[no
 
 // CanSaveShareGroup reports whether Kafka could load a share group of that name. It must support
 // share groups, and must have no records of another kind of group with the name.
-func (k *Keeper) CanSaveShareGroup(name string) bool {
+func (k *WriteBack) CanSaveShareGroup(name string) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 
@@ -59,7 +59,7 @@ func (k *Keeper) CanSaveShareGroup(name string) bool {
 
 // SaveShareOffsets writes all the start offsets of a share group to Kafka's files, if they have
 // changed. It fails if Kafka's logs cannot be opened or written.
-func (k *Keeper) SaveShareOffsets(group string, offsets map[node.Partition]int64, now time.Time) error {
+func (k *WriteBack) SaveShareOffsets(group string, offsets map[node.Partition]int64, now time.Time) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 
@@ -96,7 +96,7 @@ func (k *Keeper) SaveShareOffsets(group string, offsets map[node.Partition]int64
 
 // changedShares returns the start offsets that differ from those in Kafka's files, with -1 for a
 // deleted one.
-func (k *Keeper) changedShares(
+func (k *WriteBack) changedShares(
 	group string, offsets map[node.Partition]int64,
 ) (changed map[shareKey]int64, samePartitions bool) {
 	changed, samePartitions = map[shareKey]int64{}, true
@@ -127,7 +127,7 @@ func (k *Keeper) changedShares(
 
 // writeSharePartitions writes Kafka's ShareGroupStatePartitionMetadata record, which creates the
 // group. Kafka resets the position of any partition that the record does not list.
-func (k *Keeper) writeSharePartitions(group string, offsets map[node.Partition]int64) error {
+func (k *WriteBack) writeSharePartitions(group string, offsets map[node.Partition]int64) error {
 	byTopic := map[string][]int{}
 	for _, p := range slices.SortedFunc(maps.Keys(offsets), node.Partition.Compare) {
 		if k.dir.kraft.byName(p.Topic) != nil {

@@ -25,9 +25,9 @@ import (
 // with no peers and no Raft quorum (Controller: "manual").
 //
 // TakeOver holds Kafka's lock file until the returned Closer is closed. Kafka can then start again, and sees all new
-// records. It sees topic and group changes only if the caller wrote them back to Kafka's files, using FS.Keeper.
+// records. It sees topic and group changes only if the caller wrote them back to Kafka's files, using FS.WriteBack.
 //
-// It ends the transactions that Kafka left open. For Logbook's own, see Keeper.StaleTransactions.
+// It ends the transactions that Kafka left open. For Logbook's own, see WriteBack.StaleTransactions.
 //
 // Errors: *LayoutError, *commitlog.CorruptionError, vfs.ErrLocked (Kafka is running), ErrNotAlone.
 func TakeOver(d *Directory, data string, broker replica.BrokerID, logger *slog.Logger) (_ *FS, _ io.Closer, err error) {
@@ -56,7 +56,7 @@ func TakeOver(d *Directory, data string, broker replica.BrokerID, logger *slog.L
 		return nil, nil, &LayoutError{Path: d.Path, Reason: err.Error()}
 	}
 	f := NewFS(d.Path, data)
-	k := &Keeper{dir: d, files: f, broker: broker, logger: logger, logs: map[partitionPath]*commitlog.Log{}, undecided: map[node.Partition][]record.Marker{}}
+	k := &WriteBack{dir: d, files: f, broker: broker, logger: logger, logs: map[partitionPath]*commitlog.Log{}, undecided: map[node.Partition][]record.Marker{}}
 	k.inheritedPath = filepath.Join(data, inheritedFile)
 	if err := k.loadInherited(); err != nil {
 		return nil, nil, err
@@ -97,7 +97,7 @@ func TakeOver(d *Directory, data string, broker replica.BrokerID, logger *slog.L
 	if err := errors.Join(k.endTransactions(time.Now()), k.adoptTopics(topics, epochs, data)); err != nil {
 		return nil, nil, errors.Join(err, k.close())
 	}
-	f.Keeper = k
+	f.WriteBack = k
 	return f, closers{k.close, lock.Close}, nil
 }
 
@@ -150,7 +150,7 @@ func (d *Directory) checkSingleNode() error {
 
 // adoptPartition scans a Kafka partition, indexes it in memory, and returns its latest leader epoch. If k is not nil,
 // it also writes markers to end the transactions that Kafka left open.
-func (f *FS) adoptPartition(name string, p Partition, k *Keeper) (int32, error) {
+func (f *FS) adoptPartition(name string, p Partition, k *WriteBack) (int32, error) {
 	dir := topic.PartitionDir(filepath.Join(f.topics, name), p.ID)
 	if err := f.mem.MkdirAll(dir); err != nil {
 		return 0, err
@@ -179,7 +179,7 @@ func (f *FS) adoptPartition(name string, p Partition, k *Keeper) (int32, error) 
 const writeBackMarkerFile = "kafka-was-told"
 
 // adoptTopics updates Logbook's metadata log to match Kafka's topics, and its settings of groups.
-func (k *Keeper) adoptTopics(topics []Topic, epochs map[string][]int32, data string) error {
+func (k *WriteBack) adoptTopics(topics []Topic, epochs map[string][]int32, data string) error {
 	store, image, err := metadata.OpenStore(filepath.Join(data, metadata.LogName), commitlog.Options{})
 	if err != nil {
 		return err

@@ -108,7 +108,7 @@ func readTransaction(r record.Record) (id string, t transaction.Transaction, ok 
 }
 
 // leftByKafka returns the unfinished transactions that Logbook's coordinator cannot complete, by transactional ID.
-func (k *Keeper) leftByKafka() map[string]transaction.Transaction {
+func (k *WriteBack) leftByKafka() map[string]transaction.Transaction {
 	out := map[string]transaction.Transaction{}
 	for id, t := range k.transactions {
 		if isUnfinished(t.Transaction) && (!t.byLogbook || !k.hasCoordinator) {
@@ -123,7 +123,7 @@ func (k *Keeper) leftByKafka() map[string]transaction.Transaction {
 //
 // It updates only __consumer_offsets and __transaction_state. User topics already got their markers when Logbook took
 // over their partitions.
-func (k *Keeper) endTransactions(now time.Time) error {
+func (k *WriteBack) endTransactions(now time.Time) error {
 	unfinished := k.leftByKafka()
 	if len(unfinished) == 0 {
 		return nil
@@ -159,7 +159,7 @@ func (k *Keeper) endTransactions(now time.Time) error {
 
 // writeMarkers ends the open transactions in a partition with a commit or abort marker. It adds those that may belong
 // to Logbook's coordinator to k.undecided instead.
-func (k *Keeper) writeMarkers(p node.Partition, l *commitlog.Log, now time.Time) error {
+func (k *WriteBack) writeMarkers(p node.Partition, l *commitlog.Log, now time.Time) error {
 	open, err := l.OpenTransactions()
 	if err != nil || len(open) == 0 {
 		return err
@@ -201,7 +201,7 @@ func (k *Keeper) writeMarkers(p node.Partition, l *commitlog.Log, now time.Time)
 // StaleTransactions compares the transactions of Logbook's coordinator, by transactional ID, with Kafka's files. Before
 // it serves clients, the broker must forget the returned IDs, whose producers Kafka has coordinated since. It must also
 // write the returned abort markers, whose transactions no coordinator would end.
-func (k *Keeper) StaleTransactions(own map[string]transaction.Transaction) (ids []string, aborts map[node.Partition][]record.Marker) {
+func (k *WriteBack) StaleTransactions(own map[string]transaction.Transaction) (ids []string, aborts map[node.Partition][]record.Marker) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	live := map[int64][]node.Partition{} // by producer ID
@@ -229,7 +229,7 @@ func (k *Keeper) StaleTransactions(own map[string]transaction.Transaction) (ids 
 // transactional ID. It fails if Kafka's logs cannot be opened or written.
 //
 // Kafka does not get the offsets that a transaction is about to commit, so it is told to abort such a transaction.
-func (k *Keeper) SaveTransactions(all map[string]transaction.Transaction) error {
+func (k *WriteBack) SaveTransactions(all map[string]transaction.Transaction) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	changes := map[string]storedTransaction{}
@@ -257,7 +257,7 @@ func (k *Keeper) SaveTransactions(all map[string]transaction.Transaction) error 
 }
 
 // writeTransaction appends the state of a transactional ID to __transaction_state. The zero state yields a tombstone.
-func (k *Keeper) writeTransaction(id string, t storedTransaction) error {
+func (k *WriteBack) writeTransaction(id string, t storedTransaction) error {
 	n, err := k.ensureInternalTopic(transactionsTopic)
 	if err != nil {
 		return err

@@ -27,7 +27,7 @@ const writtenUntilFile = "kafka-written-until"
 // directory, and call EndImport once the broker has stored all the changes.
 //
 // Errors: *LayoutError, *commitlog.CorruptionError.
-func (k *Keeper) BeginImport(data string) (err error) {
+func (k *WriteBack) BeginImport(data string) (err error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 
@@ -58,7 +58,7 @@ func (k *Keeper) BeginImport(data string) (err error) {
 }
 
 // EndImport records that Logbook's groups include all the positions in Kafka's files.
-func (k *Keeper) EndImport() error {
+func (k *WriteBack) EndImport() error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 
@@ -75,12 +75,12 @@ func (k *Keeper) EndImport() error {
 }
 
 // beginWrite returns the time for the records of a write-back. It rises even if the clock does not.
-func (k *Keeper) beginWrite(now time.Time) (time.Time, error) {
+func (k *WriteBack) beginWrite(now time.Time) (time.Time, error) {
 	at := later(time.UnixMilli(now.UnixMilli()), k.writtenUntil.Add(time.Millisecond))
 	return at, k.saveWrittenUntil(at)
 }
 
-func (k *Keeper) saveWrittenUntil(at time.Time) error {
+func (k *WriteBack) saveWrittenUntil(at time.Time) error {
 	err := vfs.WriteFileAtomic(vfs.OS, k.writtenUntilPath, fmt.Appendln(nil, at.UnixMilli()))
 	if err == nil {
 		k.writtenUntil = at

@@ -19,7 +19,7 @@ import (
 // importGroups copies the positions in Kafka's files that Logbook's groups lack. If that fails, the
 // broker must not start: its consumers would skip or repeat records, and a write-back would replace
 // the positions.
-func importGroups(ctx context.Context, s *service.Service, k *kafkadir.Keeper, logger *slog.Logger) error {
+func importGroups(ctx context.Context, s *service.Service, k *kafkadir.WriteBack, logger *slog.Logger) error {
 	for _, kind := range []groupKind{
 		{k.Groups(), k.Changes, commitOffsets},
 		{k.ShareGroups(), k.ShareChanges, setStartOffsets},
@@ -47,10 +47,10 @@ type groupKind struct {
 }
 
 func commitOffsets(s *service.Service, name string, set map[service.Partition]kafkadir.Commit, done func(error)) {
-	noted := map[service.Partition]service.NotedOffset{}
+	noted := map[service.Partition]service.OffsetAndMetadata{}
 	for p, c := range set {
-		note := service.CommitNote{LeaderEpoch: -1, Metadata: c.Metadata}
-		noted[p] = service.NotedOffset{Offset: c.Offset, Note: note}
+		note := service.OffsetMetadata{LeaderEpoch: -1, Metadata: c.Metadata}
+		noted[p] = service.OffsetAndMetadata{Offset: c.Offset, Note: note}
 	}
 	s.CommitClassic(name, group.ClassicRequest{Generation: -1}, noted, done)
 }
@@ -96,7 +96,7 @@ func importGroup(ctx context.Context, s *service.Service, name string, kind grou
 	return retryCall(ctx, func(done func(error)) { kind.store(s, name, set, done) })
 }
 
-func withoutNotes(noted map[service.Partition]service.NotedOffset) map[service.Partition]int64 {
+func withoutNotes(noted map[service.Partition]service.OffsetAndMetadata) map[service.Partition]int64 {
 	out := make(map[service.Partition]int64, len(noted))
 	for p, o := range noted {
 		out[p] = o.Offset
@@ -104,8 +104,10 @@ func withoutNotes(noted map[service.Partition]service.NotedOffset) map[service.P
 	return out
 }
 
-func committedBy(ctx context.Context, s *service.Service, name string) (map[service.Partition]service.NotedOffset, error) {
-	return retry(ctx, func(done func(map[service.Partition]service.NotedOffset, error)) { s.CommittedNotes(name, done) })
+func committedBy(ctx context.Context, s *service.Service, name string) (map[service.Partition]service.OffsetAndMetadata, error) {
+	return retry(ctx, func(done func(map[service.Partition]service.OffsetAndMetadata, error)) {
+		s.CommittedWithMetadata(name, done)
+	})
 }
 
 // retry repeats a request while it fails with a retriable error.

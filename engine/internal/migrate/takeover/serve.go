@@ -35,17 +35,17 @@ func Serve(
 		return err
 	}
 	defer func() { err = errors.Join(err, lock.Close()) }()
-	if err := files.Keeper.BeginImport(s.Data); err != nil {
+	if err := files.WriteBack.BeginImport(s.Data); err != nil {
 		return err
 	}
 
-	s.FS, s.TopicDefaults = files, adoptDefaults(defaults, files.Keeper, logger)
-	writer := backWriter{keeper: files.Keeper, defaults: s.TopicDefaults, isFlagSet: isFlagSet, logger: logger}
+	s.FS, s.TopicDefaults = files, adoptDefaults(defaults, files.WriteBack, logger)
+	writer := backWriter{writeBack: files.WriteBack, defaults: s.TopicDefaults, isFlagSet: isFlagSet, logger: logger}
 	if err := withOfflineBroker(ctx, s, logger, func(ctx context.Context, b *service.Service) error {
-		if err := reconcileTransactions(ctx, b, files.Keeper, logger); err != nil {
+		if err := reconcileTransactions(ctx, b, files.WriteBack, logger); err != nil {
 			return err
 		}
-		if err := importGroups(ctx, b, files.Keeper, logger); err != nil {
+		if err := importGroups(ctx, b, files.WriteBack, logger); err != nil {
 			return err
 		}
 		return writer.save(ctx, b)
@@ -74,7 +74,7 @@ func Serve(
 		return err
 	}
 	// Save the transactions after the broker has stopped, so that none can time out in between.
-	return errors.Join(err, files.Keeper.SaveTransactions(transactions))
+	return errors.Join(err, files.WriteBack.SaveTransactions(transactions))
 }
 
 // finalWriteBackTimeout limits the time for saving topics, offsets and transactions in Kafka's format after the broker

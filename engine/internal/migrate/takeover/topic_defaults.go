@@ -90,7 +90,7 @@ func mergeDefaults(d *kafkadir.Directory, file topic.Settings, isFlagSet func(fl
 }
 
 // adoptDefaults returns those of Kafka's topic defaults that apply, and logs the outcome.
-func adoptDefaults(defaults topic.Settings, k *kafkadir.Keeper, logger *slog.Logger) topic.Settings {
+func adoptDefaults(defaults topic.Settings, k *kafkadir.WriteBack, logger *slog.Logger) topic.Settings {
 	if len(defaults) == 0 {
 		return nil
 	}

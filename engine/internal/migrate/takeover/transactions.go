@@ -43,7 +43,7 @@ func awaitDecided(ctx context.Context, s *service.Service) map[string]transactio
 }
 
 // reconcileTransactions makes Logbook's coordinator agree with the logs, before any client connects.
-func reconcileTransactions(ctx context.Context, s *service.Service, k *kafkadir.Keeper, logger *slog.Logger) error {
+func reconcileTransactions(ctx context.Context, s *service.Service, k *kafkadir.WriteBack, logger *slog.Logger) error {
 	own := awaitDecided(ctx, s)
 	if err := s.GroupsReady(); err != nil {
 		logger.Warn("cannot load the transaction coordinator's state; open transactions stay open", "error", err)

@@ -121,7 +121,7 @@ func TestOpenTransactionAcrossARestart(t *testing.T) {
 			require.NoError(t, err)
 			files, lock, err := kafkadir.TakeOver(d, dir+".logbook", 1, slog.New(slog.DiscardHandler))
 			require.NoError(t, err)
-			require.NoError(t, errors.Join(files.Keeper.SaveTransactions(nil), lock.Close()))
+			require.NoError(t, errors.Join(files.WriteBack.SaveTransactions(nil), lock.Close()))
 		}, true},
 		"Kafka ran": {func(t *testing.T, dir string) {
 			const noOpRecord = 20

@@ -17,7 +17,7 @@ import (
 
 // A backWriter saves Logbook's topics and groups to Kafka's internal topics.
 type backWriter struct {
-	keeper    *kafkadir.Keeper
+	writeBack *kafkadir.WriteBack
 	defaults  topic.Settings // the topic defaults that come from Kafka
 	isFlagSet func(flag string) bool
 	logger    *slog.Logger
@@ -28,7 +28,7 @@ func (w backWriter) save(ctx context.Context, s *service.Service) error {
 	effective := func(t *metadata.Topic) []topic.EffectiveSetting {
 		return slices.DeleteFunc(w.markChosen(s.EffectiveSettingsOf(t)), w.isKafkaDefault)
 	}
-	if err := w.keeper.SaveTopicsAndRetention(s.Image(), effective); err != nil {
+	if err := w.writeBack.SaveTopicsAndRetention(s.Image(), effective); err != nil {
 		return err
 	}
 
@@ -69,7 +69,7 @@ func (w backWriter) markChosen(settings []topic.EffectiveSetting) []topic.Effect
 // so their offsets need tombstones.
 func (w backWriter) saveConsumerGroups(ctx context.Context, s *service.Service, isShare map[string]bool) error {
 	groups := map[string]map[service.Partition]kafkadir.Commit{}
-	for _, name := range allNames(w.keeper.Groups(), isShare) {
+	for _, name := range allNames(w.writeBack.Groups(), isShare) {
 		if isShare[name] {
 			continue
 		}
@@ -86,13 +86,13 @@ func (w backWriter) saveConsumerGroups(ctx context.Context, s *service.Service, 
 			groups[name][p] = kafkadir.Commit{Offset: o.Offset, Metadata: o.Note.Metadata}
 		}
 	}
-	return w.keeper.SaveCommitted(groups, time.Now())
+	return w.writeBack.SaveCommitted(groups, time.Now())
 }
 
 func (w backWriter) saveShareGroups(ctx context.Context, s *service.Service, isShare map[string]bool) error {
-	inKafka := w.keeper.ShareGroups()
+	inKafka := w.writeBack.ShareGroups()
 	for _, name := range allNames(inKafka, isShare) {
-		if !isShare[name] && !slices.Contains(inKafka, name) || !w.keeper.CanSaveShareGroup(name) {
+		if !isShare[name] && !slices.Contains(inKafka, name) || !w.writeBack.CanSaveShareGroup(name) {
 			continue
 		}
 		starts, err := committedBy(ctx, s, name)
@@ -106,7 +106,7 @@ func (w backWriter) saveShareGroups(ctx context.Context, s *service.Service, isS
 		if !isShare[name] {
 			starts = nil
 		}
-		if err := w.keeper.SaveShareOffsets(name, withoutNotes(starts), time.Now()); err != nil {
+		if err := w.writeBack.SaveShareOffsets(name, withoutNotes(starts), time.Now()); err != nil {
 			return err
 		}
 	}
@@ -134,7 +134,7 @@ func (w backWriter) warnAboutShareGroups(s *service.Service) {
 	listed := make(chan []service.ClassicGroup, 1)
 	s.ClassicGroups(func(groups []service.ClassicGroup, _ error) { listed <- groups }) // save reports the error
 	for _, g := range <-listed {
-		if g.Type == "share" && !w.keeper.CanSaveShareGroup(g.Name) {
+		if g.Type == "share" && !w.writeBack.CanSaveShareGroup(g.Name) {
 			w.logger.Warn("a share group's positions are not written back, because Kafka has share groups "+
 				"disabled or had another group of this name; if you start Kafka, "+offsets.ShareGroupAdvice,
 				"group", g.Name)

@@ -143,7 +143,7 @@ func (a *app) sampleLog(id int, leader stage.BrokerID) {
 	if leader == 0 {
 		return
 	}
-	if look, err := a.s.stage.Service(leader).Look(p); err == nil && int(look.HighWatermark) > len(a.logs[id]) {
+	if look, err := a.s.stage.Service(leader).PartitionState(p); err == nil && int(look.HighWatermark) > len(a.logs[id]) {
 		for _, value := range a.s.stage.Held(leader, p)[len(a.logs[id]):look.HighWatermark] {
 			a.logs[id] = append(a.logs[id], &entry{Entry: animation.Entry{Value: value}})
 		}

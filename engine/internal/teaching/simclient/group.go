@@ -97,7 +97,7 @@ func (g *Group) Committed(p service.Partition) (offset int64, ok bool) {
 		return 0, false
 	}
 	coordinator := g.cluster.Service(id)
-	look, err := coordinator.Look(groupsPartition)
+	look, err := coordinator.PartitionState(groupsPartition)
 	if err != nil || !look.Settled {
 		return 0, false
 	}
@@ -105,7 +105,7 @@ func (g *Group) Committed(p service.Partition) (offset int64, ok bool) {
 		g.committed, g.committedUpTo, g.readFrom = map[service.Partition]int64{}, 0, current
 	}
 	if look.HighWatermark != g.committedUpTo {
-		for r, err := range coordinator.Own(groupsPartition) {
+		for r, err := range coordinator.LocalRecords(groupsPartition) {
 			if err != nil {
 				return 0, false
 			}

@@ -186,7 +186,7 @@ func TestLayout2(t *testing.T) {
 			note := make(chan string, 1)
 			ask := func() bool {
 				for id := range brokers {
-					w.Server(wire.BrokerID(id+1)).Service().CommittedNotes("kafka-readers", func(all map[service.Partition]service.NotedOffset, err error) {
+					w.Server(wire.BrokerID(id+1)).Service().CommittedWithMetadata("kafka-readers", func(all map[service.Partition]service.OffsetAndMetadata, err error) {
 						note <- all[service.Partition{Topic: "flights", ID: 1}].Note.Metadata
 					})
 					if <-note == "from the night shift" {

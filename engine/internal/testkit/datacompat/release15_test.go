@@ -41,7 +41,7 @@ func testVacatedPartitions(t *testing.T) {
 
 		for _, id := range a.Replicas {
 			var values []string
-			for r, err := range w.Server(wire.BrokerID(id)).Service().Own(p) {
+			for r, err := range w.Server(wire.BrokerID(id)).Service().LocalRecords(p) {
 				require.NoError(t, err)
 				values = append(values, string(r.Value))
 			}

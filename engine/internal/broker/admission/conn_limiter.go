@@ -5,39 +5,39 @@ import (
 	"time"
 )
 
-// Places is a connection limiter: each connection occupies one slot (a Place). It is safe for concurrent use.
-type Places struct {
+// ConnLimiter limits the number of connections, each of which occupies a Slot. It is safe for concurrent use.
+type ConnLimiter struct {
 	limit   int
 	now     func() time.Time
 	onLimit func() // called when the limit causes a connection to be rejected or evicted
 
 	mu         sync.Mutex
-	reserved   int    // extra slots beyond the limit, for other brokers and one admin client
-	operator   *Place // the admin connection that was admitted beyond the limit, or nil
-	all        map[*Place]bool
+	reserved   int   // extra slots beyond the limit, for other brokers and one admin client
+	operator   *Slot // the admin connection that was admitted beyond the limit, or nil
+	all        map[*Slot]bool
 	perAddress map[string]int // connection count by client address
 }
 
-// NewPlaces returns a connection limiter that admits up to limit connections. It reads the time by calling now.
-func NewPlaces(limit int, now func() time.Time) *Places {
-	return &Places{limit: limit, now: now, onLimit: func() {}, all: map[*Place]bool{}, perAddress: map[string]int{}}
+// NewConnLimiter returns a connection limiter that admits up to limit connections. It reads the time by calling now.
+func NewConnLimiter(limit int, now func() time.Time) *ConnLimiter {
+	return &ConnLimiter{limit: limit, now: now, onLimit: func() {}, all: map[*Slot]bool{}, perAddress: map[string]int{}}
 }
 
-// Crowded sets a callback that runs whenever the limit causes a connection to be rejected or evicted. Call it before the first Enter.
-func (p *Places) Crowded(f func()) { p.onLimit = f }
+// OnLimit sets a callback that runs whenever the limit causes a connection to be rejected or evicted. Call it before the first Enter.
+func (p *ConnLimiter) OnLimit(f func()) { p.onLimit = f }
 
 // Reserve sets the number of extra slots beyond the connection limit, so that other brokers and one admin client can
 // still connect. Slots are assigned before authentication, so an ordinary client may get a reserved slot. The caller
-// must detect that with Place.Spare and close the connection.
-func (p *Places) Reserve(n int) {
+// must detect that with Slot.Spare and close the connection.
+func (p *ConnLimiter) Reserve(n int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.reserved = n
 }
 
-// Place is the slot that one connection occupies in a connection limiter.
-type Place struct {
-	places     *Places
+// Slot is the slot that one connection occupies in a connection limiter.
+type Slot struct {
+	places     *ConnLimiter
 	address    string
 	evict      func()
 	pinned     bool
@@ -55,9 +55,9 @@ type Place struct {
 // At the connection limit, Enter evicts another connection to make room, preferably an idle one. Among those, it
 // prefers the address with the most connections, then a connection that never sent a request, then the longest idle. A
 // busy connection is evicted only if its address holds more than half of the slots.
-func (p *Places) Enter(address string, evict func()) *Place {
+func (p *ConnLimiter) Enter(address string, evict func()) *Slot {
 	p.mu.Lock()
-	var victim *Place
+	var victim *Slot
 	if len(p.all) >= p.limit {
 		if victim = p.pickVictim(); victim == nil && len(p.all) >= p.limit+p.reserved {
 			p.mu.Unlock()
@@ -68,7 +68,7 @@ func (p *Places) Enter(address string, evict func()) *Place {
 			p.releaseSlot(victim)
 		}
 	}
-	place := &Place{places: p, address: address, evict: evict, idleSince: p.now(), reserved: len(p.all) >= p.limit}
+	place := &Slot{places: p, address: address, evict: evict, idleSince: p.now(), reserved: len(p.all) >= p.limit}
 	p.all[place] = true
 	p.perAddress[address]++
 	p.mu.Unlock()
@@ -80,8 +80,8 @@ func (p *Places) Enter(address string, evict func()) *Place {
 }
 
 // pickVictim returns the connection to evict, or nil if none can be evicted.
-func (p *Places) pickVictim() *Place {
-	var victim *Place
+func (p *ConnLimiter) pickVictim() *Slot {
+	var victim *Slot
 	for q := range p.all {
 		if p.canEvict(q) && (victim == nil || p.evictsBefore(q, victim)) {
 			victim = q
@@ -93,12 +93,12 @@ func (p *Places) pickVictim() *Place {
 // canEvict reports whether connection q may be closed to make room for a new one. Inter-broker connections and the
 // reserved admin connection are exempt. A connection with a request in flight is also exempt, unless its client
 // address uses more than half of the connection limit.
-func (p *Places) canEvict(q *Place) bool {
+func (p *ConnLimiter) canEvict(q *Slot) bool {
 	return !q.pinned && q != p.operator && (q.inFlight == 0 || 2*p.perAddress[q.address] > p.limit)
 }
 
 // evictsBefore reports whether a should be evicted before b.
-func (p *Places) evictsBefore(a, b *Place) bool {
+func (p *ConnLimiter) evictsBefore(a, b *Slot) bool {
 	switch {
 	case (a.inFlight > 0) != (b.inFlight > 0):
 		return a.inFlight == 0
@@ -110,7 +110,7 @@ func (p *Places) evictsBefore(a, b *Place) bool {
 	return a.idleSince.Before(b.idleSince)
 }
 
-func (p *Places) releaseSlot(q *Place) {
+func (p *ConnLimiter) releaseSlot(q *Slot) {
 	if q.released {
 		return
 	}
@@ -126,24 +126,24 @@ func (p *Places) releaseSlot(q *Place) {
 }
 
 // Taken returns the number of occupied slots.
-func (p *Places) Taken() int {
+func (p *ConnLimiter) Taken() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return len(p.all)
 }
 
 // Spare reports whether the connection uses one of the reserved slots beyond the connection limit; see
-// [Places.Reserve]. It returns false once the connection count is back within the limit.
-func (q *Place) Spare() bool {
+// [ConnLimiter.Reserve]. It returns false once the connection count is back within the limit.
+func (q *Slot) Spare() bool {
 	q.places.mu.Lock()
 	defer q.places.mu.Unlock()
 	q.reserved = q.reserved && len(q.places.all) > q.places.limit
 	return q.reserved
 }
 
-// Operate tries to claim the admin slot for this connection and reports whether it succeeded. The admin slot lets one
+// ClaimAdminSlot tries to claim the admin slot for this connection and reports whether it succeeded. The admin slot lets one
 // admin client stay connected when the broker is at its connection limit.
-func (q *Place) Operate() bool {
+func (q *Slot) ClaimAdminSlot() bool {
 	q.places.mu.Lock()
 	defer q.places.mu.Unlock()
 	if q.places.operator == nil {
@@ -153,14 +153,14 @@ func (q *Place) Operate() bool {
 }
 
 // Keep exempts the connection from eviction. It is meant for connections from other brokers.
-func (q *Place) Keep() {
+func (q *Slot) Keep() {
 	q.places.mu.Lock()
 	defer q.places.mu.Unlock()
 	q.pinned = true
 }
 
 // Begin records that a request is in flight.
-func (q *Place) Begin() {
+func (q *Slot) Begin() {
 	q.places.mu.Lock()
 	defer q.places.mu.Unlock()
 	q.inFlight++
@@ -168,7 +168,7 @@ func (q *Place) Begin() {
 }
 
 // End records the completion of a request that was registered with Begin.
-func (q *Place) End() {
+func (q *Slot) End() {
 	q.places.mu.Lock()
 	defer q.places.mu.Unlock()
 	q.inFlight--
@@ -176,7 +176,7 @@ func (q *Place) End() {
 }
 
 // Leave releases the slot.
-func (q *Place) Leave() {
+func (q *Slot) Leave() {
 	q.places.mu.Lock()
 	defer q.places.mu.Unlock()
 	q.places.releaseSlot(q)

@@ -21,9 +21,9 @@ import (
 	"logbook/engine/vfs"
 )
 
-// Keeper keeps Kafka's internal topics up to date while Logbook runs on a Kafka data directory, so that the user can
+// WriteBack keeps Kafka's internal topics up to date while Logbook runs on a Kafka data directory, so that the user can
 // switch back to Kafka. It records topic, offset and transaction changes. It is safe for concurrent use.
-type Keeper struct {
+type WriteBack struct {
 	dir    *Directory
 	files  *FS
 	broker replica.BrokerID
@@ -54,7 +54,7 @@ type Keeper struct {
 }
 
 // close closes the logs of Kafka's topics.
-func (k *Keeper) close() error {
+func (k *WriteBack) close() error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	var errs []error
@@ -66,7 +66,7 @@ func (k *Keeper) close() error {
 }
 
 // append writes one batch to a Kafka internal topic.
-func (k *Keeper) append(name string, partition int, records []record.Record) error {
+func (k *WriteBack) append(name string, partition int, records []record.Record) error {
 	l, err := k.openLog(partitionPath{topic: name, partition: partition})
 	if err == nil {
 		_, err = l.Append(records...)
@@ -79,7 +79,7 @@ func (k *Keeper) append(name string, partition int, records []record.Record) err
 
 // openLog opens a partition of a Kafka internal topic for writing. New batches get the last leader epoch that Kafka
 // used.
-func (k *Keeper) openLog(p partitionPath) (*commitlog.Log, error) {
+func (k *WriteBack) openLog(p partitionPath) (*commitlog.Log, error) {
 	if l := k.logs[p]; l != nil {
 		return l, nil
 	}
@@ -98,7 +98,7 @@ func (k *Keeper) openLog(p partitionPath) (*commitlog.Log, error) {
 }
 
 // leaderEpoch returns Kafka's last leader epoch for a partition.
-func (k *Keeper) leaderEpoch(p partitionPath) int32 {
+func (k *WriteBack) leaderEpoch(p partitionPath) int32 {
 	if p.topic == MetadataTopic {
 		return k.dir.kraft.epoch
 	}
@@ -119,7 +119,7 @@ var internalTopicSettings = map[string]topic.Settings{
 const defaultInternalPartitions = 50
 
 // ensureInternalTopic returns an internal topic's partition count, creating the topic with Kafka's defaults if needed.
-func (k *Keeper) ensureInternalTopic(name string) (int, error) {
+func (k *WriteBack) ensureInternalTopic(name string) (int, error) {
 	if t := k.dir.kraft.byName(name); t != nil {
 		return len(t.epochs), nil
 	}

@@ -12,8 +12,8 @@ import (
 
 var three = []replica.BrokerID{1, 2, 3}
 
-func newElection(t *testing.T, id replica.BrokerID) *controller.Reckoning {
-	c, err := controller.NewReckoning(id, three, controller.ReckoningOptions{})
+func newElection(t *testing.T, id replica.BrokerID) *controller.FirstAliveElection {
+	c, err := controller.NewFirstAliveElection(id, three, controller.FirstAliveElectionOptions{})
 	require.NoError(t, err)
 	c.AddTopic("flights", 1, 3, map[int]int32{0: 4})
 	return c
@@ -79,12 +79,12 @@ func TestProposalWithDeadBrokerIsRejected(t *testing.T) {
 func TestStaleClaimLoses(t *testing.T) {
 	for _, id := range three {
 		c := newElection(t, id)
-		standing := func(epoch int32) []controller.Standing {
-			return []controller.Standing{{Partition: p0, LastEpoch: epoch, LogEndOffset: 100}}
+		standing := func(epoch int32) []controller.LogPosition {
+			return []controller.LogPosition{{Partition: p0, LastEpoch: epoch, LogEndOffset: 100}}
 		}
-		c.Stands(1, standing(1))
-		c.Stands(2, standing(5))
-		c.Stands(3, standing(5))
+		c.SetLogPositions(1, standing(1))
+		c.SetLogPositions(2, standing(5))
+		c.SetLogPositions(3, standing(5))
 		paused := []controller.LeadershipClaim{{Partition: p0, LeaderEpoch: 4, ISR: three}}
 		if id != 1 {
 			c.Heard(1, paused)
@@ -109,9 +109,9 @@ func TestStaleClaimLoses(t *testing.T) {
 // the records that were acknowledged while the other replicas were down.
 func TestTheNewestLogLeads(t *testing.T) {
 	c := newElection(t, 3) // broker 3 is the preferred leader
-	c.Stands(3, []controller.Standing{{Partition: p0, LastEpoch: 1, LogEndOffset: 300}})
-	c.Stands(1, []controller.Standing{{Partition: p0, LastEpoch: 2, LogEndOffset: 200}})
-	c.Stands(2, []controller.Standing{{Partition: p0, LastEpoch: 2, LogEndOffset: 600}})
+	c.SetLogPositions(3, []controller.LogPosition{{Partition: p0, LastEpoch: 1, LogEndOffset: 300}})
+	c.SetLogPositions(1, []controller.LogPosition{{Partition: p0, LastEpoch: 2, LogEndOffset: 200}})
+	c.SetLogPositions(2, []controller.LogPosition{{Partition: p0, LastEpoch: 2, LogEndOffset: 600}})
 	c.Heard(1, nil)
 	c.Heard(2, nil)
 	a, _ := c.Assignment(p0)

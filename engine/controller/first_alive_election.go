@@ -9,7 +9,7 @@ import (
 	"logbook/engine/replica"
 )
 
-// Reckoning holds one broker's leader election state for FirstAlive. There is no
+// FirstAliveElection holds one broker's leader election state for FirstAlive. There is no
 // consensus. Each broker's heartbeats claim the partitions that it leads, with their leader epochs and ISRs, and every
 // broker applies the same rules:
 //
@@ -25,10 +25,10 @@ import (
 // A network partition can cause split brain. When it heals, one leader steps down and loses its unreplicated records,
 // even acknowledged ones. Brokers never share an epoch, so the divergence is detectable.
 //
-// Reckoning has no I/O, goroutines or clock. The caller delivers the heartbeats.
-type Reckoning struct {
+// FirstAliveElection has no I/O, goroutines or clock. The caller delivers the heartbeats.
+type FirstAliveElection struct {
 	id  replica.BrokerID
-	opt ReckoningOptions
+	opt FirstAliveElectionOptions
 
 	brokers   []replica.BrokerID // sorted
 	fails     map[replica.BrokerID]int
@@ -36,7 +36,7 @@ type Reckoning struct {
 	alive     map[replica.BrokerID]bool
 	leaving   map[replica.BrokerID]bool // brokers that are shutting down, and are therefore kept out of ISRs
 	claims    map[replica.BrokerID]map[Partition]LeadershipClaim
-	positions map[replica.BrokerID]map[Partition]Standing
+	positions map[replica.BrokerID]map[Partition]LogPosition
 	maxEpoch  map[Partition]int32           // highest leader epoch that any broker has claimed
 	lastClaim map[Partition]LeadershipClaim // for each partition, the latest announcement by a broker that it is the leader
 	parts     map[Partition]*replica.Assignment
@@ -44,8 +44,8 @@ type Reckoning struct {
 	changes   []Decide    // leader and ISR changes that the Changes method has not returned yet
 }
 
-// ReckoningOptions configures failure detection for a Reckoning. The zero value is usable.
-type ReckoningOptions struct {
+// FirstAliveElectionOptions configures failure detection for a FirstAliveElection. The zero value is usable.
+type FirstAliveElectionOptions struct {
 	// FailAfter is the number of consecutive missed heartbeats after which a broker is considered dead. The default is 3.
 	FailAfter int
 	// AssumeDead treats brokers as dead until their first heartbeat. It is a deliberate bug for teaching: at startup,
@@ -56,9 +56,9 @@ type ReckoningOptions struct {
 // MaxEpoch is the maximum leader epoch.
 const MaxEpoch = 1 << 30
 
-// NewReckoning returns the initial leader election state for the broker with the given id. The brokers argument lists
+// NewFirstAliveElection returns the initial leader election state for the broker with the given id. The brokers argument lists
 // the whole cluster, whose membership is fixed.
-func NewReckoning(id replica.BrokerID, brokers []replica.BrokerID, opt ReckoningOptions) (*Reckoning, error) {
+func NewFirstAliveElection(id replica.BrokerID, brokers []replica.BrokerID, opt FirstAliveElectionOptions) (*FirstAliveElection, error) {
 	sorted := slices.Sorted(slices.Values(brokers))
 	if !slices.Contains(sorted, id) || len(slices.Compact(slices.Clone(sorted))) != len(sorted) || sorted[0] <= replica.None {
 		return nil, &BrokerError{fmt.Sprintf("invalid broker list %v: ids must be positive and unique, and include this broker (%d)", brokers, id)}
@@ -66,15 +66,15 @@ func NewReckoning(id replica.BrokerID, brokers []replica.BrokerID, opt Reckoning
 	if opt.FailAfter == 0 {
 		opt.FailAfter = 3
 	}
-	c := &Reckoning{
+	c := &FirstAliveElection{
 		id: id, opt: opt, brokers: sorted, fails: map[replica.BrokerID]int{}, heard: map[replica.BrokerID]bool{},
 		alive: map[replica.BrokerID]bool{}, leaving: map[replica.BrokerID]bool{}, claims: map[replica.BrokerID]map[Partition]LeadershipClaim{},
-		positions: map[replica.BrokerID]map[Partition]Standing{}, maxEpoch: map[Partition]int32{},
+		positions: map[replica.BrokerID]map[Partition]LogPosition{}, maxEpoch: map[Partition]int32{},
 		lastClaim: map[Partition]LeadershipClaim{}, parts: map[Partition]*replica.Assignment{},
 	}
 	for _, b := range sorted {
 		c.alive[b] = b == id || !opt.AssumeDead
-		c.claims[b], c.positions[b] = map[Partition]LeadershipClaim{}, map[Partition]Standing{}
+		c.claims[b], c.positions[b] = map[Partition]LeadershipClaim{}, map[Partition]LogPosition{}
 	}
 	return c, nil
 }
@@ -97,7 +97,7 @@ func AssignReplicas(topic string, partition, replication int, brokers []replica.
 
 // AddTopic includes a topic's partitions in leader elections. The epochs map gives the last leader epoch in each local
 // log, which any new epoch must exceed.
-func (c *Reckoning) AddTopic(name string, partitions, replication int, epochs map[int]int32) {
+func (c *FirstAliveElection) AddTopic(name string, partitions, replication int, epochs map[int]int32) {
 	for i := range partitions {
 		p := Partition{Topic: name, ID: i}
 		replicas := AssignReplicas(name, i, replication, c.brokers)
@@ -116,7 +116,7 @@ func (c *Reckoning) AddTopic(name string, partitions, replication int, epochs ma
 }
 
 // RemoveTopic forgets a topic that was deleted.
-func (c *Reckoning) RemoveTopic(name string) {
+func (c *FirstAliveElection) RemoveTopic(name string) {
 	mine := func(p Partition) bool { return p.Topic == name }
 	c.order = slices.DeleteFunc(c.order, mine)
 	maps.DeleteFunc(c.parts, func(p Partition, _ *replica.Assignment) bool { return mine(p) })
@@ -124,13 +124,13 @@ func (c *Reckoning) RemoveTopic(name string) {
 	maps.DeleteFunc(c.lastClaim, func(p Partition, _ LeadershipClaim) bool { return mine(p) })
 	for _, id := range c.brokers {
 		maps.DeleteFunc(c.claims[id], func(p Partition, _ LeadershipClaim) bool { return mine(p) })
-		maps.DeleteFunc(c.positions[id], func(p Partition, _ Standing) bool { return mine(p) })
+		maps.DeleteFunc(c.positions[id], func(p Partition, _ LogPosition) bool { return mine(p) })
 	}
 	c.changes = slices.DeleteFunc(c.changes, func(d Decide) bool { return mine(d.Partition) })
 }
 
 // Assignment returns this broker's view of a partition.
-func (c *Reckoning) Assignment(p Partition) (replica.Assignment, bool) {
+func (c *FirstAliveElection) Assignment(p Partition) (replica.Assignment, bool) {
 	a := c.parts[p]
 	if a == nil {
 		return replica.Assignment{}, false
@@ -139,14 +139,14 @@ func (c *Reckoning) Assignment(p Partition) (replica.Assignment, bool) {
 }
 
 // Changes returns the leader and ISR changes made since the last call.
-func (c *Reckoning) Changes() []Decide {
+func (c *FirstAliveElection) Changes() []Decide {
 	out := c.changes
 	c.changes = nil
 	return out
 }
 
 // Claims returns the partitions that this broker claims to lead, in sorted order, each with its leader epoch and ISR.
-func (c *Reckoning) Claims() []LeadershipClaim {
+func (c *FirstAliveElection) Claims() []LeadershipClaim {
 	var out []LeadershipClaim
 	for _, claim := range c.claims[c.id] {
 		claim.ISR = slices.Clone(c.parts[claim.Partition].ISR)
@@ -156,14 +156,14 @@ func (c *Reckoning) Claims() []LeadershipClaim {
 	return out
 }
 
-// Stands records the last leader epoch, log end offset and health of each replica on a broker, which may be this one.
+// SetLogPositions records the last leader epoch, log end offset and health of each replica on a broker, which may be this one.
 // Elections use them to rank candidates.
-func (c *Reckoning) Stands(broker replica.BrokerID, standings []Standing) {
+func (c *FirstAliveElection) SetLogPositions(broker replica.BrokerID, logPositions []LogPosition) {
 	if c.positions[broker] == nil {
 		return
 	}
-	all := make(map[Partition]Standing, len(standings))
-	for _, s := range standings {
+	all := make(map[Partition]LogPosition, len(logPositions))
+	for _, s := range logPositions {
 		all[s.Partition] = s
 	}
 	old := c.positions[broker]
@@ -182,7 +182,7 @@ func (c *Reckoning) Stands(broker replica.BrokerID, standings []Standing) {
 
 // dropFromISR removes a follower whose log has failed from p's ISR, so that writes do not wait for it. The follower
 // can rejoin once it fetches again. The call has no effect except on p's leader.
-func (c *Reckoning) dropFromISR(broker replica.BrokerID, p Partition) {
+func (c *FirstAliveElection) dropFromISR(broker replica.BrokerID, p Partition) {
 	a := c.parts[p]
 	if a.Leader != c.id || !slices.Contains(a.ISR, broker) {
 		return
@@ -193,16 +193,18 @@ func (c *Reckoning) dropFromISR(broker replica.BrokerID, p Partition) {
 }
 
 // Leaving records whether a broker is shutting down.
-func (c *Reckoning) Leaving(broker replica.BrokerID, leaving bool) { c.leaving[broker] = leaving }
+func (c *FirstAliveElection) Leaving(broker replica.BrokerID, leaving bool) {
+	c.leaving[broker] = leaving
+}
 
 // isUnusable reports whether a broker has reported its replica of p as unusable.
-func (c *Reckoning) isUnusable(id replica.BrokerID, p Partition) bool {
+func (c *FirstAliveElection) isUnusable(id replica.BrokerID, p Partition) bool {
 	return c.positions[id][p].Unusable
 }
 
 // Heard handles a heartbeat from peer. It marks the peer as alive, replaces the list of partitions that the peer
 // claims to lead, and reruns the elections.
-func (c *Reckoning) Heard(peer replica.BrokerID, claims []LeadershipClaim) {
+func (c *FirstAliveElection) Heard(peer replica.BrokerID, claims []LeadershipClaim) {
 	if peer == c.id || c.claims[peer] == nil {
 		return
 	}
@@ -220,7 +222,7 @@ func (c *Reckoning) Heard(peer replica.BrokerID, claims []LeadershipClaim) {
 }
 
 // Failed counts a heartbeat that peer did not answer.
-func (c *Reckoning) Failed(peer replica.BrokerID) {
+func (c *FirstAliveElection) Failed(peer replica.BrokerID) {
 	if peer == c.id || c.claims[peer] == nil {
 		return
 	}
@@ -233,16 +235,16 @@ func (c *Reckoning) Failed(peer replica.BrokerID) {
 }
 
 // Answered records that peer replied to a heartbeat. It only resets the peer's count of missed heartbeats.
-func (c *Reckoning) Answered(peer replica.BrokerID) { c.fails[peer] = 0 }
+func (c *FirstAliveElection) Answered(peer replica.BrokerID) { c.fails[peer] = 0 }
 
 // electAll computes the leader of each partition.
-func (c *Reckoning) electAll() {
+func (c *FirstAliveElection) electAll() {
 	for _, p := range c.order {
 		c.electLeader(p, c.parts[p])
 	}
 }
 
-func (c *Reckoning) electLeader(p Partition, a *replica.Assignment) {
+func (c *FirstAliveElection) electLeader(p Partition, a *replica.Assignment) {
 	next := *a // shallow copy; the slices are never modified in place
 	next.Leader, next.LeaderEpoch = c.winningClaim(p, a)
 	if next.Leader == replica.None {
@@ -283,7 +285,7 @@ func (c *Reckoning) electLeader(p Partition, a *replica.Assignment) {
 
 // claimLeadership makes this broker the leader of p in a new leader epoch. It returns false if that epoch would exceed
 // MaxEpoch.
-func (c *Reckoning) claimLeadership(p Partition, next *replica.Assignment) bool {
+func (c *FirstAliveElection) claimLeadership(p Partition, next *replica.Assignment) bool {
 	epoch, ok := c.NextEpoch(p)
 	if !ok {
 		return false
@@ -295,7 +297,7 @@ func (c *Reckoning) claimLeadership(p Partition, next *replica.Assignment) bool 
 
 // recordClaim saves the latest epoch and ISR that a partition's leader has announced. If the leader fails, the next
 // election prefers members of that ISR.
-func (c *Reckoning) recordClaim(claim LeadershipClaim) {
+func (c *FirstAliveElection) recordClaim(claim LeadershipClaim) {
 	if claim.LeaderEpoch >= c.lastClaim[claim.Partition].LeaderEpoch && len(claim.ISR) > 0 {
 		claim.ISR = slices.Clone(claim.ISR)
 		c.lastClaim[claim.Partition] = claim
@@ -304,7 +306,7 @@ func (c *Reckoning) recordClaim(claim LeadershipClaim) {
 
 // setAssignment updates a partition's leader and ISR, increments its version, and queues the update for the Changes
 // method.
-func (c *Reckoning) setAssignment(p Partition, a *replica.Assignment, next replica.Assignment) {
+func (c *FirstAliveElection) setAssignment(p Partition, a *replica.Assignment, next replica.Assignment) {
 	if next.Leader == c.id {
 		c.recordClaim(LeadershipClaim{Partition: p, LeaderEpoch: next.LeaderEpoch, ISR: next.ISR})
 	}
@@ -315,7 +317,7 @@ func (c *Reckoning) setAssignment(p Partition, a *replica.Assignment, next repli
 
 // winningClaim picks the leader among the live brokers that claim to lead p: the one that most ISR members still
 // follow, then the one with the highest epoch. It returns None if no broker claims p.
-func (c *Reckoning) winningClaim(p Partition, a *replica.Assignment) (leader replica.BrokerID, epoch int32) {
+func (c *FirstAliveElection) winningClaim(p Partition, a *replica.Assignment) (leader replica.BrokerID, epoch int32) {
 	maxSupport := 0
 	for _, id := range a.Replicas {
 		claim := c.claims[id][p]
@@ -335,7 +337,7 @@ func (c *Reckoning) winningClaim(p Partition, a *replica.Assignment) (leader rep
 
 // countSupporters returns how many ISR members still follow a broker that claims to lead p. A member that has moved to
 // a later leader epoch does not count.
-func (c *Reckoning) countSupporters(p Partition, leader replica.BrokerID, claim LeadershipClaim) int {
+func (c *FirstAliveElection) countSupporters(p Partition, leader replica.BrokerID, claim LeadershipClaim) int {
 	n := 0
 	for _, id := range claim.ISR {
 		if id == leader || c.positions[id][p].LastEpoch <= claim.LeaderEpoch && c.claims[id][p].LeaderEpoch <= claim.LeaderEpoch {
@@ -348,12 +350,12 @@ func (c *Reckoning) countSupporters(p Partition, leader replica.BrokerID, claim 
 // bestCandidate picks a new leader for p from the live replicas. It prefers members of the last known ISR, then the
 // most up-to-date log, then replica order. ISR membership ranks first because the other brokers' log end offsets may be
 // stale: brokers do not announce every append while a partition has a leader.
-func (c *Reckoning) bestCandidate(p Partition, replicas []replica.BrokerID) replica.BrokerID {
+func (c *FirstAliveElection) bestCandidate(p Partition, replicas []replica.BrokerID) replica.BrokerID {
 	inSync := slices.DeleteFunc(slices.Clone(replicas), func(id replica.BrokerID) bool { return !slices.Contains(c.lastClaim[p].ISR, id) })
 	if best := c.newestOf(p, inSync); best != replica.None {
 		return best
 	}
-	if slices.ContainsFunc(inSync, func(id replica.BrokerID) bool { return c.alive[id] && c.positions[id][p].Passing }) {
+	if slices.ContainsFunc(inSync, func(id replica.BrokerID) bool { return c.alive[id] && c.positions[id][p].Transient }) {
 		// No ISR member can lead right now, but at least one has only a transient disk error. Wait for it to recover,
 		// because an unclean election could lose acknowledged records.
 		return replica.None
@@ -361,9 +363,9 @@ func (c *Reckoning) bestCandidate(p Partition, replicas []replica.BrokerID) repl
 	return c.newestOf(p, replicas)
 }
 
-func (c *Reckoning) newestOf(p Partition, replicas []replica.BrokerID) replica.BrokerID {
+func (c *FirstAliveElection) newestOf(p Partition, replicas []replica.BrokerID) replica.BrokerID {
 	best := replica.None
-	var top Standing
+	var top LogPosition
 	for _, id := range replicas {
 		if !c.alive[id] || c.isUnusable(id, p) {
 			continue
@@ -381,18 +383,18 @@ func (c *Reckoning) newestOf(p Partition, replicas []replica.BrokerID) replica.B
 
 // heardFromAll reports whether every other replica has sent a heartbeat or been declared dead. Until then, one of them may
 // be leading without this broker's knowledge.
-func (c *Reckoning) heardFromAll(replicas []replica.BrokerID) bool {
+func (c *FirstAliveElection) heardFromAll(replicas []replica.BrokerID) bool {
 	return c.opt.AssumeDead || !slices.ContainsFunc(replicas, func(id replica.BrokerID) bool { return id != c.id && !c.heard[id] })
 }
 
-func (c *Reckoning) liveBrokers(ids []replica.BrokerID) []replica.BrokerID {
+func (c *FirstAliveElection) liveBrokers(ids []replica.BrokerID) []replica.BrokerID {
 	return slices.DeleteFunc(slices.Clone(ids), func(id replica.BrokerID) bool { return !c.alive[id] || c.leaving[id] })
 }
 
 // NextEpoch returns the leader epoch to use if this broker becomes p's leader, or false if it would exceed MaxEpoch.
 // The result is higher than every epoch seen for p. No two brokers use the same epoch: with three brokers, the first
 // uses 1, 4, 7, the second 2, 5, 8, and so on.
-func (c *Reckoning) NextEpoch(p Partition) (int32, bool) {
+func (c *FirstAliveElection) NextEpoch(p Partition) (int32, bool) {
 	n := int64(len(c.brokers))
 	i, _ := slices.BinarySearch(c.brokers, c.id)
 	epoch := int64(c.maxEpoch[p])/n*n + int64(i) + 1
@@ -405,7 +407,7 @@ func (c *Reckoning) NextEpoch(p Partition) (int32, bool) {
 // Propose applies an ISR change from the local leader.
 //
 // Errors: *UnknownPartitionError, *StaleError, *BrokerError.
-func (c *Reckoning) Propose(p Partition, a replica.Assignment) error {
+func (c *FirstAliveElection) Propose(p Partition, a replica.Assignment) error {
 	now := c.parts[p]
 	if now == nil {
 		return &UnknownPartitionError{p}

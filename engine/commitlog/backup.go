@@ -27,11 +27,11 @@ const (
 	maxBackupBytes = 256 << 20
 )
 
-// KeepAside copies records that are about to be truncated to a durable backup file, from the given offset to the log
+// BackUpFrom copies records that are about to be truncated to a durable backup file, from the given offset to the log
 // end. Call it before Truncate or Reset. It returns the file's path, or "" if there is nothing to save.
 //
 // Errors: any error from Reader.Next, and I/O errors.
-func (l *Log) KeepAside(from int64) (string, error) {
+func (l *Log) BackUpFrom(from int64) (string, error) {
 	from = max(from, l.FirstOffset())
 	if from >= l.EndOffset() {
 		return "", nil
@@ -80,24 +80,24 @@ func listBackups(fsys vfs.FS, dir, suffix string) ([]string, error) {
 	}), nil
 }
 
-// Aside is a backup file of records that were set aside before the log was truncated. See Log.KeepAside.
-type Aside struct {
+// Backup is a backup file of records that were set aside before the log was truncated. See Log.BackUpFrom.
+type Backup struct {
 	File    string
 	Frames  []record.Frame
 	Damage  error // the first parse error, if any; intact record batches after it are in Frames too
 	Records int
 }
 
-// Asides reads the backup files that Log.KeepAside and crash recovery wrote in dir, oldest first.
-func Asides(fsys vfs.FS, dir string, format record.Format) ([]Aside, error) {
+// Asides reads the backup files that Log.BackUpFrom and crash recovery wrote in dir, oldest first.
+func Asides(fsys vfs.FS, dir string, format record.Format) ([]Backup, error) {
 	fsys = orOS(fsys)
 	names, err := listBackups(fsys, dir, backupSuffix)
 	if err != nil {
 		return nil, err
 	}
-	var out []Aside
+	var out []Backup
 	for _, name := range names {
-		a := Aside{File: filepath.Join(dir, name)}
+		a := Backup{File: filepath.Join(dir, name)}
 		data, err := vfs.ReadFile(fsys, a.File, 2*maxBackupBytes)
 		if err != nil {
 			return nil, err
