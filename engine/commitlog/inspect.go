@@ -234,7 +234,7 @@ func InspectFrames(fsys vfs.FS, info SegmentInfo, format record.Format, visit fu
 		if err != nil {
 			return (&Log{}).wrapScanError(info.File, at, -1, err)
 		}
-		if frame.BaseOffset >= info.Next {
+		if info.Next > info.Base && frame.BaseOffset >= info.Next {
 			break // a merge has added the next segment's frames
 		}
 		if !visit(FrameAt{Position: at, Frame: *frame}) {
