@@ -27,6 +27,10 @@ import (
 // Retention and compaction can outlast any number of scans, so a scan also checks whether they
 // explain a missing or resized segment. A scan is repeated if a merge has replaced a segment that it
 // listed. replayView deals with the journal of a running broker.
+//
+// A false report remains possible while a partition is being created, deleted, or truncated and
+// rewritten. It is also possible in formats 0 and 1 if records stay unsynced for longer than
+// syncGrace, and outside Linux if a write stalls for longer than writeGrace.
 
 // maxScans is how often a log is scanned before it counts as changing too quickly to be checked.
 const maxScans = 20

@@ -168,6 +168,7 @@ func (c *FirstAlive) refreshState() {
 	}
 	// Announce a tombstone for every topic ever deleted, so that a broker that missed the deletion cannot bring the topic
 	// back. Tombstones are kept forever, because a peer can acknowledge one and then crash before storing it.
+	// Each adds about 125 bytes, plus the topic's name and settings, to a state that must fit in 64 MiB.
 	for _, name := range c.image.AllDeleted() {
 		next.Topics = append(next.Topics, *c.image.Deleted(name))
 	}

@@ -252,6 +252,10 @@ func (s *producerCache) assertInvariants(id int64) {
 
 // loadProducers rebuilds the producer state from the log. The caller must hold d.roleMu for reading or writing, and no
 // append may be in flight.
+//
+// If the batches after the latest snapshot are corrupt, idempotent writes wait for a failover.
+// Without another in-sync replica, Kafka's idempotent producers fail. Logbook's own continue
+// without numbering, and fail an append whose outcome is unknown instead of retrying it.
 func (d *replicaDriver) loadProducers() error {
 	s := &producerCache{byID: map[int64]*producerState{}}
 	err := d.checkCorruption(d.log.ProducerBatches(func(b commitlog.ProducerBatch, at commitlog.Appended) { s.addBatch(b, at, nil) }))

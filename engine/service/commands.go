@@ -7,6 +7,18 @@ import (
 	"logbook/engine/replica"
 )
 
+// An operator's command loses no record that would have survived without it, unless it explicitly
+// accepts a loss. So while a partition has no healthy leader:
+//
+//   - Recovery of a missing log is refused, unless every replica is running, none has records, and
+//     the partition's groups have no members. It then rewinds them to offset 0.
+//   - A preferred election is refused.
+//   - A move or drain starts, but deletes nothing until its target replicas are in sync and healthy.
+//     It is refused if the leader was repaired and another replica is down.
+//   - Canceling or redirecting a move is refused if that would delete a replica that is down, could
+//     be elected or has records.
+//   - Lowering min.insync.replicas leaves the eligible replicas eligible.
+
 // Command is a request to the active controller. Any broker accepts a command and forwards it to the controller.
 // Exactly one field is set.
 type Command struct {

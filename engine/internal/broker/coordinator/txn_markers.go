@@ -116,6 +116,8 @@ func (s *Coordinator) writeMarker(m TransactionEnd, done func(error)) {
 		s.applyGroupMarker(m, done)
 		return
 	}
+
+	// Logbook's markers always have coordinator epoch 0.
 	s.host.EndInPartition(*m.Partition, node.End{
 		Marker: record.Marker{ProducerID: m.Producer.ID, ProducerEpoch: m.Producer.Epoch, Commit: m.Commit},
 		Number: m.Number, LeaderEpoch: m.LeaderEpoch,
