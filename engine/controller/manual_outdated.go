@@ -35,7 +35,7 @@ func (m *Manual) checkForgotten(from replica.BrokerID, t *metadata.TopicRecord) 
 
 	m.outdated = &BrokerError{fmt.Sprintf("the metadata log of broker %d is empty or old: "+
 		"it lacks version %d of topic %q, which broker %d has; "+
-		`stop broker %[1]d, and follow "Lost disk" in docs/runbooks.md`,
+		`stop broker %[1]d, and follow "Lost disk without the quorum controller" in docs/runbooks.md`,
 		m.cfg.ID, t.Version, t.Name, from)}
 	m.emit(Warn{m.outdated.Error()})
 }

@@ -247,7 +247,7 @@ func TestManualControllerWithLostMetadata(t *testing.T) {
 
 			assert.Equal(t, 1, b.countOwn(2, p))
 			assert.False(t, b.all[1].Informed(), "it must not list topics")
-			assert.Regexp(t, `is empty or old.*"flights".*Lost disk`, b.all[1].ControllerProblem())
+			assert.Regexp(t, `is empty or old.*"flights".*Lost disk without`, b.all[1].ControllerProblem())
 			_, err := await(b, "a topic", func(done func(*metadata.Topic, error)) {
 				b.all[1].CreateTopic(service.TopicSpec{Name: "trains", Partitions: 1, Replication: 1}, done)
 			})

@@ -45,6 +45,7 @@ func TestRunbookAllDisksFull(t *testing.T) {
 			d.mustRun(d.step(`^logbook topic delete`))
 		},
 		"no spare file": func(d *fullDisks) {
+			d.runbook = manualSection(d.t, "runbooks.md", "No room on a full disk")
 			d.stopBrokers(d.brokers...)
 			d.runOn(`^rm -r DATA/topics/TOPIC$`, d.small...)
 			d.startBrokers(d.brokers...)
@@ -96,11 +97,14 @@ func TestRunbookOneDiskFull(t *testing.T) {
 	require.Less(t, d.freeKiB("1"), 2048)
 	d.forceOffline("1")
 
+	general := d.runbook
+	d.runbook = manualSection(t, "runbooks.md", "One full disk")
 	d.mustRun(d.step(`^logbook topic alter`))
 	d.runOn(`^rm DATA/spare`, "1")
 
 	d.awaitFreeSpace()
 	assert.Empty(t, d.output("find machine-1 -name 'cut-*'"))
+	d.runbook = general
 	d.runOn(`> DATA/spare`, "1")
 	d.checkOrders()
 

@@ -14,7 +14,7 @@ import (
 // then appends 80 records at once.
 func TestRunbookUncleanElection(t *testing.T) {
 	t.Parallel()
-	runbook := manualSection(t, "runbooks.md", "Lost ISR")
+	runbook := manualSection(t, "runbooks.md", "Unclean election")
 	s := newExampleSession(t)
 	s.runDirective("production-cluster")
 	s.mustRun("logbook topic create payments --set min.insync.replicas=1")
@@ -34,7 +34,7 @@ func TestRunbookUncleanElection(t *testing.T) {
 
 	s.mustRun("seq -f new-%g 80 > waiting")
 	producer := s.start("producer", "logbook produce payments waiting --timeout 2m")
-	elected := s.output(documentedCommand(t, runbook, `^logbook failover .* --unclean`))
+	elected := s.output(documentedCommand(t, runbook, `^logbook failover payments .* --unclean`))
 	printed := regexp.MustCompile(`from offset (\d+)`).FindStringSubmatch(elected)
 	require.NotNil(t, printed, elected)
 	require.Equal(t, "50", printed[1])

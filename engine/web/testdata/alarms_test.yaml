@@ -16,12 +16,16 @@ tests:
         alertname: BrokerDown
         exp_alerts:
           - exp_labels: { severity: warning, job: log, instance: a }
-            exp_annotations: { summary: Broker a cannot be scraped }
+            exp_annotations:
+              summary: Broker a cannot be scraped
+              runbook: docs/runbooks.md#broker-down
       - eval_time: 18m
         alertname: AllBrokersDown
         exp_alerts:
           - exp_labels: { severity: critical }
-            exp_annotations: { summary: No Logbook broker can be scraped }
+            exp_annotations:
+              summary: No Logbook broker can be scraped
+              runbook: docs/runbooks.md#broker-down
 
   - name: a full disk keeps broker a offline from minute 5 to minute 10
     interval: 1m
@@ -34,7 +38,9 @@ tests:
         alertname: BrokerOffline
         exp_alerts:
           - exp_labels: { severity: warning, job: log, instance: a }
-            exp_annotations: { summary: Broker a is offline after a disk error or a hung write }
+            exp_annotations:
+              summary: Broker a is offline after a disk error or a hung write
+              runbook: docs/runbooks.md#full-or-failing-disk
       - { eval_time: 12m, alertname: BrokerOffline }
 
   - name: an unclean election alerts once, despite a missed scrape and a restart
@@ -52,6 +58,7 @@ tests:
           - exp_labels: { severity: critical, job: log, instance: a }
             exp_annotations:
               summary: "A replica that was not in sync became leader: acknowledged records may be lost"
+              runbook: docs/runbooks.md#groups-after-an-automatic-election
       - { eval_time: 20m, alertname: UncleanElection }
       - { eval_time: 41m, alertname: UncleanElection }
       - { eval_time: 53m, alertname: UncleanElection }
@@ -71,6 +78,7 @@ tests:
           - exp_labels: { severity: critical, job: log, instance: a }
             exp_annotations:
               summary: "A replica that was not in sync became leader: acknowledged records may be lost"
+              runbook: docs/runbooks.md#groups-after-an-automatic-election
       - { eval_time: 45m, alertname: UncleanElection }
 
   - name: the same, on a broker whose previous process had the same count
@@ -88,6 +96,7 @@ tests:
           - exp_labels: { severity: critical, job: log, instance: a }
             exp_annotations:
               summary: "A replica that was not in sync became leader: acknowledged records may be lost"
+              runbook: docs/runbooks.md#groups-after-an-automatic-election
       - { eval_time: 45m, alertname: UncleanElection }
 
   - name: an old unclean election, after Prometheus itself was down
@@ -129,12 +138,14 @@ tests:
           - exp_labels: { severity: warning, job: log, group: g, topic: t, partition: "0" }
             exp_annotations:
               summary: "Group g is behind the log start of t/0: unread records may have been deleted"
+              runbook: docs/runbooks.md#group-misses-records
       - eval_time: 21m
         alertname: GroupMissesRecords
         exp_alerts:
           - exp_labels: { severity: warning, job: log, group: g, topic: t, partition: "0" }
             exp_annotations:
               summary: "Group g is behind the log start of t/0: unread records may have been deleted"
+              runbook: docs/runbooks.md#group-misses-records
       - { eval_time: 31m, alertname: GroupMissesRecords }
 
   - name: a group that has caught up, also if its records are deleted between two brokers' scrapes
@@ -220,6 +231,7 @@ tests:
           - exp_labels: { severity: warning, group: g }
             exp_annotations:
               summary: "Group g is 24500 records behind, and is not catching up"
+              runbook: docs/runbooks.md#group-falls-behind
 
   - name: a group catches up from the log start, and another keeps up with a short retention
     interval: 1m
