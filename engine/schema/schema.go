@@ -5,6 +5,39 @@
 //
 // It reads the wire format of Confluent's serializers: a zero byte and a 4-byte schema ID before the data, or the
 // schema's GUID in a record header. It is only a client, and never changes the registry.
+//
+// # Types in JSON
+//
+//   - An Avro union is its value, without a type name.
+//   - An Avro date, time, timestamp or UUID is a string, such as "2024-02-29T12:00:00Z".
+//   - An Avro decimal is a number with all its digits.
+//   - Protobuf follows its standard JSON mapping, with the field names of the .proto file, and with
+//     default values.
+//   - A Protobuf Any has its fields, if an import or a further schema file defines the type.
+//     Otherwise it has "@type", and its bytes as "value".
+//   - A Protobuf value without a JSON form, such as a Timestamp after the year 9999, is an object
+//     with its fields.
+//   - Bytes are in base64.
+//
+// # Schemas
+//
+// The rules of a schema that do not affect the bytes are ignored. In Avro, these are the rules for
+// names and defaults, and an invalid logical type is read as its underlying type. In Protobuf, they
+// are options, services, "required", and imports that no field needs.
+//
+// A schema from a registry includes its references. A record with a GUID needs no schema context in
+// the registry's address. Redirects are not followed, and credentials are never printed.
+//
+// A key of 8 bytes may be an integer that only looks like a prefix. So it is decoded only if its
+// schema is registered under a subject TOPIC-key. If the value's schema is registered for a topic,
+// that must be the same topic.
+//
+// # Limits
+//
+// A schema file, a registry's response, and the references of one schema together may each have 16
+// MiB. Decoding one key or value may take 64 times its stored size in JSON and working memory, but
+// at least 1 MiB and at most 32 MiB. The data may be nested 1,000 levels deep. A record beyond
+// these limits is not decoded.
 package schema
 
 import (

@@ -1,12 +1,3 @@
-// Package workbench (public API) loads files into topics, queries and exports records, and shows charts, consumer lag
-// and segment files.
-//
-//	log, err := opener.Open("data") // or logbook://host:9400, or kafka://host:9092
-//	result, err := workbench.Load(ctx, log, "flights", "flights.csv", workbench.LoadOptions{Key: "origin", Time: "date"})
-//	err = workbench.ShowRecords(ctx, log, "flights", workbench.Query{Key: "DTW", From: "2001-03-01"})
-//
-// The Show functions display HTML or SVG in a GoNB notebook, and print text to standard output elsewhere. They never
-// join a group or commit an offset. Their output is for people, and its layout may change.
 package workbench
 
 import (

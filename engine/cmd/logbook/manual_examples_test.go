@@ -38,6 +38,7 @@ func TestDocumentedExamples(t *testing.T) {
 		"../README.md": true, "brokers.md": true, "embed.md": true, "migrate.md": true, "runbooks.md": true, "workbench.md": true,
 		"benchmarks.md": false, "errors.md": false, "install.md": false, "kafka.md": false, "limits.md": false, "operations.md": false,
 		"page.md": false, "security.md": false, "settings.md": false, "testing-your-program.md": false, "upgrade.md": false,
+		"loading-files.md": false, "schemas.md": false,
 	} {
 		t.Run(filepath.Base(page), func(t *testing.T) {
 			examples := readExamples(t, page)
