@@ -1,5 +1,6 @@
 // Package screenful keeps a learner's debugging prints from burying a grader's verdict. While a
-// grader runs, only the first and the last lines of this process's output are shown.
+// grader runs, only the first and the last lines of this process's output are shown, with a count
+// of the others. A long line counts once for every 400 bytes.
 //
 // Standard output and error are pipes meanwhile, so the limit covers println and package log too.
 // A second process of this program reads them. Unlike a goroutine, it outlives a crash or os.Exit,

@@ -7,6 +7,9 @@
 // returns an empty result (only Sums and Epochs panic), and a request fails or is retried, as a client's would be. That,
 // and any other result that is easy to misread, such as an empty read from a partition without a leader, is explained
 // once on standard error.
+//
+// The Until methods wait for up to a minute of virtual time, and Read waits for a leader for up to
+// 10 seconds. A long Options.SessionTimeout raises these limits to ten and five times its length.
 package stage
 
 import (

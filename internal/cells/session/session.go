@@ -9,6 +9,16 @@
 //
 // Between cells, ahead.go fills the cache with the next cells of a lesson, and draft.go writes an
 // unfinished cell for completion.
+//
+// # Cached cells
+//
+// The cache outlasts the kernel, and the go command still decides whether a cell is stale. To
+// runtime.Caller and debug.ReadBuildInfo, a cached cell is a file in the cache's directory, outside
+// any module. A cell is not cached if it has C code, if %goflags is set, or if the user has lowered
+// the go line of the kernel's module.
+//
+// A build ahead has a low priority, downloads nothing, and stops when the user runs a cell. It
+// builds only the cells of the checkout's lessons, never those of another notebook.
 package session
 
 import (
