@@ -21,6 +21,15 @@ import (
 // Requests specifies which Kafka requests an injected fault affects: the next Count requests of one type, on any
 // broker. If a request matches several faults, only the one that was injected first applies, except that FailRequests
 // can fail several of its topics or groups.
+//
+// If a request carries several topics or groups, FailRequests fails only the selected one. The
+// other topics of an AddPartitionsToTxn then get OPERATION_NOT_ATTEMPTED, as in Kafka. The other
+// faults affect the whole request. Topic also matches a Metadata or OffsetFetch request for all
+// topics.
+//
+// A Fetch error reaches every selected partition of the consumer's fetch session. A fetch that is
+// already waiting at the broker is not affected, so an idle consumer sees the error after its
+// fetch.max.wait.ms.
 type Requests struct {
 	Type     string // as in Kafka's protocol guide, such as "Produce" or "OffsetCommit"
 	Count    int    // number of requests to affect; 0 means 1, and a negative value means all until Heal is called
