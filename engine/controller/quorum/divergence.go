@@ -71,8 +71,9 @@ func (c *Controller) findDivergence(m *raftpb.Message, term uint64) string {
 }
 
 func (c *Controller) compareEntries(m *raftpb.Message, term uint64) string {
-	sums := make([]entrySum, len(m.Context)/binary.Size(entrySum{}))
-	_, _ = binary.Decode(m.Context, binary.BigEndian, sums) // they fit
+	preceding := make([]entrySum, len(m.Context)/binary.Size(entrySum{}))
+	_, _ = binary.Decode(m.Context, binary.BigEndian, preceding) // they fit
+	sums := preceding
 	for _, e := range m.Entries {
 		sums = append(sums, sumOf(e))
 	}
