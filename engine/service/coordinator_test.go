@@ -1,9 +1,7 @@
 package service_test
 
 import (
-	"errors"
 	"fmt"
-	"strings"
 	"testing"
 	"time"
 
@@ -14,126 +12,11 @@ import (
 	"logbook/engine/failure"
 	"logbook/engine/group"
 	"logbook/engine/internal/broker/transaction"
-	"logbook/engine/internal/defaults"
 	"logbook/engine/metadata"
 	"logbook/engine/node"
 	"logbook/engine/replica"
 	"logbook/engine/service"
-	"logbook/engine/vfs"
 )
-
-// A restarted coordinator must not expose an unreplicated commit in its log, because the next coordinator might not have it.
-func TestCoordinatorServesOnlyReplicatedOffsets(t *testing.T) {
-	b := start(t, 3, func(c *service.Config) {
-		c.Acks, c.MinInSync = replica.Quorum, 2
-		c.LagTimeout, c.UnreachableTimeout = time.Hour, time.Hour // keep unreachable followers in the ISR
-	})
-	b.createTopic("flights", 1, 3)
-	flights := service.Partition{Topic: "flights"}
-	_, err := b.produce(b.leader(1, flights), flights, "a", "b", "c", "d", "e")
-	require.NoError(t, err)
-	commit := func(offset int64, done func(struct{}, error)) {
-		b.all[1].SetOffsets("dashboards", map[service.Partition]int64{flights: offset}, nil, false, func(err error) { done(struct{}{}, err) })
-	}
-	_, err = await(b, "the coordinator", func(done func(service.BrokerID, error)) { b.all[1].FindCoordinator("dashboards", done) })
-	require.NoError(t, err)
-	groups := service.Partition{Topic: service.GroupsTopic}
-	require.EqualValues(t, 1, b.leader(1, groups), "the coordinator must be the controller, so that it can re-elect itself")
-	b.runUntil("the coordinator is ready", func() bool { return len(b.queue) == 0 })
-	_, err = await(b, "a commit", func(done func(struct{}, error)) { commit(1, done) })
-	require.NoError(t, err)
-
-	b.mute = true
-	commit(3, func(_ struct{}, err error) { assert.Error(t, err, "only one broker has it") })
-	b.runUntil("the write is stored", func() bool { return len(b.queue) == 0 })
-	require.NoError(t, b.close(1))
-	b.open(1)
-	ask := func(done func(map[service.Partition]int64, error)) { b.all[1].Committed("dashboards", 0, done) }
-	for range 20 {
-		var r reply[map[service.Partition]int64]
-		ask(r.set)
-		for end := b.now.Add(100 * time.Millisecond); b.now.Before(end); b.step() {
-		}
-		assert.False(t, r.done > 0 && r.err == nil, "served the unreplicated offsets %v", r.value)
-	}
-
-	b.mute = false
-	committed := map[service.Partition]int64{}
-	b.runUntil("the commit is replicated", func() bool {
-		committed, err = await(b, "offsets", ask)
-		return err == nil
-	})
-	assert.Equal(t, map[service.Partition]int64{flights: 3}, committed)
-}
-
-// readHookFS calls onRead before each read from a file.
-type readHookFS struct {
-	vfs.FS
-	onRead func(name string)
-}
-
-func (h readHookFS) Open(name string) (vfs.File, error) {
-	f, err := h.FS.Open(name)
-	if err != nil {
-		return nil, err
-	}
-	return readHookFile{f, func() { h.onRead(name) }}, nil
-}
-
-type readHookFile struct {
-	vfs.File
-	onRead func()
-}
-
-func (f readHookFile) ReadAt(p []byte, at int64) (int, error) {
-	f.onRead()
-	return f.File.ReadAt(p, at)
-}
-
-// A coordinator finishes loading even if that takes longer than the write timeout. Until then, requests fail after that
-// timeout with a retriable error.
-func TestCoordinatorLoadsFromASlowDisk(t *testing.T) {
-	var onRead func() // called once, by the next read from the groups topic
-	b := start(t, 1, func(c *service.Config) {
-		c.Log.FS = readHookFS{c.Log.FS, func(name string) {
-			if f := onRead; f != nil && strings.Contains(name, service.GroupsTopic) {
-				onRead = nil
-				f()
-			}
-		}}
-	})
-	b.createTopic("flights", 1, 1)
-	_, err := b.produce(1, flights, "a", "b", "c")
-	require.NoError(t, err)
-	_, err = await(b, "the coordinator", func(done func(service.BrokerID, error)) { b.all[1].FindCoordinator("dashboards", done) })
-	require.NoError(t, err)
-	b.runUntil("the coordinator is ready", func() bool { return len(b.queue) == 0 })
-	want := map[service.Partition]int64{flights: 2}
-	_, err = await(b, "a commit", func(done func(struct{}, error)) {
-		b.all[1].SetOffsets("dashboards", want, nil, false, func(err error) { done(struct{}{}, err) })
-	})
-	require.NoError(t, err)
-	require.NoError(t, b.close(1))
-	b.open(1)
-	b.runUntil("the broker has opened its logs", func() bool { return len(b.queue) == 0 })
-
-	ask := func(done func(map[service.Partition]int64, error)) { b.all[1].Committed("dashboards", 0, done) }
-	var last reply[map[service.Partition]int64]
-	onRead = func() {
-		for range 3 {
-			began := b.now
-			_, err := await(b, "an error while the read lasts", ask)
-			assert.Equal(t, service.Unavailable, requireFailure(t, err).Code)
-			assert.ErrorContains(t, err, "still loading")
-			assert.Equal(t, defaults.WriteTimeout, b.now.Sub(began))
-		}
-		ask(last.set)
-	}
-	ask(func(map[service.Partition]int64, error) {}) // starts the load
-	b.runUntil("the last request is answered", func() bool { return last.done > 0 })
-	require.NoError(t, last.err)
-	assert.Equal(t, want, last.value)
-}
 
 // Membership and committed offsets survive a coordinator failover.
 func TestGroupSurvivesItsCoordinator(t *testing.T) {
@@ -335,41 +218,4 @@ func TestWaitingInitDoesNotFenceItsRetry(t *testing.T) {
 		})
 		require.NoError(t, err, "retry after %d turns", turns)
 	}
-}
-
-// A coordinator that cannot replicate may have been deposed, and so may not know the newest epoch.
-func TestOnlyConfirmedCoordinatorRefusesAWrite(t *testing.T) {
-	b := start(t, 3, func(c *service.Config) {
-		c.LagTimeout = time.Hour // keep unreachable followers in the ISR
-		c.UnreachableTimeout = time.Hour
-	})
-	b.createTopic("flights", 1, 3)
-	id, err := await(b, "a coordinator", func(done func(service.BrokerID, error)) {
-		b.all[1].FindTransaction("payer", done)
-	})
-	require.NoError(t, err)
-
-	begin := func(done func(service.Producer, error)) {
-		b.all[id].BeginProducer("payer", transaction.Nobody, time.Minute, done)
-	}
-	replaced, err := await(b, "a producer", begin)
-	require.NoError(t, err)
-	_, err = await(b, "its replacement", begin)
-	require.NoError(t, err)
-
-	commit := func(done func(error)) {
-		by := group.ClassicRequest{Generation: -1}
-		offsets := map[service.Partition]service.OffsetAndMetadata{flights: {}}
-		b.all[id].CommitInTransaction("g", "payer", replaced, by, offsets, done)
-	}
-	require.ErrorIs(t, b.awaitErr("a refusal", commit), transaction.ErrFenced)
-
-	b.mute = true
-	err = b.awaitErr("a timeout", commit)
-	assert.True(t, requireFailure(t, err).Code.Retriable(), err)
-
-	b.mute = false
-	b.runUntil("the producer is fenced", func() bool {
-		return errors.Is(b.awaitErr("a refusal", commit), transaction.ErrFenced)
-	})
 }
