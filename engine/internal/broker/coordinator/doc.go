@@ -23,6 +23,6 @@
 //
 // The rules of the protocols are state machines in packages group, share and transaction. This
 // package has no clock, goroutine, socket or file of its own, and does not import package service:
-// it reaches its broker only through [Config] and [Host]. Most of its tests need whole brokers, and
-// are in package service.
+// it reaches its broker only through [Config] and [Host]. The transcripts in testdata show it at
+// work; transcript_test.go says how to read them.
 package coordinator

@@ -181,6 +181,7 @@ func (h *hostedGroup) applyOutput(out group.Output) {
 		storing[p] = h.sh.s.newCommit(p, OffsetAndMetadata{Offset: offset, Note: noMetadata})
 	}
 	records = append(records, offsetRecords(h.name, storing)...)
+	records = append(records, h.supersedePending(storing)...)
 	if len(records) == 0 {
 		h.sendReplies(out)
 		return

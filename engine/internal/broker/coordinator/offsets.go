@@ -37,6 +37,8 @@ type committedOffset struct {
 	commitTime time.Time
 	// superseded marks an offset that is pending in a transaction, but that a later non-transactional commit overrides.
 	superseded bool
+	// transaction is the number of the transaction in which the offset is pending, or 0 if that is unknown.
+	transaction int64
 }
 
 // topicExists reports whether the offset's topic still exists. A recreated topic counts as a different one.

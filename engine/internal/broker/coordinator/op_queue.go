@@ -8,9 +8,10 @@ import (
 // opQueue runs the requests of one group or transactional ID in order. It pauses while a request waits for its log
 // write to be replicated.
 type opQueue struct {
-	sh    *shard
-	queue []queuedOp
-	busy  bool // the queue is paused
+	sh       *shard
+	queue    []queuedOp
+	busy     bool   // the queue is paused
+	onStored func() // if set, it runs after each write and the operations that waited for it
 }
 
 // queuedOp is a coordinator operation that is waiting for its turn to run.
@@ -55,6 +56,9 @@ func (q *opQueue) persist(records []record.Record, done func(error)) {
 			done(nil)
 			q.sh.compact()
 			q.runQueued()
+			if q.onStored != nil {
+				q.onStored()
+			}
 		}
 	})
 }

@@ -179,9 +179,9 @@ func (sh *shard) restore(stored storedState) {
 		h.logged = h.generations()
 		sh.removeIfUnused(h)
 	}
-	if len(stored.groups)+len(stored.producers) > 0 {
+	if len(sh.groups)+len(stored.producers) > 0 {
 		sh.s.logger.Info("coordinating groups", "broker", sh.s.cfg.ID, "partition", sh.p, "epoch", sh.epoch,
-			"groups", len(stored.groups), "transactional producers", len(stored.producers))
+			"groups", len(sh.groups), "transactional producers", len(stored.producers))
 	}
 	sh.releaseWaiting(sh, nil)
 }
@@ -196,6 +196,8 @@ func (sh *shard) ensureGroup(name string) *hostedGroup {
 			consumer: group.NewConsumer(sh.s.cfg.Consumers), share: group.NewShare(),
 			classic: group.NewClassic(sh.s.cfg.InitialRebalanceDelay), classicReplies: map[uint64]func(group.ClassicReply){},
 		}
+		h.onStored = func() { sh.removeIfUnused(h) }
+		h.membership.onStored = h.onStored
 		sh.groups[name] = h
 	}
 	return h

@@ -173,7 +173,8 @@ func producerRecord(id string, t transaction.Transaction) record.Record {
 type pendingOffset struct {
 	Partition Partition `json:"of"`
 	storedOffset
-	Overruled bool `json:"overruled,omitempty"`
+	Overruled   bool  `json:"overruled,omitempty"`
+	Transaction int64 `json:"transaction,omitempty"`
 }
 
 // pendingRecord encodes a transaction's pending offsets. A nil map yields a tombstone.
@@ -184,7 +185,8 @@ func pendingRecord(name string, producer int64, offsets map[Partition]committedO
 	}
 	all := make([]pendingOffset, 0, len(offsets))
 	for _, p := range slices.SortedFunc(maps.Keys(offsets), Partition.Compare) {
-		all = append(all, pendingOffset{p, offsets[p].toStored(), offsets[p].superseded})
+		at := offsets[p]
+		all = append(all, pendingOffset{p, at.toStored(), at.superseded, at.transaction})
 	}
 	value, _ := json.Marshal(all)
 	return record.Record{Key: key, Value: value}
@@ -205,7 +207,7 @@ func (s storedState) applyTxnRecord(e recordKey, value []byte) error {
 		offsets := map[Partition]committedOffset{}
 		for _, o := range all {
 			at := o.toCommitted()
-			at.superseded = o.Overruled
+			at.superseded, at.transaction = o.Overruled, o.Transaction
 			offsets[o.Partition] = at
 		}
 		pending[*e.Producer] = offsets

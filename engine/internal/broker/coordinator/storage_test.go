@@ -37,3 +37,19 @@ func TestLegacyCommitDiscardsStoredMembership(t *testing.T) {
 		assert.Contains(t, s.groups["g"].offsets, p, name)
 	}
 }
+
+// Release 1.6 stores no number with pending offsets, and ignores the one that later releases add.
+func TestStoredPendingOffsets(t *testing.T) {
+	p, producer := Partition{Topic: "t", ID: 1}, int64(7)
+	for text, number := range map[string]int64{
+		`[{"of":{"topic":"t","partition":1},"offset":5}]`:                 0,
+		`[{"of":{"topic":"t","partition":1},"offset":5,"transaction":3}]`: 3,
+	} {
+		s := newStoredState()
+		require.NoError(t, s.applyTxnRecord(recordKey{Group: "g", Producer: &producer}, []byte(text)))
+
+		pending := s.groups["g"].pending[producer]
+		assert.EqualValues(t, 5, pending[p].Offset)
+		assert.Equal(t, number, latestTransaction(pending))
+	}
+}

@@ -56,7 +56,7 @@ func (s *Coordinator) commitInTransaction(
 							done(s.host.Fail(err))
 							return
 						}
-						h.storePending(p.ID, offsets, done)
+						h.storePending(p.ID, number, offsets, done)
 					})
 				}})
 				sh.removeIfUnused(h)
@@ -111,11 +111,13 @@ func (h *hostedGroup) validateTxnCommit(q group.ClassicRequest, offsets map[Part
 const maxPending = 8 << 20
 
 // storePending adds offsets to the producer's pending transactional commit.
-func (h *hostedGroup) storePending(producer int64, offsets map[Partition]OffsetAndMetadata, done func(error)) {
+func (h *hostedGroup) storePending(producer, number int64, offsets map[Partition]OffsetAndMetadata, done func(error)) {
 	all := map[Partition]committedOffset{}
 	maps.Copy(all, h.pending[producer])
 	for p, o := range offsets {
-		all[p] = h.sh.s.newCommit(p, o)
+		at := h.sh.s.newCommit(p, o)
+		at.transaction = number
+		all[p] = at
 	}
 	r := pendingRecord(h.name, producer, all)
 	if len(r.Value) > maxPending {
@@ -164,7 +166,7 @@ func (s *Coordinator) applyGroupMarker(m TransactionEnd, done func(error)) {
 		h.enqueue(queuedOp{fail: done, run: func() {
 			fresh := sh.markCompleted(groupProducer{m.Group, m.Producer.ID}, m.Number)
 			offsets := h.pending[m.Producer.ID]
-			if !fresh || offsets == nil {
+			if !fresh || offsets == nil || m.Number < latestTransaction(offsets) {
 				done(nil)
 				return
 			}
@@ -183,6 +185,16 @@ func (s *Coordinator) applyGroupMarker(m TransactionEnd, done func(error)) {
 			h.writeRecords(records, done)
 		}})
 	})
+}
+
+// latestTransaction returns the number of the transaction that holds the pending offsets. A reload
+// forgets shard.completed, so without it a late copy of the previous transaction's marker would
+// commit them, and after an abort the group would skip records.
+func latestTransaction(pending map[Partition]committedOffset) (number int64) {
+	for _, at := range pending {
+		number = max(number, at.transaction)
+	}
+	return number
 }
 
 // groupProducer is a map key that pairs a consumer group with a transactional producer that commits its offsets.

@@ -1,7 +1,7 @@
 package main
 
 // coordinatorBugs are the bugs that mutation testing injects into the coordinator and topic configuration code. The
-// tests of package service must catch them.
+// coordinator's transcripts, or the tests of package service, must catch them.
 var coordinatorBugs = []change{
 	{"stale-init-fences-retry", "lets a waiting InitProducerId fence its own retry", "internal/broker/coordinator/txn_update.go",
 		"a.retried && x.current.Producer != a.next.Producer", "false"},
