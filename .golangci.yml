@@ -27,13 +27,19 @@ linters:
         start-with-name:
           include-unexported: true
     lll:
-      line-length: 160
+      line-length: 120 # for the sources that learners read; a rule below allows 160 elsewhere
   exclusions:
     presets:
       - std-error-handling # Close after a read, Fprintf to a terminal
     rules:
       - path: _test\.go
         linters: [errcheck, godoclint] # a test's comment states the behavior it checks
+      - path: _test\.go
+        linters: [lll]
+        text: &within160 line is 1([2-5]\d|60) characters
+      - path-except: ^engine/(commitlog|controller/quorum|group|node|replica)/[^/]+$
+        linters: [lll]
+        text: *within160
 formatters:
   enable:
     - gofmt

@@ -35,7 +35,8 @@ func Adopt(fsys vfs.FS, dir string, startOffset, syncedOffset int64) error {
 	if len(bases) == 0 {
 		return &NotALogError{Dir: dir, Reason: "it contains no segment files"}
 	}
-	a := adoption{log: l, next: bases[0], cp: checkpoint{Version: 1, First: bases[0], Start: max(startOffset, bases[0]), Compacted: true}}
+	cp := checkpoint{Version: 1, First: bases[0], Start: max(startOffset, bases[0]), Compacted: true}
+	a := adoption{log: l, next: bases[0], cp: cp}
 	for i, base := range bases {
 		if err := a.scanSegment(base, i == len(bases)-1); err != nil {
 			return err
@@ -70,7 +71,8 @@ func Adopt(fsys vfs.FS, dir string, startOffset, syncedOffset int64) error {
 	if err := writeMetaFile(fsys, l.path(checkpointName), a.cp); err != nil {
 		return wrapCreate(err)
 	}
-	return wrapCreate(writeMetaFile(fsys, l.path(metaName), logMeta{Version: 1, Format: record.V2.Version(), ID: l.newLogID(), Foreign: true}))
+	meta := logMeta{Version: 1, Format: record.V2.Version(), ID: l.newLogID(), Foreign: true}
+	return wrapCreate(writeMetaFile(fsys, l.path(metaName), meta))
 }
 
 func logTooShortError(file string, end, synced int64) error {

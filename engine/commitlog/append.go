@@ -89,7 +89,8 @@ func (group *commitGroup) addBatch(b *Batch) {
 func (l *Log) Append(records ...record.Record) (Appended, error) {
 	b := batches.Get().(*Batch)
 	defer batches.Put(b)
-	if err := b.encode(l.format, records, record.Encoding{Timestamp: l.opt.Now(), Compression: l.opt.Compression}, l.limits()); err != nil {
+	enc := record.Encoding{Timestamp: l.opt.Now(), Compression: l.opt.Compression}
+	if err := b.encode(l.format, records, enc, l.limits()); err != nil {
 		return Appended{}, err
 	}
 	return l.append(b)
@@ -135,7 +136,8 @@ const maxOffset = 1<<62 - 1
 // Errors: ErrClosed, *PoisonedError, or an error if the batch's format differs from the log's.
 func (l *Log) Begin(b *Batch) (Pending, error) {
 	if b.format != l.format {
-		return Pending{}, fmt.Errorf("commitlog: cannot append a batch in record format v%d: the log in %s accepts only record format v%d",
+		return Pending{}, fmt.Errorf("commitlog: cannot append a batch in record format v%d: "+
+			"the log in %s accepts only record format v%d",
 			b.format.Version(), l.dir, l.format.Version())
 	}
 	l.mu.Lock()
@@ -145,7 +147,8 @@ func (l *Log) Begin(b *Batch) (Pending, error) {
 	}
 	group := l.queue
 	if end := l.EndOffset(); end > maxOffset-group.records-b.records {
-		return Pending{}, fmt.Errorf("commitlog: the log in %s is at offset %d and the append would exceed the maximum offset %d; write to a new log",
+		return Pending{}, fmt.Errorf("commitlog: the log in %s is at offset %d "+
+			"and the append would exceed the maximum offset %d; write to a new log",
 			l.dir, end, int64(maxOffset))
 	}
 	p := Pending{log: l, group: group, before: group.records, records: b.records, timestamp: b.timestamp}

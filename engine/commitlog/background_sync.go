@@ -182,7 +182,8 @@ func (l *Log) sealActive() error {
 
 // markAllSynced records that the whole log is durable. l.writeMu must be held.
 func (l *Log) markAllSynced() {
-	l.sync.background.synced, l.sync.background.truncations, l.sync.background.position = l.active.end, l.truncations, l.active.size
+	b := &l.sync.background
+	b.synced, b.truncations, b.position = l.active.end, l.truncations, l.active.size
 }
 
 // acknowledgeEarly acknowledges the appends of each log whose Options.Unsynced allows the fsync to be deferred. It

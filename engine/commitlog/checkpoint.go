@@ -57,7 +57,7 @@ type logMeta struct {
 type checkpoint struct {
 	Version  int             `json:"version"`
 	Start    int64           `json:"log_start_offset"`
-	First    int64           `json:"first_base_offset"` // base offset of the first segment; never above the log start offset
+	First    int64           `json:"first_base_offset"` // base offset of the first segment; at most Start
 	Segments []closedSegment `json:"closed_segments"`
 	Epochs   []EpochStart    `json:"leader_epochs"`
 	// Compacted is true if the log may have offset gaps between frames. It is set for a log imported from Apache Kafka,
@@ -89,11 +89,13 @@ func (c *checkpoint) validate() error {
 		return fmt.Errorf("log start offset %d is below the first segment's base offset %d", c.Start, c.First)
 	}
 	if c.Reset != nil && (*c.Reset != c.Start || len(c.Segments) > 0) {
-		return fmt.Errorf("inconsistent checkpoint: a log being reset to offset %d must start there and have no closed segments, "+
+		return fmt.Errorf("inconsistent checkpoint: "+
+			"a log being reset to offset %d must start there and have no closed segments, "+
 			"but it starts at offset %d and has %d", *c.Reset, c.Start, len(c.Segments))
 	}
 	if len(c.Segments) > 0 && c.Segments[0].Base != c.First {
-		return fmt.Errorf("in the checkpoint, the first closed segment has base offset %d, expected %d", c.Segments[0].Base, c.First)
+		return fmt.Errorf("in the checkpoint, the first closed segment has base offset %d, expected %d",
+			c.Segments[0].Base, c.First)
 	}
 	for i, s := range c.Segments {
 		if s.Base < 0 || s.End < s.Base || s.Bytes < 0 || i > 0 && s.Base != c.Segments[i-1].End {

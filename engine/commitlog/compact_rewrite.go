@@ -139,8 +139,9 @@ func (w *rewriter) dropBatch(f record.Frame) error {
 			return err
 		}
 		return w.writeRecords(nil, record.Encoding{
-			KeepOffsets: true, BaseOffset: f.BaseOffset, LastOffset: f.LastOffset, LeaderEpoch: f.LeaderEpoch, Transactional: transactional,
-			Producer: &record.Producer{ID: f.ProducerID, Epoch: f.ProducerEpoch, BaseSequence: f.BaseSequence},
+			KeepOffsets: true, BaseOffset: f.BaseOffset, LastOffset: f.LastOffset, LeaderEpoch: f.LeaderEpoch,
+			Transactional: transactional,
+			Producer:      &record.Producer{ID: f.ProducerID, Epoch: f.ProducerEpoch, BaseSequence: f.BaseSequence},
 		})
 	}
 	if f.Count == 0 && f.ProducerID >= 0 {
@@ -177,7 +178,8 @@ func (w *rewriter) encodeKept(f record.Frame) error {
 		Compression: f.Attributes.Compression(), LeaderEpoch: f.LeaderEpoch, LogAppendTime: f.Attributes.LogAppendTime(),
 	}
 	if f.ProducerID >= 0 {
-		enc.Producer, enc.Transactional = &record.Producer{ID: f.ProducerID, Epoch: f.ProducerEpoch, BaseSequence: f.BaseSequence}, f.Attributes.Transactional()
+		enc.Producer = &record.Producer{ID: f.ProducerID, Epoch: f.ProducerEpoch, BaseSequence: f.BaseSequence}
+		enc.Transactional = f.Attributes.Transactional()
 	}
 	return w.writeRecords(w.kept, enc)
 }
@@ -218,5 +220,10 @@ func (w *rewriter) flushFiller() error {
 		return nil
 	}
 	w.fillerPending = false
-	return w.writeRecords(nil, record.Encoding{KeepOffsets: true, BaseOffset: w.fillerFrom, LastOffset: w.fillerTo, LeaderEpoch: w.fillerEpoch})
+	return w.writeRecords(nil, fillerEncoding(w.fillerFrom, w.fillerTo, w.fillerEpoch))
+}
+
+// fillerEncoding describes the filler for the offsets from first to last, inclusive.
+func fillerEncoding(first, last int64, epoch int32) record.Encoding {
+	return record.Encoding{KeepOffsets: true, BaseOffset: first, LastOffset: last, LeaderEpoch: epoch}
 }

@@ -32,7 +32,7 @@ type compactionState struct {
 	// may have held a tombstone.
 	Scanned int64 `json:"scanned_below,omitempty"`
 
-	unreadable bool // reading the state file failed; the next log truncation must overwrite the file, which may hold stale offsets
+	unreadable bool // the file may hold stale offsets, so the next truncation must overwrite it
 }
 
 func (c *compactionState) clone() compactionState {
@@ -47,7 +47,7 @@ type compactionRound struct {
 	// Below is the exclusive end of the offset range. The range starts where the previous entry's range ends.
 	Below int64 `json:"below_offset"`
 	Since int64 `json:"since_ms"` // time of the earliest compaction merged into this entry
-	At    int64 `json:"at_ms"`    // time of the latest compaction merged into this entry; the tombstone retention period starts then
+	At    int64 `json:"at_ms"`    // time of the latest one, at which the retention period starts
 }
 
 // roundsPerRetention keeps the compaction history to about 64 entries per tombstone retention period. With a retention
@@ -61,7 +61,8 @@ func (c *compactionState) recordRound(endOffset int64, now time.Time, age time.D
 	if n > 0 && c.Rounds[n-1].Below >= endOffset {
 		return
 	}
-	if n > 0 && now.UnixMilli() >= c.Rounds[n-1].Since && now.UnixMilli()-c.Rounds[n-1].Since < (age/roundsPerRetention).Milliseconds() {
+	window := (age / roundsPerRetention).Milliseconds()
+	if n > 0 && now.UnixMilli() >= c.Rounds[n-1].Since && now.UnixMilli()-c.Rounds[n-1].Since < window {
 		c.Rounds[n-1].Below, c.Rounds[n-1].At = endOffset, now.UnixMilli()
 		return
 	}
@@ -89,9 +90,11 @@ func (c *compactionState) firstSeen(offset int64, now time.Time) time.Time {
 // state, which only delays the removal of tombstones.
 func (l *Log) readCompactionState() (c compactionState) {
 	err := readMetaFile(l.fs, l.path(cleanedName), &c)
-	if err != nil || c.Version != 1 || !sort.SliceIsSorted(c.Rounds, func(i, j int) bool { return c.Rounds[i].Below < c.Rounds[j].Below }) {
+	byOffset := func(i, j int) bool { return c.Rounds[i].Below < c.Rounds[j].Below }
+	if err != nil || c.Version != 1 || !sort.SliceIsSorted(c.Rounds, byOffset) {
 		if !errors.Is(err, fs.ErrNotExist) {
-			l.opt.Logger.Warn("cannot read the compaction state; tombstones will be retained longer", "file", l.path(cleanedName), "error", err)
+			l.opt.Logger.Warn("cannot read the compaction state; tombstones will be retained longer",
+				"file", l.path(cleanedName), "error", err)
 		}
 		return compactionState{Version: 1, unreadable: isAccessError(err)}
 	}

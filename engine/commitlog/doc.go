@@ -65,8 +65,8 @@
 // Deferred sync. With Options.Unsynced, which implements flush.messages and flush.ms, a round skips steps 3 and 4
 // unless it reaches the record limit or contains a transaction marker. A background sync, which does not block
 // appends, runs when the age limit expires and at least every 128 MiB. SyncInterval uses the same background sync
-// with Options.SyncEvery as its age limit, and SyncOS schedules nothing. Under every policy, a segment is fsynced when it
-// rolls and on Close.
+// with Options.SyncEvery as its age limit, and SyncOS schedules nothing. Under every policy, a segment is fsynced when
+// it rolls and on Close.
 //
 // Sync mark. A segment that lost its last frames looks exactly like one that never had them, so the log records the
 // end of its durable data in a separate file. The mark is written after each fsync and after every 16th journal or

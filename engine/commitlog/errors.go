@@ -77,9 +77,11 @@ type OffsetOutOfRangeError struct {
 func (e *OffsetOutOfRangeError) Error() string {
 	switch {
 	case e.Offset < e.Start:
-		return fmt.Sprintf("commitlog: offset %d is below the log start offset %d (the log end offset is %d)", e.Offset, e.Start, e.End)
+		return fmt.Sprintf("commitlog: offset %d is below the log start offset %d (the log end offset is %d)",
+			e.Offset, e.Start, e.End)
 	default:
-		return fmt.Sprintf("commitlog: offset %d is out of range (log start offset %d, log end offset %d)", e.Offset, e.Start, e.End)
+		return fmt.Sprintf("commitlog: offset %d is out of range (log start offset %d, log end offset %d)",
+			e.Offset, e.Start, e.End)
 	}
 }
 
@@ -92,7 +94,8 @@ type NotALogError struct {
 }
 
 func (e *NotALogError) Error() string {
-	return fmt.Sprintf("commitlog: %s is not a log: %s; use an existing log directory, or an empty or new one", e.Dir, e.Reason)
+	return fmt.Sprintf("commitlog: %s is not a log: %s; use an existing log directory, or an empty or new one",
+		e.Dir, e.Reason)
 }
 
 func (*NotALogError) Fault() (failure.Code, fault.Number) { return failure.Internal, 0 }
@@ -104,7 +107,8 @@ type FormatMismatchError struct {
 }
 
 func (e *FormatMismatchError) Error() string {
-	return fmt.Sprintf("commitlog: the log in %s has format %d, not %d; leave the format unset, or copy the records to a new log", e.Dir, e.Stored, e.Wanted)
+	return fmt.Sprintf("commitlog: the log in %s has format %d, not %d; "+
+		"leave the format unset, or copy the records to a new log", e.Dir, e.Stored, e.Wanted)
 }
 
 func (*FormatMismatchError) Fault() (failure.Code, fault.Number) { return failure.Internal, 0 }
@@ -157,7 +161,8 @@ type PoisonedError struct {
 }
 
 func (e *PoisonedError) Error() string {
-	return fmt.Sprintf("commitlog: a write to the log in %s failed: %v; appends are rejected until the log is reopened", e.Dir, e.Cause)
+	return fmt.Sprintf("commitlog: a write to the log in %s failed: %v; appends are rejected until the log is reopened",
+		e.Dir, e.Cause)
 }
 
 func (*PoisonedError) Fault() (failure.Code, fault.Number) {

@@ -32,7 +32,7 @@ type flushPolicy struct {
 
 const (
 	longFlush    = 5 * time.Millisecond // a syncfs counts as slow only if it takes longer than this
-	measureEvery = 1024                 // while using syncfs, try per-file fsyncs once in this many commits, to compare their speed
+	measureEvery = 1024                 // while using syncfs, time per-file fsyncs once in this many commits
 	maxBackoff   = 4096                 // maximum number of group commits to wait before retrying syncfs after a slow one
 )
 

@@ -33,7 +33,8 @@ func checkWrittenByLogbook(fsys vfs.FS, dir string) error {
 	name := filepath.Base(dir)
 	foreignName := numberedDir.MatchString(name) && !partitionDir.MatchString(name)
 	if foreignName || slices.ContainsFunc(names, isKafkaFile) {
-		return &NotALogError{Dir: dir, Reason: "Logbook did not write it, and another system's partition can be imported but not repaired"}
+		return &NotALogError{Dir: dir,
+			Reason: "Logbook did not write it, and another system's partition can be imported but not repaired"}
 	}
 	return nil
 }

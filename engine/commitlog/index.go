@@ -213,7 +213,8 @@ func decodeIndex(b []byte, log uint64, base, size, interval int64, now func() ti
 	x := &index{
 		log: be.Uint64(b[8:]), base: int64(be.Uint64(b[16:])), covered: int64(be.Uint64(b[24:])),
 		maxTime: int64(be.Uint64(b[32:])), next: int64(be.Uint64(b[40:])), firstTime: int64(be.Uint64(b[48:])),
-		cappedTime: int64(be.Uint64(b[56:])), interval: interval, now: now, clock: math.MinInt64, legacy: version < indexVersion,
+		cappedTime: int64(be.Uint64(b[56:])), interval: interval, now: now, clock: math.MinInt64,
+		legacy: version < indexVersion,
 	}
 	n := int64(be.Uint32(b[64:]))
 	events := int64(len(b)-indexHeader-4) - n*indexEntrySize
@@ -221,10 +222,12 @@ func decodeIndex(b []byte, log uint64, base, size, interval int64, now func() ti
 		return nil, fmt.Errorf("the segment index size does not match its entry count %d", n)
 	}
 	if x.log != log || x.base != base || x.covered > size || x.covered < 0 || x.next < base {
-		return nil, fmt.Errorf("the index file is stale or belongs to another segment: it describes %d bytes from base offset %d", x.covered, x.base)
+		return nil, fmt.Errorf("the index file is stale or belongs to another segment: "+
+			"it describes %d bytes from base offset %d", x.covered, x.base)
 	}
 	if x.cappedTime == noTimestamp {
-		return nil, errors.New("the index was written by release 1.2 or earlier, which dated records without a timestamp to 1969")
+		return nil, errors.New("the index was written by release 1.2 or earlier, " +
+			"which dated records without a timestamp to 1969")
 	}
 	x.entries = make([]indexEntry, n)
 	for i := range x.entries {
@@ -233,12 +236,16 @@ func decodeIndex(b []byte, log uint64, base, size, interval int64, now func() ti
 			base: base + int64(be.Uint32(e)), position: int64(be.Uint32(e[4:])),
 			maxTimestamp: int64(be.Uint64(e[8:])),
 		}
-		if x.entries[i].position >= x.covered || i > 0 && (x.entries[i].base <= x.entries[i-1].base || x.entries[i].position <= x.entries[i-1].position) {
+		outOfOrder := i > 0 &&
+			(x.entries[i].base <= x.entries[i-1].base || x.entries[i].position <= x.entries[i-1].position)
+		if x.entries[i].position >= x.covered || outOfOrder {
 			return nil, fmt.Errorf("segment index entry %d is out of order", i)
 		}
 	}
 	for rest := b[indexHeader+n*indexEntrySize : len(b)-4]; len(rest) > 0; rest = rest[indexEntrySize:] {
-		x.txnEvents = append(x.txnEvents, txnEvent{producer: int64(be.Uint64(rest)), offset: int64(be.Uint64(rest[8:]) >> 2), kind: txnEventKind(rest[15] & 3)})
+		x.txnEvents = append(x.txnEvents, txnEvent{
+			producer: int64(be.Uint64(rest)), offset: int64(be.Uint64(rest[8:]) >> 2), kind: txnEventKind(rest[15] & 3),
+		})
 	}
 	return x, nil
 }

@@ -34,7 +34,8 @@ func JournalDamaged(fsys vfs.FS, logger *slog.Logger) func(*vfs.JournalDamageErr
 			return corruption
 		}
 		logger.Error("the journal is corrupt; keeping the file for inspection",
-			"file", corruption.File, "at", corruption.Position, "corrected records", corruption.Mended, "suspect appends", len(corruption.Doubtful))
+			"file", corruption.File, "at", corruption.Position,
+			"corrected records", corruption.Mended, "suspect appends", len(corruption.Doubtful))
 		for _, d := range corruption.Doubtful {
 			lost, err := recoverSuspectWrite(fsys, d)
 			if errors.Is(err, fs.ErrNotExist) {
@@ -42,7 +43,8 @@ func JournalDamaged(fsys vfs.FS, logger *slog.Logger) func(*vfs.JournalDamageErr
 				return corruption
 			}
 			if err != nil {
-				return fmt.Errorf("commitlog: the write-ahead journal is corrupt, and checking segment %s for lost writes failed: %w", d.File, err)
+				return fmt.Errorf("commitlog: the write-ahead journal is corrupt, "+
+					"and checking segment %s for lost writes failed: %w", d.File, err)
 			}
 			if lost {
 				logger.Error("acknowledged appends are lost: they are missing from the segment and corrupt in the journal",
@@ -130,5 +132,6 @@ func (l *Log) raiseMark(base, position, next int64) error {
 		return err
 	}
 	w := &markFile{file: f, last: m}
-	return errors.Join(w.write(syncMark{segment: base, position: position, next: max(next, base, m.next), unsyncedTail: m.unsyncedTail}, true), f.Close())
+	raised := syncMark{segment: base, position: position, next: max(next, base, m.next), unsyncedTail: m.unsyncedTail}
+	return errors.Join(w.write(raised, true), f.Close())
 }

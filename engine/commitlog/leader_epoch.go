@@ -22,7 +22,8 @@ type EpochError struct {
 }
 
 func (e *EpochError) Error() string {
-	return fmt.Sprintf("commitlog: the log in %s is at leader epoch %d and rejects stale epoch %d; the leader of epoch %d has been replaced",
+	return fmt.Sprintf("commitlog: the log in %s is at leader epoch %d and rejects stale epoch %d; "+
+		"the leader of epoch %d has been replaced",
 		e.Dir, e.Current, e.Epoch, e.Epoch)
 }
 

@@ -287,10 +287,12 @@ func (l *Log) publishView() {
 		return
 	}
 	v := &view{
-		segments: l.segments, start: l.start, first: min(l.first, l.start), end: l.active.end, size: l.active.size, truncations: l.truncations, purges: l.purges,
+		segments: l.segments, start: l.start, first: min(l.first, l.start), end: l.active.end, size: l.active.size,
+		truncations: l.truncations, purges: l.purges,
 	}
 	v.latest, v.latestAt = v.end, v.size
-	if before := l.view.Load(); before != nil && before.truncations == v.truncations && before.segments[len(before.segments)-1] == l.active {
+	before := l.view.Load()
+	if before != nil && before.truncations == v.truncations && before.segments[len(before.segments)-1] == l.active {
 		v.latest, v.latestAt = before.latest, before.latestAt
 		if before.end < v.end {
 			v.latest, v.latestAt = before.end, before.size
@@ -354,7 +356,10 @@ func (l *Log) writeCheckpoint(truncateTo *int64) error {
 }
 
 func (l *Log) buildCheckpoint() checkpoint {
-	c := checkpoint{Version: 1, Start: l.start, First: l.segments[0].base, Epochs: *l.epochs.Load(), Compacted: l.compacted.Load()}
+	c := checkpoint{
+		Version: 1, Start: l.start, First: l.segments[0].base,
+		Epochs: *l.epochs.Load(), Compacted: l.compacted.Load(),
+	}
 	for _, s := range l.segments {
 		if s == l.active {
 			break

@@ -27,7 +27,7 @@ const (
 // slots.
 func newOffsetMap(bytes int64) *offsetMap {
 	t := &offsetMap{maxSlots: minSlots}
-	for int64(t.maxSlots)*offsetSlotSize*3 <= bytes { // the factor is 3 because growing holds both the old table and one of twice its size
+	for int64(t.maxSlots)*offsetSlotSize*3 <= bytes { // growing holds the old table and one of twice its size
 		t.maxSlots *= 2
 	}
 	return t

@@ -133,7 +133,8 @@ func (o Options) withDefaults() (Options, error) {
 		name  string
 		value int64
 	}{
-		{"SyncEvery", int64(o.SyncEvery)}, {"SegmentBytes", o.SegmentBytes}, {"IndexBytes", o.IndexBytes}, {"CheckpointBytes", o.CheckpointBytes},
+		{"SyncEvery", int64(o.SyncEvery)}, {"SegmentBytes", o.SegmentBytes}, {"IndexBytes", o.IndexBytes},
+		{"CheckpointBytes", o.CheckpointBytes},
 		{"CompactionBytes", o.CompactionBytes}, {"MaxRecordBytes", int64(o.MaxRecordBytes)},
 		{"MaxKeyBytes", int64(o.MaxKeyBytes)}, {"MaxBatchBytes", int64(o.MaxBatchBytes)},
 	} {
@@ -143,7 +144,8 @@ func (o Options) withDefaults() (Options, error) {
 	}
 	switch {
 	case o.SegmentBytes > maxSegmentBytes:
-		return o, fmt.Errorf("commitlog: SegmentBytes is %d, which exceeds the maximum of %d", o.SegmentBytes, int64(maxSegmentBytes))
+		return o, fmt.Errorf("commitlog: SegmentBytes is %d, which exceeds the maximum of %d",
+			o.SegmentBytes, int64(maxSegmentBytes))
 	case o.Recovery != TruncateTail && o.Recovery != Strict:
 		return o, fmt.Errorf("commitlog: unknown recovery policy %d", o.Recovery)
 	case o.Sync < SyncAlways || o.Sync > SyncOS:

@@ -79,7 +79,9 @@ const pointWindow = 6 << 10
 
 // readRange looks for the record in the cached batch, or between the two index entries around it, and stores it in
 // p.found. With vfs.View, it is the fast path of Log.Read. On any problem, including corruption, it returns false.
-func (p *pointReader) readRange(l *Log, v *view, offset int64, show func(f vfs.File, from, to int64, use func([]byte)) bool) bool {
+func (p *pointReader) readRange(
+	l *Log, v *view, offset int64, show func(f vfs.File, from, to int64, use func([]byte)) bool,
+) bool {
 	s, size, _ := v.segmentOf(offset)
 	p.log, p.wanted, p.ok = l, offset, false
 	if p.batchSegment != s {

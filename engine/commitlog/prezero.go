@@ -21,10 +21,11 @@ var prezeroBuf [maxPrezeroBytes]byte
 func (l *Log) prezero(group *commitGroup) {
 	s, n := l.active, int64(group.bytes)
 	zeros := min(maxPrezeroBytes, s.size/4)
-	if n > maxPrezeroGroup || zeros < minPrezeroBytes || s.size+n <= s.zeroedEnd || s.size+n+zeros > s.allocated || l.opt.Sync != SyncAlways {
+	fits := s.size+n <= s.zeroedEnd
+	if n > maxPrezeroGroup || zeros < minPrezeroBytes || fits || s.size+n+zeros > s.allocated {
 		return
 	}
-	if l.opt.Unsynced != nil && l.opt.Unsynced().Age > 0 {
+	if l.opt.Sync != SyncAlways || l.opt.Unsynced != nil && l.opt.Unsynced().Age > 0 {
 		return
 	}
 	// Ignore a failure to write the zeros. If the disk is failing, the append that follows reports it.

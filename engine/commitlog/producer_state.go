@@ -182,12 +182,13 @@ func (l *Log) ProducerBatches(visit func(b ProducerBatch, at Appended)) error {
 	return nil
 }
 
-// minCopiedProducerIdle is how long a producer whose last batch was loaded or replicated is kept at least. Records may have
-// any timestamp, so this leaves time for a retry after a restart or a failover.
+// minCopiedProducerIdle is how long a producer whose last batch was loaded or replicated is kept at least. Records may
+// have any timestamp, so this leaves time for a retry after a restart or a failover.
 const minCopiedProducerIdle = 15 * time.Minute
 
-// ExpireProducers forgets the idempotent producers that have no open transaction and have not written for the given time,
-// like Kafka's producer.id.expiration.ms. It returns their IDs. It does no I/O, and nothing if no producer state is loaded.
+// ExpireProducers forgets the idempotent producers that have no open transaction and have not
+// written for the given time, like Kafka's producer.id.expiration.ms. It returns their IDs. It does
+// no I/O, and nothing if no producer state is loaded.
 //
 // A producer is idle from the append of its last batch. If that batch was loaded from disk or replicated, its timestamp
 // counts instead once 15 minutes have passed.
@@ -317,7 +318,8 @@ func (l *Log) latestSnapshot(limit int64) (producerTable, int64) {
 		if err == nil {
 			return table, offset
 		}
-		l.opt.Logger.Info("ignoring an unusable producer snapshot; rebuilding producer state from the log", "file", l.snapshotPath(offset), "reason", err)
+		l.opt.Logger.Info("ignoring an unusable producer snapshot; rebuilding producer state from the log",
+			"file", l.snapshotPath(offset), "reason", err)
 	}
 	return producerTable{}, 0
 }
@@ -407,7 +409,8 @@ func (l *Log) writeSnapshot(offset int64, table producerTable) {
 	slices.Sort(l.producers.snapshotFiles)
 	if err != nil {
 		l.producers.snapshotFiles = nil
-		l.opt.Logger.Warn("cannot write a producer snapshot; loading producer state will take longer", "dir", l.dir, "error", err)
+		l.opt.Logger.Warn("cannot write a producer snapshot; loading producer state will take longer",
+			"dir", l.dir, "error", err)
 	}
 }
 
@@ -454,7 +457,8 @@ func (l *Log) encodeSnapshot(offset int64, table producerTable) []byte {
 // loadSnapshot reads a snapshot and verifies that it matches this log's ID and epoch history.
 func (l *Log) loadSnapshot(offset int64) (producerTable, error) {
 	be := binary.BigEndian
-	b, err := vfs.ReadFile(l.fs, l.snapshotPath(offset), snapshotHeader+4+snapshotEntry*2*maxProducers*(batchesPerProducer+1))
+	const maxBytes = snapshotHeader + 4 + snapshotEntry*2*maxProducers*(batchesPerProducer+1)
+	b, err := vfs.ReadFile(l.fs, l.snapshotPath(offset), maxBytes)
 	if err != nil {
 		return nil, err
 	}
@@ -464,11 +468,14 @@ func (l *Log) loadSnapshot(offset int64) (producerTable, error) {
 	epoch, entries := l.epochBefore(offset), b[snapshotHeader:len(b)-4]
 	switch {
 	case be.Uint32(b) != snapshotMagic || be.Uint32(b[4:]) != snapshotVersion:
-		return nil, fmt.Errorf("the producer snapshot has an invalid magic number or version (want version %d)", snapshotVersion)
-	case be.Uint64(b[8:]) != l.id || int64(be.Uint64(b[16:])) != offset || int32(be.Uint32(b[24:])) != epoch.Epoch || int64(be.Uint64(b[28:])) != epoch.Start:
+		return nil, fmt.Errorf("the producer snapshot has an invalid magic number or version (want version %d)",
+			snapshotVersion)
+	case be.Uint64(b[8:]) != l.id || int64(be.Uint64(b[16:])) != offset ||
+		int32(be.Uint32(b[24:])) != epoch.Epoch || int64(be.Uint64(b[28:])) != epoch.Start:
 		return nil, fmt.Errorf("the producer snapshot does not match the log's ID or leader epoch at offset %d", offset)
 	case int64(be.Uint32(b[36:]))*snapshotEntry != int64(len(entries)):
-		return nil, fmt.Errorf("the producer snapshot declares %d batches, which does not match its %d bytes of entries", be.Uint32(b[36:]), len(entries))
+		return nil, fmt.Errorf("the producer snapshot declares %d batches, which does not match its %d bytes of entries",
+			be.Uint32(b[36:]), len(entries))
 	}
 	table := producerTable{}
 	for ; len(entries) > 0; entries = entries[snapshotEntry:] {
@@ -476,7 +483,8 @@ func (l *Log) loadSnapshot(offset int64) (producerTable, error) {
 		table.add(producerEntry{
 			base: int64(be.Uint64(entries[8:])), last: int64(be.Uint64(entries[16:])), millis: int64(be.Uint64(entries[24:])),
 			ProducerBatch: ProducerBatch{
-				ID: int64(be.Uint64(entries)), First: int32(be.Uint32(entries[32:])), Last: int32(be.Uint32(entries[36:])), Epoch: int16(be.Uint16(entries[40:])),
+				ID:    int64(be.Uint64(entries)),
+				First: int32(be.Uint32(entries[32:])), Last: int32(be.Uint32(entries[36:])), Epoch: int16(be.Uint16(entries[40:])),
 				Transactional: flags&1 != 0, Marker: flags&2 != 0,
 			},
 		})

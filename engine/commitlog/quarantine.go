@@ -11,7 +11,8 @@ import (
 	"logbook/engine/vfs"
 )
 
-// QuarantineDir quarantines a closed log by renaming each file to NAME.damaged, so that the directory opens as a new log.
+// QuarantineDir quarantines a closed log by renaming each file to NAME.damaged, so that the
+// directory opens as a new log.
 // Use it before copying a corrupt replica from its leader again. It is safe to repeat after an interruption.
 func QuarantineDir(fsys vfs.FS, dir string) error {
 	fsys = orOS(fsys)

@@ -332,5 +332,6 @@ func (l *Log) checkSegmentEnd(s *segment, at, next, endOffset int64) error {
 	if next == endOffset || (l.compacted.Load() && next < endOffset) {
 		return nil
 	}
-	return l.wrapScanError(s.path, at, next, &sequenceError{fmt.Sprintf("the segment ends at offset %d, but the next one begins at %d", next, endOffset)})
+	what := fmt.Sprintf("the segment ends at offset %d, but the next one begins at %d", next, endOffset)
+	return l.wrapScanError(s.path, at, next, &sequenceError{what})
 }

@@ -32,7 +32,9 @@ type Recovery struct {
 	CutBatches   int    // intact batches among the discarded bytes (record.V2 only)
 	CutBackup    string // file that keeps the discarded bytes if they hold an intact batch; see Asides
 	MarkDamage   string // set if one of the two stored copies of the sync mark is torn or corrupt
-	Leftovers    int    // segment files left by an interrupted retention, compaction or repair; Strict keeps those that no merge replaced
+	// Leftovers counts the segment files that an interrupted retention, compaction or repair left.
+	// Strict keeps those that no merge replaced.
+	Leftovers int
 }
 
 // Recovery returns the result of the recovery that Open performed.
@@ -189,7 +191,8 @@ func (l *Log) removeTempSegments(names []string) {
 			continue
 		}
 		if err := l.fs.Remove(l.path(name)); err != nil {
-			l.opt.Logger.Warn("cannot remove a temporary segment file; it only wastes disk space", "file", l.path(name), "error", err)
+			l.opt.Logger.Warn("cannot remove a temporary segment file; it only wastes disk space",
+				"file", l.path(name), "error", err)
 			continue
 		}
 		l.recovery.Leftovers++
@@ -213,11 +216,12 @@ func (l *Log) create() error {
 	first := SegmentName(0) + logSuffix
 	for _, name := range names {
 		switch {
-		case name == LockName, name == metaName, name == markName, name == first, strings.HasSuffix(name, vfs.TempSuffix), isQuarantined(name):
+		case name == LockName, name == metaName, name == markName, name == first,
+			strings.HasSuffix(name, vfs.TempSuffix), isQuarantined(name):
 		default:
 			return &CorruptionError{
-				File: l.path(checkpointName), Position: -1, Offset: -1, Reason: "the file is missing, although " + name + " shows that the log is not new",
-				Remedy: remedyRepair(l.dir),
+				File: l.path(checkpointName), Position: -1, Offset: -1, Remedy: remedyRepair(l.dir),
+				Reason: "the file is missing, although " + name + " shows that the log is not new",
 			}
 		}
 	}
@@ -237,7 +241,8 @@ func (l *Log) create() error {
 			return wrapCreate(err)
 		}
 	}
-	if l.sync.mark, err = createMarkFile(l.fs, l.path(markName), syncMark{unsyncedTail: l.allowsUnsyncedTail()}); err != nil {
+	l.sync.mark, err = createMarkFile(l.fs, l.path(markName), syncMark{unsyncedTail: l.allowsUnsyncedTail()})
+	if err != nil {
 		return wrapCreate(err)
 	}
 	if err := l.syncDirs(); err != nil {
@@ -273,7 +278,8 @@ func (l *Log) checkMarkUnused() error {
 		return nil // the log was never used, or a crash interrupted its creation
 	}
 	return &CorruptionError{File: l.path(checkpointName), Position: -1, Offset: m.next, Remedy: remedyRepair(l.dir),
-		Reason: fmt.Sprintf("the file is missing, although the sync mark shows that records below offset %d were acknowledged", m.next)}
+		Reason: fmt.Sprintf("the file is missing, "+
+			"although the sync mark shows that records below offset %d were acknowledged", m.next)}
 }
 
 func wrapCreate(err error) error {
@@ -297,7 +303,8 @@ func (l *Log) openMark() (syncMark, error) {
 	}
 	if slotErr != nil {
 		l.recovery.MarkDamage = slotErr.Error()
-		l.opt.Logger.Warn("one copy of the sync mark is torn or corrupt; using the newest valid copy", "file", name, "error", slotErr)
+		l.opt.Logger.Warn("one copy of the sync mark is torn or corrupt; using the newest valid copy",
+			"file", name, "error", slotErr)
 	}
 	f, err := l.fs.Open(name)
 	if err != nil {
@@ -351,7 +358,8 @@ func (l *Log) openSegments(c *checkpoint, m syncMark) (tailInfo, error) {
 			s.Bytes = seg.allocated
 		}
 		if seg.allocated != s.Bytes {
-			return tailInfo{}, &CorruptionError{File: seg.path, Position: min(seg.allocated, s.Bytes), Offset: -1, Remedy: remedyRepair(l.dir),
+			return tailInfo{}, &CorruptionError{File: seg.path, Position: min(seg.allocated, s.Bytes), Offset: -1,
+				Remedy: remedyRepair(l.dir),
 				Reason: fmt.Sprintf("the closed segment has %d bytes, expected %d", seg.allocated, s.Bytes)}
 		}
 		seg.size, seg.end, seg.transactional = s.Bytes, s.End, s.Transactional || l.adopted
@@ -366,7 +374,10 @@ func (l *Log) openSegments(c *checkpoint, m syncMark) (tailInfo, error) {
 // openUnlisted opens the segments that the checkpoint does not list: the active one, and any that rolled since it was
 // written.
 func (l *Log) openUnlisted(bases []int64, end int64, m syncMark) (tailInfo, error) {
-	t := tailInfo{next: bases[0], staleCheckpoint: len(bases) > 1, unlisted: len(l.segments), markSegment: m.segment, markPosition: m.position}
+	t := tailInfo{
+		next: bases[0], staleCheckpoint: len(bases) > 1, unlisted: len(l.segments),
+		markSegment: m.segment, markPosition: m.position,
+	}
 	if bases[0] != end {
 		if bases[0] < end {
 			return t, &CorruptionError{File: segmentPath(l.dir, bases[0]), Position: -1, Offset: -1, Remedy: remedyRepair(l.dir),

@@ -275,7 +275,8 @@ func (r *Repair) planMeta(l *Log, bases []int64, format record.Format) error {
 			return err
 		} else if first == nil {
 			return &NotALogError{
-				Dir: r.Dir, Reason: "its " + metaName + " is unreadable and the format cannot be detected from the first segment; specify format 0, 1 or 2",
+				Dir: r.Dir, Reason: "its " + metaName + " is unreadable and the format cannot be detected " +
+					"from the first segment; specify format 0, 1 or 2",
 			}
 		}
 		format = record.V2
@@ -297,7 +298,8 @@ func (r *Repair) planCheckpoint(l *Log) (known bool, err error) {
 	if !known {
 		r.cp = checkpoint{Version: 1, Epochs: []EpochStart{}}
 		r.addProblem("%s: %v", checkpointName, err)
-		r.addAction("rebuild %s from the segments; records deleted from the start of the first segment will reappear", checkpointName)
+		r.addAction("rebuild %s from the segments; records deleted from the start of the first segment will reappear",
+			checkpointName)
 	}
 	return known, nil
 }
@@ -354,7 +356,9 @@ func (r *Repair) planSegments(l *Log, bases []int64, known bool, m syncMark) err
 		r.addLost(r.cp.First, bases[0])
 	}
 	r.cp.First, r.cp.Start = bases[0], max(r.cp.Start, bases[0])
-	s := salvager{Repair: r, log: l, epochs: r.cp.Epochs, checkpointKnown: known, listed: r.cp.Segments, missing: -1, markSeq: m.seq}
+	s := salvager{
+		Repair: r, log: l, epochs: r.cp.Epochs, checkpointKnown: known, listed: r.cp.Segments, missing: -1, markSeq: m.seq,
+	}
 	closed := r.cp.Segments
 	r.cp.Segments = nil
 	// If the checkpoint lists the last segment file as closed, then the active segment's file is missing.
@@ -377,10 +381,13 @@ func (r *Repair) planSegments(l *Log, bases []int64, known bool, m syncMark) err
 			return err
 		}
 		if to >= 0 {
-			r.cp.Segments = append(r.cp.Segments, closedSegment{Base: base, End: to, Bytes: p.patch.size, Transactional: p.patch.transactional})
+			r.cp.Segments = append(r.cp.Segments, closedSegment{
+				Base: base, End: to, Bytes: p.patch.size, Transactional: p.patch.transactional,
+			})
 			resized := i < len(closed) && closed[i].Base == base && closed[i].Bytes != p.fileSize && closed[i].Compacted == nil
 			if resized && p.patch.size == p.fileSize && !s.wasReplaced(closed[i]) {
-				r.addProblem("%s has %d bytes, but the checkpoint records %d", SegmentName(base)+logSuffix, p.fileSize, closed[i].Bytes)
+				r.addProblem("%s has %d bytes, but the checkpoint records %d",
+					SegmentName(base)+logSuffix, p.fileSize, closed[i].Bytes)
 			}
 		} else {
 			r.mark = syncMark{seq: m.seq + 2, segment: base, position: p.patch.size, next: p.next, unsyncedTail: m.unsyncedTail}
@@ -408,7 +415,9 @@ func (r *Repair) planEmpty(m syncMark, known bool) error {
 	r.addProblem("all segments are missing; the log end offset was at least %d", end)
 	r.addAction("create an empty segment at offset %d, so that no offset is reused", end)
 	r.addLost(r.cp.Start, end)
-	r.cp = checkpoint{Version: 1, Start: end, First: end, Epochs: r.cp.Epochs, Compacted: r.cp.Compacted, Truncate: r.cp.Truncate}
+	r.cp = checkpoint{
+		Version: 1, Start: end, First: end, Epochs: r.cp.Epochs, Compacted: r.cp.Compacted, Truncate: r.cp.Truncate,
+	}
 	r.mark = syncMark{seq: m.seq + 2, segment: end, next: end, unsyncedTail: m.unsyncedTail}
 	r.rewrites = append(r.rewrites, segmentRewrite{base: end})
 	r.Start, r.End = end, end

@@ -15,7 +15,8 @@ import (
 // given leader epoch. It returns the new log end offset once they are durable, as defined by Options.Sync.
 //
 // Errors: *SequenceError (wrong offset or epoch), *EpochError, *record.FrameError, ErrEmptyAppend, ErrClosed,
-// *PoisonedError (failed write or fsync). The frames may have been stored after a *PoisonedError, but not after the others.
+// *PoisonedError (failed write or fsync). The frames may have been stored after a *PoisonedError,
+// but not after the others.
 func (l *Log) AppendReplica(frames []byte, epoch int32) (int64, error) {
 	if len(frames) == 0 {
 		return 0, ErrEmptyAppend
@@ -57,17 +58,20 @@ func (l *Log) newReplicaGroup(frames []byte, epoch int32) (*commitGroup, error) 
 			return nil, &SequenceError{Dir: l.dir, What: fmt.Sprintf("got offset %d, expected %d", f.BaseOffset, next)}
 		}
 		if f.Version == 2 && f.LeaderEpoch != epoch {
-			return nil, &SequenceError{Dir: l.dir, What: fmt.Sprintf("the batch at offset %d has leader epoch %d, expected %d", f.BaseOffset, f.LeaderEpoch, epoch)}
+			return nil, &SequenceError{Dir: l.dir, What: fmt.Sprintf("the batch at offset %d has leader epoch %d, expected %d",
+				f.BaseOffset, f.LeaderEpoch, epoch)}
 		}
 		if next = f.NextOffset(); next > maxOffset {
-			return nil, &SequenceError{Dir: l.dir, What: fmt.Sprintf("offset %d exceeds the maximum offset %d", f.LastOffset, int64(maxOffset))}
+			return nil, &SequenceError{Dir: l.dir, What: fmt.Sprintf("offset %d exceeds the maximum offset %d",
+				f.LastOffset, int64(maxOffset))}
 		}
 		producer := producerEntryOf(&f)
 		if producer != nil {
 			producer.copied = true
 		}
 		group.frames = append(group.frames, frameRef{
-			base: f.BaseOffset, next: next, size: len(f.Bytes), timestamp: maxTimestampOf(&f), txn: txnEventOf(&f), producer: producer,
+			base: f.BaseOffset, next: next, size: len(f.Bytes), timestamp: maxTimestampOf(&f),
+			txn: txnEventOf(&f), producer: producer,
 		})
 		at += len(f.Bytes)
 	}
@@ -82,7 +86,8 @@ type SequenceError struct {
 }
 
 func (e *SequenceError) Error() string {
-	return fmt.Sprintf("commitlog: cannot append replicated frames to %s: %s; fetch again from the log end offset", e.Dir, e.What)
+	return fmt.Sprintf("commitlog: cannot append replicated frames to %s: %s; fetch again from the log end offset",
+		e.Dir, e.What)
 }
 
 func (*SequenceError) Fault() (failure.Code, fault.Number) { return failure.Internal, 0 }
@@ -104,7 +109,8 @@ func (l *Log) FrameDigests(fromOffset int64, n int) ([]FrameDigest, error) {
 	err := l.eachFrame(fromOffset, func(f record.Frame) bool {
 		h := sha256.Sum256(f.Bytes)
 		digests = append(digests, FrameDigest{
-			BaseOffset: f.BaseOffset, NextOffset: f.NextOffset(), LeaderEpoch: l.epochAt(f.BaseOffset), Hash: binary.BigEndian.Uint64(h[:]),
+			BaseOffset: f.BaseOffset, NextOffset: f.NextOffset(), LeaderEpoch: l.epochAt(f.BaseOffset),
+			Hash: binary.BigEndian.Uint64(h[:]),
 		})
 		return len(digests) < n
 	})

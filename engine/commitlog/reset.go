@@ -22,7 +22,8 @@ func (l *Log) Reset(offset int64) error {
 		return &OffsetOutOfRangeError{Offset: offset, Start: l.start, End: l.active.end}
 	}
 	if offset > maxOffset {
-		return fmt.Errorf("commitlog: cannot reset the log in %s to offset %d: the maximum offset is %d", l.dir, offset, int64(maxOffset))
+		return fmt.Errorf("commitlog: cannot reset the log in %s to offset %d: the maximum offset is %d",
+			l.dir, offset, int64(maxOffset))
 	}
 	if err := l.reset(offset); err != nil {
 		return l.poisonAndWrap(err)
@@ -67,7 +68,8 @@ func (l *Log) resetFiles(baseOffset int64) (*segment, error) {
 		return nil, err
 	}
 	// Update the recorded fsync position before deleting the segments, so that it never refers to deleted data.
-	if err := l.sync.mark.write(syncMark{segment: baseOffset, next: baseOffset, unsyncedTail: l.allowsUnsyncedTail()}, true); err != nil {
+	mark := syncMark{segment: baseOffset, next: baseOffset, unsyncedTail: l.allowsUnsyncedTail()}
+	if err := l.sync.mark.write(mark, true); err != nil {
 		return nil, err
 	}
 	for _, base := range bases {

@@ -178,7 +178,9 @@ func (s *segment) withIndex(l *Log, size int64, fn func(*index)) error {
 
 // walkFrames calls visit with each frame in the byte range [from, to) and checks that offsets continue from
 // nextOffset. It returns the position and offset at which it stopped, and any error from the scan or from visit.
-func (l *Log) walkFrames(s *segment, from, to, nextOffset int64, visit func(record.Frame) error) (at, due int64, err error) {
+func (l *Log) walkFrames(
+	s *segment, from, to, nextOffset int64, visit func(record.Frame) error,
+) (at, due int64, err error) {
 	var sc scanner
 	sc.reset(s.file, l.format, from, to)
 	for {

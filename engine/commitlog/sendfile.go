@@ -16,7 +16,8 @@ import (
 // process has neither written nor verified them.
 func (l *Log) LocateFrames(fromOffset, limit int64, minBytes, maxBytes int) (c Chunk, ok bool) {
 	v := l.view.Load()
-	if fromOffset < v.start || fromOffset >= min(limit, v.end) || l.format != record.V2 || l.adopted || l.compacted.Load() {
+	inRange := v.start <= fromOffset && fromOffset < min(limit, v.end)
+	if !inRange || l.format != record.V2 || l.adopted || l.compacted.Load() {
 		return c, false
 	}
 	s, size, bound := v.segmentOf(fromOffset)
@@ -38,7 +39,7 @@ func (l *Log) LocateFrames(fromOffset, limit int64, minBytes, maxBytes int) (c C
 // verified range, which starts at byte 0, so a range that would leave a hole is ignored.
 func (s *segment) markVerified(from, to int64) {
 	if read := s.verifiedEnd.Load(); from <= read && to > read {
-		s.verifiedEnd.CompareAndSwap(read, to) // losing a race with another reader is harmless: the range is just verified again later
+		s.verifiedEnd.CompareAndSwap(read, to) // if another reader wins, the range is just verified again later
 	}
 }
 

@@ -87,5 +87,6 @@ const markInterval = 16
 func (l *Log) writeMark(clean, durable bool) error {
 	s := l.active
 	l.sync.roundsSinceMark = 0
-	return l.sync.mark.write(syncMark{segment: s.base, position: s.size, next: s.end, clean: clean, unsyncedTail: l.allowsUnsyncedTail()}, durable)
+	mark := syncMark{segment: s.base, position: s.size, next: s.end, clean: clean, unsyncedTail: l.allowsUnsyncedTail()}
+	return l.sync.mark.write(mark, durable)
 }

@@ -73,7 +73,8 @@ func decodeMark(b []byte) (syncMark, error) {
 		segment: int64(be.Uint64(b[16:])), position: int64(be.Uint64(b[24:])), next: int64(be.Uint64(b[32:])),
 	}
 	if m.segment < 0 || m.position < 0 || m.next < m.segment {
-		return syncMark{}, fmt.Errorf("the stored fsync position has a negative value, or an offset below its segment's base offset: %+v", m)
+		return syncMark{}, fmt.Errorf("the stored fsync position has a negative value, "+
+			"or an offset below its segment's base offset: %+v", m)
 	}
 	return m, nil
 }
@@ -89,12 +90,14 @@ func readMark(fsys vfs.FS, name string) (m syncMark, slotErr, err error) {
 	}
 	slot := func(i int) (syncMark, error) {
 		if len(b) < i*markSlotGap {
-			return syncMark{}, fmt.Errorf("the sync mark's file is truncated: it has %d bytes, expected %d", len(b), markFileSize)
+			return syncMark{}, fmt.Errorf("the sync mark's file is truncated: it has %d bytes, expected %d",
+				len(b), markFileSize)
 		}
 		block := b[i*markSlotGap : min((i+1)*markSlotGap, len(b))]
 		m, err := decodeMark(block)
 		if err == nil && (len(block) < markSlotGap || trimZeros(block[markSlotSize:]) > 0) {
-			slotErr = fmt.Errorf("the padding after copy %d of the sync mark is corrupt: expected %d zero bytes", i, markSlotGap-markSlotSize)
+			slotErr = fmt.Errorf("the padding after copy %d of the sync mark is corrupt: expected %d zero bytes",
+				i, markSlotGap-markSlotSize)
 		}
 		if err != nil {
 			err = fmt.Errorf("reading copy %d of the sync mark: %w", i, err)

@@ -188,12 +188,14 @@ func (l *Log) discardTornTail(s *segment, x *index, end int64, cause error) erro
 		cause = cmp.Or(ce.Err, errors.New(ce.Reason))
 	}
 	r := &l.recovery
-	details := []any{"file", s.path, "at", end, "bytes", last - end, "intact batches in it", len(tail.intact), "next offset", x.next, "cause", cause}
+	details := []any{"file", s.path, "at", end, "bytes", last - end,
+		"intact batches in it", len(tail.intact), "next offset", x.next, "cause", cause}
 	if len(tail.intact) > 0 || tail.unsearched {
 		if r.CutBackup, err = l.writeBackup(x.next, tail.data, backupSuffix); err != nil {
 			return fmt.Errorf("commitlog: saving a torn tail that holds intact batches: %w", err)
 		}
-		l.opt.Logger.Error("truncated a torn tail that holds intact batches; if the disk corrupted it, they may have been acknowledged",
+		l.opt.Logger.Error("truncated a torn tail that holds intact batches; "+
+			"if the disk corrupted it, they may have been acknowledged",
 			append(details, "kept in", r.CutBackup)...)
 	} else {
 		details = append(details, l.keepTornTail(x.next, tail.data)...)

@@ -24,7 +24,8 @@ type Transaction struct {
 
 // Covers reports whether f belongs to the transaction.
 func (t Transaction) Covers(f record.Frame) bool {
-	return f.Attributes.Transactional() && f.ProducerID == t.ProducerID && f.BaseOffset >= t.First && (t.Last < 0 || f.BaseOffset <= t.Last)
+	return f.Attributes.Transactional() && f.ProducerID == t.ProducerID &&
+		f.BaseOffset >= t.First && (t.Last < 0 || f.BaseOffset <= t.Last)
 }
 
 // txnEvent is a transaction boundary: the transaction's first batch in a segment, or its marker.
@@ -309,7 +310,8 @@ func (c *compaction) loadOutcomes() error {
 	c.firstMarkers = map[int64]int64{}
 	err := c.log.forEachTxnEvent(c.view.segments, func(t txnEvent) {
 		s.applyEvent(t)
-		if _, seen := c.firstMarkers[t.producer]; !seen && t.kind != txnBegin && c.view.start > 0 && t.offset >= c.view.start {
+		_, seen := c.firstMarkers[t.producer]
+		if !seen && t.kind != txnBegin && c.view.start > 0 && t.offset >= c.view.start {
 			c.firstMarkers[t.producer] = t.offset
 		}
 	})

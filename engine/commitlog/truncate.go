@@ -41,7 +41,8 @@ func (l *Log) Truncate(offset int64) (int64, error) {
 		return l.start, nil
 	}
 	if to < l.start {
-		return 0, fmt.Errorf("commitlog: cannot truncate to offset %d: the batch that contains it begins at offset %d, below the log start offset %d",
+		return 0, fmt.Errorf("commitlog: cannot truncate to offset %d: "+
+			"the batch that contains it begins at offset %d, below the log start offset %d",
 			offset, to, l.start)
 	}
 	if err := l.truncate(to); err != nil {
@@ -164,7 +165,8 @@ func (l *Log) truncateFiles(to int64) error {
 	if err != nil {
 		return err
 	}
-	if err := l.sync.mark.write(syncMark{segment: s.base, position: position, next: to, unsyncedTail: l.allowsUnsyncedTail()}, true); err != nil {
+	mark := syncMark{segment: s.base, position: position, next: to, unsyncedTail: l.allowsUnsyncedTail()}
+	if err := l.sync.mark.write(mark, true); err != nil {
 		return err
 	}
 	if err := l.removeIndex(s); err != nil {

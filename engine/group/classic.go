@@ -321,7 +321,8 @@ func (g *Classic) handleRejoin(now time.Time, m *classicMember, q ClassicJoin) {
 }
 
 func sameProtocols(a, b []Protocol) bool {
-	return slices.EqualFunc(a, b, func(a, b Protocol) bool { return a.Name == b.Name && bytes.Equal(a.Metadata, b.Metadata) })
+	same := func(a, b Protocol) bool { return a.Name == b.Name && bytes.Equal(a.Metadata, b.Metadata) }
+	return slices.EqualFunc(a, b, same)
 }
 
 // joinReply returns a join reply for the current generation.
@@ -388,7 +389,9 @@ func (g *Classic) distributeAssignments(now time.Time, assignments map[string][]
 		m := g.members[id]
 		m.Assignment, m.prevAssignment = assignments[id], nil
 		if m.sync != 0 {
-			g.reply(ClassicReply{ID: m.sync, Generation: g.generation, Protocol: g.protocol, Member: m.ID, Assignment: m.Assignment})
+			g.reply(ClassicReply{
+				ID: m.sync, Generation: g.generation, Protocol: g.protocol, Member: m.ID, Assignment: m.Assignment,
+			})
 			m.sync = 0
 		}
 		m.expires = now.Add(m.session)
@@ -416,7 +419,7 @@ func (g *Classic) Heartbeat(now time.Time, q ClassicRequest) error {
 // Errors: ErrUnknownMember, ErrIllegalGeneration, ErrFencedInstance, ErrRebalanceInProgress.
 func (g *Classic) CheckCommit(now time.Time, q ClassicRequest) error {
 	if q.Generation < 0 && len(g.members) == 0 {
-		return nil // an empty group accepts commits from consumers that assign their partitions manually, even if they send an instance id
+		return nil // a consumer that assigns its own partitions, even if it sends an instance id
 	}
 	if q.Generation < 0 && q.Member == "" && q.Instance == "" {
 		return ErrUnknownMember
@@ -471,3 +474,5 @@ func (g *Classic) removeMember(now time.Time, m *classicMember) {
 	}
 	g.prepareRebalance(now)
 }
+
+func byJoinOrder(a, b *classicMember) int { return a.order - b.order }

@@ -22,7 +22,7 @@ func (g *Classic) prepareRebalance(now time.Time) {
 		m.Assignment = nil
 		if m.sync != 0 {
 			g.reply(ClassicReply{ID: m.sync, Err: ErrRebalanceInProgress, Generation: g.generation, Member: m.ID})
-			m.sync, m.expires = 0, now.Add(m.session) // restart the session: the member could not heartbeat while it waited for SyncGroup
+			m.sync, m.expires = 0, now.Add(m.session) // the member could not send heartbeats while it waited
 		}
 	}
 	g.state, g.deadline = Preparing, now.Add(g.rebalanceTimeout())
@@ -78,8 +78,9 @@ func (g *Classic) completeJoin(now time.Time) {
 	g.protocol = g.selectProtocol()
 	// The group leader computes the assignment, so it must be one of the members that have joined this rebalance.
 	if leader := g.members[g.leader]; leader == nil || leader.join == 0 {
-		joined := slices.DeleteFunc(slices.Collect(maps.Values(g.members)), func(m *classicMember) bool { return m.join == 0 })
-		g.leader = slices.MinFunc(joined, func(a, b *classicMember) int { return a.order - b.order }).ID
+		isAbsent := func(m *classicMember) bool { return m.join == 0 }
+		joined := slices.DeleteFunc(slices.Collect(maps.Values(g.members)), isAbsent)
+		g.leader = slices.MinFunc(joined, byJoinOrder).ID
 	}
 	for _, id := range slices.Sorted(maps.Keys(g.members)) {
 		m := g.members[id]

@@ -66,15 +66,19 @@ func (g *Classic) snapshotSize() (n int) {
 }
 
 func (g *Classic) snapshot() []byte {
-	s := classicSnapshot{Generation: g.generation, ProtocolType: g.protocolType, Protocol: g.protocol, Leader: g.leader, Rebalancing: g.state == Preparing}
-	for _, m := range slices.SortedFunc(maps.Values(g.members), func(a, b *classicMember) int { return a.order - b.order }) {
+	s := classicSnapshot{
+		Generation: g.generation, ProtocolType: g.protocolType, Protocol: g.protocol, Leader: g.leader,
+		Rebalancing: g.state == Preparing,
+	}
+	for _, m := range slices.SortedFunc(maps.Values(g.members), byJoinOrder) {
 		assignment := m.Assignment
 		if assignment == nil {
 			assignment = m.prevAssignment
 		}
 		s.Members = append(s.Members, classicMemberSnapshot{
 			ID: m.ID, Instance: m.Instance, ClientID: m.ClientID, ClientHost: m.ClientHost,
-			Session: m.session.Milliseconds(), Rebalance: m.rebalance.Milliseconds(), Protocols: m.protocols, Assignment: assignment,
+			Session: m.session.Milliseconds(), Rebalance: m.rebalance.Milliseconds(),
+			Protocols: m.protocols, Assignment: assignment,
 		})
 	}
 	data, err := json.Marshal(s)
@@ -95,14 +99,18 @@ func RestoreClassic(data []byte, delay time.Duration, now time.Time) (*Classic, 
 	g.generation, g.protocolType, g.protocol, g.leader = s.Generation, s.ProtocolType, s.Protocol, s.Leader
 	for _, m := range s.Members {
 		if m.ID == "" || g.members[m.ID] != nil || m.Session <= 0 {
-			return nil, fmt.Errorf("group: invalid stored member %q: empty or duplicate id, or invalid session timeout (%d ms)", m.ID, m.Session)
+			return nil, fmt.Errorf("group: invalid stored member %q: "+
+				"empty or duplicate id, or invalid session timeout (%d ms)", m.ID, m.Session)
 		}
 		g.joined++
 		session := time.Duration(m.Session) * time.Millisecond
 		g.members[m.ID] = &classicMember{
-			ClassicMember: ClassicMember{ID: m.ID, Instance: m.Instance, ClientID: m.ClientID, ClientHost: m.ClientHost, Assignment: m.Assignment},
-			session:       session, rebalance: cmp.Or(time.Duration(m.Rebalance)*time.Millisecond, session), protocols: m.Protocols,
-			expires: now.Add(session), order: g.joined,
+			ClassicMember: ClassicMember{
+				ID: m.ID, Instance: m.Instance, ClientID: m.ClientID, ClientHost: m.ClientHost, Assignment: m.Assignment,
+			},
+			session: session, rebalance: cmp.Or(time.Duration(m.Rebalance)*time.Millisecond, session),
+			protocols: m.Protocols,
+			expires:   now.Add(session), order: g.joined,
 		}
 		g.state = Stable
 	}

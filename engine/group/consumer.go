@@ -62,16 +62,16 @@ type consumerMember struct {
 	access             *Access       // not persisted, so nil until a restored member's next heartbeat
 
 	epoch, previousEpoch int32
-	subscribed           []string            // sorted names of the existing topics that the member subscribes to, by name or by regex
+	subscribed           []string            // the existing topics that match topics or pattern, sorted
 	target               []Partition         // the partitions that the member should eventually own, sorted
 	assigned             []Partition         // the partitions that the member may consume, sorted
-	revoking             []Partition         // the partitions that the member was told to give up but has not released yet, sorted
+	revoking             []Partition         // what the member was told to give up and has not released, sorted
 	provisional          bool                // subscribed was computed without knowing the member's access
 	changed              bool                // the current assignment has not been sent to the member yet
 	assignedEpoch        map[Partition]int32 // the epoch in which a partition was assigned
 
 	expires        time.Time
-	revokeDeadline time.Time // time by which the member must release its revoked partitions or rejoin; zero if there is no deadline
+	revokeDeadline time.Time // by when the member must release its revoked partitions or rejoin, or zero
 	stored         bool      // the member's current state has been returned to the caller to persist
 	classic        *classicState
 }
@@ -83,7 +83,7 @@ func (g *Consumer) markDirty(m *consumerMember) { g.changed, m.stored = true, fa
 type ConsumerHeartbeat struct {
 	Member, Instance, Rack string
 	ClientID, Host         string
-	Epoch                  int32         // member epoch; 0 joins, -1 leaves, and -2 (Away) is a static member's temporary leave
+	Epoch                  int32         // member epoch; 0 joins, -1 leaves, and Away leaves temporarily
 	Patience               time.Duration // rebalance timeout
 	Topics                 []string
 	Pattern                *string
@@ -162,7 +162,8 @@ func (g *Consumer) Heartbeat(now time.Time, topics Topics, q ConsumerHeartbeat) 
 	switch {
 	case q.Epoch == -1 || q.Epoch == Away:
 		return g.handleLeave(now, topics, q)
-	case q.Epoch < 0 || q.Member == "" || q.Epoch == 0 && (q.Topics == nil && q.Pattern == nil || len(q.Owned) > 0 || q.Patience <= 0):
+	case q.Epoch < 0 || q.Member == "",
+		q.Epoch == 0 && (q.Topics == nil && q.Pattern == nil || len(q.Owned) > 0 || q.Patience <= 0):
 		return ConsumerReply{}, ErrInvalidBeat
 	}
 	var pattern *regexp.Regexp

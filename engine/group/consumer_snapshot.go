@@ -32,7 +32,7 @@ type consumerMemberSnapshot struct {
 	Previous         int32           `json:"previous_epoch"`
 	Assigned         []ownedSnapshot `json:"assigned,omitempty"`
 	Revoking         []ownedSnapshot `json:"revoking,omitempty"`
-	Session          int64           `json:"session_ms,omitempty"` // Session and Protocols are set for classic members only
+	Session          int64           `json:"session_ms,omitempty"` // with Protocols, only for a classic member
 	Protocols        []Protocol      `json:"protocols,omitempty"`
 }
 
@@ -67,7 +67,8 @@ func (m *consumerMember) restorePartitions(held []ownedSnapshot) (out []Partitio
 
 func (m *consumerMember) snapshot() consumerMemberSnapshot {
 	s := consumerMemberSnapshot{
-		ID: m.id, Instance: m.instance, Rack: m.rack, ClientID: m.client, ClientHost: m.host, Topics: m.topics, Pattern: m.pattern, Assignor: m.assignor,
+		ID: m.id, Instance: m.instance, Rack: m.rack, ClientID: m.client, ClientHost: m.host,
+		Topics: m.topics, Pattern: m.pattern, Assignor: m.assignor,
 		RebalanceTimeout: m.rebalanceTimeout.Milliseconds(), Epoch: m.epoch, Previous: m.previousEpoch,
 		Assigned: m.snapshotPartitions(m.assigned), Revoking: m.snapshotPartitions(m.revoking),
 	}
@@ -130,7 +131,8 @@ func (g *Consumer) Restore(data []byte) error {
 			return fmt.Errorf("group: a stored member has no id, so the group cannot be restored")
 		}
 		m := &consumerMember{
-			id: s.ID, instance: s.Instance, rack: s.Rack, client: s.ClientID, host: s.ClientHost, topics: s.Topics, pattern: s.Pattern, assignor: s.Assignor,
+			id: s.ID, instance: s.Instance, rack: s.Rack, client: s.ClientID, host: s.ClientHost,
+			topics: s.Topics, pattern: s.Pattern, assignor: s.Assignor,
 			rebalanceTimeout: time.Duration(s.RebalanceTimeout) * time.Millisecond, epoch: s.Epoch, previousEpoch: s.Previous,
 			assignedEpoch: map[Partition]int32{}, stored: true,
 		}
@@ -166,7 +168,7 @@ func (g *Consumer) Resume(now time.Time) {
 		return
 	}
 	moved := g.computeTarget()
-	if moving || moved { // start a new group epoch, because the recomputed target assignment may differ from the one before the restart
+	if moving || moved { // the recomputed target may differ from the one before the restart
 		g.epoch++
 		g.changed = true
 	}

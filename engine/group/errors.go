@@ -10,23 +10,30 @@ import (
 
 var (
 	// ErrUnknownMember means that the member left or its session expired. It must join as a new member.
-	ErrUnknownMember = fault.New(failure.UnknownMember, fault.UnknownMemberID, "group: unknown member; join again as a new one")
+	ErrUnknownMember = fault.New(failure.UnknownMember, fault.UnknownMemberID,
+		"group: unknown member; join again as a new one")
 	// ErrRebalanceInProgress tells a member to rejoin.
-	ErrRebalanceInProgress = fault.New(failure.Rejoin, fault.RebalanceInProgress, "group: a rebalance is in progress; join again")
+	ErrRebalanceInProgress = fault.New(failure.Rejoin, fault.RebalanceInProgress,
+		"group: a rebalance is in progress; join again")
 	// ErrFencedInstance means that a newer member has the same instance id.
-	ErrFencedInstance = fault.New(failure.Fenced, fault.FencedInstanceID, "group: fenced by another member with the same instance id; stop this consumer")
+	ErrFencedInstance = fault.New(failure.Fenced, fault.FencedInstanceID,
+		"group: fenced by another member with the same instance id; stop this consumer")
 	// ErrFencedEpoch means that the member epoch is wrong. The member must drop its partitions and rejoin.
-	ErrFencedEpoch = fault.New(failure.Rejoin, fault.FencedMemberEpoch, "group: the member epoch is stale; release the assigned partitions and join again")
+	ErrFencedEpoch = fault.New(failure.Rejoin, fault.FencedMemberEpoch,
+		"group: the member epoch is stale; release the assigned partitions and join again")
 	// ErrStaleEpoch rejects an offset commit or fetch with an outdated member epoch.
-	ErrStaleEpoch = fault.New(failure.Rejoin, fault.StaleMemberEpoch, "group: stale member epoch; retry with the epoch from the latest heartbeat")
+	ErrStaleEpoch = fault.New(failure.Rejoin, fault.StaleMemberEpoch,
+		"group: stale member epoch; retry with the epoch from the latest heartbeat")
 	// ErrUnreleasedInstance means that another member still holds the instance id.
 	ErrUnreleasedInstance = fault.New(failure.Fenced, fault.UnreleasedInstanceID,
 		"group: another member has this instance id; wait until it leaves or its session expires")
 	// ErrInvalidBeat rejects a heartbeat with missing or invalid fields.
 	ErrInvalidBeat = fault.New(failure.BadRequest, fault.InvalidRequest,
-		"group: invalid heartbeat: it needs a member id, and the first also needs a subscription, a rebalance timeout and no owned partitions")
+		"group: invalid heartbeat: it needs a member id, "+
+			"and the first also needs a subscription, a rebalance timeout and no owned partitions")
 	// ErrFull means that the group has reached MaxMembers.
-	ErrFull = fault.New(failure.BadRequest, fault.GroupMaxSizeReached, fmt.Sprintf("group: reached the limit of %d members; use several groups", MaxMembers))
+	ErrFull = fault.New(failure.BadRequest, fault.GroupMaxSizeReached,
+		fmt.Sprintf("group: reached the limit of %d members; use several groups", MaxMembers))
 	// ErrTooMany means that the coordinator has reached its limit on groups.
 	ErrTooMany = fault.New(failure.BadRequest, fault.GroupMaxSizeReached,
 		"group: too many groups; delete unused ones, or set offsets.retention.minutes "+
@@ -73,7 +80,8 @@ func (*AssignorMismatchError) Fault() (failure.Code, fault.Number) { return fail
 type UnknownAssignorError struct{ Name string }
 
 func (e *UnknownAssignorError) Error() string {
-	return fmt.Sprintf("group: unknown assignor %q; use %q, %q or %q", e.Name, RoundRobin.Name(), Range.Name(), CooperativeSticky.Name())
+	return fmt.Sprintf("group: unknown assignor %q; use %q, %q or %q",
+		e.Name, RoundRobin.Name(), Range.Name(), CooperativeSticky.Name())
 }
 
 func (*UnknownAssignorError) Fault() (failure.Code, fault.Number) {
@@ -121,6 +129,8 @@ var (
 	ErrIllegalGeneration    = fault.New(failure.Rejoin, fault.IllegalGeneration, "group: stale generation; join again")
 	ErrInconsistentProtocol = fault.New(failure.BadRequest, fault.InconsistentGroupProtocol,
 		"group: the new member supports none of the group's assignment protocols")
-	ErrMemberIDRequired = fault.New(failure.Rejoin, fault.MemberIDRequired, "group: member id required; join again with the assigned id")
-	ErrInvalidSession   = fault.New(failure.BadRequest, fault.InvalidSessionTimeout, "group: a session timeout must be from 6 seconds to 30 minutes")
+	ErrMemberIDRequired = fault.New(failure.Rejoin, fault.MemberIDRequired,
+		"group: member id required; join again with the assigned id")
+	ErrInvalidSession = fault.New(failure.BadRequest, fault.InvalidSessionTimeout,
+		"group: a session timeout must be from 6 seconds to 30 minutes")
 )

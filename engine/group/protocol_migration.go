@@ -86,7 +86,8 @@ func (g *Consumer) JoinClassic(now time.Time, topics Topics, q ClassicJoin) Clas
 	}
 	// If the member no longer reports a partition as owned, that partition's revocation is complete.
 	m.revoking = slices.DeleteFunc(m.revoking, func(p Partition) bool { return !has(s.owned, p) })
-	m.assigned = slices.DeleteFunc(slices.Clone(m.assigned), func(p Partition) bool { return !has(s.owned, p) && !has(m.target, p) })
+	released := func(p Partition) bool { return !has(s.owned, p) && !has(m.target, p) }
+	m.assigned = slices.DeleteFunc(slices.Clone(m.assigned), released)
 	g.reconcile(now, m)
 	return ClassicReply{ID: q.ID, Generation: m.epoch, Protocol: q.Protocols[0].Name, Member: id}
 }
@@ -135,7 +136,10 @@ func (g *Consumer) SyncClassic(now time.Time, q ClassicRequest) ClassicReply {
 		return ClassicReply{ID: q.ID, Err: err}
 	}
 	m.changed = false
-	return ClassicReply{ID: q.ID, Generation: m.epoch, Protocol: m.classic.protocols[0].Name, Member: m.id, Assignment: formatAssignment(m.assigned)}
+	return ClassicReply{
+		ID: q.ID, Generation: m.epoch, Protocol: m.classic.protocols[0].Name, Member: m.id,
+		Assignment: formatAssignment(m.assigned),
+	}
 }
 
 // HeartbeatClassic handles a Heartbeat request from a classic-protocol member of a KIP-848 group.
@@ -194,9 +198,11 @@ func NewConsumerOf(c *Classic, opt ConsumerOptions, now time.Time) (*Consumer, b
 			}
 		}
 		m := &consumerMember{
-			id: id, instance: from.Instance, rack: s.rack, client: from.ClientID, host: from.ClientHost, topics: slices.Compact(slices.Sorted(slices.Values(s.topics))),
-			rebalanceTimeout: from.rebalance, epoch: c.generation, expires: now.Add(from.session), assignedEpoch: map[Partition]int32{},
-			classic: &classicState{session: from.session, protocols: from.protocols},
+			id: id, instance: from.Instance, rack: s.rack, client: from.ClientID, host: from.ClientHost,
+			topics:           slices.Compact(slices.Sorted(slices.Values(s.topics))),
+			rebalanceTimeout: from.rebalance, epoch: c.generation, expires: now.Add(from.session),
+			assignedEpoch: map[Partition]int32{},
+			classic:       &classicState{session: from.session, protocols: from.protocols},
 		}
 		switch {
 		case from.join != 0:

@@ -45,7 +45,8 @@ func (g *Group) handleJoin(now time.Time, r Request) {
 // countOtherMembers returns the number of members, excluding the sender of the request.
 func (g *Group) countOtherMembers(r Request) int {
 	n := len(g.members)
-	if holder := g.byInstance(r.Instance); g.members[r.Member] != nil || g.members[r.NewMember] != nil || r.Instance != "" && holder != nil {
+	holdsInstance := r.Instance != "" && g.byInstance(r.Instance) != nil
+	if g.members[r.Member] != nil || g.members[r.NewMember] != nil || holdsInstance {
 		n--
 	}
 	return n
@@ -69,15 +70,16 @@ func (r *Request) checkJoin() error {
 	return nil
 }
 
-// findOrAddMember finds or adds the joining member and reports whether it already existed. It returns nil if it rejected the
-// request.
+// findOrAddMember finds or adds the joining member and reports whether it already existed. It returns nil if it
+// rejected the request.
 func (g *Group) findOrAddMember(r Request) (m *member, known bool) {
 	if r.Member != "" {
 		m = g.findMember(r)
 		return m, m != nil
 	}
 	if m = g.members[r.NewMember]; m != nil && m.instance != r.Instance {
-		g.reject(r, fmt.Errorf("group: member id %q is in use by another member; generate a unique Request.NewMember", r.NewMember))
+		g.reject(r, fmt.Errorf(
+			"group: member id %q is in use by another member; generate a unique Request.NewMember", r.NewMember))
 		return nil, false
 	} else if m != nil {
 		return m, true // the member already exists, so this request is a retry of its first join

@@ -58,7 +58,8 @@ func (g *Share) State() State {
 	return Stable
 }
 
-// Heartbeat handles a ShareGroupHeartbeat request. opt holds the group's current settings, which may change between calls.
+// Heartbeat handles a ShareGroupHeartbeat request. opt holds the group's current settings, which
+// may change between calls.
 //
 // Errors: ErrUnknownMember, ErrFencedEpoch (join again), ErrFull, ErrInvalidBeat.
 func (g *Share) Heartbeat(now time.Time, topics Topics, opt ConsumerOptions, q ShareHeartbeat) (ConsumerReply, error) {
@@ -93,7 +94,7 @@ func (g *Share) Heartbeat(now time.Time, topics Topics, opt ConsumerOptions, q S
 		g.assign(topics)
 	}
 	r := ConsumerReply{Member: m.ID, Epoch: g.epoch, Interval: g.opt.Interval}
-	if m.changed || q.Epoch < m.Epoch { // a member with an old epoch missed a response or rejoined, so it needs its assignment again
+	if m.changed || q.Epoch < m.Epoch { // a member with an old epoch has missed a response or rejoined
 		r.Assigned = append([]Partition{}, m.Assigned...)
 	}
 	m.Epoch, m.changed = g.epoch, false

@@ -34,7 +34,9 @@ func (g *Group) Snapshot() []byte {
 		s.Assignor = g.assignor.Name()
 	}
 	for _, m := range g.sortedMembers() {
-		s.Members = append(s.Members, memberSnapshot{m.id, m.instance, m.topics, m.sessionTimeout, m.rebalanceTimeout, m.partitions})
+		s.Members = append(s.Members, memberSnapshot{
+			m.id, m.instance, m.topics, m.sessionTimeout, m.rebalanceTimeout, m.partitions,
+		})
 	}
 	b, err := json.Marshal(s)
 	if err != nil {
@@ -54,7 +56,8 @@ func Restore(data []byte, counts map[string]int, now time.Time) (*Group, error) 
 		return nil, fmt.Errorf("group: decoding snapshot: %w", err)
 	}
 	if s.Version != 1 || s.Name == "" || s.Generation < 0 {
-		return nil, fmt.Errorf("group: invalid snapshot: version %d (want 1), name %q (want non-empty), generation %d (want >= 0)",
+		return nil, fmt.Errorf("group: invalid snapshot: "+
+			"version %d (want 1), name %q (want non-empty), generation %d (want >= 0)",
 			s.Version, s.Name, s.Generation)
 	}
 	if counts == nil {
@@ -62,7 +65,8 @@ func Restore(data []byte, counts map[string]int, now time.Time) (*Group, error) 
 	}
 	for name, n := range counts {
 		if n < 0 || n > maxPartitions {
-			return nil, fmt.Errorf("group: snapshot of %q: topic %q has %d partitions; want 0 to %d", s.Name, name, n, maxPartitions)
+			return nil, fmt.Errorf("group: snapshot of %q: topic %q has %d partitions; want 0 to %d",
+				s.Name, name, n, maxPartitions)
 		}
 	}
 	g := New(s.Name, counts)
@@ -78,16 +82,19 @@ func Restore(data []byte, counts map[string]int, now time.Time) (*Group, error) 
 	owner := map[Partition]string{}
 	for _, ms := range s.Members {
 		if ms.ID == "" || g.members[ms.ID] != nil || ms.SessionTimeout <= 0 {
-			return nil, fmt.Errorf("group: snapshot of %q: member %q has an empty or duplicate id, or an invalid session timeout", s.Name, ms.ID)
+			return nil, fmt.Errorf("group: snapshot of %q: "+
+				"member %q has an empty or duplicate id, or an invalid session timeout", s.Name, ms.ID)
 		}
 		for _, p := range ms.Partitions {
 			if other, taken := owner[p]; taken {
-				return nil, fmt.Errorf("group: invalid snapshot of %q: partition %s is assigned to two members, %q and %q", s.Name, p, other, ms.ID)
+				return nil, fmt.Errorf("group: invalid snapshot of %q: partition %s is assigned to two members, %q and %q",
+					s.Name, p, other, ms.ID)
 			}
 			owner[p] = ms.ID
 		}
 		g.members[ms.ID] = &member{
-			id: ms.ID, instance: ms.Instance, topics: ms.Topics, sessionTimeout: ms.SessionTimeout, rebalanceTimeout: ms.RebalanceTimeout,
+			id: ms.ID, instance: ms.Instance, topics: ms.Topics,
+			sessionTimeout: ms.SessionTimeout, rebalanceTimeout: ms.RebalanceTimeout,
 			expires: now.Add(ms.SessionTimeout), partitions: ms.Partitions, synced: true, joined: true,
 		}
 	}

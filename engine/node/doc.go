@@ -12,8 +12,8 @@
 // # Concurrency
 //
 // Each replica has a queue of state machine events and a queue of appends. Adding to an empty queue starts a goroutine
-// (Options.Go) that runs until the queue is drained. An idle replica thus has no goroutine, and a slow one does not delay
-// the others.
+// (Options.Go) that runs until the queue is drained. An idle replica thus has no goroutine, and a slow one does not
+// delay the others.
 //
 // Append, Assign, Deliver and Tick only queue work. Reads, maintenance, and creating or removing replicas do their
 // disk I/O on the caller's goroutine. Flush, AppendAndWait and CommandAndWait block until the queued work is done.

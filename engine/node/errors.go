@@ -17,7 +17,8 @@ import (
 var ErrClosed = fault.New(failure.Unavailable, fault.NotLeaderForPartition, "node: the broker is closed")
 
 // ErrOpening is returned while a replica's log is being opened.
-var ErrOpening = fault.New(failure.Unavailable, fault.NotLeaderForPartition, "node: the replica's log is being opened; try again")
+var ErrOpening = fault.New(failure.Unavailable, fault.NotLeaderForPartition,
+	"node: the replica's log is being opened; try again")
 
 // NoReplicaError means that the broker does not host the partition.
 type NoReplicaError struct {
@@ -94,9 +95,11 @@ type NotLeaderError struct {
 
 func (e *NotLeaderError) Error() string {
 	if e.Leader == replica.None {
-		return fmt.Sprintf("node: broker %d is not the leader of %s, and the leader is not known yet; try again", e.Broker, e.Partition)
+		return fmt.Sprintf("node: broker %d is not the leader of %s, and the leader is not known yet; try again",
+			e.Broker, e.Partition)
 	}
-	return fmt.Sprintf("node: broker %d is not the leader of %s; the leader is broker %d (leader epoch %d)", e.Broker, e.Partition, e.Leader, e.LeaderEpoch)
+	return fmt.Sprintf("node: broker %d is not the leader of %s; the leader is broker %d (leader epoch %d)",
+		e.Broker, e.Partition, e.Leader, e.LeaderEpoch)
 }
 
 func (*NotLeaderError) Fault() (failure.Code, fault.Number) { return failure.NotLeader, 0 }
@@ -151,7 +154,8 @@ type OpenReplicaError struct {
 }
 
 func (e *OpenReplicaError) Error() string {
-	return fmt.Sprintf("node: broker %d cannot open its log of %s: %v; no records were changed; fix the cause, and the broker will retry",
+	return fmt.Sprintf("node: broker %d cannot open its log of %s: %v; "+
+		"no records were changed; fix the cause, and the broker will retry",
 		e.Broker, e.Partition, e.Err)
 }
 
@@ -192,7 +196,8 @@ type StaleLeaderError struct {
 }
 
 func (e *StaleLeaderError) Error() string {
-	return fmt.Sprintf("node: broker %d is a stale leader of %s: its leader epoch is %d, but the client has seen %d; refresh the metadata",
+	return fmt.Sprintf("node: broker %d is a stale leader of %s: "+
+		"its leader epoch is %d, but the client has seen %d; refresh the metadata",
 		e.Broker, e.Partition, e.LeaderEpoch, e.Known)
 }
 
@@ -209,7 +214,8 @@ type OffsetNotAvailableError struct {
 }
 
 func (e *OffsetNotAvailableError) Error() string {
-	return fmt.Sprintf("node: broker %d has just become leader of %s and does not know the high watermark beyond offset %d yet; try again",
+	return fmt.Sprintf("node: broker %d has just become leader of %s "+
+		"and does not know the high watermark beyond offset %d yet; try again",
 		e.Broker, e.Partition, e.HighWatermark)
 }
 

@@ -79,8 +79,8 @@ func (n *Node) SnapshotProducers(p Partition) error {
 	return d.checkCorruption(d.log.SnapshotProducers())
 }
 
-// ExpireProducers makes a leader or follower forget its idle producers; see commitlog.Log.ExpireProducers. A producer that
-// returns may continue with any sequence number. It skips replicas whose log is not open.
+// ExpireProducers makes a leader or follower forget its idle producers; see commitlog.Log.ExpireProducers. A producer
+// that returns may continue with any sequence number. It skips replicas whose log is not open.
 func (n *Node) ExpireProducers(p Partition, idle time.Duration) {
 	d, err := n.lookupOpen(p)
 	if err != nil {
@@ -168,7 +168,9 @@ func (n *Node) Recover(p Partition, done func(error)) {
 	n.runCommand(p, replica.Machine.Recover, done)
 }
 
-func (n *Node) runCommand(p Partition, start func(replica.Machine, time.Time, uint64) []replica.Effect, done func(error)) {
+func (n *Node) runCommand(
+	p Partition, start func(replica.Machine, time.Time, uint64) []replica.Effect, done func(error),
+) {
 	d, err := n.lookupDriver(p)
 	if err != nil {
 		done(err)

@@ -38,7 +38,8 @@ type Options struct {
 	// Replica is the replication configuration shared by all replicas. Leave ID and FirstSeq (the first request sequence
 	// number) unset; the node fills them in.
 	Replica replica.Config
-	// MinISR, if set, returns the min.insync.replicas of a partition with the given number of replicas. It replaces Replica.MinInSync.
+	// MinISR, if set, returns the min.insync.replicas of a partition with the given number of
+	// replicas. It replaces Replica.MinInSync.
 	MinISR func(p Partition, replicas int) int
 	// CatchUpRate returns the replication throttle shared by all out-of-sync replicas, in bytes per second. Nil or 0
 	// means no limit.
@@ -135,13 +136,15 @@ func Open(opt Options) (*Node, error) {
 		opt.Machine = func(cfg replica.Config, log replica.Log, hw int64) replica.Machine { return replica.New(cfg, log, hw) }
 	}
 	n := &Node{
-		bulkSync: newBulkSync(journal), journal: journal, opt: opt, fs: opt.Log.FS, now: opt.LivenessClock, logger: opt.Log.Logger,
+		bulkSync: newBulkSync(journal), journal: journal, opt: opt,
+		fs: opt.Log.FS, now: opt.LivenessClock, logger: opt.Log.Logger,
 		drivers: map[Partition]*replicaDriver{},
 	}
 	n.dirs = newTopicDirs(n.fs, filepath.Join(opt.Dir, TopicsDir))
 	n.deadlines.wake = opt.Wake
 	n.checkpoint = loadCheckpoint(n.fs, opt.Dir, func(err error) {
-		n.logger.Warn("cannot read the high watermark checkpoint; high watermarks will be recomputed from the followers", "broker", opt.ID, "error", err)
+		n.logger.Warn("cannot read the high watermark checkpoint; high watermarks will be recomputed from the followers",
+			"broker", opt.ID, "error", err)
 	})
 	return n, nil
 }
@@ -150,7 +153,8 @@ func Open(opt Options) (*Node, error) {
 // not support one.
 func openJournal(opt Options) (*vfs.Journal, error) {
 	j := vfs.JournalOptions{Warn: func(err error) {
-		opt.Log.Logger.Error("the journal failed; partitions are now synced without it, which is slower", "broker", opt.ID, "error", err)
+		opt.Log.Logger.Error("the journal failed; partitions are now synced without it, which is slower",
+			"broker", opt.ID, "error", err)
 	}, Damaged: commitlog.JournalDamaged(opt.Log.FS, opt.Log.Logger)}
 	if opt.Go != nil {
 		// The caller's task scheduler may be single-threaded, so waiting for a background fsync could deadlock. Run those
@@ -191,7 +195,8 @@ func (n *Node) OpenReplicas(all ...Partition) {
 	// If a log lost records, recovery has lowered its high watermark. Save the lower value now. Otherwise, after another
 	// crash, the old value would make new records at those offsets look committed.
 	if err := n.checkpoint.saveIfLowered(); err != nil {
-		n.logger.Warn("cannot checkpoint the high watermarks that were lowered during recovery", "broker", n.opt.ID, "error", err)
+		n.logger.Warn("cannot checkpoint the high watermarks that were lowered during recovery",
+			"broker", n.opt.ID, "error", err)
 	}
 }
 
@@ -252,7 +257,8 @@ func (n *Node) create(p Partition) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.openErr == nil && (d.log.EndOffset() > 0 || d.log.StartOffset() > 0) {
-		return fmt.Errorf("node: cannot create the partition: %s already contains records; move the directory away", d.log.Dir())
+		return fmt.Errorf("node: cannot create the partition: %s already contains records; move the directory away",
+			d.log.Dir())
 	}
 	return d.openErr
 }
@@ -286,7 +292,10 @@ func (n *Node) openDriver(p Partition, create bool) *replicaDriver {
 }
 
 func (n *Node) newDriver(p Partition) *replicaDriver {
-	return &replicaDriver{node: n, partition: p, openErr: ErrOpening, waiting: map[uint64]func(error){}, quit: make(chan struct{}), heapIndex: noDeadline}
+	return &replicaDriver{
+		node: n, partition: p, openErr: ErrOpening,
+		waiting: map[uint64]func(error){}, quit: make(chan struct{}), heapIndex: noDeadline,
+	}
 }
 
 // lookupDriver returns the driver of a local replica.
@@ -383,8 +392,8 @@ func (n *Node) Gone(peer BrokerID) {
 	}
 }
 
-// FailPendingWrites fails all pending writes with replica.ErrLeadershipLost. Call it when the broker has failed to renew
-// its lease with the controller, which may then have elected new leaders for the broker's partitions.
+// FailPendingWrites fails all pending writes with replica.ErrLeadershipLost. Call it when the broker has failed to
+// renew its lease with the controller, which may then have elected new leaders for the broker's partitions.
 func (n *Node) FailPendingWrites() {
 	for _, d := range n.sortedDrivers() {
 		d.postStep(func(r replica.Machine) []replica.Effect { return r.FailPendingWrites(n.now()) })
@@ -405,7 +414,8 @@ func (n *Node) Tick() {
 	if takeIfDue(&n.checkpointAt, now) {
 		n.spawn(func() {
 			if err := n.saveHighWatermarks(n.sortedDrivers()); err != nil {
-				n.logger.Warn("cannot checkpoint the high watermarks; after a restart they will be recomputed from the followers", "broker", n.opt.ID, "error", err)
+				n.logger.Warn("cannot checkpoint the high watermarks; "+
+					"after a restart they will be recomputed from the followers", "broker", n.opt.ID, "error", err)
 			}
 		})
 	}
@@ -466,8 +476,8 @@ func (n *Node) Flush(p Partition) {
 	}
 }
 
-// FlushAsync is the asynchronous form of Flush. It calls done once p's replica has processed all events queued so far, or
-// has stopped. done must not block.
+// FlushAsync is the asynchronous form of Flush. It calls done once p's replica has processed all events queued so far,
+// or has stopped. done must not block.
 func (n *Node) FlushAsync(p Partition, done func()) {
 	d, err := n.lookupDriver(p)
 	if err != nil {

@@ -33,7 +33,8 @@ type SequenceError struct {
 }
 
 func (e *SequenceError) Error() string {
-	return fmt.Sprintf("node: %s: out-of-order sequence number from producer %d: got %d, expected %d", e.Partition, e.ProducerID, e.Got, e.Expected)
+	return fmt.Sprintf("node: %s: out-of-order sequence number from producer %d: got %d, expected %d",
+		e.Partition, e.ProducerID, e.Got, e.Expected)
 }
 
 func (*SequenceError) Fault() (failure.Code, fault.Number) {
@@ -48,7 +49,8 @@ type ProducerFencedError struct {
 }
 
 func (e *ProducerFencedError) Error() string {
-	return fmt.Sprintf("node: %s: producer %d is fenced: its epoch %d is older than the current epoch %d", e.Partition, e.ProducerID, e.Epoch, e.Known)
+	return fmt.Sprintf("node: %s: producer %d is fenced: its epoch %d is older than the current epoch %d",
+		e.Partition, e.ProducerID, e.Epoch, e.Known)
 }
 
 func (*ProducerFencedError) Fault() (failure.Code, fault.Number) {
@@ -93,7 +95,8 @@ func (s *producerCache) getOrCreate(id int64, epoch int16) *producerState {
 func (s *producerCache) expire(ids []int64) {
 	for _, id := range ids {
 		st := s.byID[id]
-		if st == nil || st.inTxn || st.pendingMarker != nil || slices.ContainsFunc(st.batches, func(b *producerBatch) bool { return b.append != nil }) {
+		inFlight := func(b *producerBatch) bool { return b.append != nil }
+		if st == nil || st.inTxn || st.pendingMarker != nil || slices.ContainsFunc(st.batches, inFlight) {
 			continue
 		}
 		s.recent.Remove(st.lruEntry)
@@ -242,11 +245,14 @@ func (s *producerCache) addBatch(b commitlog.ProducerBatch, at commitlog.Appende
 	}
 }
 
-// assertInvariants panics if the state is inconsistent after a producer's batch was added. It runs in test binaries only.
+// assertInvariants panics if the state is inconsistent after a producer's batch was added. It runs
+// in test binaries only.
 func (s *producerCache) assertInvariants(id int64) {
 	st := s.byID[id]
-	if len(s.byID) != s.recent.Len() || len(s.byID) > maxProducers || st.lruEntry != s.recent.Back() || len(st.batches) > batchesPerProducer {
-		panic(fmt.Sprintf("node: invariant violated: %d producers, %d in the LRU list, %d batches of producer %d", len(s.byID), s.recent.Len(), len(st.batches), id))
+	if len(s.byID) != s.recent.Len() || len(s.byID) > maxProducers ||
+		st.lruEntry != s.recent.Back() || len(st.batches) > batchesPerProducer {
+		panic(fmt.Sprintf("node: invariant violated: %d producers, %d in the LRU list, %d batches of producer %d",
+			len(s.byID), s.recent.Len(), len(st.batches), id))
 	}
 }
 
@@ -254,7 +260,8 @@ func (s *producerCache) assertInvariants(id int64) {
 // append may be in flight.
 func (d *replicaDriver) loadProducers() error {
 	s := &producerCache{byID: map[int64]*producerState{}}
-	err := d.checkCorruption(d.log.ProducerBatches(func(b commitlog.ProducerBatch, at commitlog.Appended) { s.addBatch(b, at, nil) }))
+	add := func(b commitlog.ProducerBatch, at commitlog.Appended) { s.addBatch(b, at, nil) }
+	err := d.checkCorruption(d.log.ProducerBatches(add))
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if err != nil {
@@ -265,8 +272,8 @@ func (d *replicaDriver) loadProducers() error {
 	return nil
 }
 
-// needsProducers reports whether the producer state has yet to be loaded. Corruption elsewhere in the log is no obstacle,
-// because loading reads only the latest snapshot and the batches after it. d.mu must be held.
+// needsProducers reports whether the producer state has yet to be loaded. Corruption elsewhere in the log is no
+// obstacle, because loading reads only the latest snapshot and the batches after it. d.mu must be held.
 func (d *replicaDriver) needsProducers() bool { return d.producers == nil && !d.producersCorrupt }
 
 // checkProducer validates an idempotent append. It marks a retry as a duplicate, and adds a new batch to the producer
@@ -311,7 +318,8 @@ func (d *replicaDriver) producerLoadError() error {
 	case corruption == nil:
 		return ErrProducersUnknown
 	case d.machine.InSync() > 1:
-		return fmt.Errorf("%w: this replica is corrupt and is waiting for a leader change: %v", ErrProducersUnknown, *corruption)
+		return fmt.Errorf("%w: this replica is corrupt and is waiting for a leader change: %v",
+			ErrProducersUnknown, *corruption)
 	}
 	return *corruption
 }

@@ -173,8 +173,8 @@ func removeFiles(fsys vfs.FS, dir string) error {
 	return fsys.Remove(dir)
 }
 
-// ReplaceReplica replaces a corrupt, repaired or missing log with an empty one and quarantines the old files in the same directory. Use
-// it only for a replica that is outside the ISR and can be copied from another broker.
+// ReplaceReplica replaces a corrupt, repaired or missing log with an empty one and quarantines the old files in the
+// same directory. Use it only for a replica that is outside the ISR and can be copied from another broker.
 func (n *Node) ReplaceReplica(p Partition) error {
 	if n.Usable(p) {
 		return nil // the replica's log has already been recreated
@@ -197,7 +197,8 @@ func (n *Node) ReplaceReplica(p Partition) error {
 	if isNew {
 		n.logger.Info("creating a newly assigned replica", "broker", n.opt.ID, "partition", p)
 	} else {
-		n.logger.Warn("replacing a corrupt or missing replica with a new copy from the leader", "broker", n.opt.ID, "partition", p, "quarantined in", dir)
+		n.logger.Warn("replacing a corrupt or missing replica with a new copy from the leader",
+			"broker", n.opt.ID, "partition", p, "quarantined in", dir)
 	}
 	d := n.openDriver(p, true)
 	d.mu.Lock()

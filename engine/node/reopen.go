@@ -95,7 +95,9 @@ func (n *Node) replaceDriver(old *replicaDriver) *replicaDriver {
 // applies to a leader that acknowledges writes before fsync, because it may have lost records that its followers have.
 func (d *replicaDriver) mustFailOverFirst() bool {
 	a := d.assigned.Load()
-	return d.node.opt.Unsynced != nil && d.node.opt.Unsynced(d.partition) != (commitlog.Unsynced{}) && a != nil && a.Leader == d.node.opt.ID && len(a.Replicas) > 1
+	opt := &d.node.opt
+	defersFsync := opt.Unsynced != nil && opt.Unsynced(d.partition) != (commitlog.Unsynced{})
+	return defersFsync && a != nil && a.Leader == opt.ID && len(a.Replicas) > 1
 }
 
 // finishReopen logs the result and gives the reopened replica its latest assignment.

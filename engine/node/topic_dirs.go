@@ -53,7 +53,8 @@ func (t *topicDirs) nameOnDisk(name string) (string, error) {
 		if err != nil {
 			return "", err
 		}
-		if i := slices.IndexFunc(all, func(dir string) bool { return strings.EqualFold(dir, name) }); i >= 0 && !slices.Contains(all, name) {
+		i := slices.IndexFunc(all, func(dir string) bool { return strings.EqualFold(dir, name) })
+		if i >= 0 && !slices.Contains(all, name) {
 			return all[i], nil
 		}
 	}
@@ -81,7 +82,8 @@ func (t *topicDirs) owner(name string) (string, error) {
 func (t *topicDirs) create(name string) error {
 	// Reject a name such as "__Groups" if the file system ignores case, because it would take the directory of the
 	// internal topic "__groups". Looking up the topics directory in upper case shows whether case is ignored.
-	if lower := strings.ToLower(name); lower != name && topic.Reserved(lower) && t.mayExist(filepath.Join(filepath.Dir(t.root), strings.ToUpper(TopicsDir))) {
+	upperRoot := filepath.Join(filepath.Dir(t.root), strings.ToUpper(TopicsDir))
+	if lower := strings.ToLower(name); lower != name && topic.Reserved(lower) && t.mayExist(upperRoot) {
 		return t.conflictError(name, lower)
 	}
 	t.mu.Lock()
@@ -128,9 +130,11 @@ func (t *topicDirs) forget(name string) {
 	delete(t.spellings, name)
 }
 
-var errNameConflict = fault.New(failure.BadRequest, fault.InvalidTopicException, "node: topic names differ only in case")
+var errNameConflict = fault.New(failure.BadRequest, fault.InvalidTopicException,
+	"node: topic names differ only in case")
 
 func (t *topicDirs) conflictError(name, owner string) error {
-	return fmt.Errorf("%w: %q would share the directory of %q, because the file system of %s ignores case; choose another name",
+	return fmt.Errorf("%w: %q would share the directory of %q, "+
+		"because the file system of %s ignores case; choose another name",
 		errNameConflict, name, owner, t.root)
 }

@@ -17,7 +17,8 @@ import (
 
 // ErrNoTransaction means that a transactional batch arrived while its producer had no open transaction in the
 // partition.
-var ErrNoTransaction = fault.New(failure.BadRequest, fault.InvalidTxnState, "node: the producer has no open transaction in this partition")
+var ErrNoTransaction = fault.New(failure.BadRequest, fault.InvalidTxnState,
+	"node: the producer has no open transaction in this partition")
 
 // ErrOutsideTransaction means that a non-transactional batch arrived while its producer had an open transaction in the
 // partition.
@@ -129,7 +130,8 @@ func (n *Node) EndTransaction(p Partition, end End, done func(error)) {
 		return
 	}
 	n.append(p, &pendingAppend{
-		acks: replica.Quorum, epoch: end.LeaderEpoch, batch: b, txnNumber: end.Number, done: func(_ commitlog.Appended, err error) { done(err) },
+		acks: replica.Quorum, epoch: end.LeaderEpoch, batch: b, txnNumber: end.Number,
+		done: func(_ commitlog.Appended, err error) { done(err) },
 	})
 }
 

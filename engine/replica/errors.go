@@ -17,7 +17,8 @@ var ErrLeadershipLost = fault.New(failure.Unavailable, fault.NotLeaderForPartiti
 
 // ErrSuperseded means that an admin command to resynchronize a follower (CatchUp or Recover) was canceled by a later
 // command or a leader change.
-var ErrSuperseded = fault.New(failure.Unavailable, 0, "replica: the command was canceled by a later command or a leader change; run it again")
+var ErrSuperseded = fault.New(failure.Unavailable, 0,
+	"replica: the command was canceled by a later command or a leader change; run it again")
 
 // NotLeaderError reports a request that needs a leader on a replica that is not one.
 type NotLeaderError struct {
@@ -29,7 +30,8 @@ func (e *NotLeaderError) Error() string {
 	if e.Leader == None {
 		return "replica: the partition has no leader"
 	}
-	return fmt.Sprintf("replica: this broker is not the leader; the leader is broker %d (leader epoch %d)", e.Leader, e.LeaderEpoch)
+	return fmt.Sprintf("replica: this broker is not the leader; the leader is broker %d (leader epoch %d)",
+		e.Leader, e.LeaderEpoch)
 }
 
 func (*NotLeaderError) Fault() (failure.Code, fault.Number) { return failure.NotLeader, 0 }
@@ -46,7 +48,8 @@ func (e *ReplicationError) Error() string {
 	for _, id := range slices.Sorted(maps.Keys(e.Failed)) {
 		replicas = append(replicas, fmt.Sprintf("broker %d (%s)", id, e.Failed[id]))
 	}
-	return fmt.Sprintf("replica: offset %d is stored on the leader but not on %s; a failover may lose it", e.Offset, strings.Join(replicas, ", "))
+	return fmt.Sprintf("replica: offset %d is stored on the leader but not on %s; a failover may lose it",
+		e.Offset, strings.Join(replicas, ", "))
 }
 
 func (*ReplicationError) Fault() (failure.Code, fault.Number) { return failure.Replication, 0 }
@@ -81,7 +84,8 @@ type DivergenceError struct {
 }
 
 func (e *DivergenceError) Error() string {
-	return fmt.Sprintf("replica: the log of broker %d diverges from leader %d at offset %d: %s; nothing was changed; run logbook recover",
+	return fmt.Sprintf("replica: the log of broker %d diverges from leader %d at offset %d: %s; "+
+		"nothing was changed; run logbook recover",
 		e.Follower, e.Leader, e.Offset, e.Detail)
 }
 

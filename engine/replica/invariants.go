@@ -24,7 +24,8 @@ func (r *Replica) assertInvariants() {
 		case Copy, Truncate, Reset:
 			assert(r.role == Follower, "a leader's log is append-only")
 		case Propose:
-			assert(r.role == Leader && e.Assignment.Version == r.assignment.Version+1, "an ISR change is based on the current assignment")
+			assert(r.role == Leader && e.Assignment.Version == r.assignment.Version+1,
+				"an ISR change is based on the current assignment")
 		}
 	}
 }

@@ -42,8 +42,8 @@ func (r *Replica) hasUnresolvedProposal() bool {
 	return len(r.leader.unresolved) > 0 && r.cfg.Retry > 0
 }
 
-// canJoinISR reports whether a follower may join the ISR: it has reached both the high watermark and the start offset of
-// this leader epoch, has deleted the records below the log start offset, and is not lagging.
+// canJoinISR reports whether a follower may join the ISR: it has reached both the high watermark and the start offset
+// of this leader epoch, has deleted the records below the log start offset, and is not lagging.
 func (r *Replica) canJoinISR(p *progress) bool {
 	complete := p.matches && p.end >= r.hw && p.end >= r.leader.epochStart
 	return complete && p.knownStart >= r.log.LogStartOffset &&
@@ -63,7 +63,8 @@ func (r *Replica) isLagging(p *progress) bool {
 
 // isDisconnected reports whether a follower has been disconnected for UnreachableTimeout.
 func (r *Replica) isDisconnected(p *progress) bool {
-	return r.cfg.UnreachableTimeout > 0 && !p.disconnectedAt.IsZero() && r.now.Sub(p.disconnectedAt) > r.cfg.UnreachableTimeout
+	timeout := r.cfg.UnreachableTimeout
+	return timeout > 0 && !p.disconnectedAt.IsZero() && r.now.Sub(p.disconnectedAt) > timeout
 }
 
 // backOffOmitted delays the next attempt to add followers that the controller has just left out of the ISR, for

@@ -110,7 +110,10 @@ func (r *Replica) handleRequest(m Message) {
 	case m.Seq <= p.seq:
 		// Reject a duplicated or reordered request: its offset is stale if the follower has truncated since. The response
 		// carries the highest request sequence number seen, so that a restarted follower can resume numbering from there.
-		r.emit(Send{Message{Kind: Refused, From: r.cfg.ID, To: m.From, LeaderEpoch: r.assignment.LeaderEpoch, Seq: m.Seq, Offset: int64(p.seq), Reason: OldRequest}})
+		r.emit(Send{Message{
+			Kind: Refused, From: r.cfg.ID, To: m.From, LeaderEpoch: r.assignment.LeaderEpoch, Seq: m.Seq,
+			Offset: int64(p.seq), Reason: OldRequest,
+		}})
 		return
 	}
 	p.seq, p.parked, p.disconnectedAt = m.Seq, nil, time.Time{}
@@ -208,8 +211,8 @@ func (r *Replica) matchEpoch(m Message) (epoch int32, end int64, ok bool) {
 	return epoch, end, epoch == m.LastEpoch && end >= m.Offset
 }
 
-// advanceLeader runs after every change of the leader's state. It advances the high watermark, completes writes, answers
-// waiting fetches and proposes ISR changes.
+// advanceLeader runs after every change of the leader's state. It advances the high watermark, completes writes,
+// answers waiting fetches and proposes ISR changes.
 func (r *Replica) advanceLeader() {
 	if r.role != Leader {
 		return
@@ -245,8 +248,8 @@ func (r *Replica) hasNewsFor(p *progress) bool {
 		(fetch.Readers && fetch.HighWatermark < r.hw)
 }
 
-// maximalISR returns the replicas that bound the high watermark: the ISR plus any proposed additions. The controller may
-// already have committed those additions, and could elect one of them (KIP-497).
+// maximalISR returns the replicas that bound the high watermark: the ISR plus any proposed additions. The controller
+// may already have committed those additions, and could elect one of them (KIP-497).
 func (r *Replica) maximalISR() []BrokerID {
 	ids := slices.Concat(r.assignment.ISR, r.leader.unresolved)
 	if r.leader.proposed != nil {
@@ -265,7 +268,8 @@ func (r *Replica) answerFetch(p *progress, end int64) {
 	m := p.parked
 	p.parked, p.sentStart = nil, r.log.LogStartOffset
 	reply := Message{
-		Kind: Frames, From: r.cfg.ID, To: m.From, LeaderEpoch: r.assignment.LeaderEpoch, Seq: m.Seq, Offset: m.fetchOffset(), NextOffset: m.fetchOffset(),
+		Kind: Frames, From: r.cfg.ID, To: m.From, LeaderEpoch: r.assignment.LeaderEpoch, Seq: m.Seq,
+		Offset: m.fetchOffset(), NextOffset: m.fetchOffset(),
 		HighWatermark: r.hw, LogStartOffset: r.log.LogStartOffset, LogEndOffset: end,
 	}
 	if m.fetchOffset() >= end {

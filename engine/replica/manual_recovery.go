@@ -88,7 +88,8 @@ func (r *Replica) startCommand(now time.Time, j *command) []Effect {
 	r.beginInput(now)
 	switch {
 	case r.follower == nil && r.assignment.Leader == r.cfg.ID:
-		r.emit(Finished{j.id, fmt.Errorf("replica: broker %d is the leader in epoch %d; run this command on a follower", r.cfg.ID, r.assignment.LeaderEpoch)})
+		r.emit(Finished{j.id, fmt.Errorf("replica: broker %d is the leader in epoch %d; run this command on a follower",
+			r.cfg.ID, r.assignment.LeaderEpoch)})
 	case r.follower == nil:
 		r.emit(Finished{j.id, &NotLeaderError{Leader: r.assignment.Leader, LeaderEpoch: r.assignment.LeaderEpoch}})
 	default:
@@ -127,7 +128,8 @@ func (r *Replica) handleDigests(m Message) {
 	if m.Offset > f.manual.command.from {
 		if m.Offset > r.log.LogEndOffset {
 			r.handleMismatch(r.log.LogEndOffset,
-				fmt.Sprintf("the leader's log starts at offset %d, but the follower's ends at %d", m.LogStartOffset, r.log.LogEndOffset), m)
+				fmt.Sprintf("the leader's log starts at offset %d, but the follower's ends at %d",
+					m.LogStartOffset, r.log.LogEndOffset), m)
 			return
 		}
 		f.manual.command.from = m.Offset
@@ -152,12 +154,14 @@ func (r *Replica) Compared(now time.Time, matchEnd int64, differs bool, err erro
 	case differs:
 		r.handleMismatch(matchEnd, "the batch digests differ", m)
 	case matchEnd < r.log.LogEndOffset && matchEnd >= m.LogEndOffset:
-		r.handleMismatch(matchEnd, fmt.Sprintf("the leader's log ends at offset %d, the follower's at %d", m.LogEndOffset, r.log.LogEndOffset), m)
+		r.handleMismatch(matchEnd, fmt.Sprintf("the leader's log ends at offset %d, the follower's at %d",
+			m.LogEndOffset, r.log.LogEndOffset), m)
 	case matchEnd < r.log.LogEndOffset && len(m.Digests) > 0:
 		f.manual.command.from = matchEnd
 		r.requestDigests()
 	case matchEnd < r.log.LogEndOffset:
-		r.pauseFetching(fmt.Errorf("replica: cannot compare logs: the leader sent no batch hashes for offsets [%d, %d)", matchEnd, m.LogEndOffset))
+		r.pauseFetching(fmt.Errorf(
+			"replica: cannot compare logs: the leader sent no batch hashes for offsets [%d, %d)", matchEnd, m.LogEndOffset))
 	default:
 		r.handleMatch(matchEnd)
 	}

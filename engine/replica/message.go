@@ -45,7 +45,7 @@ type Message struct {
 	// LastEpoch is, in a fetch request, the leader epoch of the follower's last record, or -1. In a Diverging response,
 	// it is the leader's latest epoch that does not exceed the follower's.
 	LastEpoch int32  `json:"last_epoch,omitempty"`
-	CatchUp   bool   `json:"catch_up,omitempty"` // true if the follower is fetching because an admin told it to catch up with the leader
+	CatchUp   bool   `json:"catch_up,omitempty"` // the fetch is part of a CatchUp or Recover command
 	Verified  bool   `json:"verified,omitempty"` // the fetching follower has compared its whole log with the leader's
 	Failed    string `json:"failed,omitempty"`   // in a fetch request, the follower's disk error, if any
 	// Readers is true in a fetch request if the follower serves consumers (KIP-392). The leader then responds as soon as
@@ -60,16 +60,18 @@ type Message struct {
 
 	// NextOffset is the offset after the last batch in a fetch response. A follower can also set it in a fetch request,
 	// to prefetch from that offset while it is still appending the earlier records.
-	NextOffset     int64                   `json:"next,omitempty"`
-	FrameEpoch     int32                   `json:"frame_epoch,omitempty"`    // fetch response: leader epoch of all the batches
-	Frames         []byte                  `json:"frames,omitempty"`         // fetch response: the batches in their on-disk encoding
-	HighWatermark  int64                   `json:"high_watermark,omitempty"` // the sender's; set in a fetch response, and in a request that has Readers set
-	EpochEnd       int64                   `json:"epoch_end,omitempty"`      // if the logs diverge, the leader's end offset for LastEpoch
-	LogStartOffset int64                   `json:"start,omitempty"`          // in a response, the leader's log start offset
-	LogEndOffset   int64                   `json:"end,omitempty"`            // in a response, the leader's log end offset
-	Digests        []commitlog.FrameDigest `json:"sums,omitempty"`
-	Reason         Reason                  `json:"reason,omitempty"` // why the leader rejected the request, if it did
-	Detail         string                  `json:"detail,omitempty"` // human-readable explanation of a rejection
+	NextOffset int64 `json:"next,omitempty"`
+
+	FrameEpoch     int32  `json:"frame_epoch,omitempty"`    // leader epoch of all the Frames
+	Frames         []byte `json:"frames,omitempty"`         // the batches in their on-disk encoding
+	HighWatermark  int64  `json:"high_watermark,omitempty"` // the sender's; in a request only with Readers
+	EpochEnd       int64  `json:"epoch_end,omitempty"`      // Diverging: where LastEpoch ends on the leader
+	LogStartOffset int64  `json:"start,omitempty"`          // in a response, the leader's
+	LogEndOffset   int64  `json:"end,omitempty"`            // in a response, the leader's
+
+	Digests []commitlog.FrameDigest `json:"sums,omitempty"`
+	Reason  Reason                  `json:"reason,omitempty"` // why the leader rejected the request, if it did
+	Detail  string                  `json:"detail,omitempty"` // human-readable explanation of a rejection
 }
 
 // Reason says why a fetch was refused.

@@ -206,7 +206,8 @@ func (r *Replica) expireWrites() {
 	})
 }
 
-// FailPendingWrites fails all pending writes with ErrLeadershipLost. Call it when another broker may have become leader.
+// FailPendingWrites fails all pending writes with ErrLeadershipLost. Call it when another broker
+// may have become leader.
 func (r *Replica) FailPendingWrites(now time.Time) []Effect {
 	r.beginInput(now)
 	if r.leader != nil {

@@ -75,7 +75,8 @@ func (c *Controller) createCluster() {
 		count(m.Member, m.Role)
 	}
 	if len(voters) == 0 {
-		c.warnOnce("cannot bootstrap the cluster: none of the brokers %v is a voter; give at least one the role %s (LOGBOOK_ROLES)",
+		c.warnOnce("cannot bootstrap the cluster: none of the brokers %v is a voter; "+
+			"give at least one the role %s (LOGBOOK_ROLES)",
 			c.cfg.Brokers, metadata.DecidesOnly)
 		return
 	}
@@ -174,7 +175,8 @@ func (c *Controller) handleForm(from replica.BrokerID, q controller.Form) {
 
 // warnOtherCluster logs that a broker belongs to a different cluster, and that its messages are ignored.
 func (c *Controller) warnOtherCluster(id replica.BrokerID, cluster topic.ID) {
-	c.warnOnce("ignoring broker %d: it belongs to cluster %s, not %s; check LOGBOOK_PEERS and its data directory", id, cluster, c.self.Cluster)
+	c.warnOnce("ignoring broker %d: it belongs to cluster %s, not %s; check LOGBOOK_PEERS and its data directory",
+		id, cluster, c.self.Cluster)
 }
 
 // admitMember adds a broker to the Raft configuration. It runs only on the active controller.
@@ -197,7 +199,9 @@ func (c *Controller) admitMember(from replica.BrokerID, q controller.Meet) {
 			return // until tickMembers has dropped its former member, which has lost its vote
 		}
 		r.Removed = false
-		c.proposeChange(func(*metadata.Image) ([]metadata.Record, error) { return []metadata.Record{{Broker: &r}}, nil }, func(error) {})
+		c.proposeChange(func(*metadata.Image) ([]metadata.Record, error) {
+			return []metadata.Record{{Broker: &r}}, nil
+		}, func(error) {})
 		return
 	}
 	join := confChange(raftpb.ConfChangeAddNode, q.Member)

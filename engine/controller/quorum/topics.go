@@ -161,12 +161,14 @@ func (c *Controller) createPartitions(
 		c.proposeChange(func(image *metadata.Image) ([]metadata.Record, error) {
 			for i := range placed {
 				a := &placed[i]
-				a.ISR = slices.DeleteFunc(a.ISR, func(id replica.BrokerID) bool { return !image.Usable(id) || slices.Contains(away, id) })
+				isDown := func(id replica.BrokerID) bool { return !image.Usable(id) || slices.Contains(away, id) }
+				a.ISR = slices.DeleteFunc(a.ISR, isDown)
 				if len(a.ISR) == 0 {
 					return nil, &controller.BusyError{Topic: name}
 				}
 				if !slices.Contains(a.ISR, a.Leader) {
-					a.Leader = a.Replicas[slices.IndexFunc(a.Replicas, func(id replica.BrokerID) bool { return slices.Contains(a.ISR, id) })]
+					inISR := func(id replica.BrokerID) bool { return slices.Contains(a.ISR, id) }
+					a.Leader = a.Replicas[slices.IndexFunc(a.Replicas, inISR)]
 				}
 			}
 			records, err := buildRecords(image, placed)
@@ -185,7 +187,8 @@ func (c *Controller) createPartitions(
 	}
 	for _, b := range brokers {
 		c.createReplicas(b, name, parts[b], version, func(err error) {
-			if _, unreachable := errors.AsType[*controller.UnreachableError](err); unreachable && inSyncWithout(placed, append(away, b)) {
+			_, unreachable := errors.AsType[*controller.UnreachableError](err)
+			if unreachable && inSyncWithout(placed, append(away, b)) {
 				away = append(away, b)
 			} else if err != nil && problem == nil {
 				problem = fmt.Errorf("broker %d: creating replicas of %q: %w", b, name, err)

@@ -22,7 +22,7 @@ var lessonBugs = []mutant{
 	{claim: "TestL10_APartitionWaitsForAnInSyncReplica", change: change{"lesson-always-unclean", "always allows unclean elections",
 		"topic/settings.go", "s[\"unclean.leader.election.enable\"] == \"true\"", "true"}},
 	{claim: "TestL10_EpochsFenceTheOldLeader", change: change{"lesson-late-response", "applies a response from a former leader",
-		"replica/replica.go", " && m.From == r.assignment.Leader && m.LeaderEpoch == r.assignment.LeaderEpoch && r.isExpectedResponse(m)", ""}},
+		"replica/replica.go", "fromLeader && r.isExpectedResponse(m)", "r.follower != nil"}},
 	{claim: "TestL10_AFetchFromAnotherEpochCommitsNothing", change: change{"lesson-late-fetch", "serves a fetch from any epoch",
 		"replica/leader.go", "r.role != Leader || m.LeaderEpoch != r.assignment.LeaderEpoch", "r.role != Leader"}},
 	{claim: "TestL10_AReplacedLeaderCannotShrinkTheISR", change: change{"lesson-stale-shrink", "lets a former leader change the ISR",

@@ -86,7 +86,7 @@ var logBugs = []change{
 	{"truncate-without-intent", "truncates without first recording the intent", "commitlog/truncate.go",
 		"if err := l.writeCheckpoint(&to); err != nil {", "if err := l.writeCheckpoint(nil); err != nil {"},
 	{"truncate-mark-kept", "leaves the sync mark beyond the end of a truncated log", "commitlog/truncate.go",
-		"l.sync.mark.write(syncMark{segment: s.base, position: position, next: to, unsyncedTail: l.allowsUnsyncedTail()}, true)", "error(nil)"},
+		"l.sync.mark.write(mark, true)", "func(syncMark) error { return nil }(mark)"},
 	{"active-segment-deleted", "lets retention delete the active segment", "commitlog/retention.go",
 		"for ; n < len(l.segments)-1; n++ {", "for ; n < len(l.segments); n++ {"},
 	{"young-segments-deleted", "lets retention delete unexpired segments that precede an expired one", "commitlog/retention.go",
