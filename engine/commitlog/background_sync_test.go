@@ -232,8 +232,7 @@ func TestFailedBackgroundSyncPoisonsLog(t *testing.T) {
 			}
 			return nil
 		})
-		time.Sleep(2 * time.Second)
-		synctest.Wait()
+		synctest.Sleep(2 * time.Second)
 		disk.Inject(nil)
 		_, err = l.Append(record.Record{Value: []byte("y")})
 		var poisoned *commitlog.PoisonedError
@@ -314,8 +313,7 @@ func TestSyncIntervalSurvivesPowerFailure(t *testing.T) {
 			l := open(t, "log", commitlog.Options{FS: disk, Format: format, Sync: commitlog.SyncInterval, SyncEvery: time.Second})
 			for _, end := range []int{20, 10} {
 				appendN(t, l, end-int(l.EndOffset()))
-				time.Sleep(time.Second)
-				synctest.Wait()
+				synctest.Sleep(time.Second)
 				requireValues(t, open(t, "log", commitlog.Options{FS: disk.LosePower()}), 0, end)
 
 				appendN(t, l, 1) // this record is not fsynced yet, but it must survive a process crash

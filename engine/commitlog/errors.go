@@ -75,14 +75,12 @@ type OffsetOutOfRangeError struct {
 }
 
 func (e *OffsetOutOfRangeError) Error() string {
-	switch {
-	case e.Offset < e.Start:
+	if e.Offset < e.Start {
 		return fmt.Sprintf("commitlog: offset %d is below the log start offset %d (the log end offset is %d)",
 			e.Offset, e.Start, e.End)
-	default:
-		return fmt.Sprintf("commitlog: offset %d is out of range (log start offset %d, log end offset %d)",
-			e.Offset, e.Start, e.End)
 	}
+	return fmt.Sprintf("commitlog: offset %d is out of range (log start offset %d, log end offset %d)",
+		e.Offset, e.Start, e.End)
 }
 
 func (*OffsetOutOfRangeError) Fault() (failure.Code, fault.Number) { return failure.OutOfRange, 0 }

@@ -33,8 +33,9 @@ func (*EpochError) Fault() (failure.Code, fault.Number) { return failure.Interna
 func (l *Log) Epochs() []EpochStart { return slices.Clone(*l.epochs.Load()) }
 
 // LatestEpoch returns the current leader epoch, or 0 if there is none.
-func (l *Log) LatestEpoch() int32 {
-	epochs := *l.epochs.Load()
+func (l *Log) LatestEpoch() int32 { return lastEpoch(*l.epochs.Load()) }
+
+func lastEpoch(epochs []EpochStart) int32 {
 	if len(epochs) == 0 {
 		return 0
 	}
@@ -58,10 +59,7 @@ func (l *Log) StartEpoch(epoch int32) error {
 // must be held.
 func (l *Log) enterEpoch(epoch int32) error {
 	epochs := l.epochsBelow(l.active.end)
-	current := int32(0)
-	if len(epochs) > 0 {
-		current = epochs[len(epochs)-1].Epoch
-	}
+	current := lastEpoch(epochs)
 	if epoch < current {
 		return &EpochError{Dir: l.dir, Epoch: epoch, Current: current}
 	}
@@ -83,9 +81,7 @@ func (l *Log) enterEpoch(epoch int32) error {
 func (l *Log) recoverEpochs() error {
 	// Keep an epoch that starts exactly at the log end offset.
 	epochs := l.epochsBelow(l.active.end + 1)
-	if n := len(epochs); n > 0 {
-		l.epoch = epochs[n-1].Epoch
-	}
+	l.epoch = lastEpoch(epochs)
 	if len(epochs) == len(*l.epochs.Load()) || l.poisonErr != nil {
 		return nil
 	}
@@ -109,18 +105,12 @@ func (l *Log) epochsBelow(offset int64) []EpochStart {
 func (l *Log) truncateEpochs(endOffset int64) {
 	epochs := l.epochsBelow(endOffset)
 	l.epochs.Store(&epochs)
-	l.epoch = 0
-	if n := len(epochs); n > 0 {
-		l.epoch = epochs[n-1].Epoch
-	}
+	l.epoch = lastEpoch(epochs)
 }
 
 // epochAt returns the leader epoch of the record at offset.
 func (l *Log) epochAt(offset int64) int32 {
 	epochs := *l.epochs.Load()
 	i := sort.Search(len(epochs), func(i int) bool { return epochs[i].Start > offset })
-	if i == 0 {
-		return 0
-	}
-	return epochs[i-1].Epoch
+	return lastEpoch(epochs[:i])
 }

@@ -106,8 +106,5 @@ func isFrameError(err error) bool {
 // allowGaps records in the checkpoint that offsets may have gaps. Call it before storing the first gap.
 func (l *Log) allowGaps() error {
 	l.compacted.Store(true)
-	if err := l.writeCheckpoint(nil); err != nil {
-		return l.poisonAndWrap(err)
-	}
-	return nil
+	return l.saveSegmentList()
 }

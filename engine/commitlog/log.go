@@ -259,11 +259,7 @@ func (l *Log) Format() record.Format { return l.format }
 // Bytes returns the total size of the log's data, excluding indexes and preallocated space.
 func (l *Log) Bytes() int64 {
 	v := l.view.Load()
-	n := v.size
-	for _, s := range v.segments[:len(v.segments)-1] {
-		n += s.size
-	}
-	return n
+	return totalSize(v.segments[:len(v.segments)-1]) + v.size
 }
 
 // EndOffset returns the log end offset, which is the offset of the next record.

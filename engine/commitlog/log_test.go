@@ -188,8 +188,7 @@ func TestSyncIntervalSyncsLater(t *testing.T) {
 		require.NoError(t, err)
 		appendN(t, l, 10)
 		assert.Zero(t, l.Stats().Syncs)
-		time.Sleep(2 * time.Second) // advances synctest's fake clock without really waiting
-		synctest.Wait()
+		synctest.Sleep(2 * time.Second)
 		assert.Equal(t, int64(1), l.Stats().Syncs)
 		appendN(t, l, 1)
 		require.NoError(t, l.Sync())

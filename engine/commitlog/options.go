@@ -126,9 +126,8 @@ func (o Options) withDefaults() (Options, error) {
 	setDefault(&o.IndexBytes, 4<<10)
 	setDefault(&o.CheckpointBytes, 16<<20)
 	setDefault(&o.CompactionBytes, 128<<20)
-	setDefault(&o.MaxRecordBytes, 1<<20)
-	setDefault(&o.MaxKeyBytes, 64<<10)
-	setDefault(&o.MaxBatchBytes, 32<<20)
+	limits := Limits{o.MaxRecordBytes, o.MaxKeyBytes, o.MaxBatchBytes}.withDefaults()
+	o.MaxRecordBytes, o.MaxKeyBytes, o.MaxBatchBytes = limits.MaxRecordBytes, limits.MaxKeyBytes, limits.MaxBatchBytes
 	for _, x := range []struct {
 		name  string
 		value int64

@@ -81,10 +81,7 @@ func (l *Log) mayShrink() bool {
 
 // countExpired returns the number of leading segments that r allows to be deleted.
 func (l *Log) countExpired(r Retention) (int, error) {
-	total := int64(0)
-	for _, s := range l.segments {
-		total += s.size
-	}
+	total := totalSize(l.segments)
 	if r.AsOf.IsZero() {
 		r.AsOf = l.opt.Now()
 	}

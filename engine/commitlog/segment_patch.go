@@ -37,9 +37,7 @@ func (p *segmentPatch) keepFrame(at int64, f *record.Frame) {
 func (p *segmentPatch) fillGap(from, to int64, epoch int32) error {
 	const maxSpan = 1 << 30
 	for ; from < to; from += maxSpan {
-		batch, err := record.V2.AppendFrames(nil, nil, record.Encoding{
-			KeepOffsets: true, BaseOffset: from, LastOffset: min(to, from+maxSpan) - 1, LeaderEpoch: epoch,
-		})
+		batch, err := record.V2.AppendFrames(nil, nil, fillerEncoding(from, min(to, from+maxSpan)-1, epoch))
 		if err != nil {
 			return err
 		}

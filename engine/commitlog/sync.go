@@ -15,10 +15,7 @@ type syncState struct {
 func (l *Log) Sync() error {
 	l.writeMu.Lock()
 	defer l.writeMu.Unlock()
-	l.mu.Lock()
-	err := l.checkWritable()
-	l.mu.Unlock()
-	if err != nil {
+	if err := l.Usable(); err != nil {
 		return err
 	}
 	if l.opt.Sync == SyncInterval && l.unsyncedRecords() == 0 {

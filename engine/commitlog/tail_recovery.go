@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"logbook/engine/internal/fault"
 	"logbook/engine/record"
 )
 
@@ -120,10 +121,7 @@ func (l *Log) removeIndex(s *segment) error {
 	return nil
 }
 
-func isCorruption(err error) bool {
-	_, ok := errors.AsType[*CorruptionError](err)
-	return ok
-}
+func isCorruption(err error) bool { return fault.Is[*CorruptionError](err) }
 
 // checkDurable verifies that recovery found all fsynced data: the valid batches must reach the sync mark,
 // and that position must be a batch boundary.

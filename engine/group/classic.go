@@ -3,7 +3,6 @@ package group
 import (
 	"bytes"
 	"cmp"
-	"maps"
 	"slices"
 	"time"
 )
@@ -131,16 +130,19 @@ func (g *Classic) Idle() bool { return len(g.members) == 0 && len(g.pending) == 
 // Members returns the members sorted by id. During a rebalance it reports their previous assignments.
 func (g *Classic) Members() []ClassicMember {
 	var out []ClassicMember
-	for _, id := range slices.Sorted(maps.Keys(g.members)) {
-		m := g.members[id]
+	for _, m := range sortedByID(g.members) {
 		d := m.ClassicMember
-		d.Metadata = m.metadata(g.protocol)
-		if d.Assignment == nil {
-			d.Assignment = m.prevAssignment
-		}
+		d.Metadata, d.Assignment = m.metadata(g.protocol), m.latestAssignment()
 		out = append(out, d)
 	}
 	return out
+}
+
+func (m *classicMember) latestAssignment() []byte {
+	if m.Assignment == nil {
+		return m.prevAssignment
+	}
+	return m.Assignment
 }
 
 func (m *classicMember) metadata(protocol string) []byte {
@@ -385,9 +387,8 @@ func (g *Classic) Sync(now time.Time, q ClassicRequest) []ClassicReply {
 func (g *Classic) distributeAssignments(now time.Time, assignments map[string][]byte) {
 	g.state, g.changed = Stable, true
 	g.deadline = time.Time{}
-	for _, id := range slices.Sorted(maps.Keys(g.members)) {
-		m := g.members[id]
-		m.Assignment, m.prevAssignment = assignments[id], nil
+	for _, m := range sortedByID(g.members) {
+		m.Assignment, m.prevAssignment = assignments[m.ID], nil
 		if m.sync != 0 {
 			g.reply(ClassicReply{
 				ID: m.sync, Generation: g.generation, Protocol: g.protocol, Member: m.ID, Assignment: m.Assignment,

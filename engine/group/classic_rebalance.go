@@ -14,8 +14,7 @@ func (g *Classic) prepareRebalance(now time.Time) {
 		}
 		return
 	}
-	for _, id := range slices.Sorted(maps.Keys(g.members)) {
-		m := g.members[id]
+	for _, m := range sortedByID(g.members) {
 		if len(m.Assignment) > 0 {
 			m.prevAssignment = m.Assignment
 		}
@@ -82,8 +81,7 @@ func (g *Classic) completeJoin(now time.Time) {
 		joined := slices.DeleteFunc(slices.Collect(maps.Values(g.members)), isAbsent)
 		g.leader = slices.MinFunc(joined, byJoinOrder).ID
 	}
-	for _, id := range slices.Sorted(maps.Keys(g.members)) {
-		m := g.members[id]
+	for _, m := range sortedByID(g.members) {
 		m.expires = now.Add(m.session)
 		if m.join != 0 {
 			g.reply(g.joinReply(m))
@@ -117,8 +115,7 @@ func (g *Classic) selectProtocol() string {
 // in time.
 func (g *Classic) Tick(now time.Time) []ClassicReply {
 	maps.DeleteFunc(g.pending, func(_ string, until time.Time) bool { return !now.Before(until) })
-	for _, id := range slices.Sorted(maps.Keys(g.members)) {
-		m := g.members[id]
+	for _, m := range sortedByID(g.members) {
 		waits := m.join != 0 || m.sync != 0 // a member that awaits a JoinGroup or SyncGroup response does not expire
 		if !waits && !now.Before(m.expires) {
 			g.removeMember(now, m)
@@ -128,8 +125,8 @@ func (g *Classic) Tick(now time.Time) []ClassicReply {
 		switch g.state {
 		case Preparing:
 			clear(g.pending)
-			for _, id := range slices.Sorted(maps.Keys(g.members)) {
-				if m := g.members[id]; m.join == 0 && m.Instance == "" {
+			for _, m := range sortedByID(g.members) {
+				if m.join == 0 && m.Instance == "" {
 					g.removeMember(now, m)
 				}
 			}
@@ -141,8 +138,8 @@ func (g *Classic) Tick(now time.Time) []ClassicReply {
 				g.deadline = now.Add(max(g.rebalanceTimeout(), time.Second))
 			}
 		case Completing: // the leader sent no assignment in time; remove the members that sent no SyncGroup
-			for _, id := range slices.Sorted(maps.Keys(g.members)) {
-				if m := g.members[id]; m.sync == 0 {
+			for _, m := range sortedByID(g.members) {
+				if m.sync == 0 {
 					g.removeMember(now, m)
 				}
 			}
@@ -189,8 +186,7 @@ func (g *Classic) Next() time.Time {
 
 // End fails all waiting JoinGroup and SyncGroup requests with err, for example when the coordinator moves.
 func (g *Classic) End(err error) []ClassicReply {
-	for _, id := range slices.Sorted(maps.Keys(g.members)) {
-		m := g.members[id]
+	for _, m := range sortedByID(g.members) {
 		for _, q := range []uint64{m.join, m.sync} {
 			if q != 0 {
 				g.reply(ClassicReply{ID: q, Err: err, Generation: -1})

@@ -54,10 +54,7 @@ func (g *Classic) ChangedWithin(limit int) (data []byte, fits bool) {
 // snapshotSize estimates the size of a snapshot from its base64-encoded metadata and assignments.
 func (g *Classic) snapshotSize() (n int) {
 	for _, m := range g.members {
-		n += len(m.Assignment)
-		if m.Assignment == nil {
-			n += len(m.prevAssignment)
-		}
+		n += len(m.latestAssignment())
 		for _, p := range m.protocols {
 			n += len(p.Metadata)
 		}
@@ -71,14 +68,10 @@ func (g *Classic) snapshot() []byte {
 		Rebalancing: g.state == Preparing,
 	}
 	for _, m := range slices.SortedFunc(maps.Values(g.members), byJoinOrder) {
-		assignment := m.Assignment
-		if assignment == nil {
-			assignment = m.prevAssignment
-		}
 		s.Members = append(s.Members, classicMemberSnapshot{
 			ID: m.ID, Instance: m.Instance, ClientID: m.ClientID, ClientHost: m.ClientHost,
 			Session: m.session.Milliseconds(), Rebalance: m.rebalance.Milliseconds(),
-			Protocols: m.protocols, Assignment: assignment,
+			Protocols: m.protocols, Assignment: m.latestAssignment(),
 		})
 	}
 	data, err := json.Marshal(s)

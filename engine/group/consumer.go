@@ -1,7 +1,7 @@
 package group
 
 import (
-	"maps"
+	"cmp"
 	"regexp"
 	"slices"
 	"time"
@@ -116,12 +116,8 @@ func NewConsumer(opt ConsumerOptions) *Consumer {
 }
 
 func (o ConsumerOptions) withDefaults() ConsumerOptions {
-	if o.Session == 0 {
-		o.Session = 45 * time.Second
-	}
-	if o.Interval == 0 {
-		o.Interval = 5 * time.Second
-	}
+	o.Session = cmp.Or(o.Session, 45*time.Second)
+	o.Interval = cmp.Or(o.Interval, 5*time.Second)
 	return o
 }
 
@@ -343,8 +339,7 @@ func (g *Consumer) removeMember(topics Topics, m *consumerMember) {
 
 // Tick removes members whose session or rebalance timeout has expired.
 func (g *Consumer) Tick(now time.Time, topics Topics) {
-	for _, id := range slices.Sorted(maps.Keys(g.members)) {
-		m := g.members[id]
+	for _, m := range sortedByID(g.members) {
 		if !now.Before(m.expires) || !m.revokeDeadline.IsZero() && !now.Before(m.revokeDeadline) {
 			g.removeMember(topics, m)
 		}
@@ -424,20 +419,16 @@ func (g *Consumer) Assignor() string {
 	for _, m := range g.members {
 		votes[m.assignor]++
 	}
-	if name := mostVoted(votes); name != "" {
-		return name
-	}
-	return "uniform"
+	return cmp.Or(mostVoted(votes), "uniform")
 }
 
 // Members returns the members sorted by id.
 func (g *Consumer) Members() []ConsumerMember {
 	var out []ConsumerMember
-	for _, id := range slices.Sorted(maps.Keys(g.members)) {
-		m := g.members[id]
+	for _, m := range sortedByID(g.members) {
 		held := sorted(slices.Concat(m.assigned, m.revoking))
 		out = append(out, ConsumerMember{
-			ID: id, Instance: m.instance, Rack: m.rack, ClientID: m.client, ClientHost: m.host,
+			ID: m.id, Instance: m.instance, Rack: m.rack, ClientID: m.client, ClientHost: m.host,
 			Topics: m.topics, Pattern: m.pattern, Epoch: m.epoch, Assigned: held, Target: m.target, Classic: m.classic != nil,
 		})
 	}

@@ -3,7 +3,6 @@ package group
 import (
 	"encoding/json"
 	"fmt"
-	"maps"
 	"regexp"
 	"slices"
 	"time"
@@ -85,8 +84,8 @@ func (g *Consumer) Changed() []byte {
 		return nil
 	}
 	c := consumerChange{Epoch: g.epoch, Counts: g.counts, Gone: g.removed}
-	for _, id := range slices.Sorted(maps.Keys(g.members)) {
-		if m := g.members[id]; !m.stored {
+	for _, m := range sortedByID(g.members) {
+		if !m.stored {
 			c.Members = append(c.Members, m.snapshot())
 			m.stored = true
 		}
@@ -98,8 +97,8 @@ func (g *Consumer) Changed() []byte {
 // Snapshot encodes the group's full state. When restored, it replaces all earlier deltas.
 func (g *Consumer) Snapshot() []byte {
 	c := consumerChange{Epoch: g.epoch, Counts: g.counts, Whole: true}
-	for _, id := range slices.Sorted(maps.Keys(g.members)) {
-		c.Members = append(c.Members, g.members[id].snapshot())
+	for _, m := range sortedByID(g.members) {
+		c.Members = append(c.Members, m.snapshot())
 	}
 	return c.encode()
 }

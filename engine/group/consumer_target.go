@@ -49,13 +49,10 @@ func (g *Consumer) updateTarget(topics Topics, force bool) {
 // target has changed.
 func (g *Consumer) computeTarget() (moved bool) {
 	var subs []Subscriber
-	votes := map[string]int{}
-	for _, id := range slices.Sorted(maps.Keys(g.members)) {
-		m := g.members[id]
-		subs = append(subs, Subscriber{Member: id, Topics: m.subscribed, Owned: m.target})
-		votes[m.assignor]++
+	for _, m := range sortedByID(g.members) {
+		subs = append(subs, Subscriber{Member: m.id, Topics: m.subscribed, Owned: m.target})
 	}
-	assignor, _ := serverAssignor(mostVoted(votes)) // cannot fail: the name was validated when the heartbeat arrived
+	assignor, _ := serverAssignor(g.Assignor()) // cannot fail: the name was validated when the heartbeat arrived
 	targets := assignor.Assign(subs, g.counts)
 	for id, m := range g.members {
 		target := sorted(targets[id])

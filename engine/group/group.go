@@ -279,11 +279,11 @@ func (g *Group) handleCommit(now time.Time, r Request) {
 	g.reply(r, Reply{Member: m.id, Generation: g.generation})
 }
 
-// sortedMembers returns the members in order of their ids.
-func (g *Group) sortedMembers() []*member {
-	var out []*member
-	for _, id := range slices.Sorted(maps.Keys(g.members)) {
-		out = append(out, g.members[id])
+// sortedByID returns a group's members in the order of their ids, for determinism.
+func sortedByID[M any](members map[string]*M) []*M {
+	var out []*M
+	for _, id := range slices.Sorted(maps.Keys(members)) {
+		out = append(out, members[id])
 	}
 	return out
 }

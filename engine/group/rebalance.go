@@ -124,12 +124,10 @@ func (g *Group) prepareRebalance(now time.Time) {
 		return
 	}
 	g.state, g.followUp = Preparing, false
-	longest := time.Duration(0)
 	for _, m := range g.members {
 		m.joined = false
-		longest = max(longest, m.rebalanceTimeout)
 	}
-	g.deadline = now.Add(longest)
+	g.deadline = now.Add(g.rebalanceTimeout())
 }
 
 // removeMember removes a member and starts a rebalance.
@@ -213,7 +211,7 @@ func (g *Group) allSynced() bool {
 // completeRebalance removes the dynamic members that have not rejoined, and starts the next generation. Static members
 // stay until their session expires.
 func (g *Group) completeRebalance(now time.Time) {
-	for _, m := range g.sortedMembers() {
+	for _, m := range sortedByID(g.members) {
 		if !m.joined && m.instance == "" {
 			delete(g.members, m.id)
 		}
@@ -226,7 +224,7 @@ func (g *Group) completeRebalance(now time.Time) {
 	}
 	g.state = Stable
 	g.assignPartitions()
-	for _, m := range g.sortedMembers() {
+	for _, m := range sortedByID(g.members) {
 		m.synced = false
 		if m.parkedJoin == nil {
 			continue
@@ -251,7 +249,7 @@ func (g *Group) rebalanceTimeout() time.Duration {
 // assignPartitions computes the new generation's assignment.
 func (g *Group) assignPartitions() {
 	var subs []Subscriber
-	for _, m := range g.sortedMembers() {
+	for _, m := range sortedByID(g.members) {
 		owned := m.owned
 		if !m.joined {
 			owned = m.partitions // a static member that has not rejoined still owns its partitions

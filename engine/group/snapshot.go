@@ -33,7 +33,7 @@ func (g *Group) Snapshot() []byte {
 	if g.assignor != nil {
 		s.Assignor = g.assignor.Name()
 	}
-	for _, m := range g.sortedMembers() {
+	for _, m := range sortedByID(g.members) {
 		s.Members = append(s.Members, memberSnapshot{
 			m.id, m.instance, m.topics, m.sessionTimeout, m.rebalanceTimeout, m.partitions,
 		})

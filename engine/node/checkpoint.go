@@ -52,7 +52,7 @@ func (c *highWatermarkCheckpoint) get(p Partition) int64 {
 	return c.offsets[p.String()]
 }
 
-// set updates a high watermark in memory. The next save persists it.
+// set updates a high watermark in memory. The next write persists it.
 func (c *highWatermarkCheckpoint) set(p Partition, hw int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -106,14 +106,6 @@ func (c *highWatermarkCheckpoint) saveIfLowered() error {
 	return c.write()
 }
 
-// save calls fn with the map of high watermarks, so that it can update them, and then writes the checkpoint file.
-func (c *highWatermarkCheckpoint) save(fn func(offsets map[string]int64)) error {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	fn(c.offsets)
-	return c.write()
-}
-
 func (c *highWatermarkCheckpoint) write() error {
 	data, err := json.Marshal(c.offsets)
 	if err != nil {
@@ -127,13 +119,15 @@ func (c *highWatermarkCheckpoint) write() error {
 // saveHighWatermarks checkpoints the high watermarks of all replicas. It reads them under the checkpoint's lock, so
 // that it cannot overwrite a value that a concurrent truncation has just lowered.
 func (n *Node) saveHighWatermarks(drivers []*replicaDriver) error {
-	return n.checkpoint.save(func(offsets map[string]int64) {
-		for _, d := range drivers {
-			if hw, ok := d.checkpointValue(); ok {
-				offsets[d.partition.String()] = hw
-			}
+	c := n.checkpoint
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, d := range drivers {
+		if hw := d.hw.Load(); d.logOpen.Load() {
+			c.offsets[d.partition.String()] = hw
 		}
-	})
+	}
+	return c.write()
 }
 
 // checkpointInterval is how often changed high watermarks are saved.

@@ -1,49 +1,28 @@
 package node
 
 import (
+	"cmp"
 	"container/heap"
 	"sync"
 	"time"
-)
 
-// noDeadline is the heapIndex of a replica that has no timer in the deadline heap.
-const noDeadline = -1
+	"logbook/engine/internal/schedule"
+)
 
 // deadlines is a min-heap of the replicas' next timer deadlines. Postponing a deadline does not update the heap: the
 // timer fires early, and the deadline is checked again then.
 type deadlines struct {
 	mu   sync.Mutex
-	heap deadlineHeap
+	heap schedule.Heap[*replicaDriver]
 	wake func()
 }
 
-type deadlineHeap []*replicaDriver
-
-func (h deadlineHeap) Len() int           { return len(h) }
-func (h deadlineHeap) Less(i, j int) bool { return deadlineLess(h[i], h[j]) }
-func (h deadlineHeap) Swap(i, j int) {
-	h[i], h[j] = h[j], h[i]
-	h[i].heapIndex, h[j].heapIndex = i, j
-}
-func (h *deadlineHeap) Push(x any) {
-	d := x.(*replicaDriver)
-	d.heapIndex = len(*h)
-	*h = append(*h, d)
-}
-func (h *deadlineHeap) Pop() any {
-	old := *h
-	d := old[len(old)-1]
-	*h, d.heapIndex = old[:len(old)-1], noDeadline
-	return d
+// Before orders drivers by deadline, breaking ties by partition for determinism.
+func (d *replicaDriver) Before(other *replicaDriver) bool {
+	return cmp.Or(d.deadline.Compare(other.deadline), d.partition.Compare(other.partition)) < 0
 }
 
-// deadlineLess orders drivers by deadline, breaking ties by partition for determinism.
-func deadlineLess(a, b *replicaDriver) bool {
-	if a.deadline.Equal(b.deadline) {
-		return a.partition.Compare(b.partition) < 0
-	}
-	return a.deadline.Before(b.deadline)
-}
+func (d *replicaDriver) SetHeapIndex(i int) { d.heapIndex = i }
 
 // set schedules a timer tick for the replica d no later than the given time.
 func (s *deadlines) set(d *replicaDriver, at time.Time) {
@@ -51,12 +30,12 @@ func (s *deadlines) set(d *replicaDriver, at time.Time) {
 		return
 	}
 	s.mu.Lock()
-	if d.heapIndex != noDeadline && !at.Before(d.deadline) {
+	if d.heapIndex != schedule.NotInHeap && !at.Before(d.deadline) {
 		s.mu.Unlock()
 		return
 	}
 	d.deadline = at
-	if d.heapIndex == noDeadline {
+	if d.heapIndex == schedule.NotInHeap {
 		heap.Push(&s.heap, d)
 	} else {
 		heap.Fix(&s.heap, d.heapIndex)
@@ -72,7 +51,7 @@ func (s *deadlines) set(d *replicaDriver, at time.Time) {
 func (s *deadlines) remove(d *replicaDriver) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if d.heapIndex != noDeadline {
+	if d.heapIndex != schedule.NotInHeap {
 		heap.Remove(&s.heap, d.heapIndex)
 	}
 }

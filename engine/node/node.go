@@ -15,6 +15,7 @@ import (
 	"logbook/engine/controller"
 	"logbook/engine/internal/broker/workers"
 	"logbook/engine/internal/pace"
+	"logbook/engine/internal/schedule"
 	"logbook/engine/replica"
 	"logbook/engine/topic"
 	"logbook/engine/vfs"
@@ -294,7 +295,7 @@ func (n *Node) openDriver(p Partition, create bool) *replicaDriver {
 func (n *Node) newDriver(p Partition) *replicaDriver {
 	return &replicaDriver{
 		node: n, partition: p, openErr: ErrOpening,
-		waiting: map[uint64]func(error){}, quit: make(chan struct{}), heapIndex: noDeadline,
+		waiting: map[uint64]func(error){}, quit: make(chan struct{}), heapIndex: schedule.NotInHeap,
 	}
 }
 
@@ -323,12 +324,7 @@ func (n *Node) Has(p Partition) bool {
 func (n *Node) Partitions() []Partition {
 	n.mu.RLock()
 	defer n.mu.RUnlock()
-	var all []Partition
-	for p := range n.drivers {
-		all = append(all, p)
-	}
-	slices.SortFunc(all, Partition.Compare)
-	return all
+	return slices.SortedFunc(maps.Keys(n.drivers), Partition.Compare)
 }
 
 // Assign applies a leader and ISR assignment from the controller, asynchronously.
@@ -424,26 +420,18 @@ func (n *Node) Tick() {
 	}
 }
 
-// scheduleCheckpoint arranges for the high watermarks to be saved, unless that is already planned.
-func (n *Node) scheduleCheckpoint() {
-	if n.checkpointAt.Load() != nil {
-		return
-	}
-	scheduled := scheduleOnce(&n.checkpointAt, n.now().Add(checkpointInterval))
-	if scheduled && n.opt.Wake != nil {
-		n.opt.Wake()
-	}
-}
-
 // takeIfDue clears the deadline and returns true if it has passed.
 func takeIfDue(at *atomic.Pointer[time.Time], now time.Time) bool {
 	t := at.Load()
 	return t != nil && !now.Before(*t) && at.CompareAndSwap(t, nil)
 }
 
-// scheduleOnce sets the deadline unless one is already set, and reports whether it did.
-func scheduleOnce(at *atomic.Pointer[time.Time], t time.Time) bool {
-	return at.Load() == nil && at.CompareAndSwap(nil, &t)
+// scheduleOnce sets the deadline to the given delay from now, unless one is already set.
+func (n *Node) scheduleOnce(at *atomic.Pointer[time.Time], delay time.Duration) {
+	scheduled := at.Load() == nil && at.CompareAndSwap(nil, new(n.now().Add(delay)))
+	if scheduled && n.opt.Wake != nil {
+		n.opt.Wake()
+	}
 }
 
 // NextTick returns when Tick should next be called, or the zero time if no timer is pending.
@@ -461,12 +449,8 @@ func (n *Node) NextTick() time.Time {
 func (n *Node) sortedDrivers() []*replicaDriver {
 	n.mu.RLock()
 	defer n.mu.RUnlock()
-	drivers := make([]*replicaDriver, 0, len(n.drivers))
-	for _, d := range n.drivers {
-		drivers = append(drivers, d)
-	}
-	slices.SortFunc(drivers, func(a, b *replicaDriver) int { return a.partition.Compare(b.partition) })
-	return drivers
+	byPartition := func(a, b *replicaDriver) int { return a.partition.Compare(b.partition) }
+	return slices.SortedFunc(maps.Values(n.drivers), byPartition)
 }
 
 // Flush blocks until the replica has processed the events that are currently queued for it. It does not fsync.
@@ -499,13 +483,6 @@ func (n *Node) FlushAsync(p Partition, done func()) {
 func (n *Node) pump() {
 	if n.opt.Pump != nil {
 		n.opt.Pump()
-	}
-}
-
-func (n *Node) observe(e Event) {
-	if n.opt.Observe != nil {
-		e.Broker = n.opt.ID
-		n.opt.Observe(e)
 	}
 }
 

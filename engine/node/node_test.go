@@ -208,7 +208,8 @@ func TestCorruptReplicaIsReported(t *testing.T) {
 	}
 }
 
-// Status queries are safe while a replica's log is being opened.
+// Status queries are safe while a replica's log is being opened. Only the race detector can show an
+// unguarded read; without it, this test finds just a panic or a hang.
 func TestStatusWhileOpening(t *testing.T) {
 	n := openSingleNode(t, vfs.NewMem())
 	defer n.Close()

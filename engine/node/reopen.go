@@ -18,11 +18,7 @@ import (
 const reopenInterval = 5 * time.Second
 
 // scheduleReopen schedules an attempt to reopen the failed logs, unless one is already scheduled.
-func (n *Node) scheduleReopen() {
-	if scheduleOnce(&n.reopenAt, n.now().Add(reopenInterval)) && n.opt.Wake != nil {
-		n.opt.Wake()
-	}
-}
+func (n *Node) scheduleReopen() { n.scheduleOnce(&n.reopenAt, reopenInterval) }
 
 // reopenFailed tries to reopen every failed replica, and schedules another attempt if any remain.
 func (n *Node) reopenFailed() {

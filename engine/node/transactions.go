@@ -143,10 +143,7 @@ func (d *replicaDriver) ensureProducers() error {
 	if known {
 		return nil
 	}
-	d.roleWaiters.Add(1) // make new appends queue up until the producer state has been loaded
-	defer d.roleWaiters.Add(-1)
-	d.roleMu.Lock()
-	defer d.roleMu.Unlock()
+	defer d.lockRole()()
 	d.mu.Lock()
 	known, err := !d.needsProducers(), d.checkLeader()
 	d.mu.Unlock()

@@ -194,7 +194,7 @@ func (r *Replica) parkFetch(p *progress, m Message) {
 	}
 	if m.CatchUp && m.Offset >= r.log.LogEndOffset {
 		// An admin's catch-up command is waiting to learn that the follower has reached the log end, so skip the long poll.
-		r.answerFetch(p, r.log.LogEndOffset)
+		r.answerFetch(p)
 	}
 }
 
@@ -234,7 +234,7 @@ func (r *Replica) advanceLeader() {
 	r.completeWrites(lowest)
 	for _, id := range r.assignment.Replicas {
 		if p := r.leader.followers[id]; p != nil && p.parked != nil && r.hasNewsFor(p) {
-			r.answerFetch(p, r.log.LogEndOffset)
+			r.answerFetch(p)
 		}
 	}
 	r.proposeISR()
@@ -264,8 +264,8 @@ func (m *Message) fetchOffset() int64 { return max(m.Offset, m.NextOffset) }
 
 // answerFetch responds to a follower's waiting fetch with batches, or with only the high watermark if the follower is
 // at the log end.
-func (r *Replica) answerFetch(p *progress, end int64) {
-	m := p.parked
+func (r *Replica) answerFetch(p *progress) {
+	m, end := p.parked, r.log.LogEndOffset
 	p.parked, p.sentStart = nil, r.log.LogStartOffset
 	reply := Message{
 		Kind: Frames, From: r.cfg.ID, To: m.From, LeaderEpoch: r.assignment.LeaderEpoch, Seq: m.Seq,
@@ -285,7 +285,7 @@ func (r *Replica) tickLeader() {
 	for _, id := range r.assignment.Replicas {
 		p := r.leader.followers[id]
 		if p != nil && p.parked != nil && !p.deadline.IsZero() && !r.now.Before(p.deadline) {
-			r.answerFetch(p, r.log.LogEndOffset)
+			r.answerFetch(p)
 		}
 	}
 	r.advanceLeader()

@@ -52,7 +52,7 @@ type Message struct {
 	// it has a newer high watermark, even without new records.
 	Readers bool `json:"readers,omitempty"`
 	// Intact is true in a response if the leader knows of no repair that could have shortened its log.
-	// The caller sets it. Releases up to 1.5.19 never do.
+	// The caller sets it.
 	Intact bool `json:"-"`
 	// Repaired is true in a response if the follower may have records that a repair has cost the
 	// leader. The caller sets it.

@@ -210,13 +210,17 @@ func (r *Replica) expireWrites() {
 // may have become leader.
 func (r *Replica) FailPendingWrites(now time.Time) []Effect {
 	r.beginInput(now)
+	r.failWrites()
+	return r.takeEffects()
+}
+
+func (r *Replica) failWrites() {
 	if r.leader != nil {
 		for _, w := range r.leader.writes {
 			r.emit(Done{w.ID, ErrLeadershipLost})
 		}
 		r.leader.writes = nil
 	}
-	return r.takeEffects()
 }
 
 // Abandon times out a pending write immediately. The write fails with a *ReplicationError if an in-sync follower has

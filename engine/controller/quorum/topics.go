@@ -215,9 +215,7 @@ func (c *Controller) createPartitions(
 
 // inSyncWithout reports whether every partition's ISR would still be non-empty after removing the given brokers.
 func inSyncWithout(placed []replica.Assignment, away []replica.BrokerID) bool {
-	return !slices.ContainsFunc(placed, func(a replica.Assignment) bool {
-		return !slices.ContainsFunc(a.ISR, func(id replica.BrokerID) bool { return !slices.Contains(away, id) })
-	})
+	return !slices.ContainsFunc(placed, func(a replica.Assignment) bool { return len(without(a.ISR, away)) == 0 })
 }
 
 // createReplicas creates a topic's replicas on broker b.
@@ -229,12 +227,10 @@ func (c *Controller) createReplicas(b replica.BrokerID, name string, parts []int
 	c.sendRequest(b, c.cfg.RequestTimeout, func(id uint64) controller.Message {
 		return controller.CreateReplicas{ID: id, Topic: name, Partitions: parts, Version: version}
 	}, func(reply controller.Message, failed string) {
-		r, ok := reply.(controller.ReplicasCreated)
-		switch {
-		case !ok:
-			done(&controller.UnreachableError{Broker: b, Why: failed})
-		default:
+		if r, ok := reply.(controller.ReplicasCreated); ok {
 			done(r.Failure(name))
+		} else {
+			done(&controller.UnreachableError{Broker: b, Why: failed})
 		}
 	})
 }

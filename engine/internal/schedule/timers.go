@@ -10,7 +10,7 @@ import (
 // Timers.Next has passed.
 type Timers struct {
 	mu   sync.Mutex
-	heap timerHeap
+	heap Heap[*Timer]
 	seq  uint64
 	Wake func() // optional; called when a new timer has the earliest deadline
 }
@@ -19,32 +19,17 @@ type Timers struct {
 type Timer struct {
 	at    time.Time
 	seq   uint64 // creation order, which decides between timers with the same deadline
-	index int    // heap index, or -1 once removed
+	index int    // NotInHeap once removed
 	fire  func()
 }
 
-type timerHeap []*Timer
+// Before implements HeapItem.
+func (t *Timer) Before(other *Timer) bool {
+	return t.at.Before(other.at) || t.at.Equal(other.at) && t.seq < other.seq
+}
 
-func (h timerHeap) Len() int { return len(h) }
-func (h timerHeap) Less(i, j int) bool {
-	return h[i].at.Before(h[j].at) || h[i].at.Equal(h[j].at) && h[i].seq < h[j].seq
-}
-func (h timerHeap) Swap(i, j int) {
-	h[i], h[j] = h[j], h[i]
-	h[i].index, h[j].index = i, j
-}
-func (h *timerHeap) Push(x any) {
-	t := x.(*Timer)
-	t.index = len(*h)
-	*h = append(*h, t)
-}
-func (h *timerHeap) Pop() any {
-	old := *h
-	t := old[len(old)-1]
-	old[len(old)-1] = nil
-	*h, t.index = old[:len(old)-1], -1
-	return t
-}
+// SetHeapIndex implements HeapItem.
+func (t *Timer) SetHeapIndex(i int) { t.index = i }
 
 // Set schedules fn to run at the given time. fn must not block.
 func (s *Timers) Set(at time.Time, fn func()) *Timer {
@@ -67,7 +52,7 @@ func (s *Timers) Stop(t *Timer) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if t.index >= 0 {
+	if t.index != NotInHeap {
 		heap.Remove(&s.heap, t.index)
 	}
 }

@@ -18,7 +18,7 @@ var replicationBugs = []change{
 	{"ack-at-timeout", "acknowledges a write that no follower confirmed in time", "replica/writes.go",
 		"\t\tr.emit(Done{w.ID, err})\n\t\treturn true", "\t\tr.emit(Done{w.ID, nil})\n\t\treturn true"},
 	{"ack-when-replaced", "acknowledges pending writes when leadership is lost", "replica/replica.go",
-		"\t\t\tr.emit(Done{w.ID, ErrLeadershipLost})", "\t\t\tr.emit(Done{w.ID, nil})"},
+		"r.failWrites()", "if r.leader != nil { for _, w := range r.leader.writes { r.emit(Done{w.ID, nil}) } }"},
 	{"watermark-of-leader", "advances the high watermark to the leader's log end offset", "replica/leader.go",
 		"\t\t\tlowest = min(lowest, p.end)", "\t\t\t_ = p.end"},
 	{"watermark-skips-unreachable", "does not wait for in-sync followers that cannot be reached", "replica/leader.go",
