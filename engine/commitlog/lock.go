@@ -60,15 +60,15 @@ func (l *Log) acquireLock(names []string) error {
 		return errors.Join(err, own.Close())
 	}
 	l.lock = lockPair{own, guard}
-	return l.replayRaftLog(named)
+	return l.replayJournal(named)
 }
 
 // journalDir returns the broker's data directory, given the guard's path relative to the log.
 func (l *Log) journalDir(guard string) string { return filepath.Join(l.dir, filepath.Dir(guard), "..") }
 
-// replayRaftLog restores the appends that a crash left only in the journal, a write-ahead log that a broker's
+// replayJournal restores the appends that a crash left only in the journal, a write-ahead log that a broker's
 // partitions share.
-func (l *Log) replayRaftLog(guard string) error {
+func (l *Log) replayJournal(guard string) error {
 	if err := vfs.ReplayDamagedJournal(l.fs, l.journalDir(guard), JournalDamaged(l.fs, l.opt.Logger)); err != nil {
 		return fmt.Errorf("commitlog: replaying the broker's write-ahead journal: %w", err)
 	}

@@ -35,7 +35,7 @@ func (l *Log) Retain(r Retention) (int, error) {
 	l.writeMu.Lock()
 	defer l.writeMu.Unlock()
 	unusable := l.Usable()
-	if unusable != nil && !l.mayShrink() {
+	if unusable != nil && !l.failedOnFullDisk() {
 		return 0, unusable
 	}
 	n, err := l.countExpired(r)
@@ -71,9 +71,9 @@ func (l *Log) DeleteBelowStart() error {
 	return l.advanceStart(l.start)
 }
 
-// mayShrink reports whether the log stopped accepting writes because the disk is full. Retention may still delete
-// segments from such a log, to free space.
-func (l *Log) mayShrink() bool {
+// failedOnFullDisk reports whether the log stopped accepting writes because the disk is full. Retention may still
+// delete segments from such a log, to free space.
+func (l *Log) failedOnFullDisk() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.diskFull && !l.closed.Load()

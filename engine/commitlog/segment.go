@@ -180,7 +180,7 @@ func (s *segment) withIndex(l *Log, size int64, fn func(*index)) error {
 // nextOffset. It returns the position and offset at which it stopped, and any error from the scan or from visit.
 func (l *Log) walkFrames(
 	s *segment, from, to, nextOffset int64, visit func(record.Frame) error,
-) (at, due int64, err error) {
+) (at, next int64, err error) {
 	var sc scanner
 	sc.reset(s.file, l.format, from, to)
 	for {

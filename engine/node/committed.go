@@ -38,16 +38,16 @@ func (d *replicaDriver) recordIntact(m replica.Message) {
 	}
 }
 
-// reportKept logs, once per leader epoch, that a response has made this follower pause.
-func (d *replicaDriver) reportKept(m replica.Message) {
+// logRefusedTruncation logs, once per leader epoch, that a response has made this follower pause.
+func (d *replicaDriver) logRefusedTruncation(m replica.Message) {
 	if !m.Intact || m.Kind == replica.Frames {
 		return
 	}
 
 	d.mu.Lock()
 	problem := d.machine.Status().Problem
-	isNew := fault.Is[*replica.CommittedError](problem) && !d.keptReported
-	d.keptReported = d.keptReported || isNew
+	isNew := fault.Is[*replica.CommittedError](problem) && !d.refusalLogged
+	d.refusalLogged = d.refusalLogged || isNew
 	d.mu.Unlock()
 	if !isNew {
 		return

@@ -365,7 +365,7 @@ func (n *Node) Deliver(p Partition, m replica.Message) {
 			d.recordRepaired(m)
 			return r.Step(n.now(), m)
 		})
-		d.reportKept(m)
+		d.logRefusedTruncation(m)
 		return effects
 	})
 }

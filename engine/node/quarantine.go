@@ -19,8 +19,8 @@ const quarantineRetry = 10 * time.Second
 
 // quarantineState is guarded by replicaDriver.mu.
 type quarantineState struct {
-	asked bool // the Repaired field of the leader's latest response
-	done  bool // the log has been quarantined in the current leader epoch
+	leaderRepaired bool // the Repaired field of the leader's latest response
+	done           bool // the log has been quarantined in the current leader epoch
 
 	err     error // why the last attempt failed
 	retryAt time.Time
@@ -48,7 +48,7 @@ func (d *replicaDriver) recordRepaired(m replica.Message) {
 		return
 	}
 
-	d.quarantine.asked = m.Repaired
+	d.quarantine.leaderRepaired = m.Repaired
 	if m.Repaired && m.Kind == replica.Frames {
 		d.gapEpoch.Store(m.LeaderEpoch)
 	}
@@ -63,7 +63,7 @@ func (d *replicaDriver) quarantineBeforeLoss(from int64) error {
 
 	first, end := d.log.StartOffset(), d.log.EndOffset()
 	committed := from <= first || from < d.node.checkpoint.get(d.partition)
-	if !q.asked || q.done || first == end || !committed {
+	if !q.leaderRepaired || q.done || first == end || !committed {
 		return nil
 	}
 	if q.err != nil && d.node.now().Before(q.retryAt) {

@@ -233,16 +233,16 @@ func (r *Replica) advanceLeader() {
 	}
 	r.completeWrites(lowest)
 	for _, id := range r.assignment.Replicas {
-		if p := r.leader.followers[id]; p != nil && p.parked != nil && r.hasNewsFor(p) {
+		if p := r.leader.followers[id]; p != nil && p.parked != nil && r.canAnswerFetch(p) {
 			r.answerFetch(p)
 		}
 	}
 	r.proposeISR()
 }
 
-// hasNewsFor reports whether a follower's waiting fetch can be answered: there are new records, a
+// canAnswerFetch reports whether a follower's waiting fetch can be answered: there are new records, a
 // new log start offset, or a new high watermark for a follower that serves consumers.
-func (r *Replica) hasNewsFor(p *progress) bool {
+func (r *Replica) canAnswerFetch(p *progress) bool {
 	fetch := p.parked
 	return fetch.fetchOffset() < r.log.LogEndOffset || p.sentStart < r.log.LogStartOffset ||
 		(fetch.Readers && fetch.HighWatermark < r.hw)

@@ -84,18 +84,18 @@ func (r *Replica) Recover(now time.Time, id uint64) []Effect {
 	return r.startCommand(now, &command{id: id, recover: true})
 }
 
-func (r *Replica) startCommand(now time.Time, j *command) []Effect {
+func (r *Replica) startCommand(now time.Time, cmd *command) []Effect {
 	r.beginInput(now)
 	switch {
 	case r.follower == nil && r.assignment.Leader == r.cfg.ID:
-		r.emit(Finished{j.id, fmt.Errorf("replica: broker %d is the leader in epoch %d; run this command on a follower",
+		r.emit(Finished{cmd.id, fmt.Errorf("replica: broker %d is the leader in epoch %d; run this command on a follower",
 			r.cfg.ID, r.assignment.LeaderEpoch)})
 	case r.follower == nil:
-		r.emit(Finished{j.id, &NotLeaderError{Leader: r.assignment.Leader, LeaderEpoch: r.assignment.LeaderEpoch}})
+		r.emit(Finished{cmd.id, &NotLeaderError{Leader: r.assignment.Leader, LeaderEpoch: r.assignment.LeaderEpoch}})
 	default:
 		r.finishCommand(ErrSuperseded)
-		j.from = r.log.LogStartOffset
-		r.follower.manual.command, r.follower.manual.verified = j, false
+		cmd.from = r.log.LogStartOffset
+		r.follower.manual.command, r.follower.manual.verified = cmd, false
 		r.resumeCommand()
 	}
 	return r.takeEffects()
@@ -104,12 +104,12 @@ func (r *Replica) startCommand(now time.Time, j *command) []Effect {
 // resumeCommand continues an interrupted CatchUp or Recover operation. It skips the part of the log that is already
 // known to match the leader's.
 func (r *Replica) resumeCommand() {
-	j := r.follower.manual.command
-	if j.awaitingISR {
+	cmd := r.follower.manual.command
+	if cmd.awaitingISR {
 		r.fetchNext()
 		return
 	}
-	j.verifying = false
+	cmd.verifying = false
 	r.requestDigests()
 }
 

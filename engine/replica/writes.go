@@ -120,7 +120,7 @@ func (r *Replica) completeWrites(minLogEnd int64) {
 	})
 }
 
-func (r *Replica) writeResult(w *Write, held int64) (done bool, err error) {
+func (r *Replica) writeResult(w *Write, minLogEnd int64) (done bool, err error) {
 	switch w.Acks {
 	case OnLeader:
 		return true, nil
@@ -129,7 +129,7 @@ func (r *Replica) writeResult(w *Write, held int64) (done bool, err error) {
 		if r.assignment.hasEligibleLeaders() {
 			// The high watermark is frozen while there are eligible leader replicas (KIP-966). Wait only until the ISR
 			// members hold the write; checkMinISR then fails it.
-			safe = held
+			safe = minLogEnd
 		}
 		if safe < w.NextOffset {
 			return false, nil

@@ -81,7 +81,7 @@ but the new leader, broker 1, has BOS-DCA there.
 		{Number: 9, Body: cell09, Source: "README.md:450", Want: "a consumer reads [DTW-ATL LAX-SJC]"},
 		{Number: 11, Body: cell11, Source: "README.md:564", Want: `unclean=false  broker 3 is elected: false  in the end a consumer reads [DTW-ATL SEA-SFO]
 unclean=true   broker 3 is elected: true   in the end a consumer reads [DTW-ATL]`},
-		{Number: 12, Body: cell12, Source: "README.md:636", Want: `Playground: unclean-election
+		{Number: 12, Body: cell12, Source: "README.md:632", Want: `Playground: unclean-election
 broker 1, follower:  a (epoch 0)  c (epoch 3)  b truncated
 broker 2, follower:  a (epoch 0)  c (epoch 3)  b truncated
 broker 3, leader:  a (epoch 0)  c (epoch 3)
@@ -383,11 +383,11 @@ func cell11() {
 func TestWhenTheWholeISRIsDown(t *testing.T) { cell.Run(t, 11) }
 
 func cell12() {
-//line README.md:636
+//line README.md:632
 	film.Playground("unclean-election")
 }
 
-//line README.md:636
+//line README.md:632
 func TestTryItYourself(t *testing.T) { cell.Run(t, 12) }
 
 //line README.md:201

@@ -65,7 +65,7 @@ func (c *Controller) createCluster() {
 	}
 	count(c.self.Member, c.cfg.Role)
 	for _, id := range c.cfg.Brokers[1:] {
-		m, ok := c.met[id]
+		m, ok := c.introductions[id]
 		if !ok || m.Cluster != (topic.ID{}) {
 			if c.now.After(c.startedAt.Add(2 * c.sessionTimeout())) {
 				c.warnOnce("waiting for broker %d: bootstrapping a new cluster requires all brokers", id)
@@ -86,7 +86,7 @@ func (c *Controller) createCluster() {
 		return
 	}
 	c.self.Cluster, c.self.Voters, c.self.Learners, c.self.Forming = cluster, voters, learners, true
-	clear(c.met)
+	clear(c.introductions)
 	c.persistIdentity(c.announceCluster)
 }
 
@@ -105,7 +105,7 @@ func (c *Controller) announceCluster() {
 	all := true
 	for _, member := range slices.Concat(c.self.Voters, c.self.Learners) {
 		id := brokerOf(member)
-		if m, ok := c.met[id]; id != c.cfg.ID && (!ok || m.Cluster != c.self.Cluster) {
+		if m, ok := c.introductions[id]; id != c.cfg.ID && (!ok || m.Cluster != c.self.Cluster) {
 			all = false
 			c.emit(controller.Send{To: id, Message: c.formMessage()})
 		}
@@ -142,8 +142,8 @@ func (c *Controller) handleMeet(from replica.BrokerID, q controller.Meet) {
 		if q.Cluster != (topic.ID{}) && c.self.Forming && q.Cluster != c.self.Cluster {
 			c.warnOtherCluster(from, q.Cluster)
 		}
-		_, again := c.met[from]
-		c.met[from] = q
+		_, again := c.introductions[from]
+		c.introductions[from] = q
 		if !again || c.self.Forming {
 			c.advanceBootstrap() // this may be the last broker that the bootstrap was waiting for
 		}

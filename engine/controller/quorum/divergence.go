@@ -23,37 +23,37 @@ import (
 // the first entry of a term is empty in every history.
 const precedingEntries = 4
 
-// entrySum identifies a Raft entry. Those of the preceding entries travel in an append's Context,
+// entryDigest identifies a Raft entry. Those of the preceding entries travel in an append's Context,
 // which Raft does not use.
-type entrySum struct {
+type entryDigest struct {
 	Index, Term uint64
 	Checksum    uint32
 }
 
-func sumOf(e *raftpb.Entry) entrySum {
-	return entrySum{e.GetIndex(), e.GetTerm(), crc32.ChecksumIEEE(e.Data)}
+func digestOf(e *raftpb.Entry) entryDigest {
+	return entryDigest{e.GetIndex(), e.GetTerm(), crc32.ChecksumIEEE(e.Data)}
 }
 
-// storedSum returns false for an entry that this member lacks, or has only in a snapshot.
-func (c *Controller) storedSum(index uint64) (entrySum, bool) {
+// storedDigest returns false for an entry that this member lacks, or has only in a snapshot.
+func (c *Controller) storedDigest(index uint64) (entryDigest, bool) {
 	first, _ := c.mem.FirstIndex() // MemoryStorage never fails here
 	if index < first || index > c.lastStoredIndex() {
-		return entrySum{}, false
+		return entryDigest{}, false
 	}
 
 	entries, _ := c.mem.Entries(index, index+1, 0) // it returns at least one entry of its range
-	return sumOf(entries[0]), true
+	return digestOf(entries[0]), true
 }
 
-// attachSums adds the sums of the preceding entries to an append.
-func (c *Controller) attachSums(m *raftpb.Message) {
+// attachDigests adds the digests of the preceding entries to an append.
+func (c *Controller) attachDigests(m *raftpb.Message) {
 	if m.GetType() != raftpb.MsgApp {
 		return
 	}
 
 	for back := range min(precedingEntries, m.GetIndex()) {
-		if sum, stored := c.storedSum(m.GetIndex() - back); stored {
-			m.Context, _ = binary.Append(m.Context, binary.BigEndian, sum) // its size is fixed
+		if digest, stored := c.storedDigest(m.GetIndex() - back); stored {
+			m.Context, _ = binary.Append(m.Context, binary.BigEndian, digest) // its size is fixed
 		}
 	}
 }
@@ -71,14 +71,15 @@ func (c *Controller) findDivergence(m *raftpb.Message, term uint64) string {
 }
 
 func (c *Controller) compareEntries(m *raftpb.Message, term uint64) string {
-	sums := make([]entrySum, len(m.Context)/binary.Size(entrySum{}))
-	_, _ = binary.Decode(m.Context, binary.BigEndian, sums) // they fit
+	preceding := make([]entryDigest, len(m.Context)/binary.Size(entryDigest{}))
+	_, _ = binary.Decode(m.Context, binary.BigEndian, preceding) // they fit
+	var sent []entryDigest
 	for _, e := range m.Entries {
-		sums = append(sums, sumOf(e))
+		sent = append(sent, digestOf(e))
 	}
 
-	for _, theirs := range sums {
-		ours, stored := c.storedSum(theirs.Index)
+	for _, theirs := range slices.Concat(preceding, sent) {
+		ours, stored := c.storedDigest(theirs.Index)
 		if !stored || ours == theirs {
 			continue
 		}

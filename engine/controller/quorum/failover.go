@@ -48,7 +48,7 @@ func (c *Controller) Elect(now time.Time, id uint64, e controller.Election) []co
 
 	c.beginInput(now)
 	if e.Unclean {
-		r := &recovery{waitUntil: c.patienceDeadline(), groupsAt: e.GroupsAt}
+		r := &recovery{waitUntil: c.registrationDeadline(), groupsAt: e.GroupsAt}
 		c.compareLogs(p, r, true, func(err error) {
 			c.emit(controller.Done{ID: id, Failover: r.result, Err: err})
 		})

@@ -43,7 +43,7 @@ func (c *Controller) fenceFailed(registering replica.BrokerID) {
 
 	if o.coldStart && len(failed) > 1 {
 		c.proposeChange(func(image *metadata.Image) ([]metadata.Record, error) {
-			return vacatePartitions(image, failed)
+			return removeFailedLeaders(image, failed)
 		}, func(error) {})
 	}
 	for _, id := range failed {
@@ -56,8 +56,8 @@ func (c *Controller) fenceFailed(registering replica.BrokerID) {
 	}
 }
 
-// vacatePartitions removes the leader of each partition whose ISR members have all failed.
-func vacatePartitions(image *metadata.Image, failed []replica.BrokerID) ([]metadata.Record, error) {
+// removeFailedLeaders removes the leader of each partition whose ISR members have all failed.
+func removeFailedLeaders(image *metadata.Image, failed []replica.BrokerID) ([]metadata.Record, error) {
 	survives := func(id replica.BrokerID) bool { return !slices.Contains(failed, id) }
 
 	var out []metadata.Record

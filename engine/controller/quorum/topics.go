@@ -78,7 +78,7 @@ func (c *Controller) ChangeTopic(now time.Time, id uint64, change controller.Top
 	c.afterRegistration(func() {
 		c.changeTopic(change, func(err error) {
 			if err == nil {
-				c.settle(change.Name, func(err error) {
+				c.pruneEligible(change.Name, func(err error) {
 					c.recoverTopic(change.Name, func() { c.commandDone(id)(err) })
 				})
 				return
@@ -89,12 +89,12 @@ func (c *Controller) ChangeTopic(now time.Time, id uint64, change controller.Top
 	return c.takeEffects()
 }
 
-// settle forgets the eligible replicas that a lower min.insync.replicas has made unnecessary. A
+// pruneEligible forgets the eligible replicas that a lower min.insync.replicas has made unnecessary. A
 // partition keeps them until its leader is healthy, because one of them may have to take over.
-func (c *Controller) settle(name string, done func(error)) {
+func (c *Controller) pruneEligible(name string, done func(error)) {
 	c.proposeChange(func(image *metadata.Image) ([]metadata.Record, error) {
 		all, err := controller.Settle(image, name, c.cfg.MinInSync)
-		delete(c.active.unsettled, name)
+		delete(c.active.staleEligible, name)
 
 		var ready []metadata.Record
 		for _, r := range all {
@@ -102,7 +102,7 @@ func (c *Controller) settle(name string, done func(error)) {
 			if c.isHealthy(r.Partition.Assignment.Leader, p) {
 				ready = append(ready, r)
 			} else {
-				c.active.unsettled[name] = true
+				c.active.staleEligible[name] = true
 			}
 		}
 		return ready, err

@@ -100,7 +100,7 @@ var logBugs = []change{
 	{"tombstone-expires-by-timestamp", "expires tombstones by record timestamp instead of by first compaction", "commitlog/compact.go",
 		"return r.Value != nil || c.isRetained(r.Offset)", "return r.Value != nil || !r.Timestamp.Before(c.deadline)"},
 	{"fetch-returns-only-empty-batches", "returns only empty compacted batches to a consumer", "commitlog/chunk.go",
-		"\tif !oneEpoch && isEmptyFrom(f, from) {", "\tif false && isEmptyFrom(f, from) {"},
+		"\tif !forReplica && isEmptyFrom(f, from) {", "\tif false && isEmptyFrom(f, from) {"},
 	{"fetch-returns-removed-tail", "returns a batch whose records are all before the fetch offset", "commitlog/chunk.go",
 		"return !it.SkipTo(offset) && it.Err() == nil", "return false"},
 	{"empty-batches-sent", "sends several empty batches in a row to a Kafka client", "internal/broker/kafka/fetch.go",
