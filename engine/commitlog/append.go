@@ -35,8 +35,10 @@ type commitGroup struct {
 	bytes   int           // total size of the waiting appends' batches
 	records int64         // number of offsets that the batches span
 	base    int64         // offset of the first record; assigned when the group commit starts
-	done    chan struct{} // closed when the group commit has succeeded or failed
-	err     error
+	// done is closed when the group commit has succeeded or failed. base and err are final from then
+	// on, and waiters may read them only then.
+	done chan struct{}
+	err  error
 	// alone means that the log writes the group without its Committer, because there is no fsync to
 	// share or the group starts with a large batch.
 	alone bool
@@ -256,6 +258,10 @@ func (l *Log) beginRound(ownFsync bool) *commitGroup {
 
 // endRound finishes a group commit: it makes the appends durable, publishes them to readers, wakes their callers and
 // releases l.writeMu. flushed is true if the caller has already flushed this log to disk, together with other logs.
+//
+// The order matters. A record that was read or acknowledged before its fsync could vanish in a
+// power failure, and another would get its offset. Only Options.Sync and Options.Unsynced accept
+// that.
 func (l *Log) endRound(group *commitGroup, flushed bool) {
 	defer l.writeMu.Unlock()
 	if len(group.frames) == 0 { // the previous group commit already took all queued appends
@@ -278,7 +284,6 @@ func (l *Log) endRound(group *commitGroup, flushed bool) {
 	l.recycleGroup(group)
 }
 
-// writeGroup assigns offsets and the leader epoch to the group's frames and writes them.
 func (l *Log) writeGroup(group *commitGroup) error {
 	group.base = l.active.end
 	next := group.base
@@ -322,7 +327,6 @@ func (l *Log) writePart(buf []byte, frames []frameRef) error {
 	return l.writeActive(buf[from:], frames[first:])
 }
 
-// writeActive writes frames to the active segment and updates the transaction and producer state.
 func (l *Log) writeActive(buf []byte, frames []frameRef) error {
 	err := l.active.write(buf, frames, l.preallocation())
 	if err == nil {
@@ -349,7 +353,6 @@ func (l *Log) SetSegmentBytes(n int64) {
 	l.segmentBytes.Store(n)
 }
 
-// poisonAndWrap makes the log reject further writes because of err, and returns err as a *PoisonedError.
 func (l *Log) poisonAndWrap(err error) error {
 	l.poison(err)
 	return &PoisonedError{Dir: l.dir, Cause: err}
@@ -365,7 +368,9 @@ func (l *Log) recordDiskFull(err error) {
 	}
 }
 
-// poison makes the log reject writes until it is reopened, because an I/O error has left its on-disk state unknown.
+// poison makes the log reject writes until it is reopened. An I/O error may have left a hole in the
+// segment, even if a later fsync succeeds. Recovery stops at that hole, so it would not reach the
+// records acknowledged after it.
 func (l *Log) poison(err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -168,7 +168,6 @@ func (b *backgroundSync) wait() error {
 	return b.err
 }
 
-// sealActive trims and fsyncs the active segment and saves its index.
 func (l *Log) sealActive() error {
 	if err := l.sync.background.wait(); err != nil {
 		return err

@@ -40,7 +40,6 @@ func (c *compaction) newRewriter(source *segment) *rewriter {
 	return &rewriter{compaction: c, source: source, index: c.log.newIndex(source.base)}
 }
 
-// writeFile creates the temporary file, calls addFrames to fill it, and fsyncs it.
 func (w *rewriter) writeFile(addFrames func() error) error {
 	if err := w.createFile(w.source.path + vfs.TempSuffix); err != nil {
 		return err

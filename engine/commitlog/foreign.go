@@ -39,7 +39,6 @@ func checkWrittenByLogbook(fsys vfs.FS, dir string) error {
 	return nil
 }
 
-// isKafkaFile reports whether the file name is specific to Apache Kafka's partition directories.
 func isKafkaFile(name string) bool {
 	return name == "leader-epoch-checkpoint" || name == "partition.metadata" || strings.HasSuffix(name, ".timeindex")
 }

@@ -20,9 +20,12 @@ type Committer struct {
 
 	flush flushPolicy
 
-	mu      sync.Mutex
+	mu sync.Mutex
+	// running is true while a goroutine is responsible for starting the next round. It clears the
+	// flag only when dirty is empty, so no waiting append is left behind.
 	running bool
-	dirty   []*Log // logs with queued appends
+	// dirty has the logs with queued appends. Invariant: a log is in it exactly if Log.enqueued is set.
+	dirty []*Log
 	lingerState
 }
 

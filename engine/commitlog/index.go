@@ -108,7 +108,6 @@ func (x *index) add(base, next int64, size int, timestamp int64) {
 	}
 }
 
-// addFrame indexes a parsed frame of the given size, including any transaction boundary.
 func (x *index) addFrame(f *record.Frame, size int) {
 	x.add(f.BaseOffset, f.NextOffset(), size, maxTimestampOf(f))
 	if t := txnEventOf(f); t != nil {

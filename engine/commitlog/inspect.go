@@ -64,7 +64,6 @@ func Inspect(fsys vfs.FS, dir string) (*Inspection, error) {
 	return in, nil
 }
 
-// damagedPlaces names each place where the log is corrupt.
 func (in *Inspection) damagedPlaces() (places []string) {
 	if in.MarkDamage != "" {
 		places = append(places, markName)

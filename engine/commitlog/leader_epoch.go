@@ -92,7 +92,6 @@ func (l *Log) recoverEpochs() error {
 	return nil
 }
 
-// epochsBelow returns the epochs that begin below an offset.
 func (l *Log) epochsBelow(offset int64) []EpochStart {
 	epochs := slices.Clone(*l.epochs.Load())
 	for len(epochs) > 0 && epochs[len(epochs)-1].Start >= offset {
@@ -101,14 +100,12 @@ func (l *Log) epochsBelow(offset int64) []EpochStart {
 	return epochs
 }
 
-// truncateEpochs drops the leader epochs that start at or after endOffset.
 func (l *Log) truncateEpochs(endOffset int64) {
 	epochs := l.epochsBelow(endOffset)
 	l.epochs.Store(&epochs)
 	l.epoch = lastEpoch(epochs)
 }
 
-// epochAt returns the leader epoch of the record at offset.
 func (l *Log) epochAt(offset int64) int32 {
 	epochs := *l.epochs.Load()
 	i := sort.Search(len(epochs), func(i int) bool { return epochs[i].Start > offset })

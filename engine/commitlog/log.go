@@ -21,18 +21,8 @@ import (
 // The lock order is compactMu, writeMu, mu, Committer.mu; package node documents the order across packages.
 //
 // A failed write or fsync poisons the log: it rejects writes until it is reopened, and the end offset that readers see
-// stops advancing. Unless the log is poisoned, these invariants hold whenever writeMu is free:
-//
-//   - segments is not empty, active is its last element, and each segment ends at the next one's base offset.
-//   - segments[0].base <= first <= start <= active.end.
-//   - Closed segments are fsynced, immutable and have no preallocated space. Compaction and truncation replace the
-//     *segment.
-//   - The position recorded as fsynced is never ahead of the durable data.
-//   - view covers exactly the completed appends. Its start and end offsets decrease only on a truncation or reset.
-//   - Leader epochs strictly increase, start at or before active.end, and are durable before their first record is
-//     written.
-//
-// In tests, assertInvariants checks the offsets and segments of each new view.
+// stops advancing. Unless the log is poisoned, the invariants on its fields hold whenever writeMu is free. In tests,
+// assertInvariants checks the offsets and segments of each new view.
 type Log struct {
 	dir    string
 	opt    Options
@@ -55,16 +45,20 @@ type Log struct {
 	enqueued  bool // the log is queued for the next group commit; guarded by Committer.mu
 
 	// writeMu is held during a group commit or a change to the segments. It guards the fields in this block.
-	writeMu     sync.Mutex
-	segments    []*segment // in offset order; copy-on-write, because readers share the slice
-	active      *segment
-	start       int64 // log start offset
-	first       int64 // base offset of the batch that contains the log start offset
-	epoch       int32 // leader epoch for the next batch
-	id          uint64
-	truncations int64 // truncations and resets since Open
-	purges      int64 // segment rewrites since Open in which compaction removed a tombstone or transaction marker
-	sync        syncState
+	writeMu sync.Mutex
+	// segments is copy-on-write, because readers share the slice. All but the last are closed: they
+	// are fsynced and immutable, and compaction and truncation replace the *segment.
+	// Invariant: active is the last element, and each segment ends at the next one's base offset.
+	segments []*segment
+	active   *segment
+	// start is the log start offset, and first is the base offset of the batch that contains it.
+	// Invariant: segments[0].base <= first <= start <= active.end.
+	start, first int64
+	epoch        int32 // leader epoch for the next batch
+	id           uint64
+	truncations  int64 // truncations and resets since Open
+	purges       int64 // segment rewrites since Open in which compaction removed a tombstone or transaction marker
+	sync         syncState
 
 	// unlistedWork is the cost of the rolls and merges that the checkpoint lacks; see segmentWork.
 	unlistedWork int64
@@ -80,9 +74,14 @@ type Log struct {
 	segmentBytes atomic.Int64 // size at which the active segment rolls
 	mergeSpan    atomic.Int64 // see SetMergeSpan
 
+	// Invariant: the leader epochs strictly increase, and start at or before active.end. Each is in
+	// the checkpoint before its first batch is written, since recovery rejects a batch whose epoch
+	// differs from the checkpoint's.
 	epochs    atomic.Pointer[[]EpochStart]
 	compacted atomic.Bool // there may be offset gaps between frames; see checkpoint.Compacted
 
+	// Invariant: view covers exactly the completed appends. Its start and end offsets decrease only
+	// on a truncation or reset.
 	view     atomic.Pointer[view]
 	wakeMu   sync.Mutex
 	wake     chan struct{} // closed to wake readers when the log changes; nil while no reader waits
@@ -167,7 +166,6 @@ func Open(dir string, opt Options) (*Log, error) {
 	return l, nil
 }
 
-// closeFiles closes every file and releases the directory lock.
 func (l *Log) closeFiles() error {
 	var first error
 	keep := func(err error) {

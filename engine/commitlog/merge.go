@@ -169,7 +169,6 @@ func (c *compaction) mergeRuns(runs [][]*segment) error {
 	return nil
 }
 
-// merge replaces a run of segments with one.
 func (c *compaction) merge(run []*segment) error {
 	l := c.log
 	w, err := c.buildMerged(run, true)
@@ -255,7 +254,6 @@ func (l *Log) discardMerged(run []*segment) error {
 	return nil
 }
 
-// removeMergedFiles removes the files of segments that a merge has replaced, in the given order.
 func (l *Log) removeMergedFiles(bases []int64) error {
 	// An index that outlived its segment could pass for that of a later one with the same base offset.
 	for _, base := range bases {

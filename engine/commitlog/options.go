@@ -96,7 +96,6 @@ const (
 	SyncOS
 )
 
-// orOS returns fsys, or vfs.OS if fsys is nil.
 func orOS(fsys vfs.FS) vfs.FS {
 	if fsys == nil {
 		return vfs.OS

@@ -154,7 +154,6 @@ func offsetAfter(format record.Format, frames []byte, base int64) (int64, error)
 	}
 }
 
-// cloneWanted advances the iterator to the requested offset and copies that record to p.found.
 func (p *pointReader) cloneWanted() bool {
 	if !p.it.SkipTo(p.wanted) {
 		p.cached = false

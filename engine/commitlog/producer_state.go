@@ -101,7 +101,6 @@ func (t producerTable) add(b producerEntry) {
 	}
 }
 
-// contains reports whether the table holds a batch with the given producer ID and base offset.
 func (t producerTable) contains(id, base int64) bool {
 	return slices.ContainsFunc(t[id], func(b producerEntry) bool { return b.base == base })
 }

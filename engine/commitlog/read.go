@@ -100,10 +100,8 @@ func (r *Reader) nextFrame() (*record.Frame, error) {
 	}
 }
 
-// contains reports whether a segment is still part of the log.
 func (l *Log) contains(s *segment) bool { return slices.Contains(l.view.Load().segments, s) }
 
-// minOffset returns the lowest offset that r may read.
 func (r *Reader) minOffset(v *view) int64 {
 	if r.includeDeleted {
 		return v.segments[0].base

@@ -15,7 +15,8 @@ type Retention struct {
 	Age time.Duration
 	// Bytes deletes the oldest segments as long as at least this many bytes remain.
 	Bytes int64
-	// Below restricts deletion to records below this offset. A replica sets it to its high watermark.
+	// Below restricts deletion to records below this offset. A replica sets it to its high watermark,
+	// so that no record is deleted before it is committed.
 	Below int64
 	// AsOf is the time at which Age is measured. Zero means the present.
 	AsOf time.Time

@@ -86,8 +86,9 @@ func (l *Log) isAllOlderThan(v *view, age time.Duration) bool {
 	return true
 }
 
-// rollSegment closes the active segment and starts the next. The old segment is trimmed and fsynced before the new one
-// is created, and the new directory entry is durable before any data is written.
+// rollSegment closes the active segment and starts the next. It fsyncs the old segment first, under
+// every policy. Otherwise a power failure could keep the new segment and lose the end of the old
+// one, leaving a hole in the middle of the log.
 func (l *Log) rollSegment() error {
 	old := l.active
 	if err := l.sealActive(); err != nil {

@@ -77,7 +77,6 @@ func (s *scanner) next() (*record.Frame, error) {
 	}
 }
 
-// hasBufferedFrame reports whether the next frame is already complete in the buffer.
 func (s *scanner) hasBufferedFrame() bool {
 	window := s.buf[s.lo:s.hi]
 	need, err := s.format.FrameSize(window)

@@ -15,12 +15,14 @@ import (
 )
 
 // segment is one log file and its index. Log.writeMu guards size, end and allocated, which are constant once the
-// segment is closed.
+// segment is closed. The invariants hold when those of Log do.
 type segment struct {
-	base      int64
-	path      string // path of the .log file
-	file      vfs.File
-	size      int64 // bytes of data, excluding preallocated space
+	base int64
+	path string // path of the .log file
+	file vfs.File
+	// size is the number of bytes of data.
+	// Invariant: size <= allocated, and they are equal in a closed segment.
+	size      int64
 	end       int64 // offset after the last frame
 	allocated int64 // file size, including preallocated zeros
 	zeroedEnd int64 // end of the file region that was filled with zeros to allocate its disk blocks in advance
@@ -30,9 +32,11 @@ type segment struct {
 	createdHere bool         // created by this process, which verified every frame before writing it
 	verifiedEnd atomic.Int64 // this process has read and verified the frames below this position
 
-	mu           sync.RWMutex
-	index        *index // loaded lazily for closed segments
-	arrivalKnown bool   // the first batch was indexed when it was appended, and not by recovery
+	mu sync.RWMutex
+	// index is loaded lazily for a closed segment.
+	// Invariant: the active segment has one, and a loaded index covers exactly size bytes.
+	index        *index
+	arrivalKnown bool // the first batch was indexed when it was appended, and not by recovery
 }
 
 const (
@@ -51,8 +55,9 @@ func (s *segment) indexPath() string {
 	return s.path[:len(s.path)-len(logSuffix)] + indexSuffix
 }
 
-// createSegment creates an empty segment and fsyncs the directory. It reuses an existing all-zero file left by a
-// crash.
+// createSegment creates an empty segment, reusing an all-zero file left by a crash. It fsyncs the
+// directory, because an fsync of the file does not make its name durable: a power failure could
+// otherwise take the file, with every record acknowledged in it.
 func (l *Log) createSegment(base int64) (*segment, error) {
 	s := &segment{base: base, end: base, path: segmentPath(l.dir, base), index: l.newIndex(base), createdHere: true}
 	f, err := l.fs.Create(s.path)
@@ -108,7 +113,6 @@ func reuseEmpty(fsys vfs.FS, path string) (vfs.File, error) {
 // preallocationStep is the amount by which the active segment's file is extended at a time.
 const preallocationStep = 16 << 20
 
-// write appends the frames in data to the segment and indexes them.
 func (s *segment) write(data []byte, frames []frameRef, preallocate int64) error {
 	if need := s.size + int64(len(data)); need > s.allocated {
 		// Extend the file in advance, so that each fsync need not update the file size (about a third of its cost). Do so in
@@ -137,7 +141,6 @@ func (s *segment) write(data []byte, frames []frameRef, preallocate int64) error
 	return nil
 }
 
-// seal trims the preallocated space and fsyncs the file.
 func (s *segment) seal() error {
 	if s.allocated != s.size {
 		if err := s.file.Truncate(s.size); err != nil {

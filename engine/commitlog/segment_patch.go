@@ -33,7 +33,6 @@ func (p *segmentPatch) keepFrame(at int64, f *record.Frame) {
 	p.pieces = append(p.pieces, piece{from: at, to: at + n})
 }
 
-// fillGap adds empty batches for the offsets [from, to).
 func (p *segmentPatch) fillGap(from, to int64, epoch int32) error {
 	const maxSpan = 1 << 30
 	for ; from < to; from += maxSpan {

@@ -47,6 +47,8 @@ func (l *Log) syncRound(group *commitGroup, flushed bool) error {
 // l.writeMu must be held.
 func (l *Log) syncActive(flushed bool) error {
 	s := l.active
+	// The kernel reports a failure only once, so after a failed background fsync the one below would
+	// succeed although records are missing from the disk.
 	if err := l.sync.background.wait(); err != nil {
 		return err
 	}
@@ -80,7 +82,8 @@ func (l *Log) syncActive(flushed bool) error {
 const markInterval = 16
 
 // writeMark saves the end of the active segment as the sync mark. The caller must have fsynced the
-// segment.
+// segment. If the mark were ahead of the disk, recovery would take an ordinary crash for
+// corruption.
 func (l *Log) writeMark(clean, durable bool) error {
 	s := l.active
 	l.sync.roundsSinceMark = 0

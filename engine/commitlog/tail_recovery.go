@@ -106,7 +106,6 @@ func rewriteAndSync(s *segment, startPos int64) error {
 	return s.file.Sync()
 }
 
-// removeIndex durably deletes a segment's index file.
 func (l *Log) removeIndex(s *segment) error {
 	err := l.fs.Remove(s.indexPath())
 	if isNotExist(err) {
@@ -125,6 +124,9 @@ func isCorruption(err error) bool { return fault.Is[*CorruptionError](err) }
 
 // checkDurable verifies that recovery found all fsynced data: the valid batches must reach the sync mark,
 // and that position must be a batch boundary.
+//
+// Invalid bytes before the mark are no torn write. Truncating them would silently drop acknowledged
+// records, and give their offsets to new ones.
 func (l *Log) checkDurable(s *segment, x *index, t tailInfo, end int64, tornErr error) error {
 	if end < t.durable {
 		if tornErr != nil {

@@ -82,12 +82,14 @@ func (x *index) addTxnEvent(t txnEvent) {
 type txnState struct {
 	none atomic.Bool // true if the log has no transactions, which lets readers skip the lock
 
-	mu      sync.Mutex
-	loaded  bool            // the fields below are loaded, and appends keep them current
-	open    map[int64]int64 // first offset of each open transaction, by producer ID
-	first   int64           // first offset of the earliest open transaction, or MaxInt64
-	ended   []Transaction   // finished transactions whose marker is not yet below the high watermark, in marker order
-	aborted []Transaction   // all aborted transactions, in marker order
+	mu     sync.Mutex
+	loaded bool            // the fields below are loaded, and appends keep them current
+	open   map[int64]int64 // first offset of each open transaction, by producer ID
+	first  int64           // first offset of the earliest open transaction, or MaxInt64
+	// ended has the finished transactions whose marker is not yet below the high watermark, in marker
+	// order. They still hold back the last stable offset, because a truncation could reopen them.
+	ended   []Transaction
+	aborted []Transaction // all aborted transactions, in marker order
 }
 
 func (s *txnState) reset() {
@@ -303,7 +305,6 @@ type txnOutcome struct {
 
 func (o *txnOutcome) isOpen() bool { return o.Last < 0 }
 
-// loadOutcomes determines whether each transaction in the log is committed, aborted or open.
 func (c *compaction) loadOutcomes() error {
 	var s txnState
 	s.reset()

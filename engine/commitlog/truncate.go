@@ -83,6 +83,8 @@ func (l *Log) truncate(to int64) error {
 	if err != nil {
 		return err
 	}
+	// Record the intent first. After a crash halfway, Open could not otherwise tell the removed
+	// segments from lost ones.
 	if err := l.writeCheckpoint(&to); err != nil {
 		shrunk.file.Close()
 		return err

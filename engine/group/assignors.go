@@ -178,7 +178,6 @@ type stickyState struct {
 	held [][]Partition
 }
 
-// assignToLeastLoaded assigns p to the subscriber with the fewest partitions.
 func (s *stickyState) assignToLeastLoaded(p Partition) {
 	to := -1
 	for i, has := range s.held {

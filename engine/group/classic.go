@@ -13,27 +13,25 @@ import (
 //
 // The caller must persist the result of Changed before sending replies, so that another coordinator can take over.
 // Committed offsets are stored separately.
-//
-// Invariants:
-//   - The state is Empty exactly when there are no members. In Completing and Stable, leader is a member.
-//   - generation increases whenever a join phase ends.
-//   - A member has at most one JoinGroup request awaiting a response, only in Preparing, and one SyncGroup request,
-//     only in Completing. Each request is answered once.
-//   - No two members have the same non-empty instance id.
 type Classic struct {
-	state        State
+	// Invariant: state is Empty exactly when there are no members.
+	state State
+	// generation increases whenever a join phase ends. Commits must name it, which keeps a member
+	// that missed a rebalance from overwriting the offsets of a partition's new owner.
 	generation   int32
 	protocolType string
 	protocol     string
-	leader       string
-	members      map[string]*classicMember
-	pending      map[string]time.Time // deadline by which each newly issued member id must be used to join (KIP-394)
-	deadline     time.Time            // end of the join phase (Preparing) or the sync phase (Completing)
-	joined       int                  // counter that numbers the members in the order in which they joined
-	delay        time.Duration        // group.initial.rebalance.delay.ms
-	delayUntil   time.Time            // end of the initial rebalance delay, or zero
-	out          []ClassicReply
-	changed      bool // the group has changes that must be persisted
+	// Invariant: in states Completing and Stable, leader is a member.
+	leader string
+	// Invariant: no two members have the same non-empty instance id.
+	members    map[string]*classicMember
+	pending    map[string]time.Time // deadline by which each newly issued member id must be used to join (KIP-394)
+	deadline   time.Time            // end of the join phase (Preparing) or the sync phase (Completing)
+	joined     int                  // counter that numbers the members in the order in which they joined
+	delay      time.Duration        // group.initial.rebalance.delay.ms
+	delayUntil time.Time            // end of the initial rebalance delay, or zero
+	out        []ClassicReply
+	changed    bool // the group has changes that must be persisted
 }
 
 // Completing is the state of a classic-protocol group whose members wait for their leader's assignment.
@@ -45,8 +43,11 @@ type classicMember struct {
 	protocols          []Protocol
 	expires            time.Time
 	order              int
-	join, sync         uint64 // ids of the JoinGroup and SyncGroup requests that await a response, or 0
-	prevAssignment     []byte // the previous generation's assignment, during a rebalance
+	// join and sync are the ids of the JoinGroup and SyncGroup requests that await a response, or 0.
+	// Invariant: join is set only in state Preparing, and sync only in Completing. Each request is
+	// answered once.
+	join, sync     uint64
+	prevAssignment []byte // the previous generation's assignment, during a rebalance
 }
 
 // ClassicMember describes a member.
@@ -299,7 +300,6 @@ func (g *Classic) replaceStaticMember(now time.Time, m *classicMember, q Classic
 	}
 }
 
-// handleRejoin handles a join of an existing member.
 func (g *Classic) handleRejoin(now time.Time, m *classicMember, q ClassicJoin) {
 	same := sameProtocols(m.protocols, q.Protocols)
 	g.updateMember(now, m, q)
@@ -327,7 +327,6 @@ func sameProtocols(a, b []Protocol) bool {
 	return slices.EqualFunc(a, b, same)
 }
 
-// joinReply returns a join reply for the current generation.
 func (g *Classic) joinReply(m *classicMember) ClassicReply {
 	r := ClassicReply{ID: m.join, Generation: g.generation, Protocol: g.protocol, Leader: g.leader, Member: m.ID}
 	if m.ID == g.leader {
@@ -336,7 +335,6 @@ func (g *Classic) joinReply(m *classicMember) ClassicReply {
 	return r
 }
 
-// validateMember validates a request's member id, instance id and generation, and returns the member.
 func (g *Classic) validateMember(q ClassicRequest) (*classicMember, error) {
 	s, m := g.byInstance(q.Instance), g.members[q.Member]
 	switch {
@@ -414,8 +412,9 @@ func (g *Classic) Heartbeat(now time.Time, q ClassicRequest) error {
 	return nil
 }
 
-// CheckCommit checks whether the requester may commit offsets now. An empty group also accepts commits from
-// non-members.
+// CheckCommit checks whether the requester may commit offsets now. Only an empty group accepts commits from
+// non-members, which would otherwise overwrite a member's progress. In state Completing, a member has the new
+// generation but not its assignment, so its offsets may be for partitions that it has lost.
 //
 // Errors: ErrUnknownMember, ErrIllegalGeneration, ErrFencedInstance, ErrRebalanceInProgress.
 func (g *Classic) CheckCommit(now time.Time, q ClassicRequest) error {

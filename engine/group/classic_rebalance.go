@@ -34,7 +34,6 @@ func later(a, b time.Time) time.Time {
 	return b
 }
 
-// rebalanceTimeout returns the largest rebalance timeout of any member.
 func (g *Classic) rebalanceTimeout() time.Duration {
 	longest := time.Duration(0)
 	for _, m := range g.members {

@@ -17,14 +17,12 @@ import (
 //
 // The caller must persist the result of Changed before responding, so that another coordinator can take over.
 // Committed offsets are stored separately.
-//
-// Invariants:
-//   - A partition is in the assigned or revoking list of at most one member.
-//   - The group epoch only increases, and no member epoch exceeds it.
-//   - A member's epoch does not advance while it has partitions to revoke.
 type Consumer struct {
-	opt     ConsumerOptions
-	epoch   int32 // the group epoch
+	opt ConsumerOptions
+	// epoch is the group epoch. Invariant: it only increases, and no member epoch exceeds it.
+	epoch int32
+	// Invariant: no member is given a partition that is in another's assigned or revoking list. Two
+	// owners would process the same records, and overwrite each other's commits.
 	members map[string]*consumerMember
 	topics  Topics         // the topic metadata last seen
 	counts  map[string]int // partition counts of subscribed topics
@@ -61,6 +59,8 @@ type consumerMember struct {
 	rebalanceTimeout   time.Duration // time allowed to revoke partitions
 	access             *Access       // not persisted, so nil until a restored member's next heartbeat
 
+	// Invariant: epoch does not advance while revoking is not empty, so the member can still commit
+	// its progress in the partitions that it is giving up.
 	epoch, previousEpoch int32
 	subscribed           []string            // the existing topics that match topics or pattern, sorted
 	target               []Partition         // the partitions that the member should eventually own, sorted
@@ -76,7 +76,6 @@ type consumerMember struct {
 	classic        *classicState
 }
 
-// markDirty marks a member as changed, so that it is included in the next state update to persist.
 func (g *Consumer) markDirty(m *consumerMember) { g.changed, m.stored = true, false }
 
 // ConsumerHeartbeat is a ConsumerGroupHeartbeat request. A nil field means that its value is unchanged.

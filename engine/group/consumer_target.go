@@ -6,7 +6,6 @@ import (
 	"time"
 )
 
-// serverAssignor returns the server-side assignor with the given Kafka name.
 func serverAssignor(name string) (Assignor, error) {
 	switch name {
 	case "", "uniform":
@@ -72,7 +71,8 @@ func mostVoted(votes map[string]int) (best string) {
 	return best
 }
 
-// reconcile moves a member towards its target assignment.
+// reconcile moves a member towards its target assignment. It revokes first, and assigns a partition
+// only once its previous owner has released it, and so has had the chance to commit.
 func (g *Consumer) reconcile(now time.Time, m *consumerMember) {
 	if len(m.revoking) > 0 {
 		return // wait for the member to acknowledge the revocation

@@ -73,20 +73,18 @@ const (
 )
 
 // Group is the coordinator's state for one group in Logbook's own protocol.
-//
-// Invariants:
-//   - The state is Empty exactly when there are no members.
-//   - Each partition is assigned to at most one member. Assignments change only in a new generation, which the caller
-//     must persist (Output.Save).
-//   - A commit is accepted only from the partition's owner in the current generation.
-//   - Join requests are held only during a rebalance. A member's session cannot expire while its join is held.
-//   - No two members have the same non-empty instance id.
 type Group struct {
-	name           string
-	state          State
-	generation     int32
-	assignor       Assignor
-	counts         map[string]int // partition count of each existing topic
+	name string
+	// Invariant: state is Empty exactly when there are no members.
+	state State
+	// generation increases with each completed rebalance, and only then are partitions assigned. The
+	// caller persists it before any member learns it (Output.Save). A coordinator that forgot it
+	// would reuse the number, and accept commits from members that have lost their partitions.
+	generation int32
+	assignor   Assignor
+	counts     map[string]int // partition count of each existing topic
+	// Invariant: each partition is assigned to at most one member, and no two members have the same
+	// non-empty instance id.
 	members        map[string]*member
 	deadline       time.Time // when the rebalance times out, or when the second round of a cooperative rebalance starts
 	followUp       bool      // a second, cooperative rebalance is needed to assign the partitions just revoked
@@ -98,12 +96,14 @@ type member struct {
 	id, instance                     string
 	topics                           []string
 	sessionTimeout, rebalanceTimeout time.Duration
-	expires                          time.Time   // session deadline
-	joined                           bool        // the member has joined the rebalance in progress
-	parkedJoin                       *Request    // the join request that waits for the rebalance to complete, or nil
-	synced                           bool        // the member has fetched its assignment for this generation
-	owned                            []Partition // partitions that the member reported as owned when it joined
-	partitions                       []Partition // assignment in the current generation
+	expires                          time.Time // session deadline
+	joined                           bool      // the member has joined the rebalance in progress
+	// parkedJoin is the join request that waits for the rebalance to complete, or nil.
+	// Invariant: it is set only in state Preparing, and the session cannot expire meanwhile.
+	parkedJoin *Request
+	synced     bool        // the member has fetched its assignment for this generation
+	owned      []Partition // partitions that the member reported as owned when it joined
+	partitions []Partition // assignment in the current generation
 }
 
 // New returns an empty group. counts maps each topic to its number of partitions.
@@ -264,6 +264,9 @@ func (g *Group) handleLeave(now time.Time, r Request) {
 	}
 }
 
+// handleCommit accepts a commit only from the partition's owner in the current generation. A former
+// owner would overwrite its successor's progress, and records would be processed again. A commit is
+// accepted during a rebalance, which is a member's last chance to save its progress.
 func (g *Group) handleCommit(now time.Time, r Request) {
 	m := g.validateMember(now, r)
 	if m == nil {

@@ -22,7 +22,6 @@ type classicState struct {
 // consumerType is the only classic protocol type that can migrate to the KIP-848 protocol.
 const consumerType = "consumer"
 
-// sessionTimeout is a member's session timeout.
 func (g *Consumer) sessionTimeout(m *consumerMember) time.Duration {
 	if m.classic != nil {
 		return m.classic.session
@@ -109,7 +108,6 @@ func (g *Consumer) hasCommonProtocol(q ClassicJoin) bool {
 	})
 }
 
-// findClassicMember returns the member that sent a request in the classic protocol.
 func (g *Consumer) findClassicMember(now time.Time, q ClassicRequest) (*consumerMember, error) {
 	s, m := g.byInstance(q.Instance), g.members[q.Member]
 	switch {

@@ -42,7 +42,6 @@ func (g *Group) handleJoin(now time.Time, r Request) {
 	m.joined, m.parkedJoin = true, &r
 }
 
-// countOtherMembers returns the number of members, excluding the sender of the request.
 func (g *Group) countOtherMembers(r Request) int {
 	n := len(g.members)
 	holdsInstance := r.Instance != "" && g.byInstance(r.Instance) != nil
@@ -106,8 +105,9 @@ func (g *Group) findOrAddMember(r Request) (m *member, known bool) {
 	return m, false
 }
 
-// validClaims filters the partitions that a member reports as owned, keeping those that it was really assigned in the
-// last generation.
+// validClaims returns those of the claimed partitions that the member was really assigned in the
+// last generation. Any other may have a new owner, and a sticky assignor could hand it back while
+// that owner still consumes it.
 func (g *Group) validClaims(m *member, claims []Partition) []Partition {
 	var out []Partition
 	for _, p := range claims {
@@ -118,7 +118,6 @@ func (g *Group) validClaims(m *member, claims []Partition) []Partition {
 	return out
 }
 
-// prepareRebalance starts a rebalance, unless one is already in progress.
 func (g *Group) prepareRebalance(now time.Time) {
 	if g.state == Preparing {
 		return
@@ -130,7 +129,6 @@ func (g *Group) prepareRebalance(now time.Time) {
 	g.deadline = now.Add(g.rebalanceTimeout())
 }
 
-// removeMember removes a member and starts a rebalance.
 func (g *Group) removeMember(now time.Time, m *member) {
 	if m.parkedJoin != nil {
 		g.reject(*m.parkedJoin, ErrUnknownMember)
@@ -163,7 +161,6 @@ func (g *Group) expireSessions(now time.Time) {
 	}
 }
 
-// renewSession restarts a member's session timeout.
 func (g *Group) renewSession(now time.Time, m *member) {
 	m.expires = now.Add(m.sessionTimeout)
 	g.earliestExpiry = earlier(g.earliestExpiry, m.expires)
@@ -246,7 +243,6 @@ func (g *Group) rebalanceTimeout() time.Duration {
 	return longest
 }
 
-// assignPartitions computes the new generation's assignment.
 func (g *Group) assignPartitions() {
 	var subs []Subscriber
 	for _, m := range sortedByID(g.members) {
@@ -268,6 +264,9 @@ func (g *Group) assignPartitions() {
 
 // withholdOwned leaves a partition unassigned if it is moving to a new member but its old member still owns it. Such a
 // partition is revoked in this generation and assigned in the next.
+//
+// Otherwise the new member would start from an offset that the old one has yet to commit, and both
+// would process the same records.
 func (g *Group) withholdOwned(subs []Subscriber, target map[string][]Partition) {
 	owner := map[Partition]string{}
 	for _, s := range subs {

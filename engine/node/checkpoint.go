@@ -12,8 +12,7 @@ import (
 )
 
 // Each replica's high watermark is checkpointed to a file, so that a restarted leader can serve committed records
-// before its followers reconnect. A saved value may be lower than the true high watermark, but never higher. Losing
-// the file delays reads but loses no records.
+// before its followers reconnect. Losing the file delays reads but loses no records.
 
 const checkpointName = "high-watermarks"
 
@@ -25,7 +24,9 @@ type highWatermarkCheckpoint struct {
 	fs   vfs.FS
 	file string
 
-	mu      sync.Mutex
+	mu sync.Mutex
+	// An offset may trail its partition's high watermark, but must not exceed it. After a restart,
+	// consumers could otherwise read records that a failover may still lose.
 	offsets map[string]int64
 	lowered bool // a high watermark was lowered or removed since the file was last written
 }

@@ -12,7 +12,6 @@ import (
 // of a repair, so a leader says in its responses that it knows of none (replica.Message.Intact).
 // Its followers remember when it does not say so, because they may lead next, with the same log.
 
-// markIntact sets the Intact field of a response to a fetch.
 func (d *replicaDriver) markIntact(m replica.Message) replica.Message {
 	switch {
 	case d.everRepaired.Load():

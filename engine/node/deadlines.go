@@ -47,7 +47,6 @@ func (s *deadlines) set(d *replicaDriver, at time.Time) {
 	}
 }
 
-// remove cancels d's deadline.
 func (s *deadlines) remove(d *replicaDriver) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -56,7 +55,6 @@ func (s *deadlines) remove(d *replicaDriver) {
 	}
 }
 
-// popExpired removes and returns the drivers whose deadline has passed.
 func (s *deadlines) popExpired(now time.Time) []*replicaDriver {
 	s.mu.Lock()
 	defer s.mu.Unlock()

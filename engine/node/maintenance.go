@@ -16,6 +16,7 @@ import (
 // Errors: *NotLeaderError, *NoReplicaError, *MissingReplicaError, *CorruptReplicaError, ErrClosed, and any error from
 // commitlog.Log.AdvanceLogStart.
 func (n *Node) DeleteRecords(p Partition, below int64) (int64, error) {
+	// The high watermark follows the log start offset, so going further would commit unreplicated writes.
 	return n.trimLog(p, func(l *commitlog.Log, hw int64) error { return advanceLogStart(l, min(below, hw)) })
 }
 
@@ -103,6 +104,8 @@ func (n *Node) Compact(p Partition, tombstoneAge, age time.Duration) error {
 	if err != nil {
 		return err
 	}
+	// A later record may yet be truncated or aborted. If it had replaced its key's committed value,
+	// the key would be left with none.
 	stable, err := d.log.StableOffset(d.hw.Load())
 	if err == nil {
 		if d.hasFollowerBelow(stable) {

@@ -85,9 +85,10 @@ type Node struct {
 	dirs       *topicDirs
 	checkpoint *highWatermarkCheckpoint
 
-	mu      sync.RWMutex
+	mu sync.RWMutex
+	// drivers has a driver for each local replica, even one whose log is missing or corrupt.
 	drivers map[Partition]*replicaDriver
-	closed  bool
+	closed  bool // once it is set, lookups fail and no task starts
 	work    workers.Pool
 	// These two deadlines are stored as time.Time to keep the monotonic clock reading, which is immune to wall clock
 	// changes.
@@ -299,7 +300,6 @@ func (n *Node) newDriver(p Partition) *replicaDriver {
 	}
 }
 
-// lookupDriver returns the driver of a local replica.
 func (n *Node) lookupDriver(p Partition) (*replicaDriver, error) {
 	n.mu.RLock()
 	defer n.mu.RUnlock()
@@ -420,7 +420,6 @@ func (n *Node) Tick() {
 	}
 }
 
-// takeIfDue clears the deadline and returns true if it has passed.
 func takeIfDue(at *atomic.Pointer[time.Time], now time.Time) bool {
 	t := at.Load()
 	return t != nil && !now.Before(*t) && at.CompareAndSwap(t, nil)
@@ -486,7 +485,6 @@ func (n *Node) pump() {
 	}
 }
 
-// spawn runs f asynchronously, unless the node is closed.
 func (n *Node) spawn(f func()) {
 	n.mu.RLock()
 	defer n.mu.RUnlock()

@@ -59,15 +59,20 @@ func (*ProducerFencedError) Fault() (failure.Code, fault.Number) {
 
 // producerCache is a leader's producer state for one partition.
 type producerCache struct {
+	// Invariant: byID and recent hold the same producers, at most maxProducers.
 	byID   map[int64]*producerState
 	recent list.List // producer IDs, least recently used first
 }
 
 type producerState struct {
+	// epoch is the producer epoch. A batch with a lower one comes from an instance that has been
+	// replaced, and would duplicate its successor's work.
 	epoch    int16
-	lruEntry *list.Element    // element in producerCache.recent
-	batches  []*producerBatch // latest batches, oldest first
-	refused  []int32          // sequence numbers that checkFirstBatch has refused in this epoch, until a batch is accepted
+	lruEntry *list.Element // element in producerCache.recent
+	// batches has the latest batches of this producer epoch, oldest first: as many as can be in
+	// flight, so that any retry finds its original and is not stored twice.
+	batches []*producerBatch
+	refused []int32 // sequence numbers that checkFirstBatch has refused in this epoch, until a batch is accepted
 
 	inTxn bool // a transaction is open
 	// lastEndedTxn is used to drop duplicate transaction markers. A producer's transactions are numbered in order, and
@@ -114,7 +119,6 @@ func (st *producerState) setEpoch(epoch int16) {
 	}
 }
 
-// endTransaction applies a commit or abort marker.
 func (st *producerState) endTransaction() {
 	st.inTxn = false
 	for _, b := range st.batches {
@@ -132,7 +136,6 @@ type producerBatch struct {
 	ended bool
 }
 
-// nextSequence increments a sequence number, wrapping around to 0.
 func nextSequence(sequence int32) int32 {
 	if sequence == math.MaxInt32 {
 		return 0
@@ -142,6 +145,9 @@ func nextSequence(sequence int32) int32 {
 
 // checkBatch validates a batch's epoch, transaction state and sequence number. If the batch is a retry, it returns the
 // original.
+//
+// A gap in the sequence means that an earlier batch has failed. If this one were accepted, the
+// retry of that batch would be out of order, and its records would be lost.
 func (s *producerCache) checkBatch(p Partition, b commitlog.ProducerBatch) (duplicate *producerBatch, err error) {
 	st := s.byID[b.ID]
 	switch {
@@ -230,7 +236,6 @@ func (d *replicaDriver) checkFirstBatch(b commitlog.ProducerBatch, order Order) 
 	return errResendInOrder
 }
 
-// addBatch updates a producer's state with a data batch or a transaction marker.
 func (s *producerCache) addBatch(b commitlog.ProducerBatch, at commitlog.Appended, a *pendingAppend) {
 	st := s.getOrCreate(b.ID, b.Epoch)
 	st.setEpoch(b.Epoch)

@@ -141,7 +141,6 @@ func (n *Node) isEmptyLog(dir string) bool {
 	return err == nil && len(plan.Found) == 0 && plan.End == 0
 }
 
-// removeDir removes a directory of files, durably.
 func removeDir(fsys vfs.FS, dir string) error {
 	if err := removeFiles(fsys, dir); err != nil {
 		return err

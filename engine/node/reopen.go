@@ -17,10 +17,8 @@ import (
 // reopenInterval is the delay between attempts to reopen a failed log.
 const reopenInterval = 5 * time.Second
 
-// scheduleReopen schedules an attempt to reopen the failed logs, unless one is already scheduled.
 func (n *Node) scheduleReopen() { n.scheduleOnce(&n.reopenAt, reopenInterval) }
 
-// reopenFailed tries to reopen every failed replica, and schedules another attempt if any remain.
 func (n *Node) reopenFailed() {
 	for _, d := range n.sortedDrivers() {
 		if !n.tryReopen(d) {
@@ -96,7 +94,6 @@ func (d *replicaDriver) mustFailOverFirst() bool {
 	return defersFsync && a != nil && a.Leader == opt.ID && len(a.Replicas) > 1
 }
 
-// finishReopen logs the result and gives the reopened replica its latest assignment.
 func (n *Node) finishReopen(old, fresh *replicaDriver) {
 	fresh.mu.Lock()
 	openErr := fresh.openErr
@@ -111,7 +108,6 @@ func (n *Node) finishReopen(old, fresh *replicaDriver) {
 	}
 }
 
-// probeDisk writes, fsyncs and removes a test file in dir.
 func (n *Node) probeDisk(dir string) error {
 	name := filepath.Join(dir, "probe"+vfs.TempSuffix)
 	err := vfs.WriteNew(n.fs, name, make([]byte, 64<<10))

@@ -120,7 +120,6 @@ func (t *topicDirs) adopt(name string, topicExists func(name string) bool) {
 	}
 }
 
-// forget drops the cached entries of a topic whose directory has been removed.
 func (t *topicDirs) forget(name string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -5,7 +5,9 @@ import "logbook/engine/commitlog"
 // Log is the state machine's view of the partition's log: its offset range and leader epoch history.
 type Log struct {
 	LogStartOffset, LogEndOffset int64
-	Epochs                       []commitlog.EpochStart
+	// Epochs has the first offset of each leader epoch.
+	// Invariant: the epochs increase, and their offsets do not decrease.
+	Epochs []commitlog.EpochStart
 	// FirstOffset is where a follower with an empty log starts to fetch. It is LogStartOffset rounded down to the start
 	// of its batch.
 	FirstOffset int64

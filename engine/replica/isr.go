@@ -7,8 +7,10 @@ import (
 
 // The leader proposes ISR changes and the controller commits them, as with Kafka's AlterPartition. At most one
 // proposal is in flight.
+//
+// A leader never drops a follower on its own. The controller elects from its own copy of the ISR, so
+// it could choose that follower, and every record committed without it would be lost.
 
-// proposeISR asks the controller to update the ISR by adding caught-up followers and removing lagging ones.
 func (r *Replica) proposeISR() {
 	if r.leader.proposed != nil || r.now.Before(r.leader.retryAt) {
 		return
@@ -42,8 +44,10 @@ func (r *Replica) hasUnresolvedProposal() bool {
 	return len(r.leader.unresolved) > 0 && r.cfg.Retry > 0
 }
 
-// canJoinISR reports whether a follower may join the ISR: it has reached both the high watermark and the start offset
-// of this leader epoch, has deleted the records below the log start offset, and is not lagging.
+// canJoinISR reports whether a follower may join the ISR. A member can be elected at any moment, so
+// it must have every committed record. Reaching the high watermark is not enough, because a new
+// leader's may trail what its predecessor committed; hence epochStart. The follower must also have
+// the log start offset, or its election would bring deleted records back.
 func (r *Replica) canJoinISR(p *progress) bool {
 	complete := p.matches && p.end >= r.hw && p.end >= r.leader.epochStart
 	return complete && p.knownStart >= r.log.LogStartOffset &&
@@ -61,7 +65,6 @@ func (r *Replica) isLagging(p *progress) bool {
 	return r.now.Sub(p.caughtUpAt) > r.cfg.LagTimeout || r.isDisconnected(p)
 }
 
-// isDisconnected reports whether a follower has been disconnected for UnreachableTimeout.
 func (r *Replica) isDisconnected(p *progress) bool {
 	timeout := r.cfg.UnreachableTimeout
 	return timeout > 0 && !p.disconnectedAt.IsZero() && r.now.Sub(p.disconnectedAt) > timeout

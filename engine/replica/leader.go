@@ -6,40 +6,41 @@ import (
 )
 
 // leaderState is a leader's state for one leader epoch.
-//
-// Invariants:
-//   - Every replica except the leader is tracked as a follower. A change of replicas starts a new epoch.
-//   - A pending ISR proposal has the current assignment's version plus one.
-//   - The maximal ISR (the ISR plus proposed additions) contains every replica that the controller may consider in
-//     sync.
 type leaderState struct {
-	followers  map[BrokerID]*progress
-	writes     []*Write // writes that await replication, in offset order
-	proposed   *Assignment
-	unresolved []BrokerID // members of proposed ISRs that the controller may or may not have committed
-	retryAt    time.Time  // earliest time for the next ISR proposal
-	epochStart int64      // log end offset when the epoch began
-	startErr   error      // why the new leader epoch could not be written to the log
+	// followers has every replica but the leader. A change of replicas starts a new epoch.
+	followers map[BrokerID]*progress
+	// writes are in the leader's log, and their result has not been reported yet.
+	writes []*Write
+	// proposed is the ISR change that awaits the controller's answer, or nil.
+	// Invariant: proposed.Version == Replica.assignment.Version + 1.
+	proposed *Assignment
+	// unresolved has the members of proposed ISRs that the controller may or may not have committed.
+	// Invariant: every replica that the controller may consider in sync is in the ISR, in
+	// proposed.ISR or in unresolved; see maximalISR.
+	unresolved []BrokerID
+	retryAt    time.Time // earliest time for the next ISR proposal
+	// epochStart is the log end offset when the epoch began. The previous leader may have committed
+	// any record below it, even one above this replica's high watermark.
+	epochStart int64
+	startErr   error // why the new leader epoch could not be written to the log
 }
 
 // progress is the leader's view of one follower. It is rebuilt from fetches in each leader epoch.
-//
-// Invariants:
-//   - The follower's log end offset is valid only if its last fetch showed that the two logs do not diverge.
-//     Otherwise, a follower that is in the ISR, or proposed for it, holds back the high watermark.
-//   - The request sequence number only increases. The log end offset can decrease, because a restarted follower may
-//     have lost records that were not fsynced.
-//   - A waiting (long-poll) fetch is always the follower's latest request, and has passed the divergence check.
 type progress struct {
-	// matches is true if the follower's log is known to be a prefix of the leader's. It is false before the follower's
-	// first fetch in this epoch and while the follower truncates.
+	// matches is true if the follower's log is known to be a prefix of the leader's. It is false
+	// before the follower's first fetch in this epoch and while the follower truncates. An ISR member
+	// then holds back the high watermark, because its offsets may hold other records.
 	matches bool
-	end     int64  // the follower's log end offset
-	failed  string // why the follower cannot replicate, for use in error messages; empty if healthy
+	// end is the follower's log end offset, and is valid only if matches is true. It can decrease,
+	// because a restarted follower may have lost records that were not fsynced.
+	end    int64
+	failed string // why the follower cannot replicate, for use in error messages; empty if healthy
 
-	// These fields track the follower's latest fetch request.
-	seq      uint64    // sequence number of the latest request
-	parked   *Message  // the latest fetch, while it waits for records (long poll)
+	// seq is the sequence number of the follower's latest request. It only increases.
+	seq uint64
+	// parked is a fetch that waits for records (a long poll), or nil.
+	// Invariant: it is the follower's latest request, and has passed the divergence check.
+	parked   *Message
 	deadline time.Time // when to answer the waiting fetch even if there are no new records
 
 	// These fields determine whether the follower is lagging.
@@ -83,7 +84,6 @@ func newLeaderState(r *Replica) *leaderState {
 	return l
 }
 
-// becomeLeader makes the replica the leader once the new epoch is recorded in its log.
 func (r *Replica) becomeLeader() {
 	r.role, r.leader.epochStart = Leader, r.log.LogEndOffset
 	for _, id := range r.assignment.Replicas {
@@ -94,7 +94,11 @@ func (r *Replica) becomeLeader() {
 	r.advanceLeader()
 }
 
-// handleRequest handles a follower's fetch, or its request for batch hashes to compare its log with the leader's.
+// handleRequest handles a follower's fetch, or its request for batch digests.
+//
+// A fetch acknowledges all records below its offset, so only the latest one of the current epoch
+// counts. The follower may have truncated since it sent an earlier one, and the leader would commit
+// records that the follower no longer has.
 func (r *Replica) handleRequest(m Message) {
 	var p *progress
 	if r.role == Leader {
@@ -108,8 +112,7 @@ func (r *Replica) handleRequest(m Message) {
 		r.rejectRequest(m, NotReplica, "")
 		return
 	case m.Seq <= p.seq:
-		// Reject a duplicated or reordered request: its offset is stale if the follower has truncated since. The response
-		// carries the highest request sequence number seen, so that a restarted follower can resume numbering from there.
+		// Tell the follower the highest number seen, so that after a restart it can continue from there.
 		r.emit(Send{Message{
 			Kind: Refused, From: r.cfg.ID, To: m.From, LeaderEpoch: r.assignment.LeaderEpoch, Seq: m.Seq,
 			Offset: int64(p.seq), Reason: OldRequest,
@@ -200,6 +203,10 @@ func (r *Replica) parkFetch(p *progress, m Message) {
 
 // matchEpoch uses leader epochs to check whether a follower's log is a prefix of the leader's. It also returns the
 // leader's latest epoch that does not exceed the follower's, and that epoch's end offset.
+//
+// Lengths alone would not do: a former leader can have other records at the same offsets. But an
+// epoch has one leader, which writes each offset once, so two logs that have the same epoch at an
+// offset agree up to there.
 func (r *Replica) matchEpoch(m Message) (epoch int32, end int64, ok bool) {
 	if m.Offset < r.log.FirstOffset {
 		return 0, 0, false
@@ -248,8 +255,9 @@ func (r *Replica) canAnswerFetch(p *progress) bool {
 		(fetch.Readers && fetch.HighWatermark < r.hw)
 }
 
-// maximalISR returns the replicas that bound the high watermark: the ISR plus any proposed additions. The controller
-// may already have committed those additions, and could elect one of them (KIP-497).
+// maximalISR returns the replicas that bound the high watermark: the ISR plus any proposed
+// additions (KIP-497). The controller may already have committed an addition. If it elected that
+// replica, any record committed without it would be lost.
 func (r *Replica) maximalISR() []BrokerID {
 	ids := slices.Concat(r.assignment.ISR, r.leader.unresolved)
 	if r.leader.proposed != nil {
@@ -259,7 +267,6 @@ func (r *Replica) maximalISR() []BrokerID {
 	return slices.Compact(ids)
 }
 
-// fetchOffset returns the first offset that a fetch requests.
 func (m *Message) fetchOffset() int64 { return max(m.Offset, m.NextOffset) }
 
 // answerFetch responds to a follower's waiting fetch with batches, or with only the high watermark if the follower is
@@ -279,7 +286,6 @@ func (r *Replica) answerFetch(p *progress) {
 	r.emit(SendFrames{reply, r.cfg.MaxBytes})
 }
 
-// tickLeader handles a leader's timers that are due.
 func (r *Replica) tickLeader() {
 	r.expireWrites()
 	for _, id := range r.assignment.Replicas {
@@ -291,7 +297,6 @@ func (r *Replica) tickLeader() {
 	r.advanceLeader()
 }
 
-// nextLeaderTick returns the time at which the leader's next timer fires.
 func (r *Replica) nextLeaderTick() time.Time {
 	var next time.Time
 	sooner := func(t time.Time) {

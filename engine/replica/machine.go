@@ -23,11 +23,9 @@ type Machine interface {
 	Tick(now time.Time) []Effect
 	Next() time.Time
 
-	// Logged reports that a disk operation requested by the replica has finished. log is the log's new state.
+	// These methods report the results of effects.
 	Logged(now time.Time, log Log, err error) []Effect
-	// Compared reports how far this replica's log matches the leader's.
 	Compared(now time.Time, same int64, differs bool, err error) []Effect
-	// Rejected tells a leader that its request to change the ISR failed.
 	Rejected(now time.Time, version int64, why string, unsure bool) []Effect
 
 	// These methods handle produce requests and retention on a leader.
@@ -37,13 +35,9 @@ type Machine interface {
 	Trimmed(now time.Time, start, first int64) []Effect
 	FailPendingWrites(now time.Time) []Effect
 
-	// Readers tells a follower that consumers are waiting for its high watermark to advance. The follower then asks the
-	// leader to send high watermark updates without delay.
+	// These methods handle consumers and an operator's commands on a follower.
 	Readers(now time.Time) []Effect
-
-	// CatchUp makes a follower compare its log with the leader's and fetch the missing records, at an operator's request.
 	CatchUp(now time.Time, id uint64) []Effect
-	// Recover brings a follower back into the ISR at an operator's request, truncating any divergent records.
 	Recover(now time.Time, id uint64) []Effect
 
 	// These methods report the replica's state without changing it.

@@ -199,7 +199,6 @@ func (r *Replica) handleMismatch(at int64, detail string, m Message) {
 	r.truncateLog(at)
 }
 
-// finishCommand reports err as the result of the CatchUp or Recover command in progress, if there is one.
 func (r *Replica) finishCommand(err error) {
 	if f := r.follower; f.manual.command != nil {
 		r.emit(Finished{f.manual.command.id, err})
@@ -238,7 +237,6 @@ func (r *Replica) completeRecovery() {
 	}
 }
 
-// failRecovery fails the command in progress, if any. The log must then be verified again.
 func (r *Replica) failRecovery(why error) {
 	r.follower.manual.verified = false
 	r.finishCommand(why)

@@ -79,7 +79,6 @@ func (r *Replica) CheckWrite(acks Acks) error {
 	return nil
 }
 
-// minISR returns the effective min.insync.replicas, capped at the replica count.
 func (r *Replica) minISR() int {
 	if r.cfg.MinISR != nil {
 		return r.cfg.MinISR(r.assignment.Countable())
@@ -146,8 +145,12 @@ func (r *Replica) writeResult(w *Write, minLogEnd int64) (done bool, err error) 
 	return true, r.checkMinISR(true)
 }
 
-// checkMinISR returns an error if the ISR is below min.insync.replicas. It also does so while a replica outside the
-// ISR is eligible to lead (KIP-966), because that replica could be elected without having the write.
+// checkMinISR returns an error if the ISR is below min.insync.replicas. It also does so while a
+// replica outside the ISR is eligible to lead (KIP-966), because that replica could be elected
+// without having the write.
+//
+// A write is checked again before it is acknowledged. The ISR may have shrunk to the leader alone
+// meanwhile, which moves the high watermark past a record that one disk failure would lose.
 func (r *Replica) checkMinISR(stored bool) error {
 	required := r.minISR()
 	if r.assignment.hasEligibleLeaders() {
@@ -190,7 +193,8 @@ func (r *Replica) replicationError(w *Write, failed map[BrokerID]string) error {
 	return &ReplicationError{Offset: w.BaseOffset, Failed: failed}
 }
 
-// expireWrites completes the writes whose deadline has passed.
+// expireWrites completes the writes whose deadline has passed. They stay in the log and may yet be
+// committed, so an error does not tell the producer that its write is gone.
 func (r *Replica) expireWrites() {
 	r.leader.writes = slices.DeleteFunc(r.leader.writes, func(w *Write) bool {
 		if w.deadline.IsZero() || r.now.Before(w.deadline) {

@@ -51,6 +51,9 @@ func (c *Controller) sendMeet(to ...replica.BrokerID) {
 
 // createCluster generates the cluster id and the initial voter set, once all brokers have reported that they belong to
 // no cluster. Only the broker with the lowest id does this.
+//
+// A majority would not do. A founder that has lost its disk could then start a second cluster with
+// other empty brokers, beside the one that has the data.
 func (c *Controller) createCluster() {
 	if !c.isFounder() {
 		return
@@ -133,7 +136,6 @@ func (c *Controller) joinCluster() {
 	}
 }
 
-// handleMeet handles a Meet message, in which another broker reports its cluster id, Raft id and process role.
 func (c *Controller) handleMeet(from replica.BrokerID, q controller.Meet) {
 	_, known := c.image.Broker(from)
 	switch {
@@ -154,7 +156,6 @@ func (c *Controller) handleMeet(from replica.BrokerID, q controller.Meet) {
 	}
 }
 
-// handleForm handles the message that gives a new broker its cluster id and the initial voters.
 func (c *Controller) handleForm(from replica.BrokerID, q controller.Form) {
 	switch {
 	case !c.broker.epochPersisted || c.self.Forming || q.Cluster == (topic.ID{}) || !slices.Contains(c.cfg.Brokers, from):
@@ -173,7 +174,6 @@ func (c *Controller) handleForm(from replica.BrokerID, q controller.Form) {
 	}
 }
 
-// warnOtherCluster logs that a broker belongs to a different cluster, and that its messages are ignored.
 func (c *Controller) warnOtherCluster(id replica.BrokerID, cluster topic.ID) {
 	c.warnOnce("ignoring broker %d: it belongs to cluster %s, not %s; check LOGBOOK_PEERS and its data directory",
 		id, cluster, c.self.Cluster)

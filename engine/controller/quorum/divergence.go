@@ -45,7 +45,6 @@ func (c *Controller) storedDigest(index uint64) (entryDigest, bool) {
 	return digestOf(entries[0]), true
 }
 
-// attachDigests adds the digests of the preceding entries to an append.
 func (c *Controller) attachDigests(m *raftpb.Message) {
 	if m.GetType() != raftpb.MsgApp {
 		return

@@ -11,8 +11,8 @@ import (
 	"logbook/engine/replica"
 )
 
-// CreateTopic starts creating a topic. The unfenced brokers create their partition logs first, and then the topic is
-// committed to the metadata log.
+// CreateTopic starts creating a topic. The unfenced brokers create their partition logs before the
+// topic is committed to the metadata log, so that a log that is missing later is known to be lost.
 func (c *Controller) CreateTopic(now time.Time, id uint64, spec controller.TopicSpec) []controller.Effect {
 	c.beginInput(now)
 	c.afterRegistration(func() { c.createTopic(spec, controller.CreateTries, c.commandDone(id)) })
@@ -218,7 +218,6 @@ func inSyncWithout(placed []replica.Assignment, away []replica.BrokerID) bool {
 	return !slices.ContainsFunc(placed, func(a replica.Assignment) bool { return len(without(a.ISR, away)) == 0 })
 }
 
-// createReplicas creates a topic's replicas on broker b.
 func (c *Controller) createReplicas(b replica.BrokerID, name string, parts []int, version int64, done func(error)) {
 	if b == c.cfg.ID {
 		c.createLocalReplicas(name, parts, version, done)
