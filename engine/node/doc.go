@@ -56,7 +56,7 @@
 //     under FDCache.mu. Both use TryLock, so neither waits.
 //   - A journal checkpoint must not take Journal.writeMu, whose holder may be waiting for it.
 //   - Append callbacks and fetch watchers run without replicaDriver.mu, but possibly under roleMu.
-//     They must not block or call Node.Transaction, which may need roleMu exclusively.
+//     They must not block or call Node.TransactionSince, which may need roleMu exclusively.
 //   - The Wake, Observe and MinISR hooks can run under replicaDriver.mu, and Unsynced under
 //     Log.writeMu. They must not call the node.
 //   - The bulkSync semaphore ranks between roleMu and replicaDriver.mu. Node.Close takes it before

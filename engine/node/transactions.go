@@ -2,7 +2,6 @@ package node
 
 import (
 	"fmt"
-	"math"
 
 	"logbook/engine/commitlog"
 	"logbook/engine/failure"
@@ -25,20 +24,12 @@ var ErrNoTransaction = fault.New(failure.BadRequest, fault.InvalidTxnState,
 var ErrOutsideTransaction = fault.New(failure.BadRequest, fault.InvalidTxnState,
 	"node: the producer has an open transaction in this partition; commit or abort it before a non-transactional write")
 
-// Transaction reports whether a producer has an open transaction in a partition, and returns the leader epoch. It must
-// not be called from an append's done callback.
-//
-// It fails if this node is not the leader or the replica is offline, and with ErrProducersUnknown if the producer
-// state cannot be loaded.
-func (n *Node) Transaction(p Partition, producer int64) (open bool, epoch int32, err error) {
-	return n.TransactionSince(p, producer, math.MinInt16)
-}
-
 // TransactionSince reports whether a producer has a transaction open in p at producerEpoch or later, and returns the
 // leader epoch. A transaction of an older producer epoch does not count: the coordinator has already ended it and only
 // its marker is outstanding, so new batches must not join it.
 //
-// The restrictions and errors of [Node.Transaction] apply.
+// It must not be called from an append's done callback. It fails if this node is not the leader or the
+// replica is offline, and with ErrProducersUnknown if the producer state cannot be loaded.
 func (n *Node) TransactionSince(p Partition, producer int64, producerEpoch int16) (open bool, epoch int32, err error) {
 	d, state, err := n.snapshot(p, false)
 	if err == nil {
@@ -59,8 +50,8 @@ func (n *Node) TransactionSince(p Partition, producer int64, producerEpoch int16
 // Admit lets a producer write transactional batches to p. Call it after the coordinator has verified that p is part of
 // the transaction. txnNumber identifies the transaction, and increases with each one that the producer starts.
 //
-// epoch is the leader epoch from before the verification, as returned by [Node.Transaction]. Admit fails if the leader
-// epoch has changed, because another leader may have ended the transaction.
+// epoch is the leader epoch from before the verification, as returned by [Node.TransactionSince]. Admit fails if the
+// leader epoch has changed, because another leader may have ended the transaction.
 //
 // Errors: ErrNoTransaction (already ended), *ProducerFencedError, replica.ErrLeadershipLost, *NotLeaderError, or an
 // error because the replica is missing or offline.

@@ -1,6 +1,7 @@
 package node_test
 
 import (
+	"math"
 	"testing"
 	"time"
 
@@ -43,7 +44,7 @@ func (x *txnProducer) end(number int64, epoch int16, leaderEpoch int32, commit b
 }
 
 func (x *txnProducer) admit(number int64) error {
-	open, epoch, err := x.nodes[1].Transaction(p, 7)
+	open, epoch, err := x.nodes[1].TransactionSince(p, 7, math.MinInt16)
 	require.NoError(x.t, err)
 	require.False(x.t, open)
 	return x.nodes[1].Admit(p, epoch, 7, 0, number)
@@ -51,7 +52,7 @@ func (x *txnProducer) admit(number int64) error {
 
 // readCommitted returns the values that a read_committed consumer sees on a node, and the last stable offset.
 func (x *txnProducer) readCommitted(id int) (string, int64) {
-	state, chunk, err := x.nodes[id].ReadCommitted(p, 0, 1<<20, 0, true)
+	state, chunk, err := x.nodes[id].Locate(p, 0, 0, 1<<20, 0, true, true)
 	require.NoError(x.t, err)
 	aborted, err := x.nodes[id].Aborted(p, 0, chunk.Next)
 	require.NoError(x.t, err)
@@ -82,7 +83,7 @@ func TestTransactionsOfAPartition(t *testing.T) {
 	require.ErrorIs(t, x.write(0, "a"), node.ErrNoTransaction)
 	require.NoError(t, x.admit(1))
 	require.NoError(t, x.write(0, "a"))
-	open, _, err := x.nodes[1].Transaction(p, 7)
+	open, _, err := x.nodes[1].TransactionSince(p, 7, math.MinInt16)
 	require.NoError(t, err)
 	assert.True(t, open)
 	fired := false
@@ -127,7 +128,7 @@ func TestTransactionsOfAPartition(t *testing.T) {
 func TestAdmitIsFencedByLeaderEpoch(t *testing.T) {
 	x := &txnProducer{pair: newPair(t)}
 	x.assign(1, 1, 1, 2)
-	_, epoch, err := x.nodes[1].Transaction(p, 7)
+	_, epoch, err := x.nodes[1].TransactionSince(p, 7, math.MinInt16)
 	require.NoError(t, err)
 	x.assign(2, 2, 1, 2)
 	x.assign(1, 3, 1, 2)
