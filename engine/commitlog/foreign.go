@@ -33,12 +33,12 @@ func checkWrittenByLogbook(fsys vfs.FS, dir string) error {
 	name := filepath.Base(dir)
 	foreignName := numberedDir.MatchString(name) && !partitionDir.MatchString(name)
 	if foreignName || slices.ContainsFunc(names, isKafkaFile) {
-		return &NotALogError{Dir: dir, Reason: "Logbook did not write it, and another system's partition can be imported but not repaired"}
+		return &NotALogError{Dir: dir,
+			Reason: "Logbook did not write it, and another system's partition can be imported but not repaired"}
 	}
 	return nil
 }
 
-// isKafkaFile reports whether the file name is specific to Apache Kafka's partition directories.
 func isKafkaFile(name string) bool {
 	return name == "leader-epoch-checkpoint" || name == "partition.metadata" || strings.HasSuffix(name, ".timeindex")
 }

@@ -15,7 +15,8 @@ type Retention struct {
 	Age time.Duration
 	// Bytes deletes the oldest segments as long as at least this many bytes remain.
 	Bytes int64
-	// Below restricts deletion to records below this offset. A replica sets it to its high watermark.
+	// Below restricts deletion to records below this offset. A replica sets it to its high watermark,
+	// so that no record is deleted before it is committed.
 	Below int64
 	// AsOf is the time at which Age is measured. Zero means the present.
 	AsOf time.Time
@@ -35,7 +36,7 @@ func (l *Log) Retain(r Retention) (int, error) {
 	l.writeMu.Lock()
 	defer l.writeMu.Unlock()
 	unusable := l.Usable()
-	if unusable != nil && !l.mayShrink() {
+	if unusable != nil && !l.failedOnFullDisk() {
 		return 0, unusable
 	}
 	n, err := l.countExpired(r)
@@ -71,9 +72,9 @@ func (l *Log) DeleteBelowStart() error {
 	return l.advanceStart(l.start)
 }
 
-// mayShrink reports whether the log stopped accepting writes because the disk is full. Retention may still delete
-// segments from such a log, to free space.
-func (l *Log) mayShrink() bool {
+// failedOnFullDisk reports whether the log stopped accepting writes because the disk is full. Retention may still
+// delete segments from such a log, to free space.
+func (l *Log) failedOnFullDisk() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.diskFull && !l.closed.Load()
@@ -81,10 +82,7 @@ func (l *Log) mayShrink() bool {
 
 // countExpired returns the number of leading segments that r allows to be deleted.
 func (l *Log) countExpired(r Retention) (int, error) {
-	total := int64(0)
-	for _, s := range l.segments {
-		total += s.size
-	}
+	total := totalSize(l.segments)
 	if r.AsOf.IsZero() {
 		r.AsOf = l.opt.Now()
 	}

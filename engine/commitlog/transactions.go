@@ -24,7 +24,8 @@ type Transaction struct {
 
 // Covers reports whether f belongs to the transaction.
 func (t Transaction) Covers(f record.Frame) bool {
-	return f.Attributes.Transactional() && f.ProducerID == t.ProducerID && f.BaseOffset >= t.First && (t.Last < 0 || f.BaseOffset <= t.Last)
+	return f.Attributes.Transactional() && f.ProducerID == t.ProducerID &&
+		f.BaseOffset >= t.First && (t.Last < 0 || f.BaseOffset <= t.Last)
 }
 
 // txnEvent is a transaction boundary: the transaction's first batch in a segment, or its marker.
@@ -81,12 +82,14 @@ func (x *index) addTxnEvent(t txnEvent) {
 type txnState struct {
 	none atomic.Bool // true if the log has no transactions, which lets readers skip the lock
 
-	mu      sync.Mutex
-	loaded  bool            // the fields below are loaded, and appends keep them current
-	open    map[int64]int64 // first offset of each open transaction, by producer ID
-	first   int64           // first offset of the earliest open transaction, or MaxInt64
-	ended   []Transaction   // finished transactions whose marker is not yet below the high watermark, in marker order
-	aborted []Transaction   // all aborted transactions, in marker order
+	mu     sync.Mutex
+	loaded bool            // the fields below are loaded, and appends keep them current
+	open   map[int64]int64 // first offset of each open transaction, by producer ID
+	first  int64           // first offset of the earliest open transaction, or MaxInt64
+	// ended has the finished transactions whose marker is not yet below the high watermark, in marker
+	// order. They still hold back the last stable offset, because a truncation could reopen them.
+	ended   []Transaction
+	aborted []Transaction // all aborted transactions, in marker order
 }
 
 func (s *txnState) reset() {
@@ -302,14 +305,14 @@ type txnOutcome struct {
 
 func (o *txnOutcome) isOpen() bool { return o.Last < 0 }
 
-// loadOutcomes determines whether each transaction in the log is committed, aborted or open.
 func (c *compaction) loadOutcomes() error {
 	var s txnState
 	s.reset()
 	c.firstMarkers = map[int64]int64{}
 	err := c.log.forEachTxnEvent(c.view.segments, func(t txnEvent) {
 		s.applyEvent(t)
-		if _, seen := c.firstMarkers[t.producer]; !seen && t.kind != txnBegin && c.view.start > 0 && t.offset >= c.view.start {
+		_, seen := c.firstMarkers[t.producer]
+		if !seen && t.kind != txnBegin && c.view.start > 0 && t.offset >= c.view.start {
 			c.firstMarkers[t.producer] = t.offset
 		}
 	})

@@ -3,7 +3,6 @@ package group
 import (
 	"bytes"
 	"cmp"
-	"maps"
 	"slices"
 	"time"
 )
@@ -14,27 +13,25 @@ import (
 //
 // The caller must persist the result of Changed before sending replies, so that another coordinator can take over.
 // Committed offsets are stored separately.
-//
-// Invariants:
-//   - The state is Empty exactly when there are no members. In Completing and Stable, leader is a member.
-//   - generation increases whenever a join phase ends.
-//   - A member has at most one JoinGroup request awaiting a response, only in Preparing, and one SyncGroup request,
-//     only in Completing. Each request is answered once.
-//   - No two members have the same non-empty instance id.
 type Classic struct {
-	state        State
+	// Invariant: state is Empty exactly when there are no members.
+	state State
+	// generation increases whenever a join phase ends. Commits must name it, which keeps a member
+	// that missed a rebalance from overwriting the offsets of a partition's new owner.
 	generation   int32
 	protocolType string
 	protocol     string
-	leader       string
-	members      map[string]*classicMember
-	pending      map[string]time.Time // deadline by which each newly issued member id must be used to join (KIP-394)
-	deadline     time.Time            // end of the join phase (Preparing) or the sync phase (Completing)
-	joined       int                  // counter that numbers the members in the order in which they joined
-	delay        time.Duration        // group.initial.rebalance.delay.ms
-	delayUntil   time.Time            // end of the initial rebalance delay, or zero
-	out          []ClassicReply
-	changed      bool // the group has changes that must be persisted
+	// Invariant: in states Completing and Stable, leader is a member.
+	leader string
+	// Invariant: no two members have the same non-empty instance id.
+	members    map[string]*classicMember
+	pending    map[string]time.Time // deadline by which each newly issued member id must be used to join (KIP-394)
+	deadline   time.Time            // end of the join phase (Preparing) or the sync phase (Completing)
+	joined     int                  // counter that numbers the members in the order in which they joined
+	delay      time.Duration        // group.initial.rebalance.delay.ms
+	delayUntil time.Time            // end of the initial rebalance delay, or zero
+	out        []ClassicReply
+	changed    bool // the group has changes that must be persisted
 }
 
 // Completing is the state of a classic-protocol group whose members wait for their leader's assignment.
@@ -46,8 +43,11 @@ type classicMember struct {
 	protocols          []Protocol
 	expires            time.Time
 	order              int
-	join, sync         uint64 // ids of the JoinGroup and SyncGroup requests that await a response, or 0
-	prevAssignment     []byte // the previous generation's assignment, during a rebalance
+	// join and sync are the ids of the JoinGroup and SyncGroup requests that await a response, or 0.
+	// Invariant: join is set only in state Preparing, and sync only in Completing. Each request is
+	// answered once.
+	join, sync     uint64
+	prevAssignment []byte // the previous generation's assignment, during a rebalance
 }
 
 // ClassicMember describes a member.
@@ -131,16 +131,19 @@ func (g *Classic) Idle() bool { return len(g.members) == 0 && len(g.pending) == 
 // Members returns the members sorted by id. During a rebalance it reports their previous assignments.
 func (g *Classic) Members() []ClassicMember {
 	var out []ClassicMember
-	for _, id := range slices.Sorted(maps.Keys(g.members)) {
-		m := g.members[id]
+	for _, m := range sortedByID(g.members) {
 		d := m.ClassicMember
-		d.Metadata = m.metadata(g.protocol)
-		if d.Assignment == nil {
-			d.Assignment = m.prevAssignment
-		}
+		d.Metadata, d.Assignment = m.metadata(g.protocol), m.latestAssignment()
 		out = append(out, d)
 	}
 	return out
+}
+
+func (m *classicMember) latestAssignment() []byte {
+	if m.Assignment == nil {
+		return m.prevAssignment
+	}
+	return m.Assignment
 }
 
 func (m *classicMember) metadata(protocol string) []byte {
@@ -297,7 +300,6 @@ func (g *Classic) replaceStaticMember(now time.Time, m *classicMember, q Classic
 	}
 }
 
-// handleRejoin handles a join of an existing member.
 func (g *Classic) handleRejoin(now time.Time, m *classicMember, q ClassicJoin) {
 	same := sameProtocols(m.protocols, q.Protocols)
 	g.updateMember(now, m, q)
@@ -321,10 +323,10 @@ func (g *Classic) handleRejoin(now time.Time, m *classicMember, q ClassicJoin) {
 }
 
 func sameProtocols(a, b []Protocol) bool {
-	return slices.EqualFunc(a, b, func(a, b Protocol) bool { return a.Name == b.Name && bytes.Equal(a.Metadata, b.Metadata) })
+	same := func(a, b Protocol) bool { return a.Name == b.Name && bytes.Equal(a.Metadata, b.Metadata) }
+	return slices.EqualFunc(a, b, same)
 }
 
-// joinReply returns a join reply for the current generation.
 func (g *Classic) joinReply(m *classicMember) ClassicReply {
 	r := ClassicReply{ID: m.join, Generation: g.generation, Protocol: g.protocol, Leader: g.leader, Member: m.ID}
 	if m.ID == g.leader {
@@ -333,7 +335,6 @@ func (g *Classic) joinReply(m *classicMember) ClassicReply {
 	return r
 }
 
-// validateMember validates a request's member id, instance id and generation, and returns the member.
 func (g *Classic) validateMember(q ClassicRequest) (*classicMember, error) {
 	s, m := g.byInstance(q.Instance), g.members[q.Member]
 	switch {
@@ -384,11 +385,12 @@ func (g *Classic) Sync(now time.Time, q ClassicRequest) []ClassicReply {
 func (g *Classic) distributeAssignments(now time.Time, assignments map[string][]byte) {
 	g.state, g.changed = Stable, true
 	g.deadline = time.Time{}
-	for _, id := range slices.Sorted(maps.Keys(g.members)) {
-		m := g.members[id]
-		m.Assignment, m.prevAssignment = assignments[id], nil
+	for _, m := range sortedByID(g.members) {
+		m.Assignment, m.prevAssignment = assignments[m.ID], nil
 		if m.sync != 0 {
-			g.reply(ClassicReply{ID: m.sync, Generation: g.generation, Protocol: g.protocol, Member: m.ID, Assignment: m.Assignment})
+			g.reply(ClassicReply{
+				ID: m.sync, Generation: g.generation, Protocol: g.protocol, Member: m.ID, Assignment: m.Assignment,
+			})
 			m.sync = 0
 		}
 		m.expires = now.Add(m.session)
@@ -410,13 +412,14 @@ func (g *Classic) Heartbeat(now time.Time, q ClassicRequest) error {
 	return nil
 }
 
-// CheckCommit checks whether the requester may commit offsets now. An empty group also accepts commits from
-// non-members.
+// CheckCommit checks whether the requester may commit offsets now. Only an empty group accepts commits from
+// non-members, which would otherwise overwrite a member's progress. In state Completing, a member has the new
+// generation but not its assignment, so its offsets may be for partitions that it has lost.
 //
 // Errors: ErrUnknownMember, ErrIllegalGeneration, ErrFencedInstance, ErrRebalanceInProgress.
 func (g *Classic) CheckCommit(now time.Time, q ClassicRequest) error {
 	if q.Generation < 0 && len(g.members) == 0 {
-		return nil // an empty group accepts commits from consumers that assign their partitions manually, even if they send an instance id
+		return nil // a consumer that assigns its own partitions, even if it sends an instance id
 	}
 	if q.Generation < 0 && q.Member == "" && q.Instance == "" {
 		return ErrUnknownMember
@@ -471,3 +474,5 @@ func (g *Classic) removeMember(now time.Time, m *classicMember) {
 	}
 	g.prepareRebalance(now)
 }
+
+func byJoinOrder(a, b *classicMember) int { return a.order - b.order }

@@ -14,15 +14,14 @@ func (g *Classic) prepareRebalance(now time.Time) {
 		}
 		return
 	}
-	for _, id := range slices.Sorted(maps.Keys(g.members)) {
-		m := g.members[id]
+	for _, m := range sortedByID(g.members) {
 		if len(m.Assignment) > 0 {
 			m.prevAssignment = m.Assignment
 		}
 		m.Assignment = nil
 		if m.sync != 0 {
 			g.reply(ClassicReply{ID: m.sync, Err: ErrRebalanceInProgress, Generation: g.generation, Member: m.ID})
-			m.sync, m.expires = 0, now.Add(m.session) // restart the session: the member could not heartbeat while it waited for SyncGroup
+			m.sync, m.expires = 0, now.Add(m.session) // the member could not send heartbeats while it waited
 		}
 	}
 	g.state, g.deadline = Preparing, now.Add(g.rebalanceTimeout())
@@ -35,7 +34,6 @@ func later(a, b time.Time) time.Time {
 	return b
 }
 
-// rebalanceTimeout returns the largest rebalance timeout of any member.
 func (g *Classic) rebalanceTimeout() time.Duration {
 	longest := time.Duration(0)
 	for _, m := range g.members {
@@ -78,11 +76,11 @@ func (g *Classic) completeJoin(now time.Time) {
 	g.protocol = g.selectProtocol()
 	// The group leader computes the assignment, so it must be one of the members that have joined this rebalance.
 	if leader := g.members[g.leader]; leader == nil || leader.join == 0 {
-		joined := slices.DeleteFunc(slices.Collect(maps.Values(g.members)), func(m *classicMember) bool { return m.join == 0 })
-		g.leader = slices.MinFunc(joined, func(a, b *classicMember) int { return a.order - b.order }).ID
+		isAbsent := func(m *classicMember) bool { return m.join == 0 }
+		joined := slices.DeleteFunc(slices.Collect(maps.Values(g.members)), isAbsent)
+		g.leader = slices.MinFunc(joined, byJoinOrder).ID
 	}
-	for _, id := range slices.Sorted(maps.Keys(g.members)) {
-		m := g.members[id]
+	for _, m := range sortedByID(g.members) {
 		m.expires = now.Add(m.session)
 		if m.join != 0 {
 			g.reply(g.joinReply(m))
@@ -116,8 +114,7 @@ func (g *Classic) selectProtocol() string {
 // in time.
 func (g *Classic) Tick(now time.Time) []ClassicReply {
 	maps.DeleteFunc(g.pending, func(_ string, until time.Time) bool { return !now.Before(until) })
-	for _, id := range slices.Sorted(maps.Keys(g.members)) {
-		m := g.members[id]
+	for _, m := range sortedByID(g.members) {
 		waits := m.join != 0 || m.sync != 0 // a member that awaits a JoinGroup or SyncGroup response does not expire
 		if !waits && !now.Before(m.expires) {
 			g.removeMember(now, m)
@@ -127,8 +124,8 @@ func (g *Classic) Tick(now time.Time) []ClassicReply {
 		switch g.state {
 		case Preparing:
 			clear(g.pending)
-			for _, id := range slices.Sorted(maps.Keys(g.members)) {
-				if m := g.members[id]; m.join == 0 && m.Instance == "" {
+			for _, m := range sortedByID(g.members) {
+				if m.join == 0 && m.Instance == "" {
 					g.removeMember(now, m)
 				}
 			}
@@ -140,8 +137,8 @@ func (g *Classic) Tick(now time.Time) []ClassicReply {
 				g.deadline = now.Add(max(g.rebalanceTimeout(), time.Second))
 			}
 		case Completing: // the leader sent no assignment in time; remove the members that sent no SyncGroup
-			for _, id := range slices.Sorted(maps.Keys(g.members)) {
-				if m := g.members[id]; m.sync == 0 {
+			for _, m := range sortedByID(g.members) {
+				if m.sync == 0 {
 					g.removeMember(now, m)
 				}
 			}
@@ -188,8 +185,7 @@ func (g *Classic) Next() time.Time {
 
 // End fails all waiting JoinGroup and SyncGroup requests with err, for example when the coordinator moves.
 func (g *Classic) End(err error) []ClassicReply {
-	for _, id := range slices.Sorted(maps.Keys(g.members)) {
-		m := g.members[id]
+	for _, m := range sortedByID(g.members) {
 		for _, q := range []uint64{m.join, m.sync} {
 			if q != 0 {
 				g.reply(ClassicReply{ID: q, Err: err, Generation: -1})

@@ -1,7 +1,7 @@
 package group
 
 import (
-	"maps"
+	"cmp"
 	"regexp"
 	"slices"
 	"time"
@@ -17,14 +17,12 @@ import (
 //
 // The caller must persist the result of Changed before responding, so that another coordinator can take over.
 // Committed offsets are stored separately.
-//
-// Invariants:
-//   - A partition is in the assigned or revoking list of at most one member.
-//   - The group epoch only increases, and no member epoch exceeds it.
-//   - A member's epoch does not advance while it has partitions to revoke.
 type Consumer struct {
-	opt     ConsumerOptions
-	epoch   int32 // the group epoch
+	opt ConsumerOptions
+	// epoch is the group epoch. Invariant: it only increases, and no member epoch exceeds it.
+	epoch int32
+	// Invariant: no member is given a partition that is in another's assigned or revoking list. Two
+	// owners would process the same records, and overwrite each other's commits.
 	members map[string]*consumerMember
 	topics  Topics         // the topic metadata last seen
 	counts  map[string]int // partition counts of subscribed topics
@@ -61,29 +59,30 @@ type consumerMember struct {
 	rebalanceTimeout   time.Duration // time allowed to revoke partitions
 	access             *Access       // not persisted, so nil until a restored member's next heartbeat
 
+	// Invariant: epoch does not advance while revoking is not empty, so the member can still commit
+	// its progress in the partitions that it is giving up.
 	epoch, previousEpoch int32
-	subscribed           []string            // sorted names of the existing topics that the member subscribes to, by name or by regex
+	subscribed           []string            // the existing topics that match topics or pattern, sorted
 	target               []Partition         // the partitions that the member should eventually own, sorted
 	assigned             []Partition         // the partitions that the member may consume, sorted
-	revoking             []Partition         // the partitions that the member was told to give up but has not released yet, sorted
+	revoking             []Partition         // what the member was told to give up and has not released, sorted
 	provisional          bool                // subscribed was computed without knowing the member's access
 	changed              bool                // the current assignment has not been sent to the member yet
 	assignedEpoch        map[Partition]int32 // the epoch in which a partition was assigned
 
 	expires        time.Time
-	revokeDeadline time.Time // time by which the member must release its revoked partitions or rejoin; zero if there is no deadline
+	revokeDeadline time.Time // by when the member must release its revoked partitions or rejoin, or zero
 	stored         bool      // the member's current state has been returned to the caller to persist
 	classic        *classicState
 }
 
-// markDirty marks a member as changed, so that it is included in the next state update to persist.
 func (g *Consumer) markDirty(m *consumerMember) { g.changed, m.stored = true, false }
 
 // ConsumerHeartbeat is a ConsumerGroupHeartbeat request. A nil field means that its value is unchanged.
 type ConsumerHeartbeat struct {
 	Member, Instance, Rack string
 	ClientID, Host         string
-	Epoch                  int32         // member epoch; 0 joins, -1 leaves, and -2 (Away) is a static member's temporary leave
+	Epoch                  int32         // member epoch; 0 joins, -1 leaves, and Away leaves temporarily
 	Patience               time.Duration // rebalance timeout
 	Topics                 []string
 	Pattern                *string
@@ -116,12 +115,8 @@ func NewConsumer(opt ConsumerOptions) *Consumer {
 }
 
 func (o ConsumerOptions) withDefaults() ConsumerOptions {
-	if o.Session == 0 {
-		o.Session = 45 * time.Second
-	}
-	if o.Interval == 0 {
-		o.Interval = 5 * time.Second
-	}
+	o.Session = cmp.Or(o.Session, 45*time.Second)
+	o.Interval = cmp.Or(o.Interval, 5*time.Second)
 	return o
 }
 
@@ -162,7 +157,8 @@ func (g *Consumer) Heartbeat(now time.Time, topics Topics, q ConsumerHeartbeat) 
 	switch {
 	case q.Epoch == -1 || q.Epoch == Away:
 		return g.handleLeave(now, topics, q)
-	case q.Epoch < 0 || q.Member == "" || q.Epoch == 0 && (q.Topics == nil && q.Pattern == nil || len(q.Owned) > 0 || q.Patience <= 0):
+	case q.Epoch < 0 || q.Member == "",
+		q.Epoch == 0 && (q.Topics == nil && q.Pattern == nil || len(q.Owned) > 0 || q.Patience <= 0):
 		return ConsumerReply{}, ErrInvalidBeat
 	}
 	var pattern *regexp.Regexp
@@ -342,8 +338,7 @@ func (g *Consumer) removeMember(topics Topics, m *consumerMember) {
 
 // Tick removes members whose session or rebalance timeout has expired.
 func (g *Consumer) Tick(now time.Time, topics Topics) {
-	for _, id := range slices.Sorted(maps.Keys(g.members)) {
-		m := g.members[id]
+	for _, m := range sortedByID(g.members) {
 		if !now.Before(m.expires) || !m.revokeDeadline.IsZero() && !now.Before(m.revokeDeadline) {
 			g.removeMember(topics, m)
 		}
@@ -423,20 +418,16 @@ func (g *Consumer) Assignor() string {
 	for _, m := range g.members {
 		votes[m.assignor]++
 	}
-	if name := mostVoted(votes); name != "" {
-		return name
-	}
-	return "uniform"
+	return cmp.Or(mostVoted(votes), "uniform")
 }
 
 // Members returns the members sorted by id.
 func (g *Consumer) Members() []ConsumerMember {
 	var out []ConsumerMember
-	for _, id := range slices.Sorted(maps.Keys(g.members)) {
-		m := g.members[id]
+	for _, m := range sortedByID(g.members) {
 		held := sorted(slices.Concat(m.assigned, m.revoking))
 		out = append(out, ConsumerMember{
-			ID: id, Instance: m.instance, Rack: m.rack, ClientID: m.client, ClientHost: m.host,
+			ID: m.id, Instance: m.instance, Rack: m.rack, ClientID: m.client, ClientHost: m.host,
 			Topics: m.topics, Pattern: m.pattern, Epoch: m.epoch, Assigned: held, Target: m.target, Classic: m.classic != nil,
 		})
 	}

@@ -3,7 +3,6 @@ package group
 import (
 	"encoding/json"
 	"fmt"
-	"maps"
 	"regexp"
 	"slices"
 	"time"
@@ -32,7 +31,7 @@ type consumerMemberSnapshot struct {
 	Previous         int32           `json:"previous_epoch"`
 	Assigned         []ownedSnapshot `json:"assigned,omitempty"`
 	Revoking         []ownedSnapshot `json:"revoking,omitempty"`
-	Session          int64           `json:"session_ms,omitempty"` // Session and Protocols are set for classic members only
+	Session          int64           `json:"session_ms,omitempty"` // with Protocols, only for a classic member
 	Protocols        []Protocol      `json:"protocols,omitempty"`
 }
 
@@ -67,7 +66,8 @@ func (m *consumerMember) restorePartitions(held []ownedSnapshot) (out []Partitio
 
 func (m *consumerMember) snapshot() consumerMemberSnapshot {
 	s := consumerMemberSnapshot{
-		ID: m.id, Instance: m.instance, Rack: m.rack, ClientID: m.client, ClientHost: m.host, Topics: m.topics, Pattern: m.pattern, Assignor: m.assignor,
+		ID: m.id, Instance: m.instance, Rack: m.rack, ClientID: m.client, ClientHost: m.host,
+		Topics: m.topics, Pattern: m.pattern, Assignor: m.assignor,
 		RebalanceTimeout: m.rebalanceTimeout.Milliseconds(), Epoch: m.epoch, Previous: m.previousEpoch,
 		Assigned: m.snapshotPartitions(m.assigned), Revoking: m.snapshotPartitions(m.revoking),
 	}
@@ -84,8 +84,8 @@ func (g *Consumer) Changed() []byte {
 		return nil
 	}
 	c := consumerChange{Epoch: g.epoch, Counts: g.counts, Gone: g.removed}
-	for _, id := range slices.Sorted(maps.Keys(g.members)) {
-		if m := g.members[id]; !m.stored {
+	for _, m := range sortedByID(g.members) {
+		if !m.stored {
 			c.Members = append(c.Members, m.snapshot())
 			m.stored = true
 		}
@@ -97,8 +97,8 @@ func (g *Consumer) Changed() []byte {
 // Snapshot encodes the group's full state. When restored, it replaces all earlier deltas.
 func (g *Consumer) Snapshot() []byte {
 	c := consumerChange{Epoch: g.epoch, Counts: g.counts, Whole: true}
-	for _, id := range slices.Sorted(maps.Keys(g.members)) {
-		c.Members = append(c.Members, g.members[id].snapshot())
+	for _, m := range sortedByID(g.members) {
+		c.Members = append(c.Members, m.snapshot())
 	}
 	return c.encode()
 }
@@ -130,7 +130,8 @@ func (g *Consumer) Restore(data []byte) error {
 			return fmt.Errorf("group: a stored member has no id, so the group cannot be restored")
 		}
 		m := &consumerMember{
-			id: s.ID, instance: s.Instance, rack: s.Rack, client: s.ClientID, host: s.ClientHost, topics: s.Topics, pattern: s.Pattern, assignor: s.Assignor,
+			id: s.ID, instance: s.Instance, rack: s.Rack, client: s.ClientID, host: s.ClientHost,
+			topics: s.Topics, pattern: s.Pattern, assignor: s.Assignor,
 			rebalanceTimeout: time.Duration(s.RebalanceTimeout) * time.Millisecond, epoch: s.Epoch, previousEpoch: s.Previous,
 			assignedEpoch: map[Partition]int32{}, stored: true,
 		}
@@ -166,7 +167,7 @@ func (g *Consumer) Resume(now time.Time) {
 		return
 	}
 	moved := g.computeTarget()
-	if moving || moved { // start a new group epoch, because the recomputed target assignment may differ from the one before the restart
+	if moving || moved { // the recomputed target may differ from the one before the restart
 		g.epoch++
 		g.changed = true
 	}

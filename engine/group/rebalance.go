@@ -42,10 +42,10 @@ func (g *Group) handleJoin(now time.Time, r Request) {
 	m.joined, m.parkedJoin = true, &r
 }
 
-// countOtherMembers returns the number of members, excluding the sender of the request.
 func (g *Group) countOtherMembers(r Request) int {
 	n := len(g.members)
-	if holder := g.byInstance(r.Instance); g.members[r.Member] != nil || g.members[r.NewMember] != nil || r.Instance != "" && holder != nil {
+	holdsInstance := r.Instance != "" && g.byInstance(r.Instance) != nil
+	if g.members[r.Member] != nil || g.members[r.NewMember] != nil || holdsInstance {
 		n--
 	}
 	return n
@@ -69,15 +69,16 @@ func (r *Request) checkJoin() error {
 	return nil
 }
 
-// findOrAddMember finds or adds the joining member and reports whether it already existed. It returns nil if it rejected the
-// request.
+// findOrAddMember finds or adds the joining member and reports whether it already existed. It returns nil if it
+// rejected the request.
 func (g *Group) findOrAddMember(r Request) (m *member, known bool) {
 	if r.Member != "" {
 		m = g.findMember(r)
 		return m, m != nil
 	}
 	if m = g.members[r.NewMember]; m != nil && m.instance != r.Instance {
-		g.reject(r, fmt.Errorf("group: member id %q is in use by another member; generate a unique Request.NewMember", r.NewMember))
+		g.reject(r, fmt.Errorf(
+			"group: member id %q is in use by another member; generate a unique Request.NewMember", r.NewMember))
 		return nil, false
 	} else if m != nil {
 		return m, true // the member already exists, so this request is a retry of its first join
@@ -104,8 +105,9 @@ func (g *Group) findOrAddMember(r Request) (m *member, known bool) {
 	return m, false
 }
 
-// validClaims filters the partitions that a member reports as owned, keeping those that it was really assigned in the
-// last generation.
+// validClaims returns those of the claimed partitions that the member was really assigned in the
+// last generation. Any other may have a new owner, and a sticky assignor could hand it back while
+// that owner still consumes it.
 func (g *Group) validClaims(m *member, claims []Partition) []Partition {
 	var out []Partition
 	for _, p := range claims {
@@ -116,21 +118,17 @@ func (g *Group) validClaims(m *member, claims []Partition) []Partition {
 	return out
 }
 
-// prepareRebalance starts a rebalance, unless one is already in progress.
 func (g *Group) prepareRebalance(now time.Time) {
 	if g.state == Preparing {
 		return
 	}
 	g.state, g.followUp = Preparing, false
-	longest := time.Duration(0)
 	for _, m := range g.members {
 		m.joined = false
-		longest = max(longest, m.rebalanceTimeout)
 	}
-	g.deadline = now.Add(longest)
+	g.deadline = now.Add(g.rebalanceTimeout())
 }
 
-// removeMember removes a member and starts a rebalance.
 func (g *Group) removeMember(now time.Time, m *member) {
 	if m.parkedJoin != nil {
 		g.reject(*m.parkedJoin, ErrUnknownMember)
@@ -163,7 +161,6 @@ func (g *Group) expireSessions(now time.Time) {
 	}
 }
 
-// renewSession restarts a member's session timeout.
 func (g *Group) renewSession(now time.Time, m *member) {
 	m.expires = now.Add(m.sessionTimeout)
 	g.earliestExpiry = earlier(g.earliestExpiry, m.expires)
@@ -211,7 +208,7 @@ func (g *Group) allSynced() bool {
 // completeRebalance removes the dynamic members that have not rejoined, and starts the next generation. Static members
 // stay until their session expires.
 func (g *Group) completeRebalance(now time.Time) {
-	for _, m := range g.sortedMembers() {
+	for _, m := range sortedByID(g.members) {
 		if !m.joined && m.instance == "" {
 			delete(g.members, m.id)
 		}
@@ -224,7 +221,7 @@ func (g *Group) completeRebalance(now time.Time) {
 	}
 	g.state = Stable
 	g.assignPartitions()
-	for _, m := range g.sortedMembers() {
+	for _, m := range sortedByID(g.members) {
 		m.synced = false
 		if m.parkedJoin == nil {
 			continue
@@ -246,10 +243,9 @@ func (g *Group) rebalanceTimeout() time.Duration {
 	return longest
 }
 
-// assignPartitions computes the new generation's assignment.
 func (g *Group) assignPartitions() {
 	var subs []Subscriber
-	for _, m := range g.sortedMembers() {
+	for _, m := range sortedByID(g.members) {
 		owned := m.owned
 		if !m.joined {
 			owned = m.partitions // a static member that has not rejoined still owns its partitions
@@ -268,6 +264,9 @@ func (g *Group) assignPartitions() {
 
 // withholdOwned leaves a partition unassigned if it is moving to a new member but its old member still owns it. Such a
 // partition is revoked in this generation and assigned in the next.
+//
+// Otherwise the new member would start from an offset that the old one has yet to commit, and both
+// would process the same records.
 func (g *Group) withholdOwned(subs []Subscriber, target map[string][]Partition) {
 	owner := map[Partition]string{}
 	for _, s := range subs {

@@ -12,8 +12,8 @@
 // # Concurrency
 //
 // Each replica has a queue of state machine events and a queue of appends. Adding to an empty queue starts a goroutine
-// (Options.Go) that runs until the queue is drained. An idle replica thus has no goroutine, and a slow one does not delay
-// the others.
+// (Options.Go) that runs until the queue is drained. An idle replica thus has no goroutine, and a slow one does not
+// delay the others.
 //
 // Append, Assign, Deliver and Tick only queue work. Reads, maintenance, and creating or removing replicas do their
 // disk I/O on the caller's goroutine. Flush, AppendAndWait and CommandAndWait block until the queued work is done.
@@ -56,7 +56,7 @@
 //     under FDCache.mu. Both use TryLock, so neither waits.
 //   - A journal checkpoint must not take Journal.writeMu, whose holder may be waiting for it.
 //   - Append callbacks and fetch watchers run without replicaDriver.mu, but possibly under roleMu.
-//     They must not block or call Node.Transaction, which may need roleMu exclusively.
+//     They must not block or call Node.TransactionSince, which may need roleMu exclusively.
 //   - The Wake, Observe and MinISR hooks can run under replicaDriver.mu, and Unsynced under
 //     Log.writeMu. They must not call the node.
 //   - The bulkSync semaphore ranks between roleMu and replicaDriver.mu. Node.Close takes it before

@@ -15,6 +15,7 @@ import (
 	"logbook/engine/controller"
 	"logbook/engine/internal/broker/workers"
 	"logbook/engine/internal/pace"
+	"logbook/engine/internal/schedule"
 	"logbook/engine/replica"
 	"logbook/engine/topic"
 	"logbook/engine/vfs"
@@ -38,7 +39,8 @@ type Options struct {
 	// Replica is the replication configuration shared by all replicas. Leave ID and FirstSeq (the first request sequence
 	// number) unset; the node fills them in.
 	Replica replica.Config
-	// MinISR, if set, returns the min.insync.replicas of a partition with the given number of replicas. It replaces Replica.MinInSync.
+	// MinISR, if set, returns the min.insync.replicas of a partition with the given number of
+	// replicas. It replaces Replica.MinInSync.
 	MinISR func(p Partition, replicas int) int
 	// CatchUpRate returns the replication throttle shared by all out-of-sync replicas, in bytes per second. Nil or 0
 	// means no limit.
@@ -83,9 +85,10 @@ type Node struct {
 	dirs       *topicDirs
 	checkpoint *highWatermarkCheckpoint
 
-	mu      sync.RWMutex
+	mu sync.RWMutex
+	// drivers has a driver for each local replica, even one whose log is missing or corrupt.
 	drivers map[Partition]*replicaDriver
-	closed  bool
+	closed  bool // once it is set, lookups fail and no task starts
 	work    workers.Pool
 	// These two deadlines are stored as time.Time to keep the monotonic clock reading, which is immune to wall clock
 	// changes.
@@ -135,13 +138,15 @@ func Open(opt Options) (*Node, error) {
 		opt.Machine = func(cfg replica.Config, log replica.Log, hw int64) replica.Machine { return replica.New(cfg, log, hw) }
 	}
 	n := &Node{
-		bulkSync: newBulkSync(journal), journal: journal, opt: opt, fs: opt.Log.FS, now: opt.LivenessClock, logger: opt.Log.Logger,
+		bulkSync: newBulkSync(journal), journal: journal, opt: opt,
+		fs: opt.Log.FS, now: opt.LivenessClock, logger: opt.Log.Logger,
 		drivers: map[Partition]*replicaDriver{},
 	}
 	n.dirs = newTopicDirs(n.fs, filepath.Join(opt.Dir, TopicsDir))
 	n.deadlines.wake = opt.Wake
 	n.checkpoint = loadCheckpoint(n.fs, opt.Dir, func(err error) {
-		n.logger.Warn("cannot read the high watermark checkpoint; high watermarks will be recomputed from the followers", "broker", opt.ID, "error", err)
+		n.logger.Warn("cannot read the high watermark checkpoint; high watermarks will be recomputed from the followers",
+			"broker", opt.ID, "error", err)
 	})
 	return n, nil
 }
@@ -150,7 +155,8 @@ func Open(opt Options) (*Node, error) {
 // not support one.
 func openJournal(opt Options) (*vfs.Journal, error) {
 	j := vfs.JournalOptions{Warn: func(err error) {
-		opt.Log.Logger.Error("the journal failed; partitions are now synced without it, which is slower", "broker", opt.ID, "error", err)
+		opt.Log.Logger.Error("the journal failed; partitions are now synced without it, which is slower",
+			"broker", opt.ID, "error", err)
 	}, Damaged: commitlog.JournalDamaged(opt.Log.FS, opt.Log.Logger)}
 	if opt.Go != nil {
 		// The caller's task scheduler may be single-threaded, so waiting for a background fsync could deadlock. Run those
@@ -191,7 +197,8 @@ func (n *Node) OpenReplicas(all ...Partition) {
 	// If a log lost records, recovery has lowered its high watermark. Save the lower value now. Otherwise, after another
 	// crash, the old value would make new records at those offsets look committed.
 	if err := n.checkpoint.saveIfLowered(); err != nil {
-		n.logger.Warn("cannot checkpoint the high watermarks that were lowered during recovery", "broker", n.opt.ID, "error", err)
+		n.logger.Warn("cannot checkpoint the high watermarks that were lowered during recovery",
+			"broker", n.opt.ID, "error", err)
 	}
 }
 
@@ -252,7 +259,8 @@ func (n *Node) create(p Partition) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.openErr == nil && (d.log.EndOffset() > 0 || d.log.StartOffset() > 0) {
-		return fmt.Errorf("node: cannot create the partition: %s already contains records; move the directory away", d.log.Dir())
+		return fmt.Errorf("node: cannot create the partition: %s already contains records; move the directory away",
+			d.log.Dir())
 	}
 	return d.openErr
 }
@@ -286,10 +294,12 @@ func (n *Node) openDriver(p Partition, create bool) *replicaDriver {
 }
 
 func (n *Node) newDriver(p Partition) *replicaDriver {
-	return &replicaDriver{node: n, partition: p, openErr: ErrOpening, waiting: map[uint64]func(error){}, quit: make(chan struct{}), heapIndex: noDeadline}
+	return &replicaDriver{
+		node: n, partition: p, openErr: ErrOpening,
+		waiting: map[uint64]func(error){}, quit: make(chan struct{}), heapIndex: schedule.NotInHeap,
+	}
 }
 
-// lookupDriver returns the driver of a local replica.
 func (n *Node) lookupDriver(p Partition) (*replicaDriver, error) {
 	n.mu.RLock()
 	defer n.mu.RUnlock()
@@ -314,12 +324,7 @@ func (n *Node) Has(p Partition) bool {
 func (n *Node) Partitions() []Partition {
 	n.mu.RLock()
 	defer n.mu.RUnlock()
-	var all []Partition
-	for p := range n.drivers {
-		all = append(all, p)
-	}
-	slices.SortFunc(all, Partition.Compare)
-	return all
+	return slices.SortedFunc(maps.Keys(n.drivers), Partition.Compare)
 }
 
 // Assign applies a leader and ISR assignment from the controller, asynchronously.
@@ -360,7 +365,7 @@ func (n *Node) Deliver(p Partition, m replica.Message) {
 			d.recordRepaired(m)
 			return r.Step(n.now(), m)
 		})
-		d.reportKept(m)
+		d.logRefusedTruncation(m)
 		return effects
 	})
 }
@@ -383,8 +388,8 @@ func (n *Node) Gone(peer BrokerID) {
 	}
 }
 
-// FailPendingWrites fails all pending writes with replica.ErrLeadershipLost. Call it when the broker has failed to renew
-// its lease with the controller, which may then have elected new leaders for the broker's partitions.
+// FailPendingWrites fails all pending writes with replica.ErrLeadershipLost. Call it when the broker has failed to
+// renew its lease with the controller, which may then have elected new leaders for the broker's partitions.
 func (n *Node) FailPendingWrites() {
 	for _, d := range n.sortedDrivers() {
 		d.postStep(func(r replica.Machine) []replica.Effect { return r.FailPendingWrites(n.now()) })
@@ -405,7 +410,8 @@ func (n *Node) Tick() {
 	if takeIfDue(&n.checkpointAt, now) {
 		n.spawn(func() {
 			if err := n.saveHighWatermarks(n.sortedDrivers()); err != nil {
-				n.logger.Warn("cannot checkpoint the high watermarks; after a restart they will be recomputed from the followers", "broker", n.opt.ID, "error", err)
+				n.logger.Warn("cannot checkpoint the high watermarks; "+
+					"after a restart they will be recomputed from the followers", "broker", n.opt.ID, "error", err)
 			}
 		})
 	}
@@ -414,26 +420,17 @@ func (n *Node) Tick() {
 	}
 }
 
-// scheduleCheckpoint arranges for the high watermarks to be saved, unless that is already planned.
-func (n *Node) scheduleCheckpoint() {
-	if n.checkpointAt.Load() != nil {
-		return
-	}
-	scheduled := scheduleOnce(&n.checkpointAt, n.now().Add(checkpointInterval))
-	if scheduled && n.opt.Wake != nil {
-		n.opt.Wake()
-	}
-}
-
-// takeIfDue clears the deadline and returns true if it has passed.
 func takeIfDue(at *atomic.Pointer[time.Time], now time.Time) bool {
 	t := at.Load()
 	return t != nil && !now.Before(*t) && at.CompareAndSwap(t, nil)
 }
 
-// scheduleOnce sets the deadline unless one is already set, and reports whether it did.
-func scheduleOnce(at *atomic.Pointer[time.Time], t time.Time) bool {
-	return at.Load() == nil && at.CompareAndSwap(nil, &t)
+// scheduleOnce sets the deadline to the given delay from now, unless one is already set.
+func (n *Node) scheduleOnce(at *atomic.Pointer[time.Time], delay time.Duration) {
+	scheduled := at.Load() == nil && at.CompareAndSwap(nil, new(n.now().Add(delay)))
+	if scheduled && n.opt.Wake != nil {
+		n.opt.Wake()
+	}
 }
 
 // NextTick returns when Tick should next be called, or the zero time if no timer is pending.
@@ -451,12 +448,8 @@ func (n *Node) NextTick() time.Time {
 func (n *Node) sortedDrivers() []*replicaDriver {
 	n.mu.RLock()
 	defer n.mu.RUnlock()
-	drivers := make([]*replicaDriver, 0, len(n.drivers))
-	for _, d := range n.drivers {
-		drivers = append(drivers, d)
-	}
-	slices.SortFunc(drivers, func(a, b *replicaDriver) int { return a.partition.Compare(b.partition) })
-	return drivers
+	byPartition := func(a, b *replicaDriver) int { return a.partition.Compare(b.partition) }
+	return slices.SortedFunc(maps.Values(n.drivers), byPartition)
 }
 
 // Flush blocks until the replica has processed the events that are currently queued for it. It does not fsync.
@@ -466,8 +459,8 @@ func (n *Node) Flush(p Partition) {
 	}
 }
 
-// FlushAsync is the asynchronous form of Flush. It calls done once p's replica has processed all events queued so far, or
-// has stopped. done must not block.
+// FlushAsync is the asynchronous form of Flush. It calls done once p's replica has processed all events queued so far,
+// or has stopped. done must not block.
 func (n *Node) FlushAsync(p Partition, done func()) {
 	d, err := n.lookupDriver(p)
 	if err != nil {
@@ -492,14 +485,6 @@ func (n *Node) pump() {
 	}
 }
 
-func (n *Node) observe(e Event) {
-	if n.opt.Observe != nil {
-		e.Broker = n.opt.ID
-		n.opt.Observe(e)
-	}
-}
-
-// spawn runs f asynchronously, unless the node is closed.
 func (n *Node) spawn(f func()) {
 	n.mu.RLock()
 	defer n.mu.RUnlock()
