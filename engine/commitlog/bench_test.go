@@ -153,7 +153,7 @@ func BenchmarkSharedCommitter(b *testing.B) {
 			b.Run(fmt.Sprintf("journal=%v/logs=%d", journal, n), func(b *testing.B) {
 				dir, opt := b.TempDir(), commitlog.Options{Committer: commitlog.NewCommitter()}
 				if journal {
-					j, err := vfs.OpenRaftLog(vfs.OS, dir, vfs.JournalOptions{})
+					j, err := vfs.OpenJournal(vfs.OS, dir, vfs.JournalOptions{})
 					if errors.Is(err, errors.ErrUnsupported) {
 						b.Skip("this file system cannot flush files together")
 					}

@@ -37,7 +37,7 @@ func openLogSet(t *testing.T, journal bool) *logSet {
 	opt.FS, opt.Committer, opt.Now = s.disk, commitlog.NewCommitter(), tickingClock()
 	if journal {
 		require.NoError(t, s.disk.MkdirAll("data"))
-		j, err := vfs.OpenRaftLog(s.disk, "data", vfs.JournalOptions{PartBytes: 3000, Go: func(f func()) { f() }})
+		j, err := vfs.OpenJournal(s.disk, "data", vfs.JournalOptions{PartBytes: 3000, Go: func(f func()) { f() }})
 		require.NoError(t, err)
 		opt.FS = j
 	}
@@ -190,7 +190,7 @@ func TestStandaloneOpenReplaysJournal(t *testing.T) {
 	disk.Flushes = true
 	main, err := commitlog.Open("data/main", commitlog.Options{FS: disk, Now: tickingClock()})
 	require.NoError(t, err)
-	j, err := vfs.OpenRaftLog(disk, "data", vfs.JournalOptions{PartBytes: 100_000})
+	j, err := vfs.OpenJournal(disk, "data", vfs.JournalOptions{PartBytes: 100_000})
 	require.NoError(t, err)
 	s := &logSet{disk: disk, names: []string{"data/logs/a", "data/logs/b", "data/logs/c"}, acked: make([]int, 3), submitted: make([]int, 3)}
 	committer := commitlog.NewCommitter()

@@ -320,7 +320,7 @@ func openBrokerLogs(t *testing.T, opt commitlog.Options) *logSet {
 	s.disk.Flushes, s.disk.BlockSize = true, 64
 	require.NoError(t, s.disk.MkdirAll("data/metadata"))
 	require.NoError(t, vfs.WriteFileAtomic(s.disk, "data/metadata/lock", nil))
-	j, err := vfs.OpenRaftLog(s.disk, "data", vfs.JournalOptions{PartBytes: 3000, Go: func(f func()) { f() }})
+	j, err := vfs.OpenJournal(s.disk, "data", vfs.JournalOptions{PartBytes: 3000, Go: func(f func()) { f() }})
 	require.NoError(t, err)
 	opt.FS, opt.Committer, opt.Guard = j, commitlog.NewCommitter(), "data/metadata/lock"
 	for _, name := range s.names {

@@ -315,7 +315,7 @@ func TestRepairReportsBatchLostInJournal(t *testing.T) {
 		require.NoError(t, err)
 		disk := s.disk.Kill()
 		disk.Flushes = true
-		j, err := vfs.OpenRaftLog(disk, "data", vfs.JournalOptions{PartBytes: 3000})
+		j, err := vfs.OpenJournal(disk, "data", vfs.JournalOptions{PartBytes: 3000})
 		require.NoError(t, err)
 		flusher, err := vfs.OpenFlusher(j, "data")
 		require.NoError(t, err)

@@ -88,7 +88,7 @@ func TestPowerFailureWithCorruptJournal(t *testing.T) {
 	disk := vfs.NewMem()
 	disk.Flushes = true
 	require.NoError(t, disk.MkdirAll("data"))
-	journal, err := vfs.OpenRaftLog(disk, "data", vfs.JournalOptions{PartBytes: 64 << 10})
+	journal, err := vfs.OpenJournal(disk, "data", vfs.JournalOptions{PartBytes: 64 << 10})
 	require.NoError(t, err)
 	opt := commitlog.Options{FS: journal, SegmentBytes: 4 << 10, Committer: commitlog.NewCommitter()}
 	var all []topic.Partition

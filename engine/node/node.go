@@ -163,7 +163,7 @@ func openJournal(opt Options) (*vfs.Journal, error) {
 		// fsyncs on the calling goroutine instead.
 		j.Go = func(f func()) { f() }
 	}
-	journal, err := vfs.OpenRaftLog(opt.Log.FS, opt.Dir, j)
+	journal, err := vfs.OpenJournal(opt.Log.FS, opt.Dir, j)
 	if errors.Is(err, errors.ErrUnsupported) {
 		return nil, nil
 	}

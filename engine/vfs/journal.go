@@ -2,7 +2,7 @@ package vfs
 
 import "logbook/engine/internal/storage/disk"
 
-// Journal is a write-ahead log that makes appends to many files durable with one fsync. See OpenRaftLog.
+// Journal is a write-ahead log that makes appends to many files durable with one fsync. See OpenJournal.
 type Journal = disk.Journal
 
 // JournalOptions configure a Journal. The zero value is usable.
@@ -15,13 +15,13 @@ type JournalDamageError = disk.JournalDamageError
 // Any of its fields may be wrong.
 type DoubtfulBytes = disk.DoubtfulBytes
 
-// OpenRaftLog wraps a file system with a write-ahead journal for the files under dir. It first replays any journal
+// OpenJournal wraps a file system with a write-ahead journal for the files under dir. It first replays any journal
 // left by a crash. No other process may have those files open.
 //
 // Errors: errors.ErrUnsupported if the file system cannot sync many files at once (see Flusher), and any error from
 // ReplayJournal.
-func OpenRaftLog(base FS, dir string, opt JournalOptions) (*Journal, error) {
-	return disk.OpenRaftLog(disk.Anchor(orOS(base), dir), dir, opt)
+func OpenJournal(base FS, dir string, opt JournalOptions) (*Journal, error) {
+	return disk.OpenJournal(disk.Anchor(orOS(base), dir), dir, opt)
 }
 
 // ReplayJournal applies the write-ahead journal in dir to its files, fsyncs them and removes the journal. The files

@@ -13,7 +13,7 @@ import (
 
 // Journal wraps a file system with a write-ahead log, so that one fsync can make writes to many data files durable. A
 // flush copies the files' unsynced writes into one journal record and fsyncs only the journal. After a crash,
-// OpenRaftLog replays the records into the data files. File.Sync bypasses the journal. See also "Durability" in
+// OpenJournal replays the records into the data files. File.Sync bypasses the journal. See also "Durability" in
 // package commitlog.
 //
 // The journal alternates between two files, called parts: appends-0.journal and appends-1.journal. When a part is
@@ -98,7 +98,7 @@ type JournalOptions struct {
 	// Warn is called if an error disables the journal. Later flushes go directly to the underlying file system. Warn must
 	// not use the journal.
 	Warn func(error)
-	// Damaged is called if OpenRaftLog finds the journal corrupt; see vfs.ReplayDamagedJournal. OpenRaftLog fails if
+	// Damaged is called if OpenJournal finds the journal corrupt; see vfs.ReplayDamagedJournal. OpenJournal fails if
 	// Damaged returns an error, or if Damaged is nil and data may have been lost.
 	Damaged func(*JournalDamageError) error
 }
@@ -106,11 +106,11 @@ type JournalOptions struct {
 // maxFlushBytes is the largest flush that is journaled. Beyond it, flushing the files directly is just as fast.
 const maxFlushBytes = 1 << 20
 
-// OpenRaftLog wraps a file system with a write-ahead journal for the files under dir, which no other process may have
+// OpenJournal wraps a file system with a write-ahead journal for the files under dir, which no other process may have
 // open. It first replays any journal left by a crash.
 //
 // Errors: errors.ErrUnsupported if the file system has no Flusher, and any error from ReplayJournal.
-func OpenRaftLog(base FS, dir string, opt JournalOptions) (*Journal, error) {
+func OpenJournal(base FS, dir string, opt JournalOptions) (*Journal, error) {
 	if err := ReplayDamagedJournal(base, dir, opt.Damaged); err != nil {
 		return nil, err
 	}
@@ -159,7 +159,7 @@ func (j *Journal) checkpointAndRemove() error {
 		return nil
 	}
 	if err := errors.Join(j.waitForCheckpoint(), j.checkpointPart(0), j.checkpointPart(1)); err != nil {
-		return err // keep the journal for the next OpenRaftLog to replay
+		return err // keep the journal for the next OpenJournal to replay
 	}
 	for _, f := range j.parts {
 		_ = f.Close() // ignore the close error, because the file is about to be removed

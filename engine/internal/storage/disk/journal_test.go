@@ -57,7 +57,7 @@ func openJournal(t *testing.T, opt vfs.JournalOptions) (*vfs.Mem, *vfs.Journal, 
 	disk := vfs.NewMem()
 	disk.Flushes, disk.BlockSize = true, 64
 	require.NoError(t, disk.MkdirAll("data"))
-	j, err := vfs.OpenRaftLog(disk, "data", opt)
+	j, err := vfs.OpenJournal(disk, "data", opt)
 	require.NoError(t, err)
 	flusher, err := vfs.OpenFlusher(j, "data")
 	require.NoError(t, err)

@@ -21,7 +21,7 @@ func TestBatchedSyncs(t *testing.T) {
 			disk := vfs.NewMem()
 			disk.Flushes = true
 			require.NoError(t, disk.MkdirAll("d"))
-			fsys, err := vfs.OpenRaftLog(disk, "d", vfs.JournalOptions{})
+			fsys, err := vfs.OpenJournal(disk, "d", vfs.JournalOptions{})
 			require.NoError(t, err)
 			var flushes atomic.Int64
 			disk.Inject(func(op vfs.Op) error {
@@ -56,7 +56,7 @@ func TestBatchedSyncs(t *testing.T) {
 
 func TestBatchedSyncsOnRealDisk(t *testing.T) {
 	dir := t.TempDir()
-	fsys, err := vfs.OpenRaftLog(vfs.OS, dir, vfs.JournalOptions{})
+	fsys, err := vfs.OpenJournal(vfs.OS, dir, vfs.JournalOptions{})
 	if errors.Is(err, errors.ErrUnsupported) {
 		t.Skip("syncfs is not available")
 	}
