@@ -174,8 +174,8 @@ var usersOf = map[string][]string{
 		"sim", "vfs", "internal/migrate",
 	},
 	"internal/broker": {
-		"cmd", "controller", "kafkatest", "lab", "metadata", "mirror", "node", "server", "service",
-		"sim", "web", "internal/migrate", "internal/testkit",
+		"", "cmd", "controller", "kafkatest", "lab", "metadata", "mirror", "node", "server",
+		"service", "sim", "web", "internal/migrate", "internal/teaching", "internal/testkit",
 	},
 	"internal/clients": {
 		"", "check", "client", "cmd", "kafkaclient", "mirror", "opener", "schema", "sim", "stream",

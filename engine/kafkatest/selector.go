@@ -7,8 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"logbook/engine/internal/broker/coordinator"
 	"logbook/engine/metadata"
-	"logbook/engine/service"
 )
 
 // selector is the topic and the group that a fault is limited to. An empty name selects any.
@@ -26,8 +26,8 @@ var (
 // resolve looks up the topic for each request anew, because a recreated topic has another ID.
 func (s selector) resolve(image *metadata.Image) selector {
 	s.stored = image.Topic(s.topic)
-	if s.topic == service.OffsetsTopic {
-		s.stored = image.Topic(service.GroupsTopic)
+	if s.topic == coordinator.OffsetsTopic {
+		s.stored = image.Topic(coordinator.GroupsTopic)
 	}
 	return s
 }

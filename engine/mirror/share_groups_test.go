@@ -25,7 +25,7 @@ func startShareGroup(t *testing.T) *kafkatest.Cluster {
 	offsets := map[stream.Partition]int64{{Topic: "jobs"}: 1}
 	require.NoError(t, open(t, "logbook://"+c.Server(1).Address()).SetOffsets(t.Context(), "readers", offsets))
 	done := make(chan error, 1)
-	c.Server(1).Service().SetShared("workers", offsets, func(err error) { done <- err })
+	c.Server(1).Service().Coordinator().SetShared("workers", offsets, func(err error) { done <- err })
 	require.NoError(t, <-done)
 	return c
 }

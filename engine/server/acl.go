@@ -5,14 +5,15 @@ import (
 	"fmt"
 	"strings"
 
+	"logbook/engine/failure"
+	"logbook/engine/internal/broker/access"
 	"logbook/engine/metadata"
-	"logbook/engine/service"
 	"logbook/engine/wire"
 )
 
 // authorize returns an error if the ACLs do not allow the request q of the given type.
 func (s *session) authorize(kind string, q any) error {
-	if !s.b.service.EnforcesACLs() {
+	if !s.b.service.Access().EnforcesACLs() {
 		return nil
 	}
 	topic := func(op metadata.Operation, names ...string) error {
@@ -121,17 +122,17 @@ func (s *session) authorize(kind string, q any) error {
 
 // checkPermission returns an error unless the client may perform op on the resource.
 func (s *session) checkPermission(op metadata.Operation, kind metadata.ResourceKind, name string) error {
-	if s.b.service.Authorize(s.caller, op, kind, name) {
+	if s.b.service.Access().Authorize(s.caller, op, kind, name) {
 		return nil
 	}
 	what := metadata.Resource{Kind: kind, Name: name}
 	message := fmt.Sprintf("%s may not %s %s; a super user can add an ACL that allows it", s.caller.User, strings.ReplaceAll(string(op), "_", " "), what)
-	return &service.Error{Code: service.Unauthorized, Message: message, Err: &permissionError{op, what}}
+	return &failure.Error{Code: failure.Unauthorized, Message: message, Err: &permissionError{op, what}}
 }
 
 // filterMetadata removes the topics that the client may not describe.
 func (s *session) filterMetadata(m wire.MetadataReply, err error) (wire.MetadataReply, error) {
-	m.Topics = service.KeepVisible(s.b.service.VisibleTo(s.caller), m.Topics, func(t wire.Topic) string { return t.Name })
+	m.Topics = access.KeepVisible(s.b.service.Access().VisibleTo(s.caller), m.Topics, func(t wire.Topic) string { return t.Name })
 	return m, err
 }
 
@@ -168,7 +169,7 @@ func fromWireRules(all []wire.Rule) []metadata.Rule {
 
 // Refuse returns an error, and logs the denial, if the ACLs do not allow the caller to make request q. kind is the
 // request type, such as "fetch".
-func (b *Server) Refuse(caller service.Caller, kind string, q any) error {
+func (b *Server) Refuse(caller access.Caller, kind string, q any) error {
 	s := &session{b: b, caller: caller}
 	return b.logDenial(caller, s.authorize(kind, q))
 }

@@ -1,14 +1,15 @@
 package server
 
 import (
-	"logbook/engine/service"
+	"logbook/engine/internal/broker/access"
+	"logbook/engine/internal/broker/coordinator"
 	"logbook/engine/wire"
 )
 
 // DescribeGroupFor describes a consumer group, omitting the topics for which the caller lacks Describe permission.
-func (b *Server) DescribeGroupFor(caller service.Caller, name string, done func(wire.DescribeGroupReply, error)) {
-	b.service.DescribeGroup(name, func(d service.GroupDescription, err error) {
-		done(toWireGroup(name, b.service.VisibleTo(caller).Group(d)), err)
+func (b *Server) DescribeGroupFor(caller access.Caller, name string, done func(wire.DescribeGroupReply, error)) {
+	b.service.Coordinator().DescribeGroup(name, func(d coordinator.GroupDescription, err error) {
+		done(toWireGroup(name, b.service.Access().VisibleTo(caller).Group(d)), err)
 	})
 }
 
@@ -17,8 +18,8 @@ const hiddenTopic = "(hidden)"
 
 // ClusterFor describes the cluster's health. If the caller lacks Describe permission for a topic, the topic's name is
 // replaced by "(hidden)". Its partitions are still listed, so that an unhealthy cluster never looks healthy.
-func (b *Server) ClusterFor(caller service.Caller, q wire.DescribeCluster, done func(wire.ClusterReply)) {
-	visible := b.service.VisibleTo(caller)
+func (b *Server) ClusterFor(caller access.Caller, q wire.DescribeCluster, done func(wire.ClusterReply)) {
+	visible := b.service.Access().VisibleTo(caller)
 	redact := func(name *string) {
 		if !visible.Topic(*name) {
 			*name = hiddenTopic

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"logbook/engine/client"
+	"logbook/engine/internal/broker/access"
 	"logbook/engine/kafkatest"
 	"logbook/engine/server"
 	"logbook/engine/service"
@@ -53,7 +54,7 @@ func testClusterStatusHidesForbiddenTopicNames(t *testing.T) {
 			require.NoError(t, c.Reassign(ctx, name, 0, 3))
 		})
 	}
-	deny := wire.Rule{User: service.Anonymous, Operation: "all", Kind: "topic", Name: "payroll", Deny: true}
+	deny := wire.Rule{User: access.Anonymous, Operation: "all", Kind: "topic", Name: "payroll", Deny: true}
 	eventually(func(t *assert.CollectT) {
 		require.NoError(t, c.ChangeRules(ctx, wire.ChangeRules{Add: []wire.Rule{deny}}))
 	})

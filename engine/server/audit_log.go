@@ -3,9 +3,9 @@ package server
 import (
 	"errors"
 
+	"logbook/engine/internal/broker/access"
 	"logbook/engine/internal/broker/audit"
 	"logbook/engine/metadata"
-	"logbook/engine/service"
 	"logbook/engine/wire"
 )
 
@@ -49,7 +49,7 @@ func (e *permissionError) Error() string {
 }
 
 // logDenial writes err to the audit log if it is an ACL denial. It returns err unchanged.
-func (b *Server) logDenial(caller service.Caller, err error) error {
+func (b *Server) logDenial(caller access.Caller, err error) error {
 	if e, ok := errors.AsType[*permissionError](err); ok {
 		b.audit.Denied(audit.Caller(caller), string(e.operation), e.resource.String())
 	}

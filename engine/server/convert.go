@@ -6,6 +6,8 @@ import (
 	"slices"
 
 	"logbook/engine/group"
+	"logbook/engine/internal/broker/coordinator"
+	"logbook/engine/internal/broker/transaction"
 	"logbook/engine/metadata"
 	"logbook/engine/replica"
 	"logbook/engine/service"
@@ -81,7 +83,9 @@ func fromWirePartitions(ps []wire.TopicPartition) []service.Partition {
 	return out
 }
 
-func producerOf(p wire.Producer) service.Producer { return service.Producer{ID: p.ID, Epoch: p.Epoch} }
+func producerOf(p wire.Producer) transaction.Producer {
+	return transaction.Producer{ID: p.ID, Epoch: p.Epoch}
+}
 
 // toWireOffsets returns the offsets of the wanted partitions, sorted. An empty list selects all partitions.
 func toWireOffsets(all map[service.Partition]int64, wanted []wire.TopicPartition) []wire.CommitOffset {
@@ -112,12 +116,12 @@ func toWireStatus(st service.PartitionStatus) wire.StatusReply {
 	return out
 }
 
-func toWireGroup(name string, d service.GroupDescription) wire.DescribeGroupReply {
+func toWireGroup(name string, d coordinator.GroupDescription) wire.DescribeGroupReply {
 	out := wire.DescribeGroupReply{Group: name, State: string(d.State), Generation: d.Generation, Members: []wire.GroupMember{}, Offsets: []wire.GroupOffset{}}
 	for _, m := range d.Members {
 		out.Members = append(out.Members, wire.GroupMember{Member: group.Redact(m.ID), Partitions: toWirePartitions(m.Partitions)})
 	}
-	convert := func(o service.GroupOffset) wire.GroupOffset {
+	convert := func(o coordinator.GroupOffset) wire.GroupOffset {
 		return wire.GroupOffset{Topic: o.Partition.Topic, Partition: o.Partition.ID, Offset: o.Offset, HighWatermark: o.HighWatermark, Lag: o.Lag}
 	}
 	for _, o := range d.Offsets {

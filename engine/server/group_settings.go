@@ -1,8 +1,8 @@
 package server
 
 import (
+	"logbook/engine/controller"
 	"logbook/engine/metadata"
-	"logbook/engine/service"
 	"logbook/engine/wire"
 )
 
@@ -11,7 +11,7 @@ func (s *session) listGroupSettings() *wire.GroupSettings {
 	image := s.b.service.Image()
 	all := &wire.GroupSettings{Groups: []wire.ConfiguredGroup{}}
 	for _, name := range image.ConfiguredGroups() {
-		if s.b.service.Authorize(s.caller, metadata.DescribeConfigs, metadata.GroupResource, name) {
+		if s.b.service.Access().Authorize(s.caller, metadata.DescribeConfigs, metadata.GroupResource, name) {
 			all.Groups = append(all.Groups, wire.ConfiguredGroup{Group: name, Settings: image.GroupSettings(name)})
 		} else {
 			all.Hidden = true
@@ -26,7 +26,7 @@ func changeGroupSettings(s *session, q wire.CommitOffsets, reply func(any, error
 		return
 	}
 
-	change := service.GroupSettingsChange{Group: q.Group, Settings: map[string]*string{}}
+	change := controller.GroupSettingsChange{Group: q.Group, Settings: map[string]*string{}}
 	for name, value := range q.Settings {
 		change.Settings[name] = &value
 	}

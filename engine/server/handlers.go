@@ -13,8 +13,12 @@ import (
 	"unicode/utf8"
 
 	"logbook/engine/controller"
+	"logbook/engine/failure"
 	"logbook/engine/group"
+	"logbook/engine/internal/broker/access"
+	"logbook/engine/internal/broker/coordinator"
 	"logbook/engine/internal/broker/kafka"
+	"logbook/engine/internal/broker/transaction"
 	"logbook/engine/internal/fault"
 	"logbook/engine/metadata"
 	"logbook/engine/node"
@@ -65,7 +69,7 @@ func describeTypeError(err error) error {
 }
 
 func badRequest(format string, args ...any) error {
-	return &service.Error{Code: service.BadRequest, Message: fmt.Sprintf(format, args...)}
+	return &failure.Error{Code: failure.BadRequest, Message: fmt.Sprintf(format, args...)}
 }
 
 // replyEmpty returns a completion callback that sends an empty response or the error.
@@ -102,14 +106,14 @@ var handlers = map[string]handler{
 		s.b.CreateTopic(q, func(t wire.Topic, err error) { reply(wire.CreateTopicReply{Topic: t}, err) })
 	}),
 	"alter_topic": newHandler(func(s *session, q wire.AlterTopic, reply func(any, error)) {
-		s.b.service.ChangeTopic(service.TopicChange{Name: q.Name, Partitions: q.Partitions, Settings: q.Settings}, replyEmpty(reply))
+		s.b.service.ChangeTopic(controller.TopicChange{Name: q.Name, Partitions: q.Partitions, Settings: q.Settings}, replyEmpty(reply))
 	}),
 	"delete_topic": newHandler(func(s *session, q wire.DeleteTopic, reply func(any, error)) {
-		s.b.service.ChangeTopic(service.TopicChange{Name: q.Name, Delete: true}, replyEmpty(reply))
+		s.b.service.ChangeTopic(controller.TopicChange{Name: q.Name, Delete: true}, replyEmpty(reply))
 	}),
 	"delete_group": newHandler(func(s *session, q wire.DeleteGroup, reply func(any, error)) {
-		s.b.service.DeleteGroup(q.Group, func(err error) {
-			if errors.Is(err, service.ErrNoGroup) || errors.Is(err, service.ErrGroupNotEmpty) {
+		s.b.service.Coordinator().DeleteGroup(q.Group, func(err error) {
+			if errors.Is(err, coordinator.ErrNoGroup) || errors.Is(err, coordinator.ErrGroupNotEmpty) {
 				err = badRequest("group %q: %v", q.Group, err)
 			}
 			reply(wire.Empty{}, err)
@@ -128,48 +132,49 @@ var handlers = map[string]handler{
 	}),
 
 	"find_coordinator": newHandler(func(s *session, q wire.FindCoordinator, reply func(any, error)) {
-		s.b.service.FindCoordinator(q.Group, func(id replica.BrokerID, err error) {
+		s.b.service.Coordinator().FindCoordinator(q.Group, func(id replica.BrokerID, err error) {
 			reply(wire.FindCoordinatorReply{Broker: wire.Broker{ID: wire.BrokerID(id), Address: s.b.AddressOf(id), Alive: true}}, err)
 		})
 	}),
 	"join_group": newHandler(joinGroup),
 	"sync_group": newHandler(func(s *session, q wire.MemberRequest, reply func(any, error)) {
-		s.b.service.Group(q.Group, memberRequest(group.Sync, q), func(r service.GroupReply, err error) {
+		s.b.service.Coordinator().Group(q.Group, memberRequest(group.Sync, q), func(r coordinator.GroupReply, err error) {
 			reply(wire.SyncGroupReply{Partitions: toWirePartitions(r.Partitions)}, err)
 		})
 	}),
 	"heartbeat": newHandler(func(s *session, q wire.MemberRequest, reply func(any, error)) {
-		s.b.service.Group(q.Group, memberRequest(group.Heartbeat, q), func(r service.GroupReply, err error) {
+		s.b.service.Coordinator().Group(q.Group, memberRequest(group.Heartbeat, q), func(r coordinator.GroupReply, err error) {
 			reply(wire.HeartbeatReply{Generation: r.Generation, CoordinatorEpoch: r.Epoch}, err)
 		})
 	}),
 	"leave_group": newHandler(func(s *session, q wire.MemberRequest, reply func(any, error)) {
-		s.b.service.Group(q.Group, memberRequest(group.Leave, q), func(_ service.GroupReply, err error) { reply(wire.Empty{}, err) })
+		s.b.service.Coordinator().Group(q.Group, memberRequest(group.Leave, q), func(_ coordinator.GroupReply, err error) { reply(wire.Empty{}, err) })
 	}),
 	"commit_offsets": newHandler(commitOffsets),
 	"fetch_offsets": newHandler(func(s *session, q wire.FetchOffsets, reply func(any, error)) {
 		answer := func(all map[service.Partition]int64, err error) {
-			offsets := service.KeepVisible(s.b.service.VisibleTo(s.caller), toWireOffsets(all, q.Partitions), func(o wire.CommitOffset) string { return o.Topic })
+			offsets := access.KeepVisible(s.b.service.Access().VisibleTo(s.caller), toWireOffsets(all, q.Partitions),
+				func(o wire.CommitOffset) string { return o.Topic })
 			reply(wire.FetchOffsetsReply{Offsets: offsets}, err)
 		}
 		if q.Decided {
-			s.b.service.StableOffsets(q.Group, fromWirePartitions(q.Partitions), answer)
+			s.b.service.Coordinator().StableOffsets(q.Group, fromWirePartitions(q.Partitions), answer)
 			return
 		}
-		s.b.service.Committed(q.Group, q.CoordinatorEpoch, answer)
+		s.b.service.Coordinator().Committed(q.Group, q.CoordinatorEpoch, answer)
 	}),
 	"begin_producer": newHandler(func(s *session, q wire.BeginProducer, reply func(any, error)) {
-		s.b.service.BeginProducer(q.Producer.TransactionalID, producerOf(q.Producer),
-			time.Duration(q.TimeoutMS)*time.Millisecond, func(p service.Producer, err error) {
+		s.b.service.Coordinator().BeginProducer(q.Producer.TransactionalID, producerOf(q.Producer),
+			time.Duration(q.TimeoutMS)*time.Millisecond, func(p transaction.Producer, err error) {
 				reply(wire.BeginProducerReply{Producer: wire.Producer{TransactionalID: q.Producer.TransactionalID, ID: p.ID, Epoch: p.Epoch}}, err)
 			})
 	}),
 	"add_to_transaction": newHandler(func(s *session, q wire.AddToTransaction, reply func(any, error)) {
-		s.b.service.AddToTransaction(q.Producer.TransactionalID, producerOf(q.Producer), fromWirePartitions(q.Partitions), q.Groups, replyEmpty(reply))
+		s.b.service.Coordinator().AddToTransaction(q.Producer.TransactionalID, producerOf(q.Producer), fromWirePartitions(q.Partitions), q.Groups, replyEmpty(reply))
 	}),
 	"end_transaction": newHandler(endTransaction),
 	"list_groups": newHandler(func(s *session, _ wire.Empty, reply func(any, error)) {
-		s.b.service.ClassicGroups(func(groups []service.ClassicGroup, err error) {
+		s.b.service.Coordinator().ClassicGroups(func(groups []coordinator.ClassicGroup, err error) {
 			if err != nil {
 				reply(nil, err)
 				return
@@ -181,7 +186,7 @@ var handlers = map[string]handler{
 					shared = append(shared, g.Name)
 				}
 			}
-			s.b.service.ListGroups(func(names []string, err error) {
+			s.b.service.Coordinator().ListGroups(func(names []string, err error) {
 				reply(wire.ListGroupsReply{Groups: nonNil(names), ShareGroups: shared}, err)
 			})
 		})
@@ -216,7 +221,7 @@ var handlers = map[string]handler{
 			reply(nil, badRequest("invalid address %q for broker %d; it must be host:port", q.Address, q.Broker))
 			return
 		}
-		s.b.service.ChangeMember(service.MemberChange{Broker: service.BrokerID(q.Broker), Kind: kind, Address: q.Address}, replyEmpty(reply))
+		s.b.service.ChangeMember(controller.MemberChange{Broker: service.BrokerID(q.Broker), Kind: kind, Address: q.Address}, replyEmpty(reply))
 	}),
 	"list_users": newHandler(func(s *session, _ wire.Empty, reply func(any, error)) {
 		image := s.b.service.Image()
@@ -234,7 +239,7 @@ var handlers = map[string]handler{
 	}),
 	"set_password": newHandler(setPassword),
 	"delete_user": newHandler(func(s *session, q wire.DeleteUser, reply func(any, error)) {
-		change := service.UserChange{Name: q.Name, Credentials: map[metadata.Mechanism]*metadata.Credential{}}
+		change := controller.UserChange{Name: q.Name, Credentials: map[metadata.Mechanism]*metadata.Credential{}}
 		for m := range s.b.service.Image().User(q.Name) {
 			change.Credentials[m] = nil
 		}
@@ -252,7 +257,7 @@ var handlers = map[string]handler{
 		reply(r, nil)
 	}),
 	"change_rules": newHandler(func(s *session, q wire.ChangeRules, reply func(any, error)) {
-		s.b.service.ChangeAccess(service.AccessChange{Add: fromWireRules(q.Add), Remove: fromWireRules(q.Remove)}, replyEmpty(reply))
+		s.b.service.ChangeAccess(controller.AccessChange{Add: fromWireRules(q.Add), Remove: fromWireRules(q.Remove)}, replyEmpty(reply))
 	}),
 	"list_quotas": newHandler(func(s *session, _ wire.Empty, reply func(any, error)) {
 		r := wire.ListQuotasReply{Quotas: []wire.Quota{}}
@@ -268,7 +273,7 @@ var handlers = map[string]handler{
 		reply(r, nil)
 	}),
 	"set_quota": newHandler(func(s *session, q wire.Quota, reply func(any, error)) {
-		change := service.QuotaChange{Entity: metadata.QuotaEntity{User: q.User, Client: q.Client}, Limits: map[string]*float64{}}
+		change := controller.QuotaChange{Entity: metadata.QuotaEntity{User: q.User, Client: q.Client}, Limits: map[string]*float64{}}
 		for name, limit := range map[string]int64{metadata.ProducerByteRate: q.Produce, metadata.ConsumerByteRate: q.Consume} {
 			change.Limits[name] = nil
 			if limit != 0 {
@@ -288,7 +293,7 @@ var handlers = map[string]handler{
 
 // Metadata describes the cluster as this broker sees it; names restricts it to some topics.
 //
-// Errors: service.UnknownTopic.
+// Errors: failure.UnknownTopic.
 func (b *Server) Metadata(names ...string) (wire.MetadataReply, error) {
 	m := wire.MetadataReply{
 		Controller: b.service.Controller(), ControllerID: wire.BrokerID(b.service.ControllerID()), Brokers: b.Brokers(), Topics: []wire.Topic{},
@@ -356,7 +361,7 @@ func (b *Server) Cluster(done func(wire.ClusterReply)) {
 
 // Status describes a partition, asking each of its replicas.
 //
-// Errors: service.UnknownTopic, service.UnknownPartition.
+// Errors: failure.UnknownTopic, failure.UnknownPartition.
 func (b *Server) Status(p service.Partition, done func(wire.StatusReply, error)) {
 	own := b.service.Size(p)
 	b.service.PartitionStatus(p, func(st service.PartitionStatus, err error) {
@@ -370,7 +375,7 @@ func (b *Server) Status(p service.Partition, done func(wire.StatusReply, error))
 //
 // Errors: see service.Service.DescribeGroup.
 func (b *Server) DescribeGroup(name string, done func(wire.DescribeGroupReply, error)) {
-	b.service.DescribeGroup(name, func(d service.GroupDescription, err error) { done(toWireGroup(name, d), err) })
+	b.service.Coordinator().DescribeGroup(name, func(d coordinator.GroupDescription, err error) { done(toWireGroup(name, d), err) })
 }
 
 func listOffsets(s *session, q wire.ListOffsets, reply func(any, error)) {
@@ -381,7 +386,7 @@ func listOffsets(s *session, q wire.ListOffsets, reply func(any, error)) {
 			reply(r, err)
 			return
 		}
-		s.b.service.OldestTransaction(p, func(t *service.OpenTransaction, err error) {
+		s.b.service.Coordinator().OldestTransaction(p, func(t *coordinator.OpenTransaction, err error) {
 			if t != nil {
 				r.Transaction = &wire.OpenTransaction{ProducerID: t.ProducerID}
 				if t.TransactionalID != "" && s.checkPermission(metadata.Describe, metadata.TransactionResource, t.TransactionalID) == nil {
@@ -396,10 +401,10 @@ func listOffsets(s *session, q wire.ListOffsets, reply func(any, error)) {
 func endTransaction(s *session, q wire.EndTransaction, reply func(any, error)) {
 	id, p := q.Producer.TransactionalID, producerOf(q.Producer)
 	if !q.BumpEpoch {
-		s.b.service.FinishTransaction(id, p, q.Commit, replyEmpty(reply))
+		s.b.service.Coordinator().FinishTransaction(id, p, q.Commit, replyEmpty(reply))
 		return
 	}
-	s.b.service.FinishTransactionAndBump(id, p, q.Commit, func(next service.Producer, err error) {
+	s.b.service.Coordinator().FinishTransactionAndBump(id, p, q.Commit, func(next transaction.Producer, err error) {
 		var r wire.EndTransactionReply
 		if next != p {
 			r.Producer = &wire.Producer{TransactionalID: id, ID: next.ID, Epoch: next.Epoch}
@@ -414,7 +419,7 @@ func joinGroup(s *session, q wire.JoinGroup, reply func(any, error)) {
 		SessionTimeout: time.Duration(q.SessionTimeoutMS) * time.Millisecond, RebalanceTimeout: time.Duration(q.RebalanceTimeoutMS) * time.Millisecond,
 	}
 	w := longPoll{s: s}
-	cancel := s.b.service.Join(q.Group, r, func(g service.GroupReply, err error) {
+	cancel := s.b.service.Coordinator().Join(q.Group, r, func(g coordinator.GroupReply, err error) {
 		w.complete()
 		reply(wire.JoinGroupReply{Member: g.Member, Generation: g.Generation, CoordinatorEpoch: g.Epoch}, err)
 	})
@@ -442,7 +447,7 @@ func commitOffsets(s *session, q wire.CommitOffsets, reply func(any, error)) {
 	}
 	if q.Producer != nil {
 		by := group.ClassicRequest{Member: q.Member, Instance: q.Instance, Generation: q.Generation}
-		s.b.service.CommitPositions(q.Group, q.Producer.TransactionalID, producerOf(*q.Producer), by, offsets, epochs, replyEmpty(reply))
+		s.b.service.Coordinator().CommitPositions(q.Group, q.Producer.TransactionalID, producerOf(*q.Producer), by, offsets, epochs, replyEmpty(reply))
 		return
 	}
 	if q.Member == "" && q.Reset && q.Share {
@@ -452,11 +457,11 @@ func commitOffsets(s *session, q wire.CommitOffsets, reply func(any, error)) {
 				return
 			}
 		}
-		s.b.service.SetShared(q.Group, offsets, replyEmpty(reply))
+		s.b.service.Coordinator().SetShared(q.Group, offsets, replyEmpty(reply))
 		return
 	}
 	if q.Member == "" {
-		s.b.service.SetOffsets(q.Group, offsets, epochs, q.Reset, replyEmpty(reply))
+		s.b.service.Coordinator().SetOffsets(q.Group, offsets, epochs, q.Reset, replyEmpty(reply))
 		return
 	}
 	if len(offsets) == 0 {
@@ -464,7 +469,7 @@ func commitOffsets(s *session, q wire.CommitOffsets, reply func(any, error)) {
 		return
 	}
 	r := group.Request{Kind: group.Commit, Member: q.Member, Instance: q.Instance, Generation: q.Generation, Offsets: offsets, Epochs: epochs}
-	s.b.service.Group(q.Group, r, func(_ service.GroupReply, err error) { reply(wire.Empty{}, err) })
+	s.b.service.Coordinator().Group(q.Group, r, func(_ coordinator.GroupReply, err error) { reply(wire.Empty{}, err) })
 }
 
 // scramIterations is the PBKDF2 iteration count for new SCRAM credentials.
@@ -476,7 +481,7 @@ func setPassword(s *session, q wire.SetPassword, reply func(any, error)) {
 		reply(nil, badRequest("invalid user name %q: it must have 1 to %d bytes and no control characters", q.Name, metadata.MaxUserName))
 		return
 	}
-	change := service.UserChange{Name: q.Name, Credentials: map[metadata.Mechanism]*metadata.Credential{}}
+	change := controller.UserChange{Name: q.Name, Credentials: map[metadata.Mechanism]*metadata.Credential{}}
 	wanted := metadata.Mechanisms
 	if len(q.Mechanisms) > 0 {
 		wanted = nil

@@ -36,7 +36,7 @@ func (s *session) handleHello(e wire.Envelope) error {
 	known := s.b.link(caller) != nil
 	same := func(token string) bool { return subtle.ConstantTimeCompare([]byte(h.Token), []byte(token)) == 1 }
 	isRoot := s.b.cfg.Token != "" && same(s.b.cfg.Token)
-	login, isUser := s.b.service.LogIn(h.User, h.Token)
+	login, isUser := s.b.service.Access().LogIn(h.User, h.Token)
 	switch {
 	case caller != replica.None && !known:
 		return refuse("broker %d is not one of broker %d's peers; check LOGBOOK_PEERS", h.Broker, s.b.cfg.ID)
@@ -89,5 +89,5 @@ var errRevoked = errors.New("the connection's user was deleted, or has a new pas
 // isRevoked reports whether the session has authenticated with a credential that no longer exists.
 func (s *session) isRevoked() bool {
 	login := s.login.Load()
-	return login != nil && s.b.service.IsRevoked(*login)
+	return login != nil && s.b.service.Access().IsRevoked(*login)
 }

@@ -27,7 +27,7 @@ func (b *Server) Problems() []string { return append(b.controllerProblems(), b.r
 // publicProblems lists the broker's problems for the health endpoints, which anyone may call. If
 // the broker authenticates its clients, it leaves out the errors, which name topics and files.
 func (b *Server) publicProblems(s Settings) (problems []string) {
-	if s.Token == "" && !s.Authenticate && s.TLSClientCA == "" && !b.service.EnforcesACLs() {
+	if s.Token == "" && !s.Authenticate && s.TLSClientCA == "" && !b.service.Access().EnforcesACLs() {
 		return b.Problems()
 	}
 

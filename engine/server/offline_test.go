@@ -263,7 +263,7 @@ func TestOthersTakeOverFromABadDisk(t *testing.T) {
 				require.NoError(t, c.DeleteTopic(ctx, "new"))
 
 				listed := make(chan []string, 1)
-				d.Server(sick%3 + 1).Service().Groups(func(names []string, _ error) { listed <- names })
+				d.Server(sick%3 + 1).Service().Coordinator().Groups(func(names []string, _ error) { listed <- names })
 				select {
 				case names := <-listed:
 					assert.Equal(t, idleGroups, names)

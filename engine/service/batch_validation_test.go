@@ -22,17 +22,17 @@ func TestTopicLimitsApplyToProduce(t *testing.T) {
 	for name, c := range map[string]struct {
 		settings topic.Settings
 		record   record.Record
-		want     service.Code // empty if the record is accepted
+		want     failure.Code // empty if the record is accepted
 	}{
 		"a size that fits":         {topic.Settings{"max.message.bytes": "100"}, record.Record{Value: []byte("small")}, ""},
 		"too large":                {topic.Settings{"max.message.bytes": "100"}, record.Record{Value: []byte(strings.Repeat("y", 500))}, failure.TooLarge},
 		"compacted, with a key":    {topic.Settings{"cleanup.policy": "compact"}, record.Record{Key: []byte("k"), Value: []byte("v")}, ""},
-		"compacted, without a key": {topic.Settings{"cleanup.policy": "compact"}, record.Record{Value: []byte("v")}, service.BadRequest},
+		"compacted, without a key": {topic.Settings{"cleanup.policy": "compact"}, record.Record{Value: []byte("v")}, failure.BadRequest},
 		"a time that is too late": {
-			topic.Settings{"message.timestamp.after.max.ms": "1000"}, record.Record{Timestamp: time.Unix(1_000_001_000, 0)}, service.BadRequest,
+			topic.Settings{"message.timestamp.after.max.ms": "1000"}, record.Record{Timestamp: time.Unix(1_000_001_000, 0)}, failure.BadRequest,
 		},
 		"a time that is too early": {
-			topic.Settings{"message.timestamp.before.max.ms": "1000"}, record.Record{Timestamp: time.Unix(900_000_000, 0)}, service.BadRequest,
+			topic.Settings{"message.timestamp.before.max.ms": "1000"}, record.Record{Timestamp: time.Unix(900_000_000, 0)}, failure.BadRequest,
 		},
 		"no timestamp": {
 			topic.Settings{"message.timestamp.before.max.ms": "1000"}, record.Record{Timestamp: time.UnixMilli(-1)}, "",

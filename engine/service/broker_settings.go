@@ -9,9 +9,6 @@ import (
 	"logbook/engine/metadata"
 )
 
-// BrokerSettingsChange describes a change of dynamic broker settings.
-type BrokerSettingsChange = controller.BrokerSettingsChange
-
 // BrokerSetting is a setting of a broker that can be changed while it runs.
 type BrokerSetting struct {
 	Name, Doc string
@@ -35,7 +32,7 @@ func (s *Service) BrokerSettings() []BrokerSetting {
 // ChangeBroker changes settings of a broker while it runs.
 //
 // Errors: BadRequest, Unavailable.
-func (s *Service) ChangeBroker(change BrokerSettingsChange, done func(error)) {
+func (s *Service) ChangeBroker(change controller.BrokerSettingsChange, done func(error)) {
 	s.submitCommand(Command{ChangeBroker: &change}, func(_ controller.FailoverResult, err error) { done(err) })
 }
 

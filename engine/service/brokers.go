@@ -7,13 +7,6 @@ import (
 	"logbook/engine/metadata"
 )
 
-type (
-	// MemberChange adds or removes a broker, or changes whether it is a voter.
-	MemberChange = controller.MemberChange
-	// BrokerError reports a request that names an invalid broker, or needs more brokers than exist.
-	BrokerError = controller.BrokerError
-)
-
 // BrokerStatus is this broker's view of one broker in the cluster.
 type BrokerStatus struct {
 	ID    BrokerID
@@ -44,6 +37,6 @@ func (s *Service) Processes() []BrokerStatus {
 // ChangeMember adds or removes a broker, or changes whether it is a voter.
 //
 // Errors: BadRequest, wrapping *controller.MemberError or controller.ErrNoMembers; Unavailable.
-func (s *Service) ChangeMember(change MemberChange, done func(error)) {
+func (s *Service) ChangeMember(change controller.MemberChange, done func(error)) {
 	s.submitCommand(Command{ChangeMember: &change}, func(_ controller.FailoverResult, err error) { done(err) })
 }

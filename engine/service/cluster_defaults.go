@@ -21,7 +21,7 @@ func (s *Service) initClusterSettings(done func(error)) {
 		done(nil)
 		return
 	}
-	change := BrokerSettingsChange{Settings: map[string]*string{}, OnlyNew: true}
+	change := controller.BrokerSettingsChange{Settings: map[string]*string{}, OnlyNew: true}
 	for name, v := range s.cfg.NewCluster {
 		change.Settings[name] = &v
 	}

@@ -7,6 +7,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"logbook/engine/controller"
+	"logbook/engine/internal/broker/coordinator"
 	"logbook/engine/metadata"
 	"logbook/engine/replica"
 	"logbook/engine/service"
@@ -21,10 +23,10 @@ func TestSettingsOfANewCluster(t *testing.T) {
 	assert.Equal(t, week, b.all[1].Image().BrokerSettings(replica.None))
 	assert.Len(t, b.all[1].Image().Topic("flights").Partitions[0].Replicas, 1)
 	b.awaitCoordinator()
-	assert.Len(t, b.all[1].Image().Topic(service.GroupsTopic).Partitions[0].Replicas, 3)
+	assert.Len(t, b.all[1].Image().Topic(coordinator.GroupsTopic).Partitions[0].Replicas, 3)
 
 	require.NoError(t, b.awaitErr("a setting", func(done func(error)) {
-		b.all[1].ChangeBroker(service.BrokerSettingsChange{Settings: map[string]*string{"log.retention.ms": nil}}, done)
+		b.all[1].ChangeBroker(controller.BrokerSettingsChange{Settings: map[string]*string{"log.retention.ms": nil}}, done)
 	}))
 	require.NoError(t, b.close(1))
 	b.open(1)

@@ -12,6 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"logbook/engine/commitlog"
+	"logbook/engine/controller"
+	"logbook/engine/failure"
 	"logbook/engine/internal/schedule"
 	"logbook/engine/replica"
 	"logbook/engine/service"
@@ -170,7 +172,7 @@ func TestUncleanElectionReplacesUnusableLastISRMember(t *testing.T) {
 func TestRecoverKeepsRecordsOfCompactedTopic(t *testing.T) {
 	b := startRepairScenario(t, 3, 2, map[string]*string{"segment.bytes": new("1024")})
 	compact := map[string]*string{"cleanup.policy": new("compact")}
-	require.NoError(t, b.changeTopic(service.TopicChange{Name: "flights", Settings: compact}))
+	require.NoError(t, b.changeTopic(controller.TopicChange{Name: "flights", Settings: compact}))
 	leader := b.all[b.assignment().Leader]
 	for range 30 {
 		q := service.Produce{Topic: "flights", Batch: b.keyedBatch("k", strings.Repeat("v", 100))}
@@ -191,7 +193,7 @@ func TestRecoverKeepsRecordsOfCompactedTopic(t *testing.T) {
 	require.NoError(t, recoverFollower())
 
 	keep := map[string]*string{"cleanup.policy": new("delete")}
-	require.NoError(t, b.changeTopic(service.TopicChange{Name: "flights", Settings: keep}))
+	require.NoError(t, b.changeTopic(controller.TopicChange{Name: "flights", Settings: keep}))
 	b.advance(time.Second)
 	assert.ErrorContains(t, recoverFollower(), "is in the ISR and was not truncated")
 	b.advance(5 * time.Second)
@@ -206,7 +208,7 @@ func TestLogOfDeletedTopicDoesNotSurviveACrash(t *testing.T) {
 	b := startRepairScenario(t, 3, 2, nil)
 	b.kill(3)
 	b.advance(2 * time.Second)
-	require.NoError(t, b.changeTopic(service.TopicChange{Name: "flights", Delete: true}))
+	require.NoError(t, b.changeTopic(controller.TopicChange{Name: "flights", Delete: true}))
 	b.createTopic("flights", 1, 3)
 
 	b.open(3)
@@ -247,7 +249,7 @@ func TestFailedLeaderDoesNotRejectSequence(t *testing.T) {
 	b.disks[leader].Inject(nil)
 
 	_, err = b.produceIdempotent(leader, flights, 2, "third")
-	assert.NotEqual(t, service.BadRequest, requireFailure(t, err).Code)
+	assert.NotEqual(t, failure.BadRequest, requireFailure(t, err).Code)
 	b.advance(6 * time.Second)
 }
 
@@ -298,7 +300,7 @@ func TestTopicIsRecreatedAfterFailedRemoval(t *testing.T) {
 		}
 		return nil
 	})
-	require.NoError(t, b.changeTopic(service.TopicChange{Name: "flights", Delete: true}))
+	require.NoError(t, b.changeTopic(controller.TopicChange{Name: "flights", Delete: true}))
 	b.advance(time.Second)
 	b.disks[3].Inject(nil)
 

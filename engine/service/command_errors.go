@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"logbook/engine/controller"
+	"logbook/engine/failure"
 	"logbook/engine/internal/fault"
 	"logbook/engine/metadata"
 	"logbook/engine/topic"
@@ -12,7 +13,7 @@ import (
 // toError converts the controller's error response back into a Go error. errors.As finds the original error type in
 // the result, but that type's fields are zero.
 func (r CommandResponse) toError() error {
-	e := &Error{Code: r.Code, Message: r.Err, Leader: r.Leader, Offset: r.Offset}
+	e := &failure.Error{Code: r.Code, Message: r.Err, Leader: r.Leader, Offset: r.Offset}
 	for _, k := range commandErrors {
 		if k.name == r.Kind {
 			e.Err = k.zero

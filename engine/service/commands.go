@@ -10,18 +10,18 @@ import (
 // Command is a request to the active controller. Any broker accepts a command and forwards it to the controller.
 // Exactly one field is set.
 type Command struct {
-	CreateTopic  *TopicSpec            `json:"create_topic,omitempty"`
-	ChangeTopic  *TopicChange          `json:"change_topic,omitempty"`
-	Failover     *Partition            `json:"failover,omitempty"`
-	Reassign     *moveTo               `json:"reassign,omitempty"`
-	ChangeUser   *UserChange           `json:"change_user,omitempty"`
-	ChangeAccess *AccessChange         `json:"change_access,omitempty"`
-	ChangeQuota  *QuotaChange          `json:"change_quota,omitempty"`
-	ChangeBroker *BrokerSettingsChange `json:"change_broker,omitempty"`
-	ChangeGroup  *GroupSettingsChange  `json:"change_group,omitempty"`
-	ChangeMember *MemberChange         `json:"change_member,omitempty"`
-	Elect        *controller.Election  `json:"elect,omitempty"`
-	AdoptTopic   *topicAdoption        `json:"adopt_topic,omitempty"`
+	CreateTopic  *controller.TopicSpec            `json:"create_topic,omitempty"`
+	ChangeTopic  *controller.TopicChange          `json:"change_topic,omitempty"`
+	Failover     *Partition                       `json:"failover,omitempty"`
+	Reassign     *moveTo                          `json:"reassign,omitempty"`
+	ChangeUser   *controller.UserChange           `json:"change_user,omitempty"`
+	ChangeAccess *controller.AccessChange         `json:"change_access,omitempty"`
+	ChangeQuota  *controller.QuotaChange          `json:"change_quota,omitempty"`
+	ChangeBroker *controller.BrokerSettingsChange `json:"change_broker,omitempty"`
+	ChangeGroup  *controller.GroupSettingsChange  `json:"change_group,omitempty"`
+	ChangeMember *controller.MemberChange         `json:"change_member,omitempty"`
+	Elect        *controller.Election             `json:"elect,omitempty"`
+	AdoptTopic   *topicAdoption                   `json:"adopt_topic,omitempty"`
 }
 
 // moveTo is the target of a partition reassignment.

@@ -43,7 +43,7 @@ func TestFailoverAndRecovery(t *testing.T) {
 	b.open(old)
 	b.runUntil("the old leader knows", func() bool { return b.leader(old, p) == f.New })
 	_, err = b.produce(old, p, "x")
-	assert.Equal(t, service.NotLeader, requireFailure(t, err).Code)
+	assert.Equal(t, failure.NotLeader, requireFailure(t, err).Code)
 	b.runUntil("it is in sync again", func() bool {
 		a, _ := b.all[1].Image().Assignment(p)
 		return len(a.ISR) == 3
@@ -65,7 +65,7 @@ func TestCommandsBeforeStart(t *testing.T) {
 		s.Start()
 		require.NoError(t, <-made, kind)
 		s.CreateTopic(controller.TopicSpec{Name: "flights", Partitions: 1, Replication: 1}, func(_ *metadata.Topic, err error) { made <- err })
-		assert.Equal(t, service.TopicExists, requireFailure(t, <-made).Code, kind)
+		assert.Equal(t, failure.TopicExists, requireFailure(t, <-made).Code, kind)
 		require.NoError(t, s.Close())
 	}
 }

@@ -11,12 +11,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"logbook/engine/group"
+	"logbook/engine/internal/broker/coordinator"
 	"logbook/engine/internal/broker/transaction"
 	"logbook/engine/internal/testkit/testmode"
 	"logbook/engine/service"
 )
 
-var groupsPartition = service.Partition{Topic: service.GroupsTopic}
+var groupsPartition = service.Partition{Topic: coordinator.GroupsTopic}
 
 func startCoordinator(t *testing.T, n int) (*brokers, *strings.Builder) {
 	log := new(strings.Builder)
@@ -40,46 +41,47 @@ func (b *brokers) restartCoordinator() {
 // rebalance joins and syncs the only member of a classic group.
 func (b *brokers) rebalance(name, member string, assignment []byte) group.ClassicRequest {
 	joined, err := await(b, "a join", func(done func(group.ClassicReply, error)) {
-		b.all[1].JoinClassic(name, group.ClassicJoin{
+		b.all[1].Coordinator().JoinClassic(name, group.ClassicJoin{
 			Member: member, ProtocolType: "connect", Protocols: []group.Protocol{{Name: "p"}}, Session: time.Minute, Rebalance: time.Minute,
 		}, func(r group.ClassicReply) { done(r, r.Err) })
 	})
 	require.NoError(b.t, err)
 	q := group.ClassicRequest{Member: joined.Member, Generation: joined.Generation, Assignments: map[string][]byte{joined.Member: assignment}}
-	require.NoError(b.t, b.awaitErr("a sync", func(done func(error)) { b.all[1].SyncClassic(name, q, func(r group.ClassicReply) { done(r.Err) }) }))
+	require.NoError(b.t, b.awaitErr("a sync", func(done func(error)) { b.all[1].Coordinator().SyncClassic(name, q, func(r group.ClassicReply) { done(r.Err) }) }))
 	return q
 }
 
-func (b *brokers) beginProducer(id string) (service.Producer, error) {
-	return await(b, "a producer", func(done func(service.Producer, error)) {
-		b.all[1].BeginProducer(id, transaction.Nobody, time.Minute, done)
+func (b *brokers) beginProducer(id string) (transaction.Producer, error) {
+	return await(b, "a producer", func(done func(transaction.Producer, error)) {
+		b.all[1].Coordinator().BeginProducer(id, transaction.Nobody, time.Minute, done)
 	})
 }
 
 // commitLargeMetadata starts an offset commit whose metadata string has the given size, to grow the __groups log.
 func (b *brokers) commitLargeMetadata(size int, done func(error)) {
-	offsets := map[service.Partition]service.OffsetAndMetadata{flights: {Note: service.OffsetMetadata{Metadata: strings.Repeat("x", size)}}}
-	b.all[1].CommitClassic("filler", group.ClassicRequest{Generation: -1}, offsets, done)
+	offsets := map[service.Partition]coordinator.OffsetAndMetadata{flights: {Note: coordinator.OffsetMetadata{Metadata: strings.Repeat("x", size)}}}
+	b.all[1].Coordinator().CommitClassic("filler", group.ClassicRequest{Generation: -1}, offsets, done)
 }
 
 func TestGroupsCompactionPreservesEveryKindOfState(t *testing.T) {
 	b, log := startCoordinator(t, 1)
 	s := b.all[1]
 	classic := b.rebalance("classic", "", []byte("assignment"))
-	native, err := await(b, "a join", func(done func(service.GroupReply, error)) {
-		s.Join("native", group.Request{Topics: []string{"flights"}, SessionTimeout: time.Minute}, done)
+	native, err := await(b, "a join", func(done func(coordinator.GroupReply, error)) {
+		s.Coordinator().Join("native", group.Request{Topics: []string{"flights"}, SessionTimeout: time.Minute}, done)
 	})
 	require.NoError(t, err)
 	_, err = await(b, "a join", func(done func(group.ConsumerReply, error)) {
-		s.HeartbeatConsumer("consumer", group.ConsumerHeartbeat{Member: "m", Topics: []string{"flights"}, Patience: time.Minute, Owned: []service.Partition{}}, done)
+		s.Coordinator().HeartbeatConsumer("consumer",
+			group.ConsumerHeartbeat{Member: "m", Topics: []string{"flights"}, Patience: time.Minute, Owned: []service.Partition{}}, done)
 	})
 	require.NoError(t, err)
 	b.commit("committed", flights, 0)
 	open, err := b.beginProducer("open")
 	require.NoError(t, err)
-	require.NoError(t, b.awaitErr("an add", func(done func(error)) { s.AddToTransaction("open", open, nil, []string{"pending"}, done) }))
+	require.NoError(t, b.awaitErr("an add", func(done func(error)) { s.Coordinator().AddToTransaction("open", open, nil, []string{"pending"}, done) }))
 	require.NoError(t, b.awaitErr("a commit", func(done func(error)) {
-		s.CommitPositions("pending", "open", open, group.ClassicRequest{}, map[service.Partition]int64{flights: 5}, nil, done)
+		s.Coordinator().CommitPositions("pending", "open", open, group.ClassicRequest{}, map[service.Partition]int64{flights: 5}, nil, done)
 	}))
 
 	// Repeat until __groups is compacted: start a large write, and while it is in flight, commit an offset and
@@ -90,27 +92,28 @@ func TestGroupsCompactionPreservesEveryKindOfState(t *testing.T) {
 		require.Less(t, rounds, 12, "the log is not compacted by size")
 		succeed := func(err error) { assert.NoError(t, err) }
 		b.commitLargeMetadata(1<<20, succeed)
-		s.CommitClassic("in-flight", group.ClassicRequest{Generation: -1}, map[service.Partition]service.OffsetAndMetadata{flights: {Offset: int64(rounds)}}, succeed)
-		s.BeginProducer(fmt.Sprint("p", rounds), transaction.Nobody, time.Minute, func(_ service.Producer, err error) { succeed(err) })
+		s.Coordinator().CommitClassic("in-flight", group.ClassicRequest{Generation: -1},
+			map[service.Partition]coordinator.OffsetAndMetadata{flights: {Offset: int64(rounds)}}, succeed)
+		s.Coordinator().BeginProducer(fmt.Sprint("p", rounds), transaction.Nobody, time.Minute, func(_ transaction.Producer, err error) { succeed(err) })
 		b.runUntil("all are stored", func() bool { return len(b.queue) == 0 })
 	}
 	b.restartCoordinator()
 	s = b.all[1]
 
-	assert.NoError(t, b.awaitErr("a heartbeat", func(done func(error)) { s.HeartbeatClassic("classic", classic, done) }))
-	_, err = await(b, "a heartbeat", func(done func(service.GroupReply, error)) {
-		s.Group("native", group.Request{Kind: group.Heartbeat, Member: native.Member, Generation: native.Generation}, done)
+	assert.NoError(t, b.awaitErr("a heartbeat", func(done func(error)) { s.Coordinator().HeartbeatClassic("classic", classic, done) }))
+	_, err = await(b, "a heartbeat", func(done func(coordinator.GroupReply, error)) {
+		s.Coordinator().Group("native", group.Request{Kind: group.Heartbeat, Member: native.Member, Generation: native.Generation}, done)
 	})
 	assert.NoError(t, err)
-	consumer, err := await(b, "a group", func(done func(service.ConsumerGroup, error)) { s.DescribeConsumer("consumer", done) })
+	consumer, err := await(b, "a group", func(done func(coordinator.ConsumerGroup, error)) { s.Coordinator().DescribeConsumer("consumer", done) })
 	assert.NoError(t, err)
 	assert.Len(t, consumer.Members, 1)
 	assert.Len(t, b.committed("committed"), 1)
 	assert.EqualValues(t, rounds, b.committed("in-flight")[flights])
-	_, err = await(b, "a producer", func(done func(transaction.Transaction, error)) { s.DescribeTransaction(fmt.Sprint("p", rounds), done) })
+	_, err = await(b, "a producer", func(done func(transaction.Transaction, error)) { s.Coordinator().DescribeTransaction(fmt.Sprint("p", rounds), done) })
 	assert.NoError(t, err)
 	assert.Empty(t, b.committed("pending"))
-	assert.NoError(t, b.awaitErr("an end", func(done func(error)) { s.FinishTransaction("open", open, true, done) }))
+	assert.NoError(t, b.awaitErr("an end", func(done func(error)) { s.Coordinator().FinishTransaction("open", open, true, done) }))
 	assert.EqualValues(t, 5, b.committed("pending")[flights])
 
 	for _, name := range []string{"classic", "native", "consumer"} {
@@ -149,7 +152,7 @@ func TestTransactionalIDLimit(t *testing.T) {
 	require.NoError(t, err)
 	b.now = b.now.Add(time.Second)
 	for i := 1; i < 100_000; i++ {
-		b.all[1].BeginProducer(fmt.Sprint("p", i), transaction.Nobody, time.Minute, func(_ service.Producer, err error) { require.NoError(t, err) })
+		b.all[1].Coordinator().BeginProducer(fmt.Sprint("p", i), transaction.Nobody, time.Minute, func(_ transaction.Producer, err error) { require.NoError(t, err) })
 		if i%500 == 0 {
 			b.runUntil("all are stored", func() bool { return len(b.queue) == 0 })
 		}
@@ -161,11 +164,11 @@ func TestTransactionalIDLimit(t *testing.T) {
 	require.NoError(t, err, "known ids keep working")
 
 	b.now = b.now.Add(2 * time.Hour)
-	b.all[1].BeginProducer("new", transaction.Nobody, time.Minute, func(_ service.Producer, err error) { assert.NoError(t, err) })
+	b.all[1].Coordinator().BeginProducer("new", transaction.Nobody, time.Minute, func(_ transaction.Producer, err error) { assert.NoError(t, err) })
 	// Adding the transactional ID "new" evicts the ID "oldest". Reuse "oldest" while that eviction is still being
 	// written.
 	again, err := b.beginProducer("oldest")
 	require.NoError(t, err)
 	assert.NotEqual(t, oldest.ID, again.ID)
-	assert.NoError(t, b.awaitErr("an add", func(done func(error)) { b.all[1].AddToTransaction("oldest", again, nil, []string{"g"}, done) }))
+	assert.NoError(t, b.awaitErr("an add", func(done func(error)) { b.all[1].Coordinator().AddToTransaction("oldest", again, nil, []string{"g"}, done) }))
 }

@@ -11,6 +11,9 @@ import (
 	"logbook/engine/replica"
 )
 
+// Coordinator returns the part of the broker that serves groups, committed offsets and transactions.
+func (s *Service) Coordinator() *coordinator.Coordinator { return s.groups }
+
 func (c Config) coordinatorConfig(s *Service) coordinator.Config {
 	return coordinator.Config{
 		ID:                    c.ID,
@@ -58,8 +61,12 @@ func (h coordinatorHost) MakeTopic(spec controller.TopicSpec, done func(error)) 
 	h.createTopic(spec, func(_ *metadata.Topic, err error) { done(err) })
 }
 
-func (h coordinatorHost) Call(limit time.Duration, to BrokerID, request func(id uint64) PeerMessage, done func(PeerMessage, error)) {
-	h.callWithin(cmp.Or(limit, h.cfg.ProbeTimeout), to, request, done)
+func (h coordinatorHost) Call(limit time.Duration, to BrokerID,
+	request func(id uint64) coordinator.Message, done func(coordinator.Message, error),
+) {
+	h.callWithin(cmp.Or(limit, h.cfg.ProbeTimeout), to,
+		func(id uint64) PeerMessage { return request(id) },
+		func(m PeerMessage, err error) { done(m, err) })
 }
 
 func (h coordinatorHost) Progress(id BrokerID, ps []Partition, done func([]coordinator.Progress)) {

@@ -11,6 +11,7 @@ import (
 
 	"logbook/engine/controller"
 	"logbook/engine/group"
+	"logbook/engine/internal/broker/coordinator"
 	"logbook/engine/replica"
 	"logbook/engine/service"
 	"logbook/engine/vfs"
@@ -27,7 +28,7 @@ func (b *brokers) awaitErr(what string, begin func(done func(error))) error {
 func (b *brokers) awaitCoordinator() {
 	b.t.Helper()
 	b.runUntil("a coordinator", func() bool {
-		_, err := await(b, "a response", func(done func(service.BrokerID, error)) { b.all[1].FindCoordinator("g", done) })
+		_, err := await(b, "a response", func(done func(service.BrokerID, error)) { b.all[1].Coordinator().FindCoordinator("g", done) })
 		return err == nil
 	})
 	b.runUntil("the coordinator is ready", func() bool { return len(b.queue) == 0 })
@@ -36,13 +37,13 @@ func (b *brokers) awaitCoordinator() {
 func (b *brokers) commit(name string, p service.Partition, offset int64) {
 	b.t.Helper()
 	require.NoError(b.t, b.awaitErr("a commit", func(done func(error)) {
-		b.all[1].SetOffsets(name, map[service.Partition]int64{p: offset}, nil, true, done)
+		b.all[1].Coordinator().SetOffsets(name, map[service.Partition]int64{p: offset}, nil, true, done)
 	}))
 }
 
 func (b *brokers) committed(name string) map[service.Partition]int64 {
 	b.t.Helper()
-	all, err := await(b, "offsets", func(done func(map[service.Partition]int64, error)) { b.all[1].Committed(name, 0, done) })
+	all, err := await(b, "offsets", func(done func(map[service.Partition]int64, error)) { b.all[1].Coordinator().Committed(name, 0, done) })
 	require.NoError(b.t, err)
 	return all
 }
@@ -86,8 +87,8 @@ func TestOffsetsExpire(t *testing.T) {
 	require.NoError(t, err)
 	b.commit("old", flights, 1)
 	b.commit("read", flights, 1)
-	joined, err := await(b, "a join", func(done func(service.GroupReply, error)) {
-		b.all[1].Join("read", group.Request{Topics: []string{"flights"}, SessionTimeout: 30 * time.Minute}, done)
+	joined, err := await(b, "a join", func(done func(coordinator.GroupReply, error)) {
+		b.all[1].Coordinator().Join("read", group.Request{Topics: []string{"flights"}, SessionTimeout: 30 * time.Minute}, done)
 	})
 	require.NoError(t, err)
 	pass := func(d time.Duration) {
@@ -99,19 +100,19 @@ func TestOffsetsExpire(t *testing.T) {
 
 	minutes := "5"
 	require.NoError(t, b.awaitErr("a setting", func(done func(error)) {
-		b.all[1].ChangeBroker(service.BrokerSettingsChange{Broker: replica.None, Settings: map[string]*string{"offsets.retention.minutes": &minutes}}, done)
+		b.all[1].ChangeBroker(controller.BrokerSettingsChange{Broker: replica.None, Settings: map[string]*string{"offsets.retention.minutes": &minutes}}, done)
 	}))
 	pass(time.Minute)
 	assert.Empty(t, b.committed("old"))
 	assert.Len(t, b.committed("read"), 1)
-	_, err = await(b, "a response", func(done func(service.GroupReply, error)) {
-		b.all[1].Group("read", group.Request{Kind: group.Leave, Member: joined.Member}, done)
+	_, err = await(b, "a response", func(done func(coordinator.GroupReply, error)) {
+		b.all[1].Coordinator().Group("read", group.Request{Kind: group.Leave, Member: joined.Member}, done)
 	})
 	require.NoError(t, err)
 	pass(4 * time.Minute)
 	assert.Len(t, b.committed("read"), 1, "its last member has left just now")
 	pass(20 * time.Minute)
-	names, _ := await(b, "groups", b.all[1].Groups)
+	names, _ := await(b, "groups", b.all[1].Coordinator().Groups)
 	assert.Empty(t, names)
 }
 
@@ -123,7 +124,7 @@ func TestBriefMembersKeepOffsets(t *testing.T) {
 	b.write(1, flights, "a")
 	b.commit("g", flights, 1)
 
-	change := service.BrokerSettingsChange{
+	change := controller.BrokerSettingsChange{
 		Broker: replica.None, Settings: map[string]*string{"offsets.retention.minutes": new("2")},
 	}
 	err := b.awaitErr("a setting", func(done func(error)) { b.all[1].ChangeBroker(change, done) })
@@ -131,13 +132,13 @@ func TestBriefMembersKeepOffsets(t *testing.T) {
 
 	b.advance(10 * time.Second) // the sweeps are 30 seconds apart
 	for range 5 {
-		joined, err := await(b, "a join", func(done func(service.GroupReply, error)) {
-			b.all[1].Join("g", group.Request{Topics: []string{"flights"}}, done)
+		joined, err := await(b, "a join", func(done func(coordinator.GroupReply, error)) {
+			b.all[1].Coordinator().Join("g", group.Request{Topics: []string{"flights"}}, done)
 		})
 		require.NoError(t, err)
 
-		_, err = await(b, "a leave", func(done func(service.GroupReply, error)) {
-			b.all[1].Group("g", group.Request{Kind: group.Leave, Member: joined.Member}, done)
+		_, err = await(b, "a leave", func(done func(coordinator.GroupReply, error)) {
+			b.all[1].Coordinator().Group("g", group.Request{Kind: group.Leave, Member: joined.Member}, done)
 		})
 		require.NoError(t, err)
 		b.advance(time.Minute)
@@ -155,22 +156,22 @@ func TestPartitionedCoordinatorServesNoOffsets(t *testing.T) {
 	b.awaitCoordinator()
 	_, err := b.produce(b.leader(1, flights), flights, "a", "b", "c")
 	require.NoError(t, err)
-	require.EqualValues(t, 1, b.leader(1, service.Partition{Topic: service.GroupsTopic}))
+	require.EqualValues(t, 1, b.leader(1, service.Partition{Topic: coordinator.GroupsTopic}))
 	b.commit("g", flights, 2)
 	assert.Equal(t, map[service.Partition]int64{flights: 2}, b.committed("g"))
 
 	b.mute = true
 	var old reply[map[service.Partition]int64]
-	var noted reply[map[service.Partition]service.OffsetAndMetadata]
-	b.all[1].Committed("g", 0, old.set)
-	b.all[1].CommittedWithMetadata("g", noted.set)
+	var noted reply[map[service.Partition]coordinator.OffsetAndMetadata]
+	b.all[1].Coordinator().Committed("g", 0, old.set)
+	b.all[1].Coordinator().CommittedWithMetadata("g", noted.set)
 	for end := b.now.Add(time.Second); b.now.Before(end); b.step() {
 	}
 	assert.False(t, old.done > 0 && old.err == nil)
 	assert.False(t, noted.done > 0 && noted.err == nil)
 	b.mute = false
 	b.runUntil("the network partition has healed", func() bool {
-		all, err := await(b, "offsets", func(done func(map[service.Partition]int64, error)) { b.all[1].Committed("g", 0, done) })
+		all, err := await(b, "offsets", func(done func(map[service.Partition]int64, error)) { b.all[1].Coordinator().Committed("g", 0, done) })
 		return err == nil && all[flights] == 2
 	})
 }
@@ -184,13 +185,13 @@ func TestCommitsShareAWrite(t *testing.T) {
 	b.commit("g", flights, 0)
 	writes := 0
 	b.disks[1].After = func(op vfs.Op) {
-		if op.Kind == vfs.OpWrite && strings.Contains(op.Name, service.GroupsTopic) && strings.HasSuffix(op.Name, ".log") {
+		if op.Kind == vfs.OpWrite && strings.Contains(op.Name, coordinator.GroupsTopic) && strings.HasSuffix(op.Name, ".log") {
 			writes++
 		}
 	}
 	commit := func(q group.ClassicRequest, p int, offset int64) *reply[struct{}] {
 		r := new(reply[struct{}])
-		b.all[1].CommitClassic("g", q, map[service.Partition]service.OffsetAndMetadata{{Topic: "flights", ID: p}: {Offset: offset}},
+		b.all[1].Coordinator().CommitClassic("g", q, map[service.Partition]coordinator.OffsetAndMetadata{{Topic: "flights", ID: p}: {Offset: offset}},
 			func(err error) { r.set(struct{}{}, err) })
 		return r
 	}
@@ -218,7 +219,7 @@ func TestCommitsShareAWrite(t *testing.T) {
 	// Acknowledged commits survive a power failure, and a failed write is not acknowledged.
 	b.disks[1].After = nil
 	b.disks[1].Before = func(op vfs.Op) error {
-		if op.Kind == vfs.OpWrite && strings.Contains(op.Name, service.GroupsTopic) {
+		if op.Kind == vfs.OpWrite && strings.Contains(op.Name, coordinator.GroupsTopic) {
 			return syscall.EIO
 		}
 		return nil

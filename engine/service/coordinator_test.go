@@ -13,6 +13,7 @@ import (
 	"logbook/engine/controller"
 	"logbook/engine/failure"
 	"logbook/engine/group"
+	"logbook/engine/internal/broker/coordinator"
 	"logbook/engine/internal/broker/transaction"
 	"logbook/engine/internal/defaults"
 	"logbook/engine/metadata"
@@ -33,11 +34,11 @@ func TestCoordinatorServesOnlyReplicatedOffsets(t *testing.T) {
 	_, err := b.produce(b.leader(1, flights), flights, "a", "b", "c", "d", "e")
 	require.NoError(t, err)
 	commit := func(offset int64, done func(struct{}, error)) {
-		b.all[1].SetOffsets("dashboards", map[service.Partition]int64{flights: offset}, nil, false, func(err error) { done(struct{}{}, err) })
+		b.all[1].Coordinator().SetOffsets("dashboards", map[service.Partition]int64{flights: offset}, nil, false, func(err error) { done(struct{}{}, err) })
 	}
-	_, err = await(b, "the coordinator", func(done func(service.BrokerID, error)) { b.all[1].FindCoordinator("dashboards", done) })
+	_, err = await(b, "the coordinator", func(done func(service.BrokerID, error)) { b.all[1].Coordinator().FindCoordinator("dashboards", done) })
 	require.NoError(t, err)
-	groups := service.Partition{Topic: service.GroupsTopic}
+	groups := service.Partition{Topic: coordinator.GroupsTopic}
 	require.EqualValues(t, 1, b.leader(1, groups), "the coordinator must be the controller, so that it can re-elect itself")
 	b.runUntil("the coordinator is ready", func() bool { return len(b.queue) == 0 })
 	_, err = await(b, "a commit", func(done func(struct{}, error)) { commit(1, done) })
@@ -48,7 +49,7 @@ func TestCoordinatorServesOnlyReplicatedOffsets(t *testing.T) {
 	b.runUntil("the write is stored", func() bool { return len(b.queue) == 0 })
 	require.NoError(t, b.close(1))
 	b.open(1)
-	ask := func(done func(map[service.Partition]int64, error)) { b.all[1].Committed("dashboards", 0, done) }
+	ask := func(done func(map[service.Partition]int64, error)) { b.all[1].Coordinator().Committed("dashboards", 0, done) }
 	for range 20 {
 		var r reply[map[service.Partition]int64]
 		ask(r.set)
@@ -96,7 +97,7 @@ func TestCoordinatorLoadsFromASlowDisk(t *testing.T) {
 	var onRead func() // called once, by the next read from the groups topic
 	b := start(t, 1, func(c *service.Config) {
 		c.Log.FS = readHookFS{c.Log.FS, func(name string) {
-			if f := onRead; f != nil && strings.Contains(name, service.GroupsTopic) {
+			if f := onRead; f != nil && strings.Contains(name, coordinator.GroupsTopic) {
 				onRead = nil
 				f()
 			}
@@ -105,25 +106,25 @@ func TestCoordinatorLoadsFromASlowDisk(t *testing.T) {
 	b.createTopic("flights", 1, 1)
 	_, err := b.produce(1, flights, "a", "b", "c")
 	require.NoError(t, err)
-	_, err = await(b, "the coordinator", func(done func(service.BrokerID, error)) { b.all[1].FindCoordinator("dashboards", done) })
+	_, err = await(b, "the coordinator", func(done func(service.BrokerID, error)) { b.all[1].Coordinator().FindCoordinator("dashboards", done) })
 	require.NoError(t, err)
 	b.runUntil("the coordinator is ready", func() bool { return len(b.queue) == 0 })
 	want := map[service.Partition]int64{flights: 2}
 	_, err = await(b, "a commit", func(done func(struct{}, error)) {
-		b.all[1].SetOffsets("dashboards", want, nil, false, func(err error) { done(struct{}{}, err) })
+		b.all[1].Coordinator().SetOffsets("dashboards", want, nil, false, func(err error) { done(struct{}{}, err) })
 	})
 	require.NoError(t, err)
 	require.NoError(t, b.close(1))
 	b.open(1)
 	b.runUntil("the broker has opened its logs", func() bool { return len(b.queue) == 0 })
 
-	ask := func(done func(map[service.Partition]int64, error)) { b.all[1].Committed("dashboards", 0, done) }
+	ask := func(done func(map[service.Partition]int64, error)) { b.all[1].Coordinator().Committed("dashboards", 0, done) }
 	var last reply[map[service.Partition]int64]
 	onRead = func() {
 		for range 3 {
 			began := b.now
 			_, err := await(b, "an error while the read lasts", ask)
-			assert.Equal(t, service.Unavailable, requireFailure(t, err).Code)
+			assert.Equal(t, failure.Unavailable, requireFailure(t, err).Code)
 			assert.ErrorContains(t, err, "still loading")
 			assert.Equal(t, defaults.WriteTimeout, b.now.Sub(began))
 		}
@@ -147,7 +148,7 @@ func TestGroupSurvivesItsCoordinator(t *testing.T) {
 	name := ""
 	find := func(id service.BrokerID) service.BrokerID {
 		for range 1000 {
-			at, err := await(b, "a coordinator", func(done func(service.BrokerID, error)) { b.all[id].FindCoordinator(name, done) })
+			at, err := await(b, "a coordinator", func(done func(service.BrokerID, error)) { b.all[id].Coordinator().FindCoordinator(name, done) })
 			if err == nil {
 				return at
 			}
@@ -163,13 +164,13 @@ func TestGroupSurvivesItsCoordinator(t *testing.T) {
 	}
 	require.Equal(t, at, find(at), "all brokers agree on the coordinator")
 	b.runUntil("it leads the group's partition", func() bool { return len(b.queue) == 0 })
-	joined, err := await(b, "a join", func(done func(service.GroupReply, error)) {
-		b.all[at].Join(name, group.Request{Topics: []string{"flights"}, SessionTimeout: 10 * time.Second}, done)
+	joined, err := await(b, "a join", func(done func(coordinator.GroupReply, error)) {
+		b.all[at].Coordinator().Join(name, group.Request{Topics: []string{"flights"}, SessionTimeout: 10 * time.Second}, done)
 	})
 	require.NoError(t, err)
-	ask := func(r group.Request) (service.GroupReply, error) {
+	ask := func(r group.Request) (coordinator.GroupReply, error) {
 		r.Member, r.Generation = joined.Member, joined.Generation
-		return await(b, "a response", func(done func(service.GroupReply, error)) { b.all[at].Group(name, r, done) })
+		return await(b, "a response", func(done func(coordinator.GroupReply, error)) { b.all[at].Coordinator().Group(name, r, done) })
 	}
 	synced, err := ask(group.Request{Kind: group.Sync})
 	require.NoError(t, err)
@@ -179,20 +180,20 @@ func TestGroupSurvivesItsCoordinator(t *testing.T) {
 	_, err = ask(group.Request{Kind: group.Commit, Offsets: map[service.Partition]int64{flights: 1}})
 	assert.Equal(t, failure.Regression, requireFailure(t, err).Code)
 	_, err = await(b, "a response", func(done func(struct{}, error)) {
-		b.all[at].SetOffsets(name, map[service.Partition]int64{flights: 0}, nil, true, func(err error) { done(struct{}{}, err) })
+		b.all[at].Coordinator().SetOffsets(name, map[service.Partition]int64{flights: 0}, nil, true, func(err error) { done(struct{}{}, err) })
 	})
-	assert.Equal(t, service.BadRequest, requireFailure(t, err).Code, "it has a member: %v", err)
+	assert.Equal(t, failure.BadRequest, requireFailure(t, err).Code, "it has a member: %v", err)
 
-	names, _ := await(b, "groups", b.all[1].Groups)
+	names, _ := await(b, "groups", b.all[1].Coordinator().Groups)
 	assert.Equal(t, []string{name}, names, "listed through another broker")
-	d, err := await(b, "a group", func(done func(service.GroupDescription, error)) { b.all[at].DescribeGroup(name, done) })
+	d, err := await(b, "a group", func(done func(coordinator.GroupDescription, error)) { b.all[at].Coordinator().DescribeGroup(name, done) })
 	require.NoError(t, err)
 	require.Len(t, d.Members, 1)
 	assert.Equal(t, joined.Member, d.Members[0].ID)
 
 	var internal service.Partition
 	for i := range 3 {
-		p := service.Partition{Topic: service.GroupsTopic, ID: i}
+		p := service.Partition{Topic: coordinator.GroupsTopic, ID: i}
 		if b.leader(1, p) == at {
 			internal = p
 		}
@@ -208,7 +209,7 @@ func TestGroupSurvivesItsCoordinator(t *testing.T) {
 	require.NoError(t, err, "the member did not notice")
 	assert.Greater(t, beat.Epoch, old)
 	committed, err := await(b, "offsets", func(done func(map[service.Partition]int64, error)) {
-		b.all[at].Committed(name, beat.Epoch, done)
+		b.all[at].Coordinator().Committed(name, beat.Epoch, done)
 	})
 	require.NoError(t, err)
 	assert.Equal(t, map[service.Partition]int64{flights: 2}, committed)
@@ -258,13 +259,13 @@ func TestLowerCommitAfterLogShrinks(t *testing.T) {
 		b := start(t, brokersUp, nil)
 		b.createTopic("flights", 3, 1)
 		b.runUntil("the groups topic exists", func() bool {
-			_, err := await(b, "a coordinator", func(done func(service.BrokerID, error)) { b.all[1].FindCoordinator("g", done) })
+			_, err := await(b, "a coordinator", func(done func(service.BrokerID, error)) { b.all[1].Coordinator().FindCoordinator("g", done) })
 			return err == nil
 		})
 		var at service.BrokerID
 		b.runUntil("a broker coordinates the group", func() bool {
 			var err error
-			at, err = await(b, "a coordinator", func(done func(service.BrokerID, error)) { b.all[1].FindCoordinator("g", done) })
+			at, err = await(b, "a coordinator", func(done func(service.BrokerID, error)) { b.all[1].Coordinator().FindCoordinator("g", done) })
 			return err == nil && at != 0
 		})
 		set := func(reset bool, offset int64) error {
@@ -273,7 +274,7 @@ func TestLowerCommitAfterLogShrinks(t *testing.T) {
 				offsets[service.Partition{Topic: "flights", ID: i}] = offset
 			}
 			_, err := await(b, "a commit", func(done func(int, error)) {
-				b.all[at].SetOffsets("g", offsets, nil, reset, func(err error) { done(0, err) })
+				b.all[at].Coordinator().SetOffsets("g", offsets, nil, reset, func(err error) { done(0, err) })
 			})
 			return err
 		}
@@ -296,12 +297,12 @@ func TestLowerCommitAfterLogShrinks(t *testing.T) {
 		assert.Equal(t, failure.Regression, requireFailure(t, set(false, 1)).Code)
 
 		// Commit offsets beyond the log end, which the Kafka protocol allows.
-		beyond := map[service.Partition]service.OffsetAndMetadata{}
+		beyond := map[service.Partition]coordinator.OffsetAndMetadata{}
 		for i := range 3 {
-			beyond[service.Partition{Topic: "flights", ID: i}] = service.OffsetAndMetadata{Offset: 100}
+			beyond[service.Partition{Topic: "flights", ID: i}] = coordinator.OffsetAndMetadata{Offset: 100}
 		}
 		require.NoError(t, b.awaitErr("a commit", func(done func(error)) {
-			b.all[at].CommitClassic("g", group.ClassicRequest{Generation: -1}, beyond, done)
+			b.all[at].Coordinator().CommitClassic("g", group.ClassicRequest{Generation: -1}, beyond, done)
 		}))
 		require.NoError(t, set(false, 2), "with %d brokers", brokersUp)
 	}
@@ -313,25 +314,25 @@ func TestWaitingInitDoesNotFenceItsRetry(t *testing.T) {
 	b := start(t, 1, nil)
 	b.createTopic("flights", 1, 1)
 	s := b.all[1]
-	_, err := await(b, "a coordinator", func(done func(service.BrokerID, error)) { s.FindTransaction("payer", done) })
+	_, err := await(b, "a coordinator", func(done func(service.BrokerID, error)) { s.Coordinator().FindTransaction("payer", done) })
 	require.NoError(t, err)
-	begin := func(done func(service.Producer, error)) {
-		s.BeginProducer("payer", transaction.Nobody, time.Minute, done)
+	begin := func(done func(transaction.Producer, error)) {
+		s.Coordinator().BeginProducer("payer", transaction.Nobody, time.Minute, done)
 	}
 	for turns := range 40 {
-		var first reply[service.Producer]
+		var first reply[transaction.Producer]
 		begin(first.set)
 		for range turns {
 			b.step()
 		}
-		var producer service.Producer
+		var producer transaction.Producer
 		b.runUntil("the retry succeeds", func() bool {
 			producer, err = await(b, "the retry", begin)
 			return err == nil
 		})
 		b.runUntil("the first request ends", func() bool { return first.done > 0 })
 		_, err = await(b, "a transaction", func(done func(bool, error)) {
-			s.AddToTransaction("payer", producer, []service.Partition{flights}, nil, func(err error) { done(true, err) })
+			s.Coordinator().AddToTransaction("payer", producer, []service.Partition{flights}, nil, func(err error) { done(true, err) })
 		})
 		require.NoError(t, err, "retry after %d turns", turns)
 	}
@@ -345,12 +346,12 @@ func TestOnlyConfirmedCoordinatorRefusesAWrite(t *testing.T) {
 	})
 	b.createTopic("flights", 1, 3)
 	id, err := await(b, "a coordinator", func(done func(service.BrokerID, error)) {
-		b.all[1].FindTransaction("payer", done)
+		b.all[1].Coordinator().FindTransaction("payer", done)
 	})
 	require.NoError(t, err)
 
-	begin := func(done func(service.Producer, error)) {
-		b.all[id].BeginProducer("payer", transaction.Nobody, time.Minute, done)
+	begin := func(done func(transaction.Producer, error)) {
+		b.all[id].Coordinator().BeginProducer("payer", transaction.Nobody, time.Minute, done)
 	}
 	replaced, err := await(b, "a producer", begin)
 	require.NoError(t, err)
@@ -359,8 +360,8 @@ func TestOnlyConfirmedCoordinatorRefusesAWrite(t *testing.T) {
 
 	commit := func(done func(error)) {
 		by := group.ClassicRequest{Generation: -1}
-		offsets := map[service.Partition]service.OffsetAndMetadata{flights: {}}
-		b.all[id].CommitInTransaction("g", "payer", replaced, by, offsets, done)
+		offsets := map[service.Partition]coordinator.OffsetAndMetadata{flights: {}}
+		b.all[id].Coordinator().CommitInTransaction("g", "payer", replaced, by, offsets, done)
 	}
 	require.ErrorIs(t, b.awaitErr("a refusal", commit), transaction.ErrFenced)
 

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"logbook/engine/failure"
+	"logbook/engine/internal/broker/coordinator"
 	"logbook/engine/internal/broker/transaction"
 	"logbook/engine/internal/testkit/testmode"
 	"logbook/engine/node"
@@ -19,9 +20,9 @@ import (
 
 // produceInTransaction adds a partition to the transaction and then writes one record to it, as a Produce request does
 // under KIP-890. The transactional ID is always "p".
-func (b *brokers) produceInTransaction(by service.Producer, p service.Partition, sequence int32, others ...service.Partition) error {
+func (b *brokers) produceInTransaction(by transaction.Producer, p service.Partition, sequence int32, others ...service.Partition) error {
 	s := b.all[b.leader(1, p)]
-	if err := b.awaitErr("an enlistment", func(done func(error)) { s.EnlistPartition("p", by, p, slices.Values(others), done) }); err != nil {
+	if err := b.awaitErr("an enlistment", func(done func(error)) { s.Coordinator().EnlistPartition("p", by, p, slices.Values(others), done) }); err != nil {
 		return err
 	}
 	encoding := record.Encoding{Timestamp: b.now, Transactional: true, Producer: &record.Producer{ID: by.ID, Epoch: by.Epoch, BaseSequence: sequence}}
@@ -35,8 +36,8 @@ func (b *brokers) produceInTransaction(by service.Producer, p service.Partition,
 	return err
 }
 
-func (b *brokers) commitAndBump(by service.Producer) (service.Producer, error) {
-	return await(b, "a commit", func(done func(service.Producer, error)) { b.all[1].EndTransactionAndBump("p", by, true, done) })
+func (b *brokers) commitAndBump(by transaction.Producer) (transaction.Producer, error) {
+	return await(b, "a commit", func(done func(transaction.Producer, error)) { b.all[1].Coordinator().EndTransactionAndBump("p", by, true, done) })
 }
 
 func TestDelayedRequestsCannotAffectTheNextTransaction(t *testing.T) {
@@ -60,7 +61,7 @@ func TestDelayedRequestsCannotAffectTheNextTransaction(t *testing.T) {
 	assert.ErrorIs(t, err, transaction.ErrFenced)
 	assert.Equal(t, failure.Fenced, requireFailure(t, b.produceInTransaction(first, other, 0)).Code)
 
-	x, err := await(b, "the transaction", func(done func(transaction.Transaction, error)) { b.all[1].DescribeTransaction("p", done) })
+	x, err := await(b, "the transaction", func(done func(transaction.Transaction, error)) { b.all[1].Coordinator().DescribeTransaction("p", done) })
 	require.NoError(t, err)
 	assert.Equal(t, transaction.Ongoing, x.State)
 	assert.Equal(t, []service.Partition{flights, other}, x.Partitions)
@@ -71,7 +72,7 @@ func TestNextTransactionWaitsForThePreviousMarker(t *testing.T) {
 	b := start(t, 2, func(c *service.Config) {
 		send := c.Send
 		c.Send = func(to service.BrokerID, m service.PeerMessage) error {
-			if _, marker := m.(service.TransactionEnd); marker && dropMarkers {
+			if _, marker := m.(coordinator.TransactionEnd); marker && dropMarkers {
 				return nil
 			}
 			return send(to, m)
@@ -102,7 +103,7 @@ func TestCommitWaitsForSlowMarkers(t *testing.T) {
 	b := start(t, 2, func(c *service.Config) {
 		send := c.Send
 		c.Send = func(to service.BrokerID, m service.PeerMessage) error {
-			if _, marker := m.(service.TransactionEnd); marker {
+			if _, marker := m.(coordinator.TransactionEnd); marker {
 				sendMarker = func() error { return send(to, m) }
 				return nil
 			}
@@ -119,7 +120,7 @@ func TestCommitWaitsForSlowMarkers(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, b.produceInTransaction(p, remote, 0))
 	finished := false
-	b.all[1].FinishTransaction("p", p, true, func(err error) { finished = assert.NoError(t, err) })
+	b.all[1].Coordinator().FinishTransaction("p", p, true, func(err error) { finished = assert.NoError(t, err) })
 	b.runUntil("the marker is sent", func() bool { return sendMarker != nil && len(b.queue) == 0 })
 
 	b.now = b.now.Add(1500 * time.Millisecond)
@@ -134,14 +135,14 @@ func TestFinishBumpsTheEpoch(t *testing.T) {
 	b, _ := startCoordinator(t, 2)
 	p, err := b.beginProducer("p")
 	require.NoError(t, err)
-	enlist := func(done func(error)) { b.all[2].EnlistGroup("p", p, "g", done) }
+	enlist := func(done func(error)) { b.all[2].Coordinator().EnlistGroup("p", p, "g", done) }
 	require.NoError(t, b.awaitErr("an enlistment", enlist))
 
-	next, err := await(b, "a commit", func(done func(service.Producer, error)) {
-		b.all[1].FinishTransactionAndBump("p", p, true, done)
+	next, err := await(b, "a commit", func(done func(transaction.Producer, error)) {
+		b.all[1].Coordinator().FinishTransactionAndBump("p", p, true, done)
 	})
 	require.NoError(t, err)
-	assert.Equal(t, service.Producer{ID: p.ID, Epoch: p.Epoch + 1}, next)
+	assert.Equal(t, transaction.Producer{ID: p.ID, Epoch: p.Epoch + 1}, next)
 }
 
 // During a rolling upgrade, brokers of release 1.5.19 read this field.
@@ -168,7 +169,7 @@ func TestProducerOutlivesItsEpochs(t *testing.T) {
 // startOpenTransaction starts three brokers and opens a transaction on the topic "flights". Broker 1 is the
 // transaction coordinator and holds the topic's only replica, so it can write markers even when a test blocks
 // replication of the commit decision in __groups.
-func startOpenTransaction(t *testing.T) (*brokers, service.Producer) {
+func startOpenTransaction(t *testing.T) (*brokers, transaction.Producer) {
 	b := start(t, 3, func(c *service.Config) {
 		c.LagTimeout, c.UnreachableTimeout = time.Hour, time.Hour // keep unreachable followers in the ISR
 		c.WriteTimeout = time.Second
@@ -183,8 +184,8 @@ func startOpenTransaction(t *testing.T) (*brokers, service.Producer) {
 	return b, p
 }
 
-func (b *brokers) commitTransaction(p service.Producer) error {
-	return b.awaitErr("a commit", func(done func(error)) { b.all[1].EndTransaction("p", p, true, done) })
+func (b *brokers) commitTransaction(p transaction.Producer) error {
+	return b.awaitErr("a commit", func(done func(error)) { b.all[1].Coordinator().EndTransaction("p", p, true, done) })
 }
 
 func TestTransactionCommitWaitsForReplication(t *testing.T) {
@@ -206,7 +207,7 @@ func TestRestartedCoordinatorCompletesOnlyReplicatedCommits(t *testing.T) {
 		return len(open) > 0
 	}
 	b.mute = true
-	b.all[1].EndTransaction("p", p, true, func(error) {})
+	b.all[1].Coordinator().EndTransaction("p", p, true, func(error) {})
 	b.runUntil("the commit is in the coordinator's log", func() bool { return len(b.queue) == 0 })
 	b.restartCoordinator()
 	assert.Error(t, b.commitTransaction(p))

@@ -11,6 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"logbook/engine/commitlog"
+	"logbook/engine/failure"
+	"logbook/engine/internal/broker/coordinator"
 	"logbook/engine/record"
 	"logbook/engine/service"
 )
@@ -104,7 +106,7 @@ func TestCorruptProducerStateCausesFailover(t *testing.T) {
 			next := b.awaitLeader(flights, 1, 2, 3)
 			b.corrupt(next, flights)
 			_, err := b.produceIdempotent(next, flights, 0, "a")
-			assert.Equal(t, service.Unavailable, requireFailure(t, err).Code, "the error must be retriable: %v", err)
+			assert.Equal(t, failure.Unavailable, requireFailure(t, err).Code, "the error must be retriable: %v", err)
 			assert.ErrorContains(t, err, "corrupt")
 			assert.Equal(t, []service.Partition{flights}, b.all[next].Unusable())
 			b.runUntil("a new leader accepts the record", func() bool {
@@ -126,20 +128,20 @@ func TestCorruptProducerStateCausesFailover(t *testing.T) {
 
 // If a new coordinator's replica of __groups is corrupt, another broker takes over.
 func TestCorruptGroupsLogCausesFailover(t *testing.T) {
-	groups := service.Partition{Topic: service.GroupsTopic}
+	groups := service.Partition{Topic: coordinator.GroupsTopic}
 	for name, controller := range failoverControllers {
 		t.Run(name, func(t *testing.T) {
 			b := startWithFailover(t, controller)
 			b.createTopic("flights", 1, 3)
 			b.write(b.awaitLeader(flights, 1, 2, 3), flights, "a")
 			b.runUntil("a coordinator is found", func() bool {
-				_, err := await(b, "the coordinator", func(done func(service.BrokerID, error)) { b.all[1].FindCoordinator("dashboards", done) })
+				_, err := await(b, "the coordinator", func(done func(service.BrokerID, error)) { b.all[1].Coordinator().FindCoordinator("dashboards", done) })
 				return err == nil
 			})
 			old := b.awaitLeader(groups, 1, 2, 3)
 			b.runUntil("a commit is stored", func() bool {
 				_, err := await(b, "a commit", func(done func(struct{}, error)) {
-					b.all[old].SetOffsets("dashboards", map[service.Partition]int64{flights: 1}, nil, false, func(err error) { done(struct{}{}, err) })
+					b.all[old].Coordinator().SetOffsets("dashboards", map[service.Partition]int64{flights: 1}, nil, false, func(err error) { done(struct{}{}, err) })
 				})
 				return err == nil
 			})
@@ -155,9 +157,9 @@ func TestCorruptGroupsLogCausesFailover(t *testing.T) {
 					return false
 				}
 				led[leader] = true
-				all, err := await(b, "offsets", func(done func(map[service.Partition]int64, error)) { b.all[leader].Committed("dashboards", 0, done) })
+				all, err := await(b, "offsets", func(done func(map[service.Partition]int64, error)) { b.all[leader].Coordinator().Committed("dashboards", 0, done) })
 				if err != nil {
-					require.NotEqual(t, service.Damaged, requireFailure(t, err).Code, "the error must be retriable: %v", err)
+					require.NotEqual(t, failure.Damaged, requireFailure(t, err).Code, "the error must be retriable: %v", err)
 				}
 				committed = all
 				return err == nil
@@ -173,36 +175,36 @@ func TestCorruptGroupsLogCausesFailover(t *testing.T) {
 
 // A single broker cannot fail over, so its errors name the corrupt file.
 func TestSingleBrokerReportsCorruptFile(t *testing.T) {
-	groups := service.Partition{Topic: service.GroupsTopic}
+	groups := service.Partition{Topic: coordinator.GroupsTopic}
 	b := start(t, 1, nil)
 	b.createTopic("flights", 1, 1)
 	b.write(1, flights, "a")
-	_, err := await(b, "the coordinator", func(done func(service.BrokerID, error)) { b.all[1].FindCoordinator("dashboards", done) })
+	_, err := await(b, "the coordinator", func(done func(service.BrokerID, error)) { b.all[1].Coordinator().FindCoordinator("dashboards", done) })
 	require.NoError(t, err)
-	b.runUntil("the coordinator is ready", func() bool { return b.all[1].GroupsReady() == nil })
+	b.runUntil("the coordinator is ready", func() bool { return b.all[1].Coordinator().GroupsReady() == nil })
 	_, err = await(b, "a commit", func(done func(struct{}, error)) {
-		b.all[1].SetOffsets("dashboards", map[service.Partition]int64{flights: 1}, nil, false, func(err error) { done(struct{}{}, err) })
+		b.all[1].Coordinator().SetOffsets("dashboards", map[service.Partition]int64{flights: 1}, nil, false, func(err error) { done(struct{}{}, err) })
 	})
 	require.NoError(t, err)
 	require.NoError(t, b.close(1))
 	b.corrupt(1, groups)
 	b.corrupt(1, flights)
 	b.open(1)
-	b.runUntil("the broker is the leader", func() bool { return b.all[1].GroupsReady() == nil })
+	b.runUntil("the broker is the leader", func() bool { return b.all[1].Coordinator().GroupsReady() == nil })
 	b.runUntil("the error is no longer retriable", func() bool {
-		_, err = await(b, "names", b.all[1].ListGroups)
-		return err == nil || requireFailure(t, err).Code != service.Unavailable
+		_, err = await(b, "names", b.all[1].Coordinator().ListGroups)
+		return err == nil || requireFailure(t, err).Code != failure.Unavailable
 	})
 	for what, err := range map[string]error{
 		"the list of groups": err,
 		"a group": func() error {
-			_, err := await(b, "offsets", func(done func(map[service.Partition]int64, error)) { b.all[1].Committed("dashboards", 0, done) })
+			_, err := await(b, "offsets", func(done func(map[service.Partition]int64, error)) { b.all[1].Coordinator().Committed("dashboards", 0, done) })
 			return err
 		}(),
 		"a producer": func() error { _, err := b.produceIdempotent(1, flights, 0, "b"); return err }(),
 	} {
 		require.Error(t, err, what)
-		assert.Equal(t, service.Damaged, requireFailure(t, err).Code, "%s: %v", what, err)
+		assert.Equal(t, failure.Damaged, requireFailure(t, err).Code, "%s: %v", what, err)
 		assert.ErrorContains(t, err, commitlog.SegmentName(0)+".log", what)
 	}
 	assert.Len(t, b.all[1].Unusable(), 2)

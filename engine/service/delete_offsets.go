@@ -12,7 +12,7 @@ import (
 // It fails with BadRequest if the group has no offsets in the topic, or has members that may be consuming it. Other
 // errors: NotCoordinator, Unavailable.
 func (s *Service) DeleteTopicOffsets(name, topic string, done func(error)) {
-	s.Committed(name, 0, func(committed map[Partition]int64, err error) {
+	s.groups.Committed(name, 0, func(committed map[Partition]int64, err error) {
 		partitions := slices.DeleteFunc(slices.SortedFunc(maps.Keys(committed), Partition.Compare), func(p Partition) bool { return p.Topic != topic })
 		if err == nil && len(partitions) == 0 {
 			err = badRequest("group %q has no committed offsets in topic %q", name, topic)
@@ -21,7 +21,7 @@ func (s *Service) DeleteTopicOffsets(name, topic string, done func(error)) {
 			done(err)
 			return
 		}
-		s.DeleteOffsets(name, partitions, func([]group.ClassicMember, string) bool { return true }, func(results map[Partition]error, err error) {
+		s.groups.DeleteOffsets(name, partitions, func([]group.ClassicMember, string) bool { return true }, func(results map[Partition]error, err error) {
 			if err == nil && results[partitions[0]] != nil {
 				err = badRequest("group %q has members; stop them before deleting its offsets", name)
 			}

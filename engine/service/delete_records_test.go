@@ -9,6 +9,7 @@ import (
 
 	"logbook/engine/controller"
 	"logbook/engine/failure"
+	"logbook/engine/internal/broker/coordinator"
 	"logbook/engine/replica"
 	"logbook/engine/service"
 )
@@ -106,10 +107,10 @@ func TestDeletionRefusesTopicsThatHoldState(t *testing.T) {
 	}
 
 	_, err := await(b, "a coordinator", func(done func(replica.BrokerID, error)) {
-		b.all[1].FindClassic("g", done)
+		b.all[1].Coordinator().FindClassic("g", done)
 	})
 	require.NoError(t, err)
-	_, err = b.deleteRecords(1, service.Partition{Topic: service.GroupsTopic}, 1)
+	_, err = b.deleteRecords(1, service.Partition{Topic: coordinator.GroupsTopic}, 1)
 	require.ErrorIs(t, err, failure.BadRequest)
 	assert.ErrorContains(t, err, "committed offsets")
 }

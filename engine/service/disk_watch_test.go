@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"logbook/engine/failure"
 	"logbook/engine/replica"
 	"logbook/engine/service"
 	"logbook/engine/vfs"
@@ -92,7 +93,7 @@ func TestFullDiskCausesFailover(t *testing.T) {
 
 	b.disks[old].Before = diskFull(flightsDir)
 	_, err = b.produce(old, flights, "b")
-	assert.Equal(t, service.Unavailable, requireFailure(t, err).Code)
+	assert.Equal(t, failure.Unavailable, requireFailure(t, err).Code)
 	began := b.now
 	rest := slices.DeleteFunc([]service.BrokerID{1, 2, 3}, func(id service.BrokerID) bool { return id == old })
 	next := b.awaitLeader(flights, rest...)
@@ -116,11 +117,11 @@ func TestFullDiskRecoversWithoutRestart(t *testing.T) {
 	b.disks[1].Before = diskFull(flightsDir)
 	for range 3 {
 		_, err = b.produce(1, flights, "b")
-		assert.Equal(t, service.Unavailable, requireFailure(t, err).Code)
+		assert.Equal(t, failure.Unavailable, requireFailure(t, err).Code)
 	}
 	b.advance(20 * time.Second)
 	_, err = b.produce(1, flights, "b")
-	assert.Equal(t, service.Unavailable, requireFailure(t, err).Code, "the disk is still full")
+	assert.Equal(t, failure.Unavailable, requireFailure(t, err).Code, "the disk is still full")
 	assert.Equal(t, []string{"a"}, b.read(flights), "and all that was acknowledged can be read")
 
 	b.disks[1].Before = nil
@@ -161,7 +162,7 @@ func TestDeletedDirectoryIsDetected(t *testing.T) {
 		require.NoError(t, b.disks[old].Remove(f))
 	}
 	_, err = b.produce(old, flights, "b")
-	assert.Equal(t, service.Unavailable, requireFailure(t, err).Code, "writes to unlinked files must not be acknowledged")
+	assert.Equal(t, failure.Unavailable, requireFailure(t, err).Code, "writes to unlinked files must not be acknowledged")
 	rest := slices.DeleteFunc([]service.BrokerID{1, 2, 3}, func(id service.BrokerID) bool { return id == old })
 	next := b.awaitLeader(flights, rest...)
 	b.write(next, flights, "c")

@@ -23,19 +23,13 @@
 //	write records           batch.go, batch_validation.go, produce.go, producer_state.go
 //	read records            fetch.go, delayed_fetch.go, list_offsets.go, share_*.go
 //	delete records          maintenance.go, delete_records.go
-//	host the coordinator    coordinator.go, coordinator_host.go, delete_offsets.go
+//	host the coordinator    coordinator_host.go, delete_offsets.go
 //	change the cluster      topics.go, brokers.go, partition_admin.go, unclean_election.go
 //	resolve settings        topic_config.go, *_settings.go, cluster_defaults.go
-//	control access          caller.go, users.go, acl.go, acl_filter.go, quotas.go
+//	control access          access.go, quotas.go
 //	report status           *_status.go, replica_report.go, local_replicas.go
 //	notice damage           disk_watch.go, write_monitor.go, scrub.go
 //	restore a replica       recover.go, repaired.go, keep_committed.go
-//
-// # Groups and transactions
-//
-// Service embeds an internal coordinator, so go doc does not list its methods for groups, committed
-// offsets and transactions. To read their documentation, run
-// "go doc -all logbook/engine/internal/broker/coordinator".
 //
 // # Ordering
 //
@@ -48,5 +42,5 @@
 // # Errors
 //
 // Errors passed to callbacks carry one of the codes of package failure. [Service.AsError] converts
-// any of them to an *Error, which also reports whether a retry may succeed.
+// any of them to a *failure.Error, which also reports whether a retry may succeed.
 package service

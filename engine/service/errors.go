@@ -11,49 +11,27 @@ import (
 	"logbook/engine/node"
 )
 
-// Aliases of the error types in package failure.
-type (
-	Error = failure.Error
-	Code  = failure.Code
-)
-
-// Aliases of the most common error codes. Package failure defines and documents them all.
-const (
-	NotLeader        = failure.NotLeader
-	NotCoordinator   = failure.NotCoordinator
-	UnknownTopic     = failure.UnknownTopic
-	UnknownPartition = failure.UnknownPartition
-	TopicExists      = failure.TopicExists
-	BadRequest       = failure.BadRequest
-	OutOfRange       = failure.OutOfRange
-	Replication      = failure.Replication
-	Unavailable      = failure.Unavailable
-	Damaged          = failure.Damaged
-	Unauthorized     = failure.Unauthorized
-	Rejoin           = failure.Rejoin
-	UnknownMember    = failure.UnknownMember
-	Internal         = failure.Internal
-)
-
-func badRequest(format string, args ...any) *Error { return fault.BadRequest(format, args...) }
+func badRequest(format string, args ...any) *failure.Error { return fault.BadRequest(format, args...) }
 
 // unavailable formats a retriable error. As in fmt.Errorf, %w wraps the cause.
-func unavailable(format string, args ...any) *Error { return fault.Unavailable(format, args...) }
+func unavailable(format string, args ...any) *failure.Error {
+	return fault.Unavailable(format, args...)
+}
 
 // wrapError converts err to an *Error with its code and details. It returns nil for nil.
 func (s *Service) wrapError(err error) error {
-	if err == nil || fault.Is[*Error](err) {
+	if err == nil || fault.Is[*failure.Error](err) {
 		return err
 	}
 	code, _ := fault.Of(err)
-	if (code == UnknownTopic || code == UnknownPartition) && !s.CaughtUp() {
+	if (code == failure.UnknownTopic || code == failure.UnknownPartition) && !s.CaughtUp() {
 		return unavailable("broker %d has just started and has not loaded the cluster metadata yet; try again (%w)", s.cfg.ID, err)
 	}
-	e := &Error{Code: code, Message: err.Error(), Err: err}
+	e := &failure.Error{Code: code, Message: err.Error(), Err: err}
 	if x, ok := errors.AsType[*node.NotLeaderError](err); ok {
 		e.Leader, e.LeaderEpoch = int32(x.Leader), x.LeaderEpoch
 		if x.Leader == s.cfg.ID {
-			e.Code, e.Message = Unavailable, fmt.Sprintf("broker %d is about to lead %s; try again", x.Leader, x.Partition)
+			e.Code, e.Message = failure.Unavailable, fmt.Sprintf("broker %d is about to lead %s; try again", x.Leader, x.Partition)
 		}
 	}
 	if x, ok := errors.AsType[*node.StaleLeaderError](err); ok {
@@ -85,8 +63,8 @@ func (s *Service) wrapError(err error) error {
 }
 
 // AsError converts any engine error to the *Error that clients receive. It returns nil for nil.
-func (s *Service) AsError(err error) *Error {
-	e, _ := errors.AsType[*Error](s.wrapError(err))
+func (s *Service) AsError(err error) *failure.Error {
+	e, _ := errors.AsType[*failure.Error](s.wrapError(err))
 	return e
 }
 

@@ -7,7 +7,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"logbook/engine/controller"
+	"logbook/engine/failure"
 	"logbook/engine/group"
+	"logbook/engine/internal/broker/coordinator"
 	"logbook/engine/metadata"
 	"logbook/engine/service"
 )
@@ -31,33 +33,33 @@ func TestErrorCodes(t *testing.T) {
 		_, err := await(b, "a response", func(done func(*metadata.Topic, error)) { b.all[1].CreateTopic(spec, done) })
 		return err
 	}
-	_, err := await(b, "a coordinator", func(done func(service.BrokerID, error)) { b.all[1].FindCoordinator("dashboards", done) })
+	_, err := await(b, "a coordinator", func(done func(service.BrokerID, error)) { b.all[1].Coordinator().FindCoordinator("dashboards", done) })
 	if err != nil { // the first lookup can fail while the internal __groups topic is being created
 		b.runUntil("the coordinator is ready", func() bool { return len(b.queue) == 0 })
 	}
 	ask := func(name string, r group.Request) error {
-		_, err := await(b, "a response", func(done func(service.GroupReply, error)) { b.all[1].Group(name, r, done) })
+		_, err := await(b, "a response", func(done func(coordinator.GroupReply, error)) { b.all[1].Coordinator().Group(name, r, done) })
 		return err
 	}
 	for name, c := range map[string]struct {
 		err  error
-		want service.Code
+		want failure.Code
 	}{
-		"produce to no topic":          {produce(1, service.Partition{Topic: "trains"}), service.UnknownTopic},
-		"produce to no partition":      {produce(1, service.Partition{Topic: "flights", ID: 2}), service.UnknownPartition},
-		"produce to partition -2":      {produce(1, service.Partition{Topic: "flights", ID: -2}), service.UnknownPartition},
-		"produce to a follower":        {produce(other, flights), service.NotLeader},
-		"produce to an internal topic": {produce(1, service.Partition{Topic: service.GroupsTopic}), service.BadRequest},
-		"fetch no topic":               {fetch(1, service.FetchPartition{Partition: service.Partition{Topic: "trains"}}), service.UnknownTopic},
-		"fetch from a follower":        {fetch(other, service.FetchPartition{Partition: flights}), service.NotLeader},
-		"fetch beyond the end":         {fetch(leader, service.FetchPartition{Partition: flights, Offset: 9}), service.OutOfRange},
-		"fetch below zero":             {fetch(leader, service.FetchPartition{Partition: flights, Offset: -1}), service.OutOfRange},
-		"a topic twice":                {create(controller.TopicSpec{Name: "flights", Partitions: 1}), service.TopicExists},
-		"a topic with a bad name":      {create(controller.TopicSpec{Name: "../up", Partitions: 1}), service.BadRequest},
-		"negative partition count":     {create(controller.TopicSpec{Name: "none", Partitions: -1}), service.BadRequest},
-		"more replicas than brokers":   {create(controller.TopicSpec{Name: "wide", Partitions: 1, Replication: 4}), service.BadRequest},
-		"a group with a bad name":      {ask("a\nb", group.Request{Kind: group.Heartbeat}), service.BadRequest},
-		"a member of no group":         {ask("dashboards", group.Request{Kind: group.Heartbeat, Member: "m"}), service.UnknownMember},
+		"produce to no topic":          {produce(1, service.Partition{Topic: "trains"}), failure.UnknownTopic},
+		"produce to no partition":      {produce(1, service.Partition{Topic: "flights", ID: 2}), failure.UnknownPartition},
+		"produce to partition -2":      {produce(1, service.Partition{Topic: "flights", ID: -2}), failure.UnknownPartition},
+		"produce to a follower":        {produce(other, flights), failure.NotLeader},
+		"produce to an internal topic": {produce(1, service.Partition{Topic: coordinator.GroupsTopic}), failure.BadRequest},
+		"fetch no topic":               {fetch(1, service.FetchPartition{Partition: service.Partition{Topic: "trains"}}), failure.UnknownTopic},
+		"fetch from a follower":        {fetch(other, service.FetchPartition{Partition: flights}), failure.NotLeader},
+		"fetch beyond the end":         {fetch(leader, service.FetchPartition{Partition: flights, Offset: 9}), failure.OutOfRange},
+		"fetch below zero":             {fetch(leader, service.FetchPartition{Partition: flights, Offset: -1}), failure.OutOfRange},
+		"a topic twice":                {create(controller.TopicSpec{Name: "flights", Partitions: 1}), failure.TopicExists},
+		"a topic with a bad name":      {create(controller.TopicSpec{Name: "../up", Partitions: 1}), failure.BadRequest},
+		"negative partition count":     {create(controller.TopicSpec{Name: "none", Partitions: -1}), failure.BadRequest},
+		"more replicas than brokers":   {create(controller.TopicSpec{Name: "wide", Partitions: 1, Replication: 4}), failure.BadRequest},
+		"a group with a bad name":      {ask("a\nb", group.Request{Kind: group.Heartbeat}), failure.BadRequest},
+		"a member of no group":         {ask("dashboards", group.Request{Kind: group.Heartbeat, Member: "m"}), failure.UnknownMember},
 	} {
 		assert.Equal(t, c.want, requireFailure(t, c.err).Code, "%s: %v", name, c.err)
 	}

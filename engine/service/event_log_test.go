@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"logbook/engine/controller"
 	"logbook/engine/replica"
 	"logbook/engine/service"
 )
@@ -78,7 +79,7 @@ func TestTruncatingCommittedRecordsIsAnError(t *testing.T) {
 		})}
 		b.createTopic("flights", 1, 2)
 		unclean := map[string]*string{"unclean.leader.election.enable": new("true")}
-		require.NoError(t, b.changeTopic(service.TopicChange{Name: "flights", Settings: unclean}))
+		require.NoError(t, b.changeTopic(controller.TopicChange{Name: "flights", Settings: unclean}))
 		b.writeNext()
 		b.advance(time.Second)
 

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"logbook/engine/commitlog"
+	"logbook/engine/failure"
 	"logbook/engine/internal/broker/admission"
 	"logbook/engine/record"
 	"logbook/engine/service"
@@ -61,7 +62,7 @@ func TestFetchOfCorruptBatchFailsOverAndRepairs(t *testing.T) {
 	require.Equal(t, []string{"a"}, b.read(flights))
 	b.corrupt(old, flights)
 	f := b.fetch(old, service.Fetch{Partitions: []service.FetchPartition{{Partition: flights, MaxBytes: 1 << 20}}})[0]
-	require.Equal(t, service.Unavailable, requireFailure(t, f.Err).Code, "the consumer retries")
+	require.Equal(t, failure.Unavailable, requireFailure(t, f.Err).Code, "the consumer retries")
 	b.runUntil("another replica leads", func() bool { return b.leader(old, flights) != old })
 	b.awaitRepair(old)
 	b.awaitLeader(flights, 1, 2, 3)

@@ -41,12 +41,12 @@ func corruptEveryFile(t *testing.T, controller string) {
 		want = append(want, v)
 	}
 	b.runUntil("the groups topic exists", func() bool {
-		_, err := await(b, "a coordinator", func(done func(service.BrokerID, error)) { b.all[1].FindCoordinator("dashboards", done) })
+		_, err := await(b, "a coordinator", func(done func(service.BrokerID, error)) { b.all[1].Coordinator().FindCoordinator("dashboards", done) })
 		return err == nil
 	})
 	b.runUntil("the coordinator accepts a commit", func() bool {
 		_, err := await(b, "a commit", func(done func(int, error)) {
-			b.all[1].SetOffsets("dashboards", map[service.Partition]int64{flights: 42}, nil, false, func(err error) { done(0, err) })
+			b.all[1].Coordinator().SetOffsets("dashboards", map[service.Partition]int64{flights: 42}, nil, false, func(err error) { done(0, err) })
 		})
 		return err == nil
 	})
@@ -158,7 +158,7 @@ func checkBroker(t *testing.T, disk *vfs.Mem, what string, want []string, edit f
 		got, from = append(got, v...), f.Next
 	}
 	require.Equal(t, append([]string(nil), want[:len(got)]...), got, what)
-	offsets, err := await(b, "the offsets", func(done func(map[service.Partition]int64, error)) { s.Committed("dashboards", 0, done) })
+	offsets, err := await(b, "the offsets", func(done func(map[service.Partition]int64, error)) { s.Coordinator().Committed("dashboards", 0, done) })
 	if err != nil {
 		return false
 	}

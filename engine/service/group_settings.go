@@ -5,13 +5,10 @@ import (
 	"logbook/engine/internal/broker/coordinator"
 )
 
-// GroupSettingsChange describes a change of a group's settings.
-type GroupSettingsChange = controller.GroupSettingsChange
-
 // ChangeGroup changes settings of a group, which need not exist.
 //
 // Errors: BadRequest, Unavailable.
-func (s *Service) ChangeGroup(change GroupSettingsChange, done func(error)) {
+func (s *Service) ChangeGroup(change controller.GroupSettingsChange, done func(error)) {
 	if err := coordinator.CheckGroup(change.Group); err != nil {
 		done(err)
 		return

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"logbook/engine/commitlog"
+	"logbook/engine/controller"
 	"logbook/engine/service"
 )
 
@@ -76,7 +77,7 @@ func TestAcceptedLossOfCommittedRecordsReachesFollower(t *testing.T) {
 	for name, lose := range map[string]func(*repairScenario){
 		"deferred fsync": func(b *repairScenario) {
 			flush := map[string]*string{"flush.ms": new("100")}
-			require.NoError(b.t, b.changeTopic(service.TopicChange{Name: "flights", Settings: flush}))
+			require.NoError(b.t, b.changeTopic(controller.TopicChange{Name: "flights", Settings: flush}))
 			b.shortenLastISRMember()
 			b.open(3)
 			b.advance(3 * time.Second)

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"logbook/engine/controller"
+	"logbook/engine/failure"
 	"logbook/engine/metadata"
 	"logbook/engine/node"
 	"logbook/engine/replica"
@@ -37,11 +38,11 @@ func TestLeaseExpiryFailsPendingWrites(t *testing.T) {
 	const session = 2 * 200 * time.Millisecond
 	assert.LessOrEqual(t, b.now.Sub(began), session+session/10, "the lease and its grace period last about one session timeout")
 	_, err = b.produce(leader, flights, "c")
-	assert.Equal(t, service.Unavailable, requireFailure(t, err).Code, "new writes are rejected")
+	assert.Equal(t, failure.Unavailable, requireFailure(t, err).Code, "new writes are rejected")
 	_, err = b.all[leader].PartitionState(flights)
-	assert.Equal(t, service.Unavailable, requireFailure(t, err).Code, "the broker no longer claims leadership")
+	assert.Equal(t, failure.Unavailable, requireFailure(t, err).Code, "the broker no longer claims leadership")
 	beyond := b.fetch(leader, service.Fetch{Partitions: []service.FetchPartition{{Partition: flights, Offset: 9, MaxBytes: 100}}})
-	assert.Equal(t, service.Unavailable, requireFailure(t, beyond[0].Err).Code, "out of range would reset a consumer that has read from the next leader")
+	assert.Equal(t, failure.Unavailable, requireFailure(t, beyond[0].Err).Code, "out of range would reset a consumer that has read from the next leader")
 
 	b.mute = false
 	b.runUntil("a leader is elected", func() bool {
@@ -68,21 +69,21 @@ func TestUnknownTopicOnlyAfterMetadataCatchUp(t *testing.T) {
 	require.NoError(t, b.close(3))
 	b.disks[3] = vfs.NewMem()
 	b.open(3)
-	look := func(name string) service.Code {
+	look := func(name string) failure.Code {
 		_, err := b.all[3].PartitionState(service.Partition{Topic: name})
 		if err == nil {
 			return ""
 		}
 		return requireFailure(t, err).Code
 	}
-	assert.Equal(t, service.Unavailable, look("flights"))
+	assert.Equal(t, failure.Unavailable, look("flights"))
 	assert.False(t, b.all[3].CaughtUp())
 	b.runUntil("the broker has caught up", func() bool {
-		require.NotEqual(t, service.UnknownTopic, look("flights"))
+		require.NotEqual(t, failure.UnknownTopic, look("flights"))
 		return b.all[3].CaughtUp()
 	})
 	assert.NotNil(t, b.all[3].Image().Topic("flights"))
-	assert.Equal(t, service.UnknownTopic, look("trains"))
+	assert.Equal(t, failure.UnknownTopic, look("trains"))
 }
 
 // A leader with a full disk cannot store metadata updates, so it does not learn that it has been replaced. It must not
@@ -121,7 +122,7 @@ func TestLeaderWithFullDiskReportsNoStaleEndOffset(t *testing.T) {
 			assert.Error(t, err, "broker %d reports %s offset %d, but the log ends at 2", old, where, offset)
 		}
 		beyond := b.fetch(old, service.Fetch{Partitions: []service.FetchPartition{{Partition: p, Offset: 2, MaxBytes: 100}}})
-		assert.Contains(t, []service.Code{service.Unavailable, service.NotLeader}, requireFailure(t, beyond[0].Err).Code)
+		assert.Contains(t, []failure.Code{failure.Unavailable, failure.NotLeader}, requireFailure(t, beyond[0].Err).Code)
 		b.disks[old].Inject(nil)
 	}
 }

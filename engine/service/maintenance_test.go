@@ -166,7 +166,7 @@ func TestOutdatedSettingsDeleteNothing(t *testing.T) {
 						b.advance(2 * time.Second)
 						b.runUntil("the change is made", func() bool {
 							settings := map[string]*string{change.name: &change.to}
-							return b.changeTopic(service.TopicChange{Name: "flights", Settings: settings}) == nil
+							return b.changeTopic(controller.TopicChange{Name: "flights", Settings: settings}) == nil
 						})
 						b.advance(12 * time.Second)
 						assert.Equal(t, 4, b.maintainAndCount())
@@ -234,7 +234,7 @@ func TestSingleBrokerRetainsWithoutItsMetadataLog(t *testing.T) {
 		b.write(1, flights, "a")
 
 		b.disks[1].Inject(diskFull("data/" + metadata.LogName))
-		b.all[1].ChangeTopic(service.TopicChange{Name: "flights", Delete: true}, func(error) {})
+		b.all[1].ChangeTopic(controller.TopicChange{Name: "flights", Delete: true}, func(error) {})
 		b.advance(time.Minute)
 		assert.Zero(t, b.countOwn(1, flights), kind)
 		b.disks[1].Inject(nil)

@@ -64,14 +64,14 @@ func (b *brokers) countOwn(id service.BrokerID, p service.Partition) (n int) {
 
 func (b *brokers) alterFlights(name, to string) {
 	b.t.Helper()
-	change := service.TopicChange{Name: "flights", Settings: map[string]*string{name: &to}}
+	change := controller.TopicChange{Name: "flights", Settings: map[string]*string{name: &to}}
 	require.NoError(b.t, b.changeTopic(change))
 	b.advance(time.Second)
 }
 
 func (b *brokers) deleteFlights() {
 	b.t.Helper()
-	require.NoError(b.t, b.changeTopic(service.TopicChange{Name: "flights", Delete: true}))
+	require.NoError(b.t, b.changeTopic(controller.TopicChange{Name: "flights", Delete: true}))
 	b.advance(time.Second)
 }
 
@@ -249,7 +249,7 @@ func TestManualControllerWithLostMetadata(t *testing.T) {
 			assert.False(t, b.all[1].CaughtUp(), "it must not list topics")
 			assert.Regexp(t, `is empty or old.*"flights".*Lost disk`, b.all[1].ControllerProblem())
 			_, err := await(b, "a topic", func(done func(*metadata.Topic, error)) {
-				b.all[1].CreateTopic(service.TopicSpec{Name: "trains", Partitions: 1, Replication: 1}, done)
+				b.all[1].CreateTopic(controller.TopicSpec{Name: "trains", Partitions: 1, Replication: 1}, done)
 			})
 			require.ErrorContains(t, err, "is empty or old")
 
@@ -290,7 +290,7 @@ func TestManualBrokerMissesRecreations(t *testing.T) {
 			b.kill(2)
 
 			create := func() {
-				spec := service.TopicSpec{Name: "flights", Partitions: 1, Replicas: controller.Replicas{{1}}}
+				spec := controller.TopicSpec{Name: "flights", Partitions: 1, Replicas: controller.Replicas{{1}}}
 				_, err := await(b, "a topic", func(done func(*metadata.Topic, error)) {
 					b.all[1].CreateTopic(spec, done)
 				})

@@ -7,6 +7,7 @@ import (
 
 	"logbook/engine/commitlog"
 	"logbook/engine/controller"
+	"logbook/engine/internal/broker/access"
 	"logbook/engine/internal/broker/coordinator"
 	"logbook/engine/internal/broker/loglimit"
 	"logbook/engine/internal/fault"
@@ -27,6 +28,7 @@ func Open(cfg Config) (*Service, error) {
 	s.control.Run, s.replicas.Run, s.replicas.create = s.runAsync, s.runAsync, s.createLogs
 	s.calls.timers, s.calls.waiting = &s.timers, map[uint64]*peerCall{}
 	s.events = loglimit.New(s.logger, s.now)
+	s.access = access.Policy{Image: s.Image, SuperUsers: cfg.SuperUsers, OpenWithoutRules: cfg.OpenWithoutRules}
 	s.timers.Wake = cfg.Wake
 	s.shares = shareManager{s: s, partitions: map[Partition]map[string]*sharePartition{}}
 	if err := cfg.Log.FS.MkdirAll(cfg.Data); err != nil {

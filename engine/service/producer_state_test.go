@@ -9,6 +9,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"logbook/engine/controller"
+	"logbook/engine/failure"
 	"logbook/engine/replica"
 	"logbook/engine/service"
 )
@@ -18,12 +20,12 @@ func TestProducerStateOfUnknownPartition(t *testing.T) {
 	b := start(t, 1, nil)
 	b.createTopic("flights", 1, 1)
 	b.createTopic("deleted", 1, 1)
-	require.NoError(t, b.changeTopic(service.TopicChange{Name: "deleted", Delete: true}))
-	for p, want := range map[service.Partition]service.Code{
-		{Topic: "missing"}:         service.UnknownTopic,
-		{Topic: "deleted"}:         service.UnknownTopic,
-		{Topic: "flights", ID: 1}:  service.UnknownPartition,
-		{Topic: "flights", ID: -1}: service.UnknownPartition,
+	require.NoError(t, b.changeTopic(controller.TopicChange{Name: "deleted", Delete: true}))
+	for p, want := range map[service.Partition]failure.Code{
+		{Topic: "missing"}:         failure.UnknownTopic,
+		{Topic: "deleted"}:         failure.UnknownTopic,
+		{Topic: "flights", ID: 1}:  failure.UnknownPartition,
+		{Topic: "flights", ID: -1}: failure.UnknownPartition,
 	} {
 		_, err := b.all[1].OpenTransactions(p)
 		assert.Equal(t, want, requireFailure(t, err).Code, "open transactions of %s", p)
@@ -51,7 +53,7 @@ func TestFirstBatchInRecreatedTopic(t *testing.T) {
 			b := start(t, 1, nil)
 			b.createTopic("flights", 1, 1)
 			_, err := await(b, "the deletion", func(done func(struct{}, error)) {
-				b.all[1].ChangeTopic(service.TopicChange{Name: "flights", Delete: true}, func(err error) { done(struct{}{}, err) })
+				b.all[1].ChangeTopic(controller.TopicChange{Name: "flights", Delete: true}, func(err error) { done(struct{}{}, err) })
 			})
 			require.NoError(t, err)
 			b.createTopic("flights", 1, 1)
@@ -88,7 +90,7 @@ func TestProducerExpirationSetting(t *testing.T) {
 	}
 	expiresAfter(24 * time.Hour)
 	require.NoError(t, b.awaitErr("a setting", func(done func(error)) {
-		b.all[1].ChangeBroker(service.BrokerSettingsChange{Broker: replica.None, Settings: map[string]*string{"producer.id.expiration.ms": new("60000")}}, done)
+		b.all[1].ChangeBroker(controller.BrokerSettingsChange{Broker: replica.None, Settings: map[string]*string{"producer.id.expiration.ms": new("60000")}}, done)
 	}))
 	expiresAfter(time.Minute)
 }

@@ -5,13 +5,10 @@ import (
 	"logbook/engine/metadata"
 )
 
-// QuotaChange sets or removes client quotas.
-type QuotaChange = controller.QuotaChange
-
 // ChangeQuota changes the limits of a user or client.
 //
 // Errors: BadRequest, Unavailable.
-func (s *Service) ChangeQuota(change QuotaChange, done func(error)) {
+func (s *Service) ChangeQuota(change controller.QuotaChange, done func(error)) {
 	if err := CheckQuota(change); err != nil {
 		done(err)
 		return
@@ -20,7 +17,7 @@ func (s *Service) ChangeQuota(change QuotaChange, done func(error)) {
 }
 
 // CheckQuota validates a quota change.
-func CheckQuota(change QuotaChange) error {
+func CheckQuota(change controller.QuotaChange) error {
 	r := metadata.QuotaRecord{Entity: change.Entity, Limits: map[string]float64{}}
 	for name, limit := range change.Limits {
 		// A nil limit means "remove this quota". Substitute a valid value, 1, so that the quota's name is still checked.

@@ -40,7 +40,7 @@ func startRepairScenario(t *testing.T, replicas, minISR int, settings map[string
 	})}
 	b.createTopic("flights", 1, replicas)
 	if settings != nil {
-		require.NoError(t, b.changeTopic(service.TopicChange{Name: "flights", Settings: settings}))
+		require.NoError(t, b.changeTopic(controller.TopicChange{Name: "flights", Settings: settings}))
 	}
 	b.advance(3 * time.Second)
 	for range 12 {
@@ -77,7 +77,7 @@ func (b *repairScenario) requireNoGapIsServed(d time.Duration) {
 				continue
 			}
 			f := b.fetch(id+1, service.Fetch{Partitions: []service.FetchPartition{{Partition: flights, MaxBytes: 1 << 20, Copies: true}}})[0]
-			require.NotEqual(b.t, service.OutOfRange, codeOf(f.Err))
+			require.NotEqual(b.t, failure.OutOfRange, codeOf(f.Err))
 			if f.Err == nil && len(f.Frames) > 0 {
 				require.Equal(b.t, b.written[0], values(b.t, f)[0], "broker %d, %+v", id+1, b.assignment())
 			}
@@ -85,7 +85,7 @@ func (b *repairScenario) requireNoGapIsServed(d time.Duration) {
 	}
 }
 
-func codeOf(err error) service.Code {
+func codeOf(err error) failure.Code {
 	if e, ok := errors.AsType[*failure.Error](err); ok {
 		return e.Code
 	}

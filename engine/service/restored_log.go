@@ -3,6 +3,7 @@ package service
 import (
 	"time"
 
+	"logbook/engine/internal/broker/coordinator"
 	"logbook/engine/metadata"
 	"logbook/engine/node"
 	"logbook/engine/replica"
@@ -32,7 +33,7 @@ func (s *Service) findRestoredLogs(image *metadata.Image) map[Partition]*restore
 	for _, p := range image.ReplicasOn(s.cfg.ID) {
 		a, _ := image.Assignment(p)
 		log, open := s.node.Opened(p)
-		if !open || len(a.Replicas) > 1 || p.Topic == GroupsTopic {
+		if !open || len(a.Replicas) > 1 || p.Topic == coordinator.GroupsTopic {
 			continue
 		}
 
@@ -87,7 +88,7 @@ func (s *Service) rewindRestored(p Partition, r *restoredLog) {
 		default:
 			if overdue {
 				s.events.Error("the partition stays offline until its groups can be rewound; "+
-					"give every partition of "+GroupsTopic+" a leader", "partition", p, "error", err)
+					"give every partition of "+coordinator.GroupsTopic+" a leader", "partition", p, "error", err)
 			}
 			s.afterUnlessClosed(coordinatorRetry, func() { s.rewindRestored(p, r) })
 			return

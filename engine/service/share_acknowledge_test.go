@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"logbook/engine/internal/broker/coordinator"
 	"logbook/engine/internal/broker/share"
 	"logbook/engine/service"
 )
@@ -17,9 +18,9 @@ func TestShareAcknowledgementIsDurable(t *testing.T) {
 	b := start(t, 1, nil)
 	b.createTopic("flights", 1, 1)
 	b.write(1, flights, "a")
-	_, err := await(b, "the coordinator", func(done func(service.BrokerID, error)) { b.all[1].FindCoordinator("workers", done) })
+	_, err := await(b, "the coordinator", func(done func(service.BrokerID, error)) { b.all[1].Coordinator().FindCoordinator("workers", done) })
 	require.NoError(t, err)
-	b.runUntil("the coordinator is ready", func() bool { return b.all[1].GroupsReady() == nil })
+	b.runUntil("the coordinator is ready", func() bool { return b.all[1].Coordinator().GroupsReady() == nil })
 	acquire := func() []service.ShareFetchResult {
 		got, _ := await(b, "records", func(done func([]service.ShareFetchResult, error)) {
 			b.all[1].FetchShare(service.ShareFetch{
@@ -40,7 +41,7 @@ func TestShareAcknowledgementIsDurable(t *testing.T) {
 			Range: got[0].Acquired[0].Range, Outcomes: []share.Outcome{share.Accept},
 		}}, func(err error) { done(struct{}{}, err) })
 	}
-	b.disks[1].Before = diskFull("data/topics/" + service.GroupsTopic)
+	b.disks[1].Before = diskFull("data/topics/" + coordinator.GroupsTopic)
 	var r reply[struct{}]
 	acknowledge(r.set)
 	b.advance(30 * time.Second)

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"logbook/engine/commitlog"
+	"logbook/engine/internal/broker/coordinator"
 	"logbook/engine/internal/broker/share"
 	"logbook/engine/record"
 	"logbook/engine/service"
@@ -23,7 +24,7 @@ func (b *brokers) rewindWorkers(partitions ...service.Partition) {
 
 	b.awaitCoordinator()
 	err := b.awaitErr("a rewind", func(done func(error)) {
-		b.all[1].SetShared("workers", offsets, done)
+		b.all[1].Coordinator().SetShared("workers", offsets, done)
 	})
 	require.NoError(b.t, err)
 }
@@ -86,8 +87,8 @@ func TestShareFetchDrainsABacklogOfTransactions(t *testing.T) {
 	for range transactions / q.Limit {
 		require.Equal(t, q.Limit, b.work(q))
 
-		stored, err := await(b, "the state", func(done func(map[service.Partition]service.OffsetAndMetadata, error)) {
-			b.all[1].CommittedWithMetadata("workers", done)
+		stored, err := await(b, "the state", func(done func(map[service.Partition]coordinator.OffsetAndMetadata, error)) {
+			b.all[1].Coordinator().CommittedWithMetadata("workers", done)
 		})
 		require.NoError(t, err)
 		require.Contains(t, stored, flights)

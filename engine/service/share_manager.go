@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 
+	"logbook/engine/failure"
 	"logbook/engine/internal/broker/coordinator"
 	"logbook/engine/replica"
 )
@@ -93,8 +94,8 @@ func (c *shareManager) unwatch(f *shareFetch, p Partition) {
 // onAssignment closes the share state of p if this broker no longer leads it.
 func (c *shareManager) onAssignment(p Partition, a replica.Assignment) {
 	if a.Leader != c.s.cfg.ID {
-		c.closePartitions(c.forPartition(p), &Error{
-			Code: NotLeader, Leader: int32(a.Leader), LeaderEpoch: a.LeaderEpoch, Message: "another broker leads the partition",
+		c.closePartitions(c.forPartition(p), &failure.Error{
+			Code: failure.NotLeader, Leader: int32(a.Leader), LeaderEpoch: a.LeaderEpoch, Message: "another broker leads the partition",
 		})
 	}
 }

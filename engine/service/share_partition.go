@@ -5,6 +5,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"logbook/engine/failure"
+	"logbook/engine/internal/broker/coordinator"
 	"logbook/engine/internal/broker/share"
 	"logbook/engine/internal/schedule"
 	"logbook/engine/metadata"
@@ -87,7 +89,7 @@ func (v *sharePartition) load() {
 		return
 	}
 	v.loading = true
-	v.callCoordinator(ShareStateRequest{Group: v.group, Partition: v.p}, v.close, func(r ShareStateResponse) {
+	v.callCoordinator(coordinator.ShareStateRequest{Group: v.group, Partition: v.p}, v.close, func(r coordinator.ShareStateResponse) {
 		var err error
 		if r.Version >= 0 {
 			if v.state, err = share.Restore(v.options(), r.State.Offset, []byte(r.State.Note.Deliveries)); err != nil {
@@ -127,14 +129,14 @@ const coordinatorRetry = 50 * time.Millisecond
 // callCoordinator sends a request to the group coordinator and retries while the coordinator is unavailable. The
 // response callback runs on the share partition's event loop; closing the share partition cancels it. If the retries
 // outlast WriteTimeout, onTimeout is called once.
-func (v *sharePartition) callCoordinator(q ShareStateRequest, onTimeout func(error), done func(ShareStateResponse)) {
+func (v *sharePartition) callCoordinator(q coordinator.ShareStateRequest, onTimeout func(error), done func(coordinator.ShareStateResponse)) {
 	deadline := v.s.now().Add(v.s.cfg.WriteTimeout)
 	var try func()
 	try = func() {
 		if v.closeErr != nil {
 			return
 		}
-		v.s.hooks.SharedState(q, func(r ShareStateResponse, err error) {
+		v.s.hooks.SharedState(q, func(r coordinator.ShareStateResponse, err error) {
 			v.loop.Do(func() {
 				switch {
 				case v.closeErr != nil:
@@ -159,8 +161,8 @@ func (v *sharePartition) callCoordinator(q ShareStateRequest, onTimeout func(err
 
 // isUnavailable reports whether a coordinator request should be retried.
 func isUnavailable(err error) bool {
-	e, ok := errors.AsType[*Error](err)
-	return ok && (e.Code == Unavailable || e.Code == NotCoordinator || e.Code == NotLeader)
+	e, ok := errors.AsType[*failure.Error](err)
+	return ok && (e.Code == failure.Unavailable || e.Code == failure.NotCoordinator || e.Code == failure.NotLeader)
 }
 
 // initialOffset returns the start offset for a partition that the group has never read, according to share.auto.offset.reset.
@@ -196,8 +198,9 @@ func (v *sharePartition) writeState() {
 	v.storing = true
 	v.saving, v.unsaved = v.unsaved, nil
 	next := max(v.version+1, v.s.now().UnixNano()) // use the clock, so that version numbers do not repeat if the group is deleted and recreated
-	state := OffsetAndMetadata{Offset: v.state.Start(), Note: OffsetMetadata{LeaderEpoch: -1, Version: next, Deliveries: string(text)}}
-	v.callCoordinator(ShareStateRequest{Group: v.group, Partition: v.p, Was: v.version, Next: &state}, v.completeSave, func(ShareStateResponse) {
+	state := coordinator.OffsetAndMetadata{Offset: v.state.Start(), Note: coordinator.OffsetMetadata{LeaderEpoch: -1, Version: next, Deliveries: string(text)}}
+	q := coordinator.ShareStateRequest{Group: v.group, Partition: v.p, Was: v.version, Next: &state}
+	v.callCoordinator(q, v.completeSave, func(coordinator.ShareStateResponse) {
 		v.version, v.storing = next, false
 		v.completeSave(nil)
 		if len(v.unsaved) > 0 {

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"logbook/engine/commitlog"
+	"logbook/engine/controller"
 	"logbook/engine/failure"
 	"logbook/engine/metadata"
 	"logbook/engine/record"
@@ -28,12 +29,12 @@ func (b *brokers) effectiveSetting(name string) topic.EffectiveSetting {
 // setSetting changes a setting of the topic "flights". source selects the level: the topic, the broker or the cluster.
 func (b *brokers) setSetting(source, name, value string) {
 	if source == topic.SourceTopic {
-		require.NoError(b.t, b.changeTopic(service.TopicChange{Name: "flights", Settings: map[string]*string{name: &value}}))
+		require.NoError(b.t, b.changeTopic(controller.TopicChange{Name: "flights", Settings: map[string]*string{name: &value}}))
 		return
 	}
 	d, err := topic.SettingByName(name)
 	require.NoError(b.t, err)
-	change := service.BrokerSettingsChange{Settings: map[string]*string{d.Broker: &value}}
+	change := controller.BrokerSettingsChange{Settings: map[string]*string{d.Broker: &value}}
 	if source == topic.SourceBroker {
 		change.Broker = 1
 	}
@@ -138,7 +139,7 @@ func TestWritingBackFlushSettingsKeepsFsyncPolicy(t *testing.T) {
 				var log strings.Builder
 				b := start(t, 1, func(c *service.Config) { c.Log.Logger = slog.New(slog.NewTextHandler(&log, nil)) })
 				before, err := await(b, "a topic", func(done func(*metadata.Topic, error)) {
-					b.all[1].CreateTopic(service.TopicSpec{Name: "flights", Partitions: 1, Settings: settings, Copied: copied}, done)
+					b.all[1].CreateTopic(controller.TopicSpec{Name: "flights", Partitions: 1, Settings: settings, Copied: copied}, done)
 				})
 				require.NoError(t, err)
 				b.setSetting(topic.SourceTopic, name, b.effectiveSetting(name).Value)

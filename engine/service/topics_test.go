@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"logbook/engine/controller"
+	"logbook/engine/failure"
 	"logbook/engine/metadata"
 	"logbook/engine/replica"
 	"logbook/engine/service"
@@ -74,16 +75,16 @@ func TestTopicsChange(t *testing.T) {
 				"bad value":      b.changeTopic(controller.TopicChange{Name: "flights", Settings: map[string]*string{"retention.ms": new("soon")}}),
 				"internal topic": b.changeTopic(controller.TopicChange{Name: "__groups", Delete: true}),
 			} {
-				assert.Equal(t, service.BadRequest, requireFailure(t, err).Code, what)
+				assert.Equal(t, failure.BadRequest, requireFailure(t, err).Code, what)
 			}
-			assert.Equal(t, service.UnknownTopic, requireFailure(t, b.changeTopic(controller.TopicChange{Name: "nothing", Delete: true})).Code)
+			assert.Equal(t, failure.UnknownTopic, requireFailure(t, b.changeTopic(controller.TopicChange{Name: "nothing", Delete: true})).Code)
 
 			b.kill(3)
 			b.advance(3 * time.Second)
 			require.NoError(t, b.changeTopic(controller.TopicChange{Name: "flights", Delete: true}))
 			b.awaitMetadata("the topic is deleted", func(i *metadata.Image) bool { return i.Topic("flights") == nil })
 			_, err := b.produce(1, flights, "x")
-			assert.Equal(t, service.UnknownTopic, requireFailure(t, err).Code)
+			assert.Equal(t, failure.UnknownTopic, requireFailure(t, err).Code)
 			for id := service.BrokerID(1); id <= 2; id++ {
 				for _, f := range b.disks[id].Files("data") {
 					require.NotContains(t, f, "flights", "the topic's files are removed")
@@ -164,7 +165,7 @@ func TestConcurrentAutoCreate(t *testing.T) {
 	_, err := await(b, "a response", func(done func(int, error)) {
 		b.all[1].AutoCreateTopic("__groups", 1, func(err error) { done(0, err) })
 	})
-	assert.Equal(t, service.BadRequest, requireFailure(t, err).Code)
+	assert.Equal(t, failure.BadRequest, requireFailure(t, err).Code)
 }
 
 // Any broker forwards auto-creation to the controller.
@@ -184,7 +185,7 @@ func TestAutoCreateThroughAnyBroker(t *testing.T) {
 			_, err = await(b, "a response", func(done func(int, error)) {
 				b.all[id].AutoCreateTopic(name, 1, func(err error) { done(0, err) })
 			})
-			assert.Equal(t, service.TopicExists, requireFailure(t, err).Code)
+			assert.Equal(t, failure.TopicExists, requireFailure(t, err).Code)
 		}
 	}
 }
@@ -242,7 +243,7 @@ func TestTopicsOnCaseInsensitiveFileSystem(t *testing.T) {
 				b.all[1].CreateTopic(controller.TopicSpec{Name: "FLIGHTS", Partitions: 2}, done)
 			})
 			require.ErrorContains(t, err, "differ only in case")
-			assert.Equal(t, service.BadRequest, requireFailure(t, err).Code)
+			assert.Equal(t, failure.BadRequest, requireFailure(t, err).Code)
 			assert.Nil(t, b.all[1].Image().Topic("FLIGHTS"))
 
 			for id := range service.BrokerID(3) {

@@ -11,6 +11,7 @@ import (
 	"logbook/engine/controller"
 	"logbook/engine/failure"
 	"logbook/engine/group"
+	"logbook/engine/internal/broker/coordinator"
 	"logbook/engine/internal/broker/share"
 	"logbook/engine/internal/broker/transaction"
 	"logbook/engine/replica"
@@ -30,8 +31,8 @@ func startReuseScenario(t *testing.T) *reuseScenario {
 		c.Controller, c.MinInSync, c.GroupPartitions = "quorum", 1, 6
 		send := c.Send
 		c.Send = func(to service.BrokerID, m service.PeerMessage) error {
-			if q, ok := m.(service.GroupsRequest); ok && b.oldRelease {
-				m = service.GroupsRequest{ID: q.ID}
+			if q, ok := m.(coordinator.GroupsRequest); ok && b.oldRelease {
+				m = coordinator.GroupsRequest{ID: q.ID}
 			}
 			return send(to, m)
 		}
@@ -62,24 +63,24 @@ func (b *brokers) electUnclean(via service.BrokerID) error {
 
 func (b *brokers) coordinatorOf(name string) *service.Service {
 	id, err := await(b, "a coordinator", func(done func(service.BrokerID, error)) {
-		b.all[1].FindCoordinator(name, done)
+		b.all[1].Coordinator().FindCoordinator(name, done)
 	})
 	require.NoError(b.t, err)
 	return b.all[id]
 }
 
 func (b *brokers) commitAsKafkaClient(name string, offset int64) {
-	offsets := map[service.Partition]service.OffsetAndMetadata{
-		flights: {Offset: offset, Note: service.OffsetMetadata{LeaderEpoch: 2, Metadata: "kept"}},
+	offsets := map[service.Partition]coordinator.OffsetAndMetadata{
+		flights: {Offset: offset, Note: coordinator.OffsetMetadata{LeaderEpoch: 2, Metadata: "kept"}},
 	}
 	require.NoError(b.t, b.awaitErr("a commit", func(done func(error)) {
-		b.coordinatorOf(name).CommitClassic(name, group.ClassicRequest{Generation: -1}, offsets, done)
+		b.coordinatorOf(name).Coordinator().CommitClassic(name, group.ClassicRequest{Generation: -1}, offsets, done)
 	}))
 }
 
-func (b *brokers) commitOf(name string) service.OffsetAndMetadata {
-	all, err := await(b, "offsets", func(done func(map[service.Partition]service.OffsetAndMetadata, error)) {
-		b.coordinatorOf(name).CommittedWithMetadata(name, done)
+func (b *brokers) commitOf(name string) coordinator.OffsetAndMetadata {
+	all, err := await(b, "offsets", func(done func(map[service.Partition]coordinator.OffsetAndMetadata, error)) {
+		b.coordinatorOf(name).Coordinator().CommittedWithMetadata(name, done)
 	})
 	require.NoError(b.t, err)
 	require.Contains(b.t, all, flights)
@@ -90,16 +91,16 @@ func (b *brokers) joinFlights(name string) (leave func()) { return b.joinTopic(n
 
 // joinTopic adds a member that stays for five minutes, and returns a function that removes it.
 func (b *brokers) joinTopic(name, topic string) (leave func()) {
-	joined, err := await(b, "a join", func(done func(service.GroupReply, error)) {
+	joined, err := await(b, "a join", func(done func(coordinator.GroupReply, error)) {
 		q := group.Request{Topics: []string{topic}, SessionTimeout: 5 * time.Minute}
-		b.coordinatorOf(name).Join(name, q, done)
+		b.coordinatorOf(name).Coordinator().Join(name, q, done)
 	})
 	require.NoError(b.t, err)
 
 	send := func(q group.Request) {
 		q.Member, q.Generation = joined.Member, joined.Generation
-		_, err := await(b, "a reply", func(done func(service.GroupReply, error)) {
-			b.coordinatorOf(name).Group(name, q, done)
+		_, err := await(b, "a reply", func(done func(coordinator.GroupReply, error)) {
+			b.coordinatorOf(name).Coordinator().Group(name, q, done)
 		})
 		require.NoError(b.t, err)
 	}
@@ -122,7 +123,7 @@ func TestUncleanElectionRewindsGroups(t *testing.T) {
 		b.open(3)
 		b.advance(30 * time.Second)
 		for offset := range int64(11) {
-			want := service.OffsetAndMetadata{Offset: offset, Note: service.OffsetMetadata{LeaderEpoch: 2, Metadata: "kept"}}
+			want := coordinator.OffsetAndMetadata{Offset: offset, Note: coordinator.OffsetMetadata{LeaderEpoch: 2, Metadata: "kept"}}
 			if offset > 5 {
 				want.Offset, want.Note.LeaderEpoch = 5, -1
 			}
@@ -190,9 +191,9 @@ func TestUncleanElectionNamesEveryObstacle(t *testing.T) {
 
 // moveShards leaves each partition of __groups only the given replicas.
 func (b *brokers) moveShards(to ...service.BrokerID) {
-	for id := range b.all[1].Image().Topic(service.GroupsTopic).Partitions {
+	for id := range b.all[1].Image().Topic(coordinator.GroupsTopic).Partitions {
 		require.NoError(b.t, b.awaitErr("a move", func(done func(error)) {
-			b.all[1].Reassign(service.Partition{Topic: service.GroupsTopic, ID: id}, to, done)
+			b.all[1].Reassign(service.Partition{Topic: coordinator.GroupsTopic, ID: id}, to, done)
 		}))
 	}
 	b.advance(5 * time.Second)
@@ -212,23 +213,23 @@ func TestUncleanElectionRewindsAGroupThatReadsAnotherTopic(t *testing.T) {
 func TestUncleanElectionRewindsAnOpenTransaction(t *testing.T) {
 	b := startReuseScenario(t)
 	const name = "billing"
-	producer, err := await(b.brokers, "a producer", func(done func(service.Producer, error)) {
-		b.coordinatorOf(name).BeginProducer(name, transaction.Nobody, 5*time.Minute, done)
+	producer, err := await(b.brokers, "a producer", func(done func(transaction.Producer, error)) {
+		b.coordinatorOf(name).Coordinator().BeginProducer(name, transaction.Nobody, 5*time.Minute, done)
 	})
 	require.NoError(t, err)
 	require.NoError(t, b.awaitErr("a transaction", func(done func(error)) {
-		b.coordinatorOf(name).EnlistGroup(name, producer, name, done)
+		b.coordinatorOf(name).Coordinator().EnlistGroup(name, producer, name, done)
 	}))
 	require.NoError(t, b.awaitErr("a pending commit", func(done func(error)) {
-		offsets := map[service.Partition]service.OffsetAndMetadata{flights: {Offset: 10}}
+		offsets := map[service.Partition]coordinator.OffsetAndMetadata{flights: {Offset: 10}}
 		q := group.ClassicRequest{Generation: -1}
-		b.coordinatorOf(name).CommitInTransaction(name, name, producer, q, offsets, done)
+		b.coordinatorOf(name).Coordinator().CommitInTransaction(name, name, producer, q, offsets, done)
 	}))
 	b.loseLeader()
 
 	require.NoError(t, b.electUnclean(1))
 	require.NoError(t, b.awaitErr("the commit", func(done func(error)) {
-		b.coordinatorOf(name).FinishTransaction(name, producer, true, done)
+		b.coordinatorOf(name).Coordinator().FinishTransaction(name, producer, true, done)
 	}))
 	assert.EqualValues(t, 5, b.commitOf(name).Offset)
 }
@@ -253,7 +254,7 @@ func TestUncleanElectionRewindsShareGroups(t *testing.T) {
 		}
 
 		require.NoError(t, b.awaitErr("a start offset", func(done func(error)) {
-			b.coordinatorOf("workers").SetShared("workers", map[service.Partition]int64{flights: 0}, done)
+			b.coordinatorOf("workers").Coordinator().SetShared("workers", map[service.Partition]int64{flights: 0}, done)
 		}))
 		require.Len(t, acquire(3), 10)
 		require.NoError(t, b.awaitErr("an acknowledgement", func(done func(error)) {

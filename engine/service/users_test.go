@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"logbook/engine/controller"
 	"logbook/engine/metadata"
 	"logbook/engine/service"
 )
@@ -13,7 +14,7 @@ import (
 // Both must be accepted.
 func TestLogInChecksEveryMechanism(t *testing.T) {
 	b := start(t, 1, func(*service.Config) {})
-	change := service.UserChange{Name: "dashboard", Credentials: map[metadata.Mechanism]*metadata.Credential{}}
+	change := controller.UserChange{Name: "dashboard", Credentials: map[metadata.Mechanism]*metadata.Credential{}}
 	for mechanism, password := range map[metadata.Mechanism]string{metadata.ScramSHA256: "first", metadata.ScramSHA512: "second"} {
 		credential, err := metadata.NewCredential(mechanism, password, []byte("0123456789abcdef"), 4096)
 		require.NoError(t, err)
@@ -23,7 +24,7 @@ func TestLogInChecksEveryMechanism(t *testing.T) {
 	require.NoError(t, err)
 	for range 5 { // repeat, because the credentials are checked in random map order
 		for password, want := range map[string]bool{"first": true, "second": true, "third": false} {
-			_, ok := b.all[1].LogIn("dashboard", password)
+			_, ok := b.all[1].Access().LogIn("dashboard", password)
 			require.Equal(t, want, ok, password)
 		}
 	}

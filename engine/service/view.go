@@ -116,7 +116,7 @@ func (s *Service) viewUnchanged(old, v *view) bool {
 //
 // Errors: NotCoordinator, Unavailable.
 func (s *Service) SyncMetadata(done func(error)) {
-	s.ChangeGroup(GroupSettingsChange{Group: "any"}, func(err error) {
+	s.ChangeGroup(controller.GroupSettingsChange{Group: "any"}, func(err error) {
 		if fault.Is[*controller.AgreementError](err) {
 			err = nil // this kind of controller refuses the change, but only after its queued updates
 		}

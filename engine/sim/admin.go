@@ -30,7 +30,7 @@ func (w *world) reassign(p topic.Partition, afterID int) {
 // request.
 func (w *world) changeVoter(id int, kind controller.MemberChangeKind) {
 	w.sendToControllers(func(s *service.Service) {
-		s.ChangeMember(service.MemberChange{Broker: service.BrokerID(id), Kind: kind}, func(err error) {
+		s.ChangeMember(controller.MemberChange{Broker: service.BrokerID(id), Kind: kind}, func(err error) {
 			if err == nil {
 				w.tracef("broker %d: %s", id, kind)
 			}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"logbook/engine/commitlog"
+	"logbook/engine/failure"
 	"logbook/engine/record"
 	"logbook/engine/replica"
 	"logbook/engine/service"
@@ -151,11 +152,11 @@ func (c *clients) handleResponse(x *write, b *broker, offset int64, err error, a
 
 // neverStored reports whether an error guarantees that the record was not appended.
 func neverStored(err error) bool {
-	e, _ := errors.AsType[*service.Error](err)
+	e, _ := errors.AsType[*failure.Error](err)
 	if ne, ok := errors.AsType[*replica.NotEnoughReplicasError](err); ok {
 		return !ne.Stored
 	}
-	return e != nil && (e.Code == service.NotLeader || e.Code == service.UnknownTopic)
+	return e != nil && (e.Code == failure.NotLeader || e.Code == failure.UnknownTopic)
 }
 
 // reader is a consumer without a group that polls every partition from the beginning.
@@ -197,8 +198,8 @@ func (r *reader) readPartition(p topic.Partition) {
 func (r *reader) handleFetch(b *broker, q service.FetchPartition, f service.Fetched, call time.Time) {
 	p := q.Partition
 	r.busy[p] = false
-	if e, ok := errors.AsType[*service.Error](f.Err); ok {
-		if e.Code == service.OutOfRange && e.LogEndOffset < q.Offset {
+	if e, ok := errors.AsType[*failure.Error](f.Err); ok {
+		if e.Code == failure.OutOfRange && e.LogEndOffset < q.Offset {
 			r.w.checks.violation("went back: reader %d has read %s up to %d, and broker %d, which leads, ends at %d", r.id, p, q.Offset, b.id, e.LogEndOffset)
 			r.next[p] = e.LogEndOffset
 		}

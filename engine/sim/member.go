@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"logbook/engine/failure"
 	"logbook/engine/group"
 	"logbook/engine/internal/teaching/simclient"
 	"logbook/engine/service"
@@ -87,7 +88,7 @@ func (m *member) join() {
 	r := group.Request{NewMember: first, Topics: []string{"flights", "routes"}, SessionTimeout: 3 * time.Second, RebalanceTimeout: 2 * time.Second}
 	m.Join(r, func(err error) {
 		if err != nil {
-			if e, ok := errors.AsType[*service.Error](err); ok && e.Code == service.Internal {
+			if e, ok := errors.AsType[*failure.Error](err); ok && e.Code == failure.Internal {
 				m.w.checks.violation("refused: the join of %s failed with an internal error: %v", first, err)
 			}
 			return

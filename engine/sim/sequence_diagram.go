@@ -3,6 +3,7 @@ package sim
 import (
 	"fmt"
 
+	"logbook/engine/internal/broker/coordinator"
 	"logbook/engine/internal/teaching/spacetime"
 	"logbook/engine/replica"
 	"logbook/engine/service"
@@ -60,7 +61,7 @@ func (d *drawing) violation(text string) {
 // identifies the event, or -1 if it drew nothing.
 func (d *drawing) sent(pm service.PeerMessage) int {
 	r, ok := pm.(service.ReplicaMessage)
-	if !ok || d.quiet || r.Message.Kind != replica.Frames || len(r.Message.Frames) == 0 || r.Partition.Topic == service.GroupsTopic {
+	if !ok || d.quiet || r.Message.Kind != replica.Frames || len(r.Message.Frames) == 0 || r.Partition.Topic == coordinator.GroupsTopic {
 		return -1
 	}
 	d.keys++

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"logbook/engine/failure"
+	"logbook/engine/internal/broker/coordinator"
 	"logbook/engine/metadata"
 	"logbook/engine/replica"
 	"logbook/engine/service"
@@ -150,8 +152,8 @@ var errNoBroker = fmt.Errorf("%w: the simulated client found no broker to send i
 func isRetriable(err error) bool {
 	// Error.Retriable excludes these codes, but a Kafka client would retry them: it receives them as timeouts, stale
 	// metadata or storage errors.
-	also := []service.Code{service.Replication, service.UnknownTopic, service.UnknownPartition, service.Damaged}
-	e, ok := errors.AsType[*service.Error](err)
+	also := []failure.Code{failure.Replication, failure.UnknownTopic, failure.UnknownPartition, failure.Damaged}
+	e, ok := errors.AsType[*failure.Error](err)
 	return errors.Is(err, errTimeout) || ok && (e.Retriable() || slices.Contains(also, e.Code))
 }
 
@@ -191,7 +193,7 @@ func (c *swarmClient) leaderOf(p topic.Partition) func() *broker {
 // coordinator returns the broker that coordinates all groups and transactions. There is only one, because the internal
 // topic that stores them has one partition.
 func (c *swarmClient) coordinator() *broker {
-	return c.leaderOf(topic.Partition{Topic: service.GroupsTopic})()
+	return c.leaderOf(topic.Partition{Topic: coordinator.GroupsTopic})()
 }
 
 // forEach calls an asynchronous function for the items, one at a time.

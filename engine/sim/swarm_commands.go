@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"logbook/engine/controller"
+	"logbook/engine/internal/broker/coordinator"
 	"logbook/engine/service"
 	"logbook/engine/topic"
 )
@@ -85,9 +86,9 @@ func (o operator) allowUnclean() {
 // removeBroker tries to remove a broker that has replicas, which the controller must refuse.
 func (o operator) removeBroker() {
 	id := service.BrokerID(o.step.B)
-	a, _ := o.at.Image().Assignment(topic.Partition{Topic: service.GroupsTopic})
+	a, _ := o.at.Image().Assignment(topic.Partition{Topic: coordinator.GroupsTopic})
 	if slices.Contains(a.Replicas, id) {
-		o.at.ChangeMember(service.MemberChange{Broker: id, Kind: controller.RemoveBroker}, o.done)
+		o.at.ChangeMember(controller.MemberChange{Broker: id, Kind: controller.RemoveBroker}, o.done)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"logbook/engine/commitlog"
 	"logbook/engine/group"
+	"logbook/engine/internal/broker/coordinator"
 	"logbook/engine/internal/broker/transaction"
 	"logbook/engine/metadata"
 	"logbook/engine/record"
@@ -45,9 +46,9 @@ func (p *swarmProducer) produceIdempotent(c *swarmClient) {
 // commit, an abort or a producer restart.
 func (p *swarmProducer) produceTransaction(c *swarmClient) {
 	if !sameTopic(p.topic, c.topic) {
-		call(c, request[service.Producer]{name: "InitProducerId", to: c.coordinator, send: func(b *service.Service, reply func(service.Producer, error)) {
-			b.BeginProducer(c.name, transaction.Nobody, 2*recoveryLimit, reply)
-		}}, func(id service.Producer) {
+		call(c, request[transaction.Producer]{name: "InitProducerId", to: c.coordinator, send: func(b *service.Service, reply func(transaction.Producer, error)) {
+			b.Coordinator().BeginProducer(c.name, transaction.Nobody, 2*recoveryLimit, reply)
+		}}, func(id transaction.Producer) {
 			p.setID(c, id)
 			p.produceTransaction(c)
 		})
@@ -68,7 +69,7 @@ func (p *swarmProducer) produceTransaction(c *swarmClient) {
 				return
 			}
 			callVoid(c, "AddPartitionsToTxn", c.coordinator, true, func(b *service.Service, reply func(error)) {
-				b.AddToTransaction(c.name, id, partitions, []string{c.name}, reply)
+				b.Coordinator().AddToTransaction(c.name, id, partitions, []string{c.name}, reply)
 			}, next)
 		},
 		func(next func()) {
@@ -89,10 +90,10 @@ func (p *swarmProducer) commitOffset(b *service.Service, name string, id transac
 			reply(err)
 			return
 		}
-		b.CommitInTransaction(name, name, id, group.ClassicRequest{Generation: -1}, commit.offsets(), reply)
+		b.Coordinator().CommitInTransaction(name, name, id, group.ClassicRequest{Generation: -1}, commit.offsets(), reply)
 	}
 	if p.implicit {
-		b.EnlistGroup(name, id, name, store)
+		b.Coordinator().EnlistGroup(name, id, name, store)
 	} else {
 		store(nil)
 	}
@@ -106,9 +107,9 @@ func (p *swarmProducer) endTransaction(c *swarmClient, txn *txnModel, commit off
 	}
 	id := p.id
 	txn.commit = c.lastRound || c.rng.IntN(3) > 0
-	call(c, request[service.Producer]{"EndTxn", c.coordinator, func(b *service.Service, reply func(service.Producer, error)) {
-		b.EndTransactionAndBump(c.name, id, txn.commit, reply)
-	}, true}, func(next service.Producer) {
+	call(c, request[transaction.Producer]{"EndTxn", c.coordinator, func(b *service.Service, reply func(transaction.Producer, error)) {
+		b.Coordinator().EndTransactionAndBump(c.name, id, txn.commit, reply)
+	}, true}, func(next transaction.Producer) {
 		c.swarm.w.tracef("%s ends transaction %d, commit=%t", c.name, p.begun, txn.commit)
 		c.swarm.exercised[transactions] = true
 		if txn.commit {
@@ -168,9 +169,9 @@ func (p *swarmProducer) produce(c *swarmClient, log *logModel, txn *txnModel, th
 		case txn == nil:
 			store(nil)
 		case p.implicit:
-			b.EnlistPartition(c.name, id, log.partition, slices.Values([]topic.Partition{}), store)
+			b.Coordinator().EnlistPartition(c.name, id, log.partition, slices.Values([]topic.Partition{}), store)
 		default:
-			b.JoinTransaction(c.name, header, log.partition, store)
+			b.Coordinator().JoinTransaction(c.name, header, log.partition, store)
 		}
 	}
 	call(c, request[service.Produced]{"Produce", c.leaderOf(log.partition), send, p.topic != nil}, func(at service.Produced) {
@@ -213,17 +214,17 @@ func encodeWrites(writes []*keyedWrite, encoding record.Encoding) *commitlog.Bat
 // offsetCommit is an offset commit for partition 0. Each client uses its own name as the group ID.
 type offsetCommit struct {
 	topic  *metadata.Topic
-	offset service.OffsetAndMetadata
+	offset coordinator.OffsetAndMetadata
 }
 
 // newOffsetCommit returns an offset commit whose leader epoch is unknown. The epoch is sent as -1 or 0 at random,
 // because real clients use both values for "unknown".
 func newOffsetCommit(c *swarmClient, offset int64) offsetCommit {
-	return offsetCommit{c.topic, service.OffsetAndMetadata{Offset: offset, Note: service.OffsetMetadata{LeaderEpoch: -c.rng.Int32N(2)}}}
+	return offsetCommit{c.topic, coordinator.OffsetAndMetadata{Offset: offset, Note: coordinator.OffsetMetadata{LeaderEpoch: -c.rng.Int32N(2)}}}
 }
 
-func (o offsetCommit) offsets() map[topic.Partition]service.OffsetAndMetadata {
-	return map[topic.Partition]service.OffsetAndMetadata{{Topic: swarmTopic}: o.offset}
+func (o offsetCommit) offsets() map[topic.Partition]coordinator.OffsetAndMetadata {
+	return map[topic.Partition]coordinator.OffsetAndMetadata{{Topic: swarmTopic}: o.offset}
 }
 
 // swarmConsumer is the consumer in a swarm test. It reads committed records and commits offsets while faults are
@@ -240,7 +241,7 @@ func (r *swarmConsumer) consume(c *swarmClient) {
 		commit := newOffsetCommit(c, r.rounds)
 		c.swarm.checkCommit(c, func() {
 			callVoid(c, "OffsetCommit", c.coordinator, false, func(b *service.Service, reply func(error)) {
-				b.CommitClassic(c.name, group.ClassicRequest{Generation: -1}, commit.offsets(), reply)
+				b.Coordinator().CommitClassic(c.name, group.ClassicRequest{Generation: -1}, commit.offsets(), reply)
 			}, func() {
 				c.swarm.commits[c.name] = commit
 				c.scheduleRound()

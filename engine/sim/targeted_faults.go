@@ -3,14 +3,14 @@ package sim
 import (
 	"slices"
 
+	"logbook/engine/internal/broker/coordinator"
 	"logbook/engine/replica"
-	"logbook/engine/service"
 	"logbook/engine/topic"
 )
 
 // corruptible lists the partitions in which the simulator may flip a bit before a failover: one with transactional
 // writes, the consumer offsets partition, and one with plain writes.
-var corruptible = []topic.Partition{{Topic: payments.Name}, {Topic: service.GroupsTopic}, parts[0]}
+var corruptible = []topic.Partition{{Topic: payments.Name}, {Topic: coordinator.GroupsTopic}, parts[0]}
 
 // corruptNextLeader flips a bit in the log of the follower that is next in line to lead p, and then crashes the current
 // leader. Within a run it always corrupts the same broker, so that the others keep an intact copy of every record.

@@ -8,6 +8,7 @@ import (
 
 	"logbook/engine/commitlog"
 	"logbook/engine/controller"
+	"logbook/engine/failure"
 	"logbook/engine/metadata"
 	"logbook/engine/record"
 	"logbook/engine/replica"
@@ -46,9 +47,9 @@ func (a *topicRecreator) activeController() *broker {
 
 // step sends one request of the topic's delete-and-create cycle, and calls next if it succeeds. An error restarts the
 // cycle, unless its code is ignoredCode (for example, TopicExists after a retried create).
-func (a *topicRecreator) step(to func() *broker, fn func(s *service.Service, reply func(error, ...func())), ignoredCode service.Code, next func()) {
+func (a *topicRecreator) step(to func() *broker, fn func(s *service.Service, reply func(error, ...func())), ignoredCode failure.Code, next func()) {
 	a.client.retry(to, fn, func(err error) {
-		if e, ok := errors.AsType[*service.Error](err); err != nil && (!ok || e.Code != ignoredCode) {
+		if e, ok := errors.AsType[*failure.Error](err); err != nil && (!ok || e.Code != ignoredCode) {
 			a.w.runAfter(200*time.Millisecond, a.recreate)
 			return
 		}
@@ -71,8 +72,8 @@ func (a *topicRecreator) recreate() {
 	rest := func() {
 		a.w.runAfter(between(a.w.random(forClient+uint64(30+a.client.n)), 100*time.Millisecond, 2*time.Second), a.recreate)
 	}
-	a.step(a.activeController, remove, service.UnknownTopic, func() {
-		a.step(a.activeController, remake, service.TopicExists, func() {
+	a.step(a.activeController, remove, failure.UnknownTopic, func() {
+		a.step(a.activeController, remake, failure.TopicExists, func() {
 			a.step(a.client.coordinator(recreatedGroup), a.checkNoOffset, "", func() {
 				a.step(func() *broker { return a.w.findLeader(30+a.client.n, recreatedPartition) }, a.write(incarnation), "", func() {
 					a.step(a.client.coordinator(recreatedGroup), a.commit, "", func() {
@@ -87,7 +88,7 @@ func (a *topicRecreator) recreate() {
 
 // checkNoOffset checks that the group has no committed offset in the newly created topic.
 func (a *topicRecreator) checkNoOffset(s *service.Service, reply func(error, ...func())) {
-	s.Committed(recreatedGroup, 0, func(all map[topic.Partition]int64, err error) {
+	s.Coordinator().Committed(recreatedGroup, 0, func(all map[topic.Partition]int64, err error) {
 		reply(err, func() {
 			if offset, there := all[recreatedPartition]; there {
 				a.w.checks.violation("an offset outlives its topic: committed offset %d is still there in incarnation %d", offset, a.incarnation)
@@ -98,7 +99,7 @@ func (a *topicRecreator) checkNoOffset(s *service.Service, reply func(error, ...
 
 // commit commits an offset for the group. The next cycle checks that deleting the topic also deleted this offset.
 func (a *topicRecreator) commit(s *service.Service, reply func(error, ...func())) {
-	s.SetOffsets(recreatedGroup, map[topic.Partition]int64{recreatedPartition: 1}, nil, true, errorOnly(reply))
+	s.Coordinator().SetOffsets(recreatedGroup, map[topic.Partition]int64{recreatedPartition: 1}, nil, true, errorOnly(reply))
 }
 
 // write produces a value, and checks that a fetch returns no record from before the topic was recreated.

@@ -9,7 +9,9 @@ import (
 
 	"logbook/engine/commitlog"
 	"logbook/engine/controller"
+	"logbook/engine/failure"
 	"logbook/engine/group"
+	"logbook/engine/internal/broker/coordinator"
 	"logbook/engine/internal/broker/transaction"
 	"logbook/engine/record"
 	"logbook/engine/service"
@@ -71,7 +73,7 @@ func (p *txnProducer) start() {
 		return
 	}
 	p.retry(p.coordinator(p.id()), func(s *service.Service, reply func(error, ...func())) {
-		s.BeginProducer(p.id(), transaction.Nobody, txnProducerTimeout, func(who service.Producer, err error) {
+		s.Coordinator().BeginProducer(p.id(), transaction.Nobody, txnProducerTimeout, func(who transaction.Producer, err error) {
 			reply(err, func() { p.producer, p.sequence = who, map[int]int32{} })
 		})
 	}, func(err error) {
@@ -89,7 +91,7 @@ func (p *txnProducer) resume() {
 	at, undecided := int64(-1), false
 	own := topic.Partition{Topic: payments.Name, ID: p.n - 1}
 	p.retry(p.coordinator("payers"), func(s *service.Service, reply func(error, ...func())) {
-		s.CommittedWithPending("payers", func(offsets map[topic.Partition]service.OffsetAndMetadata, unsure map[topic.Partition]bool, err error) {
+		s.Coordinator().CommittedWithPending("payers", func(offsets map[topic.Partition]coordinator.OffsetAndMetadata, unsure map[topic.Partition]bool, err error) {
 			reply(err, func() {
 				undecided = unsure[own]
 				if o, ok := offsets[own]; ok {
@@ -130,7 +132,7 @@ func (p *txnProducer) runTransaction() {
 	end := func() {
 		p.checker.outcomes[value] = "unknown"
 		p.retry(p.coordinator(p.id()), func(s *service.Service, reply func(error, ...func())) {
-			s.EndTransaction(p.id(), who, commit, errorOnly(reply))
+			s.Coordinator().EndTransaction(p.id(), who, commit, errorOnly(reply))
 		}, func(err error) {
 			if err != nil {
 				fail(err)
@@ -142,8 +144,8 @@ func (p *txnProducer) runTransaction() {
 	}
 	offset := func() {
 		p.retry(p.coordinator("payers"), func(s *service.Service, reply func(error, ...func())) {
-			at := map[topic.Partition]service.OffsetAndMetadata{ps[p.n-1]: {Offset: number, Note: service.OffsetMetadata{LeaderEpoch: -1}}}
-			s.CommitInTransaction("payers", p.id(), who, group.ClassicRequest{Generation: -1}, at, errorOnly(reply))
+			at := map[topic.Partition]coordinator.OffsetAndMetadata{ps[p.n-1]: {Offset: number, Note: coordinator.OffsetMetadata{LeaderEpoch: -1}}}
+			s.Coordinator().CommitInTransaction("payers", p.id(), who, group.ClassicRequest{Generation: -1}, at, errorOnly(reply))
 		}, func(err error) {
 			if err != nil {
 				fail(err)
@@ -156,7 +158,7 @@ func (p *txnProducer) runTransaction() {
 	// Expect the transaction to be aborted unless the producer gets as far as sending EndTxn.
 	p.checker.outcomes[value] = "aborted"
 	p.retry(p.coordinator(p.id()), func(s *service.Service, reply func(error, ...func())) {
-		s.AddToTransaction(p.id(), who, ps, []string{"payers"}, errorOnly(reply))
+		s.Coordinator().AddToTransaction(p.id(), who, ps, []string{"payers"}, errorOnly(reply))
 	}, func(err error) {
 		if err != nil {
 			fail(err)
@@ -195,7 +197,7 @@ func (p *txnProducer) write(at topic.Partition, value string, then func(error)) 
 			panic(err)
 		}
 		b, _ := batch.Producer()
-		s.JoinTransaction(p.id(), b, at, func(err error) {
+		s.Coordinator().JoinTransaction(p.id(), b, at, func(err error) {
 			if err != nil {
 				reply(err)
 				return
@@ -213,7 +215,7 @@ func (p *txnProducer) coordinator(name string) func() *broker {
 			return nil
 		}
 		found := (*broker)(nil)
-		b.service.FindTransaction(name, func(id service.BrokerID, err error) {
+		b.service.Coordinator().FindTransaction(name, func(id service.BrokerID, err error) {
 			if err == nil && p.w.brokers[id-1].up {
 				found = p.w.brokers[id-1]
 			}
@@ -241,8 +243,8 @@ func (p *txnProducer) retry(to func() *broker, fn func(s *service.Service, reply
 				return
 			}
 			done = true
-			e, refused := errors.AsType[*service.Error](err)
-			passing := errors.Is(err, errTimeout) || refused && (e.Retriable() || e.Code == service.NotLeader || e.Code == service.NotCoordinator)
+			e, refused := errors.AsType[*failure.Error](err)
+			passing := errors.Is(err, errTimeout) || refused && (e.Retriable() || e.Code == failure.NotLeader || e.Code == failure.NotCoordinator)
 			tries++
 			if passing && tries < 40 {
 				p.w.runAfter(between(p.w.random(forClient+uint64(30+p.n)), 50*time.Millisecond, 250*time.Millisecond), once)

@@ -12,12 +12,12 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"logbook/engine/client"
+	"logbook/engine/internal/broker/access"
 	"logbook/engine/internal/clients/browse"
 	"logbook/engine/internal/clients/query"
 	"logbook/engine/internal/release"
 	"logbook/engine/metadata"
 	"logbook/engine/server"
-	"logbook/engine/service"
 	"logbook/engine/stream"
 	"logbook/engine/topic"
 	"logbook/engine/wire"
@@ -60,15 +60,15 @@ func (a *api) clientFor(c caller) (*client.Client, error) {
 
 // isAllowed reports whether the ACLs allow the caller to perform the operation on the resource.
 func (a *api) isAllowed(c caller, op metadata.Operation, kind metadata.ResourceKind, name string) bool {
-	return a.b.Service().Authorize(c.Caller, op, kind, name)
+	return a.b.Service().Access().Authorize(c.Caller, op, kind, name)
 }
 
 func (a *api) mayDescribeCluster(ctx context.Context) bool {
 	return a.isAllowed(callerOf(ctx), metadata.Describe, metadata.ClusterResource, metadata.ClusterName)
 }
 
-func (a *api) visibility(ctx context.Context) service.Visibility {
-	return a.b.Service().VisibleTo(callerOf(ctx).Caller)
+func (a *api) visibility(ctx context.Context) access.Visibility {
+	return a.b.Service().Access().VisibleTo(callerOf(ctx).Caller)
 }
 
 // authorizeCluster returns an error unless the caller may describe the cluster.
@@ -226,7 +226,7 @@ func (a *api) user(c caller) string {
 	switch {
 	case c.Root:
 		return "the token"
-	case c.User == service.Anonymous:
+	case c.User == access.Anonymous:
 		return ""
 	}
 	return c.User

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"strings"
 
+	"logbook/engine/internal/broker/access"
 	"logbook/engine/internal/broker/audit"
 	"logbook/engine/server"
 	"logbook/engine/service"
@@ -15,7 +16,7 @@ import (
 
 // caller is the identity and credentials of an HTTP client.
 type caller struct {
-	service.Caller
+	access.Caller
 	name, secret string
 	remote       string // host:port
 }
@@ -34,13 +35,13 @@ func callerOf(ctx context.Context) caller {
 func withAuthentication(
 	next http.Handler, s server.Settings, svc *service.Service, logger *slog.Logger,
 ) http.Handler {
-	log := audit.New(logger, "http", svc.HasUser)
+	log := audit.New(logger, "http", svc.Access().HasUser)
 	needsPassword := s.Token != "" || s.Authenticate || len(s.SuperUsers) > 0
 	needsCertificate := s.TLSClientCA != "" && !s.TLSExternalOnly
 
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		host, _, _ := net.SplitHostPort(r.RemoteAddr)
-		c := caller{Caller: service.Caller{User: service.Anonymous, Host: host}, remote: r.RemoteAddr}
+		c := caller{Caller: access.Caller{User: access.Anonymous, Host: host}, remote: r.RemoteAddr}
 
 		switch {
 		case r.URL.Path == "/api/health" || r.URL.Path == "/api/ready":
@@ -83,6 +84,6 @@ func (c *caller) logIn(r *http.Request, token string, svc *service.Service) bool
 	}
 
 	c.User = c.name
-	_, ok := svc.LogIn(c.name, c.secret)
+	_, ok := svc.Access().LogIn(c.name, c.secret)
 	return ok
 }

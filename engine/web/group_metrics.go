@@ -10,8 +10,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"logbook/engine/internal/broker/coordinator"
 	"logbook/engine/internal/stall"
-	"logbook/engine/service"
 )
 
 // Limits on the cardinality of the per-group metrics.
@@ -22,7 +22,7 @@ const (
 
 // groupMetrics collects the metrics of the consumer groups that this broker coordinates.
 type groupMetrics struct {
-	coordinated func(most int, done func(groups []service.GroupDescription, all int))
+	coordinated func(most int, done func(groups []coordinator.GroupDescription, all int))
 	logger      *slog.Logger
 
 	mu         sync.Mutex
@@ -35,7 +35,7 @@ type groupMetrics struct {
 type groupSnapshot struct {
 	at     time.Time
 	ready  chan struct{}
-	groups []service.GroupDescription
+	groups []coordinator.GroupDescription
 	all    int
 }
 
@@ -57,7 +57,7 @@ func (f *groupMetrics) requestSnapshot() *groupSnapshot {
 	}
 	q := &groupSnapshot{at: time.Now(), ready: make(chan struct{})}
 	f.pending = q
-	go f.coordinated(maxMetricGroups, func(groups []service.GroupDescription, all int) {
+	go f.coordinated(maxMetricGroups, func(groups []coordinator.GroupDescription, all int) {
 		q.groups, q.all = groups, all
 		close(q.ready)
 	})

@@ -13,20 +13,20 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/stretchr/testify/assert"
 
-	"logbook/engine/service"
+	"logbook/engine/internal/broker/coordinator"
 )
 
 // A scrape that omits consumer group metrics sets logbook_groups_incomplete and logs a warning. Repeated scrapes do
 // not pile up requests behind a slow coordinator.
 func TestIncompleteGroupMetrics(t *testing.T) {
-	groups := func(n, offsets int) (out []service.GroupDescription) {
+	groups := func(n, offsets int) (out []coordinator.GroupDescription) {
 		for i := range n {
-			out = append(out, service.GroupDescription{Name: fmt.Sprint("g", i), Offsets: make([]service.GroupOffset, offsets)})
+			out = append(out, coordinator.GroupDescription{Name: fmt.Sprint("g", i), Offsets: make([]coordinator.GroupOffset, offsets)})
 		}
 		return out
 	}
 	for name, c := range map[string]struct {
-		groups           []service.GroupDescription
+		groups           []coordinator.GroupDescription
 		all              int
 		takes            time.Duration
 		asked            int // expected number of requests to the coordinator during three Prometheus scrapes
@@ -43,7 +43,7 @@ func TestIncompleteGroupMetrics(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var asked atomic.Int64
 				var log bytes.Buffer
-				f := &groupMetrics{logger: slog.New(slog.NewTextHandler(&log, nil)), coordinated: func(_ int, done func([]service.GroupDescription, int)) {
+				f := &groupMetrics{logger: slog.New(slog.NewTextHandler(&log, nil)), coordinated: func(_ int, done func([]coordinator.GroupDescription, int)) {
 					asked.Add(1)
 					time.Sleep(c.takes)
 					done(c.groups, c.all)

@@ -12,13 +12,13 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"logbook/engine/client"
+	"logbook/engine/internal/broker/access"
 	"logbook/engine/internal/clients/browse"
 	"logbook/engine/internal/clients/query"
 	"logbook/engine/internal/quantity"
 	"logbook/engine/internal/schedule"
 	"logbook/engine/internal/stall"
 	"logbook/engine/metadata"
-	"logbook/engine/service"
 	"logbook/engine/stream"
 	"logbook/engine/wire"
 )
@@ -66,13 +66,13 @@ func summarize(name string, g wire.DescribeGroupReply) groupSummary {
 
 // groupSummaries lists the consumer groups that the caller may see. It fetches state and lag for at most limit groups,
 // and returns only the names of the rest. The list is incomplete while a coordinator is unavailable.
-func (a *api) groupSummaries(ctx context.Context, limit int, who service.Caller) (out []groupSummary, complete bool) {
+func (a *api) groupSummaries(ctx context.Context, limit int, who access.Caller) (out []groupSummary, complete bool) {
 	ctx, cancel := stall.WithTimeout(ctx, 3*time.Second)
 	defer cancel()
 	names, err := groupNames(ctx, a.b)
 	complete = err == nil
 	names = slices.DeleteFunc(names, func(name string) bool {
-		return !a.b.Service().Authorize(who, metadata.Describe, metadata.GroupResource, name)
+		return !a.b.Service().Access().Authorize(who, metadata.Describe, metadata.GroupResource, name)
 	})
 	described := make([]chan wire.DescribeGroupReply, min(len(names), limit))
 	for i := range described {
@@ -121,7 +121,7 @@ func (a *api) group(ctx context.Context, c *client.Client, q *groupQuery) (group
 	g, err := c.Group(ctx, q.Name)
 	// If ACLs are enabled, repeat the lookup and filter the result on this broker. ACLs can depend on the HTTP caller's
 	// IP address, which the other brokers do not see.
-	if err == nil && a.b.Service().EnforcesACLs() {
+	if err == nil && a.b.Service().Access().EnforcesACLs() {
 		g, err = describeGroup(ctx, a.b, q.Name)
 	}
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"logbook/engine/client"
+	"logbook/engine/internal/broker/access"
 	"logbook/engine/internal/stall"
 	"logbook/engine/metadata"
 	"logbook/engine/service"
@@ -65,7 +66,7 @@ type storageCache struct {
 	mu      sync.Mutex
 	at      time.Time
 	reports map[wire.BrokerID]wire.BrokerStorage
-	caller  service.Caller // the user who last refreshed the cache; it holds only the topics that this user may see
+	caller  access.Caller // the user who last refreshed the cache; it holds only the topics that this user may see
 }
 
 // storageCacheTTL is how long a storageCache stays fresh.
@@ -77,7 +78,7 @@ func (a *api) storage(ctx context.Context, c *client.Client) map[wire.BrokerID]w
 	a.stores.mu.Lock()
 	defer a.stores.mu.Unlock()
 	who := callerOf(ctx).Caller
-	stale := time.Since(a.stores.at) > storageCacheTTL || a.b.Service().EnforcesACLs() && a.stores.caller != who
+	stale := time.Since(a.stores.at) > storageCacheTTL || a.b.Service().Access().EnforcesACLs() && a.stores.caller != who
 	if stale && a.mayDescribeCluster(ctx) {
 		reports := map[wire.BrokerID]wire.BrokerStorage{}
 		var mu sync.Mutex
@@ -140,7 +141,7 @@ func (a *api) visibleTopics(c caller) []wire.Topic {
 		return nil
 	}
 	return slices.DeleteFunc(m.Topics, func(t wire.Topic) bool {
-		return t.Internal || !a.b.Service().VisibleTo(c.Caller).Topic(t.Name)
+		return t.Internal || !a.b.Service().Access().VisibleTo(c.Caller).Topic(t.Name)
 	})
 }
 

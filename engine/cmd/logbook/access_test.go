@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"logbook/engine/service"
+	"logbook/engine/internal/broker/access"
 )
 
 // ACL commands accept Kafka's "User:" prefix, and print a warning if the user does not exist.
@@ -36,7 +36,7 @@ func TestACLUserNames(t *testing.T) {
 
 // Each spelling of an ACL rule is either normalized or rejected.
 func TestACLArgumentVariants(t *testing.T) {
-	run := startInProcess(t, service.Anonymous)
+	run := startInProcess(t, access.Anonymous)
 	for _, name := range []string{"alice", "bob", "a,b"} {
 		_, _, err := run("secret-of-"+name, "user", "set", name)
 		require.NoError(t, err)
@@ -103,7 +103,7 @@ func TestACLArgumentVariants(t *testing.T) {
 // A certificate's subject is a principal without being a user, so its rules apply at once.
 func TestRuleForACertificateHasNoNote(t *testing.T) {
 	t.Parallel()
-	b := startBroker(t, "--super-users", service.Anonymous)
+	b := startBroker(t, "--super-users", access.Anonymous)
 
 	_, notes, code := run(t, "", "access", "deny", "CN=alice,O=Acme", "read", "topic:*", "-b", b.address)
 	assert.Zero(t, code)

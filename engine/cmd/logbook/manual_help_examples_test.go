@@ -13,8 +13,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"logbook/engine/internal/broker/access"
 	"logbook/engine/internal/testkit/testmode"
-	"logbook/engine/service"
 )
 
 // helpScenarios groups the commands that have --help examples by the setup that the examples need. The empty name is
@@ -130,7 +130,7 @@ func (s *helpSession) unpackKafkaDirectory() {
 }
 
 func runSingleBrokerExamples(s *helpSession) {
-	s.mustRun("export LOGBOOK_SUPER_USERS=" + service.Anonymous)
+	s.mustRun("export LOGBOOK_SUPER_USERS=" + access.Anonymous)
 	s.runDirective("broker")
 	s.runDirective("other-cluster")
 	s.mustRun("logbook topic create flights-copy && logbook topic create archive -b ./data")

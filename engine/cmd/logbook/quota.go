@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"logbook/engine/client"
-	"logbook/engine/service"
+	"logbook/engine/internal/broker/access"
 	"logbook/engine/wire"
 )
 
@@ -65,7 +65,7 @@ its quota is throttled. If several quotas match, the most specific one applies.`
 				switch {
 				case q.Produce != 0 || q.Consume != 0:
 					warnUnknownUser(cmd, c, who, "the quota")
-				case len(known) > 0 && !slices.Contains(append(known, "", service.Anonymous), who):
+				case len(known) > 0 && !slices.Contains(append(known, "", access.Anonymous), who):
 					// This is a removal, so suggest no other user.
 					fmt.Fprintf(cmd.ErrOrStderr(), "note: user %q does not exist\n", who)
 				}

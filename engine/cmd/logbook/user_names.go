@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"logbook/engine/client"
-	"logbook/engine/service"
+	"logbook/engine/internal/broker/access"
 	"logbook/engine/wire"
 )
 
@@ -63,10 +63,10 @@ func warnUnknownUser(cmd *cobra.Command, c *client.Client, name, what string) {
 	}
 
 	users, err := c.Users(cmd.Context())
-	if err != nil || name == "" || name == "*" || name == service.Anonymous || slices.ContainsFunc(users, func(u wire.User) bool { return u.Name == name }) {
+	if err != nil || name == "" || name == "*" || name == access.Anonymous || slices.ContainsFunc(users, func(u wire.User) bool { return u.Name == name }) {
 		return
 	}
-	names := []string{service.Anonymous} // the principal of unauthenticated clients
+	names := []string{access.Anonymous} // the principal of unauthenticated clients
 	for _, u := range users {
 		names = append(names, u.Name)
 	}

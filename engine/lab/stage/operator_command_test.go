@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"logbook/engine/controller"
-	"logbook/engine/service"
 )
 
 type action func(d *drill, done func(error))
@@ -44,7 +43,7 @@ func (in incident) commands() (all []command) {
 	add("preferred", elect(false))
 	add("grow", move(append(slices.Clone(ids), spareBroker)...))
 	add("move-and-cancel", both(move(spareBroker), move()))
-	add("add-partition", alter(service.TopicChange{Partitions: 2}))
+	add("add-partition", alter(controller.TopicChange{Partitions: 2}))
 	add("remove-each-broker", removeBrokers)
 	add("min-isr=1", set(minISR, new("1")))
 	add("min-isr=3", set(minISR, new("3")))
@@ -92,13 +91,13 @@ func elect(unclean bool) action {
 	return func(d *drill, done func(error)) { d.admin().ElectLeader(drillPartition, unclean, done) }
 }
 
-func alter(change service.TopicChange) action {
+func alter(change controller.TopicChange) action {
 	change.Name = drillPartition.Topic
 	return func(d *drill, done func(error)) { d.admin().ChangeTopic(change, done) }
 }
 
 func set(name string, value *string) action {
-	return alter(service.TopicChange{Settings: map[string]*string{name: value}})
+	return alter(controller.TopicChange{Settings: map[string]*string{name: value}})
 }
 
 func recoverOn(id BrokerID) action {
@@ -118,7 +117,7 @@ func shutDown(id BrokerID) action {
 
 func removeBrokers(d *drill, done func(error)) {
 	for _, id := range d.assignment().Replicas {
-		d.admin().ChangeMember(service.MemberChange{Broker: id, Kind: controller.RemoveBroker}, done)
+		d.admin().ChangeMember(controller.MemberChange{Broker: id, Kind: controller.RemoveBroker}, done)
 	}
 }
 

@@ -82,7 +82,7 @@ func newDrill(t *testing.T, kind, layout string) *drill {
 func (d *drill) leaveOneVoter() {
 	d.Until(func() bool { return d.admin().CaughtUp() })
 	for _, b := range slices.Backward(d.brokers[1:]) {
-		change := service.MemberChange{Broker: b.id, Kind: controller.TakeVote}
+		change := controller.MemberChange{Broker: b.id, Kind: controller.TakeVote}
 		for d.call(func(d *drill, done func(error)) { d.admin().ChangeMember(change, done) }) != nil {
 			d.Advance(HealthEvery)
 			require.Less(d.t, d.Now(), d.waitLimit())
@@ -93,7 +93,7 @@ func (d *drill) leaveOneVoter() {
 }
 
 func (d *drill) create(kind string, ids []BrokerID) {
-	spec := service.TopicSpec{
+	spec := controller.TopicSpec{
 		Name: "orders", Partitions: 1, Replication: len(ids), Replicas: controller.Replicas{ids},
 		Settings: topicKinds[kind].With(map[string]*string{"segment.ms": new("10")}),
 	}

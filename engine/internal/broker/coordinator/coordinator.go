@@ -40,8 +40,7 @@ type Config struct {
 	Logger *slog.Logger
 }
 
-// Coordinator serves group and transaction requests. service.Service embeds it, so its exported methods are public API.
-// It is safe for concurrent use.
+// Coordinator serves group and transaction requests. It is safe for concurrent use.
 //
 // Invariants:
 //

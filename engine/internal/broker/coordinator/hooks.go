@@ -7,7 +7,7 @@ import (
 )
 
 // Hooks holds the calls through which a broker drives its coordinator, such as periodic maintenance. They are not
-// methods of Coordinator, to keep them out of the public API.
+// methods of Coordinator, to keep them from the request handlers.
 type Hooks struct{ s *Coordinator }
 
 // Assigned notifies the coordinator of a new leader, epoch or ISR for a partition of GroupsTopic.

@@ -111,7 +111,7 @@ func (s *Coordinator) awaitMarkers(id string, done func()) {
 }
 
 // Forget aborts the open transaction of a transactional ID and removes the ID, so that its producer must initialize
-// again. c is a Coordinator or embeds one. Forget is not a method, to keep it out of the public API.
+// again. c is a Coordinator.
 //
 // Errors: NotCoordinator, BadRequest, Unavailable.
 func Forget(c interface{ forget(string, func(error)) }, id string, done func(error)) {

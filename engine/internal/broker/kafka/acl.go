@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"logbook/engine/controller"
 	"logbook/engine/internal/broker/audit"
 	"logbook/engine/metadata"
 	"logbook/engine/service"
@@ -24,7 +25,7 @@ var authorizationErrors = map[metadata.ResourceKind]*kerr.Error{
 
 // isAllowed reports whether the client has a permission. Unlike authorize it logs nothing, so it suits filtering a list.
 func (c *conn) isAllowed(op metadata.Operation, kind metadata.ResourceKind, name string) bool {
-	return c.f.svc.Authorize(c.caller, op, kind, name)
+	return c.f.svc.Access().Authorize(c.caller, op, kind, name)
 }
 
 func (c *conn) isAllowedOnCluster(op metadata.Operation) bool {
@@ -67,7 +68,7 @@ var operations = map[metadata.ResourceKind][]metadata.Operation{
 // authorizedOperations returns the bit set of operations that the client may perform on a resource (KIP-430).
 func (c *conn) authorizedOperations(kind metadata.ResourceKind, name string) (bits int32) {
 	for _, op := range operations[kind] {
-		if c.f.svc.Authorize(c.caller, op, kind, name) {
+		if c.f.svc.Access().Authorize(c.caller, op, kind, name) {
 			n, _ := kmsg.ParseACLOperation(string(op))
 			bits |= 1 << n
 		}
@@ -173,7 +174,7 @@ func aclEnums(r metadata.Rule) (kmsg.ACLResourceType, kmsg.ACLResourcePatternTyp
 func (c *conn) handleDescribeACLs(q *kmsg.DescribeACLsRequest) *kmsg.DescribeACLsResponse {
 	r := q.ResponseKind().(*kmsg.DescribeACLsResponse)
 	r.Resources = []kmsg.DescribeACLsResponseResource{}
-	if !c.f.svc.EnforcesACLs() {
+	if !c.f.svc.Access().EnforcesACLs() {
 		r.ErrorCode, r.ErrorMessage = kerr.SecurityDisabled.Code, errorMessage(service.ErrUnguarded)
 		return r
 	}
@@ -220,13 +221,13 @@ func ruleOf(x kmsg.CreateACLsRequestCreation) metadata.Rule {
 
 // authorizeACLChange returns 0 if the client may change ACLs, and otherwise an error code and message.
 func (c *conn) authorizeACLChange() (int16, *string) {
-	if !c.f.svc.EnforcesACLs() {
+	if !c.f.svc.Access().EnforcesACLs() {
 		return kerr.SecurityDisabled.Code, errorMessage(service.ErrUnguarded)
 	}
 	return c.authorizeCluster(metadata.Alter), nil
 }
 
-func (c *conn) changeACLs(change service.AccessChange) (int16, *string) {
+func (c *conn) changeACLs(change controller.AccessChange) (int16, *string) {
 	err := c.runAdmin("change_rules", change, func(done func(error)) { c.f.svc.ChangeAccess(change, done) })
 	return adminErrorCode(err), errorMessage(err)
 }
@@ -235,7 +236,7 @@ func (c *conn) changeACLs(change service.AccessChange) (int16, *string) {
 func (c *conn) handleCreateACLs(q *kmsg.CreateACLsRequest) *kmsg.CreateACLsResponse {
 	r := q.ResponseKind().(*kmsg.CreateACLsResponse)
 	code, reason := c.authorizeACLChange()
-	var change service.AccessChange
+	var change controller.AccessChange
 	for _, x := range q.Creations {
 		rr := kmsg.NewCreateACLsResponseResult()
 		rr.ErrorCode, rr.ErrorMessage = code, reason
@@ -271,7 +272,7 @@ func (c *conn) handleDeleteACLs(q *kmsg.DeleteACLsRequest) *kmsg.DeleteACLsRespo
 	}
 
 	rules := c.newACLFinder()
-	var change service.AccessChange
+	var change controller.AccessChange
 	for _, x := range q.Filters {
 		rr := kmsg.NewDeleteACLsResponseResult()
 		rr.ErrorCode, rr.ErrorMessage = code, reason

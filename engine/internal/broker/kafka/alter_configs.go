@@ -211,14 +211,14 @@ func (c *conn) startAlteration(a alteration) adminResult {
 		if a.name != "" && (err != nil || id <= 0) {
 			return invalidRequest(fmt.Sprintf("invalid broker ID %q; it must be a positive integer", a.name))
 		}
-		return c.startAlterBroker(a, service.BrokerSettingsChange{Broker: service.BrokerID(id)})
+		return c.startAlterBroker(a, controller.BrokerSettingsChange{Broker: service.BrokerID(id)})
 	case kmsg.ConfigResourceTypeGroupConfig:
 		return c.startAlterGroup(a)
 	case kmsg.ConfigResourceTypeClientMetrics:
 		if a.name == "" {
 			return invalidRequest("the name of a client metrics subscription must not be empty")
 		}
-		return c.startAlterBroker(a, service.BrokerSettingsChange{Metrics: a.name})
+		return c.startAlterBroker(a, controller.BrokerSettingsChange{Metrics: a.name})
 	case kmsg.ConfigResourceTypeBrokerLogger:
 		return invalidRequest("the log level cannot be changed at run time; set LOGBOOK_LOG_LEVEL and restart the broker")
 	default:
@@ -242,11 +242,11 @@ func (c *conn) startAlterTopic(a alteration) adminResult {
 		err := t.Settings.With(a.settings).Check()
 		return finished(adminErrorCode(err), err)
 	}
-	return c.startChangeTopic(service.TopicChange{Name: a.name, Settings: a.settings, Edits: a.edits})
+	return c.startChangeTopic(controller.TopicChange{Name: a.name, Settings: a.settings, Edits: a.edits})
 }
 
 // startAlterBroker alters the broker or the client metrics subscription that change names.
-func (c *conn) startAlterBroker(a alteration, change service.BrokerSettingsChange) adminResult {
+func (c *conn) startAlterBroker(a alteration, change controller.BrokerSettingsChange) adminResult {
 	change.Settings, change.Edits = a.settings, a.edits
 	if _, err := change.Record(c.f.svc.Image()); err != nil || a.validateOnly {
 		return finished(errorCode(err), err)
@@ -259,7 +259,7 @@ func (c *conn) startAlterGroup(a alteration) adminResult {
 		return invalidRequest("the group name must not be empty")
 	}
 
-	change := service.GroupSettingsChange{Group: a.name, Settings: a.settings}
+	change := controller.GroupSettingsChange{Group: a.name, Settings: a.settings}
 	r, err := change.Record(c.f.svc.Image())
 	if err == nil {
 		err = checkHeartbeatInterval(r)

@@ -4,7 +4,9 @@ import (
 	"maps"
 	"slices"
 
+	"logbook/engine/controller"
 	"logbook/engine/internal/broker/audit"
+	"logbook/engine/internal/broker/coordinator"
 	"logbook/engine/service"
 )
 
@@ -25,7 +27,7 @@ func (c *conn) logChange(action string, details any, err error) {
 // logOffsetReset audits a possible offset reset, that is, an offset commit from outside the group. Consumers with
 // manually assigned partitions send such commits routinely, so logging is limited to once a minute per connection and
 // group.
-func (c *conn) logOffsetReset(group string, offsets map[service.Partition]service.OffsetAndMetadata) {
+func (c *conn) logOffsetReset(group string, offsets map[service.Partition]coordinator.OffsetAndMetadata) {
 	if len(offsets) == 0 || !c.f.resets.allow(c.net.RemoteAddr().String()+" "+group) {
 		return
 	}
@@ -37,7 +39,7 @@ func (c *conn) logOffsetReset(group string, offsets map[service.Partition]servic
 }
 
 // userDetails describes a change of credentials without revealing them.
-func userDetails(change service.UserChange) (action string, _ details) {
+func userDetails(change controller.UserChange) (action string, _ details) {
 	action = "delete_user"
 	for _, credential := range change.Credentials {
 		if credential != nil {

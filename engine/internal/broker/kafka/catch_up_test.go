@@ -16,11 +16,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"logbook/engine/controller"
+	"logbook/engine/internal/broker/access"
 	"logbook/engine/kafkatest"
 	"logbook/engine/metadata"
 	"logbook/engine/server"
 	"logbook/engine/server/servertest"
-	"logbook/engine/service"
 )
 
 // laggingCluster has a slow network, so its other broker learns of a change after the client does.
@@ -38,7 +38,7 @@ func withLaggingCluster(t *testing.T, test func(*testing.T, *laggingCluster)) {
 		c.Cluster = kafkatest.Start(t, kafkatest.Options{
 			Brokers: 3, InMemory: true, Topics: map[string]int{"old": 1},
 			Logger:    slog.New(slog.NewTextHandler(&c.log, nil)),
-			Configure: func(_ int, c *server.Config) { c.SuperUsers = []string{service.Anonymous} },
+			Configure: func(_ int, c *server.Config) { c.SuperUsers = []string{access.Anonymous} },
 		})
 		c.client = client(t, c.Cluster)
 		time.Sleep(time.Second)

@@ -32,7 +32,7 @@ func (c *conn) handleJoinGroup(q *kmsg.JoinGroupRequest) *kmsg.JoinGroupResponse
 	for _, p := range q.Protocols {
 		join.Protocols = append(join.Protocols, group.Protocol{Name: p.Name, Metadata: p.Metadata})
 	}
-	o := await(func(done func(group.ClassicReply)) { c.f.svc.JoinClassic(q.Group, join, done) })
+	o := await(func(done func(group.ClassicReply)) { c.f.svc.Coordinator().JoinClassic(q.Group, join, done) })
 	r.ErrorCode = coordinatorErrorCode(o.Err)
 	r.Generation, r.LeaderID, r.MemberID, r.SkipAssignment = o.Generation, o.Leader, o.Member, o.SkipAssignment
 	// A static group leader that restarted must not compute a new assignment, but SkipAssignment needs JoinGroup v9. For
@@ -67,7 +67,7 @@ func (c *conn) handleSyncGroup(q *kmsg.SyncGroupRequest) *kmsg.SyncGroupResponse
 	for _, a := range q.GroupAssignment {
 		sync.Assignments[a.MemberID] = a.MemberAssignment
 	}
-	o := await(func(done func(group.ClassicReply)) { c.f.svc.SyncClassic(q.Group, sync, done) })
+	o := await(func(done func(group.ClassicReply)) { c.f.svc.Coordinator().SyncClassic(q.Group, sync, done) })
 	r.ErrorCode = coordinatorErrorCode(o.Err)
 	r.MemberAssignment = o.Assignment
 	if r.MemberAssignment == nil {
@@ -86,7 +86,7 @@ func (c *conn) handleHeartbeat(q *kmsg.HeartbeatRequest) *kmsg.HeartbeatResponse
 		return r
 	}
 	beat := group.ClassicRequest{Member: q.MemberID, Instance: orEmpty(q.InstanceID), Generation: q.Generation}
-	r.ErrorCode = coordinatorErrorCode(await(func(done func(error)) { c.f.svc.HeartbeatClassic(q.Group, beat, done) }))
+	r.ErrorCode = coordinatorErrorCode(await(func(done func(error)) { c.f.svc.Coordinator().HeartbeatClassic(q.Group, beat, done) }))
 	return r
 }
 
@@ -98,7 +98,7 @@ func (c *conn) handleLeaveGroup(q *kmsg.LeaveGroupRequest) *kmsg.LeaveGroupRespo
 	}
 	leave := func(member, instance string) int16 {
 		return coordinatorErrorCode(await(func(done func(error)) {
-			c.f.svc.LeaveClassic(q.Group, group.ClassicRequest{Member: member, Instance: instance}, done)
+			c.f.svc.Coordinator().LeaveClassic(q.Group, group.ClassicRequest{Member: member, Instance: instance}, done)
 		}))
 	}
 	if q.Version < 3 {

@@ -17,8 +17,8 @@ import (
 	"logbook/engine/kafkatest"
 )
 
-// coordinator returns the ID of a group's coordinator.
-func coordinator(t *testing.T, ctx context.Context, k *kgo.Client, group string) int {
+// findCoordinator returns the ID of a group's coordinator.
+func findCoordinator(t *testing.T, ctx context.Context, k *kgo.Client, group string) int {
 	r := kadm.NewClient(k).FindGroupCoordinators(ctx, group)[group]
 	require.NoError(t, r.Err)
 	return int(r.NodeID)
@@ -54,7 +54,7 @@ func TestGroupSurvivesCoordinatorCrash(t *testing.T) {
 	}
 	read(10)
 	for range 2 {
-		victim := coordinator(t, ctx, writer, "dashboards")
+		victim := findCoordinator(t, ctx, writer, "dashboards")
 		c.Crash(victim)
 		require.NoError(t, k.CommitUncommittedOffsets(ctx), "commit of records consumed before the crash")
 		write(next)

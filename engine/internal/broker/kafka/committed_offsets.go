@@ -31,7 +31,7 @@ const (
 // The topic IDs of v10 keep a late commit from a recreated topic.
 func (c *conn) handleOffsetCommit(q *kmsg.OffsetCommitRequest) *kmsg.OffsetCommitResponse {
 	r := q.ResponseKind().(*kmsg.OffsetCommitResponse)
-	offsets := map[service.Partition]service.OffsetAndMetadata{}
+	offsets := map[service.Partition]coordinator.OffsetAndMetadata{}
 	refused := c.authorizeGroup(metadata.Read, q.Group)
 	for _, t := range q.Topics {
 		if len(t.Partitions) == 0 {
@@ -44,11 +44,11 @@ func (c *conn) handleOffsetCommit(q *kmsg.OffsetCommitRequest) *kmsg.OffsetCommi
 			rp := kmsg.NewOffsetCommitResponseTopicPartition()
 			rp.Partition = p.Partition
 			of := service.Partition{Topic: name, ID: int(p.Partition)}
-			note := service.OffsetMetadata{LeaderEpoch: -1, Metadata: orEmpty(p.Metadata)}
+			note := coordinator.OffsetMetadata{LeaderEpoch: -1, Metadata: orEmpty(p.Metadata)}
 			if q.Version >= 6 {
 				note.LeaderEpoch = p.LeaderEpoch
 			}
-			at := service.OffsetAndMetadata{Offset: p.Offset, Note: note, TopicID: t.TopicID}
+			at := coordinator.OffsetAndMetadata{Offset: p.Offset, Note: note, TopicID: t.TopicID}
 			rp.ErrorCode = c.addOffset(offsets, of, at, q.MemberID, forbidden)
 			rt.Partitions = append(rt.Partitions, rp)
 		}
@@ -58,7 +58,7 @@ func (c *conn) handleOffsetCommit(q *kmsg.OffsetCommitRequest) *kmsg.OffsetCommi
 	if refused != 0 {
 		return r
 	}
-	if err := await(func(done func(error)) { c.f.svc.CommitClassic(q.Group, who, offsets, done) }); err != nil {
+	if err := await(func(done func(error)) { c.f.svc.Coordinator().CommitClassic(q.Group, who, offsets, done) }); err != nil {
 		for i := range r.Topics {
 			for k := range r.Topics[i].Partitions {
 				if p := &r.Topics[i].Partitions[k]; p.ErrorCode == 0 {
@@ -100,7 +100,9 @@ func (c *conn) commitTopic(name string, id topic.ID, byID bool, refused int16) (
 // Unlike Kafka, Logbook does not reset leader epochs when a topic is deleted and recreated. A commit with an epoch
 // below the topic's first epoch is therefore meant for the deleted topic, and is rejected. Epoch 0 is exempt if the
 // client may mean "unset" by it.
-func (c *conn) addOffset(all map[service.Partition]service.OffsetAndMetadata, p service.Partition, at service.OffsetAndMetadata, member string, forbidden int16) int16 {
+func (c *conn) addOffset(all map[service.Partition]coordinator.OffsetAndMetadata, p service.Partition,
+	at coordinator.OffsetAndMetadata, member string, forbidden int16,
+) int16 {
 	unknown := c.unknownPartitionCode()
 	image := c.f.svc.Image()
 	t := image.Topic(p.Topic)
@@ -232,11 +234,11 @@ func addFetchedOffset(rg *kmsg.OffsetFetchResponseGroup, id topic.ID, x offsetRe
 }
 
 // noOffset is the answer for a partition without a committed offset.
-var noOffset = service.OffsetAndMetadata{Offset: -1, Note: service.OffsetMetadata{LeaderEpoch: -1}}
+var noOffset = coordinator.OffsetAndMetadata{Offset: -1, Note: coordinator.OffsetMetadata{LeaderEpoch: -1}}
 
 type offsetResult struct {
 	p    service.Partition
-	at   service.OffsetAndMetadata
+	at   coordinator.OffsetAndMetadata
 	code int16
 }
 
@@ -251,12 +253,14 @@ func (c *conn) fetchOffsets(name string, wanted []service.Partition, all, requir
 		return out, code
 	}
 	var unstable map[service.Partition]bool
-	offsets, err := awaitErr(func(done func(map[service.Partition]service.OffsetAndMetadata, error)) {
+	offsets, err := awaitErr(func(done func(map[service.Partition]coordinator.OffsetAndMetadata, error)) {
 		if !requireStable {
-			c.f.svc.CommittedWithMetadata(name, done)
+			c.f.svc.Coordinator().CommittedWithMetadata(name, done)
 			return
 		}
-		c.f.svc.CommittedWithPending(name, func(offsets map[service.Partition]service.OffsetAndMetadata, pending map[service.Partition]bool, err error) {
+		c.f.svc.Coordinator().CommittedWithPending(name, func(
+			offsets map[service.Partition]coordinator.OffsetAndMetadata, pending map[service.Partition]bool, err error,
+		) {
 			unstable = pending
 			done(offsets, err)
 		})
@@ -329,7 +333,7 @@ func (c *conn) handleOffsetDelete(q *kmsg.OffsetDeleteRequest) *kmsg.OffsetDelet
 		}
 	}
 	results, err := awaitErr(func(done func(map[service.Partition]error, error)) {
-		c.f.svc.DeleteOffsets(q.Group, wanted, isSubscribed, done)
+		c.f.svc.Coordinator().DeleteOffsets(q.Group, wanted, isSubscribed, done)
 	})
 	deleted := slices.DeleteFunc(slices.Clone(wanted), func(p service.Partition) bool { return results[p] != nil })
 	c.logChange("delete_offsets", details{"group": q.Group, "partitions": deleted}, err)

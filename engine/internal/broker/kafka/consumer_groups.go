@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"logbook/engine/group"
+	"logbook/engine/internal/broker/coordinator"
 	"logbook/engine/metadata"
-	"logbook/engine/service"
 	"logbook/engine/topic"
 )
 
@@ -36,10 +36,10 @@ func (c *conn) handleConsumerGroupHeartbeat(q *kmsg.ConsumerGroupHeartbeatReques
 		Patience: time.Duration(max(0, q.RebalanceTimeoutMillis)) * time.Millisecond,
 		Topics:   q.SubscribedTopicNames, Assignor: q.ServerAssignor,
 	}
-	if c.f.svc.EnforcesACLs() {
+	if c.f.svc.Access().EnforcesACLs() {
 		who := c.caller
 		beat.Access.Principal = fmt.Sprintf("%q %q %q %t", who.User, who.KafkaSubject, who.Host, who.Root)
-		beat.Access.Visible = c.f.svc.VisibleTo(who).Topic
+		beat.Access.Visible = c.f.svc.Access().VisibleTo(who).Topic
 	}
 	if q.Version >= 1 {
 		beat.Pattern = q.SubscribedTopicRegex
@@ -56,7 +56,7 @@ func (c *conn) handleConsumerGroupHeartbeat(q *kmsg.ConsumerGroupHeartbeatReques
 			beat.Owned = append(beat.Owned, group.Partition{Topic: externalName(known.Name), ID: int(p)})
 		}
 	}
-	o, err := awaitErr(func(done func(group.ConsumerReply, error)) { c.f.svc.HeartbeatConsumer(q.Group, beat, done) })
+	o, err := awaitErr(func(done func(group.ConsumerReply, error)) { c.f.svc.Coordinator().HeartbeatConsumer(q.Group, beat, done) })
 	if err != nil {
 		r.ErrorCode, r.ErrorMessage = groupErrorCode(err), errorMessage(err)
 		return r
@@ -119,7 +119,7 @@ func groupByTopic(ps []group.Partition) func(yield func(string, []int32) bool) {
 // It omits the topics that the client may not describe.
 func (c *conn) handleConsumerGroupDescribe(q *kmsg.ConsumerGroupDescribeRequest) *kmsg.ConsumerGroupDescribeResponse {
 	r := q.ResponseKind().(*kmsg.ConsumerGroupDescribeResponse)
-	image, visible := c.f.svc.Image(), c.f.svc.VisibleTo(c.caller)
+	image, visible := c.f.svc.Image(), c.f.svc.Access().VisibleTo(c.caller)
 	for _, name := range q.Groups {
 		rg := kmsg.NewConsumerGroupDescribeResponseGroup()
 		rg.Group = name
@@ -130,7 +130,7 @@ func (c *conn) handleConsumerGroupDescribe(q *kmsg.ConsumerGroupDescribeRequest)
 			r.Groups = append(r.Groups, rg)
 			continue
 		}
-		d, err := awaitErr(func(done func(service.ConsumerGroup, error)) { c.f.svc.DescribeConsumer(name, done) })
+		d, err := awaitErr(func(done func(coordinator.ConsumerGroup, error)) { c.f.svc.Coordinator().DescribeConsumer(name, done) })
 		if err != nil {
 			rg.ErrorCode, rg.ErrorMessage = coordinatorErrorCode(err), errorMessage(err)
 			r.Groups = append(r.Groups, rg)
@@ -177,7 +177,7 @@ func (c *conn) checkMemberEpoch(name, member string, epoch int32) int16 {
 	if member == "" {
 		return 0
 	}
-	err := await(func(done func(error)) { c.f.svc.CheckConsumer(name, member, epoch, done) })
+	err := await(func(done func(error)) { c.f.svc.Coordinator().CheckConsumer(name, member, epoch, done) })
 	if n := coordinatorErrorCode(err); n == kerr.UnknownMemberID.Code || n == kerr.StaleMemberEpoch.Code {
 		return n
 	}

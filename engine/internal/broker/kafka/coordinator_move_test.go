@@ -14,6 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"logbook/engine/failure"
+	"logbook/engine/internal/broker/coordinator"
+	"logbook/engine/internal/broker/transaction"
 	"logbook/engine/kafkatest"
 	"logbook/engine/server"
 	"logbook/engine/service"
@@ -80,8 +82,8 @@ func TestDeposedCoordinatorNamesItsSuccessor(t *testing.T) {
 		move()
 
 		result := make(chan error, 1)
-		producer := service.Producer{ID: p.id, Epoch: p.epoch}
-		c.Server(old).Service().AddToTransaction(p.txnID, producer,
+		producer := transaction.Producer{ID: p.id, Epoch: p.epoch}
+		c.Server(old).Service().Coordinator().AddToTransaction(p.txnID, producer,
 			[]service.Partition{{Topic: "t"}}, nil, func(err error) { result <- err })
 
 		var refusal *failure.Error
@@ -113,8 +115,8 @@ func endAndStall(p *manualProducer, coordinator int, disk *slowDisk, commit bool
 
 	// Another write uses up the followers' waiting fetches, so that they must ask for the outcome.
 	svc := p.cluster.Server(coordinator).Service()
-	producer := service.Producer{ID: p.id, Epoch: p.epoch}
-	svc.AddToTransaction(p.txnID, producer, []service.Partition{{Topic: "t"}}, nil, func(error) {})
+	producer := transaction.Producer{ID: p.id, Epoch: p.epoch}
+	svc.Coordinator().AddToTransaction(p.txnID, producer, []service.Partition{{Topic: "t"}}, nil, func(error) {})
 	synctest.Wait()
 
 	result := make(chan error, 1)
@@ -141,12 +143,12 @@ func prepareMove(t *testing.T, c *kafkatest.Cluster, from int) (move func()) {
 	done := func(err error) { result <- err }
 
 	var led []service.Partition
-	for i, a := range svc.Image().Topic(service.GroupsTopic).Partitions {
+	for i, a := range svc.Image().Topic(coordinator.GroupsTopic).Partitions {
 		if int(a.Leader) != from {
 			continue
 		}
 
-		p := service.Partition{Topic: service.GroupsTopic, ID: i}
+		p := service.Partition{Topic: coordinator.GroupsTopic, ID: i}
 		next := slices.Index(a.Replicas, a.Leader) + 1
 		svc.Reassign(p, slices.Concat(a.Replicas[next:], a.Replicas[:next]), done)
 		require.NoError(t, <-result)
@@ -175,7 +177,7 @@ func (d *slowDisk) Open(name string) (vfs.File, error)   { return d.open(d.FS.Op
 
 func (d *slowDisk) open(open func(string) (vfs.File, error), name string) (vfs.File, error) {
 	f, err := open(name)
-	if err != nil || !strings.Contains(name, service.GroupsTopic) {
+	if err != nil || !strings.Contains(name, coordinator.GroupsTopic) {
 		return f, err
 	}
 	return slowFile{File: f, disk: d}, nil

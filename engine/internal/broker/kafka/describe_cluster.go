@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"logbook/engine/internal/broker/coordinator"
 	"logbook/engine/metadata"
 	"logbook/engine/replica"
 	"logbook/engine/service"
@@ -30,8 +31,8 @@ func findTopic(image *metadata.Image, name string) *metadata.Topic {
 
 // externalName converts a stored topic name to the name that Kafka clients use.
 func externalName(name string) string {
-	if name == service.GroupsTopic {
-		return service.OffsetsTopic
+	if name == coordinator.GroupsTopic {
+		return coordinator.OffsetsTopic
 	}
 	return name
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"logbook/engine/internal/broker/coordinator"
 	"logbook/engine/metadata"
 	"logbook/engine/record"
 	"logbook/engine/service"
@@ -87,7 +88,7 @@ func (x *fetchRequest) planReads() {
 			switch {
 			case code != 0:
 				x.immediate = true
-			case storedName(name) == service.GroupsTopic:
+			case storedName(name) == coordinator.GroupsTopic:
 				x.c.fetchCommits(of.ID, p.FetchOffset, &rp)
 				x.immediate = x.immediate || rp.ErrorCode != 0 || len(rp.RecordBatches) > 0
 			case x.c.setPreferredReplica(near, of, p.FetchOffset, &rp):
@@ -110,7 +111,7 @@ func (c *conn) resolveFetchTopic(t kmsg.FetchRequestTopic, version int16) (name 
 	if name, code = c.topicName(t.Topic, t.TopicID, version >= 13); code == 0 {
 		code = c.authorizeTopic(metadata.Read, externalName(name))
 	}
-	if code == 0 && service.IsInternal(name) && storedName(name) != service.GroupsTopic { // __consumer_offsets is the only readable internal topic
+	if code == 0 && service.IsInternal(name) && storedName(name) != coordinator.GroupsTopic { // __consumer_offsets is the only readable internal topic
 		code = kerr.TopicAuthorizationFailed.Code
 	}
 	return name, code

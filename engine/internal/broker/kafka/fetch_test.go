@@ -23,7 +23,7 @@ func (b *broker) scriptedLog(policy string, opts ...kgo.Opt) (run func(steps str
 	settings := map[string]*string{"cleanup.policy": &policy, "segment.ms": new("60000")}
 	_, err := kadm.NewClient(c).CreateTopic(ctx, 1, 1, settings, "t")
 	require.NoError(t, err)
-	coordinator(t, ctx, c, "s")
+	findCoordinator(t, ctx, c, "s")
 
 	return func(steps string) {
 		for step := range strings.FieldsSeq(steps) {

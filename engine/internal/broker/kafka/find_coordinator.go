@@ -14,11 +14,11 @@ func (c *conn) handleFindCoordinator(q *kmsg.FindCoordinatorRequest) *kmsg.FindC
 	find := func(key string) kmsg.FindCoordinatorResponseCoordinator {
 		o := kmsg.NewFindCoordinatorResponseCoordinator()
 		o.Key, o.NodeID, o.Port = key, -1, -1
-		kind, lookUp := metadata.GroupResource, c.f.svc.FindClassic
+		kind, lookUp := metadata.GroupResource, c.f.svc.Coordinator().FindClassic
 		switch q.CoordinatorType {
 		case 0:
 		case 1:
-			kind, lookUp = metadata.TransactionResource, c.f.svc.FindTransaction
+			kind, lookUp = metadata.TransactionResource, c.f.svc.Coordinator().FindTransaction
 		default:
 			o.ErrorCode, o.ErrorMessage = kerr.InvalidRequest.Code, new("unsupported coordinator type; use 0 (group) or 1 (transaction)")
 			return o

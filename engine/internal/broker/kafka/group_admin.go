@@ -8,12 +8,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"logbook/engine/group"
+	"logbook/engine/internal/broker/coordinator"
 	"logbook/engine/metadata"
-	"logbook/engine/service"
 )
 
 // stateName returns Kafka's name for the state of a group.
-func stateName(g service.ClassicGroup) string {
+func stateName(g coordinator.ClassicGroup) string {
 	if !g.Known {
 		return "Dead"
 	}
@@ -40,11 +40,11 @@ func (c *conn) handleDescribeGroups(q *kmsg.DescribeGroupsRequest) *kmsg.Describ
 			r.Groups = append(r.Groups, rg)
 			continue
 		}
-		d, err := awaitErr(func(done func(service.ClassicGroup, error)) { c.f.svc.DescribeClassic(name, done) })
+		d, err := awaitErr(func(done func(coordinator.ClassicGroup, error)) { c.f.svc.Coordinator().DescribeClassic(name, done) })
 		if err == nil && (!d.Known || d.Type != "classic") { // DescribeGroups treats consumer-protocol and share groups as nonexistent
-			d = (service.ClassicGroup{})
+			d = (coordinator.ClassicGroup{})
 			if q.Version >= groupNotFoundVersion {
-				err, rg.State = service.ErrNoGroup, stateName(d)
+				err, rg.State = coordinator.ErrNoGroup, stateName(d)
 			}
 		}
 		rg.ErrorCode = coordinatorErrorCode(err)
@@ -77,7 +77,7 @@ func (c *conn) handleDescribeGroups(q *kmsg.DescribeGroupsRequest) *kmsg.Describ
 // handleListGroups serves ListGroups. v4 filters by state (KIP-518) and v5 by group type (KIP-848).
 func (c *conn) handleListGroups(q *kmsg.ListGroupsRequest) *kmsg.ListGroupsResponse {
 	r := q.ResponseKind().(*kmsg.ListGroupsResponse)
-	groups, err := awaitErr(c.f.svc.ClassicGroups)
+	groups, err := awaitErr(c.f.svc.Coordinator().ClassicGroups)
 	if r.ErrorCode = listErrorCode(err); r.ErrorCode != 0 {
 		return r
 	}
@@ -123,7 +123,7 @@ func (c *conn) handleDeleteGroups(q *kmsg.DeleteGroupsRequest) *kmsg.DeleteGroup
 		rg := kmsg.NewDeleteGroupsResponseGroup()
 		rg.Group = name
 		if rg.ErrorCode = c.authorizeGroup(metadata.Delete, name); rg.ErrorCode == 0 {
-			rg.ErrorCode = coordinatorErrorCode(c.runAdmin("delete_group", name, func(done func(error)) { c.f.svc.DeleteGroup(name, done) }))
+			rg.ErrorCode = coordinatorErrorCode(c.runAdmin("delete_group", name, func(done func(error)) { c.f.svc.Coordinator().DeleteGroup(name, done) }))
 		}
 		r.Groups = append(r.Groups, rg)
 	}

@@ -4,6 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"logbook/engine/internal/broker/coordinator"
 	"logbook/engine/record"
 	"logbook/engine/service"
 )
@@ -14,8 +15,8 @@ import (
 // storedName maps __consumer_offsets to __groups, the topic in which Logbook stores offsets. Other names are
 // unchanged.
 func storedName(name string) string {
-	if name == service.OffsetsTopic {
-		return service.GroupsTopic
+	if name == coordinator.OffsetsTopic {
+		return coordinator.GroupsTopic
 	}
 	return name
 }
@@ -25,7 +26,7 @@ const maxOffsetsScanBytes = 8 << 20
 
 // fetchCommits serves a fetch from one partition of __consumer_offsets.
 func (c *conn) fetchCommits(p int, from int64, rp *kmsg.FetchResponseTopicPartition) {
-	of := service.Partition{Topic: service.GroupsTopic, ID: p}
+	of := service.Partition{Topic: coordinator.GroupsTopic, ID: p}
 	var commits []record.Record
 	var epoch int32
 	for scanned := 0; scanned < maxOffsetsScanBytes && len(commits) == 0; {
@@ -42,7 +43,7 @@ func (c *conn) fetchCommits(p int, from int64, rp *kmsg.FetchResponseTopicPartit
 				rp.ErrorCode = kerr.CorruptMessage.Code
 				return
 			}
-			if s, ok := service.StoredCommitOf(r); ok {
+			if s, ok := coordinator.StoredCommitOf(r); ok {
 				commits = append(commits, toKafkaCommit(s, r))
 			}
 		}
@@ -70,7 +71,7 @@ func (c *conn) fetchCommits(p int, from int64, rp *kmsg.FetchResponseTopicPartit
 }
 
 // toKafkaCommit encodes a committed offset in Kafka's __consumer_offsets format.
-func toKafkaCommit(s service.StoredCommit, r record.Record) record.Record {
+func toKafkaCommit(s coordinator.StoredCommit, r record.Record) record.Record {
 	key := kmsg.NewOffsetCommitKey()
 	key.Version, key.Group, key.Topic, key.Partition = 1, s.Group, s.Partition.Topic, int32(s.Partition.ID)
 	out := record.Record{Offset: r.Offset, Timestamp: r.Timestamp, Key: key.AppendTo(nil)}

@@ -105,7 +105,7 @@ func (c *conn) changeMember(id int32, kind controller.MemberChangeKind) (int16, 
 		return code, nil
 	}
 	err := c.runAdmin("change_member", details{"broker": id, "change": kind}, func(done func(error)) {
-		c.f.svc.ChangeMember(service.MemberChange{Broker: service.BrokerID(id), Kind: kind}, done)
+		c.f.svc.ChangeMember(controller.MemberChange{Broker: service.BrokerID(id), Kind: kind}, done)
 	})
 	return adminErrorCode(err), errorMessage(err)
 }

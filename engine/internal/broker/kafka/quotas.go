@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"logbook/engine/controller"
 	"logbook/engine/metadata"
 	"logbook/engine/service"
 )
@@ -226,7 +227,7 @@ func (c *conn) handleAlterClientQuotas(q *kmsg.AlterClientQuotasRequest) *kmsg.A
 			continue // this entity is a duplicate, and the response already has an error for it
 		}
 		x := kmsg.NewAlterClientQuotasResponseEntry()
-		change := service.QuotaChange{Limits: map[string]*float64{}}
+		change := controller.QuotaChange{Limits: map[string]*float64{}}
 		unknown, refused := "", ""
 		for _, e := range entry.Entity {
 			p := kmsg.NewAlterClientQuotasResponseEntryEntity()

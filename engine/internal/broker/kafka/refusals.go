@@ -7,6 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"logbook/engine/internal/broker/coordinator"
+	"logbook/engine/internal/broker/transaction"
 	"logbook/engine/service"
 	"logbook/engine/topic"
 )
@@ -30,8 +32,8 @@ const maxRefusals = 100_000
 // a connection that the producer has left, whose batches would make those on its new connection
 // look resent.
 type sequenceKey struct {
-	connID    service.Connection
-	producer  service.Producer
+	connID    coordinator.Connection
+	producer  transaction.Producer
 	partition service.Partition
 }
 
@@ -43,7 +45,7 @@ type sequence struct {
 
 // sequenceOf reads the unvalidated header of a batch, which can be refused before it is parsed.
 func sequenceOf(
-	connID service.Connection, q *kmsg.ProduceRequest, p service.Partition, frames []byte,
+	connID coordinator.Connection, q *kmsg.ProduceRequest, p service.Partition, frames []byte,
 ) sequence {
 	// Positions in the header of a v2 batch.
 	const (
@@ -61,7 +63,7 @@ func sequenceOf(
 		return none // the partition makes each such transaction start at 0
 	}
 
-	producer := service.Producer{
+	producer := transaction.Producer{
 		ID:    int64(binary.BigEndian.Uint64(frames[atID:])),
 		Epoch: int16(binary.BigEndian.Uint16(frames[atEpoch:])),
 	}

@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/xdg-go/scram"
 
+	"logbook/engine/internal/broker/access"
 	"logbook/engine/metadata"
-	"logbook/engine/service"
 )
 
 const plain = "PLAIN"
@@ -46,7 +46,7 @@ func (c *conn) handleSASLHandshake(q *kmsg.SASLHandshakeRequest) *kmsg.SASLHands
 		return r
 	}
 	server, err := hash.NewServer(func(user string) (scram.StoredCredentials, error) {
-		kept, login, ok := c.f.svc.Credential(user, metadata.Mechanism(q.Mechanism))
+		kept, login, ok := c.f.svc.Access().Credential(user, metadata.Mechanism(q.Mechanism))
 		if !ok {
 			return scram.StoredCredentials{}, errors.New("SCRAM authentication failed: no such user")
 		}
@@ -148,7 +148,7 @@ func (c *conn) exchangeRawTokens() error {
 // authenticatePlain verifies SASL/PLAIN credentials (RFC 4616) and records the client's identity. The broker's shared
 // secret (Config.Token) is accepted as the password for any user name.
 func (c *conn) authenticatePlain(
-	message []byte, caller *service.Caller, login *service.Login,
+	message []byte, caller *access.Caller, login *access.Login,
 ) (user string, err error) {
 	parts := bytes.Split(message, []byte{0})
 	if len(parts) != 3 {
@@ -161,12 +161,12 @@ func (c *conn) authenticatePlain(
 		return user, nil
 	}
 
-	proven, ok := c.f.svc.LogIn(user, string(parts[2]))
+	proven, ok := c.f.svc.Access().LogIn(user, string(parts[2]))
 	switch {
 	case ok:
 		caller.User, *login = user, proven
 	// If the listener does not require authentication, an unknown user is accepted as anonymous.
-	case token == "" && !c.f.requiresAuth(c.listener) && !c.f.svc.HasUser(user):
+	case token == "" && !c.f.requiresAuth(c.listener) && !c.f.svc.Access().HasUser(user):
 	default:
 		return user, errors.New("SASL/PLAIN authentication failed: unknown user or invalid password")
 	}

@@ -6,8 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"logbook/engine/controller"
 	"logbook/engine/metadata"
-	"logbook/engine/service"
 )
 
 // mechanismNumbers maps the mechanism IDs of KIP-554 to SCRAM mechanisms.
@@ -112,7 +112,7 @@ func (c *conn) handleAlterUsers(q *kmsg.AlterUserSCRAMCredentialsRequest) *kmsg.
 			r.Results = append(r.Results, x)
 			continue
 		}
-		change := service.UserChange{Name: name, Credentials: changes[name]}
+		change := controller.UserChange{Name: name, Credentials: changes[name]}
 		action, logged := userDetails(change)
 		err := c.runAdmin(action, logged, func(done func(error)) { c.f.svc.ChangeUser(change, done) })
 		if err != nil {

@@ -98,7 +98,7 @@ func New(cfg Config) *Server {
 	}
 	f := &Server{cfg: cfg, svc: cfg.Service, slots: admission.NewConnLimiter(cfg.MaxConnections, time.Now), conns: map[*conn]bool{}}
 	f.started = time.Now()
-	f.audit = audit.New(cfg.Logger, "kafka", f.svc.HasUser)
+	f.audit = audit.New(cfg.Logger, "kafka", f.svc.Access().HasUser)
 	if cfg.OnConnLimit != nil {
 		f.slots.OnLimit(cfg.OnConnLimit)
 	}
@@ -154,7 +154,7 @@ func (f *Server) handleConn(nc net.Conn, name string) {
 		nc.Close()
 		return
 	}
-	c.id = f.svc.NewConnection()
+	c.id = f.svc.Coordinator().NewConnection()
 	c.out = newResponseQueue(c)
 	f.mu.Lock()
 	if f.closed || f.svc.Offline() != nil {

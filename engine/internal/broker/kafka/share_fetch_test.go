@@ -188,7 +188,7 @@ func TestShareGroupReadsCompactedTransactions(t *testing.T) {
 				run(tc.steps)
 
 				start := map[service.Partition]int64{{Topic: "t"}: tc.start}
-				b.svc.SetShared("s", start, func(err error) { assert.NoError(t, err) })
+				b.svc.Coordinator().SetShared("s", start, func(err error) { assert.NoError(t, err) })
 				synctest.Wait()
 
 				c := b.client(kgo.ShareGroup("s"), kgo.ConsumeTopics("t"))

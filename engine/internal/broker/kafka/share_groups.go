@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"logbook/engine/group"
+	"logbook/engine/internal/broker/coordinator"
 	"logbook/engine/internal/broker/share"
 	"logbook/engine/metadata"
 	"logbook/engine/service"
@@ -39,7 +40,7 @@ func (c *conn) handleShareGroupHeartbeat(q *kmsg.ShareGroupHeartbeatRequest) *km
 	beat := group.ShareHeartbeat{
 		Member: q.MemberID, Rack: orEmpty(q.RackID), ClientID: c.clientID, Host: "/" + c.caller.Host, Epoch: q.MemberEpoch, Topics: q.SubscribedTopicNames,
 	}
-	o, err := awaitErr(func(done func(group.ConsumerReply, error)) { c.f.svc.HeartbeatShare(q.GroupID, beat, done) })
+	o, err := awaitErr(func(done func(group.ConsumerReply, error)) { c.f.svc.Coordinator().HeartbeatShare(q.GroupID, beat, done) })
 	if err != nil {
 		r.ErrorCode, r.ErrorMessage = groupErrorCode(err), errorMessage(err)
 		return r
@@ -77,7 +78,7 @@ func (c *conn) handleShareGroupDescribe(q *kmsg.ShareGroupDescribeRequest) *kmsg
 }
 
 func (c *conn) describeShare(rg *kmsg.ShareGroupDescribeResponseGroup) {
-	d, err := awaitErr(func(done func(service.ShareGroup, error)) { c.f.svc.DescribeShare(rg.GroupID, done) })
+	d, err := awaitErr(func(done func(coordinator.ShareGroup, error)) { c.f.svc.Coordinator().DescribeShare(rg.GroupID, done) })
 	if err != nil {
 		rg.ErrorCode, rg.ErrorMessage = groupErrorCode(err), errorMessage(err)
 		return
@@ -191,7 +192,9 @@ func (c *conn) handleAlterShareOffsets(q *kmsg.AlterShareGroupOffsetsRequest) *k
 		}
 		r.Topics = append(r.Topics, rt)
 	}
-	err := c.runAdmin("set_offsets", details{"group": q.GroupID, "topics": q.Topics}, func(done func(error)) { c.f.svc.SetShared(q.GroupID, offsets, done) })
+	err := c.runAdmin("set_offsets", details{"group": q.GroupID, "topics": q.Topics}, func(done func(error)) {
+		c.f.svc.Coordinator().SetShared(q.GroupID, offsets, done)
+	})
 	r.ErrorCode, r.ErrorMessage = groupErrorCode(err), errorMessage(err)
 	if err != nil {
 		r.Topics = nil
@@ -205,16 +208,16 @@ func (c *conn) handleDeleteShareOffsets(q *kmsg.DeleteShareGroupOffsetsRequest) 
 	if r.ErrorCode = c.authorizeGroup(metadata.Delete, q.GroupID); r.ErrorCode != 0 {
 		return r
 	}
-	d, err := awaitErr(func(done func(service.ShareGroup, error)) { c.f.svc.DescribeShare(q.GroupID, done) })
+	d, err := awaitErr(func(done func(coordinator.ShareGroup, error)) { c.f.svc.Coordinator().DescribeShare(q.GroupID, done) })
 	if err == nil && len(d.Members) > 0 {
-		err = service.ErrGroupNotEmpty
+		err = coordinator.ErrGroupNotEmpty
 	}
 	if err != nil {
 		r.ErrorCode, r.ErrorMessage = groupErrorCode(err), errorMessage(err)
 		return r
 	}
-	offsets, err := awaitErr(func(done func(map[service.Partition]service.OffsetAndMetadata, error)) {
-		c.f.svc.CommittedWithMetadata(q.GroupID, done)
+	offsets, err := awaitErr(func(done func(map[service.Partition]coordinator.OffsetAndMetadata, error)) {
+		c.f.svc.Coordinator().CommittedWithMetadata(q.GroupID, done)
 	})
 	gone := map[string]bool{}
 	var ps []service.Partition
@@ -236,7 +239,7 @@ func (c *conn) handleDeleteShareOffsets(q *kmsg.DeleteShareGroupOffsetsRequest) 
 	}
 	if err == nil && len(ps) > 0 {
 		_, err = awaitErr(func(done func(map[service.Partition]error, error)) {
-			c.f.svc.DeleteOffsets(q.GroupID, ps, isSubscribed, done)
+			c.f.svc.Coordinator().DeleteOffsets(q.GroupID, ps, isSubscribed, done)
 		})
 		c.logChange("delete_offsets", details{"group": q.GroupID, "partitions": ps}, err)
 	}

@@ -36,7 +36,7 @@ func testAcknowledgeAndForget(t *testing.T, forgottenEarlier bool) {
 	id := topics["jobs"].ID
 
 	// A client looks up the coordinator before it fetches, which creates the groups' topic.
-	coordinator(t, testContext(t), c, "s")
+	findCoordinator(t, testContext(t), c, "s")
 
 	type acks = []kmsg.ShareFetchRequestTopicPartitionAcknowledgementBatch
 	add := func(batches acks) []kmsg.ShareFetchRequestTopic {
@@ -102,7 +102,7 @@ func testStartsEveryPartition(t *testing.T, epoch int32) {
 	send(0)
 	topics, err := kadm.NewClient(c).ListTopics(ctx, "jobs")
 	require.NoError(t, err)
-	coordinator(t, ctx, c, "s")
+	findCoordinator(t, ctx, c, "s")
 
 	// fetch adds partitions to the session, and returns those that delivered records.
 	fetch := func(epoch int32, add ...int32) (served []int32) {

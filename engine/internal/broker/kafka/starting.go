@@ -34,7 +34,7 @@ func (c *conn) admitWhileStarting(key kmsg.Key) error {
 
 	// An error is safer than a reset, which franz-go can take for missing SASL. But outdated ACLs
 	// could give an error that no client retries.
-	if failsRetriably(key) && !c.f.svc.EnforcesACLs() {
+	if failsRetriably(key) && !c.f.svc.Access().EnforcesACLs() {
 		c.awaitMetadata(metadataWaitTimeout - time.Since(c.f.started))
 		return nil
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"logbook/engine/controller"
 	"logbook/engine/internal/fault"
 	"logbook/engine/metadata"
 	"logbook/engine/replica"
@@ -20,7 +21,7 @@ func adminErrorCode(err error) int16 {
 	switch {
 	case n == kerr.NotCoordinator.Code:
 		return kerr.NotController.Code
-	case fault.Is[*service.BrokerError](err):
+	case fault.Is[*controller.BrokerError](err):
 		return kerr.InvalidReplicationFactor.Code
 	}
 	return n
@@ -119,11 +120,11 @@ func (c *conn) startCreateTopic(t kmsg.CreateTopicsRequestTopic, validateOnly bo
 }
 
 // parseTopicSpec authorizes and validates one entry of a CreateTopics request.
-func (c *conn) parseTopicSpec(t kmsg.CreateTopicsRequestTopic) (spec service.TopicSpec, code int16, err error) {
+func (c *conn) parseTopicSpec(t kmsg.CreateTopicsRequestTopic) (spec controller.TopicSpec, code int16, err error) {
 	if code := c.authorizeCreate(t.Topic); code != 0 {
 		return spec, code, kerr.ErrorForCode(code)
 	}
-	spec = service.TopicSpec{Name: t.Topic, Partitions: int(t.NumPartitions), Replication: int(t.ReplicationFactor), Settings: topic.Settings{}}
+	spec = controller.TopicSpec{Name: t.Topic, Partitions: int(t.NumPartitions), Replication: int(t.ReplicationFactor), Settings: topic.Settings{}}
 	if n := len(t.ReplicaAssignment); n > 0 {
 		if t.NumPartitions != -1 || t.ReplicationFactor != -1 {
 			return spec, kerr.InvalidRequest.Code, errors.New("with a manual assignment the number of partitions and the replication factor must be -1")
@@ -165,7 +166,7 @@ func (c *conn) parseTopicSpec(t kmsg.CreateTopicsRequestTopic) (spec service.Top
 }
 
 // parseAssignment validates a manual replica assignment.
-func (c *conn) parseAssignment(all []kmsg.CreateTopicsRequestTopicReplicaAssignment) (service.Replicas, error) {
+func (c *conn) parseAssignment(all []kmsg.CreateTopicsRequestTopicReplicaAssignment) (controller.Replicas, error) {
 	if len(all) == 0 {
 		return nil, nil // no manual assignment: the controller places the replicas
 	}
@@ -185,7 +186,7 @@ func (c *conn) parseAssignment(all []kmsg.CreateTopicsRequestTopicReplicaAssignm
 			once[id] = true
 		}
 	}
-	out := make(service.Replicas, len(all))
+	out := make(controller.Replicas, len(all))
 	for _, a := range all {
 		if a.Partition < 0 || int(a.Partition) >= len(all) || out[a.Partition] != nil {
 			return nil, fmt.Errorf("partition %d in the assignment is a duplicate or outside the range 0 to %d", a.Partition, len(all)-1)
@@ -203,7 +204,7 @@ func brokerIDs(numbers []int32) []service.BrokerID {
 	return out
 }
 
-func (c *conn) startChangeTopic(change service.TopicChange) adminResult {
+func (c *conn) startChangeTopic(change controller.TopicChange) adminResult {
 	action := "alter_topic"
 	if change.Delete {
 		action = "delete_topic"
@@ -299,7 +300,7 @@ func (c *conn) startDeleteTopic(name string, throttle *int32) adminResult {
 	if t := c.f.svc.Image().Topic(name); t != nil {
 		partitions = len(t.Partitions)
 	}
-	result := c.startChangeTopic(service.TopicChange{Name: name, Delete: true})
+	result := c.startChangeTopic(controller.TopicChange{Name: name, Delete: true})
 	return c.chargeOnSuccess(result, partitions, throttle)
 }
 
@@ -357,6 +358,6 @@ func (c *conn) startCreatePartitions(t kmsg.CreatePartitionsRequestTopic, valida
 		return finished(0, nil)
 	}
 
-	result := c.startChangeTopic(service.TopicChange{Name: t.Topic, Partitions: int(t.Count), Replicas: wanted})
+	result := c.startChangeTopic(controller.TopicChange{Name: t.Topic, Partitions: int(t.Count), Replicas: wanted})
 	return c.chargeOnSuccess(result, added, throttle)
 }

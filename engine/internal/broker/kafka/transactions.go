@@ -16,6 +16,7 @@ import (
 	"logbook/engine/commitlog"
 	"logbook/engine/failure"
 	"logbook/engine/group"
+	"logbook/engine/internal/broker/coordinator"
 	"logbook/engine/internal/broker/transaction"
 	"logbook/engine/metadata"
 	"logbook/engine/node"
@@ -61,10 +62,10 @@ func (c *conn) initTransactionalProducer(q *kmsg.InitProducerIDRequest, r *kmsg.
 	}
 	known := transaction.Nobody
 	if q.Version >= 3 && q.ProducerID >= 0 {
-		known = service.Producer{ID: q.ProducerID, Epoch: q.ProducerEpoch}
+		known = transaction.Producer{ID: q.ProducerID, Epoch: q.ProducerEpoch}
 	}
-	p, err := awaitErr(func(done func(service.Producer, error)) {
-		c.f.svc.BeginProducer(*q.TransactionalID, known, time.Duration(q.TransactionTimeoutMillis)*time.Millisecond, done)
+	p, err := awaitErr(func(done func(transaction.Producer, error)) {
+		c.f.svc.Coordinator().BeginProducer(*q.TransactionalID, known, time.Duration(q.TransactionTimeoutMillis)*time.Millisecond, done)
 	})
 	if r.ErrorCode = txnErrorCode(err, 4, q.Version); r.ErrorCode == 0 {
 		r.ProducerID, r.ProducerEpoch = p.ID, p.Epoch
@@ -85,9 +86,9 @@ func (c *conn) joinTransaction(q *kmsg.ProduceRequest, batch *commitlog.Batch, p
 	}
 	err := await(func(done func(error)) {
 		if q.Version >= produceTxnV2 {
-			c.f.svc.EnlistPartition(*id, service.Producer{ID: b.ID, Epoch: b.Epoch}, p, c.writablePartitions(q), done)
+			c.f.svc.Coordinator().EnlistPartition(*id, transaction.Producer{ID: b.ID, Epoch: b.Epoch}, p, c.writablePartitions(q), done)
 		} else {
-			c.f.svc.JoinTransaction(*id, b, p, done)
+			c.f.svc.Coordinator().JoinTransaction(*id, b, p, done)
 		}
 	})
 	if errors.Is(err, transaction.ErrFenced) { // Produce reports fencing as INVALID_PRODUCER_EPOCH
@@ -151,7 +152,8 @@ func (c *conn) handleAddPartitionsToTxn(q *kmsg.AddPartitionsToTxnRequest) *kmsg
 	code := kerr.OperationNotAttempted.Code
 	if !failed {
 		err := await(func(done func(error)) {
-			c.f.svc.AddToTransactionVia(service.Origin{Connection: c.id}, q.TransactionalID, service.Producer{ID: q.ProducerID, Epoch: q.ProducerEpoch}, ps, nil, done)
+			c.f.svc.Coordinator().AddToTransactionVia(coordinator.Origin{Connection: c.id}, q.TransactionalID,
+				transaction.Producer{ID: q.ProducerID, Epoch: q.ProducerEpoch}, ps, nil, done)
 		})
 		code = txnErrorCode(err, 2, q.Version)
 	}
@@ -171,9 +173,9 @@ func (c *conn) handleAddOffsetsToTxn(q *kmsg.AddOffsetsToTxnRequest) *kmsg.AddOf
 	if r.ErrorCode = cmp.Or(c.authorizeTransactionalID(metadata.Write, q.TransactionalID), c.authorizeGroup(metadata.Read, q.Group)); r.ErrorCode != 0 {
 		return r
 	}
-	via, p := service.Origin{Connection: c.id}, service.Producer{ID: q.ProducerID, Epoch: q.ProducerEpoch}
+	via, p := coordinator.Origin{Connection: c.id}, transaction.Producer{ID: q.ProducerID, Epoch: q.ProducerEpoch}
 	err := await(func(done func(error)) {
-		c.f.svc.AddToTransactionVia(via, q.TransactionalID, p, nil, []string{q.Group}, done)
+		c.f.svc.Coordinator().AddToTransactionVia(via, q.TransactionalID, p, nil, []string{q.Group}, done)
 	})
 	r.ErrorCode = txnErrorCode(err, 2, q.Version)
 	return r
@@ -187,18 +189,18 @@ func (c *conn) handleEndTxn(req kmsg.Request) (kmsg.Response, error) {
 		return r, nil
 	}
 
-	p := service.Producer{ID: q.ProducerID, Epoch: q.ProducerEpoch}
+	p := transaction.Producer{ID: q.ProducerID, Epoch: q.ProducerEpoch}
 	if q.Version >= endTxnV2 {
-		next, err := awaitErr(func(done func(service.Producer, error)) {
-			c.f.svc.EndTransactionAndBump(q.TransactionalID, p, q.Commit, done)
+		next, err := awaitErr(func(done func(transaction.Producer, error)) {
+			c.f.svc.Coordinator().EndTransactionAndBump(q.TransactionalID, p, q.Commit, done)
 		})
 		r.ErrorCode, r.ProducerID, r.ProducerEpoch = txnErrorCode(err, 2, q.Version), next.ID, next.Epoch
 		return r, nil
 	}
 
-	via := service.Origin{Connection: c.id, NoRetry: c.has(endsOnce, q.Version)}
-	err := await(func(done func(error)) { c.f.svc.EndTransactionVia(via, q.TransactionalID, p, q.Commit, done) })
-	if errors.Is(err, service.ErrLateEnd) {
+	via := coordinator.Origin{Connection: c.id, NoRetry: c.has(endsOnce, q.Version)}
+	err := await(func(done func(error)) { c.f.svc.Coordinator().EndTransactionVia(via, q.TransactionalID, p, q.Commit, done) })
+	if errors.Is(err, coordinator.ErrLateEnd) {
 		return nil, protocolErrorf("kafka: %w", err)
 	}
 	r.ErrorCode = txnErrorCode(err, 2, q.Version)
@@ -214,7 +216,7 @@ func (c *conn) handleEndTxn(req kmsg.Request) (kmsg.Response, error) {
 func (c *conn) handleTxnOffsetCommit(q *kmsg.TxnOffsetCommitRequest) *kmsg.TxnOffsetCommitResponse {
 	r := q.ResponseKind().(*kmsg.TxnOffsetCommitResponse)
 	refused := cmp.Or(c.authorizeTransactionalID(metadata.Write, q.TransactionalID), c.authorizeGroup(metadata.Read, q.Group))
-	offsets := map[service.Partition]service.OffsetAndMetadata{}
+	offsets := map[service.Partition]coordinator.OffsetAndMetadata{}
 	for _, t := range q.Topics {
 		rt := kmsg.NewTxnOffsetCommitResponseTopic()
 		rt.Topic, rt.TopicID = t.Topic, t.TopicID
@@ -227,8 +229,8 @@ func (c *conn) handleTxnOffsetCommit(q *kmsg.TxnOffsetCommitRequest) *kmsg.TxnOf
 			if q.Version >= 2 {
 				epoch = p.LeaderEpoch
 			}
-			note := service.OffsetMetadata{LeaderEpoch: epoch, Metadata: orEmpty(p.Metadata)}
-			at := service.OffsetAndMetadata{Offset: p.Offset, Note: note, TopicID: t.TopicID}
+			note := coordinator.OffsetMetadata{LeaderEpoch: epoch, Metadata: orEmpty(p.Metadata)}
+			at := coordinator.OffsetAndMetadata{Offset: p.Offset, Note: note, TopicID: t.TopicID}
 			rp.ErrorCode = c.addOffset(offsets, of, at, q.MemberID, forbidden)
 			rt.Partitions = append(rt.Partitions, rp)
 		}
@@ -242,13 +244,13 @@ func (c *conn) handleTxnOffsetCommit(q *kmsg.TxnOffsetCommitRequest) *kmsg.TxnOf
 		who.Generation = -1
 	}
 	var err error
-	producer := service.Producer{ID: q.ProducerID, Epoch: q.ProducerEpoch}
+	producer := transaction.Producer{ID: q.ProducerID, Epoch: q.ProducerEpoch}
 	if q.Version >= offsetCommitTxnV2 {
-		err = await(func(done func(error)) { c.f.svc.EnlistGroup(q.TransactionalID, producer, q.Group, done) })
+		err = await(func(done func(error)) { c.f.svc.Coordinator().EnlistGroup(q.TransactionalID, producer, q.Group, done) })
 	}
 	if err == nil {
 		err = await(func(done func(error)) {
-			c.f.svc.CommitInTransaction(q.Group, q.TransactionalID, producer, who, offsets, done)
+			c.f.svc.Coordinator().CommitInTransaction(q.Group, q.TransactionalID, producer, who, offsets, done)
 		})
 	}
 	for i := range r.Topics {
@@ -289,7 +291,7 @@ func (c *conn) handleDescribeTransactions(q *kmsg.DescribeTransactionsRequest) *
 		x := kmsg.NewDescribeTransactionsResponseTransactionState()
 		x.TransactionalID = id
 		if x.ErrorCode = c.authorizeTransactionalID(metadata.Describe, id); x.ErrorCode == 0 {
-			t, err := awaitErr(func(done func(transaction.Transaction, error)) { c.f.svc.DescribeTransaction(id, done) })
+			t, err := awaitErr(func(done func(transaction.Transaction, error)) { c.f.svc.Coordinator().DescribeTransaction(id, done) })
 			x.ErrorCode = txnErrorCode(err, 0, q.Version)
 			if err == nil {
 				x.State, x.TimeoutMillis, x.ProducerID, x.ProducerEpoch = string(t.State), int32(t.Timeout.Milliseconds()), t.Producer.ID, t.Producer.Epoch
@@ -328,7 +330,7 @@ func (c *conn) handleListTransactions(q *kmsg.ListTransactionsRequest) *kmsg.Lis
 			r.UnknownStateFilters = append(r.UnknownStateFilters, s)
 		}
 	}
-	all, err := awaitErr(c.f.svc.Transactions)
+	all, err := awaitErr(c.f.svc.Coordinator().Transactions)
 	if r.ErrorCode = listErrorCode(err); r.ErrorCode != 0 {
 		return r
 	}

@@ -19,6 +19,7 @@ import (
 
 	"logbook/engine/commitlog"
 	"logbook/engine/controller"
+	"logbook/engine/internal/broker/coordinator"
 	"logbook/engine/replica"
 	"logbook/engine/service"
 )
@@ -142,25 +143,25 @@ func appendMessage(dst []byte, m service.PeerMessage) ([]byte, error) {
 		return appendJSON(dst, kindReportRequest, m)
 	case service.ReportResponse:
 		return appendJSON(dst, kindReportResponse, m)
-	case service.GroupsRequest:
+	case coordinator.GroupsRequest:
 		return appendJSON(dst, kindGroupsRequest, m)
-	case service.GroupsResponse:
+	case coordinator.GroupsResponse:
 		return appendJSON(dst, kindGroupsResponse, m)
-	case service.GroupRequest:
+	case coordinator.GroupRequest:
 		return appendJSON(dst, kindGroupRequest, m)
-	case service.GroupResponse:
+	case coordinator.GroupResponse:
 		return appendJSON(dst, kindGroupResponse, m)
-	case service.ShareStateRequest:
+	case coordinator.ShareStateRequest:
 		return appendJSON(dst, kindShareRequest, m)
-	case service.ShareStateResponse:
+	case coordinator.ShareStateResponse:
 		return appendJSON(dst, kindShareResponse, m)
-	case service.TransactionCheck:
+	case coordinator.TransactionCheck:
 		return appendJSON(dst, kindTransactionCheck, m)
-	case service.TransactionChecked:
+	case coordinator.TransactionChecked:
 		return appendJSON(dst, kindTransactionChecked, m)
-	case service.TransactionEnd:
+	case coordinator.TransactionEnd:
 		return appendJSON(dst, kindTransactionEnd, m)
-	case service.TransactionEnded:
+	case coordinator.TransactionEnded:
 		return appendJSON(dst, kindTransactionEnded, m)
 	}
 	return dst, fmt.Errorf("peer: cannot encode message type %T", m)
@@ -269,25 +270,25 @@ func decode(kind byte, body []byte) (service.PeerMessage, error) {
 	case kindReportResponse:
 		return fromJSON[service.ReportResponse](body)
 	case kindGroupsRequest:
-		return fromJSON[service.GroupsRequest](body)
+		return fromJSON[coordinator.GroupsRequest](body)
 	case kindGroupsResponse:
-		return fromJSON[service.GroupsResponse](body)
+		return fromJSON[coordinator.GroupsResponse](body)
 	case kindGroupRequest:
-		return fromJSON[service.GroupRequest](body)
+		return fromJSON[coordinator.GroupRequest](body)
 	case kindGroupResponse:
-		return fromJSON[service.GroupResponse](body)
+		return fromJSON[coordinator.GroupResponse](body)
 	case kindShareRequest:
-		return fromJSON[service.ShareStateRequest](body)
+		return fromJSON[coordinator.ShareStateRequest](body)
 	case kindShareResponse:
-		return fromJSON[service.ShareStateResponse](body)
+		return fromJSON[coordinator.ShareStateResponse](body)
 	case kindTransactionCheck:
-		return fromJSON[service.TransactionCheck](body)
+		return fromJSON[coordinator.TransactionCheck](body)
 	case kindTransactionChecked:
-		return fromJSON[service.TransactionChecked](body)
+		return fromJSON[coordinator.TransactionChecked](body)
 	case kindTransactionEnd:
-		return fromJSON[service.TransactionEnd](body)
+		return fromJSON[coordinator.TransactionEnd](body)
 	case kindTransactionEnded:
-		return fromJSON[service.TransactionEnded](body)
+		return fromJSON[coordinator.TransactionEnded](body)
 	}
 	if i := int(kind) - kindController; i >= 0 && i < len(controllerKinds) {
 		m, err := controllerKinds[i].decode(body)

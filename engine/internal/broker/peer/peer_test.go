@@ -10,6 +10,8 @@ import (
 
 	"logbook/engine/commitlog"
 	"logbook/engine/controller"
+	"logbook/engine/failure"
+	"logbook/engine/internal/broker/coordinator"
 	"logbook/engine/internal/broker/peer"
 	"logbook/engine/metadata"
 	"logbook/engine/replica"
@@ -35,16 +37,16 @@ var messages = []service.PeerMessage{
 	}},
 	service.ReportRequest{ID: 1, Partitions: []topic.Partition{flights}},
 	service.ReportResponse{ID: 1, Reports: []service.ReplicaReport{{Role: replica.Leader, LogEndOffset: 4, ISR: []replica.BrokerID{1}}}},
-	service.CommandRequest{ID: 4, Command: service.Command{CreateTopic: &service.TopicSpec{Name: "t", Partitions: 3}}},
-	service.CommandResponse{ID: 4, Applied: 7, Code: service.TopicExists, Err: "there is one", Kind: "name", Leader: 2, Offset: 3},
+	service.CommandRequest{ID: 4, Command: service.Command{CreateTopic: &controller.TopicSpec{Name: "t", Partitions: 3}}},
+	service.CommandResponse{ID: 4, Applied: 7, Code: failure.TopicExists, Err: "there is one", Kind: "name", Leader: 2, Offset: 3},
 	service.QuorumRequest{ID: 5}, service.QuorumResponse{ID: 5, Lag: map[replica.BrokerID]uint64{1: 2}},
-	service.GroupsRequest{ID: 2}, service.GroupsResponse{ID: 2, Names: []string{"g"}},
-	service.GroupRequest{ID: 3, Name: "g"}, service.GroupResponse{ID: 3, Code: service.Unavailable, Err: "not now"},
-	service.ShareStateRequest{
+	coordinator.GroupsRequest{ID: 2}, coordinator.GroupsResponse{ID: 2, Names: []string{"g"}},
+	coordinator.GroupRequest{ID: 3, Name: "g"}, coordinator.GroupResponse{ID: 3, Code: failure.Unavailable, Err: "not now"},
+	coordinator.ShareStateRequest{
 		ID: 4, Group: "g", Was: -1,
-		Next: &service.OffsetAndMetadata{Offset: 7, Note: service.OffsetMetadata{LeaderEpoch: -1, Version: 8, Deliveries: "[[7,9,1]]"}},
+		Next: &coordinator.OffsetAndMetadata{Offset: 7, Note: coordinator.OffsetMetadata{LeaderEpoch: -1, Version: 8, Deliveries: "[[7,9,1]]"}},
 	},
-	service.ShareStateResponse{ID: 4, Version: -1},
+	coordinator.ShareStateResponse{ID: 4, Version: -1},
 	service.ControllerMessage{Message: controller.Heartbeat{
 		Seq:   1,
 		State: &controller.State{Generation: 2, Claims: []controller.LeadershipClaim{{Partition: flights, LeaderEpoch: 3, ISR: []replica.BrokerID{1}}}},

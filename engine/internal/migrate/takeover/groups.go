@@ -7,7 +7,9 @@ import (
 	"log/slog"
 	"time"
 
+	"logbook/engine/failure"
 	"logbook/engine/group"
+	"logbook/engine/internal/broker/coordinator"
 	"logbook/engine/internal/migrate/kafkadir"
 	"logbook/engine/service"
 )
@@ -47,12 +49,12 @@ type groupKind struct {
 }
 
 func commitOffsets(s *service.Service, name string, set map[service.Partition]kafkadir.Commit, done func(error)) {
-	noted := map[service.Partition]service.OffsetAndMetadata{}
+	noted := map[service.Partition]coordinator.OffsetAndMetadata{}
 	for p, c := range set {
-		note := service.OffsetMetadata{LeaderEpoch: -1, Metadata: c.Metadata}
-		noted[p] = service.OffsetAndMetadata{Offset: c.Offset, Note: note}
+		note := coordinator.OffsetMetadata{LeaderEpoch: -1, Metadata: c.Metadata}
+		noted[p] = coordinator.OffsetAndMetadata{Offset: c.Offset, Note: note}
 	}
-	s.CommitClassic(name, group.ClassicRequest{Generation: -1}, noted, done)
+	s.Coordinator().CommitClassic(name, group.ClassicRequest{Generation: -1}, noted, done)
 }
 
 func setStartOffsets(s *service.Service, name string, set map[service.Partition]kafkadir.Commit, done func(error)) {
@@ -60,11 +62,11 @@ func setStartOffsets(s *service.Service, name string, set map[service.Partition]
 	for p, c := range set {
 		starts[p] = c.Offset
 	}
-	s.SetShared(name, starts, done)
+	s.Coordinator().SetShared(name, starts, done)
 }
 
 func importGroup(ctx context.Context, s *service.Service, name string, kind groupKind) error {
-	if _, err := retry(ctx, func(done func(service.BrokerID, error)) { s.FindClassic(name, done) }); err != nil {
+	if _, err := retry(ctx, func(done func(service.BrokerID, error)) { s.Coordinator().FindClassic(name, done) }); err != nil {
 		return err
 	}
 	here, err := committedBy(ctx, s, name)
@@ -85,7 +87,7 @@ func importGroup(ctx context.Context, s *service.Service, name string, kind grou
 
 	if len(gone) > 0 {
 		if _, err := retry(ctx, func(done func(map[service.Partition]error, error)) {
-			s.DeleteOffsets(name, gone, func([]group.ClassicMember, string) bool { return false }, done)
+			s.Coordinator().DeleteOffsets(name, gone, func([]group.ClassicMember, string) bool { return false }, done)
 		}); err != nil {
 			return err
 		}
@@ -96,7 +98,7 @@ func importGroup(ctx context.Context, s *service.Service, name string, kind grou
 	return retryCall(ctx, func(done func(error)) { kind.store(s, name, set, done) })
 }
 
-func withoutNotes(noted map[service.Partition]service.OffsetAndMetadata) map[service.Partition]int64 {
+func withoutNotes(noted map[service.Partition]coordinator.OffsetAndMetadata) map[service.Partition]int64 {
 	out := make(map[service.Partition]int64, len(noted))
 	for p, o := range noted {
 		out[p] = o.Offset
@@ -104,9 +106,9 @@ func withoutNotes(noted map[service.Partition]service.OffsetAndMetadata) map[ser
 	return out
 }
 
-func committedBy(ctx context.Context, s *service.Service, name string) (map[service.Partition]service.OffsetAndMetadata, error) {
-	return retry(ctx, func(done func(map[service.Partition]service.OffsetAndMetadata, error)) {
-		s.CommittedWithMetadata(name, done)
+func committedBy(ctx context.Context, s *service.Service, name string) (map[service.Partition]coordinator.OffsetAndMetadata, error) {
+	return retry(ctx, func(done func(map[service.Partition]coordinator.OffsetAndMetadata, error)) {
+		s.Coordinator().CommittedWithMetadata(name, done)
 	})
 }
 
@@ -120,7 +122,7 @@ func retry[T any](ctx context.Context, ask func(done func(T, error))) (T, error)
 		replied := make(chan reply, 1)
 		ask(func(v T, err error) { replied <- reply{v, err} })
 		r := <-replied
-		if e, ok := errors.AsType[*service.Error](r.err); !ok || !e.Code.Retriable() {
+		if e, ok := errors.AsType[*failure.Error](r.err); !ok || !e.Code.Retriable() {
 			return r.v, r.err
 		}
 		select {

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"logbook/engine/internal/broker/coordinator"
 	"logbook/engine/internal/broker/transaction"
 	"logbook/engine/internal/migrate/kafkadir"
 	"logbook/engine/replica"
@@ -105,7 +106,7 @@ func withOfflineBroker(ctx context.Context, s server.Settings, logger *slog.Logg
 // awaitCoordinator waits until the broker leads all partitions of __groups, Logbook's equivalent of
 // __consumer_offsets.
 func awaitCoordinator(ctx context.Context, s *service.Service) error {
-	t := s.Image().Topic(service.GroupsTopic)
+	t := s.Image().Topic(coordinator.GroupsTopic)
 	if t == nil {
 		return nil
 	}

@@ -29,7 +29,7 @@ func awaitDecided(ctx context.Context, s *service.Service) map[string]transactio
 	defer cancel()
 	for {
 		listed := make(chan map[string]transaction.Transaction, 1)
-		s.Transactions(func(all map[string]transaction.Transaction, _ error) { listed <- all }) // the caller checks GroupsReady
+		s.Coordinator().Transactions(func(all map[string]transaction.Transaction, _ error) { listed <- all }) // the caller checks GroupsReady
 		all := <-listed
 		if !slices.ContainsFunc(slices.Collect(maps.Values(all)), transaction.Transaction.Ending) {
 			return all
@@ -45,7 +45,7 @@ func awaitDecided(ctx context.Context, s *service.Service) map[string]transactio
 // reconcileTransactions makes Logbook's coordinator agree with the logs, before any client connects.
 func reconcileTransactions(ctx context.Context, s *service.Service, k *kafkadir.WriteBack, logger *slog.Logger) error {
 	own := awaitDecided(ctx, s)
-	if err := s.GroupsReady(); err != nil {
+	if err := s.Coordinator().GroupsReady(); err != nil {
 		logger.Warn("cannot load the transaction coordinator's state; open transactions stay open", "error", err)
 		return nil
 	}
@@ -53,7 +53,7 @@ func reconcileTransactions(ctx context.Context, s *service.Service, k *kafkadir.
 	defer cancel()
 	ids, aborts := k.StaleTransactions(own)
 	for _, id := range ids {
-		if err := retryCall(ctx, func(done func(error)) { coordinator.Forget(s, id, done) }); err != nil {
+		if err := retryCall(ctx, func(done func(error)) { coordinator.Forget(s.Coordinator(), id, done) }); err != nil {
 			return fmt.Errorf("takeover: fencing the producer %q, which has used Kafka since: %w", id, err)
 		}
 	}

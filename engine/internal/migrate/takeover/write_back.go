@@ -8,6 +8,8 @@ import (
 	"slices"
 	"time"
 
+	"logbook/engine/failure"
+	"logbook/engine/internal/broker/coordinator"
 	"logbook/engine/internal/migrate/kafkadir"
 	"logbook/engine/internal/offsets"
 	"logbook/engine/metadata"
@@ -32,7 +34,7 @@ func (w backWriter) save(ctx context.Context, s *service.Service) error {
 		return err
 	}
 
-	own, err := retry(ctx, s.ClassicGroups)
+	own, err := retry(ctx, s.Coordinator().ClassicGroups)
 	if err != nil {
 		return fmt.Errorf("takeover: listing the groups: %w", err)
 	}
@@ -125,14 +127,14 @@ func allNames(inKafka []string, own map[string]bool) []string {
 // isPermanent reports whether a group's offsets cannot be looked up at all. They then stay in
 // Kafka's files as they are.
 func isPermanent(ctx context.Context, err error) bool {
-	e, ok := errors.AsType[*service.Error](err)
+	e, ok := errors.AsType[*failure.Error](err)
 	return ok && ctx.Err() == nil && !e.Code.Retriable()
 }
 
 // warnAboutShareGroups names the share groups that save omits.
 func (w backWriter) warnAboutShareGroups(s *service.Service) {
-	listed := make(chan []service.ClassicGroup, 1)
-	s.ClassicGroups(func(groups []service.ClassicGroup, _ error) { listed <- groups }) // save reports the error
+	listed := make(chan []coordinator.ClassicGroup, 1)
+	s.Coordinator().ClassicGroups(func(groups []coordinator.ClassicGroup, _ error) { listed <- groups }) // save reports the error
 	for _, g := range <-listed {
 		if g.Type == "share" && !w.writeBack.CanSaveShareGroup(g.Name) {
 			w.logger.Warn("a share group's positions are not written back, because Kafka has share groups "+

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"logbook/engine/internal/broker/coordinator"
 	"logbook/engine/service"
 )
 
@@ -38,7 +39,7 @@ type leadership struct {
 }
 
 // groupsPartition holds the state of every group, because a simulated cluster's groups topic has one partition.
-var groupsPartition = service.Partition{Topic: service.GroupsTopic}
+var groupsPartition = service.Partition{Topic: coordinator.GroupsTopic}
 
 // NewGroup returns a group that subscribes to a topic. None of its consumers is running.
 func NewGroup(cluster Cluster, name, topic string, opt GroupOptions) *Group {
@@ -96,23 +97,23 @@ func (g *Group) Committed(p service.Partition) (offset int64, ok bool) {
 	if id == 0 {
 		return 0, false
 	}
-	coordinator := g.cluster.Service(id)
-	look, err := coordinator.PartitionState(groupsPartition)
+	broker := g.cluster.Service(id)
+	look, err := broker.PartitionState(groupsPartition)
 	if err != nil || !look.Settled {
 		return 0, false
 	}
-	if current := (leadership{coordinator, look.LeaderEpoch}); current != g.readFrom {
+	if current := (leadership{broker, look.LeaderEpoch}); current != g.readFrom {
 		g.committed, g.committedUpTo, g.readFrom = map[service.Partition]int64{}, 0, current
 	}
 	if look.HighWatermark != g.committedUpTo {
-		for r, err := range coordinator.LocalRecords(groupsPartition) {
+		for r, err := range broker.LocalRecords(groupsPartition) {
 			if err != nil {
 				return 0, false
 			}
 			if r.Offset < g.committedUpTo || r.Offset >= look.HighWatermark {
 				continue
 			}
-			if c, ok := service.StoredCommitOf(r); ok && c.Group == g.name {
+			if c, ok := coordinator.StoredCommitOf(r); ok && c.Group == g.name {
 				g.committed[c.Partition] = c.Offset
 			}
 		}

@@ -5,7 +5,9 @@ import (
 	"maps"
 	"time"
 
+	"logbook/engine/failure"
 	"logbook/engine/group"
+	"logbook/engine/internal/broker/coordinator"
 	"logbook/engine/service"
 )
 
@@ -28,7 +30,7 @@ type Member struct {
 	epoch   int32 // the highest coordinator epoch seen, which fences stale coordinators
 }
 
-type groupReply = func(service.GroupReply, error)
+type groupReply = func(coordinator.GroupReply, error)
 
 // Busy reports whether a request awaits its response.
 func (m *Member) Busy() bool { return m.pending > 0 }
@@ -36,7 +38,7 @@ func (m *Member) Busy() bool { return m.pending > 0 }
 // Join asks to be part of the group's next generation. After it succeeds, call Resume.
 func (m *Member) Join(r group.Request, done func(error)) {
 	r.Kind, r.Member = group.Join, m.ID
-	m.call(r, func(s *service.Service, reply groupReply) { s.Join(m.Group, r, reply) }, func(reply service.GroupReply, err error) {
+	m.call(r, func(s *service.Service, reply groupReply) { s.Coordinator().Join(m.Group, r, reply) }, func(reply coordinator.GroupReply, err error) {
 		if err == nil {
 			m.ID, m.Generation = reply.Member, reply.Generation
 		}
@@ -47,7 +49,7 @@ func (m *Member) Join(r group.Request, done func(error)) {
 
 // Resume fetches the member's assignment and the group's committed offsets. If it fails, the member must join again.
 func (m *Member) Resume(done func(assigned []service.Partition, committed map[service.Partition]int64, err error)) {
-	m.request(group.Request{Kind: group.Sync}, func(synced service.GroupReply, err error) {
+	m.request(group.Request{Kind: group.Sync}, func(synced coordinator.GroupReply, err error) {
 		if err != nil {
 			done(nil, nil, err)
 			return
@@ -55,11 +57,11 @@ func (m *Member) Resume(done func(assigned []service.Partition, committed map[se
 		var offsets map[service.Partition]int64
 		known := m.epoch
 		m.call(group.Request{}, func(s *service.Service, reply groupReply) {
-			s.Committed(m.Group, known, func(all map[service.Partition]int64, err error) {
+			s.Coordinator().Committed(m.Group, known, func(all map[service.Partition]int64, err error) {
 				offsets = maps.Clone(all)
-				reply(service.GroupReply{Epoch: known}, err)
+				reply(coordinator.GroupReply{Epoch: known}, err)
 			})
-		}, func(_ service.GroupReply, err error) {
+		}, func(_ coordinator.GroupReply, err error) {
 			m.Joined = err == nil
 			done(synced.Partitions, offsets, err)
 		})
@@ -68,24 +70,24 @@ func (m *Member) Resume(done func(assigned []service.Partition, committed map[se
 
 // Heartbeat renews the member's session. It clears Joined if a rebalance has begun.
 func (m *Member) Heartbeat() {
-	m.request(group.Request{Kind: group.Heartbeat}, func(service.GroupReply, error) {})
+	m.request(group.Request{Kind: group.Heartbeat}, func(coordinator.GroupReply, error) {})
 }
 
 // Commit stores offsets.
 func (m *Member) Commit(offsets map[service.Partition]int64, done func(error)) {
-	m.request(group.Request{Kind: group.Commit, Offsets: offsets}, func(_ service.GroupReply, err error) { done(err) })
+	m.request(group.Request{Kind: group.Commit, Offsets: offsets}, func(_ coordinator.GroupReply, err error) { done(err) })
 }
 
 // Leave gives up the member's partitions.
 func (m *Member) Leave() {
 	m.Joined = false
-	m.request(group.Request{Kind: group.Leave}, func(service.GroupReply, error) {})
+	m.request(group.Request{Kind: group.Leave}, func(coordinator.GroupReply, error) {})
 }
 
 // request sends a request in the member's current generation.
 func (m *Member) request(r group.Request, then groupReply) {
 	r.Member, r.Generation = m.ID, m.Generation
-	m.call(r, func(s *service.Service, reply groupReply) { s.Group(m.Group, r, reply) }, func(reply service.GroupReply, err error) {
+	m.call(r, func(s *service.Service, reply groupReply) { s.Coordinator().Group(m.Group, r, reply) }, func(reply coordinator.GroupReply, err error) {
 		if m.ID == r.Member && m.Generation == r.Generation { // otherwise the member has joined again meanwhile
 			m.handleError(err)
 		}
@@ -97,22 +99,22 @@ func (m *Member) request(r group.Request, then groupReply) {
 func (m *Member) call(r group.Request, serve func(s *service.Service, reply groupReply), then groupReply) {
 	m.pending++
 	done := false
-	finish := func(reply service.GroupReply, err error) {
+	finish := func(reply coordinator.GroupReply, err error) {
 		if !done {
 			done = true
 			m.pending--
 			then(reply, err)
 		}
 	}
-	m.Network.After(coordinatorTimeout, func() { finish(service.GroupReply{}, ErrTimeout) })
-	unavailable := func() { finish(service.GroupReply{}, ErrNoCoordinator) }
+	m.Network.After(coordinatorTimeout, func() { finish(coordinator.GroupReply{}, ErrTimeout) })
+	unavailable := func() { finish(coordinator.GroupReply{}, ErrNoCoordinator) }
 	m.findCoordinator(unavailable, func(id service.BrokerID) {
 		m.Coordinator = id
 		if m.OnSend != nil {
 			m.OnSend(r)
 		}
 		m.Network.RoundTrip(id, unavailable, func(s *service.Service, back func(func())) {
-			serve(s, func(reply service.GroupReply, err error) {
+			serve(s, func(reply coordinator.GroupReply, err error) {
 				if m.Network.DropsResponse() {
 					return
 				}
@@ -135,7 +137,7 @@ func (m *Member) findCoordinator(unavailable func(), found func(service.BrokerID
 		return
 	}
 	m.Network.RoundTrip(ask, unavailable, func(s *service.Service, back func(func())) {
-		s.FindCoordinator(m.Group, func(id service.BrokerID, err error) {
+		s.Coordinator().FindCoordinator(m.Group, func(id service.BrokerID, err error) {
 			back(func() {
 				if err != nil || id == 0 || !m.Network.Up(id) {
 					unavailable()
@@ -149,15 +151,15 @@ func (m *Member) findCoordinator(unavailable func(), found func(service.BrokerID
 
 // handleError makes the member rejoin if the error requires it.
 func (m *Member) handleError(err error) {
-	e, ok := errors.AsType[*service.Error](err)
+	e, ok := errors.AsType[*failure.Error](err)
 	if !ok {
 		return
 	}
 	switch e.Code {
-	case service.UnknownMember:
+	case failure.UnknownMember:
 		m.ID, m.Joined = "", false
 		m.Expirations++
-	case service.Rejoin:
+	case failure.Rejoin:
 		m.Joined = false
 	}
 }

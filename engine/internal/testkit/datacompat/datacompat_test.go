@@ -21,6 +21,7 @@ import (
 	"logbook/engine/client"
 	"logbook/engine/cluster"
 	"logbook/engine/commitlog"
+	"logbook/engine/internal/broker/coordinator"
 	"logbook/engine/internal/broker/transaction"
 	"logbook/engine/internal/testkit/datacompat"
 	"logbook/engine/record"
@@ -141,7 +142,7 @@ func (g *golden) serve(t *testing.T, name string, n int, configure func(*server.
 // openTransactions formats the ongoing transactions that a broker coordinates.
 func openTransactions(s *service.Service) string {
 	found := make(chan string, 1)
-	s.Transactions(func(all map[string]transaction.Transaction, err error) {
+	s.Coordinator().Transactions(func(all map[string]transaction.Transaction, err error) {
 		if err != nil {
 			found <- err.Error()
 			return
@@ -186,7 +187,9 @@ func TestLayout2(t *testing.T) {
 			note := make(chan string, 1)
 			ask := func() bool {
 				for id := range brokers {
-					w.Server(wire.BrokerID(id+1)).Service().CommittedWithMetadata("kafka-readers", func(all map[service.Partition]service.OffsetAndMetadata, err error) {
+					w.Server(wire.BrokerID(id+1)).Service().Coordinator().CommittedWithMetadata("kafka-readers", func(
+						all map[service.Partition]coordinator.OffsetAndMetadata, err error,
+					) {
 						note <- all[service.Partition{Topic: "flights", ID: 1}].Note.Metadata
 					})
 					if <-note == "from the night shift" {

@@ -1,4 +1,4 @@
-package service
+package access
 
 import (
 	"crypto/x509/pkix"
