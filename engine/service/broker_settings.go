@@ -2,7 +2,6 @@ package service
 
 import (
 	"math"
-	"time"
 
 	"logbook/engine/controller"
 	"logbook/engine/internal/broker/coordinator"
@@ -34,20 +33,6 @@ func (s *Service) BrokerSettings() []BrokerSetting {
 // Errors: BadRequest, Unavailable.
 func (s *Service) ChangeBroker(change controller.BrokerSettingsChange, done func(error)) {
 	s.submitCommand(Command{ChangeBroker: &change}, func(_ controller.FailoverResult, err error) { done(err) })
-}
-
-func (s *Service) maintainEvery() time.Duration {
-	if ms, ok := s.Image().BrokerSetting(s.cfg.ID, metadata.CleanerBackoff); ok {
-		return time.Duration(min(ms, math.MaxInt64/int64(time.Millisecond))) * time.Millisecond
-	}
-	return s.cfg.MaintainEvery
-}
-
-func (s *Service) producerExpiration() time.Duration {
-	if ms, ok := s.Image().BrokerSetting(s.cfg.ID, metadata.ProducerExpiration); ok {
-		return time.Duration(ms) * time.Millisecond
-	}
-	return 24 * time.Hour
 }
 
 func (s *Service) catchUpRate() int64 {

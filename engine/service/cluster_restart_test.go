@@ -14,7 +14,6 @@ import (
 	"logbook/engine/commitlog"
 	"logbook/engine/controller"
 	"logbook/engine/failure"
-	"logbook/engine/internal/schedule"
 	"logbook/engine/replica"
 	"logbook/engine/service"
 	"logbook/engine/vfs"
@@ -50,21 +49,6 @@ var damages = map[string]func(*repairScenario, service.BrokerID){
 func (b *repairScenario) killAll() {
 	for _, id := range threeBrokers {
 		b.kill(id)
-	}
-}
-
-// stallReplicaWork keeps a broker from creating, replacing or removing replicas until resume is called.
-func (b *brokers) stallReplicaWork(id service.BrokerID) (resume func()) {
-	queue := schedule.ReplicaQueue(b.all[id])
-	run := queue.Run
-	held := func() {}
-	queue.Run = func(work func()) bool {
-		held = work
-		return true
-	}
-	return func() {
-		queue.Run = run
-		held()
 	}
 }
 

@@ -82,7 +82,7 @@ func (s *Service) submitCommandTo(at BrokerID, c Command, done func(controller.F
 		s.executeCommand(c, done)
 		return
 	}
-	s.callWithin(2*s.cfg.RequestTimeout, at, func(id uint64) PeerMessage { return CommandRequest{ID: id, Command: c} }, func(m PeerMessage, err error) {
+	s.calls.call(2*s.cfg.RequestTimeout, at, func(id uint64) PeerMessage { return CommandRequest{ID: id, Command: c} }, func(m PeerMessage, err error) {
 		r, _ := m.(CommandResponse)
 		if err == nil && r.Code != "" {
 			err = r.toError()
@@ -101,13 +101,7 @@ func (s *Service) executeCommand(c Command, done func(controller.FailoverResult,
 		s.runUncleanElection(*c.Elect, done)
 		return
 	}
-	s.applyCommand(c, done)
-}
-
-// applyCommand passes a command to the controller's state machine, and calls done with the outcome.
-func (s *Service) applyCommand(c Command, done func(controller.FailoverResult, error)) {
-	s.startCommand(func(now time.Time, id uint64) []controller.Effect { return c.applyTo(s.controller, now, id) },
-		func(d controller.Done) { done(d.Failover, s.wrapError(d.Err)) })
+	s.control.applyCommand(c, done)
 }
 
 // whenApplied calls fn once this broker has applied the metadata log up to the given index, or at the deadline. It
@@ -137,24 +131,5 @@ func (s *Service) handleCommandRequest(from BrokerID, q CommandRequest) {
 			}
 		}
 		s.reply(from, r)
-	})
-}
-
-// startCommand passes a command to the local controller and calls done with the outcome. Commands that arrive before
-// Start are deferred, so that they run after the broker has registered.
-func (s *Service) startCommand(begin func(now time.Time, id uint64) []controller.Effect, done func(controller.Done)) {
-	s.stepController(func(now time.Time) []controller.Effect {
-		if s.isClosed() {
-			done(controller.Done{Err: ErrClosed})
-			return nil
-		}
-		s.lastID++
-		id := s.lastID
-		s.commands[id] = done
-		if !s.started {
-			s.deferred = append(s.deferred, func(now time.Time) []controller.Effect { return begin(now, id) })
-			return nil
-		}
-		return begin(now, id)
 	})
 }

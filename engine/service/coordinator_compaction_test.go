@@ -47,7 +47,9 @@ func (b *brokers) rebalance(name, member string, assignment []byte) group.Classi
 	})
 	require.NoError(b.t, err)
 	q := group.ClassicRequest{Member: joined.Member, Generation: joined.Generation, Assignments: map[string][]byte{joined.Member: assignment}}
-	require.NoError(b.t, b.awaitErr("a sync", func(done func(error)) { b.all[1].Coordinator().SyncClassic(name, q, func(r group.ClassicReply) { done(r.Err) }) }))
+	require.NoError(b.t, b.awaitErr("a sync", func(done func(error)) {
+		b.all[1].Coordinator().SyncClassic(name, q, func(r group.ClassicReply) { done(r.Err) })
+	}))
 	return q
 }
 
@@ -110,7 +112,9 @@ func TestGroupsCompactionPreservesEveryKindOfState(t *testing.T) {
 	assert.Len(t, consumer.Members, 1)
 	assert.Len(t, b.committed("committed"), 1)
 	assert.EqualValues(t, rounds, b.committed("in-flight")[flights])
-	_, err = await(b, "a producer", func(done func(transaction.Transaction, error)) { s.Coordinator().DescribeTransaction(fmt.Sprint("p", rounds), done) })
+	_, err = await(b, "a producer", func(done func(transaction.Transaction, error)) {
+		s.Coordinator().DescribeTransaction(fmt.Sprint("p", rounds), done)
+	})
 	assert.NoError(t, err)
 	assert.Empty(t, b.committed("pending"))
 	assert.NoError(t, b.awaitErr("an end", func(done func(error)) { s.Coordinator().FinishTransaction("open", open, true, done) }))
@@ -170,5 +174,7 @@ func TestTransactionalIDLimit(t *testing.T) {
 	again, err := b.beginProducer("oldest")
 	require.NoError(t, err)
 	assert.NotEqual(t, oldest.ID, again.ID)
-	assert.NoError(t, b.awaitErr("an add", func(done func(error)) { b.all[1].Coordinator().AddToTransaction("oldest", again, nil, []string{"g"}, done) }))
+	assert.NoError(t, b.awaitErr("an add", func(done func(error)) {
+		b.all[1].Coordinator().AddToTransaction("oldest", again, nil, []string{"g"}, done)
+	}))
 }

@@ -64,7 +64,7 @@ func (h coordinatorHost) MakeTopic(spec controller.TopicSpec, done func(error)) 
 func (h coordinatorHost) Call(limit time.Duration, to BrokerID,
 	request func(id uint64) coordinator.Message, done func(coordinator.Message, error),
 ) {
-	h.callWithin(cmp.Or(limit, h.cfg.ProbeTimeout), to,
+	h.calls.call(cmp.Or(limit, h.cfg.ProbeTimeout), to,
 		func(id uint64) PeerMessage { return request(id) },
 		func(m PeerMessage, err error) { done(m, err) })
 }

@@ -49,7 +49,9 @@ func TestCoordinatorServesOnlyReplicatedOffsets(t *testing.T) {
 	b.runUntil("the write is stored", func() bool { return len(b.queue) == 0 })
 	require.NoError(t, b.close(1))
 	b.open(1)
-	ask := func(done func(map[service.Partition]int64, error)) { b.all[1].Coordinator().Committed("dashboards", 0, done) }
+	ask := func(done func(map[service.Partition]int64, error)) {
+		b.all[1].Coordinator().Committed("dashboards", 0, done)
+	}
 	for range 20 {
 		var r reply[map[service.Partition]int64]
 		ask(r.set)
@@ -118,7 +120,9 @@ func TestCoordinatorLoadsFromASlowDisk(t *testing.T) {
 	b.open(1)
 	b.runUntil("the broker has opened its logs", func() bool { return len(b.queue) == 0 })
 
-	ask := func(done func(map[service.Partition]int64, error)) { b.all[1].Coordinator().Committed("dashboards", 0, done) }
+	ask := func(done func(map[service.Partition]int64, error)) {
+		b.all[1].Coordinator().Committed("dashboards", 0, done)
+	}
 	var last reply[map[service.Partition]int64]
 	onRead = func() {
 		for range 3 {
@@ -186,7 +190,9 @@ func TestGroupSurvivesItsCoordinator(t *testing.T) {
 
 	names, _ := await(b, "groups", b.all[1].Coordinator().Groups)
 	assert.Equal(t, []string{name}, names, "listed through another broker")
-	d, err := await(b, "a group", func(done func(coordinator.GroupDescription, error)) { b.all[at].Coordinator().DescribeGroup(name, done) })
+	d, err := await(b, "a group", func(done func(coordinator.GroupDescription, error)) {
+		b.all[at].Coordinator().DescribeGroup(name, done)
+	})
 	require.NoError(t, err)
 	require.Len(t, d.Members, 1)
 	assert.Equal(t, joined.Member, d.Members[0].ID)

@@ -37,7 +37,9 @@ func (b *brokers) produceInTransaction(by transaction.Producer, p service.Partit
 }
 
 func (b *brokers) commitAndBump(by transaction.Producer) (transaction.Producer, error) {
-	return await(b, "a commit", func(done func(transaction.Producer, error)) { b.all[1].Coordinator().EndTransactionAndBump("p", by, true, done) })
+	return await(b, "a commit", func(done func(transaction.Producer, error)) {
+		b.all[1].Coordinator().EndTransactionAndBump("p", by, true, done)
+	})
 }
 
 func TestDelayedRequestsCannotAffectTheNextTransaction(t *testing.T) {

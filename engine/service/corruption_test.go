@@ -157,7 +157,9 @@ func TestCorruptGroupsLogCausesFailover(t *testing.T) {
 					return false
 				}
 				led[leader] = true
-				all, err := await(b, "offsets", func(done func(map[service.Partition]int64, error)) { b.all[leader].Coordinator().Committed("dashboards", 0, done) })
+				all, err := await(b, "offsets", func(done func(map[service.Partition]int64, error)) {
+					b.all[leader].Coordinator().Committed("dashboards", 0, done)
+				})
 				if err != nil {
 					require.NotEqual(t, failure.Damaged, requireFailure(t, err).Code, "the error must be retriable: %v", err)
 				}
@@ -198,7 +200,9 @@ func TestSingleBrokerReportsCorruptFile(t *testing.T) {
 	for what, err := range map[string]error{
 		"the list of groups": err,
 		"a group": func() error {
-			_, err := await(b, "offsets", func(done func(map[service.Partition]int64, error)) { b.all[1].Coordinator().Committed("dashboards", 0, done) })
+			_, err := await(b, "offsets", func(done func(map[service.Partition]int64, error)) {
+				b.all[1].Coordinator().Committed("dashboards", 0, done)
+			})
 			return err
 		}(),
 		"a producer": func() error { _, err := b.produceIdempotent(1, flights, 0, "b"); return err }(),

@@ -6,13 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
 
-	"logbook/engine/controller"
 	"logbook/engine/internal/storage/disk"
 	"logbook/engine/replica"
 	"logbook/engine/vfs"
@@ -45,8 +43,9 @@ const (
 	rejoinDelayReset = 5 * time.Minute
 )
 
-// diskWatch is the state that WatchDisk shares with the rest of the service.
+// diskWatch decides when a broker goes offline because of its disk, and when it returns.
 type diskWatch struct {
+	s        *Service
 	metadata writeMonitor
 	probe    writeMonitor
 	problem  atomic.Pointer[diskProblem] // nil while the disk works
@@ -75,22 +74,24 @@ func (s *Service) Offline() error {
 // It affects only a cluster with the quorum controller. It runs in real time, so a simulation does
 // not call it.
 func (s *Service) WatchDisk(ctx context.Context, disconnect func(), reconnect func() error) {
-	if !s.cfg.kind.RaftLog {
-		return
+	if s.cfg.kind.RaftLog {
+		s.disk.run(ctx, disconnect, reconnect)
 	}
+}
 
+func (w *diskWatch) run(ctx context.Context, disconnect func(), reconnect func() error) {
 	var prober sync.WaitGroup
 	defer prober.Wait()
 	prober.Go(func() {
 		for sleep(ctx, diskProbeInterval) {
-			_ = s.disk.probe.run(s.probeDisk) // the monitor keeps the error
+			_ = w.probe.run(w.probeDisk) // the monitor keeps the error
 		}
 	})
 
 	delay := minRejoinDelay
 	for {
 		onlineSince := time.Now()
-		cause := s.awaitDiskFailure(ctx)
+		cause := w.awaitFailure(ctx)
 		if cause == nil {
 			return
 		}
@@ -98,84 +99,66 @@ func (s *Service) WatchDisk(ctx context.Context, disconnect func(), reconnect fu
 			delay = minRejoinDelay
 		}
 
-		s.setOffline(cause)
+		w.setOffline(cause)
 		disconnect()
 
-		if !s.awaitDiskRecovery(ctx, delay, reconnect) {
+		if !w.awaitRecovery(ctx, delay, reconnect) {
 			return
 		}
-		s.disk.problem.Store(nil)
-		s.logger.Info("broker online", "broker", s.cfg.ID)
+		w.problem.Store(nil)
+		w.s.logger.Info("broker online", "broker", w.s.cfg.ID)
 		delay = min(2*delay, maxRejoinDelay)
 	}
 }
 
-// awaitDiskFailure returns the reason to go offline, or nil once ctx ends.
-func (s *Service) awaitDiskFailure(ctx context.Context) error {
+// awaitFailure returns the reason to go offline, or nil once ctx ends.
+func (w *diskWatch) awaitFailure(ctx context.Context) error {
 	// Two session timeouts allow for a retry of the write, and for the loss of the quorum to show.
-	grace := 2 * s.sessionTimeout()
+	grace := 2 * w.s.cfg.sessionTimeout()
 
 	var controlled time.Duration // how long there has been an active controller
-	for s.awaitDiskCheck(ctx) {
-		v := s.view.Load()
+	for w.awaitCheck(ctx) {
+		v := w.s.view.Load()
 		hasController := v.controllerID != replica.None
 		controlled += diskCheckInterval
 		if !hasController {
 			controlled = 0
 		}
 
-		probeErr := s.disk.probe.problem("its data directory", grace)
+		probeErr := w.probe.problem("its data directory", grace)
 		if hasController && disk.IsFull(probeErr) {
 			probeErr = nil // while it can write its metadata log, it can serve reads and delete topics
 		}
-		metadataErr := s.disk.metadata.problem("its metadata log", grace)
+		metadataErr := w.metadata.problem("its metadata log", grace)
 		cause := cmp.Or(metadataErr, probeErr)
 
 		// Until it has to write its metadata log, its vote keeps the other brokers serving.
-		s.control.Do(s.checkVoteNeeded)
-		holdsQuorum := metadataErr == nil && s.disk.voteNeeded.Load()
+		w.s.control.checkVoteNeeded(w.voteNeeded.Store)
+		holdsQuorum := metadataErr == nil && w.voteNeeded.Load()
 
 		switch {
 		case cause == nil || len(v.brokers) == 1:
-			s.disk.problem.Store(nil)
+			w.problem.Store(nil)
 		case controlled >= grace && !holdsQuorum: // a quorum that has just returned may mean that this disk has too
 			return cause
 		default:
 			// No broker can take over, as when all disks are full. This one stays reachable, so that
 			// an operator can ask it what is wrong.
-			s.setDiskFailed(cause)
+			w.setFailed(cause)
 		}
 	}
 	return nil
 }
 
-// checkVoteNeeded notes whether the quorum would end without this broker. It runs on the
-// controller's event loop.
-func (s *Service) checkVoteNeeded() {
-	q, ok := s.controller.(controller.QuorumReporter)
-	if !ok {
-		return
-	}
-
-	voters := q.Quorum().Voters
-	others := 0
-	for _, id := range voters {
-		if id != s.cfg.ID && s.controller.Alive(id) {
-			others++
-		}
-	}
-	s.disk.voteNeeded.Store(slices.Contains(voters, s.cfg.ID) && 2*others <= len(voters))
-}
-
-// awaitDiskRecovery waits until the disk has worked for the given delay and reconnect has
+// awaitRecovery waits until the disk has worked for the given delay and reconnect has
 // succeeded. It returns false once ctx ends.
-func (s *Service) awaitDiskRecovery(
+func (w *diskWatch) awaitRecovery(
 	ctx context.Context, delay time.Duration, reconnect func() error,
 ) bool {
 	var worked time.Duration
-	for s.awaitDiskCheck(ctx) {
+	for w.awaitCheck(ctx) {
 		worked += diskCheckInterval
-		if !s.disk.metadata.works() || !s.disk.probe.works() {
+		if !w.metadata.works() || !w.probe.works() {
 			worked = 0
 		}
 		if worked < delay {
@@ -186,54 +169,54 @@ func (s *Service) awaitDiskRecovery(
 		if err == nil {
 			return true
 		}
-		s.setOffline(err)
+		w.setOffline(err)
 		worked = 0
 	}
 	return false
 }
 
-// awaitDiskCheck waits until the next check is due. It returns false once ctx ends.
-func (s *Service) awaitDiskCheck(ctx context.Context) bool {
+// awaitCheck waits until the next check is due. It returns false once ctx ends.
+func (w *diskWatch) awaitCheck(ctx context.Context) bool {
 	if !sleep(ctx, diskCheckInterval) {
 		return false
 	}
 
-	s.disk.metadata.advance(diskCheckInterval)
-	s.disk.probe.advance(diskCheckInterval)
+	w.metadata.advance(diskCheckInterval)
+	w.probe.advance(diskCheckInterval)
 	return true
 }
 
-// setDiskFailed records the problem of a broker that stays online, and logs it once.
-func (s *Service) setDiskFailed(cause error) {
-	err := fmt.Errorf("broker %d %w", s.cfg.ID, cause)
-	old := s.disk.problem.Swap(&diskProblem{err: err})
+// setFailed records the problem of a broker that stays online, and logs it once.
+func (w *diskWatch) setFailed(cause error) {
+	err := fmt.Errorf("broker %d %w", w.s.cfg.ID, cause)
+	old := w.problem.Swap(&diskProblem{err: err})
 	if old == nil {
-		s.logger.Error("disk failed", "broker", s.cfg.ID, "error", err)
+		w.s.logger.Error("disk failed", "broker", w.s.cfg.ID, "error", err)
 	}
 }
 
 // setOffline records why the broker is offline, and logs it unless it has just done so.
-func (s *Service) setOffline(cause error) {
-	err := fmt.Errorf("broker %d is offline because it %w", s.cfg.ID, cause)
-	old := s.disk.problem.Swap(&diskProblem{err: err, offline: true})
+func (w *diskWatch) setOffline(cause error) {
+	err := fmt.Errorf("broker %d is offline because it %w", w.s.cfg.ID, cause)
+	old := w.problem.Swap(&diskProblem{err: err, offline: true})
 	if old == nil || old.err.Error() != err.Error() {
-		s.logger.Error("broker offline", "broker", s.cfg.ID, "error", err)
+		w.s.logger.Error("broker offline", "broker", w.s.cfg.ID, "error", err)
 	}
 }
 
 // probeDisk writes a temporary file, to notice a bad disk while no metadata changes.
-func (s *Service) probeDisk() error {
+func (w *diskWatch) probeDisk() error {
 	size := 1
 	switch {
-	case s.Offline() != nil:
+	case w.s.Offline() != nil:
 		size = rejoinBytes
-	case !s.cfg.Role.Stores() || len(s.view.Load().brokers) == 1:
+	case !w.s.cfg.Role.Stores() || len(w.s.view.Load().brokers) == 1:
 		return nil
 	}
 
-	name := filepath.Join(s.cfg.Data, "probe"+vfs.TempSuffix)
-	err := vfs.WriteNew(s.cfg.Log.FS, name, make([]byte, size))
-	_ = s.cfg.Log.FS.Remove(name) // the next probe replaces a leftover file
+	name := filepath.Join(w.s.cfg.Data, "probe"+vfs.TempSuffix)
+	err := vfs.WriteNew(w.s.cfg.Log.FS, name, make([]byte, size))
+	_ = w.s.cfg.Log.FS.Remove(name) // the next probe replaces a leftover file
 
 	if disk.IsFull(err) || errors.Is(err, syscall.EIO) || errors.Is(err, syscall.EROFS) {
 		return err

@@ -14,22 +14,22 @@
 //
 // # Files
 //
-//	start and stop          service.go, config.go, open.go, leave.go
-//	check the directory     data_dir.go, identity.go, old_metadata.go, migrate.go
+//	start and stop          service.go, config.go, open.go
+//	check the directory     data_dir.go, identity.go, old_*.go, metadata_mark.go, migrate.go
 //	run work and timers     background.go, timers.go, clock.go
 //	talk to other brokers   peer_messages.go, peer_calls.go, endpoints.go
-//	drive the controller    controller.go, effects.go, replica_queue.go, commands.go
+//	drive the controller    controller_driver.go, effects.go, replica_queue.go, commands.go
 //	know the metadata       view.go, lease.go, event_log.go
 //	write records           batch.go, batch_validation.go, produce.go, producer_state.go
 //	read records            fetch.go, delayed_fetch.go, list_offsets.go, share_*.go
-//	delete records          maintenance.go, delete_records.go
+//	delete records          maintainer.go, delete_records.go
 //	host the coordinator    coordinator_host.go, delete_offsets.go
 //	change the cluster      topics.go, brokers.go, partition_admin.go, unclean_election.go
 //	resolve settings        topic_config.go, *_settings.go, cluster_defaults.go
 //	control access          access.go, quotas.go
 //	report status           *_status.go, replica_report.go, local_replicas.go
 //	notice damage           disk_watch.go, write_monitor.go, scrub.go
-//	restore a replica       recover.go, repaired.go, keep_committed.go
+//	restore a replica       recover.go, repaired.go, restored_log.go, keep_committed.go
 //
 // # Ordering
 //

@@ -14,7 +14,7 @@ type endpoints struct {
 
 // SetEndpoint sets the address that this broker advertises for the named listener.
 func (s *Service) SetEndpoint(name, address string) {
-	s.learnEndpoints(s.cfg.ID, map[string]string{name: address})
+	s.endpoints.learn(s.cfg.ID, map[string]string{name: address})
 }
 
 // Endpoint returns the address that a broker advertises for the named listener, or "" if it is unknown.
@@ -34,14 +34,11 @@ func (s *Service) Introduction() PeerMessage {
 	}
 }
 
-func (s *Service) learnEndpoints(id BrokerID, all map[string]string) {
-	s.endpoints.mu.Lock()
-	defer s.endpoints.mu.Unlock()
-	if s.endpoints.byBroker == nil {
-		s.endpoints.byBroker = map[BrokerID]map[string]string{}
+func (e *endpoints) learn(id BrokerID, all map[string]string) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.byBroker[id] == nil {
+		e.byBroker[id] = map[string]string{}
 	}
-	if s.endpoints.byBroker[id] == nil {
-		s.endpoints.byBroker[id] = map[string]string{}
-	}
-	maps.Copy(s.endpoints.byBroker[id], all)
+	maps.Copy(e.byBroker[id], all)
 }

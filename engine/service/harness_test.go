@@ -28,6 +28,7 @@ type brokers struct {
 	down  map[service.BrokerID]bool
 	edit  func(*service.Config)
 
+	stalls  map[service.BrokerID]*replicaStall
 	closing bool
 	mute    bool // drop all peer messages
 }
@@ -94,6 +95,11 @@ func (b *brokers) tryOpen(id service.BrokerID) (*service.Service, error) {
 			return nil
 		},
 	}
+	if b.stalls == nil {
+		b.stalls = map[service.BrokerID]*replicaStall{}
+	}
+	b.stalls[id] = &replicaStall{}
+	cfg.DelayReplicaWork = b.stalls[id].hold
 	if b.edit != nil {
 		b.edit(&cfg)
 	}
@@ -103,6 +109,30 @@ func (b *brokers) tryOpen(id service.BrokerID) (*service.Service, error) {
 		s.Start()
 	}
 	return s, err
+}
+
+// replicaStall holds back the replica work of a broker while it is on.
+type replicaStall struct {
+	on   bool
+	held func()
+}
+
+func (s *replicaStall) hold(work func()) bool {
+	if s.on {
+		s.held = work
+	}
+	return s.on
+}
+
+// stallReplicaWork keeps a broker from creating, replacing or removing replicas until resume is
+// called, or the broker restarts.
+func (b *brokers) stallReplicaWork(id service.BrokerID) (resume func()) {
+	stall := b.stalls[id]
+	stall.on, stall.held = true, func() {}
+	return func() {
+		stall.on = false
+		stall.held()
+	}
 }
 
 // close finishes a broker's queued work and closes it.

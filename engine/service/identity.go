@@ -115,43 +115,43 @@ func inferOwner(fsys vfs.FS, dir string, image *metadata.Image, id BrokerID) (Br
 
 // writeIdentity saves the broker ID and cluster ID in the data directory. The broker with the lowest ID generates the
 // cluster ID and sends it to the other brokers.
-func (s *Service) writeIdentity() {
-	if s.cfg.kind.RaftLog {
+func (d *dataDir) writeIdentity() {
+	if d.s.cfg.kind.RaftLog {
 		return
 	}
-	stored, err := readIdentity(s.cfg.Log.FS, s.cfg.Data)
+	stored, err := readIdentity(d.fs, d.path)
 	if now := stored; err == nil {
-		now.broker = s.cfg.ID
-		if now.cluster == "" && s.cfg.ID == s.cfg.Brokers[0] {
+		now.broker = d.s.cfg.ID
+		if now.cluster == "" && d.s.cfg.ID == d.s.cfg.Brokers[0] {
 			id, _ := topic.NewID(rand.Reader) // reading from crypto/rand cannot fail
 			now.cluster = id.String()
 		}
-		s.clusterID.Store(&now.cluster)
+		d.clusterID.Store(&now.cluster)
 		if now != stored {
-			err = now.write(s.cfg.Log.FS, s.cfg.Data)
+			err = now.write(d.fs, d.path)
 		}
 	}
 	if err != nil {
-		s.logger.Warn("cannot write the identity file; starting another broker on this data directory may go undetected", "broker", s.cfg.ID, "error", err)
+		d.s.logger.Warn("cannot write the identity file; starting another broker on this data directory may go undetected", "broker", d.s.cfg.ID, "error", err)
 	}
 }
 
 // learnClusterID stores the cluster ID announced by the broker that generated it.
-func (s *Service) learnClusterID(from BrokerID, id string) {
-	if s.cfg.kind.RaftLog || from != s.cfg.Brokers[0] || id == "" || id == s.ClusterID() {
+func (d *dataDir) learnClusterID(from BrokerID, id string) {
+	if d.s.cfg.kind.RaftLog || from != d.s.cfg.Brokers[0] || id == "" || id == d.s.ClusterID() {
 		return
 	}
-	s.clusterID.Store(&id)
-	s.runAsync(func() {
-		if err := (identity{s.cfg.ID, id}).write(s.cfg.Log.FS, s.cfg.Data); err != nil {
-			s.logger.Warn("cannot store the cluster ID; it will be learned again at the next start", "broker", s.cfg.ID, "error", err)
+	d.clusterID.Store(&id)
+	d.s.runAsync(func() {
+		if err := (identity{d.s.cfg.ID, id}).write(d.fs, d.path); err != nil {
+			d.s.logger.Warn("cannot store the cluster ID; it will be learned again at the next start", "broker", d.s.cfg.ID, "error", err)
 		}
 	})
 }
 
 // ClusterID returns the cluster ID in Kafka's format, or "" if this broker does not know it yet.
 func (s *Service) ClusterID() string {
-	if id := s.clusterID.Load(); id != nil {
+	if id := s.dir.clusterID.Load(); id != nil {
 		return *id
 	}
 	return ""

@@ -48,17 +48,12 @@ func (s *Service) ListOffset(p Partition, where Where, at time.Time, done func(o
 		done(look.LastStableOffset, look, nil)
 	case where == AtTime:
 		s.runAlways(func() {
-			offset, err := s.offsetAt(p, at)
+			offset, err := s.node.OffsetForTime(p, record.Nanos(at))
 			done(offset, look, s.wrapError(err))
 		})
 	default:
 		done(0, look, badRequest("unknown offset selector %q; it must be %s, %s or %s", where, Earliest, Latest, AtTime))
 	}
-}
-
-// offsetAt returns the first offset whose timestamp is at or after the given time.
-func (s *Service) offsetAt(p Partition, at time.Time) (int64, error) {
-	return s.node.OffsetForTime(p, record.Nanos(at))
 }
 
 // EpochEnd returns the end offset of a leader epoch, like Kafka's OffsetForLeaderEpoch.

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"logbook/engine/commitlog"
+	"logbook/engine/internal/broker/candidates"
 	"logbook/engine/record"
 	"logbook/engine/replica"
 )
@@ -45,7 +46,7 @@ func (s *Service) Unusable() []Partition {
 // of a topic whose creation has failed.
 func (s *Service) isAssigned(p Partition) bool {
 	a, _ := s.Image().Assignment(p)
-	adopting := s.adoption != nil && slices.Contains(s.adoption.Logs, p)
+	adopting := s.dir.adoption != nil && slices.Contains(s.dir.adoption.Logs, p)
 	return adopting || slices.Contains(a.Replicas, s.cfg.ID)
 }
 
@@ -64,4 +65,9 @@ func (s *Service) Sizes() iter.Seq2[Partition, int64] {
 			}
 		}
 	}
+}
+
+// isElectable reports whether the controller counts on this broker for a partition's records.
+func (s *Service) isElectable(a replica.Assignment) bool {
+	return candidates.Has(a, s.cfg.ID)
 }

@@ -30,10 +30,9 @@ type metadataMark struct {
 	mu     sync.Mutex                        // serializes writes to the file
 }
 
-// markIfReconfigured has the mark saved if a setting has changed. It runs on the controller's event
-// loop.
-func (s *Service) markIfReconfigured(old, next *metadata.Image) {
-	if old == next || !s.storesFirst() {
+// markIfReconfigured has the mark saved if a setting has changed.
+func (d *dataDir) markIfReconfigured(old, next *metadata.Image) {
+	if old == next {
 		return
 	}
 
@@ -44,67 +43,66 @@ func (s *Service) markIfReconfigured(old, next *metadata.Image) {
 		return r.Broker == nil && r.Partition == nil
 	}
 	if slices.ContainsFunc(old.Diff(next), isSetting) {
-		s.mark.owed.Store(true)
-		s.runAsync(s.saveMetadataMark)
+		d.mark.owed.Store(true)
+		d.s.runAsync(d.saveMetadataMark)
 	}
 }
 
 // createMetadataMark writes the mark if there is none. A backup without one, when it is unpacked over
 // its directory, would leave a later mark in place.
-func (s *Service) createMetadataMark() {
-	names, err := s.cfg.Log.FS.ReadDir(s.cfg.Data)
-	if err != nil || slices.Contains(names, metadataMarkFile) || !s.storesFirst() {
+func (d *dataDir) createMetadataMark(end metadata.Position) {
+	names, err := d.fs.ReadDir(d.path)
+	if err != nil || slices.Contains(names, metadataMarkFile) {
 		return
 	}
 
-	s.mark.stored.Store(new(s.store.Position()))
-	s.mark.owed.Store(true)
-	s.saveMetadataMark()
+	d.mark.stored.Store(&end)
+	d.mark.owed.Store(true)
+	d.saveMetadataMark()
 }
 
 // saveMetadataMark writes the mark if it is outdated. A failure does not fail the change, which may
 // be the one that frees a full disk.
-func (s *Service) saveMetadataMark() {
-	s.mark.mu.Lock()
-	defer s.mark.mu.Unlock()
-	if s.mark.stored.Load() == nil || !s.mark.owed.Swap(false) {
+func (d *dataDir) saveMetadataMark() {
+	d.mark.mu.Lock()
+	defer d.mark.mu.Unlock()
+	if d.mark.stored.Load() == nil || !d.mark.owed.Swap(false) {
 		return
 	}
 
-	data, err := json.Marshal(s.mark.stored.Load())
+	data, err := json.Marshal(d.mark.stored.Load())
 	if err == nil {
-		err = vfs.WriteSealed(s.cfg.Log.FS, filepath.Join(s.cfg.Data, metadataMarkFile), data)
+		err = vfs.WriteSealed(d.fs, filepath.Join(d.path, metadataMarkFile), data)
 	}
 	if err != nil {
-		s.mark.owed.Store(true)
-		s.events.Warn("cannot note how far the metadata log has got; will retry",
-			"broker", s.cfg.ID, "error", err)
+		d.mark.owed.Store(true)
+		d.s.events.Warn("cannot note how far the metadata log has got; will retry",
+			"broker", d.s.cfg.ID, "error", err)
 	}
 }
 
 // checkMetadataMark returns an error if the metadata log ends before its mark. It ignores the mark of
 // another log, whose offsets mean nothing in this one.
-func (s *Service) checkMetadataMark() error {
-	file := filepath.Join(s.cfg.Data, metadataMarkFile)
+func (d *dataDir) checkMetadataMark(now metadata.Position) error {
+	file := filepath.Join(d.path, metadataMarkFile)
 	var mark metadata.Position
-	data, err := vfs.ReadSealed(s.cfg.Log.FS, file, 4096)
+	data, err := vfs.ReadSealed(d.fs, file, 4096)
 	if err == nil {
 		err = json.Unmarshal(data, &mark)
 	}
 	if err != nil {
 		if !errors.Is(err, fs.ErrNotExist) {
-			s.logger.Warn("cannot check whether the metadata log is an old copy",
-				"broker", s.cfg.ID, "error", err)
+			d.s.logger.Warn("cannot check whether the metadata log is an old copy",
+				"broker", d.s.cfg.ID, "error", err)
 		}
 		return nil
 	}
 
-	now := s.store.Position()
 	if now.Log != mark.Log || now.End >= mark.End {
 		return nil
 	}
 	return fmt.Errorf("service: the metadata log %s ends at offset %d, but had reached offset %d, so "+
 		"it lacks a change of settings, and could delete records that are to be kept; put the current "+
 		"metadata log back, or delete %s to accept the older settings; otherwise %s",
-		filepath.Join(s.cfg.Data, metadata.LogName), now.End, mark.End, file, disk.MetadataLossAdvice)
+		filepath.Join(d.path, metadata.LogName), now.End, mark.End, file, disk.MetadataLossAdvice)
 }

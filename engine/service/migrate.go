@@ -27,24 +27,24 @@ type adoption struct {
 }
 
 // migrate upgrades a legacy data directory to the current layout. With the Raft-based controller, the upgrade needs a
-// running quorum, so migrate only records the pending work in s.adoption.
+// running quorum, so migrate only records the pending work in d.adoption.
 //
 // If the directory belongs to another broker or has lost its metadata, migrate returns an error and changes nothing.
-func (s *Service) migrate() error {
-	if err := cmp.Or(checkForeign(s.cfg.Log.FS, s.cfg.Data), checkOwner(s.cfg.Log.FS, s.cfg.Data, s.cfg.ID, nil)); err != nil {
+func (d *dataDir) migrate() error {
+	if err := cmp.Or(checkForeign(d.fs, d.path), checkOwner(d.fs, d.path, d.s.cfg.ID, nil)); err != nil {
 		return err
 	}
-	d := s.cfg.firstLayout()
-	if s.cfg.kind.RaftLog {
-		if left, err := d.Inventory(); left != nil || err != nil {
-			s.adoption = &adoption{Inventory: left, s: s}
+	legacy := d.s.cfg.firstLayout()
+	if d.s.cfg.kind.RaftLog {
+		if left, err := legacy.Inventory(); left != nil || err != nil {
+			d.adoption = &adoption{Inventory: left, s: d.s}
 			return err
 		}
 	}
-	if err := legacydata.Migrate(d); err != nil {
+	if err := legacydata.Migrate(legacy); err != nil {
 		return err
 	}
-	return s.checkMetadataPresent(nil)
+	return d.checkMetadataPresent(nil)
 }
 
 func (c *Config) firstLayout() legacydata.Directory {

@@ -12,7 +12,7 @@ import (
 
 // peerCalls tracks in-flight requests to other brokers.
 type peerCalls struct {
-	timers *schedule.Timers
+	s *Service
 
 	mu      sync.Mutex
 	lastID  uint64
@@ -26,14 +26,8 @@ type peerCall struct {
 	done  func(PeerMessage, error)
 }
 
-// call sends a request to another broker and calls done exactly once. It times out after ProbeTimeout.
-func (s *Service) call(to BrokerID, request func(id uint64) PeerMessage, done func(PeerMessage, error)) {
-	s.callWithin(s.cfg.ProbeTimeout, to, request, done)
-}
-
-// callWithin sends a request to another broker with the given timeout, and invokes the callback exactly once.
-func (s *Service) callWithin(limit time.Duration, to BrokerID, request func(id uint64) PeerMessage, done func(PeerMessage, error)) {
-	c := &s.calls
+// call sends a request to another broker with the given timeout, and invokes the callback exactly once.
+func (c *peerCalls) call(limit time.Duration, to BrokerID, request func(id uint64) PeerMessage, done func(PeerMessage, error)) {
 	c.mu.Lock()
 	if c.closed {
 		c.mu.Unlock()
@@ -42,11 +36,11 @@ func (s *Service) callWithin(limit time.Duration, to BrokerID, request func(id u
 	}
 	c.lastID++
 	id := c.lastID
-	c.waiting[id] = &peerCall{to: to, done: done, timer: s.after(limit, func() {
+	c.waiting[id] = &peerCall{to: to, done: done, timer: c.s.after(limit, func() {
 		c.complete(id, nil, unavailable("request to broker %d timed out", to))
 	})}
 	c.mu.Unlock()
-	if err := s.cfg.Send(to, request(id)); err != nil {
+	if err := c.s.cfg.Send(to, request(id)); err != nil {
 		c.complete(id, nil, unavailable("broker %d cannot be reached: %w", to, err))
 	}
 }
@@ -58,7 +52,7 @@ func (c *peerCalls) complete(id uint64, m PeerMessage, err error) {
 	delete(c.waiting, id)
 	c.mu.Unlock()
 	if w != nil {
-		c.timers.Stop(w.timer)
+		c.s.timers.Stop(w.timer)
 		w.done(m, err)
 	}
 }

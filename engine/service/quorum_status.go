@@ -9,28 +9,16 @@ import (
 // controller. The status is nil if the cluster does not use the quorum controller.
 func (s *Service) Quorum(done func(*controller.QuorumStatus)) {
 	at := s.ControllerID()
-	s.localQuorum(func(q *controller.QuorumStatus) {
+	s.control.localQuorum(func(q *controller.QuorumStatus) {
 		if q == nil || at == replica.None || at == s.cfg.ID {
 			done(q)
 			return
 		}
-		s.call(at, func(id uint64) PeerMessage { return QuorumRequest{id} }, func(m PeerMessage, err error) {
+		s.calls.call(s.cfg.ProbeTimeout, at, func(id uint64) PeerMessage { return QuorumRequest{id} }, func(m PeerMessage, err error) {
 			if r, ok := m.(QuorumResponse); ok && err == nil {
 				q.Lag = r.Lag
 			}
 			done(q)
 		})
-	})
-}
-
-func (s *Service) localQuorum(done func(*controller.QuorumStatus)) {
-	q, ok := s.controller.(controller.QuorumReporter)
-	if !ok {
-		done(nil)
-		return
-	}
-	s.control.Do(func() {
-		status := q.Quorum()
-		done(&status)
 	})
 }

@@ -7,31 +7,27 @@ import (
 )
 
 // replaceIfRepaired has a repaired follower copied again once it has left the ISR. The quorum
-// controller does that itself. It runs on the controller's event loop.
-func (s *Service) replaceIfRepaired(p Partition) {
-	if s.cfg.kind.ReplacesReplicas || s.isClosed() || !s.node.Repaired(p) {
+// controller does that itself.
+func (d *controllerDriver) replaceIfRepaired(p Partition) {
+	if d.s.cfg.kind.ReplacesReplicas || d.s.isClosed() || !d.s.node.Repaired(p) {
 		return
 	}
-	a, exists := s.Image().Assignment(p)
-	if !exists || a.Leader == replica.None || a.Leader == s.cfg.ID || s.isElectable(a) {
+	a, exists := d.s.Image().Assignment(p)
+	if !exists || a.Leader == replica.None || a.Leader == d.s.cfg.ID || d.s.isElectable(a) {
 		return // the next assignment calls this again
 	}
 
 	// This broker's metadata may be stale, so the leader has to confirm it.
-	s.requestReports(a.Leader, []Partition{p}, func(reports []ReplicaReport, err error) {
-		if err == nil && reports[0].leadsWithout(s.cfg.ID, a.LeaderEpoch) {
-			s.control.Do(func() {
-				s.replicas.Do([]Partition{p}, func() { s.recreateRepaired(p, a) })
+	d.s.requestReports(a.Leader, []Partition{p}, func(reports []ReplicaReport, err error) {
+		if err == nil && reports[0].leadsWithout(d.s.cfg.ID, a.LeaderEpoch) {
+			d.queueReplicaWork(p, func() {
+				if now, _ := d.s.Image().Assignment(p); d.s.node.Repaired(p) && now.Version == a.Version {
+					d.recreateReplica(p, a)
+				}
 			})
 		}
-		s.after(s.cfg.HealthEvery, func() { s.control.Do(func() { s.replaceIfRepaired(p) }) })
+		d.s.after(d.s.cfg.HealthEvery, func() { d.loop.Do(func() { d.replaceIfRepaired(p) }) })
 	})
-}
-
-func (s *Service) recreateRepaired(p Partition, a replica.Assignment) {
-	if now, _ := s.Image().Assignment(p); s.node.Repaired(p) && now.Version == a.Version {
-		s.recreateReplica(p, a)
-	}
 }
 
 // leadsWithout reports whether this is a healthy leader in the epoch, with id outside its ISR.

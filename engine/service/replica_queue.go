@@ -7,10 +7,6 @@ import (
 	"logbook/engine/node"
 )
 
-func init() {
-	schedule.ReplicaQueue = func(s any) *schedule.Serial { return &s.(*Service).replicas.Serial }
-}
-
 // replicaQueue creates and removes replicas in request order. Consecutive creations are batched, and so are
 // consecutive removals, so that many topics share a few fsyncs. Only one goroutine at a time may add work to the queue.
 type replicaQueue struct {

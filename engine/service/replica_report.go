@@ -1,11 +1,16 @@
 package service
 
 import (
+	"errors"
 	"maps"
 	"slices"
 	"time"
 
+	"logbook/engine/commitlog"
+	"logbook/engine/controller"
+	"logbook/engine/internal/fault"
 	"logbook/engine/internal/schedule"
+	"logbook/engine/node"
 	"logbook/engine/replica"
 )
 
@@ -67,7 +72,7 @@ func (s *Service) requestReportsWithin(
 	}
 
 	request := func(call uint64) PeerMessage { return ReportRequest{call, ps} }
-	s.callWithin(limit, id, request, func(m PeerMessage, err error) {
+	s.calls.call(limit, id, request, func(m PeerMessage, err error) {
 		r, _ := m.(ReportResponse)
 		if err == nil && len(r.Reports) != len(ps) {
 			err = unavailable("broker %d returned %d replica reports, expected %d", id, len(r.Reports), len(ps))
@@ -118,4 +123,37 @@ func (s *Service) leaderReports(limit time.Duration, ps []Partition, done func([
 		})
 	}
 	latch.CountDown(finish)
+}
+
+// logPosition returns the last leader epoch and the log end offset of the local replica. The boolean is false if the
+// replica cannot be used, for example after a disk error.
+func (d *controllerDriver) logPosition(p Partition) (controller.LogPosition, bool) {
+	r := d.s.node.Report(p)
+	transient := fault.Is[*commitlog.PoisonedError](r.Err) || fault.Is[*node.OpenReplicaError](r.Err) || errors.Is(r.Err, node.ErrClosed)
+	return controller.LogPosition{Partition: p, LastEpoch: r.LastEpoch, LogEndOffset: r.LogEndOffset, Transient: transient}, r.Err == nil
+}
+
+// reportLog describes the local replica for an election, or for a follower that has lost records.
+// It runs on any goroutine.
+func (d *controllerDriver) reportLog(q controller.AskReport) controller.ReportReply {
+	p := q.Partition
+	if d.s.cfg.kind.ReplacesReplicas && d.replicas.Pending(p) {
+		return controller.ReportReply{ID: q.ID, Err: "the replica is about to be replaced"}
+	}
+
+	r := d.s.node.Report(p)
+	if r.Err != nil {
+		status, _ := d.s.node.Status(p) // zero unless the log is open
+		return controller.ReportReply{
+			ID: q.ID, LogEndOffset: status.LogEndOffset, LastEpoch: r.LastEpoch, Err: r.Err.Error(),
+		}
+	}
+
+	return controller.ReportReply{
+		ID:             q.ID,
+		LogStartOffset: r.LogStartOffset,
+		LogEndOffset:   r.LogEndOffset,
+		LastEpoch:      r.LastEpoch,
+		Repaired:       !d.s.node.Usable(p),
+	}
 }

@@ -28,18 +28,18 @@ type restoredLog struct {
 }
 
 // findRestoredLogs returns the sole replicas that may have lost records. They must be open.
-func (s *Service) findRestoredLogs(image *metadata.Image) map[Partition]*restoredLog {
+func (d *controllerDriver) findRestoredLogs(image *metadata.Image) map[Partition]*restoredLog {
 	found := map[Partition]*restoredLog{}
-	for _, p := range image.ReplicasOn(s.cfg.ID) {
+	for _, p := range image.ReplicasOn(d.s.cfg.ID) {
 		a, _ := image.Assignment(p)
-		log, open := s.node.Opened(p)
+		log, open := d.s.node.Opened(p)
 		if !open || len(a.Replicas) > 1 || p.Topic == coordinator.GroupsTopic {
 			continue
 		}
 
 		switch {
 		case log.EndOffset < log.HighWatermark:
-			s.logger.Error("the partition's only log has lost committed records, as a restored backup has; "+
+			d.s.logger.Error("the partition's only log has lost committed records, as a restored backup has; "+
 				"their offsets will be reused, and the groups that are ahead rewound",
 				"partition", p, "log end offset", log.EndOffset, "high watermark", log.HighWatermark)
 			found[p] = &restoredLog{end: log.EndOffset, certain: true}
@@ -60,43 +60,42 @@ func hasMissedAnEpoch(log node.OpenedLog, a replica.Assignment) bool {
 	return !log.Adopted && log.LeaderEpoch < lastLed
 }
 
-// holdBack reports whether an assignment has to wait for a rewind, which it starts. It runs on the
-// controller's event loop.
-func (s *Service) holdBack(p Partition, a replica.Assignment) bool {
-	r := s.restored[p]
+// holdBack reports whether an assignment has to wait for a rewind, which it starts.
+func (d *controllerDriver) holdBack(p Partition, a replica.Assignment) bool {
+	r := d.restored[p]
 	if r == nil {
 		return false
 	}
 
 	r.assignment = a
-	if a.Leader == s.cfg.ID && r.heldSince.IsZero() {
-		r.heldSince = s.now()
-		s.rewindRestored(p, r)
+	if a.Leader == d.s.cfg.ID && r.heldSince.IsZero() {
+		r.heldSince = d.s.now()
+		d.rewindRestored(p, r)
 	}
 	return true
 }
 
-func (s *Service) rewindRestored(p Partition, r *restoredLog) {
-	s.hooks.RewindAfterLoss(p, r.end, func(err error) {
-		overdue := s.now().Sub(r.heldSince) >= suspicionTimeout
+func (d *controllerDriver) rewindRestored(p Partition, r *restoredLog) {
+	d.s.hooks.RewindAfterLoss(p, r.end, func(err error) {
+		overdue := d.s.now().Sub(r.heldSince) >= suspicionTimeout
 		switch {
 		case err == nil:
 		case overdue && !r.certain:
-			s.logger.Error("cannot check the groups of a log that may be an old copy; if it is one, "+
+			d.s.logger.Error("cannot check the groups of a log that may be an old copy; if it is one, "+
 				"reset those that have committed a later offset than its end",
 				"partition", p, "log end offset", r.end, "error", err)
 		default:
 			if overdue {
-				s.events.Error("the partition stays offline until its groups can be rewound; "+
+				d.s.events.Error("the partition stays offline until its groups can be rewound; "+
 					"give every partition of "+coordinator.GroupsTopic+" a leader", "partition", p, "error", err)
 			}
-			s.afterUnlessClosed(coordinatorRetry, func() { s.rewindRestored(p, r) })
+			d.s.afterUnlessClosed(coordinatorRetry, func() { d.rewindRestored(p, r) })
 			return
 		}
 
-		s.control.Do(func() {
-			delete(s.restored, p)
-			s.applyAssignment(p, r.assignment)
+		d.loop.Do(func() {
+			delete(d.restored, p)
+			d.applyAssignment(p, r.assignment)
 		})
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"logbook/engine/internal/broker/share"
 	"logbook/engine/internal/schedule"
 	"logbook/engine/metadata"
+	"logbook/engine/record"
 	"logbook/engine/topic"
 )
 
@@ -173,7 +174,7 @@ func (v *sharePartition) initialOffset() (int64, error) {
 	}
 	set := v.s.Image().GroupSettings(v.group)
 	if ago, ok := metadata.StartAgo(set); ok {
-		return v.s.offsetAt(v.p, v.s.now().Add(-ago))
+		return v.s.node.OffsetForTime(v.p, record.Nanos(v.s.now().Add(-ago)))
 	}
 	if set[metadata.ShareStart] == "earliest" {
 		return look.LogStartOffset, nil

@@ -3,7 +3,6 @@ package service
 import (
 	"time"
 
-	"logbook/engine/controller"
 	"logbook/engine/internal/schedule"
 )
 
@@ -22,9 +21,7 @@ func (s *Service) livenessNow() time.Time {
 func (s *Service) Tick() {
 	s.timers.Tick(s.now())
 	s.node.Tick()
-	if at := s.controlNext.Load(); at != nil && !s.livenessNow().Before(*at) && s.controlNext.CompareAndSwap(at, nil) {
-		s.stepController(func(now time.Time) []controller.Effect { return s.controller.Tick(now) })
-	}
+	s.control.tick()
 }
 
 // Next returns the time of the next Tick, or zero if no timer is set.
@@ -35,7 +32,7 @@ func (s *Service) Next() time.Time {
 			next = t
 		}
 	}
-	if at := s.controlNext.Load(); at != nil {
+	if at := s.control.nextTick.Load(); at != nil {
 		sooner(*at)
 	}
 	if s.cfg.LivenessClock != nil && !next.IsZero() {

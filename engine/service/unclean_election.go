@@ -40,7 +40,7 @@ func (s *Service) runUncleanElection(e controller.Election, done func(controller
 }
 
 func (u *uncleanElection) elect() {
-	u.s.applyCommand(Command{Elect: &u.election}, func(result controller.FailoverResult, err error) {
+	u.s.control.applyCommand(Command{Elect: &u.election}, func(result controller.FailoverResult, err error) {
 		if reuse, ok := errors.AsType[*controller.ReuseError](err); ok {
 			u.rewindGroups(reuse.From)
 			return

@@ -36,73 +36,75 @@ func (s *Service) AppliedIndex() uint64 { return s.view.Load().applied }
 // QuorumProblem returns the reason why this broker cannot join the cluster, or "" if there is none.
 func (s *Service) QuorumProblem() string { return s.view.Load().problem }
 
-// publishView makes the controller's current state visible to readers. It runs on the controller's event loop.
-func (s *Service) publishView() {
-	v := &view{image: s.controller.Image(), left: s.controller.Left(), controllerID: s.controller.ControllerID(), applied: s.controller.Applied()}
-	if c, ok := s.controller.(interface{ Problem() string }); ok {
+// publishView makes the controller's current state visible to readers.
+func (d *controllerDriver) publishView() {
+	v := &view{image: d.machine.Image(), left: d.machine.Left(), controllerID: d.machine.ControllerID(), applied: d.machine.Applied()}
+	if c, ok := d.machine.(interface{ Problem() string }); ok {
 		v.problem = c.Problem()
 	}
-	if q, ok := s.controller.(controller.QuorumReporter); ok {
-		if s.ClusterID() == "" {
+	if q, ok := d.machine.(controller.QuorumReporter); ok {
+		if d.s.ClusterID() == "" {
 			if status := q.Quorum(); status.Formed {
 				id := status.Cluster.String()
-				s.clusterID.Store(&id)
+				d.s.dir.clusterID.Store(&id)
 			}
 		}
 	}
-	self, _ := v.image.Broker(s.cfg.ID)
-	v.retired = s.leaving.Load() && self.Fenced
-	old := s.view.Load()
-	if old == nil || !s.viewUnchanged(old, v) {
+	self, _ := v.image.Broker(d.s.cfg.ID)
+	v.retired = d.leaving.Load() && self.Fenced
+	old := d.s.view.Load()
+	if old == nil || !d.viewUnchanged(old, v) {
 		v.alive = map[BrokerID]bool{}
 		if old == nil || old.image != v.image {
-			v.brokers = s.updateMembers(v.image)
+			v.brokers = d.updateMembers(v.image)
 		} else {
 			v.brokers = old.brokers
 		}
 		for _, id := range v.brokers {
-			v.alive[id] = s.isAlive(id)
+			v.alive[id] = d.isAlive(id)
 		}
-		s.view.Store(v)
+		d.s.view.Store(v)
 	}
 	if old != nil && v.image.Lost(old.image) {
-		s.shares.closeDeletedTopics()
-		s.hooks.TopicsDeleted()
+		d.s.shares.closeDeletedTopics()
+		d.s.hooks.TopicsDeleted()
 	}
-	s.publishCurrentUntil()
+	if c, ok := d.machine.(interface{ CurrentUntil() time.Time }); ok {
+		d.s.maintainer.currentUntil.Store(new(c.CurrentUntil())) // after the view that it applies to
+	}
 	if old != nil {
-		s.maintainIfUrgent(old.image, v.image)
+		d.s.maintainer.maintainIfUrgent(old.image, v.image)
 	}
 	var next *time.Time
-	if t := s.controller.Next(); !t.IsZero() {
+	if t := d.machine.Next(); !t.IsZero() {
 		next = &t
 	}
-	previous := s.controlNext.Swap(next)
-	if s.cfg.Wake != nil && next != nil && (previous == nil || next.Before(*previous)) {
-		s.cfg.Wake()
+	previous := d.nextTick.Swap(next)
+	if d.s.cfg.Wake != nil && next != nil && (previous == nil || next.Before(*previous)) {
+		d.s.cfg.Wake()
 	}
 }
 
 // updateMembers passes the addresses of dynamically added brokers to Config.AddPeer, and returns the IDs of all brokers.
-func (s *Service) updateMembers(image *metadata.Image) []BrokerID {
-	all := image.Members(s.cfg.Brokers)
+func (d *controllerDriver) updateMembers(image *metadata.Image) []BrokerID {
+	all := image.Members(d.s.cfg.Brokers)
 	for _, id := range all {
-		if r, _ := image.Broker(id); r.Address != "" && id != s.cfg.ID && s.cfg.AddPeer != nil {
-			s.cfg.AddPeer(id, r.Address)
+		if r, _ := image.Broker(id); r.Address != "" && id != d.s.cfg.ID && d.s.cfg.AddPeer != nil {
+			d.s.cfg.AddPeer(id, r.Address)
 		}
 	}
 	return all
 }
 
-// isAlive reports whether the controller considers a broker alive. It runs on the controller's event loop.
-func (s *Service) isAlive(id BrokerID) bool { return id == s.cfg.ID || s.controller.Alive(id) }
+// isAlive reports whether the controller considers a broker alive.
+func (d *controllerDriver) isAlive(id BrokerID) bool { return id == d.s.cfg.ID || d.machine.Alive(id) }
 
 // viewUnchanged reports whether the new metadata snapshot v equals the old one. Broker liveness is read directly from
 // the controller, because v.alive is not filled in yet.
-func (s *Service) viewUnchanged(old, v *view) bool {
+func (d *controllerDriver) viewUnchanged(old, v *view) bool {
 	return old.image == v.image && old.left == v.left && old.controllerID == v.controllerID &&
 		old.applied == v.applied && old.problem == v.problem && old.retired == v.retired &&
-		!slices.ContainsFunc(old.brokers, func(id BrokerID) bool { return old.alive[id] != s.isAlive(id) })
+		!slices.ContainsFunc(old.brokers, func(id BrokerID) bool { return old.alive[id] != d.isAlive(id) })
 }
 
 // SyncMetadata calls done when this broker has applied all that the controller has committed or, without

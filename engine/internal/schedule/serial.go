@@ -47,7 +47,3 @@ func (s *Serial) drain() {
 		f()
 	}
 }
-
-// ReplicaQueue returns the executor on which a *service.Service creates and removes replicas.
-// Package service sets it, so that the simulator can delay that work without a public option.
-var ReplicaQueue func(service any) *Serial

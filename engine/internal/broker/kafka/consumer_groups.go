@@ -56,7 +56,9 @@ func (c *conn) handleConsumerGroupHeartbeat(q *kmsg.ConsumerGroupHeartbeatReques
 			beat.Owned = append(beat.Owned, group.Partition{Topic: externalName(known.Name), ID: int(p)})
 		}
 	}
-	o, err := awaitErr(func(done func(group.ConsumerReply, error)) { c.f.svc.Coordinator().HeartbeatConsumer(q.Group, beat, done) })
+	o, err := awaitErr(func(done func(group.ConsumerReply, error)) {
+		c.f.svc.Coordinator().HeartbeatConsumer(q.Group, beat, done)
+	})
 	if err != nil {
 		r.ErrorCode, r.ErrorMessage = groupErrorCode(err), errorMessage(err)
 		return r

@@ -36,7 +36,8 @@ func (c *conn) fetchCommits(p int, from int64, rp *kmsg.FetchResponseTopicPartit
 		if rp.ErrorCode = fetchErrorCode(got.Err); rp.ErrorCode != 0 {
 			return
 		}
-		rp.HighWatermark, rp.LastStableOffset, rp.LogStartOffset = got.PartitionState.HighWatermark, got.PartitionState.HighWatermark, got.PartitionState.LogStartOffset
+		rp.HighWatermark, rp.LastStableOffset = got.PartitionState.HighWatermark, got.PartitionState.HighWatermark
+		rp.LogStartOffset = got.PartitionState.LogStartOffset
 		epoch = got.PartitionState.LeaderEpoch
 		for r, err := range got.Records(from) {
 			if err != nil {

@@ -40,7 +40,9 @@ func (c *conn) handleShareGroupHeartbeat(q *kmsg.ShareGroupHeartbeatRequest) *km
 	beat := group.ShareHeartbeat{
 		Member: q.MemberID, Rack: orEmpty(q.RackID), ClientID: c.clientID, Host: "/" + c.caller.Host, Epoch: q.MemberEpoch, Topics: q.SubscribedTopicNames,
 	}
-	o, err := awaitErr(func(done func(group.ConsumerReply, error)) { c.f.svc.Coordinator().HeartbeatShare(q.GroupID, beat, done) })
+	o, err := awaitErr(func(done func(group.ConsumerReply, error)) {
+		c.f.svc.Coordinator().HeartbeatShare(q.GroupID, beat, done)
+	})
 	if err != nil {
 		r.ErrorCode, r.ErrorMessage = groupErrorCode(err), errorMessage(err)
 		return r

@@ -199,7 +199,9 @@ func (c *conn) handleEndTxn(req kmsg.Request) (kmsg.Response, error) {
 	}
 
 	via := coordinator.Origin{Connection: c.id, NoRetry: c.has(endsOnce, q.Version)}
-	err := await(func(done func(error)) { c.f.svc.Coordinator().EndTransactionVia(via, q.TransactionalID, p, q.Commit, done) })
+	err := await(func(done func(error)) {
+		c.f.svc.Coordinator().EndTransactionVia(via, q.TransactionalID, p, q.Commit, done)
+	})
 	if errors.Is(err, coordinator.ErrLateEnd) {
 		return nil, protocolErrorf("kafka: %w", err)
 	}

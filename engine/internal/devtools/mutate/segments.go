@@ -29,7 +29,7 @@ var segmentBugs = []change{
 	{"merge-resets-age", "dates merged records with a future timestamp to the merge",
 		"commitlog/merge.go", "w.index.cappedTime = newest", ""},
 	{"merge-span-not-set", "merges a topic's segments regardless of retention.ms",
-		"service/maintenance.go", "set.RetentionAge/mergeSpansPerRetention", "0"},
+		"service/maintainer.go", "set.RetentionAge/mergeSpansPerRetention", "0"},
 	{"truncation-overtakes-merge", "truncates a file that a merge has replaced",
 		"commitlog/truncate.go", "l.merging.Wait()", ""},
 	{"partial-merge-trusted", "removes a segment of which a longer file holds only a part",
