@@ -53,7 +53,7 @@ func assertSame(t *testing.T, from, to any, but ...string) {
 	assert.Greater(t, compared, 15)
 }
 
-// Each setting must be copied from Settings to Config to service.Config, or it would have no effect.
+// Each setting must be copied from Settings to Config, or it would have no effect.
 func TestSettingsArePropagated(t *testing.T) {
 	var s Settings
 	fill(t, reflect.ValueOf(&s).Elem())
@@ -61,9 +61,6 @@ func TestSettingsArePropagated(t *testing.T) {
 	c, err := s.Config(nil)
 	require.NoError(t, err)
 	assertSame(t, s, c, "Peers") // skip Peers, because the conversion removes this broker from the list
-
-	fill(t, reflect.ValueOf(&c).Elem())
-	assertSame(t, c, c.serviceConfig())
 }
 
 // The broker logs a warning if it is configured to elect leaders without consensus (LOGBOOK_CONTROLLER=first-alive),
