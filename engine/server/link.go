@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"logbook/engine/internal/broker/peer"
@@ -18,8 +19,9 @@ import (
 // link is a send-only connection to another broker, which replies over a separate connection. A link reconnects after
 // failures.
 type link struct {
-	b    *Server
-	peer replica.BrokerID
+	b       *Server
+	peer    replica.BrokerID
+	oldPeer atomic.Bool // the peer's release is too old, so the service exchanges no messages with it
 
 	mu      sync.Mutex
 	address string
@@ -110,6 +112,7 @@ func (l *link) run() {
 		if err == nil {
 			l.setConnected(true)
 			_ = l.send(l.b.service.Introduction())
+			l.probeRelease()
 			err = l.sendLoop(c)
 			l.setConnected(false)
 			c.Close()
@@ -201,6 +204,7 @@ func (l *link) sendLoop(c *wire.Conn) error {
 // readPeerMessages is the receiving end of a peer's link. It delivers messages to the service until the connection
 // fails.
 func (s *session) readPeerMessages() error {
+	l := s.b.link(s.peer)                   // the handshake has found it, and links are never removed
 	in := bufio.NewReaderSize(s.in, 64<<10) // there are few inter-broker connections and they carry much data, so use a large buffer
 	for {
 		_ = s.net.SetReadDeadline(time.Now().Add(s.b.cfg.IdleTimeout))
@@ -214,13 +218,14 @@ func (s *session) readPeerMessages() error {
 		}
 		s.b.counters.countPeerMessages(len(messages))
 		for _, m := range messages {
-			if s.b.checkPeerMessage(m) != nil {
-				continue
-			}
 			if q, ok := m.(service.Introduce); ok {
 				m = s.b.resolveEndpoints(q, s.b.AddressOf(s.peer))
+				l.probeRelease()
 			}
-			s.b.service.Deliver(s.peer, m)
+			l.noteRelease(m)
+			if !l.oldPeer.Load() && s.b.checkPeerMessage(m) == nil {
+				s.b.service.Deliver(s.peer, m)
+			}
 		}
 	}
 }

@@ -147,12 +147,6 @@ func TestFinishBumpsTheEpoch(t *testing.T) {
 	assert.Equal(t, transaction.Producer{ID: p.ID, Epoch: p.Epoch + 1}, next)
 }
 
-// During a rolling upgrade, brokers of release 1.5.19 read this field.
-func TestIntroductionAnnouncesTransactionEpochs(t *testing.T) {
-	b := start(t, 1, nil)
-	assert.Equal(t, 2, b.all[1].Introduction().(service.Introduce).TransactionVersion)
-}
-
 func TestProducerOutlivesItsEpochs(t *testing.T) {
 	testmode.SkipUnlessExhaustive(t, "commits 32,769 transactions")
 	b, _ := startCoordinator(t, 1)

@@ -29,9 +29,7 @@ func (s *Service) Endpoint(id BrokerID, name string) string {
 func (s *Service) Introduction() PeerMessage {
 	s.endpoints.mu.Lock()
 	defer s.endpoints.mu.Unlock()
-	return Introduce{
-		Endpoints: maps.Clone(s.endpoints.byBroker[s.cfg.ID]), Controller: s.cfg.Controller, Cluster: s.ClusterID(), TransactionVersion: 2,
-	}
+	return Introduce{Endpoints: maps.Clone(s.endpoints.byBroker[s.cfg.ID]), Controller: s.cfg.Controller, Cluster: s.ClusterID()}
 }
 
 func (e *endpoints) learn(id BrokerID, all map[string]string) {

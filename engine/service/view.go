@@ -110,7 +110,7 @@ func (d *controllerDriver) viewUnchanged(old, v *view) bool {
 // SyncMetadata calls done when this broker has applied all that the controller has committed or, without
 // a central controller, all that the other brokers have announced.
 //
-// It submits an empty change of a group's settings, which controllers of every release understand.
+// It submits an empty change of a group's settings.
 // That writes nothing, whether or not the group exists, because the controller makes a record only
 // if a setting would differ. It still waits, because the response to every command carries the
 // controller's position in the metadata log, and the command completes only when this broker has

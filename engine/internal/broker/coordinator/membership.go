@@ -33,8 +33,8 @@ const maxMembership = 8 << 20
 
 // membershipRecord returns the record that stores a group's members.
 //
-// Older brokers do not know this record type, so it is disguised as one that has no effect on them: a tombstone for a
-// transactional offset commit by producer ID -1. A tombstone has no value, so the members go in the key.
+// Its stored form is a tombstone for a transactional offset commit by producer ID -1, which no producer has.
+// A tombstone has no value, so the members go in the key.
 func membershipRecord(name string, m membership) record.Record {
 	none := int64(noProducer)
 	key, err := json.Marshal(recordKey{Group: name, Producer: &none, Members: &m})

@@ -22,7 +22,7 @@ type GroupsResponse struct {
 	// Code and Err say why Names is incomplete.
 	Code failure.Code `json:"code,omitempty"`
 	Err  string       `json:"error,omitempty"`
-	// Rewind answers GroupsRequest.Rewind. Release 1.5.19 ignores that field, and omits this one.
+	// Rewind answers GroupsRequest.Rewind. Package server recognizes a release before 1.6.0 by its absence.
 	Rewind *Rewound `json:"rewind,omitempty"`
 }
 
