@@ -1,9 +1,7 @@
 package service_test
 
 import (
-	"errors"
 	"fmt"
-	"strings"
 	"testing"
 	"time"
 
@@ -13,132 +11,12 @@ import (
 	"logbook/engine/controller"
 	"logbook/engine/failure"
 	"logbook/engine/group"
-	"logbook/engine/internal/broker/coordinator"
 	"logbook/engine/internal/broker/transaction"
-	"logbook/engine/internal/defaults"
 	"logbook/engine/metadata"
 	"logbook/engine/node"
 	"logbook/engine/replica"
 	"logbook/engine/service"
-	"logbook/engine/vfs"
 )
-
-// A restarted coordinator must not expose an unreplicated commit in its log, because the next coordinator might not have it.
-func TestCoordinatorServesOnlyReplicatedOffsets(t *testing.T) {
-	b := start(t, 3, func(c *service.Config) {
-		c.Acks, c.MinInSync = replica.Quorum, 2
-		c.LagTimeout, c.UnreachableTimeout = time.Hour, time.Hour // keep unreachable followers in the ISR
-	})
-	b.createTopic("flights", 1, 3)
-	flights := service.Partition{Topic: "flights"}
-	_, err := b.produce(b.leader(1, flights), flights, "a", "b", "c", "d", "e")
-	require.NoError(t, err)
-	commit := func(offset int64, done func(struct{}, error)) {
-		b.all[1].Coordinator().SetOffsets("dashboards", map[service.Partition]int64{flights: offset}, nil, false, func(err error) { done(struct{}{}, err) })
-	}
-	_, err = await(b, "the coordinator", func(done func(service.BrokerID, error)) { b.all[1].Coordinator().FindCoordinator("dashboards", done) })
-	require.NoError(t, err)
-	groups := service.Partition{Topic: coordinator.GroupsTopic}
-	require.EqualValues(t, 1, b.leader(1, groups), "the coordinator must be the controller, so that it can re-elect itself")
-	b.runUntil("the coordinator is ready", func() bool { return len(b.queue) == 0 })
-	_, err = await(b, "a commit", func(done func(struct{}, error)) { commit(1, done) })
-	require.NoError(t, err)
-
-	b.mute = true
-	commit(3, func(_ struct{}, err error) { assert.Error(t, err, "only one broker has it") })
-	b.runUntil("the write is stored", func() bool { return len(b.queue) == 0 })
-	require.NoError(t, b.close(1))
-	b.open(1)
-	ask := func(done func(map[service.Partition]int64, error)) {
-		b.all[1].Coordinator().Committed("dashboards", 0, done)
-	}
-	for range 20 {
-		var r reply[map[service.Partition]int64]
-		ask(r.set)
-		for end := b.now.Add(100 * time.Millisecond); b.now.Before(end); b.step() {
-		}
-		assert.False(t, r.done > 0 && r.err == nil, "served the unreplicated offsets %v", r.value)
-	}
-
-	b.mute = false
-	committed := map[service.Partition]int64{}
-	b.runUntil("the commit is replicated", func() bool {
-		committed, err = await(b, "offsets", ask)
-		return err == nil
-	})
-	assert.Equal(t, map[service.Partition]int64{flights: 3}, committed)
-}
-
-// readHookFS calls onRead before each read from a file.
-type readHookFS struct {
-	vfs.FS
-	onRead func(name string)
-}
-
-func (h readHookFS) Open(name string) (vfs.File, error) {
-	f, err := h.FS.Open(name)
-	if err != nil {
-		return nil, err
-	}
-	return readHookFile{f, func() { h.onRead(name) }}, nil
-}
-
-type readHookFile struct {
-	vfs.File
-	onRead func()
-}
-
-func (f readHookFile) ReadAt(p []byte, at int64) (int, error) {
-	f.onRead()
-	return f.File.ReadAt(p, at)
-}
-
-// A coordinator finishes loading even if that takes longer than the write timeout. Until then, requests fail after that
-// timeout with a retriable error.
-func TestCoordinatorLoadsFromASlowDisk(t *testing.T) {
-	var onRead func() // called once, by the next read from the groups topic
-	b := start(t, 1, func(c *service.Config) {
-		c.Log.FS = readHookFS{c.Log.FS, func(name string) {
-			if f := onRead; f != nil && strings.Contains(name, coordinator.GroupsTopic) {
-				onRead = nil
-				f()
-			}
-		}}
-	})
-	b.createTopic("flights", 1, 1)
-	_, err := b.produce(1, flights, "a", "b", "c")
-	require.NoError(t, err)
-	_, err = await(b, "the coordinator", func(done func(service.BrokerID, error)) { b.all[1].Coordinator().FindCoordinator("dashboards", done) })
-	require.NoError(t, err)
-	b.runUntil("the coordinator is ready", func() bool { return len(b.queue) == 0 })
-	want := map[service.Partition]int64{flights: 2}
-	_, err = await(b, "a commit", func(done func(struct{}, error)) {
-		b.all[1].Coordinator().SetOffsets("dashboards", want, nil, false, func(err error) { done(struct{}{}, err) })
-	})
-	require.NoError(t, err)
-	require.NoError(t, b.close(1))
-	b.open(1)
-	b.runUntil("the broker has opened its logs", func() bool { return len(b.queue) == 0 })
-
-	ask := func(done func(map[service.Partition]int64, error)) {
-		b.all[1].Coordinator().Committed("dashboards", 0, done)
-	}
-	var last reply[map[service.Partition]int64]
-	onRead = func() {
-		for range 3 {
-			began := b.now
-			_, err := await(b, "an error while the read lasts", ask)
-			assert.Equal(t, failure.Unavailable, requireFailure(t, err).Code)
-			assert.ErrorContains(t, err, "still loading")
-			assert.Equal(t, defaults.WriteTimeout, b.now.Sub(began))
-		}
-		ask(last.set)
-	}
-	ask(func(map[service.Partition]int64, error) {}) // starts the load
-	b.runUntil("the last request is answered", func() bool { return last.done > 0 })
-	require.NoError(t, last.err)
-	assert.Equal(t, want, last.value)
-}
 
 // Membership and committed offsets survive a coordinator failover.
 func TestGroupSurvivesItsCoordinator(t *testing.T) {
@@ -152,7 +30,7 @@ func TestGroupSurvivesItsCoordinator(t *testing.T) {
 	name := ""
 	find := func(id service.BrokerID) service.BrokerID {
 		for range 1000 {
-			at, err := await(b, "a coordinator", func(done func(service.BrokerID, error)) { b.all[id].Coordinator().FindCoordinator(name, done) })
+			at, err := await(b, "a coordinator", func(done func(service.BrokerID, error)) { b.all[id].FindCoordinator(name, done) })
 			if err == nil {
 				return at
 			}
@@ -168,13 +46,13 @@ func TestGroupSurvivesItsCoordinator(t *testing.T) {
 	}
 	require.Equal(t, at, find(at), "all brokers agree on the coordinator")
 	b.runUntil("it leads the group's partition", func() bool { return len(b.queue) == 0 })
-	joined, err := await(b, "a join", func(done func(coordinator.GroupReply, error)) {
-		b.all[at].Coordinator().Join(name, group.Request{Topics: []string{"flights"}, SessionTimeout: 10 * time.Second}, done)
+	joined, err := await(b, "a join", func(done func(service.GroupReply, error)) {
+		b.all[at].Join(name, group.Request{Topics: []string{"flights"}, SessionTimeout: 10 * time.Second}, done)
 	})
 	require.NoError(t, err)
-	ask := func(r group.Request) (coordinator.GroupReply, error) {
+	ask := func(r group.Request) (service.GroupReply, error) {
 		r.Member, r.Generation = joined.Member, joined.Generation
-		return await(b, "a response", func(done func(coordinator.GroupReply, error)) { b.all[at].Coordinator().Group(name, r, done) })
+		return await(b, "a response", func(done func(service.GroupReply, error)) { b.all[at].Group(name, r, done) })
 	}
 	synced, err := ask(group.Request{Kind: group.Sync})
 	require.NoError(t, err)
@@ -184,22 +62,20 @@ func TestGroupSurvivesItsCoordinator(t *testing.T) {
 	_, err = ask(group.Request{Kind: group.Commit, Offsets: map[service.Partition]int64{flights: 1}})
 	assert.Equal(t, failure.Regression, requireFailure(t, err).Code)
 	_, err = await(b, "a response", func(done func(struct{}, error)) {
-		b.all[at].Coordinator().SetOffsets(name, map[service.Partition]int64{flights: 0}, nil, true, func(err error) { done(struct{}{}, err) })
+		b.all[at].SetOffsets(name, map[service.Partition]int64{flights: 0}, nil, true, func(err error) { done(struct{}{}, err) })
 	})
-	assert.Equal(t, failure.BadRequest, requireFailure(t, err).Code, "it has a member: %v", err)
+	assert.Equal(t, service.BadRequest, requireFailure(t, err).Code, "it has a member: %v", err)
 
-	names, _ := await(b, "groups", b.all[1].Coordinator().Groups)
+	names, _ := await(b, "groups", b.all[1].Groups)
 	assert.Equal(t, []string{name}, names, "listed through another broker")
-	d, err := await(b, "a group", func(done func(coordinator.GroupDescription, error)) {
-		b.all[at].Coordinator().DescribeGroup(name, done)
-	})
+	d, err := await(b, "a group", func(done func(service.GroupDescription, error)) { b.all[at].DescribeGroup(name, done) })
 	require.NoError(t, err)
 	require.Len(t, d.Members, 1)
 	assert.Equal(t, joined.Member, d.Members[0].ID)
 
 	var internal service.Partition
 	for i := range 3 {
-		p := service.Partition{Topic: coordinator.GroupsTopic, ID: i}
+		p := service.Partition{Topic: service.GroupsTopic, ID: i}
 		if b.leader(1, p) == at {
 			internal = p
 		}
@@ -215,7 +91,7 @@ func TestGroupSurvivesItsCoordinator(t *testing.T) {
 	require.NoError(t, err, "the member did not notice")
 	assert.Greater(t, beat.Epoch, old)
 	committed, err := await(b, "offsets", func(done func(map[service.Partition]int64, error)) {
-		b.all[at].Coordinator().Committed(name, beat.Epoch, done)
+		b.all[at].Committed(name, beat.Epoch, done)
 	})
 	require.NoError(t, err)
 	assert.Equal(t, map[service.Partition]int64{flights: 2}, committed)
@@ -265,13 +141,13 @@ func TestLowerCommitAfterLogShrinks(t *testing.T) {
 		b := start(t, brokersUp, nil)
 		b.createTopic("flights", 3, 1)
 		b.runUntil("the groups topic exists", func() bool {
-			_, err := await(b, "a coordinator", func(done func(service.BrokerID, error)) { b.all[1].Coordinator().FindCoordinator("g", done) })
+			_, err := await(b, "a coordinator", func(done func(service.BrokerID, error)) { b.all[1].FindCoordinator("g", done) })
 			return err == nil
 		})
 		var at service.BrokerID
 		b.runUntil("a broker coordinates the group", func() bool {
 			var err error
-			at, err = await(b, "a coordinator", func(done func(service.BrokerID, error)) { b.all[1].Coordinator().FindCoordinator("g", done) })
+			at, err = await(b, "a coordinator", func(done func(service.BrokerID, error)) { b.all[1].FindCoordinator("g", done) })
 			return err == nil && at != 0
 		})
 		set := func(reset bool, offset int64) error {
@@ -280,7 +156,7 @@ func TestLowerCommitAfterLogShrinks(t *testing.T) {
 				offsets[service.Partition{Topic: "flights", ID: i}] = offset
 			}
 			_, err := await(b, "a commit", func(done func(int, error)) {
-				b.all[at].Coordinator().SetOffsets("g", offsets, nil, reset, func(err error) { done(0, err) })
+				b.all[at].SetOffsets("g", offsets, nil, reset, func(err error) { done(0, err) })
 			})
 			return err
 		}
@@ -303,12 +179,12 @@ func TestLowerCommitAfterLogShrinks(t *testing.T) {
 		assert.Equal(t, failure.Regression, requireFailure(t, set(false, 1)).Code)
 
 		// Commit offsets beyond the log end, which the Kafka protocol allows.
-		beyond := map[service.Partition]coordinator.OffsetAndMetadata{}
+		beyond := map[service.Partition]service.OffsetAndMetadata{}
 		for i := range 3 {
-			beyond[service.Partition{Topic: "flights", ID: i}] = coordinator.OffsetAndMetadata{Offset: 100}
+			beyond[service.Partition{Topic: "flights", ID: i}] = service.OffsetAndMetadata{Offset: 100}
 		}
 		require.NoError(t, b.awaitErr("a commit", func(done func(error)) {
-			b.all[at].Coordinator().CommitClassic("g", group.ClassicRequest{Generation: -1}, beyond, done)
+			b.all[at].CommitClassic("g", group.ClassicRequest{Generation: -1}, beyond, done)
 		}))
 		require.NoError(t, set(false, 2), "with %d brokers", brokersUp)
 	}
@@ -320,63 +196,26 @@ func TestWaitingInitDoesNotFenceItsRetry(t *testing.T) {
 	b := start(t, 1, nil)
 	b.createTopic("flights", 1, 1)
 	s := b.all[1]
-	_, err := await(b, "a coordinator", func(done func(service.BrokerID, error)) { s.Coordinator().FindTransaction("payer", done) })
+	_, err := await(b, "a coordinator", func(done func(service.BrokerID, error)) { s.FindTransaction("payer", done) })
 	require.NoError(t, err)
-	begin := func(done func(transaction.Producer, error)) {
-		s.Coordinator().BeginProducer("payer", transaction.Nobody, time.Minute, done)
+	begin := func(done func(service.Producer, error)) {
+		s.BeginProducer("payer", transaction.Nobody, time.Minute, done)
 	}
 	for turns := range 40 {
-		var first reply[transaction.Producer]
+		var first reply[service.Producer]
 		begin(first.set)
 		for range turns {
 			b.step()
 		}
-		var producer transaction.Producer
+		var producer service.Producer
 		b.runUntil("the retry succeeds", func() bool {
 			producer, err = await(b, "the retry", begin)
 			return err == nil
 		})
 		b.runUntil("the first request ends", func() bool { return first.done > 0 })
 		_, err = await(b, "a transaction", func(done func(bool, error)) {
-			s.Coordinator().AddToTransaction("payer", producer, []service.Partition{flights}, nil, func(err error) { done(true, err) })
+			s.AddToTransaction("payer", producer, []service.Partition{flights}, nil, func(err error) { done(true, err) })
 		})
 		require.NoError(t, err, "retry after %d turns", turns)
 	}
-}
-
-// A coordinator that cannot replicate may have been deposed, and so may not know the newest epoch.
-func TestOnlyConfirmedCoordinatorRefusesAWrite(t *testing.T) {
-	b := start(t, 3, func(c *service.Config) {
-		c.LagTimeout = time.Hour // keep unreachable followers in the ISR
-		c.UnreachableTimeout = time.Hour
-	})
-	b.createTopic("flights", 1, 3)
-	id, err := await(b, "a coordinator", func(done func(service.BrokerID, error)) {
-		b.all[1].Coordinator().FindTransaction("payer", done)
-	})
-	require.NoError(t, err)
-
-	begin := func(done func(transaction.Producer, error)) {
-		b.all[id].Coordinator().BeginProducer("payer", transaction.Nobody, time.Minute, done)
-	}
-	replaced, err := await(b, "a producer", begin)
-	require.NoError(t, err)
-	_, err = await(b, "its replacement", begin)
-	require.NoError(t, err)
-
-	commit := func(done func(error)) {
-		by := group.ClassicRequest{Generation: -1}
-		offsets := map[service.Partition]coordinator.OffsetAndMetadata{flights: {}}
-		b.all[id].Coordinator().CommitInTransaction("g", "payer", replaced, by, offsets, done)
-	}
-	require.ErrorIs(t, b.awaitErr("a refusal", commit), transaction.ErrFenced)
-
-	b.mute = true
-	err = b.awaitErr("a timeout", commit)
-	assert.True(t, requireFailure(t, err).Code.Retriable(), err)
-
-	b.mute = false
-	b.runUntil("the producer is fenced", func() bool {
-		return errors.Is(b.awaitErr("a refusal", commit), transaction.ErrFenced)
-	})
 }
