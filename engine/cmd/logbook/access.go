@@ -26,11 +26,11 @@ rules. These are Kafka ACLs, so kafka-acls.sh can manage them too.`,
 		ruleCommand(o, "allow", "Add a rule that allows an operation", addRule, "grant", "add"),
 		ruleCommand(o, "deny", "Add a rule that denies an operation", addRule),
 		ruleCommand(o, "remove", "Remove the matching allow and deny rules", removeRules, "revoke"))
-	return asParent(cmd)
+	return withRules(asParent(cmd), rules{})
 }
 
 func listRulesCommand(o *globalFlags) *cobra.Command {
-	return &cobra.Command{
+	return withRules(&cobra.Command{
 		Use: "list", Aliases: []string{"ls"}, Short: "List the ACL rules", Args: checkArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return o.withClient(func(c *client.Client) error {
@@ -46,7 +46,7 @@ func listRulesCommand(o *globalFlags) *cobra.Command {
 				})
 			})
 		},
-	}
+	}, rules{})
 }
 
 // ruleArgs is an ACL rule parsed from the command line. It also keeps the original spelling of the user and the host.
@@ -87,7 +87,11 @@ func ruleCommand(o *globalFlags, verb, short string, apply ruleAction, suggestFo
 		},
 	}
 	cmd.Flags().StringVar(&host, "host", "", "limit the rule to this client IP address, or to a network such as 10.0.0.0/8")
-	return cmd
+	return withRules(cmd, rules{
+		deletes:     verb == "remove",
+		onInterrupt: requestAdvice,
+		nonEmpty:    []string{"host"}, // an empty host matches every host
+	})
 }
 
 func addRule(cmd *cobra.Command, o *globalFlags, r ruleArgs) (wire.ChangeRules, error) {

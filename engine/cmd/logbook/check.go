@@ -97,7 +97,13 @@ exits.`,
 	f.IntVar(&load.Writers, "writers", 2, "writers per partition")
 	f.StringVar(&faults, "faults", "", "shell command that injects a fault and recovers from it")
 	durationVar(f, &every, "every", 5*time.Second, "interval between runs of the --faults command")
-	return cmd
+	return withRules(cmd, rules{
+		connects:    toArguments,
+		onInterrupt: noVerdict,
+		nonEmpty:    []string{"faults"},
+		conflicts:   []flagRule{credentialsInAddress},
+		requires:    []flagRule{{flag: "every", others: []string{"faults"}}},
+	})
 }
 
 // injectFaults runs the --faults shell command repeatedly until ctx is done, and returns the number of runs. A run in

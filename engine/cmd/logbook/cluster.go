@@ -82,5 +82,5 @@ cluster.`,
 	f.IntVar(&kafka, "kafka-first-port", 9092, "Kafka port of the first broker; 0 picks free ports")
 	f.IntVar(&first, "first-port", 9400, "native protocol port of the first broker; 0 picks free ports")
 	f.IntVar(&web, "http-first-port", 0, "HTTP port of the first broker; 0 picks free ports (default: --first-port plus 1000)")
-	return runUntilStopped(cmd)
+	return withRules(cmd, rules{untilStopped: true, conflicts: []flagRule{startsOwnBrokers}})
 }

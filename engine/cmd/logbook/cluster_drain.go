@@ -16,14 +16,14 @@ import (
 )
 
 func drainCommand(o *globalFlags) *cobra.Command {
-	return &cobra.Command{
+	return withRules(&cobra.Command{
 		Use: "drain BROKER", Short: "Move all partitions from a broker to the others", Args: checkArgs(cobra.ExactArgs(1)),
 		Long: `Drain starts reassigning each of a broker's replicas to the live broker with the fewest replicas,
 and prints the moves that it started, even if it then fails. Wait until logbook cluster status lists
 no move. A drained broker still gets new replicas, so take it out with logbook cluster remove before
 you stop it or drain another. Requires the quorum controller.`,
 		RunE: withBrokerArg(o, func(cmd *cobra.Command, c *client.Client, id wire.BrokerID) error { return drain(cmd, o, c, id) }),
-	}
+	}, rules{onInterrupt: requestAdvice})
 }
 
 // drain prints the moves that it starts. They go on after a failure, so it prints them then too.

@@ -39,7 +39,7 @@ func applyMemberChange(cmd *cobra.Command, o *globalFlags, c *client.Client, q w
 }
 
 func addCommand(o *globalFlags) *cobra.Command {
-	return &cobra.Command{
+	return withRules(&cobra.Command{
 		Use: "add BROKER=HOST:PORT", Short: "Add a broker to the cluster", Args: checkArgs(cobra.ExactArgs(1)),
 		Long: `Add registers a new broker's address with the running cluster. Then start the broker with an empty
 data directory and with all brokers, including itself, in LOGBOOK_PEERS. Once it has joined, assign
@@ -55,11 +55,11 @@ Requires the quorum controller.`,
 				return applyMemberChange(cmd, o, c, wire.ChangeMember{Broker: id, Change: "add", Address: address})
 			})(cmd, []string{id})
 		},
-	}
+	}, rules{onInterrupt: requestAdvice})
 }
 
 func removeCommand(o *globalFlags) *cobra.Command {
-	return &cobra.Command{
+	return withRules(&cobra.Command{
 		Use: "remove BROKER", Short: "Remove a broker from the cluster", Args: checkArgs(cobra.ExactArgs(1)),
 		Long: `Remove takes a drained broker out of the cluster, and takes its vote. Afterwards, stop it and
 delete it from LOGBOOK_PEERS before the other brokers next restart. It can rejoin as a new broker
@@ -68,7 +68,7 @@ with an empty data directory. Requires the quorum controller.`,
   logbook cluster status   # repeat until nothing is being reassigned
   logbook cluster remove 3`,
 		RunE: changeMember(o, "remove"),
-	}
+	}, rules{deletes: true, onInterrupt: requestAdvice})
 }
 
 func voteCommand(o *globalFlags) *cobra.Command {
@@ -79,8 +79,14 @@ tolerate more failures but slow each change down. Three or five is typical. Requ
 controller.`,
 	}
 	cmd.AddCommand(
-		&cobra.Command{Use: "give BROKER", Short: "Promote a broker to voter", Args: checkArgs(cobra.ExactArgs(1)), RunE: changeMember(o, "give_vote")},
-		&cobra.Command{Use: "take BROKER", Short: "Demote a voter to observer", Args: checkArgs(cobra.ExactArgs(1)), RunE: changeMember(o, "take_vote")},
+		withRules(&cobra.Command{
+			Use: "give BROKER", Short: "Promote a broker to voter", Args: checkArgs(cobra.ExactArgs(1)),
+			RunE: changeMember(o, "give_vote"),
+		}, rules{onInterrupt: requestAdvice}),
+		withRules(&cobra.Command{
+			Use: "take BROKER", Short: "Demote a voter to observer", Args: checkArgs(cobra.ExactArgs(1)),
+			RunE: changeMember(o, "take_vote"),
+		}, rules{deletes: true, onInterrupt: requestAdvice}),
 	)
-	return asParent(cmd)
+	return withRules(asParent(cmd), rules{})
 }

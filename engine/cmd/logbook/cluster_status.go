@@ -17,7 +17,7 @@ import (
 )
 
 func clusterStatusCommand(o *globalFlags) *cobra.Command {
-	return &cobra.Command{
+	return withRules(&cobra.Command{
 		Use: "status", Args: checkArgs(cobra.NoArgs),
 		Short:      "Show the active controller, the brokers, and leaderless or under-replicated partitions",
 		SuggestFor: []string{"brokers", "broker", "info"},
@@ -35,7 +35,7 @@ func clusterStatusCommand(o *globalFlags) *cobra.Command {
 				return o.print(cmd.OutOrStdout(), r, func(w io.Writer) { printCluster(w, r) })
 			})
 		},
-	}
+	}, rules{})
 }
 
 func lacksController(r wire.ClusterReply) bool {

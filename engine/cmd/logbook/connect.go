@@ -117,7 +117,7 @@ func (o *globalFlags) withDirectory(cmd *cobra.Command, f func(c logClient) erro
 	if err != nil {
 		return usageError{err}
 	}
-	if cmd.CommandPath() != "logbook topic create" && !logdirs.IsDataDirectory(dir) {
+	if !rulesOf(cmd).createsDirectory && !logdirs.IsDataDirectory(dir) {
 		return fmt.Errorf(`%s is not a Logbook data directory; to create one there, run "logbook topic create"`, dir)
 	}
 	// Disable retention, so that reading a backup deletes nothing.

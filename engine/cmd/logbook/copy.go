@@ -83,7 +83,12 @@ Any pause in the records can end --follow, so to migrate, take the steps in "log
 	f.StringSliceVar(&opt.Groups, "group", nil, "group whose committed offsets to copy; may be repeated (default all)")
 	addCopyFlags(f, &opt)
 	f.BoolVar(&verify, "verify", false, "verify that the target has every committed record and at least the source's retention")
-	return cmd
+	return withRules(cmd, rules{
+		connects:    toArguments,
+		onInterrupt: copyAdvice,
+		nonEmpty:    []string{"group", "topic"},
+		conflicts:   []flagRule{credentialsInAddress},
+	})
 }
 
 // openForCopy opens a log. For a directory it disables retention, so that reading an old backup does not delete its

@@ -4,6 +4,7 @@
 // the tree in root.go, and hands the result to outcome.go. Each command is in the file of its name,
 // and its larger subcommands and parts have that prefix: topic.go, topic_trim.go. They share:
 //
+//	rules.go                               what each command declares about itself to the rest
 //	args.go, flag_*.go                     arguments; the values of flags, and their conflicts
 //	global_flags.go                        the flags that every command has
 //	environment.go, profile.go             LOGBOOK_* variables, and files of them

@@ -27,7 +27,7 @@ type finding struct {
 }
 
 func doctorCommand(o *globalFlags) *cobra.Command {
-	return &cobra.Command{
+	return withRules(&cobra.Command{
 		Use: "doctor", Short: "Diagnose connection problems step by step", Args: checkArgs(cobra.NoArgs), SuggestFor: []string{"ping", "diagnose", "connect"},
 		Long: `Doctor connects as a client would: name lookup, port, TLS, protocol and authentication, and then each
 address that the brokers advertise, including their Kafka listeners. It reports each step, and what
@@ -58,7 +58,7 @@ to do about a failure. With --broker kafka://host:port it checks that listener, 
 			}
 			return nil
 		},
-	}
+	}, rules{connects: toAnyLog, onInterrupt: noVerdict})
 }
 
 // doctor runs the connection checks and collects their results.

@@ -44,19 +44,22 @@ func TestFlagConflicts(t *testing.T) {
 		require.NoError(t, cmd.ParseFlags(typed), "%s %v", path, typed)
 		return checkFlags(cmd)
 	}
-	for _, p := range flagConflicts {
-		for _, other := range p.others {
-			if p.flag == "" {
-				assert.ErrorContains(t, refused(p.command, other), "--"+other, p.command)
-				continue
+	for _, cmd := range commandTree(rootCommand()) {
+		path := subcommandPath(cmd)
+		for _, p := range rulesOf(cmd).conflicts {
+			for _, other := range p.others {
+				if p.flag == "" {
+					assert.ErrorContains(t, refused(path, other), "--"+other, path)
+					continue
+				}
+				assert.NoError(t, refused(path, p.flag), path)
+				assert.ErrorContains(t, refused(path, p.flag, other), "--"+other, "%s --%s", path, p.flag)
 			}
-			assert.NoError(t, refused(p.command, p.flag), p.command)
-			assert.ErrorContains(t, refused(p.command, p.flag, other), "--"+other, "%s --%s", p.command, p.flag)
 		}
-	}
-	for _, p := range flagDependencies {
-		assert.ErrorContains(t, refused(p.command, p.flag), "--"+p.flag, p.command)
-		assert.NoError(t, refused(p.command, p.flag, p.others[0]), p.command)
+		for _, p := range rulesOf(cmd).requires {
+			assert.ErrorContains(t, refused(path, p.flag), "--"+p.flag, path)
+			assert.NoError(t, refused(path, p.flag, p.others[0]), path)
+		}
 	}
 
 	consume := findCommand(t, "consume")

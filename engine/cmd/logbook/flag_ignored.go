@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -19,13 +18,13 @@ func (o *globalFlags) ignoredFlagNotes(cmd *cobra.Command) (notes []string) {
 			}
 		}
 	}
-	path := strings.TrimPrefix(cmd.CommandPath(), "logbook ")
-	switch family, _, _ := strings.Cut(path, " "); family {
-	case "inspect", "repair", "sim", "lessons", "notebook", "version":
+
+	switch rulesOf(cmd).connects {
+	case toNothing:
 		ignore("this command does not connect to a broker", append([]string{"broker", "timeout"}, credentialFlags...)...)
-	case "copy", "import", "check":
+	case toArguments:
 		ignore("this command takes its addresses as arguments", "broker")
-	case "produce", "consume", "topic", "group", "bench", "doctor":
+	case toAnyLog:
 		switch o.targetKind() {
 		case opener.Directory:
 			ignore("--broker names a local directory", credentialFlags...)
@@ -33,13 +32,11 @@ func (o *globalFlags) ignoredFlagNotes(cmd *cobra.Command) (notes []string) {
 			ignore("the kafka:// address overrides it", o.overriddenByAddress()...)
 		}
 	}
-	switch {
-	case path == "sim shrink" || path == "sim play":
-		ignore("this command runs only the seed given with --first", "seeds")
-	case path == "notebook run" || path == "notebook export":
-		ignore("this command prints only text", "json")
-	case path == "consume" && strings.EqualFold(cmd.Flag("format").Value.String(), "json"):
-		ignore("JSON output uses base64 for binary data", "encoding")
+
+	for _, r := range rulesOf(cmd).ignores {
+		if r.appliesTo(cmd) {
+			ignore(r.why, r.others...)
+		}
 	}
 	return notes
 }

@@ -79,27 +79,9 @@ func repeatedFlagNotes(cmd *cobra.Command) (notes []string) {
 	return notes
 }
 
-// nonEmptyFlags lists, by command, the flags for which an empty value (typically an unset shell variable) would
-// silently change the command's meaning.
-var nonEmptyFlags = map[string][]string{
-	"access allow":  {"host"}, // an empty host matches every host
-	"access deny":   {"host"},
-	"access remove": {"host"},
-	"consume":       {"columns", "field", "format", "group", "key", "schema", "text", "topic", "until"},
-	"produce":       {"key-field", "time-field", "time-zone", "topic"},
-	"copy":          {"group", "topic"},
-	"import":        {"offsets", "topic"},
-	"check":         {"faults"},
-	"group reset":   {"to"},
-	"serve":         {"kafka-properties"},
-	"sim play":      {"out", "shiviz"},
-	"sim replay":    {"picture"},
-	"sim shrink":    {"out", "picture"},
-}
-
-// checkEmpty returns an error if a flag listed in nonEmptyFlags was given an empty value.
-func checkEmpty(cmd *cobra.Command, path string) error {
-	for _, name := range nonEmptyFlags[path] {
+// checkEmpty returns an error if a flag that must not be empty was given an empty value.
+func checkEmpty(cmd *cobra.Command) error {
+	for _, name := range rulesOf(cmd).nonEmpty {
 		f := cmd.Flag(name)
 		if !f.Changed {
 			continue

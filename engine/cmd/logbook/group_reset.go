@@ -98,7 +98,12 @@ timestamps, so it can move the group forward: check with --dry-run.`,
 	cmd.Flags().StringVar(&r.to, "to", "earliest", "new position: "+positionHelp)
 	cmd.Flags().Int64Var(&r.shift, "shift-by", 0, "move the committed offsets by this amount; negative rewinds")
 	cmd.Flags().BoolVar(&r.dry, "dry-run", false, "show the new offsets without committing them")
-	return cmd
+	return withRules(cmd, rules{
+		connects:    toAnyLog,
+		onInterrupt: requestAdvice,
+		nonEmpty:    []string{"to"},
+		conflicts:   []flagRule{{"shift-by", []string{"to"}, "both set the new offset"}},
+	})
 }
 
 // plan computes the new offsets, clamping each to its partition's range.

@@ -16,7 +16,7 @@ import (
 
 // healthCommand probes the local broker. It serves as the health check in containers that have no shell or curl.
 func healthCommand(o *globalFlags) *cobra.Command {
-	return &cobra.Command{
+	return withRules(&cobra.Command{
 		Use: "health", Short: "Check the health of the local broker", Args: checkArgs(cobra.NoArgs),
 		Long: "Health requests GET /api/health at LOGBOOK_HOST and LOGBOOK_PORT, and exits with 0 if the broker is healthy.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -51,5 +51,14 @@ func healthCommand(o *globalFlags) *cobra.Command {
 			_, err = io.Copy(cmd.OutOrStdout(), io.LimitReader(res.Body, 1<<16))
 			return err
 		},
-	}
+	}, rules{
+		conflicts: []flagRule{{
+			others: append([]string{"broker"}, credentialFlags...),
+			why:    "it queries the local broker at LOGBOOK_HOST and LOGBOOK_PORT",
+		}},
+		unknownFlags: map[string]string{
+			"host": "set the environment variable LOGBOOK_HOST instead",
+			"port": "set the environment variable LOGBOOK_PORT instead",
+		},
+	})
 }

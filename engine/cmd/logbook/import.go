@@ -74,5 +74,10 @@ of sync, the rest is copied, and the exit code is 1; use logbook copy for a clus
 	f.StringSliceVar(&opt.Topics, "topic", nil, "topic to import; may be repeated (default all)")
 	addCopyFlags(f, &opt)
 	f.BoolVar(&verify, "verify", false, "verify that the target has every committed record and at least the source's retention")
-	return cmd
+	return withRules(cmd, rules{
+		connects:    toArguments,
+		onInterrupt: copyAdvice,
+		nonEmpty:    []string{"offsets", "topic"},
+		conflicts:   []flagRule{credentialsInAddress},
+	})
 }

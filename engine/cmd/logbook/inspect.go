@@ -75,7 +75,13 @@ flights-0.`,
 	cmd.Flags().BoolVar(&frames, "frames", false, "show every field of every frame (record batch)")
 	cmd.Flags().Int64Var(&fromOffset, "from", 0, "with --frames: first offset to show")
 	cmd.Flags().IntVarP(&limit, "count", "c", 10, "with --frames: maximum number of frames, and of records per frame")
-	return cmd
+	return withRules(cmd, rules{
+		connects: toNothing,
+		requires: []flagRule{
+			{flag: "from", others: []string{"frames"}},
+			{flag: "count", others: []string{"frames"}},
+		},
+	})
 }
 
 // suggestLogDirs returns up to five partition directories under dir.

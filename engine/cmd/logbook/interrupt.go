@@ -7,18 +7,6 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// untilStopped is the annotation that runUntilStopped sets.
-const untilStopped = "until-stopped"
-
-// runUntilStopped declares that a signal is the normal end of cmd. Any other command fails if a
-// signal cuts it short. If that depends on its flags or input, a command may call this as it runs.
-func runUntilStopped(cmd *cobra.Command) *cobra.Command {
-	cmd.Annotations = map[string]string{untilStopped: "true"}
-	return cmd
-}
-
-func runsUntilStopped(cmd *cobra.Command) bool { return cmd.Annotations[untilStopped] != "" }
-
 // unfinishedError adds to an error what the user must know if a signal caused it.
 type unfinishedError struct {
 	error
@@ -27,7 +15,9 @@ type unfinishedError struct {
 
 func (e unfinishedError) Unwrap() error { return e.error }
 
+// What an interrupt leaves behind.
 const (
+	noVerdict     = "there is no verdict"
 	requestAdvice = "a request that was already sent may still take effect, " +
 		"so check before you repeat it"
 	copyAdvice = "the target may lack records and committed offsets; " +
@@ -42,19 +32,7 @@ func interruptAdvice(cmd *cobra.Command, err error) string {
 	if dryRun, _ := cmd.Flags().GetBool("dry-run"); dryRun {
 		return ""
 	}
-
-	for c := cmd; c != nil; c = c.Parent() {
-		switch c.Name() {
-		case "copy", "import":
-			return copyAdvice
-		case "check", "sim", "doctor", "judge":
-			return "there is no verdict"
-		case "list", "describe", "status", "consume", "bench", "health",
-			"inspect", "repair", "notebook", "lessons":
-			return ""
-		}
-	}
-	return requestAdvice
+	return rulesOf(cmd).onInterrupt
 }
 
 // without returns the parts of err that do not match target, or nil if there are none.

@@ -130,7 +130,7 @@ func TestEveryCommandHandlesAnInterrupt(t *testing.T) {
 			walk(sub)
 		}
 		path := strings.TrimPrefix(cmd.CommandPath(), "logbook ")
-		assert.Equal(t, slices.Contains(servers, path), runsUntilStopped(cmd), path)
+		assert.Equal(t, slices.Contains(servers, path), rulesOf(cmd).untilStopped, path)
 		if !cmd.HasParent() || !cmd.Runnable() || slices.Contains(slices.Concat(servers, instants), path) {
 			return
 		}

@@ -35,21 +35,21 @@ it with logbook lessons start.`,
 		RunE: run(),
 	}
 	cmd.PersistentFlags().StringVar(&dir, "project", ".", "any directory inside the Logbook checkout")
-	cmd.AddCommand(&cobra.Command{
+	cmd.AddCommand(withRules(&cobra.Command{
 		Use: "start", Short: "Create mine/ with the starter code, the exercises and copies of the notebooks", Args: checkArgs(cobra.NoArgs),
 		RunE: run("start"),
-	}, &cobra.Command{
+	}, rules{connects: toNothing}), withRules(&cobra.Command{
 		Use: "judge LESSON", Short: "Grade your implementation for one lesson", Args: checkArgs(cobra.ExactArgs(1)),
 		Long: `Judge runs a lesson's grader against your code. It explains each failed check, usually with the
 shortest sequence of events that reproduces it.
 
 The exit code is 1 if a check failed, and 2 if the grader could not run.`,
 		RunE: run("judge"),
-	}, &cobra.Command{
+	}, rules{connects: toNothing, onInterrupt: noVerdict}), withRules(&cobra.Command{
 		Use: "reset LESSON", Short: "Restore a lesson's starter code, exercise and notebook, saving yours in mine/old", Args: checkArgs(cobra.ExactArgs(1)),
 		RunE: run("reset"),
-	})
-	return cmd
+	}, rules{connects: toNothing, deletes: true}))
+	return withRules(cmd, rules{connects: toNothing})
 }
 
 // lessonsProgram is the path of the lessons command within the checkout.

@@ -36,7 +36,7 @@ func main() {
 		if configErr != nil && !ignoresSettings(cmd) {
 			return configErr
 		}
-		if !slices.Contains([]string{"serve", "cluster", "test-server"}, cmd.Name()) {
+		if !rulesOf(cmd).untilStopped {
 			// Restore default signal handling after the first Ctrl-C, so that a second one kills a client command immediately.
 			context.AfterFunc(ctx, func() {
 				time.Sleep(repeatDelay)

@@ -12,7 +12,7 @@ import (
 
 // manPagesCommand generates the man pages for release packages.
 func manPagesCommand() *cobra.Command {
-	return &cobra.Command{
+	return withRules(&cobra.Command{
 		Use: "man-pages DIR", Short: "Write a man page for each command", Hidden: true, Args: checkArgs(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, a []string) error {
 			if err := os.MkdirAll(a[0], 0o755); err != nil {
@@ -26,5 +26,5 @@ func manPagesCommand() *cobra.Command {
 			}
 			return nil
 		},
-	}
+	}, rules{})
 }

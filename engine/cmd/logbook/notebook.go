@@ -11,9 +11,11 @@ import (
 	"logbook/internal/nbtest"
 )
 
+var printsOnlyText = flagRule{others: []string{"json"}, why: "this command prints only text"}
+
 func notebookCommand(o *globalFlags) *cobra.Command {
 	var check, solved bool
-	test := &cobra.Command{
+	test := withRules(&cobra.Command{
 		Use: "test NOTEBOOK.ipynb|DIR|DIR/... ...", Short: "Turn GoNB notebooks into Go tests", Args: checkArgs(cobra.MinimumNArgs(1)),
 		Long: `Test writes a Go test for each notebook, in the directory NAME-test beside it. Run it with go test
 ./..., which needs no Jupyter. Each cell runs as in "Run all", and must print what the saved notebook
@@ -54,13 +56,13 @@ skipped. Only files that this command wrote are replaced.`,
 			return errors.Join(problems...)
 		},
 		ValidArgsFunction: cobra.FixedCompletions([]string{"ipynb"}, cobra.ShellCompDirectiveFilterFileExt),
-	}
+	}, rules{connects: toNothing})
 	test.Flags().BoolVar(&check, "check", false, "write nothing, and fail if a test is missing or does not match its notebook")
 	test.Flags().BoolVar(&solved, "solved", false, "test that every exercise passes, instead of comparing outputs")
 	cmd := asParent(&cobra.Command{Use: "notebook", Short: "Work with Jupyter notebooks in Go"})
 	cmd.AddCommand(notebookRunCommand(), notebookExportCommand())
 	cmd.AddCommand(test, notebookStripCommand(o), notebookGradeCommand(o))
-	return cmd
+	return withRules(cmd, rules{connects: toNothing})
 }
 
 // noteOrphanedTests names the tests whose notebooks are gone. They are not errors, since a test may

@@ -41,5 +41,5 @@ an HTML file would need a picture or a script from elsewhere.
 		},
 	}
 	cmd.Flags().BoolVar(&noCode, "no-code", false, "leave out the code, and keep the text and the outputs")
-	return cmd
+	return withRules(cmd, rules{connects: toNothing, ignores: []flagRule{printsOnlyText}})
 }

@@ -57,7 +57,7 @@ The exit code is 0 once everyone has a row, whatever the marks.`,
 	}
 	cmd.Flags().BoolVar(&asCSV, "csv", false, "print the table as CSV, for a spreadsheet")
 	cmd.Flags().BoolVar(&reasons, "reasons", false, "also print why each exercise fails, as --json always does")
-	return cmd
+	return withRules(cmd, rules{connects: toNothing})
 }
 
 // gradeProgress draws a bar on a terminal, and otherwise prints a line for each tenth of the class.

@@ -10,7 +10,7 @@ import (
 )
 
 func notebookRunCommand() *cobra.Command {
-	return &cobra.Command{
+	return withRules(&cobra.Command{
 		Use:   "run NOTEBOOK.ipynb|DIR|DIR/...",
 		Short: "Run notebooks in the kernel, and save their outputs",
 		Long: `Run runs each notebook from the top in a new kernel. It saves the outputs that have changed, and
@@ -37,5 +37,5 @@ regenerates the notebook's test if it has one. A notebook with a failing cell st
 			return jupyter.rerun(path)
 		},
 		ValidArgsFunction: cobra.FixedCompletions([]string{"ipynb"}, cobra.ShellCompDirectiveFilterFileExt),
-	}
+	}, rules{connects: toNothing, ignores: []flagRule{printsOnlyText}})
 }

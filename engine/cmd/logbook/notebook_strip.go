@@ -11,7 +11,7 @@ import (
 )
 
 func notebookStripCommand(o *globalFlags) *cobra.Command {
-	return &cobra.Command{
+	return withRules(&cobra.Command{
 		Use:   "strip IN OUT",
 		Short: "Write a student's copy of notebooks, without solutions and outputs",
 		Long: `Strip copies the notebook IN to the file or directory OUT, without outputs and without the cells
@@ -40,7 +40,7 @@ Strip writes nothing, and fails, if:
 			}
 			return o.print(cmd.OutOrStdout(), r, func(w io.Writer) { printHandout(w, r) })
 		},
-	}
+	}, rules{connects: toNothing})
 }
 
 func printHandout(w io.Writer, r handout.Result) {

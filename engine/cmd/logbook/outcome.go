@@ -22,7 +22,7 @@ type outcome struct {
 // report prints the errors to w, and returns the exit code. If a signal cut the command short, it
 // reports interrupted instead, and the process must end by that signal.
 func (o outcome) report(w io.Writer) (code int, interrupted bool) {
-	endless := runsUntilStopped(o.cmd)
+	endless := rulesOf(o.cmd).untilStopped
 	interrupted = o.signaled && o.err != nil && !endless
 
 	err := o.err

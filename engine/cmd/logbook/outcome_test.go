@@ -36,7 +36,7 @@ func TestReport(t *testing.T) {
 		noMessage = ""
 	)
 	job := &cobra.Command{Use: "list"}
-	server := runUntilStopped(&cobra.Command{Use: "serve"})
+	server := withRules(&cobra.Command{Use: "serve"}, rules{untilStopped: true})
 	other := errors.New("broken")
 	canceled := fmt.Errorf("reading: %w", context.Canceled)
 	nested := fmt.Errorf("copying: %w", errors.Join(canceled, errors.Join(other, canceled)))

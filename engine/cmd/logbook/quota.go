@@ -18,7 +18,7 @@ func quotaCommand(o *globalFlags) *cobra.Command {
 		Long: `A quota applies to a user, a client ID or both, and is enforced per broker. A client that exceeds
 its quota is throttled. If several quotas match, the most specific one applies.`,
 	}
-	list := &cobra.Command{
+	list := withRules(&cobra.Command{
 		Use: "list", Aliases: []string{"ls"}, Short: "List the quotas", Args: checkArgs(cobra.NoArgs),
 		SuggestFor: []string{"get", "show", "describe"},
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -35,10 +35,10 @@ its quota is throttled. If several quotas match, the most specific one applies.`
 				})
 			})
 		},
-	}
+	}, rules{})
 	var who, program string
 	var q wire.Quota
-	set := &cobra.Command{
+	set := withRules(&cobra.Command{
 		Use: "set", Short: "Set or replace the quota for a user or client ID", Args: checkArgs(cobra.NoArgs),
 		SuggestFor: []string{"delete", "remove", "unset"},
 		Example: `  logbook quota set --user alice --produce 1048576 --consume 10485760
@@ -75,14 +75,17 @@ its quota is throttled. If several quotas match, the most specific one applies.`
 				})
 			})
 		},
-	}
+	}, rules{
+		deletes:     true, // it removes the limits that it is not given
+		onInterrupt: requestAdvice,
+	})
 	f := set.Flags()
 	f.StringVar(&who, "user", "", "user name; '' sets the default for all users")
 	f.StringVar(&program, "client", "", "client ID; '' sets the default for all clients")
 	f.Var((*byteSize)(&q.Produce), "produce", "produce limit in bytes per second, such as 1MiB; 0 means no limit")
 	f.Var((*byteSize)(&q.Consume), "consume", "fetch limit in bytes per second, such as 10MiB; 0 means no limit")
 	cmd.AddCommand(list, set)
-	return asParent(cmd)
+	return withRules(asParent(cmd), rules{})
 }
 
 func quotaPart(name *string) string {

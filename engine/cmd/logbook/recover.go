@@ -43,7 +43,10 @@ rewound to offset 0.`,
 		})
 	cmd.Flags().Int32Var(&id, "replica", 0, "ID of the broker whose replica to recover")
 	cmd.Flags().BoolVar(&check, "catch-up", false, "copy missing records without truncating")
-	return cmd
+	return withRules(cmd, rules{
+		deletes:     true, // it truncates a replica
+		onInterrupt: requestAdvice,
+	})
 }
 
 func mayHoldRecords(r wire.ReplicaStatus) bool { return !r.Known || r.LogEndOffset > 0 }

@@ -62,7 +62,7 @@ The exit code is 1 if corruption remains.`,
 	cmd.Flags().BoolVar(&apply, "apply", false, "perform the repair (default: only report)")
 	cmd.Flags().BoolVar(&all, "all", false, "also list healthy logs")
 	cmd.Flags().IntVar(&format, "format", -1, "record format to assume if log.meta is missing: 0, 1 or 2")
-	return cmd
+	return withRules(cmd, rules{connects: toNothing, deletingFlags: []string{"apply"}})
 }
 
 // repairLogs plans the repair of each log, applies it if asked to, and prints the outcome. It fails if a problem remains.

@@ -61,7 +61,7 @@ test-server, and consume with --follow or --group but without --count or --until
 	registerCompletions(&o, root)
 	wrapFlagValues(root)
 	root.AddCommand(helpTopicCommands()...)
-	return root
+	return withRules(root, rules{})
 }
 
 func subcommandPath(cmd *cobra.Command) string {

@@ -81,7 +81,15 @@ controller can be served in place. For other clusters, use logbook copy.`,
 		return web.Run(cmd.Context(), s, logger)
 	}
 	cmd.Flags().StringVar(&kafka, "kafka-properties", "", "serve the Apache Kafka data directory described by this server.properties file")
-	return runUntilStopped(cmd)
+	return withRules(cmd, rules{
+		untilStopped: true,
+		nonEmpty:     []string{"kafka-properties"},
+		conflicts: []flagRule{
+			{"", []string{"broker", "user", "timeout"}, "it is for commands that connect to a broker"},
+			{"", []string{"json"}, "use --log-format json for JSON logs"},
+			{"", []string{"tls"}, "use --tls-cert and --tls-key to enable TLS on a broker"},
+		},
+	})
 }
 
 // placeholder matches example values such as <your-token>, %TOKEN%, {{ token }} and change-me-please.

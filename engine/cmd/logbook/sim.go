@@ -26,6 +26,17 @@ type simCmd struct {
 	swarm   bool
 }
 
+// simClusterFlags configure the cluster and the faults of a simulation.
+var simClusterFlags = []string{"controller", "acks", "brokers", "deciding", "min-in-sync", "faults", "transactions"}
+
+// simFlags are all the flags that select which simulations to run.
+var simFlags = slices.Concat(simClusterFlags, []string{"swarm", "first", "seeds"})
+
+var (
+	swarmConflict = flagRule{"swarm", simClusterFlags, "each seed picks a random configuration"}
+	runsOneSeed   = flagRule{"", []string{"seeds"}, "this command runs only the seed given with --first"}
+)
+
 func simCommand(o *globalFlags) *cobra.Command {
 	s := simCmd{o: o}
 	cmd := &cobra.Command{
@@ -66,23 +77,45 @@ that reads are consistent, that replicas agree, and that writes resume after the
 	f.BoolVar(&s.swarm, "swarm", false, "let each seed choose its own features, faults and cluster, and report the feature pairs exercised")
 	f.IntVar(&s.seeds, "seeds", 100, "number of seeds to run")
 	f.Uint64Var(&s.first, "first", 1, "the first seed")
-	shrink := &cobra.Command{
+	shrink := withRules(&cobra.Command{
 		Use: "shrink", Short: "Reduce a failing seed to a minimal schedule", Args: checkArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error { return s.runInterruptibly(cmd, s.shrink) },
-	}
+	}, rules{
+		connects:    toNothing,
+		onInterrupt: noVerdict,
+		nonEmpty:    []string{"out", "picture"},
+		conflicts:   []flagRule{swarmConflict},
+		ignores:     []flagRule{runsOneSeed},
+	})
 	shrink.Flags().StringVar(&s.file, "out", "", "file to save the schedule in, for sim replay")
 	shrink.Flags().StringVar(&s.picture, "picture", "", "write a space-time diagram here (SVG)")
-	replay := &cobra.Command{
+	replay := withRules(&cobra.Command{
 		Use: "replay FILE", Short: "Run a saved schedule again", Args: checkArgs(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, a []string) error { return s.replay(cmd, a[0]) },
-	}
+	}, rules{
+		connects:    toNothing,
+		onInterrupt: noVerdict,
+		nonEmpty:    []string{"picture"},
+		conflicts:   []flagRule{{"", simFlags, "the schedule file defines the simulation"}},
+	})
 	replay.Flags().StringVar(&s.picture, "picture", "", "write a space-time diagram here (SVG)")
-	table := &cobra.Command{
+	table := withRules(&cobra.Command{
 		Use: "table", Short: "Print the table of guarantees under each fault", Args: checkArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error { return s.runInterruptibly(cmd, s.table) },
-	}
+	}, rules{
+		connects:    toNothing,
+		onInterrupt: noVerdict,
+		conflicts: []flagRule{
+			{"", simClusterFlags, "the table covers every configuration"},
+			{"", []string{"swarm"}, "the table tests one fault at a time"},
+		},
+	})
 	cmd.AddCommand(shrink, replay, s.playCommand(), table)
-	return cmd
+	return withRules(cmd, rules{
+		connects:    toNothing,
+		onInterrupt: noVerdict,
+		conflicts:   []flagRule{swarmConflict},
+	})
 }
 
 // runInterruptibly runs a simulation in a goroutine and returns early on Ctrl-C, because simulations cannot be

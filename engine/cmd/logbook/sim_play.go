@@ -62,7 +62,13 @@ and violations. The file is self-contained and works offline.`,
 	}
 	cmd.Flags().StringVarP(&page, "out", "o", "", "HTML file to write")
 	cmd.Flags().StringVar(&shiviz, "shiviz", "", "write a log with vector clocks here, for ShiViz")
-	return cmd
+	return withRules(cmd, rules{
+		connects:    toNothing,
+		onInterrupt: noVerdict,
+		nonEmpty:    []string{"out", "shiviz"},
+		conflicts:   []flagRule{swarmConflict},
+		ignores:     []flagRule{runsOneSeed},
+	})
 }
 
 // loadSchedule reads a simulation's fault schedule from the file a[0]. Without arguments, it generates one from the

@@ -12,7 +12,7 @@ import (
 )
 
 func statusCommand(o *globalFlags) *cobra.Command {
-	return &cobra.Command{
+	return withRules(&cobra.Command{
 		Use: "status TOPIC [PARTITION]", Short: "Show the role, log end offset and lag of each replica", Args: checkArgs(cobra.RangeArgs(1, 2)),
 		RunE: func(cmd *cobra.Command, a []string) error {
 			a = splitPartitionArg(a)
@@ -48,7 +48,7 @@ func statusCommand(o *globalFlags) *cobra.Command {
 				return nil
 			})
 		},
-	}
+	}, rules{})
 }
 
 func printStatus(w io.Writer, topic string, p int, s wire.StatusReply) {

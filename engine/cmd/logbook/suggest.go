@@ -1,6 +1,7 @@
 package main
 
 import (
+	"slices"
 	"strings"
 
 	"logbook/internal/spelling"
@@ -31,4 +32,22 @@ func commonPrefixLen(a, b string) (n int) {
 		n++
 	}
 	return n
+}
+
+// isPlainMisspelling reports whether typed is name, or differs from it by one slip. Another first
+// letter, or a replaced letter in a short name, often makes another word, as in get and set.
+func isPlainMisspelling(typed, name string) bool {
+	if spelling.Distance(typed, name) > 1 {
+		return false
+	}
+
+	a, b := []byte(typed), []byte(name)
+	slices.Sort(a)
+	slices.Sort(b)
+	if slices.Equal(a, b) {
+		return true // at most two letters are swapped
+	}
+
+	const shortName = 5
+	return commonPrefixLen(typed, name) > 0 && (len(typed) != len(name) || len(name) > shortName)
 }

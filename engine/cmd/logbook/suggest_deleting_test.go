@@ -1,45 +1,22 @@
 package main
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
-	"github.com/spf13/cobra"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
-// commandTree returns cmd and all the commands below it.
-func commandTree(cmd *cobra.Command) []*cobra.Command {
-	all := []*cobra.Command{cmd}
-	for _, below := range cmd.Commands() {
-		all = append(all, commandTree(below)...)
-	}
-	return all
-}
-
-func TestDeletingCommandsAreListed(t *testing.T) {
-	t.Parallel()
-	deletes := regexp.MustCompile(`(?i)^(delete|remove|demote|truncate|restore)\b`)
-
-	var paths []string
+// deletingCommands returns the paths of the commands that always delete something.
+func deletingCommands() (paths []string) {
 	for _, cmd := range commandTree(rootCommand()) {
-		path := subcommandPath(cmd)
-		paths = append(paths, path)
-		if deletes.MatchString(cmd.Name()) || deletes.MatchString(cmd.Short) {
-			assert.Contains(t, deletingCommands, path)
-		}
-		for _, flag := range deletingFlags[path] {
-			assert.NotNil(t, cmd.Flag(flag), "%s --%s", path, flag)
+		if rulesOf(cmd).deletes {
+			paths = append(paths, subcommandPath(cmd))
 		}
 	}
-
-	assert.Subset(t, paths, deletingCommands)
-	for path := range deletingFlags {
-		assert.Contains(t, paths, path)
-	}
+	return paths
 }
 
 // Below every command, no word that asks for something else leads to a command that deletes.
@@ -54,6 +31,7 @@ func TestNoHarmlessWordLeadsToDeletion(t *testing.T) {
 		}
 	}
 
+	deleting := deletingCommands()
 	suggestions := 0
 	for _, parent := range tree {
 		if !parent.HasSubCommands() {
@@ -69,7 +47,7 @@ func TestNoHarmlessWordLeadsToDeletion(t *testing.T) {
 			meant = strings.TrimSuffix(meant, "?")
 			if found && !strings.HasSuffix(" "+meant, " "+word) {
 				suggestions++
-				assert.NotContains(t, deletingCommands, meant, "%v", err)
+				assert.NotContains(t, deleting, meant, "%v", err)
 			}
 		}
 	}
@@ -140,7 +118,7 @@ func TestDeletingCommandsSuggestNoName(t *testing.T) {
 		"topic trim":           "orders-test --before end",
 		"user delete":          "orders-test",
 	}
-	for _, path := range deletingCommands {
+	for _, path := range deletingCommands() {
 		if path != "lessons reset" { // it runs another program
 			assert.Contains(t, arguments, path)
 		}

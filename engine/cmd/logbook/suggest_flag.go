@@ -46,25 +46,13 @@ func flagError(cmd *cobra.Command, err error) error {
 		}
 		return err
 	}
-	// Other commands answer the unknown flag --password by suggesting --token. Here the user probably wants to supply the
-	// new password, so explain how to do that.
-	if typed == "password" && cmd.CommandPath() == "logbook user set" {
-		return fmt.Errorf("%w; the new password is read from standard input; usage: %s < FILE", err, cmd.UseLine())
-	}
-	if cmd.CommandPath() == "logbook health" && (typed == "port" || typed == "host") {
-		return fmt.Errorf("%w; set the environment variable LOGBOOK_%s instead", err, strings.ToUpper(typed))
+	if advice := rulesOf(cmd).unknownFlags[typed]; advice != "" {
+		return fmt.Errorf("%w; %s", err, strings.ReplaceAll(advice, "$USAGE", cmd.UseLine()))
 	}
 	for _, same := range flagEquivalents[typed] {
 		if cmd.Flag(same) != nil {
 			return fmt.Errorf("%w; use --%s instead", err, same)
 		}
-	}
-	if slices.Contains([]string{"file", "input", "message", "value"}, typed) && cmd.CommandPath() == "logbook produce" {
-		return fmt.Errorf("%w; records are read from files or standard input; usage: %s", err, cmd.UseLine())
-	}
-	if typed == "topic" && cmd.CommandPath() == "logbook group delete" {
-		return fmt.Errorf("%w; this command deletes the group's offsets in all topics; "+
-			"for one topic, see logbook group delete-offsets --help", err)
 	}
 	if namesAnArgument(cmd, typed) {
 		return fmt.Errorf("%w; pass the name as an argument: %s", err, cmd.UseLine())
@@ -72,7 +60,7 @@ func flagError(cmd *cobra.Command, err error) error {
 	typed = strings.ToLower(typed)
 	var names []string
 	add := func(f *pflag.Flag) {
-		deletes := slices.Contains(deletingFlags[subcommandPath(cmd)], f.Name)
+		deletes := slices.Contains(rulesOf(cmd).deletingFlags, f.Name)
 		if !f.Hidden && (!deletes || isPlainMisspelling(typed, f.Name)) {
 			names = append(names, f.Name)
 		}

@@ -71,7 +71,7 @@ wait-for-group gives up after 30s, or after timeout=DURATION, and names the part
 	f.IntVar(&opt.Port, "port", 0, "Kafka port of broker 1; the other brokers take the following ones (default: free ports)")
 	f.IntVar(&controlPort, "control-port", 0, "HTTP port for commands (default: a free port)")
 	f.StringSliceVar(&topics, "topic", nil, "topic to create at the start, as NAME or NAME:PARTITIONS; may be repeated")
-	return runUntilStopped(cmd)
+	return withRules(cmd, rules{untilStopped: true, conflicts: []flagRule{startsOwnBrokers}})
 }
 
 func parseInitialTopics(specs []string, defaultPartitions int) (map[string]int, error) {

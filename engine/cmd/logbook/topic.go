@@ -18,7 +18,7 @@ func topicCommand(o *globalFlags) *cobra.Command {
 	var t wire.CreateTopic
 	var set []string
 	var ifNotExists bool
-	create := &cobra.Command{
+	create := withRules(&cobra.Command{
 		Use: "create NAME", Short: "Create a topic", Args: checkArgs(cobra.ExactArgs(1)), SuggestFor: []string{"new", "make"},
 		RunE: func(cmd *cobra.Command, a []string) error {
 			t.Name = a[0]
@@ -46,13 +46,13 @@ func topicCommand(o *globalFlags) *cobra.Command {
 				})
 			})
 		},
-	}
+	}, rules{connects: toAnyLog, createsDirectory: true, onInterrupt: requestAdvice})
 	create.Flags().IntVarP(&t.Partitions, "partitions", "p", 1, "number of partitions; can be increased later, but not decreased")
 	create.Flags().IntVarP(&t.Replication, "replication", "r", 0, "replication factor; 0 means the number of brokers, up to 3")
 	create.Flags().StringVar(&t.Partitioner, "partitioner", "murmur2", "key hash: murmur2 (Java clients), crc32 (librdkafka), sha256 or fnv1a")
 	create.Flags().StringArrayVar(&set, "set", nil, "topic setting as name=value, such as retention.ms=7d; may be repeated")
 	create.Flags().BoolVar(&ifNotExists, "if-not-exists", false, "succeed without a change if the topic exists")
-	list := &cobra.Command{
+	list := withRules(&cobra.Command{
 		Use: "list", Aliases: []string{"ls"}, Short: "List the topics", Args: checkArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return o.withLog(cmd, func(c logClient) error {
@@ -70,10 +70,10 @@ func topicCommand(o *globalFlags) *cobra.Command {
 				})
 			})
 		},
-	}
+	}, rules{connects: toAnyLog})
 	cmd.AddCommand(create, list, describeAnyTopicCommand(o), trimTopicCommand(o), alterTopicCommand(o), addPartitionsCommand(o), deleteTopicCommand(o),
 		moveCommand(o))
-	return asParent(cmd)
+	return withRules(asParent(cmd), rules{connects: toAnyLog})
 }
 
 // reportExistingTopic handles "topic create --if-not-exists" for a topic that exists. It warns if the topic's
@@ -98,7 +98,7 @@ func reportExistingTopic(cmd *cobra.Command, o *globalFlags, c logClient, want w
 }
 
 func deleteTopicCommand(o *globalFlags) *cobra.Command {
-	return &cobra.Command{
+	return withRules(&cobra.Command{
 		Use: "delete NAME", Aliases: []string{"rm"}, Short: "Delete a topic, with all its records", Args: checkArgs(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, a []string) error {
 			return o.withLog(cmd, func(c logClient) error {
@@ -111,5 +111,5 @@ func deleteTopicCommand(o *globalFlags) *cobra.Command {
 				return o.print(cmd.OutOrStdout(), map[string]any{"topic": a[0]}, func(w io.Writer) { fmt.Fprintf(w, "deleted %s\n", a[0]) })
 			})
 		},
-	}
+	}, rules{connects: toAnyLog, deletes: true, onInterrupt: requestAdvice})
 }

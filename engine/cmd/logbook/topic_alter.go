@@ -39,11 +39,15 @@ old and new records with the same key may be in different partitions.`,
 	cmd.Flags().IntVarP(&partitions, "partitions", "p", 0, "new total number of partitions")
 	cmd.Flags().StringArrayVar(&set, "set", nil, "topic setting as name=value; may be repeated")
 	cmd.Flags().StringArrayVar(&unset, "unset", nil, "setting to reset to its default; may be repeated")
-	return cmd
+	return withRules(cmd, rules{
+		connects:      toAnyLog,
+		deletingFlags: []string{"set", "unset"}, // they can shorten the retention
+		onInterrupt:   requestAdvice,
+	})
 }
 
 func addPartitionsCommand(o *globalFlags) *cobra.Command {
-	return &cobra.Command{
+	return withRules(&cobra.Command{
 		Use: "add-partitions NAME COUNT", Short: "Add partitions to a topic", Args: checkArgs(cobra.ExactArgs(2)),
 		Long: `Adding partitions changes the key-to-partition mapping, so old and new records with the same key may
 be in different partitions.`,
@@ -66,5 +70,5 @@ be in different partitions.`,
 				})
 			})
 		},
-	}
+	}, rules{connects: toAnyLog, onInterrupt: requestAdvice})
 }

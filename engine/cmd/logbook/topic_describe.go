@@ -143,7 +143,7 @@ func describeAnyTopicCommand(o *globalFlags) *cobra.Command {
 		}
 		return o.withLog(cmd, func(c logClient) error { return describeOffsets(cmd, o, c, a[0]) })
 	}
-	return cmd
+	return withRules(cmd, rules{connects: toAnyLog})
 }
 
 func describeOffsets(cmd *cobra.Command, o *globalFlags, c logClient, name string) error {

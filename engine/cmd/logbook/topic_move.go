@@ -34,5 +34,5 @@ Requires the quorum controller.`,
 	cmd.Example = "  logbook topic move flights 0 --to 2,3,4\n  logbook topic move flights 0 --cancel"
 	cmd.Flags().IntSliceVar(&to, "to", nil, "comma-separated broker IDs, with the preferred leader first")
 	cmd.Flags().BoolVar(&cancel, "cancel", false, "cancel a reassignment in progress")
-	return cmd
+	return withRules(cmd, rules{connects: toAnyLog, onInterrupt: requestAdvice})
 }

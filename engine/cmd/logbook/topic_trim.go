@@ -80,7 +80,7 @@ prints the commands that finish it.`,
 	}
 	cmd.Flags().StringVar(&before, "before", "", "first position to keep: "+positionHelp)
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show the new start offsets, and change nothing")
-	return cmd
+	return withRules(cmd, rules{connects: toAnyLog, deletes: true, onInterrupt: requestAdvice})
 }
 
 func planTrim(ctx context.Context, t stream.Transport, p wire.TopicPartition, at quantity.Position) (trimResult, error) {

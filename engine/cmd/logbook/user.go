@@ -22,7 +22,7 @@ func userCommand(o *globalFlags) *cobra.Command {
 LOGBOOK_AUTHENTICATE=true or LOGBOOK_TOKEN is set, clients must authenticate as a user or with the
 token. Every user has full access unless LOGBOOK_SUPER_USERS is set; see logbook access.`,
 	}
-	list := &cobra.Command{
+	list := withRules(&cobra.Command{
 		Use: "list", Aliases: []string{"ls"}, Short: "List the users", Args: checkArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return o.withClient(func(c *client.Client) error {
@@ -38,9 +38,9 @@ token. Every user has full access unless LOGBOOK_SUPER_USERS is set; see logbook
 				})
 			})
 		},
-	}
+	}, rules{})
 	var mechanisms []string
-	set := &cobra.Command{
+	set := withRules(&cobra.Command{
 		Use: "set NAME", Short: "Create a user or change a password", Args: checkArgs(cobra.ExactArgs(1)),
 		Long: `Set creates a user or changes a password, which it reads from standard input. A change ends the
 user's connections.`,
@@ -74,9 +74,15 @@ user's connections.`,
 				return o.print(cmd.OutOrStdout(), map[string]any{"user": q.Name}, func(w io.Writer) { fmt.Fprintf(w, "password set for %s\n", q.Name) })
 			})
 		},
-	}
+	}, rules{
+		onInterrupt: requestAdvice,
+		unknownFlags: map[string]string{
+			// Other commands suggest --token, but here the user means the new password.
+			"password": "the new password is read from standard input; usage: $USAGE < FILE",
+		},
+	})
 	set.Flags().StringSliceVar(&mechanisms, "mechanism", nil, "SCRAM-SHA-256, SCRAM-SHA-512 (default both)")
-	remove := &cobra.Command{
+	remove := withRules(&cobra.Command{
 		Use: "delete NAME", Aliases: []string{"rm"}, Args: checkArgs(cobra.ExactArgs(1)),
 		Short: "Delete a user and end its connections; its ACLs remain",
 		RunE: func(cmd *cobra.Command, a []string) error {
@@ -91,9 +97,9 @@ user's connections.`,
 				return o.print(cmd.OutOrStdout(), map[string]any{"user": name}, func(w io.Writer) { fmt.Fprintf(w, "deleted %s\n", name) })
 			})
 		},
-	}
+	}, rules{deletes: true, onInterrupt: requestAdvice})
 	cmd.AddCommand(list, set, remove)
-	return asParent(cmd)
+	return withRules(asParent(cmd), rules{})
 }
 
 // oldPasswordNote returns a note if q leaves the user's old password in place for some mechanism,

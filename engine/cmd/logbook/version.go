@@ -11,7 +11,7 @@ import (
 )
 
 func versionCommand(o *globalFlags) *cobra.Command {
-	return &cobra.Command{
+	return withRules(&cobra.Command{
 		Use: "version", Short: "Print the version", Args: checkArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			output := map[string]string{
@@ -22,5 +22,5 @@ func versionCommand(o *globalFlags) *cobra.Command {
 			}
 			return o.print(cmd.OutOrStdout(), output, func(w io.Writer) { fmt.Fprintln(w, "logbook", release.String()) })
 		},
-	}
+	}, rules{connects: toNothing})
 }
