@@ -133,6 +133,24 @@ func TestCorruptJournalRecord(t *testing.T) {
 	assert.Positive(t, refused)
 }
 
+// The first write to a journal is not taken for the torn start of a file that was being reused.
+func TestCorruptFirstWriteInOlderFile(t *testing.T) {
+	for rounds := 1; ; rounds++ {
+		disk, _ := crashedJournal(t, rounds)
+		second, err := vfs.ReadFile(disk, journalFiles[1], 1<<20)
+		require.NoError(t, err)
+		if !bytes.Contains(second, []byte("round")) {
+			continue
+		}
+
+		disk.Edit(journalFiles[0], func(b []byte) []byte {
+			return bytes.Replace(b, []byte("round 0"), []byte("ROUND 0"), 1)
+		})
+		assert.ErrorAs(t, vfs.ReplayJournal(disk, "data"), new(*vfs.JournalDamageError))
+		return
+	}
+}
+
 // A truncated journal is reported and left in place.
 func TestTruncatedJournal(t *testing.T) {
 	const name = "data/appends-0.journal"

@@ -10,22 +10,12 @@ import (
 // The marker file makes the loss of the journal detectable. It reads markerInUse from before the first journaled flush
 // returns until the journal is no longer needed. A marker in that state without both journal files means that they were
 // deleted.
-//
-// Releases up to 1.2 do not know the marker, and would leave it behind when they replay and remove the journal after a
-// rollback. Each journal file therefore holds an ordinary entry that overwrites the marker with markerReplayed, which
-// those releases apply like any other write.
 const (
-	markerName     = "journal-state"
-	markerInUse    = "in use\n"
-	markerReplayed = "replayed\n"
+	markerName  = "journal-state"
+	markerInUse = "in use\n"
 )
 
-// markerRecord returns the journal record that resets the marker when an earlier release replays it.
-func markerRecord() []byte {
-	return appendEntry(beginRecord(nil), entry{name: markerName}, []byte(markerReplayed))
-}
-
-// writeMarker durably marks the journal in dir as in use. The journal must already hold a markerRecord.
+// writeMarker durably marks the journal in dir as in use.
 func writeMarker(fsys FS, dir string) error {
 	if err := removeMarker(fsys, dir); err != nil {
 		return err

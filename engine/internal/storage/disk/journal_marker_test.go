@@ -2,7 +2,6 @@ package disk_test
 
 import (
 	"bytes"
-	"encoding/binary"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -48,31 +47,5 @@ func TestDamagedJournalMovedAway(t *testing.T) {
 		require.ErrorContains(t, vfs.ReplayJournal(disk, "data"), "move both journal files away", name)
 		removeAll(t, disk, journalFiles...)
 		assert.NoError(t, vfs.ReplayJournal(disk, "data"), name)
-	}
-}
-
-// Release 1.2 knows nothing of the marker. It writes each entry to the file that it names, and removes the journal. That
-// must not look like a deleted journal after the next upgrade.
-func TestJournalReplayedByEarlierRelease(t *testing.T) {
-	be := binary.BigEndian
-	for rounds := 1; rounds < 30; rounds++ { // enough to reuse both files
-		disk, _ := crashedJournal(t, rounds)
-		for _, file := range journalFiles {
-			data, err := vfs.ReadFile(disk, file, 1<<20)
-			require.NoError(t, err)
-			for generation := be.Uint64(data[12:]); bytes.HasPrefix(data, []byte("LBJR")) && be.Uint64(data[12:]) == generation; {
-				size := be.Uint32(data[8:])
-				for entries := data[20:size]; len(entries) > 0; {
-					name := entries[3:][:be.Uint16(entries[1:])]
-					entries = entries[3+len(name):]
-					content := entries[12:][:be.Uint32(entries[8:])]
-					overwrite(t, disk, "data/"+string(name), int(be.Uint64(entries)), content...)
-					entries = entries[12+len(content):]
-				}
-				data = data[size:]
-			}
-		}
-		removeAll(t, disk, journalFiles...)
-		require.NoError(t, vfs.ReplayJournal(disk, "data"), "after %d rounds", rounds)
 	}
 }

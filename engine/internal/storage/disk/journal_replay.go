@@ -230,7 +230,7 @@ func (j *journalContents) addEntry(dir string, e entry) {
 	last := len(all) - 1
 	switch {
 	case e.name == markerName:
-		return // only earlier releases need this entry
+		return // releases up to 1.6 start each file with a write to the marker
 	case e.revoke:
 		delete(j.writes, e.name)
 		if j.corruption != nil {

@@ -65,7 +65,9 @@ func (j *Journal) createParts() error {
 	}
 	j.parts, j.part, j.pos = parts, 0, 0
 	j.generation++
-	if err := j.writeRecord(markerRecord()); err != nil {
+	// Replay takes an older file whose first record is corrupt for one that was being reused, and
+	// skips it. An empty first record keeps acknowledged writes out of that position.
+	if err := j.writeRecord(beginRecord(nil)); err != nil {
 		return err
 	}
 	return writeMarker(j.FS, j.dir)
@@ -87,9 +89,6 @@ func (j *Journal) switchPart() error {
 		return err
 	}
 	j.releasePart(j.part)
-	if err := j.writeRecord(markerRecord()); err != nil {
-		return err
-	}
 	j.checkpointDone = done
 	j.opt.Go(func() { done <- j.checkpointPart(full) })
 	return nil
