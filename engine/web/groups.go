@@ -58,7 +58,7 @@ func summarize(name string, g wire.DescribeGroupReply) groupSummary {
 	}
 	if s.Members > 0 && len(s.Topics) == 0 {
 		// The group has members but reports no partitions, so its lag is unknown (-1). This happens before the first
-		// assignment, or before the first offset commit if the coordinator runs an older release.
+		// assignment.
 		s.Lag = -1
 	}
 	return s

@@ -152,7 +152,7 @@ type Topic struct {
 	Internal    bool        `json:"internal,omitempty" doc:"internal topic, which clients cannot produce to"`
 	Partitions  []Partition `json:"partitions" doc:"indexed by partition number"`
 
-	Epoch int32 `json:"topic_epoch,omitempty" doc:"first leader epoch, above those of any deleted topic with this name; brokers up to 1.5.19 omit it"`
+	Epoch int32 `json:"topic_epoch,omitempty" doc:"first leader epoch, above those of any deleted topic with this name"`
 
 	Settings  map[string]string        `json:"settings,omitempty" doc:"topic-level overrides, by Kafka config name"`
 	Effective []topic.EffectiveSetting `json:"effective_settings,omitempty" doc:"on request: the values in effect"`
@@ -357,7 +357,7 @@ type CommitOffsets struct {
 	Generation int32          `json:"generation,omitempty"`
 	Offsets    []CommitOffset `json:"offsets"`
 	Reset      bool           `json:"reset,omitempty" doc:"without a member: allow offsets to decrease"`
-	Share      bool           `json:"share,omitempty" doc:"with reset: the offsets are a share group's start offsets; brokers up to 1.5 ignore it"`
+	Share      bool           `json:"share,omitempty" doc:"with reset: the offsets are a share group's start offsets"`
 	Producer   *Producer      `json:"producer,omitempty" doc:"commit the offsets as part of this producer's transaction"`
 
 	Settings map[string]string `json:"settings,omitempty" doc:"with reset, instead of offsets: group settings to change; brokers up to 1.6 ignore it"`
