@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"logbook/engine/internal/clients/browse"
+	"logbook/engine/internal/schedule"
 	"logbook/engine/record"
 	"logbook/engine/stream"
 	"logbook/engine/topic"
@@ -89,10 +90,7 @@ func Run(ctx context.Context, c *stream.Client, load Load) (Result, error) {
 		}
 		r.readers.Go(func() { w.read(ctx) })
 	}
-	select {
-	case <-time.After(load.For):
-	case <-ctx.Done():
-	}
+	_ = schedule.Sleep(ctx, load.For)
 	if load.Well != nil {
 		load.Well()
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"time"
 
+	"logbook/engine/internal/schedule"
 	"logbook/engine/wire"
 )
 
@@ -30,9 +31,7 @@ func (c *Client) watchRequest(ctx context.Context, conn *wire.Conn, address stri
 	quiet := idleThreshold + min(pollWait, 2*time.Second)
 	// The request has already been in flight for idleThreshold, so subtract that time from the first wait.
 	for wait := quiet - idleThreshold; ; {
-		select {
-		case <-time.After(wait):
-		case <-ctx.Done():
+		if schedule.Sleep(ctx, wait) != nil {
 			return
 		}
 		if wait = quiet - time.Since(conn.Heard()); wait > 0 {

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"logbook/engine/failure"
+	"logbook/engine/internal/schedule"
 	"logbook/engine/internal/stall"
 	"logbook/engine/record"
 	"logbook/engine/stream"
@@ -64,10 +65,8 @@ func (t *transport) fetchWithRetry(ctx context.Context, q stream.Fetch) (stream.
 			return f, asOutage(ctx, err)
 		}
 		t.invalidateLeader(q.Partition)
-		select {
-		case <-ctx.Done():
-			return f, ctx.Err()
-		case <-time.After(pause):
+		if err := schedule.Sleep(ctx, pause); err != nil {
+			return f, err
 		}
 	}
 }
@@ -90,10 +89,8 @@ func (t *transport) fetch(ctx context.Context, q stream.Fetch) (stream.Fetched, 
 		if f.retryAfter == 0 || time.Now().After(deadline) {
 			return f.Fetched, err
 		}
-		select {
-		case <-ctx.Done():
-			return f.Fetched, ctx.Err()
-		case <-time.After(f.retryAfter):
+		if err := schedule.Sleep(ctx, f.retryAfter); err != nil {
+			return f.Fetched, err
 		}
 	}
 }

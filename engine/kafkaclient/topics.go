@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"logbook/engine/failure"
+	"logbook/engine/internal/schedule"
 	"logbook/engine/stream"
 	"logbook/engine/topic"
 )
@@ -231,10 +232,7 @@ func (t *transport) awaitBrokers(ctx context.Context, applied func(context.Conte
 	defer cancel()
 	for _, broker := range t.c.DiscoveredBrokers() {
 		for ctx.Err() == nil && !applied(ctx, interruptibleClient{broker}) {
-			select {
-			case <-ctx.Done():
-			case <-time.After(10 * time.Millisecond):
-			}
+			_ = schedule.Sleep(ctx, 10*time.Millisecond)
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"logbook/engine/internal/schedule"
 	"logbook/engine/stream"
 	"logbook/engine/topic"
 )
@@ -45,9 +46,7 @@ func (c *Cluster) WaitForGroupContext(ctx context.Context, group string, topics 
 		if behind == nil || !hasEnded(ctx) { // a check that was cut short knows less than the one before it
 			behind = found
 		}
-		select {
-		case <-time.After(10 * time.Millisecond):
-		case <-ctx.Done():
+		if schedule.Sleep(ctx, 10*time.Millisecond) != nil {
 			return fmt.Errorf("kafkatest: group %q has not caught up (%w): %s", group, ctx.Err(), strings.Join(behind, "; "))
 		}
 	}

@@ -10,6 +10,7 @@ import (
 
 	"logbook/engine/failure"
 	"logbook/engine/internal/clients/idempotence"
+	"logbook/engine/internal/schedule"
 	"logbook/engine/record"
 	"logbook/engine/stream"
 )
@@ -50,10 +51,8 @@ func (c *partitionCopy) awaitCommitted(ctx context.Context) (int64, error) {
 				"start its offline brokers and, unless a client has written to the topic there, run the copy again",
 				end, commitTimeout)
 		}
-		select {
-		case <-time.After(pollInterval):
-		case <-ctx.Done():
-			return 0, ctx.Err()
+		if err := schedule.Sleep(ctx, pollInterval); err != nil {
+			return 0, err
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"logbook/engine/failure"
+	"logbook/engine/internal/schedule"
 	"logbook/engine/record"
 	"logbook/engine/stream"
 )
@@ -158,10 +159,8 @@ func (c *partitionCopy) flush(ctx context.Context) error {
 	}
 	now := time.Now()
 	if from, _ := c.task.throttle.Take(now, c.bytes); from.After(now) {
-		select {
-		case <-time.After(from.Sub(now)):
-		case <-ctx.Done():
-			return ctx.Err()
+		if err := schedule.Sleep(ctx, from.Sub(now)); err != nil {
+			return err
 		}
 	}
 	err := c.appendBatch(ctx, c.targetEnd-int64(len(c.batch)))

@@ -8,6 +8,7 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"logbook/engine/internal/schedule"
 	"logbook/engine/metadata"
 	"logbook/engine/service"
 	"logbook/engine/wire"
@@ -249,7 +250,7 @@ func (a *api) seesWholeGroup(ctx context.Context, name string) bool {
 	if !a.b.Service().Guarded() {
 		return true
 	}
-	g, err := awaitCallback(ctx, func(done func(wire.DescribeGroupReply, error)) { a.b.DescribeGroup(name, done) })
+	g, err := schedule.Await(ctx, func(done func(wire.DescribeGroupReply, error)) { a.b.DescribeGroup(name, done) })
 	topics := summarize(name, g).Topics
 	return err == nil && len(a.visibility(ctx).Topics(topics)) == len(topics)
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"logbook/engine/internal/schedule"
 	"logbook/engine/internal/stall"
 )
 
@@ -42,9 +43,7 @@ func (a *api) awaitMetadata(ctx context.Context) bool {
 	ctx, cancel := stall.WithTimeout(ctx, startupWait)
 	defer cancel()
 	for !a.b.Service().Informed() {
-		select {
-		case <-time.After(10 * time.Millisecond):
-		case <-ctx.Done():
+		if schedule.Sleep(ctx, 10*time.Millisecond) != nil {
 			return false
 		}
 	}

@@ -24,6 +24,7 @@ import (
 	"github.com/swaggest/swgui/v5emb"
 
 	"logbook/engine/internal/broker/daemon"
+	"logbook/engine/internal/schedule"
 	"logbook/engine/internal/stall"
 	"logbook/engine/server"
 	"logbook/engine/service"
@@ -179,38 +180,21 @@ func routes(h huma.API, a *api) {
 	registerWithClient(h, a, http.MethodGet, "summary", apiPath+"summary", "Lists the topics and groups visible to the caller, with sizes and lag", a.summary)
 }
 
-// awaitCallback starts an asynchronous operation and waits for its callback, or until ctx is done.
-func awaitCallback[T any](ctx context.Context, begin func(done func(T, error))) (T, error) {
-	type outcome struct {
-		value T
-		err   error
-	}
-	result := make(chan outcome, 1)
-	begin(func(value T, err error) { result <- outcome{value, err} })
-	select {
-	case o := <-result:
-		return o.value, o.err
-	case <-ctx.Done():
-		var none T
-		return none, ctx.Err()
-	}
-}
-
 func partitionStatus(ctx context.Context, b *server.Server, topic string, partition int) (wire.StatusReply, error) {
-	return awaitCallback(ctx, func(done func(wire.StatusReply, error)) {
+	return schedule.Await(ctx, func(done func(wire.StatusReply, error)) {
 		b.Status(service.Partition{Topic: topic, ID: partition}, done)
 	})
 }
 
 // groupNames returns the names that could be listed, and an error if those may not be all.
 func groupNames(ctx context.Context, b *server.Server) ([]string, error) {
-	return awaitCallback(ctx, func(done func([]string, error)) {
+	return schedule.Await(ctx, func(done func([]string, error)) {
 		b.Service().Groups(func(names []string, err error) { done(append([]string{}, names...), err) })
 	})
 }
 
 func describeGroup(ctx context.Context, b *server.Server, name string) (wire.DescribeGroupReply, error) {
-	return awaitCallback(ctx, func(done func(wire.DescribeGroupReply, error)) { b.DescribeGroupFor(callerOf(ctx).Caller, name, done) })
+	return schedule.Await(ctx, func(done func(wire.DescribeGroupReply, error)) { b.DescribeGroupFor(callerOf(ctx).Caller, name, done) })
 }
 
 // Overview is the response of GET /api/v1/overview.
@@ -281,7 +265,7 @@ func overview(ctx context.Context, b *server.Server, app string) Overview {
 // describeCluster returns the cluster status, or the zero value if ctx is done first. It hides the names of topics
 // that the caller may not describe.
 func describeCluster(ctx context.Context, b *server.Server) wire.ClusterReply {
-	r, _ := awaitCallback(ctx, func(done func(wire.ClusterReply, error)) {
+	r, _ := schedule.Await(ctx, func(done func(wire.ClusterReply, error)) {
 		b.ClusterFor(callerOf(ctx).Caller, wire.DescribeCluster{}, func(r wire.ClusterReply) { done(r, nil) })
 	})
 	return r

@@ -12,6 +12,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"logbook/engine/internal/schedule"
 )
 
 // ErrConnClosed means that the connection closed before the response arrived. The request may or may not have been executed.
@@ -172,10 +174,8 @@ func (c *Conn) Probe(ctx context.Context) error {
 	// Wait for any write in progress before sending the probe. A stuck write closes the connection by itself when its
 	// deadline, if any, expires.
 	for !c.writeMu.TryLock() {
-		select {
-		case <-ctx.Done():
+		if schedule.Sleep(ctx, probePollInterval) != nil {
 			return nil
-		case <-time.After(probePollInterval):
 		}
 	}
 	answer, id, err := c.registerCall()

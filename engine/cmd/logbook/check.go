@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"logbook/engine/check"
+	"logbook/engine/internal/schedule"
 	"logbook/engine/opener"
 	"logbook/engine/stream"
 	"logbook/engine/topic"
@@ -110,10 +111,8 @@ exits.`,
 // progress is never interrupted.
 func injectFaults(ctx context.Context, command string, every time.Duration, out io.Writer) (times int, err error) {
 	for {
-		select {
-		case <-ctx.Done():
+		if schedule.Sleep(ctx, every) != nil {
 			return times, nil
-		case <-time.After(every):
 		}
 		c := exec.Command("sh", "-c", command) //nolint:noctx // the command must finish, to leave the brokers healthy
 		c.Stdout, c.Stderr, c.Env = out, out, os.Environ()

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"logbook/engine/internal/schedule"
 	"logbook/engine/record"
 )
 
@@ -81,7 +82,7 @@ func (o *orderedRead) run(ctx context.Context, r *partitionReader, turn, next ch
 
 // cancelAfterGrace ends the read with a partition's error, unless it ends sooner.
 func (o *orderedRead) cancelAfterGrace(ctx context.Context, err error) {
-	if sleep(ctx, o.grace) == nil {
+	if schedule.Sleep(ctx, o.grace) == nil {
 		o.setFetchErr(err)
 		o.cancel()
 	}

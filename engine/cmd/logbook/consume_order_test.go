@@ -16,6 +16,7 @@ import (
 
 	"logbook/engine"
 	"logbook/engine/internal/clients/sink"
+	"logbook/engine/internal/schedule"
 	"logbook/engine/record"
 	"logbook/engine/stream"
 	"logbook/engine/vfs"
@@ -34,13 +35,13 @@ type unevenLog struct {
 
 func (l unevenLog) Fetch(ctx context.Context, q stream.Fetch) (stream.Fetched, error) {
 	if l.isDown != nil && l.isDown(q) {
-		if err := sleep(ctx, outageTimeout); err != nil {
+		if err := schedule.Sleep(ctx, outageTimeout); err != nil {
 			return stream.Fetched{}, err
 		}
 		return stream.Fetched{}, errOutage
 	}
 
-	if err := sleep(ctx, time.Duration(10-q.Partition.ID)*time.Millisecond); err != nil {
+	if err := schedule.Sleep(ctx, time.Duration(10-q.Partition.ID)*time.Millisecond); err != nil {
 		return stream.Fetched{}, err
 	}
 	q.MaxBytes = 1
@@ -189,7 +190,7 @@ func (l hangingLog) Fetch(ctx context.Context, q stream.Fetch) (stream.Fetched, 
 	if q.Offset > 0 {
 		place = 3 * (1 + q.Partition.ID) // these are sent in turn
 	}
-	return stream.Fetched{}, cmp.Or(sleep(ctx, time.Duration(place)*outageTimeout), errOutage)
+	return stream.Fetched{}, cmp.Or(schedule.Sleep(ctx, time.Duration(place)*outageTimeout), errOutage)
 }
 
 func TestHangingBrokerCostsOneMoreTimeout(t *testing.T) {

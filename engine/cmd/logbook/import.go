@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"logbook/engine/foreign"
+	"logbook/engine/internal/schedule"
 	"logbook/engine/mirror"
 	"logbook/engine/opener"
 	"logbook/internal/shell"
@@ -59,7 +60,7 @@ of sync, the rest is copied, and the exit code is 1; use logbook copy for a clus
 					return err
 				}
 			}
-			from, err := interruptibly(cmd.Context(), func() (*opener.Log, error) {
+			from, err := schedule.Interruptibly(cmd.Context(), func() (*opener.Log, error) {
 				return opener.OpenForeign(kind, a[1], foreign.Options{Offsets: offsets})
 			})
 			if err != nil {

@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"logbook/engine/commitlog"
+	"logbook/engine/internal/schedule"
 )
 
 func inspectCommand(o *globalFlags) *cobra.Command {
@@ -35,7 +36,7 @@ flights-0.`,
 			if info, err := os.Stat(dir); err == nil && info.Mode().IsRegular() && strings.HasSuffix(dir, ".log") {
 				dir = filepath.Dir(dir) // the argument is a segment file
 			}
-			in, err := interruptibly(cmd.Context(), func() (*commitlog.Inspection, error) {
+			in, err := schedule.Interruptibly(cmd.Context(), func() (*commitlog.Inspection, error) {
 				return commitlog.Inspect(nil, dir)
 			})
 			if below := suggestLogDirs(dir); err != nil && len(below) > 0 {

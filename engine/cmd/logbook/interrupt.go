@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"errors"
 
 	"github.com/spf13/cobra"
@@ -51,27 +50,4 @@ func without(err, target error) error {
 		rest = append(rest, without(part, target))
 	}
 	return errors.Join(rest...)
-}
-
-// interruptibly returns the result of f, or the error of ctx as soon as that is done. It is for
-// work that cannot be canceled and needs no clean-up. An abandoned call ends with the process.
-func interruptibly[T any](ctx context.Context, f func() (T, error)) (T, error) {
-	var result, none T
-	if err := ctx.Err(); err != nil {
-		return none, err
-	}
-
-	done := make(chan error, 1)
-	go func() {
-		var err error
-		result, err = f()
-		done <- err
-	}()
-
-	select {
-	case err := <-done:
-		return result, err
-	case <-ctx.Done():
-		return none, ctx.Err()
-	}
 }

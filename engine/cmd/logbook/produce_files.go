@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"logbook/engine/internal/clients/liveinput"
+	"logbook/engine/internal/schedule"
 )
 
 // inputFile is a file, a pipe or a terminal that produce reads.
@@ -37,7 +38,7 @@ func openInputs(cmd *cobra.Command, names []string) (inputs []inputFile, _ error
 		}
 
 		// Opening a FIFO waits for a writer.
-		f, err := interruptibly(cmd.Context(), func() (*os.File, error) { return os.Open(path) })
+		f, err := schedule.Interruptibly(cmd.Context(), func() (*os.File, error) { return os.Open(path) })
 		if err != nil {
 			return inputs, err
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"logbook/engine/controller"
+	"logbook/engine/internal/schedule"
 	"logbook/engine/sim"
 )
 
@@ -124,7 +125,7 @@ func (s *simCmd) runInterruptibly(cmd *cobra.Command, run func(out, errOut io.Wr
 	if s.seeds < 1 {
 		return usageError{fmt.Errorf("--seeds is %d; it must be at least 1", s.seeds)}
 	}
-	_, err := interruptibly(cmd.Context(), func() (struct{}, error) {
+	_, err := schedule.Interruptibly(cmd.Context(), func() (struct{}, error) {
 		return struct{}{}, run(cmd.OutOrStdout(), cmd.ErrOrStderr())
 	})
 	return err
@@ -237,11 +238,11 @@ func (s *simCmd) shrink(out, errOut io.Writer) error {
 }
 
 func (s *simCmd) replay(cmd *cobra.Command, file string) error {
-	schedule, err := s.loadSchedule([]string{file})
+	saved, err := s.loadSchedule([]string{file})
 	if err != nil {
 		return err
 	}
-	r, err := interruptibly(cmd.Context(), func() (sim.Result, error) { return sim.Run(schedule) })
+	r, err := schedule.Interruptibly(cmd.Context(), func() (sim.Result, error) { return sim.Run(saved) })
 	if err != nil {
 		return err
 	}

@@ -15,6 +15,8 @@ import (
 	"golang.org/x/term"
 	utf "golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
+
+	"logbook/engine/internal/schedule"
 )
 
 // maxPassword is the maximum password length in bytes.
@@ -32,7 +34,7 @@ func readPassword(ctx context.Context, in io.Reader, prompt io.Writer) (string, 
 	} else {
 		var err error
 		r := bufio.NewReader(transform.NewReader(io.LimitReader(in, 2*maxPassword), utf.BOMOverride(transform.Nop)))
-		line, err = interruptibly(ctx, func() (string, error) { return r.ReadString('\n') })
+		line, err = schedule.Interruptibly(ctx, func() (string, error) { return r.ReadString('\n') })
 		if err != nil && err != io.EOF {
 			return "", err
 		}
@@ -66,7 +68,7 @@ func promptPassword(ctx context.Context, fd int, prompt io.Writer) ([]byte, erro
 	defer func() { _ = term.Restore(fd, state) }() // fails only if the terminal is gone
 
 	fmt.Fprint(prompt, "password: ")
-	return interruptibly(ctx, func() ([]byte, error) {
+	return schedule.Interruptibly(ctx, func() ([]byte, error) {
 		defer fmt.Fprintln(prompt)
 		return term.ReadPassword(fd)
 	})

@@ -1,5 +1,6 @@
-// Package schedule provides a serial executor, timers, a countdown latch and a bounded parallel loop. The broker uses
-// serial executors in place of locks: for example, all work for one consumer group runs on the same executor.
+// Package schedule provides a serial executor, timers, a countdown latch, a bounded parallel loop,
+// and waits that end with a context. The broker uses serial executors in place of locks: for
+// example, all work for one consumer group runs on the same executor.
 package schedule
 
 import "sync"

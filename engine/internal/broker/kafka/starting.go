@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"logbook/engine/internal/schedule"
 	"logbook/engine/internal/stall"
 )
 
@@ -70,9 +71,7 @@ func (c *conn) awaitMetadata(timeout time.Duration) {
 	ctx, cancel := stall.WithTimeout(c.f.drain, timeout)
 	defer cancel()
 	for !c.f.svc.Informed() {
-		select {
-		case <-time.After(5 * time.Millisecond):
-		case <-ctx.Done():
+		if schedule.Sleep(ctx, 5*time.Millisecond) != nil {
 			return
 		}
 	}

@@ -11,6 +11,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"logbook/engine/internal/schedule"
 )
 
 // foreignValues returns what other producers, including other benchmarks, may write.
@@ -29,7 +31,7 @@ type sharedBroker struct{ Broker }
 
 func (s sharedBroker) read(ctx context.Context, from []int64, visit func([]byte)) error {
 	go func() {
-		for sleep(ctx, time.Millisecond) == nil {
+		for schedule.Sleep(ctx, time.Millisecond) == nil {
 			for _, value := range foreignValues() {
 				visit(value)
 			}
@@ -78,12 +80,12 @@ type sliceBroker struct {
 func (s *sliceBroker) write(ctx context.Context, _ int, values [][]byte) error {
 	s.log = append(s.log, foreignValues()...)
 	s.log = append(s.log, values...)
-	return sleep(ctx, time.Millisecond)
+	return schedule.Sleep(ctx, time.Millisecond)
 }
 
 func (s *sliceBroker) read(ctx context.Context, from []int64, visit func([]byte)) error {
 	for _, value := range s.log[from[0]:] {
-		if sleep(ctx, time.Millisecond) == nil {
+		if schedule.Sleep(ctx, time.Millisecond) == nil {
 			visit(value)
 		}
 	}

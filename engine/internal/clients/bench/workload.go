@@ -8,6 +8,8 @@ import (
 	"errors"
 	"sync/atomic"
 	"time"
+
+	"logbook/engine/internal/schedule"
 )
 
 // A Workload is the traffic that each measurement sends.
@@ -125,7 +127,7 @@ func (b *Workload) endToEnd(ctx context.Context, broker Broker) (Result, error) 
 	// Let the consumer catch up, unless it has failed.
 	deadline := time.Now().Add(b.Duration)
 	for err == nil && len(read) == 0 && b.inFlight(c) > 0 && time.Now().Before(deadline) {
-		err = sleep(ctx, time.Millisecond)
+		err = schedule.Sleep(ctx, time.Millisecond)
 	}
 
 	r := b.result("end to end", c)

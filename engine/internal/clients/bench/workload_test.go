@@ -10,6 +10,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"logbook/engine/internal/schedule"
 )
 
 func TestWritesToEveryPartition(t *testing.T) {
@@ -35,7 +37,7 @@ func (f *freezingBroker) write(ctx context.Context, _ int, values [][]byte) erro
 	if !f.onlyReads && !time.Now().Before(f.from) {
 		sleepUntil(ctx, f.until)
 	}
-	err := sleep(ctx, time.Millisecond)
+	err := schedule.Sleep(ctx, time.Millisecond)
 	f.batches <- values
 	return err
 }

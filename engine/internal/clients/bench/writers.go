@@ -8,6 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"logbook/engine/internal/schedule"
 )
 
 // newBatch returns a batch of values without stamps.
@@ -82,15 +84,6 @@ func (b *Workload) assignPartitions(partitions int) func(writer int) int {
 // sleepUntil returns at t, or as soon as ctx is done.
 func sleepUntil(ctx context.Context, t time.Time) {
 	if d := time.Until(t); d > 0 {
-		_ = sleep(ctx, d)
-	}
-}
-
-func sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
+		_ = schedule.Sleep(ctx, d)
 	}
 }

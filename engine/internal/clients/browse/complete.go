@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"logbook/engine/failure"
+	"logbook/engine/internal/schedule"
 	"logbook/engine/stream"
 )
 
@@ -97,10 +98,8 @@ func (t *completeTransport) awaitStable(
 			t.waiting(end.identify(ctx, t.Transport))
 		}
 
-		select {
-		case <-time.After(transactionPoll):
-		case <-ctx.Done():
-			return true, ctx.Err()
+		if err := schedule.Sleep(ctx, transactionPoll); err != nil {
+			return true, err
 		}
 	}
 }

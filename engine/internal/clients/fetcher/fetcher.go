@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"logbook/engine/failure"
+	"logbook/engine/internal/schedule"
 	"logbook/engine/record"
 	"logbook/engine/topic"
 )
@@ -101,10 +102,8 @@ func (r *Reader) Read(ctx context.Context, offset, end int64) (Response, error) 
 				"offsets %d to %d were not read: the leader returned nothing for %v; "+
 					"check for a fetch quota, slow tiered storage or a truncated log, and try again", offset, end-1, stallTimeout)}
 		}
-		select { // a broker that holds records back may answer without waiting
-		case <-time.After(time.Until(retryAt)):
-		case <-ctx.Done():
-		}
+		// A broker that holds records back may answer without waiting.
+		_ = schedule.Sleep(ctx, time.Until(retryAt))
 		wait = min(max(2*wait, minBackoff), maxBackoff)
 	}
 }

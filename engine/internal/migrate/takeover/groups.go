@@ -9,6 +9,7 @@ import (
 
 	"logbook/engine/group"
 	"logbook/engine/internal/migrate/kafkadir"
+	"logbook/engine/internal/schedule"
 	"logbook/engine/service"
 )
 
@@ -110,21 +111,13 @@ func committedBy(ctx context.Context, s *service.Service, name string) (map[serv
 
 // retry repeats a request while it fails with a retriable error.
 func retry[T any](ctx context.Context, ask func(done func(T, error))) (T, error) {
-	type reply struct {
-		v   T
-		err error
-	}
 	for {
-		replied := make(chan reply, 1)
-		ask(func(v T, err error) { replied <- reply{v, err} })
-		r := <-replied
-		if e, ok := errors.AsType[*service.Error](r.err); !ok || !e.Code.Retriable() {
-			return r.v, r.err
+		value, err := schedule.Await(context.WithoutCancel(ctx), ask)
+		if e, ok := errors.AsType[*service.Error](err); !ok || !e.Code.Retriable() {
+			return value, err
 		}
-		select {
-		case <-time.After(10 * time.Millisecond):
-		case <-ctx.Done():
-			return r.v, errors.Join(ctx.Err(), r.err)
+		if schedule.Sleep(ctx, 10*time.Millisecond) != nil {
+			return value, errors.Join(ctx.Err(), err)
 		}
 	}
 }

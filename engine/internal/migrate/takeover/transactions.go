@@ -11,6 +11,7 @@ import (
 	"logbook/engine/internal/broker/coordinator"
 	"logbook/engine/internal/broker/transaction"
 	"logbook/engine/internal/migrate/kafkadir"
+	"logbook/engine/internal/schedule"
 	"logbook/engine/node"
 	"logbook/engine/record"
 	"logbook/engine/service"
@@ -34,9 +35,7 @@ func awaitDecided(ctx context.Context, s *service.Service) map[string]transactio
 		if !slices.ContainsFunc(slices.Collect(maps.Values(all)), transaction.Transaction.Ending) {
 			return all
 		}
-		select {
-		case <-time.After(10 * time.Millisecond):
-		case <-ctx.Done():
+		if schedule.Sleep(ctx, 10*time.Millisecond) != nil {
 			return all
 		}
 	}

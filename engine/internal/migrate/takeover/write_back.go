@@ -10,6 +10,7 @@ import (
 
 	"logbook/engine/internal/migrate/kafkadir"
 	"logbook/engine/internal/offsets"
+	"logbook/engine/internal/schedule"
 	"logbook/engine/metadata"
 	"logbook/engine/service"
 	"logbook/engine/topic"
@@ -153,9 +154,7 @@ const (
 // run calls save periodically until ctx is done.
 func (w backWriter) run(ctx context.Context, s *service.Service) {
 	for pause := writeBackInterval; ; {
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if schedule.Sleep(ctx, pause) != nil {
 			return
 		}
 		began := time.Now()
