@@ -3,6 +3,7 @@ package web
 import (
 	"bytes"
 	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"io"
@@ -10,9 +11,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
-	"strconv"
 	"strings"
-	"unicode/utf16"
 	"unicode/utf8"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -41,12 +40,8 @@ func withStrictJSON(next http.Handler) http.Handler {
 			return
 		}
 		if len(body) <= maxBody { // an oversized body needs no check, because the huma framework rejects it later
-			if wrong := describeInvalidText(body); wrong != "" {
-				writeProblem(w, http.StatusBadRequest, wrong+`; send UTF-8, and encode binary data as {"base64":"…"}`)
-				return
-			}
-			if name, ok := findDuplicateKey(body); ok {
-				writeProblem(w, http.StatusBadRequest, fmt.Sprintf("duplicate key %q in the request body", name))
+			if wrong := describeLossyJSON(body); wrong != "" {
+				writeProblem(w, http.StatusBadRequest, wrong)
 				return
 			}
 		}
@@ -60,81 +55,46 @@ func withStrictJSON(next http.Handler) http.Handler {
 	})
 }
 
-// describeInvalidText describes the first invalid UTF-8 byte or unpaired surrogate in body, or returns "" if there is
-// none.
-func describeInvalidText(body []byte) string {
+// describeLossyJSON describes a part of body that encoding/json would silently alter, or returns ""
+// if there is none.
+func describeLossyJSON(body []byte) string {
+	const advice = `; send UTF-8, and encode binary data as {"base64":"…"}`
 	if !utf8.Valid(body) {
 		good := 0
 		for c, n := utf8.DecodeRune(body); c != utf8.RuneError || n > 1; c, n = utf8.DecodeRune(body[good:]) {
 			good += n
 		}
-		return fmt.Sprintf("byte %d of the body, 0x%02x, is not UTF-8", good+1, body[good])
+		return fmt.Sprintf("byte %d of the body, 0x%02x, is not UTF-8%s", good+1, body[good], advice)
 	}
-	for i := 0; i < len(body); i++ {
-		if body[i] != '\\' {
-			continue
-		}
-		first := parseUnicodeEscape(body[i:])
-		if !utf16.IsSurrogate(first) {
-			i++ // skip the escaped character, which may be a backslash
-			continue
-		}
-		if utf16.DecodeRune(first, parseUnicodeEscape(body[i+6:])) == utf8.RuneError {
-			return fmt.Sprintf("%s in the body is an unpaired surrogate", body[i:i+6])
-		}
-		i += 11
-	}
-	return ""
-}
-
-// findDuplicateKey returns a key that appears twice in one JSON object. Like encoding/json, it ignores case.
-func findDuplicateKey(body []byte) (name string, ok bool) {
 	if !json.Valid(body) {
-		return "", false // ignore invalid JSON here; it is reported when the body is decoded
+		return "" // the mistake is reported when the body is decoded
 	}
-	type object struct {
-		names map[string]bool // the keys seen so far in this JSON object; nil for an array
-		value bool            // the next token is a value, not a key
-	}
-	around := []object{{}}
-	for d := json.NewDecoder(bytes.NewReader(body)); ; {
-		t, err := d.Token()
-		if err != nil {
-			return "", false // end of input
-		}
-		in := &around[len(around)-1]
-		if s, text := t.(string); text && in.names != nil && !in.value {
-			folded := strings.ToLower(s)
-			if in.names[folded] {
-				return s, true
-			}
-			in.names[folded], in.value = true, true
-			continue
-		}
-		switch t {
-		case json.Delim('{'):
-			around = append(around, object{names: map[string]bool{}})
-			continue
-		case json.Delim('['):
-			around = append(around, object{})
-			continue
-		case json.Delim('}'), json.Delim(']'):
-			around = around[:len(around)-1]
-		}
-		around[len(around)-1].value = false
-	}
-}
 
-// parseUnicodeEscape returns the UTF-16 code unit of a leading \uXXXX, or -1 if there is none.
-func parseUnicodeEscape(text []byte) rune {
-	if len(text) < 6 || text[0] != '\\' || text[1] != 'u' {
-		return -1
+	// The decoder's own check of duplicates heeds case, which encoding/json does not.
+	d := jsontext.NewDecoder(bytes.NewReader(body), jsontext.AllowDuplicateNames(true))
+	keys := map[int]map[string]bool{} // of the open object at each depth
+	for {
+		t, err := d.ReadToken()
+		if e, ok := errors.AsType[*jsontext.SyntacticError](err); ok { // all else was checked above
+			return fmt.Sprintf("%.6s in the body is an unpaired surrogate%s", body[e.ByteOffset:], advice)
+		}
+		if err != nil {
+			return ""
+		}
+
+		depth := d.StackDepth()
+		switch kind, tokens := d.StackIndex(depth); {
+		case kind != jsontext.KindBeginObject:
+		case tokens == 0:
+			keys[depth] = map[string]bool{}
+		case tokens%2 == 1:
+			key := strings.ToLower(t.String())
+			if keys[depth][key] {
+				return fmt.Sprintf("duplicate key %q in the request body", t.String())
+			}
+			keys[depth][key] = true
+		}
 	}
-	n, err := strconv.ParseUint(string(text[2:6]), 16, 16)
-	if err != nil {
-		return -1
-	}
-	return rune(n)
 }
 
 // readJSON is like json.Unmarshal, but rewrites the errors that would hide their cause. A typed value is read after
