@@ -150,8 +150,7 @@ func TestGroupRebalancesOnJoinAndLeave(t *testing.T) {
 			assert.Len(t, a.Assignment(), 4)
 			b, err := e.JoinGroup(t.Context(), "workers", opt)
 			require.NoError(t, err)
-			time.Sleep(20 * time.Second) // virtual time for heartbeats and the rebalance
-			synctest.Wait()
+			synctest.Sleep(20 * time.Second) // virtual time for heartbeats and the rebalance
 			assert.Len(t, a.Assignment(), 2)
 			assert.Len(t, b.Assignment(), 2)
 			assert.Equal(t, a.Generation(), b.Generation())
@@ -162,8 +161,7 @@ func TestGroupRebalancesOnJoinAndLeave(t *testing.T) {
 			assert.Equal(t, []string{"0", "1", "2", "3", "4", "5", "6", "7"}, got)
 			require.NoError(t, a.Commit(t.Context()))
 			require.NoError(t, b.Close(), "b leaves without committing")
-			time.Sleep(20 * time.Second)
-			synctest.Wait()
+			synctest.Sleep(20 * time.Second)
 			assert.Len(t, a.Assignment(), 4)
 			assert.Len(t, fetchSorted(t, a, 4), 4, "b's uncommitted records are redelivered")
 			require.NoError(t, e.Close())

@@ -94,9 +94,9 @@ func parseAddress(address string) (u *url.URL, user *url.Userinfo, err error) {
 		return nil, nil, invalid
 	}
 	beforeFiles := fileParameter.Split(rest, 2)[0] // a file's path can have an @ too
-	if at := strings.LastIndexByte(beforeFiles, '@'); at >= 0 {
-		name, password, _ := strings.Cut(rest[:at], ":")
-		user, rest = url.UserPassword(unescape(name), unescape(password)), rest[at+1:]
+	if login, _, ok := strings.CutLast(beforeFiles, "@"); ok {
+		name, password, _ := strings.Cut(login, ":")
+		user, rest = url.UserPassword(unescape(name), unescape(password)), rest[len(login)+1:]
 	}
 	u, err = url.Parse(scheme + "://" + strings.TrimSuffix(rest, "/"))
 	if err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Hostname() == "" || strings.Contains(u.Host, ",") || u.Fragment != "" {

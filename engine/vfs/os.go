@@ -6,7 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"sort"
+	"slices"
 	"sync"
 	"syscall"
 
@@ -120,7 +120,7 @@ func (o osFS) ReadDir(dir string) ([]string, error) {
 	}
 	defer f.Close()
 	names, err := f.Readdirnames(-1)
-	sort.Strings(names)
+	slices.Sort(names)
 	return names, err
 }
 

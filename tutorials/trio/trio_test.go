@@ -58,8 +58,7 @@ func TestLeaderThatStaysIsolatedIsExplained(t *testing.T) {
 		require.Empty(t, warnings.String())
 
 		c.Isolate(2)
-		time.Sleep(isolationWarning)
-		synctest.Wait()
+		synctest.Sleep(isolationWarning)
 		require.Contains(t, warnings.String(), "broker 2 is isolated but still leads")
 	})
 }

@@ -31,8 +31,7 @@ func writeLesson(t *testing.T, name, digest string, texts ...string) {
 
 // read lets the reader pause until nothing is being built.
 func read() {
-	time.Sleep(time.Minute)
-	synctest.Wait()
+	synctest.Sleep(time.Minute)
 }
 
 func TestNextCellsOfALessonAreBuiltButNotRun(t *testing.T) {

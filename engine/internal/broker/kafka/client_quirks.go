@@ -80,8 +80,8 @@ func (s clientSoftware) isLibrdkafka() bool {
 // bindings append that version to their own. Those for Go and .NET share their major version with it.
 func (s clientSoftware) librdkafkaMajor() int {
 	version := s.version
-	if i := strings.LastIndex(version, "rdkafka-"); i >= 0 {
-		version = version[i+len("rdkafka-"):]
+	if _, own, ok := strings.CutLast(version, "rdkafka-"); ok {
+		version = own
 	} else if s.name != "librdkafka" && s.name != "confluent-kafka-go" && s.name != "confluent-kafka-dotnet" {
 		return 0
 	}

@@ -73,8 +73,8 @@ func (s *offsetCheckpoint) set(topic string, partition int, offset int64) error 
 	}
 	text := fmt.Sprintf("0\n%d\n", len(next))
 	for _, name := range slices.Sorted(maps.Keys(next)) {
-		at := strings.LastIndexByte(name, '-')
-		text += fmt.Sprintf("%s %s %d\n", name[:at], name[at+1:], next[name])
+		topicName, partition, _ := strings.CutLast(name, "-")
+		text += fmt.Sprintf("%s %s %d\n", topicName, partition, next[name])
 	}
 	if err := vfs.WriteFileAtomic(vfs.OS, s.file, []byte(text)); err != nil {
 		return err
