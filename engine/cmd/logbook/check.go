@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"logbook/engine/check"
+	"logbook/engine/internal/quantity"
 	"logbook/engine/internal/schedule"
 	"logbook/engine/opener"
 	"logbook/engine/stream"
@@ -84,7 +85,7 @@ exits.`,
 			}
 			if len(r.Violations) > 0 {
 				// Leave the --broker address out of the error, because it may contain a password.
-				return fmt.Errorf("the log failed the consistency check with %s", pluralize(int64(len(r.Violations)), "violation"))
+				return fmt.Errorf("the log failed the consistency check with %s", quantity.Count(int64(len(r.Violations)), "violation"))
 			}
 			return nil
 		},

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"logbook/engine/client"
+	"logbook/engine/internal/quantity"
 	"logbook/engine/opener"
 	"logbook/engine/wire"
 )
@@ -190,7 +191,7 @@ func (d *doctor) checkCluster(ctx context.Context, from string, reached map[stri
 	defer c.Close()
 	m, err := c.Metadata(ctx)
 	if !d.recordStep("cluster", from, fmt.Sprintf("%s, %s visible to this user",
-		pluralize(int64(len(m.Brokers)), "broker"), pluralize(int64(len(m.Topics)), "topic")), err) {
+		quantity.Count(int64(len(m.Brokers)), "broker"), quantity.Count(int64(len(m.Topics)), "topic")), err) {
 		// A broker without a controller still knows its peers, whose addresses may be the cause.
 		status, err := c.Cluster(ctx)
 		if err != nil {

@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"logbook/engine/commitlog"
+	"logbook/engine/internal/quantity"
 	"logbook/engine/internal/schedule"
 )
 
@@ -68,7 +69,7 @@ flights-0.`,
 				}
 				for _, a := range cut {
 					fmt.Fprintf(w, "%s holds data truncated after a crash or after diverging from the leader: %s starting at offset %d\n",
-						filepath.Base(a.File), pluralize(int64(a.Records), "record"), a.Frames[0].BaseOffset)
+						filepath.Base(a.File), quantity.Count(int64(a.Records), "record"), a.Frames[0].BaseOffset)
 				}
 			})
 		},
@@ -151,11 +152,11 @@ func inspectFrames(
 				_ = json.NewEncoder(w).Encode(map[string]any{"file": s.File, "position": at, "base_offset": f.BaseOffset, "last_offset": f.LastOffset, "fields": fields})
 				return true
 			}
-			fmt.Fprintf(w, "%s at byte %d: offsets %d to %d, %s\n", filepath.Base(s.File), at, f.BaseOffset, f.LastOffset, pluralize(int64(f.Count), "record"))
+			fmt.Fprintf(w, "%s at byte %d: offsets %d to %d, %s\n", filepath.Base(s.File), at, f.BaseOffset, f.LastOffset, quantity.Count(int64(f.Count), "record"))
 			for _, x := range fields {
 				var i int
 				if n, _ := fmt.Sscanf(x.Name, "record %d ", &i); n == 1 && i >= limit {
-					fmt.Fprintf(w, "  … and %s\n", pluralize(int64(f.Count-limit), "further record"))
+					fmt.Fprintf(w, "  … and %s\n", quantity.Count(int64(f.Count-limit), "further record"))
 					break
 				}
 				fmt.Fprintf(w, "  %6d  %-18s %s %s\n", at+int64(x.Start), x.Name, x.Value, x.Note)

@@ -45,14 +45,6 @@ func (v escapingWriter) Write(text []byte) (int, error) {
 	return len(text), err
 }
 
-// pluralize formats a count with its noun: 1 record, 2 records.
-func pluralize(n int64, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
-}
-
 func formatLeader(id wire.BrokerID) string {
 	if id == 0 {
 		return "nobody"

@@ -16,6 +16,7 @@ import (
 	"logbook/engine/internal/clients/fileimport"
 	"logbook/engine/internal/clients/liveinput"
 	"logbook/engine/internal/defaults"
+	"logbook/engine/internal/quantity"
 	"logbook/engine/opener"
 	"logbook/engine/stream"
 )
@@ -80,7 +81,7 @@ func (p *produceCmd) writeTimeout(cmd *cobra.Command) time.Duration {
 func (p *produceCmd) printSummary(cmd *cobra.Command, name string, stored int64, total *sendProgress, err error) {
 	if total.expired > 0 {
 		fmt.Fprintf(cmd.ErrOrStderr(), "note: the retention of %s will delete %s as too old; "+
-			"to keep such records, set retention.ms=-1 on the topic\n", name, pluralize(total.expired, "record"))
+			"to keep such records, set retention.ms=-1 on the topic\n", name, quantity.Count(total.expired, "record"))
 	}
 
 	switch {
@@ -91,7 +92,7 @@ func (p *produceCmd) printSummary(cmd *cobra.Command, name string, stored int64,
 		}
 		_ = json.NewEncoder(cmd.OutOrStdout()).Encode(report) // main reports a failure
 	case err == nil:
-		summary := pluralize(stored, "record") + " sent to " + name
+		summary := quantity.Count(stored, "record") + " sent to " + name
 		if p.load.Time != "" {
 			summary += total.span.Clause()
 		}
@@ -114,7 +115,7 @@ func describeStored(stored int64, input string, out *delivery.Sender) string {
 		end = fmt.Sprintf("after the record on line %d of %s", out.LastLine, input)
 	}
 	return fmt.Sprintf("it stopped %s, with %s stored; loading the same input again repeats "+
-		"the stored records", end, pluralize(stored, "record"))
+		"the stored records", end, quantity.Count(stored, "record"))
 }
 
 // sendInput sends the records of one input. A pipe or a terminal cannot be read again, so there an

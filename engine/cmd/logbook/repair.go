@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"logbook/engine/commitlog"
+	"logbook/engine/internal/quantity"
 	"logbook/engine/internal/storage/disk"
 	"logbook/engine/internal/storage/logdirs"
 	"logbook/engine/metadata"
@@ -102,7 +103,7 @@ func repairLogs(cmd *cobra.Command, o *globalFlags, dirs []string, format record
 			return err
 		}
 	}
-	logs := pluralize(int64(len(dirs)), "log")
+	logs := quantity.Count(int64(len(dirs)), "log")
 	if refused > 0 {
 		problems = append(problems, fmt.Sprintf("cannot repair %d of %s, for the reasons above", refused, logs))
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"logbook/engine/controller"
+	"logbook/engine/internal/quantity"
 	"logbook/engine/internal/schedule"
 	"logbook/engine/sim"
 )
@@ -207,13 +208,13 @@ func (s *simCmd) run(out, errOut io.Writer) error {
 				fmt.Fprintf(w, "seed %d: %s\n", f.Seed, strings.Join(f.Violations, "; "))
 			}
 		}
-		fmt.Fprintf(w, "%s, %d with violations, %.0f seeds per minute\n", pluralize(int64(report.Seeds), "seed"), report.Violated, report.PerMinute)
+		fmt.Fprintf(w, "%s, %d with violations, %.0f seeds per minute\n", quantity.Count(int64(report.Seeds), "seed"), report.Violated, report.PerMinute)
 	}); err != nil {
 		return err
 	}
 	if len(bad) > 0 {
 		return fmt.Errorf(`%s of %d had violations; to minimize one, run "logbook sim shrink" with the same flags and --first %d`,
-			pluralize(int64(len(bad)), "seed"), s.seeds, bad[0].Schedule.Config.Seed)
+			quantity.Count(int64(len(bad)), "seed"), s.seeds, bad[0].Schedule.Config.Seed)
 	}
 	return nil
 }
@@ -285,7 +286,7 @@ func (s *simCmd) table(out, errOut io.Writer) error {
 		return err
 	}
 	if broken > 0 {
-		return fmt.Errorf("the simulations violated %s; see the table above", pluralize(int64(broken), "guarantee"))
+		return fmt.Errorf("the simulations violated %s; see the table above", quantity.Count(int64(broken), "guarantee"))
 	}
 	return nil
 }

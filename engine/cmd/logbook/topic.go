@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"logbook/engine/client"
+	"logbook/engine/internal/quantity"
 	"logbook/engine/wire"
 )
 
@@ -42,7 +43,7 @@ func topicCommand(o *globalFlags) *cobra.Command {
 					return err
 				}
 				return o.print(cmd.OutOrStdout(), created, func(w io.Writer) {
-					fmt.Fprintf(w, "created %s: %s, replication factor %d\n", created.Name, pluralize(int64(len(created.Partitions)), "partition"), created.Replication)
+					fmt.Fprintf(w, "created %s: %s, replication factor %d\n", created.Name, quantity.Count(int64(len(created.Partitions)), "partition"), created.Replication)
 				})
 			})
 		},

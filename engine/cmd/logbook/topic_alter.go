@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"logbook/engine/internal/quantity"
 	"logbook/engine/wire"
 )
 
@@ -66,7 +67,7 @@ be in different partitions.`,
 					return err
 				}
 				return o.print(cmd.OutOrStdout(), map[string]any{"topic": a[0], "partitions": total}, func(w io.Writer) {
-					fmt.Fprintf(w, "%s has %s\n", a[0], pluralize(int64(total), "partition"))
+					fmt.Fprintf(w, "%s has %s\n", a[0], quantity.Count(int64(total), "partition"))
 				})
 			})
 		},

@@ -87,9 +87,9 @@ func formatTotal(partitions []partitionJSON) string {
 		bytes += p.Bytes
 	}
 
-	total := pluralize(offsets, "offset") + "; " + quantity.FormatSize(bytes) + " per replica"
+	total := quantity.Count(offsets, "offset") + "; " + quantity.FormatSize(bytes) + " per replica"
 	if unknown > 0 {
-		total += ", not counting " + pluralize(unknown, "unknown partition")
+		total += ", not counting " + quantity.Count(unknown, "unknown partition")
 	}
 	return total
 }

@@ -111,3 +111,11 @@ func Setting(name, value string) string {
 	}
 	return value
 }
+
+// Count formats a count with its noun: 1 record, 2 records.
+func Count(n int64, noun string) string {
+	if n != 1 {
+		noun += "s"
+	}
+	return fmt.Sprintf("%d %s", n, noun)
+}

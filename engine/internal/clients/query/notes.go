@@ -6,9 +6,10 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"sync/atomic"
+
+	"logbook/engine/internal/quantity"
 )
 
 // problemKind is a reason why a record could not be examined in full.
@@ -194,7 +195,7 @@ func (m *Matcher) Notes() (notes []string) {
 func (t tally) note() string {
 	p := t.first
 	note := fmt.Sprintf("%s %s, such as offset %d of %s/%d",
-		countOf(t.count, problemNotes[p.kind].noun), problemNotes[p.kind].text, p.offset, p.topic, p.partition)
+		quantity.Count(t.count, problemNotes[p.kind].noun), problemNotes[p.kind].text, p.offset, p.topic, p.partition)
 	if p.cause != nil {
 		note += ": " + p.cause.Error()
 	}
@@ -216,11 +217,4 @@ func (m *Matcher) missingNote(c Column) string {
 		note += fmt.Sprintf("; one has the fields %.500q", strings.Join(m.example, ", "))
 	}
 	return note
-}
-
-func countOf(n int64, noun string) string {
-	if n != 1 {
-		noun += "s"
-	}
-	return strconv.FormatInt(n, 10) + " " + noun
 }

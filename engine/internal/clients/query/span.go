@@ -50,7 +50,7 @@ func BlockedNotes(ctx context.Context, t stream.Transport, spans []Span) (notes 
 		}
 	}
 	if blocked > maxBlockedNotes {
-		notes = append(notes, "open transactions also hide records in "+countOf(blocked-maxBlockedNotes, "other partition"))
+		notes = append(notes, "open transactions also hide records in "+quantity.Count(blocked-maxBlockedNotes, "other partition"))
 	}
 	return notes
 }
