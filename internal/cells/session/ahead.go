@@ -2,7 +2,6 @@ package session
 
 import (
 	"context"
-	"encoding/json"
 	"os"
 	"path/filepath"
 	"slices"
@@ -12,6 +11,7 @@ import (
 	"time"
 
 	"logbook/internal/cells"
+	"logbook/internal/ipynb"
 )
 
 const (
@@ -137,25 +137,19 @@ func readLessons(dir string) (lessons []lesson) {
 			continue
 		}
 
-		var notebook struct {
-			Metadata struct {
-				Digest string `json:"logbook_digest"`
-			}
-			Cells []struct {
-				ID     string
-				Type   string `json:"cell_type"`
-				Source []string
-			}
-		}
 		data, _ := os.ReadFile(filepath.Join(dir, info.Name()))
-		if json.Unmarshal(data, &notebook) != nil || notebook.Metadata.Digest == "" {
+		notebook, err := ipynb.Parse(data)
+		if err != nil {
+			continue
+		}
+		if digest, _ := notebook.Metadata[ipynb.DigestKey].(string); digest == "" {
 			continue
 		}
 
 		l := lesson{name: info.Name()}
 		for _, c := range notebook.Cells {
 			if c.Type == "code" {
-				l.cells = append(l.cells, lessonCell{c.ID, strings.Join(c.Source, "")})
+				l.cells = append(l.cells, lessonCell{c.ID, string(c.Source)})
 			}
 		}
 		lessons = append(lessons, l)

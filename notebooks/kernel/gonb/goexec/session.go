@@ -30,7 +30,7 @@ func New(k *kernel.Kernel, id string, keepsFiles, hasTextErrors bool) (*State, e
 		Go:        os.Getenv("LOGBOOK_GO"),
 		Goimports: filepath.Join(root, ".build", "bin", "goimports"),
 		Engine:    modfile.ModulePath(goMod) + "/engine",
-		Cache:     filepath.Join(root, ".build", "cells"),
+		Cache:     filepath.Join(root, ".build/cells"),
 		Lessons:   filepath.Join(root, "notebooks"),
 	})
 	Session.Open(os.Getenv("JPY_SESSION_NAME"))
