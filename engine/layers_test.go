@@ -47,7 +47,6 @@ var unlisted = map[string]string{
 	"internal/testkit/txntest":           "stream",
 	"kafkatest":                          "server",
 	"record/recordtest":                  "record",
-	"replica/replicatest":                "sim",
 	"server/servertest":                  "server",
 	"streamtest":                         "stream",
 	"topic/topictest":                    "topic",
@@ -61,7 +60,7 @@ var mayUseModules = []string{
 	"internal/devtools/brokerbench", "internal/devtools/chaos", "internal/figure",
 	"internal/migrate/takeover",
 	"internal/teaching/playground", "internal/testkit/transcript", "kafkaclient", "kafkatest",
-	"lab", "lab/film", "lab/measure", "lab/stage", "record/compression", "replica/replicatest",
+	"lab", "lab/film", "lab/measure", "lab/stage", "record/compression",
 	"schema", "sim", "streamtest", "web", "workbench",
 }
 

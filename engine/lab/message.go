@@ -11,7 +11,6 @@ import (
 // byte arrays are length-prefixed.
 type Message []byte
 
-func (m Message) Int8(v int8) Message   { return append(m, byte(v)) }
 func (m Message) Int16(v int16) Message { return binary.BigEndian.AppendUint16(m, uint16(v)) }
 func (m Message) Int32(v int32) Message { return binary.BigEndian.AppendUint32(m, uint32(v)) }
 func (m Message) Int64(v int64) Message { return binary.BigEndian.AppendUint64(m, uint64(v)) }

@@ -3,7 +3,7 @@ package replica
 import "time"
 
 // Machine is the replication state machine that a broker runs for each partition. *Replica implements it and documents
-// each method; package replicatest checks other implementations in the simulator.
+// each method; sim.RunDesign runs other implementations in the simulator.
 //
 // Every implementation must maintain these invariants:
 //   - The high watermark is at most the log end offset. It decreases only when a follower truncates or resets its log.
