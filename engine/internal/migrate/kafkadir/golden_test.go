@@ -1,14 +1,10 @@
 package kafkadir_test
 
 import (
-	"archive/tar"
-	"compress/gzip"
 	"context"
 	"encoding/json"
-	"errors"
 	"flag"
 	"fmt"
-	"io"
 	"io/fs"
 	"log/slog"
 	"net"
@@ -25,6 +21,7 @@ import (
 	"logbook/engine/commitlog"
 	"logbook/engine/foreign"
 	"logbook/engine/internal/migrate/kafkadir"
+	"logbook/engine/internal/testkit/datacompat"
 	"logbook/engine/mirror"
 	"logbook/engine/record"
 	"logbook/engine/replica"
@@ -38,26 +35,10 @@ var update = flag.Bool("update", false, "update the golden files")
 // during a run of TestFilesMatchApacheKafka, minus the index files.
 func unpack(t *testing.T) string {
 	dir := t.TempDir()
-	f, err := os.Open("testdata/kafka-4.3.1.tar.gz")
+	files, err := datacompat.ReadArchive("testdata/kafka-4.3.1.tar.gz")
 	require.NoError(t, err)
-	defer f.Close()
-	z, err := gzip.NewReader(f)
-	require.NoError(t, err)
-	for in := tar.NewReader(z); ; {
-		h, err := in.Next()
-		if errors.Is(err, io.EOF) {
-			return dir
-		}
-		require.NoError(t, err)
-		name := filepath.Join(dir, filepath.FromSlash(h.Name))
-		if h.Typeflag == tar.TypeDir {
-			require.NoError(t, os.MkdirAll(name, 0o755))
-			continue
-		}
-		data, err := io.ReadAll(in)
-		require.NoError(t, err)
-		require.NoError(t, os.WriteFile(name, data, 0o644))
-	}
+	require.NoError(t, datacompat.Extract(dir, files))
+	return dir
 }
 
 // The records match what read_committed Kafka consumers saw when the directory was captured.

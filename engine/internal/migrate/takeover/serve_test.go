@@ -1,12 +1,9 @@
 package takeover_test
 
 import (
-	"archive/tar"
-	"compress/gzip"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"net"
 	"os"
@@ -24,6 +21,7 @@ import (
 	"logbook/engine/commitlog"
 	"logbook/engine/internal/migrate/kafkadir"
 	"logbook/engine/internal/migrate/takeover"
+	"logbook/engine/internal/testkit/datacompat"
 	"logbook/engine/kafkaclient"
 	"logbook/engine/node"
 	"logbook/engine/record"
@@ -35,26 +33,10 @@ import (
 // unpackGolden extracts a data directory written by Apache Kafka 4.3.1.
 func unpackGolden(t *testing.T) string {
 	dir := filepath.Join(t.TempDir(), "kafka")
-	f, err := os.Open("../kafkadir/testdata/kafka-4.3.1.tar.gz")
+	files, err := datacompat.ReadArchive("../kafkadir/testdata/kafka-4.3.1.tar.gz")
 	require.NoError(t, err)
-	defer f.Close()
-	z, err := gzip.NewReader(f)
-	require.NoError(t, err)
-	for in := tar.NewReader(z); ; {
-		h, err := in.Next()
-		if errors.Is(err, io.EOF) {
-			return dir
-		}
-		require.NoError(t, err)
-		name := filepath.Join(dir, filepath.FromSlash(h.Name))
-		if h.Typeflag == tar.TypeDir {
-			require.NoError(t, os.MkdirAll(name, 0o755))
-			continue
-		}
-		data, err := io.ReadAll(in)
-		require.NoError(t, err)
-		require.NoError(t, os.WriteFile(name, data, 0o644))
-	}
+	require.NoError(t, datacompat.Extract(dir, files))
+	return dir
 }
 
 // withLogbook runs Logbook on an Apache Kafka data directory, calls fn with an admin client, and stops the broker.

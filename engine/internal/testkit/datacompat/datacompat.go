@@ -54,6 +54,23 @@ func ReadArchive(archive string) ([]File, error) {
 	}
 }
 
+// Extract writes the files of an archive below dir.
+func Extract(dir string, files []File) error {
+	for _, f := range files {
+		name := filepath.Join(dir, f.Name)
+		var err error
+		if f.Mode.IsDir() {
+			err = os.MkdirAll(name, f.Mode.Perm())
+		} else {
+			err = errors.Join(os.WriteFile(name, f.Data, f.Mode.Perm()), os.Truncate(name, f.Size))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 var zeros [64 << 10]byte
 
 // readTrimmed returns a file's content without trailing zero bytes. It never holds those in memory, since a killed

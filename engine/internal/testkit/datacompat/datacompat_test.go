@@ -45,15 +45,9 @@ func unpack(t *testing.T, layout string) *golden {
 	files, err := datacompat.ReadArchive("../../../../testdata/stored/" + layout + ".tgz")
 	require.NoError(t, err)
 	g := &golden{dir: t.TempDir(), began: time.Now()}
+	require.NoError(t, datacompat.Extract(g.dir, files))
 	for _, f := range files {
-		name := g.path(f.Name)
-		if f.Mode.IsDir() {
-			require.NoError(t, os.MkdirAll(name, f.Mode.Perm()))
-			continue
-		}
-		require.NoError(t, os.WriteFile(name, f.Data, f.Mode.Perm()))
-		require.NoError(t, os.Truncate(name, f.Size))
-		if f.Written.After(g.written) {
+		if !f.Mode.IsDir() && f.Written.After(g.written) {
 			g.written = f.Written
 		}
 	}
