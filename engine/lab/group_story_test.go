@@ -26,7 +26,8 @@ generation 4: b leaves
   a        flights/0 flights/2
   c        flights/1 flights/3
 generation 5: c leaves
-  a        flights/0 flights/1 flights/2 flights/3`, generationsText(s.history))
+  a        flights/0 flights/1 flights/2 flights/3
+`, captureStdout(t, s.Show))
 	require.Error(t, s.Commit("c", 4, 1, 50))
 	require.Error(t, s.Commit("a", 4, 1, 50))
 	require.NoError(t, s.Commit("a", 5, 1, 50))

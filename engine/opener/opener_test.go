@@ -112,16 +112,6 @@ func TestAddresses(t *testing.T) {
 	}
 }
 
-func TestHostLists(t *testing.T) {
-	for _, scheme := range []string{"kafka://", "logbook://"} {
-		for _, hosts := range []string{"a:1,b:2", "a:1, b:2", "[::1]:1,[::1]:2", "u:p,%40@[::1]:1,b:2/?tls=false", "a:1,[fe80::1%25lo]:2"} {
-			log, err := opener.Open(scheme + hosts) // does not connect
-			require.NoError(t, err, scheme+hosts)
-			require.NoError(t, log.Close())
-		}
-	}
-}
-
 // Closing a nil or zero value returns an error instead of panicking.
 func TestCloseAfterFailedOpen(t *testing.T) {
 	var e *engine.Engine

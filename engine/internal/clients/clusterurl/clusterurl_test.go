@@ -25,3 +25,19 @@ func TestKafkaLoginNeedsAPassword(t *testing.T) {
 		assert.Equal(t, usesSASL, a.SASL != nil, address)
 	}
 }
+
+func TestHostLists(t *testing.T) {
+	for list, want := range map[string][]string{
+		"a:1,b:2":                        {"a:1", "b:2"},
+		"a:1, b:2":                       {"a:1", "b:2"},
+		"[::1]:1,[::1]:2":                {"[::1]:1", "[::1]:2"},
+		"u:p,%40@[::1]:1,b:2/?tls=false": {"[::1]:1", "b:2"},
+		"a:1,[fe80::1%25lo]:2":           {"a:1", "[fe80::1%lo]:2"},
+	} {
+		for _, scheme := range []string{"kafka://", "logbook://"} {
+			a, err := clusterurl.Parse(scheme + list)
+			require.NoError(t, err, scheme+list)
+			assert.Equal(t, want, a.Hosts, scheme+list)
+		}
+	}
+}
