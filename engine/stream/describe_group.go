@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"logbook/engine/failure"
 	"logbook/engine/internal/schedule"
 )
 
@@ -59,9 +58,6 @@ func (c *Client) listUncommitted(ctx context.Context, g Group) ([]GroupOffset, e
 	return out, schedule.Each(len(out), offsetConcurrency, func(i int) error {
 		start, startErr := c.t.Offset(lookup, out[i].Partition, Earliest, time.Time{})
 		end, endErr := c.t.Offset(lookup, out[i].Partition, HighWatermark, time.Time{})
-		if errorCode(endErr) == failure.BadRequest { // the transport knows only the last stable offset
-			end, endErr = c.t.Offset(lookup, out[i].Partition, Latest, time.Time{})
-		}
 		if startErr == nil && endErr == nil { // the lag can be computed only if both lookups succeed
 			out[i].HighWatermark, out[i].Lag = end, end-start
 		}

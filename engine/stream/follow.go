@@ -6,8 +6,6 @@ import (
 	"iter"
 	"sync"
 	"time"
-
-	"logbook/engine/failure"
 )
 
 // Follow iterates over all partitions of the topic from their start, and then waits for new records, including those
@@ -49,10 +47,6 @@ func (f *followLoop) run(ctx context.Context, caughtUp func(), yield func(Delive
 		return err
 	}
 	behind, err := f.topic.c.listOffsets(ctx, f.partitions, HighWatermark)
-	// Fall back to the latest offsets if the transport cannot look up high watermarks.
-	if errorCode(err) == failure.BadRequest {
-		behind, err = f.topic.c.listOffsets(ctx, f.partitions, Latest)
-	}
 	refresh := time.NewTicker(metadataMaxAge)
 	defer refresh.Stop()
 	for err == nil && ctx.Err() == nil {

@@ -2,11 +2,9 @@ package browse
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
-	"logbook/engine/failure"
 	"logbook/engine/stream"
 )
 
@@ -46,9 +44,6 @@ func FindEndOffsets(ctx context.Context, t stream.Transport, p stream.Partition)
 	// Read the high watermark first. In the other order, records appended between the two requests would be mistaken for
 	// an open transaction.
 	high, err := t.Offset(ctx, p, stream.HighWatermark, time.Time{})
-	if e, ok := errors.AsType[*failure.Error](err); ok && e.Code == failure.BadRequest {
-		high, err = 0, nil // the transport knows only the last stable offset
-	}
 	var stable int64
 	if err == nil {
 		stable, err = t.Offset(ctx, p, stream.Latest, time.Time{})
