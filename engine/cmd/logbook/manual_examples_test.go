@@ -38,6 +38,7 @@ func TestDocumentedExamples(t *testing.T) {
 		"../README.md": true, "brokers.md": true, "embed.md": true, "migrate.md": true, "runbooks.md": true, "workbench.md": true,
 		"benchmarks.md": false, "errors.md": false, "install.md": false, "kafka.md": false, "limits.md": false, "operations.md": false,
 		"page.md": false, "security.md": false, "settings.md": false, "testing-your-program.md": false, "upgrade.md": false,
+		"loading-files.md": false, "schemas.md": false,
 	} {
 		t.Run(filepath.Base(page), func(t *testing.T) {
 			examples := readExamples(t, page)
@@ -140,7 +141,7 @@ func abandonAlert(t *testing.T, where string) {
 	require.NoError(t, err)
 	defer log.Close()
 
-	_, err = log.Transport().Decided(t.Context(), "alerting", []stream.Partition{flights})
+	_, err = log.Transport().StableOffsets(t.Context(), "alerting", []stream.Partition{flights})
 	require.ErrorIs(t, err, failure.Undecided, "the transaction is still open")
 }
 
