@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"logbook/engine/client"
+	"logbook/engine/internal/quantity"
 	"logbook/engine/opener"
 	"logbook/engine/wire"
 )
@@ -27,7 +28,7 @@ type finding struct {
 }
 
 func doctorCommand(o *globalFlags) *cobra.Command {
-	return &cobra.Command{
+	return withRules(&cobra.Command{
 		Use: "doctor", Short: "Diagnose connection problems step by step", Args: checkArgs(cobra.NoArgs), SuggestFor: []string{"ping", "diagnose", "connect"},
 		Long: `Doctor connects as a client would: name lookup, port, TLS, protocol and authentication, and then each
 address that the brokers advertise, including their Kafka listeners. It reports each step, and what
@@ -58,7 +59,7 @@ to do about a failure. With --broker kafka://host:port it checks that listener, 
 			}
 			return nil
 		},
-	}
+	}, rules{connects: toAnyLog, onInterrupt: noVerdict})
 }
 
 // doctor runs the connection checks and collects their results.
@@ -190,7 +191,7 @@ func (d *doctor) checkCluster(ctx context.Context, from string, reached map[stri
 	defer c.Close()
 	m, err := c.Metadata(ctx)
 	if !d.recordStep("cluster", from, fmt.Sprintf("%s, %s visible to this user",
-		pluralize(int64(len(m.Brokers)), "broker"), pluralize(int64(len(m.Topics)), "topic")), err) {
+		quantity.Count(int64(len(m.Brokers)), "broker"), quantity.Count(int64(len(m.Topics)), "topic")), err) {
 		// A broker without a controller still knows its peers, whose addresses may be the cause.
 		status, err := c.Cluster(ctx)
 		if err != nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"logbook/engine/commitlog"
+	"logbook/engine/internal/quantity"
 	"logbook/engine/internal/storage/disk"
 	"logbook/engine/internal/storage/logdirs"
 	"logbook/engine/metadata"
@@ -62,7 +63,7 @@ The exit code is 1 if corruption remains.`,
 	cmd.Flags().BoolVar(&apply, "apply", false, "perform the repair (default: only report)")
 	cmd.Flags().BoolVar(&all, "all", false, "also list healthy logs")
 	cmd.Flags().IntVar(&format, "format", -1, "record format to assume if log.meta is missing: 0, 1 or 2")
-	return cmd
+	return withRules(cmd, rules{connects: toNothing, deletingFlags: []string{"apply"}})
 }
 
 // repairLogs plans the repair of each log, applies it if asked to, and prints the outcome. It fails if a problem remains.
@@ -102,7 +103,7 @@ func repairLogs(cmd *cobra.Command, o *globalFlags, dirs []string, format record
 			return err
 		}
 	}
-	logs := pluralize(int64(len(dirs)), "log")
+	logs := quantity.Count(int64(len(dirs)), "log")
 	if refused > 0 {
 		problems = append(problems, fmt.Sprintf("cannot repair %d of %s, for the reasons above", refused, logs))
 	}
