@@ -10,12 +10,13 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"logbook/engine/internal/broker/coordinator"
 	"logbook/engine/internal/broker/transaction"
 	"logbook/engine/internal/testkit/testmode"
 	"logbook/engine/service"
 )
 
-var groupsPartition = service.Partition{Topic: service.GroupsTopic}
+var groupsPartition = service.Partition{Topic: coordinator.GroupsTopic}
 
 func startCoordinator(t *testing.T, n int) (*brokers, *strings.Builder) {
 	log := new(strings.Builder)
@@ -36,9 +37,9 @@ func (b *brokers) restartCoordinator() {
 	})
 }
 
-func (b *brokers) beginProducer(id string) (service.Producer, error) {
-	return await(b, "a producer", func(done func(service.Producer, error)) {
-		b.all[1].BeginProducer(id, transaction.Nobody, time.Minute, done)
+func (b *brokers) beginProducer(id string) (transaction.Producer, error) {
+	return await(b, "a producer", func(done func(transaction.Producer, error)) {
+		b.all[1].Coordinator().BeginProducer(id, transaction.Nobody, time.Minute, done)
 	})
 }
 
@@ -49,7 +50,7 @@ func TestTransactionalIDLimit(t *testing.T) {
 	require.NoError(t, err)
 	b.now = b.now.Add(time.Second)
 	for i := 1; i < 100_000; i++ {
-		b.all[1].BeginProducer(fmt.Sprint("p", i), transaction.Nobody, time.Minute, func(_ service.Producer, err error) { require.NoError(t, err) })
+		b.all[1].Coordinator().BeginProducer(fmt.Sprint("p", i), transaction.Nobody, time.Minute, func(_ transaction.Producer, err error) { require.NoError(t, err) })
 		if i%500 == 0 {
 			b.runUntil("all are stored", func() bool { return len(b.queue) == 0 })
 		}
@@ -61,11 +62,13 @@ func TestTransactionalIDLimit(t *testing.T) {
 	require.NoError(t, err, "known ids keep working")
 
 	b.now = b.now.Add(2 * time.Hour)
-	b.all[1].BeginProducer("new", transaction.Nobody, time.Minute, func(_ service.Producer, err error) { assert.NoError(t, err) })
+	b.all[1].Coordinator().BeginProducer("new", transaction.Nobody, time.Minute, func(_ transaction.Producer, err error) { assert.NoError(t, err) })
 	// Adding the transactional ID "new" evicts the ID "oldest". Reuse "oldest" while that eviction is still being
 	// written.
 	again, err := b.beginProducer("oldest")
 	require.NoError(t, err)
 	assert.NotEqual(t, oldest.ID, again.ID)
-	assert.NoError(t, b.awaitErr("an add", func(done func(error)) { b.all[1].AddToTransaction("oldest", again, nil, []string{"g"}, done) }))
+	assert.NoError(t, b.awaitErr("an add", func(done func(error)) {
+		b.all[1].Coordinator().AddToTransaction("oldest", again, nil, []string{"g"}, done)
+	}))
 }

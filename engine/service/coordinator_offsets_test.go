@@ -9,6 +9,7 @@ import (
 
 	"logbook/engine/controller"
 	"logbook/engine/group"
+	"logbook/engine/internal/broker/coordinator"
 	"logbook/engine/replica"
 	"logbook/engine/service"
 )
@@ -24,7 +25,7 @@ func (b *brokers) awaitErr(what string, begin func(done func(error))) error {
 func (b *brokers) awaitCoordinator() {
 	b.t.Helper()
 	b.runUntil("a coordinator", func() bool {
-		_, err := await(b, "a response", func(done func(service.BrokerID, error)) { b.all[1].FindCoordinator("g", done) })
+		_, err := await(b, "a response", func(done func(service.BrokerID, error)) { b.all[1].Coordinator().FindCoordinator("g", done) })
 		return err == nil
 	})
 	b.runUntil("the coordinator is ready", func() bool { return len(b.queue) == 0 })
@@ -33,13 +34,13 @@ func (b *brokers) awaitCoordinator() {
 func (b *brokers) commit(name string, p service.Partition, offset int64) {
 	b.t.Helper()
 	require.NoError(b.t, b.awaitErr("a commit", func(done func(error)) {
-		b.all[1].SetOffsets(name, map[service.Partition]int64{p: offset}, nil, true, done)
+		b.all[1].Coordinator().SetOffsets(name, map[service.Partition]int64{p: offset}, nil, true, done)
 	}))
 }
 
 func (b *brokers) committed(name string) map[service.Partition]int64 {
 	b.t.Helper()
-	all, err := await(b, "offsets", func(done func(map[service.Partition]int64, error)) { b.all[1].Committed(name, 0, done) })
+	all, err := await(b, "offsets", func(done func(map[service.Partition]int64, error)) { b.all[1].Coordinator().Committed(name, 0, done) })
 	require.NoError(b.t, err)
 	return all
 }
@@ -58,8 +59,8 @@ func TestOffsetsExpire(t *testing.T) {
 	require.NoError(t, err)
 	b.commit("old", flights, 1)
 	b.commit("read", flights, 1)
-	joined, err := await(b, "a join", func(done func(service.GroupReply, error)) {
-		b.all[1].Join("read", group.Request{Topics: []string{"flights"}, SessionTimeout: 30 * time.Minute}, done)
+	joined, err := await(b, "a join", func(done func(coordinator.GroupReply, error)) {
+		b.all[1].Coordinator().Join("read", group.Request{Topics: []string{"flights"}, SessionTimeout: 30 * time.Minute}, done)
 	})
 	require.NoError(t, err)
 	pass := func(d time.Duration) {
@@ -71,18 +72,18 @@ func TestOffsetsExpire(t *testing.T) {
 
 	minutes := "5"
 	require.NoError(t, b.awaitErr("a setting", func(done func(error)) {
-		b.all[1].ChangeBroker(service.BrokerSettingsChange{Broker: replica.None, Settings: map[string]*string{"offsets.retention.minutes": &minutes}}, done)
+		b.all[1].ChangeBroker(controller.BrokerSettingsChange{Broker: replica.None, Settings: map[string]*string{"offsets.retention.minutes": &minutes}}, done)
 	}))
 	pass(time.Minute)
 	assert.Empty(t, b.committed("old"))
 	assert.Len(t, b.committed("read"), 1)
-	_, err = await(b, "a response", func(done func(service.GroupReply, error)) {
-		b.all[1].Group("read", group.Request{Kind: group.Leave, Member: joined.Member}, done)
+	_, err = await(b, "a response", func(done func(coordinator.GroupReply, error)) {
+		b.all[1].Coordinator().Group("read", group.Request{Kind: group.Leave, Member: joined.Member}, done)
 	})
 	require.NoError(t, err)
 	pass(4 * time.Minute)
 	assert.Len(t, b.committed("read"), 1, "its last member has left just now")
 	pass(20 * time.Minute)
-	names, _ := await(b, "groups", b.all[1].Groups)
+	names, _ := await(b, "groups", b.all[1].Coordinator().Groups)
 	assert.Empty(t, names)
 }

@@ -11,6 +11,7 @@ import (
 	"logbook/engine/controller"
 	"logbook/engine/failure"
 	"logbook/engine/group"
+	"logbook/engine/internal/broker/coordinator"
 	"logbook/engine/internal/broker/transaction"
 	"logbook/engine/metadata"
 	"logbook/engine/node"
@@ -30,7 +31,7 @@ func TestGroupSurvivesItsCoordinator(t *testing.T) {
 	name := ""
 	find := func(id service.BrokerID) service.BrokerID {
 		for range 1000 {
-			at, err := await(b, "a coordinator", func(done func(service.BrokerID, error)) { b.all[id].FindCoordinator(name, done) })
+			at, err := await(b, "a coordinator", func(done func(service.BrokerID, error)) { b.all[id].Coordinator().FindCoordinator(name, done) })
 			if err == nil {
 				return at
 			}
@@ -46,13 +47,13 @@ func TestGroupSurvivesItsCoordinator(t *testing.T) {
 	}
 	require.Equal(t, at, find(at), "all brokers agree on the coordinator")
 	b.runUntil("it leads the group's partition", func() bool { return len(b.queue) == 0 })
-	joined, err := await(b, "a join", func(done func(service.GroupReply, error)) {
-		b.all[at].Join(name, group.Request{Topics: []string{"flights"}, SessionTimeout: 10 * time.Second}, done)
+	joined, err := await(b, "a join", func(done func(coordinator.GroupReply, error)) {
+		b.all[at].Coordinator().Join(name, group.Request{Topics: []string{"flights"}, SessionTimeout: 10 * time.Second}, done)
 	})
 	require.NoError(t, err)
-	ask := func(r group.Request) (service.GroupReply, error) {
+	ask := func(r group.Request) (coordinator.GroupReply, error) {
 		r.Member, r.Generation = joined.Member, joined.Generation
-		return await(b, "a response", func(done func(service.GroupReply, error)) { b.all[at].Group(name, r, done) })
+		return await(b, "a response", func(done func(coordinator.GroupReply, error)) { b.all[at].Coordinator().Group(name, r, done) })
 	}
 	synced, err := ask(group.Request{Kind: group.Sync})
 	require.NoError(t, err)
@@ -62,20 +63,22 @@ func TestGroupSurvivesItsCoordinator(t *testing.T) {
 	_, err = ask(group.Request{Kind: group.Commit, Offsets: map[service.Partition]int64{flights: 1}})
 	assert.Equal(t, failure.Regression, requireFailure(t, err).Code)
 	_, err = await(b, "a response", func(done func(struct{}, error)) {
-		b.all[at].SetOffsets(name, map[service.Partition]int64{flights: 0}, nil, true, func(err error) { done(struct{}{}, err) })
+		b.all[at].Coordinator().SetOffsets(name, map[service.Partition]int64{flights: 0}, nil, true, func(err error) { done(struct{}{}, err) })
 	})
-	assert.Equal(t, service.BadRequest, requireFailure(t, err).Code, "it has a member: %v", err)
+	assert.Equal(t, failure.BadRequest, requireFailure(t, err).Code, "it has a member: %v", err)
 
-	names, _ := await(b, "groups", b.all[1].Groups)
+	names, _ := await(b, "groups", b.all[1].Coordinator().Groups)
 	assert.Equal(t, []string{name}, names, "listed through another broker")
-	d, err := await(b, "a group", func(done func(service.GroupDescription, error)) { b.all[at].DescribeGroup(name, done) })
+	d, err := await(b, "a group", func(done func(coordinator.GroupDescription, error)) {
+		b.all[at].Coordinator().DescribeGroup(name, done)
+	})
 	require.NoError(t, err)
 	require.Len(t, d.Members, 1)
 	assert.Equal(t, joined.Member, d.Members[0].ID)
 
 	var internal service.Partition
 	for i := range 3 {
-		p := service.Partition{Topic: service.GroupsTopic, ID: i}
+		p := service.Partition{Topic: coordinator.GroupsTopic, ID: i}
 		if b.leader(1, p) == at {
 			internal = p
 		}
@@ -91,7 +94,7 @@ func TestGroupSurvivesItsCoordinator(t *testing.T) {
 	require.NoError(t, err, "the member did not notice")
 	assert.Greater(t, beat.Epoch, old)
 	committed, err := await(b, "offsets", func(done func(map[service.Partition]int64, error)) {
-		b.all[at].Committed(name, beat.Epoch, done)
+		b.all[at].Coordinator().Committed(name, beat.Epoch, done)
 	})
 	require.NoError(t, err)
 	assert.Equal(t, map[service.Partition]int64{flights: 2}, committed)
@@ -141,13 +144,13 @@ func TestLowerCommitAfterLogShrinks(t *testing.T) {
 		b := start(t, brokersUp, nil)
 		b.createTopic("flights", 3, 1)
 		b.runUntil("the groups topic exists", func() bool {
-			_, err := await(b, "a coordinator", func(done func(service.BrokerID, error)) { b.all[1].FindCoordinator("g", done) })
+			_, err := await(b, "a coordinator", func(done func(service.BrokerID, error)) { b.all[1].Coordinator().FindCoordinator("g", done) })
 			return err == nil
 		})
 		var at service.BrokerID
 		b.runUntil("a broker coordinates the group", func() bool {
 			var err error
-			at, err = await(b, "a coordinator", func(done func(service.BrokerID, error)) { b.all[1].FindCoordinator("g", done) })
+			at, err = await(b, "a coordinator", func(done func(service.BrokerID, error)) { b.all[1].Coordinator().FindCoordinator("g", done) })
 			return err == nil && at != 0
 		})
 		set := func(reset bool, offset int64) error {
@@ -156,7 +159,7 @@ func TestLowerCommitAfterLogShrinks(t *testing.T) {
 				offsets[service.Partition{Topic: "flights", ID: i}] = offset
 			}
 			_, err := await(b, "a commit", func(done func(int, error)) {
-				b.all[at].SetOffsets("g", offsets, nil, reset, func(err error) { done(0, err) })
+				b.all[at].Coordinator().SetOffsets("g", offsets, nil, reset, func(err error) { done(0, err) })
 			})
 			return err
 		}
@@ -179,12 +182,12 @@ func TestLowerCommitAfterLogShrinks(t *testing.T) {
 		assert.Equal(t, failure.Regression, requireFailure(t, set(false, 1)).Code)
 
 		// Commit offsets beyond the log end, which the Kafka protocol allows.
-		beyond := map[service.Partition]service.OffsetAndMetadata{}
+		beyond := map[service.Partition]coordinator.OffsetAndMetadata{}
 		for i := range 3 {
-			beyond[service.Partition{Topic: "flights", ID: i}] = service.OffsetAndMetadata{Offset: 100}
+			beyond[service.Partition{Topic: "flights", ID: i}] = coordinator.OffsetAndMetadata{Offset: 100}
 		}
 		require.NoError(t, b.awaitErr("a commit", func(done func(error)) {
-			b.all[at].CommitClassic("g", group.ClassicRequest{Generation: -1}, beyond, done)
+			b.all[at].Coordinator().CommitClassic("g", group.ClassicRequest{Generation: -1}, beyond, done)
 		}))
 		require.NoError(t, set(false, 2), "with %d brokers", brokersUp)
 	}
@@ -196,25 +199,25 @@ func TestWaitingInitDoesNotFenceItsRetry(t *testing.T) {
 	b := start(t, 1, nil)
 	b.createTopic("flights", 1, 1)
 	s := b.all[1]
-	_, err := await(b, "a coordinator", func(done func(service.BrokerID, error)) { s.FindTransaction("payer", done) })
+	_, err := await(b, "a coordinator", func(done func(service.BrokerID, error)) { s.Coordinator().FindTransaction("payer", done) })
 	require.NoError(t, err)
-	begin := func(done func(service.Producer, error)) {
-		s.BeginProducer("payer", transaction.Nobody, time.Minute, done)
+	begin := func(done func(transaction.Producer, error)) {
+		s.Coordinator().BeginProducer("payer", transaction.Nobody, time.Minute, done)
 	}
 	for turns := range 40 {
-		var first reply[service.Producer]
+		var first reply[transaction.Producer]
 		begin(first.set)
 		for range turns {
 			b.step()
 		}
-		var producer service.Producer
+		var producer transaction.Producer
 		b.runUntil("the retry succeeds", func() bool {
 			producer, err = await(b, "the retry", begin)
 			return err == nil
 		})
 		b.runUntil("the first request ends", func() bool { return first.done > 0 })
 		_, err = await(b, "a transaction", func(done func(bool, error)) {
-			s.AddToTransaction("payer", producer, []service.Partition{flights}, nil, func(err error) { done(true, err) })
+			s.Coordinator().AddToTransaction("payer", producer, []service.Partition{flights}, nil, func(err error) { done(true, err) })
 		})
 		require.NoError(t, err, "retry after %d turns", turns)
 	}

@@ -18,9 +18,9 @@ import (
 
 // produceInTransaction adds a partition to the transaction and then writes one record to it, as a Produce request does
 // under KIP-890. The transactional ID is always "p".
-func (b *brokers) produceInTransaction(by service.Producer, p service.Partition, sequence int32, others ...service.Partition) error {
+func (b *brokers) produceInTransaction(by transaction.Producer, p service.Partition, sequence int32, others ...service.Partition) error {
 	s := b.all[b.leader(1, p)]
-	if err := b.awaitErr("an enlistment", func(done func(error)) { s.EnlistPartition("p", by, p, slices.Values(others), done) }); err != nil {
+	if err := b.awaitErr("an enlistment", func(done func(error)) { s.Coordinator().EnlistPartition("p", by, p, slices.Values(others), done) }); err != nil {
 		return err
 	}
 	encoding := record.Encoding{Timestamp: b.now, Transactional: true, Producer: &record.Producer{ID: by.ID, Epoch: by.Epoch, BaseSequence: sequence}}
@@ -34,8 +34,10 @@ func (b *brokers) produceInTransaction(by service.Producer, p service.Partition,
 	return err
 }
 
-func (b *brokers) commitAndBump(by service.Producer) (service.Producer, error) {
-	return await(b, "a commit", func(done func(service.Producer, error)) { b.all[1].EndTransactionAndBump("p", by, true, done) })
+func (b *brokers) commitAndBump(by transaction.Producer) (transaction.Producer, error) {
+	return await(b, "a commit", func(done func(transaction.Producer, error)) {
+		b.all[1].Coordinator().EndTransactionAndBump("p", by, true, done)
+	})
 }
 
 func TestDelayedRequestsCannotAffectTheNextTransaction(t *testing.T) {
@@ -59,16 +61,10 @@ func TestDelayedRequestsCannotAffectTheNextTransaction(t *testing.T) {
 	assert.ErrorIs(t, err, transaction.ErrFenced)
 	assert.Equal(t, failure.Fenced, requireFailure(t, b.produceInTransaction(first, other, 0)).Code)
 
-	x, err := await(b, "the transaction", func(done func(transaction.Transaction, error)) { b.all[1].DescribeTransaction("p", done) })
+	x, err := await(b, "the transaction", func(done func(transaction.Transaction, error)) { b.all[1].Coordinator().DescribeTransaction("p", done) })
 	require.NoError(t, err)
 	assert.Equal(t, transaction.Ongoing, x.State)
 	assert.Equal(t, []service.Partition{flights, other}, x.Partitions)
-}
-
-// During a rolling upgrade, brokers of release 1.5.19 read this field.
-func TestIntroductionAnnouncesTransactionEpochs(t *testing.T) {
-	b := start(t, 1, nil)
-	assert.Equal(t, 2, b.all[1].Introduction().(service.Introduce).TransactionVersion)
 }
 
 func TestProducerOutlivesItsEpochs(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	"logbook/engine/internal/schedule"
 	"logbook/engine/internal/storage/disk"
 	"logbook/engine/replica"
 	"logbook/engine/vfs"
@@ -83,7 +84,7 @@ func (w *diskWatch) run(ctx context.Context, disconnect func(), reconnect func()
 	var prober sync.WaitGroup
 	defer prober.Wait()
 	prober.Go(func() {
-		for sleep(ctx, diskProbeInterval) {
+		for schedule.Sleep(ctx, diskProbeInterval) == nil {
 			_ = w.probe.run(w.probeDisk) // the monitor keeps the error
 		}
 	})
@@ -177,7 +178,7 @@ func (w *diskWatch) awaitRecovery(
 
 // awaitCheck waits until the next check is due. It returns false once ctx ends.
 func (w *diskWatch) awaitCheck(ctx context.Context) bool {
-	if !sleep(ctx, diskCheckInterval) {
+	if schedule.Sleep(ctx, diskCheckInterval) != nil {
 		return false
 	}
 
@@ -222,14 +223,4 @@ func (w *diskWatch) probeDisk() error {
 		return err
 	}
 	return nil // other errors, such as a lack of file descriptors, say nothing about the disk
-}
-
-// sleep waits for d, and reports whether ctx is still active.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

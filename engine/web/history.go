@@ -8,6 +8,7 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"logbook/engine/internal/broker/access"
 	"logbook/engine/internal/schedule"
 	"logbook/engine/metadata"
 	"logbook/engine/service"
@@ -122,7 +123,7 @@ func (a *api) sample(ctx context.Context) {
 	for name, has := range a.topicExtents(ctx) {
 		values[seriesKey{recordSeries, name}], values[seriesKey{byteSeries, name}] = has.end, has.bytes
 	}
-	groups, _ := a.groupSummaries(ctx, maxSampledGroups, service.Caller{Root: true})
+	groups, _ := a.groupSummaries(ctx, maxSampledGroups, access.Caller{Root: true})
 	for _, g := range groups {
 		if g.Lag >= 0 {
 			values[seriesKey{lagSeries, g.Name}] = g.Lag
@@ -247,7 +248,7 @@ func (a *api) queryHistory(ctx context.Context, q *historyQuery) (curve, error) 
 }
 
 func (a *api) seesWholeGroup(ctx context.Context, name string) bool {
-	if !a.b.Service().EnforcesACLs() {
+	if !a.b.Service().Access().EnforcesACLs() {
 		return true
 	}
 	g, err := schedule.Await(ctx, func(done func(wire.DescribeGroupReply, error)) { a.b.DescribeGroup(name, done) })

@@ -23,6 +23,7 @@ import (
 	"github.com/swaggest/swgui"
 	"github.com/swaggest/swgui/v5emb"
 
+	"logbook/engine/internal/broker/access"
 	"logbook/engine/internal/broker/daemon"
 	"logbook/engine/internal/schedule"
 	"logbook/engine/internal/stall"
@@ -72,7 +73,7 @@ func handler(a *api, logger *slog.Logger) http.Handler {
 	mux.Handle("GET /docs/", docs)
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(collector{
-		b, &groupMetrics{coordinated: b.Service().Coordinated, logger: logger},
+		b, &groupMetrics{coordinated: b.Service().Coordinator().Coordinated, logger: logger},
 	}, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	metrics := promhttp.HandlerFor(registry, promhttp.HandlerOpts{})
 	mux.HandleFunc("GET /metrics", func(w http.ResponseWriter, r *http.Request) {
@@ -134,7 +135,7 @@ func routes(h huma.API, a *api) {
 		})
 	registerLocal(h, "topics", apiPath+"topics", "Lists the topics with their partitions and leaders", func(ctx context.Context, _ *none) ([]wire.Topic, error) {
 		m, err := b.Metadata()
-		return service.KeepVisible(a.visibility(ctx), m.Topics, func(t wire.Topic) string { return t.Name }), cmp.Or(a.authorizeCluster(ctx), a.httpError(err))
+		return access.KeepVisible(a.visibility(ctx), m.Topics, func(t wire.Topic) string { return t.Name }), cmp.Or(a.authorizeCluster(ctx), a.httpError(err))
 	})
 	registerLocal(h, "topic", apiPath+"topics/{name}", "Describes a topic", func(ctx context.Context, q *namePath) (wire.Topic, error) {
 		if err := a.authorize(ctx, "metadata", wire.Metadata{Topics: []string{q.Name}}); err != nil {
@@ -189,7 +190,7 @@ func partitionStatus(ctx context.Context, b *server.Server, topic string, partit
 // groupNames returns the names that could be listed, and an error if those may not be all.
 func groupNames(ctx context.Context, b *server.Server) ([]string, error) {
 	return schedule.Await(ctx, func(done func([]string, error)) {
-		b.Service().Groups(func(names []string, err error) { done(append([]string{}, names...), err) })
+		b.Service().Coordinator().Groups(func(names []string, err error) { done(append([]string{}, names...), err) })
 	})
 }
 
@@ -235,7 +236,7 @@ func overview(ctx context.Context, b *server.Server, app string) Overview {
 	o.Complete = true
 	left := overviewLimit
 	for _, t := range m.Topics {
-		if t.Internal || !b.Service().VisibleTo(callerOf(ctx).Caller).Topic(t.Name) {
+		if t.Internal || !b.Service().Access().VisibleTo(callerOf(ctx).Caller).Topic(t.Name) {
 			continue
 		}
 		to := TopicOverview{Name: t.Name, Partitioner: t.Partitioner, Partitions: []wire.StatusReply{}}

@@ -7,7 +7,9 @@ import (
 	"log/slog"
 	"time"
 
+	"logbook/engine/failure"
 	"logbook/engine/group"
+	"logbook/engine/internal/broker/coordinator"
 	"logbook/engine/internal/migrate/kafkadir"
 	"logbook/engine/internal/schedule"
 	"logbook/engine/service"
@@ -48,12 +50,12 @@ type groupKind struct {
 }
 
 func commitOffsets(s *service.Service, name string, set map[service.Partition]kafkadir.Commit, done func(error)) {
-	noted := map[service.Partition]service.OffsetAndMetadata{}
+	noted := map[service.Partition]coordinator.OffsetAndMetadata{}
 	for p, c := range set {
-		note := service.OffsetMetadata{LeaderEpoch: -1, Metadata: c.Metadata}
-		noted[p] = service.OffsetAndMetadata{Offset: c.Offset, Note: note}
+		note := coordinator.OffsetMetadata{LeaderEpoch: -1, Metadata: c.Metadata}
+		noted[p] = coordinator.OffsetAndMetadata{Offset: c.Offset, Note: note}
 	}
-	s.CommitClassic(name, group.ClassicRequest{Generation: -1}, noted, done)
+	s.Coordinator().CommitClassic(name, group.ClassicRequest{Generation: -1}, noted, done)
 }
 
 func setStartOffsets(s *service.Service, name string, set map[service.Partition]kafkadir.Commit, done func(error)) {
@@ -61,11 +63,11 @@ func setStartOffsets(s *service.Service, name string, set map[service.Partition]
 	for p, c := range set {
 		starts[p] = c.Offset
 	}
-	s.SetShared(name, starts, done)
+	s.Coordinator().SetShared(name, starts, done)
 }
 
 func importGroup(ctx context.Context, s *service.Service, name string, kind groupKind) error {
-	if _, err := retry(ctx, func(done func(service.BrokerID, error)) { s.FindClassic(name, done) }); err != nil {
+	if _, err := retry(ctx, func(done func(service.BrokerID, error)) { s.Coordinator().FindClassic(name, done) }); err != nil {
 		return err
 	}
 	here, err := committedBy(ctx, s, name)
@@ -86,7 +88,7 @@ func importGroup(ctx context.Context, s *service.Service, name string, kind grou
 
 	if len(gone) > 0 {
 		if _, err := retry(ctx, func(done func(map[service.Partition]error, error)) {
-			s.DeleteOffsets(name, gone, func([]group.ClassicMember, string) bool { return false }, done)
+			s.Coordinator().DeleteOffsets(name, gone, func([]group.ClassicMember, string) bool { return false }, done)
 		}); err != nil {
 			return err
 		}
@@ -97,7 +99,7 @@ func importGroup(ctx context.Context, s *service.Service, name string, kind grou
 	return retryCall(ctx, func(done func(error)) { kind.store(s, name, set, done) })
 }
 
-func withoutNotes(noted map[service.Partition]service.OffsetAndMetadata) map[service.Partition]int64 {
+func withoutNotes(noted map[service.Partition]coordinator.OffsetAndMetadata) map[service.Partition]int64 {
 	out := make(map[service.Partition]int64, len(noted))
 	for p, o := range noted {
 		out[p] = o.Offset
@@ -105,9 +107,9 @@ func withoutNotes(noted map[service.Partition]service.OffsetAndMetadata) map[ser
 	return out
 }
 
-func committedBy(ctx context.Context, s *service.Service, name string) (map[service.Partition]service.OffsetAndMetadata, error) {
-	return retry(ctx, func(done func(map[service.Partition]service.OffsetAndMetadata, error)) {
-		s.CommittedWithMetadata(name, done)
+func committedBy(ctx context.Context, s *service.Service, name string) (map[service.Partition]coordinator.OffsetAndMetadata, error) {
+	return retry(ctx, func(done func(map[service.Partition]coordinator.OffsetAndMetadata, error)) {
+		s.Coordinator().CommittedWithMetadata(name, done)
 	})
 }
 
@@ -115,7 +117,7 @@ func committedBy(ctx context.Context, s *service.Service, name string) (map[serv
 func retry[T any](ctx context.Context, ask func(done func(T, error))) (T, error) {
 	for {
 		value, err := schedule.Await(context.WithoutCancel(ctx), ask)
-		if e, ok := errors.AsType[*service.Error](err); !ok || !e.Code.Retriable() {
+		if e, ok := errors.AsType[*failure.Error](err); !ok || !e.Code.Retriable() {
 			return value, err
 		}
 		if schedule.Sleep(ctx, 10*time.Millisecond) != nil {
