@@ -183,7 +183,7 @@ var logBugs = []change{
 	{"journal-reused-too-early", "reuses journal space before it is checkpointed", "internal/storage/disk/journal_checkpoint.go",
 		"if t.inPart[part] && t.needsCheckpoint {", "if false && t.inPart[part] && t.needsCheckpoint {"},
 	{"journal-half-not-invalidated", "overwrites one half of the write-ahead journal without invalidating it first", "internal/storage/disk/journal_write.go",
-		"j.writeRecord(beginRecord(nil))", "j.writeRecord(j.buf)"},
+		"them.\n\tif err := j.writeRecord(beginRecord(nil))", "them.\n\tif err := j.writeRecord(j.buf)"},
 	{"journal-replayed-out-of-order", "replays the newer half of the write-ahead journal first", "internal/storage/disk/journal_replay.go",
 		"{&parts[1-j.newest], &parts[j.newest]}", "{&parts[j.newest], &parts[1-j.newest]}"},
 	{"journal-corruption-ignored", "silently stops replaying the write-ahead journal at a corrupt record", "internal/storage/disk/journal_corruption.go",

@@ -124,10 +124,11 @@ func (p *journalPart) parseRecords(name string, data []byte) error {
 // isTruncated reports whether the bytes after the last valid record show that the journal file was truncated.
 func (p *journalPart) isTruncated(rest []byte) bool {
 	be := binary.BigEndian
-	// An intact journal file always has preallocated space after a data record. If the file ends right after such a
-	// record, it was truncated.
+	// An intact journal file has preallocated space after every record, except that revoke entries
+	// may fill it. If the file ends right after another record, it was truncated.
 	if len(rest) < recordHeader {
-		return len(p.entries) > 0 && !p.entries[len(p.entries)-1].revoke
+		endsWithRevoke := len(p.entries) > 0 && p.entries[len(p.entries)-1].revoke
+		return p.generation > 0 && !endsWithRevoke
 	}
 	generation := be.Uint64(rest[12:])
 	return be.Uint32(rest) == recordMagic && generation == max(p.generation, 1) && int64(be.Uint32(rest[8:])) > int64(len(rest))

@@ -180,6 +180,21 @@ func TestTruncatedJournal(t *testing.T) {
 	}
 }
 
+// Files of equal size do not give each other away, so the records must show the truncation.
+func TestBothJournalFilesTruncated(t *testing.T) {
+	whole, _ := crashedJournal(t, 2)
+	journal, err := vfs.ReadFile(whole, journalFiles[0], 1<<20)
+	require.NoError(t, err)
+
+	for size := range len(bytes.TrimRight(journal, "\x00")) {
+		disk := whole.Kill()
+		for _, name := range journalFiles {
+			disk.Edit(name, func(b []byte) []byte { return b[:size] })
+		}
+		require.ErrorContains(t, vfs.ReplayJournal(disk, "data"), "is truncated", "at %d bytes", size)
+	}
+}
+
 // The error message counts each affected file once, however many of its writes may be lost.
 func TestJournalDamageErrorCountsFiles(t *testing.T) {
 	for want, files := range map[string][]string{
