@@ -1,15 +1,17 @@
-package lab
+package lab_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"logbook/engine/group"
+	"logbook/engine/lab"
 )
 
 func TestGroupStory(t *testing.T) {
-	s := PlayGroup(4, group.RoundRobin)
+	s := lab.PlayGroup(4, group.RoundRobin)
 	s.Join("a", "b", "c")
 	s.Leave("b")
 	s.Leave("c")
@@ -34,10 +36,11 @@ generation 5: c leaves
 }
 
 func TestCooperativeGroupStory(t *testing.T) {
-	s := PlayGroup(4, group.CooperativeSticky)
+	s := lab.PlayGroup(4, group.CooperativeSticky)
 	s.Join("a", "b")
-	require.Len(t, s.history, 3)
-	require.Len(t, s.history[1].Owners["a"], 2)
-	require.Empty(t, s.history[1].Owners["b"])
-	require.Len(t, s.history[2].Owners["b"], 2)
+
+	generations := strings.Split(captureStdout(t, s.Show), "generation ")[1:]
+	require.Len(t, generations, 3)
+	require.Regexp(t, `\n  a +flights/\d flights/\d\n  b *\n$`, generations[1], "a gives up two first")
+	require.Regexp(t, `\n  b +flights/\d flights/\d\n$`, generations[2])
 }
